@@ -103,7 +103,7 @@ include(src/cmake/tenure.cmake)
 # The floors, from the ground up: docs/architecture.md. A floor that has not been built yet is
 # skipped, and a directory that the list does not know comes last.
 set(tenure_floor_dirs
-  proto ground machine raft loop storage transport member client backends all testing)
+  proto base machine raft loop storage transport member client backends all testing)
 file(GLOB tenure_src_dirs CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/src
   ${PROJECT_SOURCE_DIR}/src/*/CMakeLists.txt)
 list(TRANSFORM tenure_src_dirs REPLACE "/CMakeLists.txt$" "")
@@ -114,10 +114,6 @@ foreach(dir IN LISTS tenure_floor_dirs tenure_other_dirs)
     add_subdirectory(src/${dir})
   endif()
 endforeach()
-if(NOT TARGET tenure_ground)
-  tenure_floor(ground DEPS absl::status absl::statusor absl::strings absl::span absl::time
-    absl::any_invocable)
-endif()
 tenure_parts()
 
 # ---- What is built with it -------------------------------------------------------------------------

@@ -155,7 +155,7 @@ struct ServerMessage {
 };
 
 // Requests that a follower passes on to the leader, for its own process or for clients that ask for
-// it, and the answers. `origin` identifies the asker to the follower only.
+// it, and the answers. `origin` identifies the requester to the follower only.
 struct ForwardedRequests {
   std::uint64_t origin = 0;
   std::vector<ClientRequest> requests;
@@ -167,7 +167,7 @@ struct ForwardedReplies {
   // counted.
   std::uint64_t number = 0;
 };
-struct ForwardClosed {  // the asker is gone: forget its listeners
+struct ForwardClosed {  // the requester is gone: forget its listeners
   std::uint64_t origin = 0;
 };
 using Forward = std::variant<ForwardedRequests, ForwardedReplies, ForwardClosed>;

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "ground/threadless_loop.h"
+#include "base/threadless_loop.h"
 #include "machine/machine.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "ground/threadless_loop.h"
+#include "base/threadless_loop.h"
 
 namespace tenure::backends {
 

@@ -12,7 +12,7 @@ set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_compile_definitions(tenure_cli PRIVATE TENURE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags CLI11::CLI11 nlohmann_json::nlohmann_json
-  PUBLIC tenure_ground tenure_loop)
+  PUBLIC tenure_base tenure_loop)
 
 tenure_test_code(tenure_cli)
 

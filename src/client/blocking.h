@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "base/threadless_loop.h"
 #include "client/sleepers.h"
-#include "ground/threadless_loop.h"
 
 namespace tenure::client_internal {
 

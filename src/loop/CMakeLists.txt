@@ -1,2 +1,2 @@
 tenure_floor(loop SOURCES clock.cc thread_loop.cc timer_queue.cc
-  DEPS tenure_ground absl::any_invocable Threads::Threads)
+  DEPS tenure_base absl::any_invocable Threads::Threads)

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "ground/require.h"
+#include "base/require.h"
 #include "machine/locks.h"
 
 namespace tenure::machine {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "ground/require.h"
+#include "base/require.h"
 
 namespace tenure::machine {
 namespace {

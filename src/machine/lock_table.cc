@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "ground/require.h"
+#include "base/require.h"
 
 namespace tenure::machine {
 namespace {

@@ -120,7 +120,7 @@ void Machine::Impl::RunOnce(Session& session, const Command& command, Reply& rep
   }
   switch (session.window.Look(sequence, core.limits.window)) {
     case SequenceWindow::Fate::kKept:
-      reply = session.window.Recall(sequence);
+      reply = session.window.KeptReply(sequence);
       return;
     case SequenceWindow::Fate::kForgotten:
       return Refuse(reply, ReplyCode::kForgotten, "sequence ", sequence,
@@ -174,7 +174,7 @@ void Machine::Impl::Run(Session& session, Sequence sequence, const CancelWait& c
       reply.result = WaitCancelled{};
       break;
     case SequenceWindow::Fate::kKept: {
-      Reply kept = session.window.Recall(cancel.acquire);
+      Reply kept = session.window.KeptReply(cancel.acquire);
       if (std::holds_alternative<LockGranted>(kept.result) ||
           std::holds_alternative<AttemptStarted>(kept.result)) {
         reply.result = kept.result;
@@ -248,7 +248,7 @@ void Machine::Impl::AnswerForDead(const Session& session, const Command& command
   }
   if (command.sequence != 0 &&
       session.window.Look(command.sequence, core.limits.window) == SequenceWindow::Fate::kKept) {
-    reply = session.window.Recall(command.sequence);
+    reply = session.window.KeptReply(command.sequence);
     return;
   }
   Refuse(reply, ReplyCode::kSessionEnded, "session ", session.id,

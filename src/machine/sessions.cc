@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "ground/require.h"
+#include "base/require.h"
 
 namespace tenure::machine {
 namespace {

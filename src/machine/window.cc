@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "ground/require.h"
+#include "base/require.h"
 
 namespace tenure::machine {
 
@@ -49,9 +49,9 @@ SequenceWindow::Fate SequenceWindow::Look(Sequence sequence, std::uint64_t windo
   return sequence - floor_ > window ? Fate::kBeyond : Fate::kNew;
 }
 
-Reply SequenceWindow::Recall(Sequence sequence) const {
+Reply SequenceWindow::KeptReply(Sequence sequence) const {
   const Slot* const found = Find(sequence);
-  Require(found != nullptr, "a reply that is recalled was kept");
+  Require(found != nullptr, "a reply that is asked for again was kept");
   const Slot& slot = *found;
   if (slot.kind == Kind::kWhole) return *slot.whole;
   Reply reply;
@@ -98,7 +98,7 @@ bool SequenceWindow::Next(Sequence after, Sequence* sequence,
   if (it == slots_.end()) return false;
   *sequence = it->sequence;
   const bool kept = it->kind != Kind::kAcknowledged;
-  *reply = kept ? std::make_unique<const Reply>(Recall(it->sequence)) : nullptr;
+  *reply = kept ? std::make_unique<const Reply>(KeptReply(it->sequence)) : nullptr;
   return true;
 }
 

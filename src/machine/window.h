@@ -26,7 +26,7 @@ class SequenceWindow {
 
   Fate Look(Sequence sequence, std::uint64_t window) const;
   // The kept reply of `sequence`, whose fate is kKept.
-  Reply Recall(Sequence sequence) const;
+  Reply KeptReply(Sequence sequence) const;
   // Remembers `reply`, or puts it in the place of the one kept.
   void Keep(Sequence sequence, const Reply& reply);
 

@@ -3,6 +3,6 @@ tenure_floor(member
     cluster_list.cc forward.cc gate.cc genesis.cc invitations.cc leave.cc members.cc node.cc output.cc permissions.cc questions.cc
     rates.cc recover.cc requesters.cc requests.cc responder.cc restart_check.cc snapshots.cc start_anew.cc status.cc
     text.cc turn.cc versions.cc
-  DEPS tenure_ground tenure_machine tenure_raft absl::any_invocable absl::flat_hash_map
+  DEPS tenure_base tenure_machine tenure_raft absl::any_invocable absl::flat_hash_map
     absl::function_ref absl::inlined_vector absl::span absl::status absl::statusor absl::strings
     absl::time)

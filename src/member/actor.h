@@ -172,7 +172,7 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   void ProposeTurn();
   void ProposeEntry(std::int64_t stamp_ns, const std::vector<absl::string_view>& bytes,
                     PendingEntry entry);
-  void Settle();
+  void ReportProgress();
   void Arm();
   // Once a heartbeat: looks after the members, and for those that do not answer.
   void Tend();

@@ -69,7 +69,7 @@ void Bootstrap::SetConfiguration(std::shared_ptr<const raft::Configuration> conf
 
 Bootstrap::Output Bootstrap::Timer(Instant now) {
   now_ = now;
-  if (state_ == State::kIn && !Settled() && now_.Reached(hello_at_)) SayHello();
+  if (state_ == State::kIn && !IsAdmitted() && now_.Reached(hello_at_)) SayHello();
   if (state_ != State::kFree) return Finish();
   if (now_.Reached(hello_at_)) SayHello();
   if (proposing_.has_value() && now_.Reached(proposing_->resend_at)) {
@@ -470,7 +470,7 @@ std::string Bootstrap::Trouble(Instant now) const {
   return absl::StrJoin(troubles, "; ");
 }
 
-bool Bootstrap::Settled() const {
+bool Bootstrap::IsAdmitted() const {
   const raft::Server* self =
       configuration_ == nullptr ? nullptr : configuration_->Find(options_.self);
   return self != nullptr && !MayMove(self->address, address_);
@@ -505,7 +505,7 @@ Bootstrap::Output Bootstrap::Finish() {
       out_.deadline = Instant::Earlier(out_.deadline, *propose_at_);
     }
   } else {
-    out_.deadline = state_ == State::kIn && !Settled() ? hello_at_ : Instant::InfiniteFuture();
+    out_.deadline = state_ == State::kIn && !IsAdmitted() ? hello_at_ : Instant::InfiniteFuture();
   }
   return std::exchange(out_, {});
 }

@@ -266,7 +266,7 @@ class Bootstrap {
   void NoteCaller(const MemberId& from);
   bool Listed(const std::string& name) const;
   // Whether the configuration names this incarnation, at the address that its own list gives it.
-  bool Settled() const;
+  bool IsAdmitted() const;
   bool Disagrees(const Heard& heard) const;
   void HelloWhileFree(const MemberId& from, const Heard& known);
   void HelloWhileIn(const MemberId& from, Heard& known, const Hello& hello);

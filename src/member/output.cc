@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "ground/require.h"
+#include "base/require.h"
 #include "machine/codec.h"
 #include "member/actor.h"
 

@@ -57,7 +57,7 @@ void Actor::Turn() {
   TakeTimers();
   TakeRequests();
   ProposeTurn();
-  Settle();
+  ReportProgress();
   GoOnWithSnapshot();
   responder_.GiveUpLost();
   AnswerStatuses();
@@ -332,11 +332,11 @@ void Actor::GoOnWithSnapshot() {
   if (!piece.has_value()) return;
   Step(*std::move(piece));
   snapshots_.Took(*core_, last_write_);
-  Settle();
+  ReportProgress();
 }
 
 // Tells the core what became durable and what was applied, until nothing new follows.
-void Actor::Settle() {
+void Actor::ReportProgress() {
   while (!closed_) {
     if (TakeDurable()) continue;
     // If a leader still sends to this member, the leader has added it again.

@@ -67,4 +67,4 @@ if(TENURE_BUILD_TESTS)
 endif()
 
 # What consensus speaks of, to and from the schema.
-tenure_floor(schema SOURCES consensus.cc DEPS tenure_ground tenure_proto)
+tenure_floor(schema SOURCES consensus.cc DEPS tenure_base tenure_proto)

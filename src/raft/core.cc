@@ -7,7 +7,7 @@
 #include <utility>
 #include <variant>
 
-#include "ground/require.h"
+#include "base/require.h"
 #include "raft/impl.h"
 
 namespace tenure::raft {

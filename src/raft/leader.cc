@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "ground/require.h"
+#include "base/require.h"
 #include "raft/impl.h"
 
 namespace tenure::raft {

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "ground/require.h"
+#include "base/require.h"
 
 namespace tenure::raft {
 

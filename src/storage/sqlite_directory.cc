@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "ground/close_on_fork.h"
+#include "base/close_on_fork.h"
 
 namespace tenure::sqlite {
 namespace {

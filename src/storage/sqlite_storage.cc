@@ -54,7 +54,7 @@ class SqliteStorage final : public Storage {
   void StopWriting();
   void WriteAll();
   absl::Status Commit(const std::vector<Waiting>& group, Head after);
-  void Settle(const std::vector<Waiting>& group, const absl::Status& committed);
+  void FinishWrites(const std::vector<Waiting>& group, const absl::Status& committed);
 
   const StorageOptions options_;
   std::unique_ptr<Database> database_;  // open
@@ -158,7 +158,7 @@ void SqliteStorage::WriteAll() {
       after = HeadOf(image_);
     }
     if (committed.ok()) committed = Commit(group, std::move(after));
-    Settle(group, committed);
+    FinishWrites(group, committed);
     for (Waiting& waiting : group) {
       std::move(waiting.done)(committed.ok() ? std::move(waiting.status) : committed);
     }
@@ -175,7 +175,7 @@ absl::Status SqliteStorage::Commit(const std::vector<Waiting>& group, Head after
   return database_->Commit(changes, std::move(after));
 }
 
-void SqliteStorage::Settle(const std::vector<Waiting>& group, const absl::Status& committed) {
+void SqliteStorage::FinishWrites(const std::vector<Waiting>& group, const absl::Status& committed) {
   const std::lock_guard lock(mutex_);
   failed_.Update(committed);
   for (const Waiting& waiting : group) {

@@ -6,7 +6,7 @@
 #include <deque>
 #include <vector>
 
-#include "ground/threadless_loop.h"
+#include "base/threadless_loop.h"
 #include "loop/timer_queue.h"
 #include "testing/event_queue.h"
 #include "testing/threads.h"

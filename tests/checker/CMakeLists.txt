@@ -1,7 +1,7 @@
 add_library(tenure_checker STATIC lock_history.cc lock_model.cc)
 target_include_directories(tenure_checker PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_checker PRIVATE tenure_build_flags
-  PUBLIC tenure_ground absl::strings absl::time)
+  PUBLIC tenure_base absl::strings absl::time)
 set_target_properties(tenure_checker PROPERTIES CXX_EXTENSIONS OFF
   ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
 tenure_test(checker_test SOURCES checker_test.cc DEPS tenure_checker)

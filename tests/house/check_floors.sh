@@ -70,7 +70,7 @@ only all machine raft loop storage transport member client backends proto
 optional='tenure/(grpc|sqlite|etcd|testing)/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
-files src/raft src/machine | ban_include "raft and machine stand on the ground: types and Abseil" \
+files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
   "$optional|$handles|$seams|grpc|hiredis|nghttp2|sqlite3"
 files src/raft | ban_include "raft sees bytes, not the schema" "tenure/v1/|google/protobuf"
 files src/client | ban_include "client imports backend.h, loop.h and types.h, not what lies behind them" \

@@ -12,5 +12,5 @@ endif()
 tenure_floor(transport_grpc PART grpc
   SOURCES acceptor.cc bearer_token.cc client_link.cc client_stream.cc fork.cc frame_queue.cc loop.cc pacing.cc
     peer_link.cc peer_name.cc process.cc resolver.cc server_stream.cc tls.cc transport.cc ${link_after_fork}
-  DEPS tenure_transport tenure_loop tenure_ground gRPC::grpc++ absl::strings ${log} ${http2} OpenSSL::Crypto
+  DEPS tenure_transport tenure_loop tenure_base gRPC::grpc++ absl::strings ${log} ${http2} OpenSSL::Crypto
     Threads::Threads)

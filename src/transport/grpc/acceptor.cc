@@ -19,7 +19,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "ground/close_on_fork.h"
+#include "base/close_on_fork.h"
 #include "tenure/loop.h"
 #include "transport/grpc/peer_name.h"
 

@@ -12,7 +12,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 mkdir "$copy/src"
 cp -r "$root/include" "$copy"
-cp -r "$root/src/machine" "$root/src/ground" "$root/src/proto" "$copy/src"
+cp -r "$root/src/machine" "$root/src/base" "$root/src/proto" "$copy/src"
 patch -d "$copy" -p1 --fuzz=3 --force --quiet <"$here/$what.patch"
 
 # A class and its functions are one place, and so are all published messages.
@@ -23,7 +23,7 @@ echo "$places"
 # An attribute only has to come through the codec.
 declare -A files=([attribute]=codec [command]='*')
 # shellcheck disable=SC2086  # a pattern
-printf '#include "%s"\n' "$copy"/src/machine/${files[$what]}.cc "$copy"/src/ground/*.cc "$here/${what}_check.cc" \
+printf '#include "%s"\n' "$copy"/src/machine/${files[$what]}.cc "$copy"/src/base/*.cc "$here/${what}_check.cc" \
   >"$copy/all.cc"
 "$(command -v clang++ || echo "${2:-c++}")" -std=c++20 -O0 -w -I"$copy/src" -I"$copy/include" "$copy/all.cc" -o "$copy/check" \
   $(pkg-config --libs absl_btree absl_flat_hash_map absl_status absl_statusor absl_strings)

@@ -16,7 +16,7 @@ namespace {
 using ::tenure::testing::World;
 using ::testing::HasSubstr;
 
-class RecallTest : public ::testing::Test {
+class RestartCheckTest : public ::testing::Test {
  protected:
   void Begin(bool strict, std::uint64_t seed = 71) {
     options_.durable = true;
@@ -92,7 +92,7 @@ class RecallTest : public ::testing::Test {
   int third_ = -1;
 };
 
-TEST_F(RecallTest, AStorageThatWentBackIsFoundAndItsMemberReplaced) {
+TEST_F(RestartCheckTest, AStorageThatWentBackIsFoundAndItsMemberReplaced) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(GoBack());
   const MemberId before = [&] {
@@ -122,7 +122,7 @@ TEST_F(RecallTest, AStorageThatWentBackIsFoundAndItsMemberReplaced) {
 }
 
 // Its own disk was counted, too, and its followers know how far.
-TEST_F(RecallTest, ALeadersStorageThatWentBackIsFound) {
+TEST_F(RestartCheckTest, ALeadersStorageThatWentBackIsFound) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   back_ = leader_;
   ASSERT_NO_FATAL_FAILURE(GoBack());
@@ -134,7 +134,7 @@ TEST_F(RecallTest, ALeadersStorageThatWentBackIsFound) {
 }
 
 // The witness itself was restarted since: what it heard is on its own disk.
-TEST_F(RecallTest, AWitnessRemembersOverItsOwnRestart) {
+TEST_F(RestartCheckTest, AWitnessRemembersOverItsOwnRestart) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(GoBack());
   world_->RunFor(absl::Seconds(1));  // what was heard last is kept within a heartbeat
@@ -148,7 +148,7 @@ TEST_F(RecallTest, AWitnessRemembersOverItsOwnRestart) {
 
 // As above, though nothing was written since it was heard: without a session, time needs no
 // entries.
-TEST_F(RecallTest, AWitnessOfAQuietClusterRemembersToo) {
+TEST_F(RestartCheckTest, AWitnessOfAQuietClusterRemembersToo) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   {
     auto port = Caller::Port(*cluster_, leader_);
@@ -166,7 +166,7 @@ TEST_F(RecallTest, AWitnessOfAQuietClusterRemembersToo) {
   EXPECT_TRUE(RunUntilStopped(back_));
 }
 
-TEST_F(RecallTest, AnHonestRestartIsMissedNothing) {
+TEST_F(RestartCheckTest, AnHonestRestartIsMissedNothing) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   for (int round = 0; round < 6; ++round) {
     OpenASession();
@@ -182,7 +182,7 @@ TEST_F(RecallTest, AnHonestRestartIsMissedNothing) {
 }
 
 // Who counted its acknowledgement is away: only patience keeps what was acknowledged.
-TEST_F(RecallTest, AStrictRestartWaitsForWhoCountedItsAcknowledgement) {
+TEST_F(RestartCheckTest, AStrictRestartWaitsForWhoCountedItsAcknowledgement) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   cluster_->Kill(third_);  // so that the two others alone hold what is acknowledged next
   ASSERT_NO_FATAL_FAILURE(GoBack());
@@ -207,7 +207,7 @@ TEST_F(RecallTest, AStrictRestartWaitsForWhoCountedItsAcknowledgement) {
 
 // As above, but the network delivers once more what the witness, which is down now, had answered to
 // an earlier process of this member: that was before it counted the acknowledgement that is lost.
-TEST_F(RecallTest, AStrictRestartIsNotContentWithAnAnswerToAnEarlierStart) {
+TEST_F(RestartCheckTest, AStrictRestartIsNotContentWithAnAnswerToAnEarlierStart) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(seed);
     ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true, seed));
@@ -244,7 +244,7 @@ TEST_F(RecallTest, AStrictRestartIsNotContentWithAnAnswerToAnEarlierStart) {
 
 // An acknowledgement that was on its way when its storage went back, and when it asked, is
 // nobody's: a leader that counted it would never send that entry again.
-TEST_F(RecallTest, WhatItSaidBeforeItAskedAndComesLaterCountsForNothing) {
+TEST_F(RestartCheckTest, WhatItSaidBeforeItAskedAndComesLaterCountsForNothing) {
   const auto link = [this](const testing::LinkOptions& options) {
     world_->network().SetLinkOptions(cluster_->address(back_), cluster_->address(leader_), options);
   };
@@ -266,7 +266,7 @@ TEST_F(RecallTest, WhatItSaidBeforeItAskedAndComesLaterCountsForNothing) {
 
 // Applying an old log anew, whose first configuration does not name it, is no reason to forget
 // it.
-TEST_F(RecallTest, WitnessesRememberOneThatCameLater) {
+TEST_F(RestartCheckTest, WitnessesRememberOneThatCameLater) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(Replace(back_));
   leader_ = cluster_->Leader();
@@ -283,7 +283,7 @@ TEST_F(RecallTest, WitnessesRememberOneThatCameLater) {
 }
 
 // What it said since must not hide what it lost before.
-TEST_F(RecallTest, WhoStoodForElectionMeanwhileIsFoundLater) {
+TEST_F(RestartCheckTest, WhoStoodForElectionMeanwhileIsFoundLater) {
   constexpr int kTries = testing::kSanitized ? 5 : 40;
   int tried = 0;
   for (std::uint64_t seed = 1; seed < 300 && tried < kTries; ++seed) {
@@ -303,7 +303,7 @@ TEST_F(RecallTest, WhoStoodForElectionMeanwhileIsFoundLater) {
 }
 
 // Whoever asks need not be known to the log of whoever is asked.
-TEST_F(RecallTest, AStrictClusterStartsAgainThoughOneMissedAChange) {
+TEST_F(RestartCheckTest, AStrictClusterStartsAgainThoughOneMissedAChange) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   cluster_->Kill(third_);
   const int four = cluster_->AddMachine();
@@ -317,7 +317,7 @@ TEST_F(RecallTest, AStrictClusterStartsAgainThoughOneMissedAChange) {
 }
 
 // Whoever lost all can have nothing to say: it must not be waited for.
-TEST_F(RecallTest, AStrictClusterStartsAgainThoughOneLostItsDisk) {
+TEST_F(RestartCheckTest, AStrictClusterStartsAgainThoughOneLostItsDisk) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   OpenASession();
   ASSERT_TRUE(cluster_->AwaitConverged());
@@ -329,7 +329,7 @@ TEST_F(RecallTest, AStrictClusterStartsAgainThoughOneLostItsDisk) {
 }
 
 // Its own log names two incarnations that are gone: those that took their place know more.
-void RecallTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
+void RestartCheckTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
   int tried = 0;
   for (std::uint64_t seed = 1; seed < 30 && tried < 8; ++seed) {
     SCOPED_TRACE(seed);
@@ -351,10 +351,10 @@ void RecallTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
   }
   EXPECT_EQ(tried, 8);
 }
-TEST_F(RecallTest, ACopyFromBeforeTheOthersWereExchangedIsFound) {
+TEST_F(RestartCheckTest, ACopyFromBeforeTheOthersWereExchangedIsFound) {
   TryACopyFromBeforeTheOthersWereExchanged(/*strict=*/false);
 }
-TEST_F(RecallTest, AStrictRestartFindsACopyFromBeforeTheOthersWereExchanged) {
+TEST_F(RestartCheckTest, AStrictRestartFindsACopyFromBeforeTheOthersWereExchanged) {
   TryACopyFromBeforeTheOthersWereExchanged(/*strict=*/true);
 }
 

@@ -1,6 +1,6 @@
 // Loops that have no thread of their own.
-#ifndef TENURE_GROUND_THREADLESS_LOOP_H_
-#define TENURE_GROUND_THREADLESS_LOOP_H_
+#ifndef TENURE_BASE_THREADLESS_LOOP_H_
+#define TENURE_BASE_THREADLESS_LOOP_H_
 
 #include "tenure/loop.h"
 
@@ -18,4 +18,4 @@ inline bool HasThread(const Loop& loop) {
 
 }  // namespace tenure
 
-#endif  // TENURE_GROUND_THREADLESS_LOOP_H_
+#endif  // TENURE_BASE_THREADLESS_LOOP_H_

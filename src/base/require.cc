@@ -1,4 +1,4 @@
-#include "ground/require.h"
+#include "base/require.h"
 
 #include <cstdio>
 #include <cstdlib>

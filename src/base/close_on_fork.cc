@@ -1,4 +1,4 @@
-#include "ground/close_on_fork.h"
+#include "base/close_on_fork.h"
 
 #include <pthread.h>
 #include <unistd.h>

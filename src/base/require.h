@@ -1,7 +1,7 @@
 // Assertions, also in release builds. A member that finds a broken invariant must not write to its
 // log or send anything any more.
-#ifndef TENURE_GROUND_REQUIRE_H_
-#define TENURE_GROUND_REQUIRE_H_
+#ifndef TENURE_BASE_REQUIRE_H_
+#define TENURE_BASE_REQUIRE_H_
 
 namespace tenure {
 
@@ -18,4 +18,4 @@ inline void Require(bool holds, const char* what) {
 
 }  // namespace tenure
 
-#endif  // TENURE_GROUND_REQUIRE_H_
+#endif  // TENURE_BASE_REQUIRE_H_
