@@ -92,6 +92,10 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(TENURE_LLD ld.lld)
   if(TENURE_MOLD)
     add_link_options(-fuse-ld=mold)
+    # Of the copies of an inline function, the linker keeps the first. With the libraries first, those of code
+    # with TENURE_TEST_OPTIONS do not replace the library's optimised ones. mold finds symbols in either order.
+    set(CMAKE_CXX_LINK_EXECUTABLE
+      "<CMAKE_CXX_COMPILER> <FLAGS> <CMAKE_CXX_LINK_FLAGS> <LINK_FLAGS> <LINK_LIBRARIES> <OBJECTS> -o <TARGET>")
   elseif(TENURE_LLD)
     add_link_options(-fuse-ld=lld)
   endif()
