@@ -44,16 +44,21 @@ LocalBackend::LocalBackend(std::unique_ptr<Loop> owned, Loop* loop)
   machine_.Start(genesis, /*stamp_ns=*/0).IgnoreError();
 }
 
-machine::Applied LocalBackend::Apply(absl::Span<const Command> commands) {
+Reply LocalBackend::Apply(const Command* command) {
   // The clock is read after the commands came in. Otherwise a pause in between would date them too
   // early.
   const Instant now = loop_->Now();
   const std::int64_t passed = std::clamp<std::int64_t>(now.LeaderElapsedNs(last_), 0, kTurnMaxNs);
   last_ = now;
   ++entries_;
-  machine::Applied applied = machine_.Apply(machine_.now_ns() + passed, commands);
+  machine_.BeginEntry(machine_.now_ns() + passed);
+  Reply reply = command != nullptr ? machine_.Run(*command) : Reply();
+  for (SessionEvent& event : machine_.EndEntry()) {
+    const auto it = sinks_.find(event.session);
+    if (it != sinks_.end()) events_.emplace_back(it->second, std::move(event));
+  }
   if (!tick_armed_ && machine_.HasDeadline()) ArmTick();
-  return applied;
+  return reply;
 }
 
 void LocalBackend::ArmTick() {
@@ -70,8 +75,7 @@ void LocalBackend::OnTick() {
     const std::lock_guard<std::mutex> lock(mutex_);
     tick_armed_ = false;
     if (shut_down_) return;
-    machine::Applied applied = Apply({});
-    QueueEvents(applied.events);
+    Apply(nullptr);
   }
   Deliver();
 }
@@ -82,35 +86,27 @@ void LocalBackend::Call(Command command, CallOptions /*options*/, Done done) {
   if (std::holds_alternative<ChangeMembers>(command.operation)) {
     return std::move(done)(absl::UnimplementedError("memory: has no members"));
   }
-  std::shared_ptr<LocalBackend> self;  // when there are events: a callback may drop everything else
-  Reply reply;
-  {
-    std::unique_lock<std::mutex> lock(mutex_);
-    if (shut_down_) {
-      lock.unlock();
-      return std::move(done)(ShutDown());
-    }
-    const bool write = IsWrite(command.operation);
-    // A read lets time run, too.
-    machine::Applied applied = Apply(absl::MakeConstSpan(&command, write ? 1 : 0));
-    if (write) {
-      reply = std::move(applied.replies.front());
-    } else if (std::holds_alternative<GetStatus>(command.operation)) {
-      reply.revision = machine_.revision();
-      reply.result = Status();
-    } else {
-      reply = machine_.Query(command.operation);
-    }
-    if (!applied.events.empty()) {
-      self = shared_from_this();
-      QueueEvents(applied.events);
-    }
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (shut_down_) {
+    lock.unlock();
+    return std::move(done)(ShutDown());
   }
+  const bool write = IsWrite(command.operation);
+  Reply reply = Apply(write ? &command : nullptr);  // a read lets time run, too
+  if (std::holds_alternative<GetStatus>(command.operation)) {
+    reply.revision = machine_.revision();
+    reply.result = Status();
+  } else if (!write) {
+    reply = machine_.Query(command.operation);
+  }
+  // An event's callback may drop every other reference.
+  const std::shared_ptr<LocalBackend> self = events_.empty() ? nullptr : shared_from_this();
+  lock.unlock();
   if (self != nullptr) Deliver();
   Answer(std::move(done), std::move(reply));
 }
 
-void LocalBackend::Answer(Done done, Reply reply) {
+void LocalBackend::Answer(Done&& done, Reply&& reply) {
   thread_local int nested = 0;
   if (nested == kNestedMax) {
     return loop_->Post([self = shared_from_this(), done = std::move(done),
@@ -164,13 +160,6 @@ void LocalBackend::Unlisten(SessionId session) {
   if (it == sinks_.end()) return;
   dropped = std::move(it->second);
   sinks_.erase(it);
-}
-
-void LocalBackend::QueueEvents(std::vector<SessionEvent>& events) {
-  for (SessionEvent& event : events) {
-    const auto it = sinks_.find(event.session);
-    if (it != sinks_.end()) events_.emplace_back(it->second, std::move(event));
-  }
 }
 
 void LocalBackend::Deliver() {

@@ -77,14 +77,13 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
   };
 
   // All under mutex_.
-  machine::Applied Apply(absl::Span<const Command> commands);
-  void QueueEvents(std::vector<SessionEvent>& events);
+  Reply Apply(const Command* command);  // an entry with that command or none; queues its events
   void ArmTick();
   ClusterStatus Status() const;
 
   void OnTick();
   // Not under mutex_.
-  void Answer(Done done, Reply reply);
+  void Answer(Done&& done, Reply&& reply);
   // Hands queued events to their sinks, in order, one thread at a time. Not under mutex_.
   void Deliver();
 

@@ -13,9 +13,8 @@
 namespace tenure::backends {
 
 struct PendingCall {
-  RequestKind kind = RequestKind::kWrite;
-  bool changes = true;  // something, if it is carried out
-  bool reserved = false;
+  ClientRequest request;          // the engine gives it its id
+  bool changes = true;            // something, if it is carried out
   bool outlives_session = false;  // what it does stays done when its session has ended
   bool retry = true;
   bool insist = false;      // sent again also while the cluster is overloaded
@@ -24,7 +23,6 @@ struct PendingCall {
   bool has_owner = false;
   int rest = 0;  // ticks until it is sent again
   std::weak_ptr<const void> owner;
-  std::string command;
   Instant deadline = Instant::InfiniteFuture();
   Backend::Done done;
 

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "backends/on_loop.h"
 #include "backends/replicated_engine.h"
+#include "base/adaptive_mutex.h"
 #include "client/call.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
@@ -69,22 +70,22 @@ class ReplicatedBackend final : public Backend {
   }
 
   void Call(Command command, CallOptions options, Done done) override {
-    auto call = std::make_unique<PendingCall>();
-    call->kind = KindOfOperation(command.operation);
+    PendingCall call;
+    call.request.kind = KindOfOperation(command.operation);
     // A change of members is asked for outside the log.
-    call->changes = call->kind == RequestKind::kWrite ||
-                    std::holds_alternative<ChangeMembers>(command.operation);
-    call->reserved = IsReserved(command.operation);
-    call->outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
-    call->retry = options.retry;
-    call->insist = options.insist || call->reserved;
-    call->has_owner = !options.wanted.expired();
-    call->owner = std::move(options.wanted);
-    call->command = machine::EncodeCommand(command);
+    call.changes = call.request.kind == RequestKind::kWrite ||
+                   std::holds_alternative<ChangeMembers>(command.operation);
+    call.request.reserved = IsReserved(command.operation);
+    call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
+    call.retry = options.retry;
+    call.insist = options.insist || call.request.reserved;
+    call.has_owner = !options.wanted.expired();
+    call.owner = std::move(options.wanted);
+    call.request.command = machine::EncodeCommand(command);
     if (options.timeout != absl::InfiniteDuration()) {
-      call->deadline = loop_->Now() + options.timeout;
+      call.deadline = loop_->Now() + options.timeout;
     }
-    call->done = std::move(done);
+    call.done = std::move(done);
     // Not past earlier calls of this thread.
     if (loop_->OnLoop() && !inbox_->waits.load(std::memory_order_relaxed)) {
       return engine_->Start(std::move(call));
@@ -95,13 +96,14 @@ class ReplicatedBackend final : public Backend {
       if (inbox_->waits.exchange(true, std::memory_order_relaxed)) return;
     }
     loop_->Post([engine = engine_, inbox = inbox_] {
-      std::vector<std::unique_ptr<PendingCall>> calls;
+      std::vector<PendingCall> calls;
       {
         const std::lock_guard lock(inbox->mutex);
+        calls.reserve(inbox->calls.size());  // the next turn is likely to have as many
         calls.swap(inbox->calls);
         inbox->waits.store(false, std::memory_order_relaxed);
       }
-      for (std::unique_ptr<PendingCall>& each : calls) engine->Start(std::move(each));
+      for (PendingCall& each : calls) engine->Start(std::move(each));
     });
   }
 
@@ -130,8 +132,8 @@ class ReplicatedBackend final : public Backend {
 
  private:
   struct Inbox {
-    std::mutex mutex;
-    std::vector<std::unique_ptr<PendingCall>> calls;
+    AdaptiveMutex mutex;
+    std::vector<PendingCall> calls;
     std::atomic<bool> waits{false};  // something is in `calls`; written under the mutex
   };
 

@@ -33,11 +33,11 @@ ReplicatedEngine::ReplicatedEngine(Loop* loop, LinkFactory factory, ReplicatedOp
       options_(std::move(options)),
       random_state_(options_.seed) {}
 
-void ReplicatedEngine::Start(std::unique_ptr<PendingCall> call) {
+void ReplicatedEngine::Start(PendingCall&& call) {
   absl::Status refused;
   if (stopped_ || draining_) {
-    refused = ClosedStatus(*call);
-  } else if (calls_.size() >= options_.calls_max && !call->reserved) {
+    refused = ClosedStatus(call);
+  } else if (calls_.size() >= options_.calls_max && !call.request.reserved) {
     // What frees something is always taken: it was granted before, so there are not many more.
     refused = WithRetryAfter(absl::ResourceExhaustedError(absl::StrCat(
                                  options_.calls_max, " calls are under way; try again later")),
@@ -46,14 +46,14 @@ void ReplicatedEngine::Start(std::unique_ptr<PendingCall> call) {
   if (!refused.ok()) {
     // Posted, because a caller that retries at once would otherwise recurse.
     return loop_->Post([call = std::move(call), why = std::move(refused)]() mutable {
-      std::move(call->done)(std::move(why));
+      std::move(call.done)(std::move(why));
     });
   }
-  PendingCall& added = *call;
-  calls_.emplace(++last_call_, std::move(call));
+  call.request.id = ++last_call_;
+  PendingCall& added = calls_.emplace_hint(calls_.end(), last_call_, std::move(call))->second;
   ArmTick();
   if (link_state_ == LinkState::kConnected) {
-    SendCall(last_call_, added);
+    SendCall(added);
   } else {
     EnsureLink();
   }
@@ -77,7 +77,7 @@ void ReplicatedEngine::Unlisten(SessionId session) {
   if (it->second.request != 0) listen_requests_.erase(it->second.request);
   listeners_.erase(it);
   if (link_state_ == LinkState::kConnected) {
-    QueueRequest({.kind = RequestKind::kUnlisten, .session = session});
+    QueueRequest({.kind = RequestKind::kUnlisten, .session = session, .forward = forward_});
   }
 }
 
@@ -89,7 +89,7 @@ void ReplicatedEngine::OnConnected(std::string leader_address) {
   if (!leader_address.empty() && leader_address != address_ && !forward_) {
     // It knows better already. Some calls do not ask for the leader.
     bool wants_leader = !listeners_.empty();
-    for (const auto& [id, call] : calls_) wants_leader |= IsForLeader(call->kind);
+    for (const auto& [id, call] : calls_) wants_leader |= IsForLeader(call.request.kind);
     if (wants_leader) return OnNotLeader(leader_address);
   }
   last_trouble_ = absl::OkStatus();
@@ -115,13 +115,13 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
 
 void ReplicatedEngine::OnReply(const ClientReply& reply) {
   if ((reply.id & kListenBit) != 0) return OnListenReply(reply.id, reply);
-  const auto it = calls_.find(reply.id);
-  if (it == calls_.end() || !it->second->in_flight) return;  // it was given up meanwhile
-  PendingCall& call = *it->second;
+  const auto it = Find(reply.id);
+  if (it == calls_.end() || !it->second.in_flight) return;  // it was given up meanwhile
+  PendingCall& call = it->second;
   call.in_flight = false;
   --in_flight_;
   if (reply.refusal != Refusal::kNone) return OnRefusal(reply.id, call, reply);
-  if (IsForLeader(call.kind)) {
+  if (IsForLeader(call.request.kind)) {
     backoff_ns_ = 0;
     no_room_ = absl::OkStatus();
   }
@@ -192,19 +192,23 @@ void ReplicatedEngine::OnEvent(const std::string& bytes) {
   sink->OnEvent(*std::move(event));
 }
 
+// Most answers come in the order of their calls.
+ReplicatedEngine::Calls::iterator ReplicatedEngine::Find(CallId id) {
+  return !calls_.empty() && calls_.begin()->first == id ? calls_.begin() : calls_.find(id);
+}
+
 void ReplicatedEngine::Finish(CallId id, absl::StatusOr<Reply>&& outcome) {
-  const auto it = calls_.find(id);
-  const std::unique_ptr<PendingCall> call = std::move(it->second);
-  calls_.erase(it);
-  if (call->in_flight) --in_flight_;
-  std::move(call->done)(std::move(outcome));
+  const Calls::node_type finished = calls_.extract(Find(id));
+  PendingCall& call = finished.mapped();
+  if (call.in_flight) --in_flight_;
+  std::move(call.done)(std::move(outcome));
   if (draining_ && calls_.empty() && drained_) std::exchange(drained_, nullptr)();
 }
 
 void ReplicatedEngine::ForEachCall(absl::FunctionRef<void(CallId, PendingCall&)> visit) {
   for (auto it = calls_.begin(); it != calls_.end();) {
     const CallId id = it->first;
-    visit(id, *it->second);
+    visit(id, it->second);
     it = calls_.upper_bound(id);
   }
 }
@@ -213,7 +217,7 @@ void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {
   if (stopped_) return std::move(drained)();
   draining_ = true;
   ForEachCall([this](CallId id, const PendingCall& call) {
-    if (call.reserved && link_state_ == LinkState::kConnected) return;
+    if (call.request.reserved && link_state_ == LinkState::kConnected) return;
     Finish(id, ClosedStatus(call));
   });
   if (calls_.empty()) return std::move(drained)();
@@ -232,7 +236,7 @@ void ReplicatedEngine::Stop() {
   link_state_ = LinkState::kNone;
   listeners_.clear();
   listen_requests_.clear();
-  outgoing_.clear();
+  unsent_ = 0;
   ForEachCall([this](CallId id, const PendingCall& call) { Finish(id, ClosedStatus(call)); });
   if (drained_) std::exchange(drained_, nullptr)();
 }
@@ -268,7 +272,7 @@ void ReplicatedEngine::OnTick() {
     } else if (!call.in_flight && call.abandoned()) {
       Finish(id, absl::CancelledError("nobody waits for it any more"));
     } else if (link_state_ == LinkState::kConnected && !call.in_flight && --call.rest < 0) {
-      SendCall(id, call);
+      SendCall(call);
     }
   });
   if (stopped_) return;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,7 +31,7 @@ class ReplicatedEngine final : public LinkSink,
  public:
   ReplicatedEngine(Loop* loop, LinkFactory factory, ReplicatedOptions options);
 
-  void Start(std::unique_ptr<PendingCall> call);
+  void Start(PendingCall&& call);
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink);
   void Unlisten(SessionId session);
 
@@ -54,6 +55,7 @@ class ReplicatedEngine final : public LinkSink,
   };
   // Rising, and never used again: a late answer meets no later call.
   using CallId = std::uint64_t;
+  using Calls = std::map<CallId, PendingCall>;
   class LeaderProbe;
   enum class LinkState { kNone, kBackingOff, kConnecting, kConnected };
 
@@ -66,6 +68,7 @@ class ReplicatedEngine final : public LinkSink,
   void OnListenReply(std::uint64_t request, const ClientReply& reply);
   void OnRefusal(CallId id, PendingCall& call, const ClientReply& reply);
   void OnNotLeader(const std::string& leader_address);
+  Calls::iterator Find(CallId id);
   void Finish(CallId id, absl::StatusOr<Reply>&& outcome);
   // Visits all calls in the order in which they were made, whatever a visit ends.
   void ForEachCall(absl::FunctionRef<void(CallId, PendingCall&)> visit);
@@ -81,9 +84,9 @@ class ReplicatedEngine final : public LinkSink,
   // While a member passes requests on to the leader: whether the leader can be reached by now.
   void LookForLeader(Instant now);
   void ResendAll();
-  void SendCall(CallId id, PendingCall& call);
+  void SendCall(PendingCall& call);
   void SendListen(SessionId session, Listener* listener);
-  void QueueRequest(ClientRequest request);
+  void QueueRequest(const ClientRequest& request);
   void FlushSoon();
   void AwaitCompany();
   void Flush();
@@ -99,7 +102,7 @@ class ReplicatedEngine final : public LinkSink,
   const LinkFactory factory_;
   const ReplicatedOptions options_;
 
-  absl::btree_map<CallId, std::unique_ptr<PendingCall>> calls_;
+  Calls calls_;
   CallId last_call_ = 0;
   absl::btree_map<SessionId, Listener> listeners_;
   std::uint64_t next_listen_request_ = 0;
@@ -126,7 +129,7 @@ class ReplicatedEngine final : public LinkSink,
   absl::Status no_room_;       // why a member refused this client; OK once one has served it
   TimerHandle backoff_timer_;
 
-  std::vector<ClientRequest> outgoing_;
+  std::size_t unsent_ = 0;  // requests that were added to the link
   bool flush_deferred_ = false;
   bool awaits_company_ = false;
   TimerHandle company_timer_;

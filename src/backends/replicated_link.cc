@@ -139,7 +139,7 @@ void ReplicatedEngine::Reconnect(const std::string& next, const absl::Status& wh
 // The member has no room for another client, and did nothing of what this one asked.
 void ReplicatedEngine::OnNoRoom() {
   no_room_ = last_trouble_;
-  for (const auto& [id, call] : calls_) call->in_flight = false;
+  for (auto& [id, call] : calls_) call.in_flight = false;
   in_flight_ = 0;
 }
 
@@ -148,7 +148,7 @@ void ReplicatedEngine::OnNoRoom() {
 void ReplicatedEngine::DropLink() {
   link_.reset();
   link_state_ = LinkState::kBackingOff;
-  outgoing_.clear();
+  unsent_ = 0;
   listen_requests_.clear();
   for (auto& [session, listener] : listeners_) {
     listener.confirmed = false;
@@ -174,7 +174,7 @@ void ReplicatedEngine::LookForLeader(Instant now) {
     probe_ = std::make_shared<LeaderProbe>(factory_, leader_);
   } else if (probe_->connected()) {
     for (const auto& [id, call] : calls_) {
-      if (call->in_flight && !call->retry) return;  // it would not survive the change of links
+      if (call.in_flight && !call.retry) return;  // it would not survive the change of links
     }
     forward_ = false;
     probe_.reset();
@@ -187,16 +187,17 @@ void ReplicatedEngine::LookForLeader(Instant now) {
 // Sessions first: by them a member that is full knows whom to take.
 void ReplicatedEngine::ResendAll() {
   for (auto& [session, listener] : listeners_) SendListen(session, &listener);
-  for (const auto& [id, call] : calls_) {
-    if (!call->in_flight && !call->abandoned()) SendCall(id, *call);
+  for (auto& [id, call] : calls_) {
+    if (!call.in_flight && !call.abandoned()) SendCall(call);
   }
 }
 
-void ReplicatedEngine::SendCall(CallId id, PendingCall& call) {
+void ReplicatedEngine::SendCall(PendingCall& call) {
   if (!OwesAnswer()) last_heard_ = loop_->Now();
   call.in_flight = true;
   ++in_flight_;
-  QueueRequest({.id = id, .kind = call.kind, .reserved = call.reserved, .command = call.command});
+  call.request.forward = forward_;
+  QueueRequest(call.request);
 }
 
 void ReplicatedEngine::SendListen(SessionId session, Listener* listener) {
@@ -207,25 +208,26 @@ void ReplicatedEngine::SendListen(SessionId session, Listener* listener) {
                 .kind = RequestKind::kListen,
                 .session = session,
                 .after = listener->after,
+                .forward = forward_,
                 .key = listener->sink->key()});
   ArmTick();
 }
 
-void ReplicatedEngine::QueueRequest(ClientRequest request) {
-  request.forward = forward_;
-  outgoing_.push_back(std::move(request));
+void ReplicatedEngine::QueueRequest(const ClientRequest& request) {
+  link_->Add(request);
+  ++unsent_;
   // Of a long turn the member may have the first part while the rest is being made.
-  if (outgoing_.size() >= kManyRequests) return Flush();
+  if (unsent_ >= kManyRequests) return Flush();
   FlushSoon();
 }
 
 void ReplicatedEngine::FlushSoon() {
-  if (outgoing_.empty() || flush_deferred_) return;
+  if (unsent_ == 0 || flush_deferred_) return;
   flush_deferred_ = true;
   // Not deferred to the turn's end: there the link itself flushes, what it was given before.
   loop_->Post([self = shared_from_this()] {
     self->flush_deferred_ = false;
-    if (self->in_flight_ <= kFramesUnderWay * self->outgoing_.size()) return self->Flush();
+    if (self->in_flight_ <= kFramesUnderWay * self->unsent_) return self->Flush();
     self->AwaitCompany();
   });
 }
@@ -238,10 +240,9 @@ void ReplicatedEngine::AwaitCompany() {
 
 void ReplicatedEngine::Flush() {
   if (std::exchange(awaits_company_, false)) company_timer_.Cancel();
-  if (outgoing_.empty() || link_state_ != LinkState::kConnected) return;
-  std::vector<ClientRequest> requests;
-  requests.swap(outgoing_);
-  link_->Send(std::move(requests));
+  if (unsent_ == 0 || link_state_ != LinkState::kConnected) return;
+  unsent_ = 0;
+  link_->SendAdded();
 }
 
 // The first attempt goes at once: another member is usually there.

@@ -3,5 +3,5 @@ tenure_floor(machine PART tenure
     attempts.cc codec.cc deadlocks.cc free_seats.cc grants.cc history.cc keys.cc lock_command.cc lock_table.cc machine.cc
     quotas.cc reads.cc reply_hash.cc restore.cc sessions.cc sets.cc snapshot_decoder.cc snapshot_encoder.cc window.cc
   DEPS
-    tenure_base absl::btree absl::flat_hash_map absl::status absl::statusor
+    tenure_base absl::btree absl::flat_hash_map absl::flat_hash_set absl::function_ref absl::status absl::statusor
     absl::strings absl::span absl::compare)

@@ -6,7 +6,9 @@
 #include <type_traits>
 
 #include "absl/strings/str_cat.h"
-#include "machine/wire.h"
+#include "codec/decoder.h"
+#include "codec/encoder.h"
+#include "machine/fields.h"
 
 namespace tenure::machine {
 namespace {
@@ -16,7 +18,7 @@ namespace {
 template <typename R>
 absl::Status Decode(absl::string_view what, absl::string_view bytes, std::uint32_t newest,
                     R& record) {
-  const wire::Decoded decoded = wire::Decode(bytes, record);
+  const codec::Decoded decoded = codec::Decode(bytes, record);
   if (!decoded.whole || record.machine_version == 0) {
     return absl::InvalidArgumentError(absl::StrCat("these bytes are no ", what));
   }
@@ -38,45 +40,38 @@ absl::StatusOr<R> Decode(absl::string_view what, absl::string_view bytes, std::u
   return record;  // the only return, so that nothing is moved
 }
 
-constexpr std::uint32_t kPayloadCommandTag = wire::Tag(1, wire::kBytes);
-
-// Hands out each command's bytes in place. False if `bytes` are not a CommandsPayload and nothing
-// else.
-template <typename Visit>
-bool ForEachCommand(absl::string_view bytes, Visit visit) {
-  wire::Input input(bytes);
-  while (!input.empty()) {
-    if (input.NextTag() != kPayloadCommandTag) return false;
-    const absl::string_view command = input.Bytes();
-    if (input.malformed() || !visit(command)) return false;
-  }
-  return !input.malformed();
-}
+constexpr int kPayloadCommand = 1;  // the field of a CommandsPayload
 
 }  // namespace
 
-std::string EncodeCommand(const Command& command) { return wire::Encode(command); }
-std::string EncodeReply(const Reply& reply) { return wire::Encode(reply); }
-std::string EncodeEvent(const SessionEvent& event) { return wire::Encode(event); }
-std::string EncodeGenesis(const Genesis& genesis) { return wire::Encode(genesis); }
+std::string EncodeCommand(const Command& command) { return codec::Encode(command); }
+std::string EncodeReply(const Reply& reply) { return codec::Encode(reply); }
+std::string EncodeEvent(const SessionEvent& event) { return codec::Encode(event); }
+std::string EncodeGenesis(const Genesis& genesis) { return codec::Encode(genesis); }
 std::string EncodeVersionRaise(std::uint32_t version) {
-  return wire::Encode(VersionRaise{version});
+  return codec::Encode(VersionRaise{version});
+}
+
+absl::Status DecodeCommand(absl::string_view bytes, std::uint32_t newest, Command* command) {
+  absl::Status status = Decode("command", bytes, newest, *command);
+  // A member with an older program would stop at it.
+  if (status.ok() && command->machine_version < VersionFor(command->operation)) {
+    status = absl::InvalidArgumentError("the command needs a newer machine version than it says");
+  }
+  return status;
 }
 
 absl::StatusOr<Command> DecodeCommand(absl::string_view bytes, std::uint32_t newest) {
-  absl::StatusOr<Command> command = Decode<Command>("command", bytes, newest);
-  // A member with an older program would stop at it.
-  if (command.ok() && command->machine_version < VersionFor(command->operation)) {
-    command = absl::InvalidArgumentError("the command needs a newer machine version than it says");
-  }
+  Command command;
+  if (absl::Status status = DecodeCommand(bytes, newest, &command); !status.ok()) return status;
   return command;
 }
 
 absl::StatusOr<Reply> DecodeReply(absl::string_view bytes) {
   absl::StatusOr<Reply> reply(absl::in_place);
   // A client may skip what it does not know: it was told the rest.
-  const wire::Decoded decoded = wire::Decode(bytes, *reply);
-  if (!decoded.whole || reply->code == wire::kUnknown<ReplyCode>) {
+  const codec::Decoded decoded = codec::Decode(bytes, *reply);
+  if (!decoded.whole || reply->code == codec::kUnknown<ReplyCode>) {
     reply = absl::InvalidArgumentError("these bytes are no reply, or its code is out of range");
   } else if (reply->code == ReplyCode::kOk && !decoded.chosen) {
     reply = absl::InvalidArgumentError("the reply has no result that this version knows");
@@ -86,43 +81,35 @@ absl::StatusOr<Reply> DecodeReply(absl::string_view bytes) {
 
 absl::StatusOr<SessionEvent> DecodeEvent(absl::string_view bytes) {
   absl::StatusOr<SessionEvent> event(absl::in_place);
-  const wire::Decoded decoded = wire::Decode(bytes, *event);
+  const codec::Decoded decoded = codec::Decode(bytes, *event);
   if (!decoded.whole || !decoded.chosen) {
     event = absl::InvalidArgumentError("these bytes are no event that this version knows");
   }
   return event;
 }
 
-std::string EncodePayload(absl::Span<const absl::string_view> commands) {
-  std::size_t size = 0;
-  for (const absl::string_view command : commands) size += command.size() + 10;
-  wire::Writer writer;
-  writer.Reserve(size);
-  for (const absl::string_view command : commands) {
-    writer.Varint(kPayloadCommandTag);
-    writer.Varint(command.size());
-    writer.Bytes(command);
-  }
-  return writer.Take();
+void AppendToPayload(absl::string_view command, std::string* payload) {
+  codec::AppendField(kPayloadCommand, command, payload);
 }
 
-absl::StatusOr<std::vector<Command>> DecodePayload(absl::string_view bytes, std::uint32_t newest) {
-  std::size_t count = 0;
-  const bool whole = ForEachCommand(bytes, [&count](absl::string_view) { return ++count > 0; });
-  if (!whole) return absl::InvalidArgumentError("the entry's payload is malformed");
-  std::vector<Command> commands;
-  commands.reserve(count);
-  absl::Status status;
-  ForEachCommand(bytes, [&](absl::string_view command) {
-    status = Decode("command", command, newest, commands.emplace_back());
-    if (status.ok() && !IsWrite(commands.back().operation)) {
+absl::Status ForEachCommand(absl::string_view payload, std::uint32_t newest,
+                            absl::FunctionRef<void(const Command&)> visit) {
+  Command command;
+  codec::Input input(payload);
+  for (std::size_t number = 1; !input.empty(); ++number) {
+    if (input.NextTag() != codec::Tag(kPayloadCommand, codec::kBytes)) input.Fail();
+    const absl::string_view bytes = input.Bytes();
+    if (input.malformed()) return absl::InvalidArgumentError("the entry's payload is malformed");
+    absl::Status status = Decode("command", bytes, newest, command);
+    if (status.ok() && !IsWrite(command.operation)) {
       status = absl::InvalidArgumentError("a read stands in the log");
     }
-    return status.ok();
-  });
-  if (status.ok()) return commands;
-  return absl::Status(status.code(), absl::StrCat("command ", commands.size(), " of ", count,
-                                                  " in the entry: ", status.message()));
+    if (!status.ok()) {
+      return {status.code(), absl::StrCat("command ", number, " in the entry: ", status.message())};
+    }
+    visit(command);
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Genesis> DecodeGenesis(absl::string_view bytes, std::uint32_t newest) {

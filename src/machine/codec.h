@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "absl/types/span.h"
 #include "machine/machine.h"
 #include "tenure/command.h"
 
@@ -25,6 +25,9 @@ std::string EncodeCommand(const Command& command);
 absl::StatusOr<Command> DecodeCommand(absl::string_view bytes,
                                       std::uint32_t newest = kNewestMachineVersion);
 
+// The same into a command that may have been used before, which saves allocations.
+absl::Status DecodeCommand(absl::string_view bytes, std::uint32_t newest, Command* command);
+
 std::string EncodeReply(const Reply& reply);
 absl::StatusOr<Reply> DecodeReply(absl::string_view bytes);
 
@@ -32,9 +35,10 @@ std::string EncodeEvent(const SessionEvent& event);
 absl::StatusOr<SessionEvent> DecodeEvent(absl::string_view bytes);
 
 // The payload of an entry of commands: the commands' own bytes, one after another.
-std::string EncodePayload(absl::Span<const absl::string_view> commands);
-absl::StatusOr<std::vector<Command>> DecodePayload(absl::string_view bytes,
-                                                   std::uint32_t newest = kNewestMachineVersion);
+void AppendToPayload(absl::string_view command, std::string* payload);
+// Decodes and visits one command after the other. Stops at the first error.
+absl::Status ForEachCommand(absl::string_view payload, std::uint32_t newest,
+                            absl::FunctionRef<void(const Command&)> visit);
 
 std::string EncodeGenesis(const Genesis& genesis);
 absl::StatusOr<Genesis> DecodeGenesis(absl::string_view bytes,

@@ -85,7 +85,7 @@ struct Core {
   Quotas quotas;
 
   // Of the entry being applied.
-  std::vector<SessionEvent>* events = nullptr;
+  std::vector<SessionEvent> events;
   std::uint64_t budget = 0;  // steps of clean-up that this entry may still take
 
   // Copy on first write. Whatever a snapshot keeps has an `epoch`: that of the snapshot that has it

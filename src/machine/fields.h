@@ -1,9 +1,5 @@
-// The fields of each command, reply and event: the one place that lists them. What treats all
-// fields alike, such as the codec (src/machine/wire.h), is written on top of it.
-//
-// A field's number is its place in the list, from 1: names, numbers and types are those of
-// src/proto/tenure/v1/command.proto, whose rules of change hold here. So a new field comes last,
-// and one that is given up leaves `Gone()` behind.
+// The fields of each command, reply, event and stored record: the one place that lists them.
+// src/codec/fields.h has the rules of these lists, and src/proto/tenure/v1 their messages.
 #ifndef TENURE_MACHINE_FIELDS_H_
 #define TENURE_MACHINE_FIELDS_H_
 
@@ -16,69 +12,17 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "codec/fields.h"
 #include "machine/core.h"
 #include "machine/lock.h"
 #include "machine/machine.h"
 #include "machine/sessions.h"
 #include "tenure/command.h"
 
-namespace tenure::machine {
-
 // ---- Fields that are not written as their types say
 
-// Each says what it is on the wire (wire.h): Put() writes it; Clear() makes it what it is where
-// the bytes do not have it, whatever a new struct says; Take() reads it.
-struct Gone {
-  void Put(auto& /*out*/, int /*number*/) const {}
-  void Clear() {}
-  void Take(auto& /*in*/, int /*number*/) {}
-};
-// Eight bytes, for random numbers.
-template <typename T>
-struct Fixed {
-  explicit Fixed(T& field) : value(field) {}
-  void Put(auto& out, int number) const { out.PutFixed(number, value); }
-  void Clear() { value = 0; }
-  void Take(auto& in, int number) {
-    in.TakeFixed(number, [this](std::uint64_t read) { value = read; });
-  }
-  T& value;
-};
-// 1 is left out, instead of 0.
-template <typename T>
-struct OneByDefault {
-  explicit OneByDefault(T& field) : value(field) {}
-  void Put(auto& out, int number) const { out.Put(number, value == 1 ? 0 : value); }
-  void Clear() { value = 1; }
-  void Take(auto& in, int number) {
-    in.TakeVarint(number, [this](std::uint64_t read) { value = read == 0 ? 1 : read; });
-  }
-  T& value;
-};
-// A field that older writers do not have. It is always written; where it is missing, the new
-// struct's value stays.
-template <typename T>
-struct Later {
-  explicit Later(T& field) : value(field) {}
-  void Put(auto& out, int number) const {
-    out.PutVarint(number, static_cast<std::uint64_t>(value));
-  }
-  void Clear() {}
-  void Take(auto& in, int number) { in.Take(number, value); }
-  T& value;
-};
-// What a command chooses. Greater values than `max` are of a later version.
-template <typename T>
-struct Choice {
-  Choice(T& field, std::remove_const_t<T> greatest) : value(field), max(greatest) {}
-  void Put(auto& out, int number) const { out.Put(number, value); }
-  void Clear() { value = T{}; }
-  void Take(auto& in, int number) {
-    in.TakeVarint(number, [&](std::uint64_t read) { value = in.Chosen(read, max); });
-  }
-  T& value;
-  std::remove_const_t<T> max;
-};
+namespace tenure::codec {
+
 // A record that is left out while its revision is 0.
 template <typename T>
 struct IfRecorded {
@@ -89,24 +33,6 @@ struct IfRecorded {
   void Clear() { value = {}; }
   void Take(auto& in, int number) { in.Take(number, value); }
   T& value;
-};
-// A record that is behind a pointer, and is left out while there is none.
-template <typename R>  // its `at` is the std::unique_ptr
-struct IfThere {
-  explicit IfThere(R of) : record(of) {}
-  void Put(auto& out, int number) const {
-    if (record.at != nullptr) out.Put(number, record);
-  }
-  void Clear() { record.at = nullptr; }
-  void Take(auto& in, int number) {
-    using T = typename std::remove_reference_t<decltype(record.at)>::element_type;
-    in.TakeRecord(number, record, [this] {
-      const bool made = record.at == nullptr;
-      if (made) record.at = std::make_unique<T>();
-      return made;
-    });
-  }
-  R record;
 };
 // Ranges of seats: of each the first, and how many.
 template <typename T>
@@ -163,34 +89,12 @@ struct Modes {
   T& value;
 };
 
-// The list of a record. kNumber is that of the record itself, where it is one of several
-// alternatives.
-template <int kNumberOrZero, typename List>
-struct Record {
-  static constexpr int kNumber = kNumberOrZero;
-  List list;
-};
-template <int kNumber = 0, typename List>
-constexpr Record<kNumber, List> Lists(List list) {
-  return {list};
-}
+}  // namespace tenure::codec
 
-template <typename T>
-inline constexpr int kFields = 0;  // not a record
+namespace tenure::machine {
 
-// Calls `visit` once, with all fields of `record`.
-template <typename R, typename Visit>
-void WithFields(R& record, Visit&& visit) {
-  kFields<std::remove_const_t<R>>.list(record, visit);
-}
-
-// Lists the fields of `record`, which is `r` there. `number`: see Record.
-#define TENURE_FIELDS(record, number, ...)                                                 \
-  template <>                                                                              \
-  inline constexpr auto kFields<record> = /* NOLINT(bugprone-macro-parentheses): a type */ \
-      Lists<number>([]([[maybe_unused]] auto& r, auto&& v) { v(__VA_ARGS__); })
-
-// ---- Commands
+using codec::kFields;
+using codec::WithFields;
 
 // What a client must be allowed to do with the names that a command concerns (docs/security.md).
 enum class Role : std::uint8_t { kObserve, kUse, kBreak, kOperate };
@@ -199,17 +103,96 @@ enum class Role : std::uint8_t { kObserve, kUse, kBreak, kOperate };
 template <typename T>
 struct CommandTraits;
 
-// Lists a command's fields, and says which role it needs.
-#define TENURE_COMMAND(record, number, role, ...)                                 \
-  template <>                                                                     \
-  struct CommandTraits<record> { /* NOLINT(bugprone-macro-parentheses): a type */ \
-    static constexpr char kName[] = #record;                                      \
-    static constexpr Role kRole = Role::role;                                     \
-  };                                                                              \
-  TENURE_FIELDS(record, number __VA_OPT__(, ) __VA_ARGS__)
-
 // Numbers from here on are of what only reads, or is not the machine's. It never enters a log.
 inline constexpr int kReadsFrom = 64;
+
+// The payload of an entry that raises the version.
+struct VersionRaise {
+  std::uint32_t machine_version = 0;
+};
+
+// What a snapshot has of each thing that the machine keeps: numbers and types are those of
+// src/proto/tenure/v1/snapshot.proto. Where one thing points to another, the snapshot has the
+// other's id or name.
+
+// A snapshot is a list of records, each with its length, and each of one kind.
+inline constexpr char kRecordTag = 1 << 3 | 2;
+
+struct StoredHeader {
+  Core& core;
+  std::uint64_t state_hash = 0;
+};
+
+struct StoredSession {
+  SessionState& state;
+  Sequence window_floor = 0;
+};
+
+// Slots of the window of the session before it, in the order of their sequences.
+struct StoredWindow {
+  struct Slot {
+    Sequence sequence = 0;
+    std::string reply;  // empty: acknowledged
+  };
+  SessionId session = 0;
+  std::vector<Slot> slots;
+};
+
+inline constexpr int kStoredEvent = 4;  // a SessionEvent that its session has not acknowledged
+
+struct StoredKey {
+  std::unique_ptr<KeyRecord>& at;
+  std::string& with;
+};
+
+struct StoredHistory {
+  std::unique_ptr<History>& at;
+  std::string& with;
+};
+
+struct StoredShares {
+  std::unique_ptr<Shares>& at;
+  Claim& held;
+};
+
+struct StoredLock {
+  Lock& lock;
+  SessionId holder = 0;           // exclusively; 0: nobody
+  mutable std::string with = {};  // of a key: the lock that is held with its attempt; empty: none
+};
+
+struct StoredWantedKey {
+  std::unique_ptr<WantedKey>& at;
+};
+
+// A wait, or a share of a lock.
+struct StoredWait {
+  Wait& wait;
+  SessionId session = 0;
+  ObjectKind kind = ObjectKind::kLock;  // the lock's
+  std::string lock = {};
+  std::uint32_t parts = 0;  // how many wait to be granted with it; 0: it is none of several
+};
+
+struct StoredTrailer {
+  std::uint64_t records = 0;  // before this one
+  std::uint64_t hash = 0;     // over their bytes
+};
+
+}  // namespace tenure::machine
+
+namespace tenure {
+
+// ---- Commands
+
+// Lists a command's fields, and says which role it needs.
+#define TENURE_COMMAND(record, number, role, ...)                                          \
+  template <>                                                                              \
+  struct machine::CommandTraits<record> { /* NOLINT(bugprone-macro-parentheses): a type */ \
+    static constexpr char kName[] = #record;                                               \
+    static constexpr Role kRole = Role::role;                                              \
+  };                                                                                       \
+  TENURE_FIELDS(record, number __VA_OPT__(, ) __VA_ARGS__)
 
 TENURE_COMMAND(OpenSession, 16, kObserve, r.ttl_ns, r.label, r.client);
 TENURE_COMMAND(RenewSession, 17, kObserve, r.attempt);
@@ -325,118 +308,49 @@ TENURE_FIELDS(SessionEvent, 0, r.session, r.revision, r.body);
 
 // ---- Payloads of entries
 
-struct VersionRaise {
-  std::uint32_t machine_version = 0;
-};
-TENURE_FIELDS(VersionRaise, 0, r.machine_version);
-
-TENURE_FIELDS(Limits, 0, r.ttl_min_ns, r.ttl_max_ns, r.sessions_max, r.locks_max,
+TENURE_FIELDS(machine::VersionRaise, 0, r.machine_version);
+TENURE_FIELDS(machine::Limits, 0, r.ttl_min_ns, r.ttl_max_ns, r.sessions_max, r.locks_max,
               r.waiters_per_lock_max, r.waits_per_session_max, r.locks_per_session_max, r.window,
               r.name_bytes_max, r.value_bytes_max, r.label_bytes_max, r.cleanup_per_entry,
               Later(r.elections_max), Later(r.observers_per_name_max), Later(r.changes_kept),
               Later(r.keys_max), Later(r.key_bytes_max), Later(r.response_bytes_max),
               Later(r.retention_max_ns), Later(r.permits_max), Later(r.locks_at_once_max));
-TENURE_FIELDS(Genesis, 0, r.machine_version, r.first_revision, r.grants_from_ns, r.limits);
+TENURE_FIELDS(machine::Genesis, 0, r.machine_version, r.first_revision, r.grants_from_ns, r.limits);
 
 // ---- Snapshots
 
-// What a snapshot has of each thing that the machine keeps: numbers and types are those of
-// src/proto/tenure/v1/snapshot.proto. Where one thing points to another, the snapshot has the
-// other's id or name.
-
-// A snapshot is a list of records, each with its length, and each of one kind.
-inline constexpr char kRecordTag = 1 << 3 | 2;
-
-struct StoredHeader {
-  Core& core;
-  std::uint64_t state_hash = 0;
-};
-TENURE_FIELDS(StoredHeader, 1, r.core.version, r.core.limits, r.core.now_ns, r.core.grants_from_ns,
-              r.core.revision, Fixed(r.state_hash), r.core.last_pending, r.core.last_idle,
-              r.core.forgotten_through, r.core.last_untold, r.core.seat, r.core.quotas.all);
-
-struct StoredSession {
-  SessionState& state;
-  Sequence window_floor = 0;
-};
-TENURE_FIELDS(StoredSession, 2, r.state.id, Fixed(r.state.key.high), Fixed(r.state.key.low),
-              r.state.ttl_ns, r.state.due_ns, r.state.timer_ns, r.state.label, r.state.ended,
-              Choice(r.state.end, SessionEnd::kClosed), r.state.buried, r.window_floor,
-              r.state.client);
-
-// Slots of the window of the session before it, in the order of their sequences.
-struct StoredWindow {
-  struct Slot {
-    Sequence sequence = 0;
-    std::string reply;  // empty: acknowledged
-  };
-  SessionId session = 0;
-  std::vector<Slot> slots;
-};
-TENURE_FIELDS(StoredWindow::Slot, 0, r.sequence, r.reply);
-TENURE_FIELDS(StoredWindow, 3, r.session, r.slots);
-
-inline constexpr int kStoredEvent = 4;  // a SessionEvent that its session has not acknowledged
-
-struct StoredKey {
-  std::unique_ptr<KeyRecord>& at;
-  std::string& with;
-};
-TENURE_FIELDS(StoredKey, 0, r.at->fingerprint, r.at->point, r.at->response, r.at->done,
+TENURE_FIELDS(machine::StoredHeader, 1, r.core.version, r.core.limits, r.core.now_ns,
+              r.core.grants_from_ns, r.core.revision, Fixed(r.state_hash), r.core.last_pending,
+              r.core.last_idle, r.core.forgotten_through, r.core.last_untold, r.core.seat,
+              r.core.quotas.all);
+TENURE_FIELDS(machine::StoredSession, 2, r.state.id, Fixed(r.state.key.high),
+              Fixed(r.state.key.low), r.state.ttl_ns, r.state.due_ns, r.state.timer_ns,
+              r.state.label, r.state.ended, Choice(r.state.end, SessionEnd::kClosed),
+              r.state.buried, r.window_floor, r.state.client);
+TENURE_FIELDS(machine::StoredWindow::Slot, 0, r.sequence, r.reply);
+TENURE_FIELDS(machine::StoredWindow, 3, r.session, r.slots);
+TENURE_FIELDS(machine::StoredKey, 0, r.at->fingerprint, r.at->point, r.at->response, r.at->done,
               r.at->failed, r.at->retention_ns, r.at->attempt_ns, r.at->deadline_ns, r.at->overdue,
               r.at->expires_ns, r.at->expiry, r.at->attempts, r.with);
-
-struct StoredHistory {
-  std::unique_ptr<History>& at;
-  std::string& with;
-};
-TENURE_FIELDS(StoredHistory, 0, r.at->changes, r.at->dropped_through, r.at->idle, r.at->untold,
-              IfThere(StoredKey{r.at->key, r.with}));
-
-struct StoredShares {
-  std::unique_ptr<Shares>& at;
-  Claim& held;
-};
-TENURE_FIELDS(StoredShares, 0, r.at->total, r.at->first, r.held.delay_ns, r.at->delayed_until_ns,
-              r.at->delay, r.held.owner, r.at->more_holds);
-
-struct StoredLock {
-  Lock& lock;
-  SessionId holder = 0;           // exclusively; 0: nobody
-  mutable std::string with = {};  // of a key: the lock that is held with its attempt; empty: none
-};
-TENURE_FIELDS(StoredLock, 5, r.lock.name, r.lock.held.value, r.holder, r.lock.held.token,
+TENURE_FIELDS(machine::StoredHistory, 0, r.at->changes, r.at->dropped_through, r.at->idle,
+              r.at->untold, IfThere(machine::StoredKey{r.at->key, r.with}));
+TENURE_FIELDS(machine::StoredShares, 0, r.at->total, r.at->first, r.held.delay_ns,
+              r.at->delayed_until_ns, r.at->delay, r.held.owner, r.at->more_holds);
+TENURE_FIELDS(machine::StoredLock, 5, r.lock.name, r.lock.held.value, r.holder, r.lock.held.token,
               r.lock.held.acquire, r.lock.held.granted_ns, r.lock.pending,
               Choice(r.lock.kind, ObjectKind::kOperation),
-              IfThere(StoredHistory{r.lock.history, r.with}),
-              IfThere(StoredShares{r.lock.shares, r.lock.held}), r.lock.held.part);
+              IfThere(machine::StoredHistory{r.lock.history, r.with}),
+              IfThere(machine::StoredShares{r.lock.shares, r.lock.held}), r.lock.held.part);
+TENURE_FIELDS(machine::StoredWantedKey, 0, r.at->name, r.at->fingerprint, r.at->retention_ns);
+TENURE_FIELDS(machine::StoredWait, 6, r.session, r.wait.acquire, r.lock, r.wait.id,
+              r.wait.queued_ns, r.wait.deadline_ns, r.wait.value,
+              Choice(r.kind, ObjectKind::kOperation), r.wait.priority, r.wait.observes,
+              r.wait.after, r.wait.attempt_ns, Choice(r.wait.mode, LockMode::kPermits),
+              r.wait.permits, r.wait.delay_ns, r.wait.owner, r.wait.token, r.wait.granted_ns,
+              Gone(), r.wait.part, r.parts, IfThere(machine::StoredWantedKey{r.wait.key}),
+              Ranges(r.wait.seats));
+TENURE_FIELDS(machine::StoredTrailer, 15, r.records, Fixed(r.hash));
 
-struct StoredWantedKey {
-  std::unique_ptr<WantedKey>& at;
-};
-TENURE_FIELDS(StoredWantedKey, 0, r.at->name, r.at->fingerprint, r.at->retention_ns);
-
-// A wait, or a share of a lock.
-struct StoredWait {
-  Wait& wait;
-  SessionId session = 0;
-  ObjectKind kind = ObjectKind::kLock;  // the lock's
-  std::string lock = {};
-  std::uint32_t parts = 0;  // how many wait to be granted with it; 0: it is none of several
-};
-TENURE_FIELDS(StoredWait, 6, r.session, r.wait.acquire, r.lock, r.wait.id, r.wait.queued_ns,
-              r.wait.deadline_ns, r.wait.value, Choice(r.kind, ObjectKind::kOperation),
-              r.wait.priority, r.wait.observes, r.wait.after, r.wait.attempt_ns,
-              Choice(r.wait.mode, LockMode::kPermits), r.wait.permits, r.wait.delay_ns,
-              r.wait.owner, r.wait.token, r.wait.granted_ns, Gone(), r.wait.part, r.parts,
-              IfThere(StoredWantedKey{r.wait.key}), Ranges(r.wait.seats));
-
-struct StoredTrailer {
-  std::uint64_t records = 0;  // before this one
-  std::uint64_t hash = 0;     // over their bytes
-};
-TENURE_FIELDS(StoredTrailer, 15, r.records, Fixed(r.hash));
-
-}  // namespace tenure::machine
+}  // namespace tenure
 
 #endif  // TENURE_MACHINE_FIELDS_H_

@@ -22,8 +22,6 @@ class Machine::Impl {
   }
 
   void PassTime(std::int64_t stamp_ns);
-  // The last of an entry; `applied` is what it yields.
-  void FinishEntry(const Applied& applied);
   void Run(const Command& command, Reply& reply);
   // What is used of the quotas, from nothing. Takes time for all that the machine has.
   void CountUse();

@@ -34,8 +34,7 @@ void LockCommand::Acquire(ObjectKind kind, const AcquireLock& asked, std::uint32
   if (!Check(asked.name, asked.value)) return;
   if (asked.wait_ns < 0) return Refuse(ReplyCode::kInvalid, "a wait must not be negative");
   const LockTable::Name name{kind, asked.name};
-  const LockTable::Place place = table_.Look(name);
-  Lock* lock = table_.At(place, name);
+  Lock* lock = table_.Find(name);
   std::uint64_t steps = kStepsPerCommand;
   if (lock != nullptr) {
     locks_.GrantNext(*lock, steps);
@@ -64,7 +63,7 @@ void LockCommand::Acquire(ObjectKind kind, const AcquireLock& asked, std::uint32
       return;
     }
   }
-  if (lock == nullptr) lock = table_.Create(name, place);
+  if (lock == nullptr) lock = table_.Create(name);
   locks_.SetTotal(*lock, asked.total);
   if (!free) {
     LockQueued& queued = reads_.DescribeObstacle<LockQueued>(lock, reply_);
@@ -122,8 +121,7 @@ void LockCommand::Run(const Resign& resign) {
 }
 
 void LockCommand::GiveBack(const LockTable::Name& name, Revision token) {
-  const LockTable::Place place = table_.Look(name);
-  Lock* const lock = table_.At(place, name);
+  Lock* const lock = table_.Find(name);
   // The token names the grant: a repeat cannot end a later one.
   Claim* const hold = lock == nullptr ? nullptr : lock->FindHold(token);
   if (hold == nullptr || hold->session != &session_) return RefuseNotHeld(name, token);
@@ -137,7 +135,7 @@ void LockCommand::GiveBack(const LockTable::Name& name, Revision token) {
   locks_.End(*hold, ChangeKind::kReleased);
   std::uint64_t steps = kStepsPerCommand;
   locks_.GrantNext(*lock, steps);
-  if (lock->idle()) table_.Retire(place);
+  table_.RetireIfIdle(lock);
   reply_.result = LockReleased{};
 }
 

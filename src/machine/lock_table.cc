@@ -10,6 +10,8 @@ namespace {
 
 // How many idle ones are kept for their histories. Part of the rules of machine version 1.
 constexpr std::size_t kIdleMax = 1024;
+// So many locks are sorted in one step at most, and so many unused ones are kept for reuse.
+constexpr std::size_t kRecentMax = 2048;
 
 }  // namespace
 
@@ -79,7 +81,21 @@ void Lock::StartHistory(Revision dropped_through) {
 
 // ---- All of them
 
-Lock* LockTable::Create(const Name& name, Place place) {
+Lock* LockTable::Find(const Name& name) const {
+  if (const auto it = recent_.find(name); it != recent_.end()) return it->get();
+  if (sorted_.empty()) return nullptr;
+  const auto it = sorted_.find(name);
+  return it == sorted_.end() ? nullptr : it->get();
+}
+
+void LockTable::Sort() const {
+  for (auto it = recent_.empty() ? recent_.end() : recent_.begin(); it != recent_.end();) {
+    Require(sorted_.insert(std::move(recent_.extract(it++).value())).second, "a name has one lock");
+  }
+}
+
+Lock* LockTable::Create(const Name& name) {
+  if (recent_.size() == kRecentMax) Sort();
   std::unique_ptr<Lock> lock;
   if (spare_.empty()) {
     lock = std::make_unique<Lock>();
@@ -93,7 +109,7 @@ Lock* LockTable::Create(const Name& name, Place place) {
   ++counts_[static_cast<std::size_t>(name.kind)];
   // What was forgotten of an election may have been changes of this one.
   if (name.kind != ObjectKind::kLock) lock->StartHistory(core_->forgotten_through);
-  return locks_.insert(place, std::move(lock))->get();
+  return recent_.insert(std::move(lock)).first->get();
 }
 
 void LockTable::Use(Lock& lock) {
@@ -104,14 +120,13 @@ void LockTable::Use(Lock& lock) {
   ++counts_[static_cast<std::size_t>(lock.kind)];
 }
 
-void LockTable::Retire(Place place) {
-  Lock& lock = **place;
+void LockTable::Retire(Lock& lock) {
   if (!lock.counted()) return;
   std::uint64_t& count = counts_[static_cast<std::size_t>(lock.kind)];
   Require(count > 0, "what there is of each kind is counted");
   --count;
   if (lock.history == nullptr || lock.kind == ObjectKind::kOperation) {
-    Erase(place);
+    Erase(lock);
   } else {
     Rest(lock);
   }
@@ -122,27 +137,26 @@ void LockTable::Rest(Lock& lock) {
   lock.history->idle = ++core_->last_idle;
   idle_.emplace(lock.history->idle, &lock);
   if (idle_.size() <= kIdleMax) return;
-  const Lock& oldest = *idle_.begin()->second;
+  Lock& oldest = *idle_.begin()->second;
   idle_.erase(idle_.begin());
   core_->forgotten_through = std::max(core_->forgotten_through, oldest.history->last_change());
-  Erase(locks_.find(Name{oldest.kind, oldest.name}));
+  Erase(oldest);
 }
 
-void LockTable::Erase(Place place) {
-  constexpr std::size_t kSpareMax = 64;
+void LockTable::Erase(Lock& lock) {
   constexpr std::size_t kSpareValueMax = 256;
-  Lock& lock = **place;
   core_->Touch(lock);
-  if (lock.history == nullptr && lock.shares == nullptr && spare_.size() < kSpareMax &&
+  const Name name{lock.kind, lock.name};
+  auto recent = recent_.extract(name);
+  std::unique_ptr<Lock> erased = std::move(recent ? recent.value() : sorted_.extract(name).value());
+  if (lock.history == nullptr && lock.shares == nullptr && spare_.size() < kRecentMax &&
       lock.held.value.capacity() <= kSpareValueMax) {
-    spare_.push_back(std::move(locks_.extract(place).value()));
-  } else {
-    locks_.erase(place);
+    spare_.push_back(std::move(erased));
   }
 }
 
 Lock* LockTable::Restore(std::unique_ptr<Lock> lock) {
-  const auto [it, added] = locks_.insert(std::move(lock));
+  const auto [it, added] = sorted_.insert(std::move(lock));
   if (!added) return nullptr;
   Lock* const restored = it->get();
   if (restored->counted()) {

@@ -28,7 +28,7 @@ void Add(const std::integral auto& limit, StateHash& hash) {
   hash.Add(static_cast<std::uint64_t>(limit));
 }
 template <typename T>
-void Add(const Later<T>& limit, StateHash& hash) {
+void Add(const codec::Later<T>& limit, StateHash& hash) {
   Add(limit.value, hash);
 }
 
@@ -56,11 +56,6 @@ void Machine::Impl::CleanUp() {
     if (core.budget > 0) --core.budget;
     sessions.BuryFirstDead();
   }
-}
-
-void Machine::Impl::FinishEntry(const Applied& applied) {
-  for (const SessionEvent& event : applied.events) AddEvent(event, core.hash);
-  core.events = nullptr;
 }
 
 // ---- Commands
@@ -337,15 +332,11 @@ absl::StatusOr<Applied> Machine::BeginAnew(const Genesis& genesis, std::int64_t 
         stamp_ns, SaturatingAdd(genesis.grants_from_ns, SaturatingAdd(longer, longer)));
     core.hash.AddSigned(core.grants_from_ns);
   }
-  Applied applied;
-  core.events = &applied.events;
   impl_->sessions.EndAll();
   // The last entries of this log may never have been committed by the earlier cluster, which may
   // have granted the same to others.
   if (seats) impl_->sessions.ForgetReplies();
-  impl_->PassTime(stamp_ns);
-  impl_->FinishEntry(applied);
-  return applied;
+  return Apply(stamp_ns, {});
 }
 
 void Machine::RaiseVersion(std::uint32_t version) {
@@ -355,13 +346,25 @@ void Machine::RaiseVersion(std::uint32_t version) {
   core.hash.Add(version);
 }
 
+void Machine::BeginEntry(std::int64_t stamp_ns) { impl_->PassTime(stamp_ns); }
+
+Reply Machine::Run(const Command& command) {
+  Reply reply;
+  impl_->Run(command, reply);
+  return reply;
+}
+
+std::vector<SessionEvent> Machine::EndEntry() {
+  for (const SessionEvent& event : impl_->core.events) AddEvent(event, impl_->core.hash);
+  return std::exchange(impl_->core.events, {});
+}
+
 Applied Machine::Apply(std::int64_t stamp_ns, absl::Span<const Command> commands) {
   Applied applied;
   applied.replies.reserve(commands.size());
-  impl_->core.events = &applied.events;
-  impl_->PassTime(stamp_ns);
-  for (const Command& command : commands) impl_->Run(command, applied.replies.emplace_back());
-  impl_->FinishEntry(applied);
+  BeginEntry(stamp_ns);
+  for (const Command& command : commands) applied.replies.push_back(Run(command));
+  applied.events = EndEntry();
   return applied;
 }
 

@@ -98,6 +98,11 @@ class Machine {
   // commands. `stamp_ns` must not be below the last one. Also for entries without commands
   // (no-ops): time runs.
   Applied Apply(std::int64_t stamp_ns, absl::Span<const Command> commands);
+  // The same in steps, so that no list of commands or replies is needed. Call nothing else between
+  // BeginEntry() and EndEntry(), which returns the entry's events.
+  void BeginEntry(std::int64_t stamp_ns);
+  Reply Run(const Command& command);
+  std::vector<SessionEvent> EndEntry();
 
   // A read of the machine as it stands; see IsWrite(). GetStatus is not the machine's. `now_ns`:
   // the present time, which tells how long things have lasted, if it is later than the last stamp.

@@ -93,7 +93,7 @@ void Sessions::AcknowledgeEvents(Session& session, Revision through) {
 }
 
 void Sessions::Tell(Session& session, SessionEvent event) {
-  core_->events->push_back(event);
+  core_->events.push_back(event);
   session.changes_bytes += ChangeBytes(event);
   const Revision revision = event.revision;
   session.events.try_emplace(session.events.end(), revision,
@@ -110,7 +110,7 @@ void Sessions::End(Session& session, SessionEnd reason) {
   core_->hash.Add(session.id);
   session.ended = core_->Raise();
   dead_.emplace(session.ended, &session);
-  core_->events->push_back({session.id, session.ended, SessionEndedEvent{reason}});
+  core_->events.push_back({session.id, session.ended, SessionEndedEvent{reason}});
 }
 
 void Sessions::EndDue() {

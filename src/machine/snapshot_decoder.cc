@@ -5,11 +5,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "codec/decoder.h"
 #include "machine/codec.h"
+#include "machine/fields.h"
 #include "machine/impl.h"
 #include "machine/snapshot.h"
 #include "machine/state_hash.h"
-#include "machine/wire.h"
 
 namespace tenure::machine {
 namespace {
@@ -108,11 +109,11 @@ class SnapshotDecoder::Impl {
         {kFields<StoredWait>.kNumber, &Impl::TakeWait},
         {kFields<StoredTrailer>.kNumber, &Impl::TakeTrailer},
     };
-    wire::Input input(bytes);
+    codec::Input input(bytes);
     const std::uint32_t tag = input.NextTag();
     const auto* const taker = std::find_if(
         std::begin(kTakers), std::end(kTakers),
-        [tag](const auto& each) { return tag == wire::Tag(each.first, wire::kBytes); });
+        [tag](const auto& each) { return tag == codec::Tag(each.first, codec::kBytes); });
     const bool known = taker != std::end(kTakers);
     if (tag != 0 && !known) input.Skip(tag);
     const absl::string_view content = known ? input.Bytes() : "";
@@ -130,7 +131,7 @@ class SnapshotDecoder::Impl {
   // Reads the whole of `bytes` into `record`.
   template <typename R>
   static absl::Status Read(absl::string_view bytes, R& record) {
-    const wire::Decoded decoded = wire::Decode(bytes, record);
+    const codec::Decoded decoded = codec::Decode(bytes, record);
     if (!decoded.whole) return Damaged("a record is malformed");
     return decoded.unknown ? UnknownField() : absl::OkStatus();
   }

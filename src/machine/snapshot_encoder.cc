@@ -5,11 +5,12 @@
 #include <utility>
 #include <variant>
 
+#include "codec/encoder.h"
 #include "machine/codec.h"
+#include "machine/fields.h"
 #include "machine/impl.h"
 #include "machine/snapshot.h"
 #include "machine/state_hash.h"
-#include "machine/wire.h"
 
 namespace tenure::machine {
 namespace {
@@ -23,7 +24,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     Core& core = machine_->core;
     core.frozen = this;
     ++core.epoch;
-    Append(wire::EncodeAlternative(StoredHeader{core, core.hash.value()}));
+    Append(codec::EncodeAlternative(StoredHeader{core, core.hash.value()}));
   }
   ~Walk() override { Detach(); }
 
@@ -72,7 +73,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     if (machine_ != nullptr && (StepSession() || StepLock())) return;
     Detach();  // all that is left was saved
     if (!saved_.empty()) return TakeSaved();
-    Append(wire::EncodeAlternative(StoredTrailer{records_, hash_.value()}));
+    Append(codec::EncodeAlternative(StoredTrailer{records_, hash_.value()}));
     done_ = true;
   }
 
@@ -154,7 +155,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     }
   }
   void Begin(SessionState state) {
-    Append(wire::EncodeAlternative(StoredSession{state, state.window.floor()}));
+    Append(codec::EncodeAlternative(StoredSession{state, state.window.floor()}));
     writing_ = std::move(state);
     slot_ = 0;
   }
@@ -170,28 +171,24 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
       window.slots.push_back({slot_, reply == nullptr ? "" : EncodeReply(*reply)});
       bytes += window.slots.back().reply.size() + 16;
     }
-    if (bytes > 0) Append(wire::EncodeAlternative(window));
+    if (bytes > 0) Append(codec::EncodeAlternative(window));
   }
 
   static std::string Encode(const KeptEvent& event) {
-    return wire::EncodeAlternative(event.event, kStoredEvent);
+    return codec::EncodeAlternative(event.event, kStoredEvent);
   }
   static std::string Encode(Lock& lock) {
     StoredLock stored{lock, lock.held.session == nullptr ? 0 : lock.held.session->id};
     if (lock.key() != nullptr && lock.key()->with != nullptr) stored.with = lock.key()->with->name;
-    return wire::EncodeAlternative(stored);
+    return codec::EncodeAlternative(stored);
   }
   static std::string Encode(Wait& wait) {
-    return wire::EncodeAlternative(
+    return codec::EncodeAlternative(
         StoredWait{wait, wait.session->id, wait.lock->kind, wait.lock->name,
                    wait.set == nullptr ? 0 : static_cast<std::uint32_t>(wait.set->size())});
   }
   void Append(absl::string_view record) {
-    wire::Writer head;
-    head.Varint(kRecordTag);
-    head.Varint(record.size());
-    buffer_ += head.Take();
-    buffer_.append(record.data(), record.size());
+    codec::AppendField(kRecordTag >> 3, record, &buffer_);
     hash_.AddBytes(record);
     ++records_;
   }

@@ -33,6 +33,7 @@
 #include "member/node.h"
 #include "member/rates.h"
 #include "member/recovery.h"
+#include "member/request_queue.h"
 #include "member/responder.h"
 #include "member/restart_check.h"
 #include "member/snapshots.h"
@@ -94,7 +95,11 @@ class Actor final : public Node, public TransportSink, private Host, private Por
     Index index = 0;
     Term term = 0;
     std::vector<RequestRef> asked;
-    std::vector<Command> commands;  // as decoded when they were admitted
+  };
+  // An entry that this turn will propose.
+  struct NewEntry {
+    std::string payload;
+    std::vector<RequestRef> asked;
   };
   struct PendingRead {
     RequestRef asked;
@@ -103,10 +108,6 @@ class Actor final : public Node, public TransportSink, private Host, private Por
     SessionId session = 0;  // of `listen`
     Revision after = 0;
     InstanceKey key;
-  };
-  struct Arrived {
-    RequesterRef requester;
-    ClientRequest request;
   };
 
   // ---- For its parts
@@ -170,8 +171,9 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   // Whether an entry without commands has to carry that time.
   bool EntryIsDue(std::int64_t stamp_ns) const;
   void ProposeTurn();
-  void ProposeEntry(std::int64_t stamp_ns, const std::vector<absl::string_view>& bytes,
-                    PendingEntry entry);
+  void ProposeEntry(std::int64_t stamp_ns, NewEntry entry);
+  // Refuses writes that were admitted and are in no log.
+  void RefuseWrites(const std::vector<RequestRef>& asked);
   void ReportProgress();
   void Arm();
   // Once a heartbeat: looks after the members, and for those that do not answer.
@@ -183,12 +185,12 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   void GoOnWithSnapshot();
 
   // ---- output.cc
-  void Execute(raft::Output output);
+  void Execute(raft::Output&& output);
   // Tells this process whether the member leads. A loss is published before another member can
   // lead.
   void PublishLead();
   void SendToPeer(Envelope envelope);
-  void SendRaft(raft::Outgoing outgoing);
+  void SendRaft(raft::Outgoing&& outgoing);
   void Write(raft::WriteBatch batch);
   void OnWritten(raft::WriteId id, absl::Status status);
   bool TakeDurable();
@@ -233,7 +235,7 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   void Answer(const RequestRef& request, std::string reply) {
     responder_.Answer(request, std::move(reply));
   }
-  void Answer(const RequestRef& request, Reply reply) {
+  void Answer(const RequestRef& request, Reply&& reply) {
     responder_.Answer(request, std::move(reply));
   }
   void Refuse(const RequestRef& request, Refusal refusal, std::string message) {
@@ -307,10 +309,9 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   TimerHandle timer_;
   Instant armed_ = Instant::InfiniteFuture();
   std::vector<Envelope> peers_in_;
-  std::deque<Arrived> requests_in_;
-  // The turn's commands: their bytes and who asked.
-  std::vector<std::string> turn_bytes_;
-  PendingEntry turn_entry_;
+  RequestQueue requests_in_;
+  std::vector<NewEntry> turn_entries_;
+  Command admitted_;  // the last write that was admitted; the next one reuses its memory
   std::vector<PendingRead> turn_reads_;
   bool turn_asks_ = false;  // for a round that shows which members answer
 

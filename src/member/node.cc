@@ -237,14 +237,13 @@ void Actor::OnClientOpened(ConnectionId connection, ClientIdentity who) {
 void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) {
   if (closed_) return;
   const RequesterRef ref = responder_.Connection(connection);
-  for (ClientRequest& request : requests) {
+  std::erase_if(requests, [&](const ClientRequest& request) {
     Gate::Verdict verdict = gate_.Judge(connection, request);
-    if (verdict.refusal == Refusal::kNone) {
-      requests_in_.push_back({ref, std::move(request)});
-    } else {
-      Refuse({ref, request.id}, verdict.refusal, std::move(verdict.message));
-    }
-  }
+    if (verdict.refusal == Refusal::kNone) return false;
+    Refuse({ref, request.id}, verdict.refusal, std::move(verdict.message));
+    return true;
+  });
+  requests_in_.Add(ref, std::move(requests));
   Schedule();
 }
 
@@ -273,10 +272,8 @@ PortId Actor::OpenPort(PortSink* sink) { return responder_.OpenPort(sink); }
 void Actor::SendOnPort(PortId port, std::vector<ClientRequest> requests) {
   const std::optional<RequesterRef> ref = responder_.Port(port);
   if (closed_ || !ref.has_value()) return;
-  for (ClientRequest& request : requests) {
-    gate_.NoteOwn(request);
-    requests_in_.push_back({*ref, std::move(request)});
-  }
+  for (const ClientRequest& request : requests) gate_.NoteOwn(request);
+  requests_in_.Add(*ref, std::move(requests));
   Schedule();
 }
 

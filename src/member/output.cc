@@ -33,7 +33,7 @@ Host::Taken Actor::Step(raft::Event event) {
   return taken;
 }
 
-void Actor::Execute(raft::Output output) {
+void Actor::Execute(raft::Output&& output) {
   if (environment_.observer != nullptr) environment_.observer->OnStep(cluster_, *core_, output);
   core_deadline_ = output.deadline;
   if (ShortHanded() != short_handed_) OnShortHanded();
@@ -76,7 +76,7 @@ void Actor::WatchLead() {
   PublishLead();
 }
 
-void Actor::SendRaft(raft::Outgoing outgoing) {
+void Actor::SendRaft(raft::Outgoing&& outgoing) {
   if (!restart_check_.MaySpeakTo(outgoing.to)) return;
   if (auto* request = std::get_if<raft::SnapshotRequest>(&outgoing.message)) {
     const bool known = snapshots_.Damaged(*core_);
@@ -201,40 +201,47 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
     return absl::DataLossError("a cluster's first entry must be its configuration and first state");
   }
   if (entry.kind == raft::EntryKind::kConfiguration) OnConfiguration(entry.configuration);
-  // This leader decoded its own entries when it admitted them, and the bytes are the same.
-  PendingEntry own;
-  while (!pending_.empty() && pending_.front().index <= entry.index) {
-    own = std::move(pending_.front());
-    pending_.pop_front();
-    if (own.index == entry.index && own.term == entry.term) break;
-    for (const RequestRef& asked :
-         std::exchange(own, {}).asked) {  // overwritten by another leader's
-      --taken_;
-      Refuse(asked, Refusal::kNotLeader, NotLeaderMessage());
+  std::vector<RequestRef> asked;  // for each command, if this member proposed the entry
+  for (; !pending_.empty() && pending_.front().index <= entry.index; pending_.pop_front()) {
+    PendingEntry& own = pending_.front();
+    if (own.index == entry.index && own.term == entry.term) {
+      asked = std::move(own.asked);
+    } else {
+      RefuseWrites(own.asked);  // another leader's entry has overwritten it
     }
   }
-  if (own.asked.empty() && entry.kind == raft::EntryKind::kCommands && entry.payload_bytes() > 0) {
-    absl::StatusOr<std::vector<Command>> commands =
-        machine::DecodePayload(*entry.payload, newest_version_);
-    if (!commands.ok()) return commands.status();
-    own.commands = *std::move(commands);
+  taken_ -= asked.size();
+  if (ShortHanded()) {
+    for (const RequestRef& request : std::exchange(asked, {})) {
+      Refuse(request, Refusal::kUncertain, "too few members are left to be sure of it");
+    }
   }
-  held_commands_ |= entry.kind == raft::EntryKind::kCommands && entry.payload_bytes() > 0;
-  machine::Applied applied = machine_.Apply(entry.stamp_ns, own.commands);
+
+  machine::Applied applied;
+  std::vector<Command> commands;  // like the replies, only for an observer
+  machine_.BeginEntry(entry.stamp_ns);
+  if (entry.kind == raft::EntryKind::kCommands && entry.payload_bytes() > 0) {
+    held_commands_ = true;
+    auto request = asked.begin();
+    absl::Status status =
+        machine::ForEachCommand(*entry.payload, newest_version_, [&](const Command& command) {
+          Reply reply = machine_.Run(command);
+          if (environment_.observer != nullptr) {
+            commands.push_back(command);
+            applied.replies.push_back(reply);
+          }
+          if (request != asked.end()) Answer(*request++, std::move(reply));
+        });
+    // The member stops then, and never uses the machine again.
+    if (!status.ok()) return status;
+    Require(request == asked.end(), "each request has its reply");
+  }
+  applied.events = machine_.EndEntry();
   if (entry.kind == raft::EntryKind::kVersion) {
     if (absl::Status status = RaiseVersion(entry); !status.ok()) return status;
   }
   if (environment_.observer != nullptr)
-    environment_.observer->OnApplied(cluster_, entry, own.commands, applied, machine_);
-  Require(own.commands.size() == applied.replies.size(), "each command has its reply");
-  for (std::size_t i = 0; i < own.asked.size(); ++i) {
-    --taken_;
-    if (ShortHanded()) {
-      Refuse(own.asked[i], Refusal::kUncertain, "too few members are left to be sure of it");
-      continue;
-    }
-    Answer(own.asked[i], std::move(applied.replies[i]));
-  }
+    environment_.observer->OnApplied(cluster_, entry, commands, applied, machine_);
   Deliver(applied.events);
   return absl::OkStatus();
 }

@@ -34,7 +34,8 @@ struct Requester {
   bool listened = false;     // has asked for events, here or through here
   bool dirty = false;        // `out` waits for the turn's end
   ServerMessage out;
-  std::size_t out_bytes = 0;  // of its long replies, and of events that it had missed
+  std::size_t last_replies = 0;  // in its last message; the next one is likely to have as many
+  std::size_t out_bytes = 0;     // of its long replies, and of events that it had missed
   // What was passed on to the leader and is not answered yet.
   struct Forwarded {
     RequestKind kind = RequestKind::kWrite;
@@ -97,7 +98,10 @@ class Requesters {
 
   // What waits to be sent. The reference holds until the next call.
   ServerMessage& Out(RequesterRef ref, Requester& requester) {
-    if (!std::exchange(requester.dirty, true)) dirty_.push_back(ref);
+    if (!std::exchange(requester.dirty, true)) {
+      dirty_.push_back(ref);
+      requester.out.replies.reserve(requester.last_replies);
+    }
     return requester.out;
   }
   std::vector<RequesterRef> TakeDirty() { return std::exchange(dirty_, {}); }

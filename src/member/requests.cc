@@ -20,6 +20,9 @@ namespace {
 // (4 MiB). Otherwise no follower accepts it, and nothing after it is committed.
 constexpr std::size_t kCommandBytesMax = 3 << 20;
 
+// An entry's payload is cut near this, so that it fits into one append.
+constexpr std::size_t kEntryBytes = 512 << 10;
+
 constexpr std::uint32_t kFirstMachineVersion = 1;
 
 }  // namespace
@@ -79,11 +82,11 @@ void Actor::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   const RequestRef asked{ref, request.id};
   std::string why;
   if (!HasRoom(/*reserved=*/true, &why)) return Refuse(asked, Refusal::kOverloaded, std::move(why));
-  absl::StatusOr<Command> command = machine::DecodeCommand(request.command, newest_version_);
-  if (!command.ok()) {
-    return Refuse(asked,
-                  absl::IsUnimplemented(command.status()) ? Refusal::kVersion : Refusal::kInvalid,
-                  std::string(command.status().message()));
+  Command* const command = &admitted_;
+  if (absl::Status status = machine::DecodeCommand(request.command, newest_version_, command);
+      !status.ok()) {
+    return Refuse(asked, absl::IsUnimplemented(status) ? Refusal::kVersion : Refusal::kInvalid,
+                  std::string(status.message()));
   }
   if (!IsWrite(command->operation))
     return Refuse(asked, Refusal::kInvalid, "a read was sent as a write");
@@ -110,9 +113,15 @@ void Actor::AdmitWrite(RequesterRef ref, ClientRequest& request) {
     request.command = machine::EncodeCommand(*command);
   }
   ++taken_;
-  turn_bytes_.push_back(std::move(request.command));
-  turn_entry_.asked.push_back(asked);
-  turn_entry_.commands.push_back(*std::move(command));
+  if (turn_entries_.empty() || turn_entries_.back().payload.size() >= kEntryBytes)
+    turn_entries_.emplace_back();
+  machine::AppendToPayload(request.command, &turn_entries_.back().payload);
+  turn_entries_.back().asked.push_back(asked);
+}
+
+void Actor::RefuseWrites(const std::vector<RequestRef>& asked) {
+  taken_ -= asked.size();
+  for (const RequestRef& request : asked) Refuse(request, Refusal::kNotLeader, NotLeaderMessage());
 }
 
 bool Actor::WithinRate(RequesterRef ref, const ClientRequest& request, const Operation& operation) {
@@ -180,9 +189,7 @@ void Actor::TakeForward(const MemberId& from, Forward& forward) {
   if (!members_.InConfiguration(from)) return;
   if (ForwardedRequests* requests = std::get_if<ForwardedRequests>(&forward)) {
     const auto ref = responder_.TakeRequests(from, *requests, leading());
-    if (!ref.has_value()) return;
-    for (ClientRequest& request : requests->requests)
-      requests_in_.push_back({*ref, std::move(request)});
+    if (ref.has_value()) requests_in_.Add(*ref, std::move(requests->requests));
   } else if (ForwardedReplies* replies = std::get_if<ForwardedReplies>(&forward)) {
     responder_.TakeReplies(from, *replies);
   } else if (const ForwardClosed* closed = std::get_if<ForwardClosed>(&forward)) {

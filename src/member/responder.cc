@@ -73,7 +73,7 @@ void Responder::Answer(const RequestRef& request, std::string reply) {
   answer.reply = std::move(reply);
 }
 
-void Responder::Answer(const RequestRef& request, Reply reply) {
+void Responder::Answer(const RequestRef& request, Reply&& reply) {
   Requester* const requester = requesters_.Find(request.requester);
   if (requester == nullptr) return;
   if (requester->kind != Requester::Kind::kPort) {
@@ -165,6 +165,7 @@ void Responder::Flush() {
     if (requester->out.empty()) continue;
     ServerMessage message = std::exchange(requester->out, {});
     requester->out_bytes = 0;
+    requester->last_replies = message.replies.size();
     switch (requester->kind) {
       case Requester::Kind::kConnection:
         transport_.SendToClient(requester->id, std::move(message));

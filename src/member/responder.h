@@ -48,7 +48,7 @@ class Responder {
 
   void Answer(const RequestRef& request, std::string reply);
   // The same, encoded for those outside this process alone.
-  void Answer(const RequestRef& request, Reply reply);
+  void Answer(const RequestRef& request, Reply&& reply);
   void AnswerStatus(const RequestRef& request, const ClusterStatus& status);
   void Refuse(const RequestRef& request, Refusal refusal, std::string message);
   // To all that listen to these sessions.

@@ -25,9 +25,6 @@ constexpr int kAskEvery = 5;
 
 // The most that one turn takes on, so that heartbeats and timers are not late.
 constexpr std::size_t kRequestsPerTurn = 8192;
-// An entry's payload is cut near this, so that it fits into one append.
-constexpr std::size_t kEntryBytes = 512 << 10;
-
 // While a deadline is pending, the log has the time of so long ago at least. If all members restart
 // at once, they go on from there. Otherwise the next leader knows the time from heartbeats.
 constexpr absl::Duration kStampEvery = absl::Seconds(2);
@@ -35,9 +32,8 @@ constexpr absl::Duration kStampEvery = absl::Seconds(2);
 constexpr std::uint32_t kTimeInHeartbeatsSince = 2;
 
 // Long enough to collect several entries. When a fast voter stalls, a command waits this much
-// longer. With disks each message costs a sync, and those take milliseconds.
-constexpr absl::Duration kSpareDelay = absl::Milliseconds(1);
-constexpr absl::Duration kSpareDelayOnDisk = absl::Milliseconds(5);
+// longer.
+constexpr absl::Duration kSpareDelay = absl::Milliseconds(5);
 
 }  // namespace
 
@@ -128,7 +124,7 @@ void Actor::StartCore(raft::Initial initial) {
   options.clock_drift_max = options_.clock_drift_max;
   options.lease_reads = options_.lease_reads;
   options.priority = options_.priority;
-  options.spare_delay = storage_->durable() ? kSpareDelayOnDisk : kSpareDelay;
+  options.spare_delay = kSpareDelay;
   // With a disk, a restart needs the whole log after the snapshot.
   options.trim_without_snapshot = !storage_->durable();
   core_.emplace(std::move(options), std::move(initial), now_);
@@ -213,15 +209,13 @@ void Actor::Tend() {
 
 void Actor::TakeRequests() {
   for (std::size_t i = 0; i < kRequestsPerTurn && !requests_in_.empty(); ++i) {
-    Arrived arrived = std::move(requests_in_.front());
-    requests_in_.pop_front();
-    Admit(arrived.requester, arrived.request);
+    requests_in_.TakeFirst(
+        [this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
   }
   // Requests past this bound are refused at once, before they are decoded.
   while (requests_in_.size() > options_.commands_pending_max) {
-    const Arrived& last = requests_in_.back();
-    Refuse({last.requester, last.request.id}, Refusal::kOverloaded, "too many requests at once");
-    requests_in_.pop_back();
+    const auto [requester, id] = requests_in_.DropLast();
+    Refuse({requester, id}, Refusal::kOverloaded, "too many requests at once");
   }
 }
 
@@ -248,14 +242,8 @@ void Actor::ProposeTurn() {
   // renewals too early.
   now_ = loop_.Now();
   if (!leading() || !failed_.ok()) {
-    if (!turn_entry_.asked
-             .empty()) {  // leadership went in this very turn, before they were proposed
-      for (const RequestRef& asked : std::exchange(turn_entry_, {}).asked) {
-        --taken_;
-        Refuse(asked, Refusal::kNotLeader, NotLeaderMessage());
-      }
-      turn_bytes_.clear();
-    }
+    // Leadership may have ended in this very turn.
+    for (const NewEntry& entry : std::exchange(turn_entries_, {})) RefuseWrites(entry.asked);
     for (const PendingRead& read : std::exchange(turn_reads_, {})) {
       --taken_;
       Refuse(read.asked, Refusal::kNotLeader, NotLeaderMessage());
@@ -263,31 +251,11 @@ void Actor::ProposeTurn() {
     return;
   }
   const std::int64_t stamp = CountTime();
-  if (!turn_entry_.asked.empty()) {
-    PendingEntry all = std::exchange(turn_entry_, {});
-    std::vector<std::string> bytes = std::exchange(turn_bytes_, {});
-    for (std::size_t begin = 0; begin < bytes.size();) {
-      std::size_t end = begin;
-      std::vector<absl::string_view> views;
-      for (std::size_t sum = 0; end < bytes.size() && (end == begin || sum < kEntryBytes); ++end) {
-        sum += bytes[end].size();
-        views.push_back(bytes[end]);
-      }
-      PendingEntry entry;
-      if (begin == 0 && end == bytes.size()) {
-        entry = std::move(all);  // NOLINT(bugprone-use-after-move): the loop ends here
-      } else {
-        const auto from = static_cast<std::ptrdiff_t>(begin);
-        const auto to = static_cast<std::ptrdiff_t>(end);
-        entry.asked.assign(all.asked.begin() + from, all.asked.begin() + to);
-        entry.commands.assign(std::make_move_iterator(all.commands.begin() + from),
-                              std::make_move_iterator(all.commands.begin() + to));
-      }
-      ProposeEntry(stamp, views, std::move(entry));
-      begin = end;
-    }
+  if (!turn_entries_.empty()) {
+    for (NewEntry& entry : turn_entries_) ProposeEntry(stamp, std::move(entry));
+    turn_entries_.clear();
   } else if (EntryIsDue(stamp)) {
-    ProposeEntry(stamp, {}, {});
+    ProposeEntry(stamp, {});
   }
   if (std::exchange(turn_asks_, false) || !turn_reads_.empty()) {
     reads_.emplace(++last_read_, std::exchange(turn_reads_, {}));
@@ -295,23 +263,17 @@ void Actor::ProposeTurn() {
   }
 }
 
-void Actor::ProposeEntry(std::int64_t stamp_ns, const std::vector<absl::string_view>& bytes,
-                         PendingEntry entry) {
+void Actor::ProposeEntry(std::int64_t stamp_ns, NewEntry entry) {
   last_entry_at_ = now_;
   raft::Propose propose;
   propose.stamp_ns = stamp_ns;
-  if (!bytes.empty())
-    propose.payload = std::make_shared<const std::string>(machine::EncodePayload(bytes));
+  // A copy has no unused capacity, which the log would not count.
+  if (!entry.payload.empty()) propose.payload = std::make_shared<const std::string>(entry.payload);
   raft::Output output = core_->Step(now_, std::move(propose));
   if (!output.proposed.has_value()) {
-    for (const RequestRef& asked : entry.asked) {
-      --taken_;
-      Refuse(asked, Refusal::kNotLeader, NotLeaderMessage());
-    }
+    RefuseWrites(entry.asked);
   } else if (!entry.asked.empty()) {
-    entry.index = output.proposed->index;
-    entry.term = output.proposed->term;
-    pending_.push_back(std::move(entry));
+    pending_.push_back({output.proposed->index, output.proposed->term, std::move(entry.asked)});
   }
   Execute(std::move(output));
 }
@@ -321,7 +283,7 @@ absl::Status Actor::BeginTransfer(const MemberId& target) {
   // holder's lease.
   if (!core_->transferring() && machine_.HasDeadline()) {
     const std::int64_t stamp = CountTime();
-    if (stamp > core_->last_stamp_ns()) ProposeEntry(stamp, {}, {});
+    if (stamp > core_->last_stamp_ns()) ProposeEntry(stamp, {});
   }
   return Step(raft::Transfer{target}).refused;
 }

@@ -1,6 +1,6 @@
 tenure_floor(transport
-  SOURCES inprocess.cc wire.cc wire_decode.cc wire_encode.cc
-  DEPS tenure_base tenure_loop tenure_proto tenure_schema absl::any_invocable absl::span absl::status
+  SOURCES inprocess.cc wire.cc
+  DEPS tenure_base tenure_loop absl::any_invocable absl::span absl::status
     absl::statusor absl::strings Threads::Threads)
 
 if(TENURE_BUILD_GRPC AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/grpc/CMakeLists.txt)

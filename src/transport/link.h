@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -34,6 +35,12 @@ class Link {
   virtual ~Link() = default;
   // Requests of one turn are sent in one frame.
   virtual void Send(std::vector<ClientRequest> requests) = 0;
+  // The same in steps. A link that has frames encodes each request straight into the next one.
+  virtual void Add(const ClientRequest& request) { added_.push_back(request); }
+  virtual void SendAdded() { Send(std::exchange(added_, {})); }
+
+ private:
+  std::vector<ClientRequest> added_;
 };
 
 // Starts to connect. OnConnected or OnClosed follows.

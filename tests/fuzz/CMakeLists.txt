@@ -19,5 +19,5 @@ set_target_properties(tenure_fuzz PROPERTIES CXX_EXTENSIONS OFF
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_include_directories(tenure_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_fuzz
-  PRIVATE tenure_build_flags ${parsers} tenure_published GTest::gtest OpenSSL::Crypto)
+  PRIVATE tenure_build_flags ${parsers} tenure_published tenure_published_frames GTest::gtest OpenSSL::Crypto)
 target_link_options(tenure_fuzz PRIVATE -fsanitize=fuzzer)

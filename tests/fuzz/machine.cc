@@ -8,16 +8,19 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "codec/decoder.h"
+#include "codec/encoder.h"
 #include "machine/codec.h"
+#include "machine/fields.h"
 #include "machine/snapshot.h"
 #include "machine/state_hash.h"
-#include "machine/wire.h"
 #include "proto/parse.h"
 #include "tenure/v1/command.pb.h"
 #include "tenure/v1/log.pb.h"
 #include "tenure/v1/snapshot.pb.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/target.h"
+#include "tests/machine/payload.h"
 #include "tests/machine/workload.h"
 
 namespace tenure::fuzz {
@@ -32,12 +35,12 @@ void IsReadAsByProtobuf(absl::string_view bytes) {
   Schema message;
   const bool parsed = Parse(bytes, message);
   Record record;
-  const machine::wire::Decoded decoded = machine::wire::Decode(bytes, record);
+  const codec::Decoded decoded = codec::Decode(bytes, record);
   Require(parsed || !decoded.whole, "what protobuf refuses is refused");
   if (!decoded.whole || decoded.unknown) return;
   Record same;
-  machine::wire::Decode(message.SerializeAsString(), same);
-  Require(machine::wire::Encode(same) == machine::wire::Encode(record), "protobuf reads the same");
+  codec::Decode(message.SerializeAsString(), same);
+  Require(codec::Encode(same) == codec::Encode(record), "protobuf reads the same");
 }
 
 std::vector<std::string> CommandSeeds() {

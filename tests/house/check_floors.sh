@@ -56,6 +56,7 @@ only() {  # floor, its own and the allowed directories of src/...: every other d
   done
   files "src/$floor" | ban_include "src/$floor may not include this: it lies above, or beside" "$others"
 }
+only codec
 only raft
 only machine proto
 only loop
@@ -87,7 +88,7 @@ files include/tenure | ban_include "a public header includes nothing that is not
 files src include | ban_include "the library includes no test, benchmark or example" "tests/|bench/|examples/|gtest|gmock"
 
 # ---- What the pure floors may not touch ------------------------------------------------------------
-pure() { files src/raft src/machine; }
+pure() { files src/codec src/raft src/machine; }
 pure | ban_include "raft and machine have no threads, clocks or global randomness" \
   "thread>|mutex>|shared_mutex>|condition_variable>|future>|semaphore>|latch>|barrier>|atomic>|random>|chrono>|ctime>|time\.h>|sys/time|absl/time/clock|absl/random|absl/synchronization|unistd|sys/|fstream>|iostream>"
 pure | ban "raft and machine read no clock" - \

@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "tenure/v1/command.pb.h"
 #include "tenure/v1/log.pb.h"
+#include "tests/machine/payload.h"
 
 namespace tenure::machine {
 namespace {

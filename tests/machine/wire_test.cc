@@ -1,6 +1,4 @@
 // The codec against protobuf: every record with random contents, both ways.
-#include "machine/wire.h"
-
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -12,10 +10,13 @@
 #include <variant>
 #include <vector>
 
+#include "codec/decoder.h"
+#include "codec/encoder.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
 #include "google/protobuf/unknown_field_set.h"
 #include "gtest/gtest.h"
+#include "machine/fields.h"
 #include "tenure/v1/command.pb.h"
 #include "tenure/v1/log.pb.h"
 #include "tenure/v1/snapshot.pb.h"
@@ -51,9 +52,9 @@ class Filler {
 
   template <typename T>
   void Fill(T& field) {
-    if constexpr (std::is_same_v<T, std::monostate> || std::is_same_v<T, Gone>) {
+    if constexpr (std::is_same_v<T, std::monostate> || std::is_same_v<T, codec::Gone>) {
       return;
-    } else if constexpr (wire::IsRecord<T>) {
+    } else if constexpr (codec::IsRecord<T>) {
       WithFields(field, *this);
     } else if constexpr (std::is_enum_v<T>) {
       field = static_cast<T>(random_() % 3);
@@ -67,46 +68,46 @@ class Filler {
     }  // else one of several, which Choose() fills
   }
   template <typename T>
-  void Fill(Fixed<T>& field) {
+  void Fill(codec::Fixed<T>& field) {
     Fill(field.value);
   }
   template <typename T>
-  void Fill(OneByDefault<T>& field) {
+  void Fill(codec::OneByDefault<T>& field) {
     field.value = Number() | 1;
   }
   template <typename T>
-  void Fill(Later<T>& field) {
+  void Fill(codec::Later<T>& field) {
     Fill(field.value);
   }
   template <typename T>
-  void Fill(Choice<T>& field) {
+  void Fill(codec::Choice<T>& field) {
     field.value = static_cast<T>(random_() % (static_cast<unsigned>(field.max) + 1));
   }
   template <typename T>
-  void Fill(IfRecorded<T>& field) {
+  void Fill(codec::IfRecorded<T>& field) {
     if (random_() % 2 == 0) return;
     Fill(field.value);
     field.value.revision |= 1;
   }
   template <typename R>
-  void Fill(IfThere<R>& field) {
+  void Fill(codec::IfThere<R>& field) {
     if (random_() % 3 == 0) return;
     auto& at = field.record.at;
     at = std::make_unique<typename std::remove_reference_t<decltype(at)>::element_type>();
     WithFields(field.record, *this);
   }
   template <typename T>
-  void Fill(Ranges<T>& field) {
+  void Fill(codec::Ranges<T>& field) {
     field.value.clear();
     for (std::size_t n = Count(); n > 0; --n) field.value.push_back({Number(), Number()});
   }
   template <typename T>
-  void Fill(Names<T>& field) {
+  void Fill(codec::Names<T>& field) {
     field.value.clear();
     for (std::size_t n = Count(); n > 0; --n) Fill(field.value.emplace_back().name);
   }
   template <typename T>
-  void Fill(Modes<T>& field) {
+  void Fill(codec::Modes<T>& field) {
     for (auto& lock : field.value) lock.mode = static_cast<LockMode>(random_() % 3);
   }
 
@@ -150,15 +151,15 @@ void ExpectAll(const std::set<std::string>& seen) {
 // `record` is what protobuf reads and writes as a `Schema`, and comes back as it was.
 template <typename Schema, typename R>
 void IsThatOfTheSchema(const R& record, std::set<std::string>* seen) {
-  const std::string bytes = wire::Encode(record);
+  const std::string bytes = codec::Encode(record);
   Schema message;
   ASSERT_TRUE(message.ParseFromString(bytes));
   Collect(message, seen);
   EXPECT_EQ(message.SerializeAsString(), bytes) << message.ShortDebugString();
   R back;
-  const wire::Decoded decoded = wire::Decode(bytes, back);
+  const codec::Decoded decoded = codec::Decode(bytes, back);
   EXPECT_TRUE(decoded.whole && !decoded.unknown) << message.ShortDebugString();
-  EXPECT_EQ(wire::Encode(back), bytes) << message.ShortDebugString();
+  EXPECT_EQ(codec::Encode(back), bytes) << message.ShortDebugString();
 }
 
 // All alternatives of `one_of`, a member of `R`, many times.
@@ -224,15 +225,15 @@ void IsStoredAsInTheSchema() {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     Thing thing;
     WithFields(thing.stored, Filler(seed));
-    const std::string bytes = wire::Encode(thing.stored);
+    const std::string bytes = codec::Encode(thing.stored);
     Schema message;
     ASSERT_TRUE(message.ParseFromString(bytes));
     Collect(message, &seen);
     EXPECT_EQ(message.SerializeAsString(), bytes) << message.ShortDebugString();
     Thing back;
-    const wire::Decoded decoded = wire::Decode(bytes, back.stored);
+    const codec::Decoded decoded = codec::Decode(bytes, back.stored);
     EXPECT_TRUE(decoded.whole && !decoded.unknown) << message.ShortDebugString();
-    EXPECT_EQ(wire::Encode(back.stored), bytes) << message.ShortDebugString();
+    EXPECT_EQ(codec::Encode(back.stored), bytes) << message.ShortDebugString();
   }
   ExpectAll<Schema>(seen);
 }
@@ -253,9 +254,9 @@ TEST(Wire, WhatOthersMayWriteIsRead) {
   v1::Command expected;
   ASSERT_TRUE(expected.ParseFromString(bytes));
   Command command;
-  const wire::Decoded decoded = wire::Decode(bytes, command);
+  const codec::Decoded decoded = codec::Decode(bytes, command);
   EXPECT_TRUE(decoded.whole && decoded.chosen && !decoded.unknown);
-  EXPECT_EQ(wire::Encode(command), expected.SerializeAsString());
+  EXPECT_EQ(codec::Encode(command), expected.SerializeAsString());
   EXPECT_EQ(command.acknowledged, (std::vector<Sequence>{7, 8}));
   EXPECT_EQ(command.sequence, 5u);
 }
@@ -270,14 +271,14 @@ TEST(Wire, JudgesDamagedBytesAsProtobufDoes) {
     Filler filler(random());
     WithFields(command, filler);
     filler.Choose(command.operation, random() % std::variant_size_v<Operation::variant>);
-    std::string bytes = wire::Encode(command);
+    std::string bytes = codec::Encode(command);
     for (std::uint64_t n = 1 + random() % 3; n > 0 && !bytes.empty(); --n) {
       bytes[random() % std::min<std::size_t>(bytes.size(), 60)] = static_cast<char>(random());
     }
     v1::Command message;
     const bool parsed = message.ParseFromString(bytes);
     Command back;
-    const wire::Decoded decoded = wire::Decode(bytes, back);
+    const codec::Decoded decoded = codec::Decode(bytes, back);
     // Groups, which no version of the schema has, are refused here.
     if (parsed != decoded.whole) {
       EXPECT_FALSE(decoded.whole) << i;
@@ -285,7 +286,7 @@ TEST(Wire, JudgesDamagedBytesAsProtobufDoes) {
     }
     if (!parsed || decoded.unknown || !decoded.chosen) continue;
     ++whole;
-    EXPECT_EQ(wire::Encode(back), message.SerializeAsString()) << i << message.ShortDebugString();
+    EXPECT_EQ(codec::Encode(back), message.SerializeAsString()) << i << message.ShortDebugString();
   }
   EXPECT_GT(whole, 1000);
 }

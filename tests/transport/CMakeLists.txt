@@ -1,4 +1,4 @@
-tenure_test(transport_test SOURCES wire_test.cc DEPS tenure_transport tenure_proto)
+tenure_test(transport_test SOURCES wire_test.cc DEPS tenure_transport tenure_published_frames)
 if(TENURE_BUILD_GRPC AND TARGET nghttp2::nghttp2)
   target_sources(transport_test PRIVATE certificates.cc grpc_client_test.cc grpc_exposure_test.cc
     grpc_fork_test.cc grpc_loop_test.cc grpc_names_test.cc

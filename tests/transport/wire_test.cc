@@ -10,10 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "codec/encoder.h"
 #include "tenure/v1/client.pb.h"
 #include "tenure/v1/peer.pb.h"
-#include "transport/wire_format.h"
-#include "transport/wire_parts.h"
 
 namespace tenure::wire {
 namespace {
@@ -130,7 +129,7 @@ TEST(Wire, EveryKindOfEnvelopeComesBackAsItWas) {
   }
 }
 
-// The codec is written by hand where it is hot; the generated code must agree byte for byte.
+// The generated code must agree byte for byte.
 TEST(Wire, AgreesWithTheSchema) {
   for (const PeerBody& body : AllBodies()) {
     const std::string bytes = Encode(body);
@@ -263,30 +262,30 @@ TEST(Wire, X2_NestedElementsCountForTheWholeFrame) {
   const std::size_t half = kMaxElements / 2 + 1;
   std::string elements;
   for (std::size_t i = 0; i < half; ++i) elements.append("\x12\x00", 2);
-  const auto nested = [](std::uint32_t kind, const std::string& body, int times) {
+  const auto nested = [](int kind, const std::string& body, int times) {
     std::string envelope;
-    PutBytes(kind, body, &envelope);
+    codec::AppendField(kind, body, &envelope);
     std::string frame;
-    for (int i = 0; i < times; ++i) PutBytes(2, envelope, &frame);
+    for (int i = 0; i < times; ++i) codec::AppendField(2, envelope, &frame);
     return ParsePeerFrame(frame).ok();
   };
   std::string replies;
-  PutBytes(2, elements, &replies);
-  EXPECT_TRUE(nested(field::kForwardedReplies, replies, 1));
-  EXPECT_FALSE(nested(field::kForwardedReplies, replies, 2));
-  EXPECT_TRUE(nested(field::kForwardedRequests, elements, 1));
-  EXPECT_FALSE(nested(field::kForwardedRequests, elements, 2));
+  codec::AppendField(2, elements, &replies);
+  EXPECT_TRUE(nested(v1::Envelope::kForwardedRepliesFieldNumber, replies, 1));
+  EXPECT_FALSE(nested(v1::Envelope::kForwardedRepliesFieldNumber, replies, 2));
+  EXPECT_TRUE(nested(v1::Envelope::kForwardedRequestsFieldNumber, elements, 1));
+  EXPECT_FALSE(nested(v1::Envelope::kForwardedRequestsFieldNumber, elements, 2));
   std::string entries;
   for (std::size_t i = 0; i < half; ++i) entries.append("\x22\x00", 2);
-  EXPECT_TRUE(nested(field::kAppendRequest, entries, 1));
-  EXPECT_FALSE(nested(field::kAppendRequest, entries, 2));
-  // The servers of a snapshot's configuration, which the generated code would make.
+  EXPECT_TRUE(nested(v1::Envelope::kAppendRequestFieldNumber, entries, 1));
+  EXPECT_FALSE(nested(v1::Envelope::kAppendRequestFieldNumber, entries, 2));
+  // The servers of a snapshot's configuration.
   std::string servers;
   for (std::size_t i = 0; i < (64 << 10); ++i) servers.append("\x0a\x00", 2);
   std::string info, snapshot;
-  PutBytes(4, servers, &info);
-  PutBytes(2, info, &snapshot);
-  EXPECT_FALSE(nested(field::kSnapshotRequest, snapshot, 1));
+  codec::AppendField(4, servers, &info);
+  codec::AppendField(2, info, &snapshot);
+  EXPECT_FALSE(nested(v1::Envelope::kSnapshotRequestFieldNumber, snapshot, 1));
 }
 
 TEST(Wire, TruncatedFramesNeverCrash) {

@@ -23,6 +23,8 @@ class ClientLink final : public backends::Link {
   ~ClientLink() override;
 
   void Send(std::vector<ClientRequest> requests) override;
+  void Add(const ClientRequest& request) override;
+  void SendAdded() override;
 
  private:
   void OnFrame(const ReceivedFrame& frame);
@@ -68,16 +70,19 @@ ClientLink::~ClientLink() {
 }
 
 void ClientLink::Send(std::vector<ClientRequest> requests) {
-  for (const ClientRequest& request : requests) {
-    if (IsTooLarge(request)) {
-      RefuseTooLarge(request.id);
-      continue;
-    }
-    stream_->outgoing().Append([&](std::string* frame) { wire::AppendRequest(request, frame); });
-    if (request.kind == RequestKind::kUnlisten) continue;
-    ++in_flight_;
-    loop_->pacing().AddInFlight(1);
-  }
+  for (const ClientRequest& request : requests) Add(request);
+  SendAdded();
+}
+
+void ClientLink::Add(const ClientRequest& request) {
+  if (IsTooLarge(request)) return RefuseTooLarge(request.id);
+  stream_->outgoing().Append([&](std::string* frame) { wire::AppendRequest(request, frame); });
+  if (request.kind == RequestKind::kUnlisten) return;
+  ++in_flight_;
+  loop_->pacing().AddInFlight(1);
+}
+
+void ClientLink::SendAdded() {
   loop_->pacing().MarkActive();
   stream_->FlushSoon();
 }

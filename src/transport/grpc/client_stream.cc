@@ -22,6 +22,7 @@ namespace {
   // No bandwidth probes, because they send pings. Large windows, because they need fewer updates.
   arguments.SetInt("grpc.http2.bdp_probe", 0);
   arguments.SetInt("grpc.http2.lookahead_bytes", 4 << 20);
+  arguments.SetInt(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, Pacing::kReadBufferBytes);
   // No filters for deadlines, compression, message sizes or retries, because frames are checked
   // here.
   arguments.SetInt("grpc.minimal_stack", 1);

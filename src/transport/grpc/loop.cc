@@ -242,7 +242,10 @@ void GrpcLoop::RunTurn() {
   // Work that these post or defer belongs to the next turn.
   std::vector<Work> deferred = std::exchange(deferred_, {});
   for (Work& work : deferred) std::move(std::exchange(work, nullptr))();
-  RunDelayed(&brief_, /*all=*/false);
+  // Callers that this turn woke may have called again already. Then the next turn is likely to
+  // write, and reads wait for that one turn.
+  reads_waited_ = !reads_waited_ && !brief_.empty() && has_inbox_.load(std::memory_order_relaxed);
+  if (!reads_waited_) RunDelayed(&brief_, /*all=*/false);
   RunDelayed(&long_, /*all=*/false);
   pacing_.EndTurn();
 }

@@ -161,6 +161,7 @@ class GrpcLoop final : public Loop {
   static void RunDelayed(Delayed* delayed, bool all);
   Delayed brief_;
   Delayed long_;
+  bool reads_waited_ = false;  // the last turn left `brief_` to this one
   std::unordered_set<Resident*> residents_;
 
   Resolver resolver_{this};

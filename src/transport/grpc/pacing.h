@@ -37,6 +37,10 @@ class Pacing {
     Rules Without(absl::string_view names) const;
   };
 
+  // gRPC reads into buffers of at least this size (GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE). A frame that
+  // crosses the end of one costs a second read and a window update.
+  static constexpr int kReadBufferBytes = 32 << 10;
+
   // Those that the environment variable TENURE_PACING_OFF lists are off.
   explicit Pacing(const Rules& rules);
 
@@ -78,7 +82,7 @@ class Pacing {
   void NoteWaiter(bool waits);
 
  private:
-  static constexpr std::size_t kLongFrameBytes = 2048;
+  static constexpr std::size_t kLongFrameBytes = 8192;
   static constexpr std::size_t kManyElements = 256;
   // The whole time only in a burst, as when a caller works through one operation after the other.
   static constexpr std::int64_t kFirstPollNs = 50'000;

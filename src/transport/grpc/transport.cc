@@ -75,6 +75,7 @@ GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
   builder.AddChannelArgument("grpc.max_concurrent_streams", 4);
   builder.AddChannelArgument("grpc.http2.min_ping_interval_without_data_ms", 500);
   builder.AddChannelArgument("grpc.http2.max_ping_strikes", 0);
+  builder.AddChannelArgument(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, Pacing::kReadBufferBytes);
   builder.RegisterAsyncGenericService(&service_);
   if (tls_.ok() && *tls_ != nullptr) {
     using Builder = ::grpc::ServerBuilder::experimental_type;

@@ -2,8 +2,10 @@
 // with whoever holds or waits, and is in snapshots.
 #include <cstdio>
 
+#include "codec/decoder.h"
+#include "codec/encoder.h"
 #include "machine/codec.h"
-#include "machine/wire.h"
+#include "machine/fields.h"
 
 namespace tenure::machine {
 namespace {
@@ -17,12 +19,12 @@ int Check() {
   Lock lock, lock_back;
   static_cast<LockRequest&>(lock.held) = LockRequest(std::get<AcquireLock>(came->operation));
   StoredLock stored{lock}, stored_back{lock_back};
-  wire::Decode(wire::Encode(stored), stored_back);
+  codec::Decode(codec::Encode(stored), stored_back);
   if (lock_back.held.shelf != "a shelf") return 2;
   Wait wait, wait_back;
   static_cast<LockRequest&>(wait) = lock.held;
   StoredWait waits{wait}, waits_back{wait_back};
-  wire::Decode(wire::Encode(waits), waits_back);
+  codec::Decode(codec::Encode(waits), waits_back);
   return wait_back.shelf == "a shelf" ? 0 : 3;
 }
 

@@ -12,7 +12,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 mkdir "$copy/src"
 cp -r "$root/include" "$copy"
-cp -r "$root/src/machine" "$root/src/base" "$root/src/proto" "$copy/src"
+cp -r "$root/src/machine" "$root/src/base" "$root/src/codec" "$root/src/proto" "$copy/src"
 patch -d "$copy" -p1 --fuzz=3 --force --quiet <"$here/$what.patch"
 
 # A class and its functions are one place, and so are all published messages.

@@ -1,0 +1,361 @@
+// Reads records (fields.h) from bytes of any origin, with their fields in any order, as protobuf
+// would.
+#ifndef TENURE_CODEC_DECODER_H_
+#define TENURE_CODEC_DECODER_H_
+
+#include <algorithm>
+#include <bit>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <limits>
+#include <string>
+#include <type_traits>
+#include <variant>
+
+#include "absl/strings/string_view.h"
+#include "codec/fields.h"
+
+namespace tenure::codec {
+
+// Bytes of any origin. Once something is malformed it has ended, and says so.
+class Input {
+ public:
+  explicit Input(absl::string_view bytes) : at_(bytes.data()), end_(at_ + bytes.size()) {}
+
+  bool malformed() const { return malformed_; }
+  std::uint64_t Fail() {
+    malformed_ = true;
+    at_ = end_;
+    return 0;
+  }
+  bool empty() const { return at_ == end_; }
+  std::size_t size() const { return static_cast<std::size_t>(end_ - at_); }
+
+  // 0 at the end.
+  TENURE_INLINE std::uint32_t NextTag() {
+    if (empty()) return 0;
+    if (static_cast<signed char>(*at_) >= 8) return static_cast<unsigned char>(*at_++);
+    return LongTag();
+  }
+  TENURE_INLINE std::uint64_t Varint() {
+    if (at_ != end_ && static_cast<signed char>(*at_) >= 0) {
+      return static_cast<unsigned char>(*at_++);
+    }
+    return LongVarint();
+  }
+  TENURE_INLINE std::uint64_t Fixed() {
+    if (size() < 8) return Fail();
+    const std::uint64_t word = Word();
+    at_ += 8;
+    return word;
+  }
+  TENURE_INLINE absl::string_view Bytes() {
+    std::uint64_t length = Varint();
+    if (length > size()) length = Fail();
+    at_ += length;
+    return {at_ - length, static_cast<std::size_t>(length)};
+  }
+  void Skip(std::uint32_t tag) {
+    switch (tag & 7) {
+      case kVarint:
+        Varint();
+        return;
+      case kFixed64:
+        Fixed();
+        return;
+      case kBytes:
+        Bytes();
+        return;
+      case kFixed32:
+        end_ - at_ < 4 ? static_cast<void>(Fail()) : static_cast<void>(at_ += 4);
+        return;
+      default:
+        Fail();
+    }
+  }
+
+ private:
+  std::uint64_t Word() const {
+    std::uint64_t word = 0;
+    std::memcpy(&word, at_, sizeof word);
+    return LittleEndian(word);
+  }
+  [[gnu::noinline]] std::uint32_t LongTag() {
+    // Alternatives have tags of two bytes.
+    if (size() >= 2 && static_cast<signed char>(at_[0]) < 0 &&
+        static_cast<signed char>(at_[1]) > 0) {
+      at_ += 2;
+      return static_cast<std::uint32_t>((at_[-2] & 0x7f) | at_[-1] << 7);
+    }
+    const std::uint64_t tag = VarintByBytes(0, 0);
+    // It has no number, or too great a one.
+    return static_cast<std::uint32_t>(tag - 8 > 0xffff'ffff - 8 ? Fail() : tag);
+  }
+  // Sessions, tokens and revisions have eight bytes. So this gathers the bits of a word at once.
+  [[gnu::noinline]] std::uint64_t LongVarint() {
+    if (size() < 8) return VarintByBytes(0, 0);
+    std::uint64_t word = Word();
+    const std::uint64_t ends = ~word & kMoreBits;
+    word &= ends ^ (ends - 1);
+    word = (word & 0x007f'007f'007f'007f) | (word & 0x7f00'7f00'7f00'7f00) >> 1;
+    word = (word & 0x0000'3fff'0000'3fff) | (word & 0x3fff'0000'3fff'0000) >> 2;
+    word = (word & 0x0fff'ffff) | (word & 0x0fff'ffff'0000'0000) >> 4;
+    at_ += ends == 0 ? 8 : std::countr_zero(ends) / 8 + 1;
+    return ends == 0 ? VarintByBytes(word, 56) : word;
+  }
+  // Reads the rest of a varint, of which `value` has the lowest `bits`.
+  std::uint64_t VarintByBytes(std::uint64_t value, int bits) {
+    // What the tenth byte has beyond the 64 bits is lost, as with protobuf.
+    for (; at_ != end_ && bits < 64; bits += 7) {
+      const auto byte = static_cast<unsigned char>(*at_++);
+      value |= static_cast<std::uint64_t>(byte & 0x7f) << bits;
+      if (byte < 0x80) return value;
+    }
+    return Fail();
+  }
+
+  const char* at_;
+  const char* end_;
+  bool malformed_ = false;
+};
+
+// Makes fields what they are when the bytes do not have them, whatever a new struct says.
+struct Absent {
+  template <typename... Fields>
+  void operator()(Fields&&... fields) {
+    (Clear(fields), ...);
+  }
+  template <typename T>
+  void Clear(T& field) {
+    if constexpr (IsRecord<T>) {
+      WithFields(field, *this);
+    } else if constexpr (IsSpecial<T>) {
+      field.Clear();
+    } else if constexpr (std::integral<T> || std::is_enum_v<T>) {
+      field = T{};
+    } else if constexpr (requires { field.clear(); }) {
+      field.clear();
+    }
+  }
+};
+
+// What an enum becomes whose value this version cannot know.
+template <typename E>
+inline constexpr E kUnknown = static_cast<E>(255);
+
+struct Decoded {
+  bool whole = false;    // the bytes are such a message
+  bool unknown = false;  // and have a field, or a choice, that this version does not know
+  bool chosen = false;   // one of the record's alternatives is there
+};
+
+// Reads one record. Fields that come in the order of their numbers take one round through the list.
+class Decoder {
+ public:
+  // What the decoders of a record and of the records inside it share.
+  struct Shared {
+    std::size_t elements_left = 0;
+    bool unknown = false;
+    bool malformed = false;
+  };
+
+  // Merges `bytes` into `record`. Returns how many alternatives they had.
+  template <typename R>
+  [[gnu::noinline]] static int Read(absl::string_view bytes, R& record, Shared& shared) {
+    Decoder decoder(bytes, shared);
+    while (decoder.tag_ != 0) {
+      const std::size_t left = decoder.in_.size();
+      WithFields(record, decoder);
+      if (decoder.tag_ != 0 && decoder.in_.size() == left) decoder.SkipUnknown();
+    }
+    if (decoder.unpaired != 0) shared.unknown = true;
+    if (decoder.in_.malformed()) shared.malformed = true;
+    return decoder.alternatives_;
+  }
+
+  template <typename... Fields>
+  TENURE_INLINE void operator()(Fields&&... fields) {
+    int number = 0;
+    (Take(++number, fields), ...);
+  }
+
+  template <typename T>
+  TENURE_INLINE void Take(int number, T& field) {
+    if constexpr (std::is_same_v<T, std::uint8_t>) {
+      // The schema has no number of one byte. A greater one is of a later version.
+      for (; At(number, kVarint); Next()) field = Chosen(in_.Varint(), std::uint8_t{255});
+    } else if constexpr (std::integral<T>) {
+      for (; At(number, kVarint); Next()) field = static_cast<T>(in_.Varint());
+    } else if constexpr (std::is_enum_v<T>) {
+      for (; At(number, kVarint); Next())
+        field = static_cast<T>(std::min(static_cast<std::uint32_t>(in_.Varint()), 255u));
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      while (At(number, kBytes)) TakeString(field);
+    } else if constexpr (IsRecord<T>) {
+      for (; At(number, kBytes); Next()) Read(in_.Bytes(), field, shared_);
+    } else if constexpr (IsSpecial<T>) {
+      field.Take(*this, number);
+    } else if constexpr (IsOneOf<T>) {
+      while (tag_ != 0 && TakeAlternative(field)) continue;
+    } else if constexpr (std::integral<typename T::value_type>) {
+      TakePacked(number, [&](std::uint64_t read) {
+        field.push_back(static_cast<typename T::value_type>(read));
+      });
+    } else if (At(number, kBytes)) {
+      TakeElements(field);
+    }
+  }
+
+  // ---- For fields that read themselves
+
+  template <typename TakeOne>
+  TENURE_INLINE void TakeVarint(int number, TakeOne take) {
+    for (; At(number, kVarint); Next()) take(in_.Varint());
+  }
+  template <typename TakeOne>
+  TENURE_INLINE void TakeFixed(int number, TakeOne take) {
+    for (; At(number, kFixed64); Next()) take(in_.Fixed());
+  }
+  template <typename TakeOne>
+  void TakeBytes(int number, TakeOne take) {
+    for (; At(number, kBytes); Next()) take(in_.Bytes());
+  }
+  template <typename TakeOne>
+  TENURE_INLINE void TakePacked(int number, TakeOne take) {
+    for (; At(number, kBytes) || At(number, kVarint); Next()) {
+      if (At(number, kVarint)) {
+        take(in_.Varint());
+        continue;
+      }
+      Input values(in_.Bytes());
+      while (!values.empty()) take(values.Varint());
+      if (values.malformed()) Fail();
+    }
+  }
+  // `make` returns true if it has made what the record describes, which is then cleared.
+  template <typename R, typename Make>
+  void TakeRecord(int number, R& record, Make make) {
+    for (; At(number, kBytes); Next()) {
+      if (make()) WithFields(record, Absent());
+      Read(in_.Bytes(), record, shared_);
+    }
+  }
+  // Reads a new record inside this one. Returns how many alternatives it had.
+  template <typename R>
+  int ReadNew(absl::string_view bytes, R& record) {
+    WithFields(record, Absent());
+    return Read(bytes, record, shared_);
+  }
+  // Counts elements before they are made. With too many the input is malformed, and this is false.
+  bool CountElements(std::size_t count) {
+    const bool room = count <= shared_.elements_left;
+    if (room)
+      shared_.elements_left -= count;
+    else
+      Fail();
+    return room;
+  }
+  template <typename E>
+  E Chosen(std::uint64_t value, E max) {
+    if (static_cast<std::uint32_t>(value) <= static_cast<std::uint32_t>(max)) {
+      return static_cast<E>(value);
+    }
+    shared_.unknown = true;
+    return E{};
+  }
+  void Fail() { in_.Fail(); }
+
+  int unpaired = 0;  // elements of one field that still lack their partners in another
+
+ private:
+  TENURE_INLINE Decoder(absl::string_view bytes, Shared& shared) : in_(bytes), shared_(shared) {
+    Next();
+  }
+
+  // Whether the next field is this one; then its content is next. Afterwards Next().
+  TENURE_INLINE bool At(int number, Type type) const { return tag_ == Tag(number, type); }
+  TENURE_INLINE void Next() { tag_ = in_.NextTag(); }
+
+  [[gnu::noinline]] void SkipUnknown() {
+    shared_.unknown = true;
+    in_.Skip(tag_);
+    Next();
+  }
+  [[gnu::noinline]] void TakeString(std::string& field) {
+    const absl::string_view bytes = in_.Bytes();
+    field.clear();
+    field.append(bytes.data(), bytes.size());
+    Next();
+  }
+
+  // Takes the elements of a repeated field that follow each other.
+  template <typename List>
+  void TakeElements(List& list) {
+    std::size_t count = 1;
+    for (Input rest = in_; rest.Bytes(), rest.NextTag() == tag_;) ++count;
+    if (!CountElements(count)) return Next();
+    if constexpr (requires { list.reserve(count); }) {
+      if (list.empty()) list.reserve(count);
+    }
+    for (; count > 0; --count, Next()) {
+      if constexpr (IsRecord<typename List::value_type>) {
+        ReadNew(in_.Bytes(), list.emplace_back());
+      } else {
+        list.emplace_back(in_.Bytes());
+      }
+    }
+  }
+
+  // False if the next field is none of the alternatives. An alternative may be a variant itself.
+  template <typename... Alternatives>
+  bool TakeAlternative(std::variant<Alternatives...>& field) {
+    return ((IsNext(static_cast<Alternatives*>(nullptr)) && TakeAs<Alternatives>(field)) || ...);
+  }
+  template <typename T>
+  TENURE_INLINE bool IsNext(T* /*type*/) const {
+    if constexpr (IsRecord<T>) {
+      static_assert(kFields<T>.kNumber != 0, "an alternative needs a number of its own");
+      return At(kFields<T>.kNumber, kBytes);
+    }
+    return false;
+  }
+  template <typename... Alternatives>
+  bool IsNext(std::variant<Alternatives...>* /*type*/) const {
+    return (IsNext(static_cast<Alternatives*>(nullptr)) || ...);
+  }
+  template <typename T, typename Variant>
+  bool TakeAs(Variant& field) {
+    T* const earlier = std::get_if<T>(&field);
+    T& chosen = earlier != nullptr ? *earlier : field.template emplace<T>();
+    if constexpr (IsOneOf<T>) return TakeAlternative(chosen);
+    if constexpr (IsRecord<T>) {
+      // Protobuf merges an alternative that comes twice in a row.
+      if (++alternatives_ == 1 || earlier == nullptr) WithFields(chosen, Absent());
+      Read(in_.Bytes(), chosen, shared_);
+      Next();
+    }
+    return true;
+  }
+
+  Input in_;
+  Shared& shared_;
+  std::uint32_t tag_ = 0;
+  int alternatives_ = 0;
+};
+
+// Overwrites the listed fields of `record`, which may have been used before. `elements_max` limits
+// the records and strings in all repeated fields together, before they are made.
+template <typename R>
+Decoded Decode(absl::string_view bytes, R& record,
+               std::size_t elements_max = std::numeric_limits<std::size_t>::max()) {
+  WithFields(record, Absent());
+  Decoder::Shared shared{.elements_left = elements_max};
+  const int alternatives = Decoder::Read(bytes, record, shared);
+  return {.whole = !shared.malformed, .unknown = shared.unknown, .chosen = alternatives > 0};
+}
+
+}  // namespace tenure::codec
+
+#endif  // TENURE_CODEC_DECODER_H_

@@ -1,0 +1,194 @@
+// Writes records (fields.h) as the bytes that protobuf would write for their messages.
+#ifndef TENURE_CODEC_ENCODER_H_
+#define TENURE_CODEC_ENCODER_H_
+
+#include <array>
+#include <bit>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <memory>
+#include <string>
+#include <type_traits>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "codec/fields.h"
+
+namespace tenure::codec {
+
+// Collects fields. The first bytes stay inside the object, so a short record allocates nothing.
+class Encoder {
+ public:
+  Encoder() {}  // not `= default`, which would fill `here_`
+  Encoder(const Encoder&) = delete;
+  Encoder& operator=(const Encoder&) = delete;
+
+  absl::string_view bytes() const { return {begin_, size()}; }
+
+  template <typename... Fields>
+  TENURE_INLINE void operator()(const Fields&... fields) {
+    int number = 0;
+    (Put(++number, fields), ...);
+  }
+
+  // Leaves out numbers that are zero and strings that are empty, as proto3 does.
+  template <typename T>
+  TENURE_INLINE void Put(int number, const T& field) {
+    if constexpr (std::integral<T> || std::is_enum_v<T>) {
+      if (field != T{}) PutVarint(number, static_cast<std::uint64_t>(field));
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      if (!field.empty()) PutBytes(number, field);
+    } else if constexpr (IsRecord<T>) {
+      PutRecord(number, field);
+    } else if constexpr (IsSpecial<T>) {
+      field.Put(*this, number);
+    } else if constexpr (IsOneOf<T>) {
+      PutAlternative(field);
+    } else if constexpr (std::integral<typename T::value_type>) {
+      PutPacked(number, field, [this](auto value) { PutOne(value); });
+    } else if constexpr (IsRecord<typename T::value_type>) {
+      for (const auto& each : field) PutRecord(number, each);
+    } else {
+      for (const std::string& each : field) PutBytes(number, each);
+    }
+  }
+
+  TENURE_INLINE void PutVarint(int number, std::uint64_t value) {
+    to_ = Varint(Begin(number, kVarint), value);
+  }
+  TENURE_INLINE void PutFixed(int number, std::uint64_t value) {
+    if (value != 0) to_ = Word(Begin(number, kFixed64), value) + sizeof value;
+  }
+  void PutBytes(int number, absl::string_view bytes) {
+    char* const content = Varint(Begin(number, kBytes, bytes.size()), bytes.size());
+    to_ = content + bytes.size();
+    if (!bytes.empty()) std::memcpy(content, bytes.data(), bytes.size());
+  }
+  // `put` writes one element with PutOne().
+  template <typename T, typename PutElement>
+  void PutPacked(int number, const std::vector<T>& values, PutElement put) {
+    if (values.empty()) return;
+    const std::size_t start = BeginLength(number);
+    for (const T& value : values) put(value);
+    EndLength(start);
+  }
+  void PutOne(std::uint64_t value) { to_ = Varint(Room(0), value); }
+
+ private:
+  static constexpr std::size_t kHeadBytesMax = 15;  // of a tag and a number
+
+  template <typename R>
+  [[gnu::noinline]] void PutRecord(int number, const R& record) {
+    const std::size_t start = BeginLength(number);
+    WithFields(record, *this);
+    EndLength(start);
+  }
+  template <typename... Alternatives>
+  void PutAlternative(const std::variant<Alternatives...>& one) {
+    std::visit(
+        [&]<typename T>(const T& chosen) {
+          if constexpr (IsRecord<T>) PutRecord(kFields<T>.kNumber, chosen);
+          if constexpr (IsOneOf<T>) PutAlternative(chosen);
+        },
+        one);
+  }
+
+  // A length comes before its content. Most are below 128, so one byte is left for it.
+  TENURE_INLINE std::size_t BeginLength(int number) {
+    to_ = Begin(number, kBytes) + 1;
+    return size();
+  }
+  TENURE_INLINE void EndLength(std::size_t start) {
+    const std::size_t length = size() - start;
+    if (length >= 0x80) return InsertLength(start, length);
+    begin_[start - 1] = static_cast<char>(length);
+  }
+  [[gnu::noinline]] void InsertLength(std::size_t start, std::size_t length) {
+    char head[kHeadBytesMax];
+    const auto bytes = static_cast<std::size_t>(Varint(head, length) - head);
+    to_ = Room(0) + bytes - 1;
+    std::memmove(begin_ + start - 1 + bytes, begin_ + start, length);
+    std::memcpy(begin_ + start - 1, head, bytes);
+  }
+
+  // Writes a tag. Returns its end, where a number and `bytes` more have room.
+  TENURE_INLINE char* Begin(int number, Type type, std::size_t bytes = 0) {
+    return Varint(Room(bytes), Tag(number, type));
+  }
+  TENURE_INLINE char* Room(std::size_t bytes) {
+    if (static_cast<std::size_t>(end_ - to_) < kHeadBytesMax + bytes) Grow(kHeadBytesMax + bytes);
+    return to_;
+  }
+  [[gnu::noinline]] void Grow(std::size_t bytes) {
+    const std::size_t used = size();
+    const std::size_t capacity = 2 * used + bytes + here_.size();
+    auto larger = std::make_unique_for_overwrite<char[]>(capacity);
+    std::memcpy(larger.get(), begin_, used);
+    heap_ = std::move(larger);
+    begin_ = heap_.get();
+    to_ = begin_ + used;
+    end_ = begin_ + capacity;
+  }
+  std::size_t size() const { return static_cast<std::size_t>(to_ - begin_); }
+
+  // Needs room for ten bytes. Returns the varint's end.
+  TENURE_INLINE static char* Varint(char* to, std::uint64_t value) {
+    if (value >= 0x80) return LongVarint(to, value);
+    *to = static_cast<char>(value);
+    return to + 1;
+  }
+  // Sessions, tokens and revisions have eight bytes. So this spreads 56 bits over a word at once.
+  [[gnu::noinline]] static char* LongVarint(char* to, std::uint64_t value) {
+    std::uint64_t word = (value & 0x0fff'ffff) | (value << 4 & 0x0fff'ffff'0000'0000);
+    word = (word & 0x0000'3fff'0000'3fff) | (word << 2 & 0x3fff'0000'3fff'0000);
+    word = (word & 0x007f'007f'007f'007f) | (word << 1 & 0x7f00'7f00'7f00'7f00);
+    if (value >> 56 != 0) return Varint(Word(to, word | kMoreBits) + sizeof word, value >> 56);
+    const int unused_bytes = std::countl_zero(word) / 8;
+    return Word(to, word | kMoreBits >> (8 * unused_bytes + 8)) + sizeof word - unused_bytes;
+  }
+  static char* Word(char* to, std::uint64_t word) {
+    word = LittleEndian(word);
+    std::memcpy(to, &word, sizeof word);
+    return to;
+  }
+
+  std::array<char, 256> here_;
+  std::unique_ptr<char[]> heap_;
+  char* begin_ = here_.data();
+  char* to_ = begin_;
+  char* end_ = begin_ + here_.size();
+};
+
+template <typename R>
+std::string Encode(const R& record) {
+  Encoder encoder;
+  WithFields(record, encoder);
+  return std::string(encoder.bytes());
+}
+
+// Appends a record or bytes to `message`, as its field with that number.
+template <typename T>
+void AppendField(int number, const T& field, std::string* message) {
+  Encoder encoder;
+  if constexpr (IsRecord<T>) {
+    encoder.Put(number, field);
+  } else {
+    encoder.PutBytes(number, field);
+  }
+  message->append(encoder.bytes().data(), encoder.bytes().size());
+}
+
+// As the only field of a message that has one of several alternatives.
+template <typename R>
+std::string EncodeAlternative(const R& record, int number = kFields<R>.kNumber) {
+  std::string message;
+  AppendField(number, record, &message);
+  return message;
+}
+
+}  // namespace tenure::codec
+
+#endif  // TENURE_CODEC_ENCODER_H_

@@ -1,0 +1,181 @@
+// The fields of each message between members, and between a client and a member. src/codec/fields.h
+// has the rules of these lists, and peer.proto, client.proto and log.proto their messages.
+#ifndef TENURE_TRANSPORT_FIELDS_H_
+#define TENURE_TRANSPORT_FIELDS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "codec/fields.h"
+#include "transport/wire.h"
+
+namespace tenure {
+
+// ---- Fields that are not written as their types say
+
+namespace codec {
+
+// An enum whose values above `last` are of a later version, and are read as `otherwise`.
+template <typename T>
+struct OpenEnum {
+  using Enum = std::remove_const_t<T>;
+  OpenEnum(T& field, Enum greatest, Enum unknown)
+      : value(field), last(greatest), otherwise(unknown) {}
+  TENURE_INLINE void Put(auto& out, int number) const { out.Put(number, value); }
+  void Clear() { value = {}; }
+  TENURE_INLINE void Take(auto& in, int number) {
+    in.TakeVarint(number, [this](std::uint64_t read) {
+      value = read > static_cast<std::uint64_t>(last) ? otherwise : static_cast<Enum>(read);
+    });
+  }
+  T& value;
+  Enum last, otherwise;
+};
+// An unknown refusal is read as "it may have happened", which is always safe. Older clients do not
+// know kDenied: they get kInvalid, and skip the field IsDenied.
+template <typename T>
+struct RefusalCode : OpenEnum<T> {
+  explicit RefusalCode(T& field) : OpenEnum<T>(field, Refusal::kVersion, Refusal::kUncertain) {}
+  TENURE_INLINE void Put(auto& out, int number) const {
+    out.Put(number, this->value == Refusal::kDenied ? Refusal::kInvalid : this->value);
+  }
+};
+template <typename T>
+struct IsDenied {
+  explicit IsDenied(T& field) : value(field) {}
+  TENURE_INLINE void Put(auto& out, int number) const {
+    out.Put(number, value == Refusal::kDenied);
+  }
+  void Clear() {}
+  TENURE_INLINE void Take(auto& in, int number) {
+    in.TakeVarint(number, [this](std::uint64_t read) {
+      if (read != 0) value = Refusal::kDenied;
+    });
+  }
+  T& value;
+};
+// A payload or a configuration behind a std::shared_ptr. It is left out while that is null.
+template <typename T>
+struct SharedPart {
+  // A configuration names a few servers. More bytes than this cannot be one.
+  static constexpr std::size_t kConfigurationBytesMax = 64 << 10;
+
+  explicit SharedPart(T& field) : value(field) {}
+  void Put(auto& out, int number) const {
+    if (value != nullptr) out.Put(number, *value);
+  }
+  void Clear() { value = nullptr; }
+  void Take(auto& in, int number) {
+    in.TakeBytes(number, [&](absl::string_view bytes) {
+      if constexpr (std::is_same_v<T, raft::Payload>) {
+        value = std::make_shared<const std::string>(bytes);
+      } else {
+        if (bytes.size() > kConfigurationBytesMax) return in.Fail();
+        const auto configuration = std::make_shared<raft::Configuration>();
+        in.ReadNew(bytes, *configuration);
+        value = configuration;
+      }
+    });
+  }
+  T& value;
+};
+// The std::optional hello of a frame. Frames are written element by element, so this only reads.
+template <typename T>
+struct FrameHello {
+  explicit FrameHello(T& field) : value(field) {}
+  void Clear() { value.reset(); }
+  void Take(auto& in, int number) {
+    in.TakeBytes(number, [&](absl::string_view bytes) { in.ReadNew(bytes, value.emplace()); });
+  }
+  T& value;
+};
+// The envelopes of a frame, without those whose body is of a later version.
+struct KnownEnvelopes {
+  void Clear() { value.clear(); }
+  void Take(auto& in, int number) {
+    in.TakeBytes(number, [&](absl::string_view bytes) {
+      if (!in.CountElements(1)) return;
+      const int bodies = in.ReadNew(bytes, value.emplace_back());
+      if (bodies == 0) value.pop_back();
+      if (bodies > 1) in.Fail();
+    });
+  }
+  std::vector<Envelope>& value;
+};
+
+}  // namespace codec
+
+// ---- Clients
+
+TENURE_FIELDS(ClientRequest, 0, r.id, OpenEnum(r.kind, kLastRequestKind, wire::kUnknownKind),
+              r.reserved, r.command, r.session, r.after, r.forward, Fixed(r.key.high),
+              Fixed(r.key.low), r.client);
+TENURE_FIELDS(ClientReply, 0, r.id, RefusalCode(r.refusal), r.message, r.leader_address, r.reply,
+              IsDenied(r.refusal));
+TENURE_FIELDS(ServerMessage, 0, Gone(), r.replies, r.events);  // a ServerFrame without a hello
+
+// ---- Raft
+
+TENURE_FIELDS(raft::Server, 0, r.id.name, Fixed(r.id.incarnation), r.address);
+TENURE_FIELDS(raft::Ancestor, 0, Fixed(r.cluster.high), Fixed(r.cluster.low), r.term, r.index);
+TENURE_FIELDS(raft::Configuration, 0, r.voters, r.voters_outgoing, r.learners, r.line);
+TENURE_FIELDS(raft::Entry, 0, r.index, r.term, r.kind, r.stamp_ns, SharedPart(r.payload),
+              SharedPart(r.configuration));
+TENURE_FIELDS(raft::SnapshotInfo, 0, r.index, r.term, r.stamp_ns, SharedPart(r.configuration),
+              r.bytes);
+TENURE_FIELDS(raft::Attested, 0, r.who.name, Fixed(r.who.incarnation), r.term, r.vote.name,
+              Fixed(r.vote.incarnation), r.match_index, r.match_term, r.applied);
+
+TENURE_FIELDS(raft::VoteRequest, 16, r.term, r.pre_vote, r.last_index, r.last_term, r.transfer,
+              r.sent_ns);
+TENURE_FIELDS(raft::VoteResponse, 17, r.term, r.request_term, r.pre_vote, r.granted, r.sent_ns,
+              r.time_term, r.time_ns);
+TENURE_FIELDS(raft::AppendRequest, 18, r.term, r.prev_index, r.prev_term, r.entries, r.commit,
+              r.round, r.trim_through, r.transfer, r.durable, r.patience_ns, r.time_ns);
+TENURE_FIELDS(raft::AppendResponse, 19, r.term, r.accepted, r.match_index, r.hint_term,
+              r.rejected_prev, r.applied, r.round, r.transfer, r.priority, r.candidacy,
+              r.promise_ns);
+TENURE_FIELDS(raft::TimeoutNow, 20, r.term, r.transfer, r.candidacy);
+TENURE_FIELDS(raft::SnapshotRequest, 21, r.term, r.snapshot, r.offset, r.round, SharedPart(r.data));
+TENURE_FIELDS(raft::SnapshotResponse, 22, r.term, r.index, r.offset, r.round);
+
+// ---- Handshakes
+
+TENURE_FIELDS(Hello, 32, r.in, r.asserts_new, r.answer_wanted, r.accepted_number,
+              Fixed(r.config_digest), r.has_log, r.machine_version, r.number, r.holds_commands,
+              r.led, r.last_term, r.last_index, r.recovers, r.address, Fixed(r.permissions_digest));
+TENURE_FIELDS(BootstrapPropose, 33, Fixed(r.proposal.high), Fixed(r.proposal.low), r.first,
+              r.invitation, r.led);
+TENURE_FIELDS(BootstrapAccept, 34, Fixed(r.proposal.high), Fixed(r.proposal.low), r.number);
+TENURE_FIELDS(BootstrapStart, 35, Fixed(r.proposal.high), Fixed(r.proposal.low), r.number);
+TENURE_FIELDS(LostQuery, 36, r.who.name, Fixed(r.who.incarnation));
+TENURE_FIELDS(Lost, 37, r.who.name, Fixed(r.who.incarnation));
+TENURE_FIELDS(NotAMember, 38, r.reason, r.removed, r.lost, r.number);
+TENURE_FIELDS(AttestationQuery, 39, r.process);
+TENURE_FIELDS(Attestation, 40, r.what, r.process);
+
+// ---- Requests that a member passes on
+
+TENURE_FIELDS(ForwardedRequests, 48, r.origin, r.requests);
+TENURE_FIELDS(ForwardedReplies, 49, r.origin, r.message, r.number);
+TENURE_FIELDS(ForwardClosed, 50, r.origin);
+
+// ---- Frames
+
+TENURE_FIELDS(Envelope, 0, Fixed(r.cluster.high), Fixed(r.cluster.low), Fixed(r.from.incarnation),
+              Fixed(r.to.incarnation), r.body);
+TENURE_FIELDS(wire::PeerHello, 0, r.protocol, r.from_name, Fixed(r.from_incarnation), r.to_name);
+TENURE_FIELDS(wire::ClientHello, 0, r.protocol, r.label, r.bearer_token);
+TENURE_FIELDS(wire::ServerHello, 0, r.protocol, r.member_name, r.leader_address);
+TENURE_FIELDS(wire::PeerFrame, 0, FrameHello(r.hello), KnownEnvelopes{r.envelopes});
+TENURE_FIELDS(wire::ClientFrame, 0, FrameHello(r.hello), r.requests);
+TENURE_FIELDS(wire::ServerFrame, 0, FrameHello(r.hello), r.message.replies, r.message.events);
+
+}  // namespace tenure
+
+#endif  // TENURE_TRANSPORT_FIELDS_H_
