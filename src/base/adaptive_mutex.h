@@ -6,8 +6,8 @@
 
 namespace tenure {
 
-// A std::mutex puts a thread to sleep as soon as it is taken. That costs two system calls, and the
-// threads behind it then fall asleep one after the other. This one first tries for some
+// A std::mutex puts a thread to sleep at once if another holds it. That costs two system calls, and
+// the threads behind it then fall asleep one after the other. This one first tries for some
 // microseconds.
 class AdaptiveMutex {
  public:

@@ -39,7 +39,6 @@ class Answer {
   bool ready() const { return state_.load(std::memory_order_acquire) == kReady; }
 
   T Wait() {
-    for (int i = 0; i < kSpins && !ready(); ++i) Pause();
     while (!ready()) {
       const std::uint32_t seen = place_.wakeups();
       State expected = kAwake;
@@ -51,15 +50,6 @@ class Answer {
 
  private:
   enum State : std::uint8_t { kAwake, kAsleep, kReady };
-  // About a microsecond: enough for an answer that is being given right now. Longer would take the
-  // processor from the very thread that has to answer.
-  static constexpr int kSpins = 30;
-
-  static void Pause() {
-#if defined(__x86_64__) || defined(__i386__)
-    __builtin_ia32_pause();
-#endif
-  }
 
   Loop* const loop_;
   const SleepingPlace place_ = SleepingPlace::OfThisThread();

@@ -36,13 +36,13 @@ bool IsWait(const Operation& operation) {
       operation);
 }
 
-CallPtr NewChange(Operation&& operation, absl::Duration time, StatusDone done,
-                  Call::Outcome outcome) {
+CallPtr NewChange(Operation&& operation, absl::Duration time, StatusDone&& done,
+                  Call::Outcome&& outcome) {
   return std::make_shared<ChangeCall>(std::move(operation), std::max(time, absl::ZeroDuration()),
                                       std::move(done), std::move(outcome));
 }
 
-Call::Call(Operation&& operation, absl::Duration time, Outcome outcome, bool told)
+Call::Call(Operation&& operation, absl::Duration time, Outcome&& outcome, bool told)
     : operation_(std::move(operation)),
       time_(time),
       left_(time),

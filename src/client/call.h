@@ -49,7 +49,7 @@ class Call {
   using Outcome = absl::AnyInvocable<void(const SessionPtr&, const absl::StatusOr<Reply>&) &&>;
 
   // `time`: how long the caller waits. A wait of zero is a try.
-  Call(Operation&& operation, absl::Duration time, Outcome outcome = nullptr, bool told = false);
+  Call(Operation&& operation, absl::Duration time, Outcome&& outcome = nullptr, bool told = false);
   virtual ~Call() = default;
 
   const Operation& operation() const { return operation_; }
@@ -158,7 +158,7 @@ CallPtr NewWait(Operation&& operation, absl::Duration time, Teller tell) {
 
 // Anything else. `done` may be null.
 CallPtr NewChange(Operation&& operation, absl::Duration time = absl::InfiniteDuration(),
-                  StatusDone done = nullptr, Call::Outcome outcome = nullptr);
+                  StatusDone&& done = nullptr, Call::Outcome&& outcome = nullptr);
 
 }  // namespace tenure::client_internal
 

@@ -53,10 +53,11 @@ SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
 SessionPtr CoordinatorCore::UsableSession() const {
   SessionPtr session;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     session = implicit_;
   }
-  return session != nullptr && session->Valid() ? session : nullptr;
+  if (session != nullptr && !session->Valid()) session = nullptr;
+  return session;
 }
 
 SessionPtr CoordinatorCore::NewImplicitSession() {
@@ -89,10 +90,10 @@ std::shared_ptr<CoordinatorCore::Waiter> CoordinatorCore::AddWaiter(const Openin
 
 void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, SessionDone done) {
   if (InForkedChild()) return std::move(done)(ForkedStatus());
-  if (group_->ending().stop_requested()) return std::move(done)(ShutDownStatus());
+  if (group_->is_ending()) return std::move(done)(ShutDownStatus());
   // An answer within the call may drop the last handle of this.
   const std::shared_ptr<CoordinatorCore> alive = shared_from_this();
-  std::unique_lock<std::mutex> lock(mutex_);
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   // After a long pause its lease may be over, and no timer have noticed.
   if (implicit_ != nullptr && implicit_->Valid()) {
     const SessionPtr session = implicit_;
@@ -114,14 +115,14 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
 
 void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
   if (InForkedChild()) return std::move(done)(ForkedStatus());
-  if (group_->ending().stop_requested()) return std::move(done)(ShutDownStatus());
+  if (group_->is_ending()) return std::move(done)(ShutDownStatus());
   std::stop_token cancel = std::exchange(options.cancel, {});  // the session would keep it for good
   if (cancel.stop_requested()) {
     return std::move(done)(absl::CancelledError("cancelled before a session was asked for"));
   }
   const std::shared_ptr<CoordinatorCore> alive = shared_from_this();
   const auto opening = std::make_shared<Opening>();
-  std::unique_lock<std::mutex> lock(mutex_);
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   opening->session = NewSession(std::move(options));
   openings_.push_back(opening);
   const auto waiter = AddWaiter(opening, absl::InfiniteDuration(), std::move(done));
@@ -144,7 +145,7 @@ void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<Session
   std::vector<std::shared_ptr<Waiter>> waiters;
   SessionPtr ended;  // dropped outside of the lock
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     const bool implicit = opening == next_implicit_;
     if (implicit && absl::IsUnavailable(session.status())) {
       // It ended before anybody had it. Each who waits has a limit of his own.
@@ -180,7 +181,7 @@ void CoordinatorCore::Leave(const OpeningPtr& opening, const std::shared_ptr<Wai
                             absl::Status why) {
   OpeningPtr given_up;  // dropped outside of the lock
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     if (std::erase(opening->waiters, waiter) == 0) return;
     if (opening->waiters.empty()) {
       std::erase(openings_, opening);

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/adaptive_mutex.h"
 #include "client/session_core.h"
 #include "client/session_group.h"
 #include "tenure/backend.h"
@@ -76,7 +77,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   const std::shared_ptr<SessionGroup> group_;
   const CoordinatorOptions options_;
 
-  mutable std::mutex mutex_;
+  mutable AdaptiveMutex mutex_;
   std::mt19937_64 random_;
   SessionPtr implicit_;
   OpeningPtr next_implicit_;

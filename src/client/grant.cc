@@ -23,7 +23,7 @@ Grant::~Grant() {
   if (listed_) core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
 }
 
-void Grant::GiveBack(absl::Duration time, StatusDone done) {
+void Grant::GiveBack(absl::Duration time, StatusDone&& done) {
   core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
   listed_ = false;
   Operation release = kind_ == GrantKind::kElection ? Operation(Resign{name_, token()})

@@ -41,7 +41,7 @@ class Grant {
   const std::string& name() const { return name_; }
   // Releases the lock or the lead in the background. Call it once, after GiveAway() returned true.
   // `done` may be null.
-  void GiveBack(absl::Duration time = absl::InfiniteDuration(), StatusDone done = nullptr);
+  void GiveBack(absl::Duration time = absl::InfiniteDuration(), StatusDone&& done = nullptr);
   Revision token() const { return granted_.token; }
   // What a gate compares.
   Revision fence() const { return granted_.fence != 0 ? granted_.fence : granted_.token; }

@@ -57,7 +57,7 @@ class HandleCore {
   // Asks for a grant, and answers `done` with a Guard made of it.
   template <typename Guard>
   void Ask(Operation&& wanted, absl::Duration wait, const std::stop_token& cancel,
-           absl::AnyInvocable<void(absl::StatusOr<Guard>) &&> done) const {
+           absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
     Start(NewWait(std::move(wanted), wait,
                   [done = std::move(done)](const SessionPtr& session, const Call& call,
                                            const absl::StatusOr<Reply>& answer) mutable {

@@ -19,18 +19,17 @@ namespace {
 
 using Guard = absl::StatusOr<LockGuard>;
 
-void Acquire(const std::shared_ptr<HandleCore>& core, LockMode mode, LockOptions options,
-             Mutex::LockCallback done) {
-  AcquireLock wanted;
-  wanted.name = HandleCore::Of(core)->name();
-  wanted.value = std::move(options.value);
-  wanted.mode = mode;
-  wanted.delay_ns = absl::ToInt64Nanoseconds(options.lock_delay);
-  wanted.owner = std::move(options.owner);
-  wanted.reentrant = options.reentrant;
-  wanted.detect_deadlock = options.detect_deadlock;
-  HandleCore::Of(core)->Ask<LockGuard>(std::move(wanted), options.wait, options.cancel,
-                                       std::move(done));
+void Acquire(const std::shared_ptr<HandleCore>& core, LockMode mode, LockOptions&& options,
+             Mutex::LockCallback&& done) {
+  const HandleCore& handle = *HandleCore::Of(core);
+  handle.Ask<LockGuard>(AcquireLock{.name = handle.name(),
+                                    .value = std::move(options.value),
+                                    .mode = mode,
+                                    .delay_ns = absl::ToInt64Nanoseconds(options.lock_delay),
+                                    .owner = std::move(options.owner),
+                                    .reentrant = options.reentrant,
+                                    .detect_deadlock = options.detect_deadlock},
+                        options.wait, options.cancel, std::move(done));
 }
 
 }  // namespace

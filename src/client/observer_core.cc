@@ -38,8 +38,9 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
   }
   std::optional<News> news;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    std::unique_lock<std::mutex> lock(mutex_);
     if (busy_) {
+      lock.unlock();
       return std::move(done)(absl::FailedPreconditionError(
           absl::StrCat("another Next for ", handle_->name(), " is under way")));
     }

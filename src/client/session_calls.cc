@@ -29,12 +29,11 @@ bool AsksForDelay(const Operation& operation) {
 }  // namespace
 
 Command SessionCore::MakeCommand(const Operation& operation) {
-  Command command;
-  command.session = id();
-  command.key = key_;
-  command.events_seen_through = events_seen_;
-  command.machine_version = VersionFor(operation);
-  command.operation = operation;
+  Command command{.machine_version = VersionFor(operation),
+                  .session = id(),
+                  .key = key_,
+                  .events_seen_through = events_seen_,
+                  .operation = operation};
   sequences_.Acknowledge(command);
   return command;
 }
@@ -49,19 +48,21 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   call->session_ = self;
   if (!call->is_wait_ && !call->told_) call->keep_ = self;
   const absl::Duration time = call->told_ ? absl::InfiniteDuration() : call->PrepareToWait();
-  std::unique_lock<std::mutex> lock(mutex_);
+  if (time != absl::InfiniteDuration()) call->deadline_ = loop().Now() + time;
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   std::deque<CallPtr>& before = held_back_[call->frees_ ? 1 : 0];
   absl::Status refused;
   if (!usable() || LeavesDelay()) {
     refused = NotDoneStatus(call->operation(), WhyOver());
-  } else if (call->is_wait_ && group_->ending().stop_requested()) {
+  } else if (call->is_wait_ && group_->is_ending()) {
     refused = ShutDownStatus();
   } else if (!sends_held_back_ && before.empty() && HasPlace(*call)) {
     // Not past one that waits, nor past one that is just being sent: callers rely on their order.
-    Send(call, std::move(lock));
-    lock = std::unique_lock<std::mutex>();
+    WatchDeadline(call->deadline_);
+    Send(call, lock);
   } else if (call->frees_ || before.size() < kHeldBackMax) {
     before.push_back(call);
+    SetTimer(call);
     holds_back_.store(true, std::memory_order_relaxed);
   } else {
     refused = absl::ResourceExhaustedError(absl::StrCat(
@@ -69,46 +70,67 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   }
   if (lock.owns_lock()) lock.unlock();
   if (!refused.ok()) return call->End(self, std::move(refused), call->told_);
-  if (time != absl::InfiniteDuration()) {
-    const std::lock_guard<std::mutex> relock(mutex_);
-    if (!call->told_) {  // otherwise the answer has come already, and needs neither clock nor timer
-      call->deadline_ = loop().Now() + time;
-      call->timer_ = loop().At(call->deadline_, [weak = std::weak_ptr<Call>(call)] {
-        const CallPtr late = weak.lock();
-        const SessionPtr its = late == nullptr ? nullptr : late->session_.lock();
-        if (its != nullptr) its->Leave(late, /*cancelled=*/false);
-      });
-    }
-  }
   if (cancel.stop_possible()) call->on_stop_.emplace(std::move(cancel), Call::OnStop{call});
+}
+
+// Most calls are answered long before their deadlines. So they share one timer, for the earliest
+// deadline. When it fires, the calls that are still open get timers of their own.
+void SessionCore::WatchDeadline(Instant deadline) {
+  const Instant earliest = Instant::Earlier(deadline, earliest_deadline_);
+  if (std::exchange(earliest_deadline_, earliest) == earliest) return;
+  deadlines_timer_ = loop().At(earliest, [weak = weak_from_this()] {
+    if (const SessionPtr self = weak.lock()) self->SetTimers();
+  });
+}
+
+void SessionCore::SetTimers() {
+  const std::lock_guard lock(mutex_);
+  earliest_deadline_ = Instant::InfiniteFuture();
+  for (timed_through_ = std::max(timed_through_, sequences_.through());
+       timed_through_ < sequences_.last();) {
+    if (const auto it = calls_.find(++timed_through_); it != calls_.end()) SetTimer(it->second);
+  }
+}
+
+void SessionCore::SetTimer(const CallPtr& call) {
+  if (call->told_ || call->deadline_ == Instant::InfiniteFuture()) return;
+  call->timer_ = loop().At(call->deadline_, [weak = std::weak_ptr<Call>(call)] {
+    const CallPtr late = weak.lock();
+    const SessionPtr its = late == nullptr ? nullptr : late->session_.lock();
+    if (its != nullptr) its->Leave(late, /*cancelled=*/false);
+  });
 }
 
 bool SessionCore::HasPlace(const Call& call) const {
   return sequences_.ahead() < (call.frees_ ? kWindow : kOrdinaryWindow);
 }
 
-void SessionCore::Send(const CallPtr& call, std::unique_lock<std::mutex> lock) {
+Command SessionCore::Number(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock) {
   call->sequence_ = sequences_.Next();
   calls_.emplace(call->sequence_, call);
   Command command = MakeCommand(call->operation_);
   command.sequence = call->sequence_;
-  call->said_ = command.acknowledged;
+  if (!command.acknowledged.empty()) call->said_ = command.acknowledged;
   asked_for_delay_ |= AsksForDelay(command.operation);
   lock.unlock();
-  // For as long as it takes: the call has its own timer, and is dropped with the session.
-  backend_->Call(std::move(command),
+  return command;
+}
+
+void SessionCore::Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock) {
+  // The backend has no timeout, because the session watches the call's deadline.
+  backend_->Call(Number(call, lock),
                  {.timeout = absl::InfiniteDuration(), .insist = !call->is_try(), .wanted = call},
                  [weak = std::weak_ptr<Call>(call)](absl::StatusOr<Reply>&& answer) {
                    const CallPtr answered = weak.lock();
                    const SessionPtr self =
                        answered == nullptr ? nullptr : answered->session_.lock();
-                   if (self != nullptr) self->OnAnswer(answered, answer);
+                   if (self != nullptr) self->OnAnswer(self, answered, answer);
                  });
 }
 
 void SessionCore::SendHeldBack() {
   if (!holds_back_.load(std::memory_order_relaxed)) return;
-  std::unique_lock<std::mutex> lock(mutex_);
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (std::exchange(sends_held_back_, true)) return;  // who does so looks again
   while (true) {
     CallPtr next;
@@ -119,16 +141,16 @@ void SessionCore::SendHeldBack() {
     }
     if (next == nullptr) break;
     if (next->is_wait_ && next->told_) continue;  // its caller has left
-    Send(next, std::move(lock));
-    lock = std::unique_lock<std::mutex>(mutex_);
+    Send(next, lock);
+    lock.lock();
   }
   sends_held_back_ = false;
   holds_back_.store(!held_back_[0].empty() || !held_back_[1].empty(), std::memory_order_relaxed);
 }
 
-void SessionCore::OnAnswer(const CallPtr& call, absl::StatusOr<Reply>& answer) {
-  const SessionPtr self = shared_from_this();
-  std::unique_lock<std::mutex> lock(mutex_);
+void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
+                           absl::StatusOr<Reply>& answer) {
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (!answer.ok()) sequences_.Unsay(call->said_);
   const auto it = calls_.find(call->sequence_);
   if (answer.ok() &&
@@ -147,6 +169,7 @@ void SessionCore::OnAnswer(const CallPtr& call, absl::StatusOr<Reply>& answer) {
   if (answer.ok() && call->BeginsToWait(*answer)) {
     sequences_.Finish(call->sequence_);
     call->queued_ = std::make_unique<const Reply>(*std::move(answer));
+    SetTimer(call);
     lock.unlock();
     SendHeldBack();
     // An event answers it, but for a try to observe, which is over.
@@ -174,7 +197,7 @@ void SessionCore::Leave(const CallPtr& call, bool cancelled) {
   bool sent = false;
   bool awaited = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     if (std::exchange(call->told_, true)) return;
     departure = std::make_shared<Departure>(call);
     sent = call->is_wait_ && call->sequence_ != 0;
@@ -213,7 +236,7 @@ void SessionCore::Cancel(const CallPtr& left, std::shared_ptr<Departure> departu
                                                            const absl::StatusOr<Reply>& answer) {
                     if (self == nullptr || !answer.ok()) return;
                     {
-                      const std::lock_guard<std::mutex> lock(self->mutex_);
+                      const std::lock_guard lock(self->mutex_);
                       self->sequences_.Finish(left->sequence_);
                       self->calls_.erase(left->sequence_);
                     }
@@ -285,7 +308,7 @@ void SessionCore::OnEvent(SessionEvent event) {
   bool told = false;
   std::vector<std::stop_source> broken;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     if (event.session != id() || event.revision <= events_seen_ || !usable()) return;
     events_seen_ = event.revision;
     if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {

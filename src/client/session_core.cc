@@ -57,6 +57,7 @@ SessionCore::~SessionCore() {
     // NOLINTBEGIN(bugprone-unhandled-exception-at-new): without memory, the process ends
     new auto(backend_);
     new auto(std::move(timer_));
+    new auto(std::move(deadlines_timer_));
     new auto(std::move(calls_));
     new auto(std::move(held_back_));
     new auto(std::move(open_done_));
@@ -88,7 +89,7 @@ void SessionCore::Open(OpenDone done) {
   }
   const absl::Duration timeout = std::max(options_.open_timeout, absl::Milliseconds(1));
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     open_done_ = std::move(done);
     // The lease counts from here, however often the connection has to send this.
     open_sent_ = loop().Now();
@@ -129,7 +130,7 @@ void SessionCore::OnOpenAnswer(absl::StatusOr<Reply> answer) {
 }
 
 void SessionCore::OnOpened(const SessionOpened& opened) {
-  std::unique_lock<std::mutex> lock(mutex_);
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (id() != 0) return;
   lease_.Begin(open_sent_, opened.ttl_ns);
   id_.store(opened.session, std::memory_order_release);
@@ -150,7 +151,7 @@ void SessionCore::OnOpened(const SessionOpened& opened) {
 void SessionCore::FinishOpening(absl::Status status) {
   OpenDone done;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     done = std::exchange(open_done_, nullptr);
   }
   if (!done) return;

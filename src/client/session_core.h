@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/adaptive_mutex.h"
 #include "client/call.h"
 #include "client/grant_list.h"
 #include "client/lease.h"
@@ -89,7 +90,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   template <typename Look>
   auto Locked(Look look) const -> decltype(look()) {
     if (InForkedChild()) return decltype(look())();
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     return look();
   }
 
@@ -102,7 +103,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void ArmTimer();  // under mutex_
   void OnTimer();
   absl::Status WhyOver() const;  // under mutex_; OK while the lease lasts
-  void SendRenewal(std::unique_lock<std::mutex> lock);
+  void SendRenewal(std::unique_lock<AdaptiveMutex> lock);
   void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& said,
                        absl::StatusOr<Reply> answer);
   void SetState(SessionState state);  // under mutex_
@@ -117,9 +118,14 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // The machine keeps replies for so many sequences above the last that is acknowledged: what has
   // no place yet waits here.
   bool HasPlace(const Call& call) const;  // under mutex_
-  void Send(const CallPtr& call, std::unique_lock<std::mutex> lock);
+  void WatchDeadline(Instant deadline);   // under mutex_
+  void SetTimer(const CallPtr& call);     // under mutex_
+  void SetTimers();
+  // These two release `lock`. Number() enters the call into the tables and returns its command.
+  Command Number(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
+  void Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
   void SendHeldBack();
-  void OnAnswer(const CallPtr& call, absl::StatusOr<Reply>& answer);
+  void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
   // Ends a wait whose caller has left, or leaves when nothing holds `departure` any more.
   void Cancel(const CallPtr& left, std::shared_ptr<Departure> departure);
   // What a wait was granted after its caller had left.
@@ -137,7 +143,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::atomic<SessionState> state_{SessionState::kSafe};
   std::stop_source lost_;
 
-  mutable std::mutex mutex_;
+  mutable AdaptiveMutex mutex_;
   std::vector<std::shared_ptr<Watcher>> watchers_;
   Lease lease_;
   TimerHandle timer_;
@@ -146,6 +152,9 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Revision events_seen_ = 0;
   // Sent, and neither answered for good nor, if their caller has left, cancelled.
   absl::flat_hash_map<Sequence, CallPtr> calls_;
+  Sequence timed_through_ = 0;  // later calls may have no timers of their own
+  Instant earliest_deadline_ = Instant::InfiniteFuture();  // of those
+  TimerHandle deadlines_timer_;
   // Not numbered yet: ordinary ones, and those that free something.
   std::array<std::deque<CallPtr>, 2> held_back_;
   std::atomic<bool> holds_back_{false};

@@ -26,6 +26,7 @@ class SessionGroup {
   void EndWaits();
   // Fires then.
   std::stop_token ending() const { return ending_.get_token(); }
+  bool is_ending() const { return ending_.stop_requested(); }
 
   // Closes all sessions of these groups. `done` gets the first failure. A session that was lost
   // before is none.

@@ -18,7 +18,7 @@ void SessionCore::ArmTimer() {
 
 // May run once too often: it looks at the time, not at who called.
 void SessionCore::OnTimer() {
-  std::unique_lock<std::mutex> lock(mutex_);
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (!usable()) return;
   const Instant now = loop().Now();
   if (lease_.Over(now) && !open_done_) {
@@ -39,7 +39,7 @@ absl::Status SessionCore::WhyOver() const {
       " was lost: no renewal was answered for the time of its lease; open a new session"));
 }
 
-void SessionCore::SendRenewal(std::unique_lock<std::mutex> lock) {
+void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
   // The clocks are read before the bytes leave, because the lease counts from then.
   const Instant now = loop().Now();
   const std::uint64_t attempt = lease_.NewAttempt(now);
@@ -62,7 +62,7 @@ void SessionCore::SendRenewal(std::unique_lock<std::mutex> lock) {
 
 void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& said,
                                   absl::StatusOr<Reply> answer) {
-  std::unique_lock<std::mutex> lock(mutex_);
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (!usable()) return;  // no late answer revives it
   const Instant now = loop().Now();
   const bool opening = open_done_ != nullptr;
@@ -115,7 +115,7 @@ bool SessionCore::End(SessionState state, const absl::Status& why, bool told) {
   TimerHandle timer;
   bool close = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard lock(mutex_);
     if (!usable()) return false;
     SetState(state);
     over_ = why;
@@ -127,7 +127,7 @@ bool SessionCore::End(SessionState state, const absl::Status& why, bool told) {
   }
   timer.Cancel();
   // Who holds something must know first, also if the whole process is to end.
-  if (state == SessionState::kExpired || group_->ending().stop_requested()) lost_.request_stop();
+  if (state == SessionState::kExpired || group_->is_ending()) lost_.request_stop();
   backend_->Unlisten(id());
   if (close) {
     // It is over for its holder; others need not wait until the cluster finds out.

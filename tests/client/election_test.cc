@@ -318,6 +318,18 @@ TEST_F(ElectionTest, AnObserverGoesOnOverALostSession) {
   EXPECT_EQ(ended->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
+TEST_F(ElectionTest, TheCallbackOfARefusedNextMayUseItsObserver) {
+  Observer observer = client_.election("e").Observe();
+  ASSERT_TRUE(Next(observer).ok());
+  Caught<absl::StatusOr<News>> waiting, third;
+  observer.Next(absl::InfiniteDuration(), waiting.Callback());
+  observer.Next(absl::ZeroDuration(), [&](const absl::StatusOr<News>&) {
+    observer.Next(absl::ZeroDuration(), third.Callback());
+  });
+  ASSERT_TRUE(world_.RunUntil([&] { return third.here(); }, absl::Seconds(1)));
+  EXPECT_EQ(third->status().code(), absl::StatusCode::kFailedPrecondition);
+}
+
 TEST_F(ElectionTest, AnObserverWaitsNoLongerThanItIsAsked) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());

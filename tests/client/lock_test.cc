@@ -216,6 +216,30 @@ TEST_F(ClientTest, L14AGrantAfterTheDeadlineIsGivenBack) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
+// The calls of a session share a timer. Whichever came first or was answered, none ends late.
+TEST_F(ClientTest, EachUnansweredCallEndsAtItsOwnTimeout) {
+  Session session = Open();
+  std::vector<Guard> guards;
+  for (const char* name : {"a", "b", "c", "d", "e"}) guards.push_back(Lock(session, name));
+  std::vector<std::int64_t> ended_ms(guards.size());
+  const Instant start = node_.loop().Now();
+  const auto unlock = [&](std::size_t i, int timeout_ms) {
+    guards[i]->Unlock(absl::Milliseconds(timeout_ms), [&, i](const absl::Status& status) {
+      ended_ms[i] = status.ok() ? -1 : node_.loop().Now().HolderElapsedNs(start) / 1'000'000;
+    });
+  };
+  unlock(0, 300);
+  world_.RunFor(absl::Milliseconds(100));
+  Only<ReleaseLock>(Fate::kHold);
+  unlock(1, 2000);
+  unlock(2, 100);
+  unlock(3, 900);
+  world_.RunFor(absl::Milliseconds(400));
+  unlock(4, 3000);
+  world_.RunFor(absl::Seconds(4));
+  EXPECT_EQ(ended_ms, (std::vector<std::int64_t>{-1, 2100, 200, 1000, 3500}));
+}
+
 // When the call returns, the wait has left the queue: this client and others can take the lock.
 TEST_F(ClientTest, AWaitThatIsOverIsInNobodysWay) {
   Session session = Open();
