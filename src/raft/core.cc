@@ -51,9 +51,8 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
   told_ = {role_, term_, leader_};
 }
 
-Output Core::Impl::Step(Instant now, Event event) {
+Output Core::Impl::Step(Instant now, Event& event) {
   now_ = now;
-  out_ = Output{};
   if (role_ == Role::kStopped) {
     if (const Read* read = std::get_if<Read>(&event)) out_.reads_refused.push_back(read->id);
     return std::exchange(out_, {});
@@ -278,7 +277,7 @@ Core::~Core() = default;
 Core::Core(Core&&) noexcept = default;
 Core& Core::operator=(Core&&) noexcept = default;
 
-Output Core::Step(Instant now, Event event) { return impl_->Step(now, std::move(event)); }
+Output Core::Step(Instant now, Event event) { return impl_->Step(now, event); }
 
 Role Core::role() const { return impl_->role(); }
 Term Core::term() const { return impl_->term(); }

@@ -26,7 +26,7 @@ class Core::Impl {
  public:
   Impl(Options options, Initial initial, Instant now);
 
-  Output Step(Instant now, Event event);
+  Output Step(Instant now, Event& event);
 
   Role role() const { return role_; }
   Term term() const { return term_; }

@@ -16,6 +16,9 @@ namespace tenure::raft {
 bool Core::Impl::MayWait(const Peer& peer) {
   const Index next = peer.progress.next();
   if (!peer.spare || next <= due_through_) return false;
+  // A longer message saves nothing more, and keeps the follower busy for long.
+  constexpr std::size_t kDelayedBytesMax = 32 << 10;
+  if (log_.bytes() - log_.BytesThrough(next - 1) >= kDelayedBytesMax) return false;
   if (next <= log_.last_index() && delayed_due_ == Instant::InfiniteFuture()) {
     delayed_due_ = now_ + options_.spare_delay;
   }
@@ -30,29 +33,33 @@ void Core::Impl::SendAtOnce() {
 
 void Core::Impl::ChooseSpares() {
   const std::int64_t delay_ns = absl::ToInt64Nanoseconds(options_.spare_delay);
-  std::vector<Peer*> fast;
+  // With longer round trips the entries would leave before anybody answers.
+  const auto is_fast = [&](const Peer* peer) {
+    const bool answers = now_.HolderElapsedNs(peer->progress.contact()) < silence_ns_;
+    return answers && peer->round_trip_ns > 0 && peer->round_trip_ns < delay_ns;
+  };
+  std::vector<Peer*> followers;
   std::size_t voters = 0;
   for (Peer& peer : peers_) {
     peer.spare = false;
     if (!peer.incoming) continue;
     ++voters;
     if (peer.self || peer.progress.state() != raft::Progress::State::kReplicate) continue;
-    const bool answers = now_.HolderElapsedNs(peer.progress.contact()) < silence_ns_;
-    // With longer round trips the entries would leave before anybody answers.
-    if (answers && peer.round_trip_ns > 0 && peer.round_trip_ns < delay_ns) fast.push_back(&peer);
+    followers.push_back(&peer);
   }
   if (log_.configuration()->joint() || transfer_.has_value() || !peers_.SelfVotes()) return;
   const std::size_t needed = QuorumSize(voters) - 1;
-  const auto order = [this](const Peer* peer) {
+  const auto order = [&](const Peer* peer) {
     // Who is to lead soon needs the whole log. Twice the round trip is a difference; less is
     // chance. With equal ones, the slower disk shows in the log.
-    return std::tuple(peer->progress.priority() <= options_.priority,
+    return std::tuple(!is_fast(peer), peer->progress.priority() <= options_.priority,
                       std::bit_width(static_cast<std::uint64_t>(peer->round_trip_ns)),
                       log_.last_index() - peer->progress.match());
   };
-  std::stable_sort(fast.begin(), fast.end(),
+  std::stable_sort(followers.begin(), followers.end(),
                    [&](const Peer* a, const Peer* b) { return order(a) < order(b); });
-  for (std::size_t i = needed; i < fast.size(); ++i) fast[i]->spare = true;
+  if (needed == 0 || followers.size() <= needed || !is_fast(followers[needed - 1])) return;
+  for (std::size_t i = needed; i < followers.size(); ++i) followers[i]->spare = true;
 }
 
 }  // namespace tenure::raft
