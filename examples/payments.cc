@@ -80,12 +80,12 @@ absl::Status Serve(const std::string& id, const std::string& cluster, const std:
 
 int Charge(const std::string& replicas, const std::string& key,
            const payments::ChargeRequest& request) {
-  // gRPC repeats the call with the same key, to any replica.
+  // gRPC repeats the call with the same key, to any replica. A replica that stops cancels it.
   grpc::ChannelArguments arguments;
   arguments.SetLoadBalancingPolicyName("round_robin");
   arguments.SetServiceConfigJSON(R"({"methodConfig": [{"name": [{}], "retryPolicy": {
       "maxAttempts": 5, "initialBackoff": "0.2s", "maxBackoff": "2s", "backoffMultiplier": 2,
-      "retryableStatusCodes": ["UNAVAILABLE", "ABORTED"]}}]})");
+      "retryableStatusCodes": ["UNAVAILABLE", "ABORTED", "CANCELLED"]}}]})");
   const auto service = payments::Payments::NewStub(
       grpc::CreateCustomChannel("ipv4:" + replicas, grpc::InsecureChannelCredentials(), arguments));
   grpc::ClientContext context;
