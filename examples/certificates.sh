@@ -2,8 +2,9 @@
 # Makes an authority, and certificates from it for members and clients: for trials and tests. In production an
 # authority that you run already should issue them; docs/security.md says what they need.
 #
-#   examples/certificates.sh DIR [--domain=DOMAIN] [--host=HOST]... [--days=N] NAME...
-#     NAME        a member or a client; it gets DIR/NAME.pem and DIR/NAME.key
+#   examples/certificates.sh DIR [--domain=DOMAIN] [--host=HOST]... [--days=N] [MEMBER]... [--client=NAME]...
+#     MEMBER      gets DIR/MEMBER.pem and DIR/MEMBER.key
+#     --client    the same for a client, whose certificate no process accepts from a member
 #     --domain    what follows the names: n1.DOMAIN; the same for all members of a cluster. tenure.internal by default
 #     --host      a name or an address at which clients reach the members; localhost and 127.0.0.1 always count
 #
@@ -12,10 +13,12 @@ set -euo pipefail
 fail() { echo "certificates.sh: $1" >&2; exit 64; }
 
 directory= domain=tenure.internal days=365 hosts=(localhost 127.0.0.1) names=()
+declare -A is_client
 while [ $# -gt 0 ]; do
   case $1 in
     --domain=?*) domain=${1#*=} ;;
     --host=?*) hosts+=("${1#*=}") ;;
+    --client=?*) names+=("${1#*=}"); is_client[${1#*=}]=1 ;;
     --days=?*) days=${1#*=} ;;
     --help|-h) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) fail "what is '$1'? See --help" ;;
@@ -40,11 +43,14 @@ for name in "${names[@]}"; do
   for host in "${hosts[@]}"; do
     if [[ $host =~ ^[0-9.]+$|: ]]; then alternatives+=,IP:$host; else alternatives+=,DNS:$host; fi
   done
-  quietly openssl req "${new_key[@]}" -subj "/CN=$name.$domain" -keyout "$name.key" -out "$name.csr"
-  # In place at once, as members may read it.
+  use=serverAuth,clientAuth
+  [ -z "${is_client[$name]:-}" ] || alternatives=DNS:$name.$domain use=clientAuth
+  quietly openssl req "${new_key[@]}" -subj "/CN=$name.$domain" -keyout "$name.key.new" -out "$name.csr"
   quietly openssl x509 -req -in "$name.csr" -CA ca.pem -CAkey ca.key -CAcreateserial -days "$days" \
-    -extfile <(echo "subjectAltName=$alternatives") -out "$name.new"
-  mv "$name.new" "$name.pem"
+    -extfile <(printf '%s\n' "subjectAltName=$alternatives" "extendedKeyUsage=$use") -out "$name.pem.new"
+  # Each file in one step, because running processes may read it.
+  mv "$name.key.new" "$name.key"
+  mv "$name.pem.new" "$name.pem"
   rm "$name.csr"
 done
 chmod 644 ./*.pem

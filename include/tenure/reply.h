@@ -268,7 +268,7 @@ struct Quota {
   std::string whose;
   std::uint64_t sessions = 0;  // of a client only
   std::uint64_t locks = 0;  // locks, elections and attempts that are held, waited for or observed
-  std::uint64_t bytes = 0;  // of names only: outcomes and recovery points
+  std::uint64_t bytes = 0;  // outcomes and recovery points, for the client that began their keys
   std::uint64_t commands_per_second = 0;
 
   friend bool operator==(const Quota&, const Quota&) = default;

@@ -257,6 +257,9 @@ class Transport {
   // Why the last attempt to reach that peer failed, for people. kUnavailable: nobody answers. Other
   // errors need an operator: the name has no address, or another process answers there.
   virtual absl::Status Trouble(absl::string_view /*peer*/) const { return absl::OkStatus(); }
+  // What operators should know of this transport's settings, such as "speaks plain text". The
+  // member's status shows it behind the member's name. Empty: nothing.
+  virtual std::string Warning() const { return ""; }
 
   // Queues a message for a client. If too much waits already, the connection is closed.
   virtual void SendToClient(ConnectionId connection, ServerMessage message) = 0;

@@ -41,8 +41,9 @@ absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
     return absl::UnimplementedError(
         "there is no backend for etcd yet; use tenure://host:port,... or memory:");
   }
-  return absl::InvalidArgumentError(absl::StrCat(
-      "'", uri, "' is not a coordinator: use memory: or tenure://host:port,host:port,..."));
+  return absl::InvalidArgumentError(
+      absl::StrCat("'", rest.substr(0, rest.find('?')),
+                   "' is not a coordinator: use memory: or tenure://host:port,host:port,..."));
 }
 
 namespace {

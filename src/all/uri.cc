@@ -29,8 +29,9 @@ absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest) {
     } else if (name == "require_tls" && (value == "true" || value == "false")) {
       options.require_tls = value == "true";
     } else {
+      // The value may be a secret.
       return absl::InvalidArgumentError(
-          absl::StrCat("'", setting,
+          absl::StrCat("'", name, value.empty() ? "" : "=...",
                        "' means nothing here: after ? stand tls_cert=, tls_key=, tls_ca= and "
                        "bearer_token_file= with files, and require_tls=true, with & between them"));
     }

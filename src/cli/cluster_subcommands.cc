@@ -315,12 +315,12 @@ class Quotas final : public Subcommand {
     names_ = quota->add_subcommand("names", "Set what all clients together may have by some names")
                  ->fallthrough();
     names_->add_option("PREFIX,--name", prefix_, "What the names begin with, or '*'")->required();
-    AddLimit(names_, "--bytes", &flags_.quota.bytes, "Bytes of outcomes and recovery points");
     for (CLI::App* what : {client_, names_}) {
       AddLimit(what, "--locks", &flags_.quota.locks,
                "Locks, elections and attempts that are held or waited for");
+      AddLimit(what, "--bytes", &flags_.quota.bytes, "Bytes of outcomes and recovery points");
       AddLimit(what, "--commands-per-second", &flags_.quota.commands_per_second,
-               "Commands in a second, without those that renew or release");
+               "Commands in a second, without needed renewals and releases");
     }
     quota->add_flag("--json", flags_.json, "One JSON object");
     AddDuration(quota, "--timeout", &flags_.timeout, "How long to wait for an answer");

@@ -21,10 +21,11 @@ Lock* Locks::FindKey(const std::string& name) {
   return table_.Find({ObjectKind::kOperation, name});  // a wait may have kept it
 }
 
-Lock* Locks::CreateKey(const WantedKey& wanted) {
+Lock* Locks::CreateKey(const WantedKey& wanted, const Session& by) {
   Lock* const key = table_.Create({ObjectKind::kOperation, wanted.name});
   key->history->key = std::make_unique<KeyRecord>();
   key->key()->fingerprint = wanted.fingerprint;
+  key->key()->client = by.client;
   return key;
 }
 
@@ -101,7 +102,9 @@ void Locks::Expire(Lock& key, std::uint64_t& steps) {
 
 void Locks::CountBytes(const Lock& key, std::int64_t change) {
   key_bytes_ += static_cast<std::uint64_t>(change);
-  if (core_->quotas.any()) core_->quotas.CountName(key.full_name(), &Quota::bytes, change);
+  if (!core_->quotas.any()) return;
+  core_->quotas.CountName(key.full_name(), &Quota::bytes, change);
+  core_->quotas.CountClient(key.key()->client, &Quota::bytes, change);
 }
 
 void Locks::RemoveKey(Lock& key) {
@@ -134,7 +137,7 @@ Locks::Chance Locks::ChanceOf(const WantedKey& wanted, const Lock& lock) const {
 Lock& Locks::HoldBoth(Lock& lock, Session& session, Sequence begin, const std::string& value,
                       const WantedKey& wanted, std::int64_t attempt_ns) {
   Lock* key = FindKey(wanted.name);
-  if (key == nullptr) key = CreateKey(wanted);
+  if (key == nullptr) key = CreateKey(wanted, session);
   Overtake(*key, session);
   core_->Touch(*key);
   KeyRecord& record = *key->key();

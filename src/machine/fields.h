@@ -331,7 +331,7 @@ TENURE_FIELDS(machine::StoredWindow::Slot, 0, r.sequence, r.reply);
 TENURE_FIELDS(machine::StoredWindow, 3, r.session, r.slots);
 TENURE_FIELDS(machine::StoredKey, 0, r.at->fingerprint, r.at->point, r.at->response, r.at->done,
               r.at->failed, r.at->retention_ns, r.at->attempt_ns, r.at->deadline_ns, r.at->overdue,
-              r.at->expires_ns, r.at->expiry, r.at->attempts, r.with);
+              r.at->expires_ns, r.at->expiry, r.at->attempts, r.with, r.at->client);
 TENURE_FIELDS(machine::StoredHistory, 0, r.at->changes, r.at->dropped_through, r.at->idle,
               r.at->untold, IfThere(machine::StoredKey{r.at->key, r.with}));
 TENURE_FIELDS(machine::StoredShares, 0, r.at->total, r.at->first, r.held.delay_ns,

@@ -37,7 +37,7 @@ void LockCommand::Run(const Begin& begin) {
   if (!free && begin.wait_ns == 0) return AnswerInProgress(key);
   if (!HasRoomToBegin(begin, key)) return;
   if (!free && !HasRoomToWait(key, false)) return;
-  if (key == nullptr) key = locks_.CreateKey(wanted);
+  if (key == nullptr) key = locks_.CreateKey(wanted, session_);
   core_->Touch(*key);
   // The attempt says how long its outcome is kept; a session that only waits may want it for
   // longer.
@@ -189,7 +189,7 @@ bool LockCommand::WithinQuota(const Begin& begin, bool is_new) const {
   std::vector<absl::string_view> names = {name};
   if (!begin.lock.empty()) names.push_back(begin.lock);
   if (!WithinQuota(names)) return false;
-  const std::string full = is_new ? core_->quotas.NoRoomForBytes(name) : "";
+  const std::string full = is_new ? core_->quotas.NoRoomForBytes(session_.client, name) : "";
   return full.empty() || Fail(ReplyCode::kLimit, full);
 }
 

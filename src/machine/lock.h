@@ -71,6 +71,7 @@ struct KeyRecord {
   std::string fingerprint;
   std::string point;
   std::string response;
+  std::string client;  // that began it first, and whose quota its bytes use; empty: nobody's
   bool done = false;
   bool failed = false;
   bool overdue = false;  // the attempt's deadline has passed: the next Begin takes over

@@ -143,7 +143,7 @@ class Locks {
 
   // The key, unless it has expired, in which case it is gone. Null if there is none.
   Lock* FindKey(const std::string& name);
-  Lock* CreateKey(const WantedKey& wanted);
+  Lock* CreateKey(const WantedKey& wanted, const Session& by);
   void StartAttempt(Lock& key, std::int64_t attempt_ns);
   void SetDeadline(Lock& key, std::int64_t attempt_ns);
   void ClearDeadline(Lock& key);

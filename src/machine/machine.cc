@@ -198,9 +198,8 @@ void Machine::Impl::Run(const SetQuota& set, Reply& reply) {
   if (!quota.of_names && quota.whose.empty()) {
     return Refuse(reply, ReplyCode::kInvalid, "a quota is for a client, or for names");
   }
-  if (quota.of_names ? quota.sessions != 0 : quota.bytes != 0) {
-    return Refuse(reply, ReplyCode::kInvalid,
-                  "sessions are limited for clients, and bytes for names");
+  if (quota.of_names && quota.sessions != 0) {
+    return Refuse(reply, ReplyCode::kInvalid, "sessions have no names: limit them for clients");
   }
   if (core.quotas.all.size() == kQuotasMax && !core.quotas.Has(quota)) {
     return Refuse(reply, ReplyCode::kLimit, "there are ", kQuotasMax,
@@ -229,6 +228,7 @@ void Machine::Impl::CountUse() {
   }
   locks.table().ForEachAfter({ObjectKind::kOperation, ""}, [this](const Lock& key) {
     core.quotas.CountName(key.full_name(), &Quota::bytes, key.key()->bytes());
+    core.quotas.CountClient(key.key()->client, &Quota::bytes, key.key()->bytes());
     return true;
   });
 }
@@ -397,6 +397,12 @@ std::vector<SessionEvent> Machine::EventsAfter(SessionId session, Revision after
 bool Machine::HasAnotherKey(SessionId session, const InstanceKey& key) const {
   const Session* const found = impl_->sessions.Find(session);
   return found != nullptr && found->key != key;
+}
+
+std::optional<std::uint64_t> Machine::ClaimsOf(SessionId session, const InstanceKey& key) const {
+  const Session* const found = impl_->sessions.Find(session);
+  if (found == nullptr || found->dead || found->key != key) return std::nullopt;
+  return found->claims.size();
 }
 
 std::int64_t Machine::now_ns() const { return impl_->core.now_ns; }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -113,6 +114,8 @@ class Machine {
   std::vector<SessionEvent> EventsAfter(SessionId session, Revision after) const;
   // Whether the session exists and was opened with another key.
   bool HasAnotherKey(SessionId session, const InstanceKey& key) const;
+  // How many holds and waits the session has. Absent unless it lives and was opened with that key.
+  std::optional<std::uint64_t> ClaimsOf(SessionId session, const InstanceKey& key) const;
 
   std::int64_t now_ns() const;  // the last stamp
   Revision revision() const;

@@ -14,13 +14,6 @@ bool Before(const Quota& a, const Quota& b) {
   return std::tie(a.of_names, a.whose) < std::tie(b.of_names, b.whose);
 }
 
-std::string Full(const Quota& quota, absl::string_view client, std::uint64_t used,
-                 absl::string_view what, std::uint64_t limit, absl::string_view help) {
-  return absl::StrCat("the quota of ", Describe(quota, client), " is ", limit, " ", what, ", and ",
-                      used, " are in use; ", help,
-                      ", or let an operator raise it (`tenure quota`)");
-}
-
 }  // namespace
 
 std::string NameOfKey(absl::string_view scope, absl::string_view key) {
@@ -77,6 +70,7 @@ std::vector<QuotaUse> Quotas::List() const {
       if (QuotaOf(all, client) != &all[i]) continue;
       one.used.sessions = std::max(one.used.sessions, used.sessions);
       one.used.locks = std::max(one.used.locks, used.locks);
+      one.used.bytes = std::max(one.used.bytes, used.bytes);
     }
   }
   return list;
@@ -91,7 +85,7 @@ void Quotas::CountClient(const std::string& client, Amount what, std::int64_t ch
   if (!any() || client.empty()) return;
   Quota& used = clients_[client];
   used.*what += static_cast<std::uint64_t>(change);
-  if (used.sessions == 0 && used.locks == 0) clients_.erase(client);
+  if (used == Quota()) clients_.erase(client);
 }
 
 void Quotas::CountName(absl::string_view name, Amount what, std::int64_t change) {
@@ -100,44 +94,41 @@ void Quotas::CountName(absl::string_view name, Amount what, std::int64_t change)
   }
 }
 
+std::string Quotas::NoRoom(const Limit& limit, const std::string& client, std::uint64_t more,
+                           absl::Span<const absl::string_view> names) const {
+  const auto check = [&](const Quota& quota, const Quota& used, std::uint64_t added) {
+    const std::uint64_t most = quota.*limit.amount;
+    if (most == 0 || added == 0 || used.*limit.amount + added <= most) return std::string();
+    return absl::StrCat("the quota of ", Describe(quota, client), " is ", most, " ", limit.what,
+                        ", and ", used.*limit.amount, " are in use; ", limit.help,
+                        ", or let an operator raise it (`tenure quota`)");
+  };
+  std::string why;
+  if (const Quota* const own = QuotaOf(all, client)) {
+    const auto used = clients_.find(client);
+    why = check(*own, used == clients_.end() ? Quota() : used->second, more);
+  }
+  for (std::size_t i = 0; i < all.size() && why.empty(); ++i) {
+    const auto covered = std::count_if(
+        names.begin(), names.end(), [&](absl::string_view name) { return Covers(all[i], name); });
+    why = check(all[i], names_[i], static_cast<std::uint64_t>(covered));
+  }
+  return why;
+}
+
 std::string Quotas::NoRoomForSession(const std::string& client) const {
-  const Quota* const quota = QuotaOf(all, client);
-  if (quota == nullptr || quota->sessions == 0) return "";
-  const auto found = clients_.find(client);
-  const std::uint64_t used = found == clients_.end() ? 0 : found->second.sessions;
-  if (used < quota->sessions) return "";
-  return Full(*quota, client, used, "sessions", quota->sessions, "close some");
+  return NoRoom({&Quota::sessions, "sessions", "close some"}, client, 1, {});
 }
 
 std::string Quotas::NoRoomForLocks(const std::string& client,
                                    absl::Span<const absl::string_view> names) const {
-  constexpr char kWhat[] = "locks that are held or waited for";
-  const Quota* const quota = QuotaOf(all, client);
-  if (quota != nullptr && quota->locks != 0) {
-    const auto found = clients_.find(client);
-    const std::uint64_t used = found == clients_.end() ? 0 : found->second.locks;
-    if (used + names.size() > quota->locks) {
-      return Full(*quota, client, used, kWhat, quota->locks, "release some");
-    }
-  }
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (all[i].locks == 0 || !all[i].of_names) continue;
-    const auto more = static_cast<std::uint64_t>(std::count_if(
-        names.begin(), names.end(), [&](absl::string_view name) { return Covers(all[i], name); }));
-    if (more != 0 && names_[i].locks + more > all[i].locks) {
-      return Full(all[i], "", names_[i].locks, kWhat, all[i].locks, "release some");
-    }
-  }
-  return "";
+  return NoRoom({&Quota::locks, "locks that are held or waited for", "release some"}, client,
+                names.size(), names);
 }
 
-std::string Quotas::NoRoomForBytes(absl::string_view name) const {
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (all[i].bytes == 0 || !Covers(all[i], name) || names_[i].bytes < all[i].bytes) continue;
-    return Full(all[i], "", names_[i].bytes, "bytes of outcomes and recovery points", all[i].bytes,
-                "wait until some expire");
-  }
-  return "";
+std::string Quotas::NoRoomForBytes(const std::string& client, absl::string_view name) const {
+  return NoRoom({&Quota::bytes, "bytes of outcomes and recovery points", "wait until some expire"},
+                client, 1, {name});
 }
 
 }  // namespace tenure::machine

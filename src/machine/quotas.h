@@ -53,11 +53,21 @@ class Quotas {
   std::string NoRoomForSession(const std::string& client) const;
   std::string NoRoomForLocks(const std::string& client,
                              absl::Span<const absl::string_view> names) const;
-  std::string NoRoomForBytes(absl::string_view name) const;
+  std::string NoRoomForBytes(const std::string& client, absl::string_view name) const;
 
   std::vector<Quota> all;  // by whom they are for
 
  private:
+  // One kind of limit, with the words of a refusal.
+  struct Limit {
+    Amount amount;
+    const char* what;
+    const char* help;
+  };
+  // Why there is no room for `more` of the client's, or for one more of each name. Empty: there is.
+  std::string NoRoom(const Limit& limit, const std::string& client, std::uint64_t more,
+                     absl::Span<const absl::string_view> names) const;
+
   absl::flat_hash_map<std::string, Quota> clients_;  // what each has
   std::vector<Quota> names_;                         // what each of `all` has, if it is of names
 };

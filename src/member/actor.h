@@ -224,7 +224,7 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   // By what name quotas know who asks. Empty: a member, or a client that has proved no name.
   std::string ClientBehind(RequesterRef ref, const ClientRequest& request);
   // False: it was refused, because a quota has no room for it in this second.
-  bool WithinRate(RequesterRef ref, const ClientRequest& request, const Operation& operation);
+  bool WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command);
   void AdmitForMember(RequesterRef ref, const ClientRequest& request);
   void AdmitWrite(RequesterRef ref, ClientRequest& request);
   void AdmitRead(RequesterRef ref, ClientRequest& request);

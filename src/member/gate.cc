@@ -24,6 +24,14 @@ std::string BytesOf(const std::string& file) {
   return std::string((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
 }
 
+// Clients choose parts of these texts, so the middle of a long one is left out.
+std::string Field(absl::string_view text) {
+  constexpr std::size_t kHalfBytes = 1024;
+  if (text.size() <= 2 * kHalfBytes) return JsonString(text);
+  return JsonString(
+      absl::StrCat(text.substr(0, kHalfBytes), "...", text.substr(text.size() - kHalfBytes)));
+}
+
 absl::Status Wrong(const std::string& file, const absl::Status& why) {
   return absl::InvalidArgumentError(absl::StrCat("permissions: ", file, ", ", why.message()));
 }
@@ -49,9 +57,10 @@ std::vector<ConnectionId> Gate::LookAgain() {
   look_at_ = Now() + kBetweenLooks;
   const std::string& file = host_.options().permissions;
   std::string bytes = BytesOf(file);
-  if (bytes.empty() || bytes == file_) return {};
+  if (bytes == file_) return {};
   file_ = std::move(bytes);
   absl::StatusOr<Permissions> read = Permissions::Parse(file_);
+  if (file_.empty()) read = absl::NotFoundError("it cannot be read, or is empty");
   if (!read.ok()) {
     Log(absl::StrCat(Wrong(file, read.status()).message(), "; the earlier rules stay in force"));
     return {};
@@ -139,9 +148,9 @@ void Gate::NoteRefusal(absl::string_view event, const std::string& who, absl::st
   if (!audit_) return;
   if (Now().Reached(refusals_until_)) {
     refusals_until_ = Now() + absl::Seconds(1);
-    refusals_ = 0;
+    refusals_.clear();
   }
-  if (++refusals_ > kRefusalsPerSecond) {
+  if (++refusals_[event] > kRefusalsPerSecond) {
     ++left_out_;
     return;
   }
@@ -154,8 +163,8 @@ void Gate::Write(absl::string_view event, const std::string& who, absl::string_v
       absl::StrCat("{\"time\":\"",
                    absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", host_.WallClock(), absl::UTCTimeZone()),
                    "\",\"member\":", JsonString(self().name), ",\"event\":", JsonString(event),
-                   ",\"who\":", JsonString(who), ",\"from\":", JsonString(address),
-                   ",\"what\":", JsonString(what), ",\"why\":", JsonString(why));
+                   ",\"who\":", Field(who), ",\"from\":", JsonString(address),
+                   ",\"what\":", Field(what), ",\"why\":", Field(why));
   if (left_out_ > 0) absl::StrAppend(&line, ",\"refusals_left_out\":", std::exchange(left_out_, 0));
   audit_(absl::StrCat(line, "}"));
 }

@@ -72,7 +72,7 @@ class Gate : private Part {
 
   absl::AnyInvocable<void(absl::string_view)> audit_;
   Instant refusals_until_;  // the end of the second in which they are counted
-  int refusals_ = 0;
+  absl::flat_hash_map<std::string, int> refusals_;  // by event, so that strangers hide no denials
   int left_out_ = 0;  // refusals beyond the limit, since the last line
 };
 

@@ -232,7 +232,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
           }
           if (request != asked.end()) Answer(*request++, std::move(reply));
         });
-    // The member stops then, and never uses the machine again.
+    // The member stops then, with a part of the entry applied. Only its status shows that state.
     if (!status.ok()) return status;
     Require(request == asked.end(), "each request has its reply");
   }

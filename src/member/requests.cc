@@ -30,7 +30,7 @@ constexpr std::uint32_t kFirstMachineVersion = 1;
 void Actor::Admit(RequesterRef ref, ClientRequest& request) {
   if (!responder_.Waits({ref, request.id})) return;  // it has closed meanwhile
   if (request.kind == RequestKind::kStatus) {
-    if (!WithinRate(ref, request, GetStatus())) return;
+    if (!WithinRate(ref, request, {.operation = GetStatus()})) return;
     return AskStatus([this, asked = RequestRef{ref, request.id}](const ClusterStatus& status) {
       responder_.AnswerStatus(asked, status);
     });
@@ -105,7 +105,7 @@ void Actor::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   if (!HasRoom(IsReserved(command->operation), &why)) {
     return Refuse(asked, Refusal::kOverloaded, std::move(why));
   }
-  if (!WithinRate(ref, request, command->operation)) return;
+  if (!WithinRate(ref, request, *command)) return;
   if (auto* const open = std::get_if<OpenSession>(&command->operation)) {
     const bool known = machine_version_ >= machine::kQuotasVersion;
     open->client = known ? ClientBehind(ref, request) : "";
@@ -124,9 +124,9 @@ void Actor::RefuseWrites(const std::vector<RequestRef>& asked) {
   for (const RequestRef& request : asked) Refuse(request, Refusal::kNotLeader, NotLeaderMessage());
 }
 
-bool Actor::WithinRate(RequesterRef ref, const ClientRequest& request, const Operation& operation) {
+bool Actor::WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command) {
   if (machine_.quotas().empty()) return true;
-  std::string why = rates_.Take(machine_.quotas(), ClientBehind(ref, request), operation, now_);
+  std::string why = rates_.Take(machine_, ClientBehind(ref, request), command, now_);
   if (why.empty()) return true;
   Refuse({ref, request.id}, Refusal::kOverloaded, std::move(why));
   return false;
@@ -141,6 +141,10 @@ void Actor::AdmitRead(RequesterRef ref, ClientRequest& request) {
   read.asked = asked;
   if (request.kind == RequestKind::kListen) {
     if (request.session == 0) return Refuse(asked, Refusal::kInvalid, "session 0 is none");
+    // A session needs its events as it needs renewals.
+    if (!WithinRate(ref, request,
+                    {.session = request.session, .key = request.key, .operation = RenewSession()}))
+      return;
     read.listen = true;
     read.session = request.session;
     read.after = request.after;
@@ -154,7 +158,7 @@ void Actor::AdmitRead(RequesterRef ref, ClientRequest& request) {
     }
     if (IsWrite(command->operation))
       return Refuse(asked, Refusal::kInvalid, "a write was sent as a read");
-    if (!WithinRate(ref, request, command->operation)) return;
+    if (!WithinRate(ref, request, *command)) return;
     if (std::holds_alternative<GetStatus>(command->operation)) {
       return AskStatus(
           [this, asked](const ClusterStatus& status) { responder_.AnswerStatus(asked, status); });

@@ -259,6 +259,8 @@ std::string Actor::Advice(const ClusterStatus& status) const {
     advice.push_back(absl::StrCat(self_.name, " has stopped: ", failed_.message()));
   if (const std::string trouble = bootstrap_.Trouble(loop_.Now()); !trouble.empty())
     advice.push_back(trouble);
+  if (const std::string warning = transport_->Warning(); !warning.empty())
+    advice.push_back(absl::StrCat(self_.name, " ", warning));
   if (!core_.has_value()) {
     for (const Peer& peer : members_.listed()) {
       if (std::string why = OutOfReach(peer.name); !why.empty()) advice.push_back(std::move(why));

@@ -19,8 +19,9 @@ const Target* target = nullptr;
 
 void Choose() {
   const char* const wanted = std::getenv("TENURE_FUZZ");
-  for (const Target* const each : {&kFrames, &kCalls, &kCommands, &kEntries, &kSnapshots, &kRows,
-                                   &kClusterLists, &kUris, &kCommandLines, &kOutputs}) {
+  for (const Target* const each :
+       {&kFirstBytes, &kFrames, &kCalls, &kCommands, &kEntries, &kSnapshots, &kRows, &kClusterLists,
+        &kUris, &kRules, &kCommandLines, &kOutputs}) {
     if (wanted == nullptr) {
       std::puts(each->name);
     } else if (absl::string_view(each->name) == wanted) {

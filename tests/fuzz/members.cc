@@ -13,12 +13,26 @@
 #include "tenure/v1/storage.pb.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/target.h"
+#include "tests/transport/client_hello.h"
 #include "tests/transport/stranger.h"
+#include "transport/grpc/first_bytes.h"
 #include "transport/grpc/http2_call.h"
 #include "transport/wire.h"
 
 namespace tenure::fuzz {
 namespace {
+
+std::vector<std::string> FirstBytesSeeds() {
+  return {testing::ClientHello(TLS1_2_VERSION), testing::ClientHello(TLS1_3_VERSION),
+          grpc_transport::Http2Preface()};
+}
+
+void ReadFirstBytes(absl::string_view bytes) {
+  using grpc_transport::Speaks;
+  const Speaks early = grpc_transport::WhatItSpeaks(bytes.substr(0, bytes.size() / 2));
+  const Speaks late = grpc_transport::WhatItSpeaks(bytes);
+  Require(early == Speaks::kUnknownYet || early == late, "more bytes change no verdict");
+}
 
 std::vector<std::string> FrameSeeds() {
   std::vector<std::string> seeds;
@@ -129,6 +143,7 @@ void ReadRow(absl::string_view bytes) {
 
 }  // namespace
 
+const Target kFirstBytes = {"first_bytes", FirstBytesSeeds, ReadFirstBytes};
 const Target kFrames = {"frames", FrameSeeds, ReadFrame};
 const Target kCalls = {"calls", CallSeeds, ReadCall};
 const Target kRows = {"rows", RowSeeds, ReadRow};

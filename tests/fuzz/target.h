@@ -18,8 +18,8 @@ struct Target {
   void (*run)(absl::string_view input);
 };
 
-extern const Target kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
-extern const Target kClusterLists, kUris, kCommandLines, kOutputs;
+extern const Target kFirstBytes, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
+extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs;
 
 inline void Require(bool holds, const char* what) {
   if (holds) return;

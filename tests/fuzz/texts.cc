@@ -1,4 +1,5 @@
-// What people write: lists of members, URIs, command lines. And what `tenure once` has stored.
+// What people write: lists of members, URIs, rules, command lines. And what `tenure once` has
+// stored.
 #include <string>
 #include <variant>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "cli/flags.h"
 #include "cli/kept_output.h"
 #include "member/cluster_list.h"
+#include "member/permissions.h"
 #include "tests/fuzz/target.h"
 
 namespace tenure::fuzz {
@@ -38,6 +40,29 @@ std::vector<std::string> UriSeeds() {
 }
 
 void ReadUri(absl::string_view text) { (void)ParseClusterUri(text); }
+
+std::vector<std::string> RuleSeeds() {
+  const std::string rules =
+      absl::StrCat("certificate orders use orders/ # a\r\ncertificate ops\toperate *\n", "token ",
+                   std::string(64, 'a'), " break \xc3\xa4/");
+  std::string little = "\xff\xfe", big = "\xfe\xff";
+  for (const char c : rules) {
+    little += {c, '\0'};
+    big += {'\0', c};
+  }
+  return {rules, "\xef\xbb\xbf" + rules, little, big, little + "\x3d\xd8\x12\xdd"};
+}
+
+void ReadRules(absl::string_view file) {
+  const auto rules = member::Permissions::Parse(file);
+  if (!rules.ok()) {
+    return Require(rules.status().message().find('\n') == absl::string_view::npos,
+                   "an error is one line");
+  }
+  Require(rules->digest() != 0, "rules have a digest");
+  Require(!rules->Check({}, GetStatus{}).ok(), "no rule is for a client without a name");
+  (void)rules->Check({.names = {"orders"}}, AcquireLock{.name = "orders/1"});
+}
 
 // Arguments are separated by zeros.
 std::vector<std::string> CommandLineSeeds() {
@@ -78,6 +103,7 @@ void ReadOutput(absl::string_view stored) {
 
 const Target kClusterLists = {"cluster_lists", ClusterListSeeds, ReadClusterList};
 const Target kUris = {"uris", UriSeeds, ReadUri};
+const Target kRules = {"rules", RuleSeeds, ReadRules};
 const Target kCommandLines = {"command_lines", CommandLineSeeds, ReadCommandLine};
 const Target kOutputs = {"outputs", OutputSeeds, ReadOutput};
 

@@ -137,9 +137,30 @@ TEST_F(QuotasTest, X4_OutcomesHaveABytesQuotaButAreStoredAndReadAllTheSame) {
   EXPECT_TRUE(Is<AttemptStarted>(begin("3")));
 }
 
+TEST_F(QuotasTest, X4_AClientsOutcomesCountAlsoAfterItsSession) {
+  Client orders;
+  ASSERT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
+  const auto store = [&](const std::string& key) {
+    const Revision token = Attempt(Do(orders.Next(Begin{.key = key})));
+    return Do(orders.Next(FinishAttempt{"", key, token, Outcome::kCompleted, "done"})).code;
+  };
+  ASSERT_EQ(store("before"), ReplyCode::kOk);
+  ASSERT_EQ(Set({.whose = "*", .bytes = 8}).code, ReplyCode::kOk);
+  ASSERT_EQ(store("after"), ReplyCode::kOk);
+  Close(orders);
+  EXPECT_EQ(List()[0].used.bytes, 8u);
+  ASSERT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
+  EXPECT_THAT(Do(orders.Next(Begin{.key = "more"})).message,
+              HasSubstr("the client orders is 8 bytes"));
+  Client billing;
+  ASSERT_EQ(OpenAs("billing", &billing).code, ReplyCode::kOk);
+  EXPECT_TRUE(Is<AttemptStarted>(Do(billing.Next(Begin{.key = "other"}))));
+  ASSERT_EQ(Do(admin_.Next(Forget{"", "before"})).code, ReplyCode::kOk);
+  EXPECT_EQ(store("more"), ReplyCode::kOk);
+}
+
 TEST_F(QuotasTest, QuotasAreSetReplacedAndRemoved) {
   EXPECT_EQ(Set({.whose = ""}).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Set({.whose = "a", .bytes = 1}).code, ReplyCode::kInvalid);
   EXPECT_EQ(Set({.of_names = true, .whose = "a", .sessions = 1}).code, ReplyCode::kInvalid);
   for (std::size_t i = 0; i < kQuotasMax; ++i) {
     EXPECT_EQ(Set({.whose = absl::StrCat("c", i), .locks = 1}).code, ReplyCode::kOk);

@@ -323,6 +323,23 @@ TEST_F(GateTest, WithoutRulesTheAuditLogRefusesNothing) {
   EXPECT_THAT(audit_, ElementsAre(HasSubstr(R"("event":"members","who":"a")")));
 }
 
+TEST_F(GateTest, AFileThatIsGoneIsReported) {
+  Begin();
+  std::filesystem::remove(FileOf(cluster_.name(leader_)));
+  EXPECT_TRUE(world_.RunUntil(
+      [&] { return cluster_.Logged(leader_, "or is empty; the earlier rules stay"); },
+      absl::Seconds(5)));
+}
+
+TEST_F(GateTest, ALongNameMakesNoLongLine) {
+  Begin();
+  auto client = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
+  ASSERT_EQ(client->Await(client->Read(GetLock{std::string(1 << 20, 'x')})).refusal,
+            Refusal::kDenied);
+  ASSERT_THAT(audit_, ElementsAre(HasSubstr("needs the role observe")));
+  EXPECT_LT(audit_[0].size(), 5000u);
+}
+
 // A client that floods a member with refused requests does not fill its disk.
 TEST_F(GateTest, RefusalsHaveALimit) {
   Begin();

@@ -5,9 +5,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "machine/codec.h"
@@ -95,6 +97,58 @@ TEST_F(QuotasTest, X4_AFloodIsRefusedAndRenewalsAndReleasesAreNot) {
   OpenSessionOn(*other, absl::Seconds(30), 10);
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(client->AwaitReply(client->Read(GetLock{"orders/1"})).code, ReplyCode::kOk);
+}
+
+TEST_F(QuotasTest, X4_RenewalsAndReleasesThatNoSessionNeedsCount) {
+  Begin();
+  const auto client = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);
+  Session honest = OpenSessionOn(*client, absl::Seconds(30), 9);
+  Session loud = OpenSessionOn(*client, absl::Seconds(30), 10);
+  std::vector<Revision> tokens;
+  for (int i = 0; i < 100; ++i) {
+    const Reply held =
+        client->AwaitReply(client->Write(honest.Acquire(absl::StrCat(i), absl::ZeroDuration())));
+    tokens.push_back(As<LockGranted>(held)->token);
+  }
+  ASSERT_EQ(Set({.whose = "*", .commands_per_second = 10}).code, ReplyCode::kOk);
+  const auto served = [&](const auto& send) {
+    std::vector<std::uint64_t> ids;
+    for (int i = 0; i < 100; ++i) ids.push_back(send(i));
+    return std::count_if(ids.begin(), ids.end(), [&](std::uint64_t id) {
+      return client->Await(id).refusal == Refusal::kNone;
+    });
+  };
+  Session forged{.id = honest.id, .key = loud.key};
+  EXPECT_EQ(served([&](int) { return client->Write(forged.Renew(1)); }), 10);
+  EXPECT_EQ(served([&](int) {
+              return client->Send({.kind = RequestKind::kListen, .session = honest.id});
+            }),
+            0);
+  Command checkpoint = loud.Release("none", 1);
+  checkpoint.operation = Checkpoint{.scope = "s", .key = "k"};
+  EXPECT_EQ(served([&](int) { return client->Write(checkpoint); }), 16);
+  EXPECT_EQ(served([&](int) { return client->Write(loud.Release("none", 1)); }), 16);
+  EXPECT_EQ(served([&](int) { return client->Write(loud.Renew(1)); }), 16);
+  EXPECT_EQ(
+      served([&](int i) { return client->Write(honest.Release(absl::StrCat(i), tokens[i])); }),
+      100);
+  EXPECT_EQ(client->AwaitReply(client->Write(honest.Renew(1))).code, ReplyCode::kOk);
+}
+
+TEST_F(QuotasTest, WhatWasTakenWithinTheRateIsReleasedBeyondIt) {
+  Begin();
+  const auto client = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);
+  Session session = OpenSessionOn(*client, absl::Seconds(30), 9);
+  ASSERT_EQ(Set({.whose = "*", .commands_per_second = 40}).code, ReplyCode::kOk);
+  for (int i = 0; i < 40; ++i) {
+    const Reply held =
+        client->AwaitReply(client->Write(session.Acquire("a", absl::ZeroDuration())));
+    ASSERT_NE(As<LockGranted>(held), nullptr);
+    ASSERT_EQ(
+        client->Await(client->Write(session.Release("a", As<LockGranted>(held)->token))).refusal,
+        Refusal::kNone);
+  }
+  EXPECT_EQ(client->Await(client->Read(GetLock{"a"})).refusal, Refusal::kOverloaded);
 }
 
 // Each member answers them, whether it leads or not.

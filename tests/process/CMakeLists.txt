@@ -17,7 +17,7 @@ tenure_program(journaling_client
   DEPS tenure::all gRPC::grpc++ absl::synchronization)
 
 tenure_test(process_test
-  SOURCES cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc history_test.cc lock_test.cc
+  SOURCES certificates_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc history_test.cc lock_test.cc
     member_test.cc once_test.cc released_test.cc restart_test.cc rolling_restart_test.cc serve_test.cc status_test.cc
     strangers_test.cc tls_test.cc
   DEPS process_harness tenure_checker tenure_transport_grpc tenure::all
@@ -25,14 +25,14 @@ tenure_test(process_test
   SLOW HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.TheLastMemberWaitsForAStatedTime LockTest.ADelayFollowsALossThatTheClusterHadNotFound
     ClusterTest.L1_APausedLeaderComesBackAndRevokesNothing MemberCommandTest.WhatCannotBeIsRefusedInOneLine
     RestartTest.T10_L22_ANewClusterWaitsForEarlierHolders StrangersTest.X2_GarbageAndEndlessFramesCostNothing
-    TlsTest.CertificatesAreReplacedWithoutALostLock)
+    BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock)
 add_dependencies(process_test journaling_client_program)
 
 if(TARGET nghttp2::nghttp2)
   # Many connections on one thread.
   tenure_program(flood SOURCES flood.cc DEPS tenure_transport_grpc tenure_machine)
   # By itself, because it leaves little of the processors to others.
-  tenure_test(flood_test SOURCES flood_test.cc DEPS process_harness LABEL process TIMEOUT 240 USES_TREE RUN_SERIAL
+  tenure_test(flood_test SOURCES flood_test.cc DEPS process_harness tenure::all LABEL process TIMEOUT 240 USES_TREE RUN_SERIAL
     SLOW FloodTest.*)
   add_dependencies(flood_test flood_program)
 

@@ -37,7 +37,7 @@ using grpc_transport::Tls;
 
 constexpr int kAskedAtOnce = 8;
 // Each of them takes part in a handshake, which must not take long.
-constexpr std::size_t kOpeningAtOnce = 64;
+constexpr std::size_t kOpeningAtOnce = 1024;
 // Silent ones that are closed come again, but not as an attack of their own.
 constexpr std::size_t kSilentAtOnce = 16;
 constexpr std::chrono::milliseconds kBetweenSilent(10);

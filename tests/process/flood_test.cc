@@ -3,13 +3,16 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <fstream>
 #include <iostream>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
 #include "tests/process/watch.h"
@@ -19,11 +22,45 @@ namespace {
 
 // Most of them find no room.
 constexpr int kSilent = 10'000;
-// Each costs the members a handshake, and then as much as it can. TENURE_FLOOD=10000 takes minutes.
+// Each costs the members a handshake, and then as much as it can. TENURE_FLOOD=10000 takes longer.
 int Asking() {
   const char* const count = std::getenv("TENURE_FLOOD");
   return count == nullptr ? 500 : std::atoi(count);
 }
+
+// An honest client that takes and releases a lock again and again, within its quota.
+class Probe {
+ public:
+  explicit Probe(Mutex mutex) : mutex_(std::move(mutex)) {}
+
+  int cycles() const { return cycles_; }
+  // Stops, and says how long the cycles took.
+  std::string Finish() {
+    thread_ = {};
+    std::sort(times_ns_.begin(), times_ns_.end());
+    const auto ms = [this](std::size_t percent) {
+      return static_cast<double>(times_ns_[(times_ns_.size() - 1) * percent / 100]) / 1e6;
+    };
+    return absl::StrFormat("%d lock cycles: p50 %.1f ms, p99 %.1f ms, longest %.1f ms", cycles(),
+                           ms(50), ms(99), ms(100));
+  }
+
+ private:
+  void Run(const std::stop_token& stop) {
+    for (; !stop.stop_requested(); ++cycles_) {
+      const Instant start = ReadMonotonicClocks();
+      absl::StatusOr<LockGuard> guard = mutex_.Lock({.wait = absl::Seconds(30)});
+      ASSERT_EQ(guard.ok() ? guard->Unlock() : guard.status(), absl::OkStatus());
+      times_ns_.push_back(ReadMonotonicClocks().HolderElapsedNs(start));
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));  // sleep: it sets the rate
+    }
+  }
+
+  Mutex mutex_;
+  std::vector<std::int64_t> times_ns_;
+  std::atomic<int> cycles_ = 0;
+  std::jthread thread_{[this](const std::stop_token& stop) { Run(stop); }};
+};
 
 class FloodTest : public TlsTest {
  protected:
@@ -72,14 +109,24 @@ TEST_F(FloodTest, X4_HoldersKeepTheirLocksAndOthersGetTheirs) {
     holders.push_back(Hold(absl::StrCat("orders/", i), cluster));
     ASSERT_TRUE(holders.back().AwaitOut("held")) << holders.back().err();
   }
+  absl::StatusOr<Coordinator> coordinator = OpenAs("certificates/ops", cluster);
+  ASSERT_TRUE(coordinator.ok()) << coordinator.status();
+  Probe probe(coordinator->mutex("orders/probe"));
+  ASSERT_TRUE(Eventually([&] { return probe.cycles() > 0; }));
+  const int term = cluster.Status()["term"];
   const Process silent = Flood("silent", kSilent, cluster);
   const Process asking = Flood("asking", Asking(), cluster);
   // Members wait for silent connections as long as a lease lasts.
   EXPECT_TRUE(Settles(silent)) << silent.err();
   EXPECT_TRUE(Settles(asking)) << asking.err();
 
+  const int before = probe.cycles();
+  EXPECT_TRUE(Eventually([&] { return probe.cycles() > before + 200; }));
   const Result late = RunAs("certificates/ops", {"lock", "orders/late", "--", "true"}, cluster);
   EXPECT_EQ(late.status, 0) << late.err;
+  const absl::StatusOr<ClusterStatus> status = coordinator->Status();
+  ASSERT_TRUE(status.ok()) << status.status();
+  std::cout << probe.Finish() << "; elections: " << status->term - term << "\n";
   for (Process& holder : holders) {
     holder.CloseInput();
     EXPECT_EQ(holder.Wait().status, 0) << holder.err();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 
 namespace tenure::process {
@@ -20,6 +21,8 @@ inline constexpr std::pair<const char*, const char*> kOfClients[] = {
 
 class TlsTest : public ProcessTest {
  protected:
+  static constexpr char kScript[] = TENURE_SOURCE_DIR "/examples/certificates.sh";
+
   TlsTest() {
     Issue();
     // For all that is started here; members are told of their own.
@@ -32,9 +35,9 @@ class TlsTest : public ProcessTest {
   }
   // Anew, from the same authority if it is the same directory.
   void Issue(const std::string& directory = "certificates") {
-    const std::string script = TENURE_SOURCE_DIR "/examples/certificates.sh";
     const Result issued =
-        Process({script, Path(directory), "n1", "n2", "n3", "client", "ops"}).Wait();
+        Process({kScript, Path(directory), "n1", "n2", "n3", "--client=client", "--client=ops"})
+            .Wait();
     ASSERT_EQ(issued.status, 0) << issued.err;
   }
   // Starts the program with another certificate than the client's.
@@ -49,6 +52,20 @@ class TlsTest : public ProcessTest {
   Result RunAs(const std::string& certificate, const std::vector<std::string>& arguments,
                const Cluster& cluster) const {
     return StartAs(certificate, arguments, cluster).Wait();
+  }
+  absl::StatusOr<Coordinator> OpenAs(const std::string& certificate, const Cluster& cluster) const {
+    return Open(absl::StrCat("tenure://", cluster.endpoints(), "?tls_cert=", Path(certificate),
+                             ".pem&tls_key=", Path(certificate),
+                             ".key&tls_ca=", Path("certificates/ca.pem")));
+  }
+  // What OpenSSL's own client says of a handshake.
+  static Result ShakeHands(const std::string& address, const std::string& flag) {
+    return Process(
+               {"/usr/bin/env", "openssl", "s_client", "-alpn", "h2", "-connect", address, flag})
+        .Wait();
+  }
+  bool Presents(const std::string& address, const std::string& file) const {
+    return ShakeHands(address, "-showcerts").out.find(Text(file)) != std::string::npos;
   }
   ClusterOptions Options() const {
     return {.flags = {"--require-tls", absl::StrCat("--tls-cert=", Path("certificates/{id}.pem")),

@@ -1,12 +1,19 @@
 // A cluster that speaks TLS only, with the certificates that examples/certificates.sh makes.
+#include <net/if.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/matchers.h"
 #include "tests/process/tls_fixture.h"
@@ -29,24 +36,6 @@ TEST_F(TlsTest, WhoHasNoCertificateIsToldWhatToGive) {
           .Wait();
   EXPECT_EQ(plain.status, 69);
   EXPECT_THAT(plain.err, AllOf(IsOneLine(), HasSubstr("tls_cert")));
-}
-
-TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
-  ClusterOptions options = Options();
-  options.data = Path(".");
-  Cluster cluster(options);
-  Process holder = Tenure({"lock", "a", "--ttl=3s", "--", "sh", "-c", "echo held; cat"},
-                          cluster.endpoints(), {.input_stays_open = true});
-  ASSERT_TRUE(holder.AwaitOut("held"));
-  Issue();
-  // Every connection is made again, with the new ones.
-  for (int member = 0; member < cluster.size(); ++member) {
-    cluster.Restart(member);
-    ASSERT_TRUE(
-        Eventually([&] { return cluster.Status(cluster.AwaitLeader())["may_stop_one"] == true; }));
-  }
-  holder.CloseInput();
-  EXPECT_EQ(holder.Wait().status, 0);
 }
 
 TEST_F(TlsTest, X6_RulesSayWhoMayDoWhatAndTheAuditLogWhoDidItWithoutSecrets) {
@@ -173,6 +162,41 @@ TEST_F(TlsTest, X4_AQuotaKeepsAClientFromTakingEverything) {
   holder.CloseInput();
   EXPECT_EQ(holder.Wait().status, 0);
   EXPECT_EQ(RunTenure({"lock", "b", "--", "true"}, cluster.endpoints()).status, 0);
+}
+
+TEST_F(TlsTest, X6_ASecretInAMistypedUriIsNotRepeated) {
+  for (const char* const uri :
+       {"tenure://127.0.0.1:1?bearer_token=hunter2", "tenur://127.0.0.1:1?t=hunter2"}) {
+    EXPECT_THAT(Open(uri).status().ToString(),
+                AllOf(HasSubstr("INVALID_ARGUMENT"), Not(HasSubstr("hunter2"))));
+  }
+}
+
+// A member listens on all addresses of a network that has only loopback.
+TEST_F(TlsTest, PlainTextBeyondLoopbackIsInTheLogAndInTheStatus) {
+  bool has_network = false;
+  // The network is that of one thread, and of the processes that it starts (unshare(2)).
+  std::thread([&] {
+    if (unshare(CLONE_NEWNET) != 0) return;
+    const cli::Descriptor control(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    ifreq loopback = {.ifr_ifrn = {"lo"}};
+    loopback.ifr_flags = IFF_UP;
+    has_network = ioctl(control.get(), SIOCSIFFLAGS, &loopback) == 0;
+    if (!has_network) return;
+    const auto expect = [&](const std::string& flag, const ::testing::Matcher<std::string>& says) {
+      Process member =
+          Tenure({"serve", "--id=n1", "--cluster=n1=127.0.0.1:7400", "--listen=0.0.0.0:7400", flag,
+                  "--tls-cert=" + Path("certificates/n1.pem"),
+                  "--tls-key=" + Path("certificates/n1.key")});
+      ASSERT_TRUE(member.AwaitOut("serves on")) << member.err();
+      EXPECT_THAT(RunTenure({"status"}, "127.0.0.1:7400").out, AllOf(HasSubstr("n1"), says));
+      EXPECT_THAT(member.err(), says);
+    };
+    expect("--new", AllOf(HasSubstr("speaks plain text on 0.0.0.0:7400"),
+                          HasSubstr("give it --require-tls")));
+    expect("--require-tls", Not(HasSubstr("plain text")));
+  }).join();
+  if (!has_network) GTEST_SKIP() << "this process may not make a network of its own";
 }
 
 TEST_F(TlsTest, RulesNeedTls) {

@@ -84,27 +84,32 @@ TEST(PacingTest, StandsBackForAnOnlyCaller) {
 
 TEST(SlowClients, AreReadInTurnUntilOneIsServed) {
   SlowClients slow;
-  int first = 0;
-  for (int i = 0; i < 10; ++i) EXPECT_EQ(slow.RestAfter(kRefused, first), absl::ZeroDuration());
-  EXPECT_EQ(slow.RestAfter(kRefused, first), absl::Milliseconds(1));
-  std::vector<int> others(99, 10);
-  for (int& other : others) slow.RestAfter(kRefused, other);
-  EXPECT_EQ(slow.RestAfter(kRefused, first), absl::Milliseconds(100));
-  EXPECT_EQ(slow.RestAfter(kServed, others[0]), absl::ZeroDuration());
-  slow.Forget(others[0]);
-  slow.Forget(others[1]);
-  EXPECT_EQ(slow.RestAfter(kRefused, first), absl::Milliseconds(98));
+  for (const ConnectionId client : {1, 2}) {
+    for (int i = 0; i < 10; ++i) EXPECT_FALSE(slow.MustWait(client, kRefused));
+    for (int i = 0; i < 3; ++i) EXPECT_TRUE(slow.MustWait(client, kRefused));
+  }
+  EXPECT_EQ(slow.NextTurn(), std::vector<ConnectionId>{1});
+  EXPECT_TRUE(slow.MustWait(1, kRefused));
+  EXPECT_EQ(slow.NextTurn(), std::vector<ConnectionId>{2});
+  EXPECT_FALSE(slow.MustWait(2, kServed));
+  EXPECT_FALSE(slow.MustWait(2, kRefused));
+  EXPECT_EQ(slow.NextTurn(), std::vector<ConnectionId>{1});
+  EXPECT_FALSE(slow.AnyWaits());
 }
 
 // A client leaves a member that is silent for a second.
-TEST(SlowClients, AreReadBeforeTheyTakeAMemberForDead) {
+TEST(SlowClients, ThatWereRefusedTogetherAreReadApartWithinHalfASecond) {
   SlowClients slow;
-  absl::Duration rest;
-  for (int i = 0; i < 10'000; ++i) {
-    int refused = 10;
-    rest = slow.RestAfter(kRefused, refused);
+  for (ConnectionId client = 1; client <= 4096; ++client) {
+    for (int i = 0; i < 11; ++i) slow.MustWait(client, kRefused);
   }
-  EXPECT_EQ(rest, absl::Milliseconds(800));
+  std::size_t read = 0;
+  for (int i = 0; i < absl::Milliseconds(500) / SlowClients::kBetweenTurns; ++i) {
+    const std::size_t in_turn = slow.NextTurn().size();
+    ASSERT_LT(in_turn, 10u);
+    read += in_turn;
+  }
+  EXPECT_EQ(read, 4096u);
 }
 
 }  // namespace

@@ -10,10 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "tests/testing/scratch_directory.h"
 #include "tests/transport/certificates.h"
+#include "tests/transport/client_hello.h"
 #include "tests/transport/grpc_fixture.h"
 #include "tests/transport/stranger.h"
 #include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_stream.h"
+#include "transport/grpc/first_bytes.h"
 #include "transport/wire.h"
 
 namespace tenure::grpc_transport {
@@ -140,6 +142,37 @@ TEST_F(GrpcTls, X5_OnlyN2SpeaksAsN2) {
   }
   EXPECT_THAT(n1.Get(&Member::notices), Contains(HasSubstr("refuses a member at 127.0.0.1 ")));
   EXPECT_THAT(n1.Get(&Member::heard), IsEmpty());
+}
+
+TEST_F(GrpcTls, X5_ShortNamesDoNotLetAnotherClusterIn) {
+  const auto of = [&](const std::string& name, const char* cluster) {
+    return Files(name, authority_.Issue(absl::StrCat(
+                           "DNS:", name, ",DNS:", name, ".tenure,DNS:", name, ".tenure.", cluster,
+                           ",DNS:", name, ".only-of-", name, ".example.com,IP:127.0.0.1")));
+  };
+  Member n1(kN1, Options(of("n1", "prod")));
+  ASSERT_TRUE(n1.Start().ok());
+  EXPECT_TRUE(SpeakAsN2(n1.address(), of("n2", "prod")).ok());
+  EXPECT_THAT(SpeakAsN2(n1.address(), of("n2", "staging")).message(),
+              HasSubstr("not that of member n2.tenure.prod"));
+}
+
+TEST_F(GrpcTls, AStrangersNameBringsNoControlCharactersIntoTheLog) {
+  Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
+  ASSERT_TRUE(n1.Start().ok());
+  EXPECT_FALSE(SpeakAsN2(n1.address(), Files("other", SelfSigned("DNS:a\x1b[2K"))).ok());
+  EXPECT_THAT(n1.Get(&Member::notices), ElementsAre(HasSubstr("a\\x1b[2K")));
+}
+
+TEST(FirstBytes, AreJudgedOnceTheHelloIsWhole) {
+  const std::string hello = testing::ClientHello(TLS1_3_VERSION);
+  for (std::size_t size = 0; size < hello.size(); ++size) {
+    ASSERT_EQ(WhatItSpeaks(hello.substr(0, size)), Speaks::kUnknownYet) << size;
+  }
+  EXPECT_EQ(WhatItSpeaks(hello), Speaks::kTls13);
+  EXPECT_EQ(WhatItSpeaks(testing::ClientHello(TLS1_2_VERSION)), Speaks::kOlderTls);
+  EXPECT_EQ(WhatItSpeaks("P"), Speaks::kPlainText);
+  EXPECT_EQ(WhatItSpeaks("\x16 is how TLS begins"), Speaks::kNoTls);
 }
 
 TEST_P(GrpcTlsClient, AClientNeedsACertificateThatCounts) {

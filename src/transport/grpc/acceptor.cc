@@ -21,6 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
 #include "tenure/loop.h"
+#include "transport/grpc/first_bytes.h"
 #include "transport/grpc/peer_name.h"
 
 namespace tenure::grpc_transport {
@@ -29,6 +30,8 @@ namespace {
 constexpr int kBacklog = 1024;
 constexpr unsigned kDeadAfterMs = 10'000;
 constexpr std::uint64_t kHurryBytes = 256 << 10;
+// Each look at the first bytes parses them all. The longest ones fit into fewer TCP segments.
+constexpr int kLooksMax = 64;
 
 // One eighth of all connections and of all open files is a reserve.
 constexpr std::size_t kReserveShare = 8;
@@ -90,18 +93,16 @@ int BoundPort(int fd) {
 
 absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const std::string& address,
                                                            Limits limits, OnAccepted on_accepted,
-                                                           OnUnfinished on_unfinished) {
+                                                           OnRefused on_refused) {
   std::unique_ptr<Acceptor> acceptor(
-      new Acceptor(limits, std::move(on_accepted), std::move(on_unfinished)));
+      new Acceptor(limits, std::move(on_accepted), std::move(on_refused)));
   const absl::Status bound = acceptor->Bind(address);
   if (!bound.ok()) return bound;
   return acceptor;
 }
 
-Acceptor::Acceptor(Limits limits, OnAccepted on_accepted, OnUnfinished on_unfinished)
-    : limits_(limits),
-      on_accepted_(std::move(on_accepted)),
-      on_unfinished_(std::move(on_unfinished)) {}
+Acceptor::Acceptor(Limits limits, OnAccepted on_accepted, OnRefused on_refused)
+    : limits_(limits), on_accepted_(std::move(on_accepted)), on_refused_(std::move(on_refused)) {}
 
 Acceptor::~Acceptor() {
   Stop();
@@ -267,7 +268,8 @@ void Acceptor::Accepted(int fd) {
   }
   strangers_.push_back(connection);
   if (!connection->silent_) return on_accepted_(fd, /*tls=*/false);
-  epoll_event event = {.events = EPOLLIN, .data = {.fd = fd}};
+  // Edge-triggered, because the bytes stay in the socket for gRPC.
+  epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.fd = fd}};
   epoll_ctl(silent_, EPOLL_CTL_ADD, fd, &event);
 }
 
@@ -277,19 +279,31 @@ void Acceptor::HearSilent() {
   for (int i = 0; i < count; ++i) HearFirst(events[i].data.fd);
 }
 
-// TLS begins with a record of type 22 (RFC 8446, 5.1), HTTP/2 in plain text with "PRI" (RFC 9113,
-// 3.4).
 void Acceptor::HearFirst(int fd) {
-  char first = 0;
-  const ssize_t heard = recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
-  if (heard < 0 && (errno == EAGAIN || errno == EINTR)) return;
+  std::array<char, kFirstBytesMax> bytes;
+  const ssize_t heard = recv(fd, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+  if (heard < 0 && errno == EAGAIN) return;
   const std::shared_ptr<Connection> connection = connections_.at(fd);
-  if (heard <= 0) return End(connection);
-  const bool tls = first == 22;
-  epoll_ctl(silent_, EPOLL_CTL_DEL, fd, nullptr);
-  connection->silent_ = false;
-  connection->tls_ = tls;
-  on_accepted_(fd, tls);
+  if (heard <= 0 || ++connection->looks_ > kLooksMax) return End(connection);
+  const Speaks speaks = WhatItSpeaks({bytes.data(), static_cast<std::size_t>(heard)});
+  connection->tls_ = speaks != Speaks::kPlainText && speaks != Speaks::kOlderTls;
+  switch (speaks) {
+    case Speaks::kUnknownYet:
+      return;
+    case Speaks::kOlderTls:
+      // Unread bytes would make the close a reset, which may overtake the alert.
+      recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
+      send(fd, kVersionAlert.data(), kVersionAlert.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+      on_refused_(connection->remote_, absl::PermissionDeniedError("it does not offer TLS 1.3"));
+      [[fallthrough]];
+    case Speaks::kNoTls:
+      return End(connection);
+    case Speaks::kPlainText:
+    case Speaks::kTls13:
+      epoll_ctl(silent_, EPOLL_CTL_DEL, fd, nullptr);
+      connection->silent_ = false;
+      on_accepted_(fd, connection->tls());
+  }
 }
 
 // The time until the next look at the connections: shorter while some connection has much
@@ -387,7 +401,10 @@ void Acceptor::Drop(Connection& connection) const {
     close(connection.socket_);
   }
   if (connection.tls() && connection.frames_.load(std::memory_order_relaxed) == 0) {
-    on_unfinished_(connection.remote_);
+    on_refused_(
+        connection.remote_,
+        absl::UnavailableError("the connection ended before it said who it is; perhaps the other "
+                               "side does not trust this member's certificate"));
   }
 }
 

@@ -57,7 +57,8 @@ class Connection {
   bool Strange() const { return watched_ >= 0 && streams_.load(std::memory_order_relaxed) == 0; }
 
   int socket_ = -1;        // gRPC's, and the acceptor's own as long as it is silent
-  bool silent_ = false;    // it has said nothing yet, and TLS is expected
+  bool silent_ = false;    // TLS is expected, and its first bytes have not all arrived
+  int looks_ = 0;          // at its first bytes
   int watched_ = -1;       // the duplicate; -1 once the connection is over
   Instant useless_since_;  // without a stream
   bool was_useful_ = false;
@@ -75,19 +76,19 @@ class Acceptor {
     // The most bytes that are not part of a whole frame yet, on one connection and on all together.
     std::uint64_t unfinished_bytes = 10 << 20;
     std::uint64_t all_unfinished_bytes = 64 << 20;
-    // Sockets are handed on once their first byte tells whether they speak TLS.
+    // Sockets are handed on once their first bytes tell whether they speak TLS.
     bool expects_tls = false;
   };
   // Gets each new socket, which it owns, on the acceptor's own thread.
   using OnAccepted = std::function<void(int fd, bool tls)>;
-  // Gets the other end of each TLS connection that ended before its first whole frame, on the same
-  // thread: the handshake failed inside gRPC, or was given up. It must not call back.
-  using OnUnfinished = std::function<void(const std::string& remote)>;
+  // Gets the other end of each TLS connection that ended before its first whole frame, and why, on
+  // the same thread. It must not call back.
+  using OnRefused = std::function<void(const std::string& remote, const absl::Status& why)>;
 
   // Binds the address.
   static absl::StatusOr<std::unique_ptr<Acceptor>> Listen(const std::string& address, Limits limits,
                                                           OnAccepted on_accepted,
-                                                          OnUnfinished on_unfinished);
+                                                          OnRefused on_refused);
   ~Acceptor();
 
   // Only processes of this machine can connect.
@@ -107,7 +108,7 @@ class Acceptor {
   void Stop();
 
  private:
-  Acceptor(Limits limits, OnAccepted on_accepted, OnUnfinished on_unfinished);
+  Acceptor(Limits limits, OnAccepted on_accepted, OnRefused on_refused);
   absl::Status Bind(const std::string& address);
   void Run();
   bool AcceptAll();
@@ -127,7 +128,7 @@ class Acceptor {
 
   const Limits limits_;
   const OnAccepted on_accepted_;
-  const OnUnfinished on_unfinished_;
+  const OnRefused on_refused_;
   std::string bound_address_;
   int listening_ = -1;
   int wake_ = -1;    // an eventfd that Stop writes to

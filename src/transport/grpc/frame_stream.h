@@ -9,7 +9,6 @@
 #include <memory>
 #include <utility>
 
-#include "absl/time/time.h"
 #include "transport/grpc/frame_queue.h"
 #include "transport/grpc/loop.h"
 
@@ -40,13 +39,11 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   enum class Owed : bool { kNothing, kPerhaps };
   void set_owed(Owed owed) { owed_ = owed; }
 
-  // Reads nothing for so long. What the other side sends meanwhile waits, at last in its own queue.
-  void Rest(absl::Duration pause) {
-    resting_ = true;
-    rest_ = loop_->At(loop_->Now() + pause, [this] {
-      resting_ = false;
-      Read();
-    });
+  // What the other side sends between these two calls waits, at last in its own queue.
+  void PauseReading() { paused_ = true; }
+  void ResumeReading() {
+    paused_ = false;
+    Read();
   }
 
   // Writes a frame at the end of this turn, or at once if it is long already. Then other processes
@@ -94,7 +91,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
 
   void Read() {
     read_pending_ = false;
-    if (!open() || reading_ || resting_) return;
+    if (!open() || reading_ || paused_) return;
     reading_ = true;
     rpc_->Read(&incoming_, &read_);
   }
@@ -154,8 +151,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   bool reading_ = false;
   bool writing_ = false;
   bool read_pending_ = false;  // wanted, and not armed yet
-  bool resting_ = false;       // until `rest_`
-  TimerHandle rest_;
+  bool paused_ = false;
   std::uint64_t frames_read_ = 0;
   Owed owed_ = Owed::kPerhaps;
   bool flush_pending_ = false;

@@ -4,6 +4,10 @@
 #define TENURE_TRANSPORT_GRPC_SLOW_CLIENTS_H_
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -12,34 +16,51 @@
 
 namespace tenure::grpc_transport {
 
-// All calls come from the loop's thread.
+// All calls come from the loop's thread. Turns that a busy loop misses are not made up for. So a
+// message of a member or of another client waits behind the few clients of one turn at most.
 class SlowClients {
  public:
-  // For how long to read nothing from a client that gets these answers, after `in_a_row` messages
-  // that only refused.
-  absl::Duration RestAfter(const std::vector<ClientReply>& answers, int& in_a_row) {
-    if (answers.empty()) return absl::ZeroDuration();
-    const bool refused = std::all_of(answers.begin(), answers.end(), [](const ClientReply& answer) {
-      return answer.refusal != Refusal::kNone;
-    });
-    const int before = std::exchange(in_a_row, refused ? in_a_row + 1 : 0);
-    count_ += IsSlow(in_a_row) - IsSlow(before);
-    return IsSlow(in_a_row) == 0 ? absl::ZeroDuration()
-                                 : std::min(count_ * kBetweenReads, kLongestRest);
+  static constexpr absl::Duration kBetweenTurns = absl::Milliseconds(1);
+
+  // Notes the answers to a client. True if it must not be read until NextTurn() names it.
+  bool MustWait(ConnectionId client, const std::vector<ClientReply>& answers) {
+    if (answers.empty()) return false;
+    if (std::any_of(answers.begin(), answers.end(),
+                    [](const ClientReply& answer) { return answer.refusal == Refusal::kNone; })) {
+      Forget(client);
+      return false;
+    }
+    Refused& refused = refused_[client];
+    if (++refused.in_a_row <= kRefusedAtFullSpeed) return false;
+    if (!std::exchange(refused.waits, true)) waiting_.push_back(client);
+    return true;
   }
-  // The client is gone.
-  void Forget(int in_a_row) { count_ -= IsSlow(in_a_row); }
+  void Forget(ConnectionId client) { refused_.erase(client); }
+
+  bool AnyWaits() const { return !waiting_.empty(); }
+  // The clients to read now. Some may be gone.
+  std::vector<ConnectionId> NextTurn() {
+    std::vector<ConnectionId> turn;
+    const std::size_t most = 1 + std::max(refused_.size(), waiting_.size()) / kTurnsForAll;
+    for (; AnyWaits() && turn.size() < most; waiting_.pop_front()) {
+      turn.push_back(waiting_.front());
+      if (const auto it = refused_.find(turn.back()); it != refused_.end())
+        it->second.waits = false;
+    }
+    return turn;
+  }
 
  private:
-  static constexpr int kRefusedAtFullSpeed = 10;
-  // Of all slow clients together.
-  static constexpr absl::Duration kBetweenReads = absl::Milliseconds(1);
+  static constexpr std::uint64_t kRefusedAtFullSpeed = 10;
   // After a second without an answer a client takes the member for dead, and connects anew.
-  static constexpr absl::Duration kLongestRest = absl::Milliseconds(800);
+  static constexpr std::size_t kTurnsForAll = 500;
 
-  static int IsSlow(int in_a_row) { return in_a_row > kRefusedAtFullSpeed ? 1 : 0; }
-
-  int count_ = 0;
+  struct Refused {
+    std::uint64_t in_a_row = 0;  // messages that only refused
+    bool waits = false;
+  };
+  std::unordered_map<ConnectionId, Refused> refused_;
+  std::deque<ConnectionId> waiting_;
 };
 
 }  // namespace tenure::grpc_transport

@@ -82,7 +82,7 @@ absl::Status Socket::Connected() const {
 // connection, because they may have been replaced.
 absl::Status Socket::BeginTls() {
   context_.reset(SSL_CTX_new(TLS_client_method()));
-  SSL_CTX_set_min_proto_version(context_.get(), TLS1_2_VERSION);
+  SSL_CTX_set_min_proto_version(context_.get(), TLS1_3_VERSION);
   SSL_CTX_set_mode(context_.get(),
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER, nullptr);

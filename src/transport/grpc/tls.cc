@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "transport/grpc/resolver.h"
@@ -98,18 +99,29 @@ std::string CommonName(X509* certificate) {
   return at < 0 ? "" : TextOf(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
 }
 
+// A stranger chooses these names, and they go into logs.
+std::string Printable(absl::string_view name) {
+  constexpr std::size_t kDnsNameBytesMax = 255;
+  return absl::CHexEscape(name.substr(0, kDnsNameBytesMax));
+}
+
 // Whose it is, for people.
 std::string Whose(X509* certificate) {
   const std::vector<std::string> names = DnsNames(certificate);
-  if (!names.empty()) return names.front();
-  std::string name = CommonName(certificate);
-  return name.empty() ? "somebody without a name" : name;
+  if (!names.empty()) return Printable(names.front());
+  const std::string name = CommonName(certificate);
+  return name.empty() ? "somebody without a name" : Printable(name);
 }
 
 bool IsValidForHost(X509* certificate, const std::string& host) {
   if (IsIpAddress(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
   return X509_check_host(certificate, host.data(), host.size(),
                          X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+}
+
+constexpr char kNotForServers[] = " is for clients only; a member's must allow serverAuth too";
+bool IsForServers(X509* certificate) {
+  return X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, /*ca=*/0) == 1;
 }
 
 // Without wildcards and without the subject: "*.DOMAIN" speaks for no member.
@@ -189,8 +201,10 @@ class Tls::ServerCheck final : public ::grpc::experimental::ExternalCertificateV
     Pass();
     const ::grpc::string_ref own = request->peer_cert();
     const ::grpc::string_ref chain = request->peer_cert_full_chain();
-    const absl::Status verdict = tls_->Check(
-        std::string(own.data(), own.size()) + std::string(chain.data(), chain.size()), wanted_);
+    const absl::Status verdict =
+        tls_->Check(std::string(own.data(), own.size()) + std::string(chain.data(), chain.size()),
+                    wanted_)
+            .status();
     *status = verdict.ok() ? ::grpc::Status::OK
                            : ::grpc::Status(::grpc::StatusCode::PERMISSION_DENIED,
                                             std::string(verdict.message()));
@@ -245,15 +259,22 @@ absl::Status Tls::BeginAs(const std::string& member) {
   const absl::StatusOr<std::string> pem = Read("tls_cert", files_.cert);
   if (!pem.ok()) return pem.status();
   const std::vector<Certificate> own = CertificatesIn(*pem);
-  for (const Certificate& certificate : own) {
-    for (const std::string& name : DnsNames(certificate.get())) {
-      if (!absl::StartsWithIgnoreCase(name, member)) continue;
-      if (name.size() > member.size() && name[member.size()] != '.') continue;
-      domain_ = name.substr(member.size());
-      return absl::OkStatus();
-    }
-    break;  // those behind it are authorities
+  // Certificates often list n1, n1.tenure and n1.tenure.prod.svc. Only the last tells clusters
+  // apart.
+  std::string full = member;
+  bool found = false;
+  for (const std::string& name :
+       own.empty() ? std::vector<std::string>() : DnsNames(own.front().get())) {
+    if (!absl::StartsWithIgnoreCase(name + ".", full + ".")) continue;
+    full = name;
+    found = true;
   }
+  domain_ = full.substr(member.size());
+  if (found && !IsForServers(own.front().get())) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("tls_cert: '", files_.cert, "'", kNotForServers));
+  }
+  if (found) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("tls_cert: '", files_.cert, "' is not the certificate of member ", member,
                    ": it needs the DNS name ", member, ".DOMAIN, with one DOMAIN for the cluster"));
@@ -291,27 +312,12 @@ std::shared_ptr<::grpc::ChannelCredentials> Tls::To(const Wanted& wanted) const 
 
 bool Tls::HasCertificate(const ::grpc::AuthContext& other) { return !Presented(other).empty(); }
 
-absl::Status Tls::CheckClient(const ::grpc::AuthContext& other) const {
-  return CheckPeer(other, {});
+absl::StatusOr<std::vector<std::string>> Tls::CheckClient(const ::grpc::AuthContext& other) const {
+  return Check(Presented(other), {});
 }
 
 absl::Status Tls::CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const {
-  return CheckPeer(other, {.member = std::string(name)});
-}
-
-absl::Status Tls::CheckPeer(const ::grpc::AuthContext& other, const Wanted& wanted) const {
-  return Check(Presented(other), wanted);
-}
-
-std::vector<std::string> Tls::NamesOf(const ::grpc::AuthContext& other) {
-  const std::vector<Certificate> presented = CertificatesIn(Presented(other));
-  if (presented.empty()) return {};
-  X509* const own = presented.front().get();
-  std::vector<std::string> names = DnsNames(own);
-  for (std::string& uri : AlternativeNames(own, GEN_URI)) names.push_back(std::move(uri));
-  if (names.empty()) names.push_back(CommonName(own));
-  std::erase(names, "");
-  return names;
+  return Check(Presented(other), {.member = std::string(name)}).status();
 }
 
 absl::Status Tls::CheckHost(X509_STORE_CTX* presented, const std::string& host) const {
@@ -319,12 +325,19 @@ absl::Status Tls::CheckHost(X509_STORE_CTX* presented, const std::string& host) 
                {.host = host, .server = true});
 }
 
-absl::Status Tls::Check(const std::string& pem, const Wanted& wanted) const {
+absl::StatusOr<std::vector<std::string>> Tls::Check(const std::string& pem,
+                                                    const Wanted& wanted) const {
   const std::vector<Certificate> presented = CertificatesIn(pem);
   if (presented.empty()) return absl::PermissionDeniedError("no certificate was presented");
   const Owned<STACK_OF(X509), FreeStack> behind(sk_X509_new_null());
   for (const Certificate& certificate : presented) sk_X509_push(behind.get(), certificate.get());
-  return Check(presented.front().get(), behind.get(), wanted);
+  X509* const own = presented.front().get();
+  if (absl::Status verdict = Check(own, behind.get(), wanted); !verdict.ok()) return verdict;
+  std::vector<std::string> names = DnsNames(own);
+  for (std::string& uri : AlternativeNames(own, GEN_URI)) names.push_back(std::move(uri));
+  if (names.empty()) names.push_back(CommonName(own));
+  std::erase(names, "");
+  return names;
 }
 
 absl::Status Tls::Check(X509* own, STACK_OF(X509) * behind, const Wanted& wanted) const {
@@ -346,8 +359,13 @@ absl::Status Tls::Check(X509* own, STACK_OF(X509) * behind, const Wanted& wanted
         absl::StrCat("the certificate of ", Whose(own), " is not valid for ", wanted.host));
   }
   if (!wanted.member.empty() && !IsValidForMember(own, wanted.member + domain_)) {
-    return absl::PermissionDeniedError(absl::StrCat(
-        "the certificate of ", Whose(own), " is not that of member ", wanted.member + domain_));
+    return absl::PermissionDeniedError(absl::StrCat("the certificate of ", Whose(own),
+                                                    " is not that of member ",
+                                                    Printable(wanted.member + domain_)));
+  }
+  if (!wanted.member.empty() && !IsForServers(own)) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("the certificate of ", Whose(own), kNotForServers));
   }
   return absl::OkStatus();
 }

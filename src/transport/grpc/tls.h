@@ -62,13 +62,10 @@ class Tls : public std::enable_shared_from_this<Tls> {
   // Whether who connected to this process presented a certificate.
   static bool HasCertificate(const ::grpc::AuthContext& other);
   // Whether who connected to this process may speak as a client, or as that member.
-  // kPermissionDenied.
-  absl::Status CheckClient(const ::grpc::AuthContext& other) const;
+  // kPermissionDenied. A client's names are the DNS names and URIs of its certificate, or the
+  // common name if it has neither.
+  absl::StatusOr<std::vector<std::string>> CheckClient(const ::grpc::AuthContext& other) const;
   absl::Status CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const;
-
-  // By which rules may call who connected: the certificate's DNS names and URIs, or its common name
-  // if it has neither. Check it first.
-  static std::vector<std::string> NamesOf(const ::grpc::AuthContext& other);
 
  private:
   class ServerCheck;
@@ -82,10 +79,10 @@ class Tls : public std::enable_shared_from_this<Tls> {
 
   explicit Tls(const TlsFiles& files);
   std::shared_ptr<::grpc::ChannelCredentials> To(const Wanted& wanted) const;
-  // `pem`: a certificate, and those behind it.
-  absl::Status Check(const std::string& pem, const Wanted& wanted) const;
+  // `pem`: a certificate, and those behind it. Returns its names.
+  absl::StatusOr<std::vector<std::string>> Check(const std::string& pem,
+                                                 const Wanted& wanted) const;
   absl::Status Check(X509* own, STACK_OF(X509) * behind, const Wanted& wanted) const;
-  absl::Status CheckPeer(const ::grpc::AuthContext& other, const Wanted& wanted) const;
   // Made when it is first needed: it starts a thread, and a forked process does without gRPC.
   std::shared_ptr<::grpc::experimental::CertificateProviderInterface> Provider() const;
 

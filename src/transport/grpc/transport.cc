@@ -13,7 +13,6 @@
 #include "transport/answers.h"
 #include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_stream.h"
-#include "transport/grpc/fork.h"
 #include "transport/grpc/resolver.h"
 
 namespace tenure::grpc_transport {
@@ -109,7 +108,7 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
        .unfinished_bytes = options_.max_frame_bytes + (6 << 20),
        .expects_tls = *tls_ != nullptr},
       [this](int socket, bool tls) { HandOver(socket, tls); },
-      [this](const std::string& remote) { OnUnfinished(remote); });
+      [this](const std::string& remote, const absl::Status& why) { OnRefused(remote, why); });
   if (!acceptor.ok()) return acceptor.status();
   acceptor_ = *std::move(acceptor);
   loop_->RunOnLoop([&] {
@@ -117,11 +116,12 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
     sink_ = sink;
     ServerStream::Accept(loop_.get(), &service_, &handlers_);
     WatchStreams();
-    if (*tls_ == nullptr && !acceptor_->loopback()) {
-      sink_->OnNotice(
-          absl::StrCat("speaks plain text on ", acceptor_->bound_address(),
-                       ": whoever reaches it can read and change everything; see tls_cert"));
-    }
+    if (options_.require_tls || acceptor_->loopback()) return;
+    warning_ = absl::StrCat(
+        "speaks plain text on ", acceptor_->bound_address(),
+        ", so everybody who reaches it can read and change everything: give it ",
+        *tls_ == nullptr ? "--tls-cert, --tls-key, --tls-ca and " : "", "--require-tls");
+    sink_->OnNotice(warning_);
   });
   acceptor_->Start();
   return absl::OkStatus();
@@ -142,6 +142,7 @@ void GrpcTransport::Stop() {
 void GrpcTransport::StopOnLoop() {
   sink_ = nullptr;
   watch_.Cancel();
+  slow_turn_.Cancel();
   peers_.clear();
   clients_.clear();
   ways_back_.clear();
@@ -161,12 +162,9 @@ void GrpcTransport::HandOver(int socket, bool tls) {
 }
 
 // On the acceptor's thread.
-void GrpcTransport::OnUnfinished(const std::string& remote) {
-  loop_->Post([this, remote] {
-    if (sink_ == nullptr) return;
-    sink_->OnRefused(remote, absl::UnavailableError(
-                                 "the connection ended before it said who it is; perhaps the other "
-                                 "side does not trust this member's certificate"));
+void GrpcTransport::OnRefused(const std::string& remote, const absl::Status& why) {
+  loop_->Post([this, remote, why] {
+    if (sink_ != nullptr) sink_->OnRefused(remote, why);
   });
 }
 
@@ -237,7 +235,7 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   const auto client = clients_.find(incoming.client);
   if (client == clients_.end()) return;
   loop_->pacing().AddInFlight(-static_cast<std::int64_t>(client->second.in_flight));
-  slow_clients_.Forget(client->second.refused);
+  slow_clients_.Forget(incoming.client);
   clients_.erase(client);
   if (sink_ != nullptr) sink_->OnClientClosed(incoming.client);
 }
@@ -411,10 +409,14 @@ PeerLink* GrpcTransport::peer_link(const std::string& name) {
 
 // ---- Clients
 
-absl::Status GrpcTransport::AdmitClient(const ServerStream& stream,
-                                        const std::string& token_digest) {
+absl::Status GrpcTransport::AdmitClient(const ServerStream& stream, ClientIdentity* who) {
+  const std::string& token_digest = who->token_digest;
   return Admit(stream, "a client", [&](const ::grpc::AuthContext& identity) {
-    if (Tls::HasCertificate(identity)) return (*tls_)->CheckClient(identity);
+    if (Tls::HasCertificate(identity)) {
+      const absl::StatusOr<std::vector<std::string>> names = (*tls_)->CheckClient(identity);
+      if (names.ok()) who->names = *names;
+      return names.status();
+    }
     // Without `require_tls` it could as well speak plain text.
     if (!options_.require_tls || sink_->KnowsToken(token_digest)) return absl::OkStatus();
     return absl::PermissionDeniedError(
@@ -428,13 +430,11 @@ absl::Status GrpcTransport::OnClientHello(Incoming& incoming, const wire::Client
   if (incoming.client != 0) return absl::InvalidArgumentError("a second hello");
   if (hello.protocol == 0) return absl::InvalidArgumentError("a hello without protocol");
   const ServerStream& stream = *incoming.stream;
-  std::string token_digest = hello.bearer_token.empty() ? "" : DigestOf(hello.bearer_token);
-  if (absl::Status admitted = AdmitClient(stream, token_digest); !admitted.ok()) return admitted;
+  ClientIdentity who{.token_digest = hello.bearer_token.empty() ? "" : DigestOf(hello.bearer_token),
+                     .address = stream.remote()};
+  if (absl::Status admitted = AdmitClient(stream, &who); !admitted.ok()) return admitted;
   incoming.client = ++last_client_;
-  sink_->OnClientOpened(incoming.client, {.names = stream.tls() ? Tls::NamesOf(*stream.identity())
-                                                                : std::vector<std::string>(),
-                                          .token_digest = std::move(token_digest),
-                                          .address = stream.remote()});
+  sink_->OnClientOpened(incoming.client, std::move(who));
   Client& client = clients_[incoming.client];
   client.stream = incoming.stream;
   incoming.stream->Introduced(/*as_peer=*/false);
@@ -536,8 +536,20 @@ void GrpcTransport::SendToClient(ConnectionId connection, ServerMessage message)
   loop_->pacing().MarkActive();
   client.stream->FlushSoon();
   CheckQueue(client);
-  const absl::Duration rest = slow_clients_.RestAfter(message.replies, client.refused);
-  if (rest > absl::ZeroDuration()) client.stream->Rest(rest);
+  const bool takes_turns = slow_clients_.AnyWaits();
+  if (!slow_clients_.MustWait(connection, message.replies)) return;
+  client.stream->PauseReading();
+  if (!takes_turns) ReadSlowClientsSoon();
+}
+
+void GrpcTransport::ReadSlowClientsSoon() {
+  slow_turn_ = loop_->At(loop_->Now() + SlowClients::kBetweenTurns, [this] {
+    for (const ConnectionId id : slow_clients_.NextTurn()) {
+      if (const auto it = clients_.find(id); it != clients_.end())
+        it->second.stream->ResumeReading();
+    }
+    if (slow_clients_.AnyWaits()) ReadSlowClientsSoon();
+  });
 }
 
 void GrpcTransport::CheckQueue(Client& client) {
@@ -550,38 +562,4 @@ void GrpcTransport::CloseClient(ConnectionId connection, absl::Status why) {
   if (found != clients_.end()) found->second.stream->Close(why);
 }
 
-namespace {
-
-// For a process that must not use gRPC.
-class RefusedTransport final : public Transport {
- public:
-  explicit RefusedTransport(absl::Status why) : why_(std::move(why)) {}
-
-  Loop& loop() override { return *loop_; }
-  absl::Status Start(const Identity& /*self*/, TransportSink* /*sink*/) override { return why_; }
-  std::string bound_address() const override { return ""; }
-  void SetPeers(absl::Span<const Peer> /*peers*/) override {}
-  void Send(Envelope /*envelope*/) override {}
-  void SendToClient(ConnectionId /*connection*/, ServerMessage /*message*/) override {}
-  void CloseClient(ConnectionId /*connection*/, absl::Status /*why*/) override {}
-  void Stop() override {}
-
- private:
-  const absl::Status why_;
-  const std::unique_ptr<Loop> loop_ = NewThreadLoop();
-};
-
-}  // namespace
 }  // namespace tenure::grpc_transport
-
-namespace tenure::over_grpc {
-
-std::unique_ptr<Transport> NewTransport(  // The signature is released.
-    TransportOptions options) {           // NOLINT(performance-unnecessary-value-param)
-  if (absl::Status may = grpc_transport::CheckFork(); !may.ok()) {
-    return std::make_unique<grpc_transport::RefusedTransport>(std::move(may));
-  }
-  return std::make_unique<grpc_transport::GrpcTransport>(options);
-}
-
-}  // namespace tenure::over_grpc

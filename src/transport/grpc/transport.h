@@ -37,6 +37,7 @@ class GrpcTransport final : public Transport {
   void SetPeers(absl::Span<const Peer> peers) override;
   void Send(Envelope envelope) override;
   absl::Status Trouble(absl::string_view peer) const override;
+  std::string Warning() const override { return warning_; }
   void SendToClient(ConnectionId connection, ServerMessage message) override;
   void CloseClient(ConnectionId connection, absl::Status why) override;
   void Stop() override;
@@ -52,7 +53,6 @@ class GrpcTransport final : public Transport {
     std::shared_ptr<ServerStream> stream;
     std::size_t in_flight = 0;  // requests without an answer
     bool has_session = false;   // known only for clients that use the reserve
-    int refused = 0;            // answers in a row that only refused
   };
   enum class StreamKind : std::uint8_t { kPeer, kClient };
   // Any stream that was accepted.
@@ -65,12 +65,13 @@ class GrpcTransport final : public Transport {
   };
 
   void HandOver(int socket, bool tls);
-  void OnUnfinished(const std::string& remote);
+  void OnRefused(const std::string& remote, const absl::Status& why);
   void OnAccepted(const std::shared_ptr<ServerStream>& stream);
   // Whether the other side may speak, by the check of its certificate. Notes a refusal.
   absl::Status Admit(const ServerStream& stream, absl::string_view as,
                      absl::FunctionRef<absl::Status(const ::grpc::AuthContext&)> check);
-  absl::Status AdmitClient(const ServerStream& stream, const std::string& token_digest);
+  // Adds the names in its certificate to `who`.
+  absl::Status AdmitClient(const ServerStream& stream, ClientIdentity* who);
   void OnFrame(ServerStream* stream, const ReceivedFrame& frame);
   void OnClosed(ServerStream* stream);
   absl::Status OnPeerFrame(Incoming& incoming, const ReceivedFrame& frame);
@@ -87,6 +88,7 @@ class GrpcTransport final : public Transport {
   void RefuseSome(Client& client, std::vector<ClientRequest>* requests);
   void Reply(Client& client, ClientReply reply);
   void CheckQueue(Client& client);
+  void ReadSlowClientsSoon();
   void WatchStreams();
   void StopOnLoop();
 
@@ -102,6 +104,7 @@ class GrpcTransport final : public Transport {
 
   // Used by the loop's thread only.
   Identity self_;
+  std::string warning_;
   TransportSink* sink_ = nullptr;  // null: not started, or stopped
   std::map<std::string, std::unique_ptr<PeerLink>, std::less<>> peers_;
   std::unordered_map<ServerStream*, Incoming> incoming_;
@@ -114,6 +117,7 @@ class GrpcTransport final : public Transport {
   std::unordered_map<ConnectionId, Client> clients_;
   ConnectionId last_client_ = 0;
   SlowClients slow_clients_;
+  TimerHandle slow_turn_;
   std::size_t peer_streams_ = 0;
   TimerHandle watch_;
   std::uint64_t refused_clients_ = 0;

@@ -1,0 +1,26 @@
+// What a connection speaks, by the first bytes that its client sends.
+#ifndef TENURE_TRANSPORT_GRPC_FIRST_BYTES_H_
+#define TENURE_TRANSPORT_GRPC_FIRST_BYTES_H_
+
+#include <cstddef>
+
+#include "absl/strings/string_view.h"
+
+namespace tenure::grpc_transport {
+
+enum class Speaks { kUnknownYet, kPlainText, kTls13, kOlderTls, kNoTls };
+
+// A ClientHello that has not ended after so many bytes is kNoTls.
+inline constexpr std::size_t kFirstBytesMax = 20 << 10;
+// The record that tells a client of kOlderTls why it is refused: the fatal alert protocol_version
+// (RFC 8446, 6).
+inline constexpr absl::string_view kVersionAlert("\x15\x03\x03\x00\x02\x02\x46", 7);
+
+// gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that. But it chooses the newest
+// version that a client offers. So a member passes on only the connections that offer TLS 1.3.
+// Thread-safe.
+Speaks WhatItSpeaks(absl::string_view first_bytes);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_GRPC_FIRST_BYTES_H_

@@ -1,0 +1,44 @@
+// Makes the gRPC transport, where this process may use gRPC.
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "transport/grpc/fork.h"
+#include "transport/grpc/transport.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+// For a process that must not use gRPC.
+class RefusedTransport final : public Transport {
+ public:
+  explicit RefusedTransport(absl::Status why) : why_(std::move(why)) {}
+
+  Loop& loop() override { return *loop_; }
+  absl::Status Start(const Identity& /*self*/, TransportSink* /*sink*/) override { return why_; }
+  std::string bound_address() const override { return ""; }
+  void SetPeers(absl::Span<const Peer> /*peers*/) override {}
+  void Send(Envelope /*envelope*/) override {}
+  void SendToClient(ConnectionId /*connection*/, ServerMessage /*message*/) override {}
+  void CloseClient(ConnectionId /*connection*/, absl::Status /*why*/) override {}
+  void Stop() override {}
+
+ private:
+  const absl::Status why_;
+  const std::unique_ptr<Loop> loop_ = NewThreadLoop();
+};
+
+}  // namespace
+}  // namespace tenure::grpc_transport
+
+namespace tenure::over_grpc {
+
+std::unique_ptr<Transport> NewTransport(  // The signature is released.
+    TransportOptions options) {           // NOLINT(performance-unnecessary-value-param)
+  if (absl::Status may = grpc_transport::CheckFork(); !may.ok()) {
+    return std::make_unique<grpc_transport::RefusedTransport>(std::move(may));
+  }
+  return std::make_unique<grpc_transport::GrpcTransport>(options);
+}
+
+}  // namespace tenure::over_grpc

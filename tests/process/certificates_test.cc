@@ -1,0 +1,134 @@
+// Which certificates real members refuse, and that all can be replaced while they work.
+#include <atomic>
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "tenure/tenure.h"
+#include "tests/process/cluster.h"
+#include "tests/process/tls_fixture.h"
+#include "tests/process/watch.h"
+
+namespace tenure::process {
+namespace {
+
+using ::testing::HasSubstr;
+
+struct BadCertificate {
+  const char* name;
+  const char* make;    // a command that writes bad/n2.pem and bad/n2.key; $0 is the script
+  const char* reason;  // on both sides
+  friend void PrintTo(const BadCertificate& bad, std::ostream* out) { *out << bad.name; }
+};
+
+class BadCertificateTest : public TlsTest, public ::testing::WithParamInterface<BadCertificate> {};
+
+TEST_P(BadCertificateTest, X5_IsRefusedWithAReasonOnBothSides) {
+  const std::string make = absl::StrCat("cd \"$1\" && cp -r certificates bad && ", GetParam().make);
+  const Result made = Process({"/bin/sh", "-c", make, kScript, Path("")}).Wait();
+  ASSERT_EQ(made.status, 0) << made.err;
+  ClusterOptions options = Options();
+  options.flags.push_back("--audit-log=" + Path("audit-{id}"));
+  Cluster cluster(options);
+  // n2 would not start with some of them. So it gets them while it runs, and has to connect again.
+  for (const std::string file : {"n2.key", "n2.pem"}) {
+    std::filesystem::rename(Path("bad/" + file), Path("certificates/" + file));
+  }
+  ASSERT_TRUE(Eventually([&] { return Presents(cluster.address(1), "certificates/n2.pem"); }));
+  cluster.Restart(0);
+  EXPECT_TRUE(Eventually([&] { return absl::StrContains(Text("audit-n1"), GetParam().reason); }))
+      << Text("audit-n1");
+  EXPECT_TRUE(cluster.member(0).AwaitErr(GetParam().reason)) << cluster.member(0).err();
+  EXPECT_TRUE(cluster.member(1).AwaitErr(GetParam().reason)) << cluster.member(1).err();
+}
+
+constexpr char kNotOfN2[] = "is not that of member n2.tenure.internal";
+INSTANTIATE_TEST_SUITE_P(
+    , BadCertificateTest,
+    ::testing::Values(
+        BadCertificate{"Expired", "\"$0\" bad --days=0 n2", "certificate has expired"},
+        BadCertificate{"OfAForeignAuthority", "rm bad/ca.key && \"$0\" bad n2",
+                       "unable to get local issuer certificate"},
+        BadCertificate{"SelfSigned",
+                       "openssl req -x509 -key bad/n2.key -subj /CN=n2 -out bad/n2.pem "
+                       "-addext subjectAltName=DNS:n2.tenure.internal",
+                       "self-signed certificate"},
+        BadCertificate{"OfAClient", "\"$0\" bad --client=n2", "is for clients only"},
+        BadCertificate{"OfN1", "cp bad/n1.pem bad/n2.pem && cp bad/n1.key bad/n2.key", kNotOfN2},
+        BadCertificate{"OfAnotherCluster", "\"$0\" bad --domain=staging n2", kNotOfN2}),
+    ::testing::PrintToStringParamName());
+
+TEST_F(TlsTest, X5_AClientsCertificateIsNoMembersToOtherClients) {
+  const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
+  const Result own = Tenure({"serve", "--id=client", "--cluster=client=" + address}).Wait();
+  EXPECT_EQ(own.status, 64);
+  EXPECT_THAT(own.err, HasSubstr("is for clients only"));
+  Process posing({"/usr/bin/env", "openssl", "s_server", "-www", "-accept", address, "-alpn", "h2",
+                  "-cert", Path("certificates/client.pem"), "-key",
+                  Path("certificates/client.key")});
+  ASSERT_TRUE(posing.AwaitOut("ACCEPT")) << posing.err();
+  const Result asked = RunTenure({"status", "--timeout=2s"}, address);
+  EXPECT_EQ(asked.status, 69);
+  EXPECT_THAT(asked.err, HasSubstr("certificate purpose"));
+}
+
+TEST_F(TlsTest, OnlyVersion13IsSpoken) {
+  ClusterOptions options = Options();
+  options.members = 1;
+  options.flags.push_back("--audit-log=" + Path("audit"));
+  const Cluster cluster(options);
+  EXPECT_THAT(ShakeHands(cluster.address(0), "-no_tls1").out, HasSubstr("New, TLSv1.3"));
+  EXPECT_THAT(ShakeHands(cluster.address(0), "-tls1_2").err, HasSubstr("alert protocol version"));
+  EXPECT_TRUE(
+      Eventually([&] { return absl::StrContains(Text("audit"), "does not offer TLS 1.3"); }));
+}
+
+// With their authority, under load, and without a restart.
+TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
+  Cluster cluster(Options());
+  absl::StatusOr<Coordinator> coordinator = OpenAs("certificates/client", cluster);
+  ASSERT_TRUE(coordinator.ok()) << coordinator.status();
+  absl::StatusOr<LockGuard> held = coordinator->mutex("held").Lock();
+  ASSERT_TRUE(held.ok()) << held.status();
+  std::atomic<int> cycles = 0;
+  std::vector<std::jthread> load;
+  for (int i = 0; i < 4; ++i) {
+    load.emplace_back([&](const std::stop_token& stop) {
+      for (; !stop.stop_requested(); ++cycles) {
+        absl::StatusOr<LockGuard> guard =
+            coordinator->mutex("busy").Lock({.wait = absl::Seconds(30)});
+        ASSERT_EQ(guard.ok() ? guard->Unlock(absl::Seconds(30)) : guard.status(), absl::OkStatus());
+      }
+    });
+  }
+  const auto put = [&](const std::string& file, const std::string& text) {
+    std::ofstream(Path("new")) << text;
+    std::filesystem::rename(Path("new"), Path("certificates/" + file));
+  };
+  Issue("next");
+  put("ca.pem", Text("certificates/ca.pem") + Text("next/ca.pem"));
+  for (const std::string name : {"client", "n1", "n2", "n3"}) {
+    for (const std::string& file : {name + ".key", name + ".pem"}) put(file, Text("next/" + file));
+  }
+  for (int i = 0; i < cluster.size(); ++i) {
+    ASSERT_TRUE(Eventually(
+        [&] { return Presents(cluster.address(i), "next/" + Cluster::Name(i) + ".pem"); }));
+  }
+  put("ca.pem", Text("next/ca.pem"));
+  EXPECT_THAT(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,
+              HasSubstr("does not count"));
+  // The client needs a new connection now.
+  cluster.member(cluster.AwaitLeader()).Kill();
+  const int before = cycles;
+  EXPECT_TRUE(Eventually([&] { return cycles > before + 100; }));
+  EXPECT_TRUE(held->Valid());
+  EXPECT_EQ(held->Unlock(), absl::OkStatus());
+}
+
+}  // namespace
+}  // namespace tenure::process
