@@ -241,6 +241,14 @@ function(_tenure_part part)
 
   # All that is installed are static libraries, so what they need is required outright: a plain
   # `pkg-config --libs` suffices.
+  # None is named that a part below names already, because pkgconf 1.8 walks every path to each package.
+  set(implied)
+  foreach(below IN LISTS PART_ON)
+    get_property(its GLOBAL PROPERTY tenure_requires_${below})
+    list(APPEND implied ${its})
+  endforeach()
+  set_property(GLOBAL PROPERTY tenure_requires_${part} ${requires} ${implied})
+  list(REMOVE_ITEM requires ${implied})
   list(JOIN requires " " TENURE_PC_REQUIRES)
   set(TENURE_PC_NAME ${package})
   set(TENURE_PC_DESCRIPTION "${PART_DESCRIPTION}")

@@ -85,9 +85,9 @@ export PKG_CONFIG_PATH=$libdir/pkgconfig
 compile() {  # package, source, program
   local flags
   # pkg-config escapes the space in the path for a shell.
-  flags=$(pkg-config --cflags --libs "$1")
-  quietly sh -c "$launcher '$compiler' -std=c++20 -c '$here/consumer/$2' $(pkg-config --cflags "$1") -o '$scratch/$3.o'"
-  quietly sh -c "'$compiler' $fast_link '$scratch/$3.o' $flags -o '$scratch/$3'"
+  flags=$(pkg-config --cflags "$1")
+  quietly sh -c "$launcher '$compiler' -std=c++20 -c '$here/consumer/$2' $flags -o '$scratch/$3.o'"
+  quietly sh -c "'$compiler' $fast_link '$scratch/$3.o' $(pkg-config --libs "$1") -o '$scratch/$3'"
 }
 compile tenure core.cc pkg_core
 "$scratch/pkg_core"
