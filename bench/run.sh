@@ -1,9 +1,10 @@
 #!/bin/bash
-# Builds the release preset and measures lock cycles. Prints one table; all figures are in build/release/bench.json.
+# Builds the preset `bench` and measures lock cycles. Prints tables; all figures are in build/release/bench.json.
 #
 #   bench/run.sh             against the floor, a bare gRPC relay: 2 s a run, 5 pairs of runs a case
 #   bench/run.sh --quick     the same in half a minute
-#   bench/run.sh --peers     beside Redis and etcd, which it installs, starts and stops; also plots build/release/bench.svg
+#   bench/run.sh --peers     beside Redis and etcd, which it installs, starts and stops, and then against the floor;
+#                            also writes bench.svg and floor.json
 #   bench/run.sh --tls       with TLS against plain text
 #   bench/run.sh --takeover  how long clients wait when a leader is killed or hands over: 200 times each, --times=N
 #
@@ -12,11 +13,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 programs=bench_programs
-bin=build/release/bin
+bin=build/bench/bin
 command=("$bin/tenure_bench")
 setup=
 case "${1:-}" in
-  --help | -h) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  --help | -h) sed -n '2,11s/^# \{0,1\}//p' "$0"; exit 0 ;;
   --quick) shift; set -- --seconds=0.5 --rounds=3 "$@" ;;
   --takeover)
     shift
@@ -32,9 +33,8 @@ case "${1:-}" in
     command=("$bin/tenure_compare" --data=build/release/bench-data --svg=build/release/bench.svg) ;;
 esac
 tests/setup.sh $setup
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
-{ cmake --preset release && cmake --build --preset release --target $programs; } >"$log" 2>&1 ||
-  { cat "$log"; exit 1; }
-[ -z "${certificates:-}" ] || examples/certificates.sh "$certificates" n1 n2 n3 client >"$log"
+tests/build.sh bench $programs >&2
+mkdir -p build/release
+[ -z "${certificates:-}" ] || examples/certificates.sh "$certificates" n1 n2 n3 --client=client >/dev/null
 "${command[@]}" --bin="$bin" --json=build/release/bench.json "$@"
+[ "$programs" != compare_programs ] || { echo; "$bin/tenure_bench" --bin="$bin" --json=build/release/floor.json "$@"; }

@@ -26,44 +26,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "machine/codec.h"
-#include "machine/machine.h"
+#include "bench/instructions/pure_cases.h"
 #include "tenure/member.h"
 #include "tenure/tenure.h"
 #include "tenure/testing/world.h"
 
 namespace tenure::bench {
 namespace {
-
-void Require(const absl::Status& status) {
-  if (status.ok()) return;
-  std::fprintf(stderr, "tenure_instructions: %s\n", status.ToString().c_str());
-  std::_Exit(1);
-}
-
-// Each case does `cycles` times what one lock cycle needs: an acquire and a release.
-
-// An acquire, a release and their replies are encoded and decoded.
-void Codec(int cycles) {
-  Command acquire;
-  acquire.session = 922'433'365'124'464;
-  acquire.operation = AcquireLock{.name = "tenants/7/invoices"};
-  Command release = acquire;
-  release.operation = ReleaseLock{"tenants/7/invoices", 922'433'365'124'999};
-  Reply granted;
-  granted.revision = 922'433'365'124'999;
-  granted.result = LockGranted{.token = granted.revision};
-  Reply released = granted;
-  released.result = LockReleased{};
-  for (int i = 0; i < cycles; ++i) {
-    for (Command* command : {&acquire, &release}) {
-      command->sequence = i + 1;
-      Require(machine::DecodeCommand(machine::EncodeCommand(*command)).status());
-    }
-    for (const Reply* reply : {&granted, &released})
-      Require(machine::DecodeReply(machine::EncodeReply(*reply)).status());
-  }
-}
 
 // Cycles of 64 locks at once, each of which begins anew when it is over.
 class Cycles {
@@ -181,6 +150,8 @@ void Cluster(int in_flight, int cycles, const Crowd& crowd = {}) {
 const std::map<std::string, std::function<void(int, const Crowd&)>>& Cases() {
   static const auto& cases = *new std::map<std::string, std::function<void(int, const Crowd&)>>{
       {"codec", [](int cycles, const Crowd&) { Codec(cycles); }},
+      {"machine", [](int cycles, const Crowd&) { StateMachine(cycles); }},
+      {"core", [](int cycles, const Crowd&) { Consensus(cycles); }},
       {"client", [](int cycles, const Crowd&) { Client(cycles); }},
       {"cluster", [](int cycles, const Crowd& crowd) { Cluster(1, cycles, crowd); }},
       {"cluster64", [](int cycles, const Crowd& crowd) { Cluster(64, cycles, crowd); }},

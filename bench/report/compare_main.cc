@@ -93,6 +93,56 @@ Json MedianOf(const Json& runs) {
   return median;
 }
 
+// By subject, by case, by round.
+using Runs = std::vector<std::vector<Json>>;
+
+// All in turn in each round, so that changes of the machine affect all.
+Runs MeasureAll(const Options& options, const std::vector<Subject>& subjects) {
+  Runs runs(subjects.size(), std::vector<Json>(kCases.size()));
+  for (int round = 0; round < options.rounds; ++round) {
+    for (std::size_t s = 0; s < subjects.size(); ++s) {
+      std::filesystem::remove_all(options.data);
+      std::filesystem::create_directories(options.data);
+      const std::unique_ptr<System> system = subjects[s].start(options.data);
+      for (std::size_t c = 0; c < kCases.size(); ++c) {
+        if (kCases[c].contended && !subjects[s].queues) continue;
+        runs[s][c].push_back(Measure(options, subjects[s], *system, kCases[c]));
+      }
+    }
+  }
+  std::filesystem::remove_all(options.data);
+  return runs;
+}
+
+// Prints and returns the ratios of cycles a second that Tenure aims at, each within one round.
+Json ReportTargets(const Runs& runs) {
+  struct Target {
+    const char* title;
+    std::size_t in_case, tenure, peer;  // places in kCases and Subjects()
+    double ratio;
+  };
+  Json results = Json::array();
+  std::printf("\n%-46s %7s  %-16s  %s\n", "cycles a second, 64 threads", "ratio", "(spread)",
+              "target");
+  for (const Target& target : {Target{"a lock each, in memory, against Redis", 2, 0, 1, 1.5},
+                               Target{"a lock each, with disks, against etcd", 2, 2, 3, 10},
+                               Target{"one lock, in memory, against etcd", 3, 0, 3, 10}}) {
+    const Json& ours = runs[target.tenure][target.in_case];
+    const Json& theirs = runs[target.peer][target.in_case];
+    std::vector<double> ratios;
+    for (std::size_t round = 0; round < ours.size(); ++round) {
+      ratios.push_back(ours[round]["cycles_per_second"].get<double>() /
+                       theirs[round]["cycles_per_second"].get<double>());
+    }
+    const auto [least, most] = std::minmax_element(ratios.begin(), ratios.end());
+    std::printf("  %-44s %7.2f  (%5.2f to %5.2f)  >= %.1f\n", target.title, Median(ratios), *least,
+                *most, target.ratio);
+    results.push_back(
+        {{"case", target.title}, {"ratio", Median(ratios)}, {"target_ratio", target.ratio}});
+  }
+  return results;
+}
+
 int Main(int argc, char** argv) {
   CLI::App app("Lock cycles of Tenure beside Redis and etcd");
   Options options;
@@ -108,20 +158,7 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 64;
   }
   const std::vector<Subject> subjects = Subjects(options.bin);
-  // All in turn in each round, so that changes of the machine affect all.
-  std::vector<std::vector<Json>> runs(subjects.size(), std::vector<Json>(kCases.size()));
-  for (int round = 0; round < options.rounds; ++round) {
-    for (std::size_t s = 0; s < subjects.size(); ++s) {
-      std::filesystem::remove_all(options.data);
-      std::filesystem::create_directories(options.data);
-      const std::unique_ptr<System> system = subjects[s].start(options.data);
-      for (std::size_t c = 0; c < kCases.size(); ++c) {
-        if (kCases[c].contended && !subjects[s].queues) continue;
-        runs[s][c].push_back(Measure(options, subjects[s], *system, kCases[c]));
-      }
-    }
-  }
-  std::filesystem::remove_all(options.data);
+  const Runs runs = MeasureAll(options, subjects);
 
   Json table = Json::array();
   std::vector<Curve> curves(subjects.size());
@@ -146,7 +183,10 @@ int Main(int argc, char** argv) {
                        {"runs", runs[s][c]}});
     }
   }
-  const Json all{{"seconds", options.seconds}, {"rounds", options.rounds}, {"results", table}};
+  const Json all{{"seconds", options.seconds},
+                 {"rounds", options.rounds},
+                 {"results", table},
+                 {"targets", ReportTargets(runs)}};
   WriteFile(options.json, all.dump(2));
   if (!options.svg.empty()) WriteFile(options.svg, Plot(curves));
   return 0;

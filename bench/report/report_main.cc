@@ -54,17 +54,26 @@ std::chrono::seconds Limit(double seconds) {
   return std::chrono::seconds(60 + static_cast<std::int64_t>(10 * seconds));
 }
 
-Json MeasureRun(const Floor& floor, const std::string& mode, double seconds) {
-  return Json::parse(Run({floor.program(), "--client=" + floor.addresses(), "--mode=" + mode,
-                          "--seconds=" + std::to_string(seconds)},
-                         Limit(seconds)));
+std::vector<std::string> ClientOf(const Floor& floor) {
+  return {floor.program(), "--client=" + floor.addresses()};
 }
 
-Json MeasureRun(const Cluster& cluster, const std::string& mode, double seconds) {
-  return Json::parse(
-      Run({cluster.bin() + "/tenure_bench_locks", "--endpoints=" + cluster.addresses(),
-           "--mode=" + mode, "--seconds=" + std::to_string(seconds)},
-          Limit(seconds)));
+std::vector<std::string> ClientOf(const Cluster& cluster) {
+  return {cluster.bin() + "/tenure_bench_locks", "--endpoints=" + cluster.addresses()};
+}
+
+Json MeasureRun(const auto& system, const std::string& mode, double seconds) {
+  constexpr double kWarmupSeconds = 0.5;
+  std::vector<std::string> command = ClientOf(system);
+  command.insert(command.end(), {"--mode=" + mode, "--seconds=" + std::to_string(seconds),
+                                 "--warmup=" + std::to_string(kWarmupSeconds)});
+  double cpu_seconds = -system.CpuSeconds();
+  Json run = Json::parse(Run(command, Limit(seconds), &cpu_seconds));
+  cpu_seconds += system.CpuSeconds();
+  const double cores = cpu_seconds / (kWarmupSeconds + seconds);
+  run["cpu_us_per_operation"] =
+      cores * 1e6 / std::max(1.0, run["operations_per_second"].get<double>());
+  return run;
 }
 
 // Runs both sides in turn, so that changes of the machine affect both. `floor` is what Tenure is
@@ -106,6 +115,13 @@ void PrintRow(const Case& each, const Json& result) {
               result["floor"].get<double>(), result["tenure"].get<double>(),
               result["ratio"].get<double>(), result["ratio_min"].get<double>(),
               result["ratio_max"].get<double>(), target);
+  const auto cpu_us = [&result](const char* side) {
+    std::vector<double> values;
+    for (const Json& pair : result["runs"]) values.push_back(pair[side]["cpu_us_per_operation"]);
+    return Median(std::move(values));
+  };
+  std::printf("%-46s %12.1f %12.1f\n", "  CPU us an operation, all four processes", cpu_us("floor"),
+              cpu_us("tenure"));
   std::fflush(stdout);
 }
 

@@ -1,0 +1,121 @@
+#include "bench/instructions/pure_cases.h"
+
+#include <cstdio>
+#include <cstdlib>
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "machine/codec.h"
+#include "machine/machine.h"
+#include "raft/core.h"
+
+namespace tenure::bench {
+namespace {
+
+// Messages arrive and writes are durable at once. A member's incarnation is its place plus one.
+class ThreeCores {
+ public:
+  ThreeCores() {
+    auto configuration = std::make_shared<raft::Configuration>();
+    for (const MemberId& id : ids_) configuration->voters.push_back({.id = id});
+    raft::Entry first;
+    first.index = first.term = 1;
+    first.kind = raft::EntryKind::kConfiguration;
+    first.configuration = configuration;
+    for (const MemberId& id : ids_) {
+      cores_.emplace_back(raft::Options{.self = id},
+                          raft::Initial{.hard_state = {.term = 1}, .entries = {first}}, now_);
+    }
+    now_ = now_ + absl::Seconds(1);
+    TellLeader(raft::Timer{});
+  }
+
+  const raft::Core& leader() const { return cores_.front(); }
+
+  // Returns when all that follows from the event is done.
+  void TellLeader(raft::Event event) {
+    for (events_.emplace_back(0, std::move(event)); !events_.empty(); events_.pop_front()) {
+      const std::size_t at = events_.front().first;
+      raft::Output output = cores_[at].Step(now_, std::move(events_.front().second));
+      if (output.write.has_value()) events_.emplace_back(at, raft::WriteDurable{output.write->id});
+      for (raft::Outgoing& outgoing : output.messages) Send(at, outgoing);
+      for (raft::GatedOutgoing& gated : output.after_write) Send(at, gated.outgoing);
+      if (!output.committed.empty())
+        events_.emplace_back(at, raft::Applied{output.committed.back().index});
+    }
+  }
+
+ private:
+  void Send(std::size_t from, raft::Outgoing& outgoing) {
+    events_.emplace_back(outgoing.to.incarnation - 1,
+                         raft::Received{ids_[from], std::move(outgoing.message)});
+  }
+
+  const std::vector<MemberId> ids_ = {{"n1", 1}, {"n2", 2}, {"n3", 3}};
+  Instant now_;
+  std::vector<raft::Core> cores_;
+  std::deque<std::pair<std::size_t, raft::Event>> events_;
+};
+
+}  // namespace
+
+void Require(const absl::Status& status) {
+  if (status.ok()) return;
+  std::fprintf(stderr, "tenure_instructions: %s\n", status.ToString().c_str());
+  std::_Exit(1);
+}
+
+void Codec(int cycles) {
+  Command acquire;
+  acquire.session = 922'433'365'124'464;
+  acquire.operation = AcquireLock{.name = "tenants/7/invoices"};
+  Command release = acquire;
+  release.operation = ReleaseLock{"tenants/7/invoices", 922'433'365'124'999};
+  Reply granted;
+  granted.revision = 922'433'365'124'999;
+  granted.result = LockGranted{.token = granted.revision};
+  Reply released = granted;
+  released.result = LockReleased{};
+  for (int i = 0; i < cycles; ++i) {
+    for (Command* command : {&acquire, &release}) {
+      command->sequence = i + 1;
+      Require(machine::DecodeCommand(machine::EncodeCommand(*command)).status());
+    }
+    for (const Reply* reply : {&granted, &released})
+      Require(machine::DecodeReply(machine::EncodeReply(*reply)).status());
+  }
+}
+
+void StateMachine(int cycles) {
+  machine::Machine machine;
+  Require(machine.Start({}, 0));
+  Command command{.key = {.low = 1}};
+  const auto apply = [&](Operation operation) {
+    command.operation = std::move(operation);
+    machine.BeginEntry(0);
+    Reply reply = machine.Run(command);
+    machine.EndEntry();
+    if (reply.code != ReplyCode::kOk) Require(absl::InternalError(reply.message));
+    command.acknowledged_through = command.sequence++;
+    return reply.result;
+  };
+  command.session = std::get<SessionOpened>(apply(OpenSession{.ttl_ns = 10'000'000'000})).session;
+  for (int i = 0; i < cycles; ++i) {
+    const auto granted = std::get<LockGranted>(apply(AcquireLock{.name = "tenants/7/invoices"}));
+    apply(ReleaseLock{"tenants/7/invoices", granted.token});
+  }
+}
+
+void Consensus(int cycles) {
+  ThreeCores cores;
+  const auto payload = std::make_shared<const std::string>(64, 'x');
+  for (int i = 0; i < 2 * cycles; ++i) cores.TellLeader(raft::Propose{payload});
+  if (cores.leader().commit_index() < 2 * static_cast<std::uint64_t>(cycles)) {
+    Require(absl::InternalError("the entries were not committed"));
+  }
+}
+
+}  // namespace tenure::bench

@@ -1,0 +1,22 @@
+// The cases of tenure_instructions that need no loop. Each does `cycles` times what its part does
+// for one lock cycle, an acquire and a release.
+#ifndef TENURE_BENCH_INSTRUCTIONS_PURE_CASES_H_
+#define TENURE_BENCH_INSTRUCTIONS_PURE_CASES_H_
+
+#include "absl/status/status.h"
+
+namespace tenure::bench {
+
+// Ends the process on an error.
+void Require(const absl::Status& status);
+
+// Encodes and decodes both commands and their replies.
+void Codec(int cycles);
+// Applies both commands, each in an entry of its own.
+void StateMachine(int cycles);
+// Commits two entries among three consensus cores.
+void Consensus(int cycles);
+
+}  // namespace tenure::bench
+
+#endif  // TENURE_BENCH_INSTRUCTIONS_PURE_CASES_H_
