@@ -1,5 +1,6 @@
 // Locks: queues, tries, deadlines, cancels, releases, a new cluster's patience.
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -349,6 +350,26 @@ TEST_F(LocksTest, ListsByNameInPages) {
   EXPECT_TRUE(page("a", 2).locks[0].waiters.empty());
   EXPECT_FALSE(page("b", 2).more);
   EXPECT_EQ(page("", 0).locks.size(), 1u);
+}
+
+// More than the table of recent locks has room for, so that some are sorted and some are not.
+TEST_F(LocksTest, ListsOldAndNewLocksAlike) {
+  Client client = Open();
+  std::map<std::string, Revision> held;
+  for (int i = 0; i < 6000; ++i) {
+    const std::string name = std::to_string(i * 7919 % 4001);
+    if (const auto old = held.extract(name)) {
+      ASSERT_EQ(Release(client, name, old.mapped()).code, ReplyCode::kOk) << name;
+    } else {
+      held[name] = std::get<LockGranted>(Acquire(client, name).result).token;
+    }
+  }
+  std::string after;
+  for (const auto& [name, token] : held) {
+    ASSERT_EQ(std::get<LockList>(machine.Query(ListLocks{after, 1}).result).locks.at(0).name, name);
+    after = name;
+  }
+  EXPECT_TRUE(std::get<LockList>(machine.Query(ListLocks{after, 1}).result).locks.empty());
 }
 
 TEST_F(LocksTest, GetRefusesNamesThatNoLockHas) {
