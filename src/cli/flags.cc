@@ -122,6 +122,43 @@ std::string EndpointsIn(absl::string_view text) {
   return absl::StrJoin(endpoints, ",");
 }
 
+// Returns nothing if the arguments name a subcommand to run.
+std::optional<Ending> Parse(CLI::App& app,
+                            const std::vector<std::unique_ptr<Subcommand>>& subcommands,
+                            std::vector<std::string> own, bool has_command) {
+  // CLI11 would complain about the arguments after it.
+  const auto is_first = [&own](const CLI::App* known) { return known->get_name() == own[0]; };
+  const std::vector<CLI::App*> known = app.get_subcommands([](CLI::App*) { return true; });
+  if (!own.empty() && !absl::StartsWith(own[0], "-") &&
+      std::none_of(known.begin(), known.end(), is_first)) {
+    return Usage("", absl::StrCat("there is no subcommand '", own[0], "'; there are ", kSubcommands,
+                                  "; see `tenure --help`"));
+  }
+  try {
+    // CLI11 expects them in reverse order.
+    std::reverse(own.begin(), own.end());
+    app.parse(std::move(own));
+  } catch (const CLI::CallForHelp&) {
+    return Ending{kExitOk, app.help()};
+  } catch (const CLI::CallForVersion& version) {
+    return Ending{kExitOk, version.what()};
+  } catch (const CLI::ParseError& error) {
+    std::string used;
+    bool misses_dashes = false;
+    for (const auto& subcommand : subcommands) {
+      if (!subcommand->app()->parsed()) continue;
+      used = absl::StrCat(subcommand->app()->get_name(), " ");
+      misses_dashes = subcommand->RunsCommand() && !has_command;
+    }
+    return Usage(absl::StripSuffix(used, " "), absl::StrCat(WhatIsWrong(error, app, misses_dashes),
+                                                            "; see `tenure ", used, "--help`"));
+  }
+  if (app.get_subcommands().empty()) {
+    return Usage("", absl::StrCat("which subcommand? ", kSubcommands, "; see `tenure --help`"));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Invocation ParseArguments(const std::vector<std::string>& arguments,
@@ -155,36 +192,8 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   options.Add(app);
   if (std::optional<Ending> wrong = Prepare(options, &own)) return *std::move(wrong);
 
-  // CLI11 would complain about the arguments after it.
-  const auto is_first = [&own](const CLI::App* known) { return known->get_name() == own[0]; };
-  const std::vector<CLI::App*> known = app.get_subcommands([](CLI::App*) { return true; });
-  if (!own.empty() && !absl::StartsWith(own[0], "-") &&
-      std::none_of(known.begin(), known.end(), is_first)) {
-    return Usage("", absl::StrCat("there is no subcommand '", own[0], "'; there are ", kSubcommands,
-                                  "; see `tenure --help`"));
-  }
-  try {
-    // CLI11 expects them in reverse order.
-    std::reverse(own.begin(), own.end());
-    app.parse(std::move(own));
-  } catch (const CLI::CallForHelp&) {
-    return Ending{kExitOk, app.help()};
-  } catch (const CLI::CallForVersion& version) {
-    return Ending{kExitOk, version.what()};
-  } catch (const CLI::ParseError& error) {
-    std::string used;
-    bool misses_dashes = false;
-    for (const auto& subcommand : subcommands) {
-      if (!subcommand->app()->parsed()) continue;
-      used = absl::StrCat(subcommand->app()->get_name(), " ");
-      misses_dashes = subcommand->RunsCommand() && !has_command;
-    }
-    return Usage(absl::StripSuffix(used, " "), absl::StrCat(WhatIsWrong(error, app, misses_dashes),
-                                                            "; see `tenure ", used, "--help`"));
-  }
-  if (app.get_subcommands().empty()) {
-    return Usage("", absl::StrCat("which subcommand? ", kSubcommands, "; see `tenure --help`"));
-  }
+  if (std::optional<Ending> ending = Parse(app, subcommands, std::move(own), has_command))
+    return *std::move(ending);
   const CLI::App* const given = app.get_subcommands().front();
   const auto chosen =
       std::find_if(subcommands.begin(), subcommands.end(),
