@@ -283,6 +283,10 @@ absl::Status Tls::BeginAs(const std::string& member) {
 std::shared_ptr<::grpc::ServerCredentials> Tls::ForServer() const {
   ::grpc::experimental::TlsServerCredentialsOptions options(Provider());
   options.watch_identity_key_cert_pairs();
+  // All users of a provider must watch the same files. If a channel is the first to watch the
+  // authorities, gRPC tells the provider that nobody watches the certificate, and no new one is
+  // passed on (WatchTlsCertificates in grpc_tls_certificate_distributor.cc).
+  options.watch_root_certs();
   // Verified by CheckClient and CheckMember. That the other side has the key is proved in any case.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
   return ::grpc::experimental::TlsServerCredentials(options);
