@@ -199,12 +199,14 @@ absl::Status WaitOverStatus(absl::string_view name, bool led, absl::Duration wai
 }
 
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last) {
+  if (last.code() == absl::StatusCode::kResourceExhausted) {
+    return WithRetryAfter(
+        absl::ResourceExhaustedError(absl::StrCat("nothing came of ", name, ": ", last.message())),
+        RetryAfter(last));
+  }
   std::string message = absl::StrCat("nothing came of ", name, ": no cluster answered within ",
                                      absl::FormatDuration(wait));
   if (!last.ok()) absl::StrAppend(&message, " (", last.message(), ")");
-  if (last.code() == absl::StatusCode::kResourceExhausted) {
-    return WithRetryAfter(absl::ResourceExhaustedError(message), RetryAfter(last));
-  }
   return absl::UnavailableError(message);
 }
 
