@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <fstream>
-#include <iterator>
+#include <sstream>
 #include <utility>
 #include <variant>
 
@@ -20,8 +20,9 @@ constexpr int kRefusalsPerSecond = 100;
 
 // Empty if the file cannot be read, as while it is being replaced.
 std::string BytesOf(const std::string& file) {
-  std::ifstream in(file, std::ios::binary);
-  return std::string((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
+  std::ostringstream bytes;
+  bytes << std::ifstream(file, std::ios::binary).rdbuf();  // an iterator would throw at a directory
+  return bytes.str();
 }
 
 // Clients choose parts of these texts, so the middle of a long one is left out.

@@ -25,7 +25,7 @@ tenure_test(process_test
   SLOW HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.TheLastMemberWaitsForAStatedTime LockTest.ADelayFollowsALossThatTheClusterHadNotFound
     ClusterTest.L1_APausedLeaderComesBackAndRevokesNothing MemberCommandTest.WhatCannotBeIsRefusedInOneLine
     RestartTest.T10_L22_ANewClusterWaitsForEarlierHolders StrangersTest.X2_GarbageAndEndlessFramesCostNothing
-    BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock)
+    BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock TlsTest.UnusableFiles*)
 add_dependencies(process_test journaling_client_program)
 
 if(TARGET nghttp2::nghttp2)

@@ -88,6 +88,40 @@ TEST_F(TlsTest, OnlyVersion13IsSpoken) {
       Eventually([&] { return absl::StrContains(Text("audit"), "does not offer TLS 1.3"); }));
 }
 
+TEST_F(TlsTest, ADirectoryInPlaceOfAFileIsNamed) {
+  const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
+  for (const char* flag : {"--tls-ca=", "--tls-cert=", "--tls-key=", "--bearer-token-file="}) {
+    const Result result = RunTenure({"status", flag + Path("certificates")}, address);
+    EXPECT_EQ(result.status, 64) << flag;
+    EXPECT_THAT(result.err, HasSubstr(Path("certificates"))) << flag;
+  }
+  const Result member =
+      Tenure({"serve", "--id=n1", "--cluster=n1=" + address, "--require-tls",
+              "--tls-cert=" + Path("certificates/n1.pem"),
+              "--tls-key=" + Path("certificates/n1.key"), "--permissions=" + Path("certificates")})
+          .Wait();
+  EXPECT_EQ(member.status, 64);
+  EXPECT_THAT(member.err, HasSubstr("permissions"));
+}
+
+TEST_F(TlsTest, UnusableFilesAreNamedAndTheEarlierOnesStay) {
+  Cluster cluster(Options());
+  std::filesystem::copy(Path("certificates"), Path("earlier"));
+  const auto survives = [&](const std::string& file, const std::string& text, const char* reason) {
+    std::ofstream(Path("certificates/" + file)) << text;
+    EXPECT_TRUE(cluster.member(0).AwaitErr(reason)) << cluster.member(0).err();
+    EXPECT_TRUE(Presents(cluster.address(0), "earlier/n1.pem")) << reason;
+  };
+  survives("n1.key", Text("earlier/n2.key"), "is not the key of");
+  survives("n1.pem", "", "tls_cert: cannot read");
+  survives("n1.pem", "junk", "n1.pem' has no certificate");
+  survives("ca.pem", "junk", "ca.pem' has no certificate");
+  std::ofstream(Path("certificates/ca.pem")) << Text("earlier/ca.pem");
+  Issue("certificates");
+  EXPECT_TRUE(cluster.member(0).AwaitErr("can use its TLS files again"));
+  EXPECT_TRUE(Eventually([&] { return Presents(cluster.address(0), "certificates/n1.pem"); }));
+}
+
 // With their authority, under load, and without a restart.
 TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
   Cluster cluster(Options());

@@ -4,17 +4,12 @@
 #include <grpcpp/security/tls_certificate_verifier.h>
 #include <grpcpp/security/tls_credentials_options.h>
 #include <openssl/err.h>
-#include <openssl/evp.h>
-#include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 
 #include <atomic>
-#include <fstream>
 #include <functional>
-#include <iterator>
-#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -29,45 +24,8 @@ namespace {
 // How often gRPC looks whether the files have changed.
 constexpr unsigned kRefreshSeconds = 1;
 
-template <typename T, void (*kFree)(T*)>
-struct Freed {
-  void operator()(T* object) const { kFree(object); }
-};
-template <typename T, void (*kFree)(T*)>
-using Owned = std::unique_ptr<T, Freed<T, kFree>>;
-using Certificate = Owned<X509, X509_free>;
-using Key = Owned<EVP_PKEY, EVP_PKEY_free>;
-
-void FreeBio(BIO* bio) { BIO_free(bio); }
 void FreeStack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
 void FreeNames(GENERAL_NAMES* names) { GENERAL_NAMES_free(names); }
-
-Owned<BIO, FreeBio> Reader(const std::string& pem) {
-  return Owned<BIO, FreeBio>(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
-}
-
-std::vector<Certificate> CertificatesIn(const std::string& pem) {
-  std::vector<Certificate> found;
-  const auto reader = Reader(pem);
-  while (X509* next = PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr)) {
-    found.emplace_back(next);
-  }
-  ERR_clear_error();  // the end is one
-  return found;
-}
-
-absl::StatusOr<std::string> Read(const char* option, const std::string& file) {
-  if (file.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "TLS needs a certificate, its key and the authority: ", option, " is missing"));
-  }
-  std::ifstream in(file, std::ios::binary);
-  std::string bytes((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
-  if (!in.is_open() || bytes.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(option, ": cannot read '", file, "'"));
-  }
-  return bytes;
-}
 
 // With its length, so that "orders\0.example.com" is not taken for "orders".
 std::string TextOf(const ASN1_STRING* text) {
@@ -144,48 +102,7 @@ std::string Presented(const ::grpc::AuthContext& other) {
   return pem;
 }
 
-// Whether the process's own certificate and key can be used.
-absl::Status CheckOwn(const TlsFiles& files) {
-  const absl::StatusOr<std::string> cert = Read("tls_cert", files.cert);
-  if (!cert.ok()) return cert.status();
-  const absl::StatusOr<std::string> key = Read("tls_key", files.key);
-  if (!key.ok()) return key.status();
-  const std::vector<Certificate> own = CertificatesIn(*cert);
-  if (own.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("tls_cert: '", files.cert, "' has no certificate in PEM"));
-  }
-  const Key secret(PEM_read_bio_PrivateKey(Reader(*key).get(), nullptr, nullptr, nullptr));
-  const bool fits =
-      secret != nullptr && X509_check_private_key(own.front().get(), secret.get()) == 1;
-  ERR_clear_error();
-  if (fits) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("tls_key: '", files.key, "' is not the key of '", files.cert, "'"));
-}
-
 }  // namespace
-
-// The trusted authorities, read again when their file has changed.
-struct Tls::Authorities {
-  std::mutex mutex;
-  std::string pem;
-  std::shared_ptr<X509_STORE> store;
-
-  absl::Status Refresh(const std::string& file) {
-    const absl::StatusOr<std::string> now = Read("tls_ca", file);
-    if (now.ok() && *now != pem) {
-      const std::vector<Certificate> trusted = CertificatesIn(*now);
-      // Half a file, while it is being replaced, is none.
-      if (!trusted.empty()) {
-        store.reset(X509_STORE_new(), X509_STORE_free);
-        for (const Certificate& one : trusted) X509_STORE_add_cert(store.get(), one.get());
-        pem = *now;
-      }
-    }
-    return store == nullptr ? now.status() : absl::OkStatus();
-  }
-};
 
 // What gRPC asks of a server's certificate.
 class Tls::ServerCheck final : public ::grpc::experimental::ExternalCertificateVerifier {
@@ -199,6 +116,11 @@ class Tls::ServerCheck final : public ::grpc::experimental::ExternalCertificateV
   bool Verify(::grpc::experimental::TlsCustomVerificationCheckRequest* request,
               std::function<void(::grpc::Status)> /*callback*/, ::grpc::Status* status) override {
     Pass();
+    if (!wanted_.server) {  // who connects is checked later, and told the reason
+      *status = ::grpc::Status::OK;
+      Pass();
+      return true;
+    }
     const ::grpc::string_ref own = request->peer_cert();
     const ::grpc::string_ref chain = request->peer_cert_full_chain();
     const absl::Status verdict =
@@ -225,7 +147,7 @@ class Tls::ServerCheck final : public ::grpc::experimental::ExternalCertificateV
   const Wanted wanted_;
 };
 
-Tls::Tls(const TlsFiles& files) : files_(files), authorities_(std::make_unique<Authorities>()) {}
+Tls::Tls(const TlsFiles& files) : files_(files), checked_(files) {}
 Tls::~Tls() = default;
 
 absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
@@ -233,32 +155,13 @@ absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
     if (!files.required) return nullptr;
     return absl::InvalidArgumentError("TLS is required: give tls_cert, tls_key and tls_ca");
   }
-  const absl::StatusOr<std::string> ca = Read("tls_ca", files.ca);
-  if (!ca.ok()) return ca.status();
-  if (CertificatesIn(*ca).empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("tls_ca: '", files.ca, "' has no certificate in PEM"));
-  }
-  if (!files.by_token || !files.cert.empty() || !files.key.empty()) {
-    if (absl::Status own = CheckOwn(files); !own.ok()) return own;
-  }
-  return std::shared_ptr<Tls>(new Tls(files));
-}
-
-std::shared_ptr<::grpc::experimental::CertificateProviderInterface> Tls::Provider() const {
-  using Files = ::grpc::experimental::FileWatcherCertificateProvider;
-  std::call_once(provided_, [this] {
-    provider_ = files_.cert.empty()
-                    ? std::make_shared<Files>(files_.ca, kRefreshSeconds)
-                    : std::make_shared<Files>(files_.key, files_.cert, files_.ca, kRefreshSeconds);
-  });
-  return provider_;
+  std::shared_ptr<Tls> tls(new Tls(files));
+  if (absl::Status read = tls->Refresh(); !read.ok()) return read;
+  return tls;
 }
 
 absl::Status Tls::BeginAs(const std::string& member) {
-  const absl::StatusOr<std::string> pem = Read("tls_cert", files_.cert);
-  if (!pem.ok()) return pem.status();
-  const std::vector<Certificate> own = CertificatesIn(*pem);
+  const std::vector<Certificate> own = CertificatesIn(checked_.Own());
   // Certificates often list n1, n1.tenure and n1.tenure.prod.svc. Only the last tells clusters
   // apart.
   std::string full = member;
@@ -281,14 +184,19 @@ absl::Status Tls::BeginAs(const std::string& member) {
 }
 
 std::shared_ptr<::grpc::ServerCredentials> Tls::ForServer() const {
-  ::grpc::experimental::TlsServerCredentialsOptions options(Provider());
+  // No channel may share this provider. When one starts to watch the authorities, gRPC stops
+  // passing on new certificates (WatchTlsCertificates in grpc_tls_certificate_distributor.cc).
+  const std::string copy = checked_.PathOfOwn();
+  ::grpc::experimental::TlsServerCredentialsOptions options(
+      std::make_shared<::grpc::experimental::FileWatcherCertificateProvider>(
+          copy.empty() ? files_.key : copy, copy.empty() ? files_.cert : copy, kRefreshSeconds));
   options.watch_identity_key_cert_pairs();
-  // All users of a provider must watch the same files. If a channel is the first to watch the
-  // authorities, gRPC tells the provider that nobody watches the certificate, and no new one is
-  // passed on (WatchTlsCertificates in grpc_tls_certificate_distributor.cc).
-  options.watch_root_certs();
   // Verified by CheckClient and CheckMember. That the other side has the key is proved in any case.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
+  // It keeps the copy open for as long as gRPC reads it.
+  options.set_certificate_verifier(
+      ::grpc::experimental::ExternalCertificateVerifier::Create<ServerCheck>(shared_from_this(),
+                                                                             Wanted()));
   return ::grpc::experimental::TlsServerCredentials(options);
 }
 
@@ -302,7 +210,12 @@ std::shared_ptr<::grpc::ChannelCredentials> Tls::ToMember(const std::string& nam
 
 std::shared_ptr<::grpc::ChannelCredentials> Tls::To(const Wanted& wanted) const {
   ::grpc::experimental::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(Provider());
+  // Each channel makes one connection, so it needs no later files.
+  std::vector<::grpc::experimental::IdentityKeyCertPair> identity;
+  if (const std::string own = checked_.Own(); !own.empty()) identity.push_back({own, own});
+  options.set_certificate_provider(
+      std::make_shared<::grpc::experimental::StaticDataCertificateProvider>(
+          checked_.FirstAuthority(), identity));
   if (!files_.cert.empty()) options.watch_identity_key_cert_pairs();
   options.watch_root_certs();
   // ServerCheck does all of it, and says why.
@@ -345,18 +258,15 @@ absl::StatusOr<std::vector<std::string>> Tls::Check(const std::string& pem,
 }
 
 absl::Status Tls::Check(X509* own, STACK_OF(X509) * behind, const Wanted& wanted) const {
+  const std::shared_ptr<X509_STORE> authorities = checked_.Authorities();
   const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
-  {
-    std::lock_guard<std::mutex> lock(authorities_->mutex);
-    if (absl::Status read = authorities_->Refresh(files_.ca); !read.ok()) return read;
-    X509_STORE_CTX_init(check.get(), authorities_->store.get(), own, behind);
-    X509_STORE_CTX_set_default(check.get(), wanted.server ? "ssl_server" : "ssl_client");
-    if (X509_verify_cert(check.get()) != 1) {
-      ERR_clear_error();
-      return absl::PermissionDeniedError(
-          absl::StrCat("the certificate of ", Whose(own), " does not count (",
-                       X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())), ")"));
-    }
+  X509_STORE_CTX_init(check.get(), authorities.get(), own, behind);
+  X509_STORE_CTX_set_default(check.get(), wanted.server ? "ssl_server" : "ssl_client");
+  if (X509_verify_cert(check.get()) != 1) {
+    ERR_clear_error();
+    return absl::PermissionDeniedError(
+        absl::StrCat("the certificate of ", Whose(own), " does not count (",
+                     X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())), ")"));
   }
   if (!wanted.host.empty() && !IsValidForHost(own, wanted.host)) {
     return absl::PermissionDeniedError(

@@ -17,24 +17,15 @@
 #include <openssl/x509.h>
 
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "transport/grpc/tls_files.h"
 
 namespace tenure::grpc_transport {
-
-// Files in PEM, which are read again while the process runs.
-struct TlsFiles {
-  std::string cert;  // this process's own certificate, and those between it and its authority
-  std::string key;   // the private key of the first
-  std::string ca;    // the authorities that are trusted
-  bool required = false;
-  bool by_token = false;  // a token says who this process is, so it needs no certificate
-};
 
 // Thread-safe, but for BeginAs.
 class Tls : public std::enable_shared_from_this<Tls> {
@@ -43,6 +34,10 @@ class Tls : public std::enable_shared_from_this<Tls> {
   // unreadable, or does not fit the others.
   static absl::StatusOr<std::shared_ptr<Tls>> Load(const TlsFiles& files);
   ~Tls();
+
+  // Reads the files again, which a server has to do regularly. kInvalidArgument: one of them cannot
+  // be used, and its earlier content stays in force.
+  absl::Status Refresh() { return checked_.Refresh(); }
 
   // Before a member's first connection: finds DOMAIN. kInvalidArgument: the certificate is not this
   // member's.
@@ -69,7 +64,6 @@ class Tls : public std::enable_shared_from_this<Tls> {
 
  private:
   class ServerCheck;
-  struct Authorities;
   // What a certificate has to be valid for, besides that it counts.
   struct Wanted {
     std::string host = {};
@@ -83,13 +77,9 @@ class Tls : public std::enable_shared_from_this<Tls> {
   absl::StatusOr<std::vector<std::string>> Check(const std::string& pem,
                                                  const Wanted& wanted) const;
   absl::Status Check(X509* own, STACK_OF(X509) * behind, const Wanted& wanted) const;
-  // Made when it is first needed: it starts a thread, and a forked process does without gRPC.
-  std::shared_ptr<::grpc::experimental::CertificateProviderInterface> Provider() const;
 
   const TlsFiles files_;
-  const std::unique_ptr<Authorities> authorities_;
-  mutable std::once_flag provided_;
-  mutable std::shared_ptr<::grpc::experimental::CertificateProviderInterface> provider_;
+  mutable CheckedFiles checked_;
   std::string domain_;  // with the dot before it; empty: members are called by their names alone
 };
 

@@ -116,6 +116,7 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
     sink_ = sink;
     ServerStream::Accept(loop_.get(), &service_, &handlers_);
     WatchStreams();
+    if (*tls_ != nullptr) WatchTlsFiles(absl::OkStatus());
     if (options_.require_tls || acceptor_->loopback()) return;
     warning_ = absl::StrCat(
         "speaks plain text on ", acceptor_->bound_address(),
@@ -142,6 +143,7 @@ void GrpcTransport::Stop() {
 void GrpcTransport::StopOnLoop() {
   sink_ = nullptr;
   watch_.Cancel();
+  watch_files_.Cancel();
   slow_turn_.Cancel();
   peers_.clear();
   clients_.clear();
@@ -259,6 +261,15 @@ void GrpcTransport::WatchStreams() {
   }
   ReportRefusals(now);
   watch_ = loop_->At(now + interval, [this] { WatchStreams(); });
+}
+
+void GrpcTransport::WatchTlsFiles(const absl::Status& before) {
+  const absl::Status now = (*tls_)->Refresh();
+  if (now != before) {
+    sink_->OnNotice(now.ok() ? "can use its TLS files again"
+                             : absl::StrCat(now.message(), "; the earlier content stays in force"));
+  }
+  watch_files_ = loop_->At(loop_->Now() + absl::Seconds(1), [this, now] { WatchTlsFiles(now); });
 }
 
 void GrpcTransport::ReportRefusals(Instant now) {

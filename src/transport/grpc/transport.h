@@ -90,6 +90,7 @@ class GrpcTransport final : public Transport {
   void CheckQueue(Client& client);
   void ReadSlowClientsSoon();
   void WatchStreams();
+  void WatchTlsFiles(const absl::Status& before);
   void StopOnLoop();
 
   const grpc::TransportOptions options_;
@@ -120,6 +121,7 @@ class GrpcTransport final : public Transport {
   TimerHandle slow_turn_;
   std::size_t peer_streams_ = 0;
   TimerHandle watch_;
+  TimerHandle watch_files_;
   std::uint64_t refused_clients_ = 0;
   std::uint64_t reported_refusals_ = 0;  // with the connections that the acceptor refused
   Instant reported_at_;
