@@ -1,40 +1,37 @@
-# Which of the SETS (one a line, names of headers) each of our files can take: prints the number of the last such set,
-# and the file. A file can take a set if it reads all of these headers with its first header of ours, or before.
+# Prints for each source file the number of the last set of headers that it reads anyway, and the file. The first input
+# has the sets, and the others are all our files. A file with a header of its own must read the set with that header,
+# so that the header's includes are complete too.
+FNR == NR { if (!/^#/) sets[count++] = $0; next }
 FNR == 1 { ours[FILENAME] = "" }
 $1 == "#include" { gsub(/[<">]/, "", $2); ours[FILENAME] = ours[FILENAME] " " $2 }
 
-function find(name,    i) {
+# The path of a header that `file` includes, or its name if it is not ours.
+function path(name, file,    i) {
+  sub(/[^\/]*$/, "", file)
+  if ((file name) in ours) return file name
   for (i = 1; i <= roots; ++i) if ((root[i] name) in ours) return root[i] name
-  return ""
+  return name
 }
 
-# Puts all that `file` reads into `read`, by the names in the includes.
-function follow(file,    i, count, names, found) {
-  count = split(ours[file], names, " ")
-  for (i = 1; i <= count; ++i) {
-    if (names[i] in read) continue
-    read[names[i]]
-    found = find(names[i])
-    if (found != "") follow(found)
-  }
+# Puts `file`, and all that it includes, into `read`.
+function follow(file,    i, size, names) {
+  if (file in read) return
+  read[file]
+  if (file in ours) size = split(ours[file], names, " ")
+  for (i = 1; i <= size; ++i) follow(path(names[i], file))
 }
 
 END {
   roots = split("include/ src/ tests/ bench/ examples/", root, " ")
-  root[++roots] = ""
-  count = split(ENVIRON["SETS"], sets, "\n")
   for (file in ours) {
+    header = file
+    if (!sub(/\.cc$/, ".h", header)) continue
     split("", read)
-    size = split(ours[file], names, " ")
-    for (i = 1; i <= size; ++i) {
-      read[names[i]]
-      found = find(names[i])
-      if (found != "") { follow(found); break }
-    }
-    for (i = count; i > 0; --i) {
+    follow(header in ours ? header : file)
+    for (i = count - 1; i >= 0; --i) {
       size = split(sets[i], names, " ")
       for (j = 1; j <= size && names[j] in read; ++j) continue
-      if (j > size) { print i - 1, file; break }
+      if (j > size) { print i, file; break }
     }
   }
 }

@@ -22,6 +22,10 @@ tenure_program(tenure_bench
   SOURCES report/report_main.cc report/processes.cc report/systems.cc
   DEPS Threads::Threads)
 
+# The preset `release` only checks that these build. The preset `bench` optimises them.
+tenure_test_code(tenure_bench_floor_program)
+tenure_test_code(tenure_bench_program)
+
 # What bench/run.sh needs.
 add_custom_target(bench_programs)
 add_dependencies(bench_programs tenure_bench_floor_program tenure_bench_program)
@@ -29,6 +33,7 @@ if(TARGET tenure::all AND TARGET tenure_program)
   tenure_program(tenure_bench_locks
     SOURCES locks/locks_main.cc
     DEPS tenure::all gRPC::grpc++ absl::synchronization Threads::Threads)
+  tenure_test_code(tenure_bench_locks_program)
   add_dependencies(bench_programs tenure_bench_locks_program tenure_program)
 
   # Beside what else people use for locks.

@@ -20,4 +20,5 @@ set_target_properties(tenure_fuzz PROPERTIES CXX_EXTENSIONS OFF
 target_include_directories(tenure_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_fuzz
   PRIVATE tenure_build_flags ${parsers} tenure_published tenure_published_frames GTest::gtest OpenSSL::Crypto)
+tenure_test_code(tenure_fuzz)
 target_link_options(tenure_fuzz PRIVATE -fsanitize=fuzzer)

@@ -1,4 +1,5 @@
-# What the tests of the package share; to be sourced with `build` and `scratch` set.
+# What the tests of the package share; to be sourced with `here`, `build` and `scratch` set.
+. "$here/../compiler_env.sh"
 fail() { echo "FAILED: $*"; exit 1; }
 quietly() {
   "$@" >"$scratch/log" 2>&1 || { cat "$scratch/log"; fail "$*"; }

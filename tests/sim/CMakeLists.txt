@@ -18,6 +18,10 @@ if(TENURE_BUILD_SQLITE)
 endif()
 set_target_properties(tenure_sim_kit PROPERTIES CXX_EXTENSIONS OFF
   ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
+# With a sanitizer few seeds run, so optimising would take longer than it saves.
+if(TENURE_SANITIZE)
+  tenure_test_code(tenure_sim_kit)
+endif()
 
 if(TARGET CLI11::CLI11)
   _tenure_executable(tenure_sim TEST SOURCES main.cc DEPS tenure_sim_kit CLI11::CLI11
