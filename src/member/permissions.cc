@@ -149,7 +149,10 @@ std::string Describe(const Operation& operation) {
         if constexpr (std::is_same_v<T, ChangeMembers>) {
           return Describe(one);
         } else if constexpr (std::is_same_v<T, SetQuota>) {
-          return absl::StrCat("SetQuota of ", machine::Describe(one.quota));
+          return absl::StrCat("SetQuota of ", machine::Describe(one.quota),
+                              ": sessions=", one.quota.sessions, " locks=", one.quota.locks,
+                              " bytes=", one.quota.bytes,
+                              " commands_per_second=", one.quota.commands_per_second);
         } else {
           const std::vector<std::string> names = Names()(one);
           return Describe(machine::CommandTraits<T>::kName, names.empty() ? nullptr : &names[0]);
@@ -252,6 +255,7 @@ absl::Status Permissions::Check(const ClientIdentity& who, const Operation& oper
           if (Traits::kRole == Role::kOperate) name = nullptr;  // it concerns the whole cluster
           return absl::PermissionDeniedError(
               absl::StrCat(Describe(Traits::kName, name), " needs the role ", NameOf(Traits::kRole),
+                           Traits::kRole == Role::kObserve ? " or any other" : "",
                            ", which no rule gives to ", NameOf(who)));
         };
         const std::vector<std::string> names = Names()(one);

@@ -305,7 +305,7 @@ TEST_F(GateTest, TheAuditLogSaysWhoTookOrChangedWhat) {
       ElementsAre(line(R"("event":"break","who":"ops","from":"ops)"),
                   line(R"("event":"denied","who":"ops")"), line(R"("event":"denied","who":"ops")"),
                   line(absl::StrCat(R"("event":"members","who":"member )", self, "\"")),
-                  line(R"("what":"SetQuota of the client orders")")));
+                  line(R"("what":"SetQuota of the client orders: sessions=0 locks=1 bytes=0 )")));
   EXPECT_THAT(audit_[0], HasSubstr(R"("what":"BreakLock of 'a\"b'","why":"stuck"})"));
   EXPECT_THAT(audit_[2], HasSubstr(R"("what":"ChangeMembers: remove n9")"));
 }
