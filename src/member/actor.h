@@ -1,27 +1,22 @@
-// The actor behind Node: it runs the turns (turn.cc), carries out what the core says (output.cc),
-// admits requests (requests.cc), raises the version (versions.cc) and tells people how things are
-// (status.cc). Its parts own the rest of the state, each with an interface of its own.
+// The actor behind Node: it runs the turns (turn.cc) and carries out what the core says
+// (output.cc). It owns the core, the machine and the writes to storage. Its parts own the rest of
+// the state.
 #ifndef TENURE_MEMBER_ACTOR_H_
 #define TENURE_MEMBER_ACTOR_H_
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "absl/types/span.h"
 #include "machine/machine.h"
 #include "member/bootstrap.h"
 #include "member/changes.h"
@@ -31,12 +26,13 @@
 #include "member/lead_board.h"
 #include "member/members.h"
 #include "member/node.h"
-#include "member/rates.h"
 #include "member/recovery.h"
-#include "member/request_queue.h"
+#include "member/reporter.h"
+#include "member/requests.h"
 #include "member/responder.h"
 #include "member/restart_check.h"
 #include "member/snapshots.h"
+#include "member/versions.h"
 #include "raft/core.h"
 #include "tenure/command.h"
 #include "tenure/loop.h"
@@ -57,7 +53,7 @@ struct Beginning {
   Recovered recovered;
 };
 
-class Actor final : public Node, public TransportSink, private Host, private PortSink {
+class Actor final : public Node, public TransportSink, private Host {
  public:
   Actor(Beginning beginning, Transport* transport, Storage* storage);
   ~Actor() override;
@@ -67,8 +63,8 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   PortId OpenPort(PortSink* sink) override;
   void SendOnPort(PortId port, std::vector<ClientRequest> requests) override;
   void ClosePort(PortId port) override;
-  ClusterStatus Status() const override;
-  void AskStatus(StatusCallback done) override;
+  ClusterStatus Status() const override { return reporter_.Status(); }
+  void AskStatus(StatusCallback done) override { reporter_.Ask(std::move(done)); }
   void HandOver(absl::AnyInvocable<void(absl::Status) &&> done) override;
   MemberId id() const override { return self_; }
   const std::shared_ptr<LeadBoard>& lead() const override { return lead_; }
@@ -90,25 +86,6 @@ class Actor final : public Node, public TransportSink, private Host, private Por
     std::mutex mutex;
     Loop* loop = nullptr;  // used by the storage's threads, under `mutex`; null once it has closed
   };
-  // An entry that this member proposed in its present term as leader.
-  struct PendingEntry {
-    Index index = 0;
-    Term term = 0;
-    std::vector<RequestRef> asked;
-  };
-  // An entry that this turn will propose.
-  struct NewEntry {
-    std::string payload;
-    std::vector<RequestRef> asked;
-  };
-  struct PendingRead {
-    RequestRef asked;
-    bool listen = false;
-    Operation operation;    // unless `listen`
-    SessionId session = 0;  // of `listen`
-    Revision after = 0;
-    InstanceKey key;
-  };
 
   // ---- For its parts
   Instant Now() const override { return now_; }
@@ -117,8 +94,13 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   const std::string& address() const override { return address_; }
   const ClusterId& cluster() const override { return cluster_; }
   bool closed() const override { return closed_; }
-  bool failed() const override { return !failed_.ok(); }
+  const absl::Status& failure() const override { return failed_; }
   const raft::Core* core() const override { return core_.has_value() ? &*core_ : nullptr; }
+  const machine::Machine& state() const override { return machine_; }
+  Index applied() const override { return applied_; }
+  std::int64_t ClusterTimeNs() const override {
+    return clock_.leading() ? std::max(clock_.time_ns(), machine_.now_ns()) : machine_.now_ns();
+  }
   const MemberId& leader() const override { return leader_; }
   std::string LeaderAddress() const override;
   std::string NotLeaderMessage() const override;
@@ -128,6 +110,10 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   }
   absl::Time WallClock() override;
   void Log(absl::string_view line) const override;
+  void Schedule() override {
+    if (!in_turn_) ScheduleNext();
+  }
+  void ScheduleNext() override;
   void Send(const MemberId& to, PeerBody body) override {
     SendToPeer({cluster_, self_, to, std::move(body)});
   }
@@ -151,7 +137,6 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   // The same from any thread: on the Loop at once, otherwise posted there.
   template <typename Work>
   static void EnterFromAnywhere(const std::shared_ptr<Anchor>& anchor, Work work);
-  void Schedule();
   void Close();
   // The two halves of FailForGood.
   void Retire(absl::Status why);
@@ -165,21 +150,16 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   void TakePeers();
   void TakeFromPeer(Envelope& envelope);
   void TakeTimers();
-  void TakeRequests();
   // The cluster time, as this leader counts it.
   std::int64_t CountTime();
   // Whether an entry without commands has to carry that time.
   bool EntryIsDue(std::int64_t stamp_ns) const;
   void ProposeTurn();
-  void ProposeEntry(std::int64_t stamp_ns, NewEntry entry);
-  // Refuses writes that were admitted and are in no log.
-  void RefuseWrites(const std::vector<RequestRef>& asked);
+  void ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch);
   void ReportProgress();
   void Arm();
   // Once a heartbeat: looks after the members, and for those that do not answer.
   void Tend();
-  // Logs why this member cannot enter a cluster: after a while, and each time the reason changes.
-  void SayTrouble();
   void OnEntered(Bootstrap::Entering entering, absl::Status status);
   // Begins a snapshot when it is due, and writes its next piece.
   void GoOnWithSnapshot();
@@ -201,75 +181,12 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   absl::Status BeginCluster(const raft::Entry& entry);
   absl::Status ApplyEntry(const raft::Entry& entry);
   void OnRoleChange(const raft::RoleChange& change);
-  void OnNotLeadingAnyMore();
+  void OnLeadershipLost();
   void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);
   // A leader that commits without an ordinary majority answers no client.
   bool ShortHanded() const { return core_->short_handed(); }
   void OnShortHanded();
-
-  // ---- versions.cc
-  void OnMachineVersion();
-  absl::Status RaiseVersion(const raft::Entry& entry);
-  // The newest machine version that the member's program lately said it has. 0: it did not say.
-  std::uint32_t VersionOf(const MemberId& id) const;
-  void AskForVersions();
-  // The members that said lately that their rules are not this one's.
-  std::vector<std::string> WithOtherPermissions() const;
-  void MaybeProposeVersion();
-  // Which members hold a newer version back. Empty: none.
-  std::string VersionHeldBack() const;
-
-  // ---- requests.cc
-  void Admit(RequesterRef ref, ClientRequest& request);
-  // By what name quotas know who asks. Empty: a member, or a client that has proved no name.
-  std::string ClientBehind(RequesterRef ref, const ClientRequest& request);
-  // False: it was refused, because a quota has no room for it in this second.
-  bool WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command);
-  void AdmitForMember(RequesterRef ref, const ClientRequest& request);
-  void AdmitWrite(RequesterRef ref, ClientRequest& request);
-  void AdmitRead(RequesterRef ref, ClientRequest& request);
-  bool HasRoom(bool reserved, std::string* why) const;
-  void ServeReads(absl::Span<const raft::ReadReady> ready);
-  void ServeRead(PendingRead& read);
-  void RefuseReads(const std::vector<raft::ReadId>& ids);
-  void Answer(const RequestRef& request, std::string reply) {
-    responder_.Answer(request, std::move(reply));
-  }
-  void Answer(const RequestRef& request, Reply&& reply) {
-    responder_.Answer(request, std::move(reply));
-  }
-  void Refuse(const RequestRef& request, Refusal refusal, std::string message) {
-    responder_.Refuse(request, refusal, std::move(message));
-  }
   void Deliver(const std::vector<SessionEvent>& events);
-  void TakeForward(const MemberId& from, Forward& forward);
-
-  // ---- status.cc
-  // Why a member that should answer cannot be reached; empty: it can, or is not there yet.
-  std::string OutOfReach(const std::string& name) const;
-  // Logs that, once for each time that it lasts.
-  void SayOutOfReach();
-  // Those that need wait no longer.
-  void AnswerStatuses();
-  bool HeardOfAllSince(Instant since) const;
-  // Asks the leader for its status. Returns the question's number.
-  std::uint64_t AskTheLeader();
-  void OnMessage(ServerMessage message) override;  // its answer
-  // Whether the last message under that name came from another incarnation: a restarted member, or
-  // a second process by mistake.
-  bool HeardAnother(const MemberId& id) const;
-  MemberStatus StatusOf(const raft::Server& server) const;
-  std::string Advice(const ClusterStatus& status) const;
-  std::string AdviceOn(const MemberStatus& member) const;
-  // As the leader counts it, or by the last entry.
-  std::int64_t ClusterTimeNs() const {
-    return clock_.leading() ? std::max(clock_.time_ns(), machine_.now_ns()) : machine_.now_ns();
-  }
-  std::int64_t HeldBackNs() const {
-    return std::max<std::int64_t>(machine_.grants_from_ns() - ClusterTimeNs(), 0);
-  }
-  // Empty if this cluster may grant.
-  std::string HeldBack() const;
 
   const std::shared_ptr<Anchor> anchor_;
   mutable MemberOptions options_;  // mutable for `log`, which is called from const methods
@@ -292,13 +209,9 @@ class Actor final : public Node, public TransportSink, private Host, private Por
 
   Bootstrap bootstrap_;
   Instant bootstrap_deadline_ = Instant::InfiniteFuture();
-  std::string trouble_said_;
-  Instant trouble_due_;
   std::optional<raft::Core> core_;
   Instant core_deadline_ = Instant::InfiniteFuture();
   machine::Machine machine_;
-  std::uint32_t machine_version_ = 0;   // active; 0: entry 1 is not applied yet
-  std::uint32_t proposed_version_ = 0;  // as a leader, the last time
   ClusterClock clock_;
   ClusterId cluster_;
 
@@ -309,13 +222,8 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   TimerHandle timer_;
   Instant armed_ = Instant::InfiniteFuture();
   std::vector<Envelope> peers_in_;
-  RequestQueue requests_in_;
-  std::vector<NewEntry> turn_entries_;
-  Command admitted_;  // the last write that was admitted; the next one reuses its memory
-  std::vector<PendingRead> turn_reads_;
-  bool turn_asks_ = false;  // for a round that shows which members answer
 
-  // What waits.
+  // Writes, and the messages that wait for them.
   raft::WriteId last_write_ = 0;
   raft::WriteId written_ = 0;  // durable, as storage said
   absl::Status write_status_;
@@ -324,29 +232,12 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   // without it, those who had followed would wait for a log that nobody has.
   raft::WriteId begun_by_ = 0;
   std::deque<raft::GatedOutgoing> gated_;
-  std::deque<PendingEntry> pending_;
-  raft::ReadId last_read_ = 0;
-  absl::flat_hash_map<raft::ReadId, std::vector<PendingRead>> reads_;
-  std::size_t taken_ = 0;  // commands and reads admitted and not answered
 
   bool short_handed_ = false;   // as it was told last
   bool held_commands_ = false;  // a client's command was applied, or is in a snapshot
   std::uint64_t last_question_;
   Instant tend_at_;
   Instant ask_at_;
-  std::map<std::string, Instant> out_of_reach_;  // since when; the infinite future: it was logged
-  Instant look_for_reach_;
-  struct PendingStatus {
-    Instant since;
-    StatusCallback done;
-    std::uint64_t question = 0;  // to the leader; 0: this member led
-  };
-  bool IsOver(const PendingStatus& status) const;
-  std::deque<PendingStatus> statuses_;
-  PortId leader_port_ = 0;  // through which this member asks the leader; 0: it did not yet
-  std::uint64_t leader_asked_ = 0;
-  std::uint64_t leader_answered_ = 0;
-  bool leader_lets_stop_one_ = false;
 
   Index applied_ = 0;
   Index applied_told_ = 0;  // to the core
@@ -355,11 +246,13 @@ class Actor final : public Node, public TransportSink, private Host, private Por
   const std::shared_ptr<LeadBoard> lead_;
 
   Gate gate_;
-  Rates rates_;
   Responder responder_;
   Members members_;
   Changes changes_;
   Recovery recovery_;
+  Versions versions_;
+  Reporter reporter_;
+  Requests requests_;
   RestartCheck restart_check_;
   Snapshots snapshots_;
 

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "machine/machine.h"
 #include "member/bootstrap.h"
 #include "raft/core.h"
 #include "tenure/command.h"
@@ -28,10 +29,16 @@ class Host {
   virtual const ClusterId& cluster() const = 0;    // empty: it is free
   // It was stopped, or has stopped by itself.
   virtual bool closed() const = 0;
-  virtual bool failed() const = 0;
+  virtual const absl::Status& failure() const = 0;
+  bool failed() const { return !failure().ok(); }
   // Null until it belongs to a cluster.
   virtual const raft::Core* core() const = 0;
   bool leading() const { return core() != nullptr && core()->role() == raft::Role::kLeader; }
+  // The state machine, and the last entry that it has applied.
+  virtual const machine::Machine& state() const = 0;
+  virtual Index applied() const = 0;
+  // As the leader counts it, or by the last entry.
+  virtual std::int64_t ClusterTimeNs() const = 0;
   virtual const MemberId& leader() const = 0;  // empty: none is known
   virtual std::string LeaderAddress() const = 0;
   // Why this member does not answer as a leader, for people.
@@ -43,6 +50,9 @@ class Host {
   virtual absl::Time WallClock() = 0;
 
   virtual void Log(absl::string_view line) const = 0;
+  // Asks for a turn. Within a turn, only the second asks for another one.
+  virtual void Schedule() = 0;
+  virtual void ScheduleNext() = 0;
   // To a member of this one's cluster.
   virtual void Send(const MemberId& to, PeerBody body) = 0;
   // Lets the core take the event, and does what follows.
@@ -80,6 +90,7 @@ class Part {
 
   bool has_core() const { return host_.core() != nullptr; }
   const raft::Core& core() const { return *host_.core(); }
+  const machine::Machine& state() const { return host_.state(); }
   Instant Now() const { return host_.Now(); }
   const MemberId& self() const { return host_.self(); }
   const MemberId& leader() const { return host_.leader(); }

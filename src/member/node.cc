@@ -125,6 +125,9 @@ Actor::Actor(Beginning beginning, Transport* transport, Storage* storage)
       members_(this, transport, beginning.members),
       changes_(this, &members_, &responder_),
       recovery_(this, &members_, &changes_, &responder_),
+      versions_(this, &gate_, newest_version_),
+      reporter_(this, this, transport, &members_, &recovery_, &versions_),
+      requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, newest_version_),
       restart_check_(this, process_),
       snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes, newest_version_}) {
   anchor_->actor = this;
@@ -171,7 +174,7 @@ void Actor::Close() {
   }
   timer_.Cancel();
   changes_.Close();
-  AnswerStatuses();
+  reporter_.AnswerDue();
 }
 
 void Actor::FailForGood(absl::Status why) {
@@ -211,8 +214,22 @@ void Actor::Log(absl::string_view line) const {
   if (options_.log) options_.log(absl::StrCat(self_.name, ": ", line));
 }
 
-void Actor::Schedule() {
-  if (in_turn_ || std::exchange(scheduled_, true)) return;
+std::string Actor::LeaderAddress() const {
+  return members_.InConfiguration(leader_) ? members_.book().Of(leader_.name).address : "";
+}
+
+std::string Actor::NotLeaderMessage() const {
+  if (!failed_.ok()) return absl::StrCat(self_.name, " has stopped: ", failed_.message());
+  if (!core_.has_value()) {
+    const std::string trouble = bootstrap_.Trouble(now_);
+    return trouble.empty() ? absl::StrCat(self_.name, " is not in a cluster yet") : trouble;
+  }
+  if (leader_.empty()) return "no leader is known";
+  return absl::StrCat(leader_.name, " leads, not ", self_.name);
+}
+
+void Actor::ScheduleNext() {
+  if (std::exchange(scheduled_, true)) return;
   loop_.Post([anchor = anchor_] { Enter(anchor, [](Actor& actor) { actor.Turn(); }); });
 }
 
@@ -240,10 +257,10 @@ void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest>
   std::erase_if(requests, [&](const ClientRequest& request) {
     Gate::Verdict verdict = gate_.Judge(connection, request);
     if (verdict.refusal == Refusal::kNone) return false;
-    Refuse({ref, request.id}, verdict.refusal, std::move(verdict.message));
+    responder_.Refuse({ref, request.id}, verdict.refusal, std::move(verdict.message));
     return true;
   });
-  requests_in_.Add(ref, std::move(requests));
+  requests_.Enqueue(ref, std::move(requests));
   Schedule();
 }
 
@@ -273,7 +290,7 @@ void Actor::SendOnPort(PortId port, std::vector<ClientRequest> requests) {
   const std::optional<RequesterRef> ref = responder_.Port(port);
   if (closed_ || !ref.has_value()) return;
   for (const ClientRequest& request : requests) gate_.NoteOwn(request);
-  requests_in_.Add(*ref, std::move(requests));
+  requests_.Enqueue(*ref, std::move(requests));
   Schedule();
 }
 

@@ -52,12 +52,12 @@ void Actor::Execute(raft::Output&& output) {
   if (!output.committed.empty() && !Apply(output.committed)) {
     // The member has stopped. Its state lacks committed entries, so it answers no reads.
     for (const raft::ReadReady& read : output.reads_ready) output.reads_refused.push_back(read.id);
-    return RefuseReads(output.reads_refused);
+    return requests_.RefuseReads(output.reads_refused);
   }
-  RefuseReads(output.reads_refused);
+  requests_.RefuseReads(output.reads_refused);
   if (output.role_change.has_value()) OnRoleChange(*output.role_change);
   if (output.transfer_failed) changes_.OnTransferEnded(/*leads_on=*/leading());
-  ServeReads(output.reads_ready);
+  requests_.ServeReads(output.reads_ready);
 }
 
 void Actor::PublishLead() {
@@ -149,7 +149,7 @@ void Actor::Install(const raft::InstallPiece& piece) {
 void Actor::BecomeMachine(machine::Machine machine, Index applied) {
   snapshots_.OnNewMachine();
   machine_ = std::move(machine);
-  OnMachineVersion();
+  versions_.Publish();
   applied_ = applied_told_ = applied;
   held_commands_ = true;  // as far as can be told
 }
@@ -183,9 +183,9 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
     if (!begun.ok()) return begun.status();
     applied = *std::move(begun);
   }
-  OnMachineVersion();
+  versions_.Publish();
   // A follower that reads its log again after a restart does not know yet how late it is.
-  if (const std::string why = leading() ? HeldBack() : ""; !why.empty()) Log(why);
+  if (const std::string why = leading() ? reporter_.HeldBack() : ""; !why.empty()) Log(why);
   members_.BeginCluster();
   ask_at_ = now_;  // the others are told at once
   OnConfiguration(entry.configuration);
@@ -201,21 +201,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
     return absl::DataLossError("a cluster's first entry must be its configuration and first state");
   }
   if (entry.kind == raft::EntryKind::kConfiguration) OnConfiguration(entry.configuration);
-  std::vector<RequestRef> asked;  // for each command, if this member proposed the entry
-  for (; !pending_.empty() && pending_.front().index <= entry.index; pending_.pop_front()) {
-    PendingEntry& own = pending_.front();
-    if (own.index == entry.index && own.term == entry.term) {
-      asked = std::move(own.asked);
-    } else {
-      RefuseWrites(own.asked);  // another leader's entry has overwritten it
-    }
-  }
-  taken_ -= asked.size();
-  if (ShortHanded()) {
-    for (const RequestRef& request : std::exchange(asked, {})) {
-      Refuse(request, Refusal::kUncertain, "too few members are left to be sure of it");
-    }
-  }
+  const std::vector<RequestRef> asked = requests_.TakeWaitingFor(entry);
 
   machine::Applied applied;
   std::vector<Command> commands;  // like the replies, only for an observer
@@ -230,7 +216,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
             commands.push_back(command);
             applied.replies.push_back(reply);
           }
-          if (request != asked.end()) Answer(*request++, std::move(reply));
+          if (request != asked.end()) responder_.Answer(*request++, std::move(reply));
         });
     // The member stops then, with a part of the entry applied. Only its status shows that state.
     if (!status.ok()) return status;
@@ -238,7 +224,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
   }
   applied.events = machine_.EndEntry();
   if (entry.kind == raft::EntryKind::kVersion) {
-    if (absl::Status status = RaiseVersion(entry); !status.ok()) return status;
+    if (absl::Status status = versions_.Apply(entry, machine_); !status.ok()) return status;
   }
   if (environment_.observer != nullptr)
     environment_.observer->OnApplied(cluster_, entry, commands, applied, machine_);
@@ -260,7 +246,7 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
       Log(absl::StrCat("leads no more: another member asks to lead, or too few answer, in term ",
                        change.term));
     }
-    OnNotLeadingAnyMore();
+    OnLeadershipLost();
   }
   if (leads && !clock_.leading()) {
     // A new leader counts on from the last time in its own log. A time that it only heard of could
@@ -277,22 +263,15 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
                      change.term));
 }
 
-void Actor::OnNotLeadingAnyMore() {
+void Actor::OnLeadershipLost() {
   clock_.Resign();
-  proposed_version_ = 0;  // it may not stay in the log
-  OnMachineVersion();
-  // This member cannot know whether the next leader keeps these entries.
-  for (const PendingEntry& entry : std::exchange(pending_, {})) {
-    for (const RequestRef& asked : entry.asked) {
-      --taken_;
-      Refuse(asked, Refusal::kUncertain, "leadership was lost while the command was on its way");
-    }
-  }
+  versions_.OnLeadershipLost();
+  requests_.OnLeadershipLost();
   // Only a leader sends events, so listeners must look for the next one.
   changes_.OnTransferEnded(/*leads_on=*/false);
   responder_.DropListeners(NotLeaderMessage());
   responder_.Flush();
-  responder_.OnNotLeadingAnyMore();
+  responder_.OnLeadershipLost();
 }
 
 void Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {

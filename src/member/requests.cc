@@ -1,4 +1,5 @@
-// Admits the requests of clients, and answers them.
+#include "member/requests.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -11,7 +12,6 @@
 #include "absl/strings/str_cat.h"
 #include "machine/codec.h"
 #include "machine/quotas.h"
-#include "member/actor.h"
 
 namespace tenure::member {
 namespace {
@@ -25,15 +25,27 @@ constexpr std::size_t kEntryBytes = 512 << 10;
 
 constexpr std::uint32_t kFirstMachineVersion = 1;
 
+// The most that one turn takes on, so that heartbeats and timers are not late.
+constexpr std::size_t kRequestsPerTurn = 8192;
+
 }  // namespace
 
-void Actor::Admit(RequesterRef ref, ClientRequest& request) {
+void Requests::AdmitQueued() {
+  for (std::size_t i = 0; i < kRequestsPerTurn && !queue_.empty(); ++i) {
+    queue_.TakeFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
+  }
+  // Requests past this bound are refused at once, before they are decoded.
+  while (queue_.size() > host_.options().commands_pending_max) {
+    const auto [requester, id] = queue_.DropLast();
+    Refuse({requester, id}, Refusal::kOverloaded, "too many requests at once");
+  }
+}
+
+void Requests::Admit(RequesterRef ref, ClientRequest& request) {
   if (!responder_.Waits({ref, request.id})) return;  // it has closed meanwhile
   if (request.kind == RequestKind::kStatus) {
     if (!WithinRate(ref, request, {.operation = GetStatus()})) return;
-    return AskStatus([this, asked = RequestRef{ref, request.id}](const ClusterStatus& status) {
-      responder_.AnswerStatus(asked, status);
-    });
+    return AnswerStatus({ref, request.id});
   }
   if (request.command.size() > kCommandBytesMax) {
     return Refuse({ref, request.id}, Refusal::kInvalid,
@@ -41,10 +53,10 @@ void Actor::Admit(RequesterRef ref, ClientRequest& request) {
                                kCommandBytesMax));
   }
   if (request.kind == RequestKind::kMember) return AdmitForMember(ref, request);
-  if (!leading() || !failed_.ok()) {
+  if (!leading() || host_.failed()) {
     request.client = ClientBehind(ref, request);
     if (responder_.PassOn(ref, request) || request.kind == RequestKind::kUnlisten) return;
-    return Refuse({ref, request.id}, Refusal::kNotLeader, NotLeaderMessage());
+    return Refuse({ref, request.id}, Refusal::kNotLeader, host_.NotLeaderMessage());
   }
   switch (request.kind) {
     case RequestKind::kWrite:
@@ -63,12 +75,17 @@ void Actor::Admit(RequesterRef ref, ClientRequest& request) {
       absl::StrCat("request kind ", static_cast<int>(request.kind), " is unknown to this member"));
 }
 
-std::string Actor::ClientBehind(RequesterRef ref, const ClientRequest& request) {
+void Requests::AnswerStatus(const RequestRef& asked) {
+  reporter_.Ask(
+      [this, asked](const ClusterStatus& status) { responder_.AnswerStatus(asked, status); });
+}
+
+std::string Requests::ClientBehind(RequesterRef ref, const ClientRequest& request) {
   const std::optional<ConnectionId> connection = responder_.ConnectionOf(ref);
   return connection.has_value() ? gate_.ClientBehind(*connection) : request.client;
 }
 
-void Actor::AdmitForMember(RequesterRef ref, const ClientRequest& request) {
+void Requests::AdmitForMember(RequesterRef ref, const ClientRequest& request) {
   absl::StatusOr<Command> command = machine::DecodeCommand(request.command, newest_version_);
   if (!command.ok() || !IsForMember(command->operation)) {
     return Refuse({ref, request.id}, Refusal::kInvalid,
@@ -78,7 +95,7 @@ void Actor::AdmitForMember(RequesterRef ref, const ClientRequest& request) {
   recovery_.Admit({ref, request.id}, std::get<ChangeMembers>(std::move(command->operation)));
 }
 
-void Actor::AdmitWrite(RequesterRef ref, ClientRequest& request) {
+void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   const RequestRef asked{ref, request.id};
   std::string why;
   if (!HasRoom(/*reserved=*/true, &why)) return Refuse(asked, Refusal::kOverloaded, std::move(why));
@@ -90,16 +107,17 @@ void Actor::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   }
   if (!IsWrite(command->operation))
     return Refuse(asked, Refusal::kInvalid, "a read was sent as a write");
-  if (ShortHanded()) return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
+  if (core().short_handed())
+    return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
   // A member with an older program would stop at an entry that needs a newer machine version than
   // the active one. A leader knows the active version once it has applied all entries from before
   // its term. At least the first version is active.
-  if (command->machine_version > std::max(machine_version_, kFirstMachineVersion)) {
-    if (core_->commit_index() < core_->term_start_index())
+  if (command->machine_version > std::max(state().version(), kFirstMachineVersion)) {
+    if (core().commit_index() < core().term_start_index())
       return Refuse(asked, Refusal::kOverloaded, "it does not know yet which version is active");
     return Refuse(asked, Refusal::kVersion,
                   absl::StrCat("needs machine version ", command->machine_version, "; active is ",
-                               machine_version_));
+                               state().version()));
   }
   // The command itself decides, not the sender's flag.
   if (!HasRoom(IsReserved(command->operation), &why)) {
@@ -107,34 +125,28 @@ void Actor::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   }
   if (!WithinRate(ref, request, *command)) return;
   if (auto* const open = std::get_if<OpenSession>(&command->operation)) {
-    const bool known = machine_version_ >= machine::kQuotasVersion;
+    const bool known = state().version() >= machine::kQuotasVersion;
     open->client = known ? ClientBehind(ref, request) : "";
     command->machine_version = std::max(command->machine_version, VersionFor(command->operation));
     request.command = machine::EncodeCommand(*command);
   }
   ++taken_;
-  if (turn_entries_.empty() || turn_entries_.back().payload.size() >= kEntryBytes)
-    turn_entries_.emplace_back();
-  machine::AppendToPayload(request.command, &turn_entries_.back().payload);
-  turn_entries_.back().asked.push_back(asked);
+  if (batches_.empty() || batches_.back().payload.size() >= kEntryBytes) batches_.emplace_back();
+  machine::AppendToPayload(request.command, &batches_.back().payload);
+  batches_.back().asked.push_back(asked);
 }
 
-void Actor::RefuseWrites(const std::vector<RequestRef>& asked) {
-  taken_ -= asked.size();
-  for (const RequestRef& request : asked) Refuse(request, Refusal::kNotLeader, NotLeaderMessage());
-}
-
-bool Actor::WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command) {
-  if (machine_.quotas().empty()) return true;
-  std::string why = rates_.Take(machine_, ClientBehind(ref, request), command, now_);
+bool Requests::WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command) {
+  if (state().quotas().empty()) return true;
+  std::string why = rates_.Take(state(), ClientBehind(ref, request), command, Now());
   if (why.empty()) return true;
   Refuse({ref, request.id}, Refusal::kOverloaded, std::move(why));
   return false;
 }
 
-void Actor::AdmitRead(RequesterRef ref, ClientRequest& request) {
+void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   const RequestRef asked{ref, request.id};
-  if (taken_ >= options_.commands_pending_max - options_.commands_pending_max / 10) {
+  if (taken_ >= host_.options().commands_pending_max - host_.options().commands_pending_max / 10) {
     return Refuse(asked, Refusal::kOverloaded, "too many commands under way");
   }
   PendingRead read;
@@ -159,41 +171,37 @@ void Actor::AdmitRead(RequesterRef ref, ClientRequest& request) {
     if (IsWrite(command->operation))
       return Refuse(asked, Refusal::kInvalid, "a write was sent as a read");
     if (!WithinRate(ref, request, *command)) return;
-    if (std::holds_alternative<GetStatus>(command->operation)) {
-      return AskStatus(
-          [this, asked](const ClusterStatus& status) { responder_.AnswerStatus(asked, status); });
-    }
+    if (std::holds_alternative<GetStatus>(command->operation)) return AnswerStatus(asked);
     if (ChangeMembers* change = std::get_if<ChangeMembers>(&command->operation)) {
       return changes_.Admit(asked, std::move(*change));
     }
     read.operation = std::move(command->operation);
   }
-  if (ShortHanded()) return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
+  if (core().short_handed())
+    return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
   ++taken_;
-  turn_reads_.push_back(std::move(read));
+  new_reads_.push_back(std::move(read));
 }
 
-bool Actor::HasRoom(bool reserved, std::string* why) const {
+bool Requests::HasRoom(bool reserved, std::string* why) const {
   const auto room = [reserved](std::size_t used, std::size_t max) {
     return used < (reserved ? max : max - max / 10);
   };
-  if (!room(taken_, options_.commands_pending_max)) {
+  if (!room(taken_, host_.options().commands_pending_max)) {
     *why = "too many commands under way";
     return false;
   }
-  if (!room(core_->log_bytes(), options_.log_bytes_max)) {
+  if (!room(core().log_bytes(), host_.options().log_bytes_max)) {
     *why = "the log is full: it grows faster than snapshots are taken and sent";
     return false;
   }
   return true;
 }
 
-// Passed on by another member.
-void Actor::TakeForward(const MemberId& from, Forward& forward) {
-  if (!members_.InConfiguration(from)) return;
+void Requests::TakeForward(const MemberId& from, Forward& forward) {
   if (ForwardedRequests* requests = std::get_if<ForwardedRequests>(&forward)) {
     const auto ref = responder_.TakeRequests(from, *requests, leading());
-    if (ref.has_value()) requests_in_.Add(*ref, std::move(requests->requests));
+    if (ref.has_value()) queue_.Add(*ref, std::move(requests->requests));
   } else if (ForwardedReplies* replies = std::get_if<ForwardedReplies>(&forward)) {
     responder_.TakeReplies(from, *replies);
   } else if (const ForwardClosed* closed = std::get_if<ForwardClosed>(&forward)) {
@@ -201,9 +209,62 @@ void Actor::TakeForward(const MemberId& from, Forward& forward) {
   }
 }
 
+// ---- Writes
+
+void Requests::RefuseWrites(const std::vector<RequestRef>& asked) {
+  taken_ -= asked.size();
+  for (const RequestRef& request : asked)
+    Refuse(request, Refusal::kNotLeader, host_.NotLeaderMessage());
+}
+
+void Requests::RefuseAdmitted() {
+  for (const Batch& batch : TakeBatches()) RefuseWrites(batch.asked);
+  if (has_new_reads()) RefuseReads({StartReads()});
+}
+
+void Requests::OnProposed(const std::optional<raft::Output::Proposed>& proposed,
+                          std::vector<RequestRef> asked) {
+  if (!proposed.has_value()) return RefuseWrites(asked);
+  if (!asked.empty()) pending_.push_back({proposed->index, proposed->term, std::move(asked)});
+}
+
+std::vector<RequestRef> Requests::TakeWaitingFor(const raft::Entry& entry) {
+  std::vector<RequestRef> asked;
+  for (; !pending_.empty() && pending_.front().index <= entry.index; pending_.pop_front()) {
+    PendingEntry& own = pending_.front();
+    if (own.index == entry.index && own.term == entry.term) {
+      asked = std::move(own.asked);
+    } else {
+      RefuseWrites(own.asked);  // another leader's entry has overwritten it
+    }
+  }
+  taken_ -= asked.size();
+  if (core().short_handed()) {
+    for (const RequestRef& request : std::exchange(asked, {})) {
+      Refuse(request, Refusal::kUncertain, "too few members are left to be sure of it");
+    }
+  }
+  return asked;
+}
+
+void Requests::OnLeadershipLost() {
+  // This member cannot know whether the next leader keeps these entries.
+  for (const PendingEntry& entry : std::exchange(pending_, {})) {
+    for (const RequestRef& asked : entry.asked) {
+      --taken_;
+      Refuse(asked, Refusal::kUncertain, "leadership was lost while the command was on its way");
+    }
+  }
+}
+
 // ---- Reads
 
-void Actor::ServeReads(absl::Span<const raft::ReadReady> ready) {
+raft::ReadId Requests::StartReads() {
+  reads_.emplace(++last_read_, std::exchange(new_reads_, {}));
+  return last_read_;
+}
+
+void Requests::ServeReads(absl::Span<const raft::ReadReady> ready) {
   for (const raft::ReadReady& one : ready) {
     auto group = reads_.extract(one.id);  // all that is committed was applied before
     if (group.empty()) continue;
@@ -211,28 +272,29 @@ void Actor::ServeReads(absl::Span<const raft::ReadReady> ready) {
   }
 }
 
-void Actor::ServeRead(PendingRead& read) {
+void Requests::ServeRead(PendingRead& read) {
   --taken_;
-  if (ShortHanded())
+  if (core().short_handed())
     return Refuse(read.asked, Refusal::kOverloaded, "a lost member is being replaced");
-  if (!read.listen) return Answer(read.asked, machine_.Query(read.operation, clock_.time_ns()));
-  if (read.key != InstanceKey() && machine_.HasAnotherKey(read.session, read.key)) {
+  if (!read.listen)
+    return responder_.Answer(read.asked, state().Query(read.operation, host_.ClusterTimeNs()));
+  if (read.key != InstanceKey() && state().HasAnotherKey(read.session, read.key)) {
     return Refuse(read.asked, Refusal::kDenied,
                   absl::StrCat("session ", read.session, " belongs to another client"));
   }
   // This member confirmed that it leads after the client had asked. So the client never hears from
   // a deposed leader that its session is unknown. Later events follow as they are applied, without
   // a gap.
-  responder_.Listen(read.asked, read.session, machine_.EventsAfter(read.session, read.after));
+  responder_.Listen(read.asked, read.session, state().EventsAfter(read.session, read.after));
 }
 
-void Actor::RefuseReads(const std::vector<raft::ReadId>& ids) {
+void Requests::RefuseReads(const std::vector<raft::ReadId>& ids) {
   for (const raft::ReadId id : ids) {
     auto group = reads_.extract(id);
     if (group.empty()) continue;
     for (const PendingRead& read : group.mapped()) {
       --taken_;
-      Refuse(read.asked, Refusal::kNotLeader, NotLeaderMessage());
+      Refuse(read.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
     }
   }
 }

@@ -71,7 +71,7 @@ class Responder {
   void GiveUpLost();
   // Another member leads, or nobody.
   void OnLeaderChanged();
-  void OnNotLeadingAnyMore() { requesters_.RemoveAllForwarded(); }
+  void OnLeadershipLost() { requesters_.RemoveAllForwarded(); }
   // Another member passes requests on. Absent if they are refused.
   std::optional<RequesterRef> TakeRequests(const MemberId& from, const ForwardedRequests& forward,
                                            bool leading);

@@ -16,15 +16,9 @@
 namespace tenure::member {
 namespace {
 
-// Members usually start at about the same time. Only later does the log say whom this one waits
-// for.
-constexpr absl::Duration kTroublePatience = absl::Seconds(2);
-
 // Heartbeat intervals between questions about members that do not answer.
 constexpr int kAskEvery = 5;
 
-// The most that one turn takes on, so that heartbeats and timers are not late.
-constexpr std::size_t kRequestsPerTurn = 8192;
 // While a deadline is pending, the log has the time of so long ago at least. If all members restart
 // at once, they go on from there. Otherwise the next leader knows the time from heartbeats.
 constexpr absl::Duration kStampEvery = absl::Seconds(2);
@@ -51,18 +45,19 @@ void Actor::Turn() {
   TakePeers();
   TakeDurable();
   TakeTimers();
-  TakeRequests();
+  requests_.AdmitQueued();
   ProposeTurn();
   ReportProgress();
   GoOnWithSnapshot();
   responder_.GiveUpLost();
-  AnswerStatuses();
+  reporter_.AnswerDue();
   responder_.Flush();
   in_turn_ = false;
   if (closed_) return;  // whom it answered may have stopped it
   Arm();
   // The rest is for the next turn: the sockets come first.
-  if ((!requests_in_.empty() || snapshots_.HasNext(durable_)) && !std::exchange(scheduled_, true)) {
+  if ((requests_.has_queued() || snapshots_.HasNext(durable_)) &&
+      !std::exchange(scheduled_, true)) {
     loop_.Defer([anchor = anchor_] {
       Enter(anchor, [&anchor](Actor& actor) {
         actor.loop_.Post([anchor] { Enter(anchor, [](Actor& a) { a.Turn(); }); });
@@ -77,7 +72,7 @@ void Actor::Begin() {
 
   if (recovered_.cluster.empty()) {
     Log(absl::StrCat("starts as a new incarnation, ", self_.ToString()));
-    trouble_due_ = now_ + kTroublePatience;
+    reporter_.OnFirstStart();
     Do(bootstrap_.Timer(now_));
     return;
   }
@@ -163,7 +158,7 @@ void Actor::TakeFromPeer(Envelope& envelope) {
     members_.TellRemoved(envelope.from);
   }
   if (Forward* forward = std::get_if<Forward>(&envelope.body)) {
-    TakeForward(envelope.from, *forward);
+    if (members_.InConfiguration(envelope.from)) requests_.TakeForward(envelope.from, *forward);
   } else {
     raft::Message& message = std::get<raft::Message>(envelope.body);
     restart_check_.Witness(envelope.from, message);
@@ -179,8 +174,8 @@ void Actor::TakeTimers() {
   Tend();
   recovery_.GoOn();
   if (now_.Reached(bootstrap_deadline_)) Do(bootstrap_.Timer(now_));
-  SayTrouble();
-  SayOutOfReach();
+  reporter_.LogTrouble();
+  reporter_.LogOutOfReach();
 }
 
 void Actor::Tend() {
@@ -192,7 +187,7 @@ void Actor::Tend() {
     recovery_.TellBootstrap();
     members_.AskForLosses();
     members_.GreetTheAdded();
-    AskForVersions();
+    versions_.Ask();
     members_.AskWhetherRemoved();
     recovery_.AskWhoHolds();
   }
@@ -202,21 +197,9 @@ void Actor::Tend() {
   changes_.GoOn();
   recovery_.MaybeStartAnew();
   if (!members_.MayConfigure()) return;
-  MaybeProposeVersion();
+  versions_.MaybePropose();
   members_.OnMoved({self_, address_});
   members_.TendLearners([this](const MemberId& id) { return changes_.Leaves(id); });
-}
-
-void Actor::TakeRequests() {
-  for (std::size_t i = 0; i < kRequestsPerTurn && !requests_in_.empty(); ++i) {
-    requests_in_.TakeFirst(
-        [this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
-  }
-  // Requests past this bound are refused at once, before they are decoded.
-  while (requests_in_.size() > options_.commands_pending_max) {
-    const auto [requester, id] = requests_in_.DropLast();
-    Refuse({requester, id}, Refusal::kOverloaded, "too many requests at once");
-  }
 }
 
 std::int64_t Actor::CountTime() {
@@ -233,7 +216,7 @@ bool Actor::EntryIsDue(std::int64_t stamp_ns) const {
   if (stamp_ns <= core_->last_stamp_ns() ||
       !now_.Reached(last_entry_at_ + options_.heartbeat_interval))
     return false;
-  return deadline <= stamp_ns || damaged || machine_version_ < kTimeInHeartbeatsSince ||
+  return deadline <= stamp_ns || damaged || versions_.active() < kTimeInHeartbeatsSince ||
          now_.Reached(last_entry_at_ + kStampEvery);
 }
 
@@ -241,40 +224,24 @@ void Actor::ProposeTurn() {
   // The clock is read after the last command was taken. Otherwise a pause in between would date
   // renewals too early.
   now_ = loop_.Now();
-  if (!leading() || !failed_.ok()) {
-    // Leadership may have ended in this very turn.
-    for (const NewEntry& entry : std::exchange(turn_entries_, {})) RefuseWrites(entry.asked);
-    for (const PendingRead& read : std::exchange(turn_reads_, {})) {
-      --taken_;
-      Refuse(read.asked, Refusal::kNotLeader, NotLeaderMessage());
-    }
-    return;
-  }
+  // Leadership may have ended in this very turn.
+  if (!leading() || !failed_.ok()) return requests_.RefuseAdmitted();
   const std::int64_t stamp = CountTime();
-  if (!turn_entries_.empty()) {
-    for (NewEntry& entry : turn_entries_) ProposeEntry(stamp, std::move(entry));
-    turn_entries_.clear();
-  } else if (EntryIsDue(stamp)) {
-    ProposeEntry(stamp, {});
-  }
-  if (std::exchange(turn_asks_, false) || !turn_reads_.empty()) {
-    reads_.emplace(++last_read_, std::exchange(turn_reads_, {}));
-    Step(raft::Read{last_read_});
-  }
+  std::vector<Requests::Batch> batches = requests_.TakeBatches();
+  if (batches.empty() && EntryIsDue(stamp)) batches.emplace_back();
+  for (Requests::Batch& batch : batches) ProposeEntry(stamp, std::move(batch));
+  if (reporter_.TakeWantsRound() || requests_.has_new_reads())
+    Step(raft::Read{requests_.StartReads()});
 }
 
-void Actor::ProposeEntry(std::int64_t stamp_ns, NewEntry entry) {
+void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {
   last_entry_at_ = now_;
   raft::Propose propose;
   propose.stamp_ns = stamp_ns;
   // A copy has no unused capacity, which the log would not count.
-  if (!entry.payload.empty()) propose.payload = std::make_shared<const std::string>(entry.payload);
+  if (!batch.payload.empty()) propose.payload = std::make_shared<const std::string>(batch.payload);
   raft::Output output = core_->Step(now_, std::move(propose));
-  if (!output.proposed.has_value()) {
-    RefuseWrites(entry.asked);
-  } else if (!entry.asked.empty()) {
-    pending_.push_back({output.proposed->index, output.proposed->term, std::move(entry.asked)});
-  }
+  requests_.OnProposed(output.proposed, std::move(batch.asked));
   Execute(std::move(output));
 }
 
@@ -339,15 +306,6 @@ void Actor::Arm() {
 }
 
 // ---- First start
-
-void Actor::SayTrouble() {
-  if (core_.has_value() || !begun_ || !now_.Reached(trouble_due_)) return;
-  std::string trouble = bootstrap_.Trouble(now_);
-  if (trouble.empty() || trouble == trouble_said_) return;
-  Log(trouble);
-  trouble_said_ = std::move(trouble);
-  trouble_due_ = now_ + kTroublePatience;
-}
 
 void Actor::Do(Bootstrap::Output output) {
   bootstrap_deadline_ = output.deadline;

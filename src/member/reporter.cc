@@ -1,4 +1,5 @@
-// What a member reports to people.
+#include "member/reporter.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +14,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "machine/codec.h"
-#include "member/actor.h"
 
 namespace tenure::member {
 namespace {
@@ -23,55 +23,46 @@ namespace {
 constexpr std::size_t kStatusesMax = 1024;
 // A member that restarts is out of reach for a moment, which is nobody's concern.
 constexpr absl::Duration kReachPatience = absl::Seconds(2);
+// Members usually start at about the same time. Only later does the log say whom this one waits
+// for.
+constexpr absl::Duration kTroublePatience = absl::Seconds(2);
 
 }  // namespace
 
-std::string Actor::LeaderAddress() const {
-  return members_.InConfiguration(leader_) ? members_.book().Of(leader_.name).address : "";
-}
-
-std::string Actor::NotLeaderMessage() const {
-  if (!failed_.ok()) return absl::StrCat(self_.name, " has stopped: ", failed_.message());
-  if (!core_.has_value()) {
-    const std::string trouble = bootstrap_.Trouble(now_);
-    return trouble.empty() ? absl::StrCat(self_.name, " is not in a cluster yet") : trouble;
-  }
-  if (leader_.empty()) return "no leader is known";
-  return absl::StrCat(leader_.name, " leads, not ", self_.name);
-}
-
-ClusterStatus Actor::Status() const {
+ClusterStatus Reporter::Status() const {
   ClusterStatus status;
-  status.cluster = cluster_;
-  status.answered_by = self_;
-  status.newest_machine_version = newest_version_;
-  if (!core_.has_value()) {
+  status.cluster = host_.cluster();
+  status.answered_by = self();
+  status.newest_machine_version = versions_.newest();
+  if (!has_core()) {
     for (const Peer& peer : members_.listed()) {
-      const bool self = peer.name == self_.name;
-      const std::uint64_t heard = self ? self_.incarnation : bootstrap_.HeardIncarnation(peer.name);
-      status.members.push_back({.id = {peer.name, heard},
-                                .address = peer.address,
-                                .role = self ? "free" : "unknown",
-                                .reachable = self || bootstrap_.Present(peer.name, loop_.Now()),
-                                .applied = 0});
+      const bool own = peer.name == self().name;
+      const std::uint64_t heard =
+          own ? self().incarnation : host_.bootstrap().HeardIncarnation(peer.name);
+      status.members.push_back(
+          {.id = {peer.name, heard},
+           .address = peer.address,
+           .role = own ? "free" : "unknown",
+           .reachable = own || host_.bootstrap().Present(peer.name, loop_.Now()),
+           .applied = 0});
     }
     status.message = Advice(status);
     return status;
   }
-  status.leader = leader_;
-  status.term = core_->term();
-  status.revision = machine_.revision();
-  status.commit = core_->commit_index();
-  status.applied = applied_;
-  status.log_bytes = core_->log_bytes();
-  status.cluster_time_ns = ClusterTimeNs();
+  status.leader = leader();
+  status.term = core().term();
+  status.revision = state().revision();
+  status.commit = core().commit_index();
+  status.applied = host_.applied();
+  status.log_bytes = core().log_bytes();
+  status.cluster_time_ns = host_.ClusterTimeNs();
   status.held_back_ns = HeldBackNs();
-  status.sessions = machine_.session_count();
-  status.locks = machine_.lock_count();
-  status.state_hash = machine_.StateHash();
-  status.machine_version = machine_version_;
+  status.sessions = state().session_count();
+  status.locks = state().lock_count();
+  status.state_hash = state().StateHash();
+  status.machine_version = state().version();
 
-  const raft::Configuration& configuration = core_->configuration();
+  const raft::Configuration& configuration = core().configuration();
   std::size_t ready = 0;
   for (const raft::Server& server : configuration.voters) {
     status.members.push_back(StatusOf(server));
@@ -89,28 +80,28 @@ ClusterStatus Actor::Status() const {
   return status;
 }
 
-void Actor::AskStatus(StatusCallback done) {
-  if (closed_ || leader_.empty() || statuses_.size() >= kStatusesMax) {
+void Reporter::Ask(Node::StatusCallback done) {
+  if (host_.closed() || leader().empty() || statuses_.size() >= kStatusesMax) {
     return std::move(done)(Status());
   }
   // Only the leader knows whom it reaches, and so whether a member may be stopped.
   const std::uint64_t question = leading() ? 0 : AskTheLeader();
   statuses_.push_back({loop_.Now(), std::move(done), question});
-  turn_asks_ |= question == 0;
-  Schedule();
+  wants_round_ |= question == 0;
+  host_.Schedule();
 }
 
-std::uint64_t Actor::AskTheLeader() {
-  if (leader_port_ == 0) leader_port_ = OpenPort(this);
+std::uint64_t Reporter::AskTheLeader() {
+  if (leader_port_ == 0) leader_port_ = node_.OpenPort(this);
   Command command;
   command.operation = GetStatus{};
-  SendOnPort(leader_port_, {{.id = ++leader_asked_,
-                             .kind = RequestKind::kRead,
-                             .command = machine::EncodeCommand(command)}});
+  node_.SendOnPort(leader_port_, {{.id = ++leader_asked_,
+                                   .kind = RequestKind::kRead,
+                                   .command = machine::EncodeCommand(command)}});
   return leader_asked_;
 }
 
-void Actor::OnMessage(ServerMessage message) {
+void Reporter::OnMessage(ServerMessage message) {
   for (const ClientReply& answer : message.replies) {
     if (answer.id <= leader_answered_) continue;
     leader_answered_ = answer.id;
@@ -119,29 +110,28 @@ void Actor::OnMessage(ServerMessage message) {
     leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
   }
   // This comes at a turn's end: the next one answers.
-  if (std::exchange(scheduled_, true)) return;
-  loop_.Post([anchor = anchor_] { Enter(anchor, [](Actor& actor) { actor.Turn(); }); });
+  host_.ScheduleNext();
 }
 
 // A member that does not answer counts as away after an election timeout. Then the status no longer
 // waits for it.
-bool Actor::HeardOfAllSince(Instant since) const {
-  const std::vector<raft::Server>& voters = core_->configuration().voters;
+bool Reporter::HeardOfAllSince(Instant since) const {
+  const std::vector<raft::Server>& voters = core().configuration().voters;
   return std::all_of(voters.begin(), voters.end(), [&](const raft::Server& server) {
-    const auto progress = core_->progress(server.id);
+    const auto progress = core().progress(server.id);
     return !progress.has_value() || !progress->active ||
            progress->contact.LeaderElapsedNs(since) >= 0;
   });
 }
 
-bool Actor::IsOver(const PendingStatus& status) const {
-  if (closed_ || !failed_.ok()) return true;
+bool Reporter::IsOver(const PendingStatus& status) const {
+  if (host_.closed() || host_.failed()) return true;
   if (status.question == 0) return !leading() || HeardOfAllSince(status.since);
   return status.question <= leader_answered_ ||
-         now_.Reached(status.since + options_.election_timeout_max);
+         Now().Reached(status.since + host_.options().election_timeout_max);
 }
 
-void Actor::AnswerStatuses() {
+void Reporter::AnswerDue() {
   while (!statuses_.empty() && IsOver(statuses_.front())) {
     PendingStatus asked = std::move(statuses_.front());
     statuses_.pop_front();
@@ -152,17 +142,28 @@ void Actor::AnswerStatuses() {
   }
 }
 
-std::string Actor::OutOfReach(const std::string& name) const {
-  const absl::Status trouble = transport_->Trouble(name);
-  if (trouble.ok() || (!core_.has_value() && absl::IsUnavailable(trouble))) return "";
+std::string Reporter::OutOfReach(const std::string& name) const {
+  const absl::Status trouble = transport_.Trouble(name);
+  if (trouble.ok() || (!has_core() && absl::IsUnavailable(trouble))) return "";
   return absl::StrCat(name, " cannot be reached: ", trouble.message());
 }
 
-void Actor::SayOutOfReach() {
-  if (!now_.Reached(look_for_reach_)) return;
-  look_for_reach_ = now_ + kReachPatience / 2;
+void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroublePatience; }
+
+void Reporter::LogTrouble() {
+  if (has_core() || !Now().Reached(trouble_due_)) return;
+  std::string trouble = host_.bootstrap().Trouble(Now());
+  if (trouble.empty() || trouble == trouble_said_) return;
+  Log(trouble);
+  trouble_said_ = std::move(trouble);
+  trouble_due_ = Now() + kTroublePatience;
+}
+
+void Reporter::LogOutOfReach() {
+  if (!Now().Reached(look_for_reach_)) return;
+  look_for_reach_ = Now() + kReachPatience / 2;
   std::set<std::string> names;
-  if (core_.has_value()) {
+  if (has_core()) {
     names = members_.NamesInLog();
   } else {
     for (const Peer& peer : members_.listed()) names.insert(peer.name);
@@ -174,33 +175,33 @@ void Actor::SayOutOfReach() {
       out_of_reach_.erase(name);
       continue;
     }
-    Instant& since = out_of_reach_.try_emplace(name, now_).first->second;
-    if (since == Instant::InfiniteFuture() || !now_.Reached(since + kReachPatience)) continue;
+    Instant& since = out_of_reach_.try_emplace(name, Now()).first->second;
+    if (since == Instant::InfiniteFuture() || !Now().Reached(since + kReachPatience)) continue;
     since = Instant::InfiniteFuture();
     Log(why);
   }
 }
 
-bool Actor::HeardAnother(const MemberId& id) const {
-  const std::uint64_t heard = bootstrap_.HeardIncarnation(id.name);
-  return id != self_ && heard != 0 && heard != id.incarnation;
+bool Reporter::HeardAnother(const MemberId& id) const {
+  const std::uint64_t heard = host_.bootstrap().HeardIncarnation(id.name);
+  return id != self() && heard != 0 && heard != id.incarnation;
 }
 
-MemberStatus Actor::StatusOf(const raft::Server& server) const {
+MemberStatus Reporter::StatusOf(const raft::Server& server) const {
   MemberStatus member;
   member.id = server.id;
   member.address = server.address;
-  if (server.id == self_) {
-    member.reachable = failed_.ok();
-    member.applied = applied_;
+  if (server.id == self()) {
+    member.reachable = !host_.failed();
+    member.applied = host_.applied();
     member.role = leading()                                ? "leader"
-                  : core_->role() == raft::Role::kFollower ? "follower"
+                  : core().role() == raft::Role::kFollower ? "follower"
                                                            : "candidate";
     return member;
   }
-  const auto progress = core_->progress(server.id);
+  const auto progress = core().progress(server.id);
   const bool answers = progress.has_value() && progress->active;
-  if (core_->lost(server.id) || (HeardAnother(server.id) && !answers)) {
+  if (core().lost(server.id) || (HeardAnother(server.id) && !answers)) {
     member.role = "lost";  // only another incarnation of that name answers
     return member;
   }
@@ -210,12 +211,16 @@ MemberStatus Actor::StatusOf(const raft::Server& server) const {
     member.applied = progress->applied;
     return member;
   }
-  member.role = server.id == leader_ ? "leader" : "unknown";
-  member.reachable = server.id == leader_;
+  member.role = server.id == leader() ? "leader" : "unknown";
+  member.reachable = server.id == leader();
   return member;
 }
 
-std::string Actor::HeldBack() const {
+std::int64_t Reporter::HeldBackNs() const {
+  return std::max<std::int64_t>(state().grants_from_ns() - host_.ClusterTimeNs(), 0);
+}
+
+std::string Reporter::HeldBack() const {
   const std::int64_t ns = HeldBackNs();
   if (ns == 0) return "";
   return absl::StrCat("a new cluster grants nothing for another ",
@@ -224,13 +229,13 @@ std::string Actor::HeldBack() const {
                       "given, or not to every member");
 }
 
-std::string Actor::AdviceOn(const MemberStatus& member) const {
+std::string Reporter::AdviceOn(const MemberStatus& member) const {
   const std::string& name = member.id.name;
-  const ClusterId other = bootstrap_.OtherClusterOf(name, loop_.Now());
+  const ClusterId other = host_.bootstrap().OtherClusterOf(name, loop_.Now());
   if (!other.empty()) {
     return absl::StrCat(name, " has the data of another cluster, ", other.ToString(),
                         ": correct the directory of whichever member has the wrong one. If ",
-                        self_.name,
+                        self().name,
                         " was left out of that cluster, `tenure member add` lets it in");
   }
   if (member.role == "lost") {
@@ -241,39 +246,39 @@ std::string Actor::AdviceOn(const MemberStatus& member) const {
   }
   if (!leading()) return "";
   if (!member.reachable) {
-    const absl::Status trouble = transport_->Trouble(name);
+    const absl::Status trouble = transport_.Trouble(name);
     return absl::StrCat(name, " does not answer",
                         trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
                         ": start it, or replace it if it is gone for good");
   }
-  if (HeardAnother(member.id) && bootstrap_.Present(name, loop_.Now())) {
+  if (HeardAnother(member.id) && host_.bootstrap().Present(name, loop_.Now())) {
     return absl::StrCat("another process says that it is ", name,
                         ", which answers: it counts for nothing, and is to be stopped if it stays");
   }
   return "";
 }
 
-std::string Actor::Advice(const ClusterStatus& status) const {
+std::string Reporter::Advice(const ClusterStatus& status) const {
   std::vector<std::string> advice;
-  if (!failed_.ok())
-    advice.push_back(absl::StrCat(self_.name, " has stopped: ", failed_.message()));
-  if (const std::string trouble = bootstrap_.Trouble(loop_.Now()); !trouble.empty())
+  if (host_.failed())
+    advice.push_back(absl::StrCat(self().name, " has stopped: ", host_.failure().message()));
+  if (const std::string trouble = host_.bootstrap().Trouble(loop_.Now()); !trouble.empty())
     advice.push_back(trouble);
-  if (const std::string warning = transport_->Warning(); !warning.empty())
-    advice.push_back(absl::StrCat(self_.name, " ", warning));
-  if (!core_.has_value()) {
+  if (const std::string warning = transport_.Warning(); !warning.empty())
+    advice.push_back(absl::StrCat(self().name, " ", warning));
+  if (!has_core()) {
     for (const Peer& peer : members_.listed()) {
       if (std::string why = OutOfReach(peer.name); !why.empty()) advice.push_back(std::move(why));
     }
     return absl::StrJoin(advice, "; ");
   }
-  if (leader_.empty() && failed_.ok()) {
+  if (leader().empty() && !host_.failed()) {
     advice.push_back("no leader is known");
     for (const std::string& name : members_.NamesInLog()) {
       if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
     }
   }
-  if (leader_.empty() && !recovery_.outlived().empty()) advice.push_back(recovery_.outlived());
+  if (leader().empty() && !recovery_.outlived().empty()) advice.push_back(recovery_.outlived());
   // Then the members are those of two clusters, and what they lack is no trouble of its own.
   if (std::string beside = recovery_.Beside(loop_.Now()); !beside.empty()) {
     advice.push_back(std::move(beside));
@@ -283,21 +288,22 @@ std::string Actor::Advice(const ClusterStatus& status) const {
     }
   }
   if (std::string lost = recovery_.MajorityLost();
-      !lost.empty() && leader_.empty() && recovery_.outlived().empty())
+      !lost.empty() && leader().empty() && recovery_.outlived().empty())
     advice.push_back(std::move(lost));
   if (leading() &&
-      (core_->configuration().joint() || core_->configuration_index() > core_->commit_index())) {
+      (core().configuration().joint() || core().configuration_index() > core().commit_index())) {
     advice.push_back("a change of members is under way: stop none now");
   }
-  if (leading() && ShortHanded()) advice.push_back("clients wait until a lost member is replaced");
+  if (leading() && core().short_handed())
+    advice.push_back("clients wait until a lost member is replaced");
   if (std::string why = HeldBack(); !why.empty()) advice.push_back(std::move(why));
-  if (std::string why = VersionHeldBack(); !why.empty()) advice.push_back(std::move(why));
-  if (const auto others = WithOtherPermissions(); leading() && !others.empty()) {
+  if (std::string why = versions_.HeldBack(); !why.empty()) advice.push_back(std::move(why));
+  if (const auto others = versions_.WithOtherPermissions(); leading() && !others.empty()) {
     advice.push_back(absl::StrCat("the permissions of ", absl::StrJoin(others, " and "),
-                                  " are not those of ", self_.name,
+                                  " are not those of ", self().name,
                                   ": give every member the same file"));
   }
-  if (status.log_bytes >= options_.log_bytes_max - options_.log_bytes_max / 10) {
+  if (status.log_bytes >= host_.options().log_bytes_max - host_.options().log_bytes_max / 10) {
     advice.push_back("the log is nearly full: new commands are refused");
   }
   return absl::StrJoin(advice, "; ");
