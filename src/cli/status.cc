@@ -218,7 +218,7 @@ int RunStatus(const StatusFlags& flags) {
       return kExitUsage;
     }
     Complain("status",
-             absl::StrCat("no answer from ", flags.endpoints, " within ",
+             absl::StrCat("no status from ", flags.endpoints, " within ",
                           absl::FormatDuration(flags.timeout), ": ", status.status().message()));
     return kExitUnavailable;
   }

@@ -144,6 +144,7 @@ TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
     std::ofstream(Path("new")) << text;
     std::filesystem::rename(Path("new"), Path("certificates/" + file));
   };
+  EXPECT_EQ(cluster.member(0).err().find("new TLS files"), std::string::npos);
   Issue("next");
   put("ca.pem", Text("certificates/ca.pem") + Text("next/ca.pem"));
   for (const std::string name : {"client", "n1", "n2", "n3"}) {
@@ -152,6 +153,7 @@ TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
   for (int i = 0; i < cluster.size(); ++i) {
     ASSERT_TRUE(Eventually(
         [&] { return Presents(cluster.address(i), "next/" + Cluster::Name(i) + ".pem"); }));
+    EXPECT_TRUE(cluster.member(i).AwaitErr("has read new TLS files"));
   }
   put("ca.pem", Text("next/ca.pem"));
   EXPECT_THAT(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,

@@ -325,6 +325,17 @@ TEST_P(GrpcTlsClient, FilesAreReadAgain) {
   EXPECT_TRUE(served);
 }
 
+TEST_P(GrpcTlsClient, AClientKeepsItsLastUsableFiles) {
+  Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
+  ASSERT_TRUE(n1.Start().ok());
+  const auto tls = Tls::Load(Files("client", authority_.Issue("DNS:billing")));
+  ASSERT_TRUE(tls.ok());
+  Write("client.key", authority_.Issue("DNS:billing").key);  // the certificate has yet to follow
+  Client client(n1.address(), GetParam(), {.label = "test", .tls = *tls});
+  ASSERT_TRUE(client.log.Await([&] { return client.connected || !client.closed.empty(); }));
+  EXPECT_TRUE(client.connected);
+}
+
 TEST_F(GrpcTls, FilesThatDoNotServeAreNamed) {
   const TlsFiles good = Files("n1", authority_.Issue(kOfN1));
   const auto start = [](const TlsFiles& files) {

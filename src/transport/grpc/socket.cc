@@ -78,8 +78,7 @@ absl::Status Socket::Connected() const {
 
 // ---- TLS
 
-// The handshake takes place in the first calls of Write and Read. The files are read again for each
-// connection, because they may have been replaced.
+// The handshake takes place in the first calls of Write and Read.
 absl::Status Socket::BeginTls() {
   context_.reset(SSL_CTX_new(TLS_client_method()));
   SSL_CTX_set_min_proto_version(context_.get(), TLS1_3_VERSION);
@@ -87,16 +86,10 @@ absl::Status Socket::BeginTls() {
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_cert_verify_callback(context_.get(), Verify, this);
-  const TlsFiles& files = tls_->files();
-  const bool by_token = files.cert.empty();
-  const bool ready =
-      by_token ||
-      (SSL_CTX_use_certificate_chain_file(context_.get(), files.cert.c_str()) == 1 &&
-       SSL_CTX_use_PrivateKey_file(context_.get(), files.key.c_str(), SSL_FILETYPE_PEM) == 1);
   ssl_.reset(SSL_new(context_.get()));
-  if (!ready || SSL_set_fd(ssl_.get(), descriptor_) != 1) {
+  if (!tls_->Identify(ssl_.get()) || SSL_set_fd(ssl_.get(), descriptor_) != 1) {
     ERR_clear_error();
-    return absl::UnavailableError("tls_cert and tls_key do not fit each other now");
+    return absl::UnavailableError("OpenSSL refuses tls_cert or tls_key: is the key too short?");
   }
   SSL_set_alpn_protos(ssl_.get(), kProtocols, sizeof(kProtocols));
   if (!IsIpAddress(host_)) SSL_set_tlsext_host_name(ssl_.get(), host_.c_str());

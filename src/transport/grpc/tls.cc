@@ -8,6 +8,7 @@
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <utility>
@@ -235,6 +236,17 @@ absl::StatusOr<std::vector<std::string>> Tls::CheckClient(const ::grpc::AuthCont
 
 absl::Status Tls::CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const {
   return Check(Presented(other), {.member = std::string(name)}).status();
+}
+
+bool Tls::Identify(SSL* connection) const {
+  const std::string pem = checked_.Own();
+  const std::vector<Certificate> chain = CertificatesIn(pem);
+  if (chain.empty()) return true;
+  return SSL_use_certificate(connection, chain.front().get()) == 1 &&
+         SSL_use_PrivateKey(connection, KeyIn(pem).get()) == 1 &&
+         std::all_of(chain.begin() + 1, chain.end(), [connection](const Certificate& issuer) {
+           return SSL_add1_chain_cert(connection, issuer.get()) == 1;
+         });
 }
 
 absl::Status Tls::CheckHost(X509_STORE_CTX* presented, const std::string& host) const {

@@ -14,6 +14,7 @@
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/security/tls_certificate_provider.h>
+#include <openssl/ssl.h>
 #include <openssl/x509.h>
 
 #include <memory>
@@ -38,6 +39,7 @@ class Tls : public std::enable_shared_from_this<Tls> {
   // Reads the files again, which a server has to do regularly. kInvalidArgument: one of them cannot
   // be used, and its earlier content stays in force.
   absl::Status Refresh() { return checked_.Refresh(); }
+  bool TakeReplaced() { return checked_.TakeReplaced(); }
 
   // Before a member's first connection: finds DOMAIN. kInvalidArgument: the certificate is not this
   // member's.
@@ -52,7 +54,8 @@ class Tls : public std::enable_shared_from_this<Tls> {
   // For a connection that is made without gRPC: whether who presents these certificates is `host`.
   // kPermissionDenied.
   absl::Status CheckHost(X509_STORE_CTX* presented, const std::string& host) const;
-  const TlsFiles& files() const { return files_; }
+  // Gives such a connection this process's certificate, if it has one. False if OpenSSL refuses it.
+  bool Identify(SSL* connection) const;
 
   // Whether who connected to this process presented a certificate.
   static bool HasCertificate(const ::grpc::AuthContext& other);

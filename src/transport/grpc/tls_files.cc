@@ -23,8 +23,9 @@ Owned<BIO, BIO_free_all> Reader(const std::string& pem) {
 
 absl::StatusOr<std::string> Read(const char* option, const std::string& file) {
   if (file.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "TLS needs a certificate, its key and the authority: ", option, " is missing"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("TLS needs a certificate, its key and the authority: ", option,
+                     " is missing. A client may give bearer_token_file in place of the first two"));
   }
   std::ifstream in(file, std::ios::binary);
   std::ostringstream bytes;
@@ -61,6 +62,12 @@ std::vector<Certificate> CertificatesIn(const std::string& pem) {
   return found;
 }
 
+Owned<EVP_PKEY, EVP_PKEY_free> KeyIn(const std::string& pem) {
+  char password = '\0';  // without one, OpenSSL would ask at the terminal
+  return Owned<EVP_PKEY, EVP_PKEY_free>(
+      PEM_read_bio_PrivateKey(Reader(pem).get(), nullptr, nullptr, &password));
+}
+
 CheckedFiles::~CheckedFiles() {
   if (copy_ >= 0) close(copy_);
 }
@@ -70,6 +77,11 @@ absl::Status CheckedFiles::Refresh() {
   absl::Status status = ReadAuthorities();
   status.Update(ReadOwn());
   return status;
+}
+
+bool CheckedFiles::TakeReplaced() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(replaced_, false);
 }
 
 std::shared_ptr<X509_STORE> CheckedFiles::Authorities() {
@@ -104,6 +116,7 @@ absl::Status CheckedFiles::ReadAuthorities() {
   authorities_.reset(X509_STORE_new(), X509_STORE_free);
   for (const Certificate& one : trusted) X509_STORE_add_cert(authorities_.get(), one.get());
   first_authority_ = ToPem({trusted.data(), 1});
+  replaced_ |= !ca_bytes_.empty();
   ca_bytes_ = *ca;
   return absl::OkStatus();
 }
@@ -116,9 +129,7 @@ absl::Status CheckedFiles::ReadOwn() {
   if (!key.ok() || *cert + *key == own_bytes_) return key.status();
   const std::vector<Certificate> own = CertificatesIn(*cert);
   if (own.empty()) return NoCertificate("tls_cert", files_.cert);
-  char password = '\0';  // without one, OpenSSL would ask at the terminal
-  const Owned<EVP_PKEY, EVP_PKEY_free> secret(
-      PEM_read_bio_PrivateKey(Reader(*key).get(), nullptr, nullptr, &password));
+  const auto secret = KeyIn(*key);
   const bool fits =
       secret != nullptr && X509_check_private_key(own.front().get(), secret.get()) == 1;
   ERR_clear_error();
@@ -130,6 +141,7 @@ absl::Status CheckedFiles::ReadOwn() {
   if (copy_ >= 0 && !WriteCopy(pem))
     return absl::InvalidArgumentError("tls_cert: cannot copy it into memory; see `ulimit -n`");
   own_ = std::move(pem);
+  replaced_ |= !own_bytes_.empty();
   own_bytes_ = *cert + *key;
   return absl::OkStatus();
 }

@@ -6,6 +6,7 @@
 #ifndef TENURE_TRANSPORT_GRPC_TLS_FILES_H_
 #define TENURE_TRANSPORT_GRPC_TLS_FILES_H_
 
+#include <openssl/evp.h>
 #include <openssl/x509.h>
 
 #include <memory>
@@ -27,6 +28,8 @@ using Owned = std::unique_ptr<T, Freed<T, kFree>>;
 using Certificate = Owned<X509, X509_free>;
 
 std::vector<Certificate> CertificatesIn(const std::string& pem);
+// Null if there is none, or if it needs a password.
+Owned<EVP_PKEY, EVP_PKEY_free> KeyIn(const std::string& pem);
 
 // Files in PEM, which are read again while the process runs.
 struct TlsFiles {
@@ -45,6 +48,8 @@ class CheckedFiles {
 
   // Reads all files. kInvalidArgument names one that cannot be used.
   absl::Status Refresh();
+  // True if usable files have replaced earlier ones since the last call.
+  bool TakeReplaced();
 
   // These two read their files again first. Own() is the certificates and the key in PEM, or empty
   // without them.
@@ -66,6 +71,7 @@ class CheckedFiles {
   std::shared_ptr<X509_STORE> authorities_;
   std::string first_authority_;
   std::string own_;
+  bool replaced_ = false;
   int copy_ = -1;
 };
 

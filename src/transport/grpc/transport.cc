@@ -178,7 +178,8 @@ absl::Status GrpcTransport::Admit(
     verdict = check(*stream.identity());
   } else if (options_.require_tls) {
     verdict = absl::PermissionDeniedError(
-        "this member speaks TLS only: give tls_cert, tls_key and tls_ca");
+        "this member speaks TLS only: give tls_cert, tls_key and tls_ca (--tls-cert, --tls-key, "
+        "--tls-ca)");
   }
   if (!verdict.ok()) sink_->OnRefused(stream.remote(), verdict);
   if (!verdict.ok() && loop_->Now().Reached(refusal_told_at_ + kBetweenReports)) {
@@ -269,6 +270,7 @@ void GrpcTransport::WatchTlsFiles(const absl::Status& before) {
     sink_->OnNotice(now.ok() ? "can use its TLS files again"
                              : absl::StrCat(now.message(), "; the earlier content stays in force"));
   }
+  if ((*tls_)->TakeReplaced()) sink_->OnNotice("has read new TLS files");
   watch_files_ = loop_->At(loop_->Now() + absl::Seconds(1), [this, now] { WatchTlsFiles(now); });
 }
 
