@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "bench/floor/credentials.h"
 #include "bench/floor/wire.h"
 
 namespace tenure::bench::floor {
@@ -33,8 +34,7 @@ void FutexWakeAll(std::atomic<uint32_t>* word) {
 
 Connection::Connection(const std::string& address, std::chrono::microseconds spin,
                        std::function<void(grpc::ByteBuffer*)> on_frame)
-    : stub_(grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(),
-                                      FastChannelArguments())),
+    : stub_(grpc::CreateCustomChannel(address, ChannelCredentials(), FastChannelArguments())),
       loop_(&queue_, spin) {
   context_.set_deadline(std::chrono::system_clock::now() + std::chrono::hours(1));
   rpc_ = stub_.PrepareCall(&context_, kOperateMethod, &queue_);

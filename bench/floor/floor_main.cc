@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "bench/floor/client.h"
+#include "bench/floor/credentials.h"
 #include "bench/floor/histogram.h"
 #include "bench/floor/relay.h"
 
@@ -147,6 +148,8 @@ void Define(CLI::App* app, Options* options) {
   app->add_option("--warmup", options->warmup, "Seconds before that")->needs(client);
   app->add_option("--payload", options->payload, "Bytes of an operation")->needs(client);
   app->add_option("--spin", options->spin_us, "Microseconds to poll before blocking; 0: none");
+  app->add_option("--certificates", CertificateDirectory(),
+                  "Speak TLS, with the files of n1 in this directory");
   follower->excludes(leader)->excludes(client);
   leader->excludes(client);
 }

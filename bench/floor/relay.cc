@@ -10,6 +10,7 @@
 #include <memory>
 #include <utility>
 
+#include "bench/floor/credentials.h"
 #include "bench/floor/floor.pb.h"
 #include "bench/floor/server.h"
 #include "bench/floor/wire.h"
@@ -64,8 +65,7 @@ class Peer {
        std::function<void(uint64_t)> on_acknowledged, std::function<void()> on_failed)
       : on_acknowledged_(std::move(on_acknowledged)),
         on_failed_(on_failed),
-        stub_(grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(),
-                                        FastChannelArguments())),
+        stub_(grpc::CreateCustomChannel(address, ChannelCredentials(), FastChannelArguments())),
         started_([this](bool ok) { ok ? void(usable_ = true) : on_failed_(); }) {
     rpc_ = stub_.PrepareCall(&context_, kFollowMethod, queue);
     duplex_.emplace(rpc_.get(),

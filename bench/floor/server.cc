@@ -9,13 +9,14 @@
 #include <cstdio>
 #include <thread>
 
+#include "bench/floor/credentials.h"
+
 namespace tenure::bench::floor {
 
 Server::Server(int port, std::chrono::microseconds spin, std::string method, Handlers handlers)
     : method_(std::move(method)), handlers_(std::move(handlers)) {
   grpc::ServerBuilder builder;
-  builder.AddListeningPort("127.0.0.1:" + std::to_string(port), grpc::InsecureServerCredentials(),
-                           &port_);
+  builder.AddListeningPort("127.0.0.1:" + std::to_string(port), ServerCredentials(), &port_);
   // Otherwise a second server could start on the same port without an error.
   builder.AddChannelArgument("grpc.so_reuseport", 0);
   builder.AddChannelArgument("grpc.http2.bdp_probe", 0);

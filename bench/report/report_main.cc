@@ -55,7 +55,7 @@ std::chrono::seconds Limit(double seconds) {
 }
 
 std::vector<std::string> ClientOf(const Floor& floor) {
-  return {floor.program(), "--client=" + floor.addresses()};
+  return floor.Command({"--client=" + floor.addresses()});
 }
 
 std::vector<std::string> ClientOf(const Cluster& cluster) {
@@ -78,9 +78,7 @@ Json MeasureRun(const auto& system, const std::string& mode, double seconds) {
 
 // Runs both sides in turn, so that changes of the machine affect both. `floor` is what Tenure is
 // compared with.
-template <typename Base>
-Json MeasureCase(const Case& each, const Options& options, const Base& floor,
-                 const Cluster& cluster) {
+Json MeasureCase(const Case& each, const Options& options, const auto& floor, const auto& cluster) {
   Json runs = Json::array();
   std::vector<double> floors, tenures, ratios;
   for (int round = 0; round < options.rounds; ++round) {
@@ -155,8 +153,14 @@ int Main(int argc, char** argv) {
   std::printf("%-46s %12s %12s %7s  %-14s  %s\n", "case (3 members, loopback, in memory)",
               tls ? "plain text" : "floor", tls ? "TLS" : "tenure", "ratio", "(spread)", "target");
   const Cluster cluster(options.bin, {.certificates = options.certificates});
-  const Json results = tls ? MeasureAll(options, Cluster(options.bin, {}), cluster)
-                           : MeasureAll(options, Floor(options.bin), cluster);
+  Json results = tls ? MeasureAll(options, Cluster(options.bin, {}), cluster)
+                     : MeasureAll(options, Floor(options.bin), cluster);
+  if (tls) {
+    const Case relay{"one", "the bare relay, one operation at a time, p50", "p50_us", false, 0, 0};
+    results.push_back(
+        MeasureCase(relay, options, Floor(options.bin), Floor(options.bin, options.certificates)));
+    PrintRow(relay, results.back());
+  }
   const Json all{{"seconds", options.seconds}, {"rounds", options.rounds}, {"cases", results}};
   if (!options.json.empty()) WriteFile(options.json, all.dump(2));
   return 0;

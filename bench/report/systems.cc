@@ -19,15 +19,21 @@ std::string AddressOf(Server* server) {
 
 }  // namespace
 
-Floor::Floor(const std::string& bin) : program_(bin + "/tenure_bench_floor") {
+Floor::Floor(const std::string& bin, std::string certificates)
+    : program_(bin + "/tenure_bench_floor"), certificates_(std::move(certificates)) {
   std::string followers;
   for (int i = 0; i < 2; ++i) {
-    servers_.emplace_back(std::vector<std::string>{program_, "--follower", "--port=0"});
+    servers_.emplace_back(Command({"--follower", "--port=0"}));
     followers += (i == 0 ? "" : ",") + AddressOf(&servers_.back());
   }
-  servers_.emplace_back(
-      std::vector<std::string>{program_, "--leader", "--followers=" + followers, "--port=0"});
+  servers_.emplace_back(Command({"--leader", "--followers=" + followers, "--port=0"}));
   addresses_ = AddressOf(&servers_.back());
+}
+
+std::vector<std::string> Floor::Command(std::vector<std::string> arguments) const {
+  arguments.insert(arguments.begin(), program_);
+  if (!certificates_.empty()) arguments.push_back("--certificates=" + certificates_);
+  return arguments;
 }
 
 Cluster::Cluster(const std::string& bin, const Options& options) : bin_(bin) {

@@ -30,11 +30,14 @@ class System {
 // The relay: a leader and two followers, without consensus.
 class Floor final : public System {
  public:
-  explicit Floor(const std::string& bin);
-  const std::string& program() const { return program_; }
+  // `certificates`: a directory; empty: without TLS.
+  explicit Floor(const std::string& bin, std::string certificates = "");
+  // The command line of one of its processes.
+  std::vector<std::string> Command(std::vector<std::string> arguments) const;
 
  private:
   const std::string program_;
+  const std::string certificates_;
 };
 
 // Three members with default settings.
