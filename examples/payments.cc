@@ -1,8 +1,9 @@
 // A gRPC service whose three replicas are a cluster. A charge that a client repeats takes effect
 // once, whichever replica gets it. One replica at a time pays out.
 //
-//   payments serve n1 n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403 127.0.0.1:8001 LEDGER
-//   new payments charge 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003 KEY alice 1000
+//   CLUSTER=n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403
+//   payments serve n1 $CLUSTER 127.0.0.1:8001 LEDGER new
+//   payments charge 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003 KEY alice 1000
 //
 // All replicas share the file LEDGER. Leave out `new` when you start a replica again. SIGTERM ends
 // it within 15 seconds. gRPC's health service says whether it takes requests: Kubernetes can ask

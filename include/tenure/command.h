@@ -279,7 +279,7 @@ struct BreakLock {
   std::string reason;
 };
 
-// Sets a quota, or removes it if it has no limit: QuotaList. Nobody loses what he has. kLimit if
+// Sets a quota, or removes it if it has no limit: QuotaList. Clients keep what they have. kLimit if
 // there are too many.
 struct SetQuota {
   Quota quota;

@@ -157,8 +157,8 @@ class Coordinator {
   void BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason, DurationArg timeout,
                     absl::AnyInvocable<void(absl::Status) &&> done);
   // Sets what a client or names may have (docs/security.md, Quotas). Without a limit it removes the
-  // quota. Nobody loses what he has. kUnimplemented: in `memory:`, and while members with an older
-  // program are in the cluster.
+  // quota. Clients keep what they have. kUnimplemented: in `memory:`, and while members with an
+  // older program are in the cluster.
   absl::Status SetQuota(Quota quota, DurationArg timeout = absl::Seconds(5));
   void SetQuota(Quota quota, DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // All quotas, and how much of them is used.

@@ -53,9 +53,9 @@ struct MemberOptions {
   // The largest error of every member's clock speed.
   double clock_drift_max = 0.01;
 
-  // The member takes a snapshot, and drops the log before it, when the log is this much longer than
-  // the last snapshot. It does so earlier if the state is small: at four times the size of the last
-  // snapshot, but not below 8 MiB.
+  // The member takes a snapshot, and drops the log before it, when the log has grown by this much
+  // since the last snapshot. It does so earlier if the state is small: at four times the size of
+  // the last snapshot, but not below 8 MiB.
   std::size_t snapshot_log_bytes = std::size_t{64} << 20;
   // The longest log. Beyond it new commands fail with kResourceExhausted.
   std::size_t log_bytes_max = std::size_t{512} << 20;

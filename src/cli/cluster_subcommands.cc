@@ -327,7 +327,7 @@ class Quotas final : public Subcommand {
     AddEndpoints(quota, endpoints);
     quota->footer(
         "A new quota takes the place of the earlier one. Without limits it is removed.\n"
-        "Nobody loses what he has.");
+        "Clients keep what they have.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     flags_.endpoints = endpoints;

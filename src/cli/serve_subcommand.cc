@@ -94,6 +94,7 @@ class Serve final : public Subcommand {
                      "What to end with if a restart cannot help: the cluster removed this member, "
                      "its data is damaged, or its program is too old")
         ->type_name("STATUS")
+        ->capture_default_str()
         ->check(CLI::Range(1, 255));
     serve
         ->add_option("--revision-floor", flags_.revision_floor,
