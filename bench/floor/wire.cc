@@ -10,7 +10,7 @@ namespace tenure::bench::floor {
 
 grpc::ByteBuffer Serialize(const google::protobuf::MessageLite& message) {
   grpc_slice raw = grpc_slice_malloc(message.ByteSizeLong());
-  message.SerializeWithCachedSizesToArray(GRPC_SLICE_START_PTR(raw));
+  (void)message.SerializeWithCachedSizesToArray(GRPC_SLICE_START_PTR(raw));
   grpc::Slice slice(raw, grpc::Slice::STEAL_REF);
   return grpc::ByteBuffer(&slice, 1);
 }

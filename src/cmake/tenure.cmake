@@ -43,6 +43,8 @@ target_compile_options(tenure_build_flags INTERFACE
   # Designated initialisers that leave the rest at their defaults are how options are passed.
   -Wno-missing-field-initializers
   $<$<BOOL:${TENURE_WARNINGS_AS_ERRORS}>:-Werror>
+  # Newer versions of gRPC and Abseil deprecate what older ones need.
+  -Wno-error=deprecated-declarations
   # GCC 12 sees overlapping copies in std::string operator+ that are not there (its PR 105651).
   $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>
   $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)

@@ -2,6 +2,7 @@
 #include <atomic>
 #include <filesystem>
 #include <fstream>
+#include <list>
 #include <string>
 #include <thread>
 #include <vector>
@@ -13,6 +14,8 @@
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
 #include "tests/process/watch.h"
+#include "tests/transport/client_hello.h"
+#include "tests/transport/stranger.h"
 
 namespace tenure::process {
 namespace {
@@ -35,7 +38,8 @@ TEST_P(BadCertificateTest, X5_IsRefusedWithAReasonOnBothSides) {
   ClusterOptions options = Options();
   options.flags.push_back("--audit-log=" + Path("audit-{id}"));
   Cluster cluster(options);
-  // n2 would not start with some of them. So it gets them while it runs, and has to connect again.
+  // n2 would not start with some of them. So it gets them while it runs, and has to connect
+  // again.
   for (const std::string file : {"n2.key", "n2.pem"}) {
     std::filesystem::rename(Path("bad/" + file), Path("certificates/" + file));
   }
@@ -86,6 +90,30 @@ TEST_F(TlsTest, OnlyVersion13IsSpoken) {
   EXPECT_THAT(ShakeHands(cluster.address(0), "-tls1_2").err, HasSubstr("alert protocol version"));
   EXPECT_TRUE(
       Eventually([&] { return absl::StrContains(Text("audit"), "does not offer TLS 1.3"); }));
+}
+
+// gRPC gets sockets that are not connected any more.
+TEST_F(TlsTest, AResetAfterTheFirstBytesCostsNothing) {
+  ClusterOptions options = Options();
+  options.members = 1;
+  Cluster cluster(options);
+  const auto open_files = [&] {
+    std::error_code ended;
+    return std::distance(std::filesystem::directory_iterator(
+                             absl::StrCat("/proc/", cluster.member(0).pid(), "/fd"), ended),
+                         {});
+  };
+  const auto before = open_files();
+  std::list<grpc_transport::Stranger> strangers;
+  for (int i = 0; i < 40; ++i) strangers.emplace_back(cluster.address(0)).ResetAtEnd();
+  ASSERT_TRUE(Eventually([&] { return open_files() > before + 40; }));
+  cluster.member(0).Pause();
+  for (bool tls = true; !strangers.empty(); strangers.pop_front(), tls = !tls) {
+    strangers.front().Write(tls ? testing::ClientHello(TLS1_3_VERSION) : "PRI * HTTP/2.0");
+  }
+  cluster.member(0).Resume();
+  EXPECT_EQ(RunTenure({"status"}, cluster.endpoints()).status, 0);
+  EXPECT_TRUE(Eventually([&] { return open_files() <= before; }));
 }
 
 TEST_F(TlsTest, ADirectoryInPlaceOfAFileIsNamed) {

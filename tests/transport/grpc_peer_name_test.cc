@@ -21,8 +21,8 @@
 
 namespace {
 
-// What ServerContext::peer() answers for the socket that gRPC itself names.
-std::atomic<std::string (*)(int socket)> rename_peer = nullptr;
+// What ServerContext::peer() answers in place of gRPC's own name.
+std::atomic<std::string (*)(const char* name)> rename_peer = nullptr;
 
 }  // namespace
 
@@ -33,10 +33,10 @@ extern "C" __attribute__((weak, visibility("default"))) char* grpc_call_get_peer
   static const auto real = reinterpret_cast<GetPeer>(dlsym(RTLD_NEXT, "grpc_call_get_peer"));
   char* const name = real(call);
   const auto rename = rename_peer.load();
-  const std::optional<int> socket = tenure::grpc_transport::SocketIn(name);
-  if (rename == nullptr || !socket.has_value()) return name;
+  if (rename == nullptr) return name;
+  const std::string other = rename(name);
   gpr_free(name);
-  return gpr_strdup(rename(*socket).c_str());
+  return gpr_strdup(other.c_str());
 }
 
 namespace tenure::grpc_transport {
@@ -109,8 +109,10 @@ class GrpcRenamed : public ::testing::Test {
 };
 
 TEST_F(GrpcRenamed, ConnectionsAreKnownByTheirOtherEnd) {
-  rename_peer = [](int socket) {
-    return absl::StrCat("ipv4:", absl::StrReplaceAll(RemoteOf(socket), {{" ", ":"}}));
+  rename_peer = [](const char* name) -> std::string {
+    const std::optional<int> socket = SocketIn(name);
+    if (!socket.has_value()) return name;
+    return absl::StrCat("ipv4:", absl::StrReplaceAll(RemoteOf(*socket), {{" ", ":"}}));
   };
   Member n1(kN1);
   Member n2(kN2);
@@ -130,7 +132,7 @@ TEST_F(GrpcRenamed, ConnectionsAreKnownByTheirOtherEnd) {
 }
 
 TEST_F(GrpcRenamed, AFormThatIsNotKnownIsReportedToTheClient) {
-  rename_peer = [](int) -> std::string { return "socket/12"; };
+  rename_peer = [](const char*) -> std::string { return "socket/12"; };
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address());

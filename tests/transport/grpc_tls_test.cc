@@ -16,6 +16,7 @@
 #include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_stream.h"
 #include "transport/grpc/first_bytes.h"
+#include "transport/grpc/tls_listener.h"
 #include "transport/wire.h"
 
 namespace tenure::grpc_transport {
@@ -162,6 +163,15 @@ TEST_F(GrpcTls, AStrangersNameBringsNoControlCharactersIntoTheLog) {
   ASSERT_TRUE(n1.Start().ok());
   EXPECT_FALSE(SpeakAsN2(n1.address(), Files("other", SelfSigned("DNS:a\x1b[2K"))).ok());
   EXPECT_THAT(n1.Get(&Member::notices), ElementsAre(HasSubstr("a\\x1b[2K")));
+}
+
+TEST(TlsListener, AGrpcThatWouldAbortIsRefusedWithTheWayOut) {
+  EXPECT_TRUE(CheckExternalAcceptor(51, "").ok());
+  EXPECT_TRUE(CheckExternalAcceptor(62, "other,-event_engine_listener").ok());
+  for (const char* experiments : {"", "event_engine_listener"}) {
+    EXPECT_THAT(CheckExternalAcceptor(62, experiments).ToString(),
+                HasSubstr("GRPC_EXPERIMENTS=-event_engine_listener"));
+  }
 }
 
 TEST(FirstBytes, AreJudgedOnceTheHelloIsWhole) {

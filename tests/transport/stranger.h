@@ -81,6 +81,11 @@ class Stranger {
   bool Write(const std::string& bytes) {
     return send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) >= 0;
   }
+  // Its end will be a reset, and no orderly close.
+  void ResetAtEnd() {
+    const linger at_once = {.l_onoff = 1, .l_linger = 0};
+    setsockopt(fd_, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+  }
   // Takes what comes, for at most so long. True once the other side has closed.
   bool ClosedWithin(int ms) {
     const Instant until = ReadMonotonicClocks() + absl::Milliseconds(ms);

@@ -76,11 +76,7 @@ GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
   builder.AddChannelArgument("grpc.http2.max_ping_strikes", 0);
   builder.AddChannelArgument(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, Pacing::kReadBufferBytes);
   builder.RegisterAsyncGenericService(&service_);
-  if (tls_.ok() && *tls_ != nullptr) {
-    using Builder = ::grpc::ServerBuilder::experimental_type;
-    tls_sockets_ = builder.experimental().AddExternalConnectionAcceptor(
-        Builder::ExternalConnectionType::FROM_FD, (*tls_)->ForServer());
-  }
+  if (tls_.ok() && *tls_ != nullptr) tls_listener_.emplace(builder, (*tls_)->ForServer());
   auto queue = builder.AddCompletionQueue();
   server_ = builder.BuildAndStart();  // it does not listen, because the acceptor does
   loop_ = std::make_unique<GrpcLoop>(std::move(queue), Pacing::Rules{.poll = options.spin});
@@ -96,6 +92,7 @@ GrpcTransport::~GrpcTransport() {
 absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
   if (!tls_.ok()) return tls_.status();
   if (*tls_ != nullptr) {
+    if (absl::Status safe = TlsListener::CheckGrpc(); !safe.ok()) return safe;
     if (absl::Status own = (*tls_)->BeginAs(self.id.name); !own.ok()) return own;
   }
   if (server_ == nullptr) return absl::InternalError("gRPC did not start a server");
@@ -158,9 +155,7 @@ void GrpcTransport::StopOnLoop() {
 // On the acceptor's thread.
 void GrpcTransport::HandOver(int socket, bool tls) {
   if (!tls) return ::grpc::AddInsecureChannelFromFd(server_.get(), socket);
-  ::grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
-  parameters.fd = socket;
-  tls_sockets_->HandleNewConnection(&parameters);
+  tls_listener_->Take(socket);
 }
 
 // On the acceptor's thread.

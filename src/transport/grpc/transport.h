@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "transport/grpc/server_stream.h"
 #include "transport/grpc/slow_clients.h"
 #include "transport/grpc/tls.h"
+#include "transport/grpc/tls_listener.h"
 #include "transport/wire.h"
 
 namespace tenure::grpc_transport {
@@ -97,7 +99,7 @@ class GrpcTransport final : public Transport {
   const absl::StatusOr<std::shared_ptr<Tls>> tls_;  // null: plain text
   const PeerLink::Options link_options_;
   ::grpc::AsyncGenericService service_;
-  std::unique_ptr<::grpc::experimental::ExternalConnectionAcceptor> tls_sockets_;
+  std::optional<TlsListener> tls_listener_;
   std::unique_ptr<::grpc::Server> server_;
   std::unique_ptr<GrpcLoop> loop_;
   std::unique_ptr<Acceptor> acceptor_;
