@@ -75,15 +75,7 @@ std::vector<Command> AllCommands() {
   return commands;
 }
 
-std::vector<Reply> AllReplies() {
-  const LockHolder holder{1, 2, "label", "value", 3, "owner", 4};
-  const BreakRecord broken{1, 2, 3, "label", "by", 4};
-  const LockDescription lock{
-      "name", holder,
-      2,      {{4, "w", 5, LockMode::kPermits, 3, "o"}, {6, "x", 7, LockMode::kShared}},
-      8,      {holder},
-      9,      10,
-      11,     broken};
+ClusterStatus FullStatus() {
   ClusterStatus status;
   status.cluster = {1, 2};
   status.answered_by = {"n1", 3};
@@ -103,6 +95,18 @@ std::vector<Reply> AllReplies() {
   status.may_stop_one = true;
   status.message = "all is well";
   status.members = {{{"n1", 3}, "127.0.0.1:7401", "leader", true, 8}};
+  return status;
+}
+
+std::vector<Reply> AllReplies() {
+  const LockHolder holder{1, 2, "label", "value", 3, "owner", 4};
+  const BreakRecord broken{1, 2, 3, "label", "by", 4};
+  const LockDescription lock{
+      "name", holder,
+      2,      {{4, "w", 5, LockMode::kPermits, 3, "o"}, {6, "x", 7, LockMode::kShared}},
+      8,      {holder},
+      9,      10,
+      11,     broken};
   std::vector<Reply> replies;
   const auto add = [&replies](auto result) {
     Reply& reply = replies.emplace_back();
@@ -146,7 +150,7 @@ std::vector<Reply> AllReplies() {
   add(LockList{{lock, lock}, true});
   add(SessionList{{{1, "l", 2, 3, 4, 5}}, true});
   add(QuotaList{{{{true, "a/", 1, 2, 3, 4}, {false, "", 5, 6, 7, 8}}}});
-  add(status);
+  add(FullStatus());
   replies.push_back({ReplyCode::kNotHeld, "not yours", 78, {}});
   return replies;
 }

@@ -1,5 +1,6 @@
 // Cycles of owners that wait for each other: which waits are refused, and that no others are.
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <random>
@@ -411,20 +412,9 @@ TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
     const auto below = [&](std::uint32_t n) -> std::uint32_t { return random() % n; };
     Game game(kClients);
     // What was asked for and stood, without detection: how a copy gets where the game is.
-    std::vector<std::tuple<std::size_t, Operation>> steps;
-    using Given = std::tuple<std::size_t, std::string, std::string, Revision>;
-    std::vector<std::pair<std::size_t, Given>> given;  // before which step
+    std::vector<std::function<void(Game&)>> steps;
     const auto replay = [&](Game& copy) {
-      std::size_t next = 0;
-      for (std::size_t i = 0; i <= steps.size(); ++i) {
-        for (; next < given.size() && given[next].first == i; ++next) {
-          const auto& [client, owner, name, token] = given[next].second;
-          copy.Release(client, owner, name, token);
-        }
-        if (i == steps.size()) return;
-        Operation operation = std::get<1>(steps[i]);
-        copy.Ask(std::get<0>(steps[i]), operation);
-      }
+      for (const auto& step : steps) step(copy);
     };
     for (int turn = 0; turn < 30; ++turn) {
       const std::size_t client = below(kClients);
@@ -434,9 +424,10 @@ TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
       // Without a name nobody waits while it holds: the game has no other way out for it.
       const bool holds = known != game.owners().end() && !known->second.holds.empty();
       if (holds && (owner.empty() || (!waits && below(4) == 0))) {
-        const auto [name, token] = *known->second.holds.begin();
-        game.Release(client, owner, name, token);
-        given.push_back({steps.size(), {client, owner, name, token}});
+        steps.emplace_back([client, owner, hold = *known->second.holds.begin()](Game& any) {
+          any.Release(client, owner, hold.first, hold.second);
+        });
+        steps.back()(game);
         continue;
       }
       const std::uint32_t what = below(8);
@@ -459,7 +450,7 @@ TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
         ASSERT_FALSE(cycle.empty());
         ASSERT_EQ(cycle[0].owner, owner);
       } else if (reply.code == ReplyCode::kOk) {
-        steps.emplace_back(client, operation);
+        steps.emplace_back([client, operation](Game& copy) { copy.Ask(client, operation); });
         if (owner.empty() || !std::holds_alternative<LockQueued>(reply.result)) continue;
         ++queued;
         Game copy(kClients);

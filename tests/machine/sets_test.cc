@@ -350,53 +350,68 @@ TEST_F(SetsTest, ANewClusterHoldsThemBack) {
   EXPECT_NE(Granted(b), 0u);
 }
 
+struct Asked {
+  std::size_t client;
+  Sequence sequence;
+  std::vector<LockInSet> locks;
+  Revision token = 0;
+  bool over = false;
+};
+
+// Whether they name a common lock. `unless_shared`: one that both share does not count.
+bool Meet(const Asked& a, const Asked& b, bool unless_shared = false) {
+  for (const LockInSet& one : a.locks) {
+    for (const LockInSet& other : b.locks) {
+      const bool shared = one.mode == LockMode::kShared && other.mode == one.mode;
+      if (one.name == other.name && !(unless_shared && shared)) return true;
+    }
+  }
+  return false;
+}
+bool Conflict(const Asked& a, const Asked& b) { return Meet(a, b, /*unless_shared=*/true); }
+
+void NoteGrant(std::vector<Asked>& asked, std::size_t client, Sequence sequence, Revision token) {
+  const auto it = std::find_if(asked.begin(), asked.end(), [&](const Asked& one) {
+    return one.client == client && one.sequence == sequence;
+  });
+  ASSERT_NE(it, asked.end());
+  ASSERT_EQ(it->token, 0u) << "granted twice";
+  ASSERT_FALSE(it->over) << "a ghost";
+  for (auto before = asked.begin(); before != it; ++before) {
+    if (before->over) continue;
+    ASSERT_FALSE(before->token != 0 && Conflict(*before, *it)) << "held by two";
+    ASSERT_FALSE(before->token == 0 && Meet(*before, *it)) << "it was passed";
+  }
+  for (auto after = it + 1; after != asked.end(); ++after) {
+    ASSERT_FALSE(after->token != 0 && Conflict(*after, *it)) << "held by two";
+  }
+  it->token = token;
+}
+
+void CheckWaitsHaveReasons(const std::vector<Asked>& asked) {
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    const bool kept_out = std::any_of(asked.begin(), asked.end(), [&](const Asked& one) {
+      if (&one == &asked[i]) return false;
+      if (one.token != 0) return Conflict(one, asked[i]);
+      return &one < &asked[i] && Meet(one, asked[i]);
+    });
+    ASSERT_TRUE(kept_out || asked[i].token != 0) << "it waits for nobody";
+  }
+}
+
 // Whatever is asked for, and however it ends: nothing is held by two, each wait is granted once at
 // most and all of it at once, in no other order than that of the requests that have a lock in
 // common; and a machine that was put together from a snapshot goes on alike.
 TEST_F(SetsTest, ALongRandomWorkloadKeepsOrderAndAtomicity) {
   std::mt19937 random(7);
   const auto below = [&random](std::uint64_t n) { return random() % n; };
-  struct Asked {
-    std::size_t client;
-    Sequence sequence;
-    std::vector<LockInSet> locks;
-    Revision token = 0;
-    bool over = false;
-  };
   std::vector<Client> clients;
   clients.reserve(6);
   for (int i = 0; i < 6; ++i) clients.push_back(Open(1e6));
   std::vector<Asked> asked;
-  const auto in_the_way = [](const Asked& a, const Asked& b) {
-    return std::any_of(a.locks.begin(), a.locks.end(), [&b](const LockInSet& one) {
-      return std::any_of(b.locks.begin(), b.locks.end(), [&one](const LockInSet& other) {
-        return one.name == other.name && (one.mode != LockMode::kShared || other.mode != one.mode);
-      });
-    });
-  };
-  const auto meet = [](const Asked& a, const Asked& b) {
-    return std::any_of(a.locks.begin(), a.locks.end(), [&b](const LockInSet& one) {
-      return std::any_of(b.locks.begin(), b.locks.end(),
-                         [&one](const LockInSet& other) { return one.name == other.name; });
-    });
-  };
   std::uint64_t grants = 0, events_seen = 0;
   const auto granted = [&](std::size_t client, Sequence sequence, Revision token) {
-    const auto it = std::find_if(asked.begin(), asked.end(), [&](const Asked& one) {
-      return one.client == client && one.sequence == sequence;
-    });
-    ASSERT_NE(it, asked.end());
-    ASSERT_EQ(it->token, 0u) << "granted twice";
-    ASSERT_FALSE(it->over) << "a ghost";
-    for (auto before = asked.begin(); before != it; ++before) {
-      if (before->over) continue;
-      ASSERT_FALSE(before->token != 0 && in_the_way(*before, *it)) << "held by two";
-      ASSERT_FALSE(before->token == 0 && meet(*before, *it)) << "it was passed";
-    }
-    for (auto after = it + 1; after != asked.end(); ++after) {
-      ASSERT_FALSE(after->token != 0 && in_the_way(*after, *it)) << "held by two";
-    }
-    it->token = token;
+    NoteGrant(asked, client, sequence, token);
     ++grants;
   };
   for (int step = 0; step < 5000; ++step) {
@@ -448,14 +463,7 @@ TEST_F(SetsTest, ALongRandomWorkloadKeepsOrderAndAtomicity) {
     last_events.clear();
     std::erase_if(asked, [](const Asked& one) { return one.over; });
     if (below(20) == 0) Reload();
-    for (std::size_t i = 0; i < asked.size(); ++i) {
-      const bool kept_out = std::any_of(asked.begin(), asked.end(), [&](const Asked& one) {
-        if (&one == &asked[i]) return false;
-        if (one.token != 0) return in_the_way(one, asked[i]);
-        return &one < &asked[i] && meet(one, asked[i]);
-      });
-      ASSERT_TRUE(kept_out || asked[i].token != 0) << "it waits for nobody; step " << step;
-    }
+    ASSERT_NO_FATAL_FAILURE(CheckWaitsHaveReasons(asked)) << "step " << step;
   }
   EXPECT_GT(grants, 500u);
   EXPECT_GT(events_seen, 200u);

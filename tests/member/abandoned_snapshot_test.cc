@@ -28,7 +28,27 @@ void Pour(Caller& caller, Session& session, int commands, const std::string& pre
   caller.SendMany(std::move(requests));
 }
 
-// 0: the seed did not come to the point; 1: all was well; 2: a lost member never came back.
+// Whether a member that is lost under load comes back, while the leader refuses nothing.
+bool CatchesUp(World& world, Cluster& cluster, int leader, int lost) {
+  cluster.Kill(lost);
+  auto more = Caller::Port(cluster, leader);
+  Session t = OpenSessionOn(*more, absl::Seconds(59), 2);
+  int refused = 0;
+  for (int i = 0; i < 150; ++i) {  // 24 MB
+    Pour(*more, t, 40, "t");
+    world.RunFor(absl::Milliseconds(100));
+  }
+  for (const auto& [id, reply] : more->replies) {
+    if (reply.refusal != Refusal::kNone) ++refused;
+  }
+  cluster.Restart(lost);
+  world.RunFor(absl::Seconds(60));
+  const bool back = cluster.Status(lost).applied + 10 > cluster.Status(leader).applied;
+  const auto last = more->Await(more->Write(t.Acquire("z", absl::ZeroDuration())));
+  return back && refused == 0 && last.refusal == Refusal::kNone;
+}
+
+// Below 0: the seed did not come to the point; 1: all was well; 2: a lost member never came back.
 int Once(std::uint64_t seed) {
   World world(seed);
   int leader = -1, slow = -1, away = -1;
@@ -93,22 +113,7 @@ int Once(std::uint64_t seed) {
     if (!world.RunUntil([&] { return cluster.Leader() == away; }, absl::Seconds(5))) return -7;
   }
   operator_.reset();
-  cluster.Kill(slow);
-  auto more = Caller::Port(cluster, away);
-  Session t = OpenSessionOn(*more, absl::Seconds(59), 2);
-  int refused = 0;
-  for (int i = 0; i < 150; ++i) {  // 24 MB
-    Pour(*more, t, 40, "t");
-    world.RunFor(absl::Milliseconds(100));
-  }
-  for (const auto& [id, reply] : more->replies) {
-    if (reply.refusal != Refusal::kNone) ++refused;
-  }
-  cluster.Restart(slow);
-  world.RunFor(absl::Seconds(60));
-  const bool back = cluster.Status(slow).applied + 10 > cluster.Status(away).applied;
-  const auto last = more->Await(more->Write(t.Acquire("z", absl::ZeroDuration())));
-  return back && refused == 0 ? 1 : 2;
+  return CatchesUp(world, cluster, away, slow) ? 1 : 2;
 }
 
 TEST(AbandonedSnapshotTest, HoldsNobodyOut) {

@@ -137,6 +137,27 @@ int One(std::uint64_t seed, const std::string& program, bool verbose, Total* tot
   return 1;
 }
 
+// Runs one seed, and prints its plan and its trace hash.
+int Replay(std::uint64_t seed, const std::string& program, bool verbose) {
+  Total total;
+  const double before = CpuSeconds();
+  ForWhoReplays(program, seed);
+  const Outcome outcome = RunSeed(seed, {.verbose = verbose});
+  total.Add(outcome, CpuSeconds() - before);
+  std::printf("seed %llu: %s\n", static_cast<unsigned long long>(seed),
+              outcome.plan.Describe().c_str());
+  if (!outcome.violations.empty() && !verbose) {
+    for (const std::string& line : outcome.last_lines) std::printf("%s\n", line.c_str());
+  }
+  total.Print();
+  std::printf("trace hash %016llx\n", static_cast<unsigned long long>(outcome.trace_hash));
+  for (const std::string& violation : outcome.violations)
+    std::printf("VIOLATED %s\n", violation.c_str());
+  if (outcome.violations.empty()) return 0;
+  std::printf("%s", replay.c_str());
+  return 1;
+}
+
 int Main(int argc, char** argv) {
   CLI::App app(
       "Simulates whole clusters of members and clients on virtual time, by seeds, and "
@@ -171,26 +192,8 @@ int Main(int argc, char** argv) {
   const std::string program = argv[0];
   absl::InitializeSymbolizer(argv[0]);
   absl::InstallFailureSignalHandler({.writerfn = PrintReplay});
+  if (one->count() > 0) return Replay(seed, program, verbose);
   Total total;
-
-  if (one->count() > 0) {
-    const double before = CpuSeconds();
-    ForWhoReplays(program, seed);
-    const Outcome outcome = RunSeed(seed, {.verbose = verbose});
-    total.Add(outcome, CpuSeconds() - before);
-    std::printf("seed %llu: %s\n", static_cast<unsigned long long>(seed),
-                outcome.plan.Describe().c_str());
-    if (!outcome.violations.empty() && !verbose) {
-      for (const std::string& line : outcome.last_lines) std::printf("%s\n", line.c_str());
-    }
-    total.Print();
-    std::printf("trace hash %016llx\n", static_cast<unsigned long long>(outcome.trace_hash));
-    for (const std::string& violation : outcome.violations)
-      std::printf("VIOLATED %s\n", violation.c_str());
-    if (outcome.violations.empty()) return 0;
-    std::printf("%s", replay.c_str());
-    return 1;
-  }
   if (fresh->count() == 0) {
     if (count == 0) count = 1;
     for (std::uint64_t i = 0; i < count; ++i) {

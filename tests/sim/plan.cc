@@ -33,6 +33,25 @@ std::vector<Disk> DrawDisks(raft::Prng& random, int members) {
   return disks;
 }
 
+void DrawDiskFaults(raft::Prng& random, double density, Plan& plan) {
+  const int on_disk = plan.Having(Disk::kImage);
+  // With a latency: what is written within no time is never being written when the power goes.
+  const bool slow = plan.disk_latency_max > absl::ZeroDuration();
+  int bytes = 1 + static_cast<int>(random.Below(kByteDisksMax));
+  if (DrawChance(random, kByteDisks) && slow && HaveByteDisks()) {
+    for (Disk& disk : plan.disks) {
+      if (disk == Disk::kImage && bytes-- > 0) disk = Disk::kBytes;
+    }
+  }
+  for (const Fault fault : {Fault::kDiskSync, Fault::kDiskFull}) {
+    plan.enabled[static_cast<int>(fault)] = DrawChance(random, density) && on_disk > 0;
+  }
+  const double rot = plan.Having(Disk::kBytes) > 0 ? 0.6 : density;
+  plan.enabled[static_cast<int>(Fault::kDiskRot)] = DrawChance(random, rot) && on_disk > 0;
+  plan.strict_restart =
+      plan.On(Fault::kDiskOlder) || (plan.On(Fault::kDiskRot) && plan.Having(Disk::kBytes) > 0);
+}
+
 }  // namespace
 
 const char* NameOf(Fault fault) {
@@ -152,21 +171,7 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.enabled[static_cast<int>(Fault::kUpgrade)] =
       (plan.members > 1 || on_disk > 0) && chance(density);
 
-  // With a latency: what is written within no time is never being written when the power goes.
-  const bool slow = plan.disk_latency_max > absl::ZeroDuration();
-  int bytes = 1 + static_cast<int>(random.Below(kByteDisksMax));
-  if (chance(kByteDisks) && slow && HaveByteDisks()) {
-    for (Disk& disk : plan.disks) {
-      if (disk == Disk::kImage && bytes-- > 0) disk = Disk::kBytes;
-    }
-  }
-  for (const Fault fault : {Fault::kDiskSync, Fault::kDiskFull}) {
-    plan.enabled[static_cast<int>(fault)] = chance(density) && on_disk > 0;
-  }
-  const double rot = plan.Having(Disk::kBytes) > 0 ? 0.6 : density;
-  plan.enabled[static_cast<int>(Fault::kDiskRot)] = chance(rot) && on_disk > 0;
-  plan.strict_restart =
-      plan.On(Fault::kDiskOlder) || (plan.On(Fault::kDiskRot) && plan.Having(Disk::kBytes) > 0);
+  DrawDiskFaults(random, density, plan);
   plan.rough_start = chance(0.4);
   plan.priorities = chance(0.3);
   plan.lease_reads = chance(0.3) && !plan.wild_clocks;

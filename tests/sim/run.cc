@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "tests/checker/lock_history.h"
 #include "tests/sim/clients.h"
@@ -77,6 +78,7 @@ class Run {
   bool Tear();
   bool Serve();
   bool Restless();
+  int PauseLeadersUntilEnded(SessionId session, absl::Duration ttl, absl::FunctionRef<void()> ask);
   bool Quiesce();
   void CheckHistory();
   Outcome Take();
@@ -279,34 +281,9 @@ bool Run::Serve() {
                "every client has taken a lock");
 }
 
-// A holder is gone, and no leader stays for long. A waiter still gets the lock in bounded time.
-bool Run::Restless() {
-  const absl::Duration ttl = scene_.world.RandomDuration(absl::Seconds(2), absl::Seconds(3));
-  const int holder = 0;
-  const int waiter = 1;
-  Revision held = 0;
-  Revision taken = 0;
-  clients_.Quiesce();  // so that nobody else's entries carry the time
-  if (!Await([&] { return clients_.Idle(); }, absl::Seconds(30), "idle")) return false;
-  clients_.TakeAndKeep(holder, "restless", ttl, [&](Revision token) { held = token; });
-  if (!Await([&] { return held != 0; }, absl::Seconds(30), "a holder")) return false;
-  // Its own session may be lost while nobody leads: then it asks again.
-  bool asking = false;
-  const auto ask = [&] {
-    if (asking || taken != 0) return;
-    asking = true;
-    clients_.TakeAndKeep(waiter, "restless", scene_.plan.ttl_max, [&](Revision token) {
-      asking = false;
-      taken = token;
-    });
-  };
-  ask();
-  scene_.world.RunFor(ttl);
-  SessionId session = 0;
-  for (const Hold* hold : clients_.Holds())
-    session = hold->client == holder ? hold->session : session;
-  if (session == 0) return Fail("bounded take-over", "the holder lost its lock without any fault");
-  clients_.Kill(holder);
+// Pauses each leader until the session of a dead holder has ended. Returns how many it paused.
+int Run::PauseLeadersUntilEnded(SessionId session, absl::Duration ttl,
+                                absl::FunctionRef<void()> ask) {
   const absl::Duration dead = scene_.world.now();
   // Time in which nobody leads does not count, nor, for each change, one heartbeat and what a
   // client needs to find the new leader.
@@ -343,6 +320,38 @@ bool Run::Restless() {
                                    absl::FormatDuration(leaderless), ", and its session lives"));
     }
   }
+  return paused;
+}
+
+// A holder is gone, and no leader stays for long. A waiter still gets the lock in bounded time.
+bool Run::Restless() {
+  const absl::Duration ttl = scene_.world.RandomDuration(absl::Seconds(2), absl::Seconds(3));
+  const int holder = 0;
+  const int waiter = 1;
+  Revision held = 0;
+  Revision taken = 0;
+  clients_.Quiesce();  // so that nobody else's entries carry the time
+  if (!Await([&] { return clients_.Idle(); }, absl::Seconds(30), "idle")) return false;
+  clients_.TakeAndKeep(holder, "restless", ttl, [&](Revision token) { held = token; });
+  if (!Await([&] { return held != 0; }, absl::Seconds(30), "a holder")) return false;
+  // Its own session may be lost while nobody leads: then it asks again.
+  bool asking = false;
+  const auto ask = [&] {
+    if (asking || taken != 0) return;
+    asking = true;
+    clients_.TakeAndKeep(waiter, "restless", scene_.plan.ttl_max, [&](Revision token) {
+      asking = false;
+      taken = token;
+    });
+  };
+  ask();
+  scene_.world.RunFor(ttl);
+  SessionId session = 0;
+  for (const Hold* hold : clients_.Holds())
+    session = hold->client == holder ? hold->session : session;
+  if (session == 0) return Fail("bounded take-over", "the holder lost its lock without any fault");
+  clients_.Kill(holder);
+  const int paused = PauseLeadersUntilEnded(session, ttl, ask);
   if (!Await(
           [&] {
             ask();
