@@ -106,14 +106,14 @@ TEST_F(TlsTest, AResetAfterTheFirstBytesCostsNothing) {
   const auto before = open_files();
   std::list<grpc_transport::Stranger> strangers;
   for (int i = 0; i < 40; ++i) strangers.emplace_back(cluster.address(0)).ResetAtEnd();
-  ASSERT_TRUE(Eventually([&] { return open_files() > before + 40; }));
+  ASSERT_TRUE(Eventually([&] { return open_files() > before + 75; }));  // two for each
   cluster.member(0).Pause();
   for (bool tls = true; !strangers.empty(); strangers.pop_front(), tls = !tls) {
     strangers.front().Write(tls ? testing::ClientHello(TLS1_3_VERSION) : "PRI * HTTP/2.0");
   }
   cluster.member(0).Resume();
-  EXPECT_EQ(RunTenure({"status"}, cluster.endpoints()).status, 0);
   EXPECT_TRUE(Eventually([&] { return open_files() <= before; }));
+  EXPECT_EQ(RunTenure({"status"}, cluster.endpoints()).status, 0);
 }
 
 TEST_F(TlsTest, ADirectoryInPlaceOfAFileIsNamed) {
@@ -172,7 +172,7 @@ TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
     std::ofstream(Path("new")) << text;
     std::filesystem::rename(Path("new"), Path("certificates/" + file));
   };
-  EXPECT_EQ(cluster.member(0).err().find("new TLS files"), std::string::npos);
+  EXPECT_EQ(cluster.member(0).err().find("uses a new"), std::string::npos);
   Issue("next");
   put("ca.pem", Text("certificates/ca.pem") + Text("next/ca.pem"));
   for (const std::string name : {"client", "n1", "n2", "n3"}) {
@@ -181,7 +181,8 @@ TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
   for (int i = 0; i < cluster.size(); ++i) {
     ASSERT_TRUE(Eventually(
         [&] { return Presents(cluster.address(i), "next/" + Cluster::Name(i) + ".pem"); }));
-    EXPECT_TRUE(cluster.member(i).AwaitErr("has read new TLS files"));
+    EXPECT_TRUE(cluster.member(i).AwaitErr("uses a new tls_ca"));
+    EXPECT_TRUE(cluster.member(i).AwaitErr("uses a new tls_cert"));
   }
   put("ca.pem", Text("next/ca.pem"));
   EXPECT_THAT(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,

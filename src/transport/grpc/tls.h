@@ -18,6 +18,7 @@
 #include <openssl/x509.h>
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,7 +40,7 @@ class Tls : public std::enable_shared_from_this<Tls> {
   // Reads the files again, which a server has to do regularly. kInvalidArgument: one of them cannot
   // be used, and its earlier content stays in force.
   absl::Status Refresh() { return checked_.Refresh(); }
-  bool TakeReplaced() { return checked_.TakeReplaced(); }
+  std::set<std::string> TakeReplaced() { return checked_.TakeReplaced(); }
 
   // Before a member's first connection: finds DOMAIN. kInvalidArgument: the certificate is not this
   // member's.

@@ -79,9 +79,9 @@ absl::Status CheckedFiles::Refresh() {
   return status;
 }
 
-bool CheckedFiles::TakeReplaced() {
+std::set<std::string> CheckedFiles::TakeReplaced() {
   const std::lock_guard lock(mutex_);
-  return std::exchange(replaced_, false);
+  return std::exchange(replaced_, {});
 }
 
 std::shared_ptr<X509_STORE> CheckedFiles::Authorities() {
@@ -116,7 +116,7 @@ absl::Status CheckedFiles::ReadAuthorities() {
   authorities_.reset(X509_STORE_new(), X509_STORE_free);
   for (const Certificate& one : trusted) X509_STORE_add_cert(authorities_.get(), one.get());
   first_authority_ = ToPem({trusted.data(), 1});
-  replaced_ |= !ca_bytes_.empty();
+  if (!ca_bytes_.empty()) replaced_.insert("tls_ca");
   ca_bytes_ = *ca;
   return absl::OkStatus();
 }
@@ -141,7 +141,7 @@ absl::Status CheckedFiles::ReadOwn() {
   if (copy_ >= 0 && !WriteCopy(pem))
     return absl::InvalidArgumentError("tls_cert: cannot copy it into memory; see `ulimit -n`");
   own_ = std::move(pem);
-  replaced_ |= !own_bytes_.empty();
+  if (!own_bytes_.empty()) replaced_.insert("tls_cert");
   own_bytes_ = *cert + *key;
   return absl::OkStatus();
 }

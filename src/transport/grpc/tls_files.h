@@ -11,6 +11,7 @@
 
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,8 +49,8 @@ class CheckedFiles {
 
   // Reads all files. kInvalidArgument names one that cannot be used.
   absl::Status Refresh();
-  // True if usable files have replaced earlier ones since the last call.
-  bool TakeReplaced();
+  // The options whose files were replaced by usable ones since the last call.
+  std::set<std::string> TakeReplaced();
 
   // These two read their files again first. Own() is the certificates and the key in PEM, or empty
   // without them.
@@ -71,7 +72,7 @@ class CheckedFiles {
   std::shared_ptr<X509_STORE> authorities_;
   std::string first_authority_;
   std::string own_;
-  bool replaced_ = false;
+  std::set<std::string> replaced_;
   int copy_ = -1;
 };
 

@@ -34,9 +34,9 @@ TlsListener::TlsListener(::grpc::ServerBuilder& builder,
 
 absl::Status TlsListener::CheckGrpc() { return absl::OkStatus(); }
 
-// A failure means that gRPC made no endpoint of the socket (grpc/passive_listener.h).
+// After any other failure gRPC owns the socket already (AcceptConnectedFd in chttp2_server.cc).
 void TlsListener::Take(int socket) {
-  if (!listener_->AcceptConnectedFd(socket).ok()) close(socket);
+  if (absl::IsUnimplemented(listener_->AcceptConnectedFd(socket))) close(socket);
 }
 
 #else

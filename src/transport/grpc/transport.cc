@@ -265,7 +265,7 @@ void GrpcTransport::WatchTlsFiles(const absl::Status& before) {
     sink_->OnNotice(now.ok() ? "can use its TLS files again"
                              : absl::StrCat(now.message(), "; the earlier content stays in force"));
   }
-  if ((*tls_)->TakeReplaced()) sink_->OnNotice("has read new TLS files");
+  for (const std::string& option : (*tls_)->TakeReplaced()) sink_->OnNotice("uses a new " + option);
   watch_files_ = loop_->At(loop_->Now() + absl::Seconds(1), [this, now] { WatchTlsFiles(now); });
 }
 

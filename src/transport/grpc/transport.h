@@ -99,8 +99,8 @@ class GrpcTransport final : public Transport {
   const absl::StatusOr<std::shared_ptr<Tls>> tls_;  // null: plain text
   const PeerLink::Options link_options_;
   ::grpc::AsyncGenericService service_;
-  std::optional<TlsListener> tls_listener_;
   std::unique_ptr<::grpc::Server> server_;
+  std::optional<TlsListener> tls_listener_;  // refers to the server
   std::unique_ptr<GrpcLoop> loop_;
   std::unique_ptr<Acceptor> acceptor_;
   bool stopped_ = false;
