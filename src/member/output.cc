@@ -238,7 +238,7 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   const bool leads = change.role == raft::Role::kLeader;
   // A leader that was elected again no longer knows its clients.
   const bool moved = leader_ != change.leader || leader_term_ != change.term;
-  const bool reign_ended = clock_.leading() && (!leads || leader_term_ != change.term);
+  const bool reign_ended = clock_.leading() && !leads;
   leader_ = change.leader;
   leader_term_ = change.term;
   if (reign_ended) {

@@ -437,5 +437,29 @@ TEST_F(ElectionTest, RunByCallbacksEndsWhenItIsStopped) {
   EXPECT_EQ(over->code(), absl::StatusCode::kFailedPrecondition) << *over;
 }
 
+TEST_F(ElectionTest, AnObserverKeepsItsDeadlineOverALostSession) {
+  Observer observer = client_.election("e").Observe();
+  ASSERT_TRUE(Next(observer).ok());
+  Caught<absl::StatusOr<News>> waiting;
+  observer.Next(absl::Seconds(60), waiting.Callback());
+  CutOff();
+  world_.RunFor(absl::Seconds(20));
+  Heal();
+  world_.RunFor(absl::Seconds(39));
+  EXPECT_FALSE(waiting.here());
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Seconds(2)));
+  EXPECT_EQ(waiting->status().code(), absl::StatusCode::kAborted);
+}
+
+TEST_F(ElectionTest, ABlockingRunCampaignsAgainAfterAPause) {
+  CutOff();
+  world_.After(absl::Seconds(3), [&] { Heal(); });
+  std::stop_source stop;
+  EXPECT_EQ(client_.election("e").Run({.wait = absl::Seconds(1), .cancel = stop.get_token()},
+                                      [&](Leadership&) { stop.request_stop(); }),
+            absl::OkStatus());
+  EXPECT_TRUE(stop.stop_requested()) << "it has led";
+}
+
 }  // namespace
 }  // namespace tenure::client_internal

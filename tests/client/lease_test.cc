@@ -479,5 +479,16 @@ TEST_F(ClientTest, ASessionKnowsTheTtlThatItWasGranted) {
   EXPECT_EQ(Open({.ttl = absl::Hours(1)}).ttl(), absl::Minutes(1));
 }
 
+TEST(LeaseTest, AnAttemptThatFailedIsNotAwaited) {
+  Lease lease(0.01);
+  lease.Begin(At(0), 10 * kSecond);
+  const std::uint64_t slow = lease.NewAttempt(At(3));
+  lease.Failed(lease.NewAttempt(At(4)), At(4));
+  EXPECT_TRUE(lease.in_jeopardy());
+  lease.Renewed(slow, 10 * kSecond, At(5));
+  lease.NewAttempt(At(7));
+  EXPECT_FALSE(lease.in_jeopardy());
+}
+
 }  // namespace
 }  // namespace tenure::client_internal

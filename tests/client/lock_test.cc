@@ -513,5 +513,20 @@ TEST_F(ClientTest, TheTimeThatOpeningTookCountsAsWaiting) {
   EXPECT_THAT(waiting->status().message(), HasSubstr("within 5s"));
 }
 
+TEST_F(ClientTest, AWaitWithAnUncertainEndIsNotAnsweredAgainWhenItsSessionEnds) {
+  Session session = Open();
+  net_->fate = [first = true](const Command& command) mutable {
+    if (!Is<AcquireLock>(command)) return Fate::kLoseRequest;
+    return std::exchange(first, false) ? Fate::kTimeOut : Fate::kRefuse;
+  };
+  int answers = 0;
+  session.mutex("a").Lock({}, [&](const Guard&) { ++answers; });
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(answers, 1);
+  world_.RunFor(absl::Seconds(30));
+  EXPECT_FALSE(session.Valid());
+  EXPECT_EQ(answers, 1);
+}
+
 }  // namespace
 }  // namespace tenure::client_internal

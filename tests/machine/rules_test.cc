@@ -113,5 +113,24 @@ TEST(RulesTest, TheSameLogsEndAsEver) {
   for (const auto& [seed, outcome] : expected) EXPECT_EQ(OutcomeOf(seed), outcome) << seed;
 }
 
+// Random logs have no recovery, no raise of the version and no quota.
+TEST(RulesTest, RareEntriesEndAsEver) {
+  Machine machine;
+  ASSERT_TRUE(machine.Start({.machine_version = 1}, 0).ok());
+  const Genesis next{.grants_from_ns = kMillisecond};
+  ASSERT_TRUE(machine.BeginAnew(next, 1, /*place=*/2).ok());
+  EXPECT_EQ(machine.StateHash(), 0x1950ddcc94c711d1u);
+
+  machine.RaiseVersion(2);
+  Command command{
+      .machine_version = 2, .key = {1, 2}, .operation = OpenSession{1, "label", "client"}};
+  command.session = std::get<SessionOpened>(machine.Apply(2, {command}).replies[0].result).session;
+  command.sequence = 1;
+  command.operation = SetQuota{{false, "client", 3, 4, 5, 6}};
+  ASSERT_EQ(machine.Apply(3, {command}).replies[0].code, ReplyCode::kOk);
+  ASSERT_TRUE(machine.BeginAnew(next, 4, /*place=*/3).ok());
+  EXPECT_EQ(machine.StateHash(), 0xf2336278f7b49a8u);
+}
+
 }  // namespace
 }  // namespace tenure::machine

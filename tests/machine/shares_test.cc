@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "machine/free_seats.h"
 #include "shares_fixture.h"
 
 namespace tenure::machine {
@@ -450,6 +451,20 @@ TEST_F(SharesTest, AnotherTotalIsRefused) {
 // ---- Delays
 
 // ---- Breaks
+
+// A damaged snapshot may name any seats.
+TEST(FreeSeatsTest, ARangeIsTakenOnlyIfAllOfItIsFree) {
+  const std::string seats = "xx..x.";  // x: taken
+  for (std::uint64_t first = 0; first <= seats.size(); ++first) {
+    for (std::uint64_t count = 0; count <= 3; ++count) {
+      FreeSeats free(seats.size());
+      ASSERT_TRUE(free.Take({0, 2}) && free.Take({4, 1}));
+      EXPECT_EQ(free.Take({first, count}),
+                count > 0 && seats.substr(first, count) == std::string(count, '.'))
+          << first << "+" << count;
+    }
+  }
+}
 
 }  // namespace
 }  // namespace tenure::machine

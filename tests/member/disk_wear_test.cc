@@ -3,7 +3,9 @@
 
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "tests/member/cluster.h"
@@ -85,6 +87,64 @@ TEST(DiskWear, T6AnOlderProgramFindsADeadHolderAsWell) {
   const Index before = cluster.Status(cluster.Leader()).commit;
   world.RunFor(absl::Seconds(5));
   EXPECT_GE(cluster.Status(cluster.Leader()).commit, before + 45);
+}
+
+// Notes how many pieces of snapshots were being written when each new one came.
+class PieceCounter final : public PassingStorage {
+ public:
+  PieceCounter(std::vector<int>& seen, std::unique_ptr<Storage> below)
+      : PassingStorage(std::move(below)), seen_(seen) {}
+  void Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    if (!batch.chunk.has_value()) return PassingStorage::Write(std::move(batch), std::move(done));
+    seen_.push_back(writing_++);
+    PassingStorage::Write(std::move(batch),
+                          [this, done = std::move(done)](absl::Status status) mutable {
+                            --writing_;
+                            std::move(done)(std::move(status));
+                          });
+  }
+
+ private:
+  std::vector<int>& seen_;
+  int writing_ = 0;
+};
+
+// So an entry never waits behind a whole snapshot.
+TEST(SnapshotWrites, OnePieceIsUnderWayAtATime) {
+  testing::World world(1);
+  std::vector<int> seen;
+  Cluster cluster(world, {.size = 1, .durable = true, .disk_latency_max = absl::Milliseconds(20)});
+  cluster.options().change = [](MemberOptions& options) { options.snapshot_log_bytes = 1 << 20; };
+  cluster.options().storage = [&seen](int, std::unique_ptr<Storage> below) {
+    return std::make_unique<PieceCounter>(seen, std::move(below));
+  };
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitConverged());
+  const auto port = Caller::Port(cluster, 0);
+  Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
+  for (int i = 0; i < 300; ++i) {
+    Command acquire = session.Acquire(std::to_string(i), absl::ZeroDuration());
+    std::get<AcquireLock>(acquire.operation).value = std::string(4000, 'v');
+    port->Write(acquire);
+  }
+  world.RunFor(absl::Seconds(2));
+  EXPECT_GE(seen.size(), 4u);
+  EXPECT_EQ(seen, std::vector<int>(seen.size(), 0));
+}
+
+TEST(StalledDisk, TheLogDoesNotGrowWhileClusterTimeStands) {
+  testing::World world(2);
+  Cluster cluster(world, {.size = 1, .durable = true});
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitConverged());
+  OpenSessionOn(*Caller::Port(cluster, 0), absl::Seconds(30), 1);
+  cluster.machine(0).disk().SetLatency(absl::Minutes(1), absl::Minutes(1));
+  world.RunFor(absl::Seconds(10));
+  const ClusterStatus before = cluster.Status(0);
+  world.RunFor(absl::Seconds(10));
+  ASSERT_EQ(cluster.Leader(), 0);
+  EXPECT_EQ(cluster.Status(0).cluster_time_ns, before.cluster_time_ns);
+  EXPECT_EQ(cluster.Status(0).log_bytes, before.log_bytes);
 }
 
 }  // namespace

@@ -332,5 +332,27 @@ TEST_F(ForwardTest, AGrantArrivesAlthoughTheSameLeaderWasElectedAgain) {
       << "whoever listened is not told to listen anew";
 }
 
+TEST_F(ForwardTest, LongAnswersComeBackInFewParts) {
+  const auto parts = std::make_shared<int>(0);
+  Start([parts](const Envelope& envelope) {
+    const auto* forward = std::get_if<Forward>(&envelope.body);
+    *parts += forward != nullptr && std::holds_alternative<ForwardedReplies>(*forward);
+    return false;
+  });
+  Occupy("short");
+  Command acquire = rival->Acquire("long", absl::ZeroDuration());
+  std::get<AcquireLock>(acquire.operation).value = std::string(4000, 'v');
+  there->AwaitReply(there->Write(acquire));
+  const auto port = Caller::Port(*cluster, follower);
+  std::vector<ClientRequest> reads(
+      300, {.kind = RequestKind::kRead,
+            .command = machine::EncodeCommand({.operation = GetLock{"long"}})});
+  for (ClientRequest& read : reads) read.id = port->NextId();
+  port->SendMany(reads);
+  ASSERT_TRUE(
+      world.RunUntil([&] { return port->replies.size() == reads.size(); }, absl::Seconds(5)));
+  EXPECT_EQ(*parts, 3) << "1.2 MB, in parts of 512 KiB";
+}
+
 }  // namespace
 }  // namespace tenure::member

@@ -176,5 +176,19 @@ TEST(Node, LeadershipGoesToTheGreatestPriority) {
   EXPECT_TRUE(world.RunUntil([&] { return cluster.Leader() == 1; }, absl::Seconds(10)));
 }
 
+TEST(Node, AFollowerHasNothingToHandOver) {
+  World world(37);
+  Cluster cluster(world);
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitConverged());
+  const int follower = Other(cluster, cluster.Leader());
+  absl::Status handed = absl::UnknownError("not yet");
+  cluster.machine(follower).loop().Post([&] {
+    cluster.node(follower).HandOver([&](absl::Status status) { handed = std::move(status); });
+  });
+  world.RunFor(absl::Milliseconds(1));
+  EXPECT_EQ(handed, absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace tenure::member

@@ -220,5 +220,19 @@ TEST(Lead, T13AWithdrawnHandOverStaysSoWhenItsTargetRestarts) {
   }
 }
 
+TEST(Node, ALeadersStatusWaitsForNoHeartbeat) {
+  testing::World world(3);
+  Cluster cluster(world, {.size = 1});
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitConverged());
+  int answers = 0;
+  for (int asked = 1; asked <= 3; ++asked) {
+    cluster.machine(0).loop().Post(
+        [&] { cluster.node(0).AskStatus([&](const ClusterStatus&) { ++answers; }); });
+    world.RunFor(absl::Milliseconds(1));
+    EXPECT_EQ(answers, asked);
+  }
+}
+
 }  // namespace
 }  // namespace tenure::member

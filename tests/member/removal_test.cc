@@ -33,7 +33,9 @@ TEST(Node, C27ARemovedMemberIsToldAndStops) {
       EXPECT_TRUE(cluster.stopped(removed).ok());
       cluster.Isolate(removed, false);
     }
-    ASSERT_TRUE(world.RunUntil([&] { return !cluster.stopped(removed).ok(); }, absl::Seconds(10)));
+    // One that can be reached is told at once, and does not have to ask.
+    ASSERT_TRUE(world.RunUntil([&] { return !cluster.stopped(removed).ok(); },
+                               away ? absl::Seconds(10) : absl::Milliseconds(50)));
     EXPECT_TRUE(absl::StrContains(cluster.stopped(removed).message(), "removed from the cluster"))
         << cluster.stopped(removed);
     EXPECT_EQ(cluster.Leader(), leader);  // nobody was disturbed

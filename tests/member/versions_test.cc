@@ -142,6 +142,7 @@ TEST_F(VersionsTest, StatusSaysWhoHoldsItBack) {
   EXPECT_EQ(status.machine_version, kOlder);
   EXPECT_EQ(status.newest_machine_version, kNewer);
   EXPECT_THAT(status.message, HasSubstr("stays active until the programs of n2 have version"));
+  EXPECT_EQ(cluster_->Status(2 - cluster_->Leader()).message, "") << "a follower does not know";
 }
 
 TEST_F(VersionsTest, ANewClusterBeginsWithWhatAllHave) {

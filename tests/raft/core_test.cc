@@ -513,5 +513,41 @@ TEST(PitfallC22, AFailedWriteEndsEverything) {
   EXPECT_EQ(out.deadline, Instant::InfiniteFuture());
 }
 
+TEST(CoreTest, AMemberThatFollowsAnotherClusterForgetsItsLeader) {
+  Core core = Make(kA);
+  core.Step(At(0), Received{kB, Append(2, 1, 1, {})});
+  ASSERT_EQ(core.leader(), kB);
+  core.Step(At(1), Follow{{1, 2}, {}});
+  EXPECT_TRUE(core.leader().empty());
+}
+
+TEST(CoreTest, AHandOverPassesOverALearnerThatLagsLeast) {
+  Configuration members = *Voters({kA, kB});
+  members.learners.push_back({kC, "c:1"});
+  Core core({.self = kA}, Fresh(std::make_shared<const Configuration>(members)), At(0));
+  core.Step(At(1000), WriteDurable{Elect(core, kB, At(1000)).write->id});
+  core.Step(At(1000), Propose{.payload = Bytes("x")});
+  core.Step(At(1001), Received{kC, Accept(2, 3, 1)});
+  EXPECT_FALSE(core.Step(At(1001), Transfer{}).refused.ok()) << "no voter has answered";
+  core.Step(At(1002), Received{kB, Accept(2, 2, 1)});
+  EXPECT_EQ(core.Step(At(1002), Transfer{}).refused, absl::OkStatus());
+}
+
+TEST(CoreTest, ALeaderWithTheSlowestDiskTrimsWhenThatHasWritten) {
+  Options options{.self = kA};
+  options.trim_without_snapshot = true;
+  Core core(options, Fresh(Voters({kA, kB, kC})), At(0));
+  Elect(core, kB, At(1000));
+  const WriteId write =
+      core.Step(At(1000), Propose{.payload = Bytes(std::string(100'000, 'x'))}).write->id;
+  AppendResponse applied = Accept(2, 3, 1);
+  applied.applied = 3;
+  for (const MemberId& follower : {kB, kC}) core.Step(At(1001), Received{follower, applied});
+  EXPECT_FALSE(core.Step(At(1001), Applied{3}).write.has_value());
+  const Output written = core.Step(At(1002), WriteDurable{write});
+  ASSERT_TRUE(written.write.has_value());
+  EXPECT_EQ(written.write->trim_through, 3u);
+}
+
 }  // namespace
 }  // namespace tenure::raft

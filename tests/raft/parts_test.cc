@@ -260,5 +260,13 @@ TEST(PitfallC16, AConfigurationIsWhereItBelongs) {
   EXPECT_FALSE(WellFormed(request));
 }
 
+// Two of four are lost, after both had said no.
+TEST(VotesOfTheRest, DecideAlone) {
+  using enum Ballot;
+  EXPECT_EQ(CountVotes({kYes, kNone, kNo, kNo}, {kYes, kNone}), VoteResult::kPending);
+  EXPECT_EQ(CountVotes({kYes, kYes, kNo, kNo}, {kYes, kYes}), VoteResult::kWon);
+  EXPECT_EQ(CountVotes({kYes, kNo, kNo, kNo}, {kYes, kNo}), VoteResult::kLost);
+}
+
 }  // namespace
 }  // namespace tenure::raft

@@ -1,0 +1,49 @@
+// What callers read when they do not get what they asked for.
+#include "client/describe.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace tenure::client_internal {
+namespace {
+
+using ::testing::HasSubstr;
+
+LockHolder HostThree() { return {7, 9, "host-3", "", 1'500'000'000}; }
+
+TEST(DescribeTest, AnAttemptNamesWhatKeepsItOut) {
+  EXPECT_EQ(WhoAttempts({.holder = HostThree(), .ahead = 1}),
+            "it is attempted by host-3 (session 7, token 9) for 1.5 s; 1 is waiting");
+  EXPECT_EQ(WhoAttempts({}), "nobody attempts it now; nobody else is waiting");
+  EXPECT_THAT(WhoAttempts({.held_back_ns = 1}), HasSubstr("new cluster"));
+  EXPECT_THAT(WhoAttempts({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
+}
+
+TEST(DescribeTest, ALockNamesWhatKeepsItOut) {
+  const auto tried = [](const LockHeld& held) {
+    return std::string(HeldStatus("a", /*led=*/false, held).message());
+  };
+  EXPECT_EQ(tried({.holder = HostThree(), .waiting = 2}),
+            "a is held by host-3 (session 7, token 9) for 1.5 s; 2 are waiting before you");
+  EXPECT_EQ(tried({.name = "b"}),
+            "a was not acquired: b is being handed over; nobody else is waiting");
+  EXPECT_THAT(tried({.held_back_ns = 1}), HasSubstr("this cluster is new"));
+  EXPECT_THAT(tried({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
+
+  const auto waited = [](const LockQueued& queued) {
+    return WaitOverStatus("a", /*led=*/true, absl::Seconds(1), queued).ToString();
+  };
+  EXPECT_THAT(waited({.holder = HostThree()}), HasSubstr("a was led by host-3"));
+  EXPECT_THAT(waited({}), HasSubstr("a was being handed over"));
+  EXPECT_THAT(waited({.held_back_ns = 1}), HasSubstr("this cluster is new"));
+}
+
+TEST(DescribeTest, ThreeLocksOfASetAreNamed) {
+  EXPECT_EQ(NameOf(AcquireAll{{{"a"}, {"b"}, {"c"}}}), "a + b + c");
+  EXPECT_EQ(NameOf(AcquireAll{{{"a"}, {"b"}, {"c"}, {"d"}, {"e"}}}), "a + b + c + 2 more");
+}
+
+}  // namespace
+}  // namespace tenure::client_internal

@@ -1,0 +1,35 @@
+// The small tables of a member, each by itself.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "member/address_book.h"
+#include "member/requesters.h"
+
+namespace tenure::member {
+namespace {
+
+TEST(AddressBookTest, KeepsFourAddressesWithHintsLast) {
+  AddressBook book({{"n1", "a"}});
+  EXPECT_FALSE(book.Told("n1", "a"));
+  EXPECT_FALSE(book.Hinted("n1", "a"));
+  for (const char* hint : {"b", "c", "d", "e"}) EXPECT_TRUE(book.Hinted("n1", hint));
+  EXPECT_THAT(book.Of("n1").earlier, ::testing::ElementsAre("b", "c", "e"));
+  for (const char* told : {"b", "f"}) EXPECT_TRUE(book.Told("n1", told));
+  EXPECT_EQ(book.Of("n1").address, "f");
+  EXPECT_THAT(book.Of("n1").earlier, ::testing::ElementsAre("b", "a", "c"));
+  EXPECT_FALSE(book.Knows("n2", "a"));
+}
+
+TEST(RequestersTest, AFreedSlotIsUsedAgainButNotByAnOldReference) {
+  Requesters requesters(1);
+  const RequesterRef first = requesters.Connection(1);
+  requesters.RemoveConnection(1);
+  const RequesterRef second = requesters.Connection(2);
+  EXPECT_EQ(second.slot, first.slot);
+  EXPECT_EQ(requesters.Find(first), nullptr);
+  EXPECT_NE(requesters.Find(second), nullptr);
+  EXPECT_NE(requesters.Connection(3).slot, second.slot);
+}
+
+}  // namespace
+}  // namespace tenure::member
