@@ -1,15 +1,22 @@
 # Prints for each source file the number of the last set of headers that it reads anyway, and the file. The first input
-# has the sets, and the others are all our files. A file with a header of its own must read the set with that header,
+# has the sets, and the others are all our files. A file that begins with its own header must read the set with that one,
 # so that the header's includes are complete too.
 FNR == NR { if (!/^#/) sets[count++] = $0; next }
-FNR == 1 { ours[FILENAME] = "" }
-$1 == "#include" { gsub(/[<">]/, "", $2); ours[FILENAME] = ours[FILENAME] " " $2 }
+FNR == 1 { ours[FILENAME] = ""; conditions = FILENAME ~ /\.h$/ ? -1 : 0 }  # a header's guard is no condition
+/^#if/ { ++conditions }
+/^#endif/ { --conditions }
+$1 == "#include" && conditions <= 0 { gsub(/[<">]/, "", $2); ours[FILENAME] = ours[FILENAME] " " $2 }
 
 # The path of a header that `file` includes, or its name if it is not ours.
 function path(name, file,    i) {
   sub(/[^\/]*$/, "", file)
   if ((file name) in ours) return file name
   for (i = 1; i <= roots; ++i) if ((root[i] name) in ours) return root[i] name
+  return name
+}
+
+function stem(name) {
+  gsub(/^.*\/|\.[a-z]*$/, "", name)
   return name
 }
 
@@ -24,10 +31,10 @@ function follow(file,    i, size, names) {
 END {
   roots = split("include/ src/ tests/ bench/ examples/", root, " ")
   for (file in ours) {
-    header = file
-    if (!sub(/\.cc$/, ".h", header)) continue
+    if (file !~ /\.cc$/) continue
+    split(ours[file], names, " ")
     split("", read)
-    follow(header in ours ? header : file)
+    follow(stem(names[1]) == stem(file) ? path(names[1], file) : file)
     for (i = count - 1; i >= 0; --i) {
       size = split(sets[i], names, " ")
       for (j = 1; j <= size && names[j] in read; ++j) continue
