@@ -31,7 +31,7 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
 
   const HandleCore& handle() const { return *handle_; }
   Revision revision() const;
-  // `cancel` ends this one.
+  // `cancel` ends only this call. The observer stays usable.
   void Next(absl::Duration wait, const std::stop_token& cancel, Done done);
   // Ends a Next that is under way.
   void Stop() { stop_.request_stop(); }

@@ -11,10 +11,9 @@
 #       A GoogleTest binary, every case of it known to ctest. With SHARDS ctest knows n processes, which share the
 #       cases: to start one for each would take longer than many of them do. LABEL is `unit` (the default) or `process`.
 #       OPTIMISED: it measures, so a sanitizer build is without it. USES_TREE: it reads files or starts programs, by
-#       TENURE_SOURCE_DIR and TENURE_BIN_DIR; ccache shares the other tests' objects between clones. `tests/run.sh`
-#       leaves to --all: with APART the whole binary, also its build (label `unit_apart`); with SLOW these cases
-#       (GoogleTest patterns, label `unit_slow`), and with PLAIN those where a sanitizer has nothing new to see, if
-#       one is in the build.
+#       TENURE_SOURCE_DIR and TENURE_BIN_DIR; ccache shares the other tests' objects between clones. Only
+#       `tests/run.sh --all` builds and runs a binary with APART (label `unit_apart`), and runs the SLOW cases
+#       (GoogleTest patterns, label `unit_slow`). PLAIN cases count as SLOW in a build with a sanitizer.
 #   tenure_parts()
 #       Called once, after all floors: makes the libraries that are installed, and their install rules.
 #
@@ -51,7 +50,7 @@ target_compile_options(tenure_build_flags INTERFACE
 if(TENURE_SANITIZE STREQUAL "address")
   target_compile_options(tenure_build_flags INTERFACE
     -fsanitize=address,undefined -fno-sanitize-recover=all
-    # These check each use of a pointer, which takes long to compile. The library has them, its tests do not.
+    # These check each use of a pointer, which takes long to compile. Tests, with the headers in them, go without.
     $<$<BOOL:$<TARGET_PROPERTY:TENURE_TEST_CODE>>:-fno-sanitize=null,alignment,pointer-overflow,vptr,object-size>
     # Instrumented code confuses GCC's flow analysis.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)

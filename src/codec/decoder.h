@@ -161,7 +161,7 @@ class Decoder {
     bool malformed = false;
   };
 
-  // Merges `bytes` into `record`. Returns how many alternatives they had.
+  // Merges `bytes` into `record`. Returns how many fields of its variant (a oneof) they had.
   template <typename R>
   [[gnu::noinline]] static int Read(absl::string_view bytes, R& record, Shared& shared) {
     Decoder decoder(bytes, shared);

@@ -103,7 +103,7 @@ class Bootstrap {
       ClusterId cluster;
       MemberId from;
       std::shared_ptr<const raft::Configuration> configuration;
-      bool counts_on_this = false;  // or would only add it
+      bool counts_on_this = false;  // it has this member already, and does not only plan to add it
     };
     // A cluster that went on from this member's, or one that summons a member which was told
     // nothing yet.
