@@ -8,7 +8,6 @@ preset=${1:?a preset is missing}
 shift
 [ $# -gt 0 ] || { echo "tests/build.sh: a target is missing" >&2; exit 64; }
 
-. tests/compiler_env.sh
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 trap 'exit 130' INT

@@ -50,8 +50,6 @@ target_compile_options(tenure_build_flags INTERFACE
 if(TENURE_SANITIZE STREQUAL "address")
   target_compile_options(tenure_build_flags INTERFACE
     -fsanitize=address,undefined -fno-sanitize-recover=all
-    # These check each use of a pointer, which takes long to compile. Tests, with the headers in them, go without.
-    $<$<BOOL:$<TARGET_PROPERTY:TENURE_TEST_CODE>>:-fno-sanitize=null,alignment,pointer-overflow,vptr,object-size>
     # Instrumented code confuses GCC's flow analysis.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   target_link_options(tenure_build_flags INTERFACE -fsanitize=address,undefined)
@@ -317,7 +315,6 @@ function(_tenure_executable target)
     ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR})
   target_link_libraries(${target} PRIVATE tenure_build_flags ${EXE_DEPS})
   if(EXE_TEST)
-    set_target_properties(${target} PROPERTIES TENURE_TEST_CODE ON)
     tenure_test_code(${target})
   endif()
   if(TENURE_BUILD_GRPC)

@@ -66,7 +66,7 @@ targets_of() {
   tests_of "$1" | cut -d' ' -f1
   [ -z "$(seeds_of "$1")" ] || echo tenure_sim
 }
-make() { (. tests/compiler_env.sh && cmake --build "$build" --target "$@") >"$log" 2>&1; }
+make() { cmake --build "$build" --target "$@" >"$log" 2>&1; }
 TIMEFORMAT='%U %S'
 # Runs a command in silence; leaves its status in $status and its CPU seconds in $cpu.
 measure() {

@@ -1,5 +1,4 @@
-# What the tests of the package share; to be sourced with `here`, `build` and `scratch` set.
-. "$here/../compiler_env.sh"
+# What the tests of the package share; to be sourced with `build` and `scratch` set.
 fail() { echo "FAILED: $*"; exit 1; }
 quietly() {
   "$@" >"$scratch/log" 2>&1 || { cat "$scratch/log"; fail "$*"; }

@@ -3,7 +3,6 @@
 # with both compilers and both standards.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
-. tests/compiler_env.sh
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 {

@@ -8,7 +8,6 @@ here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../../.." && pwd)
 what=${1:?attribute or command}
 declare -A most=([attribute]=3 [command]=4)
-. "$root/tests/compiler_env.sh"
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 mkdir "$copy/src"
