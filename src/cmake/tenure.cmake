@@ -42,11 +42,13 @@ target_compile_options(tenure_build_flags INTERFACE
   # Designated initialisers that leave the rest at their defaults are how options are passed.
   -Wno-missing-field-initializers
   $<$<BOOL:${TENURE_WARNINGS_AS_ERRORS}>:-Werror>
-  # Newer versions of gRPC and Abseil deprecate what older ones need.
-  -Wno-error=deprecated-declarations
   # GCC 12 sees overlapping copies in std::string operator+ that are not there (its PR 105651).
   $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>
   $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
+# Newer versions of gRPC and Abseil deprecate what those of Debian 12 need.
+if(absl_VERSION VERSION_GREATER 20220623 OR gRPC_VERSION VERSION_GREATER_EQUAL 1.52)
+  target_compile_options(tenure_build_flags INTERFACE -Wno-error=deprecated-declarations)
+endif()
 if(TENURE_SANITIZE STREQUAL "address")
   target_compile_options(tenure_build_flags INTERFACE
     -fsanitize=address,undefined -fno-sanitize-recover=all
