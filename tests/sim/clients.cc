@@ -1,5 +1,6 @@
 #include "tests/sim/clients.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -26,6 +27,17 @@ const std::string& Clients::name(int i) const { return slots_[i].name; }
 void Clients::Start(int i) {
   slots_[i].machine->Restart();
   slots_[i].process = std::make_unique<Process>(*this, i);
+}
+
+void Clients::SetDistance(int i, absl::Duration round_trip, int set_up_trips) {
+  testing::LinkOptions link = scene_.plan.link;
+  link.latency_min = std::max(link.latency_min, 0.45 * round_trip);
+  link.latency_max = std::max(link.latency_max, 0.5 * round_trip);
+  for (int member = 0; member < members_.size(); ++member) {
+    scene_.world.network().SetLinkOptions(name(i), members_.address(member), link);
+    scene_.world.network().SetLinkOptions(members_.address(member), name(i), link);
+  }
+  slots_[i].set_up = (set_up_trips - 1) * round_trip;
 }
 
 void Clients::Look(int i) {

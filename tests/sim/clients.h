@@ -33,6 +33,9 @@ class Clients {
   const std::string& name(int i) const;
   void Start(int i);
   void Kill(int i);
+  // From now on the client is that far from all members. Its next process needs `set_up_trips`
+  // round trips for each connection.
+  void SetDistance(int i, absl::Duration round_trip, int set_up_trips);
   // Has it look at its sessions' deadlines. To be done before its clocks are changed: a deadline
   // seen before the last renewal says too little of what a jump does to the present one.
   void Look(int i);
@@ -72,6 +75,7 @@ class Clients {
     std::string name;
     testing::VirtualNode* machine = nullptr;
     std::unique_ptr<Process> process;
+    absl::Duration set_up;  // of a connection, before its last round trip
   };
   Scene& scene_;
   Members& members_;

@@ -110,6 +110,12 @@ class Invariant {
   }
   // A client is told that its session is over, `left` before its own deadline.
   virtual void OnLost(SessionId, absl::Duration /*left*/) {}
+  // A client's session has expired, for whatever reason.
+  virtual void OnExpired(SessionId, absl::Duration /*ttl*/) {}
+  // From now on nothing happens that a session with such a TTL cannot outlast. Infinite: it may.
+  virtual void OnPromise(absl::Duration /*ttl_with_room*/) {}
+  // Somebody else's cluster applied a command.
+  virtual void OnAppliedByStranger(const Command&) {}
   // A read was answered: of a machine at `revision`, asked for when `committed` was the greatest
   // revision of what was committed.
   virtual void OnRead(Revision /*committed*/, Revision /*revision*/) {}

@@ -17,9 +17,6 @@ namespace tenure::sim {
 
 namespace {
 
-// 2026-09: what the wall clocks say when a run begins.
-constexpr std::int64_t kWallClock = 1'790'000'000;
-
 // What an operator's word lets a member do with what it kept.
 bool BeginsAnother(const raft::Output& output) {
   return output.write.has_value() && output.write->entered.has_value() &&
@@ -403,9 +400,7 @@ absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
   options.log = [this](absl::string_view text) { OnLog(text); };
   options.on_stopped = [this](absl::Status why) { OnStopped(std::move(why)); };
   member::NodeEnvironment environment;
-  environment.wall_clock = [this] {
-    return absl::FromUnixSeconds(kWallClock) + scene_.world.now();
-  };
+  environment.wall_clock = [this] { return scene_.WallClock(); };
   environment.observer = this;
   environment.machine_version = program_;
   return member::Node::Start(std::move(options), transport_.get(), storage_.get(),

@@ -52,6 +52,31 @@ void DrawDiskFaults(raft::Prng& random, double density, Plan& plan) {
       plan.On(Fault::kDiskOlder) || (plan.On(Fault::kDiskRot) && plan.Having(Disk::kBytes) > 0);
 }
 
+void DrawSlowness(raft::Prng& random, Plan& plan) {
+  const auto between = [&random](double min_s, double max_s) {
+    return absl::Nanoseconds(DrawNs(random, absl::Seconds(min_s), absl::Seconds(max_s)));
+  };
+  Slowness& slow = plan.slowness;
+  const bool disks = plan.Having(Disk::kNone) < plan.members && DrawChance(random, 0.8);
+  if (disks) slow.sync = between(0.5, 2.5);
+  if (!disks || DrawChance(random, 0.4)) {
+    slow.round_trip = between(0.2, 1.5);
+    slow.set_up_trips = 1 + static_cast<int>(random.Below(4));
+  }
+  slow.restarts_leader = disks && plan.Having(Disk::kNone) == 0 && DrawChance(random, 0.4);
+  // Many sessions get a TTL with room. The slow time takes the place of some of the faults.
+  const absl::Duration ttl = std::min(1.5 * plan.TtlWithRoom(), absl::Seconds(30));
+  plan.ttl_max = std::max(plan.ttl_max, ttl);
+  plan.chaos = std::max(plan.chaos - 2 * plan.ttl_max, absl::Seconds(15));
+}
+
+std::string Described(const Slowness& slow) {
+  if (!slow.any()) return "";
+  return absl::StrCat("; then syncs of ", absl::FormatDuration(slow.sync), ", round trips of ",
+                      absl::FormatDuration(slow.round_trip), " and ", slow.set_up_trips,
+                      " of them to connect", slow.restarts_leader ? ", the leader restarts" : "");
+}
+
 }  // namespace
 
 const char* NameOf(Fault fault) {
@@ -190,7 +215,17 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.rolling = (plan.members > 1 || on_disk > 0) && chance(0.2);
   // Clusters of the first machine version may give equal tokens then.
   plan.tears = plan.members > 1 && plan.program >= kNewestMachineVersion && chance(0.15);
+  plan.stranger = plan.members >= 3 && chance(0.2);
+  if (chance(0.2)) DrawSlowness(random, plan);
   return plan;
+}
+
+absl::Duration Plan::TtlWithRoom() const {
+  // A leader with a slow disk hands over to a member without a disk.
+  const bool uneven = slowness.sync > absl::ZeroDuration() && Having(Disk::kNone) > 0;
+  return slowness.restarts_leader || uneven || priorities
+             ? slowness.TtlWithRoomForElection(election_max, members)
+             : slowness.TtlWithRoom();
 }
 
 std::string Plan::Describe() const {
@@ -219,7 +254,8 @@ std::string Plan::Describe() const {
       " of: ", faults.empty() ? "no faults" : absl::StrJoin(faults, ", "),
       rolling ? "; then a rolling restart" : "",
       tears ? "; then recoveries on both sides of a partition" : "",
-      restless ? "; then restless leaders" : "");
+      stranger ? "; then a stranger at a member's address" : "",
+      restless ? "; then restless leaders" : "", Described(slowness));
 }
 
 }  // namespace tenure::sim

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "tenure/command.h"
 #include "tenure/testing/network.h"
+#include "tests/sim/slowness.h"
 
 namespace tenure::sim {
 
@@ -104,8 +105,10 @@ struct Plan {
   bool enabled[kFaults] = {};
   // After the faults: leaders that never stay, and a holder that died.
   bool restless = false;
-  bool rolling = false;  // a platform restarts members one after another, and asks nobody
-  bool tears = false;    // operators recover both sides of a partition
+  bool rolling = false;   // a platform restarts members one after another, and asks nobody
+  bool tears = false;     // operators recover both sides of a partition
+  bool stranger = false;  // a member moves, and another cluster gets its address
+  Slowness slowness;      // for a while, without any other fault
 
   bool On(Fault fault) const { return enabled[static_cast<int>(fault)]; }
   bool HasDisk(int member) const { return disks[member] != Disk::kNone; }
@@ -115,6 +118,8 @@ struct Plan {
   absl::Duration DiskLatencyMax(int member) const {
     return HasDisk(member) ? disk_latency_max : absl::ZeroDuration();
   }
+  // The shortest TTL that must outlast the slow time.
+  absl::Duration TtlWithRoom() const;
   std::string Describe() const;
 };
 

@@ -35,7 +35,9 @@ void Process::OnSession(Slot& slot, Session session) {
   LookAt(slot);
   slot.session.Watch(Safe([this, id](SessionState state) {
     if (state == SessionState::kJeopardy) scene_.marks.Visit("session in jeopardy");
-    if (state == SessionState::kExpired) OnOver(id, /*told=*/true);
+    if (state != SessionState::kExpired) return;
+    OnExpired(id);
+    OnOver(id, /*told=*/true);
   }));
 }
 
@@ -48,6 +50,12 @@ void Process::Look() {
   for (Slot& slot : sessions_) {
     if (slot.session.id() != 0 && slot.session.Valid()) LookAt(slot);
   }
+}
+
+void Process::OnExpired(SessionId session) {
+  const auto it = scene_.sessions.find(session);
+  if (it == scene_.sessions.end()) return;
+  scene_.TellAll([&](Invariant& each) { each.OnExpired(session, it->second.ttl()); });
 }
 
 // It holds nothing under it from now on, whatever the cluster thinks.
@@ -351,7 +359,9 @@ void Process::TakeAndKeep(const std::string& lock, absl::Duration ttl,
           const SessionId id = extra_.id();
           scene_.sessions[id] = extra_;
           extra_.Watch(Safe([this, id](SessionState state) {
-            if (state == SessionState::kExpired) OnOver(id, /*told=*/false);
+            if (state != SessionState::kExpired) return;
+            OnExpired(id);
+            OnOver(id, /*told=*/false);
           }));
           Ask(extra_, lock, {}, /*keep=*/true, std::move(done));
         }));

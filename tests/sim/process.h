@@ -14,6 +14,7 @@
 #include "tenure/idempotency.h"
 #include "testing/virtual_link.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/distant_link.h"
 #include "tests/sim/others.h"
 
 namespace tenure::sim {
@@ -65,8 +66,11 @@ class Process {
     options.endpoints = all.members_.endpoints();
     options.linger = absl::ZeroDuration();
     options.seed = 1 + scene_.world.RandomBelow(1u << 30);
-    auto backend = backends::NewReplicatedBackend(
-        loop_, testing::VirtualLinks(scene_.world, machine_), options);
+    auto backend =
+        backends::NewReplicatedBackend(loop_,
+                                       DistantLinks(*loop_, all.slots_[number].set_up,
+                                                    testing::VirtualLinks(scene_.world, machine_)),
+                                       options);
     coordinator_ =
         Coordinator(std::move(backend), {.seed = 1 + scene_.world.RandomBelow(1ull << 62)});
     sessions_.resize(static_cast<std::size_t>(scene_.plan.sessions));
@@ -179,6 +183,7 @@ class Process {
   void Open(Slot& slot);
   void OnSession(Slot& slot, Session session);
   void LookAt(Slot& slot);
+  void OnExpired(SessionId session);
   void OnOver(SessionId session, bool told);
   void LockOne(Slot& slot);
   void Ask(const Session& session, const std::string& lock, LockOptions options, bool keep,

@@ -15,6 +15,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/recoveries.h"
 #include "tests/sim/rough_start.h"
+#include "tests/sim/stranger.h"
 
 namespace tenure::sim {
 namespace {
@@ -38,7 +39,7 @@ class Run {
   Outcome Go() {
     scene_.line.Say(scene_.plan.Describe());
     if (Begin() && Chaos() && Heal() && Upgrade() && Roll() && Tear() && Serve() &&
-        (!scene_.plan.restless || Restless()) && Quiesce())
+        MeetStranger() && (!scene_.plan.restless || Restless()) && Crawl() && Quiesce())
       CheckHistory();
     return Take();
   }
@@ -62,6 +63,10 @@ class Run {
     }
     return scene_.ok();
   }
+  bool Pass(absl::Duration time) {
+    const absl::Duration end = scene_.world.now() + time;
+    return Await([&] { return scene_.world.now() >= end; }, absl::InfiniteDuration(), "");
+  }
   std::string Describe() const;
   bool Fail(absl::string_view invariant, absl::string_view what) {
     scene_.Violated(invariant, what);
@@ -77,8 +82,11 @@ class Run {
   bool Roll();
   bool Tear();
   bool Serve();
+  bool MeetStranger();
   bool Restless();
   int PauseLeadersUntilEnded(SessionId session, absl::Duration ttl, absl::FunctionRef<void()> ask);
+  bool Crawl();
+  bool AwaitNewcomer();
   bool Quiesce();
   void CheckHistory();
   Outcome Take();
@@ -263,10 +271,7 @@ bool Run::Tear() {
   if (!scene_.plan.tears || scene_.facts.Newest()->machine_version < kNewestMachineVersion)
     return true;
   recoveries_.Tear();
-  const absl::Duration end =
-      scene_.world.now() + scene_.world.RandomDuration(absl::Seconds(5), absl::Seconds(20));
-  if (!Await([&] { return scene_.world.now() >= end; }, absl::Minutes(1), "two sides"))
-    return false;
+  if (!Pass(scene_.world.RandomDuration(absl::Seconds(5), absl::Seconds(20)))) return false;
   recoveries_.Join();
   return AwaitAll();
 }
@@ -279,6 +284,23 @@ bool Run::Serve() {
   return Await([&] { return clients_.AllMadeProgress(); },
                3 * scene_.plan.ttl_max + absl::Seconds(20) + faults_.PutBack(),
                "every client has taken a lock");
+}
+
+// A member moves, mostly the leader, and somebody else's cluster gets its address. All clients have
+// been served before, so they know their own cluster.
+bool Run::MeetStranger() {
+  if (!scene_.plan.stranger) return true;
+  if (!AwaitAll()) return false;
+  const int i = (members_.Leader() + (scene_.world.Chance(0.8) ? 0 : 1)) % members_.size();
+  if (!members_.MayForget(i)) return true;
+  const std::string address = members_.address(i);
+  scene_.line.Say(absl::StrCat(members_.name(i), " moves, and a stranger gets ", address));
+  scene_.marks.Visit("stranger at a member's address");
+  members_.Kill(i);
+  members_.Move(i);
+  const Stranger stranger(scene_, scene_.world.Chance(0.5) ? members_.name(i) : "x", address);
+  members_.Start(i);
+  return Pass(absl::Seconds(3)) && AwaitAll() && Serve();
 }
 
 // Pauses each leader until the session of a dead holder has ended. Returns how many it paused.
@@ -365,6 +387,60 @@ bool Run::Restless() {
   clients_.Start(holder);
   clients_.Resume();
   return true;
+}
+
+// All disks are slow, or some clients are far away, and nothing else is wrong. Holders keep their
+// leases if the TTL has room, and a new process gets a lock.
+bool Run::Crawl() {
+  const Plan& plan = scene_.plan;
+  const Slowness& slow = plan.slowness;
+  if (!slow.any()) return true;
+  if (!AwaitAll()) return false;
+  scene_.line.Say("the slow time begins");
+  const auto set_syncs = [this](absl::Duration min, absl::Duration max) {
+    for (int i = 0; i < members_.size(); ++i) {
+      if (scene_.plan.HasDisk(i)) members_.machine(i).disk().SetLatency(min, max);
+    }
+  };
+  if (slow.sync > absl::ZeroDuration()) set_syncs(0.7 * slow.sync, slow.sync);
+  for (int i = 0; i < clients_.size(); ++i) {
+    if (i > 0 && (slow.round_trip == absl::ZeroDuration() || scene_.world.Chance(0.5))) continue;
+    clients_.Kill(i);
+    clients_.SetDistance(i, slow.round_trip, slow.set_up_trips);
+    clients_.Start(i);
+  }
+  scene_.TellAll([&](Invariant& each) { each.OnPromise(plan.TtlWithRoom()); });
+  if (!AwaitNewcomer()) return false;
+  if (const int leader = members_.Leader();
+      slow.restarts_leader && leader >= 0 && members_.MayForget(leader)) {
+    scene_.line.Say(absl::StrCat(members_.name(leader), " is restarted"));
+    scene_.marks.Visit("election with slow disks");
+    members_.Start(leader);
+  }
+  if (!Pass(plan.ttl_max)) return false;
+  scene_.line.Say("the slow time ends");
+  scene_.TellAll([](Invariant& each) { each.OnPromise(absl::InfiniteDuration()); });
+  set_syncs(absl::ZeroDuration(), plan.disk_latency_max);
+  for (int i = 0; i < clients_.size(); ++i) clients_.SetDistance(i, absl::ZeroDuration(), 1);
+  return AwaitAll();
+}
+
+// Client 0 has just started. Its limits may have to grow before it gets through.
+bool Run::AwaitNewcomer() {
+  struct Asking {
+    bool under_way = false;
+    bool granted = false;
+  };
+  const auto asking = std::make_shared<Asking>();
+  const auto granted = [&] {
+    if (asking->granted || std::exchange(asking->under_way, true)) return asking->granted;
+    clients_.TakeAndKeep(0, "newcomer", scene_.plan.ttl_max,
+                         [asking](Revision token) { *asking = {.granted = token != 0}; });
+    return false;
+  };
+  const absl::Duration limit =
+      scene_.plan.slowness.TtlWithRoomForElection(scene_.plan.election_max, members_.size());
+  return Await(granted, limit + absl::Seconds(10), "a new process gets a free lock");
 }
 
 // No client wants anything any more. So nothing is held or waited for, no late grant is left over,

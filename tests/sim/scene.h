@@ -57,6 +57,9 @@ struct Scene {
   void Violated(absl::string_view invariant, absl::string_view what);
   bool ok() const { return violations.empty(); }
 
+  // What the wall clocks say. A run begins in 2026-09.
+  absl::Time WallClock() const { return absl::FromUnixSeconds(1'790'000'000) + world.now(); }
+
   template <typename Tell>
   void TellAll(Tell tell) {
     for (const auto& invariant : invariants) tell(*invariant);

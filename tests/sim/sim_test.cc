@@ -1,7 +1,9 @@
 // The simulator itself: it is deterministic, its seeds differ, and a few of them are clean.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <set>
 #include <string>
 
@@ -49,6 +51,43 @@ TEST(SimTest, SeedsDiffer) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) hashes.insert(RunSeed(seed).trace_hash);
   EXPECT_EQ(hashes.size(), 5u);
 }
+
+// Runs the `nth` plan that `has` something, without the faults that would come before it.
+Outcome RunWithoutFaults(int nth, bool (*has)(const Plan&)) {
+  for (std::uint64_t seed = 1;; ++seed) {
+    Plan plan = DrawPlan(seed);
+    if (!has(plan) || nth-- > 0) continue;
+    plan.chaos = absl::ZeroDuration();
+    plan.restless = plan.rolling = plan.tears = false;
+    std::fill(std::begin(plan.enabled), std::end(plan.enabled), false);
+    Outcome outcome = RunPlan(plan);
+    EXPECT_TRUE(outcome.violations.empty()) << "seed " << seed << ": " << plan.Describe() << "\n"
+                                            << absl::StrJoin(outcome.last_lines, "\n");
+    return outcome;
+  }
+}
+
+class CalmSeedTest : public ::testing::TestWithParam<int> {};
+
+TEST_P(CalmSeedTest, SlowDisksCostNoLeaseWithRoom) {
+  RunWithoutFaults(GetParam(), [](const Plan& plan) {
+    return plan.slowness.sync > absl::Seconds(1) && plan.TtlWithRoom() < plan.ttl_max;
+  });
+}
+
+TEST_P(CalmSeedTest, DistantClientsGetLocksAndKeepThem) {
+  RunWithoutFaults(GetParam(), [](const Plan& plan) {
+    return plan.slowness.set_up_trips * plan.slowness.round_trip > absl::Seconds(1);
+  });
+}
+
+TEST_P(CalmSeedTest, AStrangerAtAnOldAddressServesNobody) {
+  const Outcome outcome = RunWithoutFaults(
+      GetParam(), [](const Plan& plan) { return plan.stranger && !plan.slowness.any(); });
+  EXPECT_TRUE(outcome.marks.visits().contains("stranger at a member's address"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Sim, CalmSeedTest, ::testing::Range(0, testing::kSanitized ? 1 : 4));
 
 class SeedTest : public ::testing::TestWithParam<std::uint64_t> {};
 

@@ -14,7 +14,7 @@ std::vector<std::unique_ptr<Invariant>> AllInvariants(Scene& scene) {
         NewCommittedStays, NewClusterTime,  NewLinearizableReads,   NewHolders,
         NewFencing,        NewTruthfulLoss, NewExactlyOnce,         NewOneOutcome,
         NewSnapshots,      NewMembership,   NewNaiveLocks,          NewOneCluster,
-        NewOneLead,        NewVersions}) {
+        NewOneLead,        NewVersions,     NewKeptLeases,          NewOwnCluster}) {
     all.push_back(make(scene));
   }
   return all;

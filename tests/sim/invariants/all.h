@@ -33,6 +33,8 @@ std::unique_ptr<Invariant> NewNaiveLocks(Scene& scene);
 std::unique_ptr<Invariant> NewOneCluster(Scene& scene);
 std::unique_ptr<Invariant> NewOneLead(Scene& scene);
 std::unique_ptr<Invariant> NewVersions(Scene& scene);
+std::unique_ptr<Invariant> NewKeptLeases(Scene& scene);
+std::unique_ptr<Invariant> NewOwnCluster(Scene& scene);
 
 }  // namespace tenure::sim
 

@@ -1,0 +1,41 @@
+// A client's link whose set-up takes several round trips, as that of TCP, TLS and HTTP/2 does.
+#ifndef TENURE_TESTS_SIM_DISTANT_LINK_H_
+#define TENURE_TESTS_SIM_DISTANT_LINK_H_
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "tenure/loop.h"
+#include "transport/link.h"
+
+namespace tenure::sim {
+
+// Nothing is heard for `delay`. Then a link of `near` connects, which takes the last round trip.
+class DistantLink final : public backends::Link {
+ public:
+  DistantLink(Loop& loop, absl::Duration delay, const backends::LinkFactory& near,
+              const std::string& address, backends::LinkSink* sink)
+      : timer_(loop.At(loop.Now() + delay,
+                       [this, near, address, sink] { link_ = near(address, sink); })) {}
+
+  void Send(std::vector<ClientRequest> requests) override { link_->Send(std::move(requests)); }
+
+ private:
+  std::unique_ptr<backends::Link> link_;
+  TimerHandle timer_;
+};
+
+inline backends::LinkFactory DistantLinks(Loop& loop, absl::Duration delay,
+                                          backends::LinkFactory near) {
+  if (delay == absl::ZeroDuration()) return near;
+  return [&loop, delay, near](const std::string& address, backends::LinkSink* sink) {
+    return std::make_unique<DistantLink>(loop, delay, near, address, sink);
+  };
+}
+
+}  // namespace tenure::sim
+
+#endif  // TENURE_TESTS_SIM_DISTANT_LINK_H_

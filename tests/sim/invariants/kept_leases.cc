@@ -1,0 +1,45 @@
+// Slowness alone costs no session whose TTL has room for it.
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "tests/sim/invariants/all.h"
+#include "tests/sim/scene.h"
+
+namespace tenure::sim {
+namespace {
+
+class KeptLeases final : public Invariant {
+ public:
+  explicit KeptLeases(Scene& scene) : Invariant(scene, "kept leases") {}
+
+  void OnPromise(absl::Duration ttl_with_room) override {
+    ttl_with_room_ = ttl_with_room;
+    overdue_.clear();
+    for (const auto& [id, session] : scene_.sessions) {
+      if (session.remaining() < 0.6 * session.ttl()) {
+        overdue_.insert(id);
+      } else if (session.ttl() >= ttl_with_room) {
+        scene_.marks.Visit("lease that must outlast slowness");
+      }
+    }
+  }
+
+  void OnExpired(SessionId session, absl::Duration ttl) override {
+    if (ttl < ttl_with_room_ || overdue_.contains(session)) return;
+    Fail(absl::StrCat("session ", session, " with a TTL of ", absl::FormatDuration(ttl),
+                      " is lost, although ", absl::FormatDuration(ttl_with_room_),
+                      " leave room for all that is slow"));
+  }
+
+ private:
+  absl::Duration ttl_with_room_ = absl::InfiniteDuration();
+  std::set<SessionId> overdue_;  // an earlier fault had delayed their renewals
+};
+
+}  // namespace
+
+std::unique_ptr<Invariant> NewKeptLeases(Scene& scene) {
+  return std::make_unique<KeptLeases>(scene);
+}
+
+}  // namespace tenure::sim

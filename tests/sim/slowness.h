@@ -1,0 +1,35 @@
+// How slow disks and clients' networks are in a run's slow time, and which TTL has room for that.
+#ifndef TENURE_TESTS_SIM_SLOWNESS_H_
+#define TENURE_TESTS_SIM_SLOWNESS_H_
+
+#include "absl/time/time.h"
+
+namespace tenure::sim {
+
+struct Slowness {
+  absl::Duration sync;        // the longest of any disk; zero: disks stay fast
+  absl::Duration round_trip;  // the longest of a distant client; zero: all clients stay near
+  int set_up_trips = 1;       // round trips until a distant client's connection is open
+  bool restarts_leader = false;
+
+  bool any() const { return sync + round_trip > absl::ZeroDuration(); }
+
+  // The longest time from a renewal to its answer. A write may wait for the sync before its own.
+  absl::Duration Renewal() const { return round_trip + 2 * sync + absl::Milliseconds(500); }
+
+  // The shortest TTL that must last while one member leads. The first renewal leaves after a third
+  // of the TTL, and the clocks' drift takes a little more.
+  absl::Duration TtlWithRoom() const { return Renewal() / 0.6; }
+
+  // The same across a change of leader. The candidate, its voters and the new leader each sync
+  // once. The client may try all members and then the leader. It renews an eighth of the TTL later.
+  absl::Duration TtlWithRoomForElection(absl::Duration election_max, int members) const {
+    const absl::Duration election = 3 * election_max + 3 * sync;
+    const absl::Duration search = (members + 1) * (set_up_trips + 1) * round_trip;
+    return (election + search + Renewal()) / (0.6 - 0.125);
+  }
+};
+
+}  // namespace tenure::sim
+
+#endif  // TENURE_TESTS_SIM_SLOWNESS_H_
