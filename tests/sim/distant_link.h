@@ -18,13 +18,19 @@ class DistantLink final : public backends::Link {
  public:
   DistantLink(Loop& loop, absl::Duration delay, const backends::LinkFactory& near,
               const std::string& address, backends::LinkSink* sink)
-      : timer_(loop.At(loop.Now() + delay,
-                       [this, near, address, sink] { link_ = near(address, sink); })) {}
+      : timer_(loop.At(loop.Now() + delay, [this, near, address, sink] {
+          link_ = near(address, sink);
+          for (std::vector<ClientRequest>& requests : queued_) link_->Send(std::move(requests));
+        })) {}
 
-  void Send(std::vector<ClientRequest> requests) override { link_->Send(std::move(requests)); }
+  void Send(std::vector<ClientRequest> requests) override {
+    if (link_ != nullptr) return link_->Send(std::move(requests));
+    queued_.push_back(std::move(requests));
+  }
 
  private:
   std::unique_ptr<backends::Link> link_;
+  std::vector<std::vector<ClientRequest>> queued_;
   TimerHandle timer_;
 };
 

@@ -410,14 +410,14 @@ bool Run::Crawl() {
     clients_.Start(i);
   }
   scene_.TellAll([&](Invariant& each) { each.OnPromise(plan.TtlWithRoom()); });
-  if (!AwaitNewcomer()) return false;
+  if (!Pass(scene_.world.RandomDuration(absl::ZeroDuration(), absl::Seconds(5)))) return false;
   if (const int leader = members_.Leader();
       slow.restarts_leader && leader >= 0 && members_.MayForget(leader)) {
     scene_.line.Say(absl::StrCat(members_.name(leader), " is restarted"));
     scene_.marks.Visit("election with slow disks");
     members_.Start(leader);
   }
-  if (!Pass(plan.ttl_max)) return false;
+  if (!Pass(plan.ttl_max) || !AwaitNewcomer()) return false;
   scene_.line.Say("the slow time ends");
   scene_.TellAll([](Invariant& each) { each.OnPromise(absl::InfiniteDuration()); });
   set_syncs(absl::ZeroDuration(), plan.disk_latency_max);
@@ -425,7 +425,7 @@ bool Run::Crawl() {
   return AwaitAll();
 }
 
-// Client 0 has just started. Its limits may have to grow before it gets through.
+// Client 0 started in the slow time. Its limits may have to grow before it gets through.
 bool Run::AwaitNewcomer() {
   struct Asking {
     bool under_way = false;
