@@ -122,6 +122,7 @@ class Attempt {
   void Abandon(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
  private:
+  friend class IdempotencyStore;
   void Finish(Outcome outcome, std::string response, DurationArg timeout,
               absl::AnyInvocable<void(absl::Status) &&> done);
 

@@ -90,6 +90,8 @@ struct LockOptions {
   // A call that ends without the lock has left the queue, so it is in nobody's way. That takes one
   // round trip more, or two if the lock came at the last moment. If the cluster does not answer,
   // the call returns after 2 s at most, and leaves the queue as soon as the cluster answers.
+  //
+  // Both limits, 5 s and 2 s, grow by twice the time that the session's last renewal took.
   absl::Duration wait = absl::InfiniteDuration();
   // Text for people who inspect the lock, up to 4 KiB.
   std::string value = {};

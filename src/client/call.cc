@@ -46,7 +46,7 @@ absl::Duration Call::TimeLeft(Instant now) const {
   return absl::Nanoseconds(-now.HolderElapsedNs(deadline_));
 }
 
-absl::Duration Call::PrepareToWait() {
+absl::Duration Call::PrepareToWait(absl::Duration try_time) {
   left_ = is_try() ? absl::ZeroDuration() : std::max(left_, absl::Milliseconds(1));
   const std::int64_t wait_ns =
       left_ == absl::InfiniteDuration() ? kWaitForever : absl::ToInt64Nanoseconds(left_);
@@ -55,7 +55,7 @@ absl::Duration Call::PrepareToWait() {
         if constexpr (requires { one.wait_ns; }) one.wait_ns = wait_ns;
       },
       command_.operation);
-  return is_try() ? kTryTime : left_;
+  return is_try() ? try_time : left_;
 }
 
 void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told) {
@@ -135,8 +135,9 @@ absl::Status Call::Over(const absl::Status& why) const {
 
 // ---- Departure
 
-void Departure::Limit(const std::shared_ptr<Departure>& departure, Loop& loop) {
-  departure->timer_ = loop.At(loop.Now() + kDepartureTime, [weak = std::weak_ptr(departure)] {
+void Departure::Limit(const std::shared_ptr<Departure>& departure, Loop& loop,
+                      absl::Duration limit) {
+  departure->timer_ = loop.At(loop.Now() + limit, [weak = std::weak_ptr(departure)] {
     if (const auto late = weak.lock()) late->Tell();
   });
 }

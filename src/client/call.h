@@ -30,7 +30,8 @@ using CallPtr = std::shared_ptr<Call>;
 using SessionPtr = std::shared_ptr<SessionCore>;
 using StatusDone = absl::AnyInvocable<void(absl::Status) &&>;
 
-// How long a "try", such as TryLock(), waits for the cluster's answer.
+// How long a "try", such as TryLock(), waits for the cluster's answer. An open session stretches
+// this limit and the next (SessionCore::Stretched).
 inline constexpr absl::Duration kTryTime = absl::Seconds(5);
 // How long a caller waits for the cluster to confirm a cancel. Longer than a fail-over takes.
 inline constexpr absl::Duration kDepartureTime = absl::Seconds(2);
@@ -78,8 +79,8 @@ class Call {
   };
 
   Sequence sequence() const { return command_.sequence; }
-  // Sets the operation's wait_ns. Returns the caller's timeout.
-  absl::Duration PrepareToWait();
+  // Sets the operation's wait_ns. Returns the caller's timeout, which is `try_time` for a try.
+  absl::Duration PrepareToWait(absl::Duration try_time);
   // Whether `reply` says that the answer follows as an event.
   bool BeginsToWait(const Reply& reply) const;
   // Whether this wait may block other requests until the cluster has cancelled it. False if it
@@ -128,8 +129,8 @@ class Departure {
 
   // Call this before the object is shared.
   void set_answer(absl::StatusOr<Reply> answer) { answer_ = std::move(answer); }
-  // Tells the caller after kDepartureTime at the latest. Call once, before sharing `departure`.
-  static void Limit(const std::shared_ptr<Departure>& departure, Loop& loop);
+  // Tells the caller after `limit` at the latest. Call once, before sharing `departure`.
+  static void Limit(const std::shared_ptr<Departure>& departure, Loop& loop, absl::Duration limit);
 
  private:
   void Tell();

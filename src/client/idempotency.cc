@@ -43,6 +43,9 @@ class client_internal::AttemptCore {
     std::atomic<bool> stepping{false};
   };
 
+  // How long Execute() waits until its outcome is stored.
+  absl::Duration StoringTime() const { return grant.core()->Stretched(absl::Seconds(5)); }
+
   Grant grant;
   const std::string scope;
   const std::uint64_t number;
@@ -333,8 +336,12 @@ absl::Status RanAndNotStored(const absl::Status& why) {
 // has its result. Unless an outcome is stored or in flight then, the attempt is abandoned.
 class Execution : public std::enable_shared_from_this<Execution> {
  public:
-  Execution(Attempt attempt, ExecuteOptions options, IdempotencyStore::ResultCallback done)
-      : attempt_(std::move(attempt)), options_(std::move(options)), done_(std::move(done)) {}
+  Execution(Attempt attempt, absl::Duration storing, ExecuteOptions options,
+            IdempotencyStore::ResultCallback done)
+      : attempt_(std::move(attempt)),
+        storing_(storing),
+        options_(std::move(options)),
+        done_(std::move(done)) {}
   ~Execution() {
     if (!done_) return;
     attempt_ = Attempt();
@@ -357,16 +364,15 @@ class Execution : public std::enable_shared_from_this<Execution> {
       std::move(done)(std::move(result));
     };
     if (stored.ok()) {
-      attempt_.Complete(*stored, kStoring, std::move(then));
+      attempt_.Complete(*stored, storing_, std::move(then));
     } else {
-      attempt_.Fail(stored.status(), kStoring, std::move(then));
+      attempt_.Fail(stored.status(), storing_, std::move(then));
     }
   }
 
  private:
-  static constexpr absl::Duration kStoring = absl::Seconds(5);
-
   Attempt attempt_;
+  const absl::Duration storing_;
   const ExecuteOptions options_;
   IdempotencyStore::ResultCallback done_;
 };
@@ -395,10 +401,11 @@ absl::StatusOr<std::string> IdempotencyStore::Execute(
   if (begun->state == Begun::State::kInProgress) {
     return StillAttempted(key, options.wait, begun->progress);
   }
+  const absl::Duration storing = begun->attempt.core_->StoringTime();
   absl::StatusOr<std::string> result = fn(begun->attempt);
   if (!result.ok() && !Stores(options, result.status())) return result;  // abandons the attempt
-  const absl::Status stored =
-      result.ok() ? begun->attempt.Complete(*result) : begun->attempt.Fail(result.status());
+  const absl::Status stored = result.ok() ? begun->attempt.Complete(*result, storing)
+                                          : begun->attempt.Fail(result.status(), storing);
   if (!stored.ok()) return RanAndNotStored(stored);
   return result;
 }
@@ -418,7 +425,8 @@ void IdempotencyStore::Execute(TextArg key, TextArg fingerprint,
                if (begun->state == Begun::State::kInProgress) {
                  return std::move(done)(StillAttempted(key, options.wait, begun->progress));
                }
-               auto execution = std::make_shared<Execution>(std::move(begun->attempt),
+               const absl::Duration storing = begun->attempt.core_->StoringTime();
+               auto execution = std::make_shared<Execution>(std::move(begun->attempt), storing,
                                                             std::move(options), std::move(done));
                Attempt& attempt = execution->attempt();
                std::move(fn)(

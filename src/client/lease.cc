@@ -33,9 +33,9 @@ void Lease::Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now) {
   length_ns_ = static_cast<std::int64_t>(static_cast<double>(ttl_ns) * factor_);
   unanswered_.erase(unanswered_.begin(), it + 1);
   in_jeopardy_ = false;
-  next_attempt_ = basis_.PlusNs(ttl_ns_ / kFirstRenewalDivisor);
-  // After a slow answer the next renewal is already due. Delay it to avoid back-to-back renewals.
-  if (now.Reached(next_attempt_)) next_attempt_ = now.PlusNs(ttl_ns_ / kNextRenewalDivisor);
+  // After a slow answer the attempts keep their quicker pace. Those under way do not last for long.
+  const Instant due = basis_.PlusNs(ttl_ns_ / kFirstRenewalDivisor);
+  if (!now.Reached(due)) next_attempt_ = due;
 }
 
 void Lease::Failed(std::uint64_t attempt, Instant now) {

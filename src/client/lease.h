@@ -36,6 +36,8 @@ class Lease {
   Instant next_attempt() const { return next_attempt_; }
   // Set when a renewal fails or is still unanswered when the next is due. Renewed() clears it.
   bool in_jeopardy() const { return in_jeopardy_; }
+  // When the last answered attempt was sent.
+  Instant basis() const { return basis_; }
   std::int64_t ttl_ns() const { return ttl_ns_; }
 
  private:

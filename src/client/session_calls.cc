@@ -45,7 +45,8 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   }
   call->session_ = self;
   if (!call->is_wait_ && !call->told_) call->keep_ = self;
-  const absl::Duration time = call->told_ ? absl::InfiniteDuration() : call->PrepareToWait();
+  const absl::Duration time =
+      call->told_ ? absl::InfiniteDuration() : call->PrepareToWait(Stretched(kTryTime));
   if (time != absl::InfiniteDuration()) call->deadline_ = loop().Now() + time;
   std::unique_lock<AdaptiveMutex> lock(mutex_);
   std::deque<CallPtr>& before = held_back_[call->frees_ ? 1 : 0];
@@ -206,7 +207,7 @@ void SessionCore::Leave(const CallPtr& call, bool cancelled) {
   } else {
     departure->set_answer(call->EndOfTime(silent, backend_->Trouble()));
   }
-  if (awaited) Departure::Limit(departure, loop());
+  if (awaited) Departure::Limit(departure, loop(), Stretched(kDepartureTime));
   if (sent) Cancel(call, awaited ? std::move(departure) : nullptr);
 }
 

@@ -120,6 +120,7 @@ void SessionCore::OnOpened(const SessionOpened& opened) {
   std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (id() != 0) return;
   lease_.Begin(open_sent_, opened.ttl_ns);
+  answer_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
   id_.store(opened.session, std::memory_order_release);
   lock.unlock();
   backend_->Listen(opened.session, 0, std::make_shared<Sink>(weak_from_this(), key_));

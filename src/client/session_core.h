@@ -61,6 +61,11 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   absl::Duration remaining() const;
   absl::Duration ttl() const;
   std::stop_token lost() const { return lost_.get_token(); }
+  // `limit`, plus twice the time that the last renewal, or the opening, took. For the limits that
+  // callers cannot choose: they must not end a call to a cluster that is only slow or far away.
+  absl::Duration Stretched(absl::Duration limit) const {
+    return limit + absl::Nanoseconds(2 * answer_ns_.load(std::memory_order_relaxed));
+  }
   void Watch(absl::AnyInvocable<void(SessionState)> watcher);
 
   void Close(absl::Duration timeout, StatusDone done);
@@ -141,12 +146,15 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   const InstanceKey key_;
   std::atomic<SessionId> id_{0};
   std::atomic<SessionState> state_{SessionState::kSafe};
+  std::atomic<std::int64_t> answer_ns_{0};  // see Stretched()
   std::stop_source lost_;
 
   mutable AdaptiveMutex mutex_;
   std::vector<std::shared_ptr<Watcher>> watchers_;
   Lease lease_;
   TimerHandle timer_;
+  // Dropped at the session's end, so that the backend sends no renewal that it still holds.
+  std::shared_ptr<const void> renewing_ = std::make_shared<bool>();
   absl::Status over_;  // why the session ended
   Sequences sequences_;
   Revision events_seen_ = 0;

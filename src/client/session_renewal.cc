@@ -49,7 +49,9 @@ void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
   const Instant now = loop().Now();
   const std::uint64_t attempt = lease_.NewAttempt(now);
   if (lease_.in_jeopardy()) SetState(SessionState::kJeopardy);
-  const absl::Duration left = absl::Nanoseconds(lease_.RemainingNs(now));
+  // The answer can extend the lease for a whole TTL from now, if earlier ones keep it until then.
+  CallOptions options{
+      .timeout = absl::Nanoseconds(lease_.ttl_ns()), .retry = false, .wanted = renewing_};
   Command command{.operation = RenewSession{attempt}};
   Sign(command);
   std::vector<Sequence> said = command.acknowledged;
@@ -57,7 +59,7 @@ void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
   lock.unlock();
   // Each attempt is a new command and is sent once. So a late answer cannot count for a later
   // attempt.
-  backend_->Call(std::move(command), {.timeout = std::max(left, absl::Seconds(1)), .retry = false},
+  backend_->Call(std::move(command), std::move(options),
                  [weak = weak_from_this(), attempt,
                   said = std::move(said)](absl::StatusOr<Reply> answer) mutable {
                    if (const auto self = weak.lock()) {
@@ -83,6 +85,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
     if (renewed->attempt != attempt) return;
     lease_.Renewed(attempt, renewed->ttl_ns, now);
     SetState(SessionState::kSafe);
+    answer_ns_.store(now.HolderElapsedNs(lease_.basis()), std::memory_order_relaxed);
     ArmTimer();
     const bool opened = opening && !lease_.Over(now);
     lock.unlock();
@@ -120,6 +123,7 @@ bool SessionCore::End(SessionState state, const absl::Status& why, bool told) {
     if (!usable()) return false;
     SetState(state);
     over_ = why;
+    renewing_ = nullptr;
     calls = TakeCalls();
     // A clean close would skip any lock_delay. So a session that asked for one is left to expire.
     close = state == SessionState::kExpired && !told && !asked_for_delay_;
