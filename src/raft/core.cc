@@ -75,8 +75,10 @@ void Core::Impl::On(Received& received) {
 }
 
 void Core::Impl::On(const WriteDurable& durable) {
+  const bool saving = SavingHardState();
   durable_.Notice(durable.id);
   disk_moved_ = now_;
+  if (saving && !SavingHardState() && leader_.empty()) OnVoteDurable();
   if (role_ == Role::kCandidate && durable_.write() >= hard_state_write_) {
     if (Peer* self = peers_.self()) self->ballot = Ballot::kYes;
     CountVotes();
@@ -167,12 +169,14 @@ void Core::Impl::SaveHardState() {
   WriteBatch& batch = Batch();
   batch.hard_state = HardState{term_, vote_};
   hard_state_write_ = batch.id;
+  hard_state_since_ = now_;
 }
 
 void Core::Impl::AppendToLog(Entry entry) {
   WriteBatch& batch = Batch();
   batch.entries.push_back(entry);
   log_.Append(std::move(entry));
+  if (role_ == Role::kLeader) TimeLastEntry();
   durable_.Written(batch.id, log_.last_index());
   FollowConfiguration();
 }

@@ -33,6 +33,8 @@ void Core::Impl::HastenElection() {
 std::optional<std::int64_t> Core::Impl::UntilElection() const {
   // A member that cannot campaign has no deadline, unless it must notice that its leader is silent.
   if (!MayCampaign() && leader_.empty()) return std::nullopt;
+  // No message leaves before term and vote are durable, so no answer can be late yet.
+  if (SavingHardState() && leader_.empty()) return std::nullopt;
   // The slower clock counts, because these waits keep a promise to a leader.
   const std::int64_t timeout = election_timeout_ns_ - now_.LeaderElapsedNs(election_since_);
   const std::int64_t start = -now_.LeaderElapsedNs(may_vote_from_);

@@ -1,8 +1,8 @@
 // The core's state and methods, by file. core.cc: events and durable writes. election.cc: votes.
 // follower.cc: receives appends. leader.cc: sends appends, serves linearizable reads, trims the
 // log. snapshots.cc: writes, sends and installs snapshots. membership.cc: changes the members.
-// transfer.cc: hands leadership over. patience.cc: adapts timeouts to slow links. spares.cc: delays
-// appends to voters that the majority does not need.
+// transfer.cc: hands leadership over. patience.cc: adapts timeouts to slow links and disks.
+// spares.cc: delays appends to voters that the majority does not need.
 #ifndef TENURE_RAFT_IMPL_H_
 #define TENURE_RAFT_IMPL_H_
 
@@ -64,6 +64,7 @@ class Core::Impl {
 
   // The batch of this step. The first call creates it.
   WriteBatch& Batch();
+  bool SavingHardState() const { return hard_state_write_ > durable_.write(); }
   // Adds term and vote to this step's batch.
   void SaveHardState();
   // Appends to the log and to this step's batch.
@@ -90,7 +91,7 @@ class Core::Impl {
   // The remaining wait is random, because other voters may have got the same request.
   void HastenElection();
   // Nanoseconds until the election timeout. A member that cannot campaign forgets its silent leader
-  // then. Absent if the member cannot campaign and has no leader.
+  // then. Absent if the member has no leader, and cannot campaign or waits for its disk.
   std::optional<std::int64_t> UntilElection() const;
   bool MayCampaign() const;
   bool HeardFromLeader() const;
@@ -112,6 +113,15 @@ class Core::Impl {
   std::int64_t PatienceMaxNs() const;
   // The shortest election timeout that suits such round trips.
   std::int64_t PatienceFor(std::int64_t round_trip_ns) const;
+  // Starts to time how long the log's last entry takes to another voter's disk, unless one is
+  // timed.
+  void TimeLastEntry();
+  // Ends that if the peer has the entry.
+  void MeasureWrite(const Peer& peer);
+  // How long the leader's disk may take for a write before another voter's counts as better.
+  std::int64_t DiskPatienceNs() const;
+  // Starts the election timeout anew, because term and vote have just become durable.
+  void OnVoteDurable();
   // Promises a leader to elect nobody else for that time.
   void Promise(std::int64_t patience_ns);
   // How long a leader may rely on such a promise, despite clock drift.
@@ -204,6 +214,7 @@ class Core::Impl {
   // Sends TimeoutNow when the target has the whole log.
   void GoOnWithTransfer();
   void AbortTransfer();
+  // True if this leader's disk stands still, while another voter's does not.
   bool DiskStalls() const;
   // The priority that this member reports: 0 while it could not lead.
   std::uint32_t Priority() const { return peers_.SelfVotes() && MayVote() ? options_.priority : 0; }
@@ -230,7 +241,14 @@ class Core::Impl {
   WriteId last_write_ = 0;
   WriteId hard_state_write_ = 0;  // the last one that carried the hard state
 
+  Instant hard_state_since_;  // when that one began
   Instant disk_moved_;  // when a write last became durable, or the first of those under way began
+  struct TimedEntry {
+    Index index = 0;
+    Instant since;
+  };
+  std::optional<TimedEntry> timed_;
+  std::int64_t peer_write_ns_ = 0;  // until the fastest other voter has an entry on its disk
 
   SnapshotInfo making_;    // this member's own snapshot, while it is written
   WriteId made_by_ = 0;    // the write that completes it; 0: none yet

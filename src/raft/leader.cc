@@ -21,6 +21,7 @@ void Core::Impl::BecomeLeader() {
   transfer_.reset();
   transfer_number_ = 0;
   loose_.clear();
+  timed_.reset();
   // A leader receives no snapshot.
   incoming_ = {};
   // The previous leader had a reason to hand over. So leadership is not handed back at once,
@@ -195,6 +196,7 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   progress.Matched(response.applied);  // what it applied is committed and durable there
   if (response.accepted) {
     progress.Matched(response.match_index);
+    MeasureWrite(*peer);
     // True if this answers the probe or shows more. A late answer from before the probe does not.
     const bool found = response.match_index + 1 >= progress.next();
     if (progress.state() == raft::Progress::State::kProbe && found) progress.BecomeReplicate();

@@ -1,5 +1,6 @@
 // How long members wait for each other. The shortest election timeout of the options suits round
 // trips of up to a third of it. Where round trips take longer, all waits grow with them.
+// Waits for a disk grow with the time that writes take.
 #include <algorithm>
 #include <cstdint>
 
@@ -13,6 +14,16 @@ namespace {
 constexpr std::int64_t kRoundTrips = 3;
 // The waits grow to this multiple of those in the options at most.
 constexpr std::int64_t kStretchMax = 10;
+// A leader's disk may take this many times as long as the fastest other voter's.
+constexpr std::int64_t kSlowerDisk = 3;
+// A candidate waits for its voters' disks this long at most. Its own may have stalled for a while.
+constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
+
+// Rises at once and falls slowly, because a wait that is too long costs less than a failed
+// election.
+std::int64_t Smoothed(std::int64_t before_ns, std::int64_t sample_ns) {
+  return std::max(sample_ns, before_ns - (before_ns - sample_ns) / 8);
+}
 
 }  // namespace
 
@@ -25,10 +36,7 @@ std::int64_t Core::Impl::PatienceFor(std::int64_t round_trip_ns) const {
 
 void Core::Impl::Measure(Peer& peer, std::int64_t round_trip_ns) {
   if (round_trip_ns <= 0 || round_trip_ns > PatienceMaxNs()) return;  // unusable, or too old
-  // Rises at once and falls slowly, because a wait that is too long costs less than a failed
-  // election.
-  peer.round_trip_ns =
-      std::max(round_trip_ns, peer.round_trip_ns - (peer.round_trip_ns - round_trip_ns) / 8);
+  peer.round_trip_ns = Smoothed(peer.round_trip_ns, round_trip_ns);
   std::int64_t slowest = 0;
   for (const Peer& p : peers_) {
     if (p.voter()) slowest = std::max(slowest, p.round_trip_ns);
@@ -39,6 +47,33 @@ void Core::Impl::Measure(Peer& peer, std::int64_t round_trip_ns) {
   patience_ns_ = PatienceFor(-peers_.QuorumOf([&](const Peer& p) {
     return p.self ? 0 : p.round_trip_ns == 0 ? -slowest : -p.round_trip_ns;
   }));
+}
+
+void Core::Impl::TimeLastEntry() {
+  if (!timed_.has_value()) timed_ = TimedEntry{log_.last_index(), now_};
+}
+
+void Core::Impl::MeasureWrite(const Peer& peer) {
+  if (!timed_.has_value() || !peer.voter() || peer.progress.match() < timed_->index) return;
+  peer_write_ns_ = Smoothed(peer_write_ns_, now_.LeaderElapsedNs(timed_->since));
+  timed_.reset();
+  if (peer.progress.match() < log_.last_index()) TimeLastEntry();
+}
+
+// Where all disks are slow, another leader would be no faster, and its election takes three syncs.
+std::int64_t Core::Impl::DiskPatienceNs() const {
+  const std::int64_t under_way_ns = timed_.has_value() ? now_.LeaderElapsedNs(timed_->since) : 0;
+  return std::max(absl::ToInt64Nanoseconds(options_.election_timeout_max),
+                  kSlowerDisk * std::max(peer_write_ns_, under_way_ns));
+}
+
+// A candidate's requests leave now. Its voters' disks may be as slow as its own, and each may have
+// to finish another sync first.
+void Core::Impl::OnVoteDurable() {
+  election_since_ = now_;
+  if (role_ != Role::kCandidate) return;
+  const std::int64_t took_ns = now_.LeaderElapsedNs(hard_state_since_);
+  election_timeout_ns_ += std::clamp<std::int64_t>(2 * took_ns, 0, kVotersDisksMaxNs);
 }
 
 std::int64_t Core::Impl::LeaseNs(std::int64_t promise_ns) const {

@@ -102,8 +102,10 @@ void Core::Impl::AbortTransfer() {
 }
 
 bool Core::Impl::DiskStalls() const {
-  return durable_.waiting() && now_.LeaderElapsedNs(disk_moved_) >=
-                                   absl::ToInt64Nanoseconds(options_.election_timeout_max);
+  if (!durable_.waiting() || now_.LeaderElapsedNs(disk_moved_) < DiskPatienceNs()) return false;
+  return std::any_of(peers_.begin(), peers_.end(), [this](const Peer& peer) {
+    return !peer.self && peer.voter() && peer.progress.match() > durable_.index();
+  });
 }
 
 void Core::Impl::MaybeTransfer() {
