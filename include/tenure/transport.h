@@ -102,8 +102,11 @@ enum class RequestKind : std::uint8_t {
   kListen = 3,    // events of `session` later than `after`, from now on, on this connection
   kUnlisten = 4,  // no answer
   kMember = 5,    // for the receiving member itself, also without a leader
+  // Answered at once with ClientReply::view. The member answers again, with the same id, whenever
+  // the members change. Earlier releases refuse it with kInvalid.
+  kGreet = 6,
 };
-inline constexpr RequestKind kLastRequestKind = RequestKind::kMember;
+inline constexpr RequestKind kLastRequestKind = RequestKind::kGreet;
 
 struct ClientRequest {
   std::uint64_t id = 0;  // chosen by the client, unique on its connection
@@ -137,6 +140,21 @@ enum class Refusal : std::uint8_t {
 // sent.
 inline constexpr std::size_t kLongReplyBytes = 4 << 10;
 
+// What a member tells a client about its cluster. A member's own process gets only `member` and
+// `leader`, because it has no other member to choose.
+struct ClusterView {
+  std::string member = {};  // the name of the member that answers
+  std::string leader = {};  // the leader's name; empty: none is known
+  std::string leader_address = {};
+  ClusterId cluster = {};                      // empty: the member is in no cluster yet
+  std::vector<raft::Ancestor> ancestors = {};  // the clusters from which this one was recovered
+  std::vector<raft::Server> members = {};      // voters and learners
+  Index members_index = 0;                     // of the log entry that names them
+
+  bool leads() const { return !leader.empty() && leader == member; }
+  friend bool operator==(const ClusterView&, const ClusterView&) = default;
+};
+
 struct ClientReply {
   std::uint64_t id = 0;
   Refusal refusal = Refusal::kNone;
@@ -145,6 +163,8 @@ struct ClientReply {
   std::string reply;           // an encoded tenure.v1.Reply when not refused; empty for kListen
   // In place of these bytes, for a client in the same process.
   std::shared_ptr<Reply> answer = nullptr;
+  // For kGreet. Null if this connection has got the same view already.
+  std::shared_ptr<const ClusterView> view = nullptr;
 };
 
 // What a member sends to a client at once, as one frame.

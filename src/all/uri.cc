@@ -26,6 +26,8 @@ absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest) {
       options.tls_ca = std::string(value);
     } else if (name == "bearer_token_file") {
       options.bearer_token_file = std::string(value);
+    } else if (name == "cluster_id") {
+      options.cluster_id = std::string(value);
     } else if (name == "require_tls" && (value == "true" || value == "false")) {
       options.require_tls = value == "true";
     } else {
@@ -33,7 +35,8 @@ absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest) {
       return absl::InvalidArgumentError(
           absl::StrCat("'", name, value.empty() ? "" : "=...",
                        "' means nothing here: after ? stand tls_cert=, tls_key=, tls_ca= and "
-                       "bearer_token_file= with files, and require_tls=true, with & between them"));
+                       "bearer_token_file= with files, cluster_id=ID and require_tls=true, with & "
+                       "between them"));
     }
   }
   uri.endpoints = absl::StrSplit(absl::StripSuffix(parts.first, "/"), ',');

@@ -19,10 +19,12 @@
 namespace tenure::backends {
 
 struct ReplicatedOptions {
-  // Members to try in turn. A leader hint from a member is tried first.
+  // Members to try in turn. They name the leader and the other members.
   std::vector<std::string> endpoints;
-  // The client reconnects if requests are in flight and the member is silent for this long, as a
-  // paused leader is. Longer than any election timeout, so that a fail-over does not trigger it.
+  // The only cluster to use, besides those recovered from it. Empty: the first one that answers.
+  ClusterId cluster = {};
+  // The client looks for another member if requests are in flight and its member gives no sign of
+  // life for this long, as a paused leader does.
   absl::Duration silence_max = absl::Seconds(1);
   // The wait between attempts to find a leader doubles from min to max, with jitter.
   absl::Duration backoff_min = absl::Milliseconds(20);

@@ -18,6 +18,18 @@ constexpr std::int64_t kTickNs = 20'000'000;
 constexpr int kOverloadTicks = 5;
 constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks * kTickNs);
 
+// The largest batch: a quarter of the requests that fill a member's pipeline in bench/. With larger
+// batches, one process works while the others wait.
+constexpr std::size_t kManyRequests = 256;
+
+// A client sends its batch once it holds half of all unanswered requests. Batching pays because a
+// frame costs each process the same, whatever its size. With two frames in flight, no request waits
+// for a whole round trip.
+constexpr std::size_t kFramesUnderWay = 2;
+
+// The longest delay of a batch: far above a local round trip, and small against a distant one.
+constexpr std::int64_t kCompanyNs = 1'000'000;
+
 constexpr std::size_t kCacheLineBytes = 64;
 
 // An invalid address causes no fault (GCC manual, "Other Built-in Functions", __builtin_prefetch).
@@ -53,11 +65,9 @@ absl::StatusOr<Reply> AnswerTo(const PendingCall& call, const ClientReply& reply
 
 }  // namespace
 
-ReplicatedEngine::ReplicatedEngine(Loop* loop, LinkFactory factory, ReplicatedOptions options)
-    : loop_(loop),
-      factory_(std::move(factory)),
-      options_(std::move(options)),
-      random_state_(options_.seed) {}
+ReplicatedEngine::ReplicatedEngine(Loop* loop, LinkFactory factory,
+                                   const ReplicatedOptions& options)
+    : loop_(loop), options_(options), cluster_(loop, std::move(factory), options, this) {}
 
 void ReplicatedEngine::Start(PendingPtr call) {
   absl::Status refused;
@@ -79,10 +89,10 @@ void ReplicatedEngine::Start(PendingPtr call) {
   added.request.id = ++last_call_;
   calls_.Add(last_call_, std::move(call));
   ArmTick();
-  if (link_state_ == LinkState::kConnected) {
+  if (cluster_.connected()) {
     SendCall(added);
   } else {
-    EnsureLink();
+    cluster_.Connect();
   }
 }
 
@@ -91,10 +101,10 @@ void ReplicatedEngine::Listen(SessionId session, Revision after, std::shared_ptr
   Listener& listener = listeners_[session];
   if (listener.request != 0) listen_requests_.erase(listener.request);
   listener = Listener{.after = after, .sink = std::move(sink)};
-  if (link_state_ == LinkState::kConnected) {
+  if (cluster_.connected()) {
     SendListen(session, &listener);
   } else {
-    EnsureLink();
+    cluster_.Connect();
   }
 }
 
@@ -103,29 +113,67 @@ void ReplicatedEngine::Unlisten(SessionId session) {
   if (it == listeners_.end()) return;
   if (it->second.request != 0) listen_requests_.erase(it->second.request);
   listeners_.erase(it);
-  if (link_state_ == LinkState::kConnected) {
-    QueueRequest({.kind = RequestKind::kUnlisten, .session = session, .forward = forward_});
+  if (cluster_.connected()) {
+    QueueRequest(
+        {.kind = RequestKind::kUnlisten, .session = session, .forward = cluster_.forwards()});
   }
 }
 
-void ReplicatedEngine::OnConnected(std::string leader_address) {
-  const auto self = shared_from_this();  // a callback may drop the last other reference
-  link_state_ = LinkState::kConnected;
-  last_heard_ = loop_->Now();
-  if (address_ == leader_) leader_missed_.reset();
-  if (!leader_address.empty() && leader_address != address_ && !forward_) {
-    // The member names another leader. Redirect only if a call or listener needs the leader.
-    bool wants_leader = !listeners_.empty();
-    ForEachCall([&](const PendingCall& call) { wants_leader |= IsForLeader(call.request.kind); });
-    if (wants_leader) return OnNotLeader(leader_address);
+ClusterLink::User::Needs ReplicatedEngine::needs() {
+  bool leader = !listeners_.empty();
+  if (!leader) {
+    ForEachCall([&](const PendingCall& call) { leader |= IsForLeader(call.request.kind); });
   }
-  last_trouble_ = absl::OkStatus();
-  ResendAll();
+  if (leader) return Needs::kLeader;
+  return calls_.empty() ? Needs::kNothing : Needs::kAnyMember;
+}
+
+bool ReplicatedEngine::HasUnrepeatableRequest() {
+  bool found = false;
+  ForEachCall([&](const PendingCall& call) { found |= call.in_flight && !call.retry; });
+  return found;
+}
+
+// Listens go first, because a member at its client limit admits clients by their sessions.
+void ReplicatedEngine::OnConnected() {
+  for (auto& [session, listener] : listeners_) SendListen(session, &listener);
+  ForEachCall([this](PendingCall& call) {
+    if (!call.in_flight && !call.abandoned()) SendCall(call);
+  });
+}
+
+// Calls in flight may have taken effect. A resend on the next connection may reveal the outcome.
+// Calls that must not be retried fail with kUnknown.
+void ReplicatedEngine::OnDisconnected(bool none_ran) {
+  unsent_ = 0;
+  listen_requests_.clear();
+  for (auto& [session, listener] : listeners_) {
+    listener.confirmed = false;
+    listener.request = 0;
+  }
+  ForEachCall([this, none_ran](PendingCall& call) {
+    if (!std::exchange(call.in_flight, false)) return;
+    --in_flight_;
+    if (none_ran) return;
+    call.unresolved = true;
+    if (!call.retry) {
+      Finish(call,
+             absl::UnknownError(absl::StrCat("the connection to ", cluster_.address(),
+                                             " was lost before an answer: it may have happened")));
+    }
+  });
+}
+
+// Calls that keep or free something go on, as do those with an unknown outcome: a replaced
+// certificate or token may let them through before their deadline.
+void ReplicatedEngine::OnRefused(const absl::Status& why) {
+  ForEachCall([&](const PendingCall& call) {
+    if (!call.request.reserved && !call.may_have_happened()) Finish(call, why);
+  });
 }
 
 void ReplicatedEngine::OnMessage(ServerMessage message) {
   const auto self = shared_from_this();
-  last_heard_ = loop_->Now();
   bool not_leader = false;
   std::string leader_address;
   for (ClientReply& reply : message.replies) {
@@ -135,11 +183,11 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
     }
     PrefetchAfter(reply.id);
     OnReply(reply);
-    buffers_.Keep(reply.reply);
+    cluster_.buffers().Keep(reply.reply);
   }
   for (const std::string& bytes : message.events) OnEvent(bytes);
   FlushSoon();  // fewer requests are in flight, so a batch may be due
-  if (not_leader && link_state_ == LinkState::kConnected) OnNotLeader(leader_address);
+  if (not_leader && cluster_.connected()) cluster_.OnNotLeader(leader_address);
 }
 
 // With hundreds of calls in flight, a call has left the processor's cache when its reply comes.
@@ -164,20 +212,18 @@ void ReplicatedEngine::OnReply(const ClientReply& reply) {
   call.in_flight = false;
   --in_flight_;
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
-  if (IsForLeader(call.request.kind)) {
-    backoff_ns_ = 0;
-    no_room_ = absl::OkStatus();
-  }
+  if (IsForLeader(call.request.kind)) cluster_.OnServed();
   PendingPtr finished = calls_.Take(reply.id);
   std::move(call.done)(AnswerTo(call, reply));
   OnFinished(std::move(finished));
 }
 
 void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
-  const std::string trouble = absl::StrCat(address_, ": ", reply.message);
-  last_trouble_ = reply.refusal == Refusal::kOverloaded
-                      ? WithRetryAfter(absl::ResourceExhaustedError(trouble), kOverloadRetryAfter)
-                      : absl::UnavailableError(trouble);
+  const std::string trouble = absl::StrCat(cluster_.address(), ": ", reply.message);
+  cluster_.set_trouble(
+      reply.refusal == Refusal::kOverloaded
+          ? WithRetryAfter(absl::ResourceExhaustedError(trouble), kOverloadRetryAfter)
+          : absl::UnavailableError(trouble));
   switch (reply.refusal) {
     case Refusal::kNone:
     case Refusal::kNotLeader:  // OnMessage reconnects, which resends the call
@@ -222,7 +268,7 @@ void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
 
 void ReplicatedEngine::OnEvent(const std::string& bytes) {
   absl::StatusOr<SessionEvent> event = machine::DecodeEvent(bytes);
-  if (!event.ok()) return Reconnect("", event.status());
+  if (!event.ok()) return cluster_.Reconnect(event.status());
   const auto it = listeners_.find(event->session);
   if (it == listeners_.end() || event->revision <= it->second.after) return;
   it->second.after = event->revision;
@@ -250,7 +296,7 @@ void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {
   if (stopped_) return std::move(drained)();
   draining_ = true;
   ForEachCall([this](const PendingCall& call) {
-    if (call.request.reserved && link_state_ == LinkState::kConnected) return;
+    if (call.request.reserved && cluster_.connected()) return;
     Finish(call, ClosedStatus(call));
   });
   if (calls_.empty()) return std::move(drained)();
@@ -261,12 +307,9 @@ void ReplicatedEngine::Stop() {
   if (stopped_) return;
   stopped_ = true;
   tick_.Cancel();
-  backoff_timer_.Cancel();
   company_timer_.Cancel();
   last_moment_.Cancel();
-  link_.reset();
-  probe_.reset();
-  link_state_ = LinkState::kNone;
+  cluster_.Stop();
   listeners_.clear();
   listen_requests_.clear();
   unsent_ = 0;
@@ -293,7 +336,7 @@ void ReplicatedEngine::ArmTick() {
   tick_ = loop_->At(loop_->Now().PlusNs(kTickNs), [this] { OnTick(); });
 }
 
-// Ends overdue calls, resends temporarily refused ones, and replaces a silent link.
+// Ends overdue calls, resends temporarily refused ones, and watches the connection.
 void ReplicatedEngine::OnTick() {
   const auto self = shared_from_this();
   tick_armed_ = false;
@@ -303,7 +346,7 @@ void ReplicatedEngine::OnTick() {
       FinishLate(call);
     } else if (!call.in_flight && call.abandoned()) {
       Finish(call, absl::CancelledError("nobody waits for it any more"));
-    } else if (link_state_ == LinkState::kConnected && !call.in_flight && --call.rest < 0) {
+    } else if (cluster_.connected() && !call.in_flight && --call.rest < 0) {
       SendCall(call);
     }
   });
@@ -311,20 +354,17 @@ void ReplicatedEngine::OnTick() {
   bool unheard = false;  // some listener is not confirmed by a member yet
   for (auto& [session, listener] : listeners_) {
     unheard |= !listener.confirmed;
-    if (link_state_ != LinkState::kConnected) break;
+    if (!cluster_.connected()) break;
     if (!listener.confirmed && listener.request == 0) SendListen(session, &listener);
   }
-  const bool waits_for_member = link_state_ == LinkState::kConnecting || OwesAnswer();
-  if (waits_for_member && now.Reached(last_heard_ + options_.silence_max)) {
-    Reconnect("", absl::UnavailableError("it does not answer"));
-  }
-  LookForLeader(now);
-  if (!calls_.empty() || unheard || OwesAnswer() || probe_ != nullptr) ArmTick();
+  cluster_.Tick(now);
+  if (!stopped_ && (!calls_.empty() || unheard || AwaitsAnswer())) ArmTick();
 }
 
 void ReplicatedEngine::FinishLate(const PendingCall& call) {
   absl::Status last = trouble();
-  if (last.ok()) last = absl::UnavailableError(absl::StrCat(address_, ": it does not answer"));
+  if (last.ok())
+    last = absl::UnavailableError(absl::StrCat(cluster_.address(), ": it does not answer"));
   if (call.may_have_happened()) {
     return Finish(call, absl::DeadlineExceededError(absl::StrCat(
                             "no answer in time, it may have happened: ", last.message())));
@@ -334,6 +374,60 @@ void ReplicatedEngine::FinishLate(const PendingCall& call) {
   Finish(call, absl::IsResourceExhausted(last) ? WithRetryAfter(late, RetryAfter(last)) : late);
 }
 
-bool ReplicatedEngine::OwesAnswer() const { return in_flight_ > 0 || !listen_requests_.empty(); }
+// ---- Sending
+
+void ReplicatedEngine::SendCall(PendingCall& call) {
+  if (!AwaitsAnswer()) cluster_.StartWaiting();
+  call.in_flight = true;
+  ++in_flight_;
+  call.request.forward = cluster_.forwards();
+  QueueRequest(call.request);
+}
+
+void ReplicatedEngine::SendListen(SessionId session, Listener* listener) {
+  if (!AwaitsAnswer()) cluster_.StartWaiting();
+  listener->request = kListenBit | ++next_listen_request_;
+  listen_requests_[listener->request] = session;
+  QueueRequest({.id = listener->request,
+                .kind = RequestKind::kListen,
+                .session = session,
+                .after = listener->after,
+                .forward = cluster_.forwards(),
+                .key = listener->sink->key()});
+  ArmTick();
+}
+
+void ReplicatedEngine::QueueRequest(const ClientRequest& request) {
+  cluster_.link().Add(request);
+  ++unsent_;
+  // A full batch leaves at once, so the member can work while this turn produces more requests.
+  if (unsent_ >= kManyRequests) return Flush();
+  FlushSoon();
+}
+
+void ReplicatedEngine::FlushSoon() {
+  if (unsent_ == 0 || flush_deferred_) return;
+  flush_deferred_ = true;
+  // Post, not Defer: the link writes at the end of the turn, and needs the requests before then.
+  loop_->Post([self = shared_from_this()] {
+    self->flush_deferred_ = false;
+    const bool few = kFramesUnderWay * self->unsent_ < self->in_flight_;
+    if (few && self->options_.batch) return self->AwaitCompany();
+    self->Flush();
+  });
+}
+
+// Nagle's algorithm (RFC 896) with a time limit. Each new answer or request rechecks the batch.
+void ReplicatedEngine::AwaitCompany() {
+  if (std::exchange(awaits_company_, true)) return;
+  company_timer_ = loop_->At(loop_->Now().PlusNs(kCompanyNs), [this] { Flush(); });
+}
+
+void ReplicatedEngine::Flush() {
+  if (std::exchange(awaits_company_, false)) company_timer_.Cancel();
+  if (unsent_ == 0 || !cluster_.connected()) return;
+  unsent_ = 0;
+  cluster_.link().SendAdded();
+}
 
 }  // namespace tenure::backends

@@ -23,6 +23,7 @@ struct TlsFlags {
   std::string ca;
   bool required = false;
   std::string bearer_token;  // clients only
+  std::string cluster_id;    // clients only; not a file
 };
 
 struct ServeFlags {

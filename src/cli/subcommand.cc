@@ -41,6 +41,10 @@ Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::st
   if (name != "serve") {
     add("--bearer-token-file", &tls_.bearer_token, "TENURE_BEARER_TOKEN_FILE",
         "A secret that the cluster's rules know, in place of a certificate and its key");
+    app_->add_option("--cluster-id", tls_.cluster_id,
+                     "Use only the cluster with this id, as `tenure status` shows it")
+        ->envname("TENURE_CLUSTER_ID")
+        ->type_name("ID");
   }
   app_->add_flag("--require-tls", tls_.required, "Refuse to speak plain text")
       ->envname("TENURE_REQUIRE_TLS")

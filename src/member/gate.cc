@@ -89,6 +89,7 @@ std::string Gate::ClientBehind(ConnectionId connection) const {
 
 Gate::Verdict Gate::Judge(ConnectionId connection, const ClientRequest& request) {
   if (!judges() || request.kind == RequestKind::kUnlisten) return {};
+  if (request.kind == RequestKind::kGreet) return {};  // also a client without a rule has to renew
   Operation operation = OpenSession{};  // stands for any request about the client's own session
   if (request.kind == RequestKind::kStatus) {
     operation = GetStatus{};

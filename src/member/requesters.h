@@ -46,6 +46,10 @@ struct Requester {
   // Detects lost ForwardedReplies. kForwarded: the last number sent. Otherwise: the last received.
   std::uint64_t answers = 0;
   Instant asked_at;  // kForwarded: the time of its last request
+  // Of a requester that has greeted (greeter.h).
+  std::uint64_t view_number = 0;  // of the last view that it got; 0: none
+  std::uint64_t greeting = 0;     // the id of its last greeting
+  ClusterId greeted_cluster;      // this member's cluster at its first greeting
 };
 
 // Refers to one requester. It does not find a later requester in the same slot.

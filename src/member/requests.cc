@@ -31,6 +31,7 @@ constexpr std::size_t kRequestsPerTurn = 8192;
 }  // namespace
 
 void Requests::AdmitQueued() {
+  greeter_.AnnounceChanges();
   for (std::size_t i = 0; i < kRequestsPerTurn && !queue_.empty(); ++i) {
     queue_.TakeFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
   }
@@ -43,6 +44,7 @@ void Requests::AdmitQueued() {
 
 void Requests::Admit(RequesterRef ref, ClientRequest& request) {
   if (!responder_.Waits({ref, request.id})) return;  // the requester has closed meanwhile
+  if (request.kind == RequestKind::kGreet) return greeter_.Greet({ref, request.id});
   if (request.kind == RequestKind::kStatus) {
     if (!WithinRate(ref, request, {.operation = GetStatus()})) return;
     return AnswerStatus({ref, request.id});
@@ -53,6 +55,10 @@ void Requests::Admit(RequesterRef ref, ClientRequest& request) {
                                kCommandBytesMax));
   }
   if (request.kind == RequestKind::kMember) return AdmitForMember(ref, request);
+  if (greeter_.ExpectsAnotherCluster(ref)) {
+    if (request.kind == RequestKind::kUnlisten) return;
+    return Refuse({ref, request.id}, Refusal::kNotLeader, "its cluster has changed");
+  }
   if (!leading() || host_.failed()) {
     request.client = ClientBehind(ref, request);
     if (responder_.PassOn(ref, request) || request.kind == RequestKind::kUnlisten) return;
@@ -68,6 +74,7 @@ void Requests::Admit(RequesterRef ref, ClientRequest& request) {
       return responder_.Unlisten(ref, request.session);
     case RequestKind::kStatus:
     case RequestKind::kMember:
+    case RequestKind::kGreet:
       break;
   }
   Refuse(

@@ -15,6 +15,7 @@
 #include "absl/types/span.h"
 #include "member/changes.h"
 #include "member/gate.h"
+#include "member/greeter.h"
 #include "member/host.h"
 #include "member/rates.h"
 #include "member/recovery.h"
@@ -40,7 +41,8 @@ class Requests final : private Part {
         changes_(*changes),
         recovery_(*recovery),
         reporter_(*reporter),
-        newest_version_(newest_version) {}
+        newest_version_(newest_version),
+        greeter_(host, responder) {}
 
   void Enqueue(RequesterRef ref, std::vector<ClientRequest> requests) {
     queue_.Add(ref, std::move(requests));
@@ -108,6 +110,7 @@ class Requests final : private Part {
   Reporter& reporter_;
   const std::uint32_t newest_version_;
 
+  Greeter greeter_;
   RequestQueue queue_;
   Rates rates_;
   std::size_t taken_ = 0;  // commands and reads admitted and not answered

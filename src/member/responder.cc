@@ -107,6 +107,11 @@ void Responder::AnswerStatus(const RequestRef& request, const ClusterStatus& sta
   Answer(request, std::move(reply));
 }
 
+void Responder::AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view) {
+  Requester* const requester = requesters_.Find(request.requester);
+  if (requester != nullptr) AddReply(request, *requester).view = std::move(view);
+}
+
 void Responder::Refuse(const RequestRef& request, Refusal refusal, std::string message) {
   Requester* const requester = requesters_.Find(request.requester);
   if (requester == nullptr) return;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -32,6 +33,7 @@ class Responder {
 
   // ---- Requesters
 
+  Requesters& requesters() { return requesters_; }
   RequesterRef Connection(ConnectionId id) { return requesters_.Connection(id); }
   void CloseConnection(ConnectionId id);
   PortId OpenPort(PortSink* sink);
@@ -50,6 +52,7 @@ class Responder {
   // Encodes the reply only if the requester is outside this process.
   void Answer(const RequestRef& request, Reply&& reply);
   void AnswerStatus(const RequestRef& request, const ClusterStatus& status);
+  void AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view);
   void Refuse(const RequestRef& request, Refusal refusal, std::string message);
   // Sends each event to the listeners of its session.
   void Deliver(const std::vector<SessionEvent>& events);

@@ -59,10 +59,10 @@ struct IsDenied {
   }
   T& value;
 };
-// A payload or a configuration behind a std::shared_ptr. It is left out while that is null.
+// A payload, a configuration or a view behind a std::shared_ptr. It is left out while that is null.
 template <typename T>
 struct SharedPart {
-  // A configuration lists only a few servers, so a larger one is rejected as malformed.
+  // The last two list only a few servers, so a larger one is rejected as malformed.
   static constexpr std::size_t kConfigurationBytesMax = 64 << 10;
 
   explicit SharedPart(T& field) : value(field) {}
@@ -76,9 +76,9 @@ struct SharedPart {
         value = std::make_shared<const std::string>(bytes);
       } else {
         if (bytes.size() > kConfigurationBytesMax) return in.Fail();
-        const auto configuration = std::make_shared<raft::Configuration>();
-        in.ReadNew(bytes, *configuration);
-        value = configuration;
+        const auto part = std::make_shared<std::remove_const_t<typename T::element_type>>();
+        in.ReadNew(bytes, *part);
+        value = part;
       }
     });
   }
@@ -112,17 +112,19 @@ struct KnownEnvelopes {
 
 // ---- Clients
 
+TENURE_FIELDS(raft::Server, 0, r.id.name, Fixed(r.id.incarnation), r.address);
+TENURE_FIELDS(raft::Ancestor, 0, Fixed(r.cluster.high), Fixed(r.cluster.low), r.term, r.index);
+TENURE_FIELDS(ClusterView, 0, r.member, r.leader, r.leader_address, Fixed(r.cluster.high),
+              Fixed(r.cluster.low), r.ancestors, r.members, r.members_index);
 TENURE_FIELDS(ClientRequest, 0, r.id, OpenEnum(r.kind, kLastRequestKind, wire::kUnknownKind),
               r.reserved, r.command, r.session, r.after, r.forward, Fixed(r.key.high),
               Fixed(r.key.low), r.client);
 TENURE_FIELDS(ClientReply, 0, r.id, RefusalCode(r.refusal), r.message, r.leader_address, r.reply,
-              IsDenied(r.refusal));
+              IsDenied(r.refusal), SharedPart(r.view));
 TENURE_FIELDS(ServerMessage, 0, Gone(), r.replies, r.events);  // a ServerFrame without a hello
 
 // ---- Raft
 
-TENURE_FIELDS(raft::Server, 0, r.id.name, Fixed(r.id.incarnation), r.address);
-TENURE_FIELDS(raft::Ancestor, 0, Fixed(r.cluster.high), Fixed(r.cluster.low), r.term, r.index);
 TENURE_FIELDS(raft::Configuration, 0, r.voters, r.voters_outgoing, r.learners, r.line);
 TENURE_FIELDS(raft::Entry, 0, r.index, r.term, r.kind, r.stamp_ns, SharedPart(r.payload),
               SharedPart(r.configuration));

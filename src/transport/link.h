@@ -4,6 +4,7 @@
 #ifndef TENURE_TRANSPORT_LINK_H_
 #define TENURE_TRANSPORT_LINK_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -28,6 +29,8 @@ class LinkSink {
   virtual void OnClosed(absl::Status why) = 0;
   // A pool of buffers to reuse when parsing messages. May be null.
   virtual codec::Buffers* buffers() { return nullptr; }
+  // The link multiplies its time limits by this. It grows while attempts to connect time out.
+  virtual int timeout_factor() const { return 1; }
 };
 
 // Used on its Loop only. Requests sent before OnConnected are queued. Destroying a Link closes it
@@ -40,6 +43,8 @@ class Link {
   // Like Send, one request at a time. An override can encode each request straight into a frame.
   virtual void Add(const ClientRequest& request) { added_.push_back(request); }
   virtual void SendAdded() { Send(std::exchange(added_, {})); }
+  // All bytes that have arrived, also those of an incomplete message. 0 if the link cannot tell.
+  virtual std::uint64_t bytes_received() const { return 0; }
 
  private:
   std::vector<ClientRequest> added_;

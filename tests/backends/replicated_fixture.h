@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "backends/member_connection.h"
 #include "backends/replicated.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
@@ -19,6 +21,20 @@
 #include "transport/link.h"
 
 namespace tenure::backends {
+
+inline constexpr ClusterId kOwnCluster = {1, 1};
+inline constexpr ClusterId kOtherCluster = {2, 2};
+
+// The view of `member` in a cluster of a, b and c, at a:1, b:1 and c:1.
+inline ClusterView ViewOf(const std::string& member, const std::string& leader,
+                          const ClusterId& cluster = kOwnCluster) {
+  return {.member = member,
+          .leader = leader,
+          .leader_address = leader + ":1",
+          .cluster = cluster,
+          .members = {{{"a", 1}, "a:1"}, {{"b", 1}, "b:1"}, {{"c", 1}, "c:1"}},
+          .members_index = 1};
+}
 
 // A connection as the test sees it: what was sent on it, and a way to answer.
 struct FakeLink final : Link {
@@ -28,14 +44,18 @@ struct FakeLink final : Link {
   }
   ~FakeLink() override { std::erase(*links, this); }
   void Send(std::vector<ClientRequest> requests) override {
+    if (requests.front().id == kGreetingId) return greetings.push_back(requests.front().kind);
     ++sends;
     for (ClientRequest& each : requests) sent.push_back(std::move(each));
   }
+  std::uint64_t bytes_received() const override { return bytes; }
 
+  std::uint64_t bytes = 0;
   const std::string address;
   LinkSink* const sink;
   std::vector<FakeLink*>* const links;
   std::vector<ClientRequest> sent;
+  std::vector<RequestKind> greetings;  // the connection's own requests, which are not in `sent`
   std::size_t sends = 0;  // of how many requests each
 };
 
@@ -49,7 +69,7 @@ class ReplicatedTest : public ::testing::Test {
   }
 
   void MakeBackend(ReplicatedOptions options) {
-    options.endpoints = {"a:1", "b:1", "c:1"};
+    if (options.endpoints.empty()) options.endpoints = {"a:1", "b:1", "c:1"};
     options.linger = absl::ZeroDuration();
     backend_ = NewReplicatedBackend(
         std::shared_ptr<Loop>(std::shared_ptr<void>(), &node_.loop()),
@@ -76,14 +96,30 @@ class ReplicatedTest : public ::testing::Test {
     return links_.empty() ? nullptr : links_.back();
   }
 
-  // Waits for a link to `address` and takes it as connected.
-  FakeLink* AwaitConnected(const std::string& address, const std::string& leader = "") {
-    EXPECT_TRUE(world_.RunUntil(
-        [&] { return !links_.empty() && links_.back()->address == address; }, absl::Seconds(5)))
+  // The newest link to `address`, or null.
+  FakeLink* LinkTo(const std::string& address) const {
+    const auto found = std::find_if(links_.rbegin(), links_.rend(),
+                                    [&](const FakeLink* link) { return link->address == address; });
+    return found == links_.rend() ? nullptr : *found;
+  }
+  FakeLink* AwaitLink(const std::string& address) {
+    EXPECT_TRUE(world_.RunUntil([&] { return LinkTo(address) != nullptr; }, absl::Seconds(5)))
         << "nobody connects to " << address;
-    FakeLink* const link = links_.back();
-    OnLoop([&] { link->sink->OnConnected(leader); });
+    return LinkTo(address);
+  }
+  // Waits for a link to `address`, and answers its greeting as a member of no known cluster.
+  FakeLink* AwaitConnected(const std::string& address, const std::string& leader = "") {
+    FakeLink* const link = AwaitLink(address);
+    Greet(link, {.member = address, .leader = leader, .leader_address = leader});
     return link;
+  }
+  void Greet(FakeLink* link, ClusterView view) {
+    Send(
+        link,
+        {.replies = {{.id = kGreetingId, .view = std::make_shared<ClusterView>(std::move(view))}}});
+  }
+  void Close(FakeLink* link, const absl::Status& why) {
+    OnLoop([sink = link->sink, why] { sink->OnClosed(why); });
   }
 
   void OnLoop(absl::AnyInvocable<void() &&> work) {

@@ -24,38 +24,6 @@ TEST_F(ReplicatedTest, FollowsTheHintToTheLeader) {
   EXPECT_EQ((*outcome)->revision, 7u);
 }
 
-TEST_F(ReplicatedTest, AsksAFollowerToPassRequestsOnWhileTheLeaderIsOutOfReach) {
-  std::optional<absl::StatusOr<Reply>> outcome;
-  Call(AcquireLock{.name = "x"}, &outcome);
-  FakeLink* link = AwaitConnected("a:1");
-  EXPECT_FALSE(link->sent.at(0).forward) << "the leader may be near";
-  Refuse(link, link->sent[0], Refusal::kNotLeader, "leader:9");
-  // Nothing comes from there. Each endpoint is asked whether it leads, before one passes on.
-  for (const char* endpoint : {"b:1", "c:1", "a:1"}) {
-    link = AwaitConnected(endpoint);
-    EXPECT_FALSE(link->sent.at(0).forward);
-    Refuse(link, link->sent.at(0), Refusal::kNotLeader, "leader:9");
-  }
-  link = AwaitConnected("a:1");
-  EXPECT_TRUE(link->sent.at(0).forward);
-  Answer(link, link->sent[0], 7);
-  ASSERT_TRUE(outcome.has_value() && outcome->ok());
-
-  // It looks for the leader now and then, and returns to it.
-  world_.RunFor(absl::Seconds(6));
-  std::optional<absl::StatusOr<Reply>> next;
-  Call(AcquireLock{.name = "y"}, &next);
-  FakeLink* const probe = AwaitConnected("leader:9");
-  ASSERT_EQ(links_.size(), 2u) << "the follower serves meanwhile";
-  EXPECT_TRUE(probe->sent.empty());
-  ASSERT_TRUE(world_.RunUntil(
-      [&] { return links_.size() == 1 && links_[0]->address == "leader:9"; }, absl::Seconds(1)));
-  link = AwaitConnected("leader:9");
-  EXPECT_FALSE(link->sent.at(0).forward);
-  Answer(link, link->sent[0], 8);
-  ASSERT_TRUE(next.has_value() && next->ok());
-}
-
 TEST_F(ReplicatedTest, KeepsLookingWhileNobodyLeads) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
@@ -122,7 +90,7 @@ TEST_F(ReplicatedTest, WhomALeaderHasNoRoomForComesBackSeldomAndIsToldWhy) {
            !outcome.has_value()) {
       FakeLink* const link = links_.back();
       LinkSink* const sink = link->sink;
-      OnLoop([sink] { sink->OnConnected(""); });
+      Greet(link, {});
       ASSERT_EQ(link->sent.size(), 1u);
       if (link->address != "a:1") {
         Refuse(link, link->sent[0], Refusal::kNotLeader, "a:1");

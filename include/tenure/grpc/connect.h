@@ -31,12 +31,18 @@ struct ConnectOptions {
   // A file with a secret by which the cluster's rules know this process (docs/security.md). Such a
   // client needs no certificate, only `tls_ca`. Read again for each connection.
   std::string bearer_token_file = {};
+
+  // The cluster's id, as `tenure status` shows it: 32 hexadecimal digits. The client then uses only
+  // that cluster and those that are recovered from it. Calls fail with kPermissionDenied if the
+  // endpoints lead to another one. Empty: the first cluster that answers is the client's own
+  // (docs/clients.md).
+  std::string cluster_id = {};
 };
 
 // What "tenure://h1:p1,h2:p2,..." opens. Finds the leader through `endpoints`, follows each change
 // of leader, and uses one stream for all sessions. Returns at once. Starts one thread.
-// kInvalidArgument: no endpoint, one that is not host:port, or files for TLS or a token that cannot
-// be used.
+// kInvalidArgument: no endpoint, one that is not host:port, a malformed `cluster_id`, or files for
+// TLS or a token that cannot be used.
 //
 // gRPC does not work in a child of fork() whose parent had used it. There the coordinator does the
 // same without gRPC, and starts two threads.

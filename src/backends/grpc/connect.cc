@@ -3,6 +3,8 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <cstddef>
 #include <memory>
 #include <random>
 #include <string>
@@ -10,6 +12,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "backends/replicated.h"
@@ -31,6 +36,21 @@ absl::Status CheckEndpoint(const std::string& endpoint) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
+  constexpr std::size_t kDigitsPerHalf = 16;
+  ClusterId id;
+  if (text.empty()) return id;
+  if (text.size() == 2 * kDigitsPerHalf &&
+      std::all_of(text.begin(), text.end(), absl::ascii_isxdigit) &&
+      absl::SimpleHexAtoi(text.substr(0, kDigitsPerHalf), &id.high) &&
+      absl::SimpleHexAtoi(text.substr(kDigitsPerHalf), &id.low) && !id.empty()) {
+    return id;
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("cluster_id: '", absl::CHexEscape(text),
+                   "' is not a cluster's id; give the 32 digits that `tenure status` shows"));
+}
+
 std::string DefaultLabel() {
   char host[256] = "";
   gethostname(host, sizeof host - 1);
@@ -46,6 +66,8 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
   for (const std::string& endpoint : endpoints) {
     if (absl::Status status = CheckEndpoint(endpoint); !status.ok()) return status;
   }
+  const absl::StatusOr<ClusterId> cluster = ParseClusterId(options.cluster_id);
+  if (!cluster.ok()) return cluster.status();
   const absl::StatusOr<std::shared_ptr<grpc_transport::Tls>> tls =
       grpc_transport::Tls::Load({.cert = options.tls_cert,
                                  .key = options.tls_key,
@@ -78,6 +100,7 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
   // The seed is only for jitter, so that clients do not all reconnect at once after a fail-over.
   const backends::ReplicatedOptions replicated = {
       .endpoints = std::move(endpoints),
+      .cluster = *cluster,
       .seed = std::random_device()(),
       .batch = grpc_transport::Pacing::Rules().WithoutThoseOff().batch};
   return Coordinator(backends::NewReplicatedBackend(loop, std::move(links), replicated),

@@ -44,10 +44,11 @@ class ClientLink final : public backends::Link {
 ClientLink::ClientLink(GrpcLoop* loop, const std::string& address, backends::LinkSink* sink,
                        const ClientLinkOptions& options)
     : loop_(loop), sink_(sink) {
+  const absl::Duration dead_after = sink->timeout_factor() * options.dead_after;
   stream_ = ClientStream::Connect(
       loop_, address, kClientMethod,
-      {.connect_timeout = options.connect_timeout,
-       .dead_after = options.dead_after,
+      {.connect_timeout = sink->timeout_factor() * options.connect_timeout,
+       .dead_after = dead_after,
        .tls = options.tls},
       {.on_open = [] {},
        .on_frame = [this](const ReceivedFrame& frame) { OnFrame(frame); },
@@ -58,7 +59,7 @@ ClientLink::ClientLink(GrpcLoop* loop, const std::string& address, backends::Lin
     return;
   }
   stream_->outgoing().Append([&](std::string* frame) { *frame += *hello; });
-  hello_timeout_ = loop_->At(loop_->Now() + options.dead_after, [this, address] {
+  hello_timeout_ = loop_->At(loop_->Now() + dead_after, [this, address] {
     stream_->Fail(absl::UnavailableError(absl::StrCat(address, ": no answer")));
   });
 }

@@ -59,8 +59,8 @@ SocketLink::SocketLink(Loop* loop, const std::string& address, backends::LinkSin
   SocketCall::Options call = {.address = address,
                               .method = kClientMethod,
                               .hello = *std::move(hello),
-                              .connect_timeout = options.connect_timeout,
-                              .dead_after = options.dead_after,
+                              .connect_timeout = sink->timeout_factor() * options.connect_timeout,
+                              .dead_after = sink->timeout_factor() * options.dead_after,
                               .tls = options.tls};
   resolver_.Resolve(address, [this, call = std::move(call)](const Addresses& found) mutable {
     Begin(found, std::move(call));

@@ -1,0 +1,372 @@
+#include "backends/cluster_link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/require.h"
+
+namespace tenure::backends {
+namespace {
+
+// The time between parallel attempts: the Connection Attempt Delay of RFC 8305, section 5.
+constexpr absl::Duration kAttemptDelay = absl::Milliseconds(250);
+constexpr int kAttemptsPerAddressMax = 4;
+// An attempt that fails after this time may have run into a time limit.
+constexpr absl::Duration kSlowAttempt = absl::Seconds(1);
+constexpr int kTimeoutFactorMax = 16;
+
+// The longest backoff while members are at their client limit. Many clients are refused then, and
+// each attempt costs a member a connection.
+constexpr absl::Duration kNoRoomBackoffMax = absl::Seconds(5);
+
+constexpr absl::Duration kSilenceLimitMax = absl::Minutes(2);
+// A raised limit halves after this time without a silence of half its length.
+constexpr absl::Duration kSilenceLimitLasts = absl::Seconds(30);
+
+// Members may still name a leader that has just died. After this time they would have elected
+// another. So a named leader that stays unreachable is cut off from this client only.
+constexpr absl::Duration kLeaderTimeout = absl::Seconds(1);
+// How often a client whose requests are forwarded tries to reach the leader directly.
+constexpr absl::Duration kProbeInterval = absl::Seconds(5);
+
+bool Leads(const MemberConnection& connection) {
+  const ClusterView* const view = connection.view();
+  return view != nullptr && view->leads();
+}
+
+}  // namespace
+
+ClusterLink::ClusterLink(Loop* loop, LinkFactory factory, const ReplicatedOptions& options,
+                         User* user)
+    : loop_(loop),
+      factory_(std::move(factory)),
+      options_(options),
+      user_(*user),
+      cluster_(options.endpoints, options.cluster),
+      jitter_(options.seed),
+      silence_limit_(options.silence_max) {}
+
+void ClusterLink::Stop() {
+  stopped_ = true;
+  search_timer_.Cancel();
+  attempts_.clear();
+  current_.reset();
+}
+
+absl::Status ClusterLink::trouble() const {
+  if (!no_room_.ok()) return no_room_;
+  // A refusal by one member explains more than the silence of another.
+  const absl::Status refusal = connected() ? absl::OkStatus() : cluster_.AnyRefusal();
+  return refusal.ok() ? trouble_ : absl::UnavailableError(refusal.message());
+}
+
+void ClusterLink::NoteTrouble(const std::string& address, const absl::Status& why) {
+  // Errors of real streams already start with the address. Those of test links do not.
+  const bool named = absl::StartsWith(why.message(), absl::StrCat(address, ": "));
+  trouble_ = absl::UnavailableError(named ? std::string(why.message())
+                                          : absl::StrCat(address, ": ", why.message()));
+}
+
+// ---- Attempts
+
+void ClusterLink::Connect() {
+  if (!stopped_ && !connected() && !search_scheduled_) Search("");
+}
+
+void ClusterLink::SearchAfter(absl::Duration wait, std::string address) {
+  if (stopped_) return;
+  search_scheduled_ = true;
+  search_timer_ = loop_->At(loop_->Now() + wait, [this, address = std::move(address)]() mutable {
+    search_scheduled_ = false;
+    if (Searches()) Search(std::move(address));
+  });
+}
+
+void ClusterLink::Search(std::string address) {
+  const Instant now = loop_->Now();
+  // The address that has just failed comes last. A leader hint may have led there out of turn.
+  if (address.empty()) {
+    address = cluster_.NextAddress([&](const std::string& each) {
+      return (each != address_ || cluster_.IsIndirect(each)) && IsDue(each, now);
+    });
+  }
+  if (address.empty() && IsDue(address_, now)) address = address_;
+  if (!address.empty()) StartAttempt(address);
+  SearchAfter(no_room_.ok() ? kAttemptDelay : kNoRoomBackoffMax);
+}
+
+// A second attempt to one address may reach another server behind a load balancer, or take another
+// route. Each further one waits twice as long, because the member may only be overloaded.
+bool ClusterLink::IsDue(const std::string& address, Instant now) const {
+  int under_way = 0;
+  Instant newest;
+  for (const ConnectionPtr& attempt : attempts_) {
+    if (attempt->address() != address) continue;
+    ++under_way;
+    newest = attempt->started();
+  }
+  if (under_way == 0) return true;
+  const absl::Duration first = cluster_.IsIndirect(address) ? kAttemptDelay : options_.silence_max;
+  return under_way < kAttemptsPerAddressMax && now.Reached(newest + first * (1 << (under_way - 1)));
+}
+
+void ClusterLink::StartAttempt(const std::string& address) {
+  if (!connected()) address_ = address;
+  if (address != leader_) {
+    ++tried_;
+  } else if (!leader_missed_.has_value()) {
+    leader_missed_ = loop_->Now();
+    tried_ = 0;
+  }
+  MemberConnection::Owner* const owner = this;
+  attempts_.push_back(std::make_unique<MemberConnection>(
+      loop_, factory_, address, owner,
+      MemberConnection::Options{.needs_view = cluster_.identified(),
+                                .timeout_factor = timeout_factor_,
+                                .buffers = &buffers_}));
+}
+
+MemberConnection* ClusterLink::AttemptTo(const std::string& address) const {
+  for (const ConnectionPtr& attempt : attempts_) {
+    if (attempt->address() == address) return attempt.get();
+  }
+  return nullptr;
+}
+
+ClusterLink::ConnectionPtr ClusterLink::TakeAttempt(const MemberConnection& attempt) {
+  const auto found =
+      std::find_if(attempts_.begin(), attempts_.end(),
+                   [&](const ConnectionPtr& each) { return each.get() == &attempt; });
+  Require(found != attempts_.end(), "a connection that is not in use is an attempt");
+  ConnectionPtr taken = std::move(*found);
+  attempts_.erase(found);
+  return taken;
+}
+
+void ClusterLink::OnGreeted(MemberConnection& connection) {
+  const Instant now = loop_->Now();
+  if (!now.Reached(connection.started() + kSlowAttempt)) timeout_factor_ = 1;
+  if (const ClusterView* const view = connection.view()) {
+    const absl::Status own = cluster_.Admit(connection.address(), *view, now);
+    if (!own.ok()) return OnAttemptFailed(connection, own);
+  } else if (!options_.cluster.empty()) {
+    return OnClosed(connection,
+                    absl::PermissionDeniedError(absl::StrCat(
+                        connection.address(), ": it does not say which cluster it is of")));
+  }
+  if (!connected()) return Use(TakeAttempt(connection));
+  if (silent_) return ReplaceSilent(connection);
+  if (!forward_ || connection.address() != leader_) return TakeAttempt(connection).reset();
+  ProbeLeader(now);
+}
+
+void ClusterLink::OnClosed(MemberConnection& connection, absl::Status why) {
+  if (&connection == current_.get()) return Reconnect(why);
+  if (Searches() && loop_->Now().Reached(connection.started() + timeout_factor_ * kSlowAttempt)) {
+    timeout_factor_ = std::min(2 * timeout_factor_, kTimeoutFactorMax);
+  }
+  cluster_.NoteFailure(connection.address(), why);
+  OnAttemptFailed(connection, why);
+}
+
+void ClusterLink::OnAttemptFailed(const MemberConnection& attempt, const absl::Status& why) {
+  const ConnectionPtr failed = TakeAttempt(attempt);
+  if (!Searches()) return;
+  if (!connected()) NoteTrouble(failed->address(), why);
+  SearchAfter(NextBackoff());
+  if (connected()) return;
+  if (const absl::Status refusal = cluster_.TakeMajorityRefusal(); !refusal.ok()) {
+    user_.OnRefused(refusal);
+  }
+}
+
+// The first retry has no delay, because another member is usually up.
+absl::Duration ClusterLink::NextBackoff() {
+  const absl::Duration longest = no_room_.ok() ? options_.backoff_max : kNoRoomBackoffMax;
+  const absl::Duration wait =
+      std::exchange(backoff_, std::min(std::max(2 * backoff_, options_.backoff_min), longest));
+  const auto wait_ns = static_cast<std::uint64_t>(absl::ToInt64Nanoseconds(wait));
+  return wait / 2 + absl::Nanoseconds(static_cast<std::int64_t>(jitter_.Below(wait_ns)));
+}
+
+// ---- The connection in use
+
+void ClusterLink::Use(ConnectionPtr connection) {
+  if (connected()) Disconnect();
+  if (stopped_) return;
+  current_ = std::move(connection);
+  address_ = current_->address();
+  search_timer_.Cancel();
+  search_scheduled_ = false;
+  cluster_.NoteConnected(address_);
+  const ClusterView* const view = current_->view();
+  const std::string hint = view != nullptr ? view->leader_address : "";
+  if (!hint.empty()) SetLeader(hint);
+  if (address_ == leader_) {
+    leader_missed_.reset();
+    forward_ = false;
+  } else if (cluster_.IsIndirect(address_)) {
+    forward_ = true;
+  }
+  const bool leads = Leads(*current_);
+  std::erase_if(attempts_, [&](const ConnectionPtr& attempt) {
+    return leads || attempt->address() != leader_ || attempt->address() == address_;
+  });
+  if (!leads && !hint.empty() && !forward_ && user_.needs() == User::Needs::kLeader) {
+    return OnNotLeader(hint);
+  }
+  trouble_ = absl::OkStatus();
+  user_.OnConnected();
+}
+
+void ClusterLink::Reconnect(const absl::Status& why) {
+  if (!connected()) return;
+  NoteTrouble(address_, why);
+  // Only a member at its client limit ends a connection with this code, before any write ran.
+  const bool no_room = absl::IsFailedPrecondition(why);
+  if (no_room) no_room_ = trouble_;
+  Disconnect(no_room);
+  SearchAfter(NextBackoff());
+}
+
+void ClusterLink::Disconnect(bool none_ran) {
+  current_.reset();
+  silent_ = false;
+  search_scheduled_ = true;  // the caller decides where to go next, not a callback's new call
+  user_.OnDisconnected(none_ran);
+}
+
+void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
+                            bool view_changed) {
+  const ClusterView* const view = connection.view();
+  if (view_changed && view != nullptr) {
+    const absl::Status own = cluster_.Admit(connection.address(), *view, loop_->Now());
+    if (!own.ok()) return OnClosed(connection, own);
+    if (!view->leader_address.empty()) SetLeader(view->leader_address);
+  }
+  if (&connection != current_.get() || (message.empty() && !Leads(connection))) return;
+  if (std::exchange(silent_, false)) {
+    trouble_ = absl::OkStatus();
+    std::erase_if(attempts_, [this](const ConnectionPtr& attempt) {
+      return !forward_ || attempt->address() != leader_;
+    });
+  }
+  if (user_.AwaitsAnswer()) AdjustSilenceLimit(connection.last_silence());
+  if (!message.empty()) user_.OnMessage(std::move(message));
+}
+
+void ClusterLink::Tick(Instant now) {
+  if (!connected()) return;
+  if (user_.AwaitsAnswer()) {
+    const absl::Duration silence = current_->Silence(now);
+    if (silence >= options_.silence_max / 4) current_->Ping();
+    if (silence >= options_.silence_max && !std::exchange(silent_, true)) {
+      NoteTrouble(address_, absl::UnavailableError("it does not answer"));
+      Search("");
+    }
+  }
+  ProbeLeader(now);
+}
+
+void ClusterLink::ReplaceSilent(MemberConnection& attempt) {
+  ConnectionPtr found = TakeAttempt(attempt);
+  const ClusterView* const before = current_->view();
+  const ClusterView* const after = found->view();
+  if (before != nullptr && after != nullptr && before->leader != after->leader) {
+    return Use(std::move(found));
+  }
+  const Instant now = loop_->Now();
+  const absl::Duration left = silence_limit_ - current_->Silence(now);
+  if (left > absl::ZeroDuration()) return SearchAfter(std::min(left, options_.silence_max));
+  silence_limit_ = std::min(2 * silence_limit_, kSilenceLimitMax);
+  silence_limit_set_ = now;
+  Use(std::move(found));
+}
+
+// Keeps the limit at twice the longest recent silence that ended with an answer.
+void ClusterLink::AdjustSilenceLimit(absl::Duration silence) {
+  if (silence_limit_ == options_.silence_max && 2 * silence <= silence_limit_) return;
+  const Instant now = loop_->Now();
+  if (2 * silence < silence_limit_ && !now.Reached(silence_limit_set_ + kSilenceLimitLasts)) return;
+  silence_limit_ =
+      std::min(std::max({2 * silence, silence_limit_ / 2, options_.silence_max}), kSilenceLimitMax);
+  silence_limit_set_ = now;
+}
+
+void ClusterLink::OnServed() {
+  backoff_ = absl::ZeroDuration();
+  no_room_ = absl::OkStatus();
+  if (!forward_) attempts_.clear();
+}
+
+// ---- The leader
+
+void ClusterLink::SetLeader(const std::string& address) {
+  if (address == leader_) return;
+  leader_ = address;
+  leader_missed_.reset();
+  probe_at_ = loop_->Now();
+}
+
+// The leader may be one of the endpoints, under another address than the members know it by.
+bool ClusterLink::AllEndpointsTried() const {
+  const std::vector<std::string>& endpoints = cluster_.endpoints();
+  const auto others = std::count_if(endpoints.begin(), endpoints.end(),
+                                    [this](const std::string& each) { return each != leader_; });
+  return tried_ >= static_cast<std::size_t>(others);
+}
+
+void ClusterLink::OnNotLeader(const std::string& hint) {
+  const std::string from = address_;
+  const bool first_failure = backoff_ == absl::ZeroDuration();
+  Disconnect();
+  if (stopped_) return;
+  SetLeader(hint);
+  if (hint.empty()) {
+    // The member's own message says more, if there is one.
+    if (trouble_.ok()) NoteTrouble(address_, absl::UnavailableError("no leader is known"));
+    return SearchAfter(NextBackoff());
+  }
+  const Instant now = loop_->Now();
+  MemberConnection* const attempt = AttemptTo(hint);
+  if (attempt != nullptr && attempt->greeted()) return Use(TakeAttempt(*attempt));
+  if (forward_) {
+    if (attempt == nullptr && now.Reached(probe_at_)) {
+      probe_at_ = now + kProbeInterval;
+      StartAttempt(hint);
+    }
+    return SearchAfter(NextBackoff(), first_failure ? from : "");
+  }
+  const bool out_of_reach =
+      leader_missed_.has_value() && now.Reached(*leader_missed_ + kLeaderTimeout);
+  if (out_of_reach && AllEndpointsTried()) {
+    forward_ = true;
+    probe_at_ = now + kProbeInterval;
+    return SearchAfter(absl::ZeroDuration(), from);
+  }
+  if (out_of_reach || hint == from) return SearchAfter(NextBackoff());
+  if (attempt != nullptr) return SearchAfter(kAttemptDelay);
+  // A hint skips the backoff, but only every other time: members may name each other.
+  follows_hint_ = !follows_hint_;
+  SearchAfter(follows_hint_ ? absl::ZeroDuration() : NextBackoff(), hint);
+}
+
+void ClusterLink::ProbeLeader(Instant now) {
+  if (!silent_) {
+    std::erase_if(attempts_, [this](const ConnectionPtr& attempt) {
+      return attempt->address() != leader_;  // it was for an earlier leader
+    });
+  }
+  if (!forward_ || leader_.empty() || Leads(*current_)) return;
+  MemberConnection* const probe = AttemptTo(leader_);
+  if (probe != nullptr) {
+    if (probe->greeted() && !user_.HasUnrepeatableRequest()) Use(TakeAttempt(*probe));
+  } else if (now.Reached(probe_at_) && user_.needs() == User::Needs::kLeader) {
+    probe_at_ = now + kProbeInterval;
+    StartAttempt(leader_);
+  }
+}
+
+}  // namespace tenure::backends

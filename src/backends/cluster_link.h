@@ -1,0 +1,151 @@
+// A client's way to its cluster: one connection in use, and attempts to find a better one.
+//
+// - While no connection serves, a new attempt starts every quarter of a second. The earlier ones go
+//   on, and the first member that answers wins. So a hung member costs little time, and a distant
+//   one gets the time that it needs.
+// - A silent connection stays in use during such a search. It is replaced at once if the cluster
+// has
+//   another leader. Otherwise it may only be slow, and has a limit that grows with each failure.
+// - A client that cannot reach the leader's own address asks its member to forward requests. It
+// goes
+//   on doing so until an attempt in the background reaches a leader.
+#ifndef TENURE_BACKENDS_CLUSTER_LINK_H_
+#define TENURE_BACKENDS_CLUSTER_LINK_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "backends/known_cluster.h"
+#include "backends/member_connection.h"
+#include "backends/replicated.h"
+#include "codec/buffers.h"
+#include "raft/prng.h"
+#include "tenure/loop.h"
+#include "transport/link.h"
+
+namespace tenure::backends {
+
+// On its Loop only.
+class ClusterLink final : private MemberConnection::Owner {
+ public:
+  // The sender of the requests.
+  class User {
+   public:
+    enum class Needs : std::uint8_t { kNothing, kAnyMember, kLeader };
+    virtual Needs needs() = 0;
+    virtual bool AwaitsAnswer() const = 0;
+    // True while a request is in flight that must not be sent again on another connection.
+    virtual bool HasUnrepeatableRequest() = 0;
+
+    virtual void OnConnected() = 0;
+    virtual void OnMessage(ServerMessage message) = 0;
+    // No answer will come to the requests in flight. `none_ran`: the member executed none of them.
+    virtual void OnDisconnected(bool none_ran) = 0;
+    // Most members refuse this client, as for its certificate. The search goes on.
+    virtual void OnRefused(const absl::Status& why) = 0;
+
+   protected:
+    ~User() = default;
+  };
+
+  ClusterLink(Loop* loop, LinkFactory factory, const ReplicatedOptions& options, User* user);
+
+  bool connected() const { return current_ != nullptr; }
+  // These two only while connected. Call StartWaiting before a request, if none awaits an answer.
+  Link& link() { return current_->link(); }
+  void StartWaiting() { current_->StartWaiting(); }
+  // The value for ClientRequest::forward.
+  bool forwards() const { return forward_; }
+  // Of the connection in use, or of the last attempt.
+  const std::string& address() const { return address_; }
+  codec::Buffers& buffers() { return buffers_; }
+
+  // Starts a search, unless a connection is in use or a search is under way.
+  void Connect();
+  // Call this several times a second while requests await their answers.
+  void Tick(Instant now);
+  // The member in use does not lead. `hint` is the leader's address, or empty if it knows none.
+  void OnNotLeader(const std::string& hint);
+  // Gives the connection in use up, if there is one, and looks for another.
+  void Reconnect(const absl::Status& why);
+  // A leader has answered a request.
+  void OnServed();
+  // Closes all connections for good, and does not call the user.
+  void Stop();
+
+  // Why the cluster does not answer, for error messages. OK if no problem is known.
+  absl::Status trouble() const;
+  void set_trouble(absl::Status trouble) { trouble_ = std::move(trouble); }
+
+ private:
+  using ConnectionPtr = std::unique_ptr<MemberConnection>;
+
+  void OnGreeted(MemberConnection& connection) override;
+  void OnMessage(MemberConnection& connection, ServerMessage message, bool view_changed) override;
+  void OnClosed(MemberConnection& connection, absl::Status why) override;
+
+  // ---- Attempts
+  bool Searches() { return connected() ? silent_ : user_.needs() != User::Needs::kNothing; }
+  // After `wait`, starts an attempt to `address`, or to the next address if that is empty.
+  void SearchAfter(absl::Duration wait, std::string address = "");
+  void Search(std::string address);
+  bool IsDue(const std::string& address, Instant now) const;
+  void StartAttempt(const std::string& address);
+  MemberConnection* AttemptTo(const std::string& address) const;
+  ConnectionPtr TakeAttempt(const MemberConnection& attempt);
+  void OnAttemptFailed(const MemberConnection& attempt, const absl::Status& why);
+  absl::Duration NextBackoff();
+
+  // ---- The connection in use
+  void Use(ConnectionPtr connection);
+  void Disconnect(bool none_ran = false);
+  void ReplaceSilent(MemberConnection& attempt);
+  void AdjustSilenceLimit(absl::Duration silence);
+  void NoteTrouble(const std::string& address, const absl::Status& why);
+
+  // ---- The leader
+  void SetLeader(const std::string& address);
+  void ProbeLeader(Instant now);
+  bool AllEndpointsTried() const;
+
+  Loop* const loop_;
+  const LinkFactory factory_;
+  const ReplicatedOptions options_;
+  User& user_;
+  KnownCluster cluster_;
+  codec::Buffers buffers_;
+  bool stopped_ = false;
+
+  std::vector<ConnectionPtr> attempts_;  // oldest first; IsDue() bounds their number
+  std::string address_;
+  bool search_scheduled_ = false;
+  TimerHandle search_timer_;
+  absl::Duration backoff_;
+  raft::Prng jitter_;
+  int timeout_factor_ = 1;
+
+  ConnectionPtr current_;
+  bool silent_ = false;           // current_ owes an answer for longer than silence_max
+  absl::Duration silence_limit_;  // after which it is replaced although the leader is the same
+  Instant silence_limit_set_;
+
+  std::string leader_;                    // the leader's address, as members name it
+  std::optional<Instant> leader_missed_;  // the first attempt to it since one last succeeded
+  std::size_t tried_ = 0;                 // attempts to other addresses since then
+  bool follows_hint_ = false;             // the last attempt to it had no backoff
+  bool forward_ = false;
+  Instant probe_at_;
+
+  absl::Status trouble_;
+  absl::Status no_room_;  // why a full member refused this client; OK once it is served
+};
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_CLUSTER_LINK_H_

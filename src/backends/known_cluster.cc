@@ -1,0 +1,194 @@
+#include "backends/known_cluster.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/require.h"
+
+namespace tenure::backends {
+namespace {
+
+// A load balancer may have a stranger among its servers. Within this time, one of the client's many
+// attempts reaches another server.
+constexpr absl::Duration kIndirectEvidence = absl::Seconds(5);
+
+bool IsMajority(std::ptrdiff_t count, std::size_t of) {
+  return 2 * static_cast<std::size_t>(count) > of;
+}
+
+std::set<std::string> NamesOf(const std::vector<raft::Server>& members) {
+  std::set<std::string> names;
+  for (const raft::Server& member : members) names.insert(member.id.name);
+  return names;
+}
+
+}  // namespace
+
+KnownCluster::KnownCluster(std::vector<std::string> endpoints, ClusterId pinned)
+    : endpoints_(std::move(endpoints)), pinned_(pinned), id_(pinned), addresses_(endpoints_) {
+  Require(!endpoints_.empty(), "a client has an endpoint");
+}
+
+bool KnownCluster::IsMemberAddress(const std::string& address) const {
+  return std::any_of(members_.begin(), members_.end(),
+                     [&](const raft::Server& member) { return member.address == address; });
+}
+
+bool KnownCluster::IsIndirect(const std::string& address) const {
+  return !members_.empty() && !IsMemberAddress(address) &&
+         std::find(endpoints_.begin(), endpoints_.end(), address) != endpoints_.end();
+}
+
+std::vector<std::string> KnownCluster::Addresses(bool indirect) const {
+  std::vector<std::string> chosen = addresses_;
+  std::erase_if(chosen, [&](const std::string& each) { return IsIndirect(each) != indirect; });
+  return chosen;
+}
+
+KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
+  const bool known = std::find(addresses_.begin(), addresses_.end(), address) != addresses_.end();
+  return known ? &answers_[address] : nullptr;
+}
+
+// ---- Identity
+
+absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& view, Instant now) {
+  // A member without a cluster runs no command, and says why.
+  if (view.cluster.empty() || !identified() || Continues(view)) {
+    if (Answer* const answer = AnswerAt(address)) *answer = {};
+    Learn(view);
+    return absl::OkStatus();
+  }
+  const std::string stranger =
+      absl::StrCat("member ", view.member, " is of cluster ", view.cluster.ToString(), ", not of ",
+                   (pinned_.empty() ? id_ : pinned_).ToString());
+  if (!pinned_.empty()) {
+    absl::Status refusal = absl::PermissionDeniedError(absl::StrCat(
+        address, ": ", stranger, "; correct the endpoints or cluster_id (--cluster-id)"));
+    NoteFailure(address, refusal);
+    return refusal;
+  }
+  Answer* const answer = AnswerAt(address);
+  if (answer != nullptr && answer->stranger != view.cluster) *answer = {view.cluster, now};
+  if (!IsNewStart(view, now)) {
+    return absl::UnavailableError(
+        absl::StrCat(address, ": ", stranger,
+                     ", which this client uses; if that cluster is gone, restart this client"));
+  }
+  Learn(view);
+  return absl::OkStatus();
+}
+
+bool KnownCluster::Continues(const ClusterView& view) const {
+  const auto is_own = [this](const ClusterId& id) {
+    return id == id_ || (!pinned_.empty() && id == pinned_);
+  };
+  return is_own(view.cluster) ||
+         std::any_of(view.ancestors.begin(), view.ancestors.end(),
+                     [&](const raft::Ancestor& ancestor) { return is_own(ancestor.cluster); });
+}
+
+// A cluster that lost all data keeps nothing that proves its past. But it has the earlier members'
+// names, and it answers where they did.
+bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
+  const std::set<std::string> names = NamesOf(members_);
+  const std::set<std::string> new_names = NamesOf(view.members);
+  const auto kept = std::count_if(names.begin(), names.end(), [&](const std::string& name) {
+    return new_names.contains(name);
+  });
+  if (!IsMajority(kept, names.size())) return false;
+  const auto answers_at_most_of = [&](const std::vector<std::string>& addresses,
+                                      absl::Duration lasting) {
+    const auto answers = [&](const std::string& address) {
+      const auto found = answers_.find(address);
+      return found != answers_.end() && found->second.stranger == view.cluster &&
+             now.Reached(found->second.since + lasting);
+    };
+    return IsMajority(std::count_if(addresses.begin(), addresses.end(), answers), addresses.size());
+  };
+  // The own cluster may still answer at an address that was not tried yet.
+  const std::vector<std::string> direct = Addresses(/*indirect=*/false);
+  const bool all_tried = std::all_of(direct.begin(), direct.end(), [this](const std::string& each) {
+    return answers_.contains(each);
+  });
+  if (!all_tried) return false;
+  if (served_indirectly_)
+    return answers_at_most_of(Addresses(/*indirect=*/true), kIndirectEvidence);
+  return answers_at_most_of(direct, absl::ZeroDuration());
+}
+
+void KnownCluster::Learn(const ClusterView& view) {
+  if (view.cluster.empty() || view.members.empty()) return;
+  const bool same_cluster = view.cluster == id_;
+  if (!same_cluster || !view.leader.empty()) answers_.clear();
+  // A follower may lag. A leader may have overwritten an entry that named other members.
+  if (same_cluster && !view.leads() && view.members_index < members_index_) return;
+  id_ = view.cluster;
+  members_ = view.members;
+  members_index_ = view.members_index;
+  addresses_ = endpoints_;
+  for (const raft::Server& member : members_) {
+    if (std::find(addresses_.begin(), addresses_.end(), member.address) == addresses_.end()) {
+      addresses_.push_back(member.address);
+    }
+  }
+}
+
+// ---- Refusals
+
+void KnownCluster::NoteFailure(const std::string& address, const absl::Status& why) {
+  const bool refused = absl::IsPermissionDenied(why) || absl::IsUnimplemented(why);
+  if (Answer* const answer = AnswerAt(address)) {
+    *answer = {.refusal = refused ? why : absl::OkStatus()};
+  }
+}
+
+absl::Status KnownCluster::AnyRefusal() const {
+  for (const std::string& address : Addresses(served_indirectly_)) {
+    const auto found = answers_.find(address);
+    if (found != answers_.end() && !found->second.refusal.ok()) return found->second.refusal;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status KnownCluster::TakeMajorityRefusal() {
+  const std::vector<std::string> addresses = Addresses(served_indirectly_);
+  const auto refusals = std::count_if(addresses.begin(), addresses.end(), [this](const auto& each) {
+    const auto found = answers_.find(each);
+    return found != answers_.end() && !found->second.refusal.ok();
+  });
+  // One address that was not tried yet may be the only right one of the list.
+  const bool all_tried = std::all_of(addresses.begin(), addresses.end(),
+                                     [this](const auto& each) { return answers_.contains(each); });
+  if (!all_tried || !IsMajority(refusals, addresses.size())) return absl::OkStatus();
+  absl::Status refusal = AnyRefusal();
+  answers_.clear();
+  return refusal;
+}
+
+// ---- The order of addresses
+
+void KnownCluster::NoteConnected(const std::string& address) {
+  served_indirectly_ = IsIndirect(address);
+  other_kind_next_ = false;
+}
+
+std::string KnownCluster::NextAddress(absl::FunctionRef<bool(const std::string&)> wanted) {
+  const bool first = served_indirectly_ != other_kind_next_;
+  for (const bool indirect : {first, !first}) {
+    const std::vector<std::string> addresses = Addresses(indirect);
+    std::size_t& next = indirect ? next_indirect_ : next_direct_;
+    for (std::size_t left = addresses.size(); left > 0; --left) {
+      const std::string& address = addresses[next++ % addresses.size()];
+      if (!wanted(address)) continue;
+      other_kind_next_ = indirect == served_indirectly_;
+      return address;
+    }
+  }
+  return "";
+}
+
+}  // namespace tenure::backends

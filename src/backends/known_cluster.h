@@ -1,0 +1,84 @@
+// What a client knows of its cluster: its identity, its members' addresses, and what each address
+// answered last. It decides which address to try next, and whether a member is of this cluster. It
+// reads no clock and opens no connection.
+#ifndef TENURE_BACKENDS_KNOWN_CLUSTER_H_
+#define TENURE_BACKENDS_KNOWN_CLUSTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "tenure/raft_types.h"
+#include "tenure/transport.h"
+#include "tenure/types.h"
+
+namespace tenure::backends {
+
+// Not thread-safe.
+class KnownCluster {
+ public:
+  // `endpoints`: the user's list, not empty. `pinned`: the only cluster to accept, besides those
+  // that are recovered from it. If it is empty, the first cluster that answers is the client's own.
+  KnownCluster(std::vector<std::string> endpoints, ClusterId pinned);
+
+  // False until the cluster is pinned, or a member has named it.
+  bool identified() const { return !id_.empty(); }
+  const std::vector<std::string>& endpoints() const { return endpoints_; }
+  bool IsMemberAddress(const std::string& address) const;
+  // True for an endpoint that no member has as its own address: a load balancer, or another name.
+  bool IsIndirect(const std::string& address) const;
+
+  // Judges the member that answered at `address`, and learns from it. kPermissionDenied: it is not
+  // of the pinned cluster. kUnavailable: it is of another cluster than the client's.
+  absl::Status Admit(const std::string& address, const ClusterView& view, Instant now);
+  // A connection to `address` ended before a member answered.
+  void NoteFailure(const std::string& address, const absl::Status& why);
+  // The client now uses the member at `address`.
+  void NoteConnected(const std::string& address);
+
+  // Why an address refused this client, as for its certificate. OK if none did.
+  absl::Status AnyRefusal() const;
+  // Returns and forgets that refusal if most addresses have refused. Otherwise OK.
+  absl::Status TakeMajorityRefusal();
+
+  // The next address that `wanted` accepts. Empty if there is none. Addresses of the kind that
+  // served last, members' own or indirect ones, alternate with those of the other kind.
+  std::string NextAddress(absl::FunctionRef<bool(const std::string&)> wanted);
+
+ private:
+  // What an address answered since a member of the own cluster last named a leader.
+  struct Answer {
+    ClusterId stranger = {};  // the other cluster that answers there, if any
+    Instant since = {};       // its first answer
+    absl::Status refusal = {};
+  };
+
+  bool Continues(const ClusterView& view) const;
+  bool IsNewStart(const ClusterView& view, Instant now) const;
+  void Learn(const ClusterView& view);
+  // Null for an address that is not one of `addresses_`.
+  Answer* AnswerAt(const std::string& address);
+  // The addresses that are indirect, or those that are not.
+  std::vector<std::string> Addresses(bool indirect) const;
+
+  const std::vector<std::string> endpoints_;
+  const ClusterId pinned_;
+  ClusterId id_;
+  std::vector<raft::Server> members_;
+  Index members_index_ = 0;
+  std::vector<std::string> addresses_;  // the endpoints, then the other addresses of members
+  std::map<std::string, Answer> answers_;
+
+  bool served_indirectly_ = false;
+  bool other_kind_next_ = false;
+  std::size_t next_direct_ = 0;
+  std::size_t next_indirect_ = 0;
+};
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_KNOWN_CLUSTER_H_

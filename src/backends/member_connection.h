@@ -1,0 +1,98 @@
+// A client's connection to one member. It asks the member which cluster it is of, and afterwards
+// measures how long the member is silent.
+#ifndef TENURE_BACKENDS_MEMBER_CONNECTION_H_
+#define TENURE_BACKENDS_MEMBER_CONNECTION_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "codec/buffers.h"
+#include "tenure/loop.h"
+#include "tenure/transport.h"
+#include "transport/link.h"
+
+namespace tenure::backends {
+
+// The id of a connection's own requests. The engine's ids never have this value.
+inline constexpr std::uint64_t kGreetingId = std::uint64_t{1} << 62;
+
+// On its Loop only.
+class MemberConnection final : private LinkSink {
+ public:
+  // Each of these calls may destroy the connection.
+  class Owner {
+   public:
+    // The member has answered the greeting. Requests may be sent from now on.
+    virtual void OnGreeted(MemberConnection& connection) = 0;
+    // `message` may be empty if view() has changed.
+    virtual void OnMessage(MemberConnection& connection, ServerMessage message,
+                           bool view_changed) = 0;
+    // The last call.
+    virtual void OnClosed(MemberConnection& connection, absl::Status why) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+  struct Options {
+    // A member of an earlier release answers no greeting. If this is set, its status is the view.
+    bool needs_view = false;
+    int timeout_factor = 1;  // stretches all time limits for connecting
+    codec::Buffers* buffers = nullptr;
+  };
+
+  MemberConnection(Loop* loop, const LinkFactory& factory, std::string address, Owner* owner,
+                   const Options& options);
+
+  const std::string& address() const { return address_; }
+  Instant started() const { return started_; }
+  bool greeted() const { return state_ == State::kGreeted; }
+  // Null if the member is of an earlier release and was not asked for its status, or refused it.
+  const ClusterView* view() const { return view_.get(); }
+  Link& link() { return *link_; }
+
+  // Silence counts from now, because the member owed no answer before.
+  void StartWaiting() { heard_ = loop_->Now(); }
+  // The time since the last sign of life, beyond the shortest round trip. Signs of life are
+  // messages, parts of a long message, and a leader's answers to Ping(). A follower's answers to
+  // Ping() do not show that its requests reach the leader.
+  absl::Duration Silence(Instant now);
+  // The silence that the last message ended.
+  absl::Duration last_silence() const { return last_silence_; }
+  // Asks for a sign of life, unless such a request is under way.
+  void Ping();
+
+ private:
+  enum class State : std::uint8_t { kGreeting, kAskingStatus, kGreeted };
+
+  void OnConnected(std::string /*leader_address*/) override {}
+  void OnMessage(ServerMessage message) override;
+  void OnClosed(absl::Status why) override { owner_.OnClosed(*this, std::move(why)); }
+  codec::Buffers* buffers() override { return options_.buffers; }
+  int timeout_factor() const override { return options_.timeout_factor; }
+
+  void OnFirstAnswer(const ClientReply& reply);
+  void NoteHeard(Instant now);
+
+  Loop* const loop_;
+  const std::string address_;
+  Owner& owner_;
+  const Options options_;
+  const Instant started_;
+  State state_ = State::kGreeting;
+  std::shared_ptr<const ClusterView> view_;
+  Instant heard_;
+  std::uint64_t heard_bytes_ = 0;
+  absl::Duration last_silence_;
+  absl::Duration round_trip_;  // the shortest time from a greeting or ping to its answer
+  std::optional<Instant> pinged_;
+  TimerHandle greeting_timeout_;
+  const std::unique_ptr<Link> link_;  // last: it reads the options
+};
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_MEMBER_CONNECTION_H_

@@ -1,0 +1,212 @@
+// How a client finds a member, and when it gives one up: scripted members on virtual time.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "tests/backends/replicated_fixture.h"
+
+namespace tenure::backends {
+namespace {
+
+class ClusterLinkTest : public ReplicatedTest {
+ protected:
+  using Outcome = std::optional<absl::StatusOr<Reply>>;
+
+  void Acquire(Outcome* outcome) {
+    Call(AcquireLock{.name = "x"}, outcome, {.timeout = absl::Minutes(10)});
+  }
+  // Answers the greeting at `address` as `member`, whose leader is `leader`.
+  FakeLink* Meet(const std::string& address, const std::string& member, const std::string& leader) {
+    FakeLink* const link = AwaitLink(address);
+    Greet(link, ViewOf(member, leader));
+    return link;
+  }
+  // Sends a renewal, which fails if its connection is given up, to the leader a.
+  FakeLink* Renew() {
+    Call(RenewSession{.attempt = 1}, &outcome_, {.timeout = absl::Minutes(10), .retry = false});
+    return Meet("a:1", "a", "a");
+  }
+  void ExpectServedOn(FakeLink* link) {
+    ASSERT_FALSE(link->sent.empty());
+    Answer(link, link->sent.back(), 7);
+    ASSERT_TRUE(outcome_.has_value());
+    EXPECT_TRUE(outcome_->ok()) << outcome_->status();
+  }
+  void TearDown() override {
+    backend_->Shutdown();
+    Settle();
+  }
+
+  Outcome outcome_;
+};
+
+TEST_F(ClusterLinkTest, ADistantMemberGetsTheTimeThatItNeedsToConnect) {
+  Acquire(&outcome_);
+  FakeLink* const first = AwaitLink("a:1");
+  world_.RunFor(absl::Seconds(4));
+  ASSERT_EQ(links_.front(), first);
+  Greet(first, ViewOf("a", "a"));
+  EXPECT_EQ(links_.size(), 1u) << "the other attempts end";
+  ExpectServedOn(first);
+}
+
+TEST_F(ClusterLinkTest, TimeLimitsGrowWhileAttemptsTimeOutAndAttemptsStayFew) {
+  Acquire(&outcome_);
+  EXPECT_EQ(AwaitLink("a:1")->sink->timeout_factor(), 1);
+  world_.RunFor(absl::Minutes(3));
+  EXPECT_GE(links_.back()->sink->timeout_factor(), 8);
+  EXPECT_LE(links_.size(), 12u);
+}
+
+TEST_F(ClusterLinkTest, ASlowLeaderThatAnswersPingsIsKept) {
+  FakeLink* const link = Renew();
+  for (std::size_t answered = 1; answered < 20; ++answered) {
+    ASSERT_TRUE(
+        world_.RunUntil([&] { return link->greetings.size() > answered; }, absl::Seconds(1)));
+    Send(link, {.replies = {{.id = kGreetingId}}});
+    ASSERT_EQ(links_.size(), 1u);
+  }
+  ExpectServedOn(link);
+}
+
+TEST_F(ClusterLinkTest, AMemberWhoseLongAnswerIsArrivingIsKept) {
+  FakeLink* const link = Renew();
+  for (int part = 0; part < 50; ++part) {
+    link->bytes += 1500;
+    world_.RunFor(absl::Milliseconds(500));
+    ASSERT_EQ(links_.size(), 1u);
+  }
+  ExpectServedOn(link);
+}
+
+TEST_F(ClusterLinkTest, ASilentMemberIsKeptWhileNoOtherAnswers) {
+  FakeLink* const link = Renew();
+  world_.RunFor(absl::Seconds(20));
+  ExpectServedOn(link);
+  EXPECT_EQ(links_.size(), 1u);
+}
+
+TEST_F(ClusterLinkTest, TheSilenceLimitGrowsButANewLeaderIsFollowedAtOnce) {
+  MakeBackend({.endpoints = {"a:1"}});
+  Acquire(&outcome_);
+  FakeLink* link = Meet("a:1", "a", "a");
+  // Each new connection finds the same leader, whose answer never arrives. Returns how many it
+  // took.
+  const auto replace = [&] {
+    int attempts = 0;
+    do {
+      EXPECT_TRUE(world_.RunUntil([&] { return LinkTo("a:1") != link; }, absl::Seconds(5)));
+      Greet(LinkTo("a:1"), ViewOf("a", "a"));
+    } while (++attempts < 20 && LinkTo("a:1")->sent.size() == 1 && links_.front() == link);
+    link = LinkTo("a:1");
+    return attempts;
+  };
+  EXPECT_EQ(replace(), 1);
+  replace();
+  replace();
+  EXPECT_GT(replace(), 2);
+
+  ASSERT_TRUE(world_.RunUntil([&] { return links_.size() > 1; }, absl::Seconds(2)));
+  FakeLink* const next = links_.back();
+  const std::string name = next->address.substr(0, 1);
+  ASSERT_NE(name, "a");
+  Greet(next, ViewOf(name, name));
+  ExpectServedOn(next);
+}
+
+TEST_F(ClusterLinkTest, AFollowerForwardsWhileTheLeaderIsOutOfReach) {
+  Acquire(&outcome_);
+  // Each follower that the client tries answers, until one gets the request.
+  FakeLink* link = nullptr;
+  for (int tries = 0; tries < 20 && link == nullptr; ++tries) {
+    ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty() && links_.back()->address != "c:1"; },
+                                absl::Seconds(2)));
+    Greet(links_.back(), ViewOf(links_.back()->address.substr(0, 1), "c"));
+    if (!links_.empty() && !links_.back()->sent.empty()) link = links_.back();
+  }
+  ASSERT_NE(link, nullptr);
+  EXPECT_TRUE(link->sent.at(0).forward);
+  ExpectServedOn(link);
+}
+
+TEST_F(ClusterLinkTest, BehindABalancerForwardingOutlastsAChangeOfLeaderUntilOneIsReached) {
+  MakeBackend({.endpoints = {"balancer:1"}});
+  Acquire(&outcome_);
+  FakeLink* link = Meet("balancer:1", "a", "c");
+  EXPECT_TRUE(link->sent.at(0).forward);
+  AwaitLink("c:1");
+  Refuse(link, link->sent[0], Refusal::kNotLeader, "b:1");
+  link = Meet("balancer:1", "a", "b");
+  EXPECT_TRUE(link->sent.at(0).forward);
+
+  link = Meet("b:1", "b", "b");
+  EXPECT_EQ(links_.size(), 1u);
+  EXPECT_FALSE(link->sent.at(0).forward);
+  ExpectServedOn(link);
+}
+
+TEST_F(ClusterLinkTest, AStrangerGetsNoRequest) {
+  Acquire(&outcome_);
+  Close(Meet("a:1", "a", "a"), absl::UnavailableError("gone"));
+  Greet(AwaitLink("b:1"), ViewOf("b", "b", kOtherCluster));
+  EXPECT_EQ(LinkTo("b:1"), nullptr);
+  ExpectServedOn(Meet("c:1", "c", "c"));
+}
+
+TEST_F(ClusterLinkTest, AMemberOfAnEarlierReleaseIsJudgedByItsStatus) {
+  Acquire(&outcome_);
+  Close(Meet("a:1", "a", "a"), absl::UnavailableError("gone"));
+  const auto answer_as_of = [&](FakeLink* link, const ClusterId& cluster) {
+    Refuse(link, {.id = kGreetingId}, Refusal::kInvalid);
+    ASSERT_EQ(link->greetings.back(), RequestKind::kStatus);
+    ClusterStatus status;
+    status.cluster = cluster;
+    Reply reply;
+    reply.result = status;
+    Send(link, {.replies = {{.id = kGreetingId, .reply = machine::EncodeReply(reply)}}});
+  };
+  answer_as_of(AwaitLink("b:1"), kOtherCluster);
+  EXPECT_EQ(LinkTo("b:1"), nullptr);
+  FakeLink* const own = AwaitLink("c:1");
+  answer_as_of(own, kOwnCluster);
+  ExpectServedOn(own);
+}
+
+TEST_F(ClusterLinkTest, MembersThatWereAnnouncedAreTried) {
+  MakeBackend({.endpoints = {"a:1"}});
+  Acquire(&outcome_);
+  FakeLink* const link = Meet("a:1", "a", "a");
+  ClusterView replaced = ViewOf("a", "a");
+  replaced.members = {{{"x", 1}, "x:1"}};
+  Greet(link, replaced);
+  Close(link, absl::UnavailableError("gone"));
+  replaced.member = replaced.leader = "x";
+  replaced.leader_address = "x:1";
+  FakeLink* const next = AwaitLink("x:1");
+  Greet(next, replaced);
+  ExpectServedOn(next);
+}
+
+TEST_F(ClusterLinkTest, ARefusedCertificateFailsNewCallsButNoRelease) {
+  Outcome release;
+  Call(ReleaseLock{.name = "x"}, &release, {.timeout = absl::Minutes(1)});
+  Acquire(&outcome_);
+  for (const char* address : {"a:1", "b:1", "c:1"}) {
+    EXPECT_FALSE(outcome_.has_value());
+    Close(AwaitLink(address), absl::PermissionDeniedError("it has expired"));
+  }
+  ASSERT_TRUE(outcome_.has_value());
+  EXPECT_EQ(outcome_->status(), absl::PermissionDeniedError("it has expired"));
+  FakeLink* const link = Meet("a:1", "a", "a");
+  Answer(link, link->sent.at(0), 1);
+  ASSERT_TRUE(release.has_value());
+  EXPECT_TRUE(release->ok());
+}
+
+}  // namespace
+}  // namespace tenure::backends

@@ -1,0 +1,143 @@
+// Which members a client accepts as those of its own cluster, and which addresses it tries.
+#include "backends/known_cluster.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "tests/backends/replicated_fixture.h"
+
+namespace tenure::backends {
+namespace {
+
+class KnownClusterTest : public ::testing::Test {
+ protected:
+  bool Admits(const std::string& address, const ClusterView& view) {
+    return cluster_.Admit(address, view, now_).ok();
+  }
+  void Fail(const std::string& address) {
+    cluster_.NoteFailure(address, absl::UnavailableError("no answer"));
+  }
+  static std::vector<std::string> Next(KnownCluster& cluster, int count) {
+    std::vector<std::string> addresses(count);
+    for (std::string& address : addresses) {
+      address = cluster.NextAddress([](const std::string&) { return true; });
+    }
+    return addresses;
+  }
+
+  KnownCluster cluster_{{"a:1", "b:1", "c:1"}, {}};
+  Instant now_;
+};
+
+TEST_F(KnownClusterTest, AStrangerAtOneAddressIsRefusedAlsoWhileNobodyElseAnswers) {
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
+  Fail("a:1");
+  Fail("c:1");
+  for (int hour = 0; hour < 3; ++hour) {
+    const absl::Status status = cluster_.Admit("b:1", ViewOf("b", "b", kOtherCluster), now_);
+    EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
+    EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr(kOtherCluster.ToString()));
+    now_ = now_ + absl::Hours(1);
+  }
+  EXPECT_TRUE(Admits("c:1", ViewOf("c", "c")));
+}
+
+TEST_F(KnownClusterTest, ANewStartIsFollowedOnceMostAddressesAnswerAsItAndAllWereTried) {
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
+  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster))) << "c may be of the own cluster";
+  Fail("c:1");
+  EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+  EXPECT_FALSE(Admits("c:1", ViewOf("c", "c"))) << "the earlier cluster is the stranger now";
+}
+
+TEST_F(KnownClusterTest, AMemberOfTheOwnClusterWithALeaderVoidsTheEvidenceOfANewStart) {
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
+  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster)));
+  EXPECT_TRUE(Admits("c:1", ViewOf("c", "c")));
+  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+}
+
+TEST_F(KnownClusterTest, AClusterWithOtherNamesIsNoNewStartAlsoAtAllAddresses) {
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
+  ClusterView other = ViewOf("x", "x", kOtherCluster);
+  other.members = {{{"x", 1}, "a:1"}, {{"y", 1}, "b:1"}, {{"c", 1}, "c:1"}};
+  for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) EXPECT_FALSE(Admits(address, other));
+}
+
+TEST_F(KnownClusterTest, ARecoveryIsFollowedAtOnceAlsoWhenPinned) {
+  ClusterView recovered = ViewOf("b", "b", kOtherCluster);
+  recovered.ancestors = {{.cluster = kOwnCluster}};
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
+  EXPECT_TRUE(Admits("b:1", recovered));
+  KnownCluster pinned({"b:1"}, kOwnCluster);
+  EXPECT_TRUE(pinned.Admit("b:1", recovered, now_).ok());
+}
+
+TEST_F(KnownClusterTest, APinnedClientRefusesANewStart) {
+  KnownCluster pinned({"a:1", "b:1", "c:1"}, kOwnCluster);
+  ASSERT_TRUE(pinned.Admit("a:1", ViewOf("a", "a"), now_).ok());
+  for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) {
+    EXPECT_EQ(pinned.Admit(address, ViewOf("a", "a", kOtherCluster), now_).code(),
+              absl::StatusCode::kPermissionDenied);
+  }
+  EXPECT_EQ(pinned.TakeMajorityRefusal().code(), absl::StatusCode::kPermissionDenied);
+}
+
+TEST_F(KnownClusterTest, BehindABalancerANewStartHasToAnswerForAWhile) {
+  KnownCluster cluster({"balancer:1"}, {});
+  const auto admits = [&](const ClusterId& id) {
+    for (const char* address : {"a:1", "b:1", "c:1"}) {
+      cluster.NoteFailure(address, absl::UnavailableError("no answer"));
+    }
+    now_ = now_ + absl::Seconds(3);
+    return cluster.Admit("balancer:1", ViewOf("a", "a", id), now_).ok();
+  };
+  ASSERT_TRUE(admits(kOwnCluster));
+  cluster.NoteConnected("balancer:1");
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_FALSE(admits(kOtherCluster));
+    EXPECT_FALSE(admits(kOtherCluster));
+    EXPECT_TRUE(admits(kOwnCluster));
+  }
+  EXPECT_FALSE(admits(kOtherCluster));
+  EXPECT_FALSE(admits(kOtherCluster));
+  EXPECT_TRUE(admits(kOtherCluster));
+}
+
+TEST_F(KnownClusterTest, LearnedMembersAlternateWithEndpointsThatAreNoMembersAnyMore) {
+  ClusterView view = ViewOf("x", "x");
+  view.members = {{{"x", 1}, "x:1"}, {{"y", 1}, "y:1"}};
+  view.members_index = 9;
+  ASSERT_TRUE(Admits("a:1", view));
+  cluster_.NoteConnected("x:1");
+  EXPECT_THAT(Next(cluster_, 4), ::testing::ElementsAre("x:1", "a:1", "y:1", "b:1"));
+
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "x")));
+  EXPECT_TRUE(cluster_.IsMemberAddress("y:1")) << "a follower that lags changes nothing";
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
+  EXPECT_FALSE(cluster_.IsMemberAddress("y:1")) << "a leader is believed";
+}
+
+TEST_F(KnownClusterTest, RefusalsCountWhenTheyAreTheMajorityAndAllAddressesWereTried) {
+  const absl::Status expired = absl::PermissionDeniedError("expired");
+  cluster_.NoteFailure("a:1", expired);
+  Fail("b:1");
+  Fail("c:1");
+  EXPECT_TRUE(cluster_.TakeMajorityRefusal().ok());
+  EXPECT_EQ(cluster_.AnyRefusal(), expired);
+  cluster_.NoteFailure("b:1", expired);
+  EXPECT_EQ(cluster_.TakeMajorityRefusal(), expired);
+  cluster_.NoteFailure("a:1", expired);
+  cluster_.NoteFailure("b:1", expired);
+  EXPECT_TRUE(cluster_.TakeMajorityRefusal().ok()) << "c was not tried again";
+}
+
+}  // namespace
+}  // namespace tenure::backends
