@@ -65,7 +65,8 @@ void DrawSlowness(raft::Prng& random, Plan& plan) {
   }
   slow.restarts_leader = disks && plan.Having(Disk::kNone) == 0 && DrawChance(random, 0.4);
   // Many sessions get a TTL with room. The slow time takes the place of some of the faults.
-  const absl::Duration ttl = std::min(1.5 * plan.TtlWithRoom(), absl::Seconds(30));
+  const absl::Duration ttl =
+      std::min(absl::Trunc(1.5 * plan.TtlWithRoom(), absl::Milliseconds(1)), absl::Seconds(30));
   plan.ttl_max = std::max(plan.ttl_max, ttl);
   plan.ttl_min = plan.ttl_max / 2;
   plan.chaos = std::max(plan.chaos - 2 * plan.ttl_max, absl::Seconds(15));
