@@ -5,7 +5,7 @@ tenure_test(member_test
   SOURCES abandoned_snapshot_test.cc agreement_test.cc attestations_test.cc bootstrap_test.cc
     careless_operator_test.cc change_rules_test.cc changes_test.cc cluster.cc cluster_clock_test.cc
     cut_off_client_test.cc damaged_snapshot_test.cc disk_wear_test.cc disks_test.cc foreign_data_test.cc
-    forward_test.cc genesis_test.cc hand_over_test.cc inbox_test.cc invitations_test.cc late_messages_test.cc
+    forward_test.cc genesis_test.cc greeter_test.cc hand_over_test.cc inbox_test.cc invitations_test.cc late_messages_test.cc
     lead_test.cc leave_test.cc members_test.cc membership_rules_test.cc moved_test.cc node_test.cc
     option_limits_test.cc options_test.cc paused_machine_test.cc permissions_test.cc proposals_test.cc
     questions_test.cc quotas_test.cc rates_test.cc recover_rules_test.cc recover_test.cc reign_test.cc removal_test.cc

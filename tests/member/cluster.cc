@@ -268,6 +268,7 @@ void Caller::OnMessage(ServerMessage message) {
     }
     const std::uint64_t id = reply.id;
     if (reply.answer != nullptr) reply.reply = machine::EncodeReply(*reply.answer);
+    if (reply.view != nullptr) replies.erase(id);  // a greeting is answered at each change
     EXPECT_TRUE(replies.emplace(id, std::move(reply)).second) << "answered twice";
   }
   for (const std::string& bytes : message.events) {

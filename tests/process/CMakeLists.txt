@@ -2,7 +2,7 @@
 if(NOT TARGET tenure_program OR NOT TARGET count_under_lock_program)
   return()
 endif()
-add_library(process_harness STATIC cluster.cc process.cc)
+add_library(process_harness STATIC cluster.cc process.cc relay.cc)
 set_target_properties(process_harness PROPERTIES CXX_EXTENSIONS OFF)
 target_include_directories(process_harness PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_definitions(process_harness PRIVATE TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
@@ -17,12 +17,12 @@ tenure_program(journaling_client
   DEPS tenure::all gRPC::grpc++ absl::synchronization)
 
 tenure_test(process_test
-  SOURCES certificates_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc history_test.cc lock_test.cc
+  SOURCES certificates_test.cc clients_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc history_test.cc lock_test.cc
     member_test.cc once_test.cc released_test.cc restart_test.cc rolling_restart_test.cc serve_test.cc status_test.cc
     strangers_test.cc tls_test.cc
   DEPS process_harness tenure_checker tenure_transport_grpc tenure::all
   LABEL process TIMEOUT 120 USES_TREE
-  SLOW HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.TheLastMemberWaitsForAStatedTime LockTest.ADelayFollowsALossThatTheClusterHadNotFound
+  SLOW SlowLinkTest.* HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.TheLastMemberWaitsForAStatedTime LockTest.ADelayFollowsALossThatTheClusterHadNotFound
     ClusterTest.L1_APausedLeaderComesBackAndRevokesNothing MemberCommandTest.WhatCannotBeIsRefusedInOneLine
     RestartTest.T10_L22_ANewClusterWaitsForEarlierHolders StrangersTest.X2_GarbageAndEndlessFramesCostNothing
     BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock TlsTest.UnusableFiles*)

@@ -68,7 +68,9 @@ std::vector<PeerBody> AllBodies() {
                           .refusal = Refusal::kNotLeader,
                           .message = "no",
                           .leader_address = "h:1",
-                          .reply = "r"};
+                          .reply = "r",
+                          .view = std::make_shared<ClusterView>(ClusterView{
+                              "n1", "n2", "h:2", id, {{id, 3, 4}}, {{{"n1", 5}, "h:1"}}, 6})};
   return {
       raft::Message(raft::VoteRequest{3, true, 4, 2, true, 5}),
       raft::Message(raft::VoteResponse{3, 2, true, true, 5, 6, 7}),

@@ -1,0 +1,41 @@
+// A TCP relay on loopback that imitates a distant or a narrow link.
+#ifndef TENURE_TESTS_PROCESS_RELAY_H_
+#define TENURE_TESTS_PROCESS_RELAY_H_
+
+#include <atomic>
+#include <cstddef>
+#include <string>
+#include <thread>
+
+#include "absl/time/time.h"
+#include "cli/descriptor.h"
+
+namespace tenure::process {
+
+struct RelayOptions {
+  int port = 0;  // of the target
+  absl::Duration round_trip = absl::ZeroDuration();
+  std::size_t bytes_per_second = 0;  // of each direction of each connection; 0: no limit
+};
+
+// Runs a thread until it is destroyed.
+class Relay {
+ public:
+  explicit Relay(RelayOptions options);
+  ~Relay();
+
+  const std::string& address() const { return address_; }
+
+ private:
+  void Run();
+
+  const RelayOptions options_;
+  cli::Descriptor listening_;
+  std::string address_;
+  std::atomic<bool> ending_ = false;
+  std::thread thread_;
+};
+
+}  // namespace tenure::process
+
+#endif  // TENURE_TESTS_PROCESS_RELAY_H_
