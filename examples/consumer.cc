@@ -1,5 +1,5 @@
-// A consumer of messages that are delivered at least once. All consumers together process each
-// message once.
+// A consumer of messages that are delivered at least once. All consumers together store one
+// outcome for each message.
 //
 //   consumer tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403 NAME < MESSAGES
 //
@@ -17,8 +17,9 @@
 
 namespace {
 
-// There are two steps, and the first must not run twice. So the record has a recovery point after
-// it.
+// There are two steps. The recovery point after the first one lets the next attempt skip it. A step
+// still runs twice if the process dies right after it. So a real warehouse has to recognise the
+// message's id in each step (docs/idempotency.md).
 absl::StatusOr<std::string> Work(const std::string& name, const std::string& id,
                                  const std::string& body, tenure::Attempt& attempt) {
   if (attempt.recovery_point().empty()) {

@@ -37,7 +37,8 @@ struct Options {
 volatile std::sig_atomic_t stop = 0;
 
 // Reads the counter, waits, and writes it. Two processes at once would lose an increment. False if
-// the lock was lost before the write.
+// the lock was lost before the write. The counter has no fence, so that it tests the lock alone: a
+// real one needs it against a pause after the last check (docs/fencing.md).
 bool CountOnce(const Options& options, std::uint64_t token, const std::function<bool()>& valid) {
   examples::Section section{.begin_us = NowUs(), .token = token};
   section.end_us = section.begin_us;

@@ -23,7 +23,9 @@ bool ScheduleOneRound(tenure::Revision /*term*/) {
   return round == 3;
 }
 
-absl::StatusOr<std::string> Charge(absl::string_view order, tenure::Revision /*token*/) {
+// This runs again if the process dies before the outcome is stored. So a real one gives `order` to
+// the payment provider as its idempotency key (docs/idempotency.md).
+absl::StatusOr<std::string> Charge(absl::string_view order) {
   std::printf("charged %s\n", std::string(order).c_str());
   return "receipt for " + std::string(order);
 }
@@ -46,10 +48,10 @@ absl::Status Work(absl::string_view where, const std::string& order) {
   if (!lead.ok()) return lead.status();
   while (lead->Valid() && !ScheduleOneRound(lead->term())) continue;
 
-  // An operation that happens once, whoever retries it, and answers the same to all.
+  // An operation with one outcome: whoever retries it gets the same answer.
   absl::StatusOr<std::string> receipt = coordinator->idempotency("orders").Execute(
       order, tenure::Fingerprint("10 EUR"),
-      [&](tenure::Attempt& attempt) { return Charge(order, attempt.token()); });
+      [&](tenure::Attempt& attempt) { return Charge(attempt.key()); });
   if (!receipt.ok()) return receipt.status();
   std::printf("%s\n", receipt->c_str());
   return guard->Unlock();

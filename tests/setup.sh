@@ -3,7 +3,7 @@
 # nothing to do; asks the network for nothing then.
 #
 #   tests/setup.sh [GROUP...]     what everyone needs, and these groups besides:
-#     ci      Clang and its tools, for .ci/run and the presets asan and tsan
+#     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, for the manual's SQL
 #     bench   Redis and etcd, which the benchmarks measure against
 set -eu
 
@@ -14,7 +14,7 @@ packages="g++ cmake ninja-build git pkg-config ccache mold patch procps openssl
 
 for group in "$@"; do
   case $group in
-    ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind" ;;
+    ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind postgresql libpq-dev" ;;
     bench) packages="$packages redis-server etcd-server valgrind" ;;
     *) echo "tests/setup.sh: there is no group '$group'; there are: ci bench" >&2; exit 64 ;;
   esac

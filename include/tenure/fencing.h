@@ -4,11 +4,17 @@
 // distributed locking", 2016). A gate can. It remembers the highest token that it has seen, and
 // refuses lower ones.
 //
-// In SQL, store the token beside the row, and let one statement compare and write:
+// Send the token with each read too. Otherwise the earlier holder can still write after the new one
+// has read, and the new holder's write then undoes that update.
 //
-//   UPDATE invoices SET body = :body, fence = :token WHERE id = :id AND fence <= :token;
+// In SQL, store the token beside the row. Read with a statement that raises it, and write with one
+// that compares it:
 //
-// If no row changed, a later holder has written.
+//   ALTER TABLE accounts ADD COLUMN fence BIGINT NOT NULL DEFAULT 0;
+//   UPDATE accounts SET fence = :token WHERE id = :id AND fence <= :token RETURNING balance;
+//   UPDATE accounts SET balance = :balance, fence = :token WHERE id = :id AND fence <= :token;
+//
+// If no row changed, a later holder was there or the row is missing: stop (docs/fencing.md).
 #ifndef TENURE_FENCING_H_
 #define TENURE_FENCING_H_
 
@@ -25,6 +31,9 @@ namespace tenure {
 
 // Admits a token only if it has seen no higher one. Thread-safe and lock-free. The gate is in
 // memory, so the resource that it protects must be in this process too.
+//
+// Call Admit before each read and each write. Hold one mutex over the call and the access, because
+// a thread can pause between the two.
 class FencingGate {
  public:
   FencingGate() = default;
@@ -49,8 +58,8 @@ class FencingGate {
                      " was seen; this holder lost its lock, stop writing"));
   }
 
-  // The highest token admitted so far, or 0. Store it with the resource if that outlives this
-  // process.
+  // The highest token admitted so far, or 0. If the resource outlives this process, store this
+  // number with it before you answer, also after a read.
   Revision seen() const { return seen_.load(std::memory_order_acquire); }
 
  private:
@@ -58,7 +67,8 @@ class FencingGate {
 };
 
 // One gate for each seat of a semaphore. Current holders have different seats, so their gates do
-// not conflict. A new holder of a seat shuts out the earlier one. Thread-safe.
+// not conflict. A new holder of a seat shuts out the earlier one. Thread-safe. Use it like a
+// FencingGate: for reads too, and under the mutex of what the seats stand for.
 class SeatGates {
  public:
   // `total` is that of the semaphore.

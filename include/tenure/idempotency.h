@@ -3,16 +3,17 @@
 //   absl::StatusOr<std::string> receipt =
 //       coordinator.idempotency("payments").Execute(
 //           request.key, tenure::Fingerprint(request.body),
-//           [&](tenure::Attempt& attempt) { return Charge(request, attempt.token()); });
+//           [&](tenure::Attempt& attempt) { return Charge(request, attempt.key()); });
 //
 // The cluster keeps one record for each scope and key. The first caller that begins a key attempts
 // the operation. All others wait for its outcome. If the first caller dies, the next one takes
 // over, with a higher token and the last recovery point. A stored outcome answers every later Begin
 // until its retention is over.
 //
-// `fn` itself can still run twice, because its process can die before the outcome is stored. Make
-// that harmless: send attempt.token() with each write and let the receiver refuse lower ones
-// (fencing.h), let the receiver recognise the key, or store recovery points.
+// `fn` itself can still run twice, because its process can die after its write and before the
+// outcome is stored. So record attempt.key() in the same transaction as the write, and write
+// nothing if the key is there already (docs/idempotency.md). Give another service the key as its
+// own idempotency key. Neither the token nor a recovery point prevents a second write.
 #ifndef TENURE_IDEMPOTENCY_H_
 #define TENURE_IDEMPOTENCY_H_
 
@@ -82,7 +83,9 @@ class Attempt {
 
   const std::string& scope() const;
   const std::string& key() const;
-  // The fencing token of the attempt. It is higher than that of all earlier attempts.
+  // The fencing token of the attempt. It is higher than that of all earlier attempts. A receiver
+  // that has seen it can refuse their late writes (fencing.h). It does not recognise a repeat: for
+  // that, send key().
   Revision token() const;
   // 1 for the first attempt at this key, 2 for the second, and so on.
   std::uint64_t number() const;
@@ -100,7 +103,8 @@ class Attempt {
 
   // Stores how far the attempt has come, for the process that may take over (up to 4 KiB). Restarts
   // the attempt's deadline. kAborted: another process took over, so stop. kUnavailable: an earlier
-  // Checkpoint or Extend is still under way.
+  // Checkpoint or Extend is still under way. A step runs again if its process dies before the
+  // step's checkpoint is stored.
   absl::Status Checkpoint(TextArg point, DurationArg timeout = absl::Seconds(5));
   void Checkpoint(TextArg point, DurationArg timeout,
                   absl::AnyInvocable<void(absl::Status) &&> done);

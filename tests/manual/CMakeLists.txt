@@ -1,0 +1,30 @@
+# The code of docs/fencing.md and docs/idempotency.md, taken from those pages.
+if(NOT TARGET SQLite::SQLite3)
+  message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
+  return()
+endif()
+
+# The class under "In memory", as a header.
+set(page ${PROJECT_SOURCE_DIR}/docs/fencing.md)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+file(READ ${page} text)
+string(REGEX MATCH "class Account [^`]*" account "${text}")
+file(CONFIGURE OUTPUT account_of_the_page.h CONTENT "@account@" @ONLY)
+
+# One process, so that PostgreSQL starts once.
+tenure_test(manual_test
+  SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
+  DEPS tenure_backends SQLite::SQLite3 LABEL process TIMEOUT 180 SHARDS 1 USES_TREE APART)
+target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+
+# CMake searches again each time until it finds them, and tests/build.sh always configures. So they
+# may be installed later. The test looks for the server when it runs.
+find_path(libpq_headers libpq-fe.h PATH_SUFFIXES postgresql pgsql)
+find_library(libpq_library pq)
+if(libpq_headers AND libpq_library)
+  target_sources(manual_test PRIVATE postgres.cc)
+  target_include_directories(manual_test SYSTEM PRIVATE ${libpq_headers})
+  target_link_libraries(manual_test PRIVATE ${libpq_library})
+else()
+  target_sources(manual_test PRIVATE no_postgres.cc)
+endif()

@@ -1,0 +1,138 @@
+// The recipes of docs/fencing.md, with a holder that pauses and loses its lock.
+#include "tenure/fencing.h"
+
+#include <cstdint>
+#include <future>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "tenure/mutex.h"
+#include "tests/manual/page.h"
+#include "tests/process/watch.h"
+
+namespace tenure::manual {
+namespace {
+
+#include "account_of_the_page.h"
+
+constexpr char kFencingPage[] = "docs/fencing.md";
+
+class SqlFenceTest : public SqlTest {
+ protected:
+  // Takes the lock from its holder, who does not notice. Returns the new holder's token.
+  Revision TakeOver() {
+    if (guard_.Valid()) {
+      EXPECT_TRUE(coordinator_.BreakLock("account", guard_.token(), "it is paused").ok());
+    }
+    guard_ = *coordinator_.mutex("account").Lock({.wait = absl::Seconds(30)});
+    return guard_.fence();
+  }
+
+  static Values ValuesOf(Revision token, int balance = 0, const std::string& id = "alice") {
+    return {{":id", id}, {":token", absl::StrCat(token)}, {":balance", absl::StrCat(balance)}};
+  }
+  // Empty if the read is refused.
+  std::optional<int> Read(Revision token, const char* recipe = kRead,
+                          const std::string& id = "alice") {
+    const Answer answer = Execute(SqlAfter(kFencingPage, recipe), ValuesOf(token, 0, id));
+    if (answer.rows.empty()) return std::nullopt;
+    return std::stoi(answer.rows[0]);
+  }
+  bool Write(Revision token, int balance, const std::string& id = "alice") {
+    return Execute(SqlAfter(kFencingPage, kWrite), ValuesOf(token, balance, id)).changed == 1;
+  }
+
+  static constexpr char kRead[] = "**Read**";
+  static constexpr char kWrite[] = "**Write**";
+  static constexpr char kReadOrCreate[] = "To read a row that may not";
+
+  LockGuard guard_;
+};
+
+TEST_P(SqlFenceTest, L9AHolderThatWakesAfterTheNextOneHasReadIsRefused) {
+  for (const char* recipe : {kRead, kReadOrCreate}) {
+    const int balance = std::stoi(Balance());
+    const Revision paused = TakeOver();
+    EXPECT_EQ(Read(paused, recipe), balance);
+    const Revision next = TakeOver();
+    EXPECT_EQ(Read(next, recipe), balance);
+    EXPECT_FALSE(Write(paused, balance + 10)) << recipe;
+    EXPECT_TRUE(Write(next, balance + 5));
+    EXPECT_FALSE(Write(paused, balance + 10));
+    EXPECT_EQ(Read(paused, recipe), std::nullopt);
+    EXPECT_EQ(Read(next, recipe), balance + 5) << "a holder reads as often as it likes";
+  }
+}
+
+TEST_P(SqlFenceTest, AHolderThatWakesBeforeTheNextOneHasReadLosesNothing) {
+  const Revision paused = TakeOver();
+  EXPECT_EQ(Read(paused), 100);
+  const Revision next = TakeOver();
+  EXPECT_TRUE(Write(paused, 110));
+  EXPECT_EQ(Read(next), 110);
+}
+
+TEST_P(SqlFenceTest, TheNextHolderWaitsForAWriteThatIsNotCommittedYet) {
+  const Revision paused = TakeOver();
+  EXPECT_EQ(Read(paused), 100);
+  const std::unique_ptr<Connection> connection = database_->Connect();
+  connection->Run("BEGIN", {});
+  EXPECT_EQ(connection->Run(SqlAfter(kFencingPage, kWrite).at(0), ValuesOf(paused, 110)).changed,
+            1);
+  const Revision next = TakeOver();
+  std::future<std::optional<int>> read = std::async(std::launch::async, [&] { return Read(next); });
+  EXPECT_TRUE(process::Eventually([&] { return database_->SomebodyWaits(); }));
+  connection->Run("COMMIT", {});
+  EXPECT_EQ(read.get(), 110);
+}
+
+TEST_P(SqlFenceTest, AWriteWithoutAReadShutsEarlierHoldersOutToo) {
+  const Revision paused = TakeOver();
+  EXPECT_TRUE(Write(TakeOver(), 105));
+  EXPECT_FALSE(Write(paused, 110));
+  EXPECT_EQ(Balance(), "105");
+}
+
+TEST_P(SqlFenceTest, AMissingRowIsCreatedWithItsFence) {
+  const Revision paused = TakeOver();
+  const Revision next = TakeOver();
+  EXPECT_EQ(Read(next, kRead, "bob"), std::nullopt);
+  EXPECT_EQ(Read(next, kReadOrCreate, "bob"), 0);
+  EXPECT_EQ(Read(paused, kReadOrCreate, "bob"), std::nullopt);
+  EXPECT_FALSE(Write(paused, 10, "bob"));
+  EXPECT_TRUE(Write(next, 5, "bob"));
+  EXPECT_EQ(Balance("bob"), "5");
+}
+
+TEST_P(SqlFenceTest, TheColumnTellsTheHighestTokensApart) {
+  constexpr Revision kHighest = (Revision{1} << 53) - 1;
+  EXPECT_EQ(Read(kHighest), 100);
+  EXPECT_FALSE(Write(kHighest - 1, 110));
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, SqlFenceTest, ::testing::ValuesIn(kSystems), SystemName);
+
+TEST(FencingPageTest, TheHeaderHasTheStatementsOfThePage) {
+  for (const char* words : {"Store the token beside the row", "**Read**", "**Write**"}) {
+    EXPECT_THAT(TextOf("include/tenure/fencing.h"),
+                ::testing::HasSubstr(SqlAfter(kFencingPage, words).at(0)));
+  }
+}
+
+TEST(FencingPageTest, TheAccountInMemoryRefusesAHolderOnceTheNextOneHasRead) {
+  Account account;
+  EXPECT_TRUE(account.Write(7, 100).ok());
+  EXPECT_EQ(account.Read(8).value_or(-1), 100);
+  EXPECT_FALSE(account.Write(7, 110).ok());
+  EXPECT_FALSE(account.Read(7).ok());
+  EXPECT_TRUE(account.Write(8, 105).ok());
+  EXPECT_EQ(account.Read(8).value_or(-1), 105);
+}
+
+}  // namespace
+}  // namespace tenure::manual

@@ -1,0 +1,137 @@
+// The recipe of docs/idempotency.md, with an executor that is killed or paused at each of its
+// steps.
+#include "tenure/idempotency.h"
+
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstddef>
+#include <future>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "tests/manual/page.h"
+#include "tests/process/watch.h"
+
+namespace tenure::manual {
+namespace {
+
+constexpr char kIdempotencyPage[] = "docs/idempotency.md";
+
+class SqlKeyTest : public SqlTest {
+ protected:
+  void SetUp() override {
+    SqlTest::SetUp();
+    if (IsSkipped() || HasFatalFailure()) return;
+    Execute(SqlAfter(kIdempotencyPage, "Keep the keys in the database"));
+    recipe_ = SqlAfter(kIdempotencyPage, "in the same transaction as the write");
+    ASSERT_FALSE(recipe_.empty());
+  }
+
+  Attempt Begin(const std::string& key) {
+    return std::move(coordinator_.idempotency("payments").Begin(key, "1000")->attempt);
+  }
+  // As the end of its executor's lease does.
+  void Lose(const Attempt& attempt) {
+    EXPECT_TRUE(coordinator_.BreakAttempt("payments", attempt.key(), attempt.token(), "lost").ok());
+  }
+
+  static Values PaymentOf(const Attempt& attempt) {
+    return {{":key", attempt.key()},
+            {":id", "alice"},
+            {":cents", "1000"},
+            {":receipt", absl::StrCat("receipt of attempt ", attempt.number())}};
+  }
+  // What a caller gets who pays as the page says.
+  std::string Pay(const std::string& key) {
+    return coordinator_.idempotency("payments")
+        .Execute(key, "1000",
+                 [this](Attempt& attempt) -> absl::StatusOr<std::string> {
+                   const Answer answer = Execute(recipe_, PaymentOf(attempt));
+                   if (answer.rows.empty()) return absl::UnavailableError("no receipt");
+                   return answer.rows[0];
+                 })
+        .value_or("no outcome");
+  }
+
+  // Runs the recipe's first statements in another process, which is killed then.
+  void RunAndDie(std::size_t steps, const Values& values) {
+    const pid_t executor = fork();
+    ASSERT_GE(executor, 0);
+    if (executor == 0) {
+      const std::unique_ptr<Connection> connection = database_->Connect();
+      for (std::size_t step = 0; step < steps; ++step) connection->Run(recipe_[step], values);
+      if (HasFailure()) _exit(1);
+      raise(SIGKILL);
+    }
+    int status = 0;
+    ASSERT_EQ(waitpid(executor, &status, 0), executor);
+    EXPECT_TRUE(::testing::KilledBySignal(SIGKILL)(status));
+  }
+
+  std::vector<std::string> recipe_;
+};
+
+TEST_P(SqlKeyTest, AnExecutorThatIsKilledAtAnyStepPaysOnce) {
+  for (std::size_t steps = 0; steps <= recipe_.size(); ++steps) {
+    const std::string key = absl::StrCat("killed after ", steps);
+    const Attempt first = Begin(key);
+    RunAndDie(steps, PaymentOf(first));
+    Lose(first);
+    EXPECT_EQ(Pay(key), steps == recipe_.size() ? "receipt of attempt 1" : "receipt of attempt 2");
+    EXPECT_EQ(Balance(), absl::StrCat(100 + 1000 * (steps + 1))) << key;
+  }
+}
+
+TEST_P(SqlKeyTest, AnExecutorThatPausesAtAnyStepPaysOnce) {
+  for (std::size_t steps = 0; steps <= recipe_.size(); ++steps) {
+    const std::string key = absl::StrCat("paused after ", steps);
+    const Attempt first = Begin(key);
+    const std::unique_ptr<Connection> connection = database_->Connect();
+    std::size_t step = 0;
+    while (step < steps) connection->Run(recipe_[step++], PaymentOf(first));
+    Lose(first);
+    std::future<std::string> second = std::async(std::launch::async, [&] { return Pay(key); });
+    EXPECT_TRUE(process::Eventually([&] {
+      return second.wait_for(std::chrono::seconds(0)) == std::future_status::ready ||
+             (steps > 1 && database_->SomebodyWaits());
+    }));
+    while (step < recipe_.size()) connection->Run(recipe_[step++], PaymentOf(first));
+    // The first statement only begins the transaction.
+    EXPECT_EQ(second.get(), steps > 1 ? "receipt of attempt 1" : "receipt of attempt 2") << key;
+    EXPECT_EQ(Balance(), absl::StrCat(100 + 1000 * (steps + 1))) << key;
+  }
+}
+
+// As an executor does that got no answer to its commit.
+TEST_P(SqlKeyTest, AnExecutorThatRepeatsItsTransactionPaysOnce) {
+  const Attempt attempt = Begin("order");
+  for (int run = 0; run < 2; ++run) {
+    EXPECT_THAT(Execute(recipe_, PaymentOf(attempt)).rows,
+                ::testing::ElementsAre("receipt of attempt 1"));
+  }
+  EXPECT_EQ(Balance(), "1100");
+}
+
+// The page warns of this.
+TEST_P(SqlKeyTest, TheTokenAlonePaysTwice) {
+  for (int run = 0; run < 2; ++run) {
+    const Attempt attempt = Begin("order");
+    Values values = {{":id", "alice"}, {":token", absl::StrCat(attempt.token())}};
+    const Answer read = Execute(SqlAfter("docs/fencing.md", "**Read**"), values);
+    values[":balance"] = absl::StrCat(std::stoi(read.rows.at(0)) + 1000);
+    Execute(SqlAfter("docs/fencing.md", "**Write**"), values);
+    Lose(attempt);
+  }
+  EXPECT_EQ(Balance(), "2100");
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, SqlKeyTest, ::testing::ValuesIn(kSystems), SystemName);
+
+}  // namespace
+}  // namespace tenure::manual

@@ -1,0 +1,43 @@
+// The SQL of a page of the manual, and a fixture that runs it on each database.
+#ifndef TENURE_TESTS_MANUAL_PAGE_H_
+#define TENURE_TESTS_MANUAL_PAGE_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "tenure/coordinator.h"
+#include "tests/manual/database.h"
+
+namespace tenure::manual {
+
+// The text of a file, by its path from the project's root.
+std::string TextOf(const std::string& path);
+
+// The statements of the first block of SQL after `words` on that page. The test fails if there is
+// none.
+std::vector<std::string> SqlAfter(const std::string& page, const std::string& words);
+
+inline constexpr const char* kSystems[] = {"SQLite", "PostgreSQL"};
+inline std::string SystemName(const ::testing::TestParamInfo<const char*>& system) {
+  return system.param;
+}
+
+// Begins with the table `accounts`, in which alice has a balance of 100.
+class SqlTest : public ::testing::TestWithParam<const char*> {
+ protected:
+  void SetUp() override;
+
+  // Runs the statements on a new connection. Returns the last answer that has rows, or else the
+  // last one.
+  Answer Execute(const std::vector<std::string>& statements, const Values& values = {});
+  std::string Balance(const std::string& id = "alice");
+
+  std::unique_ptr<Database> database_;
+  Coordinator coordinator_;
+};
+
+}  // namespace tenure::manual
+
+#endif  // TENURE_TESTS_MANUAL_PAGE_H_
