@@ -5,9 +5,9 @@
 //       coordinator.election("scheduler").Campaign("host-7:9000");
 //   while (leadership->Valid()) RunOneRound(leadership->term());
 //
-// The term is a fencing token. Send it with every write that only the leader may make, and let the
-// receiver refuse lower ones (fencing.h). Then a leader that was paused past its lease does no
-// harm.
+// The term is a fencing token. Send it with every write that only the leader may make, and with the
+// reads that those depend on. Let the receiver refuse lower ones (fencing.h). Then a leader that
+// was paused past its lease changes nothing that its successor has read or written.
 //
 // A session can be a candidate in any number of elections, also several times in one. An election
 // and a lock of the same name are independent.

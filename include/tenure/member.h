@@ -32,8 +32,8 @@ class LeadBoard;  // src/member/lead_board.h
 // IsLeader() compares the leader's lease with this machine's clocks. So no two members are leaders
 // at the same time, as long as clock speeds keep to MemberOptions::clock_drift_max. The clocks of a
 // paused virtual machine do not (docs/guarantees.md). A write that leaves while IsLeader() is true
-// may arrive later. So send term() with it, and let the receiver refuse lower ones. Terms cannot be
-// compared with the tokens of locks.
+// may arrive later. So send term() with each read and write, and let the receiver refuse lower ones
+// (fencing.h). Terms cannot be compared with the tokens of locks.
 class GroupLeadership {
  public:
   GroupLeadership() = default;  // leads nothing

@@ -31,7 +31,7 @@ class HandleCore;  // src/client/handle_core.h
 // and destruction: one thread can call Unlock() while another one asks Valid().
 //
 // A guard cannot stop a process that checks it, pauses past the lease, and then writes. So send
-// token() with every write, and let the receiver refuse lower tokens (fencing.h).
+// token() with every read and write, and let the receiver refuse lower tokens (fencing.h).
 class LockGuard {
  public:
   LockGuard() noexcept;  // holds nothing

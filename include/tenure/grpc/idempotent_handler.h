@@ -5,12 +5,15 @@
 //                         TransferReply* reply) override {
 //     return tenure::grpc::RunIdempotent(
 //         context, store_, *request, reply, [&](tenure::Attempt& attempt) {
-//           return DoTransfer(*request, attempt.token(), reply);
+//           return DoTransfer(*request, attempt.key(), reply);
 //         });
 //   }
 //
 // A client that got no answer sends the call again with the same key, to any replica, and gets the
 // first call's reply. There is a second form for gRPC's callback API, which holds no thread.
+//
+// The handler runs again if its replica dies before the reply is stored. So it must record the key
+// with its write (idempotency.h).
 #ifndef TENURE_GRPC_IDEMPOTENT_HANDLER_H_
 #define TENURE_GRPC_IDEMPOTENT_HANDLER_H_
 
@@ -320,7 +323,7 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
 //     return tenure::grpc::RunIdempotent(
 //         context, store_, *request, reply,
 //         [=, this](tenure::Attempt& attempt, tenure::grpc::FinishCall finish) {
-//           StartTransfer(*request, attempt.token(), reply, std::move(finish));
+//           StartTransfer(*request, attempt.key(), reply, std::move(finish));
 //         });
 //   }
 template <typename Request, typename Response>
