@@ -90,9 +90,14 @@ struct MemberOptions {
 
   // Called on the member's Loop with each line for the log, without a newline. The member prints
   // nothing itself.
+  //
+  // `log`, `audit` and `on_stopped` must not block: the member sends no heartbeat and answers
+  // nobody until they return. A write to standard error or to a file can block. So put the line
+  // into a bounded queue, and let another thread write it. gRPC writes its own errors to standard
+  // error, also on the Loop, unless you call SilenceGrpc (grpc/process.h).
   absl::AnyInvocable<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
-  // (docs/security.md, Audit log).
+  // (docs/security.md, Audit log). It must not block.
   absl::AnyInvocable<void(absl::string_view line)> audit = {};
   // Called once, on the Loop, if the member stops by itself. RestartHelps (errors.h) tells whether
   // to start it again, and the code says what to do:
