@@ -1,11 +1,17 @@
 #include "base/require.h"
 
+#include <poll.h>
+#include <unistd.h>
+
 #include <cstdio>
 #include <cstdlib>
 
 namespace tenure {
 
 void Broken(const char* what) {
+  // The process must end also if nobody reads its standard error.
+  pollfd room = {STDERR_FILENO, POLLOUT, 0};
+  if (poll(&room, 1, /*timeout=*/2000) == 0) std::abort();
   std::fprintf(
       stderr,
       "tenure: this does not hold: %s. It is a defect of the program. The process ends here, "
