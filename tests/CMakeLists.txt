@@ -9,7 +9,7 @@ add_custom_target(apart)
 
 file(GLOB areas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
 # Pure code and virtual time: nothing there starts a thread, so the thread sanitizer, which would spend a
-# quarter of its build on it, has nothing to see.
+# quarter of its build on it, has nothing to see. An area says itself which of its tests are exceptions.
 set(areas_without_threads checker cli machine raft sim)
 foreach(area IN LISTS areas)
   get_filename_component(area ${area} DIRECTORY)

@@ -6,8 +6,9 @@ if(NOT TARGET CLI11::CLI11 OR NOT TARGET nlohmann_json::nlohmann_json)
 endif()
 
 add_library(tenure_cli STATIC
-  cluster_subcommands.cc command.cc flags.cc json.cc kept_output.cc lease_subcommands.cc runner.cc
-  seats.cc serve_subcommand.cc standard_streams.cc subcommand.cc table.cc terminal.cc watchdog.cc)
+  audit_file.cc cluster_subcommands.cc command.cc flags.cc json.cc kept_output.cc lease_subcommands.cc line_queue.cc
+  process_tree.cc runner.cc seats.cc serve_subcommand.cc standard_error.cc standard_streams.cc subcommand.cc table.cc
+  terminal.cc watchdog.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_compile_definitions(tenure_cli PRIVATE TENURE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(tenure_cli

@@ -1,12 +1,13 @@
 #include "cli/connection.h"
 
-#include <cstdio>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"  // absl-mutex: only to turn its deadlock detection off
 #include "cli/exit_status.h"
+#include "cli/standard_error.h"
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/process.h"
 
@@ -56,8 +57,8 @@ int ExitStatusFor(const absl::Status& status) {
 }
 
 void Complain(absl::string_view subcommand, absl::string_view text) {
-  const std::string line = absl::StrReplaceAll(text, {{"\n", " "}});
-  std::fprintf(stderr, "tenure %s: %s\n", std::string(subcommand).c_str(), line.c_str());
+  WriteErrorLine(
+      absl::StrCat("tenure ", subcommand, ": ", absl::StrReplaceAll(text, {{"\n", " "}})));
 }
 
 }  // namespace tenure::cli

@@ -242,4 +242,15 @@ std::string TakenJson(absl::string_view name, Revision token, absl::string_view 
                {"delay_token", known ? Json(after->delay) : Json(nullptr)}});
 }
 
+std::string DroppedLinesJson(absl::Time time, absl::string_view member, std::uint64_t lines) {
+  return Text({{"time", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone())},
+               {"member", std::string(member)},
+               {"event", "dropped"},
+               {"who", ""},
+               {"from", ""},
+               {"what", ""},
+               {"why", "the file did not take lines in time"},
+               {"lines_dropped", lines}});
+}
+
 }  // namespace tenure::cli

@@ -2,10 +2,12 @@
 #ifndef CLI_JSON_H_
 #define CLI_JSON_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "tenure/command.h"
 #include "tenure/observer.h"
 
@@ -30,6 +32,8 @@ std::string SessionsJson(const std::vector<SessionDescription>& sessions);
 // the lock's state since then, or null if that is not known.
 std::string TakenJson(absl::string_view name, Revision token, absl::string_view label,
                       const LockDescription* after);
+// The line of the audit log that says how many lines are missing before it. Without a newline.
+std::string DroppedLinesJson(absl::Time time, absl::string_view member, std::uint64_t lines);
 
 }  // namespace tenure::cli
 

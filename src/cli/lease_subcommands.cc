@@ -95,7 +95,8 @@ void AddLease(CLI::App* app, LeaseFlags* flags) {
       app, "--grace", &flags->grace,
       "How long before the end of the lease COMMAND gets SIGTERM. A quarter of the TTL at most");
   app->add_flag("--until-idle", flags->until_idle,
-                "Wait also for the processes that COMMAND leaves running");
+                "Wait also for the processes that COMMAND leaves running, and pass signals on to "
+                "all of them");
 }
 
 class Lock final : public Subcommand {

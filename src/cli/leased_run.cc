@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "cli/exit_status.h"
+#include "cli/standard_error.h"
 #include "cli/terminal.h"
 
 namespace tenure::cli {
@@ -30,6 +31,8 @@ LeasedRun::LeasedRun(const char* subcommand, const LeaseFlags& flags,
       started_(ReadMonotonicClocks()) {}
 
 int LeasedRun::Run() {
+  // A full pipe must not keep this process from ending COMMAND, or from giving the lock back.
+  if (const absl::Status queued = QueueStandardError(); !queued.ok()) return Fail(queued);
   if (flags_.until_idle && !SeesProcesses()) {
     Say("--until-idle: there is no /proc that tells which processes COMMAND has started; mount it");
     return kExitUsage;

@@ -78,6 +78,7 @@ class LeasedRun {
   const LeaseFlags& flags() const { return flags_; }
   Coordinator& coordinator() { return coordinator_; }
   Session& session() { return session_; }
+  Signals& signals() { return signals_; }
   Watchdog& watchdog() { return *watchdog_; }
   absl::Duration ttl() const { return ttl_; }
   void Say(absl::string_view text) const { Complain(subcommand_, text); }

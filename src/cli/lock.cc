@@ -15,6 +15,7 @@
 #include "cli/exit_status.h"
 #include "cli/leased_run.h"
 #include "cli/seats.h"
+#include "cli/standard_error.h"
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 
@@ -74,6 +75,7 @@ class LockRun final : public LeasedRun {
     if (result.lost && flags_.lock_delay > absl::ZeroDuration() && guard_.Valid()) {
       // The lease is not quite over. If the session were closed now, that would not count as a
       // loss, and no delay would follow. So the cluster has to detect the loss.
+      FlushStandardError();
       _exit(result.exit_status);
     }
     // Unlocks before the session ends, in the same round trip. So observers see no loss.

@@ -17,6 +17,7 @@
 #include "cli/once.h"
 #include "cli/quota.h"
 #include "cli/serve.h"
+#include "cli/standard_error.h"
 #include "cli/standard_streams.h"
 #include "cli/status.h"
 #include "cli/watch.h"
@@ -55,5 +56,7 @@ int main(int argc, char** argv) {
   const tenure::cli::Invocation invocation = tenure::cli::ParseArguments(
       {argv + 1, argv + argc}, endpoints == nullptr ? "" : endpoints, &tls);
   tenure::cli::SetTls(std::move(tls));
-  return std::visit(tenure::cli::Dispatch(), invocation);
+  const int status = std::visit(tenure::cli::Dispatch(), invocation);
+  tenure::cli::FlushStandardError();
+  return status;
 }

@@ -17,6 +17,7 @@
 #include "cli/kept_output.h"
 #include "cli/leased_run.h"
 #include "cli/print.h"
+#include "cli/standard_error.h"
 #include "tenure/idempotency.h"
 #include "tenure/loop.h"
 
@@ -134,7 +135,9 @@ class OnceRun final : public LeasedRun {
     // Keeps COMMAND's exit status even if the output pipe has no reader. COMMAND has ended, so it
     // cannot inherit the ignored SIGPIPE.
     std::signal(SIGPIPE, SIG_IGN);
-    if (Print("once", outcome.output) == Printed::kFailed) {
+    FlushStandardError();  // keeps the order, if both go to one file
+    const Printed printed = Print("once", outcome.output, &signals());
+    if (printed == Printed::kFailed || printed == Printed::kInterrupted) {
       Say(absl::StrCat("COMMAND is done, with status ", outcome.exit_status,
                        ", and its output cannot be written: ", next));
       return kExitNotPrinted;

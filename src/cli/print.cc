@@ -4,17 +4,38 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <climits>
 #include <cstddef>
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
 #include "cli/connection.h"
+#include "cli/terminal.h"
 
 namespace tenure::cli {
 
-Printed Print(absl::string_view subcommand, absl::string_view text) {
+namespace {
+
+// False if a signal asks this process to end first.
+bool AwaitRoom(Signals& signals) {
+  while (true) {
+    pollfd ready[] = {{STDOUT_FILENO, POLLOUT, 0}, {signals.descriptor(), POLLIN, 0}};
+    poll(ready, 2, -1);
+    if (ready[0].revents != 0) return true;
+    const int signal = signals.Next();
+    if (AsksToEnd(signal)) return false;
+    if (StopsJob(signal)) StopBy(signal);
+  }
+}
+
+}  // namespace
+
+Printed Print(absl::string_view subcommand, absl::string_view text, Signals* signals) {
   while (!text.empty()) {
-    const ssize_t size = write(STDOUT_FILENO, text.data(), text.size());
+    if (signals != nullptr && !AwaitRoom(*signals)) return Printed::kInterrupted;
+    // A pipe that poll calls writable takes PIPE_BUF bytes without blocking (pipe(7)).
+    const absl::string_view part = signals == nullptr ? text : text.substr(0, PIPE_BUF);
+    const ssize_t size = write(STDOUT_FILENO, part.data(), part.size());
     if (size >= 0) {
       text.remove_prefix(static_cast<std::size_t>(size));
     } else if (errno == EAGAIN) {

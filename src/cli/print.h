@@ -4,6 +4,7 @@
 
 #include "absl/strings/string_view.h"
 #include "cli/exit_status.h"
+#include "cli/signals.h"
 
 namespace tenure::cli {
 
@@ -11,10 +12,12 @@ enum class Printed {
   kAll,
   kNobodyReads,  // the other end of the pipe is closed, which is no failure
   kFailed,       // the reason is on standard error
+  kInterrupted,  // a signal asked this process to end while the pipe was full
 };
 
-// Writes everything, and waits while a pipe is full.
-Printed Print(absl::string_view subcommand, absl::string_view text);
+// Writes everything, and waits while a pipe is full. A subcommand that blocks `signals` passes
+// them, so that they end the wait.
+Printed Print(absl::string_view subcommand, absl::string_view text, Signals* signals = nullptr);
 
 // For a subcommand that has finished once it has printed.
 inline int ExitStatusFor(Printed printed) {

@@ -6,12 +6,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "cli/exit_status.h"
+#include "cli/standard_error.h"
 #include "cli/terminal.h"
 #include "tenure/loop.h"
 
@@ -93,8 +94,8 @@ class Run {
         return std::nullopt;
       case Report::Kind::kEnding: {
         const std::string why = options_.why_lost ? options_.why_lost() : "";
-        std::fprintf(stderr, "tenure: %s; ending COMMAND\n",
-                     why.empty() ? "the lease is being lost" : why.c_str());
+        WriteErrorLine(absl::StrCat("tenure: ", why.empty() ? "the lease is being lost" : why,
+                                    "; ending COMMAND"));
         return std::nullopt;
       }
       case Report::Kind::kEnded:
@@ -119,10 +120,9 @@ class Run {
         terminal_.TakeBack();
         continue;
       }
-      interrupted_ |=
-          signal == SIGHUP || signal == SIGINT || signal == SIGQUIT || signal == SIGTERM;
+      interrupted_ |= AsksToEnd(signal);
       watchdog_.PassOn(signal);
-      // The watchdog reports only COMMAND's stops. After COMMAND's exit, stop without a report.
+      // After COMMAND's exit there may be nobody in its group whose stop the watchdog reports.
       if (left_ && StopsJob(signal)) StopBy(signal);
       if (left_) watchdog_.PassOn(SIGCONT);
     }
@@ -132,6 +132,7 @@ class Run {
   void OnStopped(int signal) {
     if (!StopsJob(signal)) return;  // somebody stopped COMMAND only, and not the whole job
     const bool wants_terminal = signal != SIGTSTP;
+    if (left_ && !wants_terminal && !terminal_.lent()) return;  // PassSignalsOn has stopped for it
     if (!(wants_terminal && terminal_.Lend())) {
       const bool had_terminal = terminal_.lent();
       terminal_.TakeBack();
@@ -141,12 +142,12 @@ class Run {
       // stopped, orphaned process group the same way (setpgid(2)).
       if (wants_terminal && !lent && !continued) kill(-watchdog_.group(), SIGHUP);
     }
-    kill(-watchdog_.group(), SIGCONT);
+    watchdog_.PassOn(SIGCONT);
   }
 
   // The watchdog is gone or does not react. COMMAND must not continue without it.
   RunResult Abandon() {
-    std::fprintf(stderr, "tenure: the watchdog is gone; ending COMMAND\n");
+    WriteErrorLine("tenure: the watchdog is gone; ending COMMAND");
     kill(-watchdog_.group(), SIGKILL);
     // Also kills the watchdog. This process is the next subreaper, so it inherits the orphans.
     const bool all = KillDescendants(0, absl::Seconds(2));

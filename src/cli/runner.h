@@ -48,7 +48,8 @@ Signals CommandSignals();
 
 // Runs the command for which `watchdog` was forked, to its end. Passes signals on, and lends
 // COMMAND the terminal when it reads it. ^Z stops both if a shell can continue them; the lease is
-// then not renewed and ends at its deadline.
+// then not renewed and ends at its deadline. After a signal that asks to end, waits for COMMAND's
+// whole process group. Call QueueStandardError first, or a full pipe holds this function up.
 RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options);
 
 }  // namespace tenure::cli

@@ -1,41 +1,68 @@
 #include "cli/serve.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
 #include <thread>
 #include <utility>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
+#include "cli/audit_file.h"
 #include "cli/connection.h"
-#include "cli/descriptor.h"
 #include "cli/exit_status.h"
+#include "cli/line_queue.h"
 #include "cli/outcome.h"
 #include "cli/signals.h"
+#include "cli/standard_error.h"
+#include "cli/thread.h"
 #include "tenure/grpc/process.h"
 #include "tenure/tenure.h"
 
 namespace tenure::cli {
 namespace {
 
-void Log(absl::string_view line) {
-  const absl::Time now = absl::Now();  // wall-clock: for the people who read the log
-  const std::string when = absl::FormatTime("%Y-%m-%d %H:%M:%E3S", now, absl::LocalTimeZone());
-  const std::string text = absl::StrCat(when, " ", line, "\n");
-  // One write for each line, so that members can share a file.
-  std::fwrite(text.data(), 1, text.size(), stderr);
+// Where a member writes, besides standard error. Each has a thread, because a write can block.
+struct Outputs {
+  std::unique_ptr<LineQueue> standard;
+  std::unique_ptr<AuditFile> audit;  // null without --audit-log
+};
+
+absl::StatusOr<Outputs> OpenOutputs(const ServeFlags& flags) {
+  if (absl::Status queued = QueueStandardError(); !queued.ok()) return queued;
+  absl::StatusOr<std::unique_ptr<LineQueue>> standard =
+      LineQueue::Start({.name = "standard output", .write = [](absl::string_view line) {
+                          // A reader of both streams finds the earlier lines of the log first.
+                          FlushStandardError();
+                          WriteAll(STDOUT_FILENO, absl::StrCat(line, "\n"));
+                        }});
+  if (!standard.ok()) return standard.status();
+  Outputs outputs = {.standard = *std::move(standard)};
+  if (flags.audit_log.empty()) return outputs;
+  absl::StatusOr<std::unique_ptr<AuditFile>> audit = AuditFile::Open(flags.audit_log, flags.id);
+  if (!audit.ok()) return audit.status();
+  outputs.audit = *std::move(audit);
+  return outputs;
+}
+
+// Waits until one of the descriptors is readable, and returns 0. Or until SIGINT or SIGTERM comes,
+// and returns it. SIGHUP reopens the audit log.
+int AwaitEnd(Signals& signals, Outputs& outputs, int descriptor, int other_descriptor = -1) {
+  while (true) {
+    pollfd ready[] = {
+        {signals.descriptor(), POLLIN, 0}, {descriptor, POLLIN, 0}, {other_descriptor, POLLIN, 0}};
+    poll(ready, 3, -1);
+    while (const int signal = signals.Next()) {
+      if (signal != SIGHUP) return signal;
+      if (outputs.audit != nullptr) outputs.audit->Reopen();
+    }
+    if (ready[1].revents != 0 || ready[2].revents != 0) return 0;
+  }
 }
 
 int ExitStatusOfMember(const absl::Status& why, int final_status) {
@@ -44,43 +71,29 @@ int ExitStatusOfMember(const absl::Status& why, int final_status) {
 }
 
 // Returns early after a second signal, or if the member ends by itself.
-void LeaveAndStop(Member& member, int signal, absl::Duration limit, const Signals& signals,
-                  const Outcome<absl::Status>& stopped) {
+void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& signals,
+                  Outputs& outputs, const Outcome<absl::Status>& stopped) {
   Outcome<absl::Status> left;
-  std::thread leaving([&member, signal, limit, done = left.callback()] {
+  const auto leave = [&member, signal, limit, done = left.callback()] {
     // SIGTERM usually comes from a service manager that restarts members, and SIGINT from a person
     // at a terminal.
     done(signal == SIGTERM ? member.Leave(limit) : member.HandOver());
-  });
-  pollfd ready[] = {{signals.descriptor(), POLLIN, 0},
-                    {stopped.descriptor(), POLLIN, 0},
-                    {left.descriptor(), POLLIN, 0}};
-  poll(ready, 3, -1);
+  };
+  absl::StatusOr<std::thread> leaving = StartThreadFor("leaving the cluster", leave);
+  if (!leaving.ok()) {
+    // The member still leaves in good order. Only a second signal cannot cut that short.
+    WriteLogLine(absl::StrCat(member.id().name, ": ", leaving.status().message()));
+    leave();
+  }
+  AwaitEnd(signals, outputs, stopped.descriptor(), left.descriptor());
   const std::optional<absl::Status> status = left.Take(0);
   if (!status.has_value()) {
-    Log(absl::StrCat(member.id().name, ": does not wait any longer"));
+    WriteLogLine(absl::StrCat(member.id().name, ": does not wait any longer"));
   } else if (!status->ok()) {
-    Log(absl::StrCat(member.id().name, ": ", status->message()));
+    WriteLogLine(absl::StrCat(member.id().name, ": ", status->message()));
   }
   member.Stop();
-  leaving.join();
-}
-
-// Appends lines to `file`. One write for each line, so that members can share the file.
-absl::StatusOr<absl::AnyInvocable<void(absl::string_view)>> AppendTo(const std::string& file) {
-  // Not world-readable, because the log contains the names of clients and locks.
-  Descriptor opened(open(file.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640));
-  if (!opened.open()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--audit-log: cannot write '", file, "': ", strerror(errno)));
-  }
-  return [opened = std::move(opened), file](absl::string_view line) {
-    const std::string text = absl::StrCat(line, "\n");
-    const ssize_t written = write(opened.get(), text.data(), text.size());
-    if (written != static_cast<ssize_t>(text.size())) {
-      Log(absl::StrCat("--audit-log: cannot write '", file, "'; the line was ", line));
-    }
-  };
+  if (leaving.ok()) leaving->join();
 }
 
 MemberOptions OptionsOf(const ServeFlags& flags) {
@@ -101,22 +114,17 @@ MemberOptions OptionsOf(const ServeFlags& flags) {
   options.tls_ca = flags.tls.ca;
   options.require_tls = flags.tls.required;
   options.permissions = flags.permissions;
-  options.log = Log;  // each line begins with the member's name
+  options.log = WriteLogLine;  // each line begins with the member's name
   return options;
 }
 
 // The exit status. Empty if the member should start again.
-std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals) {
+std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs) {
   Outcome<absl::Status> stopped;
   MemberOptions options = OptionsOf(flags);
   options.on_stopped = stopped.callback();
-  if (!flags.audit_log.empty()) {
-    auto audit = AppendTo(flags.audit_log);
-    if (!audit.ok()) {
-      Complain("serve", audit.status().message());
-      return kExitUsage;
-    }
-    options.audit = *std::move(audit);
+  if (AuditFile* const audit = outputs.audit.get()) {
+    options.audit = [audit](absl::string_view line) { audit->Append(line); };
   }
   absl::StatusOr<std::unique_ptr<Member>> member = StartMember(std::move(options));
   if (!member.ok()) {
@@ -126,35 +134,28 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals) {
   }
   if (flags.development) {
     const std::string where = flags.data.empty() ? "in memory" : "on disk in " + flags.data;
-    std::fprintf(stderr,
-                 "tenure: no --cluster: one member, %s, for development; --new is implied: it "
-                 "takes it, at its first start, that no holder of an earlier lock still runs\n",
-                 where.c_str());
+    WriteErrorLine(absl::StrCat("tenure: no --cluster: one member, ", where,
+                                ", for development; --new is implied: it takes it, at its first "
+                                "start, that no holder of an earlier lock still runs"));
   }
   // Delays the "serves on" line, because the member may have been removed while it was down. It
   // learns that from the first peer that it reaches. No member votes so soon after its start, so
   // the wait costs nothing.
   if (!flags.data.empty() && !flags.development) stopped.Await(flags.election_timeout * 2);
   if (!stopped.ready()) {
-    std::printf("tenure: %s serves on %s\n", flags.id.c_str(), (*member)->address().c_str());
-    std::fflush(stdout);
+    outputs.standard->Add(absl::StrCat("tenure: ", flags.id, " serves on ", (*member)->address()));
   }
 
-  while (true) {
-    pollfd ready[] = {{signals.descriptor(), POLLIN, 0}, {stopped.descriptor(), POLLIN, 0}};
-    poll(ready, 2, -1);
-    if (const int signal = signals.Next()) {
-      Log(absl::StrCat(flags.id, ": stops: ", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
-      LeaveAndStop(**member, signal, flags.leave_timeout, signals, stopped);
-      return kExitOk;
-    }
-    if (std::optional<absl::Status> why = stopped.Take(0)) {
-      // The cluster held nothing yet, or this member's data was too old and was deleted.
-      if (absl::IsAborted(*why)) return std::nullopt;
-      Complain("serve", absl::StrCat(flags.id, " has stopped: ", why->message()));
-      return ExitStatusOfMember(*why, flags.final_status);
-    }
+  if (const int signal = AwaitEnd(signals, outputs, stopped.descriptor())) {
+    WriteLogLine(absl::StrCat(flags.id, ": stops: ", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
+    LeaveAndStop(**member, signal, flags.leave_timeout, signals, outputs, stopped);
+    return kExitOk;
   }
+  const absl::Status why = *stopped.Take(0);
+  // The cluster held nothing yet, or this member's data was too old and was deleted.
+  if (absl::IsAborted(why)) return std::nullopt;
+  Complain("serve", absl::StrCat(flags.id, " has stopped: ", why.message()));
+  return ExitStatusOfMember(why, flags.final_status);
 }
 
 }  // namespace
@@ -166,10 +167,15 @@ int RunServe(const ServeFlags& flags) {
   signal(SIGXFSZ, SIG_IGN);
   // A member needs two file descriptors for each client.
   grpc::RaiseFileLimit();
-  Signals signals({SIGINT, SIGTERM});
+  Signals signals({SIGHUP, SIGINT, SIGTERM});
+  absl::StatusOr<Outputs> outputs = OpenOutputs(flags);
+  if (!outputs.ok()) {
+    Complain("serve", outputs.status().message());
+    return ExitStatusFor(outputs.status());
+  }
   ServeFlags now = flags;
   while (true) {
-    if (const std::optional<int> status = ServeOnce(now, signals)) return *status;
+    if (const std::optional<int> status = ServeOnce(now, signals, *outputs)) return *status;
     // After its data was deleted, this is not the cluster's first start. Locks from before may
     // still be held.
     if (!now.data.empty()) now.assert_new = false;

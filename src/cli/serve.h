@@ -6,7 +6,7 @@
 
 namespace tenure::cli {
 
-// Runs until a signal arrives or the member stops by itself. Returns the exit status.
+// Runs until SIGINT or SIGTERM arrives or the member stops by itself. Returns the exit status.
 int RunServe(const ServeFlags& flags);
 
 }  // namespace tenure::cli

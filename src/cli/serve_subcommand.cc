@@ -109,7 +109,8 @@ class Serve final : public Subcommand {
         ->group("TLS");
     serve
         ->add_option("--audit-log", flags_.audit_log,
-                     "Append a line of JSON for each break, change of members and refusal")
+                     "Append a line of JSON for each break, change of members and refusal. Rotate "
+                     "the file by renaming it")
         ->type_name("FILE");
   }
   Invocation Finish(const std::string& /*endpoints*/,

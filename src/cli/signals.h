@@ -12,6 +12,11 @@
 
 namespace tenure::cli {
 
+// The signals by which a user or a service manager asks a process to end.
+inline bool AsksToEnd(int signal) {
+  return signal == SIGHUP || signal == SIGINT || signal == SIGQUIT || signal == SIGTERM;
+}
+
 class Signals {
  public:
   explicit Signals(std::initializer_list<int> signals) {

@@ -71,7 +71,8 @@ class Watching {
         lost_ = !session_.Valid();
         return news.status();
       }
-      printed_ = Print("watch", NewsJson(election ? "election" : "lock", flags_.name, *news));
+      printed_ =
+          Print("watch", NewsJson(election ? "election" : "lock", flags_.name, *news), &signals_);
       if (printed_ != Printed::kAll) return absl::OkStatus();
       // Only the first answer has a timeout. After that, the watch waits out any outage.
       after_ = observer.revision();

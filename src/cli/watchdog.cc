@@ -18,12 +18,15 @@
 #include <cstring>
 #include <fstream>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "cli/command.h"
+#include "cli/process_tree.h"
+#include "cli/signals.h"
 #include "cli/system_error.h"
 #include "cli/watchdog_process.h"
 #include "tenure/loop.h"
@@ -91,14 +94,6 @@ bool WatchdogProcess::AnyOtherChild() {
   }
 }
 
-// Signals the orphans outside COMMAND's group. If an orphan leads a group, signals that group.
-void WatchdogProcess::SignalOthers(int signal) {
-  for (const pid_t child : Children().value_or(std::vector<pid_t>())) {
-    const pid_t group = getpgid(child);
-    if (group != leader_) kill(group == child ? -child : child, signal);
-  }
-}
-
 void WatchdogProcess::Run() {
   sigset_t child_signal;
   sigemptyset(&child_signal);
@@ -163,9 +158,8 @@ void WatchdogProcess::ReadControl() {
     if (static_cast<size_t>(size) < sizeof(message)) continue;
     std::memcpy(&message, buffer, sizeof(message));
     if (message.magic != FeedMessage::kMagic) continue;
-    if (message.signal != 0) {
-      siginfo_t how;
-      if (IsOver(leader_, &how)) SignalOthers(message.signal);
+    if (message.await_group) {
+      await_group_ = true;
       continue;
     }
     deadline_ = Instant::FromReadings(message.boottime_ns, message.monotonic_raw_ns);
@@ -215,32 +209,47 @@ void WatchdogProcess::OnHangUp() {
 
 void WatchdogProcess::Terminate() {
   phase_ = Phase::kEnding;
+  const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_);
   for (const int signal : {SIGTERM, SIGCONT}) {  // a stopped process does not react to SIGTERM
     kill(-leader_, signal);
-    SignalOthers(signal);
+    for (const pid_t target : others) kill(target, signal);
   }
   Tell({Report::Kind::kEnding});
 }
 
-void WatchdogProcess::Watch() {
+void WatchdogProcess::ReportStops(bool leader_over) {
+  // One report for all processes that a signal has stopped together.
+  int signal = 0;
   siginfo_t info = {};
-  while (waitid(P_PID, leader_, &info, WSTOPPED | WNOHANG) == 0 && info.si_pid == leader_) {
-    Tell({Report::Kind::kStopped, info.si_status});
+  while (waitid(leader_over ? P_PGID : P_PID, leader_, &info, WSTOPPED | WNOHANG) == 0 &&
+         info.si_pid != 0) {
+    signal = info.si_status;
     info = {};
   }
-  const Instant now = ReadMonotonicClocks();
+  if (signal != 0) Tell({Report::Kind::kStopped, signal});
+}
+
+void WatchdogProcess::Watch() {
   // Does not reap COMMAND: its pid is also the group's id, which must not be reused.
+  siginfo_t info;
   const bool leader_over = IsOver(leader_, &info);
   const int status = StatusIn(info);
+  if (leader_over) {
+    // If a signal of `tenure` has ended COMMAND, the message that says so has arrived by now.
+    ReadControl();
+    await_group_ |= WIFSIGNALED(status) && AsksToEnd(WTERMSIG(status));
+  }
+  const Instant now = ReadMonotonicClocks();
   const bool others = AnyOtherChild();
+  const bool waits =
+      leader_over && (until_idle_ ? others : await_group_ && AnyRunsInGroup(leader_));
+  if (waits && !std::exchange(left_, true)) Tell({Report::Kind::kLeft});
+  ReportStops(leader_over);
   switch (phase_) {
     case Phase::kWaiting:
     case Phase::kRunning:
-      if (until_idle_ && leader_over && others && !std::exchange(left_, true)) {
-        Tell({Report::Kind::kLeft});
-      }
       // The processes that COMMAND started must also end with the lease, even if COMMAND has ended.
-      if (leader_over && !now.Reached(kill_at_) && !(until_idle_ && others)) {
+      if (leader_over && !now.Reached(kill_at_) && !waits) {
         phase_ = Phase::kEnded;
         Tell({Report::Kind::kEnded, status, false});
       } else if (phase_ == Phase::kRunning && now.Reached(term_at_)) {
@@ -332,6 +341,7 @@ absl::Status Watchdog::Start(const std::vector<std::string>& environment, absl::
                                .window_ns = absl::ToInt64Nanoseconds(std::max(window, margin)),
                                .margin_ns = absl::ToInt64Nanoseconds(margin),
                                .until_idle = until_idle};
+  until_idle_ = until_idle;
   std::string bytes(reinterpret_cast<const char*>(&message), sizeof(message));
   for (const std::string& variable : environment)
     bytes.append(variable.c_str(), variable.size() + 1);
@@ -357,9 +367,16 @@ absl::Status Watchdog::Feed(Instant deadline) {
 }
 
 void Watchdog::PassOn(int signal) {
-  kill(-group_, signal);
-  const FeedMessage message = {.signal = signal};
-  send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
+  // Before the signal, so that the watchdog knows it when COMMAND exits.
+  if (AsksToEnd(signal)) {
+    const FeedMessage message = {.await_group = true};
+    send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
+  }
+  // Also before the signal, which must not reach what a handler starts to clean up.
+  std::set<pid_t> targets;
+  if (until_idle_) targets = TargetsOutsideGroup(process_, group_);
+  targets.insert(-group_);
+  for (const pid_t target : targets) kill(target, signal);
 }
 
 absl::StatusOr<std::optional<Report>> Watchdog::Read() {

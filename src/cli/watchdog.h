@@ -40,9 +40,9 @@ namespace tenure::cli {
 // A message of the watchdog.
 struct Report {
   enum class Kind : int {
-    kStopped,  // COMMAND was stopped by signal `value`
+    kStopped,  // COMMAND, or after its exit a process of its group, was stopped by signal `value`
     kEnding,   // TERM was sent because the deadline is near
-    kLeft,     // COMMAND has exited, but processes that it started still run (`until_idle`)
+    kLeft,     // COMMAND has exited, and the watchdog waits for processes that it started
     kEnded,    // COMMAND has exited; `value` is its wait status
   };
   Kind kind = Kind::kEnded;
@@ -68,7 +68,9 @@ class Watchdog {
                      absl::Duration margin, Instant deadline, bool until_idle = false);
   // Sets a new deadline, which may also be earlier.
   absl::Status Feed(Instant deadline);
-  // Sends `signal` to COMMAND's group. After COMMAND's exit, also to its orphans in other groups.
+  // Sends `signal` to COMMAND's group. With `until_idle`, also to all that COMMAND started outside
+  // it. After a signal that asks to end, kEnded comes when the whole group has ended. That holds
+  // too if such a signal ends COMMAND without this call, as ^C does while COMMAND has the terminal.
   void PassOn(int signal);
 
   // Readable when there is a report, or when the watchdog is gone.
@@ -91,6 +93,7 @@ class Watchdog {
   volatile int* exec_failed_ = nullptr;  // in memory that is shared with COMMAND's process
   pid_t process_ = 0;
   pid_t group_ = 0;
+  bool until_idle_ = false;
 };
 
 // Whether /proc lists child processes, which is needed to find COMMAND's descendants.

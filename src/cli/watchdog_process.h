@@ -29,7 +29,7 @@ struct FeedMessage {
   std::int64_t window_ns = 0;  // with `start` only
   std::int64_t margin_ns = 0;
   bool until_idle = false;
-  int signal = 0;  // if not 0: forward this signal, and ignore the deadline
+  bool await_group = false;  // COMMAND's group is asked to end. The message has no deadline
 };
 // More than COMMAND's longest variable, and less than a socket's default limit of 212,960 bytes
 // (unix(7), SO_SNDBUF).
@@ -58,7 +58,7 @@ class WatchdogProcess {
   void OnHangUp();
   void Watch();
   void Terminate();
-  void SignalOthers(int signal);
+  void ReportStops(bool leader_over);
   bool AnyOtherChild();
   void Tell(const Report& report);
 
@@ -70,6 +70,7 @@ class WatchdogProcess {
   Phase phase_ = Phase::kWaiting;
   bool finished_ = false;
   bool until_idle_ = false;
+  bool await_group_ = false;
   bool left_ = false;  // kLeft was reported
   Instant deadline_ = Instant::InfiniteFuture();
   Instant term_at_ = Instant::InfiniteFuture();

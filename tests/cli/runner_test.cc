@@ -312,6 +312,89 @@ TEST_F(RunnerTest, UntilIdlePassesSignalsOnToWhatIsLeft) {
   EXPECT_EQ(Text("out"), "term\n");
 }
 
+// After a signal that asks to end, this worker drains until the file `drained` is there.
+constexpr char kDrainingWorker[] =
+    "sh -c 'drain() { echo >draining; until [ -s drained ]; do :; done; echo >done; exit; }; "
+    "trap drain HUP INT QUIT TERM; echo $$ >pid; while :; do :; done'";
+
+class DrainTest : public RunnerTest {
+ protected:
+  // Lets the worker finish once COMMAND has exited, and the watchdog has had time to report it.
+  // Returns the exit status of `tenure`.
+  int ExpectWaitsForWorker(pid_t tenure) {
+    if (Line("draining").empty()) return -1;
+    const pid_t command = Pid("command");
+    EXPECT_TRUE(Eventually([&] { return !Alive(command); }));
+    EXPECT_FALSE(Eventually([&] { return !Alive(tenure); }, absl::Milliseconds(150)));
+    std::ofstream(Path("drained")) << "\n";
+    const int status = Wait(tenure);
+    EXPECT_EQ(Text("done"), "\n");
+    return status;
+  }
+};
+
+TEST_F(DrainTest, AfterASignalToEndTheWholeGroupIsAwaited) {
+  for (const int signal : {SIGHUP, SIGTERM}) {
+    for (const char* file : {"pid", "draining", "drained", "done"}) unlink(Path(file).c_str());
+    const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
+    Pid("pid");
+    kill(pid, signal);
+    EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + signal);
+  }
+}
+
+TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfCommandHandlesTheSignal) {
+  const pid_t pid =
+      Start(absl::StrCat("echo $$ >command; trap 'exit 9' TERM; ", kDrainingWorker, " & wait"));
+  Pid("pid");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 9);
+}
+
+// As ^C does while COMMAND has the terminal.
+TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfTheSignalBypassesTenure) {
+  const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
+  Pid("pid");
+  kill(-Pid("command"), SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+}
+
+TEST_F(DrainTest, AWorkerIsAwaitedWhoseParentLeftTheGroupAndDoesNotReapIt) {
+  const pid_t pid =
+      Start(absl::StrCat("echo $$ >command; (", kDrainingWorker,
+                         " & exec setsid sh -c 'echo $$ >parent; exec tail -f /dev/null') & wait"));
+  Pid("pid");
+  const pid_t parent = Pid("parent");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+  EXPECT_TRUE(Alive(parent)) << "other groups are neither signalled nor awaited";
+}
+
+TEST_F(DrainTest, AWorkerThatDrainsEndsWithTheLease) {
+  const pid_t pid =
+      Start(absl::StrCat(kDrainingWorker, "; exit 3"), absl::Seconds(3), /*renewed=*/false);
+  const pid_t worker = Pid("pid");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_FALSE(Alive(worker));
+}
+
+// The worker is in a session of its own, below a parent in a third one that ignores the signal.
+TEST_F(DrainTest, UntilIdlePassesASignalOnToEveryProcess) {
+  std::ofstream(Path("parent")) << "trap : TERM; setsid " << kDrainingWorker << "; exit 0";
+  const pid_t pid = StartUntilIdle("echo $$ >command; setsid sh parent & wait");
+  Pid("pid");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+}
+
+TEST_F(DrainTest, ALostLeaseAsksEveryProcessToEnd) {
+  const pid_t pid = Start(absl::StrCat("trap : TERM; setsid ", kDrainingWorker, "; exit 3"),
+                          absl::Seconds(3), /*renewed=*/false);
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_EQ(Text("draining"), "\n");
+}
+
 TEST_F(RunnerTest, ABackgroundProcessMayOutliveItsCommand) {
   EXPECT_EQ(Wait(Start("sh -c 'echo $$ >pid; exec tail -f /dev/null' & exit 5")), 5);
   EXPECT_TRUE(Alive(Pid("pid")));

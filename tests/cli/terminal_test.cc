@@ -92,6 +92,25 @@ TEST_F(TerminalTest, CommandAndAPagerBesideTenureBothReadIt) {
   EXPECT_EQ(Wait(shell), 3);
 }
 
+TEST_F(TerminalTest, AWorkerThatDrainsAfterSigtermStillGetsTheTerminal) {
+  std::ofstream(Path("worker"))
+      << "drain() { while grep -q '^State:.[^Z]' /proc/$1/status; do :; done; echo >draining; "
+         "read -r key </dev/tty; echo $key >last; exit; }; trap \"drain $PPID\" TERM; "
+         "read -r key </dev/tty; echo $key >first; while :; do :; done";
+  const pid_t shell = LeadSession([this] {
+    const pid_t job = StartJob([this] { return Run("sh worker; exit 3", {}); });
+    std::ofstream(Path("job")) << job << std::endl;
+    return Wait(job);
+  });
+  Type("a\n");
+  EXPECT_EQ(Line("first"), "a\n");
+  kill(Pid("job"), SIGTERM);
+  Line("draining");
+  Type("b\n");
+  EXPECT_EQ(Line("last"), "b\n");
+  EXPECT_EQ(Wait(shell), 128 + SIGTERM);
+}
+
 // Ends with 3 when the file `go` is there, and tells of each SIGCONT.
 constexpr char kTellsOfContinuing[] =
     "trap 'echo >>continued' CONT; echo >ready; until [ -s go ]; do read up _ </proc/uptime; done; "

@@ -28,6 +28,8 @@ tenure_test(process_test
     BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock TlsTest.UnusableFiles*)
 add_dependencies(process_test journaling_client_program)
 
+tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
+
 if(TARGET nghttp2::nghttp2)
   # Many connections on one thread.
   tenure_program(flood SOURCES flood.cc DEPS tenure_transport_grpc tenure_machine)

@@ -1,0 +1,40 @@
+// Starts a thread, or says why that fails.
+#ifndef CLI_THREAD_H_
+#define CLI_THREAD_H_
+
+#include <signal.h>
+
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+
+namespace tenure::cli {
+
+// The thread has all signals blocked, so that Signals reads them whenever it is created.
+// kUnavailable if the system allows no more threads; `purpose` is for that message: "the log".
+template <typename Body>
+absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose, Body body) {
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_BLOCK, &all, &before);
+  absl::StatusOr<std::thread> thread;
+  try {
+    thread = std::thread(std::move(body));
+  } catch (const std::system_error& error) {
+    thread = absl::UnavailableError(
+        absl::StrCat("cannot start a thread for ", purpose, ": ", error.what(),
+                     "; raise the limit on threads (ulimit -u, TasksMax, pids.max)"));
+  }
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return thread;
+}
+
+}  // namespace tenure::cli
+
+#endif  // CLI_THREAD_H_

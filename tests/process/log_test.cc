@@ -1,0 +1,241 @@
+// What the program writes: outputs that nobody reads, and an audit log that is rotated.
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "cli/audit_file.h"
+#include "gmock/gmock.h"
+#include "tests/process/cluster.h"
+#include "tests/process/matchers.h"
+#include "tests/process/watch.h"
+
+namespace tenure::process {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+// A named pipe that is full, and that nobody reads until ReadUntil.
+class FullPipe {
+ public:
+  explicit FullPipe(const std::string& path) {
+    EXPECT_EQ(mkfifo(path.c_str(), 0600), 0);
+    pipe_ = cli::Descriptor(open(path.c_str(), O_RDWR | O_NONBLOCK | O_CLOEXEC));
+    const std::string page(4096, '\n');
+    while (write(pipe_.get(), page.data(), page.size()) > 0) {
+    }
+  }
+
+  bool ReadUntil(const std::string& text) {
+    return Eventually([&] {
+      char buffer[4096];
+      for (ssize_t size = 0; (size = read(pipe_.get(), buffer, sizeof(buffer))) > 0;) {
+        read_.append(buffer, static_cast<std::size_t>(size));
+      }
+      return absl::StrContains(read_, text);
+    });
+  }
+  const std::string& text() const { return read_; }
+
+ private:
+  cli::Descriptor pipe_;
+  std::string read_;
+};
+
+class LogTest : public ProcessTest {
+ protected:
+  // `tenure` with these words of a shell, in the test's directory.
+  Process InShell(const std::string& words, const std::string& before = "") const {
+    return Process({"/bin/sh", "-c",
+                    absl::StrCat("cd ", Path("."), "; ", before, " exec ", kProgram, " ", words)},
+                   {.environment = {"TENURE_ENDPOINTS=" + endpoints_}});
+  }
+
+  // A member that has granted a lock.
+  Process Serving(const std::string& words) {
+    for (int attempt = 0; attempt < 20; ++attempt) {
+      endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
+      Process member = InShell(absl::StrCat("serve --listen=", endpoints_, " ", words));
+      Process client = InShell("lock first -- true");
+      EXPECT_TRUE(Eventually([&] { return !member.running() || !client.running(); }));
+      if (member.running()) return member;
+    }
+    ADD_FAILURE() << "no port was free";
+    return {};
+  }
+
+  // Makes the member write a line with `name` into its audit log.
+  void Audit(const std::string& name) const {
+    const Result result = RunTenure({"quota", "client", name, "--locks=1"}, endpoints_);
+    EXPECT_EQ(result.status, 0) << result.err;
+  }
+  bool Gets(const std::string& file, const std::string& text) const {
+    return Eventually([&] { return absl::StrContains(Text(file), text); });
+  }
+  static int Terminated(Process& process) {
+    process.Signal(SIGTERM);
+    return process.Wait(absl::Seconds(30)).status;
+  }
+
+  std::string endpoints_;
+};
+
+TEST_F(LogTest, AMemberServesAndEndsWhileNobodyReadsItsOutputs) {
+  const FullPipe pipe(Path("pipe"));
+  Process member = Serving(">pipe 2>pipe");
+  EXPECT_EQ(Terminated(member), 0);
+}
+
+TEST_F(LogTest, AReaderThatComesBackGetsTheLinesThatWaited) {
+  FullPipe pipe(Path("pipe"));
+  const Process member = Serving("2>pipe");
+  EXPECT_TRUE(pipe.ReadUntil("leads in term"));
+}
+
+TEST_F(LogTest, AMemberServesAndEndsWhileItsAuditLogTakesNothing) {
+  const FullPipe pipe(Path("pipe"));
+  Process member = Serving("--audit-log=pipe");
+  Audit("alice");
+  Audit("bob");
+  EXPECT_EQ(Terminated(member), 0);
+  EXPECT_THAT(member.err(), HasSubstr("--audit-log: dropped the last"));
+}
+
+TEST_F(LogTest, TheAuditLogCountsTheLinesThatItDropped) {
+  FullPipe pipe(Path("pipe"));
+  const std::unique_ptr<cli::AuditFile> audit = *cli::AuditFile::Open(Path("pipe"), "n1");
+  // The thread takes one line at most, and the queue has room for three.
+  for (int line = 0; line < 6; ++line) audit->Append(std::string(1 << 20, '.'));
+  ASSERT_TRUE(pipe.ReadUntil("}\n"));
+  const std::string read = pipe.text();
+  const std::size_t begin = read.find('{');
+  const nlohmann::json gap = nlohmann::json::parse(read.substr(begin, read.find('}') + 1 - begin));
+  EXPECT_EQ(gap.at("event"), "dropped");
+  EXPECT_EQ(gap.at("member"), "n1");
+  EXPECT_THAT(gap.at("lines_dropped").get<int>(), ::testing::AnyOf(1, 2, 3));
+}
+
+TEST_F(LogTest, AnAuditPipeGetsItsLinesWhenItsReaderComes) {
+  ASSERT_EQ(mkfifo(Path("pipe").c_str(), 0600), 0);
+  const Process member = Serving("--audit-log=pipe");
+  Audit("alice");
+  Process reader({"/bin/cat", Path("pipe")});
+  EXPECT_TRUE(reader.AwaitOut("alice"));
+}
+
+TEST_F(LogTest, LinesReachTheNamedAuditLogAfterARenameOrARemoval) {
+  const Process member = Serving("--audit-log=audit");
+  Audit("alice");
+  ASSERT_TRUE(Gets("audit", "alice"));
+  std::filesystem::rename(Path("audit"), Path("audit.1"));
+  std::ofstream(Path("audit")).close();
+  Audit("bob");
+  ASSERT_TRUE(Gets("audit", "bob"));
+  EXPECT_THAT(Text("audit.1"), Not(HasSubstr("bob")));
+  std::filesystem::remove(Path("audit"));
+  Audit("carol");
+  EXPECT_TRUE(Gets("audit", "carol"));
+}
+
+TEST_F(LogTest, NoAuditLineIsLostWhileItsFileCannotBeOpened) {
+  std::filesystem::create_directory(Path("logs"));
+  Process member = Serving("--audit-log=logs/audit");
+  std::filesystem::rename(Path("logs"), Path("moved"));
+  Audit("alice");
+  EXPECT_TRUE(Gets("moved/audit", "alice"));
+  ASSERT_TRUE(member.AwaitErr("cannot write 'logs/audit': No such file"));
+  std::filesystem::remove_all(Path("moved"));
+  Audit("bob");
+  EXPECT_TRUE(member.AwaitErr("the file is gone; the line was {"));
+  std::filesystem::create_directory(Path("logs"));
+  Audit("carol");
+  EXPECT_TRUE(Gets("logs/audit", "carol"));
+}
+
+TEST_F(LogTest, SighupReopensTheAuditLog) {
+  Process member = Serving("--audit-log=audit");
+  std::filesystem::rename(Path("audit"), Path("audit.1"));
+  member.Signal(SIGHUP);
+  EXPECT_TRUE(
+      Eventually([&] { return std::filesystem::exists(Path("audit")) || !member.running(); }));
+  ASSERT_TRUE(member.running());
+  Audit("alice");
+  EXPECT_EQ(Terminated(member), 0);
+  EXPECT_THAT(Text("audit"), HasSubstr("alice"));
+}
+
+TEST_F(LogTest, SighupEndsNoMemberWithoutAnAuditLog) {
+  Process member = Serving("");
+  member.Signal(SIGHUP);
+  EXPECT_EQ(InShell("lock a --wait=10s -- true").Wait().status, 0);
+  EXPECT_EQ(Terminated(member), 0);
+}
+
+TEST_F(LogTest, AnAuditLogThatCannotBeWrittenIsSaidInOneLine) {
+  const Result result =
+      InShell(absl::StrCat("serve --audit-log=none/audit --listen=127.0.0.1:", FreePorts(1)[0]))
+          .Wait();
+  EXPECT_EQ(result.status, 64);
+  EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr("'none/audit': No such file")));
+}
+
+// A thread's stack has the size of `ulimit -s`, which here exceeds the memory that is allowed.
+TEST_F(LogTest, AThreadThatCannotStartIsSaidInOneLine) {
+  endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
+  for (const std::string& words : {"serve --listen=" + endpoints_, std::string("lock a -- true")}) {
+    const Result result =
+        InShell(words, "ulimit -s 4000000 && ulimit -v 2000000 || exit 99;").Wait();
+    if (result.status == 99) GTEST_SKIP() << "the limits cannot be set: " << result.err;
+    EXPECT_EQ(result.status, 69) << words;
+    EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr("cannot start a thread")));
+  }
+}
+
+TEST_F(LogTest, AHolderWhoseErrorsNobodyReadsEndsCommandAndGivesTheLockBack) {
+  const FullPipe pipe(Path("pipe"));
+  const Process member = Serving("");
+  Process holder = InShell(
+      "lock a -- sh -c 'echo $PPID >watchdog; tail -f /dev/null & echo $! >worker; wait' 2>pipe");
+  const int worker = AwaitNumber("worker");
+  const int watchdog = AwaitNumber("watchdog");
+  ASSERT_GT(watchdog, 1);
+  // Only `tenure` is left to end the worker.
+  kill(watchdog, SIGKILL);
+  EXPECT_EQ(holder.Wait(absl::Seconds(30)).status, 76);
+  EXPECT_FALSE(Alive(worker));
+  EXPECT_EQ(InShell("lock a --try -- true").Wait().status, 0);
+}
+
+TEST_F(LogTest, SigtermEndsAWatchWhoseOutputIsFull) {
+  const FullPipe pipe(Path("pipe"));
+  const Process member = Serving("");
+  Process watch = InShell("watch lock a >pipe");
+  // The watch has its first line by the time that others have made a few round trips.
+  ASSERT_TRUE(Eventually([&] {
+    return absl::StrContains(InShell("inspect sessions").Wait().out,
+                             absl::StrCat(":", watch.pid()));
+  }));
+  EXPECT_EQ(InShell("lock a -- true").Wait().status, 0);
+  EXPECT_EQ(Terminated(watch), 0);
+}
+
+TEST_F(LogTest, SigtermEndsAOnceWhoseOutputIsFull) {
+  const FullPipe pipe(Path("pipe"));
+  const Process member = Serving("");
+  ASSERT_EQ(InShell("once a -- echo done").Wait().out, "done\n");
+  Process again = InShell("once a -- echo done >pipe");
+  ASSERT_TRUE(again.AwaitErr("was done before"));
+  EXPECT_EQ(Terminated(again), 74);
+}
+
+}  // namespace
+}  // namespace tenure::process
