@@ -25,7 +25,7 @@ struct MemberOptions {
   // The address to bind, if it is not this member's address in `cluster`: "0.0.0.0:7400".
   std::string listen = {};
   // The directory for this member's data (docs/storage.md). Each member needs its own. Empty keeps
-  // the data in memory. Used by StartMember only, because Member::Start takes a Storage.
+  // the data in memory. Member::Start takes a Storage, and refuses `data` with one in memory.
   std::string data = {};
   // Asserts that no process still holds a lock of an earlier cluster. Unless every member has it, a
   // new cluster grants nothing for the maximum TTL.
@@ -63,9 +63,9 @@ struct MemberOptions {
   // last tenth is for renewals and for commands that free something.
   std::size_t commands_pending_max = 65536;
 
-  // Files in PEM for mutual TLS (docs/security.md): this process's certificate and those between it
-  // and its authority, its key, and the trusted authorities. They are read again when they change.
-  // All empty: plain text. Used by StartMember only, because Member::Start takes a Transport.
+  // Files for mutual TLS (docs/security.md): this process's certificate and those between it and
+  // its authority, its key, and the trusted authorities. They are read again when they change. All
+  // empty: plain text. Member::Start takes a Transport, and refuses TLS settings that it lacks.
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
@@ -75,6 +75,7 @@ struct MemberOptions {
   // The file that says which clients may do what (docs/security.md, Permissions). Everything else
   // is refused with kPermissionDenied. It is read again when it changes, and has to be the same on
   // every member. Empty: every client may do everything. This process itself always may.
+  // Needs `require_tls`, unless the transport is within this process.
   std::string permissions = {};
 
   // Leadership goes to the voter with the greatest priority that has caught up.
@@ -107,6 +108,12 @@ struct MemberOptions {
   //   any other          The storage failed, or the program cannot continue. The process should
   //                      exit
   absl::AnyInvocable<void(absl::Status why)> on_stopped = {};
+
+  // A file with the authorities of members' certificates. Then `tls_ca` counts for clients only.
+  // Empty: `tls_ca` counts for both.
+  std::string tls_member_ca = {};
+  // A file with revocation lists. A certificate in one of them is refused, and its connections end.
+  std::string tls_crl = {};
 };
 
 // Checks `id` and `cluster` without starting anything. kInvalidArgument says what to correct.

@@ -9,16 +9,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "tenure/grpc/transport.h"
+#include "tenure/sqlite/storage.h"
 #include "tenure/storage.h"
 #include "tenure/tenure.h"
 #ifdef TENURE_WITH_GRPC
 #include "all/uri.h"
 #include "tenure/grpc/connect.h"
-#include "tenure/grpc/transport.h"
 #include "transport/grpc/fork.h"
-#endif
-#ifdef TENURE_WITH_SQLITE
-#include "tenure/sqlite/storage.h"
 #endif
 
 namespace tenure {
@@ -48,10 +46,17 @@ absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
 
 namespace {
 
-absl::StatusOr<std::unique_ptr<Storage>> StorageIn(const std::string& directory) {
-  if (directory.empty()) return NewMemoryStorage();
+absl::StatusOr<std::unique_ptr<Storage>> StorageFor(const std::string& data,
+                                                    sqlite::StorageOptions options) {
+  if (options.directory.empty()) options.directory = data;
+  if (!data.empty() && data != options.directory) {
+    return absl::InvalidArgumentError(absl::StrCat("data is '", data,
+                                                   "', but the storage's directory is '",
+                                                   options.directory, "': give only one of them"));
+  }
+  if (options.directory.empty()) return NewMemoryStorage();
 #ifdef TENURE_WITH_SQLITE
-  return sqlite::NewStorage({.directory = directory});
+  return sqlite::NewStorage(std::move(options));
 #else
   return absl::UnimplementedError(
       "this build has no SQLite part and keeps members in memory only: build Tenure with "
@@ -62,22 +67,30 @@ absl::StatusOr<std::unique_ptr<Storage>> StorageIn(const std::string& directory)
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options) {
-  if (!options.permissions.empty() && !options.require_tls) {
-    return absl::InvalidArgumentError(
-        "permissions need require_tls: they are for names in certificates, and over plain text "
-        "anybody could say that he is a member");
-  }
-  absl::StatusOr<std::unique_ptr<Storage>> storage = StorageIn(options.data);
-  if (!storage.ok()) return storage.status();
+  return StartMember(std::move(options), {}, {});
+}
+
+absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
+                                                    const grpc::TransportOptions& transport) {
+  return StartMember(std::move(options), transport, {});
+}
+
+absl::StatusOr<std::unique_ptr<Member>> StartMember(
+    MemberOptions options, [[maybe_unused]] const grpc::TransportOptions& transport,
+    const sqlite::StorageOptions& storage) {
+  absl::StatusOr<std::unique_ptr<Storage>> made = StorageFor(options.data, storage);
+  if (!made.ok()) return made.status();
 #ifdef TENURE_WITH_GRPC
   if (absl::Status may = grpc_transport::CheckFork(); !may.ok()) return may;
-  grpc::TransportOptions transport;
-  transport.tls_cert = options.tls_cert;
-  transport.tls_key = options.tls_key;
-  transport.tls_ca = options.tls_ca;
-  transport.require_tls = options.require_tls;
-  return Member::Start(std::move(options), grpc::NewTransport(std::move(transport)),
-                       *std::move(storage));
+  // Member::Start refuses a setting that both have, with different values.
+  grpc::TransportOptions merged = transport;
+  if (merged.tls_cert.empty()) merged.tls_cert = options.tls_cert;
+  if (merged.tls_key.empty()) merged.tls_key = options.tls_key;
+  if (merged.tls_ca.empty()) merged.tls_ca = options.tls_ca;
+  if (merged.tls_member_ca.empty()) merged.tls_member_ca = options.tls_member_ca;
+  if (merged.tls_crl.empty()) merged.tls_crl = options.tls_crl;
+  merged.require_tls |= options.require_tls;
+  return Member::Start(std::move(options), grpc::NewTransport(std::move(merged)), *std::move(made));
 #else
   return absl::UnimplementedError(
       "this build has no gRPC part: build Tenure with TENURE_BUILD_GRPC=ON, or pass a Transport to "

@@ -24,16 +24,18 @@ absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest) {
       options.tls_key = std::string(value);
     } else if (name == "tls_ca") {
       options.tls_ca = std::string(value);
+    } else if (name == "tls_crl") {
+      options.tls_crl = std::string(value);
     } else if (name == "bearer_token_file") {
       options.bearer_token_file = std::string(value);
     } else if (name == "require_tls" && (value == "true" || value == "false")) {
       options.require_tls = value == "true";
     } else {
       // The value may be a secret.
-      return absl::InvalidArgumentError(
-          absl::StrCat("'", name, value.empty() ? "" : "=...",
-                       "' means nothing here: after ? stand tls_cert=, tls_key=, tls_ca= and "
-                       "bearer_token_file= with files, and require_tls=true, with & between them"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "'", name, value.empty() ? "" : "=...",
+          "' means nothing here: after ? stand tls_cert=, tls_key=, tls_ca=, tls_crl= and "
+          "bearer_token_file= with files, and require_tls=true, with & between them"));
     }
   }
   uri.endpoints = absl::StrSplit(absl::StripSuffix(parts.first, "/"), ',');

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "backends/applied_options.h"
 #include "backends/on_loop.h"
 #include "backends/replicated.h"
 #include "client/describe.h"
@@ -310,6 +311,8 @@ absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions opti
   if (transport == nullptr || storage == nullptr) {
     return absl::InvalidArgumentError("a member needs a transport and a storage");
   }
+  if (absl::Status applied = CheckApplied(options, *transport, *storage); !applied.ok())
+    return applied;
   // The Loop lives in the transport, which coordinators keep alive.
   const std::shared_ptr<Shared> shared(new Shared(std::move(transport)), [](Shared* last) {
     if (last->fork_check.InChild()) return;

@@ -34,7 +34,8 @@ absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorO
                                                         .tls_key = files.key,
                                                         .tls_ca = files.ca,
                                                         .require_tls = files.required,
-                                                        .bearer_token_file = files.bearer_token});
+                                                        .bearer_token_file = files.bearer_token,
+                                                        .tls_crl = files.crl});
 }
 
 int ExitStatusFor(const absl::Status& status) {

@@ -10,19 +10,22 @@
 
 #include "absl/time/time.h"
 #include "cli/exit_status.h"
+#include "tenure/grpc/transport.h"
 #include "tenure/reply.h"
 
 namespace tenure::cli {
 
 inline constexpr char kDefaultEndpoint[] = "127.0.0.1:7400";
 
-// File paths; `cert`, `key` and `ca` are PEM files. If all are empty, TLS is off.
+// File paths. If all are empty, TLS is off.
 struct TlsFlags {
   std::string cert;
   std::string key;
   std::string ca;
   bool required = false;
   std::string bearer_token;  // clients only
+  std::string member_ca;     // members only
+  std::string crl;
 };
 
 struct ServeFlags {
@@ -43,6 +46,8 @@ struct ServeFlags {
   std::string permissions;              // a file; empty: all clients may do everything
   std::string audit_log;                // a file; empty: none
   TlsFlags tls;
+  std::size_t max_connections = grpc::TransportOptions().max_connections;
+  absl::Duration spin = grpc::TransportOptions().spin;
 };
 
 // For all subcommands that run COMMAND under a lease.

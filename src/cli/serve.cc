@@ -99,6 +99,8 @@ MemberOptions OptionsOf(const ServeFlags& flags) {
   options.tls_cert = flags.tls.cert;
   options.tls_key = flags.tls.key;
   options.tls_ca = flags.tls.ca;
+  options.tls_member_ca = flags.tls.member_ca;
+  options.tls_crl = flags.tls.crl;
   options.require_tls = flags.tls.required;
   options.permissions = flags.permissions;
   options.log = Log;  // each line begins with the member's name
@@ -118,7 +120,8 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals) {
     }
     options.audit = *std::move(audit);
   }
-  absl::StatusOr<std::unique_ptr<Member>> member = StartMember(std::move(options));
+  absl::StatusOr<std::unique_ptr<Member>> member = StartMember(
+      std::move(options), {.spin = flags.spin, .max_connections = flags.max_connections});
   if (!member.ok()) {
     Complain("serve", member.status().message());
     const bool usage = ExitStatusFor(member.status()) == kExitUsage;

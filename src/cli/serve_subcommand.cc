@@ -102,6 +102,15 @@ class Serve final : public Subcommand {
                      "back. The same on every member")
         ->type_name("TOKEN");
     serve
+        ->add_option("--max-connections", flags_.max_connections,
+                     "The most connections of clients and members. Each needs two open files")
+        ->type_name("COUNT")
+        ->capture_default_str()
+        ->check(CLI::Range(16, 1 << 24));
+    AddDuration(
+        serve, "--spin", &flags_.spin,
+        "How long a busy member polls before it sleeps. 0 saves CPU time, and costs latency");
+    serve
         ->add_option("--permissions", flags_.permissions,
                      "The rules of which client may do what, the same on every member. Needs "
                      "--require-tls")

@@ -38,7 +38,11 @@ Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::st
   add("--tls-cert", &tls_.cert, "TENURE_TLS_CERT", "This process's certificate, in PEM");
   add("--tls-key", &tls_.key, "TENURE_TLS_KEY", "Its private key");
   add("--tls-ca", &tls_.ca, "TENURE_TLS_CA", "The authorities to trust");
-  if (name != "serve") {
+  add("--tls-crl", &tls_.crl, "TENURE_TLS_CRL", "Lists of revoked certificates");
+  if (name == "serve") {
+    add("--tls-member-ca", &tls_.member_ca, "TENURE_TLS_MEMBER_CA",
+        "The authorities to trust for members. Then --tls-ca counts for clients only");
+  } else {
     add("--bearer-token-file", &tls_.bearer_token, "TENURE_BEARER_TOKEN_FILE",
         "A secret that the cluster's rules know, in place of a certificate and its key");
   }

@@ -170,6 +170,9 @@ class InProcessTransport final : public Transport {
 
   Loop& loop() override { return *loop_; }
   absl::Status Start(const Identity& self, TransportSink* sink) override;
+  std::optional<TransportSecurity> security() const override {
+    return TransportSecurity{.in_process = true};
+  }
   std::string bound_address() const override {
     const Identity& self = endpoint_->self;
     return self.listen.empty() ? self.address : self.listen;

@@ -20,8 +20,8 @@ const Target* target = nullptr;
 void Choose() {
   const char* const wanted = std::getenv("TENURE_FUZZ");
   for (const Target* const each :
-       {&kFirstBytes, &kFrames, &kCalls, &kCommands, &kEntries, &kSnapshots, &kRows, &kClusterLists,
-        &kUris, &kRules, &kCommandLines, &kOutputs}) {
+       {&kFirstBytes, &kTlsFiles, &kFrames, &kCalls, &kCommands, &kEntries, &kSnapshots, &kRows,
+        &kClusterLists, &kUris, &kRules, &kCommandLines, &kOutputs}) {
     if (wanted == nullptr) {
       std::puts(each->name);
     } else if (absl::string_view(each->name) == wanted) {

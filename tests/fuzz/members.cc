@@ -13,10 +13,12 @@
 #include "tenure/v1/storage.pb.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/target.h"
+#include "tests/transport/certificates.h"
 #include "tests/transport/client_hello.h"
 #include "tests/transport/stranger.h"
 #include "transport/grpc/first_bytes.h"
 #include "transport/grpc/http2_call.h"
+#include "transport/grpc/pem.h"
 #include "transport/wire.h"
 
 namespace tenure::fuzz {
@@ -32,6 +34,25 @@ void ReadFirstBytes(absl::string_view bytes) {
   const Speaks early = grpc_transport::WhatItSpeaks(bytes.substr(0, bytes.size() / 2));
   const Speaks late = grpc_transport::WhatItSpeaks(bytes);
   Require(early == Speaks::kUnknownYet || early == late, "more bytes change no verdict");
+}
+
+std::vector<std::string> TlsFileSeeds() {
+  const testing::Authority authority("trusted");
+  const testing::Certificate own = authority.Issue("DNS:n1.prod,URI:spiffe://prod/n1");
+  return {own.cert + authority.pem(), "\xef\xbb\xbf" + own.key, "\xff\xfe" + own.cert,
+          authority.Revoke({own.cert})};
+}
+
+void ReadTlsFile(absl::string_view bytes) {
+  const auto certificates = grpc_transport::CertificatesIn(bytes);
+  Require(!certificates.intact.empty() || !certificates.fault.ok(), "no certificate is a fault");
+  for (const auto& certificate : certificates.intact) {
+    Require(grpc_transport::Describe(certificate.get()).find('\n') == std::string::npos,
+            "a name is one line");
+  }
+  (void)grpc_transport::TooWeak(certificates.intact);
+  (void)grpc_transport::RevocationListsIn(bytes);
+  (void)grpc_transport::KeyIn(bytes);
 }
 
 std::vector<std::string> FrameSeeds() {
@@ -154,6 +175,7 @@ void ReadRow(absl::string_view bytes) {
 }  // namespace
 
 const Target kFirstBytes = {"first_bytes", FirstBytesSeeds, ReadFirstBytes};
+const Target kTlsFiles = {"tls_files", TlsFileSeeds, ReadTlsFile};
 const Target kFrames = {"frames", FrameSeeds, ReadFrame};
 const Target kCalls = {"calls", CallSeeds, ReadCall};
 const Target kRows = {"rows", RowSeeds, ReadRow};

@@ -18,7 +18,7 @@ struct Target {
   void (*run)(absl::string_view input);
 };
 
-extern const Target kFirstBytes, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
+extern const Target kFirstBytes, kTlsFiles, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
 extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs;
 
 inline void Require(bool holds, const char* what) {

@@ -19,13 +19,14 @@ tenure_program(journaling_client
 tenure_test(process_test
   SOURCES certificates_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc history_test.cc lock_test.cc
     member_test.cc once_test.cc released_test.cc restart_test.cc rolling_restart_test.cc serve_test.cc status_test.cc
-    strangers_test.cc tls_test.cc
+    start_options_test.cc strangers_test.cc tls_test.cc
   DEPS process_harness tenure_checker tenure_transport_grpc tenure::all
   LABEL process TIMEOUT 120 USES_TREE
   SLOW HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.TheLastMemberWaitsForAStatedTime LockTest.ADelayFollowsALossThatTheClusterHadNotFound
     ClusterTest.L1_APausedLeaderComesBackAndRevokesNothing MemberCommandTest.WhatCannotBeIsRefusedInOneLine
     RestartTest.T10_L22_ANewClusterWaitsForEarlierHolders StrangersTest.X2_GarbageAndEndlessFramesCostNothing
-    BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock TlsTest.UnusableFiles*)
+    BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock TlsTest.UnusableFiles*
+    TlsTest.AtAFirstStart*)
 add_dependencies(process_test journaling_client_program)
 
 if(TARGET nghttp2::nghttp2)

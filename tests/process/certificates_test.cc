@@ -25,37 +25,31 @@ using ::testing::HasSubstr;
 struct BadCertificate {
   const char* name;
   const char* make;    // a command that writes bad/n2.pem and bad/n2.key; $0 is the script
-  const char* reason;  // on both sides
+  const char* reason;
   friend void PrintTo(const BadCertificate& bad, std::ostream* out) { *out << bad.name; }
 };
 
 class BadCertificateTest : public TlsTest, public ::testing::WithParamInterface<BadCertificate> {};
 
-TEST_P(BadCertificateTest, X5_IsRefusedWithAReasonOnBothSides) {
+TEST_P(BadCertificateTest, X5_DoesNotReplaceAGoodOneAndTheLogSaysWhy) {
   const std::string make = absl::StrCat("cd \"$1\" && cp -r certificates bad && ", GetParam().make);
   const Result made = Process({"/bin/sh", "-c", make, kScript, Path("")}).Wait();
   ASSERT_EQ(made.status, 0) << made.err;
-  ClusterOptions options = Options();
-  options.flags.push_back("--audit-log=" + Path("audit-{id}"));
-  Cluster cluster(options);
-  // n2 would not start with some of them. So it gets them while it runs, and has to connect
-  // again.
+  Cluster cluster(Options());
+  std::filesystem::copy(Path("certificates/n2.pem"), Path("good.pem"));
   for (const std::string file : {"n2.key", "n2.pem"}) {
     std::filesystem::rename(Path("bad/" + file), Path("certificates/" + file));
   }
-  ASSERT_TRUE(Eventually([&] { return Presents(cluster.address(1), "certificates/n2.pem"); }));
-  cluster.Restart(0);
-  EXPECT_TRUE(Eventually([&] { return absl::StrContains(Text("audit-n1"), GetParam().reason); }))
-      << Text("audit-n1");
-  EXPECT_TRUE(cluster.member(0).AwaitErr(GetParam().reason)) << cluster.member(0).err();
   EXPECT_TRUE(cluster.member(1).AwaitErr(GetParam().reason)) << cluster.member(1).err();
+  EXPECT_THAT(RunTenure({"status"}, cluster.address(1)).out, HasSubstr(GetParam().reason));
+  EXPECT_TRUE(Presents(cluster.address(1), "good.pem"));
 }
 
 constexpr char kNotOfN2[] = "is not that of member n2.tenure.internal";
 INSTANTIATE_TEST_SUITE_P(
     , BadCertificateTest,
     ::testing::Values(
-        BadCertificate{"Expired", "\"$0\" bad --days=0 n2", "certificate has expired"},
+        BadCertificate{"Expired", "\"$0\" bad --days=0 n2", "expired on"},
         BadCertificate{"OfAForeignAuthority", "rm bad/ca.key && \"$0\" bad n2",
                        "unable to get local issuer certificate"},
         BadCertificate{"SelfSigned",
@@ -66,6 +60,24 @@ INSTANTIATE_TEST_SUITE_P(
         BadCertificate{"OfN1", "cp bad/n1.pem bad/n2.pem && cp bad/n1.key bad/n2.key", kNotOfN2},
         BadCertificate{"OfAnotherCluster", "\"$0\" bad --domain=staging n2", kNotOfN2}),
     ::testing::PrintToStringParamName());
+
+TEST_F(TlsTest, AtAFirstStartBothSidesNameAnotherClustersCertificate) {
+  ASSERT_EQ(Process({kScript, Path("certificates"), "--domain=staging", "n2"}).Wait().status, 0);
+  const std::vector<int> ports = FreePorts(2);
+  const auto address = [&](int member) { return absl::StrCat("127.0.0.1:", ports[member]); };
+  std::vector<Process> members;
+  for (const std::string id : {"n1", "n2"}) {
+    members.push_back(Tenure({"serve", "--id=" + id, "--new", "--require-tls",
+                              absl::StrCat("--cluster=n1=", address(0), ",n2=", address(1)),
+                              "--tls-cert=" + Path("certificates/" + id + ".pem"),
+                              "--tls-key=" + Path("certificates/" + id + ".key")}));
+  }
+  const char* const reasons[] = {kNotOfN2, "is not that of member n1.staging"};
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_TRUE(members[i].AwaitErr(reasons[i])) << members[i].err();
+    EXPECT_THAT(RunTenure({"status"}, address(i)).out, HasSubstr(reasons[i]));
+  }
+}
 
 TEST_F(TlsTest, X5_AClientsCertificateIsNoMembersToOtherClients) {
   const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
@@ -185,8 +197,10 @@ TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
     EXPECT_TRUE(cluster.member(i).AwaitErr("uses a new tls_cert"));
   }
   put("ca.pem", Text("next/ca.pem"));
-  EXPECT_THAT(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,
-              HasSubstr("does not count"));
+  EXPECT_TRUE(Eventually([&] {
+    return absl::StrContains(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,
+                             "does not count");
+  }));
   // The client needs a new connection now.
   cluster.member(cluster.AwaitLeader()).Kill();
   const int before = cycles;

@@ -10,9 +10,11 @@
 
 namespace tenure::for_testing {
 
-inline std::string ClientHello(int newest_version) {
+// It has a key for the first of `groups`.
+inline std::string ClientHello(int newest_version, const char* groups = "P-256") {
   SSL_CTX* const context = SSL_CTX_new(TLS_client_method());
   SSL_CTX_set_max_proto_version(context, newest_version);
+  SSL_CTX_set1_groups_list(context, groups);
   SSL* const ssl = SSL_new(context);
   SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
   SSL_connect(ssl);

@@ -2,16 +2,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <filesystem>
-#include <fstream>
 #include <memory>
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "tests/testing/scratch_directory.h"
 #include "tests/transport/certificates.h"
 #include "tests/transport/client_hello.h"
 #include "tests/transport/grpc_fixture.h"
+#include "tests/transport/grpc_tls_fixture.h"
 #include "tests/transport/stranger.h"
 #include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_stream.h"
@@ -31,76 +29,6 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-constexpr char kOfN1[] = "DNS:n1.prod,IP:127.0.0.1";
-constexpr char kOfN2[] = "DNS:n2.prod,IP:127.0.0.1";
-
-class GrpcTls : public ::testing::Test {
- protected:
-  std::string Write(const std::string& name, const std::string& text) {
-    // In one step, as whoever replaces certificates should.
-    std::string file = directory_ / name;
-    std::ofstream(file + ".new", std::ios::binary) << text;
-    std::filesystem::rename(file + ".new", file);
-    return file;
-  }
-  // With files called `name`, behind the trusted authority unless another is given.
-  TlsFiles Files(const std::string& name, const Certificate& certificate, std::string ca = "") {
-    if (ca.empty()) ca = authority_.pem();
-    return {.cert = Write(name + ".pem", certificate.cert),
-            .key = Write(name + ".key", certificate.key),
-            .ca = Write(name + "-ca.pem", ca)};
-  }
-  static grpc::TransportOptions Options(const TlsFiles& files, bool required = true) {
-    return {
-        .tls_cert = files.cert, .tls_key = files.key, .tls_ca = files.ca, .require_tls = required};
-  }
-
-  // Opens a stream to `to` and says `hello` on it. How it ended; OK if it was answered.
-  absl::Status Speak(const std::string& to, const char* method, const TlsFiles& files,
-                     const std::function<void(std::string*)>& hello) {
-    const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
-    if (!tls.ok()) return tls.status();
-    const auto loop = NewGrpcClientLoop();
-    Log log;
-    bool answered = false;
-    absl::Status closed;
-    std::shared_ptr<ClientStream> stream;
-    loop->RunOnLoop([&] {
-      stream = ClientStream::Connect(
-          loop.get(), to, method, {.tls = *tls},
-          {.on_open = [] {},
-           .on_frame = [&](const ReceivedFrame&) { log.Change([&] { answered = true; }); },
-           .on_closed = [&](absl::Status why) { log.Change([&] { closed = std::move(why); }); }});
-      stream->outgoing().Append(hello);
-    });
-    EXPECT_TRUE(log.Await([&] { return answered || !closed.ok(); }));
-    loop->RunOnLoop([&] { stream->Close(); });
-    return closed;
-  }
-  absl::Status SpeakAsN2(const std::string& to, const TlsFiles& files) {
-    return Speak(to, kPeerMethod, files, [](std::string* frame) {
-      wire::AppendHello(wire::PeerHello{.from_name = "n2", .from_incarnation = 22, .to_name = "n1"},
-                        frame);
-    });
-  }
-
-  const Authority authority_{"trusted"};
-  const testing::ScratchDirectory directory_;
-};
-
-class GrpcTlsClient : public GrpcTls, public ::testing::WithParamInterface<Carrier> {
- protected:
-  // How an attempt to connect ends; OK if the member answers.
-  absl::Status Connect(const std::string& to, const TlsFiles& files,
-                       const std::string& token = "") {
-    const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
-    if (!tls.ok()) return tls.status();
-    const std::string file = token.empty() ? "" : Write("token", token);
-    Client client(to, GetParam(), {.label = "test", .tls = *tls, .bearer_token_file = file});
-    EXPECT_TRUE(client.log.Await([&] { return client.connected || !client.closed.empty(); }));
-    return client.connected ? absl::OkStatus() : client.closed.front();
-  }
-};
 INSTANTIATE_TEST_SUITE_P(, GrpcTlsClient, ::testing::Values(Carrier::kGrpc, Carrier::kSocket),
                          [](const auto& test) { return NameOf(test.param); });
 
@@ -180,6 +108,8 @@ TEST(FirstBytes, AreJudgedOnceTheHelloIsWhole) {
     ASSERT_EQ(WhatItSpeaks(hello.substr(0, size)), Speaks::kUnknownYet) << size;
   }
   EXPECT_EQ(WhatItSpeaks(hello), Speaks::kTls13);
+  EXPECT_EQ(WhatItSpeaks(testing::ClientHello(TLS1_3_VERSION, "X25519:P-256")),
+            Speaks::kTls13TwoHellos);
   EXPECT_EQ(WhatItSpeaks(testing::ClientHello(TLS1_2_VERSION)), Speaks::kOlderTls);
   EXPECT_EQ(WhatItSpeaks("P"), Speaks::kPlainText);
   EXPECT_EQ(WhatItSpeaks("\x16 is how TLS begins"), Speaks::kNoTls);
@@ -285,7 +215,9 @@ TEST_P(GrpcTlsClient, X5_AClientTakesNobodyElseForTheMember) {
   for (const auto& [certificate, reason] : cases) {
     Member n1(kN1, Options(Files("n1", certificate)));
     ASSERT_TRUE(n1.Start().ok());
-    EXPECT_THAT(std::string(Connect(n1.address(), client).message()), HasSubstr(reason));
+    const absl::Status refused = Connect(n1.address(), client);
+    EXPECT_EQ(refused.code(), absl::StatusCode::kPermissionDenied) << refused;
+    EXPECT_THAT(std::string(refused.message()), HasSubstr(reason));
   }
 }
 

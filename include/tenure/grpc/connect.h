@@ -20,7 +20,7 @@ struct ConnectOptions {
   // wake a processor, but costs CPU time. Zero turns it off.
   absl::Duration spin = absl::Microseconds(300);
 
-  // Files in PEM for mutual TLS (docs/security.md): this process's certificate, with those between
+  // Files for mutual TLS (docs/security.md): this process's certificate, with those between
   // it and its authority, its key, and the authorities that it trusts. They are read again when
   // they change. All empty: plain text.
   std::string tls_cert = {};
@@ -31,6 +31,9 @@ struct ConnectOptions {
   // A file with a secret by which the cluster's rules know this process (docs/security.md). Such a
   // client needs no certificate, only `tls_ca`. Read again for each connection.
   std::string bearer_token_file = {};
+  // A file with revocation lists. A member whose certificate is in one of them is refused, and the
+  // connection to it ends.
+  std::string tls_crl = {};
 };
 
 // What "tenure://h1:p1,h2:p2,..." opens. Finds the leader through `endpoints`, follows each change

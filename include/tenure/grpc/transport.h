@@ -49,7 +49,8 @@ struct TransportOptions {
   // Streams from peers. More are refused.
   std::size_t max_peer_streams = 256;
 
-  // A connection that has not introduced itself after this time is closed.
+  // A connection that has not introduced itself after this time is closed. A TLS handshake that
+  // makes progress may take four times as long.
   absl::Duration hello_timeout = absl::Seconds(5);
   // A connection that sent no whole frame for this time is closed. Each side sends an empty frame
   // every 3 s.
@@ -63,7 +64,7 @@ struct TransportOptions {
   absl::Duration last_retry = absl::Seconds(1);
   absl::Duration connect_timeout = absl::Seconds(2);
 
-  // Files in PEM for mutual TLS (docs/security.md): this process's certificate, with those between
+  // Files for mutual TLS (docs/security.md): this process's certificate, with those between
   // it and its authority, its key, and the authorities that it trusts. They are read again when
   // they change. All empty: plain text.
   std::string tls_cert = {};
@@ -71,11 +72,17 @@ struct TransportOptions {
   std::string tls_ca = {};
   // Refuses members and clients that speak plain text. Without it they can move to TLS one by one.
   bool require_tls = false;
+  // A file with the authorities of members' certificates. Then `tls_ca` counts for clients only.
+  // Empty: `tls_ca` counts for both.
+  std::string tls_member_ca = {};
+  // A file with revocation lists. A certificate in one of them is refused, and its connections end.
+  std::string tls_crl = {};
 };
 
 // Creates a transport. Its Loop runs from now until the transport is destroyed, so work can be
-// posted before Start(). From Start() to Stop() a second thread accepts connections. If this
-// process was forked after its parent had used gRPC, Start() fails with kFailedPrecondition.
+// posted before Start(). From Start() to Stop() a second thread accepts connections, and with TLS a
+// third reads the files. If this process was forked after its parent had used gRPC, Start() fails
+// with kFailedPrecondition.
 std::unique_ptr<Transport> NewTransport(TransportOptions options = {});
 
 }  // namespace tenure::over_grpc

@@ -51,7 +51,8 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
                                  .key = options.tls_key,
                                  .ca = options.tls_ca,
                                  .required = options.require_tls,
-                                 .by_token = !options.bearer_token_file.empty()});
+                                 .by_token = !options.bearer_token_file.empty(),
+                                 .crl = options.tls_crl});
   if (!tls.ok()) return tls.status();
   for (const std::string& endpoint : endpoints) {
     const absl::StatusOr<std::string> token =

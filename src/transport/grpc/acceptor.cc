@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -32,6 +33,8 @@ constexpr unsigned kDeadAfterMs = 10'000;
 constexpr std::uint64_t kHurryBytes = 256 << 10;
 // Limits peeks, as each parses all bytes again. The longest ClientHello needs fewer TCP segments.
 constexpr int kLooksMax = 64;
+// How many times Limits::handshake_timeout a TLS handshake may take while it makes progress.
+constexpr int kHandshakeStepsMax = 4;
 
 // An eighth of all connections and descriptors is reserved for members and clients with a session.
 constexpr std::size_t kReserveShare = 8;
@@ -152,8 +155,15 @@ bool Acceptor::loopback() const {
   return ntohl(reinterpret_cast<const sockaddr_in&>(bound).sin_addr.s_addr) >> 24 == 127;
 }
 
-void Acceptor::Start() {
-  thread_ = std::thread([this] { Run(); });
+absl::Status Acceptor::Start() {
+  try {
+    thread_ = std::thread([this] { Run(); });
+  } catch (const std::system_error& error) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("cannot start the thread that accepts connections: ", error.what(),
+                     "; raise the limit of threads (ulimit -u, TasksMax=)"));
+  }
+  return absl::OkStatus();
 }
 
 void Acceptor::Stop() {
@@ -194,9 +204,10 @@ void Acceptor::Run() {
         connections_.empty() ? -1 : static_cast<int>(absl::ToInt64Milliseconds(Interval()));
     std::array<pollfd, 3> polled = {
         {{wake_, POLLIN, 0}, {full ? -1 : listening_, POLLIN, 0}, {silent_, POLLIN, 0}}};
-    poll(polled.data(), polled.size(), full ? 100 : timeout_ms);
+    poll(polled.data(), polled.size(), !handshakes_.empty() ? 1 : full ? 100 : timeout_ms);
     if (polled[0].revents != 0) break;
     if (polled[2].revents != 0) HearSilent();
+    BeginHandshakes();
     // Without a free file descriptor, accepting pauses for one poll. The counter makes the shortage
     // appear in the member's log.
     full = polled[1].revents != 0 && !AcceptAll();
@@ -301,9 +312,27 @@ void Acceptor::HearFirst(int fd) {
       return End(connection);
     case Speaks::kPlainText:
     case Speaks::kTls13:
-      epoll_ctl(silent_, EPOLL_CTL_DEL, fd, nullptr);
-      connection->silent_ = false;
-      on_accepted_(fd, connection->tls());
+    case Speaks::kTls13TwoHellos:
+      break;
+  }
+  epoll_ctl(silent_, EPOLL_CTL_DEL, fd, nullptr);
+  connection->silent_ = false;
+  if (!connection->tls()) return on_accepted_(fd, /*tls=*/false);
+  connection->queued_ = true;
+  const std::string& remote = connection->remote_;
+  handshakes_.Add({.handed = fd, .watched = connection->watched_},
+                  remote.substr(0, remote.find(' ')), speaks == Speaks::kTls13TwoHellos);
+}
+
+void Acceptor::BeginHandshakes() {
+  // Bounded, because a fast gRPC would otherwise keep this thread from accepting and watching.
+  for (std::size_t begun = 0; begun < HandshakeQueue::kUnreadMax; ++begun) {
+    const std::optional<int> fd = handshakes_.Next();
+    if (!fd.has_value()) return;
+    Connection& connection = *connections_.at(*fd);
+    connection.queued_ = false;
+    connection.useless_since_ = ReadMonotonicClocks();  // the wait was not its fault
+    on_accepted_(*fd, /*tls=*/true);
   }
 }
 
@@ -351,10 +380,19 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
   if (useful || connection.was_useful_) connection.useless_since_ = now;
   connection.was_useful_ = useful;
 
+  const bool shakes_hands = connection.tls() && frames == 0;
+  const std::uint64_t moved = info.tcpi_bytes_received + info.tcpi_bytes_acked;
+  if (shakes_hands && moved != std::exchange(connection.bytes_moved_, moved))
+    connection.moved_at_ = now;
+  const auto over = [now](Instant since, absl::Duration patience) {
+    return now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience);
+  };
   const bool refused = connection.from_reserve_ && frames > 0;
   const absl::Duration patience = refused ? kRefusedPatience : limits_.handshake_timeout;
+  const bool goes_on =
+      shakes_hands && (connection.queued_ || !over(connection.moved_at_, patience));
   const bool too_late =
-      now.LeaderElapsedNs(connection.useless_since_) > absl::ToInt64Nanoseconds(patience);
+      over(connection.useless_since_, goes_on ? kHandshakeStepsMax * patience : patience);
   return !too_late && connection.unfinished_ <= limits_.unfinished_bytes;
 }
 
@@ -393,14 +431,16 @@ void Acceptor::End(const std::shared_ptr<Connection>& connection) {
   connections_.erase(socket);
 }
 
-void Acceptor::Drop(Connection& connection) const {
+void Acceptor::Drop(Connection& connection) {
+  handshakes_.Remove(connection.watched_);
   close(std::exchange(connection.watched_, -1));
-  if (connection.silent_) {
+  if (connection.silent_ || connection.queued_) {
     // close() alone leaves the socket in the epoll set if a forked process also holds it.
     epoll_ctl(silent_, EPOLL_CTL_DEL, connection.socket_, nullptr);
     close(connection.socket_);
   }
-  if (connection.tls() && connection.frames_.load(std::memory_order_relaxed) == 0) {
+  if (connection.tls() && !connection.queued_ &&
+      connection.frames_.load(std::memory_order_relaxed) == 0) {
     on_refused_(
         connection.remote_,
         absl::UnavailableError("the connection ended before it said who it is; perhaps the other "

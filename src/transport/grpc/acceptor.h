@@ -22,6 +22,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "tenure/types.h"
+#include "transport/grpc/handshake_queue.h"
 
 namespace tenure::grpc_transport {
 
@@ -56,12 +57,15 @@ class Connection {
   // True for a "stranger": an open connection without a stream that has sent a valid hello.
   bool Strange() const { return watched_ >= 0 && streams_.load(std::memory_order_relaxed) == 0; }
 
-  int socket_ = -1;        // owned by the acceptor while `silent_`, then by gRPC
+  int socket_ = -1;        // owned by the acceptor while `silent_` or `queued_`, then by gRPC
   bool silent_ = false;    // TLS is expected, and its first bytes have not all arrived
+  bool queued_ = false;    // its handshake waits for its turn
   int looks_ = 0;          // how often the first bytes were peeked at
   int watched_ = -1;       // the duplicate; -1 once the connection is over
   Instant useless_since_;  // since when no stream with a valid hello is open
   bool was_useful_ = false;
+  Instant moved_at_;               // when its TLS handshake last made progress
+  std::uint64_t bytes_moved_ = 0;  // received and acknowledged by then
   std::uint64_t frames_seen_ = 0;
   std::uint64_t bytes_seen_ = 0;  // total bytes received when frames_seen_ last changed
   std::uint64_t unfinished_ = 0;  // bytes received since then
@@ -71,7 +75,8 @@ class Acceptor {
  public:
   struct Limits {
     std::size_t connections = 4096;
-    // A connection is closed if none of its streams has sent a valid hello within this time.
+    // A connection is closed if none of its streams has sent a valid hello within this time. A TLS
+    // handshake has this time for each step, and four times as much in all.
     absl::Duration handshake_timeout = absl::Seconds(5);
     // The most bytes that are not part of a whole frame yet, on one connection and on all together.
     std::uint64_t unfinished_bytes = 10 << 20;
@@ -102,9 +107,9 @@ class Acceptor {
   // How many connections were closed or kept waiting because there was no room.
   std::uint64_t turned_away() const { return turned_away_.load(std::memory_order_relaxed); }
 
-  // Starts to accept. Stop ends the thread, and may be called twice.
-  void Start();
-  // Accepts no more connections, and closes all.
+  // Starts to accept. kResourceExhausted: the process may start no more threads.
+  absl::Status Start();
+  // Accepts no more connections, closes all, and ends the thread. May be called twice.
   void Stop();
 
  private:
@@ -117,13 +122,14 @@ class Acceptor {
   void Accepted(int fd);
   void HearSilent();
   void HearFirst(int fd);
+  void BeginHandshakes();
   void Watch(Instant now);
   bool Inspect(Connection& connection, Instant now);
   void EndLargest();
   bool EndAStranger();
   void End(const std::shared_ptr<Connection>& connection);
   // Closes the acceptor's descriptors of the connection. Reports a TLS connection without frames.
-  void Drop(Connection& connection) const;
+  void Drop(Connection& connection);
   absl::Duration Interval() const;
 
   const Limits limits_;
@@ -134,6 +140,7 @@ class Acceptor {
   int wake_ = -1;    // an eventfd that Stop writes to
   int silent_ = -1;  // an epoll set of the sockets whose protocol is not known yet
   Instant watched_at_;
+  HandshakeQueue handshakes_;
   // The connections that may not have sent a valid hello yet, oldest first.
   std::deque<std::shared_ptr<Connection>> strangers_;
   std::atomic<std::uint64_t> turned_away_{0};

@@ -39,13 +39,6 @@ namespace {
   return arguments;
 }
 
-std::shared_ptr<::grpc::ChannelCredentials> Credentials(const ClientStream::Options& options,
-                                                        const std::string& address) {
-  if (options.tls == nullptr) return ::grpc::InsecureChannelCredentials();
-  return options.member.empty() ? options.tls->ToHost(HostOf(address))
-                                : options.tls->ToMember(options.member);
-}
-
 // gRPC's message also says what it was doing. This returns only what went wrong.
 std::string WhatWentWrong(const std::string& message) {
   const char* const what =
@@ -58,11 +51,6 @@ std::string WhatWentWrong(const std::string& message) {
 }
 
 absl::Status FromGrpc(const std::string& address, const ::grpc::Status& status) {
-  // OpenSSL and BoringSSL report a non-TLS answer as SSL_R_WRONG_VERSION_NUMBER.
-  if (absl::StrContains(status.error_message(), "wrong version number") ||
-      absl::StrContains(status.error_message(), "WRONG_VERSION_NUMBER")) {
-    return absl::UnimplementedError(absl::StrCat(address, ": speaks plain text, not TLS"));
-  }
   const std::string message = absl::StrCat(address, ": ", WhatWentWrong(status.error_message()));
   if (status.ok()) return absl::UnavailableError(absl::StrCat(address, ": closed the connection"));
   if (status.error_code() == ::grpc::StatusCode::CANCELLED) return absl::UnavailableError(message);
@@ -109,8 +97,12 @@ void ClientStream::Attempt() {
   timed_out_ = finishing_ = false;
   status_ = ::grpc::Status();
   context_ = std::make_unique<::grpc::ClientContext>();
+  if (options_.tls != nullptr)
+    dial_ = std::make_shared<TlsDial>(options_.tls, HostOf(address_), options_.member);
   stub_ = std::make_unique<::grpc::GenericStub>(::grpc::CreateCustomChannel(
-      targets_[target_], Credentials(options_, address_), Arguments(options_)));
+      targets_[target_],
+      dial_ == nullptr ? ::grpc::InsecureChannelCredentials() : dial_->Credentials(),
+      Arguments(options_)));
   rpc_ = stub_->PrepareCall(context_.get(), method_, loop()->queue());
   rpc_->StartCall(&started_);
   watch_ = loop()->At(loop()->Now() + options_.connect_timeout, [this] {
@@ -141,6 +133,10 @@ void ClientStream::Watch() {
   const Instant now = loop()->Now();
   const absl::Duration interval = std::min(options_.keep_alive, options_.dead_after) / 4;
   watch_ = loop()->At(now + interval, [this] { Watch(); });
+  if (const absl::Status lapsed = dial_ == nullptr ? absl::OkStatus() : dial_->Recheck(now);
+      !lapsed.ok()) {
+    return Fail(absl::UnavailableError(absl::StrCat(address_, ": ", lapsed.message())));
+  }
   if (writing()) {
     stalled_for_ += interval;
     if (write_seen_ != frames_written()) stalled_for_ = absl::ZeroDuration();
@@ -195,8 +191,11 @@ void ClientStream::OnBroken() {
 
 void ClientStream::OnFinished() {
   if (!opened_ && !closing_) {
+    if (dial_ != nullptr) refusal_.Update(dial_->Refusal(status_.error_message()));
     if (TryNext()) return;
     if (timed_out_) why_ = absl::UnavailableError(absl::StrCat(address_, ": no answer"));
+    if (!refusal_.ok())
+      why_ = absl::PermissionDeniedError(absl::StrCat(address_, ": ", refusal_.message()));
   }
   const auto self = std::move(self_);
   loop()->Remove(this);

@@ -15,6 +15,7 @@
 #include "transport/grpc/frame_stream.h"
 #include "transport/grpc/resolver.h"
 #include "transport/grpc/tls.h"
+#include "transport/grpc/tls_dial.h"
 
 namespace tenure::grpc_transport {
 
@@ -39,7 +40,7 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   struct Handlers {
     std::function<void()> on_open;  // connected, as far as gRPC can tell
     std::function<void(const ReceivedFrame&)> on_frame;
-    // The last call; never after Close. kUnimplemented: the other side speaks no TLS.
+    // The last call; never after Close. kPermissionDenied: one side has refused the other.
     std::function<void(absl::Status)> on_closed;
   };
 
@@ -78,6 +79,8 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   std::unique_ptr<::grpc::GenericStub> stub_;
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> rpc_;
   ::grpc::Status status_;
+  std::shared_ptr<TlsDial> dial_;  // per attempt; null: plain text
+  absl::Status refusal_;  // of an attempt's TLS; it says more than silence at the next address
   const std::string address_;
   const char* const method_;
   absl::Status why_;

@@ -8,6 +8,18 @@
 namespace tenure::grpc_transport {
 namespace {
 
+// Reads the list of key shares: each is a group, a length and a key (RFC 8446, 4.2.8).
+bool HasKeyForP256(SSL* ssl) {
+  constexpr int kP256 = 0x17;
+  const unsigned char* shares = nullptr;
+  std::size_t size = 0;
+  SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_key_share, &shares, &size);
+  for (std::size_t i = 2; i + 3 < size; i += 4 + (shares[i + 2] << 8 | shares[i + 3])) {
+    if ((shares[i] << 8 | shares[i + 1]) == kP256) return true;
+  }
+  return false;
+}
+
 // Reads the list of versions (RFC 8446, 4.2.1), and ends the handshake before any key is computed.
 int OnClientHello(SSL* ssl, int* /*alert*/, void* /*argument*/) {
   Speaks& speaks = *static_cast<Speaks*>(SSL_get_app_data(ssl));
@@ -18,6 +30,7 @@ int OnClientHello(SSL* ssl, int* /*alert*/, void* /*argument*/) {
   for (std::size_t i = 1; i + 1 < size; i += 2) {
     if ((versions[i] << 8 | versions[i + 1]) == TLS1_3_VERSION) speaks = Speaks::kTls13;
   }
+  if (speaks == Speaks::kTls13 && !HasKeyForP256(ssl)) speaks = Speaks::kTls13TwoHellos;
   return SSL_CLIENT_HELLO_RETRY;
 }
 

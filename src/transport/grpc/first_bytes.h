@@ -8,7 +8,16 @@
 
 namespace tenure::grpc_transport {
 
-enum class Speaks { kUnknownYet, kPlainText, kTls13, kOlderTls, kNoTls };
+enum class Speaks {
+  kUnknownYet,
+  kPlainText,
+  kTls13,
+  // TLS 1.3 without a key for P-256, the only group of gRPC's servers (kSslEcCurveNames in
+  // ssl_transport_security.cc). The server will ask for a second hello (RFC 8446, 4.1.4).
+  kTls13TwoHellos,
+  kOlderTls,
+  kNoTls,
+};
 
 // A ClientHello that has not ended after so many bytes is kNoTls.
 inline constexpr std::size_t kFirstBytesMax = 20 << 10;

@@ -99,7 +99,7 @@ void PeerLink::OnClosed(const absl::Status& why) {
   // Keeps only errors from the newest address. Earlier ones fail because the peer has moved.
   if (address_ == peer_.address) trouble_ = why;
   // The fallback lasts for one connection, because the peer may get a certificate in a rollout.
-  plain_text_ = absl::IsUnimplemented(why) && !options_.require_tls;
+  plain_text_ = SpeaksPlainText(why) && !options_.require_tls;
   if (speaker_.empty()) address_ = NextAddress();  // no peer of that name answered
   // A connection that wrote more than its first frame resets the back-off.
   failures_ = stream_->frames_written() > 1 ? 0 : failures_ + 1;

@@ -4,7 +4,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <openssl/err.h>
-#include <openssl/x509_vfy.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -47,20 +46,17 @@ absl::StatusOr<std::unique_ptr<Socket>> Socket::Connect(const std::string& addre
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> to(found, freeaddrinfo);
   const int descriptor = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor < 0) return CannotConnect(errno);
-  std::unique_ptr<Socket> made(new Socket(descriptor, std::move(tls), host));
+  std::unique_ptr<Socket> made(new Socket(descriptor));
   const int on = 1;
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   if (connect(descriptor, to->ai_addr, to->ai_addrlen) != 0 && errno != EINPROGRESS) {
     return CannotConnect(errno);
   }
-  if (made->tls_ != nullptr) {
-    if (absl::Status begun = made->BeginTls(); !begun.ok()) return begun;
+  if (tls != nullptr) {
+    if (absl::Status begun = made->BeginTls(std::move(tls), host); !begun.ok()) return begun;
   }
   return made;
 }
-
-Socket::Socket(int descriptor, std::shared_ptr<const Tls> tls, std::string host)
-    : descriptor_(descriptor), tls_(std::move(tls)), host_(std::move(host)) {}
 
 Socket::~Socket() { close(descriptor_); }
 
@@ -79,30 +75,19 @@ absl::Status Socket::Connected() const {
 // ---- TLS
 
 // The handshake takes place in the first calls of Write and Read.
-absl::Status Socket::BeginTls() {
-  context_.reset(SSL_CTX_new(TLS_client_method()));
-  SSL_CTX_set_min_proto_version(context_.get(), TLS1_3_VERSION);
-  SSL_CTX_set_mode(context_.get(),
-                   SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-  SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER, nullptr);
-  SSL_CTX_set_cert_verify_callback(context_.get(), Verify, this);
-  ssl_.reset(SSL_new(context_.get()));
-  if (!tls_->Identify(ssl_.get()) || SSL_set_fd(ssl_.get(), descriptor_) != 1) {
+absl::Status Socket::BeginTls(std::shared_ptr<const Tls> tls, const std::string& host) {
+  dial_ = std::make_shared<TlsDial>(std::move(tls), host);
+  ssl_ = dial_->NewSsl();
+  if (ssl_ == nullptr || SSL_set_fd(ssl_.get(), descriptor_) != 1) {
     ERR_clear_error();
-    return absl::UnavailableError("OpenSSL refuses tls_cert or tls_key: is the key too short?");
+    return absl::PermissionDeniedError(
+        "OpenSSL refuses tls_cert or tls_key: is the key too short?");
   }
+  SSL_set_mode(ssl_.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   SSL_set_alpn_protos(ssl_.get(), kProtocols, sizeof(kProtocols));
-  if (!IsIpAddress(host_)) SSL_set_tlsext_host_name(ssl_.get(), host_.c_str());
+  if (!IsIpAddress(host)) SSL_set_tlsext_host_name(ssl_.get(), host.c_str());
   SSL_set_connect_state(ssl_.get());
   return absl::OkStatus();
-}
-
-int Socket::Verify(X509_STORE_CTX* presented, void* socket) {
-  auto* const self = static_cast<Socket*>(socket);
-  self->verdict_ = self->tls_->CheckHost(presented, self->host_);
-  if (self->verdict_.ok()) return 1;
-  X509_STORE_CTX_set_error(presented, X509_V_ERR_APPLICATION_VERIFICATION);
-  return 0;
 }
 
 // ---- Bytes
@@ -138,11 +123,9 @@ absl::StatusOr<std::size_t> Socket::Outcome(std::ptrdiff_t done) const {
   if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE) return 0;
   const unsigned long cause = ERR_peek_error();  // NOLINT(google-runtime-int): OpenSSL's type
   ERR_clear_error();
-  if (!verdict_.ok()) return verdict_;
-  if (ERR_GET_REASON(cause) == SSL_R_WRONG_VERSION_NUMBER) {
-    return absl::UnimplementedError("speaks plain text, not TLS");
-  }
   const char* const reason = cause == 0 ? nullptr : ERR_reason_error_string(cause);
+  if (absl::Status refusal = dial_->Refusal(absl::NullSafeStringView(reason)); !refusal.ok())
+    return refusal;
   return absl::UnavailableError(reason == nullptr ? "closed the connection" : reason);
 }
 

@@ -12,11 +12,14 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "tenure/types.h"
 #include "transport/grpc/tls.h"
+#include "transport/grpc/tls_dial.h"
 
 namespace tenure::grpc_transport {
 
-// Never blocks. Errors are kUnavailable, or what was wrong with the other side's certificate.
+// Never waits for the network. Errors are kUnavailable, or kPermissionDenied if one side's TLS
+// refuses the other.
 class Socket {
  public:
   // Begins to connect to an IP address with its port, such as "[::1]:7400". With `tls`, the other
@@ -38,23 +41,23 @@ class Socket {
   // Both return the number of bytes transferred, or 0 if the call would block.
   absl::StatusOr<std::size_t> Write(absl::string_view bytes);
   absl::StatusOr<std::size_t> Read(char* bytes, std::size_t size);
+  // Call regularly. Fails once the other side's certificate has expired or was revoked.
+  absl::Status Recheck(Instant now) {
+    return dial_ == nullptr ? absl::OkStatus() : dial_->Recheck(now);
+  }
   // True if the caller should wait for POLLOUT before the next Write or Read.
   bool full() const { return full_; }
 
  private:
-  Socket(int descriptor, std::shared_ptr<const Tls> tls, std::string host);
-  absl::Status BeginTls();
-  static int Verify(X509_STORE_CTX* presented, void* socket);
+  explicit Socket(int descriptor) : descriptor_(descriptor) {}
+  absl::Status BeginTls(std::shared_ptr<const Tls> tls, const std::string& host);
   // Converts the result of a system call or of OpenSSL to a byte count or an error.
   absl::StatusOr<std::size_t> Outcome(std::ptrdiff_t done) const;
 
   const int descriptor_;
-  const std::shared_ptr<const Tls> tls_;
-  const std::string host_;
-  std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context_{nullptr, SSL_CTX_free};
-  std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
+  std::shared_ptr<TlsDial> dial_;  // null: plain text
+  Owned<SSL, SSL_free> ssl_;
   bool full_ = false;
-  absl::Status verdict_;  // the result of checking the server's certificate
 };
 
 }  // namespace tenure::grpc_transport

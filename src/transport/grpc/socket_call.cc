@@ -64,9 +64,11 @@ void SocketCall::Run() {
   pthread_sigmask(SIG_BLOCK, &all, nullptr);
   absl::Status why;
   for (const std::string& target : targets_) {
-    why = Attempt(target);
+    const absl::Status ended = Attempt(target);
     const std::lock_guard<std::mutex> lock(mutex_);
     if (ending_) return;
+    // A refusal at one address says more than silence at the next.
+    if (answered_ || !absl::IsPermissionDenied(why)) why = ended;
     if (answered_) break;
   }
   handlers_.on_closed(
@@ -93,6 +95,7 @@ absl::Status SocketCall::Converse(Socket& socket) {
   std::vector<std::string> frames;
   while (Take(&frames)) {
     const Instant now = ReadMonotonicClocks();
+    if (absl::Status current = socket.Recheck(now); !current.ok()) return current;
     const Instant silent_until = spoke + (answered_ ? options_.keep_alive : options_.dead_after);
     if (frames.empty() && now.Reached(silent_until)) {
       if (!answered_) return absl::UnavailableError("no answer");
@@ -112,6 +115,7 @@ absl::Status SocketCall::Converse(Socket& socket) {
 absl::StatusOr<bool> SocketCall::Exchange(Socket& socket, Http2Call& call) {
   const absl::StatusOr<std::size_t> written = socket.Write(call.outgoing());
   if (written.ok()) call.Written(*written);
+  if (absl::IsPermissionDenied(written.status())) return written.status();  // no read says more
   const absl::StatusOr<std::size_t> read = Reads() ? Read(socket, call) : 0;
   if (!read.ok()) return read.status();
   // After a failed write, keeps reading: the server's final status explains more than the errno.

@@ -1,6 +1,7 @@
 // Mutual TLS: authenticates each connection.
 //
-// A certificate is valid if a trusted authority issued it and it has not expired.
+// A certificate is valid if a trusted authority issued it, and it is neither weak, expired nor
+// revoked.
 // - A client needs a valid certificate, or else a bearer token that the member knows.
 // - Member n1 needs a valid certificate for n1.DOMAIN, or n1, without a wildcard. Each member takes
 //   DOMAIN from its own certificate, so each cluster can have its own.
@@ -12,75 +13,58 @@
 #include <grpcpp/security/auth_context.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/security/server_credentials.h>
-#include <grpcpp/security/tls_certificate_provider.h>
-#include <openssl/ssl.h>
-#include <openssl/x509.h>
 
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "transport/grpc/certificate.h"
 #include "transport/grpc/tls_files.h"
 
 namespace tenure::grpc_transport {
 
-// Thread-safe, except for BeginAs.
+// Thread-safe, except for BeginAs. Refusals are kPermissionDenied.
 class Tls : public std::enable_shared_from_this<Tls> {
  public:
   // Null if no file is named. kInvalidArgument: TLS is required but no file is named, or a file is
   // missing, unreadable, or does not match the others.
   static absl::StatusOr<std::shared_ptr<Tls>> Load(const TlsFiles& files);
-  ~Tls();
 
-  // Reads the files again, which a server has to do regularly. kInvalidArgument: one of them cannot
-  // be used, and its earlier content stays in force.
-  absl::Status Refresh() { return checked_.Refresh(); }
+  // Reads the files again, and may block. A member has to call this regularly (tls_watch.h). A
+  // client's connections do it themselves.
+  void Refresh() const { checked_.Refresh().IgnoreError(); }
   std::set<std::string> TakeReplaced() { return checked_.TakeReplaced(); }
+  // Why some content of the files is not in force.
+  absl::Status fault() const { return checked_.content()->fault; }
 
   // Before a member's first connection: finds DOMAIN. kInvalidArgument: the certificate is not this
   // member's.
   absl::Status BeginAs(const std::string& member);
+  // What an operator must do about a member's certificate or its revocation lists, such as "has to
+  // renew ...". Empty: nothing. Verifies signatures.
+  std::string Warning() const;
 
   // For connections to this process: each one has to pass CheckClient or CheckMember.
   std::shared_ptr<::grpc::ServerCredentials> ForServer() const;
-  // Credentials that accept only a server certified as `host`, or as member `name`.
-  std::shared_ptr<::grpc::ChannelCredentials> ToHost(const std::string& host) const;
-  std::shared_ptr<::grpc::ChannelCredentials> ToMember(const std::string& name) const;
-
-  // For connections without gRPC: kPermissionDenied unless the chain is valid for `host`.
-  absl::Status CheckHost(X509_STORE_CTX* presented, const std::string& host) const;
-  // Sets this process's certificate, if any, on `connection`. False if OpenSSL refuses it.
-  bool Identify(SSL* connection) const;
-
   // Whether the other side of an incoming connection presented a certificate.
   static bool HasCertificate(const ::grpc::AuthContext& other);
-  // Authenticate an incoming connection as a client, or as member `name`; else kPermissionDenied.
-  // CheckClient returns the certificate's DNS names and URIs, or else its common name.
-  absl::StatusOr<std::vector<std::string>> CheckClient(const ::grpc::AuthContext& other) const;
-  absl::Status CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const;
+  // Authenticate an incoming connection as a client, or as member `name`. They return its chain.
+  absl::StatusOr<Chain> CheckClient(const ::grpc::AuthContext& other) const;
+  absl::StatusOr<Chain> CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const;
+  // Whether such a chain has expired or was revoked since. Takes some microseconds.
+  absl::Status Recheck(const Chain& chain) const;
 
  private:
-  class ServerCheck;
-  // Requirements on a certificate, beyond a valid chain.
-  struct Wanted {
-    std::string host = {};
-    std::string member = {};
-    bool server = false;  // verify as a server's certificate, not a client's
-  };
+  friend class TlsDial;
 
-  explicit Tls(const TlsFiles& files);
-  std::shared_ptr<::grpc::ChannelCredentials> To(const Wanted& wanted) const;
-  // `pem` holds a leaf certificate followed by its chain. Returns the leaf's names.
-  absl::StatusOr<std::vector<std::string>> Check(const std::string& pem,
-                                                 const Wanted& wanted) const;
-  absl::Status Check(X509* own, STACK_OF(X509) * behind, const Wanted& wanted) const;
+  explicit Tls(const TlsFiles& files) : files_(files), checked_(files) {}
 
   const TlsFiles files_;
   mutable CheckedFiles checked_;
+  bool of_member_ = false;
   std::string domain_;  // ".DOMAIN"; empty if certificates have bare member names
 };
 

@@ -2,81 +2,66 @@
 
 #include <fcntl.h>
 #include <openssl/err.h>
-#include <openssl/evp.h>
-#include <openssl/pem.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <fstream>
-#include <sstream>
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <vector>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/types/span.h"
+#include "absl/strings/str_join.h"
+#include "transport/grpc/pem.h"
 
 namespace tenure::grpc_transport {
 namespace {
 
-Owned<BIO, BIO_free_all> Reader(const std::string& pem) {
-  return Owned<BIO, BIO_free_all>(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+// A longer file is taken to be the wrong file.
+constexpr std::size_t kTlsFileBytesMax = 16 << 20;
+
+absl::Status InFile(const char* option, const std::string& file, const absl::Status& fault) {
+  if (fault.ok()) return fault;
+  return absl::InvalidArgumentError(absl::StrCat(option, ": '", file, "' ", fault.message()));
 }
 
-absl::StatusOr<std::string> Read(const char* option, const std::string& file) {
+// Only the `first` read waits for a pipe, such as that of `--tls-key=<(COMMAND)`.
+absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& file, bool first) {
   if (file.empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("TLS needs a certificate, its key and the authority: ", option,
                      " is missing. A client may give bearer_token_file in place of the first two"));
   }
-  std::ifstream in(file, std::ios::binary);
-  std::ostringstream bytes;
-  if (!(bytes << in.rdbuf())) {
-    return absl::InvalidArgumentError(absl::StrCat(option, ": cannot read '", file, "'"));
-  }
-  return bytes.str();
-}
-
-absl::Status NoCertificate(const char* option, const std::string& file) {
-  return absl::InvalidArgumentError(
-      absl::StrCat(option, ": '", file, "' has no certificate in PEM"));
-}
-
-std::string ToPem(absl::Span<const Certificate> certificates, EVP_PKEY* key = nullptr) {
-  const Owned<BIO, BIO_free_all> out(BIO_new(BIO_s_mem()));
-  if (key != nullptr)
-    PEM_write_bio_PrivateKey(out.get(), key, nullptr, nullptr, 0, nullptr, nullptr);
-  for (const Certificate& one : certificates) PEM_write_bio_X509(out.get(), one.get());
-  std::string pem(BIO_ctrl_pending(out.get()), '\0');
-  BIO_read(out.get(), pem.data(), static_cast<int>(pem.size()));
-  return pem;
+  const auto failed = [&](const char* why) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(option, ": cannot read '", file, "' (", why, ")"));
+  };
+  const int descriptor = open(file.c_str(), O_RDONLY | O_CLOEXEC | (first ? 0 : O_NONBLOCK));
+  if (descriptor < 0) return failed(std::strerror(errno));
+  std::string bytes;
+  std::array<char, 16 << 10> part;
+  ssize_t size = 0;
+  do {
+    size = read(descriptor, part.data(), part.size());
+    if (size > 0) bytes.append(part.data(), static_cast<std::size_t>(size));
+  } while (size > 0 ? bytes.size() <= kTlsFileBytesMax : size < 0 && errno == EINTR);
+  const int error = errno;
+  close(descriptor);
+  if (size != 0) return failed(size < 0 ? std::strerror(error) : "it has more than 16 MiB");
+  if (bytes.empty()) return failed("it is empty");
+  return bytes;
 }
 
 }  // namespace
-
-std::vector<Certificate> CertificatesIn(const std::string& pem) {
-  std::vector<Certificate> found;
-  const auto reader = Reader(pem);
-  while (X509* next = PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr)) {
-    found.emplace_back(next);
-  }
-  ERR_clear_error();  // OpenSSL reports the end of the input as an error
-  return found;
-}
-
-Owned<EVP_PKEY, EVP_PKEY_free> KeyIn(const std::string& pem) {
-  char password = '\0';  // without one, OpenSSL would ask at the terminal
-  return Owned<EVP_PKEY, EVP_PKEY_free>(
-      PEM_read_bio_PrivateKey(Reader(pem).get(), nullptr, nullptr, &password));
-}
 
 CheckedFiles::~CheckedFiles() {
   if (copy_ >= 0) close(copy_);
 }
 
-absl::Status CheckedFiles::Refresh() {
+std::shared_ptr<const TlsContent> CheckedFiles::content() const {
   const std::lock_guard lock(mutex_);
-  absl::Status status = ReadAuthorities();
-  status.Update(ReadOwn());
-  return status;
+  return content_;
 }
 
 std::set<std::string> CheckedFiles::TakeReplaced() {
@@ -84,66 +69,140 @@ std::set<std::string> CheckedFiles::TakeReplaced() {
   return std::exchange(replaced_, {});
 }
 
-std::shared_ptr<X509_STORE> CheckedFiles::Authorities() {
+void CheckedFiles::RenewAs(std::string member) {
   const std::lock_guard lock(mutex_);
-  ReadAuthorities().IgnoreError();
-  return authorities_;
+  member_ = std::move(member);
 }
 
-std::string CheckedFiles::Own() {
+absl::Status CheckedFiles::Refresh() {
+  const std::lock_guard refreshing(refresh_mutex_);
+  auto next = std::make_shared<TlsContent>(*content());
+  Trust& trust = next->trust;
+  std::vector<std::string> faults;
+  absl::Status unusable;  // at a start
+  const auto note = [&](const char* option, const absl::Status& fault) {
+    if (!fault.ok()) faults.emplace_back(fault.message());
+    if (!taken_.contains(option)) unusable.Update(fault);
+  };
+  note("tls_ca", Load("tls_ca", files_.ca, CertificatesIn, [&](const Chain& authorities) {
+         trust.SetAuthorities(authorities);
+         next->first_authority = ToPem({authorities.front()});
+       }));
+  if (!files_.member_ca.empty()) {
+    note("tls_member_ca",
+         Load("tls_member_ca", files_.member_ca, CertificatesIn,
+              [&](const Chain& authorities) { trust.SetMemberAuthorities(authorities); }));
+  }
+  if (!files_.crl.empty()) {
+    const absl::Status fault = Load("tls_crl", files_.crl, RevocationListsIn,
+                                    [&](const auto& lists) { trust.SetRevocationLists(lists); });
+    note("tls_crl", fault);
+    unusable.Update(fault);  // a damaged list would let revoked certificates in
+  }
+  note("tls_cert", LoadOwn(next.get()));  // last, because it is judged by the others
+  if (first_ && !unusable.ok()) return unusable;
+  next->fault =
+      faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
   const std::lock_guard lock(mutex_);
-  ReadOwn().IgnoreError();
-  return own_;
-}
-
-std::string CheckedFiles::FirstAuthority() {
-  const std::lock_guard lock(mutex_);
-  return first_authority_;
-}
-
-std::string CheckedFiles::PathOfOwn() {
-  const std::lock_guard lock(mutex_);
-  if (!WriteCopy(own_)) return "";
-  const std::string path = absl::StrCat("/proc/self/fd/", copy_);
-  return access(path.c_str(), R_OK) == 0 ? path : "";
-}
-
-absl::Status CheckedFiles::ReadAuthorities() {
-  const absl::StatusOr<std::string> ca = Read("tls_ca", files_.ca);
-  if (!ca.ok() || *ca == ca_bytes_) return ca.status();
-  const std::vector<Certificate> trusted = CertificatesIn(*ca);
-  if (trusted.empty()) return NoCertificate("tls_ca", files_.ca);
-  authorities_.reset(X509_STORE_new(), X509_STORE_free);
-  for (const Certificate& one : trusted) X509_STORE_add_cert(authorities_.get(), one.get());
-  first_authority_ = ToPem({trusted.data(), 1});
-  if (!ca_bytes_.empty()) replaced_.insert("tls_ca");
-  ca_bytes_ = *ca;
+  content_ = std::move(next);
+  if (!std::exchange(first_, false)) replaced_.merge(taken_);
+  taken_.clear();
   return absl::OkStatus();
 }
 
-absl::Status CheckedFiles::ReadOwn() {
+template <typename Decoder, typename Take>
+absl::Status CheckedFiles::Load(const char* option, const std::string& file, Decoder decode,
+                                Take take) {
+  absl::StatusOr<std::string> bytes = ReadTlsFile(option, file, first_);
+  if (!bytes.ok()) return bytes.status();
+  Seen& seen = seen_[option];
+  if (seen.bytes == *bytes) return seen.fault;
+  const auto decoded = decode(*bytes);
+  seen = {*std::move(bytes), InFile(option, file, decoded.fault)};
+  // A damaged file may be half written, so earlier content is better. At a start there is none.
+  if (seen.fault.ok() || (first_ && !decoded.intact.empty())) {
+    take(decoded.intact);
+    taken_.insert(option);
+  }
+  return seen.fault;
+}
+
+absl::Status CheckedFiles::LoadOwn(TlsContent* next) {
   if (files_.by_token && files_.cert.empty() && files_.key.empty()) return absl::OkStatus();
-  const absl::StatusOr<std::string> cert = Read("tls_cert", files_.cert);
+  const absl::StatusOr<std::string> cert = ReadTlsFile("tls_cert", files_.cert, first_);
   if (!cert.ok()) return cert.status();
-  const absl::StatusOr<std::string> key = Read("tls_key", files_.key);
-  if (!key.ok() || *cert + *key == own_bytes_) return key.status();
-  const std::vector<Certificate> own = CertificatesIn(*cert);
-  if (own.empty()) return NoCertificate("tls_cert", files_.cert);
-  const auto secret = KeyIn(*key);
-  const bool fits =
-      secret != nullptr && X509_check_private_key(own.front().get(), secret.get()) == 1;
+  const absl::StatusOr<std::string> key = ReadTlsFile("tls_key", files_.key, first_);
+  if (!key.ok()) return key.status();
+  Seen& seen = seen_["tls_cert"];
+  if (seen.bytes != *cert + *key) {
+    const Decoded<X509> decoded = CertificatesIn(*cert);
+    seen = {*cert + *key, InFile("tls_cert", files_.cert, decoded.fault)};
+    offered_.reset();
+    if (!seen.fault.ok() && (!first_ || decoded.intact.empty())) return seen.fault;
+    absl::StatusOr<KeyPair> pair = Pair(decoded.intact, *key);
+    seen.fault.Update(pair.status());
+    if (pair.ok()) offered_ = *std::move(pair);
+  }
+  if (!offered_.has_value()) return seen.fault;
+  // Judged again each time: its day or its authority may come.
+  if (const absl::Status good = CheckRenewal(*next, offered_->chain); !good.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("tls_cert: in '", files_.cert, "' ", good.message()));
+  }
+  if (copy_ >= 0 && !WriteCopy(offered_->pem)) {
+    return absl::InvalidArgumentError("tls_cert: cannot copy it into memory; see `ulimit -n`");
+  }
+  next->own = *std::exchange(offered_, std::nullopt);
+  taken_.insert("tls_cert");
+  return seen.fault;
+}
+
+absl::StatusOr<KeyPair> CheckedFiles::Pair(Chain chain, const std::string& key_bytes) const {
+  absl::StatusOr<std::shared_ptr<EVP_PKEY>> key = KeyIn(key_bytes);
+  if (!key.ok()) return InFile("tls_key", files_.key, key.status());
+  const auto own = std::find_if(chain.begin(), chain.end(), [&](const auto& certificate) {
+    return X509_check_private_key(certificate.get(), key->get()) == 1;
+  });
   ERR_clear_error();
-  if (!fits) {
+  if (own == chain.end()) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_key: '", files_.key, "' is not the key of '", files_.cert, "'"));
   }
-  std::string pem = ToPem(own, secret.get());
-  if (copy_ >= 0 && !WriteCopy(pem))
-    return absl::InvalidArgumentError("tls_cert: cannot copy it into memory; see `ulimit -n`");
-  own_ = std::move(pem);
-  if (!own_bytes_.empty()) replaced_.insert("tls_cert");
-  own_bytes_ = *cert + *key;
-  return absl::OkStatus();
+  // TLS sends the own certificate first (RFC 8446, 4.4.2). Some tools write the root first.
+  std::reverse(chain.begin(), own + 1);
+  if (const std::string weak = TooWeak(chain); !weak.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("tls_cert: in '", files_.cert, "' ", weak));
+  }
+  std::string pem = ToPem(chain, key->get());
+  return KeyPair{std::move(chain), *std::move(key), std::move(pem)};
+}
+
+// Refuses a new certificate only for a test that the one in force passes. So the process never
+// clings to one that nobody accepts.
+absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const Chain& renewed) const {
+  const Chain& earlier = content.own.chain;
+  if (earlier.empty()) return absl::OkStatus();
+  // Without the issuers, because a file may hold an expired one that no verifier needs.
+  const absl::Status current = content.trust.Recheck({renewed.front()});
+  if (!current.ok() && content.trust.Recheck({earlier.front()}).ok()) return current;
+  const absl::Status accepted = VerifyOwn(content.trust, renewed).status();
+  return !accepted.ok() && VerifyOwn(content.trust, earlier).ok() ? accepted : absl::OkStatus();
+}
+
+absl::StatusOr<Chain> CheckedFiles::VerifyOwn(const Trust& trust, const Chain& own) const {
+  std::unique_lock lock(mutex_);
+  const std::string member = member_;
+  lock.unlock();
+  if (member.empty()) return own;  // a client need not trust its own authority
+  if (absl::Status usable = CheckUseByMember(own.front().get()); !usable.ok()) return usable;
+  return trust.Verify(own, {.member = member});
+}
+
+std::string CheckedFiles::PathOfOwn() {
+  const std::lock_guard refreshing(refresh_mutex_);
+  if (!WriteCopy(content()->own.pem)) return "";
+  const std::string path = absl::StrCat("/proc/self/fd/", copy_);
+  return access(path.c_str(), R_OK) == 0 ? path : "";
 }
 
 // dup3 replaces the file behind a descriptor in one step (dup(2)), so no reader sees a part.

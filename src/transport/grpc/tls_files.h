@@ -9,71 +9,99 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "transport/grpc/certificate.h"
+#include "transport/grpc/trust.h"
 
 namespace tenure::grpc_transport {
 
-template <typename T, void (*kFree)(T*)>
-struct Freed {
-  void operator()(T* object) const { kFree(object); }
-};
-template <typename T, void (*kFree)(T*)>
-using Owned = std::unique_ptr<T, Freed<T, kFree>>;
-using Certificate = Owned<X509, X509_free>;
-
-std::vector<Certificate> CertificatesIn(const std::string& pem);
-// Null if there is none, or if it needs a password.
-Owned<EVP_PKEY, EVP_PKEY_free> KeyIn(const std::string& pem);
-
-// Files in PEM, which are read again while the process runs.
+// Files that are read again while the process runs. pem.h has their formats.
 struct TlsFiles {
-  std::string cert;  // this process's certificate, followed by any intermediates
+  std::string cert;  // this process's certificate, and any intermediates
   std::string key;   // the private key of this process's certificate
   std::string ca;    // the authorities that are trusted
   bool required = false;
-  bool by_token = false;  // the process has a bearer token, so it needs no certificate
+  bool by_token = false;       // the process has a bearer token, so it needs no certificate
+  std::string crl = {};        // revocation lists; optional
+  std::string member_ca = {};  // the authorities for members, in place of `ca`; optional
 };
 
-// Thread-safe. Refresh() must have succeeded once before any other call.
+// A process's own certificate with its key. Empty if it has a bearer token instead.
+struct KeyPair {
+  Chain chain;
+  std::shared_ptr<EVP_PKEY> key;
+  std::string pem;  // both
+};
+
+// What the files held at one time.
+struct TlsContent {
+  Trust trust;
+  std::string first_authority;  // in PEM
+  KeyPair own;
+  // Why some content of the files is not in force.
+  absl::Status fault;
+};
+
+// Thread-safe. Only Refresh reads files, and only PathOfOwn waits for it.
 class CheckedFiles {
  public:
   explicit CheckedFiles(TlsFiles files) : files_(std::move(files)) {}
   ~CheckedFiles();
 
-  // Reads all files. kInvalidArgument names one that cannot be used.
+  // Reads all files. One that cannot be used keeps its earlier content, and TlsContent::fault names
+  // it. kInvalidArgument if there is no earlier content. Must succeed once before any other call.
   absl::Status Refresh();
+  std::shared_ptr<const TlsContent> content() const;
   // The options whose files were replaced by usable ones since the last call.
   std::set<std::string> TakeReplaced();
 
-  // These two read their files again first. Own() is the certificates and the key in PEM, or empty
-  // without them.
-  std::shared_ptr<X509_STORE> Authorities();
-  std::string Own();
-  // In PEM.
-  std::string FirstAuthority();
-  // The path of an in-memory file that always holds Own(). Empty if this process has no /proc.
+  // From now on, a new certificate of this process must be that of `member`, "n1.DOMAIN".
+  void RenewAs(std::string member);
+  // Whether other members with this `trust` accept `own`. Returns the verified chain.
+  absl::StatusOr<Chain> VerifyOwn(const Trust& trust, const Chain& own) const;
+
+  // The path of an in-memory file that always holds KeyPair::pem. Empty if this process has no
+  // /proc.
   std::string PathOfOwn();
 
  private:
-  absl::Status ReadAuthorities();
-  absl::Status ReadOwn();
+  // The last bytes of a file, and what came of them.
+  struct Seen {
+    std::string bytes;
+    absl::Status fault;
+  };
+
+  // If the file has changed, passes its objects to `take`.
+  template <typename Decoder, typename Take>
+  absl::Status Load(const char* option, const std::string& file, Decoder decode, Take take);
+  absl::Status LoadOwn(TlsContent* next);
+  absl::StatusOr<KeyPair> Pair(Chain chain, const std::string& key_bytes) const;
+  absl::Status CheckRenewal(const TlsContent& content, const Chain& renewed) const;
   bool WriteCopy(const std::string& pem);
 
   const TlsFiles files_;
-  std::mutex mutex_;
-  std::string ca_bytes_, own_bytes_;  // as read, to notice a change
-  std::shared_ptr<X509_STORE> authorities_;
-  std::string first_authority_;
-  std::string own_;
-  std::set<std::string> replaced_;
+
+  std::mutex refresh_mutex_;  // held during Refresh, for these
+  bool first_ = true;
+  std::map<std::string, Seen, std::less<>> seen_;  // by option
+  std::optional<KeyPair> offered_;                 // in the files, but not in force yet
+  std::set<std::string> taken_;  // the options whose new content this Refresh has taken
   int copy_ = -1;
+
+  mutable std::mutex mutex_;
+  std::shared_ptr<const TlsContent> content_ = std::make_shared<TlsContent>();
+  std::set<std::string> replaced_;
+  std::string member_;
 };
 
 }  // namespace tenure::grpc_transport

@@ -11,7 +11,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "transport/answers.h"
-#include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_stream.h"
 #include "transport/grpc/resolver.h"
 
@@ -53,18 +52,23 @@ constexpr absl::Duration kBetweenReports = absl::Seconds(10);
 std::string NoRoom(std::size_t max_connections) {
   rlimit files = {};
   getrlimit(RLIMIT_NOFILE, &files);
-  return absl::StrCat(
-      "no room for more clients: this member's process may have ", files.rlim_cur,
-      " open files and ", max_connections,
-      " connections, and keeps an eighth for members and for clients that have a "
-      "session; raise its limit of open files (ulimit -n, LimitNOFILE=) or max_connections");
+  return absl::StrCat("no room for more clients: this member's process may have ", files.rlim_cur,
+                      " open files and ", max_connections,
+                      " connections, and keeps an eighth for members and for clients that have a "
+                      "session; raise its limit of open files (ulimit -n, LimitNOFILE=) or "
+                      "max_connections (--max-connections)");
 }
 
 }  // namespace
 
 GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
     : options_(options),
-      tls_(Tls::Load({options.tls_cert, options.tls_key, options.tls_ca, options.require_tls})),
+      tls_(Tls::Load({.cert = options.tls_cert,
+                      .key = options.tls_key,
+                      .ca = options.tls_ca,
+                      .required = options.require_tls,
+                      .crl = options.tls_crl,
+                      .member_ca = options.tls_member_ca})),
       link_options_(LinkOptions(options, tls_.ok() ? *tls_ : nullptr)) {
   ::grpc::ServerBuilder builder;
   // acceptor.h checks sizes and deadlines, so gRPC's filters for them are not needed.
@@ -94,6 +98,9 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
   if (*tls_ != nullptr) {
     if (absl::Status safe = TlsListener::CheckGrpc(); !safe.ok()) return safe;
     if (absl::Status own = (*tls_)->BeginAs(self.id.name); !own.ok()) return own;
+    absl::StatusOr<std::unique_ptr<TlsWatch>> watch = TlsWatch::Start(*tls_);
+    if (!watch.ok()) return watch.status();
+    tls_watch_ = *std::move(watch);
   }
   if (server_ == nullptr) return absl::InternalError("gRPC did not start a server");
   const std::string listen =
@@ -111,9 +118,10 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
   loop_->RunOnLoop([&] {
     self_ = self;
     sink_ = sink;
+    admission_.emplace(*tls_, options_.require_tls, sink);
     ServerStream::Accept(loop_.get(), &service_, &handlers_);
     WatchStreams();
-    if (*tls_ != nullptr) WatchTlsFiles(absl::OkStatus());
+    if (*tls_ != nullptr) WatchCertificates();
     if (options_.require_tls || acceptor_->loopback()) return;
     warning_ = absl::StrCat(
         "speaks plain text on ", acceptor_->bound_address(),
@@ -121,8 +129,23 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
         *tls_ == nullptr ? "--tls-cert, --tls-key, --tls-ca and " : "", "--require-tls");
     sink_->OnNotice(warning_);
   });
-  acceptor_->Start();
-  return absl::OkStatus();
+  absl::Status started = acceptor_->Start();
+  if (!started.ok()) Stop();  // the caller may destroy the sink now
+  return started;
+}
+
+std::optional<TransportSecurity> GrpcTransport::security() const {
+  return TransportSecurity{.tls_cert = options_.tls_cert,
+                           .tls_key = options_.tls_key,
+                           .tls_ca = options_.tls_ca,
+                           .tls_member_ca = options_.tls_member_ca,
+                           .tls_crl = options_.tls_crl,
+                           .require_tls = options_.require_tls};
+}
+
+std::string GrpcTransport::Warning() const {
+  const std::string of_tls = tls_watch_ == nullptr ? "" : tls_watch_->Warning();
+  return absl::StrCat(warning_, warning_.empty() || of_tls.empty() ? "" : "; ", of_tls);
 }
 
 std::string GrpcTransport::bound_address() const {
@@ -131,7 +154,11 @@ std::string GrpcTransport::bound_address() const {
 
 void GrpcTransport::Stop() {
   if (std::exchange(stopped_, true)) return;
-  loop_->RunOnLoop([this] { StopOnLoop(); });
+  std::unique_ptr<TlsWatch> tls_watch;  // ends here, because the loop must not wait for its thread
+  loop_->RunOnLoop([&] {
+    StopOnLoop();
+    tls_watch = std::move(tls_watch_);
+  });
   if (acceptor_ != nullptr) acceptor_->Stop();
   // Cancels the remaining calls. They return through the loop.
   if (server_ != nullptr) server_->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
@@ -140,7 +167,7 @@ void GrpcTransport::Stop() {
 void GrpcTransport::StopOnLoop() {
   sink_ = nullptr;
   watch_.Cancel();
-  watch_files_.Cancel();
+  watch_certificates_.Cancel();
   slow_turn_.Cancel();
   peers_.clear();
   clients_.clear();
@@ -163,25 +190,6 @@ void GrpcTransport::OnRefused(const std::string& remote, const absl::Status& why
   loop_->Post([this, remote, why] {
     if (sink_ != nullptr) sink_->OnRefused(remote, why);
   });
-}
-
-absl::Status GrpcTransport::Admit(
-    const ServerStream& stream, absl::string_view as,
-    absl::FunctionRef<absl::Status(const ::grpc::AuthContext&)> check) {
-  absl::Status verdict;
-  if (stream.tls()) {
-    verdict = check(*stream.identity());
-  } else if (options_.require_tls) {
-    verdict = absl::PermissionDeniedError(
-        "this member speaks TLS only: give tls_cert, tls_key and tls_ca (--tls-cert, --tls-key, "
-        "--tls-ca)");
-  }
-  if (!verdict.ok()) sink_->OnRefused(stream.remote(), verdict);
-  if (!verdict.ok() && loop_->Now().Reached(refusal_told_at_ + kBetweenReports)) {
-    refusal_told_at_ = loop_->Now();
-    sink_->OnNotice(absl::StrCat("refuses ", as, " at ", stream.remote(), ": ", verdict.message()));
-  }
-  return verdict;
 }
 
 void GrpcTransport::OnAccepted(const std::shared_ptr<ServerStream>& stream) {
@@ -226,6 +234,7 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   if (found == incoming_.end()) return;
   const Incoming incoming = std::move(found->second);
   incoming_.erase(found);
+  admission_->Forget(stream);
   if (!incoming.peer.empty()) {
     --peer_streams_;
     const auto back = ways_back_.find(incoming.peer.name);
@@ -260,14 +269,10 @@ void GrpcTransport::WatchStreams() {
   watch_ = loop_->At(now + interval, [this] { WatchStreams(); });
 }
 
-void GrpcTransport::WatchTlsFiles(const absl::Status& before) {
-  const absl::Status now = (*tls_)->Refresh();
-  if (now != before) {
-    sink_->OnNotice(now.ok() ? "can use its TLS files again"
-                             : absl::StrCat(now.message(), "; the earlier content stays in force"));
-  }
-  for (const std::string& option : (*tls_)->TakeReplaced()) sink_->OnNotice("uses a new " + option);
-  watch_files_ = loop_->At(loop_->Now() + absl::Seconds(1), [this, now] { WatchTlsFiles(now); });
+void GrpcTransport::WatchCertificates() {
+  for (std::string& line : tls_watch_->TakeNotices()) sink_->OnNotice(std::move(line));
+  admission_->CloseLapsed();
+  watch_certificates_ = loop_->At(loop_->Now() + absl::Seconds(1), [this] { WatchCertificates(); });
 }
 
 void GrpcTransport::ReportRefusals(Instant now) {
@@ -299,10 +304,7 @@ absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHell
   if (peer_streams_ >= options_.max_peer_streams) {
     return absl::ResourceExhaustedError("too many peers");
   }
-  absl::Status admitted =
-      Admit(*incoming.stream, "a member", [&](const ::grpc::AuthContext& identity) {
-        return (*tls_)->CheckMember(identity, hello.from_name);
-      });
+  absl::Status admitted = admission_->AdmitMember(*incoming.stream, hello.from_name);
   if (!admitted.ok()) return admitted;
   ++peer_streams_;
   incoming.peer = {hello.from_name, hello.from_incarnation};
@@ -418,32 +420,14 @@ PeerLink* GrpcTransport::peer_link(const std::string& name) {
 
 // ---- Clients
 
-absl::Status GrpcTransport::AdmitClient(const ServerStream& stream, ClientIdentity* who) {
-  const std::string& token_digest = who->token_digest;
-  return Admit(stream, "a client", [&](const ::grpc::AuthContext& identity) {
-    if (Tls::HasCertificate(identity)) {
-      const absl::StatusOr<std::vector<std::string>> names = (*tls_)->CheckClient(identity);
-      if (names.ok()) who->names = *names;
-      return names.status();
-    }
-    // Without `require_tls` a refusal is pointless, because the client could use plain text.
-    if (!options_.require_tls || sink_->KnowsToken(token_digest)) return absl::OkStatus();
-    return absl::PermissionDeniedError(
-        token_digest.empty() ? "no certificate was presented"
-                             : absl::StrCat("no rule has the token whose SHA-256 begins with ",
-                                            token_digest.substr(0, 8)));
-  });
-}
-
 absl::Status GrpcTransport::OnClientHello(Incoming& incoming, const wire::ClientHello& hello) {
   if (incoming.client != 0) return absl::InvalidArgumentError("a second hello");
   if (hello.protocol == 0) return absl::InvalidArgumentError("a hello without protocol");
-  const ServerStream& stream = *incoming.stream;
-  ClientIdentity who{.token_digest = hello.bearer_token.empty() ? "" : DigestOf(hello.bearer_token),
-                     .address = stream.remote()};
-  if (absl::Status admitted = AdmitClient(stream, &who); !admitted.ok()) return admitted;
+  absl::StatusOr<ClientIdentity> who =
+      admission_->AdmitClient(*incoming.stream, hello.bearer_token);
+  if (!who.ok()) return who.status();
   incoming.client = ++last_client_;
-  sink_->OnClientOpened(incoming.client, std::move(who));
+  sink_->OnClientOpened(incoming.client, *std::move(who));
   Client& client = clients_[incoming.client];
   client.stream = incoming.stream;
   incoming.stream->Introduced(/*as_peer=*/false);

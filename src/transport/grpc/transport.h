@@ -14,17 +14,18 @@
 #include <unordered_map>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "codec/buffers.h"
 #include "tenure/grpc/transport.h"
 #include "tenure/transport.h"
 #include "transport/grpc/acceptor.h"
+#include "transport/grpc/admission.h"
 #include "transport/grpc/loop.h"
 #include "transport/grpc/peer_link.h"
 #include "transport/grpc/server_stream.h"
 #include "transport/grpc/slow_clients.h"
 #include "transport/grpc/tls.h"
 #include "transport/grpc/tls_listener.h"
+#include "transport/grpc/tls_watch.h"
 #include "transport/wire.h"
 
 namespace tenure::grpc_transport {
@@ -40,7 +41,8 @@ class GrpcTransport final : public Transport {
   void SetPeers(absl::Span<const Peer> peers) override;
   void Send(Envelope envelope) override;
   absl::Status Trouble(absl::string_view peer) const override;
-  std::string Warning() const override { return warning_; }
+  std::string Warning() const override;
+  std::optional<TransportSecurity> security() const override;
   void SendToClient(ConnectionId connection, ServerMessage message) override;
   void CloseClient(ConnectionId connection, absl::Status why) override;
   void Stop() override;
@@ -70,11 +72,6 @@ class GrpcTransport final : public Transport {
   void HandOver(int socket, bool tls);
   void OnRefused(const std::string& remote, const absl::Status& why);
   void OnAccepted(const std::shared_ptr<ServerStream>& stream);
-  // Runs `check` on a TLS stream, and refuses plain text if TLS is required. Reports refusals.
-  absl::Status Admit(const ServerStream& stream, absl::string_view as,
-                     absl::FunctionRef<absl::Status(const ::grpc::AuthContext&)> check);
-  // Admit for a client. Stores the names from the client's certificate in `who`.
-  absl::Status AdmitClient(const ServerStream& stream, ClientIdentity* who);
   void OnFrame(ServerStream* stream, const ReceivedFrame& frame);
   void OnClosed(ServerStream* stream);
   absl::Status OnPeerFrame(Incoming& incoming, const ReceivedFrame& frame);
@@ -93,7 +90,7 @@ class GrpcTransport final : public Transport {
   void CheckQueue(Client& client);
   void ReadSlowClientsSoon();
   void WatchStreams();
-  void WatchTlsFiles(const absl::Status& before);
+  void WatchCertificates();
   void StopOnLoop();
 
   const grpc::TransportOptions options_;
@@ -104,12 +101,14 @@ class GrpcTransport final : public Transport {
   std::optional<TlsListener> tls_listener_;  // refers to the server
   std::unique_ptr<GrpcLoop> loop_;
   std::unique_ptr<Acceptor> acceptor_;
+  std::unique_ptr<TlsWatch> tls_watch_;  // null: plain text
   bool stopped_ = false;
 
   // Used by the loop's thread only.
   Identity self_;
   std::string warning_;
   TransportSink* sink_ = nullptr;  // null: not started, or stopped
+  std::optional<Admission> admission_;  // from Start on
   std::map<std::string, std::unique_ptr<PeerLink>, std::less<>> peers_;
   std::unordered_map<ServerStream*, Incoming> incoming_;
   // The newest stream of each peer, by name. Answers to the peer go back on it.
@@ -125,11 +124,10 @@ class GrpcTransport final : public Transport {
   TimerHandle slow_turn_;
   std::size_t peer_streams_ = 0;
   TimerHandle watch_;
-  TimerHandle watch_files_;
+  TimerHandle watch_certificates_;
   std::uint64_t refused_clients_ = 0;
   std::uint64_t reported_refusals_ = 0;  // with the connections that the acceptor refused
   Instant reported_at_;
-  Instant refusal_told_at_;  // when Admit last logged a refusal
   const ServerStream::Handlers handlers_{
       .on_accepted = [this](const std::shared_ptr<ServerStream>& s) { OnAccepted(s); },
       .on_frame = [this](ServerStream* s, const ReceivedFrame& f) { OnFrame(s, f); },

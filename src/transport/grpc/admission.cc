@@ -1,0 +1,88 @@
+#include "transport/grpc/admission.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "transport/grpc/bearer_token.h"
+#include "transport/grpc/pem.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+constexpr absl::Duration kBetweenLoggedRefusals = absl::Seconds(10);
+
+}  // namespace
+
+absl::Status Admission::AdmitMember(ServerStream& stream, absl::string_view name) {
+  if (!stream.tls()) return Report(stream, "a member", CheckPlainText());
+  absl::StatusOr<Chain> chain = tls_->CheckMember(*stream.identity(), name);
+  if (!chain.ok()) return Report(stream, "a member", chain.status());
+  certified_[&stream] = *std::move(chain);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ClientIdentity> Admission::AdmitClient(ServerStream& stream,
+                                                      const std::string& bearer_token) {
+  ClientIdentity who{.token_digest = DigestFor(bearer_token), .address = stream.remote()};
+  const absl::Status verdict = Report(stream, "a client", CheckClient(stream, &who));
+  if (!verdict.ok()) return verdict;
+  return who;
+}
+
+absl::Status Admission::CheckClient(ServerStream& stream, ClientIdentity* who) {
+  if (!stream.tls()) return CheckPlainText();
+  const std::shared_ptr<const ::grpc::AuthContext> identity = stream.identity();
+  if (Tls::HasCertificate(*identity)) {
+    absl::StatusOr<Chain> chain = tls_->CheckClient(*identity);
+    if (!chain.ok()) return chain.status();
+    who->names = ClientNames(chain->front().get());
+    certified_[&stream] = *std::move(chain);
+    return absl::OkStatus();
+  }
+  // Without `require_tls` a refusal is pointless, because the client could use plain text.
+  if (!require_tls_ || sink_->KnowsToken(who->token_digest)) return absl::OkStatus();
+  return absl::PermissionDeniedError(
+      who->token_digest.empty() ? "no certificate was presented"
+                                : absl::StrCat("no rule has the token whose SHA-256 begins with ",
+                                               who->token_digest.substr(0, 8)));
+}
+
+absl::Status Admission::CheckPlainText() const {
+  if (!require_tls_) return absl::OkStatus();
+  return absl::PermissionDeniedError(
+      "this member speaks TLS only: give tls_cert, tls_key and tls_ca (--tls-cert, --tls-key, "
+      "--tls-ca)");
+}
+
+// An editor may have added a byte-order mark to the token's file, before or after its SHA-256 went
+// into a rule. So both forms count.
+std::string Admission::DigestFor(const std::string& bearer_token) const {
+  if (bearer_token.empty()) return "";
+  std::string digest = DigestOf(bearer_token);
+  const std::string text = WithoutByteOrderMarks(bearer_token);
+  if (text == bearer_token || sink_->KnowsToken(digest)) return digest;
+  return DigestOf(absl::StripTrailingAsciiWhitespace(text));
+}
+
+void Admission::CloseLapsed() {
+  std::erase_if(certified_, [this](const auto& each) {
+    const auto& [stream, chain] = each;
+    const absl::Status verdict = Report(*stream, "an open connection", tls_->Recheck(chain));
+    if (!verdict.ok()) stream->Close(absl::UnavailableError(verdict.message()));
+    return !verdict.ok();
+  });
+}
+
+absl::Status Admission::Report(const ServerStream& stream, absl::string_view whom,
+                               absl::Status verdict) {
+  if (verdict.ok()) return verdict;
+  sink_->OnRefused(stream.remote(), verdict);
+  const Instant now = stream.loop()->Now();
+  if (now.Reached(logged_at_ + kBetweenLoggedRefusals)) {
+    logged_at_ = now;
+    sink_->OnNotice(
+        absl::StrCat("refuses ", whom, " at ", stream.remote(), ": ", verdict.message()));
+  }
+  return verdict;
+}
+
+}  // namespace tenure::grpc_transport

@@ -1,0 +1,51 @@
+// Decides who may speak to this member, and reports those who may not.
+#ifndef TENURE_TRANSPORT_GRPC_ADMISSION_H_
+#define TENURE_TRANSPORT_GRPC_ADMISSION_H_
+
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "tenure/transport.h"
+#include "transport/grpc/certificate.h"
+#include "transport/grpc/server_stream.h"
+#include "transport/grpc/tls.h"
+
+namespace tenure::grpc_transport {
+
+// Used on the transport's loop only. Refusals are kPermissionDenied.
+class Admission {
+ public:
+  // `tls` is null for plain text. `sink` gets the refusals, and knows the tokens.
+  Admission(std::shared_ptr<const Tls> tls, bool require_tls, TransportSink* sink)
+      : tls_(std::move(tls)), require_tls_(require_tls), sink_(sink) {}
+
+  absl::Status AdmitMember(ServerStream& stream, absl::string_view name);
+  absl::StatusOr<ClientIdentity> AdmitClient(ServerStream& stream, const std::string& bearer_token);
+  // Call when a stream has ended.
+  void Forget(ServerStream* stream) { certified_.erase(stream); }
+
+  // Closes the streams whose certificates have expired or were revoked. They end with
+  // kUnavailable, because the other side may have a new certificate for its next connection.
+  void CloseLapsed();
+
+ private:
+  absl::Status CheckClient(ServerStream& stream, ClientIdentity* who);
+  absl::Status CheckPlainText() const;
+  std::string DigestFor(const std::string& bearer_token) const;
+  absl::Status Report(const ServerStream& stream, absl::string_view whom, absl::Status verdict);
+
+  const std::shared_ptr<const Tls> tls_;
+  const bool require_tls_;
+  TransportSink* const sink_;
+  std::unordered_map<ServerStream*, Chain> certified_;
+  Instant logged_at_;  // when a refusal last went to the log
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_GRPC_ADMISSION_H_
