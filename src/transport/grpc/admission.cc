@@ -23,7 +23,7 @@ absl::Status Admission::AdmitMember(ServerStream& stream, absl::string_view name
 absl::StatusOr<ClientIdentity> Admission::AdmitClient(ServerStream& stream,
                                                       const std::string& bearer_token) {
   ClientIdentity who{.token_digest = DigestFor(bearer_token), .address = stream.remote()};
-  const absl::Status verdict = Report(stream, "a client", CheckClient(stream, &who));
+  absl::Status verdict = Report(stream, "a client", CheckClient(stream, &who));
   if (!verdict.ok()) return verdict;
   return who;
 }

@@ -183,7 +183,7 @@ absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const Chain& 
   const Chain& earlier = content.own.chain;
   if (earlier.empty()) return absl::OkStatus();
   // Without the issuers, because a file may hold an expired one that no verifier needs.
-  const absl::Status current = content.trust.Recheck({renewed.front()});
+  absl::Status current = content.trust.Recheck({renewed.front()});
   if (!current.ok() && content.trust.Recheck({earlier.front()}).ok()) return current;
   const absl::Status accepted = VerifyOwn(content.trust, renewed).status();
   return !accepted.ok() && VerifyOwn(content.trust, earlier).ok() ? accepted : absl::OkStatus();
