@@ -36,6 +36,7 @@ absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorO
                                                         .tls_ca = files.ca,
                                                         .require_tls = files.required,
                                                         .bearer_token_file = files.bearer_token,
+                                                        .tls_crl = files.crl,
                                                         .cluster_id = files.cluster_id});
 }
 
