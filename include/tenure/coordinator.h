@@ -156,7 +156,7 @@ class Coordinator {
                             DurationArg timeout = absl::Seconds(5));
   void BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason, DurationArg timeout,
                     absl::AnyInvocable<void(absl::Status) &&> done);
-  // Sets what a client or names may have (docs/security.md, Quotas). Without a limit it removes the
+  // Sets what a client or names may have (docs/permissions.md). Without a limit it removes the
   // quota. Clients keep what they have. kUnimplemented: in `memory:`, and while members with an
   // older program are in the cluster.
   absl::Status SetQuota(Quota quota, DurationArg timeout = absl::Seconds(5));

@@ -72,7 +72,7 @@ struct MemberOptions {
   // Refuses members and clients that speak plain text.
   bool require_tls = false;
 
-  // The file that says which clients may do what (docs/security.md, Permissions). Everything else
+  // The file that says which clients may do what (docs/permissions.md, Rules). Everything else
   // is refused with kPermissionDenied. It is read again when it changes, and has to be the same on
   // every member. Empty: every client may do everything. This process itself always may.
   std::string permissions = {};
@@ -92,7 +92,7 @@ struct MemberOptions {
   // nothing itself.
   absl::AnyInvocable<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
-  // (docs/security.md, Audit log).
+  // (docs/permissions.md, Audit log).
   absl::AnyInvocable<void(absl::string_view line)> audit = {};
   // Called once, on the Loop, if the member stops by itself. RestartHelps (errors.h) tells whether
   // to start it again, and the code says what to do:

@@ -263,7 +263,7 @@ struct SessionList {
 struct Quota {
   // True: for all clients together, on names that begin with `whose`. False: for a client.
   bool of_names = false;
-  // The client's name (docs/security.md, Permissions), or "*" for each client without a quota of
+  // The client's name (docs/permissions.md, Rules), or "*" for each client without a quota of
   // its own.
   std::string whose;
   std::uint64_t sessions = 0;  // of a client only

@@ -96,7 +96,7 @@ namespace tenure::machine {
 using codec::kFields;
 using codec::WithFields;
 
-// The permission that a client needs for the names in a command (docs/security.md).
+// The permission that a client needs for the names in a command (docs/permissions.md).
 enum class Role : std::uint8_t { kObserve, kUse, kBreak, kOperate };
 
 // TENURE_COMMAND specialises this for each command.

@@ -1,4 +1,4 @@
-// The rules of who may do what (docs/security.md, Permissions). They read no file and no clock.
+// The rules of who may do what (docs/permissions.md, Rules). They read no file and no clock.
 #ifndef TENURE_MEMBER_PERMISSIONS_H_
 #define TENURE_MEMBER_PERMISSIONS_H_
 

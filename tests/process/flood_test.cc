@@ -64,7 +64,7 @@ class Probe {
 
 class FloodTest : public TlsTest {
  protected:
-  // Members with such rules and quotas as docs/security.md has.
+  // Members with such rules and quotas as docs/permissions.md has.
   Cluster Guarded() const {
     std::ofstream(Path("rules")) << "certificate client.tenure.internal use flood/\n"
                                     "certificate ops.tenure.internal use *\n"

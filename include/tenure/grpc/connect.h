@@ -28,8 +28,8 @@ struct ConnectOptions {
   std::string tls_ca = {};
   // Refuses to connect without them.
   bool require_tls = false;
-  // A file with a secret by which the cluster's rules know this process (docs/security.md). Such a
-  // client needs no certificate, only `tls_ca`. Read again for each connection.
+  // A file with a secret by which the cluster's rules know this process (docs/permissions.md). Such
+  // a client needs no certificate, only `tls_ca`. Read again for each connection.
   std::string bearer_token_file = {};
 };
 
