@@ -22,8 +22,9 @@ namespace tenure {
 // that needs a newer version than the one in force.
 inline constexpr std::uint32_t kMachineVersion = 1;
 // The newest version that this program has. Version 2 gives each permit of a semaphore a seat
-// (docs/fencing.md, Semaphores).
-inline constexpr std::uint32_t kNewestMachineVersion = 2;
+// (docs/fencing.md, Semaphores). Version 3 counts whole records for quotas of bytes, and ends waits
+// whose rule is gone (docs/changing.md, Machine versions).
+inline constexpr std::uint32_t kNewestMachineVersion = 3;
 
 // ---- Commands
 
@@ -134,6 +135,9 @@ struct Downgrade {
 // does.
 struct CancelWait {
   Sequence acquire = 0;
+  // A member sets this for a wait that its rules no longer allow. The command then takes no
+  // sequence, and the session gets a WaitEndedEvent. If there is no such wait, nothing happens.
+  bool denied = false;
 };
 // Gives one grant back, or one hold of a reentrant one. It names the grant, so a repeat cannot free
 // a later one.
@@ -394,6 +398,8 @@ inline bool IsWrite(const Operation& operation) {
 }
 // The machine version that a command needs at least.
 inline std::uint32_t VersionFor(const Operation& operation) {
+  if (const auto* const cancel = std::get_if<CancelWait>(&operation); cancel && cancel->denied)
+    return 3;
   const auto* const open = std::get_if<OpenSession>(&operation);
   const bool quotas =
       std::holds_alternative<SetQuota>(operation) || (open != nullptr && !open->client.empty());

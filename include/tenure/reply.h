@@ -268,7 +268,7 @@ struct Quota {
   std::string whose;
   std::uint64_t sessions = 0;  // of a client only
   std::uint64_t locks = 0;  // locks, elections and attempts that are held, waited for or observed
-  std::uint64_t bytes = 0;  // outcomes and recovery points, for the client that began their keys
+  std::uint64_t bytes = 0;  // of idempotency keys and their data, for the client that began them
   std::uint64_t commands_per_second = 0;
 
   friend bool operator==(const Quota&, const Quota&) = default;
@@ -372,8 +372,11 @@ struct LockLostEvent {
   std::string by = {};  // what happened to it, and by whom, as in BreakRecord; empty: the cluster
                         // is older, and does not say
 };
-enum class WaitEnd : std::uint8_t { kDeadline = 0 };
-// For every wait with a deadline.
+enum class WaitEnd : std::uint8_t {
+  kDeadline = 0,
+  kDenied = 1,  // no rule allows the wait any more; older clients take it for kDeadline
+};
+// For every wait that ends without what it waited for.
 struct WaitEndedEvent {
   Sequence acquire = 0;  // its sequence
   std::string name;

@@ -26,6 +26,7 @@ Lock* Locks::CreateKey(const WantedKey& wanted, const Session& by) {
   key->history->key = std::make_unique<KeyRecord>();
   key->key()->fingerprint = wanted.fingerprint;
   key->key()->client = by.client;
+  CountKey(*key, 1);
   return key;
 }
 
@@ -100,18 +101,32 @@ void Locks::Expire(Lock& key, std::uint64_t& steps) {
   key.awaited() ? SetExpiry(key) : RemoveKey(key);
 }
 
-void Locks::CountBytes(const Lock& key, std::int64_t change) {
-  key_bytes_ += static_cast<std::uint64_t>(change);
+void Locks::CountKey(const Lock& key, std::int64_t sign) {
   if (!core_->quotas.any()) return;
-  core_->quotas.CountName(key.full_name(), &Quota::bytes, change);
-  core_->quotas.CountClient(key.key()->client, &Quota::bytes, change);
+  const KeyRecord& record = *key.key();
+  std::int64_t bytes = record.bytes();
+  if (core_->version >= kWholeRecordsVersion) {
+    const std::size_t scope_and_key = key.name.size() - 1;  // see KeyName()
+    bytes += kRecordBytes + static_cast<std::int64_t>(scope_and_key + record.fingerprint.size());
+  }
+  core_->quotas.CountName(key.full_name(), &Quota::bytes, sign * bytes);
+  core_->quotas.CountClient(record.client, &Quota::bytes, sign * bytes);
+}
+
+void Locks::Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes) {
+  std::string& stored = key.key()->*field;
+  CountKey(key, -1);
+  key_bytes_ = key_bytes_ - stored.size() + bytes.size();
+  stored = bytes;
+  CountKey(key, 1);
 }
 
 void Locks::RemoveKey(Lock& key) {
   core_->Touch(key);
   ClearExpiry(key);
   core_->hash.AddBytes(key.name);
-  CountBytes(key, -key.key()->bytes());
+  key_bytes_ -= static_cast<std::uint64_t>(key.key()->bytes());
+  CountKey(key, -1);
   key.history->key = nullptr;
   table_.RetireIfIdle(&key);
 }

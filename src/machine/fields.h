@@ -199,7 +199,7 @@ TENURE_COMMAND(CloseSession, 18, kObserve);
 TENURE_COMMAND(AcquireLock, 19, kUse, r.name, r.wait_ns, r.value,
                Choice(r.mode, LockMode::kPermits), r.permits, r.total, r.delay_ns, r.owner,
                r.reentrant, r.detect_deadlock);
-TENURE_COMMAND(CancelWait, 20, kObserve, r.acquire);
+TENURE_COMMAND(CancelWait, 20, kObserve, r.acquire, r.denied);
 TENURE_COMMAND(ReleaseLock, 21, kUse, r.name, r.token);
 TENURE_COMMAND(Downgrade, 22, kUse, r.name, r.token);
 TENURE_COMMAND(BreakLock, 23, kBreak, Choice(r.kind, ObjectKind::kOperation), r.scope, r.name,

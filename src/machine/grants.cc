@@ -386,6 +386,17 @@ void Locks::GrantPending() {
   }
 }
 
+void Locks::DenyWait(Session& session, Sequence sequence) {
+  const auto place = session.claims.lower_bound(ClaimOrder::Key{sequence});
+  if (place == session.claims.end() || (*place)->acquire != sequence || (*place)->token != 0)
+    return;
+  Wait* const wait = static_cast<Wait*>(*place);
+  sessions_->Tell(session, {session.id, core_->Raise(),
+                            WaitEndedEvent{sequence, wait->lock->shown_name(), WaitEnd::kDenied}});
+  std::uint64_t steps = kStepsPerCommand;
+  EndWaits(wait, steps);
+}
+
 // ---- Timers and clean-up
 
 void Locks::RunTimers() {

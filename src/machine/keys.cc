@@ -69,9 +69,7 @@ void LockCommand::Run(const Checkpoint& checkpoint) {
   core_->Touch(key);
   core_->Raise();
   KeyRecord& record = *key.key();
-  locks_.CountBytes(key, -record.bytes());
-  record.point = checkpoint.point;
-  locks_.CountBytes(key, record.bytes());
+  locks_.Store(key, &KeyRecord::point, checkpoint.point);
   core_->hash.AddBytes(record.point);
   locks_.SetDeadline(key, record.attempt_ns);
   reply_.result = AttemptExtended{record.attempt_ns};
@@ -100,8 +98,7 @@ void LockCommand::Run(const FinishAttempt& finish) {
   if (finish.outcome != Outcome::kAbandoned) {
     record.done = true;
     record.failed = finish.outcome == Outcome::kFailed;
-    record.response = finish.response;
-    locks_.CountBytes(key, static_cast<std::int64_t>(finish.response.size()));
+    locks_.Store(key, &KeyRecord::response, finish.response);
     core_->hash.AddBytes(record.response);
     core_->hash.Add(record.failed);
     if (!key.queue.empty() || !key.history->observers.empty()) locks_.PutOffTelling(key);

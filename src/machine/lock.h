@@ -70,7 +70,7 @@ struct KeyRecord {
   std::string fingerprint;
   std::string point;
   std::string response;
-  std::string client;  // the key's creator, whose quota counts bytes(); empty: none
+  std::string client;  // the key's creator, whose quota counts this record; empty: none
   bool done = false;
   bool failed = false;
   bool overdue = false;  // the attempt's deadline has passed: the next Begin takes over

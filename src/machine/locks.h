@@ -46,6 +46,10 @@ class Locks {
 
   // Counts a claim for the quotas of its client and its name.
   void Count(const Claim& claim, std::int64_t change);
+  // Counts a key's record for the quotas of its client and its name. `sign` is 1 or -1.
+  void CountKey(const Lock& key, std::int64_t sign);
+  // Ends the session's wait with that sequence, if it has one, and tells the session why.
+  void DenyWait(Session& session, Sequence sequence);
 
   const LockTable& table() const { return table_; }
   const Reads& reads() const { return reads_; }
@@ -83,8 +87,8 @@ class Locks {
   void EndWaits(Wait* wait, std::uint64_t& steps);
   void AddClaim(Claim& claim);
   void DropClaim(Claim& claim);
-  // Counts a change of the key's size towards the cluster's limit and the quotas.
-  void CountBytes(const Lock& key, std::int64_t change);
+  // Replaces the key's recovery point or response, and counts the change of size.
+  void Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes);
   // True if the wait's deadline has passed, though its timer has not run yet.
   bool IsLate(const Wait& wait) const {
     const Wait* const timed = wait.set == nullptr ? &wait : wait.set->front();

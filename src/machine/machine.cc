@@ -96,6 +96,14 @@ void Machine::Impl::RunInSession(const Command& command, Reply& reply) {
                               core.limits.window);
   sessions.AcknowledgeEvents(*session, command.events_seen_through);
 
+  if (const auto* cancel = std::get_if<CancelWait>(&command.operation); cancel && cancel->denied) {
+    if (command.sequence != 0) {
+      return Refuse(reply, ReplyCode::kInvalid, "denying a wait takes no sequence");
+    }
+    locks.DenyWait(*session, cancel->acquire);
+    reply.result = WaitCancelled{};
+    return;
+  }
   const auto* renew = std::get_if<RenewSession>(&command.operation);
   const bool close = std::holds_alternative<CloseSession>(command.operation);
   if (renew == nullptr && !close) return RunOnce(*session, command, reply);
@@ -192,7 +200,8 @@ void Machine::Impl::Run(Session& session, Sequence sequence, const CancelWait& c
 }
 
 void Machine::Impl::Run(const SetQuota& set, Reply& reply) {
-  const Quota& quota = set.quota;
+  Quota quota = set.quota;
+  if (!quota.of_names) quota.whose = QuotaName(quota.whose, core.version);
   if (!CheckLength("whose quota it is", quota.whose, core.limits.name_bytes_max, reply)) return;
   if (!quota.of_names && quota.whose.empty()) {
     return Refuse(reply, ReplyCode::kInvalid, "a quota is for a client, or for names");
@@ -218,7 +227,7 @@ void Machine::Impl::Run(const SetQuota& set, Reply& reply) {
 }
 
 void Machine::Impl::CountUse() {
-  core.quotas.ForgetUse();
+  core.quotas.ForgetUse(core.version);
   if (!core.quotas.any()) return;
   for (const Session* session = sessions.NextAfter(0); session != nullptr;
        session = sessions.NextAfter(session->id)) {
@@ -226,8 +235,7 @@ void Machine::Impl::CountUse() {
     for (const Claim* claim : session->claims) locks.Count(*claim, 1);
   }
   locks.table().ForEachAfter({ObjectKind::kOperation, ""}, [this](const Lock& key) {
-    core.quotas.CountName(key.full_name(), &Quota::bytes, key.key()->bytes());
-    core.quotas.CountClient(key.key()->client, &Quota::bytes, key.key()->bytes());
+    locks.CountKey(key, 1);
     return true;
   });
 }
@@ -343,6 +351,8 @@ void Machine::RaiseVersion(std::uint32_t version) {
   if (version <= core.version) return;
   core.version = version;
   core.hash.Add(version);
+  if (version >= kCanonicalNamesVersion) core.quotas.MakeNamesCanonical();
+  impl_->CountUse();  // each version counts by its own rules
 }
 
 void Machine::BeginEntry(std::int64_t stamp_ns) { impl_->PassTime(stamp_ns); }
@@ -396,6 +406,38 @@ std::vector<SessionEvent> Machine::EventsAfter(SessionId session, Revision after
 bool Machine::HasAnotherKey(SessionId session, const InstanceKey& key) const {
   const Session* const found = impl_->sessions.Find(session);
   return found != nullptr && found->key != key;
+}
+
+std::optional<Machine::Opener> Machine::OpenerOf(SessionId session) const {
+  const Session* const found = impl_->sessions.Find(session);
+  if (found == nullptr) return std::nullopt;
+  return Opener{found->key, found->client};
+}
+
+Machine::WaitPage Machine::WaitsOf(SessionId session, Sequence after, std::uint64_t& steps) const {
+  WaitPage page;
+  const Session* const found = impl_->sessions.Find(session);
+  if (found == nullptr || found->dead || found->waits == 0) return page;
+  for (auto it = found->claims.lower_bound(ClaimOrder::Key{after + 1}); it != found->claims.end();
+       ++it) {
+    const Claim& claim = **it;
+    // A page never ends between the parts of one command.
+    if (steps == 0 && claim.acquire != after) {
+      page.more_after = after;
+      break;
+    }
+    if (steps > 0) --steps;
+    after = claim.acquire;
+    if (claim.token != 0) continue;
+    const auto& wait = static_cast<const Wait&>(claim);
+    page.waits.push_back({after, wait.lock->full_name(), wait.observes});
+    if (wait.key != nullptr) {
+      const absl::string_view key = wait.key->name;
+      const std::size_t end = key.find('\0');
+      page.waits.push_back({after, NameOfKey(key.substr(0, end), key.substr(end + 1)), false});
+    }
+  }
+  return page;
 }
 
 std::optional<std::uint64_t> Machine::ClaimsOf(SessionId session, const InstanceKey& key) const {

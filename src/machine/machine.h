@@ -69,7 +69,8 @@ struct Applied {
 class SnapshotEncoder;
 
 // Not thread-safe. Apply costs O(commands + sessions due + clean-up allowed), whatever the state's
-// size. Only a SetQuota that adds or removes a quota counts the whole state again.
+// size. Only a SetQuota that adds or removes a quota counts the whole state again, and so does
+// RaiseVersion() while there are quotas.
 class Machine {
  public:
   Machine();
@@ -114,6 +115,25 @@ class Machine {
   std::vector<SessionEvent> EventsAfter(SessionId session, Revision after) const;
   // Whether the session exists and was opened with another key.
   bool HasAnotherKey(SessionId session, const InstanceKey& key) const;
+  // Who opened a session, also one that has ended lately. Valid until the next entry.
+  struct Opener {
+    InstanceKey key;
+    absl::string_view client;  // empty: it proved no name
+  };
+  std::optional<Opener> OpenerOf(SessionId session) const;
+  // What a session waits for or watches, by sequence. A wait for several names appears once for
+  // each.
+  struct WaitPage {
+    struct Name {
+      Sequence sequence = 0;
+      std::string name;  // as rules and quotas match it
+      bool observes = false;
+    };
+    std::vector<Name> waits;
+    std::optional<Sequence> more_after;  // absent: this is the last page
+  };
+  // Begins behind the sequence `after`. Each hold or wait that it passes takes one of `steps`.
+  WaitPage WaitsOf(SessionId session, Sequence after, std::uint64_t& steps) const;
   // How many holds and waits the session has. Absent unless it is alive and was opened with `key`.
   std::optional<std::uint64_t> ClaimsOf(SessionId session, const InstanceKey& key) const;
 

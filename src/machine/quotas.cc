@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 
 namespace tenure::machine {
 namespace {
@@ -18,6 +22,20 @@ bool Before(const Quota& a, const Quota& b) {
 
 std::string NameOfKey(absl::string_view scope, absl::string_view key) {
   return scope.empty() ? std::string(key) : absl::StrCat(scope, "/", key);
+}
+
+bool IsDnsName(absl::string_view name) {
+  absl::ConsumeSuffix(&name, ".");
+  if (!absl::StrContains(name, '.') || absl::StrContains(name, "..")) return false;
+  absl::ConsumePrefix(&name, "*.");
+  return !name.empty() && name.front() != '.' && name.back() != '.' &&
+         std::all_of(name.begin(), name.end(), [](unsigned char c) {
+           return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.';
+         });
+}
+
+std::string CanonicalName(absl::string_view name) {
+  return IsDnsName(name) ? absl::AsciiStrToLower(absl::StripSuffix(name, ".")) : std::string(name);
 }
 
 const Quota* QuotaOf(absl::Span<const Quota> quotas, absl::string_view client) {
@@ -76,16 +94,25 @@ std::vector<QuotaUse> Quotas::List() const {
   return list;
 }
 
-void Quotas::ForgetUse() {
+void Quotas::MakeNamesCanonical() {
+  for (Quota& quota : std::exchange(all, {})) {
+    const std::string name = quota.of_names ? quota.whose : CanonicalName(quota.whose);
+    const bool canonical = std::exchange(quota.whose, name) == name;
+    if (canonical || !Has(quota)) Set(quota);
+  }
+}
+
+void Quotas::ForgetUse(std::uint32_t version) {
+  version_ = version;
   clients_.clear();
   names_.assign(all.size(), {});
 }
 
 void Quotas::CountClient(const std::string& client, Amount what, std::int64_t change) {
   if (!any() || client.empty()) return;
-  Quota& used = clients_[client];
-  used.*what += static_cast<std::uint64_t>(change);
-  if (used == Quota()) clients_.erase(client);
+  const auto used = clients_.try_emplace(QuotaName(client, version_)).first;
+  used->second.*what += static_cast<std::uint64_t>(change);
+  if (used->second == Quota()) clients_.erase(used);
 }
 
 void Quotas::CountName(absl::string_view name, Amount what, std::int64_t change) {
@@ -104,8 +131,9 @@ std::string Quotas::NoRoom(const Limit& limit, const std::string& client, std::u
                         ", or let an operator raise it (`tenure quota`)");
   };
   std::string why;
-  if (const Quota* const own = QuotaOf(all, client)) {
-    const auto used = clients_.find(client);
+  const std::string known_as = QuotaName(client, version_);
+  if (const Quota* const own = QuotaOf(all, known_as)) {
+    const auto used = clients_.find(known_as);
     why = check(*own, used == clients_.end() ? Quota() : used->second, more);
   }
   for (std::size_t i = 0; i < all.size() && why.empty(); ++i) {
@@ -127,8 +155,9 @@ std::string Quotas::NoRoomForLocks(const std::string& client,
 }
 
 std::string Quotas::NoRoomForBytes(const std::string& client, absl::string_view name) const {
-  return NoRoom({&Quota::bytes, "bytes of outcomes and recovery points", "wait until some expire"},
-                client, 1, {name});
+  const char* const what = version_ < kWholeRecordsVersion ? "bytes of outcomes and recovery points"
+                                                           : "bytes of keys and their outcomes";
+  return NoRoom({&Quota::bytes, what, "wait until some expire"}, client, 1, {name});
 }
 
 }  // namespace tenure::machine

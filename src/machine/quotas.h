@@ -18,11 +18,28 @@ namespace tenure::machine {
 
 // From this version on, there are quotas.
 inline constexpr std::uint32_t kQuotasVersion = 2;
+// From this version on, a quota of bytes counts a key's whole record: also its scope, name and
+// fingerprint, and kRecordBytes. Earlier versions count only outcomes and recovery points.
+inline constexpr std::uint32_t kWholeRecordsVersion = 3;
+inline constexpr std::int64_t kRecordBytes = 256;
+// From this version on, quotas know a client by its CanonicalName().
+inline constexpr std::uint32_t kCanonicalNamesVersion = 3;
 // Small, because every acquire is checked against all quotas.
 inline constexpr std::size_t kQuotasMax = 64;
 
 // The name of an idempotency key as permission rules and quotas match it.
 std::string NameOfKey(absl::string_view scope, absl::string_view key);
+
+// Whether a client's name is a DNS name: it has two or more labels of letters, digits, `-` and `_`.
+// The first label may be `*`, and a dot may follow the last one.
+bool IsDnsName(absl::string_view name);
+// A DNS name in lower case (RFC 4343) and without a final dot. Any other name stays as it is.
+// Both functions are part of the rules of kCanonicalNamesVersion.
+std::string CanonicalName(absl::string_view name);
+// The name by which the quotas of that machine version know the client.
+inline std::string QuotaName(absl::string_view client, std::uint32_t version) {
+  return version < kCanonicalNamesVersion ? std::string(client) : CanonicalName(client);
+}
 
 // The client's own quota, or else the default quota "*". Null if there is none.
 const Quota* QuotaOf(absl::Span<const Quota> quotas, absl::string_view client);
@@ -42,8 +59,13 @@ class Quotas {
   bool Has(const Quota& quota) const;  // compares only `of_names` and `whose`
   std::vector<QuotaUse> List() const;
 
-  // These track usage by client and by name prefix.
-  void ForgetUse();
+  // Gives the quotas of clients their canonical names. Of two quotas for one client, the one that
+  // has that name already stays, or else the first. Usage must be recounted.
+  void MakeNamesCanonical();
+
+  // These track usage by client and by name prefix. ForgetUse() begins a count by the rules of that
+  // machine version.
+  void ForgetUse(std::uint32_t version);
   void CountClient(const std::string& client, Amount what, std::int64_t change);
   void CountName(absl::string_view name, Amount what, std::int64_t change);
 
@@ -67,7 +89,8 @@ class Quotas {
   std::string NoRoom(const Limit& limit, const std::string& client, std::uint64_t more,
                      absl::Span<const absl::string_view> names) const;
 
-  absl::flat_hash_map<std::string, Quota> clients_;  // usage by client
+  std::uint32_t version_ = 0;
+  absl::flat_hash_map<std::string, Quota> clients_;  // usage by QuotaName()
   std::vector<Quota> names_;                         // usage of prefix quotas, indexed like `all`
 };
 

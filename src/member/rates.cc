@@ -60,8 +60,9 @@ std::string Rates::Take(const machine::Machine& machine, const std::string& clie
                                " commands a second; send fewer, or let an operator raise it "
                                "(`tenure quota`)");
   };
-  if (const Quota* const own = machine::QuotaOf(quotas, client)) {
-    if (std::string why = full(*own, clients_[client]); !why.empty()) return why;
+  const std::string known_as = machine::QuotaName(client, machine.version());
+  if (const Quota* const own = machine::QuotaOf(quotas, known_as)) {
+    if (std::string why = full(*own, clients_[known_as]); !why.empty()) return why;
   }
   if (reserved) return "";
   const std::vector<std::string> names = NamesOf(command.operation);

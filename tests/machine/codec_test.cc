@@ -29,6 +29,7 @@ std::vector<Command> AllCommands() {
       AcquireLock{std::string("a\0\xff", 3), kWaitForever, "value"},
       AcquireLock{"b", -1, ""},
       CancelWait{7},
+      CancelWait{7, true},
       ReleaseLock{"a", 1ull << 52},
       AcquireLock{"s", 1, "v", LockMode::kPermits, 2, 3, 4, "owner", true},
       AcquireAll{{{"a", LockMode::kShared}, {"b"}}, 5, "v", "owner"},

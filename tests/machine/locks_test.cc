@@ -433,5 +433,24 @@ TEST_F(LocksTest, AConflictSaysWhetherTheNameIsALockOrASemaphore) {
             "'x' is a lock, no semaphore");
 }
 
+TEST_F(LocksTest, ADeniedWaitEndsWithOneEventAndADeniedHoldStays) {
+  Start({.machine_version = kNewestMachineVersion});
+  Client holder = Open();
+  Client waiter = Open();
+  const Revision token = Token(Acquire(holder, "a"));
+  Acquire(waiter, "a", kWaitForever);
+  const auto deny = [this](const Client& client) {
+    Command command = client.Plain(CancelWait{client.last, /*denied=*/true});
+    command.machine_version = VersionFor(command.operation);
+    EXPECT_EQ(Do(command).code, ReplyCode::kOk);
+    return Told<WaitEndedEvent>(client);
+  };
+  EXPECT_EQ(deny(waiter).at(0).reason, WaitEnd::kDenied);
+  EXPECT_TRUE(deny(waiter).empty());
+  EXPECT_TRUE(deny(holder).empty());
+  EXPECT_EQ(Look("a").waiting, 0u);
+  EXPECT_EQ(Release(holder, "a", token).code, ReplyCode::kOk);
+}
+
 }  // namespace
 }  // namespace tenure::machine

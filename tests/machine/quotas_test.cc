@@ -12,6 +12,7 @@
 #include "fixture.h"
 #include "machine/core.h"
 #include "machine/snapshot.h"
+#include "snapshots.h"
 #include "workload.h"
 
 namespace tenure::machine {
@@ -159,6 +160,61 @@ TEST_F(QuotasTest, X4_AClientsOutcomesCountAlsoAfterItsSession) {
   EXPECT_EQ(store("more"), ReplyCode::kOk);
 }
 
+TEST_F(QuotasTest, KeysWithEmptyOutcomesUseUpAQuotaOfBytes) {
+  machine.RaiseVersion(kWholeRecordsVersion);
+  Set({.of_names = true, .whose = "pay/", .bytes = 1000});
+  int stored = 0;
+  for (; stored < 10; ++stored) {
+    const std::string key = absl::StrCat("k", stored);
+    const Reply begun = Do(admin_.Next(Begin{.scope = "pay", .key = key, .fingerprint = "print"}));
+    if (begun.code == ReplyCode::kLimit) break;
+    Do(admin_.Next(FinishAttempt{"pay", key, Attempt(begun)}));
+  }
+  EXPECT_EQ(stored, 4);
+  EXPECT_EQ(List()[0].used.bytes, 4u * (256 + 3 + 2 + 5));
+  Pass(2 * 86'400);
+  EXPECT_EQ(List()[0].used.bytes, 0u);
+}
+
+TEST_F(QuotasTest, AnUpgradeAndARestoreCountStoredKeysByTheVersionInForce) {
+  Set({.whose = "*", .bytes = 1000});
+  Client orders;
+  OpenAs("orders", &orders);
+  const Revision token = Attempt(Do(orders.Next(Begin{.key = "k", .fingerprint = "print"})));
+  Do(orders.Next(FinishAttempt{"", "k", token, Outcome::kCompleted, "done"}));
+  const auto expect_bytes = [this](std::uint64_t bytes) {
+    EXPECT_EQ(List()[0].used.bytes, bytes);
+    machine = *Restore(Snapshot(machine));
+    EXPECT_EQ(List()[0].used.bytes, bytes);
+  };
+  expect_bytes(4);
+  machine.RaiseVersion(kWholeRecordsVersion);
+  expect_bytes(256 + 1 + 5 + 4);
+  Do(admin_.Next(Forget{"", "k"}));
+  expect_bytes(0);
+}
+
+TEST_F(QuotasTest, AfterTheUpgradeTheCaseOfADnsNameDoesNotMatter) {
+  Set({.whose = "Orders.Example", .sessions = 2});
+  Client client;
+  for (const char* name : {"ORDERS.example", "orders.example", "orders.example"}) {
+    ASSERT_EQ(OpenAs(name, &client).code, ReplyCode::kOk);
+  }
+  machine.RaiseVersion(kCanonicalNamesVersion);
+  EXPECT_EQ(List().at(0).used.sessions, 3u);
+  EXPECT_EQ(OpenAs("orders.EXAMPLE", &client).code, ReplyCode::kLimit);
+  Set({.whose = "ORDERS.EXAMPLE."});
+  EXPECT_TRUE(List().empty());
+}
+
+TEST_F(QuotasTest, OfTwoSpellingsTheQuotaInLowerCaseOutlastsTheUpgrade) {
+  Set({.whose = "A.x", .locks = 1});
+  Set({.whose = "a.x", .locks = 2});
+  Set({.whose = "a.x.", .locks = 3});
+  machine.RaiseVersion(kCanonicalNamesVersion);
+  EXPECT_EQ(machine.quotas(), std::vector<Quota>({{.whose = "a.x", .locks = 2}}));
+}
+
 TEST_F(QuotasTest, QuotasAreSetReplacedAndRemoved) {
   EXPECT_EQ(Set({.whose = ""}).code, ReplyCode::kInvalid);
   EXPECT_EQ(Set({.of_names = true, .whose = "a", .sessions = 1}).code, ReplyCode::kInvalid);
@@ -212,6 +268,7 @@ TEST_F(QuotasTest, WhatIsCountedIsWhatIsThere) {
     std::uint64_t most = 0;
     for (std::size_t i = 0; i < log.size(); ++i) {
       original.Apply(log[i].stamp, log[i].commands);
+      if (seed > 4 && i == 305) original.RaiseVersion(kWholeRecordsVersion);
       if (i % 10 != 0) continue;
       SnapshotDecoder decoder;
       std::string chunk;
