@@ -103,7 +103,11 @@ absl::StatusOr<Reply> Call::AnswerIn(EventBody& event) const {
     Observed observed{.gap = changed->gap};
     if (reply.revision != 0) observed.changes.push_back(std::move(changed->change));
     reply.result = std::move(observed);
-  } else if (std::holds_alternative<WaitEndedEvent>(event)) {
+  } else if (const auto* ended = std::get_if<WaitEndedEvent>(&event)) {
+    if (ended->reason == WaitEnd::kDenied) {
+      return absl::PermissionDeniedError(absl::StrCat(
+          "the wait for ", NameOf(operation()), " has ended, because no rule allows it any more"));
+    }
     return EndOfTime(/*silent=*/false, absl::OkStatus());
   }  // An OperationEndedEvent yields an empty reply.
   return reply;
