@@ -318,7 +318,8 @@ class Quotas final : public Subcommand {
     for (CLI::App* what : {client_, names_}) {
       AddLimit(what, "--locks", &flags_.quota.locks,
                "Locks, elections and attempts that are held or waited for");
-      AddLimit(what, "--bytes", &flags_.quota.bytes, "Bytes of outcomes and recovery points");
+      AddLimit(what, "--bytes", &flags_.quota.bytes,
+               "Bytes of idempotency keys and their outcomes");
       AddLimit(what, "--commands-per-second", &flags_.quota.commands_per_second,
                "Commands in a second, without needed renewals and releases");
     }

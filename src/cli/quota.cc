@@ -6,7 +6,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "cli/connection.h"
 #include "cli/json.h"
 #include "cli/print.h"
@@ -35,11 +37,29 @@ std::string QuotaTable(const QuotaList& list) {
   return Table(rows);
 }
 
+// People write the prefix `orders/` as `orders/*`, too. A quota that has the `*` in its prefix
+// already can still be changed and removed.
+absl::StatusOr<Quota> AsMeant(Quota quota, Coordinator& coordinator, absl::Duration timeout) {
+  if (!quota.of_names || !absl::EndsWith(quota.whose, "*")) return quota;
+  const absl::StatusOr<QuotaList> list = coordinator.ListQuotas(timeout);
+  if (!list.ok()) return list.status();
+  for (const QuotaUse& one : list->quotas) {
+    if (one.quota.of_names && one.quota.whose == quota.whose) return quota;
+  }
+  quota.whose.erase(quota.whose.find_last_not_of('*') + 1);
+  return quota;
+}
+
 absl::StatusOr<std::string> Answer(const QuotaFlags& flags) {
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
   if (!flags.list) {
-    if (absl::Status set = coordinator->SetQuota(flags.quota, flags.timeout); !set.ok()) return set;
+    const absl::StatusOr<Quota> quota = AsMeant(flags.quota, *coordinator, flags.timeout);
+    if (!quota.ok()) return quota.status();
+    if (absl::Status set = coordinator->SetQuota(*quota, flags.timeout); !set.ok()) return set;
+    if (quota->whose != "*" && absl::StrContains(quota->whose, '*')) {
+      Complain("quota", "the * in this name is no wildcard: it matches only a *");
+    }
   }
   const absl::StatusOr<QuotaList> list = coordinator->ListQuotas(flags.timeout);
   if (!list.ok()) return list.status();
