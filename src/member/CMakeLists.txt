@@ -3,6 +3,7 @@ tenure_floor(member
     cluster_list.cc forward.cc gate.cc genesis.cc invitations.cc leave.cc members.cc node.cc output.cc permissions.cc questions.cc
     rates.cc recover.cc reporter.cc requesters.cc requests.cc responder.cc restart_check.cc snapshots.cc start_anew.cc
     text.cc turn.cc versions.cc
+    audit_log.cc rule.cc rule_file.cc wait_review.cc
   DEPS tenure_base tenure_machine tenure_raft absl::any_invocable absl::flat_hash_map
     absl::function_ref absl::inlined_vector absl::span absl::status absl::statusor absl::strings
-    absl::time)
+    absl::time absl::btree absl::cleanup)

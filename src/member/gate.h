@@ -1,11 +1,10 @@
-// Checks clients' requests against the permissions file, and writes the audit log. Each request is
+// Checks clients' requests against the rules, and says what the audit log gets. Each request is
 // checked once, before it is forwarded to a leader or enters the log. Other members and this
 // process itself are trusted.
 #ifndef TENURE_MEMBER_GATE_H_
 #define TENURE_MEMBER_GATE_H_
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,27 +13,38 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "member/audit_log.h"
 #include "member/host.h"
+#include "member/node.h"
 #include "member/permissions.h"
+#include "member/rule_file.h"
+#include "member/wait_review.h"
 #include "tenure/transport.h"
 
 namespace tenure::member {
 
 // On the Loop only, after Open().
-class Gate : private Part {
+class Gate final : private Part, private PortSink {
  public:
   // `audit`: MemberOptions::audit.
   Gate(Host* host, absl::AnyInvocable<void(absl::string_view)> audit)
-      : Part(host), audit_(std::move(audit)) {}
+      : Part(host), rules_(host), audit_(host, std::move(audit)), review_(host) {}
 
   // Reads the file MemberOptions::permissions, if any. kInvalidArgument says what is wrong in it.
-  absl::Status Open();
-  // Reads the file again, at most once a second. A file with a mistake changes nothing. Returns the
+  absl::Status Open() { return rules_.Open(); }
+  // Once a turn. Follows the file, and writes the audit log's counts that are due. Returns the
   // clients with a token that no rule has any more.
   std::vector<ConnectionId> LookAgain();
+  // Once a turn. Asks the leader, by a port of `node`, to end waits that no rule allows any more.
+  void EndDeniedWaits(Node& node);
+  // When LookAgain() is needed, even if nothing else happens. And whether it is needed at once.
+  Instant due() const { return audit_.due(); }
+  bool busy() const { return rules_.parsing(); }
+  // Writes what the audit log has only counted so far. Call it when the member stops.
+  void Flush() { audit_.WriteCounts(); }
 
   bool KnowsToken(absl::string_view digest) const {
-    return permissions_.has_value() && permissions_->KnowsToken(digest);
+    return permissions() != nullptr && permissions()->KnowsToken(digest);
   }
   void OnClientOpened(ConnectionId connection, ClientIdentity who);
   void OnClientClosed(ConnectionId connection) { clients_.erase(connection); }
@@ -49,32 +59,39 @@ class Gate : private Part {
   Verdict Judge(ConnectionId connection, const ClientRequest& request);
   // Audits a request of this process, which needs no permission.
   void NoteOwn(const ClientRequest& request);
+  // Audits a client's request that the member `by` has forwarded, if it uses another client's
+  // session. That member may not have known the session yet.
+  void NoteForwarded(const MemberId& by, const ClientRequest& request);
   // Audits a connection that the transport refused.
   void OnRefused(absl::string_view address, const absl::Status& why);
 
   // The digest of the permissions. 0: there are none.
-  std::uint64_t digest() const { return permissions_.has_value() ? permissions_->digest() : 0; }
+  std::uint64_t digest() const { return permissions() != nullptr ? permissions()->digest() : 0; }
+  // What is wrong with the rule file, for the status. Empty: nothing.
+  std::string Trouble() const { return rules_.Trouble(); }
   // False if there are neither permissions nor an audit log, so that Judge() can be skipped.
-  bool judges() const { return permissions_.has_value() || audit_; }
+  bool judges() const { return permissions() != nullptr || audit_.enabled(); }
 
  private:
+  const Permissions* permissions() const { return rules_.permissions(); }
+  const ClientIdentity& IdentityOf(ConnectionId connection) const;
+  Verdict Permit(const ClientIdentity& who, RequestKind kind, const Command& command);
   // Audits the operation if it needs the role `break` or `operate`.
   void Note(const std::string& who, absl::string_view address, const Operation& operation);
-  // Audits a refusal. Unauthenticated clients can cause these, so their rate is limited.
-  void NoteRefusal(absl::string_view event, const std::string& who, absl::string_view address,
-                   const std::string& what, absl::string_view why);
-  void Write(absl::string_view event, const std::string& who, absl::string_view address,
-             const std::string& what, absl::string_view why);
+  void NoteRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
+                   absl::string_view why);
+  // Audits the command if its session is another client's.
+  void NoteForeignSession(const ClientIdentity& who, RequestKind kind, const Command& command);
+  // The next round of the review repeats a command that has failed, so its answer does not matter.
+  void OnMessage(ServerMessage /*message*/) override {}
 
-  std::optional<Permissions> permissions_;  // empty: everybody may do everything
-  std::string file_;                        // the file's content when it was last read
-  Instant look_at_;
+  RuleFile rules_;
+  AuditLog audit_;
+  WaitReview review_;
   absl::flat_hash_map<ConnectionId, ClientIdentity> clients_;
-
-  absl::AnyInvocable<void(absl::string_view)> audit_;
-  Instant refusals_until_;                          // the end of the second that refusals_ counts
-  absl::flat_hash_map<std::string, int> refusals_;  // by event, so that a flood hides no other kind
-  int left_out_ = 0;  // refusals beyond the limit, since the last line
+  const ClientIdentity nobody_;  // of a connection that has proved nothing
+  PortId port_ = 0;              // for EndDeniedWaits(); 0: not opened yet
+  std::uint64_t last_request_ = 0;
 };
 
 }  // namespace tenure::member

@@ -126,7 +126,7 @@ Actor::Actor(Beginning beginning, Transport* transport, Storage* storage)
       changes_(this, &members_, &responder_),
       recovery_(this, &members_, &changes_, &responder_),
       versions_(this, &gate_, newest_version_),
-      reporter_(this, this, transport, &members_, &recovery_, &versions_),
+      reporter_(this, this, transport, &members_, &recovery_, &versions_, &gate_),
       requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, newest_version_),
       restart_check_(this, process_),
       snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes, newest_version_}) {
@@ -173,6 +173,7 @@ void Actor::Close() {
     anchor_->loop = nullptr;
   }
   timer_.Cancel();
+  gate_.Flush();
   changes_.Close();
   reporter_.AnswerDue();
 }
@@ -186,6 +187,7 @@ void Actor::FailForGood(absl::Status why) {
 void Actor::Retire(absl::Status why) {
   failed_ = std::move(why);
   Log(absl::StrCat("stops: ", failed_.message()));
+  gate_.Flush();
   gated_.clear();
   if (core_.has_value()) Step(raft::WriteFailed{});
   leader_ = {};
@@ -272,7 +274,9 @@ void Actor::OnClientClosed(ConnectionId connection) {
 }
 
 void Actor::OnRefused(std::string address, absl::Status why) {
-  if (!closed_) gate_.OnRefused(address, why);
+  if (closed_) return;
+  gate_.OnRefused(address, why);
+  if (gate_.due() != Instant::InfiniteFuture()) Schedule();  // the turn sets the timer
 }
 
 void Actor::OnNotice(std::string line) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
-#include <set>
+#include <limits>
 #include <utility>
 #include <variant>
 
@@ -11,10 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/require.h"
 #include "machine/quotas.h"
 #include "member/digest.h"
+#include "member/rule.h"
 #include "member/text.h"
 
 namespace tenure::member {
@@ -22,20 +23,11 @@ namespace {
 
 using machine::Role;
 
-constexpr absl::string_view kRoles[] = {"observe", "use", "break", "operate"};
-absl::string_view NameOf(Role role) { return kRoles[static_cast<std::size_t>(role)]; }
-
-constexpr char kForm[] =
-    "a rule is `certificate NAME ROLE PREFIX`, such as `certificate "
-    "orders.example.com use orders/`, or `token SHA256 ROLE PREFIX`";
+// So many doubtful lines are named.
+constexpr std::size_t kDoubtsMax = 20;
 
 constexpr char kCertificate[] = "certificate ";
 constexpr char kToken[] = "token ";
-
-// As `sha256sum` prints it.
-bool IsSha256(absl::string_view text) {
-  return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == absl::string_view::npos;
-}
 
 // The names that a command concerns. A rule has to cover each. The empty name stands for all names,
 // so only the prefix `*` covers it. No name at all: any rule will do, because the command concerns
@@ -115,24 +107,11 @@ std::string Normalized(absl::string_view file) {
   return absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}});
 }
 
-absl::Status CheckText(absl::string_view line) {
-  while (!line.empty()) {
-    const std::size_t size = CharacterBytes(line);
-    if (size == 0 || line.front() == '\0') {
-      return absl::InvalidArgumentError("this is no text in UTF-8: save the file as UTF-8");
-    }
-    line.remove_prefix(size);
-  }
-  return absl::OkStatus();
-}
-
-// A comment begins with # at the line's start or after a space.
-absl::string_view WithoutComment(absl::string_view line) {
-  for (std::size_t at = line.find('#'); at != absl::string_view::npos;
-       at = line.find('#', at + 1)) {
-    if (at == 0 || line[at - 1] == ' ' || line[at - 1] == '\t') return line.substr(0, at);
-  }
-  return line;
+absl::Status Denied(absl::string_view what, const std::string* name, Role role,
+                    const ClientIdentity& who) {
+  return absl::PermissionDeniedError(absl::StrCat(
+      Describe(what, name), " needs the role ", NameOf(role),
+      role == Role::kObserve ? " or any other" : "", ", which no rule gives to ", NameOf(who)));
 }
 
 }  // namespace
@@ -171,59 +150,51 @@ Role RoleFor(const Operation& operation) {
 }
 
 absl::StatusOr<Permissions> Permissions::Parse(absl::string_view file) {
-  Permissions permissions;
-  std::set<std::string> rules;
-  std::size_t number = 0;
-  const std::string text = Normalized(file);
-  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
-    ++number;
-    absl::Status status = CheckText(line);
-    const std::string rule = absl::StrJoin(
-        absl::StrSplit(WithoutComment(line), absl::ByAnyChar(" \t"), absl::SkipEmpty()), " ");
-    if (status.ok() && !rule.empty()) status = permissions.Add(rule);
-    if (!status.ok()) {
-      return absl::InvalidArgumentError(absl::StrCat("line ", number, ": ", status.message()));
-    }
-    if (!rule.empty()) rules.insert(rule);
-  }
-  if (rules.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("it has no rule, so nobody could do anything: ", kForm));
-  }
-  Digest digest;
-  for (const std::string& rule : rules) digest.Add(rule);
-  permissions.digest_ = digest.value() | 1;
-  return permissions;
+  Parser parser(file);
+  parser.Step(std::numeric_limits<std::size_t>::max());
+  return std::move(parser).Finish();
 }
 
-absl::Status Permissions::Add(absl::string_view line) {
-  const std::vector<std::string> words = absl::StrSplit(line, ' ');
-  const bool token = words[0] == "token";
-  if (!token && words[0] != "certificate") {
-    return absl::InvalidArgumentError(
-        absl::StrCat("it begins with neither `certificate` nor `token`: ", kForm));
+Permissions::Parser::Parser(absl::string_view file) : text_(Normalized(file)) {}
+
+bool Permissions::Parser::Step(std::size_t rules) {
+  for (std::size_t done = 0; status_.ok() && at_ < text_.size(); ++done) {
+    if (done >= rules) return true;
+    const std::size_t end = std::min(text_.find('\n', at_), text_.size());
+    absl::StatusOr<RuleLine> line = ReadRuleLine(absl::string_view(text_).substr(at_, end - at_));
+    at_ = end + 1;
+    ++number_;
+    if (!line.ok()) {
+      status_ =
+          absl::InvalidArgumentError(absl::StrCat("line ", number_, ": ", line.status().message()));
+      break;
+    }
+    if (line->rules.empty()) continue;
+    done += line->rules.size() - 1;
+    lines_.insert(std::move(line->text));
+    for (Rule& rule : line->rules) {
+      permissions_.clients_[absl::StrCat(rule.token ? kToken : kCertificate, rule.client)]
+          .push_back({rule.role, std::move(rule.prefix)});
+    }
+    if (!line->doubt.empty() && ++permissions_.doubt_count_ <= kDoubtsMax) {
+      permissions_.doubts_.push_back(
+          absl::StrCat("line ", number_, " counts only letter for letter, because ", line->doubt));
+    }
   }
-  if (words.size() != 4) {
+  return false;
+}
+
+absl::StatusOr<Permissions> Permissions::Parser::Finish() && {
+  if (!status_.ok()) return status_;
+  Require(at_ >= text_.size(), "all lines are parsed");
+  if (lines_.empty()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("it has ", words.size(), " words and not 4: ", kForm));
+        absl::StrCat("it has no rule, so nobody could do anything: ", FormOfRules()));
   }
-  // The word may be the secret token itself, so the error does not quote it.
-  if (token && !IsSha256(words[1])) {
-    return absl::InvalidArgumentError(
-        "after `token` belongs its SHA-256, as `sha256sum` prints it, and never the token");
-  }
-  const auto* const role = std::find(std::begin(kRoles), std::end(kRoles), words[2]);
-  if (role == std::end(kRoles)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("'", words[2], "' is no role; the roles are ", absl::StrJoin(kRoles, ", ")));
-  }
-  Grant grant{static_cast<Role>(role - std::begin(kRoles)), words[3] == "*" ? "" : words[3]};
-  if (grant.role == Role::kOperate && !grant.prefix.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("operate is for the whole cluster: write * in place of '", grant.prefix, "'"));
-  }
-  clients_[absl::StrCat(token ? kToken : kCertificate, words[1])].push_back(std::move(grant));
-  return absl::OkStatus();
+  Digest digest;
+  for (const std::string& line : lines_) digest.Add(line);
+  permissions_.digest_ = digest.value() | 1;
+  return std::move(permissions_);
 }
 
 bool Permissions::Allows(const ClientIdentity& who, Role role, const std::string* name) const {
@@ -239,12 +210,19 @@ bool Permissions::Allows(const ClientIdentity& who, Role role, const std::string
   };
   return may(kToken + who.token_digest) ||
          std::any_of(who.names.begin(), who.names.end(), [&](const std::string& certificate) {
-           return may(kCertificate + certificate);
+           return may(kCertificate + machine::CanonicalName(certificate));
          });
 }
 
 bool Permissions::KnowsToken(absl::string_view digest) const {
   return clients_.contains(absl::StrCat(kToken, digest));
+}
+
+absl::Status Permissions::CheckWait(const ClientIdentity& who, const std::string& name,
+                                    bool observes) const {
+  const Role role = observes ? Role::kObserve : Role::kUse;
+  if (Allows(who, role, &name)) return absl::OkStatus();
+  return Denied(observes ? "a watch" : "a wait for a grant", &name, role, who);
 }
 
 absl::Status Permissions::Check(const ClientIdentity& who, const Operation& operation) const {
@@ -253,10 +231,7 @@ absl::Status Permissions::Check(const ClientIdentity& who, const Operation& oper
         using Traits = machine::CommandTraits<T>;
         const auto denied = [&](const std::string* name) {
           if (Traits::kRole == Role::kOperate) name = nullptr;  // it concerns the whole cluster
-          return absl::PermissionDeniedError(
-              absl::StrCat(Describe(Traits::kName, name), " needs the role ", NameOf(Traits::kRole),
-                           Traits::kRole == Role::kObserve ? " or any other" : "",
-                           ", which no rule gives to ", NameOf(who)));
+          return Denied(Traits::kName, name, Traits::kRole, who);
         };
         const std::vector<std::string> names = Names()(one);
         if (names.empty() && !Allows(who, Traits::kRole, nullptr)) return denied(nullptr);

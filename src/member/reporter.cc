@@ -265,6 +265,8 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
     advice.push_back(trouble);
   if (const std::string warning = transport_.Warning(); !warning.empty())
     advice.push_back(absl::StrCat(self().name, " ", warning));
+  if (const std::string trouble = gate_.Trouble(); !trouble.empty())
+    advice.push_back(absl::StrCat(self().name, ": ", trouble));
   if (!has_core()) {
     for (const Peer& peer : members_.listed()) {
       if (std::string why = OutOfReach(peer.name); !why.empty()) advice.push_back(std::move(why));

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "member/gate.h"
 #include "member/host.h"
 #include "member/members.h"
 #include "member/node.h"
@@ -19,14 +20,15 @@ namespace tenure::member {
 class Reporter final : private Part, private PortSink {
  public:
   Reporter(Host* host, Node* node, Transport* transport, const Members* members,
-           const Recovery* recovery, const Versions* versions)
+           const Recovery* recovery, const Versions* versions, const Gate* gate)
       : Part(host),
         node_(*node),
         transport_(*transport),
         loop_(transport->loop()),
         members_(*members),
         recovery_(*recovery),
-        versions_(*versions) {}
+        versions_(*versions),
+        gate_(*gate) {}
 
   // What this member knows now.
   ClusterStatus Status() const;
@@ -74,6 +76,7 @@ class Reporter final : private Part, private PortSink {
   const Members& members_;
   const Recovery& recovery_;
   const Versions& versions_;
+  const Gate& gate_;
 
   std::deque<PendingStatus> statuses_;
   bool wants_round_ = false;

@@ -204,7 +204,9 @@ const char* Requests::NoRoom(bool reserved) const {
 void Requests::TakeForward(const MemberId& from, Forward& forward) {
   if (ForwardedRequests* requests = std::get_if<ForwardedRequests>(&forward)) {
     const auto ref = responder_.TakeRequests(from, *requests, leading());
-    if (ref.has_value()) queue_.Add(*ref, std::move(requests->requests));
+    if (!ref.has_value()) return;
+    for (const ClientRequest& request : requests->requests) gate_.NoteForwarded(from, request);
+    queue_.Add(*ref, std::move(requests->requests));
   } else if (ForwardedReplies* replies = std::get_if<ForwardedReplies>(&forward)) {
     responder_.TakeReplies(from, *replies);
   } else if (const ForwardClosed* closed = std::get_if<ForwardClosed>(&forward)) {

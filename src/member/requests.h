@@ -32,7 +32,7 @@ class Requests final : private Part {
     std::vector<RequestRef> asked;
   };
 
-  Requests(Host* host, const Gate* gate, Responder* responder, Changes* changes, Recovery* recovery,
+  Requests(Host* host, Gate* gate, Responder* responder, Changes* changes, Recovery* recovery,
            Reporter* reporter, std::uint32_t newest_version)
       : Part(host),
         gate_(*gate),
@@ -101,7 +101,7 @@ class Requests final : private Part {
     responder_.Refuse(request, refusal, std::move(message));
   }
 
-  const Gate& gate_;
+  Gate& gate_;
   Responder& responder_;
   Changes& changes_;
   Recovery& recovery_;

@@ -73,6 +73,12 @@ std::string FromUtf16(absl::string_view bytes, bool big_endian) {
   return out;
 }
 
+std::string Shown(absl::string_view text) {
+  constexpr std::size_t kBytesMax = 100;
+  const std::string json = JsonString(text.substr(0, kBytesMax));
+  return json.substr(1, json.size() - 2) + (text.size() > kBytesMax ? "..." : "");
+}
+
 std::string JsonString(absl::string_view text) {
   std::string out = "\"";
   while (!text.empty()) {

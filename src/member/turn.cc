@@ -46,6 +46,7 @@ void Actor::Turn() {
   responder_.Flush();  // clients go on while the rest of the turn runs
   if (closed_) return;
   TakeTimers();
+  gate_.EndDeniedWaits(*this);
   requests_.AdmitQueued();
   ProposeTurn();
   ReportProgress();
@@ -57,7 +58,7 @@ void Actor::Turn() {
   if (closed_) return;  // a port's sink may have stopped the member
   Arm();
   // The rest is for the next turn: the sockets come first.
-  if ((requests_.has_queued() || snapshots_.HasNext(durable_)) &&
+  if ((requests_.has_queued() || snapshots_.HasNext(durable_) || gate_.busy()) &&
       !std::exchange(scheduled_, true)) {
     loop_.Defer([anchor = anchor_] {
       Enter(anchor, [&anchor](Actor& actor) {
@@ -295,6 +296,7 @@ void Actor::Arm() {
     due = Instant::Earlier(due, recovery_.ask_at());
     due = Instant::Earlier(due, restart_check_.ask_at());
   }
+  due = Instant::Earlier(due, gate_.due());
   if (due == Instant::InfiniteFuture()) return;
   const bool sooner = due.boottime_ns() < armed_.boottime_ns() ||
                       due.monotonic_raw_ns() < armed_.monotonic_raw_ns();

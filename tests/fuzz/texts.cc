@@ -50,7 +50,12 @@ std::vector<std::string> RuleSeeds() {
     little += {c, '\0'};
     big += {'\0', c};
   }
-  return {rules, "\xef\xbb\xbf" + rules, little, big, little + "\x3d\xd8\x12\xdd"};
+  return {"certificate DNS:A.b, \"c d\" use,break a/*,'b/'\u00a0\ncertificate *.b use a,b",
+          rules,
+          "\xef\xbb\xbf" + rules,
+          little,
+          big,
+          little + "\x3d\xd8\x12\xdd"};
 }
 
 void ReadRules(absl::string_view file) {
@@ -59,6 +64,9 @@ void ReadRules(absl::string_view file) {
     return Require(rules.status().message().find('\n') == absl::string_view::npos,
                    "an error is one line");
   }
+  const bool has_star = file.find('*') != absl::string_view::npos;
+  Require(has_star || !rules->Check({.names = {"orders"}}, ListLocks{}).ok(),
+          "only a * covers all names");
   Require(rules->digest() != 0, "rules have a digest");
   Require(!rules->Check({}, GetStatus{}).ok(), "no rule is for a client without a name");
   (void)rules->Check({.names = {"orders"}}, AcquireLock{.name = "orders/1"});

@@ -12,6 +12,7 @@ tenure_test(member_test
     reporter_test.cc requests_test.cc responder_test.cc restart_check_test.cc restart_rules_test.cc
     short_lists_test.cc slow_links_test.cc smoke_test.cc snapshots_test.cc soak_test.cc spare_voters_test.cc
     start_and_stop_test.cc start_anew_test.cc tables_test.cc text_test.cc version_rules_test.cc versions_test.cc
+    audit_log_test.cc lost_rules_test.cc rule_test.cc
   DEPS tenure_backends tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomRunsNeverSplitAndAlwaysEnd

@@ -344,7 +344,8 @@ TEST_F(GateTest, RulesAreReadAgainAndAForgottenCopyIsShown) {
   ASSERT_TRUE(world_.RunUntil([&] { return cluster_.Logged(leader_, "the earlier rules stay"); },
                               absl::Seconds(5)));
   EXPECT_TRUE(cluster_.Logged(leader_, "line 1: 'see' is no role"));
-  EXPECT_THAT(cluster_.Status(leader_).message, Not(HasSubstr("permissions")));
+  EXPECT_THAT(cluster_.Status(leader_).message,
+              AllOf(HasSubstr("line 1: 'see' is no role"), Not(HasSubstr("are not those of"))));
 
   Write(self, "certificate billing observe *\n");
   const std::string others = absl::StrCat("are not those of ", self);
@@ -438,9 +439,50 @@ TEST_F(GateTest, RefusalsHaveALimit) {
   for (int i = 0; i < 500; ++i) last = client->Send({.kind = RequestKind::kStatus});
   ASSERT_EQ(client->Await(last).refusal, Refusal::kDenied);
   EXPECT_EQ(audit_.size(), 100);
+  auto other = Caller::Connect(cluster_, world_.AddNode("search"), leader_);
+  other->Await(other->Send({.kind = RequestKind::kStatus}));
+  EXPECT_THAT(audit_.back(), HasSubstr(R"("who":"search")"));
   world_.RunFor(absl::Seconds(2));
-  client->Await(client->Send({.kind = RequestKind::kStatus}));
-  EXPECT_THAT(audit_.back(), HasSubstr("\"refusals_left_out\":400"));
+  EXPECT_THAT(audit_.back(),
+              AllOf(HasSubstr(R"("who":"billing")"), HasSubstr(R"("refusals_left_out":400)")));
+}
+
+TEST_F(GateTest, AMemberThatStopsWritesItsCountOfRefusals) {
+  Begin();
+  auto client = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
+  std::uint64_t last = 0;
+  for (int i = 0; i < 103; ++i) last = client->Send({.kind = RequestKind::kStatus});
+  client->Await(last);
+  cluster_.node(leader_).Stop();
+  EXPECT_THAT(audit_.back(), HasSubstr(R"("refusals_left_out":3})"));
+}
+
+TEST_F(GateTest, UseOfAnotherClientsSessionIsAudited) {
+  for (const char* const id : {"n1", "n2", "n3"}) Write(id, "certificate a.x,b.x,c.x use *\n");
+  Begin();
+  auto owner = Caller::Connect(cluster_, world_.AddNode("a.x"), leader_);
+  const Session session = OpenSessionOn(*owner, absl::Seconds(30), 5);
+  owner->Await(owner->Listen(session.id));  // without its key, as older clients do
+  ASSERT_THAT(audit_, IsEmpty());
+
+  auto client = Caller::Connect(cluster_, world_.AddNode("b.x"), leader_);
+  const Session guessed{.id = session.id, .key = {6, 6}};
+  EXPECT_EQ(client->AwaitReply(client->Write(guessed.Close())).code, ReplyCode::kWrongKey);
+  client->Await(
+      client->Send({.kind = RequestKind::kListen, .session = session.id, .key = guessed.key}));
+  client->Await(client->Listen(session.id));
+  const auto line = [&](const std::string& what) {
+    return AllOf(HasSubstr(R"("event":"session","who":"b.x")"), HasSubstr(what),
+                 HasSubstr(absl::StrCat("session ", session.id, " belongs to a.x")));
+  };
+  EXPECT_THAT(audit_, ElementsAre(line("CloseSession"), line("Listen"), line("Listen")));
+
+  // A follower may lag, so the leader looks, too.
+  const int follower = Other(cluster_, leader_);
+  auto far = Caller::Connect(cluster_, world_.AddNode("c.x"), follower);
+  far->Await(far->Send(Asks(guessed.Close())));
+  EXPECT_THAT(audit_.back(),
+              HasSubstr(absl::StrCat(R"("who":"c.x","from":"member )", cluster_.name(follower))));
 }
 
 }  // namespace
