@@ -52,8 +52,8 @@ enum class Fault : std::uint8_t {
 inline constexpr int kFaults = static_cast<int>(Fault::kCount);
 const char* NameOf(Fault fault);
 
-// The newest machine version that a program has here.
-inline constexpr std::uint32_t kNewestProgram = kMachineVersion + 2;
+// The newest machine version that a program has here: the one after today's.
+inline constexpr std::uint32_t kNewestProgram = kNewestMachineVersion + 1;
 
 // Where a member keeps what it has.
 enum class Disk : std::uint8_t {
