@@ -64,7 +64,7 @@ class GroupLeadership {
 class Member {
  public:
   // Starts the member and returns without waiting for the others. kInvalidArgument: wrong options,
-  // or `tls_*`, `require_tls` or `data` that the transport or the storage does not apply.
+  // or `tls_*` or `require_tls` that the transport does not apply.
   // kUnavailable: the address cannot be bound. Other errors come from the storage.
   static absl::StatusOr<std::unique_ptr<Member>> Start(MemberOptions options,
                                                        std::unique_ptr<Transport> transport,

@@ -25,7 +25,7 @@ struct MemberOptions {
   // The address to bind, if it is not this member's address in `cluster`: "0.0.0.0:7400".
   std::string listen = {};
   // The directory for this member's data (docs/storage.md). Each member needs its own. Empty keeps
-  // the data in memory. Member::Start takes a Storage, and refuses `data` with one in memory.
+  // the data in memory. Used by StartMember only, because Member::Start takes a Storage.
   std::string data = {};
   // Asserts that no process still holds a lock of an earlier cluster. Unless every member has it, a
   // new cluster grants nothing for the maximum TTL.

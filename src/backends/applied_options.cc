@@ -7,13 +7,7 @@
 
 namespace tenure::backends {
 
-absl::Status CheckApplied(const MemberOptions& options, const Transport& transport,
-                          const Storage& storage) {
-  if (!options.data.empty() && !storage.durable()) {
-    return absl::InvalidArgumentError(
-        "MemberOptions::data has no effect, because the storage is in memory: pass "
-        "sqlite::NewStorage(), or call StartMember");
-  }
+absl::Status CheckApplied(const MemberOptions& options, const Transport& transport) {
   const std::optional<TransportSecurity> applied = transport.security();
   if (!applied.has_value()) return absl::OkStatus();
   const auto differs = [](const std::string& wanted, const std::string& has) {

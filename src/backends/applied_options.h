@@ -1,17 +1,15 @@
-// Finds the options of a member that its transport or its storage would ignore.
+// Finds the options of a member that its transport would ignore.
 #ifndef TENURE_BACKENDS_APPLIED_OPTIONS_H_
 #define TENURE_BACKENDS_APPLIED_OPTIONS_H_
 
 #include "absl/status/status.h"
 #include "tenure/member_options.h"
-#include "tenure/storage.h"
 #include "tenure/transport.h"
 
 namespace tenure::backends {
 
 // kInvalidArgument names an option that would have no effect, and says where to give it.
-absl::Status CheckApplied(const MemberOptions& options, const Transport& transport,
-                          const Storage& storage);
+absl::Status CheckApplied(const MemberOptions& options, const Transport& transport);
 
 }  // namespace tenure::backends
 

@@ -311,8 +311,7 @@ absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions opti
   if (transport == nullptr || storage == nullptr) {
     return absl::InvalidArgumentError("a member needs a transport and a storage");
   }
-  if (absl::Status applied = CheckApplied(options, *transport, *storage); !applied.ok())
-    return applied;
+  if (absl::Status applied = CheckApplied(options, *transport); !applied.ok()) return applied;
   // The Loop lives in the transport, which coordinators keep alive.
   const std::shared_ptr<Shared> shared(new Shared(std::move(transport)), [](Shared* last) {
     if (last->fork_check.InChild()) return;

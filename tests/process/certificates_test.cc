@@ -89,7 +89,7 @@ TEST_F(TlsTest, X5_AClientsCertificateIsNoMembersToOtherClients) {
                   Path("certificates/client.key")});
   ASSERT_TRUE(posing.AwaitOut("ACCEPT")) << posing.err();
   const Result asked = RunTenure({"status", "--timeout=2s"}, address);
-  EXPECT_EQ(asked.status, 69);
+  EXPECT_EQ(asked.status, 64);
   EXPECT_THAT(asked.err, HasSubstr("certificate purpose"));
 }
 

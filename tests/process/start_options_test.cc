@@ -55,7 +55,6 @@ TEST_F(StartOptionsTest, StartRefusesWhatTheTransportOrTheStorageWouldIgnore) {
       {&MemberOptions::tls_ca, "tls_ca has no effect"},
       {&MemberOptions::tls_member_ca, "tls_member_ca has no effect"},
       {&MemberOptions::tls_crl, "tls_crl has no effect"},
-      {&MemberOptions::data, "data has no effect"},
       {&MemberOptions::permissions, "permissions need require_tls"}};
   for (const auto& [field, refusal] : fields) {
     MemberOptions options = Plain();

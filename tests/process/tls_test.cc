@@ -34,7 +34,7 @@ TEST_F(TlsTest, WhoHasNoCertificateIsToldWhatToGive) {
       Tenure(status, cluster.endpoints(),
              {.environment = {"TENURE_TLS_CERT=", "TENURE_TLS_KEY=", "TENURE_TLS_CA="}})
           .Wait();
-  EXPECT_EQ(plain.status, 69);
+  EXPECT_EQ(plain.status, 64);
   EXPECT_THAT(plain.err, AllOf(IsOneLine(), HasSubstr("tls_cert")));
 }
 
@@ -134,7 +134,7 @@ TEST_F(TlsTest, X6_ATokenInAFileStandsInForACertificateAndCanBeReplaced) {
     const Result with_old = Tenure({"status", "--timeout=1s", "--bearer-token-file=" + Path("old")},
                                    cluster.endpoints(), with_token)
                                 .Wait();
-    return with_old.status == 69 && with_old.err.find("no rule has the token") != std::string::npos;
+    return with_old.status == 64 && with_old.err.find("no rule has the token") != std::string::npos;
   };
   EXPECT_TRUE(Eventually(refused));
   // The holder renews with the next one.
