@@ -63,18 +63,19 @@ struct MemberOptions {
   // last tenth is for renewals and for commands that free something.
   std::size_t commands_pending_max = 65536;
 
-  // Files in PEM for mutual TLS (docs/security.md): this process's certificate and those between it
-  // and its authority, its key, and the trusted authorities. They are read again when they change.
-  // All empty: plain text. Used by StartMember only, because Member::Start takes a Transport.
+  // Files for mutual TLS (docs/security.md): this process's certificate and those between it and
+  // its authority, its key, and the trusted authorities. They are read again when they change. All
+  // empty: plain text. Member::Start takes a Transport, and refuses TLS settings that it lacks.
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
   // Refuses members and clients that speak plain text.
   bool require_tls = false;
 
-  // The file that says which clients may do what (docs/security.md, Permissions). Everything else
+  // The file that says which clients may do what (docs/permissions.md, Rules). Everything else
   // is refused with kPermissionDenied. It is read again when it changes, and has to be the same on
   // every member. Empty: every client may do everything. This process itself always may.
+  // Needs `require_tls`, unless the transport is within this process.
   std::string permissions = {};
 
   // Leadership goes to the voter with the greatest priority that has caught up.
@@ -90,9 +91,14 @@ struct MemberOptions {
 
   // Called on the member's Loop with each line for the log, without a newline. The member prints
   // nothing itself.
+  //
+  // `log`, `audit` and `on_stopped` must not block: the member sends no heartbeat and answers
+  // nobody until they return. A write to standard error or to a file can block. So put the line
+  // into a bounded queue, and let another thread write it. gRPC writes its own errors to standard
+  // error, also on the Loop, unless you call SilenceGrpc (grpc/process.h).
   absl::AnyInvocable<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
-  // (docs/security.md, Audit log).
+  // (docs/permissions.md, Audit log). It must not block.
   absl::AnyInvocable<void(absl::string_view line)> audit = {};
   // Called once, on the Loop, if the member stops by itself. RestartHelps (errors.h) tells whether
   // to start it again, and the code says what to do:
@@ -107,6 +113,12 @@ struct MemberOptions {
   //   any other          The storage failed, or the program cannot continue. The process should
   //                      exit
   absl::AnyInvocable<void(absl::Status why)> on_stopped = {};
+
+  // A file with the authorities of members' certificates. Then `tls_ca` counts for clients only.
+  // Empty: `tls_ca` counts for both.
+  std::string tls_member_ca = {};
+  // A file with revocation lists. A certificate in one of them is refused, and its connections end.
+  std::string tls_crl = {};
 };
 
 // Checks `id` and `cluster` without starting anything. kInvalidArgument says what to correct.

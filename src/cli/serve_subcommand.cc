@@ -102,6 +102,15 @@ class Serve final : public Subcommand {
                      "back. The same on every member")
         ->type_name("TOKEN");
     serve
+        ->add_option("--max-connections", flags_.max_connections,
+                     "The most connections of clients and members. Each needs two open files")
+        ->type_name("COUNT")
+        ->capture_default_str()
+        ->check(CLI::Range(16, 1 << 24));
+    AddDuration(
+        serve, "--spin", &flags_.spin,
+        "How long a busy member polls before it sleeps. 0 saves CPU time, and costs latency");
+    serve
         ->add_option("--permissions", flags_.permissions,
                      "The rules of which client may do what, the same on every member. Needs "
                      "--require-tls")
@@ -109,7 +118,8 @@ class Serve final : public Subcommand {
         ->group("TLS");
     serve
         ->add_option("--audit-log", flags_.audit_log,
-                     "Append a line of JSON for each break, change of members and refusal")
+                     "Append a line of JSON for each break, change of members and refusal. Rotate "
+                     "the file by renaming it")
         ->type_name("FILE");
   }
   Invocation Finish(const std::string& /*endpoints*/,

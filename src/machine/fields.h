@@ -96,7 +96,7 @@ namespace tenure::machine {
 using codec::kFields;
 using codec::WithFields;
 
-// The permission that a client needs for the names in a command (docs/security.md).
+// The permission that a client needs for the names in a command (docs/permissions.md).
 enum class Role : std::uint8_t { kObserve, kUse, kBreak, kOperate };
 
 // TENURE_COMMAND specialises this for each command.
@@ -199,7 +199,7 @@ TENURE_COMMAND(CloseSession, 18, kObserve);
 TENURE_COMMAND(AcquireLock, 19, kUse, r.name, r.wait_ns, r.value,
                Choice(r.mode, LockMode::kPermits), r.permits, r.total, r.delay_ns, r.owner,
                r.reentrant, r.detect_deadlock);
-TENURE_COMMAND(CancelWait, 20, kObserve, r.acquire);
+TENURE_COMMAND(CancelWait, 20, kObserve, r.acquire, r.denied);
 TENURE_COMMAND(ReleaseLock, 21, kUse, r.name, r.token);
 TENURE_COMMAND(Downgrade, 22, kUse, r.name, r.token);
 TENURE_COMMAND(BreakLock, 23, kBreak, Choice(r.kind, ObjectKind::kOperation), r.scope, r.name,
