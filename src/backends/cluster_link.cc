@@ -200,8 +200,10 @@ void ClusterLink::Use(ConnectionPtr connection) {
   address_ = current_->address();
   search_timer_.Cancel();
   search_scheduled_ = false;
-  cluster_.NoteConnected(address_);
   const ClusterView* const view = current_->view();
+  // The address of a member that was removed, or not added yet, looks like a load balancer's. That
+  // member knows no leader, and must not become the one that is always tried first.
+  if (view == nullptr || !view->leader.empty()) cluster_.NoteConnected(address_);
   const std::string hint = view != nullptr ? view->leader_address : "";
   if (!hint.empty()) SetLeader(hint);
   if (address_ == leader_) {
