@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -213,6 +214,17 @@ struct ClientIdentity {
   std::string address = {};       // of its end of the connection, for people
 };
 
+// How a transport protects its connections. The `tls` fields are those of MemberOptions.
+struct TransportSecurity {
+  bool in_process = false;  // no other process can connect
+  std::string tls_cert = {};
+  std::string tls_key = {};
+  std::string tls_ca = {};
+  std::string tls_member_ca = {};
+  std::string tls_crl = {};
+  bool require_tls = false;
+};
+
 // The Transport calls this on its Loop only.
 class TransportSink {
  public:
@@ -260,6 +272,9 @@ class Transport {
   // What operators should know of this transport's settings, such as "speaks plain text". The
   // member's status shows it behind the member's name. Empty: nothing.
   virtual std::string Warning() const { return ""; }
+  // The settings that the transport applies. Member::Start calls this before Start, on its caller's
+  // thread, and refuses MemberOptions that ask for others. Empty: unknown, so nothing is refused.
+  virtual std::optional<TransportSecurity> security() const { return std::nullopt; }
 
   // Queues a message for a client. If too much waits already, the connection is closed.
   virtual void SendToClient(ConnectionId connection, ServerMessage message) = 0;
