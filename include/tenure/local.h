@@ -9,7 +9,7 @@ namespace tenure {
 
 // What "memory:" opens: a coordinator that shares nothing with others. Starts one thread, for
 // timers. Commands run on their caller's thread. Leases expire by this machine's clock, as in a
-// cluster.
+// cluster. kResourceExhausted if the system refuses the thread.
 absl::StatusOr<Coordinator> OpenLocal(CoordinatorOptions options = {});
 
 }  // namespace tenure

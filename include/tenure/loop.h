@@ -10,6 +10,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "tenure/types.h"
 
 namespace tenure {
@@ -83,6 +84,10 @@ class Loop {
   // uses this to decide whether to accept lent threads. That is best for a few callers; one thread
   // for all is best for many.
   virtual void NoteWaiter(bool /*waits*/) {}
+
+  // kResourceExhausted if the system refused the Loop's thread. Such a Loop is stopped from the
+  // start, and runs nothing.
+  virtual absl::Status status() const { return absl::OkStatus(); }
 };
 
 // Reads both monotonic clocks of this machine (CLOCK_BOOTTIME, CLOCK_MONOTONIC_RAW). Nothing else
@@ -90,7 +95,7 @@ class Loop {
 Instant ReadMonotonicClocks();
 
 // A Loop with its own thread. The destructor stops and joins the thread, so do not destroy the Loop
-// on it.
+// on it. Check status(): a limit on threads may have kept it from starting.
 std::unique_ptr<Loop> NewThreadLoop();
 
 }  // namespace tenure

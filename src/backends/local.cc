@@ -195,7 +195,9 @@ void LocalBackend::Shutdown() {
 namespace tenure {
 
 absl::StatusOr<Coordinator> OpenLocal(CoordinatorOptions options) {
-  return Coordinator(backends::LocalBackend::New(), std::move(options));
+  std::shared_ptr<Backend> backend = backends::LocalBackend::New();
+  if (absl::Status runs = backend->loop().status(); !runs.ok()) return runs;
+  return Coordinator(std::move(backend), std::move(options));
 }
 
 }  // namespace tenure

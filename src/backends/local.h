@@ -59,6 +59,7 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
    public:
     explicit GuardedLoop(LocalBackend* backend) : backend_(backend) {}
     Instant Now() override { return backend_->loop_->Now(); }
+    absl::Status status() const override { return backend_->loop_->status(); }
     [[nodiscard]] TimerHandle At(Instant when, absl::AnyInvocable<void() &&> wake) override {
       return backend_->loop_->At(when, std::move(wake));
     }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/start_thread.h"
 #include "loop/timer_queue.h"
 #include "tenure/loop.h"
 
@@ -26,7 +27,7 @@ class ThreadLoop final : public Loop {
  public:
   using Work = absl::AnyInvocable<void() &&>;
 
-  ThreadLoop() : thread_([this] { Run(); }) {}
+  ThreadLoop();
   ~ThreadLoop() override;
 
   Instant Now() override { return ReadMonotonicClocks(); }
@@ -34,6 +35,7 @@ class ThreadLoop final : public Loop {
   void Post(Work work) override;
   void Defer(Work work) override { deferred_.push_back(std::move(work)); }
   bool OnLoop() const override { return current_ == this; }
+  absl::Status status() const override { return status_; }
 
  private:
   void Wake();
@@ -59,10 +61,16 @@ class ThreadLoop final : public Loop {
   std::deque<Work> local_;
   std::vector<Work> deferred_;
 
-  std::thread thread_;  // last: it uses all of the above
+  absl::Status status_;
+  std::thread thread_;
 };
 
 thread_local const ThreadLoop* ThreadLoop::current_ = nullptr;
+
+ThreadLoop::ThreadLoop() {
+  status_ = StartThread(&thread_, [this] { Run(); });
+  if (!status_.ok()) stopping_ = true;
+}
 
 ThreadLoop::~ThreadLoop() {
   {
@@ -70,7 +78,7 @@ ThreadLoop::~ThreadLoop() {
     stopping_ = true;
     wake_.notify_one();
   }
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
   // Destructors of this work may still post or cancel, which then does nothing.
   std::vector<Work> inbox;
   std::vector<Work> timers;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/start_thread.h"
 #include "storage/log_image.h"
 #include "storage/sqlite_database.h"
 #include "tenure/errors.h"
@@ -50,7 +51,7 @@ class SqliteStorage final : public Storage {
   };
 
   absl::Status Take(Waiting& waiting);  // with the mutex held
-  void StartWriting();
+  absl::Status StartWriting();
   void StopWriting();
   void WriteAll();
   absl::Status Commit(const std::vector<Waiting>& group, Head after);
@@ -90,7 +91,10 @@ absl::StatusOr<Recovered> SqliteStorage::Open(const MemberId& self) {
   if (absl::Status begun = (*database)->Begin(image); !begun.ok()) return begun;
   image_ = std::move(image);
   database_ = *std::move(database);
-  StartWriting();
+  if (absl::Status writes = StartWriting(); !writes.ok()) {
+    database_.reset();
+    return writes;
+  }
   return recovered;
 }
 
@@ -128,9 +132,9 @@ absl::Status SqliteStorage::Take(Waiting& waiting) {
   return image_.Apply(waiting.change.batch, &waiting.change.effect);
 }
 
-void SqliteStorage::StartWriting() {
+absl::Status SqliteStorage::StartWriting() {
   stopping_ = false;
-  writer_ = std::thread([this] { WriteAll(); });
+  return StartThread(&writer_, [this] { WriteAll(); });
 }
 
 void SqliteStorage::StopWriting() {

@@ -17,6 +17,7 @@
 #include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_link.h"
 #include "transport/grpc/fork.h"
+#include "transport/grpc/grpc_threads.h"
 #include "transport/grpc/pacing.h"
 #include "transport/grpc/socket_link.h"
 
@@ -65,6 +66,7 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
   std::shared_ptr<Loop> loop;
   backends::LinkFactory links;
   if (grpc_transport::MayUseGrpc()) {
+    if (absl::Status room = grpc_transport::StartGrpcThreads(); !room.ok()) return room;
     auto with_grpc = grpc_transport::NewGrpcClientLoop(options.spin);
     links = grpc_transport::GrpcLinkFactory(with_grpc.get(), link);
     loop = std::move(with_grpc);
@@ -75,6 +77,7 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
     if (!without_grpc.ok()) return without_grpc.status();
     links = *std::move(without_grpc);
   }
+  if (absl::Status runs = loop->status(); !runs.ok()) return runs;
   // The seed is only for jitter, so that clients do not all reconnect at once after a fail-over.
   const backends::ReplicatedOptions replicated = {
       .endpoints = std::move(endpoints),

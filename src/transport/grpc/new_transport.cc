@@ -4,12 +4,13 @@
 #include <utility>
 
 #include "transport/grpc/fork.h"
+#include "transport/grpc/grpc_threads.h"
 #include "transport/grpc/transport.h"
 
 namespace tenure::grpc_transport {
 namespace {
 
-// For a process that must not use gRPC.
+// For a process that must not use gRPC, or has no room for its threads.
 class RefusedTransport final : public Transport {
  public:
   explicit RefusedTransport(absl::Status why) : why_(std::move(why)) {}
@@ -35,9 +36,9 @@ namespace tenure::over_grpc {
 
 std::unique_ptr<Transport> NewTransport(  // By value, as in the released API.
     TransportOptions options) {           // NOLINT(performance-unnecessary-value-param)
-  if (absl::Status may = grpc_transport::CheckFork(); !may.ok()) {
-    return std::make_unique<grpc_transport::RefusedTransport>(std::move(may));
-  }
+  absl::Status may = grpc_transport::CheckFork();
+  if (may.ok()) may = grpc_transport::StartGrpcThreads();
+  if (!may.ok()) return std::make_unique<grpc_transport::RefusedTransport>(std::move(may));
   return std::make_unique<grpc_transport::GrpcTransport>(options);
 }
 

@@ -6,8 +6,8 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <cmath>
 #include <mutex>
-#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/start_thread.h"
 
 namespace tenure::grpc_transport {
 namespace {
@@ -22,6 +23,9 @@ namespace {
 // How long results are cached. A caller that timed out on a slow lookup gets the result on retry.
 constexpr absl::Duration kFoundServes = absl::Seconds(10);
 constexpr absl::Duration kErrorServes = absl::Seconds(1);
+// A lookup that hangs must not block its name for good. After this time another one starts beside
+// it, and the first answer counts. The time doubles for each lookup that is under way.
+constexpr absl::Duration kLookupPatience = absl::Seconds(10);
 
 // False for what gRPC accepts as it is: IP addresses, and its own forms ("unix:...", "dns:///...").
 bool IsName(const std::string& address) {
@@ -122,23 +126,34 @@ Resolver::~Resolver() {
 void Resolver::Resolve(const std::string& address, Done done) {
   if (!IsName(address)) return std::move(done)(std::vector<std::string>{address});
   Name& name = names_[address];
-  if (!name.pending && !loop_->Now().Reached(name.until)) return std::move(done)(name.found);
+  const Instant now = loop_->Now();
+  if (!now.Reached(name.until)) return std::move(done)(name.found);
+  if (name.waiting.empty() || now.Reached(name.retry_at)) {
+    if (const absl::Status started = StartLookup(address); !started.ok()) {
+      if (name.found.ok() && !name.found->empty()) return std::move(done)(name.found);
+      return std::move(done)(
+          absl::UnavailableError(absl::StrCat(address, ": ", started.message())));
+    }
+    name.retry_at = now + kLookupPatience * std::exp2(name.lookups++);
+  }
   name.waiting.push_back(std::move(done));
-  if (std::exchange(name.pending, true)) return;
-  // getaddrinfo cannot be cancelled, so nobody waits for this thread.
-  std::thread([anchor = anchor_, lookup = lookup_, address] {
+}
+
+// getaddrinfo cannot be cancelled, so nobody waits for its thread.
+absl::Status Resolver::StartLookup(const std::string& address) {
+  return StartDetachedThread([anchor = anchor_, lookup = lookup_, address] {
     Addresses found = lookup(address);
     const std::lock_guard<std::mutex> lock(anchor->mutex);
     if (anchor->resolver == nullptr) return;
     anchor->resolver->loop_->Post([anchor, address, found = std::move(found)]() mutable {
       if (anchor->resolver != nullptr) anchor->resolver->OnFound(address, std::move(found));
     });
-  }).detach();
+  });
 }
 
 void Resolver::OnFound(const std::string& address, Addresses found) {
   Name& name = names_[address];
-  name.pending = false;
+  --name.lookups;
   name.skipped = 0;
   name.until = loop_->Now() + (found.ok() ? kFoundServes : kErrorServes);
   name.found = std::move(found);

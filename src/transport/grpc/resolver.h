@@ -50,7 +50,8 @@ class Resolver {
   Resolver& operator=(const Resolver&) = delete;
 
   // Calls `done` at once if the answer is known. That is so for IP addresses and for recent
-  // answers. Otherwise calls it later on the loop, unless the loop stops first.
+  // answers. Otherwise calls it later on the loop, unless the loop stops first. If the system
+  // refuses a thread, the answer is the name's last addresses, or else kUnavailable.
   void Resolve(const std::string& address, Done done);
   // Moves the first cached IP address of this name to the end, after a failure to connect.
   void Skip(const std::string& address);
@@ -59,7 +60,8 @@ class Resolver {
 
  private:
   struct Name {
-    bool pending = false;
+    int lookups = 0;   // under way
+    Instant retry_at;  // from then on, Resolve starts another lookup beside these
     std::vector<Done> waiting;
     Addresses found = std::vector<std::string>();
     Instant until;            // when `found` expires
@@ -68,6 +70,7 @@ class Resolver {
   // Lets a lookup thread find out whether the resolver still exists.
   struct Anchor;
 
+  absl::Status StartLookup(const std::string& address);
   void OnFound(const std::string& address, Addresses found);
 
   Loop* const loop_;

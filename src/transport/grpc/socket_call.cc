@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/start_thread.h"
 #include "tenure/loop.h"
 #include "transport/grpc/resolver.h"
 
@@ -24,8 +25,13 @@ SocketCall::SocketCall(std::vector<std::string> targets, Options options, Handle
     : targets_(std::move(targets)),
       options_(std::move(options)),
       handlers_(std::move(handlers)),
-      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-      thread_([this] { Run(); }) {}
+      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+  const absl::Status started = StartThread(&thread_, [this] { Run(); });
+  if (!started.ok()) {
+    handlers_.on_closed(
+        absl::UnavailableError(absl::StrCat(options_.address, ": ", started.message())));
+  }
+}
 
 SocketCall::~SocketCall() {
   {
@@ -33,7 +39,7 @@ SocketCall::~SocketCall() {
     ending_ = true;
   }
   Wake();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
   close(wake_);
 }
 

@@ -31,7 +31,8 @@ class SocketCall {
     absl::Duration keep_alive = absl::Seconds(3);  // the longest time without a frame to the server
     std::shared_ptr<const Tls> tls;
   };
-  // Both are called on the call's own thread.
+  // Both are called on the call's own thread. If the system refuses that thread, the constructor
+  // calls on_closed.
   struct Handlers {
     std::function<void(absl::string_view frame)> on_frame;  // call Handled() for each frame
     std::function<void(absl::Status why)> on_closed;        // the last call
