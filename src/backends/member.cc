@@ -6,7 +6,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -126,11 +125,12 @@ class MemberImpl final : public Member {
     }
     // A callback on the Loop destroys the member, directly or through exit(). The Loop cannot wait
     // for its own end, so another thread stops the member.
-    std::thread([shared = shared_, storage = std::move(storage_), node = std::move(node_),
-                 backends = std::exchange(backends_, {})]() mutable {
-      StopAll(*shared, *node, backends);
-      node.reset();
-    }).detach();
+    backends::RunOffLoop(loop(),
+                         [shared = shared_, storage = std::move(storage_), node = std::move(node_),
+                          backends = std::exchange(backends_, {})]() mutable {
+                           StopAll(*shared, *node, backends);
+                           node.reset();
+                         });
   }
 
   Coordinator coordinator(CoordinatorOptions options) override {

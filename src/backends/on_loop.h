@@ -5,10 +5,11 @@
 #include <chrono>
 #include <future>
 #include <memory>
-#include <thread>
 #include <utility>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
+#include "base/start_thread.h"
 #include "base/threadless_loop.h"
 
 namespace tenure::backends {
@@ -42,12 +43,28 @@ T Await(Loop& loop, T otherwise, Start start) {
   return *std::move(answer);
 }
 
+// Runs and destroys `work` on a short-lived thread. Call it on `loop`, which `work` must keep
+// alive. While the system refuses the thread, the Loop keeps running and tries again.
+inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
+  constexpr absl::Duration kBetweenTries = absl::Milliseconds(100);
+  struct Errand {
+    absl::AnyInvocable<void() &&> work;
+    TimerHandle retry;
+  };
+  const auto errand = std::make_shared<Errand>(Errand{std::move(work), {}});
+  if (StartDetachedThread([errand] { std::exchange(errand->work, nullptr)(); }).ok()) return;
+  errand->retry = loop.At(loop.Now() + kBetweenTries, [&loop, errand] {
+    errand->retry.Cancel();
+    RunOffLoop(loop, std::move(errand->work));
+  });
+}
+
 // Releases `owner`, which may own `loop`. A Loop's destructor joins its thread, so it must not run
 // on that thread. There, a short-lived thread releases `owner` instead.
 template <typename Owner>
-void ReleaseOffLoop(const Loop& loop, Owner owner) {
+void ReleaseOffLoop(Loop& loop, Owner owner) {
   if (HasThread(loop) && loop.OnLoop()) {
-    std::thread([owner = std::move(owner)]() mutable { owner = Owner(); }).detach();
+    RunOffLoop(loop, [owner = std::move(owner)]() mutable { owner = Owner(); });
   } else {
     owner = Owner();
   }

@@ -3,7 +3,6 @@
 #include <atomic>
 #include <future>
 #include <mutex>
-#include <thread>
 #include <utility>
 #include <variant>
 
@@ -58,12 +57,13 @@ class ReplicatedBackend final : public Backend {
   ~ReplicatedBackend() override {
     // A callback that drops the last reference runs on the Loop, which cannot wait for itself.
     if (loop_->OnLoop() && HasThread(*loop_) && linger_ > absl::ZeroDuration()) {
-      std::thread([loop = std::move(loop_), engine = std::move(engine_),
-                   linger = linger_]() mutable {
-        CloseDown(loop, engine, linger);
-        engine.reset();
-        loop.reset();
-      }).detach();
+      Loop& own = *loop_;
+      RunOffLoop(
+          own, [loop = std::move(loop_), engine = std::move(engine_), linger = linger_]() mutable {
+            CloseDown(loop, engine, linger);
+            engine.reset();
+            loop.reset();
+          });
       return;
     }
     CloseDown(loop_, engine_, linger_);
