@@ -8,6 +8,8 @@
 #include <condition_variable>
 #include <utility>
 
+#include "base/start_thread.h"
+
 namespace tenure::grpc_transport {
 namespace {
 
@@ -15,6 +17,10 @@ namespace {
 // compare both clocks. So while a timer waits, no sleep is longer than this, and a timer that
 // became due during a suspend runs soon afterwards.
 constexpr std::int64_t kLongestSleepNs = 1'000'000'000;
+
+// Each alarm wakes one of gRPC's threads, so short sleeps share one. Signals delay a timer by twice
+// this time at most.
+constexpr std::int64_t kShortestBackstopNs = 10'000'000;
 
 // How long the loop's own thread waits for a caller to drive the loop again. Other events wait for
 // this time at most.
@@ -32,10 +38,14 @@ thread_local const GrpcLoop* GrpcLoop::current_ = nullptr;
 
 GrpcLoop::GrpcLoop(std::unique_ptr<::grpc::CompletionQueue> queue, const Pacing::Rules& rules)
     : queue_(std::move(queue)), pacing_(rules) {
-  thread_ = std::thread([this] { Run(); });
+  status_ = StartThread(&thread_, [this] { Run(); });
+  if (!status_.ok()) stopped_ = true;
 }
 
-GrpcLoop::~GrpcLoop() { Stop(); }
+GrpcLoop::~GrpcLoop() {
+  Stop();
+  if (!status_.ok()) ShutDownQueue();
+}
 
 // ---- Called from anywhere
 
@@ -196,15 +206,20 @@ void GrpcLoop::Run() {
     RunTurn();
     if (pacing_.StandsBack() && !HasWork() && !stopping_) StandBack();
   }
-  queue_->Shutdown();
-  void* tag = nullptr;
-  bool ok = false;
-  while (queue_->Next(&tag, &ok)) static_cast<Tag*>(tag)->Fire(ok);
+  ShutDownQueue();
   local_.clear();
   deferred_.clear();
   brief_.clear();
   long_.clear();
   current_ = nullptr;
+}
+
+void GrpcLoop::ShutDownQueue() {
+  backstop_.reset();
+  queue_->Shutdown();
+  void* tag = nullptr;
+  bool ok = false;
+  while (queue_->Next(&tag, &ok)) static_cast<Tag*>(tag)->Fire(ok);
 }
 
 void GrpcLoop::Add(Resident* resident) {
@@ -301,12 +316,26 @@ bool GrpcLoop::Block(void** tag, bool* ok) {
     }
     asleep_ = true;
   }
+  if (sleep_ns >= 0) SetBackstop(sleep_ns);
   const gpr_timespec deadline = sleep_ns < 0 ? gpr_inf_future(GPR_CLOCK_MONOTONIC)
                                              : gpr_time_from_nanos(sleep_ns, GPR_TIMESPAN);
   const bool event = queue_->AsyncNext(tag, ok, deadline) == Next::GOT_EVENT;
   std::lock_guard<std::mutex> lock(mutex_);
   asleep_ = false;
   return event;
+}
+
+// When a signal interrupts epoll_wait, gRPC calls it again with the whole timeout (do_epoll_wait in
+// src/core/lib/iomgr/ev_epoll1_linux.cc). Blocking signals is no help, because SIGSTOP and SIGCONT
+// interrupt it too (signal(7)). So frequent signals keep a sleep from ever ending. An alarm does
+// end it: gRPC's timer thread waits for an absolute time.
+void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
+  const std::int64_t after_ns = std::max(sleep_ns, kShortestBackstopNs);
+  const Instant now = ReadMonotonicClocks();
+  if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_)) return;  // soon enough
+  backstop_at_ = now.PlusNs(after_ns);
+  backstop_.emplace();  // cancels the earlier one
+  backstop_->Set(queue_.get(), gpr_time_from_nanos(after_ns, GPR_TIMESPAN), &backstop_over_);
 }
 
 void GrpcLoop::RunTimers() {

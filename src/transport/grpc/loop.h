@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <unordered_set>
 #include <utility>
@@ -52,7 +53,7 @@ class GrpcLoop final : public Loop {
  public:
   using Work = absl::AnyInvocable<void() &&>;
 
-  // Starts the thread. Work can be posted at once.
+  // Starts the thread. Work can be posted at once. See status().
   GrpcLoop(std::unique_ptr<::grpc::CompletionQueue> queue, const Pacing::Rules& rules);
   ~GrpcLoop() override;
 
@@ -61,6 +62,7 @@ class GrpcLoop final : public Loop {
   void Post(Work work) override;
   void Defer(Work work) override { deferred_.push_back(std::move(work)); }
   bool OnLoop() const override { return current_ == this; }
+  absl::Status status() const override { return status_; }
 
   // When the loop's own thread has answered the only waiting thread, it pauses for a moment. Then
   // that thread's next call drives the loop itself, which saves two wake-ups. With several waiting
@@ -111,12 +113,14 @@ class GrpcLoop final : public Loop {
   };
 
   void Run();
+  void ShutDownQueue();
   void RunTurn();
   void StandBack();
   void GiveBack();
   bool Wait(void** tag, bool* ok);
   bool PollOn(void** tag, bool* ok);
   bool Block(void** tag, bool* ok);
+  void SetBackstop(std::int64_t sleep_ns);
   void RunTimers();
   void RunPosted();
   bool Poll(void** tag, bool* ok);
@@ -163,12 +167,18 @@ class GrpcLoop final : public Loop {
   Delayed long_;
   bool reads_waited_ = false;  // the previous turn postponed `brief_`
   std::unordered_set<Resident*> residents_;
+  std::optional<::grpc::Alarm> backstop_;
+  Instant backstop_at_ = Instant::InfiniteFuture();  // while `backstop_` is pending
+  Tag backstop_over_{[this](bool expired) {
+    if (expired) backstop_at_ = Instant::InfiniteFuture();
+  }};
 
   Resolver resolver_{this};
 
   std::atomic<std::uint64_t> turns_{0};
   std::mutex join_mutex_;
-  std::thread thread_;  // last: it uses all of the above
+  absl::Status status_;
+  std::thread thread_;
 };
 
 }  // namespace tenure::grpc_transport
