@@ -341,6 +341,7 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
   if (getsockopt(connection.watched_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
   if (info.tcpi_state != 1 /* TCP_ESTABLISHED */) return false;
 
+  connection.bytes_received_.store(info.tcpi_bytes_received, std::memory_order_relaxed);
   const std::uint64_t frames = connection.frames_.load(std::memory_order_relaxed);
   if (frames != connection.frames_seen_) {
     connection.frames_seen_ = frames;

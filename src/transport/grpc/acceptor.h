@@ -34,6 +34,8 @@ class Connection {
   void AddStream(int change) { streams_.fetch_add(change, std::memory_order_relaxed); }
   // Marks the connection as another member's, after its hello.
   void NotePeer() { peer_.store(true, std::memory_order_relaxed); }
+  // All that the kernel has received, as of the acceptor's last look.
+  std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
   // True if the other side speaks TLS.
   bool tls() const { return tls_.load(std::memory_order_relaxed); }
   // "ADDRESS PORT" of its other end.
@@ -45,6 +47,7 @@ class Connection {
   friend class Acceptor;
 
   std::atomic<std::uint64_t> frames_{0};
+  std::atomic<std::uint64_t> bytes_received_{0};
   std::atomic<int> streams_{0};
   std::atomic<bool> peer_{false};
   std::atomic<bool> tls_{false};
