@@ -51,10 +51,12 @@ struct TransportOptions {
 
   // A connection that has not introduced itself after this time is closed.
   absl::Duration hello_timeout = absl::Seconds(5);
-  // A connection that sent no whole frame for this time is closed. Each side sends an empty frame
-  // every 3 s.
+  // A connection that sent neither a whole frame nor 1 KiB for this time is closed. Each side sends
+  // an empty frame after about 3 s without another.
   absl::Duration silence_timeout = absl::Seconds(15);
-  // A stream to a peer is closed if the network takes none of its bytes for this time.
+  // A stream to a peer is closed if the peer is silent for this time while a frame, a ping or the
+  // hello waits for it. This limit and `connect_timeout` double when one passes, up to four times
+  // their values.
   absl::Duration stall_timeout = absl::Seconds(5);
 
   // Time between attempts to reach a peer: it doubles from the first to the last value, with some

@@ -15,6 +15,9 @@
 namespace tenure::grpc_transport {
 namespace {
 
+// How long a failing call may take to end. It waits for nothing on the network.
+constexpr absl::Duration kEndMax = absl::Seconds(1);
+
 ::grpc::ChannelArguments Arguments(const ClientStream::Options& options) {
   const int dead_ms = static_cast<int>(absl::ToInt64Milliseconds(options.dead_after));
   const int connect_ms = static_cast<int>(absl::ToInt64Milliseconds(options.connect_timeout));
@@ -32,9 +35,11 @@ namespace {
   arguments.SetInt("grpc.min_reconnect_backoff_ms", connect_ms);  // the limit for one attempt
   arguments.SetInt("grpc.initial_reconnect_backoff_ms", connect_ms);
   arguments.SetInt("grpc.max_reconnect_backoff_ms", connect_ms);
-  // Notices a host that vanished. gRPC also sets TCP_USER_TIMEOUT by these.
-  arguments.SetInt("grpc.keepalive_time_ms", dead_ms / 2);
-  arguments.SetInt("grpc.keepalive_timeout_ms", dead_ms / 2);
+  // Notices a host that vanished. gRPC also sets TCP_USER_TIMEOUT by these. A ping waits behind all
+  // unsent data, so it would end a slow link. But gRPC pings only after `keepalive_time_ms` in
+  // which no byte arrived (read_action_locked in chttp2_transport.cc), and members send more often.
+  arguments.SetInt("grpc.keepalive_time_ms", dead_ms / 10 * 7);
+  arguments.SetInt("grpc.keepalive_timeout_ms", dead_ms);
   arguments.SetInt("grpc.http2.max_pings_without_data", 0);
   return arguments;
 }
@@ -91,6 +96,9 @@ ClientStream::ClientStream(GrpcLoop* loop, const std::string& address, const cha
 void ClientStream::Start() {
   self_ = std::static_pointer_cast<ClientStream>(shared_from_this());
   loop()->Add(this);
+  // The resolver keeps a late answer for the next stream.
+  watch_ = loop()->At(loop()->Now() + options_.connect_timeout,
+                      [this] { TimeOut("no answer from the name server"); });
   loop()->resolver().Resolve(address_,
                              [stream = std::weak_ptr<ClientStream>(self_)](const Addresses& found) {
                                if (const auto self = stream.lock()) self->OnResolved(found);
@@ -114,8 +122,9 @@ void ClientStream::Attempt() {
   rpc_ = stub_->PrepareCall(context_.get(), method_, loop()->queue());
   rpc_->StartCall(&started_);
   watch_ = loop()->At(loop()->Now() + options_.connect_timeout, [this] {
-    timed_out_ = starting_;
-    if (starting_) context_->TryCancel();
+    timed_out_ = true;
+    context_->TryCancel();
+    AwaitEnd();
   });
 }
 
@@ -138,25 +147,29 @@ void ClientStream::OnStarted(bool ok) {
 
 // Checks the stream at intervals while it is open.
 void ClientStream::Watch() {
-  const Instant now = loop()->Now();
+  // A Read or a Write has failed, and the other one has not returned yet.
+  if (!open()) return AwaitEnd();
   const absl::Duration interval = std::min(options_.keep_alive, options_.dead_after) / 4;
-  watch_ = loop()->At(now + interval, [this] { Watch(); });
-  if (writing()) {
-    stalled_for_ += interval;
-    if (write_seen_ != frames_written()) stalled_for_ = absl::ZeroDuration();
-    if (stalled_for_ > options_.dead_after) {
-      Fail(absl::UnavailableError(absl::StrCat(address_, ": does not take what is sent")));
-    }
-  } else {
-    quiet_for_ += interval;
-    if (write_seen_ != frames_written()) quiet_for_ = absl::ZeroDuration();
-    if (quiet_for_ >= options_.keep_alive && outgoing().empty()) {
-      quiet_for_ = absl::ZeroDuration();
-      outgoing().AppendKeepAlive();
-      FlushSoon();
-    }
-  }
-  write_seen_ = frames_written();
+  watch_ = loop()->At(loop()->Now() + interval, [this] { Watch(); });
+  const bool wrote = std::exchange(write_seen_, frames_written()) != frames_written();
+  const bool heard = std::exchange(read_seen_, frames_read()) != frames_read();
+  // A long frame on a slow link may take any time. A member that is heard meanwhile is alive, and
+  // ends the stream itself if no bytes reach it (ServerStream::Watch).
+  stalled_for_ = writing() && !wrote && !heard ? stalled_for_ + interval : absl::ZeroDuration();
+  if (stalled_for_ > options_.dead_after) return TimeOut("does not take what is sent");
+  quiet_for_ = wrote ? absl::ZeroDuration() : quiet_for_ + interval;
+  if (quiet_for_ >= options_.keep_alive) KeepAlive();
+}
+
+// The call is failing. If gRPC does not end it soon, the owner goes on without it.
+void ClientStream::AwaitEnd() {
+  watch_ = loop()->At(loop()->Now() + kEndMax, [this] {
+    if (!std::exchange(closing_, true))
+      why_ = absl::UnavailableError(absl::StrCat(address_, ": the connection broke"));
+    Break();
+    if (context_ != nullptr) context_->TryCancel();
+    TellClosed();
+  });
 }
 
 void ClientStream::OnFrame(::grpc::ByteBuffer* frame) {
@@ -171,11 +184,16 @@ void ClientStream::Close() {
   Fail(absl::CancelledError("closed"));
 }
 
+void ClientStream::TimeOut(absl::string_view what) {
+  timed_out_ = true;
+  Fail(absl::UnavailableError(absl::StrCat(address_, ": ", what)));
+}
+
 void ClientStream::Fail(absl::Status why) {
   if (closing_ || self_ == nullptr) return;
   closing_ = true;
   why_ = std::move(why);
-  watch_.Cancel();
+  AwaitEnd();
   Break();
   if (context_ != nullptr) context_->TryCancel();
   // The next attempt should start with another address if this one is slow.
@@ -188,12 +206,22 @@ void ClientStream::Fail(absl::Status why) {
 void ClientStream::OnBroken() {
   if (finishing_) return;
   finishing_ = true;
-  watch_.Cancel();
   if (rpc_ == nullptr) return OnFinished();  // the name is not resolved yet
+  AwaitEnd();
+  if (opened_) return Drain();
   rpc_->Finish(&status_, &finished_);
 }
 
+// gRPC holds the status back until all messages before it are read
+// (grpc_chttp2_maybe_complete_recv_trailing_metadata in chttp2_transport.cc). Some are left if a
+// Write was the first to fail.
+void ClientStream::Drain() { rpc_->Read(&dropped_, &drained_); }
+
 void ClientStream::OnFinished() {
+  watch_.Cancel();
+  // gRPC's own limits: for an attempt, for a ping, and the kernel's for unacknowledged data.
+  for (const char* const words : {"Timeout", "timeout", "timed out"})
+    timed_out_ |= absl::StrContains(status_.error_message(), words);
   if (!opened_ && !closing_) {
     if (TryNext()) return;
     if (timed_out_) why_ = absl::UnavailableError(absl::StrCat(address_, ": no answer"));
@@ -205,7 +233,12 @@ void ClientStream::OnFinished() {
   rpc_.reset();
   context_.reset();
   stub_.reset();
-  if (!muted_) handlers_.on_closed(why_.ok() ? FromGrpc(address_, status_) : why_);
+  TellClosed();
+}
+
+void ClientStream::TellClosed() {
+  if (std::exchange(muted_, true)) return;
+  handlers_.on_closed(why_.ok() ? FromGrpc(address_, status_) : why_);
 }
 
 }  // namespace tenure::grpc_transport

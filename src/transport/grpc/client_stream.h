@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "transport/grpc/frame_stream.h"
 #include "transport/grpc/resolver.h"
@@ -23,13 +24,17 @@ inline constexpr char kClientMethod[] = "/tenure.v1.Tenure/Client";
 
 // Connects once, to the first of the name's IP addresses that answers. It has a channel of its own.
 // So it does not share the back-off of another stream.
+//
+// Every state has a deadline: resolving and connecting have `connect_timeout`, an open stream has
+// `dead_after`, and a broken one reports its end within a second, whatever gRPC does.
 class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWriter> {
  public:
   struct Options {
-    absl::Duration connect_timeout = absl::Seconds(2);  // to each IP address
+    absl::Duration connect_timeout = absl::Seconds(2);  // for the name, and for each IP address
     // After this time without a write, the stream sends an empty frame.
     absl::Duration keep_alive = absl::Seconds(3);
-    // The stream ends if the network takes no data, or the host does not answer, for this time.
+    // The stream ends if the network takes no data, or the host does not answer a ping, for this
+    // time. It does not end while the other side sends frames.
     absl::Duration dead_after = absl::Seconds(5);
     // Null: plain text. Otherwise the server's certificate must be valid for `member`, or for the
     // address's host if `member` is empty.
@@ -55,6 +60,10 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   // Ends the stream. on_closed gets the reason.
   void Fail(absl::Status why);
   void Abandon() override { Close(); }
+  // Whether the stream ended at one of its limits. A longer limit may help then.
+  bool timed_out() const { return timed_out_; }
+  // Fail for a limit that has passed. `what` follows the address in the reason.
+  void TimeOut(absl::string_view what);
 
  private:
   void Start();
@@ -65,8 +74,12 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   void OnFrame(::grpc::ByteBuffer* frame) override;
   void OnBroken() override;
   void OnStarted(bool ok);
+  // Reads and drops what has arrived, and then asks for the call's status.
+  void Drain();
   void OnFinished();
   void Watch();
+  void AwaitEnd();
+  void TellClosed();
 
   const Options options_;
   const Handlers handlers_;
@@ -82,15 +95,18 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   const char* const method_;
   absl::Status why_;
   bool starting_ = false;   // an attempt is under way
-  bool timed_out_ = false;  // the attempt exceeded connect_timeout
+  bool timed_out_ = false;  // the attempt, or the open stream, exceeded a limit
   bool opened_ = false;
   bool closing_ = false;
   bool finishing_ = false;
-  TimerHandle watch_;
+  TimerHandle watch_;             // the deadline of the present state
   std::uint64_t write_seen_ = 0;  // frames_written() at the last Watch
+  std::uint64_t read_seen_ = 0;   // frames_read() at the last Watch
+  ::grpc::ByteBuffer dropped_;
   absl::Duration stalled_for_;
   absl::Duration quiet_for_;
   Tag started_{[this](bool ok) { OnStarted(ok); }};
+  Tag drained_{[this](bool more) { more ? Drain() : rpc_->Finish(&status_, &finished_); }};
   Tag finished_{[this](bool) { OnFinished(); }};
 };
 

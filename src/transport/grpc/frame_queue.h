@@ -25,7 +25,7 @@ class FrameQueue {
   template <typename Encode>
   std::size_t Append(Encode&& encode) {
     if (frames_.empty()) BeginFrame();
-    if (frames_.back().elements == kFrameElements) frames_.emplace_back();
+    if (frames_.back().ended || frames_.back().elements == kFrameElements) frames_.emplace_back();
     Frame& last = frames_.back();
     const std::size_t before = last.bytes.size();
     encode(&last.bytes);
@@ -40,6 +40,9 @@ class FrameQueue {
   // An empty frame, which only shows that the sender is alive. Only for an empty queue.
   void AppendKeepAlive() { frames_.emplace_back(); }
 
+  // The next element begins a new frame. Only for a queue that is not empty.
+  void EndFrame() { frames_.back().ended = true; }
+
   // Appends everything that waits in `other`.
   void Adopt(FrameQueue other);
 
@@ -53,6 +56,7 @@ class FrameQueue {
   struct Frame {
     std::string bytes;
     std::size_t elements = 0;
+    bool ended = false;
   };
   void BeginFrame();
   // Moves everything after `at` in the last frame to a new frame.

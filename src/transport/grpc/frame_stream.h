@@ -33,6 +33,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   bool writing() const { return writing_; }
   bool open() const { return open_ && !broken_; }
   std::uint64_t frames_written() const { return frames_written_; }
+  std::uint64_t frames_read() const { return frames_read_; }
 
   // Whether the other side may still have to answer. In a burst, a stream that expects no answer
   // can wait with the next Read until the next Write.
@@ -44,6 +45,13 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   void ResumeReading() {
     paused_ = false;
     Read();
+  }
+
+  // Sends an empty frame, unless another one is on its way.
+  void KeepAlive() {
+    if (!open() || writing_ || !outgoing_.empty()) return;
+    outgoing_.AppendKeepAlive();
+    FlushSoon();
   }
 
   // Writes a frame at the end of this turn, or at once if the pacing says so. Then other processes

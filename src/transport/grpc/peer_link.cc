@@ -7,6 +7,13 @@
 #include "transport/wire.h"
 
 namespace tenure::grpc_transport {
+namespace {
+
+// Longer attempts would delay the return of a peer after a partition, because TCP repeats its first
+// packet more and more rarely.
+constexpr int kStretchMax = 4;
+
+}  // namespace
 
 PeerLink::PeerLink(GrpcLoop* loop, MemberId self, Peer peer, const Options& options,
                    OnEnvelopes on_envelopes)
@@ -28,28 +35,32 @@ PeerLink::~PeerLink() {
 void PeerLink::Connect() {
   retry_.Cancel();
   connected_ = false;
-  speaker_ = {};
   asked_index_ = 0;
   asked_round_ = 0;
   forwards_ = false;
   ClientStream::Options stream = options_.stream;
+  stream.connect_timeout *= stretch_;
+  stream.dead_after *= stretch_;
   stream.member = peer_.name;
   if (plain_text_) stream.tls = nullptr;
-  stream_ =
-      ClientStream::Connect(loop_, address_, kPeerMethod, stream,
-                            {.on_open =
-                                 [this] {
-                                   connected_ = true;
-                                   stream_->FlushSoon();
-                                 },
-                             .on_frame = [this](const ReceivedFrame& bytes) { OnFrame(bytes); },
-                             .on_closed = [this](const absl::Status& why) { OnClosed(why); }});
+  stream_ = ClientStream::Connect(
+      loop_, address_, kPeerMethod, stream,
+      {.on_open =
+           [this, patience = stream.dead_after] {
+             connected_ = true;
+             hello_timeout_ = loop_->At(loop_->Now() + patience,
+                                        [this] { stream_->TimeOut("does not answer the hello"); });
+             stream_->FlushSoon();
+           },
+       .on_frame = [this](const ReceivedFrame& bytes) { OnFrame(bytes); },
+       .on_closed = [this](const absl::Status& why) { OnClosed(why); }});
   stream_->outgoing().Append([this](std::string* frame) {
     wire::AppendHello(
         wire::PeerHello{
             .from_name = self_.name, .from_incarnation = self_.incarnation, .to_name = peer_.name},
         frame);
   });
+  stream_->outgoing().EndFrame();  // on a slow link, long messages would make the hello late
   if (!away_.empty()) stream_->outgoing().Adopt(std::move(away_));
   away_.Clear();
 }
@@ -70,6 +81,7 @@ absl::Status PeerLink::TakeFrame(const ReceivedFrame& bytes) {
       return absl::FailedPreconditionError(absl::StrCat("at ", address_, " is not ", peer_.name));
     }
     speaker_ = {frame->hello->from_name, frame->hello->from_incarnation};
+    hello_timeout_.Cancel();
   }
   if (frame->envelopes.empty()) return absl::OkStatus();
   for (const Envelope& envelope : frame->envelopes) {
@@ -101,8 +113,10 @@ void PeerLink::OnClosed(const absl::Status& why) {
   // The fallback lasts for one connection, because the peer may get a certificate in a rollout.
   plain_text_ = absl::IsUnimplemented(why) && !options_.require_tls;
   if (speaker_.empty()) address_ = NextAddress();  // no peer of that name answered
-  // A connection that wrote more than its first frame resets the back-off.
-  failures_ = stream_->frames_written() > 1 ? 0 : failures_ + 1;
+  failures_ = speaker_.empty() ? failures_ + 1 : 0;
+  stretch_ = stream_->timed_out() ? std::min(2 * stretch_, kStretchMax) : std::max(stretch_ / 2, 1);
+  hello_timeout_.Cancel();
+  speaker_ = {};
   connected_ = false;
   stream_ = nullptr;
   absl::Duration wait = options_.first_retry * (1 << std::min(failures_, 8));

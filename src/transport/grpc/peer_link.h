@@ -51,7 +51,8 @@ class PeerLink {
   void TryNow();
 
   bool connected() const { return connected_; }
-  // Why the last attempt failed. OK while the peer is connected.
+  bool answered() const { return !speaker_.empty(); }  // the peer has said hello on this stream
+  // Why the last attempt failed. OK while the peer is connected, and during the first attempt.
   absl::Status Trouble() const { return speaker_.empty() ? trouble_ : absl::OkStatus(); }
   std::uint64_t dropped() const { return dropped_; }
   std::size_t queued_bytes() { return stream_ == nullptr ? 0 : stream_->outgoing().bytes(); }
@@ -85,8 +86,10 @@ class PeerLink {
   std::uint64_t asked_round_ = 0;
   bool forwards_ = false;  // a Forward was sent, so replies and events may come at any time
   int failures_ = 0;
+  int stretch_ = 1;  // multiplies the stream's limits; grows when one of them passes
   std::uint64_t dropped_ = 0;
   TimerHandle retry_;
+  TimerHandle hello_timeout_;
   std::minstd_rand jitter_;
 };
 

@@ -5,7 +5,13 @@
 namespace tenure::grpc_transport {
 namespace {
 
+// How long the last Write and the status may take. After that the other side only loses the reason.
 constexpr absl::Duration kLastWriteMax = absl::Seconds(1);
+// So many bytes are progress of a frame. Pings are fewer, and gRPC sends them for a hung process
+// too.
+constexpr std::uint64_t kProgressBytes = 1 << 10;
+// A stream that Watch has seen quiet for this time sends an empty frame.
+constexpr absl::Duration kQuietMax = absl::Seconds(1);
 
 }  // namespace
 
@@ -28,7 +34,7 @@ void ServerStream::OnAccepted(bool ok) {
     return;
   }
   accepted_ok_ = true;
-  last_frame_ = loop()->Now();
+  last_heard_ = loop()->Now();
   handlers_->on_accepted(self_);
 }
 
@@ -45,11 +51,24 @@ void ServerStream::Introduced(bool as_peer) {
 }
 
 void ServerStream::OnFrame(::grpc::ByteBuffer* frame) {
-  last_frame_ = loop()->Now();
+  last_heard_ = loop()->Now();
   connection_->NoteFrame();
   const ReceivedFrame received(frame);
   if (!received.ok()) return Close(absl::InvalidArgumentError("unreadable frame"));
   handlers_->on_frame(this, received);
+}
+
+void ServerStream::Watch(Instant now) {
+  if (const std::uint64_t bytes = connection_->bytes_received();
+      bytes >= bytes_seen_ + kProgressBytes) {
+    bytes_seen_ = bytes;
+    last_heard_ = now;
+  }
+  if (std::exchange(write_seen_, frames_written()) != frames_written()) {
+    keep_alive_at_ = now + kQuietMax;
+  } else if (now.Reached(keep_alive_at_)) {
+    KeepAlive();
+  }
 }
 
 void ServerStream::Close(const absl::Status& why) {
@@ -58,11 +77,8 @@ void ServerStream::Close(const absl::Status& why) {
   why_ = why;
   Break();
   // The final status follows the pending Write. If the client does not read, the call is cancelled.
-  if (writing()) {
-    last_write_ = loop()->At(loop()->Now() + kLastWriteMax, [this] { context_.TryCancel(); });
-  } else {
-    Finish();
-  }
+  AwaitEnd();
+  if (!writing()) Finish();
   loop()->Post([self = self_] { self->TellClosed(); });
 }
 
@@ -73,7 +89,6 @@ void ServerStream::Abandon() {
 }
 
 void ServerStream::OnLastWritten() {
-  last_write_.Cancel();
   if (closing_) Finish();
 }
 
@@ -81,9 +96,14 @@ void ServerStream::OnBroken() {
   if (!closing_) {
     closing_ = true;
     why_ = absl::UnavailableError("the other side closed the connection");
+    AwaitEnd();
     TellClosed();
   }
   Finish();
+}
+
+void ServerStream::AwaitEnd() {
+  end_ = loop()->At(loop()->Now() + kLastWriteMax, [this] { context_.TryCancel(); });
 }
 
 void ServerStream::Finish() {
@@ -104,6 +124,7 @@ void ServerStream::OnFinished() {
     context_.TryCancel();
     return;
   }
+  end_.Cancel();
   loop()->Remove(this);
   const auto self = std::move(self_);
   TellClosed();

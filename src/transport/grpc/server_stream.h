@@ -51,7 +51,11 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
 
   bool closing() const { return closing_; }
   const absl::Status& why() const { return why_; }
-  Instant last_frame() const { return last_frame_; }
+  // When a frame last arrived, or Watch saw a long one progress.
+  Instant last_heard() const { return last_heard_; }
+  // Call at intervals after Introduced. Looks for progress, and shows the other side that this one
+  // is alive.
+  void Watch(Instant now);
 
  private:
   void OnAccepted(bool ok);
@@ -59,6 +63,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   void OnBroken() override;
   void OnLastWritten() override;
   void OnFinished();
+  void AwaitEnd();
   void Finish();
   void TellClosed();
 
@@ -68,11 +73,14 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   ::grpc::GenericServerAsyncReaderWriter rpc_{&context_};
   std::shared_ptr<Connection> connection_;
   absl::Status why_;
-  Instant last_frame_;
+  Instant last_heard_;
+  std::uint64_t bytes_seen_ = 0;  // of the connection, when Watch last saw progress
+  std::uint64_t write_seen_ = 0;  // frames_written() at the last Watch
+  Instant keep_alive_at_;
   bool introduced_ = false;
   bool accepted_ok_ = false;
   bool closing_ = false;
-  TimerHandle last_write_;  // cancels the call if a Write still hangs after Close
+  TimerHandle end_;  // cancels the call if its last Write or its status hangs
   bool finishing_ = false;
   bool finished_done_ = false;
   bool closed_told_ = false;

@@ -95,6 +95,7 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
     if (absl::Status safe = TlsListener::CheckGrpc(); !safe.ok()) return safe;
     if (absl::Status own = (*tls_)->BeginAs(self.id.name); !own.ok()) return own;
   }
+  if (absl::Status runs = loop_->status(); !runs.ok()) return runs;
   if (server_ == nullptr) return absl::InternalError("gRPC did not start a server");
   const std::string listen =
       self.listen.empty() ? ListenAddress(self.address, HostName(), LookUp) : self.listen;
@@ -239,7 +240,7 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   if (sink_ != nullptr) sink_->OnClientClosed(incoming.client);
 }
 
-// Closes streams that sent no hello in time, or have been silent for too long.
+// Closes streams that sent no hello in time, or have been silent for too long. Keeps others alive.
 void GrpcTransport::WatchStreams() {
   const absl::Duration interval =
       std::min({options_.hello_timeout, options_.silence_timeout, options_.stall_timeout}) / 4;
@@ -248,7 +249,8 @@ void GrpcTransport::WatchStreams() {
   for (auto& [stream, incoming] : incoming_) {
     const bool introduced = incoming.client != 0 || !incoming.peer.empty();
     const absl::Duration patience = introduced ? options_.silence_timeout : options_.hello_timeout;
-    const Instant since = introduced ? stream->last_frame() : incoming.opened;
+    if (introduced) stream->Watch(now);
+    const Instant since = introduced ? stream->last_heard() : incoming.opened;
     if (now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience)) {
       late.push_back(incoming.stream);
     }
@@ -408,7 +410,12 @@ bool GrpcTransport::SendBack(const Envelope& envelope) {
 
 absl::Status GrpcTransport::Trouble(absl::string_view peer) const {
   const auto link = peers_.find(peer);
-  return link == peers_.end() ? absl::OkStatus() : link->second->Trouble();
+  if (link == peers_.end()) return absl::OkStatus();
+  absl::Status trouble = link->second->Trouble();
+  if (!trouble.ok() || !link->second->answered() || ways_back_.contains(peer)) return trouble;
+  // Such a peer follows this member, but cannot forward to it or ask for its vote.
+  return absl::UnavailableError(
+      absl::StrCat("it answers, but does not connect to ", self_.address, " itself"));
 }
 
 PeerLink* GrpcTransport::peer_link(const std::string& name) {
