@@ -31,6 +31,7 @@
 #include "member/requests.h"
 #include "member/responder.h"
 #include "member/restart_check.h"
+#include "member/roster.h"
 #include "member/snapshots.h"
 #include "member/versions.h"
 #include "raft/core.h"
@@ -249,6 +250,7 @@ class Actor final : public Node, public TransportSink, private Host {
   Responder responder_;
   Members members_;
   Changes changes_;
+  Roster roster_;
   Recovery recovery_;
   Versions versions_;
   Reporter reporter_;

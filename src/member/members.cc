@@ -26,6 +26,15 @@ bool Members::InConfiguration(const MemberId& id) const {
   return has_core() && core().configuration().Find(id) != nullptr;
 }
 
+bool Members::HasName(const std::string& name) const {
+  const auto has = [&name](const raft::Configuration& in) {
+    return FindName(in.voters, name) != nullptr || FindName(in.voters_outgoing, name) != nullptr ||
+           FindName(in.learners, name) != nullptr;
+  };
+  if (!has_core()) return false;
+  return has(core().configuration()) || (leading() && committed_ != nullptr && has(*committed_));
+}
+
 std::set<std::string> Members::NamesInLog() const {
   std::set<std::string> names;
   const raft::Configuration& now = core().configuration();

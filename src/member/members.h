@@ -31,6 +31,8 @@ class Members final : private Part {
   // ---- What a leader knows of the members
 
   bool InConfiguration(const MemberId& id) const;
+  // The same for any incarnation. A leader also counts a member whose removal is not committed yet.
+  bool HasName(const std::string& name) const;
   std::set<std::string> NamesInLog() const;
   // An earlier change is over, and a new one may begin.
   bool MayConfigure() const;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <utility>
@@ -41,6 +42,11 @@ std::uint64_t FirstNumber(std::uint64_t seed, Instant now) {
   return raft::Prng(seed ^ static_cast<std::uint64_t>(now.boottime_ns())).Next() >> 1;
 }
 
+bool RequiresTls(const MemberOptions& options, const Transport& transport) {
+  const std::optional<TransportSecurity> security = transport.security();
+  return security.has_value() ? security->require_tls : options.require_tls;
+}
+
 BootstrapOptions BootstrapOptionsOf(const Beginning& beginning, const MemberOptions& of_member) {
   BootstrapOptions options;
   options.self = beginning.self;
@@ -57,6 +63,7 @@ BootstrapOptions BootstrapOptionsOf(const Beginning& beginning, const MemberOpti
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(MemberOptions options, Transport* transport,
                                                   Storage* storage, NodeEnvironment environment) {
   if (absl::Status valid = ValidateMemberOptions(options); !valid.ok()) return valid;
+  if (absl::Status runs = transport->loop().status(); !runs.ok()) return runs;
   Beginning beginning;
   beginning.members = *ParseClusterList(options.cluster);
   beginning.self = {options.id, options.incarnation != 0 ? options.incarnation : DrawRandom()};
@@ -124,9 +131,10 @@ Actor::Actor(Beginning beginning, Transport* transport, Storage* storage)
       responder_(this, transport, options_.commands_pending_max, process_),
       members_(this, transport, beginning.members),
       changes_(this, &members_, &responder_),
+      roster_(this, &members_, &gate_, RequiresTls(options_, *transport)),
       recovery_(this, &members_, &changes_, &responder_),
       versions_(this, &gate_, newest_version_),
-      reporter_(this, this, transport, &members_, &recovery_, &versions_),
+      reporter_(this, this, transport, &members_, &recovery_, &versions_, &roster_),
       requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, newest_version_),
       restart_check_(this, process_),
       snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes, newest_version_}) {
@@ -225,7 +233,7 @@ std::string Actor::NotLeaderMessage() const {
     return trouble.empty() ? absl::StrCat(self_.name, " is not in a cluster yet") : trouble;
   }
   if (leader_.empty()) return "no leader is known";
-  return absl::StrCat(leader_.name, " leads, not ", self_.name);
+  return LeadsNot(leader_.name, self_.name);
 }
 
 void Actor::ScheduleNext() {

@@ -147,6 +147,12 @@ std::string Reporter::OutOfReach(const std::string& name) const {
   return absl::StrCat(name, " cannot be reached: ", trouble.message());
 }
 
+std::string Reporter::LongOutOfReach(const std::string& name) const {
+  const auto since = out_of_reach_.find(name);
+  const bool logged = since != out_of_reach_.end() && since->second == Instant::InfiniteFuture();
+  return logged ? OutOfReach(name) : "";
+}
+
 void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroublePatience; }
 
 void Reporter::LogTrouble() {
@@ -243,7 +249,8 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
                         " is lost, and the new one is not counted before it has caught up and "
                         "taken its place");
   }
-  if (!leading()) return "";
+  // A broken link between two followers stops nothing until the leader fails.
+  if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
   if (!member.reachable) {
     const absl::Status trouble = transport_.Trouble(name);
     return absl::StrCat(name, " does not answer",
@@ -254,7 +261,7 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
     return absl::StrCat("another process says that it is ", name,
                         ", which answers: it counts for nothing, and is to be stopped if it stays");
   }
-  return "";
+  return LongOutOfReach(name);
 }
 
 std::string Reporter::Advice(const ClusterStatus& status) const {
@@ -265,6 +272,7 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
     advice.push_back(trouble);
   if (const std::string warning = transport_.Warning(); !warning.empty())
     advice.push_back(absl::StrCat(self().name, " ", warning));
+  if (std::string why = roster_.Advice(loop_.Now()); !why.empty()) advice.push_back(std::move(why));
   if (!has_core()) {
     for (const Peer& peer : members_.listed()) {
       if (std::string why = OutOfReach(peer.name); !why.empty()) advice.push_back(std::move(why));

@@ -12,6 +12,7 @@
 #include "member/members.h"
 #include "member/node.h"
 #include "member/recovery.h"
+#include "member/roster.h"
 #include "member/versions.h"
 
 namespace tenure::member {
@@ -19,14 +20,15 @@ namespace tenure::member {
 class Reporter final : private Part, private PortSink {
  public:
   Reporter(Host* host, Node* node, Transport* transport, const Members* members,
-           const Recovery* recovery, const Versions* versions)
+           const Recovery* recovery, const Versions* versions, const Roster* roster)
       : Part(host),
         node_(*node),
         transport_(*transport),
         loop_(transport->loop()),
         members_(*members),
         recovery_(*recovery),
-        versions_(*versions) {}
+        versions_(*versions),
+        roster_(*roster) {}
 
   // What this member knows now.
   ClusterStatus Status() const;
@@ -60,6 +62,8 @@ class Reporter final : private Part, private PortSink {
 
   // Why that member cannot be reached. Empty if it can, or may not have started yet.
   std::string OutOfReach(const std::string& name) const;
+  // The same, but empty until the outage has lasted long enough to be logged.
+  std::string LongOutOfReach(const std::string& name) const;
   // Whether the last message under that name came from another incarnation: a restarted member, or
   // a second process by mistake.
   bool HeardAnother(const MemberId& id) const;
@@ -74,6 +78,7 @@ class Reporter final : private Part, private PortSink {
   const Members& members_;
   const Recovery& recovery_;
   const Versions& versions_;
+  const Roster& roster_;
 
   std::deque<PendingStatus> statuses_;
   bool wants_round_ = false;

@@ -142,7 +142,7 @@ void Actor::TakePeers() {
 
 void Actor::TakeFromPeer(Envelope& envelope) {
   if (Handshake* handshake = std::get_if<Handshake>(&envelope.body)) {
-    if (restart_check_.Take(envelope, *handshake)) return;
+    if (!roster_.Admit(envelope) || restart_check_.Take(envelope, *handshake)) return;
     recovery_.TellBootstrap();
     Do(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
     return;
@@ -158,6 +158,7 @@ void Actor::TakeFromPeer(Envelope& envelope) {
       !bootstrap_.Named(envelope.from) && !members_.IsToBeAdded(envelope.from.name)) {
     members_.TellRemoved(envelope.from);
   }
+  if (!roster_.Admit(envelope)) return;
   if (Forward* forward = std::get_if<Forward>(&envelope.body)) {
     if (members_.InConfiguration(envelope.from)) requests_.TakeForward(envelope.from, *forward);
   } else {
@@ -175,6 +176,7 @@ void Actor::TakeTimers() {
   Tend();
   recovery_.GoOn();
   if (now_.Reached(bootstrap_deadline_)) Do(bootstrap_.Timer(now_));
+  roster_.GoOn();
   reporter_.LogTrouble();
   reporter_.LogOutOfReach();
 }

@@ -10,7 +10,7 @@ tenure_test(member_test
     option_limits_test.cc options_test.cc paused_machine_test.cc permissions_test.cc proposals_test.cc
     questions_test.cc quotas_test.cc rates_test.cc recover_rules_test.cc recover_test.cc reign_test.cc removal_test.cc
     reporter_test.cc requests_test.cc responder_test.cc restart_check_test.cc restart_rules_test.cc
-    short_lists_test.cc slow_links_test.cc smoke_test.cc snapshots_test.cc soak_test.cc spare_voters_test.cc
+    roster_test.cc short_lists_test.cc slow_links_test.cc smoke_test.cc snapshots_test.cc soak_test.cc spare_voters_test.cc
     start_and_stop_test.cc start_anew_test.cc tables_test.cc text_test.cc version_rules_test.cc versions_test.cc
   DEPS tenure_backends tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4

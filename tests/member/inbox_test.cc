@@ -62,7 +62,7 @@ TEST_F(SoloInbox, OneTurnTakesABoundedNumberOfMessages) {
 
 TEST_F(SoloInbox, OnlyTheLeaderTellsAnUnknownCandidateThatItWasRemoved) {
   Follow();
-  EXPECT_FALSE(SaysRemoved(4));
+  EXPECT_FALSE(Answers(Id(4), Id(1), vote_));
   Elect();
   EXPECT_TRUE(SaysRemoved(4));
   EXPECT_FALSE(SaysRemoved(3));
