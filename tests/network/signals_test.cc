@@ -1,0 +1,36 @@
+// Signals that keep interrupting a sleep do not keep a timer from firing.
+#include <gtest/gtest.h>
+#include <pthread.h>
+#include <signal.h>
+
+#include <memory>
+
+#include "backends/on_loop.h"
+#include "tests/loop/await.h"
+#include "tests/process/watch.h"
+#include "transport/grpc/client_link.h"
+
+namespace tenure {
+namespace {
+
+class SignalsTest : public ::testing::TestWithParam<bool> {};
+
+TEST_P(SignalsTest, ATimerFiresAlthoughEverySleepIsInterrupted) {
+  struct sigaction nothing = {};
+  nothing.sa_handler = [](int) {};
+  ASSERT_EQ(sigaction(SIGUSR1, &nothing, nullptr), 0);
+  Happening fired;
+  const std::unique_ptr<Loop> loop =
+      GetParam() ? grpc_transport::NewGrpcClientLoop() : NewThreadLoop();
+  const pthread_t thread =
+      backends::Await(*loop, pthread_t(), [](auto done) { done(pthread_self()); });
+  const TimerHandle timer = loop->At(loop->Now() + absl::Milliseconds(500), [&] { fired.Set(); });
+  EXPECT_TRUE(
+      process::Eventually([&] { return pthread_kill(thread, SIGUSR1) == 0 && fired.IsSet(); }));
+}
+
+INSTANTIATE_TEST_SUITE_P(, SignalsTest, ::testing::Bool(),
+                         [](const auto& test) { return test.param ? "GrpcLoop" : "ThreadLoop"; });
+
+}  // namespace
+}  // namespace tenure

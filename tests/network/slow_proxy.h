@@ -1,0 +1,41 @@
+// A slow link on loopback.
+#ifndef TENURE_TESTS_NETWORK_SLOW_PROXY_H_
+#define TENURE_TESTS_NETWORK_SLOW_PROXY_H_
+
+#include <cstddef>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/time/time.h"
+
+namespace tenure::grpc_transport {
+
+// Passes each connection on to a port of 127.0.0.1.
+class SlowProxy {
+ public:
+  struct Options {
+    std::size_t bytes_per_second = 100 << 20;     // in each direction
+    absl::Duration delay = absl::ZeroDuration();  // before a connection's first bytes
+  };
+
+  SlowProxy(const std::string& target, Options options);
+  ~SlowProxy();
+
+  const std::string& address() const { return address_; }
+
+ private:
+  void AcceptAll(int port);
+  void Copy(int from, int to) const;
+
+  const Options options_;
+  const int listening_;
+  std::string address_;
+  std::vector<int> sockets_;  // the acceptor's until it is joined, like `copiers_`
+  std::vector<std::thread> copiers_;
+  std::thread acceptor_;
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TESTS_NETWORK_SLOW_PROXY_H_

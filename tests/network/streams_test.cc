@@ -1,0 +1,130 @@
+// Every state of a stream has a deadline, and a slow link is no reason to end one.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <future>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tests/network/slow_proxy.h"
+#include "tests/process/watch.h"
+#include "tests/transport/grpc_fixture.h"
+#include "transport/grpc/client_stream.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+std::string TroubleOf(Member& member, const std::string& peer) {
+  std::string trouble;
+  member.OnLoop([&] { trouble = std::string(member.transport().Trouble(peer).message()); });
+  return trouble;
+}
+
+bool HasTrouble(Member& member, const std::string& peer, const std::string& part) {
+  return process::Eventually(
+      [&] { return TroubleOf(member, peer).find(part) != std::string::npos; });
+}
+
+// Reading is paused, so a Write is the first to fail.
+TEST(ClientStreamTest, EndsIfItBreaksWithUnreadFrames) {
+  Member n1(kN1);
+  ASSERT_TRUE(n1.Start().ok());
+  const auto loop = NewGrpcClientLoop();
+  Log log;
+  bool answered = false;
+  absl::Status closed;
+  std::shared_ptr<ClientStream> stream;
+  loop->RunOnLoop([&] {
+    stream = ClientStream::Connect(
+        loop.get(), n1.address(), kClientMethod, {.keep_alive = absl::Milliseconds(20)},
+        {.on_open = [] {},
+         .on_frame =
+             [&](const ReceivedFrame&) {
+               stream->PauseReading();
+               log.Change([&] { answered = true; });
+             },
+         .on_closed = [&](absl::Status why) { log.Change([&] { closed = std::move(why); }); }});
+    stream->outgoing().Append(
+        [](std::string* frame) { wire::AppendHello(wire::ClientHello{}, frame); });
+  });
+  ASSERT_TRUE(log.Await([&] { return answered; }));
+  n1.OnLoop([&] { n1.transport().SendToClient(1, {.events = {"unread"}}); });
+  n1.OnLoop([] {});  // the frame has left
+  n1.OnLoop([&] { n1.transport().CloseClient(1, absl::AbortedError("the reason")); });
+  ASSERT_TRUE(log.Await([&] { return !closed.ok(); }));
+  EXPECT_THAT(std::string(closed.message()), ::testing::HasSubstr("the reason"));
+}
+
+TEST(PeerLinkTest, GivesUpOnAPeerThatNeverAnswersTheHello) {
+  // Accepts calls, and answers pings for as long as somebody polls its queue.
+  ::grpc::AsyncGenericService service;
+  ::grpc::ServerBuilder builder;
+  int port = 0;
+  builder.AddListeningPort("127.0.0.1:0", ::grpc::InsecureServerCredentials(), &port);
+  builder.AddChannelArgument("grpc.http2.max_ping_strikes", 0);
+  builder.RegisterAsyncGenericService(&service);
+  auto queue = builder.AddCompletionQueue();
+  const auto server = builder.BuildAndStart();
+  GrpcLoop polls(std::move(queue), {});
+
+  Member n1(kN1, {.stall_timeout = absl::Seconds(1)});
+  ASSERT_TRUE(n1.Start().ok());
+  n1.SetPeers({{"n2", absl::StrCat("127.0.0.1:", port)}});
+  EXPECT_TRUE(HasTrouble(n1, "n2", "does not answer the hello")) << TroubleOf(n1, "n2");
+  server->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
+}
+
+TEST(PeerLinkTest, NamesALookupThatHangsAndStartsAnother) {
+  Member n1(kN1, {.connect_timeout = absl::Milliseconds(100)});
+  Member n2(kN2);
+  ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
+  std::promise<void> end;
+  n1.OnLoop([&] {
+    n1.transport().grpc_loop().resolver().SetLookup(
+        [address = n2.address(), ended = end.get_future().share(),
+         lookups = std::make_shared<std::atomic<int>>(0)](const std::string&) -> Addresses {
+          if (++*lookups == 1) ended.wait();
+          return std::vector<std::string>{address};
+        });
+  });
+  n1.SetPeers({{"n2", "alpha:7400"}});
+  EXPECT_TRUE(HasTrouble(n1, "n2", "name server"));
+  SendUntilHeard(n1, n2, kN1, kN2, 7);
+}
+
+TEST(PeerLinkTest, ReachesAPeerThatIsSlowerThanTheFirstLimit) {
+  Member n1(kN1, {.connect_timeout = absl::Milliseconds(400)});
+  Member n2(kN2);
+  ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
+  const SlowProxy proxy(n2.address(), {.delay = absl::Milliseconds(700)});
+  n1.SetPeers({{"n2", proxy.address()}});
+  SendUntilHeard(n1, n2, kN1, kN2, 7);
+}
+
+TEST(PeerLinkTest, NamesAPeerThatAnswersButDoesNotConnect) {
+  Member n1(kN1);
+  Member n2(kN2);
+  ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
+  n1.SetPeers({{"n2", n2.address()}});
+  EXPECT_TRUE(HasTrouble(n1, "n2", "does not connect"));
+  n2.SetPeers({{"n1", n1.address()}});
+  EXPECT_TRUE(process::Eventually([&] { return TroubleOf(n1, "n2").empty(); }));
+}
+
+// Each way takes 10 s: longer than the member's limit of silence, and than a ping may take.
+TEST(SlowLinkTest, ALongFrameArrivesInBothDirections) {
+  Member n1(kN1, {.silence_timeout = absl::Seconds(6)});
+  ASSERT_TRUE(n1.Start().ok());
+  const SlowProxy proxy(n1.address(), {.bytes_per_second = 40'000});
+  Client client(proxy.address());
+  ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
+  client.Send({{.id = 1, .command = std::string(400'000, 'x')}});
+  EXPECT_TRUE(n1.log.Await([&] { return !n1.requests.empty() || !n1.closed.empty(); }));
+  ASSERT_TRUE(client.log.Await([&] { return !client.replies.empty() || !client.closed.empty(); }));
+  client.log.Change([&] { EXPECT_THAT(client.closed, ::testing::IsEmpty()); });
+}
+
+}  // namespace
+}  // namespace tenure::grpc_transport
