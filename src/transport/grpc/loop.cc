@@ -215,7 +215,7 @@ void GrpcLoop::Run() {
 }
 
 void GrpcLoop::ShutDownQueue() {
-  backstop_.reset();
+  if (backstop_at_ != Instant::InfiniteFuture()) backstop_.Cancel();
   queue_->Shutdown();
   void* tag = nullptr;
   bool ok = false;
@@ -333,9 +333,10 @@ void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
   const std::int64_t after_ns = std::max(sleep_ns, kShortestBackstopNs);
   const Instant now = ReadMonotonicClocks();
   if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_)) return;  // soon enough
+  // The event of a cancelled alarm ends this sleep at once, and the next sleep sets the alarm.
+  if (backstop_at_ != Instant::InfiniteFuture()) return backstop_.Cancel();
   backstop_at_ = now.PlusNs(after_ns);
-  backstop_.emplace();  // cancels the earlier one
-  backstop_->Set(queue_.get(), gpr_time_from_nanos(after_ns, GPR_TIMESPAN), &backstop_over_);
+  backstop_.Set(queue_.get(), gpr_time_from_nanos(after_ns, GPR_TIMESPAN), &backstop_over_);
 }
 
 void GrpcLoop::RunTimers() {

@@ -13,7 +13,6 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <thread>
 #include <unordered_set>
 #include <utility>
@@ -167,11 +166,11 @@ class GrpcLoop final : public Loop {
   Delayed long_;
   bool reads_waited_ = false;  // the previous turn postponed `brief_`
   std::unordered_set<Resident*> residents_;
-  std::optional<::grpc::Alarm> backstop_;
+  // Lives until its event has returned. gRPC 1.51 frees an alarm that is destroyed while it fires,
+  // and then uses it.
+  ::grpc::Alarm backstop_;
   Instant backstop_at_ = Instant::InfiniteFuture();  // while `backstop_` is pending
-  Tag backstop_over_{[this](bool expired) {
-    if (expired) backstop_at_ = Instant::InfiniteFuture();
-  }};
+  Tag backstop_over_{[this](bool) { backstop_at_ = Instant::InfiniteFuture(); }};
 
   Resolver resolver_{this};
 
