@@ -13,6 +13,7 @@
 #include "member/members.h"
 #include "member/node.h"
 #include "member/recovery.h"
+#include "member/roster.h"
 #include "member/versions.h"
 
 namespace tenure::member {
@@ -20,7 +21,8 @@ namespace tenure::member {
 class Reporter final : private Part, private PortSink {
  public:
   Reporter(Host* host, Node* node, Transport* transport, const Members* members,
-           const Recovery* recovery, const Versions* versions, const Gate* gate)
+           const Recovery* recovery, const Versions* versions, const Gate* gate,
+           const Roster* roster)
       : Part(host),
         node_(*node),
         transport_(*transport),
@@ -28,7 +30,8 @@ class Reporter final : private Part, private PortSink {
         members_(*members),
         recovery_(*recovery),
         versions_(*versions),
-        gate_(*gate) {}
+        gate_(*gate),
+        roster_(*roster) {}
 
   // What this member knows now.
   ClusterStatus Status() const;
@@ -62,6 +65,8 @@ class Reporter final : private Part, private PortSink {
 
   // Why that member cannot be reached. Empty if it can, or may not have started yet.
   std::string OutOfReach(const std::string& name) const;
+  // The same, but empty until the outage has lasted long enough to be logged.
+  std::string LongOutOfReach(const std::string& name) const;
   // Whether the last message under that name came from another incarnation: a restarted member, or
   // a second process by mistake.
   bool HeardAnother(const MemberId& id) const;
@@ -77,6 +82,7 @@ class Reporter final : private Part, private PortSink {
   const Recovery& recovery_;
   const Versions& versions_;
   const Gate& gate_;
+  const Roster& roster_;
 
   std::deque<PendingStatus> statuses_;
   bool wants_round_ = false;

@@ -52,7 +52,7 @@ class GrpcLoop final : public Loop {
  public:
   using Work = absl::AnyInvocable<void() &&>;
 
-  // Starts the thread. Work can be posted at once.
+  // Starts the thread. Work can be posted at once. See status().
   GrpcLoop(std::unique_ptr<::grpc::CompletionQueue> queue, const Pacing::Rules& rules);
   ~GrpcLoop() override;
 
@@ -61,6 +61,7 @@ class GrpcLoop final : public Loop {
   void Post(Work work) override;
   void Defer(Work work) override { deferred_.push_back(std::move(work)); }
   bool OnLoop() const override { return current_ == this; }
+  absl::Status status() const override { return status_; }
 
   // When the loop's own thread has answered the only waiting thread, it pauses for a moment. Then
   // that thread's next call drives the loop itself, which saves two wake-ups. With several waiting
@@ -111,12 +112,14 @@ class GrpcLoop final : public Loop {
   };
 
   void Run();
+  void ShutDownQueue();
   void RunTurn();
   void StandBack();
   void GiveBack();
   bool Wait(void** tag, bool* ok);
   bool PollOn(void** tag, bool* ok);
   bool Block(void** tag, bool* ok);
+  void SetBackstop(std::int64_t sleep_ns);
   void RunTimers();
   void RunPosted();
   bool Poll(void** tag, bool* ok);
@@ -163,12 +166,18 @@ class GrpcLoop final : public Loop {
   Delayed long_;
   bool reads_waited_ = false;  // the previous turn postponed `brief_`
   std::unordered_set<Resident*> residents_;
+  // Lives until its event has returned. gRPC 1.51 frees an alarm that is destroyed while it fires,
+  // and then uses it.
+  ::grpc::Alarm backstop_;
+  Instant backstop_at_ = Instant::InfiniteFuture();  // while `backstop_` is pending
+  Tag backstop_over_{[this](bool) { backstop_at_ = Instant::InfiniteFuture(); }};
 
   Resolver resolver_{this};
 
   std::atomic<std::uint64_t> turns_{0};
   std::mutex join_mutex_;
-  std::thread thread_;  // last: it uses all of the above
+  absl::Status status_;
+  std::thread thread_;
 };
 
 }  // namespace tenure::grpc_transport
