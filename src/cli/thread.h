@@ -4,7 +4,6 @@
 
 #include <signal.h>
 
-#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -12,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/start_thread.h"
 
 namespace tenure::cli {
 
@@ -23,15 +23,10 @@ absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose, Body body)
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_BLOCK, &all, &before);
-  absl::StatusOr<std::thread> thread;
-  try {
-    thread = std::thread(std::move(body));
-  } catch (const std::system_error& error) {
-    thread = absl::UnavailableError(
-        absl::StrCat("cannot start a thread for ", purpose, ": ", error.what(),
-                     "; raise the limit on threads (ulimit -u, TasksMax, pids.max)"));
-  }
+  std::thread thread;
+  const absl::Status started = StartThread(&thread, std::move(body));
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (!started.ok()) return absl::UnavailableError(absl::StrCat(purpose, ": ", started.message()));
   return thread;
 }
 

@@ -16,11 +16,11 @@
 #include <algorithm>
 #include <array>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
+#include "base/start_thread.h"
 #include "tenure/loop.h"
 #include "transport/grpc/first_bytes.h"
 #include "transport/grpc/peer_name.h"
@@ -156,14 +156,7 @@ bool Acceptor::loopback() const {
 }
 
 absl::Status Acceptor::Start() {
-  try {
-    thread_ = std::thread([this] { Run(); });
-  } catch (const std::system_error& error) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("cannot start the thread that accepts connections: ", error.what(),
-                     "; raise the limit of threads (ulimit -u, TasksMax=)"));
-  }
-  return absl::OkStatus();
+  return StartThread(&thread_, [this] { Run(); });
 }
 
 void Acceptor::Stop() {

@@ -133,6 +133,7 @@ absl::StatusOr<std::size_t> SocketCall::Read(Socket& socket, Http2Call& call) {
   std::array<char, 64 << 10> bytes;
   absl::StatusOr<std::size_t> read = socket.Read(bytes.data(), bytes.size());
   if (!read.ok()) return read;
+  bytes_received_.fetch_add(*read, std::memory_order_relaxed);
   const absl::Status open = call.Receive({bytes.data(), *read});
   return open.ok() ? read : open;
 }

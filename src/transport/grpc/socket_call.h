@@ -2,7 +2,9 @@
 #ifndef TENURE_TRANSPORT_GRPC_SOCKET_CALL_H_
 #define TENURE_TRANSPORT_GRPC_SOCKET_CALL_H_
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -49,6 +51,8 @@ class SocketCall {
   void Send(std::string frame);
   // Reports a received frame as processed. Reading pauses while too many bytes are unprocessed.
   void Handled(std::size_t bytes);
+  // All bytes that were read, also those of an incomplete frame.
+  std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
 
  private:
   void Run();
@@ -69,6 +73,7 @@ class SocketCall {
   const Options options_;
   const Handlers handlers_;
   const int wake_;  // an eventfd
+  std::atomic<std::uint64_t> bytes_received_{0};
 
   std::mutex mutex_;
   std::vector<std::string> frames_;

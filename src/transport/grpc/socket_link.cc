@@ -23,6 +23,9 @@ class SocketLink final : public backends::Link {
   ~SocketLink() override { *alive_ = false; }
 
   void Send(std::vector<ClientRequest> requests) override;
+  std::uint64_t bytes_received() const override {
+    return call_.has_value() ? call_->bytes_received() : 0;
+  }
 
  private:
   void Begin(const Addresses& found, SocketCall::Options options);

@@ -3,10 +3,10 @@
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
-#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/start_thread.h"
 
 namespace tenure::grpc_transport {
 
@@ -83,13 +83,9 @@ TlsWatch::TlsWatch(std::shared_ptr<Tls> tls) : state_(std::make_shared<State>(st
 
 absl::StatusOr<std::unique_ptr<TlsWatch>> TlsWatch::Start(std::shared_ptr<Tls> tls) {
   std::unique_ptr<TlsWatch> watch(new TlsWatch(std::move(tls)));
-  try {
-    watch->thread_ = std::thread([state = watch->state_] { state->Run(); });
-  } catch (const std::system_error& error) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("cannot start the thread that reads the TLS files: ", error.what(),
-                     "; raise the limit of threads (ulimit -u, TasksMax=)"));
-  }
+  const absl::Status started =
+      StartThread(&watch->thread_, [state = watch->state_] { state->Run(); });
+  if (!started.ok()) return started;
   return watch;
 }
 
