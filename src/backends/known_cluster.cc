@@ -73,6 +73,7 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
   }
   Answer* const answer = AnswerAt(address);
   if (answer != nullptr && answer->stranger != view.cluster) *answer = {view.cluster, now};
+  if (answer != nullptr) answer->member = view.member;
   if (!IsNewStart(view, now)) {
     return absl::UnavailableError(
         absl::StrCat(address, ": ", stranger,
@@ -115,6 +116,18 @@ bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
     return answers_.contains(each);
   });
   if (!all_tried) return false;
+  // Members may have moved at that start, to other addresses among the endpoints. Such an address
+  // may also be a load balancer's, so the evidence has to last.
+  const auto answers_somewhere = [&](const std::string& name) {
+    return std::any_of(answers_.begin(), answers_.end(), [&](const auto& each) {
+      const Answer& answer = each.second;
+      return answer.stranger == view.cluster && answer.member == name &&
+             now.Reached(answer.since + kIndirectEvidence);
+    });
+  };
+  const bool most_answer =
+      IsMajority(std::count_if(names.begin(), names.end(), answers_somewhere), names.size());
+  if (most_answer && answers_.size() >= addresses_.size()) return true;
   if (served_indirectly_)
     return answers_at_most_of(Addresses(/*indirect=*/true), kIndirectEvidence);
   return answers_at_most_of(direct, absl::ZeroDuration());

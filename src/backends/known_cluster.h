@@ -55,6 +55,7 @@ class KnownCluster {
     ClusterId stranger = {};  // the other cluster that answers there, if any
     Instant since = {};       // its first answer
     absl::Status refusal = {};
+    std::string member = {};  // of the stranger
   };
 
   bool Continues(const ClusterView& view) const;

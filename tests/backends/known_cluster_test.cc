@@ -56,6 +56,24 @@ TEST_F(KnownClusterTest, ANewStartIsFollowedOnceMostAddressesAnswerAsItAndAllWer
   EXPECT_FALSE(Admits("c:1", ViewOf("c", "c"))) << "the earlier cluster is the stranger now";
 }
 
+// Found by tenure_sim.
+TEST_F(KnownClusterTest, ANewStartIsFollowedToOtherEndpoints) {
+  KnownCluster cluster({"a:1", "b:1", "c:1", "a:2", "b:2"}, {});
+  const auto admits = [&](const std::string& name) {
+    return cluster.Admit(name + ":2", ViewOf(name, "a", kOtherCluster), now_).ok();
+  };
+  ASSERT_TRUE(cluster.Admit("a:1", ViewOf("a", "a"), now_).ok());
+  for (const char* address : {"a:1", "b:1", "c:1"}) {
+    cluster.NoteFailure(address, absl::UnavailableError("no answer"));
+  }
+  EXPECT_FALSE(admits("a"));
+  now_ = now_ + absl::Minutes(1);
+  EXPECT_FALSE(admits("a")) << "one of three members is no majority";
+  EXPECT_FALSE(admits("b"));
+  now_ = now_ + absl::Seconds(5);
+  EXPECT_TRUE(admits("b"));
+}
+
 TEST_F(KnownClusterTest, AMemberOfTheOwnClusterWithALeaderVoidsTheEvidenceOfANewStart) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
