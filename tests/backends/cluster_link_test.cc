@@ -63,6 +63,19 @@ TEST_F(ClusterLinkTest, TimeLimitsGrowWhileAttemptsTimeOutAndAttemptsStayFew) {
   EXPECT_LE(links_.size(), 12u);
 }
 
+// Found by tenure_sim: the client took it for a load balancer, and asked no other member any more.
+TEST_F(ClusterLinkTest, AnEndpointThatIsNoMemberYetIsPassedBy) {
+  MakeBackend({.endpoints = {"a:1", "d:1"}});
+  Acquire(&outcome_);
+  Close(Meet("a:1", "a", "a"), absl::UnavailableError("reset"));
+  FakeLink* const outsider = AwaitLink("d:1");
+  Greet(outsider, {.member = "d"});
+  ASSERT_FALSE(outsider->sent.empty());
+  Refuse(outsider, outsider->sent.back(), Refusal::kNotLeader);
+  ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty(); }, absl::Seconds(5)));
+  EXPECT_NE(links_.front()->address, "d:1");
+}
+
 TEST_F(ClusterLinkTest, ASlowLeaderThatAnswersPingsIsKept) {
   FakeLink* const link = Renew();
   for (std::size_t answered = 1; answered < 20; ++answered) {

@@ -104,18 +104,6 @@ TEST_F(CutOffClient, ReturnsToTheLeaderWhenItCanReachIt) {
   EXPECT_TRUE((*guard_)->Valid());
 }
 
-// Found by tenure_sim: the client took it for a load balancer, and asked no other member any more.
-TEST_F(CutOffClient, PassesByAnEndpointThatIsNoMemberYet) {
-  cluster_.Start(cluster_.AddMachine());
-  Coordinate(client_, &coordinator_);
-  Lock();
-  for (int round = 0; round < 3; ++round) {
-    cluster_.Restart(cluster_.Leader());
-    world_.RunFor(absl::Seconds(15));
-    ASSERT_TRUE((*guard_)->Valid()) << round;
-  }
-}
-
 // Only a member's own process says that it is about to stop.
 TEST_F(CutOffClient, DoesNotSpeakForTheFollower) {
   const int follower = Other(cluster_, cluster_.Leader());
