@@ -36,33 +36,18 @@
 
 namespace tenure {
 
-namespace over_grpc {
-struct TransportOptions;  // tenure/grpc/transport.h
-}
-namespace sqlite {
-struct StorageOptions;  // tenure/sqlite/storage.h
-}
-
 // Opens a coordinator by URI, as above.
 // "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" speaks TLS (docs/security.md).
 // Returns at once, without waiting for a cluster. Starts one thread. kInvalidArgument if the URI is
-// malformed, kUnimplemented if the part that it needs was not built. Link tenure::all.
+// malformed, kUnimplemented if the part that it needs was not built, kResourceExhausted at a
+// limit on threads. Link tenure::all.
 absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options = {});
 
 // Starts a member that uses gRPC. It keeps its state in memory, or on disk if MemberOptions::data
 // is set (for the errors see sqlite/storage.h). Starts one thread, and one more with a disk.
-// kUnimplemented if the part that it needs was not built. Link tenure::all.
+// kUnimplemented if the part that it needs was not built, kResourceExhausted at a limit on threads.
+// grpc/start_member.h also takes the options of transport and storage. Link tenure::all.
 absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options);
-// The same with the options of the transport, and of the storage:
-//
-//   tenure::StartMember(std::move(options), {.max_connections = 20'000});
-//
-// The TLS settings and the directory may stand in either argument. kInvalidArgument if two differ.
-absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
-                                                    const over_grpc::TransportOptions& transport);
-absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
-                                                    const over_grpc::TransportOptions& transport,
-                                                    const sqlite::StorageOptions& storage);
 
 }  // namespace tenure
 

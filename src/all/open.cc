@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "tenure/grpc/start_member.h"
 #include "tenure/grpc/transport.h"
 #include "tenure/sqlite/storage.h"
 #include "tenure/storage.h"

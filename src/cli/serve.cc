@@ -22,6 +22,7 @@
 #include "cli/standard_error.h"
 #include "cli/thread.h"
 #include "tenure/grpc/process.h"
+#include "tenure/grpc/start_member.h"
 #include "tenure/tenure.h"
 
 namespace tenure::cli {

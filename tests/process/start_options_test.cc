@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "tenure/grpc/start_member.h"
 #include "tenure/grpc/transport.h"
 #include "tenure/sqlite/storage.h"
 #include "tenure/tenure.h"
