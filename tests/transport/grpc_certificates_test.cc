@@ -296,6 +296,34 @@ TEST_P(GrpcTlsClient, RevokedCertificatesAreRefusedOnBothSides) {
   EXPECT_THAT(Connect(n1.address(), client).ToString(), HasSubstr("damaged revocation list"));
 }
 
+TEST_P(GrpcTlsClient, ABundleWithTheIssuerDoesNotHideARevocationAboveIt) {
+  const Authority middle("middle", &authority_);
+  const Authority low("low", &middle);
+  const std::string bundle = low.pem() + middle.pem() + authority_.pem();
+  const TlsFiles client = Files("client", low.Issue("DNS:orders"));
+  for (const bool revoked : {false, true}) {
+    TlsFiles files = Files("n1", authority_.Issue(kOfN1), bundle);
+    if (revoked) files.crl = Write("crl", authority_.Revoke({middle.pem()}));
+    Member n1(kN1, Options(files));
+    ASSERT_TRUE(n1.Start().ok());
+    const absl::Status connected = Connect(n1.address(), client);
+    EXPECT_EQ(absl::StrContains(connected.message(), "middle is revoked"), revoked) << connected;
+    EXPECT_EQ(connected.ok(), !revoked);
+  }
+}
+
+TEST_F(GrpcTls, AnOpenConnectionLapsesWhenItsAuthorityIsRemoved) {
+  const Authority next("next");
+  Trust trust;
+  trust.SetAuthorities(CertificatesIn(authority_.pem() + next.pem()).intact);
+  const absl::StatusOr<Chain> chain =
+      trust.Verify(CertificatesIn(authority_.Issue("DNS:orders").cert).intact, {});
+  ASSERT_TRUE(chain.ok()) << chain.status();
+  EXPECT_EQ(trust.CheckAuthority(*chain), absl::OkStatus());
+  trust.SetAuthorities(CertificatesIn(next.pem()).intact);
+  EXPECT_THAT(trust.CheckAuthority(*chain), IsDenied("not trusted any more"));
+}
+
 TEST_P(GrpcTlsClient, OpenConnectionsEndWithTheirCertificates) {
   const Certificate of_n1 = authority_.Issue(kOfN1);
   const Certificate lasting = authority_.Issue("DNS:lasting");

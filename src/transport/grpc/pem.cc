@@ -56,8 +56,9 @@ absl::Status NothingIn(absl::string_view bytes, absl::string_view what) {
   const Owned<PKCS12, PKCS12_free> archive(d2i_PKCS12_bio(ReaderOf(bytes).get(), nullptr));
   ERR_clear_error();
   return absl::InvalidArgumentError(
-      archive != nullptr ? "is PKCS#12: convert it to PEM with `openssl pkcs12 -nodes`"
-                         : absl::StrCat("has no ", what, " in PEM or DER"));
+      archive != nullptr
+          ? "is PKCS#12: convert it to PEM with `openssl pkcs12 -nodes -in FILE -out NEW`"
+          : absl::StrCat("has no ", what, " in PEM or DER"));
 }
 
 template <typename T>
@@ -123,7 +124,8 @@ absl::StatusOr<std::shared_ptr<EVP_PKEY>> KeyIn(absl::string_view bytes) {
                        d2i_PrivateKey_bio, EVP_PKEY_free);
   if (!keys.intact.empty()) return std::move(keys.intact.front());
   if (!HasEncryptedKey(bytes)) return keys.fault;
-  return absl::InvalidArgumentError("is encrypted: remove its password with `openssl pkey`");
+  return absl::InvalidArgumentError(
+      "is encrypted: remove its password with `openssl pkey -in FILE -out NEW`");
 }
 
 std::string ToPem(const Chain& chain, EVP_PKEY* key) {

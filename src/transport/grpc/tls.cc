@@ -117,7 +117,9 @@ absl::StatusOr<Chain> Tls::CheckMember(const ::grpc::AuthContext& other,
 }
 
 absl::Status Tls::Recheck(const Chain& chain) const {
-  return checked_.content()->trust.Recheck(chain);
+  const auto content = checked_.content();
+  const absl::Status current = content->trust.Recheck(chain);
+  return current.ok() ? content->trust.CheckAuthority(chain) : current;
 }
 
 }  // namespace tenure::grpc_transport

@@ -54,7 +54,8 @@ class Tls : public std::enable_shared_from_this<Tls> {
   // Authenticate an incoming connection as a client, or as member `name`. They return its chain.
   absl::StatusOr<Chain> CheckClient(const ::grpc::AuthContext& other) const;
   absl::StatusOr<Chain> CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const;
-  // Whether such a chain has expired or was revoked since. Takes some microseconds.
+  // Whether such a chain has expired, was revoked or has lost its authority since. Takes some
+  // microseconds.
   absl::Status Recheck(const Chain& chain) const;
 
  private:

@@ -19,15 +19,12 @@ absl::Time WallClock() {
 
 void FreeStack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
 
-std::shared_ptr<X509_STORE> StoreOf(const Chain& authorities) {
-  std::shared_ptr<X509_STORE> store(X509_STORE_new(), X509_STORE_free);
-  for (const auto& authority : authorities) X509_STORE_add_cert(store.get(), authority.get());
-  return store;
-}
-
-absl::StatusOr<Chain> BuildChain(X509_STORE* authorities, const Chain& presented, bool server) {
+absl::StatusOr<Chain> BuildChain(X509_STORE* authorities, const Chain& intermediates,
+                                 const Chain& presented, bool server) {
   const Owned<STACK_OF(X509), FreeStack> behind(sk_X509_new_null());
-  for (const auto& certificate : presented) sk_X509_push(behind.get(), certificate.get());
+  for (const Chain* const chain : {&intermediates, &presented}) {
+    for (const auto& certificate : *chain) sk_X509_push(behind.get(), certificate.get());
+  }
   const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
   X509_STORE_CTX_init(check.get(), authorities, presented.front().get(), behind.get());
   X509_STORE_CTX_set_default(check.get(), server ? "ssl_server" : "ssl_client");
@@ -72,10 +69,27 @@ absl::Status CheckUseByMember(X509* certificate) {
       Describe(certificate), " is for clients only; a member's must allow serverAuth too"));
 }
 
-void Trust::SetAuthorities(const Chain& authorities) { authorities_ = StoreOf(authorities); }
+// With X509_V_FLAG_PARTIAL_CHAIN a chain ends at the first certificate in the store. The name
+// constraints and revocations above it would not count. So the store gets only the topmost ones.
+Trust::Authorities Trust::Sort(const Chain& all) {
+  Authorities sorted{.anchors = {X509_STORE_new(), X509_STORE_free}, .all = all};
+  for (const auto& each : all) {
+    const auto issued_it = [&each](const auto& issuer) {
+      return X509_check_issued(issuer.get(), each.get()) == X509_V_OK;
+    };
+    if (issued_it(each) || std::none_of(all.begin(), all.end(), issued_it)) {
+      X509_STORE_add_cert(sorted.anchors.get(), each.get());
+    } else {
+      sorted.intermediates.push_back(each);
+    }
+  }
+  return sorted;
+}
+
+void Trust::SetAuthorities(const Chain& authorities) { authorities_ = Sort(authorities); }
 
 void Trust::SetMemberAuthorities(const Chain& authorities) {
-  member_authorities_ = StoreOf(authorities);
+  member_authorities_ = Sort(authorities);
 }
 
 void Trust::SetRevocationLists(const std::vector<std::shared_ptr<X509_CRL>>& lists) {
@@ -93,9 +107,10 @@ absl::StatusOr<Chain> Trust::Verify(const Chain& presented, const Wanted& wanted
   if (presented.empty()) return absl::PermissionDeniedError("no certificate was presented");
   X509* const own = presented.front().get();
   const bool of_member = !wanted.member.empty();
-  const auto& store =
-      of_member && member_authorities_ != nullptr ? member_authorities_ : authorities_;
-  absl::StatusOr<Chain> verified = BuildChain(store.get(), presented, wanted.server);
+  const Authorities& trusted =
+      of_member && member_authorities_.anchors != nullptr ? member_authorities_ : authorities_;
+  absl::StatusOr<Chain> verified =
+      BuildChain(trusted.anchors.get(), trusted.intermediates, presented, wanted.server);
   if (!verified.ok()) return verified;
   if (absl::Status current = Recheck(*verified); !current.ok()) return current;
   if (!wanted.host.empty() && !IsValidForHost(own, wanted.host)) {
@@ -121,6 +136,19 @@ absl::Status Trust::Recheck(const Chain& verified) const {
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status Trust::CheckAuthority(const Chain& verified) const {
+  if (verified.empty()) return absl::OkStatus();
+  const auto same = [](const auto& a, const auto& b) { return X509_cmp(a.get(), b.get()) == 0; };
+  for (const Chain* const all : {&authorities_.all, &member_authorities_.all}) {
+    if (std::find_first_of(verified.begin(), verified.end(), all->begin(), all->end(), same) !=
+        verified.end()) {
+      return absl::OkStatus();
+    }
+  }
+  return absl::PermissionDeniedError(absl::StrCat(
+      Describe(verified.front().get()), " is from an authority that is not trusted any more"));
 }
 
 // OpenSSL's X509_V_FLAG_CRL_CHECK refuses every certificate of an authority whose list is missing

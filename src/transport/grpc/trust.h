@@ -34,6 +34,8 @@ class Trust {
   absl::StatusOr<Chain> Verify(const Chain& presented, const Wanted& wanted) const;
   // Whether a chain from Verify has expired or was revoked since. Verifies no signature.
   absl::Status Recheck(const Chain& verified) const;
+  // Whether a certificate of such a chain is still one of the authorities.
+  absl::Status CheckAuthority(const Chain& verified) const;
   // Describes a revocation list whose next update is overdue. Empty if there is none.
   std::string OverdueList() const;
 
@@ -43,10 +45,17 @@ class Trust {
     std::shared_ptr<AUTHORITY_KEYID> signer;  // null if the list does not say
   };
 
+  struct Authorities {
+    std::shared_ptr<X509_STORE> anchors = nullptr;
+    Chain intermediates = {};  // whose issuers are known too
+    Chain all = {};
+  };
+
+  static Authorities Sort(const Chain& all);
   bool IsRevoked(X509* certificate) const;
 
-  std::shared_ptr<X509_STORE> authorities_;
-  std::shared_ptr<X509_STORE> member_authorities_;
+  Authorities authorities_;
+  Authorities member_authorities_;
   std::vector<RevocationList> revocations_;
 };
 
