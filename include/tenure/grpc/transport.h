@@ -52,8 +52,8 @@ struct TransportOptions {
   // A connection that has not introduced itself after this time is closed. A TLS handshake that
   // makes progress may take four times as long.
   absl::Duration hello_timeout = absl::Seconds(5);
-  // A connection that sent neither a whole frame nor 1 KiB for this time is closed. Each side sends
-  // an empty frame after about 3 s without another.
+  // A connection that sent no whole frame for this time is closed, unless 4 kB/s arrive. Each side
+  // sends an empty frame after about 3 s without another.
   absl::Duration silence_timeout = absl::Seconds(15);
   // A stream to a peer is closed if the peer is silent for this time while a frame, a ping or the
   // hello waits for it. This limit and `connect_timeout` double when one passes, up to four times

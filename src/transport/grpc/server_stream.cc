@@ -7,9 +7,9 @@ namespace {
 
 // How long the last Write and the status may take. After that the other side only loses the reason.
 constexpr absl::Duration kLastWriteMax = absl::Seconds(1);
-// So many bytes are progress of a frame. Pings are fewer, and gRPC sends them for a hung process
-// too.
-constexpr std::uint64_t kProgressBytes = 1 << 10;
+// The slowest link on which a frame of any length arrives. A frame that trickles in more slowly,
+// and the pings that gRPC sends also for a hung process, only delay the stream's end.
+constexpr std::int64_t kBytesPerSecondMin = 4000;
 // A stream that Watch has seen quiet for this time sends an empty frame.
 constexpr absl::Duration kQuietMax = absl::Seconds(1);
 
@@ -59,11 +59,9 @@ void ServerStream::OnFrame(::grpc::ByteBuffer* frame) {
 }
 
 void ServerStream::Watch(Instant now) {
-  if (const std::uint64_t bytes = connection_->bytes_received();
-      bytes >= bytes_seen_ + kProgressBytes) {
-    bytes_seen_ = bytes;
-    last_heard_ = now;
-  }
+  const std::uint64_t bytes = connection_->bytes_received();
+  const auto arrived = static_cast<std::int64_t>(bytes - std::exchange(bytes_seen_, bytes));
+  last_heard_ = Instant::Earlier(now, last_heard_ + absl::Seconds(arrived) / kBytesPerSecondMin);
   if (std::exchange(write_seen_, frames_written()) != frames_written()) {
     keep_alive_at_ = now + kQuietMax;
   } else if (now.Reached(keep_alive_at_)) {

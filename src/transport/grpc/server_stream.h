@@ -51,7 +51,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
 
   bool closing() const { return closing_; }
   const absl::Status& why() const { return why_; }
-  // When a frame last arrived, or Watch saw a long one progress.
+  // When a frame last arrived, plus the time that the bytes of the next one have earned.
   Instant last_heard() const { return last_heard_; }
   // Call at intervals after Introduced. Looks for progress, and shows the other side that this one
   // is alive.
@@ -74,7 +74,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   std::shared_ptr<Connection> connection_;
   absl::Status why_;
   Instant last_heard_;
-  std::uint64_t bytes_seen_ = 0;  // of the connection, when Watch last saw progress
+  std::uint64_t bytes_seen_ = 0;  // of the connection, at the last Watch
   std::uint64_t write_seen_ = 0;  // frames_written() at the last Watch
   Instant keep_alive_at_;
   bool introduced_ = false;

@@ -239,7 +239,14 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   if (!incoming.peer.empty()) {
     --peer_streams_;
     const auto back = ways_back_.find(incoming.peer.name);
-    if (back != ways_back_.end() && back->second.stream == incoming.stream) ways_back_.erase(back);
+    if (back != ways_back_.end() && back->second.stream == incoming.stream) {
+      ways_back_.erase(back);
+      // A second process with that name may have replaced the member's own stream here.
+      for (const auto& [key, other] : incoming_) {
+        if (other.peer.name == incoming.peer.name)
+          ways_back_[other.peer.name] = {other.peer, other.stream};
+      }
+    }
   }
   const auto client = clients_.find(incoming.client);
   if (client == clients_.end()) return;
