@@ -94,11 +94,14 @@ void ClusterLink::Search(std::string address) {
   }
   if (address.empty() && IsDue(address_, now)) address = address_;
   if (!address.empty()) StartAttempt(address);
-  SearchAfter(no_room_.ok() ? kAttemptDelay : kNoRoomBackoffMax);
+  if (!no_room_.ok()) return SearchAfter(kNoRoomBackoffMax);
+  // Members' own addresses are unlikely to answer a client that forwards. They must not delay it.
+  const bool unlikely = forward_ && cluster_.IsMemberAddress(address);
+  SearchAfter(unlikely ? options_.backoff_min : kAttemptDelay);
 }
 
 // A second attempt to one address may reach another server behind a load balancer, or take another
-// route. Each further one waits twice as long, because the member may only be overloaded.
+// route. At a member's own address each waits twice as long, because it may only be overloaded.
 bool ClusterLink::IsDue(const std::string& address, Instant now) const {
   int under_way = 0;
   Instant newest;
@@ -108,8 +111,9 @@ bool ClusterLink::IsDue(const std::string& address, Instant now) const {
     newest = attempt->started();
   }
   if (under_way == 0) return true;
-  const absl::Duration first = cluster_.IsIndirect(address) ? kAttemptDelay : options_.silence_max;
-  return under_way < kAttemptsPerAddressMax && now.Reached(newest + first * (1 << (under_way - 1)));
+  const absl::Duration delay =
+      cluster_.IsIndirect(address) ? kAttemptDelay : options_.silence_max * (1 << (under_way - 1));
+  return under_way < kAttemptsPerAddressMax && now.Reached(newest + delay);
 }
 
 void ClusterLink::StartAttempt(const std::string& address) {
@@ -251,6 +255,7 @@ void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
   if (&connection != current_.get() || (message.empty() && !Leads(connection))) return;
   if (std::exchange(silent_, false)) {
     trouble_ = absl::OkStatus();
+    if (address_ == leader_) leader_missed_.reset();
     std::erase_if(attempts_, [this](const ConnectionPtr& attempt) {
       return !forward_ || attempt->address() != leader_;
     });
@@ -266,6 +271,10 @@ void ClusterLink::Tick(Instant now) {
     if (silence >= options_.silence_max / 4) current_->Ping();
     if (silence >= options_.silence_max && !std::exchange(silent_, true)) {
       NoteTrouble(address_, absl::UnavailableError("it does not answer"));
+      if (address_ == leader_) {
+        leader_missed_ = current_->heard();
+        tried_ = 0;
+      }
       Search("");
     }
   }
@@ -276,7 +285,8 @@ void ClusterLink::ReplaceSilent(MemberConnection& attempt) {
   ConnectionPtr found = TakeAttempt(attempt);
   const ClusterView* const before = current_->view();
   const ClusterView* const after = found->view();
-  if (before != nullptr && after != nullptr && before->leader != after->leader) {
+  if (before != nullptr && after != nullptr && !after->leader.empty() &&
+      before->leader != after->leader) {
     return Use(std::move(found));
   }
   const Instant now = loop_->Now();

@@ -1,6 +1,7 @@
 #include "backends/known_cluster.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -14,6 +15,8 @@ namespace {
 // A load balancer may have a stranger among its servers. Within this time, one of the client's many
 // attempts reaches another server.
 constexpr absl::Duration kIndirectEvidence = absl::Seconds(5);
+// Likewise, one of its servers may refuse the client. So many refusals in a row are no accident.
+constexpr int kIndirectRefusals = 6;
 
 bool IsMajority(std::ptrdiff_t count, std::size_t of) {
   return 2 * static_cast<std::size_t>(count) > of;
@@ -48,6 +51,15 @@ std::vector<std::string> KnownCluster::Addresses(bool indirect) const {
   return chosen;
 }
 
+std::vector<std::string> KnownCluster::Witnesses() const {
+  return direct() ? Addresses(/*indirect=*/false) : endpoints_;
+}
+
+bool KnownCluster::AllTried(const std::vector<std::string>& addresses) const {
+  return std::all_of(addresses.begin(), addresses.end(),
+                     [this](const std::string& each) { return answers_.contains(each); });
+}
+
 KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
   const bool known = std::find(addresses_.begin(), addresses_.end(), address) != addresses_.end();
   return known ? &answers_[address] : nullptr;
@@ -58,8 +70,10 @@ KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
 absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& view, Instant now) {
   // A member without a cluster runs no command, and says why.
   if (view.cluster.empty() || !identified() || Continues(view)) {
-    if (Answer* const answer = AnswerAt(address)) *answer = {};
+    if (Answer* const answer = AnswerAt(address)) *answer = {.own = !view.cluster.empty()};
     Learn(view);
+    refusals_ = 0;
+    reaches_members_ |= !view.cluster.empty() && IsMemberAddress(address);
     return absl::OkStatus();
   }
   const std::string stranger =
@@ -101,36 +115,35 @@ bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
     return new_names.contains(name);
   });
   if (!IsMajority(kept, names.size())) return false;
-  const auto answers_at_most_of = [&](const std::vector<std::string>& addresses,
-                                      absl::Duration lasting) {
-    const auto answers = [&](const std::string& address) {
-      const auto found = answers_.find(address);
-      return found != answers_.end() && found->second.stranger == view.cluster &&
-             now.Reached(found->second.since + lasting);
-    };
-    return IsMajority(std::count_if(addresses.begin(), addresses.end(), answers), addresses.size());
-  };
   // The own cluster may still answer at an address that was not tried yet.
-  const std::vector<std::string> direct = Addresses(/*indirect=*/false);
-  const bool all_tried = std::all_of(direct.begin(), direct.end(), [this](const std::string& each) {
-    return answers_.contains(each);
-  });
-  if (!all_tried) return false;
-  // Members may have moved at that start, to other addresses among the endpoints. Such an address
-  // may also be a load balancer's, so the evidence has to last.
-  const auto answers_somewhere = [&](const std::string& name) {
-    return std::any_of(answers_.begin(), answers_.end(), [&](const auto& each) {
-      const Answer& answer = each.second;
-      return answer.stranger == view.cluster && answer.member == name &&
-             now.Reached(answer.since + kIndirectEvidence);
-    });
+  if (!AllTried(Addresses(/*indirect=*/false))) return false;
+  // The names of the new cluster's members that have answered at `addresses` for that long.
+  const auto answering = [&](const std::vector<std::string>& addresses, absl::Duration lasting) {
+    std::multiset<std::string> found;
+    for (const auto& [address, answer] : answers_) {
+      if (answer.stranger == view.cluster && now.Reached(answer.since + lasting) &&
+          std::find(addresses.begin(), addresses.end(), address) != addresses.end()) {
+        found.insert(answer.member);
+      }
+    }
+    return found;
   };
-  const bool most_answer =
-      IsMajority(std::count_if(names.begin(), names.end(), answers_somewhere), names.size());
-  if (most_answer && answers_.size() >= addresses_.size()) return true;
-  if (served_indirectly_)
-    return answers_at_most_of(Addresses(/*indirect=*/true), kIndirectEvidence);
-  return answers_at_most_of(direct, absl::ZeroDuration());
+  const std::vector<std::string> witnesses = Witnesses();
+  if (direct() &&
+      IsMajority(std::ssize(answering(witnesses, absl::ZeroDuration())), witnesses.size())) {
+    return true;
+  }
+  // An endpoint may be a load balancer, so its evidence has to last, and nothing may contradict it.
+  if (!AllTried(addresses_) || std::any_of(answers_.begin(), answers_.end(),
+                                           [](const auto& each) { return each.second.own; })) {
+    return false;
+  }
+  if (!direct())
+    return IsMajority(std::ssize(answering(witnesses, kIndirectEvidence)), witnesses.size());
+  // Members may have moved at that start, to other addresses among the endpoints.
+  const std::multiset<std::string> moved = answering(addresses_, kIndirectEvidence);
+  const auto answers = [&moved](const std::string& name) { return moved.contains(name); };
+  return IsMajority(std::count_if(names.begin(), names.end(), answers), names.size());
 }
 
 void KnownCluster::Learn(const ClusterView& view) {
@@ -154,13 +167,16 @@ void KnownCluster::Learn(const ClusterView& view) {
 
 void KnownCluster::NoteFailure(const std::string& address, const absl::Status& why) {
   const bool refused = absl::IsPermissionDenied(why) || absl::IsUnimplemented(why);
+  const std::vector<std::string> witnesses = Witnesses();
+  if (refused && std::find(witnesses.begin(), witnesses.end(), address) != witnesses.end())
+    ++refusals_;
   if (Answer* const answer = AnswerAt(address)) {
     *answer = {.refusal = refused ? why : absl::OkStatus()};
   }
 }
 
 absl::Status KnownCluster::AnyRefusal() const {
-  for (const std::string& address : Addresses(served_indirectly_)) {
+  for (const std::string& address : Witnesses()) {
     const auto found = answers_.find(address);
     if (found != answers_.end() && !found->second.refusal.ok()) return found->second.refusal;
   }
@@ -168,15 +184,15 @@ absl::Status KnownCluster::AnyRefusal() const {
 }
 
 absl::Status KnownCluster::TakeMajorityRefusal() {
-  const std::vector<std::string> addresses = Addresses(served_indirectly_);
+  const std::vector<std::string> addresses = Witnesses();
   const auto refusals = std::count_if(addresses.begin(), addresses.end(), [this](const auto& each) {
     const auto found = answers_.find(each);
     return found != answers_.end() && !found->second.refusal.ok();
   });
   // One address that was not tried yet may be the only right one of the list.
-  const bool all_tried = std::all_of(addresses.begin(), addresses.end(),
-                                     [this](const auto& each) { return answers_.contains(each); });
-  if (!all_tried || !IsMajority(refusals, addresses.size())) return absl::OkStatus();
+  if (!AllTried(addresses) || !IsMajority(refusals, addresses.size())) return absl::OkStatus();
+  if (!direct() && refusals_ < kIndirectRefusals) return absl::OkStatus();
+  refusals_ = 0;
   absl::Status refusal = AnyRefusal();
   answers_.clear();
   return refusal;

@@ -56,6 +56,7 @@ class KnownCluster {
     Instant since = {};       // its first answer
     absl::Status refusal = {};
     std::string member = {};  // of the stranger
+    bool own = false;         // a member of the own cluster answers there, without a leader
   };
 
   bool Continues(const ClusterView& view) const;
@@ -65,6 +66,10 @@ class KnownCluster {
   Answer* AnswerAt(const std::string& address);
   // The addresses that are indirect, or those that are not.
   std::vector<std::string> Addresses(bool indirect) const;
+  bool direct() const { return reaches_members_ && !served_indirectly_; }
+  // The addresses whose answers tell something about the own cluster.
+  std::vector<std::string> Witnesses() const;
+  bool AllTried(const std::vector<std::string>& addresses) const;
 
   const std::vector<std::string> endpoints_;
   const ClusterId pinned_;
@@ -74,6 +79,10 @@ class KnownCluster {
   std::vector<std::string> addresses_;  // the endpoints, then the other addresses of members
   std::map<std::string, Answer> answers_;
 
+  int refusals_ = 0;  // since a member was last admitted
+  // A member has answered at its own address. Otherwise such an address may mean another machine
+  // here than in the members' network.
+  bool reaches_members_ = false;
   bool served_indirectly_ = false;
   bool other_kind_next_ = false;
   std::size_t next_direct_ = 0;

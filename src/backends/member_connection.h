@@ -60,6 +60,7 @@ class MemberConnection final : private LinkSink {
   // messages, parts of a long message, and a leader's answers to Ping(). A follower's answers to
   // Ping() do not show that its requests reach the leader.
   absl::Duration Silence(Instant now);
+  Instant heard() const { return heard_; }  // when that silence began
   // The silence that the last message ended.
   absl::Duration last_silence() const { return last_silence_; }
   // Asks for a sign of life, unless such a request is under way.

@@ -132,6 +132,17 @@ TEST_F(ClusterLinkTest, TheSilenceLimitGrowsButANewLeaderIsFollowedAtOnce) {
   ExpectServedOn(next);
 }
 
+TEST_F(ClusterLinkTest, AMemberWithoutALeaderDoesNotCutAGrownSilenceLimitShort) {
+  FakeLink* const link = Renew();
+  world_.RunFor(absl::Seconds(4));
+  Send(link, {.events = {Event(1, 1)}});  // the limit is 8 s now
+  ASSERT_TRUE(world_.RunUntil([&] { return links_.size() > 1; }, absl::Seconds(2)));
+  Greet(links_.back(), {.member = "not added yet"});
+  ASSERT_EQ(links_.front(), link);
+  ASSERT_FALSE(outcome_.has_value());
+  ExpectServedOn(link);
+}
+
 TEST_F(ClusterLinkTest, AFollowerForwardsWhileTheLeaderIsOutOfReach) {
   Acquire(&outcome_);
   // Each follower that the client tries answers, until one gets the request.
@@ -209,7 +220,7 @@ TEST_F(ClusterLinkTest, ARefusedCertificateFailsNewCallsButNoRelease) {
   Outcome release;
   Call(ReleaseLock{.name = "x"}, &release, {.timeout = absl::Minutes(1)});
   Acquire(&outcome_);
-  for (const char* address : {"a:1", "b:1", "c:1"}) {
+  for (const char* address : {"a:1", "b:1", "c:1", "a:1", "b:1", "c:1"}) {
     EXPECT_FALSE(outcome_.has_value());
     Close(AwaitLink(address), absl::PermissionDeniedError("it has expired"));
   }

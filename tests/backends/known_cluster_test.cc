@@ -129,6 +129,39 @@ TEST_F(KnownClusterTest, BehindABalancerANewStartHasToAnswerForAWhile) {
   EXPECT_TRUE(admits(kOtherCluster));
 }
 
+// A port mapping: on the client's host, the member's own address is another cluster's.
+TEST_F(KnownClusterTest, AStrangerAtAnAddressThatNeverServedIsNoNewStart) {
+  KnownCluster cluster({"mapped:1"}, {});
+  ClusterView view = ViewOf("a", "a");
+  view.members.resize(1);
+  ASSERT_TRUE(cluster.Admit("mapped:1", view, now_).ok());
+  cluster.NoteFailure("mapped:1", absl::UnavailableError("no answer"));
+  view.cluster = kOtherCluster;
+  EXPECT_FALSE(cluster.Admit("a:1", view, now_).ok());
+  EXPECT_FALSE(cluster.Admit("a:1", view, now_ + absl::Hours(1)).ok());
+}
+
+TEST_F(KnownClusterTest, RefusalsAtAddressesThatNeverServedDoNotCount) {
+  KnownCluster cluster({"alias:1"}, {});
+  ASSERT_TRUE(cluster.Admit("alias:1", ViewOf("a", ""), now_).ok());
+  for (int round = 0; round < 9; ++round) {
+    for (const char* address : {"a:1", "b:1", "c:1"}) {
+      cluster.NoteFailure(address, absl::PermissionDeniedError("not valid for this host"));
+    }
+  }
+  EXPECT_TRUE(cluster.TakeMajorityRefusal().ok());
+}
+
+TEST_F(KnownClusterTest, OneRefusalBehindABalancerIsNoMajority) {
+  KnownCluster cluster({"balancer:1"}, {});
+  int refusals = 0;
+  while (refusals < 99 && cluster.TakeMajorityRefusal().ok()) {
+    cluster.NoteFailure("balancer:1", absl::PermissionDeniedError("expired"));
+    ++refusals;
+  }
+  EXPECT_EQ(refusals, 6);
+}
+
 TEST_F(KnownClusterTest, LearnedMembersAlternateWithEndpointsThatAreNoMembersAnyMore) {
   ClusterView view = ViewOf("x", "x");
   view.members = {{{"x", 1}, "x:1"}, {{"y", 1}, "y:1"}};
@@ -145,6 +178,7 @@ TEST_F(KnownClusterTest, LearnedMembersAlternateWithEndpointsThatAreNoMembersAny
 
 TEST_F(KnownClusterTest, RefusalsCountWhenTheyAreTheMajorityAndAllAddressesWereTried) {
   const absl::Status expired = absl::PermissionDeniedError("expired");
+  ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   cluster_.NoteFailure("a:1", expired);
   Fail("b:1");
   Fail("c:1");

@@ -46,9 +46,9 @@ class CutOffClient : public ::testing::Test {
   }
   // The client and member `i`, both ways.
   void SetLinks(int i, bool up) { world_.network().SetLinks("client", cluster_.address(i), up); }
-  void Lock() {
+  void Lock(absl::Duration ttl = absl::Seconds(10)) {
     std::optional<absl::StatusOr<tenure::Session>> opened;
-    coordinator_.OpenSession({.ttl = absl::Seconds(10)},
+    coordinator_.OpenSession({.ttl = ttl},
                              [&](absl::StatusOr<tenure::Session> s) { opened = std::move(s); });
     ASSERT_TRUE(world_.RunUntil([&] { return opened.has_value(); }, absl::Seconds(9)));
     ASSERT_TRUE(opened->ok()) << opened->status();
@@ -87,6 +87,14 @@ TEST_F(CutOffClient, KeepsItsLockAndTakesOthersThroughAFollower) {
   session_.mutex("y").Lock({}, [&](absl::StatusOr<LockGuard> g) { other = std::move(g); });
   ASSERT_TRUE(world_.RunUntil([&] { return other.has_value(); }, absl::Seconds(5)));
   EXPECT_TRUE(other->ok()) << other->status();
+}
+
+// `tenure lock` ends COMMAND when a quarter of the lease is left.
+TEST_F(CutOffClient, RenewsAShortLeaseThroughAFollowerBeforeItsLastQuarter) {
+  Lock(absl::Seconds(5));
+  SetLinks(cluster_.Leader(), false);
+  EXPECT_FALSE(world_.RunUntil([&] { return session_.remaining() < absl::Milliseconds(1250); },
+                               absl::Seconds(20)));
 }
 
 TEST_F(CutOffClient, ReturnsToTheLeaderWhenItCanReachIt) {
