@@ -5,7 +5,28 @@
 
 namespace tenure::member {
 
+namespace {
+
+// A client pings four times a second at most. No rule or quota limits greetings.
+constexpr int kGreetingsPerSecond = 16;
+
+}  // namespace
+
 void Greeter::Greet(const RequestRef& asked) {
+  Requester* const requester = responder_.requesters().Find(asked.requester);
+  if (requester == nullptr) return;
+  if (Now().Reached(requester->greetings_until)) {
+    requester->greetings_until = Now() + absl::Seconds(1);
+    requester->greetings = 0;
+  }
+  if (requester->greetings == kGreetingsPerSecond) {
+    return responder_.Refuse(asked, Refusal::kOverloaded, "too many greetings");
+  }
+  ++requester->greetings;
+  SendView(asked);
+}
+
+void Greeter::SendView(const RequestRef& asked) {
   Requester* const requester = responder_.requesters().Find(asked.requester);
   if (requester == nullptr) return;
   UpdateView();
@@ -24,7 +45,7 @@ void Greeter::AnnounceChanges() {
   if (std::exchange(announced_index_, MembersIndex()) == MembersIndex()) return;
   responder_.requesters().ForEach([this](RequesterRef ref, const Requester& requester) {
     if (requester.kind == Requester::Kind::kConnection && requester.view_number != 0) {
-      Greet({ref, requester.greeting});
+      SendView({ref, requester.greeting});
     }
   });
 }

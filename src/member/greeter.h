@@ -17,7 +17,8 @@ class Greeter : private Part {
  public:
   Greeter(Host* host, Responder* responder) : Part(host), responder_(*responder) {}
 
-  // Answers with the view. The answer is empty if the requester has the view already.
+  // Answers with the view. The answer is empty if the requester has the view already. Refuses
+  // more than a few greetings a second.
   void Greet(const RequestRef& asked);
   // Sends the view to all clients that have greeted, if the members have changed. Once a turn.
   void AnnounceChanges();
@@ -26,6 +27,7 @@ class Greeter : private Part {
   bool ExpectsAnotherCluster(RequesterRef ref);
 
  private:
+  void SendView(const RequestRef& asked);
   void UpdateView();
   Index MembersIndex() const { return has_core() ? core().configuration_index() : 0; }
 

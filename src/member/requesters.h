@@ -50,6 +50,8 @@ struct Requester {
   std::uint64_t view_number = 0;  // of the last view that it got; 0: none
   std::uint64_t greeting = 0;     // the id of its last greeting
   ClusterId greeted_cluster;      // this member's cluster at its first greeting
+  Instant greetings_until;        // the end of the second that `greetings` counts
+  int greetings = 0;
 };
 
 // Refers to one requester. It does not find a later requester in the same slot.

@@ -85,6 +85,16 @@ TEST_F(GreeterTest, AConnectionGetsEachViewOnceAndAChangeOfMembersUnasked) {
   EXPECT_EQ(caller->replies[ping].view->members.size(), 2u);
 }
 
+TEST_F(GreeterTest, AFloodOfGreetingsIsRefusedUntilTheNextSecond) {
+  cluster_.Start(0);
+  const auto caller = Caller::Connect(cluster_, client_, 0);
+  std::uint64_t last = 0;
+  for (int i = 0; i < 100; ++i) last = caller->Send({.kind = RequestKind::kGreet});
+  EXPECT_EQ(caller->Await(last).refusal, Refusal::kOverloaded);
+  world_.RunFor(absl::Seconds(2));
+  EXPECT_EQ(caller->Await(caller->Send({.kind = RequestKind::kGreet})).refusal, Refusal::kNone);
+}
+
 TEST_F(GreeterTest, ACommandIsRefusedIfTheClusterHasChangedSinceTheGreeting) {
   cluster_.Start(0);
   const auto caller = Caller::Connect(cluster_, client_, 0);
