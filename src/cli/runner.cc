@@ -124,7 +124,8 @@ class Run {
       watchdog_.PassOn(signal);
       // After COMMAND's exit there may be nobody in its group whose stop the watchdog reports.
       if (left_ && StopsJob(signal)) StopBy(signal);
-      if (left_) watchdog_.PassOn(SIGCONT);
+      // A stopped process would never act on the signal.
+      if (left_ || AsksToEnd(signal)) watchdog_.PassOn(SIGCONT);
     }
   }
 

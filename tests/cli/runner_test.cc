@@ -351,6 +351,15 @@ TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfCommandHandlesTheSignal) {
   EXPECT_EQ(ExpectWaitsForWorker(pid), 9);
 }
 
+TEST_F(DrainTest, AStoppedWorkerIsContinuedSoThatItCanEnd) {
+  const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
+  const pid_t worker = Pid("pid");
+  kill(worker, SIGSTOP);
+  ASSERT_TRUE(Eventually([&] { return process::StateOf(worker) == 'T'; }));
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+}
+
 // As ^C does while COMMAND has the terminal.
 TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfTheSignalBypassesTenure) {
   const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
