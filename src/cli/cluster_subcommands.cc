@@ -341,7 +341,10 @@ class Quotas final : public Subcommand {
  private:
   static void AddLimit(CLI::App* what, const std::string& flag, std::uint64_t* limit,
                        const std::string& help) {
-    what->add_option(flag, *limit, help)->type_name("N")->check(CLI::NonNegativeNumber);
+    what->add_option(flag, *limit, help)->type_name("N")->check([](const std::string& text) {
+      const bool digits = text.find_first_not_of("0123456789") == std::string::npos;
+      return digits ? "" : "write a whole number without a unit, or 0 for no limit";
+    });
   }
 
   QuotaFlags flags_;

@@ -40,6 +40,8 @@ std::string QuotaTable(const QuotaList& list) {
 // People write the prefix `orders/` as `orders/*`, too. A quota that has the `*` in its prefix
 // already can still be changed and removed.
 absl::StatusOr<Quota> AsMeant(Quota quota, Coordinator& coordinator, absl::Duration timeout) {
+  // As in rules.
+  if (!quota.of_names && absl::StartsWith(quota.whose, "DNS:")) quota.whose.erase(0, 4);
   if (!quota.of_names || !absl::EndsWith(quota.whose, "*")) return quota;
   const absl::StatusOr<QuotaList> list = coordinator.ListQuotas(timeout);
   if (!list.ok()) return list.status();

@@ -18,6 +18,6 @@ want ok 's/^message ClientHello {/& bool more = 99;/'
 want breach 's/bytes label = 2;/bytes label = 3;/'
 want breach 's/bytes label = 2;/uint64 label = 2;/'
 want breach 's/bytes label = 2;//'
-want breach 's/{ uint64 acquire = 1; }/{}/'
+want breach 's/uint64 acquire = 1;//'
 want breach 's/^message ClientHello /message Greeting /'
 [ "$failures" = 0 ] || { echo "$failures failed"; exit 1; }
