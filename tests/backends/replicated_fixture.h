@@ -56,7 +56,7 @@ struct FakeLink final : Link {
   std::vector<FakeLink*>* const links;
   std::vector<ClientRequest> sent;
   std::vector<RequestKind> greetings;  // the connection's own requests, which are not in `sent`
-  std::size_t sends = 0;  // of how many requests each
+  std::size_t sends = 0;               // of how many requests each
 };
 
 class ReplicatedTest : public ::testing::Test {

@@ -24,7 +24,7 @@ using ::testing::HasSubstr;
 
 struct BadCertificate {
   const char* name;
-  const char* make;    // a command that writes bad/n2.pem and bad/n2.key; $0 is the script
+  const char* make;  // a command that writes bad/n2.pem and bad/n2.key; $0 is the script
   const char* reason;
   friend void PrintTo(const BadCertificate& bad, std::ostream* out) { *out << bad.name; }
 };

@@ -107,7 +107,7 @@ class GrpcTransport final : public Transport {
   // Used by the loop's thread only.
   Identity self_;
   std::string warning_;
-  TransportSink* sink_ = nullptr;  // null: not started, or stopped
+  TransportSink* sink_ = nullptr;       // null: not started, or stopped
   std::optional<Admission> admission_;  // from Start on
   std::map<std::string, std::unique_ptr<PeerLink>, std::less<>> peers_;
   std::unordered_map<ServerStream*, Incoming> incoming_;
