@@ -86,9 +86,11 @@ void ClusterLink::SearchAfter(absl::Duration wait, std::string address) {
 
 void ClusterLink::Search(std::string address) {
   const Instant now = loop_->Now();
+  if (!tries_members_) tries_members_ = user_.needs() == User::Needs::kLeader;
   // The address that has just failed comes last. A leader hint may have led there out of turn.
   if (address.empty()) {
     address = cluster_.NextAddress([&](const std::string& each) {
+      if (!tries_members_ && !cluster_.IsEndpoint(each)) return false;
       return (each != address_ || cluster_.IsIndirect(each)) && IsDue(each, now);
     });
   }
@@ -154,6 +156,7 @@ void ClusterLink::OnGreeted(MemberConnection& connection) {
   if (!now.Reached(connection.started() + kSlowAttempt)) timeout_factor_ = 1;
   if (const ClusterView* const view = connection.view()) {
     const absl::Status own = cluster_.Admit(connection.address(), *view, now);
+    tries_members_ |= !own.ok();
     if (!own.ok()) return OnAttemptFailed(connection, own);
   } else if (!options_.cluster.empty()) {
     return OnClosed(connection,
@@ -308,6 +311,7 @@ void ClusterLink::AdjustSilenceLimit(absl::Duration silence) {
 }
 
 void ClusterLink::OnServed() {
+  tries_members_ = true;
   backoff_ = absl::ZeroDuration();
   no_room_ = absl::OkStatus();
   if (!forward_) attempts_.clear();

@@ -129,6 +129,9 @@ class ClusterLink final : private MemberConnection::Owner {
   absl::Duration backoff_;
   raft::Prng jitter_;
   int timeout_factor_ = 1;
+  // A client that only asks members about themselves, as for their status, means its endpoints.
+  // It tries other members once it has needed a leader, or has met another cluster.
+  bool tries_members_ = false;
 
   ConnectionPtr current_;
   bool silent_ = false;           // current_ owes an answer for longer than silence_max

@@ -35,14 +35,17 @@ KnownCluster::KnownCluster(std::vector<std::string> endpoints, ClusterId pinned)
   Require(!endpoints_.empty(), "a client has an endpoint");
 }
 
+bool KnownCluster::IsEndpoint(const std::string& address) const {
+  return std::find(endpoints_.begin(), endpoints_.end(), address) != endpoints_.end();
+}
+
 bool KnownCluster::IsMemberAddress(const std::string& address) const {
   return std::any_of(members_.begin(), members_.end(),
                      [&](const raft::Server& member) { return member.address == address; });
 }
 
 bool KnownCluster::IsIndirect(const std::string& address) const {
-  return !members_.empty() && !IsMemberAddress(address) &&
-         std::find(endpoints_.begin(), endpoints_.end(), address) != endpoints_.end();
+  return !members_.empty() && !IsMemberAddress(address) && IsEndpoint(address);
 }
 
 std::vector<std::string> KnownCluster::Addresses(bool indirect) const {

@@ -28,6 +28,7 @@ class KnownCluster {
   // False until the cluster is pinned, or a member has named it.
   bool identified() const { return !id_.empty(); }
   const std::vector<std::string>& endpoints() const { return endpoints_; }
+  bool IsEndpoint(const std::string& address) const;
   bool IsMemberAddress(const std::string& address) const;
   // True for an endpoint that no member has as its own address: a load balancer, or another name.
   bool IsIndirect(const std::string& address) const;

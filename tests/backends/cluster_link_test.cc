@@ -216,6 +216,15 @@ TEST_F(ClusterLinkTest, MembersThatWereAnnouncedAreTried) {
   ExpectServedOn(next);
 }
 
+TEST_F(ClusterLinkTest, AQuestionForOneMemberGoesToNoOtherOne) {
+  MakeBackend({.endpoints = {"a:1"}});
+  Call(GetStatus{}, &outcome_, {.timeout = absl::Minutes(1)});
+  Close(Meet("a:1", "a", "b"), absl::UnavailableError("gone"));
+  EXPECT_FALSE(world_.RunUntil([&] { return LinkTo("b:1") != nullptr || LinkTo("c:1") != nullptr; },
+                               absl::Seconds(20)));
+  ExpectServedOn(Meet("a:1", "a", "b"));
+}
+
 TEST_F(ClusterLinkTest, ARefusedCertificateFailsNewCallsButNoRelease) {
   Outcome release;
   Call(ReleaseLock{.name = "x"}, &release, {.timeout = absl::Minutes(1)});
