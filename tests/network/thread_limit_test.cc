@@ -48,6 +48,7 @@ extern "C" [[gnu::visibility("default")]] int pthread_create(pthread_t* thread,
     --threads_alive;
     return result;
   };
+  // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): without memory the test may as well end
   return real(thread, attributes, run, new Main([=] { return main(argument); }));
 }
 
