@@ -18,7 +18,7 @@ namespace tenure {
 struct CallOptions {
   // Counts from the call, on the backend's Loop. When it is over, the call ends with kUnavailable
   // if nothing was sent (retry-safe), or with kDeadlineExceeded (uncertain). InfiniteDuration()
-  // waits for ever.
+  // waits for ever, and a negative timeout counts as zero.
   absl::Duration timeout = absl::Seconds(5);
   // Whether the backend sends the command again until the timeout, after a lost connection or to
   // another leader. Nothing else does. Safe for commands that take effect once: sequenced commands,
@@ -41,6 +41,9 @@ class EventSink {
   // The key with which the session was opened. It proves to the cluster that the session is this
   // client's. Without it, a cluster with permissions may refuse to tell the events.
   virtual InstanceKey key() const { return {}; }
+  // No more events come, because of Backend::Shutdown. The session then ends its waits. Called
+  // once, also for a sink that is given to Listen after the shutdown.
+  virtual void OnShutdown() {}
 };
 
 // Thread-safe. `done` runs exactly once, on the Loop's thread, or inside Call if the state machine
@@ -81,7 +84,7 @@ class Backend {
   virtual void Settle() {}
 
   // Ends calls under way with kCancelled, or with kUnknown if they may have taken effect. New calls
-  // fail with kCancelled. Does not wait for the network.
+  // fail with kCancelled. Calls EventSink::OnShutdown of every sink. Does not wait for the network.
   virtual void Shutdown() = 0;
 };
 

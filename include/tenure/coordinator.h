@@ -51,13 +51,19 @@ struct RecoverOptions {
 
 // Cheap to copy; all copies are one coordinator. Thread-safe.
 //
-// Handles can be destroyed in any order, because each one keeps alive what it needs. A session
-// closes in the background when the last handle that uses it is gone, and the connection ends with
-// the last session. A wait whose handles are all gone ends with kFailedPrecondition or kCancelled.
+// Handles can be destroyed in any order and on any thread, because each one keeps alive what it
+// needs. A session closes in the background when the last handle that uses it is gone and its
+// outcomes are stored. A wait whose handles are all gone ends with kFailedPrecondition or
+// kCancelled. The connection ends with the last session. Only that last destructor waits: 0.3 s at
+// most for the cluster, and 2 s at most for a callback that is running.
 //
 // Callbacks run on the backend's Loop: on its own thread, or on a thread that waits in a blocking
 // call of the same connection. So a callback must not block. Do not hold a mutex during a blocking
-// call if a callback locks the same mutex.
+// call if a callback locks the same mutex. A callback that throws ends the process
+// (std::terminate), unless its call says otherwise. docs/callbacks.md has the rules.
+//
+// A `timeout` or `limit` that is negative counts as zero, and the call returns without waiting for
+// the cluster. A negative `wait` is refused. docs/durations.md has every duration.
 //
 // In a child of fork() all calls fail with kFailedPrecondition, and destructors release nothing.
 // The child can open a coordinator of its own.
@@ -96,8 +102,9 @@ class Coordinator {
   //      requests end (grpc::Server::Shutdown) and to join the threads that lead.
   //   3. What is still held is given back: others get the locks, the next candidates lead. Guards
   //      stop being Valid(), and their lost() fires.
-  // Returns at most `limit` after `finish` has returned. OK if nothing is held any more. Otherwise
-  // others wait until the leases end. Not from a Loop.
+  // Returns at most `limit` after `finish` has returned. OK if the cluster has confirmed the end of
+  // every session, also of those that were dropped or lost before. Otherwise others may wait until
+  // the leases end. If `finish` throws, step 3 is left out. Can be called again. Not from a Loop.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(5), absl::FunctionRef<void()> finish = [] {});
 

@@ -146,14 +146,16 @@ class Election {
   // returns. Continues until options.cancel is stopped, and then returns OK. `lead` runs on the
   // calling thread. It should return when leadership.Valid() is false or lost() fires; returning
   // resigns. Run tries again after errors that pass, such as a missing cluster or a lost implicit
-  // session. It returns other errors, also the end of options.wait.
+  // session. It returns other errors, also the end of options.wait. If `lead` throws, Run resigns,
+  // and the exception leaves this call.
   absl::Status Run(const CampaignOptions& options, absl::FunctionRef<void(Leadership&)> lead);
 
   // The same without blocking. `lead` is called each time this process is elected. Call `again`
   // once the term is finished and resigned, from any thread; dropping `again` does the same. `done`
   // is called once, when options.cancel was stopped and the last term is over, or with an error
   // that does not pass. Neither callback may block. Until `done`, the call counts as a copy of this
-  // handle.
+  // handle. If `lead` throws, Run campaigns no more: once `again` is called or dropped, `done` gets
+  // kUnknown with the exception's text.
   using Again = absl::AnyInvocable<void() &&>;
   void Run(CampaignOptions options, absl::AnyInvocable<void(Leadership, Again again)> lead,
            absl::AnyInvocable<void(absl::Status) &&> done);

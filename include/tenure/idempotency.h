@@ -71,7 +71,7 @@ struct StoredOutcome {
 //   kInvalidArgument   The response is longer than 64 KiB. Nothing was stored, and the attempt goes
 //                      on
 //   kDeadlineExceeded  No answer within `timeout`, so it may be stored. The client retries in the
-//                      background until the lease is over
+//                      background until the lease is over, even if all handles are destroyed
 //   kUnknown           The lease was over before an answer came, so it may be stored
 class Attempt {
  public:
@@ -94,11 +94,16 @@ class Attempt {
   // True while the session certainly lives and the client knows of no other process that took over.
   // Only the cluster judges the attempt's own deadline. So after the deadline another process may
   // have taken over before Valid() turns false.
+  //
+  // False from the call of Complete, Fail or Abandon on, because the next attempt may start before
+  // the answer arrives. True again if the answer says that the attempt goes on.
   bool Valid() const;
-  // Fires when Valid() turns false, except after Session::Close.
+  // Fires when the attempt is lost: its session ended, or it was taken away. Does not fire after
+  // Complete, Fail, Abandon or Session::Close.
   std::stop_token lost() const;
-  // OK while Valid() is true. Otherwise it says why not. kAborted if an administrator broke the
-  // attempt or its lock, or another process took over after the deadline; the message says who.
+  // OK while Valid() is true. Otherwise it says why not. kAborted if the attempt is finished, an
+  // administrator broke it or its lock, or another process took over after the deadline; the
+  // message says who. kFailedPrecondition if the session is over.
   absl::Status status() const;
 
   // Stores how far the attempt has come, for the process that may take over (up to 4 KiB). Restarts
@@ -212,8 +217,8 @@ class IdempotencyStore {
              absl::AnyInvocable<void(absl::StatusOr<Begun>) &&> done);
 
   // Begins the operation and carries it out, or waits for its outcome. Returns what `fn` returned,
-  // here or in another process. `fn` runs on the calling thread, at most once in one call. If it
-  // throws, the attempt is abandoned.
+  // here or in another process. `fn` runs on the calling thread, at most once in one call. If it or
+  // `stores` throws, the attempt is abandoned, and the exception leaves this call.
   //
   //   kAborted                     Another process still attempts the operation, and the wait is
   //                                over
@@ -233,7 +238,8 @@ class IdempotencyStore {
   using ResultCallback = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
   // The same without blocking. `fn` starts the operation and passes its result to `finish`. `fn`
   // runs at most once and `done` exactly once, on the backend's Loop, inside this call or inside
-  // `finish`. They must not block.
+  // `finish`. They must not block. If `fn` throws before it has called `finish`, or `stores`
+  // throws, the attempt is abandoned, and `done` gets kUnknown with the exception's text.
   void Execute(TextArg key, TextArg fingerprint,
                absl::AnyInvocable<void(Attempt&, ResultCallback finish) &&> fn,
                ExecuteOptions options, ResultCallback done);

@@ -16,7 +16,8 @@
 namespace tenure {
 
 // Owns a pending timer. If it is destroyed or cancelled on the Loop's thread, the timer does not
-// fire any more. On another thread, the timer may already be running. Move-only. Can be empty.
+// fire any more. On another thread, the timer may already be running. Must not outlive its Loop.
+// Move-only. Can be empty.
 class TimerHandle {
  public:
   TimerHandle() = default;
@@ -41,14 +42,15 @@ class TimerHandle {
 
 // Work runs on the Loop's thread in *turns*. A turn has four steps:
 //   1. It runs what is ready: sockets, due timers, and work posted by other threads.
-//   2. It runs the work posted meanwhile, until none is left.
+//   2. It runs the work posted meanwhile, up to a limit. The rest waits for the next turn, so a
+//      chain of work that posts more work keeps no timer from running.
 //   3. It runs the work deferred to the end of the turn.
 //   4. It waits.
 // An actor can post its own processing when the first message of a turn arrives. Then it sees all
 // of the turn's messages at once.
 //
-// Work must not block. All methods may be called from any thread. When a Loop stops, it destroys
-// posted work without running it.
+// Work must not block or throw. All methods may be called from any thread. When a Loop stops, it
+// destroys posted work without running it.
 class Loop {
  public:
   virtual ~Loop() = default;
@@ -60,7 +62,7 @@ class Loop {
   [[nodiscard]] virtual TimerHandle At(Instant when, absl::AnyInvocable<void() &&> wake) = 0;
 
   // Runs `work` on the Loop's thread. Work from one thread runs in its order. From the Loop's own
-  // thread this is cheap, and the work runs in the same turn.
+  // thread this is cheap, and the work runs in the same turn unless that is over its limit.
   virtual void Post(absl::AnyInvocable<void() &&> work) = 0;
 
   // Runs `work` at the end of this turn, after all posted work. From the Loop's thread only.
@@ -74,9 +76,9 @@ class Loop {
 
   // Lends the calling thread to the Loop. Runs `begin` as if it were posted, and then turns of the
   // Loop on this thread until `done` returns true. So the answer does not have to wake another
-  // thread. Returns false, and runs nothing, if the Loop does not accept the thread. The caller
-  // then waits for the Loop's own thread, between NoteWaiter(true) and NoteWaiter(false). Not from
-  // the Loop itself.
+  // thread. Timers that are due run also if `done` is true at once. Returns false, and runs
+  // nothing, if the Loop does not accept the thread. The caller then waits for the Loop's own
+  // thread, between NoteWaiter(true) and NoteWaiter(false). Not from the Loop itself.
   virtual bool Drive(absl::FunctionRef<void()> /*begin*/, absl::FunctionRef<bool()> /*done*/) {
     return false;
   }

@@ -83,7 +83,7 @@ class Member {
   virtual MemberId id() const = 0;
   // The address that was bound.
   virtual std::string address() const = 0;
-  // What this member knows. `done` runs on its Loop.
+  // What this member knows. `done` runs on its Loop, and must not block or throw.
   virtual void GetStatus(absl::AnyInvocable<void(ClusterStatus) &&> done) = 0;
   // Hands leadership over, if this member leads. Call it before Stop, so that clients barely
   // notice. Waits for one minimum election timeout at most. kUnavailable: no member could take
@@ -103,7 +103,8 @@ class Member {
   //
   //   member->Shutdown(absl::Seconds(10), [&] { server->Shutdown(); });
   //
-  // Does what Coordinator::Shutdown does for all of its coordinators, then Leave and Stop. So
+  // Does what Coordinator::Shutdown does for all of its coordinators, also for those that `finish`
+  // takes or drops, then Leave and Stop. So
   // handlers that wait for a lock do not delay `finish`, and nobody waits for the locks and leads
   // of this process. Returns at most `limit` after `finish` has returned. Not OK: others may have
   // to wait until leases end, or what Leave says. Not from the Loop.
@@ -116,9 +117,9 @@ class Member {
   absl::Status Shutdown(DurationArg limit) {
     return Shutdown(limit, [] {});
   }
-  // Stops the member. Calls under way end with kCancelled, or with kUnknown if they may have taken
-  // effect. New calls fail with kCancelled. The sessions of its coordinators end with their leases.
-  // Can be called again. Not from the Loop.
+  // Stops the member. Waits and calls under way end at once with kCancelled, or with kUnknown if
+  // they may have taken effect. New calls fail with kCancelled. The sessions of its coordinators
+  // end with their leases. Can be called again. Not from the Loop.
   virtual void Stop() = 0;
 };
 

@@ -38,7 +38,8 @@ class LockGuard {
   explicit LockGuard(std::unique_ptr<client_internal::Grant> grant);
   LockGuard(LockGuard&&) noexcept;
   LockGuard& operator=(LockGuard&&) noexcept;
-  // Gives the lock back in the background, and returns at once.
+  // Gives the lock back in the background, and returns at once. Does not wait for a callback on
+  // lost() that runs on another thread.
   ~LockGuard();
 
   const std::string& name() const;

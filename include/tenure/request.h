@@ -53,7 +53,10 @@ class RequestEnd {
     // (grpcpp/server_context.h)
     state_->is_over = [&context] { return context.IsCancelled(); };
     if (also.stop_possible()) {
-      also_.emplace(std::move(also), [state = state_] { state->stop.request_stop(); });
+      // While this callback runs it owns the state. So the destructor does not wait for it.
+      state_->also.emplace(std::move(also), [weak = std::weak_ptr<State>(state_)] {
+        if (const std::shared_ptr<State> state = weak.lock()) state->stop.request_stop();
+      });
     }
     if (state_->backend != nullptr) LookLater(state_);
   }
@@ -74,6 +77,7 @@ class RequestEnd {
   struct State {
     std::stop_source stop;
     std::shared_ptr<Backend> backend;
+    std::optional<std::stop_callback<std::function<void()>>> also;
     std::mutex mutex;  // of the rest
     std::function<bool()> is_over;
     TimerHandle timer;
@@ -98,7 +102,6 @@ class RequestEnd {
   }
 
   const std::shared_ptr<State> state_;
-  std::optional<std::stop_callback<std::function<void()>>> also_;
 };
 
 }  // namespace tenure

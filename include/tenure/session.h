@@ -84,10 +84,11 @@ class Session {
   // The TTL that the cluster granted. It can be less than the client asked for. Zero if the handle
   // is empty.
   absl::Duration ttl() const;
-  // Fires once when the session is lost, on the thread that notices the loss. Does not fire if the
-  // owner closed the session.
+  // Fires once when the session is lost, on the thread that notices the loss, or when Shutdown ends
+  // it. Does not fire after Close.
   std::stop_token lost() const;
-  // Calls `watcher` on each change of state, on the backend's Loop. `watcher` must not block.
+  // Calls `watcher` on each change of state, on the backend's Loop. `watcher` must not block or
+  // throw. It is destroyed after the final state, or at once if the session is over already.
   void Watch(absl::AnyInvocable<void(SessionState)> watcher);
 
   // Locks that belong to this session.
@@ -106,7 +107,7 @@ class Session {
   // Closes the session and gives back everything that it holds, in one step. Its guards stop being
   // Valid(), and its waits end with kFailedPrecondition. Waits for the cluster's answer for at most
   // `timeout`. kNotFound means that the session was lost before. In any case the session is over
-  // for this process.
+  // for this process. A second call returns OK once the cluster has confirmed the end.
   absl::Status Close(DurationArg timeout = absl::Seconds(5));
   void Close(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 

@@ -137,7 +137,8 @@ class Instant {
     return boottime_ns_ >= deadline.boottime_ns_ || monotonic_raw_ns_ >= deadline.monotonic_raw_ns_;
   }
 
-  // The moment `ns` nanoseconds later, or InfiniteFuture(). `ns` must not be negative.
+  // The moment `ns` nanoseconds later, or InfiniteFuture() if that is beyond 292 years. A negative
+  // time counts as zero, so a limit that is over already is reached now.
   constexpr Instant PlusNs(std::int64_t ns) const {
     return Instant(SaturatingAdd(boottime_ns_, ns), SaturatingAdd(monotonic_raw_ns_, ns));
   }
@@ -156,6 +157,7 @@ class Instant {
       : boottime_ns_(boottime_ns), monotonic_raw_ns_(monotonic_raw_ns) {}
   static constexpr std::int64_t SaturatingAdd(std::int64_t a, std::int64_t b) {
     const std::int64_t max = std::numeric_limits<std::int64_t>::max();
+    if (b <= 0) return a;
     return a > max - b ? max : a + b;
   }
 

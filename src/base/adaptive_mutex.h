@@ -5,6 +5,8 @@
 #include <atomic>
 #include <cstdint>
 
+#include "base/require.h"
+
 namespace tenure {
 
 // A contended std::mutex puts a thread to sleep at once. That costs two system calls, and later
@@ -17,6 +19,10 @@ class AdaptiveMutex {
   }
   void unlock() {
     if (state_.exchange(kFree, std::memory_order_release) == kAwaited) WakeOne(&state_);
+  }
+  // For functions that need the mutex. Checks that some thread holds it, not which one.
+  void RequireHeld() const {
+    Require(state_.load(std::memory_order_relaxed) != kFree, "the caller holds the mutex");
   }
 
  private:
