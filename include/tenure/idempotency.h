@@ -99,7 +99,7 @@ class Attempt {
   // the answer arrives. True again if the answer says that the attempt goes on.
   bool Valid() const;
   // Fires when the attempt is lost: its session ended, or it was taken away. Does not fire after
-  // Complete, Fail, Abandon or Session::Close.
+  // Session::Close, or once the cluster has answered Complete, Fail or Abandon with OK.
   std::stop_token lost() const;
   // OK while Valid() is true. Otherwise it says why not. kAborted if the attempt is finished, an
   // administrator broke it or its lock, or another process took over after the deadline; the

@@ -143,8 +143,11 @@ ClusterStatus LocalBackend::Status() const {
 void LocalBackend::Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) {
   const std::shared_ptr<LocalBackend> self = shared_from_this();
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (shut_down_) return;
+    std::unique_lock<std::mutex> lock(mutex_);
+    if (shut_down_) {
+      lock.unlock();
+      return sink->OnShutdown();
+    }
     for (SessionEvent& event : machine_.EventsAfter(session, after)) {
       events_.emplace_back(sink, std::move(event));
     }
@@ -182,12 +185,14 @@ void LocalBackend::Deliver() {
 }
 
 void LocalBackend::Shutdown() {
-  absl::flat_hash_map<SessionId, std::shared_ptr<EventSink>> sinks;  // dropped outside of the lock
-  TimerHandle tick;
-  const std::lock_guard<std::mutex> lock(mutex_);
-  shut_down_ = true;
-  sinks.swap(sinks_);
-  tick = std::exchange(tick_, TimerHandle());
+  absl::flat_hash_map<SessionId, std::shared_ptr<EventSink>> sinks;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    shut_down_ = true;
+    sinks.swap(sinks_);
+    tick_.Cancel();
+  }
+  for (const auto& [session, sink] : sinks) sink->OnShutdown();
 }
 
 }  // namespace tenure::backends

@@ -16,8 +16,9 @@
 #include "backends/applied_options.h"
 #include "backends/on_loop.h"
 #include "backends/replicated.h"
+#include "base/require.h"
+#include "client/blocking.h"
 #include "client/describe.h"
-#include "client/fork_check.h"
 #include "client/session_group.h"
 #include "member/lead_board.h"
 #include "member/node.h"
@@ -37,7 +38,11 @@ struct Shared {
 
   // In a child of fork() nothing here may be used or destroyed: its threads are the parent's, and
   // so are its sockets and files.
-  const client_internal::ForkCheck fork_check;
+  bool InForkedChild() const { return sessions->InForkedChild(); }
+
+  // The sessions of all coordinators.
+  const std::shared_ptr<client_internal::SessionGroup> sessions =
+      std::make_shared<client_internal::SessionGroup>();
   const std::unique_ptr<Transport> transport;
   member::Node* node = nullptr;
 };
@@ -47,6 +52,7 @@ class PortLink final : public Link, public member::PortSink {
  public:
   PortLink(std::shared_ptr<Shared> shared, LinkSink* sink)
       : shared_(std::move(shared)), state_(std::make_shared<State>(State{sink})) {
+    Require(shared_->transport->loop().OnLoop(), "a port is opened on the Loop");
     if (shared_->node != nullptr) port_ = shared_->node->OpenPort(this);
     shared_->transport->loop().Post([state = state_, open = shared_->node != nullptr] {
       if (state->sink == nullptr) return;
@@ -64,6 +70,7 @@ class PortLink final : public Link, public member::PortSink {
   }
 
   void Send(std::vector<ClientRequest> requests) override {
+    Require(shared_->transport->loop().OnLoop(), "a port is used on the Loop");
     if (shared_->node != nullptr) shared_->node->SendOnPort(port_, std::move(requests));
   }
 
@@ -87,8 +94,9 @@ void RunOnLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
   backends::RunOn(loop, [&](std::promise<void> /*end*/) { std::move(work)(); });
 }
 
-// Fails every call. A forked child gets this backend from the member of its parent.
-class ForkedBackend final : public Backend {
+// Fails every call, and its Loop runs nothing. A forked child gets this backend from the member of
+// its parent.
+class ForkedBackend final : public Backend, private Loop {
  public:
   void Call(Command /*command*/, CallOptions /*options*/, Done done) override {
     std::move(done)(client_internal::ForkedStatus());
@@ -96,11 +104,18 @@ class ForkedBackend final : public Backend {
   void Listen(SessionId /*session*/, Revision /*after*/,
               std::shared_ptr<EventSink> /*sink*/) override {}
   void Unlisten(SessionId /*session*/) override {}
-  Loop& loop() override { return *loop_; }
+  Loop& loop() override { return *this; }
   void Shutdown() override {}
 
  private:
-  const std::unique_ptr<Loop> loop_ = NewThreadLoop();
+  using Work = absl::AnyInvocable<void() &&>;
+
+  Instant Now() override { return ReadMonotonicClocks(); }
+  TimerHandle At(Instant /*when*/, Work /*wake*/) override { return {}; }
+  void Post(Work /*work*/) override {}
+  void Defer(Work /*work*/) override {}
+  bool OnLoop() const override { return false; }
+  absl::Status status() const override { return client_internal::ForkedStatus(); }
 };
 
 class MemberImpl final : public Member {
@@ -135,13 +150,9 @@ class MemberImpl final : public Member {
   }
 
   Coordinator coordinator(CoordinatorOptions options) override {
-    if (InForkedChild()) {
-      return Coordinator(std::make_shared<ForkedBackend>(), std::move(options));
-    }
-    Coordinator made(NewBackend(), std::move(options));
-    const std::lock_guard lock(mutex_);
-    std::erase_if(sessions_, [](const auto& weak) { return weak.expired(); });
-    sessions_.push_back(made.sessions());
+    Coordinator made(InForkedChild() ? std::make_shared<ForkedBackend>() : NewBackend(),
+                     std::move(options));
+    made.sessions()->Join(shared_->sessions);
     return made;
   }
 
@@ -167,7 +178,7 @@ class MemberImpl final : public Member {
   }
 
   absl::Status HandOver() override {
-    if (InForkedChild()) return client_internal::ForkedStatus();
+    if (absl::Status refusal = RefusalToBlock(); !refusal.ok()) return refusal;
     return backends::Await(loop(), absl::OkStatus(), [shared = shared_](auto done) {
       // A node that is stopped meanwhile drops `done`.
       if (shared->node != nullptr) shared->node->HandOver(std::move(done));
@@ -175,7 +186,7 @@ class MemberImpl final : public Member {
   }
 
   absl::Status Leave(absl::Duration limit) override {
-    if (InForkedChild()) return client_internal::ForkedStatus();
+    if (absl::Status refusal = RefusalToBlock(); !refusal.ok()) return refusal;
     bool has_cluster = false;
     RunOnLoop(loop(), [&] {
       has_cluster = shared_->node != nullptr && !shared_->node->Status().cluster.empty();
@@ -196,21 +207,14 @@ class MemberImpl final : public Member {
   }
 
   absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {
-    if (InForkedChild()) return client_internal::ForkedStatus();
-    client_internal::SessionGroup::Groups sessions;
-    {
-      const std::lock_guard lock(mutex_);
-      for (const auto& weak : sessions_) {
-        if (auto group = weak.lock()) sessions.push_back(std::move(group));
-      }
-    }
-    for (const auto& group : sessions) group->EndWaits();
+    if (absl::Status refusal = RefusalToBlock(); !refusal.ok()) return refusal;
+    shared_->sessions->EndWaits();
     finish();
     const Instant start = loop().Now();
+    const std::shared_ptr<Backend> spare = NewBackend();
     absl::Status status = backends::Await(
-        loop(), absl::Status(absl::CancelledError("the member has stopped")), [&](auto done) {
-          client_internal::SessionGroup::Close(sessions, limit / 2, std::move(done));
-        });
+        loop(), absl::Status(absl::CancelledError("the member has stopped")),
+        [&](auto done) { shared_->sessions->Close(*spare, limit / 2, std::move(done)); });
     const absl::Duration passed = absl::Nanoseconds(loop().Now().HolderElapsedNs(start));
     status.Update(Leave(std::max(limit - passed, absl::ZeroDuration())));
     Stop();
@@ -241,7 +245,12 @@ class MemberImpl final : public Member {
   }
 
   Loop& loop() const { return shared_->transport->loop(); }
-  bool InForkedChild() const { return shared_->fork_check.InChild(); }
+  bool InForkedChild() const { return shared_->InForkedChild(); }
+  // Not OK in a forked child, and on the Loop's thread.
+  absl::Status RefusalToBlock() const {
+    absl::Status refusal = client_internal::HandleRefusal(shared_->sessions.get());
+    return refusal.ok() && HasThread(loop()) ? client_internal::MayBlock(loop()) : refusal;
+  }
 
   std::shared_ptr<Backend> NewBackend() {
     const std::shared_ptr<Loop> loop(shared_, &shared_->transport->loop());
@@ -275,13 +284,12 @@ class MemberImpl final : public Member {
   const absl::Duration patience_;  // how long a member on disk waits for others in Leave()
   std::mutex mutex_;
   std::vector<std::weak_ptr<Backend>> backends_;
-  std::vector<std::weak_ptr<client_internal::SessionGroup>> sessions_;
   bool stopped_ = false;
 };
 
 // True in a forked child. `keeps` is GroupLeadership::keeps_, which points to a Shared.
 bool Inherited(const std::shared_ptr<void>& keeps) {
-  return static_cast<const Shared*>(keeps.get())->fork_check.InChild();
+  return static_cast<const Shared*>(keeps.get())->InForkedChild();
 }
 
 }  // namespace
@@ -314,7 +322,7 @@ absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions opti
   if (absl::Status applied = CheckApplied(options, *transport); !applied.ok()) return applied;
   // The Loop lives in the transport, which coordinators keep alive.
   const std::shared_ptr<Shared> shared(new Shared(std::move(transport)), [](Shared* last) {
-    if (last->fork_check.InChild()) return;
+    if (last->InForkedChild()) return;
     backends::ReleaseOffLoop(last->transport->loop(), std::unique_ptr<Shared>(last));
   });
   const absl::Duration patience = 30 * options.heartbeat_interval;

@@ -9,15 +9,17 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
+#include "base/require.h"
 #include "base/start_thread.h"
 #include "base/threadless_loop.h"
 
 namespace tenure::backends {
 
-// Runs `work(end)` on the Loop. Returns when `end` is destroyed, also if a stopped Loop drops the
-// work, or after `limit`. A Loop without a thread is driven by the caller, and ignores `limit`.
+// Runs `work(end)` on the Loop. Returns true when `end` is destroyed, also if a stopped Loop drops
+// the work, or false after `limit`. A Loop without a thread is driven by the caller, and ignores
+// `limit`.
 template <typename Work>
-void RunOn(Loop& loop, Work work, absl::Duration limit = absl::InfiniteDuration()) {
+bool RunOn(Loop& loop, Work work, absl::Duration limit = absl::InfiniteDuration()) {
   std::promise<void> end;
   const std::future<void> over = end.get_future();
   loop.Post([work = std::move(work), end = std::move(end)]() mutable { work(std::move(end)); });
@@ -31,6 +33,7 @@ void RunOn(Loop& loop, Work work, absl::Duration limit = absl::InfiniteDuration(
   } else {
     over.wait_for(absl::ToChronoNanoseconds(limit));
   }
+  return is_over();
 }
 
 // Runs `start(done)` on the Loop. Returns the value given to `done`, or `otherwise` if none is.
@@ -46,6 +49,7 @@ T Await(Loop& loop, T otherwise, Start start) {
 // Runs and destroys `work` on a short-lived thread. Call it on `loop`, which `work` must keep
 // alive. While the system refuses the thread, the Loop keeps running and tries again.
 inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
+  Require(loop.OnLoop(), "work is moved off the Loop on the Loop");
   constexpr absl::Duration kBetweenTries = absl::Milliseconds(100);
   struct Errand {
     absl::AnyInvocable<void() &&> work;
@@ -59,15 +63,22 @@ inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
   });
 }
 
-// Releases `owner`, which may own `loop`. A Loop's destructor joins its thread, so it must not run
-// on that thread. There, a short-lived thread releases `owner` instead.
+// Releases `owner`, which may own `loop`, after the work that was posted so far. A Loop's
+// destructor joins its thread. So on that thread a short-lived one releases `owner` instead. It
+// also does so if a callback keeps the Loop busy, which may wait for a mutex of the caller.
 template <typename Owner>
 void ReleaseOffLoop(Loop& loop, Owner owner) {
-  if (HasThread(loop) && loop.OnLoop()) {
-    RunOffLoop(loop, [owner = std::move(owner)]() mutable { owner = Owner(); });
-  } else {
+  constexpr absl::Duration kBusyMax = absl::Milliseconds(1400);
+  const auto nothing = [](std::promise<void> /*end*/) {};
+  if (!HasThread(loop) || (!loop.OnLoop() && RunOn(loop, nothing, kBusyMax))) {
     owner = Owner();
+    return;
   }
+  auto release = [&loop, owner = std::move(owner)]() mutable {
+    RunOffLoop(loop, [last = std::move(owner)]() mutable { last = Owner(); });
+  };
+  if (loop.OnLoop()) return release();
+  loop.Post(std::move(release));
 }
 
 }  // namespace tenure::backends

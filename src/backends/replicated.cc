@@ -24,24 +24,39 @@ RequestKind KindOfOperation(const Operation& operation) {
   return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
 }
 
-// Stops the engine, which must happen before the Loop is destroyed. First waits up to `linger` for
-// closes and unlocks in flight, so that other clients need not wait for a lease to expire.
-void CloseDown(const std::shared_ptr<Loop>& loop, const std::shared_ptr<ReplicatedEngine>& engine,
+// An engine and the Loop that it needs.
+struct EngineOnLoop {
+  // Stops the engine in case the Loop has stopped first. No other thread uses the engine then.
+  ~EngineOnLoop() { engine->Stop(); }
+
+  std::shared_ptr<Loop> loop;
+  std::shared_ptr<ReplicatedEngine> engine;
+};
+
+// Stops the engine, which must happen before the Loop is destroyed, and releases both. First waits
+// up to `linger` for closes and unlocks in flight, so that other clients need not wait for a lease
+// to expire.
+void CloseDown(std::shared_ptr<Loop> loop, std::shared_ptr<ReplicatedEngine> engine,
                absl::Duration linger) {
-  if (linger <= absl::ZeroDuration()) {
-    loop->Post([engine] { engine->Stop(); });
-    return;
-  }
+  if (linger <= absl::ZeroDuration())
+    return loop->Post([engine = std::move(engine)] { engine->Stop(); });
   if (!HasThread(*loop)) {
     // A destructor must not advance simulated time. The engine drains in the background.
-    loop->Post([engine, linger] { engine->StopWithin(linger); });
-    return;
+    return loop->Post([engine = std::move(engine), linger] { engine->StopWithin(linger); });
+  }
+  Loop& own = *loop;
+  if (own.OnLoop()) {  // a callback dropped the last reference, and the Loop cannot wait for itself
+    return RunOffLoop(own, [loop = std::move(loop), engine = std::move(engine), linger]() mutable {
+      CloseDown(std::move(loop), std::move(engine), linger);
+    });
   }
   RunOn(
-      *loop, [engine](std::promise<void> end) { engine->Drain([end = std::move(end)] {}); },
-      linger);
-  RunOn(*loop, [engine](std::promise<void> /*end*/) { engine->Stop(); });
-  engine->Stop();  // in case the Loop had stopped; no other thread uses the engine then
+      own, [engine](std::promise<void> end) { engine->Drain([end = std::move(end)] {}); }, linger);
+  own.Post([engine] { engine->Stop(); });
+  auto both = std::make_unique<EngineOnLoop>();
+  both->loop = std::move(loop);
+  both->engine = std::move(engine);
+  ReleaseOffLoop(own, std::move(both));
 }
 
 // Accepts calls from any thread, and passes them to the engine in one batch for each Loop turn.
@@ -54,20 +69,7 @@ class ReplicatedBackend final : public Backend {
         inbox_(std::make_shared<Inbox>()),
         linger_(options.linger) {}
 
-  ~ReplicatedBackend() override {
-    // A callback that drops the last reference runs on the Loop, which cannot wait for itself.
-    if (loop_->OnLoop() && HasThread(*loop_) && linger_ > absl::ZeroDuration()) {
-      Loop& own = *loop_;
-      RunOffLoop(
-          own, [loop = std::move(loop_), engine = std::move(engine_), linger = linger_]() mutable {
-            CloseDown(loop, engine, linger);
-            engine.reset();
-            loop.reset();
-          });
-      return;
-    }
-    CloseDown(loop_, engine_, linger_);
-  }
+  ~ReplicatedBackend() override { CloseDown(std::move(loop_), std::move(engine_), linger_); }
 
   void Call(Command command, CallOptions options, Done done) override {
     CallByReference(command, std::move(options), std::move(done));

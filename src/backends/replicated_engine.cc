@@ -97,7 +97,7 @@ void ReplicatedEngine::Start(PendingPtr call) {
 }
 
 void ReplicatedEngine::Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) {
-  if (stopped_) return;
+  if (stopped_) return sink->OnShutdown();
   Listener& listener = listeners_[session];
   if (listener.request != 0) listen_requests_.erase(listener.request);
   listener = Listener{.after = after, .sink = std::move(sink)};
@@ -310,9 +310,10 @@ void ReplicatedEngine::Stop() {
   company_timer_.Cancel();
   last_moment_.Cancel();
   cluster_.Stop();
-  listeners_.clear();
   listen_requests_.clear();
   unsent_ = 0;
+  // Before the calls end, so that a wait that is in flight ends with kCancelled too.
+  for (const auto& [session, listener] : std::exchange(listeners_, {})) listener.sink->OnShutdown();
   ForEachCall([this](const PendingCall& call) { Finish(call, ClosedStatus(call)); });
   if (drained_) std::exchange(drained_, nullptr)();
 }

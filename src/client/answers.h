@@ -8,6 +8,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "base/require.h"
 
 namespace tenure::client_internal {
 
@@ -21,6 +22,7 @@ class Answers {
   void Take(absl::Status status) {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
+      Require(missing_ > 0, "no more answers come than calls were made");
       if (first_.ok()) first_ = std::move(status);
       if (--missing_ > 0) return;
     }

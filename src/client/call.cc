@@ -38,8 +38,32 @@ Call::Call(Operation&& operation, absl::Duration time, Outcome&& outcome, bool t
       left_(time),
       is_wait_(IsWait(command_.operation)),
       frees_(IsReserved(command_.operation)),
+      keeps_(KeepsFor(command_.operation, /*has_caller=*/!told)),
       told_(told),
       outcome_(std::move(outcome)) {}
+
+Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
+  if (IsWait(operation)) return Keeps::kNever;
+  const auto* finish = std::get_if<FinishAttempt>(&operation);
+  const bool ends_with_session =
+      std::holds_alternative<ReleaseLock>(operation) || std::holds_alternative<Resign>(operation) ||
+      std::holds_alternative<CancelWait>(operation) ||
+      std::holds_alternative<Downgrade>(operation) || std::holds_alternative<Proclaim>(operation) ||
+      std::holds_alternative<Extend>(operation) ||
+      (finish != nullptr && finish->outcome == tenure::Outcome::kAbandoned);
+  if (!ends_with_session) return Keeps::kUntilAnswered;
+  return has_caller ? Keeps::kUntilTold : Keeps::kNever;
+}
+
+bool Call::SessionIsOver() const {
+  const SessionPtr session = session_.lock();
+  return started_ && (session == nullptr || !session->Valid());
+}
+
+bool Call::ClaimCaller() {
+  timer_.Cancel();
+  return !std::exchange(told_, true);
+}
 
 absl::Duration Call::TimeLeft(Instant now) const {
   if (deadline_ == Instant::InfiniteFuture()) return absl::InfiniteDuration();
@@ -59,22 +83,17 @@ absl::Duration Call::PrepareToWait(absl::Duration try_time) {
 }
 
 void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told) {
+  const bool releases = !told || keeps_ == Keeps::kUntilAnswered;  // otherwise the Departure does
+  const SessionPtr kept = releases ? std::move(kept_session_) : nullptr;
   if (outcome_) std::exchange(outcome_, nullptr)(session, answer);
   if (told) return;
   if (answer.ok() && answer->code != ReplyCode::kOk) answer = RefusalStatus(operation(), *answer);
-  const SessionPtr kept = std::move(keep_);
   Tell(session, answer);
 }
 
 void Call::End(const SessionPtr& session, absl::Status why, bool told) {
   absl::StatusOr<Reply> answer(std::move(why));
   End(session, answer, told);
-}
-
-void Call::OnStop::operator()() const {
-  const CallPtr left = call.lock();
-  const SessionPtr session = left == nullptr ? nullptr : left->session_.lock();
-  if (session != nullptr) session->Leave(left, /*cancelled=*/true);
 }
 
 bool Call::BeginsToWait(const Reply& reply) const {
@@ -139,8 +158,10 @@ absl::Status Call::Over(const absl::Status& why) const {
 
 // ---- Departure
 
-void Departure::Limit(const std::shared_ptr<Departure>& departure, Loop& loop,
+void Departure::Limit(const std::shared_ptr<Departure>& departure, std::shared_ptr<Backend> backend,
                       absl::Duration limit) {
+  Loop& loop = backend->loop();
+  departure->backend_ = std::move(backend);
   departure->timer_ = loop.At(loop.Now() + limit, [weak = std::weak_ptr(departure)] {
     if (const auto late = weak.lock()) late->Tell();
   });
@@ -148,7 +169,8 @@ void Departure::Limit(const std::shared_ptr<Departure>& departure, Loop& loop,
 
 void Departure::Tell() {
   if (told_.exchange(true)) return;
-  const SessionPtr kept = std::move(call_->keep_);
+  const bool releases = call_->keeps_ == Call::Keeps::kUntilTold;
+  const SessionPtr kept = releases ? std::move(call_->kept_session_) : nullptr;
   call_->Tell(nullptr, answer_);
 }
 

@@ -3,9 +3,9 @@
 #define TENURE_CLIENT_CALL_H_
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
-#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -13,6 +13,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/stop_hook.h"
+#include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/loop.h"
 #include "tenure/types.h"
@@ -41,6 +43,8 @@ inline constexpr absl::Duration kDepartureTime = absl::Seconds(2);
 //   - A wait (AcquireLock, Campaign, Begin, Observe ...) is cancelled. If the grant came first, the
 //     client gives it back. The caller is told after that (Departure).
 //   - Everything else goes on in the background until the cluster answers or the session is over.
+//
+// What keeps a call alive, and what the call keeps, is in docs/architecture.md (Lifetimes).
 class Call {
  public:
   // Runs once when the call ends, with the machine's reply or an error. Runs before the caller is
@@ -59,6 +63,9 @@ class Call {
   // The time until the deadline. Valid only after SessionCore::Start().
   absl::Duration TimeLeft(Instant now) const;
 
+  // Whether the call got as far as a session, and that is over now.
+  bool SessionIsOver() const;
+
   // Ends the call. Hold no mutex. `told`: the caller was already told, or there is no caller.
   void End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told);
   void End(const SessionPtr& session, absl::Status why, bool told);
@@ -67,18 +74,25 @@ class Call {
   // Runs the caller's callback. `answer` is an error, or a Reply with code kOk. A wait that times
   // out gets its first reply (LockQueued, Observing, AttemptInProgress) as its answer.
   // Destroys the callback afterwards. The call may stay in its session for much longer, and a
-  // callback that owns a handle would keep that session open.
-  virtual void Tell(const SessionPtr& session, absl::StatusOr<Reply>& answer) = 0;
+  // callback that owns a handle would keep that session open. An exception ends the process.
+  virtual void Tell(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept = 0;
 
  private:
   friend class Departure;
   friend class SessionCore;
-  struct OnStop {
-    std::weak_ptr<Call> call;
-    void operator()() const;
+
+  // How long a call keeps its session alive.
+  enum class Keeps : std::uint8_t {
+    kNever,          // a wait, or a change without a caller that closing the session does as well
+    kUntilTold,      // such a change with a caller, whose guard may have been the last handle
+    kUntilAnswered,  // every other change, also past its timeout
   };
+  static Keeps KeepsFor(const Operation& operation, bool has_caller);
 
   Sequence sequence() const { return command_.sequence; }
+  // Takes the right to tell the caller, and cancels the timer. False if the right was taken before.
+  // Under the session's lock. So no timer outlives the session, which keeps the Loop alive.
+  bool ClaimCaller();
   // Sets the operation's wait_ns. Returns the caller's timeout, which is `try_time` for a try.
   absl::Duration PrepareToWait(absl::Duration try_time);
   // Whether `reply` says that the answer follows as an event.
@@ -101,22 +115,23 @@ class Call {
   absl::Duration left_;  // the rest of time_ when the session got the call
   const bool is_wait_;
   const bool frees_;  // IsReserved(): may use the reserved share of the session's window
+  const Keeps keeps_;
 
-  // SessionCore::Start() sets these two before it shares the call. They are constant afterwards.
+  // SessionCore::Start() sets these three before it shares the call. They are constant afterwards.
+  bool started_ = false;
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
   // Under the session's lock.
   bool told_;                            // the caller was told, or there is none
   std::unique_ptr<const Reply> queued_;  // the reply that said that the command is queued
-  TimerHandle timer_;
-  std::weak_ptr<Departure> departure_;  // once the caller's time is over
+  TimerHandle timer_;                    // only until the caller is claimed
+  std::weak_ptr<Departure> departure_;   // once the caller's time is over
 
   std::atomic<bool> given_back_{false};
-  SessionPtr keep_;  // held until the caller is told: its guard may have been the last handle
+  SessionPtr kept_session_;  // as keeps_ says
   Outcome outcome_;
-  // Only SessionCore::Start and the destructor touch it.
-  std::unique_ptr<std::stop_callback<OnStop>> on_stop_;
+  StopHook on_stop_;  // only SessionCore::Start and the destructor touch it
 };
 
 // Delays the callback of a wait that timed out or was cancelled, until the wait is undone. The
@@ -130,7 +145,8 @@ class Departure {
   // Call this before the object is shared.
   void set_answer(absl::StatusOr<Reply> answer) { answer_ = std::move(answer); }
   // Tells the caller after `limit` at the latest. Call once, before sharing `departure`.
-  static void Limit(const std::shared_ptr<Departure>& departure, Loop& loop, absl::Duration limit);
+  static void Limit(const std::shared_ptr<Departure>& departure, std::shared_ptr<Backend> backend,
+                    absl::Duration limit);
 
  private:
   void Tell();
@@ -138,6 +154,7 @@ class Departure {
   const CallPtr call_;
   absl::StatusOr<Reply> answer_;
   std::atomic<bool> told_{false};
+  std::shared_ptr<Backend> backend_;  // keeps the timer's Loop alive
   TimerHandle timer_;
 };
 
@@ -151,7 +168,7 @@ class CallWith final : public Call {
       : Call(std::move(operation), time, std::move(outcome), told), tell_(std::move(tell)) {}
 
  private:
-  void Tell(const SessionPtr& session, absl::StatusOr<Reply>& answer) override {
+  void Tell(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept override {
     (*tell_)(session, *this, answer);
     tell_.reset();
   }

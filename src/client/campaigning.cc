@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/require.h"
+#include "client/user_code.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
@@ -16,30 +18,13 @@ std::optional<absl::Duration> Recampaign::After(const absl::Status& why) {
   return std::max(pause_, RetryAfter(why));
 }
 
-// The `again` callback of a term. Calling or destroying it starts the next campaign.
-class Campaigning::TermsEnd {
- public:
-  explicit TermsEnd(std::shared_ptr<Campaigning> campaigning)
-      : campaigning_(std::move(campaigning)) {}
-  TermsEnd(TermsEnd&&) noexcept = default;
-  TermsEnd& operator=(TermsEnd&&) = delete;
-  ~TermsEnd() { (*this)(); }
-
-  void operator()() {
-    if (const auto campaigning = std::exchange(campaigning_, nullptr)) campaigning->GoOn();
-  }
-
- private:
-  std::shared_ptr<Campaigning> campaigning_;
-};
-
 void Campaigning::Start(std::shared_ptr<HandleCore> core, CampaignOptions options, Lead lead,
                         StatusDone done) {
   const std::shared_ptr<Campaigning> self(
       new Campaigning(std::move(core), std::move(options), std::move(lead), std::move(done)));
-  self->on_cancel_.emplace(self->options_.cancel, [weak = self->weak_from_this()] {
-    // This ends the pause between campaigns. A running campaign has the same stop token, and the
-    // caller's code ends a term.
+  self->on_stop_ = StopHook(self->stop_.token(), [weak = self->weak_from_this()] {
+    // This ends the pause between campaigns. A running campaign ends by itself, and the caller's
+    // code ends a term.
     const std::shared_ptr<Campaigning> stopped = weak.lock();
     if (stopped != nullptr && stopped->core_->Refusal().ok())
       stopped->core_->loop().Post([stopped] { stopped->EndPause(); });
@@ -53,7 +38,8 @@ Campaigning::Campaigning(std::shared_ptr<HandleCore> core, CampaignOptions optio
       options_(std::move(options)),
       next_(*core_),
       lead_(std::move(lead)),
-      done_(std::move(done)) {}
+      done_(std::move(done)),
+      stop_(options_.cancel, core_->group()->ending()) {}
 
 void Campaigning::GoOn() {
   if (!core_->Refusal().ok()) return;
@@ -61,7 +47,9 @@ void Campaigning::GoOn() {
 }
 
 void Campaigning::Campaign() {
-  if (options_.cancel.stop_requested()) return std::move(done_)(absl::OkStatus());
+  Require(core_->loop().OnLoop(), "campaigns start on the Loop");
+  if (!thrown_.ok()) return RunCallback(done_, thrown_);
+  if (options_.cancel.stop_requested()) return RunCallback(done_, absl::OkStatus());
   Election(core_).Campaign(options_,
                            [self = shared_from_this()](absl::StatusOr<Leadership> answer) {
                              self->OnAnswer(std::move(answer));
@@ -71,13 +59,18 @@ void Campaigning::Campaign() {
 void Campaigning::OnAnswer(absl::StatusOr<Leadership> answer) {
   if (answer.ok()) {
     next_.Elected();
-    return lead_(*std::move(answer), TermsEnd(shared_from_this()));
+    // The next campaign starts when `lead_` has returned, and `again` was called or dropped.
+    const std::shared_ptr<void> term(nullptr, [self = shared_from_this()](void*) { self->GoOn(); });
+    thrown_ = RunCatching("the leader's function", [&] {
+      lead_(*std::move(answer), [again = term]() mutable { again.reset(); });
+    });
+    return;
   }
   const bool cancelled = answer.status().code() == absl::StatusCode::kCancelled;
-  if (cancelled && options_.cancel.stop_requested()) return std::move(done_)(absl::OkStatus());
+  if (cancelled && options_.cancel.stop_requested()) return RunCallback(done_, absl::OkStatus());
   const std::optional<absl::Duration> pause =
       cancelled ? std::nullopt : next_.After(answer.status());
-  if (!pause.has_value()) return std::move(done_)(answer.status());
+  if (!pause.has_value()) return RunCallback(done_, answer.status());
   PauseFor(*pause);
 }
 
@@ -89,8 +82,7 @@ void Campaigning::PauseFor(absl::Duration pause) {
     pause_ = loop.At(loop.Now() + pause, [self = shared_from_this()] { self->EndPause(); });
   }
   // A stop request that came before pauses_ was set has not ended this pause.
-  if (options_.cancel.stop_requested())
-    loop.Post([self = shared_from_this()] { self->EndPause(); });
+  if (stop_.token().stop_requested()) loop.Post([self = shared_from_this()] { self->EndPause(); });
 }
 
 // Runs when the timer fires, or earlier on a stop request.

@@ -2,7 +2,6 @@
 #ifndef TENURE_CLIENT_CAMPAIGNING_H_
 #define TENURE_CLIENT_CAMPAIGNING_H_
 
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -12,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "client/handle_core.h"
+#include "client/stop_hook.h"
 #include "tenure/election.h"
 #include "tenure/loop.h"
 
@@ -40,8 +40,6 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
                     StatusDone done);
 
  private:
-  class TermsEnd;
-
   Campaigning(std::shared_ptr<HandleCore> core, CampaignOptions options, Lead lead,
               StatusDone done);
 
@@ -57,10 +55,12 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
   Recampaign next_;
   Lead lead_;
   StatusDone done_;
+  absl::Status thrown_;    // what `lead_` threw
+  const EitherStop stop_;  // the caller's token, or the coordinator's shutdown
   std::mutex mutex_;
   bool pauses_ = false;
   TimerHandle pause_;  // its callback keeps this object alive
-  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
+  StopHook on_stop_;
 };
 
 }  // namespace tenure::client_internal

@@ -110,12 +110,12 @@ absl::StatusOr<Session> Coordinator::OpenSession(SessionOptions options) {
 void Coordinator::OpenSession(SessionOptions options,
                               absl::AnyInvocable<void(absl::StatusOr<Session>) &&> done) {
   if (HandleCore("", core_).Refuses(done)) return;
-  core_->OpenSession(
-      std::move(options),
-      [done = std::move(done)](absl::StatusOr<client_internal::SessionPtr> session) mutable {
-        if (!session.ok()) return std::move(done)(session.status());
-        std::move(done)(Session(*std::move(session)));
-      });
+  core_->OpenSession(std::move(options),
+                     [done = std::move(done)](
+                         absl::StatusOr<client_internal::SessionPtr> session) mutable noexcept {
+                       if (!session.ok()) return std::move(done)(session.status());
+                       std::move(done)(Session(*std::move(session)));
+                     });
 }
 
 absl::Status Coordinator::Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) {
@@ -125,9 +125,8 @@ absl::Status Coordinator::Shutdown(DurationArg limit, absl::FunctionRef<void()> 
   const auto sessions = core_->sessions();  // a callback that ends here may own this object
   sessions->EndWaits();
   finish();
-  return client_internal::Await<void>(handle, [&](auto done) {
-    client_internal::SessionGroup::Close({sessions}, limit, std::move(done));
-  });
+  return client_internal::Await<void>(
+      handle, [&](auto done) { sessions->Close(handle.backend(), limit, std::move(done)); });
 }
 
 absl::StatusOr<ClusterStatus> Coordinator::Status(DurationArg timeout) {
@@ -183,7 +182,7 @@ void Coordinator::TransferLeadership(TextArg name, DurationArg timeout, StatusCa
   }
   // The request names the current leader, so that a retry does not depose its successor too.
   Status(timeout, [core = std::weak_ptr(core_), timeout = absl::Duration(timeout),
-                   done = std::move(done)](absl::StatusOr<ClusterStatus> status) mutable {
+                   done = std::move(done)](absl::StatusOr<ClusterStatus> status) mutable noexcept {
     const auto held = core.lock();
     if (!status.ok()) return std::move(done)(std::move(status));
     if (held == nullptr) return std::move(done)(absl::CancelledError("the coordinator is gone"));

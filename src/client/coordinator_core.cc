@@ -31,6 +31,7 @@ CoordinatorCore::~CoordinatorCore() {
 }
 
 InstanceKey CoordinatorCore::NewKey() {
+  mutex_.RequireHeld();
   // Keys must be unguessable. So, without a seed, all bits come from the system's random source.
   if (options_.seed != 0) return {random_(), random_()};
   return {Seed(0), Seed(0)};
@@ -61,6 +62,7 @@ SessionPtr CoordinatorCore::NewImplicitSession() {
 std::shared_ptr<CoordinatorCore::Waiter> CoordinatorCore::AddWaiter(const OpeningPtr& opening,
                                                                     absl::Duration limit,
                                                                     SessionDone done) {
+  mutex_.RequireHeld();
   std::shared_ptr<Waiter> waiter = opening->waiters.emplace_back(std::make_shared<Waiter>());
   waiter->done = std::move(done);
   if (limit == absl::InfiniteDuration()) return waiter;
@@ -163,8 +165,8 @@ void CoordinatorCore::LeaveOnStop(const OpeningPtr& opening, const std::shared_p
     if (self == nullptr || left == nullptr || self->InForkedChild()) return;
     self->Leave(left, who.lock(), absl::CancelledError("cancelled before it had a session"));
   };
-  if (cancel.stop_possible()) waiter->on_stop.emplace(std::move(cancel), leave);
-  waiter->on_ending.emplace(group_->ending(), leave);
+  waiter->on_stop = StopHook(std::move(cancel), leave);
+  waiter->on_ending = StopHook(group_->ending(), leave);
 }
 
 void CoordinatorCore::Leave(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,

@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <random>
 #include <stop_token>
 #include <vector>
@@ -16,6 +15,7 @@
 #include "base/adaptive_mutex.h"
 #include "client/session_core.h"
 #include "client/session_group.h"
+#include "client/stop_hook.h"
 #include "tenure/backend.h"
 #include "tenure/coordinator.h"
 
@@ -49,9 +49,8 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
     SessionDone done;
     TimerHandle timer;
     // Only LeaveOnStop and the destructor touch them.
-    using OnStop = std::stop_callback<absl::AnyInvocable<void()>>;
-    std::optional<OnStop> on_stop;
-    std::optional<OnStop> on_ending;
+    StopHook on_stop;
+    StopHook on_ending;
   };
   // A session that is being opened. It is abandoned when its last waiter leaves.
   struct Opening {
@@ -60,10 +59,10 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   };
   using OpeningPtr = std::shared_ptr<Opening>;
 
+  // These four need mutex_.
   InstanceKey NewKey();
   SessionPtr NewSession(SessionOptions options);
   SessionPtr NewImplicitSession();
-  // Needs mutex_.
   std::shared_ptr<Waiter> AddWaiter(const OpeningPtr& opening, absl::Duration limit,
                                     SessionDone done);
   void Open(const OpeningPtr& opening);

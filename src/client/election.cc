@@ -15,11 +15,13 @@
 #include "client/handle_core.h"
 #include "client/observer_core.h"
 #include "client/ownership.h"
+#include "client/stop_hook.h"
 #include "tenure/errors.h"
 
 namespace tenure {
 
 using client_internal::HandleCore;
+using client_internal::RunCallback;
 
 // State shared by a Leadership and its commands in flight. Thread-safe.
 //
@@ -117,10 +119,11 @@ absl::Status Leadership::Proclaim(TextArg value, DurationArg timeout) {
   });
 }
 void Leadership::Proclaim(TextArg value, DurationArg timeout, Done done) {
-  if (held() == nullptr) return std::move(done)(client_internal::EmptyStatus());
+  if (Refuses(GroupOf(held()), done)) return;
   if (state_->proclaiming.exchange(true, std::memory_order_acq_rel)) {
-    return std::move(done)(absl::UnavailableError(
-        absl::StrCat("an earlier proclamation of ", name(), " is still under way; try again")));
+    return RunCallback(done,
+                       absl::UnavailableError(absl::StrCat("an earlier proclamation of ", name(),
+                                                           " is still under way; try again")));
   }
   grant_->core()->Start(client_internal::NewChange(
       tenure::Proclaim{name(), term(), std::string(value)}, timeout, std::move(done),
@@ -136,8 +139,8 @@ absl::Status Leadership::Resign(DurationArg timeout) {
                                       [&](auto done) { Resign(timeout, std::move(done)); });
 }
 void Leadership::Resign(DurationArg timeout, Done done) {
-  if (grant_ == nullptr || !grant_->GiveAway())
-    return std::move(done)(client_internal::EmptyStatus());
+  if (Refuses(GroupOf(held()), done)) return;
+  if (!grant_->GiveAway()) return RunCallback(done, client_internal::EmptyStatus());
   grant_->GiveBack(timeout, std::move(done));
 }
 
@@ -147,11 +150,11 @@ absl::Status Leadership::HandOver(const Candidate& candidate, DurationArg timeou
   });
 }
 void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done done) {
-  if (held() == nullptr) return std::move(done)(client_internal::EmptyStatus());
+  if (Refuses(GroupOf(held()), done)) return;
   // Lend() makes Valid() false before the command is sent.
   if (!state_->lead.Lend()) {
-    return std::move(done)(absl::FailedPreconditionError(
-        absl::StrCat("the lead of ", name(), " is being handed over already, or was")));
+    return RunCallback(done, absl::FailedPreconditionError(absl::StrCat(
+                                 "the lead of ", name(), " is being handed over already, or was")));
   }
   // Only a definite refusal makes the Leadership valid again. After an uncertain outcome it stays
   // invalid, and the cluster frees the election at the latest when the session ends.
@@ -198,6 +201,7 @@ void Election::Campaign(CampaignOptions options, CampaignCallback done) {
 absl::Status Election::Run(const CampaignOptions& options,
                            absl::FunctionRef<void(Leadership&)> lead) {
   const std::shared_ptr<HandleCore> core = HandleCore::Of(core_);
+  if (absl::Status refusal = core->Refusal(); !refusal.ok()) return refusal;
   client_internal::Recampaign next(*core);
   while (!options.cancel.stop_requested()) {
     absl::StatusOr<Leadership> leadership = Campaign(options);
@@ -212,7 +216,8 @@ absl::Status Election::Run(const CampaignOptions& options,
     // A blocking Campaign() always fails on the Loop's thread, so do not retry there.
     const std::optional<absl::Duration> pause = next.After(leadership.status());
     if (!pause.has_value() || core->loop().OnLoop()) return leadership.status();
-    Pause(core->loop(), *pause, options.cancel);
+    const client_internal::EitherStop stop(options.cancel, core->group()->ending());
+    Pause(core->loop(), *pause, stop.token());
   }
   return absl::OkStatus();
 }

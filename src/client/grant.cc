@@ -4,6 +4,7 @@
 #include <mutex>
 #include <vector>
 
+#include "base/require.h"
 #include "client/describe.h"
 #include "client/grant_list.h"
 
@@ -15,11 +16,6 @@ Grant::Grant(SessionPtr core, GrantKind kind, std::string name, const LockGrante
 }
 
 Grant::~Grant() {
-  if (core_->InForkedChild()) {
-    // Leaks the callback: its destructor takes a lock that a parent's thread may have held.
-    (void)session_lost_.release();
-    return;
-  }
   if (listed_) core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
 }
 
@@ -33,20 +29,16 @@ void Grant::GiveBack(absl::Duration time, StatusDone&& done) {
 
 std::stop_token Grant::lost() {
   std::stop_source source{std::nostopstate};
-  bool made = false;
-  core_->WithGrants([&](GrantList&) {
+  core_->WithGrants([&](const GrantList& grants) {
     if (!lost_.has_value()) {
       lost_.emplace();
-      made = true;
+      // No callback can run under the mutex: nobody has a token yet.
+      if (broken_.load(std::memory_order_acquire) || (grants.all_lost() && !given_away())) {
+        lost_->request_stop();
+      }
     }
     source = *lost_;
   });
-  if (made) {
-    // Outside the mutex, because the callback runs at once if the session is already lost.
-    session_lost_ = std::make_unique<std::stop_callback<TellLost>>(core_->lost(),
-                                                                   TellLost{this, PassOn{source}});
-    if (broken_.load(std::memory_order_acquire)) source.request_stop();
-  }
   return source.get_token();
 }
 
@@ -117,6 +109,7 @@ void GrantList::Tell(const LockLostEvent& lost, Grant& grant) {
 }
 
 void GrantList::Remove(Grant* grant) {
+  Require(grant->previous_ != nullptr || first_ == grant, "a grant is removed from its own list");
   (grant->previous_ != nullptr ? grant->previous_->next_ : first_) = grant->next_;
   if (grant->next_ != nullptr) grant->next_->previous_ = grant->previous_;
 }
@@ -141,6 +134,15 @@ std::vector<std::stop_source> GrantList::Break(Revision revision, const LockLost
     breaks_.pop_front();
   }
   return told;
+}
+
+std::vector<std::stop_source> GrantList::LoseAll() {
+  all_lost_ = true;
+  std::vector<std::stop_source> holders;
+  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) {
+    if (grant->lost_.has_value() && !grant->given_away()) holders.push_back(*grant->lost_);
+  }
+  return holders;
 }
 
 }  // namespace tenure::client_internal

@@ -20,13 +20,6 @@ namespace tenure::client_internal {
 
 enum class GrantKind : std::uint8_t { kLock, kElection, kOperation };
 
-// A stop_callback function that forwards the stop request to `to`.
-struct PassOn {
-  std::stop_source to;
-  // Copies `to`, because one of its callbacks may destroy this object.
-  void operator()() { std::stop_source(to).request_stop(); }
-};
-
 // Linked into its session's GrantList, which marks the grant if it is revoked. Not movable.
 class Grant {
  public:
@@ -62,24 +55,15 @@ class Grant {
  private:
   friend class GrantList;
 
-  struct TellLost {
-    const Grant* grant;
-    PassOn lost;
-    void operator()() {
-      if (!grant->given_away()) lost();
-    }
-  };
-
   const SessionPtr core_;
   const GrantKind kind_;
   const std::string name_;
   const LockGranted granted_;
   std::atomic<bool> broken_{false};
   std::atomic<bool> given_away_{false};
-  // The session's mutex guards the fields below, except session_lost_ and listed_. lost() creates
-  // the first two on demand, because most grants are released without a call of it.
+  // The session's mutex guards the fields below, except listed_. lost() creates the first
+  // on demand, because most grants are released without a call of it.
   std::optional<std::stop_source> lost_;
-  std::unique_ptr<std::stop_callback<TellLost>> session_lost_;
   std::unique_ptr<const std::string> broken_by_;  // a pointer saves space, as breaks are rare
   bool listed_ = true;
   Grant* previous_ = nullptr;
@@ -88,6 +72,10 @@ class Grant {
 
 inline SessionPtr SessionOf(const Grant* grant) {
   return grant == nullptr ? nullptr : grant->core();
+}
+// For HandleRefusal() and Refuses().
+inline const SessionGroup* GroupOf(const Grant* grant) {
+  return grant == nullptr ? nullptr : grant->core()->group();
 }
 
 // OK if `answer` to `call` is a grant.

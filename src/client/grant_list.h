@@ -1,4 +1,4 @@
-// The grants that a session's handles hold. Routes each LockLostEvent to the revoked grants.
+// The grants that a session's handles hold. Finds those that a loss concerns.
 #ifndef TENURE_CLIENT_GRANT_LIST_H_
 #define TENURE_CLIENT_GRANT_LIST_H_
 
@@ -26,6 +26,9 @@ class GrantList {
   // Returns the stop sources that the caller must fire after it releases the mutex.
   std::vector<std::stop_source> Break(Revision revision, const LockLostEvent& lost,
                                       const Sequences& sequences);
+  // The same for the loss of the session.
+  std::vector<std::stop_source> LoseAll();
+  bool all_lost() const { return all_lost_; }
 
  private:
   static bool Means(const LockLostEvent& lost, const Grant& grant);
@@ -43,6 +46,7 @@ class GrantList {
   static constexpr std::size_t kBreaksMin = 64;
 
   Grant* first_ = nullptr;
+  bool all_lost_ = false;
   std::deque<Broken> breaks_;
 };
 

@@ -12,13 +12,6 @@ const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCo
   return core != nullptr ? core : *refuses;
 }
 
-absl::Status HandleCore::Refusal() const {
-  if (session_ == nullptr && coordinator_ == nullptr) return EmptyStatus();
-  const bool forked =
-      session_ != nullptr ? session_->InForkedChild() : coordinator_->InForkedChild();
-  return forked ? ForkedStatus() : absl::OkStatus();
-}
-
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
   if (refusal.ok() && call->time() < absl::ZeroDuration()) {
@@ -30,7 +23,8 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));
   }
-  const absl::Duration limit = call->time() == absl::ZeroDuration() ? kTryTime : call->time();
+  const absl::Duration limit =
+      call->is_try() ? kTryTime : std::max(call->time(), absl::Milliseconds(1));
   coordinator_->WithSession(
       limit, cancel,
       [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {

@@ -37,14 +37,17 @@ class HandleCore {
   static const std::shared_ptr<HandleCore>& Of(const std::shared_ptr<HandleCore>& core);
 
   const std::string& name() const { return name_; }
+  // Null for an empty handle.
+  const SessionGroup* group() const {
+    if (session_ != nullptr) return session_->group();
+    return coordinator_ == nullptr ? nullptr : coordinator_->sessions().get();
+  }
   // OK, or why the handle refuses every call. The functions below need a handle that is OK.
-  absl::Status Refusal() const;
+  absl::Status Refusal() const { return HandleRefusal(group()); }
   // If Refusal() is an error, passes it to `done` and returns true.
   template <typename Done>
   bool Refuses(Done& done) const {
-    const absl::Status refusal = Refusal();
-    if (!refusal.ok()) std::move(done)(refusal);
-    return !refusal.ok();
+    return client_internal::Refuses(group(), done);
   }
   Backend& backend() const {
     return session_ != nullptr ? session_->backend() : coordinator_->backend();
@@ -112,7 +115,7 @@ void Read(const HandleCore& core, Operation operation, absl::Duration timeout,
   Command command;
   command.operation = std::move(operation);
   core.backend().Call(std::move(command), {.timeout = timeout},
-                      [done = std::move(done)](absl::StatusOr<Reply> answer) mutable {
+                      [done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
                         if (!answer.ok()) return std::move(done)(answer.status());
                         T* result = std::get_if<T>(&answer->result);
                         if (result == nullptr) return std::move(done)(RefusalStatus(*answer));

@@ -23,17 +23,17 @@
 namespace tenure {
 
 using client_internal::HandleCore;
+using client_internal::RunCallback;
 
 // What an Attempt owns.
 class client_internal::AttemptCore {
  public:
   AttemptCore(const SessionPtr& session, std::string of_scope, std::string key,
-              AttemptStarted started, bool outcome_keeps_session)
+              AttemptStarted started)
       : grant(session, GrantKind::kOperation, std::move(key), {started.token, 0, 0}),
         scope(std::move(of_scope)),
         number(started.attempts),
-        point(std::move(started.point)),
-        kept_by_outcome(outcome_keeps_session ? session : nullptr) {}
+        point(std::move(started.point)) {}
 
   // Shared with commands in flight, which may outlive the Attempt.
   struct Progress {
@@ -46,12 +46,17 @@ class client_internal::AttemptCore {
   // How long Execute() waits until its outcome is stored.
   absl::Duration StoringTime() const { return grant.core()->Stretched(absl::Seconds(5)); }
 
+  // Abandons the attempt in the background: now, or if the outcome that is in flight is refused.
+  void Drop() const {
+    if (!progress->attempt.GiveUp()) return;
+    grant.core()->Start(
+        NewChange(FinishAttempt{scope, grant.name(), grant.token(), Outcome::kAbandoned, ""}));
+  }
+
   Grant grant;
   const std::string scope;
   const std::uint64_t number;
   const std::string point;
-  // An outcome in flight keeps this session open, also past its timeout. May be null.
-  const SessionPtr kept_by_outcome;
   const std::shared_ptr<Progress> progress = std::make_shared<Progress>();
 };
 
@@ -72,6 +77,15 @@ absl::Status DecodeFailure(absl::string_view stored) {
     return absl::UnknownError(stored);  // not written by EncodeFailure
   }
   return absl::Status(static_cast<absl::StatusCode>(code), stored.substr(space + 1));
+}
+
+absl::Status FinishedStatus(absl::string_view key) {
+  return absl::AbortedError(
+      absl::StrCat("this attempt at '", key, "' has been given an outcome already"));
+}
+
+const client_internal::SessionGroup* GroupOf(const client_internal::AttemptCore* core) {
+  return core == nullptr ? nullptr : GroupOf(&core->grant);
 }
 
 }  // namespace
@@ -122,10 +136,7 @@ Attempt& Attempt::operator=(Attempt&& other) noexcept {
 }
 
 Attempt::~Attempt() {
-  // GiveUp() is false if an outcome is in flight or stored.
-  if (core_ == nullptr || !core_->progress->attempt.GiveUp()) return;
-  core_->grant.core()->Start(
-      client_internal::NewChange(FinishAttempt{scope(), key(), token(), Outcome::kAbandoned, ""}));
+  if (core_ != nullptr) core_->Drop();
 }
 
 const std::string& Attempt::scope() const {
@@ -139,9 +150,13 @@ std::uint64_t Attempt::number() const { return core_ == nullptr ? 0 : core_->num
 const std::string& Attempt::recovery_point() const {
   return core_ == nullptr ? HandleCore::Of(nullptr)->name() : core_->point;
 }
-bool Attempt::Valid() const { return core_ != nullptr && core_->grant.Valid(); }
+bool Attempt::Valid() const {
+  return core_ != nullptr && core_->progress->attempt.owned() && core_->grant.Valid();
+}
 absl::Status Attempt::status() const {
-  return core_ == nullptr ? client_internal::EmptyStatus() : core_->grant.status();
+  if (core_ == nullptr) return client_internal::EmptyStatus();
+  absl::Status status = core_->grant.status();
+  return !status.ok() || core_->progress->attempt.owned() ? status : FinishedStatus(key());
 }
 std::stop_token Attempt::lost() const {
   return core_ == nullptr ? std::stop_token() : core_->grant.lost();
@@ -162,9 +177,9 @@ absl::Status Block(const std::shared_ptr<client_internal::AttemptCore>& core, St
 // Sends a Checkpoint or an Extend.
 void Step(client_internal::AttemptCore& core, Operation step, absl::Duration timeout, Done done) {
   if (core.progress->stepping.exchange(true, std::memory_order_acq_rel)) {
-    return std::move(done)(
-        absl::UnavailableError(absl::StrCat("an earlier Checkpoint or Extend of '",
-                                            core.grant.name(), "' is still under way; try again")));
+    return RunCallback(done, absl::UnavailableError(absl::StrCat(
+                                 "an earlier Checkpoint or Extend of '", core.grant.name(),
+                                 "' is still under way; try again")));
   }
   core.grant.core()->Start(client_internal::NewChange(
       std::move(step), timeout, std::move(done),
@@ -180,7 +195,7 @@ absl::Status Attempt::Checkpoint(TextArg point, DurationArg timeout) {
   return Block(core_, [&](auto done) { Checkpoint(point, timeout, std::move(done)); });
 }
 void Attempt::Checkpoint(TextArg point, DurationArg timeout, Done done) {
-  if (core_ == nullptr) return std::move(done)(client_internal::EmptyStatus());
+  if (Refuses(GroupOf(core_.get()), done)) return;
   Step(*core_, tenure::Checkpoint{scope(), key(), token(), std::string(point)}, timeout,
        std::move(done));
 }
@@ -189,7 +204,7 @@ absl::Status Attempt::Extend(DurationArg deadline, DurationArg timeout) {
   return Block(core_, [&](auto done) { Extend(deadline, timeout, std::move(done)); });
 }
 void Attempt::Extend(DurationArg deadline, DurationArg timeout, Done done) {
-  if (core_ == nullptr) return std::move(done)(client_internal::EmptyStatus());
+  if (Refuses(GroupOf(core_.get()), done)) return;
   Step(*core_, tenure::Extend{scope(), key(), token(), DeadlineNs(deadline)}, timeout,
        std::move(done));
 }
@@ -206,7 +221,7 @@ absl::Status Attempt::Fail(const absl::Status& failure, DurationArg timeout) {
 }
 void Attempt::Fail(const absl::Status& failure, DurationArg timeout, Done done) {
   if (failure.ok()) {
-    return std::move(done)(absl::InvalidArgumentError("a failure must not be OK: use Complete"));
+    return RunCallback(done, absl::InvalidArgumentError("a failure must not be OK: use Complete"));
   }
   Finish(Outcome::kFailed, EncodeFailure(failure), timeout, std::move(done));
 }
@@ -219,16 +234,18 @@ void Attempt::Abandon(DurationArg timeout, Done done) {
 }
 
 void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout, Done done) {
-  if (core_ == nullptr) return std::move(done)(client_internal::EmptyStatus());
-  if (!core_->progress->attempt.Lend()) {
-    return std::move(done)(absl::FailedPreconditionError(
-        absl::StrCat("this attempt at '", key(), "' has been given an outcome already")));
-  }
+  if (Refuses(GroupOf(core_.get()), done)) return;
+  // Lend() makes Valid() false before the command is sent.
+  if (!core_->progress->attempt.Lend()) return RunCallback(done, FinishedStatus(key()));
   // A refused outcome leaves the attempt open. If its handle is gone by then, abandon it here.
   FinishAttempt abandon{scope(), key(), token(), Outcome::kAbandoned, ""};
   auto settled = [progress = core_->progress, abandon = std::move(abandon),
-                  kept = core_->kept_by_outcome](const client_internal::SessionPtr& session,
-                                                 const absl::StatusOr<Reply>& answer) {
+                  weak = std::weak_ptr(core_)](const client_internal::SessionPtr& session,
+                                               const absl::StatusOr<Reply>& answer) {
+    if (answer.ok() && answer->code == ReplyCode::kOk) {
+      if (const auto core = weak.lock()) core->grant.GiveAway();  // lost() fires no more
+      return;
+    }
     const bool refused = answer.ok() ? answer->code == ReplyCode::kInvalid
                                      : KindOf(answer.status()) != ErrorKind::kUncertain;
     if (!refused || progress->attempt.TakeBack() || session == nullptr) return;
@@ -249,7 +266,6 @@ using BegunDone = absl::AnyInvocable<void(absl::StatusOr<Begun>) &&>;
 struct TellBegun {
   BegunDone done;
   std::stop_token cancel;
-  bool outcome_keeps_session = false;
 
   void operator()(const client_internal::SessionPtr& session, const client_internal::Call& call,
                   absl::StatusOr<Reply>& answer) {
@@ -259,7 +275,7 @@ struct TellBegun {
       const auto& begin = std::get<Begin>(call.operation());
       begun.state = Begun::State::kStarted;
       begun.attempt = Attempt(std::make_shared<client_internal::AttemptCore>(
-          session, begin.scope, begin.key, std::move(*started), outcome_keeps_session));
+          session, begin.scope, begin.key, std::move(*started)));
     } else if (auto* outcome = std::get_if<OperationDone>(&answer->result)) {
       begun.state = Begun::State::kDone;
       begun.outcome.expires_in = absl::Nanoseconds(outcome->expires_in_ns);
@@ -271,9 +287,8 @@ struct TellBegun {
                std::holds_alternative<std::monostate>(answer->result)) {
       // An OperationEndedEvent does not carry the outcome, so repeat the command to fetch it. If
       // the key was forgotten meanwhile, a repeated Begin starts a new attempt.
-      const client_internal::CallPtr again =
-          client_internal::NewWait(Operation(call.operation()), call.time(),
-                                   TellBegun{std::move(done), cancel, outcome_keeps_session});
+      const client_internal::CallPtr again = client_internal::NewWait(
+          Operation(call.operation()), call.time(), TellBegun{std::move(done), cancel});
       again->set_left(call.TimeLeft(session->loop().Now()));
       return session->Start(again, cancel);
     } else {
@@ -284,14 +299,14 @@ struct TellBegun {
 };
 
 void Ask(const std::shared_ptr<HandleCore>& core, Operation asked, absl::Duration wait,
-         std::stop_token cancel, BegunDone done, bool outcome_keeps_session = false) {
-  const client_internal::CallPtr call = client_internal::NewWait(
-      std::move(asked), wait, TellBegun{std::move(done), cancel, outcome_keeps_session});
+         std::stop_token cancel, BegunDone done) {
+  const client_internal::CallPtr call =
+      client_internal::NewWait(std::move(asked), wait, TellBegun{std::move(done), cancel});
   HandleCore::Of(core)->Start(call, std::move(cancel));
 }
 
 void AskToBegin(const std::shared_ptr<HandleCore>& core, TextArg key, TextArg fingerprint,
-                BeginOptions options, bool outcome_keeps_session, BegunDone done) {
+                BeginOptions options, BegunDone done) {
   Begin begin;
   begin.scope = HandleCore::Of(core)->name();
   begin.key = std::string(key);
@@ -300,8 +315,7 @@ void AskToBegin(const std::shared_ptr<HandleCore>& core, TextArg key, TextArg fi
   begin.retention_ns = DeadlineNs(options.retention);
   begin.lock = std::move(options.lock);
   begin.value = std::move(options.value);
-  Ask(core, std::move(begin), options.wait, std::move(options.cancel), std::move(done),
-      outcome_keeps_session);
+  Ask(core, std::move(begin), options.wait, std::move(options.cancel), std::move(done));
 }
 
 absl::Status StillAttempted(absl::string_view key, absl::Duration wait,
@@ -332,49 +346,67 @@ absl::Status RanAndNotStored(const absl::Status& why) {
       "the operation was carried out, and its result was not stored: ", why.message()));
 }
 
-// The state of one asynchronous Execute(), owned by the `finish` callback. Lives until the caller
-// has its result. Unless an outcome is stored or in flight then, the attempt is abandoned.
+// The state of one asynchronous Execute(), owned by the `finish` callback. Whenever the caller gets
+// its result, the attempt is abandoned unless an outcome is stored or in flight. Thread-safe.
 class Execution : public std::enable_shared_from_this<Execution> {
  public:
-  Execution(Attempt attempt, absl::Duration storing, ExecuteOptions options,
-            IdempotencyStore::ResultCallback done)
-      : attempt_(std::move(attempt)),
-        storing_(storing),
+  using Function = absl::AnyInvocable<void(Attempt&, IdempotencyStore::ResultCallback) &&>;
+
+  Execution(std::shared_ptr<client_internal::AttemptCore> core, Attempt attempt,
+            ExecuteOptions options, IdempotencyStore::ResultCallback done)
+      : core_(std::move(core)),
+        attempt_(std::move(attempt)),
         options_(std::move(options)),
         done_(std::move(done)) {}
   ~Execution() {
-    if (!done_) return;
-    attempt_ = Attempt();
-    std::move(done_)(
+    if (!Claim()) return;
+    Return(
         absl::UnknownError("the operation was dropped without a result: its attempt is abandoned"));
   }
 
-  Attempt& attempt() { return attempt_; }
-
-  void Finish(absl::StatusOr<std::string> result) {
-    if (!done_) return;  // finished before
-    if (!result.ok() && !Stores(options_, result.status())) {
-      attempt_ = Attempt();  // abandons the attempt
-      return std::exchange(done_, nullptr)(std::move(result));
-    }
-    const absl::StatusOr<std::string> stored = result;
-    auto then = [self = shared_from_this(), result = std::move(result),
-                 done = std::exchange(done_, nullptr)](const absl::Status& status) mutable {
-      if (!status.ok()) return std::move(done)(RanAndNotStored(status));
-      std::move(done)(std::move(result));
-    };
-    if (stored.ok()) {
-      attempt_.Complete(*stored, storing_, std::move(then));
-    } else {
-      attempt_.Fail(stored.status(), storing_, std::move(then));
-    }
+  void Run(Function fn) {
+    absl::Status thrown = client_internal::RunCatching("the operation", [&] {
+      std::move(fn)(attempt_, [self = shared_from_this()](absl::StatusOr<std::string> result) {
+        // A copy, because `done_` may destroy this callback.
+        if (self->Claim()) std::shared_ptr(self)->Store(std::move(result));
+      });
+    });
+    if (!thrown.ok() && Claim()) Return(std::move(thrown));
   }
 
  private:
+  // True for the first caller, which decides the result.
+  bool Claim() { return !claimed_.exchange(true, std::memory_order_acq_rel); }
+
+  void Store(absl::StatusOr<std::string> result) {
+    bool stores = result.ok();
+    if (!stores) {
+      absl::Status thrown = client_internal::RunCatching(
+          "ExecuteOptions::stores", [&] { stores = Stores(options_, result.status()); });
+      if (!thrown.ok()) return Return(std::move(thrown));
+    }
+    if (!stores) return Return(std::move(result));
+    auto then = [self = shared_from_this(), result](const absl::Status& status) mutable {
+      self->Return(status.ok() ? std::move(result) : RanAndNotStored(status));
+    };
+    if (result.ok()) {
+      attempt_.Complete(*result, core_->StoringTime(), std::move(then));
+    } else {
+      attempt_.Fail(result.status(), core_->StoringTime(), std::move(then));
+    }
+  }
+
+  void Return(absl::StatusOr<std::string> result) {
+    core_->Drop();
+    IdempotencyStore::ResultCallback done = std::exchange(done_, nullptr);
+    RunCallback(done, std::move(result));
+  }
+
+  const std::shared_ptr<client_internal::AttemptCore> core_;  // that of attempt_
   Attempt attempt_;
-  const absl::Duration storing_;
   const ExecuteOptions options_;
   IdempotencyStore::ResultCallback done_;
+  std::atomic<bool> claimed_{false};
 };
 
 }  // namespace
@@ -388,8 +420,7 @@ absl::StatusOr<Begun> IdempotencyStore::Begin(TextArg key, TextArg fingerprint,
 }
 void IdempotencyStore::Begin(TextArg key, TextArg fingerprint, BeginOptions options,
                              BegunDone done) {
-  AskToBegin(core_, key, fingerprint, std::move(options), /*outcome_keeps_session=*/false,
-             std::move(done));
+  AskToBegin(core_, key, fingerprint, std::move(options), std::move(done));
 }
 
 absl::StatusOr<std::string> IdempotencyStore::Execute(
@@ -414,8 +445,7 @@ void IdempotencyStore::Execute(TextArg key, TextArg fingerprint,
                                absl::AnyInvocable<void(Attempt&, ResultCallback finish) &&> fn,
                                ExecuteOptions options, ResultCallback done) {
   BeginOptions begin = BeginOptionsOf(options);
-  // The caller may hold no handle by the time the outcome is sent.
-  AskToBegin(core_, key, fingerprint, std::move(begin), /*outcome_keeps_session=*/true,
+  AskToBegin(core_, key, fingerprint, std::move(begin),
              [key = std::string(key), fn = std::move(fn), options = std::move(options),
               done = std::move(done)](absl::StatusOr<Begun> begun) mutable {
                if (!begun.ok()) return std::move(done)(begun.status());
@@ -425,14 +455,10 @@ void IdempotencyStore::Execute(TextArg key, TextArg fingerprint,
                if (begun->state == Begun::State::kInProgress) {
                  return std::move(done)(StillAttempted(key, options.wait, begun->progress));
                }
-               const absl::Duration storing = begun->attempt.core_->StoringTime();
-               auto execution = std::make_shared<Execution>(std::move(begun->attempt), storing,
-                                                            std::move(options), std::move(done));
-               Attempt& attempt = execution->attempt();
-               std::move(fn)(
-                   attempt, [execution = std::move(execution)](absl::StatusOr<std::string> result) {
-                     execution->Finish(std::move(result));
-                   });
+               auto core = begun->attempt.core_;
+               std::make_shared<Execution>(std::move(core), std::move(begun->attempt),
+                                           std::move(options), std::move(done))
+                   ->Run(std::move(fn));
              });
 }
 

@@ -10,6 +10,7 @@
 #include "client/answers.h"
 #include "client/grant.h"
 #include "client/handle_core.h"
+#include "client/stop_hook.h"
 #include "tenure/coordinator.h"
 #include "tenure/session.h"
 
@@ -21,7 +22,7 @@ struct LockSetGuard::State {
   std::vector<LockGuard> guards;
   std::mutex mutex;  // guards the fields below, which lost() fills on first use
   std::optional<std::stop_source> lost;
-  std::vector<std::unique_ptr<std::stop_callback<client_internal::PassOn>>> passed_on;
+  std::vector<client_internal::StopHook> on_guard_lost;
 };
 
 LockSetGuard::LockSetGuard() noexcept = default;
@@ -36,8 +37,8 @@ LockSetGuard& LockSetGuard::operator=(LockSetGuard&& other) noexcept {
 
 LockSetGuard::~LockSetGuard() {
   if (state_ == nullptr || state_->core == nullptr || !state_->core->InForkedChild()) return;
-  // Leaks the callbacks: their destructors take locks that a parent's thread may have held.
-  for (auto& callback : state_->passed_on) (void)callback.release();
+  // Leaks the state: its hooks take locks that a parent's thread may have held.
+  (void)state_.release();
 }
 
 LockSetGuard::LockSetGuard(std::vector<std::unique_ptr<client_internal::Grant>> grants)
@@ -91,8 +92,7 @@ std::stop_token LockSetGuard::lost() const {
     source = state_->lost.emplace();
     // A guard that is already lost fires here, under the mutex. No user callback exists yet.
     for (const LockGuard& guard : state_->guards) {
-      state_->passed_on.push_back(std::make_unique<std::stop_callback<client_internal::PassOn>>(
-          guard.lost(), client_internal::PassOn{source}));
+      state_->on_guard_lost.push_back(client_internal::StopHook::Forward(guard.lost(), source));
     }
   }
   return source.get_token();
@@ -106,13 +106,13 @@ void LockSetGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Sta
   const client_internal::HandleCore handle("", state_ == nullptr ? nullptr : state_->core);
   if (handle.Refuses(done)) return;
   if (state_->given_back.exchange(true, std::memory_order_acq_rel)) {
-    return std::move(done)(client_internal::EmptyStatus());
+    return client_internal::RunCallback(done, client_internal::EmptyStatus());
   }
   std::vector<LockGuard*> left;
   for (LockGuard& guard : state_->guards) {
     if (guard.token() != 0) left.push_back(&guard);
   }
-  if (left.empty()) return std::move(done)(client_internal::EmptyStatus());
+  if (left.empty()) return client_internal::RunCallback(done, client_internal::EmptyStatus());
   const auto answers = std::make_shared<client_internal::Answers>(left.size(), std::move(done));
   for (LockGuard* const guard : left) {
     guard->Unlock(timeout, [answers](absl::Status status) { answers->Take(std::move(status)); });

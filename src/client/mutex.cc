@@ -14,6 +14,7 @@
 namespace tenure {
 
 using client_internal::HandleCore;
+using client_internal::RunCallback;
 
 namespace {
 
@@ -76,8 +77,8 @@ absl::Status LockGuard::Unlock(DurationArg timeout) {
 }
 
 void LockGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
-  if (grant_ == nullptr || !grant_->GiveAway())
-    return std::move(done)(client_internal::EmptyStatus());
+  if (Refuses(GroupOf(held()), done)) return;
+  if (!grant_->GiveAway()) return RunCallback(done, client_internal::EmptyStatus());
   grant_->GiveBack(timeout, std::move(done));
 }
 
@@ -139,11 +140,10 @@ absl::Status SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout) {
 }
 void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
                             absl::AnyInvocable<void(absl::Status) &&> done) {
-  if (core_ == nullptr || guard.held() == nullptr)
-    return std::move(done)(client_internal::EmptyStatus());
+  if (HandleCore::Of(core_)->Refuses(done) || Refuses(GroupOf(guard.held()), done)) return;
   if (guard.name() != name()) {
-    return std::move(done)(absl::InvalidArgumentError(
-        absl::StrCat("that guard holds ", guard.name(), ", not ", name())));
+    return RunCallback(done, absl::InvalidArgumentError(absl::StrCat(
+                                 "that guard holds ", guard.name(), ", not ", name())));
   }
   guard.grant_->core()->Start(client_internal::NewChange(tenure::Downgrade{name(), guard.token()},
                                                          timeout, std::move(done)));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "client/describe.h"
 #include "tenure/errors.h"
 
@@ -39,17 +40,17 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
     std::unique_lock<std::mutex> lock(mutex_);
     if (busy_) {
       lock.unlock();
-      return std::move(done)(absl::FailedPreconditionError(
-          absl::StrCat("another Next for ", handle_->name(), " is under way")));
+      return RunCallback(done, absl::FailedPreconditionError(absl::StrCat(
+                                   "another Next for ", handle_->name(), " is under way")));
     }
-    news = Pop();
+    news = Pop(lock);
     busy_ = !news.has_value();
   }
-  if (news.has_value()) return std::move(done)(*std::move(news));
+  if (news.has_value()) return RunCallback(done, *std::move(news));
   const Instant deadline = wait >= absl::ZeroDuration() && wait != absl::InfiniteDuration()
                                ? handle_->loop().Now() + wait
                                : Instant::InfiniteFuture();
-  Ask(wait, {std::make_shared<Ends>(stop_.get_token(), cancel), deadline, std::move(done)});
+  Ask(wait, {EitherStop(stop_.get_token(), cancel), deadline, std::move(done)});
 }
 
 void ObserverCore::Ask(absl::Duration wait, Question question) {
@@ -60,7 +61,7 @@ void ObserverCore::Ask(absl::Duration wait, Question question) {
     const std::lock_guard<std::mutex> lock(mutex_);
     observe.after = fresh_ ? 0 : after_;
   }
-  const std::stop_token stop = question.ends->token();
+  const std::stop_token stop = question.ends.token();
   handle_->Start(NewWait(std::move(observe), wait,
                          [self = shared_from_this(), question = std::move(question)](
                              const SessionPtr& /*session*/, const Call& call,
@@ -81,8 +82,8 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Que
   if (answer.ok()) {
     if (auto* observed = std::get_if<Observed>(&answer->result)) {
       std::unique_lock<std::mutex> lock(mutex_);
-      Take(answer->revision, *observed);
-      std::optional<News> news = Pop();
+      Take(lock, answer->revision, *observed);
+      std::optional<News> news = Pop(lock);
       if (news.has_value()) busy_ = false;
       lock.unlock();
       if (news.has_value()) return std::move(question.done)(*std::move(news));
@@ -98,8 +99,8 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Que
   // no time left still gets the changes that have already happened.
   const bool over = why.code() == absl::StatusCode::kFailedPrecondition ||
                     why.code() == absl::StatusCode::kUnknown;
-  if (over && !handle_->HasOwnSession() && handle_->Refusal().ok() &&
-      !question.ends->token().stop_requested()) {
+  if (over && !handle_->HasOwnSession() && call.SessionIsOver() &&
+      !question.ends.token().stop_requested()) {
     const absl::Duration left = Left(question);
     return Ask(left, std::move(question));
   }
@@ -110,7 +111,8 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Que
   std::move(question.done)(std::move(why));
 }
 
-std::optional<News> ObserverCore::Pop() {
+std::optional<News> ObserverCore::Pop(const std::unique_lock<std::mutex>& lock) {
+  Require(lock.owns_lock(), "the caller holds the mutex");
   if (read_.empty()) return std::nullopt;
   News news = std::move(read_.front());
   read_.pop_front();
@@ -118,7 +120,9 @@ std::optional<News> ObserverCore::Pop() {
   return news;
 }
 
-void ObserverCore::Take(Revision revision, Observed& observed) {
+void ObserverCore::Take(const std::unique_lock<std::mutex>& lock, Revision revision,
+                        Observed& observed) {
+  Require(lock.owns_lock(), "the caller holds the mutex");
   const auto as_it_stands = [&] {
     News news;
     news.change.revision = revision;
@@ -177,7 +181,7 @@ void Observer::Next(DurationArg wait, absl::AnyInvocable<void(absl::StatusOr<New
 
 void Observer::Next(DurationArg wait, const std::stop_token& cancel,
                     absl::AnyInvocable<void(absl::StatusOr<News>) &&> done) {
-  if (core_ == nullptr) return std::move(done)(client_internal::EmptyStatus());
+  if (core_ == nullptr) return client_internal::RunCallback(done, client_internal::EmptyStatus());
   core_->Next(wait, cancel, std::move(done));
 }
 

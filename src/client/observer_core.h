@@ -14,8 +14,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/grant.h"
 #include "client/handle_core.h"
+#include "client/stop_hook.h"
 #include "tenure/command.h"
 #include "tenure/observer.h"
 
@@ -37,29 +37,17 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   void Stop() { stop_.request_stop(); }
 
  private:
-  // Merges the two stop tokens that can end a Next(): the caller's and the observer's.
-  class Ends {
-   public:
-    Ends(const std::stop_token& one, const std::stop_token& other)
-        : on_one_(one, PassOn{either_}), on_other_(other, PassOn{either_}) {}
-    std::stop_token token() const { return either_.get_token(); }
-
-   private:
-    std::stop_source either_;
-    std::stop_callback<PassOn> on_one_;
-    std::stop_callback<PassOn> on_other_;
-  };
   struct Question {
-    std::shared_ptr<Ends> ends;
+    EitherStop ends;  // the caller's token and the observer's
     Instant deadline;
     Done done;
   };
   void Ask(absl::Duration wait, Question question);
   absl::Duration Left(const Question& question) const;
   void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Question question);
-  // These two need mutex_. Pop() returns the next change that was read already.
-  std::optional<News> Pop();
-  void Take(Revision revision, Observed& observed);
+  // `lock` holds mutex_. Pop() returns the next change that was read already.
+  std::optional<News> Pop(const std::unique_lock<std::mutex>& lock);
+  void Take(const std::unique_lock<std::mutex>& lock, Revision revision, Observed& observed);
 
   const std::shared_ptr<HandleCore> handle_;
   const ObjectKind kind_;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/require.h"
 #include "tenure/command.h"
 #include "tenure/types.h"
 
@@ -24,6 +25,7 @@ class Sequences {
   // The command with this sequence is settled: its reply is here, or it will never be sent again.
   // It is acknowledged from now on. Harmless to repeat.
   void Finish(Sequence sequence) {
+    Require(sequence <= last(), "only a sequence that was assigned is finished");
     if (sequence <= through_ || finished_[sequence - through_ - 1]) return;
     finished_[sequence - through_ - 1] = true;
     if (sequence != through_ + 1) {

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "client/describe.h"
 #include "client/session_core.h"
 #include "tenure/errors.h"
@@ -29,6 +30,7 @@ bool AsksForDelay(const Operation& operation) {
 }  // namespace
 
 void SessionCore::Sign(Command& command) {
+  mutex_.RequireHeld();
   command.machine_version = VersionFor(command.operation);
   command.session = id();
   command.key = key_;
@@ -37,14 +39,18 @@ void SessionCore::Sign(Command& command) {
 }
 
 void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
-  if (InForkedChild()) return call->End(nullptr, ForkedStatus(), call->told_);
+  // The calls of destructors have not passed this check yet.
+  if (absl::Status refusal = HandleRefusal(group()); !refusal.ok()) {
+    return call->End(nullptr, std::move(refusal), call->told_);
+  }
   const SessionPtr self = shared_from_this();
   if (cancel.stop_requested()) {
     const std::string what = NameOf(call->operation());
     return call->End(self, absl::CancelledError("cancelled before asking for " + what), false);
   }
+  Require(!std::exchange(call->started_, true), "a call is started once");
   call->session_ = self;
-  if (!call->is_wait_ && !call->told_) call->keep_ = self;
+  if (call->keeps_ != Call::Keeps::kNever) call->kept_session_ = self;
   const absl::Duration time =
       call->told_ ? absl::InfiniteDuration() : call->PrepareToWait(Stretched(kTryTime));
   if (time != absl::InfiniteDuration()) call->deadline_ = loop().Now() + time;
@@ -70,13 +76,15 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   if (lock.owns_lock()) lock.unlock();
   if (!refused.ok()) return call->End(self, std::move(refused), call->told_);
   if (!cancel.stop_possible()) return;
-  call->on_stop_ =
-      std::make_unique<std::stop_callback<Call::OnStop>>(std::move(cancel), Call::OnStop{call});
+  call->on_stop_ = StopHook(std::move(cancel), [weak = std::weak_ptr<Call>(call)] {
+    LeaveIfAlive(weak, /*cancelled=*/true);
+  });
 }
 
 // Most calls are answered long before their deadlines. So they share one timer, for the earliest
 // deadline. When it fires, the calls that are still open get timers of their own.
 void SessionCore::WatchDeadline(Instant deadline) {
+  mutex_.RequireHeld();
   const Instant earliest = Instant::Earlier(deadline, earliest_deadline_);
   if (std::exchange(earliest_deadline_, earliest) == earliest) return;
   deadlines_timer_ = loop().At(earliest, [weak = weak_from_this()] {
@@ -94,19 +102,20 @@ void SessionCore::SetTimers() {
 }
 
 void SessionCore::SetTimer(const CallPtr& call) {
+  mutex_.RequireHeld();
   if (call->told_ || call->deadline_ == Instant::InfiniteFuture()) return;
   call->timer_ = loop().At(call->deadline_, [weak = std::weak_ptr<Call>(call)] {
-    const CallPtr late = weak.lock();
-    const SessionPtr its = late == nullptr ? nullptr : late->session_.lock();
-    if (its != nullptr) its->Leave(late, /*cancelled=*/false);
+    LeaveIfAlive(weak, /*cancelled=*/false);
   });
 }
 
 bool SessionCore::HasPlace(const Call& call) const {
+  mutex_.RequireHeld();
   return sequences_.ahead() < (call.frees_ ? kWindow : kOrdinaryWindow);
 }
 
 void SessionCore::Remove(Sequence sequence) {
+  mutex_.RequireHeld();
   sequences_.Finish(sequence);
   calls_.Take(sequence);
 }
@@ -155,9 +164,9 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
   if (answer.ok() &&
       (answer->code == ReplyCode::kSessionEnded || answer->code == ReplyCode::kWrongKey)) {
     const bool open = calls_.Take(call->sequence()) != nullptr;
-    const bool told = std::exchange(call->told_, true);
+    const bool told = !call->ClaimCaller();
     lock.unlock();
-    End(SessionState::kExpired, RefusalStatus(*answer), /*told=*/true);
+    End(Cause::kEndedByCluster, RefusalStatus(*answer));
     if (open) call->End(self, answer, told);
     return;
   }
@@ -174,7 +183,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     if (call->is_try()) Leave(call, /*cancelled=*/false);
     return;
   }
-  const bool told = std::exchange(call->told_, true);
+  const bool told = !call->ClaimCaller();
   if (call->is_wait_ && KindOf(answer.status()) == ErrorKind::kUncertain) {
     lock.unlock();
     Cancel(call, nullptr);
@@ -187,6 +196,12 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
   call->End(self, answer, told);
 }
 
+void SessionCore::LeaveIfAlive(const std::weak_ptr<Call>& weak, bool cancelled) {
+  const CallPtr call = weak.lock();
+  const SessionPtr session = call == nullptr ? nullptr : call->session_.lock();
+  if (session != nullptr) session->Leave(call, cancelled);
+}
+
 void SessionCore::Leave(const CallPtr& call, bool cancelled) {
   if (InForkedChild()) return;  // the call belongs to the parent process
   const bool silent = state_.load(std::memory_order_acquire) == SessionState::kJeopardy;
@@ -195,7 +210,7 @@ void SessionCore::Leave(const CallPtr& call, bool cancelled) {
   bool awaited = false;
   {
     const std::lock_guard lock(mutex_);
-    if (std::exchange(call->told_, true)) return;
+    if (!call->ClaimCaller()) return;
     departure = std::make_shared<Departure>(call);
     sent = call->is_wait_ && call->sequence() != 0;
     awaited = sent && !silent && call->StandsInTheWay(cancelled);
@@ -207,7 +222,7 @@ void SessionCore::Leave(const CallPtr& call, bool cancelled) {
   } else {
     departure->set_answer(call->EndOfTime(silent, backend_->Trouble()));
   }
-  if (awaited) Departure::Limit(departure, loop(), Stretched(kDepartureTime));
+  if (awaited) Departure::Limit(departure, backend_, Stretched(kDepartureTime));
   if (sent) Cancel(call, awaited ? std::move(departure) : nullptr);
 }
 
@@ -221,6 +236,11 @@ void SessionCore::EndWaits() {
     std::for_each(held_back_[0].begin(), held_back_[0].end(), note);
   });
   for (const CallPtr& call : waits) Leave(call, /*cancelled=*/true);
+}
+
+void SessionCore::OnBackendShutdown() {
+  EndWaits();
+  FinishOpening(absl::CancelledError("the backend was shut down before the session was open"));
 }
 
 void SessionCore::Cancel(const CallPtr& left, std::shared_ptr<Departure> departure) {
@@ -262,9 +282,10 @@ void SessionCore::WithGrants(absl::FunctionRef<void(GrantList&)> touch) {
 }
 
 std::vector<SessionCore::Ended> SessionCore::TakeCalls() {
+  mutex_.RequireHeld();
   std::vector<Ended> taken;
   const auto take = [&taken](const CallPtr& call) {
-    taken.emplace_back(call, std::exchange(call->told_, true));
+    taken.emplace_back(call, !call->ClaimCaller());
   };
   std::exchange(calls_, {}).ForEach(take);
   for (const auto& queue : std::exchange(held_back_, {}))
@@ -300,16 +321,15 @@ void SessionCore::OnEvent(SessionEvent event) {
     if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {
       broken = grants_.Break(event.revision, *lost, sequences_);
     } else if (call = calls_.Find(std::visit(EndedWait(), event.body)); call != nullptr) {
-      told = std::exchange(call->told_, true);
+      told = !call->ClaimCaller();
       // The event answers the command, whether or not its reply came. A call whose caller has left
       // stays until its cancel is answered.
       if (!told) Remove(call->sequence());
     }
   }
   if (std::holds_alternative<SessionEndedEvent>(event.body)) {
-    End(SessionState::kExpired,
-        absl::FailedPreconditionError("the cluster has ended the session; open a new one"),
-        /*told=*/true);
+    End(Cause::kEndedByCluster,
+        absl::FailedPreconditionError("the cluster has ended the session; open a new one"));
     return;
   }
   SendHeldBack();

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/describe.h"
+#include "client/user_code.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
@@ -26,12 +27,20 @@ SessionOptions WithDefaults(SessionOptions options) {
   return options;
 }
 
+absl::Status ClosedStatus() { return absl::FailedPreconditionError("the session was closed"); }
+absl::Status LostBeforeStatus() {
+  return absl::NotFoundError("the session was lost before it was closed");
+}
+
 // Passes the backend's events to the session, without keeping the session alive.
 class Sink final : public EventSink {
  public:
   Sink(std::weak_ptr<SessionCore> core, InstanceKey key) : core_(std::move(core)), key_(key) {}
   void OnEvent(SessionEvent event) override {
     if (const SessionPtr core = core_.lock()) core->OnEvent(std::move(event));
+  }
+  void OnShutdown() override {
+    if (const SessionPtr core = core_.lock()) core->OnBackendShutdown();
   }
   InstanceKey key() const override { return key_; }
 
@@ -48,23 +57,10 @@ SessionCore::SessionCore(std::shared_ptr<Backend> backend, std::shared_ptr<Sessi
       group_(std::move(group)),
       options_(WithDefaults(std::move(options))),
       key_(key),
+      closer_(std::make_shared<SessionCloser>(backend_, key)),
       lease_(options_.clock_drift_max) {}
 
-SessionCore::~SessionCore() {
-  if (open_done_) std::move(open_done_)(absl::CancelledError("closed while it was being opened"));
-  if (id() == 0 || !usable()) return;
-  const absl::Status over = absl::FailedPreconditionError("the session was closed");
-  const bool lost = LeavesDelay();
-  SetState(SessionState::kClosed);
-  backend_->Unlisten(id());
-  // No mutex is needed: no other reference exists, so no new call can start.
-  const std::vector<Ended> calls = TakeCalls();
-  if (!lost) {
-    SendClose(*backend_, id(), key_, absl::Nanoseconds(lease_.ttl_ns()),
-              [](absl::StatusOr<Reply>) {});
-  }
-  for (const auto& [call, told] : calls) call->End(nullptr, call->Over(over), told);
-}
+SessionCore::~SessionCore() { End(Cause::kClosed, ClosedStatus()); }
 
 // ---- Opening
 
@@ -84,29 +80,29 @@ void SessionCore::Open(OpenDone done) {
   Command command;
   command.key = key_;
   command.operation = OpenSession{absl::ToInt64Nanoseconds(options_.ttl), options_.label};
-  backend_->Call(
-      std::move(command), {.timeout = timeout, .insist = true, .wanted = weak_from_this()},
-      [weak = weak_from_this(), backend = std::weak_ptr<Backend>(backend_),
-       key = key_](absl::StatusOr<Reply> answer) {
-        if (const SessionPtr self = weak.lock()) {
-          return self->OnOpenAnswer(std::move(answer));
-        }
-        // The SessionCore is gone. Close the session if the cluster opened it.
-        const SessionOpened* opened =
-            answer.ok() ? std::get_if<SessionOpened>(&answer->result) : nullptr;
-        const std::shared_ptr<Backend> alive = opened != nullptr ? backend.lock() : nullptr;
-        if (alive != nullptr) {
-          SendClose(*alive, opened->session, key, absl::Nanoseconds(opened->ttl_ns),
-                    [](absl::StatusOr<Reply>) {});
-        }
-      });
+  backend_->Call(std::move(command),
+                 {.timeout = timeout, .insist = true, .wanted = weak_from_this()},
+                 [weak = weak_from_this(), backend = std::weak_ptr<Backend>(backend_),
+                  key = key_](const absl::StatusOr<Reply>& answer) {
+                   const SessionPtr self = weak.lock();
+                   const SessionOpened* opened =
+                       answer.ok() ? std::get_if<SessionOpened>(&answer->result) : nullptr;
+                   if (opened == nullptr) {
+                     if (self != nullptr) self->OnOpenFailed(answer);
+                     return;
+                   }
+                   if (self != nullptr && self->OnOpened(*opened)) return;
+                   // Nobody wants the session any more.
+                   if (const std::shared_ptr<Backend> alive = backend.lock()) {
+                     const auto closer = std::make_shared<SessionCloser>(alive, key);
+                     closer->Begin(opened->session, absl::Nanoseconds(opened->ttl_ns));
+                     closer->Send(*alive, {}, {}, nullptr);
+                   }
+                 });
 }
 
-void SessionCore::OnOpenAnswer(absl::StatusOr<Reply> answer) {
-  if (answer.ok()) {
-    const SessionOpened* opened = std::get_if<SessionOpened>(&answer->result);
-    return opened != nullptr ? OnOpened(*opened) : FinishOpening(RefusalStatus(*answer));
-  }
+void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer) {
+  if (answer.ok()) return FinishOpening(RefusalStatus(*answer));
   const absl::Status& why = answer.status();
   if (KindOf(why) == ErrorKind::kRefused) return FinishOpening(why);
   const std::string message =
@@ -116,23 +112,28 @@ void SessionCore::OnOpenAnswer(absl::StatusOr<Reply> answer) {
   FinishOpening(WithRetryAfter(absl::ResourceExhaustedError(message), RetryAfter(why)));
 }
 
-void SessionCore::OnOpened(const SessionOpened& opened) {
+bool SessionCore::OnOpened(const SessionOpened& opened) {
   std::unique_lock<AdaptiveMutex> lock(mutex_);
-  if (id() != 0) return;
+  if (id() != 0) return true;
+  if (!usable()) return false;
   lease_.Begin(open_sent_, opened.ttl_ns);
   answer_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
   id_.store(opened.session, std::memory_order_release);
   lock.unlock();
   backend_->Listen(opened.session, 0, std::make_shared<Sink>(weak_from_this(), key_));
   lock.lock();
-  const Instant now = loop().Now();
-  if (!now.Reached(lease_.next_attempt())) {
+  if (!usable()) {  // it was ended meanwhile, maybe before Listen()
     lock.unlock();
-    return FinishOpening(absl::OkStatus());
+    backend_->Unlisten(opened.session);
+  } else if (loop().Now().Reached(lease_.next_attempt())) {
+    // Opening took so long that a renewal is already due. No caller has the session yet, so it
+    // holds nothing, and a renewal may safely restart even an expired lease.
+    SendRenewal(std::move(lock));
+  } else {
+    lock.unlock();
+    FinishOpening(absl::OkStatus());
   }
-  // Opening took so long that a renewal is already due. No caller has the session yet, so it holds
-  // nothing, and a renewal may safely restart even an expired lease.
-  SendRenewal(std::move(lock));
+  return true;
 }
 
 void SessionCore::FinishOpening(absl::Status status) {
@@ -147,53 +148,62 @@ void SessionCore::FinishOpening(absl::Status status) {
   std::move(done)(std::move(status));
 }
 
-// ---- Closing
-
-void SessionCore::SendClose(Backend& backend, SessionId id, InstanceKey key, absl::Duration timeout,
-                            Backend::Done done) {
-  Command command;
-  command.session = id;
-  command.key = key;
-  command.operation = CloseSession{};
-  backend.Call(std::move(command), {.timeout = timeout, .retry = true}, std::move(done));
-}
+// ---- The end
 
 void SessionCore::Close(absl::Duration timeout, StatusDone done) {
   const SessionPtr alive = shared_from_this();  // a callback that ends here may own the last handle
   if (Locked([this] { return LeavesDelay(); })) {  // the expiry timer may not have fired yet
-    End(SessionState::kExpired, status(), /*told=*/false);
+    End(Cause::kExpired, status());
   }
-  // Pending releases stay alive until the close is answered. After a reconnect the backend then
-  // resends them before the close, so observers see a release and not a loss.
-  std::vector<CallPtr> giving_back;
-  Locked([&] {
-    calls_.ForEach([&](const CallPtr& call) {
-      if (call->frees_) giving_back.push_back(call);
-    });
-  });
-  if (!End(SessionState::kClosed, absl::FailedPreconditionError("the session was closed"),
-           /*told=*/false)) {
-    if (state_.load() == SessionState::kClosed) return std::move(done)(absl::OkStatus());
-    return std::move(done)(absl::NotFoundError("the session was lost before it was closed"));
+  if (End(Cause::kClosed, ClosedStatus(), timeout, &done)) return;
+  if (state_.load() != SessionState::kClosed) return RunCallback(done, LostBeforeStatus());
+  closer_->Confirm(*backend_, timeout, std::move(done));
+}
+
+bool SessionCore::ShutDown(absl::Duration timeout, StatusDone done) {
+  return End(Cause::kShutDown, ClosedStatus(), timeout, &done);
+}
+
+bool SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeout,
+                      StatusDone* done) {
+  const bool lost = cause == Cause::kExpired || cause == Cause::kEndedByCluster;
+  std::vector<Ended> calls;
+  std::vector<std::stop_source> holders;
+  bool close = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!usable()) return false;
+    close = id() != 0 && cause != Cause::kEndedByCluster && !LeavesDelay();
+    if (close) {
+      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
+    } else {
+      closer_->Skip();
+    }
+    SetState(lost ? SessionState::kExpired : SessionState::kClosed);
+    over_ = why;
+    renewing_ = nullptr;
+    timer_.Cancel();  // renewals stop here
+    calls = TakeCalls();
+    if (cause != Cause::kClosed) holders = grants_.LoseAll();
   }
-  SendClose(*backend_, id(), key_, timeout,
-            [done = std::move(done), weak = weak_from_this(),
-             giving_back = std::move(giving_back)](absl::StatusOr<Reply> answer) mutable {
-              if (answer.ok()) {
-                if (std::holds_alternative<SessionClosed>(answer->result)) {
-                  return std::move(done)(absl::OkStatus());
-                }
-                return std::move(done)(absl::NotFoundError(
-                    absl::StrCat("the session had ended before it was closed: ", answer->message)));
-              }
-              // Retry once in the background. If that fails too, the session expires.
-              const SessionPtr self = weak.lock();
-              if (self != nullptr && KindOf(answer.status()) != ErrorKind::kRefused) {
-                SendClose(*self->backend_, self->id(), self->key_,
-                          absl::Nanoseconds(self->lease_.ttl_ns()), [](absl::StatusOr<Reply>) {});
-              }
-              std::move(done)(answer.status());
-            });
+  // lost() fires first, so holders learn before their locks are freed.
+  if (cause != Cause::kClosed) lost_.request_stop();
+  for (std::stop_source& holder : holders) holder.request_stop();
+  if (id() != 0) backend_->Unlisten(id());
+  if (close) {
+    // Outcomes and releases go first, so that they are stored and observers see no loss.
+    std::vector<CallPtr> earlier;
+    for (const auto& [call, told] : calls) {
+      if (call->frees_ && !lost) earlier.push_back(call);
+    }
+    closer_->Send(*backend_, std::move(earlier), timeout,
+                  done == nullptr ? nullptr : std::move(*done));
+  } else if (done != nullptr) {
+    RunCallback(*done, LostBeforeStatus());
+  }
+  for (const auto& [call, told] : calls) call->End(nullptr, call->Over(why), told);
+  FinishOpening(absl::UnavailableError(why.message()));  // fails Open() if that is still pending
+  return true;
 }
 
 // ---- Accessors
@@ -224,7 +234,9 @@ absl::Duration SessionCore::ttl() const {
 }
 
 void SessionCore::Watch(Watcher watcher) {
-  Locked([&] { watchers_.push_back(std::make_shared<Watcher>(std::move(watcher))); });
+  Locked([&] {
+    if (usable()) watchers_.push_back(std::make_shared<Watcher>(std::move(watcher)));
+  });
 }
 
 }  // namespace tenure::client_internal

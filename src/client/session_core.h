@@ -23,6 +23,7 @@
 #include "client/grant_list.h"
 #include "client/lease.h"
 #include "client/sequences.h"
+#include "client/session_closer.h"
 #include "client/session_group.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
@@ -31,8 +32,8 @@
 
 namespace tenure::client_internal {
 
-// Thread-safe. Callbacks run outside its mutex. Handles own this object, while timers and backend
-// callbacks hold weak references. So dropping the last handle closes the session.
+// Thread-safe. Callbacks run outside its mutex. Timers and backend callbacks hold weak references,
+// so the session closes with its last owner (docs/architecture.md, Lifetimes).
 class SessionCore : public std::enable_shared_from_this<SessionCore> {
  public:
   using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
@@ -50,6 +51,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Backend& backend() const { return *backend_; }
   const std::shared_ptr<Backend>& shared_backend() const { return backend_; }
   Loop& loop() const { return backend_->loop(); }
+  const SessionGroup* group() const { return group_.get(); }
+  const std::shared_ptr<SessionCloser>& closer() const { return closer_; }
   bool InForkedChild() const { return group_->InForkedChild(); }
 
   SessionState state() const;
@@ -69,8 +72,12 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void Watch(absl::AnyInvocable<void(SessionState)> watcher);
 
   void Close(absl::Duration timeout, StatusDone done);
-  // Ends all waits with kCancelled. The SessionGroup calls this once new waits are refused.
+  // Like Close(), but fires lost(). False, and drops `done`, if the session was over before.
+  bool ShutDown(absl::Duration timeout, StatusDone done);
+  // Ends all waits with kCancelled. Call it once new waits are refused.
   void EndWaits();
+  // Ends all waits and the opening with kCancelled. What is held ends with the lease.
+  void OnBackendShutdown();
 
   // ---- for the handles that use the session
 
@@ -89,6 +96,13 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   using Watcher = absl::AnyInvocable<void(SessionState)>;
   // A call that has left the session's tables, and whether its caller had been told before.
   using Ended = std::pair<CallPtr, bool>;
+  // Why a session ends.
+  enum class Cause : std::uint8_t {
+    kClosed,    // by Close(), or with its last owner
+    kShutDown,  // with its SessionGroup
+    kExpired,   // by this machine's clocks
+    kEndedByCluster,
+  };
 
   // Runs `look` under mutex_. In a forked child, returns a default value instead, because a thread
   // of the parent may have held the mutex at the fork.
@@ -100,9 +114,21 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   }
 
   // ---- opening (session_core.cc)
-  void OnOpenAnswer(absl::StatusOr<Reply> answer);
-  void OnOpened(const SessionOpened& opened);
+  void OnOpenFailed(const absl::StatusOr<Reply>& answer);
+  bool OnOpened(const SessionOpened& opened);  // false if the session was ended before
   void FinishOpening(absl::Status status);
+
+  // ---- the end (session_core.cc)
+  // The one way in which a session ends. False if it had ended before, and `done` stays as it is.
+  // Otherwise `done`, if given, gets the answer to the close as SessionCloser::Send() says.
+  bool End(Cause cause, const absl::Status& why, absl::Duration timeout = {},
+           StatusDone* done = nullptr);
+  // True if the lease has expired and the session asked for a lock_delay. The client then sends no
+  // release or close, because a clean end would skip the delay. Under mutex_.
+  bool LeavesDelay() const {
+    mutex_.RequireHeld();
+    return asked_for_delay_ && lease_.Over(loop().Now());
+  }
 
   // ---- renewal (session_renewal.cc)
   void ArmTimer();  // under mutex_
@@ -112,11 +138,6 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& said,
                        absl::StatusOr<Reply> answer);
   void SetState(SessionState state);  // under mutex_
-  // Ends the session locally. False if it had already ended. `told`: the cluster reported the end.
-  bool End(SessionState state, const absl::Status& why, bool told);
-  // True if the lease has expired and the session asked for a lock_delay. The client then sends no
-  // release or close, because a clean end would skip the delay. Under mutex_.
-  bool LeavesDelay() const { return asked_for_delay_ && lease_.Over(loop().Now()); }
 
   // ---- calls and events (session_calls.cc)
   void Sign(Command& command);  // adds the session's id, key and acknowledgements; under mutex_
@@ -126,6 +147,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void WatchDeadline(Instant deadline);   // under mutex_
   void SetTimer(const CallPtr& call);     // under mutex_
   void SetTimers();
+  static void LeaveIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
   // Numbers the call, releases `lock`, and sends the call.
   void Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
   void SendHeldBack();
@@ -137,13 +159,11 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void GiveBack(Call& left, const Reply& granted);
   std::vector<Ended> TakeCalls();  // removes all calls, sent ones first; under mutex_
 
-  static void SendClose(Backend& backend, SessionId id, InstanceKey key, absl::Duration timeout,
-                        Backend::Done done);
-
   const std::shared_ptr<Backend> backend_;
   const std::shared_ptr<SessionGroup> group_;
   const SessionOptions options_;
   const InstanceKey key_;
+  const std::shared_ptr<SessionCloser> closer_;
   std::atomic<SessionId> id_{0};
   std::atomic<SessionState> state_{SessionState::kSafe};
   std::atomic<std::int64_t> answer_ns_{0};  // see Stretched()

@@ -8,41 +8,46 @@
 
 namespace tenure::client_internal {
 
-void SessionGroup::Add(const SessionPtr& session) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  sessions_.push_back(session);
-  if (sessions_.size() < clean_at_) return;
-  std::erase_if(sessions_, [](const auto& each) { return each.expired(); });
-  clean_at_ = std::max(clean_at_, 2 * sessions_.size());
+void SessionGroup::Join(const std::shared_ptr<SessionGroup>& whole) {
+  fork_check_ = whole->fork_check_;
+  if (InForkedChild()) return;
+  whole_ = whole;
+  on_whole_ending_ = StopHook::Forward(whole->ending(), ending_);
 }
 
-std::vector<SessionPtr> SessionGroup::Sessions() {
-  std::vector<SessionPtr> sessions;
+void SessionGroup::Add(const SessionPtr& session) {
+  if (whole_ != nullptr) whole_->Add(session);
   const std::lock_guard<std::mutex> lock(mutex_);
-  for (const std::weak_ptr<SessionCore>& each : sessions_) {
-    if (SessionPtr session = each.lock()) sessions.push_back(std::move(session));
-  }
-  return sessions;
+  entries_.push_back({session, session->closer()});
+  if (entries_.size() < clean_at_) return;
+  std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_over(); });
+  clean_at_ = std::max(clean_at_, 2 * entries_.size());
+}
+
+std::vector<SessionGroup::Entry> SessionGroup::Entries() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return entries_;
 }
 
 void SessionGroup::EndWaits() {
   ending_.request_stop();
-  for (const SessionPtr& session : Sessions()) session->EndWaits();
+  for (const Entry& entry : Entries()) {
+    if (const SessionPtr session = entry.session.lock()) session->EndWaits();
+  }
 }
 
-void SessionGroup::Close(const Groups& groups, absl::Duration timeout, StatusDone done) {
-  std::vector<SessionPtr> sessions;
-  for (const std::shared_ptr<SessionGroup>& group : groups) {
-    for (SessionPtr& session : group->Sessions()) {
-      if (session->usable() && session->id() != 0) sessions.push_back(std::move(session));
+void SessionGroup::Close(Backend& spare, absl::Duration timeout, StatusDone done) {
+  const std::vector<Entry> entries = Entries();
+  if (entries.empty()) return std::move(done)(absl::OkStatus());
+  const auto answers = std::make_shared<Answers>(entries.size(), std::move(done));
+  const auto take = [answers](absl::Status status) {
+    answers->Take(absl::IsNotFound(status) ? absl::OkStatus() : std::move(status));
+  };
+  for (const Entry& entry : entries) {
+    const SessionPtr session = entry.session.lock();
+    if (session == nullptr || !session->ShutDown(timeout, take)) {
+      entry.closer->Confirm(spare, timeout, take);
     }
-  }
-  if (sessions.empty()) return std::move(done)(absl::OkStatus());
-  const auto answers = std::make_shared<Answers>(sessions.size(), std::move(done));
-  for (const SessionPtr& session : sessions) {
-    session->Close(timeout, [answers](absl::Status status) {
-      answers->Take(absl::IsNotFound(status) ? absl::OkStatus() : std::move(status));
-    });
   }
 }
 

@@ -1,4 +1,4 @@
-// All sessions of one coordinator, so that they can end together.
+// All sessions of one coordinator, or of one member, so that they can end together.
 #ifndef TENURE_CLIENT_SESSION_GROUP_H_
 #define TENURE_CLIENT_SESSION_GROUP_H_
 
@@ -8,18 +8,27 @@
 #include <stop_token>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "client/call.h"
+#include "client/describe.h"
 #include "client/fork_check.h"
+#include "client/session_closer.h"
+#include "client/stop_hook.h"
+#include "client/user_code.h"
+#include "tenure/backend.h"
 
 namespace tenure::client_internal {
 
-// Thread-safe. Lives as long as the coordinator or one of its sessions.
+// Knows each session from its creation until the cluster has confirmed its end, and keeps none
+// alive. Thread-safe. Lives as long as the coordinator or one of its sessions.
 class SessionGroup {
  public:
-  using Groups = std::vector<std::shared_ptr<SessionGroup>>;
+  // Makes this group a part of `whole`: its sessions end with those of `whole`, and it belongs to
+  // the process that made `whole`. Call it before this group is used.
+  void Join(const std::shared_ptr<SessionGroup>& whole);
 
-  bool InForkedChild() const { return fork_check_.InChild(); }
+  bool InForkedChild() const { return fork_check_->InChild(); }
   void Add(const SessionPtr& session);
 
   // From now on all waits end with kCancelled, and so does the opening of sessions.
@@ -28,18 +37,42 @@ class SessionGroup {
   std::stop_token ending() const { return ending_.get_token(); }
   bool is_ending() const { return ending_.stop_requested(); }
 
-  // Closes all sessions of `groups`. `done` gets the first error. Lost sessions count as closed.
-  static void Close(const Groups& groups, absl::Duration timeout, StatusDone done);
+  // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
+  // otherwise the first error. `spare` serves the sessions whose backend is gone.
+  void Close(Backend& spare, absl::Duration timeout, StatusDone done);
 
  private:
-  std::vector<SessionPtr> Sessions();
+  struct Entry {
+    std::weak_ptr<SessionCore> session;
+    std::shared_ptr<SessionCloser> closer;
+  };
 
-  const ForkCheck fork_check_;
+  std::vector<Entry> Entries();
+
+  std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
+  std::shared_ptr<SessionGroup> whole_;  // may be null
   std::stop_source ending_;
+  StopHook on_whole_ending_;
+
   std::mutex mutex_;
-  std::vector<std::weak_ptr<SessionCore>> sessions_;
-  std::size_t clean_at_ = 64;  // the size at which Add() drops the sessions that have ended
+  std::vector<Entry> entries_;
+  std::size_t clean_at_ = 64;  // the size at which Add() drops the sessions that are over
 };
+
+// The check that every call of a handle passes first. `group` is null for an empty handle. Not OK
+// for that, and in a forked child.
+inline absl::Status HandleRefusal(const SessionGroup* group) {
+  if (group == nullptr) return EmptyStatus();
+  return group->InForkedChild() ? ForkedStatus() : absl::OkStatus();
+}
+
+// If HandleRefusal() is an error, passes it to `done` and returns true.
+template <typename Done>
+bool Refuses(const SessionGroup* group, Done& done) {
+  const absl::Status refusal = HandleRefusal(group);
+  if (!refusal.ok()) RunCallback(done, refusal);
+  return !refusal.ok();
+}
 
 }  // namespace tenure::client_internal
 

@@ -2,12 +2,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "client/describe.h"
 #include "client/session_core.h"
 
 namespace tenure::client_internal {
 
 void SessionCore::ArmTimer() {
+  mutex_.RequireHeld();
   // While the session is being opened, no caller has it, so its lease's end does not matter yet.
   const Instant when =
       Instant::Earlier(lease_.next_attempt(), open_done_ ? open_deadline_ : lease_.deadline());
@@ -29,7 +31,7 @@ void SessionCore::OnTimer() {
   if (lease_.Over(now) && !open_done_) {
     const absl::Status why = WhyOver();
     lock.unlock();
-    End(SessionState::kExpired, why, /*told=*/false);
+    End(Cause::kExpired, why);
     return;
   }
   if (now.Reached(lease_.next_attempt())) return SendRenewal(std::move(lock));
@@ -37,6 +39,7 @@ void SessionCore::OnTimer() {
 }
 
 absl::Status SessionCore::WhyOver() const {
+  mutex_.RequireHeld();
   if (!usable()) return over_;
   if (!lease_.Over(loop().Now())) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
@@ -97,7 +100,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
       (answer->code == ReplyCode::kSessionEnded || answer->code == ReplyCode::kWrongKey)) {
     lock.unlock();
     const absl::Status why = RefusalStatus(*answer);
-    End(SessionState::kExpired, why, /*told=*/true);
+    End(Cause::kEndedByCluster, why);
     return;
   }
   lease_.Failed(attempt, now);
@@ -106,42 +109,15 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
 }
 
 void SessionCore::SetState(SessionState state) {
+  mutex_.RequireHeld();
+  Require(usable(), "a session that is over stays so");
   if (state_.load(std::memory_order_relaxed) == state) return;
   state_.store(state, std::memory_order_release);
   if (watchers_.empty()) return;
-  loop().Post([watchers = watchers_, state] {
+  // The last state takes the watchers along, because one of them may own this session.
+  loop().Post([watchers = usable() ? watchers_ : std::exchange(watchers_, {}), state]() noexcept {
     for (const std::shared_ptr<Watcher>& watcher : watchers) (*watcher)(state);
   });
-}
-
-bool SessionCore::End(SessionState state, const absl::Status& why, bool told) {
-  std::vector<Ended> calls;
-  TimerHandle timer;
-  bool close = false;
-  {
-    const std::lock_guard lock(mutex_);
-    if (!usable()) return false;
-    SetState(state);
-    over_ = why;
-    renewing_ = nullptr;
-    calls = TakeCalls();
-    // A clean close would skip any lock_delay. So a session that asked for one is left to expire.
-    close = state == SessionState::kExpired && !told && !asked_for_delay_;
-    timer = std::exchange(timer_, TimerHandle());  // renewals stop here
-  }
-  timer.Cancel();
-  // lost() fires first, so holders learn before their locks are freed. It also fires at shutdown.
-  if (state == SessionState::kExpired || group_->is_ending()) lost_.request_stop();
-  backend_->Unlisten(id());
-  if (close) {
-    // The close frees the locks now, so other clients need not wait for the cluster's deadline.
-    SendClose(*backend_, id(), key_, absl::Nanoseconds(lease_.ttl_ns()),
-              [](absl::StatusOr<Reply>) {});
-  }
-  for (const auto& [call, told_before] : calls) call->End(nullptr, call->Over(why), told_before);
-  // Fails Open() if that is still pending.
-  FinishOpening(absl::UnavailableError(why.message()));
-  return true;
 }
 
 }  // namespace tenure::client_internal

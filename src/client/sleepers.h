@@ -61,10 +61,10 @@ class Wakeups {
  public:
   // Wakes the thread at `place`: at the end of the turn if called on `loop`, otherwise at once.
   static void Add(Loop* loop, SleepingPlace place) {
-    thread_local std::weak_ptr<Wakeups> of_this_turn;
-    std::shared_ptr<Wakeups> wakeups = of_this_turn.lock();
-    if (wakeups == nullptr && loop->OnLoop()) {
-      of_this_turn = wakeups = std::make_shared<Wakeups>(loop);
+    std::weak_ptr<Wakeups>* const of_this_turn = OfThisTurn();
+    std::shared_ptr<Wakeups> wakeups = of_this_turn == nullptr ? nullptr : of_this_turn->lock();
+    if (wakeups == nullptr && of_this_turn != nullptr && loop->OnLoop()) {
+      *of_this_turn = wakeups = std::make_shared<Wakeups>(loop);
       // The destructor does the waking, so it also happens if a stopping Loop drops this work.
       loop->Defer([wakeups] {});
     } else if (wakeups == nullptr || wakeups->loop_ != loop) {
@@ -86,6 +86,19 @@ class Wakeups {
   }
 
  private:
+  // This thread's batch. Null once that is destroyed: exit() destroys a thread's variables before
+  // the static objects, whose destructors may still make calls ([basic.start.term]).
+  static std::weak_ptr<Wakeups>* OfThisTurn() {
+    thread_local bool destroyed = false;
+    struct Slot {
+      ~Slot() { destroyed = true; }
+      std::weak_ptr<Wakeups> batch;
+    };
+    if (destroyed) return nullptr;
+    thread_local Slot slot;
+    return &slot.batch;
+  }
+
   const Loop* const loop_;
   std::array<std::uint32_t, SleepingPlace::kWords> bits_{};
 };

@@ -125,6 +125,7 @@ class FaultyBackend final : public Backend {
       if (!backend_->hold_events) return sink_->OnEvent(std::move(event));
       backend_->held_events_.emplace_back(sink_, std::move(event));
     }
+    void OnShutdown() override { sink_->OnShutdown(); }
 
    private:
     FaultyBackend* const backend_;

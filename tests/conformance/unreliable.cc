@@ -81,6 +81,7 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
     void OnEvent(SessionEvent event) override {
       if (!way_->loses_events_) sink_->OnEvent(std::move(event));
     }
+    void OnShutdown() override { sink_->OnShutdown(); }
 
    private:
     const std::shared_ptr<Way> way_;

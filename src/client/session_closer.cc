@@ -1,0 +1,72 @@
+#include "client/session_closer.h"
+
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "base/require.h"
+#include "client/user_code.h"
+#include "tenure/errors.h"
+
+namespace tenure::client_internal {
+
+void SessionCloser::Begin(SessionId id, absl::Duration ttl) {
+  id_ = id;
+  ttl_ = ttl;
+  Enter(State::kClosing);
+}
+
+void SessionCloser::Enter(State state) {
+  Require(state_.exchange(state, std::memory_order_acq_rel) == State::kOpen, "a session ends once");
+  state_.notify_all();
+}
+
+void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::Duration timeout,
+                         StatusDone done) {
+  const absl::Duration limit = done == nullptr ? ttl_ : timeout;
+  Call(backend, limit,
+       [this, earlier = std::move(earlier), done = std::move(done)](absl::Status status) mutable {
+         const bool may_pass = !status.ok() && KindOf(status) != ErrorKind::kRefused;
+         const std::shared_ptr<Backend> alive = may_pass && done ? backend_.lock() : nullptr;
+         if (alive != nullptr) {
+           Send(*alive, std::move(earlier), ttl_, nullptr);
+         } else {
+           State closing = State::kClosing;
+           state_.compare_exchange_strong(closing, State::kGivenUp, std::memory_order_acq_rel);
+         }
+         if (done) RunCallback(done, std::move(status));
+       });
+}
+
+void SessionCloser::Confirm(Backend& spare, absl::Duration timeout, StatusDone done) {
+  // A destructor on another thread leaves this state before it does anything that can block.
+  state_.wait(State::kOpen, std::memory_order_acquire);
+  if (state_.load(std::memory_order_acquire) == State::kEnded) {
+    return RunCallback(done, absl::OkStatus());
+  }
+  // The session's own backend sends this close after the calls that are still under way.
+  const std::shared_ptr<Backend> own = backend_.lock();
+  Call(own != nullptr ? *own : spare, timeout,
+       [done = std::move(done)](const absl::Status& status) mutable {
+         RunCallback(done, absl::IsNotFound(status) ? absl::OkStatus() : status);
+       });
+}
+
+void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone done) {
+  Command command;
+  command.session = id_;
+  command.key = key_;
+  command.operation = CloseSession{};
+  backend.Call(std::move(command), {.timeout = timeout, .retry = true},
+               [self = shared_from_this(),
+                done = std::move(done)](const absl::StatusOr<Reply>& answer) mutable {
+                 if (!answer.ok()) return std::move(done)(answer.status());
+                 self->state_.store(State::kEnded, std::memory_order_release);
+                 if (std::holds_alternative<SessionClosed>(answer->result)) {
+                   return std::move(done)(absl::OkStatus());
+                 }
+                 std::move(done)(absl::NotFoundError(absl::StrCat(
+                     "the session had ended before it was closed: ", answer->message)));
+               });
+}
+
+}  // namespace tenure::client_internal
