@@ -1,0 +1,176 @@
+// Users' code inside the client: callbacks that wait for a mutex, and functions that throw.
+#include <gtest/gtest.h>
+
+#include <csignal>
+#include <functional>
+#include <latch>
+#include <memory>
+#include <stdexcept>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "client/fixture.h"
+#include "gmock/gmock.h"
+#include "tenure/local.h"
+
+namespace tenure::client_internal {
+namespace {
+
+using absl::StatusCode;
+using ::testing::HasSubstr;
+using Result = absl::StatusOr<std::string>;
+using UserCodeTest = ClientTest;
+
+// A callback that does not return before the test lets it. A test that waits for it hangs.
+struct StuckCallback {
+  void operator()() {
+    entered.count_down();
+    released.wait();
+  }
+  std::latch entered{1};
+  std::latch released{1};
+};
+
+// Destroys `holder` while its lost() callback runs on the thread that calls `lose`.
+template <typename Holder>
+void DropWhileLostRuns(Holder holder, const std::function<void()>& lose) {
+  StuckCallback stuck;
+  const std::stop_token lost = holder.lost();
+  const std::stop_callback on_lost(lost, std::ref(stuck));
+  std::thread loser(lose);
+  stuck.entered.wait();
+  holder = Holder();
+  stuck.released.count_down();
+  loser.join();
+  EXPECT_TRUE(lost.stop_requested());
+}
+
+class DestructorTest : public ::testing::Test {
+ protected:
+  Coordinator coordinator_ = *OpenLocal();
+  const std::function<void()> shut_down_ = [this] { EXPECT_TRUE(coordinator_.Shutdown().ok()); };
+};
+
+TEST_F(DestructorTest, AGuardDoesNotWaitForItsLostCallback) {
+  DropWhileLostRuns(*coordinator_.mutex("a").Lock(), shut_down_);
+}
+TEST_F(DestructorTest, ALeadershipDoesNotWaitForItsLostCallback) {
+  DropWhileLostRuns(*coordinator_.election("e").Campaign(), shut_down_);
+}
+TEST_F(DestructorTest, AnAttemptDoesNotWaitForItsLostCallback) {
+  DropWhileLostRuns(std::move(coordinator_.idempotency("s").Begin("k", "f")->attempt), shut_down_);
+}
+TEST_F(DestructorTest, ASetDoesNotWaitForItsLostCallback) {
+  LockSetGuard set = *coordinator_.AcquireAll({{"a"}, {"b"}});
+  const Revision token = set.token();
+  DropWhileLostRuns(std::move(set),
+                    [&] { EXPECT_TRUE(coordinator_.BreakLock("a", token, "stuck").ok()); });
+}
+
+TEST_F(DestructorTest, TheLastHandleDoesNotWaitForEverForAWatcher) {
+  const auto stuck = std::make_shared<StuckCallback>();
+  const std::weak_ptr<Backend> backend = coordinator_.backend();
+  Session session = *coordinator_.OpenSession();
+  session.Watch([stuck](SessionState) { (*stuck)(); });
+  session = Session();
+  stuck->entered.wait();
+  coordinator_ = Coordinator();
+  EXPECT_TRUE(backend.expired());
+  stuck->released.count_down();
+}
+
+TEST_F(UserCodeTest, AnOperationThatThrowsAbandonsItsAttempt) {
+  absl::StatusOr<Begun> first = rival_.idempotency("s").Begin("k", "f");
+  Caught<Result> result;
+  IdempotencyStore::ResultCallback kept;
+  client_.idempotency("s").Execute(
+      "k", "f",
+      [&](Attempt&, IdempotencyStore::ResultCallback finish) {
+        kept = std::move(finish);
+        throw std::runtime_error("no database");
+      },
+      {}, result.Callback());
+  EXPECT_EQ(first->attempt.Abandon(), absl::OkStatus());  // the function runs inside this call
+  ASSERT_TRUE(result.here());
+  EXPECT_EQ(result->status().code(), StatusCode::kUnknown);
+  EXPECT_THAT(std::string(result->status().message()), HasSubstr("no database"));
+  std::move(kept)("too late");
+  EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
+}
+
+TEST_F(UserCodeTest, AnOperationThatThrowsAfterItsResultKeepsTheResult) {
+  Caught<Result> result;
+  client_.idempotency("s").Execute(
+      "k", "f",
+      [](Attempt&, IdempotencyStore::ResultCallback finish) {
+        std::move(finish)("paid");
+        throw std::runtime_error("no log");
+      },
+      {}, result.Callback());
+  EXPECT_EQ(result->value_or("failed"), "paid");
+  EXPECT_EQ(OutcomeOf(*rival_.idempotency("s").Get("k")).value_or("lost"), "paid");
+}
+
+TEST_F(UserCodeTest, AStoresFunctionThatThrowsAbandonsTheAttempt) {
+  Caught<Result> result;
+  IdempotencyStore::ResultCallback kept;
+  client_.idempotency("s").Execute(
+      "k", "f", [&](Attempt&, auto finish) { kept = std::move(finish); },
+      {.stores = [](const absl::Status&) -> bool { throw 7; }}, result.Callback());
+  std::move(kept)(absl::NotFoundError("no account"));
+  EXPECT_EQ(result->status().code(), StatusCode::kUnknown);
+  EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
+}
+
+TEST_F(UserCodeTest, ALeaderThatThrowsResignsAndEndsTheRun) {
+  Caught<absl::Status> ran;
+  int terms = 0;
+  client_.election("e").Run(
+      {},
+      [&](const Leadership&, const Election::Again&) {
+        ++terms;
+        throw std::runtime_error("no schedule");
+      },
+      ran.Callback());
+  ASSERT_TRUE(world_.RunUntil([&] { return ran.here(); }, absl::Seconds(1)));
+  EXPECT_EQ(ran->code(), StatusCode::kUnknown);
+  EXPECT_THAT(std::string(ran->message()), HasSubstr("no schedule"));
+  EXPECT_EQ(terms, 1);
+  EXPECT_TRUE(rival_.election("e").Campaign({.wait = absl::ZeroDuration()}).ok());
+}
+
+TEST_F(UserCodeTest, BlockingFormsPassExceptionsOnAndHoldNothing) {
+  const auto fail = [](auto&) -> Result { throw std::runtime_error("thrown"); };
+  EXPECT_THROW((void)client_.idempotency("s").Execute("k", "f", fail), std::runtime_error);
+  EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
+  EXPECT_THROW((void)client_.election("e").Run({}, [&](Leadership& lead) { (void)fail(lead); }),
+               std::runtime_error);
+  EXPECT_TRUE(rival_.election("e").Campaign({.wait = absl::ZeroDuration()}).ok());
+
+  const Guard held = Lock(client_, "a");
+  EXPECT_THROW((void)client_.Shutdown(absl::Seconds(5), [&] { (void)fail(held); }),
+               std::runtime_error);
+  EXPECT_TRUE(held->Valid());
+  EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
+  EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+using UserCodeDeathTest = ClientTest;
+
+TEST_F(UserCodeDeathTest, ACallbackThatThrowsEndsTheProcess) {
+  const auto done = [](const auto&) { throw std::runtime_error("from done"); };
+  const absl::Duration time = absl::Seconds(1);
+  const std::function<void()> calls[] = {
+      [&] { client_.mutex("a").TryLock(done); }, [&] { client_.mutex("a").Inspect(time, done); },
+      [&] { client_.OpenSession({}, done); },    [&] { Open().Close(time, done); },
+      [&] { LockGuard().Unlock(time, done); },
+  };
+  for (const std::function<void()>& call : calls) {
+    EXPECT_EXIT(call(), ::testing::KilledBySignal(SIGABRT), "from done");
+  }
+}
+
+}  // namespace
+}  // namespace tenure::client_internal
