@@ -257,13 +257,13 @@ TEST_F(MemberLifetimeTest, ShutdownCoversACoordinatorThatFinishTakes) {
 }
 
 TEST_F(MemberLifetimeTest, ShutdownFreesWhatADroppedCoordinatorCouldNotGiveBack) {
-  Guard held = member().coordinator({.session = {.ttl = absl::Seconds(60)}}).mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
-  for (const char* other : {"n2", "n3"}) world_.network().SetLinks("n1", other, /*up=*/false);
-  world_.RunFor(absl::Seconds(3));
-  *held = LockGuard();
-  world_.RunFor(absl::Seconds(3));
-  world_.network().MendAll();
+  {
+    const Coordinator coordinator = member().coordinator();
+    const Guard held = coordinator.mutex("a").Lock();
+    coordinator.backend()->Shutdown();  // the release and the close fail
+  }
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_FALSE(rival_.mutex("a").TryLock().ok());
   EXPECT_EQ(member().Shutdown(absl::Seconds(20)), absl::OkStatus());
   EXPECT_TRUE(rival_.mutex("a").TryLock().ok());
 }
