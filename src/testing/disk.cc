@@ -120,7 +120,7 @@ void DiskImpl::Write(VirtualLoop& loop, const Alive& alive, raft::WriteBatch bat
     return;
   }
   const std::int64_t latency = DrawNs(random_, options.latency_min, options.latency_max);
-  last_due_ns_ = std::max(last_due_ns_, events_.now_ns() + latency);
+  last_due_ns_ = std::max(last_due_ns_, events_.In(latency));
   pending_.push_back({std::move(batch), std::move(done), alive, &loop, failed_, last_due_ns_});
   events_.Add(last_due_ns_, [self = shared_from_this(), life = life_] {
     if (life == self->life_) self->Flush();

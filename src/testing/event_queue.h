@@ -2,7 +2,9 @@
 #ifndef TENURE_TESTING_EVENT_QUEUE_H_
 #define TENURE_TESTING_EVENT_QUEUE_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <utility>
 #include <vector>
 
@@ -18,7 +20,17 @@ class EventQueue {
   using Run = absl::AnyInvocable<void()>;
   using Alarm = DeadlineHeap::Slot;
 
+  // Virtual time ends after 250 years. That leaves the nodes' clocks room to be ahead.
+  static constexpr std::int64_t kEndNs = 250 * 365 * std::int64_t{86'400'000'000'000};
+
   std::int64_t now_ns() const { return now_ns_; }
+  // The time `delay_ns` after `from_ns`, or one that never comes. A negative delay counts as zero.
+  static std::int64_t Later(std::int64_t from_ns, std::int64_t delay_ns) {
+    delay_ns = std::max<std::int64_t>(delay_ns, 0);
+    return delay_ns > kEndNs - from_ns ? std::numeric_limits<std::int64_t>::max()
+                                       : from_ns + delay_ns;
+  }
+  std::int64_t In(std::int64_t delay_ns) const { return Later(now_ns_, delay_ns); }
 
   // Runs once, at `at_ns` or now, whichever is later.
   void Add(std::int64_t at_ns, Run run) {
@@ -36,7 +48,7 @@ class EventQueue {
 
   // Runs the next event if it is not after `limit_ns`; false if there is none.
   bool RunNext(std::int64_t limit_ns) {
-    if (heap_.empty() || heap_.top().when > limit_ns) return false;
+    if (heap_.empty() || heap_.top().when > std::min(limit_ns, kEndNs)) return false;
     const DeadlineHeap::Item item = heap_.top();
     heap_.Remove(item.slot);
     now_ns_ = item.when;
@@ -52,9 +64,9 @@ class EventQueue {
     return true;
   }
 
-  // Advances the time without an event.
+  // Advances the time without an event. Does nothing for a time that never comes.
   void AdvanceTo(std::int64_t to_ns) {
-    if (to_ns > now_ns_) now_ns_ = to_ns;
+    if (to_ns > now_ns_ && to_ns <= kEndNs) now_ns_ = to_ns;
   }
 
   std::uint64_t events() const { return events_; }

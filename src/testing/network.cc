@@ -111,15 +111,16 @@ void NetworkImpl::Send(Address from, Address to, Envelope envelope) {
   if (!link.up || link.in_flight >= options.capacity) return;
   if (DrawChance(random_, options.loss)) return;
   if (DrawChance(random_, options.duplication)) {
-    std::int64_t later = DrawNs(random_, options.latency_min, options.latency_max);
-    later += DrawNs(random_, absl::ZeroDuration(), options.duplicate_delay);
+    std::int64_t later = events_.In(DrawNs(random_, options.latency_min, options.latency_max));
+    later =
+        EventQueue::Later(later, DrawNs(random_, absl::ZeroDuration(), options.duplicate_delay));
     auto copy = std::make_unique<Flight>(this, &link, from, to, envelope);
-    events_.Add(events_.now_ns() + later, [flight = std::move(copy)]() mutable {
+    events_.Add(later, [flight = std::move(copy)]() mutable {
       // `flight->network` is evaluated before the argument is moved.
       flight->network->Arrive(std::move(flight));  // NOLINT(bugprone-use-after-move)
     });
   }
-  std::int64_t at = events_.now_ns() + DrawNs(random_, options.latency_min, options.latency_max);
+  std::int64_t at = events_.In(DrawNs(random_, options.latency_min, options.latency_max));
   if (!DrawChance(random_, options.reordering)) {
     at = std::max(at, link.last_arrival_ns);
     link.last_arrival_ns = at;

@@ -23,7 +23,10 @@ inline std::int64_t DrawNs(raft::Prng& random, absl::Duration min, absl::Duratio
   const std::int64_t from = absl::ToInt64Nanoseconds(min);
   const std::int64_t to = absl::ToInt64Nanoseconds(max);
   if (to <= from) return from;
-  return from + static_cast<std::int64_t>(random.Below(static_cast<std::uint64_t>(to - from) + 1));
+  // Unsigned, because the range can be wider than 2^63.
+  const auto first = static_cast<std::uint64_t>(from);
+  return static_cast<std::int64_t>(first +
+                                   random.Below(static_cast<std::uint64_t>(to) - first + 1));
 }
 
 }  // namespace tenure::for_testing

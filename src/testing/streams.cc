@@ -45,7 +45,7 @@ void NetworkImpl::Push(const std::shared_ptr<Stream>& stream, bool up, Frame fra
   Stream::Direction& way = stream->direction(up);
   const LinkOptions& options = OptionsOf(LinkOf(way.from, way.to));
   const std::int64_t latency = DrawNs(random_, options.latency_min, options.latency_max);
-  way.last_arrival_ns = std::max(way.last_arrival_ns, events_.now_ns() + latency);
+  way.last_arrival_ns = std::max(way.last_arrival_ns, events_.In(latency));
   events_.Add(way.last_arrival_ns, [this, stream, up, frame = std::move(frame)]() mutable {
     trace_.Mix(events_.now_ns(), stream->id, up);
     if (stream->over()) return;
@@ -85,7 +85,7 @@ void NetworkImpl::PumpAll(Address from, Address to) {
 // Works like a keepalive: a stream closes at both ends if one direction stays broken.
 void NetworkImpl::WatchCut(const std::shared_ptr<Stream>& stream) {
   const std::int64_t timeout = absl::ToInt64Nanoseconds(stream_timeout_);
-  events_.Add(events_.now_ns() + timeout, [this, stream, timeout] {
+  events_.Add(events_.In(timeout), [this, stream, timeout] {
     for (const bool up : {true, false}) {
       const Stream::Direction& way = stream->direction(up);
       const Link& link = LinkOf(way.from, way.to);

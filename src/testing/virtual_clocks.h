@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "tenure/types.h"
+#include "testing/event_queue.h"
 
 namespace tenure::for_testing {
 
@@ -21,7 +22,12 @@ class VirtualClock {
     Start(true_ns, At(true_ns));
     drift_ = std::max(ns_per_second, kStandstill);
   }
-  void Jump(std::int64_t true_ns, std::int64_t by_ns) { Start(true_ns, At(true_ns) + by_ns); }
+  // Stops at the end of virtual time, in both directions.
+  void Jump(std::int64_t true_ns, std::int64_t by_ns) {
+    const __int128 reading = static_cast<__int128>(At(true_ns)) + by_ns;
+    Start(true_ns, static_cast<std::int64_t>(
+                       std::clamp<__int128>(reading, -EventQueue::kEndNs, EventQueue::kEndNs)));
+  }
   std::int64_t drift() const { return drift_; }
 
   std::int64_t At(std::int64_t true_ns) const {

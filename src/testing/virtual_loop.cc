@@ -92,7 +92,7 @@ void VirtualLoop::Reschedule() {
 void VirtualLoop::OnAlarm() {
   alarm_at_ = VirtualClock::kNever;
   RunTurn();
-  busy_until_ns_ = events_.now_ns() + turn_cost_ns_;
+  busy_until_ns_ = events_.In(turn_cost_ns_);
   Reschedule();
 }
 

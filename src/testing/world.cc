@@ -124,20 +124,20 @@ VirtualNetwork& World::network() { return impl_->network_handle; }
 absl::Duration World::now() const { return absl::Nanoseconds(impl_->events.now_ns()); }
 
 void World::After(DurationArg delay, absl::AnyInvocable<void()> event) {
-  impl_->events.Add(impl_->events.now_ns() + absl::ToInt64Nanoseconds(delay), std::move(event));
+  impl_->events.Add(impl_->events.In(absl::ToInt64Nanoseconds(delay)), std::move(event));
 }
 
 bool World::Step() { return impl_->threads.RunNext(VirtualClock::kNever); }
 
 void World::RunFor(DurationArg duration) {
-  const std::int64_t until = impl_->events.now_ns() + absl::ToInt64Nanoseconds(duration);
+  const std::int64_t until = impl_->events.In(absl::ToInt64Nanoseconds(duration));
   while (impl_->threads.RunNext(until)) {
   }
   impl_->events.AdvanceTo(until);
 }
 
 bool World::RunUntil(absl::FunctionRef<bool()> done, DurationArg limit) {
-  const std::int64_t until = impl_->events.now_ns() + absl::ToInt64Nanoseconds(limit);
+  const std::int64_t until = impl_->events.In(absl::ToInt64Nanoseconds(limit));
   while (!done()) {
     if (impl_->threads.RunNext(until)) continue;
     impl_->events.AdvanceTo(until);
