@@ -18,9 +18,14 @@ namespace {
 // How long a failing call may take to end. It waits for nothing on the network.
 constexpr absl::Duration kEndMax = absl::Seconds(1);
 
+// A channel's argument is an int, which holds 24 days.
+int ArgumentMs(absl::Duration time) {
+  return static_cast<int>(absl::ToInt64Milliseconds(std::min(time, absl::Hours(24 * 24))));
+}
+
 ::grpc::ChannelArguments Arguments(const ClientStream::Options& options) {
-  const int dead_ms = static_cast<int>(absl::ToInt64Milliseconds(options.dead_after));
-  const int connect_ms = static_cast<int>(absl::ToInt64Milliseconds(options.connect_timeout));
+  const int dead_ms = ArgumentMs(options.dead_after);
+  const int connect_ms = ArgumentMs(options.connect_timeout);
   ::grpc::ChannelArguments arguments;
   // No bandwidth probes, because they send pings. Large windows, because they need fewer updates.
   arguments.SetInt("grpc.http2.bdp_probe", 0);

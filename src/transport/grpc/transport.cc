@@ -17,12 +17,28 @@
 namespace tenure::grpc_transport {
 namespace {
 
+// Shorter times would keep the loop busy with its timers.
+constexpr absl::Duration kShortestTime = absl::Milliseconds(1);
+
+absl::Status CheckTimeouts(const grpc::TransportOptions& options) {
+  for (const auto& [name, timeout] : {std::pair("hello_timeout", options.hello_timeout),
+                                      std::pair("silence_timeout", options.silence_timeout),
+                                      std::pair("stall_timeout", options.stall_timeout),
+                                      std::pair("connect_timeout", options.connect_timeout)}) {
+    if (timeout >= kShortestTime) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("TransportOptions::", name, " is ", absl::FormatDuration(timeout),
+                     ": give it 1ms or more, or InfiniteDuration() for no limit"));
+  }
+  return absl::OkStatus();
+}
+
 PeerLink::Options LinkOptions(const grpc::TransportOptions& options, std::shared_ptr<Tls> tls) {
   return {.stream = {.connect_timeout = options.connect_timeout,
                      .dead_after = options.stall_timeout,
                      .tls = std::move(tls)},
-          .first_retry = options.first_retry,
-          .last_retry = options.last_retry,
+          .first_retry = std::max(options.first_retry, kShortestTime),
+          .last_retry = std::max(options.last_retry, kShortestTime),
           .queue_bytes = options.peer_queue_bytes,
           .queue_messages = options.peer_queue_messages,
           .max_message_bytes = options.max_frame_bytes - (64 << 10),
@@ -94,6 +110,7 @@ GrpcTransport::~GrpcTransport() {
 // ---- Start and stop, from another thread
 
 absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
+  if (absl::Status valid = CheckTimeouts(options_); !valid.ok()) return valid;
   if (!tls_.ok()) return tls_.status();
   if (*tls_ != nullptr) {
     if (absl::Status safe = TlsListener::CheckGrpc(); !safe.ok()) return safe;
@@ -258,8 +275,11 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
 
 // Closes streams that sent no hello in time, or have been silent for too long. Keeps others alive.
 void GrpcTransport::WatchStreams() {
-  const absl::Duration interval =
-      std::min({options_.hello_timeout, options_.silence_timeout, options_.stall_timeout}) / 4;
+  // The other side ends a silent stream after a time of its own, however long these limits are.
+  constexpr absl::Duration kOthersPatience = absl::Seconds(5);
+  const absl::Duration interval = std::min({options_.hello_timeout, options_.silence_timeout,
+                                            options_.stall_timeout, kOthersPatience}) /
+                                  4;
   const Instant now = loop_->Now();
   std::vector<std::shared_ptr<ServerStream>> late;
   for (auto& [stream, incoming] : incoming_) {
