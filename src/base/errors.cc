@@ -1,6 +1,7 @@
 #include "tenure/errors.h"
 
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <utility>
 
@@ -54,6 +55,7 @@ absl::Duration RetryAfter(const absl::Status& status) {
   if (!payload.has_value() || !absl::SimpleAtoi(std::string(*payload), &ns) || ns < 0) {
     return absl::ZeroDuration();
   }
+  if (ns == std::numeric_limits<std::int64_t>::max()) return absl::InfiniteDuration();
   return absl::Nanoseconds(ns);
 }
 

@@ -128,8 +128,11 @@ absl::Status ValidateMemberOptions(const MemberOptions& options) {
         absl::StrCat("this member's id is \"", options.id, "\", which the cluster's list \"",
                      options.cluster, "\" does not name: give it one of those, or name it there"));
   }
-  if (options.heartbeat_interval <= absl::ZeroDuration() ||
-      options.election_timeout_min < 2 * options.heartbeat_interval ||
+  // With less, the member would do nothing but run its timers.
+  if (options.heartbeat_interval < absl::Microseconds(100)) {
+    return absl::InvalidArgumentError("heartbeat_interval must be at least 100us");
+  }
+  if (options.election_timeout_min < 2 * options.heartbeat_interval ||
       options.election_timeout_max <= options.election_timeout_min ||
       options.election_timeout_max > absl::Minutes(10)) {
     return absl::InvalidArgumentError(
