@@ -15,7 +15,8 @@ std::optional<absl::Duration> Recampaign::After(const absl::Status& why) {
                     core_.Refusal().ok();
   if (KindOf(why) == ErrorKind::kRefused && !over) return std::nullopt;
   pause_ = std::clamp(2 * pause_, absl::Milliseconds(20), absl::Seconds(1));
-  return std::max(pause_, RetryAfter(why));
+  // A backend's hint can be infinite.
+  return std::clamp(RetryAfter(why), pause_, absl::Minutes(1));
 }
 
 void Campaigning::Start(std::shared_ptr<HandleCore> core, CampaignOptions options, Lead lead,

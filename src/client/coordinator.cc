@@ -1,5 +1,6 @@
 #include "tenure/coordinator.h"
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -180,14 +181,18 @@ void Coordinator::TransferLeadership(TextArg name, DurationArg timeout, StatusCa
     return Read<ClusterStatus>(core_, ChangeOf(MemberAction::kTransfer, name), timeout,
                                std::move(done));
   }
+  const HandleCore handle("", core_);
+  if (handle.Refuses(done)) return;
+  const Instant start = handle.loop().Now();
   // The request names the current leader, so that a retry does not depose its successor too.
-  Status(timeout, [core = std::weak_ptr(core_), timeout = absl::Duration(timeout),
+  Status(timeout, [core = std::weak_ptr(core_), start, timeout = absl::Duration(timeout),
                    done = std::move(done)](absl::StatusOr<ClusterStatus> status) mutable noexcept {
     const auto held = core.lock();
     if (!status.ok()) return std::move(done)(std::move(status));
     if (held == nullptr) return std::move(done)(absl::CancelledError("the coordinator is gone"));
+    const std::int64_t passed_ns = held->backend().loop().Now().HolderElapsedNs(start);
     Read<ClusterStatus>(held, ChangeOf(MemberAction::kTransfer, "", "", status->leader.name),
-                        timeout, std::move(done));
+                        timeout - absl::Nanoseconds(passed_ns), std::move(done));
   });
 }
 

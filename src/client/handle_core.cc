@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
+#include "client/durations.h"
 
 namespace tenure::client_internal {
 
@@ -14,10 +14,8 @@ const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCo
 
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
-  if (refusal.ok() && call->time() < absl::ZeroDuration()) {
-    refusal = absl::InvalidArgumentError(
-        absl::StrCat("a wait must not be negative: ", absl::FormatDuration(call->time())));
-  }
+  if (refusal.ok()) refusal = CheckWait(call->time());
+  if (refusal.ok()) refusal = CheckDurations(call->operation());
   if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*told=*/false);
   if (session_ != nullptr) return session_->Start(call, std::move(cancel));
   if (const SessionPtr session = coordinator_->UsableSession()) {

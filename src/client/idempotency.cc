@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/describe.h"
+#include "client/durations.h"
 #include "client/grant.h"
 #include "client/handle_core.h"
 #include "client/ownership.h"
@@ -176,6 +177,9 @@ absl::Status Block(const std::shared_ptr<client_internal::AttemptCore>& core, St
 
 // Sends a Checkpoint or an Extend.
 void Step(client_internal::AttemptCore& core, Operation step, absl::Duration timeout, Done done) {
+  if (absl::Status valid = client_internal::CheckDurations(step); !valid.ok()) {
+    return RunCallback(done, std::move(valid));
+  }
   if (core.progress->stepping.exchange(true, std::memory_order_acq_rel)) {
     return RunCallback(done, absl::UnavailableError(absl::StrCat(
                                  "an earlier Checkpoint or Extend of '", core.grant.name(),

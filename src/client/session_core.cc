@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/describe.h"
+#include "client/durations.h"
 #include "client/user_code.h"
 #include "tenure/errors.h"
 
@@ -24,6 +25,7 @@ SessionOptions WithDefaults(SessionOptions options) {
   if (options.label.empty()) options.label = DefaultLabel();
   // A drift above 0.5 would leave almost no lease. Such a clock is unusable.
   options.clock_drift_max = std::clamp(options.clock_drift_max, 0.0, 0.5);
+  options.open_timeout = std::max(options.open_timeout, absl::Milliseconds(1));
   return options;
 }
 
@@ -65,11 +67,8 @@ SessionCore::~SessionCore() { End(Cause::kClosed, ClosedStatus()); }
 // ---- Opening
 
 void SessionCore::Open(OpenDone done) {
-  if (options_.ttl <= absl::ZeroDuration() || options_.ttl == absl::InfiniteDuration()) {
-    return std::move(done)(absl::InvalidArgumentError(absl::StrCat(
-        "a session's TTL must be positive and finite, not ", absl::FormatDuration(options_.ttl))));
-  }
-  const absl::Duration timeout = std::max(options_.open_timeout, absl::Milliseconds(1));
+  if (absl::Status valid = CheckDurations(options_); !valid.ok()) return std::move(done)(valid);
+  const absl::Duration timeout = options_.open_timeout;
   {
     const std::lock_guard lock(mutex_);
     open_done_ = std::move(done);

@@ -1,0 +1,20 @@
+// Refuses durations that make no sense (docs/durations.md). The state machine refuses them too, but
+// a caller should not have to wait for a cluster to hear that.
+#ifndef TENURE_CLIENT_DURATIONS_H_
+#define TENURE_CLIENT_DURATIONS_H_
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "tenure/command.h"
+#include "tenure/session.h"
+
+namespace tenure::client_internal {
+
+// Each returns OK, or kInvalidArgument with what to correct.
+absl::Status CheckWait(absl::Duration wait);
+absl::Status CheckDurations(const Operation& operation);
+absl::Status CheckDurations(const SessionOptions& options);
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_DURATIONS_H_
