@@ -2,6 +2,7 @@
 #include "cli/flags.h"
 
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -116,6 +117,29 @@ TEST(Flags, DurationsMayHaveDays) {
   for (const char* const wrong : {"d", "1d2", "-1d", "infd", "1dd"}) {
     EXPECT_THAT(Complaint({"once", "k", std::string("--retention=") + wrong, "--", "true"}),
                 HasSubstr("7d"));
+  }
+}
+
+// The member and the client refuse more: see tests/client/durations_test.cc.
+TEST(Flags, DurationsAtTheEdgesAreTakenOrRefused) {
+  const std::vector<std::string> values = {"-inf", "-1ms",   "nan",           "0",
+                                           "1ns",  "73000d", "365000000000d", "inf"};
+  const std::pair<std::vector<std::string>, std::string> rows[] = {
+      {{"lock", "x", "--wait"}, "---+++++"},         {{"lock", "x", "--ttl"}, "-----++-"},
+      {{"lock", "x", "--grace"}, "---+++++"},        {{"lock", "x", "--lock-delay"}, "---+++++"},
+      {{"elect", "x", "--wait"}, "----++++"},        {{"once", "x", "--wait"}, "---+++++"},
+      {{"once", "x", "--retention"}, "----+---"},    {{"status", "--timeout"}, "---+++++"},
+      {{"serve", "--election-timeout"}, "-----+++"}, {{"serve", "--ttl-max"}, "-----+++"},
+      {{"serve", "--leave-timeout"}, "---+++++"},    {{"serve", "--spin"}, "---+++++"}};
+  for (const auto& [words, expected] : rows) {
+    std::string taken;
+    for (const std::string& value : values) {
+      std::vector<std::string> arguments = words;
+      arguments.back() += "=" + value;
+      if (words[1] == "x") arguments.insert(arguments.end(), {"--", "true"});
+      taken += Complaint(arguments) == "(accepted)" ? '+' : '-';
+    }
+    EXPECT_EQ(taken, expected) << words.front() << " " << words.back();
   }
 }
 

@@ -1,0 +1,134 @@
+// The world in which one cell of the table of durations runs.
+#ifndef TENURE_TESTS_CLIENT_DURATIONS_SCENE_H_
+#define TENURE_TESTS_CLIENT_DURATIONS_SCENE_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tenure/coordinator.h"
+#include "tenure/member.h"
+#include "tenure/testing/world.h"
+
+namespace tenure::durations_test {
+
+// The coordinator's implicit session is open before the call in kAnswering and kSilent.
+enum class Setting { kLocal, kAnswering, kSilent, kSilentWithoutSession };
+
+inline std::string NameOf(Setting setting) {
+  constexpr const char* kNames[] = {"Local", "Answering", "Silent", "SilentWithoutSession"};
+  return kNames[static_cast<int>(setting)];
+}
+
+class Scene {
+  // Declared first, because it is destroyed last.
+  tenure::testing::World world_{1};
+
+ public:
+  Scene(Setting setting, absl::Duration value) : setting_(setting), value_(value) {
+    if (!local()) AddMember(world_.AddNode("n1"), "n1=n1:1");
+    c = *node_.Open(local() ? "memory:" : "tenure://n1:1", Options());
+    if (setting == Setting::kAnswering || setting == Setting::kSilent) {
+      c.mutex("first").Lock()->Unlock().IgnoreError();
+    }
+  }
+
+  // With a lease that outlasts the silence.
+  static CoordinatorOptions Options() { return {.session = {.ttl = absl::Minutes(1)}, .seed = 1}; }
+  bool silent() const { return setting_ >= Setting::kSilent; }
+  bool local() const { return setting_ == Setting::kLocal && members_.empty(); }
+
+  // ---- For the call
+
+  // The value under test. The stopwatch starts now, and so does the cluster's silence.
+  absl::Duration Edge() {
+    start_ = world_.now();
+    if (silent()) {
+      for (const auto& member : members_) Cut(member->id().name);
+    }
+    return value_;
+  }
+  absl::Duration value() const { return value_; }
+  tenure::testing::VirtualNode& node() { return node_; }
+  IdempotencyStore store() const { return c.idempotency("i"); }
+  Attempt Begin() const { return std::move(store().Begin("k", "")->attempt); }
+
+  // The coordinator, while another session has the lock "a", the permit of "s", the lead of "e" and
+  // the attempt at "k".
+  Coordinator& Busy() {
+    const Session rival = *c.OpenSession(Options().session);
+    guards_.push_back(*rival.mutex("a").Lock());
+    guards_.push_back(*rival.semaphore("s", 1).Acquire());
+    lead_ = *rival.election("e").Campaign();
+    attempt_ = std::move(rival.idempotency("i").Begin("k", "")->attempt);
+    return c;
+  }
+
+  // A member of another cluster, in the client's process.
+  Member& OneOfThree() {
+    const std::string list = "client=client:1,m2=m2:1,m3=m3:1";
+    AddMember(world_.AddNode("m2"), list);
+    AddMember(world_.AddNode("m3"), list);
+    AddMember(node_, list);
+    members_.back()->coordinator({.seed = 2}).mutex("first").Lock()->Unlock().IgnoreError();
+    return *members_.back();
+  }
+
+  absl::Status StartMember(MemberOptions options) {
+    options.id = "client";
+    options.cluster = "client=client:1";
+    return node_.StartMember(std::move(options)).status();
+  }
+
+  Coordinator c;
+
+  // ---- For the test
+
+  // Runs `call` on a thread of the client. Empty if it still runs `limit` after its Edge().
+  std::optional<absl::Status> Run(absl::Status (*call)(Scene&), absl::Duration limit) {
+    node_.Run([this, call] { status_ = call(*this); });
+    world_.RunUntil([this] { return start_.has_value(); }, absl::Minutes(1));
+    return Await(limit);
+  }
+  absl::Duration took() const { return world_.now() - start_.value(); }
+
+  // Ends the silence and all that Busy() has taken, and awaits the call.
+  std::optional<absl::Status> Relent() {
+    world_.network().MendAll();
+    guards_.clear();
+    lead_ = Leadership();
+    attempt_.Complete("done", absl::InfiniteDuration(), [](const absl::Status& /*status*/) {});
+    return Await(absl::Seconds(30));
+  }
+
+ private:
+  void AddMember(tenure::testing::VirtualNode& node, const std::string& list) {
+    members_.push_back(*node.StartMember({.id = node.name(), .cluster = list, .assert_new = true}));
+  }
+  void Cut(const std::string& name) {
+    if (name == node_.name()) return;
+    for (const std::string& from : {node_.name(), node_.name() + ":1"}) {
+      world_.network().SetLinks(from, name + ":1", /*up=*/false);
+    }
+  }
+  std::optional<absl::Status> Await(absl::Duration limit) {
+    world_.RunUntil([this] { return status_.has_value(); }, limit);
+    return status_;
+  }
+
+  const Setting setting_;
+  const absl::Duration value_;
+  tenure::testing::VirtualNode& node_ = world_.AddNode("client");
+  std::vector<std::unique_ptr<Member>> members_;
+  std::vector<LockGuard> guards_;
+  Leadership lead_;
+  Attempt attempt_;
+  std::optional<absl::Duration> start_;
+  std::optional<absl::Status> status_;
+};
+
+}  // namespace tenure::durations_test
+
+#endif  // TENURE_TESTS_CLIENT_DURATIONS_SCENE_H_
