@@ -79,10 +79,11 @@ TEST(GrpcDurations, AMemberWithoutTimeoutsKeepsAnIdleClientAlive) {
   client.log.Change([&] { EXPECT_THAT(client.closed, ::testing::IsEmpty()); });
 }
 
-// Members and clients pass `spin` to the same kind of loop.
+// Clients limit their `spin` by the same function.
 TEST(GrpcDurations, ALoopWithAnySpinRunsItsTimersAndStops) {
   for (const absl::Duration spin : {-absl::InfiniteDuration(), absl::InfiniteDuration()}) {
-    const auto loop = NewGrpcClientLoop(spin);
+    GrpcTransport transport({.spin = spin});
+    GrpcLoop* const loop = &transport.grpc_loop();
     std::promise<void> fired;
     TimerHandle timer;
     int turns = 20;  // a burst, after which the loop polls for the whole time
@@ -93,6 +94,7 @@ TEST(GrpcDurations, ALoopWithAnySpinRunsItsTimersAndStops) {
     };
     loop->Post(turn);
     EXPECT_EQ(fired.get_future().wait_for(std::chrono::seconds(30)), std::future_status::ready);
+    transport.Stop();
     loop->Stop();
   }
 }

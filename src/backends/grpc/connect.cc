@@ -90,7 +90,8 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
   backends::LinkFactory links;
   if (grpc_transport::MayUseGrpc()) {
     if (absl::Status room = grpc_transport::StartGrpcThreads(); !room.ok()) return room;
-    auto with_grpc = grpc_transport::NewGrpcClientLoop(options.spin);
+    auto with_grpc =
+        grpc_transport::NewGrpcClientLoop(grpc_transport::Pacing::PollFor(options.spin));
     links = grpc_transport::GrpcLinkFactory(with_grpc.get(), link);
     loop = std::move(with_grpc);
   } else {

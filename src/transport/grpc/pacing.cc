@@ -27,6 +27,10 @@ Pacing::Rules Pacing::Rules::Without(absl::string_view names) const {
   return rest;
 }
 
+absl::Duration Pacing::PollFor(absl::Duration spin) {
+  return std::min(spin, absl::Milliseconds(10));
+}
+
 Pacing::Pacing(const Rules& rules)
     : rules_(rules.WithoutThoseOff()), poll_ns_(absl::ToInt64Nanoseconds(rules_.poll)) {}
 

@@ -45,6 +45,9 @@ class Pacing {
   // crosses the end of one costs a second read and a window update.
   static constexpr int kReadBufferBytes = 32 << 10;
 
+  // Rules::poll for a user's `spin`. It is limited, because timers wait while a loop polls.
+  static absl::Duration PollFor(absl::Duration spin);
+
   // Follows rules.WithoutThoseOff().
   explicit Pacing(const Rules& rules);
 

@@ -99,7 +99,8 @@ GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
   if (tls_.ok() && *tls_ != nullptr) tls_listener_.emplace(builder, (*tls_)->ForServer());
   auto queue = builder.AddCompletionQueue();
   server_ = builder.BuildAndStart();  // it does not listen, because the acceptor does
-  loop_ = std::make_unique<GrpcLoop>(std::move(queue), Pacing::Rules{.poll = options.spin});
+  loop_ = std::make_unique<GrpcLoop>(std::move(queue),
+                                     Pacing::Rules{.poll = Pacing::PollFor(options.spin)});
 }
 
 GrpcTransport::~GrpcTransport() {
