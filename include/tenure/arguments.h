@@ -29,14 +29,25 @@ class TextArg : public absl::string_view {
 };
 
 // An absl::Duration that is also made of any std::chrono::duration. What is too long for an
-// absl::Duration is infinite.
+// absl::Duration is infinite. NaN is -absl::InfiniteDuration(), so it never means "for ever".
 class DurationArg : public absl::Duration {
  public:
   constexpr DurationArg() = default;
   constexpr DurationArg(absl::Duration duration) : absl::Duration(duration) {}
   template <typename Count, typename Period>
-  DurationArg(std::chrono::duration<Count, Period> duration)
-      : absl::Duration(absl::Seconds(1) * duration.count() * Period::num / Period::den) {}
+  DurationArg(std::chrono::duration<Count, Period> duration) : absl::Duration(From(duration)) {}
+
+ private:
+  template <typename Count, typename Period>
+  static absl::Duration From(std::chrono::duration<Count, Period> duration) {
+    if constexpr (!std::signed_integral<Count>) {
+      // The exact way below holds 63 bits of the count.
+      const auto count = static_cast<double>(duration.count());
+      if (count >= 0x1p63) return absl::Seconds(count * Period::num / Period::den);
+      if (!(count > -0x1p63)) return -absl::InfiniteDuration();
+    }
+    return absl::Seconds(1) * duration.count() * Period::num / Period::den;
+  }
 };
 
 }  // namespace tenure

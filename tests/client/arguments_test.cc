@@ -45,6 +45,19 @@ TEST(ArgumentsTest, DurationsAreOfAnyKind) {
   EXPECT_EQ(Time(std::chrono::hours::max()), absl::InfiniteDuration());
 }
 
+TEST(ArgumentsTest, ExtremeDurationsKeepTheirSignAndNanIsNegative) {
+  using Seconds = std::chrono::duration<double>;
+  using Limits = std::numeric_limits<double>;
+  EXPECT_EQ(Time(std::chrono::hours::min()), -absl::InfiniteDuration());
+  EXPECT_EQ(Time(Seconds::max()), absl::InfiniteDuration());
+  EXPECT_EQ(Time(Seconds(Limits::infinity())), absl::InfiniteDuration());
+  EXPECT_EQ(Time(Seconds(-Limits::infinity())), -absl::InfiniteDuration());
+  EXPECT_EQ(Time(Seconds(Limits::quiet_NaN())), -absl::InfiniteDuration());
+  EXPECT_EQ(Time(std::chrono::duration<std::uint64_t>::max()), absl::InfiniteDuration());
+  EXPECT_GT(Time(std::chrono::duration<std::uint64_t, std::nano>::max()), absl::Hours(5'000'000));
+  EXPECT_EQ(Time(std::chrono::duration<double, std::pico>(1e19)), absl::Seconds(10'000'000));
+}
+
 TEST(ArgumentsTest, CallsTakeTypesOfTheStandardLibrary) {
   Coordinator coordinator = *OpenLocal();
   const std::string_view name = "a";

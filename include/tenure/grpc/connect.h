@@ -17,7 +17,7 @@ struct ConnectOptions {
   CoordinatorOptions coordinator = {};
   // The longest time to poll before sleeping, after operations that follow each other closely.
   // After other operations it is 50 us. An idle connection does not poll. Polling saves the time to
-  // wake a processor, but costs CPU time. Zero turns it off.
+  // wake a processor, but costs CPU time. Zero turns it off. 10 ms at most.
   absl::Duration spin = absl::Microseconds(300);
 
   // Files for mutual TLS (docs/security.md): this process's certificate, with those between

@@ -26,7 +26,7 @@ namespace tenure::over_grpc {
 struct TransportOptions {
   // The longest time to poll before sleeping, after operations that follow each other closely.
   // After other operations it is 50 us. An idle member does not poll. Polling saves the time to
-  // wake a processor, but costs CPU time. Zero turns it off.
+  // wake a processor, but costs CPU time. Zero turns it off. 10 ms at most.
   absl::Duration spin = absl::Microseconds(300);
 
   // The largest frame. A larger one ends its connection.
