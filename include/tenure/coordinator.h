@@ -63,7 +63,7 @@ struct RecoverOptions {
 // (std::terminate), unless its call says otherwise. docs/callbacks.md has the rules.
 //
 // A `timeout` or `limit` that is negative counts as zero, and the call returns without waiting for
-// the cluster. A negative `wait` is refused. docs/durations.md has every duration.
+// its answer. A negative `wait` is refused. docs/durations.md has every duration.
 //
 // In a child of fork() all calls fail with kFailedPrecondition, and destructors release nothing.
 // The child can open a coordinator of its own.

@@ -104,11 +104,10 @@ class Member {
   //   member->Shutdown(absl::Seconds(10), [&] { server->Shutdown(); });
   //
   // Does what Coordinator::Shutdown does for all of its coordinators, also for those that `finish`
-  // takes or drops, then Leave and Stop. So
-  // handlers that wait for a lock do not delay `finish`, and nobody waits for the locks and leads
-  // of this process. Returns at most `limit` after `finish` has returned. A member with a disk may
-  // take as long as HandOver beyond that. Not OK: others may have to wait until leases end, or what
-  // Leave says. Not from the Loop.
+  // takes or drops, then Leave and Stop. So handlers that wait for a lock do not delay `finish`,
+  // and nobody waits for the locks and leads of this process. Returns at most `limit` after
+  // `finish` has returned. A member with a disk may take as long as HandOver beyond that. Not OK:
+  // others may have to wait until leases end, or what Leave says. Not from the Loop.
   virtual absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) {
     finish();
     absl::Status left = Leave(limit);

@@ -1,7 +1,5 @@
 #include "client/handle_core.h"
 
-#include <algorithm>
-
 #include "client/durations.h"
 
 namespace tenure::client_internal {
@@ -21,8 +19,8 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));
   }
-  const absl::Duration limit =
-      call->is_try() ? kTryTime : std::max(call->time(), absl::Milliseconds(1));
+  // A time of zero concerns the command. It would never be enough for opening a session.
+  const absl::Duration limit = call->time() == absl::ZeroDuration() ? kTryTime : call->time();
   coordinator_->WithSession(
       limit, cancel,
       [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {

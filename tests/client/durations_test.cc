@@ -40,6 +40,7 @@ enum Effect {
   kRefused,    // kInvalidArgument at once, also while the cluster is silent
   kTaken,      // OK. The row checks what the cluster made of the value
   kNoWait,     // returns without waiting for the cluster
+  kOpens,      // the same, but first waits up to 5 s for the coordinator's session
   kTry,        // kAborted, or kUnavailable after the 5 s of a try
   kShortWait,  // kAborted or kUnavailable, within the 2 s of leaving a queue
   kEndless,    // waits as long as it takes, and then succeeds
@@ -49,6 +50,7 @@ struct Meaning {
   Effect negative, zero, fraction, nanosecond, huge, infinite;
 };
 constexpr Meaning kTimeout = {kNoWait, kNoWait, kNoWait, kNoWait, kEndless, kEndless};
+constexpr Meaning kChange = {kOpens, kOpens, kNoWait, kNoWait, kEndless, kEndless};
 constexpr Meaning kWait = {kRefused, kTry, kShortWait, kShortWait, kEndless, kEndless};
 constexpr Meaning kPeriod = {kRefused, kRefused, kRefused, kTaken, kTaken, kTaken};
 constexpr Meaning kTtl = {kRefused, kRefused, kRefused, kTaken, kTaken, kRefused};
@@ -151,7 +153,7 @@ constexpr Row kRows[] = {
    [](Scene& s) { return Answered(s.c.RemoveMember("n2", s.Edge())); }},
   {"Coordinator::ReplaceMember(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.ReplaceMember("n2", "n1", "n1:1", s.Edge())); }},
-  {"Coordinator::SetQuota(timeout)", kTimeout,
+  {"Coordinator::SetQuota(timeout)", kChange,
    [](Scene& s) { return Answered(s.c.SetQuota({.whose = "b", .locks = 9}, s.Edge())); }},
   {"Coordinator::Shutdown(limit)", kTimeout, [](Scene& s) {
      const LockGuard guard = *s.c.mutex("a").Lock();
@@ -163,7 +165,7 @@ constexpr Row kRows[] = {
    [](Scene& s) { return Answered(s.c.TransferLeadership("n1", s.Edge())); }},
   {"Election::Describe(timeout)", kTimeout,
    [](Scene& s) { return s.c.election("e").Describe(s.Edge()).status(); }},
-  {"IdempotencyStore::Forget(timeout)", kTimeout, [](Scene& s) {
+  {"IdempotencyStore::Forget(timeout)", kChange, [](Scene& s) {
      const Status status = s.store().Forget("k", s.Edge());
      return absl::IsNotFound(status) ? absl::OkStatus() : status;
    }},
@@ -302,7 +304,12 @@ void Check(const Row& row, Setting setting, Duration value, Effect effect) {
       EXPECT_EQ(code, kOk);
       return;
     case kNoWait:
-      EXPECT_LE(took, absl::Milliseconds(50));
+    case kOpens:
+      if (effect == kOpens && setting == Setting::kSilentWithoutSession) {
+        EXPECT_EQ(took, absl::Seconds(5));
+      } else {
+        EXPECT_LE(took, absl::Milliseconds(50));
+      }
       EXPECT_THAT(code, AnyOf(kOk, kUnavailable, kDeadlineExceeded));
       EXPECT_TRUE(!scene.local() || code == kOk);
       EXPECT_TRUE(!scene.silent() || code != kOk);
