@@ -1,9 +1,18 @@
 #include "testing/virtual_loop.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
+#include "loop/turn_budget.h"
+
 namespace tenure::for_testing {
+namespace {
+
+// The virtual time that a turn with a full budget of work takes.
+constexpr std::int64_t kFullTurnNs = 1'000'000;
+
+}  // namespace
 
 VirtualLoop::VirtualLoop(EventQueue& events, Threads& threads, Trace& trace,
                          const VirtualClocks& clocks, std::uint64_t node)
@@ -16,27 +25,25 @@ VirtualLoop::VirtualLoop(EventQueue& events, Threads& threads, Trace& trace,
       alarm_at_(VirtualClock::kNever) {}
 
 TimerHandle VirtualLoop::At(Instant when, Work wake) {
-  if (dead_) return TimerHandle();
-  const TimerQueue::Key key = timers_.Add(when, std::move(wake));
+  if (dead()) return TimerHandle();
+  bool earliest = false;
+  TimerHandle timer = work_.At(work_.Lock(), when, std::move(wake), &earliest);
   Reschedule();
-  return TimerHandle([this, key] {
-    const Work cancelled = timers_.Take(key);
+  return TimerHandle([this, timer = std::move(timer)]() mutable {
+    timer.Cancel();
     Reschedule();
   });
 }
 
 void VirtualLoop::Post(Work work) {
-  if (dead_) return;
-  if (running_) {
-    local_.push_back(std::move(work));
-  } else {
-    inbox_.push_back(std::move(work));
-    Reschedule();
-  }
+  if (dead()) return;
+  if (running_) return work_.Post(std::move(work));
+  work_.PostFromOutside(work_.Lock(), std::move(work));
+  Reschedule();
 }
 
 void VirtualLoop::Defer(Work work) {
-  if (!dead_) deferred_.push_back(std::move(work));
+  if (!dead()) work_.Defer(std::move(work));
 }
 
 bool VirtualLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) {
@@ -45,31 +52,21 @@ bool VirtualLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool(
   return threads_.Wait(*this, done);
 }
 
-void VirtualLoop::Pause() {
-  paused_ = true;
-  Reschedule();
-}
+void VirtualLoop::Pause() { SetPaused(true); }
+void VirtualLoop::Resume() { SetPaused(false); }
 
-void VirtualLoop::Resume() {
-  paused_ = false;
+void VirtualLoop::SetPaused(bool paused) {
+  paused_ = paused;
+  work_.set_halted(stopped());
   Reschedule();
 }
 
 void VirtualLoop::Kill() {
-  if (dead_) return;
-  dead_ = true;
+  if (dead()) return;
+  work_.Close(work_.Lock());
+  work_.set_halted(true);
   Reschedule();
-  // The destructors of this work may call the loop, which ignores them now.
-  const std::vector<Work> timers = timers_.TakeAll();
-  const std::vector<Work> inbox = std::exchange(inbox_, {});
-  const std::deque<Work> ready = std::exchange(ready_, {});
-  const std::deque<Work> local = std::exchange(local_, {});
-  const std::vector<Work> deferred = std::exchange(deferred_, {});
-  const std::deque<Work> deferred_now = std::exchange(deferred_now_, {});
-}
-
-bool VirtualLoop::HasWork() const {
-  return mid_turn_ || !inbox_.empty() || !local_.empty() || !deferred_.empty();
+  work_.Clear();
 }
 
 // Sets the alarm to the next turn. Cheap when that has not changed.
@@ -77,7 +74,8 @@ void VirtualLoop::Reschedule() {
   if (running_) return;
   std::int64_t at = VirtualClock::kNever;
   if (!stopped()) {
-    at = HasWork() ? events_.now_ns() : clocks_.WhenReached(timers_.Earliest());
+    at = mid_turn_ || work_.HasWork() ? events_.now_ns()
+                                      : clocks_.WhenReached(work_.NextTimer(work_.Lock()));
     at = std::max({at, busy_until_ns_, events_.now_ns()});
   }
   if (at == alarm_at_) return;
@@ -92,54 +90,43 @@ void VirtualLoop::Reschedule() {
 void VirtualLoop::OnAlarm() {
   alarm_at_ = VirtualClock::kNever;
   RunTurn();
-  busy_until_ns_ = events_.now_ns() + turn_cost_ns_;
+  busy_until_ns_ = events_.now_ns() + CostOfTurnNs();
   Reschedule();
 }
 
+// Work takes no virtual time. So endless work would stop the clocks, and no timer would become due.
+// Therefore time passes after a turn that used up a budget, and after as many turns at one instant.
+std::int64_t VirtualLoop::CostOfTurnNs() {
+  const bool time_stood = turn_cost_ns_ == 0 && events_.now_ns() == busy_until_ns_;
+  turns_without_time_ = time_stood ? turns_without_time_ + 1 : 0;
+  const bool full = !mid_turn_ && work_.behind();
+  if (!full && turns_without_time_ < TurnBudget::kPiecesMax) return turn_cost_ns_;
+  turns_without_time_ = 0;
+  return std::max(turn_cost_ns_, kFullTurnNs);
+}
+
 void VirtualLoop::RunPosted() {
-  if (dead_ || running_) return;
+  if (dead() || running_) return;
   const bool paused = std::exchange(paused_, false);
+  work_.set_halted(false);
+  const bool was_behind = !mid_turn_ && work_.behind();
   RunTurn();
-  paused_ = paused;
-  Reschedule();
+  if (!stopped() && (was_behind || work_.behind())) {
+    const auto ran = std::make_shared<bool>(false);
+    work_.PostFromOutside(work_.Lock(), [ran] { *ran = true; });
+    while (!stopped() && !*ran) RunTurn();
+  }
+  SetPaused(paused);
 }
 
 void VirtualLoop::RunTurn() {
   running_ = true;
   if (!mid_turn_) {
-    mid_turn_ = true;
-    timers_.CollectDue(Now(), &due_);
-    for (Work& work : inbox_) ready_.push_back(std::move(work));
-    inbox_.clear();
-    trace_.Mix(events_.now_ns(), node_, due_.size(), ready_.size());
+    const WorkQueue::Begun begun = work_.BeginTurn();
+    trace_.Mix(events_.now_ns(), node_, begun.timers, begun.arrived);
   }
-  Drain();
+  mid_turn_ = !work_.FinishTurn();
   running_ = false;
-}
-
-// Pause and Kill take effect between two pieces of work.
-void VirtualLoop::Drain() {
-  const auto drain = [this](std::deque<Work>& works) {
-    while (!stopped() && !works.empty()) {
-      Work work = std::move(works.front());
-      works.pop_front();
-      std::move(work)();
-    }
-  };
-  std::size_t taken = 0;
-  while (!stopped() && taken < due_.size()) {
-    if (Work wake = timers_.Take(due_[taken++])) std::move(wake)();
-  }
-  due_.erase(due_.begin(), due_.begin() + static_cast<std::ptrdiff_t>(taken));
-  drain(ready_);
-  drain(local_);
-  if (stopped()) return;
-  if (deferred_now_.empty()) {
-    for (Work& work : deferred_) deferred_now_.push_back(std::move(work));
-    deferred_.clear();
-  }
-  drain(deferred_now_);
-  mid_turn_ = !deferred_now_.empty();
 }
 
 }  // namespace tenure::for_testing

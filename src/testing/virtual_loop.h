@@ -3,11 +3,9 @@
 #define TENURE_TESTING_VIRTUAL_LOOP_H_
 
 #include <cstdint>
-#include <deque>
-#include <vector>
 
 #include "base/threadless_loop.h"
-#include "loop/timer_queue.h"
+#include "loop/work_queue.h"
 #include "testing/event_queue.h"
 #include "testing/threads.h"
 #include "testing/trace.h"
@@ -17,7 +15,7 @@ namespace tenure::for_testing {
 
 class VirtualLoop final : public ThreadlessLoop {
  public:
-  using Work = absl::AnyInvocable<void() &&>;
+  using Work = WorkQueue::Work;
 
   // All arguments must outlive the loop. `node` identifies the loop in the trace.
   VirtualLoop(EventQueue& events, Threads& threads, Trace& trace, const VirtualClocks& clocks,
@@ -33,25 +31,26 @@ class VirtualLoop final : public ThreadlessLoop {
   // Posts `begin`, and runs the whole simulation until `done` returns true.
   bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) override;
 
+  // Pause and Kill take effect between two pieces of work.
   void Pause();
   void Resume();
   bool paused() const { return paused_; }
   // Destroys all pending work without running it. Allowed within a turn.
   void Kill();
-  bool dead() const { return dead_; }
-  bool stopped() const { return dead_ || paused_; }
+  bool dead() const { return work_.closed(); }
+  bool stopped() const { return dead() || paused_; }
   // The clocks were changed: timers may be due earlier or later now.
   void ClocksChanged() { Reschedule(); }
   void set_turn_cost_ns(std::int64_t cost) { turn_cost_ns_ = cost; }
-  // Runs a turn now, even if the loop is paused, so that all work posted before has run.
+  // Runs turns now, even if the loop is paused, so that all work posted before has run.
   void RunPosted();
 
  private:
-  bool HasWork() const;
+  void SetPaused(bool paused);
   void Reschedule();
   void OnAlarm();
   void RunTurn();
-  void Drain();
+  std::int64_t CostOfTurnNs();
 
   EventQueue& events_;
   Threads& threads_;
@@ -61,21 +60,13 @@ class VirtualLoop final : public ThreadlessLoop {
   const EventQueue::Alarm alarm_;
   std::int64_t alarm_at_;  // kNever: not set
 
-  TimerQueue timers_;
-  std::vector<Work> inbox_;  // from other loops, the network and the test
-  // The work of the current turn. A pause can interrupt it.
-  std::vector<TimerQueue::Key> due_;
-  std::deque<Work> ready_;
-  std::deque<Work> local_;
-  std::vector<Work> deferred_;
-  std::deque<Work> deferred_now_;
-
+  WorkQueue work_{this};
   bool running_ = false;
-  bool mid_turn_ = false;
+  bool mid_turn_ = false;  // a pause has interrupted the turn
   bool paused_ = false;
-  bool dead_ = false;
   std::int64_t turn_cost_ns_ = 0;
   std::int64_t busy_until_ns_ = 0;
+  int turns_without_time_ = 0;  // in a row, each at the instant of the one before
 };
 
 }  // namespace tenure::for_testing

@@ -9,7 +9,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <stdexcept>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -49,6 +51,37 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
     for (int i = 0; i < 3; ++i) under_test_->RunTurn([] {});
   }
 
+  // Runs `link` again and again, each time by `next`, until it returns true. False if it does not.
+  bool Chain(void (Loop::*next)(LoopUnderTest::Work), const std::function<bool()>& link) {
+    Happening ended;
+    bool reached = false;
+    int left = kMany;
+    std::function<void()> again = [&] {
+      reached = link();
+      if (reached || --left == 0) return ended.Set();
+      (loop().*next)([&again] { again(); });
+    };
+    loop().Post([&again] { again(); });
+    EXPECT_TRUE(under_test_->Await(ended));
+    AwaitNextTurns();
+    return reached;
+  }
+  // Whether a chain is interrupted by a timer that becomes due after the chain has begun.
+  bool TimerInterruptsChain(void (Loop::*next)(LoopUnderTest::Work)) {
+    bool set = false;
+    bool fired = false;
+    TimerHandle timer;
+    return Chain(next, [&] {
+      if (!std::exchange(set, true))
+        timer = loop().At(loop().Now().PlusNs(1), [&] { fired = true; });
+      return fired;
+    });
+  }
+  void PostFromAnotherThread(LoopUnderTest::Work work) {
+    std::thread([&] { loop().Post(std::move(work)); }).join();
+  }
+
+  static constexpr int kMany = 10'000;  // more pieces of work than a turn takes
   std::unique_ptr<LoopUnderTest> under_test_ = GetParam()();
   std::vector<std::string> seen_;  // written on the loop
   LoopUnderTest::Work See(const std::string& what) {
@@ -234,6 +267,91 @@ TEST_P(LoopContract, AHandleCancelsWhenItIsAssignedOrMovedAway) {
   EXPECT_EQ(token.use_count(), 2);
   other = TimerHandle();
   EXPECT_EQ(token.use_count(), 1);
+}
+
+TEST_P(LoopContract, AChainOfPostedWorkLetsATimerRun) {
+  EXPECT_TRUE(TimerInterruptsChain(&Loop::Post));
+}
+
+TEST_P(LoopContract, AChainOfDeferredWorkLetsATimerRun) {
+  EXPECT_TRUE(TimerInterruptsChain(&Loop::Defer));
+}
+
+TEST_P(LoopContract, AChainOfPostedWorkLetsDeferredWorkAndOtherThreadsThrough) {
+  bool begun = false;
+  EXPECT_TRUE(Chain(&Loop::Post, [&] {
+    if (!std::exchange(begun, true)) {
+      loop().Defer(See("deferred"));
+      PostFromAnotherThread(See("other"));
+    }
+    return seen_.size() == 2;
+  }));
+}
+
+// As with a renewal: a timer starts it, posted work flushes it, and deferred work writes it.
+TEST_P(LoopContract, AFloodFromOutsideKeepsItsOrderAndLetsATimersWorkThrough) {
+  int ran = 0;
+  int ran_before_the_timers_work = kMany;
+  TimerHandle timer;
+  std::vector<LoopUnderTest::Work> works;
+  works.push_back([&] {
+    timer = loop().At(loop().Now(), [&] {
+      loop().Post([&] { loop().Defer([&] { ran_before_the_timers_work = ran; }); });
+    });
+  });
+  for (int i = 0; i < kMany; ++i) works.push_back([&ran, i] { EXPECT_EQ(ran++, i); });
+  under_test_->PostTogether(std::move(works));
+  AwaitNextTurns();
+  EXPECT_EQ(ran, kMany);
+  EXPECT_LT(ran_before_the_timers_work, kMany);
+}
+
+TEST_P(LoopContract, AFloodOfTimersKeepsItsOrderAndLetsPostedWorkThrough) {
+  int fired = 0;
+  int fired_before_the_post = kMany;
+  Happening all;
+  std::vector<TimerHandle> timers;
+  under_test_->RunTurn([&] {
+    const Instant now = loop().Now();
+    for (int i = 0; i < kMany; ++i) {
+      timers.push_back(loop().At(now, [&, i] {
+        EXPECT_EQ(fired++, i);
+        if (i == 0) loop().Post([&] { fired_before_the_post = fired; });
+        if (fired == kMany) all.Set();
+      }));
+    }
+  });
+  ASSERT_TRUE(under_test_->Await(all));
+  AwaitNextTurns();
+  EXPECT_LT(fired_before_the_post, kMany);
+}
+
+// Code that ends a backend waits for one piece of work, and then relies on what that has posted.
+TEST_P(LoopContract, WorkThatATurnLeftOverRunsBeforeLaterWorkOfOtherThreads) {
+  int ran = 0;
+  int ran_before_the_other = 0;
+  Happening done;
+  loop().Post([&] {
+    for (int i = 0; i < kMany; ++i) loop().Post([&ran, i] { EXPECT_EQ(ran++, i); });
+    PostFromAnotherThread([&] {
+      ran_before_the_other = ran;
+      done.Set();
+    });
+  });
+  ASSERT_TRUE(under_test_->Await(done));
+  AwaitNextTurns();
+  EXPECT_EQ(ran_before_the_other, kMany);
+}
+
+TEST_P(LoopContract, WorkThatThrowsEndsTheProcess) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_DEATH(under_test_->RunTurn([] { throw std::runtime_error("thrown by work"); }),
+               "terminate");
+}
+
+TEST_P(LoopContract, DeferFromOutsideEndsTheProcess) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_DEATH(loop().Defer([] {}), "the caller is on the Loop");
 }
 
 TEST_P(LoopContract, WhatHasNotRunIsDestroyedWithTheLoop) {

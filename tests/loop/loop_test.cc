@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "loop/turn_budget.h"
 #include "tenure/testing/world.h"
 #include "tests/loop/loop_contract.h"
 
@@ -41,6 +42,50 @@ INSTANTIATE_TEST_SUITE_P(Thread, LoopContract, ::testing::Values(LoopMaker([] {
 INSTANTIATE_TEST_SUITE_P(Virtual, LoopContract, ::testing::Values(LoopMaker([] {
                            return std::make_unique<VirtualLoopUnderTest>();
                          })));
+
+TEST(TurnBudgetTest, SlowPiecesEndItEarly) {
+  testing::World world(1);
+  TurnBudget budget(world.AddNode("a").loop());
+  int pieces = 0;
+  for (; budget.Take(); ++pieces) world.RunFor(absl::Milliseconds(5));
+  EXPECT_EQ(pieces, 8);
+}
+
+TEST(TurnBudgetTest, QuickPiecesAreCounted) {
+  testing::World world(1);
+  TurnBudget budget(world.AddNode("a").loop(), /*pieces_max=*/100);
+  int pieces = 0;
+  while (budget.Take()) ++pieces;
+  EXPECT_EQ(pieces, 100);
+}
+
+TEST(VirtualLoopTest, ACallerWhoseCallsEndAtOnceLetsTimePass) {
+  testing::World world(1);
+  Loop& loop = world.AddNode("a").loop();
+  bool fired = false;
+  const TimerHandle timer = loop.At(loop.Now().PlusNs(1), [&] { fired = true; });
+  for (int i = 0; i < 10'000 && !fired; ++i) {
+    bool begun = false;
+    loop.Drive([&] { begun = true; }, [&] { return begun; });
+  }
+  EXPECT_TRUE(fired);
+}
+
+TEST(VirtualLoopTest, ATransportStopsAfterAllThatWasPosted) {
+  testing::World world(1);
+  testing::VirtualNode& node = world.AddNode("a");
+  struct Deaf final : TransportSink {
+    void OnPeer(Envelope /*envelope*/) override {}
+    void OnClientRequests(ConnectionId /*id*/, std::vector<ClientRequest> /*requests*/) override {}
+    void OnClientClosed(ConnectionId /*id*/) override {}
+  } sink;
+  const std::unique_ptr<Transport> transport = node.NewTransport();
+  ASSERT_TRUE(transport->Start({.id = {"a", 1}, .address = "a:1"}, &sink).ok());
+  int ran = 0;
+  for (int i = 0; i < 10'000; ++i) node.loop().Post([&ran] { ++ran; });
+  transport->Stop();
+  EXPECT_EQ(ran, 10'000);
+}
 
 TEST(ClockTest, BothClocksRunForward) {
   const Instant before = ReadMonotonicClocks();

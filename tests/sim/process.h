@@ -37,18 +37,21 @@ class MortalLoop final : public Loop {
     if (!dead_) return under_.Defer(std::move(work));
     left_.push_back(std::move(work));
   }
-  bool OnLoop() const override { return under_.OnLoop(); }
+  bool OnLoop() const override { return draining_ || under_.OnLoop(); }
 
   void Die() { dead_ = true; }
   void Drain() {
+    draining_ = true;
     while (!left_.empty()) {
       for (auto& work : std::exchange(left_, {})) std::move(work)();
     }
+    draining_ = false;
   }
 
  private:
   Loop& under_;
   bool dead_ = false;
+  bool draining_ = false;
   std::vector<absl::AnyInvocable<void() &&>> left_;
 };
 

@@ -7,9 +7,11 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <stdexcept>
 #include <thread>
 #include <vector>
 
+#include "tests/loop/loop_contract.h"
 #include "transport/grpc/client_link.h"
 #include "transport/grpc/loop.h"
 
@@ -17,6 +19,19 @@ namespace tenure::grpc_transport {
 namespace {
 
 using ::testing::ElementsAre;
+
+class GrpcLoopUnderTest final : public LoopUnderTest {
+ public:
+  Loop& loop() override { return *loop_; }
+  void Destroy() override { loop_ = nullptr; }
+
+ private:
+  std::unique_ptr<GrpcLoop> loop_ = NewGrpcClientLoop();
+};
+
+INSTANTIATE_TEST_SUITE_P(Grpc, LoopContract, ::testing::Values(LoopMaker([] {
+                           return std::make_unique<GrpcLoopUnderTest>();
+                         })));
 
 class GrpcLoopTest : public ::testing::Test {
  protected:
@@ -71,38 +86,6 @@ TEST_F(GrpcLoopTest, TimersFireInOrderAndNotTooEarly) {
   last.get_future().wait();
   EXPECT_THAT(fired, ElementsAre(1, 2, 3));
   EXPECT_FALSE(early);
-}
-
-TEST_F(GrpcLoopTest, ACancelledTimerDoesNotFire) {
-  bool fired = false;
-  std::promise<void> later;
-  TimerHandle cancelled;
-  TimerHandle kept;
-  OnLoop([&] {
-    cancelled = loop_->At(loop_->Now(), [&] { fired = true; });
-    // Due as well, but the earlier one is cancelled first.
-    kept = loop_->At(loop_->Now() + absl::Milliseconds(5), [&] { later.set_value(); });
-    cancelled.Cancel();
-  });
-  later.get_future().wait();
-  EXPECT_FALSE(fired);
-}
-
-TEST_F(GrpcLoopTest, DeferredWorkRunsOnceATurnAfterAllThatWasPosted) {
-  std::vector<std::string> order;
-  std::promise<void> done;
-  loop_->Post([&] {
-    loop_->Defer([&] {
-      order.push_back("deferred");
-      loop_->Post([&] { done.set_value(); });
-    });
-    loop_->Post([&] {
-      order.push_back("posted");
-      loop_->Post([&] { order.push_back("posted meanwhile"); });
-    });
-  });
-  done.get_future().wait();
-  EXPECT_THAT(order, ElementsAre("posted", "posted meanwhile", "deferred"));
 }
 
 TEST_F(GrpcLoopTest, LateWorkRunsAlsoIfTheLoopWouldSleep) {
@@ -182,6 +165,14 @@ class GrpcLoopLoanTest : public GrpcLoopTest {
     }
     return false;
   }
+  // Makes one call that ends at once, as with a bad argument, on a lent thread.
+  [[nodiscard]] bool DriveOnce(absl::FunctionRef<void()> begin) {
+    for (int i = 0; i < 10'000; ++i) {
+      Call();
+      if (loop_->Drive(begin, [] { return true; })) return true;
+    }
+    return false;
+  }
 };
 
 TEST_F(GrpcLoopLoanTest, AnOnlyCallerDrivesTheLoopItself) {
@@ -217,6 +208,58 @@ TEST_F(GrpcLoopLoanTest, WhatOthersPostAndTimersRunDuringALoanAndAfterIt) {
   }
   ASSERT_TRUE(drove);
   other.join();
+}
+
+// The loop's own thread pauses for as long as such calls follow each other.
+TEST_F(GrpcLoopLoanTest, ACallThatEndsAtOnceRunsDueTimersAndEvents) {
+  std::promise<std::thread::id> timer_ran_on;
+  std::promise<std::thread::id> event_ran_on;
+  TimerHandle timer;
+  ::grpc::Alarm alarm;
+  Tag event([&](bool) { event_ran_on.set_value(std::this_thread::get_id()); });
+  ASSERT_TRUE(DriveOnce([&] {
+    timer = loop_->At(loop_->Now(), [&] { timer_ran_on.set_value(std::this_thread::get_id()); });
+    alarm.Set(loop_->queue(), gpr_inf_past(GPR_CLOCK_MONOTONIC), &event);
+  }));
+  EXPECT_EQ(timer_ran_on.get_future().get(), std::this_thread::get_id());
+  EXPECT_EQ(event_ran_on.get_future().get(), std::this_thread::get_id());
+  loop_->Stop();
+}
+
+TEST_F(GrpcLoopLoanTest, AnotherCallersChainDoesNotKeepTheLentThread) {
+  int links = 0;
+  int links_on_this_thread = 0;
+  std::promise<void> ended;
+  std::function<void()> link = [&, self = std::this_thread::get_id()] {
+    if (std::this_thread::get_id() == self) ++links_on_this_thread;
+    if (++links == 20'000) return ended.set_value();
+    loop_->Post([&link] { link(); });
+  };
+  ASSERT_TRUE(DriveOnce(link));
+  ended.get_future().wait();
+  loop_->Stop();
+  EXPECT_LT(links_on_this_thread, links);
+}
+
+TEST_F(GrpcLoopLoanTest, WorkThatThrowsOnALentThreadEndsTheProcess) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto throws = [] { throw std::runtime_error("thrown by work"); };
+  EXPECT_DEATH((void)DriveOnce([&] { loop_->Post(throws); }), "terminate");
+  EXPECT_DEATH((void)DriveOnce(throws), "terminate");
+}
+
+TEST_F(GrpcLoopTest, UseFromOutsideOrACounterBelowZeroEndsTheProcess) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_DEATH(loop_->pacing().MarkActive(), "the caller is on the Loop");
+  EXPECT_DEATH(OnLoop([&] { loop_->pacing().AddInFlight(-1); }), "no more requests are answered");
+  EXPECT_DEATH(loop_->NoteWaiter(false), "only a thread that waits");
+}
+
+TEST_F(GrpcLoopTest, AnyThreadMayEndTheObjectsOfAStoppedLoop) {
+  OnLoop([&] { loop_->pacing().AddInFlight(1); });
+  loop_->Stop();
+  loop_->pacing().AddInFlight(-1);
+  EXPECT_FALSE(loop_->pacing().HasInFlight());
 }
 
 TEST_F(GrpcLoopLoanTest, ALoopThatStandsBackStops) {

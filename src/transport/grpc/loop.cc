@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/start_thread.h"
+#include "loop/turn_budget.h"
 
 namespace tenure::grpc_transport {
 namespace {
@@ -26,11 +27,8 @@ constexpr std::int64_t kShortestBackstopNs = 10'000'000;
 // this time at most.
 constexpr std::chrono::milliseconds kStandBack(1);
 
-// A turn handles events up to this count and this duration, then runs timers and posted work. It
-// reads the clock every kEventsPerLook events, because each event may be a slow handshake.
+// A turn handles events up to this count and its time budget. Each may be a slow handshake.
 constexpr int kMaxEventsPerTurn = 256;
-constexpr std::int64_t kLongTurnNs = 10'000'000;
-constexpr int kEventsPerLook = 16;
 
 }  // namespace
 
@@ -39,7 +37,7 @@ thread_local const GrpcLoop* GrpcLoop::current_ = nullptr;
 GrpcLoop::GrpcLoop(std::unique_ptr<::grpc::CompletionQueue> queue, const Pacing::Rules& rules)
     : queue_(std::move(queue)), pacing_(rules) {
   status_ = StartThread(&thread_, [this] { Run(); });
-  if (!status_.ok()) stopped_ = true;
+  if (!status_.ok()) work_.Close(work_.Lock());
 }
 
 GrpcLoop::~GrpcLoop() {
@@ -50,37 +48,22 @@ GrpcLoop::~GrpcLoop() {
 // ---- Called from anywhere
 
 TimerHandle GrpcLoop::At(Instant when, Work wake) {
-  TimerQueue::Key key;
-  bool must_wake = false;
-  {
-    std::lock_guard<std::mutex> lock(mutex_);
-    const Instant earliest = timers_.Earliest();
-    key = timers_.Add(when, std::move(wake));
-    const bool sooner = when.boottime_ns() < earliest.boottime_ns() ||
-                        when.monotonic_raw_ns() < earliest.monotonic_raw_ns();
-    must_wake = sooner && asleep_ && !stopped_ && !std::exchange(wake_pending_, true);
-  }
+  MutexLock lock = work_.Lock();
+  bool earliest = false;
+  TimerHandle timer = work_.At(lock, when, std::move(wake), &earliest);
+  const bool must_wake =
+      earliest && asleep_ && !work_.closed() && !std::exchange(wake_pending_, true);
+  lock.unlock();
   if (must_wake) WakeUp();
-  return TimerHandle([this, key] { Cancel(key); });
-}
-
-void GrpcLoop::Cancel(TimerQueue::Key key) {
-  Work cancelled;  // destroyed without the lock, because its destructor may call the loop
-  std::lock_guard<std::mutex> lock(mutex_);
-  cancelled = timers_.Take(key);
+  return timer;
 }
 
 void GrpcLoop::Post(Work work) {
-  if (OnLoop()) {
-    local_.push_back(std::move(work));
-    return;
-  }
+  if (OnLoop()) return work_.Post(std::move(work));
   bool must_wake = false;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (stopped_) return;  // the caller destroys `work`
-    inbox_.push_back(std::move(work));
-    has_inbox_.store(true, std::memory_order_relaxed);
+    const MutexLock lock = work_.Lock();
+    if (!work_.PostFromOutside(lock, std::move(work))) return;
     must_wake = asleep_ && !std::exchange(wake_pending_, true);
     if (driver_ == Driver::kNobody) {
       reclaim_ = true;
@@ -95,11 +78,12 @@ void GrpcLoop::Post(Work work) {
 void GrpcLoop::WakeUp() { alarm_.Set(queue_.get(), gpr_inf_past(GPR_CLOCK_MONOTONIC), &woken_); }
 
 void GrpcLoop::OnWoken() {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock = work_.Lock();
   wake_pending_ = false;
 }
 
 bool GrpcLoop::RunOnLoop(std::function<void()> work) {
+  Require(!OnLoop(), "a Loop does not wait for itself");
   struct Call {
     std::mutex mutex;
     std::condition_variable done_changed;
@@ -131,18 +115,20 @@ bool GrpcLoop::RunOnLoop(std::function<void()> work) {
 
 // ---- Threads that wait
 
-bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) {
+bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept {
   if (OnLoop()) return false;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (driver_ != Driver::kNobody || reclaim_ || stopped_) return false;
+    const MutexLock lock = work_.Lock();
+    if (driver_ != Driver::kNobody || reclaim_ || work_.closed()) return false;
     driver_ = Driver::kLent;
     ++loans_;
   }
   const GrpcLoop* const outer = std::exchange(current_, this);
   begin();
-  RunPosted();  // the request leaves before the sockets are polled
-  while (!done()) RunTurn();
+  work_.RunPosted();  // the request leaves before the sockets are polled
+  // The loop's own thread pauses while loans follow each other. So each loan has at least one turn.
+  if (done()) RunTurn(MayWait::kNo);
+  while (!done()) RunTurn(MayWait::kYes);
   current_ = outer;
   GiveBack();
   return true;
@@ -150,7 +136,7 @@ bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> 
 
 void GrpcLoop::GiveBack() {
   const bool work_left = HasWork() || pacing_.AwaitsAnswers() || stopping_;
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock = work_.Lock();
   driver_ = Driver::kNobody;
   if (work_left) reclaim_ = true;
   // Saves a wake-up where possible: the loop's own thread normally checks at intervals.
@@ -160,8 +146,8 @@ void GrpcLoop::GiveBack() {
 // Waits until the loop's own thread is needed, or no caller came for a moment.
 void GrpcLoop::StandBack() {
   current_ = nullptr;
-  std::unique_lock<std::mutex> lock(mutex_);
-  if (inbox_.empty()) {
+  MutexLock lock = work_.Lock();
+  if (!work_.has_inbox()) {
     driver_ = Driver::kNobody;
     std::uint64_t seen = loans_;
     while (true) {
@@ -180,6 +166,7 @@ void GrpcLoop::StandBack() {
 }
 
 void GrpcLoop::Stop() {
+  Require(!OnLoop(), "a Loop is not stopped on its own thread");
   std::lock_guard<std::mutex> join(join_mutex_);
   if (!thread_.joinable()) return;
   Post([this] {
@@ -188,14 +175,7 @@ void GrpcLoop::Stop() {
     for (Resident* resident : all) resident->Abandon();
   });
   thread_.join();
-  // Destructors of this work may still post or cancel, which then does nothing.
-  std::vector<Work> inbox;
-  std::vector<Work> timers;
-  {
-    std::lock_guard<std::mutex> lock(mutex_);
-    inbox = std::exchange(inbox_, {});
-    timers = timers_.TakeAll();
-  }
+  work_.Clear();
 }
 
 // ---- The loop's thread
@@ -203,12 +183,10 @@ void GrpcLoop::Stop() {
 void GrpcLoop::Run() {
   current_ = this;
   while (!Drained()) {
-    RunTurn();
+    RunTurn(MayWait::kYes);
     if (pacing_.StandsBack() && !HasWork() && !stopping_) StandBack();
   }
   ShutDownQueue();
-  local_.clear();
-  deferred_.clear();
   brief_.clear();
   long_.clear();
   current_ = nullptr;
@@ -223,6 +201,7 @@ void GrpcLoop::ShutDownQueue() {
 }
 
 void GrpcLoop::Add(Resident* resident) {
+  RequireOnLoop();
   residents_.insert(resident);
   if (!stopping_) return;
   Post([this, resident] {
@@ -230,37 +209,37 @@ void GrpcLoop::Add(Resident* resident) {
   });
 }
 
+void GrpcLoop::Remove(Resident* resident) {
+  RequireOnLoop();
+  residents_.erase(resident);
+}
+
+std::size_t GrpcLoop::residents() const {
+  RequireOnLoop();
+  return residents_.size();
+}
+
 // True if the queue has no events of this loop, and gets no more.
 bool GrpcLoop::Drained() {
   if (!stopping_ || !residents_.empty()) return false;
-  std::lock_guard<std::mutex> lock(mutex_);
-  stopped_ = true;
+  const MutexLock lock = work_.Lock();
+  work_.Close(lock);
   return !wake_pending_;
 }
 
-void GrpcLoop::RunTurn() {
+void GrpcLoop::RunTurn(MayWait may_wait) {
   void* tag = nullptr;
   bool ok = false;
-  bool event = Wait(&tag, &ok);
+  bool event = may_wait == MayWait::kYes ? Wait(&tag, &ok) : Poll(&tag, &ok);
   turns_.fetch_add(1, std::memory_order_relaxed);
-  Instant end = Instant::InfiniteFuture();
-  for (int events = 1; event; ++events) {
+  for (TurnBudget further(*this, kMaxEventsPerTurn - 1); event;) {
     static_cast<Tag*>(tag)->Fire(ok);
-    if (events % kEventsPerLook == 0) {
-      const Instant now = Now();
-      if (now.Reached(end)) break;
-      if (events == kEventsPerLook) end = now.PlusNs(kLongTurnNs);
-    }
-    event = events < kMaxEventsPerTurn && pacing_.LooksForMore() && Poll(&tag, &ok);
+    event = pacing_.LooksForMore() && further.Take() && Poll(&tag, &ok);
   }
-  RunTimers();
-  RunPosted();
-  // Work that deferred callbacks post or defer runs in the next turn.
-  std::vector<Work> deferred = std::exchange(deferred_, {});
-  for (Work& work : deferred) std::move(std::exchange(work, nullptr))();
+  work_.RunTurn();
   // Callers that this turn woke may have called again already. Then the next turn is likely to
   // write, and reads wait for that one turn.
-  reads_waited_ = !reads_waited_ && !brief_.empty() && has_inbox_.load(std::memory_order_relaxed);
+  reads_waited_ = !reads_waited_ && !brief_.empty() && work_.has_inbox();
   if (!reads_waited_) RunDelayed(&brief_, /*all=*/false);
   RunDelayed(&long_, /*all=*/false);
   pacing_.EndTurn();
@@ -269,10 +248,6 @@ void GrpcLoop::RunTurn() {
 bool GrpcLoop::Poll(void** tag, bool* ok) {
   // A deadline in the past polls the sockets once and returns without blocking.
   return queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT;
-}
-
-bool GrpcLoop::HasWork() const {
-  return !local_.empty() || !deferred_.empty() || has_inbox_.load(std::memory_order_relaxed);
 }
 
 // True for an event. False if there is something else to do.
@@ -302,9 +277,9 @@ bool GrpcLoop::Block(void** tag, bool* ok) {
   std::int64_t sleep_ns = -1;
   pacing_.BeforeSleep();
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (!inbox_.empty()) return false;
-    const Instant earliest = timers_.Earliest();
+    const MutexLock lock = work_.Lock();
+    if (work_.has_inbox()) return false;
+    const Instant earliest = work_.NextTimer(lock);
     if (earliest != Instant::InfiniteFuture() || !long_.empty()) {
       const Instant now = ReadMonotonicClocks();
       sleep_ns = kLongestSleepNs;
@@ -320,7 +295,7 @@ bool GrpcLoop::Block(void** tag, bool* ok) {
   const gpr_timespec deadline = sleep_ns < 0 ? gpr_inf_future(GPR_CLOCK_MONOTONIC)
                                              : gpr_time_from_nanos(sleep_ns, GPR_TIMESPAN);
   const bool event = queue_->AsyncNext(tag, ok, deadline) == Next::GOT_EVENT;
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock = work_.Lock();
   asleep_ = false;
   return event;
 }
@@ -339,40 +314,9 @@ void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
   backstop_.Set(queue_.get(), gpr_time_from_nanos(after_ns, GPR_TIMESPAN), &backstop_over_);
 }
 
-void GrpcLoop::RunTimers() {
-  {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (timers_.Earliest() == Instant::InfiniteFuture()) return;
-    timers_.CollectDue(ReadMonotonicClocks(), &due_);
-  }
-  for (const TimerQueue::Key key : due_) {
-    Work wake;
-    {
-      std::lock_guard<std::mutex> lock(mutex_);
-      wake = timers_.Take(key);
-    }
-    if (wake) std::move(wake)();
-  }
-  due_.clear();
-}
-
-void GrpcLoop::RunPosted() {
-  if (has_inbox_.load(std::memory_order_relaxed)) {
-    std::lock_guard<std::mutex> lock(mutex_);
-    ready_.swap(inbox_);
-    has_inbox_.store(false, std::memory_order_relaxed);
-  }
-  for (Work& work : ready_) {
-    // Moved out, so that the work is destroyed now and not at the end of the turn.
-    Work taken = std::exchange(work, nullptr);
-    std::move(taken)();
-  }
-  ready_.clear();
-  while (!local_.empty()) {
-    Work work = std::move(local_.front());
-    local_.pop_front();
-    std::move(work)();
-  }
+void GrpcLoop::Delay(Delayed* delayed, std::int64_t ns, Work work) {
+  RequireOnLoop();
+  delayed->push_back({Now().PlusNs(ns), std::move(work)});
 }
 
 void GrpcLoop::RunDelayed(Delayed* delayed, bool all) {

@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "loop/timer_queue.h"
+#include "loop/work_queue.h"
 #include "tenure/loop.h"
 #include "transport/grpc/pacing.h"
 #include "transport/grpc/resolver.h"
@@ -50,7 +50,7 @@ class Resident {
 
 class GrpcLoop final : public Loop {
  public:
-  using Work = absl::AnyInvocable<void() &&>;
+  using Work = WorkQueue::Work;
 
   // Starts the thread. Work can be posted at once. See status().
   GrpcLoop(std::unique_ptr<::grpc::CompletionQueue> queue, const Pacing::Rules& rules);
@@ -59,19 +59,22 @@ class GrpcLoop final : public Loop {
   Instant Now() override { return ReadMonotonicClocks(); }
   TimerHandle At(Instant when, Work wake) override;
   void Post(Work work) override;
-  void Defer(Work work) override { deferred_.push_back(std::move(work)); }
+  void Defer(Work work) override { work_.Defer(std::move(work)); }
   bool OnLoop() const override { return current_ == this; }
   absl::Status status() const override { return status_; }
 
   // When the loop's own thread has answered the only waiting thread, it pauses for a moment. Then
   // that thread's next call drives the loop itself, which saves two wake-ups. With several waiting
   // threads the loop's own thread does all the work, and their operations share frames.
-  bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) override;
+  bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept override;
   void NoteWaiter(bool waits) override { pacing_.NoteWaiter(waits); }
 
   ::grpc::CompletionQueue* queue() { return queue_.get(); }
 
-  // ---- From the loop's thread only
+  // ---- From the loop's thread only, or after the loop has stopped
+
+  // Asserts that.
+  void RequireOnLoop() const { work_.RequireOnLoopOrClosed(); }
 
   // Work that can wait. Streams use it to start their next Read, unless a Write came first, which
   // carries the window update along. DeferBriefly runs the work after kBriefNs, or sooner if the
@@ -79,15 +82,21 @@ class GrpcLoop final : public Loop {
   // soon after that, even if the loop sleeps until then.
   static constexpr std::int64_t kBriefNs = 100'000;
   static constexpr std::int64_t kLongNs = 1'000'000;
-  void DeferBriefly(Work work) { brief_.push_back({Now().PlusNs(kBriefNs), std::move(work)}); }
-  void DeferForLong(Work work) { long_.push_back({Now().PlusNs(kLongNs), std::move(work)}); }
+  void DeferBriefly(Work work) { Delay(&brief_, kBriefNs, std::move(work)); }
+  void DeferForLong(Work work) { Delay(&long_, kLongNs, std::move(work)); }
 
-  Pacing& pacing() { return pacing_; }
+  Pacing& pacing() {
+    RequireOnLoop();
+    return pacing_;
+  }
 
   void Add(Resident* resident);
-  void Remove(Resident* resident) { residents_.erase(resident); }
-  std::size_t residents() const { return residents_.size(); }
-  Resolver& resolver() { return resolver_; }
+  void Remove(Resident* resident);
+  std::size_t residents() const;
+  Resolver& resolver() {
+    RequireOnLoop();
+    return resolver_;
+  }
 
   // ---- From other threads
 
@@ -113,20 +122,18 @@ class GrpcLoop final : public Loop {
 
   void Run();
   void ShutDownQueue();
-  void RunTurn();
+  enum class MayWait : bool { kNo, kYes };
+  void RunTurn(MayWait may_wait);
   void StandBack();
   void GiveBack();
   bool Wait(void** tag, bool* ok);
   bool PollOn(void** tag, bool* ok);
   bool Block(void** tag, bool* ok);
   void SetBackstop(std::int64_t sleep_ns);
-  void RunTimers();
-  void RunPosted();
   bool Poll(void** tag, bool* ok);
-  bool HasWork() const;
+  bool HasWork() const { return work_.HasWork(); }
   void WakeUp();
   void OnWoken();
-  void Cancel(TimerQueue::Key key);
   bool Drained();
 
   static thread_local const GrpcLoop* current_;
@@ -134,33 +141,29 @@ class GrpcLoop final : public Loop {
   const std::unique_ptr<::grpc::CompletionQueue> queue_;
   Pacing pacing_;
 
-  std::mutex mutex_;
-  std::vector<Work> inbox_;  // posted by other threads
-  TimerQueue timers_;
+  WorkQueue work_{this};
+
+  // Under the mutex of `work_`.
   bool asleep_ = false;        // blocked in the queue, or about to be
   bool wake_pending_ = false;  // the alarm is set and its event has not come back yet
-  bool stopped_ = false;       // nothing is posted any more
   Driver driver_ = Driver::kOwn;
-  bool reclaim_ = false;                // the loop's own thread is needed
-  bool awaits_return_ = false;          // the own thread sleeps until GiveBack wakes it
-  std::uint64_t loans_ = 0;             // how often a caller has driven the loop
-  std::condition_variable own_;         // wakes the loop's own thread from a pause
-  std::atomic<bool> has_inbox_{false};  // so that polling needs no lock
+  bool reclaim_ = false;         // the loop's own thread is needed
+  bool awaits_return_ = false;   // the own thread sleeps until GiveBack wakes it
+  std::uint64_t loans_ = 0;      // how often a caller has driven the loop
+  std::condition_variable own_;  // wakes the loop's own thread from a pause
+
   std::atomic<bool> stopping_{false};
 
   ::grpc::Alarm alarm_;
   Tag woken_{[this](bool) { OnWoken(); }};
 
   // The loop's thread only.
-  std::vector<TimerQueue::Key> due_;
-  std::vector<Work> ready_;
-  std::deque<Work> local_;
-  std::vector<Work> deferred_;
   struct Late {
     Instant due;
     Work work;
   };
   using Delayed = std::deque<Late>;
+  void Delay(Delayed* delayed, std::int64_t ns, Work work);
   static void RunDelayed(Delayed* delayed, bool all);
   Delayed brief_;
   Delayed long_;

@@ -59,7 +59,8 @@ void Pacing::NoteWaiter(bool waits) {
   if (waits) {
     waiters_.fetch_add(1, std::memory_order_relaxed);
   } else {
-    waiters_.fetch_sub(1, std::memory_order_relaxed);
+    const int before = waiters_.fetch_sub(1, std::memory_order_relaxed);
+    Require(before > 0, "only a thread that waits is answered");
     waiters_ended_.fetch_add(1, std::memory_order_relaxed);
   }
 }

@@ -10,6 +10,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/require.h"
 #include "tenure/types.h"
 
 namespace tenure::grpc_transport {
@@ -53,7 +54,10 @@ class Pacing {
   // This turn carried operations, rather than heartbeats: more are likely to follow at once.
   void MarkActive() { active_ = true; }
   // Adjusts the number of requests that await an answer.
-  void AddInFlight(std::int64_t change) { in_flight_ += change; }
+  void AddInFlight(std::int64_t change) {
+    in_flight_ += change;
+    Require(in_flight_ >= 0, "no more requests are answered than were asked");
+  }
   bool HasInFlight() const { return in_flight_ > 0; }
 
   void EndTurn();

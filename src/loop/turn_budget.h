@@ -1,0 +1,46 @@
+// The limit on one step of a Loop's turn.
+#ifndef TENURE_LOOP_TURN_BUDGET_H_
+#define TENURE_LOOP_TURN_BUDGET_H_
+
+#include <cstdint>
+
+#include "tenure/loop.h"
+
+namespace tenure {
+
+// Code that runs one piece of work after another asks a budget before each. It leaves the rest for
+// the next turn, so that timers and sockets come in between. The budget ends after a number of
+// pieces or after kTimeNs. The first 2 * kPiecesPerLook pieces always run.
+class TurnBudget {
+ public:
+  static constexpr int kPiecesMax = 4096;
+  static constexpr std::int64_t kTimeNs = 10'000'000;
+
+  explicit TurnBudget(Loop& loop, int pieces_max = kPiecesMax)
+      : loop_(loop), pieces_max_(pieces_max) {}
+
+  // True if one more piece may run.
+  [[nodiscard]] bool Take() {
+    if (taken_ == pieces_max_) return false;
+    if (taken_ == kPiecesPerLook) {
+      end_ = loop_.Now().PlusNs(kTimeNs);
+    } else if (taken_ != 0 && taken_ % kPiecesPerLook == 0 && loop_.Now().Reached(end_)) {
+      return false;
+    }
+    ++taken_;
+    return true;
+  }
+
+ private:
+  // Most steps have fewer pieces than this, and so read no clock.
+  static constexpr int kPiecesPerLook = 4;
+
+  Loop& loop_;
+  const int pieces_max_;
+  int taken_ = 0;
+  Instant end_;
+};
+
+}  // namespace tenure
+
+#endif  // TENURE_LOOP_TURN_BUDGET_H_

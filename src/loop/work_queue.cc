@@ -1,0 +1,125 @@
+#include "loop/work_queue.h"
+
+#include <utility>
+
+#include "loop/turn_budget.h"
+
+namespace tenure {
+
+// ---- From any thread
+
+TimerHandle WorkQueue::At(const MutexLock& lock, Instant when, Work&& wake, bool* earliest) {
+  const Instant before = NextTimer(lock);
+  *earliest = Instant::Earlier(when, before) != before;
+  return TimerHandle([this, key = timers_.Add(when, std::move(wake))] { Cancel(key); });
+}
+
+void WorkQueue::Cancel(TimerQueue::Key key) {
+  Work cancelled;  // destroyed without the lock, because its destructor may call the Loop
+  const MutexLock lock = Lock();
+  cancelled = timers_.Take(key);
+}
+
+bool WorkQueue::PostFromOutside(const MutexLock& lock, Work&& work) {
+  RequireLocked(lock);
+  if (closed()) return false;
+  inbox_.push_back(std::move(work));
+  has_inbox_.store(true, std::memory_order_relaxed);
+  return true;
+}
+
+Instant WorkQueue::NextTimer(const MutexLock& lock) const {
+  RequireLocked(lock);
+  return timers_.Earliest();
+}
+
+void WorkQueue::Close(const MutexLock& lock) {
+  RequireLocked(lock);
+  closed_.store(true, std::memory_order_relaxed);
+}
+
+void WorkQueue::Clear() {
+  Require(closed(), "a Loop has stopped before it drops its work");
+  // The destructors of this work may call the Loop. So the queues are empty before any of them
+  // runs.
+  MutexLock lock = Lock();
+  const std::vector<Work> timers = timers_.TakeAll();
+  const std::vector<Work> inbox = std::exchange(inbox_, {});
+  has_inbox_.store(false, std::memory_order_relaxed);
+  lock.unlock();
+  const Batch<Work> arrived = std::exchange(arrived_, {});
+  const std::deque<Work> posted = std::exchange(posted_, {});
+  const std::vector<Work> deferred = std::exchange(deferred_, {});
+  const Batch<Work> ending = std::exchange(ending_, {});
+  due_ = {};
+  left_over_ = older_ = 0;
+}
+
+// ---- A turn
+
+WorkQueue::Begun WorkQueue::BeginTurn() {
+  RequireOnLoop(loop_);
+  const MutexLock lock = Lock();
+  if (due_.empty() && NextTimer(lock) != Instant::InfiniteFuture()) {
+    timers_.CollectDue(loop_.Now(), &due_.items);
+  }
+  TakeInbox(lock);
+  return {.timers = due_.size(), .arrived = arrived_.size()};
+}
+
+// A thread may wait for work A and then post B. Then B runs after the work that A posted, also if a
+// budget has left that work over.
+void WorkQueue::TakeInbox(const MutexLock& lock) {
+  RequireLocked(lock);
+  if (inbox_.empty() || !arrived_.empty()) return;
+  arrived_.items.swap(inbox_);
+  has_inbox_.store(false, std::memory_order_relaxed);
+  older_ = left_over_;
+}
+
+bool WorkQueue::FinishTurn() noexcept {
+  RequireOnLoop(loop_);
+  RunTimers();
+  RunArrivedAndPosted();
+  if (halted()) return false;
+  if (ending_.empty()) ending_.items.swap(deferred_);
+  while (!halted() && !ending_.empty()) ending_.Take()();
+  return ending_.empty();
+}
+
+void WorkQueue::RunPosted() noexcept {
+  RequireOnLoop(loop_);
+  if (has_inbox()) TakeInbox(Lock());
+  RunArrivedAndPosted();
+}
+
+void WorkQueue::RunTimers() {
+  for (TurnBudget budget(loop_); !halted() && !due_.empty() && budget.Take();) {
+    MutexLock lock = Lock();
+    Work wake = timers_.Take(due_.Take());
+    lock.unlock();
+    if (wake) std::move(wake)();
+  }
+}
+
+void WorkQueue::RunArrivedAndPosted() {
+  for (TurnBudget budget(loop_); !halted() && !arrived_.empty() && budget.Take();) {
+    if (older_ > 0) {
+      RunFirstPosted();
+    } else {
+      arrived_.Take()();
+    }
+  }
+  for (TurnBudget budget(loop_); !halted() && !posted_.empty() && budget.Take();) RunFirstPosted();
+  left_over_ = posted_.size();
+}
+
+void WorkQueue::RunFirstPosted() {
+  Require(!posted_.empty(), "work that was left over is still queued");
+  Work work = std::move(posted_.front());
+  posted_.pop_front();
+  if (older_ > 0) --older_;
+  std::move(work)();
+}
+
+}  // namespace tenure

@@ -1,0 +1,135 @@
+// The timers and the posted and deferred work of a Loop, and the rule by which a turn runs them.
+// Every Loop has one, and adds only its way to wait.
+#ifndef TENURE_LOOP_WORK_QUEUE_H_
+#define TENURE_LOOP_WORK_QUEUE_H_
+
+#include <atomic>
+#include <cstddef>
+#include <deque>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "base/require_thread.h"
+#include "loop/timer_queue.h"
+#include "tenure/loop.h"
+
+namespace tenure {
+
+// A turn has four steps: due timers, work from other threads, work that the Loop's own thread
+// posted, and deferred work. Each of the first three has a TurnBudget of its own, and leaves the
+// rest for the next turn. So a flood in one step does not keep the others from running. The last
+// step runs what was deferred before it began.
+//
+// Work that throws ends the process, on whichever thread runs the turn.
+class WorkQueue {
+ public:
+  using Work = absl::AnyInvocable<void() &&>;
+
+  explicit WorkQueue(Loop* loop) : loop_(*loop) {}
+
+  // ---- From any thread
+
+  // Locks what threads share here. The Loop keeps its state of sleep under the same mutex.
+  MutexLock Lock() { return MutexLock(mutex_); }
+  void RequireLocked(const MutexLock& lock) const { RequireHeld(lock, mutex_); }
+
+  // Sets `*earliest` if the Loop must now wake sooner than before.
+  TimerHandle At(const MutexLock& lock, Instant when, Work&& wake, bool* earliest);
+  // False after Close(). The caller then still has `work`, and destroys it without the lock.
+  bool PostFromOutside(const MutexLock& lock, Work&& work);
+  bool has_inbox() const { return has_inbox_.load(std::memory_order_relaxed); }
+  // The earliest deadline of the timers that no turn has found due, or Instant::InfiniteFuture().
+  Instant NextTimer(const MutexLock& lock) const;
+
+  // While the queue is halted, no further piece of work starts.
+  void set_halted(bool halted) { halted_.store(halted, std::memory_order_relaxed); }
+  bool halted() const { return halted_.load(std::memory_order_relaxed); }
+  // Refuses work from other threads from now on.
+  void Close(const MutexLock& lock);
+  bool closed() const { return closed_.load(std::memory_order_relaxed); }
+
+  // Any thread may end the objects of a Loop that has stopped.
+  void RequireOnLoopOrClosed() const {
+    if (!closed()) RequireOnLoop(loop_);
+  }
+
+  // ---- From the thread that runs the turns
+
+  void Post(Work&& work) { posted_.push_back(std::move(work)); }
+  void Defer(Work&& work) {
+    RequireOnLoopOrClosed();
+    deferred_.push_back(std::move(work));
+  }
+
+  // True if the Loop must not wait before its next turn. Does not look at the clock.
+  bool HasWork() const { return behind() || !posted_.empty() || !deferred_.empty() || has_inbox(); }
+  // True if a budget has left work for the next turn.
+  bool behind() const { return !due_.empty() || !arrived_.empty() || left_over_ > 0; }
+
+  void RunTurn() {
+    BeginTurn();
+    FinishTurn();
+  }
+  // The two halves of a turn. BeginTurn takes the due timers and the work from other threads, and
+  // returns how much of each waits. FinishTurn is false if it was halted; it can then be repeated.
+  struct Begun {
+    std::size_t timers = 0;
+    std::size_t arrived = 0;
+  };
+  Begun BeginTurn();
+  bool FinishTurn() noexcept;
+  // Only the two steps for posted work.
+  void RunPosted() noexcept;
+
+  // Destroys all work without running it. Call it after Close(), when no other thread runs a turn.
+  void Clear();
+
+ private:
+  // A queue that is filled only while it is empty, by a swap. It keeps its memory.
+  template <typename T>
+  struct Batch {
+    bool empty() const { return items.empty(); }
+    std::size_t size() const { return items.size() - taken; }
+    T Take() {
+      T first = std::move(items[taken]);
+      if (++taken == items.size()) {
+        items.clear();
+        taken = 0;
+      }
+      return first;
+    }
+
+    std::vector<T> items;
+    std::size_t taken = 0;
+  };
+
+  void Cancel(TimerQueue::Key key);
+  void TakeInbox(const MutexLock& lock);
+  void RunTimers();
+  void RunArrivedAndPosted();
+  void RunFirstPosted();
+
+  Loop& loop_;
+
+  std::mutex mutex_;
+  TimerQueue timers_;
+  std::vector<Work> inbox_;             // posted by other threads
+  std::atomic<bool> has_inbox_{false};  // so that polling needs no lock
+  std::atomic<bool> closed_{false};
+  std::atomic<bool> halted_{false};
+
+  // Of the thread that runs the turns.
+  Batch<TimerQueue::Key> due_;
+  Batch<Work> arrived_;        // taken from `inbox_`
+  std::deque<Work> posted_;    // by the Loop's own thread
+  std::size_t left_over_ = 0;  // the first of `posted_`, for which the last budget had no room
+  std::size_t older_ = 0;      // the first of `posted_`, which must run before `arrived_`
+  std::vector<Work> deferred_;
+  Batch<Work> ending_;  // taken from `deferred_`
+};
+
+}  // namespace tenure
+
+#endif  // TENURE_LOOP_WORK_QUEUE_H_
