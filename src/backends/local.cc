@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "backends/on_loop.h"
+#include "loop/turn_budget.h"
 #include "machine/core.h"
 #include "tenure/local.h"
 
@@ -17,6 +18,9 @@ constexpr absl::string_view kName = "local";
 // A callback often starts the next call, so callbacks nest. At this depth the next callback is
 // posted to the Loop, which bounds the stack.
 constexpr int kNestedMax = 32;
+// A coroutine goes on after an answer without nesting. So a thread that timers or events wait for
+// also counts its answers, and posts those past this number.
+constexpr int kAnswersInARowMax = 32;
 
 absl::Status ShutDown() { return absl::CancelledError("this backend was shut down"); }
 
@@ -44,7 +48,8 @@ LocalBackend::LocalBackend(std::unique_ptr<Loop> owned, Loop* loop)
   machine_.Start(genesis, /*stamp_ns=*/0).IgnoreError();
 }
 
-Reply LocalBackend::Apply(const Command* command) {
+Reply LocalBackend::Apply(const MutexLock& lock, const Command* command) {
+  RequireHeld(lock, mutex_);
   // The clock is read after the commands came in. Otherwise a pause in between would date them too
   // early.
   const Instant now = loop_->Now();
@@ -57,11 +62,12 @@ Reply LocalBackend::Apply(const Command* command) {
     const auto it = sinks_.find(event.session);
     if (it != sinks_.end()) events_.emplace_back(it->second, std::move(event));
   }
-  if (!tick_armed_ && machine_.HasDeadline()) ArmTick();
+  if (!tick_armed_ && machine_.HasDeadline()) ArmTick(lock);
   return reply;
 }
 
-void LocalBackend::ArmTick() {
+void LocalBackend::ArmTick(const MutexLock& lock) {
+  RequireHeld(lock, mutex_);
   tick_armed_ = true;
   // If the machine has clean-up work left, the next tick runs at once.
   const Instant when = machine_.HasBacklog() ? last_ : last_.PlusNs(kTickNs);
@@ -71,53 +77,65 @@ void LocalBackend::ArmTick() {
 }
 
 void LocalBackend::OnTick() {
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    tick_armed_ = false;
-    if (shut_down_) return;
-    Apply(nullptr);
-  }
-  Deliver();
+  MutexLock lock(mutex_);
+  tick_armed_ = false;
+  if (shut_down_) return;
+  Apply(lock, nullptr);
+  Deliver(lock);
 }
 
 // ---- Commands
 
 void LocalBackend::CallByReference(const Command& command, CallOptions&& /*options*/, Done&& done) {
+  MutexLock lock(mutex_, std::defer_lock);
   if (std::holds_alternative<ChangeMembers>(command.operation)) {
-    return std::move(done)(absl::UnimplementedError("memory: has no members"));
+    return Answer(lock, std::move(done), absl::UnimplementedError("memory: has no members"));
   }
-  std::unique_lock<std::mutex> lock(mutex_);
+  lock.lock();
   if (shut_down_) {
     lock.unlock();
-    return std::move(done)(ShutDown());
+    return Answer(lock, std::move(done), ShutDown());
   }
   const bool write = IsWrite(command.operation);
-  Reply reply = Apply(write ? &command : nullptr);  // a read also advances cluster time
+  Reply reply = Apply(lock, write ? &command : nullptr);  // a read also advances cluster time
   if (std::holds_alternative<GetStatus>(command.operation)) {
     reply.revision = machine_.revision();
-    reply.result = Status();
+    reply.result = Status(lock);
   } else if (!write) {
     reply = machine_.Query(command.operation);
   }
   // An event's callback may drop every other reference.
   const std::shared_ptr<LocalBackend> self = events_.empty() ? nullptr : shared_from_this();
-  lock.unlock();
-  if (self != nullptr) Deliver();
-  Answer(std::move(done), std::move(reply));
+  Deliver(lock);
+  // A renewal's answer must not wait behind the chains of others.
+  if (std::holds_alternative<RenewSession>(command.operation) && loop_->OnLoop()) {
+    return std::move(done)(std::move(reply));
+  }
+  Answer(lock, std::move(done), std::move(reply));
 }
 
-void LocalBackend::Answer(Done&& done, Reply&& reply) {
+template <typename Result>
+void LocalBackend::Answer(const MutexLock& lock, Done&& done, Result&& result) noexcept {
+  Require(!lock.owns_lock(), "no callback runs under the backend's mutex");
   thread_local int nested = 0;
-  if (nested == kNestedMax) {
+  int* const in_a_row = loop_->OnLoop() ? &answered_on_loop_
+                        : Delivers()    ? &answered_in_event_
+                                        : nullptr;
+  if (nested == kNestedMax || (in_a_row != nullptr && *in_a_row == kAnswersInARowMax)) {
     return loop_->Post([self = shared_from_this(), done = std::move(done),
-                        reply = std::move(reply)]() mutable { std::move(done)(std::move(reply)); });
+                        result = std::forward<Result>(result)]() mutable {
+      self->answered_on_loop_ = 0;
+      std::move(done)(std::move(result));
+    });
   }
+  if (in_a_row != nullptr) ++*in_a_row;
   ++nested;
-  std::move(done)(std::move(reply));
+  std::move(done)(std::forward<Result>(result));
   --nested;
 }
 
-ClusterStatus LocalBackend::Status() const {
+ClusterStatus LocalBackend::Status(const MutexLock& lock) const {
+  RequireHeld(lock, mutex_);
   ClusterStatus status;
   status.answered_by = status.leader = MemberId{std::string(kName), 1};
   status.term = 1;
@@ -163,11 +181,20 @@ void LocalBackend::Unlisten(SessionId session) {
 }
 
 void LocalBackend::Deliver() {
-  std::unique_lock<std::mutex> lock(mutex_);
+  MutexLock lock(mutex_);
+  Deliver(lock);
+}
+
+void LocalBackend::Deliver(MutexLock& lock) noexcept {
+  RequireHeld(lock, mutex_);
   // A Deliver() that is already running, even up this stack, also delivers the new events in order.
-  if (events_.empty() || delivering_.load(std::memory_order_relaxed) != std::thread::id()) return;
+  if (events_.empty() || delivery_posted_ ||
+      delivering_.load(std::memory_order_relaxed) != std::thread::id()) {
+    return lock.unlock();
+  }
   delivering_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-  while (!events_.empty()) {
+  for (TurnBudget budget(*loop_); !events_.empty() && budget.Take();) {
+    answered_in_event_ = 0;
     std::pair<std::shared_ptr<EventSink>, SessionEvent> next = std::move(events_.front());
     events_.pop_front();
     lock.unlock();
@@ -177,7 +204,15 @@ void LocalBackend::Deliver() {
   }
   std::vector<absl::AnyInvocable<void()&&>> deferred = std::exchange(deferred_, {});
   delivering_.store(std::thread::id(), std::memory_order_relaxed);
+  const bool more = delivery_posted_ = !events_.empty();
   lock.unlock();
+  if (more) {
+    loop_->Post([self = shared_from_this()] {
+      MutexLock again(self->mutex_);
+      self->delivery_posted_ = false;
+      self->Deliver(again);
+    });
+  }
   for (auto& work : deferred) std::move(work)();
 }
 

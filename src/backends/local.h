@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "base/require_thread.h"
 #include "base/threadless_loop.h"
 #include "machine/machine.h"
 #include "tenure/backend.h"
@@ -28,6 +29,9 @@ namespace tenure::backends {
 // kTurnMaxNs. While a deadline is pending, an empty entry follows every kTickNs, so a running
 // process loses no time. If the process or host is suspended for an hour, leases hardly age. So the
 // state machine expires no session at once, and renewals come first.
+//
+// Answers and events run users' callbacks, which may call again for ever. Such a chain holds no
+// thread for long: past a limit, the backend posts the next answer or event to the Loop.
 class LocalBackend final : public Backend, public std::enable_shared_from_this<LocalBackend> {
  public:
   static constexpr std::int64_t kTickNs = 100'000'000;
@@ -68,27 +72,30 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
     }
     void Defer(absl::AnyInvocable<void() &&> work) override {
       if (backend_->loop_->OnLoop()) return backend_->loop_->Defer(std::move(work));
+      RequireOnLoop(*this);
       backend_->deferred_.push_back(std::move(work));
     }
-    bool OnLoop() const override {
-      return backend_->delivering_.load(std::memory_order_relaxed) == std::this_thread::get_id() ||
-             backend_->loop_->OnLoop();
-    }
+    bool OnLoop() const override { return backend_->Delivers() || backend_->loop_->OnLoop(); }
 
    private:
     LocalBackend* const backend_;
   };
 
-  // These three need mutex_.
-  Reply Apply(const Command* command);  // applies one entry (empty if null) and queues its events
-  void ArmTick();
-  ClusterStatus Status() const;
+  // Applies one entry (empty if null) and queues its events.
+  Reply Apply(const MutexLock& lock, const Command* command);
+  void ArmTick(const MutexLock& lock);
+  ClusterStatus Status(const MutexLock& lock) const;
 
   void OnTick();
-  // Not under mutex_.
-  void Answer(Done&& done, Reply&& reply);
-  // Hands queued events to their sinks, in order, one thread at a time. Not under mutex_.
+  // Calls `done` now, or posts that call. `result` is a Reply or a Status. `lock` is released.
+  template <typename Result>
+  void Answer(const MutexLock& lock, Done&& done, Result&& result) noexcept;
+  // Hands queued events to their sinks, in order, one thread at a time. Releases `lock`.
+  void Deliver(MutexLock& lock) noexcept;
   void Deliver();
+  bool Delivers() const {
+    return delivering_.load(std::memory_order_relaxed) == std::this_thread::get_id();
+  }
 
   const std::unique_ptr<Loop> owned_;
   Loop* const loop_;
@@ -104,6 +111,11 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
   absl::flat_hash_map<SessionId, std::shared_ptr<EventSink>> sinks_;
   std::deque<std::pair<std::shared_ptr<EventSink>, SessionEvent>> events_;
   std::atomic<std::thread::id> delivering_{};  // the thread in Deliver; written under mutex_
+  bool delivery_posted_ = false;               // the Loop delivers next, and no caller before it
+  // Answers that ran inside their calls: on the Loop's thread since the last posted answer, and on
+  // another delivering thread for the present event. Each is used by that thread only.
+  int answered_on_loop_ = 0;
+  int answered_in_event_ = 0;
   // Work deferred by a delivering thread other than the Loop's. Runs at the end of Deliver().
   std::vector<absl::AnyInvocable<void() &&>> deferred_;
 };

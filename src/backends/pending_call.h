@@ -15,8 +15,10 @@ namespace tenure::backends {
 struct CallState {
   bool changes = true;            // the command changes the cluster's state
   bool outlives_session = false;  // the command's effect remains after its session ends
+  bool renews = false;            // a renewal, which overtakes the calls that wait
   bool retry = true;
   bool insist = false;      // sent again also while the cluster is overloaded
+  bool queued = false;      // waits for room among the calls in flight
   bool in_flight = false;   // sent on the present link, not answered
   bool unresolved = false;  // an earlier send got no answer and may have taken effect
   bool has_owner = false;

@@ -8,9 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "backends/call_inbox.h"
 #include "backends/on_loop.h"
 #include "backends/replicated_engine.h"
-#include "base/adaptive_mutex.h"
 #include "client/call.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
@@ -44,14 +44,14 @@ void CloseDown(const std::shared_ptr<Loop>& loop, const std::shared_ptr<Replicat
   engine->Stop();  // in case the Loop had stopped; no other thread uses the engine then
 }
 
-// Accepts calls from any thread, and passes them to the engine in one batch for each Loop turn.
+// Accepts calls from any thread, and passes them to the engine in batches.
 class ReplicatedBackend final : public Backend {
  public:
   ReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
                     const ReplicatedOptions& options)
       : loop_(std::move(loop)),
         engine_(std::make_shared<ReplicatedEngine>(loop_.get(), std::move(factory), options)),
-        inbox_(std::make_shared<Inbox>()),
+        inbox_(std::make_shared<CallInbox>()),
         linger_(options.linger) {}
 
   ~ReplicatedBackend() override {
@@ -81,6 +81,7 @@ class ReplicatedBackend final : public Backend {
     call.changes = call.request.kind == RequestKind::kWrite ||
                    std::holds_alternative<ChangeMembers>(command.operation);
     call.request.reserved = IsReserved(command.operation);
+    call.renews = std::holds_alternative<RenewSession>(command.operation);
     call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
     call.retry = options.retry;
     call.insist = options.insist || call.request.reserved;
@@ -92,24 +93,11 @@ class ReplicatedBackend final : public Backend {
     }
     call.done = std::move(done);
     call.command_address = reinterpret_cast<std::uintptr_t>(&command);
-    // The call skips the inbox only if that is empty, so it overtakes no earlier call.
-    if (on_loop && !inbox_->waits.load(std::memory_order_relaxed)) {
-      return engine_->Start(std::move(pending));
-    }
-    {
-      const std::lock_guard lock(inbox_->mutex);
-      inbox_->calls.push_back(std::move(pending));
-      if (inbox_->waits.exchange(true, std::memory_order_relaxed)) return;
-    }
+    // Only a renewal may overtake the earlier calls in the inbox.
+    if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
+    if (!inbox_->Add(std::move(pending), on_loop)) return;
     loop_->Post([engine = engine_, inbox = inbox_] {
-      std::vector<PendingPtr> calls;
-      {
-        const std::lock_guard lock(inbox->mutex);
-        calls.reserve(inbox->calls.size());  // the next turn is likely to have as many
-        calls.swap(inbox->calls);
-        inbox->waits.store(false, std::memory_order_relaxed);
-      }
-      for (PendingPtr& each : calls) engine->Start(std::move(each));
+      for (PendingPtr& each : inbox->TakeBatch()) engine->Start(std::move(each));
     });
   }
 
@@ -137,15 +125,9 @@ class ReplicatedBackend final : public Backend {
   }
 
  private:
-  struct Inbox {
-    AdaptiveMutex mutex;
-    std::vector<PendingPtr> calls;
-    std::atomic<bool> waits{false};  // something is in `calls`; written under the mutex
-  };
-
   std::shared_ptr<Loop> loop_;
   std::shared_ptr<ReplicatedEngine> engine_;
-  const std::shared_ptr<Inbox> inbox_;
+  const std::shared_ptr<CallInbox> inbox_;
   const absl::Duration linger_;
 };
 

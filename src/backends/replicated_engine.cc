@@ -22,6 +22,11 @@ constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks 
 // batches, one process works while the others wait.
 constexpr std::size_t kManyRequests = 256;
 
+// The limits on calls in flight, and so on what a renewal waits behind in the socket and at the
+// member. The number is what a member takes in one turn, and the whole window of one session.
+constexpr std::size_t kInFlightMax = 8192;
+constexpr std::size_t kInFlightBytesMax = 4 << 20;
+
 // A client sends its batch once it holds half of all unanswered requests. Batching pays because a
 // frame costs each process the same, whatever its size. With two frames in flight, no request waits
 // for a whole round trip.
@@ -70,6 +75,7 @@ ReplicatedEngine::ReplicatedEngine(Loop* loop, LinkFactory factory,
     : loop_(loop), options_(options), cluster_(loop, std::move(factory), options, this) {}
 
 void ReplicatedEngine::Start(PendingPtr call) {
+  RequireOnLoop(*loop_);
   absl::Status refused;
   if (stopped_ || draining_) {
     refused = ClosedStatus(*call);
@@ -90,7 +96,7 @@ void ReplicatedEngine::Start(PendingPtr call) {
   calls_.Add(last_call_, std::move(call));
   ArmTick();
   if (cluster_.connected()) {
-    SendCall(added);
+    Submit(added);
   } else {
     cluster_.Connect();
   }
@@ -109,6 +115,7 @@ void ReplicatedEngine::Listen(SessionId session, Revision after, std::shared_ptr
 }
 
 void ReplicatedEngine::Unlisten(SessionId session) {
+  RequireOnLoop(*loop_);
   const auto it = listeners_.find(session);
   if (it == listeners_.end()) return;
   if (it->second.request != 0) listen_requests_.erase(it->second.request);
@@ -138,7 +145,7 @@ bool ReplicatedEngine::HasUnrepeatableRequest() {
 void ReplicatedEngine::OnConnected() {
   for (auto& [session, listener] : listeners_) SendListen(session, &listener);
   ForEachCall([this](PendingCall& call) {
-    if (!call.in_flight && !call.abandoned()) SendCall(call);
+    if (!call.in_flight && !call.abandoned()) Submit(call);
   });
 }
 
@@ -146,14 +153,16 @@ void ReplicatedEngine::OnConnected() {
 // Calls that must not be retried fail with kUnknown.
 void ReplicatedEngine::OnDisconnected(bool none_ran) {
   unsent_ = 0;
+  queued_.clear();
   listen_requests_.clear();
   for (auto& [session, listener] : listeners_) {
     listener.confirmed = false;
     listener.request = 0;
   }
   ForEachCall([this, none_ran](PendingCall& call) {
-    if (!std::exchange(call.in_flight, false)) return;
-    --in_flight_;
+    call.queued = false;
+    if (!call.in_flight) return;
+    Land(call);
     if (none_ran) return;
     call.unresolved = true;
     if (!call.retry) {
@@ -187,7 +196,8 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
   }
   for (const std::string& bytes : message.events) OnEvent(bytes);
   FlushSoon();  // fewer requests are in flight, so a batch may be due
-  if (not_leader && cluster_.connected()) cluster_.OnNotLeader(leader_address);
+  if (not_leader && cluster_.connected()) return cluster_.OnNotLeader(leader_address);
+  SendQueued();
 }
 
 // With hundreds of calls in flight, a call has left the processor's cache when its reply comes.
@@ -209,8 +219,7 @@ void ReplicatedEngine::OnReply(const ClientReply& reply) {
   const PendingPtr& found = calls_.Find(reply.id);
   if (found == nullptr || !found->in_flight) return;  // the client has given up on the call
   PendingCall& call = *found;
-  call.in_flight = false;
-  --in_flight_;
+  Land(call);
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
   if (IsForLeader(call.request.kind)) cluster_.OnServed();
   PendingPtr finished = calls_.Take(reply.id);
@@ -278,7 +287,8 @@ void ReplicatedEngine::OnEvent(const std::string& bytes) {
 
 void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
   PendingPtr finished = calls_.Take(call.request.id);
-  if (finished->in_flight) --in_flight_;
+  Require(finished != nullptr, "a call ends once");
+  if (finished->in_flight) Land(*finished);
   std::move(finished->done)(std::move(why));
   OnFinished(std::move(finished));
 }
@@ -293,12 +303,14 @@ void ReplicatedEngine::OnFinished(PendingPtr call) {
 }
 
 void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {
+  RequireOnLoop(*loop_);
   if (stopped_) return std::move(drained)();
   draining_ = true;
   ForEachCall([this](const PendingCall& call) {
     if (call.request.reserved && cluster_.connected()) return;
     Finish(call, ClosedStatus(call));
   });
+  SendQueued();
   if (calls_.empty()) return std::move(drained)();
   drained_ = std::move(drained);
 }
@@ -318,6 +330,7 @@ void ReplicatedEngine::Stop() {
 }
 
 void ReplicatedEngine::StopWithin(absl::Duration limit) {
+  RequireOnLoop(*loop_);
   if (stopped_) return;
   last_moment_ = loop_->At(loop_->Now() + limit, [self = shared_from_this()] { self->Stop(); });
   // Stop() is posted, because it destroys the link, which is still delivering the last answer.
@@ -346,11 +359,12 @@ void ReplicatedEngine::OnTick() {
       FinishLate(call);
     } else if (!call.in_flight && call.abandoned()) {
       Finish(call, absl::CancelledError("nobody waits for it any more"));
-    } else if (cluster_.connected() && !call.in_flight && --call.rest < 0) {
-      SendCall(call);
+    } else if (cluster_.connected() && !call.in_flight && !call.queued && --call.rest < 0) {
+      Submit(call);
     }
   });
   if (stopped_) return;
+  SendQueued();
   bool unheard = false;  // some listener is not confirmed by a member yet
   for (auto& [session, listener] : listeners_) {
     unheard |= !listener.confirmed;
@@ -376,10 +390,46 @@ void ReplicatedEngine::FinishLate(const PendingCall& call) {
 
 // ---- Sending
 
+void ReplicatedEngine::Submit(PendingCall& call) {
+  if (queued_.empty() && HasRoom()) return SendCall(call);
+  if (call.renews) {
+    SendCall(call);
+    return Flush();
+  }
+  call.queued = true;
+  queued_.push_back(call.request.id);
+}
+
+bool ReplicatedEngine::HasRoom() const {
+  return in_flight_ < kInFlightMax && in_flight_bytes_ < kInFlightBytesMax;
+}
+
+void ReplicatedEngine::SendQueued() {
+  while (!queued_.empty() && cluster_.connected()) {
+    PendingCall* const call = calls_.Find(queued_.front()).get();
+    if (call != nullptr && !HasRoom()) return;
+    queued_.pop_front();
+    if (call == nullptr) continue;
+    call->queued = false;
+    if (!call->abandoned()) SendCall(*call);
+  }
+}
+
+void ReplicatedEngine::Land(PendingCall& call) {
+  const std::size_t bytes = call.request.command.size();
+  Require(call.in_flight && in_flight_ > 0 && in_flight_bytes_ >= bytes,
+          "each call in flight is counted");
+  call.in_flight = false;
+  --in_flight_;
+  in_flight_bytes_ -= bytes;
+}
+
 void ReplicatedEngine::SendCall(PendingCall& call) {
+  Require(!call.in_flight && !call.queued, "a call is under way once at a time");
   if (!AwaitsAnswer()) cluster_.StartWaiting();
   call.in_flight = true;
   ++in_flight_;
+  in_flight_bytes_ += call.request.command.size();
   call.request.forward = cluster_.forwards();
   QueueRequest(call.request);
 }

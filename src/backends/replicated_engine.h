@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "backends/pending_call.h"
 #include "backends/replicated.h"
 #include "base/numbered_table.h"
+#include "base/require_thread.h"
 #include "tenure/backend.h"
 #include "tenure/loop.h"
 #include "transport/link.h"
@@ -23,7 +25,12 @@ namespace tenure::backends {
 
 constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;  // in ids of kListen requests
 
-// Use only on the Loop. Held by shared_ptr, because a callback may destroy the owning backend.
+// Use only on the Loop; another thread may call Stop() once the Loop has stopped. Held by
+// shared_ptr, because a callback may destroy the owning backend.
+//
+// Calls leave in their order, and only a limited number are in flight. The others wait here, where
+// a renewal can overtake them. That is safe: a renewal has no sequence, and acknowledges only
+// commands that are answered or will not be sent again.
 class ReplicatedEngine final : private ClusterLink::User,
                                public std::enable_shared_from_this<ReplicatedEngine> {
  public:
@@ -31,6 +38,7 @@ class ReplicatedEngine final : private ClusterLink::User,
 
   // Returns an empty call for Start(). Reuses the memory of the last finished call.
   PendingPtr NewCall() {
+    RequireOnLoop(*loop_);
     return spare_ != nullptr ? std::move(spare_) : std::make_unique<PendingCall>();
   }
   void Start(PendingPtr call);
@@ -77,7 +85,13 @@ class ReplicatedEngine final : private ClusterLink::User,
   }
 
   // ---- sending
+  // Sends the call, or queues it until there is room. Only while connected.
+  void Submit(PendingCall& call);
+  bool HasRoom() const;
+  void SendQueued();
   void SendCall(PendingCall& call);
+  // The call is not in flight any more.
+  void Land(PendingCall& call);
   void SendListen(SessionId session, Listener* listener);
   void QueueRequest(const ClientRequest& request);
   void FlushSoon();
@@ -101,6 +115,8 @@ class ReplicatedEngine final : private ClusterLink::User,
 
   ClusterLink cluster_;
   std::size_t in_flight_ = 0;  // calls sent on the present connection
+  std::size_t in_flight_bytes_ = 0;
+  std::deque<std::uint64_t> queued_;  // ids, oldest first; some of these calls may have ended
 
   std::size_t unsent_ = 0;  // requests added to the link and not flushed yet
   bool flush_deferred_ = false;

@@ -1,0 +1,57 @@
+// The calls that wait for the Loop of a replicated backend.
+#ifndef TENURE_BACKENDS_CALL_INBOX_H_
+#define TENURE_BACKENDS_CALL_INBOX_H_
+
+#include <atomic>
+#include <cstddef>
+#include <deque>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "backends/pending_call.h"
+#include "base/adaptive_mutex.h"
+
+namespace tenure::backends {
+
+// Keeps calls in order, in batches. Each batch is one piece of work for the Loop, so a flood of
+// calls is spread over several turns. Thread-safe.
+class CallInbox {
+ public:
+  bool empty() const { return empty_.load(std::memory_order_relaxed); }
+
+  // True if the call starts a new batch. The caller then posts work that calls TakeBatch().
+  //
+  // A call from the Loop joins the last batch, even a full one. Work that the Loop posts may run
+  // after work that another thread posts later, such as the backend's end.
+  [[nodiscard]] bool Add(PendingPtr call, bool on_loop) {
+    const std::lock_guard lock(mutex_);
+    const bool starts = batches_.empty() || (!on_loop && batches_.back().size() >= kBatchMax);
+    if (starts) batches_.emplace_back().reserve(last_size_);
+    batches_.back().push_back(std::move(call));
+    empty_.store(false, std::memory_order_relaxed);
+    return starts;
+  }
+
+  std::vector<PendingPtr> TakeBatch() {
+    const std::lock_guard lock(mutex_);
+    Require(!batches_.empty(), "each batch of calls is taken once");
+    std::vector<PendingPtr> batch = std::move(batches_.front());
+    batches_.pop_front();
+    last_size_ = batch.size();
+    empty_.store(batches_.empty(), std::memory_order_relaxed);
+    return batch;
+  }
+
+ private:
+  static constexpr std::size_t kBatchMax = 256;
+
+  AdaptiveMutex mutex_;
+  std::deque<std::vector<PendingPtr>> batches_;
+  std::size_t last_size_ = 0;      // the next batch is likely to have as many calls
+  std::atomic<bool> empty_{true};  // written under the mutex
+};
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_CALL_INBOX_H_
