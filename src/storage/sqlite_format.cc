@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/keep_openssl.h"
 #include "proto/consensus.h"
 #include "proto/parse.h"
 #include "tenure/v1/log.pb.h"

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "base/keep_openssl.h"
 #include "transport/grpc/pem.h"
 #include "transport/grpc/tls_verifier.h"
 
