@@ -56,6 +56,7 @@ void ClusterLink::Stop() {
 }
 
 absl::Status ClusterLink::trouble() const {
+  if (!stopped_) RequireOnLoop(*loop_);
   if (!no_room_.ok()) return no_room_;
   // A refusal by one member explains more than the silence of another.
   const absl::Status refusal = connected() ? absl::OkStatus() : cluster_.AnyRefusal();
@@ -72,6 +73,7 @@ void ClusterLink::NoteTrouble(const std::string& address, const absl::Status& wh
 // ---- Attempts
 
 void ClusterLink::Connect() {
+  RequireOnLoop(*loop_);
   if (!stopped_ && !connected() && !search_scheduled_) Search("");
 }
 
@@ -152,6 +154,7 @@ ClusterLink::ConnectionPtr ClusterLink::TakeAttempt(const MemberConnection& atte
 }
 
 void ClusterLink::OnGreeted(MemberConnection& connection) {
+  RequireOnLoop(*loop_);
   const Instant now = loop_->Now();
   if (!now.Reached(connection.started() + kSlowAttempt)) timeout_factor_ = 1;
   if (const ClusterView* const view = connection.view()) {
@@ -170,6 +173,7 @@ void ClusterLink::OnGreeted(MemberConnection& connection) {
 }
 
 void ClusterLink::OnClosed(MemberConnection& connection, absl::Status why) {
+  RequireOnLoop(*loop_);
   if (&connection == current_.get()) return Reconnect(why);
   if (Searches() && loop_->Now().Reached(connection.started() + timeout_factor_ * kSlowAttempt)) {
     timeout_factor_ = std::min(2 * timeout_factor_, kTimeoutFactorMax);
@@ -231,6 +235,7 @@ void ClusterLink::Use(ConnectionPtr connection) {
 }
 
 void ClusterLink::Reconnect(const absl::Status& why) {
+  RequireOnLoop(*loop_);
   if (!connected()) return;
   NoteTrouble(address_, why);
   // Only a member at its client limit ends a connection with this code, before any write ran.
@@ -249,6 +254,7 @@ void ClusterLink::Disconnect(bool none_ran) {
 
 void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
                             bool view_changed) {
+  RequireOnLoop(*loop_);
   const ClusterView* const view = connection.view();
   if (view_changed && view != nullptr) {
     const absl::Status own = cluster_.Admit(connection.address(), *view, loop_->Now());
@@ -268,6 +274,7 @@ void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
 }
 
 void ClusterLink::Tick(Instant now) {
+  RequireOnLoop(*loop_);
   if (!connected()) return;
   if (user_.AwaitsAnswer()) {
     const absl::Duration silence = current_->Silence(now);
@@ -311,6 +318,7 @@ void ClusterLink::AdjustSilenceLimit(absl::Duration silence) {
 }
 
 void ClusterLink::OnServed() {
+  RequireOnLoop(*loop_);
   tries_members_ = true;
   backoff_ = absl::ZeroDuration();
   no_room_ = absl::OkStatus();
@@ -335,6 +343,7 @@ bool ClusterLink::AllEndpointsTried() const {
 }
 
 void ClusterLink::OnNotLeader(const std::string& hint) {
+  RequireOnLoop(*loop_);
   const std::string from = address_;
   const bool first_failure = backoff_ == absl::ZeroDuration();
   Disconnect();

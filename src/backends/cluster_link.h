@@ -24,6 +24,7 @@
 #include "backends/known_cluster.h"
 #include "backends/member_connection.h"
 #include "backends/replicated.h"
+#include "base/require_thread.h"
 #include "codec/buffers.h"
 #include "raft/prng.h"
 #include "tenure/loop.h"
@@ -31,7 +32,7 @@
 
 namespace tenure::backends {
 
-// On its Loop only.
+// On its Loop only. Another thread may stop and destroy it once the Loop has stopped.
 class ClusterLink final : private MemberConnection::Owner {
  public:
   // The sender of the requests.
@@ -58,8 +59,8 @@ class ClusterLink final : private MemberConnection::Owner {
 
   bool connected() const { return current_ != nullptr; }
   // These two only while connected. Call StartWaiting before a request, if none awaits an answer.
-  Link& link() { return current_->link(); }
-  void StartWaiting() { current_->StartWaiting(); }
+  Link& link() { return current().link(); }
+  void StartWaiting() { current().StartWaiting(); }
   // The value for ClientRequest::forward.
   bool forwards() const { return forward_; }
   // Of the connection in use, or of the last attempt.
@@ -103,6 +104,11 @@ class ClusterLink final : private MemberConnection::Owner {
   absl::Duration NextBackoff();
 
   // ---- The connection in use
+  MemberConnection& current() {
+    RequireOnLoop(*loop_);
+    Require(connected(), "a request is sent on a connection");
+    return *current_;
+  }
   void Use(ConnectionPtr connection);
   void Disconnect(bool none_ran = false);
   void ReplaceSilent(MemberConnection& attempt);

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
+#include "base/require_thread.h"
 #include "machine/codec.h"
 
 namespace tenure::backends {
@@ -40,6 +41,7 @@ MemberConnection::MemberConnection(Loop* loop, const LinkFactory& factory, std::
       options_(options),
       started_(loop->Now()),
       link_(factory(address_, this)) {
+  RequireOnLoop(*loop_);
   greeting_timeout_ = loop_->At(started_ + options_.timeout_factor * kGreetingTimeout, [this] {
     owner_.OnClosed(*this, absl::UnavailableError("it does not answer"));
   });
@@ -47,12 +49,14 @@ MemberConnection::MemberConnection(Loop* loop, const LinkFactory& factory, std::
 }
 
 void MemberConnection::Ping() {
+  RequireOnLoop(*loop_);
   if (pinged_.has_value()) return;
   pinged_ = loop_->Now();
   link_->Send({{.id = kGreetingId, .kind = RequestKind::kGreet}});
 }
 
 absl::Duration MemberConnection::Silence(Instant now) {
+  RequireOnLoop(*loop_);
   if (link_->bytes_received() >= heard_bytes_ + kSignOfLifeBytes) {
     heard_bytes_ = link_->bytes_received();
     heard_ = now;
@@ -66,6 +70,7 @@ void MemberConnection::NoteHeard(Instant now) {
 }
 
 void MemberConnection::OnMessage(ServerMessage message) {
+  RequireOnLoop(*loop_);
   const auto is_own = [](const ClientReply& reply) { return reply.id == kGreetingId; };
   std::vector<ClientReply>& replies = message.replies;
   const auto first_own = std::find_if(replies.begin(), replies.end(), is_own);

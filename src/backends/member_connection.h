@@ -20,7 +20,7 @@ namespace tenure::backends {
 // The id of a connection's own requests. The engine's ids never have this value.
 inline constexpr std::uint64_t kGreetingId = std::uint64_t{1} << 62;
 
-// On its Loop only.
+// On its Loop only. Another thread may destroy it once the Loop has stopped.
 class MemberConnection final : private LinkSink {
  public:
   // Each of these calls may destroy the connection.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/require_thread.h"
 #include "base/start_thread.h"
 #include "storage/log_image.h"
 #include "storage/sqlite_database.h"
@@ -50,7 +51,7 @@ class SqliteStorage final : public Storage {
     std::size_t bytes = 0;
   };
 
-  absl::Status Take(Waiting& waiting);  // with the mutex held
+  absl::Status Take(const MutexLock& lock, Waiting& waiting);
   absl::Status StartWriting();
   void StopWriting();
   void WriteAll();
@@ -106,9 +107,9 @@ void SqliteStorage::Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::
   waiting.change.batch = std::move(batch);
   waiting.done = std::move(done);
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     // After an error all writes fail, because each batch builds on the previous one.
-    if (failed_.ok()) failed_ = Take(waiting);
+    if (failed_.ok()) failed_ = Take(lock, waiting);
     waiting.status = failed_;
     if (writer_.joinable()) {
       waiting_bytes_ += waiting.bytes;
@@ -120,7 +121,8 @@ void SqliteStorage::Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::
   std::move(waiting.done)(waiting.status);
 }
 
-absl::Status SqliteStorage::Take(Waiting& waiting) {
+absl::Status SqliteStorage::Take(const MutexLock& lock, Waiting& waiting) {
+  RequireHeld(lock, mutex_);
   if (database_ == nullptr) return absl::FailedPreconditionError("the storage is not open");
   if (waiting_bytes_ + waiting.bytes > options_.queue_bytes_max) {
     return absl::UnavailableError(absl::StrCat(
@@ -183,6 +185,7 @@ void SqliteStorage::FinishWrites(const std::vector<Waiting>& group, const absl::
   const std::lock_guard lock(mutex_);
   failed_.Update(committed);
   for (const Waiting& waiting : group) {
+    Require(waiting_bytes_ >= waiting.bytes, "each waiting write is counted");
     waiting_bytes_ -= waiting.bytes;
     const auto& chunk = waiting.change.batch.chunk;
     if (chunk && committed.ok() && waiting.status.ok()) {

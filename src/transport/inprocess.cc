@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/require_thread.h"
 #include "tenure/transport.h"
 #include "transport/answers.h"
 
@@ -31,7 +32,7 @@ class InFlight {
   explicit InFlight(Counter counter) : counter_(std::move(counter)) { ++*counter_; }
   InFlight(InFlight&&) noexcept = default;
   ~InFlight() {
-    if (counter_ != nullptr) --*counter_;
+    if (counter_ != nullptr) Require(counter_->fetch_sub(1) > 0, "each message is counted");
   }
 
  private:
@@ -89,6 +90,7 @@ struct Endpoint {
   std::map<std::string, WayBack> ways_back;  // by name
 
   void NoteWayBack(const MemberId& peer, const std::string& address) {
+    RequireOnLoop(*loop);
     if (ways_back.size() >= kWaysBackMax) ways_back.clear();
     WayBack& back = ways_back[peer.name];
     if (back.peer == peer && back.route.address == address) return;
@@ -98,6 +100,7 @@ struct Endpoint {
 using EndpointPtr = std::shared_ptr<Endpoint>;
 
 void CloseAtServer(const EndpointPtr& endpoint, ConnectionId id) {
+  RequireOnLoop(*endpoint->loop);
   if (endpoint->streams.erase(id) == 0 || endpoint->sink == nullptr) return;
   endpoint->sink->OnClientClosed(id);
 }
@@ -131,9 +134,9 @@ class Network final : public InProcessNetwork {
   // is broken.
   using Work = absl::AnyInvocable<void(const EndpointPtr&) &&>;
   bool PostTo(const std::string& from, const std::string& to, Work work) {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = endpoints_.find(to);
-    if (found == endpoints_.end() || IsCut(from, to)) return false;
+    if (found == endpoints_.end() || IsCut(lock, from, to)) return false;
     const EndpointPtr& endpoint = found->second;
     endpoint->loop->Post(
         [endpoint, work = std::move(work)]() mutable { std::move(work)(endpoint); });
@@ -145,13 +148,14 @@ class Network final : public InProcessNetwork {
     return found != endpoints_.end() && found->second->self.id.name == name;
   }
   bool Up(const std::string& from, const std::string& to) {
-    std::lock_guard<std::mutex> lock(mutex_);
-    return !IsCut(from, to);
+    const MutexLock lock(mutex_);
+    return !IsCut(lock, from, to);
   }
   ConnectionId NewConnection() { return ++last_connection_; }
 
  private:
-  bool IsCut(const std::string& from, const std::string& to) const {
+  bool IsCut(const MutexLock& lock, const std::string& from, const std::string& to) const {
+    RequireHeld(lock, mutex_);
     return !cuts_.empty() && cuts_.contains({from, to});
   }
 
@@ -203,6 +207,7 @@ absl::Status InProcessTransport::Start(const Identity& self, TransportSink* sink
 }
 
 void InProcessTransport::SetPeers(absl::Span<const Peer> peers) {
+  RequireOnLoop(*loop_);
   std::map<std::string, Route> routes;
   for (const Peer& peer : peers) {
     const auto old = routes_.find(peer.name);
@@ -223,6 +228,7 @@ const Route* InProcessTransport::RouteOf(const Envelope& envelope) const {
 }
 
 void InProcessTransport::Send(Envelope envelope) {
+  RequireOnLoop(*loop_);
   const Route* const route = RouteOf(envelope);
   if (route == nullptr || *route->in_flight >= kPeerQueueMax) return;
   // The network sets the sender, so that no member can use another one's name.
@@ -242,6 +248,7 @@ void InProcessTransport::Send(Envelope envelope) {
 }
 
 void InProcessTransport::SendToClient(ConnectionId connection, ServerMessage message) {
+  RequireOnLoop(*loop_);
   const auto found = endpoint_->streams.find(connection);
   if (found == endpoint_->streams.end()) return;
   const std::shared_ptr<Stream> stream = found->second;
@@ -259,6 +266,7 @@ void InProcessTransport::SendToClient(ConnectionId connection, ServerMessage mes
 }
 
 void InProcessTransport::CloseClient(ConnectionId connection, absl::Status why) {
+  RequireOnLoop(*loop_);
   const auto found = endpoint_->streams.find(connection);
   if (found == endpoint_->streams.end()) return;
   CloseAtClient(found->second, std::move(why));
@@ -267,6 +275,7 @@ void InProcessTransport::CloseClient(ConnectionId connection, absl::Status why) 
 
 void InProcessTransport::Stop() {
   if (!std::exchange(listening_, false)) return;
+  Require(!loop_->OnLoop(), "a Loop does not wait for itself");
   network_.Unlisten(endpoint_);
   // Posted, so that earlier work on the loop runs first and can still send.
   std::promise<void> stopped;
@@ -290,7 +299,8 @@ class Client final : public InProcessClient {
  public:
   Client(Network& network, Loop& loop, absl::string_view from, absl::string_view to,
          InProcessClientSink* sink)
-      : network_(network), to_(to), stream_(std::make_shared<Stream>()) {
+      : network_(network), loop_(loop), to_(to), stream_(std::make_shared<Stream>()) {
+    RequireOnLoop(loop);
     stream_->id = network.NewConnection();
     stream_->client_address = std::string(from);
     stream_->client_loop = &loop;
@@ -322,6 +332,7 @@ class Client final : public InProcessClient {
   }
 
   void Send(std::vector<ClientRequest> requests) override {
+    RequireOnLoop(loop_);
     if (stream_->closed) return;
     auto deliver = [stream = stream_,
                     requests = std::move(requests)](const EndpointPtr& endpoint) mutable {
@@ -336,6 +347,7 @@ class Client final : public InProcessClient {
 
  private:
   Network& network_;
+  const Loop& loop_;
   const std::string to_;
   const std::shared_ptr<Stream> stream_;
 };

@@ -190,7 +190,12 @@ std::shared_ptr<Connection> Acceptor::Find(absl::string_view name) {
 
 // ---- The acceptor's thread
 
+void Acceptor::RequireOwnThread() const {
+  Require(std::this_thread::get_id() == runner_, "only the acceptor's thread changes connections");
+}
+
 void Acceptor::Run() {
+  runner_ = std::this_thread::get_id();
   bool full = false;
   while (true) {
     const int timeout_ms =
@@ -243,6 +248,7 @@ Acceptor::Room Acceptor::RoomFor(int fd) const {
 }
 
 void Acceptor::Accepted(int fd) {
+  RequireOwnThread();
   const int on = 1;
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kDeadAfterMs, sizeof(kDeadAfterMs));
@@ -418,6 +424,7 @@ bool Acceptor::EndAStranger() {
 }
 
 void Acceptor::End(const std::shared_ptr<Connection>& connection) {
+  RequireOwnThread();
   shutdown(connection->watched_, SHUT_RDWR);  // gRPC notices this and releases the connection
   Drop(*connection);
   const int socket = connection->socket_;

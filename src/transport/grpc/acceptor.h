@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/require.h"
 #include "tenure/types.h"
 #include "transport/grpc/handshake_queue.h"
 
@@ -32,7 +33,10 @@ class Connection {
   // A whole frame has arrived.
   void NoteFrame() { frames_.fetch_add(1, std::memory_order_relaxed); }
   // A stream has sent a valid hello (+1), or such a stream has ended (-1).
-  void AddStream(int change) { streams_.fetch_add(change, std::memory_order_relaxed); }
+  void AddStream(int change) {
+    const int before = streams_.fetch_add(change, std::memory_order_relaxed);
+    Require(before + change >= 0, "each stream of a connection is counted");
+  }
   // Marks the connection as another member's, after its hello.
   void NotePeer() { peer_.store(true, std::memory_order_relaxed); }
   // All that the kernel has received, as of the acceptor's last look.
@@ -134,6 +138,7 @@ class Acceptor {
   // Closes the acceptor's descriptors of the connection. Reports a TLS connection without frames.
   void Drop(Connection& connection);
   absl::Duration Interval() const;
+  void RequireOwnThread() const;
 
   const Limits limits_;
   const OnAccepted on_accepted_;
@@ -153,6 +158,7 @@ class Acceptor {
   std::unordered_map<int, std::shared_ptr<Connection>> connections_;  // by gRPC's socket
   bool hurry_ = false;       // a connection has much unfinished data
   bool peers_only_ = false;  // all connections are peers'
+  std::thread::id runner_;   // the thread in Run()
   std::thread thread_;
 };
 

@@ -13,6 +13,7 @@ constexpr absl::Duration kBetweenLoggedRefusals = absl::Seconds(10);
 }  // namespace
 
 absl::Status Admission::AdmitMember(ServerStream& stream, absl::string_view name) {
+  stream.loop()->RequireOnLoop();
   if (!stream.tls()) return Report(stream, "a member", CheckPlainText());
   absl::StatusOr<Chain> chain = tls_->CheckMember(*stream.identity(), name);
   if (!chain.ok()) return Report(stream, "a member", chain.status());
@@ -22,6 +23,7 @@ absl::Status Admission::AdmitMember(ServerStream& stream, absl::string_view name
 
 absl::StatusOr<ClientIdentity> Admission::AdmitClient(ServerStream& stream,
                                                       const std::string& bearer_token) {
+  stream.loop()->RequireOnLoop();
   ClientIdentity who{.token_digest = DigestFor(bearer_token), .address = stream.remote()};
   absl::Status verdict = Report(stream, "a client", CheckClient(stream, &who));
   if (!verdict.ok()) return verdict;
@@ -74,6 +76,7 @@ void Admission::CloseLapsed() {
 
 absl::Status Admission::Report(const ServerStream& stream, absl::string_view whom,
                                absl::Status verdict) {
+  stream.loop()->RequireOnLoop();
   if (verdict.ok()) return verdict;
   sink_->OnRefused(stream.remote(), verdict);
   const Instant now = stream.loop()->Now();

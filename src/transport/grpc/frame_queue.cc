@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "base/require.h"
+
 namespace tenure::grpc_transport {
 namespace {
 
@@ -35,6 +37,7 @@ void FrameQueue::BeginFrame() {
 }
 
 void FrameQueue::Split(std::size_t at) {
+  Require(!frames_.empty() && frames_.back().elements > 0, "a frame is split before an element");
   Frame& last = frames_.back();
   Frame next{last.bytes.substr(at), 1};
   last.bytes = last.bytes.substr(0, at);  // gives the memory back as well
@@ -43,6 +46,9 @@ void FrameQueue::Split(std::size_t at) {
 }
 
 void FrameQueue::Undo(std::size_t size) {
+  Require(!frames_.empty() && frames_.back().elements > 0 && frames_.back().bytes.size() >= size &&
+              bytes_ >= size && elements_ > 0,
+          "only an appended element is taken back");
   Frame& last = frames_.back();
   last.bytes.resize(last.bytes.size() - size);
   bytes_ -= size;
@@ -57,8 +63,11 @@ void FrameQueue::Adopt(FrameQueue other) {
 }
 
 ::grpc::ByteBuffer FrameQueue::TakeFrame() {
+  Require(!frames_.empty(), "a frame waits to be taken");
   Frame frame = std::move(frames_.front());
   frames_.pop_front();
+  Require(bytes_ >= frame.bytes.size() && elements_ >= frame.elements,
+          "each queued frame is counted");
   bytes_ -= frame.bytes.size();
   elements_ -= frame.elements;
   last_bytes_ = std::min(frame.bytes.size(), kFrameBytes);

@@ -29,7 +29,10 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   virtual ~FrameStream() = default;
 
   GrpcLoop* loop() const { return loop_; }
-  FrameQueue& outgoing() { return outgoing_; }
+  FrameQueue& outgoing() {
+    loop_->RequireOnLoop();
+    return outgoing_;
+  }
   bool writing() const { return writing_; }
   bool open() const { return open_ && !broken_; }
   std::uint64_t frames_written() const { return frames_written_; }
@@ -83,6 +86,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   }
   // Starts nothing more. Operations under way end when the call is cancelled.
   void Break() {
+    loop_->RequireOnLoop();
     broken_ = true;
     outgoing_.Clear();
   }
@@ -98,6 +102,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   }
 
   void Read() {
+    loop_->RequireOnLoop();
     read_pending_ = false;
     if (!open() || reading_ || paused_) return;
     reading_ = true;

@@ -33,6 +33,7 @@ PeerLink::~PeerLink() {
 }
 
 void PeerLink::Connect() {
+  loop_->RequireOnLoop();
   retry_.Cancel();
   connected_ = false;
   asked_index_ = 0;
@@ -126,6 +127,7 @@ void PeerLink::OnClosed(const absl::Status& why) {
 }
 
 void PeerLink::TryNow() {
+  loop_->RequireOnLoop();
   if (stream_ == nullptr) Connect();
 }
 
@@ -166,6 +168,7 @@ bool PeerLink::MakeRoom() {
 }
 
 void PeerLink::Send(const Envelope& envelope) {
+  loop_->RequireOnLoop();
   if (!MakeRoom()) {
     ++dropped_;
     return;

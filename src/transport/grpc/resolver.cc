@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/require_thread.h"
 #include "base/start_thread.h"
 
 namespace tenure::grpc_transport {
@@ -124,6 +125,7 @@ Resolver::~Resolver() {
 }
 
 void Resolver::Resolve(const std::string& address, Done done) {
+  RequireOnLoop(*loop_);
   if (!IsName(address)) return std::move(done)(std::vector<std::string>{address});
   Name& name = names_[address];
   const Instant now = loop_->Now();
@@ -152,7 +154,9 @@ absl::Status Resolver::StartLookup(const std::string& address) {
 }
 
 void Resolver::OnFound(const std::string& address, Addresses found) {
+  RequireOnLoop(*loop_);
   Name& name = names_[address];
+  Require(name.lookups > 0, "each lookup is counted");
   --name.lookups;
   name.skipped = 0;
   name.until = loop_->Now() + (found.ok() ? kFoundServes : kErrorServes);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "base/start_thread.h"
 #include "tenure/loop.h"
 #include "transport/grpc/resolver.h"
@@ -52,6 +53,7 @@ void SocketCall::Send(std::string frame) {
 void SocketCall::Handled(std::size_t bytes) {
   const std::lock_guard<std::mutex> lock(mutex_);
   const bool was_full = held_ > kHeldBytesMax;
+  Require(held_ >= bytes, "only received bytes are handled");
   held_ -= bytes;
   if (was_full && held_ <= kHeldBytesMax) Wake();
 }

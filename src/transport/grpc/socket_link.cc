@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/require_thread.h"
 #include "transport/grpc/client_stream.h"
 #include "transport/grpc/frame_queue.h"
 #include "transport/grpc/resolver.h"
@@ -92,6 +93,7 @@ void SocketLink::Begin(const Addresses& found, SocketCall::Options options) {
 }
 
 void SocketLink::Send(std::vector<ClientRequest> requests) {
+  RequireOnLoop(*loop_);
   for (const ClientRequest& request : requests) {
     if (IsTooLarge(request)) {
       Post([this, id = request.id] { sink_->OnMessage(AnswerTooLarge(id)); });

@@ -75,7 +75,7 @@ void CheckedFiles::RenewAs(std::string member) {
 }
 
 absl::Status CheckedFiles::Refresh() {
-  const std::lock_guard refreshing(refresh_mutex_);
+  const MutexLock refreshing(refresh_mutex_);
   auto next = std::make_shared<TlsContent>(*content());
   Trust& trust = next->trust;
   std::vector<std::string> faults;
@@ -84,22 +84,23 @@ absl::Status CheckedFiles::Refresh() {
     if (!fault.ok()) faults.emplace_back(fault.message());
     if (!taken_.contains(option)) unusable.Update(fault);
   };
-  note("tls_ca", Load("tls_ca", files_.ca, CertificatesIn, [&](const Chain& authorities) {
+  note("tls_ca",
+       Load(refreshing, "tls_ca", files_.ca, CertificatesIn, [&](const Chain& authorities) {
          trust.SetAuthorities(authorities);
          next->first_authority = ToPem({authorities.front()});
        }));
   if (!files_.member_ca.empty()) {
     note("tls_member_ca",
-         Load("tls_member_ca", files_.member_ca, CertificatesIn,
+         Load(refreshing, "tls_member_ca", files_.member_ca, CertificatesIn,
               [&](const Chain& authorities) { trust.SetMemberAuthorities(authorities); }));
   }
   if (!files_.crl.empty()) {
-    const absl::Status fault = Load("tls_crl", files_.crl, RevocationListsIn,
+    const absl::Status fault = Load(refreshing, "tls_crl", files_.crl, RevocationListsIn,
                                     [&](const auto& lists) { trust.SetRevocationLists(lists); });
     note("tls_crl", fault);
     unusable.Update(fault);  // a damaged list would let revoked certificates in
   }
-  note("tls_cert", LoadOwn(next.get()));  // last, because it is judged by the others
+  note("tls_cert", LoadOwn(refreshing, next.get()));  // last, because it is judged by the others
   if (first_ && !unusable.ok()) return unusable;
   next->fault =
       faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
@@ -111,8 +112,9 @@ absl::Status CheckedFiles::Refresh() {
 }
 
 template <typename Decoder, typename Take>
-absl::Status CheckedFiles::Load(const char* option, const std::string& file, Decoder decode,
-                                Take take) {
+absl::Status CheckedFiles::Load(const MutexLock& refreshing, const char* option,
+                                const std::string& file, Decoder decode, Take take) {
+  RequireHeld(refreshing, refresh_mutex_);
   absl::StatusOr<std::string> bytes = ReadTlsFile(option, file, first_);
   if (!bytes.ok()) return bytes.status();
   Seen& seen = seen_[option];
@@ -127,7 +129,8 @@ absl::Status CheckedFiles::Load(const char* option, const std::string& file, Dec
   return seen.fault;
 }
 
-absl::Status CheckedFiles::LoadOwn(TlsContent* next) {
+absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next) {
+  RequireHeld(refreshing, refresh_mutex_);
   if (files_.by_token && files_.cert.empty() && files_.key.empty()) return absl::OkStatus();
   const absl::StatusOr<std::string> cert = ReadTlsFile("tls_cert", files_.cert, first_);
   if (!cert.ok()) return cert.status();
@@ -149,7 +152,7 @@ absl::Status CheckedFiles::LoadOwn(TlsContent* next) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_cert: in '", files_.cert, "' ", good.message()));
   }
-  if (copy_ >= 0 && !WriteCopy(offered_->pem)) {
+  if (copy_ >= 0 && !WriteCopy(refreshing, offered_->pem)) {
     return absl::InvalidArgumentError("tls_cert: cannot copy it into memory; see `ulimit -n`");
   }
   next->own = *std::exchange(offered_, std::nullopt);
@@ -199,14 +202,15 @@ absl::StatusOr<Chain> CheckedFiles::VerifyOwn(const Trust& trust, const Chain& o
 }
 
 std::string CheckedFiles::PathOfOwn() {
-  const std::lock_guard refreshing(refresh_mutex_);
-  if (!WriteCopy(content()->own.pem)) return "";
+  const MutexLock refreshing(refresh_mutex_);
+  if (!WriteCopy(refreshing, content()->own.pem)) return "";
   const std::string path = absl::StrCat("/proc/self/fd/", copy_);
   return access(path.c_str(), R_OK) == 0 ? path : "";
 }
 
 // dup3 replaces the file behind a descriptor in one step (dup(2)), so no reader sees a part.
-bool CheckedFiles::WriteCopy(const std::string& pem) {
+bool CheckedFiles::WriteCopy(const MutexLock& refreshing, const std::string& pem) {
+  RequireHeld(refreshing, refresh_mutex_);
   const int file = memfd_create("tenure-tls", MFD_CLOEXEC);
   if (file < 0) return false;
   bool done = write(file, pem.data(), pem.size()) == std::ssize(pem);

@@ -20,6 +20,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/require_thread.h"
 #include "transport/grpc/certificate.h"
 #include "transport/grpc/trust.h"
 
@@ -83,11 +84,12 @@ class CheckedFiles {
 
   // If the file has changed, passes its objects to `take`.
   template <typename Decoder, typename Take>
-  absl::Status Load(const char* option, const std::string& file, Decoder decode, Take take);
-  absl::Status LoadOwn(TlsContent* next);
+  absl::Status Load(const MutexLock& refreshing, const char* option, const std::string& file,
+                    Decoder decode, Take take);
+  absl::Status LoadOwn(const MutexLock& refreshing, TlsContent* next);
   absl::StatusOr<KeyPair> Pair(Chain chain, const std::string& key_bytes) const;
   absl::Status CheckRenewal(const TlsContent& content, const Chain& renewed) const;
-  bool WriteCopy(const std::string& pem);
+  bool WriteCopy(const MutexLock& refreshing, const std::string& pem);
 
   const TlsFiles files_;
 

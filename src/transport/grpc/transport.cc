@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "transport/answers.h"
 #include "transport/grpc/client_stream.h"
 #include "transport/grpc/resolver.h"
@@ -145,6 +146,7 @@ std::optional<TransportSecurity> GrpcTransport::security() const {
 }
 
 std::string GrpcTransport::Warning() const {
+  loop_->RequireOnLoop();
   const std::string of_tls = tls_watch_ == nullptr ? "" : tls_watch_->Warning();
   return absl::StrCat(warning_, warning_.empty() || of_tls.empty() ? "" : "; ", of_tls);
 }
@@ -166,6 +168,7 @@ void GrpcTransport::Stop() {
 }
 
 void GrpcTransport::StopOnLoop() {
+  loop_->RequireOnLoop();
   sink_ = nullptr;
   watch_.Cancel();
   watch_certificates_.Cancel();
@@ -237,6 +240,7 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   incoming_.erase(found);
   admission_->Forget(stream);
   if (!incoming.peer.empty()) {
+    Require(peer_streams_ > 0, "each stream of a peer is counted");
     --peer_streams_;
     const auto back = ways_back_.find(incoming.peer.name);
     if (back != ways_back_.end() && back->second.stream == incoming.stream) {
@@ -367,6 +371,7 @@ void GrpcTransport::TakeEnvelopes(const MemberId& from, std::vector<Envelope> en
 }
 
 void GrpcTransport::SetPeers(absl::Span<const Peer> peers) {
+  loop_->RequireOnLoop();
   if (sink_ == nullptr) return;
   std::set<std::string, std::less<>> wanted;
   for (const Peer& peer : peers) {
@@ -389,6 +394,7 @@ void GrpcTransport::SetPeers(absl::Span<const Peer> peers) {
 }
 
 void GrpcTransport::Send(Envelope envelope) {
+  loop_->RequireOnLoop();
   if (sink_ == nullptr || envelope.from != self_.id) return;
   const auto link = peers_.find(envelope.to.name);
   const bool answers = IsAnswer(envelope.body);
@@ -418,6 +424,7 @@ bool GrpcTransport::SendBack(const Envelope& envelope) {
 }
 
 absl::Status GrpcTransport::Trouble(absl::string_view peer) const {
+  loop_->RequireOnLoop();
   const auto link = peers_.find(peer);
   if (link == peers_.end()) return absl::OkStatus();
   absl::Status trouble = link->second->Trouble();
@@ -520,6 +527,7 @@ void GrpcTransport::Reply(Client& client, ClientReply reply) {
 }
 
 void GrpcTransport::SendToClient(ConnectionId connection, ServerMessage message) {
+  loop_->RequireOnLoop();
   const auto found = clients_.find(connection);
   if (found == clients_.end() || found->second.stream->closing()) return;
   Client& client = found->second;
@@ -567,6 +575,7 @@ void GrpcTransport::CheckQueue(Client& client) {
 }
 
 void GrpcTransport::CloseClient(ConnectionId connection, absl::Status why) {
+  loop_->RequireOnLoop();
   const auto found = clients_.find(connection);
   if (found != clients_.end()) found->second.stream->Close(why);
 }
