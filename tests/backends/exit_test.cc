@@ -1,10 +1,11 @@
 // A callback may end the process with exit(), which destroys what is global on the callback's own
-// thread. Each test runs in a process of its own.
+// thread. Destructors of globals may use the library. Each test runs in a process of its own.
 #include <gtest/gtest.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <utility>
@@ -14,6 +15,11 @@
 #include "tenure/local.h"
 #include "tenure/member.h"
 #include "tests/member/passing_storage.h"
+#include "tests/testing/during_exit.h"
+#include "tests/testing/scratch_directory.h"
+#ifdef TENURE_WITH_SQLITE
+#include "tenure/sqlite/storage.h"
+#endif
 
 namespace tenure {
 namespace {
@@ -110,6 +116,29 @@ TEST_F(ExitTest, OfAProcessThatCoordinatesItself) {
       },
       ::testing::ExitedWithCode(kStatus), "");
 }
+
+#ifdef TENURE_WITH_SQLITE
+TEST_F(ExitTest, MembersOnDiskAndClientsWorkEndAndStartDuringIt) {
+  const auto use_during_exit = [] {
+    const testing::ScratchDirectory directory;
+    const auto start = [&] { return *StartAlone(sqlite::NewStorage({directory.path()})); };
+    const auto works = [](const Member& member) {
+      absl::StatusOr<LockGuard> guard = grpc::Connect({member.address()})->mutex("a").Lock();
+      return guard.ok() && guard->Unlock(absl::Seconds(30)).ok();
+    };
+    std::unique_ptr<Member> member = start();
+    if (!works(*member)) return;
+    testing::DuringExit([&] {
+      bool worked = works(*member);
+      member = nullptr;
+      worked = worked && works(*start());
+      std::filesystem::remove_all(directory.path());
+      return worked ? kStatus : 1;
+    });
+  };
+  EXPECT_EXIT(use_during_exit(), ::testing::ExitedWithCode(kStatus), "");
+}
+#endif
 
 }  // namespace
 }  // namespace tenure

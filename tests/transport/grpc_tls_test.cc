@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "tests/testing/during_exit.h"
 #include "tests/transport/certificates.h"
 #include "tests/transport/client_hello.h"
 #include "tests/transport/grpc_fixture.h"
@@ -31,6 +32,21 @@ using ::testing::IsEmpty;
 
 INSTANTIATE_TEST_SUITE_P(, GrpcTlsClient, ::testing::Values(Carrier::kGrpc, Carrier::kSocket),
                          [](const auto& test) { return NameOf(test.param); });
+
+TEST_P(GrpcTlsClient, ConnectsDuringExit) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto connect_during_exit = [this] {
+    const TlsFiles client = Files("client", authority_.Issue("DNS:client.prod"));
+    Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
+    if (!n1.Start().ok()) return;
+    testing::DuringExit([&] {
+      const bool connected = Connect(n1.address(), client).ok();
+      std::filesystem::remove_all(directory_.path());
+      return connected ? 0 : 1;
+    });
+  };
+  EXPECT_EXIT(connect_during_exit(), ::testing::ExitedWithCode(0), "");
+}
 
 TEST_P(GrpcTlsClient, MembersAndClientsReachEachOther) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));

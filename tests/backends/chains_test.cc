@@ -1,0 +1,171 @@
+// Chains of callbacks on backends that answer without a network. Each chain gives up after a count
+// that is beyond all limits of a turn, so that a test fails and does not hang.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <stdexcept>
+#include <thread>
+#include <utility>
+
+#include "backends/local.h"
+#include "tenure/coordinator.h"
+#include "tenure/member.h"
+#include "tenure/mutex.h"
+#include "tenure/storage.h"
+#include "tenure/transport.h"
+#include "tests/loop/await.h"
+
+namespace tenure::backends {
+namespace {
+
+// Returns once the Loop has left the callback that it runs now.
+void AwaitLoop(Loop& loop) {
+  Happening ran;
+  loop.Post([&ran] { ran.Set(); });
+  ASSERT_TRUE(ran.Await());
+}
+
+// Locks and unlocks in callbacks, until a timer has fired that the chain sets on its way.
+bool TimerInterruptsLockingChain(Coordinator coordinator) {
+  Loop& loop = coordinator.backend()->loop();
+  Mutex mutex = coordinator.mutex("busy");
+  std::atomic<bool> fired = false;
+  TimerHandle timer;
+  bool interrupted = false;
+  int cycles = 0;
+  Happening ended;
+  std::function<void()> cycle = [&] {
+    if (++cycles == 100) timer = loop.At(loop.Now(), [&fired] { fired = true; });
+    interrupted = fired;
+    if (interrupted || cycles == 70'000) return ended.Set();
+    mutex.Lock({}, [&](absl::StatusOr<LockGuard> guard) {
+      ASSERT_TRUE(guard.ok()) << guard.status();
+      guard->Unlock(absl::Minutes(1), [&](const absl::Status&) { cycle(); });
+    });
+  };
+  cycle();
+  EXPECT_TRUE(ended.Await(std::chrono::minutes(1)));
+  AwaitLoop(loop);
+  return interrupted;
+}
+
+TEST(ChainTest, OnMemoryItLetsATimerRun) {
+  EXPECT_TRUE(TimerInterruptsLockingChain(Coordinator(LocalBackend::New())));
+}
+
+TEST(ChainTest, OnALoneMemberItLetsATimerRun) {
+  const std::unique_ptr<InProcessNetwork> network = NewInProcessNetwork();
+  const absl::StatusOr<std::unique_ptr<Member>> member =
+      Member::Start({.id = "n1", .cluster = "n1=n1:1", .assert_new = true}, network->NewTransport(),
+                    NewMemoryStorage());
+  ASSERT_TRUE(member.ok()) << member.status();
+  EXPECT_TRUE(TimerInterruptsLockingChain((*member)->coordinator()));
+}
+
+class LocalChainTest : public ::testing::Test {
+ protected:
+  // Calls like a coroutine: in a loop for as long as the answers come at once. Returns their
+  // number.
+  int CallWhileAnsweredAtOnce(const Operation& operation = GetStatus{}) {
+    for (int calls = 0; calls < kCallsMax; ++calls) {
+      const auto here = std::make_shared<std::atomic<bool>>(false);
+      backend_->Call({.operation = operation}, {},
+                     [here, caller = std::this_thread::get_id()](const absl::StatusOr<Reply>&) {
+                       *here = std::this_thread::get_id() == caller;
+                     });
+      if (!*here) return calls;
+    }
+    return kCallsMax;
+  }
+
+  static constexpr int kCallsMax = 1000;
+  const std::shared_ptr<Backend> backend_ = LocalBackend::New();
+  Coordinator one_{backend_};
+  Coordinator two_{backend_};
+};
+
+TEST_F(LocalChainTest, TwoChainsThatPassALockDoNotKeepTheThreadThatStartedThem) {
+  constexpr int kGrants = 5000;
+  int grants = 0;
+  int grants_on_this_thread = 0;
+  Happening ended;
+  // Each holder has the other one queue, and then lets the lock go.
+  std::function<void(bool)> queue = [&, self = std::this_thread::get_id()](bool first) {
+    (first ? one_ : two_).mutex("a").Lock({}, [&, self, first](absl::StatusOr<LockGuard> guard) {
+      ASSERT_TRUE(guard.ok()) << guard.status();
+      if (std::this_thread::get_id() == self) ++grants_on_this_thread;
+      if (++grants == kGrants) return ended.Set();
+      queue(!first);
+    });
+  };
+  absl::StatusOr<LockGuard> held = two_.mutex("a").Lock();
+  ASSERT_TRUE(held.ok()) << held.status();
+  queue(true);
+  EXPECT_TRUE(held->Unlock(absl::Minutes(1)).ok());
+  ASSERT_TRUE(ended.Await(std::chrono::minutes(1)));
+  AwaitLoop(backend_->loop());
+  EXPECT_LT(grants_on_this_thread, kGrants);
+}
+
+TEST_F(LocalChainTest, ACallersOwnThreadGetsEveryAnswerAtOnce) {
+  EXPECT_EQ(CallWhileAnsweredAtOnce(), kCallsMax);
+}
+
+TEST_F(LocalChainTest, ACoroutineOnTheLoopIsSuspendedButARenewalIsNot) {
+  backend_->loop().Post([this] {
+    EXPECT_LT(CallWhileAnsweredAtOnce(), kCallsMax);
+    EXPECT_EQ(CallWhileAnsweredAtOnce(RenewSession{}), kCallsMax);
+  });
+  AwaitLoop(backend_->loop());
+}
+
+TEST_F(LocalChainTest, ACoroutineThatAnEventResumedIsSuspended) {
+  absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();
+  ASSERT_TRUE(held.ok()) << held.status();
+  int answers = 0;
+  Happening ended;
+  two_.mutex("a").Lock({}, [&](const absl::StatusOr<LockGuard>&) {
+    answers = CallWhileAnsweredAtOnce();
+    ended.Set();
+  });
+  EXPECT_TRUE(held->Unlock().ok());
+  ASSERT_TRUE(ended.Await());
+  EXPECT_LT(answers, kCallsMax);
+}
+
+TEST_F(LocalChainTest, RetriesAfterShutdownDoNotNestWithoutLimit) {
+  backend_->Shutdown();
+  std::atomic<int> calls = 0;
+  int calls_on_this_stack = 0;
+  Happening ended;
+  std::function<void()> call = [&, self = std::this_thread::get_id()] {
+    if (std::this_thread::get_id() == self) ++calls_on_this_stack;
+    if (++calls == kCallsMax) return ended.Set();
+    backend_->Call({.operation = GetStatus{}}, {}, [&](const absl::StatusOr<Reply>&) { call(); });
+  };
+  call();
+  ASSERT_TRUE(ended.Await());
+  AwaitLoop(backend_->loop());
+  EXPECT_LT(calls_on_this_stack, kCallsMax);
+}
+
+TEST_F(LocalChainTest, ACallbackThatThrowsDoesNotLeaveThroughAnotherCallersUnlock) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto unlock = [this] {
+    absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();
+    two_.mutex("a").Lock(
+        {}, [](const absl::StatusOr<LockGuard>&) { throw std::runtime_error("by a callback"); });
+    held->Unlock().IgnoreError();
+  };
+  EXPECT_DEATH(unlock(), "terminate");
+}
+
+TEST_F(LocalChainTest, DeferFromOutsideEndsTheProcess) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_DEATH(backend_->loop().Defer([] {}), "the caller is on the Loop");
+}
+
+}  // namespace
+}  // namespace tenure::backends

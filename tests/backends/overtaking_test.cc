@@ -1,0 +1,121 @@
+// Renewals of the replicated backend overtake the calls that wait. All others keep their order.
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <string>
+#include <variant>
+
+#include "tests/backends/replicated_fixture.h"
+
+namespace tenure::backends {
+namespace {
+
+class OvertakingTest : public ReplicatedTest {
+ protected:
+  static constexpr std::size_t kInFlightMax = 8192;
+  static constexpr std::size_t kCalls = kInFlightMax + 100;
+
+  OvertakingTest() {
+    Start(GetStatus{}, /*sequence=*/0);
+    link_ = AwaitConnected("a:1");
+    AnswerAll();
+  }
+  ~OvertakingTest() override {
+    backend_ = nullptr;
+    Settle();
+  }
+
+  void Start(Operation operation, Sequence sequence, absl::Duration timeout = absl::Minutes(1)) {
+    backend_->Call({.sequence = sequence, .operation = std::move(operation)}, {.timeout = timeout},
+                   [this](const absl::StatusOr<Reply>& answer) { last_ = answer.status(); });
+  }
+  // Releases are reserved like renewals, but must keep their place.
+  void StartMany() {
+    for (Sequence sequence = 1; sequence < kCalls; ++sequence) Start(AcquireLock{"x"}, sequence);
+    Start(ReleaseLock{"x"}, kCalls);
+  }
+  void Renew() { Start(RenewSession{1}, /*sequence=*/0); }
+  void AnswerAll() {
+    ServerMessage message;
+    const std::string reply = machine::EncodeReply({});
+    for (const ClientRequest& request : std::exchange(link_->sent, {})) {
+      message.replies.push_back({.id = request.id, .reply = reply});
+    }
+    Send(link_, std::move(message));
+  }
+  Command Sent(std::size_t at) const { return *machine::DecodeCommand(link_->sent.at(at).command); }
+  bool IsRenewal(std::size_t at) const {
+    return std::holds_alternative<RenewSession>(Sent(at).operation);
+  }
+  void ExpectTheRestInOrder() {
+    ASSERT_EQ(link_->sent.size(), kCalls - kInFlightMax);
+    for (std::size_t i = 0; i < link_->sent.size(); ++i) {
+      EXPECT_EQ(Sent(i).sequence, kInFlightMax + 1 + i);
+    }
+  }
+
+  FakeLink* link_ = nullptr;
+  absl::Status last_;
+};
+
+TEST_F(OvertakingTest, ARenewalOvertakesTheInbox) {
+  const TimerHandle timer = node_.loop().At(node_.loop().Now(), [this] { Renew(); });
+  for (Sequence sequence = 1; sequence <= 1000; ++sequence) Start(AcquireLock{"x"}, sequence);
+  Settle();
+  ASSERT_EQ(link_->sent.size(), 1001u);
+  EXPECT_TRUE(IsRenewal(0));
+  for (Sequence sequence = 1; sequence <= 1000; ++sequence) {
+    EXPECT_EQ(Sent(sequence).sequence, sequence);
+  }
+}
+
+TEST_F(OvertakingTest, ARenewalOvertakesTheCallsThatWaitForRoom) {
+  StartMany();
+  world_.RunFor(absl::Milliseconds(50));  // the engine's ticks send nothing either
+  Renew();
+  Settle();
+  ASSERT_EQ(link_->sent.size(), kInFlightMax + 1);
+  EXPECT_TRUE(IsRenewal(kInFlightMax));
+  AnswerAll();
+  ExpectTheRestInOrder();
+}
+
+TEST_F(OvertakingTest, ANewConnectionHasTheSameLimitAndOrder) {
+  StartMany();
+  Renew();
+  Settle();
+  Close(link_, absl::UnavailableError("gone"));
+  link_ = AwaitConnected("b:1");
+  ASSERT_EQ(link_->sent.size(), kInFlightMax + 1);
+  EXPECT_TRUE(IsRenewal(kInFlightMax));
+  AnswerAll();
+  ExpectTheRestInOrder();
+}
+
+TEST_F(OvertakingTest, LongCallsFillTheRoomSooner) {
+  const AcquireLock megabyte{std::string(1 << 20, 'x')};
+  for (Sequence sequence = 1; sequence <= 6; ++sequence) Start(megabyte, sequence);
+  Renew();
+  Settle();
+  ASSERT_EQ(link_->sent.size(), 5u);
+  EXPECT_TRUE(IsRenewal(4));
+  AnswerAll();
+  EXPECT_EQ(link_->sent.size(), 2u);
+}
+
+TEST_F(OvertakingTest, ACallThatFoundNoRoomInTimeIsRetrySafeAndNeverSent) {
+  Start(AcquireLock{std::string(4 << 20, 'x')}, 1);
+  Start(AcquireLock{"y"}, 2, absl::Milliseconds(10));
+  world_.RunFor(absl::Milliseconds(50));
+  EXPECT_EQ(KindOf(last_), ErrorKind::kRetrySafe) << last_;
+  AnswerAll();
+  EXPECT_TRUE(link_->sent.empty());
+}
+
+TEST_F(OvertakingTest, TroubleFromOutsideTheLoopEndsTheProcess) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_DEATH(backend_->Trouble().IgnoreError(), "the caller is on the Loop");
+}
+
+}  // namespace
+}  // namespace tenure::backends

@@ -1,0 +1,34 @@
+// Lets a death test run code late in exit().
+#ifndef TENURE_TESTS_TESTING_DURING_EXIT_H_
+#define TENURE_TESTS_TESTING_DURING_EXIT_H_
+
+#include <unistd.h>
+
+#include <cstdlib>
+#include <functional>
+#include <utility>
+
+#include "tenure/testing/namespace.h"
+
+namespace tenure::for_testing {
+
+// A global that is made before main(). So its destructor runs after those of this thread's
+// thread_locals, and after the statics and atexit handlers that came later.
+struct LastGlobal {
+  ~LastGlobal() {
+    if (work) _exit(work());
+  }
+  std::function<int()> work;
+};
+inline LastGlobal last_global;
+
+// Calls exit(), and `work` within it. The process ends with the result of `work`.
+[[noreturn]] inline void DuringExit(std::function<int()> work) {
+  alarm(60);  // a process that hangs is ended, with another status
+  last_global.work = std::move(work);
+  std::exit(EXIT_FAILURE);
+}
+
+}  // namespace tenure::for_testing
+
+#endif  // TENURE_TESTS_TESTING_DURING_EXIT_H_
