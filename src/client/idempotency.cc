@@ -14,6 +14,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/keep_openssl.h"
 #include "client/describe.h"
 #include "client/grant.h"
 #include "client/handle_core.h"
