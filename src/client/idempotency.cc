@@ -12,13 +12,13 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/describe.h"
 #include "client/grant.h"
 #include "client/handle_core.h"
 #include "client/ownership.h"
 #include "tenure/errors.h"
+#include "tenure/internal/stored_failure.h"
 
 namespace tenure {
 
@@ -57,22 +57,9 @@ class client_internal::AttemptCore {
 
 namespace {
 
+using client_internal::DecodeFailure;
+using client_internal::EncodeFailure;
 using Done = client_internal::StatusDone;
-
-// A failure is stored as "<code> <message>", with the number of its absl (and gRPC) status code.
-std::string EncodeFailure(const absl::Status& failure) {
-  return absl::StrCat(static_cast<int>(failure.code()), " ", failure.message());
-}
-
-absl::Status DecodeFailure(absl::string_view stored) {
-  const std::size_t space = stored.find(' ');
-  int code = 0;
-  if (space == absl::string_view::npos || !absl::SimpleAtoi(stored.substr(0, space), &code) ||
-      code <= 0 || code > static_cast<int>(absl::StatusCode::kUnauthenticated)) {
-    return absl::UnknownError(stored);  // not written by EncodeFailure
-  }
-  return absl::Status(static_cast<absl::StatusCode>(code), stored.substr(space + 1));
-}
 
 }  // namespace
 

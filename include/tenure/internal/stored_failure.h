@@ -1,0 +1,30 @@
+// How Attempt::Fail stores a Status. Programs do not include this header.
+#ifndef TENURE_INTERNAL_STORED_FAILURE_H_
+#define TENURE_INTERNAL_STORED_FAILURE_H_
+
+#include <cstddef>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+
+namespace tenure::client_internal {
+
+// The longest outcome that a cluster stores.
+inline constexpr std::size_t kOutcomeBytesMax = 64 << 10;
+
+// The only payload that is stored with a failure. grpc/idempotent_handler.h sets it.
+inline constexpr char kStoredPayloadUrl[] = "tenure/stored-with-failure";
+
+// "<code><payload> <message>", with the number of the absl (and gRPC) status code. The payload is
+// written as white space, four characters for a byte. Earlier releases read the code with
+// absl::SimpleAtoi, which skips white space (absl/strings/numbers.h), so they still get the same
+// code and message. The payload is left out if the result would be too long to store.
+std::string EncodeFailure(const absl::Status& failure);
+
+// Never OK. Other bytes than those of EncodeFailure give kUnknown.
+absl::Status DecodeFailure(absl::string_view stored);
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_INTERNAL_STORED_FAILURE_H_
