@@ -16,8 +16,9 @@
 // holds. Via() moves it to an executor.
 //
 // Cancelling: stop the `cancel` token of the call's options, and the coroutine continues with
-// kCancelled. A coroutine that is destroyed while it waits is not resumed, and a lock that comes
-// for it is given back. Do not destroy it while another thread resumes it.
+// kCancelled. Destroying a coroutine while it waits cancels its wait too, and a lock that still
+// comes for it is given back. Do not destroy it while another thread may resume it: use Via(), and
+// destroy it on the executor's thread.
 //
 // Options must be named variables, and functions for Await and Via may capture only by
 // reference. GCC 12 copies some temporaries of a co_await expression bit by bit and then destroys
@@ -43,6 +44,8 @@
 #include "tenure/coordinator.h"
 #include "tenure/election.h"
 #include "tenure/idempotency.h"
+#include "tenure/internal/asio_operation.h"
+#include "tenure/internal/cancellation.h"
 #include "tenure/mutex.h"
 #include "tenure/observer.h"
 #include "tenure/session.h"
@@ -56,11 +59,23 @@ class [[nodiscard]] Awaitable {
  public:
   using Done = absl::AnyInvocable<void(T) &&>;
   using Start = absl::AnyInvocable<void(Done) &&>;
+  using StartWait = absl::AnyInvocable<void(std::stop_token, Done) &&>;
   // Runs work on a thread of its choice, later or at once.
   using Executor = absl::AnyInvocable<void(absl::AnyInvocable<void() &&>) &&>;
 
-  // `start` takes the callback and calls it once.
-  explicit Awaitable(Start start) : start_(std::move(start)) {}
+  // `start` takes the callback and calls it once. The call cannot be cancelled.
+  explicit Awaitable(Start start)
+      : start_(
+            [start = std::move(start)](const CancellationPtr& /*cancellation*/, Done done) mutable {
+              std::move(start)(std::move(done));
+            }) {}
+  // `start` also takes the token that must end its wait. The token fires with `cancel`, with a
+  // cancellation of Asio, and when the coroutine is destroyed.
+  Awaitable(std::stop_token cancel, StartWait start)
+      : start_([cancel = std::move(cancel), start = std::move(start)](
+                   const CancellationPtr& cancellation, Done done) mutable {
+          std::move(start)(cancellation->Join(std::move(cancel)), std::move(done));
+        }) {}
   Awaitable(Awaitable&&) noexcept = default;
   Awaitable& operator=(Awaitable&&) = delete;
   ~Awaitable() {
@@ -68,38 +83,43 @@ class [[nodiscard]] Awaitable {
   }
 
   // Returns this call, changed so that the coroutine always resumes through `executor`, even if the
-  // answer comes at once.
+  // answer comes at once. An answer that comes after the coroutine was destroyed does not use
+  // `executor`. `executor` must not block or throw.
   template <typename Post>
   Awaitable Via(Post executor) && {
     static_assert(std::is_trivially_destructible_v<Post> || std::is_same_v<Post, Executor>,
                   "capture by reference, or pass an Executor: see the head of this file");
-    return Awaitable([start = std::move(start_),
-                      executor = Executor(std::move(executor))](Done done) mutable {
-      std::move(start)([executor = std::move(executor), done = std::move(done)](T value) mutable {
+    start_ = [start = std::move(start_), executor = Executor(std::move(executor))](
+                 const CancellationPtr& cancellation, Done done) mutable {
+      std::move(start)(cancellation, [cancellation, executor = std::move(executor),
+                                      done = std::move(done)](T value) mutable {
+        if (cancellation->abandoned()) return;
         std::move(executor)([done = std::move(done), value = std::move(value)]() mutable {
           std::move(done)(std::move(value));
         });
       });
-    });
+    };
+    return std::move(*this);
   }
 
-  // The same for coroutines of Asio and Boost.Asio, which wait for Asio's own operations only:
+  // Makes this call an asynchronous operation of Asio or Boost.Asio, whose coroutines wait for
+  // nothing else. The program includes Asio, and `token` is one of its completion tokens:
   //
   //   auto guard = co_await tenure::co::Lock(mutex, options).With(asio::use_awaitable);
   //
-  // The coroutine continues on its executor. The program includes Asio: async_initiate and the
-  // other functions are found in the namespace of `token`
-  // (think-async.com/Asio, reference of async_initiate).
+  // - The handler runs on its executor, never inside the initiating call. Its allocator provides
+  //   the memory that holds it. While it waits, the context's run() does not return.
+  // - A signal of any type on its cancellation slot ends the wait with kCancelled, as the options'
+  //   `cancel` does. So `Lock(...).With(...) || timer.async_wait(...)` leaves the lock's queue. If
+  //   the lock came first, the handler still gets it. Await says which of its calls can be ended.
+  // - Destroying the context destroys the handler and cancels the wait. A lock that still comes is
+  //   given back.
   template <typename Token>
   auto With(Token token) && {
     return async_initiate<Token, void(T)>(
-        [](auto handler, Start start) {
-          auto executor = get_associated_executor(handler);
-          std::move(start)([handler = std::move(handler), executor](T value) mutable {
-            post(executor, [handler = std::move(handler), value = std::move(value)]() mutable {
-              std::move(handler)(std::move(value));
-            });
-          });
+        [](auto handler, Launch start) {
+          client_internal::AsioOperation<decltype(handler), T>::Initiate(std::move(handler),
+                                                                         std::move(start));
         },
         token, std::move(start_));
   }
@@ -109,12 +129,16 @@ class [[nodiscard]] Awaitable {
     answer_ = std::make_shared<Answer>(waiting);
     // Once this is suspended, another thread may destroy it with its coroutine at any moment.
     const std::shared_ptr<Answer> answer = answer_;
-    std::move(start_)([answer](T value) { answer->Set(std::move(value)); });
+    std::move(start_)(answer->cancellation, [answer](T value) { answer->Set(std::move(value)); });
     return answer->Suspend();
   }
   T await_resume() { return *std::move(answer_->value); }
 
  private:
+  using CancellationPtr = std::shared_ptr<client_internal::Cancellation>;
+  // Makes the call. The callback keeps the Cancellation alive.
+  using Launch = absl::AnyInvocable<void(const CancellationPtr&, Done) &&>;
+
   // The callback shares this, so it outlives the coroutine.
   struct Answer {
     enum class State : std::uint8_t { kStarted, kSuspended, kHere, kAbandoned };
@@ -132,23 +156,42 @@ class [[nodiscard]] Awaitable {
       State started = State::kStarted;
       return state.compare_exchange_strong(started, State::kSuspended, std::memory_order_acq_rel);
     }
-    void Abandon() { state.store(State::kAbandoned, std::memory_order_release); }
+    void Abandon() {
+      if (state.exchange(State::kAbandoned, std::memory_order_acq_rel) != State::kHere) {
+        cancellation->Abandon();
+      }
+    }
 
     const std::coroutine_handle<> waiting;
+    const CancellationPtr cancellation = std::make_shared<client_internal::Cancellation>();
     std::atomic<State> state{State::kStarted};
     std::optional<T> value;
   };
 
-  Start start_;
+  Launch start_;
   std::shared_ptr<Answer> answer_;
 };
 
-// For any callback form: `start(done)` makes the call.
+// For any callback form: `start(done)` makes the call. Such a call cannot be cancelled, because it
+// may have taken effect. So it ignores Asio's cancellation, and ends with its answer or timeout.
+//
+// For a wait, write `start(cancel, done)` and pass the std::stop_token on. Then the wait is
+// cancelled like that of Lock:
+//
+//   co_await tenure::co::Await<absl::StatusOr<tenure::StoredOutcome>>(
+//       [&](auto cancel, auto done) { store.Wait(key, {.cancel = cancel}, std::move(done)); });
 template <typename T, typename StartCall>
 Awaitable<T> Await(StartCall start) {
   static_assert(std::is_trivially_destructible_v<StartCall>,
                 "capture by reference: see the head of this file");
-  return Awaitable<T>([start](typename Awaitable<T>::Done done) { start(std::move(done)); });
+  using Done = typename Awaitable<T>::Done;
+  if constexpr (std::is_invocable_v<const StartCall&, Done>) {
+    return Awaitable<T>([start](Done done) { start(std::move(done)); });
+  } else {
+    return Awaitable<T>(std::stop_token(), [start](std::stop_token cancel, Done done) {
+      start(std::move(cancel), std::move(done));
+    });
+  }
 }
 
 // For Mutex and other handles whose Lock takes the same options. `options` must be a named
@@ -157,10 +200,11 @@ template <typename Handle, typename Options>
 requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
     Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle, Options& options) {
   using Result = absl::StatusOr<LockGuard>;
-  return Awaitable<Result>(
-      [handle = std::move(handle), options](typename Awaitable<Result>::Done done) mutable {
-        handle.Lock(std::move(options), std::move(done));
-      });
+  return Awaitable<Result>(options.cancel, [handle = std::move(handle), options = options](
+                                               std::stop_token cancel, auto done) mutable {
+    options.cancel = std::move(cancel);
+    handle.Lock(std::move(options), std::move(done));
+  });
 }
 template <typename Handle>
 Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle) {
@@ -172,10 +216,11 @@ template <typename Options>
 requires std::is_same_v<std::remove_const_t<Options>, CampaignOptions>
     Awaitable<absl::StatusOr<Leadership>> Campaign(Election election, Options& options) {
   using Result = absl::StatusOr<Leadership>;
-  return Awaitable<Result>(
-      [election = std::move(election), options](typename Awaitable<Result>::Done done) mutable {
-        election.Campaign(std::move(options), std::move(done));
-      });
+  return Awaitable<Result>(options.cancel, [election = std::move(election), options = options](
+                                               std::stop_token cancel, auto done) mutable {
+    options.cancel = std::move(cancel);
+    election.Campaign(std::move(options), std::move(done));
+  });
 }
 inline Awaitable<absl::StatusOr<Leadership>> Campaign(Election election) {
   const CampaignOptions options;
@@ -188,11 +233,13 @@ template <typename Options>
 requires std::is_same_v<std::remove_const_t<Options>, BeginOptions> Awaitable<absl::StatusOr<Begun>>
 Begin(IdempotencyStore store, TextArg key, TextArg fingerprint, Options& options) {
   using Result = absl::StatusOr<Begun>;
-  return Awaitable<Result>([store = std::move(store), key = std::string(key),
-                            fingerprint = std::string(fingerprint),
-                            options](typename Awaitable<Result>::Done done) mutable {
-    store.Begin(key, fingerprint, std::move(options), std::move(done));
-  });
+  return Awaitable<Result>(
+      options.cancel,
+      [store = std::move(store), key = std::string(key), fingerprint = std::string(fingerprint),
+       options = options](std::stop_token cancel, auto done) mutable {
+        options.cancel = std::move(cancel);
+        store.Begin(key, fingerprint, std::move(options), std::move(done));
+      });
 }
 inline Awaitable<absl::StatusOr<Begun>> Begin(IdempotencyStore store, TextArg key,
                                               TextArg fingerprint) {
@@ -204,10 +251,12 @@ template <typename Options>
 requires std::is_same_v<std::remove_const_t<Options>, SessionOptions>
     Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator, Options& options) {
   using Result = absl::StatusOr<Session>;
-  return Awaitable<Result>([coordinator = std::move(coordinator),
-                            options](typename Awaitable<Result>::Done done) mutable {
-    coordinator.OpenSession(std::move(options), std::move(done));
-  });
+  return Awaitable<Result>(options.cancel,
+                           [coordinator = std::move(coordinator), options = options](
+                               std::stop_token cancel, auto done) mutable {
+                             options.cancel = std::move(cancel);
+                             coordinator.OpenSession(std::move(options), std::move(done));
+                           });
 }
 inline Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator) {
   const SessionOptions options;
@@ -218,7 +267,9 @@ inline Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator) {
 inline Awaitable<absl::StatusOr<News>> Next(Observer& observer, DurationArg wait,
                                             const std::stop_token& cancel) {
   return Awaitable<absl::StatusOr<News>>(
-      [&observer, wait, cancel](auto done) { observer.Next(wait, cancel, std::move(done)); });
+      cancel, [&observer, wait](const std::stop_token& joined, auto done) {
+        observer.Next(wait, joined, std::move(done));
+      });
 }
 inline Awaitable<absl::StatusOr<News>> Next(Observer& observer,
                                             DurationArg wait = absl::InfiniteDuration()) {

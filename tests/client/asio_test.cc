@@ -1,15 +1,30 @@
-// Coroutines of Asio wait for calls of Tenure.
+// Calls of Tenure as asynchronous operations of Asio.
+// clang-format off
+#include <utility>  // Asio 1.22's awaitable.hpp needs it
+// clang-format on
+
 #include <asio/awaitable.hpp>
+#include <asio/bind_allocator.hpp>
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/bind_executor.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <asio/io_context.hpp>
-#include <asio/this_coro.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/strand.hpp>
 #include <asio/use_awaitable.hpp>
+#ifdef ASIO_HAS_CO_AWAIT
+#include <asio/experimental/awaitable_operators.hpp>
+#endif
 #include <chrono>
+#include <latch>
+#include <memory>
+#include <optional>
+#include <stop_token>
 #include <thread>
-#include <utility>
 #include <vector>
 
+#include "client/fixture.h"
 #include "gtest/gtest.h"
 #include "tenure/awaitable.h"
 #include "tenure/local.h"
@@ -17,11 +32,290 @@
 namespace tenure {
 namespace {
 
+// The client's answers come on virtual time, and the test runs the context by hand.
+class AsioOperationTest : public client_internal::ClientTest {
+ protected:
+  // A completion token that notes the result's code. Its handler owns a share of `handlers_`.
+  auto Token() {
+    return asio::bind_cancellation_slot(
+        signal_.slot(), asio::bind_executor(*context_, [this, share = handlers_](auto result) {
+          code_ = StatusOf(result).code();
+        }));
+  }
+  static absl::Status StatusOf(const absl::Status& status) { return status; }
+  template <typename T>
+  static absl::Status StatusOf(const absl::StatusOr<T>& result) {
+    return result.status();
+  }
+  bool HandlerExists() const { return handlers_.use_count() > 1; }
+
+  // Lets all happen that can, and returns the code that a handler got meanwhile.
+  std::optional<absl::StatusCode> Settle() {
+    world_.RunFor(absl::Milliseconds(100));
+    if (context_ != nullptr) {
+      context_->restart();
+      context_->poll();
+    }
+    return std::exchange(code_, std::nullopt);
+  }
+  std::uint64_t Waiting(const std::string& lock) {
+    client_internal::Caught<absl::StatusOr<LockDescription>> described;
+    rival_.mutex(lock).Inspect(absl::Seconds(5), described.Callback());
+    EXPECT_TRUE(world_.RunUntil([&] { return described.here(); }, absl::Seconds(5)));
+    return (*described)->waiting;
+  }
+
+  // `call(cancel)` returns an Awaitable that waits.
+  template <typename Call>
+  void ExpectEndsWithSlotOrToken(Call call) {
+    for (const bool by_slot : {true, false}) {
+      std::stop_source own;
+      call(own.get_token()).With(Token());
+      ASSERT_EQ(Settle(), std::nullopt);
+      if (by_slot) {
+        signal_.emit(asio::cancellation_type::terminal);
+      } else {
+        own.request_stop();
+      }
+      ASSERT_EQ(Settle(), absl::StatusCode::kCancelled) << "by the slot: " << by_slot;
+    }
+  }
+
+  asio::cancellation_signal signal_;
+  std::optional<absl::StatusCode> code_;
+  const std::shared_ptr<int> handlers_ = std::make_shared<int>();
+  std::unique_ptr<asio::io_context> context_ = std::make_unique<asio::io_context>();
+};
+
+TEST_F(AsioOperationTest, AWaitingHandlerIsWorkOfItsContext) {
+  client_internal::Guard held = Lock(rival_, "a");
+  co::Lock(client_.mutex("a")).With(Token());
+  EXPECT_EQ(Settle(), std::nullopt);
+  EXPECT_FALSE(context_->stopped());
+  held = LockGuard();
+  EXPECT_EQ(Settle(), absl::StatusCode::kOk);
+  EXPECT_TRUE(context_->stopped());
+}
+
+TEST_F(AsioOperationTest, AnAnswerInsideTheCallDoesNotRunTheHandlerThere) {
+  asio::post(*context_, [this] {
+    co::Await<absl::Status>([](auto done) { std::move(done)(absl::OkStatus()); }).With(Token());
+    EXPECT_EQ(code_, std::nullopt);
+  });
+  EXPECT_EQ(Settle(), absl::StatusCode::kOk);
+}
+
+TEST_F(AsioOperationTest, ADroppedCallbackEndsTheWork) {
+  co::Await<absl::Status>([](auto /*done*/) {}).With(Token());
+  EXPECT_EQ(Settle(), std::nullopt);
+  EXPECT_TRUE(context_->stopped());
+  EXPECT_FALSE(HandlerExists());
+}
+
+TEST_F(AsioOperationTest, TheEndOfTheContextDestroysTheHandlerAndLeavesTheQueue) {
+  const client_internal::Guard held = Lock(rival_, "a");
+  co::Lock(client_.mutex("a")).With(Token());
+  Settle();
+  ASSERT_EQ(Waiting("a"), 1u);
+  context_.reset();
+  EXPECT_FALSE(HandlerExists());
+  EXPECT_EQ(Settle(), std::nullopt);
+  EXPECT_EQ(Waiting("a"), 0u);
+}
+
+TEST_F(AsioOperationTest, ALockThatComesAfterTheEndOfTheContextIsGivenBack) {
+  const Mutex mutex = Open().mutex("a");
+  First<AcquireLock>(1, client_internal::Fate::kHoldReply);
+  // This form cannot be cancelled, so the grant does arrive.
+  co::Await<client_internal::Guard>([&mutex](auto done) {
+    Mutex(mutex).Lock({}, std::move(done));
+  }).With(Token());
+  context_.reset();
+  ASSERT_FALSE(HandlerExists());
+  EXPECT_FALSE(IsFree(rival_, "a"));
+  net_->Release();
+  EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+TEST_F(AsioOperationTest, EveryTypeOfCancellationLeavesTheQueue) {
+  const client_internal::Guard held = Lock(rival_, "a");
+  for (const auto type : {asio::cancellation_type::terminal, asio::cancellation_type::partial,
+                          asio::cancellation_type::total}) {
+    co::Lock(client_.mutex("a")).With(Token());
+    signal_.emit(asio::cancellation_type::none);
+    ASSERT_EQ(Settle(), std::nullopt);
+    signal_.emit(type);
+    ASSERT_EQ(Settle(), absl::StatusCode::kCancelled);
+    EXPECT_EQ(Waiting("a"), 0u);
+  }
+}
+
+TEST_F(AsioOperationTest, EveryWaitEndsWithItsSlotOrItsOwnToken) {
+  const client_internal::Guard held = Lock(rival_, "a");
+  ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
+    const LockOptions options{.cancel = cancel};
+    return co::Lock(client_.mutex("a"), options);
+  });
+
+  client_internal::Caught<absl::StatusOr<Leadership>> lead;
+  rival_.election("e").Campaign({}, lead.Callback());
+  ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
+    const CampaignOptions options{.cancel = cancel};
+    return co::Campaign(client_.election("e"), options);
+  });
+
+  client_internal::Caught<absl::StatusOr<Begun>> begun;
+  rival_.idempotency("s").Begin("k", "f", {}, begun.Callback());
+  ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
+    const BeginOptions options{.wait = absl::Hours(1), .cancel = cancel};
+    return co::Begin(client_.idempotency("s"), "k", "f", options);
+  });
+
+  Observer observer = client_.mutex("a").Observe();
+  co::Next(observer).With(Token());
+  ASSERT_EQ(Settle(), absl::StatusCode::kOk);
+  ExpectEndsWithSlotOrToken([&observer](const std::stop_token& cancel) {
+    return co::Next(observer, absl::Hours(1), cancel);
+  });
+
+  Only<OpenSession>(client_internal::Fate::kLoseRequest);
+  ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
+    const SessionOptions options{.cancel = cancel};
+    return co::OpenSession(client_, options);
+  });
+}
+
+TEST_F(AsioOperationTest, AwaitIsCancelledOnlyIfItTakesTheToken) {
+  client_internal::Guard held = Lock(rival_, "a");
+  co::Await<client_internal::Guard>([this](const std::stop_token& cancel, auto done) {
+    client_.mutex("a").Lock({.cancel = cancel}, std::move(done));
+  }).With(Token());
+  signal_.emit(asio::cancellation_type::terminal);
+  EXPECT_EQ(Settle(), absl::StatusCode::kCancelled);
+
+  co::Await<client_internal::Guard>([this](auto done) {
+    client_.mutex("a").Lock({}, std::move(done));
+  }).With(Token());
+  signal_.emit(asio::cancellation_type::terminal);
+  EXPECT_EQ(Settle(), std::nullopt);
+  held = LockGuard();
+  EXPECT_EQ(Settle(), absl::StatusCode::kOk);
+}
+
+TEST_F(AsioOperationTest, ASignalAfterTheGrantTakesNothingAway) {
+  client_internal::Guard got;
+  const auto keep = [&got](client_internal::Guard guard) { got = std::move(guard); };
+  co::Lock(client_.mutex("a"))
+      .With(asio::bind_cancellation_slot(signal_.slot(), asio::bind_executor(*context_, keep)));
+  world_.RunFor(absl::Milliseconds(100));
+  signal_.emit(asio::cancellation_type::terminal);
+  Settle();
+  ASSERT_TRUE(got.ok()) << got.status();
+  EXPECT_TRUE(got->Valid());
+}
+
+template <typename T>
+struct CountingAllocator {
+  using value_type = T;
+  explicit CountingAllocator(int* count) : blocks(count) {}
+  template <typename Other>
+  CountingAllocator(const CountingAllocator<Other>& other) : blocks(other.blocks) {}
+  T* allocate(std::size_t count) {
+    ++*blocks;
+    return std::allocator<T>().allocate(count);
+  }
+  void deallocate(T* memory, std::size_t count) {
+    --*blocks;
+    std::allocator<T>().deallocate(memory, count);
+  }
+  friend bool operator==(const CountingAllocator&, const CountingAllocator&) = default;
+  int* blocks;
+};
+
+TEST_F(AsioOperationTest, TheHandlersAllocatorHoldsItUntilItRunsOnItsStrand) {
+  client_internal::Guard held = Lock(rival_, "a");
+  const auto strand = asio::make_strand(*context_);
+  int blocks = 0;
+  const auto handler = [&](const client_internal::Guard& guard) {
+    code_ = guard.status().code();
+    EXPECT_TRUE(strand.running_in_this_thread());
+  };
+  co::Lock(client_.mutex("a"))
+      .With(asio::bind_allocator(CountingAllocator<void>(&blocks),
+                                 asio::bind_executor(strand, handler)));
+  EXPECT_EQ(blocks, 1);
+  held = LockGuard();
+  world_.RunFor(absl::Milliseconds(100));
+  EXPECT_GT(blocks, 0) << "the posted handler";
+  EXPECT_EQ(Settle(), absl::StatusCode::kOk);
+  EXPECT_EQ(blocks, 0);
+}
+
+TEST(AsioTest, AContextEndsWhileAnotherThreadGrantsOrCancels) {
+  Coordinator coordinator = *OpenLocal();
+  for (int round = 0; round < 200; ++round) {
+    LockGuard held = *coordinator.mutex("a").Lock();
+    std::stop_source cancel;
+    const LockOptions options{.cancel = cancel.get_token()};
+    auto context = std::make_unique<asio::io_context>();
+    co::Lock(coordinator.mutex("a"), options)
+        .With(asio::bind_executor(*context, [](absl::StatusOr<LockGuard> /*guard*/) {}));
+    std::latch both(2);
+    const std::jthread other([&] {
+      both.arrive_and_wait();
+      if (round % 2 == 0) cancel.request_stop();
+      held = LockGuard();
+    });
+    both.arrive_and_wait();
+    if (round % 4 < 2) context->run();
+    context.reset();
+  }
+  EXPECT_TRUE(coordinator.mutex("a").Lock({.wait = absl::Seconds(30)}).ok());
+}
+
 #ifndef ASIO_HAS_CO_AWAIT
 TEST(AsioTest, ACoroutineWaitsForALockAndContinuesOnItsExecutor) {
   GTEST_SKIP() << "Asio has no coroutines with this compiler";
 }
 #else
+
+asio::awaitable<void> LockOrTimer(Mutex mutex, asio::steady_timer* timer, int* winner) {
+  using asio::experimental::awaitable_operators::operator||;
+  const auto first = co_await (co::Lock(mutex).With(asio::use_awaitable) ||
+                               timer->async_wait(asio::use_awaitable));
+  *winner = static_cast<int>(first.index());
+}
+
+TEST_F(AsioOperationTest, ATimerThatWinsAgainstALockEndsItsWait) {
+  const client_internal::Guard held = Lock(rival_, "a");
+  const Mutex mutex = Open().mutex("a");
+  asio::steady_timer timer(*context_, std::chrono::seconds(0));
+  int winner = -1;
+  asio::co_spawn(*context_, LockOrTimer(mutex, &timer, &winner), asio::detached);
+  for (int turn = 0; turn < 100 && winner < 0; ++turn) {
+    context_->run_one_for(std::chrono::milliseconds(10));
+    Settle();
+  }
+  EXPECT_EQ(winner, 1);
+  EXPECT_EQ(Waiting("a"), 0u);
+}
+
+asio::awaitable<void> HoldOneAndWaitForAnother(Coordinator coordinator) {
+  const auto one = co_await co::Lock(coordinator.mutex("b")).With(asio::use_awaitable);
+  const auto another = co_await co::Lock(coordinator.mutex("a")).With(asio::use_awaitable);
+  ADD_FAILURE() << "it was resumed";
+}
+
+TEST_F(AsioOperationTest, TheEndOfTheContextUnwindsAWaitingCoroutine) {
+  const client_internal::Guard held = Lock(rival_, "a");
+  asio::co_spawn(asio::make_strand(*context_), HoldOneAndWaitForAnother(client_), asio::detached);
+  for (int turn = 0; turn < 3; ++turn) Settle();
+  ASSERT_EQ(Waiting("a"), 1u);
+  context_.reset();
+  Settle();
+  ASSERT_EQ(Waiting("a"), 0u);
+  EXPECT_TRUE(IsFree(rival_, "b"));
+}
 
 // Notes the token, and the threads on which it began and went on.
 asio::awaitable<void> TakeAndGiveBack(Mutex mutex, Revision* token,

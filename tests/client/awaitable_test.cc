@@ -3,6 +3,11 @@
 
 #include <coroutine>
 #include <exception>
+#include <functional>
+#include <latch>
+#include <optional>
+#include <stop_token>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -62,11 +67,49 @@ TEST_F(AwaitableTest, WhatComesForACoroutineThatIsGoneIsGivenBack) {
   First<AcquireLock>(1, Fate::kHoldReply);
   Guard got = absl::UnknownError("not yet");
   const Coroutine taking = Take(session, &got);
-  taking.handle.destroy();
   EXPECT_FALSE(IsFree(rival_, "a"));
+  taking.handle.destroy();
   net_->Release();
   EXPECT_EQ(got.status().code(), absl::StatusCode::kUnknown);
   EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+TEST_F(AwaitableTest, ACoroutineThatIsGoneLeavesTheQueueAndItsExecutorAlone) {
+  const Guard held = Lock(rival_, "a");
+  Session session = Open();
+  int posted = 0;
+  Guard got = absl::UnknownError("not yet");
+  Take(session, &got).handle.destroy();
+  EXPECT_EQ(net_->Count<CancelWait>(), 1u);
+  TakeVia(
+      session, [&posted](absl::AnyInvocable<void() &&> /*work*/) { ++posted; }, &got)
+      .handle.destroy();
+  EXPECT_EQ(net_->Count<CancelWait>(), 2u);
+  session.Close(absl::Seconds(5), [](const absl::Status&) {});
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(posted, 0);
+}
+
+// Users' code runs inside request_stop, and may wait for the thread that destroys the coroutine.
+TEST_F(AwaitableTest, DestroyingACoroutineDoesNotWaitForTheThreadThatCancelsIt) {
+  std::stop_source cancel;
+  std::latch cancelling(1);
+  std::latch destroyed(1);
+  std::optional<std::stop_callback<std::function<void()>>> wait;
+  const auto start = [&](const std::stop_token& token, auto /*done*/) {
+    wait.emplace(token, [&] {
+      cancelling.count_down();
+      destroyed.wait();
+    });
+  };
+  const auto await = [](co::Awaitable<absl::Status> call) -> Coroutine {
+    (co_await call).IgnoreError();
+  };
+  const Coroutine waiting = await(co::Awaitable<absl::Status>(cancel.get_token(), start));
+  const std::jthread other([&cancel] { cancel.request_stop(); });
+  cancelling.wait();
+  waiting.handle.destroy();
+  destroyed.count_down();
 }
 
 TEST_F(AwaitableTest, GoesOnWhereItsExecutorSays) {
