@@ -7,9 +7,11 @@
 
 #include <functional>
 #include <map>
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 
+#include "absl/strings/numbers.h"
 #include "gmock/gmock.h"
 #include "tenure/local.h"
 
@@ -47,6 +49,7 @@ class IdempotentHandlerTest : public ::testing::Test {
           ++runs_;
           token_ = attempt.token();
           response.set_value("did " + request);
+          for (const auto& [name, value] : adds_) context.AddTrailingMetadata(name, value);
           if (inside_) inside_();
           return answer;
         },
@@ -59,6 +62,7 @@ class IdempotentHandlerTest : public ::testing::Test {
   Coordinator coordinator_ = *OpenLocal();
   IdempotencyStore store_ = coordinator_.idempotency("Method");
   std::function<void()> inside_;
+  std::map<std::string, std::string> adds_;  // the handler's trailing metadata
   int runs_ = 0;
   Revision token_ = 0;
 };
@@ -151,6 +155,62 @@ TEST_F(IdempotentHandlerTest, WhatIsNoAnswerOfTheMethodIsSaid) {
   ASSERT_TRUE(begun.ok());
   EXPECT_TRUE(begun->attempt.Complete("\xff not a message").ok());
   EXPECT_EQ(Do("k", "a").status.error_code(), ::grpc::StatusCode::INTERNAL);
+}
+
+TEST_F(IdempotentHandlerTest, AThrowLeavesTheCallAndAbandonsTheAttempt) {
+  inside_ = [] { throw std::runtime_error("no"); };
+  EXPECT_THROW(Do("k", "a"), std::runtime_error);
+  EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
+}
+
+// Earlier releases stored a response as it was, and a failure as "<code> <message>".
+TEST_F(IdempotentHandlerTest, ARecordWithoutTrailersHasTheBytesOfEarlierReleases) {
+  Do("k", "a");
+  EXPECT_EQ(store_.Get("k")->response, Text("did a").SerializeAsString());
+  Do("j", "a", {::grpc::StatusCode::NOT_FOUND, "\tno such\n"});
+  EXPECT_EQ(store_.Get("j")->response, "5 \tno such\n");
+  EXPECT_EQ(Do("j", "a").status.error_message(), "\tno such\n");
+}
+
+// Reads the records in the way of those releases.
+TEST_F(IdempotentHandlerTest, ARecordWithTrailersIsReadByEarlierReleases) {
+  adds_ = {{"x-receipt", "17"}};
+  Do("k", "a");
+  ASSERT_EQ(Do("k", "a").trailing["x-receipt"], "17");
+  StringValue response;
+  ASSERT_TRUE(response.ParseFromString(store_.Get("k")->response));
+  EXPECT_EQ(response.value(), "did a");
+
+  std::string details;
+  for (int byte = 0; byte < 256; ++byte) details += static_cast<char>(byte);
+  Do("j", "a", {::grpc::StatusCode::UNIMPLEMENTED, "no such", details});
+  ASSERT_EQ(Do("j", "a").status.error_details(), details);
+  const std::string stored = store_.Get("j")->response;
+  int code = 0;
+  ASSERT_TRUE(absl::SimpleAtoi(stored.substr(0, stored.find(' ')), &code));
+  EXPECT_EQ(code, ::grpc::StatusCode::UNIMPLEMENTED);
+  EXPECT_EQ(stored.substr(stored.find(' ') + 1), "no such");
+}
+
+TEST_F(IdempotentHandlerTest, TrailersWithoutRoomAreLeftOutAndTheRestIsStored) {
+  adds_ = {{"x-long", std::string(20'000, 'x')}};
+  const std::string large(50'000, 'x');
+  for (const bool again : {false, true}) {
+    const Call reply = Do("k", large);
+    EXPECT_EQ(reply.response, "did " + large);
+    EXPECT_EQ(reply.trailing.count("x-long"), again ? 0u : 1u);
+    const Call failure = Do("j", "a", {::grpc::StatusCode::NOT_FOUND, "none"});
+    EXPECT_EQ(failure.status.error_message(), "none");
+    EXPECT_EQ(failure.trailing.count("x-long"), again ? 0u : 1u);
+  }
+  EXPECT_EQ(runs_, 2);
+}
+
+TEST_F(IdempotentHandlerTest, MetadataThatGrpcCannotSendIsNotReplayed) {
+  adds_ = {{"X-Upper", "1"}, {"x-line", "a\nb"}, {"x-line-bin", "a\nb"}};
+  Do("k", "a");
+  EXPECT_THAT(Do("k", "a").trailing, ::testing::ElementsAre(::testing::Key(kIdempotencyReplayed),
+                                                            ::testing::Key("x-line-bin")));
 }
 
 }  // namespace

@@ -11,13 +11,18 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <thread>
 #include <utility>
+#include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "tenure/backend.h"
 #include "tenure/grpc/idempotent_handler.h"
 #include "tenure/local.h"
 
@@ -25,10 +30,13 @@ namespace tenure::over_grpc {
 namespace {
 
 using google::protobuf::StringValue;
+using ::testing::Pair;
+using ::testing::UnorderedElementsAre;
 
 // What protoc would generate for a service with one method in both APIs.
 constexpr char kBlocking[] = "/test.Service/Blocking";
 constexpr char kCallback[] = "/test.Service/Callback";
+const std::string kBinary("\0\xff \n1", 5);
 
 class Service final : public ::grpc::Service {
  public:
@@ -61,6 +69,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
     ::grpc::Status status;
     std::string response;
     bool replayed = false;
+    std::multimap<std::string, std::string> trailing;  // those that begin with "x-"
   };
 
   IdempotentServerTest() {
@@ -85,6 +94,11 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
             channel_.get(), method, &context, message, &response);
     call.response = response.value();
     call.replayed = context.GetServerTrailingMetadata().count(kIdempotencyReplayed) > 0;
+    for (const auto& [key, value] : context.GetServerTrailingMetadata()) {
+      if (!key.starts_with("x-")) continue;
+      call.trailing.emplace(std::string(key.data(), key.size()),
+                            std::string(value.data(), value.size()));
+    }
     return call;
   }
   Call Do(const std::string& request) {
@@ -94,31 +108,42 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   // Of the key that all calls have.
   std::uint64_t Waiting() { return store_.Get("k")->waiting; }
 
-  ::grpc::Status Answer(const StringValue& request, StringValue* response) {
+  ::grpc::Status Answer(::grpc::ServerContextBase* context, const StringValue& request,
+                        StringValue* response) {
     ++runs_;
-    if (request.value().empty()) return {::grpc::StatusCode::INVALID_ARGUMENT, "an empty request"};
+    context->AddTrailingMetadata("x-step", "handler");
+    context->AddTrailingMetadata("x-receipt-bin", kBinary);
+    if (request.value() == "throws") throw std::runtime_error("a secret");
+    if (request.value().empty()) {
+      return {::grpc::StatusCode::INVALID_ARGUMENT, "an empty request", kBinary};
+    }
     response->set_value("did " + request.value());
     return ::grpc::Status::OK;
   }
 
+  std::atomic<int> calls_{0};
   std::atomic<int> runs_{0};
+  std::function<void(FinishCall)> instead_;  // of the callback form's handler
   std::stop_source service_stops_;
-  const IdempotentOptions options_{.wait = absl::Hours(1), .cancel = service_stops_.get_token()};
+  IdempotentOptions options_{.wait = absl::Hours(1), .cancel = service_stops_.get_token()};
   Coordinator coordinator_ = *OpenLocal();
   IdempotencyStore store_ = coordinator_.idempotency("Method");
   Service service_{
       [this](::grpc::ServerContext* context, const StringValue* request, StringValue* response) {
+        context->AddTrailingMetadata("x-step", absl::StrCat("call ", ++calls_));
         return RunIdempotent(
             context, store_, *request, response,
-            [&](Attempt& /*attempt*/) { return Answer(*request, response); }, options_);
+            [&](Attempt& /*attempt*/) { return Answer(context, *request, response); }, options_);
       },
       [this](::grpc::CallbackServerContext* context, const StringValue* request,
              StringValue* response) {
+        context->AddTrailingMetadata("x-step", absl::StrCat("call ", ++calls_));
         return RunIdempotent(
             context, store_, *request, response,
             [=, this](Attempt& /*attempt*/, FinishCall finish) {
               if (request->value() == "dropped") return;
-              std::move(finish)(Answer(*request, response));
+              if (instead_) return instead_(std::move(finish));
+              std::move(finish)(Answer(context, *request, response));
             },
             options_);
       }};
@@ -142,6 +167,67 @@ TEST_P(IdempotentServerTest, ARepeatIsAnsweredAsBefore) {
     EXPECT_EQ(failure.replayed, again);
   }
   EXPECT_EQ(runs_, 2);
+}
+
+// What the method adds before the handler belongs to each call, and is not stored.
+TEST_P(IdempotentServerTest, ARepeatGetsTheDetailsAndTheHandlersTrailingMetadata) {
+  for (const std::string request : {"a", ""}) {
+    for (const bool again : {false, true}) {
+      const Call call = Do(request);
+      EXPECT_EQ(call.replayed, again);
+      EXPECT_EQ(call.status.error_details(), request.empty() ? kBinary : "");
+      EXPECT_THAT(call.trailing,
+                  UnorderedElementsAre(Pair("x-receipt-bin", kBinary), Pair("x-step", "handler"),
+                                       Pair("x-step", absl::StrCat("call ", calls_.load()))));
+    }
+    ASSERT_TRUE(store_.Forget("k").ok());
+  }
+}
+
+// gRPC catches the exception of a blocking handler.
+TEST_P(IdempotentServerTest, AThrowAbandonsTheAttemptAndIsUnknownToTheClient) {
+  options_.stores = [](const absl::Status& failure) {
+    if (failure.code() == absl::StatusCode::kInvalidArgument) throw std::runtime_error("a secret");
+    return true;
+  };
+  for (const char* const request : {"throws", ""}) {
+    const Call call = Do(request);
+    EXPECT_EQ(call.status.error_code(), ::grpc::StatusCode::UNKNOWN);
+    EXPECT_THAT(call.status.error_message(), ::testing::Not(::testing::HasSubstr("secret")));
+    EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
+    ASSERT_TRUE(store_.Forget("k").ok());
+  }
+}
+
+// Passes an outcome on after more than 5 s, and all else at once.
+class SlowToStore final : public Backend {
+ public:
+  explicit SlowToStore(std::shared_ptr<Backend> backend) : backend_(std::move(backend)) {}
+  void Call(Command command, CallOptions options, Done done) override {
+    if (!std::holds_alternative<FinishAttempt>(command.operation)) {
+      return backend_->Call(std::move(command), std::move(options), std::move(done));
+    }
+    timer_ = loop().At(loop().Now() + absl::Milliseconds(5500),
+                       [backend = backend_, command, options, done = std::move(done)]() mutable {
+                         backend->Call(std::move(command), std::move(options), std::move(done));
+                       });
+  }
+  void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) override {
+    backend_->Listen(session, after, std::move(sink));
+  }
+  void Unlisten(SessionId session) override { backend_->Unlisten(session); }
+  Loop& loop() override { return backend_->loop(); }
+  void Shutdown() override { backend_->Shutdown(); }
+
+ private:
+  const std::shared_ptr<Backend> backend_;
+  TimerHandle timer_;
+};
+
+TEST_P(IdempotentServerTest, ASlowClusterMayStoreAsLongAsTheClientWaits) {
+  store_ = Coordinator(std::make_shared<SlowToStore>(coordinator_.backend())).idempotency("Method");
+  const Call call = Do("a");
+  EXPECT_TRUE(call.status.ok()) << call.status.error_message();
 }
 
 // The call would wait for an hour: it ends with its client, or with the service.
@@ -183,6 +269,32 @@ TEST_P(CallbackServerTest, AHandlerThatDropsItsCallHasNoResult) {
   EXPECT_EQ(Do("dropped").status.error_code(), ::grpc::StatusCode::UNKNOWN);
   ASSERT_TRUE(store_.Forget("k").ok()) << "the attempt is abandoned";
   EXPECT_EQ(Do("a").response, "did a");
+}
+
+TEST_P(CallbackServerTest, AHandlerThatThrowsAndKeepsFinishEndsWithItAndStoresNothing) {
+  FinishCall kept;
+  std::atomic<bool> has_finish{false};
+  instead_ = [&](FinishCall finish) {
+    kept = std::move(finish);
+    has_finish = true;
+    throw std::runtime_error("after the start");
+  };
+  std::thread client([&] { EXPECT_EQ(Do("a").status.error_code(), ::grpc::StatusCode::UNKNOWN); });
+  while (!has_finish || store_.Get("k")->state != OperationState::kClaimable) {
+    std::this_thread::yield();
+  }
+  std::move(kept)(::grpc::Status::OK);
+  client.join();
+  EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
+}
+
+TEST_P(CallbackServerTest, AThrowAfterFinishChangesNothing) {
+  instead_ = [](FinishCall finish) {
+    std::move(finish)(::grpc::Status::OK);
+    throw std::runtime_error("after the end");
+  };
+  EXPECT_TRUE(Do("a").status.ok());
+  EXPECT_TRUE(Do("a").replayed);
 }
 
 }  // namespace

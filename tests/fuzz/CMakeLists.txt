@@ -10,15 +10,17 @@ set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
 foreach(parser IN LISTS parsers)
   target_compile_options(${parser} PRIVATE ${counts})
 endforeach()
-set_source_files_properties(${PROJECT_SOURCE_DIR}/src/all/uri.cc PROPERTIES COMPILE_OPTIONS "${counts}")
+set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURCE_DIR}/src/client/stored_failure.cc)
+set_source_files_properties(${more_parsers} PROPERTIES COMPILE_OPTIONS "${counts}")
 
 add_executable(tenure_fuzz EXCLUDE_FROM_ALL
-  machine.cc main.cc members.cc texts.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc
+  machine.cc main.cc members.cc texts.cc ${more_parsers}
   ${PROJECT_SOURCE_DIR}/tests/transport/certificates.cc ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
 set_target_properties(tenure_fuzz PROPERTIES CXX_EXTENSIONS OFF
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_include_directories(tenure_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_fuzz
-  PRIVATE tenure_build_flags ${parsers} tenure_published tenure_published_frames GTest::gtest OpenSSL::Crypto)
+  PRIVATE tenure_build_flags ${parsers} tenure_published tenure_published_frames GTest::gtest OpenSSL::Crypto
+    protobuf::libprotobuf)
 tenure_test_code(tenure_fuzz)
 target_link_options(tenure_fuzz PRIVATE -fsanitize=fuzzer)

@@ -25,6 +25,7 @@
 #include <grpcpp/support/status.h>
 
 #include <algorithm>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -39,8 +40,11 @@
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
 #include "tenure/errors.h"
+#include "tenure/grpc/internal/stored_answer.h"
+#include "tenure/grpc/internal/trailing_metadata.h"
 #include "tenure/grpc/namespace.h"
 #include "tenure/idempotency.h"
+#include "tenure/internal/cancellation.h"
 #include "tenure/request.h"
 
 namespace tenure::over_grpc {
@@ -74,10 +78,10 @@ struct IdempotentOptions {
 
 namespace internal {
 
-inline ::grpc::Status ToGrpc(const absl::Status& status) {
+inline ::grpc::Status ToGrpc(const absl::Status& status, const std::string& details = "") {
   // Abseil and gRPC use the same numbers for the codes.
   return ::grpc::Status(static_cast<::grpc::StatusCode>(status.code()),
-                        std::string(status.message()));
+                        std::string(status.message()), details);
 }
 inline absl::Status ToAbsl(const ::grpc::Status& status) {
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
@@ -146,17 +150,15 @@ class IdempotentCall {
                             absl::StrCat("the ", kIdempotencyKey, " was used for another request: ",
                                          begun.status().message()));
     }
-    if (begun->state == Begun::State::kStarted) return std::nullopt;
+    if (begun->state == Begun::State::kStarted) {
+      metadata_before_ = TrailingMetadataOf(*context_);
+      return std::nullopt;
+    }
     if (begun->state == Begun::State::kInProgress) {
       return RetryLater(absl::StrCat("another call with this ", kIdempotencyKey,
                                      " is under way; ask again for its answer"));
     }
-    context_->AddTrailingMetadata(kIdempotencyReplayed, "true");
-    if (!begun->outcome.result.ok()) return ToGrpc(begun->outcome.result.status());
-    if (response_->ParseFromString(*begun->outcome.result)) return ::grpc::Status::OK;
-    return ::grpc::Status(
-        ::grpc::StatusCode::INTERNAL,
-        absl::StrCat("what is stored for this ", kIdempotencyKey, " is no answer of this method"));
+    return Replay(begun->outcome.result);
   }
 
   // Whether what the handler returned is stored. Otherwise the attempt is abandoned.
@@ -164,6 +166,19 @@ class IdempotentCall {
     if (status.ok()) return true;
     const absl::Status failure = ToAbsl(status);
     return options_.stores ? options_.stores(failure) : IsLastingFailure(failure);
+  }
+  // Stores what the handler answered. `done` is the callback of the callback form.
+  template <typename... Done>
+  auto Store(Attempt& attempt, const ::grpc::Status& status, Done... done) {
+    Trailers trailers{.metadata = AddedSince(metadata_before_, TrailingMetadataOf(*context_))};
+    // A slow cluster gets as long as the client waits. Without any answer, the lease ends the call.
+    const absl::Duration timeout = std::max(TimeLeft(*context_), absl::Seconds(5));
+    if (status.ok()) {
+      return attempt.Complete(WithTrailers(response_->SerializeAsString(), trailers), timeout,
+                              std::move(done)...);
+    }
+    trailers.details = status.error_details();
+    return attempt.Fail(WithTrailers(ToAbsl(status), trailers), timeout, std::move(done)...);
   }
   // The answer, once it is known whether it is stored.
   ::grpc::Status AnswerOf(const ::grpc::Status& status, const absl::Status& stored) {
@@ -176,6 +191,20 @@ class IdempotentCall {
   }
 
  private:
+  ::grpc::Status Replay(const absl::StatusOr<std::string>& stored) {
+    context_->AddTrailingMetadata(kIdempotencyReplayed, "true");
+    Trailers trailers;
+    if (!stored.ok()) {
+      trailers = TrailersOf(stored.status());
+    } else if (!response_->ParseFromString(std::string(SplitResponse(*stored, &trailers)))) {
+      return ::grpc::Status(::grpc::StatusCode::INTERNAL,
+                            absl::StrCat("what is stored for this ", kIdempotencyKey,
+                                         " is no answer of this method"));
+    }
+    for (const auto& [key, value] : trailers.metadata) context_->AddTrailingMetadata(key, value);
+    return ToGrpc(stored.status(), trailers.details);
+  }
+
   ::grpc::Status RetryLater(const std::string& message) {
     context_->AddTrailingMetadata(kRetryPushback,
                                   absl::StrCat(absl::ToInt64Milliseconds(options_.retry_after)));
@@ -185,6 +214,7 @@ class IdempotentCall {
   Context* const context_;
   Response* const response_;
   const IdempotentOptions options_;
+  Metadata metadata_before_;  // the trailing metadata when the handler began
 };
 
 }  // namespace internal
@@ -199,9 +229,17 @@ class IdempotentCall {
 //   UNAVAILABLE                 The cluster did not answer, and `handler` did not run
 //   RESOURCE_EXHAUSTED          The cluster is full or overloaded, and `handler` did not run
 //   DEADLINE_EXCEEDED, UNKNOWN  `handler` ran, but its result may not be stored: ask again
-//   what `handler` returned     Stored if it is OK or a lasting failure, with its code and message
+//   what `handler` returned     Stored if it is OK or a lasting failure
 //
-// A reply longer than 64 KiB is not stored, and the call ends with INTERNAL.
+// A repeat gets the reply, or the failure's code, message and details. It also gets the trailing
+// metadata that `handler` added to `context`, but not the initial metadata. Details and metadata
+// are left out if the record has no room for them (docs/idempotency.md). A reply longer than 64 KiB
+// is not stored, and the call ends with INTERNAL.
+//
+// The call waits for its result to be stored as long as its client waits, and 5 s at least. If the
+// cluster is gone, the end of the session's lease ends that wait.
+//
+// If `handler` or `stores` throws, the attempt is abandoned, and the exception leaves this call.
 template <typename Request, typename Response, typename Handler>
 ::grpc::Status RunIdempotent(::grpc::ServerContext* context, IdempotencyStore store,
                              const Request& request, Response* response, Handler&& handler,
@@ -226,8 +264,7 @@ template <typename Request, typename Response, typename Handler>
     attempt.Abandon(absl::ZeroDuration(), [](const absl::Status&) {});
     return status;
   }
-  return call.AnswerOf(status, status.ok() ? attempt.Complete(response->SerializeAsString())
-                                           : attempt.Fail(internal::ToAbsl(status)));
+  return call.AnswerOf(status, call.Store(attempt, status));
 }
 
 // Takes the result of a handler, once, from any thread.
@@ -235,6 +272,23 @@ using FinishCall = absl::AnyInvocable<void(::grpc::Status) &&>;
 
 namespace internal {
 
+// False if `code` threw. Programs may be compiled without exceptions.
+template <typename Code>
+bool RunsWithoutThrow(Code code) {
+#ifdef __cpp_exceptions
+  try {
+    code();
+  } catch (...) {
+    return false;
+  }
+#else
+  code();
+#endif
+  return true;
+}
+
+// Owns itself until OnDone. gRPC may call that on another thread while the handler or its `finish`
+// still runs, so these are owners too.
 template <typename Response>
 class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
  public:
@@ -242,72 +296,91 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
 
   IdempotentReactor(::grpc::CallbackServerContext* context, Response* response, Handler handler,
                     IdempotentOptions options)
-      : call_(context, response, options), response_(response), handler_(std::move(handler)) {
-    if (options.cancel.stop_possible())
-      // What this ends may destroy this.
-      also_.emplace(options.cancel, [stop = cancel_] { std::stop_source(stop).request_stop(); });
-  }
+      : cancel_(cancellation_->Join(options.cancel)),
+        call_(context, response, std::move(options)),
+        key_(call_.Key()),
+        handler_(std::move(handler)) {}
 
-  void Start(IdempotencyStore& store, const std::string& fingerprint, absl::Duration time_left) {
-    const std::string key = call_.Key();
-    if (key.empty()) {
+  // `self` owns this.
+  void Start(std::shared_ptr<IdempotentReactor> self, IdempotencyStore& store,
+             const std::string& fingerprint, absl::Duration time_left) {
+    self_ = std::move(self);
+    if (key_.empty()) {
       if (std::optional<::grpc::Status> refused = call_.RefuseWithoutKey()) return Finish(*refused);
-      return std::move(handler_)(attempt_, FinishWith(&IdempotentReactor::End));
+      return RunHandler();
     }
-    store.Begin(key, fingerprint, call_.HowToBegin(time_left, cancel_.get_token()),
+    store.Begin(key_, fingerprint, call_.HowToBegin(time_left, cancel_),
                 [this](absl::StatusOr<Begun> begun) {
                   if (std::optional<::grpc::Status> answer = call_.AnswerWithoutHandler(begun))
-                    return End(*answer);
+                    return Finish(*answer);
                   attempt_ = std::move(begun->attempt);
-                  std::move(handler_)(attempt_, FinishWith(&IdempotentReactor::Store));
+                  RunHandler();
                 });
   }
 
  private:
-  using Next = void (IdempotentReactor::*)(const ::grpc::Status&);
+  // The handler's `finish`. A handler that drops it has no result.
+  class Finisher {
+   public:
+    explicit Finisher(IdempotentReactor* reactor) : reactor_(reactor) {}
+    Finisher(Finisher&& other) noexcept : reactor_(std::exchange(other.reactor_, nullptr)) {}
+    ~Finisher() {
+      if (reactor_ != nullptr) reactor_->OnResult(std::nullopt);
+    }
+    void operator()(::grpc::Status status) {
+      std::exchange(reactor_, nullptr)->OnResult(std::move(status));
+    }
 
-  // A handler that drops this has no result.
-  FinishCall FinishWith(Next next) {
-    struct Pending {
-      Pending(IdempotentReactor* its, Next then) : reactor(its), next(then) {}
-      ~Pending() {
-        if (reactor != nullptr)
-          (reactor->*next)({::grpc::StatusCode::UNKNOWN, "the handler ended without a result"});
-      }
-      IdempotentReactor* reactor;
-      const Next next;
-    };
-    return [pending = std::make_unique<Pending>(this, next)](const ::grpc::Status& status) {
-      (std::exchange(pending->reactor, nullptr)->*pending->next)(status);
-    };
+   private:
+    IdempotentReactor* reactor_;
+  };
+
+  void RunHandler() {
+    const std::shared_ptr<IdempotentReactor> alive = self_;
+    if (RunsWithoutThrow([this] { std::move(handler_)(attempt_, Finisher(this)); })) return;
+    // Whoever has `finish` may still use the request and the response, so the call ends with that.
+    if (!decided_.exchange(true)) Abandon();
   }
 
-  void Store(const ::grpc::Status& status) {
-    constexpr absl::Duration kStoring = absl::Seconds(5);
-    if (!call_.Stores(status)) {
-      attempt_.Abandon(absl::ZeroDuration(), [](const absl::Status&) {});
-      return End(status);
+  void OnResult(std::optional<::grpc::Status> status) {
+    const std::shared_ptr<IdempotentReactor> alive = self_;
+    if (decided_.exchange(true) || !status.has_value()) return FinishWithoutResult();
+    if (key_.empty()) return Finish(*status);
+    bool stores = false;
+    if (!RunsWithoutThrow([&] { stores = call_.Stores(*status); })) return FinishWithoutResult();
+    if (!stores) {
+      Abandon();
+      return Finish(*status);
     }
-    auto stored = [this, status](const absl::Status& outcome) {
-      End(call_.AnswerOf(status, outcome));
-    };
-    if (status.ok()) {
-      attempt_.Complete(response_->SerializeAsString(), kStoring, std::move(stored));
-    } else {
-      attempt_.Fail(ToAbsl(status), kStoring, std::move(stored));
-    }
+    call_.Store(attempt_, *status, [this, answer = *status](const absl::Status& stored) {
+      // The reply is too long. The key must be free before the client can ask again.
+      if (stored.code() == absl::StatusCode::kInvalidArgument) Abandon();
+      Finish(call_.AnswerOf(answer, stored));
+    });
   }
 
-  void End(const ::grpc::Status& status) { Finish(status); }  // this may be gone then
-  void OnCancel() override { cancel_.request_stop(); }
-  void OnDone() override { delete this; }
+  // An exception's text may be secret, so the client does not get it.
+  void FinishWithoutResult() {
+    Abandon();
+    Finish({::grpc::StatusCode::UNKNOWN, "the handler ended without a result"});
+  }
+  void Abandon() {
+    attempt_.Abandon(absl::ZeroDuration(), [](const absl::Status&) {});
+  }
 
+  void OnCancel() override { cancellation_->Cancel(); }
+  void OnDone() override { const std::shared_ptr<IdempotentReactor> last = std::move(self_); }
+
+  std::shared_ptr<IdempotentReactor> self_;
+  const std::shared_ptr<client_internal::Cancellation> cancellation_ =
+      std::make_shared<client_internal::Cancellation>();
+  const std::stop_token cancel_;
   IdempotentCall<::grpc::CallbackServerContext, Response> call_;
-  Response* const response_;
+  const std::string key_;
   Handler handler_;
   Attempt attempt_;
-  std::stop_source cancel_;
-  std::optional<std::stop_callback<std::function<void()>>> also_;
+  // Set by what comes first: `finish` is called or dropped, or the handler throws.
+  std::atomic<bool> decided_{false};
 };
 
 }  // namespace internal
@@ -316,6 +389,10 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
 // once when the client cancels or goes. `handler(attempt, finish)` starts the operation, and passes
 // its grpc::Status to `finish` when `response` is filled in. It must not block. `attempt`, the
 // request and `response` live until then.
+//
+// If `handler` drops `finish` or throws before it has called it, or `stores` throws, the attempt is
+// abandoned. The client gets UNKNOWN, without the exception's text, once `finish` is called or
+// dropped. An exception after the call of `finish` changes nothing.
 //
 //   grpc::ServerUnaryReactor* Transfer(grpc::CallbackServerContext* context,
 //                                      const TransferRequest* request,
@@ -333,10 +410,10 @@ template <typename Request, typename Response>
                                           absl::AnyInvocable<void(Attempt&, FinishCall) &&> handler,
                                           IdempotentOptions options = {}) {
   const absl::Duration time_left = TimeLeft(*context);
-  auto* const reactor = new internal::IdempotentReactor<Response>(
+  const auto reactor = std::make_shared<internal::IdempotentReactor<Response>>(
       context, response, std::move(handler), std::move(options));
-  reactor->Start(store, Fingerprint(internal::DeterministicBytes(request)), time_left);
-  return reactor;
+  reactor->Start(reactor, store, Fingerprint(internal::DeterministicBytes(request)), time_left);
+  return reactor.get();
 }
 
 }  // namespace tenure::over_grpc

@@ -1,0 +1,135 @@
+// Part of idempotent_handler.h: how a call's trailers are stored with its response or failure.
+// Programs do not include it. docs/idempotency.md describes the format.
+#ifndef TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
+#define TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
+
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/match.h"
+#include "absl/strings/string_view.h"
+#include "tenure/internal/stored_failure.h"
+
+namespace tenure::over_grpc::internal {
+
+using Metadata = std::multimap<std::string, std::string>;
+
+// What a call's end carries besides code and message.
+struct Trailers {
+  std::string details = {};
+  Metadata metadata = {};
+
+  bool empty() const { return details.empty() && metadata.empty(); }
+  friend bool operator==(const Trailers&, const Trailers&) = default;
+};
+
+// The fields of encoded Trailers. Each value follows its key. Readers skip other fields.
+inline constexpr std::uint32_t kDetailsField = 1, kKeyField = 2, kValueField = 3;
+// Holds the Trailers in front of a response. No message has this field, because protoc refuses the
+// numbers from 19,000 to 19,999 (protobuf.dev/programming-guides/proto3, Assigning Field Numbers).
+inline constexpr std::uint32_t kTrailersField = 19'840;
+// Protobuf's wire type of a field with a length (protobuf.dev/programming-guides/encoding).
+inline constexpr std::uint32_t kLengthDelimited = 2;
+
+inline void AppendField(std::uint32_t number, const std::string& bytes, std::string* to) {
+  google::protobuf::io::StringOutputStream stream(to);
+  google::protobuf::io::CodedOutputStream coded(&stream);
+  coded.WriteTag(number << 3 | kLengthDelimited);
+  coded.WriteVarint32(static_cast<std::uint32_t>(bytes.size()));
+  coded.WriteString(bytes);
+}
+
+// Removes the first field of `from` and returns its number. Returns 0 if `from` does not begin with
+// a whole field that has a length.
+inline std::uint32_t TakeField(absl::string_view* from, std::string* bytes) {
+  google::protobuf::io::CodedInputStream coded(reinterpret_cast<const std::uint8_t*>(from->data()),
+                                               static_cast<int>(from->size()));
+  const std::uint32_t tag = coded.ReadTag();
+  std::uint32_t size = 0;
+  if ((tag & 7) != kLengthDelimited || !coded.ReadVarint32(&size) || size > from->size() ||
+      !coded.ReadString(bytes, static_cast<int>(size))) {
+    return 0;
+  }
+  from->remove_prefix(static_cast<std::size_t>(coded.CurrentPosition()));
+  return tag >> 3;
+}
+
+// gRPC ends the process that sends other metadata. The grammar is that of
+// ServerContext::AddTrailingMetadata (grpcpp/server_context.h).
+inline bool IsLegalMetadata(absl::string_view key, absl::string_view value) {
+  if (key.empty() ||
+      key.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz_-.") != absl::string_view::npos) {
+    return false;
+  }
+  return absl::EndsWith(key, "-bin") ||
+         std::all_of(value.begin(), value.end(),
+                     [](unsigned char c) { return absl::ascii_isprint(c); });
+}
+
+inline std::string EncodeTrailers(const Trailers& trailers) {
+  std::string encoded;
+  if (!trailers.details.empty()) AppendField(kDetailsField, trailers.details, &encoded);
+  for (const auto& [key, value] : trailers.metadata) {
+    AppendField(kKeyField, key, &encoded);
+    AppendField(kValueField, value, &encoded);
+  }
+  return encoded;
+}
+
+// Returns what can be read and sent, so that a damaged record still answers.
+inline Trailers DecodeTrailers(absl::string_view encoded) {
+  Trailers trailers;
+  std::string key;
+  std::string bytes;
+  while (const std::uint32_t number = TakeField(&encoded, &bytes)) {
+    if (number == kDetailsField) trailers.details = bytes;
+    if (number == kKeyField) key = bytes;
+    if (number == kValueField && IsLegalMetadata(key, bytes)) trailers.metadata.emplace(key, bytes);
+  }
+  return trailers;
+}
+
+// The reverse of WithTrailers. Returns the part of `stored` that is the response.
+inline absl::string_view SplitResponse(absl::string_view stored, Trailers* trailers) {
+  absl::string_view rest = stored;
+  std::string encoded;
+  if (TakeField(&rest, &encoded) != kTrailersField) return stored;
+  *trailers = DecodeTrailers(encoded);
+  return rest;
+}
+
+// What to store for a serialised response. It is still a message of the response's type, so earlier
+// releases replay it. The trailers are left out if they make it too long.
+inline std::string WithTrailers(const std::string& response, const Trailers& trailers) {
+  // A response that was passed on from an earlier release's replay can begin with the field.
+  Trailers foreign;
+  const bool ambiguous = SplitResponse(response, &foreign).size() != response.size();
+  if (trailers.empty() && !ambiguous) return response;
+  std::string stored;
+  AppendField(kTrailersField, EncodeTrailers(trailers), &stored);
+  if (stored.size() + response.size() > client_internal::kOutcomeBytesMax) return response;
+  return stored + response;
+}
+
+// What to give to Attempt::Fail.
+inline absl::Status WithTrailers(absl::Status failure, const Trailers& trailers) {
+  failure.SetPayload(client_internal::kStoredPayloadUrl, absl::Cord(EncodeTrailers(trailers)));
+  return failure;
+}
+inline Trailers TrailersOf(const absl::Status& failure) {
+  return DecodeTrailers(
+      std::string(failure.GetPayload(client_internal::kStoredPayloadUrl).value_or(absl::Cord())));
+}
+
+}  // namespace tenure::over_grpc::internal
+
+#endif  // TENURE_GRPC_INTERNAL_STORED_ANSWER_H_

@@ -1,0 +1,49 @@
+// What an idempotent gRPC handler has stored: a response or a failure, with its trailers.
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "tenure/grpc/internal/stored_answer.h"
+#include "tenure/internal/stored_failure.h"
+#include "tests/fuzz/target.h"
+
+namespace tenure::fuzz {
+namespace {
+
+using client_internal::DecodeFailure;
+using client_internal::EncodeFailure;
+using over_grpc::internal::SplitResponse;
+using over_grpc::internal::Trailers;
+using over_grpc::internal::TrailersOf;
+using over_grpc::internal::WithTrailers;
+
+std::vector<std::string> AnswerSeeds() {
+  const Trailers trailers{.details = "card", .metadata = {{"a", "1"}, {"a", ""}, {"b-bin", "\n"}}};
+  const std::string response = WithTrailers("\x0a\x02hi", trailers);
+  return {response, WithTrailers(response, {}), "5 no such",
+          EncodeFailure(WithTrailers(absl::NotFoundError("no such"), trailers))};
+}
+
+void ReadAnswer(absl::string_view stored) {
+  Trailers trailers;
+  const std::string response(SplitResponse(stored, &trailers));
+  Trailers back;
+  Require(SplitResponse(WithTrailers(response, trailers), &back) == response && back == trailers,
+          "a response comes back with its trailers");
+  Trailers none;
+  Require(SplitResponse(WithTrailers(std::string(stored), {}), &none) == stored && none.empty(),
+          "any bytes come back as a response");
+
+  const absl::Status failure = DecodeFailure(stored);
+  Require(!failure.ok(), "a failure is not OK");
+  Require(DecodeFailure(EncodeFailure(failure)) == failure, "a failure comes back");
+  trailers = TrailersOf(failure);
+  Require(TrailersOf(DecodeFailure(EncodeFailure(WithTrailers(failure, trailers)))) == trailers,
+          "a failure's trailers come back");
+}
+
+}  // namespace
+
+const Target kAnswers = {"answers", AnswerSeeds, ReadAnswer};
+
+}  // namespace tenure::fuzz
