@@ -7,7 +7,7 @@ endif()
 
 add_library(tenure_cli STATIC
   audit_file.cc cluster_subcommands.cc command.cc flags.cc json.cc kept_output.cc lease_subcommands.cc line_queue.cc
-  process_tree.cc runner.cc seats.cc serve_subcommand.cc standard_error.cc standard_streams.cc subcommand.cc table.cc
+  print.cc process_tree.cc runner.cc seats.cc serve_subcommand.cc standard_error.cc standard_streams.cc subcommand.cc table.cc
   terminal.cc watchdog.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_compile_definitions(tenure_cli PRIVATE TENURE_VERSION="${PROJECT_VERSION}")
@@ -22,7 +22,7 @@ if(NOT TARGET tenure_part_all)
 endif()
 tenure_program(tenure
   SOURCES break.cc connection.cc elect.cc inspect.cc leased_run.cc lock.cc main.cc member.cc once.cc
-    print.cc quota.cc serve.cc status.cc watch.cc
+    quota.cc serve.cc status.cc watch.cc
   DEPS tenure_cli tenure::all gRPC::grpc++
   INSTALL)
 tenure_test_code(tenure_program)

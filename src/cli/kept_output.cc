@@ -5,11 +5,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/system_error.h"
@@ -72,6 +74,19 @@ absl::Status KeptOutput::Restore() {
   return absl::OkStatus();
 }
 
+pollfd KeptOutput::awaited() const {
+  return full() ? pollfd{STDOUT_FILENO, POLLOUT, 0} : pollfd{read_.get(), POLLIN, 0};
+}
+
+void KeptOutput::Proceed() {
+  if (full()) {
+    // A pipe that poll calls writable takes one part without blocking (pipe(7)).
+    PrintPart(nullptr);
+  } else {
+    Take();
+  }
+}
+
 std::size_t KeptOutput::Take() {
   char buffer[64 * 1024];
   const ssize_t size = read(read_.get(), buffer, sizeof(buffer));
@@ -79,7 +94,33 @@ std::size_t KeptOutput::Take() {
   const auto taken = static_cast<std::size_t>(size);
   taken_.written += taken;
   taken_.output.append(buffer, std::min(taken, kKeptOutputMax - taken_.output.size()));
+  for (absl::string_view rest(buffer, taken); !rest.empty() && printed_ == Printed::kAll;) {
+    if (unprinted_.empty() || unprinted_.back().size() == PIPE_BUF) unprinted_.emplace_back();
+    const absl::string_view part = rest.substr(0, PIPE_BUF - unprinted_.back().size());
+    unprinted_.back().append(part.data(), part.size());
+    unprinted_bytes_ += part.size();
+    rest.remove_prefix(part.size());
+  }
   return taken;
+}
+
+void KeptOutput::PrintPart(Signals* signals) {
+  printed_ = Print("once", unprinted_.front(), signals);
+  unprinted_bytes_ -= unprinted_.front().size();
+  unprinted_.pop_front();
+  if (printed_ == Printed::kAll) return;
+  unprinted_.clear();
+  unprinted_bytes_ = 0;
+}
+
+Printed KeptOutput::PrintRest(Signals* signals) {
+  while (!unprinted_.empty()) PrintPart(signals);
+  return printed_;
+}
+
+std::string KeptOutput::TakeRest() {
+  unprinted_bytes_ = 0;
+  return absl::StrJoin(std::exchange(unprinted_, {}), "");
 }
 
 CommandOutcome KeptOutput::Read(int exit_status) {

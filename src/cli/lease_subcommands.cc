@@ -168,7 +168,7 @@ class Once final : public Subcommand {
     AddLease(once, &flags_);
     AddEndpoints(once, endpoints);
     once->footer(absl::StrCat(
-        "Every caller with this KEY gets COMMAND's exit status and the first 65,408 bytes of its\n"
+        "Later callers with this KEY get COMMAND's exit status and the first 65,408 bytes of its\n"
         "standard output. If a signal ends COMMAND, or it cannot be run, the next caller runs it.\n"
         "COMMAND finds its fencing token in TENURE_FENCING_TOKEN.\n",
         ExitStatuses("done", "73 another fingerprint,\n74 the output cannot be written, ")));

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "cli/exit_status.h"
 #include "cli/kept_output.h"
 #include "cli/leased_run.h"
@@ -65,6 +66,9 @@ class OnceRun final : public LeasedRun {
   }
 
   int Hold() override {
+    // Keeps COMMAND's exit status even if the output pipe has no reader. COMMAND's process is
+    // forked already, so it does not inherit the ignored SIGPIPE.
+    std::signal(SIGPIPE, SIG_IGN);
     if (begun_.state == Begun::State::kDone) {
       Close().IgnoreError();
       return Replay(begun_.outcome.result);
@@ -74,9 +78,11 @@ class OnceRun final : public LeasedRun {
         {absl::StrCat("TENURE_ATTEMPT=", attempt.token()),
          absl::StrCat("TENURE_FENCING_TOKEN=", attempt.token())},
         [&attempt] { return attempt.status(); }, &output_);
+    const CommandOutcome outcome = output_.Read(result.exit_status);
     if (result.lost) {
       SayLost(absl::StrCat(flags_.name, ", attempt ", attempt.token()), result, attempt.status());
       Close().IgnoreError();
+      PrintOwn();
       return result.exit_status;
     }
     if (!result.ran) {
@@ -88,31 +94,40 @@ class OnceRun final : public LeasedRun {
     const bool ended = result.interrupted || result.signalled;
     if (!ended && (outcomes.empty() || std::find(outcomes.begin(), outcomes.end(),
                                                  result.exit_status) != outcomes.end())) {
-      return Complete(result.exit_status);
+      return Complete(outcome);
     }
     Close().IgnoreError();
     if (ended) {
       Say(absl::StrCat(result.signalled ? "a signal ended COMMAND" : "COMMAND was asked to end",
                        ", so nothing is stored: the next caller runs it again"));
     }
-    return Tell(output_.Read(result.exit_status), "the next caller runs it again");
+    return StatusAfter(PrintOwn(), outcome, "the next caller runs it again");
   }
 
-  int Complete(int exit_status) {
-    const CommandOutcome outcome = output_.Read(exit_status);
+  int Complete(const CommandOutcome& outcome) {
+    const std::string encoded = EncodeOutcome(outcome);
     // Retries as long as the lease lasts. Later another process may have the attempt.
-    const absl::Status stored =
-        begun_.attempt.Complete(EncodeOutcome(outcome), session().remaining());
+    const absl::Status stored = begun_.attempt.Complete(encoded, session().remaining());
     if (stored.ok()) {
       Close().IgnoreError();
-      return Tell(outcome);
+      return TellStored(PrintOwn(), outcome);
     }
     // The outcome may be stored all the same, or another process may have stored one.
     const absl::StatusOr<StoredOutcome> counts =
         coordinator().idempotency(flags_.scope).Wait(flags_.name, {.wait = absl::Seconds(5)});
-    if (counts.ok()) return Replay(counts->result);
+    if (counts.ok() && counts->result.ok() && *counts->result == encoded) {
+      return TellStored(PrintOwn(), outcome);
+    }
     Say(absl::StrCat("COMMAND is done, but its outcome was not stored: ", stored.message()));
-    return kExitLost;
+    if (counts.ok() && counts->result.ok() && DecodeOutcome(*counts->result).ok()) {
+      // Standard output is for the outcome that all callers get.
+      Say("another caller's outcome counts; here COMMAND wrote:");
+      FlushStandardError();
+      WriteErrorLine(absl::StripSuffix(output_.TakeRest(), "\n"));
+    } else {
+      PrintOwn();
+    }
+    return counts.ok() ? Replay(counts->result) : kExitLost;
   }
 
   int Replay(const absl::StatusOr<std::string>& stored) {
@@ -121,32 +136,37 @@ class OnceRun final : public LeasedRun {
       return kExitUnavailable;
     }
     const absl::StatusOr<CommandOutcome> outcome = DecodeOutcome(*stored);
-    if (outcome.ok()) {
-      Say(absl::StrCat(flags_.name, " was done before: this is what was stored then"));
-      return Tell(*outcome);
+    if (!outcome.ok()) {
+      Say(outcome.status().message());
+      return kExitUsage;
     }
-    Say(outcome.status().message());
-    return kExitUsage;
+    Say(absl::StrCat(flags_.name, " was done before: this is what was stored then"));
+    FlushStandardError();  // keeps the order, if both go to one file
+    return TellStored(Print("once", outcome->output, &signals()), *outcome);
   }
 
-  // Prints the output. If that fails, `next` tells the user what repeating the call will do.
-  int Tell(const CommandOutcome& outcome,
-           absl::string_view next = "it is stored, and the same call prints it again") {
-    // Keeps COMMAND's exit status even if the output pipe has no reader. COMMAND has ended, so it
-    // cannot inherit the ignored SIGPIPE.
-    std::signal(SIGPIPE, SIG_IGN);
+  // Prints all that COMMAND wrote in this process, whether it is stored or not.
+  Printed PrintOwn() {
     FlushStandardError();  // keeps the order, if both go to one file
-    const Printed printed = Print("once", outcome.output, &signals());
-    if (printed == Printed::kFailed || printed == Printed::kInterrupted) {
-      Say(absl::StrCat("COMMAND is done, with status ", outcome.exit_status,
-                       ", and its output cannot be written: ", next));
-      return kExitNotPrinted;
-    }
+    return output_.PrintRest(&signals());
+  }
+
+  // As StatusAfter, for an outcome that is stored.
+  int TellStored(Printed printed, const CommandOutcome& outcome) {
     if (outcome.written > outcome.output.size()) {
       Say(absl::StrCat("COMMAND wrote ", outcome.written, " bytes, of which the first ",
-                       outcome.output.size(), " are kept"));
+                       outcome.output.size(), " are stored"));
     }
-    return outcome.exit_status;
+    return StatusAfter(printed, outcome, "it is stored, and the same call prints it again");
+  }
+
+  // Returns the exit status. If the output is not printed, `next` tells the user what repeating the
+  // call will do.
+  int StatusAfter(Printed printed, const CommandOutcome& outcome, absl::string_view next) {
+    if (printed == Printed::kAll || printed == Printed::kNobodyReads) return outcome.exit_status;
+    Say(absl::StrCat("COMMAND is done, with status ", outcome.exit_status,
+                     ", and its output cannot be written: ", next));
+    return kExitNotPrinted;
   }
 
   const OnceFlags& flags_;

@@ -9,7 +9,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
-#include "cli/connection.h"
+#include "cli/standard_error.h"
 #include "cli/terminal.h"
 
 namespace tenure::cli {
@@ -44,7 +44,8 @@ Printed Print(absl::string_view subcommand, absl::string_view text, Signals* sig
     } else if (errno == EPIPE) {
       return Printed::kNobodyReads;
     } else if (errno != EINTR) {
-      Complain(subcommand, absl::StrCat("cannot write to standard output: ", std::strerror(errno)));
+      WriteErrorLine(absl::StrCat("tenure ", subcommand,
+                                  ": cannot write to standard output: ", std::strerror(errno)));
       return Printed::kFailed;
     }
   }

@@ -44,16 +44,15 @@ class Run {
     const absl::Duration margin = KillMargin(options_.ttl);
     const Instant first = Deadline();
     const absl::Duration period = FeedPeriod(options_.ttl);
-    const int output = options_.output == nullptr ? -1 : options_.output->descriptor();
     if (!watchdog_.Start(options_.environment, window, margin, first, options_.until_idle).ok()) {
       return Abandon();
     }
     while (true) {
       pollfd ready[] = {{watchdog_.descriptor(), POLLIN, 0},
                         {signals_.descriptor(), POLLIN, 0},
-                        {output, POLLIN, 0}};
+                        options_.output == nullptr ? pollfd{-1, 0, 0} : options_.output->awaited()};
       poll(ready, 3, static_cast<int>(absl::ToInt64Milliseconds(period)));
-      if (ready[2].revents != 0) options_.output->Take();
+      if (ready[2].revents != 0) options_.output->Proceed();
       const Instant deadline = Deadline();
       if (!watchdog_.Feed(deadline).ok()) return Abandon();
       PassSignalsOn();

@@ -54,8 +54,8 @@ CommandOutcome OutputOf(Body body) {
   EXPECT_TRUE(kept->Restore().ok());
   int status = 1;
   while (waitpid(child, &status, WNOHANG) == 0) {
-    pollfd ready = {kept->descriptor(), POLLIN, 0};
-    if (poll(&ready, 1, 1) > 0) kept->Take();
+    pollfd ready = kept->awaited();
+    if (poll(&ready, 1, 1) > 0) kept->Proceed();
   }
   return kept->Read(status);
 }
@@ -86,8 +86,8 @@ TEST(KeptOutputTest, KeepsWhatWasWrittenBeforeItIsOpenedAnew) {
   EXPECT_EQ(outcome, (CommandOutcome{0, 13, "one two three"}));
 }
 
-TEST(KeptOutputTest, CountsWhatItDoesNotKeep) {
-  constexpr std::uint64_t kMegabytes = 20;
+TEST(KeptOutputTest, CountsWhatItDoesNotStore) {
+  constexpr std::uint64_t kMegabytes = 10;
   const std::string first(kKeptOutputMax, 'a');
   const CommandOutcome outcome = OutputOf([&first] {
     bool wrote = Put(first);

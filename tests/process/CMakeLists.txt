@@ -26,7 +26,7 @@ tenure_test(process_test
     ClusterTest.L1_APausedLeaderComesBackAndRevokesNothing MemberCommandTest.WhatCannotBeIsRefusedInOneLine
     RestartTest.T10_L22_ANewClusterWaitsForEarlierHolders StrangersTest.X2_GarbageAndEndlessFramesCostNothing
     BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock TlsTest.UnusableFiles*
-    TlsTest.AtAFirstStart*)
+    TlsTest.AtAFirstStart* OnceTest.OutputIsPrintedThough*)
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)

@@ -149,17 +149,52 @@ TEST_F(OnceTest, WhoWaitsTooLongIsToldSo) {
   EXPECT_THAT(nobody.err, IsOneLine());
 }
 
-TEST_F(OnceTest, OfMuchOutputTheBeginningIsKept) {
+// The second size is more than waits in memory.
+TEST_F(OnceTest, OfMuchOutputAllIsPrintedAndTheBeginningIsStored) {
   const Cluster cluster({.members = 1});
-  const char* const script = "head -c 200000 /dev/zero | tr '\\0' x; exit 4";
-  const Result first = Run(cluster, script);
-  EXPECT_EQ(first.status, 4);
-  EXPECT_THAT(first.err, HasSubstr("200000 bytes"));
-  EXPECT_THAT(first.out, SizeIs(::testing::Gt(60'000)));
-  const Result again = Run(cluster, script);
-  EXPECT_EQ(again.status, 4);
-  EXPECT_EQ(again.out, first.out);
-  EXPECT_THAT(again.err, HasSubstr("200000 bytes"));
+  for (const int lines : {30'000, 2'500'000}) {
+    std::string all;
+    for (int line = 1; line <= lines; ++line) absl::StrAppend(&all, line, "\n");
+    const std::string script = absl::StrCat("seq ", lines, "; exit 4");
+    const std::vector<std::string> flags = {absl::StrCat("--scope=", lines)};
+    const Result first = Run(cluster, script, flags);
+    EXPECT_EQ(first.status, 4);
+    EXPECT_THAT(first.err, HasSubstr(absl::StrCat(all.size(), " bytes")));
+    EXPECT_TRUE(first.out == all) << first.out.size() << " bytes of " << all.size();
+    const Result again = Run(cluster, script, flags);
+    EXPECT_EQ(again.status, 4);
+    EXPECT_EQ(again.out, all.substr(0, 65'408));
+    EXPECT_THAT(again.err, HasSubstr(absl::StrCat(all.size(), " bytes")));
+  }
+}
+
+TEST_F(OnceTest, MuchOutputThatNobodyTakesDoesNotHoldUpCommand) {
+  const Cluster cluster({.members = 1});
+  const auto status = [&](const std::string& key, const std::string& where) {
+    return Process({"/bin/bash", "-c",
+                    absl::StrCat(TENURE_BIN_DIR "/tenure once ", key, " --endpoints ",
+                                 cluster.endpoints(), " -- head -c 20000000 /dev/zero ", where,
+                                 "; exit ${PIPESTATUS[0]}")})
+        .Wait()
+        .status;
+  };
+  EXPECT_EQ(status("a", "| true"), 0);
+  EXPECT_EQ(status("b", ">/dev/full"), 74);
+}
+
+TEST_F(OnceTest, OutputIsPrintedThoughTheClusterIsGone) {
+  Cluster cluster({.members = 1});
+  ASSERT_EQ(mkfifo(Path("go").c_str(), 0600), 0);
+  Process once = Start(
+      cluster, absl::StrCat("echo receipt; echo $$ >", Path("pid"), "; read go <", Path("go")),
+      {"--ttl=4s"});
+  AwaitNumber("pid");
+  cluster.member(0).Kill();
+  std::fstream go(Path("go"));  // also reads, so it does not wait for a COMMAND that was ended
+  go << "go" << std::endl;
+  const Result result = once.Wait();
+  EXPECT_EQ(result.status, 76) << result.err;
+  EXPECT_EQ(result.out, "receipt\n");
 }
 
 // Ten at the same moment, and the leader is killed while the one that runs COMMAND does.
@@ -254,12 +289,13 @@ TEST_F(OnceTest, ABrokenLockEndsItsCommand) {
 TEST_F(OnceTest, ABrokenAttemptStoresNothingAndTheNextCallerRunsIt) {
   const Cluster cluster({.members = 1});
   Process stuck =
-      Start(cluster, absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null"));
+      Start(cluster, absl::StrCat("echo half; echo $$ >", Path("pid"), "; exec tail -f /dev/null"));
   const int command = AwaitNumber("pid");
   const Result broken = RunTenure({"break", "key", "k", "--reason=stuck"}, cluster.endpoints());
   EXPECT_EQ(broken.status, 0) << broken.err;
   const Result ended = stuck.Wait();
   EXPECT_EQ(ended.status, 76);
+  EXPECT_EQ(ended.out, "half\n") << "for this caller alone";
   EXPECT_THAT(ended.err, AllOf(HasSubstr("the attempt at k was broken by "), HasSubstr(": stuck")));
   EXPECT_FALSE(Alive(command));
   EXPECT_EQ(Run(cluster, "echo again; exit 3").out, "again\n");
