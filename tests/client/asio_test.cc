@@ -17,6 +17,7 @@
 #include <asio/experimental/awaitable_operators.hpp>
 #endif
 #include <chrono>
+#include <functional>
 #include <latch>
 #include <memory>
 #include <optional>
@@ -121,6 +122,32 @@ TEST_F(AsioOperationTest, TheEndOfTheContextDestroysTheHandlerAndLeavesTheQueue)
   EXPECT_FALSE(HandlerExists());
   EXPECT_EQ(Settle(), std::nullopt);
   EXPECT_EQ(Waiting("a"), 0u);
+}
+
+class ShutdownProbe final : public asio::execution_context::service {
+ public:
+  using key_type = ShutdownProbe;
+  explicit ShutdownProbe(asio::execution_context& context) : service(context) {}
+  std::function<void()> at_shutdown;
+
+ private:
+  void shutdown() override { at_shutdown(); }
+};
+
+// The probe stands for the service of strands, which no thread may use while it shuts down.
+TEST_F(AsioOperationTest, HandlersEndBeforeTheServicesOfTheirExecutors) {
+  const client_internal::Guard held = Lock(rival_, "a");
+  const auto wait_on = [this](const asio::any_io_executor& executor) {
+    co::Lock(client_.mutex("a"))
+        .With(asio::bind_executor(executor, [share = handlers_](const client_internal::Guard&) {}));
+  };
+  wait_on(context_->get_executor());
+  bool handlers_left = true;
+  asio::execution_context& context = *context_;
+  asio::use_service<ShutdownProbe>(context).at_shutdown = [&] { handlers_left = HandlerExists(); };
+  wait_on(asio::make_strand(*context_));
+  context_.reset();
+  ASSERT_FALSE(handlers_left);
 }
 
 TEST_F(AsioOperationTest, ALockThatComesAfterTheEndOfTheContextIsGivenBack) {

@@ -44,6 +44,19 @@ auto AsioContextOf(const Executor& executor) {
   }
 }
 
+// An address that stands for the type of `executor`, or of the executor that it wraps.
+template <typename Executor>
+const void* AsioTypeOf(const Executor& executor) {
+  if constexpr (requires { &executor.target_type(); }) {
+    return &executor.target_type();
+  } else if constexpr (requires { executor.target_type(); }) {
+    return executor.target_type();  // in programs without typeid
+  } else {
+    static char type;
+    return &type;
+  }
+}
+
 // The operations of one execution context whose handlers still wait. Thread-safe.
 class AsioOperations {
  public:
@@ -54,6 +67,11 @@ class AsioOperations {
     virtual void Abandon() = 0;
   };
 
+  // True the first time for each result of AsioTypeOf.
+  bool IsNew(const void* executor_type) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return executor_types_.insert(executor_type).second;
+  }
   // False after AbandonAll.
   bool Add(std::shared_ptr<Operation> operation) {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -76,6 +94,7 @@ class AsioOperations {
   std::mutex mutex_;
   bool closed_ = false;
   std::unordered_set<std::shared_ptr<Operation>> waiting_;
+  std::unordered_set<const void*> executor_types_;
 };
 
 // Learns of the end of an execution context. `Context` is Asio's execution_context.
@@ -95,6 +114,33 @@ class AsioService final : public Context::service {
   void shutdown() noexcept override { operations_.AbandonAll(); }
 
   AsioOperations operations_;
+};
+
+// A context shuts its services down from the newest to the oldest. No thread may post to an
+// executor whose own service, such as that of strands, is shutting down. So each new type of
+// executor gets one of these, which is newer than that service and abandons the operations first.
+template <typename Context, int kNumber = 0>
+class AsioSentinel final : public Context::service {
+ public:
+  using key_type = AsioSentinel;
+  static inline typename Context::id id;
+
+  // A context has one service of each class, so this takes the first number that is free.
+  static void AddTo(Context& context) {
+    constexpr int kSentinelsMax = 8;
+    if (!has_service<AsioSentinel>(context)) {
+      use_service<AsioSentinel>(context);
+    } else if constexpr (kNumber + 1 < kSentinelsMax) {
+      AsioSentinel<Context, kNumber + 1>::AddTo(context);
+    }
+  }
+
+  explicit AsioSentinel(Context& context) : Context::service(context) {}
+
+ private:
+  void shutdown() noexcept override {
+    use_service<AsioService<Context>>(this->context()).operations().AbandonAll();
+  }
 };
 
 // One call of Tenure whose result of type T goes to a completion handler.
@@ -182,7 +228,9 @@ class AsioOperation final : public AsioOperations::Operation,
       using Context =
           std::remove_reference_t<decltype(std::declval<typename Named::service&>().context())>;
       Context& context = *AsioContextOf(executor);
-      return &use_service<AsioService<Context>>(context).operations();
+      AsioOperations& operations = use_service<AsioService<Context>>(context).operations();
+      if (operations.IsNew(AsioTypeOf(executor))) AsioSentinel<Context>::AddTo(context);
+      return &operations;
     } else {
       return nullptr;
     }
