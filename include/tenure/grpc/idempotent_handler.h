@@ -342,7 +342,7 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
     if (!decided_.exchange(true)) Abandon();
   }
 
-  void OnResult(std::optional<::grpc::Status> status) {
+  void OnResult(const std::optional<::grpc::Status>& status) {
     const std::shared_ptr<IdempotentReactor> alive = self_;
     if (decided_.exchange(true) || !status.has_value()) return FinishWithoutResult();
     if (key_.empty()) return Finish(*status);
