@@ -1,0 +1,25 @@
+# The stress test of the public API: the program tenure_stress, and a brief run on each target. `tests/run.sh` leaves it
+# to --all and --unit.
+if(NOT TARGET process_harness OR NOT TENURE_BUILD_SQLITE)
+  return()
+endif()
+set(checks calls.cc holders.cc)
+tenure_test(stress_checks_test SOURCES checks_test.cc ${checks} DEPS tenure_base APART SHARDS 1)
+
+_tenure_executable(tenure_stress TEST
+  SOURCES ${checks} actor.cc agenda.cc coordinator_actions.cc election_actions.cc lock_actions.cc main.cc
+    members_target.cc memory_target.cc operation_actions.cc processes_target.cc round.cc
+  DEPS process_harness tenure::all absl::failure_signal_handler absl::flags absl::flags_parse absl::symbolize)
+set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
+add_dependencies(apart tenure_stress)
+add_dependencies(unit_tests tenure_stress)
+
+# The members have disks if the seed is even.
+foreach(run IN ITEMS memory:1 members:1 members:2 processes:1)
+  string(REPLACE ":" ";" run ${run})
+  list(GET run 0 target)
+  list(GET run 1 seed)
+  add_test(NAME tenure_stress.${target}.${seed} COMMAND tenure_stress --target=${target} --seed=${seed} --seconds=3)
+  # Its threads would starve the tests beside it.
+  set_tests_properties(tenure_stress.${target}.${seed} PROPERTIES LABELS unit_apart TIMEOUT 400 RUN_SERIAL ON)
+endforeach()

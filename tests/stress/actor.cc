@@ -1,0 +1,126 @@
+#include "tests/stress/actor.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace tenure::stress {
+
+Actor::Actor(std::shared_ptr<Round> round, std::uint64_t seed, bool may_block)
+    : round_(std::move(round)),
+      random_(seed),
+      may_block_(may_block),
+      form_(may_block && OneIn(2) ? Form::kBlocking : OneOf({Form::kCallback, Form::kCoroutine})),
+      callback_keeps_client_(OneIn(3)) {}
+
+Actor Actor::Fork(std::string name) {
+  Actor fork(round_, Random(), may_block_);
+  fork.name_ = std::move(name);
+  fork.client_ = client_;
+  fork.own_names_ = own_names_;
+  if (blocks_only_) fork.BlockOnly();
+  return fork;
+}
+
+Actor Actor::ForCallback() {
+  Actor fork(round_, Random(), /*may_block=*/false);
+  fork.name_ = name_;
+  fork.own_names_ = own_names_;
+  fork.detail_ = detail_;
+  if (callback_keeps_client_) fork.client_ = client_;
+  return fork;
+}
+
+void Actor::BlockOnly() {
+  blocks_only_ = true;
+  form_ = Form::kBlocking;
+}
+
+std::string Actor::Detail() const {
+  return absl::StrCat("(", kFormNames[static_cast<int>(form_)], detail_,
+                      has_client() ? ", client " + client_->label : "", ")");
+}
+
+void Actor::set_client(std::shared_ptr<const Client> client) {
+  client_ = std::move(client);
+  if (has_client()) own_names_ = client_->own_names;
+}
+
+// SplitMix64, whose state is cheap to copy into each callback.
+std::uint64_t Actor::Random() {
+  std::uint64_t z = random_ += 0x9e3779b97f4a7c15;
+  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
+  z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
+  return z ^ (z >> 31);
+}
+
+std::string Actor::Name(const std::string& name) const {
+  return (own_names_.empty() ? round_->prefix : own_names_) + name;
+}
+
+std::string Actor::Name(const std::string& stem, int count) {
+  return Name(absl::StrCat(stem, Below(count)));
+}
+
+absl::Duration Actor::Timeout() {
+  const absl::Duration timeout =
+      OneIn(3) ? OneOf({-absl::InfiniteDuration(), absl::Milliseconds(-1), absl::ZeroDuration(),
+                        absl::Microseconds(50), absl::Milliseconds(2), absl::Hours(3'000'000),
+                        absl::InfiniteDuration()})
+               : absl::Seconds(5);
+  absl::StrAppend(&detail_, ", timeout ", absl::FormatDuration(timeout));
+  return timeout;
+}
+
+Patience Actor::Wait() {
+  Patience patience;
+  patience.wait =
+      OneIn(20) ? absl::Milliseconds(-1)
+                : OneOf({absl::ZeroDuration(), absl::Microseconds(50), absl::Milliseconds(2),
+                         absl::Milliseconds(30), absl::Hours(3'000'000), absl::InfiniteDuration()});
+  // A plain callback that owns no handle needs no cancel: its wait ends with the last handle.
+  const bool ends = patience.wait < absl::Seconds(1) ||
+                    (form_ == Form::kCallback && !callback_keeps_client_ && OneIn(4));
+  if (!ends || OneIn(4)) patience.cancel = Cancel();
+  absl::StrAppend(&detail_, ", wait ", absl::FormatDuration(patience.wait),
+                  patience.cancel.stop_possible() ? " with a cancel" : "");
+  return patience;
+}
+
+std::stop_token Actor::Cancel() {
+  std::stop_source source;
+  if (OneIn(20)) source.request_stop();
+  round_->agenda.After(absl::Microseconds(Below(OneOf({200, 5'000, 50'000, 200'000}))),
+                       [source]() mutable { source.request_stop(); });
+  return source.get_token();
+}
+
+void Actor::Expect(bool holds, const std::string& rule) const {
+  if (!holds) round_->stage.verdict.Violated(rule, absl::StrCat(name_, " ", Detail()));
+}
+
+void Actor::Later(std::function<void()> task) {
+  round_->agenda.After(absl::Microseconds(Below(OneOf({200, 5'000, 30'000}))), std::move(task));
+}
+
+void Actor::Keep(std::shared_ptr<void> handle) {
+  if (OneIn(4)) return;
+  if (!OneIn(1000)) return Later([handle = std::move(handle)] {});
+  round_->agenda.After(absl::Milliseconds(1500), [handle = std::move(handle)] {});
+}
+
+void Actor::Meddle() {
+  // Rare enough that chains of callbacks die out.
+  if (OneIn(8)) round_->agenda.RunNext();
+  if (OneIn(6)) round_->Act(*this);
+}
+
+void Actor::OnLost(const std::stop_token& lost, std::function<bool()> valid) {
+  Actor actor = ForCallback();
+  actor.set_client(nullptr);
+  round_->OnStop(lost, [actor, valid = std::move(valid)]() mutable {
+    const Calls::Span span(actor.round().stage.calls, "a callback on lost()");
+    actor.Expect(!valid(), "lost() fired, and Valid() is true");
+    actor.Meddle();
+  });
+}
+
+}  // namespace tenure::stress

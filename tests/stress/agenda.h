@@ -1,0 +1,45 @@
+// Work for later: to cancel a wait, to drop a handle, to finish an operation.
+#ifndef TENURE_TESTS_STRESS_AGENDA_H_
+#define TENURE_TESTS_STRESS_AGENDA_H_
+
+#include <condition_variable>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <thread>
+
+#include "absl/time/time.h"
+#include "tests/stress/calls.h"
+
+namespace tenure::stress {
+
+// A thread of its own runs and then destroys each task when it is due. Thread-safe.
+class Agenda {
+ public:
+  explicit Agenda(Calls& calls);
+
+  void After(absl::Duration delay, std::function<void()> task);
+  // Runs the next task before its time, on this thread. So it also happens inside callbacks.
+  void RunNext();
+  // From now on each task is due at once.
+  void Hurry();
+  // Ends the thread when no task is left. Call it before the destruction.
+  void Join();
+
+ private:
+  void Work();
+  // Unlocks `lock`.
+  void RunFirst(std::unique_lock<std::mutex>& lock);
+
+  Calls& calls_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::multimap<Clock::time_point, std::function<void()>> tasks_;
+  bool hurries_ = false;
+  bool ends_ = false;
+  std::thread thread_;
+};
+
+}  // namespace tenure::stress
+
+#endif  // TENURE_TESTS_STRESS_AGENDA_H_

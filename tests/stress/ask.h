@@ -1,0 +1,96 @@
+// Makes one call in the form that the actor has drawn, and checks its answer.
+#ifndef TENURE_TESTS_STRESS_ASK_H_
+#define TENURE_TESTS_STRESS_ASK_H_
+
+#include <coroutine>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <type_traits>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "tenure/awaitable.h"
+#include "tests/stress/actor.h"
+#include "tests/stress/calls.h"
+
+namespace tenure::stress {
+
+using Code = absl::StatusCode;
+
+// mutex.h, "Errors of Lock and TryLock".
+inline constexpr Codes kLockCodes = {
+    Code::kAborted,           Code::kCancelled,          Code::kUnavailable,
+    Code::kResourceExhausted, Code::kFailedPrecondition, Code::kInvalidArgument};
+// coordinator.h, "Every call that takes a `timeout`".
+inline constexpr Codes kTimeoutCodes = {Code::kDeadlineExceeded, Code::kUnknown};
+
+inline const absl::Status& StatusOf(const absl::Status& status) { return status; }
+template <typename T>
+const absl::Status& StatusOf(const absl::StatusOr<T>& result) {
+  return result.status();
+}
+
+// A coroutine that starts at once and frees itself at its end.
+struct Coroutine {
+  struct promise_type {
+    Coroutine get_return_object() {
+      return {std::coroutine_handle<promise_type>::from_promise(*this)};
+    }
+    std::suspend_never initial_suspend() { return {}; }
+    std::suspend_never final_suspend() noexcept { return {}; }
+    void return_void() {}
+    void unhandled_exception() { std::terminate(); }
+  };
+  std::coroutine_handle<> frame;
+};
+
+template <typename T>
+using Done = absl::AnyInvocable<void(T) &&>;
+
+template <typename T>
+Coroutine AwaitThen(co::Awaitable<T> awaitable, std::function<void(T)> then) {
+  T result = co_await awaitable;
+  then(std::move(result));
+}
+
+// Gets the result, and an actor that is fit for the thread.
+template <typename T>
+using Then = std::function<void(Actor&, T&)>;
+
+// The callback of a call: checks the answer, passes it to `then`, and meddles.
+template <typename T>
+std::function<void(T)> Answer(Actor& actor, Codes codes, std::type_identity_t<Then<T>> then) {
+  const auto call =
+      std::make_shared<Calls::Call>(actor.round().stage.calls, actor.name(), actor.Detail(), codes);
+  return [call, form = actor.form(), after = actor.ForCallback(),
+          then = std::move(then)](T result) mutable {
+    call->Answer(StatusOf(result));
+    if (result.ok()) after.round().stage.verdict.Succeeded(kFormNames[static_cast<int>(form)]);
+    if (then) then(after, result);
+    after.Meddle();
+  };
+}
+
+// `call` passes its arguments on as the last ones of the API's function. With none it blocks, with
+// one it takes a callback:
+//
+//   Ask(actor, kLockCodes, [&](auto... done) { return mutex.TryLock(std::move(done)...); }, then);
+//
+// `codes` are those that the header names. `awaitable` is for calls that awaitable.h names.
+template <typename Call, typename T = std::invoke_result_t<Call>>
+void Ask(Actor& actor, Codes codes, Call call, std::type_identity_t<Then<T>> then = {},
+         const std::type_identity_t<std::function<co::Awaitable<T>()>>& awaitable = {}) {
+  std::function<void(T)> answer = Answer<T>(actor, codes, std::move(then));
+  if (actor.form() == Form::kBlocking) return answer(call());
+  if (actor.form() == Form::kCallback) return call(Done<T>(std::move(answer)));
+  // The coroutine makes the call before it suspends, so references are enough.
+  const std::function<void(Done<T>)> start = std::ref(call);
+  AwaitThen<T>(awaitable ? awaitable() : co::Await<T>(std::cref(start)), std::move(answer));
+}
+
+}  // namespace tenure::stress
+
+#endif  // TENURE_TESTS_STRESS_ASK_H_

@@ -1,0 +1,97 @@
+// Checks that each call ends, ends once, and ends with a code that its header names.
+#ifndef TENURE_TESTS_STRESS_CALLS_H_
+#define TENURE_TESTS_STRESS_CALLS_H_
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/status/status.h"
+#include "tests/stress/verdict.h"
+
+namespace tenure::stress {
+
+using Clock = std::chrono::steady_clock;
+
+// A set of status codes. It always contains kOk.
+class Codes {
+ public:
+  constexpr Codes() = default;
+  constexpr Codes(std::initializer_list<absl::StatusCode> codes) {
+    for (const absl::StatusCode code : codes) bits_ |= Bit(code);
+  }
+  constexpr Codes operator|(Codes other) const {
+    other.bits_ |= bits_;
+    return other;
+  }
+  constexpr bool Has(absl::StatusCode code) const { return (bits_ & Bit(code)) != 0; }
+
+ private:
+  static constexpr unsigned Bit(absl::StatusCode code) { return 1U << static_cast<int>(code); }
+
+  unsigned bits_ = 1;
+};
+
+// The calls that are under way. Thread-safe. Must outlive them.
+class Calls {
+ public:
+  // Is under way until its destruction.
+  class Span {
+   public:
+    Span(Calls& calls, std::string what);
+    Span(const Span&) = delete;
+    Span& operator=(const Span&) = delete;
+    ~Span();
+
+   private:
+    Calls& calls_;
+    std::uint64_t number_;
+  };
+
+  // A span that needs exactly one answer before its destruction. A callback owns it.
+  class Call {
+   public:
+    // `name` counts the successes. `detail` is for people.
+    Call(Calls& calls, std::string name, const std::string& detail, Codes documented);
+    ~Call();
+
+    void Answer(const absl::Status& status);
+
+   private:
+    Verdict& verdict_;
+    const std::string name_;
+    const std::string detail_;
+    const Codes documented_;
+    std::atomic<bool> answered_{false};
+    const Span span_;
+  };
+
+  // `everywhere`: the codes that every call may return.
+  Calls(Verdict& verdict, Codes everywhere) : verdict_(verdict), everywhere_(everywhere) {}
+
+  std::size_t under_way() const;
+  // Reports a violation, with all that is under way, if anything began before `limit`.
+  void CheckNoneBefore(Clock::time_point limit) const;
+
+ private:
+  struct Begun {
+    std::string what;
+    Clock::time_point at;
+  };
+
+  Verdict& verdict_;
+  const Codes everywhere_;
+  mutable std::mutex mutex_;
+  std::uint64_t next_ = 0;
+  std::map<std::uint64_t, Begun> under_way_;  // the oldest first
+};
+
+}  // namespace tenure::stress
+
+#endif  // TENURE_TESTS_STRESS_CALLS_H_

@@ -1,0 +1,71 @@
+// Checks that no two conflicting holders are Valid().
+#ifndef TENURE_TESTS_STRESS_HOLDERS_H_
+#define TENURE_TESTS_STRESS_HOLDERS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tenure/types.h"
+#include "tests/stress/verdict.h"
+
+namespace tenure::stress {
+
+// What a guard, a leadership or an attempt says that it holds.
+struct Claim {
+  std::string name;  // unique among locks, elections and keys
+  Revision token = 0;
+  std::function<bool()> valid;
+  bool shared = false;
+  bool reentrant = false;
+  std::vector<SeatRange> seats = {{0, 1}};
+};
+
+// Nobody can ask two holders at the same instant. So the rule here is one of order: once a seat has
+// been granted, each conflicting holder with a lower token must answer false. Thread-safe.
+class Holders {
+ public:
+  explicit Holders(Verdict& verdict) : verdict_(verdict) {}
+
+  // Notes a grant, and checks it and all holders of its name that are followed.
+  void Granted(const Claim& claim);
+  // Later grants check this holder, while it lives.
+  void Follow(const std::shared_ptr<const Claim>& claim);
+  void Check(const Claim& claim);
+
+  // Call this before a break, or before an attempt gets a deadline. The holder then hears of its
+  // loss late (docs/guarantees.md).
+  void Excuse(Revision token);
+  // Call this before a downgrade.
+  void Share(Revision token);
+
+ private:
+  struct Seat {
+    Revision last = 0;
+    Revision last_exclusive = 0;
+  };
+  struct Object {
+    std::map<std::uint64_t, Seat> seats;
+    std::set<Revision> tokens;
+    std::vector<std::weak_ptr<const Claim>> followed;
+  };
+
+  // The token of a later grant that conflicts with `claim`, or 0.
+  Revision Successor(const Claim& claim);
+
+  Verdict& verdict_;
+  std::mutex mutex_;  // never held in Valid(), which may run callbacks
+  std::map<std::string, Object> objects_;
+  std::set<Revision> excused_;
+  std::set<Revision> downgraded_;
+};
+
+}  // namespace tenure::stress
+
+#endif  // TENURE_TESTS_STRESS_HOLDERS_H_

@@ -1,0 +1,208 @@
+// The target with three members in this process. Clients use a member, or connect over gRPC.
+#include <algorithm>
+#include <array>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "tenure/tenure.h"
+#include "tests/process/cluster.h"
+#include "tests/process/watch.h"
+#include "tests/stress/ask.h"
+#include "tests/stress/target.h"
+#include "tests/testing/scratch_directory.h"
+
+namespace tenure::stress {
+namespace {
+
+class MembersTarget final : public Target {
+ public:
+  MembersTarget(Verdict& verdict, bool on_disk) : verdict_(verdict), on_disk_(on_disk) {
+    std::vector<std::string> addresses;
+    std::vector<std::string> list;
+    for (const int port : process::FreePorts(kMembers)) {
+      addresses.push_back(absl::StrCat("127.0.0.1:", port));
+      list.push_back(absl::StrCat("n", addresses.size(), "=", addresses.back()));
+    }
+    list_ = absl::StrJoin(list, ",");
+    uri_ = "tenure://" + absl::StrJoin(addresses, ",");
+    for (std::size_t i = 0; i < kMembers; ++i) Start(i, /*is_new=*/true);
+    AwaitAllVote();
+    inspector_ = Open(uri_).value();
+  }
+
+  Client Connect(Actor& actor, const std::string& label, absl::Duration ttl) override {
+    if (!actor.OneIn(4)) {
+      const std::lock_guard lock(mutex_);
+      if (const Place& place = places_[actor.Below(kMembers)]; place.member != nullptr) {
+        return ClientOf(place, label, ttl);
+      }
+    }
+    return {.coordinator = Open(uri_, {.session = {.ttl = ttl, .label = label}}).value(),
+            .label = label};
+  }
+  Coordinator inspector() override { return inspector_; }
+
+  std::vector<Action> actions() override {
+    std::vector<Action> all = ClusterActions();
+    all.push_back(
+        {"Member::leadership", 4, [this](Actor& actor) { AskLead(actor); }, /*blocks=*/true});
+    return all;
+  }
+  std::vector<Action> disturbances() override {
+    return {
+        {"Member::Shutdown", 1, [this](Actor& actor) { Restart(actor, &MembersTarget::ShutDown); }},
+        {"Member::Stop", 1, [this](Actor& actor) { Restart(actor, &MembersTarget::Stop); }},
+        {"Member::HandOver", 1, [this](Actor& actor) { HandOver(actor); }},
+    };
+  }
+  // member.h, Stop.
+  Codes codes() const override { return {Code::kCancelled, Code::kUnknown}; }
+
+ private:
+  static constexpr std::size_t kMembers = 3;
+
+  struct Place {
+    std::unique_ptr<Member> member;
+    std::string label;  // part of the labels of this member's clients, new at each start
+  };
+
+  static Client ClientOf(const Place& place, const std::string& label, absl::Duration ttl) {
+    const std::string whole = label + place.label;
+    return {.coordinator = place.member->coordinator({.session = {.ttl = ttl, .label = whole}}),
+            .label = whole};
+  }
+
+  void Start(std::size_t i, bool is_new) {
+    const std::string id = absl::StrCat("n", i + 1);
+    absl::StatusOr<std::unique_ptr<Member>> member;
+    // An outgoing connection may have the port for a moment.
+    const bool started = process::Eventually([&] {
+      member = StartMember({.id = id,
+                            .cluster = list_,
+                            .data = on_disk_ ? directory_ / id : "",
+                            .assert_new = is_new,
+                            .on_stopped = [this](const absl::Status& why) {
+                              verdict_.Violated("a member stopped by itself", why.ToString());
+                            }});
+      return member.ok();
+    });
+    if (!started) verdict_.Violated("a member does not start", member.status().ToString());
+    const std::lock_guard lock(mutex_);
+    places_[i] = {std::move(member).value(), absl::StrCat("start", ++starts_, "/")};
+  }
+
+  // Only then may the next member lose its memory.
+  void AwaitAllVote() {
+    std::string message;
+    const auto votes = [&](const Place& place) {
+      const auto answer = std::make_shared<std::promise<ClusterStatus>>();
+      place.member->GetStatus(
+          [answer](ClusterStatus status) { answer->set_value(std::move(status)); });
+      const ClusterStatus status = answer->get_future().get();
+      message = status.message;
+      return status.may_stop_one &&
+             std::any_of(status.members.begin(), status.members.end(),
+                         [&](const MemberStatus& each) {
+                           return each.id == place.member->id() &&
+                                  (each.role == "leader" || each.role == "follower");
+                         });
+    };
+    if (!process::Eventually([&] { return std::all_of(places_.begin(), places_.end(), votes); })) {
+      verdict_.Violated("the members do not all vote again", message);
+    }
+  }
+
+  void Restart(Actor& actor, void (MembersTarget::*end)(Actor&, const Place&)) {
+    const std::size_t i = actor.Below(kMembers);
+    // So that there is something to end.
+    actor.round().Replace(
+        actor, nullptr,
+        std::make_shared<Client>(ClientOf(places_[i], actor.Name("last/"), absl::Seconds(1))));
+    actor.BlockOnly();
+    for (int step = 0; step < 10; ++step) actor.round().Act(actor);
+    (this->*end)(actor, places_[i]);
+    {
+      std::unique_ptr<Member> ended;
+      const std::lock_guard lock(mutex_);
+      ended.swap(places_[i].member);
+    }
+    Start(i, /*is_new=*/false);
+    AwaitAllVote();
+  }
+
+  void ShutDown(Actor& actor, const Place& place) {
+    Calls::Call call(actor.round().stage.calls, actor.name(), place.label,
+                     kTimeoutCodes | Codes{Code::kUnavailable});
+    absl::StatusOr<LockGuard> late;
+    const absl::Status status = place.member->Shutdown(absl::Seconds(10), [&] {
+      late = ClientOf(place, actor.Name("late/"), absl::Seconds(2))
+                 .coordinator.mutex(actor.Name("late"))
+                 .TryLock();
+      for (int step = 0; step < 10; ++step) actor.round().agenda.RunNext();
+    });
+    call.Answer(status);
+    if (status.ok()) actor.round().CheckShutDown(inspector_, place.label);
+  }
+
+  // Sometimes the destructor stops it.
+  void Stop(Actor& actor, const Place& place) {
+    if (!actor.OneIn(3)) place.member->Stop();
+    actor.Succeeded();
+  }
+
+  void HandOver(Actor& actor) {
+    for (const Place& place : places_) {
+      if (!place.member->leadership().IsLeader()) continue;
+      Calls::Call(actor.round().stage.calls, actor.name(), place.label, {Code::kUnavailable})
+          .Answer(place.member->HandOver());
+      return;
+    }
+  }
+
+  void AskLead(Actor& actor) {
+    std::vector<GroupLeadership> leads;
+    {
+      const std::lock_guard lock(mutex_);
+      for (const Place& place : places_) {
+        if (place.member != nullptr) leads.push_back(place.member->leadership());
+      }
+    }
+    for (const GroupLeadership& lead : leads) {
+      const Term term = lead.term();
+      if (term == 0) continue;
+      const auto claim =
+          std::make_shared<Claim>(Claim{.name = "the members' lead",
+                                        .token = term,
+                                        .valid = [lead, term] { return lead.term() == term; },
+                                        .reentrant = true});
+      actor.round().holders.Follow(claim);
+      actor.round().holders.Granted(*claim);
+      actor.Keep(claim);
+      actor.Succeeded();
+    }
+  }
+
+  Verdict& verdict_;
+  const bool on_disk_;
+  const for_testing::ScratchDirectory directory_;
+  std::string list_;
+  std::string uri_;
+  int starts_ = 0;
+  std::mutex mutex_;  // only the main thread changes `places_`, so it reads them without this
+  std::array<Place, kMembers> places_;
+  Coordinator inspector_;
+};
+
+}  // namespace
+
+std::unique_ptr<Target> NewMembersTarget(Verdict& verdict, bool on_disk) {
+  return std::make_unique<MembersTarget>(verdict, on_disk);
+}
+
+}  // namespace tenure::stress

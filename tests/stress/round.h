@@ -1,0 +1,113 @@
+// Some seconds of actions and disturbances, after which nothing may be left.
+#ifndef TENURE_TESTS_STRESS_ROUND_H_
+#define TENURE_TESTS_STRESS_ROUND_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "tenure/coordinator.h"
+#include "tests/stress/action.h"
+#include "tests/stress/agenda.h"
+#include "tests/stress/calls.h"
+#include "tests/stress/holders.h"
+#include "tests/stress/outcomes.h"
+#include "tests/stress/shelf.h"
+#include "tests/stress/target.h"
+#include "tests/stress/verdict.h"
+
+namespace tenure::stress {
+
+// A guard, a leadership or an attempt that several threads use.
+template <typename Handle>
+struct Held {
+  Handle handle;
+  std::string name;
+  Revision token = 0;
+  std::deque<Claim> claims = {};
+};
+
+// What all rounds share.
+struct Stage {
+  Verdict& verdict;
+  Calls& calls;
+  Target& target;
+  int threads = 0;
+  // How long the end of a round waits until nothing is left.
+  absl::Duration patience;
+};
+
+// Thread-safe except for Play.
+class Round : public std::enable_shared_from_this<Round> {
+ public:
+  Round(const Stage& on, int number);
+
+  // Tells the verdict what a run has to exercise.
+  static void Demand(const Stage& stage);
+  void Play(std::uint64_t seed);
+
+  // Runs a random action. Does nothing once the round is ending.
+  void Act(Actor& actor);
+
+  // Lasting clients end only by disturbances. Actions close, shut down and replace the others.
+  std::shared_ptr<const Client> AnyClient(Actor& actor);
+  std::shared_ptr<const Client> PassingClient(Actor& actor);
+  std::shared_ptr<const Client> NewClient(Actor& actor, absl::Duration ttl = absl::Seconds(1));
+  // Puts `client` in the place of `former`, or of any passing client if that is null.
+  void Replace(Actor& actor, const Client* former, std::shared_ptr<const Client> client);
+
+  // Runs `callback` when `token` fires, until the round is over.
+  void OnStop(const std::stop_token& token, std::function<void()> callback);
+  // Call this after a Shutdown has returned OK. It covered the sessions whose labels contain
+  // `label`.
+  void CheckShutDown(Coordinator inspector, const std::string& label);
+
+  const Stage stage;
+  // The beginning of this round's names and labels.
+  const std::string prefix;
+  Holders holders;
+  Outcomes outcomes;
+  Agenda agenda;
+  Shelf<Held<LockGuard>> guards;
+  Shelf<Held<LockSetGuard>> sets;
+  Shelf<Held<Leadership>> leads;
+  Shelf<Held<Attempt>> attempts;
+  // Counts the calls that begin an operation.
+  std::atomic<std::uint64_t> operations{0};
+
+ private:
+  static constexpr std::size_t kLasting = 2;
+  static constexpr std::size_t kPassing = 3;
+
+  void Work(std::uint64_t seed);
+  void Disturb(Actor& actor);
+  void Put(std::size_t place, std::shared_ptr<const Client> client);
+  void End();
+  // `left` names what is left. Reports a violation of `rule` unless that becomes empty.
+  void AwaitNone(const std::string& rule, const std::function<std::string()>& left);
+
+  const std::vector<Action> actions_;
+  std::vector<const Action*> lots_;  // each action as often as its weight says
+  std::atomic<bool> disturbed_{false};
+  std::atomic<bool> ending_{false};
+  std::atomic<int> connected_{0};
+
+  std::mutex mutex_;  // no handle is used or destroyed while it is held
+  std::array<std::shared_ptr<const Client>, kLasting + kPassing> clients_;
+  bool clients_gone_ = false;
+  std::vector<std::weak_ptr<Backend>> backends_;
+  // These stay until the end: their destructors wait, so two callbacks could wait for each other.
+  std::list<std::stop_callback<std::function<void()>>> on_stop_;
+};
+
+}  // namespace tenure::stress
+
+#endif  // TENURE_TESTS_STRESS_ROUND_H_
