@@ -1,5 +1,6 @@
 #include "tests/stress/actor.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace tenure::stress {
@@ -57,13 +58,18 @@ std::string Actor::Name(const std::string& name) const {
 }
 
 std::string Actor::Name(const std::string& stem, int count) {
-  return Name(absl::StrCat(stem, Below(count)));
+  return Name(OneIn(3) ? absl::StrCat(stem, kQuiet, Below(1000))
+                       : absl::StrCat(stem, Below(count)));
+}
+
+absl::Duration Actor::Within(int commands) {
+  return round_->pace() * commands * Below(1000) / 1000;
 }
 
 absl::Duration Actor::Timeout() {
   const absl::Duration timeout =
       OneIn(3) ? OneOf({-absl::InfiniteDuration(), absl::Milliseconds(-1), absl::ZeroDuration(),
-                        absl::Microseconds(50), absl::Milliseconds(2), absl::Hours(3'000'000),
+                        absl::Microseconds(50), Within(2), absl::Hours(3'000'000),
                         absl::InfiniteDuration()})
                : absl::Seconds(5);
   absl::StrAppend(&detail_, ", timeout ", absl::FormatDuration(timeout));
@@ -72,10 +78,9 @@ absl::Duration Actor::Timeout() {
 
 Patience Actor::Wait() {
   Patience patience;
-  patience.wait =
-      OneIn(20) ? absl::Milliseconds(-1)
-                : OneOf({absl::ZeroDuration(), absl::Microseconds(50), absl::Milliseconds(2),
-                         absl::Milliseconds(30), absl::Hours(3'000'000), absl::InfiniteDuration()});
+  patience.wait = OneIn(20) ? absl::Milliseconds(-1)
+                            : OneOf({absl::ZeroDuration(), absl::Microseconds(50), Within(2),
+                                     Within(16), absl::Hours(3'000'000), absl::InfiniteDuration()});
   // A plain callback that owns no handle needs no cancel: its wait ends with the last handle.
   const bool ends = patience.wait < absl::Seconds(1) ||
                     (form_ == Form::kCallback && !callback_keeps_client_ && OneIn(4));
@@ -88,8 +93,7 @@ Patience Actor::Wait() {
 std::stop_token Actor::Cancel() {
   std::stop_source source;
   if (OneIn(20)) source.request_stop();
-  round_->agenda.After(absl::Microseconds(Below(OneOf({200, 5'000, 50'000, 200'000}))),
-                       [source]() mutable { source.request_stop(); });
+  round_->agenda.After(Within(OneOf({1, 4, 16})), [source]() mutable { source.request_stop(); });
   return source.get_token();
 }
 
@@ -98,13 +102,14 @@ void Actor::Expect(bool holds, const std::string& rule) const {
 }
 
 void Actor::Later(std::function<void()> task) {
-  round_->agenda.After(absl::Microseconds(Below(OneOf({200, 5'000, 30'000}))), std::move(task));
+  round_->agenda.After(Within(OneOf({1, 3})), std::move(task));
 }
 
-void Actor::Keep(std::shared_ptr<void> handle) {
+void Actor::Keep(std::shared_ptr<void> handle, const std::string& name) {
   if (OneIn(4)) return;
-  if (!OneIn(1000)) return Later([handle = std::move(handle)] {});
-  round_->agenda.After(absl::Milliseconds(1500), [handle = std::move(handle)] {});
+  if (!absl::StrContains(name, kQuiet)) return Later([handle = std::move(handle)] {});
+  round_->agenda.After(absl::Milliseconds(Below(OneOf({100, 2000}))),
+                       [handle = std::move(handle)] {});
 }
 
 void Actor::Meddle() {

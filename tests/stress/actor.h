@@ -20,6 +20,9 @@ enum class Form : std::uint8_t { kBlocking, kCallback, kCoroutine };
 inline constexpr const char* kFormNames[] = {"in blocking form", "in callback form",
                                              "in coroutine form"};
 
+// Marks a quiet name. Its holders stay long, so that actions on them succeed on a slow machine too.
+inline constexpr char kQuiet[] = "/quiet";
+
 // How long a call waits, and what cancels it.
 struct Patience {
   absl::Duration wait;
@@ -64,8 +67,10 @@ class Actor {
   }
   // `name` within this round and backend.
   std::string Name(const std::string& name) const;
-  // One of `count` names that begin with `stem`.
+  // Mostly one of `count` names that begin with `stem`. Otherwise a quiet name, which few ask for.
   std::string Name(const std::string& stem, int count);
+  // A random time up to that of so many commands.
+  absl::Duration Within(int commands);
   // Mostly ample. Sometimes negative, zero, short or infinite.
   absl::Duration Timeout();
   // The same for a wait. The wait ends by the end of the round.
@@ -78,8 +83,23 @@ class Actor {
 
   // Runs `task` soon, on another thread or inside some callback.
   void Later(std::function<void()> task);
-  // Destroys `handle` at once, soon, or seldom after a lease.
-  void Keep(std::shared_ptr<void> handle);
+  // Destroys `handle` at once or soon. If `name` is a quiet one, it may take longer than a lease.
+  void Keep(std::shared_ptr<void> handle, const std::string& name = "");
+  // The same, and other actions find it meanwhile.
+  template <typename Handle>
+  void Shelve(Shelf<Held<Handle>>& shelf, std::shared_ptr<Held<Handle>> held) {
+    shelf.Put(held);
+    const std::string name = held->name;
+    Keep(std::move(held), name);
+  }
+  // Mostly a handle that is Valid(). May be null.
+  template <typename Handle>
+  std::shared_ptr<Held<Handle>> Pick(Shelf<Held<Handle>>& shelf) {
+    while (true) {
+      auto held = shelf.Pick(Random());
+      if (held == nullptr || held->handle.Valid() || OneIn(4)) return held;
+    }
+  }
   // What callbacks do: nothing, cancel, drop, or a whole action.
   void Meddle();
 

@@ -4,13 +4,15 @@
 
 namespace tenure::stress {
 
-Agenda::Agenda(Calls& calls) : calls_(calls), thread_([this] { Work(); }) {}
+Agenda::Agenda(Calls& calls) : calls_(calls) {
+  for (std::thread& thread : threads_) thread = std::thread([this] { Work(); });
+}
 
 void Agenda::After(absl::Duration delay, std::function<void()> task) {
   const std::lock_guard lock(mutex_);
   const auto added =
       tasks_.emplace(Clock::now() + absl::ToChronoNanoseconds(delay), std::move(task));
-  if (added == tasks_.begin()) changed_.notify_one();
+  if (added == tasks_.begin()) changed_.notify_all();
 }
 
 void Agenda::RunNext() {
@@ -21,16 +23,16 @@ void Agenda::RunNext() {
 void Agenda::Hurry() {
   const std::lock_guard lock(mutex_);
   hurries_ = true;
-  changed_.notify_one();
+  changed_.notify_all();
 }
 
 void Agenda::Join() {
   {
     const std::lock_guard lock(mutex_);
     hurries_ = ends_ = true;
-    changed_.notify_one();
+    changed_.notify_all();
   }
-  thread_.join();
+  for (std::thread& thread : threads_) thread.join();
 }
 
 void Agenda::Work() {

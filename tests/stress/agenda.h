@@ -2,6 +2,7 @@
 #ifndef TENURE_TESTS_STRESS_AGENDA_H_
 #define TENURE_TESTS_STRESS_AGENDA_H_
 
+#include <array>
 #include <condition_variable>
 #include <functional>
 #include <map>
@@ -13,7 +14,7 @@
 
 namespace tenure::stress {
 
-// A thread of its own runs and then destroys each task when it is due. Thread-safe.
+// Threads of its own run and then destroy each task when it is due. Thread-safe.
 class Agenda {
  public:
   explicit Agenda(Calls& calls);
@@ -23,7 +24,7 @@ class Agenda {
   void RunNext();
   // From now on each task is due at once.
   void Hurry();
-  // Ends the thread when no task is left. Call it before the destruction.
+  // Ends the threads when no task is left. Call it before the destruction.
   void Join();
 
  private:
@@ -37,7 +38,7 @@ class Agenda {
   std::multimap<Clock::time_point, std::function<void()>> tasks_;
   bool hurries_ = false;
   bool ends_ = false;
-  std::thread thread_;
+  std::array<std::thread, 3> threads_;  // several, because the last destructor of a client waits
 };
 
 }  // namespace tenure::stress

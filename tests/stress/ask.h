@@ -24,8 +24,16 @@ using Code = absl::StatusCode;
 inline constexpr Codes kLockCodes = {
     Code::kAborted,           Code::kCancelled,          Code::kUnavailable,
     Code::kResourceExhausted, Code::kFailedPrecondition, Code::kInvalidArgument};
-// coordinator.h, "Every call that takes a `timeout`".
-inline constexpr Codes kTimeoutCodes = {Code::kDeadlineExceeded, Code::kUnknown};
+// What the calls of guards, leaderships, attempts and sessions have in common.
+inline constexpr Codes kHolderCodes = {Code::kDeadlineExceeded, Code::kUnknown};
+inline constexpr Codes kEmptyCode = {Code::kFailedPrecondition};
+// Session::Close and Shutdown, if the cluster has not confirmed the end.
+inline constexpr Codes kUnconfirmedCodes = {Code::kUnavailable, Code::kDeadlineExceeded,
+                                            Code::kUnknown};
+// coordinator.h, "Reads and the calls for administrators".
+inline constexpr Codes kRequestCodes = {Code::kUnavailable,      Code::kResourceExhausted,
+                                        Code::kDeadlineExceeded, Code::kUnknown,
+                                        Code::kCancelled,        Code::kFailedPrecondition};
 
 inline const absl::Status& StatusOf(const absl::Status& status) { return status; }
 template <typename T>

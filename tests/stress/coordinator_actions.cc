@@ -10,6 +10,8 @@
 namespace tenure::stress {
 namespace {
 
+constexpr Codes kCloseCodes = kUnconfirmedCodes | Codes{Code::kNotFound};
+
 void Reconnect(Actor& actor) {
   actor.round().Replace(actor, nullptr, actor.round().NewClient(actor));
   actor.Succeeded();
@@ -71,8 +73,7 @@ void OpenAndWatchSession(Actor& actor) {
     Actor closing = after.Fork("Session::Close");
     closing.set_client(nullptr);
     after.Later([closing, session]() mutable {
-      session.Close(absl::Seconds(5),
-                    Answer<absl::Status>(closing, kTimeoutCodes | Codes{Code::kNotFound}, {}));
+      session.Close(absl::Seconds(5), Answer<absl::Status>(closing, kCloseCodes, {}));
     });
     after.round().Replace(after, nullptr, std::move(client));
   });
@@ -83,8 +84,7 @@ void Close(Actor& actor) {
   if (session.id() == 0) return;
   if (actor.OneIn(2)) Watch(actor, session, Session());
   const absl::Duration timeout = actor.Timeout();
-  Ask(actor, kTimeoutCodes | Codes{Code::kNotFound},
-      [&](auto... done) { return session.Close(timeout, std::move(done)...); });
+  Ask(actor, kCloseCodes, [&](auto... done) { return session.Close(timeout, std::move(done)...); });
   actor.Expect(
       !session.Valid() && !session.status().ok() && session.remaining() == absl::ZeroDuration(),
       "Valid() after Close");
@@ -100,7 +100,7 @@ void Shutdown(Actor& actor) {
   actor.set_client(client);
   Coordinator coordinator = client->coordinator;
   const absl::Duration limit = actor.Timeout();
-  Calls::Call call(round.stage.calls, actor.name(), actor.Detail(), kTimeoutCodes);
+  Calls::Call call(round.stage.calls, actor.name(), actor.Detail(), kUnconfirmedCodes);
   absl::Status status;
   try {
     status = coordinator.Shutdown(limit, [&] {
@@ -125,7 +125,7 @@ template <typename Call>
 void AskCoordinator(Actor& actor, Call call) {
   Coordinator coordinator = actor.client().coordinator;
   const absl::Duration timeout = actor.Timeout();
-  Ask(actor, kTimeoutCodes,
+  Ask(actor, kRequestCodes,
       [&](auto... done) { return call(coordinator, timeout, std::move(done)...); });
 }
 

@@ -12,7 +12,7 @@
 namespace tenure::stress {
 namespace {
 
-constexpr Codes kResignCodes = kTimeoutCodes | Codes{Code::kNotFound};
+constexpr Codes kResignCodes = kHolderCodes | kEmptyCode | Codes{Code::kNotFound};
 
 Election ElectionOf(Actor& actor, const std::string& name) {
   return actor.From([&](const auto& from) { return from.election(name); });
@@ -28,21 +28,21 @@ std::shared_ptr<Held<Leadership>> Lead(Actor& actor, Leadership leadership,
                                        const std::string& name) {
   auto held = actor.Hold(std::move(leadership), name);
   actor.Follow(held, {.name = name});
-  actor.round().leads.Put(held);
+
   return held;
 }
 
-void Campaign(Actor& actor) {
-  Election election = AnyElection(actor);
-  const CampaignOptions options = AnyCampaignOptions(actor);
+void CampaignIn(Actor& actor, Election election, const CampaignOptions& options) {
   Ask(
       actor, kLockCodes,
       [&](auto... done) { return election.Campaign(options, std::move(done)...); },
       [name = election.name()](Actor& after, absl::StatusOr<Leadership>& won) {
-        if (won.ok()) after.Keep(Lead(after, *std::move(won), name));
+        if (won.ok()) after.Shelve(after.round().leads, Lead(after, *std::move(won), name));
       },
       [&] { return co::Campaign(election, options); });
 }
+
+void Campaign(Actor& actor) { CampaignIn(actor, AnyElection(actor), AnyCampaignOptions(actor)); }
 
 void RunBlocking(Actor& actor) {
   Election election = AnyElection(actor);
@@ -81,6 +81,7 @@ void RunWithCallbacks(Actor& actor) {
         const auto term = std::make_shared<Term>();
         term->again = std::move(again);
         term->held = Lead(after, std::move(leadership), name);
+        after.round().leads.Put(term->held);
         if (throws && after.OneIn(2)) throw std::runtime_error("thrown by lead");
         after.Later([term, calls = after.OneIn(2)] {
           term->held = nullptr;
@@ -93,7 +94,7 @@ void RunWithCallbacks(Actor& actor) {
 }
 
 void Proclaim(Actor& actor) {
-  const auto held = actor.round().leads.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().leads);
   if (held == nullptr) return;
   const absl::Duration timeout = actor.Timeout();
   Ask(actor, kResignCodes | Codes{Code::kUnavailable},
@@ -103,7 +104,7 @@ void Proclaim(Actor& actor) {
 }
 
 void Resign(Actor& actor) {
-  const auto held = actor.round().leads.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().leads);
   if (held == nullptr) return;
   const absl::Duration timeout = actor.Timeout();
   Ask(actor, kResignCodes,
@@ -114,7 +115,7 @@ void Resign(Actor& actor) {
 void Describe(Actor& actor, Election election, Then<absl::StatusOr<ElectionDescription>> then) {
   const absl::Duration timeout = actor.Timeout();
   Ask(
-      actor, kTimeoutCodes,
+      actor, kRequestCodes,
       [&](auto... done) { return election.Describe(timeout, std::move(done)...); },
       std::move(then));
 }
@@ -126,8 +127,11 @@ void HandOverTo(Actor& actor, Leadership& leadership, const Candidate& candidate
 }
 
 void HandOver(Actor& actor) {
-  const auto held = actor.round().leads.Pick(actor.Random());
-  if (held == nullptr) return;
+  const auto held = actor.Pick(actor.round().leads);
+  // It may belong to another backend.
+  if (held == nullptr || !held->name.starts_with(actor.Name(""))) return;
+  Actor candidate = actor.Fork("Election::Campaign").ForCallback();
+  CampaignIn(candidate, ElectionOf(actor, held->name), {.value = "here", .wait = absl::Seconds(1)});
   Actor asking = actor.Fork("Election::Describe");
   const bool blocks = asking.form() == Form::kBlocking;
   Describe(asking, ElectionOf(actor, held->name),
@@ -139,12 +143,12 @@ void HandOver(Actor& actor) {
 }
 
 void BreakLeadership(Actor& actor) {
-  const auto held = actor.round().leads.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().leads);
   if (held == nullptr) return;
   Coordinator coordinator = actor.client().coordinator;
   const absl::Duration timeout = actor.Timeout();
   actor.round().holders.Excuse(held->token);
-  Ask(actor, kTimeoutCodes | Codes{Code::kNotFound}, [&](auto... done) {
+  Ask(actor, kRequestCodes | Codes{Code::kNotFound}, [&](auto... done) {
     return coordinator.BreakLeadership(held->name, held->token, "stress", timeout,
                                        std::move(done)...);
   });

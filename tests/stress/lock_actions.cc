@@ -17,7 +17,7 @@ using Guard = absl::StatusOr<LockGuard>;
 
 constexpr int kLocks = 4;
 constexpr std::uint64_t kPermits = 4;
-constexpr Codes kUnlockCodes = kTimeoutCodes | Codes{Code::kNotFound};
+constexpr Codes kUnlockCodes = kHolderCodes | kEmptyCode | Codes{Code::kNotFound};
 
 Mutex AnyMutex(Actor& actor) {
   const std::string name = actor.Name("lock", kLocks);
@@ -38,7 +38,8 @@ LockOptions AnyLockOptions(Actor& actor, bool exclusive) {
   options.owner = actor.OneOf({"", "a", "b", "again"});
   options.reentrant = exclusive && options.owner == "again";
   options.detect_deadlock = !options.owner.empty() && actor.OneIn(2);
-  if (exclusive && actor.OneIn(10)) options.lock_delay = absl::Milliseconds(5);
+  if (exclusive && actor.client().delays && actor.OneIn(3))
+    options.lock_delay = absl::Milliseconds(5);
   return options;
 }
 
@@ -55,8 +56,7 @@ Then<Guard> KeepGuard(Claim claim, std::uint64_t permits = 1) {
     actor.Expect(seats == permits, "a guard has not one seat for each permit");
     auto held = actor.Hold(*std::move(guard), claim.name);
     actor.Follow(held, claim);
-    actor.round().guards.Put(held);
-    actor.Keep(std::move(held));
+    actor.Shelve(actor.round().guards, std::move(held));
   };
 }
 
@@ -93,12 +93,12 @@ void TryLockShared(Actor& actor) {
 }
 
 void Downgrade(Actor& actor) {
-  const auto held = actor.round().guards.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().guards);
   if (held == nullptr || held->name.find("lock") == std::string::npos) return;
   SharedMutex mutex = actor.From([&](const auto& from) { return from.shared_mutex(held->name); });
   const absl::Duration timeout = actor.Timeout();
   actor.round().holders.Share(held->token);
-  Ask(actor, kTimeoutCodes | Codes{Code::kNotFound, Code::kFailedPrecondition},
+  Ask(actor, kHolderCodes | Codes{Code::kNotFound, Code::kFailedPrecondition},
       [&](auto... done) { return mutex.Downgrade(held->handle, timeout, std::move(done)...); });
 }
 
@@ -123,7 +123,7 @@ void TryAcquire(Actor& actor) {
 
 template <typename Handle>
 void Unlock(Actor& actor, Shelf<Held<Handle>>& shelf) {
-  const auto held = shelf.Pick(actor.Random());
+  const auto held = actor.Pick(shelf);
   if (held == nullptr) return;
   const absl::Duration timeout = actor.Timeout();
   Ask(actor, kUnlockCodes,
@@ -151,8 +151,7 @@ void AcquireAll(Actor& actor) {
         for (const LockInSet& lock : locks) {
           after.Follow(held, {.name = lock.name, .shared = lock.mode == LockMode::kShared});
         }
-        after.round().sets.Put(held);
-        after.Keep(std::move(held));
+        after.Shelve(after.round().sets, std::move(held));
       });
 }
 
@@ -207,17 +206,17 @@ void DestroyWaitingCoroutine(Actor& actor) {
 template <typename Handle>
 void Inspect(Actor& actor, Handle handle) {
   const absl::Duration timeout = actor.Timeout();
-  Ask(actor, kTimeoutCodes,
+  Ask(actor, kRequestCodes,
       [&](auto... done) { return handle.Inspect(timeout, std::move(done)...); });
 }
 
 void BreakLock(Actor& actor) {
-  const auto held = actor.round().guards.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().guards);
   if (held == nullptr) return;
   Coordinator coordinator = actor.client().coordinator;
   const absl::Duration timeout = actor.Timeout();
   actor.round().holders.Excuse(held->token);
-  Ask(actor, kTimeoutCodes | Codes{Code::kNotFound}, [&](auto... done) {
+  Ask(actor, kRequestCodes | Codes{Code::kNotFound}, [&](auto... done) {
     return coordinator.BreakLock(held->name, held->token, "stress", timeout, std::move(done)...);
   });
 }

@@ -24,7 +24,7 @@ ABSL_FLAG(std::string, target, "memory", "memory, members or processes");
 ABSL_FLAG(std::uint64_t, seed, 0, "decides all choices, but not the order of threads; 0 draws one");
 ABSL_FLAG(int, seconds, 0, "runs at least this long, and until each action has succeeded");
 ABSL_FLAG(int, minutes, 0, "adds to --seconds");
-ABSL_FLAG(int, threads, 8, "how many threads make calls");
+ABSL_FLAG(int, threads, 12, "how many threads make calls");
 ABSL_FLAG(int, patience_seconds, 60, "a call hangs if it takes longer");
 ABSL_FLAG(bool, keep_going, false, "reports the first violation of each rule, and goes on");
 ABSL_FLAG(std::string, program, "", "the `tenure` of the target processes, if not this build's");
@@ -88,6 +88,10 @@ int Main(const std::string& program) {
   int rounds = 0;
   while (Clock::now() < end || (rounds < kRoundsForDemands && !verdict.Missing().empty())) {
     std::make_shared<Round>(stage, ++rounds)->Play(seeds());
+    if (const auto missing = verdict.Missing(); !missing.empty()) {
+      std::fprintf(stderr, "Round %d leaves to do: %s\n", rounds,
+                   absl::StrJoin(missing, "; ").c_str());
+    }
   }
   {
     const Calls::Span span(calls, "the end of the target");

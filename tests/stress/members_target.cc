@@ -137,8 +137,7 @@ class MembersTarget final : public Target {
   }
 
   void ShutDown(Actor& actor, const Place& place) {
-    Calls::Call call(actor.round().stage.calls, actor.name(), place.label,
-                     kTimeoutCodes | Codes{Code::kUnavailable});
+    Calls::Call call(actor.round().stage.calls, actor.name(), place.label, kUnconfirmedCodes);
     absl::StatusOr<LockGuard> late;
     const absl::Status status = place.member->Shutdown(absl::Seconds(10), [&] {
       late = ClientOf(place, actor.Name("late/"), absl::Seconds(2))
@@ -158,10 +157,8 @@ class MembersTarget final : public Target {
 
   void HandOver(Actor& actor) {
     for (const Place& place : places_) {
-      if (!place.member->leadership().IsLeader()) continue;
       Calls::Call(actor.round().stage.calls, actor.name(), place.label, {Code::kUnavailable})
           .Answer(place.member->HandOver());
-      return;
     }
   }
 

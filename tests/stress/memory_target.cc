@@ -15,7 +15,9 @@ class MemoryTarget final : public Target {
     const CoordinatorOptions options{.session = {.ttl = ttl, .label = label}};
     // The inspector keeps the shared backend alive. A client's own one ends with its last handle.
     if (actor.OneIn(4)) {
-      return {.coordinator = Open("memory:", options).value(), .label = label, .own_names = label};
+      return {.coordinator = Open("memory:", options).value(),
+              .label = label,
+              .own_names = "own/" + label};
     }
     return {.coordinator = Coordinator(inspector_.backend(), options), .label = label};
   }

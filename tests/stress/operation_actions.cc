@@ -19,7 +19,7 @@ constexpr char kScope[] = "stress";
 constexpr Codes kStoreCodes = {Code::kAlreadyExists,      Code::kCancelled,
                                Code::kUnavailable,        Code::kResourceExhausted,
                                Code::kFailedPrecondition, Code::kInvalidArgument};
-constexpr Codes kAttemptCodes = kTimeoutCodes | Codes{Code::kAborted, Code::kInvalidArgument};
+constexpr Codes kAttemptCodes = kHolderCodes | Codes{Code::kAborted, Code::kInvalidArgument};
 // The failures of operations here. Tenure itself returns neither.
 constexpr Code kLasting = Code::kOutOfRange;
 constexpr Code kPassing = Code::kUnauthenticated;
@@ -33,11 +33,20 @@ struct Operation {
   absl::Duration deadline;
 };
 
+std::string KeyOf(const Actor& actor, std::uint64_t number) {
+  return actor.Name(absl::StrCat("key", number));
+}
+
+// Any key of the round, so also one from before a disturbance.
+std::string EarlierKey(Actor& actor) {
+  return KeyOf(actor, actor.Below(1 + actor.round().operations / 4));
+}
+
 // A few keys are contended at each moment, and new ones follow.
 Operation AnyOperation(Actor& actor) {
   const std::uint64_t number = actor.round().operations++ / 4 + actor.Below(3);
   return {actor.From([](const auto& from) { return from.idempotency(kScope); }),
-          actor.Name(absl::StrCat("key", number)), number % 4 == 0 ? actor.Name("lock3") : "",
+          KeyOf(actor, number), number % 4 == 0 ? actor.Name("lock3") : "",
           actor.OneIn(8) ? absl::Milliseconds(2) : absl::InfiniteDuration()};
 }
 
@@ -66,6 +75,10 @@ Operation WithoutHandle(Operation operation) {
 
 void Begin(Actor& actor) {
   Operation operation = AnyOperation(actor);
+  if (actor.OneIn(2)) {
+    operation.key = actor.Name(absl::StrCat("key", kQuiet, actor.Random()));
+    operation.lock.clear();
+  }
   const auto [wait, cancel] = actor.Wait();
   const BeginOptions options{
       .wait = wait, .cancel = cancel, .deadline = operation.deadline, .lock = operation.lock};
@@ -83,8 +96,7 @@ void Begin(Actor& actor) {
         for (const std::string& name : NoteStart(after, asked, held->token)) {
           after.Follow(held, {.name = name});
         }
-        after.round().attempts.Put(held);
-        after.Keep(std::move(held));
+        after.Shelve(after.round().attempts, std::move(held));
       },
       [&] { return co::Begin(operation.store, operation.key, print, options); });
 }
@@ -92,7 +104,7 @@ void Begin(Actor& actor) {
 // Calls `step(attempt, timeout, done...)` for an attempt that is under way.
 template <typename Step>
 void StepAttempt(Actor& actor, Step step) {
-  const auto held = actor.round().attempts.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().attempts);
   if (held == nullptr) return;
   const absl::Duration timeout = actor.Timeout();
   Ask(actor, kAttemptCodes | Codes{Code::kUnavailable},
@@ -117,7 +129,7 @@ void Extend(Actor& actor) {
 // Calls `end(attempt, text, timeout, done...)` for an attempt that is under way.
 template <typename End>
 void EndAttempt(Actor& actor, bool stores, End end) {
-  const auto held = actor.round().attempts.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().attempts);
   if (held == nullptr) return;
   const absl::Duration timeout = actor.Timeout();
   const std::string text = actor.OneIn(8) ? TooLong() : absl::StrCat(held->token);
@@ -228,6 +240,7 @@ void ExecuteWithCallbacks(Actor& actor) {
 
 void WaitForOutcome(Actor& actor) {
   Operation operation = AnyOperation(actor);
+  if (actor.OneIn(2)) operation.key = EarlierKey(actor);
   const auto [wait, cancel] = actor.Wait();
   const WaitOptions options{.wait = wait, .cancel = cancel};
   Ask(
@@ -242,11 +255,10 @@ void WaitForOutcome(Actor& actor) {
 
 void Get(Actor& actor) {
   Operation operation = AnyOperation(actor);
-  // Any key of the round, so also those from before a disturbance.
-  const std::string key = actor.Name("key", 1 + actor.round().operations / 4);
+  const std::string key = EarlierKey(actor);
   const absl::Duration timeout = actor.Timeout();
   Ask(
-      actor, kStoreCodes | kTimeoutCodes,
+      actor, kRequestCodes,
       [&](auto... done) { return operation.store.Get(key, timeout, std::move(done)...); },
       [key](Actor& after, absl::StatusOr<OperationDescription>& record) {
         if (record.ok()) NoteResult(after, key, OutcomeOf(*record));
@@ -267,24 +279,24 @@ void Forget(Actor& actor) {
         {.wait = absl::ZeroDuration()}, Answer<Result>(filling, kExecuteCodes, {}));
   }
   const absl::Duration timeout = actor.Timeout();
-  Ask(actor, kStoreCodes | kTimeoutCodes,
+  Ask(actor, kRequestCodes,
       [&](auto... done) { return store.Forget(key, timeout, std::move(done)...); });
 }
 
 void List(Actor& actor) {
   IdempotencyStore store = AnyOperation(actor).store;
   const absl::Duration timeout = actor.Timeout();
-  Ask(actor, kStoreCodes | kTimeoutCodes,
+  Ask(actor, kRequestCodes,
       [&](auto... done) { return store.List(actor.Name(""), 5, timeout, std::move(done)...); });
 }
 
 void BreakAttempt(Actor& actor) {
-  const auto held = actor.round().attempts.Pick(actor.Random());
+  const auto held = actor.Pick(actor.round().attempts);
   if (held == nullptr) return;
   Coordinator coordinator = actor.client().coordinator;
   const absl::Duration timeout = actor.Timeout();
   actor.round().holders.Excuse(held->token);
-  Ask(actor, kTimeoutCodes | Codes{Code::kNotFound}, [&](auto... done) {
+  Ask(actor, kRequestCodes | Codes{Code::kNotFound}, [&](auto... done) {
     return coordinator.BreakAttempt(kScope, held->name, held->token, "stress", timeout,
                                     std::move(done)...);
   });
@@ -294,9 +306,9 @@ void BreakAttempt(Actor& actor) {
 
 std::vector<Action> OperationActions() {
   return {
-      {"IdempotencyStore::Begin", 16, Begin},
-      {"IdempotencyStore::Execute, blocking", 4, ExecuteBlocking, /*blocks=*/true},
-      {"IdempotencyStore::Execute, with callbacks", 4, ExecuteWithCallbacks},
+      {"IdempotencyStore::Begin", 24, Begin},
+      {"IdempotencyStore::Execute, blocking", 6, ExecuteBlocking, /*blocks=*/true},
+      {"IdempotencyStore::Execute, with callbacks", 6, ExecuteWithCallbacks},
       {"IdempotencyStore::Wait", 5, WaitForOutcome},
       {"IdempotencyStore::Get", 2, Get},
       {"IdempotencyStore::Forget", 1, Forget},

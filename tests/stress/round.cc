@@ -12,11 +12,13 @@
 namespace tenure::stress {
 namespace {
 
-// Of each thread in a round, however slow the machine is.
-constexpr int kStepsMin = 200;
+// How many actions run before and after each disturbance, however slow the machine is.
+constexpr std::uint64_t kCalmSteps = 600;
 // Beyond it threads only block, so that they cannot outrun the target.
 constexpr std::size_t kUnderWayMax = 100;
 constexpr std::uint64_t kSuccessesMin = 3;
+// In the labels of clients that may ask for a lock_delay.
+constexpr char kDelays[] = "delays/";
 
 std::vector<Action> AllActions(Target& target) {
   std::vector<Action> all = target.actions();
@@ -56,16 +58,16 @@ std::vector<Action> AllDisturbances(Target& target) {
   return all;
 }
 
-// The sessions with `label` that hold something, or all of them.
-absl::StatusOr<std::string> SessionsOf(Coordinator& inspector, const std::string& label,
-                                       bool holders_only) {
+// The sessions that `counts` chooses.
+absl::StatusOr<std::string> SessionsOf(
+    Coordinator& inspector, const std::function<bool(const SessionDescription&)>& counts) {
   std::string found;
   for (SessionId after = 0;;) {
     const absl::StatusOr<SessionList> list = inspector.ListSessions(after);
     if (!list.ok()) return list.status();
     for (const SessionDescription& each : list->sessions) {
       after = each.session;
-      if (!absl::StrContains(each.label, label) || (holders_only && each.locks == 0)) continue;
+      if (!counts(each)) continue;
       absl::StrAppend(&found, "session ", each.session, " (", each.label, ") holds ", each.locks,
                       " and waits for ", each.waits, "; ");
     }
@@ -82,7 +84,13 @@ Round::Round(const Stage& on, int number)
       outcomes(on.verdict),
       agenda(on.calls),
       actions_(AllActions(on.target)) {
-  for (const Action& action : actions_) lots_.insert(lots_.end(), action.weight, &action);
+  const std::vector<std::string> missing = on.verdict.Missing();
+  for (const Action& action : actions_) {
+    // An action that earlier rounds have neglected gets more chances.
+    const bool neglected =
+        number > 1 && std::count(missing.begin(), missing.end(), action.name) > 0;
+    lots_.insert(lots_.end(), action.weight + (neglected ? 20 : 0), &action);
+  }
 }
 
 void Round::Demand(const Stage& stage) {
@@ -108,7 +116,7 @@ void Round::Play(std::uint64_t seed) {
 
 void Round::Work(std::uint64_t seed) {
   Actor thread(shared_from_this(), seed, /*may_block=*/true);
-  for (int step = 0; step < kStepsMin || !disturbed_; ++step) {
+  for (; !disturbed_; ++steps_) {
     Actor actor = thread.Fork("");
     if (stage.calls.under_way() > kUnderWayMax) actor.BlockOnly();
     Act(actor);
@@ -127,21 +135,44 @@ void Round::Act(Actor& actor) {
 
 void Round::Disturb(Actor& actor) {
   std::vector<Action> left = AllDisturbances(stage.target);
+  AwaitSteps();
   while (!left.empty()) {
     std::swap(left[actor.Below(left.size())], left.back());
-    const Calls::Span span(stage.calls, "the disturbance " + left.back().name);
-    Actor acting = actor.Fork(left.back().name);
-    left.back().run(acting);
+    {
+      const Calls::Span span(stage.calls, "the disturbance " + left.back().name);
+      Actor acting = actor.Fork(left.back().name);
+      left.back().run(acting);
+    }
     left.pop_back();
     // Their member may be gone.
     for (std::size_t i = 0; i < kLasting; ++i) Put(i, NewClient(actor, absl::Seconds(1 + i)));
+    AwaitSteps();
+  }
+}
+
+void Round::AwaitSteps() {
+  const std::uint64_t enough = steps_ + kCalmSteps;
+
+  IdempotencyStore store = stage.target.inspector().idempotency("pace");
+  const auto measured = [&] {
+    const Clock::time_point start = Clock::now();
+    store.Forget("nothing").IgnoreError();
+    const absl::Duration took = std::clamp(absl::FromChrono(Clock::now() - start),
+                                           absl::Microseconds(300), absl::Milliseconds(50));
+    pace_ns_ = absl::ToInt64Nanoseconds((3 * pace() + took) / 4);
+    return steps_ >= enough;
+  };
+  while (!process::Eventually(measured)) {
   }
 }
 
 void Round::End() {
   Coordinator inspector = stage.target.inspector();
   const auto sessions = [&](bool holders_only) {
-    const absl::StatusOr<std::string> found = SessionsOf(inspector, prefix, holders_only);
+    const absl::StatusOr<std::string> found =
+        SessionsOf(inspector, [&](const SessionDescription& each) {
+          return absl::StrContains(each.label, prefix) && (each.locks > 0 || !holders_only);
+        });
     return found.ok() ? *found : found.status().ToString();
   };
   ending_ = true;
@@ -194,8 +225,10 @@ std::shared_ptr<const Client> Round::PassingClient(Actor& actor) {
 }
 
 std::shared_ptr<const Client> Round::NewClient(Actor& actor, absl::Duration ttl) {
-  const std::string label = absl::StrCat(prefix, "c", connected_++, "/");
-  auto client = std::make_shared<const Client>(stage.target.Connect(actor, label, ttl));
+  const bool delays = actor.OneIn(4);
+  const std::string label = absl::StrCat(prefix, "c", connected_++, "/", delays ? kDelays : "");
+  auto client = std::make_shared<Client>(stage.target.Connect(actor, label, ttl));
+  client->delays = delays;
   const std::weak_ptr<Backend> backend = client->coordinator.backend();
   const std::lock_guard lock(mutex_);
   backends_.push_back(backend);
@@ -223,7 +256,11 @@ void Round::OnStop(const std::stop_token& token, std::function<void()> callback)
 }
 
 void Round::CheckShutDown(Coordinator inspector, const std::string& label) {
-  const absl::StatusOr<std::string> held = SessionsOf(inspector, label, /*holders_only=*/true);
+  const absl::StatusOr<std::string> held =
+      SessionsOf(inspector, [&](const SessionDescription& each) {
+        return each.locks > 0 && absl::StrContains(each.label, label) &&
+               !absl::StrContains(each.label, kDelays);
+      });
   if (held.ok() && !held->empty()) stage.verdict.Violated("Shutdown's OK was not true", *held);
 }
 

@@ -57,6 +57,9 @@ class Round : public std::enable_shared_from_this<Round> {
   // Runs a random action. Does nothing once the round is ending.
   void Act(Actor& actor);
 
+  // How long a command takes. Cancels and drops follow it, so they meet calls in all their phases.
+  absl::Duration pace() const { return absl::Nanoseconds(pace_ns_.load()); }
+
   // Lasting clients end only by disturbances. Actions close, shut down and replace the others.
   std::shared_ptr<const Client> AnyClient(Actor& actor);
   std::shared_ptr<const Client> PassingClient(Actor& actor);
@@ -89,16 +92,20 @@ class Round : public std::enable_shared_from_this<Round> {
 
   void Work(std::uint64_t seed);
   void Disturb(Actor& actor);
+  // Measures the pace meanwhile. If the threads are stuck, the watchdog names their calls.
+  void AwaitSteps();
   void Put(std::size_t place, std::shared_ptr<const Client> client);
   void End();
   // `left` names what is left. Reports a violation of `rule` unless that becomes empty.
   void AwaitNone(const std::string& rule, const std::function<std::string()>& left);
 
   const std::vector<Action> actions_;
-  std::vector<const Action*> lots_;  // each action as often as its weight says
+  std::vector<const Action*> lots_;  // each action as often as its weight says, or more often
   std::atomic<bool> disturbed_{false};
   std::atomic<bool> ending_{false};
   std::atomic<int> connected_{0};
+  std::atomic<std::uint64_t> steps_{0};
+  std::atomic<std::int64_t> pace_ns_{1'000'000};
 
   std::mutex mutex_;  // no handle is used or destroyed while it is held
   std::array<std::shared_ptr<const Client>, kLasting + kPassing> clients_;

@@ -21,6 +21,8 @@ struct Client {
   std::string label = {};
   // Empty, unless it has a backend that no other client shares. Its names then begin with this.
   std::string own_names = {};
+  // Whether it may ask for a lock_delay. Shutdown lets such sessions expire if they are lost.
+  bool delays = false;
 };
 
 // No target ever loses its state, because two holders would be no fault then.
