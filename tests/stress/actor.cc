@@ -5,6 +5,13 @@
 
 namespace tenure::stress {
 
+namespace {
+
+// Marks a quiet name. Its holders stay long, so that other actions find them.
+constexpr char kQuiet[] = "/quiet";
+
+}  // namespace
+
 Actor::Actor(std::shared_ptr<Round> round, std::uint64_t seed, bool may_block)
     : round_(std::move(round)),
       random_(seed),
@@ -57,9 +64,12 @@ std::string Actor::Name(const std::string& name) const {
   return (own_names_.empty() ? round_->prefix : own_names_) + name;
 }
 
+std::string Actor::QuietName(const std::string& stem) {
+  return Name(absl::StrCat(stem, kQuiet, Below(10'000)));
+}
+
 std::string Actor::Name(const std::string& stem, int count) {
-  return Name(OneIn(3) ? absl::StrCat(stem, kQuiet, Below(1000))
-                       : absl::StrCat(stem, Below(count)));
+  return OneIn(3) ? QuietName(stem) : Name(absl::StrCat(stem, Below(count)));
 }
 
 absl::Duration Actor::Within(int commands) {

@@ -20,9 +20,6 @@ enum class Form : std::uint8_t { kBlocking, kCallback, kCoroutine };
 inline constexpr const char* kFormNames[] = {"in blocking form", "in callback form",
                                              "in coroutine form"};
 
-// Marks a quiet name. Its holders stay long, so that actions on them succeed on a slow machine too.
-inline constexpr char kQuiet[] = "/quiet";
-
 // How long a call waits, and what cancels it.
 struct Patience {
   absl::Duration wait;
@@ -67,7 +64,9 @@ class Actor {
   }
   // `name` within this round and backend.
   std::string Name(const std::string& name) const;
-  // Mostly one of `count` names that begin with `stem`. Otherwise a quiet name, which few ask for.
+  // A name that begins with `stem`, and that few ask for.
+  std::string QuietName(const std::string& stem);
+  // Mostly one of `count` names that begin with `stem`. Otherwise a quiet one.
   std::string Name(const std::string& stem, int count);
   // A random time up to that of so many commands.
   absl::Duration Within(int commands);

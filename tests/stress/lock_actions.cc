@@ -133,9 +133,10 @@ void Unlock(Actor& actor, Shelf<Held<Handle>>& shelf) {
 
 void AcquireAll(Actor& actor) {
   std::vector<LockInSet> locks;
+  const bool quiet = actor.OneIn(3);
   for (int i = 0; i < 2; ++i) {
-    locks.push_back(
-        {actor.Name("lock", kLocks), actor.OneOf({LockMode::kExclusive, LockMode::kShared})});
+    locks.push_back({quiet ? actor.QuietName("lock") : actor.Name("lock", kLocks),
+                     actor.OneOf({LockMode::kExclusive, LockMode::kShared})});
   }
   const auto [wait, cancel] = actor.Wait();
   const AcquireAllOptions options{.wait = wait, .cancel = cancel};
@@ -178,17 +179,18 @@ void DestroyWaitingCoroutine(Actor& actor) {
   enum State { kWaits, kResumed, kBeingDestroyed, kDestroyed };
   const auto state = std::make_shared<std::atomic<State>>(kWaits);
   const LockOptions options{.wait = absl::Milliseconds(30)};
+  const auto span = std::make_shared<Calls::Span>(actor.round().stage.calls, actor.name());
   Actor later = actor.ForCallback();
   // awaitable.h: "Do not destroy it while another thread resumes it."
-  co::Awaitable<Guard>::Executor executor = [state,
+  co::Awaitable<Guard>::Executor executor = [state, span,
                                              later](absl::AnyInvocable<void() &&> work) mutable {
     const auto shared = std::make_shared<absl::AnyInvocable<void() &&>>(std::move(work));
-    later.Later([state, shared] {
+    later.Later([state, span, shared] {
       State was = kWaits;
       if (state->compare_exchange_strong(was, kResumed) || was == kDestroyed) std::move (*shared)();
     });
   };
-  const auto span = std::make_shared<Calls::Span>(actor.round().stage.calls, actor.name());
+
   const Coroutine coroutine =
       AwaitThen<Guard>(co::Lock(AnyMutex(actor), options).Via(std::move(executor)),
                        [state, span, after = actor.ForCallback()](const Guard& /*guard*/) {
@@ -240,7 +242,7 @@ std::vector<Action> LockActions() {
       {"Semaphore::Inspect", 1, [](Actor& actor) { Inspect(actor, AnySemaphore(actor)); }},
       {"LockGuard::Unlock", 8, [](Actor& actor) { Unlock(actor, actor.round().guards); }},
       {"AcquireAll", 8, AcquireAll},
-      {"LockSetGuard::Unlock", 8, [](Actor& actor) { Unlock(actor, actor.round().sets); }},
+      {"LockSetGuard::Unlock", 6, [](Actor& actor) { Unlock(actor, actor.round().sets); }},
       {"StdLockable", 3, UseStdLockable, /*blocks=*/true},
       {"a coroutine destroyed in its wait", 2, DestroyWaitingCoroutine},
       {"Coordinator::BreakLock", 3, BreakLock},

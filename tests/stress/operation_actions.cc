@@ -76,7 +76,7 @@ Operation WithoutHandle(Operation operation) {
 void Begin(Actor& actor) {
   Operation operation = AnyOperation(actor);
   if (actor.OneIn(2)) {
-    operation.key = actor.Name(absl::StrCat("key", kQuiet, actor.Random()));
+    operation.key = actor.QuietName("key");
     operation.lock.clear();
   }
   const auto [wait, cancel] = actor.Wait();

@@ -45,11 +45,10 @@ void StallLoop(Actor& actor) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1200));
     *over = true;
   });
-  if (!process::Eventually([&] { return over->load(); })) return;
-  // The lease is over, so Valid() is false and lost() fires.
-  if (!held->handle.Valid() && process::Eventually([&] { return lost.stop_requested(); })) {
-    actor.Succeeded();
-  }
+  actor.Expect(process::Eventually([&] { return over->load(); }), "a Loop does not run its work");
+  actor.Expect(!held->handle.Valid(), "Valid() after a lease without a renewal");
+  actor.Expect(process::Eventually([&] { return lost.stop_requested(); }), "lost() does not fire");
+  actor.Succeeded();
 }
 
 std::vector<Action> AllDisturbances(Target& target) {
