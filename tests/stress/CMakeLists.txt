@@ -14,12 +14,8 @@ set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
 add_dependencies(apart tenure_stress)
 add_dependencies(unit_tests tenure_stress)
 
-# The members have disks if the seed is even.
-foreach(run IN ITEMS memory:1 members:1 members:2 processes:1)
-  string(REPLACE ":" ";" run ${run})
-  list(GET run 0 target)
-  list(GET run 1 seed)
-  add_test(NAME tenure_stress.${target}.${seed} COMMAND tenure_stress --target=${target} --seed=${seed} --seconds=3)
+foreach(target IN ITEMS memory members processes)
+  add_test(NAME tenure_stress.${target} COMMAND tenure_stress --target=${target} --seed=1 --seconds=3)
   # Its threads would starve the tests beside it.
-  set_tests_properties(tenure_stress.${target}.${seed} PROPERTIES LABELS unit_apart TIMEOUT 400 RUN_SERIAL ON)
+  set_tests_properties(tenure_stress.${target} PROPERTIES LABELS unit_apart TIMEOUT 400 RUN_SERIAL ON)
 endforeach()

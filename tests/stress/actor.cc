@@ -32,7 +32,7 @@ Actor Actor::ForCallback() {
   Actor fork(round_, Random(), /*may_block=*/false);
   fork.name_ = name_;
   fork.own_names_ = own_names_;
-  fork.detail_ = detail_;
+  if (may_block_) fork.detail_ = detail_;  // a chain of callbacks would pile them up
   if (callback_keeps_client_) fork.client_ = client_;
   return fork;
 }

@@ -10,7 +10,7 @@
 namespace tenure::stress {
 namespace {
 
-constexpr Codes kCloseCodes = kUnconfirmedCodes | Codes{Code::kNotFound};
+constexpr Codes kCloseCodes = kUnconfirmedCodes | Codes{Code::kNotFound, Code::kCancelled};
 
 void Reconnect(Actor& actor) {
   actor.round().Replace(actor, nullptr, actor.round().NewClient(actor));

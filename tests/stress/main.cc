@@ -1,5 +1,6 @@
 // tenure_stress: many threads use the whole public API at random. docs/testing.md says how to run
 // it.
+#include <algorithm>
 #include <condition_variable>
 #include <cstdint>
 #include <cstdio>
@@ -80,7 +81,9 @@ int Main(const std::string& program) {
   Calls calls(verdict, target->codes());
   const std::jthread watchdog(
       [&](const std::stop_token& stop) { Watchdog(stop, calls, patience); });
-  const Stage stage{verdict, calls, *target, threads, absl::FromChrono(patience) / 2};
+  const auto calm =
+      std::min<Clock::duration>(Clock::duration(length) / 20, std::chrono::seconds(2));
+  const Stage stage{verdict, calls, *target, threads, absl::FromChrono(patience) / 2, calm};
   Round::Demand(stage);
 
   std::mt19937_64 seeds(seed);
@@ -121,5 +124,6 @@ int main(int argc, char** argv) {
   absl::InitializeSymbolizer(argv[0]);
   absl::InstallFailureSignalHandler({.use_alternate_stack = false, .call_previous_handler = true});
   tenure::over_grpc::SilenceGrpc();
+  tenure::over_grpc::RaiseFileLimit();
   return tenure::stress::Main(argv[0]);
 }

@@ -151,6 +151,7 @@ void Round::Disturb(Actor& actor) {
 
 void Round::AwaitSteps() {
   const std::uint64_t enough = steps_ + kCalmSteps;
+  const Clock::time_point until = Clock::now() + stage.calm;
 
   IdempotencyStore store = stage.target.inspector().idempotency("pace");
   const auto measured = [&] {
@@ -159,7 +160,7 @@ void Round::AwaitSteps() {
     const absl::Duration took = std::clamp(absl::FromChrono(Clock::now() - start),
                                            absl::Microseconds(300), absl::Milliseconds(50));
     pace_ns_ = absl::ToInt64Nanoseconds((3 * pace() + took) / 4);
-    return steps_ >= enough;
+    return steps_ >= enough && Clock::now() >= until;
   };
   while (!process::Eventually(measured)) {
   }

@@ -43,6 +43,8 @@ struct Stage {
   int threads = 0;
   // How long the end of a round waits until nothing is left.
   absl::Duration patience;
+  // The least time between two disturbances.
+  Clock::duration calm;
 };
 
 // Thread-safe except for Play.
