@@ -1,8 +1,6 @@
 #include "client/handle_core.h"
 
-#include <algorithm>
-
-#include "absl/strings/str_cat.h"
+#include "client/durations.h"
 
 namespace tenure::client_internal {
 
@@ -14,17 +12,15 @@ const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCo
 
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
-  if (refusal.ok() && call->time() < absl::ZeroDuration()) {
-    refusal = absl::InvalidArgumentError(
-        absl::StrCat("a wait must not be negative: ", absl::FormatDuration(call->time())));
-  }
+  if (refusal.ok()) refusal = CheckWait(call->time());
+  if (refusal.ok()) refusal = CheckDurations(call->operation());
   if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*told=*/false);
   if (session_ != nullptr) return session_->Start(call, std::move(cancel));
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));
   }
-  const absl::Duration limit =
-      call->is_try() ? kTryTime : std::max(call->time(), absl::Milliseconds(1));
+  // A time of zero concerns the command. It would never be enough for opening a session.
+  const absl::Duration limit = call->time() == absl::ZeroDuration() ? kTryTime : call->time();
   coordinator_->WithSession(
       limit, cancel,
       [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {
