@@ -1,0 +1,21 @@
+# The stress test of the public API: the program tenure_stress, and a brief run on each target. `tests/run.sh` leaves it
+# to --all and --unit.
+if(NOT TARGET process_harness OR NOT TENURE_BUILD_SQLITE)
+  return()
+endif()
+set(checks calls.cc holders.cc)
+tenure_test(stress_checks_test SOURCES checks_test.cc ${checks} DEPS tenure_base APART SHARDS 1)
+
+_tenure_executable(tenure_stress TEST
+  SOURCES ${checks} actor.cc agenda.cc coordinator_actions.cc election_actions.cc lock_actions.cc main.cc
+    members_target.cc memory_target.cc operation_actions.cc processes_target.cc round.cc
+  DEPS process_harness tenure::all absl::failure_signal_handler absl::flags absl::flags_parse absl::symbolize)
+set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
+add_dependencies(apart tenure_stress)
+add_dependencies(unit_tests tenure_stress)
+
+foreach(target IN ITEMS memory members processes)
+  add_test(NAME tenure_stress.${target} COMMAND tenure_stress --target=${target} --seed=1 --seconds=3)
+  # Its threads would starve the tests beside it.
+  set_tests_properties(tenure_stress.${target} PROPERTIES LABELS unit_apart TIMEOUT 400 RUN_SERIAL ON)
+endforeach()
