@@ -42,15 +42,15 @@ class TimerHandle {
 
 // Work runs on the Loop's thread in *turns*. A turn has four steps:
 //   1. It runs what is ready: sockets, due timers, and work posted by other threads.
-//   2. It runs the work posted meanwhile, up to a limit. The rest waits for the next turn, so a
-//      chain of work that posts more work keeps no timer from running.
+//   2. It runs the work posted meanwhile.
 //   3. It runs the work deferred to the end of the turn.
 //   4. It waits.
-// An actor can post its own processing when the first message of a turn arrives. Then it sees all
-// of the turn's messages at once.
+// In steps 1 and 2 each kind of work has a limit, and the rest waits for the next turn. So neither
+// a flood nor a chain of work keeps a timer from running. An actor can post its own processing when
+// the first message of a turn arrives. Then it sees all of the turn's messages at once.
 //
-// Work must not block or throw. All methods may be called from any thread. When a Loop stops, it
-// destroys posted work without running it.
+// Work must not block. Work that throws ends the process, also on a lent thread. All methods may be
+// called from any thread. When a Loop stops, it destroys posted work without running it.
 class Loop {
  public:
   virtual ~Loop() = default;
@@ -65,7 +65,7 @@ class Loop {
   // thread this is cheap, and the work runs in the same turn unless that is over its limit.
   virtual void Post(absl::AnyInvocable<void() &&> work) = 0;
 
-  // Runs `work` at the end of this turn, after all posted work. From the Loop's thread only.
+  // Runs `work` at the end of this turn, after its posted work. From the Loop's thread only.
   // Transports send here what they have collected in the turn.
   virtual void Defer(absl::AnyInvocable<void() &&> work) = 0;
 

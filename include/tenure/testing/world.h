@@ -60,6 +60,7 @@ struct NodeOptions {
   // by itself.
   std::optional<Instant> clocks = {};
   // How long each turn of the loop takes. What arrives meanwhile belongs to the next turn.
+  // Even with zero, a process that never pauses lets a millisecond pass after 4,096 pieces of work.
   absl::Duration turn_cost = absl::ZeroDuration();
   DiskOptions disk = {};
 };
