@@ -30,7 +30,7 @@ inline constexpr Codes kEmptyCode = {Code::kFailedPrecondition};
 // Session::Close and Shutdown, if the cluster has not confirmed the end.
 inline constexpr Codes kUnconfirmedCodes = {Code::kUnavailable, Code::kDeadlineExceeded,
                                             Code::kUnknown};
-// coordinator.h, "Reads and the calls for administrators".
+// coordinator.h, "Reads ..., Forget and the calls for administrators".
 inline constexpr Codes kRequestCodes = {Code::kUnavailable,      Code::kResourceExhausted,
                                         Code::kDeadlineExceeded, Code::kUnknown,
                                         Code::kCancelled,        Code::kFailedPrecondition};

@@ -309,7 +309,7 @@ std::vector<Action> OperationActions() {
       {"IdempotencyStore::Begin", 24, Begin},
       {"IdempotencyStore::Execute, blocking", 6, ExecuteBlocking, /*blocks=*/true},
       {"IdempotencyStore::Execute, with callbacks", 6, ExecuteWithCallbacks},
-      {"IdempotencyStore::Wait", 5, WaitForOutcome},
+      {"IdempotencyStore::Wait", 8, WaitForOutcome},
       {"IdempotencyStore::Get", 2, Get},
       {"IdempotencyStore::Forget", 1, Forget},
       {"IdempotencyStore::List", 1, List},
