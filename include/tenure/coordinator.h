@@ -65,6 +65,13 @@ struct RecoverOptions {
 // A `timeout` or `limit` that is negative counts as zero, and the call returns without waiting for
 // its answer. A negative `wait` is refused. docs/durations.md has every duration.
 //
+// Reads (Status, Inspect, Describe, Get, the lists), Forget and the calls for administrators have
+// these errors, besides their own:
+//   kUnavailable, kResourceExhausted  No cluster took the call, and nothing happened (retry-safe)
+//   kDeadlineExceeded, kUnknown       No answer came, so a change may have happened
+//   kCancelled                        The coordinator was shut down, or its last handle is gone
+//   kFailedPrecondition               The session that the call used is over
+//
 // In a child of fork() all calls fail with kFailedPrecondition, and destructors release nothing.
 // The child can open a coordinator of its own.
 class Coordinator {
@@ -103,8 +110,10 @@ class Coordinator {
   //   3. What is still held is given back: others get the locks, the next candidates lead. Guards
   //      stop being Valid(), and their lost() fires.
   // Returns at most `limit` after `finish` has returned. OK if the cluster has confirmed the end of
-  // every session, also of those that were dropped or lost before. Otherwise others may wait until
-  // the leases end. If `finish` throws, step 3 is left out. Can be called again. Not from a Loop.
+  // every session, also of those that were dropped or lost before. Otherwise kUnavailable,
+  // kDeadlineExceeded or kUnknown, and others may wait until the leases end. A lost session that
+  // asked for a lock_delay does not count: it keeps its locks until its lease ends in the cluster.
+  // If `finish` throws, step 3 is left out. Can be called again. Not from a Loop.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(5), absl::FunctionRef<void()> finish = [] {});
 

@@ -44,7 +44,7 @@ class LeadState;   // src/client/election.cc
 // except for moves and destruction.
 class Leadership {
  public:
-  Leadership() noexcept;  // empty
+  Leadership() noexcept;  // empty: calls answer kFailedPrecondition
   explicit Leadership(std::unique_ptr<client_internal::Grant> grant);
   Leadership(Leadership&&) noexcept;
   Leadership& operator=(Leadership&&) noexcept;

@@ -50,7 +50,7 @@ struct AcquireAllOptions {
 // and changes to the single guards.
 class LockSetGuard {
  public:
-  LockSetGuard() noexcept;  // holds nothing
+  LockSetGuard() noexcept;  // empty: holds nothing, and calls answer kFailedPrecondition
   // In the order of the request.
   explicit LockSetGuard(std::vector<std::unique_ptr<client_internal::Grant>> grants);
   LockSetGuard(LockSetGuard&&) noexcept;

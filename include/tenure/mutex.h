@@ -34,7 +34,7 @@ class HandleCore;  // src/client/handle_core.h
 // token() with every read and write, and let the receiver refuse lower tokens (fencing.h).
 class LockGuard {
  public:
-  LockGuard() noexcept;  // holds nothing
+  LockGuard() noexcept;  // empty: holds nothing, and calls answer kFailedPrecondition
   explicit LockGuard(std::unique_ptr<client_internal::Grant> grant);
   LockGuard(LockGuard&&) noexcept;
   LockGuard& operator=(LockGuard&&) noexcept;

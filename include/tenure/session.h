@@ -106,8 +106,9 @@ class Session {
 
   // Closes the session and gives back everything that it holds, in one step. Its guards stop being
   // Valid(), and its waits end with kFailedPrecondition. Waits for the cluster's answer for at most
-  // `timeout`. kNotFound means that the session was lost before. In any case the session is over
-  // for this process. A second call returns OK once the cluster has confirmed the end.
+  // `timeout`. kNotFound means that the session was lost before. kUnavailable, kDeadlineExceeded,
+  // kUnknown and kCancelled mean that no answer came. In any case the session is over for this
+  // process. A second call returns OK once the cluster has confirmed the end.
   absl::Status Close(DurationArg timeout = absl::Seconds(5));
   void Close(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
