@@ -111,9 +111,8 @@ class Coordinator {
   //      stop being Valid(), and their lost() fires.
   // Returns at most `limit` after `finish` has returned. OK if the cluster has confirmed the end of
   // every session, also of those that were dropped or lost before. Otherwise kUnavailable,
-  // kDeadlineExceeded or kUnknown, and others may wait until the leases end. A lost session that
-  // asked for a lock_delay does not count: it keeps its locks until its lease ends in the cluster.
-  // If `finish` throws, step 3 is left out. Can be called again. Not from a Loop.
+  // kDeadlineExceeded or kUnknown, and others may wait until the leases end. If `finish` throws,
+  // step 3 is left out. Can be called again. Not from a Loop.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(5), absl::FunctionRef<void()> finish = [] {});
 

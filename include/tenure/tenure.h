@@ -10,7 +10,8 @@
 // It gives locks (mutex.h, semaphore.h), elections (election.h) and operations that take effect
 // once (idempotency.h). They belong to sessions (session.h). The receivers of writes should check
 // fencing tokens (fencing.h). Errors are absl::Status of three kinds (errors.h). Nothing here
-// throws, prints, installs a signal handler or keeps global state.
+// throws, prints or installs a signal handler. The library registers handlers for fork(), and turns
+// off OpenSSL's clean-up at exit(), so that destructors of static objects can still make calls.
 //
 // Two headers are not included: awaitable.h for coroutines, and lockable.h for std::scoped_lock,
 // which throws.

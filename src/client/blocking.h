@@ -26,13 +26,17 @@ class Answer {
     loop_->NoteWaiter(true);
   }
 
+  // The caller must keep the Loop alive.
   void Set(T value) {
     value_.emplace(std::move(value));
     if (announced_) loop_->NoteWaiter(false);
     // Copied first: once the waiter sees kReady, it may destroy this object.
     Loop* const loop = loop_;
     const SleepingPlace place = place_;
+    // A waiter that drives the Loop sleeps in it. Only work for the Loop wakes it there.
+    const bool wakes_loop = !announced_ && !loop->OnLoop();
     if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, place);
+    if (wakes_loop) loop->Post([] {});
   }
 
   bool ready() const { return state_.load(std::memory_order_acquire) == kReady; }

@@ -15,6 +15,11 @@ void SessionCloser::Begin(SessionId id, absl::Duration ttl) {
   Enter(State::kClosing);
 }
 
+void SessionCloser::LeaveToExpire(SessionId id) {
+  id_ = id;
+  Enter(State::kExpiring);
+}
+
 void SessionCloser::Enter(State state) {
   Require(state_.exchange(state, std::memory_order_acq_rel) == State::kOpen, "a session ends once");
   state_.notify_all();
@@ -55,11 +60,19 @@ void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone do
   Command command;
   command.session = id_;
   command.key = key_;
-  command.operation = CloseSession{};
+  // A command without its sequence changes nothing. Its refusal tells whether the session exists.
+  const bool asks = state_.load(std::memory_order_acquire) == State::kExpiring;
+  command.operation = asks ? Operation(CancelWait{}) : Operation(CloseSession{});
   backend.Call(std::move(command), {.timeout = timeout, .retry = true},
-               [self = shared_from_this(),
+               [self = shared_from_this(), asks,
                 done = std::move(done)](const absl::StatusOr<Reply>& answer) mutable {
                  if (!answer.ok()) return std::move(done)(answer.status());
+                 if (asks && answer->code == ReplyCode::kInvalid) {
+                   return std::move(done)(absl::UnavailableError(
+                       absl::StrCat("session ", self->id_,
+                                    " was lost, and keeps its locks until the cluster ends "
+                                    "it, so that their lock_delay applies")));
+                 }
                  self->state_.store(State::kEnded, std::memory_order_release);
                  if (std::holds_alternative<SessionClosed>(answer->result)) {
                    return std::move(done)(absl::OkStatus());

@@ -21,9 +21,12 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   SessionCloser(std::weak_ptr<Backend> backend, InstanceKey key)
       : backend_(std::move(backend)), key_(key) {}
 
-  // The SessionCore calls one of these two when it ends, before it runs any callback.
-  // Begin: the cluster must be told. Skip: the cluster knows, or must let the session expire.
+  // The SessionCore calls one of these three when it ends, before it runs any callback.
+  // The cluster must be told.
   void Begin(SessionId id, absl::Duration ttl);
+  // The cluster must not be told, because a close would skip a lock_delay.
+  void LeaveToExpire(SessionId id);
+  // The cluster knows, or never opened the session.
   void Skip() { Enter(State::kEnded); }
 
   // Sends the close, after Begin(). `done` gets OK, kNotFound if the session had ended before, or
@@ -36,14 +39,15 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // SessionCore must have ended, or be in its destructor. Uses `spare` if the backend is gone.
   void Confirm(Backend& spare, absl::Duration timeout, StatusDone done);
 
-  // True if the end is confirmed, or the close in the background has failed.
+  // True if the end is confirmed, or nothing is being done about it any more.
   bool is_over() const { return state_.load(std::memory_order_acquire) >= State::kGivenUp; }
 
  private:
-  enum class State : std::uint32_t { kOpen, kClosing, kGivenUp, kEnded };
+  enum class State : std::uint32_t { kOpen, kClosing, kGivenUp, kExpiring, kEnded };
 
   void Enter(State state);
-  // Sends one CloseSession. `done` gets the statuses that Send() lists.
+  // Sends one close, or asks whether an expiring session has ended. `done` gets the statuses that
+  // Send() lists.
   void Call(Backend& backend, absl::Duration timeout, StatusDone done);
 
   const std::weak_ptr<Backend> backend_;

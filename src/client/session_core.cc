@@ -30,9 +30,6 @@ SessionOptions WithDefaults(SessionOptions options) {
 }
 
 absl::Status ClosedStatus() { return absl::FailedPreconditionError("the session was closed"); }
-absl::Status LostBeforeStatus() {
-  return absl::NotFoundError("the session was lost before it was closed");
-}
 
 // Passes the backend's events to the session, without keeping the session alive.
 class Sink final : public EventSink {
@@ -154,16 +151,22 @@ void SessionCore::Close(absl::Duration timeout, StatusDone done) {
   if (Locked([this] { return LeavesDelay(); })) {  // the expiry timer may not have fired yet
     End(Cause::kExpired, status());
   }
-  if (End(Cause::kClosed, ClosedStatus(), timeout, &done)) return;
-  if (state_.load() != SessionState::kClosed) return RunCallback(done, LostBeforeStatus());
-  closer_->Confirm(*backend_, timeout, std::move(done));
+  if (state_.load() == SessionState::kExpired) {
+    return RunCallback(done, absl::NotFoundError("the session was lost before it was closed"));
+  }
+  EndOrConfirm(Cause::kClosed, timeout, std::move(done));
 }
 
-bool SessionCore::ShutDown(absl::Duration timeout, StatusDone done) {
-  return End(Cause::kShutDown, ClosedStatus(), timeout, &done);
+void SessionCore::ShutDown(absl::Duration timeout, StatusDone done) {
+  EndOrConfirm(Cause::kShutDown, timeout, std::move(done));
 }
 
-bool SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeout,
+void SessionCore::EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone done) {
+  End(cause, ClosedStatus(), timeout, &done);
+  if (done != nullptr) closer_->Confirm(*backend_, timeout, std::move(done));
+}
+
+void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeout,
                       StatusDone* done) {
   const bool lost = cause == Cause::kExpired || cause == Cause::kEndedByCluster;
   std::vector<Ended> calls;
@@ -171,12 +174,14 @@ bool SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   bool close = false;
   {
     const std::lock_guard lock(mutex_);
-    if (!usable()) return false;
-    close = id() != 0 && cause != Cause::kEndedByCluster && !LeavesDelay();
-    if (close) {
-      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
-    } else {
+    if (!usable()) return;
+    if (id() == 0 || cause == Cause::kEndedByCluster) {
       closer_->Skip();
+    } else if (LeavesDelay()) {
+      closer_->LeaveToExpire(id());
+    } else {
+      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
+      close = true;
     }
     SetState(lost ? SessionState::kExpired : SessionState::kClosed);
     over_ = why;
@@ -196,13 +201,10 @@ bool SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
       if (call->frees_ && !lost) earlier.push_back(call);
     }
     closer_->Send(*backend_, std::move(earlier), timeout,
-                  done == nullptr ? nullptr : std::move(*done));
-  } else if (done != nullptr) {
-    RunCallback(*done, LostBeforeStatus());
+                  done == nullptr ? nullptr : std::exchange(*done, nullptr));
   }
   for (const auto& [call, told] : calls) call->End(nullptr, call->Over(why), told);
   FinishOpening(absl::UnavailableError(why.message()));  // fails Open() if that is still pending
-  return true;
 }
 
 // ---- Accessors

@@ -72,8 +72,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void Watch(absl::AnyInvocable<void(SessionState)> watcher);
 
   void Close(absl::Duration timeout, StatusDone done);
-  // Like Close(), but fires lost(). False, and drops `done`, if the session was over before.
-  bool ShutDown(absl::Duration timeout, StatusDone done);
+  // Like Close(), but fires lost(). Also waits for the end of a session that was lost.
+  void ShutDown(absl::Duration timeout, StatusDone done);
   // Ends all waits with kCancelled. Call it once new waits are refused.
   void EndWaits();
   // Ends all waits and the opening with kCancelled. What is held ends with the lease.
@@ -119,9 +119,12 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void FinishOpening(absl::Status status);
 
   // ---- the end (session_core.cc)
-  // The one way in which a session ends. False if it had ended before, and `done` stays as it is.
-  // Otherwise `done`, if given, gets the answer to the close as SessionCloser::Send() says.
-  bool End(Cause cause, const absl::Status& why, absl::Duration timeout = {},
+  // Ends the session, and passes the cluster's confirmation to `done`.
+  void EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone done);
+  // The one way in which a session ends. Does nothing if it has ended. If it sends a close, it
+  // takes
+  // `*done` for the answer (SessionCloser::Send).
+  void End(Cause cause, const absl::Status& why, absl::Duration timeout = {},
            StatusDone* done = nullptr);
   // True if the lease has expired and the session asked for a lock_delay. The client then sends no
   // release or close, because a clean end would skip the delay. Under mutex_.

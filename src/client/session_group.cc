@@ -44,8 +44,9 @@ void SessionGroup::Close(Backend& spare, absl::Duration timeout, StatusDone done
     answers->Take(absl::IsNotFound(status) ? absl::OkStatus() : std::move(status));
   };
   for (const Entry& entry : entries) {
-    const SessionPtr session = entry.session.lock();
-    if (session == nullptr || !session->ShutDown(timeout, take)) {
+    if (const SessionPtr session = entry.session.lock()) {
+      session->ShutDown(timeout, take);
+    } else {
       entry.closer->Confirm(spare, timeout, take);
     }
   }

@@ -165,6 +165,17 @@ TEST_F(LifetimeTest, ShutdownIsNotOkWhileADroppedOrLostSessionMayHold) {
   EXPECT_EQ(client_.Shutdown(absl::Seconds(2)), absl::OkStatus());
 }
 
+TEST_F(LifetimeTest, ShutdownIsNotOkBeforeALostSessionWithADelayHasExpired) {
+  const Guard held = client_.mutex("a").Lock({.lock_delay = absl::Minutes(1)});
+  CutOff();
+  ASSERT_TRUE(world_.RunUntil([&] { return !held->Valid(); }, absl::Minutes(1)));
+  Heal();
+  EXPECT_EQ(client_.Shutdown().code(), StatusCode::kUnavailable);
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
+  EXPECT_FALSE(IsFree(rival_, "a")) << "the delay applies";
+}
+
 TEST_F(LifetimeTest, ACloseDuringFinishDoesNotFireLost) {
   Session session = Open();
   const Guard held = Lock(session, "a");

@@ -17,8 +17,6 @@ constexpr std::uint64_t kCalmSteps = 600;
 // Beyond it threads only block, so that they cannot outrun the target.
 constexpr std::size_t kUnderWayMax = 100;
 constexpr std::uint64_t kSuccessesMin = 3;
-// In the labels of clients that may ask for a lock_delay.
-constexpr char kDelays[] = "delays/";
 
 std::vector<Action> AllActions(Target& target) {
   std::vector<Action> all = target.actions();
@@ -226,7 +224,7 @@ std::shared_ptr<const Client> Round::PassingClient(Actor& actor) {
 
 std::shared_ptr<const Client> Round::NewClient(Actor& actor, absl::Duration ttl) {
   const bool delays = actor.OneIn(4);
-  const std::string label = absl::StrCat(prefix, "c", connected_++, "/", delays ? kDelays : "");
+  const std::string label = absl::StrCat(prefix, "c", connected_++, "/");
   auto client = std::make_shared<Client>(stage.target.Connect(actor, label, ttl));
   client->delays = delays;
   const std::weak_ptr<Backend> backend = client->coordinator.backend();
@@ -258,8 +256,7 @@ void Round::OnStop(const std::stop_token& token, std::function<void()> callback)
 void Round::CheckShutDown(Coordinator inspector, const std::string& label) {
   const absl::StatusOr<std::string> held =
       SessionsOf(inspector, [&](const SessionDescription& each) {
-        return each.locks > 0 && absl::StrContains(each.label, label) &&
-               !absl::StrContains(each.label, kDelays);
+        return each.locks > 0 && absl::StrContains(each.label, label);
       });
   if (held.ok() && !held->empty()) stage.verdict.Violated("Shutdown's OK was not true", *held);
 }

@@ -1,0 +1,42 @@
+#include "client/blocking.h"
+
+#include <gtest/gtest.h>
+
+#include <semaphore>
+#include <thread>
+#include <utility>
+
+namespace tenure::client_internal {
+namespace {
+
+// Takes every caller's thread, and lets it sleep until work is posted.
+class LendingLoop final : public Loop {
+ public:
+  using Work = absl::AnyInvocable<void() &&>;
+
+  Instant Now() override { return {}; }
+  TimerHandle At(Instant /*when*/, Work /*wake*/) override { return {}; }
+  void Post(Work /*work*/) override { posted_.release(); }
+  void Defer(Work /*work*/) override {}
+  bool OnLoop() const override { return false; }
+  bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> /*done*/) override {
+    begin();
+    posted_.acquire();
+    return true;
+  }
+
+ private:
+  std::binary_semaphore posted_{0};
+};
+
+TEST(BlockTest, AnAnswerFromAnotherThreadWakesACallerThatDrivesTheLoop) {
+  LendingLoop loop;
+  std::jthread other;
+  const absl::Status answer = Block<absl::Status>(loop, [&](auto done) {
+    other = std::jthread([done = std::move(done)] { done(absl::CancelledError("stopped")); });
+  });
+  EXPECT_EQ(answer.code(), absl::StatusCode::kCancelled);
+}
+
+}  // namespace
+}  // namespace tenure::client_internal
