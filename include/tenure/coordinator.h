@@ -109,10 +109,11 @@ class Coordinator {
   //      requests end (grpc::Server::Shutdown) and to join the threads that lead.
   //   3. What is still held is given back: others get the locks, the next candidates lead. Guards
   //      stop being Valid(), and their lost() fires.
-  // Returns at most `limit` after `finish` has returned. OK if the cluster has confirmed the end of
-  // every session, also of those that were dropped or lost before. Otherwise kUnavailable,
-  // kDeadlineExceeded or kUnknown, and others may wait until the leases end. If `finish` throws,
-  // step 3 is left out. Can be called again. Not from a Loop.
+  // Returns at most `limit` after `finish` has returned, unless a callback blocks the Loop. OK if
+  // the cluster has confirmed the end of every session, also of those that were dropped or lost
+  // before. Otherwise others may wait until the leases end: kUnavailable, kDeadlineExceeded or
+  // kUnknown, or kCancelled if the backend was shut down. If `finish` throws, step 3 is left out.
+  // Can be called again. Not from a Loop.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(5), absl::FunctionRef<void()> finish = [] {});
 

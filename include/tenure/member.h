@@ -107,7 +107,8 @@ class Member {
   // takes or drops, then Leave and Stop. So handlers that wait for a lock do not delay `finish`,
   // and nobody waits for the locks and leads of this process. Returns at most `limit` after
   // `finish` has returned. A member with a disk may take as long as HandOver beyond that. Not OK:
-  // others may have to wait until leases end, or what Leave says. Not from the Loop.
+  // others may have to wait until leases end, or what Leave says. The member has stopped
+  // in any case, so a second call cannot do better. Not from the Loop.
   virtual absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) {
     finish();
     absl::Status left = Leave(limit);

@@ -215,7 +215,7 @@ class MemberImpl final : public Member {
     const std::shared_ptr<Backend> spare = NewBackend();
     absl::Status status = backends::Await(
         loop(), absl::Status(absl::CancelledError("the member has stopped")),
-        [&](auto done) { shared_->sessions->Close(*spare, limit / 2, std::move(done)); });
+        [&](auto done) { shared_->sessions->Close(spare, limit / 2, std::move(done)); });
     const absl::Duration passed = absl::Nanoseconds(loop().Now().HolderElapsedNs(start));
     status.Update(Leave(std::max(limit - passed, absl::ZeroDuration())));
     Stop();

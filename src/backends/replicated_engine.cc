@@ -183,6 +183,7 @@ void ReplicatedEngine::OnRefused(const absl::Status& why) {
 
 void ReplicatedEngine::OnMessage(ServerMessage message) {
   const auto self = shared_from_this();
+  TurnBudget budget(*loop_);
   bool not_leader = false;
   std::string leader_address;
   for (ClientReply& reply : message.replies) {
@@ -191,10 +192,10 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
       if (!reply.leader_address.empty()) leader_address = reply.leader_address;
     }
     PrefetchAfter(reply.id);
-    OnReply(reply);
+    OnReply(reply, budget);
     cluster_.buffers().Keep(reply.reply);
   }
-  for (const std::string& bytes : message.events) OnEvent(bytes);
+  for (const std::string& bytes : message.events) OnEvent(bytes, budget);
   FlushSoon();  // fewer requests are in flight, so a batch may be due
   if (not_leader && cluster_.connected()) return cluster_.OnNotLeader(leader_address);
   SendQueued();
@@ -214,7 +215,7 @@ void ReplicatedEngine::PrefetchAfter(std::uint64_t id) const {
   }
 }
 
-void ReplicatedEngine::OnReply(const ClientReply& reply) {
+void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   if ((reply.id & kListenBit) != 0) return OnListenReply(reply);
   const PendingPtr& found = calls_.Find(reply.id);
   if (found == nullptr || !found->in_flight) return;  // the client has given up on the call
@@ -223,7 +224,13 @@ void ReplicatedEngine::OnReply(const ClientReply& reply) {
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
   if (IsForLeader(call.request.kind)) cluster_.OnServed();
   PendingPtr finished = calls_.Take(reply.id);
-  std::move(call.done)(AnswerTo(call, reply));
+  if (call.renews || MayCallBack(budget)) {
+    std::move(call.done)(AnswerTo(call, reply));
+  } else {
+    callbacks_.Add(*loop_, [done = std::move(call.done), answer = AnswerTo(call, reply)]() mutable {
+      std::move(done)(std::move(answer));
+    });
+  }
   OnFinished(std::move(finished));
 }
 
@@ -275,14 +282,17 @@ void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
   listener.confirmed = reply.refusal == Refusal::kNone || reply.refusal == Refusal::kDenied;
 }
 
-void ReplicatedEngine::OnEvent(const std::string& bytes) {
+void ReplicatedEngine::OnEvent(const std::string& bytes, TurnBudget& budget) {
   absl::StatusOr<SessionEvent> event = machine::DecodeEvent(bytes);
   if (!event.ok()) return cluster_.Reconnect(event.status());
   const auto it = listeners_.find(event->session);
   if (it == listeners_.end() || event->revision <= it->second.after) return;
   it->second.after = event->revision;
   const std::shared_ptr<EventSink> sink = it->second.sink;
-  sink->OnEvent(*std::move(event));
+  if (MayCallBack(budget)) return sink->OnEvent(*std::move(event));
+  callbacks_.Add(*loop_, [self = shared_from_this(), sink, later = *std::move(event)]() mutable {
+    if (self->listeners_.contains(later.session)) sink->OnEvent(std::move(later));
+  });
 }
 
 void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
@@ -324,6 +334,7 @@ void ReplicatedEngine::Stop() {
   cluster_.Stop();
   listen_requests_.clear();
   unsent_ = 0;
+  callbacks_.RunAll();
   // Before the calls end, so that a wait that is in flight ends with kCancelled too.
   for (const auto& [session, listener] : std::exchange(listeners_, {})) listener.sink->OnShutdown();
   ForEachCall([this](const PendingCall& call) { Finish(call, ClosedStatus(call)); });

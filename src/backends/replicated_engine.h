@@ -17,6 +17,8 @@
 #include "backends/replicated.h"
 #include "base/numbered_table.h"
 #include "base/require_thread.h"
+#include "base/work_chain.h"
+#include "loop/turn_budget.h"
 #include "tenure/backend.h"
 #include "tenure/loop.h"
 #include "transport/link.h"
@@ -73,8 +75,11 @@ class ReplicatedEngine final : private ClusterLink::User,
   void OnRefused(const absl::Status& why) override;
 
   void PrefetchAfter(std::uint64_t id) const;
-  void OnReply(const ClientReply& reply);
-  void OnEvent(const std::string& bytes);
+  // One message can have thousands of answers and events. Their callbacks run at once while this is
+  // true. The others run in order through callbacks_, where renewals pass them.
+  bool MayCallBack(TurnBudget& budget) const { return callbacks_.idle() && budget.Take(); }
+  void OnReply(const ClientReply& reply, TurnBudget& budget);
+  void OnEvent(const std::string& bytes, TurnBudget& budget);
   void OnListenReply(const ClientReply& reply);
   void OnRefusal(PendingCall& call, const ClientReply& reply);
   void Finish(const PendingCall& call, absl::Status why);
@@ -109,6 +114,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   NumberedTable<PendingPtr> calls_;
   std::uint64_t last_call_ = 0;  // ids are never reused, so a late answer matches no newer call
   PendingPtr spare_;
+  WorkChain callbacks_;
   absl::btree_map<SessionId, Listener> listeners_;
   std::uint64_t next_listen_request_ = 0;
   absl::btree_map<std::uint64_t, SessionId> listen_requests_;

@@ -19,6 +19,7 @@
 #include "cli/leased_run.h"
 #include "cli/print.h"
 #include "cli/standard_error.h"
+#include "tenure/errors.h"
 #include "tenure/idempotency.h"
 #include "tenure/loop.h"
 
@@ -118,7 +119,9 @@ class OnceRun final : public LeasedRun {
     if (counts.ok() && counts->result.ok() && *counts->result == encoded) {
       return TellStored(PrintOwn(), outcome);
     }
-    Say(absl::StrCat("COMMAND is done, but its outcome was not stored: ", stored.message()));
+    const bool unknown = !counts.ok() && KindOf(stored) == ErrorKind::kUncertain;
+    Say(absl::StrCat("COMMAND is done, but its outcome ", unknown ? "may not be" : "was not",
+                     " stored: ", stored.message()));
     if (counts.ok() && counts->result.ok() && DecodeOutcome(*counts->result).ok()) {
       // Standard output is for the outcome that all callers get.
       Say("another caller's outcome counts; here COMMAND wrote:");

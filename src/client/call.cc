@@ -96,6 +96,14 @@ void Call::End(const SessionPtr& session, absl::Status why, bool told) {
   End(session, answer, told);
 }
 
+void Call::Fail(CallbackRunner& callbacks, CallPtr call, SessionPtr session, absl::Status why,
+                bool told) {
+  if (told) return call->End(session, std::move(why), told);
+  callbacks.Run([call = std::move(call), session = std::move(session), why = std::move(why)] {
+    call->End(session, why, /*told=*/false);
+  });
+}
+
 bool Call::BeginsToWait(const Reply& reply) const {
   return std::holds_alternative<LockQueued>(reply.result) ||
          std::holds_alternative<Observing>(reply.result) ||
@@ -158,12 +166,12 @@ absl::Status Call::Over(const absl::Status& why) const {
 
 // ---- Departure
 
-void Departure::Limit(const std::shared_ptr<Departure>& departure, std::shared_ptr<Backend> backend,
-                      absl::Duration limit) {
-  Loop& loop = backend->loop();
-  departure->backend_ = std::move(backend);
+void Departure::Limit(const std::shared_ptr<Departure>& departure,
+                      std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit) {
+  Loop& loop = callbacks->loop();
+  departure->callbacks_ = std::move(callbacks);
   departure->timer_ = loop.At(loop.Now() + limit, [weak = std::weak_ptr(departure)] {
-    if (const auto late = weak.lock()) late->Tell();
+    if (const auto late = weak.lock()) late->callbacks_->RunLater([late] { late->Tell(); });
   });
 }
 

@@ -13,8 +13,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/callback_runner.h"
 #include "client/stop_hook.h"
-#include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/loop.h"
 #include "tenure/types.h"
@@ -69,6 +69,9 @@ class Call {
   // Ends the call. Hold no mutex. `told`: the caller was already told, or there is no caller.
   void End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told);
   void End(const SessionPtr& session, absl::Status why, bool told);
+  // Ends `call` with an error, through `callbacks` if it has a caller to tell.
+  static void Fail(CallbackRunner& callbacks, CallPtr call, SessionPtr session, absl::Status why,
+                   bool told);
 
  protected:
   // Runs the caller's callback. `answer` is an error, or a Reply with code kOk. A wait that times
@@ -145,8 +148,8 @@ class Departure {
   // Call this before the object is shared.
   void set_answer(absl::StatusOr<Reply> answer) { answer_ = std::move(answer); }
   // Tells the caller after `limit` at the latest. Call once, before sharing `departure`.
-  static void Limit(const std::shared_ptr<Departure>& departure, std::shared_ptr<Backend> backend,
-                    absl::Duration limit);
+  static void Limit(const std::shared_ptr<Departure>& departure,
+                    std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit);
 
  private:
   void Tell();
@@ -154,7 +157,7 @@ class Departure {
   const CallPtr call_;
   absl::StatusOr<Reply> answer_;
   std::atomic<bool> told_{false};
-  std::shared_ptr<Backend> backend_;  // keeps the timer's Loop alive
+  std::shared_ptr<CallbackRunner> callbacks_;  // keeps the timer's Loop alive
   TimerHandle timer_;
 };
 

@@ -127,7 +127,7 @@ absl::Status Coordinator::Shutdown(DurationArg limit, absl::FunctionRef<void()> 
   sessions->EndWaits();
   finish();
   return client_internal::Await<void>(
-      handle, [&](auto done) { sessions->Close(handle.backend(), limit, std::move(done)); });
+      handle, [&](auto done) { sessions->Close(handle.shared_backend(), limit, std::move(done)); });
 }
 
 absl::StatusOr<ClusterStatus> Coordinator::Status(DurationArg timeout) {

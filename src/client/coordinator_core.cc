@@ -18,6 +18,7 @@ std::uint64_t Seed(std::uint64_t wanted) {
 
 CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options)
     : backend_(std::move(backend)),
+      callbacks_(std::make_shared<CallbackRunner>(backend_)),
       group_(std::make_shared<SessionGroup>()),
       options_(std::move(options)),
       random_(Seed(options_.seed)) {}
@@ -38,7 +39,8 @@ InstanceKey CoordinatorCore::NewKey() {
 }
 
 SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
-  auto session = MakeForThisProcess<SessionCore>(backend_, group_, std::move(options), NewKey());
+  auto session =
+      MakeForThisProcess<SessionCore>(backend_, callbacks_, group_, std::move(options), NewKey());
   group_->Add(session);
   return session;
 }
@@ -83,7 +85,7 @@ std::shared_ptr<CoordinatorCore::Waiter> CoordinatorCore::AddWaiter(const Openin
 }
 
 void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, SessionDone done) {
-  if (group_->is_ending()) return std::move(done)(ShutDownStatus());
+  if (group_->is_ending()) return callbacks_->Refuse(std::move(done), ShutDownStatus());
   // A callback that runs during this call may drop the coordinator's last handle.
   const std::shared_ptr<CoordinatorCore> alive = shared_from_this();
   std::unique_lock<AdaptiveMutex> lock(mutex_);
@@ -107,10 +109,11 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
 }
 
 void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
-  if (group_->is_ending()) return std::move(done)(ShutDownStatus());
+  if (group_->is_ending()) return callbacks_->Refuse(std::move(done), ShutDownStatus());
   std::stop_token cancel = std::exchange(options.cancel, {});  // the session must not retain it
   if (cancel.stop_requested()) {
-    return std::move(done)(absl::CancelledError("cancelled before a session was asked for"));
+    return callbacks_->Refuse(std::move(done),
+                              absl::CancelledError("cancelled before a session was asked for"));
   }
   const std::shared_ptr<CoordinatorCore> alive = shared_from_this();
   const auto opening = std::make_shared<Opening>();
@@ -152,7 +155,11 @@ void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<Session
   if (ended != nullptr) return Open(opening);
   for (const std::shared_ptr<Waiter>& waiter : waiters) {
     waiter->timer.Cancel();
-    std::move(waiter->done)(session);
+    if (session.ok()) {
+      std::move(waiter->done)(session);
+    } else {
+      callbacks_->Refuse(std::move(waiter->done), session.status());
+    }
   }
 }
 
@@ -180,7 +187,7 @@ void CoordinatorCore::Leave(const OpeningPtr& opening, const std::shared_ptr<Wai
       if (opening == next_implicit_) given_up = std::exchange(next_implicit_, nullptr);
     }
   }
-  std::move(waiter->done)(std::move(why));
+  callbacks_->Refuse(std::move(waiter->done), std::move(why));
 }
 
 }  // namespace tenure::client_internal

@@ -32,6 +32,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
 
   Backend& backend() const { return *backend_; }
   const std::shared_ptr<Backend>& shared_backend() const { return backend_; }
+  CallbackRunner& callbacks() const { return *callbacks_; }
   bool InForkedChild() const { return group_->InForkedChild(); }
   const std::shared_ptr<SessionGroup>& sessions() const { return group_; }
 
@@ -73,6 +74,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   void Leave(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter, absl::Status why);
 
   const std::shared_ptr<Backend> backend_;
+  const std::shared_ptr<CallbackRunner> callbacks_;
   const std::shared_ptr<SessionGroup> group_;
   const CoordinatorOptions options_;
 

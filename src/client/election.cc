@@ -121,9 +121,9 @@ absl::Status Leadership::Proclaim(TextArg value, DurationArg timeout) {
 void Leadership::Proclaim(TextArg value, DurationArg timeout, Done done) {
   if (Refuses(GroupOf(held()), done)) return;
   if (state_->proclaiming.exchange(true, std::memory_order_acq_rel)) {
-    return RunCallback(done,
-                       absl::UnavailableError(absl::StrCat("an earlier proclamation of ", name(),
-                                                           " is still under way; try again")));
+    return grant_->core()->callbacks().Refuse(
+        std::move(done), absl::UnavailableError(absl::StrCat("an earlier proclamation of ", name(),
+                                                             " is still under way; try again")));
   }
   grant_->core()->Start(client_internal::NewChange(
       tenure::Proclaim{name(), term(), std::string(value)}, timeout, std::move(done),
@@ -153,8 +153,9 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
   if (Refuses(GroupOf(held()), done)) return;
   // Lend() makes Valid() false before the command is sent.
   if (!state_->lead.Lend()) {
-    return RunCallback(done, absl::FailedPreconditionError(absl::StrCat(
-                                 "the lead of ", name(), " is being handed over already, or was")));
+    return grant_->core()->callbacks().Refuse(
+        std::move(done), absl::FailedPreconditionError(absl::StrCat(
+                             "the lead of ", name(), " is being handed over already, or was")));
   }
   // Only a definite refusal makes the Leadership valid again. After an uncertain outcome it stays
   // invalid, and the cluster frees the election at the latest when the session ends.

@@ -12,9 +12,12 @@ const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCo
 
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
-  if (refusal.ok()) refusal = CheckWait(call->time());
-  if (refusal.ok()) refusal = CheckDurations(call->operation());
   if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*told=*/false);
+  refusal = CheckWait(call->time());
+  if (refusal.ok()) refusal = CheckDurations(call->operation());
+  if (!refusal.ok()) {
+    return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*told=*/false);
+  }
   if (session_ != nullptr) return session_->Start(call, std::move(cancel));
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));

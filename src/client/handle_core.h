@@ -52,6 +52,9 @@ class HandleCore {
   Backend& backend() const {
     return session_ != nullptr ? session_->backend() : coordinator_->backend();
   }
+  CallbackRunner& callbacks() const {
+    return session_ != nullptr ? session_->callbacks() : coordinator_->callbacks();
+  }
   Loop& loop() const { return backend().loop(); }
   // Null for an empty handle.
   std::shared_ptr<Backend> shared_backend() const {

@@ -166,12 +166,13 @@ absl::Status Block(const std::shared_ptr<client_internal::AttemptCore>& core, St
 // Sends a Checkpoint or an Extend.
 void Step(client_internal::AttemptCore& core, Operation step, absl::Duration timeout, Done done) {
   if (absl::Status valid = client_internal::CheckDurations(step); !valid.ok()) {
-    return RunCallback(done, std::move(valid));
+    return core.grant.core()->callbacks().Refuse(std::move(done), std::move(valid));
   }
   if (core.progress->stepping.exchange(true, std::memory_order_acq_rel)) {
-    return RunCallback(done, absl::UnavailableError(absl::StrCat(
-                                 "an earlier Checkpoint or Extend of '", core.grant.name(),
-                                 "' is still under way; try again")));
+    return core.grant.core()->callbacks().Refuse(
+        std::move(done),
+        absl::UnavailableError(absl::StrCat("an earlier Checkpoint or Extend of '",
+                                            core.grant.name(), "' is still under way; try again")));
   }
   core.grant.core()->Start(client_internal::NewChange(
       std::move(step), timeout, std::move(done),
@@ -228,7 +229,9 @@ void Attempt::Abandon(DurationArg timeout, Done done) {
 void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout, Done done) {
   if (Refuses(GroupOf(core_.get()), done)) return;
   // Lend() makes Valid() false before the command is sent.
-  if (!core_->progress->attempt.Lend()) return RunCallback(done, FinishedStatus(key()));
+  if (!core_->progress->attempt.Lend()) {
+    return core_->grant.core()->callbacks().Refuse(std::move(done), FinishedStatus(key()));
+  }
   // A refused outcome leaves the attempt open. If its handle is gone by then, abandon it here.
   FinishAttempt abandon{scope(), key(), token(), Outcome::kAbandoned, ""};
   auto settled = [progress = core_->progress, abandon = std::move(abandon),

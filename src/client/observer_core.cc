@@ -40,8 +40,9 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
     std::unique_lock<std::mutex> lock(mutex_);
     if (busy_) {
       lock.unlock();
-      return RunCallback(done, absl::FailedPreconditionError(absl::StrCat(
-                                   "another Next for ", handle_->name(), " is under way")));
+      return handle_->callbacks().Refuse(
+          std::move(done), absl::FailedPreconditionError(absl::StrCat(
+                               "another Next for ", handle_->name(), " is under way")));
     }
     news = Pop(lock);
     busy_ = !news.has_value();

@@ -46,7 +46,8 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   const SessionPtr self = shared_from_this();
   if (cancel.stop_requested()) {
     const std::string what = NameOf(call->operation());
-    return call->End(self, absl::CancelledError("cancelled before asking for " + what), false);
+    return Call::Fail(*callbacks_, call, self,
+                      absl::CancelledError("cancelled before asking for " + what), /*told=*/false);
   }
   Require(!std::exchange(call->started_, true), "a call is started once");
   call->session_ = self;
@@ -74,7 +75,7 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
         kHeldBackMax, " calls of this session wait to be sent; try again when some are answered"));
   }
   if (lock.owns_lock()) lock.unlock();
-  if (!refused.ok()) return call->End(self, std::move(refused), call->told_);
+  if (!refused.ok()) return Call::Fail(*callbacks_, call, self, std::move(refused), call->told_);
   if (!cancel.stop_possible()) return;
   call->on_stop_ = StopHook(std::move(cancel), [weak = std::weak_ptr<Call>(call)] {
     LeaveIfAlive(weak, /*cancelled=*/true);
@@ -104,9 +105,12 @@ void SessionCore::SetTimers() {
 void SessionCore::SetTimer(const CallPtr& call) {
   mutex_.RequireHeld();
   if (call->told_ || call->deadline_ == Instant::InfiniteFuture()) return;
-  call->timer_ = loop().At(call->deadline_, [weak = std::weak_ptr<Call>(call)] {
-    LeaveIfAlive(weak, /*cancelled=*/false);
-  });
+  call->timer_ =
+      loop().At(call->deadline_, [session = weak_from_this(), weak = std::weak_ptr<Call>(call)] {
+        const SessionPtr self = session.lock();
+        if (self == nullptr) return;
+        self->callbacks_->RunLater([weak] { LeaveIfAlive(weak, /*cancelled=*/false); });
+      });
 }
 
 bool SessionCore::HasPlace(const Call& call) const {
@@ -222,7 +226,7 @@ void SessionCore::Leave(const CallPtr& call, bool cancelled) {
   } else {
     departure->set_answer(call->EndOfTime(silent, backend_->Trouble()));
   }
-  if (awaited) Departure::Limit(departure, backend_, Stretched(kDepartureTime));
+  if (awaited) Departure::Limit(departure, callbacks_, Stretched(kDepartureTime));
   if (sent) Cancel(call, awaited ? std::move(departure) : nullptr);
 }
 

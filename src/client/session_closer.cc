@@ -42,7 +42,8 @@ void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::D
        });
 }
 
-void SessionCloser::Confirm(Backend& spare, absl::Duration timeout, StatusDone done) {
+void SessionCloser::Confirm(const std::shared_ptr<Backend>& spare, absl::Duration timeout,
+                            StatusDone done) {
   // A destructor on another thread leaves this state before it does anything that can block.
   state_.wait(State::kOpen, std::memory_order_acquire);
   if (state_.load(std::memory_order_acquire) == State::kEnded) {
@@ -50,9 +51,39 @@ void SessionCloser::Confirm(Backend& spare, absl::Duration timeout, StatusDone d
   }
   // The session's own backend sends this close after the calls that are still under way.
   const std::shared_ptr<Backend> own = backend_.lock();
-  Call(own != nullptr ? *own : spare, timeout,
-       [done = std::move(done)](const absl::Status& status) mutable {
-         RunCallback(done, absl::IsNotFound(status) ? absl::OkStatus() : status);
+  const std::shared_ptr<Backend>& backend = own != nullptr ? own : spare;
+  StatusDone then = [done = std::move(done)](const absl::Status& status) mutable {
+    RunCallback(done, absl::IsNotFound(status) ? absl::OkStatus() : status);
+  };
+  if (state_.load(std::memory_order_acquire) == State::kExpiring) {
+    return AwaitExpiry(backend, timeout, std::move(then));
+  }
+  Call(*backend, timeout, std::move(then));
+}
+
+void SessionCloser::AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::Duration timeout,
+                                StatusDone done) {
+  static constexpr absl::Duration kPause = absl::Milliseconds(100);
+  Call(*backend, timeout,
+       [self = shared_from_this(), backend, timeout, start = backend->loop().Now(),
+        done = std::move(done)](absl::Status status) mutable {
+         Loop& loop = backend->loop();
+         const Instant now = loop.Now();
+         const absl::Duration left = timeout - absl::Nanoseconds(now.HolderElapsedNs(start));
+         if (!absl::IsUnavailable(status) || left <= kPause) {
+           return std::move(done)(std::move(status));
+         }
+         // The timer owns its handle.
+         struct Pause {
+           std::shared_ptr<Backend> backend;
+           TimerHandle timer;
+         };
+         const auto pause = std::make_shared<Pause>();
+         pause->backend = backend;
+         pause->timer =
+             loop.At(now + kPause, [self, pause, left, done = std::move(done)]() mutable {
+               self->AwaitExpiry(pause->backend, left - kPause, std::move(done));
+             });
        });
 }
 

@@ -37,7 +37,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
             StatusDone done);
   // Passes OK to `done` once the cluster has confirmed the end, or an error after `timeout`. The
   // SessionCore must have ended, or be in its destructor. Uses `spare` if the backend is gone.
-  void Confirm(Backend& spare, absl::Duration timeout, StatusDone done);
+  void Confirm(const std::shared_ptr<Backend>& spare, absl::Duration timeout, StatusDone done);
 
   // True if the end is confirmed, or nothing is being done about it any more.
   bool is_over() const { return state_.load(std::memory_order_acquire) >= State::kGivenUp; }
@@ -46,6 +46,9 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   enum class State : std::uint32_t { kOpen, kClosing, kGivenUp, kExpiring, kEnded };
 
   void Enter(State state);
+  // Asks until the expiring session has ended, for `timeout` at most.
+  void AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::Duration timeout,
+                   StatusDone done);
   // Sends one close, or asks whether an expiring session has ended. `done` gets the statuses that
   // Send() lists.
   void Call(Backend& backend, absl::Duration timeout, StatusDone done);

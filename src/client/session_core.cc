@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/describe.h"
 #include "client/durations.h"
-#include "client/user_code.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
@@ -50,9 +49,12 @@ class Sink final : public EventSink {
 
 }  // namespace
 
-SessionCore::SessionCore(std::shared_ptr<Backend> backend, std::shared_ptr<SessionGroup> group,
-                         SessionOptions options, InstanceKey key)
+SessionCore::SessionCore(std::shared_ptr<Backend> backend,
+                         std::shared_ptr<CallbackRunner> callbacks,
+                         std::shared_ptr<SessionGroup> group, SessionOptions options,
+                         InstanceKey key)
     : backend_(std::move(backend)),
+      callbacks_(std::move(callbacks)),
       group_(std::move(group)),
       options_(WithDefaults(std::move(options))),
       key_(key),
@@ -152,7 +154,8 @@ void SessionCore::Close(absl::Duration timeout, StatusDone done) {
     End(Cause::kExpired, status());
   }
   if (state_.load() == SessionState::kExpired) {
-    return RunCallback(done, absl::NotFoundError("the session was lost before it was closed"));
+    return callbacks_->Refuse(std::move(done),
+                              absl::NotFoundError("the session was lost before it was closed"));
   }
   EndOrConfirm(Cause::kClosed, timeout, std::move(done));
 }
@@ -163,7 +166,7 @@ void SessionCore::ShutDown(absl::Duration timeout, StatusDone done) {
 
 void SessionCore::EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone done) {
   End(cause, ClosedStatus(), timeout, &done);
-  if (done != nullptr) closer_->Confirm(*backend_, timeout, std::move(done));
+  if (done != nullptr) closer_->Confirm(backend_, timeout, std::move(done));
 }
 
 void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeout,
@@ -203,7 +206,8 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
     closer_->Send(*backend_, std::move(earlier), timeout,
                   done == nullptr ? nullptr : std::exchange(*done, nullptr));
   }
-  for (const auto& [call, told] : calls) call->End(nullptr, call->Over(why), told);
+  for (const auto& [call, told] : calls)
+    Call::Fail(*callbacks_, call, nullptr, call->Over(why), told);
   FinishOpening(absl::UnavailableError(why.message()));  // fails Open() if that is still pending
 }
 

@@ -38,8 +38,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
  public:
   using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
-  SessionCore(std::shared_ptr<Backend> backend, std::shared_ptr<SessionGroup> group,
-              SessionOptions options, InstanceKey key);
+  SessionCore(std::shared_ptr<Backend> backend, std::shared_ptr<CallbackRunner> callbacks,
+              std::shared_ptr<SessionGroup> group, SessionOptions options, InstanceKey key);
   // Closes the session in the background, and fails all pending calls.
   ~SessionCore();
 
@@ -51,6 +51,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Backend& backend() const { return *backend_; }
   const std::shared_ptr<Backend>& shared_backend() const { return backend_; }
   Loop& loop() const { return backend_->loop(); }
+  CallbackRunner& callbacks() const { return *callbacks_; }
   const SessionGroup* group() const { return group_.get(); }
   const std::shared_ptr<SessionCloser>& closer() const { return closer_; }
   bool InForkedChild() const { return group_->InForkedChild(); }
@@ -163,6 +164,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::vector<Ended> TakeCalls();  // removes all calls, sent ones first; under mutex_
 
   const std::shared_ptr<Backend> backend_;
+  const std::shared_ptr<CallbackRunner> callbacks_;
   const std::shared_ptr<SessionGroup> group_;
   const SessionOptions options_;
   const InstanceKey key_;

@@ -36,7 +36,8 @@ void SessionGroup::EndWaits() {
   }
 }
 
-void SessionGroup::Close(Backend& spare, absl::Duration timeout, StatusDone done) {
+void SessionGroup::Close(const std::shared_ptr<Backend>& spare, absl::Duration timeout,
+                         StatusDone done) {
   const std::vector<Entry> entries = Entries();
   if (entries.empty()) return std::move(done)(absl::OkStatus());
   const auto answers = std::make_shared<Answers>(entries.size(), std::move(done));

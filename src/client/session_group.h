@@ -39,7 +39,7 @@ class SessionGroup {
 
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
   // otherwise the first error. `spare` serves the sessions whose backend is gone.
-  void Close(Backend& spare, absl::Duration timeout, StatusDone done);
+  void Close(const std::shared_ptr<Backend>& spare, absl::Duration timeout, StatusDone done);
 
  private:
   struct Entry {

@@ -170,8 +170,7 @@ TEST_F(LifetimeTest, ShutdownIsNotOkBeforeALostSessionWithADelayHasExpired) {
   CutOff();
   ASSERT_TRUE(world_.RunUntil([&] { return !held->Valid(); }, absl::Minutes(1)));
   Heal();
-  EXPECT_EQ(client_.Shutdown().code(), StatusCode::kUnavailable);
-  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(client_.Shutdown(absl::Milliseconds(10)).code(), StatusCode::kUnavailable);
   EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
   EXPECT_FALSE(IsFree(rival_, "a")) << "the delay applies";
 }

@@ -55,7 +55,7 @@ TEST_F(ShutdownTest, OthersGetAtOnceWhatWasHeldAndLed) {
 
   group().EndWaits();
   Caught<absl::Status> closed;
-  group().Close(*net_, absl::Seconds(5), closed.Callback());
+  group().Close(net_, absl::Seconds(5), closed.Callback());
   ASSERT_TRUE(closed.here());
   EXPECT_TRUE(closed->ok()) << *closed;
   EXPECT_TRUE(IsFree(rival_, "held"));
@@ -72,7 +72,7 @@ TEST_F(ShutdownTest, ItEndsInTimeThoughNothingAnswers) {
   const absl::Duration start = world_.now();
   group().EndWaits();
   Caught<absl::Status> closed;
-  group().Close(*net_, absl::Seconds(3), closed.Callback());
+  group().Close(net_, absl::Seconds(3), closed.Callback());
   ASSERT_TRUE(world_.RunUntil([&] { return closed.here(); }, absl::Minutes(1)));
   EXPECT_FALSE(closed->ok());
   EXPECT_EQ(world_.now() - start, absl::Seconds(3));
@@ -103,7 +103,7 @@ TEST_F(ShutdownTest, ASessionThatIsNotOpenYetDelaysNothing) {
   CutOff(Fate::kHold);
   client_.OpenSession({}, [](const absl::StatusOr<Session>&) {});
   Caught<absl::Status> closed;
-  group().Close(*net_, absl::Seconds(5), closed.Callback());
+  group().Close(net_, absl::Seconds(5), closed.Callback());
   ASSERT_TRUE(closed.here());
   EXPECT_EQ(*closed, absl::OkStatus());
 }

@@ -1,6 +1,7 @@
 // Users' code inside the client: callbacks that wait for a mutex, and functions that throw.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <functional>
 #include <latch>
@@ -155,6 +156,78 @@ TEST_F(UserCodeTest, BlockingFormsPassExceptionsOnAndHoldNothing) {
   EXPECT_TRUE(held->Valid());
   EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
   EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+TEST_F(UserCodeTest, ACallbackThatRetriesARefusalDoesNotNest) {
+  Session closed = Open();
+  EXPECT_EQ(closed.Close(), absl::OkStatus());
+  EXPECT_EQ(rival_.Shutdown(), absl::OkStatus());
+  const std::pair<Mutex, absl::Duration> refused[] = {{closed.mutex("a"), absl::Seconds(1)},
+                                                      {rival_.mutex("a"), absl::Seconds(1)},
+                                                      {client_.mutex("a"), absl::Seconds(-1)}};
+  for (std::pair<Mutex, absl::Duration> call : refused) {
+    int left = 100;
+    int depth = 0;
+    int deepest = 0;
+    std::function<void()> retry = [&] {
+      deepest = std::max(deepest, ++depth);
+      if (--left > 0) call.first.Lock({.wait = call.second}, [&](const Guard&) { retry(); });
+      --depth;
+    };
+    retry();
+    EXPECT_TRUE(world_.RunUntil([&] { return left == 0; }, absl::Seconds(1)));
+    EXPECT_LE(deepest, 2);
+  }
+}
+
+// Each callback takes 5 ms of its machine's time. Together they take longer than the lease.
+class BurstTest : public ::testing::Test {
+ protected:
+  static constexpr int kWaiters = 600;
+
+  BurstTest() {
+    client_ = node_.Open("tenure://n1:1", {.session = {.ttl = absl::Seconds(2)}}).value();
+    held_ = client_.mutex("important").Lock().value();
+    busy_ = member_->coordinator().mutex("busy").Lock().value();
+  }
+  void Wait(const LockOptions& options) {
+    for (int i = 0; i < kWaiters; ++i) {
+      client_.shared_mutex("busy").LockShared(options, [this](const Guard&) {
+        ++answered_;
+        for (const auto clock : {Clock::kBoottime, Clock::kMonotonicRaw}) {
+          node_.JumpClock(clock, absl::Milliseconds(5));
+        }
+      });
+    }
+    world_.RunFor(absl::Milliseconds(500));
+  }
+  void ExpectTheLeaseToLast() {
+    EXPECT_TRUE(world_.RunUntil([this] { return answered_ == kWaiters; }, absl::Minutes(1)));
+    EXPECT_EQ(held_.status(), absl::OkStatus());
+  }
+
+  using Clock = tenure::testing::Clock;
+  tenure::testing::World world_{1};
+  const std::unique_ptr<Member> member_ =
+      world_.AddNode("n1")
+          .StartMember({.id = "n1", .cluster = "n1=n1:1", .assert_new = true})
+          .value();
+  tenure::testing::VirtualNode& node_ = world_.AddNode("client");
+  Coordinator client_;
+  LockGuard held_;
+  LockGuard busy_;
+  int answered_ = 0;
+};
+
+TEST_F(BurstTest, RenewalsPassGrantsThatComeTogether) {
+  Wait({});
+  busy_ = LockGuard();
+  ExpectTheLeaseToLast();
+}
+
+TEST_F(BurstTest, RenewalsPassWaitsThatTimeOutTogether) {
+  Wait({.wait = absl::Seconds(1)});
+  ExpectTheLeaseToLast();
 }
 
 using UserCodeDeathTest = ClientTest;

@@ -1,0 +1,76 @@
+#include "base/work_chain.h"
+
+#include <deque>
+#include <utility>
+
+namespace tenure {
+
+// The pieces of one burst.
+class WorkChain::Pieces {
+ public:
+  // False, and leaves `work` as it is, if the burst is over.
+  bool Push(Work& work) {
+    const std::lock_guard lock(mutex_);
+    if (!over_) waiting_.push_back(std::move(work));
+    return !over_;
+  }
+
+  // False if no piece was waiting.
+  bool RunOne() {
+    std::unique_lock lock(mutex_);
+    if (waiting_.empty()) return false;
+    Work work = std::move(waiting_.front());
+    waiting_.pop_front();
+    lock.unlock();
+    std::move(work)();
+    return true;
+  }
+
+  static void Post(Loop& loop, std::shared_ptr<Pieces> pieces) {
+    loop.Post([&loop, pieces = std::move(pieces)]() mutable {
+      pieces->RunOne();
+      if (!pieces->EndIfEmpty()) Post(loop, std::move(pieces));
+    });
+  }
+
+ private:
+  bool EndIfEmpty() {
+    const std::lock_guard lock(mutex_);
+    over_ = waiting_.empty();
+    return over_;
+  }
+
+  std::mutex mutex_;
+  std::deque<Work> waiting_;
+  bool over_ = false;
+};
+
+void WorkChain::Add(Loop& loop, Work work) {
+  std::shared_ptr<Pieces> current;  // dropped outside of the lock
+  std::unique_lock lock(mutex_);
+  current = pieces_.lock();
+  if (current != nullptr && current->Push(work)) return;
+  auto next = std::make_shared<Pieces>();
+  next->Push(work);
+  pieces_ = next;
+  lock.unlock();
+  Pieces::Post(loop, std::move(next));
+}
+
+bool WorkChain::idle() const {
+  const std::lock_guard lock(mutex_);
+  return pieces_.expired();
+}
+
+std::shared_ptr<WorkChain::Pieces> WorkChain::pieces() const {
+  const std::lock_guard lock(mutex_);
+  return pieces_.lock();
+}
+
+void WorkChain::RunAll() {
+  const std::shared_ptr<Pieces> current = pieces();
+  while (current != nullptr && current->RunOne()) {
+  }
+}
+
+}  // namespace tenure
