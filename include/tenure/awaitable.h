@@ -114,8 +114,8 @@ class [[nodiscard]] Awaitable {
   //   the lock came first, the handler still gets it. Await says which of its calls can be ended.
   // - Destroying the context destroys the handler and cancels the wait. A lock that still comes is
   //   given back.
-  // - Two tokens do not compile: use_future, and cancel_after without a timer of the program. Use
-  //   the blocking call and the option `wait` instead.
+  // - Three tokens do not compile: use_future, detached, and cancel_after without a timer of the
+  //   program. Use the blocking call, a lambda and the option `wait` instead.
   template <typename Token>
   auto With(Token token) && {
     return async_initiate<Token, void(T)>(

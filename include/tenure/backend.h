@@ -29,6 +29,8 @@ struct CallOptions {
   // Nobody wants the answer any more once this has expired: the command is not sent again. Without
   // effect if it is empty at the call.
   std::weak_ptr<const void> wanted = {};
+  // Whether Backend::Settle waits for the answer.
+  bool settles = false;
 };
 
 // Receives a session's events on the backend's Loop, one at a time, in the order of their
@@ -42,7 +44,7 @@ class EventSink {
   // client's. Without it, a cluster with permissions may refuse to tell the events.
   virtual InstanceKey key() const { return {}; }
   // No more events come, because of Backend::Shutdown. The session then ends its waits. Called
-  // once, also for a sink that is given to Listen after the shutdown.
+  // once, on any thread, also for a sink that is given to Listen after the shutdown.
   virtual void OnShutdown() {}
 };
 
@@ -80,7 +82,8 @@ class Backend {
   // Returns when the callbacks that run on the Loop's thread at this moment have returned and
   // released what they held. Returns at once on the Loop itself. A caller that drops its last
   // handle after a callback then ends the backend itself, and not on a thread that the end of the
-  // process may interrupt. Gives up on a callback that does not return.
+  // process may interrupt. First waits for the calls with CallOptions::settles. Gives up after a
+  // moment.
   virtual void Settle() {}
 
   // Ends calls under way with kCancelled, or with kUnknown if they may have taken effect. New calls

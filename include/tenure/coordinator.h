@@ -54,8 +54,8 @@ struct RecoverOptions {
 // Handles can be destroyed in any order and on any thread, because each one keeps alive what it
 // needs. A session closes in the background when the last handle that uses it is gone and its
 // outcomes are stored. A wait whose handles are all gone ends with kFailedPrecondition or
-// kCancelled. The connection ends with the last session. Only that last destructor waits: 0.3 s at
-// most for the cluster, and 2 s at most for a callback that is running.
+// kCancelled. The connection ends with the last session. Only the last destructors wait: less than
+// a second for the cluster, and 2 s at most for a callback that is running.
 //
 // Callbacks run on the backend's Loop: on its own thread, or on a thread that waits in a blocking
 // call of the same connection. So a callback must not block. Do not hold a mutex during a blocking

@@ -69,7 +69,8 @@ class Member {
   static absl::StatusOr<std::unique_ptr<Member>> Start(MemberOptions options,
                                                        std::unique_ptr<Transport> transport,
                                                        std::unique_ptr<Storage> storage);
-  // Stops the member, without waiting for the network. exit() may do so from a callback.
+  // Stops the member, without waiting for the network. Like Stop, it waits for a callback that is
+  // running. exit() may destroy the member from a callback.
   virtual ~Member() = default;
 
   // A coordinator that uses this member. Commands run in this process if the member leads, and go

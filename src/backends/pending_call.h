@@ -17,6 +17,7 @@ struct CallState {
   bool outlives_session = false;  // the command's effect remains after its session ends
   bool renews = false;            // a renewal, which overtakes the calls that wait
   bool retry = true;
+  bool settles = false;     // see CallOptions
   bool insist = false;      // sent again also while the cluster is overloaded
   bool queued = false;      // waits for room among the calls in flight
   bool in_flight = false;   // sent on the present link, not answered

@@ -86,6 +86,7 @@ class ReplicatedBackend final : public Backend {
     call.renews = std::holds_alternative<RenewSession>(command.operation);
     call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
     call.retry = options.retry;
+    call.settles = options.settles;
     call.insist = options.insist || call.request.reserved;
     call.has_owner = !options.wanted.expired();
     call.owner = std::move(options.wanted);
@@ -119,7 +120,9 @@ class ReplicatedBackend final : public Backend {
   void Settle() override {
     if (loop_->OnLoop() || !HasThread(*loop_) || linger_ <= absl::ZeroDuration()) return;
     RunOn(
-        *loop_, [](std::promise<void> /*end*/) {}, linger_);
+        *loop_,
+        [engine = engine_](std::promise<void> end) { engine->Settle([end = std::move(end)] {}); },
+        linger_);
   }
 
   void Shutdown() override {

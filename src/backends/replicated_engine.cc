@@ -93,6 +93,7 @@ void ReplicatedEngine::Start(PendingPtr call) {
   }
   PendingCall& added = *call;
   added.request.id = ++last_call_;
+  if (added.settles) ++settling_;
   calls_.Add(last_call_, std::move(call));
   ArmTick();
   if (cluster_.connected()) {
@@ -304,12 +305,24 @@ void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
 }
 
 void ReplicatedEngine::OnFinished(PendingPtr call) {
+  if (call->settles) {
+    Require(settling_ > 0, "each call that settles is counted");
+    if (--settling_ == 0 && !settled_.empty()) {
+      for (auto& settled : std::exchange(settled_, {})) callbacks_.Add(*loop_, std::move(settled));
+    }
+  }
   if (draining_ && calls_.empty() && drained_) std::exchange(drained_, nullptr)();
   constexpr std::size_t kSpareBytesMax = 1024;
   if (call->request.command.capacity() > kSpareBytesMax) return;
   static_cast<CallState&>(*call) = {};
   call->request.command.clear();
   spare_ = std::move(call);
+}
+
+void ReplicatedEngine::Settle(absl::AnyInvocable<void() &&> settled) {
+  RequireOnLoop(*loop_);
+  if (settling_ > 0 && cluster_.connected()) return settled_.push_back(std::move(settled));
+  callbacks_.Add(*loop_, std::move(settled));
 }
 
 void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {

@@ -47,6 +47,9 @@ class ReplicatedEngine final : private ClusterLink::User,
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink);
   void Unlisten(SessionId session);
 
+  // Runs `settled` when no call with CallOptions::settles is left, and the callbacks have returned.
+  // Does not wait for a connection.
+  void Settle(absl::AnyInvocable<void() &&> settled);
   // Refuses new calls and fails pending ones like Stop(). Reserved calls, such as closes and
   // unlocks, continue if a member is connected. `drained` runs when they have ended, or at Stop().
   void Drain(absl::AnyInvocable<void() &&> drained);
@@ -131,6 +134,9 @@ class ReplicatedEngine final : private ClusterLink::User,
 
   TimerHandle tick_;
   bool tick_armed_ = false;
+
+  std::size_t settling_ = 0;  // the calls that Settle() waits for
+  std::vector<absl::AnyInvocable<void() &&>> settled_;
 
   bool stopped_ = false;
   bool draining_ = false;

@@ -83,8 +83,11 @@ absl::Duration Call::PrepareToWait(absl::Duration try_time) {
 }
 
 void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told) {
-  const bool releases = !told || keeps_ == Keeps::kUntilAnswered;  // otherwise the Departure does
-  const SessionPtr kept = releases ? std::move(kept_session_) : nullptr;
+  SessionPtr kept = told ? nullptr : std::move(kept_session_);  // otherwise the Departure has it
+  if (keeps_ == Keeps::kUntilAnswered) {
+    kept = session_.lock();
+    keeping_timer_.Cancel();
+  }
   if (outcome_) std::exchange(outcome_, nullptr)(session, answer);
   if (told) return;
   if (answer.ok() && answer->code != ReplyCode::kOk) answer = RefusalStatus(operation(), *answer);
@@ -177,8 +180,7 @@ void Departure::Limit(const std::shared_ptr<Departure>& departure,
 
 void Departure::Tell() {
   if (told_.exchange(true)) return;
-  const bool releases = call_->keeps_ == Call::Keeps::kUntilTold;
-  const SessionPtr kept = releases ? std::move(call_->kept_session_) : nullptr;
+  const SessionPtr kept = std::move(call_->kept_session_);
   call_->Tell(nullptr, answer_);
 }
 

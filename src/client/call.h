@@ -132,7 +132,8 @@ class Call {
   std::weak_ptr<Departure> departure_;   // once the caller's time is over
 
   std::atomic<bool> given_back_{false};
-  SessionPtr kept_session_;  // as keeps_ says
+  SessionPtr kept_session_;    // Keeps::kUntilTold
+  TimerHandle keeping_timer_;  // Keeps::kUntilAnswered: never fires, and its work owns the session
   Outcome outcome_;
   StopHook on_stop_;  // only SessionCore::Start and the destructor touch it
 };

@@ -95,6 +95,7 @@ bool IsLastingFailure(const absl::Status& failure) {
 }
 
 std::string Fingerprint(TextArg bytes) {
+  KeepOpenSsl();
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
   unsigned int length = 0;
   // Fails only if memory runs out. An empty digest would make all requests look identical.

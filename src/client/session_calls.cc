@@ -51,7 +51,10 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   }
   Require(!std::exchange(call->started_, true), "a call is started once");
   call->session_ = self;
-  if (call->keeps_ != Call::Keeps::kNever) call->kept_session_ = self;
+  if (call->keeps_ == Call::Keeps::kUntilTold) call->kept_session_ = self;
+  if (call->keeps_ == Call::Keeps::kUntilAnswered) {
+    call->keeping_timer_ = loop().At(Instant::InfiniteFuture(), [self] {});
+  }
   const absl::Duration time =
       call->told_ ? absl::InfiniteDuration() : call->PrepareToWait(Stretched(kTryTime));
   if (time != absl::InfiniteDuration()) call->deadline_ = loop().Now() + time;
@@ -131,14 +134,17 @@ void SessionCore::Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& loc
   asked_for_delay_ |= AsksForDelay(call->operation());
   lock.unlock();
   // The backend has no timeout, because the session watches the call's deadline.
-  backend_->CallByReference(
-      call->command_,
-      {.timeout = absl::InfiniteDuration(), .insist = !call->is_try(), .wanted = call},
-      [weak = std::weak_ptr<Call>(call)](absl::StatusOr<Reply>&& answer) {
-        const CallPtr answered = weak.lock();
-        const SessionPtr self = answered == nullptr ? nullptr : answered->session_.lock();
-        if (self != nullptr) self->OnAnswer(self, answered, answer);
-      });
+  backend_->CallByReference(call->command_,
+                            {.timeout = absl::InfiniteDuration(),
+                             .insist = !call->is_try(),
+                             .wanted = call,
+                             .settles = call->keeps_ != Call::Keeps::kNever},
+                            [weak = std::weak_ptr<Call>(call)](absl::StatusOr<Reply>&& answer) {
+                              const CallPtr answered = weak.lock();
+                              const SessionPtr self =
+                                  answered == nullptr ? nullptr : answered->session_.lock();
+                              if (self != nullptr) self->OnAnswer(self, answered, answer);
+                            });
 }
 
 void SessionCore::SendHeldBack() {

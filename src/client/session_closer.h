@@ -39,8 +39,10 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // SessionCore must have ended, or be in its destructor. Uses `spare` if the backend is gone.
   void Confirm(const std::shared_ptr<Backend>& spare, absl::Duration timeout, StatusDone done);
 
-  // True if the end is confirmed, or nothing is being done about it any more.
-  bool is_over() const { return state_.load(std::memory_order_acquire) >= State::kGivenUp; }
+  // True once the cluster holds nothing for the session.
+  bool is_confirmed() const { return state_.load(std::memory_order_acquire) == State::kEnded; }
+  // True if the session has ended here, and no close is under way.
+  bool is_idle() const { return state_.load(std::memory_order_acquire) >= State::kGivenUp; }
 
  private:
   enum class State : std::uint32_t { kOpen, kClosing, kGivenUp, kExpiring, kEnded };

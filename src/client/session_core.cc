@@ -174,6 +174,7 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   const bool lost = cause == Cause::kExpired || cause == Cause::kEndedByCluster;
   std::vector<Ended> calls;
   std::vector<std::stop_source> holders;
+  std::vector<std::shared_ptr<Watcher>> watchers;  // a stopped Loop must not destroy them below
   bool close = false;
   {
     const std::lock_guard lock(mutex_);
@@ -186,6 +187,7 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
       closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
       close = true;
     }
+    watchers = watchers_;
     SetState(lost ? SessionState::kExpired : SessionState::kClosed);
     over_ = why;
     renewing_ = nullptr;

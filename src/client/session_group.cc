@@ -20,7 +20,13 @@ void SessionGroup::Add(const SessionPtr& session) {
   const std::lock_guard<std::mutex> lock(mutex_);
   entries_.push_back({session, session->closer()});
   if (entries_.size() < clean_at_) return;
-  std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_over(); });
+  std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_confirmed(); });
+  // Only an outage leaves an end unconfirmed. Beyond this many, the oldest have long expired.
+  constexpr std::ptrdiff_t kUnconfirmedMax = 4096;
+  const auto is_idle = [](const Entry& entry) { return entry.closer->is_idle(); };
+  std::ptrdiff_t excess =
+      std::count_if(entries_.begin(), entries_.end(), is_idle) - kUnconfirmedMax;
+  std::erase_if(entries_, [&](const Entry& entry) { return is_idle(entry) && excess-- > 0; });
   clean_at_ = std::max(clean_at_, 2 * entries_.size());
 }
 

@@ -56,7 +56,7 @@ class SessionGroup {
 
   std::mutex mutex_;
   std::vector<Entry> entries_;
-  std::size_t clean_at_ = 64;  // the size at which Add() drops the sessions that are over
+  std::size_t clean_at_ = 64;  // the size at which Add() drops the sessions that have ended
 };
 
 // The check that every call of a handle passes first. `group` is null for an empty handle. Not OK

@@ -44,6 +44,7 @@ enum class What : char { kEntry = 'e', kPiece = 'p', kSeal = 's', kHead = 'h' };
 
 // `what` fixes the lengths of all parts but the last, so the concatenation is unambiguous.
 Digest DigestOf(What what, std::initializer_list<absl::string_view> parts) {
+  KeepOpenSsl();
   const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(),
                                                                    EVP_MD_CTX_free);
   std::array<unsigned char, EVP_MAX_MD_SIZE> whole;
@@ -170,6 +171,7 @@ absl::StatusOr<raft::Entry> DecodeEntry(absl::string_view content) {
 // ---- The head
 
 absl::StatusOr<Nonce> DrawNonce() {
+  KeepOpenSsl();
   Nonce nonce;
   if (RAND_bytes(reinterpret_cast<unsigned char*>(nonce.data()), nonce.size()) != 1) {
     return absl::UnavailableError("no random number can be had");

@@ -25,6 +25,7 @@ namespace {
 // A member that opens and closes sessions, and counts the latter.
 class ObligingLink final : public Link {
  public:
+  // It takes 50 ms for a Forget.
   ObligingLink(Loop* loop, LinkSink* sink, std::atomic<int>* closes)
       : loop_(loop), sink_(sink), closes_(closes) {
     Later([](LinkSink* to) { to->OnConnected(""); });
@@ -41,11 +42,16 @@ class ObligingLink final : public Link {
         reply.result = SessionClosed{};
         ++*closes_;
       }
-      Later([id = request.id, bytes = machine::EncodeReply(reply)](LinkSink* to) {
+      const auto answer = [id = request.id, bytes = machine::EncodeReply(reply)](LinkSink* to) {
         ServerMessage message;
         message.replies.push_back({.id = id, .reply = bytes});
         to->OnMessage(std::move(message));
-      });
+      };
+      if (command.ok() && std::holds_alternative<Forget>(command->operation)) {
+        slow_ = loop_->At(loop_->Now() + absl::Milliseconds(50), [this, answer] { Later(answer); });
+      } else {
+        Later(answer);
+      }
     }
   }
 
@@ -60,6 +66,7 @@ class ObligingLink final : public Link {
   Loop* const loop_;
   LinkSink* const sink_;
   std::atomic<int>* const closes_;
+  TimerHandle slow_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
@@ -89,6 +96,21 @@ TEST(Farewell, IsTakenBeforeTheLastHandleIsGone) {
   coordinator = Coordinator();
   EXPECT_EQ(closes, 1);
   gone.Set();
+}
+
+TEST(Farewell, TheLastCoordinatorWaitsForAChangeAndThenClosesItsSession) {
+  std::atomic<int> closes{0};
+  const std::shared_ptr<Loop> loop = NewThreadLoop();
+  Coordinator coordinator(
+      NewReplicatedBackend(loop,
+                           [&](const std::string&, LinkSink* sink) {
+                             return std::make_unique<ObligingLink>(loop.get(), sink, &closes);
+                           },
+                           {.endpoints = {"a:1"}, .linger = absl::Seconds(20)}));
+  coordinator.OpenSession()->idempotency("s").Forget("k", absl::Seconds(20),
+                                                     [](const absl::Status&) {});
+  coordinator = Coordinator();
+  EXPECT_EQ(closes, 1);
 }
 
 }  // namespace

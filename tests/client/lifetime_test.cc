@@ -165,6 +165,36 @@ TEST_F(LifetimeTest, ShutdownIsNotOkWhileADroppedOrLostSessionMayHold) {
   EXPECT_EQ(client_.Shutdown(absl::Seconds(2)), absl::OkStatus());
 }
 
+TEST_F(LifetimeTest, ShutdownRemembersALostSessionAfterManyFailedOpenings) {
+  const Guard lost = client_.mutex("a").Lock();
+  CutOff();
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_FALSE(client_.mutex("b").Lock({.wait = absl::Seconds(1)}).ok());
+  }
+  EXPECT_FALSE(client_.Shutdown().ok());
+  Heal();
+  world_.RunFor(absl::Seconds(1));
+}
+
+TEST_F(LifetimeTest, AnOutcomeDoesNotKeepItsSessionBeyondTheLoop) {
+  {
+    absl::StatusOr<Begun> begun = Open().idempotency("s").Begin("k", "f");
+    CutOff(Fate::kHold);
+    EXPECT_FALSE(begun->attempt.Complete("paid", absl::Seconds(1)).ok());
+  }
+  client_ = Coordinator();
+  node_.Kill();
+  EXPECT_EQ(net_.use_count(), 1);
+}
+
+TEST_F(LifetimeTest, AWatcherMayOwnAGuardWhenTheLoopHasStopped) {
+  Session session = Open();
+  session.Watch([guard = Lock(session, "a")](SessionState) {});
+  node_.Kill();
+  session.Close(absl::Seconds(1), [](const absl::Status&) {});
+  EXPECT_EQ(session.state(), SessionState::kClosed);
+}
+
 TEST_F(LifetimeTest, ShutdownIsNotOkBeforeALostSessionWithADelayHasExpired) {
   const Guard held = client_.mutex("a").Lock({.lock_delay = absl::Minutes(1)});
   CutOff();

@@ -241,7 +241,7 @@ TEST_F(UserCodeDeathTest, ACallbackThatThrowsEndsTheProcess) {
       [&] { LockGuard().Unlock(time, done); },
   };
   for (const std::function<void()>& call : calls) {
-    EXPECT_EXIT(call(), ::testing::KilledBySignal(SIGABRT), "from done");
+    EXPECT_EXIT(call(), ::testing::KilledBySignal(SIGABRT), "terminate");
   }
 }
 

@@ -258,9 +258,8 @@ TEST_P(Conformance, I6TheNextAttemptLearnsHowFarTheLastOneCame) {
 TEST_P(Conformance, AnAttemptHasOneOutcome) {
   Begun begun = Start(one(), "k");
   EXPECT_TRUE(begun.attempt.Complete("done", kLong).ok());
-  EXPECT_EQ(begun.attempt.Complete("again", kLong).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_EQ(begun.attempt.Fail(absl::NotFoundError("x"), kLong).code(),
-            absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(begun.attempt.Complete("again", kLong).code(), absl::StatusCode::kAborted);
+  EXPECT_EQ(begun.attempt.Fail(absl::NotFoundError("x"), kLong).code(), absl::StatusCode::kAborted);
   begun = Begun();  // nor does its end change anything
   EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kLong})->result, "done");
 }

@@ -7,6 +7,8 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include "base/keep_openssl.h"
+
 namespace tenure::for_testing {
 namespace {
 
@@ -27,6 +29,7 @@ void SetName(X509_NAME* to, const std::string& name) {
 }
 
 std::shared_ptr<EVP_PKEY> NewKey(int rsa_bits = 0) {
+  KeepOpenSsl();  // this is the first use of OpenSSL in a test
   return {rsa_bits == 0 ? EVP_EC_gen("P-256") : EVP_RSA_gen(rsa_bits), EVP_PKEY_free};
 }
 

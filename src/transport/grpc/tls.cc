@@ -41,6 +41,7 @@ absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
     if (!files.required) return nullptr;
     return absl::InvalidArgumentError("TLS is required: give tls_cert, tls_key and tls_ca");
   }
+  KeepOpenSsl();
   std::shared_ptr<Tls> tls(new Tls(files));
   if (absl::Status read = tls->checked_.Refresh(); !read.ok()) return read;
   return tls;
