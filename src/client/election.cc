@@ -122,11 +122,13 @@ void Leadership::Proclaim(TextArg value, DurationArg timeout, Done done) {
   if (Refuses(GroupOf(held()), done)) return;
   if (state_->proclaiming.exchange(true, std::memory_order_acq_rel)) {
     return grant_->core()->callbacks().Refuse(
-        std::move(done), absl::UnavailableError(absl::StrCat("an earlier proclamation of ", name(),
-                                                             " is still under way; try again")));
+        std::move(done),
+        absl::UnavailableError(absl::StrCat("an earlier proclamation of ", grant_->name(),
+                                            " is still under way; try again")));
   }
   grant_->core()->Start(client_internal::NewChange(
-      tenure::Proclaim{name(), term(), std::string(value)}, timeout, std::move(done),
+      tenure::Proclaim{grant_->name(), grant_->token(), std::string(value)}, timeout,
+      std::move(done),
       [state = state_, value = std::string(value)](const client_internal::SessionPtr& /*session*/,
                                                    const absl::StatusOr<Reply>& answer) mutable {
         if (answer.ok() && answer->code == ReplyCode::kOk) state->set_value(std::move(value));
@@ -154,14 +156,16 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
   // Lend() makes Valid() false before the command is sent.
   if (!state_->lead.Lend()) {
     return grant_->core()->callbacks().Refuse(
-        std::move(done), absl::FailedPreconditionError(absl::StrCat(
-                             "the lead of ", name(), " is being handed over already, or was")));
+        std::move(done),
+        absl::FailedPreconditionError(
+            absl::StrCat("the lead of ", grant_->name(), " is being handed over already, or was")));
   }
   // Only a definite refusal makes the Leadership valid again. After an uncertain outcome it stays
   // invalid, and the cluster frees the election at the latest when the session ends.
   auto outcome = [state = state_, grant = std::weak_ptr<client_internal::Grant>(grant_),
-                  name = name(), term = term()](const client_internal::SessionPtr& session,
-                                                const absl::StatusOr<Reply>& answer) {
+                  name = grant_->name(),
+                  term = grant_->token()](const client_internal::SessionPtr& session,
+                                          const absl::StatusOr<Reply>& answer) {
     if (KindOf(answer.status()) == ErrorKind::kUncertain) return;
     const ReplyCode code = answer.ok() ? answer->code : ReplyCode::kInvalid;
     const std::shared_ptr<client_internal::Grant> given = grant.lock();
@@ -173,8 +177,8 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
     }
   };
   grant_->core()->Start(client_internal::NewChange(
-      tenure::HandOver{name(), term(), candidate.session, candidate.campaign}, timeout,
-      std::move(done), std::move(outcome)));
+      tenure::HandOver{grant_->name(), grant_->token(), candidate.session, candidate.campaign},
+      timeout, std::move(done), std::move(outcome)));
 }
 
 // ---- Election

@@ -141,12 +141,14 @@ absl::Status SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout) {
 void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
                             absl::AnyInvocable<void(absl::Status) &&> done) {
   if (HandleCore::Of(core_)->Refuses(done) || Refuses(GroupOf(guard.held()), done)) return;
-  if (guard.name() != name()) {
+  // Not the guard's accessors: another thread may empty it meanwhile.
+  const client_internal::Grant& grant = *guard.grant_;
+  if (grant.name() != name()) {
     return RunCallback(done, absl::InvalidArgumentError(absl::StrCat(
-                                 "that guard holds ", guard.name(), ", not ", name())));
+                                 "that guard holds ", grant.name(), ", not ", name())));
   }
-  guard.grant_->core()->Start(client_internal::NewChange(tenure::Downgrade{name(), guard.token()},
-                                                         timeout, std::move(done)));
+  grant.core()->Start(client_internal::NewChange(tenure::Downgrade{name(), grant.token()}, timeout,
+                                                 std::move(done)));
 }
 
 absl::StatusOr<LockDescription> SharedMutex::Inspect(DurationArg timeout) {

@@ -161,5 +161,28 @@ TEST(Guards, OneThreadGivesBackWhatOthersLookAt) {
   }
 }
 
+TEST(Guards, ACallThatRacesWithTheReleaseNamesTheGrantOrIsRefused) {
+  Coordinator coordinator = *OpenLocal();
+  SharedMutex mutex = coordinator.shared_mutex("a");
+  for (int round = 0; round < 300; ++round) {
+    LockGuard guard = *mutex.Lock();
+    Leadership lead = *coordinator.election("e").Campaign();
+    std::atomic<bool> calling = false;
+    const std::jthread other([&] {
+      for (absl::Status downgraded, proclaimed; downgraded.ok() || proclaimed.ok();) {
+        downgraded = mutex.Downgrade(guard);
+        proclaimed = lead.Proclaim("value");
+        EXPECT_NE(downgraded.code(), absl::StatusCode::kInvalidArgument) << downgraded;
+        EXPECT_NE(proclaimed.code(), absl::StatusCode::kInvalidArgument) << proclaimed;
+        calling = true;
+        calling.notify_one();
+      }
+    });
+    calling.wait(false);
+    EXPECT_TRUE(guard.Unlock().ok());
+    EXPECT_TRUE(lead.Resign().ok());
+  }
+}
+
 }  // namespace
 }  // namespace tenure::client_internal
