@@ -81,6 +81,9 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   ~IdempotentServerTest() override { server_->Shutdown(); }
 
   Call Do(const std::string& request, ::grpc::ClientContext& context) {
+    // Handlers count their call first. So the thread sanitizer, which cannot see through gRPC,
+    // knows that they run after what the test did so far.
+    calls_ += 0;
     context.AddMetadata(kIdempotencyKey, "k");
     StringValue message;
     message.set_value(request);
