@@ -28,7 +28,7 @@ void AwaitLoop(Loop& loop) {
 }
 
 // Locks and unlocks in callbacks, until a timer has fired that the chain sets on its way.
-bool TimerInterruptsLockingChain(Coordinator coordinator) {
+bool TimerInterruptsLockingChain(const Coordinator& coordinator) {
   Loop& loop = coordinator.backend()->loop();
   Mutex mutex = coordinator.mutex("busy");
   std::atomic<bool> fired = false;
