@@ -10,6 +10,13 @@ _tenure_executable(tenure_stress TEST
   SOURCES ${checks} actor.cc agenda.cc coordinator_actions.cc election_actions.cc lock_actions.cc main.cc
     members_target.cc memory_target.cc operation_actions.cc processes_target.cc round.cc
   DEPS process_harness tenure::all absl::failure_signal_handler absl::flags absl::flags_parse absl::symbolize)
+if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # With this check, Clang 14 cannot compile an inline coroutine: "Cannot represent a difference across sections".
+  # A library's options come after the target's own, and this one must follow -fsanitize.
+  add_library(tenure_stress_options INTERFACE)
+  target_compile_options(tenure_stress_options INTERFACE -fno-sanitize=function)
+  target_link_libraries(tenure_stress PRIVATE tenure_stress_options)
+endif()
 set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
 add_dependencies(apart tenure_stress)
 add_dependencies(unit_tests tenure_stress)
