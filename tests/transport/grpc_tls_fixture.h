@@ -88,10 +88,12 @@ class GrpcTlsClient : public GrpcTls, public ::testing::WithParamInterface<Carri
     const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
     if (!tls.ok()) return tls.status();
     const std::string file = token.empty() ? "" : Write("token", token);
-    Client client(to, GetParam(), {.label = "test", .tls = *tls, .bearer_token_file = file});
+    Client client(to, carrier_, {.label = "test", .tls = *tls, .bearer_token_file = file});
     EXPECT_TRUE(client.log.Await([&] { return client.connected || !client.closed.empty(); }));
     return client.connected ? absl::OkStatus() : client.closed.front();
   }
+
+  const Carrier carrier_ = GetParam();  // GoogleTest frees its own copy during exit()
 };
 
 }  // namespace tenure::grpc_transport
