@@ -203,7 +203,7 @@ requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
     Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle, Options& options) {
   using Result = absl::StatusOr<LockGuard>;
   return Awaitable<Result>(options.cancel, [handle = std::move(handle), options = options](
-                                               std::stop_token cancel, auto done) mutable {
+                                               std::stop_token&& cancel, auto done) mutable {
     options.cancel = std::move(cancel);
     handle.Lock(std::move(options), std::move(done));
   });
@@ -219,7 +219,7 @@ requires std::is_same_v<std::remove_const_t<Options>, CampaignOptions>
     Awaitable<absl::StatusOr<Leadership>> Campaign(Election election, Options& options) {
   using Result = absl::StatusOr<Leadership>;
   return Awaitable<Result>(options.cancel, [election = std::move(election), options = options](
-                                               std::stop_token cancel, auto done) mutable {
+                                               std::stop_token&& cancel, auto done) mutable {
     options.cancel = std::move(cancel);
     election.Campaign(std::move(options), std::move(done));
   });
@@ -238,7 +238,7 @@ Begin(IdempotencyStore store, TextArg key, TextArg fingerprint, Options& options
   return Awaitable<Result>(
       options.cancel,
       [store = std::move(store), key = std::string(key), fingerprint = std::string(fingerprint),
-       options = options](std::stop_token cancel, auto done) mutable {
+       options = options](std::stop_token&& cancel, auto done) mutable {
         options.cancel = std::move(cancel);
         store.Begin(key, fingerprint, std::move(options), std::move(done));
       });
@@ -255,7 +255,7 @@ requires std::is_same_v<std::remove_const_t<Options>, SessionOptions>
   using Result = absl::StatusOr<Session>;
   return Awaitable<Result>(options.cancel,
                            [coordinator = std::move(coordinator), options = options](
-                               std::stop_token cancel, auto done) mutable {
+                               std::stop_token&& cancel, auto done) mutable {
                              options.cancel = std::move(cancel);
                              coordinator.OpenSession(std::move(options), std::move(done));
                            });
