@@ -104,10 +104,10 @@ class Actor {
 
   // Wraps a handle that was just granted, and meddles when it is lost.
   template <typename Handle>
-  std::shared_ptr<Held<Handle>> Hold(Handle handle, std::string name) {
-    const auto held = std::make_shared<Held<Handle>>();
+  std::shared_ptr<Held<Handle>> Hold(Handle handle, const std::string& name) {
+    auto held = std::make_shared<Held<Handle>>();
     held->handle = std::move(handle);
-    held->name = std::move(name);
+    held->name = name;
     if constexpr (requires { held->handle.term(); }) {
       held->token = held->handle.term();
     } else {
