@@ -23,7 +23,8 @@
 
 namespace tenure {
 
-// ---- Messages between members besides Raft's, mostly for the first start (src/member/bootstrap.h)
+// ---- Messages between members besides Raft's, mostly for the first start
+// (src/member/bootstrap/bootstrap.h)
 
 struct Hello {
   bool in = false;           // in a cluster (the envelope says which), or free

@@ -11,7 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "machine/machine.h"
-#include "member/bootstrap.h"
+#include "member/bootstrap/bootstrap.h"
 #include "raft/core.h"
 #include "tenure/command.h"
 #include "tenure/member_options.h"

@@ -125,8 +125,9 @@ struct Configure {
 struct AttestLost {
   MemberId who;
 };
-// `who` restarted from its storage and asks for its last reported state (member/attestations.h).
-// Late messages of its earlier process do not count, because the storage may have lost that state.
+// `who` restarted from its storage and asks for its last reported state
+// (member/membership/attestations.h). Late messages of its earlier process do not count, because
+// the storage may have lost that state.
 struct PeerRestarted {
   MemberId who;
 };

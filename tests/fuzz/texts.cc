@@ -10,8 +10,8 @@
 #include "all/uri.h"
 #include "cli/flags.h"
 #include "cli/kept_output.h"
-#include "member/cluster_list.h"
-#include "member/permissions.h"
+#include "member/access/permissions.h"
+#include "member/bootstrap/cluster_list.h"
 #include "tests/fuzz/target.h"
 
 namespace tenure::fuzz {

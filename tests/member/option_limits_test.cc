@@ -4,7 +4,7 @@
 #include <limits>
 #include <string>
 
-#include "member/cluster_list.h"
+#include "member/bootstrap/cluster_list.h"
 #include "tenure/member_options.h"
 
 namespace tenure::member {

@@ -2,8 +2,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/time/time.h"
-#include "member/cluster_list.h"
-#include "member/genesis.h"
+#include "member/bootstrap/cluster_list.h"
+#include "member/bootstrap/genesis.h"
 #include "tenure/member_options.h"
 
 namespace tenure::member {

@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "member/address_book.h"
-#include "member/requesters.h"
+#include "member/membership/address_book.h"
+#include "member/replies/requesters.h"
 
 namespace tenure::member {
 namespace {

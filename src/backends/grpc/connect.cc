@@ -18,7 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "backends/replicated.h"
-#include "member/cluster_list.h"
+#include "member/bootstrap/cluster_list.h"
 #include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_link.h"
 #include "transport/grpc/fork.h"

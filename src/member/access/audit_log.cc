@@ -1,0 +1,97 @@
+#include "member/access/audit_log.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/digest.h"
+#include "member/access/text.h"
+
+namespace tenure::member {
+namespace {
+
+// Limits for one event in one second. A client's first line does not count as a repeat.
+constexpr std::uint64_t kLinesPerClient = 100;
+constexpr std::uint64_t kRepeatsMax = 1000;
+constexpr std::size_t kClientsMax = 1000;
+// Several clients may share a host. So this many different reasons pass the host's limit.
+constexpr std::size_t kReasonsPerHost = 16;
+
+// Clients choose parts of these texts, so the middle of a long one is left out.
+std::string Field(absl::string_view text) {
+  constexpr std::size_t kHalfBytes = 1024;
+  if (text.size() <= 2 * kHalfBytes) return JsonString(text);
+  return JsonString(
+      absl::StrCat(text.substr(0, kHalfBytes), "...", text.substr(text.size() - kHalfBytes)));
+}
+
+// A transport writes "HOST PORT" or "HOST:PORT". Each connection has another port.
+absl::string_view HostOf(absl::string_view address) {
+  return address.substr(0, address.find_last_of(" :"));
+}
+
+}  // namespace
+
+void AuditLog::WriteRefusal(const Line& line, bool proved) {
+  if (!enabled()) return;
+  WriteCountsIfDue();
+  if (events_.empty()) until_ = Now() + absl::Seconds(1);
+  if (Admit(events_[std::string(line.event)], line, proved)) return Write(line);
+  left_out_ = true;
+}
+
+bool AuditLog::Admit(Event& event, const Line& line, bool proved) {
+  std::pair<std::string, std::string> key(line.who, proved ? "" : HostOf(line.from));
+  if (event.clients.size() == kClientsMax && !event.clients.contains(key)) {
+    ++event.others;
+    return false;
+  }
+  Client& client = event.clients[std::move(key)];
+  bool new_reason = false;
+  if (!proved && client.reasons.size() < kReasonsPerHost) {
+    Digest reason;
+    reason.Add(line.why);
+    new_reason = std::count(client.reasons.begin(), client.reasons.end(), reason.value()) == 0;
+    if (new_reason) client.reasons.push_back(reason.value());
+  }
+  if (client.written > 0) {
+    if (event.repeats == kRepeatsMax || (client.written >= kLinesPerClient && !new_reason)) {
+      ++client.left_out;
+      return false;
+    }
+    ++event.repeats;
+  }
+  ++client.written;
+  return true;
+}
+
+void AuditLog::WriteCountsIfDue() {
+  if (!events_.empty() && Now().Reached(until_)) WriteCounts();
+}
+
+void AuditLog::WriteCounts() {
+  left_out_ = false;
+  for (const auto& [name, event] : std::exchange(events_, {})) {
+    for (const auto& [key, client] : event.clients) {
+      if (client.left_out == 0) continue;
+      Write({name, key.first, key.second, "", "too many refusals in a second"}, client.left_out);
+    }
+    if (event.others == 0) continue;
+    Write({name, "others", "", "", "too many clients were refused in a second"}, event.others);
+  }
+}
+
+void AuditLog::Write(const Line& line, std::uint64_t left_out) {
+  if (!enabled()) return;
+  std::string json =
+      absl::StrCat("{\"time\":\"",
+                   absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", host_.WallClock(), absl::UTCTimeZone()),
+                   "\",\"member\":", JsonString(self().name), ",\"event\":", JsonString(line.event),
+                   ",\"who\":", Field(line.who), ",\"from\":", JsonString(line.from),
+                   ",\"what\":", Field(line.what), ",\"why\":", Field(line.why));
+  if (left_out > 0) absl::StrAppend(&json, ",\"refusals_left_out\":", left_out);
+  sink_(absl::StrCat(json, "}"));
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,69 @@
+// Writes the lines of the audit log (docs/permissions.md, Audit log), and limits those that clients
+// can cause at will.
+#ifndef TENURE_MEMBER_ACCESS_AUDIT_LOG_H_
+#define TENURE_MEMBER_ACCESS_AUDIT_LOG_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/strings/string_view.h"
+#include "member/host.h"
+
+namespace tenure::member {
+
+// On the Loop only.
+class AuditLog : private Part {
+ public:
+  // `sink`: MemberOptions::audit. Without one, nothing is written.
+  AuditLog(Host* host, absl::AnyInvocable<void(absl::string_view)> sink)
+      : Part(host), sink_(std::move(sink)) {}
+
+  bool enabled() const { return sink_ != nullptr; }
+
+  struct Line {
+    absl::string_view event;
+    absl::string_view who;
+    absl::string_view from;
+    absl::string_view what;
+    absl::string_view why;
+  };
+  void Write(const Line& line) { Write(line, 0); }
+  // Writes the line, or only counts it if its client has caused too many in this second. A client
+  // that has not `proved` its name is known by its host.
+  void WriteRefusal(const Line& line, bool proved);
+
+  // When WriteCountsIfDue() has to be called. The infinite future: no line was left out.
+  Instant due() const { return left_out_ ? until_ : Instant::InfiniteFuture(); }
+  void WriteCountsIfDue();
+  // Writes how many lines of each client were left out, and begins to count anew.
+  void WriteCounts();
+
+ private:
+  struct Client {
+    std::uint64_t written = 0;
+    std::uint64_t left_out = 0;
+    std::vector<std::uint64_t> reasons;  // digests of the first different ones
+  };
+  // The refusals of one event in this second.
+  struct Event {
+    std::map<std::pair<std::string, std::string>, Client> clients;  // by `who` and host
+    std::uint64_t repeats = 0;  // written lines behind each client's first
+    std::uint64_t others = 0;   // left out, because `clients` had no room
+  };
+
+  bool Admit(Event& event, const Line& line, bool proved);
+  void Write(const Line& line, std::uint64_t left_out);
+
+  absl::AnyInvocable<void(absl::string_view)> sink_;
+  Instant until_;  // the end of the second that `events_` counts
+  std::map<std::string, Event> events_;
+  bool left_out_ = false;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_ACCESS_AUDIT_LOG_H_

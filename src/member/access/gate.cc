@@ -1,0 +1,195 @@
+#include "member/access/gate.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "machine/codec.h"
+#include "machine/quotas.h"
+
+namespace tenure::member {
+namespace {
+
+bool HasProvedName(const ClientIdentity& who) {
+  return !who.names.empty() || !who.token_digest.empty();
+}
+
+// The request's command, or one that needs the same rule.
+absl::StatusOr<Command> CommandOf(const ClientRequest& request) {
+  if (request.kind == RequestKind::kStatus) return Command{.operation = GetStatus{}};
+  if (request.kind != RequestKind::kListen) return machine::DecodeCommand(request.command);
+  // The leader compares the key with the session's. Without one, the session may be anybody's.
+  const bool has_key = request.key != InstanceKey();
+  return Command{.session = request.session,
+                 .key = request.key,
+                 .operation = has_key ? Operation(RenewSession{}) : Operation(ListSessions{})};
+}
+
+std::string DescribeRequest(RequestKind kind, const Command& command) {
+  return kind == RequestKind::kListen ? absl::StrCat("Listen to session ", command.session)
+                                      : Describe(command.operation);
+}
+
+// Whether the operation only keeps or gives up what its own session has. The machine refuses each
+// of them for another session's hold, and its answers say nothing about other holders.
+bool KeepsOrGivesUp(const Operation& operation) {
+  return IsReserved(operation) && !std::holds_alternative<BreakLock>(operation);
+}
+
+}  // namespace
+
+std::vector<ConnectionId> Gate::LookAgain() {
+  audit_.WriteCountsIfDue();
+  if (!rules_.LookAgain()) return {};
+  review_.Restart();
+  std::vector<ConnectionId> unknown;
+  for (const auto& [connection, who] : clients_) {
+    if (!who.token_digest.empty() && !KnowsToken(who.token_digest)) unknown.push_back(connection);
+  }
+  std::sort(unknown.begin(), unknown.end());  // a fixed order keeps simulations repeatable
+  return unknown;
+}
+
+void Gate::EndDeniedWaits(Node& node) {
+  if (permissions() == nullptr) return;
+  std::vector<ClientRequest> requests;
+  const auto is_open = [this](ConnectionId connection) {
+    // A client whose token is gone is being disconnected, and may return with the next token.
+    const auto found = clients_.find(connection);
+    return found != clients_.end() &&
+           (found->second.token_digest.empty() || KnowsToken(found->second.token_digest));
+  };
+  for (const WaitReview::Found& found : review_.Next(is_open)) {
+    const ClientIdentity& who = IdentityOf(found.connection);
+    const absl::Status allowed =
+        permissions()->CheckWait(who, found.wait.name, found.wait.observes);
+    if (allowed.ok()) continue;
+    Command command{.session = found.session,
+                    .key = found.key,
+                    .operation = CancelWait{found.wait.sequence, /*denied=*/true}};
+    command.machine_version = VersionFor(command.operation);
+    if (leader().empty() || command.machine_version > state().version()) return;
+    NoteRefusal("denied", who, absl::StrCat("go on waiting for '", found.wait.name, "'"),
+                allowed.message());
+    requests.push_back(
+        {.id = ++last_request_, .reserved = true, .command = machine::EncodeCommand(command)});
+  }
+  if (requests.empty()) return;
+  if (port_ == 0) port_ = node.OpenPort(this);
+  node.SendOnPort(port_, std::move(requests));
+}
+
+void Gate::OnClientOpened(ConnectionId connection, ClientIdentity who) {
+  clients_.insert_or_assign(connection, std::move(who));
+}
+
+const ClientIdentity& Gate::IdentityOf(ConnectionId connection) const {
+  const auto found = clients_.find(connection);
+  return found == clients_.end() ? nobody_ : found->second;
+}
+
+std::string Gate::ClientBehind(ConnectionId connection) const {
+  const ClientIdentity& who = IdentityOf(connection);
+  return HasProvedName(who) ? NameOf(who) : "";
+}
+
+Gate::Verdict Gate::Judge(ConnectionId connection, const ClientRequest& request) {
+  if (!judges() || request.kind == RequestKind::kUnlisten) return {};
+  if (request.kind == RequestKind::kGreet) return {};  // also a client without a rule has to renew
+  const absl::StatusOr<Command> command = CommandOf(request);
+  if (!command.ok()) {
+    if (permissions() == nullptr) return {};
+    // An undecodable command is refused, because a newer leader might run it unchecked.
+    return {absl::IsUnimplemented(command.status()) ? Refusal::kVersion : Refusal::kInvalid,
+            std::string(command.status().message())};
+  }
+  const ClientIdentity& who = IdentityOf(connection);
+  if (audit_.enabled()) NoteForeignSession(who, request.kind, *command);
+  if (permissions() != nullptr) {
+    Verdict verdict = Permit(who, request.kind, *command);
+    if (verdict.refusal != Refusal::kNone) return verdict;
+    if (command->session != 0) review_.Track(command->session, command->key, connection);
+  }
+  if (audit_.enabled()) Note(NameOf(who), who.address, command->operation);
+  return {};
+}
+
+Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Command& command) {
+  const absl::Status allowed = permissions()->Check(who, command.operation);
+  if (allowed.ok()) return {};
+  // The session's key takes the place of a rule. It is checked here, so that a client without
+  // rules and without a session cannot fill the log.
+  if (command.session != 0 && KeepsOrGivesUp(command.operation)) {
+    const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
+    if (opener.has_value() && opener->key == command.key) return {};
+    if (command.session > state().revision()) {  // this member may not have applied its opening yet
+      if (!leading()) return {Refusal::kNotLeader, host_.NotLeaderMessage()};
+      if (host_.applied() < core().term_start_index())
+        return {Refusal::kOverloaded, "it does not know all sessions yet"};
+    }
+  }
+  NoteRefusal("denied", who, DescribeRequest(kind, command), allowed.message());
+  return {Refusal::kDenied, std::string(allowed.message())};
+}
+
+// ---- For the audit log
+
+void Gate::NoteOwn(const ClientRequest& request) {
+  if (!audit_.enabled() || request.command.empty()) return;
+  const absl::StatusOr<Command> command = machine::DecodeCommand(request.command);
+  if (command.ok()) Note(absl::StrCat("member ", self().name), "", command->operation);
+}
+
+void Gate::NoteForwarded(const MemberId& by, const ClientRequest& request) {
+  if (!audit_.enabled() || !request.forward || request.kind == RequestKind::kUnlisten) return;
+  const absl::StatusOr<Command> command = CommandOf(request);
+  if (!command.ok()) return;
+  ClientIdentity who{.address = absl::StrCat("member ", by.name)};
+  if (!request.client.empty()) who.names = {request.client};
+  NoteForeignSession(who, request.kind, *command);
+}
+
+void Gate::OnRefused(absl::string_view address, const absl::Status& why) {
+  const char* const event = absl::IsUnavailable(why) ? "unfinished" : "refused";
+  audit_.WriteRefusal({event, "unknown", address, "connect", why.message()}, /*proved=*/false);
+}
+
+void Gate::Note(const std::string& who, absl::string_view address, const Operation& operation) {
+  const machine::Role role = RoleFor(operation);
+  if (role == machine::Role::kBreak) {
+    const auto* const broken = std::get_if<BreakLock>(&operation);
+    audit_.Write(
+        {"break", who, address, Describe(operation), broken == nullptr ? "" : broken->reason});
+  } else if (role == machine::Role::kOperate) {
+    const char* const event = std::holds_alternative<SetQuota>(operation) ? "quota"
+                              : IsForMember(operation)                    ? "recovery"
+                                                                          : "members";
+    audit_.Write({event, who, address, Describe(operation), ""});
+  }
+}
+
+void Gate::NoteRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
+                       absl::string_view why) {
+  audit_.WriteRefusal({event, NameOf(who), who.address, what, why}, HasProvedName(who));
+}
+
+void Gate::NoteForeignSession(const ClientIdentity& who, RequestKind kind, const Command& command) {
+  if (command.session == 0) return;
+  const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
+  if (!opener.has_value() || opener->key == command.key) return;
+  // Older clients listen to their own sessions without a key. Only their names tell them apart.
+  if (kind == RequestKind::kListen && command.key == InstanceKey() &&
+      (opener->client.empty() ||
+       machine::CanonicalName(opener->client) == machine::CanonicalName(NameOf(who)))) {
+    return;
+  }
+  NoteRefusal("session", who, DescribeRequest(kind, command),
+              absl::StrCat("session ", command.session, " belongs to ",
+                           opener->client.empty() ? "another client" : opener->client,
+                           ", and the request lacks its key"));
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,246 @@
+#include "member/access/permissions.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <limits>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "base/digest.h"
+#include "base/require.h"
+#include "machine/quotas.h"
+#include "member/access/rule.h"
+#include "member/access/text.h"
+
+namespace tenure::member {
+namespace {
+
+using machine::Role;
+
+// So many doubtful lines are named.
+constexpr std::size_t kDoubtsMax = 20;
+
+constexpr char kCertificate[] = "certificate ";
+constexpr char kToken[] = "token ";
+
+// The names that a command concerns. A rule has to cover each. The empty name stands for all names,
+// so only the prefix `*` covers it. No name at all: any rule will do, because the command concerns
+// only the client's own session.
+struct Names {
+  using List = std::vector<std::string>;
+  List operator()(const OpenSession&) const { return {}; }
+  List operator()(const RenewSession&) const { return {}; }
+  List operator()(const CloseSession&) const { return {}; }
+  List operator()(const CancelWait&) const { return {}; }
+  List operator()(const GetStatus&) const { return {}; }
+  List operator()(const ListSessions&) const { return {""}; }
+  List operator()(const ListLocks&) const { return {""}; }
+  List operator()(const ListElections&) const { return {""}; }
+  List operator()(const ListQuotas&) const { return {""}; }
+  List operator()(const SetQuota&) const { return {""}; }
+  List operator()(const ChangeMembers&) const { return {""}; }
+  List operator()(const ListOperations& list) const { return {machine::NameOfKey(list.scope, "")}; }
+  List operator()(const AcquireAll& all) const {
+    List names;
+    for (const LockInSet& lock : all.locks) names.push_back(lock.name);
+    return names.empty() ? List{""} : names;
+  }
+  List operator()(const BreakLock& broken) const {
+    // Only operations have a scope, whatever the client sends.
+    const bool key = broken.kind == ObjectKind::kOperation;
+    return {key ? machine::NameOfKey(broken.scope, broken.name) : broken.name};
+  }
+  List operator()(const Begin& begin) const {
+    List names = {machine::NameOfKey(begin.scope, begin.key)};
+    if (!begin.lock.empty()) names.push_back(begin.lock);
+    return names;
+  }
+  template <typename T>
+  List operator()(const T& one) const {
+    if constexpr (requires { one.key; }) {
+      return {machine::NameOfKey(one.scope, one.key)};
+    } else {
+      return {one.name};
+    }
+  }
+};
+
+std::string Describe(absl::string_view command, const std::string* name) {
+  if (name == nullptr) return std::string(command);
+  return name->empty() ? absl::StrCat(command, " of all names (*)")
+                       : absl::StrCat(command, " of '", *name, "'");
+}
+
+std::string Describe(const ChangeMembers& change) {
+  constexpr absl::string_view kActions[] = {"add",     "remove", "promote", "transfer",
+                                            "recover", "leave",  "pause"};
+  const auto action = static_cast<std::size_t>(change.action);
+  std::string text =
+      absl::StrCat("ChangeMembers: ", action < std::size(kActions) ? kActions[action] : "unknown");
+  if (!change.name.empty()) absl::StrAppend(&text, " ", change.name);
+  if (!change.address.empty()) absl::StrAppend(&text, " at ", change.address);
+  if (!change.replaced.empty()) {
+    absl::StrAppend(&text, change.action == MemberAction::kTransfer ? " from " : " in place of ",
+                    change.replaced);
+  }
+  if (!change.lost.empty()) absl::StrAppend(&text, " without ", absl::StrJoin(change.lost, ", "));
+  return text;
+}
+
+// The file as UTF-8 with one line feed a line, whatever an editor made of it.
+std::string Normalized(absl::string_view file) {
+  std::string text;
+  if (absl::ConsumePrefix(&file, "\xff\xfe")) {
+    text = FromUtf16(file, /*big_endian=*/false);
+  } else if (absl::ConsumePrefix(&file, "\xfe\xff")) {
+    text = FromUtf16(file, /*big_endian=*/true);
+  } else {
+    absl::ConsumePrefix(&file, "\xef\xbb\xbf");
+    text = std::string(file);
+  }
+  return absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}});
+}
+
+absl::Status Denied(absl::string_view what, const std::string* name, Role role,
+                    const ClientIdentity& who) {
+  return absl::PermissionDeniedError(absl::StrCat(
+      Describe(what, name), " needs the role ", NameOf(role),
+      role == Role::kObserve ? " or any other" : "", ", which no rule gives to ", NameOf(who)));
+}
+
+}  // namespace
+
+std::string NameOf(const ClientIdentity& who) {
+  if (!who.names.empty()) return who.names.front();
+  return who.token_digest.empty() ? "a client without a certificate"
+                                  : absl::StrCat(kToken, who.token_digest.substr(0, 8));
+}
+
+std::string Describe(const Operation& operation) {
+  return std::visit(
+      []<typename T>(const T& one) {
+        if constexpr (std::is_same_v<T, ChangeMembers>) {
+          return Describe(one);
+        } else if constexpr (std::is_same_v<T, SetQuota>) {
+          return absl::StrCat("SetQuota of ", machine::Describe(one.quota),
+                              ": sessions=", one.quota.sessions, " locks=", one.quota.locks,
+                              " bytes=", one.quota.bytes,
+                              " commands_per_second=", one.quota.commands_per_second);
+        } else {
+          const std::vector<std::string> names = Names()(one);
+          return Describe(machine::CommandTraits<T>::kName, names.empty() ? nullptr : &names[0]);
+        }
+      },
+      operation);
+}
+
+std::vector<std::string> NamesOf(const Operation& operation) {
+  return std::visit([](const auto& one) { return Names()(one); }, operation);
+}
+
+Role RoleFor(const Operation& operation) {
+  return std::visit([]<typename T>(const T&) { return machine::CommandTraits<T>::kRole; },
+                    operation);
+}
+
+absl::StatusOr<Permissions> Permissions::Parse(absl::string_view file) {
+  Parser parser(file);
+  parser.Step(std::numeric_limits<std::size_t>::max());
+  return std::move(parser).Finish();
+}
+
+Permissions::Parser::Parser(absl::string_view file) : text_(Normalized(file)) {}
+
+bool Permissions::Parser::Step(std::size_t rules) {
+  for (std::size_t done = 0; status_.ok() && at_ < text_.size(); ++done) {
+    if (done >= rules) return true;
+    const std::size_t end = std::min(text_.find('\n', at_), text_.size());
+    absl::StatusOr<RuleLine> line = ReadRuleLine(absl::string_view(text_).substr(at_, end - at_));
+    at_ = end + 1;
+    ++number_;
+    if (!line.ok()) {
+      status_ =
+          absl::InvalidArgumentError(absl::StrCat("line ", number_, ": ", line.status().message()));
+      break;
+    }
+    if (line->rules.empty()) continue;
+    done += line->rules.size() - 1;
+    lines_.insert(std::move(line->text));
+    for (Rule& rule : line->rules) {
+      permissions_.clients_[absl::StrCat(rule.token ? kToken : kCertificate, rule.client)]
+          .push_back({rule.role, std::move(rule.prefix)});
+    }
+    if (!line->doubt.empty() && ++permissions_.doubt_count_ <= kDoubtsMax) {
+      permissions_.doubts_.push_back(
+          absl::StrCat("line ", number_, " counts only letter for letter, because ", line->doubt));
+    }
+  }
+  return false;
+}
+
+absl::StatusOr<Permissions> Permissions::Parser::Finish() && {
+  if (!status_.ok()) return status_;
+  Require(at_ >= text_.size(), "all lines are parsed");
+  if (lines_.empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("it has no rule, so nobody could do anything: ", FormOfRules()));
+  }
+  Digest digest;
+  for (const std::string& line : lines_) digest.Add(line);
+  permissions_.digest_ = digest.value() | 1;
+  return std::move(permissions_);
+}
+
+bool Permissions::Allows(const ClientIdentity& who, Role role, const std::string* name) const {
+  const auto allows = [&](const Grant& grant) {
+    // Each role includes `observe`.
+    return (grant.role == role || role == Role::kObserve) &&
+           (name == nullptr || absl::StartsWith(*name, grant.prefix));
+  };
+  const auto may = [&](const std::string& client) {
+    const auto found = clients_.find(client);
+    return found != clients_.end() &&
+           std::any_of(found->second.begin(), found->second.end(), allows);
+  };
+  return may(kToken + who.token_digest) ||
+         std::any_of(who.names.begin(), who.names.end(), [&](const std::string& certificate) {
+           return may(kCertificate + machine::CanonicalName(certificate));
+         });
+}
+
+bool Permissions::KnowsToken(absl::string_view digest) const {
+  return clients_.contains(absl::StrCat(kToken, digest));
+}
+
+absl::Status Permissions::CheckWait(const ClientIdentity& who, const std::string& name,
+                                    bool observes) const {
+  const Role role = observes ? Role::kObserve : Role::kUse;
+  if (Allows(who, role, &name)) return absl::OkStatus();
+  return Denied(observes ? "a watch" : "a wait for a grant", &name, role, who);
+}
+
+absl::Status Permissions::Check(const ClientIdentity& who, const Operation& operation) const {
+  return std::visit(
+      [&]<typename T>(const T& one) {
+        using Traits = machine::CommandTraits<T>;
+        const auto denied = [&](const std::string* name) {
+          if (Traits::kRole == Role::kOperate) name = nullptr;  // it concerns the whole cluster
+          return Denied(Traits::kName, name, Traits::kRole, who);
+        };
+        const std::vector<std::string> names = Names()(one);
+        if (names.empty() && !Allows(who, Traits::kRole, nullptr)) return denied(nullptr);
+        for (const std::string& name : names) {
+          if (!Allows(who, Traits::kRole, &name)) return denied(&name);
+        }
+        return absl::OkStatus();
+      },
+      operation);
+}
+
+}  // namespace tenure::member

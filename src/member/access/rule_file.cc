@@ -1,0 +1,129 @@
+#include "member/access/rule_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <fstream>
+#include <sstream>
+#include <utility>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+
+namespace tenure::member {
+namespace {
+
+constexpr absl::Duration kBetweenLooks = absl::Seconds(1);
+// The largest file that a running member reads. It has room for about 80,000 rules.
+constexpr std::size_t kFileBytesMax = 4 << 20;
+constexpr std::size_t kRulesPerTurn = 500;
+constexpr std::size_t kDoubtsInStatus = 3;
+
+// Reads a file on the Loop. A FIFO would block in open() or read(), and a device may never end.
+absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
+  const absl::Status unreadable = absl::NotFoundError("it cannot be read, or is empty");
+  struct stat facts = {};
+  if (stat(path.c_str(), &facts) != 0) return unreadable;
+  if (!S_ISREG(facts.st_mode)) {
+    return absl::FailedPreconditionError("it is no regular file, so it is read only at the start");
+  }
+  const auto size = static_cast<std::size_t>(facts.st_size);
+  if (size > kFileBytesMax) {
+    return absl::FailedPreconditionError(absl::StrCat("it has more than ", kFileBytesMax >> 20,
+                                                      " MiB, so it is read only at the start"));
+  }
+  // O_NONBLOCK: a FIFO may have taken the file's place since stat(). See fifo(7).
+  const int file = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY);
+  if (file < 0) return unreadable;
+  const absl::Cleanup closes = [file] { close(file); };
+  // The spare byte shows a file that has grown meanwhile. A rule that is cut off covers more names.
+  std::string content(size + 1, '\0');
+  if (size == 0 || read(file, content.data(), content.size()) != facts.st_size) return unreadable;
+  content.pop_back();
+  return content;
+}
+
+}  // namespace
+
+std::string RuleFile::About(absl::string_view what) const {
+  return absl::StrCat("permissions: ", path(), ", ", what);
+}
+
+absl::Status RuleFile::Open() {
+  if (path().empty()) return absl::OkStatus();
+  std::ostringstream bytes;
+  bytes << std::ifstream(path(), std::ios::binary).rdbuf();  // an iterator throws at a directory
+  content_ = bytes.str();
+  if (content_.empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("permissions: '", path(), "' cannot be read, or is empty"));
+  }
+  absl::StatusOr<Permissions> parsed = Permissions::Parse(content_);
+  if (!parsed.ok()) return absl::InvalidArgumentError(About(parsed.status().message()));
+  permissions_ = *std::move(parsed);
+  return absl::OkStatus();
+}
+
+bool RuleFile::LookAgain() {
+  if (!permissions_.has_value()) return false;
+  if (!std::exchange(looked_, true)) LogDoubts();  // Open() is not on the Loop, so it cannot log
+  if (!parsing() && Now().Reached(look_at_)) Read();
+  if (!parsing() || parser_->Step(kRulesPerTurn)) return false;
+  absl::StatusOr<Permissions> parsed = std::move(*parser_).Finish();
+  parser_.reset();
+  if (!parsed.ok()) {
+    KeepEarlierRules(parsed.status());
+    return false;
+  }
+  permissions_ = *std::move(parsed);
+  not_in_force_.clear();
+  Log(absl::StrCat("permissions: ", path(), " has changed, and its rules are in force"));
+  LogDoubts();
+  return true;
+}
+
+void RuleFile::Read() {
+  look_at_ = Now() + kBetweenLooks;
+  absl::StatusOr<std::string> content = ReadRegularFile(path());
+  if (!content.ok()) {
+    content_.clear();
+    return KeepEarlierRules(content.status());
+  }
+  if (*content == content_) return;
+  content_ = *std::move(content);
+  parser_.emplace(content_);
+}
+
+void RuleFile::KeepEarlierRules(const absl::Status& why) {
+  std::string line = About(absl::StrCat(why.message(), "; the earlier rules stay in force"));
+  if (line != not_in_force_) Log(line);
+  not_in_force_ = std::move(line);
+}
+
+void RuleFile::LogDoubts() const {
+  for (const std::string& doubt : permissions_->doubts()) Log(About(doubt));
+  if (const std::size_t more = permissions_->doubt_count() - permissions_->doubts().size()) {
+    Log(About(absl::StrCat(more, " more lines count only letter for letter")));
+  }
+}
+
+std::string RuleFile::Trouble() const {
+  if (!not_in_force_.empty() || !permissions_.has_value()) return not_in_force_;
+  const std::vector<std::string>& doubts = permissions_->doubts();
+  if (doubts.empty()) return "";
+  const std::size_t shown = std::min(doubts.size(), kDoubtsInStatus);
+  std::string trouble = About(absl::StrJoin(doubts.data(), doubts.data() + shown, "; "));
+  if (const std::size_t more = permissions_->doubt_count() - shown) {
+    absl::StrAppend(&trouble, "; see the log for ", more, " more");
+  }
+  return trouble;
+}
+
+}  // namespace tenure::member

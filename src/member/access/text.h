@@ -1,0 +1,26 @@
+// Helpers for UTF-8, UTF-16 and JSON strings.
+#ifndef TENURE_MEMBER_ACCESS_TEXT_H_
+#define TENURE_MEMBER_ACCESS_TEXT_H_
+
+#include <cstddef>
+#include <string>
+
+#include "absl/strings/string_view.h"
+
+namespace tenure::member {
+
+// The length of the first UTF-8 character of `text` (RFC 3629, 4). 0 if it is invalid or missing.
+std::size_t CharacterBytes(absl::string_view text);
+
+// Converts UTF-16 without a byte-order mark to UTF-8. Invalid sequences become U+FFFD.
+std::string FromUtf16(absl::string_view bytes, bool big_endian);
+
+// The beginning of a user's text for a message. Control characters are escaped as in JSON.
+std::string Shown(absl::string_view text);
+
+// A string of JSON, with its quotes. Bytes that are no UTF-8 become U+FFFD.
+std::string JsonString(absl::string_view text);
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_ACCESS_TEXT_H_

@@ -1,0 +1,57 @@
+// Goes through the waits and watches of the sessions that this member's clients use, again and
+// again, so that the gate finds those that no rule allows any more.
+//
+// It reads them from this member's own machine. So it also finds a wait that began at another
+// member, or whose command was still on its way when the rules changed.
+#ifndef TENURE_MEMBER_ACCESS_WAIT_REVIEW_H_
+#define TENURE_MEMBER_ACCESS_WAIT_REVIEW_H_
+
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/functional/function_ref.h"
+#include "machine/machine.h"
+#include "member/host.h"
+#include "tenure/transport.h"
+
+namespace tenure::member {
+
+// On the Loop only.
+class WaitReview : private Part {
+ public:
+  explicit WaitReview(Host* host) : Part(host) {}
+
+  // The client on that connection has used the session with that key. The last one to do so counts.
+  void Track(SessionId session, const InstanceKey& key, ConnectionId connection);
+  // Begins the next round at once.
+  void Restart();
+
+  struct Found {
+    ConnectionId connection = 0;
+    SessionId session = 0;
+    InstanceKey key;
+    machine::Machine::WaitPage::Name wait;
+  };
+  // Once a turn. The next few thousand waits, at most once a heartbeat interval. A round over all
+  // of them begins at most once a second. Forgets sessions that have ended or lost their
+  // connection.
+  std::vector<Found> Next(absl::FunctionRef<bool(ConnectionId)> is_open);
+
+ private:
+  struct User {
+    InstanceKey key;
+    ConnectionId connection = 0;
+  };
+  // Whether the session may be so new that this member has not applied its opening yet.
+  bool MayComeYet(SessionId session) const { return session > state().revision(); }
+
+  absl::btree_map<SessionId, User> sessions_;
+  Instant next_at_;
+  // Where the round goes on.
+  SessionId session_ = 0;
+  Sequence after_ = 0;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_ACCESS_WAIT_REVIEW_H_

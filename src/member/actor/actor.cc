@@ -1,0 +1,314 @@
+// Starts and stops a member's actor, and takes input from its transport, storage and loop.
+#include "member/actor/actor.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "machine/codec.h"
+#include "member/bootstrap/cluster_list.h"
+#include "member/bootstrap/genesis.h"
+#include "member/node.h"
+#include "raft/prng.h"
+
+namespace tenure::member {
+namespace {
+
+// Past this, a peer's messages are dropped until the next turn: a transport may lose them anyway.
+constexpr std::size_t kPeerInboxMax = 65536;
+
+std::uint64_t DrawRandom() {
+  std::random_device device;
+  return (std::uint64_t{device()} << 32 | device()) | 1;  // never 0, which means "unknown"
+}
+
+// Derives a different seed for each incarnation of each member, even from the same `seed`.
+std::uint64_t MixSeed(std::uint64_t seed, const MemberId& self) {
+  std::uint64_t mixed = raft::Prng(seed ^ self.incarnation).Next();
+  for (const char c : self.name) mixed = raft::Prng(mixed ^ static_cast<unsigned char>(c)).Next();
+  return mixed;
+}
+
+// The first number of a process's questions. A member that restarts under the same incarnation must
+// not take answers to its earlier process for its own.
+std::uint64_t FirstNumber(std::uint64_t seed, Instant now) {
+  return raft::Prng(seed ^ static_cast<std::uint64_t>(now.boottime_ns())).Next() >> 1;
+}
+
+bool RequiresTls(const MemberOptions& options, const Transport& transport) {
+  const std::optional<TransportSecurity> security = transport.security();
+  return security.has_value() ? security->require_tls : options.require_tls;
+}
+
+BootstrapOptions BootstrapOptionsOf(const Beginning& beginning, const MemberOptions& of_member) {
+  BootstrapOptions options;
+  options.self = beginning.self;
+  options.members = beginning.members;
+  options.config_digest = ClusterListDigest(beginning.members);
+  options.assert_new = of_member.assert_new;
+  options.seed = MixSeed(beginning.seed, beginning.self);
+  options.step = of_member.heartbeat_interval;
+  return options;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Node>> Node::Start(MemberOptions options, Transport* transport,
+                                                  Storage* storage, NodeEnvironment environment) {
+  if (absl::Status valid = ValidateMemberOptions(options); !valid.ok()) return valid;
+  if (absl::Status runs = transport->loop().status(); !runs.ok()) return runs;
+  Beginning beginning;
+  beginning.members = *ParseClusterList(options.cluster);
+  beginning.self = {options.id, options.incarnation != 0 ? options.incarnation : DrawRandom()};
+  beginning.seed = options.seed != 0 ? options.seed : DrawRandom();
+  beginning.environment = std::move(environment);
+  for (const Peer& peer : beginning.members) {
+    if (peer.name == options.id) beginning.address = peer.address;
+  }
+  beginning.options = std::move(options);
+
+  absl::StatusOr<Recovered> recovered = storage->Open(beginning.self);
+  if (!recovered.ok()) return recovered.status();
+  if (!recovered->cluster.empty()) {
+    if (recovered->trimmed_through > recovered->snapshot.index) {
+      return absl::DataLossError(absl::StrCat(
+          "the log of ", recovered->self.ToString(), " begins after entry ",
+          recovered->trimmed_through, ": what came before cannot be restored without a snapshot"));
+    }
+    beginning.self = recovered->self;
+  }
+  beginning.recovered = *std::move(recovered);
+
+  auto actor = std::make_unique<Actor>(std::move(beginning), transport, storage);
+  if (absl::Status started = actor->Start(); !started.ok()) return started;
+  return actor;
+}
+
+Actor::Actor(Beginning beginning, Transport* transport, Storage* storage)
+    : anchor_(std::make_shared<Anchor>()),
+      options_(std::move(beginning.options)),
+      environment_(std::move(beginning.environment)),
+      newest_version_(environment_.machine_version),
+      self_(beginning.self),
+      address_(beginning.address),
+      seed_(MixSeed(beginning.seed + 1, self_)),
+      process_(FirstNumber(seed_, transport->loop().Now()) | 1),
+      recovered_(std::move(beginning.recovered)),
+      transport_(transport),
+      storage_(storage),
+      loop_(transport->loop()),
+      bootstrap_(
+          [this, &beginning] {
+            BootstrapOptions options = BootstrapOptionsOf(beginning, options_);
+            options.machine_version = newest_version_;
+            options.check_genesis = [this](absl::string_view bytes) {
+              const auto genesis = machine::DecodeGenesis(bytes, newest_version_);
+              return genesis.ok() ? machine::CheckGenesis(*genesis) : genesis.status();
+            };
+            options.make_genesis = [this](bool all_new,
+                                          std::uint32_t version) -> absl::StatusOr<std::string> {
+              absl::StatusOr<machine::Genesis> genesis = MakeGenesis(
+                  {options_.ttl_max, options_.clock_drift_max, all_new, options_.revision_floor},
+                  WallClock());
+              if (!genesis.ok()) return genesis.status();
+              genesis->machine_version = version;
+              return machine::EncodeGenesis(*genesis);
+            };
+            return options;
+          }(),
+          loop_.Now()),
+      clock_(absl::ToInt64Nanoseconds(options_.election_timeout_min)),
+      last_question_(process_),
+      lead_(std::make_shared<LeadBoard>(&loop_)),
+      gate_(this, std::move(options_.audit)),
+      responder_(this, transport, options_.commands_pending_max, process_),
+      members_(this, transport, beginning.members),
+      changes_(this, &members_, &responder_),
+      roster_(this, &members_, &gate_, RequiresTls(options_, *transport)),
+      recovery_(this, &members_, &changes_, &responder_),
+      versions_(this, &gate_, newest_version_),
+      reporter_(this, this, transport, &members_, &recovery_, &versions_, &gate_, &roster_),
+      requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, newest_version_),
+      restart_check_(this, process_),
+      snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes, newest_version_}) {
+  anchor_->actor = this;
+  anchor_->loop = &loop_;
+}
+
+Actor::~Actor() { Stop(); }
+
+absl::Time Actor::WallClock() {
+  // wall-clock: a new cluster's first revision rises above an earlier one's; and for the audit log
+  const auto now = [] { return absl::Now(); };
+  return environment_.wall_clock ? environment_.wall_clock() : now();
+}
+
+absl::Status Actor::Start() {
+  if (absl::Status rules = gate_.Open(); !rules.ok()) return rules;
+  absl::Status started = transport_->Start({self_, address_, options_.listen}, this);
+  if (!started.ok()) return started;
+  started_ = true;
+  loop_.Post([anchor = anchor_] { Enter(anchor, [](Actor& actor) { actor.Turn(); }); });
+  return absl::OkStatus();
+}
+
+// Once the transport has stopped, posted work has run or never will. So nothing enters the actor
+// after the second Close, which does nothing if the first one ran.
+void Actor::Stop() {
+  if (std::exchange(stopped_, true)) return;
+  if (loop_.OnLoop()) {
+    Close();
+  } else if (started_) {
+    loop_.Post([anchor = anchor_] { Enter(anchor, [](Actor& actor) { actor.Close(); }); });
+  }
+  transport_->Stop();
+  Close();
+}
+
+void Actor::Close() {
+  if (std::exchange(closed_, true)) return;
+  lead_->Withdraw();
+  anchor_->actor = nullptr;
+  {
+    const std::lock_guard<std::mutex> lock(anchor_->mutex);
+    anchor_->loop = nullptr;
+  }
+  timer_.Cancel();
+  gate_.Flush();
+  changes_.Close();
+  reporter_.AnswerDue();
+}
+
+void Actor::FailForGood(absl::Status why) {
+  if (!failed_.ok() || closed_) return;
+  Retire(std::move(why));
+  TellStopped();
+}
+
+void Actor::Retire(absl::Status why) {
+  failed_ = std::move(why);
+  Log(absl::StrCat("stops: ", failed_.message()));
+  gate_.Flush();
+  gated_.clear();
+  if (core_.has_value()) Step(raft::WriteFailed{});
+  leader_ = {};
+  responder_.OnLeaderChanged();
+  core_deadline_ = bootstrap_deadline_ = Instant::InfiniteFuture();
+}
+
+void Actor::ForgetAll(absl::string_view why) {
+  Retire(absl::AbortedError(why));
+  raft::WriteBatch batch;
+  batch.id = last_write_;
+  batch.forget = true;
+  storage_->Write(std::move(batch), [anchor = anchor_](absl::Status status) {
+    EnterFromAnywhere(anchor, [status = std::move(status)](Actor& actor) mutable {
+      if (!status.ok()) actor.failed_ = std::move(status);  // do not start again on this storage
+      actor.TellStopped();
+    });
+  });
+}
+
+void Actor::TellStopped() {
+  if (options_.on_stopped) std::exchange(options_.on_stopped, nullptr)(failed_);
+}
+
+void Actor::Log(absl::string_view line) const {
+  if (options_.log) options_.log(absl::StrCat(self_.name, ": ", line));
+}
+
+std::string Actor::LeaderAddress() const {
+  return members_.InConfiguration(leader_) ? members_.book().Of(leader_.name).address : "";
+}
+
+std::string Actor::NotLeaderMessage() const {
+  if (!failed_.ok()) return absl::StrCat(self_.name, " has stopped: ", failed_.message());
+  if (!core_.has_value()) {
+    const std::string trouble = bootstrap_.Trouble(now_);
+    return trouble.empty() ? absl::StrCat(self_.name, " is not in a cluster yet") : trouble;
+  }
+  if (leader_.empty()) return "no leader is known";
+  return LeadsNot(leader_.name, self_.name);
+}
+
+void Actor::ScheduleNext() {
+  if (std::exchange(scheduled_, true)) return;
+  loop_.Post([anchor = anchor_] { Enter(anchor, [](Actor& actor) { actor.Turn(); }); });
+}
+
+// ---- Input from the transport and from ports, on the Loop
+
+void Actor::OnPeer(Envelope envelope) {
+  if (closed_ || !failed_.ok() || peers_in_.size() >= kPeerInboxMax) return;
+  // A message is for one incarnation. Only a handshake may be for any incarnation of this name.
+  const bool handshake = std::holds_alternative<Handshake>(envelope.body);
+  if (envelope.to.name != self_.name) return;
+  if (envelope.to.incarnation != self_.incarnation && !(handshake && envelope.to.incarnation == 0))
+    return;
+  if (envelope.from.incarnation == 0 || envelope.from.name == self_.name) return;
+  peers_in_.push_back(std::move(envelope));
+  Schedule();
+}
+
+void Actor::OnClientOpened(ConnectionId connection, ClientIdentity who) {
+  if (!closed_) gate_.OnClientOpened(connection, std::move(who));
+}
+
+void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) {
+  if (closed_) return;
+  const RequesterRef ref = responder_.Connection(connection);
+  const auto refuse = [&](const ClientRequest& request) {
+    Gate::Verdict verdict = gate_.Judge(connection, request);
+    if (verdict.refusal == Refusal::kNone) return false;
+    responder_.Refuse({ref, request.id}, verdict.refusal, std::move(verdict.message));
+    return true;
+  };
+  if (gate_.judges()) std::erase_if(requests, refuse);
+  requests_.Enqueue(ref, std::move(requests));
+  Schedule();
+}
+
+void Actor::OnClientClosed(ConnectionId connection) {
+  if (closed_) return;
+  gate_.OnClientClosed(connection);
+  responder_.CloseConnection(connection);
+}
+
+void Actor::OnRefused(std::string address, absl::Status why) {
+  if (closed_) return;
+  gate_.OnRefused(address, why);
+  if (gate_.due() != Instant::InfiniteFuture()) Schedule();  // the turn sets the timer
+}
+
+void Actor::OnNotice(std::string line) {
+  if (!closed_) Log(line);
+}
+
+void Actor::HandOver(absl::AnyInvocable<void(absl::Status) &&> done) {
+  now_ = loop_.Now();
+  changes_.HandOver(std::move(done));
+  Schedule();
+}
+
+PortId Actor::OpenPort(PortSink* sink) { return responder_.OpenPort(sink); }
+
+void Actor::SendOnPort(PortId port, std::vector<ClientRequest> requests) {
+  const std::optional<RequesterRef> ref = responder_.Port(port);
+  if (closed_ || !ref.has_value()) return;
+  for (const ClientRequest& request : requests) gate_.NoteOwn(request);
+  requests_.Enqueue(*ref, std::move(requests));
+  Schedule();
+}
+
+void Actor::ClosePort(PortId port) {
+  if (!closed_) responder_.ClosePort(port);
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,306 @@
+// Carries out the output of the Raft core: writes, messages once they may leave, and entries to
+// apply.
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/require.h"
+#include "machine/codec.h"
+#include "member/actor/actor.h"
+
+namespace tenure::member {
+namespace {
+
+// The rank by name, from 1, of the recovered member (the only voter) among all members.
+std::uint64_t PlaceOfSurvivor(const raft::Configuration& configuration) {
+  if (configuration.voters.empty()) return 0;
+  const std::string& name = configuration.voters.front().id.name;
+  return 1 + static_cast<std::uint64_t>(std::count_if(
+                 configuration.learners.begin(), configuration.learners.end(),
+                 [&name](const raft::Server& other) { return other.id.name < name; }));
+}
+
+}  // namespace
+
+Host::Taken Actor::Step(raft::Event event) {
+  raft::Output output = core_->Step(now_, std::move(event));
+  Taken taken{output.proposed, output.refused};
+  Execute(std::move(output));
+  return taken;
+}
+
+void Actor::Execute(raft::Output&& output) {
+  if (environment_.observer != nullptr) environment_.observer->OnStep(cluster_, *core_, output);
+  core_deadline_ = output.deadline;
+  if (ShortHanded() != short_handed_) OnShortHanded();
+  // If the lead ends, readers see it before a TimeoutNow leaves or this member votes for another.
+  if (lead_->watched()) PublishLead();
+  // Followers write in parallel with the leader (Ongaro's dissertation, section 10.2.1).
+  for (raft::Outgoing& outgoing : output.messages) SendRaft(std::move(outgoing));
+  for (raft::GatedOutgoing& gated : output.after_write) gated_.push_back(std::move(gated));
+  if (output.write.has_value()) Write(*std::move(output.write));
+  if (output.install.has_value()) Install(*output.install);
+  // A storage in memory has answered already. Then a follower acknowledges before it applies.
+  while (!gated_.empty() && gated_.front().after <= written_) {
+    SendRaft(std::move(gated_.front().outgoing));
+    gated_.pop_front();
+  }
+  // Committed entries are applied before a change of role, because their outcome is known.
+  if (!output.committed.empty() && !Apply(output.committed)) {
+    // The member has stopped. Its state lacks committed entries, so it answers no reads.
+    for (const raft::ReadReady& read : output.reads_ready) output.reads_refused.push_back(read.id);
+    return requests_.RefuseReads(output.reads_refused);
+  }
+  requests_.RefuseReads(output.reads_refused);
+  if (output.role_change.has_value()) OnRoleChange(*output.role_change);
+  if (output.transfer_failed) changes_.OnTransferEnded(/*leads_on=*/leading());
+  requests_.ServeReads(output.reads_ready);
+}
+
+void Actor::PublishLead() {
+  const raft::Core::Lease lease = core_.has_value() ? core_->lease(now_) : raft::Core::Lease();
+  if (lease.ns > 0 && !core_->transferring()) {
+    lead_->Publish(core_->term(), lease.since, lease.ns);
+  } else if (!leading() || core_->transferring() || ShortHanded()) {
+    lead_->Withdraw();
+  }  // else the member leads without a lease, and readers see that the published one has expired
+}
+
+void Actor::WatchLead() {
+  lead_->Watch();
+  if (closed_) return;
+  now_ = loop_.Now();
+  PublishLead();
+}
+
+void Actor::SendRaft(raft::Outgoing&& outgoing) {
+  if (!restart_check_.MaySpeakTo(outgoing.to)) return;
+  if (auto* request = std::get_if<raft::SnapshotRequest>(&outgoing.message)) {
+    const bool known = snapshots_.Damaged(*core_);
+    if (const absl::Status filled = snapshots_.Fill(*request); !filled.ok()) {
+      if (!known && !absl::IsNotFound(filled)) {
+        Log(absl::StrCat("cannot read its snapshot ", request->snapshot.index,
+                         ", and takes another: ", filled.message()));
+      }
+      return;
+    }
+  }
+  SendToPeer({cluster_, self_, std::move(outgoing.to), std::move(outgoing.message)});
+}
+
+void Actor::SendToPeer(Envelope envelope) {
+  if (written_ < begun_by_) return;  // see begun_by_; important messages are retried
+  transport_->Send(std::move(envelope));
+}
+
+void Actor::Write(raft::WriteBatch batch) {
+  const raft::WriteId id = last_write_ = batch.id;
+  if (storage_->durable()) batch.attested = restart_check_.records().TakeChanged();
+  storage_->Write(std::move(batch), [anchor = anchor_, id](absl::Status status) {
+    EnterFromAnywhere(anchor, [id, status = std::move(status)](Actor& actor) mutable {
+      actor.OnWritten(id, std::move(status));
+    });
+  });
+}
+
+void Actor::OnWritten(raft::WriteId id, absl::Status status) {
+  if (status.ok()) {
+    if (write_status_.ok()) written_ = std::max(written_, id);
+  } else {
+    write_status_.Update(
+        absl::Status(status.code(), absl::StrCat("its storage failed: ", status.message())));
+  }
+  Schedule();
+}
+
+bool Actor::TakeDurable() {
+  if (!failed_.ok() || !core_.has_value()) return false;
+  if (!write_status_.ok()) {
+    FailForGood(write_status_);
+    return false;
+  }
+  if (written_ <= durable_) return false;
+  durable_ = written_;
+  Step(raft::WriteDurable{durable_});
+  return true;
+}
+
+// ---- Applying
+
+void Actor::Install(const raft::InstallPiece& piece) {
+  if (!failed_.ok()) return;
+  absl::StatusOr<std::optional<machine::Machine>> machine = snapshots_.Install(piece);
+  if (!machine.ok()) {
+    const absl::Status& why = machine.status();
+    return FailForGood(
+        absl::Status(why.code(), absl::StrCat("the leader's snapshot ", piece.snapshot.index,
+                                              " cannot be installed: ", why.message())));
+  }
+  if (!machine->has_value()) return;
+  BecomeMachine(**std::move(machine), piece.snapshot.index);
+  OnConfiguration(piece.snapshot.configuration);
+  Log(absl::StrCat("installed the leader's snapshot of ", piece.snapshot.bytes, " bytes, through ",
+                   piece.snapshot.index));
+}
+
+void Actor::BecomeMachine(machine::Machine machine, Index applied) {
+  snapshots_.OnNewMachine();
+  machine_ = std::move(machine);
+  versions_.Publish();
+  applied_ = applied_told_ = applied;
+  held_commands_ = true;  // assumed, because a snapshot does not tell
+}
+
+bool Actor::Apply(std::vector<raft::Entry>& entries) {
+  for (const raft::Entry& entry : entries) {
+    if (!failed_.ok()) return false;
+    Require(entry.index == applied_ + 1, "entries are applied in their order");
+    if (absl::Status status = ApplyEntry(entry); !status.ok()) {
+      FailForGood(absl::Status(
+          status.code(),
+          absl::StrCat("entry ", entry.index, " cannot be applied: ", status.message())));
+      return false;
+    }
+    applied_ = entry.index;
+  }
+  return true;
+}
+
+// Starts with an empty machine, or with what the machine keeps from an earlier cluster.
+absl::Status Actor::BeginCluster(const raft::Entry& entry) {
+  absl::StatusOr<machine::Genesis> genesis =
+      machine::DecodeGenesis(*entry.payload, newest_version_);
+  if (!genesis.ok()) return genesis.status();
+  machine::Applied applied;
+  if (entry.index == 1) {
+    if (absl::Status status = machine_.Start(*genesis, entry.stamp_ns); !status.ok()) return status;
+  } else {
+    absl::StatusOr<machine::Applied> begun =
+        machine_.BeginAnew(*genesis, entry.stamp_ns, PlaceOfSurvivor(*entry.configuration));
+    if (!begun.ok()) return begun.status();
+    applied = *std::move(begun);
+  }
+  versions_.Publish();
+  // Only a leader logs this. A follower that replays its log does not know the cluster time yet.
+  if (const std::string why = leading() ? reporter_.HeldBack() : ""; !why.empty()) Log(why);
+  members_.BeginCluster();
+  ask_at_ = now_;  // the next Tend() summons the other members
+  OnConfiguration(entry.configuration);
+  if (environment_.observer != nullptr)
+    environment_.observer->OnApplied(cluster_, entry, {}, applied, machine_);
+  Deliver(applied.events);
+  return absl::OkStatus();
+}
+
+absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
+  if (entry.BeginsCluster()) return BeginCluster(entry);
+  if (entry.index == 1) {
+    return absl::DataLossError("a cluster's first entry must be its configuration and first state");
+  }
+  if (entry.kind == raft::EntryKind::kConfiguration) OnConfiguration(entry.configuration);
+  const std::vector<RequestRef> asked = requests_.TakeWaitingFor(entry);
+
+  machine::Applied applied;
+  std::vector<Command> commands;  // like the replies, only for an observer
+  machine_.BeginEntry(entry.stamp_ns);
+  if (entry.kind == raft::EntryKind::kCommands && entry.payload_bytes() > 0) {
+    held_commands_ = true;
+    auto request = asked.begin();
+    absl::Status status =
+        machine::ForEachCommand(*entry.payload, newest_version_, [&](const Command& command) {
+          Reply reply = machine_.Run(command);
+          if (environment_.observer != nullptr) {
+            commands.push_back(command);
+            applied.replies.push_back(reply);
+          }
+          if (request != asked.end()) responder_.Answer(*request++, std::move(reply));
+        });
+    // The member stops then, with a part of the entry applied. Only its status shows that state.
+    if (!status.ok()) return status;
+    Require(request == asked.end(), "each request has its reply");
+  }
+  applied.events = machine_.EndEntry();
+  if (entry.kind == raft::EntryKind::kVersion) {
+    if (absl::Status status = versions_.Apply(entry, machine_); !status.ok()) return status;
+  }
+  if (environment_.observer != nullptr)
+    environment_.observer->OnApplied(cluster_, entry, commands, applied, machine_);
+  Deliver(applied.events);
+  return absl::OkStatus();
+}
+
+// ---- Leading
+
+void Actor::OnRoleChange(const raft::RoleChange& change) {
+  const bool leads = change.role == raft::Role::kLeader;
+  // A leader that was elected again no longer knows its clients.
+  const bool moved = leader_ != change.leader || leader_term_ != change.term;
+  const bool reign_ended = clock_.leading() && !leads;
+  leader_ = change.leader;
+  leader_term_ = change.term;
+  if (reign_ended) {
+    if (leader_.empty()) {
+      Log(absl::StrCat("leads no more: another member asks to lead, or too few answer, in term ",
+                       change.term));
+    }
+    OnLeadershipLost();
+  }
+  if (leads && !clock_.leading()) {
+    // A new leader counts on from the stamp of its own first entry. Any other time could end a
+    // lease too early: see HearTime in raft/core.cc.
+    clock_.Lead(now_, core_->last_stamp_ns());
+    last_entry_at_ = now_;
+  }
+  Require(clock_.leading() == leads, "the leader and nobody else sets the cluster's time");
+  if (!moved) return;
+  if (!leads && !leader_.empty()) changes_.OnLeader();
+  responder_.OnLeaderChanged();
+  if (!leader_.empty())
+    Log(absl::StrCat(leads ? "leads" : absl::StrCat("follows ", leader_.name), " in term ",
+                     change.term));
+}
+
+void Actor::OnLeadershipLost() {
+  clock_.Resign();
+  versions_.OnLeadershipLost();
+  requests_.OnLeadershipLost();
+  // Only a leader sends events, so listeners must look for the next one.
+  changes_.OnTransferEnded(/*leads_on=*/false);
+  responder_.DropListeners(NotLeaderMessage());
+  responder_.Flush();
+  responder_.OnLeadershipLost();
+}
+
+void Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {
+  changes_.OnConfiguration(*configuration);
+  // Drops records only at the newest configuration. During log replay, older ones may lack members.
+  if (core_.has_value() && *configuration == core_->configuration())
+    restart_check_.records().Keep(*configuration);
+  members_.OnConfiguration(std::move(configuration));
+}
+
+void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
+  cluster_ = cluster;
+  gated_.clear();  // these messages were for the old cluster
+  if (!begins) return;
+  restart_check_.End();
+  begun_by_ = last_write_ + 1;
+}
+
+void Actor::OnShortHanded() {
+  short_handed_ = ShortHanded();
+  if (!short_handed_) return Log("an ordinary majority holds again: answers clients");
+  Log("too few members are left for an ordinary majority: clients wait until the lost are "
+      "replaced");
+  responder_.DropListeners("a lost member is being replaced");
+}
+
+void Actor::Deliver(const std::vector<SessionEvent>& events) {
+  if (clock_.leading() && !ShortHanded()) responder_.Deliver(events);
+}
+
+}  // namespace tenure::member

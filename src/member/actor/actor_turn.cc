@@ -1,0 +1,367 @@
+// One turn of the actor: it takes everything that arrived, proposes one entry for all commands, and
+// sends each client its answers together.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "machine/codec.h"
+#include "member/actor/actor.h"
+
+namespace tenure::member {
+namespace {
+
+// Heartbeat intervals between questions about members that do not answer.
+constexpr int kAskEvery = 5;
+
+// While a deadline is pending, the leader writes cluster time to the log at least this often. That
+// serves if all members restart at once. Otherwise the next leader has the time from heartbeats.
+constexpr absl::Duration kStampEvery = absl::Seconds(2);
+// Programs with an older machine version do not listen to the time in heartbeats.
+constexpr std::uint32_t kTimeInHeartbeatsSince = 2;
+
+// Long enough to collect several entries. If a fast voter stalls, a command waits this much longer.
+constexpr absl::Duration kSpareDelay = absl::Milliseconds(5);
+
+}  // namespace
+
+void Actor::Turn() {
+  scheduled_ = false;
+  if (closed_) return;
+  in_turn_ = true;
+  now_ = loop_.Now();
+  for (const ConnectionId client : gate_.LookAgain()) {
+    // The client rereads its token when it reconnects.
+    transport_->CloseClient(client, absl::PermissionDeniedError("no rule has this client's token"));
+  }
+  bootstrap_.SetPermissionsDigest(gate_.digest());
+  if (!begun_) Begin();
+  TakePeers();
+  TakeDurable();
+  responder_.Flush();  // clients go on while the rest of the turn runs
+  if (closed_) return;
+  TakeTimers();
+  gate_.EndDeniedWaits(*this);
+  requests_.AdmitQueued();
+  ProposeTurn();
+  ReportProgress();
+  GoOnWithSnapshot();
+  responder_.GiveUpLost();
+  reporter_.AnswerDue();
+  responder_.Flush();
+  in_turn_ = false;
+  if (closed_) return;  // a port's sink may have stopped the member
+  Arm();
+  // The rest is for the next turn: the sockets come first.
+  if ((requests_.has_queued() || snapshots_.HasNext(durable_) || gate_.busy()) &&
+      !std::exchange(scheduled_, true)) {
+    loop_.Defer([anchor = anchor_] {
+      Enter(anchor, [&anchor](Actor& actor) {
+        actor.loop_.Post([anchor] { Enter(anchor, [](Actor& a) { a.Turn(); }); });
+      });
+    });
+  }
+}
+
+void Actor::Begin() {
+  begun_ = true;
+  members_.UpdatePeers();
+
+  if (recovered_.cluster.empty()) {
+    Log(absl::StrCat("starts as a new incarnation, ", self_.ToString()));
+    reporter_.OnFirstStart();
+    Do(bootstrap_.Timer(now_));
+    return;
+  }
+  cluster_ = recovered_.cluster;
+  Log(absl::StrCat("resumes as ", self_.ToString(), " in cluster ", cluster_.ToString()));
+  std::optional<raft::Entry> first;
+  if (!recovered_.entries.empty() && recovered_.entries.front().index == 1)
+    first = recovered_.entries.front();
+  bootstrap_.Resume(cluster_, first);
+  restart_check_.Begin(recovered_);
+  raft::Initial initial;
+  initial.hard_state = recovered_.hard_state;
+  initial.trimmed_through = recovered_.trimmed_through;
+  initial.trimmed_term = recovered_.trimmed_term;
+  initial.trimmed_stamp_ns = recovered_.trimmed_stamp_ns;
+  initial.trimmed_configuration = recovered_.trimmed_configuration;
+  initial.entries = std::move(recovered_.entries);
+  initial.snapshot = recovered_.snapshot;
+  if (!recovered_.snapshot.empty()) {
+    absl::StatusOr<machine::Machine> machine = snapshots_.Restore(recovered_.snapshot);
+    if (!machine.ok()) return FailForGood(machine.status());
+    BecomeMachine(*std::move(machine), recovered_.snapshot.index);
+    OnConfiguration(recovered_.snapshot.configuration);
+    initial.applied = applied_;
+  }
+  // The member may have promised a leader not to vote, shortly before it restarted. So it waits
+  // until that promise is over.
+  initial.may_vote_from = now_ + options_.election_timeout_max;
+  initial.votes_withheld = options_.strict_restart;
+  recovered_ = {};
+  StartCore(std::move(initial));
+  // A member that entered the cluster and stopped before a configuration named it says hello again.
+  Do(bootstrap_.Timer(now_));
+}
+
+void Actor::StartCore(raft::Initial initial) {
+  raft::Options options;
+  options.self = self_;
+  options.seed = seed_;
+  options.process = process_;
+  options.heartbeat_interval = options_.heartbeat_interval;
+  options.election_timeout_min = options_.election_timeout_min;
+  options.election_timeout_max = options_.election_timeout_max;
+  options.clock_drift_max = options_.clock_drift_max;
+  options.lease_reads = options_.lease_reads;
+  options.priority = options_.priority;
+  options.spare_delay = kSpareDelay;
+  // With a disk, a restart needs the whole log after the snapshot.
+  options.trim_without_snapshot = !storage_->durable();
+  core_.emplace(std::move(options), std::move(initial), now_);
+  core_deadline_ = now_;
+  bootstrap_.SetConfiguration(std::make_shared<const raft::Configuration>(core_->configuration()));
+  tend_at_ = ask_at_ = now_;
+  members_.BeginLog();
+  members_.UpdatePeers();
+}
+
+void Actor::TakePeers() {
+  std::vector<Envelope> peers;
+  peers.swap(peers_in_);
+  for (Envelope& envelope : peers) {
+    if (!failed_.ok()) return;
+    TakeFromPeer(envelope);
+  }
+}
+
+void Actor::TakeFromPeer(Envelope& envelope) {
+  if (Handshake* handshake = std::get_if<Handshake>(&envelope.body)) {
+    if (!roster_.Admit(envelope) || restart_check_.Take(envelope, *handshake)) return;
+    recovery_.TellBootstrap();
+    Do(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
+    return;
+  }
+  // A member that belongs to no cluster yet ignores vote requests, appends and heartbeats. Every
+  // member ignores those of another cluster.
+  if (!core_.has_value() || envelope.cluster != cluster_) return;
+  if (core_->lost(envelope.from)) return members_.TellLost(envelope.from);
+  if (const auto* message = std::get_if<raft::Message>(&envelope.body);
+      message != nullptr && std::holds_alternative<raft::VoteRequest>(*message) && leading() &&
+      core_->commit_index() >= core_->term_start_index() &&
+      !members_.InConfiguration(envelope.from) && members_.has_committed() &&
+      !bootstrap_.Named(envelope.from) && !members_.IsToBeAdded(envelope.from.name)) {
+    members_.TellRemoved(envelope.from);
+  }
+  if (!roster_.Admit(envelope)) return;
+  if (Forward* forward = std::get_if<Forward>(&envelope.body)) {
+    if (members_.InConfiguration(envelope.from)) requests_.TakeForward(envelope.from, *forward);
+  } else {
+    raft::Message& message = std::get<raft::Message>(envelope.body);
+    restart_check_.Witness(envelope.from, message);
+    Step(raft::Received{envelope.from, std::move(message)});
+  }
+}
+
+void Actor::TakeTimers() {
+  if (!failed_.ok()) return;
+  if (core_.has_value() && now_.Reached(core_deadline_))
+    Step(raft::Timer{leading() && machine_.HasDeadline() ? CountTime() : 0});
+  if (core_.has_value()) restart_check_.GoOn();
+  Tend();
+  recovery_.GoOn();
+  if (now_.Reached(bootstrap_deadline_)) Do(bootstrap_.Timer(now_));
+  roster_.GoOn();
+  reporter_.LogTrouble();
+  reporter_.LogOutOfReach();
+}
+
+void Actor::Tend() {
+  if (!core_.has_value() || !failed_.ok() || !now_.Reached(tend_at_)) return;
+  tend_at_ = now_ + options_.heartbeat_interval;
+  members_.NoteLogEnd();
+  if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {
+    ask_at_ = now_ + kAskEvery * options_.heartbeat_interval;
+    recovery_.TellBootstrap();
+    members_.AskForLosses();
+    members_.GreetTheAdded();
+    versions_.Ask();
+    members_.AskWhetherRemoved();
+    recovery_.AskWhoHolds();
+  }
+  // Most records are written together with other data. The rest must not wait for long, because a
+  // member that is killed loses them.
+  if (restart_check_.records().changed() && storage_->durable()) Write({.id = last_write_});
+  changes_.GoOn();
+  recovery_.MaybeStartAnew();
+  if (!members_.MayConfigure()) return;
+  versions_.MaybePropose();
+  members_.OnMoved({self_, address_});
+  members_.TendLearners([this](const MemberId& id) { return changes_.Leaves(id); });
+}
+
+std::int64_t Actor::CountTime() {
+  clock_.SetLimit(core_->patience_ns());
+  const bool settled = core_->commit_index() == core_->last_index() && machine_.HasDeadline();
+  return clock_.Advance(now_, core_->committed_stamp_ns(), settled);
+}
+
+bool Actor::EntryIsDue(std::int64_t stamp_ns) const {
+  const std::int64_t deadline = machine_.NextDeadline();
+  // A damaged snapshot can only be replaced by one with a higher index, which needs a new entry.
+  const bool damaged = snapshots_.Damaged(*core_);
+  if (deadline == kWaitForever && !damaged) return false;
+  if (stamp_ns <= core_->last_stamp_ns() ||
+      !now_.Reached(last_entry_at_ + options_.heartbeat_interval))
+    return false;
+  return deadline <= stamp_ns || damaged || versions_.active() < kTimeInHeartbeatsSince ||
+         now_.Reached(last_entry_at_ + kStampEvery);
+}
+
+void Actor::ProposeTurn() {
+  // The clock is read after the last command was taken. Otherwise a pause in between would date
+  // renewals too early.
+  now_ = loop_.Now();
+  // Leadership may have ended in this very turn.
+  if (!leading() || !failed_.ok()) return requests_.RefuseAdmitted();
+  const std::int64_t stamp = CountTime();
+  std::vector<Requests::Batch> batches = requests_.TakeBatches();
+  if (batches.empty() && EntryIsDue(stamp)) batches.emplace_back();
+  for (Requests::Batch& batch : batches) ProposeEntry(stamp, std::move(batch));
+  if (reporter_.TakeWantsRound() || requests_.has_new_reads())
+    Step(raft::Read{requests_.StartReads()});
+}
+
+void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {
+  last_entry_at_ = now_;
+  raft::Propose propose;
+  propose.stamp_ns = stamp_ns;
+  std::string& payload = batch.payload;
+  // The log does not count unused capacity, so there must be little of it.
+  if (payload.capacity() > payload.size() + payload.size() / 8) payload.shrink_to_fit();
+  if (!payload.empty()) propose.payload = std::make_shared<const std::string>(std::move(payload));
+  raft::Output output = core_->Step(now_, std::move(propose));
+  requests_.OnProposed(output.proposed, std::move(batch.asked));
+  Execute(std::move(output));
+}
+
+absl::Status Actor::BeginTransfer(const MemberId& target) {
+  // The log gets the time up to here. Otherwise each change of leader would delay the end of a dead
+  // holder's lease.
+  if (!core_->transferring() && machine_.HasDeadline()) {
+    const std::int64_t stamp = CountTime();
+    if (stamp > core_->last_stamp_ns()) ProposeEntry(stamp, {});
+  }
+  return Step(raft::Transfer{target}).refused;
+}
+
+void Actor::GoOnWithSnapshot() {
+  if (closed_ || !core_.has_value() || !failed_.ok()) return;
+  std::optional<raft::SnapshotPiece> piece = snapshots_.Next(*core_, machine_, applied_, durable_);
+  if (!piece.has_value()) return;
+  Step(*std::move(piece));
+  snapshots_.Took(*core_, last_write_);
+  ReportProgress();
+}
+
+// Tells the core what became durable and what was applied, until nothing new follows.
+void Actor::ReportProgress() {
+  while (!closed_) {
+    if (TakeDurable()) continue;
+    // If a leader still sends to this member, the leader has added it again.
+    if (members_.removed() && failed_.ok() && leader_.empty()) {
+      return FailForGood(absl::PermissionDeniedError(kRemoved));
+    }
+    if (core_.has_value() && !members_.PeersAreCurrent()) members_.UpdatePeers();
+    if (!core_.has_value() || !failed_.ok() || applied_told_ >= applied_) return;
+    applied_told_ = applied_;
+    Step(raft::Applied{applied_});
+  }
+}
+
+// One timer serves all deadlines. If it fires too early, that costs a turn. To move it at each
+// message would cost more.
+void Actor::Arm() {
+  Instant due = Instant::Earlier(core_deadline_, bootstrap_deadline_);
+  // The earliest moment at which EntryIsDue() can be true.
+  const Instant tick = last_entry_at_ + options_.heartbeat_interval;
+  if (leading() && machine_.HasDeadline() && !now_.Reached(tick)) due = Instant::Earlier(due, tick);
+  const bool waits = core_.has_value() && failed_.ok() && core_->awaits_cluster();
+  if (waits || members_.ForgottenLearner()) due = Instant::Earlier(due, tend_at_);
+  if (failed_.ok()) {
+    due = Instant::Earlier(due, recovery_.ask_at());
+    due = Instant::Earlier(due, restart_check_.ask_at());
+  }
+  due = Instant::Earlier(due, gate_.due());
+  if (due == Instant::InfiniteFuture()) return;
+  const bool sooner = due.boottime_ns() < armed_.boottime_ns() ||
+                      due.monotonic_raw_ns() < armed_.monotonic_raw_ns();
+  if (!sooner) return;
+  armed_ = Instant::Earlier(due, armed_);
+  timer_ = loop_.At(armed_, [anchor = anchor_] {
+    Enter(anchor, [](Actor& actor) {
+      actor.armed_ = Instant::InfiniteFuture();
+      actor.Schedule();
+    });
+  });
+}
+
+// ---- First start
+
+void Actor::Do(Bootstrap::Output output) {
+  bootstrap_deadline_ = output.deadline;
+  if (output.introduced) members_.UpdatePeers();
+  for (const std::string& line : output.log) Log(line);
+  for (Bootstrap::Message& message : output.messages) {
+    SendToPeer({message.cluster, self_, std::move(message.to), std::move(message.body)});
+  }
+  for (const Bootstrap::Output::Stranger& stranger : output.strangers)
+    members_.OnStranger(stranger);
+  for (const MemberId& who : output.lost) members_.OnLost(who);
+  for (const raft::Server& member : output.moved) members_.OnMoved(member);
+  for (const Peer& peer : output.hints) members_.OnHint(peer);
+  if (!output.in_doubt.empty()) Do(bootstrap_.Greet(now_, output.in_doubt, NewQuestion()));
+  if (!output.gives_way_to.empty()) recovery_.GiveWayTo(output.gives_way_to);
+  if (output.heir.has_value()) recovery_.OnHeir(*output.heir);
+  if (output.beside.has_value()) recovery_.OnBeside(*output.beside);
+  if (!output.told_to_stop.empty()) {
+    return FailForGood(absl::PermissionDeniedError(output.told_to_stop));
+  }
+  if (!output.entering.has_value()) return;
+  // The member belongs to the cluster when this is durable. It tells nobody before.
+  Bootstrap::Entering& entering = *output.entering;
+  raft::WriteBatch batch;
+  batch.hard_state = raft::HardState{1, {}};
+  if (entering.first.index != 0) batch.entries = {entering.first};
+  batch.entered = entering.cluster;
+  storage_->Write(std::move(batch),
+                  [anchor = anchor_, entering = std::move(entering)](absl::Status status) mutable {
+                    EnterFromAnywhere(anchor, [entering = std::move(entering),
+                                               status = std::move(status)](Actor& actor) mutable {
+                      actor.OnEntered(std::move(entering), std::move(status));
+                    });
+                  });
+}
+
+void Actor::OnEntered(Bootstrap::Entering entering, absl::Status status) {
+  if (!status.ok()) return FailForGood(std::move(status));
+  now_ = loop_.Now();
+  cluster_ = entering.cluster;
+  raft::Initial initial;
+  initial.hard_state = {1, {}};
+  if (entering.first.index != 0) initial.entries = {std::move(entering.first)};
+  // In a new cluster's first election, no member can have promised a leader not to vote. A cluster
+  // that invites may have run for a while.
+  if (entering.invited) initial.may_vote_from = now_ + options_.election_timeout_max;
+  StartCore(std::move(initial));
+  Do(bootstrap_.Entered(now_));
+  Schedule();
+}
+
+}  // namespace tenure::member

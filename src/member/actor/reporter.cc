@@ -1,0 +1,321 @@
+#include "member/actor/reporter.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "machine/codec.h"
+
+namespace tenure::member {
+namespace {
+
+// The most status requests that wait for the others' answers. Others are answered at once, from
+// what is known.
+constexpr std::size_t kStatusesMax = 1024;
+// Shorter outages are not logged, because every restart causes one.
+constexpr absl::Duration kReachPatience = absl::Seconds(2);
+// Members start at slightly different times. So missing ones are logged only after this delay.
+constexpr absl::Duration kTroublePatience = absl::Seconds(2);
+
+}  // namespace
+
+ClusterStatus Reporter::Status() const {
+  ClusterStatus status;
+  status.cluster = host_.cluster();
+  status.answered_by = self();
+  status.newest_machine_version = versions_.newest();
+  if (!has_core()) {
+    for (const Peer& peer : members_.listed()) {
+      const bool own = peer.name == self().name;
+      const std::uint64_t heard =
+          own ? self().incarnation : host_.bootstrap().HeardIncarnation(peer.name);
+      status.members.push_back(
+          {.id = {peer.name, heard},
+           .address = peer.address,
+           .role = own ? "free" : "unknown",
+           .reachable = own || host_.bootstrap().Present(peer.name, loop_.Now()),
+           .applied = 0});
+    }
+    status.message = Advice(status);
+    return status;
+  }
+  status.leader = leader();
+  status.term = core().term();
+  status.revision = state().revision();
+  status.commit = core().commit_index();
+  status.applied = host_.applied();
+  status.log_bytes = core().log_bytes();
+  status.cluster_time_ns = host_.ClusterTimeNs();
+  status.held_back_ns = HeldBackNs();
+  status.sessions = state().session_count();
+  status.locks = state().lock_count();
+  status.state_hash = state().StateHash();
+  status.machine_version = state().version();
+
+  const raft::Configuration& configuration = core().configuration();
+  std::size_t ready = 0;
+  for (const raft::Server& server : configuration.voters) {
+    status.members.push_back(StatusOf(server));
+    if (members_.MayTakeOver(server.id)) ++ready;
+  }
+  for (const raft::Server& server : configuration.learners) {
+    status.members.push_back(StatusOf(server));
+    if (status.members.back().role != "lost") status.members.back().role = "learner";
+  }
+  const std::size_t quorum = configuration.voters.size() / 2 + 1;
+  // After any one voter stops, even the leader, a majority must be ready to elect a leader at once.
+  // False during a change of members, when the old voters count as well.
+  status.may_stop_one = members_.MayConfigure() && ready > quorum;
+  status.message = Advice(status);
+  return status;
+}
+
+void Reporter::Ask(Node::StatusCallback done) {
+  if (host_.closed() || leader().empty() || statuses_.size() >= kStatusesMax) {
+    return std::move(done)(Status());
+  }
+  // Only the leader knows whom it reaches, and so whether a member may be stopped.
+  const std::uint64_t question = leading() ? 0 : AskTheLeader();
+  statuses_.push_back({loop_.Now(), std::move(done), question});
+  wants_round_ |= question == 0;
+  host_.Schedule();
+}
+
+std::uint64_t Reporter::AskTheLeader() {
+  if (leader_port_ == 0) leader_port_ = node_.OpenPort(this);
+  Command command;
+  command.operation = GetStatus{};
+  node_.SendOnPort(leader_port_, {{.id = ++leader_asked_,
+                                   .kind = RequestKind::kRead,
+                                   .command = machine::EncodeCommand(command)}});
+  return leader_asked_;
+}
+
+void Reporter::OnMessage(ServerMessage message) {
+  for (const ClientReply& answer : message.replies) {
+    if (answer.id <= leader_answered_) continue;
+    leader_answered_ = answer.id;
+    const absl::StatusOr<Reply> reply = machine::DecodeReply(answer.reply);
+    const auto* theirs = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
+    leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
+  }
+  // This may run at the end of a turn, so AnswerDue() needs another turn.
+  host_.ScheduleNext();
+}
+
+// A member that does not answer counts as away after an election timeout. Then the status no longer
+// waits for it.
+bool Reporter::HeardOfAllSince(Instant since) const {
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  return std::all_of(voters.begin(), voters.end(), [&](const raft::Server& server) {
+    const auto progress = core().progress(server.id);
+    return !progress.has_value() || !progress->active ||
+           progress->contact.LeaderElapsedNs(since) >= 0;
+  });
+}
+
+bool Reporter::IsOver(const PendingStatus& status) const {
+  if (host_.closed() || host_.failed()) return true;
+  if (status.question == 0) return !leading() || HeardOfAllSince(status.since);
+  return status.question <= leader_answered_ ||
+         Now().Reached(status.since + host_.options().election_timeout_max);
+}
+
+void Reporter::AnswerDue() {
+  while (!statuses_.empty() && IsOver(statuses_.front())) {
+    PendingStatus asked = std::move(statuses_.front());
+    statuses_.pop_front();
+    ClusterStatus status = Status();
+    if (!leading() && asked.question != 0 && asked.question <= leader_answered_)
+      status.may_stop_one = leader_lets_stop_one_;
+    std::move(asked.done)(std::move(status));
+  }
+}
+
+std::string Reporter::OutOfReach(const std::string& name) const {
+  const absl::Status trouble = transport_.Trouble(name);
+  if (trouble.ok() || (!has_core() && absl::IsUnavailable(trouble))) return "";
+  return absl::StrCat(name, " cannot be reached: ", trouble.message());
+}
+
+std::string Reporter::LongOutOfReach(const std::string& name) const {
+  const auto since = out_of_reach_.find(name);
+  const bool logged = since != out_of_reach_.end() && since->second == Instant::InfiniteFuture();
+  return logged ? OutOfReach(name) : "";
+}
+
+void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroublePatience; }
+
+void Reporter::LogTrouble() {
+  if (has_core() || !Now().Reached(trouble_due_)) return;
+  std::string trouble = host_.bootstrap().Trouble(Now());
+  if (trouble.empty() || trouble == trouble_said_) return;
+  Log(trouble);
+  trouble_said_ = std::move(trouble);
+  trouble_due_ = Now() + kTroublePatience;
+}
+
+void Reporter::LogOutOfReach() {
+  if (!Now().Reached(look_for_reach_)) return;
+  look_for_reach_ = Now() + kReachPatience / 2;
+  std::set<std::string> names;
+  if (has_core()) {
+    names = members_.NamesInLog();
+  } else {
+    for (const Peer& peer : members_.listed()) names.insert(peer.name);
+  }
+  std::erase_if(out_of_reach_, [&](const auto& each) { return !names.contains(each.first); });
+  for (const std::string& name : names) {
+    const std::string why = OutOfReach(name);
+    if (why.empty()) {
+      out_of_reach_.erase(name);
+      continue;
+    }
+    Instant& since = out_of_reach_.try_emplace(name, Now()).first->second;
+    if (since == Instant::InfiniteFuture() || !Now().Reached(since + kReachPatience)) continue;
+    since = Instant::InfiniteFuture();
+    Log(why);
+  }
+}
+
+bool Reporter::HeardAnother(const MemberId& id) const {
+  const std::uint64_t heard = host_.bootstrap().HeardIncarnation(id.name);
+  return id != self() && heard != 0 && heard != id.incarnation;
+}
+
+MemberStatus Reporter::StatusOf(const raft::Server& server) const {
+  MemberStatus member;
+  member.id = server.id;
+  member.address = server.address;
+  if (server.id == self()) {
+    member.reachable = !host_.failed();
+    member.applied = host_.applied();
+    member.role = leading()                                ? "leader"
+                  : core().role() == raft::Role::kFollower ? "follower"
+                                                           : "candidate";
+    return member;
+  }
+  const auto progress = core().progress(server.id);
+  const bool answers = progress.has_value() && progress->active;
+  if (core().lost(server.id) || (HeardAnother(server.id) && !answers)) {
+    member.role = "lost";  // only another incarnation of that name answers
+    return member;
+  }
+  if (progress.has_value()) {
+    member.role = "follower";
+    member.reachable = progress->active;
+    member.applied = progress->applied;
+    return member;
+  }
+  member.role = server.id == leader() ? "leader" : "unknown";
+  member.reachable = server.id == leader();
+  return member;
+}
+
+std::int64_t Reporter::HeldBackNs() const {
+  return std::max<std::int64_t>(state().grants_from_ns() - host_.ClusterTimeNs(), 0);
+}
+
+std::string Reporter::HeldBack() const {
+  const std::int64_t ns = HeldBackNs();
+  if (ns == 0) return "";
+  return absl::StrCat("a new cluster grants nothing for another ",
+                      absl::FormatDuration(absl::Ceil(absl::Nanoseconds(ns), absl::Seconds(1))),
+                      ", because processes may still hold locks of an earlier one: --new was not "
+                      "given, or not to every member");
+}
+
+std::string Reporter::AdviceOn(const MemberStatus& member) const {
+  const std::string& name = member.id.name;
+  const ClusterId other = host_.bootstrap().OtherClusterOf(name, loop_.Now());
+  if (!other.empty()) {
+    return absl::StrCat(name, " has the data of another cluster, ", other.ToString(),
+                        ": correct the directory of whichever member has the wrong one. If ",
+                        self().name,
+                        " was left out of that cluster, `tenure member add` lets it in");
+  }
+  if (member.role == "lost") {
+    return absl::StrCat(name, " restarted without its memory: its incarnation ",
+                        absl::Hex(member.id.incarnation, absl::kZeroPad16),
+                        " is lost, and the new one is not counted before it has caught up and "
+                        "taken its place");
+  }
+  // A broken link between two followers stops nothing until the leader fails.
+  if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
+  if (!member.reachable) {
+    const absl::Status trouble = transport_.Trouble(name);
+    return absl::StrCat(name, " does not answer",
+                        trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
+                        ": start it, or replace it if it is gone for good");
+  }
+  if (HeardAnother(member.id) && host_.bootstrap().Present(name, loop_.Now())) {
+    return absl::StrCat("another process says that it is ", name,
+                        ", which answers: it counts for nothing, and is to be stopped if it stays");
+  }
+  return LongOutOfReach(name);
+}
+
+std::string Reporter::Advice(const ClusterStatus& status) const {
+  std::vector<std::string> advice;
+  if (host_.failed())
+    advice.push_back(absl::StrCat(self().name, " has stopped: ", host_.failure().message()));
+  if (const std::string trouble = host_.bootstrap().Trouble(loop_.Now()); !trouble.empty())
+    advice.push_back(trouble);
+  if (const std::string warning = transport_.Warning(); !warning.empty())
+    advice.push_back(absl::StrCat(self().name, " ", warning));
+  if (const std::string trouble = gate_.Trouble(); !trouble.empty())
+    advice.push_back(absl::StrCat(self().name, ": ", trouble));
+  if (std::string why = roster_.Advice(loop_.Now()); !why.empty()) advice.push_back(std::move(why));
+  if (!has_core()) {
+    for (const Peer& peer : members_.listed()) {
+      if (std::string why = OutOfReach(peer.name); !why.empty()) advice.push_back(std::move(why));
+    }
+    return absl::StrJoin(advice, "; ");
+  }
+  if (leader().empty() && !host_.failed()) {
+    advice.push_back("no leader is known");
+    for (const std::string& name : members_.NamesInLog()) {
+      if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
+    }
+  }
+  if (leader().empty() && !recovery_.outlived().empty()) advice.push_back(recovery_.outlived());
+  // A conflict between two clusters explains the members' troubles, so it replaces that advice.
+  if (std::string beside = recovery_.Beside(loop_.Now()); !beside.empty()) {
+    advice.push_back(std::move(beside));
+  } else {
+    for (const MemberStatus& member : status.members) {
+      if (std::string why = AdviceOn(member); !why.empty()) advice.push_back(std::move(why));
+    }
+  }
+  if (std::string lost = recovery_.MajorityLost();
+      !lost.empty() && leader().empty() && recovery_.outlived().empty())
+    advice.push_back(std::move(lost));
+  if (leading() &&
+      (core().configuration().joint() || core().configuration_index() > core().commit_index())) {
+    advice.push_back("a change of members is under way: stop none now");
+  }
+  if (leading() && core().short_handed())
+    advice.push_back("clients wait until a lost member is replaced");
+  if (std::string why = HeldBack(); !why.empty()) advice.push_back(std::move(why));
+  if (std::string why = versions_.HeldBack(); !why.empty()) advice.push_back(std::move(why));
+  if (const auto others = versions_.WithOtherPermissions(); leading() && !others.empty()) {
+    advice.push_back(absl::StrCat("the permissions of ", absl::StrJoin(others, " and "),
+                                  " are not those of ", self().name,
+                                  ": give every member the same file"));
+  }
+  if (status.log_bytes >= host_.options().log_bytes_max - host_.options().log_bytes_max / 10) {
+    advice.push_back("the log is nearly full: new commands are refused");
+  }
+  return absl::StrJoin(advice, "; ");
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,314 @@
+#include "member/actor/requests.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "machine/codec.h"
+#include "machine/quotas.h"
+
+namespace tenure::member {
+namespace {
+
+// The longest command that a member takes. An entry with one command must fit into a peer's frame
+// (4 MiB). Otherwise no follower accepts it, and nothing after it is committed.
+constexpr std::size_t kCommandBytesMax = 3 << 20;
+
+// An entry's payload is cut near this, so that it fits into one append.
+constexpr std::size_t kEntryBytes = 512 << 10;
+
+constexpr std::uint32_t kFirstMachineVersion = 1;
+
+// The most that one turn takes on, so that heartbeats and timers are not late.
+constexpr std::size_t kRequestsPerTurn = 8192;
+
+}  // namespace
+
+void Requests::AdmitQueued() {
+  greeter_.AnnounceChanges();
+  for (std::size_t i = 0; i < kRequestsPerTurn && !queue_.empty(); ++i) {
+    queue_.TakeFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
+  }
+  // Requests past this bound are refused at once, before they are decoded.
+  while (queue_.size() > host_.options().commands_pending_max) {
+    const auto [requester, id] = queue_.DropLast();
+    Refuse({requester, id}, Refusal::kOverloaded, "too many requests at once");
+  }
+}
+
+void Requests::Admit(RequesterRef ref, ClientRequest& request) {
+  if (!responder_.Waits({ref, request.id})) return;  // the requester has closed meanwhile
+  if (request.kind == RequestKind::kGreet) return greeter_.Greet({ref, request.id});
+  if (request.kind == RequestKind::kStatus) {
+    if (!WithinRate(ref, request, {.operation = GetStatus()})) return;
+    return AnswerStatus({ref, request.id});
+  }
+  if (request.command.size() > kCommandBytesMax) {
+    return Refuse({ref, request.id}, Refusal::kInvalid,
+                  absl::StrCat("a command of ", request.command.size(), " bytes; the limit is ",
+                               kCommandBytesMax));
+  }
+  if (request.kind == RequestKind::kMember) return AdmitForMember(ref, request);
+  if (greeter_.ExpectsAnotherCluster(ref)) {
+    if (request.kind == RequestKind::kUnlisten) return;
+    return Refuse({ref, request.id}, Refusal::kNotLeader, "its cluster has changed");
+  }
+  if (!leading() || host_.failed()) {
+    request.client = ClientBehind(ref, request);
+    if (responder_.PassOn(ref, request) || request.kind == RequestKind::kUnlisten) return;
+    return Refuse({ref, request.id}, Refusal::kNotLeader, host_.NotLeaderMessage());
+  }
+  switch (request.kind) {
+    case RequestKind::kWrite:
+      return AdmitWrite(ref, request);
+    case RequestKind::kRead:
+    case RequestKind::kListen:
+      return AdmitRead(ref, request);
+    case RequestKind::kUnlisten:
+      return responder_.Unlisten(ref, request.session);
+    case RequestKind::kStatus:
+    case RequestKind::kMember:
+    case RequestKind::kGreet:
+      break;
+  }
+  Refuse(
+      {ref, request.id}, Refusal::kInvalid,
+      absl::StrCat("request kind ", static_cast<int>(request.kind), " is unknown to this member"));
+}
+
+void Requests::AnswerStatus(const RequestRef& asked) {
+  reporter_.Ask(
+      [this, asked](const ClusterStatus& status) { responder_.AnswerStatus(asked, status); });
+}
+
+std::string Requests::ClientBehind(RequesterRef ref, const ClientRequest& request) {
+  const std::optional<ConnectionId> connection = responder_.ConnectionOf(ref);
+  return connection.has_value() ? gate_.ClientBehind(*connection) : request.client;
+}
+
+void Requests::AdmitForMember(RequesterRef ref, const ClientRequest& request) {
+  absl::StatusOr<Command> command = machine::DecodeCommand(request.command, newest_version_);
+  if (!command.ok() || !IsForMember(command->operation)) {
+    return Refuse({ref, request.id}, Refusal::kInvalid,
+                  command.ok() ? "this is not for one member to do"
+                               : std::string(command.status().message()));
+  }
+  recovery_.Admit({ref, request.id}, std::get<ChangeMembers>(std::move(command->operation)));
+}
+
+void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
+  const RequestRef asked{ref, request.id};
+  const char* const crowded = NoRoom(/*reserved=*/false);
+  if (const char* const full = crowded == nullptr ? nullptr : NoRoom(/*reserved=*/true)) {
+    return Refuse(asked, Refusal::kOverloaded, full);
+  }
+  Command* const command = &admitted_;
+  if (absl::Status status = machine::DecodeCommand(request.command, newest_version_, command);
+      !status.ok()) {
+    return Refuse(asked, absl::IsUnimplemented(status) ? Refusal::kVersion : Refusal::kInvalid,
+                  std::string(status.message()));
+  }
+  if (!IsWrite(command->operation))
+    return Refuse(asked, Refusal::kInvalid, "a read was sent as a write");
+  if (core().short_handed())
+    return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
+  // A member with an older program would stop at an entry that needs a newer machine version than
+  // the active one. A leader knows the active version once it has applied all entries from before
+  // its term. At least the first version is active.
+  if (command->machine_version > kFirstMachineVersion &&
+      command->machine_version > state().version()) {
+    if (core().commit_index() < core().term_start_index())
+      return Refuse(asked, Refusal::kOverloaded, "it does not know yet which version is active");
+    return Refuse(asked, Refusal::kVersion,
+                  absl::StrCat("needs machine version ", command->machine_version, "; active is ",
+                               state().version()));
+  }
+  // The command itself decides, not the sender's flag.
+  if (crowded != nullptr && !IsReserved(command->operation)) {
+    return Refuse(asked, Refusal::kOverloaded, crowded);
+  }
+  if (!WithinRate(ref, request, *command)) return;
+  if (auto* const open = std::get_if<OpenSession>(&command->operation)) {
+    const bool known = state().version() >= machine::kQuotasVersion;
+    open->client = known ? ClientBehind(ref, request) : "";
+    command->machine_version = std::max(command->machine_version, VersionFor(command->operation));
+    request.command = machine::EncodeCommand(*command);
+  }
+  ++taken_;
+  if (batches_.empty() || batches_.back().payload.size() >= kEntryBytes) {
+    // The rest of the queue is likely to follow, with commands of about this length.
+    const std::size_t bytes = (queue_.size() + 1) * (request.command.size() + 6);
+    batches_.emplace_back().payload.reserve(std::min(bytes, kEntryBytes));
+  }
+  machine::AppendToPayload(request.command, &batches_.back().payload);
+  batches_.back().asked.push_back(asked);
+  responder_.Recycle(request.command);
+}
+
+bool Requests::WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command) {
+  if (state().quotas().empty()) return true;
+  std::string why = rates_.Take(state(), ClientBehind(ref, request), command, Now());
+  if (why.empty()) return true;
+  Refuse({ref, request.id}, Refusal::kOverloaded, std::move(why));
+  return false;
+}
+
+void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
+  const RequestRef asked{ref, request.id};
+  if (taken_ >= host_.options().commands_pending_max - host_.options().commands_pending_max / 10) {
+    return Refuse(asked, Refusal::kOverloaded, "too many commands under way");
+  }
+  PendingRead read;
+  read.asked = asked;
+  if (request.kind == RequestKind::kListen) {
+    if (request.session == 0) return Refuse(asked, Refusal::kInvalid, "session 0 is none");
+    // A session needs its events, so a subscription counts like a renewal for quotas.
+    if (!WithinRate(ref, request,
+                    {.session = request.session, .key = request.key, .operation = RenewSession()}))
+      return;
+    read.listen = true;
+    read.session = request.session;
+    read.after = request.after;
+    read.key = request.key;
+  } else {
+    absl::StatusOr<Command> command = machine::DecodeCommand(request.command, newest_version_);
+    if (!command.ok()) {
+      return Refuse(asked,
+                    absl::IsUnimplemented(command.status()) ? Refusal::kVersion : Refusal::kInvalid,
+                    std::string(command.status().message()));
+    }
+    if (IsWrite(command->operation))
+      return Refuse(asked, Refusal::kInvalid, "a write was sent as a read");
+    if (!WithinRate(ref, request, *command)) return;
+    if (std::holds_alternative<GetStatus>(command->operation)) return AnswerStatus(asked);
+    if (ChangeMembers* change = std::get_if<ChangeMembers>(&command->operation)) {
+      return changes_.Admit(asked, std::move(*change));
+    }
+    read.operation = std::move(command->operation);
+  }
+  if (core().short_handed())
+    return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
+  ++taken_;
+  new_reads_.push_back(std::move(read));
+}
+
+const char* Requests::NoRoom(bool reserved) const {
+  const auto room = [reserved](std::size_t used, std::size_t max) {
+    return used < (reserved ? max : max - max / 10);
+  };
+  const MemberOptions& options = host_.options();
+  if (!room(taken_, options.commands_pending_max)) return "too many commands under way";
+  if (room(core().log_bytes(), options.log_bytes_max)) return nullptr;
+  return "the log is full: it grows faster than snapshots are taken and sent";
+}
+
+void Requests::TakeForward(const MemberId& from, Forward& forward) {
+  if (ForwardedRequests* requests = std::get_if<ForwardedRequests>(&forward)) {
+    const auto ref = responder_.TakeRequests(from, *requests, leading());
+    if (!ref.has_value()) return;
+    for (const ClientRequest& request : requests->requests) gate_.NoteForwarded(from, request);
+    queue_.Add(*ref, std::move(requests->requests));
+  } else if (ForwardedReplies* replies = std::get_if<ForwardedReplies>(&forward)) {
+    responder_.TakeReplies(from, *replies);
+  } else if (const ForwardClosed* closed = std::get_if<ForwardClosed>(&forward)) {
+    responder_.TakeClosed(from, *closed);
+  }
+}
+
+// ---- Writes
+
+void Requests::RefuseWrites(const std::vector<RequestRef>& asked) {
+  taken_ -= asked.size();
+  for (const RequestRef& request : asked)
+    Refuse(request, Refusal::kNotLeader, host_.NotLeaderMessage());
+}
+
+void Requests::RefuseAdmitted() {
+  for (const Batch& batch : TakeBatches()) RefuseWrites(batch.asked);
+  if (has_new_reads()) RefuseReads({StartReads()});
+}
+
+void Requests::OnProposed(const std::optional<raft::Output::Proposed>& proposed,
+                          std::vector<RequestRef> asked) {
+  if (!proposed.has_value()) return RefuseWrites(asked);
+  if (!asked.empty()) pending_.push_back({proposed->index, proposed->term, std::move(asked)});
+}
+
+std::vector<RequestRef> Requests::TakeWaitingFor(const raft::Entry& entry) {
+  std::vector<RequestRef> asked;
+  for (; !pending_.empty() && pending_.front().index <= entry.index; pending_.pop_front()) {
+    PendingEntry& own = pending_.front();
+    if (own.index == entry.index && own.term == entry.term) {
+      asked = std::move(own.asked);
+    } else {
+      RefuseWrites(own.asked);  // another leader's entry has overwritten it
+    }
+  }
+  taken_ -= asked.size();
+  if (core().short_handed()) {
+    for (const RequestRef& request : std::exchange(asked, {})) {
+      Refuse(request, Refusal::kUncertain, "too few members are left to be sure of it");
+    }
+  }
+  return asked;
+}
+
+void Requests::OnLeadershipLost() {
+  // This member cannot know whether the next leader keeps these entries.
+  for (const PendingEntry& entry : std::exchange(pending_, {})) {
+    for (const RequestRef& asked : entry.asked) {
+      --taken_;
+      Refuse(asked, Refusal::kUncertain, "leadership was lost while the command was on its way");
+    }
+  }
+}
+
+// ---- Reads
+
+raft::ReadId Requests::StartReads() {
+  reads_.emplace(++last_read_, std::exchange(new_reads_, {}));
+  return last_read_;
+}
+
+void Requests::ServeReads(absl::Span<const raft::ReadReady> ready) {
+  for (const raft::ReadReady& one : ready) {
+    auto group = reads_.extract(one.id);  // all that is committed was applied before
+    if (group.empty()) continue;
+    for (PendingRead& read : group.mapped()) ServeRead(read);
+  }
+}
+
+void Requests::ServeRead(PendingRead& read) {
+  --taken_;
+  if (core().short_handed())
+    return Refuse(read.asked, Refusal::kOverloaded, "a lost member is being replaced");
+  if (!read.listen)
+    return responder_.Answer(read.asked, state().Query(read.operation, host_.ClusterTimeNs()));
+  if (read.key != InstanceKey() && state().HasAnotherKey(read.session, read.key)) {
+    return Refuse(read.asked, Refusal::kDenied,
+                  absl::StrCat("session ", read.session, " belongs to another client"));
+  }
+  // This member confirmed that it leads after the client had asked. So the client never hears from
+  // a deposed leader that its session is unknown. Later events follow as they are applied, without
+  // a gap.
+  responder_.Listen(read.asked, read.session, state().EventsAfter(read.session, read.after));
+}
+
+void Requests::RefuseReads(const std::vector<raft::ReadId>& ids) {
+  for (const raft::ReadId id : ids) {
+    auto group = reads_.extract(id);
+    if (group.empty()) continue;
+    for (const PendingRead& read : group.mapped()) {
+      --taken_;
+      Refuse(read.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+    }
+  }
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,127 @@
+// The requests of clients, from their arrival to their answer: in the queue, admitted in this turn,
+// or waiting for a majority.
+#ifndef TENURE_MEMBER_ACTOR_REQUESTS_H_
+#define TENURE_MEMBER_ACTOR_REQUESTS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/types/span.h"
+#include "member/access/gate.h"
+#include "member/access/rates.h"
+#include "member/actor/reporter.h"
+#include "member/actor/request_queue.h"
+#include "member/host.h"
+#include "member/membership/changes.h"
+#include "member/membership/recovery.h"
+#include "member/replies/greeter.h"
+#include "member/replies/responder.h"
+
+namespace tenure::member {
+
+class Requests final : private Part {
+ public:
+  // The commands of one entry, and the request of each.
+  struct Batch {
+    std::string payload;
+    std::vector<RequestRef> asked;
+  };
+
+  Requests(Host* host, Gate* gate, Responder* responder, Changes* changes, Recovery* recovery,
+           Reporter* reporter, std::uint32_t newest_version)
+      : Part(host),
+        gate_(*gate),
+        responder_(*responder),
+        changes_(*changes),
+        recovery_(*recovery),
+        reporter_(*reporter),
+        newest_version_(newest_version),
+        greeter_(host, responder) {}
+
+  void Enqueue(RequesterRef ref, std::vector<ClientRequest> requests) {
+    queue_.Add(ref, std::move(requests));
+  }
+  // Takes requests that another member forwards, or the leader's answers to forwarded requests.
+  void TakeForward(const MemberId& from, Forward& forward);
+  bool has_queued() const { return !queue_.empty(); }
+  // Admits, refuses or forwards queued requests, up to the limit for one turn.
+  void AdmitQueued();
+  // Refuses what this turn admitted, because this member does not lead.
+  void RefuseAdmitted();
+
+  // The writes that this turn admitted. Each batch comes back by OnProposed().
+  std::vector<Batch> TakeBatches() { return std::exchange(batches_, {}); }
+  void OnProposed(const std::optional<raft::Output::Proposed>& proposed,
+                  std::vector<RequestRef> asked);
+  // The requests that wait here for a committed entry, one a command, for the caller to answer.
+  std::vector<RequestRef> TakeWaitingFor(const raft::Entry& entry);
+  void OnLeadershipLost();
+
+  bool has_new_reads() const { return !new_reads_.empty(); }
+  // The reads that this turn admitted wait from now on until the core confirms the returned id.
+  raft::ReadId StartReads();
+  void ServeReads(absl::Span<const raft::ReadReady> ready);
+  void RefuseReads(const std::vector<raft::ReadId>& ids);
+
+ private:
+  // An entry that this member proposed in its present term as leader.
+  struct PendingEntry {
+    Index index = 0;
+    Term term = 0;
+    std::vector<RequestRef> asked;
+  };
+  struct PendingRead {
+    RequestRef asked;
+    bool listen = false;
+    Operation operation;    // unless `listen`
+    SessionId session = 0;  // of `listen`
+    Revision after = 0;
+    InstanceKey key;
+  };
+
+  void Admit(RequesterRef ref, ClientRequest& request);
+  void AdmitForMember(RequesterRef ref, const ClientRequest& request);
+  void AdmitWrite(RequesterRef ref, ClientRequest& request);
+  void AdmitRead(RequesterRef ref, ClientRequest& request);
+  // The client's name for quotas. Empty for a member or an unauthenticated client.
+  std::string ClientBehind(RequesterRef ref, const ClientRequest& request);
+  // Refuses the request and returns false if it exceeds a quota of commands per second.
+  bool WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command);
+  // Why no further write fits, or null. The last tenth of the room is for `reserved` commands.
+  const char* NoRoom(bool reserved) const;
+  void AnswerStatus(const RequestRef& asked);
+  void ServeRead(PendingRead& read);
+  // Refuses writes that were admitted and are in no log.
+  void RefuseWrites(const std::vector<RequestRef>& asked);
+  void Refuse(const RequestRef& request, Refusal refusal, std::string message) {
+    responder_.Refuse(request, refusal, std::move(message));
+  }
+
+  Gate& gate_;
+  Responder& responder_;
+  Changes& changes_;
+  Recovery& recovery_;
+  Reporter& reporter_;
+  const std::uint32_t newest_version_;
+
+  Greeter greeter_;
+  RequestQueue queue_;
+  Rates rates_;
+  std::size_t taken_ = 0;  // commands and reads admitted and not answered
+  Command admitted_;       // the last write that was admitted; the next one reuses its memory
+  std::vector<Batch> batches_;
+  std::deque<PendingEntry> pending_;
+  std::vector<PendingRead> new_reads_;
+  raft::ReadId last_read_ = 0;
+  absl::flat_hash_map<raft::ReadId, std::vector<PendingRead>> reads_;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_ACTOR_REQUESTS_H_

@@ -1,0 +1,341 @@
+// First start: how free members become a cluster. A pure state machine. The comments of this class
+// and of its source name these rules by their numbers:
+//
+//   1 A member that starts without a cluster's data is a new incarnation, and free.
+//   2 Hello says a member's name, its incarnation, and whether it is free or in a cluster. Once all
+//     listed members are there and free, the one with the smallest name proposes. The others
+//     propose, and all propose again, after random delays of several round trips.
+//   3 A proposal has a random cluster id, new each time, and entry 1, which names all incarnations.
+//   4 A free member that a proposal names accepts it under a new number. That voids everything that
+//     it accepted before, and its own proposal.
+//   5 Only the proposer counts acceptances. It is in the cluster once it has all of them, if its
+//     own latest acceptance is this proposal.
+//   6 The others are in the cluster when they get a Start with the newest number that they gave.
+//   7 Members of the cluster invite a member that missed its Start. It answers as in rule 4. A
+//     leader also invites other free members, as learners, without an entry 1. A member's static
+//     list may name no current member. So the cluster sends silent members a summons, with all
+//     addresses. A member that is summoned by an unlisted member forms no other cluster, until
+//     the sender says hello and has stopped summoning. Silence is not enough: it may just be down.
+//   8 Only a younger incarnation of the same name can say that an incarnation is lost, and only
+//     when it is asked about that one.
+//   9 Every message names the incarnations of sender and receiver, and the cluster.
+//
+// An exhaustive search found that looser rules lose data or split the cluster.
+#ifndef TENURE_MEMBER_BOOTSTRAP_BOOTSTRAP_H_
+#define TENURE_MEMBER_BOOTSTRAP_BOOTSTRAP_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "raft/prng.h"
+#include "tenure/raft_types.h"
+#include "tenure/transport.h"
+#include "tenure/types.h"
+
+namespace tenure::member {
+
+struct BootstrapOptions {
+  MemberId self;
+  std::vector<Peer> members;  // the static list, sorted by name, this member among them
+  std::uint64_t config_digest = 0;
+  bool assert_new = false;
+  std::uint64_t seed = 0;
+  absl::Duration step = absl::Milliseconds(100);  // a few round trips
+  // The newest machine version of this program.
+  std::uint32_t machine_version = 0;
+  // Makes the payload of entry 1. `all_new`: every voter asserts that no holder of an earlier
+  // cluster lives (--new). `machine_version`: the newest version that all voters support.
+  absl::AnyInvocable<absl::StatusOr<std::string>(bool all_new, std::uint32_t machine_version)>
+      make_genesis;
+  // Whether this member's state machine can start from that payload.
+  absl::AnyInvocable<absl::Status(absl::string_view genesis)> check_genesis;
+};
+
+// Not thread-safe. Each call returns what follows from it.
+class Bootstrap {
+ public:
+  enum class State : std::uint8_t { kFree, kEntering, kIn };
+  struct Message {
+    ClusterId cluster;  // the sender's: empty while it is free
+    MemberId to;        // incarnation 0: any incarnation of that name
+    Handshake body;
+  };
+  // Make this durable, then call Entered().
+  struct Entering {
+    ClusterId cluster;
+    raft::Entry first;
+    bool invited = false;  // the cluster may have run for a while already
+  };
+  struct Output {
+    std::vector<Message> messages;
+    std::optional<Entering> entering;
+    std::vector<std::string> log;  // for people; rare
+    // An incarnation that the configuration does not name has said hello. The leader decides: it
+    // invites a free one (Invite), and adds one that is in this cluster already.
+    struct Stranger {
+      MemberId id;
+      bool in = false;
+      bool has_log = false;
+      std::uint64_t number = 0;  // the question number in its Hello
+      std::string address;       // the address in its Hello; may be empty
+    };
+    std::vector<Stranger> strangers;
+    // Addresses from Hellos: of members that moved, and of incarnations outside the configuration.
+    std::vector<raft::Server> moved;
+    std::vector<Peer> hints;     // members' addresses, learned second-hand
+    std::vector<MemberId> lost;  // attested by a younger incarnation (rule 8)
+    std::string told_to_stop;    // why: this incarnation was removed, or counts as lost
+    // The name of a member that reported this member's removal. The report may be stale, so the
+    // caller confirms it with a numbered question (Greet).
+    std::string in_doubt;
+    bool introduced = false;  // introduced() has changed
+    struct Another {
+      ClusterId cluster;
+      MemberId from;
+      std::shared_ptr<const raft::Configuration> configuration;
+      bool counts_on_this = false;  // this member is in that cluster, not just about to be added
+    };
+    // A cluster to follow: it was recovered from this member's cluster, or it summons this member
+    // while this member has no configuration yet.
+    std::optional<Another> heir;
+    // Any other cluster that summons this member. It has a leader, and the sender is listed here.
+    std::optional<Another> beside;
+    // The name of a member whose recovery takes precedence over this member's own.
+    std::string gives_way_to;
+    Instant deadline = Instant::InfiniteFuture();
+  };
+
+  Bootstrap(BootstrapOptions options, Instant now);
+
+  // For a member that restarts with its data: it is in the cluster from the start. `first`: entry
+  // 1, if the member still has it. Otherwise its invitations carry no entry.
+  void Resume(ClusterId cluster, std::optional<raft::Entry> first);
+
+  // Call this first, and whenever the deadline has come. It is harmless at any other time.
+  Output Timer(Instant now);
+  // `cluster` and `from` are the envelope's, whose `to` was checked to mean this incarnation or
+  // this name.
+  Output Received(Instant now, ClusterId cluster, const MemberId& from, const Handshake& body);
+  // Call this when Output::entering is durable.
+  Output Entered(Instant now);
+  // Asks that member for its incarnation and state. `number`: as in AskWhoHolds, or 0.
+  Output Greet(Instant now, const std::string& name, std::uint64_t number = 0);
+  // Invites a free incarnation as a learner (rule 7). For a leader alone.
+  Output Invite(Instant now, const MemberId& id);
+  // Tells `who` that it belongs to this cluster, and where the other members are (rule 7).
+  Output Summon(Instant now, const Peer& who);
+  // Members named in a summons that the static list lacks, or has at another address.
+  const std::vector<Peer>& introduced() const { return introduced_; }
+  // Accepts handshakes from this name even if it is not listed, as when an operator adds it.
+  void Welcome(const std::string& name) { welcome_.insert(name); }
+  void SetConfiguration(std::shared_ptr<const raft::Configuration> configuration);
+
+  // Switches to a new, random cluster id for a recovery from this member's data. Returns the id.
+  ClusterId BeginAnew();
+
+  // Switches to a cluster that was recovered from this member's cluster.
+  void Follow(ClusterId cluster);
+
+  // Sets the lowest machine version that a joining member must support.
+  void RequireVersion(std::uint32_t machine_version) { required_version_ = machine_version; }
+
+  State state() const { return state_; }
+  // Whether the configuration names that incarnation.
+  bool Named(const MemberId& id) const;
+  const ClusterId& cluster() const { return cluster_; }
+  // The newest number under which this member accepted a proposal; 0: none.
+  std::uint64_t accepted_number() const { return accepted_.has_value() ? accepted_->number : 0; }
+  // What an operator should know; empty when all is well.
+  std::string Trouble(Instant now) const;
+  // Whether that member sent a Hello recently.
+  bool Present(const std::string& name, Instant now) const;
+  // The cluster in that member's recent Hello. Empty if it is this cluster or an ancestor of it.
+  ClusterId OtherClusterOf(const std::string& name, Instant now) const;
+  // Whether that member recently answered a numbered question as free or from another cluster.
+  bool IsElsewhere(const std::string& name, Instant now) const;
+  // Sets whether this member holds a client's command. Its Hellos report that.
+  void SetHoldsCommands(bool holds) { holds_commands_ = holds; }
+  // Where this member's log ends, and whether it knows a leader. Its Hellos report that too.
+  struct LogEnd {
+    Term term = 0;
+    Index index = 0;
+    bool led = false;
+  };
+  void SetLogEnd(const LogEnd& end) { log_end_ = end; }
+  // Sets whether this member is being recovered. If so, it does not give way to an older log.
+  void SetRecovers(bool recovers) { recovers_ = recovers; }
+  // The digest of this member's permissions, and the one in another member's last Hello. 0: none.
+  void SetPermissionsDigest(std::uint64_t digest) { permissions_digest_ = digest; }
+  std::uint64_t PermissionsDigestOf(const std::string& name) const;
+
+  // A member's answer to a numbered question. AnswerOf returns the newest answer, if its question
+  // is recent and has at least the number `since`.
+  struct Answer {
+    MemberId who;
+    ClusterId cluster;
+    Hello says;
+  };
+  std::optional<Answer> AnswerOf(const std::string& name, Instant now,
+                                 std::uint64_t since = 0) const;
+  // AskToAgree asks these incarnations to agree to a recovery from this member's log. AgreementOf
+  // returns one incarnation's answer to the question with that number.
+  Output AskToAgree(Instant now, std::uint64_t number, const std::vector<MemberId>& all);
+  std::optional<Answer> AgreementOf(const MemberId& id, std::uint64_t number) const;
+
+  // AskWhoHolds asks `names` and all listed or introduced members what they hold. `number`
+  // identifies the question: it is above 0, and stays the same in a retry. NobodyHolds is true if
+  // all of them answered that question, in their latest incarnation, and none holds `what`.
+  Output AskWhoHolds(Instant now, std::uint64_t number, const std::set<std::string>& names);
+  enum class What : std::uint8_t {
+    kCommands,  // a client's command
+    kALog,      // a log with a cluster's configuration
+  };
+  bool NobodyHolds(What what, std::uint64_t number, const std::set<std::string>& names) const;
+  // The incarnation in which a member of that name was last heard; 0: never.
+  std::uint64_t HeardIncarnation(const std::string& name) const;
+  // The newest machine version that `id` supports, by a recent numbered answer. 0: no such answer.
+  std::uint32_t MachineVersionOf(const MemberId& id, Instant now) const;
+
+ private:
+  struct Heard {
+    std::uint64_t incarnation = 0;
+    Instant heard;
+    bool in = false;
+    ClusterId cluster;
+    bool asserts_new = false;
+    bool same_list = true;
+    bool has_log = false;
+    std::uint32_t machine_version = 0;
+    std::uint64_t permissions_digest = 0;
+    std::string address;         // from its Hello
+    std::uint64_t answered = 0;  // the newest question number that it answered
+    Instant asked;               // when that question was first asked
+    Hello answer;                // its answer to that question
+    ClusterId answered_cluster;
+    Hello agreement;  // its answer to AskToAgree
+    ClusterId agreement_cluster;
+    bool told = false;  // a warning about this member was logged
+  };
+  struct Accepted {
+    ClusterId proposal;
+    raft::Entry first;
+    std::uint64_t number = 0;
+    bool invitation = false;
+  };
+  struct Proposing {
+    ClusterId proposal;
+    raft::Entry first;
+    std::map<std::string, std::uint64_t> accepts;  // by name: the greatest number
+    Instant resend_at;
+    int sendings = 0;
+  };
+
+  void On(const MemberId& from, const ClusterId& cluster, const Hello& hello);
+  void On(const MemberId& from, const ClusterId& cluster, const BootstrapPropose& propose);
+  void On(const MemberId& from, const ClusterId& cluster, const BootstrapAccept& accept);
+  void On(const MemberId& from, const ClusterId& cluster, const BootstrapStart& start);
+  void On(const MemberId& from, const ClusterId& cluster, const LostQuery& query);
+  void On(const MemberId& from, const ClusterId& cluster, const Lost& lost);
+  void On(const MemberId& from, const ClusterId& cluster, const NotAMember& told);
+  // RestartCheck handles these.
+  void On(const MemberId&, const ClusterId&, const AttestationQuery&) {}
+  void On(const MemberId&, const ClusterId&, const Attestation&) {}
+
+  // Handles a summons: an invitation with a configuration and no log entry. False for all else.
+  bool TakeSummons(const ClusterId& cluster, const MemberId& from, const Handshake& body);
+  // Whether a summons from an unlisted member keeps this member from forming a cluster (rule 7).
+  bool Summoned() const { return summoned_.has_value(); }
+  void NoteCaller(const MemberId& from);
+  bool Listed(const std::string& name) const;
+  // Whether the configuration names this incarnation, at the address that its own list gives it.
+  bool IsAdmitted() const;
+  bool Disagrees(const Heard& heard) const;
+  void HelloWhileIn(const MemberId& from, Heard& known, const Hello& hello);
+  bool EverybodyPresentAndFree() const;
+  void MaybePropose();
+  void Propose();
+  void SendProposal();
+  void MaybeComplete();
+  void Enter(ClusterId cluster, raft::Entry first, bool invited);
+  // Why a free member must refuse the proposal. Empty if it may accept.
+  std::string WhatIsWrong(const BootstrapPropose& propose);
+  bool Known(const std::string& name) const;
+  void AskForLoss(const MemberId& from);
+  void Summon(const Peer& who);
+  void SayHello();
+  void Ask(std::uint64_t number);
+  bool Lately(Instant then, Instant now) const;
+  bool Fresh(const Heard& known, Instant now) const;
+  void SendHello(MemberId to, bool answer_wanted, std::uint64_t number = 0, bool recovers = false);
+  void TakeAnswer(Heard& known, Instant asked, const Hello& hello);
+  void Agree(const MemberId& from, const Hello& question);
+  // Whether `cluster` is an ancestor of this member's cluster, through recoveries.
+  bool CameFrom(const ClusterId& cluster) const;
+  // `names` plus the listed and introduced members, without this member.
+  std::set<std::string> OthersAnd(std::set<std::string> names) const;
+  void Send(MemberId to, Handshake body);
+  Instant After(int least_steps, int most_steps);
+  ClusterId NewClusterId();
+  Output Finish();
+
+  BootstrapOptions options_;
+  const std::string address_;  // this member's, by its list
+  const std::int64_t step_ns_;
+  raft::Prng prng_;
+  State state_ = State::kFree;
+  bool resumed_ = false;
+  std::map<std::string, Heard> known_;  // by name, others only
+
+  // Free.
+  std::uint64_t last_number_ = 0;
+  std::optional<Accepted> accepted_;
+  std::optional<Proposing> proposing_;
+  std::vector<ClusterId> own_;  // proposals of this member's, newest last
+  Instant hello_at_;
+  int hellos_ = 0;
+  std::optional<Instant> propose_at_;
+  const Instant started_;
+  struct Summons {
+    ClusterId cluster;
+    MemberId from;
+    Instant at;
+    std::optional<Instant> hello_since;  // the sender's first Hello after the summons
+  };
+  std::optional<Summons> summoned_;  // the last
+  std::vector<Peer> introduced_;     // kept until this member has a configuration
+  // The reason in each member's last NotAMember, by the sender's name.
+  std::map<std::string, std::string> not_a_member_;
+  std::string last_told_;  // the last of these
+  std::string refused_;    // why a proposal failed or was refused; logged once
+
+  // Entering and in.
+  ClusterId cluster_;
+  std::optional<raft::Entry> first_;
+  std::shared_ptr<const raft::Configuration> configuration_;
+  std::map<std::string, std::uint64_t> starts_;  // acceptance numbers for Entered()'s Starts
+  std::set<MemberId> invited_;                   // as learners
+  std::set<std::string> welcome_;
+  std::map<std::uint64_t, Instant> questions_;  // recent numbers, and when each was first asked
+  std::uint32_t required_version_ = 0;
+  bool holds_commands_ = false;
+  LogEnd log_end_;
+  bool recovers_ = false;
+  std::uint64_t permissions_digest_ = 0;
+  std::uint64_t agreement_ = 0;  // the number of the last AskToAgree
+
+  Instant now_;
+  Output out_;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_BOOTSTRAP_BOOTSTRAP_H_

@@ -1,0 +1,168 @@
+// How a cluster summons its missing members, and finds out which incarnations are lost (rules 7 and
+// 8 of member/bootstrap/bootstrap.h).
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "member/bootstrap/bootstrap.h"
+#include "member/bootstrap/cluster_list.h"
+
+namespace tenure::member {
+namespace {
+
+constexpr std::ptrdiff_t kIntroducedKept = 64;
+
+}  // namespace
+
+Bootstrap::Output Bootstrap::Invite(Instant now, const MemberId& id) {
+  now_ = now;
+  if (state_ == State::kIn) {
+    std::erase_if(invited_, [&id](const MemberId& earlier) { return earlier.name == id.name; });
+    invited_.insert(id);
+    Send(id, BootstrapPropose{cluster_, raft::Entry(), /*invitation=*/true});
+  }
+  return Finish();
+}
+
+Bootstrap::Output Bootstrap::Summon(Instant now, const Peer& who) {
+  now_ = now;
+  if (state_ == State::kIn && configuration_ != nullptr) Summon(who);
+  return Finish();
+}
+
+// An invitation that has the cluster's configuration, and no entry of its log.
+void Bootstrap::Summon(const Peer& who) {
+  // The list includes the receiver, with an unknown incarnation, because it may not be added yet.
+  auto all = std::make_shared<raft::Configuration>(*configuration_);
+  // Sends the latest addresses. Two members that have both moved cannot find each other otherwise.
+  for (auto* servers : {&all->voters, &all->voters_outgoing, &all->learners}) {
+    for (raft::Server& server : *servers) {
+      const auto known = known_.find(server.id.name);
+      if (known != known_.end() && MayMove(server.address, known->second.address))
+        server.address = known->second.address;
+    }
+  }
+  const MemberId any_incarnation{who.name, 0};
+  all->learners.push_back({any_incarnation, who.address});
+  raft::Entry others;
+  others.kind = raft::EntryKind::kConfiguration;
+  others.configuration = std::move(all);
+  Send({who.name, 0},
+       BootstrapPropose{cluster_, std::move(others), /*invitation=*/true, log_end_.led});
+}
+
+bool Bootstrap::TakeSummons(const ClusterId& cluster, const MemberId& from, const Handshake& body) {
+  const auto* summons = std::get_if<BootstrapPropose>(&body);
+  if (summons == nullptr || summons->first.index != 0 || summons->first.configuration == nullptr)
+    return false;
+  const bool untold =
+      state_ == State::kIn && (configuration_ == nullptr || configuration_->voters.empty());
+  const bool another = state_ == State::kIn && cluster != cluster_;
+  if (cluster != summons->proposal || cluster.empty() || state_ == State::kEntering) return true;
+  // A name alone may mean another cluster's member. So `meant`, below, also compares the address.
+  const raft::Configuration& others = *summons->first.configuration;
+  if (state_ == State::kIn && !another && !untold) {
+    for (const auto* servers : {&others.voters, &others.learners}) {
+      for (const raft::Server& server : *servers) {
+        if (server.id.name != options_.self.name)
+          out_.hints.push_back({server.id.name, server.address});
+      }
+    }
+    return true;
+  }
+  std::vector<Peer> introduced;  // that this member did not know yet
+  bool meant = false;
+  bool counted = false;  // this member is in that cluster, not just about to be added
+  bool led = false;      // the sender is in the static list and knows a leader
+  for (const auto* servers : {&others.voters, &others.voters_outgoing, &others.learners}) {
+    for (const raft::Server& server : *servers) {
+      const Peer peer = {server.id.name, server.address};
+      const auto has = [&peer](const std::vector<Peer>& peers) {
+        return std::find(peers.begin(), peers.end(), peer) != peers.end();
+      };
+      const bool listed = has(options_.members);
+      led |= summons->led && listed && server.id == from;
+      if (peer.name == options_.self.name) {
+        meant |= listed;
+        counted |= listed && server.id.incarnation != 0;
+      } else if (!listed && !has(introduced_) && !has(introduced)) {
+        introduced.push_back(peer);
+      }
+    }
+  }
+  if (!meant || others.Find(from) == nullptr) return true;
+  if (another) {
+    const bool heir = std::any_of(others.line.begin(), others.line.end(),
+                                  [this](const auto& each) { return each.cluster == cluster_; });
+    // A member without a configuration loses nothing by changing clusters.
+    if (heir || untold) {
+      out_.heir = Output::Another{cluster, from, summons->first.configuration};
+    } else if (led) {
+      out_.beside = Output::Another{cluster, from, summons->first.configuration, counted};
+    }
+    return true;
+  }
+  if (!Listed(from.name) && !options_.assert_new) {
+    summoned_ = {cluster, from, now_, std::nullopt};
+    proposing_.reset();
+    if (accepted_.has_value() && !accepted_->invitation) accepted_.reset();
+  }
+  if (!introduced.empty()) {
+    introduced_.insert(introduced_.end(), introduced.begin(), introduced.end());
+    if (introduced_.size() > kIntroducedKept)
+      introduced_.erase(introduced_.begin(), introduced_.end() - kIntroducedKept);
+    out_.introduced = true;
+    hello_at_ = Instant::Earlier(hello_at_, After(0, 1));
+  }
+  return true;
+}
+
+void Bootstrap::NoteCaller(const MemberId& from) {
+  if (!summoned_.has_value() || summoned_->from.name != from.name) return;
+  if (!summoned_->hello_since.has_value()) {
+    summoned_->hello_since = now_;
+  } else if (!Lately(*summoned_->hello_since, now_)) {
+    summoned_.reset();
+  }
+}
+
+void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const LostQuery& query) {
+  // The sender knows of `query.who`, so that incarnation started before the query was sent. This
+  // incarnation is alive after that, so it is the younger.
+  if (query.who.name != options_.self.name || query.who.incarnation == 0 ||
+      query.who == options_.self || cluster.empty()) {
+    return;
+  }
+  // A member that was started on another cluster's data cannot know that the right data is lost.
+  if (resumed_ && cluster != cluster_ && !CameFrom(cluster)) return;
+  out_.messages.push_back({cluster, from, Lost{query.who}});
+}
+
+void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Lost& lost) {
+  if (state_ != State::kIn || cluster != cluster_) return;
+  if (lost.who.name == from.name && lost.who != from) out_.lost.push_back(lost.who);
+}
+
+void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const NotAMember& told) {
+  if (state_ == State::kEntering || (state_ == State::kIn && cluster != cluster_)) return;
+  if (state_ == State::kIn && told.removed && !questions_.contains(told.number)) {
+    out_.in_doubt = from.name;
+    return;
+  }
+  if (state_ == State::kIn && (told.lost || told.removed)) {
+    out_.told_to_stop = told.reason;
+    return;
+  }
+  std::string& said = not_a_member_[from.name];
+  last_told_ = told.reason;
+  if (said == told.reason) return;
+  said = told.reason;
+  out_.log.push_back(absl::StrCat(from.name, " says: ", told.reason));
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,27 @@
+// Finds servers of a configuration by name, whatever their incarnation.
+#ifndef TENURE_MEMBER_BOOTSTRAP_SERVERS_H_
+#define TENURE_MEMBER_BOOTSTRAP_SERVERS_H_
+
+#include <string>
+#include <vector>
+
+#include "tenure/raft_types.h"
+
+namespace tenure::member {
+
+// Null if there is none.
+inline const raft::Server* FindName(const std::vector<raft::Server>& servers,
+                                    const std::string& name) {
+  for (const raft::Server& server : servers) {
+    if (server.id.name == name) return &server;
+  }
+  return nullptr;
+}
+
+inline void EraseName(std::vector<raft::Server>& servers, const std::string& name) {
+  std::erase_if(servers, [&name](const raft::Server& s) { return s.id.name == name; });
+}
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_BOOTSTRAP_SERVERS_H_

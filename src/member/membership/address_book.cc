@@ -1,0 +1,56 @@
+#include "member/membership/address_book.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace tenure::member {
+
+AddressBook::AddressBook(absl::Span<const Peer> listed) {
+  for (const Peer& peer : listed) Told(peer.name, peer.address);
+}
+
+void AddressBook::Logged(const std::string& name, const std::string& address) {
+  const std::string before = std::exchange(entries_[name].logged, address);
+  if (before == address) return;
+  if (before.empty()) {
+    Hinted(name, address);
+  } else {
+    Told(name, address);
+  }
+}
+
+bool AddressBook::Told(const std::string& name, const std::string& address) {
+  std::vector<std::string>& addresses = entries_[name].addresses;
+  if (!addresses.empty() && addresses.front() == address) return false;
+  std::erase(addresses, address);
+  addresses.insert(addresses.begin(), address);
+  if (addresses.size() > kKept) addresses.pop_back();
+  return true;
+}
+
+bool AddressBook::Hinted(const std::string& name, const std::string& address) {
+  std::vector<std::string>& addresses = entries_[name].addresses;
+  if (Knows(name, address)) return false;
+  if (addresses.size() == kKept) addresses.pop_back();
+  addresses.push_back(address);
+  return true;
+}
+
+bool AddressBook::Knows(const std::string& name, const std::string& address) const {
+  const auto entry = entries_.find(name);
+  if (entry == entries_.end()) return false;
+  const std::vector<std::string>& addresses = entry->second.addresses;
+  return std::find(addresses.begin(), addresses.end(), address) != addresses.end();
+}
+
+Peer AddressBook::Of(const std::string& name) const {
+  Peer peer{name, ""};
+  const auto entry = entries_.find(name);
+  if (entry == entries_.end() || entry->second.addresses.empty()) return peer;
+  const std::vector<std::string>& addresses = entry->second.addresses;
+  peer.address = addresses.front();
+  peer.earlier.assign(addresses.begin() + 1, addresses.end());
+  return peer;
+}
+
+}  // namespace tenure::member

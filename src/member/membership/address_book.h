@@ -1,0 +1,46 @@
+// The members' addresses. The static list, the log and the member itself may each give another one.
+#ifndef TENURE_MEMBER_MEMBERSHIP_ADDRESS_BOOK_H_
+#define TENURE_MEMBER_MEMBERSHIP_ADDRESS_BOOK_H_
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "tenure/transport.h"
+
+namespace tenure::member {
+
+// Keeps several addresses for a name, the newest first. An older one serves when nobody answers at
+// the newer ones.
+class AddressBook {
+ public:
+  // `listed`: the static list of members (--cluster).
+  explicit AddressBook(absl::Span<const Peer> listed);
+
+  // Records the address in the newest configuration. The first address logged for a name ranks
+  // below the static list's. A later change ranks first.
+  void Logged(const std::string& name, const std::string& address);
+  // Ranks first an address from the member itself or an operator. False if it was first already.
+  bool Told(const std::string& name, const std::string& address);
+  // Ranks last an address that was learned second-hand. False if it is known already.
+  bool Hinted(const std::string& name, const std::string& address);
+
+  bool Knows(const std::string& name, const std::string& address) const;
+  // The result has no address if the name is unknown.
+  Peer Of(const std::string& name) const;
+
+ private:
+  static constexpr std::size_t kKept = 4;  // for each name
+
+  struct Entry {
+    std::vector<std::string> addresses;
+    std::string logged;
+  };
+  std::map<std::string, Entry> entries_;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_MEMBERSHIP_ADDRESS_BOOK_H_

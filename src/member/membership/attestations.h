@@ -1,0 +1,75 @@
+// Records of what other members have reported of their own term, vote and log. A member reports
+// these only when they are durable (section 3.8 of Ongaro's dissertation). So a member that
+// restarts must find at least what the others have recorded of it. If it finds less, its storage is
+// older: somebody restored a copy, or the disk lost acknowledged writes. Raft itself would not
+// notice, and would let the member vote twice in one term.
+#ifndef TENURE_MEMBER_MEMBERSHIP_ATTESTATIONS_H_
+#define TENURE_MEMBER_MEMBERSHIP_ATTESTATIONS_H_
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "tenure/raft_types.h"
+#include "tenure/storage.h"
+#include "tenure/types.h"
+
+namespace tenure::member {
+
+// The term of the entry that was acknowledged at that index in that term; 0 if it is unknown.
+using TermOf = absl::FunctionRef<Term(Term term, Index index)>;
+
+// Updates `record` from `message`, which record.who sent to `receiver`. True if something was new.
+bool Witness(raft::Attested& record, const raft::Message& message, const MemberId& receiver,
+             TermOf term_of);
+
+// One record for each member that has sent anything. Not thread-safe.
+class Attestations {
+ public:
+  Attestations() = default;
+  explicit Attestations(std::vector<raft::Attested> records) : records_(std::move(records)) {}
+
+  void Heard(const MemberId& from, const raft::Message& message, const MemberId& receiver,
+             TermOf term_of);
+  // The record of `who`. It is empty except for the id if that member has sent nothing.
+  raft::Attested Of(const MemberId& who) const;
+  // Drops the records of members that the committed configuration no longer names.
+  void Keep(const raft::Configuration& configuration);
+
+  // All records, if one has changed since the last call.
+  std::optional<std::vector<raft::Attested>> TakeChanged();
+  bool changed() const { return changed_; }
+
+ private:
+  std::vector<raft::Attested> records_;
+  bool changed_ = false;
+};
+
+// The term, vote and log that a member found in its storage at the start.
+class Recollection {
+ public:
+  explicit Recollection(const Recovered& recovered);
+
+  // What of `attested` is missing, in words; empty if nothing is. This member has sent nothing to
+  // the other one since its start. So everything reported in the same or a later term must be
+  // there. Entries of earlier terms may have been overwritten.
+  std::string Missing(const raft::Attested& attested) const;
+
+ private:
+  bool Holds(Index index, Term term) const;
+
+  raft::HardState hard_state_;
+  Index trimmed_through_ = 0;
+  Index last_index_ = 0;
+  struct Run {
+    Index first = 0;
+    Term term = 0;
+  };
+  std::vector<Run> runs_;  // of entries of one term, in order
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_MEMBERSHIP_ATTESTATIONS_H_

@@ -1,0 +1,296 @@
+#include "member/membership/changes.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "machine/codec.h"
+#include "member/bootstrap/cluster_list.h"
+#include "member/bootstrap/servers.h"
+
+namespace tenure::member {
+namespace {
+
+constexpr std::size_t kChangesMax = 64;
+// The leader gives a change up after this time.
+constexpr absl::Duration kChangeLimit = absl::Minutes(2);
+
+}  // namespace
+
+void Changes::Admit(const RequestRef& request, ChangeMembers change) {
+  PendingChange pending{request, std::move(change), Now()};
+  const std::string& name = pending.change.name;
+  const bool leaves = pending.change.action == MemberAction::kLeave ||
+                      pending.change.action == MemberAction::kPause;
+  if (pending.change.action > MemberAction::kTransfer && !leaves) {
+    Fail(pending, "this member does not know such a change; upgrade it");
+    return;
+  }
+  if (leaves && WhoLeaves(pending).empty()) {
+    Fail(pending, "only a member itself says that it leaves; remove it instead");
+    return;
+  }
+  if (name.empty() && pending.change.action != MemberAction::kTransfer) {
+    Fail(pending, "which member?");
+    return;
+  }
+  if (changes_.size() >= kChangesMax) {
+    return responder_.Refuse(pending.asked, Refusal::kOverloaded,
+                             "too many changes of members at once");
+  }
+  if (pending.change.action == MemberAction::kAdd) {
+    if (pending.change.address.empty()) {
+      Fail(pending, absl::StrCat("at which address is ", name, "?"));
+      return;
+    }
+    if (pending.change.replaced == name) {
+      Fail(pending, absl::StrCat(name,
+                                 " cannot replace itself: start it again, also without its data, "
+                                 "and it takes its own place"));
+      return;
+    }
+    const std::string& address = pending.change.address;
+    const auto list = ParseClusterList(absl::StrCat(name, "=", address));
+    if (!list.ok() || list->size() != 1) {
+      Fail(pending,
+           list.ok() ? absl::StrCat("'", address, "' is not one host:port")
+                     : std::string(list.status().message()),
+           ReplyCode::kInvalid);
+      return;
+    }
+    if (has_core()) {
+      for (const auto* servers :
+           {&core().configuration().voters, &core().configuration().learners}) {
+        for (const raft::Server& server : *servers) {
+          if (server.id.name == name || server.address != address) continue;
+          Fail(pending, absl::StrCat(server.id.name, " is the member at ", address));
+          return;
+        }
+      }
+    }
+    host_.bootstrap().Welcome(name);
+  }
+  Add(std::move(pending));
+  members_.UpdatePeers();  // connects to the members that are to be added
+}
+
+void Changes::Add(PendingChange change) {
+  changes_.push_back(std::move(change));
+  GoOn();
+}
+
+std::vector<Peer> Changes::ToBeAdded() const {
+  std::vector<Peer> added;
+  for (const PendingChange& pending : changes_) {
+    if (pending.change.action == MemberAction::kAdd)
+      added.push_back({pending.change.name, pending.change.address});
+  }
+  return added;
+}
+
+void Changes::GoOn() {
+  if (changes_.empty() || !leading() || host_.failed()) return;
+  std::deque<PendingChange> waiting = std::exchange(changes_, {});
+  while (!waiting.empty()) {
+    PendingChange change = std::move(waiting.front());
+    waiting.pop_front();
+    if (!responder_.Waits(change.asked)) continue;
+    if (!leading()) {
+      responder_.Refuse(change.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+    } else if (!GoOn(change)) {
+      changes_.push_back(std::move(change));
+    }
+  }
+}
+
+bool Changes::Done(const PendingChange& change) {
+  responder_.AnswerStatus(change.asked, host_.Status());
+  return true;
+}
+
+bool Changes::Fail(const PendingChange& change, std::string why, ReplyCode code) {
+  Reply reply;
+  reply.code = code;
+  reply.message = std::move(why);
+  responder_.Answer(change.asked, machine::EncodeReply(reply));
+  return true;
+}
+
+bool Changes::GoOn(const PendingChange& change) {
+  if (Now().HolderElapsedNs(change.since) > absl::ToInt64Nanoseconds(kChangeLimit)) {
+    return Fail(change,
+                absl::StrCat("gave up after ", absl::FormatDuration(kChangeLimit), ": ",
+                             host_.Status().message),
+                ReplyCode::kLimit);
+  }
+  switch (change.change.action) {
+    case MemberAction::kAdd:
+    case MemberAction::kPromote:
+      return GoOnAdding(change);
+    case MemberAction::kRemove:
+      return GoOnRemoving(change);
+    case MemberAction::kTransfer:
+      return GoOnTransferring(change);
+    case MemberAction::kRecover:
+      return members_.MayConfigure() && Done(change);
+    case MemberAction::kLeave:
+      return GoOnLeaving(change);
+    case MemberAction::kPause:
+      return GoOnPausing(change);
+  }
+  return Fail(change, "this member does not know such a change");
+}
+
+bool Changes::GoOnAdding(const PendingChange& change) {
+  if (!members_.MayConfigure()) return false;
+  const std::string& name = change.change.name;
+  const std::string& replaced = change.change.replaced;
+  const bool add = change.change.action == MemberAction::kAdd;
+  const raft::Configuration& now = core().configuration();
+  const raft::Server* learner = FindName(now.learners, name);
+  const bool replaces_self = replaced == self().name;
+  // This member hands over before the new one joins. Otherwise the next leader could make a voter
+  // of the new one before it gets the request to replace this member.
+  if (replaces_self && now.voters.size() > 1 && FindName(now.voters, name) == nullptr) {
+    return HandOverToBeLeftOut(change);
+  }
+  if (const raft::Server* voter = FindName(now.voters, name); voter != nullptr) {
+    if (add && !members_.book().Knows(name, change.change.address)) {
+      return Fail(change, absl::StrCat(name, " is a member at ", voter->address,
+                                       ": to move it, start it with a --cluster list that gives "
+                                       "its new address"));
+    }
+    // If the new member became a voter by itself, the one that it replaces is still there.
+    if (replaced.empty() || FindName(now.voters, replaced) == nullptr) return Done(change);
+    return LeaveOut(change, replaced, now);
+  }
+  if (learner == nullptr) {
+    if (!add) return Fail(change, absl::StrCat(name, " is not a learner of this cluster"));
+    if (now.voters.size() + now.learners.size() >= kMembersMax + (replaced.empty() ? 0 : 1)) {
+      return Fail(change, absl::StrCat("a cluster has ", kMembersMax, " members at most"));
+    }
+    return false;  // waits for its hello: OnStranger
+  }
+  // TendLearners promotes a learner that has caught up. If the learner replaces another member,
+  // promotion and removal happen here, in one change. A leader that is the only voter first needs
+  // the learner as a second voter, to hand over to.
+  if (replaced.empty() || replaces_self || !members_.CaughtUp(learner->id)) return false;
+  raft::Configuration next = now;
+  next.voters.push_back(*learner);
+  EraseName(next.learners, name);
+  return LeaveOut(change, replaced, std::move(next));
+}
+
+bool Changes::GoOnRemoving(const PendingChange& change) {
+  if (!members_.MayConfigure()) return false;
+  const std::string& name = change.change.name;
+  const raft::Configuration& now = core().configuration();
+  if (FindName(now.voters, name) == nullptr && FindName(now.learners, name) == nullptr) {
+    return Done(change);
+  }
+  return LeaveOut(change, name, now);
+}
+
+bool Changes::LeaveOut(const PendingChange& change, const std::string& name,
+                       raft::Configuration next) {
+  EraseName(next.voters, name);
+  EraseName(next.learners, name);
+  if (next.voters.empty()) return Fail(change, "a cluster needs a voter: this is the last");
+  if (name == self().name) return HandOverToBeLeftOut(change);
+  if (!members_.MajorityAnswers(next.voters)) {
+    const std::int64_t patience_ns =
+        2 * absl::ToInt64Nanoseconds(host_.options().election_timeout_max);
+    if (Now().HolderElapsedNs(change.since) < patience_ns) return false;
+    return Fail(
+        change,
+        absl::StrCat("without ", name,
+                     " too few members would answer for a majority: start the others first, "
+                     "or remove one of those that are gone instead"),
+        ReplyCode::kLimit);
+  }
+  Log(absl::StrCat("removes ", name));
+  members_.Configure(std::move(next));
+  return false;
+}
+
+// The next leader removes this member.
+bool Changes::HandOverToBeLeftOut(const PendingChange& change) {
+  const absl::Status status = host_.BeginTransfer({});
+  return !status.ok() &&
+         Fail(change, absl::StrCat("cannot hand over before it is removed: ", status.message()));
+}
+
+bool Changes::GoOnTransferring(const PendingChange& change) {
+  if (core().transferring()) return false;
+  const std::string& name = change.change.name;
+  const std::string& from = change.change.replaced;
+  if (name == self().name || (name.empty() && !from.empty() && from != self().name))
+    return Done(change);
+  MemberId target;
+  if (!name.empty()) {
+    const raft::Server* voter = FindName(core().configuration().voters, name);
+    if (voter == nullptr)
+      return Fail(change, absl::StrCat(name, " is not a voter of this cluster"));
+    target = voter->id;
+  }
+  if (absl::Status status = host_.BeginTransfer(target); !status.ok()) {
+    return Fail(change, std::string(status.message()), ReplyCode::kLimit);
+  }
+  return false;
+}
+
+void Changes::OnTransferEnded(bool leads_on) {
+  for (auto& done : std::exchange(handovers_, {})) {
+    std::move(done)(leads_on ? absl::UnavailableError("nobody took leadership in time")
+                             : absl::OkStatus());
+  }
+  std::deque<PendingChange> changes = std::exchange(changes_, {});
+  for (PendingChange& change : changes) {
+    const bool transfer = change.change.action == MemberAction::kTransfer;
+    const bool whoever_leads = transfer || change.change.action == MemberAction::kRecover;
+    if (transfer && leads_on) {
+      Fail(change,
+           "leadership was not taken in time: the target does not answer, lags, or has started "
+           "only now; try again",
+           ReplyCode::kLimit);
+    } else if (leads_on || whoever_leads) {
+      changes_.push_back(std::move(change));  // GoOn() or OnLeader() completes it
+    } else {
+      responder_.Refuse(change.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+    }
+  }
+}
+
+void Changes::OnLeader() {
+  std::deque<PendingChange> changes = std::exchange(changes_, {});
+  for (PendingChange& change : changes) {
+    if (change.change.action == MemberAction::kTransfer ||
+        change.change.action == MemberAction::kRecover) {
+      Done(change);
+    } else {
+      changes_.push_back(std::move(change));
+    }
+  }
+}
+
+void Changes::HandOver(absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (host_.closed() || !leading() || host_.failed()) return std::move(done)(absl::OkStatus());
+  if (core().configuration().voters.size() == 1 && !core().configuration().joint()) {
+    return std::move(done)(absl::OkStatus());  // there is no other voter
+  }
+  if (!core().transferring()) {
+    if (absl::Status status = host_.BeginTransfer({}); !status.ok()) {
+      return std::move(done)(absl::UnavailableError(
+          absl::StrCat("leadership cannot be handed over: ", status.message())));
+    }
+  }
+  handovers_.push_back(std::move(done));
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,99 @@
+// Members that are about to stop. A member in memory becomes a learner first. Then no majority
+// needs its data, and its next incarnation joins like any other learner.
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "member/membership/changes.h"
+
+namespace tenure::member {
+namespace {
+
+// For how many heartbeat intervals a leaving member waits for absent members. In that time a
+// restarted member says hello and catches up, unless it needs much data.
+constexpr int kPatience = 30;
+
+}  // namespace
+
+// Returns the sender's incarnation, because a request of an earlier one may arrive late.
+MemberId Changes::WhoLeaves(const PendingChange& change) {
+  const MemberId who = responder_.MemberBehind(change.asked.requester);
+  return who.name == change.change.name ? who : MemberId();
+}
+
+bool Changes::GoOnLeaving(const PendingChange& change) {
+  const MemberId who = WhoLeaves(change);
+  if (members_.InConfiguration(who)) leaving_.try_emplace(who, Now());
+  if (!members_.MayConfigure()) return false;
+  const raft::Configuration& now = core().configuration();
+  const auto leaves = [this](const raft::Server& server) { return leaving_.contains(server.id); };
+  const bool votes = std::any_of(now.voters.begin(), now.voters.end(),
+                                 [&who](const raft::Server& server) { return server.id == who; });
+  const bool alone = now.voters.size() == 1;
+  // A learner may stop at once. So may a voter if no member would remain to keep the data.
+  if (!votes ||
+      (alone ? now.learners.empty() : std::all_of(now.voters.begin(), now.voters.end(), leaves))) {
+    return Done(change);
+  }
+  raft::Configuration next = now;
+  next.voters.clear();
+  for (const raft::Server& server : now.voters) {
+    const bool stays = server.id != who && members_.MayTakeOver(server.id);
+    // Waits for an answer from after the request, because a voter that has just died still looks
+    // active. With a dead voter the change could not commit, and no leader could be elected.
+    if (stays && server.id != self() &&
+        core().progress(server.id)->contact.LeaderElapsedNs(leaving_.at(who)) < 0) {
+      return false;
+    }
+    (stays ? next.voters : next.learners).push_back(server);
+  }
+  if (!now.learners.empty() || next.voters.size() + 1 < now.voters.size()) {
+    const absl::Duration patience = kPatience * heartbeat();
+    // Counts from the first request, because the leaving member retries when it gets no answer.
+    if (!Now().Reached(leaving_.at(who) + patience)) return false;
+    if (next.voters.empty()) {
+      if (AnotherIsThere(who)) return false;
+      leaving_.erase(who);  // should it stay after all, it may ask anew later
+      return Fail(change, "no other member is there", ReplyCode::kLimit);
+    }
+  }
+  if (who == self()) {  // the next leader removes it
+    (void)host_.BeginTransfer({});
+    return false;
+  }
+  Log(absl::StrCat(who.ToString(), " is about to stop: it votes no more"));
+  members_.Configure(std::move(next));
+  return false;
+}
+
+// A member on disk may stop when the other voters are a ready majority. With two voters it waits
+// for the other one, so that the cluster serves between their restarts.
+bool Changes::GoOnPausing(const PendingChange& change) {
+  if (!members_.MayConfigure()) return false;
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  // Needs an answer from after the request, because a voter that has just died still looks active.
+  const auto ready = [&](const raft::Server& server) {
+    return server.id.name != change.change.name && members_.MayTakeOver(server.id) &&
+           (server.id == self() ||
+            core().progress(server.id)->contact.LeaderElapsedNs(change.since) >= 0);
+  };
+  const auto others = std::count_if(voters.begin(), voters.end(), ready);
+  const std::size_t needed = std::min(voters.size() / 2 + 1, voters.size() - 1);
+  return static_cast<std::size_t>(others) >= needed && Done(change);
+}
+
+bool Changes::AnotherIsThere(const MemberId& than) const {
+  const raft::Configuration& now = core().configuration();
+  const auto is_there = [this, &than](const raft::Server& server) {
+    const auto progress = core().progress(server.id);
+    return server.id.name != than.name && ((progress.has_value() && progress->active) ||
+                                           host_.bootstrap().Present(server.id.name, Now()));
+  };
+  return std::any_of(now.voters.begin(), now.voters.end(), is_there) ||
+         std::any_of(now.learners.begin(), now.learners.end(), is_there);
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,337 @@
+#include "member/membership/members.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <initializer_list>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "member/bootstrap/cluster_list.h"
+#include "member/bootstrap/servers.h"
+
+namespace tenure::member {
+namespace {
+
+// A learner has caught up within this many entries of the log's end one heartbeat ago. It then
+// keeps pace, and lags only by disk and network latency (Ongaro's dissertation, section 4.2.1).
+constexpr Index kClose = 64;
+
+}  // namespace
+
+bool Members::InConfiguration(const MemberId& id) const {
+  return has_core() && core().configuration().Find(id) != nullptr;
+}
+
+bool Members::HasName(const std::string& name) const {
+  const auto has = [&name](const raft::Configuration& in) {
+    return FindName(in.voters, name) != nullptr || FindName(in.voters_outgoing, name) != nullptr ||
+           FindName(in.learners, name) != nullptr;
+  };
+  if (!has_core()) return false;
+  return has(core().configuration()) || (leading() && committed_ != nullptr && has(*committed_));
+}
+
+std::set<std::string> Members::NamesInLog() const {
+  std::set<std::string> names;
+  const raft::Configuration& now = core().configuration();
+  for (const auto* servers : {&now.voters, &now.voters_outgoing, &now.learners}) {
+    for (const raft::Server& server : *servers) names.insert(server.id.name);
+  }
+  return names;
+}
+
+bool Members::MayConfigure() const {
+  return leading() && !host_.failed() && core().commit_index() >= core().term_start_index() &&
+         core().configuration_index() <= core().commit_index() && !core().configuration().joint() &&
+         !core().transferring();
+}
+
+bool Members::CaughtUp(const MemberId& id) const {
+  const auto progress = core().progress(id);
+  return progress.has_value() && progress->active && !progress->snapshot &&
+         progress->match_index + kClose >= ended_before_ &&
+         progress->match_index >= core().configuration_index();  // it has the configuration
+}
+
+bool Members::MayTakeOver(const MemberId& id) const {
+  const auto progress = core().progress(id);
+  return id == self() || (CaughtUp(id) && progress->may_lead);
+}
+
+bool Members::Answers(const MemberId& id) const {
+  const auto progress = core().progress(id);
+  return progress.has_value() && progress->active;
+}
+
+// A change to voters of which no majority answers would block the cluster until one returns.
+bool Members::MajorityAnswers(const std::vector<raft::Server>& voters) const {
+  const auto answers = std::count_if(voters.begin(), voters.end(),
+                                     [this](const raft::Server& s) { return Answers(s.id); });
+  return static_cast<std::size_t>(answers) >= voters.size() / 2 + 1;
+}
+
+bool Members::Configure(raft::Configuration configuration) {
+  const bool same_voters = configuration.voters == core().configuration().voters;
+  if (!same_voters && !MajorityAnswers(configuration.voters)) return false;
+  const Host::Taken taken = host_.Step(
+      raft::Configure{std::move(configuration.voters), std::move(configuration.learners)});
+  if (!taken.refused.ok()) Log(absl::StrCat("no change of members: ", taken.refused.message()));
+  return taken.proposed.has_value();
+}
+
+bool Members::Promote(const raft::Server& learner) {
+  raft::Configuration next = core().configuration();
+  EraseName(next.voters, learner.id.name);
+  next.voters.push_back(learner);
+  EraseName(next.learners, learner.id.name);
+  return Configure(std::move(next));
+}
+
+void Members::TendLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
+  if (!MayConfigure()) return;
+  const raft::Configuration& now = core().configuration();
+  // A learner replaces the voter of its name in one joint change, once that voter is reported lost.
+  // A learner with the leader's name is an earlier incarnation, which is never reported lost.
+  for (const raft::Server& learner : now.learners) {
+    const raft::Server* voter = FindName(now.voters, learner.id.name);
+    if (voter != nullptr && (core().lost(learner.id) || voter->id == self())) {
+      Log(absl::StrCat(learner.id.ToString(), ", a learner, is lost, and no member any more"));
+      raft::Configuration next = now;
+      std::erase(next.learners, learner);
+      Configure(std::move(next));
+      return;
+    }
+    if ((voter != nullptr && !core().lost(voter->id)) || !CaughtUp(learner.id) ||
+        leaves(learner.id)) {
+      continue;
+    }
+    Log(voter == nullptr
+            ? absl::StrCat("makes a voter of ", learner.id.ToString())
+            : absl::StrCat("exchanges ", voter->id.ToString(), " for ", learner.id.ToString()));
+    Promote(learner);
+    return;
+  }
+}
+
+// ---- Restarted members
+
+void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
+  if (!leading() || core().commit_index() < core().term_start_index()) return;
+  // A lost incarnation's Hello may arrive very late.
+  if (core().lost(stranger.id)) return TellLost(stranger.id);
+  const raft::Configuration& now = core().configuration();
+  const raft::Server* earlier = nullptr;
+  for (const auto* servers : {&now.learners, &now.voters_outgoing, &now.voters}) {
+    if (const raft::Server* found = FindName(*servers, stranger.id.name)) earlier = found;
+  }
+  std::string address = earlier == nullptr ? "" : earlier->address;
+  // A restarted member may have moved. But if the old incarnation answers, this is a duplicate.
+  if (earlier != nullptr && MayMove(address, stranger.address) && !Answers(earlier->id)) {
+    address = stranger.address;
+    if (book_.Told(stranger.id.name, address)) UpdatePeers();
+  }
+  for (const Peer& added : host_.ToBeAdded()) {
+    if (added.name != stranger.id.name) continue;
+    address = added.address;
+    // The new member's static list may give it a second address that works too.
+    if (MayMove(address, stranger.address) && book_.Hinted(stranger.id.name, stranger.address)) {
+      UpdatePeers();
+    }
+  }
+  if (address.empty()) {
+    if (stranger.in && stranger.has_log) {
+      TellRemoved(stranger.id, stranger.number);
+    }
+    return;
+  }
+  if (!stranger.in) return host_.Do(host_.bootstrap().Invite(Now(), stranger.id));
+  if (!MayConfigure()) return;  // the stranger will say hello again
+  raft::Configuration next = now;
+  EraseName(next.learners, stranger.id.name);
+  next.learners.push_back({stranger.id, std::move(address)});
+  Log(absl::StrCat(
+      stranger.id.ToString(), " joins as a learner",
+      earlier == nullptr ? std::string() : absl::StrCat(", to replace ", earlier->id.ToString())));
+  Configure(std::move(next));
+}
+
+void Members::OnMoved(const raft::Server& member) {
+  const raft::Server* const known = has_core() ? core().configuration().Find(member.id) : nullptr;
+  if (known == nullptr) {
+    // A member that started anew. Followers answer it too, so they need its address.
+    if (MayMove(book_.Of(member.id.name).address, member.address) &&
+        book_.Hinted(member.id.name, member.address))
+      UpdatePeers();
+    return;
+  }
+  if (core().lost(member.id) || !MayMove(known->address, member.address)) return;
+  if (book_.Told(member.id.name, member.address)) UpdatePeers();
+  // The member will repeat its Hello. While it is being added, the operator's address applies.
+  if (!MayConfigure() || IsToBeAdded(member.id.name)) return;
+  Log(absl::StrCat(member.id.name, " is at ", member.address, " now, no longer at ",
+                   known->address));
+  raft::Configuration next = core().configuration();
+  for (auto* servers : {&next.voters, &next.learners}) {
+    for (raft::Server& server : *servers) {
+      if (server.id == member.id) server.address = member.address;
+    }
+  }
+  Configure(std::move(next));
+}
+
+void Members::OnHint(const Peer& peer) {
+  if (MayMove(book_.Of(peer.name).address, peer.address) && book_.Hinted(peer.name, peer.address))
+    UpdatePeers();
+}
+
+void Members::OnLost(const MemberId& who) {
+  if (!InConfiguration(who) || core().lost(who)) return;
+  Log(absl::StrCat(who.ToString(), " is lost: a younger incarnation attests it"));
+  host_.Step(raft::AttestLost{who});
+}
+
+void Members::AskForLosses() {
+  const raft::Configuration now = core().configuration();  // a loss may change it
+  // The incarnation that this member replaces is lost: the leader began the exchange only after it
+  // had heard so. Perhaps no other member knows it now.
+  const raft::Server* const before = FindName(now.voters_outgoing, self().name);
+  const raft::Server* const after = FindName(now.voters, self().name);
+  if (before != nullptr && after != nullptr && before->id != self() && after->id == self())
+    OnLost(MemberId(before->id));
+  // A learner is younger than a voter of the same name.
+  const raft::Server* const learner = FindName(now.learners, self().name);
+  if (learner != nullptr && learner->id == self()) {
+    for (const raft::Server* earlier : {before, after}) {
+      if (earlier != nullptr && earlier->id != self()) OnLost(MemberId(earlier->id));
+    }
+  }
+  for (const auto* servers : {&now.voters, &now.voters_outgoing, &now.learners}) {
+    for (const raft::Server& server : *servers) {
+      const auto progress = core().progress(server.id);
+      if (server.id.name == self().name || (progress.has_value() && progress->active)) continue;
+      host_.Do(host_.bootstrap().Summon(Now(), {server.id.name, server.address}));
+      if (core().lost(server.id)) continue;
+      host_.Send({server.id.name, 0}, Handshake(LostQuery{server.id}));
+    }
+  }
+}
+
+bool Members::IsToBeAdded(const std::string& name) const {
+  const std::vector<Peer> added = host_.ToBeAdded();
+  return std::any_of(added.begin(), added.end(),
+                     [&name](const Peer& peer) { return peer.name == name; });
+}
+
+bool Members::ForgottenLearner() const {
+  return has_core() && !host_.failed() && leader().empty() &&
+         FindName(core().configuration().learners, self().name) != nullptr;
+}
+
+void Members::AskWhetherRemoved() {
+  if (!ForgottenLearner()) return;
+  std::vector<std::string> names;
+  for (const raft::Server& voter : core().configuration().voters) names.push_back(voter.id.name);
+  for (const std::string& name : names) host_.Do(host_.bootstrap().Greet(Now(), name));
+}
+
+// Looks for members that operators add. Such a member may not speak first: if its own log names it,
+// it believes that it is a member, although that change may have been undone.
+void Members::GreetTheAdded() {
+  if (!leading()) return;
+  for (const Peer& peer : host_.ToBeAdded()) {
+    const raft::Configuration& now = core().configuration();
+    if (FindName(now.voters, peer.name) != nullptr || FindName(now.learners, peer.name) != nullptr)
+      continue;
+    host_.Do(host_.bootstrap().Summon(Now(), peer));
+    host_.Do(host_.bootstrap().Greet(Now(), peer.name));
+  }
+}
+
+// ---- Removed members
+
+void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {
+  const std::shared_ptr<const raft::Configuration> before =
+      std::exchange(committed_, std::move(configuration));
+  host_.bootstrap().SetConfiguration(committed_);
+  if (committed_->Find(self()) != nullptr) {
+    named_once_ = true;
+    removed_ = false;
+  } else if (named_once_ && !committed_->joint()) {
+    removed_ = true;
+  }
+  if (before == nullptr || committed_->joint()) return;
+  // During log replay, a member that this entry removes may have been added again since.
+  const raft::Configuration& newest = core().configuration();
+  for (const auto* servers : {&before->voters, &before->voters_outgoing, &before->learners}) {
+    for (const raft::Server& server : *servers) {
+      if (server.id != self() && committed_->Find(server.id) == nullptr &&
+          newest.Find(server.id) == nullptr) {
+        std::erase_if(departed_, [&](const Peer& peer) { return peer.name == server.id.name; });
+        if (departed_.size() == kMembersMax) departed_.erase(departed_.begin());
+        departed_.push_back({server.id.name, server.address});  // a later leader may tell it
+        UpdatePeers();
+        if (leading()) TellRemoved(server.id);
+      }
+    }
+  }
+}
+
+void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
+  LeaveCluster();
+  committed_ = std::move(configuration);  // may lack this incarnation, which is no removal
+  named_once_ = removed_ = false;
+}
+
+void Members::TellLost(const MemberId& id) {
+  host_.Send(id, Handshake(NotAMember{.reason = "a younger incarnation attested that this one "
+                                                "is lost: start it without its data",
+                                      .lost = true}));
+}
+
+void Members::TellRemoved(const MemberId& id, std::uint64_t number) {
+  host_.bootstrap().Welcome(id.name);  // the removed member will ask for confirmation
+  host_.Send(id, Handshake(NotAMember{.reason = kRemoved, .removed = true, .number = number}));
+}
+
+void Members::UpdatePeers() {
+  std::set<std::string> names;
+  const auto hint = [&](const std::string& name, const std::string& address) {
+    names.insert(name);
+    book_.Hinted(name, address);
+  };
+  if (has_core()) {
+    peers_since_ = core().configuration_index();
+    const raft::Configuration& now = core().configuration();
+    // A learner is younger than the voter of its name, which it replaces.
+    for (const auto* servers : {&now.learners, &now.voters, &now.voters_outgoing}) {
+      for (const raft::Server& server : *servers) {
+        if (names.insert(server.id.name).second) book_.Logged(server.id.name, server.address);
+      }
+    }
+  }
+  // A removed member stays a peer until the change is committed.
+  if (committed_ != nullptr) {
+    for (const auto* servers :
+         {&committed_->voters, &committed_->voters_outgoing, &committed_->learners}) {
+      for (const raft::Server& server : *servers) hint(server.id.name, server.address);
+    }
+  }
+  for (const std::vector<Peer>* some : std::initializer_list<const std::vector<Peer>*>{
+           &departed_, &listed_, &host_.bootstrap().introduced()}) {
+    for (const Peer& peer : *some) hint(peer.name, peer.address);
+  }
+  for (const Peer& added : host_.ToBeAdded()) {
+    names.insert(added.name);
+    book_.Told(added.name, added.address);
+  }
+  names.erase(self().name);
+  std::vector<Peer> peers;
+  for (const std::string& name : names) peers.push_back(book_.Of(name));
+  transport_.SetPeers(peers);
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,112 @@
+// Who takes part in the cluster: how a leader replaces members that restarted without their data,
+// and what a member does that the cluster has replaced or removed.
+#ifndef TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
+#define TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "member/bootstrap/bootstrap.h"
+#include "member/host.h"
+#include "member/membership/address_book.h"
+#include "tenure/raft_types.h"
+#include "tenure/transport.h"
+
+namespace tenure::member {
+
+inline constexpr char kRemoved[] =
+    "it was removed from the cluster: do not start it again before `tenure member add`";
+
+class Members final : private Part {
+ public:
+  // `listed`: the static list of members (--cluster).
+  Members(Host* host, Transport* transport, std::vector<Peer> listed)
+      : Part(host), transport_(*transport), listed_(std::move(listed)), book_(listed_) {}
+
+  // ---- What a leader knows of the members
+
+  bool InConfiguration(const MemberId& id) const;
+  // The same for any incarnation. A leader also counts a member whose removal is not committed yet.
+  bool HasName(const std::string& name) const;
+  std::set<std::string> NamesInLog() const;
+  // An earlier change is over, and a new one may begin.
+  bool MayConfigure() const;
+  bool CaughtUp(const MemberId& id) const;
+  // Whether that member could lead at once if this leader stopped.
+  bool MayTakeOver(const MemberId& id) const;
+  bool Answers(const MemberId& id) const;
+  bool MajorityAnswers(const std::vector<raft::Server>& voters) const;
+  const AddressBook& book() const { return book_; }
+  const std::vector<Peer>& listed() const { return listed_; }
+
+  // ---- Changes
+
+  // Proposes the configuration. False if the core appends nothing, or too few new voters answer.
+  bool Configure(raft::Configuration configuration);
+  // Samples the last log index for CaughtUp(). Called once a heartbeat.
+  void NoteLogEnd() { ended_before_ = std::exchange(ended_, core().last_index()); }
+  void BeginLog() { ended_ = ended_before_ = core().last_index(); }
+  // Promotes a learner that has caught up, unless `leaves` says that it is about to stop.
+  void TendLearners(absl::FunctionRef<bool(const MemberId&)> leaves);
+
+  void OnStranger(const Bootstrap::Output::Stranger& stranger);
+  void OnLost(const MemberId& who);
+  // A member reports its own address, which may differ from the configuration's.
+  void OnMoved(const raft::Server& member);
+  // Another member reports the address of `peer`.
+  void OnHint(const Peer& peer);
+  // A configuration is committed.
+  void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);
+  // A cluster's first entry is applied. Members that it leaves out do not count as removed.
+  void BeginCluster() {
+    committed_ = nullptr;
+    named_once_ = false;
+  }
+  // LeaveCluster(): this member is recovered. Follow(): it joins another member's recovery.
+  void LeaveCluster() { departed_.clear(); }
+  void Follow(std::shared_ptr<const raft::Configuration> configuration);
+  // The last configuration that is committed leaves this incarnation out.
+  bool removed() const { return removed_; }
+  bool has_committed() const { return committed_ != nullptr; }
+
+  // ---- Contacting members that do not answer
+
+  void AskForLosses();
+  void GreetTheAdded();
+  // True for a learner without a leader. It does not campaign, so no member would notice it and
+  // tell it that it was removed.
+  bool ForgottenLearner() const;
+  void AskWhetherRemoved();
+  bool IsToBeAdded(const std::string& name) const;
+  void TellLost(const MemberId& id);
+  // `number`: the question from `id` that this answers, or 0.
+  void TellRemoved(const MemberId& id, std::uint64_t number = 0);
+
+  // Gives the transport the peers' names and addresses.
+  void UpdatePeers();
+  bool PeersAreCurrent() const { return core().configuration_index() == peers_since_; }
+
+ private:
+  // Makes the learner a voter, in place of a voter of the same name if there is one.
+  bool Promote(const raft::Server& learner);
+
+  Transport& transport_;
+  const std::vector<Peer> listed_;
+  AddressBook book_;
+  std::shared_ptr<const raft::Configuration> committed_;  // the last committed configuration
+  bool named_once_ = false;                               // committed_ has named this incarnation
+  bool removed_ = false;
+  std::vector<Peer> departed_;  // removed members, the last few, which may still have to be told
+  Index peers_since_ = 0;       // the configuration whose members the transport knows
+  Index ended_ = 0;             // the last log index at the latest heartbeat...
+  Index ended_before_ = 0;      // ...and at the one before
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_

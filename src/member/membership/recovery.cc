@@ -1,0 +1,160 @@
+// When a majority is gone for good, an operator chooses one of the remaining members. The data of
+// that member begins another cluster. Nobody can know what else was acknowledged. So all leases
+// end, and the new cluster grants nothing while a holder that this member never heard of may still
+// believe in its lease.
+#include "member/membership/recovery.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "machine/codec.h"
+#include "member/bootstrap/genesis.h"
+
+namespace tenure::member {
+namespace {
+
+// For this long after a recovery, another request to recover may be just a retry.
+constexpr absl::Duration kRepeated = absl::Minutes(2);
+constexpr int kLeaderPatience = 30;  // in heartbeat intervals
+constexpr std::size_t kRecoveriesMax = 64;
+
+}  // namespace
+
+// Empty if the remaining voters are too few to decide. Otherwise the other voters that are not
+// known to be lost: they may still be a majority.
+std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>& lost) const {
+  const raft::Configuration& now = core().configuration();
+  for (const auto* half : {&now.voters, &now.voters_outgoing}) {
+    std::size_t kept = 0;  // voters not reported lost by a newer incarnation...
+    std::size_t left = 0;  // ...nor named in --lost
+    bool here = false;
+    for (const raft::Server& server : *half) {
+      if (core().lost(server.id)) continue;
+      ++kept;
+      here |= server.id == self();
+      if (std::find(lost.begin(), lost.end(), server.id.name) == lost.end()) ++left;
+    }
+    const std::size_t quorum = half->size() / 2 + 1;
+    // Fewer than a quorum decide together if no quorum can be formed without one of them.
+    const bool together = !here && left == kept && kept >= half->size() - quorum + 1;
+    if (half->empty() || left >= quorum || together) continue;
+    return {};  // nothing is decided without this half
+  }
+  std::vector<std::string> others;
+  for (const raft::Server& server : now.voters) {
+    if (server.id.name != self().name && !core().lost(server.id)) others.push_back(server.id.name);
+  }
+  return others;
+}
+
+std::string Recovery::WhyNotRecover(const ChangeMembers& change) const {
+  if (!has_core() || core().configuration().voters.empty()) {
+    return absl::StrCat(self().name,
+                        " has nothing to recover from: choose a member that kept its "
+                        "data (`tenure status` names one)");
+  }
+  if (!leader().empty()) {
+    return absl::StrCat(leader().name,
+                        " leads, so nothing has to be recovered: a member that lost its data "
+                        "returns when it is started without any, and `tenure member add "
+                        "--replace` takes another one for a member that is gone");
+  }
+  if (std::find(change.lost.begin(), change.lost.end(), self().name) != change.lost.end()) {
+    return absl::StrCat(self().name, " is the one that goes on, and not lost");
+  }
+  if (const std::vector<std::string> others = MayStillDecide(change.lost); !others.empty()) {
+    return absl::StrCat("a majority may still be there: start ", absl::StrJoin(others, " and "),
+                        " again; those that will never come back with what they held are to be "
+                        "named (--lost=",
+                        absl::StrJoin(others, ","), ")");
+  }
+  return "";
+}
+
+// An operator or an unanswered client may repeat the request.
+bool Recovery::AlreadyRecovered() const {
+  if (!began_anew_.has_value()) return false;
+  const raft::Configuration& now = core().configuration();
+  return !leader().empty() || (now.voters.size() == 1 && !now.joint());
+}
+
+// Soon after a recovery, a retry may arrive during an election. But the majority may also be lost
+// again. So Admit() waits kLeaderPatience for a leader before it recovers again.
+bool Recovery::RecoveredLately() const {
+  return began_anew_.has_value() &&
+         Now().HolderElapsedNs(*began_anew_) < absl::ToInt64Nanoseconds(kRepeated);
+}
+
+void Recovery::Admit(const RequestRef& request, ChangeMembers change) {
+  PendingChange pending{request, std::move(change), Now()};
+  if (pending.change.name != self().name) {
+    changes_.Fail(pending,
+                  absl::StrCat("this is ", self().name, ": ask ", pending.change.name, " itself"));
+    return;
+  }
+  if (asking_.has_value()) {
+    if (asking_->changes.size() < kRecoveriesMax) {
+      asking_->changes.push_back(std::move(pending));
+    } else {
+      responder_.Refuse(pending.asked, Refusal::kOverloaded, "too many ask for it at once");
+    }
+    return;
+  }
+  if (AlreadyRecovered()) return AnswerRecovered(std::move(pending));
+  if (std::string why = WhyNotRecover(pending.change); !why.empty()) {
+    changes_.Fail(pending, std::move(why));
+    return;
+  }
+  asking_.emplace();
+  asking_->changes.push_back(std::move(pending));
+  asking_->since = asking_->ask_at =
+      Now() + (RecoveredLately() ? kLeaderPatience : 0) * heartbeat();
+  GoOn();
+}
+
+void Recovery::AnswerRecovered(PendingChange change) {
+  if (!leader().empty() && !leading()) {
+    changes_.Done(change);
+    return;
+  }
+  changes_.Add(std::move(change));
+}
+
+absl::Status Recovery::Recover(std::vector<raft::Ancestor> line, bool assert_new) {
+  // The machine adds its own limits and revision when it applies this entry. A member that has just
+  // started has not applied its log yet.
+  absl::StatusOr<machine::Genesis> genesis =
+      MakeGenesis({host_.options().ttl_max, host_.options().clock_drift_max, assert_new,
+                   host_.options().revision_floor},
+                  host_.WallClock());
+  if (!genesis.ok()) return genesis.status();
+
+  raft::Recover recover;
+  recover.line = std::move(line);
+  recover.cluster = host_.bootstrap().BeginAnew();
+  recover.payload = std::make_shared<const std::string>(machine::EncodeGenesis(*genesis));
+  const raft::Server* const known = core().configuration().Find(self());
+  recover.address = known != nullptr ? known->address : host_.address();
+  Log(absl::StrCat("an operator says that too few others are left of cluster ",
+                   host_.cluster().ToString(), ": what this member kept begins cluster ",
+                   recover.cluster.ToString()));
+  began_anew_ = Now();
+  host_.ChangeCluster(recover.cluster, /*begins=*/true);
+  members_.LeaveCluster();
+  left_.clear();
+  outlived_.clear();
+  host_.Step(std::move(recover));
+  // Sets the configuration before its commit, because summoned members learn the ancestors from it.
+  host_.bootstrap().SetConfiguration(
+      std::make_shared<const raft::Configuration>(core().configuration()));
+  members_.UpdatePeers();
+  return absl::OkStatus();
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,112 @@
+// What is done when a majority is lost. An operator chooses one of the remaining members, whose
+// state begins another cluster (recover.cc), if the others agree (agreement.cc). A cluster that
+// held nothing yet starts anew by itself (start_anew.cc).
+#ifndef TENURE_MEMBER_MEMBERSHIP_RECOVERY_H_
+#define TENURE_MEMBER_MEMBERSHIP_RECOVERY_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "member/bootstrap/bootstrap.h"
+#include "member/host.h"
+#include "member/membership/changes.h"
+#include "member/membership/members.h"
+#include "member/replies/responder.h"
+#include "tenure/command.h"
+#include "tenure/raft_types.h"
+
+namespace tenure::member {
+
+class Recovery final : private Part {
+ public:
+  Recovery(Host* host, Members* members, Changes* changes, Responder* responder)
+      : Part(host), members_(*members), changes_(*changes), responder_(*responder) {}
+
+  // Takes an operator's request to recover from this member's state, and asks the other members.
+  void Admit(const RequestRef& request, ChangeMembers change);
+  void GoOn();
+  Instant ask_at() const {
+    return asking_.has_value() ? asking_->ask_at : Instant::InfiniteFuture();
+  }
+  // Another member is being recovered, and this one agreed.
+  void GiveWayTo(const std::string& name);
+
+  // Another cluster has summoned this member: see `heir` and `beside` in Bootstrap::Output.
+  void OnHeir(const Bootstrap::Output::Another& heir);
+  void OnBeside(const Bootstrap::Output::Another& another);
+
+  // Updates the state that this member's Hellos report.
+  void TellBootstrap();
+  // Gives up a cluster that lost its majority before it held anything, and starts anew.
+  void AskWhoHolds();
+  void MaybeStartAnew();
+
+  // ---- For people; empty: all is well
+  // Advice for the operator if too many voters are lost for any quorum.
+  std::string MajorityLost() const;
+  // Why this member does not join the cluster that was recovered from its own.
+  const std::string& outlived() const { return outlived_; }
+  // Describes a recently noticed conflict with another cluster.
+  std::string Beside(Instant now) const;
+
+ private:
+  // Empty if this member may recover.
+  std::string WhyNotRecover(const ChangeMembers& change) const;
+  // Other voters that could still be a majority, if `lost` and those known to be lost never come
+  // back.
+  std::vector<std::string> MayStillDecide(const std::vector<std::string>& lost) const;
+  absl::Status Recover(std::vector<raft::Ancestor> line, bool assert_new);
+  // Whether a request repeats a finished recovery: certainly (Already) or possibly (Lately).
+  bool AlreadyRecovered() const;
+  bool RecoveredLately() const;
+  void AnswerRecovered(PendingChange change);
+
+  // ---- agreement.cc
+  Bootstrap::LogEnd LogEnd() const;
+  void EndRecovery(const std::string& why);
+  void AskWhoRuns();
+  void AskToAgree();
+  std::vector<std::string> NotHeardYet() const;
+  std::string WhySilent(const std::vector<std::string>& silent) const;
+  // Why the answer forbids this recovery. Empty if it does not.
+  std::string WhyNotAgreed(const Bootstrap::Answer& answer) const;
+  bool CameFrom(const ClusterId& cluster) const;
+  std::vector<raft::Ancestor> NextLine() const;
+  raft::Ancestor TakenOver(const std::vector<raft::Ancestor>& line) const;
+  void SayBeside(std::string what);
+  // Tells the operator which member to recover. All members choose by the same rule.
+  std::string WhoGoesOn() const;
+
+  // ---- start_anew.cc
+  bool MayStartAnew() const;
+
+  Members& members_;
+  Changes& changes_;
+  Responder& responder_;
+
+  struct Asking {
+    Asking() {}  // NOLINT(*-use-equals-default): Clang 14 needs it for std::optional
+    std::vector<PendingChange> changes;  // concurrent requests; the first one's options apply
+    Instant since;                       // when asking begins; may be in the future
+    std::uint64_t question = 0;          // the current question's number; 0: none yet
+    Instant asked_since;                 // when that question was first asked
+    Instant ask_at;
+    // The members asked to agree, and this log's end then. Absent until AskToAgree().
+    std::optional<std::vector<MemberId>> all;
+    Bootstrap::LogEnd end;
+  };
+  std::optional<Asking> asking_;
+  std::optional<Instant> began_anew_;  // when this member was last recovered
+  std::vector<ClusterId> left_;        // clusters left by OnHeir(), which the log may not list yet
+  std::string outlived_;
+  std::string beside_;
+  Instant beside_at_;
+  std::uint64_t who_holds_ = 0;  // the question number of AskWhoHolds(); 0: none counts
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_MEMBERSHIP_RECOVERY_H_

@@ -1,0 +1,65 @@
+// What a member does when its cluster has lost a majority before it held anything.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "member/membership/recovery.h"
+
+namespace tenure::member {
+
+std::string Recovery::MajorityLost() const {
+  const raft::Configuration& now = core().configuration();
+  for (const auto* half : {&now.voters, &now.voters_outgoing}) {
+    const std::size_t all = half->size();
+    const auto left = static_cast<std::size_t>(std::count_if(
+        half->begin(), half->end(), [this](const raft::Server& s) { return !core().lost(s.id); }));
+    if (all == 0 || left >= all - (all / 2 + 1) + 1) continue;
+    return absl::StrCat("only ", left, " of ", all, " voters kept what they held, as far as ",
+                        self().name, " knows, so what was acknowledged may be gone: ", WhoGoesOn());
+  }
+  return "";
+}
+
+// This member may start anew if it holds no client's command, knows no leader, and its cluster can
+// elect none or has never sent it a configuration.
+bool Recovery::MayStartAnew() const {
+  return leader().empty() && (core().configuration().voters.empty() || !MajorityLost().empty()) &&
+         !host_.HoldsCommands();
+}
+
+// Each question has a new number, so that old answers do not count.
+void Recovery::AskWhoHolds() {
+  who_holds_ = 0;
+  if (!leader().empty() || asking_.has_value()) return;  // a recovery asks its own questions
+  const std::uint64_t question = host_.NewQuestion();
+  host_.Do(host_.bootstrap().AskWhoHolds(Now(), question, members_.NamesInLog()));
+  if (MayStartAnew()) who_holds_ = question;
+}
+
+// If a cluster lost its majority before it held a client's command, its members start anew by
+// themselves. This member's log may be old, and the members that it counts as lost may have been
+// exchanged long ago. So it asks all members that it knows of. If none of them holds a client's
+// command, starting anew loses nothing: a command that was committed earlier no longer exists
+// anywhere, and one that is committed later is with a quorum that does not need this member.
+void Recovery::MaybeStartAnew() {
+  using What = Bootstrap::What;
+  if (who_holds_ == 0 || !MayStartAnew()) return;
+  const bool untold = core().configuration().voters.empty();
+  const auto nobody_holds = [this](What what) {
+    return host_.bootstrap().NobodyHolds(what, who_holds_, members_.NamesInLog());
+  };
+  if (!nobody_holds(What::kCommands)) return;
+  if (untold && !nobody_holds(What::kALog)) return;  // a member that has a log may still lead
+  const absl::string_view why =
+      untold ? "the cluster that let it in is gone, and had told it nothing yet: it must start "
+               "anew, as a free member"
+             : "a majority lost its memory before the cluster held anything: it must start anew, "
+               "as a free member";
+  if (host_.durable()) return host_.ForgetAll(why);
+  host_.FailForGood(absl::AbortedError(why));
+}
+
+}  // namespace tenure::member

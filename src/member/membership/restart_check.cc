@@ -1,0 +1,113 @@
+#include "member/membership/restart_check.h"
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace tenure::member {
+namespace {
+
+// A member that does not answer is asked every heartbeat at first, so that its answer arrives
+// before this member may vote. Later it is asked less often.
+constexpr int kAskOften = 20;
+constexpr int kAskSeldom = 10;  // heartbeats
+
+}  // namespace
+
+void RestartCheck::Witness(const MemberId& from, const raft::Message& message) {
+  if (core().configuration().Find(from) == nullptr) return;
+  records_.Heard(from, message, self(), [this](Term term, Index index) {
+    return leading() && core().term() == term ? core().TermAt(index) : 0;
+  });
+}
+
+void RestartCheck::Begin(const Recovered& recovered) {
+  records_ = Attestations(recovered.attested);
+  asking_.emplace(recovered);
+}
+
+// A new Raft message would overwrite the peer's record of this member. That record may be the only
+// evidence that this member's storage lost data.
+bool RestartCheck::MaySpeakTo(const MemberId& to) {
+  if (!asking_.has_value() || asking_->answered.contains(to.name)) return true;
+  host_.Send({to.name, 0}, Handshake(AttestationQuery{process_}));
+  return false;
+}
+
+std::vector<std::string> RestartCheck::NotYetAnswered() const {
+  std::vector<std::string> missing;
+  const raft::Configuration& now = core().configuration();
+  for (const auto* servers : {&now.voters, &now.voters_outgoing}) {
+    for (const raft::Server& server : *servers) {
+      if (server.id.name == self().name) continue;
+      // The question goes to the present incarnation of that name. It may know more than the one
+      // that an old log names. Only one that is in no cluster, or in another, has no records.
+      if (!asking_->answered.contains(server.id.name) &&
+          !host_.bootstrap().IsElsewhere(server.id.name, Now()))
+        missing.push_back(server.id.name);
+    }
+  }
+  return missing;
+}
+
+void RestartCheck::GoOn() {
+  if (!asking_.has_value() || !Now().Reached(asking_->ask_at)) return;
+  const std::vector<std::string> missing = NotYetAnswered();
+  if (missing.empty()) {
+    asking_.reset();
+    if (host_.options().strict_restart) Log("all others said what they had heard: it may vote");
+    host_.Step(raft::AllowVotes{});
+    return;
+  }
+  if (host_.options().strict_restart && asking_->asked == kAskOften) {
+    Log(absl::StrCat("does not vote until ", absl::StrJoin(missing, ", "),
+                     " said what it attested: --strict-restart"));
+  }
+  const bool often = ++asking_->asked <= kAskOften;
+  asking_->ask_at = Now() + (often ? 1 : kAskSeldom) * heartbeat();
+  const std::uint64_t question = host_.NewQuestion();
+  for (const std::string& name : missing) {
+    host_.Send({name, 0}, Handshake(AttestationQuery{process_}));
+    host_.Do(host_.bootstrap().Greet(Now(), name, question));  // is it free, or in another cluster?
+  }
+}
+
+bool RestartCheck::Take(const Envelope& envelope, const Handshake& handshake) {
+  const bool asks = std::holds_alternative<AttestationQuery>(handshake);
+  const auto* answer = std::get_if<Attestation>(&handshake);
+  if (!asks && answer == nullptr) return false;
+  const MemberId& from = envelope.from;
+  if (!has_core() || envelope.cluster != host_.cluster()) return true;
+  if (asks) {  // any member of this cluster may ask, because an old log does not name all
+    const std::uint64_t process = std::get<AttestationQuery>(handshake).process;
+    // Once for each process, because it repeats the question until all have answered.
+    if (std::exchange(asked_by_[from.name], process) != process)
+      host_.Step(raft::PeerRestarted{from});
+    host_.Send(from, Handshake(Attestation{records_.Of(from), process}));
+  } else {
+    OnAnswer(from, *answer);
+  }
+  return true;
+}
+
+void RestartCheck::OnAnswer(const MemberId& from, const Attestation& attestation) {
+  if (!asking_.has_value() || attestation.what.who != self()) return;
+  if (attestation.process != process_) return;        // an answer to an earlier process
+  if (asking_->answered.contains(from.name)) return;  // its record has newer messages by now
+  const std::string missing = asking_->found.Missing(attestation.what);
+  if (!missing.empty()) {
+    return host_.ForgetAll(absl::StrCat("its storage went back: ", from.name, " heard it attest ",
+                                        missing,
+                                        ". It starts anew, without memory, and is replaced: "
+                                        "never restore an older copy of a member's data"));
+  }
+  asking_->answered.insert(from.name);
+  if (NotYetAnswered().empty()) asking_->ask_at = Now();
+}
+
+}  // namespace tenure::member

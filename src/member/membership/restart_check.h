@@ -1,0 +1,64 @@
+// Finds storage that is older than it should be. Every member records the last reported state of
+// the others. A member that starts from disk asks for these records and compares them with its own
+// data.
+#ifndef TENURE_MEMBER_MEMBERSHIP_RESTART_CHECK_H_
+#define TENURE_MEMBER_MEMBERSHIP_RESTART_CHECK_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "member/host.h"
+#include "member/membership/attestations.h"
+#include "tenure/storage.h"
+#include "tenure/transport.h"
+
+namespace tenure::member {
+
+class RestartCheck final : private Part {
+ public:
+  // `process`: numbers this process among those of its incarnation.
+  RestartCheck(Host* host, std::uint64_t process) : Part(host), process_(process) {}
+
+  // Records what a peer's message says of the peer's own term, vote and log.
+  void Witness(const MemberId& from, const raft::Message& message);
+  // These records, which are written with other data or soon after it.
+  Attestations& records() { return records_; }
+
+  // After a start from disk.
+  void Begin(const Recovered& recovered);
+  void GoOn();
+  Instant ask_at() const {
+    return asking_.has_value() ? asking_->ask_at : Instant::InfiniteFuture();
+  }
+  // Ends the check after a recovery, which leaves no other voter to ask.
+  void End() { asking_.reset(); }
+  // False until `to` has returned its record of this member. Repeats the query in that case.
+  bool MaySpeakTo(const MemberId& to);
+  // Handles an AttestationQuery or an Attestation. False for other handshakes.
+  bool Take(const Envelope& envelope, const Handshake& handshake);
+
+ private:
+  void OnAnswer(const MemberId& from, const Attestation& attestation);
+  // The names of voters that have not yet returned their record of this member.
+  std::vector<std::string> NotYetAnswered() const;
+
+  const std::uint64_t process_;
+  Attestations records_;
+  std::map<std::string, std::uint64_t> asked_by_;  // by name: the process that asked last
+  struct Asking {
+    explicit Asking(const Recovered& recovered) : found(recovered) {}
+    Recollection found;
+    std::set<std::string> answered;  // names, whatever their incarnation
+    Instant ask_at;
+    int asked = 0;
+  };
+  std::optional<Asking> asking_;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_MEMBERSHIP_RESTART_CHECK_H_

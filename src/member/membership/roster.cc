@@ -1,0 +1,201 @@
+#include "member/membership/roster.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "machine/codec.h"
+#include "member/access/text.h"
+
+namespace tenure::member {
+namespace {
+
+// In heartbeat intervals.
+constexpr int kVouchedFor = 40;
+constexpr int kListedCountAfter = 30;
+constexpr int kAskWhoLeadsEvery = 2;
+// A new member is a stranger until somebody has vouched for it, which is no reason for a report.
+constexpr int kReportAfter = 20;
+constexpr int kReportEvery = 100;
+
+constexpr std::size_t kStrangersMax = 16;
+constexpr std::size_t kNameBytesShown = 64;
+// Marks the question who leads. The origins of ports count up from below 2^63.
+constexpr std::uint64_t kWhoLeadsOrigin = std::numeric_limits<std::uint64_t>::max();
+
+BootstrapPropose* SummonsIn(Envelope& envelope) {
+  auto* const propose = std::get_if<BootstrapPropose>(std::get_if<Handshake>(&envelope.body));
+  const bool summons =
+      propose != nullptr && propose->first.index == 0 && propose->first.configuration != nullptr;
+  return summons ? propose : nullptr;
+}
+
+// A Hello speaks only of its sender, and a LostQuery changes nothing here. So a member that
+// is removed, or not added yet, learns that. And one that is left alone learns whom it has lost.
+bool IsHarmless(const Envelope& envelope) {
+  const auto* const handshake = std::get_if<Handshake>(&envelope.body);
+  if (const auto* const hello = std::get_if<Hello>(handshake)) return !hello->recovers;
+  return std::get_if<LostQuery>(handshake) != nullptr;
+}
+
+}  // namespace
+
+std::string LeadsNot(const std::string& leader, const std::string& follower) {
+  return absl::StrCat(leader, " leads, not ", follower);
+}
+
+Roster::Roster(Host* host, const Members* members, Gate* gate, bool names_proved)
+    : Part(host), members_(*members), gate_(*gate), names_proved_(names_proved) {
+  for (const Peer& peer : members_.listed()) only_listed_.insert(peer.name);
+}
+
+bool Roster::Believes(const std::string& name) const {
+  if (name == leader().name || members_.HasName(name) || members_.IsToBeAdded(name)) return true;
+  if (!leader().empty()) return false;
+  if (!names_proved_) return true;
+  if (const auto it = vouched_.find(name); it != vouched_.end() && !Now().Reached(it->second))
+    return true;
+  return only_listed_.contains(name) && (!HasConfiguration() || Now().Reached(listed_count_from_));
+}
+
+bool Roster::Admit(Envelope& envelope) {
+  const MemberId& from = envelope.from;
+  BootstrapPropose* const summons = SummonsIn(envelope);
+  if (Believes(from.name)) {
+    const auto* const answer = std::get_if<ForwardedReplies>(std::get_if<Forward>(&envelope.body));
+    if (answer != nullptr && answer->origin == kWhoLeadsOrigin) {
+      TakeAnswer(from, *answer);
+      return false;
+    }
+    if (summons == nullptr) return true;
+    const raft::Configuration& theirs = *summons->first.configuration;
+    for (const auto* servers : {&theirs.voters, &theirs.voters_outgoing, &theirs.learners}) {
+      for (const raft::Server& server : *servers) Vouch(server.id.name);
+    }
+    return true;
+  }
+  if (IsHarmless(envelope)) return true;
+  NoteStranger(from.name);
+  if (summons == nullptr || has_core()) return false;
+  // The stranger may be right. Then this member must form no second cluster (rule 7 of
+  // bootstrap.h). It does not join the stranger's, and learns no third member from it.
+  auto both = std::make_shared<raft::Configuration>(*summons->first.configuration);
+  for (auto* servers : {&both->voters, &both->voters_outgoing, &both->learners}) {
+    std::erase_if(*servers, [&](const raft::Server& server) {
+      return server.id != from && server.id.name != self().name;
+    });
+  }
+  summons->first.configuration = std::move(both);
+  return true;
+}
+
+// ---- Vouching
+
+void Roster::Vouch(const std::string& name) {
+  if (!names_proved_ || !leader().empty()) return;
+  std::erase_if(vouched_, [this](const auto& each) { return Now().Reached(each.second); });
+  vouched_[name] = Now() + kVouchedFor * heartbeat();
+}
+
+void Roster::AskWhoLeads() {
+  if (!has_core() || !leader().empty() || !Now().Reached(ask_at_)) return;
+  ask_at_ = Now() + kAskWhoLeadsEvery * heartbeat();
+  const ForwardedRequests question{
+      kWhoLeadsOrigin,
+      {{.id = 1,
+        .kind = RequestKind::kRead,
+        .command = machine::EncodeCommand({.operation = GetStatus{}})}}};
+  std::set<MemberId> asked;
+  const raft::Configuration& now = core().configuration();
+  for (const auto* servers : {&now.voters, &now.voters_outgoing, &now.learners}) {
+    for (const raft::Server& server : *servers) asked.insert(server.id);
+  }
+  // A member may have restarted since, as an incarnation that this log does not name.
+  for (const std::string& name : HasConfiguration() ? members_.NamesInLog() : only_listed_)
+    asked.insert({name, host_.bootstrap().HeardIncarnation(name)});
+  for (const MemberId& id : asked) {
+    if (id.name != self().name && id.incarnation != 0) host_.Send(id, Forward(question));
+  }
+}
+
+void Roster::TakeAnswer(const MemberId& from, const ForwardedReplies& answer) {
+  for (const ClientReply& reply : answer.message.replies) {
+    absl::string_view name = reply.message;
+    const bool follows =
+        reply.refusal == Refusal::kNotLeader && absl::ConsumeSuffix(&name, LeadsNot("", from.name));
+    if (follows) Vouch(std::string(name));
+    if (follows || reply.refusal == Refusal::kNone)
+      listed_count_from_ = Now() + kListedCountAfter * heartbeat();
+  }
+}
+
+void Roster::NoteConfiguration() {
+  if (!HasConfiguration()) return;
+  if (std::exchange(noted_, core().configuration_index()) == core().configuration_index()) return;
+  for (const std::string& name : members_.NamesInLog()) {
+    only_listed_.erase(name);
+    vouched_.erase(name);
+  }
+}
+
+// ---- Strangers
+
+void Roster::NoteStranger(const std::string& name) {
+  AskWhoLeads();
+  if (strangers_.size() < kStrangersMax || strangers_.contains(name)) {
+    const Stranger first{.report_at = Now() + kReportAfter * heartbeat()};
+    strangers_.try_emplace(name, first).first->second.heard = Now();
+  } else if (Now().Reached(report_others_at_)) {
+    report_others_at_ = Now() + kReportEvery * heartbeat();
+    Report(absl::StrCat(JsonString(name.substr(0, kNameBytesShown)), " (and perhaps more)"));
+  }
+}
+
+void Roster::GoOn() {
+  if (!leader().empty() || listed_count_from_ == Instant::InfiniteFuture())
+    listed_count_from_ = Now() + kListedCountAfter * heartbeat();
+  NoteConfiguration();
+  for (auto at = strangers_.begin(); at != strangers_.end();) {
+    auto& [name, stranger] = *at;
+    const bool due = Now().Reached(stranger.report_at);
+    const bool gone =
+        stranger.reported && Now().Reached(stranger.heard + kReportEvery * heartbeat());
+    if (Believes(name) || (due && gone)) {
+      at = strangers_.erase(at);
+      continue;
+    }
+    if (due) {
+      Report(JsonString(name.substr(0, kNameBytesShown)));
+      stranger.reported = true;
+      stranger.report_at = Now() + kReportEvery * heartbeat();
+    }
+    ++at;
+  }
+}
+
+void Roster::Report(const std::string& who) {
+  const std::string why = absl::StrCat(who, " speaks as a member, but is not known as one");
+  Log(absl::StrCat("ignores a sender: ", why));
+  gate_.OnRefused("", absl::PermissionDeniedError(why));
+}
+
+std::string Roster::Advice(Instant now) const {
+  if (!leader().empty()) return "";
+  std::vector<std::string> names;
+  for (const auto& [name, stranger] : strangers_) {
+    if (stranger.reported && !now.Reached(stranger.heard + kReportEvery * heartbeat()))
+      names.push_back(JsonString(name.substr(0, kNameBytesShown)));
+  }
+  if (names.empty()) return "";
+  return absl::StrCat(self().name, " ignores ", absl::StrJoin(names, " and "),
+                      ", for whom no member vouches: if that is a member, restart ", self().name,
+                      " with a --cluster list that has it");
+}
+
+}  // namespace tenure::member

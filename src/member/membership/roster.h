@@ -1,0 +1,79 @@
+// Decides whose messages count as those of a member. The transport only proves a sender's name, and
+// a client or a removed member can prove one too.
+//
+// A member believes its leader, the members in its log's newest configuration, and those that an
+// operator is adding. Its log may lack the newest members. So while it hears no leader, it also
+// believes:
+//
+//   1 A name for which a believed member vouches. A leader and a member without a leader vouch by
+//     their summons. A follower vouches for its leader when it is asked. All releases do both.
+//   2 A name in its static list, if it has no configuration yet.
+//   3 A name in its static list that it has never seen in a configuration, once no believed member
+//     has had a leader for a while. That is how an operator vouches.
+//   4 Any name, if the transport admits plain text. A sender can choose its name there, so a
+//   refusal
+//     would protect nothing, and could cost the cluster its majority.
+#ifndef TENURE_MEMBER_MEMBERSHIP_ROSTER_H_
+#define TENURE_MEMBER_MEMBERSHIP_ROSTER_H_
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "member/access/gate.h"
+#include "member/host.h"
+#include "member/membership/members.h"
+#include "tenure/transport.h"
+
+namespace tenure::member {
+
+class Roster final : private Part {
+ public:
+  // `names_proved`: the transport admits only senders whose certificate has their name.
+  Roster(Host* host, const Members* members, Gate* gate, bool names_proved);
+
+  // False if the member must ignore the message. May cut a stranger's message down to what is
+  // harmless.
+  bool Admit(Envelope& envelope);
+  // Once a turn: reports strangers.
+  void GoOn();
+  // What an operator should know. Empty if no stranger was reported lately.
+  std::string Advice(Instant now) const;
+
+ private:
+  struct Stranger {
+    Instant heard;
+    Instant report_at;
+    bool reported = false;
+  };
+
+  bool Believes(const std::string& name) const;
+  bool HasConfiguration() const { return has_core() && !core().configuration().voters.empty(); }
+  void Vouch(const std::string& name);
+  void AskWhoLeads();
+  void TakeAnswer(const MemberId& from, const ForwardedReplies& answer);
+  void NoteStranger(const std::string& name);
+  void NoteConfiguration();
+  void Report(const std::string& who);
+
+  const Members& members_;
+  Gate& gate_;
+  const bool names_proved_;
+  std::map<std::string, Instant> vouched_;  // until when
+  std::set<std::string> only_listed_;       // this process has seen them in no configuration
+  Index noted_ = 0;                         // the configuration that `only_listed_` reflects
+  Instant listed_count_from_ = Instant::InfiniteFuture();  // rule 3
+  std::map<std::string, Stranger> strangers_;
+  Instant ask_at_;
+  Instant report_others_at_;  // for strangers that `strangers_` has no room for
+};
+
+// What a follower answers to a request for the leader. Other members read the leader's name from
+// it, so its words must stay.
+std::string LeadsNot(const std::string& leader, const std::string& follower);
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_MEMBERSHIP_ROSTER_H_

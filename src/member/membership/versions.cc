@@ -1,0 +1,94 @@
+#include "member/membership/versions.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "machine/codec.h"
+
+namespace tenure::member {
+namespace {
+
+template <typename Visit>
+void ForEachServer(const raft::Configuration& configuration, Visit visit) {
+  for (const auto* servers : {&configuration.voters, &configuration.learners}) {
+    for (const raft::Server& server : *servers) visit(server.id);
+  }
+}
+
+}  // namespace
+
+void Versions::Publish() { host_.bootstrap().RequireVersion(std::max(active(), proposed_)); }
+
+absl::Status Versions::Apply(const raft::Entry& entry, machine::Machine& machine) {
+  if (entry.payload == nullptr) return absl::DataLossError("it raises no version");
+  const absl::StatusOr<std::uint32_t> version =
+      machine::DecodeVersionRaise(*entry.payload, newest_);
+  if (!version.ok()) return version.status();
+  if (*version > active())
+    Log(absl::StrCat("machine version ", *version, " is active: all members' programs have it"));
+  machine.RaiseVersion(*version);
+  Publish();
+  return absl::OkStatus();
+}
+
+// A member may restart with another program. So the leader repeats the question, each time with a
+// new number. A Hello that answers no recent question may come from an earlier program.
+void Versions::Ask() {
+  const bool rules = gate_.digest() != 0 || !WithOtherPermissions().empty();
+  if (!leading() || (active() >= newest_ && !rules)) return;
+  std::vector<std::string> names;
+  ForEachServer(core().configuration(), [&](const MemberId& id) {
+    if (id != self()) names.push_back(id.name);
+  });
+  const std::uint64_t question = host_.NewQuestion();
+  for (const std::string& name : names) host_.Do(host_.bootstrap().Greet(Now(), name, question));
+}
+
+std::vector<std::string> Versions::WithOtherPermissions() const {
+  std::vector<std::string> others;
+  ForEachServer(core().configuration(), [&](const MemberId& id) {
+    if (id == self() || host_.bootstrap().HeardIncarnation(id.name) == 0) return;
+    if (host_.bootstrap().PermissionsDigestOf(id.name) != gate_.digest()) others.push_back(id.name);
+  });
+  return others;
+}
+
+std::uint32_t Versions::VersionOf(const MemberId& id) const {
+  return id == self() ? newest_ : host_.bootstrap().MachineVersionOf(id, Now());
+}
+
+// The version rises by a log entry, and never during a change of members. So a member that joins
+// later is checked against it.
+void Versions::MaybePropose() {
+  if (active() == 0 || active() >= newest_) return;
+  std::uint32_t least = newest_;
+  ForEachServer(core().configuration(),
+                [&](const MemberId& id) { least = std::min(least, VersionOf(id)); });
+  if (least <= active()) return;
+  proposed_ = least;
+  Publish();
+  raft::Propose propose;
+  propose.kind = raft::EntryKind::kVersion;
+  propose.payload = std::make_shared<const std::string>(machine::EncodeVersionRaise(least));
+  propose.stamp_ns = core().last_stamp_ns();
+  host_.Step(std::move(propose));
+}
+
+std::string Versions::HeldBack() const {
+  if (!leading() || active() == 0 || active() >= newest_) return "";
+  std::vector<std::string> older;
+  ForEachServer(core().configuration(), [&](const MemberId& id) {
+    if (VersionOf(id) < newest_) older.push_back(id.name);
+  });
+  if (older.empty()) return "";
+  return absl::StrCat("machine version ", active(), " stays active until the programs of ",
+                      absl::StrJoin(older, ", "), " have version ", newest_, ", too");
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,53 @@
+// Raises the machine version. During an upgrade, all members follow the rules of the older program.
+// When every program has the newer rules, the leader makes them active.
+#ifndef TENURE_MEMBER_MEMBERSHIP_VERSIONS_H_
+#define TENURE_MEMBER_MEMBERSHIP_VERSIONS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "machine/machine.h"
+#include "member/access/gate.h"
+#include "member/host.h"
+
+namespace tenure::member {
+
+class Versions final : private Part {
+ public:
+  Versions(Host* host, const Gate* gate, std::uint32_t newest)
+      : Part(host), gate_(*gate), newest_(newest) {}
+
+  std::uint32_t newest() const { return newest_; }            // that this program has
+  std::uint32_t active() const { return state().version(); }  // 0: entry 1 is not applied yet
+
+  // The leader asks the others for their versions, and for the digests of their permissions.
+  void Ask();
+  void MaybePropose();
+  absl::Status Apply(const raft::Entry& entry, machine::Machine& machine);
+  // Tells the bootstrap which version a joining member needs. Call it when the machine is replaced.
+  void Publish();
+  // A proposed version may not stay in the log.
+  void OnLeadershipLost() {
+    proposed_ = 0;
+    Publish();
+  }
+
+  // Says which members hold a newer version back. Empty: none.
+  std::string HeldBack() const;
+  // The members whose permissions differ from this one's.
+  std::vector<std::string> WithOtherPermissions() const;
+
+ private:
+  // The newest version that the member's program lately said it has. 0: it did not say.
+  std::uint32_t VersionOf(const MemberId& id) const;
+
+  const Gate& gate_;
+  const std::uint32_t newest_;
+  std::uint32_t proposed_ = 0;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_MEMBERSHIP_VERSIONS_H_

@@ -1,0 +1,158 @@
+// Requesters are the senders of requests to this member: a client's connection, a port of this
+// process, or a port of another member that passes requests on. Each gets its answers and events
+// in batches.
+#ifndef TENURE_MEMBER_REPLIES_REQUESTERS_H_
+#define TENURE_MEMBER_REPLIES_REQUESTERS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "member/node.h"
+#include "tenure/transport.h"
+#include "tenure/types.h"
+
+namespace tenure::member {
+
+struct Requester {
+  enum class Kind : std::uint8_t { kNone, kConnection, kPort, kForwarded };
+
+  Kind kind = Kind::kNone;
+  std::uint32_t generation = 0;
+  std::uint64_t id = 0;  // of the connection or port; at kForwarded the origin
+  // Identifies this requester in requests that are forwarded to the leader. 0: not assigned yet.
+  PortId origin = 0;
+  MemberId peer;             // kForwarded: the member whose port it is
+  bool client = false;       // kForwarded: a client of that member, not its own process
+  PortSink* sink = nullptr;  // kPort
+  bool listened = false;     // has subscribed to events, here or at the leader
+  bool dirty = false;        // `out` waits to be sent
+  ServerMessage out;
+  std::size_t last_replies = 0;  // in its last message; the next one is likely to have as many
+  std::size_t out_bytes = 0;     // of its long replies, and of events that it had missed
+  // What was passed on to the leader and is not answered yet.
+  struct Forwarded {
+    RequestKind kind = RequestKind::kWrite;
+    Instant since;
+  };
+  absl::flat_hash_map<std::uint64_t, Forwarded> forwarded;
+  std::vector<ClientRequest> to_forward;  // this turn's
+  // Detects lost ForwardedReplies. kForwarded: the last number sent. Otherwise: the last received.
+  std::uint64_t answers = 0;
+  Instant asked_at;  // kForwarded: the time of its last request
+  // Of a requester that has greeted (greeter.h).
+  std::uint64_t view_number = 0;  // of the last view that it got; 0: none
+  std::uint64_t greeting = 0;     // the id of its last greeting
+  ClusterId greeted_cluster;      // this member's cluster at its first greeting
+  Instant greetings_until;        // the end of the second that `greetings` counts
+  int greetings = 0;
+};
+
+// Refers to one requester. It does not find a later requester in the same slot.
+struct RequesterRef {
+  std::uint32_t slot = 0;
+  std::uint32_t generation = 0;
+  friend bool operator==(const RequesterRef&, const RequesterRef&) = default;
+};
+
+// All lookups are O(1). Not thread-safe.
+class Requesters {
+ public:
+  // Ports are numbered from `first_port` on. A member that restarts under the same incarnation must
+  // not take answers to its earlier process for its own.
+  explicit Requesters(PortId first_port) : last_port_(first_port) {}
+
+  RequesterRef Connection(ConnectionId id) {
+    return FindOrAdd(connections_, id, Requester::Kind::kConnection);
+  }
+  RequesterRef AddPort(PortSink* sink);
+  // A connection whose requests are to be passed on gets a number among the ports.
+  void GiveOrigin(RequesterRef ref);
+  // A port, or a connection by its origin. Null once it is closed.
+  Requester* Port(PortId id, RequesterRef* ref);
+  // Null if the connection has sent no request yet.
+  const Requester* FindConnection(ConnectionId id) const {
+    const auto it = connections_.find(id);
+    return it == connections_.end() ? nullptr : &slots_[it->second];
+  }
+  RequesterRef Forwarded(const MemberId& peer, std::uint64_t origin);
+
+  // Null once the requester is removed.
+  Requester* Find(RequesterRef ref) {
+    if (ref.slot >= slots_.size() || slots_[ref.slot].generation != ref.generation) return nullptr;
+    return &slots_[ref.slot];
+  }
+
+  void RemoveConnection(ConnectionId id);
+  void RemovePort(PortId id);
+  void RemoveForwarded(const MemberId& peer, std::uint64_t origin);
+  void RemoveAllForwarded();
+  // Removes forwarded requesters that sent nothing for `idle`, except those in the slots `kept`.
+  void RemoveIdleForwarded(const absl::flat_hash_set<std::uint32_t>& kept, Instant now,
+                           absl::Duration idle);
+  bool HasForwarded(const MemberId& peer, std::uint64_t origin) const {
+    return forwarded_.contains({peer, origin});
+  }
+  std::size_t forwarded_count() const { return forwarded_.size(); }
+
+  // The requester's next outgoing message. The reference is valid until the next call.
+  ServerMessage& Out(RequesterRef ref, Requester& requester) {
+    if (!std::exchange(requester.dirty, true)) {
+      dirty_.push_back(ref);
+      requester.out.replies.reserve(requester.last_replies);
+    }
+    return requester.out;
+  }
+  std::vector<RequesterRef> TakeDirty() { return std::exchange(dirty_, {}); }
+
+  void ForEach(absl::FunctionRef<void(RequesterRef, Requester&)> visit);
+
+ private:
+  RequesterRef Add(Requester::Kind kind, std::uint64_t id);
+  RequesterRef FindOrAdd(absl::flat_hash_map<std::uint64_t, std::uint32_t>& ids, std::uint64_t id,
+                         Requester::Kind kind);
+  void Free(std::uint32_t slot);
+  void RemoveForwardedIf(absl::FunctionRef<bool(std::uint32_t)> gone);
+
+  std::vector<Requester> slots_;
+  std::vector<std::uint32_t> free_;
+  absl::flat_hash_map<std::uint64_t, std::uint32_t> connections_;
+  absl::flat_hash_map<std::uint64_t, std::uint32_t> ports_;  // by origin
+  absl::flat_hash_map<std::pair<MemberId, std::uint64_t>, std::uint32_t> forwarded_;
+  PortId last_port_;
+  std::vector<RequesterRef> dirty_;
+};
+
+// The requesters that want a session's events. Only the latest few count: earlier ones are most
+// likely connections that the client has left.
+class Listeners {
+ public:
+  void Add(SessionId session, RequesterRef requester);
+  void Remove(SessionId session, RequesterRef requester);
+  void Forget(SessionId session) { by_session_.erase(session); }
+  void Clear() { by_session_.clear(); }
+  bool empty() const { return by_session_.empty(); }
+
+  using Few = absl::InlinedVector<RequesterRef, 1>;
+  // The slot of each session's latest listener.
+  absl::flat_hash_set<std::uint32_t> LatestSlots() const;
+  // Null if the session has no listener.
+  const Few* Of(SessionId session) const {
+    const auto it = by_session_.find(session);
+    return it == by_session_.end() ? nullptr : &it->second;
+  }
+
+ private:
+  static constexpr std::size_t kFew = 4;
+  absl::flat_hash_map<SessionId, Few> by_session_;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_REPLIES_REQUESTERS_H_

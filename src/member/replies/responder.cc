@@ -1,0 +1,206 @@
+#include "member/replies/responder.h"
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/renew.h"
+#include "machine/codec.h"
+
+namespace tenure::member {
+namespace {
+
+// The limit for one requester's long replies and missed events in one message. Without it,
+// thousands of waiters for one outcome could overflow their process's stream. The client asks again
+// for the rest. Short replies are always sent.
+constexpr std::size_t kLongRepliesBytesMax = 2 << 20;
+
+// Turns the requester's newest reply into a refusal if it is past that limit.
+void LimitLongReplies(Requester& requester) {
+  ClientReply& newest = requester.out.replies.back();
+  const std::size_t bytes = newest.reply.size();
+  if (bytes < kLongReplyBytes) return;
+  if (requester.out_bytes == 0 || requester.out_bytes + bytes <= kLongRepliesBytesMax) {
+    requester.out_bytes += bytes;
+    return;
+  }
+  Renew(newest.reply);
+  newest.refusal = Refusal::kUncertain;
+  newest.message = "too many long answers at once";
+}
+
+}  // namespace
+
+// ---- Requesters
+
+void Responder::CloseConnection(ConnectionId id) {
+  if (const Requester* requester = requesters_.FindConnection(id)) EndForwards(*requester);
+  requesters_.RemoveConnection(id);
+}
+
+PortId Responder::OpenPort(PortSink* sink) {
+  return requesters_.Find(requesters_.AddPort(sink))->id;
+}
+
+std::optional<RequesterRef> Responder::Port(PortId id) {
+  RequesterRef ref;
+  if (requesters_.Port(id, &ref) == nullptr) return std::nullopt;
+  return ref;
+}
+
+void Responder::ClosePort(PortId id) {
+  RequesterRef ref;
+  const Requester* const requester = requesters_.Port(id, &ref);
+  if (requester == nullptr) return;
+  EndForwards(*requester);
+  requesters_.RemovePort(id);
+}
+
+std::optional<ConnectionId> Responder::ConnectionOf(RequesterRef ref) {
+  const Requester* const requester = requesters_.Find(ref);
+  if (requester == nullptr || requester->kind != Requester::Kind::kConnection) return std::nullopt;
+  return requester->id;
+}
+
+MemberId Responder::MemberBehind(RequesterRef ref) {
+  const Requester* const requester = requesters_.Find(ref);
+  if (requester == nullptr || requester->kind == Requester::Kind::kConnection || requester->client)
+    return {};
+  return requester->kind == Requester::Kind::kPort ? host_.self() : requester->peer;
+}
+
+// ---- Answers and events
+
+ClientReply& Responder::AddReply(const RequestRef& request, Requester& requester) {
+  ClientReply& answer = requesters_.Out(request.requester, requester).replies.emplace_back();
+  answer.id = request.id;
+  return answer;
+}
+
+void Responder::Answer(const RequestRef& request, std::string reply) {
+  Requester* const requester = requesters_.Find(request.requester);
+  if (requester == nullptr) return;
+  AddReply(request, *requester).reply = std::move(reply);
+  LimitLongReplies(*requester);
+}
+
+void Responder::Answer(const RequestRef& request, Reply&& reply) {
+  Requester* const requester = requesters_.Find(request.requester);
+  if (requester == nullptr) return;
+  ClientReply& answer = AddReply(request, *requester);
+  if (requester->kind == Requester::Kind::kPort) {
+    answer.answer = std::make_shared<Reply>(std::move(reply));
+    return;
+  }
+  buffers_.Supply(answer.reply);
+  machine::AppendReply(reply, &answer.reply);
+  LimitLongReplies(*requester);
+}
+
+void Responder::AnswerStatus(const RequestRef& request, const ClusterStatus& status) {
+  Reply reply;
+  reply.revision = status.revision;
+  reply.result = status;
+  Answer(request, std::move(reply));
+}
+
+void Responder::AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view) {
+  Requester* const requester = requesters_.Find(request.requester);
+  if (requester != nullptr) AddReply(request, *requester).view = std::move(view);
+}
+
+void Responder::Refuse(const RequestRef& request, Refusal refusal, std::string message) {
+  Requester* const requester = requesters_.Find(request.requester);
+  if (requester == nullptr) return;
+  ClientReply& answer = AddReply(request, *requester);
+  answer.refusal = refusal;
+  answer.message = std::move(message);
+  if (refusal == Refusal::kNotLeader) answer.leader_address = host_.LeaderAddress();
+}
+
+void Responder::Deliver(const std::vector<SessionEvent>& events) {
+  if (listeners_.empty()) return;
+  for (const SessionEvent& event : events) {
+    const Listeners::Few* few = listeners_.Of(event.session);
+    if (few == nullptr) continue;
+    const std::string bytes = machine::EncodeEvent(event);
+    Listeners::Few gone;
+    for (const RequesterRef ref : *few) {
+      Requester* const requester = requesters_.Find(ref);
+      if (requester == nullptr) {
+        gone.push_back(ref);
+      } else {
+        requesters_.Out(ref, *requester).events.push_back(bytes);
+      }
+    }
+    for (const RequesterRef ref : gone) listeners_.Remove(event.session, ref);
+    if (std::holds_alternative<SessionEndedEvent>(event.body)) listeners_.Forget(event.session);
+  }
+}
+
+void Responder::Listen(const RequestRef& request, SessionId session,
+                       const std::vector<SessionEvent>& missed) {
+  Requester* const requester = requesters_.Find(request.requester);
+  if (requester == nullptr) return;
+  requester->listened = true;
+  listeners_.Add(session, request.requester);
+  if (DeliverMissed(missed, request.requester)) return Answer(request, "");
+  // The client asks again, from the last event that it got.
+  listeners_.Remove(session, request.requester);
+  Refuse(request, Refusal::kUncertain, "more has happened than is told at once");
+}
+
+// False if this message has no room for all the events.
+bool Responder::DeliverMissed(const std::vector<SessionEvent>& events, RequesterRef ref) {
+  Requester& requester = *requesters_.Find(ref);
+  for (const SessionEvent& event : events) {
+    std::string bytes = machine::EncodeEvent(event);
+    if (requester.out_bytes != 0 && requester.out_bytes + bytes.size() > kLongRepliesBytesMax) {
+      return false;
+    }
+    requester.out_bytes += bytes.size();
+    requesters_.Out(ref, requester).events.push_back(std::move(bytes));
+    if (std::holds_alternative<SessionEndedEvent>(event.body))
+      listeners_.Remove(event.session, ref);
+  }
+  return true;
+}
+
+void Responder::DropListeners(const std::string& why) {
+  listeners_.Clear();
+  requesters_.ForEach([&](RequesterRef ref, Requester& requester) {
+    if (std::exchange(requester.listened, false)) Refuse({ref, 0}, Refusal::kNotLeader, why);
+  });
+}
+
+void Responder::Flush() {
+  for (const RequesterRef ref : requesters_.TakeDirty()) {
+    Requester* const requester = requesters_.Find(ref);
+    if (requester == nullptr) continue;
+    requester->dirty = false;
+    if (!requester->to_forward.empty()) FlushForwards(*requester);
+    if (requester->out.empty()) continue;
+    ServerMessage message = std::exchange(requester->out, {});
+    requester->out_bytes = 0;
+    requester->last_replies = message.replies.size();
+    switch (requester->kind) {
+      case Requester::Kind::kConnection:
+        transport_.SendToClient(requester->id, std::move(message));
+        break;
+      case Requester::Kind::kPort:
+        requester->sink->OnMessage(std::move(message));  // may close the port or stop the member
+        if (host_.closed()) return;
+        break;
+      case Requester::Kind::kForwarded:
+        SendInParts(*requester, std::move(message));
+        break;
+      case Requester::Kind::kNone:
+        break;
+    }
+  }
+}
+
+}  // namespace tenure::member

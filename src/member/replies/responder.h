@@ -1,0 +1,110 @@
+// Sends answers and session events to requesters, in one message for each Flush(). If another
+// member leads, forwards their requests to it and relays its answers.
+#ifndef TENURE_MEMBER_REPLIES_RESPONDER_H_
+#define TENURE_MEMBER_REPLIES_RESPONDER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "codec/buffers.h"
+#include "member/host.h"
+#include "member/node.h"
+#include "member/replies/requesters.h"
+#include "tenure/command.h"
+#include "tenure/transport.h"
+
+namespace tenure::member {
+
+// A request that waits for its answer.
+struct RequestRef {
+  RequesterRef requester;
+  std::uint64_t id = 0;
+};
+
+class Responder {
+ public:
+  // `pending_max` limits a requester's unanswered forwarded requests. `first_port`: see Requesters.
+  Responder(Host* host, Transport* transport, std::size_t pending_max, PortId first_port)
+      : host_(*host), transport_(*transport), pending_max_(pending_max), requesters_(first_port) {}
+
+  // ---- Requesters
+
+  Requesters& requesters() { return requesters_; }
+  RequesterRef Connection(ConnectionId id) { return requesters_.Connection(id); }
+  void CloseConnection(ConnectionId id);
+  PortId OpenPort(PortSink* sink);
+  // Absent once the port is closed.
+  std::optional<RequesterRef> Port(PortId id);
+  void ClosePort(PortId id);
+  bool Waits(const RequestRef& request) { return requesters_.Find(request.requester) != nullptr; }
+  // The client's connection to this member. Absent: another member asks, or this process.
+  std::optional<ConnectionId> ConnectionOf(RequesterRef ref);
+  // The member whose own process is the requester. Empty for a remote client.
+  MemberId MemberBehind(RequesterRef ref);
+
+  // ---- Answers and events
+
+  void Answer(const RequestRef& request, std::string reply);
+  // Encodes the reply only if the requester is outside this process.
+  void Answer(const RequestRef& request, Reply&& reply);
+  void AnswerStatus(const RequestRef& request, const ClusterStatus& status);
+  void AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view);
+  void Refuse(const RequestRef& request, Refusal refusal, std::string message);
+  // Sends each event to the listeners of its session.
+  void Deliver(const std::vector<SessionEvent>& events);
+  // Subscribes the requester to the session's events, and first sends those that it `missed`.
+  void Listen(const RequestRef& request, SessionId session,
+              const std::vector<SessionEvent>& missed);
+  void Unlisten(RequesterRef ref, SessionId session) { listeners_.Remove(session, ref); }
+  // Ends all subscriptions to events. The listeners must subscribe again.
+  void DropListeners(const std::string& why);
+  // A later reply may use the memory of a command that is no longer needed.
+  void Recycle(std::string& command) { buffers_.Keep(command); }
+  // Sends the queued answers, events and forwarded requests.
+  void Flush();
+
+  // ---- Forwarding (forward.cc)
+
+  // Forwards the request to the leader with the next Flush(). False: the caller must redirect
+  // instead.
+  bool PassOn(RequesterRef ref, ClientRequest& request);
+  // Gives up requests whose answers must have been lost. Once a turn.
+  void GiveUpLost();
+  // Fails all forwarded requests, because the leader has changed or is unknown.
+  void OnLeaderChanged();
+  void OnLeadershipLost() { requesters_.RemoveAllForwarded(); }
+  // Another member passes requests on. Absent if they are refused.
+  std::optional<RequesterRef> TakeRequests(const MemberId& from, const ForwardedRequests& forward,
+                                           bool leading);
+  void TakeReplies(const MemberId& from, ForwardedReplies& forward);
+  void TakeClosed(const MemberId& from, const ForwardClosed& closed) {
+    requesters_.RemoveForwarded(from, closed.origin);
+  }
+
+ private:
+  ClientReply& AddReply(const RequestRef& request, Requester& requester);
+  bool DeliverMissed(const std::vector<SessionEvent>& events, RequesterRef ref);
+  bool LeaderIsAnother() const { return !host_.leader().empty() && host_.leader() != host_.self(); }
+  void FlushForwards(Requester& requester);
+  bool MayServe(const MemberId& from, std::uint64_t origin);
+  void SendInParts(Requester& to, ServerMessage message);
+  // Tells the leader to forget a closed requester whose requests were forwarded.
+  void EndForwards(const Requester& requester);
+
+  Host& host_;
+  Transport& transport_;
+  const std::size_t pending_max_;
+  Requesters requesters_;
+  Listeners listeners_;
+  codec::Buffers buffers_;
+  Instant look_for_lost_;  // the next search for unanswered forwarded requests
+  Instant look_for_idle_;  // the earliest next search for idle ports of other members
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_REPLIES_RESPONDER_H_

@@ -1,0 +1,197 @@
+// Forwards requests to the leader, for this process and for clients that cannot reach the leader.
+// On the leader, takes the requests that other members forward.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "member/replies/responder.h"
+
+namespace tenure::member {
+namespace {
+
+// Forwarded requests and answers are split into messages of about this size. A frame holds 4 MiB.
+constexpr std::size_t kForwardBytes = 512 << 10;
+// The most ports of other members that a leader serves.
+constexpr std::size_t kForwardedMax = 16384;
+// After this time a request that was passed on counts as lost, because messages between members can
+// be lost. A leader answers `kListen` at once. A change of members takes long, and is passed on as
+// a read.
+absl::Duration PatienceWith(RequestKind kind) {
+  if (kind == RequestKind::kListen) return absl::Seconds(2);
+  return kind == RequestKind::kRead ? absl::Seconds(20) : absl::Seconds(10);
+}
+constexpr absl::Duration kLookForLost = absl::Seconds(1);
+// At kForwardedMax, a leader drops ports that were idle for this long and listen to no session. The
+// leader may have missed their closing. A port that is still open returns with its next request.
+constexpr absl::Duration kIdle = absl::Minutes(1);
+constexpr absl::Duration kLookForIdle = absl::Seconds(10);
+
+}  // namespace
+
+// A client that does not ask for forwarding is redirected to the leader, which saves a hop.
+bool Responder::PassOn(RequesterRef ref, ClientRequest& request) {
+  Requester& requester = *requesters_.Find(ref);
+  const bool wanted = requester.kind == Requester::Kind::kPort ||
+                      (requester.kind == Requester::Kind::kConnection && request.forward);
+  if (!wanted || !LeaderIsAnother()) return false;
+  // Reserved requests, such as releases, may exceed the limit by a tenth.
+  if (requester.forwarded.size() >= pending_max_ + (request.reserved ? pending_max_ / 10 : 0)) {
+    if (request.kind != RequestKind::kUnlisten)
+      Refuse({ref, request.id}, Refusal::kOverloaded, "too many commands under way");
+    return true;
+  }
+  requesters_.GiveOrigin(ref);
+  if (request.kind == RequestKind::kListen) requester.listened = true;
+  if (request.kind != RequestKind::kUnlisten)
+    requester.forwarded[request.id] = {request.kind, host_.Now()};
+  requester.to_forward.push_back(std::move(request));
+  requesters_.Out(ref, requester);  // makes Flush() visit this requester
+  return true;
+}
+
+void Responder::FlushForwards(Requester& requester) {
+  std::vector<ClientRequest> all = std::exchange(requester.to_forward, {});
+  if (!LeaderIsAnother()) return;  // OnLeaderChanged() has refused these requests
+  for (std::size_t begin = 0; begin < all.size();) {
+    ForwardedRequests part{requester.origin, {}};
+    for (std::size_t bytes = 0; begin < all.size() && bytes < kForwardBytes; ++begin) {
+      bytes += all[begin].command.size() + 64;
+      part.requests.push_back(std::move(all[begin]));
+    }
+    host_.Send(host_.leader(), std::move(part));
+  }
+}
+
+void Responder::SendInParts(Requester& to, ServerMessage message) {
+  ForwardedReplies part{to.id, {}};
+  std::size_t bytes = 0;
+  const auto send = [&] {
+    part.number = ++to.answers;
+    host_.Send(to.peer, std::exchange(part, {to.id, {}}));
+    bytes = 0;
+  };
+  const auto cut = [&](std::size_t next) {
+    if (bytes != 0 && bytes + next > kForwardBytes) send();
+    bytes += next;
+  };
+  for (ClientReply& reply : message.replies) {
+    cut(reply.reply.size() + reply.message.size() + 64);
+    part.message.replies.push_back(std::move(reply));
+  }
+  for (std::string& event : message.events) {
+    cut(event.size() + 16);
+    part.message.events.push_back(std::move(event));
+  }
+  send();
+}
+
+void Responder::EndForwards(const Requester& requester) {
+  const bool any = requester.listened || !requester.forwarded.empty() || requester.answers != 0;
+  if (requester.origin != 0 && any && LeaderIsAnother())
+    host_.Send(host_.leader(), ForwardClosed{requester.origin});
+}
+
+bool Responder::MayServe(const MemberId& from, std::uint64_t origin) {
+  if (requesters_.forwarded_count() < kForwardedMax || requesters_.HasForwarded(from, origin))
+    return true;
+  if (!host_.Now().Reached(look_for_idle_)) return false;
+  look_for_idle_ = host_.Now() + kLookForIdle;
+  requesters_.RemoveIdleForwarded(listeners_.LatestSlots(), host_.Now(), kIdle);
+  return requesters_.forwarded_count() < kForwardedMax;
+}
+
+std::optional<RequesterRef> Responder::TakeRequests(const MemberId& from,
+                                                    const ForwardedRequests& forward,
+                                                    bool leading) {
+  const bool full = leading && !MayServe(from, forward.origin);
+  if (!leading || full) {
+    ServerMessage message;
+    for (const ClientRequest& request : forward.requests) {
+      if (request.kind == RequestKind::kUnlisten) continue;
+      ClientReply& reply = message.replies.emplace_back();
+      reply.id = request.id;
+      reply.refusal = full ? Refusal::kOverloaded : Refusal::kNotLeader;
+      reply.message = full ? "too many callers" : host_.NotLeaderMessage();
+      if (!full) reply.leader_address = host_.LeaderAddress();
+    }
+    host_.Send(from, ForwardedReplies{forward.origin, std::move(message)});
+    return std::nullopt;
+  }
+  const RequesterRef ref = requesters_.Forwarded(from, forward.origin);
+  Requester& requester = *requesters_.Find(ref);
+  requester.asked_at = host_.Now();
+  for (const ClientRequest& request : forward.requests) requester.client |= request.forward;
+  return ref;
+}
+
+void Responder::TakeReplies(const MemberId& from, ForwardedReplies& forward) {
+  RequesterRef ref;
+  Requester* const port = requesters_.Port(forward.origin, &ref);
+  if (port == nullptr) {  // closed, and the leader has not heard of it
+    return host_.Send(from, ForwardClosed{forward.origin});
+  }
+  for (ClientReply& reply : forward.message.replies) {
+    // Only a request that still waits takes an answer. Id 0 ends the subscription to events.
+    const bool notice = reply.id == 0 && std::exchange(port->listened, false);
+    if (!notice && port->forwarded.erase(reply.id) == 0) continue;
+    requesters_.Out(ref, *port).replies.push_back(std::move(reply));
+  }
+  if (from != host_.leader()) return;
+  if (forward.number != 0 && forward.number != port->answers + 1) {
+    // Answers or events were lost on the way, or the leader has forgotten the port. The client
+    // connects again, repeats its unanswered requests, and asks for the events after the last one
+    // that it got. So it must get no event from behind the gap.
+    return Refuse({ref, 0}, Refusal::kNotLeader, "something that the leader said was lost");
+  }
+  if (forward.number != 0) port->answers = forward.number;
+  for (std::string& event : forward.message.events)
+    requesters_.Out(ref, *port).events.push_back(std::move(event));
+}
+
+void Responder::GiveUpLost() {
+  if (!host_.Now().Reached(look_for_lost_)) return;
+  look_for_lost_ = host_.Now() + kLookForLost;
+  requesters_.ForEach([this](RequesterRef ref, Requester& requester) {
+    if (requester.origin == 0) return;
+    std::vector<std::uint64_t> lost;
+    for (const auto& [id, forwarded] : requester.forwarded) {
+      if (host_.Now().Reached(forwarded.since + PatienceWith(forwarded.kind))) lost.push_back(id);
+    }
+    std::sort(lost.begin(), lost.end());
+    for (const std::uint64_t id : lost) {
+      requester.forwarded.erase(id);
+      Refuse({ref, id}, Refusal::kUncertain, "no answer from the leader");
+    }
+  });
+}
+
+void Responder::OnLeaderChanged() {
+  requesters_.ForEach([this](RequesterRef ref, Requester& requester) {
+    if (requester.origin == 0) return;
+    requester.to_forward.clear();
+    std::vector<std::pair<std::uint64_t, RequestKind>> lost;
+    for (const auto& [id, forwarded] : requester.forwarded) lost.emplace_back(id, forwarded.kind);
+    requester.forwarded.clear();
+    requester.answers = 0;
+    std::sort(lost.begin(), lost.end());
+    for (const auto& [id, kind] : lost) {
+      if (kind == RequestKind::kWrite) {
+        Refuse({ref, id}, Refusal::kUncertain,
+               "the leader changed while the command was on its way");
+      } else {
+        Refuse({ref, id}, Refusal::kNotLeader, host_.NotLeaderMessage());
+      }
+    }
+    // A client may reach the next leader itself.
+    if (std::exchange(requester.listened, false) ||
+        (requester.kind == Requester::Kind::kConnection && host_.leader() != host_.self()))
+      Refuse({ref, 0}, Refusal::kNotLeader, host_.NotLeaderMessage());
+  });
+}
+
+}  // namespace tenure::member

@@ -1,0 +1,69 @@
+// Which refusals the audit log writes, and that it counts all others.
+#include "member/access/audit_log.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/member/recording_host.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::HasSubstr;
+
+class AuditLogTest : public ::testing::Test {
+ protected:
+  void Deny(const std::string& who, int times) {
+    for (int i = 0; i < times; ++i) log_.WriteRefusal({"denied", who, "h 1", "", ""}, true);
+  }
+  // The refusals that the lines show or count.
+  int Accounted() const {
+    int sum = 0;
+    for (const std::string& line : lines_) {
+      const bool counts = line.find("refusals_left_out") != std::string::npos;
+      sum += counts ? std::stoi(line.substr(line.rfind(':') + 1)) : 1;
+    }
+    return sum;
+  }
+
+  RecordingHost host_;
+  std::vector<std::string> lines_;
+  AuditLog log_{&host_, [this](absl::string_view line) { lines_.emplace_back(line); }};
+};
+
+TEST_F(AuditLogTest, FloodsOfSomeClientsHideNoOtherClient) {
+  for (int i = 0; i < 50; ++i) Deny(absl::StrCat("loud", i), 150);
+  EXPECT_EQ(lines_.size(), 1050u);
+  Deny("quiet", 1);
+  EXPECT_THAT(lines_.back(), HasSubstr(R"("who":"quiet")"));
+}
+
+TEST_F(AuditLogTest, AClientWithoutANameIsKnownByItsHostAndItsReason) {
+  const auto refuse = [this](const std::string& from, const char* why) {
+    log_.WriteRefusal({"refused", "unknown", from, "connect", why}, false);
+  };
+  for (int port = 0; port < 150; ++port) refuse(absl::StrCat("10.0.0.1 ", port), "no certificate");
+  refuse("10.0.0.2 1", "no certificate");
+  refuse("10.0.0.1 1", "expired");
+  EXPECT_EQ(lines_.size(), 102u);
+  log_.WriteCounts();
+  EXPECT_THAT(lines_.back(), HasSubstr(R"("from":"10.0.0.1",)"));
+  EXPECT_EQ(Accounted(), 152);
+}
+
+TEST_F(AuditLogTest, ClientsBeyondTheTableAreCountedTogether) {
+  for (int i = 0; i < 1500; ++i) Deny(absl::StrCat("c", i), 3);
+  host_.now = log_.due();
+  log_.WriteCountsIfDue();
+  EXPECT_THAT(lines_.back(), HasSubstr(R"("who":"others")"));
+  EXPECT_EQ(Accounted(), 4500);
+  EXPECT_EQ(log_.due(), Instant::InfiniteFuture());
+}
+
+}  // namespace
+}  // namespace tenure::member

@@ -1,0 +1,191 @@
+// Rules as people type them, and the file that a running member reads again.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/digest.h"
+#include "member/access/permissions.h"
+#include "member/access/rule_file.h"
+#include "tests/member/recording_host.h"
+#include "tests/testing/scratch_directory.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::StartsWith;
+
+bool MayUse(const Permissions& rules, const std::string& client, const std::string& name) {
+  return rules.Check({.names = {client}}, AcquireLock{.name = name}).ok();
+}
+
+TEST(TypedRules, ALineWithOneMeaningGrantsThatAndNoMore) {
+  for (const char* const line : {
+           "certificate a.example use orders/*",
+           "certificate a.example use orders/**",
+           "certificate a.example use \"orders/\"",
+           "certificate 'a.example' 'use' 'orders/*'",
+           "certificate a.example use \u201corders/\u201d",
+           "certificate a.example use billing/,orders/",
+           "certificate a.example use billing/*, orders/*,",
+           "certificate a.example use \"my docs\",\"orders/\"",
+           "certificate a.example use orders/\u00a0",
+           "certificate\u00a0a.example use\u202forders/\u00a0# why",
+           "\ufeff\ufeffcertificate a.example use orders/\u200b",
+           "Certificate A.Example. USE orders/",
+           "certificate DNS:a.example observe,use orders/",
+           "certificate c.example,a.example use orders/",
+       }) {
+    SCOPED_TRACE(line);
+    const auto rules = Permissions::Parse(line);
+    ASSERT_TRUE(rules.ok()) << rules.status();
+    EXPECT_THAT(rules->doubts(), IsEmpty());
+    EXPECT_TRUE(MayUse(*rules, "a.example", "orders/1"));
+    EXPECT_TRUE(MayUse(*rules, "A.EXAMPLE", "orders/1"));
+    EXPECT_FALSE(MayUse(*rules, "b.example", "orders/1"));
+    for (const char* const other : {"orders", "orders2/1", "Orders/1", "x"}) {
+      EXPECT_FALSE(MayUse(*rules, "a.example", other)) << other;
+    }
+  }
+}
+
+TEST(TypedRules, ADoubtfulLineIsNamedAndCountsLetterForLetter) {
+  const std::vector<std::pair<std::string, std::string>> lines = {
+      {"*.example", "orders/"},    {"*", "orders/"},
+      {"CN=a,O=b", "orders/"},     {"\"a.example", "orders/"},
+      {"a.example", "orders/*/1"}, {"a.example", "orders/.*"},
+      {"a.example", "^orders/"},   {"a.example", "orders,billing"},
+      {"a.example", "billing/,*"}, {"a.example", ",billing/"},
+      {"a.example", "\"\""},       {"a.example", "**"},
+      {"a.example", "\u00a0"},     {"a.example", "orders/\u00a0old"},
+      {"a.example", "orders/;"},   {"a.example", "\"orders/,billing/\""},
+      {"a.example", "orders/\""},  {"a.example", "\u200b"},
+  };
+  for (const auto& [client, prefix] : lines) {
+    const std::string file = absl::StrCat("# rules\ncertificate ", client, " use ", prefix);
+    SCOPED_TRACE(file);
+    const auto rules = Permissions::Parse(file);
+    ASSERT_TRUE(rules.ok()) << rules.status();
+    EXPECT_THAT(rules->doubts(), ElementsAre(StartsWith("line 2 ")));
+    EXPECT_TRUE(MayUse(*rules, client, prefix + "1"));
+    EXPECT_FALSE(MayUse(*rules, "a.example", "orders/1"));
+  }
+}
+
+TEST(TypedRules, QuotesAndABackslashSayThatAWordIsMeantAsItIs) {
+  const auto rules = Permissions::Parse(
+      "certificate \\*.example use \"cn=a,dc=b\"\ncertificate \"Jane Doe\" use o'neil/");
+  ASSERT_TRUE(rules.ok()) << rules.status();
+  EXPECT_THAT(rules->doubts(), IsEmpty());
+  EXPECT_TRUE(MayUse(*rules, "*.example", "cn=a,dc=b"));
+  EXPECT_FALSE(MayUse(*rules, "*.example", "cn=a"));
+  EXPECT_FALSE(MayUse(*rules, "a.example", "cn=a,dc=b"));
+  EXPECT_TRUE(MayUse(*rules, "Jane Doe", "o'neil/1"));
+}
+
+TEST(TypedRules, OnlyDnsNamesAndDigestsIgnoreCase) {
+  const std::string digest(64, 'a');
+  const auto rules = Permissions::Parse(
+      absl::StrCat("certificate spiffe://a.example/Orders use *\ncertificate Alice use *\ntoken ",
+                   absl::AsciiStrToUpper(digest), " use *"));
+  ASSERT_TRUE(rules.ok()) << rules.status();
+  EXPECT_TRUE(MayUse(*rules, "spiffe://a.example/Orders", "x"));
+  EXPECT_FALSE(MayUse(*rules, "spiffe://a.example/orders", "x"));
+  EXPECT_FALSE(MayUse(*rules, "alice", "x"));
+  EXPECT_TRUE(rules->KnowsToken(digest));
+}
+
+// Members of earlier releases compare this digest with their own.
+TEST(TypedRules, TheDigestIsOfTheWordsAsTheyWereTyped) {
+  Digest typed;
+  typed.Add("certificate A.Example use \"a/*\"\u00a0");
+  EXPECT_EQ(Permissions::Parse(" certificate\tA.Example  use \"a/*\"\u00a0 # why\n")->digest(),
+            typed.value() | 1);
+}
+
+class RuleFileTest : public ::testing::Test {
+ protected:
+  void Open(const std::string& rules) {
+    host_.settings.permissions = path_;
+    Write(rules);
+    ASSERT_TRUE(file_.Open().ok());
+  }
+  void Write(const std::string& rules) const { std::ofstream(path_) << rules; }
+  bool LookLater() {
+    host_.Pass(absl::Seconds(1));
+    return file_.LookAgain();
+  }
+
+  const testing::ScratchDirectory directory_;
+  const std::string path_ = directory_ / "rules";
+  RecordingHost host_;
+  RuleFile file_{&host_};
+};
+
+TEST_F(RuleFileTest, ADoubtIsLoggedOnceAndShownUntilItsLineIsMended) {
+  Open("certificate a use *\ncertificate *.example use *");
+  LookLater();
+  LookLater();
+  EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("line 2 ")));
+  EXPECT_THAT(file_.Trouble(), HasSubstr("line 2 "));
+  Write("certificate a use *");
+  EXPECT_TRUE(LookLater());
+  EXPECT_EQ(file_.Trouble(), "");
+}
+
+TEST_F(RuleFileTest, ManyDoubtsAreCounted) {
+  std::string rules;
+  for (int i = 0; i < 100; ++i) absl::StrAppend(&rules, "certificate * use ", i, "\n");
+  Open(rules);
+  LookLater();
+  ASSERT_EQ(host_.logged.size(), 21u);
+  EXPECT_THAT(host_.logged.back(), HasSubstr("80 more lines"));
+  EXPECT_THAT(file_.Trouble(), HasSubstr("97 more"));
+}
+
+TEST_F(RuleFileTest, AFifoInItsPlaceIsNotWaitedFor) {
+  Open("certificate a use *");
+  std::filesystem::remove(path_);
+  ASSERT_EQ(mkfifo(path_.c_str(), 0600), 0);
+  EXPECT_FALSE(LookLater());
+  EXPECT_FALSE(LookLater());
+  EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("no regular file")));
+  EXPECT_TRUE(MayUse(*file_.permissions(), "a", "x"));
+}
+
+TEST_F(RuleFileTest, AHugeFileInItsPlaceIsNotRead) {
+  Open("certificate a use *");
+  std::filesystem::resize_file(path_, 64 << 20);
+  EXPECT_FALSE(LookLater());
+  EXPECT_THAT(file_.Trouble(), HasSubstr("more than 4 MiB"));
+  Write("certificate a use *");
+  LookLater();
+  EXPECT_EQ(file_.Trouble(), "");
+}
+
+TEST_F(RuleFileTest, ALongFileTakesSeveralTurnsAndComesIntoForceAsAWhole) {
+  Open("certificate a use *");
+  std::string rules;
+  for (int i = 0; i < 1200; ++i) absl::StrAppend(&rules, "certificate c", i, " use *\n");
+  Write(rules);
+  ASSERT_FALSE(LookLater());
+  do {
+    ASSERT_TRUE(file_.parsing());
+    EXPECT_FALSE(MayUse(*file_.permissions(), "c0", "x"));
+  } while (!file_.LookAgain());
+  EXPECT_TRUE(MayUse(*file_.permissions(), "c0", "x"));
+  EXPECT_TRUE(MayUse(*file_.permissions(), "c1199", "x"));
+}
+
+}  // namespace
+}  // namespace tenure::member

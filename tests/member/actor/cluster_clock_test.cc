@@ -1,0 +1,87 @@
+#include "member/actor/cluster_clock.h"
+
+#include <gtest/gtest.h>
+
+#include "tenure/types.h"
+#include "tests/testing/instants.h"
+
+namespace tenure::member {
+namespace {
+
+constexpr std::int64_t kLimit = 300 * kMs;
+
+// Two clocks that began apart.
+Instant Apart(std::int64_t ms) { return Instant::FromReadings(ms * kMs + 7, ms * kMs + 1'000'003); }
+
+TEST(ClusterClock, RunsWithTheLeadersClock) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Apart(1000), 50 * kMs);
+  EXPECT_EQ(clock.Advance(Apart(1010), 50 * kMs, false), 60 * kMs);
+  EXPECT_EQ(clock.Advance(Apart(1010), 50 * kMs, false), 60 * kMs);
+  EXPECT_EQ(clock.Advance(Apart(1050), 60 * kMs, false), 100 * kMs);
+}
+
+TEST(ClusterClock, CountsTheSmallerElapsedOfTheTwoClocks) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Instant::FromReadings(0, 0), 0);
+  EXPECT_EQ(clock.Advance(Instant::FromReadings(20 * kMs, 10 * kMs), 0, false), 10 * kMs);
+  EXPECT_EQ(clock.Advance(Instant::FromReadings(25 * kMs, 40 * kMs), 0, false), 15 * kMs);
+}
+
+TEST(ClusterClock, NeverGoesBack) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Apart(1000), 0);
+  EXPECT_EQ(clock.Advance(Apart(1100), 0, false), 100 * kMs);
+  EXPECT_EQ(clock.Advance(Apart(900), 0, false), 100 * kMs);
+  // Nor is what it counted before the step back counted again.
+  EXPECT_EQ(clock.Advance(Apart(910), 0, false), 110 * kMs);
+}
+
+// A leader that was paused for an hour must not add that hour at once.
+TEST(ClusterClock, L1APauseCountsAsOneElectionTimeoutAtMost) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Apart(0), 0);
+  EXPECT_EQ(clock.Advance(Apart(3'600'000), 0, false), kLimit);
+  EXPECT_EQ(clock.Advance(Apart(3'600'010), kLimit, false),
+            kLimit + 10 * kMs);  // what was not counted is dropped
+}
+
+// A new leader starts from the stamp of the last entry in its own log.
+TEST(ClusterClock, T1ANewReignForgetsWhatAnEarlierOneCounted) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Apart(0), 0);
+  EXPECT_EQ(clock.Advance(Apart(200), 0, false), 200 * kMs);
+  clock.Resign();
+  clock.Lead(Apart(3'600'000), 40 * kMs);
+  EXPECT_EQ(clock.Advance(Apart(3'600'005), 40 * kMs, false), 45 * kMs);
+}
+
+// Time must not run ahead while the followers' disks stall and nothing is committed.
+TEST(ClusterClock, T7TimeStaysWithinOneElectionTimeoutOfTheLastCommittedStamp) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Apart(0), 0);
+  for (int turn = 1; turn <= 100; ++turn)
+    EXPECT_LE(clock.Advance(Apart(turn * 100), 0, false), kLimit);
+  EXPECT_EQ(clock.Advance(Apart(10'050), 0, false), kLimit);
+  EXPECT_EQ(clock.Advance(Apart(10'060), 200 * kMs, false),
+            kLimit + 10 * kMs);  // dropped, not made up
+}
+
+// Without entries time runs on, and still has an election timeout when the next one is appended.
+TEST(ClusterClock, TimeRunsOnWhileNoEntryWaits) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Apart(0), 0);
+  for (int turn = 1; turn <= 20; ++turn)
+    EXPECT_EQ(clock.Advance(Apart(turn * 100), 0, true), turn * 100 * kMs);
+  EXPECT_EQ(clock.Advance(Apart(2200), 0, false), 2200 * kMs);
+  EXPECT_EQ(clock.Advance(Apart(2300), 0, false), 2200 * kMs);
+}
+
+TEST(ClusterClock, ALogAheadOfTheCommittedStampIsKeptUp) {
+  ClusterClock clock(kLimit);
+  clock.Lead(Apart(0), 900 * kMs);  // its last entries are not committed yet
+  EXPECT_EQ(clock.Advance(Apart(100), 100 * kMs, false), 900 * kMs);
+}
+
+}  // namespace
+}  // namespace tenure::member

@@ -1,0 +1,110 @@
+// Whatever options a member takes, each machine can start with the entry that follows from them,
+// and go on with it as another cluster.
+#include "member/bootstrap/genesis.h"
+
+#include <cstdint>
+#include <limits>
+#include <string>
+
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "machine/codec.h"
+#include "machine/machine.h"
+#include "raft/prng.h"
+#include "tenure/member_options.h"
+
+namespace tenure::member {
+namespace {
+
+constexpr Revision kTokensEnd = Revision{1} << 53;
+
+// Of any magnitude, and often at the edge of one.
+std::uint64_t AnyNumber(raft::Prng& prng) {
+  const std::uint64_t power = std::uint64_t{1} << prng.Below(64);
+  const std::uint64_t kind = prng.Below(4);
+  return kind == 0 ? power - 1 : kind == 1 ? power : kind == 2 ? 0 - power : prng.Next() % power;
+}
+
+struct Taken {
+  bool valid = false;
+  absl::StatusOr<machine::Genesis> genesis;
+};
+
+Taken MakeAny(raft::Prng& prng, MemberOptions& options) {
+  options.id = "n1";
+  options.cluster = "n1=h:1";
+  options.revision_floor = AnyNumber(prng);
+  if (prng.Below(2) == 0)
+    options.ttl_max = absl::Nanoseconds(static_cast<std::int64_t>(AnyNumber(prng)));
+  if (prng.Below(2) == 0) options.clock_drift_max = static_cast<double>(prng.Below(300)) / 1000;
+  const absl::Time wall = absl::FromUnixSeconds(1'767'225'600 + prng.Below(900'000'000));
+  const bool valid = ValidateMemberOptions(options).ok();
+  return {valid, MakeGenesis({options.ttl_max, options.clock_drift_max, prng.Below(2) == 0,
+                              options.revision_floor},
+                             wall)};
+}
+
+TEST(GenesisTest, NoOptionsThatAreTakenBringAnEntryThatNoMachineCanApply) {
+  raft::Prng prng(7);
+  int started = 0;
+  for (int i = 0; i < 20'000; ++i) {
+    MemberOptions options;
+    const Taken first = MakeAny(prng, options);
+    if (!first.valid) continue;
+    ASSERT_TRUE(first.genesis.ok()) << first.genesis.status();
+    ++started;
+    const auto read = machine::DecodeGenesis(machine::EncodeGenesis(*first.genesis));
+    ASSERT_TRUE(read.ok()) << read.status();
+    machine::Machine machine;
+    ASSERT_TRUE(machine.Start(*read, 0).ok()) << options.revision_floor;
+    ASSERT_GT(machine.revision(), options.revision_floor);
+    MemberOptions later;
+    for (int recoveries = 0; recoveries < 3; ++recoveries) {
+      const Taken next = MakeAny(prng, later);
+      if (!next.valid) continue;
+      const Revision before = machine.revision();
+      const auto anew = machine.BeginAnew(*next.genesis, 0);
+      ASSERT_TRUE(anew.ok()) << before << ' ' << anew.status();
+      ASSERT_GT(machine.revision(), before);
+      ASSERT_LT(machine.revision(), kTokensEnd);
+    }
+  }
+  EXPECT_GT(started, 1'000);
+}
+
+TEST(GenesisTest, AFloorThatLeavesTooFewTokensIsRefused) {
+  MemberOptions options;
+  options.id = "n1";
+  options.cluster = "n1=h:1";
+  for (const Revision floor : {kRevisionFloorMax + 1, kTokensEnd - 1, kTokensEnd, ~Revision{0}}) {
+    options.revision_floor = floor;
+    EXPECT_TRUE(absl::IsInvalidArgument(ValidateMemberOptions(options))) << floor;
+  }
+  options.revision_floor = kRevisionFloorMax;
+  EXPECT_TRUE(ValidateMemberOptions(options).ok());
+}
+
+TEST(GenesisTest, TheWallClockMustLieBetween2026AndTheEndOfTheTokens) {
+  const absl::Time first = absl::FromCivil(absl::CivilYear(2026), absl::UTCTimeZone());
+  const absl::Time end =
+      absl::FromCivil(absl::CivilYear(2020), absl::UTCTimeZone()) + absl::Seconds(kTokensEnd >> 22);
+  EXPECT_TRUE(absl::IsFailedPrecondition(MakeGenesis({}, first - absl::Seconds(1)).status()));
+  EXPECT_TRUE(MakeGenesis({}, first).ok());
+  EXPECT_TRUE(MakeGenesis({}, end - absl::Seconds(1)).ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(MakeGenesis({}, end).status()));
+}
+
+TEST(GenesisTest, TheLongestTtlBecomesALimitOfTheCluster) {
+  const auto genesis =
+      MakeGenesis({.ttl_max = absl::Seconds(7)}, absl::FromUnixSeconds(1'790'000'000));
+  EXPECT_EQ(genesis.value().limits.ttl_max_ns, 7'000'000'000);
+}
+
+TEST(GenesisTest, TheTimeWithoutGrantsDoesNotOverflow) {
+  for (const double drift : {0.0, 0.2})
+    EXPECT_EQ(HoldBackNs(absl::InfiniteDuration(), drift),
+              std::numeric_limits<std::int64_t>::max());
+}
+
+}  // namespace
+}  // namespace tenure::member

@@ -1,0 +1,226 @@
+// How a cluster invites, calls and turns away members (rules 7 to 9 of
+// member/bootstrap/bootstrap.h).
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/member/bootstrap/one_bootstrap.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+
+class InvitationsTest : public OneBootstrap {
+ protected:
+  static BootstrapPropose Summons(ClusterId cluster, const raft::Configuration& members) {
+    return {cluster, {.configuration = Shared(members)}, /*invitation=*/true, /*led=*/true};
+  }
+  Output Summoned(const MemberId& from, const raft::Configuration& members) {
+    return Hear(from, Summons(kForeign, members), kForeign);
+  }
+  bool IsStarted(const MemberId& who, ClusterId accepted) {
+    return !Sent<BootstrapStart>(Hear(who, BootstrapAccept{accepted, 1})).empty();
+  }
+  // `who` says that it is free, and gets a summons and then an invitation.
+  bool GetsEntryOne(const MemberId& who) {
+    return Sent<BootstrapPropose>(Hear(who, Hello{})).at(1).first.index == 1;
+  }
+  static bool Ignored(const Output& out) {
+    return out.messages.empty() && out.log.empty() && !out.introduced;
+  }
+
+  const raft::Configuration with_unlisted_{
+      .voters = {{n1_, "h:1"}, {n2_, "h:2"}, {unlisted_, "h:9"}}};
+};
+
+TEST_F(InvitationsTest, OnlyIncarnationsOfOtherKnownNamesAreAnswered) {
+  StartIn(with_unlisted_);
+  const Hello hello{.answer_wanted = true};
+  for (const MemberId& from : {MemberId{"n8", 8}, MemberId{"n1", 11}, MemberId{"n2", 0}})
+    EXPECT_TRUE(Ignored(Hear(from, hello))) << from.ToString();
+  for (const MemberId& from : {n3_, unlisted_})
+    EXPECT_EQ(Sent<Hello>(Hear(from, hello)).size(), 1u) << from.ToString();
+}
+
+TEST_F(InvitationsTest, EntryOneGoesOnlyToThoseThatItNamesInItsOwnCluster) {
+  StartIn(with_unlisted_, EntryOne(three_));
+  EXPECT_TRUE(GetsEntryOne(n2_));
+  EXPECT_FALSE(GetsEntryOne(unlisted_));
+  boot_->BeginAnew();
+  EXPECT_FALSE(GetsEntryOne(n2_));
+}
+
+TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfANameIsStarted) {
+  StartIn(three_);
+  EXPECT_FALSE(IsStarted(young_n2_, kOurs));
+  const MemberId youngest{"n2", 22};
+  for (const MemberId& id : {young_n3_, young_n2_, youngest}) boot_->Invite(now_, id);
+  EXPECT_FALSE(IsStarted(young_n2_, kOurs));
+  EXPECT_TRUE(IsStarted(youngest, kOurs));
+  EXPECT_TRUE(IsStarted(young_n3_, kOurs));
+}
+
+TEST_F(InvitationsTest, AnInvitationIsForOneCluster) {
+  StartIn(three_);
+  boot_->Invite(now_, young_n2_);
+  EXPECT_FALSE(IsStarted(young_n2_, kForeign));
+  boot_->Follow(kForeign);
+  EXPECT_FALSE(IsStarted(young_n2_, kForeign));
+}
+
+TEST_F(InvitationsTest, AFreeMemberLearnsWhereTheOthersAre) {
+  EXPECT_THAT(Hear(n2_, Hello{.address = "g:2"}).moved, ElementsAre(raft::Server{n2_, "g:2"}));
+}
+
+TEST_F(InvitationsTest, AMemberHasMovedOnlyIfItSaysSoFromWithinTheCluster) {
+  StartIn(three_);
+  const Hello moved{.in = true, .address = "g:2"};
+  EXPECT_THAT(Hear(n2_, Hello{.in = true, .address = "h:2"}, kOurs).moved, IsEmpty());
+  EXPECT_THAT(Hear(n2_, moved, kForeign).moved, IsEmpty());
+  EXPECT_THAT(Hear(n2_, moved, kOurs).moved, ElementsAre(raft::Server{n2_, "g:2"}));
+}
+
+TEST_F(InvitationsTest, AMemberOfAnotherClusterIsTurnedAwayAndLoggedOnce) {
+  StartIn(three_);
+  const Output out = Hear(young_n2_, Hello{.in = true}, kForeign);
+  EXPECT_THAT(out.strangers, IsEmpty());
+  EXPECT_THAT(Sent<NotAMember>(out).at(0).reason, HasSubstr("is not yours"));
+  EXPECT_THAT(out.log, ElementsAre(HasSubstr("belongs to another cluster")));
+  EXPECT_THAT(Hear(young_n2_, Hello{.in = true}, kForeign).log, IsEmpty());
+  EXPECT_EQ(boot_->OtherClusterOf("n2", now_), kForeign);
+}
+
+TEST_F(InvitationsTest, AMemberOfAnEarlierClusterIsSummoned) {
+  three_.line = {{kAncestor}};
+  StartIn(three_);
+  const Output out = Hear(n2_, Hello{.in = true}, kAncestor);
+  EXPECT_THAT(Sent<NotAMember>(out), IsEmpty());
+  const BootstrapPropose summons = Sent<BootstrapPropose>(out).at(0);
+  EXPECT_TRUE(summons.invitation);
+  EXPECT_EQ(summons.first.kind, raft::EntryKind::kConfiguration);
+  EXPECT_EQ(summons.first.configuration->line, three_.line);
+  EXPECT_TRUE(boot_->OtherClusterOf("n2", now_).empty());
+}
+
+TEST_F(InvitationsTest, ANewIncarnationIsAskedAboutItsPredecessorAndLoggedOnce) {
+  StartIn(three_);
+  const Output out = Hear(young_n2_, Hello{});
+  EXPECT_FALSE(out.strangers.at(0).in || out.strangers.at(0).has_log);
+  ASSERT_EQ(Sent<LostQuery>(out).size(), 1u);
+  EXPECT_EQ(Sent<LostQuery>(out)[0].who, n2_);
+  EXPECT_THAT(out.log, ElementsAre(HasSubstr("n2 restarted without its memory")));
+  EXPECT_THAT(Hear(young_n2_, Hello{}).log, IsEmpty());
+}
+
+TEST_F(InvitationsTest, AMemberAttestsOnlyTheLossOfAnIncarnationOfItsOwnName) {
+  EXPECT_TRUE(Ignored(Hear(n2_, LostQuery{n3_}, kOurs)));
+  EXPECT_TRUE(Ignored(Hear(n2_, LostQuery{{"n1", 0}}, kOurs)));
+  EXPECT_EQ(Sent<Lost>(Hear(n2_, LostQuery{{"n1", 11}}, kOurs)).size(), 1u);
+}
+
+TEST_F(InvitationsTest, ALossCountsOnlyFromAnotherIncarnationOfThatNameAndForThisCluster) {
+  StartIn(three_);
+  EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kForeign).lost, IsEmpty());
+  EXPECT_THAT(Hear(n3_, Lost{n2_}, kOurs).lost, IsEmpty());
+  EXPECT_THAT(Hear(n2_, Lost{n2_}, kOurs).lost, IsEmpty());
+  EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kOurs).lost, ElementsAre(n2_));
+}
+
+TEST_F(InvitationsTest, OnlyItsOwnClusterCanTellAMemberToStop) {
+  StartIn(three_);
+  const NotAMember replaced{.reason = "replaced", .lost = true};
+  EXPECT_EQ(Hear(n2_, replaced, kForeign).told_to_stop, "");
+  EXPECT_EQ(Hear(n2_, replaced, kOurs).told_to_stop, "replaced");
+}
+
+TEST_F(InvitationsTest, ARefusalIsLoggedOnceBeforeAMemberEntersAndOnceAfter) {
+  const NotAMember refusal{.reason = "too old"};
+  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, ElementsAre("n2 says: too old"));
+  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsEmpty());
+  Hear(n2_, Invited(), kOurs);
+  boot_->Entered(now_);
+  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, ElementsAre("n2 says: too old"));
+}
+
+// ---- Summonses
+
+TEST_F(InvitationsTest, ASummonsMustNameItsClusterItsSenderAndThisMembersAddress) {
+  EXPECT_TRUE(Ignored(Hear(n2_, Summons(kOurs, with_unlisted_), kForeign)));
+  EXPECT_TRUE(Ignored(Hear(n2_, Summons({}, with_unlisted_))));
+  EXPECT_TRUE(Ignored(Summoned(n3_, with_unlisted_)));
+  raft::Configuration namesake = with_unlisted_;
+  namesake.voters[0].address = "g:1";
+  EXPECT_TRUE(Ignored(Summoned(n2_, namesake)));
+  EXPECT_FALSE(Ignored(Summoned(n2_, with_unlisted_)));
+}
+
+TEST_F(InvitationsTest, AMemberThatIsEnteringNeitherSummonsNorIsSummoned) {
+  Hear(n2_, Invited(EntryOne(three_)), kOurs);
+  EXPECT_TRUE(Ignored(Summoned(n2_, with_unlisted_)));
+  EXPECT_THAT(boot_->Summon(now_, list_[2]).messages, IsEmpty());
+}
+
+TEST_F(InvitationsTest, UnlistedMembersAreIntroducedOnceAndGreetedWithinAStep) {
+  boot_->Timer(now_);
+  EXPECT_TRUE(Summoned(n2_, with_unlisted_).introduced);
+  EXPECT_FALSE(Summoned(n2_, with_unlisted_).introduced);
+  EXPECT_THAT(boot_->introduced(), ElementsAre(Peer{"n9", "h:9"}));
+  Pass(100);
+  EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).size(), 3u);
+}
+
+TEST_F(InvitationsTest, OnlyAMemberThatWasToldNothingLeavesForAnUnrelatedCluster) {
+  StartIn({});
+  EXPECT_TRUE(Summoned(n2_, three_).heir.has_value());
+  StartIn(three_);
+  EXPECT_FALSE(Summoned(n2_, three_).heir.has_value());
+}
+
+TEST_F(InvitationsTest, AnotherClusterIsReportedOnlyIfAListedMemberLeadsIt) {
+  StartIn(three_);
+  EXPECT_FALSE(Summoned(unlisted_, with_unlisted_).beside.has_value());
+  EXPECT_TRUE(Summoned(n2_, with_unlisted_).beside.has_value());
+}
+
+TEST_F(InvitationsTest, AClusterThatOnlyPlansToAddAMemberDoesNotCountOnIt) {
+  StartIn(three_);
+  EXPECT_TRUE(Summoned(n2_, three_).beside.value().counts_on_this);
+  const raft::Configuration plans{.voters = {{n2_, "h:2"}}, .learners = {{{"n1", 0}, "h:1"}}};
+  EXPECT_FALSE(Summoned(n2_, plans).beside.value().counts_on_this);
+}
+
+TEST_F(InvitationsTest, ASummonsFromAnUnlistedMemberVoidsTheOwnProposal) {
+  StartFree(/*assert_new=*/false);
+  Pass(5000);
+  const BootstrapAccept accept{Sent<BootstrapPropose>(HearAllFree()).at(0).proposal, 1};
+  Summoned(unlisted_, with_unlisted_);
+  EXPECT_EQ(boot_->accepted_number(), 0u);
+  Hear(n2_, accept);
+  EXPECT_FALSE(Hear(n3_, accept).entering.has_value());
+}
+
+TEST_F(InvitationsTest, ASummonsDoesNotVoidAnAcceptedInvitation) {
+  StartFree(/*assert_new=*/false);
+  const BootstrapStart start = Invited();
+  Hear(unlisted_, Summons(kOurs, with_unlisted_), kOurs);
+  EXPECT_TRUE(Hear(n2_, start, kOurs).entering.has_value());
+}
+
+TEST_F(InvitationsTest, ASummonsBindsUntilItsSenderSaysHelloAndCallsNoMore) {
+  StartFree(/*assert_new=*/false);
+  Summoned(unlisted_, with_unlisted_);
+  for (const MemberId& from : {n2_, n2_, unlisted_}) {
+    Hear(from, Hello{});
+    Pass(5000);
+    EXPECT_THAT(boot_->Trouble(now_), HasSubstr("n9 says that n1 is a member"));
+  }
+  Hear(unlisted_, Hello{});
+  EXPECT_THAT(boot_->Trouble(now_), Not(HasSubstr("n9")));
+  EXPECT_EQ(Sent<BootstrapPropose>(HearAllFree()).size(), 2u);
+}
+
+}  // namespace
+}  // namespace tenure::member

@@ -1,0 +1,66 @@
+// The numbered questions that members ask each other, and which answers count.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+
+#include "tests/member/bootstrap/one_bootstrap.h"
+
+namespace tenure::member {
+namespace {
+
+class QuestionsTest : public OneBootstrap {
+ protected:
+  QuestionsTest() { StartIn(three_); }
+
+  Hello OwnAnswer() {
+    return Sent<Hello>(Hear(n2_, Hello{.in = true, .answer_wanted = true}, kOurs)).at(0);
+  }
+  bool AnswerCounts(std::uint64_t number) {
+    Hear(n2_, Hello{.in = true, .number = number}, kOurs);
+    return boot_->AnswerOf("n2", now_, number).has_value();
+  }
+};
+
+TEST_F(QuestionsTest, AMemberSaysWhetherItHasALogAndHearsALeader) {
+  boot_->SetLogEnd({.term = 2, .index = 5, .led = true});
+  EXPECT_TRUE(OwnAnswer().has_log);
+  EXPECT_TRUE(OwnAnswer().led);
+  StartIn({});
+  EXPECT_FALSE(OwnAnswer().has_log);
+  EXPECT_FALSE(OwnAnswer().led);
+}
+
+TEST_F(QuestionsTest, APromptAnswerCountsAfterALongSilence) {
+  Pass(60'000);
+  boot_->Greet(now_, "n2", 1);
+  EXPECT_TRUE(AnswerCounts(1));
+  Pass(60'000);
+  boot_->AskWhoHolds(now_, 2, {});
+  EXPECT_TRUE(AnswerCounts(2));
+  Pass(60'000);
+  boot_->AskToAgree(now_, 3, {n2_});
+  EXPECT_TRUE(AnswerCounts(3));
+  Pass(60'000);
+  EXPECT_FALSE(AnswerCounts(3)) << "the question is old";
+  EXPECT_TRUE(boot_->Present("n2", now_));
+}
+
+TEST_F(QuestionsTest, TheLastAnswerToARepeatedQuestionSaysWhetherAMemberIsElsewhere) {
+  for (const ClusterId cluster : {ClusterId{}, kOurs, kForeign}) {
+    boot_->Greet(now_, "n2", 1);
+    Hear(n2_, Hello{.in = !cluster.empty(), .number = 1}, cluster);
+    EXPECT_EQ(boot_->IsElsewhere("n2", now_), cluster != kOurs) << cluster.ToString();
+  }
+}
+
+TEST_F(QuestionsTest, OnlyTheIncarnationThatWasAskedCanAgree) {
+  boot_->AskToAgree(now_, 1, {n2_, n3_});
+  Hear(young_n2_, Hello{.number = 1});
+  Hear(n3_, Hello{.number = 1});
+  EXPECT_FALSE(boot_->AgreementOf(n2_, 1).has_value());
+  EXPECT_TRUE(boot_->AgreementOf(n3_, 1).has_value());
+}
+
+}  // namespace
+}  // namespace tenure::member

@@ -1,0 +1,390 @@
+// When the others agree that the data of n1 begins a cluster, and when n1 follows another one.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <cstdlib>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "machine/codec.h"
+#include "member/membership/recovery.h"
+#include "tests/member/bootstrap/one_bootstrap.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+// The fixture is the host of n1's Recovery. The log of n1 ends at entry 5 of term 2. The voters n2
+// and n3 are lost. Their next incarnations are learners, and answer as `others_` says.
+class AgreementTest : public OneBootstrap, public Host {
+ protected:
+  struct Script {
+    MemberId id;
+    ClusterId cluster;
+    Hello says;
+  };
+  // Keeps the names of the peers, and what the operator was told.
+  struct Wire final : Transport {
+    Loop& loop() override { std::abort(); }
+    absl::Status Start(const Identity&, TransportSink*) override { return absl::OkStatus(); }
+    std::string bound_address() const override { return ""; }
+    void SetPeers(absl::Span<const Peer> all) override {
+      peers.clear();
+      for (const Peer& peer : all) peers.push_back(peer.name);
+    }
+    void Send(Envelope) override {}
+    void SendToClient(ConnectionId, ServerMessage message) override {
+      refusal = machine::DecodeReply(message.replies.at(0).reply).value().message;
+    }
+    void CloseClient(ConnectionId, absl::Status) override {}
+    void Stop() override {}
+
+    std::vector<std::string> peers;
+    std::string refusal;
+  };
+
+  AgreementTest() {
+    three_.learners = {{young_n2_, "h:2"}, {young_n3_, "h:3"}};
+    three_.line = {{kAncestor, 1, 1}};
+    Reset();
+  }
+  void Reset() {
+    StartIn(three_);
+    raft::Initial initial{.hard_state = {2, {}}, .entries = {EntryOne(three_)}};
+    for (Index i = 2; i <= 5; ++i) initial.entries.push_back({.index = i, .term = 2});
+    core_.emplace(raft::Options{.self = n1_}, std::move(initial), now_);
+    for (const MemberId& id : {n2_, n3_}) core_->Step(now_, raft::AttestLost{id});
+    recovery_.emplace(this, &members_, &changes_, &responder_);
+    cluster_ = kOurs;
+    others_ = {{"n2", {young_n2_}}, {"n3", {young_n3_}}};
+    sent_ = {};
+    wire_.refusal.clear();
+    recovered_ = false;
+  }
+
+  static Hello Holds(Index index, bool led = false) {
+    return {.in = true, .has_log = true, .led = led, .last_term = 2, .last_index = index};
+  }
+  void AskToRecover(std::vector<std::string> lost = {}) {
+    recovery_->Admit({responder_.Connection(1), 1},
+                     {.action = MemberAction::kRecover, .name = "n1", .lost = std::move(lost)});
+  }
+  // The others answer the questions that n1 has sent, and n1 takes a turn. No time passes.
+  void RoundTrip() {
+    const Output sent = std::exchange(sent_, {});
+    for (const Bootstrap::Message& message : sent.messages) {
+      const Hello* question = std::get_if<Hello>(&message.body);
+      if (question == nullptr || !others_.contains(message.to.name)) continue;
+      Script& other = others_[message.to.name];
+      if (message.to.incarnation != 0 && message.to != other.id) continue;
+      other.says.number = question->number;
+      Hear(other.id, other.says, other.cluster);
+    }
+    recovery_->GoOn();
+    responder_.Flush();
+  }
+  // Runs until the request is decided. Returns "recovered", or why it was refused.
+  std::string Decision() {
+    for (int i = 0; i < 100 && !recovered_ && wire_.refusal.empty(); ++i) {
+      Pass(100);
+      RoundTrip();
+    }
+    return recovered_ ? "recovered" : wire_.refusal;
+  }
+  std::string DecisionIfN2Says(ClusterId cluster, const Hello& says) {
+    Reset();
+    others_["n2"] = {young_n2_, cluster, says};
+    AskToRecover();
+    return Decision();
+  }
+  std::string Advice() {
+    Pass(60'000);  // earlier answers count no more
+    recovery_->AskWhoHolds();
+    RoundTrip();
+    return recovery_->MajorityLost();
+  }
+  // A cluster of n9 that took over the log of n1's cluster up to `index`.
+  Output::Another Heir(ClusterId cluster, Index index = 5) const {
+    return {cluster, unlisted_,
+            Shared({.voters = {{unlisted_, "h:9"}}, .line = {{cluster_, 2, index}}})};
+  }
+  Output::Another LedByN2(ClusterId cluster, bool counts_on_this = true) const {
+    return {cluster, n2_, Shared({.voters = three_.voters}), counts_on_this};
+  }
+
+  Instant Now() const override { return now_; }
+  const MemberOptions& options() const override { return options_; }
+  const MemberId& self() const override { return n1_; }
+  const std::string& address() const override { return list_[0].address; }
+  const ClusterId& cluster() const override { return cluster_; }
+  bool closed() const override { return false; }
+  const absl::Status& failure() const override { return failure_; }
+  const raft::Core* core() const override { return &*core_; }
+  const machine::Machine& state() const override { std::abort(); }
+  Index applied() const override { return 0; }
+  std::int64_t ClusterTimeNs() const override { return 0; }
+  const MemberId& leader() const override { return leader_; }
+  std::string LeaderAddress() const override { return ""; }
+  std::string NotLeaderMessage() const override { return ""; }
+  bool durable() const override { return durable_; }
+  bool HoldsCommands() const override { return false; }
+  absl::Time WallClock() override { return absl::FromUnixSeconds(1'790'000'000); }
+  void Log(absl::string_view line) const override { log_.emplace_back(line); }
+  void Schedule() override {}
+  void ScheduleNext() override {}
+  void Send(const MemberId&, PeerBody) override {}
+  Host::Taken Step(raft::Event event) override {
+    return {.refused = core_->Step(now_, std::move(event)).refused};
+  }
+  Bootstrap& bootstrap() override { return *boot_; }
+  const Bootstrap& bootstrap() const override { return *boot_; }
+  void Do(Output output) override {
+    for (Bootstrap::Message& each : output.messages) sent_.messages.push_back(std::move(each));
+  }
+  std::vector<Peer> ToBeAdded() const override { return {}; }
+  std::uint64_t NewQuestion() override { return ++question_; }
+  void ChangeCluster(const ClusterId& cluster, bool begins) override {
+    cluster_ = cluster;
+    recovered_ = begins;
+  }
+  absl::Status BeginTransfer(const MemberId&) override { return absl::OkStatus(); }
+  void FailForGood(absl::Status why) override { failure_ = std::move(why); }
+  void ForgetAll(absl::string_view why) override { failure_ = absl::AbortedError(why); }
+  ClusterStatus Status() const override { return {}; }
+
+  MemberOptions options_;
+  ClusterId cluster_;
+  MemberId leader_;
+  absl::Status failure_;
+  bool durable_ = true;
+  bool recovered_ = false;
+  std::uint64_t question_ = 0;
+  mutable std::vector<std::string> log_;
+  std::map<std::string, Script> others_;
+  Output sent_;
+  Wire wire_;
+  std::optional<raft::Core> core_;
+  Members members_{this, &wire_, list_};
+  Responder responder_{this, &wire_, 10, 1};
+  Changes changes_{this, &members_, &responder_};
+  std::optional<Recovery> recovery_;
+};
+
+// ---- The member that an operator chose
+
+TEST_F(AgreementTest, ARecoveryTakesTwoRoundTripsAndTellsWhereTheLogEnds) {
+  AskToRecover();
+  RoundTrip();
+  const Hello question = Sent<Hello>(sent_).at(0);
+  EXPECT_TRUE(question.recovers);
+  EXPECT_EQ(question.last_term, 2u);
+  EXPECT_EQ(question.last_index, 5u);
+  RoundTrip();
+  EXPECT_TRUE(recovered_);
+}
+
+TEST_F(AgreementTest, AMemberAgreesIfItHoldsNoMoreOrNothingOrAnEarlierCluster) {
+  EXPECT_EQ(DecisionIfN2Says(kOurs, Holds(5)), "recovered");
+  EXPECT_EQ(DecisionIfN2Says(kForeign, {.in = true}), "recovered");
+  EXPECT_EQ(DecisionIfN2Says(kAncestor, Holds(9)), "recovered");
+}
+
+TEST_F(AgreementTest, AMemberObjectsIfItHoldsMoreOrAnotherClusterOrHearsALeader) {
+  EXPECT_THAT(DecisionIfN2Says(kOurs, Holds(6)), StartsWith("n2 holds more than n1"));
+  EXPECT_THAT(DecisionIfN2Says(kForeign, Holds(1)), StartsWith("n2 belongs to cluster"));
+  EXPECT_THAT(DecisionIfN2Says(kAncestor, Holds(1, /*led=*/true)), HasSubstr("has a leader"));
+  EXPECT_THAT(DecisionIfN2Says(kOurs, Holds(1, /*led=*/true)), StartsWith("n2 hears a leader"));
+}
+
+TEST_F(AgreementTest, SilentMembersMustBeNamedAsLost) {
+  others_.clear();
+  AskToRecover();
+  EXPECT_THAT(Decision(), StartsWith("n2 and n3 do not answer"));
+  wire_.refusal.clear();
+  AskToRecover({"n2"});
+  EXPECT_THAT(Decision(), StartsWith("n3 does not answer"));
+}
+
+TEST_F(AgreementTest, AMemberThatIsNamedAsLostButAnswersMustAgreeLikeTheOthers) {
+  for (const Index index : {5, 6}) {
+    Reset();
+    others_["n2"] = {young_n2_, kOurs, Holds(index)};
+    AskToRecover({"n2"});
+    EXPECT_THAT(Decision(), StartsWith(index == 5 ? "recovered" : "n2 holds more"));
+  }
+}
+
+TEST_F(AgreementTest, AMemberThatFallsSilentBeforeItAgreesIsNamed) {
+  const Script n2 = others_.extract("n2").mapped();
+  AskToRecover();
+  Pass(4500);
+  RoundTrip();
+  others_["n2"] = n2;
+  RoundTrip();
+  others_.erase("n2");
+  EXPECT_THAT(Decision(), StartsWith("n2 does not answer"));
+}
+
+TEST_F(AgreementTest, ARepeatedAnswerToTheFirstQuestionIsNoAgreement) {
+  AskToRecover();
+  const Output first = sent_;
+  RoundTrip();
+  sent_ = first;
+  RoundTrip();
+  EXPECT_FALSE(recovered_);
+}
+
+TEST_F(AgreementTest, AMemberThatRestartsBeforeItAgreesIsAskedAgain) {
+  AskToRecover();
+  RoundTrip();
+  others_["n2"].id.incarnation = 22;
+  RoundTrip();
+  EXPECT_FALSE(recovered_);
+  EXPECT_EQ(Decision(), "recovered");
+}
+
+TEST_F(AgreementTest, AllAreAskedAgainAtOnceIfTheLogGrowsMeanwhile) {
+  AskToRecover();
+  RoundTrip();
+  const raft::AppendRequest late{
+      .term = 2, .prev_index = 5, .prev_term = 2, .entries = {{.index = 6, .term = 2}}};
+  Step(raft::Received{young_n2_, late});
+  ASSERT_EQ(core_->last_index(), 6u);
+  RoundTrip();
+  EXPECT_FALSE(recovered_);
+  RoundTrip();
+  RoundTrip();
+  EXPECT_TRUE(recovered_);
+}
+
+TEST_F(AgreementTest, ARecoveryGivesWayToThatOfAMemberWhichHoldsMore) {
+  AskToRecover();
+  Hello question = Holds(6);
+  question.answer_wanted = question.recovers = true;
+  recovery_->GiveWayTo(Hear(young_n2_, question, kOurs).gives_way_to);
+  EXPECT_THAT(Decision(), StartsWith("n2 is being recovered"));
+}
+
+TEST_F(AgreementTest, TheNewClusterHasAllThatCountsOnlyIfEverybodyAnswered) {
+  AskToRecover();
+  ASSERT_EQ(Decision(), "recovered");
+  EXPECT_EQ(
+      core_->configuration().line.back(),
+      (raft::Ancestor{kOurs, std::numeric_limits<Term>::max(), std::numeric_limits<Index>::max()}));
+  Reset();
+  others_.erase("n3");
+  AskToRecover({"n3"});
+  ASSERT_EQ(Decision(), "recovered");
+  EXPECT_EQ(core_->configuration().line.back(), (raft::Ancestor{kOurs, 2, 5}));
+}
+
+// ---- Other clusters
+
+TEST_F(AgreementTest, AMemberThatFollowsAnHeirConnectsToItsMembersAndGreetsThem) {
+  recovery_->OnHeir(Heir(kForeign));
+  EXPECT_EQ(cluster_, kForeign);
+  EXPECT_THAT(wire_.peers, ElementsAre("n2", "n3", "n9"));
+  ASSERT_EQ(Sent<Hello>(sent_).size(), 3u);
+  EXPECT_EQ(sent_.messages.back().to.name, "n9");
+  EXPECT_EQ(sent_.messages.back().cluster, kForeign);
+}
+
+TEST_F(AgreementTest, AMemberThatHoldsMoreThanAnHeirSaysSoUntilItFollowsAnother) {
+  for (int i = 0; i < 2; ++i) {
+    recovery_->OnHeir(Heir(kForeign, 4));
+    EXPECT_THAT(log_, ElementsAre(HasSubstr("n1 does not join")));
+  }
+  EXPECT_THAT(recovery_->outlived(), HasSubstr("n1 does not join"));
+  EXPECT_EQ(cluster_, kOurs);
+  recovery_->OnHeir(Heir({4, 4}));
+  EXPECT_EQ(recovery_->outlived(), "");
+}
+
+TEST_F(AgreementTest, ARecoveredClusterComesFromAllThatItsMemberFollowedInVain) {
+  const ClusterId second{4, 4};
+  recovery_->OnHeir(Heir(kForeign));
+  recovery_->OnHeir(Heir(second));
+  AskToRecover();
+  ASSERT_EQ(Decision(), "recovered");
+  std::vector<ClusterId> line;
+  for (const raft::Ancestor& each : core_->configuration().line) line.push_back(each.cluster);
+  EXPECT_THAT(line, ElementsAre(kAncestor, kOurs, kForeign, second));
+}
+
+TEST_F(AgreementTest, AMemberRecognizesTheLastSixteenClustersThatItLeft) {
+  for (std::uint64_t i = 1; i <= 16; ++i) recovery_->OnHeir(Heir({4, i}));
+  recovery_->OnBeside(LedByN2(kOurs));
+  EXPECT_THAT(recovery_->Beside(now_), HasSubstr("both come from one"));
+}
+
+TEST_F(AgreementTest, AMemberThatHasFailedIgnoresOtherClusters) {
+  failure_ = absl::DataLossError("damaged");
+  recovery_->OnHeir(Heir(kForeign));
+  recovery_->OnBeside(LedByN2(kAncestor));
+  EXPECT_EQ(cluster_, kOurs);
+  EXPECT_THAT(log_, IsEmpty());
+}
+
+TEST_F(AgreementTest, ForeignDataEndsOnlyAMemberWithADiskAndNoLeaderThatTheOthersCountOn) {
+  recovery_->OnBeside(LedByN2(kForeign, /*counts_on_this=*/false));
+  leader_ = n3_;
+  recovery_->OnBeside(LedByN2(kForeign));
+  leader_ = {};
+  durable_ = false;
+  recovery_->OnBeside(LedByN2(kForeign));
+  EXPECT_TRUE(failure_.ok()) << failure_;
+  EXPECT_THAT(log_, ElementsAre(HasSubstr("the data of another cluster")));
+  durable_ = true;
+  recovery_->OnBeside(LedByN2(kForeign));
+  EXPECT_TRUE(absl::IsAlreadyExists(failure_)) << failure_;
+}
+
+// ---- Without an operator's request
+
+TEST_F(AgreementTest, TheAdviceNamesTheMemberThatHoldsMost) {
+  others_["n2"] = {young_n2_, kForeign, {.in = true}};
+  EXPECT_THAT(Advice(), HasSubstr("tenure member recover n1"));
+  others_["n2"] = {young_n2_, kOurs, Holds(9)};
+  others_["n3"] = {young_n3_, kOurs, Holds(7)};
+  EXPECT_THAT(Advice(), HasSubstr("tenure member recover n2"));
+  others_["n2"].says.led = true;
+  EXPECT_THAT(Advice(), EndsWith("n2 holds most, and may still hear a leader: wait a moment"));
+}
+
+TEST_F(AgreementTest, TheAdviceNamesTheMembersThatDoNotAnswer) {
+  EXPECT_THAT(Advice(), Not(HasSubstr("--lost")));
+  others_.erase("n3");
+  EXPECT_THAT(Advice(), HasSubstr("; n3 does not answer"));
+  others_.clear();
+  EXPECT_THAT(Advice(), EndsWith("(--lost=n2,n3)"));
+}
+
+TEST_F(AgreementTest, AnswersFromBeforeTheLastLeaderLetNobodyStartAnew) {
+  recovery_->AskWhoHolds();
+  RoundTrip();
+  leader_ = n1_;
+  recovery_->AskWhoHolds();
+  EXPECT_THAT(sent_.messages, IsEmpty());
+  leader_ = {};
+  recovery_->MaybeStartAnew();
+  EXPECT_TRUE(failure_.ok()) << failure_;
+  recovery_->AskWhoHolds();
+  RoundTrip();
+  recovery_->MaybeStartAnew();
+  EXPECT_TRUE(absl::IsAborted(failure_)) << failure_;
+}
+
+}  // namespace
+}  // namespace tenure::member

@@ -1,0 +1,250 @@
+// The parts of member n1 that change a cluster, around a real core. A test plays the other members.
+#ifndef TENURE_TESTS_MEMBER_MEMBERSHIP_CHANGE_BENCH_H_
+#define TENURE_TESTS_MEMBER_MEMBERSHIP_CHANGE_BENCH_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "gtest/gtest.h"
+#include "machine/codec.h"
+#include "member/host.h"
+#include "member/membership/changes.h"
+#include "member/membership/members.h"
+#include "member/membership/recovery.h"
+#include "member/replies/responder.h"
+
+namespace tenure::member {
+
+// "n2" is a member at n2:1, and "n2'" is another incarnation of it.
+inline MemberId BenchId(absl::string_view word) {
+  return {std::string(word.substr(0, 2)), word.size() - 1};
+}
+
+inline std::vector<raft::Server> BenchServers(absl::string_view words) {
+  std::vector<raft::Server> servers;
+  for (const absl::string_view word : absl::StrSplit(words, ' ', absl::SkipEmpty()))
+    servers.push_back({BenchId(word), BenchId(word).name + ":1"});
+  return servers;
+}
+
+inline std::shared_ptr<raft::Configuration> BenchMembers(absl::string_view voters,
+                                                         absl::string_view learners = "",
+                                                         absl::string_view outgoing = "") {
+  return std::make_shared<raft::Configuration>(raft::Configuration{
+      BenchServers(voters), BenchServers(outgoing), BenchServers(learners), {}});
+}
+
+class ChangeBench final : public Host, private Transport, private PortSink {
+ public:
+  // Entry 1 names these members. Without voters the log is empty.
+  explicit ChangeBench(absl::string_view voters, absl::string_view learners = "",
+                       absl::string_view outgoing = "")
+      : core_({.self = self_}, LogWith(BenchMembers(voters, learners, outgoing)), now_),
+        bootstrap_({.self = self_, .members = {{"n1", "n1:1"}}}, now_) {
+    bootstrap_.Resume(cluster_, std::nullopt);
+    bootstrap_.SetConfiguration(BenchMembers(voters, learners, outgoing));
+    members.UpdatePeers();
+  }
+
+  // Lets heartbeat intervals pass. The others grant each vote and take each entry.
+  void Beat(int times = 1) {
+    for (int i = 0; i < times; ++i) {
+      now_ = now_ + (settings.heartbeat_interval - absl::Milliseconds(1));
+      Step(raft::Timer{});
+      while (!due_.empty()) {
+        raft::Event event = std::move(due_.front());
+        due_.pop_front();
+        Step(std::move(event));
+      }
+      now_ = now_ + absl::Milliseconds(1);
+      members.NoteLogEnd();
+      changes.GoOn();
+      recovery.GoOn();
+    }
+  }
+  void Lead() {
+    Beat(8);
+    ASSERT_TRUE(members.MayConfigure());
+  }
+  // That member leads in the next term, and sends the beginning of its log.
+  void HearLeader(absl::string_view who, std::vector<raft::Entry> entries = {}) {
+    Step(raft::Received{BenchId(who), raft::AppendRequest{.term = core_.term() + 1,
+                                                          .entries = std::move(entries)}});
+  }
+  Bootstrap::Output Hear(absl::string_view who, const Hello& hello) {
+    return bootstrap_.Received(now_, cluster_, BenchId(who), hello);
+  }
+  static raft::Initial LogWith(std::shared_ptr<const raft::Configuration> configuration) {
+    if (configuration->voters.empty()) return {.hard_state = {1, {}}};
+    return {.hard_state = {1, {}},
+            .entries = {{.index = 1,
+                         .term = 1,
+                         .kind = raft::EntryKind::kConfiguration,
+                         .payload = std::make_shared<const std::string>(machine::EncodeGenesis({})),
+                         .configuration = std::move(configuration)}}};
+  }
+
+  // The process of member `from` asks for a change. Returns the number of the request.
+  std::uint64_t Ask(ChangeMembers change, absl::string_view from = "n1") {
+    const RequestRef request{from == "n1" ? *responder_.Port(responder_.OpenPort(this))
+                                          : *responder_.TakeRequests(BenchId(from), {1, {}}, true),
+                             ++last_number_};
+    if (change.action == MemberAction::kRecover) {
+      recovery.Admit(request, std::move(change));
+    } else {
+      changes.Admit(request, std::move(change));
+    }
+    return request.id;
+  }
+  // "waits", "done", or why it failed.
+  std::string Outcome(std::uint64_t request) {
+    responder_.Flush();
+    return outcomes_.contains(request) ? outcomes_.at(request) : "waits";
+  }
+  // The names of those that were sent such a message, in order.
+  template <typename Message>
+  std::string Got() const {
+    std::string names;
+    for (const auto& [to, body] : sent) {
+      if (std::holds_alternative<Message>(body))
+        absl::StrAppend(&names, names.empty() ? "" : " ", to);
+    }
+    return names;
+  }
+  const raft::Configuration& configuration() const { return core_.configuration(); }
+
+  Instant Now() const override { return now_; }
+  const ClusterId& cluster() const override { return cluster_; }
+  const raft::Core* core() const override { return &core_; }
+  Taken Step(raft::Event event) override {
+    const raft::Output output = core_.Step(now_, std::move(event));
+    if (output.write.has_value()) due_.emplace_back(raft::WriteDurable{output.write->id});
+    for (const raft::Outgoing& outgoing : output.messages) Answer(outgoing);
+    for (const raft::GatedOutgoing& gated : output.after_write) Answer(gated.outgoing);
+    for (const raft::Entry& entry : output.committed) {
+      if (entry.configuration != nullptr) members.OnConfiguration(entry.configuration);
+    }
+    return {output.proposed, output.refused};
+  }
+
+ private:
+  void Answer(const raft::Outgoing& outgoing) {
+    const MemberId& who = outgoing.to;
+    if (silent.contains(who.name)) return;
+    if (const auto* vote = std::get_if<raft::VoteRequest>(&outgoing.message)) {
+      due_.emplace_back(
+          raft::Received{who, raft::VoteResponse{core_.term(), vote->term, vote->pre_vote, true}});
+    } else if (const auto* append = std::get_if<raft::AppendRequest>(&outgoing.message)) {
+      Index match = append->prev_index + append->entries.size();
+      if (stuck_at.contains(who.name)) match = std::min(match, stuck_at.at(who.name));
+      due_.emplace_back(raft::Received{who, raft::AppendResponse{.term = append->term,
+                                                                 .accepted = true,
+                                                                 .match_index = match,
+                                                                 .round = append->round,
+                                                                 .candidacy = 1}});
+    }
+  }
+  void OnMessage(ServerMessage message) override {
+    for (const ClientReply& each : message.replies) {
+      outcomes_[each.id] = each.message;
+      if (each.refusal != Refusal::kNone) continue;
+      const Reply reply = each.answer != nullptr ? *each.answer : *machine::DecodeReply(each.reply);
+      outcomes_[each.id] = reply.code == ReplyCode::kOk ? "done" : reply.message;
+    }
+  }
+
+  const MemberOptions& options() const override { return settings; }
+  const MemberId& self() const override { return self_; }
+  const std::string& address() const override { return listed_address; }
+  bool closed() const override { return false; }
+  const absl::Status& failure() const override { return failure_; }
+  const machine::Machine& state() const override { return state_machine; }
+  Index applied() const override { return core_.commit_index(); }
+  std::int64_t ClusterTimeNs() const override { return 0; }
+  const MemberId& leader() const override { return core_.leader(); }
+  std::string LeaderAddress() const override { return ""; }
+  std::string NotLeaderMessage() const override { return "does not lead"; }
+  bool durable() const override { return false; }
+  bool HoldsCommands() const override { return true; }
+  absl::Time WallClock() override { return absl::FromUnixSeconds(1'790'000'000); }
+  void Log(absl::string_view line) const override { log.emplace_back(line); }
+  void Schedule() override {}
+  void ScheduleNext() override {}
+  void Send(const MemberId& to, PeerBody body) override {
+    if (const auto* handshake = std::get_if<Handshake>(&body)) {
+      sent.emplace_back(to.name, *handshake);
+    } else {
+      OnMessage(std::get<ForwardedReplies>(std::get<Forward>(body)).message);
+    }
+  }
+  Bootstrap& bootstrap() override { return bootstrap_; }
+  const Bootstrap& bootstrap() const override { return bootstrap_; }
+  void Do(Bootstrap::Output output) override {
+    for (Bootstrap::Message& message : output.messages) Send(message.to, std::move(message.body));
+  }
+  std::vector<Peer> ToBeAdded() const override { return changes.ToBeAdded(); }
+  std::uint64_t NewQuestion() override { return ++last_number_; }
+  void ChangeCluster(const ClusterId& cluster, bool) override { cluster_ = cluster; }
+  absl::Status BeginTransfer(const MemberId& target) override {
+    return Step(raft::Transfer{target}).refused;
+  }
+  void FailForGood(absl::Status why) override { ADD_FAILURE() << why; }
+  void ForgetAll(absl::string_view why) override { ADD_FAILURE() << why; }
+  ClusterStatus Status() const override { return {}; }
+
+  Loop& loop() override { std::abort(); }  // these parts use none
+  absl::Status Start(const Identity&, TransportSink*) override { return absl::OkStatus(); }
+  std::string bound_address() const override { return listed_address; }
+  void SetPeers(absl::Span<const Peer> all) override {
+    peers.clear();
+    for (const Peer& peer : all) {
+      absl::StrAppend(&peers, peers.empty() ? "" : " ", peer.address);
+      for (const std::string& earlier : peer.earlier) absl::StrAppend(&peers, "|", earlier);
+    }
+  }
+  void Send(Envelope) override {}
+  void SendToClient(ConnectionId, ServerMessage) override {}
+  void CloseClient(ConnectionId, absl::Status) override {}
+  void Stop() override {}
+
+  const MemberId self_ = BenchId("n1");
+  const absl::Status failure_;
+  ClusterId cluster_{1, 1};
+  Instant now_ = Instant() + absl::Hours(1);
+  raft::Core core_;
+  Bootstrap bootstrap_;
+  Responder responder_{this, this, 100, 1};
+  std::deque<raft::Event> due_;  // at the next beat
+  std::map<std::uint64_t, std::string> outcomes_;
+  std::uint64_t last_number_ = 0;
+
+ public:
+  MemberOptions settings;
+  std::string listed_address = "n1:1";
+  std::set<std::string> silent;           // these answer nothing
+  std::map<std::string, Index> stuck_at;  // these answer, but their disks take no later entry
+
+  std::vector<std::pair<std::string, Handshake>> sent;
+  mutable std::vector<std::string> log;
+  std::string peers;  // the addresses that the transport has, such as "n2:2|n2:1 n3:1"
+
+  machine::Machine state_machine;
+  Members members{this, this, {{"n1", "n1:1"}}};
+  Changes changes{this, &members, &responder_};
+  Recovery recovery{this, &members, &changes, &responder_};
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_TESTS_MEMBER_MEMBERSHIP_CHANGE_BENCH_H_

@@ -1,0 +1,114 @@
+// When a member may begin another cluster, and what it keeps of the earlier one.
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/member/membership/change_bench.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::HasSubstr;
+
+class RecoverRules : public ::testing::Test {
+ protected:
+  static std::uint64_t AskWithoutTheOthers(ChangeBench& n1) {
+    return n1.Ask({.action = MemberAction::kRecover, .name = "n1", .lost = {"n2", "n3"}});
+  }
+  // Returns the request when the new cluster has begun. Nobody leads it yet.
+  static std::uint64_t BeginAlone(ChangeBench& n1) {
+    n1.silent = {"n2", "n3"};
+    n1.Beat(10);
+    const ClusterId before = n1.cluster();
+    const std::uint64_t asked = AskWithoutTheOthers(n1);
+    for (int i = 0; i < 20 && n1.cluster() == before; ++i) n1.Beat();
+    EXPECT_NE(n1.cluster(), before) << n1.Outcome(asked);
+    return asked;
+  }
+};
+
+TEST_F(RecoverRules, ItIsRefusedWhileTheOthersMayStillDecide) {
+  const struct {
+    const char* voters;
+    const char* attested;            // as lost, by younger incarnations
+    std::vector<std::string> named;  // as lost, by the operator
+    const char* outcome;
+  } cases[] = {
+      {"n1 n2 n3", "", {}, "start n2 and n3 again"},
+      {"n1 n2 n3", "n3", {}, "start n2 again"},
+      {"n1 n2 n3", "n3", {"n2"}, "waits"},
+      // Two of four meet every majority. So together they can replace the lost voters.
+      {"n1' n2 n3 n4", "n1' n2", {}, "start n3 and n4 again"},
+      {"n1' n2 n3 n4", "n1' n2", {"n3"}, "waits"},
+      {"n1' n2 n3 n4", "n1' n2 n3", {}, "waits"},
+      {"n1 n2 n3 n4", "n2 n3", {}, "waits"},  // n4 decides nothing without n1
+  };
+  for (const auto& each : cases) {
+    ChangeBench n1(each.voters);
+    for (const raft::Server& lost : BenchServers(each.attested)) n1.members.OnLost(lost.id);
+    const auto asked = n1.Ask({.action = MemberAction::kRecover, .name = "n1", .lost = each.named});
+    EXPECT_THAT(n1.Outcome(asked), HasSubstr(each.outcome))
+        << each.voters << " without " << each.attested;
+  }
+}
+
+TEST_F(RecoverRules, EvenThoseNamedAsLostAreAskedAtOnce) {
+  ChangeBench n1("n1 n2 n3");
+  AskWithoutTheOthers(n1);
+  EXPECT_EQ(n1.Got<Hello>(), "n2 n3");
+}
+
+TEST_F(RecoverRules, ItIsDoneAlsoIfAnotherMemberLeadsTheNewCluster) {
+  ChangeBench n1("n1 n2 n3");
+  const auto asked = BeginAlone(n1);
+  ASSERT_EQ(n1.Outcome(asked), "waits");
+  n1.HearLeader("n2");
+  n1.changes.OnLeader();
+  EXPECT_EQ(n1.Outcome(asked), "done");
+  EXPECT_EQ(n1.Outcome(AskWithoutTheOthers(n1)), "done");
+}
+
+TEST_F(RecoverRules, TheMemberKeepsItsRecordedAddressOrElseTakesThatOfItsList) {
+  for (const bool recorded : {true, false}) {
+    ChangeBench n1(recorded ? "n1 n2 n3" : "n2 n3");
+    n1.listed_address = "localhost:1";
+    BeginAlone(n1);
+    EXPECT_EQ(n1.configuration().voters.at(0).address, recorded ? "n1:1" : "localhost:1");
+  }
+}
+
+TEST_F(RecoverRules, MembersThatTheEarlierClusterRemovedAreNoPeersAnyMore) {
+  ChangeBench n1("n1 n2 n3", "n4");
+  n1.Lead();
+  n1.Ask({MemberAction::kRemove, "n4"});
+  n1.Beat();
+  ASSERT_EQ(n1.peers, "n2:1 n3:1 n4:1");
+  BeginAlone(n1);
+  EXPECT_EQ(n1.peers, "n2:1 n3:1");
+}
+
+TEST_F(RecoverRules, TheMemberNoLongerSaysThatAnotherClusterWentOnWithoutIt) {
+  ChangeBench n1("n1 n2 n3");
+  const auto heir = BenchMembers("n2", "n1 n3");
+  heir->line = {{n1.cluster(), 0, 0}};
+  n1.recovery.OnHeir({{2, 2}, BenchId("n2"), heir});
+  ASSERT_THAT(n1.recovery.outlived(), HasSubstr("n1 does not join"));
+  BeginAlone(n1);
+  EXPECT_EQ(n1.recovery.outlived(), "");
+}
+
+TEST_F(RecoverRules, TheNewClusterDoesNotComeFromOneThatToldTheMemberNothing) {
+  ChangeBench n1("");
+  const ClusterId first = n1.cluster();
+  const auto second = BenchMembers("n1 n2 n3");
+  n1.recovery.OnHeir({{2, 2}, BenchId("n2"), second});
+  n1.HearLeader("n2", ChangeBench::LogWith(second).entries);
+  BeginAlone(n1);
+  n1.recovery.OnBeside({first, BenchId("n4"), BenchMembers("n4")});
+  EXPECT_THAT(n1.recovery.Beside(n1.Now()), HasSubstr("holds the data of another cluster"));
+}
+
+}  // namespace
+}  // namespace tenure::member

@@ -1,0 +1,85 @@
+// What a member asks after a start from disk, and what the others record and answer.
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "member/membership/restart_check.h"
+#include "tests/member/membership/change_bench.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class RestartRules : public ::testing::Test {
+ protected:
+  static constexpr int kProcess = 7;
+
+  bool Take(const ClusterId& cluster, const Handshake& from_n2) {
+    return check_.Take({cluster, BenchId("n2"), BenchId("n1"), from_n2}, from_n2);
+  }
+  bool TakeAnswerOfN2() { return Take(n1_.cluster(), Attestation{{BenchId("n1")}, kProcess}); }
+  // Returns in how many of these heartbeat intervals it asks.
+  int AskFor(int beats) {
+    int asked = 0;
+    for (int i = 0; i < beats; ++i) {
+      n1_.sent.clear();
+      n1_.Beat();
+      check_.GoOn();
+      if (!n1_.Got<AttestationQuery>().empty()) ++asked;
+    }
+    return asked;
+  }
+
+  ChangeBench n1_{"n1 n2 n3"};
+  RestartCheck check_{&n1_, kProcess};
+};
+
+// The member may have acknowledged another entry at that index.
+TEST_F(RestartRules, ALateAcknowledgementOfAnEarlierTermAttestsNoEntry) {
+  n1_.Lead();
+  const Term term = n1_.core()->term();
+  check_.Witness(BenchId("n2"),
+                 raft::AppendResponse{.term = term - 1, .accepted = true, .match_index = 2});
+  check_.Witness(BenchId("n3"),
+                 raft::AppendResponse{.term = term, .accepted = true, .match_index = 2});
+  EXPECT_EQ(check_.records().Of(BenchId("n2")).match_index, 0u);
+  EXPECT_EQ(check_.records().Of(BenchId("n3")).match_index, 2u);
+}
+
+TEST_F(RestartRules, AMemberThatHasNotAnsweredGetsOnlyTheQuestion) {
+  check_.Begin({});
+  EXPECT_TRUE(TakeAnswerOfN2());
+  EXPECT_TRUE(check_.MaySpeakTo(BenchId("n2")));
+  EXPECT_FALSE(check_.MaySpeakTo(BenchId("n3")));
+  EXPECT_EQ(n1_.Got<AttestationQuery>(), "n3");
+}
+
+TEST_F(RestartRules, TheQuestionIsRepeatedEachHeartbeatAtFirstAndThenSeldom) {
+  check_.Begin({});
+  check_.GoOn();
+  EXPECT_EQ(n1_.Got<Hello>(), "n2 n3") << "they may be in another cluster, or in none";
+  EXPECT_EQ(AskFor(20), 20);
+  EXPECT_EQ(AskFor(30), 3);
+  EXPECT_THAT(n1_.log, IsEmpty());
+}
+
+TEST_F(RestartRules, AStrictRestartThatTakesLongSaysOnceForWhomItWaits) {
+  n1_.settings.strict_restart = true;
+  check_.Begin({});
+  TakeAnswerOfN2();
+  AskFor(10);
+  EXPECT_THAT(n1_.log, IsEmpty());
+  AskFor(50);
+  EXPECT_THAT(n1_.log, ElementsAre(HasSubstr("does not vote until n3 said")));
+}
+
+TEST_F(RestartRules, OnlyAQuestionFromTheSameClusterIsAnswered) {
+  EXPECT_TRUE(Take({2, 2}, AttestationQuery{1}));
+  EXPECT_EQ(n1_.Got<Attestation>(), "");
+  EXPECT_TRUE(Take(n1_.cluster(), AttestationQuery{1}));
+  EXPECT_EQ(n1_.Got<Attestation>(), "n2");
+}
+
+}  // namespace
+}  // namespace tenure::member

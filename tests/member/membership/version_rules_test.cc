@@ -1,0 +1,98 @@
+// When a leader asks for versions and permissions, and from when an older program stays out.
+#include <cstdint>
+#include <fstream>
+#include <memory>
+#include <string>
+#include <variant>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "member/membership/versions.h"
+#include "tests/member/membership/change_bench.h"
+#include "tests/testing/scratch_directory.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+// The program of n1 has version 2.
+class VersionRules : public ::testing::Test {
+ protected:
+  void StartWith(std::uint32_t version) {
+    ASSERT_TRUE(n1_.state_machine.Start({.machine_version = version}, 0).ok());
+    versions_.Publish();
+  }
+  std::string WhomItAsks() {
+    n1_.sent.clear();
+    versions_.Ask();
+    return n1_.Got<Hello>();
+  }
+  bool ProposesIfTheOthersHave(std::uint32_t version) {
+    EXPECT_EQ(WhomItAsks(), "n2 n3");
+    for (const auto& [name, question] : n1_.sent)
+      n1_.Hear(
+          name,
+          {.in = true, .machine_version = version, .number = std::get<Hello>(question).number});
+    const Index before = n1_.core()->last_index();
+    versions_.MaybePropose();
+    return n1_.core()->last_index() > before;
+  }
+  bool LetsTheOlderProgramIn() {
+    return !n1_.Hear("n3'", {.in = true, .machine_version = 1}).strangers.empty();
+  }
+
+  ChangeBench n1_{"n1 n2 n3"};
+  Gate gate_{&n1_, nullptr};
+  Versions versions_{&n1_, &gate_, 2};
+};
+
+TEST_F(VersionRules, NoVersionIsProposedBeforeTheFirstEntryIsApplied) {
+  n1_.Lead();
+  EXPECT_FALSE(ProposesIfTheOthersHave(2));
+}
+
+TEST_F(VersionRules, TheActiveVersionIsNotProposedAgain) {
+  StartWith(1);
+  n1_.Lead();
+  EXPECT_FALSE(ProposesIfTheOthersHave(1));
+}
+
+TEST_F(VersionRules, AnOlderProgramStaysOutWhileTheLeaderProposesANewerVersion) {
+  StartWith(1);
+  n1_.Lead();
+  ASSERT_TRUE(ProposesIfTheOthersHave(2));
+  EXPECT_FALSE(LetsTheOlderProgramIn());
+  versions_.OnLeadershipLost();
+  EXPECT_TRUE(LetsTheOlderProgramIn());
+}
+
+TEST_F(VersionRules, AFollowerAnnouncesANewVersionOnceAndKeepsOlderProgramsOut) {
+  StartWith(1);
+  const raft::Entry entry{.payload =
+                              std::make_shared<const std::string>(machine::EncodeVersionRaise(2))};
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(versions_.Apply(entry, n1_.state_machine).ok());
+  EXPECT_THAT(n1_.log, ElementsAre(HasSubstr("machine version 2 is active")));
+  EXPECT_FALSE(LetsTheOlderProgramIn());
+}
+
+TEST_F(VersionRules, AfterAnUpgradeTheLeaderAsksOnlyIfSomebodyHasPermissions) {
+  StartWith(2);
+  n1_.Lead();
+  EXPECT_EQ(WhomItAsks(), "");
+  n1_.Hear("n2", {.in = true, .permissions_digest = 5});
+  EXPECT_EQ(WhomItAsks(), "n2 n3");
+}
+
+TEST_F(VersionRules, OnlyAMemberThatWasHeardCanHaveOtherPermissions) {
+  const testing::ScratchDirectory directory;
+  n1_.settings.permissions = directory / "permissions";
+  std::ofstream(n1_.settings.permissions) << "certificate ops.prod operate *\n";
+  ASSERT_TRUE(gate_.Open().ok());
+  n1_.Hear("n2", {.in = true});
+  EXPECT_THAT(versions_.WithOtherPermissions(), ElementsAre("n2"));
+}
+
+}  // namespace
+}  // namespace tenure::member
