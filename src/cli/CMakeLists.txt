@@ -6,9 +6,9 @@ if(NOT TARGET CLI11::CLI11 OR NOT TARGET nlohmann_json::nlohmann_json)
 endif()
 
 add_library(tenure_cli STATIC
-  audit_file.cc cluster_subcommands.cc command.cc flags.cc json.cc kept_output.cc lease_subcommands.cc line_queue.cc
-  print.cc process_tree.cc runner.cc seats.cc serve_subcommand.cc standard_error.cc standard_streams.cc subcommand.cc table.cc
-  terminal.cc watchdog.cc)
+  commands/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc commands/json.cc supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc
+  io/print.cc supervisor/process_tree.cc supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc flags/subcommand.cc commands/table.cc
+  io/terminal.cc supervisor/watchdog.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_compile_definitions(tenure_cli PRIVATE TENURE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(tenure_cli
@@ -21,8 +21,8 @@ if(NOT TARGET tenure_part_all)
   return()
 endif()
 tenure_program(tenure
-  SOURCES break.cc connection.cc elect.cc inspect.cc leased_run.cc lock.cc main.cc member.cc once.cc
-    quota.cc serve.cc status.cc watch.cc
+  SOURCES commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc commands/lock.cc main.cc commands/member.cc commands/once.cc
+    commands/quota.cc commands/serve.cc commands/status.cc commands/watch.cc
   DEPS tenure_cli tenure::all gRPC::grpc++
   INSTALL)
 tenure_test_code(tenure_program)

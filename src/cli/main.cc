@@ -6,21 +6,21 @@
 #include <variant>
 #include <vector>
 
-#include "cli/break.h"
-#include "cli/connection.h"
-#include "cli/elect.h"
-#include "cli/exit_status.h"
-#include "cli/flags.h"
-#include "cli/inspect.h"
-#include "cli/lock.h"
-#include "cli/member.h"
-#include "cli/once.h"
-#include "cli/quota.h"
-#include "cli/serve.h"
-#include "cli/standard_error.h"
-#include "cli/standard_streams.h"
-#include "cli/status.h"
-#include "cli/watch.h"
+#include "cli/commands/break.h"
+#include "cli/commands/connection.h"
+#include "cli/commands/elect.h"
+#include "cli/commands/inspect.h"
+#include "cli/commands/lock.h"
+#include "cli/commands/member.h"
+#include "cli/commands/once.h"
+#include "cli/commands/quota.h"
+#include "cli/commands/serve.h"
+#include "cli/commands/status.h"
+#include "cli/commands/watch.h"
+#include "cli/flags/exit_status.h"
+#include "cli/flags/flags.h"
+#include "cli/io/standard_error.h"
+#include "cli/io/standard_streams.h"
 
 namespace tenure::cli {
 namespace {

@@ -17,7 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "cli/watchdog.h"
+#include "cli/supervisor/watchdog.h"
 #include "tests/process/watch.h"
 
 namespace tenure::process {

@@ -11,7 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "cli/audit_file.h"
+#include "cli/commands/audit_file.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/process/matchers.h"

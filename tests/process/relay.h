@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "absl/time/time.h"
-#include "cli/descriptor.h"
+#include "base/descriptor.h"
 
 namespace tenure::process {
 

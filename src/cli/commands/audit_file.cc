@@ -1,0 +1,130 @@
+#include "cli/commands/audit_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdint>
+#include <system_error>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "base/descriptor.h"
+#include "cli/commands/json.h"
+#include "cli/io/standard_error.h"
+
+namespace tenure::cli {
+namespace {
+
+// In the queue, this stands for Reopen.
+constexpr absl::string_view kReopenMark;
+
+// Not world-readable, because the log contains the names of clients and locks.
+Descriptor OpenToAppend(const std::string& path, int flags = 0) {
+  return Descriptor(
+      open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | flags, 0640));
+}
+
+std::string CannotWrite(const std::string& path) {
+  const int why = errno;
+  return absl::StrCat("--audit-log: cannot write '", path,
+                      "': ", std::generic_category().message(why));
+}
+
+// Used by the queue's thread alone.
+class Appender {
+ public:
+  Appender(std::string path, Descriptor file) : path_(std::move(path)), file_(std::move(file)) {}
+
+  void Take(absl::string_view line) {
+    if (line == kReopenMark) {
+      complained_ = false;
+      OpenAgain();
+      return;
+    }
+    if (!HasNamedFile() && !OpenAgain() && WasRemoved()) {
+      return WriteLogLine(absl::StrCat("--audit-log: the file is gone; the line was ", line));
+    }
+    if (!WriteAll(file_.get(), absl::StrCat(line, "\n"))) {
+      WriteLogLine(absl::StrCat(CannotWrite(path_), "; the line was ", line));
+    }
+  }
+
+ private:
+  bool HasNamedFile() const {
+    struct stat named;
+    struct stat opened;
+    return stat(path_.c_str(), &named) == 0 && fstat(file_.get(), &opened) == 0 &&
+           named.st_dev == opened.st_dev && named.st_ino == opened.st_ino;
+  }
+
+  bool WasRemoved() const {
+    struct stat opened;
+    return fstat(file_.get(), &opened) == 0 && S_ISREG(opened.st_mode) && opened.st_nlink == 0;
+  }
+
+  // Keeps the earlier file if that fails, so that no line is lost.
+  bool OpenAgain() {
+    Descriptor file = OpenToAppend(path_);
+    if (file.open()) {
+      file_ = std::move(file);
+      complained_ = false;
+      return true;
+    }
+    if (!std::exchange(complained_, true)) {
+      WriteLogLine(absl::StrCat(CannotWrite(path_), "; lines go to the earlier file meanwhile"));
+    }
+    return false;
+  }
+
+  const std::string path_;
+  Descriptor file_;
+  bool complained_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& path,
+                                                           const std::string& member) {
+  Descriptor file = OpenToAppend(path, O_NONBLOCK);
+  if (!file.open()) {
+    const absl::Status failure = absl::InvalidArgumentError(CannotWrite(path));
+    // A named pipe without a reader cannot be opened yet (fifo(7)). The thread waits for one.
+    struct stat named;
+    const bool pipe = stat(path.c_str(), &named) == 0 && S_ISFIFO(named.st_mode);
+    if (!pipe || access(path.c_str(), W_OK) != 0) return failure;
+  }
+  const auto appender = std::make_shared<Appender>(path, std::move(file));
+  absl::StatusOr<std::unique_ptr<LineQueue>> queue = LineQueue::Start(
+      {.name = "the audit log",
+       .write = [appender](absl::string_view line) { appender->Take(line); },
+       .on_dropped =
+           [appender, member](std::uint64_t lines) {
+             const absl::Time now = absl::Now();  // wall-clock: as in the other lines
+             appender->Take(DroppedLinesJson(now, member, lines));
+             WriteLogLine(absl::StrCat("--audit-log: dropped ", lines,
+                                       " lines, because the file did not take them in time"));
+           },
+       .bytes_max = std::size_t{4} << 20,
+       .patience = absl::Seconds(5)});
+  if (!queue.ok()) return queue.status();
+  return std::unique_ptr<AuditFile>(new AuditFile(*std::move(queue)));
+}
+
+AuditFile::AuditFile(std::unique_ptr<LineQueue> queue) : queue_(std::move(queue)) {}
+
+AuditFile::~AuditFile() {
+  if (const std::uint64_t lines = queue_->Flush()) {
+    WriteLogLine(absl::StrCat("--audit-log: dropped the last ", lines,
+                              " lines, because the file did not take them in time"));
+  }
+}
+
+void AuditFile::Append(absl::string_view line) { queue_->Add(std::string(line)); }
+
+void AuditFile::Reopen() { queue_->Add(std::string(kReopenMark)); }
+
+}  // namespace tenure::cli

@@ -1,0 +1,34 @@
+// Shared by all subcommands that ask a cluster.
+#ifndef CLI_COMMANDS_CONNECTION_H_
+#define CLI_COMMANDS_CONNECTION_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "cli/flags/flags.h"
+#include "tenure/coordinator.h"
+
+namespace tenure::cli {
+
+// Stops gRPC from writing to standard error, and Abseil from checking mutexes for deadlocks. Only a
+// program may change these settings of the process.
+void QuietLibraries();
+
+// Sets the TLS files for later calls of ConnectTo. Call once, before any thread starts.
+void SetTls(TlsFlags tls);
+
+// A client of the members at `endpoints`, "host:port,host:port".
+absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints,
+                                      CoordinatorOptions options = {});
+
+// Maps a status code to an exit status of exit_status.h.
+int ExitStatusFor(const absl::Status& status);
+
+// Prints one line to standard error: "tenure SUBCOMMAND: what is wrong".
+void Complain(absl::string_view subcommand, absl::string_view text);
+
+}  // namespace tenure::cli
+
+#endif  // CLI_COMMANDS_CONNECTION_H_

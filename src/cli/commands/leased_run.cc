@@ -1,0 +1,146 @@
+#include "cli/commands/leased_run.h"
+
+#include <algorithm>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/standard_error.h"
+#include "cli/io/terminal.h"
+
+namespace tenure::cli {
+namespace {
+
+// How long --try waits for the cluster to answer.
+constexpr absl::Duration kTryPatience = absl::Seconds(5);
+// The timeout for closing the session if nothing was acquired. The lease expires anyway.
+constexpr absl::Duration kGiveUpPatience = absl::Milliseconds(300);
+
+// The reason for a loss. Escaped, because the message can quote text from other clients.
+std::string Words(const absl::Status& status) { return absl::Utf8SafeCEscape(status.message()); }
+
+}  // namespace
+
+LeasedRun::LeasedRun(const char* subcommand, const LeaseFlags& flags,
+                     std::unique_ptr<Watchdog> watchdog)
+    : subcommand_(subcommand),
+      flags_(flags),
+      watchdog_(std::move(watchdog)),
+      signals_(CommandSignals()),
+      started_(ReadMonotonicClocks()) {}
+
+int LeasedRun::Run() {
+  // A full pipe must not keep this process from ending COMMAND, or from giving the lock back.
+  if (const absl::Status queued = QueueStandardError(); !queued.ok()) return Fail(queued);
+  if (flags_.until_idle && !SeesProcesses()) {
+    Say("--until-idle: there is no /proc that tells which processes COMMAND has started; mount it");
+    return kExitUsage;
+  }
+  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
+  if (!coordinator.ok()) return Fail(coordinator.status());
+  coordinator_ = *std::move(coordinator);
+  while (true) {
+    const absl::Status status = OpenAndAcquire();
+    if (status.ok()) break;
+    if (signal_ != 0) {
+      Close().IgnoreError();
+      return kExitSignalBase + signal_;
+    }
+    // The session ended during the wait, and lost its place in the queue. Begin again.
+    const bool again = session_.id() != 0 && !session_.Valid() &&
+                       (status.code() == absl::StatusCode::kFailedPrecondition ||
+                        status.code() == absl::StatusCode::kUnknown);
+    if (!again || Left() <= absl::ZeroDuration()) return Fail(status);
+    session_ = Session();
+  }
+  return Hold();
+}
+
+RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
+                                   const std::function<absl::Status()>& held, KeptOutput* output) {
+  environment.push_back(absl::StrCat("TENURE_NAME=", flags_.name));
+  const RunResult result = RunCommand(
+      *watchdog_, signals_,
+      {.environment = std::move(environment),
+       .ttl = ttl_,
+       .grace = flags_.grace,
+       // `tenure break` can take the lock away while the session is still valid.
+       .remaining = [this,
+                     &held] { return held().ok() ? session_.remaining() : absl::ZeroDuration(); },
+       .why_lost = [&held] { return Words(held()); },
+       .until_idle = flags_.until_idle,
+       .output = output});
+  watchdog_.reset();
+  return result;
+}
+
+void LeasedRun::SayLost(absl::string_view what, const RunResult& result,
+                        const absl::Status& status) const {
+  Say(absl::StrCat("lost ", what, ", while COMMAND was running; COMMAND was ended",
+                   result.outlived ? ", but what it had started may run on" : "",
+                   status.ok() ? "" : absl::StrCat(": ", Words(status))));
+}
+
+absl::Duration LeasedRun::Left() const {
+  const absl::Duration limit = flags_.wait > absl::ZeroDuration() ? flags_.wait : kTryPatience;
+  if (limit == absl::InfiniteDuration()) return limit;
+  const absl::Duration over = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
+  // Rounded up, because error messages show this duration.
+  return absl::Ceil(std::max(limit - over, absl::ZeroDuration()), absl::Milliseconds(10));
+}
+
+absl::Status LeasedRun::OpenAndAcquire() {
+  Outcome<absl::StatusOr<Session>> opened;
+  coordinator_.OpenSession({.ttl = flags_.ttl, .open_timeout = Left()}, opened.callback());
+  std::optional<absl::StatusOr<Session>> session = Await(opened);
+  if (!session.has_value()) return absl::CancelledError("interrupted");
+  if (!session->ok()) return session->status();
+  session_ = **std::move(session);
+  ttl_ = session_.ttl();
+  if (ttl_ < flags_.ttl) {
+    Say(absl::StrCat("the cluster grants leases of ", absl::FormatDuration(ttl_),
+                     " at most: --ttl is taken for that"));
+  }
+  return Acquire();
+}
+
+bool LeasedRun::AwaitOne(int descriptor) {
+  pollfd ready[] = {{descriptor, POLLIN, 0},
+                    {signals_.descriptor(), POLLIN, 0},
+                    {watchdog_ == nullptr ? -1 : watchdog_->descriptor(), POLLIN, 0}};
+  poll(ready, 3, -1);
+  while (const int signal = signals_.Next()) {
+    if (StopsJob(signal)) {
+      StopBy(signal);
+    } else if (signal != SIGCONT) {
+      signal_ = signal;
+      return false;
+    }
+  }
+  if (watchdog_ != nullptr && ready[2].revents != 0) {
+    Say("the watchdog was ended; giving up");
+    signal_ = SIGKILL;
+    return false;
+  }
+  return true;
+}
+
+int LeasedRun::Fail(const absl::Status& status) {
+  Say(status.message());
+  // The session is valid, so the request conflicts with how others use the name.
+  const bool conflict = status.code() == absl::StatusCode::kFailedPrecondition && session_.Valid();
+  Close(kGiveUpPatience).IgnoreError();
+  return conflict ? kExitUsage : ExitStatusFor(status);
+}
+
+absl::Status LeasedRun::Close(absl::Duration patience) {
+  if (session_.id() == 0) return absl::OkStatus();
+  Outcome<absl::Status> closed;
+  session_.Close(patience, closed.callback());
+  std::optional<absl::Status> status =
+      closed.Take(static_cast<int>(absl::ToInt64Milliseconds(patience)));
+  return status.has_value() ? *std::move(status) : absl::UnavailableError("no answer");
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,105 @@
+// Runs COMMAND under a lease. `lock`, `elect` and `once` derive from this.
+#ifndef CLI_COMMANDS_LEASED_RUN_H_
+#define CLI_COMMANDS_LEASED_RUN_H_
+
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "cli/commands/connection.h"
+#include "cli/flags/flags.h"
+#include "cli/io/signals.h"
+#include "cli/supervisor/outcome.h"
+#include "cli/supervisor/runner.h"
+#include "cli/supervisor/watchdog.h"
+#include "tenure/coordinator.h"
+#include "tenure/loop.h"
+#include "tenure/session.h"
+
+namespace tenure::cli {
+
+// Connects, opens a session, lets the derived class acquire something and run COMMAND, and closes
+// the session. A signal ends the wait.
+class LeasedRun {
+ public:
+  LeasedRun(const char* subcommand, const LeaseFlags& flags, std::unique_ptr<Watchdog> watchdog);
+  virtual ~LeasedRun() = default;
+
+  // Returns the program's exit status.
+  int Run();
+
+ protected:
+  // Acquires under session(), waiting at most Left(). Returns kCancelled if Await was interrupted.
+  // After kFailedPrecondition or kUnknown with a lost session, Run retries with a new session.
+  virtual absl::Status Acquire() = 0;
+  // Called after Acquire succeeded. Returns the exit status.
+  virtual int Hold() = 0;
+
+  // Runs COMMAND with these variables and TENURE_NAME while `held` returns OK and the lease lasts.
+  // Prints a line on a loss. `output`, if not null, collects COMMAND's output.
+  RunResult RunUnderLease(std::vector<std::string> environment,
+                          const std::function<absl::Status()>& held, KeptOutput* output = nullptr);
+
+  // Reports that `what` was lost while COMMAND ran, what became of COMMAND, and why.
+  void SayLost(absl::string_view what, const RunResult& result, const absl::Status& status) const;
+
+  // The time left of --wait. With --try, the time left for the cluster to answer.
+  absl::Duration Left() const;
+  bool once() const { return flags_.wait <= absl::ZeroDuration(); }
+  // The wait for the grant. Zero for a try, and more than zero otherwise, even if opening the
+  // session took all the time.
+  absl::Duration Wait() const {
+    return once() ? absl::ZeroDuration() : std::max(Left(), absl::Milliseconds(1));
+  }
+
+  // Empty if a signal that ends `tenure` comes first.
+  template <typename T>
+  std::optional<T> Await(Outcome<T>& outcome) {
+    while (!outcome.ready()) {
+      if (!AwaitOne(outcome.descriptor())) return std::nullopt;
+    }
+    return outcome.Take(0);
+  }
+
+  // Closes the session, which releases all its locks and cancels its waits. Waits at most
+  // `patience` for the answer.
+  absl::Status Close(absl::Duration patience = absl::Seconds(2));
+
+  const LeaseFlags& flags() const { return flags_; }
+  Coordinator& coordinator() { return coordinator_; }
+  Session& session() { return session_; }
+  Signals& signals() { return signals_; }
+  Watchdog& watchdog() { return *watchdog_; }
+  absl::Duration ttl() const { return ttl_; }
+  void Say(absl::string_view text) const { Complain(subcommand_, text); }
+
+ private:
+  absl::Status OpenAndAcquire();
+  // False if a signal that ends `tenure` came.
+  bool AwaitOne(int descriptor);
+  int Fail(const absl::Status& status);
+
+  const char* const subcommand_;
+  const LeaseFlags& flags_;
+  std::unique_ptr<Watchdog> watchdog_;
+  Signals signals_;
+  Instant started_;
+  int signal_ = 0;
+  Coordinator coordinator_;
+  absl::Duration ttl_;
+  Session session_;
+};
+
+}  // namespace tenure::cli
+
+#endif  // CLI_COMMANDS_LEASED_RUN_H_

@@ -1,0 +1,113 @@
+#include "cli/commands/member.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/commands/connection.h"
+#include "cli/commands/json.h"
+#include "cli/commands/status.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/print.h"
+#include "tenure/coordinator.h"
+
+namespace tenure::cli {
+namespace {
+
+constexpr absl::Duration kNotePatience = absl::Seconds(2);
+
+// Removing an absent member is no error, because the call may be repeated. But the name may be
+// mistyped, so this prints a note.
+void NoteIfAbsent(const MemberFlags& flags) {
+  const absl::StatusOr<ClusterStatus> status =
+      AskStatus(flags.endpoints, std::min(flags.timeout, kNotePatience));
+  if (!status.ok() || status->leader.empty()) return;
+  std::vector<std::string> names;
+  for (const MemberStatus& member : status->members) names.push_back(member.id.name);
+  if (std::find(names.begin(), names.end(), flags.name) != names.end()) return;
+  Complain("member", absl::StrCat("no member is named ", flags.name,
+                                  ", so there is nothing to remove; the members are ",
+                                  absl::StrJoin(names, ", ")));
+}
+
+// The request must go to the recovering member itself, which may be missing from --endpoints.
+absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
+  std::string address;
+  const absl::StatusOr<ClusterStatus> status =
+      AskStatus(flags.endpoints, std::min(flags.timeout, kNotePatience));
+  if (status.ok()) {
+    std::vector<std::string> names;
+    for (const MemberStatus& member : status->members) {
+      if (member.id.name == flags.name) address = member.address;
+      names.push_back(member.id.name);
+    }
+    if (address.empty()) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "no member is named ", flags.name, "; the members are ", absl::StrJoin(names, ", ")));
+    }
+  }
+  if (address.empty()) address = flags.endpoints;
+  absl::StatusOr<Coordinator> coordinator = ConnectTo(address);
+  if (!coordinator.ok()) return coordinator.status();
+  return coordinator->RecoverMember(
+      flags.name, {.lost = flags.lost, .assert_new = flags.assert_new, .timeout = flags.timeout});
+}
+
+// Explains a failed add. The leader only reports a timeout, so this probes the new member.
+std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
+  const std::string start = "with a --cluster that has it and the others";
+  if (absl::IsDeadlineExceeded(status) && !AskStatus(flags.address, kNotePatience).ok()) {
+    return absl::StrCat(flags.name, " does not answer at ", flags.address, ": start it there, ",
+                        start, ", and add it again");
+  }
+  return absl::StrCat(status.message(), "; ", flags.name, " has to run at ", flags.address, ", ",
+                      start);
+}
+
+absl::StatusOr<ClusterStatus> Ask(Coordinator& coordinator, const MemberFlags& flags) {
+  switch (flags.what) {
+    case MemberFlags::What::kList:
+      break;
+    case MemberFlags::What::kAdd:
+      return flags.replaced.empty()
+                 ? coordinator.AddMember(flags.name, flags.address, flags.timeout)
+                 : coordinator.ReplaceMember(flags.replaced, flags.name, flags.address,
+                                             flags.timeout);
+    case MemberFlags::What::kRemove:
+      NoteIfAbsent(flags);
+      return coordinator.RemoveMember(flags.name, flags.timeout);
+    case MemberFlags::What::kPromote:
+      return coordinator.PromoteMember(flags.name, flags.timeout);
+    case MemberFlags::What::kTransfer:
+      return coordinator.TransferLeadership(flags.name, flags.timeout);
+    case MemberFlags::What::kRecover:
+      return Recover(flags);
+  }
+  return AskStatus(flags.endpoints, flags.timeout);
+}
+
+}  // namespace
+
+int RunMember(const MemberFlags& flags) {
+  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
+  if (!coordinator.ok()) {
+    Complain("member", coordinator.status().message());
+    return ExitStatusFor(coordinator.status());
+  }
+  const absl::StatusOr<ClusterStatus> status = Ask(*coordinator, flags);
+  if (!status.ok()) {
+    const bool usage =
+        absl::IsInvalidArgument(status.status()) || absl::IsPermissionDenied(status.status());
+    Complain("member", flags.what == MemberFlags::What::kAdd && !usage
+                           ? WhyNotAdded(flags, status.status())
+                           : std::string(status.status().message()));
+    return usage ? kExitUsage : kExitUnavailable;
+  }
+  const std::string text = flags.json ? StatusJson(*status) + "\n" : MemberTable(*status);
+  return ExitStatusFor(Print("member", text));
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,203 @@
+#include "cli/commands/once.h"
+
+#include <algorithm>
+#include <csignal>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "cli/commands/leased_run.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/print.h"
+#include "cli/io/standard_error.h"
+#include "cli/supervisor/kept_output.h"
+#include "tenure/errors.h"
+#include "tenure/idempotency.h"
+#include "tenure/loop.h"
+
+namespace tenure::cli {
+namespace {
+
+class OnceRun final : public LeasedRun {
+ public:
+  OnceRun(const OnceFlags& flags, std::unique_ptr<Watchdog> watchdog, KeptOutput output)
+      : LeasedRun("once", flags, std::move(watchdog)), flags_(flags), output_(std::move(output)) {}
+
+ private:
+  absl::Status Acquire() override {
+    Outcome<absl::StatusOr<Begun>> begun;
+    std::stop_source cancel;
+    const Instant asked = ReadMonotonicClocks();
+    session()
+        .idempotency(flags_.scope)
+        .Begin(flags_.name, flags_.fingerprint,
+               {.wait = Wait(), .cancel = cancel.get_token(), .retention = flags_.retention},
+               begun.callback());
+    std::optional<absl::StatusOr<Begun>> answer = Await(begun);
+    if (!answer.has_value()) {
+      cancel.request_stop();
+      begun.Take(1000);
+      return absl::CancelledError("interrupted");
+    }
+    if (!answer->ok()) return answer->status();
+    begun_ = **std::move(answer);
+    if (begun_.state != Begun::State::kInProgress) return absl::OkStatus();
+    const std::string within = absl::FormatDuration(flags_.wait);
+    // A new cluster's initial delay can also cause kInProgress, without any other attempt. The
+    // reply has the delay as of the call, so the elapsed time is subtracted.
+    const std::int64_t held_back_ns =
+        begun_.progress.held_back_ns - ReadMonotonicClocks().HolderElapsedNs(asked);
+    if (held_back_ns > 0) {
+      return absl::AbortedError(absl::StrCat(
+          flags_.name, " could not begin within ", within,
+          ": this cluster is new, and starts nothing for another ",
+          absl::FormatDuration(absl::Ceil(absl::Nanoseconds(held_back_ns), absl::Seconds(1))),
+          ", so that attempts of an earlier one run out"));
+    }
+    return absl::AbortedError(
+        absl::StrCat(flags_.name, " is under way elsewhere, and was not done within ", within));
+  }
+
+  int Hold() override {
+    // Keeps COMMAND's exit status even if the output pipe has no reader. COMMAND's process is
+    // forked already, so it does not inherit the ignored SIGPIPE.
+    std::signal(SIGPIPE, SIG_IGN);
+    if (begun_.state == Begun::State::kDone) {
+      Close().IgnoreError();
+      return Replay(begun_.outcome.result);
+    }
+    Attempt& attempt = begun_.attempt;
+    const RunResult result = RunUnderLease(
+        {absl::StrCat("TENURE_ATTEMPT=", attempt.token()),
+         absl::StrCat("TENURE_FENCING_TOKEN=", attempt.token())},
+        [&attempt] { return attempt.status(); }, &output_);
+    const CommandOutcome outcome = output_.Read(result.exit_status);
+    if (result.lost) {
+      SayLost(absl::StrCat(flags_.name, ", attempt ", attempt.token()), result, attempt.status());
+      Close().IgnoreError();
+      PrintOwn();
+      return result.exit_status;
+    }
+    if (!result.ran) {
+      Close().IgnoreError();
+      return result.exit_status;
+    }
+    // A COMMAND that was asked to end may have stopped halfway, even if it ended with 0.
+    const std::vector<int>& outcomes = flags_.outcomes;
+    const bool ended = result.interrupted || result.signalled;
+    if (!ended && (outcomes.empty() || std::find(outcomes.begin(), outcomes.end(),
+                                                 result.exit_status) != outcomes.end())) {
+      return Complete(outcome);
+    }
+    Close().IgnoreError();
+    if (ended) {
+      Say(absl::StrCat(result.signalled ? "a signal ended COMMAND" : "COMMAND was asked to end",
+                       ", so nothing is stored: the next caller runs it again"));
+    }
+    return StatusAfter(PrintOwn(), outcome, "the next caller runs it again");
+  }
+
+  int Complete(const CommandOutcome& outcome) {
+    const std::string encoded = EncodeOutcome(outcome);
+    // Retries as long as the lease lasts. Later another process may have the attempt.
+    const absl::Status stored = begun_.attempt.Complete(encoded, session().remaining());
+    if (stored.ok()) {
+      Close().IgnoreError();
+      return TellStored(PrintOwn(), outcome);
+    }
+    // The outcome may be stored all the same, or another process may have stored one.
+    const absl::StatusOr<StoredOutcome> counts =
+        coordinator().idempotency(flags_.scope).Wait(flags_.name, {.wait = absl::Seconds(5)});
+    if (counts.ok() && counts->result.ok() && *counts->result == encoded) {
+      return TellStored(PrintOwn(), outcome);
+    }
+    const bool unknown = !counts.ok() && KindOf(stored) == ErrorKind::kUncertain;
+    Say(absl::StrCat("COMMAND is done, but its outcome ", unknown ? "may not be" : "was not",
+                     " stored: ", stored.message()));
+    if (counts.ok() && counts->result.ok() && DecodeOutcome(*counts->result).ok()) {
+      // Standard output is for the outcome that all callers get.
+      Say("another caller's outcome counts; here COMMAND wrote:");
+      FlushStandardError();
+      WriteErrorLine(absl::StripSuffix(output_.TakeRest(), "\n"));
+    } else {
+      PrintOwn();
+    }
+    return counts.ok() ? Replay(counts->result) : kExitLost;
+  }
+
+  int Replay(const absl::StatusOr<std::string>& stored) {
+    if (!stored.ok()) {  // a failure that was stored through the library
+      Say(stored.status().message());
+      return kExitUnavailable;
+    }
+    const absl::StatusOr<CommandOutcome> outcome = DecodeOutcome(*stored);
+    if (!outcome.ok()) {
+      Say(outcome.status().message());
+      return kExitUsage;
+    }
+    Say(absl::StrCat(flags_.name, " was done before: this is what was stored then"));
+    FlushStandardError();  // keeps the order, if both go to one file
+    return TellStored(Print("once", outcome->output, &signals()), *outcome);
+  }
+
+  // Prints all that COMMAND wrote in this process, whether it is stored or not.
+  Printed PrintOwn() {
+    FlushStandardError();  // keeps the order, if both go to one file
+    return output_.PrintRest(&signals());
+  }
+
+  // As StatusAfter, for an outcome that is stored.
+  int TellStored(Printed printed, const CommandOutcome& outcome) {
+    if (outcome.written > outcome.output.size()) {
+      Say(absl::StrCat("COMMAND wrote ", outcome.written, " bytes, of which the first ",
+                       outcome.output.size(), " are stored"));
+    }
+    return StatusAfter(printed, outcome, "it is stored, and the same call prints it again");
+  }
+
+  // Returns the exit status. If the output is not printed, `next` tells the user what repeating the
+  // call will do.
+  int StatusAfter(Printed printed, const CommandOutcome& outcome, absl::string_view next) {
+    if (printed == Printed::kAll || printed == Printed::kNobodyReads) return outcome.exit_status;
+    Say(absl::StrCat("COMMAND is done, with status ", outcome.exit_status,
+                     ", and its output cannot be written: ", next));
+    return kExitNotPrinted;
+  }
+
+  const OnceFlags& flags_;
+  KeptOutput output_;
+  Begun begun_;
+};
+
+}  // namespace
+
+int RunOnce(const OnceFlags& flags) {
+  // COMMAND is forked while standard output is the pipe.
+  absl::StatusOr<KeptOutput> output = KeptOutput::Redirect();
+  absl::Status ready = output.status();
+  std::unique_ptr<Watchdog> watchdog;
+  if (ready.ok()) {
+    absl::StatusOr<std::unique_ptr<Watchdog>> forked = Watchdog::Fork(flags.command);
+    ready = output->Restore();
+    if (!forked.ok()) {
+      ready = forked.status();
+    } else {
+      watchdog = *std::move(forked);
+    }
+  }
+  if (!ready.ok()) {
+    Complain("once", ready.message());
+    return kExitUnavailable;
+  }
+  return OnceRun(flags, std::move(watchdog), *std::move(output)).Run();
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,80 @@
+#include "cli/commands/quota.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "cli/commands/connection.h"
+#include "cli/commands/json.h"
+#include "cli/commands/table.h"
+#include "cli/io/print.h"
+#include "tenure/coordinator.h"
+
+namespace tenure::cli {
+namespace {
+
+// "3 of 10", or "-" if there is no limit.
+std::string Share(std::uint64_t used, std::uint64_t limit) {
+  return limit == 0 ? "-" : absl::StrCat(used, " of ", limit);
+}
+
+std::string QuotaTable(const QuotaList& list) {
+  if (list.quotas.empty()) return "There are no quotas.\n";
+  std::vector<std::vector<std::string>> rows = {
+      {"OF", "NAME", "SESSIONS", "LOCKS", "BYTES", "COMMANDS/S"}};
+  for (const auto& [quota, used] : list.quotas) {
+    rows.push_back(
+        {quota.of_names ? "names" : "client", quota.whose.empty() ? "*" : quota.whose,
+         Share(used.sessions, quota.sessions), Share(used.locks, quota.locks),
+         Share(used.bytes, quota.bytes),
+         quota.commands_per_second == 0 ? "-" : absl::StrCat(quota.commands_per_second)});
+  }
+  return Table(rows);
+}
+
+// People write the prefix `orders/` as `orders/*`, too. A quota that has the `*` in its prefix
+// already can still be changed and removed.
+absl::StatusOr<Quota> AsMeant(Quota quota, Coordinator& coordinator, absl::Duration timeout) {
+  // As in rules.
+  if (!quota.of_names && absl::StartsWith(quota.whose, "DNS:")) quota.whose.erase(0, 4);
+  if (!quota.of_names || !absl::EndsWith(quota.whose, "*")) return quota;
+  const absl::StatusOr<QuotaList> list = coordinator.ListQuotas(timeout);
+  if (!list.ok()) return list.status();
+  for (const QuotaUse& one : list->quotas) {
+    if (one.quota.of_names && one.quota.whose == quota.whose) return quota;
+  }
+  quota.whose.erase(quota.whose.find_last_not_of('*') + 1);
+  return quota;
+}
+
+absl::StatusOr<std::string> Answer(const QuotaFlags& flags) {
+  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
+  if (!coordinator.ok()) return coordinator.status();
+  if (!flags.list) {
+    const absl::StatusOr<Quota> quota = AsMeant(flags.quota, *coordinator, flags.timeout);
+    if (!quota.ok()) return quota.status();
+    if (absl::Status set = coordinator->SetQuota(*quota, flags.timeout); !set.ok()) return set;
+    if (quota->whose != "*" && absl::StrContains(quota->whose, '*')) {
+      Complain("quota", "the * in this name is no wildcard: it matches only a *");
+    }
+  }
+  const absl::StatusOr<QuotaList> list = coordinator->ListQuotas(flags.timeout);
+  if (!list.ok()) return list.status();
+  return flags.json ? QuotasJson(*list) + "\n" : QuotaTable(*list);
+}
+
+}  // namespace
+
+int RunQuota(const QuotaFlags& flags) {
+  const absl::StatusOr<std::string> text = Answer(flags);
+  if (text.ok()) return ExitStatusFor(Print("quota", *text));
+  Complain("quota", text.status().message());
+  return ExitStatusFor(text.status());
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,189 @@
+#include "cli/commands/serve.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/commands/audit_file.h"
+#include "cli/commands/connection.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/line_queue.h"
+#include "cli/io/signals.h"
+#include "cli/io/standard_error.h"
+#include "cli/io/thread.h"
+#include "cli/supervisor/outcome.h"
+#include "tenure/grpc/process.h"
+#include "tenure/grpc/start_member.h"
+#include "tenure/tenure.h"
+
+namespace tenure::cli {
+namespace {
+
+// Where a member writes, besides standard error. Each has a thread, because a write can block.
+struct Outputs {
+  std::unique_ptr<LineQueue> standard;
+  std::unique_ptr<AuditFile> audit;  // null without --audit-log
+};
+
+absl::StatusOr<Outputs> OpenOutputs(const ServeFlags& flags) {
+  if (absl::Status queued = QueueStandardError(); !queued.ok()) return queued;
+  absl::StatusOr<std::unique_ptr<LineQueue>> standard =
+      LineQueue::Start({.name = "standard output", .write = [](absl::string_view line) {
+                          // A reader of both streams finds the earlier lines of the log first.
+                          FlushStandardError();
+                          WriteAll(STDOUT_FILENO, absl::StrCat(line, "\n"));
+                        }});
+  if (!standard.ok()) return standard.status();
+  Outputs outputs = {.standard = *std::move(standard)};
+  if (flags.audit_log.empty()) return outputs;
+  absl::StatusOr<std::unique_ptr<AuditFile>> audit = AuditFile::Open(flags.audit_log, flags.id);
+  if (!audit.ok()) return audit.status();
+  outputs.audit = *std::move(audit);
+  return outputs;
+}
+
+// Waits until one of the descriptors is readable, and returns 0. Or until SIGINT or SIGTERM comes,
+// and returns it. SIGHUP reopens the audit log.
+int AwaitEnd(Signals& signals, Outputs& outputs, int descriptor, int other_descriptor = -1) {
+  while (true) {
+    pollfd ready[] = {
+        {signals.descriptor(), POLLIN, 0}, {descriptor, POLLIN, 0}, {other_descriptor, POLLIN, 0}};
+    poll(ready, 3, -1);
+    while (const int signal = signals.Next()) {
+      if (signal != SIGHUP) return signal;
+      if (outputs.audit != nullptr) outputs.audit->Reopen();
+    }
+    if (ready[1].revents != 0 || ready[2].revents != 0) return 0;
+  }
+}
+
+int ExitStatusOfMember(const absl::Status& why, int final_status) {
+  if (absl::IsAlreadyExists(why)) return kExitForeignData;
+  return RestartHelps(why) ? kExitUnavailable : final_status;
+}
+
+// Returns early after a second signal, or if the member ends by itself.
+void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& signals,
+                  Outputs& outputs, const Outcome<absl::Status>& stopped) {
+  Outcome<absl::Status> left;
+  const auto leave = [&member, signal, limit, done = left.callback()] {
+    // SIGTERM usually comes from a service manager that restarts members, and SIGINT from a person
+    // at a terminal.
+    done(signal == SIGTERM ? member.Leave(limit) : member.HandOver());
+  };
+  absl::StatusOr<std::thread> leaving = StartThreadFor("leaving the cluster", leave);
+  if (!leaving.ok()) {
+    // The member still leaves in good order. Only a second signal cannot cut that short.
+    WriteLogLine(absl::StrCat(member.id().name, ": ", leaving.status().message()));
+    leave();
+  }
+  AwaitEnd(signals, outputs, stopped.descriptor(), left.descriptor());
+  const std::optional<absl::Status> status = left.Take(0);
+  if (!status.has_value()) {
+    WriteLogLine(absl::StrCat(member.id().name, ": does not wait any longer"));
+  } else if (!status->ok()) {
+    WriteLogLine(absl::StrCat(member.id().name, ": ", status->message()));
+  }
+  member.Stop();
+  if (leaving.ok()) leaving->join();
+}
+
+MemberOptions OptionsOf(const ServeFlags& flags) {
+  MemberOptions options;
+  options.id = flags.id;
+  options.cluster = flags.cluster;
+  options.listen = flags.listen;
+  options.data = flags.data;
+  options.strict_restart = flags.strict_restart;
+  options.assert_new = flags.assert_new;
+  options.ttl_max = flags.ttl_max;
+  options.revision_floor = flags.revision_floor;
+  options.election_timeout_min = flags.election_timeout;
+  options.election_timeout_max = flags.election_timeout * 2;
+  options.heartbeat_interval = flags.election_timeout / 3;
+  options.tls_cert = flags.tls.cert;
+  options.tls_key = flags.tls.key;
+  options.tls_ca = flags.tls.ca;
+  options.tls_member_ca = flags.tls.member_ca;
+  options.tls_crl = flags.tls.crl;
+  options.require_tls = flags.tls.required;
+  options.permissions = flags.permissions;
+  options.log = WriteLogLine;  // each line begins with the member's name
+  return options;
+}
+
+// The exit status. Empty if the member should start again.
+std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs) {
+  Outcome<absl::Status> stopped;
+  MemberOptions options = OptionsOf(flags);
+  options.on_stopped = stopped.callback();
+  if (AuditFile* const audit = outputs.audit.get()) {
+    options.audit = [audit](absl::string_view line) { audit->Append(line); };
+  }
+  absl::StatusOr<std::unique_ptr<Member>> member = StartMember(
+      std::move(options), {.spin = flags.spin, .max_connections = flags.max_connections});
+  if (!member.ok()) {
+    Complain("serve", member.status().message());
+    const bool usage = ExitStatusFor(member.status()) == kExitUsage;
+    return usage ? kExitUsage : ExitStatusOfMember(member.status(), flags.final_status);
+  }
+  if (flags.development) {
+    const std::string where = flags.data.empty() ? "in memory" : "on disk in " + flags.data;
+    WriteErrorLine(absl::StrCat("tenure: no --cluster: one member, ", where,
+                                ", for development; --new is implied: it takes it, at its first "
+                                "start, that no holder of an earlier lock still runs"));
+  }
+  // Delays the "serves on" line, because the member may have been removed while it was down. It
+  // learns that from the first peer that it reaches. No member votes so soon after its start, so
+  // the wait costs nothing.
+  if (!flags.data.empty() && !flags.development) stopped.Await(flags.election_timeout * 2);
+  if (!stopped.ready()) {
+    outputs.standard->Add(absl::StrCat("tenure: ", flags.id, " serves on ", (*member)->address()));
+  }
+
+  if (const int signal = AwaitEnd(signals, outputs, stopped.descriptor())) {
+    WriteLogLine(absl::StrCat(flags.id, ": stops: ", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
+    LeaveAndStop(**member, signal, flags.leave_timeout, signals, outputs, stopped);
+    return kExitOk;
+  }
+  const absl::Status why = *stopped.Take(0);
+  // The cluster held nothing yet, or this member's data was too old and was deleted.
+  if (absl::IsAborted(why)) return std::nullopt;
+  Complain("serve", absl::StrCat(flags.id, " has stopped: ", why.message()));
+  return ExitStatusOfMember(why, flags.final_status);
+}
+
+}  // namespace
+
+int RunServe(const ServeFlags& flags) {
+  // A member must not end because nobody reads its log any more.
+  signal(SIGPIPE, SIG_IGN);
+  // A write beyond the file size limit then fails as a storage error, and does not kill the member.
+  signal(SIGXFSZ, SIG_IGN);
+  // A member needs two file descriptors for each client.
+  grpc::RaiseFileLimit();
+  Signals signals({SIGHUP, SIGINT, SIGTERM});
+  absl::StatusOr<Outputs> outputs = OpenOutputs(flags);
+  if (!outputs.ok()) {
+    Complain("serve", outputs.status().message());
+    return ExitStatusFor(outputs.status());
+  }
+  ServeFlags now = flags;
+  while (true) {
+    if (const std::optional<int> status = ServeOnce(now, signals, *outputs)) return *status;
+    // After its data was deleted, this is not the cluster's first start. Locks from before may
+    // still be held.
+    if (!now.data.empty()) now.assert_new = false;
+  }
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,234 @@
+#include "cli/commands/status.h"
+
+#include <poll.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "cli/commands/connection.h"
+#include "cli/commands/json.h"
+#include "cli/commands/table.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/print.h"
+#include "cli/supervisor/outcome.h"
+#include "tenure/backend.h"
+#include "tenure/command.h"
+#include "tenure/coordinator.h"
+#include "tenure/loop.h"
+
+namespace tenure::cli {
+namespace {
+
+// How long to wait for more answers after the first answer from a non-leader.
+constexpr absl::Duration kOthersPatience = absl::Milliseconds(500);
+
+// Asks several members at once and prefers the leader's answer, because only the leader knows which
+// members it reaches. The second choice is a member that knows a leader, the third a member that
+// kept its data. With a single endpoint, that member's answer is used.
+class Survey {
+ public:
+  Survey(const std::string& endpoints, absl::Duration timeout)
+      : endpoints_(endpoints), timeout_(timeout), until_(ReadMonotonicClocks() + timeout) {}
+
+  absl::StatusOr<ClusterStatus> Result() {
+    for (const absl::string_view endpoint : absl::StrSplit(endpoints_, ',')) {
+      if (absl::Status status = Ask(std::string(endpoint)); !status.ok()) return status;
+    }
+    const bool several = asked_.size() > 1;
+    std::optional<ClusterStatus> best;
+    absl::Status trouble = absl::UnavailableError("no answer");
+    while (std::optional<absl::StatusOr<Reply>> answer = Next()) {
+      ClusterStatus* const status =
+          answer->ok() ? std::get_if<ClusterStatus>(&(*answer)->result) : nullptr;
+      if (status == nullptr) {
+        if (!answer->ok()) trouble = answer->status();
+        continue;
+      }
+      if (status->leader == status->answered_by && !status->leader.empty()) return *status;
+      if (!best.has_value() || Worth(*best) < Worth(*status)) best = std::move(*status);
+      if (!several) break;
+      // The leader may not be among the endpoints.
+      until_ = Instant::Earlier(until_, ReadMonotonicClocks() + kOthersPatience);
+      for (const MemberStatus& member : best->members) {
+        if (member.id == best->leader) Ask(member.address).IgnoreError();
+      }
+    }
+    if (!best.has_value()) return trouble;
+    if (several && best->leader.empty()) NameTheSilent(*best);
+    return *best;
+  }
+
+ private:
+  struct Asked {
+    std::string endpoint;
+    Coordinator coordinator;
+    Outcome<absl::StatusOr<Reply>> answer;
+    bool heard = false;
+    bool answered = false;  // the call succeeded; `heard` is also set by an error
+  };
+
+  absl::Status Ask(const std::string& endpoint) {
+    for (const Asked& asked : asked_) {
+      if (asked.endpoint == endpoint) return absl::OkStatus();
+    }
+    absl::StatusOr<Coordinator> coordinator = ConnectTo(endpoint);
+    if (!coordinator.ok()) return coordinator.status();
+    Asked& asked = asked_.emplace_back(Asked{endpoint, *std::move(coordinator), {}});
+    Command command;
+    command.operation = GetStatus{};
+    asked.coordinator.backend()->Call(std::move(command), {.timeout = timeout_},
+                                      asked.answer.callback());
+    return absl::OkStatus();
+  }
+
+  // Names the unresponsive voters in the message. Without a leader, no member tracks reachability.
+  void NameTheSilent(ClusterStatus& status) const {
+    std::vector<std::string> silent;
+    std::size_t voters = 0;
+    for (const MemberStatus& member : status.members) {
+      if (member.role == "learner") continue;
+      ++voters;
+      for (const Asked& asked : asked_) {
+        if (asked.endpoint == member.address && !asked.answered) silent.push_back(member.id.name);
+      }
+    }
+    if (silent.empty()) return;
+    const std::size_t quorum = voters / 2 + 1;
+    absl::StrAppend(&status.message, status.message.empty() ? "" : "; ",
+                    absl::StrJoin(silent, " and "),
+                    silent.size() == 1 ? " does not answer" : " do not answer");
+    if (voters - silent.size() < quorum) {
+      absl::StrAppend(&status.message, ", and a leader needs ", quorum, " of ", voters, " members");
+    }
+    absl::StrAppend(&status.message, ": start ", silent.size() == 1 ? "it" : "them");
+  }
+
+  // Without a leader, a member that kept its data knows more than one that starts anew.
+  static int Worth(const ClusterStatus& status) {
+    if (!status.leader.empty()) return 2;
+    for (const MemberStatus& member : status.members) {
+      if (member.id == status.answered_by)
+        return member.role == "follower" || member.role == "candidate" ? 1 : 0;
+    }
+    return 0;
+  }
+
+  // The next answer. Empty when all have answered or the time is over.
+  std::optional<absl::StatusOr<Reply>> Next() {
+    while (true) {
+      std::vector<pollfd> ready;
+      for (Asked& asked : asked_) {
+        if (asked.heard) continue;
+        if (std::optional<absl::StatusOr<Reply>> answer = asked.answer.Take(0)) {
+          asked.heard = true;
+          asked.answered = answer->ok();
+          return answer;
+        }
+        ready.push_back({asked.answer.descriptor(), POLLIN, 0});
+      }
+      // Waits a little beyond the calls' timeout, to receive their errors.
+      const absl::Duration left =
+          absl::Nanoseconds(-ReadMonotonicClocks().LeaderElapsedNs(until_)) +
+          absl::Milliseconds(100);
+      if (ready.empty() || left <= absl::ZeroDuration()) return std::nullopt;
+      const absl::Duration turn = std::min(left, absl::Seconds(1));
+      poll(ready.data(), ready.size(), static_cast<int>(absl::ToInt64Milliseconds(turn)) + 1);
+    }
+  }
+
+  const std::string& endpoints_;
+  const absl::Duration timeout_;
+  Instant until_;
+  std::vector<Asked> asked_;
+};
+
+const char* WhetherToStopOne(const ClusterStatus& status) {
+  return status.may_stop_one ? "One member may be stopped.\n" : "No member may be stopped now.\n";
+}
+
+// The exit status for the probes --ready and --may-stop-one.
+int Judge(const StatusFlags& flags, const ClusterStatus& status) {
+  if (status.leader.empty()) {
+    Complain("status",
+             absl::StrCat(status.answered_by.name, " takes no requests: ",
+                          status.message.empty() ? "no leader is known" : status.message));
+    return kExitUnavailable;
+  }
+  if (flags.may_stop_one && !status.may_stop_one) {
+    Complain("status", "no member may be stopped now");
+    return kExitNotAcquired;
+  }
+  return kExitOk;
+}
+
+std::string ForPeople(const ClusterStatus& status) {
+  std::string text = absl::StrCat(
+      "leader    ", status.leader.empty() ? "none" : status.leader.name, "\nterm      ",
+      status.term, "\nrevision  ", status.revision, "\ncommit    ", status.commit, "\napplied   ",
+      status.applied, "\nsessions  ", status.sessions, "\nlocks     ", status.locks, "\nlog       ",
+      status.log_bytes, " bytes\ncluster   ",
+      status.cluster.empty() ? "not begun" : status.cluster.ToString(), "\n");
+  absl::StrAppend(&text, WhetherToStopOne(status));
+  if (!status.message.empty()) absl::StrAppend(&text, status.message, "\n");
+  return absl::StrCat(text, "\n", MemberTable(status), "as ", status.answered_by.name,
+                      " sees it\n");
+}
+
+}  // namespace
+
+std::string MemberTable(const ClusterStatus& status) {
+  std::vector<std::vector<std::string>> rows = {
+      {"MEMBER", "ADDRESS", "ROLE", "REACHABLE", "APPLIED"}};
+  const bool leads = !status.leader.empty() && status.leader == status.answered_by;
+  for (const MemberStatus& member : status.members) {
+    // Only a leader knows the other members' state. Before the cluster is formed, members know only
+    // which peers are reachable.
+    const bool known = member.role != "unknown";
+    const bool seen = known || status.cluster.empty();
+    // The leader knows nothing about a member that it has never heard.
+    const bool counted =
+        (leads && (member.reachable || member.applied > 0)) || member.id == status.answered_by;
+    rows.push_back({member.id.name, member.address, known ? member.role : "-",
+                    !seen              ? "-"
+                    : member.reachable ? "yes"
+                                       : "no",
+                    counted ? absl::StrCat(member.applied) : "-"});
+  }
+  return Table(rows);
+}
+
+absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout) {
+  return Survey(endpoints, timeout).Result();
+}
+
+int RunStatus(const StatusFlags& flags) {
+  const absl::StatusOr<ClusterStatus> status = AskStatus(flags.endpoints, flags.timeout);
+  if (!status.ok()) {
+    if (absl::IsInvalidArgument(status.status()) || absl::IsPermissionDenied(status.status())) {
+      Complain("status", status.status().message());
+      return kExitUsage;
+    }
+    Complain("status",
+             absl::StrCat("no status from ", flags.endpoints, " within ",
+                          absl::FormatDuration(flags.timeout), ": ", status.status().message()));
+    return kExitUnavailable;
+  }
+  const bool probe = flags.ready || flags.may_stop_one;
+  if (flags.json || !probe) {
+    const std::string text = flags.json ? StatusJson(*status) + "\n" : ForPeople(*status);
+    const int printed = ExitStatusFor(Print("status", text));
+    if (printed != kExitOk || !probe) return printed;
+  }
+  return Judge(flags, *status);
+}
+
+}  // namespace tenure::cli

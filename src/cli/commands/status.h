@@ -1,0 +1,25 @@
+// tenure status: shows the cluster.
+#ifndef CLI_COMMANDS_STATUS_H_
+#define CLI_COMMANDS_STATUS_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "cli/flags/flags.h"
+#include "tenure/command.h"
+
+namespace tenure::cli {
+
+// A heading and one line for each member.
+std::string MemberTable(const ClusterStatus& status);
+
+// Asks all members at `endpoints`, and returns the leader's answer if there is a leader.
+absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout);
+
+// Returns the exit status.
+int RunStatus(const StatusFlags& flags);
+
+}  // namespace tenure::cli
+
+#endif  // CLI_COMMANDS_STATUS_H_

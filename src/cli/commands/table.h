@@ -1,0 +1,16 @@
+// Tables for people.
+#ifndef CLI_COMMANDS_TABLE_H_
+#define CLI_COMMANDS_TABLE_H_
+
+#include <string>
+#include <vector>
+
+namespace tenure::cli {
+
+// Formats rows of cells as aligned columns. The first row is the heading. Names and values can be
+// any text, so control characters are shown as \xHH.
+std::string Table(const std::vector<std::vector<std::string>>& rows);
+
+}  // namespace tenure::cli
+
+#endif  // CLI_COMMANDS_TABLE_H_

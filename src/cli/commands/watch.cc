@@ -1,0 +1,123 @@
+#include "cli/commands/watch.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "cli/commands/connection.h"
+#include "cli/commands/json.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/print.h"
+#include "cli/io/signals.h"
+#include "cli/supervisor/outcome.h"
+#include "tenure/coordinator.h"
+#include "tenure/election.h"
+#include "tenure/mutex.h"
+#include "tenure/observer.h"
+#include "tenure/session.h"
+#include "tenure/types.h"
+
+namespace tenure::cli {
+namespace {
+
+// How long closing the session may take.
+constexpr absl::Duration kClosePatience = absl::Seconds(2);
+
+// Uses a session of its own, to close it at the end.
+class Watching {
+ public:
+  explicit Watching(const WatchFlags& flags)
+      : flags_(flags), after_(flags.after), patience_(flags.timeout) {}
+
+  int Run() {
+    absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
+    if (!coordinator.ok()) return Fail(coordinator.status());
+    coordinator_ = *std::move(coordinator);
+    absl::Status status;
+    do {
+      status = WatchUnderOneSession();
+    } while (!status.ok() && lost_ && status.code() != absl::StatusCode::kCancelled);
+    Close();
+    return status.ok() ? ExitStatusFor(printed_) : Fail(status);
+  }
+
+ private:
+  // Returns OK when the program should end. Sets lost_ if the session was lost; then Run continues
+  // with another one.
+  absl::Status WatchUnderOneSession() {
+    lost_ = false;
+    Outcome<absl::StatusOr<Session>> opened;
+    coordinator_.OpenSession({.open_timeout = patience_}, opened.callback());
+    if (!Await(opened)) return absl::OkStatus();
+    absl::StatusOr<Session> session = *opened.Take(0);
+    if (!session.ok()) return session.status();
+    session_ = *std::move(session);
+    const bool election = flags_.what == WatchFlags::What::kElection;
+    Observer observer = election ? session_.election(flags_.name).Observe(after_)
+                                 : session_.mutex(flags_.name).Observe(after_);
+    while (true) {
+      Outcome<absl::StatusOr<News>> next;
+      // With --after the first line is a change, which may take arbitrarily long.
+      observer.Next(after_ == 0 ? patience_ : absl::InfiniteDuration(), next.callback());
+      if (!Await(next)) return absl::OkStatus();
+      const absl::StatusOr<News> news = *next.Take(0);
+      if (!news.ok()) {
+        lost_ = !session_.Valid();
+        return news.status();
+      }
+      printed_ =
+          Print("watch", NewsJson(election ? "election" : "lock", flags_.name, *news), &signals_);
+      if (printed_ != Printed::kAll) return absl::OkStatus();
+      // Only the first answer has a timeout. After that, the watch waits out any outage.
+      after_ = observer.revision();
+      patience_ = absl::InfiniteDuration();
+    }
+  }
+
+  void Close() {
+    if (session_.id() == 0) return;
+    Outcome<absl::Status> closed;
+    session_.Close(kClosePatience, closed.callback());
+    closed.Take(static_cast<int>(absl::ToInt64Milliseconds(kClosePatience)));
+  }
+
+  // False if a signal came, or nobody reads the output any more.
+  template <typename T>
+  bool Await(Outcome<T>& next) {
+    while (!next.ready()) {
+      // poll reports an error for a pipe without a reader, whatever events are requested.
+      pollfd ready[] = {{next.descriptor(), POLLIN, 0},
+                        {signals_.descriptor(), POLLIN, 0},
+                        {STDOUT_FILENO, 0, 0}};
+      poll(ready, 3, -1);
+      if (ready[1].revents != 0 || (ready[2].revents & (POLLERR | POLLNVAL)) != 0) return false;
+    }
+    return true;
+  }
+
+  static int Fail(const absl::Status& status) {
+    Complain("watch", status.message());
+    return ExitStatusFor(status);
+  }
+
+  const WatchFlags& flags_;
+  Revision after_;
+  absl::Duration patience_;
+  bool lost_ = false;
+  Printed printed_ = Printed::kAll;
+  Coordinator coordinator_;
+  Session session_;
+  Signals signals_{SIGINT, SIGTERM, SIGHUP, SIGPIPE};
+};
+
+}  // namespace
+
+int RunWatch(const WatchFlags& flags) { return Watching(flags).Run(); }
+
+}  // namespace tenure::cli

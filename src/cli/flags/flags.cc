@@ -1,0 +1,213 @@
+#include "cli/flags/flags.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "cli/flags/exit_status.h"
+#include "cli/flags/subcommand.h"
+
+namespace tenure::cli {
+namespace {
+
+constexpr char kSubcommands[] =
+    "serve, lock, elect, once, watch, break, forget, status, inspect, member and quota";
+
+// Rewrites CLI11's error message.
+std::string WhatIsWrong(const CLI::ParseError& error, const CLI::App& app, bool misses_dashes) {
+  std::string wrong = OneLine(error.what());
+  if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
+    // Builds the list anew, because CLI11's message has the arguments in reverse order.
+    wrong = absl::StrCat("not expected: ", absl::StrJoin(app.remaining(true), " "));
+    if (misses_dashes) wrong += "; COMMAND stands after `--`";
+  } else if (absl::StrContains(wrong, "At Most 1 required")) {
+    wrong = absl::StrCat(wrong.substr(0, wrong.find(':')), " is given more than once");
+  } else if (absl::StartsWith(wrong, "Could not convert: ")) {
+    wrong = absl::StrCat(wrong.substr(wrong.find(": ") + 2), " is no value that it can have");
+  }
+  // Shows the positional form, which users normally type. --name is only for unusual names.
+  const char* const name = app.got_subcommand("member") ? "ID is required" : "NAME is required";
+  return absl::StrReplaceAll(
+      wrong, {{"--name is required", name}, {"--key is required", "KEY is required"}});
+}
+
+// The options that take a value, "--ttl", and those that do not, of all subcommands.
+struct KnownOptions {
+  std::set<std::string> with_value;
+  std::set<std::string> without;
+
+  void Add(const CLI::App& app) {
+    for (const CLI::Option* option : app.get_options()) {
+      for (const std::string& name : option->get_lnames()) {
+        (option->get_items_expected_max() == 0 ? without : with_value).insert("--" + name);
+      }
+    }
+    for (const CLI::App* part : app.get_subcommands([](const CLI::App*) { return true; })) {
+      Add(*part);
+    }
+  }
+  bool Has(const std::string& argument) const {
+    const std::string name = argument.substr(0, argument.find('='));
+    return with_value.contains(name) || without.contains(name);
+  }
+};
+
+// Rewrites the arguments before `--` that CLI11 would misread. Returns a usage error, if any.
+std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string>* arguments) {
+  std::vector<std::string> prepared;
+  std::string wants_value;  // the option before, if its value is the next argument
+  for (const std::string& argument : *arguments) {
+    const std::string subcommand = prepared.empty() ? "" : prepared.front();
+    const std::string option = std::exchange(wants_value, "");
+    const bool empty = argument.size() > 3 && absl::StartsWith(argument, "--") &&
+                       argument.find('=') + 1 == argument.size();
+    // An empty variable, written as `--data="$DIR"`, `--data "$DIR"` or `--data=$DIR`.
+    const std::string& without = argument.empty() ? option : argument;
+    const bool needs_value = absl::StartsWith(without, "--endpoints") ||
+                             absl::StartsWith(without, "--tls-") ||
+                             absl::StartsWith(without, "--bearer-") || subcommand == "serve";
+    if ((empty || (argument.empty() && !option.empty())) && needs_value) {
+      return Usage(subcommand,
+                   absl::StrCat(without, " has no value: give it one, or leave it out"));
+    }
+    if (subcommand.empty() && argument.size() > 2 && argument[0] == '-' && argument[1] != '-') {
+      return Usage("", absl::StrCat("there is no option '", argument, "'; see `tenure --help`"));
+    }
+    if (!option.empty() && known.Has(argument)) {
+      return Usage(subcommand, absl::StrCat(option, " has no value: ", argument, " follows it"));
+    }
+    if (absl::StartsWith(argument, "--help=")) {  // CLI11 would print help and run nothing
+      return Usage(subcommand, "--help takes no value");
+    }
+    if (empty) {
+      prepared.push_back(argument.substr(0, argument.size() - 1));
+      prepared.emplace_back();  // CLI11 would take the next argument for the value
+    } else if (option.empty() && argument.size() > 1 && argument[0] == '-' && argument[1] != '-' &&
+               argument != "-h" && !subcommand.empty()) {
+      // -h is the only short option, so this is a name. Random names may begin with a dash.
+      prepared.push_back("--name=" + argument);
+    } else {
+      prepared.push_back(argument);
+      if (known.with_value.contains(argument)) wants_value = argument;
+    }
+  }
+  *arguments = std::move(prepared);
+  return std::nullopt;
+}
+
+// "tenure://a:1, b:2," as "a:1,b:2".
+std::string EndpointsIn(absl::string_view text) {
+  std::vector<absl::string_view> endpoints;
+  for (absl::string_view endpoint : absl::StrSplit(text, ',')) {
+    endpoint = absl::StripAsciiWhitespace(endpoint);
+    absl::ConsumePrefix(&endpoint, "tenure://");
+    absl::ConsumeSuffix(&endpoint, "/");
+    if (!endpoint.empty()) endpoints.push_back(endpoint);
+  }
+  return absl::StrJoin(endpoints, ",");
+}
+
+// Returns nothing if the arguments name a subcommand to run.
+std::optional<Ending> Parse(CLI::App& app,
+                            const std::vector<std::unique_ptr<Subcommand>>& subcommands,
+                            std::vector<std::string> own, bool has_command) {
+  // Reports an unknown subcommand here. CLI11 would complain about the later arguments instead.
+  const auto is_first = [&own](const CLI::App* known) { return known->get_name() == own[0]; };
+  const std::vector<CLI::App*> known = app.get_subcommands([](CLI::App*) { return true; });
+  if (!own.empty() && !absl::StartsWith(own[0], "-") &&
+      std::none_of(known.begin(), known.end(), is_first)) {
+    return Usage("", absl::StrCat("there is no subcommand '", own[0], "'; there are ", kSubcommands,
+                                  "; see `tenure --help`"));
+  }
+  try {
+    // CLI11 expects the arguments in reverse order.
+    std::reverse(own.begin(), own.end());
+    app.parse(std::move(own));
+  } catch (const CLI::CallForHelp&) {
+    return Ending{kExitOk, app.help()};
+  } catch (const CLI::CallForVersion& version) {
+    return Ending{kExitOk, version.what()};
+  } catch (const CLI::ParseError& error) {
+    std::string used;
+    bool misses_dashes = false;
+    for (const auto& subcommand : subcommands) {
+      if (!subcommand->app()->parsed()) continue;
+      used = absl::StrCat(subcommand->app()->get_name(), " ");
+      misses_dashes = subcommand->RunsCommand() && !has_command;
+    }
+    return Usage(absl::StripSuffix(used, " "), absl::StrCat(WhatIsWrong(error, app, misses_dashes),
+                                                            "; see `tenure ", used, "--help`"));
+  }
+  if (app.get_subcommands().empty()) {
+    return Usage("", absl::StrCat("which subcommand? ", kSubcommands, "; see `tenure --help`"));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Invocation ParseArguments(const std::vector<std::string>& arguments,
+                          const std::string& environment_endpoints, TlsFlags* tls) {
+  // Everything after `--` belongs to COMMAND. CLI11 would split its `[a,b]`.
+  const auto dashes = std::find(arguments.begin(), arguments.end(), "--");
+  const bool has_command = dashes != arguments.end();
+  std::vector<std::string> own(arguments.begin(), dashes);
+  std::vector<std::string> command;
+  if (has_command) command.assign(dashes + 1, arguments.end());
+  if (!own.empty() && own[0] == "help") {
+    own.erase(own.begin());
+    own.emplace_back("--help");
+  }
+
+  CLI::App app(
+      "Distributed locks, leader election and idempotent operations. `tenure SUBCOMMAND --help` "
+      "lists all flags.",
+      "tenure");
+  app.require_subcommand(0, 1);
+  app.set_version_flag("--version", absl::StrCat("tenure ", TENURE_VERSION));
+  std::string endpoints;
+
+  std::vector<std::unique_ptr<Subcommand>> subcommands;
+  for (const auto make : {MakeServe, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak,
+                          MakeForget, MakeStatus, MakeInspect, MakeMembers, MakeQuota}) {
+    subcommands.push_back(make(app, &endpoints));
+  }
+
+  KnownOptions options;
+  options.Add(app);
+  if (std::optional<Ending> wrong = Prepare(options, &own)) return *std::move(wrong);
+
+  if (std::optional<Ending> ending = Parse(app, subcommands, std::move(own), has_command))
+    return *std::move(ending);
+  const CLI::App* const given = app.get_subcommands().front();
+  const auto chosen =
+      std::find_if(subcommands.begin(), subcommands.end(),
+                   [given](const auto& subcommand) { return subcommand->app() == given; });
+  if (!(*chosen)->RunsCommand() && has_command) {
+    return Usage(given->get_name(), "takes no COMMAND: leave out what follows `--`");
+  }
+  if (endpoints.empty()) endpoints = environment_endpoints;
+  if (endpoints.empty()) endpoints = kDefaultEndpoint;
+  endpoints = EndpointsIn(endpoints);
+  if (endpoints.empty() && given->get_name() != "serve") {
+    return Usage(given->get_name(), "--endpoints or TENURE_ENDPOINTS has no address");
+  }
+
+  if (tls != nullptr) *tls = (*chosen)->tls();
+  return (*chosen)->Finish(endpoints, std::move(command));
+}
+
+}  // namespace tenure::cli

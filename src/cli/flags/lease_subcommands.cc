@@ -1,0 +1,233 @@
+// The flags of the subcommands that run COMMAND under a lease: lock, once and elect.
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
+#include "cli/flags/subcommand.h"
+
+namespace tenure::cli {
+namespace {
+
+// The help footer. `done` is a word such as "acquired". `own` lists additional exit statuses.
+std::string ExitStatuses(absl::string_view done, absl::string_view own = "") {
+  return absl::StrCat(
+      "Exit status: COMMAND's own (128+n if signal n ended it; 126, 127 if it cannot be run or "
+      "found),\n64 usage, 69 no cluster answers, ",
+      own, "75 not ", done,
+      " in time,\n76 lost while running, 77 lost, and a process that COMMAND started may run on.");
+}
+
+// Checks the flags that these subcommands share. Empty if they are valid.
+std::string LeaseTrouble(LeaseFlags& flags, const char* subcommand, const char* what,
+                         std::vector<std::string> command) {
+  if (flags.ttl < absl::Seconds(1)) {
+    return absl::StrCat("--ttl: ", absl::FormatDuration(flags.ttl),
+                        " is too short; leases last one second at least");
+  }
+  if (flags.ttl == absl::InfiniteDuration()) {
+    return "--ttl: a lease has an end; 60s is the most that a cluster grants";
+  }
+  if (flags.name.empty()) return absl::StrCat("the ", what, " is empty; give it one");
+  if (command.empty()) {
+    return absl::StrCat("no COMMAND: write `tenure ", subcommand, " ", flags.name,
+                        " -- COMMAND...`");
+  }
+  flags.command = std::move(command);
+  return "";
+}
+
+Invocation CheckLock(LockFlags flags, const std::string& permits, bool try_once,
+                     std::vector<std::string> command) {
+  if (try_once) flags.wait = absl::ZeroDuration();
+  if (!permits.empty()) {
+    const std::vector<absl::string_view> parts = absl::StrSplit(permits, '/');
+    if (parts.size() != 2 || !absl::SimpleAtoi(parts[0], &flags.permits) ||
+        !absl::SimpleAtoi(parts[1], &flags.total) || flags.permits == 0 ||
+        flags.permits > flags.total) {
+      return Usage("lock", absl::StrCat("--permits: '", permits,
+                                        "' is not K/N, K of N permits, with K from 1 to N"));
+    }
+  }
+  if (flags.lock_delay > absl::ZeroDuration() && (flags.shared || flags.total > 0)) {
+    return Usage("lock", "--lock-delay: is for a lock that one holds alone");
+  }
+  const std::string trouble = LeaseTrouble(flags, "lock", "lock's NAME", std::move(command));
+  if (!trouble.empty()) return Usage("lock", trouble);
+  return flags;
+}
+
+Invocation CheckOnce(OnceFlags flags, std::vector<std::string> command) {
+  for (const int status : flags.outcomes) {
+    if (status < 0 || status > 255) {
+      return Usage("once", "--outcomes: exit statuses are numbers from 0 to 255, as 0,3");
+    }
+  }
+  if (flags.retention <= absl::ZeroDuration() || flags.retention == absl::InfiniteDuration()) {
+    return Usage("once", "--retention: an outcome is kept for some time, and not for ever: 24h");
+  }
+  if (flags.retention > absl::Hours(36'525 * 24)) {
+    return Usage("once", "--retention: an outcome is kept for 100 years, 36525d, at most");
+  }
+  const std::string trouble = LeaseTrouble(flags, "once", "KEY", std::move(command));
+  if (!trouble.empty()) return Usage("once", trouble);
+  return flags;
+}
+
+Invocation CheckElect(ElectFlags flags, std::vector<std::string> command) {
+  if (flags.wait == absl::ZeroDuration()) {
+    return Usage("elect", "--wait: a candidate waits for its election: 30s, or inf");
+  }
+  const std::string trouble = LeaseTrouble(flags, "elect", "election's NAME", std::move(command));
+  if (!trouble.empty()) return Usage("elect", trouble);
+  return flags;
+}
+
+void AddLease(CLI::App* app, LeaseFlags* flags) {
+  AddDuration(app, "--ttl", &flags->ttl,
+              "The lease: how long others wait if this process vanishes. At least 1s");
+  AddDuration(
+      app, "--grace", &flags->grace,
+      "How long before the end of the lease COMMAND gets SIGTERM. A quarter of the TTL at most");
+  app->add_flag("--until-idle", flags->until_idle,
+                "Wait also for the processes that COMMAND leaves running, and pass signals on to "
+                "all of them");
+}
+
+class Lock final : public Subcommand {
+ public:
+  Lock(CLI::App& program, std::string* endpoints)
+      : Subcommand(program, "lock",
+                   "Run COMMAND while it holds a lock: tenure lock NAME [flags] -- COMMAND...") {
+    CLI::App* const lock = app();
+    lock->add_option("NAME,--name", flags_.name, "The lock's name")->required();
+    CLI::Option* wait_option =
+        AddDuration(lock, "--wait", &flags_.wait, "How long to wait for the lock; inf: for ever");
+    lock->add_flag("--try", try_once_, "Do not wait")->excludes(wait_option);
+    CLI::Option* shared_option =
+        lock->add_flag("--shared", flags_.shared, "Share the lock with others that use --shared");
+    lock->add_option("--permits", permits_, "Take K of the N permits of a semaphore")
+        ->type_name("K/N")
+        ->excludes(shared_option);
+    AddDuration(lock, "--lock-delay", &flags_.lock_delay,
+                "After a loss of this holder, nobody gets the lock for this long, so that its last "
+                "writes can finish. 1h at most");
+    AddLease(lock, &flags_);
+    lock->add_option("--value", flags_.value, "Text that `tenure inspect` shows")
+        ->type_name("TEXT");
+    AddEndpoints(lock, endpoints);
+    lock->footer(absl::StrCat(
+        "COMMAND finds its fencing token in TENURE_FENCING_TOKEN and the lock's name in "
+        "TENURE_NAME.\n"
+        "With --permits, TENURE_SEATS has the numbers of its seats, from 0 on: 0-2,5.\n",
+        ExitStatuses("acquired")));
+  }
+  bool RunsCommand() const override { return true; }
+  Invocation Finish(const std::string& endpoints, std::vector<std::string> command) override {
+    flags_.endpoints = endpoints;
+    return CheckLock(std::move(flags_), permits_, try_once_, std::move(command));
+  }
+
+ private:
+  LockFlags flags_;
+  bool try_once_ = false;
+  std::string permits_;
+};
+
+class Once final : public Subcommand {
+ public:
+  Once(CLI::App& program, std::string* endpoints)
+      : Subcommand(program, "once",
+                   "Run COMMAND to its end once for a key: tenure once KEY [flags] -- COMMAND...") {
+    CLI::App* const once = app();
+    once->add_option("KEY,--key,--name", flags_.name, "The operation's key")->required();
+    once->add_option("--scope", flags_.scope, "Keeps these keys apart from those of other uses")
+        ->type_name("TEXT");
+    once->add_option("--fingerprint", flags_.fingerprint,
+                     "Identifies the operation's parameters. The same key with another fingerprint "
+                     "is refused")
+        ->type_name("TEXT");
+    once->add_option("--outcomes", flags_.outcomes,
+                     "Store only these exit statuses of COMMAND, as 0,3; after any other the next "
+                     "caller runs it again")
+        ->delimiter(',')
+        ->check(CLI::Validator(
+            [](const std::string& status) {
+              return status.empty() ? "name at least one exit status, as 0,3" : std::string();
+            },
+            "", ""))
+        ->type_name("STATUSES");
+    AddDuration(once, "--retention", &flags_.retention, "How long the outcome is kept");
+    AddDuration(once, "--wait", &flags_.wait,
+                "How long to wait while another process runs it; inf: for ever");
+    AddLease(once, &flags_);
+    AddEndpoints(once, endpoints);
+    once->footer(absl::StrCat(
+        "Later callers with this KEY get COMMAND's exit status and the first 65,408 bytes of its\n"
+        "standard output. If a signal ends COMMAND, or it cannot be run, the next caller runs it.\n"
+        "COMMAND finds its fencing token in TENURE_FENCING_TOKEN.\n",
+        ExitStatuses("done", "73 another fingerprint,\n74 the output cannot be written, ")));
+  }
+  bool RunsCommand() const override { return true; }
+  Invocation Finish(const std::string& endpoints, std::vector<std::string> command) override {
+    flags_.endpoints = endpoints;
+    return CheckOnce(std::move(flags_), std::move(command));
+  }
+
+ private:
+  OnceFlags flags_;
+};
+
+class Elect final : public Subcommand {
+ public:
+  Elect(CLI::App& program, std::string* endpoints)
+      : Subcommand(
+            program, "elect",
+            "Run COMMAND while it leads an election: tenure elect NAME [flags] -- COMMAND...") {
+    CLI::App* const elect = app();
+    elect->add_option("NAME,--name", flags_.name, "The election's name")->required();
+    elect
+        ->add_option("--value", flags_.value,
+                     "What observers see of the leader, such as its address")
+        ->type_name("TEXT");
+    elect
+        ->add_option("--priority", flags_.priority,
+                     "The candidate with the greatest priority is elected first. Up to 255. It "
+                     "never deposes a leader")
+        ->type_name("N");
+    AddDuration(elect, "--wait", &flags_.wait, "How long to be a candidate; inf: for ever");
+    AddLease(elect, &flags_);
+    AddEndpoints(elect, endpoints);
+    elect->footer(absl::StrCat(
+        "COMMAND finds its fencing token in TENURE_FENCING_TOKEN and the election's name in\n"
+        "TENURE_NAME. When it ends, the next candidate leads.\n",
+        ExitStatuses("elected")));
+  }
+  bool RunsCommand() const override { return true; }
+  Invocation Finish(const std::string& endpoints, std::vector<std::string> command) override {
+    flags_.endpoints = endpoints;
+    return CheckElect(std::move(flags_), std::move(command));
+  }
+
+ private:
+  ElectFlags flags_;
+};
+
+}  // namespace
+
+std::unique_ptr<Subcommand> MakeLock(CLI::App& program, std::string* endpoints) {
+  return std::make_unique<Lock>(program, endpoints);
+}
+std::unique_ptr<Subcommand> MakeOnce(CLI::App& program, std::string* endpoints) {
+  return std::make_unique<Once>(program, endpoints);
+}
+std::unique_ptr<Subcommand> MakeElect(CLI::App& program, std::string* endpoints) {
+  return std::make_unique<Elect>(program, endpoints);
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,95 @@
+#include "cli/flags/subcommand.h"
+
+#include "CLI/CLI.hpp"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "cli/flags/exit_status.h"
+
+namespace tenure::cli {
+namespace {
+
+constexpr char kWaysToWriteDurations[] = "write a duration like 500ms, 30s, 1m, 1h or 7d, or inf";
+
+// As absl::ParseDuration, and with days first: 7d, 1d12h.
+bool ParseWithDays(absl::string_view text, absl::Duration* value) {
+  const std::size_t end = text.find('d');
+  if (end == absl::string_view::npos) return absl::ParseDuration(text, value);
+  double days = 0;
+  if (text.substr(0, end).find_first_not_of("0123456789.") != absl::string_view::npos ||
+      !absl::SimpleAtod(text.substr(0, end), &days)) {
+    return false;
+  }
+  *value = absl::ZeroDuration();
+  if (end + 1 < text.size() && !absl::ParseDuration(text.substr(end + 1), value)) return false;
+  *value += days * absl::Hours(24);
+  return true;
+}
+
+}  // namespace
+
+Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::string& description)
+    : app_(program.add_subcommand(name, description)) {
+  const auto add = [this](const char* flag, std::string* file, const char* variable,
+                          const char* what) {
+    app_->add_option(flag, *file, what)->envname(variable)->type_name("FILE")->group("TLS");
+  };
+  add("--tls-cert", &tls_.cert, "TENURE_TLS_CERT", "This process's certificate, in PEM");
+  add("--tls-key", &tls_.key, "TENURE_TLS_KEY", "Its private key");
+  add("--tls-ca", &tls_.ca, "TENURE_TLS_CA", "The authorities to trust");
+  add("--tls-crl", &tls_.crl, "TENURE_TLS_CRL", "Lists of revoked certificates");
+  if (name == "serve") {
+    add("--tls-member-ca", &tls_.member_ca, "TENURE_TLS_MEMBER_CA",
+        "The authorities to trust for members. Then --tls-ca counts for clients only");
+  } else {
+    add("--bearer-token-file", &tls_.bearer_token, "TENURE_BEARER_TOKEN_FILE",
+        "A secret that the cluster's rules know, in place of a certificate and its key");
+    app_->add_option("--cluster-id", tls_.cluster_id,
+                     "Use only the cluster with this id, as `tenure status` shows it")
+        ->envname("TENURE_CLUSTER_ID")
+        ->type_name("ID");
+  }
+  app_->add_flag("--require-tls", tls_.required, "Refuse to speak plain text")
+      ->envname("TENURE_REQUIRE_TLS")
+      ->group("TLS");
+}
+
+CLI::App* Subcommand::Chosen() const { return app_->get_subcommands().front(); }
+
+CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration* value,
+                         const std::string& help) {
+  return app
+      ->add_option_function<std::string>(
+          flag,
+          [flag, value](const std::string& text) {
+            absl::Duration parsed;
+            if (!ParseWithDays(text, &parsed) || parsed < absl::ZeroDuration()) {
+              throw CLI::ValidationError(
+                  flag, absl::StrCat("'", text, "' is no duration: ", kWaysToWriteDurations));
+            }
+            *value = parsed;
+          },
+          help)
+      ->type_name("DURATION")
+      ->default_str(absl::FormatDuration(*value));
+}
+
+void AddEndpoints(CLI::App* app, std::string* endpoints) {
+  app->add_option(
+         "--endpoints", *endpoints,
+         absl::StrCat("Members to ask: host:port,host:port,... (or TENURE_ENDPOINTS; else ",
+                      kDefaultEndpoint, ")"))
+      ->type_name("LIST");
+}
+
+std::string OneLine(absl::string_view text) {
+  return absl::StrReplaceAll(absl::StripSuffix(text, "\n"), {{"\n", "; "}});
+}
+
+Ending Usage(absl::string_view subcommand, absl::string_view text) {
+  return {kExitUsage,
+          absl::StrCat("tenure", subcommand.empty() ? "" : " ", subcommand, ": ", OneLine(text))};
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,66 @@
+// The base of each subcommand's flags, for flags.h.
+#ifndef CLI_FLAGS_SUBCOMMAND_H_
+#define CLI_FLAGS_SUBCOMMAND_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "cli/flags/flags.h"
+
+namespace CLI {
+class App;
+class Option;
+}  // namespace CLI
+
+namespace tenure::cli {
+
+// The constructor describes the flags to CLI11, and Finish checks them after parsing. The object
+// must outlive the parsing.
+class Subcommand {
+ public:
+  virtual ~Subcommand() = default;
+
+  CLI::App* app() const { return app_; }
+  const TlsFlags& tls() const { return tls_; }
+  // True if a COMMAND follows the flags.
+  virtual bool RunsCommand() const { return false; }
+  virtual Invocation Finish(const std::string& endpoints, std::vector<std::string> command) = 0;
+
+ protected:
+  Subcommand(CLI::App& program, const std::string& name, const std::string& description);
+  // The nested subcommand that was given. There must be one.
+  CLI::App* Chosen() const;
+
+ private:
+  CLI::App* const app_;
+  TlsFlags tls_;
+};
+
+// `endpoints` receives --endpoints.
+std::unique_ptr<Subcommand> MakeServe(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeLock(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeOnce(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeElect(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeWatch(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeBreak(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeForget(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeStatus(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeInspect(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeMembers(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeQuota(CLI::App& program, std::string* endpoints);
+
+// Adds an option with a duration. The help shows its default in a readable form.
+CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration* value,
+                         const std::string& help);
+void AddEndpoints(CLI::App* app, std::string* endpoints);
+
+std::string OneLine(absl::string_view text);
+// A usage error, with exit status kExitUsage.
+Ending Usage(absl::string_view subcommand, absl::string_view text);
+
+}  // namespace tenure::cli
+
+#endif  // CLI_FLAGS_SUBCOMMAND_H_

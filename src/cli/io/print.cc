@@ -1,0 +1,55 @@
+#include "cli/io/print.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <climits>
+#include <cstddef>
+#include <cstring>
+
+#include "absl/strings/str_cat.h"
+#include "cli/io/standard_error.h"
+#include "cli/io/terminal.h"
+
+namespace tenure::cli {
+
+namespace {
+
+// False if a signal asks this process to end first.
+bool AwaitRoom(Signals& signals) {
+  while (true) {
+    pollfd ready[] = {{STDOUT_FILENO, POLLOUT, 0}, {signals.descriptor(), POLLIN, 0}};
+    poll(ready, 2, -1);
+    if (ready[0].revents != 0) return true;
+    const int signal = signals.Next();
+    if (AsksToEnd(signal)) return false;
+    if (StopsJob(signal)) StopBy(signal);
+  }
+}
+
+}  // namespace
+
+Printed Print(absl::string_view subcommand, absl::string_view text, Signals* signals) {
+  while (!text.empty()) {
+    if (signals != nullptr && !AwaitRoom(*signals)) return Printed::kInterrupted;
+    // A pipe that poll calls writable takes PIPE_BUF bytes without blocking (pipe(7)).
+    const absl::string_view part = signals == nullptr ? text : text.substr(0, PIPE_BUF);
+    const ssize_t size = write(STDOUT_FILENO, part.data(), part.size());
+    if (size >= 0) {
+      text.remove_prefix(static_cast<std::size_t>(size));
+    } else if (errno == EAGAIN) {
+      pollfd writable = {STDOUT_FILENO, POLLOUT, 0};
+      poll(&writable, 1, -1);
+    } else if (errno == EPIPE) {
+      return Printed::kNobodyReads;
+    } else if (errno != EINTR) {
+      WriteErrorLine(absl::StrCat("tenure ", subcommand,
+                                  ": cannot write to standard output: ", std::strerror(errno)));
+      return Printed::kFailed;
+    }
+  }
+  return Printed::kAll;
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,25 @@
+// The program's lines on standard error. A subcommand that has something else to do, such as to
+// serve or to end COMMAND, queues them. So it goes on while nobody reads them.
+#ifndef CLI_IO_STANDARD_ERROR_H_
+#define CLI_IO_STANDARD_ERROR_H_
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+
+namespace tenure::cli {
+
+// From now on lines go through a LineQueue. Call it once, after the last fork and before other
+// threads start. kUnavailable if no thread can be started.
+absl::Status QueueStandardError();
+
+// Writes `line` and a newline. Thread-safe. Never blocks after QueueStandardError.
+void WriteErrorLine(absl::string_view line);
+// The same, after the local time.
+void WriteLogLine(absl::string_view line);
+
+// Waits two seconds at most for the queued lines. Call it before the process ends.
+void FlushStandardError();
+
+}  // namespace tenure::cli
+
+#endif  // CLI_IO_STANDARD_ERROR_H_

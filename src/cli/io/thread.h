@@ -1,0 +1,35 @@
+// Starts a thread, or says why that fails.
+#ifndef CLI_IO_THREAD_H_
+#define CLI_IO_THREAD_H_
+
+#include <signal.h>
+
+#include <thread>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "base/start_thread.h"
+
+namespace tenure::cli {
+
+// The thread has all signals blocked, so that Signals reads them whenever it is created.
+// kUnavailable if the system allows no more threads; `purpose` is for that message: "the log".
+template <typename Body>
+absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose, Body body) {
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_BLOCK, &all, &before);
+  std::thread thread;
+  const absl::Status started = StartThread(&thread, std::move(body));
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (!started.ok()) return absl::UnavailableError(absl::StrCat(purpose, ": ", started.message()));
+  return thread;
+}
+
+}  // namespace tenure::cli
+
+#endif  // CLI_IO_THREAD_H_

@@ -1,0 +1,137 @@
+#include "cli/supervisor/kept_output.h"
+
+#include <fcntl.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <climits>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "cli/io/system_error.h"
+
+namespace tenure::cli {
+namespace {
+
+constexpr absl::string_view kHead = "tenure once 1 ";
+
+}  // namespace
+
+// One line for people who inspect the key, followed by the output.
+std::string EncodeOutcome(const CommandOutcome& outcome) {
+  return absl::StrCat(kHead, "status=", outcome.exit_status, " bytes=", outcome.written, "\n",
+                      outcome.output);
+}
+
+absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored) {
+  const absl::Status strange =
+      absl::DataLossError("what is stored for this key was not written by `tenure once`");
+  const std::size_t end = stored.find('\n');
+  absl::string_view head = stored.substr(0, end);
+  if (end == absl::string_view::npos || !absl::ConsumePrefix(&head, kHead)) return strange;
+  const std::vector<absl::string_view> fields = absl::StrSplit(head, ' ');
+  CommandOutcome outcome;
+  if (fields.size() != 2) return strange;
+  absl::string_view status = fields[0], bytes = fields[1];
+  if (!absl::ConsumePrefix(&status, "status=") || !absl::ConsumePrefix(&bytes, "bytes=") ||
+      !absl::SimpleAtoi(status, &outcome.exit_status) ||
+      !absl::SimpleAtoi(bytes, &outcome.written) || outcome.exit_status < 0 ||
+      outcome.exit_status > 255) {
+    return strange;
+  }
+  outcome.output = std::string(stored.substr(end + 1));
+  if (outcome.output.size() != std::min<std::uint64_t>(outcome.written, kKeptOutputMax)) {
+    return strange;
+  }
+  return outcome;
+}
+
+absl::StatusOr<KeptOutput> KeptOutput::Redirect() {
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return SystemError("make a pipe");
+  KeptOutput kept;
+  kept.read_ = Descriptor(ends[0]);
+  kept.write_ = Descriptor(ends[1]);
+  fcntl(kept.read_.get(), F_SETFL, O_NONBLOCK);
+  kept.standard_ = Descriptor(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3));
+  if (dup2(kept.write_.get(), STDOUT_FILENO) < 0) return SystemError("redirect standard output");
+  return kept;
+}
+
+absl::Status KeptOutput::Restore() {
+  if (!standard_.open()) {  // standard output was closed before Redirect
+    close(STDOUT_FILENO);
+    return absl::OkStatus();
+  }
+  if (dup2(standard_.get(), STDOUT_FILENO) < 0) return SystemError("restore standard output");
+  standard_.Close();
+  return absl::OkStatus();
+}
+
+pollfd KeptOutput::awaited() const {
+  return full() ? pollfd{STDOUT_FILENO, POLLOUT, 0} : pollfd{read_.get(), POLLIN, 0};
+}
+
+void KeptOutput::Proceed() {
+  if (full()) {
+    // A pipe that poll calls writable takes one part without blocking (pipe(7)).
+    PrintPart(nullptr);
+  } else {
+    Take();
+  }
+}
+
+std::size_t KeptOutput::Take() {
+  char buffer[64 * 1024];
+  const ssize_t size = read(read_.get(), buffer, sizeof(buffer));
+  if (size <= 0) return 0;
+  const auto taken = static_cast<std::size_t>(size);
+  taken_.written += taken;
+  taken_.output.append(buffer, std::min(taken, kKeptOutputMax - taken_.output.size()));
+  for (absl::string_view rest(buffer, taken); !rest.empty() && printed_ == Printed::kAll;) {
+    if (unprinted_.empty() || unprinted_.back().size() == PIPE_BUF) unprinted_.emplace_back();
+    const absl::string_view part = rest.substr(0, PIPE_BUF - unprinted_.back().size());
+    unprinted_.back().append(part.data(), part.size());
+    unprinted_bytes_ += part.size();
+    rest.remove_prefix(part.size());
+  }
+  return taken;
+}
+
+void KeptOutput::PrintPart(Signals* signals) {
+  printed_ = Print("once", unprinted_.front(), signals);
+  unprinted_bytes_ -= unprinted_.front().size();
+  unprinted_.pop_front();
+  if (printed_ == Printed::kAll) return;
+  unprinted_.clear();
+  unprinted_bytes_ = 0;
+}
+
+Printed KeptOutput::PrintRest(Signals* signals) {
+  while (!unprinted_.empty()) PrintPart(signals);
+  return printed_;
+}
+
+std::string KeptOutput::TakeRest() {
+  unprinted_bytes_ = 0;
+  return absl::StrJoin(std::exchange(unprinted_, {}), "");
+}
+
+CommandOutcome KeptOutput::Read(int exit_status) {
+  // Reads only what is there now, because processes that COMMAND left running may continue to
+  // write.
+  int left = 0;
+  ioctl(read_.get(), FIONREAD, &left);
+  for (std::size_t taken = 1; left > 0 && taken > 0; left -= static_cast<int>(taken))
+    taken = Take();
+  taken_.exit_status = exit_status;
+  return taken_;
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,75 @@
+// Buffers COMMAND's output for `tenure once`, and encodes it with the exit status.
+#ifndef CLI_SUPERVISOR_KEPT_OUTPUT_H_
+#define CLI_SUPERVISOR_KEPT_OUTPUT_H_
+
+#include <poll.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "base/descriptor.h"
+#include "cli/io/print.h"
+#include "cli/io/signals.h"
+
+namespace tenure::cli {
+
+// How much of COMMAND's output is stored: the size of a record, less the space for its first line.
+inline constexpr std::size_t kKeptOutputMax = 64 * 1024 - 128;
+// How much of COMMAND's output waits in memory for COMMAND's end. Earlier output is printed then.
+inline constexpr std::size_t kUnprintedOutputMax = 16 << 20;
+
+struct CommandOutcome {
+  int exit_status = 0;
+  std::uint64_t written = 0;  // bytes
+  std::string output;         // the first kKeptOutputMax of them
+
+  friend bool operator==(const CommandOutcome&, const CommandOutcome&) = default;
+};
+
+std::string EncodeOutcome(const CommandOutcome& outcome);
+// kDataLoss: `tenure once` did not write `stored`.
+absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored);
+
+// A pipe in place of standard output, for processes that are forked meanwhile. A process that
+// writes into it waits until Proceed reads. No output is lost, however much there is.
+class KeptOutput {
+ public:
+  // From now until Restore, standard output is the pipe.
+  static absl::StatusOr<KeptOutput> Redirect();
+  absl::Status Restore();
+
+  // What to poll for before Proceed.
+  pollfd awaited() const;
+  // Reads some of the output. If too much of it waits, prints some instead.
+  void Proceed();
+
+  // Call this when COMMAND has ended. Returns how much it wrote, and the first part of that.
+  CommandOutcome Read(int exit_status);
+  // Call this after Read. Prints all that Proceed has not printed.
+  Printed PrintRest(Signals* signals);
+  // Returns that output instead.
+  std::string TakeRest();
+
+ private:
+  bool full() const { return unprinted_bytes_ > kUnprintedOutputMax; }
+  // Returns the number of bytes that it has read, or 0 if there are none.
+  std::size_t Take();
+  void PrintPart(Signals* signals);
+
+  Descriptor read_;
+  Descriptor write_;     // kept open, so that the pipe does not end early
+  Descriptor standard_;  // the former standard output
+  CommandOutcome taken_;
+  std::deque<std::string> unprinted_;  // in parts of PIPE_BUF bytes at most
+  std::size_t unprinted_bytes_ = 0;
+  Printed printed_ = Printed::kAll;  // after anything else, the rest is dropped
+};
+
+}  // namespace tenure::cli
+
+#endif  // CLI_SUPERVISOR_KEPT_OUTPUT_H_

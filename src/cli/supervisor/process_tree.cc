@@ -1,0 +1,86 @@
+#include "cli/supervisor/process_tree.h"
+
+#include <poll.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstddef>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/descriptor.h"
+
+namespace tenure::cli {
+namespace {
+
+// Each thread has its own list of children (proc(5), /proc/pid/task/tid/children).
+void AddChildren(pid_t parent, std::vector<pid_t>& processes) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator thread(absl::StrCat("/proc/", parent, "/task"), error);
+       !error && thread != std::filesystem::directory_iterator(); thread.increment(error)) {
+    std::ifstream file(thread->path() / "children");
+    for (pid_t child; file >> child;) processes.push_back(child);
+  }
+}
+
+std::set<pid_t> Descendants(pid_t root) {
+  // A walk misses the children of a process that ends meanwhile, and the next walk finds them. The
+  // walks are limited, because some programs fork all the time.
+  constexpr int kWalksMax = 4;
+  std::set<pid_t> found;
+  for (int walk = 0; walk < kWalksMax; ++walk) {
+    std::vector<pid_t> seen;
+    AddChildren(root, seen);
+    for (std::size_t next = 0; next < seen.size(); ++next) AddChildren(seen[next], seen);
+    const std::size_t before = found.size();
+    found.insert(seen.begin(), seen.end());
+    if (found.size() == before) break;
+  }
+  return found;
+}
+
+// The descriptor of a process is readable once the process has exited (pidfd_open(2)).
+bool StillRuns(pid_t process) {
+  const Descriptor handle(static_cast<int>(syscall(SYS_pidfd_open, process, 0)));
+  pollfd exited = {handle.get(), POLLIN, 0};
+  return handle.open() && poll(&exited, 1, 0) == 0;
+}
+
+}  // namespace
+
+bool AnyRunsInGroup(pid_t group) {
+  // Without WEXITED this fails unless a living child is in the group (Linux, wait_consider_task()
+  // in kernel/exit.c). Unlike a walk, it misses no child.
+  const auto any_child = [group] {
+    siginfo_t ignored;
+    return waitid(P_PGID, group, &ignored, WSTOPPED | WNOHANG | WNOWAIT) == 0;
+  };
+  if (any_child()) return true;
+  // The parent of a process may have left the group.
+  for (const pid_t process : Descendants(getpid())) {
+    if (getpgid(process) == group && StillRuns(process)) return true;
+  }
+  return any_child();
+}
+
+std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group) {
+  const std::set<pid_t> descendants = Descendants(root);
+  std::set<pid_t> targets;
+  for (const pid_t process : descendants) {
+    const pid_t its_group = getpgid(process);
+    const pid_t its_session = getsid(process);
+    if (its_group <= 0 || its_session < 0 || its_group == group) continue;
+    // In the caller's session a process can join a group of strangers. And to kill(2), -1 means
+    // all.
+    const bool whole_group =
+        its_group != 1 && (its_session != getsid(root) || descendants.contains(its_group));
+    targets.insert(whole_group ? -its_group : process);
+  }
+  return targets;
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,178 @@
+#include "cli/supervisor/runner.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/standard_error.h"
+#include "cli/io/terminal.h"
+#include "tenure/loop.h"
+
+namespace tenure::cli {
+namespace {
+
+// SIGKILL is sent this long before the deadline, so that COMMAND has ended by then.
+absl::Duration KillMargin(absl::Duration ttl) {
+  return std::clamp(ttl / 20, absl::Milliseconds(50), absl::Milliseconds(250));
+}
+
+// How often the watchdog gets a new deadline. The period is well below the SIGTERM window (up to a
+// quarter of the TTL), but long enough to cost little CPU time.
+absl::Duration FeedPeriod(absl::Duration ttl) {
+  return std::clamp(ttl / 40, absl::Milliseconds(20), absl::Milliseconds(250));
+}
+
+int ExitStatusOf(int status) {
+  return WIFSIGNALED(status) ? kExitSignalBase + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+class Run {
+ public:
+  Run(Watchdog& watchdog, Signals& signals, const RunOptions& options)
+      : watchdog_(watchdog), signals_(signals), options_(options), terminal_(watchdog.group()) {}
+
+  RunResult ToItsEnd() {
+    const absl::Duration window = std::min(options_.grace, options_.ttl / 4);
+    const absl::Duration margin = KillMargin(options_.ttl);
+    const Instant first = Deadline();
+    const absl::Duration period = FeedPeriod(options_.ttl);
+    if (!watchdog_.Start(options_.environment, window, margin, first, options_.until_idle).ok()) {
+      return Abandon();
+    }
+    while (true) {
+      pollfd ready[] = {{watchdog_.descriptor(), POLLIN, 0},
+                        {signals_.descriptor(), POLLIN, 0},
+                        options_.output == nullptr ? pollfd{-1, 0, 0} : options_.output->awaited()};
+      poll(ready, 3, static_cast<int>(absl::ToInt64Milliseconds(period)));
+      if (ready[2].revents != 0) options_.output->Proceed();
+      const Instant deadline = Deadline();
+      if (!watchdog_.Feed(deadline).ok()) return Abandon();
+      PassSignalsOn();
+      while (true) {
+        absl::StatusOr<std::optional<Report>> report = watchdog_.Read();
+        if (!report.ok()) return Abandon();
+        if (!report->has_value()) break;
+        if (const std::optional<RunResult> result = Heed(**report)) return *result;
+      }
+      // Sends SIGKILL as a backup, because the watchdog itself may be stopped.
+      const Instant past_margin = ReadMonotonicClocks() + margin / 2;
+      if (past_margin.Reached(deadline)) kill(-watchdog_.group(), SIGKILL);
+      if (ReadMonotonicClocks().Reached(deadline + absl::Seconds(1))) return Abandon();
+    }
+  }
+
+ private:
+  // Reads the clocks before the remaining time. So the deadline is early rather than late.
+  Instant Deadline() {
+    const Instant now = ReadMonotonicClocks();
+    const Instant deadline = now + std::max(options_.remaining(), absl::ZeroDuration());
+    // Once there is no time left, the deadline stays and does not move with the clock.
+    if (deadline == now) {
+      if (!over_at_.has_value()) over_at_ = now;
+      return *over_at_;
+    }
+    return deadline;
+  }
+
+  std::optional<RunResult> Heed(const Report& report) {
+    switch (report.kind) {
+      case Report::Kind::kStopped:
+        OnStopped(report.value);
+        return std::nullopt;
+      case Report::Kind::kLeft:
+        terminal_.TakeBack();
+        left_ = true;
+        return std::nullopt;
+      case Report::Kind::kEnding: {
+        const std::string why = options_.why_lost ? options_.why_lost() : "";
+        WriteErrorLine(absl::StrCat("tenure: ", why.empty() ? "the lease is being lost" : why,
+                                    "; ending COMMAND"));
+        return std::nullopt;
+      }
+      case Report::Kind::kEnded:
+        terminal_.TakeBack();
+        // COMMAND may have ended by itself at the same moment.
+        const bool lost = report.lost || options_.remaining() <= absl::ZeroDuration();
+        return RunResult{.exit_status = report.outlived ? kExitOutlived
+                                        : lost          ? kExitLost
+                                                        : ExitStatusOf(report.value),
+                         .lost = lost,
+                         .outlived = report.outlived,
+                         .signalled = WIFSIGNALED(report.value),
+                         .interrupted = interrupted_,
+                         .ran = !watchdog_.exec_failed()};
+    }
+    return std::nullopt;
+  }
+
+  void PassSignalsOn() {
+    while (const int signal = signals_.Next()) {
+      if ((signal == SIGTTIN || signal == SIGTTOU) && terminal_.lent()) {
+        terminal_.TakeBack();
+        continue;
+      }
+      interrupted_ |= AsksToEnd(signal);
+      watchdog_.PassOn(signal);
+      // After COMMAND's exit there may be nobody in its group whose stop the watchdog reports.
+      if (left_ && StopsJob(signal)) StopBy(signal);
+      // A stopped process would never act on the signal.
+      if (left_ || AsksToEnd(signal)) watchdog_.PassOn(SIGCONT);
+    }
+  }
+
+  // Stops with COMMAND, until the shell continues both.
+  void OnStopped(int signal) {
+    if (!StopsJob(signal)) return;  // somebody stopped COMMAND only, and not the whole job
+    const bool wants_terminal = signal != SIGTSTP;
+    if (left_ && !wants_terminal && !terminal_.lent()) return;  // PassSignalsOn has stopped for it
+    if (!(wants_terminal && terminal_.Lend())) {
+      const bool had_terminal = terminal_.lent();
+      terminal_.TakeBack();
+      const bool continued = StopBy(signal, /*whole_group=*/had_terminal);
+      const bool lent = (wants_terminal || had_terminal) && terminal_.Lend();
+      // COMMAND would stop for the terminal again and again, so it gets SIGHUP. The kernel treats a
+      // stopped, orphaned process group the same way (setpgid(2)).
+      if (wants_terminal && !lent && !continued) kill(-watchdog_.group(), SIGHUP);
+    }
+    watchdog_.PassOn(SIGCONT);
+  }
+
+  // The watchdog is gone or does not react. COMMAND must not continue without it.
+  RunResult Abandon() {
+    WriteErrorLine("tenure: the watchdog is gone; ending COMMAND");
+    kill(-watchdog_.group(), SIGKILL);
+    // Also kills the watchdog. This process is the next subreaper, so it inherits the orphans.
+    const bool all = KillDescendants(0, absl::Seconds(2));
+    terminal_.TakeBack();
+    return {.exit_status = all ? kExitLost : kExitOutlived, .lost = true, .outlived = !all};
+  }
+
+  Watchdog& watchdog_;
+  Signals& signals_;
+  const RunOptions& options_;
+  Terminal terminal_;
+  bool left_ = false;  // COMMAND has exited, but processes that it started still run
+  bool interrupted_ = false;
+  std::optional<Instant> over_at_;
+};
+
+}  // namespace
+
+Signals CommandSignals() {
+  return Signals(
+      {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT});
+}
+
+RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options) {
+  return Run(watchdog, signals, options).ToItsEnd();
+}
+
+}  // namespace tenure::cli

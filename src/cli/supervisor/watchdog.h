@@ -1,0 +1,109 @@
+// The watchdog is a process that ends COMMAND when its lease is over, even if `tenure` is killed.
+//
+//   tenure ── watchdog ── COMMAND
+//
+// Both are forked before `tenure` has threads or sockets, so they inherit none. The watchdog is
+// COMMAND's parent, in a process group of its own. It closes the caller's descriptors, so that a
+// pipeline ends when COMMAND does. COMMAND has another group, and the caller's descriptors. It
+// waits until Start().
+//
+// `tenure` sends the watchdog each new deadline. Before the deadline, the watchdog sends SIGTERM to
+// COMMAND's group, and later SIGKILL. It also kills what COMMAND started outside the group, because
+// it is the subreaper of those processes. If `tenure` is gone, it sends SIGTERM at once. If the
+// watchdog is gone, the kernel kills COMMAND (PR_SET_PDEATHSIG), and `tenure`, the next subreaper,
+// kills the rest.
+//
+// The leader of COMMAND's group is not reaped until `tenure` closes the connection. So its number
+// is not reused, and both may send signals to the group.
+//
+// Limits: a process that changes its user cannot be signalled. The watchdog reports that. After the
+// whole machine stood still (suspended, or a frozen container), COMMAND may run for a moment before
+// it is ended. Only the fencing token protects then.
+#ifndef CLI_SUPERVISOR_WATCHDOG_H_
+#define CLI_SUPERVISOR_WATCHDOG_H_
+
+#include <sys/types.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "base/descriptor.h"
+#include "tenure/types.h"
+
+namespace tenure::cli {
+
+// A message of the watchdog.
+struct Report {
+  enum class Kind : int {
+    kStopped,  // COMMAND, or after its exit a process of its group, was stopped by signal `value`
+    kEnding,   // TERM was sent because the deadline is near
+    kLeft,     // COMMAND has exited, and the watchdog waits for processes that it started
+    kEnded,    // COMMAND has exited; `value` is its wait status
+  };
+  Kind kind = Kind::kEnded;
+  int value = 0;
+  // For kEnded: COMMAND was ended because of its deadline.
+  bool lost = false;
+  // With `lost`: descendants may survive, because they changed their user or /proc is missing.
+  bool outlived = false;
+};
+
+class Watchdog {
+ public:
+  // Call this before the process has threads. Only Start() looks for COMMAND and runs it.
+  static absl::StatusOr<std::unique_ptr<Watchdog>> Fork(const std::vector<std::string>& command);
+  // Closes the connection, and so ends COMMAND if it still runs. Waits a moment for the watchdog to
+  // end.
+  ~Watchdog();
+
+  // Runs COMMAND with these variables ("NAME=value") besides its own. COMMAND gets SIGTERM `window`
+  // before a deadline, and SIGKILL `margin` before it. With `until_idle`, kEnded comes when all
+  // that COMMAND started has ended too; see SeesProcesses.
+  absl::Status Start(const std::vector<std::string>& environment, absl::Duration window,
+                     absl::Duration margin, Instant deadline, bool until_idle = false);
+  // Sets a new deadline, which may also be earlier.
+  absl::Status Feed(Instant deadline);
+  // Sends `signal` to COMMAND's group. With `until_idle`, also to all that COMMAND started outside
+  // it. After a signal that asks to end, kEnded comes when the whole group has ended. That holds
+  // too if such a signal ends COMMAND without this call, as ^C does while COMMAND has the terminal.
+  void PassOn(int signal);
+
+  // Readable when there is a report, or when the watchdog is gone.
+  int descriptor() const { return control_.get(); }
+  // The next report, if there is one. kDataLoss: the watchdog is gone.
+  absl::StatusOr<std::optional<Report>> Read();
+
+  // True if COMMAND could not be run. Known when it has ended.
+  bool exec_failed() const { return *exec_failed_ != 0; }
+  // COMMAND's process group.
+  pid_t group() const { return group_; }
+  // For tests.
+  pid_t process() const { return process_; }
+
+ private:
+  Watchdog() = default;
+  static volatile int* NewFlag();
+
+  Descriptor control_;
+  volatile int* exec_failed_ = nullptr;  // in memory that is shared with COMMAND's process
+  pid_t process_ = 0;
+  pid_t group_ = 0;
+  bool until_idle_ = false;
+};
+
+// Whether /proc lists child processes, which is needed to find COMMAND's descendants.
+bool SeesProcesses();
+
+// Kills all descendants of this process except `keep` (0: none), and reaps them. Returns true when
+// none is left and `keep` has ended, false if `limit` is over first or there is no /proc. This
+// process must be a subreaper.
+bool KillDescendants(pid_t keep, absl::Duration limit);
+
+}  // namespace tenure::cli
+
+#endif  // CLI_SUPERVISOR_WATCHDOG_H_

@@ -1,0 +1,100 @@
+// The queue between a member and a log that may not be read.
+#include "cli/io/line_queue.h"
+
+#include <future>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace tenure::cli {
+namespace {
+
+using ::testing::ElementsAre;
+
+// Stalls in the line "stall" until it is told to go on.
+struct Reader {
+  std::promise<void> stalls;
+  std::promise<void> goes_on;
+  std::promise<void> let_go;  // by the queue's thread
+  std::vector<std::string> lines;
+};
+
+class LineQueueTest : public ::testing::Test {
+ protected:
+  // Has room for two lines of 400 bytes.
+  std::unique_ptr<LineQueue> StartQueue(absl::Duration patience = absl::Seconds(30)) {
+    const std::shared_ptr<Reader> reader(reader_.get(),
+                                         [kept = reader_](Reader*) { kept->let_go.set_value(); });
+    return *LineQueue::Start({.write =
+                                  [reader](absl::string_view line) {
+                                    reader->lines.emplace_back(line.substr(0, line.find(' ')));
+                                    if (line != "stall") return;
+                                    reader->stalls.set_value();
+                                    reader->goes_on.get_future().wait();
+                                  },
+                              .on_dropped =
+                                  [reader](std::uint64_t lines) {
+                                    reader->lines.push_back(absl::StrCat(lines, " dropped"));
+                                  },
+                              .bytes_max = 1000,
+                              .patience = patience});
+  }
+  void Stall(LineQueue& queue) {
+    queue.Add("stall");
+    reader_->stalls.get_future().wait();
+  }
+  static std::string Long(const char* word, int bytes = 400) {
+    return word + std::string(bytes, ' ');
+  }
+
+  const std::shared_ptr<Reader> reader_ = std::make_shared<Reader>();
+};
+
+TEST_F(LineQueueTest, TheDestructorWritesAllLinesInTheirOrder) {
+  {
+    const std::unique_ptr<LineQueue> queue = StartQueue();
+    for (const char* line : {"a", "b", "c"}) queue->Add(line);
+  }
+  EXPECT_THAT(reader_->lines, ElementsAre("a", "b", "c"));
+}
+
+TEST_F(LineQueueTest, AFullQueueCountsWhatItDropsAtEachGap) {
+  const std::unique_ptr<LineQueue> queue = StartQueue();
+  Stall(*queue);
+  for (const char* word : {"a", "b", "c", "d", "e"}) queue->Add(Long(word));
+  queue->Add("short");
+  queue->Add(Long("f"));
+  reader_->goes_on.set_value();
+  EXPECT_EQ(queue->Flush(), 0);
+  EXPECT_THAT(reader_->lines, ElementsAre("stall", "a", "b", "3 dropped", "short", "1 dropped"));
+  queue->Add(Long("g"));
+  EXPECT_EQ(queue->Flush(), 0);
+  EXPECT_EQ(reader_->lines.back(), "g");
+}
+
+TEST_F(LineQueueTest, ALineBeyondTheLimitIsTakenIfNoOtherWaits) {
+  const std::unique_ptr<LineQueue> queue = StartQueue();
+  Stall(*queue);
+  for (const char* word : {"a", "b"}) queue->Add(Long(word, 5000));
+  reader_->goes_on.set_value();
+  EXPECT_EQ(queue->Flush(), 0);
+  EXPECT_THAT(reader_->lines, ElementsAre("stall", "a", "1 dropped"));
+}
+
+TEST_F(LineQueueTest, AStalledWriteHoldsUpNeitherFlushNorTheDestructor) {
+  std::unique_ptr<LineQueue> queue = StartQueue(absl::Milliseconds(10));
+  Stall(*queue);
+  for (const char* word : {"a", "b", "c"}) queue->Add(Long(word));
+  EXPECT_EQ(queue->Flush(), 4);
+  queue.reset();
+  reader_->goes_on.set_value();
+  reader_->let_go.get_future().wait();
+  EXPECT_THAT(reader_->lines, ElementsAre("stall"));
+}
+
+}  // namespace
+}  // namespace tenure::cli

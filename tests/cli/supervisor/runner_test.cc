@@ -1,0 +1,413 @@
+// What becomes of COMMAND. Each test forks a process that stands for `tenure`, so that it can be
+// killed and stopped.
+#include "cli/supervisor/runner.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/commands/seats.h"
+#include "cli/flags/exit_status.h"
+#include "cli/supervisor/watchdog.h"
+#include "cli/supervisor/watchdog_process.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tenure/loop.h"
+#include "tests/cli/supervisor/runner_fixture.h"
+#include "tests/process/watch.h"
+
+namespace tenure::cli {
+namespace {
+
+using process::Alive;
+using process::Eventually;
+using ::testing::HasSubstr;
+
+constexpr absl::Duration kTtl = absl::Seconds(2);
+
+class RunnerTest : public RunnerFixture {
+ protected:
+  // Starts a process that runs `script` under a lease of `lease`, renewed all the time if
+  // `renewed`.
+  pid_t Start(const std::string& script, absl::Duration lease = absl::Hours(1), bool renewed = true,
+              bool until_idle = false) {
+    const pid_t pid = fork();
+    if (pid != 0) return pid;
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    const Instant deadline = ReadMonotonicClocks() + lease;
+    _exit(Run(script, {.ttl = kTtl,
+                       .grace = absl::Seconds(5),
+                       .remaining =
+                           [=] {
+                             if (renewed) return lease;
+                             const Instant now = ReadMonotonicClocks();
+                             return absl::Nanoseconds(-now.HolderElapsedNs(deadline));
+                           },
+                       .until_idle = until_idle}));
+  }
+  pid_t StartUntilIdle(const std::string& script) {
+    return Start(script, absl::Hours(1), /*renewed=*/true, /*until_idle=*/true);
+  }
+};
+
+TEST_F(RunnerTest, PassesTheExitStatusThrough) {
+  EXPECT_EQ(Wait(Start("exit 0")), 0);
+  EXPECT_EQ(Wait(Start("exit 7")), 7);
+  EXPECT_EQ(Wait(Start("kill -KILL $$")), 128 + SIGKILL);
+}
+
+TEST_F(RunnerTest, GivesTheVariables) {
+  EXPECT_EQ(Wait(Start("printf %s \"$TENURE_NAME\" >out")), 0);
+  EXPECT_EQ(Text("out"), "a b");
+}
+
+// A semaphore has up to 1,000,000 seats, and any of them may be free.
+TEST_F(RunnerTest, GivesTheSeatsInHoweverManyPieces) {
+  for (const auto& [pieces, bytes] : {std::pair(3, 5), {10'000, 54'444}, {500'000, 0}}) {
+    std::vector<SeatRange> seats;
+    for (int i = 0; i < pieces; ++i) seats.push_back({static_cast<std::uint64_t>(2 * i), 1});
+    const pid_t pid = fork();
+    if (pid == 0)
+      _exit(Run("printf ${#TENURE_SEATS} >out", {.environment = {SeatsVariable(seats)}}));
+    EXPECT_EQ(Wait(pid), 0) << pieces;
+    EXPECT_EQ(Text("out"), absl::StrCat(bytes)) << pieces;
+  }
+}
+
+TEST_F(RunnerTest, SaysWhatCannotBeFoundOrRun) {
+  EXPECT_EQ(Wait(Start("exec ./none 2>/dev/null")), 127);
+  for (const auto& [program, expected] : std::vector<std::pair<std::string, int>>{
+           {"/nowhere/none", 127}, {"/etc/passwd", 126}, {"", 127}}) {
+    const pid_t pid = fork();
+    if (pid == 0) {
+      std::unique_ptr<Watchdog> watchdog = *Watchdog::Fork({program});
+      Signals signals = CommandSignals();
+      _exit(RunCommand(*watchdog, signals,
+                       {.environment = {"A=B"}, .remaining = [] { return absl::Hours(1); }})
+                .exit_status);
+    }
+    EXPECT_EQ(Wait(pid), expected) << program;
+  }
+}
+
+TEST_F(RunnerTest, PassesSignalsOnToTheWholeGroup) {
+  for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
+    std::filesystem::remove(Path("pid"));
+    const pid_t pid = Start("sh -c 'echo $$ >pid; exec tail -f /dev/null'; exit 3");
+    const pid_t inner = Pid("pid");
+    kill(pid, signal);
+    EXPECT_EQ(Wait(pid), 128 + signal);
+    EXPECT_TRUE(Eventually([&] { return !Alive(inner); })) << signal;
+  }
+}
+
+TEST_F(RunnerTest, CommandMayHeedASignalItself) {
+  const pid_t pid = Start("trap 'exit 9' TERM; echo $$ >pid; while :; do :; done");
+  Pid("pid");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(Wait(pid), 9);
+}
+
+TEST_F(RunnerTest, ALostLeaseEndsTheGroupBeforeTheDeadline) {
+  const Instant before = ReadMonotonicClocks();
+  // Shrugs TERM off, as does its child.
+  const pid_t pid = Start(
+      "trap 'echo term >>out' TERM; (trap '' TERM; echo $$ >pid; while :; do :; done) & "
+      "while :; do :; done",
+      absl::Seconds(3), /*renewed=*/false);
+  const pid_t inner = Pid("pid");
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_FALSE(Alive(inner));
+  EXPECT_LT(ReadMonotonicClocks().HolderElapsedNs(before), 4e9);
+  EXPECT_EQ(Text("out"), "term\n");
+}
+
+TEST_F(RunnerTest, ALostLeaseEndsWhatLeftTheGroup) {
+  const pid_t pid = Start("setsid sh -c 'echo $$ >pid; exec tail -f /dev/null' & wait",
+                          absl::Seconds(3), /*renewed=*/false);
+  const pid_t inner = Pid("pid");
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_FALSE(Alive(inner));
+}
+
+TEST_F(RunnerTest, WhatEndsOrderlyOnTermIsStillLost) {
+  EXPECT_EQ(Wait(Start("trap 'exit 0' TERM; while :; do :; done", absl::Seconds(1), false)),
+            kExitLost);
+}
+
+// T16: `tenure` is killed, and COMMAND runs on beside its successor.
+TEST_F(RunnerTest, T16_KilledTenureTakesCommandWithIt) {
+  const pid_t pid = Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'");
+  const pid_t inner = Pid("pid");
+  const pid_t watchdog = Pid("watchdog");
+  const Instant before = ReadMonotonicClocks();
+  kill(pid, SIGKILL);
+  EXPECT_EQ(Wait(pid), 1000 + SIGKILL);
+  EXPECT_TRUE(Eventually([&] { return !Alive(inner) && !Alive(watchdog); }));
+  // A quarter of the TTL, not the hour that the lease lasts.
+  EXPECT_LT(ReadMonotonicClocks().HolderElapsedNs(before), 5e9);
+}
+
+// T16: `tenure` is stopped; nobody feeds deadlines.
+TEST_F(RunnerTest, T16_StoppedTenureLosesCommandInTime) {
+  const pid_t pid =
+      Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'", absl::Seconds(3));
+  const pid_t inner = Pid("pid");
+  kill(pid, SIGSTOP);
+  EXPECT_TRUE(Eventually([&] { return !Alive(inner); }, absl::Seconds(5)));
+  kill(pid, SIGCONT);
+  EXPECT_EQ(Wait(pid), kExitLost);
+}
+
+TEST_F(RunnerTest, AKilledWatchdogTakesCommandWithIt) {
+  const pid_t pid = Start("setsid sh -c 'echo $$ >pid; exec tail -f /dev/null'; wait");
+  const pid_t inner = Pid("pid");
+  kill(Pid("watchdog"), SIGKILL);
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_FALSE(Alive(inner));
+}
+
+// Nobody but the kernel is left to end anything, and it ends COMMAND alone.
+TEST_F(RunnerTest, T16_WhoKillsBothEndsCommand) {
+  const pid_t pid = Start("echo $$ >pid; exec tail -f /dev/null");
+  const pid_t command = Pid("pid");
+  const pid_t watchdog = Pid("watchdog");
+  kill(watchdog, SIGSTOP);
+  kill(pid, SIGKILL);
+  EXPECT_EQ(Wait(pid), 1000 + SIGKILL);
+  kill(watchdog, SIGKILL);
+  EXPECT_TRUE(Eventually([&] { return !Alive(command); }));
+}
+
+TEST_F(RunnerTest, TheWatchdogHasNothingOfTheNameOfTenure) {
+  const pid_t pid = Start("exec tail -f /dev/null");
+  const pid_t watchdog = Pid("watchdog");
+  for (const char* const file : {"comm", "cmdline"}) {
+    std::ostringstream text;
+    text << std::ifstream(absl::StrCat("/proc/", watchdog, "/", file)).rdbuf();
+    // What follows are ends of lines and words.
+    std::string name = text.str();
+    std::erase_if(name, [](char byte) { return byte == '\0' || byte == '\n'; });
+    EXPECT_EQ(name, "lease-watchdog") << file;
+  }
+  kill(pid, SIGKILL);
+  Wait(pid);
+}
+
+TEST_F(RunnerTest, AStoppedWatchdogIsStoodInFor) {
+  const pid_t pid =
+      Start("trap '' TERM; echo $$ >pid; while :; do :; done", absl::Seconds(3), false);
+  const pid_t inner = Pid("pid");
+  kill(Pid("watchdog"), SIGSTOP);
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_FALSE(Alive(inner));
+}
+
+TEST_F(RunnerTest, AStoppedCommandIsEndedToo) {
+  const pid_t pid = Start("echo $$ >pid; kill -STOP $$; exit 0", absl::Seconds(2), false);
+  Pid("pid");
+  EXPECT_EQ(Wait(pid), kExitLost);
+}
+
+// The reader of a pipe sees its end when COMMAND ends, though the watchdog may live a little
+// longer, and COMMAND has what the caller had open, and nothing of ours.
+TEST_F(RunnerTest, TheWatchdogKeepsNoDescriptorsAndCommandGetsOnlyTheCallers) {
+  int pipe_ends[2];
+  ASSERT_EQ(pipe(pipe_ends), 0);
+  const int callers = open("/dev/null", O_RDONLY);
+  const pid_t pid =
+      Start("ls /proc/self/fd >fds; exec 1>&- 2>&-; exec tail -f /dev/null >/dev/null " +
+            absl::StrCat(pipe_ends[1], ">&-"));
+  const pid_t watchdog = Pid("watchdog");
+  EXPECT_TRUE(Eventually([&] { return Text("fds").size() > 5; }));
+  std::string of_watchdog;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(absl::StrCat("/proc/", watchdog, "/fd"))) {
+    std::error_code ignored;
+    absl::StrAppend(&of_watchdog, " ",
+                    std::filesystem::read_symlink(entry.path(), ignored).string());
+  }
+  EXPECT_THAT(
+      of_watchdog, ::testing::Not(HasSubstr("pipe:[" + [&] {
+        const std::string link =
+            std::filesystem::read_symlink(absl::StrCat("/proc/self/fd/", pipe_ends[1])).string();
+        return link.substr(6, link.size() - 7);
+      }())));
+  EXPECT_THAT(Text("fds"), HasSubstr(absl::StrCat(callers, "\n")));
+  close(pipe_ends[1]);
+  kill(pid, SIGKILL);
+  Wait(pid);
+  pollfd end = {pipe_ends[0], POLLIN, 0};
+  EXPECT_EQ(poll(&end, 1, 20000), 1);
+  char byte;
+  EXPECT_EQ(read(pipe_ends[0], &byte, 1), 0);
+  close(pipe_ends[0]);
+  close(callers);
+}
+
+TEST_F(RunnerTest, OnlyTheFirstRealOrderStartsCommand) {
+  std::unique_ptr<Watchdog> watchdog =
+      *Watchdog::Fork({"sh", "-c", "cd " + directory_.path() + "; echo $WHO >who"});
+  // What somebody else may write to its socket, in the very form of an order.
+  const Instant deadline = ReadMonotonicClocks() + absl::Hours(1);
+  const FeedMessage order = {.magic = 0,
+                             .start = true,
+                             .boottime_ns = deadline.boottime_ns(),
+                             .monotonic_raw_ns = deadline.monotonic_raw_ns(),
+                             .window_ns = 1'000'000'000};
+  std::string bytes(reinterpret_cast<const char*>(&order), sizeof(order));
+  bytes.append("WHO=stranger", sizeof("WHO=stranger"));
+  ASSERT_EQ(send(watchdog->descriptor(), bytes.data(), bytes.size(), MSG_NOSIGNAL),
+            static_cast<ssize_t>(bytes.size()));
+  for (const char* who : {"WHO=first", "WHO=second"}) {
+    ASSERT_TRUE(watchdog->Start({who}, absl::Seconds(1), absl::Milliseconds(100), deadline).ok());
+  }
+  EXPECT_TRUE(Eventually([&] { return Text("who").ends_with('\n'); }));
+  EXPECT_EQ(Text("who"), "first\n");
+}
+
+TEST_F(RunnerTest, UntilIdleWaitsForTheLastProcess) {
+  // Each but the last ends as soon as it has started the next one.
+  EXPECT_EQ(Wait(StartUntilIdle("go_on() { if [ $1 = 0 ]; then echo done >out; else go_on $(($1 - "
+                                "1)) & fi; }; go_on 300; exit 5")),
+            5);
+  EXPECT_EQ(Text("out"), "done\n");
+}
+
+TEST_F(RunnerTest, UntilIdleAlsoEndsWithTheLease) {
+  const pid_t pid = Start(
+      "setsid sh -c 'trap \"echo term >out; exit\" TERM; echo $$ >pid; while :; do :; done' & exit "
+      "5",
+      absl::Seconds(3), /*renewed=*/false, /*until_idle=*/true);
+  const pid_t daemon = Pid("pid");
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_FALSE(Alive(daemon));
+  EXPECT_EQ(Text("out"), "term\n") << "it was not asked to end";
+}
+
+TEST_F(RunnerTest, UntilIdlePassesSignalsOnToWhatIsLeft) {
+  const pid_t pid = StartUntilIdle(
+      "echo $$ >command; setsid sh -c 'trap \"echo term >out; exit\" TERM; echo $$ >pid; while :; "
+      "do "
+      ":; done' & until [ -s pid ]; do :; done; exit 5");
+  Pid("pid");
+  const pid_t command = Pid("command");
+  ASSERT_TRUE(Eventually([&] { return !Alive(command); }));
+  kill(pid, SIGTERM);
+  EXPECT_EQ(Wait(pid), 5);
+  EXPECT_EQ(Text("out"), "term\n");
+}
+
+// After a signal that asks to end, this worker drains until the file `drained` is there.
+constexpr char kDrainingWorker[] =
+    "sh -c 'drain() { echo >draining; until [ -s drained ]; do :; done; echo >done; exit; }; "
+    "trap drain HUP INT QUIT TERM; echo $$ >pid; while :; do :; done'";
+
+class DrainTest : public RunnerTest {
+ protected:
+  // Lets the worker finish once COMMAND has exited, and the watchdog has had time to report it.
+  // Returns the exit status of `tenure`.
+  int ExpectWaitsForWorker(pid_t tenure) {
+    if (Line("draining").empty()) return -1;
+    const pid_t command = Pid("command");
+    EXPECT_TRUE(Eventually([&] { return !Alive(command); }));
+    EXPECT_FALSE(Eventually([&] { return !Alive(tenure); }, absl::Milliseconds(150)));
+    std::ofstream(Path("drained")) << "\n";
+    const int status = Wait(tenure);
+    EXPECT_EQ(Text("done"), "\n");
+    return status;
+  }
+};
+
+TEST_F(DrainTest, AfterASignalToEndTheWholeGroupIsAwaited) {
+  for (const int signal : {SIGHUP, SIGTERM}) {
+    for (const char* file : {"pid", "draining", "drained", "done"}) unlink(Path(file).c_str());
+    const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
+    Pid("pid");
+    kill(pid, signal);
+    EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + signal);
+  }
+}
+
+TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfCommandHandlesTheSignal) {
+  const pid_t pid =
+      Start(absl::StrCat("echo $$ >command; trap 'exit 9' TERM; ", kDrainingWorker, " & wait"));
+  Pid("pid");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 9);
+}
+
+TEST_F(DrainTest, AStoppedWorkerIsContinuedSoThatItCanEnd) {
+  const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
+  const pid_t worker = Pid("pid");
+  kill(worker, SIGSTOP);
+  ASSERT_TRUE(Eventually([&] { return process::StateOf(worker) == 'T'; }));
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+}
+
+// As ^C does while COMMAND has the terminal.
+TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfTheSignalBypassesTenure) {
+  const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
+  Pid("pid");
+  kill(-Pid("command"), SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+}
+
+TEST_F(DrainTest, AWorkerIsAwaitedWhoseParentLeftTheGroupAndDoesNotReapIt) {
+  const pid_t pid =
+      Start(absl::StrCat("echo $$ >command; (", kDrainingWorker,
+                         " & exec setsid sh -c 'echo $$ >parent; exec tail -f /dev/null') & wait"));
+  Pid("pid");
+  const pid_t parent = Pid("parent");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+  EXPECT_TRUE(Alive(parent)) << "other groups are neither signalled nor awaited";
+}
+
+TEST_F(DrainTest, AWorkerThatDrainsEndsWithTheLease) {
+  const pid_t pid =
+      Start(absl::StrCat(kDrainingWorker, "; exit 3"), absl::Seconds(3), /*renewed=*/false);
+  const pid_t worker = Pid("pid");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_FALSE(Alive(worker));
+}
+
+// The worker is in a session of its own, below a parent in a third one that ignores the signal.
+TEST_F(DrainTest, UntilIdlePassesASignalOnToEveryProcess) {
+  std::ofstream(Path("parent")) << "trap : TERM; setsid " << kDrainingWorker << "; exit 0";
+  const pid_t pid = StartUntilIdle("echo $$ >command; setsid sh parent & wait");
+  Pid("pid");
+  kill(pid, SIGTERM);
+  EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
+}
+
+TEST_F(DrainTest, ALostLeaseAsksEveryProcessToEnd) {
+  const pid_t pid = Start(absl::StrCat("trap : TERM; setsid ", kDrainingWorker, "; exit 3"),
+                          absl::Seconds(3), /*renewed=*/false);
+  EXPECT_EQ(Wait(pid), kExitLost);
+  EXPECT_EQ(Text("draining"), "\n");
+}
+
+TEST_F(RunnerTest, ABackgroundProcessMayOutliveItsCommand) {
+  EXPECT_EQ(Wait(Start("sh -c 'echo $$ >pid; exec tail -f /dev/null' & exit 5")), 5);
+  EXPECT_TRUE(Alive(Pid("pid")));
+}
+
+}  // namespace
+}  // namespace tenure::cli
