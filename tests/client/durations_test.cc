@@ -540,7 +540,7 @@ constexpr const char* kElsewhere[] = {
     "IdempotentOptions::wait",
     // Sent to gRPC's clients as it is
     "IdempotentOptions::retry_after",
-    // In tests/transport/grpc_durations_test.cc, because they need sockets
+    // In tests/transport/grpc/durations_test.cc, because they need sockets
     "ConnectOptions::spin", "TransportOptions::connect_timeout", "TransportOptions::first_retry",
     "TransportOptions::hello_timeout", "TransportOptions::last_retry",
     "TransportOptions::silence_timeout", "TransportOptions::spin",

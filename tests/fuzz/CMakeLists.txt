@@ -15,7 +15,7 @@ set_source_files_properties(${more_parsers} PROPERTIES COMPILE_OPTIONS "${counts
 
 add_executable(tenure_fuzz EXCLUDE_FROM_ALL
   machine.cc main.cc members.cc texts.cc ${more_parsers}
-  ${PROJECT_SOURCE_DIR}/tests/transport/certificates.cc ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
+  ${PROJECT_SOURCE_DIR}/tests/transport/tls/certificates.cc ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
 set_target_properties(tenure_fuzz PROPERTIES CXX_EXTENSIONS OFF
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_include_directories(tenure_fuzz PRIVATE ${PROJECT_SOURCE_DIR})

@@ -13,12 +13,12 @@
 #include "tenure/v1/storage.pb.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/target.h"
-#include "tests/transport/certificates.h"
-#include "tests/transport/client_hello.h"
-#include "tests/transport/stranger.h"
-#include "transport/grpc/first_bytes.h"
-#include "transport/grpc/http2_call.h"
-#include "transport/grpc/pem.h"
+#include "tests/transport/net/stranger.h"
+#include "tests/transport/tls/certificates.h"
+#include "tests/transport/tls/client_hello.h"
+#include "transport/grpc/forked/http2_call.h"
+#include "transport/net/first_bytes.h"
+#include "transport/tls/pem.h"
 #include "transport/wire.h"
 
 namespace tenure::fuzz {

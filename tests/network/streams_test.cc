@@ -10,7 +10,7 @@
 
 #include "tests/network/slow_proxy.h"
 #include "tests/process/watch.h"
-#include "tests/transport/grpc_fixture.h"
+#include "tests/transport/grpc/fixture.h"
 #include "transport/grpc/client_stream.h"
 
 namespace tenure::grpc_transport {

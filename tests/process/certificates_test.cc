@@ -14,8 +14,8 @@
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
 #include "tests/process/watch.h"
-#include "tests/transport/client_hello.h"
-#include "tests/transport/stranger.h"
+#include "tests/transport/net/stranger.h"
+#include "tests/transport/tls/client_hello.h"
 
 namespace tenure::process {
 namespace {

@@ -22,10 +22,10 @@
 #include "absl/container/flat_hash_set.h"
 #include "machine/codec.h"
 #include "transport/grpc/client_stream.h"
-#include "transport/grpc/http2_call.h"
-#include "transport/grpc/resolver.h"
-#include "transport/grpc/socket.h"
-#include "transport/grpc/tls.h"
+#include "transport/grpc/forked/http2_call.h"
+#include "transport/grpc/forked/socket.h"
+#include "transport/net/resolver.h"
+#include "transport/tls/tls.h"
 #include "transport/wire.h"
 
 namespace tenure::process {

@@ -13,7 +13,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
-#include "tests/transport/stranger.h"
+#include "tests/transport/net/stranger.h"
 
 namespace tenure::process {
 namespace {

@@ -19,12 +19,12 @@
 #include "absl/strings/string_view.h"
 #include "backends/replicated.h"
 #include "member/bootstrap/cluster_list.h"
-#include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_link.h"
 #include "transport/grpc/fork.h"
+#include "transport/grpc/forked/socket_link.h"
 #include "transport/grpc/grpc_threads.h"
 #include "transport/grpc/pacing.h"
-#include "transport/grpc/socket_link.h"
+#include "transport/tls/bearer_token.h"
 
 namespace tenure::over_grpc {
 namespace {

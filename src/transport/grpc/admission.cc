@@ -2,8 +2,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "transport/grpc/bearer_token.h"
-#include "transport/grpc/pem.h"
+#include "transport/tls/bearer_token.h"
+#include "transport/tls/pem.h"
 
 namespace tenure::grpc_transport {
 namespace {

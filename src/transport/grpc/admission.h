@@ -11,9 +11,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "tenure/transport.h"
-#include "transport/grpc/certificate.h"
 #include "transport/grpc/server_stream.h"
-#include "transport/grpc/tls.h"
+#include "transport/tls/certificate.h"
+#include "transport/tls/tls.h"
 
 namespace tenure::grpc_transport {
 

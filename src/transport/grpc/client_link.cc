@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "transport/grpc/bearer_token.h"
 #include "transport/grpc/client_stream.h"
+#include "transport/tls/bearer_token.h"
 #include "transport/wire.h"
 
 namespace tenure::grpc_transport {

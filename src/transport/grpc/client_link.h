@@ -10,9 +10,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "transport/grpc/loop.h"
-#include "transport/grpc/tls.h"
+#include "transport/grpc/grpc_loop.h"
 #include "transport/link.h"
+#include "transport/tls/tls.h"
 #include "transport/wire.h"
 
 namespace tenure::grpc_transport {

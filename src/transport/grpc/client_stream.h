@@ -14,9 +14,9 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "transport/grpc/frame_stream.h"
-#include "transport/grpc/resolver.h"
-#include "transport/grpc/tls.h"
-#include "transport/grpc/tls_dial.h"
+#include "transport/net/resolver.h"
+#include "transport/tls/tls.h"
+#include "transport/tls/tls_dial.h"
 
 namespace tenure::grpc_transport {
 

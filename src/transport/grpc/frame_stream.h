@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "transport/grpc/frame_queue.h"
-#include "transport/grpc/loop.h"
+#include "transport/grpc/grpc_loop.h"
 
 namespace tenure::grpc_transport {
 

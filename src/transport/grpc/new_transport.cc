@@ -5,7 +5,7 @@
 
 #include "transport/grpc/fork.h"
 #include "transport/grpc/grpc_threads.h"
-#include "transport/grpc/transport.h"
+#include "transport/grpc/grpc_transport.h"
 
 namespace tenure::grpc_transport {
 namespace {

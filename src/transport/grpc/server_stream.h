@@ -9,8 +9,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "transport/grpc/acceptor.h"
 #include "transport/grpc/frame_stream.h"
+#include "transport/net/acceptor.h"
 
 namespace tenure::grpc_transport {
 

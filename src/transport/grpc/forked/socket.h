@@ -1,0 +1,65 @@
+// A connection that is made and used without gRPC, with TLS if wanted.
+#ifndef TENURE_TRANSPORT_GRPC_FORKED_SOCKET_H_
+#define TENURE_TRANSPORT_GRPC_FORKED_SOCKET_H_
+
+#include <openssl/ssl.h>
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "tenure/types.h"
+#include "transport/tls/tls.h"
+#include "transport/tls/tls_dial.h"
+
+namespace tenure::grpc_transport {
+
+// Never waits for the network. Errors are kUnavailable, or kPermissionDenied if one side's TLS
+// refuses the other.
+class Socket {
+ public:
+  // Begins to connect to an IP address with its port, such as "[::1]:7400". With `tls`, the other
+  // side proves that it is `host`.
+  static absl::StatusOr<std::unique_ptr<Socket>> Connect(const std::string& address,
+                                                         std::shared_ptr<const Tls> tls,
+                                                         const std::string& host);
+  ~Socket();
+  Socket(const Socket&) = delete;
+  Socket& operator=(const Socket&) = delete;
+
+  // The connection ends if the other side does not acknowledge what was sent for so long.
+  void EndWhenSilentFor(absl::Duration time) const;
+
+  int descriptor() const { return descriptor_; }
+  // The result of connecting. Call when poll(2) reports the socket as writable.
+  absl::Status Connected() const;
+
+  // Both return the number of bytes transferred, or 0 if the call would block.
+  absl::StatusOr<std::size_t> Write(absl::string_view bytes);
+  absl::StatusOr<std::size_t> Read(char* bytes, std::size_t size);
+  // Call regularly. Fails once the other side's certificate has expired or was revoked.
+  absl::Status Recheck(Instant now) {
+    return dial_ == nullptr ? absl::OkStatus() : dial_->Recheck(now);
+  }
+  // True if the caller should wait for POLLOUT before the next Write or Read.
+  bool full() const { return full_; }
+
+ private:
+  explicit Socket(int descriptor) : descriptor_(descriptor) {}
+  absl::Status BeginTls(std::shared_ptr<const Tls> tls, const std::string& host);
+  // Converts the result of a system call or of OpenSSL to a byte count or an error.
+  absl::StatusOr<std::size_t> Outcome(std::ptrdiff_t done) const;
+
+  const int descriptor_;
+  std::shared_ptr<TlsDial> dial_;  // null: plain text
+  Owned<SSL, SSL_free> ssl_;
+  bool full_ = false;
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_GRPC_FORKED_SOCKET_H_

@@ -1,0 +1,89 @@
+// A call of a gRPC method without gRPC: on a socket, by a thread of its own.
+#ifndef TENURE_TRANSPORT_GRPC_FORKED_SOCKET_CALL_H_
+#define TENURE_TRANSPORT_GRPC_FORKED_SOCKET_CALL_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "tenure/types.h"
+#include "transport/grpc/forked/http2_call.h"
+#include "transport/grpc/forked/socket.h"
+#include "transport/tls/tls.h"
+
+namespace tenure::grpc_transport {
+
+class SocketCall {
+ public:
+  struct Options {
+    std::string address;  // used as :authority, for the TLS host check, and in errors
+    std::string method;
+    std::string hello;                             // the first frame
+    absl::Duration connect_timeout;                // to each IP address
+    absl::Duration dead_after;                     // how long the server may stay unresponsive
+    absl::Duration keep_alive = absl::Seconds(3);  // the longest time without a frame to the server
+    std::shared_ptr<const Tls> tls;
+  };
+  // Both are called on the call's own thread. If the system refuses that thread, the constructor
+  // calls on_closed.
+  struct Handlers {
+    std::function<void(absl::string_view frame)> on_frame;  // call Handled() for each frame
+    std::function<void(absl::Status why)> on_closed;        // the last call
+  };
+
+  // Connects to the first of these IP addresses that answers.
+  SocketCall(std::vector<std::string> targets, Options options, Handlers handlers);
+  // Ends the call. No handler is called any more.
+  ~SocketCall();
+  SocketCall(const SocketCall&) = delete;
+  SocketCall& operator=(const SocketCall&) = delete;
+
+  // Queues a frame. Frames are held back until the server has answered the hello.
+  void Send(std::string frame);
+  // Reports a received frame as processed. Reading pauses while too many bytes are unprocessed.
+  void Handled(std::size_t bytes);
+  // All bytes that were read, also those of an incomplete frame.
+  std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
+
+ private:
+  void Run();
+  absl::Status Attempt(const std::string& target);
+  absl::Status Converse(Socket& socket);
+  // True if bytes went either way.
+  absl::StatusOr<bool> Exchange(Socket& socket, Http2Call& call);
+  absl::StatusOr<std::size_t> Read(Socket& socket, Http2Call& call);
+  void OnFrame(absl::string_view frame);
+  // Takes the frames that Send queued, once the server has answered. False if the call must end.
+  bool Take(std::vector<std::string>* frames);
+  bool Reads();
+  // Waits for the socket, and for other threads. False if nothing happened.
+  bool Wait(const Socket& socket, short events, Instant until) const;
+  void Wake() const;
+
+  const std::vector<std::string> targets_;
+  const Options options_;
+  const Handlers handlers_;
+  const int wake_;  // an eventfd
+  std::atomic<std::uint64_t> bytes_received_{0};
+
+  std::mutex mutex_;
+  std::vector<std::string> frames_;
+  bool ending_ = false;
+  bool answered_ = false;
+  std::size_t held_ = 0;  // bytes of frames that the owner is not done with
+
+  std::thread thread_;  // last: it uses all of the above
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_GRPC_FORKED_SOCKET_CALL_H_

@@ -1,0 +1,333 @@
+#include "transport/grpc/grpc_loop.h"
+
+#include <grpc/support/time.h>
+#include <sched.h>
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <utility>
+
+#include "base/start_thread.h"
+#include "loop/turn_budget.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+// The thread sleeps on CLOCK_MONOTONIC, which stands still while the machine is suspended. Timers
+// compare both clocks. So while a timer waits, no sleep is longer than this, and a timer that
+// became due during a suspend runs soon afterwards.
+constexpr std::int64_t kLongestSleepNs = 1'000'000'000;
+
+// Each alarm wakes one of gRPC's threads, so short sleeps share one. Signals delay a timer by twice
+// this time at most.
+constexpr std::int64_t kShortestBackstopNs = 10'000'000;
+
+// How long the loop's own thread waits for a caller to drive the loop again. Other events wait for
+// this time at most.
+constexpr std::chrono::milliseconds kStandBack(1);
+
+// A turn handles events up to this count and its time budget. Each may be a slow handshake.
+constexpr int kMaxEventsPerTurn = 256;
+
+}  // namespace
+
+thread_local const GrpcLoop* GrpcLoop::current_ = nullptr;
+
+GrpcLoop::GrpcLoop(std::unique_ptr<::grpc::CompletionQueue> queue, const Pacing::Rules& rules)
+    : queue_(std::move(queue)), pacing_(rules) {
+  status_ = StartThread(&thread_, [this] { Run(); });
+  if (!status_.ok()) work_.Close(work_.Lock());
+}
+
+GrpcLoop::~GrpcLoop() {
+  Stop();
+  if (!status_.ok()) ShutDownQueue();
+}
+
+// ---- Called from anywhere
+
+TimerHandle GrpcLoop::At(Instant when, Work wake) {
+  MutexLock lock = work_.Lock();
+  bool earliest = false;
+  TimerHandle timer = work_.At(lock, when, std::move(wake), &earliest);
+  const bool must_wake =
+      earliest && asleep_ && !work_.closed() && !std::exchange(wake_pending_, true);
+  lock.unlock();
+  if (must_wake) WakeUp();
+  return timer;
+}
+
+void GrpcLoop::Post(Work work) {
+  if (OnLoop()) return work_.Post(std::move(work));
+  bool must_wake = false;
+  {
+    const MutexLock lock = work_.Lock();
+    if (!work_.PostFromOutside(lock, std::move(work))) return;
+    must_wake = asleep_ && !std::exchange(wake_pending_, true);
+    if (driver_ == Driver::kNobody) {
+      reclaim_ = true;
+      own_.notify_one();
+    }
+  }
+  if (must_wake) WakeUp();
+}
+
+// Only the thread that set wake_pending_ gets here, and never while the alarm is pending. The queue
+// is not shut down before the alarm's event has returned.
+void GrpcLoop::WakeUp() { alarm_.Set(queue_.get(), gpr_inf_past(GPR_CLOCK_MONOTONIC), &woken_); }
+
+void GrpcLoop::OnWoken() {
+  const MutexLock lock = work_.Lock();
+  wake_pending_ = false;
+}
+
+bool GrpcLoop::RunOnLoop(std::function<void()> work) {
+  Require(!OnLoop(), "a Loop does not wait for itself");
+  struct Call {
+    std::mutex mutex;
+    std::condition_variable done_changed;
+    bool done = false;
+    bool ran = false;
+  };
+  // Signals when the work has run, and also when the loop stops and destroys it.
+  struct Signal {
+    explicit Signal(std::shared_ptr<Call> c) : call(std::move(c)) {}
+    Signal(Signal&&) = default;
+    ~Signal() {
+      if (call == nullptr) return;
+      std::lock_guard<std::mutex> lock(call->mutex);
+      call->done = true;
+      call->done_changed.notify_all();
+    }
+    std::shared_ptr<Call> call;
+  };
+  auto call = std::make_shared<Call>();
+  Post([signal = Signal(call), work = std::move(work)]() mutable {
+    work();
+    std::lock_guard<std::mutex> lock(signal.call->mutex);
+    signal.call->ran = true;
+  });
+  std::unique_lock<std::mutex> lock(call->mutex);
+  call->done_changed.wait(lock, [&] { return call->done; });
+  return call->ran;
+}
+
+// ---- Threads that wait
+
+bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept {
+  if (OnLoop()) return false;
+  {
+    const MutexLock lock = work_.Lock();
+    if (driver_ != Driver::kNobody || reclaim_ || work_.closed()) return false;
+    driver_ = Driver::kLent;
+    ++loans_;
+  }
+  const GrpcLoop* const outer = std::exchange(current_, this);
+  begin();
+  work_.RunPosted();  // the request leaves before the sockets are polled
+  // The loop's own thread pauses while loans follow each other. So each loan has at least one turn.
+  if (done()) RunTurn(MayWait::kNo);
+  while (!done()) RunTurn(MayWait::kYes);
+  current_ = outer;
+  GiveBack();
+  return true;
+}
+
+void GrpcLoop::GiveBack() {
+  const bool work_left = HasWork() || pacing_.AwaitsAnswers() || stopping_;
+  const MutexLock lock = work_.Lock();
+  driver_ = Driver::kNobody;
+  if (work_left) reclaim_ = true;
+  // Saves a wake-up where possible: the loop's own thread normally checks at intervals.
+  if (reclaim_ || awaits_return_) own_.notify_one();
+}
+
+// Waits until the loop's own thread is needed, or no caller came for a moment.
+void GrpcLoop::StandBack() {
+  current_ = nullptr;
+  MutexLock lock = work_.Lock();
+  if (!work_.has_inbox()) {
+    driver_ = Driver::kNobody;
+    std::uint64_t seen = loans_;
+    while (true) {
+      if (reclaim_ && driver_ == Driver::kNobody) break;
+      if (own_.wait_for(lock, kStandBack) != std::cv_status::timeout) continue;
+      if (loans_ != std::exchange(seen, loans_)) continue;  // callers drove the loop meanwhile
+      if (driver_ == Driver::kNobody) break;                // no caller came
+      awaits_return_ = true;                                // one caller is still driving
+      own_.wait(lock);
+      awaits_return_ = false;
+    }
+  }
+  driver_ = Driver::kOwn;
+  reclaim_ = false;
+  current_ = this;
+}
+
+void GrpcLoop::Stop() {
+  Require(!OnLoop(), "a Loop is not stopped on its own thread");
+  std::lock_guard<std::mutex> join(join_mutex_);
+  if (!thread_.joinable()) return;
+  Post([this] {
+    stopping_ = true;
+    const std::vector<Resident*> all(residents_.begin(), residents_.end());
+    for (Resident* resident : all) resident->Abandon();
+  });
+  thread_.join();
+  work_.Clear();
+}
+
+// ---- The loop's thread
+
+void GrpcLoop::Run() {
+  current_ = this;
+  while (!Drained()) {
+    RunTurn(MayWait::kYes);
+    if (pacing_.StandsBack() && !HasWork() && !stopping_) StandBack();
+  }
+  ShutDownQueue();
+  brief_.clear();
+  long_.clear();
+  current_ = nullptr;
+}
+
+void GrpcLoop::ShutDownQueue() {
+  if (backstop_at_ != Instant::InfiniteFuture()) backstop_.Cancel();
+  queue_->Shutdown();
+  void* tag = nullptr;
+  bool ok = false;
+  while (queue_->Next(&tag, &ok)) static_cast<Tag*>(tag)->Fire(ok);
+}
+
+void GrpcLoop::Add(Resident* resident) {
+  RequireOnLoop();
+  residents_.insert(resident);
+  if (!stopping_) return;
+  Post([this, resident] {
+    if (residents_.contains(resident)) resident->Abandon();
+  });
+}
+
+void GrpcLoop::Remove(Resident* resident) {
+  RequireOnLoop();
+  residents_.erase(resident);
+}
+
+std::size_t GrpcLoop::residents() const {
+  RequireOnLoop();
+  return residents_.size();
+}
+
+// True if the queue has no events of this loop, and gets no more.
+bool GrpcLoop::Drained() {
+  if (!stopping_ || !residents_.empty()) return false;
+  const MutexLock lock = work_.Lock();
+  work_.Close(lock);
+  return !wake_pending_;
+}
+
+void GrpcLoop::RunTurn(MayWait may_wait) {
+  void* tag = nullptr;
+  bool ok = false;
+  bool event = may_wait == MayWait::kYes ? Wait(&tag, &ok) : Poll(&tag, &ok);
+  turns_.fetch_add(1, std::memory_order_relaxed);
+  for (TurnBudget further(*this, kMaxEventsPerTurn - 1); event;) {
+    static_cast<Tag*>(tag)->Fire(ok);
+    event = pacing_.LooksForMore() && further.Take() && Poll(&tag, &ok);
+  }
+  work_.RunTurn();
+  // Callers that this turn woke may have called again already. Then the next turn is likely to
+  // write, and reads wait for that one turn.
+  reads_waited_ = !reads_waited_ && !brief_.empty() && work_.has_inbox();
+  if (!reads_waited_) RunDelayed(&brief_, /*all=*/false);
+  RunDelayed(&long_, /*all=*/false);
+  pacing_.EndTurn();
+}
+
+bool GrpcLoop::Poll(void** tag, bool* ok) {
+  // A deadline in the past polls the sockets once and returns without blocking.
+  return queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT;
+}
+
+// True for an event. False if there is something else to do.
+bool GrpcLoop::Wait(void** tag, bool* ok) {
+  if (Poll(tag, ok)) return true;
+  if (HasWork()) return false;
+  if (PollOn(tag, ok)) return true;
+  if (HasWork()) return false;
+  RunDelayed(&brief_, /*all=*/true);
+  if (HasWork()) return false;
+  return Block(tag, ok);
+}
+
+bool GrpcLoop::PollOn(void** tag, bool* ok) {
+  while (!HasWork() && pacing_.PollsOn()) {
+    // The process that will answer may need this very core. Without the yield, polling gains
+    // nothing.
+    sched_yield();
+    // A stream without a Read shows no answer, however long the loop polls.
+    if (!HasWork()) RunDelayed(&brief_, /*all=*/pacing_.HasInFlight());
+    if (Poll(tag, ok)) return true;
+  }
+  return false;
+}
+
+bool GrpcLoop::Block(void** tag, bool* ok) {
+  std::int64_t sleep_ns = -1;
+  pacing_.BeforeSleep();
+  {
+    const MutexLock lock = work_.Lock();
+    if (work_.has_inbox()) return false;
+    const Instant earliest = work_.NextTimer(lock);
+    if (earliest != Instant::InfiniteFuture() || !long_.empty()) {
+      const Instant now = ReadMonotonicClocks();
+      sleep_ns = kLongestSleepNs;
+      if (!long_.empty()) sleep_ns = std::min(sleep_ns, long_.front().due.LeaderElapsedNs(now));
+      if (earliest != Instant::InfiniteFuture()) {
+        sleep_ns = std::min(sleep_ns, earliest.LeaderElapsedNs(now));
+      }
+      if (sleep_ns <= 0) return false;
+    }
+    asleep_ = true;
+  }
+  if (sleep_ns >= 0) SetBackstop(sleep_ns);
+  const gpr_timespec deadline = sleep_ns < 0 ? gpr_inf_future(GPR_CLOCK_MONOTONIC)
+                                             : gpr_time_from_nanos(sleep_ns, GPR_TIMESPAN);
+  const bool event = queue_->AsyncNext(tag, ok, deadline) == Next::GOT_EVENT;
+  const MutexLock lock = work_.Lock();
+  asleep_ = false;
+  return event;
+}
+
+// When a signal interrupts epoll_wait, gRPC calls it again with the whole timeout (do_epoll_wait in
+// src/core/lib/iomgr/ev_epoll1_linux.cc). Blocking signals is no help, because SIGSTOP and SIGCONT
+// interrupt it too (signal(7)). So frequent signals keep a sleep from ever ending. An alarm does
+// end it: gRPC's timer thread waits for an absolute time.
+void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
+  const std::int64_t after_ns = std::max(sleep_ns, kShortestBackstopNs);
+  const Instant now = ReadMonotonicClocks();
+  if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_)) return;  // soon enough
+  // The event of a cancelled alarm ends this sleep at once, and the next sleep sets the alarm.
+  if (backstop_at_ != Instant::InfiniteFuture()) return backstop_.Cancel();
+  backstop_at_ = now.PlusNs(after_ns);
+  backstop_.Set(queue_.get(), gpr_time_from_nanos(after_ns, GPR_TIMESPAN), &backstop_over_);
+}
+
+void GrpcLoop::Delay(Delayed* delayed, std::int64_t ns, Work work) {
+  RequireOnLoop();
+  delayed->push_back({Now().PlusNs(ns), std::move(work)});
+}
+
+void GrpcLoop::RunDelayed(Delayed* delayed, bool all) {
+  if (delayed->empty()) return;
+  const Instant now = ReadMonotonicClocks();
+  for (std::size_t left = delayed->size(); left > 0 && (all || now.Reached(delayed->front().due));
+       --left) {
+    Late late = std::move(delayed->front());
+    delayed->pop_front();
+    std::move(late.work)();
+  }
+}
+
+}  // namespace tenure::grpc_transport

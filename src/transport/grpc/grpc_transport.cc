@@ -1,0 +1,604 @@
+#include "transport/grpc/grpc_transport.h"
+
+#include <grpcpp/server_builder.h>
+#include <grpcpp/server_posix.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/require.h"
+#include "transport/answers.h"
+#include "transport/grpc/client_stream.h"
+#include "transport/net/resolver.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+// Shorter times would keep the loop busy with its timers.
+constexpr absl::Duration kShortestTime = absl::Milliseconds(1);
+
+absl::Status CheckTimeouts(const grpc::TransportOptions& options) {
+  for (const auto& [name, timeout] : {std::pair("hello_timeout", options.hello_timeout),
+                                      std::pair("silence_timeout", options.silence_timeout),
+                                      std::pair("stall_timeout", options.stall_timeout),
+                                      std::pair("connect_timeout", options.connect_timeout)}) {
+    if (timeout >= kShortestTime) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("TransportOptions::", name, " is ", absl::FormatDuration(timeout),
+                     ": give it 1ms or more, or InfiniteDuration() for no limit"));
+  }
+  return absl::OkStatus();
+}
+
+PeerLink::Options LinkOptions(const grpc::TransportOptions& options, std::shared_ptr<Tls> tls) {
+  return {.stream = {.connect_timeout = options.connect_timeout,
+                     .dead_after = options.stall_timeout,
+                     .tls = std::move(tls)},
+          .first_retry = std::max(options.first_retry, kShortestTime),
+          .last_retry = std::max(options.last_retry, kShortestTime),
+          .queue_bytes = options.peer_queue_bytes,
+          .queue_messages = options.peer_queue_messages,
+          .max_message_bytes = options.max_frame_bytes - (64 << 10),
+          .max_frame_bytes = options.max_frame_bytes,
+          .require_tls = options.require_tls};
+}
+
+// True if a frame carried operations, and not only heartbeats or handshakes.
+bool CarriesOperations(const PeerBody& body) {
+  if (const auto* message = std::get_if<raft::Message>(&body)) {
+    const auto* append = std::get_if<raft::AppendRequest>(message);
+    return append != nullptr && !append->entries.empty();
+  }
+  return std::holds_alternative<Forward>(body);
+}
+
+std::string HostName() {
+  char name[256] = {};
+  return gethostname(name, sizeof(name) - 1) == 0 ? name : "";
+}
+
+absl::string_view View(const ReceivedFrame& frame) { return {frame.data(), frame.size()}; }
+
+constexpr absl::Duration kBetweenReports = absl::Seconds(10);
+
+// Why a client is refused, and what to do.
+std::string NoRoom(std::size_t max_connections) {
+  rlimit files = {};
+  getrlimit(RLIMIT_NOFILE, &files);
+  return absl::StrCat("no room for more clients: this member's process may have ", files.rlim_cur,
+                      " open files and ", max_connections,
+                      " connections, and keeps an eighth for members and for clients that have a "
+                      "session; raise its limit of open files (ulimit -n, LimitNOFILE=) or "
+                      "max_connections (--max-connections)");
+}
+
+}  // namespace
+
+GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
+    : options_(options),
+      tls_(Tls::Load({.cert = options.tls_cert,
+                      .key = options.tls_key,
+                      .ca = options.tls_ca,
+                      .required = options.require_tls,
+                      .crl = options.tls_crl,
+                      .member_ca = options.tls_member_ca})),
+      link_options_(LinkOptions(options, tls_.ok() ? *tls_ : nullptr)) {
+  ::grpc::ServerBuilder builder;
+  // acceptor.h checks sizes and deadlines, so gRPC's filters for them are not needed.
+  builder.AddChannelArgument("grpc.minimal_stack", 1);
+  builder.AddChannelArgument("grpc.http2.bdp_probe", 0);
+  builder.AddChannelArgument("grpc.http2.lookahead_bytes", 4 << 20);
+  builder.AddChannelArgument("grpc.max_concurrent_streams", 4);
+  builder.AddChannelArgument("grpc.http2.min_ping_interval_without_data_ms", 500);
+  builder.AddChannelArgument("grpc.http2.max_ping_strikes", 0);
+  builder.AddChannelArgument(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, Pacing::kReadBufferBytes);
+  builder.RegisterAsyncGenericService(&service_);
+  if (tls_.ok() && *tls_ != nullptr) tls_listener_.emplace(builder, (*tls_)->ForServer());
+  auto queue = builder.AddCompletionQueue();
+  server_ = builder.BuildAndStart();  // it does not listen, because the acceptor does
+  loop_ = std::make_unique<GrpcLoop>(std::move(queue),
+                                     Pacing::Rules{.poll = Pacing::PollFor(options.spin)});
+}
+
+GrpcTransport::~GrpcTransport() {
+  Stop();
+  loop_->Stop();
+}
+
+// ---- Start and stop, from another thread
+
+absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
+  if (absl::Status valid = CheckTimeouts(options_); !valid.ok()) return valid;
+  if (!tls_.ok()) return tls_.status();
+  if (*tls_ != nullptr) {
+    if (absl::Status safe = TlsListener::CheckGrpc(); !safe.ok()) return safe;
+    if (absl::Status own = (*tls_)->BeginAs(self.id.name); !own.ok()) return own;
+    absl::StatusOr<std::unique_ptr<TlsWatch>> watch = TlsWatch::Start(*tls_);
+    if (!watch.ok()) return watch.status();
+    tls_watch_ = *std::move(watch);
+  }
+  if (absl::Status runs = loop_->status(); !runs.ok()) return runs;
+  if (server_ == nullptr) return absl::InternalError("gRPC did not start a server");
+  const std::string listen =
+      self.listen.empty() ? ListenAddress(self.address, HostName(), LookUp) : self.listen;
+  auto acceptor = Acceptor::Listen(
+      listen,
+      {.connections = options_.max_connections,
+       .handshake_timeout = options_.hello_timeout,
+       .unfinished_bytes = options_.max_frame_bytes + (6 << 20),
+       .expects_tls = *tls_ != nullptr},
+      [this](int socket, bool tls) { HandOver(socket, tls); },
+      [this](const std::string& remote, const absl::Status& why) { OnRefused(remote, why); });
+  if (!acceptor.ok()) return acceptor.status();
+  acceptor_ = *std::move(acceptor);
+  loop_->RunOnLoop([&] {
+    self_ = self;
+    sink_ = sink;
+    admission_.emplace(*tls_, options_.require_tls, sink);
+    ServerStream::Accept(loop_.get(), &service_, &handlers_);
+    WatchStreams();
+    if (*tls_ != nullptr) WatchCertificates();
+    if (options_.require_tls || acceptor_->loopback()) return;
+    warning_ = absl::StrCat(
+        "speaks plain text on ", acceptor_->bound_address(),
+        ", so everybody who reaches it can read and change everything: give it ",
+        *tls_ == nullptr ? "--tls-cert, --tls-key, --tls-ca and " : "", "--require-tls");
+    sink_->OnNotice(warning_);
+  });
+  absl::Status started = acceptor_->Start();
+  if (!started.ok()) Stop();  // the caller may destroy the sink now
+  return started;
+}
+
+std::optional<TransportSecurity> GrpcTransport::security() const {
+  return TransportSecurity{.tls_cert = options_.tls_cert,
+                           .tls_key = options_.tls_key,
+                           .tls_ca = options_.tls_ca,
+                           .tls_member_ca = options_.tls_member_ca,
+                           .tls_crl = options_.tls_crl,
+                           .require_tls = options_.require_tls};
+}
+
+std::string GrpcTransport::Warning() const {
+  loop_->RequireOnLoop();
+  const std::string of_tls = tls_watch_ == nullptr ? "" : tls_watch_->Warning();
+  return absl::StrCat(warning_, warning_.empty() || of_tls.empty() ? "" : "; ", of_tls);
+}
+
+std::string GrpcTransport::bound_address() const {
+  return acceptor_ == nullptr ? "" : acceptor_->bound_address();
+}
+
+void GrpcTransport::Stop() {
+  if (std::exchange(stopped_, true)) return;
+  std::unique_ptr<TlsWatch> tls_watch;  // ends here, because the loop must not wait for its thread
+  loop_->RunOnLoop([&] {
+    StopOnLoop();
+    tls_watch = std::move(tls_watch_);
+  });
+  if (acceptor_ != nullptr) acceptor_->Stop();
+  // Cancels the remaining calls. They return through the loop.
+  if (server_ != nullptr) server_->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
+}
+
+void GrpcTransport::StopOnLoop() {
+  loop_->RequireOnLoop();
+  sink_ = nullptr;
+  watch_.Cancel();
+  watch_certificates_.Cancel();
+  slow_turn_.Cancel();
+  peers_.clear();
+  clients_.clear();
+  ways_back_.clear();
+  std::vector<std::shared_ptr<ServerStream>> streams;
+  for (auto& [stream, incoming] : incoming_) streams.push_back(incoming.stream);
+  for (const auto& stream : streams) stream->Abandon();
+}
+
+// ---- Streams that others opened
+
+// On the acceptor's thread.
+void GrpcTransport::HandOver(int socket, bool tls) {
+  if (!tls) return ::grpc::AddInsecureChannelFromFd(server_.get(), socket);
+  tls_listener_->Take(socket);
+}
+
+// On the acceptor's thread.
+void GrpcTransport::OnRefused(const std::string& remote, const absl::Status& why) {
+  loop_->Post([this, remote, why] {
+    if (sink_ != nullptr) sink_->OnRefused(remote, why);
+  });
+}
+
+void GrpcTransport::OnAccepted(const std::shared_ptr<ServerStream>& stream) {
+  if (sink_ == nullptr) return stream->Abandon();
+  ServerStream::Accept(loop_.get(), &service_, &handlers_);
+  const bool peer = stream->method() == kPeerMethod;
+  std::shared_ptr<Connection> connection = acceptor_->Find(stream->peer());
+  if (!peer && stream->method() != kClientMethod) {
+    stream->Close(absl::UnimplementedError("this port speaks tenure.v1.Tenure only"));
+  } else if (connection == nullptr) {
+    // The connection is closed already. Or this version of gRPC names connections in a new way,
+    // which must be reported.
+    stream->Close(absl::UnavailableError(
+        absl::StrCat("no connection is known here that gRPC calls '", stream->peer(), "'")));
+  } else {
+    Incoming& incoming = incoming_[stream.get()];
+    incoming.kind = peer ? StreamKind::kPeer : StreamKind::kClient;
+    incoming.stream = stream;
+    incoming.opened = loop_->Now();
+    stream->Begin(std::move(connection));
+  }
+}
+
+void GrpcTransport::OnFrame(ServerStream* stream, const ReceivedFrame& frame) {
+  const auto found = incoming_.find(stream);
+  if (found == incoming_.end() || sink_ == nullptr) return;
+  Incoming& incoming = found->second;
+  absl::Status status;
+  if (frame.size() > options_.max_frame_bytes) {
+    status = absl::ResourceExhaustedError(
+        absl::StrCat("a frame of ", frame.size(), " bytes; at most ", options_.max_frame_bytes));
+  } else if (incoming.kind == StreamKind::kPeer) {
+    status = OnPeerFrame(incoming, frame);
+  } else {
+    status = OnClientFrame(incoming, frame);
+  }
+  if (!status.ok()) stream->Close(status);
+}
+
+void GrpcTransport::OnClosed(ServerStream* stream) {
+  const auto found = incoming_.find(stream);
+  if (found == incoming_.end()) return;
+  const Incoming incoming = std::move(found->second);
+  incoming_.erase(found);
+  admission_->Forget(stream);
+  if (!incoming.peer.empty()) {
+    Require(peer_streams_ > 0, "each stream of a peer is counted");
+    --peer_streams_;
+    const auto back = ways_back_.find(incoming.peer.name);
+    if (back != ways_back_.end() && back->second.stream == incoming.stream) {
+      ways_back_.erase(back);
+      // A second process with that name may have replaced the member's own stream here.
+      for (const auto& [key, other] : incoming_) {
+        if (other.peer.name == incoming.peer.name)
+          ways_back_[other.peer.name] = {other.peer, other.stream};
+      }
+    }
+  }
+  const auto client = clients_.find(incoming.client);
+  if (client == clients_.end()) return;
+  loop_->pacing().AddInFlight(-static_cast<std::int64_t>(client->second.in_flight));
+  slow_clients_.Forget(incoming.client);
+  clients_.erase(client);
+  if (sink_ != nullptr) sink_->OnClientClosed(incoming.client);
+}
+
+// Closes streams that sent no hello in time, or have been silent for too long. Keeps others alive.
+void GrpcTransport::WatchStreams() {
+  // The other side ends a silent stream after a time of its own, however long these limits are.
+  constexpr absl::Duration kOthersPatience = absl::Seconds(5);
+  const absl::Duration interval = std::min({options_.hello_timeout, options_.silence_timeout,
+                                            options_.stall_timeout, kOthersPatience}) /
+                                  4;
+  const Instant now = loop_->Now();
+  std::vector<std::shared_ptr<ServerStream>> late;
+  for (auto& [stream, incoming] : incoming_) {
+    const bool introduced = incoming.client != 0 || !incoming.peer.empty();
+    const absl::Duration patience = introduced ? options_.silence_timeout : options_.hello_timeout;
+    if (introduced) stream->Watch(now);
+    const Instant since = introduced ? stream->last_heard() : incoming.opened;
+    if (now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience)) {
+      late.push_back(incoming.stream);
+    }
+  }
+  for (const auto& stream : late) {
+    stream->Close(absl::DeadlineExceededError("nothing was heard for too long"));
+  }
+  ReportRefusals(now);
+  watch_ = loop_->At(now + interval, [this] { WatchStreams(); });
+}
+
+void GrpcTransport::WatchCertificates() {
+  for (std::string& line : tls_watch_->TakeNotices()) sink_->OnNotice(std::move(line));
+  admission_->CloseLapsed();
+  watch_certificates_ = loop_->At(loop_->Now() + absl::Seconds(1), [this] { WatchCertificates(); });
+}
+
+void GrpcTransport::ReportRefusals(Instant now) {
+  const std::uint64_t refused = refused_clients_ + acceptor_->turned_away();
+  if (refused == reported_refusals_) return;
+  if (reported_refusals_ != 0 && !now.Reached(reported_at_ + kBetweenReports)) return;
+  sink_->OnNotice(absl::StrCat("connections refused: ", refused - reported_refusals_, "; ",
+                               NoRoom(options_.max_connections)));
+  reported_refusals_ = refused;
+  reported_at_ = now;
+}
+
+// ---- Peers
+
+absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHello& hello) {
+  if (!incoming.peer.empty()) return absl::InvalidArgumentError("a second hello");
+  if (hello.protocol == 0 || hello.from_name.empty() || hello.from_incarnation == 0) {
+    return absl::InvalidArgumentError("a hello that does not say who speaks");
+  }
+  if (hello.to_name != self_.id.name) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("this is member ", self_.id.name, ", not ", hello.to_name,
+                     ": compare the addresses in the members' cluster lists"));
+  }
+  if (hello.from_name == self_.id.name) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("another process is member ", self_.id.name, ": compare the members' names"));
+  }
+  if (peer_streams_ >= options_.max_peer_streams) {
+    return absl::ResourceExhaustedError("too many peers");
+  }
+  absl::Status admitted = admission_->AdmitMember(*incoming.stream, hello.from_name);
+  if (!admitted.ok()) return admitted;
+  ++peer_streams_;
+  incoming.peer = {hello.from_name, hello.from_incarnation};
+  incoming.stream->Introduced(/*as_peer=*/true);
+  incoming.stream->outgoing().Append([&](std::string* frame) {
+    wire::AppendHello(wire::PeerHello{.from_name = self_.id.name,
+                                      .from_incarnation = self_.id.incarnation,
+                                      .to_name = hello.from_name},
+                      frame);
+  });
+  incoming.stream->FlushSoon();
+  ways_back_[hello.from_name] = {incoming.peer, incoming.stream};
+  // A peer that connects again has given up its earlier stream.
+  for (auto& [stream, other] : incoming_) {
+    if (stream != incoming.stream.get() && other.peer == incoming.peer) {
+      stream->Close(absl::AbortedError("replaced by a newer stream"));
+    }
+  }
+  const auto link = peers_.find(hello.from_name);
+  if (link != peers_.end()) link->second->TryNow();
+  return absl::OkStatus();
+}
+
+absl::Status GrpcTransport::OnPeerFrame(Incoming& incoming, const ReceivedFrame& bytes) {
+  absl::StatusOr<wire::PeerFrame> frame = wire::ParsePeerFrame(View(bytes));
+  if (!frame.ok()) return frame.status();
+  if (frame->hello.has_value()) {
+    absl::Status status = OnPeerHello(incoming, *frame->hello);
+    if (!status.ok()) return status;
+  }
+  if (incoming.peer.empty()) return absl::InvalidArgumentError("the first frame is not a hello");
+  const MemberId from = incoming.peer;
+  for (const Envelope& envelope : frame->envelopes) {
+    // A stream belongs to one incarnation of the peer. Messages of another one must not count as
+    // its own.
+    if (envelope.from.incarnation != from.incarnation) {
+      return absl::InvalidArgumentError("a message of another incarnation than the stream's");
+    }
+  }
+  TakeEnvelopes(from, std::move(frame->envelopes));
+  return absl::OkStatus();
+}
+
+void GrpcTransport::TakeEnvelopes(const MemberId& from, std::vector<Envelope> envelopes) {
+  for (Envelope& envelope : envelopes) {
+    if (CarriesOperations(envelope.body)) loop_->pacing().MarkActive();
+    envelope.from = from;
+    envelope.to.name = self_.id.name;
+    if (sink_ != nullptr) sink_->OnPeer(std::move(envelope));
+  }
+}
+
+void GrpcTransport::SetPeers(absl::Span<const Peer> peers) {
+  loop_->RequireOnLoop();
+  if (sink_ == nullptr) return;
+  std::set<std::string, std::less<>> wanted;
+  for (const Peer& peer : peers) {
+    if (peer.name == self_.id.name || peer.address.empty()) continue;
+    wanted.insert(peer.name);
+    std::unique_ptr<PeerLink>& link = peers_[peer.name];
+    if (link != nullptr && link->peer().address == peer.address) {
+      link->SetEarlier(peer.earlier);
+      continue;
+    }
+    link =
+        std::make_unique<PeerLink>(loop_.get(), self_.id, peer, link_options_,
+                                   [this](const MemberId& from, std::vector<Envelope> envelopes) {
+                                     TakeEnvelopes(from, std::move(envelopes));
+                                   });
+  }
+  for (auto at = peers_.begin(); at != peers_.end();) {
+    at = wanted.contains(at->first) ? std::next(at) : peers_.erase(at);
+  }
+}
+
+void GrpcTransport::Send(Envelope envelope) {
+  loop_->RequireOnLoop();
+  if (sink_ == nullptr || envelope.from != self_.id) return;
+  const auto link = peers_.find(envelope.to.name);
+  const bool answers = IsAnswer(envelope.body);
+  if (link == peers_.end() && !answers) return;
+  if (CarriesOperations(envelope.body)) loop_->pacing().MarkActive();
+  // Answers go back on the peer's own stream. There one write carries answer, acknowledgement and
+  // window update.
+  if (answers && SendBack(envelope)) return;
+  if (link != peers_.end()) link->second->Send(envelope);
+}
+
+bool GrpcTransport::SendBack(const Envelope& envelope) {
+  const auto back = ways_back_.find(envelope.to.name);
+  if (back == ways_back_.end() || back->second.peer != envelope.to) return false;
+  ServerStream& stream = *back->second.stream;
+  FrameQueue& queue = stream.outgoing();
+  if (!stream.open() || stream.closing() || queue.elements() >= options_.peer_queue_messages ||
+      queue.bytes() >= options_.peer_queue_bytes) {
+    return false;
+  }
+  const std::size_t size =
+      queue.Append([&](std::string* frame) { wire::AppendEnvelope(envelope, frame); });
+  if (size > link_options_.max_message_bytes)
+    queue.Undo(size);  // the peer would close the connection
+  stream.FlushSoon();
+  return true;
+}
+
+absl::Status GrpcTransport::Trouble(absl::string_view peer) const {
+  loop_->RequireOnLoop();
+  const auto link = peers_.find(peer);
+  if (link == peers_.end()) return absl::OkStatus();
+  absl::Status trouble = link->second->Trouble();
+  if (!trouble.ok() || !link->second->answered() || ways_back_.contains(peer)) return trouble;
+  // Such a peer follows this member, but cannot forward to it or ask for its vote.
+  return absl::UnavailableError(
+      absl::StrCat("it answers, but does not connect to ", self_.address, " itself"));
+}
+
+PeerLink* GrpcTransport::peer_link(const std::string& name) {
+  const auto link = peers_.find(name);
+  return link == peers_.end() ? nullptr : link->second.get();
+}
+
+// ---- Clients
+
+absl::Status GrpcTransport::OnClientHello(Incoming& incoming, const wire::ClientHello& hello) {
+  if (incoming.client != 0) return absl::InvalidArgumentError("a second hello");
+  if (hello.protocol == 0) return absl::InvalidArgumentError("a hello without protocol");
+  absl::StatusOr<ClientIdentity> who =
+      admission_->AdmitClient(*incoming.stream, hello.bearer_token);
+  if (!who.ok()) return who.status();
+  incoming.client = ++last_client_;
+  sink_->OnClientOpened(incoming.client, *std::move(who));
+  Client& client = clients_[incoming.client];
+  client.stream = incoming.stream;
+  incoming.stream->Introduced(/*as_peer=*/false);
+  incoming.stream->outgoing().Append([this](std::string* frame) {
+    wire::AppendHello(wire::ServerHello{.member_name = self_.id.name}, frame);
+  });
+  incoming.stream->FlushSoon();
+  return absl::OkStatus();
+}
+
+absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFrame& bytes) {
+  absl::StatusOr<wire::ClientFrame> frame = wire::ParseClientFrame(View(bytes), &buffers_);
+  if (!frame.ok()) return frame.status();
+  if (frame->hello.has_value()) {
+    if (absl::Status known = OnClientHello(incoming, *frame->hello); !known.ok()) return known;
+  }
+  if (incoming.client == 0) return absl::InvalidArgumentError("the first frame is not a hello");
+  if (frame->requests.empty()) return absl::OkStatus();
+  Client& client = clients_[incoming.client];
+  if (absl::Status room = CheckRoom(client, frame->requests); !room.ok()) return room;
+  RefuseSome(client, &frame->requests);
+  for (const ClientRequest& request : frame->requests) {
+    if (request.kind == RequestKind::kUnlisten) continue;
+    ++client.in_flight;
+    loop_->pacing().AddInFlight(1);
+  }
+  loop_->pacing().MarkActive();
+  // The next answer will carry the window update, so reading can wait for it.
+  incoming.stream->set_owed(client.in_flight > 0 ? ServerStream::Owed::kNothing
+                                                 : ServerStream::Owed::kPerhaps);
+  sink_->OnClientRequests(incoming.client, std::move(frame->requests));
+  return absl::OkStatus();
+}
+
+// A client with a session is recognized by kListen, which it sends on connecting, or by `reserved`
+// requests (renew, release, close). Read-only clients are tolerated, as they soon disconnect.
+absl::Status GrpcTransport::CheckRoom(Client& client, const std::vector<ClientRequest>& requests) {
+  if (client.has_session || !client.stream->from_reserve()) return absl::OkStatus();
+  bool writes = false;
+  for (const ClientRequest& request : requests) {
+    client.has_session |= request.kind == RequestKind::kListen || request.reserved;
+    writes |= request.kind == RequestKind::kWrite;
+  }
+  if (client.has_session || !writes) return absl::OkStatus();
+  ++refused_clients_;
+  // Only this case ends a client's stream with this code, so the client knows that no write ran.
+  return absl::FailedPreconditionError(NoRoom(options_.max_connections));
+}
+
+void GrpcTransport::RefuseSome(Client& client, std::vector<ClientRequest>* requests) {
+  std::size_t room =
+      options_.client_requests - std::min(options_.client_requests, client.in_flight);
+  const auto refuse = [&](const ClientRequest& request) {
+    if (request.kind == wire::kUnknownKind) {
+      Reply(client, {.id = request.id,
+                     .refusal = Refusal::kInvalid,
+                     .message = "this member does not know such requests"});
+      return true;
+    }
+    if (room == 0 && request.kind != RequestKind::kUnlisten) {
+      Reply(client, {.id = request.id,
+                     .refusal = Refusal::kOverloaded,
+                     .message = "too many requests of this connection have no answer yet"});
+      return true;
+    }
+    if (request.kind != RequestKind::kUnlisten) --room;
+    return false;
+  };
+  requests->erase(std::remove_if(requests->begin(), requests->end(), refuse), requests->end());
+  CheckQueue(client);
+}
+
+void GrpcTransport::Reply(Client& client, ClientReply reply) {
+  client.stream->outgoing().Append([&](std::string* frame) { wire::AppendReply(reply, frame); });
+  client.stream->FlushSoon();
+}
+
+void GrpcTransport::SendToClient(ConnectionId connection, ServerMessage message) {
+  loop_->RequireOnLoop();
+  const auto found = clients_.find(connection);
+  if (found == clients_.end() || found->second.stream->closing()) return;
+  Client& client = found->second;
+  FrameQueue& queue = client.stream->outgoing();
+  for (ClientReply& reply : message.replies) {
+    // Once a slow client's queue is half full, long replies become kUncertain, and the client has
+    // to ask again. CheckQueue disconnects the client only when the queue is full.
+    if (reply.reply.size() >= kLongReplyBytes && queue.bytes() > options_.client_queue_bytes / 2) {
+      reply = {.id = reply.id,
+               .refusal = Refusal::kUncertain,
+               .message = "too much waits to be sent to this client"};
+    }
+    queue.Append([&](std::string* frame) { wire::AppendReply(reply, frame); });
+    buffers_.Keep(reply.reply);
+  }
+  for (const std::string& event : message.events) {
+    queue.Append([&](std::string* frame) { wire::AppendEvent(event, frame); });
+  }
+  const std::size_t answered = std::min(client.in_flight, message.replies.size());
+  client.in_flight -= answered;
+  loop_->pacing().AddInFlight(-static_cast<std::int64_t>(answered));
+  loop_->pacing().MarkActive();
+  const bool takes_turns = slow_clients_.AnyWaits();
+  if (slow_clients_.MustWait(connection, message.replies)) {
+    client.stream->PauseReading();  // before the write, which would start the next read
+    if (!takes_turns) ReadSlowClientsSoon();
+  }
+  client.stream->FlushSoon();
+  CheckQueue(client);
+}
+
+void GrpcTransport::ReadSlowClientsSoon() {
+  slow_turn_ = loop_->At(loop_->Now() + SlowClients::kBetweenTurns, [this] {
+    for (const ConnectionId id : slow_clients_.NextTurn()) {
+      if (const auto it = clients_.find(id); it != clients_.end())
+        it->second.stream->ResumeReading();
+    }
+    if (slow_clients_.AnyWaits()) ReadSlowClientsSoon();
+  });
+}
+
+void GrpcTransport::CheckQueue(Client& client) {
+  if (client.stream->outgoing().bytes() <= options_.client_queue_bytes) return;
+  client.stream->Close(absl::ResourceExhaustedError("the client does not read what it is sent"));
+}
+
+void GrpcTransport::CloseClient(ConnectionId connection, absl::Status why) {
+  loop_->RequireOnLoop();
+  const auto found = clients_.find(connection);
+  if (found != clients_.end()) found->second.stream->Close(why);
+}
+
+}  // namespace tenure::grpc_transport

@@ -1,0 +1,452 @@
+#include "transport/net/acceptor.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/tcp.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/close_on_fork.h"
+#include "base/start_thread.h"
+#include "tenure/loop.h"
+#include "transport/net/first_bytes.h"
+#include "transport/net/peer_name.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+constexpr int kBacklog = 1024;
+constexpr unsigned kDeadAfterMs = 10'000;
+constexpr std::uint64_t kHurryBytes = 256 << 10;
+// Limits peeks, as each parses all bytes again. The longest ClientHello needs fewer TCP segments.
+constexpr int kLooksMax = 64;
+// How many times Limits::handshake_timeout a TLS handshake may take while it makes progress.
+constexpr int kHandshakeStepsMax = 4;
+
+// An eighth of all connections and descriptors is reserved for members and clients with a session.
+constexpr std::size_t kReserveShare = 8;
+// The smallest reserve of open files, and the part of it for files that this process opens itself.
+constexpr rlim_t kLeastReserve = 48;
+constexpr rlim_t kLeastOwn = 16;
+// How long a client that was refused may keep its connection in the reserve. It only has to read
+// the reason.
+constexpr absl::Duration kRefusedPatience = absl::Milliseconds(100);
+
+absl::Status CannotListen(const std::string& address, int error) {
+  std::string what = strerror(error);
+  if (error == EADDRINUSE) {
+    what = "the port is taken by another process; stop it or choose another address";
+  } else if (error == EADDRNOTAVAIL) {
+    what = "this machine has no such address; bind one that it has, or 0.0.0.0";
+  } else if (error == EACCES) {
+    what = "not permitted; choose a port from 1024 up";
+  }
+  return absl::UnavailableError(absl::StrCat("cannot listen on ", address, ": ", what));
+}
+
+// "host:port" or "[host]:port"; an empty host is any address.
+bool SplitAddress(const std::string& address, std::string* host, std::string* port) {
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string::npos || colon + 1 == address.size()) return false;
+  *host = address.substr(0, colon);
+  *port = address.substr(colon + 1);
+  if (host->size() >= 2 && host->front() == '[' && host->back() == ']') {
+    *host = host->substr(1, host->size() - 2);
+  } else if (host->find(':') != std::string::npos) {
+    return false;
+  }
+  return port->find_first_not_of("0123456789") == std::string::npos && port->size() <= 5;
+}
+
+int BindOne(const addrinfo& info) {
+  const int fd = socket(info.ai_family, info.ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0) return -1;
+  const int on = 1;
+  // Lets a restarted member use the port at once, although old connections may linger.
+  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  if (bind(fd, info.ai_addr, info.ai_addrlen) == 0 && listen(fd, kBacklog) == 0) return fd;
+  const int error = errno;
+  close(fd);
+  errno = error;
+  return -1;
+}
+
+int BoundPort(int fd) {
+  sockaddr_storage bound = {};
+  socklen_t size = sizeof(bound);
+  if (getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size) != 0) return 0;
+  return ntohs(bound.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(&bound)->sin6_port
+                                           : reinterpret_cast<sockaddr_in*>(&bound)->sin_port);
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const std::string& address,
+                                                           Limits limits, OnAccepted on_accepted,
+                                                           OnRefused on_refused) {
+  std::unique_ptr<Acceptor> acceptor(
+      new Acceptor(limits, std::move(on_accepted), std::move(on_refused)));
+  const absl::Status bound = acceptor->Bind(address);
+  if (!bound.ok()) return bound;
+  return acceptor;
+}
+
+Acceptor::Acceptor(Limits limits, OnAccepted on_accepted, OnRefused on_refused)
+    : limits_(limits), on_accepted_(std::move(on_accepted)), on_refused_(std::move(on_refused)) {}
+
+Acceptor::~Acceptor() {
+  Stop();
+  CloseCloseOnFork(listening_);
+  if (wake_ >= 0) close(wake_);
+  if (silent_ >= 0) close(silent_);
+}
+
+absl::Status Acceptor::Bind(const std::string& address) {
+  std::string host;
+  std::string port;
+  if (!SplitAddress(address, &host, &port)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("'", address, "' is no address to listen on; write host:port"));
+  }
+  addrinfo hints = {};
+  hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  const int error =
+      getaddrinfo(host.empty() ? nullptr : host.c_str(), port.c_str(), &hints, &found);
+  if (error != 0) {
+    return absl::UnavailableError(absl::StrCat("cannot listen on ", address, ": ",
+                                               gai_strerror(error),
+                                               "; listen on an address of this host (`--listen`)"));
+  }
+  for (const addrinfo* info = found; info != nullptr && listening_ < 0; info = info->ai_next) {
+    listening_ = OpenCloseOnFork([info] { return BindOne(*info); });
+  }
+  const int bind_error = errno;
+  freeaddrinfo(found);
+  if (listening_ < 0) return CannotListen(address, bind_error);
+  wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  silent_ = epoll_create1(EPOLL_CLOEXEC);
+  if (wake_ < 0 || silent_ < 0) return CannotListen(address, errno);
+  bound_address_ = absl::StrCat(address.substr(0, address.rfind(':')), ":", BoundPort(listening_));
+  return absl::OkStatus();
+}
+
+bool Acceptor::loopback() const {
+  sockaddr_storage bound = {};
+  socklen_t size = sizeof(bound);
+  if (getsockname(listening_, reinterpret_cast<sockaddr*>(&bound), &size) != 0) return false;
+  if (bound.ss_family == AF_INET6) {
+    return IN6_IS_ADDR_LOOPBACK(&reinterpret_cast<const sockaddr_in6&>(bound).sin6_addr);
+  }
+  return ntohl(reinterpret_cast<const sockaddr_in&>(bound).sin_addr.s_addr) >> 24 == 127;
+}
+
+absl::Status Acceptor::Start() {
+  return StartThread(&thread_, [this] { Run(); });
+}
+
+void Acceptor::Stop() {
+  if (!thread_.joinable()) return;
+  const std::uint64_t one = 1;
+  if (write(wake_, &one, sizeof(one)) < 0)
+    return;  // cannot fail, because nobody else uses the counter
+  thread_.join();
+  // Closed, so that clients do not connect to a listener that has stopped.
+  CloseCloseOnFork(std::exchange(listening_, -1));
+}
+
+std::shared_ptr<Connection> Acceptor::Find(absl::string_view name) {
+  const std::optional<int> socket = SocketIn(name);
+  const std::string remote = RemoteIn(name);
+  std::lock_guard<std::mutex> lock(mutex_);
+  if (socket.has_value()) {
+    const auto found = connections_.find(*socket);
+    return found == connections_.end() ? nullptr : found->second;
+  }
+  // Connections to two addresses of this host may have the same remote address. The wanted one has
+  // just opened its first stream.
+  std::shared_ptr<Connection> found;
+  for (const auto& [fd, connection] : connections_) {
+    if (remote.empty() || connection->remote_ != remote) continue;
+    found = connection;
+    if (found->streams_.load(std::memory_order_relaxed) == 0) break;
+  }
+  return found;
+}
+
+// ---- The acceptor's thread
+
+void Acceptor::RequireOwnThread() const {
+  Require(std::this_thread::get_id() == runner_, "only the acceptor's thread changes connections");
+}
+
+void Acceptor::Run() {
+  runner_ = std::this_thread::get_id();
+  bool full = false;
+  while (true) {
+    const int timeout_ms =
+        connections_.empty() ? -1 : static_cast<int>(absl::ToInt64Milliseconds(Interval()));
+    std::array<pollfd, 3> polled = {
+        {{wake_, POLLIN, 0}, {full ? -1 : listening_, POLLIN, 0}, {silent_, POLLIN, 0}}};
+    poll(polled.data(), polled.size(), !handshakes_.empty() ? 1 : full ? 100 : timeout_ms);
+    if (polled[0].revents != 0) break;
+    if (polled[2].revents != 0) HearSilent();
+    BeginHandshakes();
+    // Without a free file descriptor, accepting pauses for one poll. The counter makes the shortage
+    // appear in the member's log.
+    full = polled[1].revents != 0 && !AcceptAll();
+    if (full) turned_away_.fetch_add(1, std::memory_order_relaxed);
+    // Watch scans all connections, so it runs once per interval and not after each accept.
+    const Instant now = ReadMonotonicClocks();
+    if (!now.Reached(watched_at_ + Interval())) continue;
+    watched_at_ = now;
+    Watch(now);
+  }
+  while (!connections_.empty()) End(connections_.begin()->second);
+}
+
+// False if there is no free file descriptor.
+bool Acceptor::AcceptAll() {
+  for (int i = 0; i < kBacklog; ++i) {
+    const int fd = accept4(listening_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd >= 0) {
+      Accepted(fd);
+    } else if (errno != EINTR && errno != ECONNABORTED) {
+      return errno == EAGAIN;
+    }
+  }
+  return true;
+}
+
+// The kernel always assigns the lowest free descriptor (open(2)), so all below `fd` are in use.
+Acceptor::Room Acceptor::RoomFor(int fd) const {
+  rlimit files = {};
+  getrlimit(RLIMIT_NOFILE, &files);
+  const auto used = static_cast<rlim_t>(fd);
+  const rlim_t reserve = std::max(files.rlim_cur / kReserveShare, kLeastReserve);
+  const std::size_t connections = connections_.size();
+  if (used + kLeastOwn >= files.rlim_cur || connections >= limits_.connections) return Room::kNone;
+  if (used + reserve >= files.rlim_cur ||
+      connections >= limits_.connections - limits_.connections / kReserveShare) {
+    return Room::kReserve;
+  }
+  return Room::kForAll;
+}
+
+void Acceptor::Accepted(int fd) {
+  RequireOwnThread();
+  const int on = 1;
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kDeadAfterMs, sizeof(kDeadAfterMs));
+  auto connection = std::make_shared<Connection>();
+  Room room = RoomFor(fd);
+  // Evicts up to two, so that the count falls. The limit is needed because gRPC frees their
+  // descriptors only later.
+  for (int ended = 0; ended < 2 && room != Room::kForAll && EndAStranger(); ++ended) {
+    room = RoomFor(fd);
+  }
+  connection->from_reserve_ = room == Room::kReserve;
+  connection->watched_ = room == Room::kNone ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  if (connection->watched_ < 0) {
+    close(fd);
+    turned_away_.fetch_add(1, std::memory_order_relaxed);
+    return;
+  }
+  connection->socket_ = fd;
+  connection->silent_ = limits_.expects_tls;
+  connection->remote_ = RemoteOf(fd);
+  connection->useless_since_ = ReadMonotonicClocks();
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    std::shared_ptr<Connection>& slot = connections_[fd];
+    // gRPC has closed the earlier socket with this number.
+    if (slot != nullptr) Drop(*slot);
+    slot = connection;
+  }
+  strangers_.push_back(connection);
+  if (!connection->silent_) return on_accepted_(fd, /*tls=*/false);
+  // Edge-triggered, because the bytes stay in the socket for gRPC.
+  epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.fd = fd}};
+  epoll_ctl(silent_, EPOLL_CTL_ADD, fd, &event);
+}
+
+void Acceptor::HearSilent() {
+  std::array<epoll_event, 256> events;
+  const int count = epoll_wait(silent_, events.data(), events.size(), 0);
+  for (int i = 0; i < count; ++i) HearFirst(events[i].data.fd);
+}
+
+void Acceptor::HearFirst(int fd) {
+  std::array<char, kFirstBytesMax> bytes;
+  const ssize_t heard = recv(fd, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+  if (heard < 0 && errno == EAGAIN) return;
+  const std::shared_ptr<Connection> connection = connections_.at(fd);
+  if (heard <= 0 || ++connection->looks_ > kLooksMax) return End(connection);
+  const Speaks speaks = WhatItSpeaks({bytes.data(), static_cast<std::size_t>(heard)});
+  connection->tls_ = speaks != Speaks::kPlainText && speaks != Speaks::kOlderTls;
+  switch (speaks) {
+    case Speaks::kUnknownYet:
+      return;
+    case Speaks::kOlderTls:
+      // Unread bytes would make the close a reset, which may overtake the alert.
+      recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
+      send(fd, kVersionAlert.data(), kVersionAlert.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+      on_refused_(connection->remote_, absl::PermissionDeniedError("it does not offer TLS 1.3"));
+      [[fallthrough]];
+    case Speaks::kNoTls:
+      return End(connection);
+    case Speaks::kPlainText:
+    case Speaks::kTls13:
+    case Speaks::kTls13TwoHellos:
+      break;
+  }
+  epoll_ctl(silent_, EPOLL_CTL_DEL, fd, nullptr);
+  connection->silent_ = false;
+  if (!connection->tls()) return on_accepted_(fd, /*tls=*/false);
+  connection->queued_ = true;
+  const std::string& remote = connection->remote_;
+  handshakes_.Add({.handed = fd, .watched = connection->watched_},
+                  remote.substr(0, remote.find(' ')), speaks == Speaks::kTls13TwoHellos);
+}
+
+void Acceptor::BeginHandshakes() {
+  // Bounded, because a fast gRPC would otherwise keep this thread from accepting and watching.
+  for (std::size_t begun = 0; begun < HandshakeQueue::kUnreadMax; ++begun) {
+    const std::optional<int> fd = handshakes_.Next();
+    if (!fd.has_value()) return;
+    Connection& connection = *connections_.at(*fd);
+    connection.queued_ = false;
+    connection.useless_since_ = ReadMonotonicClocks();  // the wait was not its fault
+    on_accepted_(*fd, /*tls=*/true);
+  }
+}
+
+// The time between two scans of the connections. It bounds how much data can arrive unchecked,
+// because only one thread receives. It is shorter while a connection has much unfinished data. It
+// is longer with many connections, or if all belong to peers, so an idle cluster rarely wakes.
+absl::Duration Acceptor::Interval() const {
+  if (hurry_) return absl::Milliseconds(5);
+  return std::max(absl::Milliseconds(peers_only_ ? 50 : 20),
+                  absl::Milliseconds(static_cast<std::int64_t>(connections_.size() / 10)));
+}
+
+void Acceptor::Watch(Instant now) {
+  std::uint64_t unfinished = 0;
+  hurry_ = false;
+  peers_only_ = true;
+  for (auto at = connections_.begin(); at != connections_.end();) {
+    const std::shared_ptr<Connection> connection = (at++)->second;
+    if (!Inspect(*connection, now)) {
+      End(connection);
+      continue;
+    }
+    unfinished += connection->unfinished_;
+    hurry_ |= connection->unfinished_ > kHurryBytes;
+    peers_only_ &= connection->peer_.load(std::memory_order_relaxed);
+  }
+  if (unfinished > limits_.all_unfinished_bytes) EndLargest();
+  while (!strangers_.empty() && !strangers_.front()->Strange()) strangers_.pop_front();
+}
+
+// False if the connection must be closed.
+bool Acceptor::Inspect(Connection& connection, Instant now) {
+  tcp_info info = {};
+  socklen_t size = sizeof(info);
+  if (getsockopt(connection.watched_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
+  if (info.tcpi_state != 1 /* TCP_ESTABLISHED */) return false;
+
+  connection.bytes_received_.store(info.tcpi_bytes_received, std::memory_order_relaxed);
+  const std::uint64_t frames = connection.frames_.load(std::memory_order_relaxed);
+  if (frames != connection.frames_seen_) {
+    connection.frames_seen_ = frames;
+    connection.bytes_seen_ = info.tcpi_bytes_received;
+  }
+  connection.unfinished_ = info.tcpi_bytes_received - connection.bytes_seen_;
+  const bool useful = connection.streams_.load(std::memory_order_relaxed) > 0;
+  if (useful || connection.was_useful_) connection.useless_since_ = now;
+  connection.was_useful_ = useful;
+
+  const bool shakes_hands = connection.tls() && frames == 0;
+  const std::uint64_t moved = info.tcpi_bytes_received + info.tcpi_bytes_acked;
+  if (shakes_hands && moved != std::exchange(connection.bytes_moved_, moved))
+    connection.moved_at_ = now;
+  const auto over = [now](Instant since, absl::Duration patience) {
+    return now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience);
+  };
+  const bool refused = connection.from_reserve_ && frames > 0;
+  const absl::Duration patience = refused ? kRefusedPatience : limits_.handshake_timeout;
+  const bool goes_on =
+      shakes_hands && (connection.queued_ || !over(connection.moved_at_, patience));
+  const bool too_late =
+      over(connection.useless_since_, goes_on ? kHandshakeStepsMax * patience : patience);
+  return !too_late && connection.unfinished_ <= limits_.unfinished_bytes;
+}
+
+void Acceptor::EndLargest() {
+  const auto largest = std::max_element(
+      connections_.begin(), connections_.end(),
+      [](const auto& a, const auto& b) { return a.second->unfinished_ < b.second->unfinished_; });
+  End(largest->second);
+}
+
+// Evicts a connection without a valid hello, so that such connections cannot keep others out.
+// Prefers the oldest one whose protocol is still unknown, and otherwise takes the oldest. Returns
+// false if there is none.
+bool Acceptor::EndAStranger() {
+  const auto strange = [](const auto& connection) { return connection->Strange(); };
+  const auto silent = [](const auto& connection) {
+    return connection->Strange() && connection->silent_;
+  };
+  auto chosen = std::find_if(strangers_.begin(), strangers_.end(), silent);
+  if (chosen == strangers_.end()) {
+    chosen = std::find_if(strangers_.begin(), strangers_.end(), strange);
+  }
+  if (chosen == strangers_.end()) return false;
+  const std::shared_ptr<Connection> ended = std::move(*chosen);
+  strangers_.erase(chosen);
+  turned_away_.fetch_add(1, std::memory_order_relaxed);
+  End(ended);
+  return true;
+}
+
+void Acceptor::End(const std::shared_ptr<Connection>& connection) {
+  RequireOwnThread();
+  shutdown(connection->watched_, SHUT_RDWR);  // gRPC notices this and releases the connection
+  Drop(*connection);
+  const int socket = connection->socket_;
+  std::lock_guard<std::mutex> lock(mutex_);
+  connections_.erase(socket);
+}
+
+void Acceptor::Drop(Connection& connection) {
+  handshakes_.Remove(connection.watched_);
+  close(std::exchange(connection.watched_, -1));
+  if (connection.silent_ || connection.queued_) {
+    // close() alone leaves the socket in the epoll set if a forked process also holds it.
+    epoll_ctl(silent_, EPOLL_CTL_DEL, connection.socket_, nullptr);
+    close(connection.socket_);
+  }
+  if (connection.tls() && !connection.queued_ &&
+      connection.frames_.load(std::memory_order_relaxed) == 0) {
+    on_refused_(
+        connection.remote_,
+        absl::UnavailableError("the connection ended before it said who it is; perhaps the other "
+                               "side does not trust this member's certificate"));
+  }
+}
+
+}  // namespace tenure::grpc_transport

@@ -1,0 +1,167 @@
+// The listening socket, and a guard for accepted connections.
+//
+// gRPC checks a message's size only when it has the whole message. It never closes a connection
+// that sends nothing, or a frame without an end. So this class accepts the connections, passes them
+// to gRPC, and keeps a duplicate of each socket. With the duplicate it can ask the kernel how much
+// has arrived, and close the connection.
+#ifndef TENURE_TRANSPORT_NET_ACCEPTOR_H_
+#define TENURE_TRANSPORT_NET_ACCEPTOR_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <unordered_map>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "base/require.h"
+#include "tenure/types.h"
+#include "transport/net/handshake_queue.h"
+
+namespace tenure::grpc_transport {
+
+// An accepted connection. Its streams report here from the loop's thread.
+class Connection {
+ public:
+  // A whole frame has arrived.
+  void NoteFrame() { frames_.fetch_add(1, std::memory_order_relaxed); }
+  // A stream has sent a valid hello (+1), or such a stream has ended (-1).
+  void AddStream(int change) {
+    const int before = streams_.fetch_add(change, std::memory_order_relaxed);
+    Require(before + change >= 0, "each stream of a connection is counted");
+  }
+  // Marks the connection as another member's, after its hello.
+  void NotePeer() { peer_.store(true, std::memory_order_relaxed); }
+  // All that the kernel has received, as of the acceptor's last look.
+  std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
+  // True if the other side speaks TLS.
+  bool tls() const { return tls_.load(std::memory_order_relaxed); }
+  // "ADDRESS PORT" of its other end.
+  const std::string& remote() const { return remote_; }
+  // True if the connection uses the capacity reserved for members and clients with a session.
+  bool from_reserve() const { return from_reserve_; }
+
+ private:
+  friend class Acceptor;
+
+  std::atomic<std::uint64_t> frames_{0};
+  std::atomic<std::uint64_t> bytes_received_{0};
+  std::atomic<int> streams_{0};
+  std::atomic<bool> peer_{false};
+  std::atomic<bool> tls_{false};
+  std::string remote_;  // its other end, as peer_name.h writes it
+  bool from_reserve_ = false;
+
+  // ---- Used by the acceptor's thread only
+
+  // True for a "stranger": an open connection without a stream that has sent a valid hello.
+  bool Strange() const { return watched_ >= 0 && streams_.load(std::memory_order_relaxed) == 0; }
+
+  int socket_ = -1;        // owned by the acceptor while `silent_` or `queued_`, then by gRPC
+  bool silent_ = false;    // TLS is expected, and its first bytes have not all arrived
+  bool queued_ = false;    // its handshake waits for its turn
+  int looks_ = 0;          // how often the first bytes were peeked at
+  int watched_ = -1;       // the duplicate; -1 once the connection is over
+  Instant useless_since_;  // since when no stream with a valid hello is open
+  bool was_useful_ = false;
+  Instant moved_at_;               // when its TLS handshake last made progress
+  std::uint64_t bytes_moved_ = 0;  // received and acknowledged by then
+  std::uint64_t frames_seen_ = 0;
+  std::uint64_t bytes_seen_ = 0;  // total bytes received when frames_seen_ last changed
+  std::uint64_t unfinished_ = 0;  // bytes received since then
+};
+
+class Acceptor {
+ public:
+  struct Limits {
+    std::size_t connections = 4096;
+    // A connection is closed if none of its streams has sent a valid hello within this time. A TLS
+    // handshake has this time for each step, and four times as much in all.
+    absl::Duration handshake_timeout = absl::Seconds(5);
+    // The most bytes that are not part of a whole frame yet, on one connection and on all together.
+    std::uint64_t unfinished_bytes = 10 << 20;
+    std::uint64_t all_unfinished_bytes = 64 << 20;
+    // Sockets are handed on once their first bytes tell whether they speak TLS.
+    bool expects_tls = false;
+  };
+  // Takes ownership of each new socket. Runs on the acceptor's thread.
+  using OnAccepted = std::function<void(int fd, bool tls)>;
+  // Reports a TLS connection that ended before its first whole frame. Runs on the acceptor's
+  // thread, and must not call the acceptor.
+  using OnRefused = std::function<void(const std::string& remote, const absl::Status& why)>;
+
+  // Binds the address.
+  static absl::StatusOr<std::unique_ptr<Acceptor>> Listen(const std::string& address, Limits limits,
+                                                          OnAccepted on_accepted,
+                                                          OnRefused on_refused);
+  ~Acceptor();
+
+  // True if the bound address is a loopback address.
+  bool loopback() const;
+  // With the port that the system chose.
+  const std::string& bound_address() const { return bound_address_; }
+
+  // The connection that gRPC calls `name` (peer_name.h). Null if it is closed.
+  std::shared_ptr<Connection> Find(absl::string_view name);
+
+  // How many connections were closed or kept waiting because there was no room.
+  std::uint64_t turned_away() const { return turned_away_.load(std::memory_order_relaxed); }
+
+  // Starts to accept. kResourceExhausted: the process may start no more threads.
+  absl::Status Start();
+  // Accepts no more connections, closes all, and ends the thread. May be called twice.
+  void Stop();
+
+ private:
+  Acceptor(Limits limits, OnAccepted on_accepted, OnRefused on_refused);
+  absl::Status Bind(const std::string& address);
+  void Run();
+  bool AcceptAll();
+  enum class Room { kForAll, kReserve, kNone };
+  Room RoomFor(int fd) const;
+  void Accepted(int fd);
+  void HearSilent();
+  void HearFirst(int fd);
+  void BeginHandshakes();
+  void Watch(Instant now);
+  bool Inspect(Connection& connection, Instant now);
+  void EndLargest();
+  bool EndAStranger();
+  void End(const std::shared_ptr<Connection>& connection);
+  // Closes the acceptor's descriptors of the connection. Reports a TLS connection without frames.
+  void Drop(Connection& connection);
+  absl::Duration Interval() const;
+  void RequireOwnThread() const;
+
+  const Limits limits_;
+  const OnAccepted on_accepted_;
+  const OnRefused on_refused_;
+  std::string bound_address_;
+  int listening_ = -1;
+  int wake_ = -1;    // an eventfd that Stop writes to
+  int silent_ = -1;  // an epoll set of the sockets whose protocol is not known yet
+  Instant watched_at_;
+  HandshakeQueue handshakes_;
+  // The connections that may not have sent a valid hello yet, oldest first.
+  std::deque<std::shared_ptr<Connection>> strangers_;
+  std::atomic<std::uint64_t> turned_away_{0};
+
+  // Only the acceptor's thread changes `connections_`, so that thread reads without the mutex.
+  std::mutex mutex_;
+  std::unordered_map<int, std::shared_ptr<Connection>> connections_;  // by gRPC's socket
+  bool hurry_ = false;       // a connection has much unfinished data
+  bool peers_only_ = false;  // all connections are peers'
+  std::thread::id runner_;   // the thread in Run()
+  std::thread thread_;
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_NET_ACCEPTOR_H_

@@ -1,0 +1,35 @@
+// Detects a connection's protocol from the first bytes that the client sends.
+#ifndef TENURE_TRANSPORT_NET_FIRST_BYTES_H_
+#define TENURE_TRANSPORT_NET_FIRST_BYTES_H_
+
+#include <cstddef>
+
+#include "absl/strings/string_view.h"
+
+namespace tenure::grpc_transport {
+
+enum class Speaks {
+  kUnknownYet,
+  kPlainText,
+  kTls13,
+  // TLS 1.3 without a key for P-256, the only group of gRPC's servers (kSslEcCurveNames in
+  // ssl_transport_security.cc). The server will ask for a second hello (RFC 8446, 4.1.4).
+  kTls13TwoHellos,
+  kOlderTls,
+  kNoTls,
+};
+
+// A ClientHello that has not ended after so many bytes is kNoTls.
+inline constexpr std::size_t kFirstBytesMax = 20 << 10;
+// The record that tells a client of kOlderTls why it is refused: the fatal alert protocol_version
+// (RFC 8446, 6).
+inline constexpr absl::string_view kVersionAlert("\x15\x03\x03\x00\x02\x02\x46", 7);
+
+// gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that. But it chooses the newest
+// version that a client offers. So a member passes on only the connections that offer TLS 1.3.
+// Thread-safe.
+Speaks WhatItSpeaks(absl::string_view first_bytes);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_NET_FIRST_BYTES_H_

@@ -1,0 +1,81 @@
+#include "transport/net/handshake_queue.h"
+
+#include <linux/sockios.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cstdint>
+
+namespace tenure::grpc_transport {
+namespace {
+
+// A request for another hello has about 100 bytes. The answer with a certificate has far more.
+constexpr std::uint64_t kSignedAnswerBytesMin = 256;
+
+// The kernel's include/net/tcp_states.h.
+constexpr int kTcpEstablished = 1;
+constexpr int kTcpCloseWait = 8;
+
+tcp_info TcpInfoOf(int socket) {
+  tcp_info info = {};
+  socklen_t size = sizeof(info);
+  getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size);
+  return info;
+}
+
+// SIOCINQ: received and not read. SIOCOUTQ: written and not acknowledged (tcp(7)).
+std::uint64_t QueuedBytes(int socket, unsigned request) {
+  int bytes = 0;
+  return ioctl(socket, request, &bytes) == 0 ? static_cast<std::uint64_t>(bytes) : 0;
+}
+
+}  // namespace
+
+void HandshakeQueue::Add(Sockets sockets, const std::string& host, bool two_hellos) {
+  const Key key(two_hellos, host);
+  lines_[key].waiting.push_back(sockets);
+  keys_[sockets.watched] = key;
+}
+
+void HandshakeQueue::Remove(int watched) {
+  std::erase(unsigned_, watched);
+  const auto key = keys_.extract(watched);
+  if (key.empty()) return;
+  std::deque<Sockets>& waiting = lines_.at(key.mapped()).waiting;
+  std::erase_if(waiting, [watched](const Sockets& each) { return each.watched == watched; });
+  if (waiting.empty()) lines_.erase(key.mapped());
+}
+
+std::optional<int> HandshakeQueue::Next() {
+  if (lines_.empty() || CountUnread() >= kUnreadMax) return std::nullopt;
+  const auto may = [this](const auto line) {
+    return line != lines_.end() && (!line->first.first || unsigned_.size() < kUnsignedMax);
+  };
+  auto line = lines_.upper_bound(served_);
+  if (!may(line)) line = lines_.begin();  // those with two hellos sort last
+  if (!may(line)) return std::nullopt;
+  served_ = line->first;
+  auto& [waiting, newest_next] = line->second;
+  const Sockets next = newest_next ? waiting.back() : waiting.front();
+  newest_next = !newest_next;
+  Remove(next.watched);
+  unsigned_.push_back(next.watched);
+  return next.handed;
+}
+
+std::size_t HandshakeQueue::CountUnread() {
+  std::erase_if(unsigned_, [](int socket) {
+    const tcp_info info = TcpInfoOf(socket);
+    // gRPC also signs for a client that has closed its side.
+    const bool open = info.tcpi_state == kTcpEstablished || info.tcpi_state == kTcpCloseWait;
+    return !open || info.tcpi_bytes_acked + QueuedBytes(socket, SIOCOUTQ) >= kSignedAnswerBytesMin;
+  });
+  return static_cast<std::size_t>(std::count_if(unsigned_.begin(), unsigned_.end(), [](int socket) {
+    return QueuedBytes(socket, SIOCINQ) > 0;
+  }));
+}
+
+}  // namespace tenure::grpc_transport

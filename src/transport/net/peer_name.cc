@@ -1,0 +1,53 @@
+#include "transport/net/peer_name.h"
+
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+
+namespace tenure::grpc_transport {
+
+std::optional<int> SocketIn(absl::string_view name) {
+  int socket = -1;
+  if (!absl::ConsumePrefix(&name, "fd:") || !absl::SimpleAtoi(name, &socket)) return std::nullopt;
+  return socket;
+}
+
+std::string RemoteIn(absl::string_view name) {
+  if (absl::ConsumePrefix(&name, "ipv6:")) {
+    if (!absl::ConsumePrefix(&name, "%5B")) absl::ConsumePrefix(&name, "[");
+  } else if (!absl::ConsumePrefix(&name, "ipv4:")) {
+    return "";
+  }
+  const std::size_t colon = name.rfind(':');
+  if (colon == absl::string_view::npos) return "";
+  // An interface or the closing bracket may follow the address.
+  const std::size_t end = std::min(colon, name.find_first_of("%]"));
+  return absl::StrCat(name.substr(0, end), " ", name.substr(colon + 1));
+}
+
+std::string RemoteOf(int socket) {
+  sockaddr_storage remote = {};
+  socklen_t size = sizeof(remote);
+  if (getpeername(socket, reinterpret_cast<sockaddr*>(&remote), &size) != 0) return "";
+  char text[INET6_ADDRSTRLEN] = "";
+  if (remote.ss_family == AF_INET) {
+    const auto& ipv4 = reinterpret_cast<const sockaddr_in&>(remote);
+    inet_ntop(AF_INET, &ipv4.sin_addr, text, sizeof(text));
+    return absl::StrCat(text, " ", ntohs(ipv4.sin_port));
+  }
+  const auto& ipv6 = reinterpret_cast<const sockaddr_in6&>(remote);
+  if (IN6_IS_ADDR_V4MAPPED(&ipv6.sin6_addr)) {
+    inet_ntop(AF_INET, &ipv6.sin6_addr.s6_addr[12], text, sizeof(text));
+  } else {
+    inet_ntop(AF_INET6, &ipv6.sin6_addr, text, sizeof(text));
+  }
+  return absl::StrCat(text, " ", ntohs(ipv6.sin6_port));
+}
+
+}  // namespace tenure::grpc_transport

@@ -1,0 +1,30 @@
+// Finds the accepted socket to which gRPC refers.
+//
+// gRPC has no handle for a connection that it was given, but ServerContext::peer() names it:
+//   "fd:12"                                           the socket (before gRPC 1.72)
+//   "ipv4:10.0.0.1:5000", "ipv6:%5Bfe80::1%252%5D:5000"   the remote address (since)
+// grpc_server_add_channel_from_fd() in gRPC's chttp2_server.cc writes the first form, and
+// ResolvedAddressToURI() in its tcp_socket_utils.cc the others. The latter writes ::ffff:10.0.0.1
+// as ipv4.
+#ifndef TENURE_TRANSPORT_NET_PEER_NAME_H_
+#define TENURE_TRANSPORT_NET_PEER_NAME_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/strings/string_view.h"
+
+namespace tenure::grpc_transport {
+
+// The socket in `name`, if there is one.
+std::optional<int> SocketIn(absl::string_view name);
+
+// The remote address in `name` as "ADDRESS PORT", without an interface. Empty if there is none.
+std::string RemoteIn(absl::string_view name);
+
+// The socket's remote address as "ADDRESS PORT". Empty if the socket is not connected any more.
+std::string RemoteOf(int socket);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_NET_PEER_NAME_H_

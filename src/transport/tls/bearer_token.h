@@ -1,0 +1,23 @@
+// Bearer tokens, by which clients without a certificate prove who they are.
+#ifndef TENURE_TRANSPORT_TLS_BEARER_TOKEN_H_
+#define TENURE_TRANSPORT_TLS_BEARER_TOKEN_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace tenure::grpc_transport {
+
+// Reads the token for `address` from `file`, without trailing white space. Empty if no file is
+// named. kInvalidArgument: the file holds no token, or the token would leave this machine without
+// TLS. No error contains the token.
+absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std::string& file,
+                                           bool tls);
+
+// The SHA-256 of a token, as `sha256sum` prints it for a file without a line end.
+std::string DigestOf(absl::string_view token);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_BEARER_TOKEN_H_

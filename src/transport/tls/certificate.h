@@ -1,0 +1,52 @@
+// What an X.509 certificate says. All functions are thread-safe.
+#ifndef TENURE_TRANSPORT_TLS_CERTIFICATE_H_
+#define TENURE_TRANSPORT_TLS_CERTIFICATE_H_
+
+#include <openssl/x509.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+
+namespace tenure::grpc_transport {
+
+template <typename T, void (*kFree)(T*)>
+struct Freed {
+  void operator()(T* object) const { kFree(object); }
+};
+template <typename T, void (*kFree)(T*)>
+using Owned = std::unique_ptr<T, Freed<T, kFree>>;
+
+// A certificate, followed by those of its issuers. Cheap to copy.
+using Chain = std::vector<std::shared_ptr<X509>>;
+
+std::vector<std::string> DnsNames(X509* certificate);
+// A client's names: its DNS names and URIs, or else its last common name.
+std::vector<std::string> ClientNames(X509* certificate);
+
+// "the certificate of NAME", for messages.
+std::string Describe(X509* certificate);
+// Escapes and truncates a name for the log, because an untrusted party chose it.
+std::string Printable(absl::string_view name);
+
+absl::Time TimeOf(const ASN1_TIME* time);
+// "2030-01-31 12:00:00 UTC".
+std::string DateOf(const ASN1_TIME* time);
+
+// These describe a fault of a certificate in `chain`, and are empty if there is none.
+// It has expired at `now`, or is not valid yet.
+std::string OutOfDate(const Chain& chain, absl::Time now);
+// Less than a fifth of its lifetime is left at `now`, and less than 30 days.
+std::string SoonOutOfDate(const Chain& chain, absl::Time now);
+// Its key or its signature is below OpenSSL's security level kSecurityLevel.
+std::string TooWeak(const Chain& chain);
+
+// 112 bits: no MD5, no SHA-1, and RSA from 2048 bits on (SSL_CTX_set_security_level(3)).
+inline constexpr int kSecurityLevel = 2;
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_CERTIFICATE_H_

@@ -1,0 +1,142 @@
+#include "transport/tls/pem.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+constexpr absl::string_view kPemBegin = "-----BEGIN ";
+
+struct PemBlock {
+  std::string text;  // from its first line to the next block
+  std::ptrdiff_t line = 0;
+};
+
+// The blocks whose label ends with `label`. OpenSSL's own search stops at a damaged block, and
+// misses a block behind a missing line end.
+std::vector<PemBlock> BlocksIn(absl::string_view bytes, absl::string_view label) {
+  const std::string all = WithoutByteOrderMarks(bytes);
+  const absl::string_view text = all;
+  std::vector<PemBlock> blocks;
+  std::ptrdiff_t line = 1;
+  for (std::size_t done = 0, at = text.find(kPemBegin); at != absl::string_view::npos;) {
+    const absl::string_view before = text.substr(done, at - done);
+    line += std::count(before.begin(), before.end(), '\n');
+    const absl::string_view lead = before.substr(before.rfind('\n') + 1);
+    done = at;
+    at = text.find(kPemBegin, done + 1);
+    const absl::string_view block = text.substr(done, at - done);
+    const absl::string_view head = block.substr(0, block.find("-----", kPemBegin.size()));
+    // Other text before a block makes it a comment.
+    const bool begins = lead.empty() || absl::EndsWith(lead, "-----");
+    if (begins && absl::EndsWith(head, label)) blocks.push_back({absl::StrCat(block, "\n"), line});
+  }
+  return blocks;
+}
+
+Owned<BIO, BIO_free_all> ReaderOf(absl::string_view bytes) {
+  return Owned<BIO, BIO_free_all>(
+      BIO_new_mem_buf(bytes.empty() ? "" : bytes.data(), static_cast<int>(bytes.size())));
+}
+
+// Without this, OpenSSL would ask at the terminal.
+int NoPassword(char* /*password*/, int /*size*/, int /*writing*/, void* /*argument*/) { return -1; }
+
+absl::Status NothingIn(absl::string_view bytes, absl::string_view what) {
+  const Owned<PKCS12, PKCS12_free> archive(d2i_PKCS12_bio(ReaderOf(bytes).get(), nullptr));
+  ERR_clear_error();
+  return absl::InvalidArgumentError(
+      archive != nullptr
+          ? "is PKCS#12: convert it to PEM with `openssl pkcs12 -nodes -in FILE -out NEW`"
+          : absl::StrCat("has no ", what, " in PEM or DER"));
+}
+
+template <typename T>
+Decoded<T> Decode(absl::string_view bytes, absl::string_view label, absl::string_view what,
+                  T* (*from_pem)(BIO*, T**, pem_password_cb*, void*), T* (*from_der)(BIO*, T**),
+                  void (*release)(T*)) {
+  Decoded<T> found;
+  const std::vector<PemBlock> blocks = BlocksIn(bytes, label);
+  for (const PemBlock& block : blocks) {
+    if (T* const one = from_pem(ReaderOf(block.text).get(), nullptr, NoPassword, nullptr)) {
+      found.intact.emplace_back(one, release);
+    } else {
+      found.fault.Update(absl::InvalidArgumentError(
+          absl::StrCat("has a damaged ", what, " at line ", block.line)));
+    }
+  }
+  if (blocks.empty()) {
+    const auto reader = ReaderOf(bytes);
+    while (T* const one = from_der(reader.get(), nullptr)) found.intact.emplace_back(one, release);
+    if (found.intact.empty()) found.fault = NothingIn(bytes, what);
+  }
+  ERR_clear_error();
+  return found;
+}
+
+bool HasEncryptedKey(absl::string_view bytes) {
+  for (const PemBlock& block : BlocksIn(bytes, "PRIVATE KEY")) {
+    // In the label (RFC 7468, 11), or in the header Proc-Type (RFC 1421, 4.6.1.1).
+    if (absl::StrContains(block.text, "ENCRYPTED")) return true;
+  }
+  const Owned<X509_SIG, X509_SIG_free> der(d2i_PKCS8_bio(ReaderOf(bytes).get(), nullptr));
+  ERR_clear_error();
+  return der != nullptr;
+}
+
+}  // namespace
+
+std::string WithoutByteOrderMarks(absl::string_view bytes) {
+  const bool big_endian = absl::StartsWith(bytes, "\xfe\xff");
+  if (!big_endian && !absl::StartsWith(bytes, "\xff\xfe")) {
+    return absl::StrReplaceAll(bytes, {{"\xef\xbb\xbf", ""}});
+  }
+  std::string text;
+  for (std::size_t at = 0; at + 1 < bytes.size(); at += 2) {
+    if (bytes.substr(at, 2) != bytes.substr(0, 2)) text += bytes[big_endian ? at + 1 : at];
+  }
+  return text;
+}
+
+Decoded<X509> CertificatesIn(absl::string_view bytes) {
+  return Decode<X509>(bytes, "CERTIFICATE", "certificate", PEM_read_bio_X509, d2i_X509_bio,
+                      X509_free);
+}
+
+Decoded<X509_CRL> RevocationListsIn(absl::string_view bytes) {
+  return Decode<X509_CRL>(bytes, "X509 CRL", "revocation list", PEM_read_bio_X509_CRL,
+                          d2i_X509_CRL_bio, X509_CRL_free);
+}
+
+absl::StatusOr<std::shared_ptr<EVP_PKEY>> KeyIn(absl::string_view bytes) {
+  Decoded<EVP_PKEY> keys =
+      Decode<EVP_PKEY>(bytes, "PRIVATE KEY", "private key", PEM_read_bio_PrivateKey,
+                       d2i_PrivateKey_bio, EVP_PKEY_free);
+  if (!keys.intact.empty()) return std::move(keys.intact.front());
+  if (!HasEncryptedKey(bytes)) return keys.fault;
+  return absl::InvalidArgumentError(
+      "is encrypted: remove its password with `openssl pkey -in FILE -out NEW`");
+}
+
+std::string ToPem(const Chain& chain, EVP_PKEY* key) {
+  const Owned<BIO, BIO_free_all> out(BIO_new(BIO_s_mem()));
+  if (key != nullptr) {
+    PEM_write_bio_PrivateKey(out.get(), key, nullptr, nullptr, 0, nullptr, nullptr);
+  }
+  for (const auto& certificate : chain) PEM_write_bio_X509(out.get(), certificate.get());
+  std::string pem(BIO_ctrl_pending(out.get()), '\0');
+  BIO_read(out.get(), pem.data(), static_cast<int>(pem.size()));
+  return pem;
+}
+
+}  // namespace tenure::grpc_transport

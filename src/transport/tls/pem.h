@@ -1,0 +1,41 @@
+// Certificates, keys and revocation lists from the bytes of a file, as people have them: PEM in
+// ASCII, UTF-8 or UTF-16, or one object in DER. All functions are thread-safe.
+//
+// Errors are kInvalidArgument. Their messages continue a sentence that begins with the file's name.
+#ifndef TENURE_TRANSPORT_TLS_PEM_H_
+#define TENURE_TRANSPORT_TLS_PEM_H_
+
+#include <openssl/evp.h>
+#include <openssl/x509.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "transport/tls/certificate.h"
+
+namespace tenure::grpc_transport {
+
+template <typename T>
+struct Decoded {
+  std::vector<std::shared_ptr<T>> intact;
+  absl::Status fault;  // nothing was found, or names the line of the first damaged block
+};
+
+Decoded<X509> CertificatesIn(absl::string_view bytes);
+Decoded<X509_CRL> RevocationListsIn(absl::string_view bytes);
+absl::StatusOr<std::shared_ptr<EVP_PKEY>> KeyIn(absl::string_view bytes);
+
+// The key, if there is one, and then the certificates.
+std::string ToPem(const Chain& chain, EVP_PKEY* key = nullptr);
+
+// Removes byte-order marks. Of UTF-16 with such a mark, keeps the low byte of each unit, which is
+// right for ASCII.
+std::string WithoutByteOrderMarks(absl::string_view bytes);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_PEM_H_

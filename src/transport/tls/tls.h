@@ -1,0 +1,74 @@
+// Mutual TLS: authenticates each connection.
+//
+// A certificate is valid if a trusted authority issued it, and it is neither weak, expired nor
+// revoked.
+// - A client needs a valid certificate, or else a bearer token that the member knows.
+// - Member n1 needs a valid certificate for n1.DOMAIN, or n1, without a wildcard. Each member takes
+//   DOMAIN from its own certificate, so each cluster can have its own.
+// - A client accepts a member whose certificate is valid for the host that the client called.
+// This class checks certificates in place of gRPC, so that both sides learn why one is refused.
+#ifndef TENURE_TRANSPORT_TLS_TLS_H_
+#define TENURE_TRANSPORT_TLS_TLS_H_
+
+#include <grpcpp/security/auth_context.h>
+#include <grpcpp/security/credentials.h>
+#include <grpcpp/security/server_credentials.h>
+
+#include <memory>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "transport/tls/certificate.h"
+#include "transport/tls/tls_files.h"
+
+namespace tenure::grpc_transport {
+
+// Thread-safe, except for BeginAs. Refusals are kPermissionDenied.
+class Tls : public std::enable_shared_from_this<Tls> {
+ public:
+  // Null if no file is named. kInvalidArgument: TLS is required but no file is named, or a file is
+  // missing, unreadable, or does not match the others.
+  static absl::StatusOr<std::shared_ptr<Tls>> Load(const TlsFiles& files);
+
+  // Reads the files again, and may block. A member has to call this regularly (tls_watch.h). A
+  // client's connections do it themselves.
+  void Refresh() const { checked_.Refresh().IgnoreError(); }
+  std::set<std::string> TakeReplaced() { return checked_.TakeReplaced(); }
+  // Why some content of the files is not in force.
+  absl::Status fault() const { return checked_.content()->fault; }
+
+  // Before a member's first connection: finds DOMAIN. kInvalidArgument: the certificate is not this
+  // member's.
+  absl::Status BeginAs(const std::string& member);
+  // What an operator must do about a member's certificate or its revocation lists, such as "has to
+  // renew ...". Empty: nothing. Verifies signatures.
+  std::string Warning() const;
+
+  // For connections to this process: each one has to pass CheckClient or CheckMember.
+  std::shared_ptr<::grpc::ServerCredentials> ForServer() const;
+  // Whether the other side of an incoming connection presented a certificate.
+  static bool HasCertificate(const ::grpc::AuthContext& other);
+  // Authenticate an incoming connection as a client, or as member `name`. They return its chain.
+  absl::StatusOr<Chain> CheckClient(const ::grpc::AuthContext& other) const;
+  absl::StatusOr<Chain> CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const;
+  // Whether such a chain has expired, was revoked or has lost its authority since. Takes some
+  // microseconds.
+  absl::Status Recheck(const Chain& chain) const;
+
+ private:
+  friend class TlsDial;
+
+  explicit Tls(const TlsFiles& files) : files_(files), checked_(files) {}
+
+  const TlsFiles files_;
+  mutable CheckedFiles checked_;
+  bool of_member_ = false;
+  std::string domain_;  // ".DOMAIN"; empty if certificates have bare member names
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_TLS_H_

@@ -1,0 +1,22 @@
+// Makes a gRPC channel offer TLS 1.3 only.
+#ifndef TENURE_TRANSPORT_TLS_TLS13_ONLY_H_
+#define TENURE_TRANSPORT_TLS_TLS13_ONLY_H_
+
+#include <grpcpp/security/tls_credentials_options.h>
+
+#include <string>
+
+namespace tenure::grpc_transport {
+
+// Returns PEM that the caller must add to the channel's one root certificate. The channel must not
+// verify servers by its roots. Thread-safe.
+//
+// gRPC 1.51 has no setting for the version, and gives no access to its SSL objects. But OpenSSL
+// calls a registered function for each new one (CRYPTO_get_ex_new_index(3)). That function raises
+// the version if it finds the returned certificate among the roots. So it changes no other
+// connection of the process. With a gRPC that has the setting, the result is empty.
+std::string DemandTls13(::grpc::experimental::TlsChannelCredentialsOptions& options);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_TLS13_ONLY_H_

@@ -1,0 +1,60 @@
+// The TLS of one connection that this process opens, with gRPC or on a socket of its own.
+#ifndef TENURE_TRANSPORT_TLS_TLS_DIAL_H_
+#define TENURE_TRANSPORT_TLS_TLS_DIAL_H_
+
+#include <grpcpp/security/credentials.h>
+#include <openssl/ssl.h>
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "tenure/types.h"
+#include "transport/tls/certificate.h"
+#include "transport/tls/tls.h"
+#include "transport/tls/trust.h"
+
+namespace tenure::grpc_transport {
+
+// Must be held by a shared_ptr. Thread-safe.
+class TlsDial : public std::enable_shared_from_this<TlsDial> {
+ public:
+  // Accepts only a server that is certified as `member`, or as `host` if `member` is empty. A
+  // client reads its files again here.
+  TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const std::string& member = "");
+
+  // For gRPC.
+  std::shared_ptr<::grpc::ChannelCredentials> Credentials();
+  // For a socket. This object must outlive the result. Null if OpenSSL refuses this process's
+  // certificate.
+  Owned<SSL, SSL_free> NewSsl();
+
+  // After a failure that OpenSSL or gRPC describes as `error`: kPermissionDenied with the cause if
+  // one side's TLS refused the other. Otherwise OK.
+  absl::Status Refusal(absl::string_view error) const;
+
+  // Call regularly while the connection is open; it looks once a second at most. kUnavailable: the
+  // server's certificate has expired or was revoked, so connect again. A client with revocation
+  // lists reads its files again here.
+  absl::Status Recheck(Instant now);
+
+ private:
+  absl::Status Verify(const Chain& presented);
+
+  const std::shared_ptr<const Tls> tls_;
+  const Wanted wanted_;
+
+  mutable std::mutex mutex_;
+  absl::Status verdict_;
+  Chain server_;
+  Instant recheck_at_;
+};
+
+// True for a Refusal() whose cause is a server without TLS, also behind a prefix.
+bool SpeaksPlainText(const absl::Status& refusal);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_TLS_DIAL_H_

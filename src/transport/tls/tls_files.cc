@@ -1,0 +1,226 @@
+#include "transport/tls/tls_files.h"
+
+#include <fcntl.h>
+#include <openssl/err.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "transport/tls/pem.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+// A longer file is taken to be the wrong file.
+constexpr std::size_t kTlsFileBytesMax = 16 << 20;
+
+absl::Status InFile(const char* option, const std::string& file, const absl::Status& fault) {
+  if (fault.ok()) return fault;
+  return absl::InvalidArgumentError(absl::StrCat(option, ": '", file, "' ", fault.message()));
+}
+
+// Only the `first` read waits for a pipe, such as that of `--tls-key=<(COMMAND)`.
+absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& file, bool first) {
+  if (file.empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("TLS needs a certificate, its key and the authority: ", option,
+                     " is missing. A client may give bearer_token_file in place of the first two"));
+  }
+  const auto failed = [&](const char* why) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(option, ": cannot read '", file, "' (", why, ")"));
+  };
+  const int descriptor = open(file.c_str(), O_RDONLY | O_CLOEXEC | (first ? 0 : O_NONBLOCK));
+  if (descriptor < 0) return failed(std::strerror(errno));
+  std::string bytes;
+  std::array<char, 16 << 10> part;
+  ssize_t size = 0;
+  do {
+    size = read(descriptor, part.data(), part.size());
+    if (size > 0) bytes.append(part.data(), static_cast<std::size_t>(size));
+  } while (size > 0 ? bytes.size() <= kTlsFileBytesMax : size < 0 && errno == EINTR);
+  const int error = errno;
+  close(descriptor);
+  if (size != 0) return failed(size < 0 ? std::strerror(error) : "it has more than 16 MiB");
+  if (bytes.empty()) return failed("it is empty");
+  return bytes;
+}
+
+}  // namespace
+
+CheckedFiles::~CheckedFiles() {
+  if (copy_ >= 0) close(copy_);
+}
+
+std::shared_ptr<const TlsContent> CheckedFiles::content() const {
+  const std::lock_guard lock(mutex_);
+  return content_;
+}
+
+std::set<std::string> CheckedFiles::TakeReplaced() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(replaced_, {});
+}
+
+void CheckedFiles::RenewAs(std::string member) {
+  const std::lock_guard lock(mutex_);
+  member_ = std::move(member);
+}
+
+absl::Status CheckedFiles::Refresh() {
+  const MutexLock refreshing(refresh_mutex_);
+  auto next = std::make_shared<TlsContent>(*content());
+  Trust& trust = next->trust;
+  std::vector<std::string> faults;
+  absl::Status unusable;  // at a start
+  const auto note = [&](const char* option, const absl::Status& fault) {
+    if (!fault.ok()) faults.emplace_back(fault.message());
+    if (!taken_.contains(option)) unusable.Update(fault);
+  };
+  note("tls_ca",
+       Load(refreshing, "tls_ca", files_.ca, CertificatesIn, [&](const Chain& authorities) {
+         trust.SetAuthorities(authorities);
+         next->first_authority = ToPem({authorities.front()});
+       }));
+  if (!files_.member_ca.empty()) {
+    note("tls_member_ca",
+         Load(refreshing, "tls_member_ca", files_.member_ca, CertificatesIn,
+              [&](const Chain& authorities) { trust.SetMemberAuthorities(authorities); }));
+  }
+  if (!files_.crl.empty()) {
+    const absl::Status fault = Load(refreshing, "tls_crl", files_.crl, RevocationListsIn,
+                                    [&](const auto& lists) { trust.SetRevocationLists(lists); });
+    note("tls_crl", fault);
+    unusable.Update(fault);  // a damaged list would let revoked certificates in
+  }
+  note("tls_cert", LoadOwn(refreshing, next.get()));  // last, because it is judged by the others
+  if (first_ && !unusable.ok()) return unusable;
+  next->fault =
+      faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
+  const std::lock_guard lock(mutex_);
+  content_ = std::move(next);
+  if (!std::exchange(first_, false)) replaced_.merge(taken_);
+  taken_.clear();
+  return absl::OkStatus();
+}
+
+template <typename Decoder, typename Take>
+absl::Status CheckedFiles::Load(const MutexLock& refreshing, const char* option,
+                                const std::string& file, Decoder decode, Take take) {
+  RequireHeld(refreshing, refresh_mutex_);
+  absl::StatusOr<std::string> bytes = ReadTlsFile(option, file, first_);
+  if (!bytes.ok()) return bytes.status();
+  Seen& seen = seen_[option];
+  if (seen.bytes == *bytes) return seen.fault;
+  const auto decoded = decode(*bytes);
+  seen = {*std::move(bytes), InFile(option, file, decoded.fault)};
+  // A damaged file may be half written, so earlier content is better. At a start there is none.
+  if (seen.fault.ok() || (first_ && !decoded.intact.empty())) {
+    take(decoded.intact);
+    taken_.insert(option);
+  }
+  return seen.fault;
+}
+
+absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next) {
+  RequireHeld(refreshing, refresh_mutex_);
+  if (files_.by_token && files_.cert.empty() && files_.key.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> cert = ReadTlsFile("tls_cert", files_.cert, first_);
+  if (!cert.ok()) return cert.status();
+  const absl::StatusOr<std::string> key = ReadTlsFile("tls_key", files_.key, first_);
+  if (!key.ok()) return key.status();
+  Seen& seen = seen_["tls_cert"];
+  if (seen.bytes != *cert + *key) {
+    const Decoded<X509> decoded = CertificatesIn(*cert);
+    seen = {*cert + *key, InFile("tls_cert", files_.cert, decoded.fault)};
+    offered_.reset();
+    if (!seen.fault.ok() && (!first_ || decoded.intact.empty())) return seen.fault;
+    absl::StatusOr<KeyPair> pair = Pair(decoded.intact, *key);
+    seen.fault.Update(pair.status());
+    if (pair.ok()) offered_ = *std::move(pair);
+  }
+  if (!offered_.has_value()) return seen.fault;
+  // Judged again each time: its day or its authority may come.
+  if (const absl::Status good = CheckRenewal(*next, offered_->chain); !good.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("tls_cert: in '", files_.cert, "' ", good.message()));
+  }
+  if (copy_ >= 0 && !WriteCopy(refreshing, offered_->pem)) {
+    return absl::InvalidArgumentError("tls_cert: cannot copy it into memory; see `ulimit -n`");
+  }
+  next->own = *std::exchange(offered_, std::nullopt);
+  taken_.insert("tls_cert");
+  return seen.fault;
+}
+
+absl::StatusOr<KeyPair> CheckedFiles::Pair(Chain chain, const std::string& key_bytes) const {
+  absl::StatusOr<std::shared_ptr<EVP_PKEY>> key = KeyIn(key_bytes);
+  if (!key.ok()) return InFile("tls_key", files_.key, key.status());
+  const auto own = std::find_if(chain.begin(), chain.end(), [&](const auto& certificate) {
+    return X509_check_private_key(certificate.get(), key->get()) == 1;
+  });
+  ERR_clear_error();
+  if (own == chain.end()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("tls_key: '", files_.key, "' is not the key of '", files_.cert, "'"));
+  }
+  // TLS sends the own certificate first (RFC 8446, 4.4.2). Some tools write the root first.
+  std::reverse(chain.begin(), own + 1);
+  if (const std::string weak = TooWeak(chain); !weak.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("tls_cert: in '", files_.cert, "' ", weak));
+  }
+  std::string pem = ToPem(chain, key->get());
+  return KeyPair{std::move(chain), *std::move(key), std::move(pem)};
+}
+
+// Refuses a new certificate only for a test that the one in force passes. So the process never
+// clings to one that nobody accepts.
+absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const Chain& renewed) const {
+  const Chain& earlier = content.own.chain;
+  if (earlier.empty()) return absl::OkStatus();
+  // Without the issuers, because a file may hold an expired one that no verifier needs.
+  absl::Status current = content.trust.Recheck({renewed.front()});
+  if (!current.ok() && content.trust.Recheck({earlier.front()}).ok()) return current;
+  const absl::Status accepted = VerifyOwn(content.trust, renewed).status();
+  return !accepted.ok() && VerifyOwn(content.trust, earlier).ok() ? accepted : absl::OkStatus();
+}
+
+absl::StatusOr<Chain> CheckedFiles::VerifyOwn(const Trust& trust, const Chain& own) const {
+  std::unique_lock lock(mutex_);
+  const std::string member = member_;
+  lock.unlock();
+  if (member.empty()) return own;  // a client need not trust its own authority
+  if (absl::Status usable = CheckUseByMember(own.front().get()); !usable.ok()) return usable;
+  return trust.Verify(own, {.member = member});
+}
+
+std::string CheckedFiles::PathOfOwn() {
+  const MutexLock refreshing(refresh_mutex_);
+  if (!WriteCopy(refreshing, content()->own.pem)) return "";
+  const std::string path = absl::StrCat("/proc/self/fd/", copy_);
+  return access(path.c_str(), R_OK) == 0 ? path : "";
+}
+
+// dup3 replaces the file behind a descriptor in one step (dup(2)), so no reader sees a part.
+bool CheckedFiles::WriteCopy(const MutexLock& refreshing, const std::string& pem) {
+  RequireHeld(refreshing, refresh_mutex_);
+  const int file = memfd_create("tenure-tls", MFD_CLOEXEC);
+  if (file < 0) return false;
+  bool done = write(file, pem.data(), pem.size()) == std::ssize(pem);
+  if (done && copy_ < 0) {
+    copy_ = file;
+    return true;
+  }
+  done = done && dup3(file, copy_, O_CLOEXEC) >= 0;
+  close(file);
+  return done;
+}
+
+}  // namespace tenure::grpc_transport

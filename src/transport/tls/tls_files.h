@@ -1,0 +1,111 @@
+// The last valid content of the TLS files.
+//
+// gRPC gets only content that was checked here. An empty certificate makes gRPC abort the process
+// (ConvertToTsiPemKeyCertPair in tls_security_connector.cc). A mismatched key makes every handshake
+// fail silently.
+#ifndef TENURE_TRANSPORT_TLS_TLS_FILES_H_
+#define TENURE_TRANSPORT_TLS_TLS_FILES_H_
+
+#include <openssl/evp.h>
+#include <openssl/x509.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/require_thread.h"
+#include "transport/tls/certificate.h"
+#include "transport/tls/trust.h"
+
+namespace tenure::grpc_transport {
+
+// Files that are read again while the process runs. pem.h has their formats.
+struct TlsFiles {
+  std::string cert;  // this process's certificate, and any intermediates
+  std::string key;   // the private key of this process's certificate
+  std::string ca;    // the authorities that are trusted
+  bool required = false;
+  bool by_token = false;       // the process has a bearer token, so it needs no certificate
+  std::string crl = {};        // revocation lists; optional
+  std::string member_ca = {};  // the authorities for members, in place of `ca`; optional
+};
+
+// A process's own certificate with its key. Empty if it has a bearer token instead.
+struct KeyPair {
+  Chain chain;
+  std::shared_ptr<EVP_PKEY> key;
+  std::string pem;  // both
+};
+
+// What the files held at one time.
+struct TlsContent {
+  Trust trust;
+  std::string first_authority;  // in PEM
+  KeyPair own;
+  // Why some content of the files is not in force.
+  absl::Status fault;
+};
+
+// Thread-safe. Only Refresh reads files, and only PathOfOwn waits for it.
+class CheckedFiles {
+ public:
+  explicit CheckedFiles(TlsFiles files) : files_(std::move(files)) {}
+  ~CheckedFiles();
+
+  // Reads all files. One that cannot be used keeps its earlier content, and TlsContent::fault names
+  // it. kInvalidArgument if there is no earlier content. Must succeed once before any other call.
+  absl::Status Refresh();
+  std::shared_ptr<const TlsContent> content() const;
+  // The options whose files were replaced by usable ones since the last call.
+  std::set<std::string> TakeReplaced();
+
+  // From now on, a new certificate of this process must be that of `member`, "n1.DOMAIN".
+  void RenewAs(std::string member);
+  // Whether other members with this `trust` accept `own`. Returns the verified chain.
+  absl::StatusOr<Chain> VerifyOwn(const Trust& trust, const Chain& own) const;
+
+  // The path of an in-memory file that always holds KeyPair::pem. Empty if this process has no
+  // /proc.
+  std::string PathOfOwn();
+
+ private:
+  // The last bytes of a file, and what came of them.
+  struct Seen {
+    std::string bytes;
+    absl::Status fault;
+  };
+
+  // If the file has changed, passes its objects to `take`.
+  template <typename Decoder, typename Take>
+  absl::Status Load(const MutexLock& refreshing, const char* option, const std::string& file,
+                    Decoder decode, Take take);
+  absl::Status LoadOwn(const MutexLock& refreshing, TlsContent* next);
+  absl::StatusOr<KeyPair> Pair(Chain chain, const std::string& key_bytes) const;
+  absl::Status CheckRenewal(const TlsContent& content, const Chain& renewed) const;
+  bool WriteCopy(const MutexLock& refreshing, const std::string& pem);
+
+  const TlsFiles files_;
+
+  std::mutex refresh_mutex_;  // held during Refresh, for these
+  bool first_ = true;
+  std::map<std::string, Seen, std::less<>> seen_;  // by option
+  std::optional<KeyPair> offered_;                 // in the files, but not in force yet
+  std::set<std::string> taken_;  // the options whose new content this Refresh has taken
+  int copy_ = -1;
+
+  mutable std::mutex mutex_;
+  std::shared_ptr<const TlsContent> content_ = std::make_shared<TlsContent>();
+  std::set<std::string> replaced_;
+  std::string member_;
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_TLS_FILES_H_

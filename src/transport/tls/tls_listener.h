@@ -1,0 +1,39 @@
+// Gives gRPC the accepted sockets that speak TLS. The way depends on gRPC's version.
+#ifndef TENURE_TRANSPORT_TLS_TLS_LISTENER_H_
+#define TENURE_TRANSPORT_TLS_TLS_LISTENER_H_
+
+#include <grpcpp/security/server_credentials.h>
+#include <grpcpp/server_builder.h>
+
+#include <memory>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+
+namespace tenure::grpc_transport {
+
+class TlsListener {
+ public:
+  // Before `builder` builds its server.
+  TlsListener(::grpc::ServerBuilder& builder,
+              std::shared_ptr<::grpc::ServerCredentials> credentials);
+
+  // kInvalidArgument, naming a workaround, if any remote party could make this gRPC version abort.
+  static absl::Status CheckGrpc();
+  // Takes ownership of the socket.
+  void Take(int socket);
+
+ private:
+#if __has_include(<grpcpp/passive_listener.h>)
+  std::unique_ptr<::grpc::experimental::PassiveListener> listener_;
+#else
+  std::unique_ptr<::grpc::experimental::ExternalConnectionAcceptor> listener_;
+#endif
+};
+
+// CheckGrpc() for a gRPC 1.`minor` without a passive listener, and that value of GRPC_EXPERIMENTS.
+absl::Status CheckExternalAcceptor(int minor, absl::string_view experiments);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_TLS_LISTENER_H_

@@ -1,0 +1,105 @@
+#include "transport/tls/tls_watch.h"
+
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/start_thread.h"
+
+namespace tenure::grpc_transport {
+
+class TlsWatch::State {
+ public:
+  explicit State(std::shared_ptr<Tls> tls) : tls_(std::move(tls)) { Look(/*starting=*/true); }
+
+  void Run() {
+    std::unique_lock lock(mutex_);
+    while (!changed_.wait_for(lock, std::chrono::milliseconds(500), [this] { return stopping_; })) {
+      lock.unlock();
+      tls_->Refresh();
+      Look(/*starting=*/false);
+      lock.lock();
+    }
+    stopped_ = true;
+    changed_.notify_all();
+  }
+
+  // False if Run has not returned in time.
+  bool Stop() {
+    std::unique_lock lock(mutex_);
+    stopping_ = true;
+    changed_.notify_all();
+    return changed_.wait_for(lock, std::chrono::seconds(1), [this] { return stopped_; });
+  }
+
+  std::vector<std::string> TakeNotices() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(notices_, {});
+  }
+
+  std::string Warning() const {
+    const std::lock_guard lock(mutex_);
+    if (fault_.ok()) return warning_;
+    return absl::StrCat(warning_, warning_.empty() ? "" : "; ", "cannot use ", fault_.message());
+  }
+
+ private:
+  static constexpr std::size_t kNoticesMax = 64;
+
+  void Look(bool starting) {
+    const absl::Status fault = tls_->fault();
+    const std::string warning = tls_->Warning();
+    const std::lock_guard lock(mutex_);
+    if (fault != fault_) {
+      Note(fault.ok()
+               ? "can use its TLS files again"
+               : absl::StrCat(fault.message(), starting ? "; the rest is in force"
+                                                        : "; the earlier content stays in force"));
+    }
+    for (const std::string& option : tls_->TakeReplaced()) Note("uses a new " + option);
+    if (warning != warning_ && !warning.empty()) Note(warning);
+    fault_ = fault;
+    warning_ = warning;
+  }
+
+  void Note(std::string line) {
+    if (notices_.size() == kNoticesMax) notices_.erase(notices_.begin());
+    notices_.push_back(std::move(line));
+  }
+
+  const std::shared_ptr<Tls> tls_;
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  bool stopping_ = false;
+  bool stopped_ = false;
+  absl::Status fault_;
+  std::string warning_;
+  std::vector<std::string> notices_;
+};
+
+TlsWatch::TlsWatch(std::shared_ptr<Tls> tls) : state_(std::make_shared<State>(std::move(tls))) {}
+
+absl::StatusOr<std::unique_ptr<TlsWatch>> TlsWatch::Start(std::shared_ptr<Tls> tls) {
+  std::unique_ptr<TlsWatch> watch(new TlsWatch(std::move(tls)));
+  const absl::Status started =
+      StartThread(&watch->thread_, [state = watch->state_] { state->Run(); });
+  if (!started.ok()) return started;
+  return watch;
+}
+
+TlsWatch::~TlsWatch() {
+  if (!thread_.joinable()) return;
+  if (state_->Stop()) {
+    thread_.join();
+  } else {
+    thread_.detach();
+  }
+}
+
+std::vector<std::string> TlsWatch::TakeNotices() { return state_->TakeNotices(); }
+
+std::string TlsWatch::Warning() const { return state_->Warning(); }
+
+}  // namespace tenure::grpc_transport

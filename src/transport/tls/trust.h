@@ -1,0 +1,67 @@
+// The authorities that a process trusts, and the certificates that they have revoked.
+#ifndef TENURE_TRANSPORT_TLS_TRUST_H_
+#define TENURE_TRANSPORT_TLS_TRUST_H_
+
+#include <openssl/x509.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "transport/tls/certificate.h"
+
+namespace tenure::grpc_transport {
+
+// Requirements on a certificate, beyond a valid chain. With neither name, it is a client's.
+struct Wanted {
+  std::string host = {};
+  std::string member = {};  // with its domain: "n1.DOMAIN"
+  bool server = false;      // verify it as a server's certificate
+};
+
+// Cheap to copy. The const methods are thread-safe. Refusals are kPermissionDenied.
+class Trust {
+ public:
+  void SetAuthorities(const Chain& authorities);
+  // Once set, only these count for members.
+  void SetMemberAuthorities(const Chain& authorities);
+  void SetRevocationLists(const std::vector<std::shared_ptr<X509_CRL>>& lists);
+
+  // Returns the chain from the first of `presented` to its authority. Verifies one signature for
+  // each certificate in it.
+  absl::StatusOr<Chain> Verify(const Chain& presented, const Wanted& wanted) const;
+  // Whether a chain from Verify has expired or was revoked since. Verifies no signature.
+  absl::Status Recheck(const Chain& verified) const;
+  // Whether a certificate of such a chain is still one of the authorities.
+  absl::Status CheckAuthority(const Chain& verified) const;
+  // Describes a revocation list whose next update is overdue. Empty if there is none.
+  std::string OverdueList() const;
+
+ private:
+  struct RevocationList {
+    std::shared_ptr<X509_CRL> list;
+    std::shared_ptr<AUTHORITY_KEYID> signer;  // null if the list does not say
+  };
+
+  struct Authorities {
+    std::shared_ptr<X509_STORE> anchors = nullptr;
+    Chain intermediates = {};  // whose issuers are known too
+    Chain all = {};
+  };
+
+  static Authorities Sort(const Chain& all);
+  bool IsRevoked(X509* certificate) const;
+
+  Authorities authorities_;
+  Authorities member_authorities_;
+  std::vector<RevocationList> revocations_;
+};
+
+// kPermissionDenied if the certificate is for clients only.
+absl::Status CheckUseByMember(X509* certificate);
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TRANSPORT_TLS_TRUST_H_

@@ -1,0 +1,103 @@
+// The durations of the gRPC part at their edges (docs/durations.md).
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <future>
+
+#include "tests/transport/grpc/fixture.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+using Options = grpc::TransportOptions;
+
+constexpr absl::Duration kTooShort[] = {-absl::InfiniteDuration(), absl::Milliseconds(-1),
+                                        absl::ZeroDuration(), absl::Nanoseconds(1)};
+// The first is 1 ms if it is cut to 32 bits.
+constexpr absl::Duration kHuge[] = {absl::Milliseconds((std::int64_t{1} << 32) + 1),
+                                    absl::Hours(std::int64_t{300} * 365 * 24),
+                                    absl::InfiniteDuration()};
+
+Options WithTimeouts(absl::Duration time) {
+  return {.hello_timeout = time,
+          .silence_timeout = time,
+          .stall_timeout = time,
+          .connect_timeout = time};
+}
+
+// n1 tries to reach n2 before n2 listens, so it needs a retry.
+void ExpectReachesALatePeer(const Options& options) {
+  Member n1(kN1, options);
+  ASSERT_TRUE(n1.Start().ok());
+  std::string address;
+  {
+    Member earlier(kN2);
+    ASSERT_TRUE(earlier.Start().ok());
+    address = earlier.address();
+    n1.SetPeers({{"n2", address}});
+    SendUntilHeard(n1, earlier, kN1, kN2, 1);
+  }
+  Member n2(kN2, options);
+  ASSERT_TRUE(n2.Start(address).ok());
+  SendUntilHeard(n1, n2, kN1, kN2, 2);
+}
+
+TEST(GrpcDurations, ATimeoutBelowAMillisecondIsRefused) {
+  for (const auto field : {&Options::hello_timeout, &Options::silence_timeout,
+                           &Options::stall_timeout, &Options::connect_timeout}) {
+    for (const absl::Duration time : kTooShort) {
+      Options options;
+      options.*field = time;
+      EXPECT_EQ(Member(kN1, options).Start().code(), absl::StatusCode::kInvalidArgument) << time;
+    }
+  }
+}
+
+TEST(GrpcDurations, PeersWithHugeTimeoutsReachEachOther) {
+  for (const absl::Duration time : kHuge) ExpectReachesALatePeer(WithTimeouts(time));
+}
+
+TEST(GrpcDurations, PeersWithAnyPauseBetweenRetriesReachEachOther) {
+  for (const absl::Duration time : kTooShort) {
+    ExpectReachesALatePeer({.first_retry = time, .last_retry = time});
+  }
+  for (const absl::Duration time : kHuge) {
+    ExpectReachesALatePeer({.first_retry = time, .last_retry = absl::Milliseconds(10)});
+    ExpectReachesALatePeer({.last_retry = time});
+  }
+}
+
+TEST(GrpcDurations, AMemberWithoutTimeoutsKeepsAnIdleClientAlive) {
+  Member n1(kN1, WithTimeouts(absl::InfiniteDuration()));
+  ASSERT_TRUE(n1.Start().ok());
+  Client client(n1.address(), Carrier::kSocket, {.dead_after = absl::Seconds(4)});
+  std::promise<void> later;
+  const TimerHandle timer =
+      client.loop().At(client.loop().Now() + absl::Seconds(6), [&] { later.set_value(); });
+  later.get_future().wait();
+  client.log.Change([&] { EXPECT_THAT(client.closed, ::testing::IsEmpty()); });
+}
+
+// Clients limit their `spin` by the same function.
+TEST(GrpcDurations, ALoopWithAnySpinRunsItsTimersAndStops) {
+  for (const absl::Duration spin : {-absl::InfiniteDuration(), absl::InfiniteDuration()}) {
+    GrpcTransport transport({.spin = spin});
+    GrpcLoop* const loop = &transport.grpc_loop();
+    std::promise<void> fired;
+    TimerHandle timer;
+    int turns = 20;  // a burst, after which the loop polls for the whole time
+    std::function<void()> turn = [&] {
+      loop->pacing().MarkActive();
+      if (--turns > 0) return loop->Defer(turn);
+      timer = loop->At(loop->Now() + absl::Milliseconds(5), [&] { fired.set_value(); });
+    };
+    loop->Post(turn);
+    EXPECT_EQ(fired.get_future().wait_for(std::chrono::seconds(30)), std::future_status::ready);
+    transport.Stop();
+    loop->Stop();
+  }
+}
+
+}  // namespace
+}  // namespace tenure::grpc_transport

@@ -1,0 +1,297 @@
+// What strangers may do to the port: X1, X2 and their kin. Each connection here is a bare socket.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <future>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/testing/sanitized.h"
+#include "tests/transport/grpc/fixture.h"
+#include "tests/transport/net/stranger.h"
+#include "transport/grpc/client_stream.h"
+#include "transport/wire.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+using ::testing::HasSubstr;
+
+// What a member may hold of frames that are not whole; a sanitizer's shadow comes on top.
+constexpr std::int64_t kResidentMax = (testing::kSanitized ? 96 : 48) << 20;
+
+// Resident memory of this process, in bytes.
+std::int64_t Resident() {
+  std::ifstream statm("/proc/self/statm");
+  std::int64_t total = 0;
+  std::int64_t resident = 0;
+  statm >> total >> resident;
+  return resident * sysconf(_SC_PAGESIZE);
+}
+
+class GrpcExposure : public ::testing::Test {
+ protected:
+  // Short, so that the tests are: what counts is that each limit is there.
+  GrpcExposure()
+      : member_(kN1, {.hello_timeout = absl::Milliseconds(300),
+                      .silence_timeout = absl::Milliseconds(1500)}) {
+    EXPECT_TRUE(member_.Start().ok());
+  }
+  // Others are served all the while.
+  void ExpectOthersServed() {
+    Client client(member_.address());
+    client.SendEach(1);
+    EXPECT_TRUE(client.log.Await([&] { return client.replies.size() == 1; }));
+  }
+
+  Member member_;
+};
+
+TEST_F(GrpcExposure, X1_AConnectionThatSaysNothingIsClosed) {
+  Stranger stranger(member_.address());
+  EXPECT_TRUE(stranger.Closed());
+}
+
+TEST_F(GrpcExposure, X1_AConnectionThatOpensNoStreamIsClosed) {
+  Stranger silent(member_.address());
+  silent.Write(Http2Preface());
+  Stranger without_hello(member_.address());
+  without_hello.Write(Opening(kClientMethod));
+  Stranger elsewhere(member_.address());
+  elsewhere.Write(Opening("/some.other/Method"));
+  ExpectOthersServed();
+  EXPECT_TRUE(silent.Closed());
+  EXPECT_TRUE(without_hello.Closed());
+  EXPECT_TRUE(elsewhere.Closed());
+}
+
+TEST_F(GrpcExposure, GarbageIsClosed) {
+  for (const std::string& garbage :
+       {std::string(1000, 'x'), std::string("GET / HTTP/1.1\r\n\r\n"), std::string(100, '\xff'),
+        "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string(1000, '\xff'),
+        Opening(kClientMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff"),
+        Opening(kPeerMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff")}) {
+    Stranger stranger(member_.address());
+    stranger.Write(garbage);
+    EXPECT_TRUE(stranger.Closed()) << garbage.substr(0, 20);
+  }
+  ExpectOthersServed();
+}
+
+// X2: a length field of 1 GiB costs nothing, and the connection is closed.
+TEST_F(GrpcExposure, X2_ALengthOf1GiBIsNotAllocated) {
+  ExpectOthersServed();
+  const std::int64_t before = Resident();
+  // In a frame of HTTP/2, in gRPC's prefix before the hello and after it, and on both methods.
+  Stranger http2(member_.address());
+  http2.Write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string("\xff\xff\xff\x00\x00", 5) +
+              std::string(4, '\0'));
+  Stranger before_hello(member_.address());
+  before_hello.Write(Opening(kClientMethod) + Data(Prefix(1 << 30) + "x"));
+  Stranger peer(member_.address());
+  peer.Write(Opening(kPeerMethod) + Data(Prefix(1 << 30) + "x"));
+  Stranger after_hello(member_.address());
+  after_hello.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1 << 30) + "x"));
+  EXPECT_TRUE(http2.Closed());
+  EXPECT_TRUE(before_hello.Closed());
+  EXPECT_TRUE(peer.Closed());
+  EXPECT_TRUE(after_hello.Closed());
+  EXPECT_LT(Resident() - before, 8 << 20);
+  ExpectOthersServed();
+}
+
+// The same, and the sender means it: it sends as fast as flow control lets it.
+TEST_F(GrpcExposure, X2_AFrameOfManyMegabytesIsNotCollected) {
+  ExpectOthersServed();
+  const auto loop = NewGrpcClientLoop();
+  const std::string huge(128 << 20, 'x');
+  Log log;
+  bool welcome = false;
+  bool closed = false;
+  std::shared_ptr<ClientStream> stream;
+  loop->RunOnLoop([&] {
+    stream = ClientStream::Connect(
+        loop.get(), member_.address(), kClientMethod, {},
+        {.on_open = [] {},
+         .on_frame = [&](const ReceivedFrame&) { log.Change([&] { welcome = true; }); },
+         .on_closed = [&](const absl::Status&) { log.Change([&] { closed = true; }); }});
+    stream->outgoing().Append(
+        [](std::string* hello) { wire::AppendHello(wire::ClientHello{}, hello); });
+  });
+  ASSERT_TRUE(log.Await([&] { return welcome; }));
+  std::int64_t most = 0;
+  std::int64_t before = 0;
+  loop->RunOnLoop([&] {
+    stream->outgoing().Append([&](std::string* element) { element->append(huge); });
+    before = Resident();
+    stream->FlushSoon();
+  });
+  // Looked at every few milliseconds until the connection is closed.
+  TimerHandle timer;
+  std::function<void()> look = [&] {
+    log.Change([&] { most = std::max(most, Resident() - before); });
+    timer = loop->At(loop->Now() + absl::Milliseconds(3), [&] { look(); });
+  };
+  loop->RunOnLoop(look);
+  EXPECT_TRUE(log.Await([&] { return closed; }));
+  loop->RunOnLoop([&] {
+    timer.Cancel();
+    stream = nullptr;
+  });
+  RecordProperty("resident_kib", static_cast<int>(most >> 10));
+  EXPECT_LT(most, kResidentMax) << "what all connections together may leave unfinished";
+  ExpectOthersServed();
+}
+
+TEST_F(GrpcExposure, AFrameWithoutEndIsClosed) {
+  Stranger stranger(member_.address());
+  stranger.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1'000'000)));
+  bool closed = false;
+  for (int i = 0; i < 2'000 && !closed; ++i) {
+    closed = !stranger.Write(Data("x")) || stranger.ClosedWithin(10);
+    if (i == 20) ExpectOthersServed();
+  }
+  EXPECT_TRUE(closed);
+  ASSERT_TRUE(member_.log.Await([&] { return !member_.closed.empty(); }));
+}
+
+TEST_F(GrpcExposure, AnOversizedFrameIsRefused) {
+  Member small(kN1, {.max_frame_bytes = 100'000});
+  ASSERT_TRUE(small.Start().ok());
+  Client client(small.address());
+  client.Send({{.id = 1, .command = std::string(200'000, 'x')}});
+  ASSERT_TRUE(client.log.Await([&] { return client.closed.size() == 1; }));
+  EXPECT_EQ(client.closed[0].code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_TRUE(small.Get(&Member::requests).empty());
+}
+
+// Whoever holds connections without a word keeps nobody out.
+TEST_F(GrpcExposure, TheOldestStrangerGivesWayToANewcomer) {
+  Member full(kN1, {.max_connections = 3, .hello_timeout = absl::Hours(1)});
+  ASSERT_TRUE(full.Start().ok());
+  Client client(full.address());
+  ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
+  Stranger first(full.address());
+  Stranger second(full.address());
+  Stranger third(full.address());
+  EXPECT_TRUE(first.Closed());
+  Client holder(full.address());
+  holder.Send({{.id = 1, .kind = RequestKind::kListen, .session = 1}});
+  EXPECT_TRUE(holder.log.Await([&] { return holder.replies.size() == 1; }));
+  EXPECT_TRUE(second.Closed());
+  client.SendEach(1);
+  EXPECT_TRUE(client.log.Await([&] { return client.replies.size() == 1; }));
+}
+
+// Nor does it leave them the reserve alone, where a client without a session is refused.
+TEST_F(GrpcExposure, StrangersTakeNoClientsPlace) {
+  Member full(kN1, {.max_connections = 16, .hello_timeout = absl::Hours(1)});
+  ASSERT_TRUE(full.Start().ok());
+  std::vector<std::unique_ptr<Stranger>> strangers;
+  for (int i = 0; i < 15; ++i) strangers.push_back(std::make_unique<Stranger>(full.address()));
+  Client client(full.address());
+  client.SendEach(1);
+  EXPECT_TRUE(client.log.Await([&] { return !client.replies.empty() || !client.closed.empty(); }));
+  EXPECT_TRUE(client.closed.empty());
+}
+
+// The last eighth is for members, and for clients that have a session.
+TEST_F(GrpcExposure, AFullMemberStillTakesMembersAndClientsWithASession) {
+  Member full(kN1, {.max_connections = 32});
+  ASSERT_TRUE(full.Start().ok());
+  std::vector<std::unique_ptr<Client>> clients;
+  const auto add = [&]() -> Client& {
+    clients.push_back(std::make_unique<Client>(full.address()));
+    return *clients.back();
+  };
+  const auto served = [](Client& client, ClientRequest request) {
+    client.Send({std::move(request)});
+    EXPECT_TRUE(
+        client.log.Await([&] { return !client.replies.empty() || !client.closed.empty(); }));
+    return client.closed.empty();
+  };
+  for (int i = 0; i < 28; ++i) ASSERT_TRUE(served(add(), {.id = 1}));
+
+  Client& late = add();
+  EXPECT_FALSE(served(late, {.id = 1}));
+  EXPECT_EQ(late.closed.at(0).code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(late.closed.at(0).message(), HasSubstr("no room for more clients"));
+  ASSERT_TRUE(full.log.Await([&] { return !full.notices.empty(); }));
+  EXPECT_THAT(full.Get(&Member::notices).at(0), HasSubstr("connections refused: 1;"));
+
+  clients.pop_back();
+  EXPECT_TRUE(served(add(), {.id = 1, .kind = RequestKind::kStatus}));
+  clients.pop_back();
+  EXPECT_TRUE(served(add(), {.id = 1, .kind = RequestKind::kListen, .session = 1}));
+  Member n2(kN2);
+  ASSERT_TRUE(n2.Start().ok());
+  n2.SetPeers({{"n1", full.address()}});
+  n2.SendNumber(kN1, 7);
+  EXPECT_TRUE(full.log.Await([&] { return full.heard.size() == 1; }));
+}
+
+// A crowd that was refused and stays connected does not keep out a client with a session.
+TEST_F(GrpcExposure, ARefusedClientFreesItsPlaceInTheReserve) {
+  Member full(kN1, {.max_connections = 8, .hello_timeout = absl::Hours(1)});
+  ASSERT_TRUE(full.Start().ok());
+  std::vector<std::unique_ptr<Client>> crowd;
+  for (int i = 0; i < 8; ++i) {
+    crowd.push_back(std::make_unique<Client>(full.address()));
+    Client& client = *crowd.back();
+    client.Send({{.id = 1}});
+    ASSERT_TRUE(
+        client.log.Await([&] { return !client.replies.empty() || !client.closed.empty(); }));
+  }
+  ASSERT_EQ(crowd.back()->closed.size(), 1U);
+  bool served = false;
+  for (int attempt = 0; attempt < 5000 && !served; ++attempt) {
+    Client holder(full.address());
+    holder.Send({{.id = 1, .kind = RequestKind::kListen, .session = 1}});
+    ASSERT_TRUE(
+        holder.log.Await([&] { return !holder.replies.empty() || !holder.closed.empty(); }));
+    served = holder.closed.empty();
+  }
+  EXPECT_TRUE(served);
+}
+
+// Who was refused again and again is read more rarely, but each request has its answer.
+TEST_F(GrpcExposure, AClientThatIsRefusedOftenIsServedInTheEnd) {
+  Member member(kN1);
+  member.answer = [&member](ConnectionId connection, const std::vector<ClientRequest>& asked) {
+    const bool refused = asked.front().id <= 20;
+    member.transport().SendToClient(
+        connection, {.replies = {{.id = asked.front().id,
+                                  .refusal = refused ? Refusal::kOverloaded : Refusal::kNone}}});
+  };
+  ASSERT_TRUE(member.Start().ok());
+  Client client(member.address());
+  for (std::uint64_t id = 1; id <= 25; ++id) {
+    client.Send({{.id = id}});
+    ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == id; }));
+  }
+  EXPECT_EQ(client.replies.back().refusal, Refusal::kNone);
+  EXPECT_TRUE(client.closed.empty());
+}
+
+// A client that is merely idle stays.
+TEST_F(GrpcExposure, AnIdleClientStays) {
+  Member member(kN1);
+  ASSERT_TRUE(member.Start().ok());
+  Client client(member.address());
+  ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
+  std::promise<void> later;
+  const TimerHandle timer =
+      client.loop().At(client.loop().Now() + absl::Seconds(7), [&] { later.set_value(); });
+  later.get_future().wait();
+  client.SendEach(1);
+  EXPECT_TRUE(client.log.Await([&] { return client.replies.size() == 1; }));
+  EXPECT_TRUE(client.closed.empty());
+}
+
+}  // namespace
+}  // namespace tenure::grpc_transport

@@ -1,0 +1,188 @@
+// Peers that are reached by names, and that are not where they were.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <future>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/transport/grpc/fixture.h"
+#include "transport/net/resolver.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+using ::testing::HasSubstr;
+
+// A port that takes connections and says nothing.
+class SilentPort {
+ public:
+  SilentPort() {
+    sockaddr_in address = {};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof(address);
+    EXPECT_EQ(bind(socket_, reinterpret_cast<sockaddr*>(&address), size), 0);
+    EXPECT_EQ(listen(socket_, 16), 0);
+    EXPECT_EQ(getsockname(socket_, reinterpret_cast<sockaddr*>(&address), &size), 0);
+    port_ = ntohs(address.sin_port);
+  }
+  ~SilentPort() { close(socket_); }
+  std::string address() const { return absl::StrCat("127.0.0.1:", port_); }
+
+ private:
+  const int socket_ = socket(AF_INET, SOCK_STREAM, 0);
+  int port_ = 0;
+};
+
+class Names : public ::testing::Test {
+ protected:
+  Names() {
+    EXPECT_TRUE(n1_.Start().ok());
+    EXPECT_TRUE(n2_.Start().ok());
+  }
+  void SetLookup(Resolver::Lookup lookup) {
+    n1_.OnLoop([&] { n1_.transport().grpc_loop().resolver().SetLookup(std::move(lookup)); });
+  }
+  void ExpectReached() { SendUntilHeard(n1_, n2_, kN1, kN2, 7); }
+  absl::Status Trouble() {
+    absl::Status trouble;
+    n1_.OnLoop([&] { trouble = n1_.transport().Trouble("n2"); });
+    return trouble;
+  }
+
+  Member n1_{kN1, {.connect_timeout = absl::Milliseconds(100)}};
+  Member n2_{kN2};
+};
+
+TEST_F(Names, ANameMayTakeLongerToResolveThanAConnectionToOpen) {
+  std::promise<void> slow;
+  SetLookup([&, answer = slow.get_future().share()](const std::string&) -> Addresses {
+    answer.wait();
+    return std::vector<std::string>{n2_.address()};
+  });
+  n1_.SetPeers({{"n2", "alpha:7400"}});
+  Loop& loop = n1_.transport().loop();
+  const TimerHandle timer =
+      loop.At(loop.Now() + absl::Milliseconds(300), [&slow] { slow.set_value(); });
+  ExpectReached();
+}
+
+TEST_F(Names, EachOfItsAddressesIsTried) {
+  const SilentPort silent;
+  SetLookup([&](const std::string&) -> Addresses {
+    return std::vector<std::string>{silent.address(), n2_.address()};
+  });
+  n1_.SetPeers({{"n2", "alpha:7400"}});
+  ExpectReached();
+}
+
+TEST_F(Names, AnUnknownNameIsNamedAndAskedForAgain) {
+  std::atomic<int> lookups = 0;
+  std::promise<void> known;
+  SetLookup([&, answer = known.get_future().share()](const std::string& address) -> Addresses {
+    if (++lookups == 1) return absl::NotFoundError(address + ": no address is known");
+    answer.wait();
+    return std::vector<std::string>{n2_.address()};
+  });
+  n1_.SetPeers({{"n2", "alpha:7400"}});
+  while (lookups < 2) std::this_thread::yield();
+  EXPECT_TRUE(absl::IsNotFound(Trouble())) << Trouble();
+  EXPECT_THAT(std::string(Trouble().message()), HasSubstr("alpha:7400"));
+  known.set_value();
+  ExpectReached();
+}
+
+TEST_F(Names, AMemberIsFoundWhereItWasBefore) {
+  const SilentPort silent;
+  Member n3({"n3", 33});
+  ASSERT_TRUE(n3.Start().ok());
+  n1_.SetPeers({{"n2", silent.address(), {n3.address(), n2_.address()}}});
+  ExpectReached();
+}
+
+TEST_F(Names, APeerThatIsNowhereIsMissedAtItsNewestAddress) {
+  std::atomic<int> lookups = 0;
+  std::promise<void> over;
+  SetLookup([&, answer = over.get_future().share()](const std::string& address) -> Addresses {
+    if (++lookups > 2) answer.wait();
+    return absl::NotFoundError(address + ": no address is known");
+  });
+  n1_.SetPeers({{"n2", "new:7400", {"old:7400"}}});
+  while (lookups < 3) std::this_thread::yield();
+  EXPECT_THAT(std::string(Trouble().message()), HasSubstr("new:7400"));
+  over.set_value();
+}
+
+TEST(ResolverTest, WhoeverComesBackFindsTheAnswer) {
+  const auto loop = NewGrpcClientLoop();
+  std::promise<void> slow;
+  std::atomic<int> lookups = 0;
+  std::promise<std::vector<std::string>> found;
+  loop->RunOnLoop([&] {
+    loop->resolver().SetLookup([&, answer = slow.get_future().share()](const std::string&) {
+      ++lookups;
+      answer.wait();
+      return Addresses({"127.0.0.1:1", "127.0.0.1:2"});
+    });
+    loop->resolver().Resolve("alpha:7400", [](const Addresses&) {});
+    loop->resolver().Resolve("alpha:7400",
+                             [&found](const Addresses& all) { found.set_value(*all); });
+  });
+  slow.set_value();
+  EXPECT_THAT(found.get_future().get(), ::testing::ElementsAre("127.0.0.1:1", "127.0.0.1:2"));
+  std::vector<std::string> later;
+  loop->RunOnLoop([&] {
+    loop->resolver().Skip("alpha:7400");
+    loop->resolver().Resolve("alpha:7400", [&later](const Addresses& all) { later = *all; });
+  });
+  EXPECT_THAT(later, ::testing::ElementsAre("127.0.0.1:2", "127.0.0.1:1"));
+  EXPECT_EQ(lookups, 1);
+}
+
+TEST(ResolverTest, NumbersNeedNoLookup) {
+  const auto loop = NewGrpcClientLoop();
+  loop->RunOnLoop([&] {
+    loop->resolver().SetLookup([](const std::string& address) -> Addresses {
+      ADD_FAILURE() << address;
+      return absl::NotFoundError("");
+    });
+    for (const char* number : {"127.0.0.1:1", "[::1]:1", "unix:/run/x", "dns:///a:1"}) {
+      bool told = false;
+      loop->resolver().Resolve(number,
+                               [&](const Addresses& all) { told = all->front() == number; });
+      EXPECT_TRUE(told) << number;
+    }
+  });
+}
+
+TEST(ListenAddress, IsReachableWhereAMachineKnowsItselfAsLoopback) {
+  const auto known_as = [](std::vector<std::string> found) {
+    return [found = std::move(found)](const std::string&) -> Addresses { return found; };
+  };
+  const auto debian = known_as({"127.0.1.1:7400"});
+  const auto loopback = known_as({"127.0.0.1:7400", "[::1]:7400"});
+  EXPECT_EQ(ListenAddress("alpha:7400", "beta", debian), "0.0.0.0:7400");
+  EXPECT_EQ(ListenAddress("alpha.example.org:7400", "alpha", loopback), "0.0.0.0:7400");
+  EXPECT_EQ(ListenAddress("alias:7400", "alpha", loopback), "alias:7400");
+  EXPECT_EQ(ListenAddress("localhost:7400", "localhost", loopback), "localhost:7400");
+  EXPECT_EQ(ListenAddress("127.0.1.1:7400", "alpha", debian), "127.0.1.1:7400");
+  EXPECT_EQ(ListenAddress("alpha:7400", "alpha", known_as({"10.0.0.1:7400"})), "alpha:7400");
+}
+
+TEST(LookUp, FindsThisMachine) {
+  const Addresses here = LookUp("localhost:7400");
+  ASSERT_TRUE(here.ok()) << here.status();
+  EXPECT_THAT(*here, ::testing::Contains(::testing::AnyOf("127.0.0.1:7400", "[::1]:7400")));
+}
+
+}  // namespace
+}  // namespace tenure::grpc_transport

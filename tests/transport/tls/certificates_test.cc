@@ -1,0 +1,362 @@
+// Certificates and their files as people have them, and the end of a certificate's life.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "tests/transport/tls/fixture.h"
+#include "transport/tls/bearer_token.h"
+#include "transport/tls/pem.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+using ::tenure::testing::Authority;
+using ::tenure::testing::Certificate;
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+MATCHER_P(IsDenied, cause, absl::StrCat("is kPermissionDenied with '", cause, "'")) {
+  return absl::IsPermissionDenied(arg) && absl::StrContains(arg.message(), cause);
+}
+
+bool AwaitNotice(Member& member, const std::string& part) {
+  return member.log.Await([&] {
+    return std::any_of(member.notices.begin(), member.notices.end(),
+                       [&](const std::string& line) { return absl::StrContains(line, part); });
+  });
+}
+
+std::string WarningOf(Member& member) {
+  std::string warning;
+  member.OnLoop([&] { warning = member.transport().Warning(); });
+  return warning;
+}
+
+std::string BytesFrom(const std::function<void(BIO*)>& write) {
+  const Owned<BIO, BIO_free_all> out(BIO_new(BIO_s_mem()));
+  write(out.get());
+  std::string bytes(BIO_ctrl_pending(out.get()), '\0');
+  BIO_read(out.get(), bytes.data(), static_cast<int>(bytes.size()));
+  return bytes;
+}
+
+std::string InUtf16(const std::string& ascii, bool big_endian = false) {
+  std::string bytes = big_endian ? "\xfe\xff" : "\xff\xfe";
+  for (const char c : ascii) bytes += big_endian ? std::string{'\0', c} : std::string{c, '\0'};
+  return bytes;
+}
+
+// ---- Files
+
+TEST_P(GrpcTlsClient, FilesWorkInDerInUtf16AndWithAByteOrderMark) {
+  const auto der = [](const std::string& pem) {
+    return BytesFrom([&](BIO* out) {
+      if (const auto key = KeyIn(pem); key.ok()) i2d_PrivateKey_bio(out, key->get());
+      for (const auto& one : CertificatesIn(pem).intact) i2d_X509_bio(out, one.get());
+    });
+  };
+  const std::function<std::string(const std::string&)> forms[] = {
+      der, [](const std::string& pem) { return InUtf16(pem); },
+      [](const std::string& pem) { return InUtf16(pem, /*big_endian=*/true); },
+      [](const std::string& pem) { return "\xef\xbb\xbf" + pem; }};
+  const Certificate own = authority_.Issue(kOfN1);
+  for (const auto& form : forms) {
+    const TlsFiles files = Files("n1", {form(own.cert), form(own.key)}, form(authority_.pem()));
+    Member n1(kN1, Options(files));
+    ASSERT_EQ(n1.Start(), absl::OkStatus());
+    EXPECT_EQ(Connect(n1.address(), files), absl::OkStatus());
+  }
+}
+
+TEST_F(GrpcTls, AnEncryptedKeyAndPkcs12AreNamed) {
+  const Certificate own = authority_.Issue(kOfN1);
+  const std::shared_ptr<EVP_PKEY> key = *KeyIn(own.key);
+  const auto fault = [&](const std::function<void(BIO*)>& write) {
+    return Tls::Load(Files("n1", {own.cert, BytesFrom(write)})).status().ToString();
+  };
+  char password[] = "abcd";
+  const EVP_CIPHER* const aes = EVP_aes_256_cbc();
+  EXPECT_THAT(fault([&](BIO* out) {
+                PEM_write_bio_PrivateKey(out, key.get(), aes, nullptr, 0, nullptr, password);
+              }),
+              HasSubstr("n1.key' is encrypted"));
+  EXPECT_THAT(fault([&](BIO* out) {
+                PEM_write_bio_PrivateKey_traditional(out, key.get(), aes, nullptr, 0, nullptr,
+                                                     password);
+              }),
+              HasSubstr("n1.key' is encrypted"));
+  EXPECT_THAT(fault([&](BIO* out) {
+                i2d_PKCS8PrivateKey_bio(out, key.get(), aes, nullptr, 0, nullptr, password);
+              }),
+              HasSubstr("n1.key' is encrypted"));
+  const Owned<PKCS12, PKCS12_free> archive(
+      PKCS12_create(password, "n1", key.get(), nullptr, nullptr, 0, 0, 0, 0, 0));
+  EXPECT_THAT(fault([&](BIO* out) { i2d_PKCS12_bio(out, archive.get()); }),
+              HasSubstr("n1.key' is PKCS#12"));
+}
+
+TEST_P(GrpcTlsClient, AChainWorksInEitherOrderAndWithAnIntermediateAsTheAuthority) {
+  const Authority middle("middle", &authority_);
+  const Certificate own = middle.Issue(kOfN1);
+  for (const std::string& ca : {authority_.pem(), middle.pem()}) {
+    const TlsFiles files = Files("n1", {authority_.pem() + middle.pem() + own.cert, own.key}, ca);
+    Member n1(kN1, Options(files));
+    ASSERT_EQ(n1.Start(), absl::OkStatus());
+    EXPECT_EQ(Connect(n1.address(), files), absl::OkStatus());
+    const TlsFiles of_root = Files("client", authority_.Issue("DNS:billing"));
+    EXPECT_EQ(Connect(n1.address(), of_root).ok(), ca == authority_.pem());
+  }
+}
+
+TEST_F(GrpcTls, ABundleKeepsEveryIntactBlockAndNamesTheLineOfADamagedOne) {
+  const std::string& pem = authority_.pem();
+  const Decoded<X509> glued =
+      CertificatesIn(absl::StrCat(absl::StripTrailingAsciiWhitespace(pem), pem, "# ", pem));
+  EXPECT_EQ(glued.intact.size(), 2);
+  EXPECT_EQ(glued.fault, absl::OkStatus());
+
+  const std::string damaged = "# ours\n" + Authority("cut").pem().substr(0, 200) + "\n" + pem;
+  const TlsFiles files = Files("n1", authority_.Issue(kOfN1), damaged);
+  Member n1(kN1, Options(files));
+  ASSERT_EQ(n1.Start(), absl::OkStatus());
+  EXPECT_EQ(SpeakAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
+  EXPECT_TRUE(AwaitNotice(n1, "n1-ca.pem' has a damaged certificate at line 2"));
+  EXPECT_THAT(WarningOf(n1), HasSubstr("damaged certificate at line 2"));
+}
+
+TEST_P(GrpcTlsClient, ATokenCountsWithAndWithoutItsByteOrderMark) {
+  const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
+  const std::string marked = "\xef\xbb\xbfs3cret";
+  const std::pair<std::string, std::string> rules_and_files[] = {
+      {"s3cret", marked + "\r\n"}, {"s3cret", InUtf16("s3cret\r\n")}, {marked, marked}};
+  for (const auto& [in_rule, in_file] : rules_and_files) {
+    Member n1(kN1, Options(files));
+    n1.known_token = DigestOf(in_rule);
+    ASSERT_TRUE(n1.Start().ok());
+    ASSERT_EQ(Connect(n1.address(), {.ca = files.ca, .by_token = true}, in_file), absl::OkStatus());
+    EXPECT_EQ(n1.Get(&Member::opened).back().token_digest, n1.known_token);
+  }
+}
+
+// Nobody writes to the pipe, so a read that waits would never end.
+TEST_P(GrpcTlsClient, AFileThatBecomesAPipeHoldsUpNobody) {
+  const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
+  Member n1(kN1, Options(files));
+  ASSERT_TRUE(n1.Start().ok());
+  std::filesystem::remove(files.ca);
+  ASSERT_EQ(mkfifo(files.ca.c_str(), 0600), 0);
+  EXPECT_EQ(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing"))),
+            absl::OkStatus());
+}
+
+// ---- What a certificate says
+
+TEST_P(GrpcTlsClient, TheLastCommonNameCounts) {
+  Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
+  ASSERT_TRUE(n1.Start().ok());
+  const Certificate alice = authority_.IssueWith("email:a@b", {.common_names = {"Users", "alice"}});
+  ASSERT_TRUE(Connect(n1.address(), Files("client", alice)).ok());
+  EXPECT_THAT(n1.Get(&Member::opened).back().names, ElementsAre("alice"));
+}
+
+TEST_F(GrpcTls, WeakCertificatesAreRefusedAsOwnAndAsOthers) {
+  Trust trust;
+  trust.SetAuthorities(CertificatesIn(authority_.pem()).intact);
+  for (const testing::Profile& weak :
+       {testing::Profile{.digest = "SHA1"}, testing::Profile{.rsa_bits = 1024}}) {
+    const Certificate certificate = authority_.IssueWith(kOfN1, weak);
+    EXPECT_THAT(Tls::Load(Files("own", certificate)).status().ToString(), HasSubstr("too weak"));
+    EXPECT_THAT(trust.Verify(CertificatesIn(certificate.cert).intact, {}).status(),
+                IsDenied("too weak"));
+  }
+}
+
+TEST_P(GrpcTlsClient, OnlyTheMembersAuthorityMakesMembers) {
+  const Authority of_members("members");
+  TlsFiles files = Files("n1", of_members.Issue(kOfN1));
+  files.member_ca = Write("members.pem", of_members.pem());
+  Member n1(kN1, Options(files));
+  ASSERT_TRUE(n1.Start().ok());
+  const TlsFiles member = Files("n2", of_members.Issue(kOfN2), of_members.pem());
+  const TlsFiles client = Files("client", authority_.Issue(kOfN2), of_members.pem());
+  EXPECT_EQ(SpeakAsN2(n1.address(), member), absl::OkStatus());
+  EXPECT_EQ(Connect(n1.address(), client), absl::OkStatus());
+  EXPECT_THAT(SpeakAsN2(n1.address(), client), IsDenied("issuer certificate"));
+  EXPECT_THAT(Connect(n1.address(), member), IsDenied("does not count"));
+  EXPECT_EQ(WarningOf(n1), "");
+}
+
+TEST_F(GrpcTls, BothMembersNameAnotherClustersCertificate) {
+  Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
+  Member n2(kN2, Options(Files("n2", authority_.Issue("DNS:n2.staging"))));
+  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_TRUE(n2.Start().ok());
+  const auto trouble = [](Member& from, const Peer& with) {
+    from.SetPeers({with});
+    absl::Status why;
+    const Instant until = ReadMonotonicClocks() + absl::Seconds(30);
+    while (!absl::IsPermissionDenied(why) && !ReadMonotonicClocks().Reached(until)) {
+      from.OnLoop([&] { why = from.transport().Trouble(with.name); });
+    }
+    return why;
+  };
+  EXPECT_THAT(trouble(n1, {"n2", n2.address()}),
+              IsDenied("n2.staging is not that of member n2.prod"));
+  EXPECT_THAT(trouble(n2, {"n1", n1.address()}),
+              IsDenied("n1.prod is not that of member n1.staging"));
+}
+
+// ---- Renewal, expiry and revocation
+
+TEST_F(GrpcTls, ARenewalThatNobodyAcceptsIsRefusedWithItsCause) {
+  const Certificate good = authority_.Issue(kOfN1);
+  const Certificate revoked = authority_.Issue(kOfN1);
+  TlsFiles files = Files("n1", good);
+  files.crl = Write("crl", authority_.Revoke({revoked.cert}));
+  CheckedFiles checked(files);
+  ASSERT_EQ(checked.Refresh(), absl::OkStatus());
+  checked.RenewAs("n1.prod");
+  const Authority next("next");
+  const std::pair<Certificate, const char*> renewals[] = {
+      {authority_.Issue(kOfN1, -60), "expired on"},
+      {authority_.IssueWith(kOfN1, {.begin_seconds = 1800}), "is not valid before"},
+      {authority_.IssueWith(kOfN1, {.use = "clientAuth"}), "for clients only"},
+      {authority_.IssueWith(kOfN1, {.use = "serverAuth"}), "purpose"},
+      {authority_.IssueWith(kOfN1, {.digest = "SHA1"}), "too weak"},
+      {authority_.Issue("DNS:n1.staging"), "not that of member n1.prod"},
+      {revoked, "is revoked"},
+      {next.Issue(kOfN1), "issuer certificate"}};
+  for (const auto& [renewal, cause] : renewals) {
+    Files("n1", renewal);
+    ASSERT_EQ(checked.Refresh(), absl::OkStatus());
+    EXPECT_THAT(checked.content()->fault.ToString(), HasSubstr(cause));
+    EXPECT_THAT(checked.content()->own.pem, HasSubstr(good.cert)) << cause;
+  }
+  Write("n1-ca.pem", authority_.pem() + next.pem());  // the last one's authority follows it
+  ASSERT_EQ(checked.Refresh(), absl::OkStatus());
+  EXPECT_EQ(checked.content()->fault, absl::OkStatus());
+  EXPECT_THAT(checked.content()->own.pem, Not(HasSubstr(good.cert)));
+}
+
+TEST_F(GrpcTls, ARunningMemberKeepsItsGoodCertificateAndSaysWhy) {
+  Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
+  ASSERT_TRUE(n1.Start().ok());
+  Files("n1", Authority("foreign").Issue(kOfN1));
+  EXPECT_TRUE(AwaitNotice(n1, "issuer certificate); the earlier content stays in force"));
+  EXPECT_THAT(WarningOf(n1), AllOf(HasSubstr("cannot use tls_cert"), HasSubstr("issuer")));
+  EXPECT_EQ(SpeakAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
+}
+
+TEST_F(GrpcTls, AMemberWarnsOfAnEndingCertificateAndOfAnOverdueList) {
+  const auto expect = [&](int lifetime_seconds, int due_seconds, const char* warning) {
+    TlsFiles files = Files("n1", authority_.Issue(kOfN1, lifetime_seconds));
+    files.crl = Write("crl", authority_.Revoke({}, due_seconds));
+    Member n1(kN1, Options(files));
+    ASSERT_EQ(n1.Start(), absl::OkStatus());
+    EXPECT_TRUE(AwaitNotice(n1, warning)) << warning;
+    EXPECT_THAT(WarningOf(n1), HasSubstr(warning));
+  };
+  expect(600, 3600, "needs a new certificate: the certificate of n1.prod expires on 2");
+  expect(-60, 3600, "certificate has expired");
+  expect(3600, -60, "needs a new tls_crl");
+}
+
+TEST_P(GrpcTlsClient, RevokedCertificatesAreRefusedOnBothSides) {
+  const Authority middle("middle", &authority_);
+  const Certificate of_n1 = authority_.Issue(kOfN1);
+  const Certificate of_n2 = authority_.Issue(kOfN2);
+  const Certificate fine = authority_.Issue("DNS:billing");
+  const Certificate below = middle.Issue("DNS:orders");
+  TlsFiles files = Files("n1", of_n1);
+  // An overdue list still counts, and another authority's list revokes nothing here.
+  files.crl = Write("crl", Authority("foreign").Revoke({fine.cert}) +
+                               authority_.Revoke({of_n2.cert, middle.pem()}, -60));
+  Member n1(kN1, Options(files));
+  ASSERT_TRUE(n1.Start().ok());
+  TlsFiles client = Files("client", fine);
+  EXPECT_EQ(Connect(n1.address(), client), absl::OkStatus());
+  EXPECT_THAT(Connect(n1.address(), Files("n2", of_n2)), IsDenied("n2.prod is revoked"));
+  EXPECT_THAT(SpeakAsN2(n1.address(), Files("n2", of_n2)), IsDenied("n2.prod is revoked"));
+  EXPECT_THAT(Connect(n1.address(), Files("below", {below.cert + middle.pem(), below.key})),
+              IsDenied("middle is revoked"));
+  client.crl = Write("client-crl", authority_.Revoke({of_n1.cert}));
+  EXPECT_THAT(Connect(n1.address(), client), IsDenied("n1.prod is revoked"));
+  Write("client-crl", authority_.Revoke({}) + authority_.Revoke({}).substr(0, 100));
+  EXPECT_THAT(Connect(n1.address(), client).ToString(), HasSubstr("damaged revocation list"));
+}
+
+TEST_P(GrpcTlsClient, ABundleWithTheIssuerDoesNotHideARevocationAboveIt) {
+  const Authority middle("middle", &authority_);
+  const Authority low("low", &middle);
+  const std::string bundle = low.pem() + middle.pem() + authority_.pem();
+  const TlsFiles client = Files("client", low.Issue("DNS:orders"));
+  for (const bool revoked : {false, true}) {
+    TlsFiles files = Files("n1", authority_.Issue(kOfN1), bundle);
+    if (revoked) files.crl = Write("crl", authority_.Revoke({middle.pem()}));
+    Member n1(kN1, Options(files));
+    ASSERT_TRUE(n1.Start().ok());
+    const absl::Status connected = Connect(n1.address(), client);
+    EXPECT_EQ(absl::StrContains(connected.message(), "middle is revoked"), revoked) << connected;
+    EXPECT_EQ(connected.ok(), !revoked);
+  }
+}
+
+TEST_F(GrpcTls, AnOpenConnectionLapsesWhenItsAuthorityIsRemoved) {
+  const Authority next("next");
+  Trust trust;
+  trust.SetAuthorities(CertificatesIn(authority_.pem() + next.pem()).intact);
+  const absl::StatusOr<Chain> chain =
+      trust.Verify(CertificatesIn(authority_.Issue("DNS:orders").cert).intact, {});
+  ASSERT_TRUE(chain.ok()) << chain.status();
+  EXPECT_EQ(trust.CheckAuthority(*chain), absl::OkStatus());
+  trust.SetAuthorities(CertificatesIn(next.pem()).intact);
+  EXPECT_THAT(trust.CheckAuthority(*chain), IsDenied("not trusted any more"));
+}
+
+TEST_P(GrpcTlsClient, OpenConnectionsEndWithTheirCertificates) {
+  const Certificate of_n1 = authority_.Issue(kOfN1);
+  const Certificate lasting = authority_.Issue("DNS:lasting");
+  const Certificate stolen = authority_.Issue("DNS:stolen");
+  TlsFiles files = Files("n1", of_n1);
+  files.crl = Write("crl", authority_.Revoke({}));
+  TlsFiles wary = Files("wary", lasting);
+  wary.crl = Write("wary-crl", authority_.Revoke({}));
+  Member n1(kN1, Options(files));
+  ASSERT_TRUE(n1.Start().ok());
+  const auto open = [&](const TlsFiles& with) {
+    auto client = std::make_unique<Client>(n1.address(), GetParam(),
+                                           ClientLinkOptions{.tls = *Tls::Load(with)});
+    EXPECT_TRUE(client->log.Await([&] { return client->connected; }));
+    return client;
+  };
+  const auto end_of = [](Client& client) {
+    return client.log.Await([&] { return !client.closed.empty(); }) ? client.closed[0].ToString()
+                                                                    : "";
+  };
+  const auto stays = open(Files("lasting", lasting));
+  const auto is_revoked = open(Files("stolen", stolen));
+  const auto revokes = open(wary);
+  const auto expires = open(Files("brief", authority_.Issue("DNS:brief", 4)));
+  Write("crl", authority_.Revoke({stolen.cert}));
+  Write("wary-crl", authority_.Revoke({of_n1.cert}));
+  // Not kPermissionDenied: the next connection may have a new certificate.
+  EXPECT_THAT(end_of(*is_revoked), AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("stolen is revoked")));
+  EXPECT_THAT(end_of(*revokes), AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("n1.prod is revoked")));
+  EXPECT_THAT(end_of(*expires), AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("brief expired on")));
+  stays->SendEach(1);
+  EXPECT_TRUE(stays->log.Await([&] { return !stays->replies.empty(); }));
+}
+
+}  // namespace
+}  // namespace tenure::grpc_transport

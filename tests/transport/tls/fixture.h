@@ -1,0 +1,101 @@
+// Files for TLS, and attempts to connect with them.
+#ifndef TENURE_TESTS_TRANSPORT_TLS_FIXTURE_H_
+#define TENURE_TESTS_TRANSPORT_TLS_FIXTURE_H_
+
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "tests/testing/scratch_directory.h"
+#include "tests/transport/grpc/fixture.h"
+#include "tests/transport/tls/certificates.h"
+#include "transport/grpc/client_stream.h"
+#include "transport/wire.h"
+
+namespace tenure::grpc_transport {
+
+inline constexpr char kOfN1[] = "DNS:n1.prod,IP:127.0.0.1";
+inline constexpr char kOfN2[] = "DNS:n2.prod,IP:127.0.0.1";
+
+class GrpcTls : public ::testing::Test {
+ protected:
+  std::string Write(const std::string& name, const std::string& text) {
+    // In one step, as whoever replaces certificates should.
+    std::string file = directory_ / name;
+    std::ofstream(file + ".new", std::ios::binary) << text;
+    std::filesystem::rename(file + ".new", file);
+    return file;
+  }
+  // With files called `name`, behind the trusted authority unless another is given.
+  TlsFiles Files(const std::string& name, const testing::Certificate& certificate,
+                 std::string ca = "") {
+    if (ca.empty()) ca = authority_.pem();
+    return {.cert = Write(name + ".pem", certificate.cert),
+            .key = Write(name + ".key", certificate.key),
+            .ca = Write(name + "-ca.pem", ca)};
+  }
+  static grpc::TransportOptions Options(const TlsFiles& files, bool required = true) {
+    return {.tls_cert = files.cert,
+            .tls_key = files.key,
+            .tls_ca = files.ca,
+            .require_tls = required,
+            .tls_member_ca = files.member_ca,
+            .tls_crl = files.crl};
+  }
+
+  // Opens a stream to `to` and says `hello` on it. How it ended; OK if it was answered.
+  absl::Status Speak(const std::string& to, const char* method, const TlsFiles& files,
+                     const std::function<void(std::string*)>& hello) {
+    const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
+    if (!tls.ok()) return tls.status();
+    const auto loop = NewGrpcClientLoop();
+    Log log;
+    bool answered = false;
+    absl::Status closed;
+    std::shared_ptr<ClientStream> stream;
+    loop->RunOnLoop([&] {
+      stream = ClientStream::Connect(
+          loop.get(), to, method, {.tls = *tls},
+          {.on_open = [] {},
+           .on_frame = [&](const ReceivedFrame&) { log.Change([&] { answered = true; }); },
+           .on_closed = [&](absl::Status why) { log.Change([&] { closed = std::move(why); }); }});
+      stream->outgoing().Append(hello);
+    });
+    EXPECT_TRUE(log.Await([&] { return answered || !closed.ok(); }));
+    loop->RunOnLoop([&] { stream->Close(); });
+    return closed;
+  }
+  absl::Status SpeakAsN2(const std::string& to, const TlsFiles& files) {
+    return Speak(to, kPeerMethod, files, [](std::string* frame) {
+      wire::AppendHello(wire::PeerHello{.from_name = "n2", .from_incarnation = 22, .to_name = "n1"},
+                        frame);
+    });
+  }
+
+  const testing::Authority authority_{"trusted"};
+  const testing::ScratchDirectory directory_;
+};
+
+class GrpcTlsClient : public GrpcTls, public ::testing::WithParamInterface<Carrier> {
+ protected:
+  // How an attempt to connect ends; OK if the member answers.
+  absl::Status Connect(const std::string& to, const TlsFiles& files,
+                       const std::string& token = "") {
+    const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
+    if (!tls.ok()) return tls.status();
+    const std::string file = token.empty() ? "" : Write("token", token);
+    Client client(to, carrier_, {.label = "test", .tls = *tls, .bearer_token_file = file});
+    EXPECT_TRUE(client.log.Await([&] { return client.connected || !client.closed.empty(); }));
+    return client.connected ? absl::OkStatus() : client.closed.front();
+  }
+
+  const Carrier carrier_ = GetParam();  // GoogleTest frees its own copy during exit()
+};
+
+}  // namespace tenure::grpc_transport
+
+#endif  // TENURE_TESTS_TRANSPORT_TLS_FIXTURE_H_

@@ -1,0 +1,178 @@
+// TLS handshakes: their version, their number at once, and their time.
+#include <fcntl.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <sys/socket.h>
+
+#include <atomic>
+#include <list>
+#include <string>
+#include <vector>
+
+#include "tests/transport/net/stranger.h"
+#include "tests/transport/tls/client_hello.h"
+#include "tests/transport/tls/fixture.h"
+#include "transport/net/acceptor.h"
+#include "transport/net/handshake_queue.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+// An acceptor whose sockets the test gets, in place of gRPC.
+class Handshakes {
+ public:
+  explicit Handshakes(absl::Duration timeout = absl::Seconds(60))
+      : acceptor_(*Acceptor::Listen(
+            "127.0.0.1:0", {.handshake_timeout = timeout, .expects_tls = true},
+            [this](int socket, bool /*tls*/) { log_.Change([&] { sockets_.push_back(socket); }); },
+            [](const std::string& /*remote*/, const absl::Status& /*why*/) {})) {
+    EXPECT_TRUE(acceptor_->Start().ok());
+  }
+  ~Handshakes() {
+    acceptor_->Stop();
+    for (const int socket : sockets_) close(socket);
+  }
+
+  Stranger& Open(const std::string& first_bytes) {
+    Stranger& client = clients_.emplace_back(acceptor_->bound_address());
+    client.Write(first_bytes);
+    return client;
+  }
+  // Returns when the acceptor has heard all earlier clients.
+  void Settle() { EXPECT_TRUE(Open(testing::ClientHello(TLS1_2_VERSION)).Closed()); }
+  // The socket that was handed on as number `index`.
+  int Await(std::size_t index) {
+    int socket = -1;
+    EXPECT_TRUE(
+        log_.Await([&] { return index < sockets_.size() && (socket = sockets_[index]) >= 0; }));
+    return socket;
+  }
+  std::size_t count() {
+    std::size_t count = 0;
+    log_.Change([&] { count = sockets_.size(); });
+    return count;
+  }
+  // Reads that client's hello and returns it, and answers with so many bytes.
+  std::string Answer(std::size_t index, std::size_t bytes) {
+    const int socket = Await(index);
+    char hello[4096];
+    const ssize_t size = std::max<ssize_t>(0, recv(socket, hello, sizeof(hello), 0));
+    send(socket, std::string(bytes, 'a').data(), bytes, MSG_NOSIGNAL);
+    return {hello, static_cast<std::size_t>(size)};
+  }
+
+ private:
+  Log log_;
+  std::vector<int> sockets_;
+  std::list<Stranger> clients_;
+  const std::unique_ptr<Acceptor> acceptor_;
+};
+
+constexpr std::size_t kWholeAnswerBytes = 1000;
+constexpr std::size_t kAskAgainBytes = 99;
+
+TEST(GrpcHandshakes, ABurstIsHandedOnAsFastAsItIsAnsweredAndALatecomerDoesNotWaitForIt) {
+  Handshakes handshakes;
+  constexpr std::size_t kBurst = 40;
+  const std::string hello = testing::ClientHello(TLS1_3_VERSION);
+  for (std::size_t i = 0; i < kBurst; ++i) handshakes.Open(hello);
+  handshakes.Settle();
+  const std::string late = testing::ClientHello(TLS1_3_VERSION);
+  handshakes.Open(late);
+  handshakes.Settle();
+  // No client ever goes on, as if all were far away.
+  for (std::size_t i = 0; i <= kBurst; ++i) {
+    EXPECT_LE(handshakes.count(), i + HandshakeQueue::kUnreadMax);
+    if (handshakes.Answer(i, kWholeAnswerBytes) == late) {
+      EXPECT_LT(i, HandshakeQueue::kUnreadMax + 2);
+    }
+  }
+}
+
+TEST(GrpcHandshakes, FewMayOweASecondHelloAndTheyHoldUpNoOthers) {
+  Handshakes handshakes;
+  constexpr std::size_t kMax = HandshakeQueue::kUnsignedMax;
+  const std::string first_of_two = testing::ClientHello(TLS1_3_VERSION, "X25519:P-256");
+  for (std::size_t i = 0; i < kMax + 3; ++i) handshakes.Open(first_of_two);
+  for (std::size_t i = 0; i < kMax; ++i) handshakes.Answer(i, kAskAgainBytes);
+  handshakes.Settle();
+  const std::string only = testing::ClientHello(TLS1_3_VERSION);
+  handshakes.Open(only);
+  EXPECT_TRUE(handshakes.Answer(kMax, kWholeAnswerBytes) == only);
+  handshakes.Answer(0, kWholeAnswerBytes);
+  EXPECT_TRUE(handshakes.Answer(kMax + 1, kAskAgainBytes) == first_of_two);
+  handshakes.Settle();
+  EXPECT_EQ(handshakes.count(), kMax + 2);
+}
+
+TEST(GrpcHandshakes, ASlowHandshakeOutlastsTheTimeoutButNotForever) {
+  constexpr absl::Duration kTimeout = absl::Milliseconds(500);
+  Handshakes handshakes(kTimeout);
+  const Instant begun = ReadMonotonicClocks();
+  Stranger& client = handshakes.Open(testing::ClientHello(TLS1_3_VERSION));
+  handshakes.Answer(0, kWholeAnswerBytes);
+  int bytes = 0;
+  for (; bytes < 3000 && !client.ClosedWithin(10); ++bytes) client.Write("a");
+  EXPECT_TRUE(ReadMonotonicClocks().Reached(begun + 2 * kTimeout));
+  EXPECT_LT(bytes, 3000);
+}
+
+TEST_F(GrpcTls, AThreadThatCannotStartIsAnError) {
+  const auto acceptor = Acceptor::Listen("127.0.0.1:0", {}, nullptr, nullptr);
+  const auto tls = Tls::Load(Files("n1", authority_.Issue(kOfN1)));
+  ASSERT_TRUE(acceptor.ok() && tls.ok());
+  pthread_attr_t usual;
+  pthread_attr_t huge;  // a stack that fits no address space
+  pthread_getattr_default_np(&usual);
+  pthread_attr_init(&huge);
+  pthread_attr_setstacksize(&huge, std::size_t{1} << 60);
+  ASSERT_EQ(pthread_setattr_default_np(&huge), 0);
+  const absl::Status accepting = (*acceptor)->Start();
+  const absl::Status watching = TlsWatch::Start(*tls).status();
+  pthread_setattr_default_np(&usual);
+  pthread_attr_destroy(&usual);
+  pthread_attr_destroy(&huge);
+  EXPECT_TRUE(absl::IsResourceExhausted(accepting)) << accepting;
+  EXPECT_TRUE(absl::IsResourceExhausted(watching)) << watching;
+}
+
+TEST_P(GrpcTlsClient, AServerWithoutTlsIsARefusal) {
+  Member n1(kN1);
+  ASSERT_TRUE(n1.Start().ok());
+  EXPECT_THAT(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing"))).ToString(),
+              AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("speaks plain text, not TLS")));
+}
+
+TEST_P(GrpcTlsClient, AServerWithOnlyTls12IsRefused) {
+  const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
+  const Owned<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(TLS_server_method()));
+  SSL_CTX_set_max_proto_version(context.get(), TLS1_2_VERSION);
+  ASSERT_EQ(SSL_CTX_use_certificate_chain_file(context.get(), files.cert.c_str()), 1);
+  ASSERT_EQ(SSL_CTX_use_PrivateKey_file(context.get(), files.key.c_str(), SSL_FILETYPE_PEM), 1);
+  std::atomic<bool> shook_hands = false;
+  const auto server = Acceptor::Listen(
+      "127.0.0.1:0", {},
+      [&](int socket, bool /*tls*/) {
+        fcntl(socket, F_SETFL, 0);  // blocks
+        const Owned<SSL, SSL_free> ssl(SSL_new(context.get()));
+        SSL_set_fd(ssl.get(), socket);
+        if (SSL_accept(ssl.get()) == 1) shook_hands = true;
+        close(socket);
+      },
+      nullptr);
+  ASSERT_TRUE(server.ok() && (*server)->Start().ok());
+  EXPECT_THAT(Connect((*server)->bound_address(), files).ToString(),
+              AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("does not offer TLS 1.3")));
+  EXPECT_FALSE(shook_hands);
+  // The rest of the process may still speak TLS 1.2.
+  const Owned<SSL, SSL_free> other(SSL_new(context.get()));
+  EXPECT_NE(SSL_get_min_proto_version(other.get()), TLS1_3_VERSION);
+}
+
+}  // namespace
+}  // namespace tenure::grpc_transport
