@@ -8,8 +8,8 @@
 #include <variant>
 
 #include "machine/fields.h"
-#include "machine/impl.h"
 #include "machine/lock_command.h"
+#include "machine/machine_impl.h"
 #include "machine/snapshot.h"
 
 namespace tenure::machine {

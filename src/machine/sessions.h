@@ -13,8 +13,8 @@
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "machine/core.h"
+#include "machine/sequence_window.h"
 #include "machine/timers.h"
-#include "machine/window.h"
 #include "tenure/command.h"
 
 namespace tenure::machine {

@@ -8,7 +8,7 @@
 #include "codec/decoder.h"
 #include "machine/codec.h"
 #include "machine/fields.h"
-#include "machine/impl.h"
+#include "machine/machine_impl.h"
 #include "machine/snapshot.h"
 #include "machine/state_hash.h"
 

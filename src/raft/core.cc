@@ -9,7 +9,7 @@
 
 #include "base/renew.h"
 #include "base/require.h"
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 
 namespace tenure::raft {
 namespace {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 
 namespace tenure::raft {
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 #include "raft/validate.h"
 
 namespace tenure::raft {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/require.h"
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 
 namespace tenure::raft {
 

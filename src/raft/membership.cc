@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 #include "raft/validate.h"
 
 namespace tenure::raft {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 
 namespace tenure::raft {
 

@@ -8,7 +8,7 @@
 #include <tuple>
 #include <vector>
 
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 #include "raft/quorum.h"
 
 namespace tenure::raft {

@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 
 namespace tenure::raft {
 namespace {

@@ -9,7 +9,7 @@
 #include <thread>
 #include <utility>
 
-#include "backends/local.h"
+#include "backends/local_backend.h"
 #include "tenure/coordinator.h"
 #include "tenure/member.h"
 #include "tenure/mutex.h"

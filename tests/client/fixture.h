@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "backends/local.h"
+#include "backends/local_backend.h"
 #include "client/faulty_backend.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"

@@ -1,8 +1,7 @@
-#include "backends/local.h"
-
 #include <memory>
 #include <utility>
 
+#include "backends/local_backend.h"
 #include "conformance/conformance.h"
 #include "tenure/mutex.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "storage/sqlite_format.h"
+#include "storage/sqlite/format.h"
 #include "tenure/v1/client.pb.h"
 #include "tenure/v1/log.pb.h"
 #include "tenure/v1/peer.pb.h"

@@ -8,9 +8,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "raft/prng.h"
-#include "storage/sqlite_database.h"
+#include "storage/sqlite/database.h"
 #include "testing/random.h"
-#include "tests/storage/virtual_files.h"
+#include "tests/storage/sqlite/virtual_files.h"
 
 namespace tenure::sim {
 namespace {

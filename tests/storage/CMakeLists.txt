@@ -8,13 +8,13 @@ if(TENURE_BUILD_SQLITE)
   target_compile_definitions(storage_test PRIVATE TENURE_WITH_SQLITE=1)
 
   # A disk in memory for the storage on disk. The simulator uses it, too.
-  add_library(tenure_virtual_files STATIC virtual_file.cc virtual_files.cc virtual_vfs.cc)
+  add_library(tenure_virtual_files STATIC sqlite/virtual_file.cc sqlite/virtual_files.cc sqlite/virtual_vfs.cc)
   target_include_directories(tenure_virtual_files PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(tenure_virtual_files PUBLIC tenure_storage_sqlite tenure_raft tenure_testing
     PRIVATE tenure_build_flags)
   set_target_properties(tenure_virtual_files PROPERTIES CXX_EXTENSIONS OFF
     ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
 
-  target_sources(storage_test PRIVATE sqlite_test.cc sqlite_damage_test.cc virtual_files_test.cc)
+  target_sources(storage_test PRIVATE sqlite/sqlite_test.cc sqlite/damage_test.cc sqlite/virtual_files_test.cc)
   target_link_libraries(storage_test PRIVATE tenure_virtual_files)
 endif()

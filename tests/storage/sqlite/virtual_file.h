@@ -1,6 +1,6 @@
 // One file in memory, as its process sees it and as the disk would give it back after a power loss.
-#ifndef TENURE_TESTS_STORAGE_VIRTUAL_FILE_H_
-#define TENURE_TESTS_STORAGE_VIRTUAL_FILE_H_
+#ifndef TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILE_H_
+#define TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -62,4 +62,4 @@ class VirtualFile {
 
 }  // namespace tenure::sqlite
 
-#endif  // TENURE_TESTS_STORAGE_VIRTUAL_FILE_H_
+#endif  // TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILE_H_

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "raft/impl.h"
+#include "raft/core_impl.h"
 
 namespace tenure::raft {
 namespace {

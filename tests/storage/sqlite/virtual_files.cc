@@ -1,4 +1,4 @@
-#include "tests/storage/virtual_files.h"
+#include "tests/storage/sqlite/virtual_files.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "testing/random.h"
-#include "tests/storage/virtual_vfs.h"
+#include "tests/storage/sqlite/virtual_vfs.h"
 
 namespace tenure::sqlite {
 namespace {

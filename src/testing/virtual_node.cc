@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "backends/local.h"
+#include "backends/local_backend.h"
 #include "backends/member.h"
 #include "backends/replicated.h"
 #include "tenure/testing/world.h"

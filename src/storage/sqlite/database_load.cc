@@ -5,7 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "storage/sqlite_database.h"
+#include "storage/sqlite/database.h"
 #include "tenure/errors.h"
 
 namespace tenure::sqlite {

@@ -1,5 +1,5 @@
 // Writes to the database, and reads parts of its snapshot.
-#include "storage/sqlite_database.h"
+#include "storage/sqlite/database.h"
 
 #include <algorithm>
 #include <utility>

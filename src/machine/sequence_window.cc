@@ -1,4 +1,4 @@
-#include "machine/window.h"
+#include "machine/sequence_window.h"
 
 #include <algorithm>
 #include <utility>

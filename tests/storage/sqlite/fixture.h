@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/sqlite_database.h"
+#include "storage/sqlite/database.h"
 #include "tenure/sqlite/storage.h"
 #include "tests/storage/fixture.h"
 

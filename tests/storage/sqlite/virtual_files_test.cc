@@ -1,5 +1,5 @@
 // The storage on a disk that loses power, fails and fills up; and that disk itself.
-#include "tests/storage/virtual_files.h"
+#include "tests/storage/sqlite/virtual_files.h"
 
 #include <cstdint>
 #include <memory>
@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/storage/sqlite_fixture.h"
+#include "tests/storage/sqlite/fixture.h"
 
 namespace tenure::sqlite {
 namespace {

@@ -14,9 +14,9 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "storage/log_image.h"
-#include "storage/sqlite_connection.h"
-#include "storage/sqlite_directory.h"
-#include "storage/sqlite_format.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/directory.h"
+#include "storage/sqlite/format.h"
 #include "tenure/raft_types.h"
 
 namespace tenure::sqlite {

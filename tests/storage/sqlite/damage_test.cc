@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/sqlite_connection.h"
-#include "tests/storage/sqlite_fixture.h"
+#include "storage/sqlite/connection.h"
+#include "tests/storage/sqlite/fixture.h"
 #include "tests/testing/sanitized.h"
 
 namespace tenure::sqlite {

@@ -1,4 +1,4 @@
-#include "storage/sqlite_format.h"
+#include "storage/sqlite/format.h"
 
 #include <openssl/evp.h>
 #include <openssl/rand.h>

@@ -1,6 +1,6 @@
 // The simulated disk as SQLite sees it.
-#ifndef TENURE_TESTS_STORAGE_VIRTUAL_VFS_H_
-#define TENURE_TESTS_STORAGE_VIRTUAL_VFS_H_
+#ifndef TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_VFS_H_
+#define TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_VFS_H_
 
 #include <sqlite3.h>
 
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/storage/virtual_files.h"
+#include "tests/storage/sqlite/virtual_files.h"
 
 namespace tenure::sqlite {
 
@@ -36,4 +36,4 @@ struct Vfs {
 
 }  // namespace tenure::sqlite
 
-#endif  // TENURE_TESTS_STORAGE_VIRTUAL_VFS_H_
+#endif  // TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_VFS_H_

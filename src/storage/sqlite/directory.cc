@@ -1,4 +1,4 @@
-#include "storage/sqlite_directory.h"
+#include "storage/sqlite/directory.h"
 
 #include <fcntl.h>
 #include <sys/file.h>

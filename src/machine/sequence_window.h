@@ -1,6 +1,6 @@
 // Deduplicates a session's commands by sequence number, so that each runs exactly once.
-#ifndef TENURE_MACHINE_WINDOW_H_
-#define TENURE_MACHINE_WINDOW_H_
+#ifndef TENURE_MACHINE_SEQUENCE_WINDOW_H_
+#define TENURE_MACHINE_SEQUENCE_WINDOW_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -72,4 +72,4 @@ class SequenceWindow {
 
 }  // namespace tenure::machine
 
-#endif  // TENURE_MACHINE_WINDOW_H_
+#endif  // TENURE_MACHINE_SEQUENCE_WINDOW_H_

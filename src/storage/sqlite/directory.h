@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "storage/sqlite_format.h"
+#include "storage/sqlite/format.h"
 
 namespace tenure::sqlite {
 

@@ -1,6 +1,6 @@
 // The backend whose state machine is in this process, for this process alone.
-#ifndef TENURE_BACKENDS_LOCAL_H_
-#define TENURE_BACKENDS_LOCAL_H_
+#ifndef TENURE_BACKENDS_LOCAL_BACKEND_H_
+#define TENURE_BACKENDS_LOCAL_BACKEND_H_
 
 #include <atomic>
 #include <cstdint>
@@ -122,4 +122,4 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
 
 }  // namespace tenure::backends
 
-#endif  // TENURE_BACKENDS_LOCAL_H_
+#endif  // TENURE_BACKENDS_LOCAL_BACKEND_H_

@@ -1,6 +1,6 @@
 // The inside of Machine: for machine.cc, and for snapshots.
-#ifndef TENURE_MACHINE_IMPL_H_
-#define TENURE_MACHINE_IMPL_H_
+#ifndef TENURE_MACHINE_MACHINE_IMPL_H_
+#define TENURE_MACHINE_MACHINE_IMPL_H_
 
 #include <cstdint>
 
@@ -43,4 +43,4 @@ class Machine::Impl {
 
 }  // namespace tenure::machine
 
-#endif  // TENURE_MACHINE_IMPL_H_
+#endif  // TENURE_MACHINE_MACHINE_IMPL_H_

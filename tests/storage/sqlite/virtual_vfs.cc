@@ -1,4 +1,4 @@
-#include "tests/storage/virtual_vfs.h"
+#include "tests/storage/sqlite/virtual_vfs.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "tests/storage/virtual_files.h"
+#include "tests/storage/sqlite/virtual_files.h"
 
 namespace tenure::sqlite {
 

@@ -3,8 +3,8 @@
 // log. snapshots.cc: writes, sends and installs snapshots. membership.cc: changes the members.
 // transfer.cc: hands leadership over. patience.cc: adapts timeouts to slow links and disks.
 // spares.cc: delays appends to voters that the majority does not need.
-#ifndef TENURE_RAFT_IMPL_H_
-#define TENURE_RAFT_IMPL_H_
+#ifndef TENURE_RAFT_CORE_IMPL_H_
+#define TENURE_RAFT_CORE_IMPL_H_
 
 #include <cstdint>
 #include <memory>
@@ -306,4 +306,4 @@ class Core::Impl {
 
 }  // namespace tenure::raft
 
-#endif  // TENURE_RAFT_IMPL_H_
+#endif  // TENURE_RAFT_CORE_IMPL_H_

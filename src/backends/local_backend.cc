@@ -1,4 +1,4 @@
-#include "backends/local.h"
+#include "backends/local_backend.h"
 
 #include <algorithm>
 #include <string>

@@ -1,7 +1,7 @@
 // A disk in memory with the files of one storage on it, for SQLite: it loses power, fails, fills up
 // and rots as it is told.
-#ifndef TENURE_TESTS_STORAGE_VIRTUAL_FILES_H_
-#define TENURE_TESTS_STORAGE_VIRTUAL_FILES_H_
+#ifndef TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILES_H_
+#define TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILES_H_
 
 #include <cstdint>
 #include <limits>
@@ -10,8 +10,8 @@
 #include <string>
 
 #include "raft/prng.h"
-#include "storage/sqlite_directory.h"
-#include "tests/storage/virtual_file.h"
+#include "storage/sqlite/directory.h"
+#include "tests/storage/sqlite/virtual_file.h"
 
 namespace tenure::sqlite {
 
@@ -89,4 +89,4 @@ class VirtualFiles {
 
 }  // namespace tenure::sqlite
 
-#endif  // TENURE_TESTS_STORAGE_VIRTUAL_FILES_H_
+#endif  // TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILES_H_

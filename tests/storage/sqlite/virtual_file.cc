@@ -1,4 +1,4 @@
-#include "tests/storage/virtual_file.h"
+#include "tests/storage/sqlite/virtual_file.h"
 
 #include <algorithm>
 #include <utility>

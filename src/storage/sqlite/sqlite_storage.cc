@@ -13,7 +13,7 @@
 #include "base/require_thread.h"
 #include "base/start_thread.h"
 #include "storage/log_image.h"
-#include "storage/sqlite_database.h"
+#include "storage/sqlite/database.h"
 #include "tenure/errors.h"
 #include "tenure/sqlite/storage.h"
 
