@@ -182,7 +182,7 @@ void SetMedium(VirtualDisk& disk, std::unique_ptr<DiskMedium> medium) {
   disk.impl_.set_medium(std::move(medium));
 }
 
-// ---- The handle
+// ---- The public handle
 
 void VirtualDisk::SetLatency(DurationArg min, DurationArg max) {
   impl_.options.latency_min = min;

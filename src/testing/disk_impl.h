@@ -18,7 +18,7 @@
 
 namespace tenure::for_testing {
 
-// The disk itself. Storages and pending completions share it.
+// The state of a VirtualDisk. Storage objects and pending writes share ownership of it.
 class DiskImpl : public std::enable_shared_from_this<DiskImpl> {
  public:
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
@@ -28,7 +28,7 @@ class DiskImpl : public std::enable_shared_from_this<DiskImpl> {
   DiskImpl(EventQueue& events, Trace& trace, std::uint64_t seed, std::uint64_t node);
 
   std::unique_ptr<Storage> NewStorage(VirtualLoop& loop);
-  // The process has ended.
+  // Simulates the end of the process: pending writes are lost, except for `keep_at_crash` of them.
   void Crash();
 
   void Write(VirtualLoop& loop, const Alive& alive, raft::WriteBatch batch, Done done);
@@ -65,7 +65,7 @@ class DiskImpl : public std::enable_shared_from_this<DiskImpl> {
   const std::uint64_t node_;
 
   LogImage current_;                    // includes the writes that are not durable yet
-  std::unique_ptr<DiskMedium> medium_;  // what a crash leaves; only durable disks use it
+  std::unique_ptr<DiskMedium> medium_;  // survives a crash; only durable disks use it
   std::deque<Pending> pending_;
   std::uint64_t life_ = 0;  // counts crashes, to ignore flushes scheduled before one
   std::int64_t last_due_ns_ = 0;

@@ -15,13 +15,13 @@
 
 namespace tenure::for_testing {
 
-// Holds the durable data of a disk. By default it is an image in memory. Tests can use one that
-// fails in more ways. The disk decides when a write becomes durable.
+// Holds the durable data of a disk. The default medium is an image in memory. Tests can use a
+// medium that fails in more ways. The disk decides when a write becomes durable.
 class DiskMedium {
  public:
   virtual ~DiskMedium() = default;
 
-  // Opens the data for a process of that member. Errors as Storage::Open.
+  // Opens the data for a process of member `self`. Returns the same errors as Storage::Open.
   virtual absl::StatusOr<LogImage> Open(const MemberId& self) = 0;
   // Makes these batches durable together, in their order. An error is final: the process writes
   // nothing more.
@@ -31,7 +31,7 @@ class DiskMedium {
   // Simulates a crash while `next` is being written. Null: no write was in progress.
   virtual void Crash(const raft::WriteBatch* next) = 0;
 
-  // As in VirtualDisk.
+  // See the functions of the same names in VirtualDisk.
   virtual void Wipe() = 0;
   virtual void Copy() = 0;
   virtual void GoBack() = 0;

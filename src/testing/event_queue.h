@@ -13,18 +13,19 @@
 
 namespace tenure::for_testing {
 
-// Events run in the order of their times, and then of their scheduling. An alarm is an event that
-// can be moved. Each loop has one, for its next turn.
+// Events run in the order of their times, and at equal times in the order of scheduling. An alarm
+// is an event that can be rescheduled. Each loop has one alarm, for its next turn.
 class EventQueue {
  public:
   using Run = absl::AnyInvocable<void()>;
   using Alarm = DeadlineHeap::Slot;
 
-  // Virtual time ends after 250 years. That leaves the nodes' clocks room to be ahead.
+  // Virtual time ends after 250 years. So the nodes' clocks can run ahead without an overflow.
   static constexpr std::int64_t kEndNs = 250 * 365 * std::int64_t{86'400'000'000'000};
 
   std::int64_t now_ns() const { return now_ns_; }
-  // The time `delay_ns` after `from_ns`, or one that never comes. A negative delay counts as zero.
+  // The time `delay_ns` after `from_ns`, or INT64_MAX ("never") if that is past kEndNs. A negative
+  // delay counts as zero.
   static std::int64_t Later(std::int64_t from_ns, std::int64_t delay_ns) {
     delay_ns = std::max<std::int64_t>(delay_ns, 0);
     return delay_ns > kEndNs - from_ns ? std::numeric_limits<std::int64_t>::max()
@@ -64,7 +65,7 @@ class EventQueue {
     return true;
   }
 
-  // Advances the time without an event. Does nothing for a time that never comes.
+  // Advances the time without running an event. Ignores a time past kEndNs.
   void AdvanceTo(std::int64_t to_ns) {
     if (to_ns > now_ns_ && to_ns <= kEndNs) now_ns_ = to_ns;
   }

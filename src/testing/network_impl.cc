@@ -1,4 +1,4 @@
-// Links and messages between members; streams.cc has the clients' streams.
+// Links and messages between members. network_impl_streams.cc has the clients' streams.
 #include "tenure/testing/network.h"
 
 #include <algorithm>
@@ -127,7 +127,7 @@ void NetworkImpl::Send(Address from, Address to, Envelope envelope) {
   }
   auto original = std::make_unique<Flight>(this, &link, from, to, std::move(envelope));
   events_.Add(at, [flight = std::move(original)]() mutable {
-    flight->network->Arrive(std::move(flight));  // NOLINT(bugprone-use-after-move): likewise
+    flight->network->Arrive(std::move(flight));  // NOLINT(bugprone-use-after-move): as above
   });
 }
 
@@ -154,7 +154,7 @@ void NetworkImpl::Deliver(std::unique_ptr<Flight> flight) {
   });
 }
 
-// ---- The handle
+// ---- The public handle
 
 void VirtualNetwork::SetDefaults(const LinkOptions& options) { impl_.SetDefaults(options); }
 void VirtualNetwork::SetLinkOptions(TextArg from, TextArg to, const LinkOptions& options) {

@@ -22,8 +22,8 @@ namespace tenure::for_testing {
 // Addresses have numbers: 0, 1, 2, ... in the order of their first use.
 using Address = std::uint32_t;
 
-// A started transport. Work that was posted to the loop shares this, and finds `sink` null when the
-// transport has stopped.
+// A started transport. Work that was posted to the loop shares ownership of the Endpoint. `sink` is
+// null once the transport has stopped.
 struct Endpoint {
   VirtualLoop* loop = nullptr;
   Identity self;
@@ -65,13 +65,13 @@ class NetworkImpl {
   // The first address at which a member of that name listens, otherwise the first address.
   Address WhereIs(const std::string& name, const std::vector<Address>& addresses) const;
 
-  // ---- Streams of clients (streams.cc) ----
+  // ---- Streams of clients (network_impl_streams.cc) ----
   std::shared_ptr<Stream> Open(VirtualLoop& loop, Address from, Address to, ClientStreamSink* sink);
   void SendUp(const std::shared_ptr<Stream>& stream, std::vector<ClientRequest> requests);
   void SendDown(const Endpoint& server, ConnectionId id, ServerMessage message);
   void CloseAtServer(const Endpoint& server, ConnectionId id, absl::Status why);
   void CloseAtClient(const std::shared_ptr<Stream>& stream);
-  // The process of this loop was killed.
+  // Closes the streams of a killed process, which ran on `loop`.
   void CloseClientsOf(const VirtualLoop& loop);
 
   std::uint64_t sent() const { return sent_; }
@@ -79,7 +79,7 @@ class NetworkImpl {
 
  private:
   struct Link;
-  // A message under way. It counts against its link's capacity until it is received or lost.
+  // A message in flight. It counts against its link's capacity until it is received or lost.
   struct Flight {
     Flight(NetworkImpl* owner, Link* way, Address a, Address b, Envelope e)
         : network(owner), link(way), from(a), to(b), envelope(std::move(e)) {
@@ -133,7 +133,7 @@ class NetworkImpl {
   std::map<std::string, Address, std::less<>> addresses_;
   std::vector<const std::string*> texts_;               // by address: the keys of addresses_
   std::vector<std::shared_ptr<Endpoint>> listeners_;    // by address
-  std::unordered_map<std::uint64_t, Link> links_;       // looked up, never iterated: no order
+  std::unordered_map<std::uint64_t, Link> links_;  // never iterated: unordered
   std::vector<std::pair<Address, Address>> disturbed_;  // cut or clogged since the last MendAll
 
   std::map<ConnectionId, std::shared_ptr<Stream>> streams_;

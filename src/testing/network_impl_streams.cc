@@ -8,10 +8,10 @@
 
 namespace tenure::for_testing {
 
-// The most frames that a client has not read. With more, the member closes the connection.
+// The member closes the connection if a client has more unread frames than this.
 constexpr std::size_t kFramesToClientMax = 4096;
 
-// A stream, shared by both ends and the network. Each end is told once that it was closed.
+// A stream, shared by both ends and the network. Each end is notified once of the close.
 struct Stream {
   struct Direction {
     Address from = 0;
@@ -64,8 +64,8 @@ void NetworkImpl::Pump(const std::shared_ptr<Stream>& stream, bool up) {
   }
 }
 
-// A link has changed: delivers what it held back, or starts to count the time until its streams
-// close.
+// Called when a link changes. If the link is up, delivers the held-back frames. Otherwise starts
+// the timeout of its streams.
 void NetworkImpl::PumpAll(Address from, Address to) {
   const std::map<ConnectionId, std::shared_ptr<Stream>> streams = streams_;
   const bool is_up = LinkOf(from, to).up;
@@ -230,7 +230,7 @@ void NetworkImpl::Unlisten(Endpoint& endpoint) {
 // Removes the stream once both ends have closed it. Also drops the held-back frames, whose
 // references would keep the stream alive.
 void NetworkImpl::Forget(const std::shared_ptr<Stream>& stream) {
-  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): `stream` may be what is erased
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the erase may destroy `stream`
   const std::shared_ptr<Stream> kept = stream;
   if (!kept->over()) return;
   streams_.erase(kept->id);

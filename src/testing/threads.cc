@@ -12,7 +12,7 @@
 namespace tenure::for_testing {
 namespace {
 
-// The test aborts if its own thread waits longer than this in virtual time.
+// The test aborts if its main thread waits longer than this in virtual time.
 constexpr std::int64_t kLongestWaitNs = std::int64_t{2} * 3600 * 1'000'000'000;
 
 [[noreturn]] void EndlessWait() {
@@ -63,7 +63,7 @@ thread_local Threads::Thread* Threads::current_ = nullptr;
 
 void Threads::Start(VirtualLoop& loop, absl::AnyInvocable<void() &&> main) {
   const auto thread = std::make_shared<Thread>(loop);
-  // Detached, because a killed process's thread stops where it is, for ever.
+  // Detached, because the thread of a killed process stays blocked for ever.
   std::thread([thread, main = std::move(main)]() mutable {
     thread->AwaitTurn();
     current_ = thread.get();

@@ -28,8 +28,8 @@ class Threads {
   // that is not after `limit_ns`. False if there is none either.
   bool RunNext(std::int64_t limit_ns);
 
-  // Lets time pass until `done` returns true. False if the process of `loop` was killed before. A
-  // thread of a killed process never returns from this.
+  // Lets time pass until `done` returns true. Returns false if the process of `loop` is killed
+  // first. A thread of a killed process never returns from this.
   bool Wait(const VirtualLoop& loop, absl::FunctionRef<bool()> done);
 
  private:

@@ -22,7 +22,7 @@ class VirtualClock {
     Start(true_ns, At(true_ns));
     drift_ = std::max(ns_per_second, kStandstill);
   }
-  // Stops at the end of virtual time, in both directions.
+  // The reading is clamped to the range of virtual time, in both directions.
   void Jump(std::int64_t true_ns, std::int64_t by_ns) {
     const __int128 reading = static_cast<__int128>(At(true_ns)) + by_ns;
     Start(true_ns, static_cast<std::int64_t>(
@@ -34,8 +34,8 @@ class VirtualClock {
     const std::int64_t elapsed = true_ns - since_ns_;
     return reading_ns_ + Scaled(elapsed, kSecond + drift_, kSecond);
   }
-  // The earliest real time from `since` on at which the clock shows at least `reading_ns`. The
-  // maximum if it never does.
+  // The earliest real time from `since_ns_` on at which the clock shows at least `reading_ns`, or
+  // kNever.
   std::int64_t WhenAtLeast(std::int64_t reading_ns) const {
     if (reading_ns <= reading_ns_) return since_ns_;
     const std::int64_t rate = kSecond + drift_;

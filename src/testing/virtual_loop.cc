@@ -95,7 +95,8 @@ void VirtualLoop::OnAlarm() {
 }
 
 // Work takes no virtual time. So endless work would stop the clocks, and no timer would become due.
-// Therefore time passes after a turn that used up a budget, and after as many turns at one instant.
+// Therefore time passes after a turn that used up its budget, and after kPiecesMax turns at the
+// same instant.
 std::int64_t VirtualLoop::CostOfTurnNs() {
   const bool time_stood = turn_cost_ns_ == 0 && events_.now_ns() == busy_until_ns_;
   turns_without_time_ = time_stood ? turns_without_time_ + 1 : 0;

@@ -1,4 +1,4 @@
-// A Loop on virtual time. It belongs to one process, and ends when that is killed.
+// A Loop on virtual time. It belongs to one process, and ends when the process is killed.
 #ifndef TENURE_TESTING_VIRTUAL_LOOP_H_
 #define TENURE_TESTING_VIRTUAL_LOOP_H_
 
@@ -66,7 +66,7 @@ class VirtualLoop final : public ThreadlessLoop {
   bool paused_ = false;
   std::int64_t turn_cost_ns_ = 0;
   std::int64_t busy_until_ns_ = 0;
-  int turns_without_time_ = 0;  // in a row, each at the instant of the one before
+  int turns_without_time_ = 0;  // consecutive turns at the same instant
 };
 
 }  // namespace tenure::for_testing

@@ -1,4 +1,4 @@
-// What a program calls in a simulated process.
+// The functions of VirtualNode that a simulated program calls.
 #include <cstdint>
 #include <memory>
 #include <string>

@@ -31,7 +31,7 @@ void VirtualTransport::SetPeers(absl::Span<const Peer> peers) {
 
 void VirtualTransport::Send(Envelope envelope) {
   if (!started()) return;
-  // The network sets the sender, so that no member can use another one's name.
+  // The network sets the sender, so that a member cannot use another member's name.
   envelope.from = endpoint_->self.id;
   for (const Route& route : routes_) {
     if (route.name == envelope.to.name) {

@@ -45,8 +45,8 @@ class NodeImpl {
   VirtualClocks clocks;
   std::shared_ptr<DiskImpl> disk;
   VirtualDisk disk_handle{*disk};
-  // The last loop belongs to the running process. The others belong to killed ones, which may still
-  // ask for the time.
+  // The last loop belongs to the running process. The other loops belong to killed processes, whose
+  // objects may still ask for the time.
   std::vector<std::unique_ptr<VirtualLoop>> loops;
   std::shared_ptr<Endpoint> endpoint;  // of this process's newest transport
   std::int64_t turn_cost_ns = 0;

@@ -19,7 +19,7 @@ using sqlite::Change;
 using sqlite::Database;
 using sqlite::HeadOf;
 
-// A transaction is some thirty sectors and a sync, a start up to a few hundred.
+// A transaction takes about 30 sector writes and a sync. A start takes up to a few hundred.
 constexpr std::uint64_t kSectorsOfAWrite = 40;
 constexpr std::uint64_t kSectorsOfAStart = 150;
 
@@ -33,10 +33,10 @@ bool Same(const raft::Entry& a, const raft::Entry& b) {
          alike(a.configuration, b.configuration);
 }
 
-// Whether both hold the same for whoever opens them.
+// Whether opening either image would recover the same data.
 bool Same(const LogImage& a, const LogImage& b) {
   const Recovered held = a.Held();
-  if (held.cluster.empty() && b.Held().cluster.empty()) return true;  // nobody's
+  if (held.cluster.empty() && b.Held().cluster.empty()) return true;  // both are empty
   if (a.last_index() != b.last_index()) return false;
   if (sqlite::EncodeHead(HeadOf(a)) != sqlite::EncodeHead(HeadOf(b))) return false;
   if (a.last_index() == held.trimmed_through) return true;
@@ -52,7 +52,7 @@ bool Same(const LogImage& a, const LogImage& b) {
 class SqliteDisk final : public ByteDisk {
  public:
   SqliteDisk(std::uint64_t seed, Marks& marks) : random_(seed), marks_(marks), files_(seed) {
-    // SQLite keeps no page that it has a use for another one for, and so meets what rots.
+    // Makes SQLite drop cached pages early, so that it reads damaged pages from the file.
     sqlite3_soft_heap_limit64(1);
   }
 
@@ -93,13 +93,13 @@ class SqliteDisk final : public ByteDisk {
   Marks& marks_;
   sqlite::VirtualFiles files_;
   std::unique_ptr<Database> database_;
-  LogImage held_;                 // all that is durable
-  std::optional<LogImage> torn_;  // with what was being written when the process ended
+  LogImage held_;  // all durable data
+  std::optional<LogImage> torn_;  // held_ plus the write that the crash interrupted
   bool damaged_ = false;
-  // Damage that came after the last transaction may have cost that: all without it.
+  // The data without the last transaction, which later damage may have destroyed.
   std::optional<LogImage> before_last_;
-  // Where a process had it open when it was damaged, any write may fail: all without the last one,
-  // and that.
+  // Set if the disk was damaged while open, so that any write may fail. `behind_` is the data
+  // without the last commit, and `last_` holds that commit's batches.
   std::optional<LogImage> behind_;
   std::vector<raft::WriteBatch> last_;
   struct Copied {
@@ -130,7 +130,7 @@ absl::StatusOr<LogImage> SqliteDisk::Open(const MemberId& self) {
       marks_.Visit(absl::StrCat("no start: ", files_.last_fault()));
       return done;
     }
-    // A flipped bit may be of the number of the format.
+    // A flipped bit in the format number makes the data look like a newer format.
     reported_ = damaged_ && (absl::IsDataLoss(done) || absl::StrContains(done.message(), "newer"));
     if (reported_) return done;
     return absl::InternalError(absl::StrCat("without cause: ", done.message()));
@@ -183,7 +183,7 @@ absl::Status SqliteDisk::Commit(absl::Span<const raft::WriteBatch* const> batche
   if (done.ok()) {
     before_last_.reset();
   } else if (before.has_value() || behind_.has_value()) {
-    // It may be there all the same.
+    // The failed write may still have reached the disk.
     torn_ = std::exchange(held_, before.has_value() ? *std::move(before) : *behind_);
     const std::string fault = files_.last_fault();
     marks_.Visit(absl::StrCat("disk: ", fault.empty() ? "a write met rot" : fault));
@@ -219,7 +219,7 @@ void SqliteDisk::BeSound() {
 }
 
 std::string SqliteDisk::Damage() {
-  // What cannot be told from a write that was cut short, whatever it was.
+  // The loss of the last transaction looks like an interrupted write, so that state is allowed.
   sqlite::VirtualFiles cut(random_.Next());
   cut.PutBack(files_.CopyWithoutLast());
   LogImage before;

@@ -1,4 +1,4 @@
-// A member's disk that is bytes: the storage's own code writes them, and finds them again.
+// A member's disk, simulated at the level of bytes. The real SQLite storage writes and reads it.
 #ifndef TENURE_TESTS_SIM_BYTE_DISK_H_
 #define TENURE_TESTS_SIM_BYTE_DISK_H_
 
@@ -11,28 +11,28 @@
 
 namespace tenure::sim {
 
-// Judges by itself what is found when it is opened: after a mere crash all that was durable, and at
-// most what was being written besides; after damage the same, or, once, all but the last
-// transaction. Anything else is kInternal, and nobody may fail so.
+// Checks the data that Open finds. After a crash, Open must find all durable data, and may also
+// find the interrupted write. After damage, the last transaction may be missing, once. Any other
+// data makes Open fail with kInternal, which is a violation.
 class ByteDisk : public testing::DiskMedium {
  public:
   virtual void FailNextWrite() = 0;
   virtual void FailNextSync() = 0;
   virtual void FailNothing() = 0;
   virtual void set_full(bool full) = 0;
-  // The power goes in the midst of the next Open, or not at all.
+  // Makes the power fail at a random point of the next Open. Open may finish before that point.
   virtual void CutNextOpen() = 0;
-  // Some of it rots, or is not where it belongs, whether a process has it open or not. Says what.
+  // Corrupts or misplaces some data, even while a process has the disk open. Describes the damage.
   virtual std::string Damage() = 0;
 
-  // Of the last Open: why it failed, of what it was told to do (empty: of none of that); whether it
-  // reported damage; whether it could not find the last transaction.
+  // About the last Open: the injected fault that made it fail (empty: none), whether it reported
+  // damage, and whether the last transaction was missing.
   virtual std::string fault() const = 0;
   virtual bool reported_damage() const = 0;
   virtual bool lost_last() const = 0;
 };
 
-// Without SQLite there is none.
+// False in a build without SQLite.
 bool HaveByteDisks();
 std::unique_ptr<ByteDisk> NewByteDisk(std::uint64_t seed, Marks& marks);
 

@@ -1,5 +1,5 @@
-// Programs that use the real handles, over the real replicated backend, each on a machine of its
-// own.
+// The simulated clients. Each runs on its own machine, and uses the real handles and the real
+// replicated backend.
 #ifndef TENURE_TESTS_SIM_CLIENTS_H_
 #define TENURE_TESTS_SIM_CLIENTS_H_
 
@@ -33,40 +33,40 @@ class Clients {
   const std::string& name(int i) const;
   void Start(int i);
   void Kill(int i);
-  // From now on the client is that far from all members. Its next process needs `set_up_trips`
-  // round trips for each connection.
+  // Sets the client's round-trip time to all members. Its next process needs `set_up_trips` round
+  // trips to open each connection.
   void SetDistance(int i, absl::Duration round_trip, int set_up_trips);
-  // Has it look at its sessions' deadlines. To be done before its clocks are changed: a deadline
-  // seen before the last renewal says too little of what a jump does to the present one.
+  // Makes the client record its sessions' deadlines. Call it before changing the client's clocks: a
+  // deadline recorded before the last renewal does not show how a jump affects the current one.
   void Look(int i);
 
-  // From now on clients begin nothing new, leave their waits and give back what they hold, also
-  // what they had meant to keep.
+  // Clients stop starting new work, cancel their waits, and release all grants, including the
+  // long-held ones.
   void Quiesce();
-  // Nothing is held, waited for, or being opened or given back.
+  // True if no client holds, waits for or is releasing anything.
   bool Idle() const;
-  void Resume();  // to work again
-  // Gives back what was to be kept, and starts counting anew; then: everybody has taken and given
-  // back a lock since.
+  void Resume();  // ends Quiesce
+  // Releases the long-held locks and resets the progress flags. AllMadeProgress is true once every
+  // client has acquired and released a lock after that.
   void BeginRound();
   bool AllMadeProgress() const;
   std::string WhoIsStuck() const;
 
-  // Client `i` waits for `lock` in a session of its own, and keeps it. `done` gets its token; 0: it
-  // did not get it.
+  // Client `i` waits for `lock` in a separate session, and keeps the lock. `done` gets the token,
+  // or 0 on failure.
   void TakeAndKeep(int i, const std::string& lock, absl::Duration ttl,
                    absl::AnyInvocable<void(Revision)> done);
   void GiveBackKept(int i);
-  // Client `i` asks for something that needs that machine version. `done`: whether it was taken, or
-  // refused for that reason; nothing if neither is known.
+  // Client `i` sends a command that needs `machine_version`. `done` gets true if the cluster
+  // accepted the command, false if it refused the version, and nullopt otherwise.
   void Need(int i, std::uint32_t machine_version,
             absl::AnyInvocable<void(std::optional<bool> taken)> done);
-  // Asks client `i` for all locks.
+  // Makes client `i` list all locks.
   void List(int i, absl::AnyInvocable<void(absl::StatusOr<LockList>)> done);
 
-  // Every guard of a living process that was not given back.
+  // The unreleased guards of exclusive locks in all running processes.
   std::vector<const Hold*> Holds() const;
-  // And everything else that they have.
+  // All their other grants.
   std::vector<const Share*> Shares() const;
 
  private:
@@ -75,14 +75,14 @@ class Clients {
     std::string name;
     testing::VirtualNode* machine = nullptr;
     std::unique_ptr<Process> process;
-    absl::Duration set_up;  // of a connection, before its last round trip
+    absl::Duration set_up;  // time to connect, without the last round trip
   };
   Scene& scene_;
   Members& members_;
   checker::LockHistory& history_;
   std::vector<Slot> slots_;
   std::uint64_t last_id_ = 0;
-  std::uint64_t newest_key_ = 0;  // of the operations: the first that is not known to be done
+  std::uint64_t newest_key_ = 0;  // number of the first operation not known to be done
   bool quiescent_ = false;
 };
 

@@ -13,7 +13,7 @@
 
 namespace tenure::sim {
 
-// Nothing is heard for `delay`. Then a link of `near` connects, which takes the last round trip.
+// Queues requests for `delay`. Then connects a link from `near`, which takes the last round trip.
 class DistantLink final : public backends::Link {
  public:
   DistantLink(Loop& loop, absl::Duration delay, const backends::LinkFactory& near,

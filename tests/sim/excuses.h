@@ -1,11 +1,11 @@
-// What a recovery takes back, as docs/recovering.md says. Invariants make no other exception for
-// it.
+// The guarantees that a recovery weakens (docs/recovering.md). The invariants make no other
+// exceptions for recoveries.
 //
-// If the operator told the truth, one cluster serves at a time. The new one has what the kept
-// member had of the earlier one. Sessions are over, and what the kept member lacked is lost.
+// If the operator named only lost members as lost, one cluster serves at a time. The new cluster
+// has the surviving member's data. All sessions end, and entries that this member lacked are lost.
 //
-// If he named living members as lost, two clusters may serve at once. Each keeps all promises to
-// its own clients. Clients that reach both are promised only that no token is given twice.
+// If the operator named running members as lost, two clusters may serve at once. Each keeps all
+// guarantees for its own clients. Clients that reach both can rely only on unique tokens.
 #ifndef TENURE_TESTS_SIM_EXCUSES_H_
 #define TENURE_TESTS_SIM_EXCUSES_H_
 
@@ -19,7 +19,7 @@
 
 namespace tenure::sim::excuses {
 
-// Two clusters that come from one may serve, or did.
+// Whether two descendants of one cluster may be serving at once, now or earlier in the run.
 inline bool TwoMayServe(const Facts& facts) { return facts.torn; }
 
 inline bool MayBothHold(const Facts& facts, SessionId one, SessionId other) {
@@ -29,12 +29,12 @@ inline bool MayBothHold(const Facts& facts, SessionId one, SessionId other) {
   return a != facts.opened.end() && b != facts.opened.end() && a->second != b->second;
 }
 
-// The sessions of the earlier cluster end, and their holders may not know. The new one grants
-// nothing before their leases are over.
+// A recovery ends the earlier cluster's sessions, perhaps unnoticed by their holders. The new
+// cluster grants nothing until their leases have run out.
 inline bool EndsLivingSessions(const raft::Entry& entry) { return entry.BeginsCluster(); }
 
-// Nobody was told of what comes of such an entry: it was the earlier cluster's, and its sessions
-// are over. A member that has not heard of the new cluster may still apply it.
+// True for an entry that a recovered cluster inherited. Clients never see its results, because its
+// sessions have ended. A member that does not know the new cluster yet may still apply it.
 inline bool IsTakenOver(const Facts& facts, const ClusterId& cluster, const raft::Entry& entry) {
   if (entry.index < facts.clusters.at(cluster).began) return true;
   if (facts.torn) return false;
@@ -43,8 +43,8 @@ inline bool IsTakenOver(const Facts& facts, const ClusterId& cluster, const raft
          newest->committed[entry.index - 1].entry == FactOf(entry);
 }
 
-// By the rules of machine version 1, a command that is repeated after a recovery gets the earlier
-// cluster's answer, although its session ended with that.
+// With machine version 1, a command that is repeated after a recovery gets the earlier cluster's
+// answer, although the recovery ended its session.
 inline bool GetsTheEarlierAnswer(const Facts& facts, const ClusterId& cluster,
                                  std::uint32_t machine_version, SessionId session) {
   if (machine_version >= machine::kSeatsVersion || session == 0) return false;
@@ -53,7 +53,8 @@ inline bool GetsTheEarlierAnswer(const Facts& facts, const ClusterId& cluster,
   });
 }
 
-// An outcome or a recovery point of the earlier cluster, stored by that entry, which `next` lacks.
+// Whether the recovered cluster `next` lacks the entry `stored`, which stored an outcome or a
+// recovery point.
 inline bool IsLost(const ClusterFacts& next, Index stored) { return stored > next.taken_over; }
 
 }  // namespace tenure::sim::excuses

@@ -1,6 +1,6 @@
-// What is known of a run from outside of the members: each incarnation's log as it was written and
-// as it is durable, what was committed, and what the machine made of it. Invariants are judged by
-// these, never by what a member believes of itself.
+// The facts of a run, observed from outside the members: each incarnation's written and durable
+// log, the committed entries, and the states that resulted. Invariants check these facts, never a
+// member's own view of itself.
 #ifndef TENURE_TESTS_SIM_FACTS_H_
 #define TENURE_TESTS_SIM_FACTS_H_
 
@@ -25,16 +25,16 @@ struct EntryFact {
   Term term = 0;
   raft::EntryKind kind = raft::EntryKind::kNoOp;
   std::int64_t stamp_ns = 0;
-  std::uint64_t content = 0;  // a hash over everything that the entry is
-  bool asked = false;         // by a client: others only let time pass
+  std::uint64_t content = 0;  // a hash of the whole entry
+  bool asked = false;  // has clients' commands, not only a time stamp
 
   friend bool operator==(const EntryFact&, const EntryFact&) = default;
 };
 
 EntryFact FactOf(const raft::Entry& entry);
 
-// One log, written or durable. Where a snapshot stands for its beginning, or it was trimmed, the
-// base tells of the last entry before it.
+// One log, written or durable. If its beginning was trimmed or replaced by a snapshot, `base_`
+// describes the last removed entry.
 class LogFact {
  public:
   void Recover(const Recovered& recovered);
@@ -42,25 +42,26 @@ class LogFact {
 
   Index first_index() const { return base_.index + 1; }
   Index last_index() const { return base_.index + entries_.size(); }
-  // Null if the log does not reach there, or not back to there any more.
+  // Null if `index` is past the end of the log, or was trimmed.
   const EntryFact* At(Index index) const {
     if (index < first_index() || index > last_index()) return nullptr;
     return &entries_[index - first_index()];
   }
-  // In the snapshot, or applied by everybody: in either case it was committed, and it is had.
+  // A trimmed entry is in the snapshot, or all members applied it. So it is committed, and counts
+  // as present.
   bool Trimmed(Index index) const { return index <= base_.index; }
-  // Index, term and stamp of the entry at `index`, also of the last one that was trimmed; nothing
-  // if unknown.
+  // Index, term and stamp of the entry at `index`. PlaceAt also knows the last trimmed entry, and
+  // returns nullopt for any other that is not in the log.
   struct Place {
     Index index = 0;
     Term term = 0;
     std::int64_t stamp_ns = 0;
   };
   std::optional<Place> PlaceAt(Index index) const;
-  // Whether `snapshot` would take the place of this log as a whole.
+  // Whether installing `snapshot` would replace this whole log.
   bool ReplacedBy(const raft::SnapshotInfo& snapshot) const;
   Index snapshot_index() const { return snapshot_index_; }
-  // How much of a snapshot in the making, of that index, is here; all of it once it is whole.
+  // How many bytes of the snapshot with that index have been written.
   std::uint64_t BytesOf(Index snapshot) const;
   const raft::HardState& hard_state() const { return hard_state_; }
 
@@ -68,94 +69,95 @@ class LogFact {
   Place base_;
   std::deque<EntryFact> entries_;
   Index snapshot_index_ = 0;
-  std::map<Index, std::uint64_t> chunks_;  // of this process; the most that there ever was
+  std::map<Index, std::uint64_t> chunks_;  // most bytes written in this process, by snapshot
   raft::HardState hard_state_;
 };
 
-// One incarnation. Kept when it is gone: what it had acknowledged counts for what was committed.
+// One incarnation. The record outlives it, because its acknowledgements still count for commits.
 struct IncarnationFacts {
   MemberId id;
-  ClusterId cluster;  // empty: free
+  ClusterId cluster;  // empty: not in a cluster yet
   LogFact written;
   LogFact durable;
-  // Of its present process.
+  // The state of its current process.
   Term term = 0;
   Index commit = 0;
   Index applied = 0;
   bool leads = false;
-  absl::Duration started;  // true time
+  absl::Duration started;  // real time
   Instant started_by_own_clock;
   bool recovered = false;     // it had data when it started
-  bool kept = false;          // its disk says who it is: so the next process will be it, too
-  std::uint32_t program = 0;  // the machine version that its program has
-  // When the last process ended that had such a program.
+  bool kept = false;  // its id is on disk, so it survives a restart
+  std::uint32_t program = 0;  // the newest machine version its program supports
+  // By machine version: when the last process with such a program ended.
   std::map<std::uint32_t, absl::Duration> had_program_until;
-  // An older copy of its disk was put back: what it had acknowledged before.
+  // Set if the disk was rolled back to an older copy: the durable log before the rollback.
   std::optional<LogFact> before_it_went_back;
   bool went_back() const { return before_it_went_back.has_value(); }
-  // It did once. What it had said last may have been heard after those who heard it were asked.
+  // The disk was rolled back at least once. The member's last messages before that may have reached
+  // the others only after it asked them for its attested state.
   bool ever_went_back = false;
 };
 
 struct CommittedFact {
   EntryFact entry;
   Term by_term = 0;   // the term of the leader that committed it first
-  absl::Duration at;  // true time
+  absl::Duration at;  // real time
 };
 struct AppliedFact {
   std::uint64_t state_hash = 0;
   Revision revision = 0;
 };
 
-// One cluster, by its id: what was wiped and bootstrapped anew is another, and so is what an
+// One cluster id. A wipe with a new bootstrap creates another cluster, and so does a recovery.
 // operator recovered.
 struct ClusterFacts {
-  ClusterId from;                        // the one that it went on from; empty: none
-  Index began = 1;                       // the entry that begins it
-  Index taken_over = 0;                  // what it has of the earlier one's committed entries
+  ClusterId from;  // the cluster it was recovered from; empty: none
+  Index began = 1;  // the index of its first own entry
+  Index taken_over = 0;  // how many committed entries it inherited
   std::vector<CommittedFact> committed;  // of index 1, 2, ...
-  std::vector<AppliedFact> applied;      // likewise, by whoever was first
-  // Those that were committed, in their order.
+  std::vector<AppliedFact> applied;  // same indexes; from the first member to apply
+  // The committed configurations, in log order.
   std::vector<std::pair<Index, std::shared_ptr<const raft::Configuration>>> configurations;
   std::map<Term, MemberId> leaders;
-  Term last_term = 0;                                   // the greatest with a leader
-  std::uint32_t machine_version = 0;                    // by what is committed; 0: nothing is
-  std::vector<std::pair<Index, std::uint32_t>> raises;  // of that, in their order
+  Term last_term = 0;  // the highest term with a leader
+  std::uint32_t machine_version = 0;  // committed; 0: no commit yet
+  std::vector<std::pair<Index, std::uint32_t>> raises;  // of machine_version, in log order
 
   Index last_committed() const { return committed.size(); }
   void Raise(Index index, std::uint32_t version);
-  // In force at `index` by what is committed; null before the first.
+  // The committed configuration in force at `index`; null before the first.
   std::shared_ptr<const raft::Configuration> ConfigurationAt(Index index) const;
 };
 
 struct Facts {
   std::map<MemberId, IncarnationFacts> incarnations;
-  // By name: the youngest incarnation. Every other one is lost: no process will ever be it again.
+  // The newest incarnation of each name. All older incarnations are lost for good.
   std::map<std::string, MemberId> youngest;
   std::map<ClusterId, ClusterFacts> clusters;
-  // The first revision of each that began. All revisions of one, and so its sessions and tokens,
-  // are below those of the next.
+  // The clusters by their first revision. All revisions of a cluster, and so its sessions and
+  // tokens, are below those of the next cluster.
   std::map<Revision, ClusterId> beginnings;
-  Revision revision = 0;  // the greatest that any machine reached by a committed entry
+  Revision revision = 0;  // the highest revision that any machine reached
   std::map<SessionId, absl::Duration>
-      ended;  // sessions, and when an applied entry first ended them
-  // Of all clusters: true time of the latest first commit, and what came of leaders.
+      ended;  // when an applied entry first ended each session
+  // Over all clusters: the real time of the latest new commit, and the number of elections won.
   absl::Duration last_commit_at;
   std::uint64_t leader_changes = 0;
 
-  // Since then two clusters that come from one may both serve: an operator named living members as
-  // lost (see excuses.h).
+  // An operator has named running members as lost. Since then two descendants of one cluster may
+  // both serve (see excuses.h).
   bool torn = false;
-  std::map<SessionId, ClusterId> opened;  // by whom, where that may come
+  std::map<SessionId, ClusterId> opened;  // each session's cluster, if the plan has split brain
 
   bool Lost(const MemberId& id) const;
-  // What that member has written begins `next`, in place of the cluster that it was of. False: that
-  // is known.
+  // Records that a recovery starts cluster `next` from the written log of `kept`. Returns false if
+  // `next` is known already.
   bool GoOnFrom(const IncarnationFacts& kept, const ClusterId& next);
-  // The first revision of the cluster that gave this one, or of the first that it came from; 0:
-  // none did.
+  // The first revision of the cluster that issued revision `given`, or of its oldest ancestor if it
+  // was recovered. 0 if no cluster issued it.
   Revision OriginOf(Revision given) const;
-  // The cluster that began last; null: none did.
+  // The cluster that began last; null if none has begun.
   const ClusterFacts* Newest() const;
 };
 

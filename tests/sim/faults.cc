@@ -48,7 +48,7 @@ int Faults::AClient() {
 std::string Faults::AddressOf(int node) const {
   return node < members_.size() ? members_.address(node) : clients_.name(node - members_.size());
 }
-// Mostly short, now and then up to the longest.
+// A random duration: mostly short, sometimes up to `longest`.
 absl::Duration Faults::AWhile(absl::Duration longest) {
   const absl::Duration shorter = scene_.world.Chance(0.6) ? longest / 8 : longest;
   return scene_.world.RandomDuration(absl::Milliseconds(10), shorter);
@@ -67,7 +67,7 @@ void Faults::Next() {
 void Faults::Do(Fault fault) {
   const bool done = DoToNetwork(fault) || DoToMember(fault, AMember()) ||
                     DoToDisk(fault, AMember()) || DoToClient(fault, AClient());
-  if (!done) return;  // not now
+  if (!done) return;  // the fault is not possible now
   ++scene_.counts.faults;
   scene_.marks.Visit(absl::StrCat("fault: ", NameOf(fault)));
 }
@@ -192,9 +192,9 @@ void Faults::Move(int i) {
 void Faults::ReviveMembers() {
   for (int i = 0; i < members_.size(); ++i) {
     const std::uint32_t newer = members_.needed_program(i);
-    // An operator who looks after the disks does not wait until nobody else is to be stopped.
+    // After the faults, the operator replaces a damaged disk without waiting for a restart.
     const bool replace = !scene_.faulty && members_.bytes_rotten(i) && members_.MayForget(i);
-    // Where nobody leads, nobody can tell it to stop: he reads what `status` says.
+    // Without a leader, no member can tell this one to stop. So the operator reads `status`.
     const bool wrong_data = !scene_.faulty && members_.FindsForeignData(i);
     const bool well = members_.running(i) && members_.stopped(i).ok() && !replace && !wrong_data &&
                       !members_.outdated(i);
@@ -218,15 +218,15 @@ void Faults::ReviveMembers() {
   }
 }
 
-// Where a majority has no disks, that is the end of the cluster. An operator then stops all members
-// and empties the disks that there are; another cluster begins, which does not overlap the old one.
+// If a majority has no disks, killing all members ends the cluster. The operator then empties the
+// remaining disks. A new cluster begins, which does not overlap the old one.
 bool Faults::KillAll() {
   if (members_.going_back()) return false;
   const bool anew = !members_.MayAllEnd();
   if (anew && (wiped_ || scene_.world.Chance(0.5))) return false;
   const int client = AClient();
   if (anew && clients_.running(client) && scene_.world.Chance(0.5)) {
-    // A new cluster takes its time; a lease that is fresh and long may outlast that.
+    // A new cluster takes time to form. A long lease that was just granted may outlast that time.
     clients_.TakeAndKeep(client, "lock-0", scene_.plan.ttl_max,
                          [this, era = era_, client](Revision token) {
                            if (token == 0) return;
@@ -259,13 +259,13 @@ bool Faults::KillAll(int unaware) {
     for (int i = 0; i < members_.size(); ++i) members_.Empty(i);
     members_.set_assert_new(false);
     history_.AllMayEnd(scene_.world.now());
-    operator_.PutIn();  // a new cluster is of all that are listed
+    operator_.PutIn();  // the new cluster consists of all listed members
   }
   Later(AWhile(absl::Seconds(3)), [this] { ReviveMembers(); });
   return true;
 }
 
-// As operators do who upgrade a member, or take that back; now and then too late.
+// Upgrades or downgrades a member, as an operator would. Sometimes the downgrade comes too late.
 bool Faults::ChangeProgram(int i) {
   const auto program =
       kMachineVersion +
@@ -418,8 +418,8 @@ bool Faults::DoToDisk(Fault fault, int i) {
   }
 }
 
-// Within what may be survived: whoever heard what the disk then loses is there, and was all the
-// time.
+// Copies the disk now and rolls it back later. The rollback must be survivable: every member that
+// saw the lost state has been running since the copy.
 bool Faults::GoBackLater(int i) {
   const auto may = [this, i] {
     return scene_.plan.HasDisk(i) && !members_.going_back() && members_.AllRemember(i);
@@ -436,8 +436,8 @@ bool Faults::GoBackLater(int i) {
   return true;
 }
 
-// An operator gives it the data of another cluster, if there was one, or gives another member its
-// data, and then looks at the log.
+// The operator starts the member on another cluster's data, if there is any. Otherwise the operator
+// starts another member on this member's data. Later the operator corrects the mistake.
 bool Faults::MixUpDirectories(int i) {
   if (!scene_.plan.HasDisk(i) || members_.going_back() || !members_.AllRemember(i)) return false;
   if (members_.StartOnForeignData(i)) {
@@ -452,7 +452,7 @@ bool Faults::MixUpDirectories(int i) {
   return true;
 }
 
-// In any way where a disk is bytes; of others, the snapshot of a process that has it open.
+// A ByteDisk can be damaged in any way. On other disks only a running member's snapshot is damaged.
 bool Faults::Damage(int i) {
   const bool bytes = scene_.plan.Having(Disk::kBytes) > 0;
   while (bytes && scene_.plan.disks[i] != Disk::kBytes) i = (i + 1) % members_.size();
@@ -507,13 +507,13 @@ bool Faults::DoToClient(Fault fault, int i) {
 
 // ---- Clocks
 
-// Within the bound, CLOCK_MONOTONIC_RAW keeps it, and CLOCK_BOOTTIME may be slewed by a time daemon
-// (chrony's greatest rate is 8.3 %): holders believe the faster and leaders the slower of them.
-// What a holder cannot bear, nor a member that leads its group, is both at once: the one clock
-// stands still in suspend, and the other is slow. `suspension`: what suspends such a machine.
+// CLOCK_MONOTONIC_RAW stays within the drift bound. A time daemon may slew CLOCK_BOOTTIME by more
+// (chrony's highest rate is 8.3 %). Holders trust the faster clock, and leaders the slower one.
+// Holders and GroupLeadership cannot tolerate both faults at once: one clock stands still in
+// suspend while the other is slow. `suspension` is the fault that suspends this kind of machine.
 void Faults::ChangeClock(VirtualNode& machine, Fault suspension) {
   const Plan& plan = scene_.plan;
-  // Often as far off as is allowed: that is where a margin shows.
+  // Often picks the largest allowed drift, which exposes a missing safety margin.
   const auto within = [this](double bound) {
     if (scene_.world.Chance(0.5)) return scene_.world.Chance(0.5) ? bound : -bound;
     return bound * (static_cast<double>(scene_.world.RandomBelow(2001)) / 1000 - 1);
@@ -551,7 +551,7 @@ absl::Duration Faults::PutBack() const {
   return most;
 }
 
-// ---- The end of it
+// ---- Healing
 
 void Faults::Heal() {
   ++era_;

@@ -1,4 +1,4 @@
-// Breaks things, as the plan has it, and mends them again.
+// Injects the faults of the plan, and repairs them.
 #ifndef TENURE_TESTS_SIM_FAULTS_H_
 #define TENURE_TESTS_SIM_FAULTS_H_
 
@@ -21,19 +21,19 @@ class Faults {
   Faults(Scene& scene, Members& members, Clients& clients, Operator& operator_of,
          Recoveries& recoveries, checker::LockHistory& history);
 
-  // The links' noise, from the first moment on.
+  // Sets the links' options and noise. Call it before the members start.
   void Prepare();
-  // Every clock its own rate, from the first leader on: before it nobody could be waited for whose
-  // clock stands still.
+  // Gives every clock its own rate. Call it once there is a first leader: a stopped clock could
+  // block the bootstrap for ever.
   void SetClocks();
-  // One fault of an enabled kind. Most mend by themselves after a while.
+  // Injects one fault of an enabled kind. Most faults end by themselves after a while.
   void Next();
-  // Ends all of them: every link whole, every clock right, every process there.
+  // Ends all faults: restores links and clock rates, and starts every process.
   void Heal();
-  // Starts again who is down or stopped itself.
+  // Restarts the members that are down or have stopped themselves.
   void ReviveMembers();
-  // How far behind its furthest anybody's CLOCK_BOOTTIME was put in all: by so much longer may a
-  // member keep to what it promised before, and a client wait for what it had meant to do.
+  // The largest distance by which jumps left any CLOCK_BOOTTIME behind its highest offset. A
+  // member's promises and a client's timers may last that much longer.
   absl::Duration PutBack() const;
 
  private:
@@ -50,16 +50,16 @@ class Faults {
   void Partition();
   bool KillOne(Fault fault, int i);  // at once, or at its next write
   bool KillAll();
-  // Client `unaware` does not hear of it, and goes on believing; -1: nobody.
+  // Cuts off client `unaware` first, so that it keeps trusting its lease. -1: no client.
   bool KillAll(int unaware);
   void ChangeClock(testing::VirtualNode& machine, Fault suspension);
   void JumpClock(testing::VirtualNode& machine);
   void Noise();
-  // Often the leader.
+  // A random member, often the leader.
   int AMember();
   int AClient();
   absl::Duration AWhile(absl::Duration longest);
-  // After a while, if it is still in the time of faults: Heal mends everything anyway.
+  // Runs `mend` after `delay`, unless Heal has repaired everything before.
   void Later(absl::Duration delay, absl::AnyInvocable<void()> mend);
   std::string AddressOf(int node) const;  // members first, then clients
 
@@ -70,14 +70,14 @@ class Faults {
   Recoveries& recoveries_;
   checker::LockHistory& history_;
   std::vector<Fault> enabled_;
-  std::uint64_t era_ = 0;  // Heal begins another
+  std::uint64_t era_ = 0;  // incremented by Heal
   bool begun_ = false;     // there was a first leader
   bool wiped_ = false;
   struct Jumped {
-    absl::Duration by;    // in all, and
-    absl::Duration most;  // the most that it ever was
+    absl::Duration by;  // the sum of all jumps
+    absl::Duration most;  // the highest value of `by` so far
   };
-  std::map<const testing::VirtualNode*, Jumped> jumped_;  // looked up, never walked
+  std::map<const testing::VirtualNode*, Jumped> jumped_;  // never iterated
 };
 
 }  // namespace tenure::sim

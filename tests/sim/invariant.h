@@ -1,6 +1,5 @@
-// The interface of everything that must hold. Each invariant is one file in invariants/, and hears
-// what happens as it happens: each step of each core, each message, each write, each entry that is
-// applied, and what clients are told.
+// The interface of the invariants. Each invariant is one file in invariants/. It is called for each
+// step of a Raft core, each message, each write, each applied entry, and each answer to a client.
 #ifndef TENURE_TESTS_SIM_INVARIANT_H_
 #define TENURE_TESTS_SIM_INVARIANT_H_
 
@@ -24,9 +23,9 @@ namespace tenure::sim {
 
 struct Scene;
 
-// Who acts.
+// The member that causes an event.
 struct Actor {
-  IncarnationFacts* facts = nullptr;  // before the act
+  IncarnationFacts* facts = nullptr;  // before the event
   Instant now;                        // by its own clocks
 };
 
@@ -37,30 +36,30 @@ struct Hold {
   std::string lock;
   Revision token = 0;
   SessionId session = 0;
-  LockGuard guard;  // empty once it was given back
+  LockGuard guard;  // empty after the release
 };
 
-// Names of what is not an exclusive lock. What administrators break is apart from the rest.
+// Names of the objects other than plain exclusive locks. Administrators break only kBreakable.
 inline constexpr char kSharedPrefix[] = "shared-";
 inline constexpr int kSharedCount = 4;
-// Others of these, of which all that clients ask and are told is in the history.
+// Shared locks whose calls and answers are all recorded for the linearizability check.
 inline constexpr char kJournaledPrefix[] = "shared-journaled-";
 inline constexpr int kJournaledCount = 2;
-// One of these, which is also taken with attempts at operations.
+// The shared lock that attempts at operations also take.
 inline constexpr char kSharedWithAttempts[] = "shared-3";
 inline constexpr char kSemaphore[] = "permits";
 inline constexpr std::uint64_t kPermits = 4;
 inline constexpr char kBreakable[] = "breakable";
 
-// Something else that a client has: an exclusive or shared lock, permits, a lead.
+// Any other grant that a client holds: a SharedMutex in either mode, permits, or a leadership.
 struct Share {
-  std::string name;  // of an election: with a prefix
+  std::string name;  // an election's name has a prefix
   Revision token = 0;
   Revision fence = 0;
   bool shared = false;
-  std::uint64_t permits = 0;  // 0: it is no semaphore
-  bool breakable = false;     // by an administrator, whom it may hear of late
-  std::uint64_t id = 0;       // of all that was granted as one
+  std::uint64_t permits = 0;  // 0: not a semaphore
+  bool breakable = false;  // by an administrator; the holder may learn of it late
+  std::uint64_t id = 0;  // equal for all locks of one set
   int client = 0;
   SessionId session = 0;
   std::function<bool()> valid = nullptr;
@@ -73,11 +72,11 @@ class Invariant {
   Invariant(const Invariant&) = delete;
   Invariant& operator=(const Invariant&) = delete;
 
-  // A process starts, with what its storage gave it. `actor.facts` are those of its earlier life,
-  // if it had one.
+  // A process starts with the data from its storage. `actor.facts` still describe the incarnation's
+  // previous process, if there was one.
   virtual void OnRecovered(const Actor&, const Recovered&) {}
   virtual void OnStep(const Actor&, const ClusterId&, const raft::Core&, const raft::Output&) {}
-  // Handed to the disk; durable.
+  // A batch is handed to the disk.
   virtual void OnWrite(const Actor&, const raft::WriteBatch&) {}
   virtual void OnSend(const Actor&, const Envelope&) {}
   // `first`: no other member has applied it before.
@@ -91,33 +90,32 @@ class Invariant {
   };
   virtual void OnApplied(const Actor&, const AppliedEntry&) {}
 
-  // A client has a new guard. All others are in `holds`, each until it is given back.
+  // A client got a new guard. `holds` has all guards that are not released yet.
   virtual void OnGranted(const Hold&, absl::Span<const Hold* const> /*holds*/) {}
-  // The same of a share; all are in `shares`.
+  // A client got a new Share. `shares` has all current ones.
   virtual void OnShared(const Share&, absl::Span<const Share* const> /*shares*/) {}
-  // A holder that believes itself to be one writes to what the lock guards.
+  // A holder with a valid guard writes to the resource that the lock protects.
   virtual void OnGuardedWrite(const Hold&) {}
-  // An attempt at an operation began, by a Begin that was asked at `asked`, with that recovery
-  // point.
+  // An attempt at an operation began at recovery point `point`. The client called Begin at `asked`.
   virtual void OnAttempt(const std::string& /*key*/, Revision /*token*/,
                          const std::string& /*point*/, absl::Duration /*asked*/) {}
-  // A Checkpoint of it was acknowledged.
+  // The cluster acknowledged a Checkpoint of the attempt.
   virtual void OnCheckpoint(const std::string& /*key*/, Revision /*token*/,
                             const std::string& /*point*/) {}
-  // The operation has the outcome of the attempt with that token: acknowledged to whoever stored
-  // it, or told to somebody who asked at `asked`.
+  // A client learned that the attempt with `token` stored the operation's outcome: from the answer
+  // to its Complete or Fail, or to a Begin. It made that call at `asked`.
   virtual void OnOutcome(const std::string& /*key*/, Revision /*token*/, absl::Duration /*asked*/) {
   }
-  // A client is told that its session is over, `left` before its own deadline.
+  // A client learns that its session has ended, `left` before the client's own deadline.
   virtual void OnLost(SessionId, absl::Duration /*left*/) {}
   // A client's session has expired, for whatever reason.
   virtual void OnExpired(SessionId, absl::Duration /*ttl*/) {}
-  // From now on nothing happens that a session with such a TTL cannot outlast. Infinite: it may.
+  // From now on, no session with at least this TTL may expire. An infinite TTL ends the promise.
   virtual void OnPromise(absl::Duration /*ttl_with_room*/) {}
-  // Somebody else's cluster applied a command.
+  // A foreign cluster (see Stranger) applied a command.
   virtual void OnAppliedByStranger(const Command&) {}
-  // A read was answered: of a machine at `revision`, asked for when `committed` was the greatest
-  // revision of what was committed.
+  // A machine at `revision` answered a read. `committed` was the highest committed revision when
+  // the client sent the read.
   virtual void OnRead(Revision /*committed*/, Revision /*revision*/) {}
 
  protected:

@@ -1,4 +1,4 @@
-// tenure_sim: whole clusters on virtual time, by seeds.
+// tenure_sim: simulates whole clusters on virtual time, one run for each seed.
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -27,7 +27,7 @@ double CpuSeconds() {
   return seconds(usage.ru_utime) + seconds(usage.ru_stime);
 }
 
-// What many runs add up to.
+// The sums over many runs.
 struct Total {
   std::uint64_t seeds = 0;
   absl::Duration simulated;
@@ -103,18 +103,18 @@ struct Total {
   }
 };
 
-// The command that runs the present seed again: also the last line of a program that crashes.
+// The command that repeats the current seed. It is also printed last after a crash.
 std::string replay;
 void ForWhoReplays(const std::string& program, std::uint64_t seed) {
   replay = absl::StrFormat("%s --seed=%d\n", program, seed);
 }
 void PrintReplay(const char* failure) {
-  if (failure != nullptr) return;  // is written to standard error as well
+  if (failure != nullptr) return;  // that text goes to standard error anyway
   std::fflush(stdout);
   if (write(STDOUT_FILENO, replay.data(), replay.size()) < 0) return;
 }
 
-// 0 if it was clean.
+// Runs one seed of many. Returns 0 if it found no violation.
 int One(std::uint64_t seed, const std::string& program, bool verbose, Total* total) {
   const double before = CpuSeconds();
   ForWhoReplays(program, seed);
@@ -204,7 +204,7 @@ int Main(int argc, char** argv) {
   }
   std::random_device device;
   const auto end = std::chrono::steady_clock::now() + std::chrono::duration<double>(minutes * 60);
-  // One random beginning, printed; the seeds count on from it.
+  // Draws and prints a random first seed, and counts up from it.
   std::uint64_t next = std::uint64_t{device()} << 16;
   std::printf("fresh seeds from %llu on\n", static_cast<unsigned long long>(next));
   std::fflush(stdout);

@@ -1,5 +1,5 @@
-// Reachability marks: how often a run visited the rare paths that it exists for. A path that no
-// seed visits is a path that no seed tests.
+// Reachability marks: how often a run took each rare path. They show which paths the seeds do not
+// test.
 #ifndef TENURE_TESTS_SIM_MARKS_H_
 #define TENURE_TESTS_SIM_MARKS_H_
 
@@ -21,7 +21,7 @@ class Marks {
       visits_.emplace(path, times);
     }
   }
-  // In how many runs of several a path was visited, and how often: runs are added one by one.
+  // Adds the counts of another run.
   void Add(const Marks& run) {
     for (const auto& [path, times] : run.visits_) Visit(path, times);
   }

@@ -17,7 +17,7 @@ namespace tenure::sim {
 
 namespace {
 
-// What an operator's word lets a member do with what it kept.
+// Whether this step starts a new cluster from the member's log, as an operator's `recover` does.
 bool BeginsAnother(const raft::Output& output) {
   return output.write.has_value() && output.write->entered.has_value() &&
          !output.write->entries.empty() && output.write->entries.back().index > 1 &&
@@ -52,7 +52,7 @@ void Member::Destroy() {
   storage_.reset();
 }
 
-// ---- The seams
+// ---- Observing the transport and the storage
 
 class Member::SeenTransport final : public Transport {
  public:
@@ -128,7 +128,7 @@ class Member::SeenStorage final : public Storage {
     return under_->Read(first, last, max_bytes);
   }
   absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) override {
-    // Not if this process is about to end: one that is sent a snapshot may be lost, too.
+    // Not if this process is about to end: the member that receives the snapshot may be lost too.
     if (member_.rots_when_read_ && !member_.condemned_ && !member_.full_) {
       member_.rots_when_read_ = false;
       member_.unreadable_ = index;
@@ -155,7 +155,7 @@ void Member::OnOpened(const MemberId& self, const Recovered& recovered) {
   facts_ = &facts;
   emptied_ = bytes_rot_ = last_may_rot_ = rots_when_read_ = told_to_upgrade_ = false;
   unreadable_ = 0;
-  back_unjudged_ &= had;  // a disk from before it had anything makes another incarnation of it
+  back_unjudged_ &= had;  // a disk that was rolled back to empty gives a new incarnation
   scene_.facts.youngest[id.name] = id;
   if (had) {
     TellAll([&](Invariant& each, const Actor& who) { each.OnRecovered(who, recovered); });
@@ -163,7 +163,7 @@ void Member::OnOpened(const MemberId& self, const Recovered& recovered) {
   facts.written.Recover(recovered);
   facts.durable.Recover(recovered);
   facts.term = recovered.hard_state.term;
-  // What the snapshot stands for was applied.
+  // The entries that the snapshot covers count as committed and applied.
   facts.commit = recovered.snapshot.index;
   facts.applied = recovered.snapshot.index;
   facts.leads = false;
@@ -289,7 +289,7 @@ void Member::OnApplied(const ClusterId& cluster, const raft::Entry& entry,
   }
 }
 
-// ---- What operators ask of it
+// ---- Operators' requests
 
 class Member::Port final : public member::PortSink {
  public:
@@ -337,7 +337,7 @@ void Member::Ask(ChangeMembers change, absl::AnyInvocable<void(const std::string
 // ---- The process
 
 void Member::Start() {
-  // Now and then the power does not last.
+  // Sometimes the power fails during the start.
   const bool cut = bytes_ != nullptr && scene_.faulty && scene_.plan.On(Fault::kKill) &&
                    scene_.world.Chance(0.1);
   if (cut) bytes_->CutNextOpen();
@@ -356,12 +356,12 @@ void Member::OnNoStart(const absl::Status& why) {
   }
   scene_.line.Say(absl::StrCat(name_, " does not start: ", why.message()));
   Kill();
-  if (full_) return;  // until there is room
+  if (full_) return;  // the start must wait until the disk has space
   if (damaged) {
     scene_.marks.Visit("damage reported");
     machine_->disk().Wipe();
     unreadable_ = 0;
-    back_unjudged_ = false;  // whatever it had forgotten
+    back_unjudged_ = false;  // the wipe makes the rollback irrelevant
   }
   Start();
 }
@@ -372,7 +372,7 @@ int Member::listed() const {
 }
 
 absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
-  Destroy();  // of one that was killed within its turn
+  Destroy();  // the remains of a process that was killed within its turn
   machine_->Restart();
   stopped_ = absl::OkStatus();
   kill_at_write_ = 0;
@@ -410,7 +410,7 @@ absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
 void Member::OnLog(absl::string_view text) {
   if (absl::EndsWith(text, "it may vote")) {
     back_unjudged_ = false;
-    facts_->before_it_went_back.reset();  // nothing that anybody heard is missing
+    facts_->before_it_went_back.reset();  // the rollback lost no attested state
   }
   told_to_upgrade_ |= absl::StrContains(text, "needs machine version");
   scene_.line.Say(text);
@@ -429,7 +429,7 @@ void Member::OnStopped(absl::Status why) {
 
 std::uint32_t Member::needed_program() const {
   if (!told_to_upgrade_) return 0;
-  // Its own cluster's, which may have begun with it, or that of the one that does not let it in.
+  // The version of its own cluster, which may be newly formed, or of the cluster that refuses it.
   std::uint32_t needed = scene_.facts.clusters[facts_->cluster].machine_version;
   if (const ClusterFacts* const newest = scene_.facts.Newest())
     needed = std::max(needed, newest->machine_version);

@@ -1,5 +1,5 @@
-// One member under test: a machine, and the process on it, with everything that crosses a seam seen
-// on its way.
+// One member under test: a machine and its process. The simulator observes all messages, writes and
+// Raft steps of the process.
 #ifndef TENURE_TESTS_SIM_MEMBER_H_
 #define TENURE_TESTS_SIM_MEMBER_H_
 
@@ -30,7 +30,7 @@ class Member final : public member::NodeObserver {
   void Ask(ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done);
   void Destroy();
 
-  // ---- what crosses the seams
+  // ---- Calls from the observed transport and storage
   void OnOpened(const MemberId& self, const Recovered& recovered);
   void OnWrite(const raft::WriteBatch& batch);
   void OnDurable(const raft::WriteBatch& batch);
@@ -44,46 +44,46 @@ class Member final : public member::NodeObserver {
                  const machine::Machine& machine) override;
 
   testing::VirtualNode& machine() const { return *machine_; }
-  ByteDisk* bytes() const { return bytes_; }  // null: it has none
-  // The disk has lost the last transaction of the member that it is.
+  ByteDisk* bytes() const { return bytes_; }  // null: the disk is not a ByteDisk
+  // Damage has destroyed the last transaction of incarnation `id`.
   void OnLostLast(const MemberId& id);
   member::Node* node() const { return node_.get(); }
   const std::string& name() const { return name_; }
   bool has_disk() const { return has_disk_; }
 
-  // Some of what it has on its disk is damaged since this process has it open.
+  // Whether data on its disk was damaged after this process opened the disk.
   bool rotten() const { return bytes_rot_ || unreadable_ != 0; }
-  // Its next process will be another incarnation, as far as can be told: it has no disk, or a
-  // rotten one, or belongs to no cluster yet.
+  // Whether its next process will probably be a new incarnation: the member has no disk, has a
+  // damaged or emptied disk, or belongs to no cluster yet.
   bool forgetful() const {
     return !has_disk_ || rotten() || facts_ == nullptr || !facts_->kept || emptied_;
   }
-  // The machine version that its program needs to go on, and was told to; 0: none that it has not.
+  // The machine version that the cluster has told it to upgrade to; 0 if its program is new enough.
   std::uint32_t needed_program() const;
 
   absl::Status stopped_;
-  int kill_at_write_ = 0;  // 0: not
+  int kill_at_write_ = 0;  // writes until the kill; 0: no kill is planned
   bool kill_once_durable_ = false;
   std::size_t keep_ = 0;
   bool out_ = false;
-  int port_ = 1;      // of its address, from the next start on
-  std::string list_;  // of members, as this process was told
-  // How many of them it is told of.
+  int port_ = 1;  // of its address, from the next start on
+  std::string list_;  // the member list that this process was started with
+  // How many members its list names.
   int listed() const;
-  bool another_first_ = false;     // its disk is opened under another name first
-  bool has_foreign_copy_ = false;  // of another cluster's data, in place of an older one of its own
-  bool on_foreign_data_ = false;   // of such a copy
-  std::uint32_t program_;          // the machine version that it has, from the next start
+  bool another_first_ = false;  // the next start first opens the disk under another name
+  bool has_foreign_copy_ = false;  // the disk's saved copy holds another cluster's data
+  bool on_foreign_data_ = false;  // it was started on that copy
+  std::uint32_t program_;  // the machine version of its program, from the next start
   bool led_since_copy_ = false;
-  bool back_unjudged_ = false;   // it went back, and nobody has said what that means
-  bool condemned_ = false;       // a fault that ends this process is on its way
-  bool full_ = false;            // its disk
-  bool emptied_ = false;         // likewise, since the last process
+  bool back_unjudged_ = false;  // rolled back, and the others have not checked that yet
+  bool condemned_ = false;  // a fault will soon end this process
+  bool full_ = false;  // its disk is full
+  bool emptied_ = false;  // its disk was wiped since the last process
   bool bytes_rot_ = false;       // see rotten()
-  Index unreadable_ = 0;         // likewise: the snapshot that it cannot read; 0: it can
-  bool rots_when_read_ = false;  // the next snapshot that it reads will be such a one
-  bool last_may_rot_ = false;    // nothing became durable since some of its bytes did
-  // When what is durable became so: whether it led, and how many processes had ended.
+  Index unreadable_ = 0;  // index of its damaged snapshot; 0: none
+  bool rots_when_read_ = false;  // the next snapshot that it reads will be damaged
+  bool last_may_rot_ = false;  // no write has become durable since the damage
+  // At the last durable write: whether this member led, and how many processes had ended.
   bool led_at_last_durable_ = false;
   std::uint64_t ended_at_last_durable_ = 0;
 
@@ -95,19 +95,19 @@ class Member final : public member::NodeObserver {
   bool alive() const { return machine_->alive(); }
   template <typename Tell>  // void(Invariant&, const Actor&)
   void TellAll(Tell tell) {
-    // By its own clocks. Once for all: what they hear takes no time.
+    // Reads the member's clocks only once, because the invariants take no virtual time.
     const Actor self{facts_, machine_->loop().Now()};
     scene_.TellAll([&](Invariant& each) { tell(each, self); });
   }
-  // Ends the process now, within its turn; its remains go when the turn is over.
+  // Kills the process within its turn. Its objects are destroyed after the turn.
   void KillWithin();
   absl::StatusOr<std::unique_ptr<member::Node>> Run();
-  // What an operator does about it; a violation if nothing is to be done.
+  // Repairs a failed start as an operator would. Reports a violation if no fault explains it.
   void OnNoStart(const absl::Status& why);
   void Commit(ClusterFacts& cluster, const raft::Core& core, const raft::Output& output);
   void OnLog(absl::string_view text);
   void OnStopped(absl::Status why);
-  void OnEnd();  // of a process
+  void OnEnd();  // the process ends
 
   Scene& scene_;
   Members& all_;

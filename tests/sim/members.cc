@@ -50,7 +50,8 @@ void Members::KillAtWrite(int i, int writes_max) {
   member.kill_at_write_ = 1 + static_cast<int>(scene_.world.RandomBelow(writes_max));
   member.kill_once_durable_ = scene_.world.Chance(0.4);
   const std::uint64_t keep = scene_.world.RandomBelow(4);
-  // Of bytes the first that is not kept is cut short: mostly that is the one that is on its way.
+  // A ByteDisk tears the first write that is not kept. Keeping fewer makes that mostly the current
+  // one.
   member.keep_ = member.bytes() == nullptr ? keep : keep / 2;
   member.condemned_ = true;
 }
@@ -84,7 +85,7 @@ void Members::Empty(int i) {
   machine(i).disk().Wipe();
   members_[i]->on_foreign_data_ = false;
   members_[i]->emptied_ = true;
-  members_[i]->back_unjudged_ = false;  // whatever it had forgotten
+  members_[i]->back_unjudged_ = false;  // the wipe makes the rollback irrelevant
 }
 void Members::StartWithNothing(int i) {
   scene_.line.Say(absl::StrCat(name(i), " starts with nothing"));
@@ -97,7 +98,7 @@ void Members::Move(int i) {
   scene_.marks.Visit("member moved");
 }
 bool Members::MayGoOnAlone(int i) const {
-  if (!running(i)) return true;  // who knows
+  if (!running(i)) return true;  // unknown, so assume that it can
   const std::vector<MemberStatus> all = Status(i).members;
   return std::count_if(all.begin(), all.end(), [](const MemberStatus& member) {
            return member.role != "learner" && member.role != "lost";
@@ -134,7 +135,7 @@ std::string Members::list(int count) const {
 bool Members::outdated(int i) const {
   if (!scene_.plan.On(Fault::kMove) || !running(i)) return false;
   if (members_[i]->list_ == list(members_[i]->listed()) || !Status(i).cluster.empty()) return false;
-  // The others may count on it, though it has not heard of that yet.
+  // The others may already count it as a member, although it does not know that yet.
   for (int other = 0; other < size(); ++other) {
     if (running(other) && !Status(other).cluster.empty()) return MayForget(i);
   }
@@ -204,7 +205,7 @@ bool Members::Converged() const {
       if (!running(i) || member.id != id(i)) continue;
       if (!stopped(i).ok()) return false;
       const ClusterStatus status = Status(i);
-      // A follower hears of a commit by the next message.
+      // A follower learns of a commit only with the next message.
       if (status.leader != first.leader || status.applied + 3 < first.applied) return false;
     }
   }
@@ -226,10 +227,10 @@ bool Members::AllIn() const {
   return true;
 }
 
-// A member that loses its memory is lost until the change is committed that puts its next
-// incarnation in its place. So in each half of the committed configuration, enough voters must be
-// left to meet every majority. In a half of an even number these can be fewer than a majority. Then
-// no other change may be under way there that needs one of them.
+// A member that loses its data counts as lost until its replacement by the next incarnation is
+// committed. So in each half of the committed configuration, the remaining voters must intersect
+// every majority. In a half of even size they can be fewer than a majority. Then no other
+// membership change may be in progress, because it could need one of the lost voters.
 bool Members::MayEnd(absl::Span<const int> ending) const {
   if (going_back()) return false;
   std::set<MemberId> forgotten;
@@ -343,8 +344,9 @@ bool Members::There(const MemberId& voter) const {
   return false;
 }
 
-// A member whose list and log both lack one that was added may give up its log without asking that
-// one (docs/changing.md, Add and remove members).
+// Whether the voter's log has the newest configuration. If both its list and its log lack an added
+// member, it may discard its log without asking that member (docs/changing.md, Add and remove
+// members).
 bool Members::KnowsAll(const MemberId& voter) const {
   const ClusterFacts* const newest = scene_.facts.Newest();
   if (scene_.plan.beginners == scene_.plan.members || newest == nullptr) return true;

@@ -1,5 +1,5 @@
-// The cluster under test: real member code on virtual machines, with everything that crosses a seam
-// seen on its way.
+// The cluster under test: real member code on virtual machines. The simulator observes all their
+// messages, writes and Raft steps.
 #ifndef TENURE_TESTS_SIM_MEMBERS_H_
 #define TENURE_TESTS_SIM_MEMBERS_H_
 
@@ -31,126 +31,127 @@ class Members {
   int size() const { return static_cast<int>(members_.size()); }
   std::string name(int i) const;
   std::string address(int i) const;
-  // All that clients may find members at.
+  // All addresses at which clients may find a member.
   std::vector<std::string> endpoints() const;
   testing::VirtualNode& machine(int i);
-  // Where the plan has priorities; some have the same.
+  // The member's priority, if the plan has priorities. Several members can have the same.
   std::uint32_t Priority(absl::string_view name) const;
 
   void StartAll();
   void Start(int i);
   void Kill(int i);
-  // When it hands its disk one of its next writes, `writes_max` from now at the latest, or when
-  // that has become durable: within the very turn.
+  // Kills the member within its turn at one of its next `writes_max` writes: when it hands the
+  // write to the disk, or when the write becomes durable.
   void KillAtWrite(int i, int writes_max);
-  void SpareAtWrite(int i);  // after all
-  // The next write fails, so the member stops itself; OK: not any more.
+  void SpareAtWrite(int i);  // cancels KillAtWrite
+  // Makes the next write fail, so that the member stops itself. An OK status cancels that.
   void FailNextWrite(int i, absl::Status why);
-  // Likewise of a sync, or of whatever else is written, also by those that start, until it is not
-  // full any more.
+  // FailNextSync makes the next sync fail. A full disk fails all writes, also after a restart,
+  // until SetFull(i, false).
   void FailNextSync(int i);
   void SetFull(int i, bool full);
   bool running(int i) const;
-  // It runs, nobody paused it, and it did not stop by itself.
+  // The member runs, is not paused, and has not stopped itself.
   bool well(int i) const;
-  // Stopped by itself: its storage failed, or it was declared lost.
+  // Why the member stopped itself, such as a storage failure or being declared lost. Otherwise OK.
   absl::Status stopped(int i) const;
   ClusterStatus Status(int i) const;
   MemberId id(int i) const;
 
-  // The member that leads in the greatest term, as itself believes; -1: none.
+  // Of the members that believe they lead, the one with the highest term; -1 if there is none.
   int Leader() const;
-  // One leads, and everybody who runs and belongs to its cluster follows it and has applied what it
-  // has, or nearly.
+  // There is a leader, and every running member of its cluster follows it and has nearly caught up.
   bool Converged() const;
-  // The leader's configuration has everybody who is to be in, in its present incarnation, as a
-  // voter.
+  // The current incarnation of every member that was not taken out is a voter in the leader's
+  // configuration.
   bool AllIn() const;
-  // Whether the member may be killed: if it forgets by that, as those do that have no disk, or one
-  // that is damaged, enough others are left to form a quorum.
+  // Whether the member may be killed. A member without a disk, or with a damaged one, loses its
+  // data then. So enough other members must remain for a quorum.
   bool MayForget(int i) const;
-  // The same of all of them at once.
+  // Whether all members may be killed at once.
   bool MayAllEnd() const;
-  // It runs, the configuration of the cluster is settled, and all voters are there: nobody of them
-  // is about to end or to forget.
+  // Member `i` runs, no membership change is in progress, and all voters run without a pending
+  // fault that would end them or destroy their data.
   bool AllRemember(int i) const;
 
-  // Starts it from the older copy that is kept of its disk; it ends by itself if that matters. From
-  // then until that is known, nobody else may be killed: the others know what it lost.
+  // Restarts the member from the saved copy of its disk. It stops itself if it has lost attested
+  // state. Until that is decided no other member may be killed, because only they know what it
+  // lost.
   void GoBack(int i);
   bool going_back() const;
-  // Keeps the copy.
+  // Saves the copy for RollBackDisk.
   void CopyDisk(int i);
-  // Since then it never led: what it counted of its own disk just before it ended, nobody heard.
+  // The member has not led since the copy. A leader counts its own disk for a commit, and the
+  // others may not have learned of its last write.
   bool FollowedSinceCopy(int i) const;
-  // The machine version that its program has; another one from its next start on.
+  // The machine version that its program supports. SetProgram takes effect at the next start.
   std::uint32_t program(int i) const;
   void SetProgram(int i, std::uint32_t machine_version);
-  // The one that it needs to go on, and was told to: it takes no part until it has that. 0: none
-  // that it has not.
+  // The machine version that the cluster has told it to upgrade to. It takes no part until then. 0
+  // if its program is new enough.
   std::uint32_t needed_program(int i) const;
-  // All that run and are members have that version active.
+  // Whether that version is active on all running members that belong to a cluster.
   bool Active(std::uint32_t machine_version) const;
-  // Whether it could lose its last transaction and be found out: it was written as a follower, and
-  // whoever heard of it remembers.
+  // Whether the others would detect the loss of its last transaction: it wrote that as a follower,
+  // and no process has ended since.
   bool MayDamage(int i) const;
-  // Kills it and starts it from what is left of its disk, as GoBack if that misses something.
+  // Kills the member, damages its disk, and restarts it. Lost data is handled as in RollBackDisk.
   void Damage(int i);
-  // Some of its disk is damaged while it has it open: it may meet that when it reads or writes
-  // there, or at its next start, and is then lost. False: not now.
+  // Damages the disk of a running member. The member may notice at a read, a write or its next
+  // start, and is then lost. Returns false if that is not possible now.
   bool Rot(int i);
   bool rotten(int i) const;
-  // Likewise, and not only of a snapshot, which another one takes the place of.
+  // The damage is in the disk's bytes, and not just in a snapshot that a newer one can replace.
   bool bytes_rotten(int i) const;
-  // While it does not run.
+  // Wipes the disk. The member must not be running.
   void Empty(int i);
-  // Killed, emptied and started again.
+  // Kills the member, wipes its disk, and restarts it.
   void StartWithNothing(int i);
-  // Likewise: from its next start on it is at another address, which only later starts are told.
+  // Gives a stopped member another address. Only processes that start later have it in their list.
   void Move(int i);
-  // On another cluster's data, which its disk keeps a copy of, if there is one; it stops by itself
-  // once that other cluster's members have a leader.
+  // Restarts the member on another cluster's data, if KeepForeignData saved any. The member stops
+  // itself once the others have a leader.
   bool StartOnForeignData(int i);
   void KeepForeignData(int i);
-  // It was given such data, and `status` says that the others' are another cluster's.
+  // The member runs on foreign data, and its `status` reports another cluster's data.
   bool FindsForeignData(int i) const;
-  // Whether it needs no other member, as far as its own log says. Nobody could tell such a one that
-  // its data is another cluster's.
+  // Whether, by its own log, it may need no other member. Such a member might never learn that its
+  // data belongs to another cluster.
   bool MayGoOnAlone(int i) const;
-  // Once another member was refused to start on its data.
+  // Starts the member after checking that another member cannot start on its data.
   void StartAfterAnother(int i);
-  // It belongs to no cluster yet, and its list has an earlier address of somebody's.
+  // The member belongs to no cluster yet, and its list has a member's old address.
   bool outdated(int i) const;
   std::string list(int count) const;
-  // Processes that ended so far.
+  // How many processes have ended so far.
   std::uint64_t ended() const { return ended_; }
 
-  // Out of the cluster: killed, with nothing left on its disk, until it is brought in again.
+  // Kills a removed member and wipes its disk. It stays down until BringIn.
   void TakeOut(int i);
   void BringIn(int i);
   bool out(int i) const;
-  // Nothing is left of what it held.
+  // The member is down and has lost all its data.
   bool gone(int i) const;
 
-  // Asks the member itself. `done` gets what speaks against it, or nothing; it is not called if the
-  // process ends.
+  // Sends `change` directly to the member. `done` gets the reason of a refusal, or an empty string.
+  // It is not called if the process ends.
   void Ask(int i, ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done);
-  // Too few are left to go on: nobody else may forget.
+  // While a majority is lost, no further member may lose its data.
   void set_recovering(bool value) { recovering_ = value; }
-  // An operator's change of members is under way: nobody may forget.
+  // While an operator changes the membership, no member may lose its data.
   void set_changing(bool value) { changing_ = value; }
 
-  // The next starts do not assert that no earlier holder lives.
+  // Sets MemberOptions::assert_new for the next starts.
   void set_assert_new(bool value) { assert_new_ = value; }
 
  private:
-  // The newest configuration that is committed in the newest cluster; null: there is none.
+  // The last committed configuration of the newest cluster, or null.
   const raft::Configuration* Committed() const;
-  // Whether these may be killed at once.
+  // Whether these members may be killed at once.
   bool MayEnd(absl::Span<const int> ending) const;
-  // It runs, as that incarnation, and nothing is about to end it or to make it forget.
+  // That incarnation runs, and no pending fault will end it or destroy its data.
   bool There(const MemberId& voter) const;
-  // That, or its disk has all that it was.
+  // That incarnation runs without a pending fault, or its disk has all its data.
   bool Remembers(const MemberId& voter) const;
   bool KnowsAll(const MemberId& voter) const;
 
@@ -161,7 +162,7 @@ class Members {
   bool assert_new_;
   bool changing_ = false;
   bool recovering_ = false;
-  int back_ = -1;  // who went back last
+  int back_ = -1;  // the member whose disk was rolled back last
   std::uint64_t ended_ = 0;
   std::vector<std::unique_ptr<Member>> members_;
 };

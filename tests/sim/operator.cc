@@ -9,7 +9,7 @@
 namespace tenure::sim {
 namespace {
 
-// Short, so that one that was lost is asked again soon.
+// Short, so that a lost request is repeated soon.
 constexpr absl::Duration kPatience = absl::Seconds(4);
 constexpr absl::Duration kAgain = absl::Milliseconds(500);
 
@@ -98,7 +98,7 @@ void Operator::Enter(State state) {
 }
 
 void Operator::Ask() {
-  // On its own loop, as its answers are.
+  // Runs on the operator's loop, like the answers.
   machine_.loop().Post([this, alive = alive_, asked = entered_] {
     if (!*alive || asked != entered_) return;
     auto done = [this, alive, asked](const absl::StatusOr<ClusterStatus>& answer) {

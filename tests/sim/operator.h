@@ -1,5 +1,4 @@
-// An operator of the cluster, who takes members out and puts them in again, from a machine of its
-// own that nothing happens to.
+// An operator that removes members and adds them again. Its machine has no faults.
 #ifndef TENURE_TESTS_SIM_OPERATOR_H_
 #define TENURE_TESTS_SIM_OPERATOR_H_
 
@@ -14,7 +13,7 @@
 
 namespace tenure::sim {
 
-// One change at a time, asked again until it is done: whoever was not answered does not know.
+// Makes one change at a time, and repeats the request until the cluster confirms it.
 class Operator {
  public:
   Operator(Scene& scene, Members& members);
@@ -22,15 +21,16 @@ class Operator {
   Operator(const Operator&) = delete;
   Operator& operator=(const Operator&) = delete;
 
-  // Takes it out, and puts it in again `after` it is out. False: not now.
+  // Removes the member, and adds it again `after` the removal. False if that is not possible now.
   bool Replace(int member, absl::Duration after);
-  // Whoever is out is put in again now.
+  // Adds a removed member again now.
   void PutIn();
-  // From now on, too, and whoever is found missing: a change that was given up may still happen.
+  // From now on adds each removed member again at once. Done also adds any missing member, because
+  // an abandoned removal may still take effect.
   void Finish();
-  // Nobody is out, or on the way there or back.
+  // No member is out, being removed or being added.
   bool idle() const { return state_ == State::kIdle; }
-  // All are members.
+  // Whether all members are in the configuration. Starts to add a missing one.
   bool Done();
 
  private:
@@ -39,7 +39,7 @@ class Operator {
   void Enter(State state);
   void Ask();
   void OnAnswer(std::uint64_t asked, const absl::Status& answer);
-  // A member that the leader's configuration does not name; -1: none, or nobody leads.
+  // A member that is no voter in the leader's configuration; -1 if there is none, or no leader.
   int Missing() const;
 
   Scene& scene_;
@@ -49,7 +49,7 @@ class Operator {
   std::shared_ptr<MortalLoop> loop_;
   Coordinator coordinator_;
   State state_ = State::kIdle;
-  std::uint64_t entered_ = 0;  // states so far
+  std::uint64_t entered_ = 0;  // counts state changes, to ignore stale answers
   int member_ = -1;
   absl::Duration after_;
   bool finishing_ = false;

@@ -14,7 +14,7 @@ bool IsBreakable(const std::string& name) { return name == kBreakable; }
 
 }  // namespace
 
-// ---- What it asks for
+// ---- Requests
 
 void Others::Act(Session& session, Coordinator& coordinator) {
   const std::uint64_t dice = Below(100);
@@ -49,7 +49,7 @@ absl::Duration Others::AWait() {
   }
 }
 
-// Stops, now and then, by itself.
+// Registers the wait `id` and returns its stop token. Sometimes a timer cancels the wait.
 std::stop_token Others::Stopped(std::uint64_t id) {
   std::stop_token token = waits_[id].get_token();
   if (Chance(0.15)) {
@@ -86,7 +86,7 @@ void Others::LockOne(Session& session) {
     share.fence = guard->fence();
     Kept& kept = Keep(id, session, {share});
     kept.guard = *std::move(guard);
-    // Held more than once, it cannot be downgraded, and it is one with its other holds.
+    // A reentrant lock may have several holds of one grant, and then cannot be downgraded.
     if (!again && !shared) kept.mutex = mutex;
     Rearm(id);
   });
@@ -97,7 +97,7 @@ void Others::LockOne(Session& session) {
   }
 }
 
-// Nothing else is done with these locks, so that their whole history is known.
+// Only recorded calls use these locks, so their history is complete.
 void Others::LockJournaled(Session& session) {
   const std::uint64_t id = ++last_id_;
   const std::string name = absl::StrCat(kJournaledPrefix, Below(kJournaledCount));
@@ -222,7 +222,7 @@ void Others::CampaignFor(Session& session) {
                     }));
 }
 
-// Whoever is seen to hold it.
+// Reads the current holder or lock delay of kBreakable, and breaks it.
 void Others::Break(Coordinator& coordinator) {
   if (Chance(0.5)) {
     coordinator.shared_mutex(kBreakable)
@@ -272,7 +272,7 @@ void Others::LookAtLock(Coordinator& coordinator) {
       }));
 }
 
-// ---- What it has
+// ---- Grants
 
 Others::Kept& Others::Keep(std::uint64_t id, SessionId session, std::vector<Share> shares) {
   Kept& kept = kept_[id];
@@ -292,7 +292,7 @@ Others::Kept& Others::Keep(std::uint64_t id, SessionId session, std::vector<Shar
   return kept;
 }
 
-// Once it is in its place, and after each thing that was done with it.
+// Schedules the next action on a grant. Called when the grant is stored, and after each action.
 void Others::Rearm(std::uint64_t id) {
   const auto it = kept_.find(id);
   if (it == kept_.end()) return;
@@ -336,7 +336,7 @@ void Others::GoOn(std::uint64_t id) {
 void Others::DowngradeIt(std::uint64_t id) {
   Kept& kept = kept_.at(id);
   kept.under_way = true;
-  kept.shares[0].shared = true;  // from the call on others may come in
+  kept.shares[0].shared = true;  // readers may be granted from the call on
   checker::LockHistory::Id downgrade = 0;
   if (kept.journaled) {
     NoteWhetherOver(kept);
@@ -361,7 +361,7 @@ void Others::DowngradeIt(std::uint64_t id) {
 void Others::GiveBack(std::uint64_t id) {
   const auto it = kept_.find(id);
   if (it == kept_.end()) return;
-  if (it->second.under_way) return;  // when that is answered
+  if (it->second.under_way) return;  // Rearm releases it after the answer
   if (Chance(0.1)) return Forget(id);
   if (it->second.lead.term() != 0) return EndLead(id);
   if (it->second.journaled) return EndJournaled(id);
@@ -387,7 +387,7 @@ void Others::NoteWhetherOver(Kept& kept) {
   if (valid < now()) history_.MayEnd(kept.shares[0].name, kept.shares[0].token, valid);
 }
 
-// The answer to what was to end a grant.
+// The callback that records the answer to an unlock or a resignation.
 absl::AnyInvocable<void(const absl::Status&)> Others::Ending(checker::LockHistory::Id unlock) {
   return UnderWay([this, unlock](const absl::Status& status) {
     if (status.ok()) history_.Unlocked(unlock, true, now());
@@ -413,7 +413,7 @@ void Others::EndJournaled(std::uint64_t id) {
   guard.Unlock(ATimeout(), Ending(unlock));
 }
 
-// To whoever is a candidate, the last of them: not the one whose turn it is.
+// Hands over to the last candidate, to test a hand-over out of queue order.
 void Others::HandOver(std::uint64_t id) {
   Kept& kept = kept_.at(id);
   kept.under_way = true;
@@ -443,7 +443,7 @@ void Others::HandOver(std::uint64_t id) {
       }));
 }
 
-// Dropped: what is left of it goes back in the background, or with its session.
+// Drops the handle. The grant is released in the background, or ends with its session.
 void Others::Forget(std::uint64_t id) {
   const auto it = kept_.find(id);
   if (it == kept_.end()) return;

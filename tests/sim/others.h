@@ -1,5 +1,5 @@
-// What a client does besides exclusive locks and operations: it shares locks, takes permits and
-// sets of locks, leads elections, and, as an administrator, breaks what others hold.
+// A client's workload besides exclusive locks and operations: shared locks, permits, sets of locks,
+// elections, and an administrator's breaks.
 #ifndef TENURE_TESTS_SIM_OTHERS_H_
 #define TENURE_TESTS_SIM_OTHERS_H_
 
@@ -25,10 +25,10 @@
 
 namespace tenure::sim {
 
-// Of one process; everything happens on its machine's loop.
+// Belongs to one process, and runs on its machine's loop.
 class Others {
  public:
-  // `last_id` numbers what is held, over all clients. `all_shares`: of all clients.
+  // `last_id` numbers the grants of all clients. `all_shares` returns the Shares of all clients.
   Others(Scene& scene, testing::VirtualNode& machine, int client, checker::LockHistory& history,
          std::uint64_t& last_id, std::function<std::vector<const Share*>()> all_shares)
       : scene_(scene),
@@ -39,13 +39,13 @@ class Others {
         all_shares_(std::move(all_shares)) {}
   ~Others() { *alive_ = false; }
 
-  // One thing at random.
+  // Performs one random action.
   void Act(Session& session, Coordinator& coordinator);
-  // The session is over: with it goes what hung on it.
+  // Drops the grants of a session that has ended.
   void OnOver(SessionId session);
-  // Leaves its waits, and gives back all that it has.
+  // Cancels all waits, and releases all grants.
   void Quiesce();
-  void Resume() { quiescent_ = false; }  // to work again
+  void Resume() { quiescent_ = false; }  // ends Quiesce
   bool Idle() const { return waits_.empty() && kept_.empty() && under_way_ == 0; }
   // The process was killed.
   void Die();
@@ -55,16 +55,16 @@ class Others {
  private:
   struct Kept {
     SessionId session = 0;
-    LockGuard guard;  // one of the three
+    LockGuard guard;  // only one of guard, set and lead is used
     LockSetGuard set;
     Leadership lead;
-    Election election;  // of the lead
-    SharedMutex mutex;  // of the guard, if it can be downgraded
+    Election election;  // of `lead`
+    SharedMutex mutex;  // of `guard`, if it can be downgraded
     std::vector<Share> shares;
-    bool journaled = false;     // in the history: a lead, and a lock of kJournaled
-    absl::Duration last_valid;  // of what is
-    bool told = false;          // invariants know of it
-    bool under_way = false;     // something is asked about it
+    bool journaled = false;  // in the history: leaderships, kJournaledPrefix locks
+    absl::Duration last_valid;  // when a journaled grant was last seen valid
+    bool told = false;  // the invariants were notified
+    bool under_way = false;  // a call about it is in progress
     bool over = false;          // its session ended meanwhile
     TimerHandle timer;
   };
@@ -103,7 +103,7 @@ class Others {
   void LookAtLock(Coordinator& coordinator);
   void HandOver(std::uint64_t id);
   void Forget(std::uint64_t id);
-  // Calls `done` with the status once it is there, and meanwhile counts as busy.
+  // Wraps the callback `done`. Idle() is false until it has run.
   template <typename Done>
   auto UnderWay(Done done) {
     ++under_way_;
@@ -113,7 +113,7 @@ class Others {
     });
   }
   absl::Duration LastValid(Kept& kept);
-  // Its lease may have been over before what follows.
+  // Records in the history that the grant may have expired, if it is no longer valid.
   void NoteWhetherOver(Kept& kept);
   absl::AnyInvocable<void(const absl::Status&)> Ending(checker::LockHistory::Id unlock);
 

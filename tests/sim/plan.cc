@@ -17,12 +17,12 @@ using testing::DrawNs;
 
 namespace {
 
-// How many seeds of those with disks that take their time have disks that are bytes, and on how
-// many members at most: a run takes twice the time where all members have them.
+// The share of seeds with disk latency that get ByteDisks, and the most members that get one. A run
+// takes twice as long if all members have one.
 constexpr double kByteDisks = 0.3;
 constexpr int kByteDisksMax = 3;
 
-// All with disks, none, or each as it comes.
+// All members have disks, or none has, or each is drawn separately.
 std::vector<Disk> DrawDisks(raft::Prng& random, int members) {
   const std::uint64_t dice = random.Below(100);
   std::vector<Disk> disks(static_cast<std::size_t>(members),
@@ -35,7 +35,7 @@ std::vector<Disk> DrawDisks(raft::Prng& random, int members) {
 
 void DrawDiskFaults(raft::Prng& random, double density, Plan& plan) {
   const int on_disk = plan.Having(Disk::kImage);
-  // With a latency: what is written within no time is never being written when the power goes.
+  // ByteDisks need a latency, because a power failure cannot interrupt a write that takes no time.
   const bool slow = plan.disk_latency_max > absl::ZeroDuration();
   int bytes = 1 + static_cast<int>(random.Below(kByteDisksMax));
   if (DrawChance(random, kByteDisks) && slow && HaveByteDisks()) {
@@ -64,7 +64,7 @@ void DrawSlowness(raft::Prng& random, Plan& plan) {
     slow.set_up_trips = 1 + static_cast<int>(random.Below(4));
   }
   slow.restarts_leader = disks && plan.Having(Disk::kNone) == 0 && DrawChance(random, 0.4);
-  // Many sessions get a TTL with room. The slow time takes the place of some of the faults.
+  // Gives many sessions a long enough TTL. The slow phase replaces a part of the fault phase.
   const absl::Duration ttl =
       std::min(absl::Trunc(1.5 * plan.TtlWithRoom(), absl::Milliseconds(1)), absl::Seconds(30));
   plan.ttl_max = std::max(plan.ttl_max, ttl);
@@ -150,7 +150,7 @@ const char* NameOf(Fault fault) {
 }
 
 Plan DrawPlan(std::uint64_t seed) {
-  // Apart from the world's own randomness, which begins at the same seed.
+  // A separate stream from the world's random numbers, which start from the same seed.
   raft::Prng random(seed ^ 0x706c616e706c616eu);
   const auto chance = [&random](double p) { return DrawChance(random, p); };
   const auto between = [&random](absl::Duration min, absl::Duration max) {
@@ -188,11 +188,10 @@ Plan DrawPlan(std::uint64_t seed) {
   const double density = 0.15 + 0.1 * static_cast<double>(random.Below(6));
   for (int i = 0; i < static_cast<int>(Fault::kMembers); ++i) plan.enabled[i] = chance(density);
   plan.restless = plan.members >= 3 && chance(0.25);
-  // From one in a few dozen entries to one in a thousand.
+  // A snapshot every few dozen to every thousand entries.
   if (chance(0.5)) plan.snapshot_log_bytes = std::size_t{4096} << random.Below(7);
   plan.varied = chance(0.5);
-  // Where there is more to keep, a snapshot costs more: as often as that, it would be all that a
-  // run does.
+  // The varied workload has more state. Very frequent snapshots would take most of the run's time.
   if (plan.varied) plan.snapshot_log_bytes = std::max(plan.snapshot_log_bytes, std::size_t{16384});
   plan.enabled[static_cast<int>(Fault::kMembers)] = plan.members > 1 && chance(density);
   plan.enabled[static_cast<int>(Fault::kUpgrade)] =
@@ -202,11 +201,11 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.rough_start = chance(0.4);
   plan.priorities = chance(0.3);
   plan.lease_reads = chance(0.3) && !plan.wild_clocks;
-  // A stale holder is one that cannot renew while its clock is wrong.
+  // A stale holder needs a client that cannot renew while its clock is wrong.
   for (const Fault fault : {Fault::kCutClient, Fault::kClockDrift, Fault::kClockJump}) {
     plan.enabled[static_cast<int>(fault)] |= plan.wild_clocks;
   }
-  // Of fewer, all on the short list may be lost at once, and would begin a cluster of their own.
+  // With fewer members, all on the short list could be lost at once and form a second cluster.
   const bool one_later = plan.On(Fault::kMembers) && plan.members >= 4 && chance(0.5);
   plan.beginners = plan.members - (one_later ? 1 : 0);
 
@@ -215,7 +214,7 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.enabled[static_cast<int>(Fault::kDirectory)] = on_disk > 0 && chance(density);
   plan.enabled[static_cast<int>(Fault::kMove)] = plan.members > 1 && chance(density);
   plan.rolling = (plan.members > 1 || on_disk > 0) && chance(0.2);
-  // Clusters of the first machine version may give equal tokens then.
+  // With machine version 1, both sides of a split brain may issue the same token.
   plan.tears = plan.members > 1 && plan.program >= kNewestMachineVersion && chance(0.15);
   plan.stranger = plan.members >= 3 && chance(0.2);
   if (chance(0.2)) DrawSlowness(random, plan);

@@ -1,4 +1,4 @@
-// Sessions, locks, guards, and what the run asks of a client.
+// A client's sessions, locks and guards, and the requests that Run makes to it.
 #include "tests/sim/process.h"
 
 #include <utility>
@@ -58,7 +58,7 @@ void Process::OnExpired(SessionId session) {
   scene_.TellAll([&](Invariant& each) { each.OnExpired(session, it->second.ttl()); });
 }
 
-// It holds nothing under it from now on, whatever the cluster thinks.
+// Drops all grants of the session, even if the cluster still considers them held.
 void Process::OnOver(SessionId session, bool told) {
   for (Slot& slot : sessions_) {
     if (slot.session.id() != session || session == 0) continue;
@@ -79,7 +79,7 @@ void Process::OnOver(SessionId session, bool told) {
                 [session](const auto& each) { return each.second.share.session == session; });
 }
 
-// ---- What it does, one thing at a time
+// ---- Random actions
 
 void Process::Act() {
   Rearm();
@@ -154,7 +154,7 @@ void Process::Ask(const Session& session, const std::string& lock, LockOptions o
       const auto it = waits_.find(id);
       if (it == waits_.end()) return;
       scene_.marks.Visit("wait cancelled");
-      // The callback that it brings takes the wait out of the table.
+      // A copy, because the stop runs the callback that erases the wait.
       std::stop_source stop = it->second.stop;
       stop.request_stop();
     });
@@ -188,14 +188,14 @@ void Process::OnGuard(LockGuard guard, SessionId session, checker::LockHistory::
   scene_.world.MixIntoTrace(hold.token);
   const std::vector<const Hold*> holds = all_.Holds();
   scene_.TellAll([&](Invariant& each) { each.OnGranted(hold, holds); });
-  // The session may be over before the guard is here.
+  // The session may have ended before the guard arrived.
   if (!scene_.sessions.contains(session)) return Drop(id);
   if (!hold.guard.Valid()) scene_.marks.Visit("granted after the lease was over");
   WriteUnder(id);
   if (keep) {
     scene_.marks.Visit("guard kept");
   } else {
-    // Not for long once everybody's turn has to come within a bound.
+    // Long holds only during the faults. Afterwards every client must get a lock in bounded time.
     const bool for_long = Chance(0.1) && scene_.faulty;
     const absl::Duration how_long = for_long ? scene_.plan.ttl_max : absl::Milliseconds(300);
     held.timer = In(Random(absl::Milliseconds(1), how_long), [this, id] { GiveBack(id); });
@@ -257,7 +257,7 @@ void Process::Inspect() {
   const Revision committed = scene_.facts.revision;
   Command command;
   command.operation = GetLock{lock};
-  // The seam below the handle: a reply also tells of which revision it is.
+  // Calls the backend directly, because its reply includes the revision.
   coordinator_.backend()->Call(
       std::move(command), {.timeout = absl::Seconds(5), .retry = true},
       Safe([this, read, committed](absl::StatusOr<Reply> reply) {
@@ -270,7 +270,7 @@ void Process::Inspect() {
       }));
 }
 
-// An operator wants somebody else to lead: a member by name, or whoever lags least.
+// Transfers the leadership, as an operator would: to a named member, or to the most up-to-date one.
 void Process::Transfer() {
   const std::uint64_t size = static_cast<std::uint64_t>(all_.members_.size());
   const std::uint64_t target = scene_.world.RandomBelow(size + 1);
@@ -284,8 +284,9 @@ void Process::Transfer() {
                                }));
 }
 
-// By programs of different versions the same command is taken or refused: so a member that lives by
-// another version than the rest comes to another state. A session of its own, that nobody uses.
+// Sends a command that needs `machine_version`. Whether it is accepted depends on the active
+// version, so a member with the wrong version reaches a different state. The command opens an
+// unused session.
 void Process::Need(std::uint32_t machine_version,
                    absl::AnyInvocable<void(std::optional<bool> taken)> done) {
   Command command;
@@ -316,7 +317,7 @@ void Process::List(absl::AnyInvocable<void(absl::StatusOr<LockList>)> done) {
                                }));
 }
 
-// ---- What the run asks of it
+// ---- Requests from Run
 
 void Process::Quiesce() {
   machine_.loop().Post(Safe([this] {

@@ -19,9 +19,9 @@
 
 namespace tenure::sim {
 
-// A process's loop, and what takes its place when the process was killed: then what is posted is
-// run by Drain, so that what refers to itself in a circle (a call under way, its session, the
-// backend that it is under way in) can be taken apart. A real process leaves that to the system.
+// Wraps a process's loop. After the process is killed, Drain runs the posted work. That frees the
+// reference cycle of a pending call, its session and its backend. A real process leaves this to the
+// operating system.
 class MortalLoop final : public Loop {
  public:
   explicit MortalLoop(Loop& under) : under_(under) {}
@@ -55,7 +55,7 @@ class MortalLoop final : public Loop {
   std::vector<absl::AnyInvocable<void() &&>> left_;
 };
 
-// One run of a client's program: everything happens on its machine's loop, and ends with it.
+// One process of a client. It runs on its machine's loop, and ends with that loop.
 class Process {
  public:
   Process(Clients& all, int number)
@@ -79,10 +79,10 @@ class Process {
     sessions_.resize(static_cast<std::size_t>(scene_.plan.sessions));
     others_ = std::make_unique<Others>(scene_, machine_, number_, all_.history_, all_.last_id_,
                                        [this] { return all_.Shares(); });
-    // A program decides on its own thread, in its own time.
+    // The first action runs later, on the process's own loop.
     Rearm();
   }
-  // The machine was killed before, or this is the end: nobody is called back any more.
+  // Called after the machine was killed, or at the end of the run. No callback runs afterwards.
   ~Process() {
     *alive_ = false;
     for (auto& [id, held] : holds_)
@@ -93,7 +93,7 @@ class Process {
     loop_->Die();
     coordinator_.backend()->Shutdown();
     loop_->Drain();
-    // What waits for an answer keeps its session, and no timer runs here that would give it up.
+    // A pending call keeps its session alive, and no timer runs here that would end the call.
     for (Slot& slot : sessions_) slot.session.Close(absl::ZeroDuration(), [](absl::Status) {});
     extra_.Close(absl::ZeroDuration(), [](absl::Status) {});
     holds_.clear();
@@ -137,7 +137,7 @@ class Process {
   struct Slot {
     Session session;
     bool opening = false;
-    absl::Duration seen_left;  // its own deadline, when last looked at
+    absl::Duration seen_left;  // time left until the client's deadline, at `seen_at`
     Instant seen_at;
   };
   struct Wait {
@@ -147,20 +147,20 @@ class Process {
   };
   struct Held {
     Hold hold;
-    TimerHandle timer;          // the next thing to do with it
-    TimerHandle write_timer;    // the next write under it
+    TimerHandle timer;  // for the release
+    TimerHandle write_timer;  // for the next guarded write
     bool keep = false;          // until the session ends
-    absl::Duration last_valid;  // when it was last seen to be
+    absl::Duration last_valid;  // when the guard was last seen valid
   };
 
   struct Working {
     Attempt attempt;
-    Share share;  // of the lock that is held with it; without a name: none that can be judged
+    Share share;  // the attempt's lock; an empty name means that it is not checked
     TimerHandle timer;
     int point = 0;
   };
 
-  // Wraps a callback: not called once the process is gone.
+  // Wraps a callback, so that it is skipped once the process is gone.
   template <typename F>
   auto Safe(F work) {
     return [alive = alive_, work = std::move(work)](auto&&... args) mutable {
@@ -176,7 +176,8 @@ class Process {
     return machine_.loop().At(machine_.loop().Now() + delay, Safe(std::move(work)));
   }
 
-  // From then on the cluster may have ended it; with wild clocks, from the grant on.
+  // The earliest time at which the cluster may have ended the grant. With wild clocks, that is the
+  // time of the request.
   absl::Duration LastValid(Held& held) {
     if (!scene_.plan.wild_clocks && held.hold.guard.Valid()) held.last_valid = now();
     return held.last_valid;
@@ -215,7 +216,7 @@ class Process {
   const std::shared_ptr<MortalLoop> loop_;
   Coordinator coordinator_;
   std::vector<Slot> sessions_;
-  Session extra_;  // of TakeAndKeep
+  Session extra_;  // the session of AcquireAndKeep
   std::unique_ptr<Others> others_;
   std::map<std::uint64_t, Wait> waits_;
   std::map<std::uint64_t, Held> holds_;

@@ -1,5 +1,5 @@
-// Operations that are to be carried out once: a key is new, begun by somebody, or done; the newest
-// is the most wanted.
+// A client's idempotent operations. Clients compete for the three newest keys, each of which is
+// new, in progress or done.
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -14,8 +14,8 @@ void Process::BeginOne(Slot& slot) {
   const std::uint64_t number = all_.newest_key_ < back ? 0 : all_.newest_key_ - back;
   const std::string key = absl::StrCat("op-", number);
   BeginOptions options;
-  // Of all callers alike, and of several keys the same: who waits for one waits for others, too.
-  // One of the locks is others' as well, who share it or take it with others in a set.
+  // All callers use the same lock for a key, and several keys share a lock. So a caller also waits
+  // for other keys. Other actions take kSharedWithAttempts too, shared or in a set.
   if (number % 4 == 0) options.lock = "with";
   if (number % 4 == 2) options.lock = kSharedWithAttempts;
   switch (scene_.world.RandomBelow(3)) {
@@ -61,7 +61,8 @@ void Process::BeginOne(Slot& slot) {
         } else if (begun->state == Begun::State::kStarted) {
           if (!lock.empty()) scene_.marks.Visit("attempt one with a lock");
           Share share{.name = lock, .token = begun->attempt.token(), .session = session};
-          // Its own deadline is judged by the cluster alone.
+          // Only the cluster enforces an attempt's deadline, so its Valid() can be late and is not
+          // checked.
           if (bounded) share.name.clear();
           OnBegun(*std::move(begun), std::move(share), asked);
         }
@@ -75,7 +76,7 @@ void Process::OnBegun(Begun begun, Share share, absl::Duration asked) {
   scene_.TellAll([&](Invariant& each) {
     each.OnAttempt(attempt.key(), attempt.token(), attempt.recovery_point(), asked);
   });
-  if (!scene_.sessions.contains(share.session)) return;  // abandons it
+  if (!scene_.sessions.contains(share.session)) return;  // abandons the attempt
   const std::uint64_t id = ++all_.last_id_;
   Working& working = attempts_[id];
   if (!absl::SimpleAtoi(attempt.recovery_point(), &working.point)) working.point = 0;

@@ -10,7 +10,7 @@
 
 namespace tenure::sim {
 
-// ---- The operator's word
+// ---- The recover command
 
 void Recoveries::Recover(int member, std::vector<std::string> lost) {
   if (!members_.well(member)) return;
@@ -59,7 +59,7 @@ bool Recoveries::LoseMajority() {
   }
   for (std::size_t i = order.size(); i > 1; --i)
     std::swap(order[i - 1], order[scene_.world.RandomBelow(i)]);
-  // Those that keep what they have are too few to meet every quorum.
+  // The survivors must be too few to intersect every quorum.
   const std::size_t most = order.size() - (order.size() / 2 + 1);
   if (most == 0) return false;
   order.erase(order.begin(),
@@ -87,7 +87,8 @@ void Recoveries::GoOn(absl::Duration longest) {
                      });
 }
 
-// Those that are left may be enough after all, where one more was still to be added.
+// Whether all members of the leader's configuration run. The survivors may be enough without a
+// recovery if one member had not been added yet.
 bool Recoveries::AllReplaced(int leader) const {
   const std::vector<MemberStatus> all = members_.Status(leader).members;
   return std::all_of(all.begin(), all.end(), [this](const MemberStatus& member) {
@@ -163,7 +164,7 @@ void Recoveries::Tend() {
         }
       }
       if (led) continue;
-      scene_.facts.torn = true;  // as what he says is not true
+      scene_.facts.torn = true;  // the operator names running members as lost
       Recover(here[scene_.world.RandomBelow(here.size())], std::move(others));
     }
     return;

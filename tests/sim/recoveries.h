@@ -1,5 +1,5 @@
-// An operator who recovers clusters, and makes mistakes: in haste, twice, the wrong member, while
-// the others only restart, and on both sides of a partition.
+// An operator that recovers clusters and makes mistakes. It recovers too early, twice, the wrong
+// member, while the others only restart, and on both sides of a partition.
 #ifndef TENURE_TESTS_SIM_RECOVERIES_H_
 #define TENURE_TESTS_SIM_RECOVERIES_H_
 
@@ -20,17 +20,18 @@ class Recoveries {
   Recoveries(const Recoveries&) = delete;
   Recoveries& operator=(const Recoveries&) = delete;
 
-  // Asks any member to go on alone, and says nothing untrue.
+  // Asks a random member to recover. Names only members as lost that really are.
   void RecoverAny();
-  // Most voters lose what they held, and he recovers until a cluster serves. False: not now.
+  // Destroys the data of a majority, and recovers until a cluster serves. False if that is not
+  // possible now.
   bool LoseMajority();
-  // Cuts the members into two sides and has both serve, until Join.
+  // Partitions the members into two sides, and recovers each side without a leader, until Join.
   void Tear();
   bool torn() const { return !sides_.empty(); }
   void Join();
-  // Does what `status` says, once in a while; to be called often.
+  // Follows the advice of `status`, at most twice a second. Call it often.
   void Tend();
-  // Nobody needs him any more.
+  // No recovery is pending.
   bool idle() const { return lost_.empty() && !joining_; }
 
  private:
@@ -39,7 +40,7 @@ class Recoveries {
   void GoOn(absl::Duration longest);
   void Recover(int member, std::vector<std::string> lost);
   std::vector<std::string> Gone() const;
-  // The member that `status` names, whoever is asked; -1: none.
+  // The member that any member's `status` advises to recover; -1 if there is none.
   int Advised() const;
   void GiveUpAllBut(const ClusterId& kept);
   int AMember() {
@@ -50,8 +51,8 @@ class Recoveries {
   Members& members_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   ClusterId lost_;           // the cluster that lost its majority, until another one serves
-  std::vector<bool> sides_;  // of each member, while they are apart
-  bool joining_ = false;     // two clusters meet, and one has to go
+  std::vector<bool> sides_;  // each member's side during the partition
+  bool joining_ = false;  // the partition has ended, and one cluster must be wiped
   absl::Duration tended_;
 };
 

@@ -36,7 +36,7 @@ void RoughStart::Disturb() {
     scene_.line.Say(
         absl::StrCat("first start: ", members_.name(a), " does not reach ", members_.name(b)));
     scene_.world.network().SetLink(members_.address(a), members_.address(b), false);
-    return;  // until the end
+    return;  // the link stays cut until End
   }
   if (!members_.running(a)) return;
   scene_.marks.Visit("killed at the first start");

@@ -1,5 +1,5 @@
-// A first start at which members come one by one, and some are killed and come again, before there
-// is a leader: the time in which free members agree on who the cluster is.
+// Disturbs the bootstrap. Members start one by one, and some are killed and restarted before the
+// first leader is elected.
 #ifndef TENURE_TESTS_SIM_ROUGH_START_H_
 #define TENURE_TESTS_SIM_ROUGH_START_H_
 
@@ -13,10 +13,10 @@ class RoughStart {
  public:
   RoughStart(Scene& scene, Members& members) : scene_(scene), members_(members) {}
 
-  // Says what will happen when. All is over, and who was killed may be started again, after
-  // kLasts.
+  // Schedules the starts and the faults. They are all over after kLasts, and then killed members
+  // may be restarted.
   void Begin();
-  // Nobody is killed any more, and every link is well.
+  // Cancels the pending kills, and restores all links.
   void End();
 
   static constexpr absl::Duration kLasts = absl::Seconds(4);

@@ -20,7 +20,7 @@
 namespace tenure::sim {
 namespace {
 
-// How often the run looks up from the world's events.
+// How often the run checks its conditions.
 constexpr absl::Duration kSlice = absl::Milliseconds(20);
 
 class Run {
@@ -45,7 +45,7 @@ class Run {
   }
 
  private:
-  // Runs until `done`, a violation, or `limit`: then that is one.
+  // Runs until `done` is true or a violation occurs. Exceeding `limit` is a violation.
   template <typename Done>
   bool Await(Done done, absl::Duration limit, absl::string_view what) {
     const absl::Duration until = scene_.world.now() + limit;
@@ -55,8 +55,8 @@ class Run {
                                                     ": ", what, " (", Describe(), ")"));
         return false;
       }
-      // A write that was handed to a disk before it was mended may still fail it, and a majority
-      // that lost its memory at the first start starts anew.
+      // Members can still stop after the faults: a write from before the repair may fail, and a
+      // majority that lost its data during the bootstrap starts over.
       faults_.ReviveMembers();
       if (scene_.plan.tears || scene_.plan.On(Fault::kRecovery)) recoveries_.Tend();
       scene_.world.RunFor(kSlice);
@@ -118,7 +118,7 @@ std::string Run::Describe() const {
   return absl::StrCat(text, "; ", clients_.WhoIsStuck());
 }
 
-// The first start; other faults wait, but for what the plan's links and clocks do.
+// The bootstrap. The only faults so far are the links' noise and, if planned, the rough start.
 bool Run::Begin() {
   faults_.Prepare();
   if (scene_.plan.rough_start) {
@@ -129,7 +129,7 @@ bool Run::Begin() {
   } else {
     members_.StartAll();
   }
-  // Noise may keep the last of them out for long, where nobody was lost.
+  // Noise can delay the last member for long. So only a rough start waits for all members.
   const bool all = scene_.plan.rough_start;
   if (!Await([&] { return members_.Converged() && (!all || members_.AllIn()); }, absl::Seconds(120),
              "a first leader")) {
@@ -155,7 +155,7 @@ bool Run::Chaos() {
   return scene_.ok();
 }
 
-// Everything is well again, so within a bounded time everybody agrees.
+// Ends all faults. All members must then agree within a bounded time.
 bool Run::Heal() {
   faults_.Heal();
   scene_.faulty = false;
@@ -173,8 +173,9 @@ bool Run::AwaitAll(absl::Duration more) {
       "all members are in, and agree");
 }
 
-// One member after another, as an operator does, unless the upgrade is given up halfway. The
-// version is active in the end that all programs have, and no newer one; and so is what needs it.
+// Upgrades one member after another, or leaves the upgrade unfinished. In the end, the active
+// version must be the highest that all programs support. The cluster must accept commands of that
+// version, and refuse newer ones.
 bool Run::Upgrade() {
   if (!scene_.plan.On(Fault::kUpgrade)) return true;
   const absl::Duration limit = absl::Seconds(20) + 10 * scene_.plan.election_max;
@@ -189,14 +190,14 @@ bool Run::Upgrade() {
         return false;
     }
   }
-  // Asked anew each time: one whose program was taken back too late is given a newer one yet.
+  // Recomputed each time, because a member that was downgraded too late gets a newer program again.
   const auto oldest_program = [this] {
     std::uint32_t oldest = kNewestProgram;
     for (int i = 0; i < members_.size(); ++i) oldest = std::min(oldest, members_.program(i));
     return oldest;
   };
   scene_.marks.Visit(all ? "upgrade done" : "upgrade given up halfway");
-  // A raise may still be in the log, and end a program that was taken back too late.
+  // A version raise may still be in the log, and stop a member that was downgraded too late.
   for (bool judged = false; !judged;) {
     if (!Await([&] { return members_.Active(oldest_program()); }, limit,
                "the version that all members' programs have is active"))
@@ -216,7 +217,7 @@ bool Run::Upgrade() {
   return true;
 }
 
-// Whether the cluster takes a command that needs this machine version.
+// Whether the cluster accepts a command that needs this machine version.
 std::optional<bool> Run::Takes(std::uint32_t needed, absl::Duration limit) {
   std::optional<bool> taken;
   bool asking = false;
@@ -234,8 +235,8 @@ std::optional<bool> Run::Takes(std::uint32_t needed, absl::Duration limit) {
   return taken;
 }
 
-// A platform stops a member, waits for its end, starts it, and goes on to the next one. Nothing is
-// lost by that, wherever members have what they hold.
+// A rolling restart: stops a member gracefully, starts it, and continues with the next. The cluster
+// must survive, with or without disks.
 bool Run::Roll() {
   if (!scene_.plan.rolling) return true;
   const ClusterId before = scene_.facts.beginnings.rbegin()->second;
@@ -265,8 +266,8 @@ bool Run::Roll() {
          Fail("rolling restart", absl::StrCat("cluster ", before.ToString(), " is gone"));
 }
 
-// Operators on both sides of a partition say that the other side is lost. Two clusters may serve,
-// until one of them is given up.
+// Operators on both sides of a partition declare the other side lost. Two clusters may serve until
+// one of them is wiped.
 bool Run::Tear() {
   if (!scene_.plan.tears || scene_.facts.Newest()->machine_version < kNewestMachineVersion)
     return true;
@@ -276,18 +277,17 @@ bool Run::Tear() {
   return AwaitAll();
 }
 
-// And is answered.
+// Checks that every client can acquire and release a lock again.
 bool Run::Serve() {
-  // Whatever was held by who is gone is free after a TTL, and a new cluster grants after the
-  // longest.
+  // The locks of dead clients become free after one TTL. A new cluster first waits the maximum TTL.
   clients_.BeginRound();
   return Await([&] { return clients_.AllMadeProgress(); },
                3 * scene_.plan.ttl_max + absl::Seconds(20) + faults_.PutBack(),
                "every client has taken a lock");
 }
 
-// A member moves, mostly the leader, and somebody else's cluster gets its address. All clients have
-// been served before, so they know their own cluster.
+// A member moves, mostly the leader, and a foreign cluster gets its address. All clients have been
+// served before, so they know their own cluster.
 bool Run::MeetStranger() {
   if (!scene_.plan.stranger) return true;
   if (!AwaitAll()) return false;
@@ -307,12 +307,12 @@ bool Run::MeetStranger() {
 int Run::PauseLeadersUntilEnded(SessionId session, absl::Duration ttl,
                                 absl::FunctionRef<void()> ask) {
   const absl::Duration dead = scene_.world.now();
-  // Time in which nobody leads does not count, nor, for each change, one heartbeat and what a
-  // client needs to find the new leader.
+  // The bound excludes the time without a leader. For each leader change it also allows one
+  // heartbeat, and the time that a client needs to find the new leader.
   absl::Duration leaderless = absl::ZeroDuration();
   absl::Duration led_since = dead;
   int paused = 0;
-  // Priorities may hand on what was just won, so each pause may be two of them.
+  // With priorities a new leader may hand over at once, so one pause can cause two changes.
   int leaders = 1;
   int last_leader = members_.Leader();
   const absl::Duration base = ttl * ((1 + scene_.plan.drift_max) / (1 - scene_.plan.drift_max));
@@ -345,18 +345,18 @@ int Run::PauseLeadersUntilEnded(SessionId session, absl::Duration ttl,
   return paused;
 }
 
-// A holder is gone, and no leader stays for long. A waiter still gets the lock in bounded time.
+// A holder dies while the leader keeps changing. A waiter must still get the lock in bounded time.
 bool Run::Restless() {
   const absl::Duration ttl = scene_.world.RandomDuration(absl::Seconds(2), absl::Seconds(3));
   const int holder = 0;
   const int waiter = 1;
   Revision held = 0;
   Revision taken = 0;
-  clients_.Quiesce();  // so that nobody else's entries carry the time
+  clients_.Quiesce();  // so that other clients' entries do not advance cluster time
   if (!Await([&] { return clients_.Idle(); }, absl::Seconds(30), "idle")) return false;
   clients_.TakeAndKeep(holder, "restless", ttl, [&](Revision token) { held = token; });
   if (!Await([&] { return held != 0; }, absl::Seconds(30), "a holder")) return false;
-  // Its own session may be lost while nobody leads: then it asks again.
+  // The waiter may lose its own session while there is no leader. Then it tries again.
   bool asking = false;
   const auto ask = [&] {
     if (asking || taken != 0) return;
@@ -389,8 +389,8 @@ bool Run::Restless() {
   return true;
 }
 
-// All disks are slow, or some clients are far away, and nothing else is wrong. Holders keep their
-// leases if the TTL has room, and a new process gets a lock.
+// The slow phase: all disks are slow, or some clients are far away, without other faults. Holders
+// with a long enough TTL must keep their leases, and a new process must get a lock.
 bool Run::Crawl() {
   const Plan& plan = scene_.plan;
   const Slowness& slow = plan.slowness;
@@ -425,7 +425,7 @@ bool Run::Crawl() {
   return AwaitAll();
 }
 
-// Client 0 started in the slow time. Its limits may have to grow before it gets through.
+// Client 0 started in the slow phase. Its timeouts may have to grow before it can connect.
 bool Run::AwaitNewcomer() {
   struct Asking {
     bool under_way = false;
@@ -443,16 +443,16 @@ bool Run::AwaitNewcomer() {
   return Await(granted, limit + absl::Seconds(10), "a new process gets a free lock");
 }
 
-// No client wants anything any more. So nothing is held or waited for, no late grant is left over,
-// and all states are equal.
+// All clients release their grants and cancel their waits. Then no lock may be held or awaited, not
+// even through a late grant, and all members must agree.
 bool Run::Quiesce() {
   clients_.Quiesce();
   if (!Await([&] { return clients_.Idle(); }, 2 * scene_.plan.ttl_max + absl::Seconds(20),
              "all guards and waits are given up")) {
     return false;
   }
-  // Of processes that were killed, and of sessions that are being closed, a TTL remains; whatever a
-  // living session holds has to be gone by then, too.
+  // The locks of killed processes and closing sessions can remain for one TTL. By then the live
+  // sessions must have released theirs too.
   bool free = false;
   bool asking = false;
   LockList last;

@@ -1,4 +1,4 @@
-// One seed, from the first start to the audit.
+// Runs one seed, from the bootstrap to the final checks.
 #ifndef TENURE_TESTS_SIM_RUN_H_
 #define TENURE_TESTS_SIM_RUN_H_
 
@@ -15,7 +15,7 @@ namespace tenure::sim {
 
 struct Outcome {
   Plan plan;
-  std::vector<std::string> violations;  // empty: clean
+  std::vector<std::string> violations;  // empty: the run passed
   std::vector<std::string> last_lines;  // of the time line
   std::uint64_t trace_hash = 0;
   std::uint64_t events = 0;
@@ -23,13 +23,13 @@ struct Outcome {
   std::uint64_t leader_changes = 0;
   std::uint64_t entries = 0;
   std::uint64_t checked_calls = 0;  // by the linearizability checker
-  std::uint64_t searches = 0;       // of its locks, beyond the fast path
+  std::uint64_t searches = 0;  // lock histories that needed the full search
   Scene::Counts counts;
   Marks marks;
 };
 
 struct RunOptions {
-  bool verbose = false;  // print the time line as it comes
+  bool verbose = false;  // print the time line during the run
 };
 
 // Deterministic: equal seeds give equal outcomes.

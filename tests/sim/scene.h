@@ -1,4 +1,4 @@
-// What everybody in a run shares: the world, the plan, the facts, the invariants, the time line.
+// The state that all parts of a run share: the world, plan, facts, invariants and time line.
 #ifndef TENURE_TESTS_SIM_SCENE_H_
 #define TENURE_TESTS_SIM_SCENE_H_
 
@@ -26,12 +26,12 @@ class LeadBoard;
 
 namespace tenure::sim {
 
-// Lines with the time before them: the last ones, or all of them as they come.
+// A log of lines with time stamps. It keeps the last lines, and can print all lines at once.
 class TimeLine {
  public:
   TimeLine(const testing::World* world, bool print) : world_(world), print_(print) {}
   void Say(absl::string_view line);
-  // Whether somebody reads it all: then details are worth their lines.
+  // Whether all lines are printed, so that details are worth logging.
   bool detailed() const { return print_; }
   const std::deque<std::string>& last() const { return last_; }
 
@@ -52,12 +52,12 @@ struct Scene {
   TimeLine line;
   std::vector<std::unique_ptr<Invariant>> invariants;
 
-  // The run ends at the first.
+  // The run ends at the first violation.
   std::vector<std::string> violations;
   void Violated(absl::string_view invariant, absl::string_view what);
   bool ok() const { return violations.empty(); }
 
-  // What the wall clocks say. A run begins in 2026-09.
+  // The time on all wall clocks. A run begins in 2026-09.
   absl::Time WallClock() const { return absl::FromUnixSeconds(1'790'000'000) + world.now(); }
 
   template <typename Tell>
@@ -67,12 +67,11 @@ struct Scene {
 
   // The holder's own view of a session, for as long as its process lives.
   std::map<SessionId, Session> sessions;
-  // A member begins another cluster with what it kept.
+  // Called when a recovery starts a new cluster from a member's data.
   std::function<void()> on_recovery = [] {};
-  // By name: whether a member says that it leads, by its own clocks.
+  // By member name: whether it reports that it leads, by its own clocks.
   std::map<std::string, std::shared_ptr<LeadBoard>> leads;
-  // True while faults come; what is promised only without them is not asked for then.
-  bool partitioned = false;  // some members from others
+  bool partitioned = false;  // a partition separates some members from the others
   bool faulty = true;
 
   struct Counts {

@@ -1,4 +1,4 @@
-// The simulator itself: it is deterministic, its seeds differ, and a few of them are clean.
+// Tests the simulator: runs are deterministic, seeds differ, and a few seeds find no violation.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -16,7 +16,7 @@
 namespace tenure::sim {
 namespace {
 
-TEST(SimTest, ASeedReplaysARun) {
+TEST(SimTest, SameSeedRepeatsTheRun) {
   if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
   for (const std::uint64_t seed : {1, 2, 3, 4, 5}) {
     const Outcome first = RunSeed(seed);
@@ -27,8 +27,8 @@ TEST(SimTest, ASeedReplaysARun) {
   }
 }
 
-// SQLite takes part in it.
-TEST(SimTest, ASeedWithDisksThatAreBytesReplaysARun) {
+// These runs include the real SQLite code.
+TEST(SimTest, SameSeedRepeatsTheRunWithSqliteDisks) {
   if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
   if (!HaveByteDisks()) GTEST_SKIP() << "this build has no SQLite";
   int runs = 0;
@@ -45,14 +45,14 @@ TEST(SimTest, ASeedWithDisksThatAreBytesReplaysARun) {
   }
 }
 
-TEST(SimTest, SeedsDiffer) {
+TEST(SimTest, DifferentSeedsGiveDifferentTraces) {
   if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
   std::set<std::uint64_t> hashes;
   for (std::uint64_t seed = 1; seed <= 5; ++seed) hashes.insert(RunSeed(seed).trace_hash);
   EXPECT_EQ(hashes.size(), 5u);
 }
 
-// Runs the `nth` plan that `has` something, without the faults that would come before it.
+// Runs the `nth` plan for which `has` is true, without its fault phase.
 Outcome RunWithoutFaults(int nth, bool (*has)(const Plan&)) {
   for (std::uint64_t seed = 1;; ++seed) {
     Plan plan = DrawPlan(seed);
@@ -69,7 +69,7 @@ Outcome RunWithoutFaults(int nth, bool (*has)(const Plan&)) {
 
 class CalmSeedTest : public ::testing::TestWithParam<int> {};
 
-TEST_P(CalmSeedTest, SlowDisksCostNoLeaseWithRoom) {
+TEST_P(CalmSeedTest, SlowDisksExpireNoSessionWithLongEnoughTtl) {
   RunWithoutFaults(GetParam(), [](const Plan& plan) {
     return plan.slowness.sync > absl::Seconds(1) && plan.TtlWithRoom() < plan.ttl_max;
   });
@@ -81,7 +81,7 @@ TEST_P(CalmSeedTest, DistantClientsGetLocksAndKeepThem) {
   });
 }
 
-TEST_P(CalmSeedTest, AStrangerAtAnOldAddressServesNobody) {
+TEST_P(CalmSeedTest, ForeignClusterAtMembersOldAddressGetsNoCommands) {
   const Outcome outcome = RunWithoutFaults(
       GetParam(), [](const Plan& plan) { return plan.stranger && !plan.slowness.any(); });
   EXPECT_TRUE(outcome.marks.visits().contains("stranger at a member's address"));
@@ -91,22 +91,23 @@ INSTANTIATE_TEST_SUITE_P(Sim, CalmSeedTest, ::testing::Range(0, testing::kSaniti
 
 class SeedTest : public ::testing::TestWithParam<std::uint64_t> {};
 
-// What they do besides is printed by tenure_sim; here it counts that something was done at all: in
-// the end every client has taken a lock, whatever the faults left of the rest.
-TEST_P(SeedTest, IsClean) {
+// Also checks that the run did real work: in the end every client has acquired a lock, whatever the
+// faults were. tenure_sim prints the full counts.
+TEST_P(SeedTest, FindsNoViolation) {
   const Outcome outcome = RunSeed(GetParam());
   EXPECT_TRUE(outcome.violations.empty()) << absl::StrJoin(outcome.violations, "\n")
                                           << "\nbuild/release/bin/tenure_sim --seed=" << GetParam();
   EXPECT_GE(outcome.counts.grants, static_cast<std::uint64_t>(DrawPlan(GetParam()).clients));
   EXPECT_GT(outcome.counts.reads, 0u);
-  // A recovery may lose what clients were told, so no history is checked then.
+  // A recovery may lose acknowledged changes, so the history may be unchecked then.
   if (!outcome.marks.visits().contains("cluster recovered")) {
     EXPECT_GT(outcome.checked_calls, outcome.counts.grants);
   }
 }
 
 INSTANTIATE_TEST_SUITE_P(Sim, SeedTest,
-                         // The shortest alone under a sanitizer: the others take a minute there.
+                         // Only the shortest seed under a sanitizer, where the others take a
+                         // minute.
                          ::testing::Range(std::uint64_t{testing::kSanitized ? 106 : 100},
                                           std::uint64_t{testing::kSanitized ? 107 : 112}),
                          [](const auto& param) { return absl::StrCat("Seed", param.param); });

@@ -1,4 +1,4 @@
-// How slow disks and clients' networks are in a run's slow time, and which TTL has room for that.
+// How slow disks and clients' networks are in a run's slow phase, and which TTL must survive that.
 #ifndef TENURE_TESTS_SIM_SLOWNESS_H_
 #define TENURE_TESTS_SIM_SLOWNESS_H_
 
@@ -7,8 +7,8 @@
 namespace tenure::sim {
 
 struct Slowness {
-  absl::Duration sync;        // the longest of any disk; zero: disks stay fast
-  absl::Duration round_trip;  // the longest of a distant client; zero: all clients stay near
+  absl::Duration sync;  // the longest sync of any disk; zero: disks stay fast
+  absl::Duration round_trip;  // the longest of a distant client; zero: no distant clients
   int set_up_trips = 1;       // round trips until a distant client's connection is open
   bool restarts_leader = false;
 
@@ -17,12 +17,13 @@ struct Slowness {
   // The longest time from a renewal to its answer. A write may wait for the sync before its own.
   absl::Duration Renewal() const { return round_trip + 2 * sync + absl::Milliseconds(500); }
 
-  // The shortest TTL that must last while one member leads. The first renewal leaves after a third
-  // of the TTL, and the clocks' drift takes a little more.
+  // The shortest TTL that must survive under a stable leader. The first renewal is sent after a
+  // third of the TTL, and clock drift uses up a little more.
   absl::Duration TtlWithRoom() const { return Renewal() / 0.6; }
 
-  // The same across a change of leader. The candidate, its voters and the new leader each sync
-  // once. The client may try all members and then the leader. It renews an eighth of the TTL later.
+  // The shortest TTL that must survive a leader change. The candidate, its voters and the new
+  // leader each sync once. The client may try all members and then the leader. It renews an eighth
+  // of the TTL later.
   absl::Duration TtlWithRoomForElection(absl::Duration election_max, int members) const {
     const absl::Duration election = 3 * election_max + 3 * sync;
     const absl::Duration search = (members + 1) * (set_up_trips + 1) * round_trip;

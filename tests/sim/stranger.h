@@ -1,4 +1,4 @@
-// Somebody else's cluster of one member, at an address that a member under test has left.
+// A foreign cluster of one member, at the old address of a member under test.
 #ifndef TENURE_TESTS_SIM_STRANGER_H_
 #define TENURE_TESTS_SIM_STRANGER_H_
 
@@ -13,8 +13,8 @@
 
 namespace tenure::sim {
 
-// Runs while this object lives. It has no clients of its own, and tells the invariants of each
-// command that it applies.
+// Runs until this object is destroyed. It has no clients of its own, and reports each command that
+// it applies to the invariants.
 class Stranger final : public member::NodeObserver {
  public:
   Stranger(Scene& scene, const std::string& name, const std::string& address);

@@ -1,4 +1,4 @@
-// The things that the threads do. A new feature adds a function and a row to one of the tables.
+// The actions that the threads perform. For a new feature, add a function and a row in a table.
 #ifndef TENURE_TESTS_STRESS_ACTION_H_
 #define TENURE_TESTS_STRESS_ACTION_H_
 
@@ -11,12 +11,12 @@ namespace tenure::stress {
 class Actor;
 
 struct Action {
-  // A run fails unless this name counts successes. Ask() and Actor::Succeeded() count them.
+  // A run fails if too few successes are counted under this name, by Ask() or Actor::Succeeded().
   std::string name;
   // How often it is chosen, relative to the others.
   int weight = 1;
   std::function<void(Actor&)> run;
-  // True if it has no form that a callback may use.
+  // True if the action always blocks, so that a callback must not run it.
   bool blocks = false;
 };
 

@@ -7,7 +7,8 @@ namespace tenure::stress {
 
 namespace {
 
-// Marks a quiet name. Its holders stay long, so that other actions find them.
+// Marks a quiet name, which is rarely contended. It is held for long, so that other actions find
+// the handle.
 constexpr char kQuiet[] = "/quiet";
 
 }  // namespace
@@ -32,7 +33,7 @@ Actor Actor::ForCallback() {
   Actor fork(round_, Random(), /*may_block=*/false);
   fork.name_ = name_;
   fork.own_names_ = own_names_;
-  if (may_block_) fork.detail_ = detail_;  // a chain of callbacks would pile them up
+  if (may_block_) fork.detail_ = detail_;  // in a chain of callbacks the details would pile up
   if (callback_keeps_client_) fork.client_ = client_;
   return fork;
 }
@@ -91,7 +92,7 @@ Patience Actor::Wait() {
   patience.wait = OneIn(20) ? absl::Milliseconds(-1)
                             : OneOf({absl::ZeroDuration(), absl::Microseconds(50), Within(2),
                                      Within(16), absl::Hours(3'000'000), absl::InfiniteDuration()});
-  // A plain callback that owns no handle needs no cancel: its wait ends with the last handle.
+  // A plain callback that owns no handle needs no cancellation: its wait ends with the last handle.
   const bool ends = patience.wait < absl::Seconds(1) ||
                     (form_ == Form::kCallback && !callback_keeps_client_ && OneIn(4));
   if (!ends || OneIn(4)) patience.cancel = Cancel();

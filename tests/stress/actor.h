@@ -1,4 +1,4 @@
-// What an action works with: random choices, a client, and the checks of its round.
+// The context of an action: random choices, a client, and the checks of its round.
 #ifndef TENURE_TESTS_STRESS_ACTOR_H_
 #define TENURE_TESTS_STRESS_ACTOR_H_
 
@@ -33,14 +33,14 @@ class Actor {
 
   // An actor for the action `name`, with random numbers of its own and the same client.
   Actor Fork(std::string name);
-  // The same for a callback. It must not block. Only sometimes it has the client, so that the
-  // callback owns a handle, perhaps the last one.
+  // Like Fork, but for a callback, so the new actor must not block. It only sometimes has the
+  // client. Then the callback owns a handle, perhaps the last one.
   Actor ForCallback();
 
   Round& round() const { return *round_; }
   const std::string& name() const { return name_; }
   bool may_block() const { return may_block_; }
-  // The form that its next call takes.
+  // Whether its next call blocks, takes a callback, or is awaited.
   Form form() const { return form_; }
   void BlockOnly();
   // Says how the call was made, for the report of a violation.
@@ -62,19 +62,19 @@ class Actor {
   T OneOf(std::initializer_list<T> values) {
     return values.begin()[Below(values.size())];
   }
-  // `name` within this round and backend.
+  // Prefixes `name`, so that it is unique to this round and backend.
   std::string Name(const std::string& name) const;
-  // A name that begins with `stem`, and that few ask for.
+  // A rarely contended name that begins with `stem`.
   std::string QuietName(const std::string& stem);
-  // Mostly one of `count` names that begin with `stem`. Otherwise a quiet one.
+  // Mostly one of `count` names that begin with `stem`. Otherwise a QuietName.
   std::string Name(const std::string& stem, int count);
-  // A random time up to that of so many commands.
+  // A random duration, up to the time that `commands` commands take.
   absl::Duration Within(int commands);
-  // Mostly ample. Sometimes negative, zero, short or infinite.
+  // A random timeout: mostly ample, sometimes negative, zero, short or infinite.
   absl::Duration Timeout();
-  // The same for a wait. The wait ends by the end of the round.
+  // A random wait and its stop token. The wait is sure to end by the end of the round.
   Patience Wait();
-  // A token that fires at some moment.
+  // A stop token that fires at a random time.
   std::stop_token Cancel();
 
   void Succeeded() const { round_->stage.verdict.Succeeded(name_); }
@@ -82,16 +82,16 @@ class Actor {
 
   // Runs `task` soon, on another thread or inside some callback.
   void Later(std::function<void()> task);
-  // Destroys `handle` at once or soon. If `name` is a quiet one, it may take longer than a lease.
+  // Destroys `handle` at once or soon. For a quiet `name`, that may take longer than a lease.
   void Keep(std::shared_ptr<void> handle, const std::string& name = "");
-  // The same, and other actions find it meanwhile.
+  // Like Keep, but other actions can find the handle on `shelf` meanwhile.
   template <typename Handle>
   void Shelve(Shelf<Held<Handle>>& shelf, std::shared_ptr<Held<Handle>> held) {
     shelf.Put(held);
     const std::string name = held->name;
     Keep(std::move(held), name);
   }
-  // Mostly a handle that is Valid(). May be null.
+  // A random handle from `shelf`, mostly a Valid() one. May be null.
   template <typename Handle>
   std::shared_ptr<Held<Handle>> Pick(Shelf<Held<Handle>>& shelf) {
     while (true) {
@@ -99,10 +99,10 @@ class Actor {
       if (held == nullptr || held->handle.Valid() || OneIn(4)) return held;
     }
   }
-  // What callbacks do: nothing, cancel, drop, or a whole action.
+  // Called in callbacks. Sometimes runs a pending cancellation or destructor, or a whole action.
   void Meddle();
 
-  // Wraps a handle that was just granted, and meddles when it is lost.
+  // Wraps a handle that was just granted, and calls Interfere when the grant is lost.
   template <typename Handle>
   std::shared_ptr<Held<Handle>> Hold(Handle handle, const std::string& name) {
     auto held = std::make_shared<Held<Handle>>();
@@ -119,7 +119,7 @@ class Actor {
     });
     return held;
   }
-  // Tells the check of holders what `held` holds. Fills in the claim's token and `valid`.
+  // Registers `held` with the Holders check. Fills in the claim's token and `valid`.
   template <typename Handle>
   void Follow(const std::shared_ptr<Held<Handle>>& held, Claim claim) {
     claim.token = held->token;
@@ -128,7 +128,7 @@ class Actor {
     round_->holders.Follow(std::shared_ptr<const Claim>(held, &kept));
     round_->holders.Granted(kept);
   }
-  // When `lost` fires, checks that `valid` is false, and meddles.
+  // When `lost` fires, checks that `valid` is false, and calls Interfere.
   void OnLost(const std::stop_token& lost, std::function<bool()> valid);
 
  private:

@@ -1,4 +1,4 @@
-// Work for later: to cancel a wait, to drop a handle, to finish an operation.
+// Delayed tasks, such as cancelling a wait, dropping a handle or finishing an operation.
 #ifndef TENURE_TESTS_STRESS_AGENDA_H_
 #define TENURE_TESTS_STRESS_AGENDA_H_
 
@@ -14,17 +14,17 @@
 
 namespace tenure::stress {
 
-// Threads of its own run and then destroy each task when it is due. Thread-safe.
+// Runs and then destroys each task when it is due, on the agenda's own threads. Thread-safe.
 class Agenda {
  public:
   explicit Agenda(Calls& calls);
 
   void After(absl::Duration delay, std::function<void()> task);
-  // Runs the next task before its time, on this thread. So it also happens inside callbacks.
+  // Runs the next task early, on this thread. That lets tasks also run inside callbacks.
   void RunNext();
   // From now on each task is due at once.
   void Hurry();
-  // Ends the threads when no task is left. Call it before the destruction.
+  // Ends the threads when no task is left. Call it before the destructor.
   void Join();
 
  private:
@@ -38,7 +38,7 @@ class Agenda {
   std::multimap<Clock::time_point, std::function<void()>> tasks_;
   bool hurries_ = false;
   bool ends_ = false;
-  std::array<std::thread, 3> threads_;  // several, because the last destructor of a client waits
+  std::array<std::thread, 3> threads_;  // several, because a client's last destructor blocks
 };
 
 }  // namespace tenure::stress

@@ -1,4 +1,4 @@
-// Makes one call in the form that the actor has drawn, and checks its answer.
+// Makes one call in the actor's randomly chosen form, and checks the answer.
 #ifndef TENURE_TESTS_STRESS_ASK_H_
 #define TENURE_TESTS_STRESS_ASK_H_
 
@@ -24,7 +24,7 @@ using Code = absl::StatusCode;
 inline constexpr Codes kLockCodes = {
     Code::kAborted,           Code::kCancelled,          Code::kUnavailable,
     Code::kResourceExhausted, Code::kFailedPrecondition, Code::kInvalidArgument};
-// What the calls of guards, leaderships, attempts and sessions have in common.
+// The codes that all calls of guards, leaderships, attempts and sessions may return.
 inline constexpr Codes kHolderCodes = {Code::kDeadlineExceeded, Code::kUnknown};
 inline constexpr Codes kEmptyCode = {Code::kFailedPrecondition};
 // Session::Close and Shutdown, if the cluster has not confirmed the end.
@@ -64,11 +64,11 @@ Coroutine AwaitThen(co::Awaitable<T> awaitable, std::function<void(T)> then) {
   then(std::move(result));
 }
 
-// Gets the result, and an actor that is fit for the thread.
+// Gets the result, and an actor that may be used on the callback's thread.
 template <typename T>
 using Then = std::function<void(Actor&, T&)>;
 
-// The callback of a call: checks the answer, passes it to `then`, and meddles.
+// The callback of a call: checks the answer, passes it to `then`, and calls Actor::Interfere.
 template <typename T>
 std::function<void(T)> Answer(Actor& actor, Codes codes, std::type_identity_t<Then<T>> then) {
   const auto call =
@@ -82,12 +82,12 @@ std::function<void(T)> Answer(Actor& actor, Codes codes, std::type_identity_t<Th
   };
 }
 
-// `call` passes its arguments on as the last ones of the API's function. With none it blocks, with
-// one it takes a callback:
+// `call` appends its arguments to those of the API function. Without an argument it blocks, and
+// with one it takes a callback:
 //
 //   Ask(actor, kLockCodes, [&](auto... done) { return mutex.TryLock(std::move(done)...); }, then);
 //
-// `codes` are those that the header names. `awaitable` is for calls that awaitable.h names.
+// `codes` are the error codes that the header documents. `awaitable` is for calls in awaitable.h.
 template <typename Call, typename T = std::invoke_result_t<Call>>
 void Ask(Actor& actor, Codes codes, Call call, std::type_identity_t<Then<T>> then = {},
          const std::type_identity_t<std::function<co::Awaitable<T>()>>& awaitable = {}) {

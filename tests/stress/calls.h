@@ -1,4 +1,4 @@
-// Checks that each call ends, ends once, and ends with a code that its header names.
+// Checks that each call completes exactly once, with a code that its header documents.
 #ifndef TENURE_TESTS_STRESS_CALLS_H_
 #define TENURE_TESTS_STRESS_CALLS_H_
 
@@ -38,10 +38,10 @@ class Codes {
   unsigned bits_ = 1;
 };
 
-// The calls that are under way. Thread-safe. Must outlive them.
+// The calls in progress. Thread-safe. Must outlive them.
 class Calls {
  public:
-  // Is under way until its destruction.
+  // Counts as in progress until it is destroyed.
   class Span {
    public:
     Span(Calls& calls, std::string what);
@@ -57,7 +57,7 @@ class Calls {
   // A span that needs exactly one answer before its destruction. A callback owns it.
   class Call {
    public:
-    // `name` counts the successes. `detail` is for people.
+    // Successes are counted under `name`. `detail` appears in the report of a violation.
     Call(Calls& calls, std::string name, const std::string& detail, Codes documented);
     ~Call();
 
@@ -76,7 +76,7 @@ class Calls {
   Calls(Verdict& verdict, Codes everywhere) : verdict_(verdict), everywhere_(everywhere) {}
 
   std::size_t under_way() const;
-  // Reports a violation, with all that is under way, if anything began before `limit`.
+  // If a call in progress began before `limit`, reports a violation that lists all calls.
   void CheckNoneBefore(Clock::time_point limit) const;
 
  private:

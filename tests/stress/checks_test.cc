@@ -1,4 +1,4 @@
-// Each check of the stress test can fail, and lets pass what the headers allow.
+// Each check of the stress test detects its violation, and accepts what the headers allow.
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,7 +19,7 @@ using ::testing::IsEmpty;
 
 class StressChecksTest : public ::testing::Test {
  protected:
-  // A holder that stays Valid().
+  // Adds a holder that stays Valid().
   void Grant(Claim claim) {
     claim.name = "a";
     claim.valid = [] { return true; };
@@ -36,7 +36,7 @@ class StressChecksTest : public ::testing::Test {
   std::vector<std::shared_ptr<Claim>> claims_;
 };
 
-TEST_F(StressChecksTest, AWriterAfterValidReadersIsFound) {
+TEST_F(StressChecksTest, DetectsWriterGrantedWhileReadersAreValid) {
   Grant({.token = 1, .shared = true});
   Grant({.token = 2, .shared = true});
   EXPECT_THAT(found_, IsEmpty());
@@ -45,13 +45,13 @@ TEST_F(StressChecksTest, AWriterAfterValidReadersIsFound) {
   EXPECT_FALSE(verdict_.passed());
 }
 
-TEST_F(StressChecksTest, AValidWriterThatIsReportedAfterItsSuccessorIsFound) {
+TEST_F(StressChecksTest, DetectsValidWriterReportedAfterItsSuccessor) {
   Grant({.token = 2, .shared = true});
   Grant({.token = 1});
   EXPECT_THAT(found_, ElementsAre(HasSubstr("two conflicting holders")));
 }
 
-TEST_F(StressChecksTest, PermitsConflictOnlyOnOneSeat) {
+TEST_F(StressChecksTest, PermitsConflictOnlyIfTheyShareASeat) {
   Grant({.token = 1, .seats = {{0, 2}}});
   Grant({.token = 2, .seats = {{2, 1}}});
   EXPECT_THAT(found_, IsEmpty());
@@ -59,7 +59,7 @@ TEST_F(StressChecksTest, PermitsConflictOnlyOnOneSeat) {
   EXPECT_THAT(found_, ElementsAre(HasSubstr("two conflicting holders")));
 }
 
-TEST_F(StressChecksTest, BrokenDowngradedAndReentrantHoldersPassButARepeatedTokenDoesNot) {
+TEST_F(StressChecksTest, AcceptsBreakDowngradeAndReentryButDetectsRepeatedToken) {
   Grant({.token = 1});
   holders_.Excuse(1);
   Grant({.token = 2, .reentrant = true});
@@ -71,7 +71,7 @@ TEST_F(StressChecksTest, BrokenDowngradedAndReentrantHoldersPassButARepeatedToke
   EXPECT_THAT(found_, ElementsAre(HasSubstr("granted twice")));
 }
 
-TEST_F(StressChecksTest, ACallbackThatRunsTwiceOrNeverIsFound) {
+TEST_F(StressChecksTest, DetectsCallbackThatRunsTwiceOrNever) {
   {
     Calls::Call call(calls_, "A", "", {});
     call.Answer(absl::OkStatus());
@@ -83,14 +83,14 @@ TEST_F(StressChecksTest, ACallbackThatRunsTwiceOrNeverIsFound) {
               ElementsAre(HasSubstr("A called its callback twice"), HasSubstr("B dropped")));
 }
 
-TEST_F(StressChecksTest, ACodeThatIsNotNamedIsFound) {
+TEST_F(StressChecksTest, DetectsUndocumentedStatusCode) {
   const Codes codes = {absl::StatusCode::kAborted};
   Calls::Call(calls_, "A", "", codes).Answer(absl::AbortedError(""));
   Calls::Call(calls_, "A", "", codes).Answer(absl::InternalError(""));
   EXPECT_THAT(found_, ElementsAre(HasSubstr("A returned INTERNAL")));
 }
 
-TEST_F(StressChecksTest, ACallThatHangsIsNamed) {
+TEST_F(StressChecksTest, ReportsHangingCallByName) {
   const Clock::time_point before = Clock::now();
   const Calls::Span span(calls_, "the slow one");
   calls_.CheckNoneBefore(before);
@@ -99,7 +99,7 @@ TEST_F(StressChecksTest, ACallThatHangsIsNamed) {
   EXPECT_THAT(found_, ElementsAre(HasSubstr("the slow one")));
 }
 
-TEST_F(StressChecksTest, AnOutcomeThatChangesOrIsFollowedIsFound) {
+TEST_F(StressChecksTest, DetectsChangedOrUnknownOutcomeAndAttemptAfterOutcome) {
   outcomes_.Stored("k", "2");
   outcomes_.Started("k", 1);
   outcomes_.Stored("k", "2");
@@ -110,7 +110,7 @@ TEST_F(StressChecksTest, AnOutcomeThatChangesOrIsFollowedIsFound) {
   EXPECT_THAT(found_, ElementsAre(HasSubstr("changed"), HasSubstr("follows"), HasSubstr("nobody")));
 }
 
-TEST_F(StressChecksTest, AnActionThatOnlyFailsIsMissing) {
+TEST_F(StressChecksTest, ActionIsReportedMissingUntilItSucceeds) {
   verdict_.Demand("A", 1);
   Calls::Call(calls_, "A", "", {absl::StatusCode::kAborted}).Answer(absl::AbortedError(""));
   EXPECT_THAT(verdict_.Missing(), ElementsAre("A"));

@@ -30,7 +30,7 @@ void Watch(Actor& actor, Session session, const Session& owned) {
   });
 }
 
-// Opens a session on a passing coordinator, and passes a client with it to `use`.
+// Opens a session on a short-lived client's coordinator, and passes a client with it to `use`.
 void OpenSession(Actor& actor, std::function<void(Actor&, std::shared_ptr<const Client>)> use) {
   const std::shared_ptr<const Client> base = actor.round().PassingClient(actor);
   if (base == nullptr) return;
@@ -58,7 +58,7 @@ void OpenSession(Actor& actor, std::function<void(Actor&, std::shared_ptr<const 
       [&] { return co::OpenSession(coordinator, options); });
 }
 
-// The new session takes the place of a client, which callbacks thus drop.
+// The new session replaces a client. So the old client is dropped inside a callback.
 void OpenAndUseSession(Actor& actor) {
   OpenSession(actor, [](Actor& after, std::shared_ptr<const Client> client) {
     after.round().Replace(after, nullptr, std::move(client));

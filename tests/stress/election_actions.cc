@@ -128,7 +128,7 @@ void HandOverTo(Actor& actor, Leadership& leadership, const Candidate& candidate
 
 void HandOver(Actor& actor) {
   const auto held = actor.Pick(actor.round().leads);
-  // It may belong to another backend.
+  // The leadership may belong to another backend.
   if (held == nullptr || !held->name.starts_with(actor.Name(""))) return;
   Actor candidate = actor.Fork("Election::Campaign").ForCallback();
   CampaignIn(candidate, ElectionOf(actor, held->name), {.value = "here", .wait = absl::Seconds(1)});
@@ -154,7 +154,7 @@ void BreakLeadership(Actor& actor) {
   });
 }
 
-// Asks for news, and mostly again after an answer. The observer may be destroyed meanwhile.
+// Calls Observer::Next, and mostly again after the answer. The observer may be destroyed meanwhile.
 void Next(Actor& actor, const std::shared_ptr<Observer>& observer) {
   const Patience patience = actor.Wait();
   Ask(

@@ -38,7 +38,7 @@ void Holders::Follow(const std::shared_ptr<const Claim>& claim) {
 }
 
 void Holders::Check(const Claim& claim) {
-  // In this order: the successor was granted before Valid() is asked.
+  // The order matters: the successor must have been granted before Valid() is called.
   const Revision successor = Successor(claim);
   if (successor == 0 || !claim.valid()) return;
   verdict_.Violated("two conflicting holders",

@@ -17,7 +17,7 @@
 
 namespace tenure::stress {
 
-// What a guard, a leadership or an attempt says that it holds.
+// What a guard, a leadership or an attempt claims to hold.
 struct Claim {
   std::string name;  // unique among locks, elections and keys
   Revision token = 0;
@@ -27,20 +27,20 @@ struct Claim {
   std::vector<SeatRange> seats = {{0, 1}};
 };
 
-// Nobody can ask two holders at the same instant. So the rule here is one of order: once a seat has
-// been granted, each conflicting holder with a lower token must answer false. Thread-safe.
+// Two holders cannot be queried at the same instant. So this checks an order: once a seat has been
+// granted, Valid() must be false for each conflicting holder with a lower token. Thread-safe.
 class Holders {
  public:
   explicit Holders(Verdict& verdict) : verdict_(verdict) {}
 
-  // Notes a grant, and checks it and all holders of its name that are followed.
+  // Records a grant. Checks it, and all holders of the same name that were passed to Follow.
   void Granted(const Claim& claim);
-  // Later grants check this holder, while it lives.
+  // Makes later grants check this holder, as long as the claim exists.
   void Follow(const std::shared_ptr<const Claim>& claim);
   void Check(const Claim& claim);
 
-  // Call this before a break, or before an attempt gets a deadline. The holder then hears of its
-  // loss late (docs/guarantees.md).
+  // Exempts a holder from the check. Call this before a break, or before an attempt gets a
+  // deadline, because the holder then learns of its loss late (docs/guarantees.md).
   void Excuse(Revision token);
   // Call this before a downgrade.
   void Share(Revision token);

@@ -174,7 +174,7 @@ void UseStdLockable(Actor& actor) {
   }
 }
 
-// A lock that comes for a destroyed coroutine must be given back. The end of the round checks it.
+// A lock granted to a destroyed coroutine must be released. The end of the round checks that.
 void DestroyWaitingCoroutine(Actor& actor) {
   enum State { kWaits, kResumed, kBeingDestroyed, kDestroyed };
   const auto state = std::make_shared<std::atomic<State>>(kWaits);

@@ -33,7 +33,7 @@ ABSL_FLAG(std::string, program, "", "the `tenure` of the target processes, if no
 namespace tenure::stress {
 namespace {
 
-// An action that has not succeeded often enough in that many rounds is taken for dead.
+// The run fails if an action has not succeeded often enough after this many rounds.
 constexpr int kRoundsForDemands = 20;
 
 std::unique_ptr<Target> NewTarget(const std::string& name, std::uint64_t seed, Verdict& verdict) {
@@ -66,7 +66,7 @@ int Main(const std::string& program) {
   if (const std::string served = absl::GetFlag(FLAGS_program); !served.empty()) {
     command += " --program=" + served;
   }
-  // First, because a crash or a sanitizer does not print it.
+  // Printed first, because a crash or a sanitizer report would not print it.
   std::fprintf(stderr, "%s\n", command.c_str());
 
   Verdict verdict([&](const std::string& text) {

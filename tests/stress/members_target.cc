@@ -61,7 +61,7 @@ class MembersTarget final : public Target {
         {"Member::HandOver", 1, [this](Actor& actor) { HandOver(actor); }},
     };
   }
-  // member.h, Stop.
+  // See Stop in member.h.
   Codes codes() const override { return {Code::kCancelled, Code::kUnknown}; }
 
  private:
@@ -97,7 +97,7 @@ class MembersTarget final : public Target {
     places_[i] = {std::move(member).value(), absl::StrCat("start", ++starts_, "/")};
   }
 
-  // Only then may the next member lose its memory.
+  // Waits until all members are voters. Only then may the next member lose its data.
   void AwaitAllVote() {
     std::string message;
     const auto votes = [&](const Place& place) {
@@ -120,7 +120,7 @@ class MembersTarget final : public Target {
 
   void Restart(Actor& actor, void (MembersTarget::*end)(Actor&, const Place&)) {
     const std::size_t i = actor.Below(kMembers);
-    // So that there is something to end.
+    // Gives the member a client with some activity, so that the shutdown has sessions to end.
     actor.round().Replace(
         actor, nullptr,
         std::make_shared<Client>(ClientOf(places_[i], actor.Name("last/"), absl::Seconds(1))));
@@ -149,7 +149,7 @@ class MembersTarget final : public Target {
     if (status.ok()) actor.round().CheckShutDown(inspector_, place.label);
   }
 
-  // Sometimes the destructor stops it.
+  // Sometimes leaves the stop to the member's destructor.
   void Stop(Actor& actor, const Place& place) {
     if (!actor.OneIn(3)) place.member->Stop();
     actor.Succeeded();

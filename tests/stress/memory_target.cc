@@ -13,7 +13,8 @@ class MemoryTarget final : public Target {
  public:
   Client Connect(Actor& actor, const std::string& label, absl::Duration ttl) override {
     const CoordinatorOptions options{.session = {.ttl = ttl, .label = label}};
-    // The inspector keeps the shared backend alive. A client's own one ends with its last handle.
+    // The inspector keeps the shared backend alive. A client's own backend ends with its last
+    // handle.
     if (actor.OneIn(4)) {
       return {.coordinator = Open("memory:", options).value(),
               .label = label,

@@ -20,7 +20,7 @@ constexpr Codes kStoreCodes = {Code::kAlreadyExists,      Code::kCancelled,
                                Code::kUnavailable,        Code::kResourceExhausted,
                                Code::kFailedPrecondition, Code::kInvalidArgument};
 constexpr Codes kAttemptCodes = kHolderCodes | Codes{Code::kAborted, Code::kInvalidArgument};
-// The failures of operations here. Tenure itself returns neither.
+// The errors that the test's operations return. Tenure itself returns neither.
 constexpr Code kLasting = Code::kOutOfRange;
 constexpr Code kPassing = Code::kUnauthenticated;
 constexpr Codes kExecuteCodes = kStoreCodes | Codes{Code::kAborted, Code::kDeadlineExceeded,
@@ -52,7 +52,7 @@ Operation AnyOperation(Actor& actor) {
 
 std::string TooLong() { return std::string(70'000, 'x'); }
 
-// Tells the check of outcomes about `result`, if that is a stored one.
+// Reports `result` to the Outcomes check, if it is a stored outcome.
 void NoteResult(Actor& actor, const std::string& key, const Result& result) {
   if (result.ok()) actor.round().outcomes.Stored(key, *result);
   if (result.status().code() == kLasting)
@@ -67,7 +67,7 @@ std::vector<std::string> NoteStart(Actor& actor, const Operation& operation, Rev
   return {operation.key, operation.lock};
 }
 
-// For callbacks, which own a handle only by chance.
+// For callbacks, which must own a handle only if Actor::ForCallback chose so.
 Operation WithoutHandle(Operation operation) {
   operation.store = {};
   return operation;
@@ -165,7 +165,7 @@ void Abandon(Actor& actor) {
                 auto... done) { return attempt.Abandon(timeout, std::move(done)...); });
 }
 
-// The function of an Execute. Sometimes it throws.
+// The function that Execute runs. Sometimes it throws.
 Result CarryOut(Actor& actor, const Operation& operation, Attempt& attempt) {
   for (const std::string& name : NoteStart(actor, operation, attempt.token())) {
     actor.round().holders.Granted({name, attempt.token(), [&] { return attempt.Valid(); }});
@@ -265,7 +265,7 @@ void Get(Actor& actor) {
       });
 }
 
-// On a key of its own, whose outcome may change.
+// Uses a separate key, because Forget lets its outcome change.
 void Forget(Actor& actor) {
   IdempotencyStore store = AnyOperation(actor).store;
   const std::string key = actor.Name("forgotten");

@@ -20,7 +20,7 @@ class Outcomes {
   explicit Outcomes(Verdict& verdict) : verdict_(verdict) {}
 
   void Started(const std::string& key, Revision token) { Note(key, token, 0); }
-  // A caller was told that this is the key's outcome.
+  // A caller received `text` as the key's outcome.
   void Stored(const std::string& key, absl::string_view text) {
     Revision token = 0;
     if (absl::SimpleAtoi(text, &token) && token != 0) return Note(key, token, token);

@@ -14,7 +14,7 @@ namespace {
 
 // How many actions run before and after each disturbance, however slow the machine is.
 constexpr std::uint64_t kCalmSteps = 600;
-// Beyond it threads only block, so that they cannot outrun the target.
+// With more calls in progress, threads use only blocking calls, so they cannot outrun the target.
 constexpr std::size_t kUnderWayMax = 100;
 constexpr std::uint64_t kSuccessesMin = 3;
 
@@ -55,7 +55,7 @@ std::vector<Action> AllDisturbances(Target& target) {
   return all;
 }
 
-// The sessions that `counts` chooses.
+// Describes the sessions for which `counts` is true.
 absl::StatusOr<std::string> SessionsOf(
     Coordinator& inspector, const std::function<bool(const SessionDescription&)>& counts) {
   std::string found;
@@ -83,7 +83,7 @@ Round::Round(const Stage& on, int number)
       actions_(AllActions(on.target)) {
   const std::vector<std::string> missing = on.verdict.Missing();
   for (const Action& action : actions_) {
-    // An action that earlier rounds have neglected gets more chances.
+    // An action that still lacks successes after earlier rounds is chosen more often.
     const bool neglected =
         number > 1 && std::count(missing.begin(), missing.end(), action.name) > 0;
     lots_.insert(lots_.end(), action.weight + (neglected ? 20 : 0), &action);
@@ -125,7 +125,7 @@ void Round::Act(Actor& actor) {
   if (ending_ || (action.blocks && !actor.may_block())) return;
   const Calls::Span span(stage.calls, "the action " + action.name);
   Actor acting = actor.Fork(action.name);
-  // A client that serves one action leaves its last handle to that action's calls and guards.
+  // Sometimes uses a new client, so that this action's calls and guards own its last handle.
   acting.set_client(actor.may_block() && actor.OneIn(40) ? NewClient(actor) : AnyClient(actor));
   if (acting.has_client()) action.run(acting);
 }
@@ -141,7 +141,7 @@ void Round::Disturb(Actor& actor) {
       left.back().run(acting);
     }
     left.pop_back();
-    // Their member may be gone.
+    // Replaces the long-lived clients, because their member may have stopped.
     for (std::size_t i = 0; i < kLasting; ++i) Put(i, NewClient(actor, absl::Seconds(1 + i)));
     AwaitSteps();
   }
@@ -175,7 +175,7 @@ void Round::End() {
   };
   ending_ = true;
   agenda.Hurry();
-  // The sessions still live, so no end of a lease can hide what was not given back.
+  // The sessions are still open, so an expiry cannot hide a missing release.
   AwaitNone("something stays held without a guard", [&] { return sessions(true); });
 
   {
@@ -185,7 +185,7 @@ void Round::End() {
     clients_gone_ = true;
     last.swap(clients_);
   }
-  // The watchdog names those that do not end.
+  // The watchdog reports the calls that never end.
   while (!process::Eventually([&] { return stage.calls.under_way() == 0; })) {
   }
   agenda.Join();

@@ -1,4 +1,4 @@
-// Some seconds of actions and disturbances, after which nothing may be left.
+// A few seconds of actions and disturbances. Afterwards no lock, session or backend may remain.
 #ifndef TENURE_TESTS_STRESS_ROUND_H_
 #define TENURE_TESTS_STRESS_ROUND_H_
 
@@ -41,9 +41,9 @@ struct Stage {
   Calls& calls;
   Target& target;
   int threads = 0;
-  // How long the end of a round waits until nothing is left.
+  // How long the end of a round waits for locks, sessions and backends to disappear.
   absl::Duration patience;
-  // The least time between two disturbances.
+  // The minimum time between two disturbances.
   Clock::duration calm;
 };
 
@@ -52,31 +52,31 @@ class Round : public std::enable_shared_from_this<Round> {
  public:
   Round(const Stage& on, int number);
 
-  // Tells the verdict what a run has to exercise.
+  // Tells the verdict which actions must succeed in a run.
   static void Demand(const Stage& stage);
   void Play(std::uint64_t seed);
 
   // Runs a random action. Does nothing once the round is ending.
   void Act(Actor& actor);
 
-  // How long a command takes. Cancels and drops follow it, so they meet calls in all their phases.
+  // How long a command takes. Cancellations and drops are timed by it, to hit calls in every phase.
   absl::Duration pace() const { return absl::Nanoseconds(pace_ns_.load()); }
 
-  // Lasting clients end only by disturbances. Actions close, shut down and replace the others.
+  // Only disturbances end the long-lived clients. Actions close, shut down and replace the others.
   std::shared_ptr<const Client> AnyClient(Actor& actor);
   std::shared_ptr<const Client> PassingClient(Actor& actor);
   std::shared_ptr<const Client> NewClient(Actor& actor, absl::Duration ttl = absl::Seconds(1));
-  // Puts `client` in the place of `former`, or of any passing client if that is null.
+  // Replaces `former` with `client`. If `former` is null, replaces a random short-lived client.
   void Replace(Actor& actor, const Client* former, std::shared_ptr<const Client> client);
 
   // Runs `callback` when `token` fires, until the round is over.
   void OnStop(const std::stop_token& token, std::function<void()> callback);
-  // Call this after a Shutdown has returned OK. It covered the sessions whose labels contain
-  // `label`.
+  // Checks that the sessions whose labels contain `label` hold no locks. Call this after a Shutdown
+  // of those sessions has returned OK.
   void CheckShutDown(Coordinator inspector, const std::string& label);
 
   const Stage stage;
-  // The beginning of this round's names and labels.
+  // The prefix of this round's names and labels.
   const std::string prefix;
   Holders holders;
   Outcomes outcomes;
@@ -94,15 +94,15 @@ class Round : public std::enable_shared_from_this<Round> {
 
   void Work(std::uint64_t seed);
   void Disturb(Actor& actor);
-  // Measures the pace meanwhile. If the threads are stuck, the watchdog names their calls.
+  // Waits for more actions, and measures pace() meanwhile. The watchdog reports stuck threads.
   void AwaitSteps();
   void Put(std::size_t place, std::shared_ptr<const Client> client);
   void End();
-  // `left` names what is left. Reports a violation of `rule` unless that becomes empty.
+  // `left` describes the leftovers. Reports a violation of `rule` unless it becomes empty in time.
   void AwaitNone(const std::string& rule, const std::function<std::string()>& left);
 
   const std::vector<Action> actions_;
-  std::vector<const Action*> lots_;  // each action as often as its weight says, or more often
+  std::vector<const Action*> lots_;  // each action at least `weight` times
   std::atomic<bool> disturbed_{false};
   std::atomic<bool> ending_{false};
   std::atomic<int> connected_{0};
@@ -113,7 +113,7 @@ class Round : public std::enable_shared_from_this<Round> {
   std::array<std::shared_ptr<const Client>, kLasting + kPassing> clients_;
   bool clients_gone_ = false;
   std::vector<std::weak_ptr<Backend>> backends_;
-  // These stay until the end: their destructors wait, so two callbacks could wait for each other.
+  // Kept until the end. Their destructors block, so two callbacks could wait for each other.
   std::list<std::stop_callback<std::function<void()>>> on_stop_;
 };
 

@@ -1,4 +1,4 @@
-// Where actions find the handles that other actions got.
+// Lets actions find the handles that other actions acquired.
 #ifndef TENURE_TESTS_STRESS_SHELF_H_
 #define TENURE_TESTS_STRESS_SHELF_H_
 
@@ -9,7 +9,7 @@
 
 namespace tenure::stress {
 
-// Owns nothing. Thread-safe.
+// Holds only weak references. Thread-safe.
 template <typename T>
 class Shelf {
  public:
@@ -19,7 +19,7 @@ class Shelf {
     items_.push_back(item);
   }
 
-  // One of the newest items that still live, or null.
+  // One of the newest items that still exist, or null.
   std::shared_ptr<T> Pick(std::uint64_t random) {
     const std::lock_guard lock(mutex_);
     Tidy();

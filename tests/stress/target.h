@@ -1,4 +1,4 @@
-// What the coordinators of a run talk to.
+// The backend or cluster that a stress run tests.
 #ifndef TENURE_TESTS_STRESS_TARGET_H_
 #define TENURE_TESTS_STRESS_TARGET_H_
 
@@ -13,30 +13,30 @@
 
 namespace tenure::stress {
 
-// A coordinator, and perhaps a session of it that takes the place of the implicit one.
+// A coordinator, and optionally an explicit session to use instead of the implicit one.
 struct Client {
   Coordinator coordinator;
   Session session = {};
   // The label of all sessions of the coordinator.
   std::string label = {};
-  // Empty, unless it has a backend that no other client shares. Its names then begin with this.
+  // The prefix of its names if the client has a backend of its own. Otherwise empty.
   std::string own_names = {};
   // Whether it may ask for a lock_delay. Shutdown lets such sessions expire if they are lost.
   bool delays = false;
 };
 
-// No target ever loses its state, because two holders would be no fault then.
+// A target never loses its state, because two holders of one lock would then be legitimate.
 class Target {
  public:
   virtual ~Target() = default;
 
   // A new coordinator whose label contains `label`. Thread-safe, but not for callbacks.
   virtual Client Connect(Actor& actor, const std::string& label, absl::Duration ttl) = 0;
-  // For the checks. No action closes it or shuts it down.
+  // The coordinator that the checks use. No action closes it or shuts it down.
   virtual Coordinator inspector() = 0;
   // Actions that only this target has.
   virtual std::vector<Action> actions() { return {}; }
-  // Each round runs each of these once, on the main thread. Each one repairs what it did.
+  // Each round runs each disturbance once, on the main thread. Each repairs its own damage.
   virtual std::vector<Action> disturbances() { return {}; }
   // Codes that every call may return here.
   virtual Codes codes() const { return {}; }

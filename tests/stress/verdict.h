@@ -1,4 +1,4 @@
-// What a run has found, and what it has exercised.
+// The violations that a run has found, and the successes that it has counted.
 #ifndef TENURE_TESTS_STRESS_VERDICT_H_
 #define TENURE_TESTS_STRESS_VERDICT_H_
 

@@ -54,7 +54,7 @@ class VirtualDiskTest : public ::testing::Test {
   std::vector<Index> failed_;
 };
 
-TEST_F(VirtualDiskTest, WritesCompleteInOrderAndLater) {
+TEST_F(VirtualDiskTest, WritesCompleteAsynchronouslyAndInOrder) {
   Open();
   for (Index i = 1; i <= 3; ++i) Write(i);
   EXPECT_THAT(done_, IsEmpty());
@@ -63,7 +63,7 @@ TEST_F(VirtualDiskTest, WritesCompleteInOrderAndLater) {
   EXPECT_THAT(done_, ElementsAre(1, 2, 3));
 }
 
-TEST_F(VirtualDiskTest, ACrashLosesWhatWasNotSynced) {
+TEST_F(VirtualDiskTest, CrashLosesUnsyncedWrites) {
   Open();
   Write(1);
   world_.RunFor(absl::Milliseconds(2));
@@ -79,7 +79,7 @@ TEST_F(VirtualDiskTest, ACrashLosesWhatWasNotSynced) {
   EXPECT_THAT(recovered_, ElementsAre(1, 2));
 }
 
-TEST_F(VirtualDiskTest, AStalledDiskCompletesWhenItResumes) {
+TEST_F(VirtualDiskTest, StalledDiskCompletesWritesAfterResume) {
   Open();
   node_.disk().Stall();
   Write(1);
@@ -91,7 +91,7 @@ TEST_F(VirtualDiskTest, AStalledDiskCompletesWhenItResumes) {
   EXPECT_THAT(done_, ElementsAre(1));
 }
 
-TEST_F(VirtualDiskTest, AFailureIsFinalForTheProcess) {
+TEST_F(VirtualDiskTest, FailedWriteFailsAllLaterWritesUntilRestart) {
   Open();
   Write(1);
   node_.disk().FailNextWrite(absl::DataLossError("no sync"));
@@ -107,7 +107,7 @@ TEST_F(VirtualDiskTest, AFailureIsFinalForTheProcess) {
   EXPECT_THAT(done_, ElementsAre(1, 2));
 }
 
-TEST_F(VirtualDiskTest, ADestroyedStorageHearsNothing) {
+TEST_F(VirtualDiskTest, DestroyedStorageGetsNoCallbacks) {
   Open();
   Write(1);
   storage_ = nullptr;
@@ -115,15 +115,15 @@ TEST_F(VirtualDiskTest, ADestroyedStorageHearsNothing) {
   EXPECT_THAT(done_, IsEmpty());
 }
 
-// ---- What it is made of
+// ---- The disk's medium
 
-// Fails from one commit on, and notes what it hears.
+// Records its calls, and fails all commits after the first `commits_left`.
 class BrokenMedium final : public DiskMedium {
  public:
   struct Heard {
     int commits_left = 1;
-    std::vector<std::size_t> commits;  // of how many batches each
-    std::vector<raft::WriteId> torn;   // 0: nothing was about to be written
+    std::vector<std::size_t> commits;  // the number of batches in each commit
+    std::vector<raft::WriteId> torn;  // the write that each crash interrupted; 0: none
   };
   explicit BrokenMedium(Heard& heard) : heard_(heard) {}
 
@@ -147,7 +147,7 @@ class BrokenMedium final : public DiskMedium {
   Heard& heard_;
 };
 
-TEST_F(VirtualDiskTest, AnErrorOfTheMediumIsFinalForTheProcess) {
+TEST_F(VirtualDiskTest, MediumErrorFailsAllLaterWrites) {
   BrokenMedium::Heard heard;
   SetMedium(node_.disk(), std::make_unique<BrokenMedium>(heard));
   Open();
@@ -169,7 +169,7 @@ TEST_F(VirtualDiskTest, AnErrorOfTheMediumIsFinalForTheProcess) {
   EXPECT_THAT(heard.torn, ElementsAre(0));
 }
 
-TEST_F(VirtualDiskTest, TheMediumHearsWhatWasBeingWritten) {
+TEST_F(VirtualDiskTest, CrashPassesInterruptedWriteToMedium) {
   BrokenMedium::Heard heard{.commits_left = 10};
   SetMedium(node_.disk(), std::make_unique<BrokenMedium>(heard));
   Open();
@@ -180,7 +180,7 @@ TEST_F(VirtualDiskTest, TheMediumHearsWhatWasBeingWritten) {
   EXPECT_THAT(heard.torn, ElementsAre(2));
 }
 
-TEST(VirtualMemoryTest, CompletesWithinWriteAndDiesWithTheProcess) {
+TEST(VirtualMemoryTest, WriteCompletesSynchronouslyAndKillLosesTheData) {
   World world(1);
   VirtualNode& node = world.AddNode("a");
   std::unique_ptr<Storage> storage = node.NewStorage();

@@ -12,8 +12,8 @@
 
 namespace tenure::for_testing {
 
-// A global that is made before main(). So its destructor runs after those of this thread's
-// thread_locals, and after the statics and atexit handlers that came later.
+// A global that is constructed before main(). So its destructor runs after those of this thread's
+// thread_locals, and after later statics and atexit handlers.
 struct LastGlobal {
   ~LastGlobal() {
     if (work) _exit(work());
@@ -22,9 +22,9 @@ struct LastGlobal {
 };
 inline LastGlobal last_global;
 
-// Calls exit(), and `work` within it. The process ends with the result of `work`.
+// Calls exit(), and runs `work` during it. The result of `work` becomes the exit status.
 [[noreturn]] inline void DuringExit(std::function<int()> work) {
-  alarm(60);  // a process that hangs is ended, with another status
+  alarm(60);  // kills a process that hangs
   last_global.work = std::move(work);
   std::exit(EXIT_FAILURE);
 }

@@ -98,8 +98,8 @@ TEST_F(InProcessTest, DeliversInOrderUnderTheSendersName) {
   });
 }
 
-// b has no peers. What it says by itself goes nowhere.
-TEST_F(InProcessTest, AnAnswerReachesWhoIsNoPeer) {
+// b has no peers. So its request is dropped, and only its response is delivered.
+TEST_F(InProcessTest, ResponseReachesSenderThatIsNotAPeer) {
   OnA([&] { a_.SendTo("b", 1); });
   ASSERT_TRUE(b_.arrived.Await());
   OnB([&] {
@@ -114,7 +114,7 @@ TEST_F(InProcessTest, AnAnswerReachesWhoIsNoPeer) {
   });
 }
 
-TEST_F(InProcessTest, RefusesWhatIsMeantForAnotherName) {
+TEST_F(InProcessTest, DropsMessageAddressedToAnotherName) {
   OnA([&] {
     a_.transport->SetPeers({{.name = "c", .address = "b:1"}});
     a_.SendTo("c", 1);
@@ -122,7 +122,7 @@ TEST_F(InProcessTest, RefusesWhatIsMeantForAnotherName) {
   OnB([&] { EXPECT_THAT(b_.peers, IsEmpty()); });
 }
 
-TEST_F(InProcessTest, CutsAreOneWayAndMend) {
+TEST_F(InProcessTest, CutLinkDropsOneDirectionUntilRestored) {
   network_->SetLink("a:1", "b:1", false);
   OnA([&] { a_.SendTo("b", 1); });
   network_->SetLink("b:1", "a:1", false);
@@ -132,7 +132,7 @@ TEST_F(InProcessTest, CutsAreOneWayAndMend) {
   OnB([&] { EXPECT_THAT(b_.terms(), ElementsAre(2)); });
 }
 
-TEST_F(InProcessTest, AQueueIsBounded) {
+TEST_F(InProcessTest, FullQueueDropsMessagesAndRecovers) {
   Happening release;
   Happening held;
   b_.transport->loop().Post([&] {
@@ -154,7 +154,7 @@ TEST_F(InProcessTest, AQueueIsBounded) {
   OnB([&] { EXPECT_THAT(b_.terms(), ElementsAre(7)); });
 }
 
-TEST_F(InProcessTest, AnAddressIsTakenOnceAndFreeAfterStop) {
+TEST_F(InProcessTest, AddressInUseIsRefusedUntilItsOwnerStops) {
   Endpoint other(*network_, "b");
   const absl::Status taken = other.Start();
   EXPECT_EQ(taken.code(), absl::StatusCode::kUnavailable);
@@ -167,7 +167,7 @@ TEST_F(InProcessTest, AnAddressIsTakenOnceAndFreeAfterStop) {
   OnB([&] { EXPECT_THAT(b_.peers, IsEmpty()); });
 }
 
-TEST_F(InProcessTest, StopRunsWhatWasPostedBefore) {
+TEST_F(InProcessTest, StopRunsWorkPostedEarlier) {
   bool ran = false;
   b_.transport->loop().Post([&] { ran = true; });
   b_.transport->Stop();
@@ -213,7 +213,7 @@ class InProcessClientTest : public InProcessTest {
   std::unique_ptr<InProcessClient> client_;
 };
 
-TEST_F(InProcessClientTest, AsksAndIsAnsweredAndCloses) {
+TEST_F(InProcessClientTest, ClientGetsRepliesAndMemberSeesItsClose) {
   Connect("a:1");
   Ask();
   ASSERT_TRUE(end_.answered.Await());
@@ -223,13 +223,13 @@ TEST_F(InProcessClientTest, AsksAndIsAnsweredAndCloses) {
   EXPECT_FALSE(end_.closed.IsSet());
 }
 
-TEST_F(InProcessClientTest, IsToldThatNobodyAnswers) {
+TEST_F(InProcessClientTest, ConnectingToUnusedAddressFailsWithUnavailable) {
   Connect("nobody:1");
   ASSERT_TRUE(end_.closed.Await());
   EXPECT_EQ(end_.why.code(), absl::StatusCode::kUnavailable);
 }
 
-TEST_F(InProcessClientTest, IsToldThatTheMemberStopped) {
+TEST_F(InProcessClientTest, StoppingMemberClosesClientWithUnavailable) {
   Connect("a:1");
   Ask();
   ASSERT_TRUE(end_.answered.Await());
@@ -238,7 +238,7 @@ TEST_F(InProcessClientTest, IsToldThatTheMemberStopped) {
   EXPECT_EQ(end_.why.code(), absl::StatusCode::kUnavailable);
 }
 
-TEST_F(InProcessClientTest, IsClosedByTheMember) {
+TEST_F(InProcessClientTest, CloseByMemberPassesItsStatusToClient) {
   Connect("a:1");
   Ask();
   ASSERT_TRUE(end_.answered.Await());
@@ -248,7 +248,7 @@ TEST_F(InProcessClientTest, IsClosedByTheMember) {
   EXPECT_TRUE(a_.client_closed.Await());
 }
 
-TEST_F(InProcessClientTest, BreaksWithACut) {
+TEST_F(InProcessClientTest, CutLinkClosesConnectionAtBothEnds) {
   Connect("a:1");
   Ask();
   ASSERT_TRUE(end_.answered.Await());

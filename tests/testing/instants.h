@@ -1,4 +1,4 @@
-// Instants by the millisecond.
+// Builds Instants from milliseconds.
 #ifndef TENURE_TESTS_TESTING_INSTANTS_H_
 #define TENURE_TESTS_TESTING_INSTANTS_H_
 
@@ -10,7 +10,7 @@ namespace tenure {
 
 inline constexpr std::int64_t kMs = 1'000'000;
 
-// Both clocks, or each by itself.
+// Takes a reading for each clock, or one reading for both.
 inline Instant At(std::int64_t boottime_ms, std::int64_t raw_ms) {
   return Instant::FromReadings(boottime_ms * kMs, raw_ms * kMs);
 }

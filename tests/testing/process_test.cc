@@ -38,7 +38,7 @@ class Members {
   std::vector<std::unique_ptr<tenure::Member>> members;
 };
 
-TEST(ProcessTest, MemberStartWorksOnItsTransportAndStorage) {
+TEST(ProcessTest, MemberStartWorksWithVirtualTransportAndStorage) {
   World world(1);
   VirtualNode& node = world.AddNode("n1");
   absl::StatusOr<std::unique_ptr<tenure::Member>> member =
@@ -52,9 +52,9 @@ TEST(ProcessTest, MemberStartWorksOnItsTransportAndStorage) {
   EXPECT_TRUE((*member)->HandOver().ok());
 }
 
-// Each hand-over happens once, however often the client sends the request again, and its locks go
-// on.
-TEST(ProcessTest, WhoAsksForAHandOverGoesOnWithItsLocks) {
+// Each transfer happens once, however often the client resends the request. The client keeps
+// acquiring locks meanwhile.
+TEST(ProcessTest, ClientKeepsLockingWhileItTransfersLeadership) {
   World world(3);
   Members cluster(world);
   VirtualNode& node = world.AddNode("a");
@@ -84,7 +84,7 @@ TEST(ProcessTest, WhoAsksForAHandOverGoesOnWithItsLocks) {
   world.RunFor(absl::Seconds(1));
 }
 
-TEST(ProcessTest, BlockingCallsOutliveTheLossOfALeader) {
+TEST(ProcessTest, BlockingCallsAndLocksSurviveLeaderCrash) {
   World world(2);
   Members cluster(world);
   absl::StatusOr<Coordinator> coordinator = world.AddNode("a").Open(Members::kUri);
@@ -92,7 +92,7 @@ TEST(ProcessTest, BlockingCallsOutliveTheLossOfALeader) {
   const absl::StatusOr<LockGuard> guard = coordinator->mutex("a").Lock();
   ASSERT_TRUE(guard.ok()) << guard.status();
 
-  cluster.members[0]->leadership();  // from here on it keeps an account of who leads
+  cluster.members[0]->leadership();  // the first call starts the tracking of leadership
   for (const auto& member : cluster.members) member->leadership();
   ASSERT_TRUE(world.RunUntil([&] { return cluster.Leader() < 3; }, absl::Seconds(5)));
   const std::size_t leader = cluster.Leader();
@@ -104,7 +104,7 @@ TEST(ProcessTest, BlockingCallsOutliveTheLossOfALeader) {
   EXPECT_TRUE(guard->Valid());
 }
 
-// Campaigns, and notes when the process begins and stops to lead.
+// Campaigns, and records when the process starts and stops leading.
 void Lead(VirtualNode& node, std::vector<std::string>* said, const std::stop_token& stop) {
   absl::StatusOr<Coordinator> coordinator = node.Open(Members::kUri);
   const absl::Status status =
@@ -135,7 +135,7 @@ TEST(ProcessTest, BlockingCodeOfSeveralProcessesRunsInOneTest) {
   world.RunFor(absl::Minutes(1));
   EXPECT_THAT(said, ::testing::ElementsAre("a leads", "b leads", "a ends"));
 
-  b.Kill();  // its thread ends there, without a word
+  b.Kill();  // its thread stops here and records nothing more
   ASSERT_TRUE(world.RunUntil([&] { return said.size() == 4; }, absl::Minutes(1)));
   stop.request_stop();
   ASSERT_TRUE(world.RunUntil([&] { return said.size() == 6; }, absl::Minutes(1)));
@@ -152,7 +152,7 @@ TEST(ProcessTest, CallsOfAKilledProcessFail) {
   absl::StatusOr<Coordinator> of_b = b.Open(Members::kUri);
   absl::StatusOr<LockGuard> held = of_a->mutex("a").Lock();
   ASSERT_TRUE(held.ok()) << held.status();
-  // Killed while it waits, and then destroyed as a service would.
+  // Process a is killed while it waits. Then its coordinator is destroyed, as a service would do.
   absl::StatusOr<LockGuard> other = of_b->mutex("b").Lock();
   ASSERT_TRUE(other.ok()) << other.status();
   world.After(absl::Seconds(3), [&] { a.Kill(); });
@@ -160,13 +160,13 @@ TEST(ProcessTest, CallsOfAKilledProcessFail) {
   EXPECT_EQ(of_a->mutex("c").Lock().status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(held->Unlock().code(), absl::StatusCode::kCancelled);
   of_a = absl::CancelledError("gone");
-  // Others get its lock when its lease is over.
+  // Process b gets a's lock when a's lease has expired.
   const absl::Duration killed = world.now();
   EXPECT_TRUE(of_b->mutex("a").Lock().ok());
   EXPECT_GT(world.now() - killed, absl::Seconds(5));
 }
 
-TEST(ProcessTest, AProcessThatEndsInOrderGivesBackAtOnce) {
+TEST(ProcessTest, CleanProcessExitReleasesLocksAtOnce) {
   World world(5);
   const Members cluster(world);
   absl::StatusOr<Coordinator> of_b = world.AddNode("b").Open(Members::kUri);
@@ -181,8 +181,8 @@ TEST(ProcessTest, AProcessThatEndsInOrderGivesBackAtOnce) {
   EXPECT_LT(world.now() - ended, absl::Milliseconds(100));
 }
 
-// What a service calls on SIGTERM.
-TEST(ProcessTest, AMemberThatShutsDownKeepsNobodyWaiting) {
+// A service calls Member::Shutdown on SIGTERM.
+TEST(ProcessTest, MemberShutdownCancelsWaitsAndReleasesLocksInTime) {
   for (const bool others_answer : {true, false}) {
     SCOPED_TRACE(others_answer);
     World world(6);
@@ -217,7 +217,7 @@ TEST(ProcessTest, AMemberThatShutsDownKeepsNobodyWaiting) {
   }
 }
 
-TEST(ProcessTest, ACoordinatorInMemoryRunsOnVirtualTime) {
+TEST(ProcessTest, InMemoryCoordinatorRunsOnVirtualTime) {
   World world(6);
   VirtualNode& node = world.AddNode("a");
   absl::StatusOr<Coordinator> one = node.Open("memory:");
@@ -232,7 +232,7 @@ TEST(ProcessTest, ACoordinatorInMemoryRunsOnVirtualTime) {
   EXPECT_EQ(node.Open("n1:1").status().code(), absl::StatusCode::kInvalidArgument);
 }
 
-// A world in which everything is left to the seed.
+// Runs a cluster and a client with all random choices drawn from `seed`.
 std::pair<std::uint64_t, Revision> PlayMembers(std::uint64_t seed) {
   World world(seed);
   const Members cluster(world);
@@ -249,7 +249,7 @@ std::pair<std::uint64_t, Revision> PlayMembers(std::uint64_t seed) {
   return {world.trace_hash(), token};
 }
 
-TEST(ProcessTest, ASeedReplaysARun) {
+TEST(ProcessTest, SameSeedRepeatsTheRun) {
   const auto run = PlayMembers(7);
   EXPECT_GT(run.second, 0u);
   EXPECT_EQ(PlayMembers(7), run);

@@ -1,10 +1,10 @@
-// Whether a sanitizer is in this build: its shadow counts as memory, and its heap is its own.
+// Whether this build has a sanitizer. A sanitizer adds shadow memory, and uses its own heap.
 #ifndef TENURE_TESTS_TESTING_SANITIZED_H_
 #define TENURE_TESTS_TESTING_SANITIZED_H_
 
 #include "tenure/testing/namespace.h"
 
-// GCC says it by a macro of its own, Clang 14 by a question.
+// GCC defines a macro for each sanitizer. Clang 14 only has __has_feature.
 #if defined(__has_feature)
 #if __has_feature(thread_sanitizer)
 #define TENURE_TEST_THREAD_SANITIZED 1

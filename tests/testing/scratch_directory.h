@@ -1,4 +1,4 @@
-// A directory of a test's own, which goes with it.
+// A temporary directory for a test. The destructor removes it.
 #ifndef TENURE_TESTS_TESTING_SCRATCH_DIRECTORY_H_
 #define TENURE_TESTS_TESTING_SCRATCH_DIRECTORY_H_
 

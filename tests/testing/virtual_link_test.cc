@@ -10,7 +10,7 @@
 namespace tenure::for_testing {
 namespace {
 
-// Answers each request, unless it is number 13.
+// Answers each request. Closes the connection on request number 13.
 class Echo final : public TransportSink {
  public:
   explicit Echo(VirtualNode& node) : transport_(node.NewTransport()) {
@@ -48,7 +48,7 @@ class Sink final : public backends::LinkSink {
   absl::Status why;
 };
 
-TEST(VirtualLinkTest, CarriesRequestsAndRepliesAndTheEnd) {
+TEST(VirtualLinkTest, CarriesRequestsRepliesAndCloseFromEitherEnd) {
   World world(1);
   Echo echo(world.AddNode("a"));
   VirtualNode& client = world.AddNode("c");

@@ -15,7 +15,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-// Keeps what arrives, and answers if told to.
+// Records all that arrives. Answers clients' requests if `echo_to` is set.
 class Recorder final : public TransportSink {
  public:
   void OnPeer(Envelope envelope) override { peers.push_back(std::move(envelope)); }
@@ -47,7 +47,7 @@ class Recorder final : public TransportSink {
   Transport* echo_to = nullptr;
 };
 
-// A node whose member does nothing but record.
+// A node whose transport only records messages.
 struct Member {
   Member(World& world, const std::string& name) : node(world.AddNode(name)) { Start(); }
   void Start() {
@@ -90,7 +90,7 @@ class Client final : public ClientStreamSink {
   absl::Status why;
 };
 
-TEST(WorldTest, TimePassesOnlyWhenRun) {
+TEST(WorldTest, TimeAdvancesOnlyWhileTheWorldRuns) {
   World world(1);
   std::vector<int> seen;
   world.After(absl::Seconds(2), [&] { seen.push_back(2); });
@@ -115,7 +115,7 @@ TEST(WorldTest, AttributesMessagesToTheSendersIdentity) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(7));
 }
 
-TEST(WorldTest, AnAnswerReachesWhoIsNoPeer) {
+TEST(WorldTest, ResponseReachesSenderThatIsNotAPeer) {
   Pair pair(1);
   pair.b.transport->SetPeers({});
   pair.a.SendTo("b", 1);
@@ -128,7 +128,7 @@ TEST(WorldTest, AnAnswerReachesWhoIsNoPeer) {
   EXPECT_TRUE(std::holds_alternative<raft::VoteResponse>(message));
 }
 
-TEST(WorldTest, RefusesWhatIsMeantForAnotherName) {
+TEST(WorldTest, DropsMessageAddressedToAnotherName) {
   Pair pair(1);
   pair.a.transport->SetPeers({{.name = "c", .address = "b:1"}});
   pair.a.SendTo("c", 7);
@@ -136,7 +136,7 @@ TEST(WorldTest, RefusesWhatIsMeantForAnotherName) {
   EXPECT_THAT(pair.b.sink.peers, IsEmpty());
 }
 
-TEST(WorldTest, AnAddressIsTakenOnce) {
+TEST(WorldTest, ListeningOnAddressInUseFails) {
   Pair pair(1);
   VirtualNode& c = pair.world.AddNode("c");
   Recorder sink;
@@ -146,7 +146,7 @@ TEST(WorldTest, AnAddressIsTakenOnce) {
   EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr("a:1"));
 }
 
-TEST(WorldTest, ReorderingIsSeldomUnlessAsked) {
+TEST(WorldTest, MessagesStayInOrderUnlessReorderingIsEnabled) {
   Pair pair(3);
   std::vector<std::uint64_t> sent;
   for (std::uint64_t i = 0; i < 100; ++i) {
@@ -164,7 +164,7 @@ TEST(WorldTest, ReorderingIsSeldomUnlessAsked) {
   EXPECT_THAT(pair.b.sink.terms(), ::testing::UnorderedElementsAreArray(sent));
 }
 
-TEST(WorldTest, LosesAndDuplicates) {
+TEST(WorldTest, LinkOptionsDropAndDuplicateMessages) {
   Pair pair(3);
   pair.world.network().SetLinkOptions("a:1", "b:1", {.loss = 1});
   pair.a.SendTo("b", 1);
@@ -178,7 +178,7 @@ TEST(WorldTest, LosesAndDuplicates) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(2, 2));
 }
 
-TEST(WorldTest, CutsAreOneWayAndLoseWhatIsUnderWay) {
+TEST(WorldTest, CutLinkDropsOneDirectionIncludingMessagesInFlight) {
   Pair pair(3);
   pair.a.SendTo("b", 1);
   pair.world.network().SetLink("a:1", "b:1", false);
@@ -193,7 +193,7 @@ TEST(WorldTest, CutsAreOneWayAndLoseWhatIsUnderWay) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(4));
 }
 
-TEST(WorldTest, ACloggedLinkDeliversLater) {
+TEST(WorldTest, CloggedLinkDeliversLaterOutOfOrder) {
   Pair pair(3);
   pair.world.network().SetClogged("a:1", "b:1", true);
   for (std::uint64_t i = 0; i < 20; ++i) pair.a.SendTo("b", i);
@@ -205,7 +205,7 @@ TEST(WorldTest, ACloggedLinkDeliversLater) {
   EXPECT_FALSE(std::is_sorted(pair.b.sink.terms().begin(), pair.b.sink.terms().end()));
 }
 
-TEST(WorldTest, ALinkIsBounded) {
+TEST(WorldTest, LinkDropsMessagesBeyondItsCapacity) {
   Pair pair(3);
   pair.world.network().SetDefaults({.capacity = 10});
   pair.b.node.Pause();
@@ -220,7 +220,7 @@ TEST(WorldTest, ALinkIsBounded) {
   EXPECT_THAT(pair.b.sink.peers, SizeIs(11));
 }
 
-TEST(WorldTest, APausedNodeCatchesUp) {
+TEST(WorldTest, PausedNodeGetsTimersAndMessagesAfterResume) {
   Pair pair(3);
   bool fired = false;
   const TimerHandle timer =
@@ -236,7 +236,7 @@ TEST(WorldTest, APausedNodeCatchesUp) {
   EXPECT_THAT(pair.b.sink.peers, SizeIs(1));
 }
 
-TEST(WorldTest, AKilledProcessIsGoneAndItsSuccessorIsAnother) {
+TEST(WorldTest, KillDropsPendingWorkAndRestartCreatesNewLoop) {
   Pair pair(3);
   auto token = std::make_shared<int>(0);
   Loop& loop = pair.b.node.loop();
@@ -259,7 +259,7 @@ TEST(WorldTest, AKilledProcessIsGoneAndItsSuccessorIsAnother) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(2));
 }
 
-TEST(WorldTest, StopRunsWhatWasPostedAndThenNothing) {
+TEST(WorldTest, StopRunsPostedWorkAndEndsDelivery) {
   Pair pair(3);
   bool ran = false;
   pair.b.node.loop().Post([&] { ran = true; });
@@ -273,7 +273,7 @@ TEST(WorldTest, StopRunsWhatWasPostedAndThenNothing) {
 
 // ---- Clocks
 
-TEST(WorldClockTest, ClocksDriftJumpAndStandStillByThemselves) {
+TEST(WorldClockTest, ClocksDriftJumpAndSuspendIndependently) {
   World world(1);
   VirtualNode& node = world.AddNode("a", {.clocks = Instant::FromReadings(1000, 500)});
   EXPECT_EQ(node.loop().Now(), Instant::FromReadings(1000, 500));
@@ -294,7 +294,7 @@ TEST(WorldClockTest, ClocksDriftJumpAndStandStillByThemselves) {
             Instant::FromReadings(102'000'000'000 + 1000, 101'000'000'000 + 500));
 }
 
-TEST(WorldClockTest, TimersFireByWhicheverClockIsFirst) {
+TEST(WorldClockTest, TimerFiresWhenEitherClockReachesItsDeadline) {
   World world(1);
   VirtualNode& node = world.AddNode("a");
   absl::Duration fired = absl::InfiniteDuration();
@@ -316,7 +316,7 @@ TEST(WorldClockTest, TimersFireByWhicheverClockIsFirst) {
   EXPECT_EQ(fired, absl::Seconds(41));
 }
 
-TEST(WorldClockTest, ATurnKeepsTheLoopBusy) {
+TEST(WorldClockTest, TurnCostDelaysTheNextTurn) {
   World world(1);
   VirtualNode& node = world.AddNode("a", {.turn_cost = absl::Milliseconds(10)});
   std::vector<absl::Duration> turns;
@@ -329,7 +329,7 @@ TEST(WorldClockTest, ATurnKeepsTheLoopBusy) {
 
 // ---- Clients
 
-TEST(WorldClientTest, AsksAndIsAnswered) {
+TEST(WorldClientTest, BatchedRequestsGetRepliesAndMemberSeesTheClose) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   pair.a.sink.echo_to = pair.a.transport.get();
@@ -351,7 +351,7 @@ TEST(WorldClientTest, AsksAndIsAnswered) {
   EXPECT_TRUE(client.why.ok());
 }
 
-TEST(WorldClientTest, IsToldWhenNobodyAnswersOrTheMemberDies) {
+TEST(WorldClientTest, UnusedAddressOrKilledMemberClosesWithUnavailable) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   Client refused;
@@ -367,7 +367,7 @@ TEST(WorldClientTest, IsToldWhenNobodyAnswersOrTheMemberDies) {
   EXPECT_EQ(killed.why.code(), absl::StatusCode::kUnavailable);
 }
 
-TEST(WorldClientTest, StallsWithACutAndBreaksWhenItLasts) {
+TEST(WorldClientTest, ShortCutDelaysStreamAndLongCutClosesIt) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   pair.a.sink.echo_to = pair.a.transport.get();
@@ -387,7 +387,7 @@ TEST(WorldClientTest, StallsWithACutAndBreaksWhenItLasts) {
   EXPECT_THAT(pair.a.sink.closed, SizeIs(1));
 }
 
-TEST(WorldClientTest, TheMemberCloses) {
+TEST(WorldClientTest, CloseByMemberPassesItsStatusToClient) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   Client client;
@@ -402,7 +402,7 @@ TEST(WorldClientTest, TheMemberCloses) {
   EXPECT_THAT(pair.a.sink.closed, ElementsAre(id));
 }
 
-TEST(WorldClientTest, WhoDoesNotReadIsClosed) {
+TEST(WorldClientTest, MemberDisconnectsClientThatDoesNotRead) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   Client client;
@@ -421,7 +421,7 @@ TEST(WorldClientTest, WhoDoesNotReadIsClosed) {
 
 // ---- Determinism
 
-// Two members that throw messages back and forth through every kind of trouble.
+// Two members exchange messages, with loss, duplication, reordering and a pause.
 std::uint64_t Play(std::uint64_t seed) {
   Pair pair(seed);
   pair.world.network().SetDefaults({.loss = 0.1, .duplication = 0.1, .reordering = 0.3});
@@ -436,7 +436,7 @@ std::uint64_t Play(std::uint64_t seed) {
   return pair.world.trace_hash();
 }
 
-TEST(WorldTraceTest, ASeedReplaysARun) {
+TEST(WorldTraceTest, SameSeedRepeatsTheTraceAndOtherSeedsDiffer) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     EXPECT_EQ(Play(seed), Play(seed));
     EXPECT_NE(Play(seed), Play(seed + 1));

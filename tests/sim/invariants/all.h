@@ -1,4 +1,4 @@
-// Every invariant of a run, by name. To add one: a file here, a maker below, a line in all.cc.
+// All invariants. To add one, add a file here, a factory function below, and an entry in all.cc.
 #ifndef TENURE_TESTS_SIM_INVARIANTS_ALL_H_
 #define TENURE_TESTS_SIM_INVARIANTS_ALL_H_
 

@@ -1,6 +1,6 @@
 // Cluster time never runs ahead. The difference of two stamps in a log is at most the real time
-// between their proposals, stretched by the clocks' bound. While an entry waits to be committed, at
-// most one election timeout passes: the longest that a leader had in force.
+// between their proposals, plus the allowed clock drift. While an entry waits to be committed,
+// cluster time advances by at most the longest election timeout that a leader has used.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -27,9 +27,9 @@ class ClusterTime final : public Invariant {
     std::optional<LogFact::Place> before;
     for (const raft::Entry& entry : output.write->entries) {
       if (!before.has_value()) before = actor.facts->written.PlaceAt(entry.index - 1);
-      // The moment that its stamp speaks of. A configuration, and a raise of the version, repeats
-      // the stamp before it, and the leader's time goes on from there; a no-op does, too, but with
-      // it another leader's begins.
+      // Finds the real time that the stamp stands for. A configuration or a version raise repeats
+      // the previous stamp, and the leader's time continues from that earlier moment. A no-op also
+      // repeats the stamp, but a new leader's time starts with it.
       Made now{scene_.world.now(), scene_.world.now()};
       const bool repeats =
           entry.kind == raft::EntryKind::kConfiguration || entry.kind == raft::EntryKind::kVersion;
@@ -50,7 +50,7 @@ class ClusterTime final : public Invariant {
     absl::Duration speaks_of;  // the moment that the stamp stands for
   };
 
-  // By the cluster itself, or by one that it went on from. Null: by none that is known.
+  // When the cluster or one of its ancestors created the entry. Null if unknown.
   const Made* WhenMade(ClusterId cluster, const LogFact::Place& place) const {
     for (; !cluster.empty(); cluster = scene_.facts.clusters.at(cluster).from) {
       const auto made = made_.find(cluster);
@@ -79,7 +79,7 @@ class ClusterTime final : public Invariant {
     const std::vector<CommittedFact>& committed = scene_.facts.clusters[cluster].committed;
     if (committed.empty() || core.role() != raft::Role::kLeader) return;
     const EntryFact& last = committed.back().entry;
-    // A deposed leader may have another entry there, and does not know what waits elsewhere.
+    // A deposed leader may have another entry at that index, and does not know the pending entries.
     const std::optional<LogFact::Place> own = actor.facts->written.PlaceAt(last.index);
     if (!own.has_value() || own->term != last.term) return;
     const std::optional<LogFact::Place> waits = actor.facts->written.PlaceAt(last.index + 1);
@@ -94,7 +94,7 @@ class ClusterTime final : public Invariant {
     }
   }
 
-  // What a clock may show of that time, with a microsecond for rounding.
+  // The most that a clock may show for this real time, plus a microsecond for rounding.
   std::int64_t Stretched(absl::Duration real) const {
     return absl::ToInt64Nanoseconds(real * (1 + scene_.plan.drift_max)) + 1000;
   }

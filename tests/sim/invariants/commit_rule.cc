@@ -1,8 +1,8 @@
 // A leader commits by counting copies only for an entry of its own term. It counts only durable
 // copies, and needs a quorum of the incarnations in its configuration (Ongaro's dissertation,
 // sections 3.6.2 and 10.2.1). A joint configuration needs a quorum of each half, and learners never
-// count. If voters are lost, the remaining ones suffice when all of them have the entry and every
-// ordinary quorum has one of them.
+// count. If voters are lost, the remaining voters suffice when they all have the entry and they
+// intersect every ordinary quorum.
 #include "absl/strings/str_cat.h"
 #include "tests/sim/invariants/all.h"
 #include "tests/sim/scene.h"
@@ -24,7 +24,7 @@ class CommitRule final : public Invariant {
     if (output.committed.empty() || core.role() != raft::Role::kLeader) return;
     const ClusterFacts& facts = scene_.facts.clusters[cluster];
     const raft::Entry& last = output.committed.back();
-    if (last.index <= facts.last_committed()) return;  // somebody's earlier commit
+    if (last.index <= facts.last_committed()) return;  // committed earlier
     if (last.term != core.term()) {
       return Fail(absl::StrCat(actor.facts->id.ToString(), " leads in term ", core.term(),
                                " and commits up to entry ", last.index, ", of term ", last.term));
@@ -39,8 +39,8 @@ class CommitRule final : public Invariant {
         const auto it = scene_.facts.incarnations.find(voter.id);
         bool has = false;
         if (it != scene_.facts.incarnations.end()) {
-          // What went back with its disk was acknowledged all the same; it will not vote before it
-          // is told so.
+          // An acknowledged copy counts even if the disk was rolled back since. That member does
+          // not vote until it has learned of the loss.
           const auto& before = it->second.before_it_went_back;
           has = Has(it->second.durable, fact, last.index) ||
                 (before.has_value() && Has(*before, fact, last.index));
@@ -52,7 +52,7 @@ class CommitRule final : public Invariant {
       }
       const std::size_t quorum = half->size() / 2 + 1;
       if (have >= quorum) continue;
-      // Whoever lacks it is lost; a quorum may have been left that does not intersect the rest.
+      // Every voter without the entry is lost, and the voters that have it intersect every quorum.
       if (have + lost_without == half->size() && have > half->size() - quorum) {
         scene_.marks.Visit("committed by all that are left");
         continue;

@@ -1,5 +1,5 @@
-// No member truncates a committed entry. What was durable when a process ended is there when the
-// next one starts (Ongaro's dissertation, section 3.5).
+// No member truncates a committed entry. Durable data survives a restart (Ongaro's dissertation,
+// section 3.5).
 #include "absl/strings/str_cat.h"
 #include "tests/sim/invariants/all.h"
 #include "tests/sim/scene.h"
@@ -28,8 +28,8 @@ class CommittedStays final : public Invariant {
     for (Index i = from; i <= log.last_index() && i <= facts.last_committed(); ++i) {
       const EntryFact* entry = log.At(i);
       if (entry == nullptr || *entry != facts.committed[i - 1].entry) continue;
-      // One that was away may hear late of a leader without it, whose term came before the one in
-      // which it was committed: this copy did not count.
+      // A lagging member may follow an old leader that lacks the entry and whose term precedes the
+      // commit. This member's copy did not count for that commit.
       if (core.term() < facts.committed[i - 1].by_term) continue;
       return Fail(absl::StrCat(actor.facts->id.ToString(), " truncates entry ", i, " of term ",
                                entry->term, ", which is committed"));
@@ -49,7 +49,7 @@ class CommittedStays final : public Invariant {
     for (Index i = before.first_index(); i <= before.last_index(); ++i) {
       const EntryFact* entry = now.At(i);
       if (now.Trimmed(i) || (entry != nullptr && *entry == *before.At(i))) continue;
-      // A later write truncated it, and may have reached the disk before the process ended.
+      // A later write truncated the entry, and may have reached the disk before the process ended.
       const EntryFact* written = actor.facts->written.At(i);
       if (written == nullptr || *written != *before.At(i)) continue;
       return Fail(absl::StrCat(actor.facts->id.ToString(), " lost its entry ", i));
@@ -57,7 +57,7 @@ class CommittedStays final : public Invariant {
   }
 
  private:
-  // A snapshot that takes the place of the log: nothing that follows it there was committed.
+  // Checks that a snapshot which replaces the log drops no committed entry after its index.
   void Replaces(const Actor& actor, const ClusterId& cluster, const raft::SnapshotInfo& snapshot) {
     const LogFact& log = actor.facts->written;
     if (!log.ReplacedBy(snapshot)) return;

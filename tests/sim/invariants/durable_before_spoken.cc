@@ -1,6 +1,6 @@
-// What a message tells of its sender's term, vote, log and snapshot is durable when it leaves. A
-// snapshot that is whole and durable stands for the log up to its index. Ongaro's dissertation,
-// section 3.8 ("before responding to RPCs").
+// The term, vote, log and snapshot that a message reports are durable before it is sent. A
+// complete, durable snapshot counts as the log up to its index. Ongaro's dissertation, section 3.8
+// ("before responding to RPCs").
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -50,14 +50,14 @@ class DurableBeforeSpoken final : public Invariant {
             absl::StrCat("\"I have snapshot ", wants->index, " up to byte ", wants->offset, "\""),
             wants->term);
     } else if (const auto* answer = std::get_if<raft::AppendResponse>(message)) {
-      // What is applied is committed: no later term takes it back.
+      // Applied entries are committed, so a later term cannot have truncated them.
       if (facts.durable.last_index() < answer->applied)
         return said_too_early(absl::StrCat("\"I have applied ", answer->applied, "\""),
                               answer->term);
       if (!answer->accepted) return;
       if (durable.term < answer->term) return said_too_early("\"accepted\"", answer->term);
-      // In a later term it may have been truncated since: an acknowledgement that waited for its
-      // write is no worse than one that the network delays.
+      // A later term may have truncated the entries since. That is harmless: an acknowledgement
+      // that waited for its write is like one that the network delayed.
       if (durable.term == answer->term && facts.durable.last_index() < answer->match_index)
         said_too_early(absl::StrCat("\"I have all up to ", answer->match_index, "\""),
                        answer->term);

@@ -1,5 +1,5 @@
-// A command with a sequence number takes effect once, however often it arrives. An acquire gets one
-// grant at most, and none after its wait has ended. A lock is granted only when no living session
+// A command with a sequence number takes effect once, however often it arrives. An acquire gets at
+// most one grant, and none after its wait has ended. A lock is granted only when no live session
 // holds it. A release frees only the grant that it names.
 #include <map>
 #include <set>
@@ -24,7 +24,7 @@ class ExactlyOnce final : public Invariant {
     if (!applied.first) return;
     state_ = &states_[applied.cluster];
     if (scene_.line.detailed()) Tell(applied);
-    // First what ends, then what begins; revisions tell what came before what.
+    // Handles the ends first, then the grants. Revisions give the real order.
     for (const SessionEvent& event : applied.applied.events) End(event);
     for (std::size_t i = 0; i < applied.commands.size(); ++i)
       End(applied.commands[i], applied.applied.replies[i]);
@@ -51,7 +51,7 @@ class ExactlyOnce final : public Invariant {
   struct State {
     std::map<Claim, Revision> grants;
     std::map<Claim, Revision> over;         // waits that ended without a grant, and when
-    std::map<SessionId, Revision> ended;    // and when
+    std::map<SessionId, Revision> ended;  // sessions that ended, and when
     std::set<Revision> released;            // tokens
     std::map<std::string, Held> last_held;  // the last grant of each lock
   };
@@ -115,7 +115,7 @@ class ExactlyOnce final : public Invariant {
   }
   void Over(const Claim& claim, Revision when) {
     state_->over.try_emplace(claim, when);
-    // A grant that was given back by its token, before the cancel came, leaves nothing to tell of.
+    // A cancel that arrives after the grant was released by its token reports no grant.
     const auto granted = state_->grants.find(claim);
     if (granted != state_->grants.end() && !state_->released.contains(granted->second))
       Fail(absl::StrCat("the wait ", claim.second, " of session ", claim.first,
@@ -136,7 +136,7 @@ class ExactlyOnce final : public Invariant {
     const auto ended = state_->ended.find(claim.first);
     if (ended != state_->ended.end() && ended->second < token)
       Fail(absl::StrCat("session ", claim.first, " had ended, and is granted ", lock));
-    // What may be shared, or broken, "naive locks" judges.
+    // naive_locks.cc checks the locks that can be shared or broken.
     if (absl::StartsWith(lock, kSharedPrefix) || lock == kSemaphore || lock == kBreakable) return;
     Held& held = state_->last_held[lock];
     if (held.token != 0 && !state_->released.contains(held.token) &&

@@ -1,9 +1,9 @@
-// Each grant has a token greater than all earlier ones, over all locks, elections and attempts, and
-// over all clusters of a run. It does not matter how the client learns of the grant: by an answer,
-// by the answer to a repeat or a cancellation, or by an event. A client learns only of its own
-// grants. The fences of one lock's grants never fall. A gate that admits a token only if it saw no
-// higher one never refuses the newest holder. It refuses every earlier holder that writes later,
-// also when clocks broke their bound and both believe that they hold the lock.
+// Each grant has a token greater than all earlier ones, over all locks, elections, attempts and
+// clusters of a run. That holds however the client learns of the grant: by an answer, by the answer
+// to a repeat or a cancellation, or by an event. A client learns only of its own grants. The fences
+// of one lock's grants never decrease. A gate that refuses tokens below the highest it has seen
+// always admits the newest holder. After that it refuses every earlier holder, even if clocks
+// exceed their drift bound and two clients believe that they hold the lock.
 #include "tenure/fencing.h"
 
 #include <algorithm>
@@ -22,13 +22,13 @@ namespace tenure::sim {
 namespace {
 
 class Fencing final : public Invariant {
-  // What was asked for: a session, and the number of what it asked.
+  // Identifies a request: its session and its sequence number.
   using Claim = std::pair<SessionId, Sequence>;
   struct Grant {
     Claim claim;
-    std::string lock;  // empty: it is no AcquireLock's
+    std::string lock;  // empty: not granted to an AcquireLock
     Revision fence = 0;
-    bool again = false;  // what the session has already, once more
+    bool again = false;  // a reentrant grant of a lock that the session holds
   };
 
  public:
@@ -51,7 +51,7 @@ class Fencing final : public Invariant {
     ++scene_.counts.gate_writes;
     if (!admitted) {
       ++scene_.counts.gate_refusals;
-      // The writer believed to hold the lock. Somebody else had it later, and wrote.
+      // The writer's guard was valid, but a later holder has already written.
       if (!scene_.plan.wild_clocks && !excuses::TwoMayServe(scene_.facts))
         Fail(absl::StrCat("the gate of ", hold.lock, " refuses token ", hold.token,
                           " of a holder that is Valid(): it saw ", seen));
@@ -62,7 +62,7 @@ class Fencing final : public Invariant {
   }
   void OnApplied(const Actor&, const AppliedEntry& applied) override {
     if (!applied.first) return;
-    // By their tokens: whatever order they are told in, that is the order in which they were given.
+    // Sorted by token, which is the order of granting. Replies and events may have another order.
     std::multimap<Revision, Grant> told;
     for (std::size_t i = 0; i < applied.commands.size(); ++i) {
       const Command& command = applied.commands[i];
@@ -75,7 +75,7 @@ class Fencing final : public Invariant {
       }
     }
     for (const SessionEvent& event : applied.applied.events) Hear(event, &told);
-    // What somebody has once more he may have been given in this very entry.
+    // Reentrant grants come last, because the first grant may be in this same entry.
     for (const bool again : {false, true}) {
       for (const auto& [token, grant] : told) {
         if (grant.again == again) Give(applied, token, grant);
@@ -92,9 +92,9 @@ class Fencing final : public Invariant {
       grant.lock = acquire->name;
       if (std::holds_alternative<LockQueued>(reply.result)) waits_[grant.claim] = acquire->name;
     } else if (const auto* cancel = std::get_if<CancelWait>(&command.operation)) {
-      grant.claim.second = cancel->acquire;  // it came first
+      grant.claim.second = cancel->acquire;  // the grant came before the cancel
     } else if (std::holds_alternative<Downgrade>(command.operation)) {
-      return;  // it keeps the token that it has
+      return;  // a downgrade keeps its token
     }
     if (const auto* granted = std::get_if<LockGranted>(&reply.result)) {
       grant.fence = granted->fence;
@@ -106,7 +106,7 @@ class Fencing final : public Invariant {
   }
   void Hear(const SessionEvent& event, std::multimap<Revision, Grant>* told) {
     if (const auto* granted = std::get_if<LockGrantedEvent>(&event.body)) {
-      // The event alone does not tell a lock from an election, or from the first of a set.
+      // The event does not say whether it grants a lock, a leadership, or the first lock of a set.
       const Claim claim{event.session, granted->acquire};
       const auto wait = waits_.find(claim);
       told->emplace(granted->token,
@@ -148,7 +148,7 @@ class Fencing final : public Invariant {
                       known == given_.end() ? ", which nobody gave" : ", which is another's"));
   }
 
-  Revision newest_ = 0;  // of all that is applied anywhere
+  Revision newest_ = 0;  // the highest revision applied anywhere
   std::map<ClusterId, Revision> newest_of_;
   std::map<Revision, Claim> given_;     // by token
   std::map<Claim, std::string> waits_;  // for single locks

@@ -1,6 +1,6 @@
-// While every clock keeps its bound, no two guards of one lock are Valid() at the same moment, and
-// the cluster ends no session before its holder's own deadline. A guard that is not Valid() never
-// becomes valid again. So a check at each grant and at each expiry is enough.
+// While all clocks stay within their drift bound, no two guards of one lock are Valid() at the same
+// moment, and the cluster expires no session before its holder's own deadline. An invalid guard
+// never becomes valid again. So a check at each grant and at each expiry is enough.
 #include "absl/strings/str_cat.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/invariants/all.h"
@@ -28,7 +28,7 @@ class Holders final : public Invariant {
     for (const Share* other : shares) {
       if (other->name != fresh.name || other->id == fresh.id || !other->valid()) continue;
       if (excuses::MayBothHold(scene_.facts, fresh.session, other->session)) continue;
-      // What is held once more by one owner has one token.
+      // Reentrant holds of one owner share a token.
       if (other->token == fresh.token) continue;
       taken += other->permits;
       if (fresh.permits != 0 ? taken <= kPermits : other->shared && fresh.shared) continue;

@@ -1,4 +1,4 @@
-// Slowness alone costs no session whose TTL has room for it.
+// Slow disks and networks alone never expire a session whose TTL is long enough (slowness.h).
 #include <set>
 
 #include "absl/strings/str_cat.h"

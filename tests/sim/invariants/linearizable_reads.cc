@@ -1,6 +1,6 @@
 // A read sees everything that any leader committed before the request. No leader serves a read
-// before it has committed an entry of its own term (Ongaro's dissertation, section 6.4). history.h
-// checks whole histories as well.
+// before it has committed an entry of its own term (Ongaro's dissertation, section 6.4).
+// tests/checker checks whole histories as well.
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -18,7 +18,8 @@ class LinearizableReads final : public Invariant {
   void OnStep(const Actor& actor, const ClusterId&, const raft::Core& core,
               const raft::Output& output) override {
     Reign& reign = reigns_[actor.facts->id];
-    // The very step that confirms a read may commit the removal of its leader, and end its reign.
+    // The step that confirms a read may also commit the leader's removal, which ends its
+    // leadership.
     if (core.role() == raft::Role::kLeader) reign = {core.term(), core.term_start_index()};
     for (const raft::ReadReady& ready : output.reads_ready) {
       if (reign.term == core.term() && reign.start != 0 && ready.index >= reign.start &&

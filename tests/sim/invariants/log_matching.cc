@@ -1,6 +1,6 @@
-// If two logs have an entry of the same index and term, they are the same up to there. Ongaro's
-// dissertation, figure 3.2, "Log Matching". Checked by induction: an index and a term determine an
-// entry and the term of the one before it.
+// If two logs have an entry of the same index and term, they are equal up to that entry. Ongaro's
+// dissertation, figure 3.2, "Log Matching". Checked by induction: an index and a term determine the
+// entry and the term of the previous entry.
 #include <map>
 #include <utility>
 

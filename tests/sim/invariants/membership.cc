@@ -1,7 +1,8 @@
-// Voters change by single joint steps (Ongaro's dissertation, section 4.3). A configuration keeps
-// its voters, or is joint and keeps the old ones as its outgoing half, or leaves a joint one for
-// its newer half. None is appended before the previous one is committed. Only lost incarnations
-// count as lost, and no half has two incarnations of one name.
+// Voters change by single joint steps (Ongaro's dissertation, section 4.3). A new configuration
+// does one of three things: it keeps the voters, it becomes joint with the old voters as its
+// outgoing half, or it ends a joint configuration and keeps the newer half. A leader appends it
+// only after the previous configuration is committed. Members consider an incarnation lost only if
+// it really is. No half has two incarnations of one name.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -56,7 +57,7 @@ class Membership final : public Invariant {
       if (own != nullptr && own->kind == raft::EntryKind::kConfiguration)
         return wrong(absl::StrCat("while that of entry ", i, " is not committed"));
     }
-    // The one before it may be committed by this very step: that leaves a joint one.
+    // This same step may commit the previous configuration, and then leave the joint state.
     std::shared_ptr<const raft::Configuration> before = facts.ConfigurationAt(core.commit_index());
     for (const raft::Entry& committed : output.committed) {
       if (committed.configuration != nullptr) before = committed.configuration;
@@ -65,7 +66,7 @@ class Membership final : public Invariant {
     const bool single = next.joint() ? !before->joint() && next.voters_outgoing == before->voters
                                      : next.voters == before->voters;
     if (!single) return wrong("which is no single step from the one before it");
-    // Who takes another's name takes the place of one that is lost.
+    // A new incarnation may replace only a lost one.
     for (const raft::Server& voter : next.voters) {
       for (const raft::Server& earlier : next.voters_outgoing) {
         if (voter.id.name == earlier.id.name && voter.id != earlier.id &&

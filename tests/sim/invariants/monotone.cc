@@ -1,5 +1,5 @@
-// Terms and commit indexes never fall in a process, terms and votes also not across its restarts;
-// stamps and revisions never fall along a log. Ongaro's dissertation, sections 3.3 and 3.8.
+// The term and the commit index never decrease within a process. Terms and votes survive restarts.
+// Stamps and revisions never decrease along a log. Ongaro's dissertation, sections 3.3 and 3.8.
 #include "absl/strings/str_cat.h"
 #include "tests/sim/invariants/all.h"
 #include "tests/sim/scene.h"
@@ -8,7 +8,7 @@ namespace tenure::sim {
 namespace {
 
 bool HoldsCommands(const LogFact& log) {
-  if (log.snapshot_index() > 0) return true;  // as far as can be told
+  if (log.snapshot_index() > 0) return true;  // assume that the snapshot has some
   for (Index i = log.first_index(); i <= log.last_index(); ++i) {
     if (log.At(i)->asked) return true;
   }
@@ -42,8 +42,7 @@ class Monotone final : public Invariant {
   void OnWrite(const Actor& actor, const raft::WriteBatch& batch) override {
     if (batch.forget) {
       scene_.marks.Visit("older disk found out");
-      // Nobody is told that its storage went back whose storage did not, nor gives anything up that
-      // a client asked for.
+      // A member may discard a log with clients' commands only if its disk was really rolled back.
       if (!actor.facts->ever_went_back && HoldsCommands(actor.facts->written))
         Fail(absl::StrCat(actor.facts->id.ToString(), " empties its storage, which lost nothing"));
     }

@@ -1,8 +1,11 @@
-// Compares locks, semaphores, sets of locks, attempts with a lock, and elections with a second,
-// simple machine. That one has a list of waiters and a list of holders, and searches both from the
-// beginning. It gets every command, answer and event, entry by entry, and checks these rules: no
-// two holders exclude each other; waiters are served in their order, candidates by priority first;
-// nobody waits who could be served; all who share a lock have one fence; each seat has one holder.
+// Compares locks, semaphores, sets of locks, attempts with a lock, and elections with a simple
+// model. The model has a list of waiters and a list of holders, and searches both linearly. It gets
+// every command, answer and event, entry by entry, and checks these rules:
+// - No two holders conflict.
+// - Waiters are served in their order, and candidates by priority first.
+// - A waiter that can be served is served soon.
+// - All holders of a shared lock have the same fence.
+// - Each seat has one holder.
 #include <algorithm>
 #include <cstdint>
 #include <list>
@@ -22,7 +25,7 @@
 namespace tenure::sim {
 namespace {
 
-// A machine hands over, and clears up after the dead, a bounded number in each entry.
+// How many entries a grant may be late. The machine limits its grants and its clean-up per entry.
 constexpr int kEntriesPatience = 40;
 
 class NaiveLocks final : public Invariant {
@@ -38,9 +41,9 @@ class NaiveLocks final : public Invariant {
     std::uint64_t permits = 0, total = 0;
     std::int64_t delay_ns = 0;
     std::uint32_t priority = 0;   // of candidates
-    std::string key;              // of what is attempted with the lock
-    std::int64_t attempt_ns = 0;  // likewise: how long that may take
-    int served_late = 0;          // entries since nothing keeps it out any more
+    std::string key;  // of the attempt that takes the lock
+    std::int64_t attempt_ns = 0;  // the time limit of that attempt
+    int served_late = 0;  // entries since the wait could be granted
   };
   struct Holder {
     Claim claim;
@@ -53,7 +56,7 @@ class NaiveLocks final : public Invariant {
     std::uint64_t seat = 0;
     std::string key;
     std::int64_t attempt_ns = 0;
-    std::int64_t late_from_ns = kWaitForever;  // who comes may have what it holds
+    std::int64_t late_from_ns = kWaitForever;  // the attempt's deadline; then others may take over
   };
   struct Grant {  // of this entry
     Wait wait;
@@ -73,8 +76,8 @@ class NaiveLocks final : public Invariant {
     attempted_.clear();
     handed_over_.clear();
     std::erase_if(state_->delays, [this](const auto& delay) { return delay.second <= now_ns_; });
-    // What begins, then what ends: so the state is right once the entry is over, in whatever order
-    // things happened within it.
+    // Handles all requests and grants first, then all ends. So the state is right after the entry,
+    // whatever the order within it.
     for (std::size_t i = 0; i < applied.commands.size(); ++i) {
       if (!excuses::GetsTheEarlierAnswer(scene_.facts, applied.cluster, applied.machine.version(),
                                          applied.commands[i].session))
@@ -84,7 +87,7 @@ class NaiveLocks final : public Invariant {
       if (const auto* grant = std::get_if<LockGrantedEvent>(&event.body)) OnGrant(event, *grant);
       if (const auto* start = std::get_if<AttemptStartedEvent>(&event.body)) OnStart(event, *start);
     }
-    // What it has once more may have been granted in this very entry.
+    // Reentrant grants come after the others, because the first grant may be in this same entry.
     for (const auto& [wait, granted] : std::exchange(again_, {})) AgainBy(wait, granted);
     for (std::size_t i = 0; i < applied.commands.size(); ++i)
       End(applied.commands[i], applied.applied.replies[i]);
@@ -97,7 +100,7 @@ class NaiveLocks final : public Invariant {
 
  private:
   struct State {
-    std::list<Wait> waits;  // in the order in which they came
+    std::list<Wait> waits;  // in the order of arrival
     std::list<Holder> holders;
     std::map<std::string, std::int64_t> delays;  // until when
     std::set<Claim> seen;
@@ -111,13 +114,13 @@ class NaiveLocks final : public Invariant {
   static std::string KeyOf(const std::string& scope, const std::string& key) {
     return absl::StrCat(scope, "/", key);
   }
-  // Elections are named apart from locks.
+  // Elections and locks have separate name spaces.
   static std::string Lead(const std::string& name) { return absl::StrCat("election ", name); }
   static std::string Show(const Claim& claim) {
     return absl::StrCat("session ", claim.first, " #", claim.second);
   }
 
-  // ---- What begins
+  // ---- Requests and grants
 
   void Ask(const Command& command, const Reply& reply) {
     Wait wait;
@@ -161,12 +164,12 @@ class NaiveLocks final : public Invariant {
     return !begin->lock.empty() && begin->wait_ns > 0 &&
            std::holds_alternative<AttemptInProgress>(reply.result);
   }
-  // An attempt has more time.
+  // Extend and Checkpoint move an attempt's deadline.
   void GoOn(const Command& command, const Reply& reply) {
     if (!std::holds_alternative<AttemptExtended>(reply.result)) return;
     const auto* checkpoint = std::get_if<Checkpoint>(&command.operation);
     const auto* extend = std::get_if<Extend>(&command.operation);
-    // A repeat gives no more.
+    // A repeated command does not move the deadline again.
     if (!state_->seen.insert({command.session, command.sequence}).second) return;
     for (Holder& holder : state_->holders) {
       if (holder.token != (extend != nullptr ? extend->token : checkpoint->token)) continue;
@@ -198,10 +201,11 @@ class NaiveLocks final : public Invariant {
     }
     Attempt(std::move(wait), start.token);
   }
-  // With its lock, or without one: whoever was late with that key has nothing any more.
+  // An attempt starts, with or without a lock. Overdue attempts at the same key lose their locks.
   void Attempt(Wait wait, Revision token) {
     EndLate([&](const Holder& holder) { return holder.key == wait.key; });
-    // Of two within one entry the later one: what was answered is heard before what was told.
+    // Of two attempts in one entry, keeps the later. Replies are handled before events, so the
+    // order of the calls does not show which that is.
     Revision& latest = attempted_[wait.key];
     latest = std::max(latest, token);
     if (!wait.parts.empty()) Take(std::move(wait), token, 0, 0, {});
@@ -241,7 +245,7 @@ class NaiveLocks final : public Invariant {
     granted_.push_back({std::move(wait), token});
   }
 
-  // ---- What ends
+  // ---- Releases, cancellations and losses
 
   void End(const Command& command, const Reply& reply) {
     if (const auto* release = std::get_if<ReleaseLock>(&command.operation)) {
@@ -260,7 +264,7 @@ class NaiveLocks final : public Invariant {
     } else if (const auto* broken = std::get_if<BreakLock>(&command.operation)) {
       if (!std::holds_alternative<LockBroken>(reply.result)) return;
       if (broken->kind == ObjectKind::kOperation) return Finish(broken->token);
-      // A repeat is answered as before, and breaks nothing.
+      // A repeat gets the earlier answer and has no effect.
       if (!state_->seen.insert({command.session, command.sequence}).second) return;
       Break(broken->kind == ObjectKind::kLock ? broken->name : Lead(broken->name), broken->token);
     } else if (const auto* finish = std::get_if<FinishAttempt>(&command.operation)) {
@@ -295,13 +299,13 @@ class NaiveLocks final : public Invariant {
   void Leave(const Claim& claim) {
     std::erase_if(state_->waits, [&](const Wait& wait) { return wait.claim == claim; });
   }
-  // An attempt, and the lock that is one with it.
+  // Ends an attempt, which also frees its lock.
   void Finish(Revision token) {
     std::erase_if(state_->holders, [token](const Holder& holder) {
       return !holder.key.empty() && holder.token == token;
     });
   }
-  // Given back; `holds`: how often it is held still. A repeat finds nothing.
+  // A release. `holds` is the number of reentrant holds that remain. A repeat has no effect.
   void Drop(const std::string& name, Revision token, std::uint64_t holds) {
     const auto it = std::find_if(
         state_->holders.begin(), state_->holders.end(),
@@ -310,7 +314,7 @@ class NaiveLocks final : public Invariant {
     it->holds = std::min(it->holds, holds);
     if (holds == 0) state_->holders.erase(it);
   }
-  // Taken from its holder, or left behind by a dead one.
+  // Removes holders that were broken or whose session expired, and starts their lock delays.
   template <typename Which>
   void Lose(Which which) {
     std::erase_if(state_->holders, [&](const Holder& holder) {
@@ -320,7 +324,7 @@ class NaiveLocks final : public Invariant {
       return true;
     });
   }
-  // What nobody has by that token is the delay after a loss.
+  // If no holder has the token, the break ends the lock delay instead.
   void Break(const std::string& name, Revision token) {
     const std::size_t before = state_->holders.size();
     Lose([&](const Holder& holder) { return holder.token == token && holder.part.name == name; });
@@ -338,9 +342,9 @@ class NaiveLocks final : public Invariant {
     }
   }
 
-  // ---- What has to hold
+  // ---- Checks
 
-  // Whether `earlier` comes before `later` where both want one name.
+  // Whether `earlier` must be served before `later` if both wait for the same name.
   static bool Before(const Wait& earlier, const Wait& later) {
     if (earlier.priority != later.priority) return earlier.priority > later.priority;
     return earlier.order < later.order;
@@ -361,7 +365,7 @@ class NaiveLocks final : public Invariant {
       }
     }
   }
-  // Nobody holds a lock for a key that another one attempts.
+  // An attempt must have lost its lock once another attempt at its key has started.
   void CheckAttempts() {
     for (const Holder& holder : state_->holders) {
       const auto it = attempted_.find(holder.key);
@@ -426,11 +430,11 @@ class NaiveLocks final : public Invariant {
   std::map<ClusterId, State> states_;  // each cluster has locks of its own
   State* state_ = nullptr;             // of the entry's cluster
   std::int64_t now_ns_ = 0;
-  std::uint64_t order_before_ = 0;                   // this entry
+  std::uint64_t order_before_ = 0;  // State::order before this entry
   std::vector<Grant> granted_;                       // in this entry
-  std::vector<std::pair<Wait, LockGranted>> again_;  // of this entry
-  std::map<std::string, Revision> attempted_;        // likewise, and the last token of each
-  std::set<std::string> handed_over_;                // likewise
+  std::vector<std::pair<Wait, LockGranted>> again_;  // reentrant grants in this entry
+  std::map<std::string, Revision> attempted_;  // last token by key, in this entry
+  std::set<std::string> handed_over_;  // in this entry
 };
 
 }  // namespace

@@ -1,5 +1,5 @@
-// The listed members form one living cluster: once a new one has begun, the earlier one commits
-// nothing.
+// The listed members form one live cluster. Once a new cluster has begun, the earlier cluster
+// commits nothing.
 #include "absl/strings/str_cat.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/invariants/all.h"

@@ -1,7 +1,7 @@
-// All callers get the same outcome of an operation, and no overtaken attempt stores one. Nobody
-// starts a completed operation. An attempt starts from the last acknowledged recovery point. A new
-// cluster without data knows nothing of an earlier one's operations; tokens tell which cluster
-// answered. One that was recovered knows what the kept member knew.
+// All callers get the same outcome of an operation. An attempt that was taken over stores no
+// outcome. No attempt starts at a completed operation. An attempt starts from the last acknowledged
+// recovery point. A new cluster without data has none of the earlier cluster's operations; tokens
+// show which cluster answered. A recovered cluster has the operations of the surviving member.
 #include <algorithm>
 #include <cstddef>
 #include <map>
@@ -21,7 +21,7 @@ class OneOutcome final : public Invariant {
  public:
   explicit OneOutcome(Scene& scene) : Invariant(scene, "one outcome") {}
 
-  // Where recoveries happen: what was stored last of each operation, and what a recovery lost.
+  // In runs with recoveries: tracks each operation's last stored entry, and what a recovery lost.
   void OnApplied(const Actor&, const AppliedEntry& applied) override {
     if (!scene_.plan.On(Fault::kRecovery)) return;
     const Index index = applied.entry.index;
@@ -96,12 +96,12 @@ class OneOutcome final : public Invariant {
 
  private:
   struct Key {
-    Revision outcome = 0;  // whose; 0: none is known
+    Revision outcome = 0;  // token of the attempt that stored it; 0: none known
     absl::Duration outcome_at;
-    Revision newest = 0;  // of the attempts that began
+    Revision newest = 0;  // token of the newest attempt
     int point = 0;
     absl::Duration point_at;
-    Revision lost_below = 0;  // what attempts with such tokens left may be gone
+    Revision lost_below = 0;  // a recovery may have lost the data of attempts below this
   };
   bool IsVoid(const Key& known, Revision token) const {
     return token < known.lost_below || excuses::TwoMayServe(scene_.facts);

@@ -1,4 +1,4 @@
-// While its own cluster lives, a client gives no command to another one.
+// While its own cluster is running, a client sends no command to another cluster.
 #include "absl/strings/str_cat.h"
 #include "tests/sim/invariants/all.h"
 #include "tests/sim/scene.h"

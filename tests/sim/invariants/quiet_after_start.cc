@@ -1,5 +1,5 @@
 // A member that restarts with its data neither votes nor asks for votes within one maximum election
-// timeout, as the slower of its clocks counts: it may have promised that to a leader.
+// timeout, measured by its slower clock. It may have promised that to a leader before the restart.
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -22,7 +22,7 @@ class QuietAfterStart final : public Invariant {
         (vote == nullptr || !vote->granted)) {
       return;
     }
-    // CLOCK_BOOTTIME may have been put back since, when all that was over already.
+    // Uses only the raw clock: CLOCK_BOOTTIME may have jumped back after the quiet time ended.
     const std::int64_t quiet =
         actor.now.monotonic_raw_ns() - actor.facts->started_by_own_clock.monotonic_raw_ns();
     if (quiet >= absl::ToInt64Nanoseconds(scene_.plan.election_max)) return;

@@ -1,7 +1,7 @@
-// A snapshot stands for what is committed: its index was applied, and term, stamp and configuration
-// are those of the log there. A log is trimmed only of what a snapshot or everybody's state stands
-// for. What is in it is judged by the next state that comes of it (state_machine_safety.cc).
-// Ongaro's dissertation, section 5.1.
+// A snapshot covers only committed entries: its index was applied, and its term, stamp and
+// configuration match the log at that index. A member trims only entries that it has applied or
+// that a snapshot covers. state_machine_safety.cc checks a snapshot's content, through the next
+// state that follows from it. Ongaro's dissertation, section 5.1.
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -21,7 +21,7 @@ class Snapshots final : public Invariant {
       Check(actor, actor.facts->cluster, *batch.snapshot);
     }
     if (batch.trim_through > actor.facts->applied) {
-      // The snapshot of this very batch is installed only now.
+      // The snapshot in this same batch is not applied yet.
       if (batch.snapshot.has_value() && batch.trim_through <= batch.snapshot->index) return;
       Fail(absl::StrCat(actor.facts->id.ToString(), " trims its log through ", batch.trim_through,
                         " and has applied ", actor.facts->applied));

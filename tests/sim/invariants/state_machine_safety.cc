@@ -1,6 +1,6 @@
-// Members that applied the same index have the same state: the same entries, in the same order,
-// each once, and equal hashes over all that came of them. Ongaro's dissertation, figure 3.2, "State
-// Machine Safety".
+// Members that applied the same index have the same state. They applied the same entries once each
+// and in the same order, and their state hashes are equal. Ongaro's dissertation, figure 3.2,
+// "State Machine Safety".
 #include "absl/strings/str_cat.h"
 #include "tests/sim/invariants/all.h"
 #include "tests/sim/scene.h"

@@ -1,5 +1,5 @@
-// A client that is told of a loss before its own deadline has really lost: an applied entry ended
-// its session, or another cluster has begun since.
+// If a client reports its session lost before its own deadline, the session has really ended: an
+// applied entry ended it, or another cluster has begun since.
 #include "absl/strings/str_cat.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/invariants/all.h"
@@ -14,7 +14,7 @@ class TruthfulLoss final : public Invariant {
 
   void OnLost(SessionId session, absl::Duration left) override {
     ++scene_.counts.losses;
-    // The clocks may have moved since the deadline was last looked at.
+    // Wild clocks may have jumped since the client last recorded its deadline.
     if (left <= absl::ZeroDuration() || scene_.plan.wild_clocks) return;
     scene_.marks.Visit("loss told before the deadline");
     if (scene_.facts.ended.contains(session) || excuses::TwoMayServe(scene_.facts)) return;

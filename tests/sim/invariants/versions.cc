@@ -1,6 +1,6 @@
-// The machine's version rises once all members' programs have it, and only then: a leader counts on
-// no older word than of its last questions. What needs a newer version than the active one changes
-// nothing, and all else is not refused for its version. docs/changing.md, "Upgrade".
+// The machine version rises only when all members' programs support it. The leader relies only on
+// recent reports of their versions. A command is refused for its version if, and only if, it needs
+// a newer version than the active one. docs/changing.md, "Upgrade".
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -11,7 +11,7 @@
 namespace tenure::sim {
 namespace {
 
-// As long as an answer counts: heartbeats of the leader's, and one more for what it does meanwhile.
+// How many heartbeats a member's version report stays valid, plus one for the leader's own work.
 constexpr int kLately = 41;
 
 class Versions final : public Invariant {
