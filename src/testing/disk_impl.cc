@@ -1,4 +1,4 @@
-#include "tenure/testing/disk.h"
+#include "testing/disk_impl.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "testing/disk_impl.h"
+#include "tenure/testing/disk.h"
 #include "testing/random.h"
 
 namespace tenure::for_testing {
@@ -122,8 +122,8 @@ void DiskImpl::Write(VirtualLoop& loop, const Alive& alive, raft::WriteBatch bat
   const std::int64_t latency = DrawNs(random_, options.latency_min, options.latency_max);
   last_due_ns_ = std::max(last_due_ns_, events_.In(latency));
   pending_.push_back({std::move(batch), std::move(done), alive, &loop, failed_, last_due_ns_});
-  events_.Add(last_due_ns_, [self = shared_from_this(), life = life_] {
-    if (life == self->life_) self->Flush();
+  events_.Add(last_due_ns_, [self = shared_from_this(), generation = generation_] {
+    if (generation == self->generation_) self->Flush();
   });
 }
 
@@ -155,7 +155,7 @@ void DiskImpl::Flush() {
 }
 
 void DiskImpl::Crash() {
-  ++life_;
+  ++generation_;
   const std::deque<Pending> lost = std::exchange(pending_, {});
   const std::size_t kept = std::min(std::exchange(keep_at_crash, 0), lost.size());
   for (std::size_t i = 0; i < kept && lost[i].status.ok(); ++i) {

@@ -67,7 +67,7 @@ class DiskImpl : public std::enable_shared_from_this<DiskImpl> {
   LogImage current_;                    // includes the writes that are not durable yet
   std::unique_ptr<DiskMedium> medium_;  // survives a crash; only durable disks use it
   std::deque<Pending> pending_;
-  std::uint64_t life_ = 0;  // counts crashes, to ignore flushes scheduled before one
+  std::uint64_t generation_ = 0;  // counts crashes, to ignore flushes scheduled before one
   std::int64_t last_due_ns_ = 0;
   // The first error of any write, and the first error of a delayed commit. Crash resets both.
   absl::Status failed_;

@@ -1,11 +1,11 @@
 // Links and messages between members. network_impl_streams.cc has the clients' streams.
-#include "tenure/testing/network.h"
+#include "testing/network_impl.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "testing/network_impl.h"
+#include "tenure/testing/network.h"
 #include "testing/random.h"
 
 namespace tenure::for_testing {
@@ -95,7 +95,8 @@ absl::Status NetworkImpl::Listen(const std::shared_ptr<Endpoint>& endpoint) {
   return absl::OkStatus();
 }
 
-Address NetworkImpl::WhereIs(const std::string& name, const std::vector<Address>& addresses) const {
+Address NetworkImpl::ResolveAddress(const std::string& name,
+                                    const std::vector<Address>& addresses) const {
   for (const Address address : addresses) {
     const std::shared_ptr<Endpoint>& listener = listeners_[address];
     if (listener != nullptr && listener->self.id.name == name) return address;
@@ -149,7 +150,7 @@ void NetworkImpl::Deliver(std::unique_ptr<Flight> flight) {
   listener->loop->Post([flight = std::move(flight)] {
     if (flight->receiver->sink == nullptr) return;
     const MemberId& sender = flight->envelope.from;
-    flight->receiver->ways_back[sender.name] = {sender, flight->from};
+    flight->receiver->reply_routes[sender.name] = {sender, flight->from};
     flight->receiver->sink->OnPeer(std::move(flight->envelope));
   });
 }

@@ -28,11 +28,11 @@ struct Endpoint {
   VirtualLoop* loop = nullptr;
   Identity self;
   TransportSink* sink = nullptr;
-  struct WayBack {
+  struct ReplyRoute {
     MemberId peer;
     Address address = 0;
   };
-  std::map<std::string, WayBack> ways_back;  // reply addresses, by the sender's name
+  std::map<std::string, ReplyRoute> reply_routes;  // reply addresses, by the sender's name
 };
 
 // The action to run when a frame reaches the other end of a stream.
@@ -63,7 +63,7 @@ class NetworkImpl {
   void Unlisten(Endpoint& endpoint);
   void Send(Address from, Address to, Envelope envelope);
   // The first address at which a member of that name listens, otherwise the first address.
-  Address WhereIs(const std::string& name, const std::vector<Address>& addresses) const;
+  Address ResolveAddress(const std::string& name, const std::vector<Address>& addresses) const;
 
   // ---- Streams of clients (network_impl_streams.cc) ----
   std::shared_ptr<Stream> Open(VirtualLoop& loop, Address from, Address to, ClientStreamSink* sink);
@@ -117,7 +117,7 @@ class NetworkImpl {
   void Push(const std::shared_ptr<Stream>& stream, bool up, Frame frame);
   void Pump(const std::shared_ptr<Stream>& stream, bool up);
   void PumpAll(Address from, Address to);
-  void WatchCut(const std::shared_ptr<Stream>& stream);
+  void StartCutTimeout(const std::shared_ptr<Stream>& stream);
   void Accept(const std::shared_ptr<Stream>& stream);
   void BreakServer(const std::shared_ptr<Stream>& stream);
   void BreakClient(const std::shared_ptr<Stream>& stream, absl::Status why);
@@ -133,7 +133,7 @@ class NetworkImpl {
   std::map<std::string, Address, std::less<>> addresses_;
   std::vector<const std::string*> texts_;               // by address: the keys of addresses_
   std::vector<std::shared_ptr<Endpoint>> listeners_;    // by address
-  std::unordered_map<std::uint64_t, Link> links_;  // never iterated: unordered
+  std::unordered_map<std::uint64_t, Link> links_;       // never iterated: unordered
   std::vector<std::pair<Address, Address>> disturbed_;  // cut or clogged since the last MendAll
 
   std::map<ConnectionId, std::shared_ptr<Stream>> streams_;

@@ -29,7 +29,7 @@ struct Stream {
   std::shared_ptr<Endpoint> server;    // null: not accepted, or closed at this end
   std::size_t unread = 0;              // frames sent to the client and not yet read
   bool accepted = false;
-  bool introduced = false;  // OnClientOpened was called
+  bool open_reported = false;  // OnClientOpened was called
 
   bool over() const { return client == nullptr && server == nullptr; }
   void DropArrived() {
@@ -76,14 +76,14 @@ void NetworkImpl::PumpAll(Address from, Address to) {
       if (is_up) {
         Pump(stream, up);
       } else {
-        WatchCut(stream);
+        StartCutTimeout(stream);
       }
     }
   }
 }
 
 // Works like a keepalive: a stream closes at both ends if one direction stays broken.
-void NetworkImpl::WatchCut(const std::shared_ptr<Stream>& stream) {
+void NetworkImpl::StartCutTimeout(const std::shared_ptr<Stream>& stream) {
   const std::int64_t timeout = absl::ToInt64Nanoseconds(stream_timeout_);
   events_.Add(events_.In(timeout), [this, stream, timeout] {
     for (const bool up : {true, false}) {
@@ -110,7 +110,7 @@ std::shared_ptr<Stream> NetworkImpl::Open(VirtualLoop& loop, Address from, Addre
   streams_[stream->id] = stream;
   Push(stream, /*up=*/true, [this, stream] { Accept(stream); });
   if (!LinkOf(from, to).up || !LinkOf(to, from).up) {
-    WatchCut(stream);
+    StartCutTimeout(stream);
   }
   return stream;
 }
@@ -123,7 +123,7 @@ void NetworkImpl::SendUp(const std::shared_ptr<Stream>& stream,
     stream->server->loop->Post(
         [this, stream, server = stream->server, requests = std::move(requests)]() mutable {
           if (server->sink == nullptr || stream->server == nullptr) return;
-          if (!std::exchange(stream->introduced, true)) {
+          if (!std::exchange(stream->open_reported, true)) {
             const std::string& from = TextOf(stream->up.from);
             server->sink->OnClientOpened(stream->id, {.names = {from}, .address = from});
           }

@@ -15,7 +15,7 @@ namespace {
 // The test aborts if its main thread waits longer than this in virtual time.
 constexpr std::int64_t kLongestWaitNs = std::int64_t{2} * 3600 * 1'000'000'000;
 
-[[noreturn]] void EndlessWait() {
+[[noreturn]] void AbortOnEndlessWait() {
   std::fprintf(stderr,
                "tenure::testing: a blocking call of the test got no answer within two hours of "
                "virtual time. Give it a time limit, or make it on a thread of its process: "
@@ -94,7 +94,7 @@ bool Threads::Wait(const VirtualLoop& loop, absl::FunctionRef<bool()> done) {
   const std::int64_t limit_ns = events_.now_ns() + kLongestWaitNs;
   while (!done()) {
     if (loop.dead()) return false;
-    if (!RunNext(limit_ns)) EndlessWait();
+    if (!RunNext(limit_ns)) AbortOnEndlessWait();
   }
   return true;
 }

@@ -21,7 +21,7 @@ namespace {
 constexpr std::int64_t kWorldBeginsUnixSeconds = 1'893'456'000;
 
 // Replaces a seed of 0, which would be drawn from the system and break determinism.
-void Choose(std::uint64_t* seed, raft::Prng& random) {
+void FillSeed(std::uint64_t* seed, raft::Prng& random) {
   if (*seed == 0) *seed = 1 + random.Below(std::uint64_t{1} << 62);
 }
 
@@ -29,8 +29,8 @@ void Choose(std::uint64_t* seed, raft::Prng& random) {
 
 absl::StatusOr<std::unique_ptr<Member>> VirtualNode::StartMember(MemberOptions options) {
   WorldImpl& world = impl_->world;
-  Choose(&options.seed, world.random);
-  Choose(&options.incarnation, world.random);
+  FillSeed(&options.seed, world.random);
+  FillSeed(&options.incarnation, world.random);
   member::NodeEnvironment environment;
   environment.wall_clock = [&events = world.events] {
     return absl::FromUnixSeconds(kWorldBeginsUnixSeconds) + absl::Nanoseconds(events.now_ns());
@@ -41,7 +41,7 @@ absl::StatusOr<std::unique_ptr<Member>> VirtualNode::StartMember(MemberOptions o
 
 absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions options) {
   WorldImpl& world = impl_->world;
-  Choose(&options.seed, world.random);
+  FillSeed(&options.seed, world.random);
   if (options.session.label.empty()) options.session.label = name();
   if (uri == "memory:") {
     return Coordinator(backends::LocalBackend::New(&loop()), std::move(options));
@@ -54,7 +54,7 @@ absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions op
   backends::ReplicatedOptions backend;
   backend.endpoints = absl::StrSplit(members, ',');
   backend.seed = 0;
-  Choose(&backend.seed, world.random);
+  FillSeed(&backend.seed, world.random);
   // The node owns the loop.
   const std::shared_ptr<Loop> loop(std::shared_ptr<void>(), &this->loop());
   return Coordinator(

@@ -35,13 +35,14 @@ void VirtualTransport::Send(Envelope envelope) {
   envelope.from = endpoint_->self.id;
   for (const Route& route : routes_) {
     if (route.name == envelope.to.name) {
-      network_.Send(address_, network_.WhereIs(route.name, route.addresses), std::move(envelope));
+      network_.Send(address_, network_.ResolveAddress(route.name, route.addresses),
+                    std::move(envelope));
       return;
     }
   }
   if (!IsAnswer(envelope.body)) return;
-  const auto back = endpoint_->ways_back.find(envelope.to.name);
-  if (back == endpoint_->ways_back.end() || back->second.peer != envelope.to) return;
+  const auto back = endpoint_->reply_routes.find(envelope.to.name);
+  if (back == endpoint_->reply_routes.end() || back->second.peer != envelope.to) return;
   network_.Send(address_, back->second.address, std::move(envelope));
 }
 

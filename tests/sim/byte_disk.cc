@@ -77,7 +77,7 @@ class SqliteDisk final : public ByteDisk {
   void FailNextSync() override { files_.FailNextSync(); }
   void FailNothing() override { files_.FailNothing(); }
   void set_full(bool full) override { files_.set_full(full); }
-  void CutNextOpen() override { files_.StopAfter(random_.Below(kSectorsOfAStart)); }
+  void InterruptNextOpen() override { files_.StopAfter(random_.Below(kSectorsOfAStart)); }
   std::string Damage() override;
   std::string fault() const override { return files_.last_fault(); }
   bool reported_damage() const override { return reported_; }
@@ -85,15 +85,15 @@ class SqliteDisk final : public ByteDisk {
 
  private:
   absl::Status Load(LogImage* found);
-  absl::Status Judge(const LogImage& found);
-  void BeSound();
+  absl::Status CheckRecovered(const LogImage& found);
+  void ClearDamage();
   void PutBack(const sqlite::VirtualFiles::Copied& files, LogImage held);
 
   raft::Prng random_;
   Marks& marks_;
   sqlite::VirtualFiles files_;
   std::unique_ptr<Database> database_;
-  LogImage held_;  // all durable data
+  LogImage held_;                 // all durable data
   std::optional<LogImage> torn_;  // held_ plus the write that the crash interrupted
   bool damaged_ = false;
   // The data without the last transaction, which later damage may have destroyed.
@@ -116,7 +116,7 @@ absl::Status SqliteDisk::Load(LogImage* found) {
   absl::StatusOr<std::unique_ptr<Database>> database = Database::Open(files_.Hold(), found);
   if (!database.ok()) return database.status();
   database_ = *std::move(database);
-  return Judge(*found);
+  return CheckRecovered(*found);
 }
 
 absl::StatusOr<LogImage> SqliteDisk::Open(const MemberId& self) {
@@ -136,12 +136,12 @@ absl::StatusOr<LogImage> SqliteDisk::Open(const MemberId& self) {
     return absl::InternalError(absl::StrCat("without cause: ", done.message()));
   }
   files_.DoNotStop();
-  BeSound();
+  ClearDamage();
   held_ = found;
   return found;
 }
 
-absl::Status SqliteDisk::Judge(const LogImage& found) {
+absl::Status SqliteDisk::CheckRecovered(const LogImage& found) {
   const bool all = Same(found, held_);
   if (all || (torn_.has_value() && Same(found, *torn_))) {
     if (torn_.has_value()) marks_.Visit(all ? "torn write dropped" : "torn write found whole");
@@ -207,10 +207,10 @@ void SqliteDisk::Crash(const raft::WriteBatch* next) {
 void SqliteDisk::PutBack(const sqlite::VirtualFiles::Copied& files, LogImage held) {
   files_.PutBack(files);
   held_ = std::move(held);
-  BeSound();
+  ClearDamage();
 }
 
-void SqliteDisk::BeSound() {
+void SqliteDisk::ClearDamage() {
   torn_.reset();
   before_last_.reset();
   behind_.reset();

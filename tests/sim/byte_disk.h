@@ -21,7 +21,7 @@ class ByteDisk : public testing::DiskMedium {
   virtual void FailNothing() = 0;
   virtual void set_full(bool full) = 0;
   // Makes the power fail at a random point of the next Open. Open may finish before that point.
-  virtual void CutNextOpen() = 0;
+  virtual void InterruptNextOpen() = 0;
   // Corrupts or misplaces some data, even while a process has the disk open. Describes the damage.
   virtual std::string Damage() = 0;
 

@@ -40,8 +40,8 @@ void Clients::SetDistance(int i, absl::Duration round_trip, int set_up_trips) {
   slots_[i].set_up = (set_up_trips - 1) * round_trip;
 }
 
-void Clients::Look(int i) {
-  if (running(i)) slots_[i].process->Look();
+void Clients::RecordDeadlines(int i) {
+  if (running(i)) slots_[i].process->RecordDeadlines();
 }
 
 void Clients::Kill(int i) {
@@ -72,13 +72,13 @@ void Clients::Resume() {
   }
 }
 
-void Clients::GiveBackKept(int i) {
-  if (running(i)) slots_[i].process->GiveBackKept();
+void Clients::ReleaseKept(int i) {
+  if (running(i)) slots_[i].process->ReleaseKept();
 }
 void Clients::BeginRound() {
   for (int i = 0; i < size(); ++i) {
     if (running(i)) slots_[i].process->ResetProgress();
-    GiveBackKept(i);
+    ReleaseKept(i);
   }
 }
 
@@ -89,7 +89,7 @@ bool Clients::AllMadeProgress() const {
   return true;
 }
 
-std::string Clients::WhoIsStuck() const {
+std::string Clients::DescribeProcesses() const {
   std::string text;
   for (const Slot& slot : slots_) {
     if (slot.process != nullptr)
@@ -98,14 +98,14 @@ std::string Clients::WhoIsStuck() const {
   return text;
 }
 
-void Clients::TakeAndKeep(int i, const std::string& lock, absl::Duration ttl,
-                          absl::AnyInvocable<void(Revision)> done) {
-  slots_[i].process->TakeAndKeep(lock, ttl, std::move(done));
+void Clients::AcquireAndKeep(int i, const std::string& lock, absl::Duration ttl,
+                             absl::AnyInvocable<void(Revision)> done) {
+  slots_[i].process->AcquireAndKeep(lock, ttl, std::move(done));
 }
 
-void Clients::Need(int i, std::uint32_t machine_version,
-                   absl::AnyInvocable<void(std::optional<bool> taken)> done) {
-  slots_[i].process->Need(machine_version, std::move(done));
+void Clients::SendVersionedCommand(int i, std::uint32_t machine_version,
+                                   absl::AnyInvocable<void(std::optional<bool> taken)> done) {
+  slots_[i].process->SendVersionedCommand(machine_version, std::move(done));
 }
 
 void Clients::List(int i, absl::AnyInvocable<void(absl::StatusOr<LockList>)> done) {

@@ -38,7 +38,7 @@ class Clients {
   void SetDistance(int i, absl::Duration round_trip, int set_up_trips);
   // Makes the client record its sessions' deadlines. Call it before changing the client's clocks: a
   // deadline recorded before the last renewal does not show how a jump affects the current one.
-  void Look(int i);
+  void RecordDeadlines(int i);
 
   // Clients stop starting new work, cancel their waits, and release all grants, including the
   // long-held ones.
@@ -50,17 +50,17 @@ class Clients {
   // client has acquired and released a lock after that.
   void BeginRound();
   bool AllMadeProgress() const;
-  std::string WhoIsStuck() const;
+  std::string DescribeProcesses() const;
 
   // Client `i` waits for `lock` in a separate session, and keeps the lock. `done` gets the token,
   // or 0 on failure.
-  void TakeAndKeep(int i, const std::string& lock, absl::Duration ttl,
-                   absl::AnyInvocable<void(Revision)> done);
-  void GiveBackKept(int i);
+  void AcquireAndKeep(int i, const std::string& lock, absl::Duration ttl,
+                      absl::AnyInvocable<void(Revision)> done);
+  void ReleaseKept(int i);
   // Client `i` sends a command that needs `machine_version`. `done` gets true if the cluster
   // accepted the command, false if it refused the version, and nullopt otherwise.
-  void Need(int i, std::uint32_t machine_version,
-            absl::AnyInvocable<void(std::optional<bool> taken)> done);
+  void SendVersionedCommand(int i, std::uint32_t machine_version,
+                            absl::AnyInvocable<void(std::optional<bool> taken)> done);
   // Makes client `i` list all locks.
   void List(int i, absl::AnyInvocable<void(absl::StatusOr<LockList>)> done);
 

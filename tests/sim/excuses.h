@@ -20,10 +20,10 @@
 namespace tenure::sim::excuses {
 
 // Whether two descendants of one cluster may be serving at once, now or earlier in the run.
-inline bool TwoMayServe(const Facts& facts) { return facts.torn; }
+inline bool TwoMayServe(const Facts& facts) { return facts.split_brain; }
 
 inline bool MayBothHold(const Facts& facts, SessionId one, SessionId other) {
-  if (!facts.torn) return false;
+  if (!facts.split_brain) return false;
   const auto a = facts.opened.find(one);
   const auto b = facts.opened.find(other);
   return a != facts.opened.end() && b != facts.opened.end() && a->second != b->second;
@@ -35,9 +35,9 @@ inline bool EndsLivingSessions(const raft::Entry& entry) { return entry.BeginsCl
 
 // True for an entry that a recovered cluster inherited. Clients never see its results, because its
 // sessions have ended. A member that does not know the new cluster yet may still apply it.
-inline bool IsTakenOver(const Facts& facts, const ClusterId& cluster, const raft::Entry& entry) {
+inline bool IsInherited(const Facts& facts, const ClusterId& cluster, const raft::Entry& entry) {
   if (entry.index < facts.clusters.at(cluster).began) return true;
-  if (facts.torn) return false;
+  if (facts.split_brain) return false;
   const ClusterFacts* const newest = facts.Newest();
   return newest != nullptr && !newest->from.empty() && entry.index < newest->began &&
          newest->committed[entry.index - 1].entry == FactOf(entry);
@@ -45,8 +45,8 @@ inline bool IsTakenOver(const Facts& facts, const ClusterId& cluster, const raft
 
 // With machine version 1, a command that is repeated after a recovery gets the earlier cluster's
 // answer, although the recovery ended its session.
-inline bool GetsTheEarlierAnswer(const Facts& facts, const ClusterId& cluster,
-                                 std::uint32_t machine_version, SessionId session) {
+inline bool GetsPreRecoveryAnswer(const Facts& facts, const ClusterId& cluster,
+                                  std::uint32_t machine_version, SessionId session) {
   if (machine_version >= machine::kSeatsVersion || session == 0) return false;
   return std::any_of(facts.beginnings.begin(), facts.beginnings.end(), [&](const auto& began) {
     return began.second == cluster && session < began.first;
@@ -55,7 +55,7 @@ inline bool GetsTheEarlierAnswer(const Facts& facts, const ClusterId& cluster,
 
 // Whether the recovered cluster `next` lacks the entry `stored`, which stored an outcome or a
 // recovery point.
-inline bool IsLost(const ClusterFacts& next, Index stored) { return stored > next.taken_over; }
+inline bool IsLost(const ClusterFacts& next, Index stored) { return stored > next.inherited; }
 
 }  // namespace tenure::sim::excuses
 

@@ -92,11 +92,11 @@ void ClusterFacts::Raise(Index index, std::uint32_t version) {
 }
 
 bool Facts::Lost(const MemberId& id) const {
-  const auto it = youngest.find(id.name);
-  return it != youngest.end() && it->second != id;
+  const auto it = latest.find(id.name);
+  return it != latest.end() && it->second != id;
 }
 
-bool Facts::GoOnFrom(const IncarnationFacts& kept, const ClusterId& next) {
+bool Facts::RecordRecovery(const IncarnationFacts& kept, const ClusterId& next) {
   if (clusters.contains(next)) return false;
   const ClusterFacts& earlier = clusters[kept.cluster];
   ClusterFacts facts;
@@ -107,18 +107,17 @@ bool Facts::GoOnFrom(const IncarnationFacts& kept, const ClusterId& next) {
     return own != nullptr ? *own == earlier.committed[index - 1].entry
                           : kept.written.Trimmed(index);
   };
-  while (facts.taken_over < earlier.last_committed() && has(facts.taken_over + 1))
-    ++facts.taken_over;
+  while (facts.inherited < earlier.last_committed() && has(facts.inherited + 1)) ++facts.inherited;
   const auto first = [&facts](const auto& all) {
-    return all.begin() + static_cast<std::ptrdiff_t>(std::min(facts.taken_over, all.size()));
+    return all.begin() + static_cast<std::ptrdiff_t>(std::min(facts.inherited, all.size()));
   };
   facts.committed.assign(earlier.committed.begin(), first(earlier.committed));
   facts.applied.assign(earlier.applied.begin(), first(earlier.applied));
   for (const auto& configuration : earlier.configurations) {
-    if (configuration.first <= facts.taken_over) facts.configurations.push_back(configuration);
+    if (configuration.first <= facts.inherited) facts.configurations.push_back(configuration);
   }
   for (const auto& raise : earlier.raises) {
-    if (raise.first <= facts.taken_over) facts.Raise(raise.first, raise.second);
+    if (raise.first <= facts.inherited) facts.Raise(raise.first, raise.second);
   }
   clusters.emplace(next, std::move(facts));
   return true;

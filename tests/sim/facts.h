@@ -26,7 +26,7 @@ struct EntryFact {
   raft::EntryKind kind = raft::EntryKind::kNoOp;
   std::int64_t stamp_ns = 0;
   std::uint64_t content = 0;  // a hash of the whole entry
-  bool asked = false;  // has clients' commands, not only a time stamp
+  bool has_commands = false;  // has clients' commands, not only a time stamp
 
   friend bool operator==(const EntryFact&, const EntryFact&) = default;
 };
@@ -87,16 +87,16 @@ struct IncarnationFacts {
   absl::Duration started;  // real time
   Instant started_by_own_clock;
   bool recovered = false;     // it had data when it started
-  bool kept = false;  // its id is on disk, so it survives a restart
+  bool kept = false;          // its id is on disk, so it survives a restart
   std::uint32_t program = 0;  // the newest machine version its program supports
   // By machine version: when the last process with such a program ended.
   std::map<std::uint32_t, absl::Duration> had_program_until;
   // Set if the disk was rolled back to an older copy: the durable log before the rollback.
-  std::optional<LogFact> before_it_went_back;
-  bool went_back() const { return before_it_went_back.has_value(); }
+  std::optional<LogFact> before_rollback;
+  bool rolled_back() const { return before_rollback.has_value(); }
   // The disk was rolled back at least once. The member's last messages before that may have reached
   // the others only after it asked them for its attested state.
-  bool ever_went_back = false;
+  bool ever_rolled_back = false;
 };
 
 struct CommittedFact {
@@ -112,16 +112,16 @@ struct AppliedFact {
 // One cluster id. A wipe with a new bootstrap creates another cluster, and so does a recovery.
 // operator recovered.
 struct ClusterFacts {
-  ClusterId from;  // the cluster it was recovered from; empty: none
-  Index began = 1;  // the index of its first own entry
-  Index taken_over = 0;  // how many committed entries it inherited
+  ClusterId from;                        // the cluster it was recovered from; empty: none
+  Index began = 1;                       // the index of its first own entry
+  Index inherited = 0;                   // how many committed entries it inherited
   std::vector<CommittedFact> committed;  // of index 1, 2, ...
-  std::vector<AppliedFact> applied;  // same indexes; from the first member to apply
+  std::vector<AppliedFact> applied;      // same indexes; from the first member to apply
   // The committed configurations, in log order.
   std::vector<std::pair<Index, std::shared_ptr<const raft::Configuration>>> configurations;
   std::map<Term, MemberId> leaders;
-  Term last_term = 0;  // the highest term with a leader
-  std::uint32_t machine_version = 0;  // committed; 0: no commit yet
+  Term last_term = 0;                                   // the highest term with a leader
+  std::uint32_t machine_version = 0;                    // committed; 0: no commit yet
   std::vector<std::pair<Index, std::uint32_t>> raises;  // of machine_version, in log order
 
   Index last_committed() const { return committed.size(); }
@@ -133,27 +133,26 @@ struct ClusterFacts {
 struct Facts {
   std::map<MemberId, IncarnationFacts> incarnations;
   // The newest incarnation of each name. All older incarnations are lost for good.
-  std::map<std::string, MemberId> youngest;
+  std::map<std::string, MemberId> latest;
   std::map<ClusterId, ClusterFacts> clusters;
   // The clusters by their first revision. All revisions of a cluster, and so its sessions and
   // tokens, are below those of the next cluster.
   std::map<Revision, ClusterId> beginnings;
-  Revision revision = 0;  // the highest revision that any machine reached
-  std::map<SessionId, absl::Duration>
-      ended;  // when an applied entry first ended each session
+  Revision revision = 0;                      // the highest revision that any machine reached
+  std::map<SessionId, absl::Duration> ended;  // when an applied entry first ended each session
   // Over all clusters: the real time of the latest new commit, and the number of elections won.
   absl::Duration last_commit_at;
   std::uint64_t leader_changes = 0;
 
   // An operator has named running members as lost. Since then two descendants of one cluster may
   // both serve (see excuses.h).
-  bool torn = false;
+  bool split_brain = false;
   std::map<SessionId, ClusterId> opened;  // each session's cluster, if the plan has split brain
 
   bool Lost(const MemberId& id) const;
   // Records that a recovery starts cluster `next` from the written log of `kept`. Returns false if
   // `next` is known already.
-  bool GoOnFrom(const IncarnationFacts& kept, const ClusterId& next);
+  bool RecordRecovery(const IncarnationFacts& kept, const ClusterId& next);
   // The first revision of the cluster that issued revision `given`, or of its oldest ancestor if it
   // was recovered. 0 if no cluster issued it.
   Revision OriginOf(Revision given) const;

@@ -37,19 +37,19 @@ void Faults::SetClocks() {
   for (int i = 0; i < clients_.size(); ++i) ChangeClock(clients_.machine(i), Fault::kSuspendClient);
 }
 
-int Faults::AMember() {
+int Faults::PickMember() {
   const int leader = members_.Leader();
   if (leader >= 0 && scene_.world.Chance(0.4)) return leader;
   return static_cast<int>(scene_.world.RandomBelow(static_cast<std::uint64_t>(members_.size())));
 }
-int Faults::AClient() {
+int Faults::PickClient() {
   return static_cast<int>(scene_.world.RandomBelow(static_cast<std::uint64_t>(clients_.size())));
 }
 std::string Faults::AddressOf(int node) const {
   return node < members_.size() ? members_.address(node) : clients_.name(node - members_.size());
 }
 // A random duration: mostly short, sometimes up to `longest`.
-absl::Duration Faults::AWhile(absl::Duration longest) {
+absl::Duration Faults::UpTo(absl::Duration longest) {
   const absl::Duration shorter = scene_.world.Chance(0.6) ? longest / 8 : longest;
   return scene_.world.RandomDuration(absl::Milliseconds(10), shorter);
 }
@@ -61,12 +61,12 @@ void Faults::Later(absl::Duration delay, absl::AnyInvocable<void()> mend) {
 
 void Faults::Next() {
   if (enabled_.empty()) return;
-  Do(enabled_[scene_.world.RandomBelow(enabled_.size())]);
+  Inject(enabled_[scene_.world.RandomBelow(enabled_.size())]);
 }
 
-void Faults::Do(Fault fault) {
-  const bool done = DoToNetwork(fault) || DoToMember(fault, AMember()) ||
-                    DoToDisk(fault, AMember()) || DoToClient(fault, AClient());
+void Faults::Inject(Fault fault) {
+  const bool done = TryNetwork(fault) || TryMember(fault, PickMember()) ||
+                    TryDisk(fault, PickMember()) || TryClient(fault, PickClient());
   if (!done) return;  // the fault is not possible now
   ++scene_.counts.faults;
   scene_.marks.Visit(absl::StrCat("fault: ", NameOf(fault)));
@@ -93,7 +93,7 @@ void Faults::Noise() {
 void Faults::Partition() {
   std::vector<bool> side(static_cast<std::size_t>(members_.size()));
   if (scene_.world.Chance(0.5)) {
-    side[static_cast<std::size_t>(AMember())] = true;
+    side[static_cast<std::size_t>(PickMember())] = true;
   } else {
     for (std::size_t i = 0; i < side.size(); ++i) side[i] = scene_.world.Chance(0.5);
   }
@@ -105,34 +105,34 @@ void Faults::Partition() {
         scene_.world.network().SetLinks(members_.address(i), members_.address(j), false);
     }
   }
-  scene_.line.Say(absl::StrCat("partition: on one side", text));
+  scene_.timeline.Log(absl::StrCat("partition: on one side", text));
   scene_.partitioned = true;
-  Later(AWhile(absl::Seconds(8)), [this] {
+  Later(UpTo(absl::Seconds(8)), [this] {
     scene_.partitioned = false;
-    scene_.line.Say("all links are whole");
+    scene_.timeline.Log("all links are whole");
     scene_.world.network().MendAll();
   });
 }
 
-bool Faults::DoToNetwork(Fault fault) {
+bool Faults::TryNetwork(Fault fault) {
   testing::VirtualNetwork& network = scene_.world.network();
-  const int a = AMember();
+  const int a = PickMember();
   int b = static_cast<int>(scene_.world.RandomBelow(static_cast<std::uint64_t>(members_.size())));
   if (fault == Fault::kNoise) {
     Noise();
     return true;
   }
   if (fault == Fault::kCutClient) {
-    const int client = AClient();
+    const int client = PickClient();
     const bool all = scene_.world.Chance(0.5);
-    scene_.line.Say(absl::StrCat(clients_.name(client), " is cut off from ",
-                                 all ? "everybody" : members_.name(a)));
+    scene_.timeline.Log(absl::StrCat(clients_.name(client), " is cut off from ",
+                                     all ? "everybody" : members_.name(a)));
     for (int i = 0; i < members_.size(); ++i) {
       if (!all && i != a) continue;
       network.SetLinks(clients_.name(client), members_.address(i), false);
     }
-    Later(AWhile(absl::Seconds(8)), [this, client] {
-      scene_.line.Say(absl::StrCat(clients_.name(client), " is there again"));
+    Later(UpTo(absl::Seconds(8)), [this, client] {
+      scene_.timeline.Log(absl::StrCat(clients_.name(client), " is there again"));
       for (int i = 0; i < members_.size(); ++i)
         scene_.world.network().SetLinks(clients_.name(client), members_.address(i), true);
     });
@@ -152,31 +152,31 @@ bool Faults::DoToNetwork(Fault fault) {
       break;
     case Fault::kOneWay:
       if (scene_.world.Chance(0.5)) {
-        scene_.line.Say(absl::StrCat(from, " to ", to, " is cut"));
+        scene_.timeline.Log(absl::StrCat(from, " to ", to, " is cut"));
         network.SetLink(from, to, false);
-        Later(AWhile(absl::Seconds(8)),
+        Later(UpTo(absl::Seconds(8)),
               [this, from, to] { scene_.world.network().SetLink(from, to, true); });
       } else {
         const bool deaf = scene_.world.Chance(0.5);
-        scene_.line.Say(absl::StrCat(from, deaf ? " is deaf" : " is dumb"));
+        scene_.timeline.Log(absl::StrCat(from, deaf ? " is deaf" : " is dumb"));
         for (int i = 0; i < members_.size(); ++i) {
           if (i != a)
             network.SetLink(deaf ? members_.address(i) : from, deaf ? from : members_.address(i),
                             false);
         }
-        Later(AWhile(absl::Seconds(8)), [this] { scene_.world.network().MendAll(); });
+        Later(UpTo(absl::Seconds(8)), [this] { scene_.world.network().MendAll(); });
       }
       break;
     case Fault::kBrokenLink:
-      scene_.line.Say(absl::StrCat(from, " and ", to, " do not hear each other"));
+      scene_.timeline.Log(absl::StrCat(from, " and ", to, " do not hear each other"));
       network.SetLinks(from, to, false);
-      Later(AWhile(absl::Seconds(10)),
+      Later(UpTo(absl::Seconds(10)),
             [this, from, to] { scene_.world.network().SetLinks(from, to, true); });
       break;
     default:
-      scene_.line.Say(absl::StrCat(from, " to ", to, " is clogged"));
+      scene_.timeline.Log(absl::StrCat(from, " to ", to, " is clogged"));
       network.SetClogged(from, to, true);
-      Later(AWhile(absl::Seconds(4)),
+      Later(UpTo(absl::Seconds(4)),
             [this, from, to] { scene_.world.network().SetClogged(from, to, false); });
   }
   return true;
@@ -186,19 +186,19 @@ bool Faults::DoToNetwork(Fault fault) {
 
 void Faults::Move(int i) {
   members_.Move(i);
-  scene_.line.Say(absl::StrCat(members_.name(i), " moves to ", members_.address(i)));
+  scene_.timeline.Log(absl::StrCat(members_.name(i), " moves to ", members_.address(i)));
 }
 
 void Faults::ReviveMembers() {
   for (int i = 0; i < members_.size(); ++i) {
     const std::uint32_t newer = members_.needed_program(i);
     // After the faults, the operator replaces a damaged disk without waiting for a restart.
-    const bool replace = !scene_.faulty && members_.bytes_rotten(i) && members_.MayForget(i);
+    const bool replace = !scene_.faulty && members_.bytes_rotten(i) && members_.MayKill(i);
     // Without a leader, no member can tell this one to stop. So the operator reads `status`.
     const bool wrong_data = !scene_.faulty && members_.FindsForeignData(i);
-    const bool well = members_.running(i) && members_.stopped(i).ok() && !replace && !wrong_data &&
-                      !members_.outdated(i);
-    if (members_.out(i) || (well && (newer == 0 || members_.rotten(i)))) continue;
+    const bool healthy = members_.running(i) && members_.stopped(i).ok() && !replace &&
+                         !wrong_data && !members_.outdated(i);
+    if (members_.out(i) || (healthy && (newer == 0 || members_.rotten(i)))) continue;
     if (newer != 0) {
       scene_.marks.Visit("too old a program replaced");
       members_.SetProgram(i, newer);
@@ -210,7 +210,7 @@ void Faults::ReviveMembers() {
     }
     if (begun_ && scene_.faulty && scene_.plan.On(Fault::kMove) && scene_.world.Chance(0.2))
       Move(i);
-    scene_.line.Say(absl::StrCat(members_.name(i), " starts again"));
+    scene_.timeline.Log(absl::StrCat(members_.name(i), " starts again"));
     scene_.marks.Visit(scene_.plan.HasDisk(i) ? "restart with its memory"
                                               : "restart as another incarnation");
     members_.Start(i);
@@ -221,26 +221,26 @@ void Faults::ReviveMembers() {
 // If a majority has no disks, killing all members ends the cluster. The operator then empties the
 // remaining disks. A new cluster begins, which does not overlap the old one.
 bool Faults::KillAll() {
-  if (members_.going_back()) return false;
-  const bool anew = !members_.MayAllEnd();
-  if (anew && (wiped_ || scene_.world.Chance(0.5))) return false;
-  const int client = AClient();
-  if (anew && clients_.running(client) && scene_.world.Chance(0.5)) {
+  if (members_.rollback_pending()) return false;
+  const bool wipes = !members_.MayKillAll();
+  if (wipes && (wiped_ || scene_.world.Chance(0.5))) return false;
+  const int client = PickClient();
+  if (wipes && clients_.running(client) && scene_.world.Chance(0.5)) {
     // A new cluster takes time to form. A long lease that was just granted may outlast that time.
-    clients_.TakeAndKeep(client, "lock-0", scene_.plan.ttl_max,
-                         [this, era = era_, client](Revision token) {
-                           if (token == 0) return;
-                           scene_.world.After(absl::ZeroDuration(), [this, era, client] {
-                             if (era != era_ || !KillAll(client)) clients_.GiveBackKept(client);
-                           });
-                         });
+    clients_.AcquireAndKeep(client, "lock-0", scene_.plan.ttl_max,
+                            [this, era = era_, client](Revision token) {
+                              if (token == 0) return;
+                              scene_.world.After(absl::ZeroDuration(), [this, era, client] {
+                                if (era != era_ || !KillAll(client)) clients_.ReleaseKept(client);
+                              });
+                            });
     return true;
   }
   return KillAll(scene_.world.Chance(0.5) ? client : -1);
 }
 bool Faults::KillAll(int unaware) {
-  const bool anew = !members_.MayAllEnd();
-  if (members_.going_back() || (anew && wiped_)) return false;
+  const bool wipes = !members_.MayKillAll();
+  if (members_.rollback_pending() || (wipes && wiped_)) return false;
   if (unaware >= 0) {
     for (int i = 0; i < members_.size(); ++i)
       scene_.world.network().SetLinks(clients_.name(unaware), members_.address(i), false);
@@ -248,12 +248,12 @@ bool Faults::KillAll(int unaware) {
   }
   std::vector<int> foreign;
   for (int i = 0; i < members_.size(); ++i) {
-    if (scene_.plan.On(Fault::kDirectory) && !members_.MayGoOnAlone(i)) foreign.push_back(i);
+    if (scene_.plan.On(Fault::kDirectory) && !members_.MayRunAlone(i)) foreign.push_back(i);
   }
   for (int i = 0; i < members_.size(); ++i) members_.Kill(i);
-  scene_.line.Say("everybody is killed");
-  scene_.marks.Visit(anew ? "cluster wiped" : "all killed at once");
-  if (anew) {
+  scene_.timeline.Log("everybody is killed");
+  scene_.marks.Visit(wipes ? "cluster wiped" : "all killed at once");
+  if (wipes) {
     wiped_ = true;
     for (const int i : foreign) members_.KeepForeignData(i);
     for (int i = 0; i < members_.size(); ++i) members_.Empty(i);
@@ -261,7 +261,7 @@ bool Faults::KillAll(int unaware) {
     history_.AllMayEnd(scene_.world.now());
     operator_.PutIn();  // the new cluster consists of all listed members
   }
-  Later(AWhile(absl::Seconds(3)), [this] { ReviveMembers(); });
+  Later(UpTo(absl::Seconds(3)), [this] { ReviveMembers(); });
   return true;
 }
 
@@ -271,33 +271,33 @@ bool Faults::ChangeProgram(int i) {
       kMachineVersion +
       static_cast<std::uint32_t>(scene_.world.RandomBelow(kNewestProgram - kMachineVersion + 1));
   const std::uint32_t before = members_.program(i);
-  if (program == before || !members_.MayForget(i)) return false;
-  scene_.line.Say(absl::StrCat(members_.name(i), " is killed, and starts with machine version ",
-                               program, " instead of ", before));
+  if (program == before || !members_.MayKill(i)) return false;
+  scene_.timeline.Log(absl::StrCat(members_.name(i), " is killed, and starts with machine version ",
+                                   program, " instead of ", before));
   if (program < before) {
     const bool late = program < scene_.facts.Newest()->machine_version;
     scene_.marks.Visit(late ? "upgrade taken back too late" : "upgrade taken back");
   }
   members_.SetProgram(i, program);
   members_.Kill(i);
-  Later(AWhile(absl::Seconds(3)), [this] { ReviveMembers(); });
+  Later(UpTo(absl::Seconds(3)), [this] { ReviveMembers(); });
   return true;
 }
 
 bool Faults::KillOne(Fault fault, int i) {
-  if (!members_.running(i) || !members_.MayForget(i)) return false;
+  if (!members_.running(i) || !members_.MayKill(i)) return false;
   if (fault == Fault::kKill) {
-    scene_.line.Say(absl::StrCat(members_.name(i), " is killed"));
+    scene_.timeline.Log(absl::StrCat(members_.name(i), " is killed"));
     members_.machine(i).disk().KeepAtNextCrash(scene_.world.RandomBelow(4));
     members_.Kill(i);
   } else {
     members_.KillAtWrite(i, 6);
   }
-  Later(AWhile(absl::Seconds(6)), [this] { ReviveMembers(); });
+  Later(UpTo(absl::Seconds(6)), [this] { ReviveMembers(); });
   return true;
 }
 
-bool Faults::DoToMember(Fault fault, int i) {
+bool Faults::TryMember(Fault fault, int i) {
   VirtualNode& machine = members_.machine(i);
   switch (fault) {
     case Fault::kKill:
@@ -306,10 +306,10 @@ bool Faults::DoToMember(Fault fault, int i) {
     case Fault::kKillAll:
       return KillAll();
     case Fault::kMove:
-      if (!members_.running(i) || !members_.MayForget(i)) return false;
+      if (!members_.running(i) || !members_.MayKill(i)) return false;
       members_.Kill(i);
       Move(i);
-      Later(AWhile(absl::Seconds(3)), [this] { ReviveMembers(); });
+      Later(UpTo(absl::Seconds(3)), [this] { ReviveMembers(); });
       return true;
     case Fault::kRecovery:
       if (scene_.world.Chance(0.3)) return recoveries_.LoseMajority();
@@ -318,10 +318,10 @@ bool Faults::DoToMember(Fault fault, int i) {
     case Fault::kPause:
     case Fault::kSuspend: {
       if (!members_.running(i) || machine.paused()) return false;
-      const absl::Duration how_long = AWhile(absl::Seconds(12));
-      scene_.line.Say(absl::StrCat(members_.name(i),
-                                   fault == Fault::kPause ? " is paused" : " is suspended", " for ",
-                                   absl::FormatDuration(how_long)));
+      const absl::Duration how_long = UpTo(absl::Seconds(12));
+      scene_.timeline.Log(absl::StrCat(members_.name(i),
+                                       fault == Fault::kPause ? " is paused" : " is suspended",
+                                       " for ", absl::FormatDuration(how_long)));
       if (fault == Fault::kPause) {
         machine.Pause();
       } else {
@@ -331,22 +331,22 @@ bool Faults::DoToMember(Fault fault, int i) {
       return true;
     }
     case Fault::kMembers:
-      return operator_.Replace(i, AWhile(absl::Seconds(10)));
+      return operator_.Replace(i, UpTo(absl::Seconds(10)));
     case Fault::kUpgrade:
       return ChangeProgram(i);
     case Fault::kSlow:
       machine.SetTurnCost(
           scene_.world.RandomDuration(absl::Milliseconds(1), absl::Milliseconds(60)));
-      Later(AWhile(absl::Seconds(6)),
+      Later(UpTo(absl::Seconds(6)),
             [this, &machine] { machine.SetTurnCost(scene_.plan.member_turn_cost); });
       return true;
     case Fault::kClockDrift:
     case Fault::kClockJump: {
       const bool holder = scene_.world.Chance(0.5);
-      const int client = holder ? AClient() : -1;
+      const int client = holder ? PickClient() : -1;
       VirtualNode& whose = holder ? clients_.machine(client) : machine;
       if (whose.paused()) return false;
-      if (holder) clients_.Look(client);
+      if (holder) clients_.RecordDeadlines(client);
       const Fault suspension = holder ? Fault::kSuspendClient : Fault::kSuspend;
       if (fault == Fault::kClockDrift) {
         ChangeClock(whose, suspension);
@@ -362,39 +362,39 @@ bool Faults::DoToMember(Fault fault, int i) {
   }
 }
 
-bool Faults::DoToDisk(Fault fault, int i) {
+bool Faults::TryDisk(Fault fault, int i) {
   testing::VirtualDisk& disk = members_.machine(i).disk();
   switch (fault) {
     case Fault::kDiskSlow:
       disk.SetLatency(absl::Milliseconds(1),
                       scene_.world.RandomDuration(absl::Milliseconds(5), absl::Milliseconds(200)));
-      Later(AWhile(absl::Seconds(6)), [this, i, &disk] {
+      Later(UpTo(absl::Seconds(6)), [this, i, &disk] {
         disk.SetLatency(absl::ZeroDuration(), scene_.plan.DiskLatencyMax(i));
       });
       return true;
     case Fault::kDiskStall:
-      scene_.line.Say(absl::StrCat("the disk of ", members_.name(i), " stalls"));
+      scene_.timeline.Log(absl::StrCat("the disk of ", members_.name(i), " stalls"));
       disk.Stall();
-      Later(AWhile(absl::Seconds(6)), [&disk] { disk.Resume(); });
+      Later(UpTo(absl::Seconds(6)), [&disk] { disk.Resume(); });
       return true;
     case Fault::kDiskFail:
-      if (!members_.running(i) || !members_.MayForget(i)) return false;
-      scene_.line.Say(absl::StrCat("the next write of ", members_.name(i), " fails"));
+      if (!members_.running(i) || !members_.MayKill(i)) return false;
+      scene_.timeline.Log(absl::StrCat("the next write of ", members_.name(i), " fails"));
       members_.FailNextWrite(i, absl::DataLossError("the disk is broken"));
-      Later(AWhile(absl::Seconds(6)), [this] { ReviveMembers(); });
+      Later(UpTo(absl::Seconds(6)), [this] { ReviveMembers(); });
       return true;
     case Fault::kDiskSync:
-      if (!scene_.plan.HasDisk(i) || !members_.running(i) || !members_.MayForget(i)) return false;
-      scene_.line.Say(absl::StrCat("the next sync of ", members_.name(i), " fails"));
+      if (!scene_.plan.HasDisk(i) || !members_.running(i) || !members_.MayKill(i)) return false;
+      scene_.timeline.Log(absl::StrCat("the next sync of ", members_.name(i), " fails"));
       members_.FailNextSync(i);
-      Later(AWhile(absl::Seconds(6)), [this] { ReviveMembers(); });
+      Later(UpTo(absl::Seconds(6)), [this] { ReviveMembers(); });
       return true;
     case Fault::kDiskFull:
-      if (!scene_.plan.HasDisk(i) || !members_.running(i) || !members_.MayForget(i)) return false;
-      scene_.line.Say(absl::StrCat("the disk of ", members_.name(i), " is full"));
+      if (!scene_.plan.HasDisk(i) || !members_.running(i) || !members_.MayKill(i)) return false;
+      scene_.timeline.Log(absl::StrCat("the disk of ", members_.name(i), " is full"));
       members_.SetFull(i, true);
-      Later(AWhile(absl::Seconds(6)), [this, i] {
-        scene_.line.Say(absl::StrCat("the disk of ", members_.name(i), " has room again"));
+      Later(UpTo(absl::Seconds(6)), [this, i] {
+        scene_.timeline.Log(absl::StrCat("the disk of ", members_.name(i), " has room again"));
         members_.SetFull(i, false);
         ReviveMembers();
       });
@@ -402,16 +402,16 @@ bool Faults::DoToDisk(Fault fault, int i) {
     case Fault::kDiskRot:
       return Damage(i);
     case Fault::kDiskOlder:
-      return GoBackLater(i);
+      return RollBackLater(i);
     case Fault::kDirectory:
       return MixUpDirectories(i);
     case Fault::kDiskEmpty:
-      if (!scene_.plan.HasDisk(i) || members_.going_back() || !members_.AllRemember(i))
+      if (!scene_.plan.HasDisk(i) || members_.rollback_pending() || !members_.AllVotersUp(i))
         return false;
-      scene_.line.Say(absl::StrCat(members_.name(i), " is killed and loses its disk"));
+      scene_.timeline.Log(absl::StrCat(members_.name(i), " is killed and loses its disk"));
       members_.Kill(i);
       members_.Empty(i);
-      Later(AWhile(absl::Seconds(6)), [this] { ReviveMembers(); });
+      Later(UpTo(absl::Seconds(6)), [this] { ReviveMembers(); });
       return true;
     default:
       return false;
@@ -420,18 +420,18 @@ bool Faults::DoToDisk(Fault fault, int i) {
 
 // Copies the disk now and rolls it back later. The rollback must be survivable: every member that
 // saw the lost state has been running since the copy.
-bool Faults::GoBackLater(int i) {
+bool Faults::RollBackLater(int i) {
   const auto may = [this, i] {
-    return scene_.plan.HasDisk(i) && !members_.going_back() && members_.AllRemember(i);
+    return scene_.plan.HasDisk(i) && !members_.rollback_pending() && members_.AllVotersUp(i);
   };
   if (!may()) return false;
   members_.CopyDisk(i);
-  Later(AWhile(absl::Seconds(4)), [this, i, may, ended = members_.ended()] {
+  Later(UpTo(absl::Seconds(4)), [this, i, may, ended = members_.ended()] {
     if (!may() || members_.ended() != ended || !members_.FollowedSinceCopy(i)) return;
-    scene_.line.Say(absl::StrCat(members_.name(i), " is killed and starts from an older disk"));
+    scene_.timeline.Log(absl::StrCat(members_.name(i), " is killed and starts from an older disk"));
     scene_.marks.Visit("started from an older disk");
-    members_.GoBack(i);
-    Later(AWhile(absl::Seconds(8)), [this] { ReviveMembers(); });
+    members_.RollBackDisk(i);
+    Later(UpTo(absl::Seconds(8)), [this] { ReviveMembers(); });
   });
   return true;
 }
@@ -439,22 +439,24 @@ bool Faults::GoBackLater(int i) {
 // The operator starts the member on another cluster's data, if there is any. Otherwise the operator
 // starts another member on this member's data. Later the operator corrects the mistake.
 bool Faults::MixUpDirectories(int i) {
-  if (!scene_.plan.HasDisk(i) || members_.going_back() || !members_.AllRemember(i)) return false;
+  if (!scene_.plan.HasDisk(i) || members_.rollback_pending() || !members_.AllVotersUp(i))
+    return false;
   if (members_.StartOnForeignData(i)) {
-    scene_.line.Say(absl::StrCat(members_.name(i), " starts on another cluster's data"));
+    scene_.timeline.Log(absl::StrCat(members_.name(i), " starts on another cluster's data"));
     scene_.marks.Visit("started on foreign data");
   } else {
-    scene_.line.Say(absl::StrCat("another member is started on the data of ", members_.name(i)));
+    scene_.timeline.Log(
+        absl::StrCat("another member is started on the data of ", members_.name(i)));
     members_.Kill(i);
     members_.StartAfterAnother(i);
   }
-  Later(AWhile(absl::Seconds(8)), [this] { ReviveMembers(); });
+  Later(UpTo(absl::Seconds(8)), [this] { ReviveMembers(); });
   return true;
 }
 
 // A ByteDisk can be damaged in any way. On other disks only a running member's snapshot is damaged.
 bool Faults::Damage(int i) {
-  const bool bytes = scene_.plan.Having(Disk::kBytes) > 0;
+  const bool bytes = scene_.plan.CountDisks(Disk::kBytes) > 0;
   while (bytes && scene_.plan.disks[i] != Disk::kBytes) i = (i + 1) % members_.size();
   if (!scene_.plan.HasDisk(i) || !operator_.idle()) return false;
   if (bytes && scene_.world.Chance(0.5)) {
@@ -463,9 +465,9 @@ bool Faults::Damage(int i) {
   } else if (!members_.Rot(i)) {
     return false;
   }
-  Later(AWhile(absl::Seconds(8)), [this, i] {
-    if (members_.rotten(i) && members_.MayForget(i)) {
-      scene_.line.Say(absl::StrCat(members_.name(i), " is killed, with its rotten disk"));
+  Later(UpTo(absl::Seconds(8)), [this, i] {
+    if (members_.rotten(i) && members_.MayKill(i)) {
+      scene_.timeline.Log(absl::StrCat(members_.name(i), " is killed, with its rotten disk"));
       members_.Kill(i);
     }
     ReviveMembers();
@@ -475,15 +477,15 @@ bool Faults::Damage(int i) {
 
 // ---- Clients
 
-bool Faults::DoToClient(Fault fault, int i) {
+bool Faults::TryClient(Fault fault, int i) {
   VirtualNode& machine = clients_.machine(i);
   if (!clients_.running(i)) return false;
   switch (fault) {
     case Fault::kPauseClient:
     case Fault::kSuspendClient: {
       if (machine.paused()) return false;
-      const absl::Duration how_long = AWhile(scene_.plan.ttl_max * 1.5);
-      scene_.line.Say(
+      const absl::Duration how_long = UpTo(scene_.plan.ttl_max * 1.5);
+      scene_.timeline.Log(
           absl::StrCat(clients_.name(i), " is paused for ", absl::FormatDuration(how_long)));
       if (fault == Fault::kPauseClient) {
         machine.Pause();
@@ -494,9 +496,9 @@ bool Faults::DoToClient(Fault fault, int i) {
       return true;
     }
     case Fault::kKillClient:
-      scene_.line.Say(absl::StrCat(clients_.name(i), " is killed"));
+      scene_.timeline.Log(absl::StrCat(clients_.name(i), " is killed"));
       clients_.Kill(i);
-      Later(AWhile(absl::Seconds(5)), [this, i] {
+      Later(UpTo(absl::Seconds(5)), [this, i] {
         if (!clients_.running(i)) clients_.Start(i);
       });
       return true;
@@ -540,7 +542,7 @@ void Faults::JumpClock(VirtualNode& machine) {
   if (scene_.plan.wild_clocks) machine.JumpClock(Clock::kMonotonicRaw, by);
 }
 
-absl::Duration Faults::PutBack() const {
+absl::Duration Faults::MaxClockSetback() const {
   absl::Duration most;
   const auto look_at = [&](const VirtualNode& machine) {
     const auto it = jumped_.find(&machine);
@@ -555,7 +557,7 @@ absl::Duration Faults::PutBack() const {
 
 void Faults::Heal() {
   ++era_;
-  scene_.line.Say("all faults end");
+  scene_.timeline.Log("all faults end");
   scene_.partitioned = false;
   scene_.world.network().MendAll();
   LinkOptions link = scene_.plan.link;
@@ -572,7 +574,7 @@ void Faults::Heal() {
     machine.SetTurnCost(scene_.plan.member_turn_cost);
     machine.disk().SetLatency(absl::ZeroDuration(), scene_.plan.DiskLatencyMax(i));
     machine.disk().Resume();
-    members_.SpareAtWrite(i);
+    members_.CancelKillAtWrite(i);
     members_.SetFull(i, false);
     members_.FailNextWrite(i, absl::OkStatus());
   }

@@ -34,19 +34,19 @@ class Faults {
   void ReviveMembers();
   // The largest distance by which jumps left any CLOCK_BOOTTIME behind its highest offset. A
   // member's promises and a client's timers may last that much longer.
-  absl::Duration PutBack() const;
+  absl::Duration MaxClockSetback() const;
 
  private:
-  void Do(Fault fault);
-  bool DoToNetwork(Fault fault);
-  bool DoToMember(Fault fault, int i);
-  bool DoToDisk(Fault fault, int i);
+  void Inject(Fault fault);
+  bool TryNetwork(Fault fault);
+  bool TryMember(Fault fault, int i);
+  bool TryDisk(Fault fault, int i);
   void Move(int i);
-  bool GoBackLater(int i);
+  bool RollBackLater(int i);
   bool Damage(int i);
   bool MixUpDirectories(int i);
   bool ChangeProgram(int i);
-  bool DoToClient(Fault fault, int i);
+  bool TryClient(Fault fault, int i);
   void Partition();
   bool KillOne(Fault fault, int i);  // at once, or at its next write
   bool KillAll();
@@ -56,9 +56,9 @@ class Faults {
   void JumpClock(testing::VirtualNode& machine);
   void Noise();
   // A random member, often the leader.
-  int AMember();
-  int AClient();
-  absl::Duration AWhile(absl::Duration longest);
+  int PickMember();
+  int PickClient();
+  absl::Duration UpTo(absl::Duration longest);
   // Runs `mend` after `delay`, unless Heal has repaired everything before.
   void Later(absl::Duration delay, absl::AnyInvocable<void()> mend);
   std::string AddressOf(int node) const;  // members first, then clients
@@ -74,7 +74,7 @@ class Faults {
   bool begun_ = false;     // there was a first leader
   bool wiped_ = false;
   struct Jumped {
-    absl::Duration by;  // the sum of all jumps
+    absl::Duration by;    // the sum of all jumps
     absl::Duration most;  // the highest value of `by` so far
   };
   std::map<const testing::VirtualNode*, Jumped> jumped_;  // never iterated

@@ -58,8 +58,8 @@ struct Share {
   Revision fence = 0;
   bool shared = false;
   std::uint64_t permits = 0;  // 0: not a semaphore
-  bool breakable = false;  // by an administrator; the holder may learn of it late
-  std::uint64_t id = 0;  // equal for all locks of one set
+  bool breakable = false;     // by an administrator; the holder may learn of it late
+  std::uint64_t id = 0;       // equal for all locks of one set
   int client = 0;
   SessionId session = 0;
   std::function<bool()> valid = nullptr;
@@ -111,7 +111,7 @@ class Invariant {
   // A client's session has expired, for whatever reason.
   virtual void OnExpired(SessionId, absl::Duration /*ttl*/) {}
   // From now on, no session with at least this TTL may expire. An infinite TTL ends the promise.
-  virtual void OnPromise(absl::Duration /*ttl_with_room*/) {}
+  virtual void OnPromise(absl::Duration /*safe_ttl*/) {}
   // A foreign cluster (see Stranger) applied a command.
   virtual void OnAppliedByStranger(const Command&) {}
   // A machine at `revision` answered a read. `committed` was the highest committed revision when

@@ -18,7 +18,7 @@ namespace tenure::sim {
 namespace {
 
 // Whether this step starts a new cluster from the member's log, as an operator's `recover` does.
-bool BeginsAnother(const raft::Output& output) {
+bool BeginsRecoveredCluster(const raft::Output& output) {
   return output.write.has_value() && output.write->entered.has_value() &&
          !output.write->entries.empty() && output.write->entries.back().index > 1 &&
          output.write->entries.back().BeginsCluster();
@@ -47,16 +47,16 @@ Member::~Member() { Destroy(); }
 
 void Member::Destroy() {
   node_.reset();
-  port_to_it_.reset();
+  operator_port_.reset();
   transport_.reset();
   storage_.reset();
 }
 
 // ---- Observing the transport and the storage
 
-class Member::SeenTransport final : public Transport {
+class Member::ObservedTransport final : public Transport {
  public:
-  SeenTransport(Member& member, std::unique_ptr<Transport> under)
+  ObservedTransport(Member& member, std::unique_ptr<Transport> under)
       : member_(member), under_(std::move(under)) {}
   Loop& loop() override { return under_->loop(); }
   absl::Status Start(const Identity& self, TransportSink* sink) override {
@@ -81,12 +81,12 @@ class Member::SeenTransport final : public Transport {
   const std::unique_ptr<Transport> under_;
 };
 
-class Member::SeenStorage final : public Storage {
+class Member::ObservedStorage final : public Storage {
  public:
-  SeenStorage(Member& member, std::unique_ptr<Storage> under)
+  ObservedStorage(Member& member, std::unique_ptr<Storage> under)
       : member_(member), under_(std::move(under)) {}
   absl::StatusOr<Recovered> Open(const MemberId& self) override {
-    const bool held = !member_.forgetful() && member_.bytes() == nullptr;
+    const bool held = !member_.loses_data_on_kill() && member_.bytes() == nullptr;
     if (std::exchange(member_.another_first_, false) && held &&
         under_->Open({"another", self.incarnation}).ok()) {
       return absl::InternalError("another member may start on its data");
@@ -97,7 +97,7 @@ class Member::SeenStorage final : public Storage {
       return absl::DataLossError("its snapshot is damaged");
     }
     const ByteDisk* const bytes = member_.bytes();
-    if (bytes != nullptr && bytes->lost_last()) member_.OnLostLast(recovered->self);
+    if (bytes != nullptr && bytes->lost_last()) member_.OnLastTransactionLost(recovered->self);
     member_.OnOpened(self, *recovered);
     return recovered;
   }
@@ -114,14 +114,14 @@ class Member::SeenStorage final : public Storage {
       if (status.ok()) member.OnDurable(*written);
       if (kill_then && member.kill_once_durable_) {  // unless the faults ended meanwhile
         member.scene_.marks.Visit("killed once durable, before a word");
-        return member.KillWithin();
+        return member.KillWithinTurn();
       }
       std::move(done)(std::move(status));
     });
     if (!kill_now || !member_.alive()) return;
     member_.scene_.marks.Visit("killed with a write on its way");
     member_.machine_->disk().KeepAtNextCrash(member_.keep_);
-    member_.KillWithin();
+    member_.KillWithinTurn();
   }
   absl::StatusOr<std::vector<raft::Entry>> Read(Index first, Index last,
                                                 std::size_t max_bytes) override {
@@ -129,7 +129,7 @@ class Member::SeenStorage final : public Storage {
   }
   absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) override {
     // Not if this process is about to end: the member that receives the snapshot may be lost too.
-    if (member_.rots_when_read_ && !member_.condemned_ && !member_.full_) {
+    if (member_.rots_when_read_ && !member_.kill_pending_ && !member_.full_) {
       member_.rots_when_read_ = false;
       member_.unreadable_ = index;
     }
@@ -153,12 +153,12 @@ void Member::OnOpened(const MemberId& self, const Recovered& recovered) {
   facts.id = id;
   facts.cluster = recovered.cluster;
   facts_ = &facts;
-  emptied_ = bytes_rot_ = last_may_rot_ = rots_when_read_ = told_to_upgrade_ = false;
+  emptied_ = bytes_rot_ = last_may_rot_ = rots_when_read_ = upgrade_required_ = false;
   unreadable_ = 0;
-  back_unjudged_ &= had;  // a disk that was rolled back to empty gives a new incarnation
-  scene_.facts.youngest[id.name] = id;
+  rollback_unchecked_ &= had;  // a disk that was rolled back to empty gives a new incarnation
+  scene_.facts.latest[id.name] = id;
   if (had) {
-    TellAll([&](Invariant& each, const Actor& who) { each.OnRecovered(who, recovered); });
+    NotifyInvariants([&](Invariant& each, const Actor& who) { each.OnRecovered(who, recovered); });
   }
   facts.written.Recover(recovered);
   facts.durable.Recover(recovered);
@@ -177,7 +177,7 @@ void Member::OnOpened(const MemberId& self, const Recovered& recovered) {
 void Member::OnWrite(const raft::WriteBatch& batch) {
   if (batch.entered.has_value()) facts_->cluster = *batch.entered;
   if (batch.forget) facts_->kept = false;
-  TellAll([&](Invariant& each, const Actor& self) { each.OnWrite(self, batch); });
+  NotifyInvariants([&](Invariant& each, const Actor& self) { each.OnWrite(self, batch); });
   facts_->written.Apply(batch);
 }
 
@@ -193,26 +193,27 @@ void Member::OnDurable(const raft::WriteBatch& batch) {
   ended_at_last_durable_ = all_.ended_;
 }
 
-void Member::OnLostLast(const MemberId& id) {
+void Member::OnLastTransactionLost(const MemberId& id) {
   IncarnationFacts& facts = scene_.facts.incarnations[id];
-  facts.before_it_went_back = facts.durable;
-  facts.ever_went_back = true;
-  back_unjudged_ = true;
-  all_.WentBack(*this);
+  facts.before_rollback = facts.durable;
+  facts.ever_rolled_back = true;
+  rollback_unchecked_ = true;
+  all_.OnRolledBack(*this);
 }
 
 void Member::OnSend(const Envelope& envelope) {
-  TellAll([&](Invariant& each, const Actor& self) { each.OnSend(self, envelope); });
+  NotifyInvariants([&](Invariant& each, const Actor& self) { each.OnSend(self, envelope); });
 }
 
 void Member::OnStep(const ClusterId& cluster, const raft::Core& core, const raft::Output& output) {
   if (!alive()) return;
-  if (BeginsAnother(output) && scene_.facts.GoOnFrom(*facts_, cluster)) {
+  if (BeginsRecoveredCluster(output) && scene_.facts.RecordRecovery(*facts_, cluster)) {
     scene_.marks.Visit("cluster recovered");
     scene_.on_recovery();
   }
   ClusterFacts& facts = scene_.facts.clusters[cluster];
-  TellAll([&](Invariant& each, const Actor& self) { each.OnStep(self, cluster, core, output); });
+  NotifyInvariants(
+      [&](Invariant& each, const Actor& self) { each.OnStep(self, cluster, core, output); });
   const bool led = facts_->leads;
   facts_->term = core.term();
   facts_->commit = core.commit_index();
@@ -266,12 +267,12 @@ void Member::OnApplied(const ClusterId& cluster, const raft::Entry& entry,
   if (!alive()) return;
   ClusterFacts& facts = scene_.facts.clusters[cluster];
   bool first = entry.index == facts.applied.size() + 1;
-  if (first && excuses::IsTakenOver(scene_.facts, cluster, entry)) {
+  if (first && excuses::IsInherited(scene_.facts, cluster, entry)) {
     facts.applied.push_back({machine.StateHash(), machine.revision()});
     first = false;
   }
   if (first && entry.BeginsCluster()) scene_.facts.beginnings[machine.revision()] = cluster;
-  TellAll([&](Invariant& each, const Actor& self) {
+  NotifyInvariants([&](Invariant& each, const Actor& self) {
     each.OnApplied(self, {cluster, entry, commands, applied, machine, first});
   });
   facts_->applied = entry.index;
@@ -284,7 +285,8 @@ void Member::OnApplied(const ClusterId& cluster, const raft::Entry& entry,
       scene_.facts.ended.emplace(event.session, scene_.world.now());
   }
   for (const Reply& reply : applied.replies) {
-    const auto* opened = scene_.plan.tears ? std::get_if<SessionOpened>(&reply.result) : nullptr;
+    const auto* opened =
+        scene_.plan.split_brain ? std::get_if<SessionOpened>(&reply.result) : nullptr;
     if (opened != nullptr) scene_.facts.opened.emplace(opened->session, cluster);
   }
 }
@@ -315,8 +317,8 @@ class Member::Port final : public member::PortSink {
           each.answer != nullptr ? *each.answer : machine::DecodeReply(each.reply);
       const bool answered = each.refusal == Refusal::kNone && reply.ok();
       const std::string why = answered ? reply->message : each.message;
-      const bool well = answered && reply->code == ReplyCode::kOk;
-      done(well ? "" : why.empty() ? "refused" : why);
+      const bool accepted = answered && reply->code == ReplyCode::kOk;
+      done(accepted ? "" : why.empty() ? "refused" : why);
     }
   }
 
@@ -329,8 +331,8 @@ class Member::Port final : public member::PortSink {
 
 void Member::Ask(ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done) {
   machine_->loop().Post([this, change = std::move(change), done = std::move(done)]() mutable {
-    if (port_to_it_ == nullptr) port_to_it_ = std::make_unique<Port>(*node_);
-    port_to_it_->Ask(std::move(change), std::move(done));
+    if (operator_port_ == nullptr) operator_port_ = std::make_unique<Port>(*node_);
+    operator_port_->Ask(std::move(change), std::move(done));
   });
 }
 
@@ -340,35 +342,35 @@ void Member::Start() {
   // Sometimes the power fails during the start.
   const bool cut = bytes_ != nullptr && scene_.faulty && scene_.plan.On(Fault::kKill) &&
                    scene_.world.Chance(0.1);
-  if (cut) bytes_->CutNextOpen();
+  if (cut) bytes_->InterruptNextOpen();
   absl::StatusOr<std::unique_ptr<member::Node>> node = Run();
-  if (!node.ok()) return OnNoStart(node.status());
+  if (!node.ok()) return OnStartFailed(node.status());
   node_ = *std::move(node);
   node_->WatchLead();
   scene_.leads[name_] = node_->lead();
 }
 
-void Member::OnNoStart(const absl::Status& why) {
+void Member::OnStartFailed(const absl::Status& why) {
   const bool damaged = unreadable_ != 0 || (bytes_ != nullptr && bytes_->reported_damage());
   const std::string fault = bytes_ == nullptr ? "" : bytes_->fault();
   if (!damaged && fault.empty()) {
     return scene_.Violated("start", absl::StrCat(name_, " does not start: ", why.message()));
   }
-  scene_.line.Say(absl::StrCat(name_, " does not start: ", why.message()));
+  scene_.timeline.Log(absl::StrCat(name_, " does not start: ", why.message()));
   Kill();
   if (full_) return;  // the start must wait until the disk has space
   if (damaged) {
     scene_.marks.Visit("damage reported");
     machine_->disk().Wipe();
     unreadable_ = 0;
-    back_unjudged_ = false;  // the wipe makes the rollback irrelevant
+    rollback_unchecked_ = false;  // the wipe makes the rollback irrelevant
   }
   Start();
 }
 
 int Member::listed() const {
-  const bool began = std::stoi(name_.substr(1)) <= scene_.plan.beginners;
-  return began ? scene_.plan.beginners : scene_.plan.members;
+  const bool began = std::stoi(name_.substr(1)) <= scene_.plan.initial_members;
+  return began ? scene_.plan.initial_members : scene_.plan.members;
 }
 
 absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
@@ -376,11 +378,11 @@ absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
   machine_->Restart();
   stopped_ = absl::OkStatus();
   kill_at_write_ = 0;
-  condemned_ = false;
+  kill_pending_ = false;
   const bool no_room = full_ && bytes_ == nullptr;
   machine_->disk().FailNextWrite(no_room ? absl::UnavailableError("full") : absl::OkStatus());
-  transport_ = std::make_unique<SeenTransport>(*this, machine_->NewTransport());
-  storage_ = std::make_unique<SeenStorage>(*this, machine_->NewStorage());
+  transport_ = std::make_unique<ObservedTransport>(*this, machine_->NewTransport());
+  storage_ = std::make_unique<ObservedStorage>(*this, machine_->NewStorage());
   const Plan& plan = scene_.plan;
   MemberOptions options;
   options.id = name_;
@@ -409,17 +411,17 @@ absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
 
 void Member::OnLog(absl::string_view text) {
   if (absl::EndsWith(text, "it may vote")) {
-    back_unjudged_ = false;
-    facts_->before_it_went_back.reset();  // the rollback lost no attested state
+    rollback_unchecked_ = false;
+    facts_->before_rollback.reset();  // the rollback lost no attested state
   }
-  told_to_upgrade_ |= absl::StrContains(text, "needs machine version");
-  scene_.line.Say(text);
+  upgrade_required_ |= absl::StrContains(text, "needs machine version");
+  scene_.timeline.Log(text);
 }
 
 void Member::OnStopped(absl::Status why) {
-  if (absl::IsAborted(why)) back_unjudged_ = false;
+  if (absl::IsAborted(why)) rollback_unchecked_ = false;
   if (absl::IsUnimplemented(why)) {
-    told_to_upgrade_ = true;
+    upgrade_required_ = true;
     scene_.marks.Visit("stopped, its program being too old");
     if (needed_program() == 0)
       scene_.Violated("versions", absl::StrCat(name_, " cannot go on: ", why.message()));
@@ -428,7 +430,7 @@ void Member::OnStopped(absl::Status why) {
 }
 
 std::uint32_t Member::needed_program() const {
-  if (!told_to_upgrade_) return 0;
+  if (!upgrade_required_) return 0;
   // The version of its own cluster, which may be newly formed, or of the cluster that refuses it.
   std::uint32_t needed = scene_.facts.clusters[facts_->cluster].machine_version;
   if (const ClusterFacts* const newest = scene_.facts.Newest())
@@ -448,9 +450,9 @@ void Member::Kill() {
   Destroy();
 }
 
-void Member::KillWithin() {
+void Member::KillWithinTurn() {
   OnEnd();
-  scene_.line.Say(absl::StrCat(name_, " is killed at a write"));
+  scene_.timeline.Log(absl::StrCat(name_, " is killed at a write"));
   machine_->Kill();
   scene_.world.After(absl::ZeroDuration(), [this] {
     if (!alive()) Destroy();

@@ -46,7 +46,7 @@ class Member final : public member::NodeObserver {
   testing::VirtualNode& machine() const { return *machine_; }
   ByteDisk* bytes() const { return bytes_; }  // null: the disk is not a ByteDisk
   // Damage has destroyed the last transaction of incarnation `id`.
-  void OnLostLast(const MemberId& id);
+  void OnLastTransactionLost(const MemberId& id);
   member::Node* node() const { return node_.get(); }
   const std::string& name() const { return name_; }
   bool has_disk() const { return has_disk_; }
@@ -55,7 +55,7 @@ class Member final : public member::NodeObserver {
   bool rotten() const { return bytes_rot_ || unreadable_ != 0; }
   // Whether its next process will probably be a new incarnation: the member has no disk, has a
   // damaged or emptied disk, or belongs to no cluster yet.
-  bool forgetful() const {
+  bool loses_data_on_kill() const {
     return !has_disk_ || rotten() || facts_ == nullptr || !facts_->kept || emptied_;
   }
   // The machine version that the cluster has told it to upgrade to; 0 if its program is new enough.
@@ -66,44 +66,44 @@ class Member final : public member::NodeObserver {
   bool kill_once_durable_ = false;
   std::size_t keep_ = 0;
   bool out_ = false;
-  int port_ = 1;  // of its address, from the next start on
+  int port_ = 1;      // of its address, from the next start on
   std::string list_;  // the member list that this process was started with
   // How many members its list names.
   int listed() const;
-  bool another_first_ = false;  // the next start first opens the disk under another name
+  bool another_first_ = false;     // the next start first opens the disk under another name
   bool has_foreign_copy_ = false;  // the disk's saved copy holds another cluster's data
-  bool on_foreign_data_ = false;  // it was started on that copy
-  std::uint32_t program_;  // the machine version of its program, from the next start
+  bool on_foreign_data_ = false;   // it was started on that copy
+  std::uint32_t program_;          // the machine version of its program, from the next start
   bool led_since_copy_ = false;
-  bool back_unjudged_ = false;  // rolled back, and the others have not checked that yet
-  bool condemned_ = false;  // a fault will soon end this process
-  bool full_ = false;  // its disk is full
-  bool emptied_ = false;  // its disk was wiped since the last process
-  bool bytes_rot_ = false;       // see rotten()
-  Index unreadable_ = 0;  // index of its damaged snapshot; 0: none
-  bool rots_when_read_ = false;  // the next snapshot that it reads will be damaged
-  bool last_may_rot_ = false;  // no write has become durable since the damage
+  bool rollback_unchecked_ = false;  // rolled back, and the others have not checked that yet
+  bool kill_pending_ = false;        // a fault will soon end this process
+  bool full_ = false;                // its disk is full
+  bool emptied_ = false;             // its disk was wiped since the last process
+  bool bytes_rot_ = false;           // see rotten()
+  Index unreadable_ = 0;             // index of its damaged snapshot; 0: none
+  bool rots_when_read_ = false;      // the next snapshot that it reads will be damaged
+  bool last_may_rot_ = false;        // no write has become durable since the damage
   // At the last durable write: whether this member led, and how many processes had ended.
   bool led_at_last_durable_ = false;
   std::uint64_t ended_at_last_durable_ = 0;
 
  private:
-  class SeenTransport;
-  class SeenStorage;
+  class ObservedTransport;
+  class ObservedStorage;
   class Port;
 
   bool alive() const { return machine_->alive(); }
-  template <typename Tell>  // void(Invariant&, const Actor&)
-  void TellAll(Tell tell) {
+  template <typename Notify>  // void(Invariant&, const Actor&)
+  void NotifyInvariants(Notify notify) {
     // Reads the member's clocks only once, because the invariants take no virtual time.
     const Actor self{facts_, machine_->loop().Now()};
-    scene_.TellAll([&](Invariant& each) { tell(each, self); });
+    scene_.NotifyInvariants([&](Invariant& each) { notify(each, self); });
   }
   // Kills the process within its turn. Its objects are destroyed after the turn.
-  void KillWithin();
+  void KillWithinTurn();
   absl::StatusOr<std::unique_ptr<member::Node>> Run();
   // Repairs a failed start as an operator would. Reports a violation if no fault explains it.
-  void OnNoStart(const absl::Status& why);
+  void OnStartFailed(const absl::Status& why);
   void Commit(ClusterFacts& cluster, const raft::Core& core, const raft::Output& output);
   void OnLog(absl::string_view text);
   void OnStopped(absl::Status why);
@@ -113,13 +113,13 @@ class Member final : public member::NodeObserver {
   Members& all_;
   const std::string name_;
   const bool has_disk_;
-  bool told_to_upgrade_ = false;
+  bool upgrade_required_ = false;
   testing::VirtualNode* machine_ = nullptr;
   ByteDisk* bytes_ = nullptr;
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<Storage> storage_;
   std::unique_ptr<member::Node> node_;
-  std::unique_ptr<Port> port_to_it_;
+  std::unique_ptr<Port> operator_port_;
   IncarnationFacts* facts_ = nullptr;
 };
 

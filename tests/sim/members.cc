@@ -13,7 +13,7 @@ namespace tenure::sim {
 Members::Members(Scene& scene) : scene_(scene), assert_new_(scene.plan.assert_new) {
   for (int i = 0; i < scene.plan.members; ++i) {
     members_.push_back(std::make_unique<Member>(scene, *this, i));
-    members_.back()->out_ = i >= scene.plan.beginners;
+    members_.back()->out_ = i >= scene.plan.initial_members;
   }
 }
 Members::~Members() = default;
@@ -53,22 +53,22 @@ void Members::KillAtWrite(int i, int writes_max) {
   // A ByteDisk tears the first write that is not kept. Keeping fewer makes that mostly the current
   // one.
   member.keep_ = member.bytes() == nullptr ? keep : keep / 2;
-  member.condemned_ = true;
+  member.kill_pending_ = true;
 }
-void Members::SpareAtWrite(int i) {
+void Members::CancelKillAtWrite(int i) {
   members_[i]->kill_at_write_ = 0;
-  members_[i]->condemned_ = false;
+  members_[i]->kill_pending_ = false;
 }
 void Members::FailNextWrite(int i, absl::Status why) {
   Member& member = *members_[i];
-  member.condemned_ = !why.ok();
+  member.kill_pending_ = !why.ok();
   if (member.bytes() == nullptr) return machine(i).disk().FailNextWrite(std::move(why));
   if (why.ok()) return member.bytes()->FailNothing();
   member.bytes()->FailNextWrite();
 }
 void Members::FailNextSync(int i) {
   if (members_[i]->bytes() == nullptr) return FailNextWrite(i, absl::UnavailableError("no sync"));
-  members_[i]->condemned_ = true;
+  members_[i]->kill_pending_ = true;
   members_[i]->bytes()->FailNextSync();
 }
 void Members::SetFull(int i, bool full) {
@@ -85,10 +85,10 @@ void Members::Empty(int i) {
   machine(i).disk().Wipe();
   members_[i]->on_foreign_data_ = false;
   members_[i]->emptied_ = true;
-  members_[i]->back_unjudged_ = false;  // the wipe makes the rollback irrelevant
+  members_[i]->rollback_unchecked_ = false;  // the wipe makes the rollback irrelevant
 }
-void Members::StartWithNothing(int i) {
-  scene_.line.Say(absl::StrCat(name(i), " starts with nothing"));
+void Members::RestartEmpty(int i) {
+  scene_.timeline.Log(absl::StrCat(name(i), " starts with nothing"));
   Kill(i);
   Empty(i);
   Start(i);
@@ -97,7 +97,7 @@ void Members::Move(int i) {
   members_[i]->port_ = 3 - members_[i]->port_;
   scene_.marks.Visit("member moved");
 }
-bool Members::MayGoOnAlone(int i) const {
+bool Members::MayRunAlone(int i) const {
   if (!running(i)) return true;  // unknown, so assume that it can
   const std::vector<MemberStatus> all = Status(i).members;
   return std::count_if(all.begin(), all.end(), [](const MemberStatus& member) {
@@ -118,7 +118,7 @@ bool Members::StartOnForeignData(int i) {
   return true;
 }
 bool Members::FindsForeignData(int i) const {
-  if (!members_[i]->on_foreign_data_ || !well(i)) return false;
+  if (!members_[i]->on_foreign_data_ || !healthy(i)) return false;
   const ClusterStatus status = Status(i);
   return status.leader.empty() && absl::StrContains(status.message, "the data of another cluster");
 }
@@ -137,7 +137,7 @@ bool Members::outdated(int i) const {
   if (members_[i]->list_ == list(members_[i]->listed()) || !Status(i).cluster.empty()) return false;
   // The others may already count it as a member, although it does not know that yet.
   for (int other = 0; other < size(); ++other) {
-    if (running(other) && !Status(other).cluster.empty()) return MayForget(i);
+    if (running(other) && !Status(other).cluster.empty()) return MayKill(i);
   }
   return true;
 }
@@ -145,7 +145,7 @@ void Members::Ask(int i, ChangeMembers change,
                   absl::AnyInvocable<void(const std::string& why)> done) {
   members_[i]->Ask(std::move(change), std::move(done));
 }
-bool Members::gone(int i) const { return !running(i) && members_[i]->forgetful(); }
+bool Members::gone(int i) const { return !running(i) && members_[i]->loses_data_on_kill(); }
 
 void Members::TakeOut(int i) {
   Kill(i);
@@ -175,7 +175,7 @@ bool Members::Active(std::uint32_t machine_version) const {
 bool Members::running(int i) const {
   return members_[i]->node() != nullptr && members_[i]->machine().alive();
 }
-bool Members::well(int i) const {
+bool Members::healthy(int i) const {
   return running(i) && !members_[i]->machine().paused() && members_[i]->stopped_.ok();
 }
 absl::Status Members::stopped(int i) const { return members_[i]->stopped_; }
@@ -186,7 +186,7 @@ int Members::Leader() const {
   int leader = -1;
   Term term = 0;
   for (int i = 0; i < size(); ++i) {
-    if (!well(i)) continue;
+    if (!healthy(i)) continue;
     const IncarnationFacts& facts = scene_.facts.incarnations[id(i)];
     if (!facts.leads || facts.term <= term) continue;
     leader = i;
@@ -231,11 +231,11 @@ bool Members::AllIn() const {
 // committed. So in each half of the committed configuration, the remaining voters must intersect
 // every majority. In a half of even size they can be fewer than a majority. Then no other
 // membership change may be in progress, because it could need one of the lost voters.
-bool Members::MayEnd(absl::Span<const int> ending) const {
-  if (going_back()) return false;
+bool Members::MayKillTogether(absl::Span<const int> ending) const {
+  if (rollback_pending()) return false;
   std::set<MemberId> forgotten;
   for (const int i : ending) {
-    if (members_[i]->forgetful() && running(i)) forgotten.insert(id(i));
+    if (members_[i]->loses_data_on_kill() && running(i)) forgotten.insert(id(i));
   }
   if (forgotten.empty()) return true;
   const raft::Configuration* const now = changing_ || recovering_ ? nullptr : Committed();
@@ -244,7 +244,7 @@ bool Members::MayEnd(absl::Span<const int> ending) const {
     if (half->empty()) continue;
     std::size_t lost = 0;
     for (const raft::Server& voter : *half)
-      lost += forgotten.contains(voter.id) || !Remembers(voter.id) || !KnowsAll(voter.id);
+      lost += forgotten.contains(voter.id) || !HasItsData(voter.id) || !KnowsAllMembers(voter.id);
     const bool even = half->size() % 2 == 0;
     if (even && (now->joint() || !now->learners.empty())) return false;
     if (lost > (even ? half->size() / 2 : half->size() - (half->size() / 2 + 1))) return false;
@@ -253,16 +253,16 @@ bool Members::MayEnd(absl::Span<const int> ending) const {
   return true;
 }
 
-bool Members::MayForget(int i) const { return running(i) && MayEnd({i}); }
+bool Members::MayKill(int i) const { return running(i) && MayKillTogether({i}); }
 
-bool Members::MayAllEnd() const {
+bool Members::MayKillAll() const {
   std::vector<int> all;
   for (int i = 0; i < size(); ++i) all.push_back(i);
-  return MayEnd(all);
+  return MayKillTogether(all);
 }
 
-bool Members::going_back() const {
-  if (back_ >= 0 && members_[back_]->back_unjudged_) return true;
+bool Members::rollback_pending() const {
+  if (last_rolled_back_ >= 0 && members_[last_rolled_back_]->rollback_unchecked_) return true;
   return std::any_of(members_.begin(), members_.end(),
                      [](const auto& member) { return member->last_may_rot_; });
 }
@@ -274,33 +274,33 @@ void Members::CopyDisk(int i) {
 }
 bool Members::FollowedSinceCopy(int i) const { return !members_[i]->led_since_copy_; }
 
-void Members::GoBack(int i) {
-  back_ = i;
+void Members::RollBackDisk(int i) {
+  last_rolled_back_ = i;
   IncarnationFacts& facts = scene_.facts.incarnations[id(i)];
-  facts.before_it_went_back = facts.durable;
-  facts.ever_went_back = true;
+  facts.before_rollback = facts.durable;
+  facts.ever_rolled_back = true;
   Kill(i);
   machine(i).disk().GoBack();
-  members_[i]->back_unjudged_ = true;
+  members_[i]->rollback_unchecked_ = true;
   Start(i);
 }
 
-void Members::WentBack(const Member& member) {
+void Members::OnRolledBack(const Member& member) {
   for (int i = 0; i < size(); ++i) {
-    if (members_[i].get() == &member) back_ = i;
+    if (members_[i].get() == &member) last_rolled_back_ = i;
   }
 }
 
 bool Members::MayDamage(int i) const {
   const Member& member = *members_[i];
-  return member.bytes() != nullptr && running(i) && !going_back() && AllRemember(i) &&
+  return member.bytes() != nullptr && running(i) && !rollback_pending() && AllVotersUp(i) &&
          !scene_.facts.incarnations[id(i)].leads && !member.led_at_last_durable_ &&
          member.ended_at_last_durable_ == ended_;
 }
 
 void Members::Damage(int i) {
   Kill(i);
-  scene_.line.Say(absl::StrCat(name(i), " is killed: ", members_[i]->bytes()->Damage()));
+  scene_.timeline.Log(absl::StrCat(name(i), " is killed: ", members_[i]->bytes()->Damage()));
   Start(i);
 }
 
@@ -313,7 +313,7 @@ bool Members::Rot(int i) {
   if (of_snapshots && scene_.world.Chance(0.5)) {
     member.rots_when_read_ = true;
     what = "whatever snapshot it reads next";
-  } else if (of_snapshots && snapshot != 0 && AllRemember(i)) {
+  } else if (of_snapshots && snapshot != 0 && AllVotersUp(i)) {
     member.unreadable_ = snapshot;
     what = absl::StrCat("snapshot ", snapshot);
   } else if (MayDamage(i)) {
@@ -322,7 +322,7 @@ bool Members::Rot(int i) {
   } else {
     return false;
   }
-  scene_.line.Say(absl::StrCat("the disk of ", name(i), " rots: ", what));
+  scene_.timeline.Log(absl::StrCat("the disk of ", name(i), " rots: ", what));
   return true;
 }
 bool Members::rotten(int i) const { return members_[i]->rotten(); }
@@ -335,11 +335,11 @@ const raft::Configuration* Members::Committed() const {
              : newest->configurations.back().second.get();
 }
 
-bool Members::There(const MemberId& voter) const {
+bool Members::IsUp(const MemberId& voter) const {
   for (int i = 0; i < size(); ++i) {
     const Member& member = *members_[i];
     if (running(i) && id(i) == voter)
-      return member.stopped_.ok() && !member.condemned_ && !member.full_ && !member.bytes_rot_;
+      return member.stopped_.ok() && !member.kill_pending_ && !member.full_ && !member.bytes_rot_;
   }
   return false;
 }
@@ -347,29 +347,30 @@ bool Members::There(const MemberId& voter) const {
 // Whether the voter's log has the newest configuration. If both its list and its log lack an added
 // member, it may discard its log without asking that member (docs/changing.md, Add and remove
 // members).
-bool Members::KnowsAll(const MemberId& voter) const {
+bool Members::KnowsAllMembers(const MemberId& voter) const {
   const ClusterFacts* const newest = scene_.facts.Newest();
-  if (scene_.plan.beginners == scene_.plan.members || newest == nullptr) return true;
+  if (scene_.plan.initial_members == scene_.plan.members || newest == nullptr) return true;
   const auto it = scene_.facts.incarnations.find(voter);
   return it != scene_.facts.incarnations.end() &&
          it->second.written.last_index() >= newest->configurations.back().first;
 }
 
-bool Members::Remembers(const MemberId& voter) const {
-  if (There(voter)) return true;
+bool Members::HasItsData(const MemberId& voter) const {
+  if (IsUp(voter)) return true;
   for (const auto& member : members_) {
-    if (member->name() == voter.name) return !member->forgetful() && !scene_.facts.Lost(voter);
+    if (member->name() == voter.name)
+      return !member->loses_data_on_kill() && !scene_.facts.Lost(voter);
   }
   return false;
 }
 
-bool Members::AllRemember(int i) const {
+bool Members::AllVotersUp(int i) const {
   const raft::Configuration* const now = changing_ || recovering_ ? nullptr : Committed();
   if (now == nullptr || now->joint() || !now->learners.empty() || now->voters.size() == 1)
     return false;
   if (!running(i)) return false;
   return std::all_of(now->voters.begin(), now->voters.end(),
-                     [this](const raft::Server& voter) { return There(voter.id); });
+                     [this](const raft::Server& voter) { return IsUp(voter.id); });
 }
 
 }  // namespace tenure::sim

@@ -43,7 +43,7 @@ class Members {
   // Kills the member within its turn at one of its next `writes_max` writes: when it hands the
   // write to the disk, or when the write becomes durable.
   void KillAtWrite(int i, int writes_max);
-  void SpareAtWrite(int i);  // cancels KillAtWrite
+  void CancelKillAtWrite(int i);  // cancels KillAtWrite
   // Makes the next write fail, so that the member stops itself. An OK status cancels that.
   void FailNextWrite(int i, absl::Status why);
   // FailNextSync makes the next sync fail. A full disk fails all writes, also after a restart,
@@ -52,7 +52,7 @@ class Members {
   void SetFull(int i, bool full);
   bool running(int i) const;
   // The member runs, is not paused, and has not stopped itself.
-  bool well(int i) const;
+  bool healthy(int i) const;
   // Why the member stopped itself, such as a storage failure or being declared lost. Otherwise OK.
   absl::Status stopped(int i) const;
   ClusterStatus Status(int i) const;
@@ -67,18 +67,18 @@ class Members {
   bool AllIn() const;
   // Whether the member may be killed. A member without a disk, or with a damaged one, loses its
   // data then. So enough other members must remain for a quorum.
-  bool MayForget(int i) const;
+  bool MayKill(int i) const;
   // Whether all members may be killed at once.
-  bool MayAllEnd() const;
+  bool MayKillAll() const;
   // Member `i` runs, no membership change is in progress, and all voters run without a pending
   // fault that would end them or destroy their data.
-  bool AllRemember(int i) const;
+  bool AllVotersUp(int i) const;
 
   // Restarts the member from the saved copy of its disk. It stops itself if it has lost attested
   // state. Until that is decided no other member may be killed, because only they know what it
   // lost.
-  void GoBack(int i);
-  bool going_back() const;
+  void RollBackDisk(int i);
+  bool rollback_pending() const;
   // Saves the copy for RollBackDisk.
   void CopyDisk(int i);
   // The member has not led since the copy. A leader counts its own disk for a commit, and the
@@ -106,7 +106,7 @@ class Members {
   // Wipes the disk. The member must not be running.
   void Empty(int i);
   // Kills the member, wipes its disk, and restarts it.
-  void StartWithNothing(int i);
+  void RestartEmpty(int i);
   // Gives a stopped member another address. Only processes that start later have it in their list.
   void Move(int i);
   // Restarts the member on another cluster's data, if KeepForeignData saved any. The member stops
@@ -117,7 +117,7 @@ class Members {
   bool FindsForeignData(int i) const;
   // Whether, by its own log, it may need no other member. Such a member might never learn that its
   // data belongs to another cluster.
-  bool MayGoOnAlone(int i) const;
+  bool MayRunAlone(int i) const;
   // Starts the member after checking that another member cannot start on its data.
   void StartAfterAnother(int i);
   // The member belongs to no cluster yet, and its list has a member's old address.
@@ -148,21 +148,21 @@ class Members {
   // The last committed configuration of the newest cluster, or null.
   const raft::Configuration* Committed() const;
   // Whether these members may be killed at once.
-  bool MayEnd(absl::Span<const int> ending) const;
+  bool MayKillTogether(absl::Span<const int> ending) const;
   // That incarnation runs, and no pending fault will end it or destroy its data.
-  bool There(const MemberId& voter) const;
+  bool IsUp(const MemberId& voter) const;
   // That incarnation runs without a pending fault, or its disk has all its data.
-  bool Remembers(const MemberId& voter) const;
-  bool KnowsAll(const MemberId& voter) const;
+  bool HasItsData(const MemberId& voter) const;
+  bool KnowsAllMembers(const MemberId& voter) const;
 
   friend class Member;
-  void WentBack(const Member& member);
+  void OnRolledBack(const Member& member);
 
   Scene& scene_;
   bool assert_new_;
   bool changing_ = false;
   bool recovering_ = false;
-  int back_ = -1;  // the member whose disk was rolled back last
+  int last_rolled_back_ = -1;  // the member whose disk was rolled back last
   std::uint64_t ended_ = 0;
   std::vector<std::unique_ptr<Member>> members_;
 };

@@ -10,8 +10,8 @@ namespace tenure::sim {
 namespace {
 
 // Short, so that a lost request is repeated soon.
-constexpr absl::Duration kPatience = absl::Seconds(4);
-constexpr absl::Duration kAgain = absl::Milliseconds(500);
+constexpr absl::Duration kRequestTimeout = absl::Seconds(4);
+constexpr absl::Duration kRetryDelay = absl::Milliseconds(500);
 
 }  // namespace
 
@@ -46,7 +46,7 @@ bool Operator::Replace(int member, absl::Duration after) {
     Enter(State::kAdding);
     return true;
   }
-  if (!members_.running(member) || !members_.AllRemember(member)) return false;
+  if (!members_.running(member) || !members_.AllVotersUp(member)) return false;
   member_ = member;
   if (members_.Leader() == member) scene_.marks.Visit("leader to be removed");
   Enter(State::kRemoving);
@@ -79,10 +79,10 @@ void Operator::Enter(State state) {
     case State::kIdle:
       return;
     case State::kRemoving:
-      scene_.line.Say(absl::StrCat(members_.name(member_), " is to be removed"));
+      scene_.timeline.Log(absl::StrCat(members_.name(member_), " is to be removed"));
       return Ask();
     case State::kOut:
-      scene_.line.Say(absl::StrCat(members_.name(member_), " is out"));
+      scene_.timeline.Log(absl::StrCat(members_.name(member_), " is out"));
       scene_.marks.Visit("member removed");
       members_.TakeOut(member_);
       if (finishing_) return Enter(State::kAdding);
@@ -91,7 +91,7 @@ void Operator::Enter(State state) {
       });
       return;
     case State::kAdding:
-      scene_.line.Say(absl::StrCat(members_.name(member_), " is to be added"));
+      scene_.timeline.Log(absl::StrCat(members_.name(member_), " is to be added"));
       if (members_.out(member_)) members_.BringIn(member_);
       return Ask();
   }
@@ -106,9 +106,9 @@ void Operator::Ask() {
     };
     const std::string name = members_.name(member_);
     if (state_ == State::kRemoving) {
-      coordinator_.RemoveMember(name, kPatience, std::move(done));
+      coordinator_.RemoveMember(name, kRequestTimeout, std::move(done));
     } else {
-      coordinator_.AddMember(name, members_.address(member_), kPatience, std::move(done));
+      coordinator_.AddMember(name, members_.address(member_), kRequestTimeout, std::move(done));
     }
   });
 }
@@ -117,13 +117,13 @@ void Operator::OnAnswer(std::uint64_t asked, const absl::Status& answer) {
   if (asked != entered_) return;
   if (!answer.ok()) {
     scene_.marks.Visit("change of members asked again");
-    scene_.line.Say(absl::StrCat("the operator hears: ", answer.message()));
-    if (state_ == State::kAdding && members_.well(member_) &&
+    scene_.timeline.Log(absl::StrCat("the operator hears: ", answer.message()));
+    if (state_ == State::kAdding && members_.healthy(member_) &&
         absl::StrContains(members_.Status(member_).message, "holds the data of another cluster")) {
       scene_.marks.Visit("added with another cluster's data");
-      members_.StartWithNothing(member_);
+      members_.RestartEmpty(member_);
     }
-    scene_.world.After(kAgain, [this, alive = alive_, asked] {
+    scene_.world.After(kRetryDelay, [this, alive = alive_, asked] {
       if (*alive && asked == entered_) Ask();
     });
     return;

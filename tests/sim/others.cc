@@ -24,19 +24,19 @@ void Others::Act(Session& session, Coordinator& coordinator) {
   } else if (dice < 28) {
     if (more) LockJournaled(session);
   } else if (dice < 45) {
-    if (more) TakePermits(session);
+    if (more) AcquirePermits(session);
   } else if (dice < 60) {
-    if (more) TakeSet(session);
+    if (more) AcquireSet(session);
   } else if (dice < 80) {
     if (more) CampaignFor(session);
   } else if (dice < 88) {
     if (scene_.faulty) Break(coordinator);
   } else {
-    Chance(0.5) ? Look(coordinator) : LookAtLock(coordinator);
+    Chance(0.5) ? InspectElection(coordinator) : InspectLock(coordinator);
   }
 }
 
-absl::Duration Others::AWait() {
+absl::Duration Others::RandomWait() {
   switch (Below(4)) {
     case 0:
       return absl::ZeroDuration();
@@ -50,11 +50,11 @@ absl::Duration Others::AWait() {
 }
 
 // Registers the wait `id` and returns its stop token. Sometimes a timer cancels the wait.
-std::stop_token Others::Stopped(std::uint64_t id) {
+std::stop_token Others::RegisterWait(std::uint64_t id) {
   std::stop_token token = waits_[id].get_token();
   if (Chance(0.15)) {
     cancels_[id] = machine_.loop().At(
-        machine_.loop().Now() + Random(absl::ZeroDuration(), absl::Seconds(1)), Safe([this, id] {
+        machine_.loop().Now() + Random(absl::ZeroDuration(), absl::Seconds(1)), IfAlive([this, id] {
           const auto it = waits_.find(id);
           if (it == waits_.end()) return;
           std::stop_source stop = it->second;
@@ -70,15 +70,15 @@ void Others::LockOne(Session& session) {
       Chance(0.2) ? kBreakable : absl::StrCat(kSharedPrefix, Below(kSharedCount));
   const bool shared = Chance(0.6);
   LockOptions options;
-  options.wait = AWait();
-  options.cancel = Stopped(id);
+  options.wait = RandomWait();
+  options.cancel = RegisterWait(id);
   if (Chance(0.5)) options.owner = absl::StrCat("o", Below(2));
   options.reentrant = !shared && !options.owner.empty() && Chance(0.5);
   options.detect_deadlock = !options.owner.empty() && Chance(0.5);
   if (!shared && Chance(0.2)) options.lock_delay = Random(absl::Milliseconds(10), absl::Seconds(1));
   SharedMutex mutex = session.shared_mutex(name);
-  auto done = Safe([this, id, mutex, shared, session = session.id(),
-                    again = options.reentrant](absl::StatusOr<LockGuard> guard) {
+  auto done = IfAlive([this, id, mutex, shared, session = session.id(),
+                       again = options.reentrant](absl::StatusOr<LockGuard> guard) {
     waits_.erase(id);
     cancels_.erase(id);
     if (!guard.ok()) return;
@@ -103,11 +103,11 @@ void Others::LockJournaled(Session& session) {
   const std::string name = absl::StrCat(kJournaledPrefix, Below(kJournaledCount));
   const bool shared = Chance(0.5);
   LockOptions options;
-  options.wait = AWait();
-  options.cancel = Stopped(id);
+  options.wait = RandomWait();
+  options.cancel = RegisterWait(id);
   const auto asked = history_.Asked(name, session.id(), now(), shared);
   SharedMutex mutex = session.shared_mutex(name);
-  auto done = Safe(
+  auto done = IfAlive(
       [this, id, mutex, shared, asked, session = session.id()](absl::StatusOr<LockGuard> guard) {
         waits_.erase(id);
         cancels_.erase(id);
@@ -133,26 +133,27 @@ void Others::LockJournaled(Session& session) {
   }
 }
 
-void Others::TakePermits(Session& session) {
+void Others::AcquirePermits(Session& session) {
   const std::uint64_t id = ++last_id_;
   AcquireOptions options;
   options.permits = 1 + Below(kPermits);
-  options.wait = AWait();
-  options.cancel = Stopped(id);
+  options.wait = RandomWait();
+  options.cancel = RegisterWait(id);
   const std::uint64_t permits = options.permits;
   session.semaphore(kSemaphore, kPermits)
-      .Acquire(std::move(options),
-               Safe([this, id, permits, session = session.id()](absl::StatusOr<LockGuard> guard) {
-                 waits_.erase(id);
-                 cancels_.erase(id);
-                 if (!guard.ok()) return;
-                 Share share{.name = kSemaphore, .token = guard->token(), .permits = permits};
-                 Keep(id, session, {share}).guard = *std::move(guard);
-                 Rearm(id);
-               }));
+      .Acquire(
+          std::move(options),
+          IfAlive([this, id, permits, session = session.id()](absl::StatusOr<LockGuard> guard) {
+            waits_.erase(id);
+            cancels_.erase(id);
+            if (!guard.ok()) return;
+            Share share{.name = kSemaphore, .token = guard->token(), .permits = permits};
+            Keep(id, session, {share}).guard = *std::move(guard);
+            Rearm(id);
+          }));
 }
 
-void Others::TakeSet(Session& session) {
+void Others::AcquireSet(Session& session) {
   const std::uint64_t id = ++last_id_;
   std::vector<LockInSet> locks;
   std::vector<Share> shares;
@@ -170,8 +171,8 @@ void Others::TakeSet(Session& session) {
   std::reverse(locks.begin(), locks.end());
   std::reverse(shares.begin(), shares.end());
   AcquireAllOptions options;
-  options.wait = AWait();
-  options.cancel = Stopped(id);
+  options.wait = RandomWait();
+  options.cancel = RegisterWait(id);
   if (Chance(0.3)) {
     options.owner = absl::StrCat("o", Below(2));
     options.detect_deadlock = true;
@@ -180,8 +181,8 @@ void Others::TakeSet(Session& session) {
       std::any_of(shares.begin(), shares.end(), [](auto& one) { return !one.shared; });
   if (alone && Chance(0.2)) options.lock_delay = Random(absl::Milliseconds(10), absl::Seconds(1));
   session.AcquireAll(std::move(locks), std::move(options),
-                     Safe([this, id, shares = std::move(shares),
-                           session = session.id()](absl::StatusOr<LockSetGuard> set) mutable {
+                     IfAlive([this, id, shares = std::move(shares),
+                              session = session.id()](absl::StatusOr<LockSetGuard> set) mutable {
                        waits_.erase(id);
                        cancels_.erase(id);
                        if (!set.ok()) return;
@@ -198,15 +199,15 @@ void Others::CampaignFor(Session& session) {
   const std::uint64_t id = ++last_id_;
   CampaignOptions options;
   options.value = absl::StrCat("c", client_);
-  options.wait = AWait();
-  options.cancel = Stopped(id);
+  options.wait = RandomWait();
+  options.cancel = RegisterWait(id);
   options.priority = static_cast<std::uint32_t>(Below(3));
   const std::string name = Chance(0.3) ? kBreakable : "race";
   const auto asked = history_.Asked(absl::StrCat("election ", name), session.id(), now());
   Election election = session.election(name);
   election.Campaign(std::move(options),
-                    Safe([this, id, name, asked, election,
-                          session = session.id()](absl::StatusOr<Leadership> lead) {
+                    IfAlive([this, id, name, asked, election,
+                             session = session.id()](absl::StatusOr<Leadership> lead) {
                       waits_.erase(id);
                       cancels_.erase(id);
                       if (!lead.ok()) return;
@@ -227,40 +228,40 @@ void Others::Break(Coordinator& coordinator) {
   if (Chance(0.5)) {
     coordinator.shared_mutex(kBreakable)
         .Inspect(absl::Seconds(2),
-                 Safe([this, coordinator](const absl::StatusOr<LockDescription>& seen) mutable {
+                 IfAlive([this, coordinator](const absl::StatusOr<LockDescription>& seen) mutable {
                    if (!seen.ok()) return;
                    const Revision token = seen->delay != 0 ? seen->delay : seen->holder.token;
                    if (token == 0) return;
                    coordinator.BreakLock(kBreakable, token, "sim", absl::Seconds(2),
-                                         UnderWay([](const absl::Status&) {}));
+                                         TrackCall([](const absl::Status&) {}));
                  }));
     return;
   }
   coordinator.election(kBreakable)
-      .Describe(absl::Seconds(2),
-                Safe([this, coordinator](const absl::StatusOr<ElectionDescription>& seen) mutable {
-                  if (!seen.ok() || seen->leader.token == 0) return;
-                  history_.MayEnd(absl::StrCat("election ", kBreakable), seen->leader.token, now());
-                  coordinator.BreakLeadership(kBreakable, seen->leader.token, "sim",
-                                              absl::Seconds(2),
-                                              UnderWay([](const absl::Status&) {}));
-                }));
+      .Describe(
+          absl::Seconds(2),
+          IfAlive([this, coordinator](const absl::StatusOr<ElectionDescription>& seen) mutable {
+            if (!seen.ok() || seen->leader.token == 0) return;
+            history_.MayEnd(absl::StrCat("election ", kBreakable), seen->leader.token, now());
+            coordinator.BreakLeadership(kBreakable, seen->leader.token, "sim", absl::Seconds(2),
+                                        TrackCall([](const absl::Status&) {}));
+          }));
 }
 
-void Others::Look(Coordinator& coordinator) {
+void Others::InspectElection(Coordinator& coordinator) {
   const std::string name = Chance(0.3) ? kBreakable : "race";
   const auto read = history_.Reading(absl::StrCat("election ", name), now());
   coordinator.election(name).Describe(
-      absl::Seconds(5), Safe([this, read](const absl::StatusOr<ElectionDescription>& seen) {
+      absl::Seconds(5), IfAlive([this, read](const absl::StatusOr<ElectionDescription>& seen) {
         if (seen.ok()) history_.Read(read, seen->leader.token, seen->leader.session, now());
       }));
 }
 
-void Others::LookAtLock(Coordinator& coordinator) {
+void Others::InspectLock(Coordinator& coordinator) {
   const std::string name = absl::StrCat(kJournaledPrefix, Below(kJournaledCount));
   const auto read = history_.Reading(name, now());
   coordinator.shared_mutex(name).Inspect(
-      absl::Seconds(5), Safe([this, read](const absl::StatusOr<LockDescription>& seen) {
+      absl::Seconds(5), IfAlive([this, read](const absl::StatusOr<LockDescription>& seen) {
         if (!seen.ok()) return;
         std::vector<checker::LockHistory::Sharer> sharers;
         for (const LockHolder& each : seen->sharers) sharers.push_back({each.token, each.session});
@@ -297,20 +298,20 @@ void Others::Rearm(std::uint64_t id) {
   const auto it = kept_.find(id);
   if (it == kept_.end()) return;
   Kept& kept = it->second;
-  if (!std::exchange(kept.told, true)) {
+  if (!std::exchange(kept.invariants_notified, true)) {
     scene_.world.MixIntoTrace(kept.shares[0].token);
     const std::vector<const Share*> all = all_shares_();
     for (const Share& share : kept.shares)
-      scene_.TellAll([&](Invariant& each) { each.OnShared(share, all); });
+      scene_.NotifyInvariants([&](Invariant& each) { each.OnShared(share, all); });
   }
   if (kept.over || !scene_.sessions.contains(kept.session)) return Forget(id);
-  if (quiescent_) return GiveBack(id);
+  if (quiescent_) return Release(id);
   const absl::Duration how_long = Chance(0.1) ? scene_.plan.ttl_max : absl::Milliseconds(300);
   kept.timer = machine_.loop().At(machine_.loop().Now() + Random(absl::Milliseconds(1), how_long),
-                                  Safe([this, id] { GoOn(id); }));
+                                  IfAlive([this, id] { ActOnGrant(id); }));
 }
 
-void Others::GoOn(std::uint64_t id) {
+void Others::ActOnGrant(std::uint64_t id) {
   const auto it = kept_.find(id);
   if (it == kept_.end() || it->second.under_way) return;
   Kept& kept = it->second;
@@ -318,8 +319,8 @@ void Others::GoOn(std::uint64_t id) {
     const std::uint64_t dice = Below(10);
     if (dice < 3) {
       kept.under_way = true;
-      kept.lead.Proclaim(absl::StrCat("v", Below(100)), ATimeout(),
-                         UnderWay([this, id](const absl::Status&) {
+      kept.lead.Proclaim(absl::StrCat("v", Below(100)), RandomTimeout(),
+                         TrackCall([this, id](const absl::Status&) {
                            const auto still = kept_.find(id);
                            if (still == kept_.end()) return;
                            still->second.under_way = false;
@@ -327,25 +328,25 @@ void Others::GoOn(std::uint64_t id) {
                          }));
       return;
     }
-    return dice < 6 ? HandOver(id) : GiveBack(id);
+    return dice < 6 ? HandOver(id) : Release(id);
   }
-  if (!kept.mutex.name().empty() && Chance(kept.journaled ? 0.5 : 0.3)) return DowngradeIt(id);
-  GiveBack(id);
+  if (!kept.mutex.name().empty() && Chance(kept.journaled ? 0.5 : 0.3)) return DowngradeLock(id);
+  Release(id);
 }
 
-void Others::DowngradeIt(std::uint64_t id) {
+void Others::DowngradeLock(std::uint64_t id) {
   Kept& kept = kept_.at(id);
   kept.under_way = true;
   kept.shares[0].shared = true;  // readers may be granted from the call on
   checker::LockHistory::Id downgrade = 0;
   if (kept.journaled) {
-    NoteWhetherOver(kept);
+    RecordPossibleExpiry(kept);
     downgrade = history_.Downgrading(kept.guard.name(), kept.guard.token(), now());
   }
   SharedMutex mutex = std::exchange(kept.mutex, SharedMutex());
   mutex.Downgrade(
-      kept.guard, ATimeout(),
-      UnderWay([this, id, downgrade, journaled = kept.journaled](const absl::Status& status) {
+      kept.guard, RandomTimeout(),
+      TrackCall([this, id, downgrade, journaled = kept.journaled](const absl::Status& status) {
         if (journaled && status.ok()) {
           scene_.marks.Visit("journaled lock downgraded");
           history_.Downgraded(downgrade, true, now());
@@ -358,7 +359,7 @@ void Others::DowngradeIt(std::uint64_t id) {
       }));
 }
 
-void Others::GiveBack(std::uint64_t id) {
+void Others::Release(std::uint64_t id) {
   const auto it = kept_.find(id);
   if (it == kept_.end()) return;
   if (it->second.under_way) return;  // Rearm releases it after the answer
@@ -369,11 +370,11 @@ void Others::GiveBack(std::uint64_t id) {
   if (kept.set.size() > 0) {
     LockSetGuard set = std::move(kept.set);
     kept_.erase(it);
-    return set.Unlock(ATimeout(), UnderWay([](const absl::Status&) {}));
+    return set.Unlock(RandomTimeout(), TrackCall([](const absl::Status&) {}));
   }
   LockGuard guard = std::move(kept.guard);
   kept_.erase(it);
-  guard.Unlock(ATimeout(), UnderWay([](const absl::Status&) {}));
+  guard.Unlock(RandomTimeout(), TrackCall([](const absl::Status&) {}));
 }
 
 absl::Duration Others::LastValid(Kept& kept) {
@@ -382,14 +383,15 @@ absl::Duration Others::LastValid(Kept& kept) {
   return kept.last_valid;
 }
 
-void Others::NoteWhetherOver(Kept& kept) {
+void Others::RecordPossibleExpiry(Kept& kept) {
   const absl::Duration valid = LastValid(kept);
   if (valid < now()) history_.MayEnd(kept.shares[0].name, kept.shares[0].token, valid);
 }
 
 // The callback that records the answer to an unlock or a resignation.
-absl::AnyInvocable<void(const absl::Status&)> Others::Ending(checker::LockHistory::Id unlock) {
-  return UnderWay([this, unlock](const absl::Status& status) {
+absl::AnyInvocable<void(const absl::Status&)> Others::UnlockCallback(
+    checker::LockHistory::Id unlock) {
+  return TrackCall([this, unlock](const absl::Status& status) {
     if (status.ok()) history_.Unlocked(unlock, true, now());
     if (absl::IsNotFound(status)) history_.Unlocked(unlock, false, now());
   });
@@ -397,20 +399,20 @@ absl::AnyInvocable<void(const absl::Status&)> Others::Ending(checker::LockHistor
 
 void Others::EndLead(std::uint64_t id) {
   Kept& kept = kept_.at(id);
-  NoteWhetherOver(kept);
+  RecordPossibleExpiry(kept);
   const auto unlock = history_.Unlocking(kept.shares[0].name, kept.lead.term(), now());
   Leadership lead = std::move(kept.lead);
   kept_.erase(id);
-  lead.Resign(ATimeout(), Ending(unlock));
+  lead.Resign(RandomTimeout(), UnlockCallback(unlock));
 }
 
 void Others::EndJournaled(std::uint64_t id) {
   Kept& kept = kept_.at(id);
-  NoteWhetherOver(kept);
+  RecordPossibleExpiry(kept);
   const auto unlock = history_.Unlocking(kept.guard.name(), kept.guard.token(), now());
   LockGuard guard = std::move(kept.guard);
   kept_.erase(id);
-  guard.Unlock(ATimeout(), Ending(unlock));
+  guard.Unlock(RandomTimeout(), UnlockCallback(unlock));
 }
 
 // Hands over to the last candidate, to test a hand-over out of queue order.
@@ -419,7 +421,7 @@ void Others::HandOver(std::uint64_t id) {
   kept.under_way = true;
   ++under_way_;
   kept.election.Describe(
-      absl::Seconds(2), Safe([this, id](const absl::StatusOr<ElectionDescription>& seen) {
+      absl::Seconds(2), IfAlive([this, id](const absl::StatusOr<ElectionDescription>& seen) {
         --under_way_;
         const auto it = kept_.find(id);
         if (it == kept_.end()) return;
@@ -429,10 +431,10 @@ void Others::HandOver(std::uint64_t id) {
         still.under_way = true;
         const std::string& election = still.shares[0].name;
         const Revision term = still.lead.term();
-        NoteWhetherOver(still);
+        RecordPossibleExpiry(still);
         const auto unlock = history_.Unlocking(election, term, now());
-        still.lead.HandOver(seen->candidates.back(), ATimeout(),
-                            UnderWay([this, id, unlock](const absl::Status& status) {
+        still.lead.HandOver(seen->candidates.back(), RandomTimeout(),
+                            TrackCall([this, id, unlock](const absl::Status& status) {
                               if (status.ok()) history_.Unlocked(unlock, true, now());
                               const auto last = kept_.find(id);
                               if (last == kept_.end()) return;
@@ -452,7 +454,7 @@ void Others::Forget(std::uint64_t id) {
   kept_.erase(it);
 }
 
-void Others::OnOver(SessionId session) {
+void Others::OnSessionEnded(SessionId session) {
   std::vector<std::uint64_t> ids;
   for (auto& [id, kept] : kept_) {
     if (kept.session != session) continue;
@@ -469,7 +471,7 @@ void Others::Quiesce() {
   for (std::stop_source& stop : stops) stop.request_stop();
   std::vector<std::uint64_t> ids;
   for (const auto& [id, kept] : kept_) ids.push_back(id);
-  for (const std::uint64_t id : ids) GiveBack(id);
+  for (const std::uint64_t id : ids) Release(id);
 }
 
 void Others::Die() {

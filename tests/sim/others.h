@@ -42,7 +42,7 @@ class Others {
   // Performs one random action.
   void Act(Session& session, Coordinator& coordinator);
   // Drops the grants of a session that has ended.
-  void OnOver(SessionId session);
+  void OnSessionEnded(SessionId session);
   // Cancels all waits, and releases all grants.
   void Quiesce();
   void Resume() { quiescent_ = false; }  // ends Quiesce
@@ -61,16 +61,16 @@ class Others {
     Election election;  // of `lead`
     SharedMutex mutex;  // of `guard`, if it can be downgraded
     std::vector<Share> shares;
-    bool journaled = false;  // in the history: leaderships, kJournaledPrefix locks
-    absl::Duration last_valid;  // when a journaled grant was last seen valid
-    bool told = false;  // the invariants were notified
-    bool under_way = false;  // a call about it is in progress
-    bool over = false;          // its session ended meanwhile
+    bool journaled = false;            // in the history: leaderships, kJournaledPrefix locks
+    absl::Duration last_valid;         // when a journaled grant was last seen valid
+    bool invariants_notified = false;  // the invariants were notified
+    bool under_way = false;            // a call about it is in progress
+    bool over = false;                 // its session ended meanwhile
     TimerHandle timer;
   };
 
   template <typename F>
-  auto Safe(F work) {
+  auto IfAlive(F work) {
     return [alive = alive_, work = std::move(work)](auto&&... args) mutable {
       if (*alive) work(std::forward<decltype(args)>(args)...);
     };
@@ -81,41 +81,41 @@ class Others {
   absl::Duration Random(absl::Duration min, absl::Duration max) {
     return scene_.world.RandomDuration(min, max);
   }
-  absl::Duration AWait();
-  absl::Duration ATimeout() { return Random(absl::Milliseconds(100), absl::Seconds(6)); }
-  std::stop_token Stopped(std::uint64_t id);
+  absl::Duration RandomWait();
+  absl::Duration RandomTimeout() { return Random(absl::Milliseconds(100), absl::Seconds(6)); }
+  std::stop_token RegisterWait(std::uint64_t id);
 
   void LockOne(Session& session);
   void LockJournaled(Session& session);
-  void TakePermits(Session& session);
-  void TakeSet(Session& session);
+  void AcquirePermits(Session& session);
+  void AcquireSet(Session& session);
   void CampaignFor(Session& session);
   void Break(Coordinator& coordinator);
-  void Look(Coordinator& coordinator);
+  void InspectElection(Coordinator& coordinator);
 
   Kept& Keep(std::uint64_t id, SessionId session, std::vector<Share> shares);
   void Rearm(std::uint64_t id);
-  void GoOn(std::uint64_t id);
-  void GiveBack(std::uint64_t id);
+  void ActOnGrant(std::uint64_t id);
+  void Release(std::uint64_t id);
   void EndLead(std::uint64_t id);
   void EndJournaled(std::uint64_t id);
-  void DowngradeIt(std::uint64_t id);
-  void LookAtLock(Coordinator& coordinator);
+  void DowngradeLock(std::uint64_t id);
+  void InspectLock(Coordinator& coordinator);
   void HandOver(std::uint64_t id);
   void Forget(std::uint64_t id);
   // Wraps the callback `done`. Idle() is false until it has run.
   template <typename Done>
-  auto UnderWay(Done done) {
+  auto TrackCall(Done done) {
     ++under_way_;
-    return Safe([this, done = std::move(done)](const absl::Status& status) mutable {
+    return IfAlive([this, done = std::move(done)](const absl::Status& status) mutable {
       --under_way_;
       done(status);
     });
   }
   absl::Duration LastValid(Kept& kept);
   // Records in the history that the grant may have expired, if it is no longer valid.
-  void NoteWhetherOver(Kept& kept);
-  absl::AnyInvocable<void(const absl::Status&)> Ending(checker::LockHistory::Id unlock);
+  void RecordPossibleExpiry(Kept& kept);
+  absl::AnyInvocable<void(const absl::Status&)> UnlockCallback(checker::LockHistory::Id unlock);
 
   Scene& scene_;
   testing::VirtualNode& machine_;

@@ -34,7 +34,7 @@ std::vector<Disk> DrawDisks(raft::Prng& random, int members) {
 }
 
 void DrawDiskFaults(raft::Prng& random, double density, Plan& plan) {
-  const int on_disk = plan.Having(Disk::kImage);
+  const int on_disk = plan.CountDisks(Disk::kImage);
   // ByteDisks need a latency, because a power failure cannot interrupt a write that takes no time.
   const bool slow = plan.disk_latency_max > absl::ZeroDuration();
   int bytes = 1 + static_cast<int>(random.Below(kByteDisksMax));
@@ -46,10 +46,10 @@ void DrawDiskFaults(raft::Prng& random, double density, Plan& plan) {
   for (const Fault fault : {Fault::kDiskSync, Fault::kDiskFull}) {
     plan.enabled[static_cast<int>(fault)] = DrawChance(random, density) && on_disk > 0;
   }
-  const double rot = plan.Having(Disk::kBytes) > 0 ? 0.6 : density;
+  const double rot = plan.CountDisks(Disk::kBytes) > 0 ? 0.6 : density;
   plan.enabled[static_cast<int>(Fault::kDiskRot)] = DrawChance(random, rot) && on_disk > 0;
   plan.strict_restart =
-      plan.On(Fault::kDiskOlder) || (plan.On(Fault::kDiskRot) && plan.Having(Disk::kBytes) > 0);
+      plan.On(Fault::kDiskOlder) || (plan.On(Fault::kDiskRot) && plan.CountDisks(Disk::kBytes) > 0);
 }
 
 void DrawSlowness(raft::Prng& random, Plan& plan) {
@@ -57,16 +57,16 @@ void DrawSlowness(raft::Prng& random, Plan& plan) {
     return absl::Nanoseconds(DrawNs(random, absl::Seconds(min_s), absl::Seconds(max_s)));
   };
   Slowness& slow = plan.slowness;
-  const bool disks = plan.Having(Disk::kNone) < plan.members && DrawChance(random, 0.8);
+  const bool disks = plan.CountDisks(Disk::kNone) < plan.members && DrawChance(random, 0.8);
   if (disks) slow.sync = between(0.5, 2.5);
   if (!disks || DrawChance(random, 0.4)) {
     slow.round_trip = between(0.2, 1.5);
     slow.set_up_trips = 1 + static_cast<int>(random.Below(4));
   }
-  slow.restarts_leader = disks && plan.Having(Disk::kNone) == 0 && DrawChance(random, 0.4);
+  slow.restarts_leader = disks && plan.CountDisks(Disk::kNone) == 0 && DrawChance(random, 0.4);
   // Gives many sessions a long enough TTL. The slow phase replaces a part of the fault phase.
   const absl::Duration ttl =
-      std::min(absl::Trunc(1.5 * plan.TtlWithRoom(), absl::Milliseconds(1)), absl::Seconds(30));
+      std::min(absl::Trunc(1.5 * plan.SafeTtl(), absl::Milliseconds(1)), absl::Seconds(30));
   plan.ttl_max = std::max(plan.ttl_max, ttl);
   plan.ttl_min = plan.ttl_max / 2;
   plan.chaos = std::max(plan.chaos - 2 * plan.ttl_max, absl::Seconds(15));
@@ -164,7 +164,7 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.seed = seed;
   plan.members = pick({1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 6, 7});
   plan.disks = DrawDisks(random, plan.members);
-  const int on_disk = plan.Having(Disk::kImage);
+  const int on_disk = plan.CountDisks(Disk::kImage);
   if (chance(0.4)) {
     plan.heartbeat = between(absl::Milliseconds(40), absl::Milliseconds(150));
     plan.election_min = plan.heartbeat * (2 + static_cast<double>(random.Below(30)) / 10);
@@ -187,7 +187,7 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.fault_gap_max = between(absl::Milliseconds(300), absl::Seconds(4));
   const double density = 0.15 + 0.1 * static_cast<double>(random.Below(6));
   for (int i = 0; i < static_cast<int>(Fault::kMembers); ++i) plan.enabled[i] = chance(density);
-  plan.restless = plan.members >= 3 && chance(0.25);
+  plan.leader_churn = plan.members >= 3 && chance(0.25);
   // A snapshot every few dozen to every thousand entries.
   if (chance(0.5)) plan.snapshot_log_bytes = std::size_t{4096} << random.Below(7);
   plan.varied = chance(0.5);
@@ -207,7 +207,7 @@ Plan DrawPlan(std::uint64_t seed) {
   }
   // With fewer members, all on the short list could be lost at once and form a second cluster.
   const bool one_later = plan.On(Fault::kMembers) && plan.members >= 4 && chance(0.5);
-  plan.beginners = plan.members - (one_later ? 1 : 0);
+  plan.initial_members = plan.members - (one_later ? 1 : 0);
 
   plan.enabled[static_cast<int>(Fault::kRecovery)] = plan.members >= 3 && chance(0.3);
   if (chance(0.5) || plan.On(Fault::kRecovery)) plan.program = kNewestMachineVersion;
@@ -215,18 +215,18 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.enabled[static_cast<int>(Fault::kMove)] = plan.members > 1 && chance(density);
   plan.rolling = (plan.members > 1 || on_disk > 0) && chance(0.2);
   // With machine version 1, both sides of a split brain may issue the same token.
-  plan.tears = plan.members > 1 && plan.program >= kNewestMachineVersion && chance(0.15);
+  plan.split_brain = plan.members > 1 && plan.program >= kNewestMachineVersion && chance(0.15);
   plan.stranger = plan.members >= 3 && chance(0.2);
   if (chance(0.2)) DrawSlowness(random, plan);
   return plan;
 }
 
-absl::Duration Plan::TtlWithRoom() const {
+absl::Duration Plan::SafeTtl() const {
   // A leader with a slow disk hands over to a member without a disk.
-  const bool uneven = slowness.sync > absl::ZeroDuration() && Having(Disk::kNone) > 0;
+  const bool uneven = slowness.sync > absl::ZeroDuration() && CountDisks(Disk::kNone) > 0;
   return slowness.restarts_leader || uneven || priorities
-             ? slowness.TtlWithRoomForElection(election_max, members)
-             : slowness.TtlWithRoom();
+             ? slowness.SafeTtlAcrossElection(election_max, members)
+             : slowness.SafeTtl();
 }
 
 std::string Plan::Describe() const {
@@ -234,8 +234,8 @@ std::string Plan::Describe() const {
   for (int i = 0; i < kFaults; ++i) {
     if (enabled[i]) faults.emplace_back(NameOf(static_cast<Fault>(i)));
   }
-  const int with = members - Having(Disk::kNone);
-  const int bytes = Having(Disk::kBytes);
+  const int with = members - CountDisks(Disk::kNone);
+  const int bytes = CountDisks(Disk::kBytes);
   return absl::StrCat(
       members, " members (",
       with == 0         ? "without disks"
@@ -248,15 +248,15 @@ std::string Plan::Describe() const {
           ? absl::StrCat(", snapshots every ", snapshot_log_bytes, " bytes")
           : "",
       program > kMachineVersion ? ", seats" : "", rough_start ? ", a rough start" : "",
-      beginners < members ? ", one added later" : "", wild_clocks ? ", wild clocks" : "",
+      initial_members < members ? ", one added later" : "", wild_clocks ? ", wild clocks" : "",
       priorities ? ", priorities" : "", lease_reads ? ", reads by lease" : "", "), ", clients,
       " clients with ", sessions, " sessions on ", locks, " locks",
       varied ? " and all else, " : ", ", absl::FormatDuration(chaos),
       " of: ", faults.empty() ? "no faults" : absl::StrJoin(faults, ", "),
       rolling ? "; then a rolling restart" : "",
-      tears ? "; then recoveries on both sides of a partition" : "",
+      split_brain ? "; then recoveries on both sides of a partition" : "",
       stranger ? "; then a stranger at a member's address" : "",
-      restless ? "; then restless leaders" : "", Described(slowness));
+      leader_churn ? "; then restless leaders" : "", Described(slowness));
 }
 
 }  // namespace tenure::sim

@@ -19,34 +19,34 @@ namespace tenure::sim {
 // Kinds of faults. To add one, change this list, DrawPlan and Faults.
 enum class Fault : std::uint8_t {
   kPartition,    // two sides; or one member from all others
-  kOneWay,  // one direction of one link, or of all links of one member
+  kOneWay,       // one direction of one link, or of all links of one member
   kBrokenLink,   // both directions of one link: not transitive
   kClog,         // one direction held back, then released in random order
-  kCutClient,  // cuts a client off from one or all members
-  kNoise,  // new rates of loss, duplication, reordering, late replays and latency
+  kCutClient,    // cuts a client off from one or all members
+  kNoise,        // new rates of loss, duplication, reordering, late replays and latency
   kKill,         // at a random moment; restarted later
   kKillAtWrite,  // when a write was handed to the disk, or just became durable
-  kKillAll,  // all members at once
-  kPause,  // a member, sometimes for longer than every timeout
+  kKillAll,      // all members at once
+  kPause,        // a member, sometimes for longer than every timeout
   kSuspend,      // a member's machine: CLOCK_MONOTONIC_RAW stands still, too
   kSlow,         // turns take long
   kDiskSlow,
   kDiskStall,
   kDiskFail,     // a write fails: the member stops itself, and is started again
-  kDiskOlder,  // a member is killed, and started from an older copy of its disk
+  kDiskOlder,    // a member is killed, and started from an older copy of its disk
   kDiskEmpty,    // a member is killed, and started with nothing on its disk
   kPauseClient,  // sometimes for longer than its lease
   kSuspendClient,
   kKillClient,
   kClockDrift,  // new clock rates, within the plan's bound or beyond it
   kClockJump,   // CLOCK_BOOTTIME alone; both clocks if the plan's clocks are wild
-  kMembers,  // an operator removes a member, and adds it again with an empty disk
-  kUpgrade,  // a member is killed, and started with another machine version
+  kMembers,     // an operator removes a member, and adds it again with an empty disk
+  kUpgrade,     // a member is killed, and started with another machine version
   kDiskSync,    // a sync fails: the member stops itself, and is started again
-  kDiskFull,  // all writes fail, also after a restart, until there is space again
-  kDiskRot,  // a disk is damaged, while its member runs or after it was killed
-  kRecovery,  // a majority loses its data; an operator recovers hastily or needlessly
-  kDirectory,  // a member is started on the data of another cluster or another member
+  kDiskFull,    // all writes fail, also after a restart, until there is space again
+  kDiskRot,     // a disk is damaged, while its member runs or after it was killed
+  kRecovery,    // a majority loses its data; an operator recovers hastily or needlessly
+  kDirectory,   // a member is started on the data of another cluster or another member
   kMove,        // members restart at other addresses
   kCount,
 };
@@ -58,7 +58,7 @@ inline constexpr std::uint32_t kNewestProgram = kNewestMachineVersion + 1;
 
 // Where a member stores its data.
 enum class Disk : std::uint8_t {
-  kNone,  // only in memory
+  kNone,   // only in memory
   kImage,  // on a disk that stores whole writes
   kBytes,  // on a ByteDisk, with the real SQLite storage
 };
@@ -73,18 +73,18 @@ struct Plan {
   absl::Duration election_min = absl::Milliseconds(300);
   absl::Duration election_max = absl::Milliseconds(600);
   absl::Duration ttl_max = absl::Seconds(10);
-  double drift_max = 0.01;  // the bound configured in members and clients
+  double drift_max = 0.01;      // the bound configured in members and clients
   bool assert_new = true;       // at the first start; never after
   bool strict_restart = false;  // for members with disks, if disks may be rolled back
-  bool rough_start = false;  // members start and restart at random times during the bootstrap
+  bool rough_start = false;     // members start and restart at random times during the bootstrap
   // How many members form the cluster: all, or all but the last. An operator adds that one later,
   // and the others' lists never name it.
-  int beginners = 3;
+  int initial_members = 3;
   absl::Duration disk_latency_max;
   std::size_t snapshot_log_bytes = std::size_t{64} << 20;  // far more than a run's log
   std::uint32_t program = kMachineVersion;  // the machine version of the first programs
   absl::Duration member_turn_cost;
-  bool priorities = false;  // members have priorities for leadership
+  bool priorities = false;   // members have priorities for leadership
   bool lease_reads = false;  // never with wild clocks
   testing::LinkOptions link;
 
@@ -105,22 +105,22 @@ struct Plan {
   absl::Duration fault_gap_max = absl::Seconds(2);
   bool enabled[kFaults] = {};
   // After the faults: a holder dies while the leader keeps changing.
-  bool restless = false;
-  bool rolling = false;  // a rolling restart of all members
-  bool tears = false;     // operators recover both sides of a partition
-  bool stranger = false;  // a member moves, and another cluster gets its address
-  Slowness slowness;  // a slow phase without other faults
+  bool leader_churn = false;
+  bool rolling = false;      // a rolling restart of all members
+  bool split_brain = false;  // operators recover both sides of a partition
+  bool stranger = false;     // a member moves, and another cluster gets its address
+  Slowness slowness;         // a slow phase without other faults
 
   bool On(Fault fault) const { return enabled[static_cast<int>(fault)]; }
   bool HasDisk(int member) const { return disks[member] != Disk::kNone; }
-  int Having(Disk disk) const {
+  int CountDisks(Disk disk) const {
     return static_cast<int>(std::count(disks.begin(), disks.end(), disk));
   }
   absl::Duration DiskLatencyMax(int member) const {
     return HasDisk(member) ? disk_latency_max : absl::ZeroDuration();
   }
   // The shortest TTL that must survive the slow phase.
-  absl::Duration TtlWithRoom() const;
+  absl::Duration SafeTtl() const;
   std::string Describe() const;
 };
 

@@ -22,7 +22,8 @@ void Process::Open(Slot& slot) {
   options.label = absl::StrCat("c", number_);
   options.open_timeout = absl::Seconds(10);
   Slot* const where = &slot;
-  coordinator_.OpenSession(std::move(options), Safe([this, where](absl::StatusOr<Session> session) {
+  coordinator_.OpenSession(std::move(options),
+                           IfAlive([this, where](absl::StatusOr<Session> session) {
                              where->opening = false;
                              if (session.ok()) OnSession(*where, *std::move(session));
                            }));
@@ -32,39 +33,39 @@ void Process::OnSession(Slot& slot, Session session) {
   slot.session = std::move(session);
   const SessionId id = slot.session.id();
   scene_.sessions[id] = slot.session;
-  LookAt(slot);
-  slot.session.Watch(Safe([this, id](SessionState state) {
+  RecordDeadline(slot);
+  slot.session.Watch(IfAlive([this, id](SessionState state) {
     if (state == SessionState::kJeopardy) scene_.marks.Visit("session in jeopardy");
     if (state != SessionState::kExpired) return;
     OnExpired(id);
-    OnOver(id, /*told=*/true);
+    OnSessionEnded(id, /*report_loss=*/true);
   }));
 }
 
-void Process::LookAt(Slot& slot) {
+void Process::RecordDeadline(Slot& slot) {
   slot.seen_at = machine_.loop().Now();
   slot.seen_left = slot.session.remaining();
 }
 
-void Process::Look() {
+void Process::RecordDeadlines() {
   for (Slot& slot : sessions_) {
-    if (slot.session.id() != 0 && slot.session.Valid()) LookAt(slot);
+    if (slot.session.id() != 0 && slot.session.Valid()) RecordDeadline(slot);
   }
 }
 
 void Process::OnExpired(SessionId session) {
   const auto it = scene_.sessions.find(session);
   if (it == scene_.sessions.end()) return;
-  scene_.TellAll([&](Invariant& each) { each.OnExpired(session, it->second.ttl()); });
+  scene_.NotifyInvariants([&](Invariant& each) { each.OnExpired(session, it->second.ttl()); });
 }
 
 // Drops all grants of the session, even if the cluster still considers them held.
-void Process::OnOver(SessionId session, bool told) {
+void Process::OnSessionEnded(SessionId session, bool report_loss) {
   for (Slot& slot : sessions_) {
     if (slot.session.id() != session || session == 0) continue;
     const absl::Duration left =
         slot.seen_left - absl::Nanoseconds(machine_.loop().Now().HolderElapsedNs(slot.seen_at));
-    if (told) scene_.TellAll([&](Invariant& each) { each.OnLost(session, left); });
+    if (report_loss) scene_.NotifyInvariants([&](Invariant& each) { each.OnLost(session, left); });
     slot.session = Session();
   }
   if (extra_.id() == session) extra_ = Session();
@@ -74,7 +75,7 @@ void Process::OnOver(SessionId session, bool told) {
     if (held.hold.session == session) ids.push_back(id);
   }
   for (const std::uint64_t id : ids) Drop(id);
-  others_->OnOver(session);
+  others_->OnSessionEnded(session);
   std::erase_if(attempts_,
                 [session](const auto& each) { return each.second.share.session == session; });
 }
@@ -83,7 +84,7 @@ void Process::OnOver(SessionId session, bool told) {
 
 void Process::Act() {
   Rearm();
-  Look();
+  RecordDeadlines();
   if (all_.quiescent_) return;
   Slot& slot = sessions_[scene_.world.RandomBelow(sessions_.size())];
   if (slot.session.id() == 0) {
@@ -93,7 +94,7 @@ void Process::Act() {
   if (scene_.plan.On(Fault::kUpgrade) && Chance(0.05)) {
     const auto newer =
         static_cast<std::uint32_t>(1 + scene_.world.RandomBelow(kNewestProgram - kMachineVersion));
-    return Need(kMachineVersion + newer, [](std::optional<bool>) {});
+    return SendVersionedCommand(kMachineVersion + newer, [](std::optional<bool>) {});
   }
   if (scene_.plan.varied && Chance(0.4)) return others_->Act(slot.session, coordinator_);
   const std::uint64_t dice = scene_.world.RandomBelow(100);
@@ -110,7 +111,7 @@ void Process::Act() {
     const SessionId id = slot.session.id();
     Session session = slot.session;
     session.Close(absl::Seconds(5), [](absl::Status) {});
-    OnOver(id, /*told=*/false);
+    OnSessionEnded(id, /*report_loss=*/false);
   } else if (dice < 97) {
     std::vector<std::uint64_t> ids;
     for (const auto& [id, held] : holds_) ids.push_back(id);
@@ -140,11 +141,11 @@ void Process::LockOne(Slot& slot) {
   }
   options.value = absl::StrCat("c", number_);
   const bool keep = scene_.faulty && Chance(0.02);
-  Ask(slot.session, RandomLock(), std::move(options), keep, nullptr);
+  RequestLock(slot.session, RandomLock(), std::move(options), keep, nullptr);
 }
 
-void Process::Ask(const Session& session, const std::string& lock, LockOptions options, bool keep,
-                  absl::AnyInvocable<void(Revision)> done) {
+void Process::RequestLock(const Session& session, const std::string& lock, LockOptions options,
+                          bool keep, absl::AnyInvocable<void(Revision)> done) {
   const std::uint64_t id = ++all_.last_id_;
   const checker::LockHistory::Id asked = all_.history_.Asked(lock, session.id(), now());
   Wait& wait = waits_[id];
@@ -160,20 +161,21 @@ void Process::Ask(const Session& session, const std::string& lock, LockOptions o
     });
   }
   Mutex mutex = session.mutex(lock);
-  mutex.Lock(
-      std::move(options), Safe([this, id, asked, keep, session_id = session.id(),
-                                done = std::move(done)](absl::StatusOr<LockGuard> guard) mutable {
-        waits_.erase(id);
-        if (!guard.ok()) {
-          if (done) done(0);
-          if (absl::IsAborted(guard.status())) scene_.marks.Visit("wait in vain");
-          return;
-        }
-        const Revision token = guard->token();
-        OnGuard(*std::move(guard), session_id, asked, keep && (scene_.faulty || done != nullptr),
-                /*pinned=*/done != nullptr);
-        if (done) done(token);
-      }));
+  mutex.Lock(std::move(options),
+             IfAlive([this, id, asked, keep, session_id = session.id(),
+                      done = std::move(done)](absl::StatusOr<LockGuard> guard) mutable {
+               waits_.erase(id);
+               if (!guard.ok()) {
+                 if (done) done(0);
+                 if (absl::IsAborted(guard.status())) scene_.marks.Visit("wait in vain");
+                 return;
+               }
+               const Revision token = guard->token();
+               OnGuard(*std::move(guard), session_id, asked,
+                       keep && (scene_.faulty || done != nullptr),
+                       /*pinned=*/done != nullptr);
+               if (done) done(token);
+             }));
 }
 
 void Process::OnGuard(LockGuard guard, SessionId session, checker::LockHistory::Id asked, bool keep,
@@ -187,37 +189,37 @@ void Process::OnGuard(LockGuard guard, SessionId session, checker::LockHistory::
   all_.history_.Granted(asked, hold.token, now());
   scene_.world.MixIntoTrace(hold.token);
   const std::vector<const Hold*> holds = all_.Holds();
-  scene_.TellAll([&](Invariant& each) { each.OnGranted(hold, holds); });
+  scene_.NotifyInvariants([&](Invariant& each) { each.OnGranted(hold, holds); });
   // The session may have ended before the guard arrived.
   if (!scene_.sessions.contains(session)) return Drop(id);
   if (!hold.guard.Valid()) scene_.marks.Visit("granted after the lease was over");
-  WriteUnder(id);
+  GuardedWrite(id);
   if (keep) {
     scene_.marks.Visit("guard kept");
   } else {
     // Long holds only during the faults. Afterwards every client must get a lock in bounded time.
     const bool for_long = Chance(0.1) && scene_.faulty;
     const absl::Duration how_long = for_long ? scene_.plan.ttl_max : absl::Milliseconds(300);
-    held.timer = In(Random(absl::Milliseconds(1), how_long), [this, id] { GiveBack(id); });
+    held.timer = In(Random(absl::Milliseconds(1), how_long), [this, id] { Release(id); });
   }
-  if (all_.quiescent_ && !pinned) GiveBack(id);
+  if (all_.quiescent_ && !pinned) Release(id);
 }
 
 // ---- Guards
 
-void Process::WriteUnder(std::uint64_t id) {
+void Process::GuardedWrite(std::uint64_t id) {
   const auto it = holds_.find(id);
   if (it == holds_.end()) return;
   Held& held = it->second;
   if (held.hold.guard.Valid()) {
     LastValid(held);
-    scene_.TellAll([&](Invariant& each) { each.OnGuardedWrite(held.hold); });
+    scene_.NotifyInvariants([&](Invariant& each) { each.OnGuardedWrite(held.hold); });
   }
   held.write_timer =
-      In(Random(absl::Milliseconds(20), absl::Milliseconds(500)), [this, id] { WriteUnder(id); });
+      In(Random(absl::Milliseconds(20), absl::Milliseconds(500)), [this, id] { GuardedWrite(id); });
 }
 
-void Process::GiveBack(std::uint64_t id) {
+void Process::Release(std::uint64_t id) {
   const auto it = holds_.find(id);
   if (it == holds_.end()) return;
   if (Chance(0.1)) return Drop(id);
@@ -228,7 +230,7 @@ void Process::GiveBack(std::uint64_t id) {
   const checker::LockHistory::Id unlock = all_.history_.Unlocking(hold.lock, hold.token, now());
   ++unlocking_;
   hold.guard.Unlock(Random(absl::Milliseconds(100), absl::Seconds(6)),
-                    Safe([this, unlock](absl::Status status) {
+                    IfAlive([this, unlock](absl::Status status) {
                       --unlocking_;
                       if (status.ok()) {
                         ++scene_.counts.unlocks;
@@ -260,13 +262,13 @@ void Process::Inspect() {
   // Calls the backend directly, because its reply includes the revision.
   coordinator_.backend()->Call(
       std::move(command), {.timeout = absl::Seconds(5), .retry = true},
-      Safe([this, read, committed](absl::StatusOr<Reply> reply) {
+      IfAlive([this, read, committed](absl::StatusOr<Reply> reply) {
         if (!reply.ok()) return scene_.marks.Visit("read failed");
         const auto* described = std::get_if<LockDescription>(&reply->result);
         if (described == nullptr) return;
         ++scene_.counts.reads;
         all_.history_.Read(read, described->holder.token, described->holder.session, now());
-        scene_.TellAll([&](Invariant& each) { each.OnRead(committed, reply->revision); });
+        scene_.NotifyInvariants([&](Invariant& each) { each.OnRead(committed, reply->revision); });
       }));
 }
 
@@ -278,7 +280,7 @@ void Process::Transfer() {
   command.operation =
       ChangeMembers{MemberAction::kTransfer, target == 0 ? "" : absl::StrCat("n", target), ""};
   coordinator_.backend()->Call(std::move(command), {.timeout = absl::Seconds(5), .retry = true},
-                               Safe([this](absl::StatusOr<Reply> reply) {
+                               IfAlive([this](absl::StatusOr<Reply> reply) {
                                  const bool done = reply.ok() && reply->code == ReplyCode::kOk;
                                  scene_.marks.Visit(done ? "transfer done" : "transfer failed");
                                }));
@@ -287,15 +289,15 @@ void Process::Transfer() {
 // Sends a command that needs `machine_version`. Whether it is accepted depends on the active
 // version, so a member with the wrong version reaches a different state. The command opens an
 // unused session.
-void Process::Need(std::uint32_t machine_version,
-                   absl::AnyInvocable<void(std::optional<bool> taken)> done) {
+void Process::SendVersionedCommand(std::uint32_t machine_version,
+                                   absl::AnyInvocable<void(std::optional<bool> taken)> done) {
   Command command;
   command.machine_version = machine_version;
   command.key = {1 + scene_.world.RandomBelow(std::uint64_t{1} << 62), 1};
   command.operation = OpenSession{absl::ToInt64Nanoseconds(scene_.plan.ttl_min), "newer"};
   coordinator_.backend()->Call(
       std::move(command), {.timeout = absl::Seconds(5), .retry = true},
-      Safe([this, done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
+      IfAlive([this, done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
         const bool taken = reply.ok() && reply->code == ReplyCode::kOk;
         const bool refused = absl::IsUnimplemented(reply.status()) ||
                              (reply.ok() && reply->code == ReplyCode::kVersion);
@@ -308,25 +310,26 @@ void Process::Need(std::uint32_t machine_version,
 void Process::List(absl::AnyInvocable<void(absl::StatusOr<LockList>)> done) {
   Command command;
   command.operation = ListLocks{};
-  coordinator_.backend()->Call(std::move(command), {.timeout = absl::Seconds(5), .retry = true},
-                               Safe([done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
-                                 if (!reply.ok()) return done(reply.status());
-                                 auto* list = std::get_if<LockList>(&reply->result);
-                                 if (list == nullptr) return done(absl::InternalError("no list"));
-                                 done(std::move(*list));
-                               }));
+  coordinator_.backend()->Call(
+      std::move(command), {.timeout = absl::Seconds(5), .retry = true},
+      IfAlive([done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
+        if (!reply.ok()) return done(reply.status());
+        auto* list = std::get_if<LockList>(&reply->result);
+        if (list == nullptr) return done(absl::InternalError("no list"));
+        done(std::move(*list));
+      }));
 }
 
 // ---- Requests from Run
 
 void Process::Quiesce() {
-  machine_.loop().Post(Safe([this] {
+  machine_.loop().Post(IfAlive([this] {
     std::vector<std::stop_source> stops;
     for (auto& [id, wait] : waits_) stops.push_back(wait.stop);
     for (std::stop_source& stop : stops) stop.request_stop();
     std::vector<std::uint64_t> ids;
     for (const auto& [id, held] : holds_) ids.push_back(id);
-    for (const std::uint64_t id : ids) GiveBack(id);
+    for (const std::uint64_t id : ids) Release(id);
     ids.clear();
     for (const auto& [id, working] : attempts_) ids.push_back(id);
     for (const std::uint64_t id : ids) FinishAttempt(id);
@@ -334,19 +337,19 @@ void Process::Quiesce() {
   }));
 }
 
-void Process::GiveBackKept() {
-  machine_.loop().Post(Safe([this] {
+void Process::ReleaseKept() {
+  machine_.loop().Post(IfAlive([this] {
     std::vector<std::uint64_t> ids;
     for (const auto& [id, held] : holds_) {
       if (held.keep) ids.push_back(id);
     }
-    for (const std::uint64_t id : ids) GiveBack(id);
+    for (const std::uint64_t id : ids) Release(id);
   }));
 }
 
-void Process::TakeAndKeep(const std::string& lock, absl::Duration ttl,
-                          absl::AnyInvocable<void(Revision)> done) {
-  machine_.loop().Post(Safe([this, lock, ttl, done = std::move(done)]() mutable {
+void Process::AcquireAndKeep(const std::string& lock, absl::Duration ttl,
+                             absl::AnyInvocable<void(Revision)> done) {
+  machine_.loop().Post(IfAlive([this, lock, ttl, done = std::move(done)]() mutable {
     SessionOptions options;
     options.ttl = ttl;
     options.clock_drift_max = scene_.plan.drift_max;
@@ -354,17 +357,17 @@ void Process::TakeAndKeep(const std::string& lock, absl::Duration ttl,
     options.open_timeout = absl::Seconds(60);
     coordinator_.OpenSession(
         std::move(options),
-        Safe([this, lock, done = std::move(done)](absl::StatusOr<Session> session) mutable {
+        IfAlive([this, lock, done = std::move(done)](absl::StatusOr<Session> session) mutable {
           if (!session.ok()) return done(0);
           extra_ = *std::move(session);
           const SessionId id = extra_.id();
           scene_.sessions[id] = extra_;
-          extra_.Watch(Safe([this, id](SessionState state) {
+          extra_.Watch(IfAlive([this, id](SessionState state) {
             if (state != SessionState::kExpired) return;
             OnExpired(id);
-            OnOver(id, /*told=*/false);
+            OnSessionEnded(id, /*report_loss=*/false);
           }));
-          Ask(extra_, lock, {}, /*keep=*/true, std::move(done));
+          RequestLock(extra_, lock, {}, /*keep=*/true, std::move(done));
         }));
   }));
 }

@@ -106,7 +106,7 @@ class Process {
   }
 
   void Quiesce();
-  void GiveBackKept();
+  void ReleaseKept();
   bool Idle() const {
     if (!waits_.empty() || !holds_.empty() || unlocking_ > 0 || cancelling_ > 0) return false;
     if (!attempts_.empty() || finishing_ > 0) return false;
@@ -116,11 +116,11 @@ class Process {
   void ResetProgress() { progressed_ = false; }
   std::string Describe() const;
 
-  void Look();
-  void TakeAndKeep(const std::string& lock, absl::Duration ttl,
-                   absl::AnyInvocable<void(Revision)> done);
-  void Need(std::uint32_t machine_version,
-            absl::AnyInvocable<void(std::optional<bool> taken)> done);
+  void RecordDeadlines();
+  void AcquireAndKeep(const std::string& lock, absl::Duration ttl,
+                      absl::AnyInvocable<void(Revision)> done);
+  void SendVersionedCommand(std::uint32_t machine_version,
+                            absl::AnyInvocable<void(std::optional<bool> taken)> done);
   void List(absl::AnyInvocable<void(absl::StatusOr<LockList>)> done);
   void Resume() { others_->Resume(); }
   void AddShares(std::vector<const Share*>* shares) const {
@@ -147,8 +147,8 @@ class Process {
   };
   struct Held {
     Hold hold;
-    TimerHandle timer;  // for the release
-    TimerHandle write_timer;  // for the next guarded write
+    TimerHandle timer;          // for the release
+    TimerHandle write_timer;    // for the next guarded write
     bool keep = false;          // until the session ends
     absl::Duration last_valid;  // when the guard was last seen valid
   };
@@ -162,7 +162,7 @@ class Process {
 
   // Wraps a callback, so that it is skipped once the process is gone.
   template <typename F>
-  auto Safe(F work) {
+  auto IfAlive(F work) {
     return [alive = alive_, work = std::move(work)](auto&&... args) mutable {
       if (*alive) work(std::forward<decltype(args)>(args)...);
     };
@@ -173,7 +173,7 @@ class Process {
   }
   bool Chance(double p) { return scene_.world.Chance(p); }
   TimerHandle In(absl::Duration delay, absl::AnyInvocable<void()> work) {
-    return machine_.loop().At(machine_.loop().Now() + delay, Safe(std::move(work)));
+    return machine_.loop().At(machine_.loop().Now() + delay, IfAlive(std::move(work)));
   }
 
   // The earliest time at which the cluster may have ended the grant. With wild clocks, that is the
@@ -186,20 +186,20 @@ class Process {
   void Act();
   void Open(Slot& slot);
   void OnSession(Slot& slot, Session session);
-  void LookAt(Slot& slot);
+  void RecordDeadline(Slot& slot);
   void OnExpired(SessionId session);
-  void OnOver(SessionId session, bool told);
+  void OnSessionEnded(SessionId session, bool report_loss);
   void LockOne(Slot& slot);
-  void Ask(const Session& session, const std::string& lock, LockOptions options, bool keep,
-           absl::AnyInvocable<void(Revision)> done);
+  void RequestLock(const Session& session, const std::string& lock, LockOptions options, bool keep,
+                   absl::AnyInvocable<void(Revision)> done);
   void OnGuard(LockGuard guard, SessionId session, checker::LockHistory::Id asked, bool keep,
                bool pinned);
   void BeginOne(Slot& slot);
   void OnBegun(Begun begun, Share share, absl::Duration asked);
   void WorkOn(std::uint64_t id);
   void FinishAttempt(std::uint64_t id);
-  void WriteUnder(std::uint64_t id);
-  void GiveBack(std::uint64_t id);
+  void GuardedWrite(std::uint64_t id);
+  void Release(std::uint64_t id);
   void Drop(std::uint64_t id);
   void Inspect();
   void Transfer();

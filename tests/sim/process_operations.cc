@@ -44,8 +44,8 @@ void Process::BeginOne(Slot& slot) {
   const bool bounded = options.deadline != absl::InfiniteDuration();
   slot.session.idempotency("sim").Begin(
       key, "same", std::move(options),
-      Safe([this, id, key, lock, bounded, asked = now(),
-            session = slot.session.id()](absl::StatusOr<Begun> begun) mutable {
+      IfAlive([this, id, key, lock, bounded, asked = now(),
+               session = slot.session.id()](absl::StatusOr<Begun> begun) mutable {
         waits_.erase(id);
         if (!begun.ok()) return;
         if (begun->state == Begun::State::kDone) {
@@ -56,7 +56,7 @@ void Process::BeginOne(Slot& slot) {
             return scene_.Violated("one outcome", absl::StrCat(key, " is done with ", *result));
           }
           scene_.marks.Visit(result.ok() ? "operation done" : "operation failed");
-          scene_.TellAll([&](Invariant& each) { each.OnOutcome(key, token, asked); });
+          scene_.NotifyInvariants([&](Invariant& each) { each.OnOutcome(key, token, asked); });
           if (key == absl::StrCat("op-", all_.newest_key_)) ++all_.newest_key_;
         } else if (begun->state == Begun::State::kStarted) {
           if (!lock.empty()) scene_.marks.Visit("attempt one with a lock");
@@ -73,7 +73,7 @@ void Process::OnBegun(Begun begun, Share share, absl::Duration asked) {
   const Attempt& attempt = begun.attempt;
   scene_.marks.Visit(attempt.number() == 1 ? "operation begun" : "operation taken over");
   scene_.world.MixIntoTrace(attempt.token());
-  scene_.TellAll([&](Invariant& each) {
+  scene_.NotifyInvariants([&](Invariant& each) {
     each.OnAttempt(attempt.key(), attempt.token(), attempt.recovery_point(), asked);
   });
   if (!scene_.sessions.contains(share.session)) return;  // abandons the attempt
@@ -87,7 +87,7 @@ void Process::OnBegun(Begun begun, Share share, absl::Duration asked) {
   working.share.valid = [&working] { return working.attempt.Valid(); };
   if (!working.share.name.empty()) {
     const std::vector<const Share*> all = all_.Shares();
-    scene_.TellAll([&](Invariant& each) { each.OnShared(working.share, all); });
+    scene_.NotifyInvariants([&](Invariant& each) { each.OnShared(working.share, all); });
   }
   working.timer =
       In(Random(absl::Milliseconds(1), absl::Milliseconds(300)), [this, id] { WorkOn(id); });
@@ -101,11 +101,11 @@ void Process::WorkOn(std::uint64_t id) {
   const std::string point = absl::StrCat(++working.point);
   working.attempt.Checkpoint(
       point, Random(absl::Milliseconds(100), absl::Seconds(6)),
-      Safe([this, id, point, key = working.attempt.key(),
-            token = working.attempt.token()](const absl::Status& status) {
+      IfAlive([this, id, point, key = working.attempt.key(),
+               token = working.attempt.token()](const absl::Status& status) {
         if (status.ok()) {
           scene_.marks.Visit("recovery point kept");
-          scene_.TellAll([&](Invariant& each) { each.OnCheckpoint(key, token, point); });
+          scene_.NotifyInvariants([&](Invariant& each) { each.OnCheckpoint(key, token, point); });
         } else if (absl::IsAborted(status)) {
           scene_.marks.Visit("stale attempt refused");
         }
@@ -123,11 +123,11 @@ void Process::FinishAttempt(std::uint64_t id) {
   attempts_.erase(it);
   if (Chance(0.15)) return scene_.marks.Visit("attempt dropped");
   ++finishing_;
-  auto done = Safe([this, key = attempt.key(), token = attempt.token(),
-                    asked = now()](const absl::Status& status) {
+  auto done = IfAlive([this, key = attempt.key(), token = attempt.token(),
+                       asked = now()](const absl::Status& status) {
     --finishing_;
     if (status.ok()) {
-      scene_.TellAll([&](Invariant& each) { each.OnOutcome(key, token, asked); });
+      scene_.NotifyInvariants([&](Invariant& each) { each.OnOutcome(key, token, asked); });
       if (key == absl::StrCat("op-", all_.newest_key_)) ++all_.newest_key_;
     } else if (absl::IsAborted(status)) {
       scene_.marks.Visit("stale attempt refused");

@@ -13,18 +13,18 @@ namespace tenure::sim {
 // ---- The recover command
 
 void Recoveries::Recover(int member, std::vector<std::string> lost) {
-  if (!members_.well(member)) return;
+  if (!members_.healthy(member)) return;
   const std::string name = members_.name(member);
-  scene_.line.Say(absl::StrCat("the operator recovers ", name, lost.empty() ? "" : " without ",
-                               absl::StrJoin(lost, ", ")));
+  scene_.timeline.Log(absl::StrCat("the operator recovers ", name, lost.empty() ? "" : " without ",
+                                   absl::StrJoin(lost, ", ")));
   ChangeMembers change{.action = MemberAction::kRecover, .name = name, .lost = std::move(lost)};
   members_.Ask(member, std::move(change), [this, name](const std::string& why) {
     scene_.marks.Visit(why.empty() ? "recovery done" : "recovery refused");
-    scene_.line.Say(absl::StrCat(name, " on its recovery: ", why.empty() ? "done" : why));
+    scene_.timeline.Log(absl::StrCat(name, " on its recovery: ", why.empty() ? "done" : why));
   });
 }
 
-std::vector<std::string> Recoveries::Gone() const {
+std::vector<std::string> Recoveries::LostMembers() const {
   std::vector<std::string> names;
   for (int i = 0; i < members_.size(); ++i) {
     if (members_.gone(i)) names.push_back(members_.name(i));
@@ -33,12 +33,12 @@ std::vector<std::string> Recoveries::Gone() const {
 }
 
 void Recoveries::RecoverAny() {
-  Recover(AMember(), scene_.world.Chance(0.5) ? Gone() : std::vector<std::string>());
+  Recover(PickMember(), scene_.world.Chance(0.5) ? LostMembers() : std::vector<std::string>());
 }
 
-int Recoveries::Advised() const {
+int Recoveries::AdvisedMember() const {
   for (int i = 0; i < members_.size(); ++i) {
-    if (!members_.well(i)) continue;
+    if (!members_.healthy(i)) continue;
     const std::string message = members_.Status(i).message;
     for (int each = 0; each < members_.size(); ++each) {
       if (absl::StrContains(message, absl::StrCat("member recover ", members_.name(each))))
@@ -52,7 +52,7 @@ int Recoveries::Advised() const {
 
 bool Recoveries::LoseMajority() {
   const int leader = members_.Leader();
-  if (!idle() || leader < 0 || !members_.AllRemember(leader)) return false;
+  if (!idle() || leader < 0 || !members_.AllVotersUp(leader)) return false;
   std::vector<int> order;
   for (int i = 0; i < members_.size(); ++i) {
     if (!members_.out(i)) order.push_back(i);
@@ -68,7 +68,7 @@ bool Recoveries::LoseMajority() {
   members_.set_recovering(true);
   scene_.marks.Visit("majority lost");
   for (const int i : order) {
-    scene_.line.Say(absl::StrCat(members_.name(i), " is killed, and all that it held is lost"));
+    scene_.timeline.Log(absl::StrCat(members_.name(i), " is killed, and all that it held is lost"));
     members_.Kill(i);
     members_.Empty(i);
     scene_.world.After(scene_.world.RandomDuration(absl::ZeroDuration(), absl::Seconds(3)),
@@ -76,11 +76,11 @@ bool Recoveries::LoseMajority() {
                          if (*alive && !members_.running(i) && !members_.out(i)) members_.Start(i);
                        });
   }
-  GoOn(absl::Seconds(2));
+  ScheduleAct(absl::Seconds(2));
   return true;
 }
 
-void Recoveries::GoOn(absl::Duration longest) {
+void Recoveries::ScheduleAct(absl::Duration longest) {
   scene_.world.After(scene_.world.RandomDuration(absl::Milliseconds(10), longest),
                      [this, alive = alive_] {
                        if (*alive) Act();
@@ -111,20 +111,20 @@ void Recoveries::Act() {
   if (scene_.faulty && scene_.world.Chance(0.5)) {
     RecoverAny();
     if (scene_.world.Chance(0.3)) RecoverAny();
-  } else if (const int advised = Advised(); advised >= 0) {
-    Recover(advised, Gone());
+  } else if (const int advised = AdvisedMember(); advised >= 0) {
+    Recover(advised, LostMembers());
   }
-  GoOn(absl::Seconds(2));
+  ScheduleAct(absl::Seconds(2));
 }
 
 // ---- Two clusters
 
-void Recoveries::Tear() {
+void Recoveries::SplitBrain() {
   sides_.resize(static_cast<std::size_t>(members_.size()));
   for (std::size_t i = 0; i < sides_.size(); ++i) sides_[i] = scene_.world.Chance(0.5);
-  const auto first = static_cast<std::size_t>(AMember());
+  const auto first = static_cast<std::size_t>(PickMember());
   sides_[first] = !sides_[(first + 1) % sides_.size()];
-  scene_.line.Say("the members are cut into two sides");
+  scene_.timeline.Log("the members are cut into two sides");
   for (int i = 0; i < members_.size(); ++i) {
     for (int j = 0; j < i; ++j) {
       if (sides_[static_cast<std::size_t>(i)] != sides_[static_cast<std::size_t>(j)])
@@ -134,23 +134,23 @@ void Recoveries::Tear() {
 }
 
 void Recoveries::Join() {
-  scene_.line.Say("both sides meet again");
+  scene_.timeline.Log("both sides meet again");
   scene_.world.network().MendAll();
   sides_.clear();
   joining_ = true;
 }
 
-void Recoveries::GiveUpAllBut(const ClusterId& kept) {
+void Recoveries::WipeAllOutside(const ClusterId& kept) {
   for (int i = 0; i < members_.size(); ++i) {
     if (!members_.out(i) && members_.running(i) && members_.Status(i).cluster != kept)
-      members_.StartWithNothing(i);
+      members_.RestartEmpty(i);
   }
 }
 
-void Recoveries::Tend() {
-  if (scene_.world.now() < tended_) return;
-  tended_ = scene_.world.now() + absl::Milliseconds(500);
-  if (torn()) {
+void Recoveries::FollowStatusAdvice() {
+  if (scene_.world.now() < next_advice_at_) return;
+  next_advice_at_ = scene_.world.now() + absl::Milliseconds(500);
+  if (split_brain()) {
     for (const bool side : {false, true}) {
       std::vector<int> here;
       std::vector<std::string> others;
@@ -160,11 +160,11 @@ void Recoveries::Tend() {
           others.push_back(members_.name(i));
         } else {
           here.push_back(i);
-          led = led || !members_.well(i) || !members_.Status(i).leader.empty();
+          led = led || !members_.healthy(i) || !members_.Status(i).leader.empty();
         }
       }
       if (led) continue;
-      scene_.facts.torn = true;  // the operator names running members as lost
+      scene_.facts.split_brain = true;  // the operator names running members as lost
       Recover(here[scene_.world.RandomBelow(here.size())], std::move(others));
     }
     return;
@@ -172,23 +172,23 @@ void Recoveries::Tend() {
   if (joining_) {
     std::vector<ClusterId> serving;
     for (int i = 0; i < members_.size(); ++i) {
-      if (!members_.well(i)) continue;
+      if (!members_.healthy(i)) continue;
       const ClusterStatus status = members_.Status(i);
       if (status.leader == members_.id(i)) serving.push_back(status.cluster);
     }
     if (serving.empty()) return;
-    GiveUpAllBut(serving[scene_.world.RandomBelow(serving.size())]);
+    WipeAllOutside(serving[scene_.world.RandomBelow(serving.size())]);
     joining_ = false;
     return;
   }
   for (int i = 0; i < members_.size(); ++i) {
-    if (!members_.well(i)) continue;
+    if (!members_.healthy(i)) continue;
     if (!absl::StrContains(members_.Status(i).message, "does not join")) continue;
-    if (!scene_.facts.torn) {
+    if (!scene_.facts.split_brain) {
       return scene_.Violated("recovery",
                              absl::StrCat(members_.name(i), " holds more than was kept"));
     }
-    members_.StartWithNothing(i);
+    members_.RestartEmpty(i);
   }
 }
 

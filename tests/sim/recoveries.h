@@ -26,24 +26,24 @@ class Recoveries {
   // possible now.
   bool LoseMajority();
   // Partitions the members into two sides, and recovers each side without a leader, until Join.
-  void Tear();
-  bool torn() const { return !sides_.empty(); }
+  void SplitBrain();
+  bool split_brain() const { return !sides_.empty(); }
   void Join();
   // Follows the advice of `status`, at most twice a second. Call it often.
-  void Tend();
+  void FollowStatusAdvice();
   // No recovery is pending.
   bool idle() const { return lost_.empty() && !joining_; }
 
  private:
   void Act();
   bool AllReplaced(int leader) const;
-  void GoOn(absl::Duration longest);
+  void ScheduleAct(absl::Duration longest);
   void Recover(int member, std::vector<std::string> lost);
-  std::vector<std::string> Gone() const;
+  std::vector<std::string> LostMembers() const;
   // The member that any member's `status` advises to recover; -1 if there is none.
-  int Advised() const;
-  void GiveUpAllBut(const ClusterId& kept);
-  int AMember() {
+  int AdvisedMember() const;
+  void WipeAllOutside(const ClusterId& kept);
+  int PickMember() {
     return static_cast<int>(scene_.world.RandomBelow(static_cast<std::uint64_t>(members_.size())));
   }
 
@@ -52,8 +52,8 @@ class Recoveries {
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   ClusterId lost_;           // the cluster that lost its majority, until another one serves
   std::vector<bool> sides_;  // each member's side during the partition
-  bool joining_ = false;  // the partition has ended, and one cluster must be wiped
-  absl::Duration tended_;
+  bool joining_ = false;     // the partition has ended, and one cluster must be wiped
+  absl::Duration next_advice_at_;
 };
 
 }  // namespace tenure::sim

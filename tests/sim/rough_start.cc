@@ -13,7 +13,7 @@ void RoughStart::Begin() {
   }
   const std::uint64_t times = 1 + scene_.world.RandomBelow(5);
   for (std::uint64_t i = 0; i < times; ++i) {
-    scene_.world.After(scene_.world.RandomDuration(absl::Milliseconds(20), kLasts / 2),
+    scene_.world.After(scene_.world.RandomDuration(absl::Milliseconds(20), kDuration / 2),
                        [this] { Disturb(); });
   }
 }
@@ -22,18 +22,18 @@ void RoughStart::End() {
   over_ = true;
   scene_.world.network().MendAll();
   scene_.world.network().SetDefaults(scene_.plan.link);
-  for (int i = 0; i < members_.size(); ++i) members_.SpareAtWrite(i);
+  for (int i = 0; i < members_.size(); ++i) members_.CancelKillAtWrite(i);
 }
 
-int RoughStart::AMember() {
+int RoughStart::PickMember() {
   return static_cast<int>(scene_.world.RandomBelow(static_cast<std::uint64_t>(members_.size())));
 }
 
 void RoughStart::Disturb() {
-  const int a = AMember();
+  const int a = PickMember();
   if (scene_.world.Chance(0.3)) {
-    const int b = AMember();
-    scene_.line.Say(
+    const int b = PickMember();
+    scene_.timeline.Log(
         absl::StrCat("first start: ", members_.name(a), " does not reach ", members_.name(b)));
     scene_.world.network().SetLink(members_.address(a), members_.address(b), false);
     return;  // the link stays cut until End
@@ -41,7 +41,7 @@ void RoughStart::Disturb() {
   if (!members_.running(a)) return;
   scene_.marks.Visit("killed at the first start");
   if (scene_.world.Chance(0.5)) {
-    scene_.line.Say(absl::StrCat("first start: ", members_.name(a), " is killed"));
+    scene_.timeline.Log(absl::StrCat("first start: ", members_.name(a), " is killed"));
     members_.Kill(a);
   } else {
     members_.KillAtWrite(a, 3);
@@ -53,7 +53,7 @@ void RoughStart::Disturb() {
 void RoughStart::Revive(int member) {
   if (over_ || members_.out(member)) return;
   if (members_.running(member) && members_.stopped(member).ok()) return;
-  scene_.line.Say(absl::StrCat("first start: ", members_.name(member), " starts"));
+  scene_.timeline.Log(absl::StrCat("first start: ", members_.name(member), " starts"));
   members_.Start(member);
 }
 

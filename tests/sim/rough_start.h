@@ -13,18 +13,18 @@ class RoughStart {
  public:
   RoughStart(Scene& scene, Members& members) : scene_(scene), members_(members) {}
 
-  // Schedules the starts and the faults. They are all over after kLasts, and then killed members
+  // Schedules the starts and the faults. They are all over after kDuration, and then killed members
   // may be restarted.
   void Begin();
   // Cancels the pending kills, and restores all links.
   void End();
 
-  static constexpr absl::Duration kLasts = absl::Seconds(4);
+  static constexpr absl::Duration kDuration = absl::Seconds(4);
 
  private:
   void Disturb();
   void Revive(int member);
-  int AMember();
+  int PickMember();
 
   Scene& scene_;
   Members& members_;

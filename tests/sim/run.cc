@@ -36,12 +36,13 @@ class Run {
     scene_.on_recovery = [this] { history_.AllMayEnd(scene_.world.now()); };
   }
 
-  Outcome Go() {
-    scene_.line.Say(scene_.plan.Describe());
-    if (Begin() && Chaos() && Heal() && Upgrade() && Roll() && Tear() && Serve() &&
-        MeetStranger() && (!scene_.plan.restless || Restless()) && Crawl() && Quiesce())
+  Outcome Execute() {
+    scene_.timeline.Log(scene_.plan.Describe());
+    if (Begin() && Chaos() && Heal() && Upgrade() && RollingRestart() && SplitBrain() &&
+        AwaitProgress() && MeetStranger() && (!scene_.plan.leader_churn || ChurnLeaders()) &&
+        SlowPhase() && Quiesce())
       CheckHistory();
-    return Take();
+    return MakeOutcome();
   }
 
  private:
@@ -58,12 +59,13 @@ class Run {
       // Members can still stop after the faults: a write from before the repair may fail, and a
       // majority that lost its data during the bootstrap starts over.
       faults_.ReviveMembers();
-      if (scene_.plan.tears || scene_.plan.On(Fault::kRecovery)) recoveries_.Tend();
+      if (scene_.plan.split_brain || scene_.plan.On(Fault::kRecovery))
+        recoveries_.FollowStatusAdvice();
       scene_.world.RunFor(kSlice);
     }
     return scene_.ok();
   }
-  bool Pass(absl::Duration time) {
+  bool RunFor(absl::Duration time) {
     const absl::Duration end = scene_.world.now() + time;
     return Await([&] { return scene_.world.now() >= end; }, absl::InfiniteDuration(), "");
   }
@@ -78,18 +80,18 @@ class Run {
   bool Heal();
   bool AwaitAll(absl::Duration more = absl::ZeroDuration());
   bool Upgrade();
-  std::optional<bool> Takes(std::uint32_t needed, absl::Duration limit);
-  bool Roll();
-  bool Tear();
-  bool Serve();
+  std::optional<bool> AcceptsVersion(std::uint32_t needed, absl::Duration limit);
+  bool RollingRestart();
+  bool SplitBrain();
+  bool AwaitProgress();
   bool MeetStranger();
-  bool Restless();
+  bool ChurnLeaders();
   int PauseLeadersUntilEnded(SessionId session, absl::Duration ttl, absl::FunctionRef<void()> ask);
-  bool Crawl();
+  bool SlowPhase();
   bool AwaitNewcomer();
   bool Quiesce();
   void CheckHistory();
-  Outcome Take();
+  Outcome MakeOutcome();
 
   Scene scene_;
   checker::LockHistory history_;
@@ -115,7 +117,7 @@ std::string Run::Describe() const {
     absl::StrAppend(&text, "term ", status.term, " applied ", status.applied, " of ", status.commit,
                     " leader ", status.leader.name, " ", status.message);
   }
-  return absl::StrCat(text, "; ", clients_.WhoIsStuck());
+  return absl::StrCat(text, "; ", clients_.DescribeProcesses());
 }
 
 // The bootstrap. The only faults so far are the links' noise and, if planned, the rough start.
@@ -123,7 +125,7 @@ bool Run::Begin() {
   faults_.Prepare();
   if (scene_.plan.rough_start) {
     rough_start_.Begin();
-    scene_.world.RunFor(RoughStart::kLasts);
+    scene_.world.RunFor(RoughStart::kDuration);
     rough_start_.End();
     faults_.ReviveMembers();
   } else {
@@ -160,7 +162,7 @@ bool Run::Heal() {
   faults_.Heal();
   scene_.faulty = false;
   operator_.Finish();
-  return AwaitAll(faults_.PutBack());
+  return AwaitAll(faults_.MaxClockSetback());
 }
 
 bool Run::AwaitAll(absl::Duration more) {
@@ -182,8 +184,8 @@ bool Run::Upgrade() {
   const bool all = scene_.world.Chance(0.7);
   for (int i = 0; i < members_.size(); ++i) {
     if (members_.program(i) < kNewestProgram && all) {
-      if (!Await([&] { return members_.MayForget(i); }, limit, "one may be upgraded")) return false;
-      scene_.line.Say(absl::StrCat(members_.name(i), " is upgraded"));
+      if (!Await([&] { return members_.MayKill(i); }, limit, "one may be upgraded")) return false;
+      scene_.timeline.Log(absl::StrCat(members_.name(i), " is upgraded"));
       members_.SetProgram(i, kNewestProgram);
       members_.Start(i);
       if (!Await([this] { return members_.Converged(); }, limit, "who was upgraded follows"))
@@ -205,7 +207,7 @@ bool Run::Upgrade() {
     const std::uint32_t least = oldest_program();
     judged = true;
     for (const std::uint32_t needed : {least, least + 1}) {
-      const std::optional<bool> taken = Takes(needed, limit);
+      const std::optional<bool> taken = AcceptsVersion(needed, limit);
       if (!taken.has_value()) return false;
       judged = judged && members_.Active(least) && oldest_program() == least;
       if (judged && *taken != (needed == least))
@@ -218,13 +220,13 @@ bool Run::Upgrade() {
 }
 
 // Whether the cluster accepts a command that needs this machine version.
-std::optional<bool> Run::Takes(std::uint32_t needed, absl::Duration limit) {
+std::optional<bool> Run::AcceptsVersion(std::uint32_t needed, absl::Duration limit) {
   std::optional<bool> taken;
   bool asking = false;
   const auto answered = [&] {
     if (!asking && !taken.has_value()) {
       asking = true;
-      clients_.Need(0, needed, [&](std::optional<bool> is_taken) {
+      clients_.SendVersionedCommand(0, needed, [&](std::optional<bool> is_taken) {
         asking = false;
         taken = is_taken;
       });
@@ -237,7 +239,7 @@ std::optional<bool> Run::Takes(std::uint32_t needed, absl::Duration limit) {
 
 // A rolling restart: stops a member gracefully, starts it, and continues with the next. The cluster
 // must survive, with or without disks.
-bool Run::Roll() {
+bool Run::RollingRestart() {
   if (!scene_.plan.rolling) return true;
   const ClusterId before = scene_.facts.beginnings.rbegin()->second;
   for (int i = members_.size() - 1; i >= 0; --i) {
@@ -256,7 +258,7 @@ bool Run::Roll() {
       return false;
     };
     if (!Await(leave, absl::Seconds(20), "a member may stop")) return false;
-    scene_.line.Say(absl::StrCat(members_.name(i), " is restarted"));
+    scene_.timeline.Log(absl::StrCat(members_.name(i), " is restarted"));
     members_.Start(i);
     scene_.world.RunFor(absl::Milliseconds(200));
   }
@@ -268,21 +270,21 @@ bool Run::Roll() {
 
 // Operators on both sides of a partition declare the other side lost. Two clusters may serve until
 // one of them is wiped.
-bool Run::Tear() {
-  if (!scene_.plan.tears || scene_.facts.Newest()->machine_version < kNewestMachineVersion)
+bool Run::SplitBrain() {
+  if (!scene_.plan.split_brain || scene_.facts.Newest()->machine_version < kNewestMachineVersion)
     return true;
-  recoveries_.Tear();
-  if (!Pass(scene_.world.RandomDuration(absl::Seconds(5), absl::Seconds(20)))) return false;
+  recoveries_.SplitBrain();
+  if (!RunFor(scene_.world.RandomDuration(absl::Seconds(5), absl::Seconds(20)))) return false;
   recoveries_.Join();
   return AwaitAll();
 }
 
 // Checks that every client can acquire and release a lock again.
-bool Run::Serve() {
+bool Run::AwaitProgress() {
   // The locks of dead clients become free after one TTL. A new cluster first waits the maximum TTL.
   clients_.BeginRound();
   return Await([&] { return clients_.AllMadeProgress(); },
-               3 * scene_.plan.ttl_max + absl::Seconds(20) + faults_.PutBack(),
+               3 * scene_.plan.ttl_max + absl::Seconds(20) + faults_.MaxClockSetback(),
                "every client has taken a lock");
 }
 
@@ -292,15 +294,15 @@ bool Run::MeetStranger() {
   if (!scene_.plan.stranger) return true;
   if (!AwaitAll()) return false;
   const int i = (members_.Leader() + (scene_.world.Chance(0.8) ? 0 : 1)) % members_.size();
-  if (!members_.MayForget(i)) return true;
+  if (!members_.MayKill(i)) return true;
   const std::string address = members_.address(i);
-  scene_.line.Say(absl::StrCat(members_.name(i), " moves, and a stranger gets ", address));
+  scene_.timeline.Log(absl::StrCat(members_.name(i), " moves, and a stranger gets ", address));
   scene_.marks.Visit("stranger at a member's address");
   members_.Kill(i);
   members_.Move(i);
   const Stranger stranger(scene_, scene_.world.Chance(0.5) ? members_.name(i) : "x", address);
   members_.Start(i);
-  return Pass(absl::Seconds(3)) && AwaitAll() && Serve();
+  return RunFor(absl::Seconds(3)) && AwaitAll() && AwaitProgress();
 }
 
 // Pauses each leader until the session of a dead holder has ended. Returns how many it paused.
@@ -346,7 +348,7 @@ int Run::PauseLeadersUntilEnded(SessionId session, absl::Duration ttl,
 }
 
 // A holder dies while the leader keeps changing. A waiter must still get the lock in bounded time.
-bool Run::Restless() {
+bool Run::ChurnLeaders() {
   const absl::Duration ttl = scene_.world.RandomDuration(absl::Seconds(2), absl::Seconds(3));
   const int holder = 0;
   const int waiter = 1;
@@ -354,14 +356,14 @@ bool Run::Restless() {
   Revision taken = 0;
   clients_.Quiesce();  // so that other clients' entries do not advance cluster time
   if (!Await([&] { return clients_.Idle(); }, absl::Seconds(30), "idle")) return false;
-  clients_.TakeAndKeep(holder, "restless", ttl, [&](Revision token) { held = token; });
+  clients_.AcquireAndKeep(holder, "restless", ttl, [&](Revision token) { held = token; });
   if (!Await([&] { return held != 0; }, absl::Seconds(30), "a holder")) return false;
   // The waiter may lose its own session while there is no leader. Then it tries again.
   bool asking = false;
   const auto ask = [&] {
     if (asking || taken != 0) return;
     asking = true;
-    clients_.TakeAndKeep(waiter, "restless", scene_.plan.ttl_max, [&](Revision token) {
+    clients_.AcquireAndKeep(waiter, "restless", scene_.plan.ttl_max, [&](Revision token) {
       asking = false;
       taken = token;
     });
@@ -391,12 +393,12 @@ bool Run::Restless() {
 
 // The slow phase: all disks are slow, or some clients are far away, without other faults. Holders
 // with a long enough TTL must keep their leases, and a new process must get a lock.
-bool Run::Crawl() {
+bool Run::SlowPhase() {
   const Plan& plan = scene_.plan;
   const Slowness& slow = plan.slowness;
   if (!slow.any()) return true;
   if (!AwaitAll()) return false;
-  scene_.line.Say("the slow time begins");
+  scene_.timeline.Log("the slow time begins");
   const auto set_syncs = [this](absl::Duration min, absl::Duration max) {
     for (int i = 0; i < members_.size(); ++i) {
       if (scene_.plan.HasDisk(i)) members_.machine(i).disk().SetLatency(min, max);
@@ -409,17 +411,17 @@ bool Run::Crawl() {
     clients_.SetDistance(i, slow.round_trip, slow.set_up_trips);
     clients_.Start(i);
   }
-  scene_.TellAll([&](Invariant& each) { each.OnPromise(plan.TtlWithRoom()); });
-  if (!Pass(scene_.world.RandomDuration(absl::ZeroDuration(), absl::Seconds(5)))) return false;
+  scene_.NotifyInvariants([&](Invariant& each) { each.OnPromise(plan.SafeTtl()); });
+  if (!RunFor(scene_.world.RandomDuration(absl::ZeroDuration(), absl::Seconds(5)))) return false;
   if (const int leader = members_.Leader();
-      slow.restarts_leader && leader >= 0 && members_.MayForget(leader)) {
-    scene_.line.Say(absl::StrCat(members_.name(leader), " is restarted"));
+      slow.restarts_leader && leader >= 0 && members_.MayKill(leader)) {
+    scene_.timeline.Log(absl::StrCat(members_.name(leader), " is restarted"));
     scene_.marks.Visit("election with slow disks");
     members_.Start(leader);
   }
-  if (!Pass(plan.ttl_max) || !AwaitNewcomer()) return false;
-  scene_.line.Say("the slow time ends");
-  scene_.TellAll([](Invariant& each) { each.OnPromise(absl::InfiniteDuration()); });
+  if (!RunFor(plan.ttl_max) || !AwaitNewcomer()) return false;
+  scene_.timeline.Log("the slow time ends");
+  scene_.NotifyInvariants([](Invariant& each) { each.OnPromise(absl::InfiniteDuration()); });
   set_syncs(absl::ZeroDuration(), plan.disk_latency_max);
   for (int i = 0; i < clients_.size(); ++i) clients_.SetDistance(i, absl::ZeroDuration(), 1);
   return AwaitAll();
@@ -434,12 +436,12 @@ bool Run::AwaitNewcomer() {
   const auto asking = std::make_shared<Asking>();
   const auto granted = [&] {
     if (asking->granted || std::exchange(asking->under_way, true)) return asking->granted;
-    clients_.TakeAndKeep(0, "newcomer", scene_.plan.ttl_max,
-                         [asking](Revision token) { *asking = {.granted = token != 0}; });
+    clients_.AcquireAndKeep(0, "newcomer", scene_.plan.ttl_max,
+                            [asking](Revision token) { *asking = {.granted = token != 0}; });
     return false;
   };
   const absl::Duration limit =
-      scene_.plan.slowness.TtlWithRoomForElection(scene_.plan.election_max, members_.size());
+      scene_.plan.slowness.SafeTtlAcrossElection(scene_.plan.election_max, members_.size());
   return Await(granted, limit + absl::Seconds(10), "a new process gets a free lock");
 }
 
@@ -488,11 +490,11 @@ void Run::CheckHistory() {
   if (!wrong.empty()) scene_.Violated("linearizability", wrong);
 }
 
-Outcome Run::Take() {
+Outcome Run::MakeOutcome() {
   Outcome outcome;
   outcome.plan = scene_.plan;
   outcome.violations = scene_.violations;
-  outcome.last_lines.assign(scene_.line.last().begin(), scene_.line.last().end());
+  outcome.last_lines.assign(scene_.timeline.last().begin(), scene_.timeline.last().end());
   outcome.trace_hash = scene_.world.trace_hash();
   outcome.events = scene_.world.events();
   outcome.simulated = scene_.world.now();
@@ -514,7 +516,7 @@ Outcome RunSeed(std::uint64_t seed, const RunOptions& options) {
 }
 
 Outcome RunPlan(const Plan& plan, const RunOptions& options) {
-  return std::make_unique<Run>(plan, options.verbose)->Go();
+  return std::make_unique<Run>(plan, options.verbose)->Execute();
 }
 
 }  // namespace tenure::sim

@@ -23,7 +23,7 @@ struct Outcome {
   std::uint64_t leader_changes = 0;
   std::uint64_t entries = 0;
   std::uint64_t checked_calls = 0;  // by the linearizability checker
-  std::uint64_t searches = 0;  // lock histories that needed the full search
+  std::uint64_t searches = 0;       // lock histories that needed the full search
   Scene::Counts counts;
   Marks marks;
 };

@@ -30,7 +30,7 @@ namespace tenure::sim {
 class TimeLine {
  public:
   TimeLine(const testing::World* world, bool print) : world_(world), print_(print) {}
-  void Say(absl::string_view line);
+  void Log(absl::string_view what);
   // Whether all lines are printed, so that details are worth logging.
   bool detailed() const { return print_; }
   const std::deque<std::string>& last() const { return last_; }
@@ -49,7 +49,7 @@ struct Scene {
   const Plan plan;
   Facts facts;
   Marks marks;
-  TimeLine line;
+  TimeLine timeline;
   std::vector<std::unique_ptr<Invariant>> invariants;
 
   // The run ends at the first violation.
@@ -60,9 +60,9 @@ struct Scene {
   // The time on all wall clocks. A run begins in 2026-09.
   absl::Time WallClock() const { return absl::FromUnixSeconds(1'790'000'000) + world.now(); }
 
-  template <typename Tell>
-  void TellAll(Tell tell) {
-    for (const auto& invariant : invariants) tell(*invariant);
+  template <typename Notify>
+  void NotifyInvariants(Notify notify) {
+    for (const auto& invariant : invariants) notify(*invariant);
   }
 
   // The holder's own view of a session, for as long as its process lives.
@@ -72,6 +72,7 @@ struct Scene {
   // By member name: whether it reports that it leads, by its own clocks.
   std::map<std::string, std::shared_ptr<LeadBoard>> leads;
   bool partitioned = false;  // a partition separates some members from the others
+  // True during the fault phase. Guarantees that hold only without faults are not checked then.
   bool faulty = true;
 
   struct Counts {

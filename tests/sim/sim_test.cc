@@ -34,7 +34,7 @@ TEST(SimTest, SameSeedRepeatsTheRunWithSqliteDisks) {
   int runs = 0;
   for (std::uint64_t seed = 1; runs < 3; ++seed) {
     const Plan plan = DrawPlan(seed);
-    if (plan.Having(Disk::kBytes) == 0 || !plan.On(Fault::kDiskRot)) continue;
+    if (plan.CountDisks(Disk::kBytes) == 0 || !plan.On(Fault::kDiskRot)) continue;
     ++runs;
     const Outcome first = RunSeed(seed);
     const Outcome second = RunSeed(seed);
@@ -58,7 +58,7 @@ Outcome RunWithoutFaults(int nth, bool (*has)(const Plan&)) {
     Plan plan = DrawPlan(seed);
     if (!has(plan) || nth-- > 0) continue;
     plan.chaos = absl::ZeroDuration();
-    plan.restless = plan.rolling = plan.tears = false;
+    plan.leader_churn = plan.rolling = plan.split_brain = false;
     std::fill(std::begin(plan.enabled), std::end(plan.enabled), false);
     Outcome outcome = RunPlan(plan);
     EXPECT_TRUE(outcome.violations.empty()) << "seed " << seed << ": " << plan.Describe() << "\n"
@@ -71,7 +71,7 @@ class CalmSeedTest : public ::testing::TestWithParam<int> {};
 
 TEST_P(CalmSeedTest, SlowDisksExpireNoSessionWithLongEnoughTtl) {
   RunWithoutFaults(GetParam(), [](const Plan& plan) {
-    return plan.slowness.sync > absl::Seconds(1) && plan.TtlWithRoom() < plan.ttl_max;
+    return plan.slowness.sync > absl::Seconds(1) && plan.SafeTtl() < plan.ttl_max;
   });
 }
 

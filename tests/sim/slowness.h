@@ -7,7 +7,7 @@
 namespace tenure::sim {
 
 struct Slowness {
-  absl::Duration sync;  // the longest sync of any disk; zero: disks stay fast
+  absl::Duration sync;        // the longest sync of any disk; zero: disks stay fast
   absl::Duration round_trip;  // the longest of a distant client; zero: no distant clients
   int set_up_trips = 1;       // round trips until a distant client's connection is open
   bool restarts_leader = false;
@@ -19,12 +19,12 @@ struct Slowness {
 
   // The shortest TTL that must survive under a stable leader. The first renewal is sent after a
   // third of the TTL, and clock drift uses up a little more.
-  absl::Duration TtlWithRoom() const { return Renewal() / 0.6; }
+  absl::Duration SafeTtl() const { return Renewal() / 0.6; }
 
   // The shortest TTL that must survive a leader change. The candidate, its voters and the new
   // leader each sync once. The client may try all members and then the leader. It renews an eighth
   // of the TTL later.
-  absl::Duration TtlWithRoomForElection(absl::Duration election_max, int members) const {
+  absl::Duration SafeTtlAcrossElection(absl::Duration election_max, int members) const {
     const absl::Duration election = 3 * election_max + 3 * sync;
     const absl::Duration search = (members + 1) * (set_up_trips + 1) * round_trip;
     return (election + search + Renewal()) / (0.6 - 0.125);

@@ -19,7 +19,7 @@ Stranger::Stranger(Scene& scene, const std::string& name, const std::string& add
   options.seed = 1 + scene.world.RandomBelow(std::uint64_t{1} << 62);
   options.incarnation = 1 + scene.world.RandomBelow(std::uint64_t{1} << 62);
   options.log = [&scene](absl::string_view text) {
-    scene.line.Say(absl::StrCat("the stranger: ", text));
+    scene.timeline.Log(absl::StrCat("the stranger: ", text));
   };
   member::NodeEnvironment environment;
   environment.wall_clock = [&scene] { return scene.WallClock(); };
@@ -39,7 +39,7 @@ void Stranger::OnApplied(const ClusterId& /*cluster*/, const raft::Entry& /*entr
                          absl::Span<const Command> commands, const machine::Applied& /*applied*/,
                          const machine::Machine& /*machine*/) {
   for (const Command& command : commands)
-    scene_.TellAll([&](Invariant& each) { each.OnAppliedByStranger(command); });
+    scene_.NotifyInvariants([&](Invariant& each) { each.OnAppliedByStranger(command); });
 }
 
 }  // namespace tenure::sim

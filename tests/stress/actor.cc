@@ -87,18 +87,18 @@ absl::Duration Actor::Timeout() {
   return timeout;
 }
 
-Patience Actor::Wait() {
-  Patience patience;
-  patience.wait = OneIn(20) ? absl::Milliseconds(-1)
-                            : OneOf({absl::ZeroDuration(), absl::Microseconds(50), Within(2),
-                                     Within(16), absl::Hours(3'000'000), absl::InfiniteDuration()});
+WaitLimits Actor::Wait() {
+  WaitLimits limits;
+  limits.wait = OneIn(20) ? absl::Milliseconds(-1)
+                          : OneOf({absl::ZeroDuration(), absl::Microseconds(50), Within(2),
+                                   Within(16), absl::Hours(3'000'000), absl::InfiniteDuration()});
   // A plain callback that owns no handle needs no cancellation: its wait ends with the last handle.
-  const bool ends = patience.wait < absl::Seconds(1) ||
+  const bool ends = limits.wait < absl::Seconds(1) ||
                     (form_ == Form::kCallback && !callback_keeps_client_ && OneIn(4));
-  if (!ends || OneIn(4)) patience.cancel = Cancel();
-  absl::StrAppend(&detail_, ", wait ", absl::FormatDuration(patience.wait),
-                  patience.cancel.stop_possible() ? " with a cancel" : "");
-  return patience;
+  if (!ends || OneIn(4)) limits.cancel = Cancel();
+  absl::StrAppend(&detail_, ", wait ", absl::FormatDuration(limits.wait),
+                  limits.cancel.stop_possible() ? " with a cancel" : "");
+  return limits;
 }
 
 std::stop_token Actor::Cancel() {
@@ -123,7 +123,7 @@ void Actor::Keep(std::shared_ptr<void> handle, const std::string& name) {
                        [handle = std::move(handle)] {});
 }
 
-void Actor::Meddle() {
+void Actor::Interfere() {
   // Rare enough that chains of callbacks die out.
   if (OneIn(8)) round_->agenda.RunNext();
   if (OneIn(6)) round_->Act(*this);
@@ -135,7 +135,7 @@ void Actor::OnLost(const std::stop_token& lost, std::function<bool()> valid) {
   round_->OnStop(lost, [actor, valid = std::move(valid)]() mutable {
     const Calls::Span span(actor.round().stage.calls, "a callback on lost()");
     actor.Expect(!valid(), "lost() fired, and Valid() is true");
-    actor.Meddle();
+    actor.Interfere();
   });
 }
 

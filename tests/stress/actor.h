@@ -21,7 +21,7 @@ inline constexpr const char* kFormNames[] = {"in blocking form", "in callback fo
                                              "in coroutine form"};
 
 // How long a call waits, and what cancels it.
-struct Patience {
+struct WaitLimits {
   absl::Duration wait;
   std::stop_token cancel;
 };
@@ -73,7 +73,7 @@ class Actor {
   // A random timeout: mostly ample, sometimes negative, zero, short or infinite.
   absl::Duration Timeout();
   // A random wait and its stop token. The wait is sure to end by the end of the round.
-  Patience Wait();
+  WaitLimits Wait();
   // A stop token that fires at a random time.
   std::stop_token Cancel();
 
@@ -100,7 +100,7 @@ class Actor {
     }
   }
   // Called in callbacks. Sometimes runs a pending cancellation or destructor, or a whole action.
-  void Meddle();
+  void Interfere();
 
   // Wraps a handle that was just granted, and calls Interfere when the grant is lost.
   template <typename Handle>

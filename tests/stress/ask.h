@@ -78,7 +78,7 @@ std::function<void(T)> Answer(Actor& actor, Codes codes, std::type_identity_t<Th
     call->Answer(StatusOf(result));
     if (result.ok()) after.round().stage.verdict.Succeeded(kFormNames[static_cast<int>(form)]);
     if (then) then(after, result);
-    after.Meddle();
+    after.Interfere();
   };
 }
 

@@ -26,13 +26,13 @@ void Watch(Actor& actor, Session session, const Session& owned) {
     after.Expect(!over, "a watcher is called after the final state");
     over = state == SessionState::kExpired || state == SessionState::kClosed;
     after.round().stage.verdict.Succeeded("Session::Watch");
-    after.Meddle();
+    after.Interfere();
   });
 }
 
 // Opens a session on a short-lived client's coordinator, and passes a client with it to `use`.
 void OpenSession(Actor& actor, std::function<void(Actor&, std::shared_ptr<const Client>)> use) {
-  const std::shared_ptr<const Client> base = actor.round().PassingClient(actor);
+  const std::shared_ptr<const Client> base = actor.round().ShortLivedClient(actor);
   if (base == nullptr) return;
   actor.set_client(base);
   SessionOptions options{.ttl = absl::Seconds(1), .label = base->label};
@@ -96,7 +96,7 @@ void Close(Actor& actor) {
 
 void Shutdown(Actor& actor) {
   Round& round = actor.round();
-  const std::shared_ptr<const Client> client = round.PassingClient(actor);
+  const std::shared_ptr<const Client> client = round.ShortLivedClient(actor);
   actor.set_client(client);
   Coordinator coordinator = client->coordinator;
   const absl::Duration limit = actor.Timeout();

@@ -156,14 +156,12 @@ void BreakLeadership(Actor& actor) {
 
 // Calls Observer::Next, and mostly again after the answer. The observer may be destroyed meanwhile.
 void Next(Actor& actor, const std::shared_ptr<Observer>& observer) {
-  const Patience patience = actor.Wait();
+  const WaitLimits limits = actor.Wait();
   Ask(
       actor,
       {Code::kAborted, Code::kCancelled, Code::kFailedPrecondition, Code::kInvalidArgument,
        Code::kUnavailable},
-      [&](auto... done) {
-        return observer->Next(patience.wait, patience.cancel, std::move(done)...);
-      },
+      [&](auto... done) { return observer->Next(limits.wait, limits.cancel, std::move(done)...); },
       [weak = std::weak_ptr(observer), before = observer->revision()](Actor& after,
                                                                       absl::StatusOr<News>& news) {
         if (!news.ok()) return;
@@ -171,7 +169,7 @@ void Next(Actor& actor, const std::shared_ptr<Observer>& observer) {
                      "an observer reports a change twice or out of order");
         if (const auto alive = weak.lock(); alive != nullptr && !after.OneIn(8)) Next(after, alive);
       },
-      [&] { return co::Next(*observer, patience.wait, patience.cancel); });
+      [&] { return co::Next(*observer, limits.wait, limits.cancel); });
 }
 
 void Observe(Actor& actor) {

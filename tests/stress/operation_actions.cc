@@ -21,10 +21,11 @@ constexpr Codes kStoreCodes = {Code::kAlreadyExists,      Code::kCancelled,
                                Code::kFailedPrecondition, Code::kInvalidArgument};
 constexpr Codes kAttemptCodes = kHolderCodes | Codes{Code::kAborted, Code::kInvalidArgument};
 // The errors that the test's operations return. Tenure itself returns neither.
-constexpr Code kLasting = Code::kOutOfRange;
-constexpr Code kPassing = Code::kUnauthenticated;
-constexpr Codes kExecuteCodes = kStoreCodes | Codes{Code::kAborted, Code::kDeadlineExceeded,
-                                                    Code::kUnknown, kLasting, kPassing};
+constexpr Code kPermanentError = Code::kOutOfRange;
+constexpr Code kTransientError = Code::kUnauthenticated;
+constexpr Codes kExecuteCodes =
+    kStoreCodes | Codes{Code::kAborted, Code::kDeadlineExceeded, Code::kUnknown, kPermanentError,
+                        kTransientError};
 
 struct Operation {
   IdempotencyStore store;
@@ -55,7 +56,7 @@ std::string TooLong() { return std::string(70'000, 'x'); }
 // Reports `result` to the Outcomes check, if it is a stored outcome.
 void NoteResult(Actor& actor, const std::string& key, const Result& result) {
   if (result.ok()) actor.round().outcomes.Stored(key, *result);
-  if (result.status().code() == kLasting)
+  if (result.status().code() == kPermanentError)
     actor.round().outcomes.Stored(key, result.status().message());
 }
 
@@ -82,11 +83,11 @@ void Begin(Actor& actor) {
   const auto [wait, cancel] = actor.Wait();
   const BeginOptions options{
       .wait = wait, .cancel = cancel, .deadline = operation.deadline, .lock = operation.lock};
-  const char* const print = actor.OneIn(50) ? "another" : "print";
+  const char* const fingerprint = actor.OneIn(50) ? "another" : "print";
   Ask(
       actor, kStoreCodes,
       [&](auto... done) {
-        return operation.store.Begin(operation.key, print, options, std::move(done)...);
+        return operation.store.Begin(operation.key, fingerprint, options, std::move(done)...);
       },
       [asked = WithoutHandle(operation)](Actor& after, absl::StatusOr<Begun>& begun) {
         if (!begun.ok() || begun->state == Begun::State::kInProgress) return;
@@ -98,7 +99,7 @@ void Begin(Actor& actor) {
         }
         after.Shelve(after.round().attempts, std::move(held));
       },
-      [&] { return co::Begin(operation.store, operation.key, print, options); });
+      [&] { return co::Begin(operation.store, operation.key, fingerprint, options); });
 }
 
 // Calls `step(attempt, timeout, done...)` for an attempt that is under way.
@@ -155,7 +156,8 @@ void Complete(Actor& actor) {
 void Fail(Actor& actor) {
   EndAttempt(actor, /*stores=*/true,
              [](Attempt& attempt, const std::string& text, absl::Duration timeout, auto... done) {
-               return attempt.Fail(absl::Status(kLasting, text), timeout, std::move(done)...);
+               return attempt.Fail(absl::Status(kPermanentError, text), timeout,
+                                   std::move(done)...);
              });
 }
 
@@ -166,20 +168,20 @@ void Abandon(Actor& actor) {
 }
 
 // The function that Execute runs. Sometimes it throws.
-Result CarryOut(Actor& actor, const Operation& operation, Attempt& attempt) {
+Result RunOperation(Actor& actor, const Operation& operation, Attempt& attempt) {
   for (const std::string& name : NoteStart(actor, operation, attempt.token())) {
     actor.round().holders.Granted({name, attempt.token(), [&] { return attempt.Valid(); }});
   }
-  actor.Meddle();
+  actor.Interfere();
   switch (actor.Below(8)) {
     case 0:
       throw std::runtime_error("thrown by the operation");
     case 1:
       return TooLong();
     case 2:
-      return absl::Status(kPassing, "try again");
+      return absl::Status(kTransientError, "try again");
     case 3:
-      return absl::Status(kLasting, absl::StrCat(attempt.token()));
+      return absl::Status(kPermanentError, absl::StrCat(attempt.token()));
     default:
       return absl::StrCat(attempt.token());
   }
@@ -205,14 +207,14 @@ void ExecuteBlocking(Actor& actor) {
   int runs = 0;
   const auto function = [&](Attempt& attempt) {
     actor.Expect(++runs == 1, "Execute runs its function twice");
-    return CarryOut(actor, operation, attempt);
+    return RunOperation(actor, operation, attempt);
   };
   try {
     const Result result = operation.store.Execute(operation.key, "print", function, options);
     call.Answer(result.status());
     NoteResult(actor, operation.key, result);
   } catch (const std::runtime_error& thrown) {
-    call.Answer(absl::Status(kPassing, thrown.what()));
+    call.Answer(absl::Status(kTransientError, thrown.what()));
   }
 }
 
@@ -225,7 +227,7 @@ void ExecuteWithCallbacks(Actor& actor) {
       [asked = WithoutHandle(operation), after = actor.ForCallback(), runs = 0](
           Attempt& attempt, Finish finish) mutable {
         after.Expect(++runs == 1, "Execute runs its function twice");
-        Result result = CarryOut(after, asked, attempt);
+        Result result = RunOperation(after, asked, attempt);
         if (after.OneIn(8)) return;  // drops `finish`
         if (after.OneIn(2)) return std::move(finish)(std::move(result));
         after.Later([shared = std::make_shared<Finish>(std::move(finish)), result] {

@@ -86,7 +86,8 @@ Round::Round(const Stage& on, int number)
     // An action that still lacks successes after earlier rounds is chosen more often.
     const bool neglected =
         number > 1 && std::count(missing.begin(), missing.end(), action.name) > 0;
-    lots_.insert(lots_.end(), action.weight + (neglected ? 20 : 0), &action);
+    weighted_actions_.insert(weighted_actions_.end(), action.weight + (neglected ? 20 : 0),
+                             &action);
   }
 }
 
@@ -121,7 +122,7 @@ void Round::Work(std::uint64_t seed) {
 }
 
 void Round::Act(Actor& actor) {
-  const Action& action = *lots_[actor.Below(lots_.size())];
+  const Action& action = *weighted_actions_[actor.Below(weighted_actions_.size())];
   if (ending_ || (action.blocks && !actor.may_block())) return;
   const Calls::Span span(stage.calls, "the action " + action.name);
   Actor acting = actor.Fork(action.name);
@@ -142,7 +143,7 @@ void Round::Disturb(Actor& actor) {
     }
     left.pop_back();
     // Replaces the long-lived clients, because their member may have stopped.
-    for (std::size_t i = 0; i < kLasting; ++i) Put(i, NewClient(actor, absl::Seconds(1 + i)));
+    for (std::size_t i = 0; i < kLongLived; ++i) Put(i, NewClient(actor, absl::Seconds(1 + i)));
     AwaitSteps();
   }
 }
@@ -209,7 +210,7 @@ void Round::AwaitNone(const std::string& rule, const std::function<std::string()
     last = left();
     return last.empty();
   };
-  if (!process::Eventually(none, stage.patience)) stage.verdict.Violated(rule, last);
+  if (!process::Eventually(none, stage.cleanup_timeout)) stage.verdict.Violated(rule, last);
 }
 
 std::shared_ptr<const Client> Round::AnyClient(Actor& actor) {
@@ -217,9 +218,9 @@ std::shared_ptr<const Client> Round::AnyClient(Actor& actor) {
   return clients_[actor.Below(clients_.size())];
 }
 
-std::shared_ptr<const Client> Round::PassingClient(Actor& actor) {
+std::shared_ptr<const Client> Round::ShortLivedClient(Actor& actor) {
   const std::lock_guard lock(mutex_);
-  return clients_[kLasting + actor.Below(kPassing)];
+  return clients_[kLongLived + actor.Below(kShortLived)];
 }
 
 std::shared_ptr<const Client> Round::NewClient(Actor& actor, absl::Duration ttl) {
@@ -239,9 +240,9 @@ void Round::Put(std::size_t place, std::shared_ptr<const Client> client) {
 }
 
 void Round::Replace(Actor& actor, const Client* former, std::shared_ptr<const Client> client) {
-  const std::size_t any = kLasting + actor.Below(kPassing);
+  const std::size_t any = kLongLived + actor.Below(kShortLived);
   const std::lock_guard lock(mutex_);
-  for (std::size_t i = kLasting; i < clients_.size() && !clients_gone_; ++i) {
+  for (std::size_t i = kLongLived; i < clients_.size() && !clients_gone_; ++i) {
     if (former == nullptr ? i == any : clients_[i].get() == former) return clients_[i].swap(client);
   }
 }

@@ -42,7 +42,7 @@ struct Stage {
   Target& target;
   int threads = 0;
   // How long the end of a round waits for locks, sessions and backends to disappear.
-  absl::Duration patience;
+  absl::Duration cleanup_timeout;
   // The minimum time between two disturbances.
   Clock::duration calm;
 };
@@ -64,7 +64,7 @@ class Round : public std::enable_shared_from_this<Round> {
 
   // Only disturbances end the long-lived clients. Actions close, shut down and replace the others.
   std::shared_ptr<const Client> AnyClient(Actor& actor);
-  std::shared_ptr<const Client> PassingClient(Actor& actor);
+  std::shared_ptr<const Client> ShortLivedClient(Actor& actor);
   std::shared_ptr<const Client> NewClient(Actor& actor, absl::Duration ttl = absl::Seconds(1));
   // Replaces `former` with `client`. If `former` is null, replaces a random short-lived client.
   void Replace(Actor& actor, const Client* former, std::shared_ptr<const Client> client);
@@ -89,8 +89,8 @@ class Round : public std::enable_shared_from_this<Round> {
   std::atomic<std::uint64_t> operations{0};
 
  private:
-  static constexpr std::size_t kLasting = 2;
-  static constexpr std::size_t kPassing = 3;
+  static constexpr std::size_t kLongLived = 2;
+  static constexpr std::size_t kShortLived = 3;
 
   void Work(std::uint64_t seed);
   void Disturb(Actor& actor);
@@ -102,7 +102,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void AwaitNone(const std::string& rule, const std::function<std::string()>& left);
 
   const std::vector<Action> actions_;
-  std::vector<const Action*> lots_;  // each action at least `weight` times
+  std::vector<const Action*> weighted_actions_;  // each action at least `weight` times
   std::atomic<bool> disturbed_{false};
   std::atomic<bool> ending_{false};
   std::atomic<int> connected_{0};
@@ -110,7 +110,7 @@ class Round : public std::enable_shared_from_this<Round> {
   std::atomic<std::int64_t> pace_ns_{1'000'000};
 
   std::mutex mutex_;  // no handle is used or destroyed while it is held
-  std::array<std::shared_ptr<const Client>, kLasting + kPassing> clients_;
+  std::array<std::shared_ptr<const Client>, kLongLived + kShortLived> clients_;
   bool clients_gone_ = false;
   std::vector<std::weak_ptr<Backend>> backends_;
   // Kept until the end. Their destructors block, so two callbacks could wait for each other.

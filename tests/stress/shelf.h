@@ -15,14 +15,14 @@ class Shelf {
  public:
   void Put(const std::shared_ptr<T>& item) {
     const std::lock_guard lock(mutex_);
-    Tidy();
+    RemoveExpired();
     items_.push_back(item);
   }
 
   // One of the newest items that still exist, or null.
   std::shared_ptr<T> Pick(std::uint64_t random) {
     const std::lock_guard lock(mutex_);
-    Tidy();
+    RemoveExpired();
     if (items_.empty()) return nullptr;
     return items_[items_.size() - 1 - random % kNewest % items_.size()].lock();
   }
@@ -30,7 +30,7 @@ class Shelf {
  private:
   static constexpr std::uint64_t kNewest = 4;
 
-  void Tidy() {
+  void RemoveExpired() {
     std::erase_if(items_, [](const std::weak_ptr<T>& item) { return item.expired(); });
   }
 

@@ -120,36 +120,36 @@ TEST_F(VirtualDiskTest, DestroyedStorageGetsNoCallbacks) {
 // Records its calls, and fails all commits after the first `commits_left`.
 class BrokenMedium final : public DiskMedium {
  public:
-  struct Heard {
+  struct Calls {
     int commits_left = 1;
     std::vector<std::size_t> commits;  // the number of batches in each commit
-    std::vector<raft::WriteId> torn;  // the write that each crash interrupted; 0: none
+    std::vector<raft::WriteId> torn;   // the write that each crash interrupted; 0: none
   };
-  explicit BrokenMedium(Heard& heard) : heard_(heard) {}
+  explicit BrokenMedium(Calls& calls) : calls_(calls) {}
 
   absl::StatusOr<LogImage> Open(const MemberId& /*self*/) override { return LogImage(); }
   absl::Status Commit(absl::Span<const raft::WriteBatch* const> batches) override {
-    heard_.commits.push_back(batches.size());
-    return heard_.commits_left-- > 0 ? absl::OkStatus() : absl::UnavailableError("no sync");
+    calls_.commits.push_back(batches.size());
+    return calls_.commits_left-- > 0 ? absl::OkStatus() : absl::UnavailableError("no sync");
   }
   absl::StatusOr<raft::Payload> ReadPiece(std::uint64_t /*number*/,
                                           std::uint64_t /*begin*/) override {
     return absl::NotFoundError("none");
   }
   void Crash(const raft::WriteBatch* next) override {
-    heard_.torn.push_back(next == nullptr ? 0 : next->id);
+    calls_.torn.push_back(next == nullptr ? 0 : next->id);
   }
   void Wipe() override {}
   void Copy() override {}
   void GoBack() override {}
 
  private:
-  Heard& heard_;
+  Calls& calls_;
 };
 
 TEST_F(VirtualDiskTest, MediumErrorFailsAllLaterWrites) {
-  BrokenMedium::Heard heard;
-  SetMedium(node_.disk(), std::make_unique<BrokenMedium>(heard));
+  BrokenMedium::Calls calls;
+  SetMedium(node_.disk(), std::make_unique<BrokenMedium>(calls));
   Open();
   node_.disk().Stall();
   for (Index i = 1; i <= 2; ++i) Write(i);
@@ -164,20 +164,20 @@ TEST_F(VirtualDiskTest, MediumErrorFailsAllLaterWrites) {
   world_.RunFor(absl::Seconds(1));
   EXPECT_THAT(done_, ElementsAre(1, 2));
   EXPECT_THAT(failed_, ElementsAre(3, 4, 5));
-  EXPECT_EQ(heard.commits[0], 2u) << "what is due at once is one";
+  EXPECT_EQ(calls.commits[0], 2u) << "writes that are due together share one commit";
   KillAndReopen();
-  EXPECT_THAT(heard.torn, ElementsAre(0));
+  EXPECT_THAT(calls.torn, ElementsAre(0));
 }
 
 TEST_F(VirtualDiskTest, CrashPassesInterruptedWriteToMedium) {
-  BrokenMedium::Heard heard{.commits_left = 10};
-  SetMedium(node_.disk(), std::make_unique<BrokenMedium>(heard));
+  BrokenMedium::Calls calls{.commits_left = 10};
+  SetMedium(node_.disk(), std::make_unique<BrokenMedium>(calls));
   Open();
   for (Index i = 1; i <= 3; ++i) Write(i);
   node_.disk().KeepAtNextCrash(1);
   KillAndReopen();
-  EXPECT_THAT(heard.commits, ElementsAre(1));
-  EXPECT_THAT(heard.torn, ElementsAre(2));
+  EXPECT_THAT(calls.commits, ElementsAre(1));
+  EXPECT_THAT(calls.torn, ElementsAre(2));
 }
 
 TEST(VirtualMemoryTest, WriteCompletesSynchronouslyAndKillLosesTheData) {

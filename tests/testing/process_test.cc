@@ -105,15 +105,15 @@ TEST(ProcessTest, BlockingCallsAndLocksSurviveLeaderCrash) {
 }
 
 // Campaigns, and records when the process starts and stops leading.
-void Lead(VirtualNode& node, std::vector<std::string>* said, const std::stop_token& stop) {
+void Lead(VirtualNode& node, std::vector<std::string>* events, const std::stop_token& stop) {
   absl::StatusOr<Coordinator> coordinator = node.Open(Members::kUri);
   const absl::Status status =
       coordinator->election("e").Run({.cancel = stop}, [&](Leadership& leadership) {
-        said->push_back(absl::StrCat(node.name(), " leads"));
+        events->push_back(absl::StrCat(node.name(), " leads"));
         while (leadership.Valid() && !stop.stop_requested()) node.SleepFor(absl::Seconds(1));
-        said->push_back(absl::StrCat(node.name(), " ends"));
+        events->push_back(absl::StrCat(node.name(), " ends"));
       });
-  said->push_back(absl::StrCat(node.name(), ": ", status.ToString()));
+  events->push_back(absl::StrCat(node.name(), ": ", status.ToString()));
 }
 
 TEST(ProcessTest, BlockingCodeOfSeveralProcessesRunsInOneTest) {
@@ -121,25 +121,25 @@ TEST(ProcessTest, BlockingCodeOfSeveralProcessesRunsInOneTest) {
   const Members cluster(world);
   VirtualNode& a = world.AddNode("a");
   VirtualNode& b = world.AddNode("b");
-  std::vector<std::string> said;
+  std::vector<std::string> events;
   std::stop_source stop;
-  a.Run([&] { Lead(a, &said, stop.get_token()); });
-  ASSERT_TRUE(world.RunUntil([&] { return said.size() == 1; }, absl::Seconds(10)));
-  b.Run([&] { Lead(b, &said, stop.get_token()); });
+  a.Run([&] { Lead(a, &events, stop.get_token()); });
+  ASSERT_TRUE(world.RunUntil([&] { return events.size() == 1; }, absl::Seconds(10)));
+  b.Run([&] { Lead(b, &events, stop.get_token()); });
   world.RunFor(absl::Minutes(1));
-  EXPECT_THAT(said, ::testing::ElementsAre("a leads"));
+  EXPECT_THAT(events, ::testing::ElementsAre("a leads"));
 
   a.Pause();
-  ASSERT_TRUE(world.RunUntil([&] { return said.size() == 2; }, absl::Minutes(1)));
+  ASSERT_TRUE(world.RunUntil([&] { return events.size() == 2; }, absl::Minutes(1)));
   a.Resume();
   world.RunFor(absl::Minutes(1));
-  EXPECT_THAT(said, ::testing::ElementsAre("a leads", "b leads", "a ends"));
+  EXPECT_THAT(events, ::testing::ElementsAre("a leads", "b leads", "a ends"));
 
   b.Kill();  // its thread stops here and records nothing more
-  ASSERT_TRUE(world.RunUntil([&] { return said.size() == 4; }, absl::Minutes(1)));
+  ASSERT_TRUE(world.RunUntil([&] { return events.size() == 4; }, absl::Minutes(1)));
   stop.request_stop();
-  ASSERT_TRUE(world.RunUntil([&] { return said.size() == 6; }, absl::Minutes(1)));
-  EXPECT_THAT(said,
+  ASSERT_TRUE(world.RunUntil([&] { return events.size() == 6; }, absl::Minutes(1)));
+  EXPECT_THAT(events,
               ::testing::ElementsAre("a leads", "b leads", "a ends", "a leads", "a ends", "a: OK"));
 }
 
@@ -192,7 +192,8 @@ TEST(ProcessTest, MemberShutdownCancelsWaitsAndReleasesLocksInTime) {
     absl::StatusOr<Coordinator> other = world.AddNode("b").Open(Members::kUri);
     const absl::StatusOr<LockGuard> busy = other->mutex("busy").Lock();
     const absl::StatusOr<LockGuard> held = own.mutex("held").Lock();
-    ASSERT_TRUE(busy.ok() && held.ok()) << busy.status() << held.status();
+    ASSERT_TRUE(busy.ok()) << busy.status();
+    ASSERT_TRUE(held.ok()) << held.status();
     absl::Status waited;
     service.Run([&] { waited = own.mutex("busy").Lock().status(); });
     world.RunFor(absl::Seconds(1));

@@ -21,7 +21,7 @@ class ClusterTime final : public Invariant {
 
   void OnStep(const Actor& actor, const ClusterId& cluster, const raft::Core& core,
               const raft::Output& output) override {
-    patience_ns_ = std::max(patience_ns_, core.patience_ns());
+    election_timeout_ns_ = std::max(election_timeout_ns_, core.patience_ns());
     if (!output.write.has_value()) return;
     std::map<std::pair<Index, Term>, Made>& made = made_[cluster];
     std::optional<LogFact::Place> before;
@@ -34,7 +34,7 @@ class ClusterTime final : public Invariant {
       const bool repeats =
           entry.kind == raft::EntryKind::kConfiguration || entry.kind == raft::EntryKind::kVersion;
       if (repeats && before.has_value()) {
-        if (const Made* same = WhenMade(cluster, *before)) now.speaks_of = same->speaks_of;
+        if (const Made* same = WhenMade(cluster, *before)) now.stamp_time = same->stamp_time;
       }
       const bool fresh = WhenMade(cluster, {entry.index, entry.term}) == nullptr;
       if (fresh) made.emplace(std::pair(entry.index, entry.term), now);
@@ -47,7 +47,7 @@ class ClusterTime final : public Invariant {
  private:
   struct Made {
     absl::Duration at;
-    absl::Duration speaks_of;  // the moment that the stamp stands for
+    absl::Duration stamp_time;  // the moment that the stamp stands for
   };
 
   // When the cluster or one of its ancestors created the entry. Null if unknown.
@@ -69,7 +69,7 @@ class ClusterTime final : public Invariant {
     const std::int64_t passed = entry.stamp_ns - before.stamp_ns;
     const Made* const since = WhenMade(cluster, before);
     if (passed <= 0 || scene_.plan.wild_clocks || since == nullptr) return;
-    const std::int64_t real = Stretched(scene_.world.now() - since->speaks_of);
+    const std::int64_t real = WithMaxDrift(scene_.world.now() - since->stamp_time);
     if (passed > real) {
       return Fail(absl::StrCat("entry ", entry.index, " of term ", entry.term, " by ",
                                actor.facts->id.ToString(), " is stamped ", passed,
@@ -83,24 +83,24 @@ class ClusterTime final : public Invariant {
     const std::optional<LogFact::Place> own = actor.facts->written.PlaceAt(last.index);
     if (!own.has_value() || own->term != last.term) return;
     const std::optional<LogFact::Place> waits = actor.facts->written.PlaceAt(last.index + 1);
-    const Made* const spoke = WhenMade(cluster, {last.index, last.term});
+    const Made* const last_made = WhenMade(cluster, {last.index, last.term});
     const Made* const began = waits.has_value() ? WhenMade(cluster, *waits) : nullptr;
-    if (spoke == nullptr || began == nullptr) return;
+    if (last_made == nullptr || began == nullptr) return;
     const std::int64_t ahead =
-        entry.stamp_ns - last.stamp_ns - Stretched(began->at - spoke->speaks_of);
-    if (ahead > patience_ns_) {
+        entry.stamp_ns - last.stamp_ns - WithMaxDrift(began->at - last_made->stamp_time);
+    if (ahead > election_timeout_ns_) {
       Fail(absl::StrCat("entry ", entry.index, " of term ", entry.term, " is stamped ", ahead,
                         " ns later than the first entry that still waits to be committed"));
     }
   }
 
   // The most that a clock may show for this real time, plus a microsecond for rounding.
-  std::int64_t Stretched(absl::Duration real) const {
+  std::int64_t WithMaxDrift(absl::Duration real) const {
     return absl::ToInt64Nanoseconds(real * (1 + scene_.plan.drift_max)) + 1000;
   }
 
   std::map<ClusterId, std::map<std::pair<Index, Term>, Made>> made_;
-  std::int64_t patience_ns_ = 0;  // the longest so far
+  std::int64_t election_timeout_ns_ = 0;  // the longest so far
 };
 
 }  // namespace

@@ -41,7 +41,7 @@ class CommitRule final : public Invariant {
         if (it != scene_.facts.incarnations.end()) {
           // An acknowledged copy counts even if the disk was rolled back since. That member does
           // not vote until it has learned of the loss.
-          const auto& before = it->second.before_it_went_back;
+          const auto& before = it->second.before_rollback;
           has = Has(it->second.durable, fact, last.index) ||
                 (before.has_value() && Has(*before, fact, last.index));
         }

@@ -14,7 +14,8 @@ class CommittedStays final : public Invariant {
   void OnStep(const Actor& actor, const ClusterId& cluster, const raft::Core& core,
               const raft::Output& output) override {
     if (!output.write.has_value()) return;
-    if (output.write->snapshot.has_value()) Replaces(actor, cluster, *output.write->snapshot);
+    if (output.write->snapshot.has_value())
+      CheckReplacement(actor, cluster, *output.write->snapshot);
     if (output.write->truncate_from == 0) return;
     const Index from = output.write->truncate_from;
     const LogFact& log = actor.facts->written;
@@ -36,7 +37,7 @@ class CommittedStays final : public Invariant {
     }
   }
   void OnRecovered(const Actor& actor, const Recovered& recovered) override {
-    if (actor.facts->went_back()) return;
+    if (actor.facts->rolled_back()) return;
     LogFact now;
     now.Recover(recovered);
     const LogFact& before = actor.facts->durable;
@@ -58,7 +59,8 @@ class CommittedStays final : public Invariant {
 
  private:
   // Checks that a snapshot which replaces the log drops no committed entry after its index.
-  void Replaces(const Actor& actor, const ClusterId& cluster, const raft::SnapshotInfo& snapshot) {
+  void CheckReplacement(const Actor& actor, const ClusterId& cluster,
+                        const raft::SnapshotInfo& snapshot) {
     const LogFact& log = actor.facts->written;
     if (!log.ReplacedBy(snapshot)) return;
     scene_.marks.Visit("log replaced by a snapshot");

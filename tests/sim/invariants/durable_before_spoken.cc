@@ -19,7 +19,7 @@ class DurableBeforeSpoken final : public Invariant {
     if (message == nullptr) return;
     const IncarnationFacts& facts = *actor.facts;
     const raft::HardState& durable = facts.durable.hard_state();
-    const auto said_too_early = [&](absl::string_view what, Term term) {
+    const auto sent_too_early = [&](absl::string_view what, Term term) {
       Fail(absl::StrCat(facts.id.ToString(), " says ", what, " in term ", term, ", but has term ",
                         durable.term, " with a vote for ",
                         durable.vote.empty() ? "nobody" : durable.vote.ToString(),
@@ -28,38 +28,38 @@ class DurableBeforeSpoken final : public Invariant {
     if (const auto* ask = std::get_if<raft::VoteRequest>(message)) {
       if (ask->pre_vote) return;
       if (durable.term < ask->term || (durable.term == ask->term && durable.vote != facts.id))
-        said_too_early("\"vote for me\"", ask->term);
+        sent_too_early("\"vote for me\"", ask->term);
     } else if (const auto* vote = std::get_if<raft::VoteResponse>(message)) {
       if (vote->pre_vote || !vote->granted) return;
       if (durable.term < vote->request_term ||
           (durable.term == vote->request_term && durable.vote != envelope.to))
-        said_too_early(absl::StrCat("\"my vote is ", envelope.to.ToString(), "'s\""),
+        sent_too_early(absl::StrCat("\"my vote is ", envelope.to.ToString(), "'s\""),
                        vote->request_term);
     } else if (const auto* append = std::get_if<raft::AppendRequest>(message)) {
-      if (durable.term < append->term) said_too_early("\"I lead\"", append->term);
+      if (durable.term < append->term) sent_too_early("\"I lead\"", append->term);
     } else if (const auto* now = std::get_if<raft::TimeoutNow>(message)) {
-      if (durable.term < now->term) said_too_early("\"campaign\"", now->term);
+      if (durable.term < now->term) sent_too_early("\"campaign\"", now->term);
     } else if (const auto* chunk = std::get_if<raft::SnapshotRequest>(message)) {
-      if (durable.term < chunk->term) return said_too_early("\"I lead\"", chunk->term);
+      if (durable.term < chunk->term) return sent_too_early("\"I lead\"", chunk->term);
       if (facts.durable.snapshot_index() < chunk->snapshot.index)
-        said_too_early(absl::StrCat("\"my snapshot is ", chunk->snapshot.index, "\""), chunk->term);
+        sent_too_early(absl::StrCat("\"my snapshot is ", chunk->snapshot.index, "\""), chunk->term);
     } else if (const auto* wants = std::get_if<raft::SnapshotResponse>(message)) {
-      if (durable.term < wants->term) return said_too_early("\"go on\"", wants->term);
+      if (durable.term < wants->term) return sent_too_early("\"go on\"", wants->term);
       if (facts.durable.BytesOf(wants->index) < wants->offset)
-        said_too_early(
+        sent_too_early(
             absl::StrCat("\"I have snapshot ", wants->index, " up to byte ", wants->offset, "\""),
             wants->term);
     } else if (const auto* answer = std::get_if<raft::AppendResponse>(message)) {
       // Applied entries are committed, so a later term cannot have truncated them.
       if (facts.durable.last_index() < answer->applied)
-        return said_too_early(absl::StrCat("\"I have applied ", answer->applied, "\""),
+        return sent_too_early(absl::StrCat("\"I have applied ", answer->applied, "\""),
                               answer->term);
       if (!answer->accepted) return;
-      if (durable.term < answer->term) return said_too_early("\"accepted\"", answer->term);
+      if (durable.term < answer->term) return sent_too_early("\"accepted\"", answer->term);
       // A later term may have truncated the entries since. That is harmless: an acknowledgement
       // that waited for its write is like one that the network delayed.
       if (durable.term == answer->term && facts.durable.last_index() < answer->match_index)
-        said_too_early(absl::StrCat("\"I have all up to ", answer->match_index, "\""),
+        sent_too_early(absl::StrCat("\"I have all up to ", answer->match_index, "\""),
                        answer->term);
     }
   }

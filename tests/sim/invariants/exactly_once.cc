@@ -23,7 +23,7 @@ class ExactlyOnce final : public Invariant {
   void OnApplied(const Actor&, const AppliedEntry& applied) override {
     if (!applied.first) return;
     state_ = &states_[applied.cluster];
-    if (scene_.line.detailed()) Tell(applied);
+    if (scene_.timeline.detailed()) LogEntry(applied);
     // Handles the ends first, then the grants. Revisions give the real order.
     for (const SessionEvent& event : applied.applied.events) End(event);
     for (std::size_t i = 0; i < applied.commands.size(); ++i)
@@ -51,12 +51,12 @@ class ExactlyOnce final : public Invariant {
   struct State {
     std::map<Claim, Revision> grants;
     std::map<Claim, Revision> over;         // waits that ended without a grant, and when
-    std::map<SessionId, Revision> ended;  // sessions that ended, and when
+    std::map<SessionId, Revision> ended;    // sessions that ended, and when
     std::set<Revision> released;            // tokens
     std::map<std::string, Held> last_held;  // the last grant of each lock
   };
 
-  void Tell(const AppliedEntry& applied) const {
+  void LogEntry(const AppliedEntry& applied) const {
     for (const SessionEvent& event : applied.applied.events) {
       std::string what = "wait ended";
       if (const auto* granted = std::get_if<LockGrantedEvent>(&event.body)) {
@@ -67,8 +67,9 @@ class ExactlyOnce final : public Invariant {
       } else if (const auto* ended = std::get_if<SessionEndedEvent>(&event.body)) {
         what = ended->reason == SessionEnd::kExpired ? "expired" : "closed";
       }
-      scene_.line.Say(absl::StrCat("entry ", applied.entry.index, " tells session ", event.session,
-                                   ": ", what, " (revision ", event.revision, ")"));
+      scene_.timeline.Log(absl::StrCat("entry ", applied.entry.index, " tells session ",
+                                       event.session, ": ", what, " (revision ", event.revision,
+                                       ")"));
     }
     for (std::size_t i = 0; i < applied.commands.size(); ++i) {
       const Command& command = applied.commands[i];
@@ -85,15 +86,15 @@ class ExactlyOnce final : public Invariant {
       } else {
         continue;
       }
-      scene_.line.Say(absl::StrCat("entry ", applied.entry.index, " session ", command.session,
-                                   " #", command.sequence, ": ", what, " -> code ",
-                                   static_cast<int>(reply.code), " result ", reply.result.index(),
-                                   " revision ", reply.revision));
+      scene_.timeline.Log(absl::StrCat("entry ", applied.entry.index, " session ", command.session,
+                                       " #", command.sequence, ": ", what, " -> code ",
+                                       static_cast<int>(reply.code), " result ",
+                                       reply.result.index(), " revision ", reply.revision));
     }
   }
   void End(const SessionEvent& event) {
     if (const auto* over = std::get_if<WaitEndedEvent>(&event.body)) {
-      Over({event.session, over->acquire}, event.revision);
+      EndWait({event.session, over->acquire}, event.revision);
     } else if (std::holds_alternative<SessionEndedEvent>(event.body)) {
       state_->ended.try_emplace(event.session, event.revision);
     }
@@ -110,10 +111,10 @@ class ExactlyOnce final : public Invariant {
       if (std::holds_alternative<LockBroken>(reply.result)) state_->released.insert(broken->token);
     } else if (const auto* cancel = std::get_if<CancelWait>(&command.operation)) {
       if (std::holds_alternative<WaitCancelled>(reply.result))
-        Over({command.session, cancel->acquire}, reply.revision);
+        EndWait({command.session, cancel->acquire}, reply.revision);
     }
   }
-  void Over(const Claim& claim, Revision when) {
+  void EndWait(const Claim& claim, Revision when) {
     state_->over.try_emplace(claim, when);
     // A cancel that arrives after the grant was released by its token reports no grant.
     const auto granted = state_->grants.find(claim);

@@ -28,20 +28,20 @@ class Fencing final : public Invariant {
     Claim claim;
     std::string lock;  // empty: not granted to an AcquireLock
     Revision fence = 0;
-    bool again = false;  // a reentrant grant of a lock that the session holds
+    bool reentrant = false;  // a reentrant grant of a lock that the session holds
   };
 
  public:
   explicit Fencing(Scene& scene) : Invariant(scene, "fencing") {}
 
   void OnGranted(const Hold& hold, absl::Span<const Hold* const>) override {
-    IsGiven(hold.client, hold.lock, hold.session, hold.token);
+    CheckTokenWasGranted(hold.client, hold.lock, hold.session, hold.token);
     if (!held_.insert(hold.token).second)
       Fail(absl::StrCat("client ", hold.client, " has token ", hold.token, " of ", hold.lock,
                         ", which was somebody's before"));
   }
   void OnShared(const Share& share, absl::Span<const Share* const>) override {
-    IsGiven(share.client, share.name, share.session, share.token);
+    CheckTokenWasGranted(share.client, share.name, share.session, share.token);
   }
   void OnGuardedWrite(const Hold& hold) override {
     std::unique_ptr<FencingGate>& gate = gates_[hold.lock];
@@ -63,30 +63,31 @@ class Fencing final : public Invariant {
   void OnApplied(const Actor&, const AppliedEntry& applied) override {
     if (!applied.first) return;
     // Sorted by token, which is the order of granting. Replies and events may have another order.
-    std::multimap<Revision, Grant> told;
+    std::multimap<Revision, Grant> grants;
     for (std::size_t i = 0; i < applied.commands.size(); ++i) {
       const Command& command = applied.commands[i];
       const Reply& reply = applied.applied.replies[i];
-      if (!excuses::GetsTheEarlierAnswer(scene_.facts, applied.cluster, applied.machine.version(),
-                                         command.session)) {
-        Hear(command, reply, &told);
+      if (!excuses::GetsPreRecoveryAnswer(scene_.facts, applied.cluster, applied.machine.version(),
+                                          command.session)) {
+        CollectGrants(command, reply, &grants);
       } else if (const auto* granted = std::get_if<LockGranted>(&reply.result)) {
         given_.try_emplace(granted->token, Claim{command.session, command.sequence});
       }
     }
-    for (const SessionEvent& event : applied.applied.events) Hear(event, &told);
+    for (const SessionEvent& event : applied.applied.events) CollectGrants(event, &grants);
     // Reentrant grants come last, because the first grant may be in this same entry.
-    for (const bool again : {false, true}) {
-      for (const auto& [token, grant] : told) {
-        if (grant.again == again) Give(applied, token, grant);
+    for (const bool reentrant : {false, true}) {
+      for (const auto& [token, grant] : grants) {
+        if (grant.reentrant == reentrant) CheckGrant(applied, token, grant);
       }
     }
     newest_ = std::max(newest_, applied.machine.revision());
-    if (scene_.plan.tears) newest_of_[applied.cluster] = applied.machine.revision();
+    if (scene_.plan.split_brain) newest_of_[applied.cluster] = applied.machine.revision();
   }
 
  private:
-  void Hear(const Command& command, const Reply& reply, std::multimap<Revision, Grant>* told) {
+  void CollectGrants(const Command& command, const Reply& reply,
+                     std::multimap<Revision, Grant>* grants) {
     Grant grant{{command.session, command.sequence}};
     if (const auto* acquire = std::get_if<AcquireLock>(&command.operation)) {
       grant.lock = acquire->name;
@@ -98,31 +99,31 @@ class Fencing final : public Invariant {
     }
     if (const auto* granted = std::get_if<LockGranted>(&reply.result)) {
       grant.fence = granted->fence;
-      grant.again = granted->holds > 1;
-      told->emplace(granted->token, std::move(grant));
+      grant.reentrant = granted->holds > 1;
+      grants->emplace(granted->token, std::move(grant));
     } else if (const auto* started = std::get_if<AttemptStarted>(&reply.result)) {
-      told->emplace(started->token, std::move(grant));
+      grants->emplace(started->token, std::move(grant));
     }
   }
-  void Hear(const SessionEvent& event, std::multimap<Revision, Grant>* told) {
+  void CollectGrants(const SessionEvent& event, std::multimap<Revision, Grant>* grants) {
     if (const auto* granted = std::get_if<LockGrantedEvent>(&event.body)) {
       // The event does not say whether it grants a lock, a leadership, or the first lock of a set.
       const Claim claim{event.session, granted->acquire};
       const auto wait = waits_.find(claim);
-      told->emplace(granted->token,
-                    Grant{claim, wait == waits_.end() ? "" : wait->second, granted->fence});
+      grants->emplace(granted->token,
+                      Grant{claim, wait == waits_.end() ? "" : wait->second, granted->fence});
     } else if (const auto* started = std::get_if<AttemptStartedEvent>(&event.body)) {
-      told->emplace(started->token, Grant{{event.session, started->begin}});
+      grants->emplace(started->token, Grant{{event.session, started->begin}});
     }
   }
-  void Give(const AppliedEntry& applied, Revision token, const Grant& grant) {
+  void CheckGrant(const AppliedEntry& applied, Revision token, const Grant& grant) {
     const auto show = [](const Claim& claim) {
       return absl::StrCat("session ", claim.first, " for its #", claim.second);
     };
     const auto [known, fresh] = given_.try_emplace(token, grant.claim);
     if (!fresh) {
-      const bool again = grant.again && known->second.first == grant.claim.first;
-      if (known->second == grant.claim || again) return;
+      const bool reentrant = grant.reentrant && known->second.first == grant.claim.first;
+      if (known->second == grant.claim || reentrant) return;
       return Fail(absl::StrCat("token ", token, " was given to ", show(known->second),
                                " and is given to ", show(grant.claim)));
     }
@@ -140,7 +141,8 @@ class Fencing final : public Invariant {
                                " and fence ", fence, " after fence ", highest));
     highest = fence;
   }
-  void IsGiven(int client, const std::string& what, SessionId session, Revision token) const {
+  void CheckTokenWasGranted(int client, const std::string& what, SessionId session,
+                            Revision token) const {
     const auto known = given_.find(token);
     if (known != given_.end() && known->second.first == session) return;
     Fail(absl::StrCat("client ", client, " is told of token ", token, " for ", what, " in session ",

@@ -12,27 +12,27 @@ class KeptLeases final : public Invariant {
  public:
   explicit KeptLeases(Scene& scene) : Invariant(scene, "kept leases") {}
 
-  void OnPromise(absl::Duration ttl_with_room) override {
-    ttl_with_room_ = ttl_with_room;
+  void OnPromise(absl::Duration safe_ttl) override {
+    safe_ttl_ = safe_ttl;
     overdue_.clear();
     for (const auto& [id, session] : scene_.sessions) {
       if (session.remaining() < 0.6 * session.ttl()) {
         overdue_.insert(id);
-      } else if (session.ttl() >= ttl_with_room) {
+      } else if (session.ttl() >= safe_ttl) {
         scene_.marks.Visit("lease that must outlast slowness");
       }
     }
   }
 
   void OnExpired(SessionId session, absl::Duration ttl) override {
-    if (ttl < ttl_with_room_ || overdue_.contains(session)) return;
+    if (ttl < safe_ttl_ || overdue_.contains(session)) return;
     Fail(absl::StrCat("session ", session, " with a TTL of ", absl::FormatDuration(ttl),
-                      " is lost, although ", absl::FormatDuration(ttl_with_room_),
+                      " is lost, although ", absl::FormatDuration(safe_ttl_),
                       " leave room for all that is slow"));
   }
 
  private:
-  absl::Duration ttl_with_room_ = absl::InfiniteDuration();
+  absl::Duration safe_ttl_ = absl::InfiniteDuration();
   std::set<SessionId> overdue_;  // an earlier fault had delayed their renewals
 };
 

@@ -17,18 +17,18 @@ class LinearizableReads final : public Invariant {
 
   void OnStep(const Actor& actor, const ClusterId&, const raft::Core& core,
               const raft::Output& output) override {
-    Reign& reign = reigns_[actor.facts->id];
+    LeaderTerm& leader_term = leader_terms_[actor.facts->id];
     // The step that confirms a read may also commit the leader's removal, which ends its
     // leadership.
-    if (core.role() == raft::Role::kLeader) reign = {core.term(), core.term_start_index()};
+    if (core.role() == raft::Role::kLeader) leader_term = {core.term(), core.term_start_index()};
     for (const raft::ReadReady& ready : output.reads_ready) {
-      if (reign.term == core.term() && reign.start != 0 && ready.index >= reign.start &&
-          core.commit_index() >= reign.start) {
+      if (leader_term.term == core.term() && leader_term.start != 0 &&
+          ready.index >= leader_term.start && core.commit_index() >= leader_term.start) {
         continue;
       }
       Fail(absl::StrCat(actor.facts->id.ToString(), " serves a read at index ", ready.index,
                         " in term ", core.term(), ", whose first entry has index ",
-                        reign.term == core.term() ? reign.start : 0, " and where ",
+                        leader_term.term == core.term() ? leader_term.start : 0, " and where ",
                         core.commit_index(), " is committed"));
     }
   }
@@ -39,11 +39,11 @@ class LinearizableReads final : public Invariant {
   }
 
  private:
-  struct Reign {
+  struct LeaderTerm {
     Term term = 0;
     Index start = 0;
   };
-  std::map<MemberId, Reign> reigns_;
+  std::map<MemberId, LeaderTerm> leader_terms_;
 };
 
 }  // namespace

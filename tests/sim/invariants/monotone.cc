@@ -10,7 +10,7 @@ namespace {
 bool HoldsCommands(const LogFact& log) {
   if (log.snapshot_index() > 0) return true;  // assume that the snapshot has some
   for (Index i = log.first_index(); i <= log.last_index(); ++i) {
-    if (log.At(i)->asked) return true;
+    if (log.At(i)->has_commands) return true;
   }
   return false;
 }
@@ -20,7 +20,7 @@ class Monotone final : public Invariant {
   explicit Monotone(Scene& scene) : Invariant(scene, "monotone") {}
 
   void OnRecovered(const Actor& actor, const Recovered& recovered) override {
-    if (actor.facts->went_back()) return;
+    if (actor.facts->rolled_back()) return;
     const raft::HardState& had = actor.facts->durable.hard_state();
     const raft::HardState& has = recovered.hard_state;
     if (has.term < had.term)
@@ -43,7 +43,7 @@ class Monotone final : public Invariant {
     if (batch.forget) {
       scene_.marks.Visit("older disk found out");
       // A member may discard a log with clients' commands only if its disk was really rolled back.
-      if (!actor.facts->ever_went_back && HoldsCommands(actor.facts->written))
+      if (!actor.facts->ever_rolled_back && HoldsCommands(actor.facts->written))
         Fail(absl::StrCat(actor.facts->id.ToString(), " empties its storage, which lost nothing"));
     }
     if (!batch.hard_state.has_value()) return;

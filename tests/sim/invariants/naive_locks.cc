@@ -26,7 +26,7 @@ namespace tenure::sim {
 namespace {
 
 // How many entries a grant may be late. The machine limits its grants and its clean-up per entry.
-constexpr int kEntriesPatience = 40;
+constexpr int kGrantDelayMaxEntries = 40;
 
 class NaiveLocks final : public Invariant {
   using Claim = std::pair<SessionId, Sequence>;
@@ -41,9 +41,9 @@ class NaiveLocks final : public Invariant {
     std::uint64_t permits = 0, total = 0;
     std::int64_t delay_ns = 0;
     std::uint32_t priority = 0;   // of candidates
-    std::string key;  // of the attempt that takes the lock
+    std::string key;              // of the attempt that takes the lock
     std::int64_t attempt_ns = 0;  // the time limit of that attempt
-    int served_late = 0;  // entries since the wait could be granted
+    int served_late = 0;          // entries since the wait could be granted
   };
   struct Holder {
     Claim claim;
@@ -56,7 +56,7 @@ class NaiveLocks final : public Invariant {
     std::uint64_t seat = 0;
     std::string key;
     std::int64_t attempt_ns = 0;
-    std::int64_t late_from_ns = kWaitForever;  // the attempt's deadline; then others may take over
+    std::int64_t deadline_at_ns = kWaitForever;  // of the attempt
   };
   struct Grant {  // of this entry
     Wait wait;
@@ -79,23 +79,24 @@ class NaiveLocks final : public Invariant {
     // Handles all requests and grants first, then all ends. So the state is right after the entry,
     // whatever the order within it.
     for (std::size_t i = 0; i < applied.commands.size(); ++i) {
-      if (!excuses::GetsTheEarlierAnswer(scene_.facts, applied.cluster, applied.machine.version(),
-                                         applied.commands[i].session))
-        Ask(applied.commands[i], applied.applied.replies[i]);
+      if (!excuses::GetsPreRecoveryAnswer(scene_.facts, applied.cluster, applied.machine.version(),
+                                          applied.commands[i].session))
+        OnRequest(applied.commands[i], applied.applied.replies[i]);
     }
     for (const SessionEvent& event : applied.applied.events) {
       if (const auto* grant = std::get_if<LockGrantedEvent>(&event.body)) OnGrant(event, *grant);
       if (const auto* start = std::get_if<AttemptStartedEvent>(&event.body)) OnStart(event, *start);
     }
     // Reentrant grants come after the others, because the first grant may be in this same entry.
-    for (const auto& [wait, granted] : std::exchange(again_, {})) AgainBy(wait, granted);
+    for (const auto& [wait, granted] : std::exchange(reentrant_grants_, {}))
+      OnReentrantGrant(wait, granted);
     for (std::size_t i = 0; i < applied.commands.size(); ++i)
       End(applied.commands[i], applied.applied.replies[i]);
     for (const SessionEvent& event : applied.applied.events) End(event);
     for (const Grant& grant : granted_) CheckOrder(grant);
     CheckAttempts();
     CheckHolders();
-    CheckNobodyForgotten(applied.machine.grants_from_ns());
+    CheckNoWaiterStarves(applied.machine.grants_from_ns());
   }
 
  private:
@@ -122,7 +123,7 @@ class NaiveLocks final : public Invariant {
 
   // ---- Requests and grants
 
-  void Ask(const Command& command, const Reply& reply) {
+  void OnRequest(const Command& command, const Reply& reply) {
     Wait wait;
     if (const auto* acquire = std::get_if<AcquireLock>(&command.operation)) {
       wait.parts = {{acquire->name, acquire->mode}};
@@ -140,18 +141,18 @@ class NaiveLocks final : public Invariant {
       wait.key = KeyOf(begin->scope, begin->key);
       wait.attempt_ns = begin->deadline_ns;
     } else {
-      return GoOn(command, reply);
+      return OnExtend(command, reply);
     }
     wait.claim = {command.session, command.sequence};
     wait.order = ++state_->order;
     const bool first = state_->seen.insert(wait.claim).second;
     if (const auto* granted = std::get_if<LockGranted>(&reply.result)) {
       if (granted->holds > 1) {
-        if (first) again_.emplace_back(std::move(wait), *granted);
+        if (first) reentrant_grants_.emplace_back(std::move(wait), *granted);
         return;
       }
       if (!first) return;  // a repeat, whose grant is known
-      Take(std::move(wait), granted->token, granted->fence, granted->seat, granted->fences);
+      AddHolders(std::move(wait), granted->token, granted->fence, granted->seat, granted->fences);
     } else if (const auto* started = std::get_if<AttemptStarted>(&reply.result)) {
       if (first) Attempt(std::move(wait), started->token);
     } else if (first && Queued(command, reply)) {
@@ -165,7 +166,7 @@ class NaiveLocks final : public Invariant {
            std::holds_alternative<AttemptInProgress>(reply.result);
   }
   // Extend and Checkpoint move an attempt's deadline.
-  void GoOn(const Command& command, const Reply& reply) {
+  void OnExtend(const Command& command, const Reply& reply) {
     if (!std::holds_alternative<AttemptExtended>(reply.result)) return;
     const auto* checkpoint = std::get_if<Checkpoint>(&command.operation);
     const auto* extend = std::get_if<Extend>(&command.operation);
@@ -174,10 +175,10 @@ class NaiveLocks final : public Invariant {
     for (Holder& holder : state_->holders) {
       if (holder.token != (extend != nullptr ? extend->token : checkpoint->token)) continue;
       if (extend != nullptr) holder.attempt_ns = extend->deadline_ns;
-      holder.late_from_ns = After(holder.attempt_ns);
+      holder.deadline_at_ns = After(holder.attempt_ns);
     }
   }
-  void AgainBy(const Wait& wait, const LockGranted& granted) {
+  void OnReentrantGrant(const Wait& wait, const LockGranted& granted) {
     for (Holder& holder : state_->holders) {
       if (holder.token != granted.token || holder.part.name != wait.parts[0].name) continue;
       if (holder.claim.first != wait.claim.first || ++holder.holds != granted.holds)
@@ -203,17 +204,17 @@ class NaiveLocks final : public Invariant {
   }
   // An attempt starts, with or without a lock. Overdue attempts at the same key lose their locks.
   void Attempt(Wait wait, Revision token) {
-    EndLate([&](const Holder& holder) { return holder.key == wait.key; });
+    DropOverdueHolders([&](const Holder& holder) { return holder.key == wait.key; });
     // Of two attempts in one entry, keeps the later. Replies are handled before events, so the
     // order of the calls does not show which that is.
     Revision& latest = attempted_[wait.key];
     latest = std::max(latest, token);
-    if (!wait.parts.empty()) Take(std::move(wait), token, 0, 0, {});
+    if (!wait.parts.empty()) AddHolders(std::move(wait), token, 0, 0, {});
   }
   template <typename Which>
-  void EndLate(Which which) {
+  void DropOverdueHolders(Which which) {
     const auto ends = [&](const Holder& holder) {
-      return holder.late_from_ns <= now_ns_ && which(holder);
+      return holder.deadline_at_ns <= now_ns_ && which(holder);
     };
     if (std::erase_if(state_->holders, ends) > 0) scene_.marks.Visit("late attempt overtaken");
   }
@@ -225,18 +226,19 @@ class NaiveLocks final : public Invariant {
       return Fail(absl::StrCat(Show(claim), " is granted ", grant.name, " and did not wait"));
     Wait wait = std::move(*it);
     state_->waits.erase(it);
-    Take(std::move(wait), grant.token, grant.fence, grant.seat, grant.fences);
+    AddHolders(std::move(wait), grant.token, grant.fence, grant.seat, grant.fences);
   }
-  void Take(Wait wait, Revision token, Revision fence, std::uint64_t seat,
-            const std::vector<Revision>& fences) {
+  void AddHolders(Wait wait, Revision token, Revision fence, std::uint64_t seat,
+                  const std::vector<Revision>& fences) {
     for (std::size_t i = 0; i < wait.parts.size(); ++i) {
       const Revision own = fences.empty() ? fence : fences[i];
-      EndLate([&](const Holder& holder) { return holder.part.name == wait.parts[i].name; });
+      DropOverdueHolders(
+          [&](const Holder& holder) { return holder.part.name == wait.parts[i].name; });
       Holder holder{wait.claim,    token, wait.parts[i],          wait.permits, wait.total,
                     wait.delay_ns, 1,     own == 0 ? token : own, seat};
       holder.key = wait.key;
       holder.attempt_ns = wait.attempt_ns;
-      if (!wait.key.empty()) holder.late_from_ns = After(wait.attempt_ns);
+      if (!wait.key.empty()) holder.deadline_at_ns = After(wait.attempt_ns);
       state_->holders.push_back(std::move(holder));
     }
     if (wait.parts.size() > 1) scene_.marks.Visit("set of locks granted");
@@ -271,7 +273,7 @@ class NaiveLocks final : public Invariant {
       if (std::holds_alternative<AttemptFinished>(reply.result)) Finish(finish->token);
     } else if (const auto* forget = std::get_if<Forget>(&command.operation)) {
       if (!std::holds_alternative<OperationForgotten>(reply.result)) return;
-      EndLate(
+      DropOverdueHolders(
           [&](const Holder& holder) { return holder.key == KeyOf(forget->scope, forget->key); });
     } else if (const auto* cancel = std::get_if<CancelWait>(&command.operation)) {
       if (std::holds_alternative<WaitCancelled>(reply.result))
@@ -410,7 +412,7 @@ class NaiveLocks final : public Invariant {
       }
       std::uint64_t taken = 0;
       for (const Holder& holder : state_->holders) {
-        if (holder.part.name != part.name || holder.late_from_ns <= now_ns_) continue;
+        if (holder.part.name != part.name || holder.deadline_at_ns <= now_ns_) continue;
         if (holder.part.mode == LockMode::kExclusive || holder.part.mode != part.mode) return false;
         taken += holder.permits;
       }
@@ -418,23 +420,24 @@ class NaiveLocks final : public Invariant {
     }
     return true;
   }
-  void CheckNobodyForgotten(std::int64_t grants_from_ns) {
+  void CheckNoWaiterStarves(std::int64_t grants_from_ns) {
     for (Wait& wait : state_->waits) {
       wait.served_late = now_ns_ >= grants_from_ns && MayBeServed(wait) ? wait.served_late + 1 : 0;
-      if (wait.served_late < kEntriesPatience) continue;
+      if (wait.served_late < kGrantDelayMaxEntries) continue;
       return Fail(absl::StrCat(Show(wait.claim), " waits for ", wait.parts[0].name,
-                               ", and nothing keeps it out for ", kEntriesPatience, " entries"));
+                               ", and nothing keeps it out for ", kGrantDelayMaxEntries,
+                               " entries"));
     }
   }
 
   std::map<ClusterId, State> states_;  // each cluster has locks of its own
   State* state_ = nullptr;             // of the entry's cluster
   std::int64_t now_ns_ = 0;
-  std::uint64_t order_before_ = 0;  // State::order before this entry
-  std::vector<Grant> granted_;                       // in this entry
-  std::vector<std::pair<Wait, LockGranted>> again_;  // reentrant grants in this entry
-  std::map<std::string, Revision> attempted_;  // last token by key, in this entry
-  std::set<std::string> handed_over_;  // in this entry
+  std::uint64_t order_before_ = 0;                              // State::order before this entry
+  std::vector<Grant> granted_;                                  // in this entry
+  std::vector<std::pair<Wait, LockGranted>> reentrant_grants_;  // reentrant grants in this entry
+  std::map<std::string, Revision> attempted_;                   // last token by key, in this entry
+  std::set<std::string> handed_over_;                           // in this entry
 };
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace tenure::sim {
 namespace {
 
 // How many heartbeats a member's version report stays valid, plus one for the leader's own work.
-constexpr int kLately = 41;
+constexpr int kReportLifetimeHeartbeats = 41;
 
 class Versions final : public Invariant {
  public:
@@ -59,7 +59,8 @@ class Versions final : public Invariant {
       last = std::max(last, each->second);
     const absl::Duration ago = scene_.world.now() - last;
     scene_.marks.Visit("raised past one that was taken back meanwhile");
-    if (ago <= kLately * scene_.plan.heartbeat * (1 + scene_.plan.drift_max)) return;
+    if (ago <= kReportLifetimeHeartbeats * scene_.plan.heartbeat * (1 + scene_.plan.drift_max))
+      return;
     Fail(absl::StrCat(actor.facts->id.ToString(), " raises the version to ", version,
                       ", and the program of ", id.ToString(), " has ", facts.program, " for ",
                       absl::FormatDuration(ago)));
