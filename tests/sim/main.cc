@@ -105,7 +105,7 @@ struct Total {
 
 // The command that repeats the current seed. It is also printed last after a crash.
 std::string replay;
-void ForWhoReplays(const std::string& program, std::uint64_t seed) {
+void SetReplayCommand(const std::string& program, std::uint64_t seed) {
   replay = absl::StrFormat("%s --seed=%d\n", program, seed);
 }
 void PrintReplay(const char* failure) {
@@ -115,9 +115,9 @@ void PrintReplay(const char* failure) {
 }
 
 // Runs one seed of many. Returns 0 if it found no violation.
-int One(std::uint64_t seed, const std::string& program, bool verbose, Total* total) {
+int RunOne(std::uint64_t seed, const std::string& program, bool verbose, Total* total) {
   const double before = CpuSeconds();
-  ForWhoReplays(program, seed);
+  SetReplayCommand(program, seed);
   const Outcome outcome = RunSeed(seed, {.verbose = verbose});
   total->Add(outcome, CpuSeconds() - before);
   if (outcome.violations.empty()) {
@@ -141,7 +141,7 @@ int One(std::uint64_t seed, const std::string& program, bool verbose, Total* tot
 int Replay(std::uint64_t seed, const std::string& program, bool verbose) {
   Total total;
   const double before = CpuSeconds();
-  ForWhoReplays(program, seed);
+  SetReplayCommand(program, seed);
   const Outcome outcome = RunSeed(seed, {.verbose = verbose});
   total.Add(outcome, CpuSeconds() - before);
   std::printf("seed %llu: %s\n", static_cast<unsigned long long>(seed),
@@ -160,20 +160,21 @@ int Replay(std::uint64_t seed, const std::string& program, bool verbose) {
 
 int Main(int argc, char** argv) {
   CLI::App app(
-      "Simulates whole clusters of members and clients on virtual time, by seeds, and "
-      "checks what must hold. Exits with 1, and the command to replay it as the last line, "
-      "at the first violation.");
+      "Simulates whole clusters and their clients on virtual time, one run for each seed, and "
+      "checks the invariants. At the first violation it prints the command that repeats the "
+      "run, and exits with 1.");
   std::uint64_t seed = 0;
   std::uint64_t first = 0;
   std::uint64_t count = 0;
   double minutes = 0;
   bool verbose = false;
-  CLI::Option* const one = app.add_option("--seed", seed, "Run this one, and print its trace hash");
+  CLI::Option* const one =
+      app.add_option("--seed", seed, "Run this seed, and print its trace hash");
   CLI::Option* const many =
-      app.add_option("--first-seed", first, "Run --count seeds from this one on")->excludes(one);
+      app.add_option("--first-seed", first, "Run --count seeds, starting here")->excludes(one);
   CLI::Option* const how_many =
       app.add_option("--count", count, "How many seeds")->excludes(one)->check(CLI::PositiveNumber);
-  CLI::Option* const fresh = app.add_option("--minutes", minutes, "Run fresh seeds for that long")
+  CLI::Option* const fresh = app.add_option("--minutes", minutes, "Run random seeds for this long")
                                  ->excludes(one)
                                  ->excludes(many)
                                  ->excludes(how_many)
@@ -185,7 +186,7 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 64;
   }
   if (one->count() + many->count() + how_many->count() + fresh->count() == 0) {
-    std::fprintf(stderr, "%sWhich seeds? --seed, --first-seed, --count or --minutes says so.\n",
+    std::fprintf(stderr, "%sChoose seeds with --seed, --first-seed, --count or --minutes.\n",
                  app.help().c_str());
     return 64;
   }
@@ -197,7 +198,7 @@ int Main(int argc, char** argv) {
   if (fresh->count() == 0) {
     if (count == 0) count = 1;
     for (std::uint64_t i = 0; i < count; ++i) {
-      if (One(first + i, program, verbose, &total) != 0) return 1;
+      if (RunOne(first + i, program, verbose, &total) != 0) return 1;
     }
     total.Print();
     return 0;
@@ -209,7 +210,7 @@ int Main(int argc, char** argv) {
   std::printf("fresh seeds from %llu on\n", static_cast<unsigned long long>(next));
   std::fflush(stdout);
   while (std::chrono::steady_clock::now() < end) {
-    if (One(next++, program, verbose, &total) != 0) return 1;
+    if (RunOne(next++, program, verbose, &total) != 0) return 1;
   }
   total.Print();
   return 0;

@@ -26,7 +26,7 @@ ABSL_FLAG(std::uint64_t, seed, 0, "decides all choices, but not the order of thr
 ABSL_FLAG(int, seconds, 0, "runs at least this long, and until each action has succeeded");
 ABSL_FLAG(int, minutes, 0, "adds to --seconds");
 ABSL_FLAG(int, threads, 12, "how many threads make calls");
-ABSL_FLAG(int, patience_seconds, 60, "a call hangs if it takes longer");
+ABSL_FLAG(int, patience_seconds, 60, "reports a call as hanging after this time");
 ABSL_FLAG(bool, keep_going, false, "reports the first violation of each rule, and goes on");
 ABSL_FLAG(std::string, program, "", "the `tenure` of the target processes, if not this build's");
 
@@ -43,12 +43,12 @@ std::unique_ptr<Target> NewTarget(const std::string& name, std::uint64_t seed, V
   return nullptr;
 }
 
-void Watchdog(const std::stop_token& stop, const Calls& calls, std::chrono::seconds patience) {
+void Watchdog(const std::stop_token& stop, const Calls& calls, std::chrono::seconds timeout) {
   std::mutex mutex;
   std::condition_variable_any stopped;
   std::unique_lock lock(mutex);
   while (!stop.stop_requested()) {
-    calls.CheckNoneBefore(Clock::now() - patience);
+    calls.CheckNoneBefore(Clock::now() - timeout);
     stopped.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; });
   }
 }
@@ -59,7 +59,7 @@ int Main(const std::string& program) {
       absl::GetFlag(FLAGS_seed) != 0 ? absl::GetFlag(FLAGS_seed) : std::random_device()();
   const std::chrono::seconds length(absl::GetFlag(FLAGS_seconds) +
                                     60 * absl::GetFlag(FLAGS_minutes));
-  const std::chrono::seconds patience(absl::GetFlag(FLAGS_patience_seconds));
+  const std::chrono::seconds timeout(absl::GetFlag(FLAGS_patience_seconds));
   const int threads = absl::GetFlag(FLAGS_threads);
   std::string command = absl::StrCat(program, " --target=", target_name, " --seed=", seed,
                                      " --seconds=", length.count(), " --threads=", threads);
@@ -79,11 +79,10 @@ int Main(const std::string& program) {
     return 64;
   }
   Calls calls(verdict, target->codes());
-  const std::jthread watchdog(
-      [&](const std::stop_token& stop) { Watchdog(stop, calls, patience); });
+  const std::jthread watchdog([&](const std::stop_token& stop) { Watchdog(stop, calls, timeout); });
   const auto calm =
       std::min<Clock::duration>(Clock::duration(length) / 20, std::chrono::seconds(2));
-  const Stage stage{verdict, calls, *target, threads, absl::FromChrono(patience) / 2, calm};
+  const Stage stage{verdict, calls, *target, threads, absl::FromChrono(timeout) / 2, calm};
   Round::Demand(stage);
 
   std::mt19937_64 seeds(seed);
@@ -92,7 +91,7 @@ int Main(const std::string& program) {
   while (Clock::now() < end || (rounds < kRoundsForDemands && !verdict.Missing().empty())) {
     std::make_shared<Round>(stage, ++rounds)->Play(seeds());
     if (const auto missing = verdict.Missing(); !missing.empty()) {
-      std::fprintf(stderr, "Round %d leaves to do: %s\n", rounds,
+      std::fprintf(stderr, "After round %d, too few successes of: %s\n", rounds,
                    absl::StrJoin(missing, "; ").c_str());
     }
   }
