@@ -1,4 +1,4 @@
-// The blocking forms: the one place where a caller's thread waits.
+// Implements the blocking form of each call. A caller's thread waits only here.
 #ifndef TENURE_CLIENT_BLOCKING_H_
 #define TENURE_CLIENT_BLOCKING_H_
 
@@ -20,7 +20,7 @@ class Answer {
  public:
   explicit Answer(Loop* loop) : loop_(loop) {}
 
-  // Tells the Loop that a thread waits. Set() then reports the end of the wait.
+  // Notifies the Loop that a thread waits. Set() then reports the end of the wait.
   void Announce() {
     announced_ = true;
     loop_->NoteWaiter(true);
@@ -33,7 +33,7 @@ class Answer {
     // Copied first: once the waiter sees kReady, it may destroy this object.
     Loop* const loop = loop_;
     const SleepingPlace place = place_;
-    // A waiter that drives the Loop sleeps in it. Only work for the Loop wakes it there.
+    // A waiter that drives the Loop sleeps inside the Loop, so only posted work can wake it.
     const bool wakes_loop = !announced_ && !loop->OnLoop();
     if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, place);
     if (wakes_loop) loop->Post([] {});
@@ -61,7 +61,7 @@ class Answer {
   std::optional<T> value_;
 };
 
-// Not OK on a Loop's own thread, which would wait for itself.
+// Returns an error on the Loop's own thread, where a blocking call would deadlock.
 inline absl::Status MayBlock(const Loop& loop) {
   if (!loop.OnLoop()) return absl::OkStatus();
   return absl::FailedPreconditionError(

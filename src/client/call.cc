@@ -83,7 +83,7 @@ absl::Duration Call::PrepareToWait(absl::Duration try_time) {
 }
 
 void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told) {
-  SessionPtr kept = told ? nullptr : std::move(kept_session_);  // otherwise the Departure has it
+  SessionPtr kept = told ? nullptr : std::move(kept_session_);  // else the PendingCancel takes it
   if (keeps_ == Keeps::kUntilAnswered) {
     kept = session_.lock();
     keeping_timer_.Cancel();
@@ -167,7 +167,7 @@ absl::Status Call::Over(const absl::Status& why) const {
   return sequence() == 0 ? NotDoneStatus(operation(), why) : UncertainStatus(operation(), why);
 }
 
-// ---- Departure
+// ---- PendingCancel
 
 void Departure::Limit(const std::shared_ptr<Departure>& departure,
                       std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit) {

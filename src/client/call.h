@@ -1,4 +1,4 @@
-// One command of a session, from the handle that asks to the answer.
+// Tracks one command of a session, from the handle's request to the cluster's answer.
 #ifndef TENURE_CLIENT_CALL_H_
 #define TENURE_CLIENT_CALL_H_
 
@@ -32,23 +32,24 @@ using CallPtr = std::shared_ptr<Call>;
 using SessionPtr = std::shared_ptr<SessionCore>;
 using StatusDone = absl::AnyInvocable<void(absl::Status) &&>;
 
-// How long a "try", such as TryLock(), waits for the cluster's answer. An open session stretches
-// this limit and the next (SessionCore::Stretched).
+// How long a "try", such as TryLock(), waits for the cluster's answer. An open session adds its
+// round-trip time to this timeout and the next (SessionCore::PlusRoundTrips).
 inline constexpr absl::Duration kTryTime = absl::Seconds(5);
 // How long a caller waits for the cluster to confirm a cancel. Longer than a fail-over takes.
 inline constexpr absl::Duration kDepartureTime = absl::Seconds(2);
 
-// The caller is "told" (its callback runs) exactly once, with the answer or at its timeout. What
-// happens at the timeout depends on the operation:
-//   - A wait (AcquireLock, Campaign, Begin, Observe ...) is cancelled. If the grant came first, the
-//     client gives it back. The caller is told after that (Departure).
-//   - Everything else goes on in the background until the cluster answers or the session is over.
+// The caller is "notified" (its callback runs) exactly once, with the answer or at its timeout.
+// What happens at the timeout depends on the operation:
+//  - A wait (AcquireLock, Campaign, Begin, Observe ...) is cancelled. If the grant came first, the
+//    client releases it. The caller is notified after that (PendingCancel).
+//  - Any other operation (a "change") continues in the background until the cluster answers or the
+//    session ends.
 //
-// What keeps a call alive, and what the call keeps, is in docs/architecture.md (Lifetimes).
+// docs/architecture.md (Lifetimes) says what keeps a call alive, and what a call keeps alive.
 class Call {
  public:
   // Runs once when the call ends, with the machine's reply or an error. Runs before the caller is
-  // told, and also if the caller has already timed out.
+  // notified, and also if the caller has already timed out.
   using Outcome = absl::AnyInvocable<void(const SessionPtr&, const absl::StatusOr<Reply>&) &&>;
 
   // `time`: how long the caller waits. A wait of zero is a try.
@@ -63,13 +64,14 @@ class Call {
   // The time until the deadline. Valid only after SessionCore::Start().
   absl::Duration TimeLeft(Instant now) const;
 
-  // Whether the call got as far as a session, and that is over now.
+  // True if the call was started on a session, and that session has ended since.
   bool SessionIsOver() const;
 
-  // Ends the call. Hold no mutex. `told`: the caller was already told, or there is no caller.
+  // Ends the call. Call it without a mutex held. `caller_notified`: the caller was already
+  // notified, or there is no caller.
   void End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told);
   void End(const SessionPtr& session, absl::Status why, bool told);
-  // Ends `call` with an error, through `callbacks` if it has a caller to tell.
+  // Ends `call` with an error. Uses `callbacks` if the caller still has to be notified.
   static void Fail(CallbackRunner& callbacks, CallPtr call, SessionPtr session, absl::Status why,
                    bool told);
 
@@ -84,38 +86,42 @@ class Call {
   friend class Departure;
   friend class SessionCore;
 
-  // How long a call keeps its session alive.
+  // How long a call keeps its session alive. Closing the session makes some changes redundant, such
+  // as a release.
   enum class Keeps : std::uint8_t {
-    kNever,          // a wait, or a change without a caller that closing the session does as well
-    kUntilTold,      // such a change with a caller, whose guard may have been the last handle
+    kNever,          // a wait, or such a change without a caller
+    kUntilTold,      // such a change with a caller, whose guard may be the last handle
     kUntilAnswered,  // every other change, also past its timeout
   };
   static Keeps KeepsFor(const Operation& operation, bool has_caller);
 
   Sequence sequence() const { return command_.sequence; }
-  // Takes the right to tell the caller, and cancels the timer. False if the right was taken before.
-  // Under the session's lock. So no timer outlives the session, which keeps the Loop alive.
+  // Claims the right to notify the caller, and cancels the timer. Returns false if the right was
+  // claimed before. Requires the session's mutex. So no timer outlives the session, which keeps the
+  // Loop alive.
   bool ClaimCaller();
   // Sets the operation's wait_ns. Returns the caller's timeout, which is `try_time` for a try.
   absl::Duration PrepareToWait(absl::Duration try_time);
   // Whether `reply` says that the answer follows as an event.
   bool BeginsToWait(const Reply& reply) const;
-  // Whether this wait may block other requests until the cluster has cancelled it. False if it
-  // timed out after kDepartureTime or more without any reply.
+  // True if the caller must wait for the cluster to confirm the cancel, because this wait may block
+  // other requests. False for an Observe, and for a try or a wait of kCancelTimeout or more that
+  // timed out without any reply.
   bool StandsInTheWay(bool cancelled) const;
   // Converts `event` into the equivalent reply to the command.
   absl::StatusOr<Reply> AnswerIn(EventBody& event) const;
   // The caller's result at its timeout. `silent`: the session's renewals go unanswered. `trouble`:
   // why the cluster does not answer, if known.
   absl::StatusOr<Reply> EndOfTime(bool silent, const absl::Status& trouble) const;
-  // The caller's status if the backend failed the call (Failure) or the session ended (Over).
+  // The caller's status if the backend failed the call, or if the session ended.
   absl::Status Failure(const absl::Status& why) const;
   absl::Status Over(const absl::Status& why) const;
 
-  // SessionCore::Send() fills in all but the operation, under its lock. The sequence is 0 before.
+  // SessionCore::Send() fills in all fields except the operation, under the session's mutex. The
+  // sequence is 0 until then.
   Command command_;
   const absl::Duration time_;
-  absl::Duration left_;  // the rest of time_ when the session got the call
+  absl::Duration left_;  // the rest of timeout_ when the session got the call
   const bool is_wait_;
   const bool frees_;  // IsReserved(): may use the reserved share of the session's window
   const Keeps keeps_;
@@ -125,22 +131,22 @@ class Call {
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
-  // Under the session's lock.
-  bool told_;                            // the caller was told, or there is none
-  std::unique_ptr<const Reply> queued_;  // the reply that said that the command is queued
-  TimerHandle timer_;                    // only until the caller is claimed
-  std::weak_ptr<Departure> departure_;   // once the caller's time is over
+  // The session's mutex guards these four.
+  bool told_;                            // also true if there is no caller
+  std::unique_ptr<const Reply> queued_;  // the reply that said "queued"
+  TimerHandle timer_;                    // runs until ClaimCaller()
+  std::weak_ptr<Departure> departure_;   // set after a timeout or a cancel
 
   std::atomic<bool> given_back_{false};
   SessionPtr kept_session_;    // Keeps::kUntilTold
-  TimerHandle keeping_timer_;  // Keeps::kUntilAnswered: never fires, and its work owns the session
+  TimerHandle keeping_timer_;  // kUntilAnswered: never fires; its callback owns the session
   Outcome outcome_;
   StopHook on_stop_;  // only SessionCore::Start and the destructor touch it
 };
 
 // Delays the callback of a wait that timed out or was cancelled, until the wait is undone. The
-// CancelWait and the releases of a late grant share this object. The last answer destroys it, which
-// tells the caller. So the old wait cannot block the caller's next request.
+// CancelWait and the releases of a late grant share this object. The last answer destroys it, and
+// the destructor notifies the caller. So the old wait cannot block the caller's next request.
 class Departure {
  public:
   explicit Departure(CallPtr call) : call_(std::move(call)) {}
@@ -148,7 +154,7 @@ class Departure {
 
   // Call this before the object is shared.
   void set_answer(absl::StatusOr<Reply> answer) { answer_ = std::move(answer); }
-  // Tells the caller after `limit` at the latest. Call once, before sharing `departure`.
+  // Notifies the caller after `limit` at the latest. Call once, before sharing the object.
   static void Limit(const std::shared_ptr<Departure>& departure,
                     std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit);
 
@@ -162,8 +168,8 @@ class Departure {
   TimerHandle timer_;
 };
 
-// A call whose `tell(session, call, answer)` implements Call::Tell. The calls of a lock and of an
-// unlock have the same size, so that each reuses the cached memory of the one before.
+// Implements Call::NotifyCaller with `notify(session, call, answer)`. The calls of a lock and of an
+// unlock have the same size, so that each reuses the cached memory of the previous call.
 template <typename Teller>
 class CallWith final : public Call {
  public:

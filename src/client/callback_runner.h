@@ -1,4 +1,4 @@
-// Runs the callbacks that no answer of the backend brings: refusals, timeouts, a session's end.
+// Runs the callbacks that the client itself triggers: for refusals, timeouts and a session's end.
 #ifndef TENURE_CLIENT_CALLBACK_RUNNER_H_
 #define TENURE_CLIENT_CALLBACK_RUNNER_H_
 
@@ -12,23 +12,23 @@
 
 namespace tenure::client_internal {
 
-// Thousands of them can be due at once, and each may start a call that is refused in turn. So on
-// the Loop they take turns with its other work. One for each coordinator. Keeps the backend alive,
-// and so does each callback that waits. Thread-safe.
+// Thousands of callbacks can be due at once, and each may start another call that is refused. So on
+// the Loop they alternate with its other work. Each coordinator has one runner. The runner and each
+// queued callback keep the backend alive. Thread-safe.
 class CallbackRunner {
  public:
   explicit CallbackRunner(std::shared_ptr<Backend> backend) : backend_(std::move(backend)) {}
 
   Loop& loop() const { return backend_->loop(); }
 
-  // Runs `work` on the Loop, after the work that was given before.
+  // Runs `work` on the Loop, after the work that was queued earlier.
   void RunLater(WorkChain::Work work) {
     chain_.Add(loop(), [alive = backend_, work = std::move(work)]() mutable {
       std::exchange(work, nullptr)();
     });
   }
 
-  // Runs `work` at once. Runs it later if this is the Loop's thread, or is inside such work.
+  // Runs `work` at once. On the Loop's thread, or inside another Run(), queues it instead.
   void Run(WorkChain::Work work) noexcept {
     thread_local bool inside = false;
     if (inside || loop().OnLoop()) return RunLater(std::move(work));

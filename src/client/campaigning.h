@@ -1,4 +1,4 @@
-// Campaigning again after each term, without a thread.
+// The callback form of Election::Run: campaigns again after each term, without a thread.
 #ifndef TENURE_CLIENT_CAMPAIGNING_H_
 #define TENURE_CLIENT_CAMPAIGNING_H_
 

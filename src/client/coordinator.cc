@@ -17,8 +17,8 @@ using client_internal::HandleCore;
 namespace {
 
 // Wraps `core` in a second reference count, for handles only. The last handle waits for running
-// callbacks, because one that has just woken this thread may still hold the core. If that callback
-// dropped the last reference, sessions would be closed on a thread that nobody joins.
+// callbacks, because a callback that has just woken this thread may still hold the core. If that
+// callback dropped the last reference, sessions would be closed on a thread that is never joined.
 std::shared_ptr<CoordinatorCore> Held(std::shared_ptr<CoordinatorCore> core) {
   return {core.get(), [core](CoordinatorCore* /*same*/) mutable {
             if (!core->InForkedChild()) core->backend().Settle();

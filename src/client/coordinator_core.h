@@ -1,4 +1,4 @@
-// What the copies of one Coordinator share: the backend, and the implicit session.
+// The state that all copies of a Coordinator share: the backend and the implicit session.
 #ifndef TENURE_CLIENT_COORDINATOR_CORE_H_
 #define TENURE_CLIENT_COORDINATOR_CORE_H_
 
@@ -21,13 +21,13 @@
 
 namespace tenure::client_internal {
 
-// Thread-safe; callbacks run outside of its lock. Callers ask HandleCore::Refusal() first.
+// Thread-safe. Callbacks run outside its mutex. Callers check HandleCore::Refusal() first.
 class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
  public:
   using SessionDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
   CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options);
-  // Ends openings that are under way with kCancelled.
+  // Fails the pending openings with kCancelled.
   ~CoordinatorCore();
 
   Backend& backend() const { return *backend_; }
@@ -36,7 +36,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   bool InForkedChild() const { return group_->InForkedChild(); }
   const std::shared_ptr<SessionGroup>& sessions() const { return group_; }
 
-  // The implicit session if there is one that can be used; null otherwise.
+  // Returns the implicit session if it is open and valid, and null otherwise.
   SessionPtr UsableSession() const;
   // Passes the implicit session to `done`, and opens it first if necessary. Concurrent callers
   // share one Opening, which continues while any of them waits. A caller gets kUnavailable after
@@ -49,7 +49,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   struct Waiter {
     SessionDone done;
     TimerHandle timer;
-    // Only LeaveOnStop and the destructor touch them.
+    // Only FailWaiterOnStop and the destructor touch these two.
     StopHook on_stop;
     StopHook on_ending;
   };

@@ -12,23 +12,23 @@
 
 namespace tenure::client_internal {
 
-// The name or key in `operation`, such as "invoices/42". For a set of locks, the first names.
+// The name or key in `operation`, such as "invoices/42". For a set of locks, the first three names.
 std::string NameOf(const Operation& operation);
 
 // The status for a reply whose code is not kOk.
 absl::Status RefusalStatus(const Reply& reply);
-// The same for a command of a session.
+// The same, for the reply to `operation`. Adds details about the lock or attempt.
 absl::Status RefusalStatus(const Operation& operation, const Reply& reply);
-// The session was over, as `why` says, before the command was sent.
+// The command had no effect, because its session had ended. `why` says how the session ended.
 absl::Status NotDoneStatus(const Operation& operation, const absl::Status& why);
-// The session, or the connection, was over before the command was answered.
+// The session or the connection ended before the command was answered.
 absl::Status UncertainStatus(const Operation& operation, const absl::Status& why);
 // The caller timed out, but the command continues. `trouble`: the cause, or OK if unknown.
 absl::Status LateStatus(const Operation& operation, absl::Duration time,
                         const absl::Status& trouble);
 
 // "invoices/42 is held by host-3 (session 7340041, token 1841) for 12.4 s; 3 are waiting before
-// you". `led`: `name` is an election.
+// you". `is_election`: `name` names an election.
 absl::Status HeldStatus(absl::string_view name, bool led, const LockHeld& held);
 // Like HeldStatus, for a wait that timed out. Describes the lock as it was when the wait began.
 absl::Status WaitOverStatus(absl::string_view name, bool led, absl::Duration wait,
@@ -36,7 +36,7 @@ absl::Status WaitOverStatus(absl::string_view name, bool led, absl::Duration wai
 // The cluster never answered the wait. `last` is the last failure, or OK.
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last);
 
-// "it is attempted by host-3 (session 7340041, token 1841) for 12.4 s; 3 are waiting".
+// "host-3 (session 7340041, token 1841) has been running it for 12.4 s; 3 are waiting".
 std::string WhoAttempts(const AttemptInProgress& progress);
 
 // A grant was revoked: "invoices/42 was broken by root@ops (session 7340041): it is stuck".

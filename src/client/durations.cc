@@ -8,7 +8,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// Goes by the names of the fields, so it also covers a new command that has them.
+// Finds the fields by name, so it also covers any new command with such fields.
 template <typename T>
 absl::Status CheckFields(const T& command) {
   if constexpr (requires { command.delay_ns; }) {

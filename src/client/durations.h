@@ -1,5 +1,5 @@
-// Refuses durations that make no sense (docs/durations.md). The state machine refuses them too, but
-// a caller should not have to wait for a cluster to hear that.
+// Rejects invalid durations (docs/durations.md). The state machine rejects them too, but this check
+// lets the call fail at once, even without a cluster.
 #ifndef TENURE_CLIENT_DURATIONS_H_
 #define TENURE_CLIENT_DURATIONS_H_
 
@@ -10,7 +10,7 @@
 
 namespace tenure::client_internal {
 
-// Each returns OK, or kInvalidArgument with what to correct.
+// Each returns OK, or kInvalidArgument with a message that says what to correct.
 absl::Status CheckWait(absl::Duration wait);
 absl::Status CheckDurations(const Operation& operation);
 absl::Status CheckDurations(const SessionOptions& options);

@@ -31,7 +31,7 @@ using client_internal::RunCallback;
 class client_internal::LeadState {
  public:
   client_internal::Ownership lead;
-  // Only one Proclaim may be in flight, so that a delayed one cannot overwrite a newer value.
+  // Only one Proclaim may be in flight, so that a delayed Proclaim cannot overwrite a newer value.
   std::atomic<bool> proclaiming{false};
 
   std::string value() const {

@@ -1,4 +1,4 @@
-// Tells a forked child from the process that opened a session.
+// Detects whether this process is a forked child of the process that opened a session.
 #ifndef TENURE_CLIENT_FORK_CHECK_H_
 #define TENURE_CLIENT_FORK_CHECK_H_
 
@@ -11,10 +11,10 @@
 namespace tenure::client_internal {
 
 // Uses a page that the kernel zeroes in a child, so a check costs one load. Falls back to getpid()
-// without kernel support. Each coordinator has its own, to avoid process-wide state.
+// without kernel support. Each coordinator has its own ForkCheck, to avoid process-wide state.
 //
-// A child has no Loop thread, and the parent's session is not its own: handles refuse to work
-// there, and their destructors leave everything as it is.
+// A child has no Loop thread, and the sessions belong to the parent. So handles refuse all calls in
+// a child, and their destructors do nothing.
 class ForkCheck {
  public:
   ForkCheck();
@@ -34,8 +34,8 @@ class ForkCheck {
   const pid_t pid_;
 };
 
-// Makes an object that a forked child never destroys. Its threads, timers and sockets are the
-// parent's, and a thread that the child lacks may hold its locks.
+// Makes an object that a forked child never destroys. Its threads, timers and sockets belong to the
+// parent, and a thread of the parent may have held its mutexes at the fork.
 template <typename T, typename... Arguments>
 std::shared_ptr<T> MakeForThisProcess(Arguments&&... arguments) {
   return {new T(std::forward<Arguments>(arguments)...), [](T* object) {

@@ -32,7 +32,7 @@ std::stop_token Grant::lost() {
   core_->WithGrants([&](const GrantList& grants) {
     if (!lost_.has_value()) {
       lost_.emplace();
-      // No callback can run under the mutex: nobody has a token yet.
+      // This runs no callback under the mutex, because no token has been handed out yet.
       if (broken_.load(std::memory_order_acquire) || (grants.all_lost() && !given_away())) {
         lost_->request_stop();
       }

@@ -1,4 +1,4 @@
-// What a guard owns: a lock, a seat of a semaphore, the lead of an election, an attempt.
+// A Grant is what a guard owns: a lock, a seat of a semaphore, a leadership or an attempt.
 #ifndef TENURE_CLIENT_GRANT_H_
 #define TENURE_CLIENT_GRANT_H_
 
@@ -31,18 +31,18 @@ class Grant {
   const SessionPtr& core() const { return core_; }
   GrantKind kind() const { return kind_; }
   const std::string& name() const { return name_; }
-  // Releases the lock or the lead in the background. Call it once, after GiveAway() returned true.
-  // `done` may be null.
+  // Releases the lock or the leadership in the background. Call it once, after MarkReleased()
+  // returned true. `done` may be null.
   void GiveBack(absl::Duration time = absl::InfiniteDuration(), StatusDone&& done = nullptr);
   Revision token() const { return granted_.token; }
-  // The number that a receiver compares (docs/fencing.md).
+  // The number that the protected resource compares (docs/fencing.md).
   Revision fence() const { return granted_.fence != 0 ? granted_.fence : granted_.token; }
   std::vector<SeatRange> seats() const {
     return granted_.seats.empty() ? std::vector<SeatRange>{{granted_.seat, 1}} : granted_.seats;
   }
 
   bool Valid() const { return !broken_.load(std::memory_order_acquire) && core_->Valid(); }
-  // Fires when the grant is taken away, or the session is lost.
+  // Fires when the grant is revoked or the session is lost.
   std::stop_token lost();
   // OK while Valid(). Otherwise kAborted if the grant was revoked, or else the session's status.
   absl::Status status() const;
@@ -61,8 +61,8 @@ class Grant {
   const LockGranted granted_;
   std::atomic<bool> broken_{false};
   std::atomic<bool> given_away_{false};
-  // The session's mutex guards the fields below, except listed_. lost() creates the first
-  // on demand, because most grants are released without a call of it.
+  // The session's mutex guards the fields below, except listed_. lost() creates lost_ on demand,
+  // because most holders never call lost().
   std::optional<std::stop_source> lost_;
   std::unique_ptr<const std::string> broken_by_;  // a pointer saves space, as breaks are rare
   bool listed_ = true;
@@ -78,7 +78,7 @@ inline const SessionGroup* GroupOf(const Grant* grant) {
   return grant == nullptr ? nullptr : grant->core()->group();
 }
 
-// OK if `answer` to `call` is a grant.
+// Returns OK if `answer` grants `call`, and otherwise the error for the caller.
 absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer);
 // Build the Grant for a reply. MakeGrants builds one for each lock of an AcquireAll, in order.
 std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const Reply& granted);

@@ -1,4 +1,4 @@
-// The grants that a session's handles hold. Finds those that a loss concerns.
+// Lists the grants that a session's handles hold, and finds the grants that a loss affects.
 #ifndef TENURE_CLIENT_GRANT_LIST_H_
 #define TENURE_CLIENT_GRANT_LIST_H_
 
@@ -15,7 +15,7 @@ namespace tenure::client_internal {
 
 class Grant;
 
-// Not thread-safe: under the session's lock.
+// Not thread-safe. The session's mutex guards it.
 class GrantList {
  public:
   void Add(Grant* grant);
@@ -26,7 +26,7 @@ class GrantList {
   // Returns the stop sources that the caller must fire after it releases the mutex.
   std::vector<std::stop_source> Break(Revision revision, const LockLostEvent& lost,
                                       const Sequences& sequences);
-  // The same for the loss of the session.
+  // Marks the session as lost. Returns the stop sources to fire, as Break() does.
   std::vector<std::stop_source> LoseAll();
   bool all_lost() const { return all_lost_; }
 

@@ -22,7 +22,7 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));
   }
-  // A time of zero concerns the command. It would never be enough for opening a session.
+  // A timeout of zero applies only to the command. Opening the session gets the timeout of a try.
   const absl::Duration limit = call->time() == absl::ZeroDuration() ? kTryTime : call->time();
   coordinator_->WithSession(
       limit, cancel,

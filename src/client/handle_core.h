@@ -1,4 +1,4 @@
-// What the copies of one handle share: a name, and where its session comes from.
+// The state that all copies of a handle share: a name, and a session or a coordinator.
 #ifndef TENURE_CLIENT_HANDLE_CORE_H_
 #define TENURE_CLIENT_HANDLE_CORE_H_
 
@@ -42,7 +42,7 @@ class HandleCore {
     if (session_ != nullptr) return session_->group();
     return coordinator_ == nullptr ? nullptr : coordinator_->sessions().get();
   }
-  // OK, or why the handle refuses every call. The functions below need a handle that is OK.
+  // OK, or the reason why the handle refuses every call. The functions below require OK.
   absl::Status Refusal() const { return HandleRefusal(group()); }
   // If Refusal() is an error, passes it to `done` and returns true.
   template <typename Done>
@@ -67,7 +67,7 @@ class HandleCore {
   // Starts the call. Opens the implicit session if necessary, within the call's timeout.
   void Start(const CallPtr& call, std::stop_token cancel = {}) const;
 
-  // Asks for a grant, and answers `done` with a Guard made of it.
+  // Requests a grant, wraps it in a Guard, and passes that to `done`.
   template <typename Guard>
   void Ask(Operation&& wanted, absl::Duration wait, const std::stop_token& cancel,
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {

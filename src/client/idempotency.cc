@@ -27,7 +27,7 @@ namespace tenure {
 using client_internal::HandleCore;
 using client_internal::RunCallback;
 
-// What an Attempt owns.
+// The state behind an Attempt.
 class client_internal::AttemptCore {
  public:
   AttemptCore(const SessionPtr& session, std::string of_scope, std::string key,
@@ -41,14 +41,16 @@ class client_internal::AttemptCore {
   struct Progress {
     // Lent when an outcome is sent, and taken back if the outcome is refused.
     Ownership attempt;
-    // Only one Checkpoint or Extend may be in flight, so a delayed one cannot undo a newer one.
+    // Only one Checkpoint or Extend may be in flight, so that a delayed command cannot undo a newer
+    // command.
     std::atomic<bool> stepping{false};
   };
 
   // How long Execute() waits until its outcome is stored.
   absl::Duration StoringTime() const { return grant.core()->Stretched(absl::Seconds(5)); }
 
-  // Abandons the attempt in the background: now, or if the outcome that is in flight is refused.
+  // Abandons the attempt in the background. If an outcome is in flight, the attempt is abandoned
+  // only if that outcome is refused.
   void Drop() const {
     if (!progress->attempt.GiveUp()) return;
     grant.core()->Start(
@@ -239,7 +241,7 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
                   weak = std::weak_ptr(core_)](const client_internal::SessionPtr& session,
                                                const absl::StatusOr<Reply>& answer) {
     if (answer.ok() && answer->code == ReplyCode::kOk) {
-      if (const auto core = weak.lock()) core->grant.GiveAway();  // lost() fires no more
+      if (const auto core = weak.lock()) core->grant.GiveAway();  // disarms lost()
       return;
     }
     const bool refused = answer.ok() ? answer->code == ReplyCode::kInvalid
@@ -342,8 +344,8 @@ absl::Status RanAndNotStored(const absl::Status& why) {
       "the operation was carried out, and its result was not stored: ", why.message()));
 }
 
-// The state of one asynchronous Execute(), owned by the `finish` callback. Whenever the caller gets
-// its result, the attempt is abandoned unless an outcome is stored or in flight. Thread-safe.
+// The state of one asynchronous Execute(), owned by the `finish` callback. When the caller gets its
+// result, the attempt is abandoned unless an outcome is stored or in flight. Thread-safe.
 class Execution : public std::enable_shared_from_this<Execution> {
  public:
   using Function = absl::AnyInvocable<void(Attempt&, IdempotencyStore::ResultCallback) &&>;
@@ -398,7 +400,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
     RunCallback(done, std::move(result));
   }
 
-  const std::shared_ptr<client_internal::AttemptCore> core_;  // that of attempt_
+  const std::shared_ptr<client_internal::AttemptCore> core_;  // the core of attempt_
   Attempt attempt_;
   const ExecuteOptions options_;
   IdempotencyStore::ResultCallback done_;

@@ -33,7 +33,7 @@ void Lease::Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now) {
   length_ns_ = static_cast<std::int64_t>(static_cast<double>(ttl_ns) * factor_);
   unanswered_.erase(unanswered_.begin(), it + 1);
   in_jeopardy_ = false;
-  // After a slow answer the attempts keep their quicker pace. Those under way do not last for long.
+  // If the answer was so slow that the next renewal is already due, keep the faster pace of TTL/8.
   const Instant due = basis_.PlusNs(ttl_ns_ / kFirstRenewalDivisor);
   if (!now.Reached(due)) next_attempt_ = due;
 }

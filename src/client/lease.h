@@ -1,4 +1,5 @@
-// The arithmetic of one lease, on the holder's side. Reads no clock; not thread-safe.
+// Computes the deadline and renewal times of a lease, on the holder's side. Reads no clock. Not
+// thread-safe.
 #ifndef TENURE_CLIENT_LEASE_H_
 #define TENURE_CLIENT_LEASE_H_
 
@@ -12,8 +13,8 @@ namespace tenure::client_internal {
 // The lease counts from when the acknowledged renewal was *sent*, not from its answer. It lasts
 // TTL*(1-r)/(1+r), where r is `drift_max`. So it ends before the cluster's deadline, even if this
 // clock is slow and the leader's is fast. Of the host's two clocks, the faster one counts.
-//
-// The first renewal is sent after TTL/3, and another every TTL/8 until one is answered. Each is a
+// The first renewal is sent after TTL/3, and another every TTL/8 until a renewal is answered. Each
+// is a separate attempt, and an answer counts only for its own attempt.
 // separate attempt, and an answer counts only for its own attempt.
 class Lease {
  public:

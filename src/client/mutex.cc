@@ -1,4 +1,4 @@
-// Mutex, SharedMutex, Semaphore, and the guard that they give.
+// Mutex, SharedMutex, Semaphore and LockGuard.
 #include "tenure/mutex.h"
 
 #include <memory>
@@ -141,7 +141,7 @@ absl::Status SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout) {
 void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
                             absl::AnyInvocable<void(absl::Status) &&> done) {
   if (HandleCore::Of(core_)->Refuses(done) || Refuses(GroupOf(guard.held()), done)) return;
-  // Not the guard's accessors: another thread may empty it meanwhile.
+  // Reads the grant directly, because another thread may empty the guard meanwhile.
   const client_internal::Grant& grant = *guard.grant_;
   if (grant.name() != name()) {
     return RunCallback(done, absl::InvalidArgumentError(absl::StrCat(

@@ -88,8 +88,8 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Que
       if (news.has_value()) busy_ = false;
       lock.unlock();
       if (news.has_value()) return std::move(question.done)(*std::move(news));
-      // The event omitted the change, which is large and has many observers. Ask again. The cluster
-      // answers at once, so this works even with no time left.
+      // The event omitted the change, because the change is large and has many observers. Ask
+      // again. The cluster answers at once, so this works even with no time left.
       const absl::Duration left = Left(question);
       return Ask(left, std::move(question));
     }

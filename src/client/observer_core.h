@@ -21,7 +21,7 @@
 
 namespace tenure::client_internal {
 
-// Thread-safe; callbacks run outside of its lock.
+// Thread-safe. Callbacks run outside its mutex.
 class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<News>) &&>;
@@ -33,7 +33,7 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   Revision revision() const;
   // `cancel` ends only this call. The observer stays usable.
   void Next(absl::Duration wait, const std::stop_token& cancel, Done done);
-  // Ends a Next that is under way.
+  // Cancels a pending Next().
   void Stop() { stop_.request_stop(); }
 
  private:
@@ -45,7 +45,7 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   void Ask(absl::Duration wait, Question question);
   absl::Duration Left(const Question& question) const;
   void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Question question);
-  // `lock` holds mutex_. Pop() returns the next change that was read already.
+  // `lock` holds mutex_. Pop() returns the oldest change that was fetched but not yet returned.
   std::optional<News> Pop(const std::unique_lock<std::mutex>& lock);
   void Take(const std::unique_lock<std::mutex>& lock, Revision revision, Observed& observed);
 

@@ -1,5 +1,5 @@
-// The client's half of "exactly once": numbers commands, and tells the machine which replies it
-// has. Not thread-safe.
+// The client's half of "exactly once": numbers commands, and acknowledges their replies to the
+// state machine. Not thread-safe.
 #ifndef TENURE_CLIENT_SEQUENCES_H_
 #define TENURE_CLIENT_SEQUENCES_H_
 
@@ -22,8 +22,8 @@ class Sequences {
     return through_ + finished_.size();
   }
 
-  // The command with this sequence is settled: its reply is here, or it will never be sent again.
-  // It is acknowledged from now on. Harmless to repeat.
+  // Marks a command as finished: its reply has arrived, or it will never be sent again. Later
+  // commands acknowledge it. Idempotent.
   void Finish(Sequence sequence) {
     Require(sequence <= last(), "only a sequence that was assigned is finished");
     if (sequence <= through_ || finished_[sequence - through_ - 1]) return;
@@ -38,8 +38,8 @@ class Sequences {
     }
   }
 
-  // Writes acknowledgements into `command`: through(), which every command repeats, and finished
-  // sequences above it, which are sent once. Pass those to Unsay() if the command gets no reply.
+  // Writes acknowledgements into `command`. Every command repeats through(). Finished sequences
+  // above through() are sent only once, so pass them to ResendAcks() if the command gets no reply.
   void Acknowledge(Command& command) {
     command.acknowledged_through = through_;
     if (unsaid_.empty()) return;

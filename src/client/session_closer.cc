@@ -44,12 +44,13 @@ void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::D
 
 void SessionCloser::Confirm(const std::shared_ptr<Backend>& spare, absl::Duration timeout,
                             StatusDone done) {
-  // A destructor on another thread leaves this state before it does anything that can block.
+  // The SessionCore may be in its destructor on another thread. That destructor leaves kOpen before
+  // it does anything that can block, so this wait is short.
   state_.wait(State::kOpen, std::memory_order_acquire);
   if (state_.load(std::memory_order_acquire) == State::kEnded) {
     return RunCallback(done, absl::OkStatus());
   }
-  // The session's own backend sends this close after the calls that are still under way.
+  // Prefer the session's own backend, which sends this close after the calls still in flight.
   const std::shared_ptr<Backend> own = backend_.lock();
   const std::shared_ptr<Backend>& backend = own != nullptr ? own : spare;
   StatusDone then = [done = std::move(done)](const absl::Status& status) mutable {
@@ -73,7 +74,7 @@ void SessionCloser::AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::D
          if (!absl::IsUnavailable(status) || left <= kPause) {
            return std::move(done)(std::move(status));
          }
-         // The timer owns its handle.
+         // The timer's callback owns the timer's handle.
          struct Pause {
            std::shared_ptr<Backend> backend;
            TimerHandle timer;
@@ -91,7 +92,8 @@ void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone do
   Command command;
   command.session = id_;
   command.key = key_;
-  // A command without its sequence changes nothing. Its refusal tells whether the session exists.
+  // The cluster refuses a CancelWait without a sequence, so it is a harmless probe. The code of the
+  // refusal shows whether the session still exists.
   const bool asks = state_.load(std::memory_order_acquire) == State::kExpiring;
   command.operation = asks ? Operation(CancelWait{}) : Operation(CloseSession{});
   backend.Call(std::move(command), {.timeout = timeout, .retry = true},

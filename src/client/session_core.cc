@@ -90,7 +90,7 @@ void SessionCore::Open(OpenDone done) {
                      return;
                    }
                    if (self != nullptr && self->OnOpened(*opened)) return;
-                   // Nobody wants the session any more.
+                   // The session's last waiter has left, so close the session.
                    if (const std::shared_ptr<Backend> alive = backend.lock()) {
                      const auto closer = std::make_shared<SessionCloser>(alive, key);
                      closer->Begin(opened->session, absl::Nanoseconds(opened->ttl_ns));
@@ -120,7 +120,7 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
   lock.unlock();
   backend_->Listen(opened.session, 0, std::make_shared<Sink>(weak_from_this(), key_));
   lock.lock();
-  if (!usable()) {  // it was ended meanwhile, maybe before Listen()
+  if (!usable()) {  // the session ended meanwhile, maybe before Listen()
     lock.unlock();
     backend_->Unlisten(opened.session);
   } else if (loop().Now().Reached(lease_.next_attempt())) {
@@ -174,7 +174,8 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   const bool lost = cause == Cause::kExpired || cause == Cause::kEndedByCluster;
   std::vector<Ended> calls;
   std::vector<std::stop_source> holders;
-  std::vector<std::shared_ptr<Watcher>> watchers;  // a stopped Loop must not destroy them below
+  std::vector<std::shared_ptr<Watcher>>
+      watchers;  // this copy keeps a stopped Loop from destroying them under the mutex
   bool close = false;
   {
     const std::lock_guard lock(mutex_);

@@ -1,4 +1,4 @@
-// What all handles of one session share: the lease, the exactly-once window, the events.
+// The state that all handles of a session share: the lease, the exactly-once window and the events.
 #ifndef TENURE_CLIENT_SESSION_CORE_H_
 #define TENURE_CLIENT_SESSION_CORE_H_
 
@@ -60,13 +60,14 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // False once the session is marked expired or closed. Unlike Valid(), reads no clock.
   bool usable() const { return state_.load(std::memory_order_acquire) <= SessionState::kJeopardy; }
   bool Valid() const;
-  // OK while it is Valid(); otherwise why it is over.
+  // OK while Valid(). Otherwise the reason why the session ended.
   absl::Status status() const;
   absl::Duration remaining() const;
   absl::Duration ttl() const;
   std::stop_token lost() const { return lost_.get_token(); }
-  // `limit`, plus twice the time that the last renewal, or the opening, took. For the limits that
-  // callers cannot choose: they must not end a call to a cluster that is only slow or far away.
+  // Returns `limit` plus twice the round-trip time of the last renewal or of the opening. Used for
+  // the timeouts that callers cannot choose, so that calls to a slow or distant cluster still
+  // succeed.
   absl::Duration Stretched(absl::Duration limit) const {
     return limit + absl::Nanoseconds(2 * answer_ns_.load(std::memory_order_relaxed));
   }
@@ -77,36 +78,36 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void ShutDown(absl::Duration timeout, StatusDone done);
   // Ends all waits with kCancelled. Call it once new waits are refused.
   void EndWaits();
-  // Ends all waits and the opening with kCancelled. What is held ends with the lease.
+  // Ends all waits and the opening with kCancelled. Grants stay valid until the lease ends.
   void OnBackendShutdown();
 
   // ---- for the handles that use the session
 
-  // Numbers the call and sends it, as soon as the session's window has a place for it. Ends it at
-  // once if the session is over or, with kResourceExhausted, if too many wait for a place. `cancel`
+  // Numbers the call and sends it as soon as the session's window has room. Fails the call at once
+  // if the session has ended, or with kResourceExhausted if too many calls wait for room. `cancel`
   // ends a wait with kCancelled.
   void Start(const CallPtr& call, std::stop_token cancel = {});
-  // Handles a call's timeout or cancellation, and tells the caller unless it was already told. A
-  // wait is cancelled in the cluster. Any other command continues in the background.
+  // Handles a call's timeout or cancellation, and notifies the caller if that has not happened yet.
+  // A wait is cancelled in the cluster. Any other command continues in the background.
   void Leave(const CallPtr& call, bool cancelled);
   void OnEvent(SessionEvent event);
-  // Runs `touch` under the lock; not at all in a forked child.
+  // Runs `function` under the mutex. Does nothing in a forked child.
   void WithGrants(absl::FunctionRef<void(GrantList&)> touch);
 
  private:
   using Watcher = absl::AnyInvocable<void(SessionState)>;
-  // A call that has left the session's tables, and whether its caller had been told before.
+  // A call that was removed from the session, and whether its caller was already notified.
   using Ended = std::pair<CallPtr, bool>;
   // Why a session ends.
   enum class Cause : std::uint8_t {
     kClosed,    // by Close(), or with its last owner
     kShutDown,  // with its SessionGroup
-    kExpired,   // by this machine's clocks
+    kExpired,   // by this host's clocks
     kEndedByCluster,
   };
 
-  // Runs `look` under mutex_. In a forked child, returns a default value instead, because a thread
-  // of the parent may have held the mutex at the fork.
+  // Runs `function` under mutex_. In a forked child, returns a default value instead, because a
+  // thread of the parent may have held the mutex at the fork.
   template <typename Look>
   auto Locked(Look look) const -> decltype(look()) {
     if (InForkedChild()) return decltype(look())();
@@ -116,15 +117,14 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
 
   // ---- opening (session_core.cc)
   void OnOpenFailed(const absl::StatusOr<Reply>& answer);
-  bool OnOpened(const SessionOpened& opened);  // false if the session was ended before
+  bool OnOpened(const SessionOpened& opened);  // false if the session has already ended
   void FinishOpening(absl::Status status);
 
   // ---- the end (session_core.cc)
   // Ends the session, and passes the cluster's confirmation to `done`.
   void EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone done);
-  // The one way in which a session ends. Does nothing if it has ended. If it sends a close, it
-  // takes
-  // `*done` for the answer (SessionCloser::Send).
+  // Every session ends here. Does nothing if the session has already ended. If End() sends a close,
+  // it moves `*done` out and passes it to SessionCloser::Send.
   void End(Cause cause, const absl::Status& why, absl::Duration timeout = {},
            StatusDone* done = nullptr);
   // True if the lease has expired and the session asked for a lock_delay. The client then sends no
@@ -134,7 +134,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
     return asked_for_delay_ && lease_.Over(loop().Now());
   }
 
-  // ---- renewal (session_renewal.cc)
+  // ---- renewal (session_core_renewal.cc)
   void ArmTimer();  // under mutex_
   void OnTimer();
   absl::Status WhyOver() const;  // under mutex_; OK while the lease lasts
@@ -143,7 +143,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
                        absl::StatusOr<Reply> answer);
   void SetState(SessionState state);  // under mutex_
 
-  // ---- calls and events (session_calls.cc)
+  // ---- calls and events (session_core_calls.cc)
   void Sign(Command& command);  // adds the session's id, key and acknowledgements; under mutex_
   // Whether the window has room for `call`. The machine keeps replies for a limited number of
   // unacknowledged sequences, so further calls wait in held_back_.
@@ -157,7 +157,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void SendHeldBack();
   void Remove(Sequence sequence);  // acknowledges the call, and drops it; under mutex_
   void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
-  // Sends a CancelWait for `left`, and holds `departure` (may be null) until the answer.
+  // Sends a CancelWait for `abandoned`, and holds `pending_cancel` (may be null) until the answer.
   void Cancel(const CallPtr& left, std::shared_ptr<Departure> departure);
   // Releases a grant that arrived after the caller gave up the wait.
   void GiveBack(Call& left, const Reply& granted);
@@ -178,14 +178,14 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::vector<std::shared_ptr<Watcher>> watchers_;
   Lease lease_;
   TimerHandle timer_;
-  // Dropped at the session's end, so that the backend sends no renewal that it still holds.
+  // Reset when the session ends, so that the backend drops the renewals that it has not sent yet.
   std::shared_ptr<const void> renewing_ = std::make_shared<bool>();
   absl::Status over_;  // why the session ended
   Sequences sequences_;
   Revision events_seen_ = 0;
   // Calls that were sent and await their final answer, or the answer to their CancelWait.
   NumberedTable<CallPtr> calls_;
-  Sequence timed_through_ = 0;  // later calls may have no timers of their own
+  Sequence timed_through_ = 0;  // later calls may still share deadlines_timer_
   Instant earliest_deadline_ = Instant::InfiniteFuture();  // among those later calls
   TimerHandle deadlines_timer_;
   // Calls that wait for room in the window: [0] ordinary, [1] reserved (Call::frees_).

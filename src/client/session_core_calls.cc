@@ -1,4 +1,4 @@
-// Calls, which take effect once, and the events that answer some of them.
+// SessionCore: sends calls exactly once, and handles their replies and events.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -39,7 +39,7 @@ void SessionCore::Sign(Command& command) {
 }
 
 void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
-  // The calls of destructors have not passed this check yet.
+  // Calls from the destructors of handles have not passed this check yet.
   if (absl::Status refusal = HandleRefusal(group()); !refusal.ok()) {
     return call->End(nullptr, std::move(refusal), call->told_);
   }
@@ -66,7 +66,8 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   } else if (call->is_wait_ && group_->is_ending()) {
     refused = ShutDownStatus();
   } else if (!sends_held_back_ && before.empty() && HasPlace(*call)) {
-    // A call must not overtake held-back calls, even one being sent: callers rely on the order.
+    // A call must not overtake held-back calls, even while they are being sent. Callers rely on the
+    // order.
     WatchDeadline(call->deadline_);
     Send(call, lock);
   } else if (call->frees_ || before.size() < kHeldBackMax) {
@@ -307,7 +308,7 @@ std::vector<SessionCore::Ended> SessionCore::TakeCalls() {
 
 namespace {
 
-// The command whose wait the event ends; 0: none.
+// Returns the sequence of the command whose wait the event ends, or 0 if there is none.
 struct EndedWait {
   Sequence operator()(const LockGrantedEvent& event) const { return event.acquire; }
   Sequence operator()(const WaitEndedEvent& event) const { return event.acquire; }
@@ -332,8 +333,8 @@ void SessionCore::OnEvent(SessionEvent event) {
       broken = grants_.Break(event.revision, *lost, sequences_);
     } else if (call = calls_.Find(std::visit(EndedWait(), event.body)); call != nullptr) {
       told = !call->ClaimCaller();
-      // The event answers the command, whether or not its reply came. A call whose caller has left
-      // stays until its cancel is answered.
+      // The event answers the command, even if its reply has not arrived. A call whose caller gave
+      // up stays in calls_ until its CancelWait is answered.
       if (!told) Remove(call->sequence());
     }
   }

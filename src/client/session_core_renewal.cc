@@ -1,4 +1,4 @@
-// Keeping the lease, and losing it.
+// SessionCore: renews the lease, and detects its expiry.
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -48,7 +48,7 @@ absl::Status SessionCore::WhyOver() const {
 }
 
 void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
-  // The clocks are read before the bytes leave, because the lease counts from then.
+  // Read the clocks before sending, because the lease counts from the time of sending.
   const Instant now = loop().Now();
   const std::uint64_t attempt = lease_.NewAttempt(now);
   if (lease_.in_jeopardy()) SetState(SessionState::kJeopardy);
@@ -114,7 +114,7 @@ void SessionCore::SetState(SessionState state) {
   if (state_.load(std::memory_order_relaxed) == state) return;
   state_.store(state, std::memory_order_release);
   if (watchers_.empty()) return;
-  // The last state takes the watchers along, because one of them may own this session.
+  // On the final state, move the watchers out, because a watcher may own this session.
   loop().Post([watchers = usable() ? watchers_ : std::exchange(watchers_, {}), state]() noexcept {
     for (const std::shared_ptr<Watcher>& watcher : watchers) (*watcher)(state);
   });

@@ -21,7 +21,8 @@ void SessionGroup::Add(const SessionPtr& session) {
   entries_.push_back({session, session->closer()});
   if (entries_.size() < clean_at_) return;
   std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_confirmed(); });
-  // Only an outage leaves an end unconfirmed. Beyond this many, the oldest have long expired.
+  // Only an outage leaves an end unconfirmed. Above this limit, drop the oldest such sessions,
+  // which have long expired.
   constexpr std::ptrdiff_t kUnconfirmedMax = 4096;
   const auto is_idle = [](const Entry& entry) { return entry.closer->is_idle(); };
   std::ptrdiff_t excess =

@@ -20,25 +20,25 @@
 
 namespace tenure::client_internal {
 
-// Knows each session from its creation until the cluster has confirmed its end, and keeps none
-// alive. Thread-safe. Lives as long as the coordinator or one of its sessions.
+// Tracks each session from its creation until the cluster has confirmed its end. Holds only weak
+// references to the sessions. Lives as long as the coordinator or one of its sessions. Thread-safe.
 class SessionGroup {
  public:
-  // Makes this group a part of `whole`: its sessions end with those of `whole`, and it belongs to
-  // the process that made `whole`. Call it before this group is used.
+  // Makes this group a part of `parent`. Its sessions then end with those of `parent`, and it
+  // belongs to the process that created `parent`. Call it before this group is used.
   void Join(const std::shared_ptr<SessionGroup>& whole);
 
   bool InForkedChild() const { return fork_check_->InChild(); }
   void Add(const SessionPtr& session);
 
-  // From now on all waits end with kCancelled, and so does the opening of sessions.
+  // Ends all current and future waits and session openings with kCancelled.
   void EndWaits();
   // Fires when EndWaits() is called.
   std::stop_token ending() const { return ending_.get_token(); }
   bool is_ending() const { return ending_.stop_requested(); }
 
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
-  // otherwise the first error. `spare` serves the sessions whose backend is gone.
+  // otherwise the first error. Sessions whose backend is gone use `fallback`.
   void Close(const std::shared_ptr<Backend>& spare, absl::Duration timeout, StatusDone done);
 
  private:
@@ -59,8 +59,8 @@ class SessionGroup {
   std::size_t clean_at_ = 64;  // the size at which Add() drops the sessions that have ended
 };
 
-// The check that every call of a handle passes first. `group` is null for an empty handle. Not OK
-// for that, and in a forked child.
+// Every call of a handle passes this check first. Returns an error for an empty handle (`group` is
+// null), and in a forked child.
 inline absl::Status HandleRefusal(const SessionGroup* group) {
   if (group == nullptr) return EmptyStatus();
   return group->InForkedChild() ? ForkedStatus() : absl::OkStatus();

@@ -59,7 +59,7 @@ class SleepingPlace {
 // A batch of sleeping threads, which the destructor wakes.
 class Wakeups {
  public:
-  // Wakes the thread at `place`: at the end of the turn if called on `loop`, otherwise at once.
+  // Wakes the thread at `slot`: at the end of the turn if called on `loop`, otherwise at once.
   static void Add(Loop* loop, SleepingPlace place) {
     std::weak_ptr<Wakeups>* const of_this_turn = OfThisTurn();
     std::shared_ptr<Wakeups> wakeups = of_this_turn == nullptr ? nullptr : of_this_turn->lock();
@@ -86,8 +86,8 @@ class Wakeups {
   }
 
  private:
-  // This thread's batch. Null once that is destroyed: exit() destroys a thread's variables before
-  // the static objects, whose destructors may still make calls ([basic.start.term]).
+  // Returns this thread's batch, or null once the batch is destroyed. exit() destroys thread-local
+  // variables before static objects, whose destructors may still make calls ([basic.start.term]).
   static std::weak_ptr<Wakeups>* OfThisTurn() {
     thread_local bool destroyed = false;
     struct Slot {

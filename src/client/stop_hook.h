@@ -1,4 +1,4 @@
-// The one way in which the client listens to a stop token.
+// The client listens to stop tokens only through StopHook.
 #ifndef TENURE_CLIENT_STOP_HOOK_H_
 #define TENURE_CLIENT_STOP_HOOK_H_
 
@@ -11,9 +11,9 @@
 
 namespace tenure::client_internal {
 
-// A std::stop_callback whose destructor never waits. The standard's waits for a function that runs
-// on another thread ([stopcallback.cons]), and ours may be inside a user's callback. So `on_stop`
-// may still run after the hook is gone, and must own what it uses. Move-only.
+// Like std::stop_callback, but the destructor never waits. ~stop_callback waits for a function that
+// runs on another thread ([stopcallback.cons]), and that function may be inside a user's callback.
+// So `on_stop` may still run after the hook is destroyed, and must own what it uses. Move-only.
 class StopHook {
  public:
   StopHook() = default;
@@ -34,7 +34,8 @@ class StopHook {
 
  private:
   struct State;
-  // Owns the state while it runs. So this thread destroys the callback if the hook goes meanwhile.
+  // Owns the state while it runs. If the hook is destroyed meanwhile, the running thread destroys
+  // the callback.
   struct Run {
     std::weak_ptr<State> state;
     void operator()() const {
@@ -49,7 +50,7 @@ class StopHook {
   std::shared_ptr<State> state_;
 };
 
-// A token that is stopped with the first of two others, for as long as this object lives.
+// Provides a token that is stopped when either of two tokens is stopped, while this object lives.
 class EitherStop {
  public:
   EitherStop(std::stop_token one, std::stop_token other)

@@ -11,7 +11,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// Each stands for two bits, the highest of a byte first.
+// Encodes bytes as whitespace. Each character stands for two bits, the most significant first.
 constexpr absl::string_view kBlankDigits = "\t\n\v\f";
 constexpr std::size_t kBlanksPerByte = 4;
 
@@ -25,7 +25,7 @@ std::string ToBlanks(absl::string_view bytes) {
   return blanks;
 }
 
-// Empty unless ToBlanks wrote `blanks`.
+// Decodes the output of ToBlanks(). Returns an empty string for any other input.
 std::string FromBlanks(absl::string_view blanks) {
   if (blanks.size() % kBlanksPerByte != 0) return "";
   std::string bytes(blanks.size() / kBlanksPerByte, '\0');

@@ -12,13 +12,13 @@
 
 namespace tenure::client_internal {
 
-// Gives a call's result to its callback. An exception ends the process.
+// Passes a call's result to its callback. An exception ends the process.
 template <typename Done, typename Result>
 void RunCallback(Done& done, Result&& result) noexcept {
   std::move(done)(std::forward<Result>(result));
 }
 
-// Runs a function whose failure has a receiver. Returns kUnknown if it throws. `what` names it.
+// Runs `function`, and converts an exception into kUnknown. `what` names it in the message.
 inline absl::Status RunCatching(absl::string_view what, absl::FunctionRef<void()> function) {
   try {
     function();

@@ -1,4 +1,4 @@
-// What an administrator's calls send, and whom a break reaches.
+// Administrative calls: the commands that they send, and how a break reaches the holder.
 #include <string>
 #include <vector>
 
@@ -9,7 +9,7 @@ namespace {
 
 using AdministrationTest = ClientTest;
 
-TEST_F(AdministrationTest, ARecoveryCarriesItsOptions) {
+TEST_F(AdministrationTest, RecoverMemberSendsItsOptions) {
   net_->script = Reply{.result = ClusterStatus{}};
   Only<ChangeMembers>(Fate::kScript);
   ASSERT_TRUE(client_.RecoverMember("n1", {.lost = {"n2", "n3"}, .assert_new = true}).ok());
@@ -18,7 +18,7 @@ TEST_F(AdministrationTest, ARecoveryCarriesItsOptions) {
   EXPECT_TRUE(sent.assert_new);
 }
 
-TEST_F(AdministrationTest, AQuotaReachesTheCluster) {
+TEST_F(AdministrationTest, SetQuotaSendsTheQuota) {
   net_->script = Reply{.result = QuotaList{}};
   Only<SetQuota>(Fate::kScript);
   const Quota quota{.whose = "billing", .locks = 3};
@@ -26,7 +26,7 @@ TEST_F(AdministrationTest, AQuotaReachesTheCluster) {
   EXPECT_EQ(std::get<SetQuota>(net_->sent.back().operation).quota, quota);
 }
 
-TEST_F(AdministrationTest, AnAttemptIsBrokenWithoutBlocking) {
+TEST_F(AdministrationTest, CallbackFormOfBreakAttemptRevokesTheAttempt) {
   const Begun begun = client_.idempotency("s").Begin("k", "f").value();
   Caught<absl::Status> broken;
   rival_.BreakAttempt("s", "k", begun.attempt.token(), "stuck", absl::Seconds(5),
@@ -36,7 +36,7 @@ TEST_F(AdministrationTest, AnAttemptIsBrokenWithoutBlocking) {
   EXPECT_EQ(begun.attempt.status().code(), absl::StatusCode::kAborted);
 }
 
-TEST_F(AdministrationTest, EachOfManyBreaksReachesAGuardThatIsUsedAgain) {
+TEST_F(AdministrationTest, RepeatedBreaksEachInvalidateAReassignedGuard) {
   LockGuard guard;
   for (int i = 0; i < 100; ++i) {
     guard = Lock(client_, "a").value();

@@ -1,4 +1,4 @@
-// The snippets that users will copy, compiled and run.
+// Compiles and runs the snippets that users will copy.
 #include <gtest/gtest.h>
 
 #include <limits>
@@ -30,14 +30,14 @@ absl::Status Bill(Coordinator& coordinator, FencingGate& database) {
   return WriteInvoice(database, guard.token());
 }
 
-TEST(ApiTest, ALockFencesAWrite) {
+TEST(ApiTest, GateAdmitsTheTokensOfSuccessiveHolders) {
   Coordinator coordinator = *OpenLocal();
   FencingGate database;
   EXPECT_TRUE(Bill(coordinator, database).ok());
   EXPECT_TRUE(Bill(coordinator, database).ok());
 }
 
-TEST(ApiTest, CallbackForm) {
+TEST(ApiTest, LocalBackendRunsTheCallbackOfAFreeLockInline) {
   Coordinator coordinator = *OpenLocal();
   Mutex mutex = coordinator.mutex("a");
   bool granted = false;
@@ -46,20 +46,20 @@ TEST(ApiTest, CallbackForm) {
   EXPECT_TRUE(granted) << "a free lock of a local backend is granted inside the call";
 }
 
-TEST(ErrorsTest, KindsFollowCodes) {
+TEST(ErrorsTest, KindOfMapsStatusCodesToErrorKinds) {
   EXPECT_EQ(KindOf(absl::OkStatus()), ErrorKind::kNone);
   EXPECT_EQ(KindOf(absl::AbortedError("")), ErrorKind::kRefused);
   EXPECT_EQ(KindOf(absl::UnavailableError("")), ErrorKind::kRetrySafe);
   EXPECT_EQ(KindOf(absl::DeadlineExceededError("")), ErrorKind::kUncertain);
 }
 
-TEST(ErrorsTest, RetryAfterTravelsWithTheStatus) {
+TEST(ErrorsTest, StatusCarriesRetryAfter) {
   const absl::Status plain = absl::ResourceExhaustedError("full");
   EXPECT_EQ(RetryAfter(plain), absl::ZeroDuration());
   EXPECT_EQ(RetryAfter(WithRetryAfter(plain, absl::Milliseconds(250))), absl::Milliseconds(250));
 }
 
-TEST(ErrorsTest, WhetherARestartHelpsTravelsWithTheStatus) {
+TEST(ErrorsTest, StatusCarriesWhetherARestartHelps) {
   EXPECT_TRUE(RestartHelps(absl::UnavailableError("the disk is full")));
   EXPECT_FALSE(RestartHelps(absl::DataLossError("damaged")));
   const absl::Status plain = absl::FailedPreconditionError("in use");
@@ -67,13 +67,13 @@ TEST(ErrorsTest, WhetherARestartHelpsTravelsWithTheStatus) {
   EXPECT_FALSE(RestartHelps(WithoutRestart(plain)));
 }
 
-TEST(ErrorsTest, ACycleTravelsWithTheStatus) {
+TEST(ErrorsTest, StatusCarriesADeadlockCycle) {
   const absl::Status plain = absl::AbortedError("held");
   EXPECT_TRUE(DeadlockOf(plain).empty());
   const std::vector<WaitingOwner> cycle = {
       {7, "a 1", "x"}, {std::numeric_limits<std::uint64_t>::max(), std::string(1, '\0'), ""}};
   EXPECT_EQ(DeadlockOf(WithDeadlock(plain, cycle)), cycle);
-  // What another version made of it is not read halfway.
+  // A truncated or malformed payload, as another version might write, never yields the whole cycle.
   const std::string url = "tenure/deadlock";
   absl::Status status = WithDeadlock(plain, cycle);
   const std::string whole(*status.GetPayload(url));
@@ -108,8 +108,8 @@ TEST(FencingTest, EachSeatHasAGateOfItsOwn) {
   }
 }
 
-// Of a semaphore of three, one holder of all takes over from three that were lost.
-TEST(FencingTest, WhoHasSeveralPermitsKeepsOutAllWhoHadThemBefore) {
+// Three holders lose their permits, and one new holder takes all three.
+TEST(FencingTest, HolderOfAllPermitsFencesOutAllEarlierHolders) {
   Coordinator coordinator = *OpenLocal();
   Semaphore semaphore = coordinator.semaphore("a", 3);
   SeatGates gates(3);

@@ -1,4 +1,4 @@
-// What programs pass as text and as durations.
+// The types that TextArg and DurationArg accept.
 #include "tenure/arguments.h"
 
 #include <algorithm>
@@ -20,7 +20,7 @@ using std::chrono_literals::operator""s;
 std::string Text(TextArg text) { return std::string(text); }
 absl::Duration Time(DurationArg duration) { return duration; }
 
-TEST(ArgumentsTest, TextIsOfAnyKind) {
+TEST(ArgumentsTest, TextArgAcceptsAllStringTypes) {
   struct Name {
     operator absl::string_view() const { return "own"; }
   };
@@ -34,7 +34,7 @@ TEST(ArgumentsTest, TextIsOfAnyKind) {
   EXPECT_EQ(Text({}), "");
 }
 
-TEST(ArgumentsTest, DurationsAreOfAnyKind) {
+TEST(ArgumentsTest, DurationArgAcceptsAbseilAndChronoDurations) {
   EXPECT_EQ(Time(absl::Seconds(2)), absl::Seconds(2));
   EXPECT_EQ(Time(2s), absl::Seconds(2));
   EXPECT_EQ(Time(-1500ms), absl::Milliseconds(-1500));
@@ -58,7 +58,7 @@ TEST(ArgumentsTest, ExtremeDurationsKeepTheirSignAndNanIsNegative) {
   EXPECT_EQ(Time(std::chrono::duration<double, std::pico>(1e19)), absl::Seconds(10'000'000));
 }
 
-TEST(ArgumentsTest, CallsTakeTypesOfTheStandardLibrary) {
+TEST(ArgumentsTest, CallsAcceptStandardLibraryTypes) {
   Coordinator coordinator = *OpenLocal();
   const std::string_view name = "a";
   absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = absl::FromChrono(1s)});
@@ -70,8 +70,8 @@ TEST(ArgumentsTest, CallsTakeTypesOfTheStandardLibrary) {
   EXPECT_TRUE(coordinator.idempotency(name).Begin(name, name, {.wait = absl::FromChrono(1s)}).ok());
 }
 
-// As a program may that was written when options had Abseil's type alone.
-TEST(ArgumentsTest, OptionsHaveAbseilsDuration) {
+// Existing programs may rely on the exact type, as std::min does here.
+TEST(ArgumentsTest, OptionFieldsAreOfTypeAbslDuration) {
   const LockOptions options{.wait = absl::Seconds(3)};
   EXPECT_EQ(std::min(options.wait, absl::Seconds(1)), absl::Seconds(1));
 }

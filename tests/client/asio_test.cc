@@ -1,4 +1,4 @@
-// Calls of Tenure as asynchronous operations of Asio.
+// Tenure's calls as asynchronous operations of Asio.
 // clang-format off
 #include <utility>  // Asio 1.22's awaitable.hpp needs it
 // clang-format on
@@ -33,10 +33,10 @@
 namespace tenure {
 namespace {
 
-// The client's answers come on virtual time, and the test runs the context by hand.
+// The client runs on virtual time, and the test polls the io_context itself.
 class AsioOperationTest : public client_internal::ClientTest {
  protected:
-  // A completion token that notes the result's code. Its handler owns a share of `handlers_`.
+  // A completion token that records the result's code. Its handler holds a copy of `handlers_`.
   auto Token() {
     return asio::bind_cancellation_slot(
         signal_.slot(), asio::bind_executor(*context_, [this, share = handlers_](auto result) {
@@ -50,7 +50,7 @@ class AsioOperationTest : public client_internal::ClientTest {
   }
   bool HandlerExists() const { return handlers_.use_count() > 1; }
 
-  // Lets all happen that can, and returns the code that a handler got meanwhile.
+  // Runs all pending work. Returns the code that a handler received meanwhile, if any.
   std::optional<absl::StatusCode> Settle() {
     world_.RunFor(absl::Milliseconds(100));
     if (context_ != nullptr) {
@@ -66,7 +66,8 @@ class AsioOperationTest : public client_internal::ClientTest {
     return (*described)->waiting;
   }
 
-  // `call(cancel)` returns an Awaitable that waits.
+  // Expects that both Asio's cancellation slot and the stop token cancel a wait. `call(cancel)`
+  // returns an Awaitable that waits.
   template <typename Call>
   void ExpectEndsWithSlotOrToken(Call call) {
     for (const bool by_slot : {true, false}) {
@@ -88,7 +89,7 @@ class AsioOperationTest : public client_internal::ClientTest {
   std::unique_ptr<asio::io_context> context_ = std::make_unique<asio::io_context>();
 };
 
-TEST_F(AsioOperationTest, AWaitingHandlerIsWorkOfItsContext) {
+TEST_F(AsioOperationTest, PendingHandlerKeepsItsContextRunning) {
   client_internal::Guard held = Lock(rival_, "a");
   co::Lock(client_.mutex("a")).With(Token());
   EXPECT_EQ(Settle(), std::nullopt);
@@ -98,7 +99,7 @@ TEST_F(AsioOperationTest, AWaitingHandlerIsWorkOfItsContext) {
   EXPECT_TRUE(context_->stopped());
 }
 
-TEST_F(AsioOperationTest, AnAnswerInsideTheCallDoesNotRunTheHandlerThere) {
+TEST_F(AsioOperationTest, ImmediateAnswerDoesNotRunTheHandlerInline) {
   asio::post(*context_, [this] {
     co::Await<absl::Status>([](auto done) { std::move(done)(absl::OkStatus()); }).With(Token());
     EXPECT_EQ(code_, std::nullopt);
@@ -106,14 +107,14 @@ TEST_F(AsioOperationTest, AnAnswerInsideTheCallDoesNotRunTheHandlerThere) {
   EXPECT_EQ(Settle(), absl::StatusCode::kOk);
 }
 
-TEST_F(AsioOperationTest, ADroppedCallbackEndsTheWork) {
+TEST_F(AsioOperationTest, DroppedCallbackDestroysTheHandlerAndLetsTheContextStop) {
   co::Await<absl::Status>([](auto /*done*/) {}).With(Token());
   EXPECT_EQ(Settle(), std::nullopt);
   EXPECT_TRUE(context_->stopped());
   EXPECT_FALSE(HandlerExists());
 }
 
-TEST_F(AsioOperationTest, TheEndOfTheContextDestroysTheHandlerAndLeavesTheQueue) {
+TEST_F(AsioOperationTest, DestroyingTheContextDestroysTheHandlerAndCancelsTheWait) {
   const client_internal::Guard held = Lock(rival_, "a");
   co::Lock(client_.mutex("a")).With(Token());
   Settle();
@@ -134,8 +135,8 @@ class ShutdownProbe final : public asio::execution_context::service {
   void shutdown() override { at_shutdown(); }
 };
 
-// The probe stands for the service of strands, which no thread may use while it shuts down.
-TEST_F(AsioOperationTest, HandlersEndBeforeTheServicesOfTheirExecutors) {
+// The probe stands in for Asio's strand service, which no thread may use while it shuts down.
+TEST_F(AsioOperationTest, HandlersAreDestroyedBeforeTheirExecutorsServicesShutDown) {
   const client_internal::Guard held = Lock(rival_, "a");
   const auto wait_on = [this](const asio::any_io_executor& executor) {
     co::Lock(client_.mutex("a"))
@@ -150,7 +151,7 @@ TEST_F(AsioOperationTest, HandlersEndBeforeTheServicesOfTheirExecutors) {
   ASSERT_FALSE(handlers_left);
 }
 
-TEST_F(AsioOperationTest, ALockThatComesAfterTheEndOfTheContextIsGivenBack) {
+TEST_F(AsioOperationTest, LockGrantedAfterTheContextIsDestroyedIsReleased) {
   const Mutex mutex = Open().mutex("a");
   First<AcquireLock>(1, client_internal::Fate::kHoldReply);
   // This form cannot be cancelled, so the grant does arrive.
@@ -164,7 +165,7 @@ TEST_F(AsioOperationTest, ALockThatComesAfterTheEndOfTheContextIsGivenBack) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(AsioOperationTest, EveryTypeOfCancellationLeavesTheQueue) {
+TEST_F(AsioOperationTest, EveryCancellationTypeCancelsTheWait) {
   const client_internal::Guard held = Lock(rival_, "a");
   for (const auto type : {asio::cancellation_type::terminal, asio::cancellation_type::partial,
                           asio::cancellation_type::total}) {
@@ -177,7 +178,7 @@ TEST_F(AsioOperationTest, EveryTypeOfCancellationLeavesTheQueue) {
   }
 }
 
-TEST_F(AsioOperationTest, EveryWaitEndsWithItsSlotOrItsOwnToken) {
+TEST_F(AsioOperationTest, EveryWaitIsCancelledByItsSlotOrItsStopToken) {
   const client_internal::Guard held = Lock(rival_, "a");
   ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
     const LockOptions options{.cancel = cancel};
@@ -229,7 +230,7 @@ TEST_F(AsioOperationTest, AwaitIsCancelledOnlyIfItTakesTheToken) {
   EXPECT_EQ(Settle(), absl::StatusCode::kOk);
 }
 
-TEST_F(AsioOperationTest, ASignalAfterTheGrantTakesNothingAway) {
+TEST_F(AsioOperationTest, CancellationAfterTheGrantKeepsTheLock) {
   client_internal::Guard got;
   const auto keep = [&got](client_internal::Guard guard) { got = std::move(guard); };
   co::Lock(client_.mutex("a"))
@@ -259,7 +260,7 @@ struct CountingAllocator {
   int* blocks;
 };
 
-TEST_F(AsioOperationTest, TheHandlersAllocatorHoldsItUntilItRunsOnItsStrand) {
+TEST_F(AsioOperationTest, HandlerUsesItsAllocatorAndRunsOnItsStrand) {
   client_internal::Guard held = Lock(rival_, "a");
   const auto strand = asio::make_strand(*context_);
   int blocks = 0;
@@ -278,7 +279,7 @@ TEST_F(AsioOperationTest, TheHandlersAllocatorHoldsItUntilItRunsOnItsStrand) {
   EXPECT_EQ(blocks, 0);
 }
 
-TEST(AsioTest, AContextEndsWhileAnotherThreadGrantsOrCancels) {
+TEST(AsioTest, ContextCanBeDestroyedWhileAnotherThreadGrantsOrCancels) {
   Coordinator coordinator = *OpenLocal();
   for (int round = 0; round < 200; ++round) {
     LockGuard held = *coordinator.mutex("a").Lock();
@@ -313,7 +314,7 @@ asio::awaitable<void> LockOrTimer(Mutex mutex, asio::steady_timer* timer, int* w
   *winner = static_cast<int>(first.index());
 }
 
-TEST_F(AsioOperationTest, ATimerThatWinsAgainstALockEndsItsWait) {
+TEST_F(AsioOperationTest, TimerThatFiresBeforeTheGrantCancelsTheLockWait) {
   const client_internal::Guard held = Lock(rival_, "a");
   const Mutex mutex = Open().mutex("a");
   asio::steady_timer timer(*context_, std::chrono::seconds(0));
@@ -333,7 +334,7 @@ asio::awaitable<void> HoldOneAndWaitForAnother(Coordinator coordinator) {
   ADD_FAILURE() << "it was resumed";
 }
 
-TEST_F(AsioOperationTest, TheEndOfTheContextUnwindsAWaitingCoroutine) {
+TEST_F(AsioOperationTest, DestroyingTheContextUnwindsAWaitingCoroutine) {
   const client_internal::Guard held = Lock(rival_, "a");
   asio::co_spawn(asio::make_strand(*context_), HoldOneAndWaitForAnother(client_), asio::detached);
   for (int turn = 0; turn < 3; ++turn) Settle();
@@ -344,7 +345,7 @@ TEST_F(AsioOperationTest, TheEndOfTheContextUnwindsAWaitingCoroutine) {
   EXPECT_TRUE(IsFree(rival_, "b"));
 }
 
-// Notes the token, and the threads on which it began and went on.
+// Locks and unlocks. Records the token, and the threads on which the coroutine started and resumed.
 asio::awaitable<void> TakeAndGiveBack(Mutex mutex, Revision* token,
                                       std::vector<std::thread::id>* threads) {
   threads->push_back(std::this_thread::get_id());

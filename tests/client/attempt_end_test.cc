@@ -1,4 +1,4 @@
-// An attempt that has an outcome is over.
+// An attempt ends when it gets an outcome.
 #include <gtest/gtest.h>
 
 #include <stop_token>
@@ -39,7 +39,7 @@ TEST_F(AttemptEndTest, EachOutcomeEndsTheAttempt) {
   expect_over(abandoned);
 }
 
-TEST_F(AttemptEndTest, ItIsNotValidBesideTheNextHolderWhileTheAnswerIsUnderWay) {
+TEST_F(AttemptEndTest, AttemptIsInvalidWhileItsCompletionIsInFlight) {
   Attempt attempt = Start("k");
   Only<FinishAttempt>(Fate::kHoldReply);
   attempt.Complete("paid", absl::Seconds(5), [](const absl::Status&) {});
@@ -48,14 +48,14 @@ TEST_F(AttemptEndTest, ItIsNotValidBesideTheNextHolderWhileTheAnswerIsUnderWay) 
   net_->Release();
 }
 
-TEST_F(AttemptEndTest, ARefusedOutcomeMakesItValidAgain) {
+TEST_F(AttemptEndTest, RefusedOutcomeMakesTheAttemptValidAgain) {
   Attempt attempt = Start("k");
   EXPECT_EQ(attempt.Complete(too_long_).code(), StatusCode::kInvalidArgument);
   EXPECT_TRUE(attempt.Valid());
   EXPECT_EQ(attempt.Complete("a reference"), absl::OkStatus());
 }
 
-TEST_F(AttemptEndTest, TheLossOfTheSessionAfterTheOutcomeFiresNothing) {
+TEST_F(AttemptEndTest, SessionLossAfterTheOutcomeDoesNotFireLost) {
   Attempt attempt = Start("k");
   const std::stop_token lost = attempt.lost();
   EXPECT_EQ(attempt.Complete("paid"), absl::OkStatus());
@@ -64,7 +64,7 @@ TEST_F(AttemptEndTest, TheLossOfTheSessionAfterTheOutcomeFiresNothing) {
   EXPECT_FALSE(lost.stop_requested());
 }
 
-TEST_F(AttemptEndTest, AResultThatIsTooLongFreesTheKeyWhileFinishStillExists) {
+TEST_F(AttemptEndTest, OversizedResultFreesTheKeyWhileTheFinishCallbackExists) {
   IdempotencyStore::ResultCallback kept;
   Caught<absl::StatusOr<std::string>> result;
   client_.idempotency("s").Execute(

@@ -1,4 +1,4 @@
-// When and where a coroutine goes on.
+// When and on which executor a coroutine resumes.
 #include "tenure/awaitable.h"
 
 #include <coroutine>
@@ -41,7 +41,7 @@ class AwaitableTest : public ClientTest {
   }
 };
 
-TEST_F(AwaitableTest, GoesOnAtOnceIfTheAnswerIsThere) {
+TEST_F(AwaitableTest, ContinuesAtOnceIfTheAnswerIsImmediate) {
   Session session = Open();
   Guard got = absl::UnknownError("not yet");
   const Coroutine taking = Take(session, &got);
@@ -50,7 +50,7 @@ TEST_F(AwaitableTest, GoesOnAtOnceIfTheAnswerIsThere) {
   taking.handle.destroy();
 }
 
-TEST_F(AwaitableTest, GoesOnWhenTheAnswerComes) {
+TEST_F(AwaitableTest, ResumesWhenTheAnswerArrives) {
   Session session = Open();
   First<AcquireLock>(1, Fate::kHoldReply);
   Guard got = absl::UnknownError("not yet");
@@ -62,7 +62,7 @@ TEST_F(AwaitableTest, GoesOnWhenTheAnswerComes) {
   taking.handle.destroy();
 }
 
-TEST_F(AwaitableTest, WhatComesForACoroutineThatIsGoneIsGivenBack) {
+TEST_F(AwaitableTest, GrantForADestroyedCoroutineIsReleased) {
   Session session = Open();
   First<AcquireLock>(1, Fate::kHoldReply);
   Guard got = absl::UnknownError("not yet");
@@ -74,7 +74,7 @@ TEST_F(AwaitableTest, WhatComesForACoroutineThatIsGoneIsGivenBack) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(AwaitableTest, ACoroutineThatIsGoneLeavesTheQueueAndItsExecutorAlone) {
+TEST_F(AwaitableTest, DestroyedCoroutineCancelsItsWaitAndPostsNothing) {
   const Guard held = Lock(rival_, "a");
   Session session = Open();
   int posted = 0;
@@ -112,7 +112,7 @@ TEST_F(AwaitableTest, DestroyingACoroutineDoesNotWaitForTheThreadThatCancelsIt) 
   destroyed.count_down();
 }
 
-TEST_F(AwaitableTest, GoesOnWhereItsExecutorSays) {
+TEST_F(AwaitableTest, ResumesThroughTheGivenExecutor) {
   Session session = Open();
   std::vector<absl::AnyInvocable<void() &&>> posted;
   Guard got = absl::UnknownError("not yet");
@@ -127,7 +127,7 @@ TEST_F(AwaitableTest, GoesOnWhereItsExecutorSays) {
   taking.handle.destroy();
 }
 
-TEST_F(AwaitableTest, WhatIsNotAwaitedDoesNothing) {
+TEST_F(AwaitableTest, AwaitableThatIsNeverAwaitedSendsNothing) {
   Session session = Open();
   static_cast<void>(co::Lock(session.mutex("a")));
   EXPECT_EQ(net_->Count<AcquireLock>(), 0u);

@@ -9,7 +9,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// Takes every caller's thread, and lets it sleep until work is posted.
+// A Loop that accepts every Drive(), and blocks the driving thread until work is posted.
 class LendingLoop final : public Loop {
  public:
   using Work = absl::AnyInvocable<void() &&>;

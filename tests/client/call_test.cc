@@ -1,4 +1,4 @@
-// How a call ends when its answer is late or missing, and what it leaves behind.
+// How a call ends when its answer is late or missing, and what the client cleans up.
 #include <gmock/gmock.h>
 
 #include <memory>
@@ -17,7 +17,7 @@ class CallEndTest : public ClientTest {
   Caught<Guard> wait_;
 };
 
-TEST_F(CallEndTest, AShortWaitWithoutAnAnswerReturnsOnceItIsInNobodysWay) {
+TEST_F(CallEndTest, ShortUnansweredWaitReturnsOnlyAfterItsGrantIsReleased) {
   net_->fate = [](const Command& command) {
     return Is<AcquireLock>(command) ? Fate::kHoldReply : Fate::kSlow;
   };
@@ -27,7 +27,7 @@ TEST_F(CallEndTest, AShortWaitWithoutAnAnswerReturnsOnceItIsInNobodysWay) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(CallEndTest, AWaitThatTheClusterEndsFirstSaysWhoHoldsTheLock) {
+TEST_F(CallEndTest, WaitThatTimesOutInTheClusterFirstNamesTheHolder) {
   const Guard held = Lock(rival_, "a");
   node_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.2);
   node_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.2);
@@ -36,7 +36,7 @@ TEST_F(CallEndTest, AWaitThatTheClusterEndsFirstSaysWhoHoldsTheLock) {
   EXPECT_THAT(status.ToString(), ::testing::HasSubstr("a was held by"));
 }
 
-TEST_F(CallEndTest, AWaitThatTheConnectionGivesUpLeavesNoLockBehind) {
+TEST_F(CallEndTest, WaitFailedByTheConnectionLeavesTheLockFree) {
   Only<AcquireLock>(Fate::kHoldReply);
   session_.mutex("a").Lock({.wait = absl::Seconds(1)}, wait_.Callback());
   net_->AnswerHeld(absl::UnknownError("reset"));
@@ -46,7 +46,7 @@ TEST_F(CallEndTest, AWaitThatTheConnectionGivesUpLeavesNoLockBehind) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(CallEndTest, AChangeThatTheConnectionGivesUpSaysWhetherItMayHaveHappened) {
+TEST_F(CallEndTest, ChangeFailedByTheConnectionSaysWhetherItMayHaveHappened) {
   Only<Forget>(Fate::kScript);
   net_->script = absl::UnavailableError("not sent");
   EXPECT_EQ(session_.idempotency("s").Forget("k").code(), absl::StatusCode::kUnavailable);
@@ -54,7 +54,7 @@ TEST_F(CallEndTest, AChangeThatTheConnectionGivesUpSaysWhetherItMayHaveHappened)
   EXPECT_EQ(session_.idempotency("s").Forget("k").code(), absl::StatusCode::kUnknown);
 }
 
-TEST_F(CallEndTest, AnUnlockWhoseLeaseEndsBeforeItsAnswerIsUnknown) {
+TEST_F(CallEndTest, UnlockReturnsUnknownIfTheLeaseEndsBeforeTheAnswer) {
   Guard held = Lock(session_, "a");
   CutOff(Fate::kHold);
   EXPECT_EQ(held->Unlock(absl::Minutes(1)).code(), absl::StatusCode::kUnknown);
@@ -68,7 +68,7 @@ TEST_F(CallEndTest, ACancelledWaitIsNotSentAgain) {
   EXPECT_EQ(net_->Count<AcquireLock>(), 1u);
 }
 
-TEST_F(CallEndTest, ACallbackThatHasRunIsDestroyedThoughItsCallGoesOn) {
+TEST_F(CallEndTest, CallbackIsDestroyedAfterItRunsWhileItsCallContinues) {
   Guard held = Lock(session_, "a");
   CutOff(Fate::kHold);
   const auto captured = std::make_shared<int>(0);
@@ -98,14 +98,15 @@ TEST_F(CallEndTest, ShutdownMayEndAWaitWhoseCallbackOwnsTheCoordinator) {
   EXPECT_EQ(coordinator.Shutdown(absl::Seconds(5)), absl::OkStatus());
 }
 
-// The session's first command waits in a queue, and the reply that says so does not arrive.
+// The session's first command is queued for a lock, but the "queued" reply is held back. So the
+// session's window cannot advance.
 class StuckCallTest : public CallEndTest {
  protected:
   StuckCallTest() {
     Only<AcquireLock>(Fate::kHoldReply);
     session_.mutex("a").Lock({.cancel = stop_.get_token()}, wait_.Callback());
   }
-  // Returns the first call that finds no place in the session's window.
+  // Returns the first call that finds no room in the session's window.
   Caught<absl::Status> FillWindow() {
     Only<Forget>(Fate::kScript);
     net_->script = Reply{.result = OperationForgotten{}};
@@ -121,25 +122,25 @@ class StuckCallTest : public CallEndTest {
   IdempotencyStore store_ = session_.idempotency("s");
 };
 
-TEST_F(StuckCallTest, ItsReplyMakesRoomInTheWindow) {
+TEST_F(StuckCallTest, ReplyToTheStuckCallMakesRoomInTheWindow) {
   const auto next = FillWindow();
   net_->Release();
   EXPECT_TRUE(next.here());
 }
 
-TEST_F(StuckCallTest, ItsGrantMakesRoomInTheWindow) {
+TEST_F(StuckCallTest, GrantToTheStuckCallMakesRoomInTheWindow) {
   const auto next = FillWindow();
   held_ = LockGuard();
   EXPECT_TRUE(next.here());
 }
 
-TEST_F(StuckCallTest, ItsCancelMakesRoomInTheWindow) {
+TEST_F(StuckCallTest, CancellingTheStuckCallMakesRoomInTheWindow) {
   const auto next = FillWindow();
   stop_.request_stop();
   EXPECT_TRUE(next.here());
 }
 
-TEST_F(StuckCallTest, WhatAFailedCallAcknowledgedIsSaidAgain) {
+TEST_F(StuckCallTest, AcknowledgementsOfAFailedCallAreResent) {
   ASSERT_TRUE(store_.Forget("k").ok());
   First<Forget>(1, Fate::kRefuse);
   ASSERT_FALSE(store_.Forget("k").ok());
@@ -147,7 +148,7 @@ TEST_F(StuckCallTest, WhatAFailedCallAcknowledgedIsSaidAgain) {
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::UnorderedElementsAre(2, 3));
 }
 
-TEST_F(StuckCallTest, WhatAFailedRenewalAcknowledgedIsSaidAgain) {
+TEST_F(StuckCallTest, AcknowledgementsOfAFailedRenewalAreResent) {
   ASSERT_TRUE(store_.Forget("k").ok());
   First<RenewSession>(1, Fate::kLoseRequest);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->Count<RenewSession>() == 2; }, absl::Seconds(9)));

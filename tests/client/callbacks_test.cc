@@ -1,4 +1,4 @@
-// Answers and events in any order, and callbacks that do as they please.
+// Replies and events that arrive in any order, and callbacks that destroy handles or start calls.
 #include <cstddef>
 #include <functional>
 #include <future>
@@ -21,7 +21,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST_F(ClientTest, AGrantMayComeBeforeTheAnswerThatItIsQueued) {
+TEST_F(ClientTest, GrantEventMayArriveBeforeTheQueuedReply) {
   Guard held = Lock(rival_, "a");
   Session session = Open();
   First<AcquireLock>(1, Fate::kHoldReply);
@@ -35,8 +35,8 @@ TEST_F(ClientTest, AGrantMayComeBeforeTheAnswerThatItIsQueued) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-// A destructor in a callback, of the last handles even, is as good as anywhere.
-TEST_F(ClientTest, HandlesMayGoInTheirOwnCallbacks) {
+// Destroying a handle inside a callback is safe, even if it is the session's last handle.
+TEST_F(ClientTest, HandlesMayBeDestroyedInTheirOwnCallbacks) {
   auto session = std::make_unique<Session>(Open());
   Guard held = Lock(rival_, "a");
   bool called = false;
@@ -50,8 +50,8 @@ TEST_F(ClientTest, HandlesMayGoInTheirOwnCallbacks) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-// Each callback begins the next call.
-TEST(LocalCallbacks, MayFollowEachOtherForEver) {
+// Each callback starts the next call.
+TEST(LocalCallbacks, LongChainOfCallsDoesNotOverflowTheStack) {
   struct Chain {
     void Lock() {
       if (left-- == 0) return done.set_value();
@@ -73,8 +73,8 @@ TEST(LocalCallbacks, MayFollowEachOtherForEver) {
   EXPECT_TRUE(coordinator->mutex("a").TryLock().ok());
 }
 
-// A loss that ends all that had to do with the lock, the other callback among it.
-TEST_F(ClientTest, AGuardMayGoAsItsLossIsTold) {
+// The first lost() callback destroys the guard and both callbacks, so the second never runs.
+TEST_F(ClientTest, GuardMayBeDestroyedInItsLostCallback) {
   struct Job {
     LockGuard guard;
     std::optional<std::stop_callback<std::function<void()>>> one, other;
@@ -103,7 +103,7 @@ TEST_F(ClientTest, RepliesAndEventsAreAcknowledged) {
     *held = LockGuard();
     ASSERT_TRUE(waiting.here() && waiting->ok());
   }
-  world_.RunFor(absl::Seconds(4));  // idle: the next renewal says the rest
+  world_.RunFor(absl::Seconds(4));  // idle, so a renewal carries the remaining acknowledgements
   const Command& last = net_->sent.back();
   ASSERT_TRUE(Is<RenewSession>(last));
   EXPECT_EQ(last.acknowledged_through, 20u);
@@ -111,8 +111,8 @@ TEST_F(ClientTest, RepliesAndEventsAreAcknowledged) {
   EXPECT_TRUE(machine_ != nullptr);
 }
 
-// A sequence that is stuck holds back the floor; what was said above it in a command that failed is
-// said again.
+// A stuck command keeps acknowledged_through from advancing, so later replies are acknowledged
+// individually. If the command that carries those acknowledgements is lost, they are sent again.
 TEST_F(ClientTest, AcknowledgementsAreRepeatedAfterAFailure) {
   bool stuck = true;
   bool lose = true;
@@ -128,7 +128,7 @@ TEST_F(ClientTest, AcknowledgementsAreRepeatedAfterAFailure) {
   const Guard second = Lock(session, "b");            // sequence 2
   ASSERT_TRUE(second.ok());
   Caught<Guard> third;
-  session.mutex("c").Lock({}, third.Callback());  // says 2, and is lost
+  session.mutex("c").Lock({}, third.Callback());  // acknowledges 2, and is lost
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::ElementsAre(2));
   lose = false;
   ASSERT_TRUE(world_.RunUntil([&] { return third.here(); }, absl::Seconds(1)));
@@ -145,7 +145,7 @@ TEST_F(ClientTest, BlockingFormsAreRefusedOnTheLoop) {
   node_.loop().Post([&] { refused = session.mutex("a").Lock().status(); });
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
-  // Likewise where a local backend delivers an event.
+  // They are also refused in a callback through which a local backend delivers an event.
   Guard held = Lock(rival_, "a");
   rival_.mutex("a").Lock({}, [&](Guard) { refused = rival_.mutex("b").TryLock().status(); });
   refused = absl::OkStatus();
@@ -153,8 +153,9 @@ TEST_F(ClientTest, BlockingFormsAreRefusedOnTheLoop) {
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
 }
 
-// One token is that of all guards of an owner: the answer that brings another one may come late.
-TEST_F(ClientTest, AGuardWhoseAnswerComesAfterTheBreakIsToldOfIt) {
+// All reentrant guards of an owner share a token. The reply that creates another such guard may
+// arrive after the token was broken.
+TEST_F(ClientTest, GuardWhoseReplyArrivesAfterTheBreakIsInvalid) {
   Session session = Open();
   const LockOptions again{.owner = "o", .reentrant = true};
   Caught<Guard> first;
@@ -179,8 +180,8 @@ TEST_F(ClientTest, AGuardWhoseAnswerComesAfterTheBreakIsToldOfIt) {
   }
 }
 
-// However much else is taken from the session until the answer comes.
-TEST_F(ClientTest, AGuardIsToldOfABreakThatCameLongBeforeItsAnswer) {
+// The client remembers the break, although 100 other breaks arrive before the reply.
+TEST_F(ClientTest, BreakBeforeTheReplyIsRememberedAcrossManyOtherBreaks) {
   constexpr int kOthers = 100;
   Session session = Open();
   std::vector<Guard> others;
@@ -204,8 +205,8 @@ TEST_F(ClientTest, AGuardIsToldOfABreakThatCameLongBeforeItsAnswer) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-// mutex.h: "A try gives up with kUnavailable when nothing has answered for 5 s."
-TEST_F(ClientTest, ATryEndsAfterFiveSecondsHoweverManyThereAre) {
+// A try fails with kUnavailable after 5 s without an answer (include/tenure/mutex.h).
+TEST_F(ClientTest, ThousandsOfUnansweredTriesAllTimeOut) {
   Session session = Open({.ttl = absl::Seconds(60)});
   CutOff(Fate::kTimeOut);
   std::vector<Caught<Guard>> tries(5000);
@@ -222,8 +223,9 @@ TEST_F(ClientTest, ATryEndsAfterFiveSecondsHoweverManyThereAre) {
   Heal();
 }
 
-// The connection is lost just then, and both are sent again: observers are told of no loss.
-TEST_F(ClientTest, WhatIsGivenBackGoesBeforeTheCloseThatFollowsIt) {
+// The connection is down, so the release and the close are both resent. Observers must see a
+// release, not a lost session.
+TEST_F(ClientTest, ReleaseIsResentBeforeTheCloseThatFollowsIt) {
   Session session = Open();
   Guard held = Lock(session, "a");
   ASSERT_TRUE(held.ok()) << held.status();

@@ -15,7 +15,7 @@ class CampaigningTest : public ClientTest {
   static absl::Status Overloaded(absl::Duration retry_after) {
     return WithRetryAfter(absl::ResourceExhaustedError("overloaded"), retry_after);
   }
-  // Returns the pauses between `count` campaigns. All fail, except the one with the number `won`.
+  // Returns the pauses between `count` campaigns. All campaigns fail, except number `won`.
   std::vector<absl::Duration> Pauses(bool blocking, std::size_t count, std::size_t won = 0) {
     std::stop_source stop;
     std::vector<absl::Duration> times;
@@ -41,7 +41,7 @@ class CampaigningTest : public ClientTest {
   }
 };
 
-TEST_F(CampaigningTest, PausesGrowToASecondAndBeginAnewAfterATerm) {
+TEST_F(CampaigningTest, BackoffGrowsToOneSecondAndResetsAfterATerm) {
   net_->script = Reply{.code = ReplyCode::kLimit};
   for (const bool blocking : {true, false}) {
     SCOPED_TRACE(blocking);
@@ -55,14 +55,14 @@ TEST_F(CampaigningTest, PausesGrowToASecondAndBeginAnewAfterATerm) {
   }
 }
 
-TEST_F(CampaigningTest, APauseLastsAsLongAsTheClusterAsks) {
+TEST_F(CampaigningTest, BackoffFollowsTheClustersRetryAfter) {
   net_->script = Overloaded(absl::Seconds(3));
   for (const bool blocking : {true, false}) {
     EXPECT_THAT(Pauses(blocking, 2), ::testing::ElementsAre(absl::Seconds(3))) << blocking;
   }
 }
 
-TEST_F(CampaigningTest, AStopEndsAPauseAndLetsGoOfTheHandle) {
+TEST_F(CampaigningTest, StopEndsTheBackoffAndClosesTheSession) {
   net_->script = Overloaded(absl::Hours(1));
   Only<Campaign>(Fate::kScript);
   std::stop_source stop;
@@ -79,7 +79,7 @@ TEST_F(CampaigningTest, AStopEndsAPauseAndLetsGoOfTheHandle) {
 }
 
 // The result does not depend on when the timer fires.
-TEST_F(CampaigningTest, ARealThreadPausesUntilItIsStopped) {
+TEST_F(CampaigningTest, BlockingRunOnARealThreadPausesUntilStopped) {
   const std::shared_ptr<Backend> machine = backends::LocalBackend::New();
   Loop& loop = machine->loop();
   const auto net = std::make_shared<FaultyBackend>(&loop, machine);
@@ -98,7 +98,7 @@ TEST_F(CampaigningTest, ARealThreadPausesUntilItIsStopped) {
   EXPECT_EQ(net->Count<Campaign>(), 1u);
 }
 
-TEST_F(CampaigningTest, AShutdownEndsItWithCancelled) {
+TEST_F(CampaigningTest, ShutdownEndsRunWithCancelled) {
   const Leadership rival = rival_.election("e").Campaign().value();
   Caught<absl::Status> ran;
   client_.election("e").Run(

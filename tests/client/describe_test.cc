@@ -1,4 +1,4 @@
-// What callers read when they do not get what they asked for.
+// The error messages of refused and timed-out calls.
 #include "client/describe.h"
 
 #include <gmock/gmock.h>
@@ -13,7 +13,7 @@ using ::testing::HasSubstr;
 
 LockHolder HostThree() { return {7, 9, "host-3", "", 1'500'000'000}; }
 
-TEST(DescribeTest, AnAttemptNamesWhatKeepsItOut) {
+TEST(DescribeTest, AttemptMessageSaysWhatBlocksTheKey) {
   EXPECT_EQ(WhoAttempts({.holder = HostThree(), .ahead = 1}),
             "it is attempted by host-3 (session 7, token 9) for 1.5 s; 1 is waiting");
   EXPECT_EQ(WhoAttempts({}), "nobody attempts it now; nobody else is waiting");
@@ -21,7 +21,7 @@ TEST(DescribeTest, AnAttemptNamesWhatKeepsItOut) {
   EXPECT_THAT(WhoAttempts({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
 }
 
-TEST(DescribeTest, ALockNamesWhatKeepsItOut) {
+TEST(DescribeTest, LockMessageSaysWhatBlocksTheLock) {
   const auto tried = [](const LockHeld& held) {
     return std::string(HeldStatus("a", /*led=*/false, held).message());
   };
@@ -40,7 +40,7 @@ TEST(DescribeTest, ALockNamesWhatKeepsItOut) {
   EXPECT_THAT(waited({.held_back_ns = 1}), HasSubstr("this cluster is new"));
 }
 
-TEST(DescribeTest, AnEndedSessionMeansThatItsLockIsNotHeld) {
+TEST(DescribeTest, ReleaseInAnEndedSessionReturnsNotFound) {
   const auto code = [](ReplyCode refusal) {
     return RefusalStatus(ReleaseLock{"a", 9}, Reply{.code = refusal}).code();
   };
@@ -48,7 +48,7 @@ TEST(DescribeTest, AnEndedSessionMeansThatItsLockIsNotHeld) {
   EXPECT_EQ(code(ReplyCode::kWrongKey), absl::StatusCode::kPermissionDenied);
 }
 
-TEST(DescribeTest, ThreeLocksOfASetAreNamed) {
+TEST(DescribeTest, NameOfASetListsAtMostThreeLocks) {
   EXPECT_EQ(NameOf(AcquireAll{{{"a"}, {"b"}, {"c"}}}), "a + b + c");
   EXPECT_EQ(NameOf(AcquireAll{{{"a"}, {"b"}, {"c"}, {"d"}, {"e"}}}), "a + b + c + 2 more");
 }

@@ -1,4 +1,4 @@
-// The world in which one cell of the table of durations runs.
+// The simulated world for one cell of the table in durations_test.cc.
 #ifndef TENURE_TESTS_CLIENT_DURATIONS_SCENE_H_
 #define TENURE_TESTS_CLIENT_DURATIONS_SCENE_H_
 
@@ -14,7 +14,8 @@
 
 namespace tenure::durations_test {
 
-// The coordinator's implicit session is open before the call in kAnswering and kSilent.
+// The backend: local, a cluster that answers, or an unreachable ("silent") cluster. In kAnswering
+// and kSilent, the coordinator's implicit session is open before the call.
 enum class Setting { kLocal, kAnswering, kSilent, kSilentWithoutSession };
 
 inline std::string NameOf(Setting setting) {
@@ -35,14 +36,14 @@ class Scene {
     }
   }
 
-  // With a lease that outlasts the silence.
+  // The TTL is long enough for the session to survive while the cluster is unreachable.
   static CoordinatorOptions Options() { return {.session = {.ttl = absl::Minutes(1)}, .seed = 1}; }
   bool silent() const { return setting_ >= Setting::kSilent; }
   bool local() const { return setting_ == Setting::kLocal && members_.empty(); }
 
-  // ---- For the call
+  // ---- Used by the call under test
 
-  // The value under test. The stopwatch starts now, and so does the cluster's silence.
+  // Returns the edge value under test. Starts the stopwatch, and cuts the network if silent().
   absl::Duration Edge() {
     start_ = world_.now();
     if (silent()) {
@@ -55,8 +56,8 @@ class Scene {
   IdempotencyStore store() const { return c.idempotency("i"); }
   Attempt Begin() const { return std::move(store().Begin("k", "")->attempt); }
 
-  // The coordinator, while another session has the lock "a", the permit of "s", the lead of "e" and
-  // the attempt at "k".
+  // Returns the coordinator, after another session has taken the lock "a", the permit of "s", the
+  // leadership of "e" and the attempt at "k".
   Coordinator& Busy() {
     const Session rival = *c.OpenSession(Options().session);
     guards_.push_back(*rival.mutex("a").Lock());
@@ -66,7 +67,7 @@ class Scene {
     return c;
   }
 
-  // A member of another cluster, in the client's process.
+  // Starts a second cluster of three, and returns the member that runs in the client's process.
   Member& OneOfThree() {
     const std::string list = "client=client:1,m2=m2:1,m3=m3:1";
     AddMember(world_.AddNode("m2"), list);
@@ -84,9 +85,10 @@ class Scene {
 
   Coordinator c;
 
-  // ---- For the test
+  // ---- Used by the test
 
-  // Runs `call` on a thread of the client. Empty if it still runs `limit` after its Edge().
+  // Runs `call` on a thread of the client. Returns nullopt if the call still runs `limit` after it
+  // called Edge().
   std::optional<absl::Status> Run(absl::Status (*call)(Scene&), absl::Duration limit) {
     node_.Run([this, call] { status_ = call(*this); });
     world_.RunUntil([this] { return start_.has_value(); }, absl::Minutes(1));
@@ -94,7 +96,7 @@ class Scene {
   }
   absl::Duration took() const { return world_.now() - start_.value(); }
 
-  // Ends the silence and all that Busy() has taken, and awaits the call.
+  // Restores the network, releases all that Busy() took, and waits for the call to return.
   std::optional<absl::Status> Relent() {
     world_.network().MendAll();
     guards_.clear();

@@ -1,5 +1,5 @@
-// The table of docs/durations.md: every duration of the API with every value at an edge, on virtual
-// time. The last test fails if a public header has a duration that is not named in this file.
+// Checks the table of docs/durations.md: calls every duration of the API with every edge value, on
+// virtual time. The last test fails if a public header has a duration that this file does not name.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -38,11 +38,11 @@ constexpr Duration Years(std::int64_t years) { return absl::Hours(years * 365 * 
 
 enum Effect {
   kRefused,    // kInvalidArgument at once, also while the cluster is silent
-  kTaken,      // OK. The row checks what the cluster made of the value
+  kTaken,      // OK. The row checks which value the cluster applied
   kNoWait,     // returns without waiting for the cluster
   kOpens,      // the same, but first waits up to 5 s for the coordinator's session
   kTry,        // kAborted, or kUnavailable after the 5 s of a try
-  kShortWait,  // kAborted or kUnavailable, within the 2 s of leaving a queue
+  kShortWait,  // kAborted or kUnavailable, within the 2 s that a cancel may take
   kEndless,    // waits as long as it takes, and then succeeds
 };
 
@@ -79,13 +79,14 @@ struct Row {
   Status (*call)(Scene& s);
 };
 
-// For requests that a cluster of one or the local backend refuses. A refusal is an answer, too.
+// For requests that a one-member cluster or the local backend refuses. Treats a refusal as success,
+// because it is an answer.
 Status Answered(const Status& answer) {
   return KindOf(answer) == ErrorKind::kRefused ? absl::OkStatus() : answer;
 }
 Status Answered(const absl::StatusOr<ClusterStatus>& answer) { return Answered(answer.status()); }
 
-// OK unless the cluster ends the attempt at "k" much earlier than `deadline` says.
+// Expects that the attempt at "k" lasts about as long as `deadline`, or longer.
 Status Lasts(Scene& s, Duration deadline) {
   const absl::StatusOr<OperationDescription> key = s.store().Get("k");
   if (!key.ok()) return key.status();
@@ -93,7 +94,7 @@ Status Lasts(Scene& s, Duration deadline) {
   return absl::OkStatus();
 }
 
-// OK unless the cluster has dropped the outcome of "k" within a minute, against `retention`.
+// Fails if the cluster drops the outcome of "k" within a minute despite a long `retention`.
 Status IsKept(Scene& s, Duration retention) {
   if (retention < absl::Hours(1)) return absl::OkStatus();
   s.node().SleepFor(absl::Minutes(1));
@@ -285,7 +286,7 @@ void Check(const Row& row, Setting setting, Duration value, Effect effect) {
   SCOPED_TRACE(absl::StrCat(row.name, " = ", absl::FormatDuration(value), ", ", NameOf(setting)));
   Scene scene(setting, value);
   if (effect == kTaken && scene.silent()) return;
-  // Longer than every limit that the client has of its own.
+  // Longer than every built-in timeout of the client.
   constexpr Duration kWatched = absl::Seconds(6);
   std::optional<Status> status = scene.Run(row.call, effect == kTaken ? Years(1) : kWatched);
   const bool returned = status.has_value();
@@ -331,7 +332,7 @@ void Check(const Row& row, Setting setting, Duration value, Effect effect) {
 
 class DurationTableTest : public ::testing::TestWithParam<Setting> {};
 
-TEST_P(DurationTableTest, EachValueAtAnEdgeHasItsMeaning) {
+TEST_P(DurationTableTest, EachEdgeValueHasItsDocumentedEffect) {
   for (const Row& row : kRows) {
     for (const auto& [value, effect] : Cells(row.meaning)) Check(row, GetParam(), value, effect);
   }
@@ -342,12 +343,12 @@ INSTANTIATE_TEST_SUITE_P(, DurationTableTest,
                                            Setting::kSilentWithoutSession),
                          [](const auto& each) { return NameOf(each.param); });
 
-// ---- What the table's columns do not show
+// ---- Cases that the table does not cover
 
 using DurationTest = client_internal::ClientTest;
 using client_internal::Fate;
 
-TEST_F(DurationTest, AChangeWithANegativeTimeoutGoesOnInTheBackground) {
+TEST_F(DurationTest, ChangeWithANegativeTimeoutContinuesInTheBackground) {
   LockGuard guard = *Lock(client_, "a");
   CutOff();
   EXPECT_EQ(guard.Unlock(kLate).code(), absl::StatusCode::kDeadlineExceeded);
@@ -360,7 +361,7 @@ TEST_F(DurationTest, ANegativeWaitIsRefusedWithAdvice) {
               HasSubstr("zero tries once"));
 }
 
-TEST_F(DurationTest, ALockDelayOfExactlyAnHourIsTaken) {
+TEST_F(DurationTest, LockDelayOfExactlyOneHourIsAccepted) {
   EXPECT_TRUE(Lock(client_, "a", {.lock_delay = absl::Hours(1)}).ok());
 }
 
@@ -374,7 +375,7 @@ TEST_F(DurationTest, BothStepsOfATransferToAnyMemberShareOneTimeout) {
   EXPECT_EQ(world_.now(), absl::Seconds(5));
 }
 
-TEST_F(DurationTest, ADriftIsCutToItsRangeAndNanIsRefused) {
+TEST_F(DurationTest, ClockDriftIsClampedAndNanIsRefused) {
   constexpr double kEnd = std::numeric_limits<double>::infinity();
   EXPECT_EQ(Open({.clock_drift_max = -kEnd}).remaining(), absl::Seconds(10));
   EXPECT_EQ(Open({.clock_drift_max = kEnd}).remaining(), absl::Nanoseconds(3'333'333'333));
@@ -383,7 +384,7 @@ TEST_F(DurationTest, ADriftIsCutToItsRangeAndNanIsRefused) {
   EXPECT_EQ(refused.code(), absl::StatusCode::kInvalidArgument) << refused;
 }
 
-TEST_F(DurationTest, AHintToRetryIsZeroIfNegativeAndInfiniteBeyond292Years) {
+TEST_F(DurationTest, RetryAfterIsZeroIfNegativeAndInfiniteBeyond292Years) {
   const auto hint = [](Duration after) {
     return RetryAfter(WithRetryAfter(absl::ResourceExhaustedError("full"), after));
   };
@@ -392,7 +393,7 @@ TEST_F(DurationTest, AHintToRetryIsZeroIfNegativeAndInfiniteBeyond292Years) {
   for (const Duration after : {Years(300), kInfinite}) EXPECT_EQ(hint(after), kInfinite);
 }
 
-TEST_F(DurationTest, RunCampaignsAgainAfterAnInfiniteHintToRetry) {
+TEST_F(DurationTest, RunCampaignsAgainAfterAnInfiniteRetryAfter) {
   net_->script = WithRetryAfter(absl::ResourceExhaustedError("full"), kInfinite);
   First<Campaign>(1, Fate::kScript);
   std::stop_source stop;
@@ -445,7 +446,7 @@ struct StreamEnd final : tenure::testing::ClientStreamSink {
 };
 
 struct KitRow {
-  const char* names;  // with spaces between them
+  const char* names;  // separated by spaces
   bool (*is_short)(World& world, VirtualNode& node, Duration d);
 };
 
@@ -519,33 +520,33 @@ constexpr KitRow kKitRows[] = {
 };
 // clang-format on
 
-TEST(KitDurationTest, ANegativeTimeIsShortAndAHugeOneIsLong) {
+TEST(KitDurationTest, NegativeDurationsActAsShortAndHugeOnesAsLong) {
   for (const KitRow& row : kKitRows) {
     for (const auto& [value, effect] : Cells(kTimeout)) {
       World world(1);
       VirtualNode& node = world.AddNode("a");
-      world.RunFor(absl::Seconds(1));  // a sum with zero would not overflow
+      world.RunFor(absl::Seconds(1));  // at time zero, adding a duration could not overflow
       EXPECT_EQ(row.is_short(world, node, value), effect == kNoWait) << row.names << " " << value;
     }
   }
 }
 
-// ---- No duration is forgotten
+// ---- Every public duration is tested
 
 constexpr const char* kElsewhere[] = {
-    // Above
+    // Tested above
     "WithRetryAfter(after)",
     // Passed on to Observer::Next and BeginOptions
     "Next(wait)", "IdempotentOptions::deadline", "IdempotentOptions::retention",
     "IdempotentOptions::wait",
-    // Sent to gRPC's clients as it is
+    // Sent unchanged to gRPC clients
     "IdempotentOptions::retry_after",
     // In tests/transport/grpc/durations_test.cc, because they need sockets
     "ConnectOptions::spin", "TransportOptions::connect_timeout", "TransportOptions::first_retry",
     "TransportOptions::hello_timeout", "TransportOptions::last_retry",
     "TransportOptions::silence_timeout", "TransportOptions::spin",
     "TransportOptions::stall_timeout",
-    // What the rows rest on, and a result
+    // Building blocks that the rows above use, and one output field
     "DurationArg::DurationArg(duration)", "Instant::operator+(d)", "StoredOutcome::expires_in"};
 
 TEST(DurationListTest, EveryDurationOfThePublicHeadersHasARow) {

@@ -1,4 +1,4 @@
-// Elections over a network that fails. Test names begin with lines of tests/pitfalls.md.
+// Elections over a faulty network. Prefixes such as E1 refer to rows of tests/pitfalls.md.
 #include "tenure/election.h"
 
 #include <utility>
@@ -30,14 +30,14 @@ class ElectionTest : public ClientTest {
   ElectionDescription Seen() { return *rival_.election("e").Describe(); }
 };
 
-// Whoever was paused past its lease knows by its clocks that it leads no more, though nobody told
-// it and its name is still the one that it last saw.
+// A leader is paused past its lease, and its successor proclaims the same value. The old leader
+// detects the loss by its own clocks, without any event.
 TEST_F(ElectionTest, E1LeadershipIsJudgedByTimeNotByNames) {
   Session session = Open();
   const Lead paused = Campaign(session, {.value = "same name"});
   ASSERT_TRUE(paused.ok());
   EXPECT_TRUE(paused->Valid());
-  net_->hold_events = true;  // nor is it told anything
+  net_->hold_events = true;  // the old leader receives no events
   node_.Pause();
   const Lead next = Campaign(rival_, {.value = "same name"});
   ASSERT_TRUE(next.ok());
@@ -46,8 +46,8 @@ TEST_F(ElectionTest, E1LeadershipIsJudgedByTimeNotByNames) {
   EXPECT_EQ(Seen().leader.value, "same name");
 }
 
-// The lease was over before the successor was elected, also where every renewal hangs.
-TEST_F(ElectionTest, E3ARenewalThatHangsDoesNotOutlastTheLease) {
+// Every renewal hangs. The leader's lease must still end before the successor is elected.
+TEST_F(ElectionTest, E3HangingRenewalDoesNotExtendTheLease) {
   Session session = Open();
   const Lead leader = Campaign(session);
   ASSERT_TRUE(leader.ok());
@@ -60,13 +60,13 @@ TEST_F(ElectionTest, E3ARenewalThatHangsDoesNotOutlastTheLease) {
     EXPECT_TRUE(!leads || !leader->Valid() || !next.here()) << "two leaders at once";
   }
   EXPECT_FALSE(leader->Valid());
-  // An answer that comes now changes nothing.
+  // A late answer does not revive the leadership.
   while (net_->held() > 0) net_->Release();
   world_.RunFor(absl::Seconds(1));
   EXPECT_FALSE(leader->Valid());
 }
 
-TEST_F(ElectionTest, E4AGrantThatIsToldTwiceIsOneTerm) {
+TEST_F(ElectionTest, E4DelayedGrantEventStartsExactlyOneTerm) {
   Lead first = Campaign(rival_);
   Session session = Open();
   int called = 0;
@@ -81,7 +81,7 @@ TEST_F(ElectionTest, E4AGrantThatIsToldTwiceIsOneTerm) {
   net_->hold_events = true;
   *first = Leadership();
   EXPECT_EQ(called, 0);
-  // Delivered as after a reconnect: what was held back, and once more from the start.
+  // Deliver the held events, as after a reconnect.
   net_->ReleaseEvents();
   EXPECT_EQ(called, 1);
   world_.RunFor(absl::Seconds(5));
@@ -89,7 +89,7 @@ TEST_F(ElectionTest, E4AGrantThatIsToldTwiceIsOneTerm) {
   EXPECT_EQ(Seen().leader.token, term);
 }
 
-TEST_F(ElectionTest, E5LossIsToldToNobodyWhoNeverLed) {
+TEST_F(ElectionTest, E5CandidateWhoseSessionIsLostGetsAnErrorAndNoLeadership) {
   const Lead leader = Campaign(rival_);
   Session session = Open();
   Caught<Lead> candidate;
@@ -123,8 +123,8 @@ TEST_F(ElectionTest, ProclamationsNeverOvertakeOneAnother) {
   EXPECT_EQ(Seen().leader.value, "three");
 }
 
-// The successor may lead before the answer is here: nobody must think of two.
-TEST_F(ElectionTest, E1WhoHandsOverLeadsNoMoreBeforeTheAnswer) {
+// The successor may lead before the answer arrives. Two leaders must never be valid at once.
+TEST_F(ElectionTest, E1HandOverInvalidatesTheLeaderBeforeTheAnswer) {
   Session session = Open();
   Lead leader = Campaign(session);
   Caught<Lead> next;
@@ -145,7 +145,7 @@ TEST_F(ElectionTest, E1WhoHandsOverLeadsNoMoreBeforeTheAnswer) {
   EXPECT_TRUE((*next)->Valid());
 }
 
-TEST_F(ElectionTest, E5WhoHasHandedOverIsToldOfNoLossLater) {
+TEST_F(ElectionTest, E5SessionLossAfterAHandOverDoesNotFireLost) {
   Session session = Open();
   Lead leader = Campaign(session);
   const std::stop_token lost = leader->lost();
@@ -161,15 +161,15 @@ TEST_F(ElectionTest, E5WhoHasHandedOverIsToldOfNoLossLater) {
   EXPECT_FALSE(lost.stop_requested());
 }
 
-TEST_F(ElectionTest, TheStatusIsOkOnlyWhileItLeads) {
+TEST_F(ElectionTest, LeadershipStatusIsOkUntilResign) {
   Lead leader = Campaign(client_);
   EXPECT_EQ(leader->status(), absl::OkStatus());
   ASSERT_TRUE(leader->Resign().ok());
   EXPECT_THAT(leader->status().ToString(), ::testing::HasSubstr("this handle is empty"));
 }
 
-// No answer in time: it leads on only once the machine has said that nothing came of it.
-TEST_F(ElectionTest, AHandOverWithoutAnAnswerLeavesNobodyValid) {
+// The leader becomes valid again only after the cluster has refused the hand-over.
+TEST_F(ElectionTest, TimedOutHandOverKeepsTheLeaderInvalidUntilRefused) {
   Session session = Open();
   Lead leader = Campaign(session);
   Caught<Lead> next;
@@ -185,14 +185,14 @@ TEST_F(ElectionTest, AHandOverWithoutAnAnswerLeavesNobodyValid) {
   Caught<absl::Status> again;
   leader->HandOver(candidate, absl::Seconds(1), again.Callback());
   EXPECT_EQ(again->code(), absl::StatusCode::kFailedPrecondition);
-  stop.request_stop();  // the candidate goes, and nothing comes of it
+  stop.request_stop();  // the candidate withdraws, so the hand-over will be refused
   Heal();
   world_.RunFor(absl::Seconds(1));
   EXPECT_TRUE(leader->Valid());
   EXPECT_EQ(Seen().leader.token, leader->term());
 }
 
-TEST_F(ElectionTest, AHandOverThatComesToNothingForOneThatIsGoneResigns) {
+TEST_F(ElectionTest, RefusedHandOverResignsIfTheLeadershipWasDestroyed) {
   Session session = Open();
   Lead leader = Campaign(session);
   Caught<Lead> next;
@@ -223,7 +223,7 @@ TEST_F(ElectionTest, AHandOverThatTheBackendRefusesChangesNothing) {
   EXPECT_TRUE(leader->Valid());
 }
 
-TEST_F(ElectionTest, ALeaderKnowsWhatItLastProclaimed) {
+TEST_F(ElectionTest, ValueReturnsTheLastProclaimedValue) {
   Session session = Open();
   Lead leader = Campaign(session, {.value = "zero"});
   EXPECT_EQ(leader->value(), "zero");
@@ -237,8 +237,8 @@ TEST_F(ElectionTest, ALeaderKnowsWhatItLastProclaimed) {
   EXPECT_EQ(Leadership().value(), "");
 }
 
-// E4: the connection breaks and comes back twice at the very moment of the election, and neither
-// the campaign's answer nor its event arrives at once.
+// E4: two replies to the campaign are lost, as in two quick reconnects, and the grant event is
+// delayed.
 TEST_F(ElectionTest, E4TwoQuickReconnectsMakeOneLeader) {
   Lead first = Campaign(rival_);
   Session session = Open();
@@ -260,8 +260,8 @@ TEST_F(ElectionTest, E4TwoQuickReconnectsMakeOneLeader) {
   EXPECT_EQ(Seen().waiting, 0u) << "no campaign of its own stands behind it";
 }
 
-// E2: a resignation that the network kept back meets the successor's term, of the same session.
-TEST_F(ElectionTest, E2AResignationThatIsLateEndsNoLaterTerm) {
+// E2: the resignation is resent after the same session has won the next term.
+TEST_F(ElectionTest, E2ResentResignationDoesNotEndALaterTerm) {
   Session session = Open();
   Lead first = Campaign(session);
   First<Resign>(1, Fate::kLoseReply);
@@ -276,7 +276,7 @@ TEST_F(ElectionTest, E2AResignationThatIsLateEndsNoLaterTerm) {
   EXPECT_EQ(Seen().leader.token, second->term());
 }
 
-TEST_F(ElectionTest, ALateElectionIsGivenBack) {
+TEST_F(ElectionTest, ElectionWonAfterTheTimeoutIsResigned) {
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
   Lead leader = Campaign(rival_);
@@ -286,7 +286,7 @@ TEST_F(ElectionTest, ALateElectionIsGivenBack) {
   Caught<Lead> late;
   session.election("e").Campaign({.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
-  *leader = Leadership();  // the machine elects the one that has left
+  *leader = Leadership();  // the cluster elects the candidate that has timed out
   EXPECT_NE(Seen().leader.session, 0u);
   Heal();
   net_->ReleaseEvents();
@@ -296,8 +296,8 @@ TEST_F(ElectionTest, ALateElectionIsGivenBack) {
   EXPECT_FALSE(late->ok());
 }
 
-// With the implicit session an observer survives the session.
-TEST_F(ElectionTest, AnObserverGoesOnOverALostSession) {
+// An observer on the implicit session continues on the next implicit session.
+TEST_F(ElectionTest, ObserverSurvivesOnlyTheLossOfAnImplicitSession) {
   Observer observer = client_.election("e").Observe();
   const absl::StatusOr<News> first = Next(observer);
   ASSERT_TRUE(first.ok()) << first.status();
@@ -314,7 +314,7 @@ TEST_F(ElectionTest, AnObserverGoesOnOverALostSession) {
   EXPECT_EQ((*waiting)->change.kind, ChangeKind::kGranted);
   EXPECT_EQ((*waiting)->holder.value, "a");
   EXPECT_FALSE((*waiting)->gap);
-  // With a session of its own it ends with that.
+  // An observer on an explicit session fails when that session is lost.
   Session session = Open();
   Observer own = session.election("e").Observe();
   ASSERT_TRUE(Next(own).ok());
@@ -337,21 +337,21 @@ TEST_F(ElectionTest, TheCallbackOfARefusedNextMayUseItsObserver) {
   EXPECT_EQ(third->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ElectionTest, AnObserverWaitsNoLongerThanItIsAsked) {
+TEST_F(ElectionTest, NextTimesOutOnTimeAndMissesNoLaterChange) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   const Instant start = node_.loop().Now();
   EXPECT_EQ(Next(observer, absl::Seconds(3)).status().code(), absl::StatusCode::kAborted);
   EXPECT_EQ(node_.loop().Now().HolderElapsedNs(start), 3'000'000'000);
-  // It has missed nothing meanwhile, nor is anything told to the wait that was left.
+  // The next change goes to the next call, not to the wait that timed out.
   const Lead leader = Campaign(rival_, {.value = "a"});
   const absl::StatusOr<News> news = Next(observer);
   ASSERT_TRUE(news.ok()) << news.status();
   EXPECT_EQ(news->holder.value, "a");
 }
 
-// Nor does one that does not wait at all, though the cluster has ended its session unheard.
-TEST_F(ElectionTest, AnObserverThatDoesNotWaitIsAnsweredOverALostSession) {
+// The cluster has ended the implicit session, and the client has not noticed yet.
+TEST_F(ElectionTest, NextWithZeroWaitIsAnsweredAfterTheSessionWasLost) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   net_->hold_events = true;
@@ -368,8 +368,8 @@ TEST_F(ElectionTest, AnObserverThatDoesNotWaitIsAnsweredOverALostSession) {
   EXPECT_EQ(news->holder.value, "a");
 }
 
-// Run by callbacks tries again what passes, a lost session of its coordinator among it.
-TEST_F(ElectionTest, E4RunByCallbacksCampaignsAgain) {
+// Run() retries after transient errors, including the loss of the implicit session.
+TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndEachTerm) {
   Lead rival = Campaign(rival_);
   ASSERT_TRUE(rival.ok());
   std::stop_source stop;
@@ -386,7 +386,7 @@ TEST_F(ElectionTest, E4RunByCallbacksCampaignsAgain) {
   world_.RunFor(absl::Seconds(5));
   EXPECT_EQ(net_->Count<tenure::Campaign>(), 1u);
   CutOff();
-  world_.RunFor(absl::Minutes(1));  // its session is gone meanwhile
+  world_.RunFor(absl::Minutes(1));  // the session expires meanwhile
   EXPECT_FALSE(ran.here());
   EXPECT_TRUE(terms.empty());
   Heal();
@@ -400,7 +400,7 @@ TEST_F(ElectionTest, E4RunByCallbacksCampaignsAgain) {
   terms[0] = Leadership();
   again.clear();
   ASSERT_TRUE(world_.RunUntil([&] { return terms.size() == 2; }, absl::Seconds(20)));
-  // It is over only when the last term is.
+  // After a stop request, Run() ends only when the current term ends.
   stop.request_stop();
   world_.RunFor(absl::Seconds(5));
   EXPECT_FALSE(ran.here());
@@ -410,8 +410,8 @@ TEST_F(ElectionTest, E4RunByCallbacksCampaignsAgain) {
   EXPECT_TRUE(ran->ok()) << *ran;
 }
 
-// Whether it campaigns or pauses, it ends when it is stopped.
-TEST_F(ElectionTest, RunByCallbacksEndsWhenItIsStopped) {
+// A stop request ends Run() at any moment, also while the cluster does not answer.
+TEST_F(ElectionTest, CallbackRunEndsOnStopOrOnAPermanentError) {
   const Lead rival = Campaign(rival_);
   const auto nothing = [](const Leadership&, const Election::Again&) {};
   for (const bool answers : {true, false}) {
@@ -430,7 +430,7 @@ TEST_F(ElectionTest, RunByCallbacksEndsWhenItIsStopped) {
     }
   }
   Heal();
-  // What does not pass is returned: its own session is over, or its wait.
+  // Run() returns permanent errors: the wait timed out, or the explicit session has ended.
   Session session = Open();
   Caught<absl::Status> waited;
   session.election("e").Run({.wait = absl::Seconds(1)}, nothing, waited.Callback());
@@ -444,7 +444,7 @@ TEST_F(ElectionTest, RunByCallbacksEndsWhenItIsStopped) {
   EXPECT_EQ(over->code(), absl::StatusCode::kFailedPrecondition) << *over;
 }
 
-TEST_F(ElectionTest, AnObserverKeepsItsDeadlineOverALostSession) {
+TEST_F(ElectionTest, NextKeepsItsDeadlineAcrossALostSession) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   Caught<absl::StatusOr<News>> waiting;
@@ -468,7 +468,7 @@ TEST_F(ElectionTest, ABlockingRunCampaignsAgainAfterAPause) {
   EXPECT_TRUE(stop.stop_requested()) << "it has led";
 }
 
-TEST_F(ElectionTest, AHandOverThatFindsTheLeadBrokenDoesNotBringItBack) {
+TEST_F(ElectionTest, HandOverOfABrokenLeadershipLeavesItInvalid) {
   Lead leader = Campaign(client_);
   Caught<Lead> next;
   rival_.election("e").Campaign({}, next.Callback());

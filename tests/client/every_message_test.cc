@@ -1,5 +1,5 @@
-// Each message of a client, in turn, meets each fate that a network has for it. Whatever becomes of
-// the call, it is told the truth, and in the end nothing is left behind.
+// Injects each network fault into each message of a scenario, one at a time. Every call must report
+// its true result, and no lock or wait may remain at the end.
 #include <functional>
 #include <optional>
 #include <string>
@@ -20,15 +20,15 @@ namespace {
 
 constexpr Fate kFates[] = {Fate::kLoseRequest, Fate::kLoseReply, Fate::kTimeOut, Fate::kHold,
                            Fate::kHoldReply};
-// More than any scenario sends.
+// More messages than any scenario sends.
 constexpr std::size_t kMessages = 12;
 
 class EveryMessageTest : public ClientTest {
  protected:
   using Set = absl::StatusOr<LockSetGuard>;
 
-  // Runs `scenario` on a session of its own for each message and fate; its number sets its names
-  // apart. What was held back arrives when it is settled otherwise, or a second later.
+  // Runs `scenario` in a new session for each message and fate. `run` is a unique prefix for the
+  // scenario's names. A held message is delivered after one second.
   void ForEach(const std::function<void(Session&, const std::string& run)>& scenario) {
     int met = 0;
     for (std::size_t message = 0; message < kMessages; ++message) {
@@ -47,7 +47,7 @@ class EveryMessageTest : public ClientTest {
         Heal();
         world_.RunFor(absl::Seconds(2));
         ASSERT_EQ(net_->held(), 0u);
-        // Nobody holds and nobody waits, long before the session's own end would see to it.
+        // No lock or wait remains, although the session's TTL is far from over.
         const auto sessions = rival_.ListSessions();
         ASSERT_TRUE(sessions.ok()) << sessions.status();
         for (const SessionDescription& seen : sessions->sessions) {
@@ -75,7 +75,7 @@ class EveryMessageTest : public ClientTest {
   TimerHandle late_;
 };
 
-TEST_F(EveryMessageTest, OfASetThatIsFree) {
+TEST_F(EveryMessageTest, FreeLockSetIsAcquiredAndReleased) {
   ForEach([this](Session& session, const std::string& run) {
     const std::vector<LockInSet> wanted = {
         {run + "a"}, {run + "b", LockMode::kShared}, {run + "c"}};
@@ -94,7 +94,7 @@ TEST_F(EveryMessageTest, OfASetThatIsFree) {
   });
 }
 
-TEST_F(EveryMessageTest, OfASetThatWaits) {
+TEST_F(EveryMessageTest, ContendedLockSetIsAcquiredAfterWaiting) {
   ForEach([this](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");
     ASSERT_TRUE(first.ok());
@@ -107,13 +107,13 @@ TEST_F(EveryMessageTest, OfASetThatWaits) {
     ASSERT_TRUE(got->ok()) << got->status();
     EXPECT_EQ(HolderOf(run + "a"), session.id());
     EXPECT_EQ(HolderOf(run + "b"), session.id());
-    *got = LockSetGuard();  // given back in the background
+    *got = LockSetGuard();  // released in the background
     world_.RunFor(absl::Seconds(8));
   });
 }
 
-// Both at once: it is cancelled while the lock that it waits for becomes free.
-TEST_F(EveryMessageTest, OfASetThatIsLeft) {
+// The cancel races with the release of the lock that the set waits for.
+TEST_F(EveryMessageTest, CancelledLockSetIsEitherGrantedOrLeavesNothing) {
   int won = 0;
   ForEach([&](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");
@@ -122,7 +122,7 @@ TEST_F(EveryMessageTest, OfASetThatIsLeft) {
     Caught<Set> got;
     session.AcquireAll({{run + "a"}, {run + "b"}},
                        {.wait = absl::Seconds(20), .cancel = stop.get_token()}, got.Callback());
-    world_.RunFor(absl::Milliseconds(900));  // what is late is late also for this
+    world_.RunFor(absl::Milliseconds(900));  // a message held for 1 s is still held at the cancel
     first = LockGuard();
     stop.request_stop();
     Await(got);
@@ -139,7 +139,7 @@ TEST_F(EveryMessageTest, OfASetThatIsLeft) {
   EXPECT_GT(won, 0);
 }
 
-TEST_F(EveryMessageTest, OfALockThatIsTakenAgain) {
+TEST_F(EveryMessageTest, ReentrantLockIsHeldUntilTheLastUnlock) {
   ForEach([this](Session& session, const std::string& run) {
     const std::string name = run + "a";
     const LockOptions again = {.wait = absl::Seconds(10), .owner = "o", .reentrant = true};
@@ -162,7 +162,7 @@ TEST_F(EveryMessageTest, OfALockThatIsTakenAgain) {
   });
 }
 
-TEST_F(EveryMessageTest, OfASharedLockThatWasExclusive) {
+TEST_F(EveryMessageTest, DowngradeAdmitsAReader) {
   ForEach([this](Session& session, const std::string& run) {
     SharedMutex mutex = session.shared_mutex(run + "a");
     Caught<Guard> locked;
@@ -182,7 +182,7 @@ TEST_F(EveryMessageTest, OfASharedLockThatWasExclusive) {
   });
 }
 
-TEST_F(EveryMessageTest, OfALeadThatIsHandedOver) {
+TEST_F(EveryMessageTest, LeaderProclaimsAndHandsOver) {
   ForEach([this](Session& session, const std::string& run) {
     Election election = session.election(run + "e");
     Caught<absl::StatusOr<Leadership>> won;
@@ -212,7 +212,7 @@ TEST_F(EveryMessageTest, OfALeadThatIsHandedOver) {
   });
 }
 
-TEST_F(EveryMessageTest, OfAnOperationThatIsCarriedOut) {
+TEST_F(EveryMessageTest, AttemptCheckpointsAndCompletesOnce) {
   ForEach([this](Session& session, const std::string& run) {
     IdempotencyStore store = session.idempotency("s");
     Caught<absl::StatusOr<Begun>> begun;

@@ -1,5 +1,5 @@
-// A real state machine behind a network that a test commands, and a connection that sends again
-// what that network loses.
+// A real state machine behind a network whose faults a test controls. Resends lost commands, as a
+// real connection does.
 #ifndef TENURE_TESTS_CLIENT_FAULTY_BACKEND_H_
 #define TENURE_TESTS_CLIENT_FAULTY_BACKEND_H_
 
@@ -22,13 +22,13 @@ namespace tenure::client_internal {
 
 enum class Fate {
   kPass,         // applied and answered at once
-  kHold,         // neither, until Release()
+  kHold,         // neither applied nor answered until Release()
   kHoldReply,    // applied at once; the answer waits for Release()
-  kLoseRequest,  // not applied, and sent again; kUnavailable if it may not be, or at its timeout
-  kLoseReply,    // applied, and sent again; else kUnknown
-  kTimeOut,      // not applied, but nobody knows, and sent again; else kDeadlineExceeded
-  kRefuse,       // not applied; kUnimplemented, but kUnknown if an earlier sending was lost
-  kOverload,     // not applied; kResourceExhausted, at its timeout if the caller insists
+  kLoseRequest,  // not applied, and resent; kUnavailable without retry, or at the timeout
+  kLoseReply,    // applied, and resent; kUnknown without retry
+  kTimeOut,      // not applied, and resent; kDeadlineExceeded (uncertain) without retry
+  kRefuse,       // not applied; kUnimplemented, or kUnknown if an earlier send was uncertain
+  kOverload,     // not applied; kResourceExhausted, at the timeout if options.insist is set
   kSlow,         // applied at once, and answered after `latency`; kDeadlineExceeded at its timeout
   kScript,       // not applied, and answered at once with `script`
 };
@@ -43,13 +43,13 @@ class FaultyBackend final : public Backend {
   FaultyBackend(Loop* loop, std::shared_ptr<Backend> machine)
       : loop_(loop), machine_(std::move(machine)) {}
 
-  // Decides what becomes of each command; kPass without it.
+  // Decides the fate of each command. If null, all commands pass.
   std::function<Fate(const Command&)> fate;
-  // Keeps events back until it is false and ReleaseEvents() is called.
+  // While true, events are held back until ReleaseEvents().
   bool hold_events = false;
   absl::Duration latency;
   absl::StatusOr<Reply> script;
-  // Runs once, when the client next asks for the Loop. It stands for another thread.
+  // Runs once, at the next call of loop(). Simulates another thread that acts at that moment.
   std::function<void()> meanwhile;
   std::vector<Command> sent;
   std::map<SessionId, std::shared_ptr<EventSink>> listeners;
@@ -61,20 +61,20 @@ class FaultyBackend final : public Backend {
     return count;
   }
   std::size_t held() const { return held_.size(); }
-  // Lets the oldest held command, or answer, go on.
+  // Delivers the oldest held command or answer.
   void Release() {
     Held next = std::move(held_.front());
     held_.pop_front();
     if (next.reply.ok()) return std::move(next.done)(*std::move(next.reply));
     machine_->Call(std::move(next.command), {}, std::move(next.done));
   }
-  // Gives the oldest held command this answer in place of the machine's.
+  // Answers the oldest held command with `answer`, without applying the command.
   void AnswerHeld(absl::StatusOr<Reply> answer) {
     Done done = std::move(held_.front().done);
     held_.pop_front();
     std::move(done)(std::move(answer));
   }
-  // Drops the oldest held command without an answer, as a backend does that is destroyed.
+  // Drops the oldest held command without an answer, as a destroyed backend does.
   void Drop() { held_.pop_front(); }
   void ReleaseEvents() {
     hold_events = false;
@@ -107,8 +107,8 @@ class FaultyBackend final : public Backend {
     CallOptions options;
     Done done;
     Instant deadline;
-    bool owned = false;      // options.wanted counts
-    bool uncertain = false;  // an earlier sending may have been applied
+    bool owned = false;      // options.wanted was set
+    bool uncertain = false;  // an earlier send may have been applied
     absl::Duration pause = absl::Milliseconds(20);
     TimerHandle timer = {};
   };

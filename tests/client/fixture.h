@@ -1,4 +1,5 @@
-// A client on virtual time, its network, and a rival without faults.
+// The fixture of the client tests, on virtual time: `client_` behind the faulty network `net_`, and
+// `rival_`, which reaches the same state machine without faults.
 #ifndef TENURE_TESTS_CLIENT_FIXTURE_H_
 #define TENURE_TESTS_CLIENT_FIXTURE_H_
 
@@ -65,7 +66,7 @@ class ClientTest : public ::testing::Test {
   bool IsFree(Handle& on, const std::string& name) {
     return Lock(on, name, {.wait = absl::ZeroDuration()}).ok();
   }
-  // Loses all of the client's commands from now on, or of one kind.
+  // Applies `fate` to all further commands of the client. SetFate() does so for commands of type T.
   void CutOff(Fate fate = Fate::kLoseRequest) {
     net_->fate = [fate](const Command&) { return fate; };
   }
@@ -73,7 +74,7 @@ class ClientTest : public ::testing::Test {
   void Only(Fate fate) {
     net_->fate = [fate](const Command& command) { return Is<T>(command) ? fate : Fate::kPass; };
   }
-  // The first `times` commands of a kind meet that fate.
+  // Applies `fate` to the first `times` commands of type T.
   template <typename T>
   void First(int times, Fate fate) {
     net_->fate = [fate, times](const Command& command) mutable {

@@ -1,4 +1,5 @@
-// A forked child shares memory images with its parent, and nothing else.
+// A forked child gets copies of its parent's handles, but must not use or end the parent's
+// sessions.
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -25,7 +26,7 @@
 namespace tenure {
 namespace {
 
-// Runs `body` in a child; true if it returned true.
+// Runs `body` in a forked child, and returns its result.
 template <typename Body>
 bool InChild(Body body) {
   const pid_t pid = fork();
@@ -38,7 +39,7 @@ bool InChild(Body body) {
   return WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
-TEST(ForkTest, AChildIsRefusedAndDestroysNothing) {
+TEST(ForkTest, ChildCallsAreRefusedAndTheParentKeepsItsLock) {
   auto coordinator = std::make_unique<Coordinator>(*OpenLocal());
   auto session = std::make_unique<Session>(*coordinator->OpenSession());
   auto mutex = std::make_unique<Mutex>(session->mutex("a"));
@@ -62,7 +63,7 @@ TEST(ForkTest, AChildIsRefusedAndDestroysNothing) {
   EXPECT_TRUE(guard->Unlock().ok());
 }
 
-// Passes all on.
+// Forwards every call to another backend.
 class Between : public Backend {
  public:
   explicit Between(std::shared_ptr<Backend> below) : below_(std::move(below)) {}
@@ -80,7 +81,7 @@ class Between : public Backend {
   const std::shared_ptr<Backend> below_;
 };
 
-// Keeps back that a session is to be opened.
+// Never answers OpenSession.
 class SlowToOpen final : public Between {
  public:
   using Between::Between;
@@ -98,7 +99,7 @@ class SlowToOpen final : public Between {
   std::vector<Done> kept_;
 };
 
-TEST(ForkTest, AStopInAChildReachesNoneOfTheParentsCallbacks) {
+TEST(ForkTest, StopInAChildRunsNoCallbackOfAPendingOpening) {
   const auto backend = std::make_shared<SlowToOpen>(OpenLocal()->backend());
   Coordinator coordinator(backend);
   std::stop_source stop;
@@ -131,13 +132,14 @@ TEST(ForkTest, AStopInAChildEndsNoneOfTheParentsWaits) {
   EXPECT_EQ(told, 1);
 }
 
-// Where a thread of the parent may stand, with whatever it has locked, while another one forks.
+// Blocks a thread inside Now() or At(), so that the thread holds its mutexes while another thread
+// forks.
 class StandingLoop final : public Loop {
  public:
   enum class Where { kNowhere, kNow, kAt };
 
   explicit StandingLoop(Loop& under) : under_(under) {}
-  // The next thread that comes there stands until GoOn().
+  // The next thread that reaches `where` blocks until Unblock().
   void Stand(Where where) {
     standing_ = false;
     where_ = where;
@@ -181,7 +183,7 @@ class OnStandingLoop final : public Between {
   StandingLoop loop_{Between::loop()};
 };
 
-TEST(ForkTest, AChildIsAnsweredWhateverTheParentsThreadsHadLocked) {
+TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
   const auto refused = [](Mutex mutex) {
     absl::Status told;
     mutex.TryLock([&told](const absl::StatusOr<LockGuard>& guard) { told = guard.status(); });
@@ -191,7 +193,7 @@ TEST(ForkTest, AChildIsAnsweredWhateverTheParentsThreadsHadLocked) {
   Coordinator coordinator(backend);
   Session session = *coordinator.OpenSession();
   backend->loop_.Stand(StandingLoop::Where::kNow);
-  std::thread looks([&] { EXPECT_TRUE(session.Valid()); });  // reads the clock under its lock
+  std::thread looks([&] { EXPECT_TRUE(session.Valid()); });  // holds the session's mutex
   backend->loop_.AwaitStanding();
   EXPECT_TRUE(InChild(
       [&] { return session.ttl() == absl::ZeroDuration() && refused(session.mutex("a")); }));
@@ -199,7 +201,7 @@ TEST(ForkTest, AChildIsAnsweredWhateverTheParentsThreadsHadLocked) {
   looks.join();
 
   backend->loop_.Stand(StandingLoop::Where::kAt);
-  std::thread asks([&] {  // sets a timer under the coordinator's
+  std::thread asks([&] {  // sets a timer under the coordinator's mutex
     EXPECT_TRUE(coordinator.mutex("a").Lock({.wait = absl::Minutes(1)}).ok());
   });
   backend->loop_.AwaitStanding();
@@ -208,7 +210,7 @@ TEST(ForkTest, AChildIsAnsweredWhateverTheParentsThreadsHadLocked) {
   asks.join();
 }
 
-TEST(ForkTest, AChildLetsGoOfASetWhoseLossIsBeingTold) {
+TEST(ForkTest, ChildCanDropASetWhoseLostCallbackWasRunningAtTheFork) {
   Coordinator coordinator = *OpenLocal();
   LockSetGuard set = *coordinator.AcquireAll({{"a"}, {"b"}});
   std::atomic<int> stage = 0;
@@ -236,7 +238,7 @@ TEST(ForkTest, AChildLetsGoOfASetWhoseLossIsBeingTold) {
   breaks.join();
 }
 
-TEST(ForkTest, AChildMayOpenItsOwn) {
+TEST(ForkTest, ChildCanOpenItsOwnCoordinator) {
   const Coordinator parents = *OpenLocal();
   EXPECT_TRUE(InChild([] {
     Coordinator own = *OpenLocal();
@@ -245,7 +247,7 @@ TEST(ForkTest, AChildMayOpenItsOwn) {
   }));
 }
 
-TEST(ForkTest, AChildIsRecognisedThoughTheSystemGaveNoPage) {
+TEST(ForkTest, ForkCheckDetectsAChildEvenIfMmapFails) {
   if (testing::kSanitized) GTEST_SKIP() << "a sanitizer needs pages of its own";
   EXPECT_TRUE(InChild([] {
     rlimit usual{};
@@ -260,13 +262,13 @@ TEST(ForkTest, AChildIsRecognisedThoughTheSystemGaveNoPage) {
 
 using ForkedClientTest = client_internal::ClientTest;
 
-TEST_F(ForkedClientTest, AChildGetsNoneOfTheParentsStopTokensOfASet) {
+TEST_F(ForkedClientTest, LockSetInAChildReturnsAnEmptyLostToken) {
   const LockSetGuard set = client_.AcquireAll({{"a"}, {"b"}}).value();
   ASSERT_TRUE(set.lost().stop_possible());
   EXPECT_TRUE(InChild([&] { return !set.lost().stop_possible(); }));
 }
 
-TEST_F(ForkedClientTest, AStopInAChildEndsNoneOfTheParentsPauses) {
+TEST_F(ForkedClientTest, StopInAChildDoesNotEndTheParentsCampaignBackoff) {
   net_->script = Reply{.code = ReplyCode::kLimit};
   Only<Campaign>(client_internal::Fate::kScript);
   std::stop_source stop;

@@ -1,4 +1,5 @@
-// Attempts over a network that fails.
+// Idempotent operations over a faulty network. Prefixes such as I1 refer to rows of
+// tests/pitfalls.md.
 #include "tenure/idempotency.h"
 
 #include <utility>
@@ -27,7 +28,7 @@ class AttemptTest : public ClientTest {
   }
 };
 
-TEST_F(AttemptTest, ARetriedBeginMeetsItsOwnAttempt) {
+TEST_F(AttemptTest, RetriedBeginGetsItsOwnAttempt) {
   Session session = Open();
   First<tenure::Begin>(2, Fate::kLoseReply);
   const auto begun = Begin(session, {.wait = absl::Minutes(1)});
@@ -48,7 +49,7 @@ TEST_F(AttemptTest, ACompletionWhoseAnswerIsLostIsStoredOnce) {
   EXPECT_EQ(rival_.idempotency("s").Get("k")->response, "once");
 }
 
-// I1: its session was over, and another one has the key.
+// I1: the executor's session has expired, and another executor has taken over the key.
 TEST_F(AttemptTest, I1AnExecutorThatWasPausedPastItsLeaseIsRefused) {
   Session session = Open();
   auto paused = Begin(session);
@@ -70,7 +71,7 @@ TEST_F(AttemptTest, I1AnExecutorThatWasPausedPastItsLeaseIsRefused) {
   EXPECT_EQ(rival_.idempotency("s").Get("k")->response, "right");
 }
 
-// I2: whoever dies without a word holds the key for its TTL, and not for ever.
+// I2: an executor that crashes holds the key only for its session's TTL.
 TEST_F(AttemptTest, I2AnExecutorThatDiedHoldsTheKeyForItsLease) {
   Session session = Open({.ttl = absl::Seconds(5)});
   const auto begun = Begin(session);
@@ -82,9 +83,10 @@ TEST_F(AttemptTest, I2AnExecutorThatDiedHoldsTheKeyForItsLease) {
   EXPECT_NE(State(), OperationState::kInProgress);
 }
 
-// What is granted after its caller has left goes back at once: by the event, and by the cancel.
-TEST_F(AttemptTest, AnAttemptThatNobodyWantsIsAbandoned) {
-  // The machine's clock is the slower one, so that the wait is over for the client first.
+// The attempt starts after its caller has timed out. The client abandons it as soon as the event
+// arrives, before the cancel is answered.
+TEST_F(AttemptTest, AttemptStartedAfterTheTimeoutIsAbandoned) {
+  // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
   Caught<absl::StatusOr<Begun>> held;
@@ -96,7 +98,7 @@ TEST_F(AttemptTest, AnAttemptThatNobodyWantsIsAbandoned) {
   Caught<absl::StatusOr<Begun>> late;
   session.idempotency("s").Begin("k", "f", {.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
-  *held = absl::UnknownError("given up");  // the machine starts the waiting one
+  *held = absl::UnknownError("given up");  // abandons the attempt; the cluster starts the waiter's
   EXPECT_EQ(State(), OperationState::kInProgress);
   Heal();
   net_->ReleaseEvents();
@@ -110,7 +112,7 @@ TEST_F(AttemptTest, AnAttemptThatNobodyWantsIsAbandoned) {
   EXPECT_EQ(State(), OperationState::kClaimable);
 }
 
-TEST_F(AttemptTest, ACancelThatMeetsAnAttemptAbandonsIt) {
+TEST_F(AttemptTest, CancelAbandonsAnAttemptThatHasAlreadyStarted) {
   Session session = Open();
   First<tenure::Begin>(1, Fate::kHoldReply);
   std::stop_source stop;
@@ -125,8 +127,8 @@ TEST_F(AttemptTest, ACancelThatMeetsAnAttemptAbandonsIt) {
   EXPECT_EQ(State(), OperationState::kClaimable);
 }
 
-// A waiter gets the outcome though the command that asks for it is lost.
-TEST_F(AttemptTest, AnOutcomeReachesWhoWaitsOverFailures) {
+// The waiter fetches the outcome with a second Begin, which is lost twice.
+TEST_F(AttemptTest, WaiterGetsTheOutcomeDespiteLostRequests) {
   Caught<absl::StatusOr<Begun>> other;
   rival_.idempotency("s").Begin("k", "f", {}, other.Callback());
   Session session = Open();
@@ -141,8 +143,8 @@ TEST_F(AttemptTest, AnOutcomeReachesWhoWaitsOverFailures) {
   EXPECT_EQ(*(*waiting)->outcome.result, "there");
 }
 
-// The wait that asks for the outcome is the rest of the caller's, not another one.
-TEST_F(AttemptTest, AWaitIsNotLongerForTheOutcomeItMisses) {
+// The Begin that fetches the outcome gets only the rest of the caller's timeout.
+TEST_F(AttemptTest, FetchingTheOutcomeDoesNotExtendTheWait) {
   Caught<absl::StatusOr<Begun>> other;
   rival_.idempotency("s").Begin("k", "f", {}, other.Callback());
   Session session = Open();
@@ -159,7 +161,7 @@ TEST_F(AttemptTest, AWaitIsNotLongerForTheOutcomeItMisses) {
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kUnavailable);
 }
 
-// A late checkpoint must not undo the next one.
+// A delayed checkpoint must not overwrite a newer checkpoint.
 TEST_F(AttemptTest, CheckpointsNeverOvertakeOneAnother) {
   Session session = Open();
   auto begun = Begin(session);
@@ -171,7 +173,7 @@ TEST_F(AttemptTest, CheckpointsNeverOvertakeOneAnother) {
   begun->attempt.Checkpoint("two", absl::Seconds(1), second.Callback());
   EXPECT_EQ(Told(second).code(), absl::StatusCode::kUnavailable);
   Heal();
-  world_.RunFor(absl::Seconds(1));  // the first goes on in the background
+  world_.RunFor(absl::Seconds(1));  // the first checkpoint continues in the background
   EXPECT_EQ(rival_.idempotency("s").Get("k")->point, "one");
   Caught<absl::Status> third;
   begun->attempt.Checkpoint("three", absl::Seconds(1), third.Callback());
@@ -179,8 +181,7 @@ TEST_F(AttemptTest, CheckpointsNeverOvertakeOneAnother) {
   EXPECT_EQ(rival_.idempotency("s").Get("k")->point, "three");
 }
 
-// The destructor must not abandon what is being completed.
-TEST_F(AttemptTest, ACompletionUnderWayIsNotAbandoned) {
+TEST_F(AttemptTest, DestructorDoesNotAbandonACompletionInFlight) {
   Session session = Open();
   Only<FinishAttempt>(Fate::kLoseRequest);
   {
@@ -195,8 +196,8 @@ TEST_F(AttemptTest, ACompletionUnderWayIsNotAbandoned) {
   EXPECT_EQ(State(), OperationState::kDone);
 }
 
-// Nor hold a key for a completion that was refused after its attempt was gone.
-TEST_F(AttemptTest, ARefusedCompletionWithoutItsAttemptAbandons) {
+// Otherwise the key would stay in progress until the session ends.
+TEST_F(AttemptTest, RefusedCompletionAbandonsADestroyedAttempt) {
   Session session = Open();
   First<FinishAttempt>(1, Fate::kHold);
   {
@@ -209,8 +210,8 @@ TEST_F(AttemptTest, ARefusedCompletionWithoutItsAttemptAbandons) {
   EXPECT_EQ(State(), OperationState::kClaimable);
 }
 
-// A backend that refuses everything, as one that was shut down does, is not asked for ever.
-TEST_F(AttemptTest, AnAbandonThatIsRefusedIsGivenUp) {
+// A backend that was shut down refuses everything, so retries would never end.
+TEST_F(AttemptTest, RefusedAbandonIsNotRetried) {
   Session session = Open();
   Only<FinishAttempt>(Fate::kRefuse);
   { const auto dropped = Begin(session); }
@@ -218,8 +219,9 @@ TEST_F(AttemptTest, AnAbandonThatIsRefusedIsGivenUp) {
   EXPECT_EQ(net_->Count<FinishAttempt>(), 1u);
 }
 
-// A completion that the backend refuses leaves the attempt as it is; without one, abandons it.
-TEST_F(AttemptTest, ACompletionThatIsRefusedLeavesTheAttempt) {
+// A refused completion leaves the attempt valid. If the Attempt was destroyed meanwhile, the client
+// abandons it.
+TEST_F(AttemptTest, CompletionRefusedByTheBackendKeepsTheAttemptValid) {
   Session session = Open();
   First<FinishAttempt>(2, Fate::kRefuse);
   {
@@ -229,14 +231,13 @@ TEST_F(AttemptTest, ACompletionThatIsRefusedLeavesTheAttempt) {
     EXPECT_EQ(Told(refused).code(), absl::StatusCode::kUnimplemented);
     EXPECT_TRUE(begun->attempt.Valid());
     begun->attempt.Complete("two", absl::Seconds(1), [](const absl::Status&) {});
-  }  // it is gone when the second refusal comes
+  }  // the Attempt is destroyed before the second refusal arrives
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(State(), OperationState::kClaimable);
   EXPECT_EQ(net_->Count<FinishAttempt>(), 3u);
 }
 
-// What an administrator breaks is told to whoever has it, once.
-TEST_F(AttemptTest, ABrokenAttemptIsLost) {
+TEST_F(AttemptTest, BreakInvalidatesTheAttemptAndFiresLostOnce) {
   Session session = Open();
   auto begun = Begin(session);
   int told = 0;
@@ -318,7 +319,7 @@ TEST_F(AttemptTest, ASlowOutcomeIsStoredThoughItsCallerHasNoHandle) {
   EXPECT_EQ(net_->Count<CloseSession>(), 1u);
 }
 
-TEST_F(AttemptTest, TheCallbackOfAnExecutionWithoutOutcomeMayBeginAgain) {
+TEST_F(AttemptTest, ExecuteCallbackCanBeginAgainIfNoOutcomeWasStored) {
   IdempotencyStore store = client_.idempotency("s");
   for (const bool dropped : {true, false}) {
     Caught<absl::StatusOr<Begun>> again;

@@ -1,4 +1,5 @@
-// What a session promises its holder about time. Test names begin with lines of tests/pitfalls.md.
+// The timing guarantees of a session's lease. Prefixes such as L5 refer to rows of
+// tests/pitfalls.md.
 #include "client/lease.h"
 
 #include <memory>
@@ -17,7 +18,7 @@ Instant At(double seconds) {
   return Instant::FromReadings(ns, ns);
 }
 
-TEST(LeaseTest, T5LastsTtlShrunkForBothSidesClocks) {
+TEST(LeaseTest, T5LeaseIsTheTtlShortenedForTheDriftOfBothClocks) {
   Lease lease(0.01);
   EXPECT_TRUE(lease.Over(At(0))) << "not begun";
   lease.Begin(At(100), 10 * kSecond);
@@ -25,7 +26,7 @@ TEST(LeaseTest, T5LastsTtlShrunkForBothSidesClocks) {
   EXPECT_TRUE(lease.Over(At(100 + 10 * 0.99 / 1.01 + 0.001)));
 }
 
-TEST(LeaseTest, ThreeTriesFitIntoOneTtlAtLeast) {
+TEST(LeaseTest, AtLeastThreeRenewalAttemptsFitIntoOneTtl) {
   Lease lease(0.01);
   lease.Begin(At(0), 10 * kSecond);
   int tries = 0;
@@ -37,7 +38,7 @@ TEST(LeaseTest, ThreeTriesFitIntoOneTtlAtLeast) {
   EXPECT_LE(tries, 10);
 }
 
-TEST(LeaseTest, AnEarlierAnswerAfterALaterOneTakesNothingBack) {
+TEST(LeaseTest, OutOfOrderAnswerDoesNotShortenTheLease) {
   Lease lease(0);
   lease.Begin(At(0), 10 * kSecond);
   const std::uint64_t first = lease.NewAttempt(At(3));
@@ -55,24 +56,24 @@ TEST_F(ClientTest, L5HolderCountsTimeInSuspend) {
   EXPECT_EQ(session.state(), SessionState::kExpired);
 }
 
-TEST_F(ClientTest, HolderBelievesTheRawClockWhenTheOtherIsSlewed) {
+TEST_F(ClientTest, LeaseExpiresByTheRawClockIfBoottimeIsSlow) {
   const Session session = Open();
   node_.JumpClock(tenure::testing::Clock::kMonotonicRaw, absl::Seconds(11));
   EXPECT_FALSE(session.Valid());
 }
 
-TEST_F(ClientTest, L6LeaseCountsFromTheRequestsDeparture) {
+TEST_F(ClientTest, L6LeaseCountsFromWhenTheRenewalWasSent) {
   const Session session = Open();
   Only<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() == 1; }, absl::Seconds(5)));
   world_.RunFor(absl::Seconds(1));
   net_->Release();
-  // Sent a second ago.
+  // The renewal was sent a second ago.
   EXPECT_LT(session.remaining(), absl::Seconds(10 * 0.99 / 1.01 - 0.99));
   EXPECT_GT(session.remaining(), absl::Seconds(8.7));
 }
 
-TEST_F(ClientTest, L7OneFailedRenewalLosesNothing) {
+TEST_F(ClientTest, L7SessionSurvivesOneFailedRenewal) {
   const Session session = Open();
   Session handle = session;
   std::vector<SessionState> seen;
@@ -91,7 +92,7 @@ TEST_F(ClientTest, L8RenewalAppliedButAnswerLostKeepsTheLease) {
   EXPECT_TRUE(session.Valid());
 }
 
-TEST_F(ClientTest, JeopardyThenExpiry) {
+TEST_F(ClientTest, CutOffSessionEntersJeopardyAndThenExpires) {
   const Session session = Open();
   int lost = 0;
   const std::stop_callback on_lost(session.lost(), [&lost] { ++lost; });
@@ -105,8 +106,8 @@ TEST_F(ClientTest, JeopardyThenExpiry) {
   EXPECT_GE(net_->Count<RenewSession>(), 3u);
 }
 
-// The holder's deadline passes before the cluster's, for any loss of contact.
-TEST_F(ClientTest, HolderKnowsFirst) {
+// After a loss of contact, the holder's deadline passes before the cluster's deadline.
+TEST_F(ClientTest, HolderIsInvalidBeforeTheNextHolderIsGranted) {
   Session session = Open();
   const Guard held = Lock(session, "a");
   ASSERT_TRUE(held.ok());
@@ -168,7 +169,7 @@ TEST_F(ClientTest, T3ARetriedOpenCountsFromItsFirstAttempt) {
   EXPECT_EQ(rival_.ListSessions()->sessions.size(), 1u);
 }
 
-TEST_F(ClientTest, AnOpeningThatTookLongBeginsWithARenewal) {
+TEST_F(ClientTest, SlowOpeningRenewsBeforeItReturnsTheSession) {
   CutOff();
   Caught<absl::StatusOr<Session>> opened;
   client_.OpenSession({.open_timeout = absl::Minutes(1)}, opened.Callback());
@@ -181,8 +182,8 @@ TEST_F(ClientTest, AnOpeningThatTookLongBeginsWithARenewal) {
   EXPECT_TRUE((*opened)->Valid());
 }
 
-// Found by tenure_sim: its timer fired again and again at a deadline that ended nothing.
-TEST_F(ClientTest, AnOpeningWhoseLeaseIsOverWaitsForItsRenewalInPeace) {
+// Found by tenure_sim: the session's timer fired endlessly at the deadline of the expired lease.
+TEST_F(ClientTest, OpeningWithAnExpiredLeaseAwaitsItsRenewalWithoutSpinning) {
   Only<OpenSession>(Fate::kHoldReply);
   Caught<absl::StatusOr<Session>> opened;
   client_.OpenSession({.ttl = absl::Seconds(10), .open_timeout = absl::Minutes(2)},
@@ -190,20 +191,20 @@ TEST_F(ClientTest, AnOpeningWhoseLeaseIsOverWaitsForItsRenewalInPeace) {
   world_.RunFor(absl::Seconds(8));
   Only<RenewSession>(Fate::kHold);
   net_->hold_events = true;
-  net_->Release();  // opened; little is left, so a renewal follows, which nobody answers
+  net_->Release();  // the lease is nearly over, so a renewal follows, and hangs
   const std::uint64_t before = world_.events();
   world_.RunUntil([&] { return world_.events() > before + 10'000; }, absl::Seconds(30));
   EXPECT_LT(world_.events() - before, 2000u) << "it spins";
   EXPECT_FALSE(opened.here());
 }
 
-// Found by tenure_sim: whoever opened it was never answered.
-TEST_F(ClientTest, AnOpeningThatIsToldOfItsSessionsEndIsAnswered) {
+// Found by tenure_sim: the callback of OpenSession() never ran.
+TEST_F(ClientTest, OpeningFailsIfTheClusterHasAlreadyEndedTheSession) {
   Only<OpenSession>(Fate::kHoldReply);
   Caught<absl::StatusOr<Session>> opened;
   client_.OpenSession({.ttl = absl::Seconds(2), .open_timeout = absl::Minutes(2)},
                       opened.Callback());
-  world_.RunFor(absl::Seconds(5));  // it expires before its opener knows of it
+  world_.RunFor(absl::Seconds(5));  // the session expires before the client gets the reply
   Only<RenewSession>(Fate::kHold);
   net_->Release();
   world_.RunFor(absl::Seconds(5));
@@ -219,11 +220,11 @@ TEST_F(ClientTest, OpeningEndsAtItsTimeout) {
   EXPECT_EQ(opened->status().code(), absl::StatusCode::kUnavailable) << opened->status();
 }
 
-// ---- Openings that are cancelled: all answers that may come late
+// ---- Cancelled openings, with each request or answer that can be late
 
 class CancelledOpening : public ClientTest {
  protected:
-  // Leaves what it has asked for.
+  // Starts to open a session, and cancels after one second.
   void OpenAndLeave() {
     client_.OpenSession({.ttl = absl::Minutes(1), .cancel = stop_.get_token()}, opened_.Callback());
     world_.RunFor(absl::Seconds(1));
@@ -238,7 +239,7 @@ class CancelledOpening : public ClientTest {
   Caught<absl::StatusOr<Session>> opened_;
 };
 
-TEST_F(CancelledOpening, IsClosedByItsLateAnswer) {
+TEST_F(CancelledOpening, SessionIsClosedWhenTheLateReplyArrives) {
   First<OpenSession>(1, Fate::kHoldReply);
   OpenAndLeave();
   EXPECT_EQ(Sessions(), 1u) << "the cluster has it";
@@ -247,7 +248,7 @@ TEST_F(CancelledOpening, IsClosedByItsLateAnswer) {
   EXPECT_EQ(net_->Count<OpenSession>(), 1u);
 }
 
-TEST_F(CancelledOpening, IsClosedThoughItsRequestWasOvertaken) {
+TEST_F(CancelledOpening, SessionIsClosedIfTheRequestArrivesAfterTheCancel) {
   First<OpenSession>(1, Fate::kHold);
   OpenAndLeave();
   EXPECT_EQ(Sessions(), 0u);
@@ -256,7 +257,7 @@ TEST_F(CancelledOpening, IsClosedThoughItsRequestWasOvertaken) {
   EXPECT_EQ(net_->Count<CloseSession>(), 1u);
 }
 
-TEST_F(CancelledOpening, IsNotTriedAnyMore) {
+TEST_F(CancelledOpening, RequestIsNotResent) {
   CutOff();
   OpenAndLeave();
   const std::size_t sent = net_->Count<OpenSession>();
@@ -267,8 +268,8 @@ TEST_F(CancelledOpening, IsNotTriedAnyMore) {
   EXPECT_EQ(Sessions(), 0u);
 }
 
-// The lease was nearly over when it was opened, so that a renewal is under way.
-TEST_F(CancelledOpening, IsClosedWhileItIsRenewed) {
+// The lease is nearly over when the reply arrives, so the opening waits for a renewal.
+TEST_F(CancelledOpening, SessionIsClosedDuringItsFirstRenewal) {
   Only<OpenSession>(Fate::kHoldReply);
   client_.OpenSession({.ttl = absl::Seconds(10), .cancel = stop_.get_token()}, opened_.Callback());
   world_.RunFor(absl::Seconds(8));
@@ -283,8 +284,7 @@ TEST_F(CancelledOpening, IsClosedWhileItIsRenewed) {
   EXPECT_EQ(net_->Count<CloseSession>(), 1u);
 }
 
-// A cancel that comes with the answer: the answer came first.
-TEST_F(CancelledOpening, IsTheCallersOnceItIsAnswered) {
+TEST_F(CancelledOpening, CancelAfterTheAnswerKeepsTheSession) {
   client_.OpenSession({.cancel = stop_.get_token()}, [&](absl::StatusOr<Session> opened) {
     stop_.request_stop();
     opened_.Callback()(std::move(opened));
@@ -295,8 +295,8 @@ TEST_F(CancelledOpening, IsTheCallersOnceItIsAnswered) {
   EXPECT_EQ(Sessions(), 1u);
 }
 
-// T4: only the machine's verdict, or the holder's own deadline, ends a session.
-TEST_F(ClientTest, T4FailuresAreNoVerdict) {
+// T4: only the state machine's reply or the holder's own deadline ends a session.
+TEST_F(ClientTest, T4FailedRenewalsDoNotEndTheSession) {
   const Session session = Open();
   int renewals = 0;
   net_->fate = [&](const Command& command) {
@@ -310,9 +310,9 @@ TEST_F(ClientTest, T4FailuresAreNoVerdict) {
   EXPECT_TRUE(session.Valid());
 }
 
-TEST_F(ClientTest, T4TheAnswerToARenewalIsTheMachinesVerdict) {
+TEST_F(ClientTest, T4RenewalAnsweredWithSessionEndedEndsTheSession) {
   const Session session = Open();
-  // The machine ends it in silence, by its own clock; the renewal comes too late.
+  // The cluster's fast clock expires the session before the first renewal, and no event arrives.
   net_->hold_events = true;
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, 9);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, 9);
@@ -321,7 +321,7 @@ TEST_F(ClientTest, T4TheAnswerToARenewalIsTheMachinesVerdict) {
   EXPECT_EQ(net_->Count<CloseSession>(), 0u) << "there is nothing left to close";
 }
 
-TEST_F(ClientTest, AnExpiredHandleClosesItsSession) {
+TEST_F(ClientTest, ClientClosesASessionThatExpiredByItsOwnClock) {
   Session session = Open();
   const Guard held = Lock(session, "a");
   node_.JumpClock(tenure::testing::Clock::kBoottime, absl::Seconds(11));
@@ -330,8 +330,8 @@ TEST_F(ClientTest, AnExpiredHandleClosesItsSession) {
   EXPECT_TRUE(IsFree(rival_, "a")) << "others need not wait for the cluster's clock";
 }
 
-// Handles may go in any order, also within a callback that runs inside the call.
-TEST_F(ClientTest, AnAnswerWithinTheCallMayDropTheLastHandle) {
+// Handles may be destroyed in any order, even in a callback that runs inline.
+TEST_F(ClientTest, InlineCallbackMayDropTheLastHandle) {
   std::stop_source stop;
   std::optional<Coordinator> last(std::in_place, machine_);
   bool told = false;
@@ -352,8 +352,8 @@ TEST_F(ClientTest, AnAnswerWithinTheCallMayDropTheLastHandle) {
   EXPECT_EQ(mutex, nullptr);
 }
 
-// A closed session has lost nothing: then nobody would wait.
-TEST_F(ClientTest, AnExpiredHandleLeavesItsSessionToTheClusterIfADelayFollowsALoss) {
+// A close would count as a clean release, and the cluster would skip the lock_delay.
+TEST_F(ClientTest, ExpiredSessionWithALockDelayIsNotClosed) {
   for (const bool several : {false, true}) {
     Session session = Open();
     const std::string name = several ? "s" : "m";
@@ -377,14 +377,15 @@ TEST_F(ClientTest, AnExpiredHandleLeavesItsSessionToTheClusterIfADelayFollowsALo
   }
 }
 
-// Whoever wakes up after its lease may end before any timer has run. What it had begun goes on.
-TEST_F(ClientTest, ADelayFollowsALossThatNobodyWasToldOf) {
+// A holder wakes up after its lease, and unlocks, closes or drops its handles before any timer has
+// run. Its earlier work may still be in flight, so the lock_delay must apply.
+TEST_F(ClientTest, LockDelayAppliesIfAnExpiredHolderReleasesBeforeItsTimerFires) {
   for (const int ends : {0, 1, 2}) {
     const std::string name = "a" + std::to_string(ends);
     Session session = Open();
     Guard held = Lock(session, name, {.lock_delay = absl::Hours(1)});
     node_.Pause();
-    world_.RunFor(absl::Seconds(9.9));  // the cluster's clocks may be slower: it knows the session
+    world_.RunFor(absl::Seconds(9.9));  // past the client's deadline, but before the cluster's
     node_.Resume();
     EXPECT_FALSE(held->Valid());
     Caught<absl::Status> told;
@@ -418,7 +419,7 @@ TEST_F(ClientTest, L16RenewalStopsWithTheSession) {
   EXPECT_EQ(net_->sent.size(), then);
 }
 
-TEST_F(ClientTest, L17DestructionWaitsForNobody) {
+TEST_F(ClientTest, L17DestructorsDoNotWaitForTheCluster) {
   Session session = Open();
   Guard held = Lock(session, "a");
   Caught<Guard> waiting;
@@ -439,15 +440,15 @@ TEST_F(ClientTest, L17DestructionWaitsForNobody) {
   EXPECT_EQ(unopened->status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(opening->status().code(), absl::StatusCode::kCancelled);
   EXPECT_GE(net_->Count<CloseSession>(), 1u);
-  // What comes late finds nobody, and closes what it opened.
+  // Late answers find no caller, and the client closes the sessions that they opened.
   Heal();
   while (net_->held() > 0) net_->Release();
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(rival_.ListSessions()->sessions.size(), 0u);
 }
 
-// A process, or a machine, that stood still for an hour ends no lease by itself.
-TEST_F(ClientTest, ALongPauseOfALocalMachineExpiresNobody) {
+// The local backend does not count the hour for which its process was paused.
+TEST_F(ClientTest, LongPauseOfTheLocalBackendExpiresNoSession) {
   const Session session = Open();
   server_.Pause();
   node_.Pause();
@@ -459,7 +460,7 @@ TEST_F(ClientTest, ALongPauseOfALocalMachineExpiresNobody) {
   EXPECT_GT(sessions->sessions[0].expires_in_ns, 9 * kSecond);
 }
 
-TEST_F(ClientTest, ASilentSessionExpiresOnALocalMachineInTime) {
+TEST_F(ClientTest, LocalBackendExpiresAnUnrenewedSessionAfterItsTtl) {
   Session session = Open();
   const Guard held = Lock(session, "a");
   CutOff();
@@ -470,7 +471,7 @@ TEST_F(ClientTest, ASilentSessionExpiresOnALocalMachineInTime) {
   EXPECT_LE(world_.now() - start, absl::Seconds(10.2));
 }
 
-TEST_F(ClientTest, ASessionKnowsTheTtlThatItWasGranted) {
+TEST_F(ClientTest, TtlReturnsTheGrantedTtl) {
   EXPECT_EQ(Session().ttl(), absl::ZeroDuration());
   const Session asked = Open({.ttl = absl::Seconds(7)});
   EXPECT_EQ(asked.ttl(), absl::Seconds(7));
@@ -479,7 +480,7 @@ TEST_F(ClientTest, ASessionKnowsTheTtlThatItWasGranted) {
   EXPECT_EQ(Open({.ttl = absl::Hours(1)}).ttl(), absl::Minutes(1));
 }
 
-TEST(LeaseTest, AnAttemptThatFailedIsNotAwaited) {
+TEST(LeaseTest, FailedAttemptDoesNotCountAsUnanswered) {
   Lease lease(0.01);
   lease.Begin(At(0), 10 * kSecond);
   const std::uint64_t slow = lease.NewAttempt(At(3));
@@ -490,7 +491,7 @@ TEST(LeaseTest, AnAttemptThatFailedIsNotAwaited) {
   EXPECT_FALSE(lease.in_jeopardy());
 }
 
-TEST(LeaseTest, AFailureIsJeopardyUntilAnAnswerRestoresTheUsualPace) {
+TEST(LeaseTest, FailureCausesJeopardyAndFasterRenewalsUntilAnAnswer) {
   Lease lease(0);
   lease.Begin(At(0), 24 * kSecond);
   lease.Failed(lease.NewAttempt(At(8)), At(9));

@@ -20,7 +20,7 @@ namespace {
 using absl::StatusCode;
 using LifetimeTest = ClientTest;
 
-// Counts the timers that were cancelled when `backend` was gone already.
+// Counts the timers that were cancelled after `backend` was destroyed.
 class WatchedLoop final : public Loop {
  public:
   explicit WatchedLoop(Loop& below) : below_(below) {}
@@ -144,7 +144,7 @@ TEST_F(LifetimeTest, ASecondCloseIsNotOkBeforeTheClusterConfirms) {
   world_.RunFor(absl::Seconds(1));
 }
 
-TEST_F(LifetimeTest, ShutdownWaitsForASessionThatFinishDrops) {
+TEST_F(LifetimeTest, ShutdownWaitsForASessionDroppedInItsFinishFunction) {
   Guard held = Open().mutex("a").Lock();
   CutOff();
   world_.After(absl::Seconds(1), [this] { Heal(); });
@@ -153,13 +153,13 @@ TEST_F(LifetimeTest, ShutdownWaitsForASessionThatFinishDrops) {
   world_.RunFor(absl::Seconds(1));
 }
 
-TEST_F(LifetimeTest, ShutdownIsNotOkWhileADroppedOrLostSessionMayHold) {
+TEST_F(LifetimeTest, ShutdownFailsWhileADroppedOrLostSessionMayHoldLocks) {
   Guard dropped = Open().mutex("a").Lock();
   const Guard lost = Open({.ttl = absl::Seconds(1)}).mutex("b").Lock();
   CutOff();
   *dropped = LockGuard();
   EXPECT_FALSE(client_.Shutdown(absl::Seconds(2)).ok());
-  world_.RunFor(absl::Minutes(1));  // the closes in the background give up
+  world_.RunFor(absl::Minutes(1));  // the background closes give up
   EXPECT_FALSE(client_.Shutdown(absl::Seconds(2)).ok());
   Heal();
   EXPECT_EQ(client_.Shutdown(absl::Seconds(2)), absl::OkStatus());
@@ -205,7 +205,7 @@ TEST_F(LifetimeTest, ShutdownIsNotOkBeforeALostSessionWithADelayHasExpired) {
   EXPECT_FALSE(IsFree(rival_, "a")) << "the delay applies";
 }
 
-TEST_F(LifetimeTest, ACloseDuringFinishDoesNotFireLost) {
+TEST_F(LifetimeTest, CloseInShutdownsFinishFunctionDoesNotFireLost) {
   Session session = Open();
   const Guard held = Lock(session, "a");
   const std::stop_token lost = held->lost();
@@ -249,7 +249,7 @@ TEST_F(LifetimeTest, AShutdownOfTheBackendEndsAnOpeningThatAwaitsItsFirstRenewal
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 
-TEST_F(LifetimeTest, AnObserverPassesOnARefusalThatIsNoLossOfItsSession) {
+TEST_F(LifetimeTest, ObserverReturnsAFailedPreconditionThatIsNotASessionLoss) {
   net_->script = absl::FailedPreconditionError("another cluster");
   First<OpenSession>(100, Fate::kScript);
   EXPECT_EQ(client_.mutex("a").Observe().Next().status(), net_->script.status());
@@ -288,7 +288,7 @@ TEST_F(MemberLifetimeTest, StopCancelsAQueuedLockAtOnce) {
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 
-TEST_F(MemberLifetimeTest, ShutdownCoversACoordinatorThatFinishTakes) {
+TEST_F(MemberLifetimeTest, ShutdownCancelsLocksOfACoordinatorCreatedInFinish) {
   Guard late;
   const auto finish = [&] { late = member().coordinator().mutex("a").Lock(); };
   EXPECT_EQ(member().Shutdown(absl::Seconds(10), finish), absl::OkStatus());
@@ -296,7 +296,7 @@ TEST_F(MemberLifetimeTest, ShutdownCoversACoordinatorThatFinishTakes) {
   EXPECT_TRUE(rival_.mutex("a").TryLock().ok());
 }
 
-TEST_F(MemberLifetimeTest, ShutdownFreesWhatADroppedCoordinatorCouldNotGiveBack) {
+TEST_F(MemberLifetimeTest, ShutdownFreesLocksThatADroppedCoordinatorFailedToRelease) {
   {
     const Coordinator coordinator = member().coordinator();
     const Guard held = coordinator.mutex("a").Lock();
@@ -308,7 +308,7 @@ TEST_F(MemberLifetimeTest, ShutdownFreesWhatADroppedCoordinatorCouldNotGiveBack)
   EXPECT_TRUE(rival_.mutex("a").TryLock().ok());
 }
 
-TEST_F(MemberLifetimeTest, AForkedChildIsRefusedByACoordinatorOfTheInheritedMember) {
+TEST_F(MemberLifetimeTest, InheritedMembersCoordinatorRefusesCallsInAForkedChild) {
   const auto child = [this] {
     alarm(20);
     Coordinator coordinator = member().coordinator();
@@ -320,7 +320,7 @@ TEST_F(MemberLifetimeTest, AForkedChildIsRefusedByACoordinatorOfTheInheritedMemb
   EXPECT_EXIT(child(), ::testing::ExitedWithCode(0), "");
 }
 
-// Takes a lock that is held, so that the thread sleeps and another one must wake it.
+// Waits for a held lock on a second thread, so that one thread sleeps and the other must wake it.
 void HandOverBetweenThreads(Coordinator& coordinator) {
   Mutex mutex = coordinator.mutex("a");
   Guard held = mutex.Lock();

@@ -1,4 +1,4 @@
-// Locks over a network that fails. Test names begin with lines of tests/pitfalls.md.
+// Locks over a faulty network. Prefixes such as L9 refer to rows of tests/pitfalls.md.
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -30,14 +30,14 @@ TEST_F(ClientTest, L9TheGateRefusesAHolderThatWasPausedPastItsLease) {
   const Guard next = Lock(rival_, "a");
   ASSERT_TRUE(next.ok());
   EXPECT_TRUE(gate.Admit(next->token()).ok());
-  // It wakes and writes before it looks.
+  // The old holder wakes up and writes without checking Valid().
   EXPECT_EQ(gate.Admit(paused->token()).code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_FALSE(paused->Valid()) << "and it could have looked";
 }
 
-// The machine keeps replies for so many commands above the last that is acknowledged. A burst
-// beyond that waits in the client, in its order, and what frees something is not stuck behind it.
-TEST_F(ClientTest, ABurstBeyondTheWindowWaitsItsTurn) {
+// The state machine keeps replies for a limited window of unacknowledged commands. The client
+// queues further calls in order. Releases bypass that queue.
+TEST_F(ClientTest, BurstBeyondTheWindowIsQueuedAndSentInOrder) {
   constexpr std::size_t kBurst = 20'000;
   Session session = Open();
   Guard held = Lock(session, "held");
@@ -59,7 +59,7 @@ TEST_F(ClientTest, ABurstBeyondTheWindowWaitsItsTurn) {
   Caught<absl::Status> unlocked;
   held->Unlock(absl::Seconds(5), unlocked.Callback());
   EXPECT_TRUE(unlocked.here()) << "it waits behind the burst";
-  // One that was not sent yet can be left.
+  // A queued call can be cancelled before it is sent.
   std::stop_source stop;
   Caught<Guard> left;
   session.mutex("left").Lock({.cancel = stop.get_token()}, left.Callback());
@@ -72,7 +72,7 @@ TEST_F(ClientTest, ABurstBeyondTheWindowWaitsItsTurn) {
   EXPECT_TRUE(IsFree(rival_, "left"));
 }
 
-TEST_F(ClientTest, WhatWaitsForAPlaceInTheWindowIsBounded) {
+TEST_F(ClientTest, CallsBeyondTheQueueLimitGetResourceExhausted) {
   if (testing::kSanitized) GTEST_SKIP() << "takes a minute under a sanitizer";
   Session session = Open();
   Only<AcquireLock>(Fate::kHold);
@@ -97,8 +97,8 @@ TEST_F(ClientTest, WhatWaitsForAPlaceInTheWindowIsBounded) {
   EXPECT_EQ(granted, kAsked - refused);
 }
 
-// Not one of them is answered, so that the last is not even sent.
-TEST_F(ClientTest, AnUnlockThatFindsNoPlaceInTheWindowIsToldInTime) {
+// No unlock is answered, so the window fills and the last unlock stays queued.
+TEST_F(ClientTest, UnlockQueuedBehindAFullWindowTimesOutOnTime) {
   constexpr std::size_t kGuards = 9'000;
   Session session = Open();
   std::vector<LockGuard> guards;
@@ -118,7 +118,7 @@ TEST_F(ClientTest, AnUnlockThatFindsNoPlaceInTheWindowIsToldInTime) {
   world_.RunFor(absl::Seconds(2));
   ASSERT_TRUE(unlocked.back().here());
   EXPECT_EQ(unlocked.back()->code(), absl::StatusCode::kDeadlineExceeded) << *unlocked.back();
-  // It goes on, as it says.
+  // The unlock continues in the background.
   Heal();
   while (net_->held() > 0) net_->Release();
   EXPECT_TRUE(IsFree(rival_, absl::StrCat(kGuards - 1)));
@@ -130,7 +130,7 @@ TEST_F(ClientTest, L10ARetriedUnlockFreesNoLaterGrant) {
   First<ReleaseLock>(1, Fate::kLoseReply);
   Caught<absl::Status> unlocked;
   held->Unlock(absl::Seconds(5), unlocked.Callback());
-  const Guard next = Lock(session, "a");  // the same session, even
+  const Guard next = Lock(session, "a");  // even in the same session
   ASSERT_TRUE(next.ok());
   ASSERT_TRUE(world_.RunUntil([&] { return unlocked.here(); }, absl::Seconds(5)));
   EXPECT_TRUE(unlocked->ok()) << *unlocked;
@@ -148,7 +148,7 @@ TEST_F(ClientTest, L11AWaitEndsWithItsSession) {
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ClientTest, L12ARetriedAcquireMeetsItsOwnGrant) {
+TEST_F(ClientTest, L12RetriedAcquireGetsItsOwnGrant) {
   Session session = Open();
   First<AcquireLock>(2, Fate::kLoseReply);
   {
@@ -161,7 +161,7 @@ TEST_F(ClientTest, L12ARetriedAcquireMeetsItsOwnGrant) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L12ARetriedTryMeetsItsOwnGrant) {
+TEST_F(ClientTest, L12RetriedTryGetsItsOwnGrant) {
   Session session = Open();
   First<AcquireLock>(1, Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
@@ -169,7 +169,7 @@ TEST_F(ClientTest, L12ARetriedTryMeetsItsOwnGrant) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L12ATryThatNeverHearsOfItsGrantGivesItBack) {
+TEST_F(ClientTest, L12TryWhoseRepliesAreAllLostReleasesItsGrant) {
   Session session = Open();
   Only<AcquireLock>(Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
@@ -177,7 +177,7 @@ TEST_F(ClientTest, L12ATryThatNeverHearsOfItsGrantGivesItBack) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L13ADyingSessionsLockIsNotTheNewOnes) {
+TEST_F(ClientTest, L13NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   Guard old = Lock(client_, "a");
   ASSERT_TRUE(old.ok());
   const Revision token = old->token();
@@ -191,8 +191,8 @@ TEST_F(ClientTest, L13ADyingSessionsLockIsNotTheNewOnes) {
   EXPECT_GT(next->token(), token);
 }
 
-TEST_F(ClientTest, L14AGrantAfterTheDeadlineIsGivenBack) {
-  // The machine's clock is the slower one, so that the wait is over for the client first.
+TEST_F(ClientTest, L14GrantAfterTheDeadlineIsReleased) {
+  // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
   Guard held = Lock(rival_, "a");
@@ -202,7 +202,7 @@ TEST_F(ClientTest, L14AGrantAfterTheDeadlineIsGivenBack) {
   Caught<Guard> late;
   session.mutex("a").Lock({.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
-  *held = LockGuard();  // the machine grants it
+  *held = LockGuard();  // the cluster grants the lock to the waiter
   EXPECT_FALSE(IsFree(rival_, "a"));
   Heal();
   net_->ReleaseEvents();
@@ -216,7 +216,8 @@ TEST_F(ClientTest, L14AGrantAfterTheDeadlineIsGivenBack) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-// The calls of a session share a timer. Whichever came first or was answered, none ends late.
+// The calls of a session share a timer. Each must still time out on time, in any order of starts
+// and answers.
 TEST_F(ClientTest, EachUnansweredCallEndsAtItsOwnTimeout) {
   Session session = Open();
   std::vector<Guard> guards;
@@ -240,8 +241,8 @@ TEST_F(ClientTest, EachUnansweredCallEndsAtItsOwnTimeout) {
   EXPECT_EQ(ended_ms, (std::vector<std::int64_t>{-1, 2100, 200, 1000, 3500}));
 }
 
-// When the call returns, the wait has left the queue: this client and others can take the lock.
-TEST_F(ClientTest, AWaitThatIsOverIsInNobodysWay) {
+// When the call returns, the wait has left the queue, and any client can take the lock.
+TEST_F(ClientTest, TimedOutOrCancelledWaitReturnsOnlyAfterItIsUndone) {
   Session session = Open();
   for (const bool cancelled : {false, true}) {
     for (const bool granted : {false, true}) {
@@ -254,7 +255,7 @@ TEST_F(ClientTest, AWaitThatIsOverIsInNobodysWay) {
       net_->fate = [](const Command& command) {
         return Is<CancelWait>(command) || Is<ReleaseLock>(command) ? Fate::kHold : Fate::kPass;
       };
-      // A millisecond before the end, the machine still grants it.
+      // One millisecond before the timeout, the cluster can still grant the lock.
       world_.RunFor(absl::Milliseconds(999));
       if (granted) *held = LockGuard();
       if (cancelled) stop.request_stop();
@@ -277,8 +278,8 @@ TEST_F(ClientTest, AWaitThatIsOverIsInNobodysWay) {
   }
 }
 
-// A cluster that does not answer keeps nobody for long.
-TEST_F(ClientTest, ACancelledWaitEndsThoughNothingAnswers) {
+// The caller waits only kCancelTimeout for the cluster to confirm the cancel.
+TEST_F(ClientTest, CancelledWaitReturnsEvenIfTheClusterIsUnreachable) {
   const Guard held = Lock(rival_, "a");
   Session session = Open();
   std::stop_source stop;
@@ -292,8 +293,7 @@ TEST_F(ClientTest, ACancelledWaitEndsThoughNothingAnswers) {
   EXPECT_EQ(world_.now() - start, kDepartureTime);
 }
 
-// The cancel finds that the grant came first.
-TEST_F(ClientTest, L14ACancelThatMeetsAGrantGivesItBack) {
+TEST_F(ClientTest, L14CancelThatArrivesAfterTheGrantReleasesIt) {
   Session session = Open();
   First<AcquireLock>(1, Fate::kHoldReply);
   std::stop_source stop;
@@ -303,13 +303,13 @@ TEST_F(ClientTest, L14ACancelThatMeetsAGrantGivesItBack) {
   stop.request_stop();
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kCancelled);
   EXPECT_TRUE(IsFree(rival_, "a"));
-  net_->Release();  // the acquire's own answer is nobody's
+  net_->Release();  // the client ignores the late reply to the acquire
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-// Whoever gives a wait up as it is granted, and asks again as the same owner, has one hold: the
-// event and the answer to the cancel both tell of the first grant, which goes back once.
-TEST_F(ClientTest, L14AGrantThatIsGivenBackTakesNoOtherHoldWithIt) {
+// A caller cancels just as the lock is granted, and locks again as the same reentrant owner. The
+// event and the reply to the cancel both report the first grant. The client must release it once.
+TEST_F(ClientTest, L14CancelledGrantIsReleasedOnceAndKeepsTheOwnersOtherHold) {
   Session session = Open();
   const LockOptions again{.owner = "job", .reentrant = true};
   Guard held = Lock(rival_, "a");
@@ -319,7 +319,7 @@ TEST_F(ClientTest, L14AGrantThatIsGivenBackTakesNoOtherHoldWithIt) {
   Caught<Guard> waiting;
   session.mutex("a").Lock(given_up, waiting.Callback());
   net_->hold_events = true;
-  *held = LockGuard();  // the machine grants it
+  *held = LockGuard();  // the cluster grants the lock to the waiter
   Only<CancelWait>(Fate::kHoldReply);
   stop.request_stop();
   const Guard guard = Lock(session, "a", again);
@@ -333,7 +333,7 @@ TEST_F(ClientTest, L14AGrantThatIsGivenBackTakesNoOtherHoldWithIt) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, T14ACancelThatOvertakesItsAcquireLeavesNoGhost) {
+TEST_F(ClientTest, T14CancelThatOvertakesItsAcquireLeavesTheLockFree) {
   Session session = Open();
   First<AcquireLock>(1, Fate::kHold);
   std::stop_source stop;
@@ -346,7 +346,7 @@ TEST_F(ClientTest, T14ACancelThatOvertakesItsAcquireLeavesNoGhost) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L15AnUnlockThatFailedGoesOn) {
+TEST_F(ClientTest, L15TimedOutUnlockContinuesInTheBackground) {
   Session session = Open();
   Guard held = Lock(session, "a");
   Only<ReleaseLock>(Fate::kLoseRequest);
@@ -367,7 +367,7 @@ TEST_F(ClientTest, L15AnUnlockThatFailedGoesOn) {
   }
 }
 
-TEST_F(ClientTest, ADowngradeWithoutAnAnswerMayBeAskedForAgain) {
+TEST_F(ClientTest, TimedOutDowngradeCanBeRepeated) {
   Session session = Open();
   SharedMutex mutex = session.shared_mutex("a");
   Guard held = Lock(session, "a");
@@ -399,13 +399,13 @@ TEST_F(ClientTest, AnUnlockThatIsRefusedAfterItWasSentIsUncertain) {
         << *unlocked;
     const Sequence unlock = net_->sent.back().sequence;
     Heal();
-    // It is never sent again, so the session's window goes on past it.
+    // The unlock is never resent, so the session's window advances past it.
     ASSERT_TRUE(Lock(session, sent_before ? "c" : "d").ok());
     EXPECT_GE(net_->sent.back().acknowledged_through, unlock);
   }
 }
 
-TEST_F(ClientTest, L15ADestroyedGuardIsGivenBackOverFailures) {
+TEST_F(ClientTest, L15DestroyedGuardReleasesItsLockDespiteFailures) {
   Session session = Open();
   First<ReleaseLock>(5, Fate::kTimeOut);
   { const Guard held = Lock(session, "a"); }
@@ -431,9 +431,9 @@ TEST_F(ClientTest, AWaitEndsOnTimeWhenNothingAnswers) {
   EXPECT_EQ(world_.now() - then, absl::Seconds(2));
 }
 
-// It was queued, so somebody answered; whether the lock is busy or the cluster gone is something
-// else.
-TEST_F(ClientTest, AWaitThatTheClusterLeftSaysSo) {
+// The cluster queues the wait and then stops answering. The caller must be able to tell that from a
+// busy lock.
+TEST_F(ClientTest, QueuedWaitReturnsUnavailableIfTheClusterStopsAnswering) {
   const Guard held = Lock(rival_, "a");
   ASSERT_TRUE(held.ok());
   Session session = Open();
@@ -444,14 +444,14 @@ TEST_F(ClientTest, AWaitThatTheClusterLeftSaysSo) {
   ASSERT_TRUE(world_.RunUntil([&] { return waited.here(); }, absl::Seconds(8)));
   EXPECT_EQ(waited->status().code(), absl::StatusCode::kUnavailable) << waited->status();
   EXPECT_EQ(KindOf(waited->status()), ErrorKind::kRetrySafe);
-  // And while it answers, somebody holds it.
+  // While the cluster answers, the same timeout returns kAborted.
   Heal();
   Session other = Open();
   const Guard busy = Lock(other, "a", {.wait = absl::Seconds(8)});
   EXPECT_EQ(busy.status().code(), absl::StatusCode::kAborted) << busy.status();
 }
 
-TEST_F(ClientTest, TheLastWhoWaitsForTheImplicitSessionEndsItsOpening) {
+TEST_F(ClientTest, ImplicitSessionStopsOpeningWhenItsLastWaiterTimesOut) {
   CutOff();
   EXPECT_FALSE(Lock(client_, "a", {.wait = absl::Seconds(2)}).ok());
   const std::size_t sent = net_->sent.size();
@@ -461,12 +461,12 @@ TEST_F(ClientTest, TheLastWhoWaitsForTheImplicitSessionEndsItsOpening) {
   EXPECT_TRUE(Lock(client_, "a", {.wait = absl::Seconds(2)}).ok());
 }
 
-// Nobody who waits for ever can be told that no cluster answered.
-TEST_F(ClientTest, AWaitGoesOnThoughItsSessionEndedWhileItWasOpened) {
+// A caller without a timeout must never get kUnavailable.
+TEST_F(ClientTest, WaitContinuesIfTheImplicitSessionExpiresWhileOpening) {
   Only<OpenSession>(Fate::kHoldReply);
   Caught<Guard> got;
   client_.mutex("a").Lock({}, got.Callback());
-  world_.RunFor(absl::Seconds(15));  // it expires before its opener knows of it
+  world_.RunFor(absl::Seconds(15));  // the session expires before the client gets the reply
   Heal();
   net_->Release();
   ASSERT_TRUE(world_.RunUntil([&] { return got.here(); }, absl::Minutes(1)));
@@ -474,8 +474,8 @@ TEST_F(ClientTest, AWaitGoesOnThoughItsSessionEndedWhileItWasOpened) {
   EXPECT_TRUE((*got)->Valid());
 }
 
-// Before any timer has run that would notice the loss.
-TEST_F(ClientTest, TheFirstCallAfterALongPauseOpensTheImplicitSessionAnew) {
+// The call comes before any timer has detected the loss.
+TEST_F(ClientTest, FirstCallAfterALongPauseReopensTheImplicitSession) {
   const Guard before = Lock(client_, "a");
   net_->hold_events = true;
   node_.Pause();
@@ -487,7 +487,7 @@ TEST_F(ClientTest, TheFirstCallAfterALongPauseOpensTheImplicitSessionAnew) {
   EXPECT_FALSE(before->Valid());
 }
 
-TEST_F(ClientTest, ConcurrentFirstUsersShareTheOpening) {
+TEST_F(ClientTest, ConcurrentFirstCallsShareOneSessionOpening) {
   Only<OpenSession>(Fate::kHold);
   Caught<Guard> a;
   Caught<Guard> b;
@@ -499,7 +499,7 @@ TEST_F(ClientTest, ConcurrentFirstUsersShareTheOpening) {
   EXPECT_TRUE(b.here() && b->ok());
 }
 
-TEST_F(ClientTest, TheTimeThatOpeningTookCountsAsWaiting) {
+TEST_F(ClientTest, TimeToOpenTheSessionCountsTowardsTheWait) {
   const Guard held = Lock(rival_, "a");
   Only<OpenSession>(Fate::kHold);
   const absl::Duration start = world_.now();
@@ -513,7 +513,7 @@ TEST_F(ClientTest, TheTimeThatOpeningTookCountsAsWaiting) {
   EXPECT_THAT(waiting->status().message(), HasSubstr("within 5s"));
 }
 
-TEST_F(ClientTest, AWaitWithAnUncertainEndIsNotAnsweredAgainWhenItsSessionEnds) {
+TEST_F(ClientTest, WaitWithAnUncertainResultRunsItsCallbackOnlyOnce) {
   Session session = Open();
   net_->fate = [first = true](const Command& command) mutable {
     if (!Is<AcquireLock>(command)) return Fate::kLoseRequest;
@@ -528,21 +528,21 @@ TEST_F(ClientTest, AWaitWithAnUncertainEndIsNotAnsweredAgainWhenItsSessionEnds) 
   EXPECT_EQ(answers, 1);
 }
 
-TEST_F(ClientTest, SetsAndSemaphoresShowTheirValues) {
+TEST_F(ClientTest, InspectShowsTheValuesOfSetsAndSemaphores) {
   const LockSetGuard set = client_.AcquireAll({{"a"}, {"b"}}, {.value = "set"}).value();
   const LockGuard permit = client_.semaphore("s", 2).Acquire({.value = "permit"}).value();
   EXPECT_EQ(rival_.mutex("b").Inspect()->holder.value, "set");
   EXPECT_EQ(rival_.semaphore("s", 2).Inspect()->holder.value, "permit");
 }
 
-TEST_F(ClientTest, AnOwnerIsToldThatItWouldWaitForItsOwnPermit) {
+TEST_F(ClientTest, OwnerWaitingForItsOwnPermitGetsADeadlockError) {
   Semaphore semaphore = client_.semaphore("s", 1);
   const AcquireOptions options = {.wait = absl::Seconds(1), .owner = "o", .detect_deadlock = true};
   const LockGuard permit = semaphore.Acquire(options).value();
   EXPECT_EQ(DeadlockOf(semaphore.Acquire(options).status()).size(), 1u);
 }
 
-TEST_F(ClientTest, ATryByCallbackSharesALock) {
+TEST_F(ClientTest, CallbackFormOfTryLockSharedJoinsAnotherReader) {
   const LockGuard other = rival_.shared_mutex("a").LockShared().value();
   Caught<Guard> shared;
   client_.shared_mutex("a").TryLockShared(shared.Callback());
@@ -550,7 +550,7 @@ TEST_F(ClientTest, ATryByCallbackSharesALock) {
   EXPECT_EQ(shared->status(), absl::OkStatus());
 }
 
-TEST_F(ClientTest, AnAssignedSetKeepsTheNewLocksAndGivesBackTheOld) {
+TEST_F(ClientTest, AssigningASetKeepsTheNewLocksAndReleasesTheOld) {
   LockSetGuard set;
   EXPECT_FALSE(set.lost().stop_possible());
   set = client_.AcquireAll({{"a"}}).value();
@@ -559,7 +559,7 @@ TEST_F(ClientTest, AnAssignedSetKeepsTheNewLocksAndGivesBackTheOld) {
   EXPECT_FALSE(IsFree(rival_, "b"));
 }
 
-TEST_F(ClientTest, ASetThatIsGoneTellsOfNoLoss) {
+TEST_F(ClientTest, DestroyedSetDoesNotFireLost) {
   LockSetGuard set = client_.AcquireAll({{"a"}, {"b"}}).value();
   const std::stop_token lost = set.lost();
   const LockGuard kept = std::move(set[0]);

@@ -1,4 +1,4 @@
-// What an Observer tells, and when.
+// What an Observer reports, and when.
 #include <stop_token>
 
 #include "client/fixture.h"
@@ -13,7 +13,7 @@ class ObserverNewsTest : public ClientTest {
   Caught<absl::StatusOr<News>> next_;
 };
 
-TEST_F(ObserverNewsTest, OnePushNamesTheNewHolder) {
+TEST_F(ObserverNewsTest, ChangeEventNamesTheNewHolderWithoutAnotherRequest) {
   observer_.Next(absl::Minutes(1), next_.Callback());
   const std::size_t asked = net_->Count<Observe>();
   Session session = OpenAt(rival_, {.label = "host-3"});
@@ -23,7 +23,7 @@ TEST_F(ObserverNewsTest, OnePushNamesTheNewHolder) {
   EXPECT_EQ(net_->Count<Observe>(), asked);
 }
 
-TEST_F(ObserverNewsTest, AnotherObserverContinuesAfterTheFirstNews) {
+TEST_F(ObserverNewsTest, SecondObserverResumesFromTheInitialRevision) {
   const Guard held = Lock(rival_, "a");
   const News news = client_.mutex("a").Observe(initial_.change.revision).Next().value();
   EXPECT_FALSE(news.initial || news.gap);
@@ -57,7 +57,7 @@ TEST_F(ObserverNewsTest, ACancelDoesNotWaitForTheCluster) {
   EXPECT_EQ(next_->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ObserverNewsTest, TheLastHandleClosesTheSessionThoughACancelIsUnanswered) {
+TEST_F(ObserverNewsTest, LastHandleClosesTheSessionWhileACancelIsUnanswered) {
   observer_.Next(absl::Minutes(1), next_.Callback());
   CutOff(Fate::kHold);
   observer_ = {};
@@ -65,7 +65,7 @@ TEST_F(ObserverNewsTest, TheLastHandleClosesTheSessionThoughACancelIsUnanswered)
   EXPECT_EQ(net_->Count<CloseSession>(), 1u);
 }
 
-TEST_F(ObserverNewsTest, ATryThatFindsItsSessionEndedStaysATry) {
+TEST_F(ObserverNewsTest, NextWithZeroWaitReturnsAtOnceAfterItsSessionEnded) {
   net_->hold_events = true;
   EndSessionAtCluster();
   observer_.Next(absl::ZeroDuration(), next_.Callback());

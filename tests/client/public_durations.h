@@ -17,13 +17,13 @@ namespace tenure::durations_test {
 // Adds "Class::field" and "Class::Function(parameter)" for each duration in the header.
 inline void AddDurations(std::ifstream header, std::set<std::string>* found) {
   std::string owner;     // "Class::", or empty outside of a class
-  std::string function;  // the last one that was declared
-  std::string previous;  // line
+  std::string function;  // the most recently declared function
+  std::string previous;  // the previous line
   bool internal = false;
   bool hidden = false;
   for (std::string line; std::getline(header, line);) {
     if (line.starts_with("namespace ")) internal = absl::StrContains(line, "internal");
-    // clang-format leaves a namespace of one line without a comment at its end.
+    // clang-format adds no closing comment to a namespace with a one-line body.
     if (line.starts_with("}  // namespace") || (line == "}" && previous.starts_with("class "))) {
       internal = false;
     }

@@ -1,4 +1,4 @@
-// Waits end with the request that they serve.
+// RequestEnd and TimeLeft tie a wait to the gRPC request that it serves.
 #include "tenure/request.h"
 
 #include <chrono>
@@ -9,7 +9,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// What a handler has of gRPC.
+// The part of gRPC's server context that RequestEnd and TimeLeft use.
 struct Context {
   std::chrono::system_clock::time_point deadline() const { return ends; }
   bool IsCancelled() const { return cancelled; }
@@ -18,7 +18,7 @@ struct Context {
   bool cancelled = false;
 };
 
-TEST_F(ClientTest, AWaitEndsWithItsRequest) {
+TEST_F(ClientTest, WaitIsCancelledWhenItsRequestOrItsServiceEnds) {
   const Guard held = Lock(rival_, "a");
   Context context;
   std::stop_source service;
@@ -40,7 +40,7 @@ TEST_F(ClientTest, AWaitEndsWithItsRequest) {
   }
 }
 
-TEST_F(ClientTest, ARequestThatHasEndedIsNotAskedAnyMore) {
+TEST_F(ClientTest, DestroyedRequestEndStopsPollingItsContext) {
   auto context = std::make_unique<Context>();
   auto end = std::make_unique<RequestEnd>(*context, client_.idempotency("s"));
   const std::stop_token token = end->token();
@@ -50,7 +50,7 @@ TEST_F(ClientTest, ARequestThatHasEndedIsNotAskedAnyMore) {
   EXPECT_FALSE(token.stop_requested());
 }
 
-TEST(Request, HasTheTimeThatItsClientGave) {
+TEST(Request, TimeLeftFollowsTheRequestsDeadline) {
   Context context;
   EXPECT_EQ(TimeLeft(context), absl::InfiniteDuration());
   context.ends = std::chrono::system_clock::now() + std::chrono::hours(1);

@@ -38,7 +38,7 @@ TEST_F(SessionLifeTest, TheDefaultLabelIsHostAndProcess) {
             absl::StrCat(host.nodename, ":", getpid()));
 }
 
-TEST_F(SessionLifeTest, NoClockDriftMakesALeaseLongerThanItsTtlOrEmpty) {
+TEST_F(SessionLifeTest, ExtremeClockDriftsGiveALeaseBetweenZeroAndTheTtl) {
   EXPECT_EQ(Open({.clock_drift_max = -0.5}).remaining(), absl::Seconds(10));
   EXPECT_TRUE(Open({.clock_drift_max = 1}).Valid());
 }
@@ -52,30 +52,30 @@ TEST_F(SessionLifeTest, ATtlMustBePositiveAndFinite) {
   }
 }
 
-TEST_F(SessionLifeTest, AnOpeningPassesOnARefusal) {
+TEST_F(SessionLifeTest, OpenSessionReturnsTheBackendsRefusal) {
   CutOff(Fate::kRefuse);
   EXPECT_EQ(client_.OpenSession().status().code(), absl::StatusCode::kUnimplemented);
 }
 
-TEST_F(SessionLifeTest, AnOpeningAsksAnOverloadedClusterAgain) {
+TEST_F(SessionLifeTest, OpenSessionRetriesAnOverloadedCluster) {
   First<OpenSession>(3, Fate::kOverload);
   EXPECT_EQ(client_.OpenSession().status(), absl::OkStatus());
 }
 
-TEST_F(SessionLifeTest, AnOpeningSaysWhenToAskAnOverloadedClusterAgain) {
+TEST_F(SessionLifeTest, OpenSessionReturnsRetryAfterIfTheOverloadPersists) {
   CutOff(Fate::kOverload);
   const absl::Status status = client_.OpenSession().status();
   EXPECT_EQ(status.code(), absl::StatusCode::kResourceExhausted);
   EXPECT_EQ(RetryAfter(status), absl::Seconds(1));
 }
 
-TEST_F(SessionLifeTest, TheImplicitSessionIsOpenedForAsLongAsItsCallerWaits) {
+TEST_F(SessionLifeTest, ImplicitSessionKeepsOpeningWhileItsCallerWaits) {
   CutOff(Fate::kOverload);
   world_.After(absl::Seconds(30), [this] { Heal(); });
   EXPECT_EQ(Lock(client_, "a").status(), absl::OkStatus());
 }
 
-TEST_F(SessionLifeTest, ACallerThatJustMissesTheOpeningMayCallAgainInItsCallback) {
+TEST_F(SessionLifeTest, CallThatRacesWithTheOpeningMayLockAgainInItsCallback) {
   Only<OpenSession>(Fate::kHold);
   Caught<Guard> first, third;
   client_.mutex("a").Lock({}, first.Callback());
@@ -86,8 +86,9 @@ TEST_F(SessionLifeTest, ACallerThatJustMissesTheOpeningMayCallAgainInItsCallback
   EXPECT_EQ(third->status(), absl::OkStatus());
 }
 
-// One wait is stopped and one runs out while the coordinator tells the first caller of its end.
-TEST_F(SessionLifeTest, ACoordinatorThatGoesTellsEachCallerOnce) {
+// While the coordinator's destructor runs the first callback, one wait is cancelled and another
+// times out.
+TEST_F(SessionLifeTest, DestroyedCoordinatorNotifiesEachCallerOnce) {
   CutOff(Fate::kHold);
   std::stop_source stop;
   client_.mutex("a").Lock({}, [&](const Guard&) {
@@ -103,14 +104,14 @@ TEST_F(SessionLifeTest, ACoordinatorThatGoesTellsEachCallerOnce) {
   EXPECT_FALSE(late->ok());
 }
 
-TEST_F(SessionLifeTest, ASlowOpeningOutlastsAFailedRenewal) {
+TEST_F(SessionLifeTest, SlowOpeningSurvivesAFailedRenewal) {
   First<RenewSession>(1, Fate::kLoseRequest);
   auto opened = OpenSlowly({});
   ASSERT_TRUE(world_.RunUntil([&] { return opened.here(); }, absl::Seconds(6)));
   EXPECT_EQ(opened->status(), absl::OkStatus());
 }
 
-TEST_F(SessionLifeTest, ASlowOpeningGivesNoSessionWhoseLeaseIsOver) {
+TEST_F(SessionLifeTest, SlowOpeningNeverReturnsAnExpiredSession) {
   Only<RenewSession>(Fate::kHoldReply);
   auto opened = OpenSlowly({.open_timeout = absl::Minutes(1)});
   world_.RunFor(absl::Seconds(10));
@@ -129,7 +130,7 @@ TEST_F(SessionLifeTest, ASlowOpeningEndsAtItsTimeout) {
   EXPECT_LE(world_.now(), absl::Seconds(5));
 }
 
-TEST_F(SessionLifeTest, AfterASlowOpeningTheHolderIsToldOfItsLossFirst) {
+TEST_F(SessionLifeTest, AfterASlowOpeningLostFiresBeforeTheNextHolderIsGranted) {
   net_->latency = absl::Milliseconds(970);
   Only<RenewSession>(Fate::kSlow);
   auto opened = OpenSlowly({.ttl = absl::Seconds(1)});
@@ -143,7 +144,7 @@ TEST_F(SessionLifeTest, AfterASlowOpeningTheHolderIsToldOfItsLossFirst) {
   EXPECT_TRUE(lost.stop_requested());
 }
 
-TEST_F(SessionLifeTest, SlowAnswersKeepASession) {
+TEST_F(SessionLifeTest, SessionSurvivesSlowRenewals) {
   const Session session = Open();
   net_->latency = absl::Seconds(2);
   Only<RenewSession>(Fate::kSlow);
@@ -151,7 +152,7 @@ TEST_F(SessionLifeTest, SlowAnswersKeepASession) {
   EXPECT_TRUE(session.Valid());
 }
 
-TEST_F(SessionLifeTest, ARefusedRenewalIsJeopardyUntilTheDeadline) {
+TEST_F(SessionLifeTest, RefusedRenewalCausesJeopardyUntilTheDeadline) {
   const Session session = Open();
   Only<RenewSession>(Fate::kHold);
   ASSERT_TRUE(RunUntilHeld(1));
@@ -181,7 +182,7 @@ TEST_F(SessionLifeTest, AShorterTtlCountsFromTheRenewalThatGrantsIt) {
   EXPECT_TRUE(session.lost().stop_requested());
 }
 
-TEST_F(SessionLifeTest, AnExpiredSessionWithoutALockDelayIsClosedWhateverItHolds) {
+TEST_F(SessionLifeTest, ExpiredSessionWithoutALockDelayIsClosed) {
   Session session = Open();
   const LockSetGuard set = session.AcquireAll({{"a"}, {"b"}}, {}).value();
   const Leadership lead = session.election("e").Campaign().value();
@@ -190,7 +191,7 @@ TEST_F(SessionLifeTest, AnExpiredSessionWithoutALockDelayIsClosedWhateverItHolds
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(SessionLifeTest, TheAnswerToAnyCallTellsThatTheSessionHasEnded) {
+TEST_F(SessionLifeTest, SessionEndedReplyToAnyCallInvalidatesTheGuards) {
   Session session = Open();
   const Guard held = Lock(session, "a");
   net_->hold_events = true;
@@ -200,7 +201,7 @@ TEST_F(SessionLifeTest, TheAnswerToAnyCallTellsThatTheSessionHasEnded) {
   EXPECT_EQ(net_->Count<CloseSession>(), 0u);
 }
 
-TEST_F(SessionLifeTest, WaitsThatTheLossOfTheirSessionCancelsAreToldOnce) {
+TEST_F(SessionLifeTest, WaitsCancelledByTheSessionsLossAreNotifiedOnce) {
   const Session session = Open();
   Only<AcquireLock>(Fate::kHold);
   Caught<Guard> answered, unanswered;
@@ -211,7 +212,7 @@ TEST_F(SessionLifeTest, WaitsThatTheLossOfTheirSessionCancelsAreToldOnce) {
   EXPECT_FALSE(answered->ok() || unanswered->ok());
 }
 
-TEST_F(SessionLifeTest, ASessionThatTheClusterEndedUsesTheConnectionNoMore) {
+TEST_F(SessionLifeTest, SessionEndedByTheClusterStopsSendingAndListening) {
   Session session = Open();
   const Guard held = Lock(session, "a");
   const std::size_t sent = net_->sent.size();
@@ -221,7 +222,7 @@ TEST_F(SessionLifeTest, ASessionThatTheClusterEndedUsesTheConnectionNoMore) {
   EXPECT_TRUE(net_->listeners.empty());
 }
 
-TEST_F(SessionLifeTest, OtherThreadsMayAskAGuardWhileItsLossIsTold) {
+TEST_F(SessionLifeTest, OtherThreadsMayUseAGuardWhileItsLostCallbackRuns) {
   const Guard held = Lock(client_, "a");
   bool seen = false;
   const std::stop_callback told(
@@ -230,7 +231,7 @@ TEST_F(SessionLifeTest, OtherThreadsMayAskAGuardWhileItsLossIsTold) {
   EXPECT_TRUE(seen);
 }
 
-TEST_F(SessionLifeTest, TheLastHandleTellsTheWatchersAndStopsListening) {
+TEST_F(SessionLifeTest, DroppingTheLastHandleNotifiesWatchersAndStopsListening) {
   std::vector<SessionState> seen;
   Open().Watch([&seen](SessionState state) { seen.push_back(state); });
   world_.RunFor(absl::Milliseconds(1));
@@ -238,7 +239,7 @@ TEST_F(SessionLifeTest, TheLastHandleTellsTheWatchersAndStopsListening) {
   EXPECT_TRUE(net_->listeners.empty());
 }
 
-TEST_F(SessionLifeTest, ACloseWithoutAnAnswerGoesOnInTheBackground) {
+TEST_F(SessionLifeTest, UnansweredCloseContinuesInTheBackground) {
   Session session = Open();
   const Guard held = Lock(session, "a");
   CutOff();
@@ -248,7 +249,7 @@ TEST_F(SessionLifeTest, ACloseWithoutAnAnswerGoesOnInTheBackground) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(SessionLifeTest, OnlyNewEventsOfItsOwnCount) {
+TEST_F(SessionLifeTest, OldEventsAndEventsOfOtherSessionsAreIgnored) {
   const Session session = Open();
   const auto sink = net_->listeners.at(session.id());
   sink->OnEvent({session.id(), 100, WaitEndedEvent{}});

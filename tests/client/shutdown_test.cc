@@ -1,5 +1,4 @@
-// How a service that stops takes its leave: Coordinator::Shutdown, and guards that one thread gives
-// back while others look at them.
+// Coordinator::Shutdown, and guards that one thread releases while other threads read them.
 #include <atomic>
 #include <memory>
 #include <stop_token>
@@ -22,7 +21,7 @@ class ShutdownTest : public ClientTest {
   SessionGroup& group() { return *client_.sessions(); }
 };
 
-TEST_F(ShutdownTest, WaitsEndAtOnceAndWhatIsHeldStays) {
+TEST_F(ShutdownTest, EndWaitsCancelsWaitsAndKeepsHeldLocks) {
   const Guard busy = Lock(rival_, "busy");
   const Guard held = Lock(client_, "held");
   Session session = Open();
@@ -41,7 +40,7 @@ TEST_F(ShutdownTest, WaitsEndAtOnceAndWhatIsHeldStays) {
   EXPECT_FALSE(held->lost().stop_requested());
 }
 
-TEST_F(ShutdownTest, OthersGetAtOnceWhatWasHeldAndLed) {
+TEST_F(ShutdownTest, CloseFreesLocksAndLeadershipsAtOnce) {
   const Guard held = Lock(client_, "held");
   auto session = std::make_unique<Session>(Open());
   const Guard own = Lock(*session, "own");
@@ -61,12 +60,12 @@ TEST_F(ShutdownTest, OthersGetAtOnceWhatWasHeldAndLed) {
   EXPECT_TRUE(IsFree(rival_, "held"));
   EXPECT_TRUE(IsFree(rival_, "own"));
   EXPECT_TRUE(next.here()) << "the next candidate leads";
-  // Another thread of the process may work under it.
+  // Another thread may still use these guards, so they must report the loss.
   EXPECT_FALSE(held->Valid() || own->Valid() || (**lead).Valid());
   EXPECT_TRUE(held->lost().stop_requested() && (**lead).lost().stop_requested());
 }
 
-TEST_F(ShutdownTest, ItEndsInTimeThoughNothingAnswers) {
+TEST_F(ShutdownTest, CloseTimesOutIfTheClusterIsUnreachable) {
   const Guard held = Lock(client_, "held");
   CutOff();
   const absl::Duration start = world_.now();
@@ -79,7 +78,7 @@ TEST_F(ShutdownTest, ItEndsInTimeThoughNothingAnswers) {
   EXPECT_FALSE(held->Valid());
 }
 
-TEST_F(ShutdownTest, WhoWaitsForASessionIsToldToo) {
+TEST_F(ShutdownTest, EndWaitsCancelsCallersThatWaitForASession) {
   CutOff();
   Caught<Guard> waiting;
   client_.mutex("a").Lock({}, waiting.Callback());
@@ -93,7 +92,7 @@ TEST_F(ShutdownTest, WhoWaitsForASessionIsToldToo) {
   EXPECT_EQ(opening->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ShutdownTest, RequestsThatFinishMayStillMakeChanges) {
+TEST_F(ShutdownTest, FinishFunctionMayStillMakeChanges) {
   const Guard held = Lock(client_, "held");
   const auto finish = [this] { EXPECT_EQ(client_.idempotency("s").Forget("k"), absl::OkStatus()); };
   EXPECT_EQ(client_.Shutdown(absl::Seconds(5), finish), absl::OkStatus());
@@ -108,8 +107,8 @@ TEST_F(ShutdownTest, ASessionThatIsNotOpenYetDelaysNothing) {
   EXPECT_EQ(*closed, absl::OkStatus());
 }
 
-// With threads: a handler that waits for a lock does not delay the end of the requests.
-TEST(Shutdown, HandlersEndBeforeWhatTheyHoldIsTaken) {
+// With real threads: Shutdown cancels a handler's wait, so `finish` can join the handler.
+TEST(Shutdown, WaitsEndBeforeFinishAndLocksAreReleasedAfterIt) {
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
   ASSERT_TRUE(coordinator.ok());
   absl::StatusOr<LockGuard> held = coordinator->mutex("a").Lock();
@@ -127,8 +126,8 @@ TEST(Shutdown, HandlersEndBeforeWhatTheyHoldIsTaken) {
   EXPECT_FALSE(held->Valid());
 }
 
-// For the thread sanitizer.
-TEST(Guards, OneThreadGivesBackWhatOthersLookAt) {
+// Lets the thread sanitizer check these accesses.
+TEST(Guards, OneThreadMayReleaseWhileOthersRead) {
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
   ASSERT_TRUE(coordinator.ok());
   for (int round = 0; round < 50; ++round) {
@@ -161,7 +160,7 @@ TEST(Guards, OneThreadGivesBackWhatOthersLookAt) {
   }
 }
 
-TEST(Guards, ACallThatRacesWithTheReleaseNamesTheGrantOrIsRefused) {
+TEST(Guards, CallRacingWithTheReleaseNeverSendsAnInvalidCommand) {
   Coordinator coordinator = *OpenLocal();
   SharedMutex mutex = coordinator.shared_mutex("a");
   for (int round = 0; round < 300; ++round) {

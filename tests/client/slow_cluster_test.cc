@@ -15,7 +15,7 @@ class SlowClusterTest : public ClientTest {
     net_->latency = latency;
     CutOff(Fate::kSlow);
   }
-  // A session that has seen a slow renewal.
+  // Returns a session that has already measured a slow renewal.
   Session OpenSlowed(absl::Duration latency) {
     Session session = Open({.ttl = absl::Seconds(30)});
     AnswerAfter(latency);
@@ -24,7 +24,7 @@ class SlowClusterTest : public ClientTest {
   }
 };
 
-TEST_F(SlowClusterTest, ARenewalCountsWhoseAnswerComesAfterTheDeadlineOfItsTime) {
+TEST_F(SlowClusterTest, SessionSurvivesRenewalsThatTakeMostOfTheTtl) {
   const Session session = Open({.ttl = absl::Seconds(10)});
   for (const int seconds : {4, 6, 7}) {
     AnswerAfter(absl::Seconds(seconds));
@@ -33,7 +33,7 @@ TEST_F(SlowClusterTest, ARenewalCountsWhoseAnswerComesAfterTheDeadlineOfItsTime)
   }
 }
 
-TEST_F(SlowClusterTest, ATryWaitsLongerThanRenewalsTake) {
+TEST_F(SlowClusterTest, TryTimeoutGrowsWithTheRoundTripTime) {
   Session session = OpenSlowed(absl::Seconds(6));
   EXPECT_TRUE(IsFree(session, "a"));
 }

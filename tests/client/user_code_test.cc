@@ -1,4 +1,4 @@
-// Users' code inside the client: callbacks that wait for a mutex, and functions that throw.
+// Users' code inside the client: callbacks that block or are slow, and functions that throw.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -24,7 +24,7 @@ using ::testing::HasSubstr;
 using Result = absl::StatusOr<std::string>;
 using UserCodeTest = ClientTest;
 
-// A callback that does not return before the test lets it. A test that waits for it hangs.
+// A callback that blocks until the test releases it. Code that waits for it hangs the test.
 struct StuckCallback {
   void operator()() {
     entered.count_down();
@@ -70,7 +70,7 @@ TEST_F(DestructorTest, ASetDoesNotWaitForItsLostCallback) {
                     [&] { EXPECT_TRUE(coordinator_.BreakLock("a", token, "stuck").ok()); });
 }
 
-TEST_F(DestructorTest, TheLastHandleDoesNotWaitForEverForAWatcher) {
+TEST_F(DestructorTest, LastHandleDoesNotWaitForeverForAWatcher) {
   const auto stuck = std::make_shared<StuckCallback>();
   const std::weak_ptr<Backend> backend = coordinator_.backend();
   Session session = *coordinator_.OpenSession();
@@ -142,7 +142,7 @@ TEST_F(UserCodeTest, ALeaderThatThrowsResignsAndEndsTheRun) {
   EXPECT_TRUE(rival_.election("e").Campaign({.wait = absl::ZeroDuration()}).ok());
 }
 
-TEST_F(UserCodeTest, BlockingFormsPassExceptionsOnAndHoldNothing) {
+TEST_F(UserCodeTest, BlockingFormsPropagateExceptionsAndLeakNoGrant) {
   const auto fail = [](auto&) -> Result { throw std::runtime_error("thrown"); };
   EXPECT_THROW((void)client_.idempotency("s").Execute("k", "f", fail), std::runtime_error);
   EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
@@ -158,7 +158,7 @@ TEST_F(UserCodeTest, BlockingFormsPassExceptionsOnAndHoldNothing) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(UserCodeTest, ACallbackThatRetriesARefusalDoesNotNest) {
+TEST_F(UserCodeTest, RetryingARefusalFromItsCallbackDoesNotRecurse) {
   Session closed = Open();
   EXPECT_EQ(closed.Close(), absl::OkStatus());
   EXPECT_EQ(rival_.Shutdown(), absl::OkStatus());
@@ -180,7 +180,7 @@ TEST_F(UserCodeTest, ACallbackThatRetriesARefusalDoesNotNest) {
   }
 }
 
-// Each callback takes 5 ms of its machine's time. Together they take longer than the lease.
+// Each callback advances the client's clocks by 5 ms. Together they take longer than the lease.
 class BurstTest : public ::testing::Test {
  protected:
   static constexpr int kWaiters = 600;
@@ -219,13 +219,13 @@ class BurstTest : public ::testing::Test {
   int answered_ = 0;
 };
 
-TEST_F(BurstTest, RenewalsPassGrantsThatComeTogether) {
+TEST_F(BurstTest, LeaseSurvivesABurstOfSlowGrantCallbacks) {
   Wait({});
   busy_ = LockGuard();
   ExpectTheLeaseToLast();
 }
 
-TEST_F(BurstTest, RenewalsPassWaitsThatTimeOutTogether) {
+TEST_F(BurstTest, LeaseSurvivesABurstOfSlowTimeoutCallbacks) {
   Wait({.wait = absl::Seconds(1)});
   ExpectTheLeaseToLast();
 }

@@ -1,4 +1,4 @@
-// Coroutines, and the standard library's locks.
+// The adapters for coroutines and for the standard library's locks.
 #include <atomic>
 #include <mutex>
 #include <string>
@@ -18,7 +18,7 @@
 namespace tenure::conformance {
 namespace {
 
-// Takes the lock, leads, is told so, and gives both back: each step a co_await.
+// Takes a lock, wins an election, observes that, and releases both. Each step is a co_await.
 Detached LockAndLead(Coordinator coordinator, Awaited<absl::Status>* told, Revision* token,
                      Revision* term) {
   auto tell = told->Callback();
@@ -61,7 +61,7 @@ TEST_P(Conformance, CoroutinesWaitForEachCallInTurn) {
   EXPECT_EQ(seen->leader.session, 0u);
 }
 
-// Carries an operation out, or is told what came of it.
+// Executes an operation, or fetches its stored outcome.
 Detached Carry(IdempotencyStore store, Awaited<absl::StatusOr<std::string>>* told) {
   auto tell = told->Callback();
   const BeginOptions options{.wait = kLong};
@@ -75,7 +75,7 @@ Detached Carry(IdempotencyStore store, Awaited<absl::StatusOr<std::string>>* tol
   tell(receipt);
 }
 
-TEST_P(Conformance, ACoroutineCarriesAnOperationOutOnce) {
+TEST_P(Conformance, CoroutinesExecuteAnOperationOnce) {
   for (Coordinator* client : {&one(), &two()}) {
     Awaited<absl::StatusOr<std::string>> told;
     Carry(client->idempotency("s"), &told);
@@ -105,13 +105,13 @@ TEST_P(Conformance, AStopTokenCancelsACoroutinesWait) {
   EXPECT_TRUE(one().mutex("a").Lock({.wait = kLong}).ok());
 }
 
-// ---- The standard library's
+// ---- The standard library's locks
 
-// Two threads name two locks in opposite orders; what they protect is moved to and fro.
+// Two threads take two locks in opposite orders, and move amounts between two protected counters.
 TEST_P(Conformance, ScopedLocksInOppositeOrdersDoNotDeadlock) {
   constexpr int kRounds = testing::kSanitized ? 3 : 10;
-  // Atomic for the thread sanitizer alone, which does not see through sockets: what is read and
-  // written back is only right under the locks.
+  // Atomic only for the thread sanitizer, which cannot see synchronization through sockets. The
+  // separate reads and writes below are correct only under the locks.
   std::atomic<int> here = 100;
   std::atomic<int> there = 100;
   const auto move = [&](Coordinator& coordinator, const char* first, const char* second, int by) {
@@ -135,7 +135,7 @@ TEST_P(Conformance, ScopedLocksInOppositeOrdersDoNotDeadlock) {
   EXPECT_EQ(there, 100 - kRounds);
 }
 
-TEST_P(Conformance, AUniqueLockThrowsWhatTheLockAnswers) {
+TEST_P(Conformance, StdLockableWorksWithUniqueLockAndThrowsOnErrors) {
   StdLockable mine(one().mutex("std"));
   std::unique_lock<StdLockable> held(mine);
   EXPECT_TRUE(held.owns_lock());

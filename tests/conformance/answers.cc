@@ -1,5 +1,5 @@
-// What clients make of requests and answers that are lost or late, and of time that passes
-// meanwhile. Names are lines of tests/pitfalls.md.
+// How clients handle lost or late requests and answers. Prefixes such as L1 refer to rows of
+// tests/pitfalls.md.
 #include <thread>
 #include <utility>
 
@@ -17,7 +17,7 @@ using Fate = Unreliable::Fate;
 using Guard = absl::StatusOr<LockGuard>;
 using Lead = absl::StatusOr<Leadership>;
 
-// A third of it is not long to wait, and a fail-over fits in where there may be one.
+// Short, so that renewals come soon. Long enough for a fail-over if the backend can have one.
 absl::Duration Ttl(const BackendCase& backend) {
   return backend.Has(Capability::kSteady) ? absl::Seconds(2) : absl::Seconds(3);
 }
@@ -26,7 +26,7 @@ absl::StatusOr<Session> Open(Coordinator& client, const BackendCase& backend) {
   return client.OpenSession({.ttl = Ttl(backend), .open_timeout = kLong});
 }
 
-// A client that holds a lock, on a way that loses what a test says.
+// A client that holds a lock, behind a network whose faults the test controls.
 struct Holder {
   Holder(Coordinator& coordinator, const BackendCase& backend)
       : way(coordinator), client(way.Connect()), session(Open(client, backend)) {
@@ -39,13 +39,12 @@ struct Holder {
   Guard held = absl::UnavailableError("there is no session");
 };
 
-// L1.
-TEST_P(Conformance, L1ALeaderThatComesBackEndsNobody) {
+TEST_P(Conformance, L1DeposedLeaderThatRejoinsExpiresNoSession) {
   NEEDS(Capability::kLeaderCut);
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
   fixture().DeposeLeader();
-  // It is back, and what it knew of leases is old.
+  // The old leader has rejoined, with stale lease deadlines.
   holder.way.AwaitRenewals(holder.session->id(), 3);
   EXPECT_TRUE(holder.held->Valid());
   EXPECT_FALSE(holder.held->lost().stop_requested());
@@ -54,7 +53,7 @@ TEST_P(Conformance, L1ALeaderThatComesBackEndsNobody) {
   EXPECT_EQ(seen->holder.token, holder.held->token());
 }
 
-TEST_P(Conformance, L6ALeaseCountsFromItsRequestsDeparture) {
+TEST_P(Conformance, L6LeaseCountsFromWhenTheRenewalWasSent) {
   Unreliable way(one());
   Coordinator client = way.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());
@@ -64,7 +63,7 @@ TEST_P(Conformance, L6ALeaseCountsFromItsRequestsDeparture) {
     return std::exchange(first, false) ? Fate::kHoldReply : Fate::kLoseRequest;
   });
   const Instant sent = way.AwaitHeldRenewal();
-  // The answer takes its time.
+  // Hold the answer until half of the TTL is over.
   while (session->remaining() > Ttl(GetParam()) / 2) std::this_thread::yield();
   const absl::Duration before = session->remaining();
   const Instant answered = one().backend()->loop().Now();
@@ -74,7 +73,7 @@ TEST_P(Conformance, L6ALeaseCountsFromItsRequestsDeparture) {
   EXPECT_LT(after, Ttl(GetParam()) - absl::Nanoseconds(answered.LeaderElapsedNs(sent)));
 }
 
-TEST_P(Conformance, L7OneFailedRenewalLosesNothing) {
+TEST_P(Conformance, L7SessionSurvivesOneFailedRenewal) {
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
   holder.way.LoseFirst<RenewSession>(1, Fate::kLoseRequest);
@@ -120,7 +119,7 @@ TEST_P(Conformance, L15AReleaseThatFailedCanBeRetried) {
   Guard next = two().mutex("a").TryLock();
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_TRUE(next->Unlock(kLong).ok());
-  // Also once its caller was told that it does not know; and where the answers are lost.
+  // The release also continues after its caller has timed out, with lost requests or lost replies.
   for (const Fate fate : {Fate::kLoseRequest, Fate::kLoseReply}) {
     held = client.mutex("a").Lock();
     ASSERT_TRUE(held.ok()) << held.status();
@@ -133,7 +132,7 @@ TEST_P(Conformance, L15AReleaseThatFailedCanBeRetried) {
   }
 }
 
-TEST_P(Conformance, L16NoRenewalAfterTheEnd) {
+TEST_P(Conformance, L16ClosedSessionSendsNoMoreRenewals) {
   Unreliable way(one());
   Coordinator client = way.Connect();
   absl::StatusOr<Session> ended = Open(client, GetParam());
@@ -148,12 +147,12 @@ TEST_P(Conformance, L16NoRenewalAfterTheEnd) {
     return count;
   };
   const int before = renewals();
-  // As often as the one that is still open.
+  // Wait for two renewals of the session that is still open.
   way.AwaitRenewals(other->id(), 2);
   EXPECT_EQ(renewals(), before);
 }
 
-// Nobody tells it, and its name is still the one that the cluster knows.
+// The old leader receives no event, and its successor proclaims the same value.
 TEST_P(Conformance, E1LeadershipIsJudgedByTimeNotByNames) {
   Unreliable way(one());
   Coordinator client = way.Connect();

@@ -1,4 +1,4 @@
-// What an administrator takes: its holder learns by whom and why, whatever it is.
+// When a grant of any kind is revoked, its holder learns by whom and why.
 #include <string>
 #include <utility>
 
@@ -24,14 +24,14 @@ Coordinator Admin(BackendFixture& fixture) {
   return fixture.Connect({.session = {.label = "root@ops"}});
 }
 
-// `status`: of what was broken, and whose holder has heard of it.
+// Expects that `status` reports the administrator's break of `what`.
 void ExpectTold(const absl::Status& status, const std::string& what) {
   EXPECT_EQ(status.code(), absl::StatusCode::kAborted) << status;
   EXPECT_THAT(std::string(status.message()),
               AllOf(StartsWith(what + " was broken by root@ops (session "), HasSubstr("): it is "),
                     HasSubstr("stuck")));
 }
-// Returns once that is lost.
+// Waits until `lost` fires.
 void Await(const std::stop_token& lost) {
   Awaited<int> told;
   const std::stop_callback on_lost(lost, [tell = told.Callback()] { tell(1); });
@@ -48,12 +48,12 @@ TEST_P(Conformance, ABrokenLocksHolderLearnsByWhomAndWhy) {
   Await(held->lost());
   ExpectTold(held->status(), "a");
   EXPECT_TRUE(other->status().ok()) << "its session lives";
-  // And it stays so: what comes later is not why it was lost.
+  // The guard keeps the reason when it is moved.
   const LockGuard moved = *std::move(held);
   ExpectTold(moved.status(), "a");
 }
 
-TEST_P(Conformance, AnyReasonOfABreakIsToldAsItIs) {
+TEST_P(Conformance, BreakReasonReachesTheHolderUnchanged) {
   Coordinator admin = Admin(fixture());
   auto held = one().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
@@ -69,7 +69,7 @@ TEST_P(Conformance, AnyReasonOfABreakIsToldAsItIs) {
   EXPECT_THAT(std::string(again->status().message()), ::testing::EndsWith(")"));
 }
 
-TEST_P(Conformance, OneBrokenShareAndPermitIsToldByItself) {
+TEST_P(Conformance, BreakOfAShareOrPermitAffectsOnlyItsHolder) {
   Coordinator admin = Admin(fixture());
   auto share = one().shared_mutex("a").LockShared({.wait = kLong});
   auto beside = two().shared_mutex("a").LockShared({.wait = kLong});
@@ -84,7 +84,7 @@ TEST_P(Conformance, OneBrokenShareAndPermitIsToldByItself) {
   EXPECT_TRUE(beside->status().ok());
 }
 
-TEST_P(Conformance, ABrokenLockOfASetIsToldAndTheSetSaysSo) {
+TEST_P(Conformance, BreakOfOneLockShowsInItsGuardAndInTheSet) {
   Coordinator admin = Admin(fixture());
   const auto set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
   ASSERT_TRUE(set.ok()) << set.status();
@@ -96,7 +96,7 @@ TEST_P(Conformance, ABrokenLockOfASetIsToldAndTheSetSaysSo) {
   ExpectTold((*set)[1].status(), "b");
 }
 
-TEST_P(Conformance, ALeaderLearnsByWhomItsLeadWasBrokenAndWhy) {
+TEST_P(Conformance, LeaderLearnsByWhomItsLeadershipWasBrokenAndWhy) {
   Coordinator admin = Admin(fixture());
   const auto lead = one().election("e").Campaign({.wait = kLong});
   ASSERT_TRUE(lead.ok()) << lead.status();
@@ -121,7 +121,8 @@ TEST_P(Conformance, AnAttemptLearnsByWhomItWasBrokenAndWhy) {
   ExpectTold(locked->attempt.status(), "the attempt at l");
 }
 
-// Whoever is late hears who came after the attempt's deadline, for the key or for its lock.
+// After the attempt's deadline, another session takes its key or its lock. The status names that
+// session.
 TEST_P(Conformance, AnAttemptLearnsByWhomItWasTakenOver) {
   constexpr absl::Duration kSoon = absl::Milliseconds(50);
   Coordinator next = fixture().Connect({.session = {.label = "next@host"}});
@@ -145,8 +146,8 @@ TEST_P(Conformance, AnAttemptLearnsByWhomItWasTakenOver) {
   EXPECT_TRUE(lock->status().ok());
 }
 
-// Whatever else ends it says so, and names no administrator.
-TEST_P(Conformance, WhatWasNotBrokenSaysWhyItIsOver) {
+// The status of a closed session or an empty handle is kFailedPrecondition, unlike that of a break.
+TEST_P(Conformance, ClosedOrEmptyHandlesReportFailedPrecondition) {
   const auto over = absl::StatusCode::kFailedPrecondition;
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();

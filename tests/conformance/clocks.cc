@@ -1,4 +1,4 @@
-// In the C library's place, for all that this process runs: the clock, and what waits by it.
+// Replaces the C library's clock_gettime() and syscall() for the whole process.
 #include "conformance/clocks.h"
 
 #include <dlfcn.h>
@@ -18,8 +18,8 @@ constexpr std::int64_t kSecondNs = 1'000'000'000;
 std::atomic<std::int64_t> wall_off_ns{0};
 std::atomic<std::int64_t> slept_ns{0};
 
-// What the C library has by that name. No local static that is made by the first to come: whoever
-// waits for him does so by syscall(), and would be here again.
+// Returns the C library's function `name`, cached in `known`. A dynamically initialized local
+// static would recurse: a thread that waits for its initialization calls syscall().
 template <typename Function>
 Function* Original(std::atomic<Function*>& known, const char* name) {
   Function* original = known;
@@ -70,7 +70,8 @@ extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
   return answer;
 }
 
-// gRPC's threads wait until a moment of the wall clock; the kernel knows that of the true one.
+// gRPC's threads wait until a wall-clock time. Convert that from the shifted to the real clock,
+// which the kernel uses.
 extern "C" long syscall(long number, ...) noexcept {
   static constinit std::atomic<long (*)(long, ...)> known = nullptr;
   auto* const original = tenure::conformance::Original(known, __func__);
@@ -83,7 +84,7 @@ extern "C" long syscall(long number, ...) noexcept {
   if (number == SYS_futex && (args[1] & FUTEX_CLOCK_REALTIME) != 0 && args[3] != 0) {
     until = tenure::conformance::Shifted(*reinterpret_cast<const timespec*>(args[3]),
                                          -tenure::conformance::OffNs(CLOCK_REALTIME));
-    // Moments before the epoch are refused, and past all the same.
+    // The kernel rejects times before the epoch. The epoch itself is equally in the past.
     if (until.tv_sec < 0) until = {};
     args[3] = reinterpret_cast<long>(&until);
   }

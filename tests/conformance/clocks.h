@@ -1,4 +1,4 @@
-// The clocks of this process, which a test may set: members and clients read the same.
+// Lets a test shift the clocks of this process. Members and clients read the same clocks.
 #ifndef TENURE_TESTS_CONFORMANCE_CLOCKS_H_
 #define TENURE_TESTS_CONFORMANCE_CLOCKS_H_
 
@@ -6,7 +6,7 @@
 
 namespace tenure::conformance {
 
-// Sets the wall clock for as long as this lives. Any thread.
+// Shifts the wall clock while this object lives. Thread-safe.
 class WallClock {
  public:
   WallClock() = default;
@@ -14,11 +14,11 @@ class WallClock {
   WallClock& operator=(const WallClock&) = delete;
   ~WallClock() { Set(absl::ZeroDuration()); }
 
-  // That far from what it would show by itself.
+  // Sets the offset from the real wall clock.
   void Set(absl::Duration off);
 };
 
-// The computer was suspended for so long: CLOCK_BOOTTIME went on, CLOCK_MONOTONIC stood still.
+// Simulates a suspend of the computer: advances CLOCK_BOOTTIME, but not CLOCK_MONOTONIC.
 void HasSlept(absl::Duration duration);
 
 }  // namespace tenure::conformance

@@ -9,7 +9,7 @@ namespace {
 
 constexpr absl::Duration kHeartbeat = absl::Milliseconds(50);
 constexpr absl::Duration kQuickMin = absl::Milliseconds(150);
-// Longer than a thousand commands of one turn take under a sanitizer on a busy host.
+// Longer than a turn with a thousand commands takes, under a sanitizer on a busy host.
 constexpr absl::Duration kPatientMin = absl::Seconds(2);
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Three members in this process: what the member and remote backends are tried on.
+// A cluster of three members in this process, for testing the member and remote backends.
 #ifndef TENURE_TESTS_CONFORMANCE_CLUSTER_H_
 #define TENURE_TESTS_CONFORMANCE_CLUSTER_H_
 
@@ -24,7 +24,7 @@ class Cluster {
   static constexpr int kSize = 3;
   using Addresses = std::array<std::string, kSize>;
 
-  // Starts three members. Fails, with nothing left running, if one does not start.
+  // Starts three members. If any fails to start, stops the others and returns the error.
   static absl::StatusOr<std::unique_ptr<Cluster>> Start(
       Addresses addresses, Elections elections,
       std::function<std::unique_ptr<Transport>()> new_transport);
@@ -33,12 +33,11 @@ class Cluster {
   Member& member(int i) { return *members_[static_cast<std::size_t>(i)]; }
   bool running(int i) const { return members_[static_cast<std::size_t>(i)] != nullptr; }
 
-  // Waits until a leader serves that `can_lead` lets pass; which it is.
+  // Waits for a serving leader that `can_lead` accepts, and returns its index.
   int AwaitLeader(const std::function<bool(int)>& can_lead = nullptr);
-  // Ends a member, if it runs, without a word to anybody. From any thread.
+  // Stops a running member abruptly, without a hand-over. Thread-safe.
   void Kill(int i);
-  // Ends all that still run, and starts three members with their names at their addresses, that
-  // know nothing of the others: another cluster.
+  // Kills all members, and starts a new, empty cluster with the same names and addresses.
   absl::Status Restart();
 
  private:
@@ -57,14 +56,14 @@ class Cluster {
   std::array<std::unique_ptr<Member>, kSize> members_;
 };
 
-// Runs `action`, on a thread of its own, once the `at`th command has been sent by all the
-// coordinators that it watches: that command is under way then.
+// Runs `action` on its own thread once the watched coordinators have sent `at` commands in total.
+// The last of these commands is then in flight.
 class Tripwire {
  public:
   Tripwire(int at, std::function<void()> action);
   ~Tripwire();
 
-  // A coordinator on the same backend, which is watched. It may outlive this.
+  // Returns a watched coordinator on the same backend. The coordinator may outlive this object.
   Coordinator Watch(const Coordinator& coordinator, CoordinatorOptions options);
 
  private:

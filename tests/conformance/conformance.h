@@ -1,15 +1,15 @@
-// One suite for all backends: what handles promise, whatever is below. A backend instantiates it in
-// a small file of its own:
+// One test suite for all backends. It checks the guarantees of the public handles. Each backend
+// instantiates it in a small file of its own:
 //
 //   INSTANTIATE_TEST_SUITE_P(Local, Conformance,
 //                            testing::Values(BackendCase{"local", &NewLocal,
 //                            {Capability::kOutage}}), BackendCase::Name);
 //
-// and links tenure_conformance. Tests go through public handles; where a client is needed that
-// died, they send its commands through Coordinator::backend() and then nothing more.
+// That file is a source of the target conformance_test. Tests use the public handles. To simulate a
+// crashed client, they send single commands through Coordinator::backend() (RawClient).
 //
-// What a backend lacks is named here; a test that needs it is skipped and
-// says why.
+// BackendCase lists the capabilities that a backend lacks. A test that needs such a capability is
+// skipped.
 #ifndef TENURE_TESTS_CONFORMANCE_CONFORMANCE_H_
 #define TENURE_TESTS_CONFORMANCE_CONFORMANCE_H_
 
@@ -35,19 +35,19 @@
 
 namespace tenure::conformance {
 
-// A wait that ends by what is awaited, and a lease that nobody lets end.
+// A timeout and a TTL that are long enough never to expire in a passing test.
 inline constexpr absl::Duration kLong = absl::Seconds(20);
 inline constexpr std::int64_t kTtlNs = 20'000'000'000;
 
-// What a backend may be able to do, beyond what all do.
+// Optional features of a backend under test.
 enum class Capability {
   kValues,      // a holder's value can be inspected
   kSessions,    // sessions can be listed
-  kLeaderKill,  // there is a leader, whose death the clients survive
-  kLeaderCut,   // the leader can be cut off from the others, and be joined to them again
-  kOutage,      // all that answers can go away while the clients live on
-  kRestart,     // all that answers can go, and come again without any memory
-  kSteady,      // nothing is killed while a test runs: answers come at once
+  kLeaderKill,  // clients survive the death of the cluster's leader
+  kLeaderCut,   // the leader can be partitioned from the others, and rejoin
+  kOutage,      // the whole cluster can become unreachable while clients keep running
+  kRestart,     // the whole cluster can restart without its data
+  kSteady,      // no member is killed during a test, so answers come at once
 };
 
 inline const char* NameOf(Capability capability) {
@@ -70,32 +70,32 @@ inline const char* NameOf(Capability capability) {
   return "?";
 }
 
-// A running cluster, empty, or what stands for one. Destroyed after all that came out of it.
+// A running, empty cluster, or a local backend. Must outlive the coordinators that it returns.
 class BackendFixture {
  public:
   virtual ~BackendFixture() = default;
-  // A client of its own: a new connection, if there are connections.
+  // Returns a new client, with its own connection if the backend uses connections.
   virtual Coordinator Connect(CoordinatorOptions options = {}) = 0;
-  // kLeaderKill. Once, as the cluster survives one death.
+  // Needs kLeaderKill. Call at most once, because the cluster tolerates only one failure.
   virtual void KillLeader() { ADD_FAILURE() << "there is no leader to kill"; }
-  // kLeaderCut. Cuts the leader off, until another has taken over; then it may come back.
+  // Needs kLeaderCut. Partitions the leader until another member leads, then heals the partition.
   virtual void DeposeLeader() { ADD_FAILURE() << "there is no leader to depose"; }
-  // kOutage. From now on nobody answers.
+  // Needs kOutage. The cluster stops answering.
   virtual void TakeDown() { ADD_FAILURE() << "there is nothing to take down"; }
-  // kRestart. Ends all that answers, and starts it again at the same place, as a new cluster that
-  // knows nothing. Whether clients that were connected before find that one.
+  // Needs kRestart. Replaces the cluster with a new, empty cluster at the same addresses. Returns
+  // true if existing clients reconnect to the new cluster.
   virtual bool Restart() {
     ADD_FAILURE() << "there is nothing to start again";
     return false;
   }
-  // Threads that may come and go by themselves while a test counts them.
+  // How many background threads may start or end while a test counts threads.
   virtual int ThreadSlack() const { return 0; }
 };
 
-// How soon the members of a backend that has any suspect their leader.
+// The election timeout of the members, if the backend has members.
 enum class Elections {
-  kQuick,    // a fail-over does not hold a test up, and a host that stands still causes one
-  kPatient,  // for seconds: work that comes all at once on a slow host does not cost the leader
+  kQuick,    // fail-overs are fast, but a stall of the host can cause one
+  kPatient,  // seconds, so that a burst of work on a slow host causes no fail-over
 };
 
 struct BackendCase {
@@ -112,7 +112,7 @@ struct BackendCase {
   }
 };
 
-// At the head of a test that needs it.
+// Skips the test if the backend lacks `capability`. Put it at the start of the test.
 #define NEEDS(capability)                                                             \
   if (!GetParam().Has(capability)) {                                                  \
     GTEST_SKIP() << "backend " << GetParam().name << " lacks " << NameOf(capability); \
@@ -127,7 +127,7 @@ class Conformance : public testing::TestWithParam<BackendCase> {
 
   BackendFixture& fixture() { return *fixture_; }
   bool Has(Capability capability) const { return GetParam().Has(capability); }
-  // Two clients.
+  // Two independent clients.
   Coordinator& one() { return one_; }
   Coordinator& two() { return two_; }
 
@@ -137,17 +137,17 @@ class Conformance : public testing::TestWithParam<BackendCase> {
   Coordinator two_;
 };
 
-// What a change of the leader would disturb. For the backends that have kSteady.
+// For tests that a change of leader would disturb. Only backends with kSteady instantiate it.
 class SteadyConformance : public Conformance {
  protected:
   SteadyConformance() : Conformance(Elections::kPatient) {}
 };
 
-// Something that a callback will bring. Kept alive by its callbacks.
+// A future for the value that a callback receives. The callbacks keep the shared state alive.
 template <typename T>
 class Awaited {
  public:
-  // A callback, to be given away once.
+  // Returns a callback that stores the value. Call the callback once.
   auto Callback() {
     return [state = state_](T value) {
       const std::lock_guard<std::mutex> lock(state->mutex);
@@ -159,7 +159,7 @@ class Awaited {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     return state_->value.has_value();
   }
-  // Takes it. If it does not come, the test is over; only then does this take long.
+  // Waits for the value and moves it out. Aborts the process after 100 s.
   T Get() {
     std::unique_lock<std::mutex> lock(state_->mutex);
     if (!state_->changed.wait_for(lock, std::chrono::seconds(100),
@@ -179,7 +179,7 @@ class Awaited {
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
-// A coroutine that runs until it first waits; nobody waits for its end.
+// A fire-and-forget coroutine that starts at once.
 struct Detached {
   struct promise_type {
     Detached get_return_object() { return {}; }
@@ -190,14 +190,14 @@ struct Detached {
   };
 };
 
-// A client that sends single commands, and may be silent for ever after.
+// A client that sends single commands. It never renews by itself, so it can simulate a crash.
 class RawClient {
  public:
   RawClient(Coordinator coordinator, InstanceKey key)
       : coordinator_(std::move(coordinator)), key_(key) {}
 
-  // What the machine answers. A renewal that was lost with its leader is sent again as it is, which
-  // is another attempt.
+  // Returns the state machine's reply. The backend does not retry renewals, so this function
+  // resends a renewal that was lost in a fail-over.
   Reply Do(Operation operation, SessionId session = 0, Sequence sequence = 0) {
     Command command;
     command.session = session;
@@ -217,7 +217,7 @@ class RawClient {
       }
     }
   }
-  // The result of that kind, which it must be.
+  // Like Execute(), but expects a result of type T and returns it.
   template <typename T>
   T Get(Operation operation, SessionId session = 0, Sequence sequence = 0) {
     const Reply reply = Do(std::move(operation), session, sequence);
@@ -231,7 +231,8 @@ class RawClient {
   InstanceKey key_;
 };
 
-// The key of the first session of a coordinator with that seed: for a thief, who ends it.
+// The key of the first session of a coordinator with this seed. Lets a test close that session from
+// another client.
 inline InstanceKey FirstKey(std::uint64_t seed) {
   std::mt19937_64 random(seed);
   const std::uint64_t high = random();

@@ -1,4 +1,4 @@
-// Elections: who leads, who follows, and who is told.
+// Elections: campaigns, hand-overs and observers.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -21,14 +21,14 @@ using Lead = absl::StatusOr<Leadership>;
 using Told = absl::StatusOr<News>;
 using ::testing::HasSubstr;
 
-// Campaigns where nobody stands in the way.
+// Wins the uncontested election "e".
 Leadership Win(Coordinator& coordinator, const std::string& value) {
   Lead lead = coordinator.election("e").Campaign(value);
   EXPECT_TRUE(lead.ok()) << lead.status();
   return lead.ok() ? *std::move(lead) : Leadership();
 }
 
-// Returns once that many wait.
+// Waits until the election "e" has `count` waiting candidates.
 void AwaitCandidates(Coordinator& coordinator, std::size_t count) {
   for (;;) {
     const auto seen = coordinator.election("e").Describe(kLong);
@@ -37,7 +37,7 @@ void AwaitCandidates(Coordinator& coordinator, std::size_t count) {
   }
 }
 
-TEST_P(Conformance, OneLeadsAndTheNextFollows) {
+TEST_P(Conformance, NextCandidateIsElectedWhenTheLeaderResigns) {
   Leadership first = Win(one(), "one");
   EXPECT_TRUE(first.Valid());
   EXPECT_EQ(first.name(), "e");
@@ -60,14 +60,14 @@ TEST_P(Conformance, OneLeadsAndTheNextFollows) {
   EXPECT_EQ(seen->leader.value, "two");
 }
 
-TEST_P(Conformance, ElectionsAndLocksOfOneNameAreApart) {
+TEST_P(Conformance, ElectionAndLockWithTheSameNameAreIndependent) {
   const absl::StatusOr<LockGuard> lock = one().mutex("e").Lock({.wait = kLong});
   ASSERT_TRUE(lock.ok()) << lock.status();
   const Leadership lead = Win(one(), "");
   EXPECT_GT(lead.term(), lock->token()) << "and yet their tokens are of one order";
 }
 
-TEST_P(Conformance, TheGreaterPriorityIsElectedFirst) {
+TEST_P(Conformance, HigherPriorityIsElectedFirst) {
   Leadership leader = Win(one(), "one");
   std::vector<Awaited<Lead>> waits(3);
   const std::uint32_t priorities[] = {1, 9, 9};
@@ -93,7 +93,7 @@ TEST_P(Conformance, TheGreaterPriorityIsElectedFirst) {
   }
 }
 
-TEST_P(Conformance, ALeaderHandsOverToWhomItNames) {
+TEST_P(Conformance, LeaderHandsOverToTheChosenCandidate) {
   Leadership leader = Win(one(), "one");
   std::vector<Awaited<Lead>> waits(2);
   for (std::size_t i = 0; i < 2; ++i) {
@@ -113,7 +113,7 @@ TEST_P(Conformance, ALeaderHandsOverToWhomItNames) {
   EXPECT_FALSE(waits[0].IsHere());
 }
 
-TEST_P(Conformance, ACampaignEndsInTimeOrByCancel) {
+TEST_P(Conformance, CampaignEndsOnCancelTimeoutOrInvalidArgument) {
   const Leadership leader = Win(one(), "one");
   std::stop_source stop;
   Awaited<Lead> waiting;
@@ -130,7 +130,7 @@ TEST_P(Conformance, ACampaignEndsInTimeOrByCancel) {
             absl::StatusCode::kInvalidArgument);
 }
 
-TEST_P(Conformance, ObserversAreToldEachChangeInItsOrder) {
+TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   Observer observer = two().election("e").Observe();
   const Told first = observer.Next(kLong);
   ASSERT_TRUE(first.ok()) << first.status();
@@ -161,14 +161,14 @@ TEST_P(Conformance, ObserversAreToldEachChangeInItsOrder) {
     EXPECT_EQ(observer.revision(), last);
     if (i == 1) middle = last;
   }
-  // Another one goes on where that one was.
+  // A second observer resumes from a revision that the first has reported.
   Observer later = one().election("e").Observe(middle);
   const Told again = later.Next(kLong);
   ASSERT_TRUE(again.ok()) << again.status();
   EXPECT_EQ(again->change.value, "c");
 }
 
-TEST_P(Conformance, AnObserverThatIsSlowIsToldOfTheGap) {
+TEST_P(Conformance, SlowObserverReportsAGap) {
   Observer observer = two().election("e").Observe();
   ASSERT_TRUE(observer.Next(kLong).ok());
   Leadership leader = Win(one(), "0");
@@ -184,7 +184,7 @@ TEST_P(Conformance, AnObserverThatIsSlowIsToldOfTheGap) {
   }
 }
 
-TEST_P(Conformance, AnObserverWaitsWithoutAThreadAndEndsWithItsHandle) {
+TEST_P(Conformance, DestroyingAnObserverCancelsItsPendingNext) {
   Awaited<Told> waiting;
   {
     Observer observer = two().election("e").Observe();
@@ -196,7 +196,7 @@ TEST_P(Conformance, AnObserverWaitsWithoutAThreadAndEndsWithItsHandle) {
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_P(Conformance, ACancelledNextLosesNothing) {
+TEST_P(Conformance, CancelledNextMissesNoChange) {
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
   ASSERT_TRUE(observer.Next(kLong).ok());
@@ -213,7 +213,7 @@ TEST_P(Conformance, ACancelledNextLosesNothing) {
   EXPECT_EQ(told->change.value, "b");
 }
 
-// E2: whoever resigns late ends nobody else's term.
+// E2: a late Resign or Proclaim of an earlier leader must not affect the successor's term.
 TEST_P(Conformance, E2ALateResignLeavesTheSuccessorAlone) {
   RawClient late(one(), {1, 1});
   const SessionId session = late.Get<SessionOpened>(OpenSession{kTtlNs, "late"}).session;
@@ -229,7 +229,7 @@ TEST_P(Conformance, E2ALateResignLeavesTheSuccessorAlone) {
   EXPECT_EQ(seen->leader.value, "next");
 }
 
-// E4: a campaign that is sent again, also over another connection, makes one leader of one term.
+// E4: a resent campaign gets the same term, even over another connection.
 TEST_P(Conformance, E4ARepeatedCampaignMakesOneLeader) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "twice"}).session;
@@ -243,8 +243,8 @@ TEST_P(Conformance, E4ARepeatedCampaignMakesOneLeader) {
   EXPECT_EQ(seen->waiting, 0u);
 }
 
-// E5: loss is told to one that led, once, and to no candidate.
-TEST_P(Conformance, E5OnlyALeaderIsToldThatItLost) {
+// E5: lost() fires once for a leader. A candidate only gets an error.
+TEST_P(Conformance, E5LostFiresOnceAndOnlyForALeader) {
   constexpr std::uint64_t kSeed = 5;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
@@ -259,14 +259,14 @@ TEST_P(Conformance, E5OnlyALeaderIsToldThatItLost) {
     ++told;
     lost.Callback()(1);
   });
-  // The cluster ends its session.
+  // The cluster ends the leader's session.
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
   lost.Get();
   EXPECT_EQ(candidate.Get().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_FALSE(leader->Valid());
   *leader = Leadership();
   EXPECT_EQ(told, 1);
-  // Who resigns has not lost.
+  // Resigning does not fire lost().
   Leadership other = Win(two(), "");
   const std::stop_callback never(other.lost(), [&told] { ++told; });
   EXPECT_TRUE(other.Resign(kLong).ok());
@@ -290,8 +290,8 @@ TEST_P(Conformance, RunLeadsAgainUntilItIsStopped) {
             absl::StatusCode::kInvalidArgument);
 }
 
-// E4, E5: a loss is told by the one term that was lost, once, and then comes the next term.
-TEST_P(Conformance, E5RunLeadsAgainAfterALossThatIsToldOnce) {
+// E4, E5: lost() fires once, for the term that was lost. Then Run() wins the next term.
+TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
   constexpr std::uint64_t kSeed = 45;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   std::stop_source stop;
@@ -299,7 +299,7 @@ TEST_P(Conformance, E5RunLeadsAgainAfterALossThatIsToldOnce) {
   Awaited<SessionId> leads;
   std::vector<Revision> terms;
   std::thread thief([&] {
-    // The cluster ends the session under which it leads.
+    // The cluster ends the leader's session.
     RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, leads.Get());
   });
   const absl::Status ran = doomed.election("e").Run(
@@ -329,8 +329,9 @@ TEST_P(Conformance, E5RunLeadsAgainAfterALossThatIsToldOnce) {
   EXPECT_EQ(told, 1);
 }
 
-// The same with callbacks: three terms, each kept until somebody else ends it, or dropped.
-TEST_P(Conformance, RunByCallbacksLeadsAgainUntilItIsStopped) {
+// Three terms: the callback drops the first, hands the second to the test's thread, and stops Run()
+// in the third.
+TEST_P(Conformance, CallbackRunLeadsAgainUntilItIsStopped) {
   std::stop_source stop;
   std::vector<Revision> terms;
   Awaited<Leadership> second;
@@ -420,7 +421,7 @@ TEST_P(Conformance, ElectionsAreListed) {
   EXPECT_EQ(rest->elections[0].leader.value, "c");
 }
 
-TEST_P(Conformance, EmptyElectionHandlesRefuse) {
+TEST_P(Conformance, EmptyElectionHandlesRefuseAllCalls) {
   EXPECT_EQ(Election().Campaign().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(Leadership().Resign().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(Leadership().Proclaim("x").code(), absl::StatusCode::kFailedPrecondition);
@@ -436,8 +437,8 @@ TEST_P(Conformance, EmptyElectionHandlesRefuse) {
             absl::StatusCode::kFailedPrecondition);
 }
 
-// A child leads nothing, whatever it has copies of, and resigns from nothing when it ends.
-TEST_P(Conformance, AForkedChildLeadsNothing) {
+// A forked child's copy of a Leadership is invalid, and destroying the copy does not resign.
+TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
   Coordinator third = fixture().Connect();
   Lead leader = third.election("e").Campaign({.value = "parent", .wait = kLong});
   ASSERT_TRUE(leader.ok()) << leader.status();
@@ -471,8 +472,8 @@ TEST_P(Conformance, AForkedChildLeadsNothing) {
   EXPECT_TRUE(leader->Resign(kLong).ok());
 }
 
-// E3: a renewal that nobody answers does not outlast the lease.
-TEST_P(Conformance, E3LeadershipEndsByItsOwnDeadlineThoughNobodyAnswers) {
+// E3: an unanswered renewal does not extend the lease.
+TEST_P(Conformance, E3LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   NEEDS(Capability::kOutage);
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession({.ttl = absl::Seconds(1)});

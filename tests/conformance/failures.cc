@@ -1,4 +1,4 @@
-// The leader dies or is cut off; nobody answers any more.
+// Failures of the cluster: the leader dies or is partitioned, or the whole cluster is down.
 #include <atomic>
 #include <string>
 #include <thread>
@@ -15,7 +15,7 @@ namespace {
 
 using Guard = absl::StatusOr<LockGuard>;
 
-// What a change of leader must not do to a holder and the one who waits behind it.
+// Expects that a holder keeps its lock, and a waiter its place, across `change_leader`.
 void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
                               const std::function<void()>& change_leader) {
   Guard held = one.mutex("a").Lock({.value = "still mine"});
@@ -37,13 +37,12 @@ void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
   EXPECT_GT(next->token(), token);
 }
 
-// L3.
-TEST_P(Conformance, L3LocksAndWaitsOutliveTheirLeader) {
+TEST_P(Conformance, L3LocksAndWaitsSurviveTheLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().KillLeader(); });
 }
 
-TEST_P(Conformance, L3LocksAndWaitsOutliveADeposedLeader) {
+TEST_P(Conformance, L3LocksAndWaitsSurviveADeposedLeader) {
   NEEDS(Capability::kLeaderCut);
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().DeposeLeader(); });
 }
@@ -75,8 +74,8 @@ TEST_P(Conformance, WaitersKeepTheirPlacesWhenTheLeaderDies) {
   }
 }
 
-// The counter is exact, whenever the leader goes.
-TEST_P(Conformance, ExclusiveWhileTheLeaderDies) {
+// The leader dies halfway through the rounds.
+TEST_P(Conformance, LockStaysExclusiveWhileTheLeaderDies) {
   NEEDS(Capability::kLeaderKill);
   constexpr int kThreads = 4;
   constexpr int kRounds = 100;
@@ -103,7 +102,7 @@ TEST_P(Conformance, ExclusiveWhileTheLeaderDies) {
   EXPECT_EQ(counter.load(), kThreads * kRounds);
 }
 
-// Commands that were applied before the leader died are answered by the next one as they were.
+// The new leader repeats the original replies to commands that were applied before the fail-over.
 TEST_P(Conformance, RetriesOverAFailOverTakeEffectOnce) {
   NEEDS(Capability::kLeaderKill);
   RawClient client(one(), {5, 6});
@@ -123,12 +122,12 @@ TEST_P(Conformance, RetriesOverAFailOverTakeEffectOnce) {
   ASSERT_TRUE(locks.ok()) << locks.status();
   ASSERT_EQ(locks->locks.size(), 1u);
   EXPECT_EQ(locks->locks[0].holder.token, token_a);
-  // And what is new gets a higher token.
+  // A new request gets a higher token.
   EXPECT_GT(client.Get<LockGranted>(b, session, 4).token, token_b);
 }
 
-// A dead holder is found although the leader that granted it died after it.
-TEST_P(Conformance, L2ADeadHolderIsFoundByTheNextLeader) {
+// The holder crashes, and then the leader that granted its lock dies.
+TEST_P(Conformance, L2NextLeaderExpiresACrashedHolder) {
   NEEDS(Capability::kLeaderKill);
   RawClient dead(two(), {7, 8});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
@@ -139,9 +138,9 @@ TEST_P(Conformance, L2ADeadHolderIsFoundByTheNextLeader) {
   EXPECT_GT(next->token(), token);
 }
 
-// ---- Nobody answers
+// ---- The whole cluster is down
 
-// Safe, then in jeopardy, then expired: by the holder's own clock, as nobody can tell it.
+// The session goes from safe to jeopardy to expired, by the holder's own clock alone.
 TEST_P(Conformance, AnOutageEndsASessionByItsOwnDeadline) {
   NEEDS(Capability::kOutage);
   // Long enough for a leader to die meanwhile on a slow machine.
@@ -170,7 +169,7 @@ TEST_P(Conformance, AnOutageEndsASessionByItsOwnDeadline) {
   expired.Get();
   {
     const std::lock_guard<std::mutex> lock(mutex);
-    // A machine under load may have been in jeopardy before.
+    // On a loaded host, the session may also have been in jeopardy earlier.
     ASSERT_GE(states.size(), 2u);
     EXPECT_EQ(states[states.size() - 2], SessionState::kJeopardy);
     EXPECT_EQ(states.back(), SessionState::kExpired);
@@ -183,8 +182,8 @@ TEST_P(Conformance, AnOutageEndsASessionByItsOwnDeadline) {
   EXPECT_EQ(session->mutex("c").Lock().status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-// L17: handles go, whoever does not answer; what is under way ends.
-TEST_P(Conformance, L17HandlesGoThoughNobodyAnswers) {
+// L17: destructors do not wait for the cluster, and all pending calls fail.
+TEST_P(Conformance, L17DestroyingHandlesDuringAnOutageEndsPendingCalls) {
   NEEDS(Capability::kOutage);
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession();
@@ -209,8 +208,8 @@ TEST_P(Conformance, L17HandlesGoThoughNobodyAnswers) {
   EXPECT_FALSE(closed.Get().ok());
 }
 
-// A call that nobody answers ends at its limit, and says that nothing happened.
-TEST_P(Conformance, CallsEndThoughNobodyAnswers) {
+// kUnavailable tells the caller that the call had no effect.
+TEST_P(Conformance, CallsTimeOutWithUnavailableDuringAnOutage) {
   NEEDS(Capability::kOutage);
   absl::StatusOr<Session> session = two().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();

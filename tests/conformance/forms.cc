@@ -1,4 +1,4 @@
-// The forms of each call, what they take, and what they refuse.
+// The blocking and callback forms of the calls, and the arguments that they accept or refuse.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,7 +17,7 @@ namespace {
 
 using Guard = absl::StatusOr<LockGuard>;
 
-// Each call that a blocking test makes, in its callback form.
+// Other tests use the blocking forms of these calls.
 TEST_P(Conformance, EachCallHasACallbackForm) {
   Awaited<absl::StatusOr<Session>> opened;
   one().OpenSession({.label = "forms"}, opened.Callback());
@@ -65,8 +65,8 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
   EXPECT_EQ(session->state(), SessionState::kClosed);
 }
 
-// A callback may go on with the next call; a blocking one would wait for itself there, and says so.
-TEST_P(Conformance, CallbacksCallOnButDoNotBlock) {
+// A blocking call inside a callback would deadlock, so it returns kFailedPrecondition.
+TEST_P(Conformance, CallbacksMayStartCallsButNotBlock) {
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   Awaited<absl::Status> blocked;
@@ -82,7 +82,7 @@ TEST_P(Conformance, CallbacksCallOnButDoNotBlock) {
   EXPECT_TRUE(done.Get().ok());
 }
 
-TEST_P(Conformance, EmptyHandlesRefuse) {
+TEST_P(Conformance, EmptyHandlesRefuseAllCalls) {
   const auto refused = absl::StatusCode::kFailedPrecondition;
   EXPECT_EQ(Coordinator().mutex("a").Lock().status().code(), refused);
   EXPECT_EQ(Coordinator().OpenSession().status().code(), refused);
@@ -122,15 +122,15 @@ TEST_P(Conformance, NamesValuesAndLabelsHaveLimits) {
   EXPECT_EQ(with_label(257), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(one().mutex(std::string(513, 'n')).Inspect().status().code(),
             absl::StatusCode::kInvalidArgument);
-  // Any bytes make a name.
+  // A name may contain any bytes.
   EXPECT_TRUE(one().mutex(std::string("\0\xff/ \n", 5)).Lock({.wait = kLong}).ok());
-  // Nothing of what was refused is left.
+  // The refused requests have created no lock.
   const absl::StatusOr<LockList> locks = two().ListLocks();
   ASSERT_TRUE(locks.ok()) << locks.status();
   for (const LockDescription& lock : locks->locks) EXPECT_LE(lock.name.size(), 512u);
 }
 
-TEST_P(Conformance, WaitsAndTtlsThatMakeNoSenseAreRefused) {
+TEST_P(Conformance, InvalidWaitsAndTtlsAreRefused) {
   const auto code = [this](absl::Duration ttl) {
     return one().OpenSession({.ttl = ttl}).status().code();
   };
@@ -152,7 +152,8 @@ TEST_P(Conformance, TtlsAreClamped) {
 
 // ---- Forked children
 
-// A child has neither the parent's threads nor its sessions: it is refused, and destroys nothing.
+// A child has neither the parent's threads nor its sessions. Its calls fail, and its destructors
+// leave the parent's lock held.
 TEST_P(Conformance, AForkedChildIsRefused) {
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession();

@@ -18,7 +18,7 @@ namespace {
 
 using Text = absl::StatusOr<std::string>;
 
-// Begins where nobody else does.
+// Begins an attempt, and expects that it starts.
 Begun Start(Coordinator& coordinator, const std::string& key, BeginOptions options = {}) {
   if (options.wait == absl::ZeroDuration()) options.wait = kLong;
   absl::StatusOr<Begun> begun = coordinator.idempotency("s").Begin(key, "f", std::move(options));
@@ -28,7 +28,7 @@ Begun Start(Coordinator& coordinator, const std::string& key, BeginOptions optio
   return *std::move(begun);
 }
 
-TEST_P(Conformance, AnOperationIsExecutedOnceAndAnswersTheSameToAll) {
+TEST_P(Conformance, OperationRunsOnceAndAllCallersGetItsResult) {
   int runs = 0;
   const auto run = [&runs](Attempt& attempt) -> Text {
     EXPECT_GT(attempt.token(), 0u);
@@ -64,8 +64,8 @@ TEST_P(Conformance, ScopesKeepKeysApart) {
   EXPECT_FALSE(listed->more);
 }
 
-// One works, all others wait for it and get its answer, without a thread each.
-TEST_P(Conformance, ManyCallersAtOnceRunItOnce) {
+// One caller runs the operation. The others wait and get its result.
+TEST_P(Conformance, ConcurrentCallersRunTheOperationOnce) {
   constexpr int kCallers = 10;
   std::atomic<int> runs = 0;
   std::vector<std::thread> threads;
@@ -86,9 +86,9 @@ TEST_P(Conformance, ManyCallersAtOnceRunItOnce) {
   }
 }
 
-// I1: who was taken over completes nothing.
+// I1: an executor whose attempt was taken over can store nothing.
 TEST_P(Conformance, I1ALateExecutorIsRefused) {
-  // No deadline can be shorter than the time that passes here by itself.
+  // This deadline expires almost at once, so the next Begin takes over.
   Begun late = Start(one(), "k", {.deadline = absl::Milliseconds(1)});
   const Begun next = Start(two(), "k");
   EXPECT_GT(next.attempt.token(), late.attempt.token());
@@ -100,7 +100,7 @@ TEST_P(Conformance, I1ALateExecutorIsRefused) {
   EXPECT_EQ(one().idempotency("s").Get("k", kLong)->state, OperationState::kInProgress);
 }
 
-// I2: what a vanished executor leaves is free when its session is over, not before.
+// I2: the key of a crashed executor becomes free only when its session ends.
 TEST_P(Conformance, I2ADeadExecutorsKeyIsTakenOver) {
   RawClient dead(one(), {1, 1});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{kTtlNs, "dead"}).session;
@@ -124,7 +124,6 @@ TEST_P(Conformance, I2ADeadExecutorsKeyIsTakenOver) {
   EXPECT_EQ(next->attempt.number(), 2u);
 }
 
-// I3.
 TEST_P(Conformance, I3AnotherFingerprintIsRefused) {
   const auto run = [](Attempt&) -> Text { return "done"; };
   EXPECT_TRUE(one().idempotency("s").Execute("k", Fingerprint("10 EUR"), run).ok());
@@ -133,7 +132,7 @@ TEST_P(Conformance, I3AnotherFingerprintIsRefused) {
   EXPECT_EQ(KindOf(other.status()), ErrorKind::kRefused);
 }
 
-// I5: a failure that passes is tried again; one that lasts is answered to all.
+// I5: a transient failure is retried. A permanent failure is stored and returned to all callers.
 TEST_P(Conformance, I5OnlyLastingFailuresAreStored) {
   int runs = 0;
   const auto busy = [&runs](Attempt&) -> Text {
@@ -154,14 +153,14 @@ TEST_P(Conformance, I5OnlyLastingFailuresAreStored) {
   EXPECT_EQ(again.status(), absl::FailedPreconditionError("no money"));
   EXPECT_EQ(runs, 3);
   EXPECT_EQ(two().idempotency("s").Get("k")->state, OperationState::kFailed);
-  // The caller may know better.
+  // ExecuteOptions::stores overrides the default.
   const auto stores = [](const absl::Status&) { return true; };
   EXPECT_FALSE(one().idempotency("s").Execute("j", "f", busy, {.stores = stores}).ok());
   EXPECT_EQ(two().idempotency("s").Execute("j", "f", busy).status().message(), "the bank is down");
   EXPECT_EQ(runs, 4);
 }
 
-// I4: an outcome is kept for its retention, and forgotten then, by the cluster's time.
+// I4: the retention is measured in cluster time.
 TEST_P(Conformance, I4AnOutcomeIsForgottenAfterItsRetention) {
   const auto run = [](Attempt&) -> Text { return "done"; };
   const auto short_lived = [&](const std::string& key, absl::Duration retention) {
@@ -180,8 +179,9 @@ TEST_P(Conformance, I4AnOutcomeIsForgottenAfterItsRetention) {
   EXPECT_EQ(state("kept"), OperationState::kDone);
 }
 
-// Executing with callbacks: stored, answered to all, abandoned or dropped.
-TEST_P(Conformance, AnOperationIsExecutedOnceByCallbacks) {
+// The callback form of Execute(): a stored result, waiting callers, failures and a dropped
+// `finish`.
+TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
   using Finish = IdempotencyStore::ResultCallback;
   Awaited<Finish> started;
   Awaited<Text> first;
@@ -227,8 +227,8 @@ TEST_P(Conformance, AnOperationIsExecutedOnceByCallbacks) {
   EXPECT_EQ(answered("j", never).status(), broke);
 }
 
-// Whoever is told that nothing happened may charge the card again.
-TEST_P(Conformance, WhatRanAndWasNotStoredIsNotCalledRefused) {
+// A caller that gets "refused" assumes that nothing happened, and might charge a card twice.
+TEST_P(Conformance, OperationThatRanButWasNotStoredReportsUncertain) {
   const Text late = one().idempotency("s").Execute("k", "f", [&](Attempt& attempt) -> Text {
     EXPECT_TRUE(two().BreakAttempt("s", "k", attempt.token(), "stuck", kLong).ok());
     return "charged";
@@ -239,8 +239,7 @@ TEST_P(Conformance, WhatRanAndWasNotStoredIsNotCalledRefused) {
   EXPECT_EQ(KindOf(long_one.status()), ErrorKind::kUncertain) << long_one.status();
 }
 
-// I6.
-TEST_P(Conformance, I6TheNextAttemptLearnsHowFarTheLastOneCame) {
+TEST_P(Conformance, I6NextAttemptGetsTheLastCheckpoint) {
   {
     Begun first = Start(one(), "k");
     EXPECT_EQ(first.attempt.recovery_point(), "");
@@ -260,15 +259,15 @@ TEST_P(Conformance, AnAttemptHasOneOutcome) {
   EXPECT_TRUE(begun.attempt.Complete("done", kLong).ok());
   EXPECT_EQ(begun.attempt.Complete("again", kLong).code(), absl::StatusCode::kAborted);
   EXPECT_EQ(begun.attempt.Fail(absl::NotFoundError("x"), kLong).code(), absl::StatusCode::kAborted);
-  begun = Begun();  // nor does its end change anything
+  begun = Begun();  // destroying the attempt keeps the outcome too
   EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kLong})->result, "done");
 }
 
-TEST_P(Conformance, AResponseThatIsTooLongIsRefusedAndLosesNothing) {
+TEST_P(Conformance, OversizedResponseIsRefusedAndTheAttemptStaysOpen) {
   Begun begun = Start(one(), "k");
   EXPECT_EQ(begun.attempt.Complete(std::string(70'000, 'x'), kLong).code(),
             absl::StatusCode::kInvalidArgument);
-  // X2: nor does one that fits into no frame of the peers stand in the way of others.
+  // X2: a response too large for a frame between members must not block later commands.
   EXPECT_EQ(begun.attempt.Complete(std::string(5 << 20, 'x'), kLong).code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(begun.attempt.Checkpoint(std::string(5'000, 'x'), kLong).code(),
@@ -293,7 +292,7 @@ TEST_P(Conformance, BadKeysAreRefused) {
   EXPECT_EQ(store.Get("k", kLong)->state, OperationState::kAbsent);
 }
 
-TEST_P(Conformance, WaitingForAnOutcomeNeverAttempts) {
+TEST_P(Conformance, WaitReturnsTheOutcomeWithoutStartingAnAttempt) {
   IdempotencyStore store = two().idempotency("s");
   EXPECT_EQ(store.Wait("k", {.wait = kLong}).status().code(), absl::StatusCode::kNotFound);
   Begun begun = Start(one(), "k");
@@ -308,9 +307,10 @@ TEST_P(Conformance, WaitingForAnOutcomeNeverAttempts) {
   EXPECT_EQ(outcome->result.status(), absl::NotFoundError("no such account"));
 }
 
-// All at the same moment, and each a copy: more than one frame, or one queue, holds.
-TEST_P(Conformance, ALargeOutcomeReachesAllWhoWait) {
-  // A sanitizer takes the time of a lease for as many as it takes otherwise.
+// Every waiter gets its own copy at the same moment. Together the copies exceed a frame and a send
+// queue.
+TEST_P(Conformance, LargeOutcomeReachesAllWaiters) {
+  // Under a sanitizer, 400 waiters would take as long as a lease.
   constexpr std::size_t kWaiting = testing::kSanitized ? 100 : 400;
   const std::string large(60'000, 'x');
   Begun begun = Start(one(), "k");
@@ -327,7 +327,7 @@ TEST_P(Conformance, ALargeOutcomeReachesAllWhoWait) {
   }
 }
 
-TEST_P(Conformance, AWaitToBeginEndsInTimeOrByCancel) {
+TEST_P(Conformance, WaitingBeginEndsOnTimeoutOrCancel) {
   const Begun begun = Start(one(), "k");
   const auto late = two().idempotency("s").Begin("k", "f", {.wait = absl::Milliseconds(1)});
   ASSERT_TRUE(late.ok() || late.status().code() == absl::StatusCode::kUnavailable) << late.status();
@@ -347,7 +347,7 @@ TEST_P(Conformance, AWaitToBeginEndsInTimeOrByCancel) {
   EXPECT_FALSE(never.ok());
 }
 
-TEST_P(Conformance, AForgottenKeyBeginsAnew) {
+TEST_P(Conformance, ForgottenKeyCanBeUsedAgain) {
   IdempotencyStore store = one().idempotency("s");
   Begun begun = Start(one(), "k");
   EXPECT_EQ(store.Forget("k", kLong).code(), absl::StatusCode::kFailedPrecondition);
@@ -373,7 +373,7 @@ TEST_P(Conformance, AnAttemptEndsWithItsSession) {
   EXPECT_EQ(Start(two(), "k").attempt.number(), 2u);
 }
 
-TEST_P(Conformance, AnAttemptMayBeOneWithALock) {
+TEST_P(Conformance, AttemptCanHoldALockUnderTheSameToken) {
   const BeginOptions with_x = {.wait = kLong, .lock = "x", .value = "me"};
   Begun begun = Start(one(), "k", with_x);
   const auto seen = two().mutex("x").Inspect(kLong);
@@ -389,7 +389,8 @@ TEST_P(Conformance, AnAttemptMayBeOneWithALock) {
             absl::StatusCode::kFailedPrecondition)
       << "all name the same";
 
-  // Both waits are in the lock's queue, and each finds what the one before has left.
+  // Both requests queue for the lock. The first finds its key done, and the second starts an
+  // attempt.
   Awaited<absl::StatusOr<Begun>> same, another;
   two().idempotency("s").Begin("k", "f", with_x, same.Callback());
   while (two().mutex("x").Inspect(kLong)->waiting < 1) {
@@ -404,7 +405,7 @@ TEST_P(Conformance, AnAttemptMayBeOneWithALock) {
   ASSERT_TRUE(started.ok()) << started.status();
   ASSERT_EQ(started->state, Begun::State::kStarted);
 
-  // Whoever loses the lock completes nothing.
+  // An attempt whose lock is broken cannot complete.
   Awaited<int> lost;
   const std::stop_callback on_lost(started->attempt.lost(), [&] { lost.Callback()(1); });
   EXPECT_TRUE(one().BreakLock("x", started->attempt.token(), "stuck", kLong).ok());
@@ -461,7 +462,7 @@ TEST_P(Conformance, AnOutcomeOutlivesTheLeader) {
   EXPECT_EQ(*waited->outcome.result, "whole");
 }
 
-TEST_P(Conformance, ManyCallersRunItOnceWhileTheLeaderDies) {
+TEST_P(Conformance, ConcurrentCallersRunTheOperationOnceWhileTheLeaderDies) {
   NEEDS(Capability::kLeaderKill);
   constexpr int kCallers = 6;
   std::atomic<int> runs = 0;

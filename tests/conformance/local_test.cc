@@ -23,14 +23,15 @@ std::unique_ptr<BackendFixture> NewLocal(Elections) { return std::make_unique<Lo
 const auto kBackends = ::testing::Values(BackendCase{
     "local",
     &NewLocal,
-    // Whose machine is gone is gone, too.
+    // The state machine runs inside the clients' process, so it cannot fail without them.
     {Capability::kLeaderKill, Capability::kLeaderCut, Capability::kOutage, Capability::kRestart}});
 
 INSTANTIATE_TEST_SUITE_P(Local, Conformance, kBackends, BackendCase::Name);
 INSTANTIATE_TEST_SUITE_P(Local, SteadyConformance, kBackends, BackendCase::Name);
 
-// A caller's thread may deliver events. Then what they defer waits for no turn of the loop.
-TEST(LocalBackend, WhatAnEventDefersIsDoneWithItsDelivery) {
+// A caller's thread may deliver events. Work that an event's callback defers then runs right after
+// the delivery, without waiting for a turn of the Loop.
+TEST(LocalBackend, WorkDeferredByAnEventRunsRightAfterItsDelivery) {
   const std::shared_ptr<Backend> backend = backends::LocalBackend::New();
   Coordinator one(backend);
   Coordinator two(backend);

@@ -1,4 +1,4 @@
-// Locks: taking, waiting, giving back.
+// Locks: acquiring, waiting and releasing.
 #include <algorithm>
 #include <memory>
 #include <mutex>
@@ -35,7 +35,7 @@ TEST_P(Conformance, LockAndUnlock) {
   EXPECT_EQ(guard->Unlock().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_P(Conformance, L21TokensRiseOverAllLocks) {
+TEST_P(Conformance, L21TokensIncreaseAcrossAllLocks) {
   FencingGate gate;
   Revision last = 0;
   for (int i = 0; i < 10; ++i) {
@@ -48,7 +48,7 @@ TEST_P(Conformance, L21TokensRiseOverAllLocks) {
   }
 }
 
-TEST_P(Conformance, TryTellsWhoHoldsIt) {
+TEST_P(Conformance, RefusedTryNamesTheHolder) {
   absl::StatusOr<Session> session = one().OpenSession({.label = "host-3"});
   ASSERT_TRUE(session.ok()) << session.status();
   Guard held = session->mutex("invoices/42").Lock();
@@ -78,7 +78,7 @@ TEST_P(Conformance, WaitEndsWithTheGrant) {
   EXPECT_GT(next->token(), first);
 }
 
-TEST_P(Conformance, DestroyedGuardGivesBack) {
+TEST_P(Conformance, DestroyedGuardReleasesTheLock) {
   {
     const Guard held = one().mutex("a").Lock();
     ASSERT_TRUE(held.ok());
@@ -86,7 +86,8 @@ TEST_P(Conformance, DestroyedGuardGivesBack) {
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
 }
 
-// Without an answer it ends with another error: so for long enough that a busy machine answers.
+// An unanswered wait ends with a different error. So the wait is long enough for a busy host to
+// answer.
 TEST_P(SteadyConformance, WaitEndsAtItsDeadline) {
   const Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
@@ -95,8 +96,8 @@ TEST_P(SteadyConformance, WaitEndsAtItsDeadline) {
   EXPECT_THAT(late.status().message(), HasSubstr("within 2s"));
 }
 
-// L14: who gave up waiting is not granted the lock later.
-TEST_P(Conformance, L14NoGhostAfterADeadline) {
+// L14: a caller that timed out is not granted the lock later.
+TEST_P(Conformance, L14TimedOutWaiterIsNotGrantedTheLock) {
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   for (int i = 0; i < 3; ++i) {
@@ -120,7 +121,7 @@ TEST_P(Conformance, CancelEndsTheWait) {
   EXPECT_TRUE(one().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
 }
 
-// L20: one release, one grant; the others hear nothing.
+// L20: each release grants the lock to one waiter, and wakes no other.
 TEST_P(Conformance, L20HandOverIsFirstInFirstOutAndWakesOne) {
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
@@ -132,7 +133,7 @@ TEST_P(Conformance, L20HandOverIsFirstInFirstOutAndWakesOne) {
     ASSERT_TRUE(session.ok()) << session.status();
     session->mutex("a").Lock({}, waits[i].Callback());
     sessions.push_back(*std::move(session));
-    // The order in the queue is that of arrival: wait until it is there.
+    // The queue is in order of arrival, so wait until this request is queued.
     for (;;) {
       const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
       ASSERT_TRUE(seen.ok()) << seen.status();
@@ -151,9 +152,10 @@ TEST_P(Conformance, L20HandOverIsFirstInFirstOutAndWakesOne) {
   }
 }
 
-// Half of them leave while the holder dies: strict order among the rest, one grant each, and
-// nothing left over. What is sent again after a fail-over may find another order.
-TEST_P(SteadyConformance, L14_L20TenThousandWaitersAreServedInOrderThoughHalfLeave) {
+// Half of the waiters cancel while the holder's session closes. The others are each granted once,
+// in order, and the lock ends up free. Needs a steady leader, because requests that are resent
+// after a fail-over may change their order.
+TEST_P(SteadyConformance, L14_L20TenThousandWaitersAreServedInOrderWhileHalfCancel) {
   constexpr std::size_t kWaiters = testing::kSanitized ? 1'000 : 10'000;
   RawClient holder(two(), {1, 1});
   const SessionId session =
@@ -186,7 +188,7 @@ TEST_P(SteadyConformance, L14_L20TenThousandWaitersAreServedInOrderThoughHalfLea
                    ++seen->others;
                  }
                  if (seen->granted.size() + seen->cancelled + seen->others == kWaiters) done(1);
-               });  // its guard goes back when the callback returns
+               });  // the guard unlocks when the callback returns
   }
   for (;;) {
     const absl::StatusOr<LockDescription> lock = two().mutex("a").Inspect(absl::Seconds(20));
@@ -211,14 +213,14 @@ TEST_P(SteadyConformance, L14_L20TenThousandWaitersAreServedInOrderThoughHalfLea
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok()) << "a ghost has it";
 }
 
-TEST_P(Conformance, GuardsMove) {
+TEST_P(Conformance, MovingAGuardTransfersItsLockAndReleasesTheOldOne) {
   Guard a = one().mutex("a").Lock();
   Guard b = one().mutex("b").Lock();
   ASSERT_TRUE(a.ok() && b.ok());
   const Revision token = b->token();
   LockGuard moved = *std::move(a);
   EXPECT_EQ(moved.name(), "a");
-  moved = *std::move(b);  // gives "a" back
+  moved = *std::move(b);  // releases "a"
   EXPECT_EQ(moved.name(), "b");
   EXPECT_EQ(moved.token(), token);
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
@@ -281,10 +283,10 @@ TEST_P(Conformance, ListsArePaged) {
   EXPECT_EQ(sessions->sessions[0].locks, 7u);
 }
 
-TEST_P(Conformance, StatusCounts) {
+TEST_P(Conformance, StatusCountsSessionsAndLocks) {
   const Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
-  // It is what one member knows, which may be behind for a moment.
+  // One member answers from its own state, which may lag briefly.
   absl::StatusOr<ClusterStatus> status;
   do {
     status = one().Status();

@@ -1,5 +1,4 @@
-// The member backend: three members over the in-process transport, and coordinators that come out
-// of them.
+// The member backend: three members over the in-process transport, and their embedded coordinators.
 #include <functional>
 #include <memory>
 #include <string>
@@ -15,7 +14,7 @@ namespace {
 
 class MemberFixture : public BackendFixture {
  public:
-  // `on_leader`: where clients are.
+  // `on_leader`: clients run on the leader. Otherwise they run on the followers.
   MemberFixture(bool on_leader, Elections elections) : on_leader_(on_leader) {
     auto cluster = Cluster::Start({"a:1", "a:2", "a:3"}, elections,
                                   [this] { return network_->NewTransport(); });
@@ -37,7 +36,7 @@ class MemberFixture : public BackendFixture {
   void TakeDown() override {
     for (int i = 0; i < Cluster::kSize; ++i) Cut(i, true);
   }
-  // Its clients are of the members that were.
+  // Returns false, because existing clients belong to the old members.
   bool Restart() override {
     const absl::Status restarted = cluster_->Restart();
     EXPECT_TRUE(restarted.ok()) << restarted;
@@ -46,7 +45,7 @@ class MemberFixture : public BackendFixture {
   }
 
  protected:
-  // Followers by turns.
+  // The member for the next client: the leader, or each follower in turn.
   int NextMember() {
     if (on_leader_) return leader_;
     do {
@@ -71,7 +70,7 @@ class MemberFixture : public BackendFixture {
   int next_ = 0;
 };
 
-// The leader dies under the third command of each test.
+// Kills the leader while the third command of each test is in flight.
 class MemberLeaderDiesFixture final : public MemberFixture {
  public:
   explicit MemberLeaderDiesFixture(Elections elections)
@@ -94,7 +93,7 @@ std::unique_ptr<BackendFixture> LeaderDies(Elections elections) {
   return std::make_unique<MemberLeaderDiesFixture>(elections);
 }
 
-// Its clients die with it.
+// Lacks kLeaderKill, because the clients would die with the leader.
 const BackendCase kOnLeader{"on_leader", &OnLeader, {Capability::kLeaderKill}};
 const BackendCase kOnFollower{"on_follower", &OnFollower, {}};
 const BackendCase kLeaderDies{
@@ -107,8 +106,8 @@ INSTANTIATE_TEST_SUITE_P(Member, Conformance,
 INSTANTIATE_TEST_SUITE_P(Member, SteadyConformance, ::testing::Values(kOnLeader, kOnFollower),
                          BackendCase::Name);
 
-// Beside the suite: what only a member can tell, and from any thread.
-TEST(MemberLeadership, OneLeadsAndTheNextOneDoesWhenItIsGone) {
+// Not part of the suite: only members offer GroupLeadership, which any thread may read.
+TEST(MemberLeadership, KilledLeaderLosesLeadershipAndAnotherMemberLeads) {
   const std::unique_ptr<InProcessNetwork> network = NewInProcessNetwork();
   auto started = Cluster::Start({"a:1", "a:2", "a:3"}, Elections::kQuick,
                                 [&] { return network->NewTransport(); });

@@ -1,4 +1,4 @@
-// Exactly once, and fencing: what repeats, late commands and late holders do.
+// Exactly-once commands and fencing: repeated commands, late commands and stale holders.
 #include <string>
 #include <utility>
 
@@ -13,16 +13,16 @@ namespace {
 
 using Guard = absl::StatusOr<LockGuard>;
 
-TEST_P(Conformance, OpeningIsIdempotent) {
+TEST_P(Conformance, OpenSessionIsIdempotent) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   EXPECT_EQ(client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session, session);
-  // Also by another connection, as after a fail-over.
+  // Also over another connection, as after a fail-over.
   EXPECT_EQ(RawClient(two(), {1, 1}).Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session, session);
   EXPECT_NE(RawClient(two(), {1, 2}).Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session, session);
 }
 
-// L13: a session is its opener's; another instance is refused, whatever it is called.
+// L13: a client with another instance key is refused, even if it has the same label.
 TEST_P(Conformance, L13ASessionBelongsToItsOpenersKey) {
   const SessionId session =
       RawClient(one(), {1, 1}).Get<SessionOpened>(OpenSession{kTtlNs, "same"}).session;
@@ -33,7 +33,7 @@ TEST_P(Conformance, L13ASessionBelongsToItsOpenersKey) {
   EXPECT_EQ(other.Do(CloseSession{}, session).code, ReplyCode::kWrongKey);
 }
 
-// L10: the repeat of an unlock that had taken effect frees no later grant.
+// L10: the first unlock took effect, and another client holds the lock now.
 TEST_P(Conformance, L10ARepeatedUnlockFreesNoLaterGrant) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
@@ -41,7 +41,7 @@ TEST_P(Conformance, L10ARepeatedUnlockFreesNoLaterGrant) {
   client.Get<LockReleased>(ReleaseLock{"a", token}, session, 2);
   const Guard next = two().mutex("a").Lock({.wait = absl::Seconds(20)});
   ASSERT_TRUE(next.ok()) << next.status();
-  // The very same command, and one that names the old grant anew.
+  // First a resend of the same command, then a new command with the old token.
   client.Get<LockReleased>(ReleaseLock{"a", token}, session, 2);
   EXPECT_EQ(client.Do(ReleaseLock{"a", token}, session, 3).code, ReplyCode::kNotHeld);
   const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
@@ -49,8 +49,8 @@ TEST_P(Conformance, L10ARepeatedUnlockFreesNoLaterGrant) {
   EXPECT_EQ(seen->holder.token, next->token());
 }
 
-// L12: the repeat of an acquire that was applied meets its own grant, and does not queue behind it.
-TEST_P(Conformance, L12ARepeatedAcquireMeetsItsOwnGrant) {
+// L12: a resent acquire must not queue behind its own grant.
+TEST_P(Conformance, L12RepeatedAcquireGetsItsOwnGrant) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   const AcquireLock acquire{"a", kWaitForever, ""};
@@ -62,8 +62,8 @@ TEST_P(Conformance, L12ARepeatedAcquireMeetsItsOwnGrant) {
   EXPECT_EQ(seen->waiting, 0u);
 }
 
-// T14: a cancel that overtakes its acquire.
-TEST_P(Conformance, T14ACancelBeforeItsAcquireLeavesNoGhost) {
+// T14: the cancel overtakes its acquire.
+TEST_P(Conformance, T14CancelBeforeItsAcquireLeavesTheLockFree) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   client.Get<WaitCancelled>(CancelWait{1}, session, 2);
@@ -71,7 +71,7 @@ TEST_P(Conformance, T14ACancelBeforeItsAcquireLeavesNoGhost) {
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
 }
 
-// L9: a holder that is late is refused by whoever has seen its successor.
+// L9: a gate that has seen the successor's token refuses the stale holder.
 TEST_P(Conformance, L9TheGateRefusesTheEarlierHolder) {
   constexpr std::uint64_t kSeed = 9;
   FencingGate gate;
@@ -82,7 +82,7 @@ TEST_P(Conformance, L9TheGateRefusesTheEarlierHolder) {
   ASSERT_TRUE(late.ok()) << late.status();
   EXPECT_TRUE(gate.Admit(late->token()).ok());
   EXPECT_TRUE(gate.Admit(late->token()).ok()) << "as often as it likes";
-  // The cluster ends its session, and it looks no more before it writes.
+  // The cluster ends the holder's session, and the holder writes without checking Valid().
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
   const Guard next = two().mutex("a").Lock({.wait = absl::Seconds(20)});
   ASSERT_TRUE(next.ok()) << next.status();

@@ -1,4 +1,4 @@
-// The remote backend: three members over gRPC on loopback, and clients by tenure::Open and
+// The remote backend: three members over gRPC on loopback. Clients connect with tenure::Open and
 // tenure::grpc::Connect.
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -26,8 +26,8 @@
 namespace tenure::conformance {
 namespace {
 
-// Ports that nobody else gets while this lives, not even when their members are down: beside
-// whoever listens there, a socket is bound that does not.
+// Reserves ports while this object lives, even when their members are down. Each port has a bound
+// socket that does not listen, next to the member's listening socket.
 class Ports {
  public:
   Ports() {
@@ -66,7 +66,7 @@ class RemoteFixture : public BackendFixture {
     leader_ = cluster_->AwaitLeader();
   }
 
-  // By the two ways in, by turns.
+  // Alternates between tenure::Open and grpc::Connect.
   Coordinator Connect(CoordinatorOptions options) override {
     by_uri_ = !by_uri_;
     const Cluster::Addresses& all = cluster_->addresses();
@@ -87,7 +87,7 @@ class RemoteFixture : public BackendFixture {
     leader_ = cluster_->AwaitLeader();
     return true;
   }
-  // gRPC's own.
+  // gRPC starts and ends threads of its own.
   int ThreadSlack() const override { return 4; }
 
  private:
@@ -97,7 +97,7 @@ class RemoteFixture : public BackendFixture {
   bool by_uri_ = false;
 };
 
-// The leader dies under the third command of each test.
+// Kills the leader while the third command of each test is in flight.
 class RemoteLeaderDiesFixture final : public RemoteFixture {
  public:
   explicit RemoteLeaderDiesFixture(Elections elections) : RemoteFixture(elections) {}
@@ -116,13 +116,13 @@ std::unique_ptr<BackendFixture> RemoteLeaderDies(Elections elections) {
   return std::make_unique<RemoteLeaderDiesFixture>(elections);
 }
 
-// Where the one that stands still is another process than the leader's.
+// For tests that stall a client's Loop, which must be separate from the leader's Loop.
 class RemoteConformance : public SteadyConformance {};
 
-// All hear of a long value while their process stands still. That is more than may wait to be sent
-// to it, also when it has connected anew.
-TEST_P(RemoteConformance, ThousandsWhoObserveInAProcessThatStoodStillAreAllTold) {
-  // Four times what may wait, or sixteen times.
+// The client stalls while all its observers are sent a long value. The total exceeds the leader's
+// send queue for one client, even after a reconnect.
+TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
+  // The values total a multiple of the send queue's limit.
   constexpr std::size_t kObservers = testing::kSanitized ? 2000 : 8000;
   const std::string value(4096, 'v');
   std::vector<Observer> observers;
@@ -166,7 +166,8 @@ TEST_P(RemoteConformance, ThousandsWhoObserveInAProcessThatStoodStillAreAllTold)
   all.Get();
 }
 
-// Sockets cannot be cut from inside; processes that are stopped are another test's.
+// Lacks kLeaderCut, because this process cannot partition its own sockets. The tests in
+// tests/process stop processes instead.
 const BackendCase kRemote{"remote", &NewRemote, {Capability::kLeaderCut}};
 const BackendCase kRemoteLeaderDies{
     "leader_dies",

@@ -1,5 +1,5 @@
-// A cluster that comes again without its memory: another cluster at the same place. Names are lines
-// of tests/pitfalls.md.
+// A cluster that restarts without its data is a new cluster at the same addresses. Prefixes such as
+// L22 refer to rows of tests/pitfalls.md.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -19,8 +19,7 @@ namespace {
 
 using Guard = absl::StatusOr<LockGuard>;
 
-// What whoever is granted something gives along with its writes: of each kind of grant, in turn.
-// All is given back.
+// Acquires one grant of each kind, releases them all, and returns their tokens in order.
 std::vector<Revision> TakeOneOfEach(Coordinator& client) {
   std::vector<Revision> tokens;
   const auto take = [&tokens](const Guard& guard) {
@@ -44,8 +43,8 @@ std::vector<Revision> TakeOneOfEach(Coordinator& client) {
   return tokens;
 }
 
-// A resource that outlives the cluster refuses who was granted something before.
-TEST_P(Conformance, L22TokensGoOnRisingAfterAFullRestart) {
+// So a resource that outlives the cluster refuses the holders from before the restart.
+TEST_P(Conformance, L22TokensKeepIncreasingAfterAFullRestart) {
   NEEDS(Capability::kRestart);
   std::vector<Revision> last = TakeOneOfEach(one());
   for (int restarts = 0; restarts < 2; ++restarts) {
@@ -61,8 +60,8 @@ TEST_P(Conformance, L22TokensGoOnRisingAfterAFullRestart) {
   }
 }
 
-// Who held something is told that it is lost, and told of no lock that another has now.
-TEST_P(Conformance, HoldersOfAClusterThatIsGoneLearnOfIt) {
+// The old holder learns of its loss, and its unlock leaves the new holder's lock intact.
+TEST_P(Conformance, HoldersLoseTheirLocksAfterAFullRestart) {
   NEEDS(Capability::kRestart);
   Coordinator old = fixture().Connect();
   absl::StatusOr<Session> session = old.OpenSession({.ttl = absl::Seconds(2)});
@@ -87,7 +86,7 @@ TEST_P(Conformance, HoldersOfAClusterThatIsGoneLearnOfIt) {
             absl::StatusCode::kFailedPrecondition);
   EXPECT_TRUE(taken->Valid());
 
-  // The implicit session is opened anew, once it is known to be over.
+  // The implicit session is reopened once the client has noticed its loss.
   Guard again = old.mutex("c").Lock({.wait = kLong});
   if (found) {
     if (absl::IsFailedPrecondition(again.status())) again = old.mutex("c").Lock({.wait = kLong});

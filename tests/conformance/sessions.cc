@@ -1,4 +1,4 @@
-// Sessions: their lifetimes and their ends; many waits at once.
+// Sessions: opening, ending, and many concurrent waits.
 #include <dirent.h>
 
 #include <atomic>
@@ -28,7 +28,7 @@ int Threads() {
   return count;
 }
 
-TEST_P(Conformance, SessionsAreApart) {
+TEST_P(Conformance, SessionsOfOneCoordinatorAreIndependent) {
   absl::StatusOr<Session> a = one().OpenSession();
   absl::StatusOr<Session> b = one().OpenSession();
   ASSERT_TRUE(a.ok() && b.ok());
@@ -46,7 +46,8 @@ TEST_P(Conformance, SessionsAreApart) {
 
 using Opened = absl::StatusOr<Session>;
 
-// The cluster has opened it when its opener leaves; then its answer comes. `open` asks for it.
+// Cancels an opening after the cluster has opened the session, but before the reply arrives.
+// Expects that the client closes the session. `open` starts the opening.
 template <typename Ask>
 void CancelLate(Coordinator& coordinator, const Ask& open) {
   Unreliable way(coordinator);
@@ -58,7 +59,7 @@ void CancelLate(Coordinator& coordinator, const Ask& open) {
   });
   std::stop_source stop;
   Awaited<Opened> opened;
-  // A leak would outlast the test.
+  // With this TTL, a leaked session would outlast the test.
   open(client, {.ttl = absl::Seconds(60), .cancel = stop.get_token()}, opened.Callback());
   way.AwaitHeld();
   EXPECT_FALSE(opened.IsHere());
@@ -106,12 +107,12 @@ TEST_P(SteadyConformance, ACoroutinesCancelledOpeningLeavesNoSession) {
   });
 }
 
-TEST_P(Conformance, AnOpeningThatIsCancelledBeforeIsNotAskedFor) {
+TEST_P(Conformance, CancelBeforeOpeningFailsAndCancelAfterOpeningIsIgnored) {
   std::stop_source stop;
   stop.request_stop();
   EXPECT_EQ(one().OpenSession({.cancel = stop.get_token()}).status().code(),
             absl::StatusCode::kCancelled);
-  // And who was answered first has its session, whatever is cancelled later.
+  // A cancel after the answer leaves the session open.
   std::stop_source late;
   const Opened session = one().OpenSession({.cancel = late.get_token()});
   ASSERT_TRUE(session.ok()) << session.status();
@@ -120,9 +121,9 @@ TEST_P(Conformance, AnOpeningThatIsCancelledBeforeIsNotAskedFor) {
   EXPECT_TRUE(session->mutex("a").TryLock().ok());
 }
 
-// ---- Their ends
+// ---- Ending sessions
 
-TEST_P(Conformance, CloseGivesAllBack) {
+TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok());
   Guard a = session->mutex("a").Lock();
@@ -165,7 +166,7 @@ TEST_P(Conformance, HandlesOutliveTheCoordinator) {
   EXPECT_TRUE(held->Unlock().ok());
 }
 
-// A dead client's lock goes to the next when its lease is over, and not before.
+// A crashed client's lock goes to the next waiter only when its lease has expired.
 TEST_P(Conformance, SilentSessionExpires) {
   RawClient dead(two(), {1, 2});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
@@ -177,20 +178,19 @@ TEST_P(Conformance, SilentSessionExpires) {
   EXPECT_EQ(dead.Do(RenewSession{1}, session).code, ReplyCode::kSessionEnded);
 }
 
-// A fail-over may take longer than so short a lease.
+// Needs a steady leader, because a fail-over may take longer than this lease.
 TEST_P(SteadyConformance, RenewalKeepsAShortSession) {
   absl::StatusOr<Session> session = one().OpenSession({.ttl = absl::Seconds(1)});
   ASSERT_TRUE(session.ok());
   const Guard held = session->mutex("a").Lock();
   ASSERT_TRUE(held.ok());
-  // Someone waits longer than the lease lasts by itself, in vain.
+  // Another client waits for twice the TTL, and does not get the lock.
   EXPECT_EQ(two().mutex("a").Lock({.wait = absl::Seconds(2)}).status().code(),
             absl::StatusCode::kAborted);
   EXPECT_TRUE(held->Valid());
 }
 
-// The cluster's verdict that a session has ended reaches its holder.
-TEST_P(Conformance, LossIsTold) {
+TEST_P(Conformance, HolderIsNotifiedWhenTheClusterEndsItsSession) {
   constexpr std::uint64_t kSeed = 7;
   Coordinator third = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = third.OpenSession();
@@ -204,7 +204,7 @@ TEST_P(Conformance, LossIsTold) {
   Awaited<Guard> waited;
   session->mutex("a").Lock({}, waited.Callback());
 
-  // Somebody else, who knows its key, ends it.
+  // Another client closes the session with the session's key.
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
 
   lost.Get();
@@ -216,7 +216,7 @@ TEST_P(Conformance, LossIsTold) {
   EXPECT_EQ(session->mutex("b").TryLock().status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_P(Conformance, ImplicitSessionIsOpenedAnewAfterItsLoss) {
+TEST_P(Conformance, ImplicitSessionIsReopenedAfterItsLoss) {
   constexpr std::uint64_t kSeed = 8;
   Coordinator third = fixture().Connect({.seed = kSeed});
   Guard held = third.mutex("a").Lock({.value = "mine"});
@@ -233,7 +233,7 @@ TEST_P(Conformance, ImplicitSessionIsOpenedAnewAfterItsLoss) {
   EXPECT_TRUE(again->Valid());
 }
 
-TEST_P(Conformance, ConcurrentFirstUsersShareOneSession) {
+TEST_P(Conformance, ConcurrentFirstCallsShareOneSession) {
   std::vector<std::thread> threads;
   for (int i = 0; i < 8; ++i) {
     threads.emplace_back([this, i] {
@@ -248,9 +248,10 @@ TEST_P(Conformance, ConcurrentFirstUsersShareOneSession) {
   EXPECT_EQ(sessions->sessions.size(), 1u);
 }
 
-TEST_P(Conformance, ExclusiveAmongThreads) {
-  // Read and written apart: what another holder does in between would be lost. Atomic all the same,
-  // as a lock elsewhere orders nothing that a sanitizer can see.
+TEST_P(Conformance, LockIsExclusiveAmongThreads) {
+  // The read and the write are separate, so a second holder would cause a lost update. The
+  // variables are atomic only because a sanitizer cannot see the ordering that a remote lock
+  // provides.
   std::atomic<int> counter = 0;
   std::atomic<Revision> last = 0;
   std::vector<std::thread> threads;
@@ -271,14 +272,13 @@ TEST_P(Conformance, ExclusiveAmongThreads) {
   EXPECT_EQ(counter.load(), 300);
 }
 
-// L18: a thousand waits cost no thread.
 TEST_P(Conformance, L18AThousandWaitsCostNoThread) {
   constexpr int kWaits = 1000;
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
-  ASSERT_TRUE(two().mutex("b").TryLock().ok());  // all threads that there will be have been started
+  ASSERT_TRUE(two().mutex("b").TryLock().ok());  // this starts all background threads
   const int before = Threads();
-  // Each gives its lock to the next. They arrive in some order, if a leader dies meanwhile.
+  // Each waiter unlocks for the next. Their order is arbitrary if a leader dies meanwhile.
   std::atomic<int> unlocked = 0;
   std::atomic<Revision> last = 0;
   Awaited<int> all;

@@ -1,4 +1,4 @@
-// Several locks at once, and the same one again.
+// Lock sets, reentrant locks and deadlock detection.
 #include <cstddef>
 #include <set>
 #include <string>
@@ -20,7 +20,7 @@ using Guard = absl::StatusOr<LockGuard>;
 using Set = absl::StatusOr<LockSetGuard>;
 using ::testing::HasSubstr;
 
-// Returns once that many wait for the lock.
+// Waits until the lock has `count` waiters.
 void AwaitWaiters(Coordinator& coordinator, const std::string& name, std::size_t count) {
   for (;;) {
     const auto seen = coordinator.mutex(name).Inspect(kLong);
@@ -59,10 +59,10 @@ TEST_P(Conformance, SeveralLocksAreTakenAllOrNone) {
   EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
 }
 
-TEST_P(Conformance, OppositeOrdersMakeNoDeadlock) {
+TEST_P(Conformance, SetsInOppositeOrdersDoNotDeadlock) {
   constexpr std::size_t kRounds = 5;
   std::vector<Awaited<Revision>> all(2 * kRounds);
-  // Each is given back as soon as it comes: a cycle would end in Get.
+  // Each set is released as soon as it is granted. A deadlock would make Get() time out.
   const auto ask = [](Coordinator& on, std::vector<LockInSet> locks, Awaited<Revision>& got) {
     on.AcquireAll(std::move(locks), {}, [callback = got.Callback()](const Set& set) mutable {
       EXPECT_TRUE(set.ok()) << set.status();
@@ -78,7 +78,7 @@ TEST_P(Conformance, OppositeOrdersMakeNoDeadlock) {
   EXPECT_EQ(tokens.size(), all.size());
 }
 
-TEST_P(Conformance, L14NoGhostOfSeveralLocks) {
+TEST_P(Conformance, L14CancelledSetLeavesAllItsLocksFree) {
   Guard b = two().mutex("b").Lock({.wait = kLong});
   ASSERT_TRUE(b.ok()) << b.status();
   std::stop_source stop;
@@ -92,7 +92,7 @@ TEST_P(Conformance, L14NoGhostOfSeveralLocks) {
   EXPECT_TRUE(two().mutex("b").Lock({.wait = kLong}).ok());
 }
 
-TEST_P(Conformance, WhoLosesOneOfSeveralLocksKeepsTheOthers) {
+TEST_P(Conformance, LosingOneLockOfASetKeepsTheOthers) {
   Set set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
   ASSERT_TRUE(set.ok()) << set.status();
   Awaited<int> lost;
@@ -110,7 +110,7 @@ TEST_P(Conformance, WhoLosesOneOfSeveralLocksKeepsTheOthers) {
   EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
 }
 
-TEST_P(Conformance, ALockDelayOfASetIsOfWhatIsLostAlone) {
+TEST_P(Conformance, LockDelayOfASetAppliesOnlyToLostExclusiveLocks) {
   Set set = one().AcquireAll({{"a"}, {"b"}, {"c", LockMode::kShared}},
                              {.wait = kLong, .lock_delay = absl::Hours(1)});
   ASSERT_TRUE(set.ok()) << set.status();
@@ -128,7 +128,7 @@ TEST_P(Conformance, ALockDelayOfASetIsOfWhatIsLostAlone) {
   EXPECT_EQ(code({{"d", LockMode::kShared}}, kLong), absl::StatusCode::kInvalidArgument);
 }
 
-TEST_P(Conformance, WhatCannotBeASetIsRefused) {
+TEST_P(Conformance, InvalidSetsAreRefused) {
   const auto code = [this](std::vector<LockInSet> locks) {
     return one().AcquireAll(std::move(locks), {.wait = kLong}).status().code();
   };
@@ -162,7 +162,7 @@ TEST_P(Conformance, SeveralLocksOutliveTheLeader) {
   EXPECT_TRUE(next->Valid());
 }
 
-TEST_P(Conformance, AnOwnerMayHoldALockMoreThanOnceWhenItAsks) {
+TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
   Mutex mutex = session->mutex("a");
@@ -185,7 +185,7 @@ TEST_P(Conformance, AnOwnerMayHoldALockMoreThanOnceWhenItAsks) {
   EXPECT_EQ(mutex.Lock({.wait = kLong, .reentrant = true}).status().code(),
             absl::StatusCode::kInvalidArgument)
       << "without an owner";
-  // A break takes all holds.
+  // A break revokes all holds of the owner.
   const Guard inner = mutex.Lock(again);
   ASSERT_TRUE(inner.ok()) << inner.status();
   Awaited<int> lost;
@@ -229,7 +229,7 @@ TEST_P(Conformance, OwnersThatWouldWaitForEachOtherAreRefused) {
   EXPECT_TRUE(y->Unlock(kLong).ok());
   EXPECT_TRUE(waiting.Get().ok()) << "who waited gets it when the other gives way";
 
-  // A semaphore keeps nobody from it for ever while others could give back enough.
+  // A wait for permits is a deadlock only if the other holders cannot release enough.
   const Guard permit = second->semaphore("s", 2).Acquire({.wait = kLong});
   const Guard own =
       first->semaphore("s", 2).Acquire({.wait = kLong, .owner = "a", .detect_deadlock = true});
@@ -248,7 +248,7 @@ TEST_P(Conformance, OwnersThatWouldWaitForEachOtherAreRefused) {
       << "it may wait, if in vain";
 }
 
-TEST_P(Conformance, EveryFormOfSharedLocksAndSemaphores) {
+TEST_P(Conformance, SharedMutexAndSemaphoreSupportTryAndCallbackForms) {
   SharedMutex mutex = one().shared_mutex("a");
   Awaited<Guard> writer;
   mutex.TryLock(writer.Callback());

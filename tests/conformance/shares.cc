@@ -1,4 +1,4 @@
-// Locks that are shared, semaphores, delays after a loss, and what administrators may do.
+// Shared locks, semaphores, lock delays and breaks.
 #include <set>
 #include <string>
 #include <utility>
@@ -17,7 +17,7 @@ namespace {
 using Guard = absl::StatusOr<LockGuard>;
 using ::testing::HasSubstr;
 
-// Returns once that many wait.
+// Waits until the lock "a" has `count` waiters.
 void AwaitWaiters(Coordinator& coordinator, std::size_t count) {
   for (;;) {
     const auto seen = coordinator.mutex("a").Inspect(kLong);
@@ -26,7 +26,7 @@ void AwaitWaiters(Coordinator& coordinator, std::size_t count) {
   }
 }
 
-TEST_P(Conformance, ManyShareOneExcludes) {
+TEST_P(Conformance, ReadersShareALockAndExcludeAWriter) {
   Guard first = one().shared_mutex("a").LockShared({.wait = kLong});
   ASSERT_TRUE(first.ok()) << first.status();
   Guard second = two().shared_mutex("a").LockShared({.wait = kLong});
@@ -69,8 +69,7 @@ TEST_P(Conformance, AStreamOfReadersStarvesNoWriter) {
   EXPECT_TRUE(late.Get().ok());
 }
 
-// L19.
-TEST_P(Conformance, L19AnUpgradeIsRefusedNotHung) {
+TEST_P(Conformance, L19UpgradeIsRefusedInsteadOfDeadlocking) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
   SharedMutex mutex = session->shared_mutex("a");
@@ -80,7 +79,7 @@ TEST_P(Conformance, L19AnUpgradeIsRefusedNotHung) {
   EXPECT_EQ(upgrade.status().code(), absl::StatusCode::kFailedPrecondition) << upgrade.status();
   EXPECT_THAT(upgrade.status().message(), HasSubstr("release it first"));
   EXPECT_TRUE(shared->Valid());
-  // Another owner is another user of the lock, who may wait.
+  // A different owner in the same session is not upgrading, so it may wait.
   std::stop_source stop;
   Awaited<Guard> other;
   mutex.Lock({.cancel = stop.get_token(), .owner = "other"}, other.Callback());
@@ -89,7 +88,7 @@ TEST_P(Conformance, L19AnUpgradeIsRefusedNotHung) {
   EXPECT_EQ(other.Get().status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_P(Conformance, ADowngradeLetsReadersInAndNobodyBetween) {
+TEST_P(Conformance, DowngradeAdmitsReadersAndKeepsTheToken) {
   SharedMutex mutex = one().shared_mutex("a");
   Guard writer = mutex.Lock({.wait = kLong});
   ASSERT_TRUE(writer.ok()) << writer.status();
@@ -110,8 +109,8 @@ TEST_P(Conformance, ADowngradeLetsReadersInAndNobodyBetween) {
   EXPECT_TRUE(writer->Unlock(kLong).ok());
 }
 
-// Who watches is told that somebody has it for as long as anybody shares it.
-TEST_P(Conformance, AnObserverCountsThoseWhoShare) {
+// The observer reports a holder for as long as any reader holds the lock.
+TEST_P(Conformance, ObserverReportsTheOldestRemainingReader) {
   SharedMutex mutex = one().shared_mutex("a");
   Observer observer = two().shared_mutex("a").Observe(), later;
   const auto next_of = [](Observer& one) {
@@ -130,7 +129,7 @@ TEST_P(Conformance, AnObserverCountsThoseWhoShare) {
   Guard third = mutex.LockShared({.wait = kLong, .owner = "a third"});
   ASSERT_TRUE(third.ok()) << third.status();
   EXPECT_EQ(next(), first->token());
-  // Who comes later has not heard of the others.
+  // This observer starts later, and has not seen the earlier grants.
   later = two().shared_mutex("a").Observe();
   EXPECT_EQ(next_of(later), first->token());
   EXPECT_TRUE(second->Unlock(kLong).ok());
@@ -145,7 +144,7 @@ TEST_P(Conformance, AnObserverCountsThoseWhoShare) {
   EXPECT_EQ(next_of(later), 0u);
 }
 
-TEST_P(Conformance, PermitsAreWeighedAndSeatsAreEachOnes) {
+TEST_P(Conformance, PermitsGetDistinctSeatsAndAreGrantedInOrder) {
   Semaphore semaphore = one().semaphore("a", 3);
   Guard two_of_three = semaphore.Acquire({.permits = 2, .wait = kLong, .value = "two"});
   ASSERT_TRUE(two_of_three.ok()) << two_of_three.status();
@@ -163,7 +162,7 @@ TEST_P(Conformance, PermitsAreWeighedAndSeatsAreEachOnes) {
   EXPECT_EQ(seen->permits, 3u);
   EXPECT_EQ(seen->total, 3u);
   EXPECT_EQ(seen->shares, 2u);
-  // Who wants many is not passed by one who wants few.
+  // A request for few permits does not overtake an earlier request for many.
   Awaited<Guard> many;
   two().semaphore("a", 3).Acquire({.permits = 3}, many.Callback());
   AwaitWaiters(one(), 1);
@@ -199,7 +198,7 @@ TEST_P(Conformance, ASemaphoresTotalIsFixedWhileItIsUsed) {
   EXPECT_EQ(SharedMutex().LockShared().status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_P(Conformance, ABrokenLockIsLostAndTheNextOneGetsIt) {
+TEST_P(Conformance, BrokenLockIsLostAndGoesToTheNextWaiter) {
   Guard held = one().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
   Awaited<int> lost;
@@ -223,7 +222,7 @@ TEST_P(Conformance, ABrokenLockIsLostAndTheNextOneGetsIt) {
   EXPECT_GT(next->token(), held->token());
   EXPECT_EQ(held->Unlock(kLong).code(), absl::StatusCode::kNotFound);
   EXPECT_TRUE(next->Valid());
-  // It is on record who did it, and why.
+  // The change records the administrator's session and the reason.
   const auto news = observer.Next(kLong);
   ASSERT_TRUE(news.ok()) << news.status();
   EXPECT_EQ(news->change.kind, ChangeKind::kBroken);
@@ -232,9 +231,9 @@ TEST_P(Conformance, ABrokenLockIsLostAndTheNextOneGetsIt) {
   EXPECT_EQ(two().BreakLock("none", 1, "", kLong).code(), absl::StatusCode::kNotFound);
 }
 
-TEST_P(Conformance, ALockDelayHoldsOffTheNextAfterALossOnly) {
+TEST_P(Conformance, LockDelayAppliesAfterABreakButNotAfterARelease) {
   constexpr std::uint64_t kSeed = 11;
-  {  // given back: no delay
+  {  // a release causes no delay
     Guard held = one().mutex("a").Lock({.wait = kLong, .lock_delay = absl::Hours(1)});
     ASSERT_TRUE(held.ok()) << held.status();
     EXPECT_TRUE(held->Unlock(kLong).ok());
@@ -246,7 +245,7 @@ TEST_P(Conformance, ALockDelayHoldsOffTheNextAfterALossOnly) {
   ASSERT_TRUE(two().BreakLock("a", held->token(), "", kLong).ok());
   const Guard next = two().mutex("a").Lock({.wait = absl::ZeroDuration()});
   EXPECT_EQ(next.status().code(), absl::StatusCode::kAborted) << next.status();
-  // Until an administrator, who knows better, ends it: this one, and no later one.
+  // An administrator can end the delay by its token. Repeating that break returns kNotFound.
   const auto seen = two().mutex("a").Inspect(kLong);
   ASSERT_TRUE(seen.ok()) << seen.status();
   EXPECT_GT(seen->delay, held->token());
@@ -269,7 +268,7 @@ TEST_P(Conformance, ALockDelayHoldsOffTheNextAfterALossOnly) {
             absl::StatusCode::kInvalidArgument);
 }
 
-TEST_P(Conformance, SharersOutliveTheLeader) {
+TEST_P(Conformance, ReadersAndPermitsSurviveTheLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   Guard first = one().shared_mutex("a").LockShared({.wait = kLong});
   Guard second = two().shared_mutex("a").LockShared({.wait = kLong});

@@ -1,5 +1,5 @@
-// Clocks that are set or stand still, under members and clients alike. Names are lines of
-// tests/pitfalls.md.
+// Clock jumps and suspends that affect both members and clients. Prefixes such as L4 refer to rows
+// of tests/pitfalls.md.
 #include <thread>
 #include <utility>
 
@@ -15,8 +15,8 @@ namespace {
 
 using Guard = absl::StatusOr<LockGuard>;
 
-// Set forth and back by more than any lease lasts: it ends none, and keeps none.
-TEST_P(Conformance, L4TheWallClockEndsAndKeepsNoLease) {
+// The wall clock jumps forward and back by more than any TTL.
+TEST_P(Conformance, L4WallClockJumpsNeitherEndNorExtendALease) {
   constexpr absl::Duration kTtl = absl::Seconds(3);
   Unreliable way(one());
   Coordinator client = way.Connect();
@@ -30,7 +30,7 @@ TEST_P(Conformance, L4TheWallClockEndsAndKeepsNoLease) {
   Awaited<Guard> waited;
   two().mutex("a").Lock({.wait = absl::Minutes(10)}, waited.Callback());
 
-  // Of one who is never heard of again.
+  // This client takes a lock and then crashes.
   RawClient dead(two(), {4, 4});
   const Instant opened = two().backend()->loop().Now();
   const SessionId left =
@@ -58,8 +58,8 @@ TEST_P(Conformance, L4TheWallClockEndsAndKeepsNoLease) {
   EXPECT_EQ(seen->waiting, 1u);
 }
 
-// Whoever wakes up after the end of its lease knows so by itself, before it hears of anybody.
-TEST_P(Conformance, L5AHolderThatSleptHasLost) {
+// A holder that wakes up after its lease detects the loss by its own clock, before any message.
+TEST_P(Conformance, L5HolderSuspendedPastItsLeaseLosesTheLock) {
   const absl::Duration ttl = absl::Minutes(1);
   absl::StatusOr<Session> session = one().OpenSession({.ttl = ttl, .open_timeout = kLong});
   ASSERT_TRUE(session.ok()) << session.status();
@@ -73,7 +73,8 @@ TEST_P(Conformance, L5AHolderThatSleptHasLost) {
   Awaited<int> lost;
   const std::stop_callback on_lost(held->lost(), [tell = lost.Callback()] { tell(1); });
   lost.Get();
-  // The cluster, which counts no sleep, would keep it for as long again: its holder gives it back.
+  // The cluster does not count the suspend, and would keep the lock for another TTL. But the holder
+  // closes its session.
   const Guard next = two().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_GT(next->token(), held->token());

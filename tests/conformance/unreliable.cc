@@ -59,7 +59,8 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
     below_->Shutdown();
   }
 
-  // What Unreliable reads and writes; `changed` is told of each change.
+  // Unreliable accesses these fields directly. `changed_` signals a held answer or an answered
+  // renewal.
   mutable std::mutex mutex_;
   mutable std::condition_variable changed_;
   Judge judge_;
@@ -88,7 +89,7 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
     const std::shared_ptr<EventSink> sink_;
   };
 
-  // What a connection does about a loss.
+  // Handles a loss as a real connection does: resends the command, or fails it if retry is off.
   void SendAgain(Command command, CallOptions options, Done done, absl::Status why) {
     Loop& loop = below_->loop();
     if (!options.retry) {
@@ -104,7 +105,7 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
                      });
   }
 
-  // Passes the answer on, and then notes that a renewal has one.
+  // Wraps `done`, so that the renewal is marked as answered after `done` has run.
   Done Noting(std::size_t renewal, Done done) {
     if (renewal == kNone) return done;
     return [self = shared_from_this(), renewal,

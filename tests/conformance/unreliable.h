@@ -1,4 +1,4 @@
-// A way to a backend on which single requests and answers are lost or late, as a test decides.
+// Wraps a backend, and loses or delays single requests and answers as a test decides.
 #ifndef TENURE_TESTS_CONFORMANCE_UNRELIABLE_H_
 #define TENURE_TESTS_CONFORMANCE_UNRELIABLE_H_
 
@@ -20,7 +20,7 @@ bool Is(const Command& command) {
   return std::holds_alternative<T>(command.operation);
 }
 
-// Any thread.
+// Thread-safe.
 class Unreliable {
  public:
   enum class Fate {
@@ -29,43 +29,43 @@ class Unreliable {
     kLoseReply,    // applied, and the client cannot know: kUnknown
     kHoldReply,    // applied; the answer waits for Release()
   };
-  // What becomes of a command; called under a lock, in the order of the calls.
+  // Decides the fate of a command. Runs under a mutex, in the order of the calls.
   using Judge = std::function<Fate(const Command&)>;
 
   explicit Unreliable(const Coordinator& coordinator);
 
-  // A client on this way.
+  // Returns a client whose commands pass through this object.
   Coordinator Connect(CoordinatorOptions options = {});
 
   void SetJudge(Judge judge);
-  // Answers and requests of that kind are all lost, until another judge is set.
+  // Applies `fate` to all commands of type T, until another policy is set.
   template <typename T>
   void Lose(Fate fate) {
     SetJudge([fate](const Command& command) { return Is<T>(command) ? fate : Fate::kPass; });
   }
-  // The first so many of that kind.
+  // Applies `fate` to the first `count` commands of type T.
   template <typename T>
   void LoseFirst(int count, Fate fate) {
     SetJudge([fate, count](const Command& command) mutable {
       return Is<T>(command) && count-- > 0 ? fate : Fate::kPass;
     });
   }
-  // No event reaches a client from now on.
+  // Drops all further events.
   void LoseEvents();
 
   struct Renewal {
     SessionId session = 0;
     Instant sent;
-    bool answered = false;  // by a Reply, which the client has
+    bool answered = false;  // the client has received a Reply
   };
   std::vector<Renewal> renewals() const;
-  // Returns once as many renewals of the session were answered from now on.
+  // Waits until `count` more renewals of the session have been answered.
   void AwaitRenewals(SessionId session, int count) const;
   // Returns once an answer is held.
   void AwaitHeld() const;
-  // Likewise; the renewal's departure.
+  // Like AwaitHeld(). Returns when the first renewal was sent.
   Instant AwaitHeldRenewal() const;
-  // Lets the answers go on that are held, and returns when the client has them.
+  // Delivers the held answers, and returns when the client has them.
   void Release();
 
  private:
