@@ -19,7 +19,7 @@ class Answers {
   Answers(std::size_t count, absl::AnyInvocable<void(absl::Status) &&> done)
       : missing_(count), done_(std::move(done)) {}
 
-  void Take(absl::Status status) {
+  void Add(absl::Status status) {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       Require(missing_ > 0, "no more answers come than calls were made");

@@ -32,10 +32,10 @@ class Answer {
     if (announced_) loop_->NoteWaiter(false);
     // Copied first: once the waiter sees kReady, it may destroy this object.
     Loop* const loop = loop_;
-    const SleepingPlace place = place_;
+    const FutexSlot slot = slot_;
     // A waiter that drives the Loop sleeps inside the Loop, so only posted work can wake it.
     const bool wakes_loop = !announced_ && !loop->OnLoop();
-    if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, place);
+    if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, slot);
     if (wakes_loop) loop->Post([] {});
   }
 
@@ -43,10 +43,10 @@ class Answer {
 
   T Wait() {
     while (!ready()) {
-      const std::uint32_t seen = place_.wakeups();
+      const std::uint32_t seen = slot_.wakeups();
       State expected = kAwake;
       state_.compare_exchange_strong(expected, kAsleep, std::memory_order_acq_rel);
-      if (!ready()) place_.Sleep(seen);
+      if (!ready()) slot_.Sleep(seen);
     }
     return *std::move(value_);
   }
@@ -55,7 +55,7 @@ class Answer {
   enum State : std::uint8_t { kAwake, kAsleep, kReady };
 
   Loop* const loop_;
-  const SleepingPlace place_ = SleepingPlace::OfThisThread();
+  const FutexSlot slot_ = FutexSlot::OfThisThread();
   bool announced_ = false;
   std::atomic<State> state_{kAwake};
   std::optional<T> value_;

@@ -20,26 +20,26 @@ bool IsWait(const Operation& operation) {
       operation);
 }
 
-CallPtr NewChange(Operation&& operation, absl::Duration time, StatusDone&& done,
+CallPtr NewChange(Operation&& operation, absl::Duration timeout, StatusDone&& done,
                   Call::Outcome&& outcome) {
-  const bool told = done == nullptr;
-  auto tell = [done = std::move(done)](const SessionPtr& /*session*/, const Call& /*call*/,
-                                       const absl::StatusOr<Reply>& answer) mutable {
+  const bool caller_notified = done == nullptr;
+  auto notify = [done = std::move(done)](const SessionPtr& /*session*/, const Call& /*call*/,
+                                         const absl::StatusOr<Reply>& answer) mutable {
     std::move(done)(answer.status());
   };
-  return std::make_shared<CallWith<decltype(tell)>>(std::move(tell), std::move(operation),
-                                                    std::max(time, absl::ZeroDuration()),
-                                                    std::move(outcome), told);
+  return std::make_shared<CallWith<decltype(notify)>>(std::move(notify), std::move(operation),
+                                                      std::max(timeout, absl::ZeroDuration()),
+                                                      std::move(outcome), caller_notified);
 }
 
-Call::Call(Operation&& operation, absl::Duration time, Outcome&& outcome, bool told)
+Call::Call(Operation&& operation, absl::Duration timeout, Outcome&& outcome, bool caller_notified)
     : command_{.operation = std::move(operation)},
-      time_(time),
-      left_(time),
+      timeout_(timeout),
+      time_left_(timeout),
       is_wait_(IsWait(command_.operation)),
-      frees_(IsReserved(command_.operation)),
-      keeps_(KeepsFor(command_.operation, /*has_caller=*/!told)),
-      told_(told),
+      is_reserved_(IsReserved(command_.operation)),
+      keeps_(KeepsFor(command_.operation, /*has_caller=*/!caller_notified)),
+      caller_notified_(caller_notified),
       outcome_(std::move(outcome)) {}
 
 Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
@@ -52,7 +52,7 @@ Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
       std::holds_alternative<Extend>(operation) ||
       (finish != nullptr && finish->outcome == tenure::Outcome::kAbandoned);
   if (!ends_with_session) return Keeps::kUntilAnswered;
-  return has_caller ? Keeps::kUntilTold : Keeps::kNever;
+  return has_caller ? Keeps::kUntilNotified : Keeps::kNever;
 }
 
 bool Call::SessionIsOver() const {
@@ -62,7 +62,7 @@ bool Call::SessionIsOver() const {
 
 bool Call::ClaimCaller() {
   timer_.Cancel();
-  return !std::exchange(told_, true);
+  return !std::exchange(caller_notified_, true);
 }
 
 absl::Duration Call::TimeLeft(Instant now) const {
@@ -70,55 +70,56 @@ absl::Duration Call::TimeLeft(Instant now) const {
   return absl::Nanoseconds(-now.HolderElapsedNs(deadline_));
 }
 
-absl::Duration Call::PrepareToWait(absl::Duration try_time) {
-  left_ = is_try() ? absl::ZeroDuration() : std::max(left_, absl::Milliseconds(1));
+absl::Duration Call::PrepareToWait(absl::Duration try_timeout) {
+  time_left_ = is_try() ? absl::ZeroDuration() : std::max(time_left_, absl::Milliseconds(1));
   const std::int64_t wait_ns =
-      left_ == absl::InfiniteDuration() ? kWaitForever : absl::ToInt64Nanoseconds(left_);
+      time_left_ == absl::InfiniteDuration() ? kWaitForever : absl::ToInt64Nanoseconds(time_left_);
   std::visit(
       [wait_ns](auto& one) {
         if constexpr (requires { one.wait_ns; }) one.wait_ns = wait_ns;
       },
       command_.operation);
-  return is_try() ? try_time : left_;
+  return is_try() ? try_timeout : time_left_;
 }
 
-void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told) {
-  SessionPtr kept = told ? nullptr : std::move(kept_session_);  // else the PendingCancel takes it
+void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool caller_notified) {
+  SessionPtr kept =
+      caller_notified ? nullptr : std::move(kept_session_);  // else the PendingCancel takes it
   if (keeps_ == Keeps::kUntilAnswered) {
     kept = session_.lock();
     keeping_timer_.Cancel();
   }
   if (outcome_) std::exchange(outcome_, nullptr)(session, answer);
-  if (told) return;
+  if (caller_notified) return;
   if (answer.ok() && answer->code != ReplyCode::kOk) answer = RefusalStatus(operation(), *answer);
-  Tell(session, answer);
+  NotifyCaller(session, answer);
 }
 
-void Call::End(const SessionPtr& session, absl::Status why, bool told) {
+void Call::End(const SessionPtr& session, absl::Status why, bool caller_notified) {
   absl::StatusOr<Reply> answer(std::move(why));
-  End(session, answer, told);
+  End(session, answer, caller_notified);
 }
 
 void Call::Fail(CallbackRunner& callbacks, CallPtr call, SessionPtr session, absl::Status why,
-                bool told) {
-  if (told) return call->End(session, std::move(why), told);
+                bool caller_notified) {
+  if (caller_notified) return call->End(session, std::move(why), caller_notified);
   callbacks.Run([call = std::move(call), session = std::move(session), why = std::move(why)] {
-    call->End(session, why, /*told=*/false);
+    call->End(session, why, /*caller_notified=*/false);
   });
 }
 
-bool Call::BeginsToWait(const Reply& reply) const {
+bool Call::IsQueuedReply(const Reply& reply) const {
   return std::holds_alternative<LockQueued>(reply.result) ||
          std::holds_alternative<Observing>(reply.result) ||
          (std::holds_alternative<AttemptInProgress>(reply.result) && !is_try());
 }
 
-bool Call::StandsInTheWay(bool cancelled) const {
+bool Call::MayBlockOthers(bool cancelled) const {
   if (std::holds_alternative<Observe>(operation())) return false;
-  return cancelled || queued_ != nullptr || (!is_try() && time_ < kDepartureTime);
+  return cancelled || queued_ != nullptr || (!is_try() && timeout_ < kCancelTimeout);
 }
 
-absl::StatusOr<Reply> Call::AnswerIn(EventBody& event) const {
+absl::StatusOr<Reply> Call::ReplyFromEvent(EventBody& event) const {
   Reply reply;
   if (auto* granted = std::get_if<LockGrantedEvent>(&event)) {
     reply.result = LockGranted{.token = granted->token,
@@ -138,50 +139,50 @@ absl::StatusOr<Reply> Call::AnswerIn(EventBody& event) const {
       return absl::PermissionDeniedError(absl::StrCat(
           "the wait for ", NameOf(operation()), " has ended, because no rule allows it any more"));
     }
-    return EndOfTime(/*silent=*/false, absl::OkStatus());
+    return ResultAtTimeout(/*silent=*/false, absl::OkStatus());
   }  // An OperationEndedEvent yields an empty reply.
   return reply;
 }
 
-absl::StatusOr<Reply> Call::EndOfTime(bool silent, const absl::Status& trouble) const {
-  if (!is_wait_) return LateStatus(operation(), time_, trouble);
+absl::StatusOr<Reply> Call::ResultAtTimeout(bool silent, const absl::Status& trouble) const {
+  if (!is_wait_) return TimedOutStatus(operation(), timeout_, trouble);
   if (queued_ == nullptr) {
-    return NoAnswerStatus(NameOf(operation()), is_try() ? kTryTime : time_, trouble);
+    return NoAnswerStatus(NameOf(operation()), is_try() ? kTryTimeout : timeout_, trouble);
   }
   if (!silent) return *queued_;
-  return absl::UnavailableError(
-      absl::StrCat("nothing came of ", NameOf(operation()), " within ", absl::FormatDuration(time_),
-                   ": it was waited for, and then the cluster did not answer any more"));
+  return absl::UnavailableError(absl::StrCat(
+      "nothing came of ", NameOf(operation()), " within ", absl::FormatDuration(timeout_),
+      ": it was waited for, and then the cluster did not answer any more"));
 }
 
-absl::Status Call::Failure(const absl::Status& why) const {
+absl::Status Call::StatusAfterFailure(const absl::Status& why) const {
   if (KindOf(why) == ErrorKind::kRefused) return why;
   if (is_wait_)
-    return NoAnswerStatus(NameOf(operation()), is_try() ? kTryTime : std::min(time_, kTryTime),
-                          why);
+    return NoAnswerStatus(NameOf(operation()),
+                          is_try() ? kTryTimeout : std::min(timeout_, kTryTimeout), why);
   return KindOf(why) == ErrorKind::kRetrySafe ? why : UncertainStatus(operation(), why);
 }
 
-absl::Status Call::Over(const absl::Status& why) const {
+absl::Status Call::StatusAfterSessionEnd(const absl::Status& why) const {
   if (is_wait_) return why;
   return sequence() == 0 ? NotDoneStatus(operation(), why) : UncertainStatus(operation(), why);
 }
 
 // ---- PendingCancel
 
-void Departure::Limit(const std::shared_ptr<Departure>& departure,
-                      std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit) {
+void PendingCancel::Limit(const std::shared_ptr<PendingCancel>& pending_cancel,
+                          std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit) {
   Loop& loop = callbacks->loop();
-  departure->callbacks_ = std::move(callbacks);
-  departure->timer_ = loop.At(loop.Now() + limit, [weak = std::weak_ptr(departure)] {
-    if (const auto late = weak.lock()) late->callbacks_->RunLater([late] { late->Tell(); });
+  pending_cancel->callbacks_ = std::move(callbacks);
+  pending_cancel->timer_ = loop.At(loop.Now() + limit, [weak = std::weak_ptr(pending_cancel)] {
+    if (const auto late = weak.lock()) late->callbacks_->RunLater([late] { late->NotifyCaller(); });
   });
 }
 
-void Departure::Tell() {
-  if (told_.exchange(true)) return;
+void PendingCancel::NotifyCaller() {
+  if (caller_notified_.exchange(true)) return;
   const SessionPtr kept = std::move(call_->kept_session_);
-  call_->Tell(nullptr, answer_);
+  call_->NotifyCaller(nullptr, answer_);
 }
 
 }  // namespace tenure::client_internal

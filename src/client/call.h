@@ -22,7 +22,7 @@
 namespace tenure::client_internal {
 
 class Call;
-class Departure;
+class PendingCancel;
 class SessionCore;
 
 // True for a "wait": an operation that the cluster may queue. Its effect ends with the session.
@@ -34,9 +34,9 @@ using StatusDone = absl::AnyInvocable<void(absl::Status) &&>;
 
 // How long a "try", such as TryLock(), waits for the cluster's answer. An open session adds its
 // round-trip time to this timeout and the next (SessionCore::PlusRoundTrips).
-inline constexpr absl::Duration kTryTime = absl::Seconds(5);
+inline constexpr absl::Duration kTryTimeout = absl::Seconds(5);
 // How long a caller waits for the cluster to confirm a cancel. Longer than a fail-over takes.
-inline constexpr absl::Duration kDepartureTime = absl::Seconds(2);
+inline constexpr absl::Duration kCancelTimeout = absl::Seconds(2);
 
 // The caller is "notified" (its callback runs) exactly once, with the answer or at its timeout.
 // What happens at the timeout depends on the operation:
@@ -52,15 +52,16 @@ class Call {
   // notified, and also if the caller has already timed out.
   using Outcome = absl::AnyInvocable<void(const SessionPtr&, const absl::StatusOr<Reply>&) &&>;
 
-  // `time`: how long the caller waits. A wait of zero is a try.
-  Call(Operation&& operation, absl::Duration time, Outcome&& outcome = nullptr, bool told = false);
+  // `timeout`: how long the caller waits. A wait of zero is a try.
+  Call(Operation&& operation, absl::Duration timeout, Outcome&& outcome = nullptr,
+       bool caller_notified = false);
   virtual ~Call() = default;
 
   const Operation& operation() const { return command_.operation; }
-  absl::Duration time() const { return time_; }
-  bool is_try() const { return is_wait_ && time_ == absl::ZeroDuration(); }
-  // Sets the remaining time, if part of `time` was spent before the session got the call.
-  void set_left(absl::Duration left) { left_ = left; }
+  absl::Duration timeout() const { return timeout_; }
+  bool is_try() const { return is_wait_ && timeout_ == absl::ZeroDuration(); }
+  // Sets the remaining time, if part of `timeout` was spent before the session got the call.
+  void set_time_left(absl::Duration left) { time_left_ = left; }
   // The time until the deadline. Valid only after SessionCore::Start().
   absl::Duration TimeLeft(Instant now) const;
 
@@ -69,28 +70,28 @@ class Call {
 
   // Ends the call. Call it without a mutex held. `caller_notified`: the caller was already
   // notified, or there is no caller.
-  void End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool told);
-  void End(const SessionPtr& session, absl::Status why, bool told);
+  void End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool caller_notified);
+  void End(const SessionPtr& session, absl::Status why, bool caller_notified);
   // Ends `call` with an error. Uses `callbacks` if the caller still has to be notified.
   static void Fail(CallbackRunner& callbacks, CallPtr call, SessionPtr session, absl::Status why,
-                   bool told);
+                   bool caller_notified);
 
  protected:
   // Runs the caller's callback. `answer` is an error, or a Reply with code kOk. A wait that times
   // out gets its first reply (LockQueued, Observing, AttemptInProgress) as its answer.
   // Destroys the callback afterwards. The call may stay in its session for much longer, and a
   // callback that owns a handle would keep that session open. An exception ends the process.
-  virtual void Tell(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept = 0;
+  virtual void NotifyCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept = 0;
 
  private:
-  friend class Departure;
+  friend class PendingCancel;
   friend class SessionCore;
 
   // How long a call keeps its session alive. Closing the session makes some changes redundant, such
   // as a release.
   enum class Keeps : std::uint8_t {
     kNever,          // a wait, or such a change without a caller
-    kUntilTold,      // such a change with a caller, whose guard may be the last handle
+    kUntilNotified,  // such a change with a caller, whose guard may be the last handle
     kUntilAnswered,  // every other change, also past its timeout
   };
   static Keeps KeepsFor(const Operation& operation, bool has_caller);
@@ -100,30 +101,30 @@ class Call {
   // claimed before. Requires the session's mutex. So no timer outlives the session, which keeps the
   // Loop alive.
   bool ClaimCaller();
-  // Sets the operation's wait_ns. Returns the caller's timeout, which is `try_time` for a try.
-  absl::Duration PrepareToWait(absl::Duration try_time);
+  // Sets the operation's wait_ns. Returns the caller's timeout, which is `try_timeout` for a try.
+  absl::Duration PrepareToWait(absl::Duration try_timeout);
   // Whether `reply` says that the answer follows as an event.
-  bool BeginsToWait(const Reply& reply) const;
+  bool IsQueuedReply(const Reply& reply) const;
   // True if the caller must wait for the cluster to confirm the cancel, because this wait may block
   // other requests. False for an Observe, and for a try or a wait of kCancelTimeout or more that
   // timed out without any reply.
-  bool StandsInTheWay(bool cancelled) const;
+  bool MayBlockOthers(bool cancelled) const;
   // Converts `event` into the equivalent reply to the command.
-  absl::StatusOr<Reply> AnswerIn(EventBody& event) const;
+  absl::StatusOr<Reply> ReplyFromEvent(EventBody& event) const;
   // The caller's result at its timeout. `silent`: the session's renewals go unanswered. `trouble`:
   // why the cluster does not answer, if known.
-  absl::StatusOr<Reply> EndOfTime(bool silent, const absl::Status& trouble) const;
+  absl::StatusOr<Reply> ResultAtTimeout(bool silent, const absl::Status& trouble) const;
   // The caller's status if the backend failed the call, or if the session ended.
-  absl::Status Failure(const absl::Status& why) const;
-  absl::Status Over(const absl::Status& why) const;
+  absl::Status StatusAfterFailure(const absl::Status& why) const;
+  absl::Status StatusAfterSessionEnd(const absl::Status& why) const;
 
   // SessionCore::Send() fills in all fields except the operation, under the session's mutex. The
   // sequence is 0 until then.
   Command command_;
-  const absl::Duration time_;
-  absl::Duration left_;  // the rest of timeout_ when the session got the call
+  const absl::Duration timeout_;
+  absl::Duration time_left_;  // the rest of timeout_ when the session got the call
   const bool is_wait_;
-  const bool frees_;  // IsReserved(): may use the reserved share of the session's window
+  const bool is_reserved_;  // IsReserved(): may use the reserved share of the session's window
   const Keeps keeps_;
 
   // SessionCore::Start() sets these three before it shares the call. They are constant afterwards.
@@ -132,13 +133,13 @@ class Call {
   Instant deadline_ = Instant::InfiniteFuture();
 
   // The session's mutex guards these four.
-  bool told_;                            // also true if there is no caller
-  std::unique_ptr<const Reply> queued_;  // the reply that said "queued"
-  TimerHandle timer_;                    // runs until ClaimCaller()
-  std::weak_ptr<Departure> departure_;   // set after a timeout or a cancel
+  bool caller_notified_;                         // also true if there is no caller
+  std::unique_ptr<const Reply> queued_;          // the reply that said "queued"
+  TimerHandle timer_;                            // runs until ClaimCaller()
+  std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel
 
-  std::atomic<bool> given_back_{false};
-  SessionPtr kept_session_;    // Keeps::kUntilTold
+  std::atomic<bool> late_grant_released_{false};
+  SessionPtr kept_session_;    // Keeps::kUntilNotified
   TimerHandle keeping_timer_;  // kUntilAnswered: never fires; its callback owns the session
   Outcome outcome_;
   StopHook on_stop_;  // only SessionCore::Start and the destructor touch it
@@ -147,52 +148,53 @@ class Call {
 // Delays the callback of a wait that timed out or was cancelled, until the wait is undone. The
 // CancelWait and the releases of a late grant share this object. The last answer destroys it, and
 // the destructor notifies the caller. So the old wait cannot block the caller's next request.
-class Departure {
+class PendingCancel {
  public:
-  explicit Departure(CallPtr call) : call_(std::move(call)) {}
-  ~Departure() { Tell(); }
+  explicit PendingCancel(CallPtr call) : call_(std::move(call)) {}
+  ~PendingCancel() { NotifyCaller(); }
 
   // Call this before the object is shared.
   void set_answer(absl::StatusOr<Reply> answer) { answer_ = std::move(answer); }
   // Notifies the caller after `limit` at the latest. Call once, before sharing the object.
-  static void Limit(const std::shared_ptr<Departure>& departure,
+  static void Limit(const std::shared_ptr<PendingCancel>& pending_cancel,
                     std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit);
 
  private:
-  void Tell();
+  void NotifyCaller();
 
   const CallPtr call_;
   absl::StatusOr<Reply> answer_;
-  std::atomic<bool> told_{false};
+  std::atomic<bool> caller_notified_{false};
   std::shared_ptr<CallbackRunner> callbacks_;  // keeps the timer's Loop alive
   TimerHandle timer_;
 };
 
 // Implements Call::NotifyCaller with `notify(session, call, answer)`. The calls of a lock and of an
 // unlock have the same size, so that each reuses the cached memory of the previous call.
-template <typename Teller>
+template <typename Notifier>
 class CallWith final : public Call {
  public:
-  CallWith(Teller&& tell, Operation&& operation, absl::Duration time, Outcome&& outcome = nullptr,
-           bool told = false)
-      : Call(std::move(operation), time, std::move(outcome), told), tell_(std::move(tell)) {}
+  CallWith(Notifier&& notify, Operation&& operation, absl::Duration timeout,
+           Outcome&& outcome = nullptr, bool caller_notified = false)
+      : Call(std::move(operation), timeout, std::move(outcome), caller_notified),
+        notify_(std::move(notify)) {}
 
  private:
-  void Tell(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept override {
-    (*tell_)(session, *this, answer);
-    tell_.reset();
+  void NotifyCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept override {
+    (*notify_)(session, *this, answer);
+    notify_.reset();
   }
-  std::optional<Teller> tell_;
+  std::optional<Notifier> notify_;
 };
 
 // Makes a call for a wait (see IsWait).
-template <typename Teller>
-CallPtr NewWait(Operation&& operation, absl::Duration time, Teller tell) {
-  return std::make_shared<CallWith<Teller>>(std::move(tell), std::move(operation), time);
+template <typename Notifier>
+CallPtr NewWait(Operation&& operation, absl::Duration timeout, Notifier notify) {
+  return std::make_shared<CallWith<Notifier>>(std::move(notify), std::move(operation), timeout);
 }
 
 // Makes a call for an operation that is not a wait. `done` may be null.
-CallPtr NewChange(Operation&& operation, absl::Duration time = absl::InfiniteDuration(),
+CallPtr NewChange(Operation&& operation, absl::Duration timeout = absl::InfiniteDuration(),
                   StatusDone&& done = nullptr, Call::Outcome&& outcome = nullptr);
 
 }  // namespace tenure::client_internal

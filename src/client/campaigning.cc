@@ -9,7 +9,7 @@
 
 namespace tenure::client_internal {
 
-std::optional<absl::Duration> Recampaign::After(const absl::Status& why) {
+std::optional<absl::Duration> CampaignBackoff::PauseAfter(const absl::Status& why) {
   // A lost implicit session is reopened, so a retry can succeed. A lost explicit session is final.
   const bool over = why.code() == absl::StatusCode::kFailedPrecondition && !core_.HasOwnSession() &&
                     core_.Refusal().ok();
@@ -30,19 +30,19 @@ void Campaigning::Start(std::shared_ptr<HandleCore> core, CampaignOptions option
     if (stopped != nullptr && stopped->core_->Refusal().ok())
       stopped->core_->loop().Post([stopped] { stopped->EndPause(); });
   });
-  self->GoOn();
+  self->PostCampaign();
 }
 
 Campaigning::Campaigning(std::shared_ptr<HandleCore> core, CampaignOptions options, Lead lead,
                          StatusDone done)
     : core_(std::move(core)),
       options_(std::move(options)),
-      next_(*core_),
+      backoff_(*core_),
       lead_(std::move(lead)),
       done_(std::move(done)),
       stop_(options_.cancel, core_->group()->ending()) {}
 
-void Campaigning::GoOn() {
+void Campaigning::PostCampaign() {
   if (!core_->Refusal().ok()) return;
   core_->loop().Post([self = shared_from_this()] { self->Campaign(); });
 }
@@ -59,9 +59,10 @@ void Campaigning::Campaign() {
 
 void Campaigning::OnAnswer(absl::StatusOr<Leadership> answer) {
   if (answer.ok()) {
-    next_.Elected();
+    backoff_.Reset();
     // The next campaign starts when `lead_` has returned, and `again` was called or dropped.
-    const std::shared_ptr<void> term(nullptr, [self = shared_from_this()](void*) { self->GoOn(); });
+    const std::shared_ptr<void> term(nullptr,
+                                     [self = shared_from_this()](void*) { self->PostCampaign(); });
     thrown_ = RunCatching("the leader's function", [&] {
       lead_(*std::move(answer), [again = term]() mutable { again.reset(); });
     });
@@ -70,7 +71,7 @@ void Campaigning::OnAnswer(absl::StatusOr<Leadership> answer) {
   const bool cancelled = answer.status().code() == absl::StatusCode::kCancelled;
   if (cancelled && options_.cancel.stop_requested()) return RunCallback(done_, absl::OkStatus());
   const std::optional<absl::Duration> pause =
-      cancelled ? std::nullopt : next_.After(answer.status());
+      cancelled ? std::nullopt : backoff_.PauseAfter(answer.status());
   if (!pause.has_value()) return RunCallback(done_, answer.status());
   PauseFor(*pause);
 }
@@ -79,10 +80,10 @@ void Campaigning::PauseFor(absl::Duration pause) {
   Loop& loop = core_->loop();
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    pauses_ = true;
+    paused_ = true;
     pause_ = loop.At(loop.Now() + pause, [self = shared_from_this()] { self->EndPause(); });
   }
-  // A stop request that came before pauses_ was set has not ended this pause.
+  // A stop request that came before paused_ was set has not ended this pause.
   if (stop_.token().stop_requested()) loop.Post([self = shared_from_this()] { self->EndPause(); });
 }
 
@@ -91,7 +92,7 @@ void Campaigning::EndPause() {
   TimerHandle ended;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (!std::exchange(pauses_, false)) return;
+    if (!std::exchange(paused_, false)) return;
     ended = std::move(pause_);
   }
   Campaign();

@@ -18,13 +18,13 @@
 namespace tenure::client_internal {
 
 // The backoff between failed campaigns. Not thread-safe.
-class Recampaign {
+class CampaignBackoff {
  public:
-  explicit Recampaign(const HandleCore& core) : core_(core) {}
+  explicit CampaignBackoff(const HandleCore& core) : core_(core) {}
 
-  void Elected() { pause_ = absl::ZeroDuration(); }
+  void Reset() { pause_ = absl::ZeroDuration(); }
   // The pause after a campaign that failed with `why`, or nullopt if a retry cannot help.
-  std::optional<absl::Duration> After(const absl::Status& why);
+  std::optional<absl::Duration> PauseAfter(const absl::Status& why);
 
  private:
   const HandleCore& core_;
@@ -44,7 +44,7 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
               StatusDone done);
 
   // Posts the next campaign to the Loop, so that terms that end at once do not grow the stack.
-  void GoOn();
+  void PostCampaign();
   void Campaign();
   void OnAnswer(absl::StatusOr<Leadership> answer);
   void PauseFor(absl::Duration pause);
@@ -52,13 +52,13 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
 
   const std::shared_ptr<HandleCore> core_;
   const CampaignOptions options_;
-  Recampaign next_;
+  CampaignBackoff backoff_;
   Lead lead_;
   StatusDone done_;
   absl::Status thrown_;    // what `lead_` threw
   const EitherStop stop_;  // the caller's token, or the coordinator's shutdown
   std::mutex mutex_;
-  bool pauses_ = false;
+  bool paused_ = false;
   TimerHandle pause_;  // its callback keeps this object alive
   StopHook on_stop_;
 };

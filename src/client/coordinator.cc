@@ -19,7 +19,7 @@ namespace {
 // Wraps `core` in a second reference count, for handles only. The last handle waits for running
 // callbacks, because a callback that has just woken this thread may still hold the core. If that
 // callback dropped the last reference, sessions would be closed on a thread that is never joined.
-std::shared_ptr<CoordinatorCore> Held(std::shared_ptr<CoordinatorCore> core) {
+std::shared_ptr<CoordinatorCore> WithHandleCount(std::shared_ptr<CoordinatorCore> core) {
   return {core.get(), [core](CoordinatorCore* /*same*/) mutable {
             if (!core->InForkedChild()) core->backend().Settle();
             core = nullptr;
@@ -59,8 +59,8 @@ ChangeMembers Recovery(absl::string_view name, RecoverOptions& options) {
   return change;
 }
 
-BreakLock Broken(ObjectKind kind, absl::string_view scope, absl::string_view name, Revision token,
-                 absl::string_view reason) {
+BreakLock BreakOf(ObjectKind kind, absl::string_view scope, absl::string_view name, Revision token,
+                  absl::string_view reason) {
   return {kind, std::string(scope), std::string(name), token, std::string(reason)};
 }
 
@@ -80,9 +80,10 @@ absl::Status Break(const std::shared_ptr<CoordinatorCore>& core, BreakLock broke
 }  // namespace
 
 Coordinator::Coordinator(std::shared_ptr<Backend> backend, CoordinatorOptions options)
-    : core_(backend == nullptr ? nullptr
-                               : Held(client_internal::MakeForThisProcess<CoordinatorCore>(
-                                     std::move(backend), std::move(options)))) {}
+    : core_(backend == nullptr
+                ? nullptr
+                : WithHandleCount(client_internal::MakeForThisProcess<CoordinatorCore>(
+                      std::move(backend), std::move(options)))) {}
 
 Mutex Coordinator::mutex(TextArg name) const {
   return Mutex(std::make_shared<HandleCore>(name, core_));
@@ -205,30 +206,31 @@ void Coordinator::RecoverMember(TextArg name, RecoverOptions options, StatusCall
 
 absl::Status Coordinator::BreakLock(TextArg name, Revision token, TextArg reason,
                                     DurationArg timeout) {
-  return Break(core_, Broken(ObjectKind::kLock, "", name, token, reason), timeout);
+  return Break(core_, BreakOf(ObjectKind::kLock, "", name, token, reason), timeout);
 }
 void Coordinator::BreakLock(TextArg name, Revision token, TextArg reason, DurationArg timeout,
                             absl::AnyInvocable<void(absl::Status) &&> done) {
-  Break(core_, Broken(ObjectKind::kLock, "", name, token, reason), timeout, std::move(done));
+  Break(core_, BreakOf(ObjectKind::kLock, "", name, token, reason), timeout, std::move(done));
 }
 
 absl::Status Coordinator::BreakLeadership(TextArg name, Revision term, TextArg reason,
                                           DurationArg timeout) {
-  return Break(core_, Broken(ObjectKind::kElection, "", name, term, reason), timeout);
+  return Break(core_, BreakOf(ObjectKind::kElection, "", name, term, reason), timeout);
 }
 void Coordinator::BreakLeadership(TextArg name, Revision term, TextArg reason, DurationArg timeout,
                                   absl::AnyInvocable<void(absl::Status) &&> done) {
-  Break(core_, Broken(ObjectKind::kElection, "", name, term, reason), timeout, std::move(done));
+  Break(core_, BreakOf(ObjectKind::kElection, "", name, term, reason), timeout, std::move(done));
 }
 
 absl::Status Coordinator::BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason,
                                        DurationArg timeout) {
-  return Break(core_, Broken(ObjectKind::kOperation, scope, key, token, reason), timeout);
+  return Break(core_, BreakOf(ObjectKind::kOperation, scope, key, token, reason), timeout);
 }
 void Coordinator::BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason,
                                DurationArg timeout,
                                absl::AnyInvocable<void(absl::Status) &&> done) {
-  Break(core_, Broken(ObjectKind::kOperation, scope, key, token, reason), timeout, std::move(done));
+  Break(core_, BreakOf(ObjectKind::kOperation, scope, key, token, reason), timeout,
+        std::move(done));
 }
 
 absl::Status Coordinator::SetQuota(Quota quota, DurationArg timeout) {

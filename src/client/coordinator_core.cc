@@ -69,17 +69,17 @@ std::shared_ptr<CoordinatorCore::Waiter> CoordinatorCore::AddWaiter(const Openin
   waiter->done = std::move(done);
   if (limit == absl::InfiniteDuration()) return waiter;
   Loop& loop = backend_->loop();
-  waiter->timer = loop.At(
-      loop.Now() + limit,
-      [weak = weak_from_this(), its = std::weak_ptr(opening), late = std::weak_ptr(waiter), limit] {
+  waiter->timer =
+      loop.At(loop.Now() + limit, [weak = weak_from_this(), weak_opening = std::weak_ptr(opening),
+                                   weak_waiter = std::weak_ptr(waiter), limit] {
         const auto self = weak.lock();
-        const OpeningPtr left = its.lock();
-        if (self == nullptr || left == nullptr) return;
+        const OpeningPtr pending = weak_opening.lock();
+        if (self == nullptr || pending == nullptr) return;
         const absl::Status trouble = self->backend_->Trouble();
-        self->Leave(left, late.lock(),
-                    absl::UnavailableError(
-                        absl::StrCat("no session was opened within ", absl::FormatDuration(limit),
-                                     trouble.ok() ? "" : ": ", trouble.message())));
+        self->FailWaiter(pending, weak_waiter.lock(),
+                         absl::UnavailableError(absl::StrCat(
+                             "no session was opened within ", absl::FormatDuration(limit),
+                             trouble.ok() ? "" : ": ", trouble.message())));
       });
   return waiter;
 }
@@ -105,7 +105,7 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
   const std::shared_ptr<Waiter> waiter = AddWaiter(opening, limit, std::move(done));
   lock.unlock();
   if (first) Open(opening);
-  LeaveOnStop(opening, waiter, std::move(cancel));
+  FailWaiterOnStop(opening, waiter, std::move(cancel));
 }
 
 void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
@@ -123,17 +123,17 @@ void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
   const auto waiter = AddWaiter(opening, absl::InfiniteDuration(), std::move(done));
   lock.unlock();
   Open(opening);
-  LeaveOnStop(opening, waiter, std::move(cancel));
+  FailWaiterOnStop(opening, waiter, std::move(cancel));
 }
 
 void CoordinatorCore::Open(const OpeningPtr& opening) {
   const SessionPtr session = opening->session;
-  session->Open(
-      [weak = weak_from_this(), its = std::weak_ptr(opening)](absl::StatusOr<SessionPtr> opened) {
-        const auto self = weak.lock();
-        const OpeningPtr answered = its.lock();
-        if (self != nullptr && answered != nullptr) self->OnOpened(answered, std::move(opened));
-      });
+  session->Open([weak = weak_from_this(),
+                 weak_opening = std::weak_ptr(opening)](absl::StatusOr<SessionPtr> opened) {
+    const auto self = weak.lock();
+    const OpeningPtr answered = weak_opening.lock();
+    if (self != nullptr && answered != nullptr) self->OnOpened(answered, std::move(opened));
+  });
 }
 
 void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<SessionPtr> session) {
@@ -163,21 +163,23 @@ void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<Session
   }
 }
 
-void CoordinatorCore::LeaveOnStop(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
-                                  std::stop_token cancel) {
-  const auto leave = [weak = weak_from_this(), its = std::weak_ptr(opening),
-                      who = std::weak_ptr(waiter)] {
+void CoordinatorCore::FailWaiterOnStop(const OpeningPtr& opening,
+                                       const std::shared_ptr<Waiter>& waiter,
+                                       std::stop_token cancel) {
+  const auto fail_waiter = [weak = weak_from_this(), weak_opening = std::weak_ptr(opening),
+                            weak_waiter = std::weak_ptr(waiter)] {
     const auto self = weak.lock();
-    const OpeningPtr left = its.lock();
-    if (self == nullptr || left == nullptr || self->InForkedChild()) return;
-    self->Leave(left, who.lock(), absl::CancelledError("cancelled before it had a session"));
+    const OpeningPtr pending = weak_opening.lock();
+    if (self == nullptr || pending == nullptr || self->InForkedChild()) return;
+    self->FailWaiter(pending, weak_waiter.lock(),
+                     absl::CancelledError("cancelled before it had a session"));
   };
-  waiter->on_stop = StopHook(std::move(cancel), leave);
-  waiter->on_ending = StopHook(group_->ending(), leave);
+  waiter->on_stop = StopHook(std::move(cancel), fail_waiter);
+  waiter->on_ending = StopHook(group_->ending(), fail_waiter);
 }
 
-void CoordinatorCore::Leave(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
-                            absl::Status why) {
+void CoordinatorCore::FailWaiter(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
+                                 absl::Status why) {
   OpeningPtr given_up;  // dropped outside of the lock
   {
     const std::lock_guard lock(mutex_);

@@ -69,9 +69,10 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   void Open(const OpeningPtr& opening);
   void OnOpened(const OpeningPtr& opening, absl::StatusOr<SessionPtr> session);
   // Fails `waiter` with kCancelled when `cancel` is stopped or the coordinator shuts down.
-  void LeaveOnStop(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
-                   std::stop_token cancel);
-  void Leave(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter, absl::Status why);
+  void FailWaiterOnStop(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
+                        std::stop_token cancel);
+  void FailWaiter(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
+                  absl::Status why);
 
   const std::shared_ptr<Backend> backend_;
   const std::shared_ptr<CallbackRunner> callbacks_;

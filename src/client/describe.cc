@@ -17,17 +17,17 @@ std::string Seconds(std::int64_t ns) {
   return absl::StrFormat("%.1f s", static_cast<double>(ns) / 1e9);
 }
 
-std::string Who(const LockHolder& holder) {
+std::string DescribeHolder(const LockHolder& holder) {
   return absl::StrCat(holder.label.empty() ? "somebody" : holder.label, " (session ",
                       holder.session, ", token ", holder.token, ") for ", Seconds(holder.held_ns));
 }
 
-std::string Waiting(std::uint64_t waiting, absl::string_view before) {
+std::string DescribeWaiters(std::uint64_t waiting, absl::string_view before) {
   if (waiting == 0) return "nobody else is waiting";
   return absl::StrCat(waiting, waiting == 1 ? " is" : " are", " waiting", before);
 }
 
-std::string HeldBack(absl::string_view name, std::int64_t held_back_ns, Revision delay) {
+std::string DescribeHoldBack(absl::string_view name, std::int64_t held_back_ns, Revision delay) {
   return absl::StrCat(name, " was to be granted to nobody for another ", Seconds(held_back_ns),
                       delay == 0 ? ", as this cluster is new and lets holders of an earlier one "
                                    "run out"
@@ -39,9 +39,9 @@ constexpr bool kIsOneOf = (std::is_same_v<T, Others> || ...);
 
 // A command that names the grant that it ends or changes.
 template <typename T>
-constexpr bool kIsOfHolder = kIsOneOf<T, ReleaseLock, Resign, Downgrade, Proclaim, HandOver>;
+constexpr bool kIsHolderCommand = kIsOneOf<T, ReleaseLock, Resign, Downgrade, Proclaim, HandOver>;
 template <typename T>
-constexpr bool kIsOfAttempt = kIsOneOf<T, FinishAttempt, Checkpoint, Extend>;
+constexpr bool kIsAttemptCommand = kIsOneOf<T, FinishAttempt, Checkpoint, Extend>;
 
 absl::Status NotCurrent(absl::string_view key, Revision token, absl::string_view why) {
   return absl::AbortedError(absl::StrCat("attempt ", token, " at '", key,
@@ -51,7 +51,7 @@ absl::Status NotCurrent(absl::string_view key, Revision token, absl::string_view
 }
 
 // Describes an operation for error messages: "the release of invoices/42".
-struct What {
+struct DescribeOperation {
   std::string operator()(const ReleaseLock& one) const { return "the release of " + one.name; }
   std::string operator()(const Resign& one) const { return "the release of " + one.name; }
   std::string operator()(const Downgrade& one) const { return "the downgrade of " + one.name; }
@@ -64,7 +64,7 @@ struct What {
   }
   template <typename T>
   std::string operator()(const T& one) const {
-    if constexpr (kIsOfAttempt<T>) return "a step of '" + one.key + "'";
+    if constexpr (kIsAttemptCommand<T>) return "a step of '" + one.key + "'";
     return "the call";
   }
 };
@@ -103,7 +103,7 @@ absl::Status RefusalStatus(const Operation& operation, const Reply& reply) {
   }
   return std::visit(
       [&reply]<typename T>(const T& one) {
-        if constexpr (kIsOfAttempt<T>) return NotCurrent(one.key, one.token, reply.message);
+        if constexpr (kIsAttemptCommand<T>) return NotCurrent(one.key, one.token, reply.message);
         return RefusalStatus(reply);
       },
       operation);
@@ -112,8 +112,8 @@ absl::Status RefusalStatus(const Operation& operation, const Reply& reply) {
 absl::Status NotDoneStatus(const Operation& operation, const absl::Status& why) {
   return std::visit(
       [&why]<typename T>(const T& one) {
-        if constexpr (kIsOfAttempt<T>) return NotCurrent(one.key, one.token, why.message());
-        if constexpr (kIsOfHolder<T>) {
+        if constexpr (kIsAttemptCommand<T>) return NotCurrent(one.key, one.token, why.message());
+        if constexpr (kIsHolderCommand<T>) {
           return absl::NotFoundError(
               absl::StrCat(one.name, " was not held any more: ", why.message()));
         }
@@ -123,16 +123,17 @@ absl::Status NotDoneStatus(const Operation& operation, const absl::Status& why) 
 }
 
 absl::Status UncertainStatus(const Operation& operation, const absl::Status& why) {
-  return absl::UnknownError(absl::StrCat("no answer will come to ", std::visit(What(), operation),
+  return absl::UnknownError(absl::StrCat("no answer will come to ",
+                                         std::visit(DescribeOperation(), operation),
                                          ": it happened, or it did not (", why.message(), ")"));
 }
 
-absl::Status LateStatus(const Operation& operation, absl::Duration time,
-                        const absl::Status& trouble) {
+absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
+                            const absl::Status& trouble) {
   return absl::DeadlineExceededError(absl::StrCat(
-      "no answer to ", std::visit(What(), operation), " within ", absl::FormatDuration(time),
-      trouble.ok() ? "" : " (", trouble.message(), trouble.ok() ? "" : ")",
-      "; it goes on in the background until the lease is over"));
+      "no answer to ", std::visit(DescribeOperation(), operation), " within ",
+      absl::FormatDuration(timeout), trouble.ok() ? "" : " (", trouble.message(),
+      trouble.ok() ? "" : ")", "; it goes on in the background until the lease is over"));
 }
 
 absl::Status RefusalStatus(const Reply& reply) {
@@ -167,35 +168,38 @@ absl::Status RefusalStatus(const Reply& reply) {
   return absl::UnknownError(reply.message);
 }
 
-absl::Status HeldStatus(absl::string_view name, bool led, const LockHeld& held) {
+absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held) {
   const absl::string_view which = held.name.empty() ? name : absl::string_view(held.name);
   const std::string of = which == name ? "" : absl::StrCat(name, " was not acquired: ");
   if (held.held_back_ns > 0) {
-    return absl::AbortedError(absl::StrCat(of, HeldBack(which, held.held_back_ns, held.delay)));
+    return absl::AbortedError(
+        absl::StrCat(of, DescribeHoldBack(which, held.held_back_ns, held.delay)));
   }
   if (held.holder.session == 0) {
-    return absl::AbortedError(
-        absl::StrCat(of, which, " is being handed over; ", Waiting(held.waiting, " before you")));
+    return absl::AbortedError(absl::StrCat(of, which, " is being handed over; ",
+                                           DescribeWaiters(held.waiting, " before you")));
   }
-  return absl::AbortedError(absl::StrCat(of, which, led ? " is led by " : " is held by ",
-                                         Who(held.holder), "; ",
-                                         Waiting(held.waiting, " before you")));
+  return absl::AbortedError(absl::StrCat(of, which, is_election ? " is led by " : " is held by ",
+                                         DescribeHolder(held.holder), "; ",
+                                         DescribeWaiters(held.waiting, " before you")));
 }
 
-absl::Status WaitOverStatus(absl::string_view name, bool led, absl::Duration wait,
-                            const LockQueued& queued) {
+absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::Duration wait,
+                                const LockQueued& queued) {
   const absl::string_view which = queued.name.empty() ? name : absl::string_view(queued.name);
   std::string then;
   if (queued.held_back_ns > 0) {
-    then = HeldBack(which, queued.held_back_ns, queued.delay);
+    then = DescribeHoldBack(which, queued.held_back_ns, queued.delay);
   } else if (queued.holder.session == 0) {
     then = absl::StrCat(which, " was being handed over");
   } else {
-    then = absl::StrCat(which, led ? " was led by " : " was held by ", Who(queued.holder));
+    then = absl::StrCat(which, is_election ? " was led by " : " was held by ",
+                        DescribeHolder(queued.holder));
   }
-  return absl::AbortedError(absl::StrCat(
-      name, led ? " was not won within " : " was not acquired within ", absl::FormatDuration(wait),
-      "; when the wait began, ", then, ", and ", Waiting(queued.ahead, " before you")));
+  return absl::AbortedError(
+      absl::StrCat(name, is_election ? " was not won within " : " was not acquired within ",
+                   absl::FormatDuration(wait), "; when the wait began, ", then, ", and ",
+                   DescribeWaiters(queued.ahead, " before you")));
 }
 
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last) {
@@ -210,7 +214,7 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
   return absl::UnavailableError(message);
 }
 
-std::string WhoAttempts(const AttemptInProgress& progress) {
+std::string DescribeAttempt(const AttemptInProgress& progress) {
   if (progress.held_back_ns > 0) {
     return absl::StrCat(
         "for another ", Seconds(progress.held_back_ns),
@@ -218,9 +222,9 @@ std::string WhoAttempts(const AttemptInProgress& progress) {
             ? " this new cluster starts no attempt, so that those of an earlier one run out"
             : " nobody gets its lock, whose last holder was lost and had asked for a lock_delay");
   }
-  const std::string waiting = Waiting(progress.ahead, "");
+  const std::string waiting = DescribeWaiters(progress.ahead, "");
   if (progress.holder.session == 0) return absl::StrCat("nobody attempts it now; ", waiting);
-  return absl::StrCat("it is attempted by ", Who(progress.holder), "; ", waiting);
+  return absl::StrCat("it is attempted by ", DescribeHolder(progress.holder), "; ", waiting);
 }
 
 absl::Status BrokenStatus(absl::string_view what, absl::string_view name, absl::string_view by) {

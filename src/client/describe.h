@@ -24,20 +24,20 @@ absl::Status NotDoneStatus(const Operation& operation, const absl::Status& why);
 // The session or the connection ended before the command was answered.
 absl::Status UncertainStatus(const Operation& operation, const absl::Status& why);
 // The caller timed out, but the command continues. `trouble`: the cause, or OK if unknown.
-absl::Status LateStatus(const Operation& operation, absl::Duration time,
-                        const absl::Status& trouble);
+absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
+                            const absl::Status& trouble);
 
 // "invoices/42 is held by host-3 (session 7340041, token 1841) for 12.4 s; 3 are waiting before
 // you". `is_election`: `name` names an election.
-absl::Status HeldStatus(absl::string_view name, bool led, const LockHeld& held);
+absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held);
 // Like HeldStatus, for a wait that timed out. Describes the lock as it was when the wait began.
-absl::Status WaitOverStatus(absl::string_view name, bool led, absl::Duration wait,
-                            const LockQueued& queued);
+absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::Duration wait,
+                                const LockQueued& queued);
 // The cluster never answered the wait. `last` is the last failure, or OK.
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last);
 
 // "host-3 (session 7340041, token 1841) has been running it for 12.4 s; 3 are waiting".
-std::string WhoAttempts(const AttemptInProgress& progress);
+std::string DescribeAttempt(const AttemptInProgress& progress);
 
 // A grant was revoked: "invoices/42 was broken by root@ops (session 7340041): it is stuck".
 // `by`: as in BreakRecord.

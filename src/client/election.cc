@@ -85,11 +85,11 @@ Leadership& Leadership::operator=(Leadership&& other) noexcept {
 
 Leadership::~Leadership() {
   // GiveUp() is false during and after a hand-over.
-  if (grant_ != nullptr && state_->lead.GiveUp() && grant_->GiveAway()) grant_->GiveBack();
+  if (grant_ != nullptr && state_->lead.GiveUp() && grant_->MarkReleased()) grant_->Release();
 }
 
 client_internal::Grant* Leadership::held() const {
-  return grant_ == nullptr || grant_->given_away() ? nullptr : grant_.get();
+  return grant_ == nullptr || grant_->released() ? nullptr : grant_.get();
 }
 
 const std::string& Leadership::name() const {
@@ -142,8 +142,8 @@ absl::Status Leadership::Resign(DurationArg timeout) {
 }
 void Leadership::Resign(DurationArg timeout, Done done) {
   if (Refuses(GroupOf(held()), done)) return;
-  if (!grant_->GiveAway()) return RunCallback(done, client_internal::EmptyStatus());
-  grant_->GiveBack(timeout, std::move(done));
+  if (!grant_->MarkReleased()) return RunCallback(done, client_internal::EmptyStatus());
+  grant_->Release(timeout, std::move(done));
 }
 
 absl::Status Leadership::HandOver(const Candidate& candidate, DurationArg timeout) {
@@ -169,7 +169,7 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
     if (KindOf(answer.status()) == ErrorKind::kUncertain) return;
     const ReplyCode code = answer.ok() ? answer->code : ReplyCode::kInvalid;
     const std::shared_ptr<client_internal::Grant> given = grant.lock();
-    if (code == ReplyCode::kOk && given != nullptr) given->GiveAway();
+    if (code == ReplyCode::kOk && given != nullptr) given->MarkReleased();
     if (code == ReplyCode::kOk || code == ReplyCode::kNotHeld) {
       state->lead.GiveUp();
     } else if (!state->lead.TakeBack() && session != nullptr) {
@@ -207,11 +207,11 @@ absl::Status Election::Run(const CampaignOptions& options,
                            absl::FunctionRef<void(Leadership&)> lead) {
   const std::shared_ptr<HandleCore> core = HandleCore::Of(core_);
   if (absl::Status refusal = core->Refusal(); !refusal.ok()) return refusal;
-  client_internal::Recampaign next(*core);
+  client_internal::CampaignBackoff backoff(*core);
   while (!options.cancel.stop_requested()) {
     absl::StatusOr<Leadership> leadership = Campaign(options);
     if (leadership.ok()) {
-      next.Elected();
+      backoff.Reset();
       lead(*leadership);
       continue;  // the destructor of `leadership` resigns
     }
@@ -219,7 +219,7 @@ absl::Status Election::Run(const CampaignOptions& options,
       return options.cancel.stop_requested() ? absl::OkStatus() : leadership.status();
     }
     // A blocking Campaign() always fails on the Loop's thread, so do not retry there.
-    const std::optional<absl::Duration> pause = next.After(leadership.status());
+    const std::optional<absl::Duration> pause = backoff.PauseAfter(leadership.status());
     if (!pause.has_value() || core->loop().OnLoop()) return leadership.status();
     const client_internal::EitherStop stop(options.cancel, core->group()->ending());
     Pause(core->loop(), *pause, stop.token());

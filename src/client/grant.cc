@@ -19,12 +19,12 @@ Grant::~Grant() {
   if (listed_) core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
 }
 
-void Grant::GiveBack(absl::Duration time, StatusDone&& done) {
+void Grant::Release(absl::Duration timeout, StatusDone&& done) {
   core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
   listed_ = false;
   Operation release = kind_ == GrantKind::kElection ? Operation(Resign{name_, token()})
                                                     : Operation(ReleaseLock{name_, token()});
-  core_->Start(NewChange(std::move(release), time, std::move(done)));
+  core_->Start(NewChange(std::move(release), timeout, std::move(done)));
 }
 
 std::stop_token Grant::lost() {
@@ -33,7 +33,7 @@ std::stop_token Grant::lost() {
     if (!lost_.has_value()) {
       lost_.emplace();
       // This runs no callback under the mutex, because no token has been handed out yet.
-      if (broken_.load(std::memory_order_acquire) || (grants.all_lost() && !given_away())) {
+      if (broken_.load(std::memory_order_acquire) || (grants.all_lost() && !released())) {
         lost_->request_stop();
       }
     }
@@ -64,18 +64,18 @@ absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer
   if (!answer.ok()) return answer.status();
   if (std::holds_alternative<LockGranted>(answer->result)) return absl::OkStatus();
   const std::string name = NameOf(call.operation());
-  const bool led = std::holds_alternative<Campaign>(call.operation());
+  const bool is_election = std::holds_alternative<Campaign>(call.operation());
   if (const auto* held = std::get_if<LockHeld>(&answer->result)) {
-    return HeldStatus(name, led, *held);
+    return HeldStatus(name, is_election, *held);
   }
   const auto* queued = std::get_if<LockQueued>(&answer->result);
   if (queued == nullptr) return RefusalStatus(*answer);
-  return WaitOverStatus(name, led, call.time(), *queued);
+  return WaitTimedOutStatus(name, is_election, call.timeout(), *queued);
 }
 
 std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const Reply& granted) {
-  const bool led = std::holds_alternative<Campaign>(call.operation());
-  return std::make_unique<Grant>(core, led ? GrantKind::kElection : GrantKind::kLock,
+  const bool is_election = std::holds_alternative<Campaign>(call.operation());
+  return std::make_unique<Grant>(core, is_election ? GrantKind::kElection : GrantKind::kLock,
                                  NameOf(call.operation()), std::get<LockGranted>(granted.result));
 }
 
@@ -99,11 +99,11 @@ void GrantList::Add(Grant* grant) {
   first_ = grant;
   // Applies a break that arrived early. Only breaks with a revision above the token can match.
   for (auto it = breaks_.rbegin(); it != breaks_.rend() && it->revision > grant->token(); ++it) {
-    if (Means(it->lost, *grant)) return Tell(it->lost, *grant);
+    if (Matches(it->lost, *grant)) return MarkBroken(it->lost, *grant);
   }
 }
 
-void GrantList::Tell(const LockLostEvent& lost, Grant& grant) {
+void GrantList::MarkBroken(const LockLostEvent& lost, Grant& grant) {
   grant.broken_by_ = std::make_unique<const std::string>(lost.by);
   grant.broken_.store(true, std::memory_order_release);
 }
@@ -114,7 +114,7 @@ void GrantList::Remove(Grant* grant) {
   if (grant->next_ != nullptr) grant->next_->previous_ = grant->previous_;
 }
 
-bool GrantList::Means(const LockLostEvent& lost, const Grant& grant) {
+bool GrantList::Matches(const LockLostEvent& lost, const Grant& grant) {
   // The locks of a set share a token, so their names must match too. Other grants match by token
   // alone: an attempt's name() is only part of its full key.
   return grant.token() == lost.token &&
@@ -123,24 +123,24 @@ bool GrantList::Means(const LockLostEvent& lost, const Grant& grant) {
 
 std::vector<std::stop_source> GrantList::Break(Revision revision, const LockLostEvent& lost,
                                                const Sequences& sequences) {
-  std::vector<std::stop_source> told;
+  std::vector<std::stop_source> to_fire;
   for (Grant* grant = first_; grant != nullptr; grant = grant->next_) {
-    if (!Means(lost, *grant)) continue;
-    Tell(lost, *grant);
-    if (grant->lost_.has_value()) told.push_back(*grant->lost_);
+    if (!Matches(lost, *grant)) continue;
+    MarkBroken(lost, *grant);
+    if (grant->lost_.has_value()) to_fire.push_back(*grant->lost_);
   }
   breaks_.push_back({revision, lost, sequences.last()});
-  while (breaks_.size() > kBreaksMin && breaks_.front().asked_through <= sequences.through()) {
+  while (breaks_.size() > kBreaksMin && breaks_.front().sent_through <= sequences.through()) {
     breaks_.pop_front();
   }
-  return told;
+  return to_fire;
 }
 
 std::vector<std::stop_source> GrantList::LoseAll() {
   all_lost_ = true;
   std::vector<std::stop_source> holders;
   for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) {
-    if (grant->lost_.has_value() && !grant->given_away()) holders.push_back(*grant->lost_);
+    if (grant->lost_.has_value() && !grant->released()) holders.push_back(*grant->lost_);
   }
   return holders;
 }

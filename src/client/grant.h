@@ -33,7 +33,7 @@ class Grant {
   const std::string& name() const { return name_; }
   // Releases the lock or the leadership in the background. Call it once, after MarkReleased()
   // returned true. `done` may be null.
-  void GiveBack(absl::Duration time = absl::InfiniteDuration(), StatusDone&& done = nullptr);
+  void Release(absl::Duration timeout = absl::InfiniteDuration(), StatusDone&& done = nullptr);
   Revision token() const { return granted_.token; }
   // The number that the protected resource compares (docs/fencing.md).
   Revision fence() const { return granted_.fence != 0 ? granted_.fence : granted_.token; }
@@ -49,8 +49,8 @@ class Grant {
 
   // Marks the grant as released or handed over. The handle is then empty, and the session's loss no
   // longer fires lost(). Returns false if the grant was already marked.
-  bool GiveAway() { return !given_away_.exchange(true, std::memory_order_acq_rel); }
-  bool given_away() const { return given_away_.load(std::memory_order_acquire); }
+  bool MarkReleased() { return !released_.exchange(true, std::memory_order_acq_rel); }
+  bool released() const { return released_.load(std::memory_order_acquire); }
 
  private:
   friend class GrantList;
@@ -60,7 +60,7 @@ class Grant {
   const std::string name_;
   const LockGranted granted_;
   std::atomic<bool> broken_{false};
-  std::atomic<bool> given_away_{false};
+  std::atomic<bool> released_{false};
   // The session's mutex guards the fields below, except listed_. lost() creates lost_ on demand,
   // because most holders never call lost().
   std::optional<std::stop_source> lost_;

@@ -31,8 +31,8 @@ class GrantList {
   bool all_lost() const { return all_lost_; }
 
  private:
-  static bool Means(const LockLostEvent& lost, const Grant& grant);
-  static void Tell(const LockLostEvent& lost, Grant& grant);
+  static bool Matches(const LockLostEvent& lost, const Grant& grant);
+  static void MarkBroken(const LockLostEvent& lost, Grant& grant);
 
   // A break is remembered, because it may arrive before the reply that brings the grant. With the
   // local backend, the breaking thread may deliver it first. Otherwise the reply may be lost and
@@ -40,7 +40,7 @@ class GrantList {
   struct Broken {
     Revision revision = 0;
     LockLostEvent lost;
-    Sequence asked_through = 0;  // the break is kept until all commands up to here are answered
+    Sequence sent_through = 0;  // the break is kept until all commands up to here are answered
   };
   // This many breaks are always kept: a thread may have its reply but not have called Add() yet.
   static constexpr std::size_t kBreaksMin = 64;

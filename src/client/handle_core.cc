@@ -12,23 +12,24 @@ const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCo
 
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
-  if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*told=*/false);
-  refusal = CheckWait(call->time());
+  if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*caller_notified=*/false);
+  refusal = CheckWait(call->timeout());
   if (refusal.ok()) refusal = CheckDurations(call->operation());
   if (!refusal.ok()) {
-    return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*told=*/false);
+    return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*caller_notified=*/false);
   }
   if (session_ != nullptr) return session_->Start(call, std::move(cancel));
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));
   }
   // A timeout of zero applies only to the command. Opening the session gets the timeout of a try.
-  const absl::Duration limit = call->time() == absl::ZeroDuration() ? kTryTime : call->time();
+  const absl::Duration limit =
+      call->timeout() == absl::ZeroDuration() ? kTryTimeout : call->timeout();
   coordinator_->WithSession(
       limit, cancel,
       [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {
-        if (!session.ok()) return call->End(nullptr, session.status(), /*told=*/false);
-        call->set_left(call->time() - absl::Nanoseconds(loop.Now().HolderElapsedNs(start)));
+        if (!session.ok()) return call->End(nullptr, session.status(), /*caller_notified=*/false);
+        call->set_time_left(call->timeout() - absl::Nanoseconds(loop.Now().HolderElapsedNs(start)));
         (*session)->Start(call, cancel);
       });
 }

@@ -47,7 +47,7 @@ class client_internal::AttemptCore {
   };
 
   // How long Execute() waits until its outcome is stored.
-  absl::Duration StoringTime() const { return grant.core()->Stretched(absl::Seconds(5)); }
+  absl::Duration StoreTimeout() const { return grant.core()->PlusRoundTrips(absl::Seconds(5)); }
 
   // Abandons the attempt in the background. If an outcome is in flight, the attempt is abandoned
   // only if that outcome is refused.
@@ -241,7 +241,7 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
                   weak = std::weak_ptr(core_)](const client_internal::SessionPtr& session,
                                                const absl::StatusOr<Reply>& answer) {
     if (answer.ok() && answer->code == ReplyCode::kOk) {
-      if (const auto core = weak.lock()) core->grant.GiveAway();  // disarms lost()
+      if (const auto core = weak.lock()) core->grant.MarkReleased();  // disarms lost()
       return;
     }
     const bool refused = answer.ok() ? answer->code == ReplyCode::kInvalid
@@ -261,7 +261,7 @@ namespace {
 using BegunDone = absl::AnyInvocable<void(absl::StatusOr<Begun>) &&>;
 
 // Converts the answer to a Begin or an AwaitOperation into a Begun, and passes that to `done`.
-struct TellBegun {
+struct DeliverBegun {
   BegunDone done;
   std::stop_token cancel;
 
@@ -286,8 +286,8 @@ struct TellBegun {
       // An OperationEndedEvent does not carry the outcome, so repeat the command to fetch it. If
       // the key was forgotten meanwhile, a repeated Begin starts a new attempt.
       const client_internal::CallPtr again = client_internal::NewWait(
-          Operation(call.operation()), call.time(), TellBegun{std::move(done), cancel});
-      again->set_left(call.TimeLeft(session->loop().Now()));
+          Operation(call.operation()), call.timeout(), DeliverBegun{std::move(done), cancel});
+      again->set_time_left(call.TimeLeft(session->loop().Now()));
       return session->Start(again, cancel);
     } else {
       return std::move(done)(client_internal::RefusalStatus(*answer));
@@ -299,7 +299,7 @@ struct TellBegun {
 void Ask(const std::shared_ptr<HandleCore>& core, Operation asked, absl::Duration wait,
          std::stop_token cancel, BegunDone done) {
   const client_internal::CallPtr call =
-      client_internal::NewWait(std::move(asked), wait, TellBegun{std::move(done), cancel});
+      client_internal::NewWait(std::move(asked), wait, DeliverBegun{std::move(done), cancel});
   HandleCore::Of(core)->Start(call, std::move(cancel));
 }
 
@@ -320,7 +320,7 @@ absl::Status StillAttempted(absl::string_view key, absl::Duration wait,
                             const AttemptInProgress& progress) {
   return absl::AbortedError(absl::StrCat("'", key, "' has no outcome after ",
                                          absl::FormatDuration(wait), "; ",
-                                         client_internal::WhoAttempts(progress)));
+                                         client_internal::DescribeAttempt(progress)));
 }
 
 // Moves out of `options`.
@@ -388,9 +388,9 @@ class Execution : public std::enable_shared_from_this<Execution> {
       self->Return(status.ok() ? std::move(result) : RanAndNotStored(status));
     };
     if (result.ok()) {
-      attempt_.Complete(*result, core_->StoringTime(), std::move(then));
+      attempt_.Complete(*result, core_->StoreTimeout(), std::move(then));
     } else {
-      attempt_.Fail(result.status(), core_->StoringTime(), std::move(then));
+      attempt_.Fail(result.status(), core_->StoreTimeout(), std::move(then));
     }
   }
 
@@ -430,11 +430,11 @@ absl::StatusOr<std::string> IdempotencyStore::Execute(
   if (begun->state == Begun::State::kInProgress) {
     return StillAttempted(key, options.wait, begun->progress);
   }
-  const absl::Duration storing = begun->attempt.core_->StoringTime();
+  const absl::Duration store_timeout = begun->attempt.core_->StoreTimeout();
   absl::StatusOr<std::string> result = fn(begun->attempt);
   if (!result.ok() && !Stores(options, result.status())) return result;  // abandons the attempt
-  const absl::Status stored = result.ok() ? begun->attempt.Complete(*result, storing)
-                                          : begun->attempt.Fail(result.status(), storing);
+  const absl::Status stored = result.ok() ? begun->attempt.Complete(*result, store_timeout)
+                                          : begun->attempt.Fail(result.status(), store_timeout);
   if (!stored.ok()) return RanAndNotStored(stored);
   return result;
 }

@@ -18,7 +18,7 @@ namespace tenure {
 
 struct LockSetGuard::State {
   client_internal::SessionPtr core;
-  std::atomic<bool> given_back{false};
+  std::atomic<bool> released{false};
   std::vector<LockGuard> guards;
   std::mutex mutex;  // guards the fields below, which lost() fills on first use
   std::optional<std::stop_source> lost;
@@ -51,7 +51,7 @@ LockSetGuard::LockSetGuard(std::vector<std::unique_ptr<client_internal::Grant>> 
 }
 
 LockSetGuard::State* LockSetGuard::held() const {
-  const bool empty = state_ == nullptr || state_->given_back.load(std::memory_order_acquire);
+  const bool empty = state_ == nullptr || state_->released.load(std::memory_order_acquire);
   return empty ? nullptr : state_.get();
 }
 
@@ -105,7 +105,7 @@ absl::Status LockSetGuard::Unlock(DurationArg timeout) {
 void LockSetGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
   const client_internal::HandleCore handle("", state_ == nullptr ? nullptr : state_->core);
   if (handle.Refuses(done)) return;
-  if (state_->given_back.exchange(true, std::memory_order_acq_rel)) {
+  if (state_->released.exchange(true, std::memory_order_acq_rel)) {
     return client_internal::RunCallback(done, client_internal::EmptyStatus());
   }
   std::vector<LockGuard*> left;
@@ -115,7 +115,7 @@ void LockSetGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Sta
   if (left.empty()) return client_internal::RunCallback(done, client_internal::EmptyStatus());
   const auto answers = std::make_shared<client_internal::Answers>(left.size(), std::move(done));
   for (LockGuard* const guard : left) {
-    guard->Unlock(timeout, [answers](absl::Status status) { answers->Take(std::move(status)); });
+    guard->Unlock(timeout, [answers](absl::Status status) { answers->Add(std::move(status)); });
   }
 }
 

@@ -48,11 +48,11 @@ LockGuard& LockGuard::operator=(LockGuard&& other) noexcept {
 }
 
 LockGuard::~LockGuard() {
-  if (grant_ != nullptr && grant_->GiveAway()) grant_->GiveBack();
+  if (grant_ != nullptr && grant_->MarkReleased()) grant_->Release();
 }
 
 client_internal::Grant* LockGuard::held() const {
-  return grant_ == nullptr || grant_->given_away() ? nullptr : grant_.get();
+  return grant_ == nullptr || grant_->released() ? nullptr : grant_.get();
 }
 
 const std::string& LockGuard::name() const {
@@ -78,8 +78,8 @@ absl::Status LockGuard::Unlock(DurationArg timeout) {
 
 void LockGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
   if (Refuses(GroupOf(held()), done)) return;
-  if (!grant_->GiveAway()) return RunCallback(done, client_internal::EmptyStatus());
-  grant_->GiveBack(timeout, std::move(done));
+  if (!grant_->MarkReleased()) return RunCallback(done, client_internal::EmptyStatus());
+  grant_->Release(timeout, std::move(done));
 }
 
 // ---- Mutex

@@ -30,7 +30,7 @@ LockHolder HolderAfter(const Change& change) {
 Revision ObserverCore::revision() const {
   if (!handle_->Refusal().ok()) return 0;
   const std::lock_guard<std::mutex> lock(mutex_);
-  return told_;
+  return returned_revision_;
 }
 
 void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done done) {
@@ -54,86 +54,86 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
   Ask(wait, {EitherStop(stop_.get_token(), cancel), deadline, std::move(done)});
 }
 
-void ObserverCore::Ask(absl::Duration wait, Question question) {
+void ObserverCore::Ask(absl::Duration wait, Request request) {
   Observe observe;
   observe.kind = kind_;
   observe.name = handle_->name();
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    observe.after = fresh_ ? 0 : after_;
+    observe.after = needs_initial_ ? 0 : after_;
   }
-  const std::stop_token stop = question.ends.token();
+  const std::stop_token stop = request.ends.token();
   handle_->Start(NewWait(std::move(observe), wait,
-                         [self = shared_from_this(), question = std::move(question)](
+                         [self = shared_from_this(), request = std::move(request)](
                              const SessionPtr& /*session*/, const Call& call,
                              absl::StatusOr<Reply>& answer) mutable {
-                           self->OnAnswer(call, answer, std::move(question));
+                           self->OnAnswer(call, answer, std::move(request));
                          }),
                  stop);
 }
 
-absl::Duration ObserverCore::Left(const Question& question) const {
-  if (question.deadline == Instant::InfiniteFuture()) return absl::InfiniteDuration();
+absl::Duration ObserverCore::TimeLeft(const Request& request) const {
+  if (request.deadline == Instant::InfiniteFuture()) return absl::InfiniteDuration();
   const Instant now = handle_->loop().Now();
-  return absl::Nanoseconds(std::max<std::int64_t>(-now.HolderElapsedNs(question.deadline), 0));
+  return absl::Nanoseconds(std::max<std::int64_t>(-now.HolderElapsedNs(request.deadline), 0));
 }
 
-void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Question question) {
+void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Request request) {
   absl::Status why = answer.status();
   if (answer.ok()) {
     if (auto* observed = std::get_if<Observed>(&answer->result)) {
       std::unique_lock<std::mutex> lock(mutex_);
-      Take(lock, answer->revision, *observed);
+      Enqueue(lock, answer->revision, *observed);
       std::optional<News> news = Pop(lock);
       if (news.has_value()) busy_ = false;
       lock.unlock();
-      if (news.has_value()) return std::move(question.done)(*std::move(news));
+      if (news.has_value()) return std::move(request.done)(*std::move(news));
       // The event omitted the change, because the change is large and has many observers. Ask
       // again. The cluster answers at once, so this works even with no time left.
-      const absl::Duration left = Left(question);
-      return Ask(left, std::move(question));
+      const absl::Duration left = TimeLeft(request);
+      return Ask(left, std::move(request));
     }
     why = absl::AbortedError(absl::StrCat("nothing happened to ", handle_->name(), " within ",
-                                          absl::FormatDuration(call.time())));
+                                          absl::FormatDuration(call.timeout())));
   }
   // If the implicit session was lost, resume on a new session from the same revision. A caller with
   // no time left still gets the changes that have already happened.
   const bool over = why.code() == absl::StatusCode::kFailedPrecondition ||
                     why.code() == absl::StatusCode::kUnknown;
   if (over && !handle_->HasOwnSession() && call.SessionIsOver() &&
-      !question.ends.token().stop_requested()) {
-    const absl::Duration left = Left(question);
-    return Ask(left, std::move(question));
+      !request.ends.token().stop_requested()) {
+    const absl::Duration left = TimeLeft(request);
+    return Ask(left, std::move(request));
   }
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     busy_ = false;
   }
-  std::move(question.done)(std::move(why));
+  std::move(request.done)(std::move(why));
 }
 
 std::optional<News> ObserverCore::Pop(const std::unique_lock<std::mutex>& lock) {
   Require(lock.owns_lock(), "the caller holds the mutex");
-  if (read_.empty()) return std::nullopt;
-  News news = std::move(read_.front());
-  read_.pop_front();
-  told_ = news.change.revision;
+  if (fetched_.empty()) return std::nullopt;
+  News news = std::move(fetched_.front());
+  fetched_.pop_front();
+  returned_revision_ = news.change.revision;
   return news;
 }
 
-void ObserverCore::Take(const std::unique_lock<std::mutex>& lock, Revision revision,
-                        Observed& observed) {
+void ObserverCore::Enqueue(const std::unique_lock<std::mutex>& lock, Revision revision,
+                           Observed& observed) {
   Require(lock.owns_lock(), "the caller holds the mutex");
-  const auto as_it_stands = [&] {
+  const auto current_state = [&] {
     News news;
     news.change.revision = revision;
     news.holder = observed.holder;
     return news;
   };
-  if (fresh_) {
-    fresh_ = false;
-    read_.push_back(as_it_stands());
-    read_.back().initial = true;
+  if (needs_initial_) {
+    needs_initial_ = false;
+    fetched_.push_back(current_state());
+    fetched_.back().initial = true;
     after_ = revision;
     return;
   }
@@ -142,11 +142,11 @@ void ObserverCore::Take(const std::unique_lock<std::mutex>& lock, Revision revis
     news.gap = std::exchange(observed.gap, false);
     news.holder = HolderAfter(change);
     news.change = std::move(change);
-    read_.push_back(std::move(news));
+    fetched_.push_back(std::move(news));
   }
   if (observed.gap) {  // no change was kept, so report the current state
-    read_.push_back(as_it_stands());
-    read_.back().gap = true;
+    fetched_.push_back(current_state());
+    fetched_.back().gap = true;
   }
   // The reply covers all changes up to `revision`.
   after_ = std::max(after_, revision);

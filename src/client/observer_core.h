@@ -27,7 +27,7 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   using Done = absl::AnyInvocable<void(absl::StatusOr<News>) &&>;
 
   ObserverCore(const std::shared_ptr<HandleCore>& handle, ObjectKind kind, Revision after)
-      : handle_(HandleCore::Of(handle)), kind_(kind), fresh_(after == 0), after_(after) {}
+      : handle_(HandleCore::Of(handle)), kind_(kind), needs_initial_(after == 0), after_(after) {}
 
   const HandleCore& handle() const { return *handle_; }
   Revision revision() const;
@@ -37,17 +37,17 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   void Stop() { stop_.request_stop(); }
 
  private:
-  struct Question {
+  struct Request {
     EitherStop ends;  // the caller's token and the observer's
     Instant deadline;
     Done done;
   };
-  void Ask(absl::Duration wait, Question question);
-  absl::Duration Left(const Question& question) const;
-  void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Question question);
+  void Ask(absl::Duration wait, Request request);
+  absl::Duration TimeLeft(const Request& request) const;
+  void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Request request);
   // `lock` holds mutex_. Pop() returns the oldest change that was fetched but not yet returned.
   std::optional<News> Pop(const std::unique_lock<std::mutex>& lock);
-  void Take(const std::unique_lock<std::mutex>& lock, Revision revision, Observed& observed);
+  void Enqueue(const std::unique_lock<std::mutex>& lock, Revision revision, Observed& observed);
 
   const std::shared_ptr<HandleCore> handle_;
   const ObjectKind kind_;
@@ -55,10 +55,10 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
 
   mutable std::mutex mutex_;
   bool busy_ = false;
-  bool fresh_;      // the next News is the initial one, with the current state
-  Revision after_;  // changes up to this revision have been fetched
-  Revision told_ = 0;
-  std::deque<News> read_;
+  bool needs_initial_;  // the next News is the initial one, with the current state
+  Revision after_;      // changes up to this revision have been fetched
+  Revision returned_revision_ = 0;
+  std::deque<News> fetched_;
 };
 
 }  // namespace tenure::client_internal

@@ -29,7 +29,7 @@ class Sequences {
     if (sequence <= through_ || finished_[sequence - through_ - 1]) return;
     finished_[sequence - through_ - 1] = true;
     if (sequence != through_ + 1) {
-      unsaid_.push_back(sequence);
+      unsent_acks_.push_back(sequence);
       return;
     }
     while (!finished_.empty() && finished_.front()) {
@@ -42,15 +42,16 @@ class Sequences {
   // above through() are sent only once, so pass them to ResendAcks() if the command gets no reply.
   void Acknowledge(Command& command) {
     command.acknowledged_through = through_;
-    if (unsaid_.empty()) return;
-    std::erase_if(unsaid_, [this](Sequence sequence) { return sequence <= through_; });
-    const std::size_t count = std::min(unsaid_.size(), kSinglesMax);
-    command.acknowledged.assign(unsaid_.begin(),
-                                unsaid_.begin() + static_cast<std::ptrdiff_t>(count));
-    unsaid_.erase(unsaid_.begin(), unsaid_.begin() + static_cast<std::ptrdiff_t>(count));
+    if (unsent_acks_.empty()) return;
+    std::erase_if(unsent_acks_, [this](Sequence sequence) { return sequence <= through_; });
+    const std::size_t count = std::min(unsent_acks_.size(), kAcksPerCommandMax);
+    command.acknowledged.assign(unsent_acks_.begin(),
+                                unsent_acks_.begin() + static_cast<std::ptrdiff_t>(count));
+    unsent_acks_.erase(unsent_acks_.begin(),
+                       unsent_acks_.begin() + static_cast<std::ptrdiff_t>(count));
   }
-  void Unsay(const std::vector<Sequence>& singles) {
-    unsaid_.insert(unsaid_.end(), singles.begin(), singles.end());
+  void ResendAcks(const std::vector<Sequence>& acks) {
+    unsent_acks_.insert(unsent_acks_.end(), acks.begin(), acks.end());
   }
 
   // All sequences up to this one are finished.
@@ -61,11 +62,11 @@ class Sequences {
   std::size_t ahead() const { return finished_.size(); }
 
  private:
-  static constexpr std::size_t kSinglesMax = 256;
+  static constexpr std::size_t kAcksPerCommandMax = 256;
 
   Sequence through_ = 0;
-  std::deque<bool> finished_;     // index 0 is sequence through_ + 1
-  std::vector<Sequence> unsaid_;  // finished out of order, and not acknowledged yet
+  std::deque<bool> finished_;          // index 0 is sequence through_ + 1
+  std::vector<Sequence> unsent_acks_;  // finished out of order, and not acknowledged yet
 };
 
 }  // namespace tenure::client_internal

@@ -30,8 +30,8 @@ void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::D
   const absl::Duration limit = done == nullptr ? ttl_ : timeout;
   Call(backend, limit,
        [this, earlier = std::move(earlier), done = std::move(done)](absl::Status status) mutable {
-         const bool may_pass = !status.ok() && KindOf(status) != ErrorKind::kRefused;
-         const std::shared_ptr<Backend> alive = may_pass && done ? backend_.lock() : nullptr;
+         const bool transient = !status.ok() && KindOf(status) != ErrorKind::kRefused;
+         const std::shared_ptr<Backend> alive = transient && done ? backend_.lock() : nullptr;
          if (alive != nullptr) {
            Send(*alive, std::move(earlier), ttl_, nullptr);
          } else {
@@ -42,7 +42,7 @@ void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::D
        });
 }
 
-void SessionCloser::Confirm(const std::shared_ptr<Backend>& spare, absl::Duration timeout,
+void SessionCloser::Confirm(const std::shared_ptr<Backend>& fallback, absl::Duration timeout,
                             StatusDone done) {
   // The SessionCore may be in its destructor on another thread. That destructor leaves kOpen before
   // it does anything that can block, so this wait is short.
@@ -52,7 +52,7 @@ void SessionCloser::Confirm(const std::shared_ptr<Backend>& spare, absl::Duratio
   }
   // Prefer the session's own backend, which sends this close after the calls still in flight.
   const std::shared_ptr<Backend> own = backend_.lock();
-  const std::shared_ptr<Backend>& backend = own != nullptr ? own : spare;
+  const std::shared_ptr<Backend>& backend = own != nullptr ? own : fallback;
   StatusDone then = [done = std::move(done)](const absl::Status& status) mutable {
     RunCallback(done, absl::IsNotFound(status) ? absl::OkStatus() : status);
   };
@@ -94,13 +94,13 @@ void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone do
   command.key = key_;
   // The cluster refuses a CancelWait without a sequence, so it is a harmless probe. The code of the
   // refusal shows whether the session still exists.
-  const bool asks = state_.load(std::memory_order_acquire) == State::kExpiring;
-  command.operation = asks ? Operation(CancelWait{}) : Operation(CloseSession{});
+  const bool probes = state_.load(std::memory_order_acquire) == State::kExpiring;
+  command.operation = probes ? Operation(CancelWait{}) : Operation(CloseSession{});
   backend.Call(std::move(command), {.timeout = timeout, .retry = true},
-               [self = shared_from_this(), asks,
+               [self = shared_from_this(), probes,
                 done = std::move(done)](const absl::StatusOr<Reply>& answer) mutable {
                  if (!answer.ok()) return std::move(done)(answer.status());
-                 if (asks && answer->code == ReplyCode::kInvalid) {
+                 if (probes && answer->code == ReplyCode::kInvalid) {
                    return std::move(done)(absl::UnavailableError(
                        absl::StrCat("session ", self->id_,
                                     " was lost, and keeps its locks until the cluster ends "

@@ -41,7 +41,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // Passes OK to `done` once the cluster has confirmed the end, or an error after `timeout`. The
   // SessionCore must have ended, or be in its destructor. Uses `fallback` if the session's own
   // backend is gone.
-  void Confirm(const std::shared_ptr<Backend>& spare, absl::Duration timeout, StatusDone done);
+  void Confirm(const std::shared_ptr<Backend>& fallback, absl::Duration timeout, StatusDone done);
 
   // True once the cluster holds nothing for the session.
   bool is_confirmed() const { return state_.load(std::memory_order_acquire) == State::kEnded; }

@@ -115,7 +115,7 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
   if (id() != 0) return true;
   if (!usable()) return false;
   lease_.Begin(open_sent_, opened.ttl_ns);
-  answer_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
+  round_trip_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
   id_.store(opened.session, std::memory_order_release);
   lock.unlock();
   backend_->Listen(opened.session, 0, std::make_shared<Sink>(weak_from_this(), key_));
@@ -150,7 +150,9 @@ void SessionCore::FinishOpening(absl::Status status) {
 
 void SessionCore::Close(absl::Duration timeout, StatusDone done) {
   const SessionPtr alive = shared_from_this();  // a callback that ends here may own the last handle
-  if (Locked([this] { return LeavesDelay(); })) {  // the expiry timer may not have fired yet
+  if (Locked([this] {
+        return MustExpireForLockDelay();
+      })) {  // the expiry timer may not have fired yet
     End(Cause::kExpired, status());
   }
   if (state_.load() == SessionState::kExpired) {
@@ -182,7 +184,7 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
     if (!usable()) return;
     if (id() == 0 || cause == Cause::kEndedByCluster) {
       closer_->Skip();
-    } else if (LeavesDelay()) {
+    } else if (MustExpireForLockDelay()) {
       closer_->LeaveToExpire(id());
     } else {
       closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
@@ -190,10 +192,10 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
     }
     watchers = watchers_;
     SetState(lost ? SessionState::kExpired : SessionState::kClosed);
-    over_ = why;
+    end_status_ = why;
     renewing_ = nullptr;
     timer_.Cancel();  // renewals stop here
-    calls = TakeCalls();
+    calls = DrainCalls();
     if (cause != Cause::kClosed) holders = grants_.LoseAll();
   }
   // lost() fires first, so holders learn before their locks are freed.
@@ -203,14 +205,14 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   if (close) {
     // Outcomes and releases go first, so that they are stored and observers see no loss.
     std::vector<CallPtr> earlier;
-    for (const auto& [call, told] : calls) {
-      if (call->frees_ && !lost) earlier.push_back(call);
+    for (const auto& [call, caller_notified] : calls) {
+      if (call->is_reserved_ && !lost) earlier.push_back(call);
     }
     closer_->Send(*backend_, std::move(earlier), timeout,
                   done == nullptr ? nullptr : std::exchange(*done, nullptr));
   }
-  for (const auto& [call, told] : calls)
-    Call::Fail(*callbacks_, call, nullptr, call->Over(why), told);
+  for (const auto& [call, caller_notified] : calls)
+    Call::Fail(*callbacks_, call, nullptr, call->StatusAfterSessionEnd(why), caller_notified);
   FinishOpening(absl::UnavailableError(why.message()));  // fails Open() if that is still pending
 }
 

@@ -68,8 +68,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // Returns `limit` plus twice the round-trip time of the last renewal or of the opening. Used for
   // the timeouts that callers cannot choose, so that calls to a slow or distant cluster still
   // succeed.
-  absl::Duration Stretched(absl::Duration limit) const {
-    return limit + absl::Nanoseconds(2 * answer_ns_.load(std::memory_order_relaxed));
+  absl::Duration PlusRoundTrips(absl::Duration limit) const {
+    return limit + absl::Nanoseconds(2 * round_trip_ns_.load(std::memory_order_relaxed));
   }
   void Watch(absl::AnyInvocable<void(SessionState)> watcher);
 
@@ -89,10 +89,10 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void Start(const CallPtr& call, std::stop_token cancel = {});
   // Handles a call's timeout or cancellation, and notifies the caller if that has not happened yet.
   // A wait is cancelled in the cluster. Any other command continues in the background.
-  void Leave(const CallPtr& call, bool cancelled);
+  void StopWaiting(const CallPtr& call, bool cancelled);
   void OnEvent(SessionEvent event);
   // Runs `function` under the mutex. Does nothing in a forked child.
-  void WithGrants(absl::FunctionRef<void(GrantList&)> touch);
+  void WithGrants(absl::FunctionRef<void(GrantList&)> function);
 
  private:
   using Watcher = absl::AnyInvocable<void(SessionState)>;
@@ -108,11 +108,11 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
 
   // Runs `function` under mutex_. In a forked child, returns a default value instead, because a
   // thread of the parent may have held the mutex at the fork.
-  template <typename Look>
-  auto Locked(Look look) const -> decltype(look()) {
-    if (InForkedChild()) return decltype(look())();
+  template <typename Function>
+  auto Locked(Function function) const -> decltype(function()) {
+    if (InForkedChild()) return decltype(function())();
     const std::lock_guard lock(mutex_);
-    return look();
+    return function();
   }
 
   // ---- opening (session_core.cc)
@@ -129,7 +129,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
            StatusDone* done = nullptr);
   // True if the lease has expired and the session asked for a lock_delay. The client then sends no
   // release or close, because a clean end would skip the delay. Under mutex_.
-  bool LeavesDelay() const {
+  bool MustExpireForLockDelay() const {
     mutex_.RequireHeld();
     return asked_for_delay_ && lease_.Over(loop().Now());
   }
@@ -139,29 +139,30 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void OnTimer();
   absl::Status WhyOver() const;  // under mutex_; OK while the lease lasts
   void SendRenewal(std::unique_lock<AdaptiveMutex> lock);
-  void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& said,
+  void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& sent_acks,
                        absl::StatusOr<Reply> answer);
   void SetState(SessionState state);  // under mutex_
 
   // ---- calls and events (session_core_calls.cc)
-  void Sign(Command& command);  // adds the session's id, key and acknowledgements; under mutex_
+  void FillHeader(
+      Command& command);  // adds the session's id, key and acknowledgements; under mutex_
   // Whether the window has room for `call`. The machine keeps replies for a limited number of
   // unacknowledged sequences, so further calls wait in held_back_.
-  bool HasPlace(const Call& call) const;  // under mutex_
-  void WatchDeadline(Instant deadline);   // under mutex_
-  void SetTimer(const CallPtr& call);     // under mutex_
+  bool HasRoomFor(const Call& call) const;  // under mutex_
+  void WatchDeadline(Instant deadline);     // under mutex_
+  void SetTimer(const CallPtr& call);       // under mutex_
   void SetTimers();
-  static void LeaveIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
+  static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
   // Numbers the call, releases `lock`, and sends the call.
   void Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
   void SendHeldBack();
   void Remove(Sequence sequence);  // acknowledges the call, and drops it; under mutex_
   void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
   // Sends a CancelWait for `abandoned`, and holds `pending_cancel` (may be null) until the answer.
-  void Cancel(const CallPtr& left, std::shared_ptr<Departure> departure);
+  void Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel);
   // Releases a grant that arrived after the caller gave up the wait.
-  void GiveBack(Call& left, const Reply& granted);
-  std::vector<Ended> TakeCalls();  // removes all calls, sent ones first; under mutex_
+  void ReleaseLateGrant(Call& abandoned, const Reply& granted);
+  std::vector<Ended> DrainCalls();  // removes all calls, sent ones first; under mutex_
 
   const std::shared_ptr<Backend> backend_;
   const std::shared_ptr<CallbackRunner> callbacks_;
@@ -171,7 +172,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   const std::shared_ptr<SessionCloser> closer_;
   std::atomic<SessionId> id_{0};
   std::atomic<SessionState> state_{SessionState::kSafe};
-  std::atomic<std::int64_t> answer_ns_{0};  // see Stretched()
+  std::atomic<std::int64_t> round_trip_ns_{0};  // see PlusRoundTrips()
   std::stop_source lost_;
 
   mutable AdaptiveMutex mutex_;
@@ -180,7 +181,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   TimerHandle timer_;
   // Reset when the session ends, so that the backend drops the renewals that it has not sent yet.
   std::shared_ptr<const void> renewing_ = std::make_shared<bool>();
-  absl::Status over_;  // why the session ended
+  absl::Status end_status_;  // why the session ended
   Sequences sequences_;
   Revision events_seen_ = 0;
   // Calls that were sent and await their final answer, or the answer to their CancelWait.
@@ -188,7 +189,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Sequence timed_through_ = 0;  // later calls may still share deadlines_timer_
   Instant earliest_deadline_ = Instant::InfiniteFuture();  // among those later calls
   TimerHandle deadlines_timer_;
-  // Calls that wait for room in the window: [0] ordinary, [1] reserved (Call::frees_).
+  // Calls that wait for room in the window: [0] ordinary, [1] reserved (Call::is_reserved_).
   std::array<std::deque<CallPtr>, 2> held_back_;
   std::atomic<bool> holds_back_{false};
   bool sends_held_back_ = false;

@@ -29,7 +29,7 @@ bool AsksForDelay(const Operation& operation) {
 
 }  // namespace
 
-void SessionCore::Sign(Command& command) {
+void SessionCore::FillHeader(Command& command) {
   mutex_.RequireHeld();
   command.machine_version = VersionFor(command.operation);
   command.session = id();
@@ -41,36 +41,38 @@ void SessionCore::Sign(Command& command) {
 void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   // Calls from the destructors of handles have not passed this check yet.
   if (absl::Status refusal = HandleRefusal(group()); !refusal.ok()) {
-    return call->End(nullptr, std::move(refusal), call->told_);
+    return call->End(nullptr, std::move(refusal), call->caller_notified_);
   }
   const SessionPtr self = shared_from_this();
   if (cancel.stop_requested()) {
     const std::string what = NameOf(call->operation());
     return Call::Fail(*callbacks_, call, self,
-                      absl::CancelledError("cancelled before asking for " + what), /*told=*/false);
+                      absl::CancelledError("cancelled before asking for " + what),
+                      /*caller_notified=*/false);
   }
   Require(!std::exchange(call->started_, true), "a call is started once");
   call->session_ = self;
-  if (call->keeps_ == Call::Keeps::kUntilTold) call->kept_session_ = self;
+  if (call->keeps_ == Call::Keeps::kUntilNotified) call->kept_session_ = self;
   if (call->keeps_ == Call::Keeps::kUntilAnswered) {
     call->keeping_timer_ = loop().At(Instant::InfiniteFuture(), [self] {});
   }
-  const absl::Duration time =
-      call->told_ ? absl::InfiniteDuration() : call->PrepareToWait(Stretched(kTryTime));
-  if (time != absl::InfiniteDuration()) call->deadline_ = loop().Now() + time;
+  const absl::Duration timeout = call->caller_notified_
+                                     ? absl::InfiniteDuration()
+                                     : call->PrepareToWait(PlusRoundTrips(kTryTimeout));
+  if (timeout != absl::InfiniteDuration()) call->deadline_ = loop().Now() + timeout;
   std::unique_lock<AdaptiveMutex> lock(mutex_);
-  std::deque<CallPtr>& before = held_back_[call->frees_ ? 1 : 0];
+  std::deque<CallPtr>& before = held_back_[call->is_reserved_ ? 1 : 0];
   absl::Status refused;
-  if (!usable() || LeavesDelay()) {
+  if (!usable() || MustExpireForLockDelay()) {
     refused = NotDoneStatus(call->operation(), WhyOver());
   } else if (call->is_wait_ && group_->is_ending()) {
     refused = ShutDownStatus();
-  } else if (!sends_held_back_ && before.empty() && HasPlace(*call)) {
+  } else if (!sends_held_back_ && before.empty() && HasRoomFor(*call)) {
     // A call must not overtake held-back calls, even while they are being sent. Callers rely on the
     // order.
     WatchDeadline(call->deadline_);
     Send(call, lock);
-  } else if (call->frees_ || before.size() < kHeldBackMax) {
+  } else if (call->is_reserved_ || before.size() < kHeldBackMax) {
     before.push_back(call);
     SetTimer(call);
     holds_back_.store(true, std::memory_order_relaxed);
@@ -79,10 +81,11 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
         kHeldBackMax, " calls of this session wait to be sent; try again when some are answered"));
   }
   if (lock.owns_lock()) lock.unlock();
-  if (!refused.ok()) return Call::Fail(*callbacks_, call, self, std::move(refused), call->told_);
+  if (!refused.ok())
+    return Call::Fail(*callbacks_, call, self, std::move(refused), call->caller_notified_);
   if (!cancel.stop_possible()) return;
   call->on_stop_ = StopHook(std::move(cancel), [weak = std::weak_ptr<Call>(call)] {
-    LeaveIfAlive(weak, /*cancelled=*/true);
+    StopWaitingIfAlive(weak, /*cancelled=*/true);
   });
 }
 
@@ -108,18 +111,18 @@ void SessionCore::SetTimers() {
 
 void SessionCore::SetTimer(const CallPtr& call) {
   mutex_.RequireHeld();
-  if (call->told_ || call->deadline_ == Instant::InfiniteFuture()) return;
+  if (call->caller_notified_ || call->deadline_ == Instant::InfiniteFuture()) return;
   call->timer_ =
       loop().At(call->deadline_, [session = weak_from_this(), weak = std::weak_ptr<Call>(call)] {
         const SessionPtr self = session.lock();
         if (self == nullptr) return;
-        self->callbacks_->RunLater([weak] { LeaveIfAlive(weak, /*cancelled=*/false); });
+        self->callbacks_->RunLater([weak] { StopWaitingIfAlive(weak, /*cancelled=*/false); });
       });
 }
 
-bool SessionCore::HasPlace(const Call& call) const {
+bool SessionCore::HasRoomFor(const Call& call) const {
   mutex_.RequireHeld();
-  return sequences_.ahead() < (call.frees_ ? kWindow : kOrdinaryWindow);
+  return sequences_.ahead() < (call.is_reserved_ ? kWindow : kOrdinaryWindow);
 }
 
 void SessionCore::Remove(Sequence sequence) {
@@ -131,7 +134,7 @@ void SessionCore::Remove(Sequence sequence) {
 void SessionCore::Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock) {
   call->command_.sequence = sequences_.Next();
   calls_.Add(call->sequence(), call);
-  Sign(call->command_);
+  FillHeader(call->command_);
   asked_for_delay_ |= AsksForDelay(call->operation());
   lock.unlock();
   // The backend has no timeout, because the session watches the call's deadline.
@@ -155,12 +158,12 @@ void SessionCore::SendHeldBack() {
   while (true) {
     CallPtr next;
     for (std::deque<CallPtr>& queue : held_back_) {
-      if (next != nullptr || queue.empty() || !HasPlace(*queue.front())) continue;
+      if (next != nullptr || queue.empty() || !HasRoomFor(*queue.front())) continue;
       next = std::move(queue.front());
       queue.pop_front();
     }
     if (next == nullptr) break;
-    if (next->is_wait_ && next->told_) continue;  // timed out or cancelled
+    if (next->is_wait_ && next->caller_notified_) continue;  // timed out or cancelled
     Send(next, lock);
     lock.lock();
   }
@@ -171,30 +174,30 @@ void SessionCore::SendHeldBack() {
 void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
                            absl::StatusOr<Reply>& answer) {
   std::unique_lock<AdaptiveMutex> lock(mutex_);
-  if (!answer.ok()) sequences_.Unsay(call->command_.acknowledged);
+  if (!answer.ok()) sequences_.ResendAcks(call->command_.acknowledged);
   if (answer.ok() &&
       (answer->code == ReplyCode::kSessionEnded || answer->code == ReplyCode::kWrongKey)) {
     const bool open = calls_.Take(call->sequence()) != nullptr;
-    const bool told = !call->ClaimCaller();
+    const bool caller_notified = !call->ClaimCaller();
     lock.unlock();
     End(Cause::kEndedByCluster, RefusalStatus(*answer));
-    if (open) call->End(self, answer, told);
+    if (open) call->End(self, answer, caller_notified);
     return;
   }
   if (calls_.Find(call->sequence()) == nullptr) return;  // an event has already answered the call
   // The caller gave up this wait. The reply to its CancelWait handles any grant.
-  if (call->is_wait_ && call->told_) return;
-  if (answer.ok() && call->BeginsToWait(*answer)) {
+  if (call->is_wait_ && call->caller_notified_) return;
+  if (answer.ok() && call->IsQueuedReply(*answer)) {
     sequences_.Finish(call->sequence());
     call->queued_ = std::make_unique<const Reply>(*std::move(answer));
     SetTimer(call);
     lock.unlock();
     SendHeldBack();
     // An event will answer the call. But an Observe with a wait of zero ends now.
-    if (call->is_try()) Leave(call, /*cancelled=*/false);
+    if (call->is_try()) StopWaiting(call, /*cancelled=*/false);
     return;
   }
-  const bool told = !call->ClaimCaller();
+  const bool caller_notified = !call->ClaimCaller();
   if (call->is_wait_ && KindOf(answer.status()) == ErrorKind::kUncertain) {
     lock.unlock();
     Cancel(call, nullptr);
@@ -203,38 +206,38 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     lock.unlock();
     SendHeldBack();
   }
-  if (!answer.ok()) answer = call->Failure(answer.status());
-  call->End(self, answer, told);
+  if (!answer.ok()) answer = call->StatusAfterFailure(answer.status());
+  call->End(self, answer, caller_notified);
 }
 
-void SessionCore::LeaveIfAlive(const std::weak_ptr<Call>& weak, bool cancelled) {
+void SessionCore::StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled) {
   const CallPtr call = weak.lock();
   const SessionPtr session = call == nullptr ? nullptr : call->session_.lock();
-  if (session != nullptr) session->Leave(call, cancelled);
+  if (session != nullptr) session->StopWaiting(call, cancelled);
 }
 
-void SessionCore::Leave(const CallPtr& call, bool cancelled) {
+void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   if (InForkedChild()) return;  // the call belongs to the parent process
   const bool silent = state_.load(std::memory_order_acquire) == SessionState::kJeopardy;
-  std::shared_ptr<Departure> departure;
+  std::shared_ptr<PendingCancel> pending_cancel;
   bool sent = false;
   bool awaited = false;
   {
     const std::lock_guard lock(mutex_);
     if (!call->ClaimCaller()) return;
-    departure = std::make_shared<Departure>(call);
+    pending_cancel = std::make_shared<PendingCancel>(call);
     sent = call->is_wait_ && call->sequence() != 0;
-    awaited = sent && !silent && call->StandsInTheWay(cancelled);
-    if (awaited) call->departure_ = departure;
+    awaited = sent && !silent && call->MayBlockOthers(cancelled);
+    if (awaited) call->pending_cancel_ = pending_cancel;
   }
   if (cancelled) {
-    departure->set_answer(
+    pending_cancel->set_answer(
         absl::CancelledError("the wait for " + NameOf(call->operation()) + " was cancelled"));
   } else {
-    departure->set_answer(call->EndOfTime(silent, backend_->Trouble()));
+    pending_cancel->set_answer(call->ResultAtTimeout(silent, backend_->Trouble()));
   }
-  if (awaited) Departure::Limit(departure, callbacks_, Stretched(kDepartureTime));
-  if (sent) Cancel(call, awaited ? std::move(departure) : nullptr);
+  if (awaited) PendingCancel::Limit(pending_cancel, callbacks_, PlusRoundTrips(kCancelTimeout));
+  if (sent) Cancel(call, awaited ? std::move(pending_cancel) : nullptr);
 }
 
 void SessionCore::EndWaits() {
@@ -246,7 +249,7 @@ void SessionCore::EndWaits() {
     calls_.ForEach(note);
     std::for_each(held_back_[0].begin(), held_back_[0].end(), note);
   });
-  for (const CallPtr& call : waits) Leave(call, /*cancelled=*/true);
+  for (const CallPtr& call : waits) StopWaiting(call, /*cancelled=*/true);
 }
 
 void SessionCore::OnBackendShutdown() {
@@ -254,45 +257,46 @@ void SessionCore::OnBackendShutdown() {
   FinishOpening(absl::CancelledError("the backend was shut down before the session was open"));
 }
 
-void SessionCore::Cancel(const CallPtr& left, std::shared_ptr<Departure> departure) {
-  Start(NewChange(CancelWait{left->sequence()}, absl::InfiniteDuration(), nullptr,
-                  [left, departure = std::move(departure)](const SessionPtr& self,
-                                                           const absl::StatusOr<Reply>& answer) {
+void SessionCore::Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel) {
+  Start(NewChange(CancelWait{abandoned->sequence()}, absl::InfiniteDuration(), nullptr,
+                  [abandoned, pending_cancel = std::move(pending_cancel)](
+                      const SessionPtr& self, const absl::StatusOr<Reply>& answer) {
                     if (self == nullptr || !answer.ok()) return;
-                    self->Locked([&] { self->Remove(left->sequence()); });
+                    self->Locked([&] { self->Remove(abandoned->sequence()); });
                     self->SendHeldBack();
-                    self->GiveBack(*left, *answer);
+                    self->ReleaseLateGrant(*abandoned, *answer);
                   }));
 }
 
-void SessionCore::GiveBack(Call& left, const Reply& granted) {
+void SessionCore::ReleaseLateGrant(Call& abandoned, const Reply& granted) {
   const auto* lock = std::get_if<LockGranted>(&granted.result);
   const auto* attempt = std::get_if<AttemptStarted>(&granted.result);
   if (lock == nullptr && attempt == nullptr) return;
   // Both the grant's event and the reply to CancelWait may report the grant. Release only once: a
   // second release could drop a hold that the same owner has acquired since.
-  if (left.given_back_.exchange(true)) return;
+  if (abandoned.late_grant_released_.exchange(true)) return;
   const Revision token = lock != nullptr ? lock->token : attempt->token;
-  const auto release = [this, departure = left.departure_.lock()](Operation&& operation) {
+  const auto release = [this,
+                        pending_cancel = abandoned.pending_cancel_.lock()](Operation&& operation) {
     Start(NewChange(std::move(operation), absl::InfiniteDuration(), nullptr,
-                    [departure](const SessionPtr&, const absl::StatusOr<Reply>&) {}));
+                    [pending_cancel](const SessionPtr&, const absl::StatusOr<Reply>&) {}));
   };
-  if (const auto* all = std::get_if<AcquireAll>(&left.operation())) {
+  if (const auto* all = std::get_if<AcquireAll>(&abandoned.operation())) {
     for (const LockInSet& one : all->locks) release(ReleaseLock{one.name, token});
-  } else if (const auto* begin = std::get_if<Begin>(&left.operation())) {
+  } else if (const auto* begin = std::get_if<Begin>(&abandoned.operation())) {
     release(FinishAttempt{begin->scope, begin->key, token, Outcome::kAbandoned, ""});
-  } else if (std::holds_alternative<Campaign>(left.operation())) {
-    release(Resign{NameOf(left.operation()), token});
+  } else if (std::holds_alternative<Campaign>(abandoned.operation())) {
+    release(Resign{NameOf(abandoned.operation()), token});
   } else {
-    release(ReleaseLock{NameOf(left.operation()), token});
+    release(ReleaseLock{NameOf(abandoned.operation()), token});
   }
 }
 
-void SessionCore::WithGrants(absl::FunctionRef<void(GrantList&)> touch) {
-  Locked([&] { touch(grants_); });
+void SessionCore::WithGrants(absl::FunctionRef<void(GrantList&)> function) {
+  Locked([&] { function(grants_); });
 }
 
-std::vector<SessionCore::Ended> SessionCore::TakeCalls() {
+std::vector<SessionCore::Ended> SessionCore::DrainCalls() {
   mutex_.RequireHeld();
   std::vector<Ended> taken;
   const auto take = [&taken](const CallPtr& call) {
@@ -323,7 +327,7 @@ struct EndedWait {
 
 void SessionCore::OnEvent(SessionEvent event) {
   CallPtr call;
-  bool told = false;
+  bool caller_notified = false;
   std::vector<std::stop_source> broken;
   {
     const std::lock_guard lock(mutex_);
@@ -332,10 +336,10 @@ void SessionCore::OnEvent(SessionEvent event) {
     if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {
       broken = grants_.Break(event.revision, *lost, sequences_);
     } else if (call = calls_.Find(std::visit(EndedWait(), event.body)); call != nullptr) {
-      told = !call->ClaimCaller();
+      caller_notified = !call->ClaimCaller();
       // The event answers the command, even if its reply has not arrived. A call whose caller gave
       // up stays in calls_ until its CancelWait is answered.
-      if (!told) Remove(call->sequence());
+      if (!caller_notified) Remove(call->sequence());
     }
   }
   if (std::holds_alternative<SessionEndedEvent>(event.body)) {
@@ -346,9 +350,9 @@ void SessionCore::OnEvent(SessionEvent event) {
   SendHeldBack();
   for (std::stop_source& source : broken) source.request_stop();
   if (call == nullptr) return;
-  absl::StatusOr<Reply> answer = call->AnswerIn(event.body);
-  if (!told) return call->End(shared_from_this(), answer, told);
-  if (answer.ok()) GiveBack(*call, *answer);
+  absl::StatusOr<Reply> answer = call->ReplyFromEvent(event.body);
+  if (!caller_notified) return call->End(shared_from_this(), answer, caller_notified);
+  if (answer.ok()) ReleaseLateGrant(*call, *answer);
 }
 
 }  // namespace tenure::client_internal

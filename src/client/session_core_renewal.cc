@@ -40,7 +40,7 @@ void SessionCore::OnTimer() {
 
 absl::Status SessionCore::WhyOver() const {
   mutex_.RequireHeld();
-  if (!usable()) return over_;
+  if (!usable()) return end_status_;
   if (!lease_.Over(loop().Now())) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "session ", id(),
@@ -56,28 +56,28 @@ void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
   CallOptions options{
       .timeout = absl::Nanoseconds(lease_.ttl_ns()), .retry = false, .wanted = renewing_};
   Command command{.operation = RenewSession{attempt}};
-  Sign(command);
-  std::vector<Sequence> said = command.acknowledged;
+  FillHeader(command);
+  std::vector<Sequence> sent_acks = command.acknowledged;
   ArmTimer();
   lock.unlock();
   // Each attempt is a new command and is sent once. So a late answer cannot count for a later
   // attempt.
   backend_->Call(std::move(command), std::move(options),
                  [weak = weak_from_this(), attempt,
-                  said = std::move(said)](absl::StatusOr<Reply> answer) mutable {
+                  sent_acks = std::move(sent_acks)](absl::StatusOr<Reply> answer) mutable {
                    if (const auto self = weak.lock()) {
-                     self->OnRenewalAnswer(attempt, said, std::move(answer));
+                     self->OnRenewalAnswer(attempt, sent_acks, std::move(answer));
                    }
                  });
 }
 
-void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& said,
+void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& sent_acks,
                                   absl::StatusOr<Reply> answer) {
   std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (!usable()) return;  // a late answer must not revive the session
   const Instant now = loop().Now();
   const bool opening = open_done_ != nullptr;
-  if (!answer.ok()) sequences_.Unsay(said);
+  if (!answer.ok()) sequences_.ResendAcks(sent_acks);
   if (!opening && lease_.Over(now)) {
     lock.unlock();
     return OnTimer();
@@ -88,7 +88,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
     if (renewed->attempt != attempt) return;
     lease_.Renewed(attempt, renewed->ttl_ns, now);
     SetState(SessionState::kSafe);
-    answer_ns_.store(now.HolderElapsedNs(lease_.basis()), std::memory_order_relaxed);
+    round_trip_ns_.store(now.HolderElapsedNs(lease_.basis()), std::memory_order_relaxed);
     ArmTimer();
     const bool opened = opening && !lease_.Over(now);
     lock.unlock();

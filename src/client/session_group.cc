@@ -8,15 +8,15 @@
 
 namespace tenure::client_internal {
 
-void SessionGroup::Join(const std::shared_ptr<SessionGroup>& whole) {
-  fork_check_ = whole->fork_check_;
+void SessionGroup::Join(const std::shared_ptr<SessionGroup>& parent) {
+  fork_check_ = parent->fork_check_;
   if (InForkedChild()) return;
-  whole_ = whole;
-  on_whole_ending_ = StopHook::Forward(whole->ending(), ending_);
+  parent_ = parent;
+  on_parent_ending_ = StopHook::Forward(parent->ending(), ending_);
 }
 
 void SessionGroup::Add(const SessionPtr& session) {
-  if (whole_ != nullptr) whole_->Add(session);
+  if (parent_ != nullptr) parent_->Add(session);
   const std::lock_guard<std::mutex> lock(mutex_);
   entries_.push_back({session, session->closer()});
   if (entries_.size() < clean_at_) return;
@@ -43,19 +43,19 @@ void SessionGroup::EndWaits() {
   }
 }
 
-void SessionGroup::Close(const std::shared_ptr<Backend>& spare, absl::Duration timeout,
+void SessionGroup::Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout,
                          StatusDone done) {
   const std::vector<Entry> entries = Entries();
   if (entries.empty()) return std::move(done)(absl::OkStatus());
   const auto answers = std::make_shared<Answers>(entries.size(), std::move(done));
-  const auto take = [answers](absl::Status status) {
-    answers->Take(absl::IsNotFound(status) ? absl::OkStatus() : std::move(status));
+  const auto on_closed = [answers](absl::Status status) {
+    answers->Add(absl::IsNotFound(status) ? absl::OkStatus() : std::move(status));
   };
   for (const Entry& entry : entries) {
     if (const SessionPtr session = entry.session.lock()) {
-      session->ShutDown(timeout, take);
+      session->ShutDown(timeout, on_closed);
     } else {
-      entry.closer->Confirm(spare, timeout, take);
+      entry.closer->Confirm(fallback, timeout, on_closed);
     }
   }
 }

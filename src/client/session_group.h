@@ -26,7 +26,7 @@ class SessionGroup {
  public:
   // Makes this group a part of `parent`. Its sessions then end with those of `parent`, and it
   // belongs to the process that created `parent`. Call it before this group is used.
-  void Join(const std::shared_ptr<SessionGroup>& whole);
+  void Join(const std::shared_ptr<SessionGroup>& parent);
 
   bool InForkedChild() const { return fork_check_->InChild(); }
   void Add(const SessionPtr& session);
@@ -39,7 +39,7 @@ class SessionGroup {
 
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
   // otherwise the first error. Sessions whose backend is gone use `fallback`.
-  void Close(const std::shared_ptr<Backend>& spare, absl::Duration timeout, StatusDone done);
+  void Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout, StatusDone done);
 
  private:
   struct Entry {
@@ -50,9 +50,9 @@ class SessionGroup {
   std::vector<Entry> Entries();
 
   std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
-  std::shared_ptr<SessionGroup> whole_;  // may be null
+  std::shared_ptr<SessionGroup> parent_;  // may be null
   std::stop_source ending_;
-  StopHook on_whole_ending_;
+  StopHook on_parent_ending_;
 
   std::mutex mutex_;
   std::vector<Entry> entries_;

@@ -24,12 +24,12 @@ namespace tenure::client_internal {
 static_assert(sizeof(std::atomic<std::uint32_t>) == sizeof(std::uint32_t));
 
 // One thread's bit in a futex word. Beyond 256 threads, bits are shared and cause spurious wakeups.
-class SleepingPlace {
+class FutexSlot {
  public:
-  static SleepingPlace OfThisThread() {
+  static FutexSlot OfThisThread() {
     static std::atomic<std::uint32_t> threads{0};
     thread_local const std::uint32_t number = threads.fetch_add(1, std::memory_order_relaxed);
-    return SleepingPlace(number / 32 % kWords, 1U << number % 32);
+    return FutexSlot(number / 32 % kWords, 1U << number % 32);
   }
 
   // Read this counter before the last check of the awaited condition, and pass it to Sleep().
@@ -43,7 +43,7 @@ class SleepingPlace {
   friend class Wakeups;
   static constexpr std::size_t kWords = 8;
 
-  SleepingPlace(std::size_t word, std::uint32_t bit) : word_(word), bit_(bit) {}
+  FutexSlot(std::size_t word, std::uint32_t bit) : word_(word), bit_(bit) {}
   static std::atomic<std::uint32_t>& Word(std::size_t number) {
     struct alignas(64) Line {
       std::atomic<std::uint32_t> word{0};
@@ -60,7 +60,7 @@ class SleepingPlace {
 class Wakeups {
  public:
   // Wakes the thread at `slot`: at the end of the turn if called on `loop`, otherwise at once.
-  static void Add(Loop* loop, SleepingPlace place) {
+  static void Add(Loop* loop, FutexSlot slot) {
     std::weak_ptr<Wakeups>* const of_this_turn = OfThisTurn();
     std::shared_ptr<Wakeups> wakeups = of_this_turn == nullptr ? nullptr : of_this_turn->lock();
     if (wakeups == nullptr && of_this_turn != nullptr && loop->OnLoop()) {
@@ -70,7 +70,7 @@ class Wakeups {
     } else if (wakeups == nullptr || wakeups->loop_ != loop) {
       wakeups = std::make_shared<Wakeups>(loop);  // wakes at the end of this call
     }
-    wakeups->bits_[place.word_] |= place.bit_;
+    wakeups->bits_[slot.word_] |= slot.bit_;
   }
 
   explicit Wakeups(const Loop* loop) : loop_(loop) {}
@@ -79,7 +79,7 @@ class Wakeups {
   ~Wakeups() {
     for (std::size_t i = 0; i < bits_.size(); ++i) {
       if (bits_[i] == 0) continue;
-      std::atomic<std::uint32_t>& word = SleepingPlace::Word(i);
+      std::atomic<std::uint32_t>& word = FutexSlot::Word(i);
       word.fetch_add(1, std::memory_order_acq_rel);
       syscall(SYS_futex, &word, FUTEX_WAKE_BITSET_PRIVATE, INT_MAX, nullptr, nullptr, bits_[i]);
     }
@@ -100,7 +100,7 @@ class Wakeups {
   }
 
   const Loop* const loop_;
-  std::array<std::uint32_t, SleepingPlace::kWords> bits_{};
+  std::array<std::uint32_t, FutexSlot::kWords> bits_{};
 };
 
 }  // namespace tenure::client_internal

@@ -11,7 +11,7 @@ using AdministrationTest = ClientTest;
 
 TEST_F(AdministrationTest, RecoverMemberSendsItsOptions) {
   net_->script = Reply{.result = ClusterStatus{}};
-  Only<ChangeMembers>(Fate::kScript);
+  SetFate<ChangeMembers>(Fate::kScript);
   ASSERT_TRUE(client_.RecoverMember("n1", {.lost = {"n2", "n3"}, .assert_new = true}).ok());
   const auto& sent = std::get<ChangeMembers>(net_->sent.back().operation);
   EXPECT_EQ(sent.lost, (std::vector<std::string>{"n2", "n3"}));
@@ -20,7 +20,7 @@ TEST_F(AdministrationTest, RecoverMemberSendsItsOptions) {
 
 TEST_F(AdministrationTest, SetQuotaSendsTheQuota) {
   net_->script = Reply{.result = QuotaList{}};
-  Only<SetQuota>(Fate::kScript);
+  SetFate<SetQuota>(Fate::kScript);
   const Quota quota{.whose = "billing", .locks = 3};
   ASSERT_EQ(client_.SetQuota(quota), absl::OkStatus());
   EXPECT_EQ(std::get<SetQuota>(net_->sent.back().operation).quota, quota);
@@ -28,10 +28,10 @@ TEST_F(AdministrationTest, SetQuotaSendsTheQuota) {
 
 TEST_F(AdministrationTest, CallbackFormOfBreakAttemptRevokesTheAttempt) {
   const Begun begun = client_.idempotency("s").Begin("k", "f").value();
-  Caught<absl::Status> broken;
+  Captured<absl::Status> broken;
   rival_.BreakAttempt("s", "k", begun.attempt.token(), "stuck", absl::Seconds(5),
                       broken.Callback());
-  ASSERT_TRUE(broken.here());
+  ASSERT_TRUE(broken.ready());
   EXPECT_EQ(*broken, absl::OkStatus());
   EXPECT_EQ(begun.attempt.status().code(), absl::StatusCode::kAborted);
 }

@@ -98,7 +98,7 @@ TEST(FencingTest, RefusesLowerTokensAndZero) {
 TEST(FencingTest, EachSeatHasAGateOfItsOwn) {
   SeatGates gates(2);
   EXPECT_TRUE(gates.Admit({{0, 1}}, 20).ok());
-  EXPECT_TRUE(gates.Admit({{1, 1}}, 10).ok()) << "it is rightly there beside the other";
+  EXPECT_TRUE(gates.Admit({{1, 1}}, 10).ok()) << "a lower token is valid on another seat";
   EXPECT_TRUE(gates.Admit({{1, 1}}, 21).ok());
   EXPECT_EQ(gates.Admit({{1, 1}}, 10).code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_TRUE(gates.Admit({{0, 1}}, 20).ok());

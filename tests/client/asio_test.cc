@@ -60,9 +60,9 @@ class AsioOperationTest : public client_internal::ClientTest {
     return std::exchange(code_, std::nullopt);
   }
   std::uint64_t Waiting(const std::string& lock) {
-    client_internal::Caught<absl::StatusOr<LockDescription>> described;
+    client_internal::Captured<absl::StatusOr<LockDescription>> described;
     rival_.mutex(lock).Inspect(absl::Seconds(5), described.Callback());
-    EXPECT_TRUE(world_.RunUntil([&] { return described.here(); }, absl::Seconds(5)));
+    EXPECT_TRUE(world_.RunUntil([&] { return described.ready(); }, absl::Seconds(5)));
     return (*described)->waiting;
   }
 
@@ -153,7 +153,7 @@ TEST_F(AsioOperationTest, HandlersAreDestroyedBeforeTheirExecutorsServicesShutDo
 
 TEST_F(AsioOperationTest, LockGrantedAfterTheContextIsDestroyedIsReleased) {
   const Mutex mutex = Open().mutex("a");
-  First<AcquireLock>(1, client_internal::Fate::kHoldReply);
+  SetFateOfFirst<AcquireLock>(1, client_internal::Fate::kHoldReply);
   // This form cannot be cancelled, so the grant does arrive.
   co::Await<client_internal::Guard>([&mutex](auto done) {
     Mutex(mutex).Lock({}, std::move(done));
@@ -185,14 +185,14 @@ TEST_F(AsioOperationTest, EveryWaitIsCancelledByItsSlotOrItsStopToken) {
     return co::Lock(client_.mutex("a"), options);
   });
 
-  client_internal::Caught<absl::StatusOr<Leadership>> lead;
+  client_internal::Captured<absl::StatusOr<Leadership>> lead;
   rival_.election("e").Campaign({}, lead.Callback());
   ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
     const CampaignOptions options{.cancel = cancel};
     return co::Campaign(client_.election("e"), options);
   });
 
-  client_internal::Caught<absl::StatusOr<Begun>> begun;
+  client_internal::Captured<absl::StatusOr<Begun>> begun;
   rival_.idempotency("s").Begin("k", "f", {}, begun.Callback());
   ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
     const BeginOptions options{.wait = absl::Hours(1), .cancel = cancel};
@@ -206,7 +206,7 @@ TEST_F(AsioOperationTest, EveryWaitIsCancelledByItsSlotOrItsStopToken) {
     return co::Next(observer, absl::Hours(1), cancel);
   });
 
-  Only<OpenSession>(client_internal::Fate::kLoseRequest);
+  SetFate<OpenSession>(client_internal::Fate::kLoseRequest);
   ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
     const SessionOptions options{.cancel = cancel};
     return co::OpenSession(client_, options);
@@ -346,8 +346,8 @@ TEST_F(AsioOperationTest, DestroyingTheContextUnwindsAWaitingCoroutine) {
 }
 
 // Locks and unlocks. Records the token, and the threads on which the coroutine started and resumed.
-asio::awaitable<void> TakeAndGiveBack(Mutex mutex, Revision* token,
-                                      std::vector<std::thread::id>* threads) {
+asio::awaitable<void> LockAndUnlock(Mutex mutex, Revision* token,
+                                    std::vector<std::thread::id>* threads) {
   threads->push_back(std::this_thread::get_id());
   const LockOptions options{.wait = absl::Minutes(1)};
   absl::StatusOr<LockGuard> guard = co_await co::Lock(mutex, options).With(asio::use_awaitable);
@@ -370,8 +370,7 @@ TEST(AsioTest, ACoroutineWaitsForALockAndContinuesOnItsExecutor) {
   asio::io_context context;
   std::vector<std::thread::id> threads;
   Revision token = 0;
-  asio::co_spawn(context, TakeAndGiveBack(coordinator.mutex("a"), &token, &threads),
-                 asio::detached);
+  asio::co_spawn(context, LockAndUnlock(coordinator.mutex("a"), &token, &threads), asio::detached);
   context.poll();                                       // begins to wait
   std::thread([&held] { held = LockGuard(); }).join();  // so the answer comes on another thread
   context.run();

@@ -41,7 +41,7 @@ TEST_F(AttemptEndTest, EachOutcomeEndsTheAttempt) {
 
 TEST_F(AttemptEndTest, AttemptIsInvalidWhileItsCompletionIsInFlight) {
   Attempt attempt = Start("k");
-  Only<FinishAttempt>(Fate::kHoldReply);
+  SetFate<FinishAttempt>(Fate::kHoldReply);
   attempt.Complete("paid", absl::Seconds(5), [](const absl::Status&) {});
   EXPECT_TRUE(IsFree(rival_, "account"));
   EXPECT_FALSE(attempt.Valid());
@@ -66,7 +66,7 @@ TEST_F(AttemptEndTest, SessionLossAfterTheOutcomeDoesNotFireLost) {
 
 TEST_F(AttemptEndTest, OversizedResultFreesTheKeyWhileTheFinishCallbackExists) {
   IdempotencyStore::ResultCallback kept;
-  Caught<absl::StatusOr<std::string>> result;
+  Captured<absl::StatusOr<std::string>> result;
   client_.idempotency("s").Execute(
       "k", "f", [&](Attempt&, auto finish) { kept = std::move(finish); }, {}, result.Callback());
   std::move(kept)(too_long_);

@@ -33,10 +33,10 @@ class AwaitableTest : public ClientTest {
  protected:
   using Executor = co::Awaitable<Guard>::Executor;
 
-  static Coroutine Take(Session& session, Guard* got) {
+  static Coroutine AwaitLock(Session& session, Guard* got) {
     *got = co_await co::Lock(session.mutex("a"));
   }
-  static Coroutine TakeVia(Session& session, Executor executor, Guard* got) {
+  static Coroutine AwaitLockVia(Session& session, Executor executor, Guard* got) {
     *got = co_await co::Lock(session.mutex("a")).Via(std::move(executor));
   }
 };
@@ -44,7 +44,7 @@ class AwaitableTest : public ClientTest {
 TEST_F(AwaitableTest, ContinuesAtOnceIfTheAnswerIsImmediate) {
   Session session = Open();
   Guard got = absl::UnknownError("not yet");
-  const Coroutine taking = Take(session, &got);
+  const Coroutine taking = AwaitLock(session, &got);
   EXPECT_TRUE(taking.handle.done());
   EXPECT_TRUE(got.ok()) << got.status();
   taking.handle.destroy();
@@ -52,9 +52,9 @@ TEST_F(AwaitableTest, ContinuesAtOnceIfTheAnswerIsImmediate) {
 
 TEST_F(AwaitableTest, ResumesWhenTheAnswerArrives) {
   Session session = Open();
-  First<AcquireLock>(1, Fate::kHoldReply);
+  SetFateOfFirst<AcquireLock>(1, Fate::kHoldReply);
   Guard got = absl::UnknownError("not yet");
-  const Coroutine taking = Take(session, &got);
+  const Coroutine taking = AwaitLock(session, &got);
   EXPECT_FALSE(taking.handle.done());
   net_->Release();
   EXPECT_TRUE(taking.handle.done());
@@ -64,9 +64,9 @@ TEST_F(AwaitableTest, ResumesWhenTheAnswerArrives) {
 
 TEST_F(AwaitableTest, GrantForADestroyedCoroutineIsReleased) {
   Session session = Open();
-  First<AcquireLock>(1, Fate::kHoldReply);
+  SetFateOfFirst<AcquireLock>(1, Fate::kHoldReply);
   Guard got = absl::UnknownError("not yet");
-  const Coroutine taking = Take(session, &got);
+  const Coroutine taking = AwaitLock(session, &got);
   EXPECT_FALSE(IsFree(rival_, "a"));
   taking.handle.destroy();
   net_->Release();
@@ -79,9 +79,9 @@ TEST_F(AwaitableTest, DestroyedCoroutineCancelsItsWaitAndPostsNothing) {
   Session session = Open();
   int posted = 0;
   Guard got = absl::UnknownError("not yet");
-  Take(session, &got).handle.destroy();
+  AwaitLock(session, &got).handle.destroy();
   EXPECT_EQ(net_->Count<CancelWait>(), 1u);
-  TakeVia(
+  AwaitLockVia(
       session, [&posted](absl::AnyInvocable<void() &&> /*work*/) { ++posted; }, &got)
       .handle.destroy();
   EXPECT_EQ(net_->Count<CancelWait>(), 2u);
@@ -116,7 +116,7 @@ TEST_F(AwaitableTest, ResumesThroughTheGivenExecutor) {
   Session session = Open();
   std::vector<absl::AnyInvocable<void() &&>> posted;
   Guard got = absl::UnknownError("not yet");
-  const Coroutine taking = TakeVia(
+  const Coroutine taking = AwaitLockVia(
       session, [&](absl::AnyInvocable<void() &&> work) { posted.push_back(std::move(work)); },
       &got);
   EXPECT_FALSE(taking.handle.done());

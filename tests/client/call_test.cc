@@ -14,7 +14,7 @@ class CallEndTest : public ClientTest {
  protected:
   Session session_ = Open();
   std::stop_source stop_;
-  Caught<Guard> wait_;
+  Captured<Guard> wait_;
 };
 
 TEST_F(CallEndTest, ShortUnansweredWaitReturnsOnlyAfterItsGrantIsReleased) {
@@ -37,17 +37,17 @@ TEST_F(CallEndTest, WaitThatTimesOutInTheClusterFirstNamesTheHolder) {
 }
 
 TEST_F(CallEndTest, WaitFailedByTheConnectionLeavesTheLockFree) {
-  Only<AcquireLock>(Fate::kHoldReply);
+  SetFate<AcquireLock>(Fate::kHoldReply);
   session_.mutex("a").Lock({.wait = absl::Seconds(1)}, wait_.Callback());
   net_->AnswerHeld(absl::UnknownError("reset"));
-  ASSERT_TRUE(wait_.here());
+  ASSERT_TRUE(wait_.ready());
   EXPECT_EQ(wait_->status().code(), absl::StatusCode::kUnavailable);
   EXPECT_THAT(wait_->status().ToString(), ::testing::HasSubstr("within 1s (reset)"));
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
 TEST_F(CallEndTest, ChangeFailedByTheConnectionSaysWhetherItMayHaveHappened) {
-  Only<Forget>(Fate::kScript);
+  SetFate<Forget>(Fate::kScript);
   net_->script = absl::UnavailableError("not sent");
   EXPECT_EQ(session_.idempotency("s").Forget("k").code(), absl::StatusCode::kUnavailable);
   net_->script = absl::DeadlineExceededError("sent");
@@ -61,7 +61,7 @@ TEST_F(CallEndTest, UnlockReturnsUnknownIfTheLeaseEndsBeforeTheAnswer) {
 }
 
 TEST_F(CallEndTest, ACancelledWaitIsNotSentAgain) {
-  Only<AcquireLock>(Fate::kLoseRequest);
+  SetFate<AcquireLock>(Fate::kLoseRequest);
   session_.mutex("a").Lock({.cancel = stop_.get_token()}, wait_.Callback());
   stop_.request_stop();
   world_.RunFor(absl::Seconds(1));
@@ -84,9 +84,9 @@ TEST_F(CallEndTest, CloseMayEndAWaitWhoseCallbackOwnsTheLastHandle) {
   auto owner = std::make_shared<Session>(std::exchange(session_, {}));
   Session& session = *owner;
   session.mutex("a").Lock({}, [owner = std::move(owner)](const Guard&) {});
-  Caught<absl::Status> closed;
+  Captured<absl::Status> closed;
   session.Close(absl::Seconds(5), closed.Callback());
-  ASSERT_TRUE(closed.here());
+  ASSERT_TRUE(closed.ready());
   EXPECT_EQ(*closed, absl::OkStatus());
 }
 
@@ -103,17 +103,17 @@ TEST_F(CallEndTest, ShutdownMayEndAWaitWhoseCallbackOwnsTheCoordinator) {
 class StuckCallTest : public CallEndTest {
  protected:
   StuckCallTest() {
-    Only<AcquireLock>(Fate::kHoldReply);
+    SetFate<AcquireLock>(Fate::kHoldReply);
     session_.mutex("a").Lock({.cancel = stop_.get_token()}, wait_.Callback());
   }
   // Returns the first call that finds no room in the session's window.
-  Caught<absl::Status> FillWindow() {
-    Only<Forget>(Fate::kScript);
+  Captured<absl::Status> FillWindow() {
+    SetFate<Forget>(Fate::kScript);
     net_->script = Reply{.result = OperationForgotten{}};
     for (int i = 0; i < 8192; ++i) {
-      Caught<absl::Status> call;
+      Captured<absl::Status> call;
       store_.Forget("k", absl::InfiniteDuration(), call.Callback());
-      if (!call.here()) return call;
+      if (!call.ready()) return call;
     }
     return {};
   }
@@ -125,24 +125,24 @@ class StuckCallTest : public CallEndTest {
 TEST_F(StuckCallTest, ReplyToTheStuckCallMakesRoomInTheWindow) {
   const auto next = FillWindow();
   net_->Release();
-  EXPECT_TRUE(next.here());
+  EXPECT_TRUE(next.ready());
 }
 
 TEST_F(StuckCallTest, GrantToTheStuckCallMakesRoomInTheWindow) {
   const auto next = FillWindow();
   held_ = LockGuard();
-  EXPECT_TRUE(next.here());
+  EXPECT_TRUE(next.ready());
 }
 
 TEST_F(StuckCallTest, CancellingTheStuckCallMakesRoomInTheWindow) {
   const auto next = FillWindow();
   stop_.request_stop();
-  EXPECT_TRUE(next.here());
+  EXPECT_TRUE(next.ready());
 }
 
 TEST_F(StuckCallTest, AcknowledgementsOfAFailedCallAreResent) {
   ASSERT_TRUE(store_.Forget("k").ok());
-  First<Forget>(1, Fate::kRefuse);
+  SetFateOfFirst<Forget>(1, Fate::kRefuse);
   ASSERT_FALSE(store_.Forget("k").ok());
   ASSERT_TRUE(store_.Forget("k").ok());
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::UnorderedElementsAre(2, 3));
@@ -150,7 +150,7 @@ TEST_F(StuckCallTest, AcknowledgementsOfAFailedCallAreResent) {
 
 TEST_F(StuckCallTest, AcknowledgementsOfAFailedRenewalAreResent) {
   ASSERT_TRUE(store_.Forget("k").ok());
-  First<RenewSession>(1, Fate::kLoseRequest);
+  SetFateOfFirst<RenewSession>(1, Fate::kLoseRequest);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->Count<RenewSession>() == 2; }, absl::Seconds(9)));
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::ElementsAre(2));
 }

@@ -24,11 +24,11 @@ using ::testing::HasSubstr;
 TEST_F(ClientTest, GrantEventMayArriveBeforeTheQueuedReply) {
   Guard held = Lock(rival_, "a");
   Session session = Open();
-  First<AcquireLock>(1, Fate::kHoldReply);
-  Caught<Guard> waiting;
+  SetFateOfFirst<AcquireLock>(1, Fate::kHoldReply);
+  Captured<Guard> waiting;
   session.mutex("a").Lock({}, waiting.Callback());
   *held = LockGuard();
-  ASSERT_TRUE(waiting.here());
+  ASSERT_TRUE(waiting.ready());
   ASSERT_TRUE(waiting->ok()) << waiting->status();
   net_->Release();
   EXPECT_TRUE((*waiting)->Valid());
@@ -82,26 +82,27 @@ TEST_F(ClientTest, GuardMayBeDestroyedInItsLostCallback) {
   Session session = Open();
   auto job = std::make_unique<Job>();
   job->guard = *Lock(session, "a");
-  int told = 0;
+  int calls = 0;
   const std::function<void()> end = [&] {
-    ++told;
+    ++calls;
     job = nullptr;
   };
   job->one.emplace(job->guard.lost(), end);
   job->other.emplace(job->guard.lost(), end);
   CutOff();
   world_.RunFor(absl::Seconds(10));
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(calls, 1);
 }
 
 TEST_F(ClientTest, RepliesAndEventsAreAcknowledged) {
   Session session = Open();
   for (int i = 0; i < 10; ++i) {
     Guard held = Lock(rival_, "a");
-    Caught<Guard> waiting;
+    Captured<Guard> waiting;
     session.mutex("a").Lock({}, waiting.Callback());
     *held = LockGuard();
-    ASSERT_TRUE(waiting.here() && waiting->ok());
+    ASSERT_TRUE(waiting.ready());
+    ASSERT_TRUE(waiting->ok()) << waiting->status();
   }
   world_.RunFor(absl::Seconds(4));  // idle, so a renewal carries the remaining acknowledgements
   const Command& last = net_->sent.back();
@@ -123,20 +124,20 @@ TEST_F(ClientTest, AcknowledgementsAreRepeatedAfterAFailure) {
     }
     return lose && !command.acknowledged.empty() ? Fate::kLoseRequest : Fate::kPass;
   };
-  Caught<Guard> first;
+  Captured<Guard> first;
   session.mutex("stuck").Lock({}, first.Callback());  // sequence 1
   const Guard second = Lock(session, "b");            // sequence 2
   ASSERT_TRUE(second.ok());
-  Caught<Guard> third;
+  Captured<Guard> third;
   session.mutex("c").Lock({}, third.Callback());  // acknowledges 2, and is lost
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::ElementsAre(2));
   lose = false;
-  ASSERT_TRUE(world_.RunUntil([&] { return third.here(); }, absl::Seconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return third.ready(); }, absl::Seconds(1)));
   EXPECT_EQ(net_->sent.back().sequence, 3u);
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::ElementsAre(2));
   EXPECT_EQ(net_->sent.back().acknowledged_through, 0u);
   net_->Release();
-  EXPECT_TRUE(first.here());
+  EXPECT_TRUE(first.ready());
 }
 
 TEST_F(ClientTest, BlockingFormsAreRefusedOnTheLoop) {
@@ -158,25 +159,25 @@ TEST_F(ClientTest, BlockingFormsAreRefusedOnTheLoop) {
 TEST_F(ClientTest, GuardWhoseReplyArrivesAfterTheBreakIsInvalid) {
   Session session = Open();
   const LockOptions again{.owner = "o", .reentrant = true};
-  Caught<Guard> first;
+  Captured<Guard> first;
   session.mutex("a").Lock(again, first.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return first.here(); }, absl::Seconds(5)));
+  ASSERT_TRUE(world_.RunUntil([&] { return first.ready(); }, absl::Seconds(5)));
   ASSERT_TRUE(first->ok()) << first->status();
-  Only<AcquireLock>(Fate::kHoldReply);
-  std::vector<Caught<Guard>> late(2);
+  SetFate<AcquireLock>(Fate::kHoldReply);
+  std::vector<Captured<Guard>> late(2);
   for (auto& each : late) session.mutex("a").Lock(again, each.Callback());
-  Caught<absl::Status> broken;
+  Captured<absl::Status> broken;
   rival_.BreakLock("a", (*first)->token(), "stuck", absl::Seconds(5), broken.Callback());
   ASSERT_TRUE(
-      world_.RunUntil([&] { return broken.here() && !(*first)->Valid(); }, absl::Seconds(5)));
+      world_.RunUntil([&] { return broken.ready() && !(*first)->Valid(); }, absl::Seconds(5)));
   Heal();
   while (net_->held() > 0) net_->Release();
   for (auto& each : late) {
-    ASSERT_TRUE(each.here());
+    ASSERT_TRUE(each.ready());
     ASSERT_TRUE(each->ok()) << each->status();
     EXPECT_FALSE((*each)->Valid());
     EXPECT_EQ((*each)->status().code(), absl::StatusCode::kAborted);
-    EXPECT_TRUE((*each)->lost().stop_requested()) << "who asks later hears it at once";
+    EXPECT_TRUE((*each)->lost().stop_requested()) << "a token requested later is already stopped";
   }
 }
 
@@ -186,19 +187,19 @@ TEST_F(ClientTest, BreakBeforeTheReplyIsRememberedAcrossManyOtherBreaks) {
   Session session = Open();
   std::vector<Guard> others;
   for (int i = 0; i < kOthers; ++i) others.push_back(Lock(session, "b" + std::to_string(i)));
-  Only<AcquireLock>(Fate::kHoldReply);
-  Caught<Guard> late;
+  SetFate<AcquireLock>(Fate::kHoldReply);
+  Captured<Guard> late;
   session.mutex("a").Lock({}, late.Callback());
   Heal();
-  const auto take = [this](const std::string& name) {
-    Caught<absl::StatusOr<LockDescription>> seen;
+  const auto break_lock = [this](const std::string& name) {
+    Captured<absl::StatusOr<LockDescription>> seen;
     rival_.mutex(name).Inspect(absl::Seconds(5), seen.Callback());
-    Caught<absl::Status> broken;
+    Captured<absl::Status> broken;
     rival_.BreakLock(name, (*seen)->holder.token, "stuck", absl::Seconds(5), broken.Callback());
     EXPECT_TRUE(broken->ok()) << *broken;
   };
-  take("a");
-  for (const Guard& other : others) take(other->name());
+  break_lock("a");
+  for (const Guard& other : others) break_lock(other->name());
   net_->Release();
   ASSERT_TRUE(late->ok()) << late->status();
   EXPECT_FALSE((*late)->Valid());
@@ -209,13 +210,13 @@ TEST_F(ClientTest, BreakBeforeTheReplyIsRememberedAcrossManyOtherBreaks) {
 TEST_F(ClientTest, ThousandsOfUnansweredTriesAllTimeOut) {
   Session session = Open({.ttl = absl::Seconds(60)});
   CutOff(Fate::kTimeOut);
-  std::vector<Caught<Guard>> tries(5000);
+  std::vector<Captured<Guard>> tries(5000);
   for (std::size_t i = 0; i < tries.size(); ++i) {
     session.mutex("m" + std::to_string(i)).TryLock(tries[i].Callback());
   }
   world_.RunFor(absl::Seconds(20));
   std::size_t open = 0;
-  for (auto& one : tries) open += one.here() ? 0 : 1;
+  for (auto& one : tries) open += one.ready() ? 0 : 1;
   EXPECT_EQ(open, 0u) << "tries without an answer after 20 s";
   for (auto& one : tries) {
     ASSERT_EQ(one->status().code(), absl::StatusCode::kUnavailable) << one->status();
@@ -231,9 +232,9 @@ TEST_F(ClientTest, ReleaseIsResentBeforeTheCloseThatFollowsIt) {
   ASSERT_TRUE(held.ok()) << held.status();
   Observer observer = rival_.mutex("a").Observe();
   const auto next = [&] {
-    Caught<absl::StatusOr<News>> news;
+    Captured<absl::StatusOr<News>> news;
     observer.Next(absl::Minutes(1), news.Callback());
-    EXPECT_TRUE(world_.RunUntil([&] { return news.here(); }, absl::Minutes(2)));
+    EXPECT_TRUE(world_.RunUntil([&] { return news.ready(); }, absl::Minutes(2)));
     EXPECT_TRUE(news->ok()) << news->status();
     return std::move(**news);
   };

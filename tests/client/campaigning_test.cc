@@ -29,10 +29,10 @@ class CampaigningTest : public ClientTest {
     if (blocking) {
       EXPECT_EQ(client_.election("e").Run(options, [](Leadership&) {}), absl::OkStatus());
     } else {
-      Caught<absl::Status> ran;
+      Captured<absl::Status> ran;
       client_.election("e").Run(
           options, [](const Leadership&, const Election::Again&) {}, ran.Callback());
-      EXPECT_TRUE(world_.RunUntil([&] { return ran.here(); }, absl::Minutes(1)));
+      EXPECT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Minutes(1)));
     }
     Heal();
     std::vector<absl::Duration> pauses;
@@ -64,16 +64,16 @@ TEST_F(CampaigningTest, BackoffFollowsTheClustersRetryAfter) {
 
 TEST_F(CampaigningTest, StopEndsTheBackoffAndClosesTheSession) {
   net_->script = Overloaded(absl::Hours(1));
-  Only<Campaign>(Fate::kScript);
+  SetFate<Campaign>(Fate::kScript);
   std::stop_source stop;
-  Caught<absl::Status> ran;
+  Captured<absl::Status> ran;
   Open().election("e").Run(
       {.cancel = stop.get_token()}, [](const Leadership&, const Election::Again&) {},
       ran.Callback());
   world_.RunFor(absl::Seconds(1));
   stop.request_stop();
   world_.RunFor(absl::Milliseconds(1));
-  ASSERT_TRUE(ran.here());
+  ASSERT_TRUE(ran.ready());
   EXPECT_EQ(*ran, absl::OkStatus());
   EXPECT_TRUE(rival_.ListSessions()->sessions.empty());
 }
@@ -100,12 +100,12 @@ TEST_F(CampaigningTest, BlockingRunOnARealThreadPausesUntilStopped) {
 
 TEST_F(CampaigningTest, ShutdownEndsRunWithCancelled) {
   const Leadership rival = rival_.election("e").Campaign().value();
-  Caught<absl::Status> ran;
+  Captured<absl::Status> ran;
   client_.election("e").Run(
       {}, [](const Leadership&, const Election::Again&) {}, ran.Callback());
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
-  ASSERT_TRUE(ran.here());
+  ASSERT_TRUE(ran.ready());
   EXPECT_EQ(ran->code(), absl::StatusCode::kCancelled);
 }
 

@@ -14,16 +14,16 @@ using ::testing::HasSubstr;
 LockHolder HostThree() { return {7, 9, "host-3", "", 1'500'000'000}; }
 
 TEST(DescribeTest, AttemptMessageSaysWhatBlocksTheKey) {
-  EXPECT_EQ(WhoAttempts({.holder = HostThree(), .ahead = 1}),
+  EXPECT_EQ(DescribeAttempt({.holder = HostThree(), .ahead = 1}),
             "it is attempted by host-3 (session 7, token 9) for 1.5 s; 1 is waiting");
-  EXPECT_EQ(WhoAttempts({}), "nobody attempts it now; nobody else is waiting");
-  EXPECT_THAT(WhoAttempts({.held_back_ns = 1}), HasSubstr("new cluster"));
-  EXPECT_THAT(WhoAttempts({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
+  EXPECT_EQ(DescribeAttempt({}), "nobody attempts it now; nobody else is waiting");
+  EXPECT_THAT(DescribeAttempt({.held_back_ns = 1}), HasSubstr("new cluster"));
+  EXPECT_THAT(DescribeAttempt({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
 }
 
 TEST(DescribeTest, LockMessageSaysWhatBlocksTheLock) {
   const auto tried = [](const LockHeld& held) {
-    return std::string(HeldStatus("a", /*led=*/false, held).message());
+    return std::string(HeldStatus("a", /*is_election=*/false, held).message());
   };
   EXPECT_EQ(tried({.holder = HostThree(), .waiting = 2}),
             "a is held by host-3 (session 7, token 9) for 1.5 s; 2 are waiting before you");
@@ -33,7 +33,7 @@ TEST(DescribeTest, LockMessageSaysWhatBlocksTheLock) {
   EXPECT_THAT(tried({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
 
   const auto waited = [](const LockQueued& queued) {
-    return WaitOverStatus("a", /*led=*/true, absl::Seconds(1), queued).ToString();
+    return WaitTimedOutStatus("a", /*is_election=*/true, absl::Seconds(1), queued).ToString();
   };
   EXPECT_THAT(waited({.holder = HostThree()}), HasSubstr("a was led by host-3"));
   EXPECT_THAT(waited({}), HasSubstr("a was being handed over"));

@@ -97,7 +97,7 @@ class Scene {
   absl::Duration took() const { return world_.now() - start_.value(); }
 
   // Restores the network, releases all that Busy() took, and waits for the call to return.
-  std::optional<absl::Status> Relent() {
+  std::optional<absl::Status> Unblock() {
     world_.network().MendAll();
     guards_.clear();
     lead_ = Leadership();

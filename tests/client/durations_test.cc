@@ -38,7 +38,7 @@ constexpr Duration Years(std::int64_t years) { return absl::Hours(years * 365 * 
 
 enum Effect {
   kRefused,    // kInvalidArgument at once, also while the cluster is silent
-  kTaken,      // OK. The row checks which value the cluster applied
+  kAccepted,   // OK. The row checks which value the cluster applied
   kNoWait,     // returns without waiting for the cluster
   kOpens,      // the same, but first waits up to 5 s for the coordinator's session
   kTry,        // kAborted, or kUnavailable after the 5 s of a try
@@ -52,10 +52,10 @@ struct Meaning {
 constexpr Meaning kTimeout = {kNoWait, kNoWait, kNoWait, kNoWait, kEndless, kEndless};
 constexpr Meaning kChange = {kOpens, kOpens, kNoWait, kNoWait, kEndless, kEndless};
 constexpr Meaning kWait = {kRefused, kTry, kShortWait, kShortWait, kEndless, kEndless};
-constexpr Meaning kPeriod = {kRefused, kRefused, kRefused, kTaken, kTaken, kTaken};
-constexpr Meaning kTtl = {kRefused, kRefused, kRefused, kTaken, kTaken, kRefused};
-constexpr Meaning kDelay = {kRefused, kTaken, kTaken, kTaken, kRefused, kRefused};
-constexpr Meaning kOfMember = {kRefused, kRefused, kRefused, kRefused, kRefused, kRefused};
+constexpr Meaning kPeriod = {kRefused, kRefused, kRefused, kAccepted, kAccepted, kAccepted};
+constexpr Meaning kTtl = {kRefused, kRefused, kRefused, kAccepted, kAccepted, kRefused};
+constexpr Meaning kDelay = {kRefused, kAccepted, kAccepted, kAccepted, kRefused, kRefused};
+constexpr Meaning kMemberOption = {kRefused, kRefused, kRefused, kRefused, kRefused, kRefused};
 
 std::vector<std::pair<Duration, Effect>> Cells(const Meaning& meaning) {
   return {{-kInfinite, meaning.negative},
@@ -271,13 +271,13 @@ constexpr Row kRows[] = {
   {"LockOptions::lock_delay", kDelay,
    [](Scene& s) { return s.c.mutex("a").Lock({.lock_delay = s.Edge()}).status(); }},
 
-  {"MemberOptions::election_timeout_max", kOfMember,
+  {"MemberOptions::election_timeout_max", kMemberOption,
    [](Scene& s) { return s.StartMember({.election_timeout_max = s.Edge()}); }},
-  {"MemberOptions::election_timeout_min", kOfMember,
+  {"MemberOptions::election_timeout_min", kMemberOption,
    [](Scene& s) { return s.StartMember({.election_timeout_min = s.Edge()}); }},
-  {"MemberOptions::heartbeat_interval", kOfMember,
+  {"MemberOptions::heartbeat_interval", kMemberOption,
    [](Scene& s) { return s.StartMember({.heartbeat_interval = s.Edge()}); }},
-  {"MemberOptions::ttl_max", kOfMember,
+  {"MemberOptions::ttl_max", kMemberOption,
    [](Scene& s) { return s.StartMember({.ttl_max = s.Edge()}); }},
 };
 // clang-format on
@@ -285,13 +285,13 @@ constexpr Row kRows[] = {
 void Check(const Row& row, Setting setting, Duration value, Effect effect) {
   SCOPED_TRACE(absl::StrCat(row.name, " = ", absl::FormatDuration(value), ", ", NameOf(setting)));
   Scene scene(setting, value);
-  if (effect == kTaken && scene.silent()) return;
+  if (effect == kAccepted && scene.silent()) return;
   // Longer than every built-in timeout of the client.
   constexpr Duration kWatched = absl::Seconds(6);
-  std::optional<Status> status = scene.Run(row.call, effect == kTaken ? Years(1) : kWatched);
+  std::optional<Status> status = scene.Run(row.call, effect == kAccepted ? Years(1) : kWatched);
   const bool returned = status.has_value();
   const Duration took = scene.took();
-  if (!returned) status = scene.Relent();
+  if (!returned) status = scene.Unblock();
   ASSERT_TRUE(status.has_value()) << "it never returns";
   SCOPED_TRACE(status->ToString());
   const absl::StatusCode code = status->code();
@@ -301,7 +301,7 @@ void Check(const Row& row, Setting setting, Duration value, Effect effect) {
       EXPECT_EQ(code, kInvalidArgument);
       EXPECT_EQ(took, kZero);
       return;
-    case kTaken:
+    case kAccepted:
       EXPECT_EQ(code, kOk);
       return;
     case kNoWait:
@@ -395,7 +395,7 @@ TEST_F(DurationTest, RetryAfterIsZeroIfNegativeAndInfiniteBeyond292Years) {
 
 TEST_F(DurationTest, RunCampaignsAgainAfterAnInfiniteRetryAfter) {
   net_->script = WithRetryAfter(absl::ResourceExhaustedError("full"), kInfinite);
-  First<Campaign>(1, Fate::kScript);
+  SetFateOfFirst<Campaign>(1, Fate::kScript);
   std::stop_source stop;
   const auto lead = [&stop](Leadership& /*leadership*/) { stop.request_stop(); };
   world_.After(absl::Minutes(2), [&stop] { stop.request_stop(); });

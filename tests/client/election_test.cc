@@ -16,18 +16,18 @@ class ElectionTest : public ClientTest {
 
   template <typename Handle>  // a Session or a Coordinator
   Lead Campaign(Handle& on, CampaignOptions options = {}) {
-    Caught<Lead> got;
+    Captured<Lead> got;
     on.election("e").Campaign(std::move(options), got.Callback());
-    EXPECT_TRUE(world_.RunUntil([&] { return got.here(); }, absl::Hours(1)));
+    EXPECT_TRUE(world_.RunUntil([&] { return got.ready(); }, absl::Hours(1)));
     return std::move(*got);
   }
   absl::StatusOr<News> Next(Observer& observer, absl::Duration wait = absl::Minutes(1)) {
-    Caught<absl::StatusOr<News>> got;
+    Captured<absl::StatusOr<News>> got;
     observer.Next(wait, got.Callback());
-    EXPECT_TRUE(world_.RunUntil([&] { return got.here(); }, absl::Hours(1)));
+    EXPECT_TRUE(world_.RunUntil([&] { return got.ready(); }, absl::Hours(1)));
     return *got;
   }
-  ElectionDescription Seen() { return *rival_.election("e").Describe(); }
+  ElectionDescription Describe() { return *rival_.election("e").Describe(); }
 };
 
 // A leader is paused past its lease, and its successor proclaims the same value. The old leader
@@ -43,7 +43,7 @@ TEST_F(ElectionTest, E1LeadershipIsJudgedByTimeNotByNames) {
   ASSERT_TRUE(next.ok());
   EXPECT_FALSE(paused->Valid());
   EXPECT_GT(next->term(), paused->term());
-  EXPECT_EQ(Seen().leader.value, "same name");
+  EXPECT_EQ(Describe().leader.value, "same name");
 }
 
 // Every renewal hangs. The leader's lease must still end before the successor is elected.
@@ -51,13 +51,13 @@ TEST_F(ElectionTest, E3HangingRenewalDoesNotExtendTheLease) {
   Session session = Open();
   const Lead leader = Campaign(session);
   ASSERT_TRUE(leader.ok());
-  Only<RenewSession>(Fate::kHold);
-  Caught<Lead> next;
+  SetFate<RenewSession>(Fate::kHold);
+  Captured<Lead> next;
   rival_.election("e").Campaign({}, next.Callback());
-  while (!next.here()) {
+  while (!next.ready()) {
     const bool leads = leader->Valid();
     world_.RunFor(absl::Milliseconds(1));
-    EXPECT_TRUE(!leads || !leader->Valid() || !next.here()) << "two leaders at once";
+    EXPECT_TRUE(!leads || !leader->Valid() || !next.ready()) << "two leaders at once";
   }
   EXPECT_FALSE(leader->Valid());
   // A late answer does not revive the leadership.
@@ -77,7 +77,7 @@ TEST_F(ElectionTest, E4DelayedGrantEventStartsExactlyOneTerm) {
     kept = *std::move(lead);
     term = kept.term();
   });
-  First<tenure::Campaign>(1, Fate::kPass);
+  SetFateOfFirst<tenure::Campaign>(1, Fate::kPass);
   net_->hold_events = true;
   *first = Leadership();
   EXPECT_EQ(called, 0);
@@ -86,58 +86,58 @@ TEST_F(ElectionTest, E4DelayedGrantEventStartsExactlyOneTerm) {
   EXPECT_EQ(called, 1);
   world_.RunFor(absl::Seconds(5));
   EXPECT_EQ(called, 1);
-  EXPECT_EQ(Seen().leader.token, term);
+  EXPECT_EQ(Describe().leader.token, term);
 }
 
 TEST_F(ElectionTest, E5CandidateWhoseSessionIsLostGetsAnErrorAndNoLeadership) {
   const Lead leader = Campaign(rival_);
   Session session = Open();
-  Caught<Lead> candidate;
+  Captured<Lead> candidate;
   session.election("e").Campaign({}, candidate.Callback());
   CutOff();
-  ASSERT_TRUE(world_.RunUntil([&] { return candidate.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return candidate.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(candidate->status().code(), absl::StatusCode::kFailedPrecondition)
-      << "its campaign has ended; there was no lead to lose";
+      << "the campaign fails with its session";
   EXPECT_TRUE(leader->Valid());
 }
 
 TEST_F(ElectionTest, ProclamationsNeverOvertakeOneAnother) {
   Session session = Open();
   Lead leader = Campaign(session, {.value = "zero"});
-  Only<Proclaim>(Fate::kTimeOut);
-  Caught<absl::Status> first;
+  SetFate<Proclaim>(Fate::kTimeOut);
+  Captured<absl::Status> first;
   leader->Proclaim("one", absl::Seconds(1), first.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return first.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return first.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(first->code(), absl::StatusCode::kDeadlineExceeded);
-  Caught<absl::Status> second;
+  Captured<absl::Status> second;
   leader->Proclaim("two", absl::Seconds(1), second.Callback());
-  ASSERT_TRUE(second.here());
+  ASSERT_TRUE(second.ready());
   EXPECT_EQ(second->code(), absl::StatusCode::kUnavailable);
   Heal();
   world_.RunFor(absl::Seconds(1));
-  EXPECT_EQ(Seen().leader.value, "one");
-  Caught<absl::Status> third;
+  EXPECT_EQ(Describe().leader.value, "one");
+  Captured<absl::Status> third;
   leader->Proclaim("three", absl::Seconds(1), third.Callback());
-  ASSERT_TRUE(third.here());
+  ASSERT_TRUE(third.ready());
   EXPECT_TRUE(third->ok()) << *third;
-  EXPECT_EQ(Seen().leader.value, "three");
+  EXPECT_EQ(Describe().leader.value, "three");
 }
 
 // The successor may lead before the answer arrives. Two leaders must never be valid at once.
 TEST_F(ElectionTest, E1HandOverInvalidatesTheLeaderBeforeTheAnswer) {
   Session session = Open();
   Lead leader = Campaign(session);
-  Caught<Lead> next;
+  Captured<Lead> next;
   rival_.election("e").Campaign({}, next.Callback());
-  First<HandOver>(1, Fate::kHoldReply);
-  Caught<absl::Status> handed;
-  leader->HandOver(Seen().candidates.at(0), absl::Seconds(5), handed.Callback());
-  ASSERT_TRUE(next.here());
+  SetFateOfFirst<HandOver>(1, Fate::kHoldReply);
+  Captured<absl::Status> handed;
+  leader->HandOver(Describe().candidates.at(0), absl::Seconds(5), handed.Callback());
+  ASSERT_TRUE(next.ready());
   EXPECT_TRUE((*next)->Valid());
-  EXPECT_FALSE(handed.here());
+  EXPECT_FALSE(handed.ready());
   EXPECT_FALSE(leader->Valid());
   net_->Release();
-  ASSERT_TRUE(handed.here());
+  ASSERT_TRUE(handed.ready());
   EXPECT_TRUE(handed->ok()) << *handed;
   EXPECT_FALSE(leader->Valid());
   *leader = Leadership();
@@ -149,10 +149,10 @@ TEST_F(ElectionTest, E5SessionLossAfterAHandOverDoesNotFireLost) {
   Session session = Open();
   Lead leader = Campaign(session);
   const std::stop_token lost = leader->lost();
-  Caught<Lead> next;
+  Captured<Lead> next;
   rival_.election("e").Campaign({}, next.Callback());
-  Caught<absl::Status> handed;
-  leader->HandOver(Seen().candidates.at(0), absl::Seconds(5), handed.Callback());
+  Captured<absl::Status> handed;
+  leader->HandOver(Describe().candidates.at(0), absl::Seconds(5), handed.Callback());
   EXPECT_TRUE(handed->ok()) << *handed;
   EXPECT_EQ(leader->term(), 0u) << "it is empty";
   CutOff();
@@ -172,53 +172,53 @@ TEST_F(ElectionTest, LeadershipStatusIsOkUntilResign) {
 TEST_F(ElectionTest, TimedOutHandOverKeepsTheLeaderInvalidUntilRefused) {
   Session session = Open();
   Lead leader = Campaign(session);
-  Caught<Lead> next;
+  Captured<Lead> next;
   std::stop_source stop;
   rival_.election("e").Campaign({.cancel = stop.get_token()}, next.Callback());
-  const Candidate candidate = Seen().candidates.at(0);
-  Only<HandOver>(Fate::kTimeOut);
-  Caught<absl::Status> handed;
+  const Candidate candidate = Describe().candidates.at(0);
+  SetFate<HandOver>(Fate::kTimeOut);
+  Captured<absl::Status> handed;
   leader->HandOver(candidate, absl::Seconds(1), handed.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return handed.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return handed.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(handed->code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_FALSE(leader->Valid());
-  Caught<absl::Status> again;
+  Captured<absl::Status> again;
   leader->HandOver(candidate, absl::Seconds(1), again.Callback());
   EXPECT_EQ(again->code(), absl::StatusCode::kFailedPrecondition);
   stop.request_stop();  // the candidate withdraws, so the hand-over will be refused
   Heal();
   world_.RunFor(absl::Seconds(1));
   EXPECT_TRUE(leader->Valid());
-  EXPECT_EQ(Seen().leader.token, leader->term());
+  EXPECT_EQ(Describe().leader.token, leader->term());
 }
 
 TEST_F(ElectionTest, RefusedHandOverResignsIfTheLeadershipWasDestroyed) {
   Session session = Open();
   Lead leader = Campaign(session);
-  Caught<Lead> next;
+  Captured<Lead> next;
   std::stop_source stop;
   rival_.election("e").Campaign({.cancel = stop.get_token()}, next.Callback());
-  const Candidate candidate = Seen().candidates.at(0);
+  const Candidate candidate = Describe().candidates.at(0);
   stop.request_stop();
-  First<HandOver>(1, Fate::kHold);
-  Caught<absl::Status> handed;
+  SetFateOfFirst<HandOver>(1, Fate::kHold);
+  Captured<absl::Status> handed;
   leader->HandOver(candidate, absl::Seconds(5), handed.Callback());
   *leader = Leadership();
   EXPECT_EQ(net_->Count<Resign>(), 0u);
-  EXPECT_NE(Seen().leader.session, 0u);
+  EXPECT_NE(Describe().leader.session, 0u);
   net_->Release();
   EXPECT_EQ(handed->code(), absl::StatusCode::kNotFound);
   EXPECT_EQ(net_->Count<Resign>(), 1u);
-  EXPECT_EQ(Seen().leader.session, 0u);
+  EXPECT_EQ(Describe().leader.session, 0u);
 }
 
 TEST_F(ElectionTest, AHandOverThatTheBackendRefusesChangesNothing) {
   Session session = Open();
   Lead leader = Campaign(session);
-  Only<HandOver>(Fate::kRefuse);
-  Caught<absl::Status> handed;
+  SetFate<HandOver>(Fate::kRefuse);
+  Captured<absl::Status> handed;
   leader->HandOver(Candidate(), absl::Seconds(5), handed.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return handed.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return handed.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(handed->code(), absl::StatusCode::kUnimplemented);
   EXPECT_TRUE(leader->Valid());
 }
@@ -227,13 +227,13 @@ TEST_F(ElectionTest, ValueReturnsTheLastProclaimedValue) {
   Session session = Open();
   Lead leader = Campaign(session, {.value = "zero"});
   EXPECT_EQ(leader->value(), "zero");
-  Caught<absl::Status> proclaimed;
+  Captured<absl::Status> proclaimed;
   leader->Proclaim("one", absl::Seconds(1), proclaimed.Callback());
   EXPECT_TRUE(proclaimed->ok());
   EXPECT_EQ(leader->value(), "one");
   Leadership& self = *leader;
   *leader = std::move(self);
-  EXPECT_TRUE(leader->Valid()) << "what is moved onto itself stays";
+  EXPECT_TRUE(leader->Valid()) << "self-move keeps the leadership";
   EXPECT_EQ(Leadership().value(), "");
 }
 
@@ -242,7 +242,7 @@ TEST_F(ElectionTest, ValueReturnsTheLastProclaimedValue) {
 TEST_F(ElectionTest, E4TwoQuickReconnectsMakeOneLeader) {
   Lead first = Campaign(rival_);
   Session session = Open();
-  First<tenure::Campaign>(2, Fate::kLoseReply);
+  SetFateOfFirst<tenure::Campaign>(2, Fate::kLoseReply);
   int called = 0;
   Leadership kept;
   session.election("e").Campaign({}, [&](Lead lead) {
@@ -256,24 +256,24 @@ TEST_F(ElectionTest, E4TwoQuickReconnectsMakeOneLeader) {
   world_.RunFor(absl::Seconds(3));
   EXPECT_EQ(called, 1);
   EXPECT_TRUE(kept.Valid());
-  EXPECT_EQ(Seen().leader.token, kept.term());
-  EXPECT_EQ(Seen().waiting, 0u) << "no campaign of its own stands behind it";
+  EXPECT_EQ(Describe().leader.token, kept.term());
+  EXPECT_EQ(Describe().waiting, 0u) << "no duplicate campaign is queued";
 }
 
 // E2: the resignation is resent after the same session has won the next term.
 TEST_F(ElectionTest, E2ResentResignationDoesNotEndALaterTerm) {
   Session session = Open();
   Lead first = Campaign(session);
-  First<Resign>(1, Fate::kLoseReply);
-  Caught<absl::Status> resigned;
+  SetFateOfFirst<Resign>(1, Fate::kLoseReply);
+  Captured<absl::Status> resigned;
   first->Resign(absl::Seconds(5), resigned.Callback());
   const Lead second = Campaign(session);
   ASSERT_TRUE(second.ok());
-  ASSERT_TRUE(world_.RunUntil([&] { return resigned.here(); }, absl::Seconds(6)));
+  ASSERT_TRUE(world_.RunUntil([&] { return resigned.ready(); }, absl::Seconds(6)));
   EXPECT_TRUE(resigned->ok()) << *resigned;
   EXPECT_EQ(net_->Count<Resign>(), 2u);
   EXPECT_TRUE(second->Valid());
-  EXPECT_EQ(Seen().leader.token, second->term());
+  EXPECT_EQ(Describe().leader.token, second->term());
 }
 
 TEST_F(ElectionTest, ElectionWonAfterTheTimeoutIsResigned) {
@@ -282,16 +282,16 @@ TEST_F(ElectionTest, ElectionWonAfterTheTimeoutIsResigned) {
   Lead leader = Campaign(rival_);
   Session session = Open();
   net_->hold_events = true;
-  Only<CancelWait>(Fate::kHold);
-  Caught<Lead> late;
+  SetFate<CancelWait>(Fate::kHold);
+  Captured<Lead> late;
   session.election("e").Campaign({.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
   *leader = Leadership();  // the cluster elects the candidate that has timed out
-  EXPECT_NE(Seen().leader.session, 0u);
+  EXPECT_NE(Describe().leader.session, 0u);
   Heal();
   net_->ReleaseEvents();
   EXPECT_EQ(net_->Count<Resign>(), 1u);
-  EXPECT_EQ(Seen().leader.session, 0u);
+  EXPECT_EQ(Describe().leader.session, 0u);
   net_->Release();  // the cancel
   EXPECT_FALSE(late->ok());
 }
@@ -302,14 +302,14 @@ TEST_F(ElectionTest, ObserverSurvivesOnlyTheLossOfAnImplicitSession) {
   const absl::StatusOr<News> first = Next(observer);
   ASSERT_TRUE(first.ok()) << first.status();
   EXPECT_TRUE(first->initial);
-  Caught<absl::StatusOr<News>> waiting;
+  Captured<absl::StatusOr<News>> waiting;
   observer.Next(absl::InfiniteDuration(), waiting.Callback());
   CutOff();
   world_.RunFor(absl::Seconds(20));
-  EXPECT_FALSE(waiting.here());
+  EXPECT_FALSE(waiting.ready());
   Lead leader = Campaign(rival_, {.value = "a"});
   Heal();
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Minutes(1)));
   ASSERT_TRUE(waiting->ok()) << waiting->status();
   EXPECT_EQ((*waiting)->change.kind, ChangeKind::kGranted);
   EXPECT_EQ((*waiting)->holder.value, "a");
@@ -318,22 +318,22 @@ TEST_F(ElectionTest, ObserverSurvivesOnlyTheLossOfAnImplicitSession) {
   Session session = Open();
   Observer own = session.election("e").Observe();
   ASSERT_TRUE(Next(own).ok());
-  Caught<absl::StatusOr<News>> ended;
+  Captured<absl::StatusOr<News>> ended;
   own.Next(absl::InfiniteDuration(), ended.Callback());
   CutOff();
-  ASSERT_TRUE(world_.RunUntil([&] { return ended.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return ended.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(ended->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
 TEST_F(ElectionTest, TheCallbackOfARefusedNextMayUseItsObserver) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
-  Caught<absl::StatusOr<News>> waiting, third;
+  Captured<absl::StatusOr<News>> waiting, third;
   observer.Next(absl::InfiniteDuration(), waiting.Callback());
   observer.Next(absl::ZeroDuration(), [&](const absl::StatusOr<News>&) {
     observer.Next(absl::ZeroDuration(), third.Callback());
   });
-  ASSERT_TRUE(world_.RunUntil([&] { return third.here(); }, absl::Seconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return third.ready(); }, absl::Seconds(1)));
   EXPECT_EQ(third->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
@@ -358,9 +358,9 @@ TEST_F(ElectionTest, NextWithZeroWaitIsAnsweredAfterTheSessionWasLost) {
   node_.Pause();
   world_.RunFor(absl::Seconds(20));
   node_.Resume();
-  Caught<absl::StatusOr<News>> none;
+  Captured<absl::StatusOr<News>> none;
   observer.Next(absl::ZeroDuration(), none.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return none.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return none.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(none->status().code(), absl::StatusCode::kAborted) << none->status();
   const Lead leader = Campaign(rival_, {.value = "a"});
   const absl::StatusOr<News> news = Next(observer, absl::ZeroDuration());
@@ -375,7 +375,7 @@ TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndEachTerm) {
   std::stop_source stop;
   std::vector<Leadership> terms;
   std::vector<Election::Again> again;
-  Caught<absl::Status> ran;
+  Captured<absl::Status> ran;
   client_.election("e").Run(
       {.cancel = stop.get_token()},
       [&](Leadership leadership, Election::Again then) {
@@ -387,7 +387,7 @@ TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndEachTerm) {
   EXPECT_EQ(net_->Count<tenure::Campaign>(), 1u);
   CutOff();
   world_.RunFor(absl::Minutes(1));  // the session expires meanwhile
-  EXPECT_FALSE(ran.here());
+  EXPECT_FALSE(ran.ready());
   EXPECT_TRUE(terms.empty());
   Heal();
   rival = Leadership();
@@ -403,10 +403,10 @@ TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndEachTerm) {
   // After a stop request, Run() ends only when the current term ends.
   stop.request_stop();
   world_.RunFor(absl::Seconds(5));
-  EXPECT_FALSE(ran.here());
+  EXPECT_FALSE(ran.ready());
   terms.clear();
   std::move(again[0])();
-  ASSERT_TRUE(world_.RunUntil([&] { return ran.here(); }, absl::Seconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Seconds(1)));
   EXPECT_TRUE(ran->ok()) << *ran;
 }
 
@@ -418,43 +418,43 @@ TEST_F(ElectionTest, CallbackRunEndsOnStopOrOnAPermanentError) {
     for (int ms = 0; ms < 3'000; ms += 37) {
       Heal();
       Session session = Open();
-      if (!answers) First<tenure::Campaign>(1'000, Fate::kLoseRequest);
+      if (!answers) SetFateOfFirst<tenure::Campaign>(1'000, Fate::kLoseRequest);
       std::stop_source stop;
-      Caught<absl::Status> ran;
+      Captured<absl::Status> ran;
       session.election("e").Run({.cancel = stop.get_token()}, nothing, ran.Callback());
       world_.RunFor(absl::Milliseconds(ms));
-      EXPECT_FALSE(ran.here()) << *ran;
+      EXPECT_FALSE(ran.ready()) << *ran;
       stop.request_stop();
-      ASSERT_TRUE(world_.RunUntil([&] { return ran.here(); }, absl::Milliseconds(10))) << ms;
+      ASSERT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Milliseconds(10))) << ms;
       EXPECT_TRUE(ran->ok()) << *ran;
     }
   }
   Heal();
   // Run() returns permanent errors: the wait timed out, or the explicit session has ended.
   Session session = Open();
-  Caught<absl::Status> waited;
+  Captured<absl::Status> waited;
   session.election("e").Run({.wait = absl::Seconds(1)}, nothing, waited.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return waited.here(); }, absl::Seconds(10)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waited.ready(); }, absl::Seconds(10)));
   EXPECT_EQ(waited->code(), absl::StatusCode::kAborted) << *waited;
   session.Close(absl::Seconds(1), [](const absl::Status&) {});
   world_.RunFor(absl::Seconds(1));
-  Caught<absl::Status> over;
+  Captured<absl::Status> over;
   session.election("e").Run({}, nothing, over.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return over.here(); }, absl::Seconds(10)));
+  ASSERT_TRUE(world_.RunUntil([&] { return over.ready(); }, absl::Seconds(10)));
   EXPECT_EQ(over->code(), absl::StatusCode::kFailedPrecondition) << *over;
 }
 
 TEST_F(ElectionTest, NextKeepsItsDeadlineAcrossALostSession) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
-  Caught<absl::StatusOr<News>> waiting;
+  Captured<absl::StatusOr<News>> waiting;
   observer.Next(absl::Seconds(60), waiting.Callback());
   CutOff();
   world_.RunFor(absl::Seconds(20));
   Heal();
   world_.RunFor(absl::Seconds(39));
-  EXPECT_FALSE(waiting.here());
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Seconds(2)));
+  EXPECT_FALSE(waiting.ready());
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Seconds(2)));
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kAborted);
 }
 
@@ -470,16 +470,16 @@ TEST_F(ElectionTest, ABlockingRunCampaignsAgainAfterAPause) {
 
 TEST_F(ElectionTest, HandOverOfABrokenLeadershipLeavesItInvalid) {
   Lead leader = Campaign(client_);
-  Caught<Lead> next;
+  Captured<Lead> next;
   rival_.election("e").Campaign({}, next.Callback());
-  Only<HandOver>(Fate::kHold);
-  Caught<absl::Status> handed;
-  leader->HandOver(Seen().candidates.at(0), absl::Seconds(5), handed.Callback());
+  SetFate<HandOver>(Fate::kHold);
+  Captured<absl::Status> handed;
+  leader->HandOver(Describe().candidates.at(0), absl::Seconds(5), handed.Callback());
   EXPECT_EQ(leader->status().code(), absl::StatusCode::kFailedPrecondition);
   net_->hold_events = true;
   ASSERT_EQ(rival_.BreakLeadership("e", leader->term(), "stuck"), absl::OkStatus());
   net_->Release();
-  ASSERT_TRUE(handed.here());
+  ASSERT_TRUE(handed.ready());
   EXPECT_EQ(handed->code(), absl::StatusCode::kNotFound);
   EXPECT_FALSE(leader->Valid());
 }

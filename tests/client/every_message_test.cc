@@ -30,7 +30,7 @@ class EveryMessageTest : public ClientTest {
   // Runs `scenario` in a new session for each message and fate. `run` is a unique prefix for the
   // scenario's names. A held message is delivered after one second.
   void ForEach(const std::function<void(Session&, const std::string& run)>& scenario) {
-    int met = 0;
+    int faults_injected = 0;
     for (std::size_t message = 0; message < kMessages; ++message) {
       for (const Fate fate : kFates) {
         const std::string run = absl::StrCat(message, ".", static_cast<int>(fate), "/");
@@ -39,7 +39,7 @@ class EveryMessageTest : public ClientTest {
         std::size_t count = 0;
         net_->fate = [&, message, fate](const Command& command) {
           if (Is<RenewSession>(command) || count++ != message) return Fate::kPass;
-          ++met;
+          ++faults_injected;
           late_ = node_.loop().At(node_.loop().Now() + absl::Seconds(1), [this] { Deliver(); });
           return fate;
         };
@@ -57,14 +57,14 @@ class EveryMessageTest : public ClientTest {
         if (HasFailure()) return;
       }
     }
-    EXPECT_GT(met, 10) << "the messages were not there";
+    EXPECT_GT(faults_injected, 10) << "too few faults were injected";
   }
   void Deliver() {
     while (net_->held() > 0) net_->Release();
   }
   template <typename T>
-  void Await(Caught<T>& caught) {
-    ASSERT_TRUE(world_.RunUntil([&] { return caught.here(); }, absl::Seconds(30)));
+  void Await(Captured<T>& captured) {
+    ASSERT_TRUE(world_.RunUntil([&] { return captured.ready(); }, absl::Seconds(30)));
   }
   SessionId HolderOf(const std::string& name) {
     const auto seen = rival_.mutex(name).Inspect();
@@ -79,14 +79,14 @@ TEST_F(EveryMessageTest, FreeLockSetIsAcquiredAndReleased) {
   ForEach([this](Session& session, const std::string& run) {
     const std::vector<LockInSet> wanted = {
         {run + "a"}, {run + "b", LockMode::kShared}, {run + "c"}};
-    Caught<Set> got;
+    Captured<Set> got;
     session.AcquireAll(wanted, {.wait = absl::Seconds(10)}, got.Callback());
     Await(got);
     ASSERT_TRUE(got->ok()) << got->status();
     EXPECT_EQ((*got)->size(), 3u);
     EXPECT_TRUE((*got)->Valid());
     for (const LockInSet& lock : wanted) EXPECT_EQ(HolderOf(lock.name), session.id());
-    Caught<absl::Status> unlocked;
+    Captured<absl::Status> unlocked;
     (*got)->Unlock(absl::Seconds(10), unlocked.Callback());
     Await(unlocked);
     EXPECT_TRUE(unlocked->ok()) << *unlocked;
@@ -98,10 +98,10 @@ TEST_F(EveryMessageTest, ContendedLockSetIsAcquiredAfterWaiting) {
   ForEach([this](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");
     ASSERT_TRUE(first.ok());
-    Caught<Set> got;
+    Captured<Set> got;
     session.AcquireAll({{run + "a"}, {run + "b"}}, {.wait = absl::Seconds(20)}, got.Callback());
     world_.RunFor(absl::Seconds(3));
-    EXPECT_FALSE(got.here());
+    EXPECT_FALSE(got.ready());
     first = LockGuard();
     Await(got);
     ASSERT_TRUE(got->ok()) << got->status();
@@ -119,7 +119,7 @@ TEST_F(EveryMessageTest, CancelledLockSetIsEitherGrantedOrLeavesNothing) {
     Guard first = Lock(rival_, run + "b");
     ASSERT_TRUE(first.ok());
     std::stop_source stop;
-    Caught<Set> got;
+    Captured<Set> got;
     session.AcquireAll({{run + "a"}, {run + "b"}},
                        {.wait = absl::Seconds(20), .cancel = stop.get_token()}, got.Callback());
     world_.RunFor(absl::Milliseconds(900));  // a message held for 1 s is still held at the cancel
@@ -148,13 +148,13 @@ TEST_F(EveryMessageTest, ReentrantLockIsHeldUntilTheLastUnlock) {
     Guard inner = Lock(session, name, again);
     ASSERT_TRUE(inner.ok()) << inner.status();
     EXPECT_EQ(outer->token(), inner->token());
-    Caught<absl::Status> once;
+    Captured<absl::Status> once;
     inner->Unlock(absl::Seconds(10), once.Callback());
     Await(once);
     EXPECT_TRUE(once->ok()) << *once;
     EXPECT_TRUE(outer->Valid());
-    EXPECT_EQ(HolderOf(name), session.id()) << "the outer one holds it still";
-    Caught<absl::Status> twice;
+    EXPECT_EQ(HolderOf(name), session.id()) << "the outer guard still holds the lock";
+    Captured<absl::Status> twice;
     outer->Unlock(absl::Seconds(10), twice.Callback());
     Await(twice);
     EXPECT_TRUE(twice->ok()) << *twice;
@@ -165,17 +165,18 @@ TEST_F(EveryMessageTest, ReentrantLockIsHeldUntilTheLastUnlock) {
 TEST_F(EveryMessageTest, DowngradeAdmitsAReader) {
   ForEach([this](Session& session, const std::string& run) {
     SharedMutex mutex = session.shared_mutex(run + "a");
-    Caught<Guard> locked;
+    Captured<Guard> locked;
     mutex.Lock({.wait = absl::Seconds(10)}, locked.Callback());
     Await(locked);
     ASSERT_TRUE(locked->ok()) << locked->status();
-    Caught<absl::Status> downgraded;
+    Captured<absl::Status> downgraded;
     mutex.Downgrade(**locked, absl::Seconds(10), downgraded.Callback());
     Await(downgraded);
     EXPECT_TRUE(downgraded->ok()) << *downgraded;
-    const Guard beside = rival_.shared_mutex(run + "a").LockShared({.wait = absl::ZeroDuration()});
-    EXPECT_TRUE(beside.ok()) << beside.status();
-    Caught<absl::Status> unlocked;
+    const Guard other_reader =
+        rival_.shared_mutex(run + "a").LockShared({.wait = absl::ZeroDuration()});
+    EXPECT_TRUE(other_reader.ok()) << other_reader.status();
+    Captured<absl::Status> unlocked;
     (*locked)->Unlock(absl::Seconds(10), unlocked.Callback());
     Await(unlocked);
     EXPECT_TRUE(unlocked->ok()) << *unlocked;
@@ -185,27 +186,27 @@ TEST_F(EveryMessageTest, DowngradeAdmitsAReader) {
 TEST_F(EveryMessageTest, LeaderProclaimsAndHandsOver) {
   ForEach([this](Session& session, const std::string& run) {
     Election election = session.election(run + "e");
-    Caught<absl::StatusOr<Leadership>> won;
+    Captured<absl::StatusOr<Leadership>> won;
     election.Campaign({.value = "one", .wait = absl::Seconds(10)}, won.Callback());
     Await(won);
     ASSERT_TRUE(won->ok()) << won->status();
-    Caught<absl::Status> proclaimed;
+    Captured<absl::Status> proclaimed;
     (*won)->Proclaim("two", absl::Seconds(10), proclaimed.Callback());
     Await(proclaimed);
     EXPECT_TRUE(proclaimed->ok()) << *proclaimed;
-    Caught<absl::StatusOr<Leadership>> next;
+    Captured<absl::StatusOr<Leadership>> next;
     rival_.election(run + "e").Campaign({.value = "next"}, next.Callback());
     const auto seen = rival_.election(run + "e").Describe();
     ASSERT_TRUE(seen.ok()) << seen.status();
     EXPECT_EQ(seen->leader.value, "two");
     ASSERT_EQ(seen->candidates.size(), 1u);
-    EXPECT_FALSE(next.here());
-    Caught<absl::Status> handed;
+    EXPECT_FALSE(next.ready());
+    Captured<absl::Status> handed;
     (*won)->HandOver(seen->candidates[0], absl::Seconds(10), handed.Callback());
     Await(handed);
     EXPECT_TRUE(handed->ok()) << *handed;
     EXPECT_FALSE((*won)->Valid());
-    ASSERT_TRUE(next.here());
+    ASSERT_TRUE(next.ready());
     ASSERT_TRUE(next->ok()) << next->status();
     EXPECT_GT((*next)->term(), (*won)->term());
     *next = Leadership();
@@ -215,18 +216,18 @@ TEST_F(EveryMessageTest, LeaderProclaimsAndHandsOver) {
 TEST_F(EveryMessageTest, AttemptCheckpointsAndCompletesOnce) {
   ForEach([this](Session& session, const std::string& run) {
     IdempotencyStore store = session.idempotency("s");
-    Caught<absl::StatusOr<Begun>> begun;
+    Captured<absl::StatusOr<Begun>> begun;
     store.Begin(run, "f", {.wait = absl::Seconds(10)}, begun.Callback());
     Await(begun);
     ASSERT_TRUE(begun->ok()) << begun->status();
     ASSERT_EQ((*begun)->state, Begun::State::kStarted);
     Attempt& attempt = (*begun)->attempt;
     EXPECT_EQ(attempt.number(), 1u);
-    Caught<absl::Status> checked;
+    Captured<absl::Status> checked;
     attempt.Checkpoint("half", absl::Seconds(10), checked.Callback());
     Await(checked);
     EXPECT_TRUE(checked->ok()) << *checked;
-    Caught<absl::Status> done;
+    Captured<absl::Status> done;
     attempt.Complete("whole", absl::Seconds(10), done.Callback());
     Await(done);
     EXPECT_TRUE(done->ok()) << *done;

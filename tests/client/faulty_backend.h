@@ -50,7 +50,7 @@ class FaultyBackend final : public Backend {
   absl::Duration latency;
   absl::StatusOr<Reply> script;
   // Runs once, at the next call of loop(). Simulates another thread that acts at that moment.
-  std::function<void()> meanwhile;
+  std::function<void()> on_next_loop_access;
   std::vector<Command> sent;
   std::map<SessionId, std::shared_ptr<EventSink>> listeners;
 
@@ -96,7 +96,7 @@ class FaultyBackend final : public Backend {
     machine_->Unlisten(session);
   }
   Loop& loop() override {
-    if (meanwhile) std::exchange(meanwhile, nullptr)();
+    if (on_next_loop_access) std::exchange(on_next_loop_access, nullptr)();
     return *loop_;
   }
   void Shutdown() override {}

@@ -21,8 +21,9 @@ namespace tenure::client_internal {
 
 using Guard = absl::StatusOr<LockGuard>;
 
+// Captures the value that a callback receives, and expects at most one call.
 template <typename T>
-class Caught {
+class Captured {
  public:
   auto Callback() {
     return [state = state_](T value) {
@@ -30,7 +31,7 @@ class Caught {
       state->emplace(std::move(value));
     };
   }
-  bool here() const { return state_->has_value(); }
+  bool ready() const { return state_->has_value(); }
   T& operator*() { return **state_; }
   T* operator->() { return &**state_; }
 
@@ -49,17 +50,17 @@ class ClientTest : public ::testing::Test {
 
   Session Open(SessionOptions options = {}) { return OpenAt(client_, std::move(options)); }
   Session OpenAt(Coordinator& coordinator, SessionOptions options = {}) {
-    Caught<absl::StatusOr<Session>> opened;
+    Captured<absl::StatusOr<Session>> opened;
     coordinator.OpenSession(std::move(options), opened.Callback());
-    EXPECT_TRUE(world_.RunUntil([&] { return opened.here(); }, absl::Seconds(60)));
+    EXPECT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(60)));
     EXPECT_TRUE(opened->ok()) << opened->status();
     return opened->ok() ? **opened : Session();
   }
   template <typename Handle>  // a Session or a Coordinator
   Guard Lock(Handle& on, const std::string& name, LockOptions options = {}) {
-    Caught<Guard> got;
+    Captured<Guard> got;
     on.mutex(name).Lock(std::move(options), got.Callback());
-    EXPECT_TRUE(world_.RunUntil([&] { return got.here(); }, absl::Hours(1)));
+    EXPECT_TRUE(world_.RunUntil([&] { return got.ready(); }, absl::Hours(1)));
     return std::move(*got);
   }
   template <typename Handle>
@@ -71,12 +72,12 @@ class ClientTest : public ::testing::Test {
     net_->fate = [fate](const Command&) { return fate; };
   }
   template <typename T>
-  void Only(Fate fate) {
+  void SetFate(Fate fate) {
     net_->fate = [fate](const Command& command) { return Is<T>(command) ? fate : Fate::kPass; };
   }
   // Applies `fate` to the first `times` commands of type T.
   template <typename T>
-  void First(int times, Fate fate) {
+  void SetFateOfFirst(int times, Fate fate) {
     net_->fate = [fate, times](const Command& command) mutable {
       return Is<T>(command) && times-- > 0 ? fate : Fate::kPass;
     };

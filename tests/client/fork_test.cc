@@ -64,9 +64,9 @@ TEST(ForkTest, ChildCallsAreRefusedAndTheParentKeepsItsLock) {
 }
 
 // Forwards every call to another backend.
-class Between : public Backend {
+class ForwardingBackend : public Backend {
  public:
-  explicit Between(std::shared_ptr<Backend> below) : below_(std::move(below)) {}
+  explicit ForwardingBackend(std::shared_ptr<Backend> below) : below_(std::move(below)) {}
   void Call(Command command, CallOptions options, Done done) override {
     below_->Call(std::move(command), options, std::move(done));
   }
@@ -82,17 +82,17 @@ class Between : public Backend {
 };
 
 // Never answers OpenSession.
-class SlowToOpen final : public Between {
+class SlowToOpen final : public ForwardingBackend {
  public:
-  using Between::Between;
+  using ForwardingBackend::ForwardingBackend;
   void Call(Command command, CallOptions options, Done done) override {
     if (!std::holds_alternative<OpenSession>(command.operation))
-      return Between::Call(std::move(command), options, std::move(done));
+      return ForwardingBackend::Call(std::move(command), options, std::move(done));
     kept_.push_back(std::move(done));
   }
   void Shutdown() override {
     kept_.clear();
-    Between::Shutdown();
+    ForwardingBackend::Shutdown();
   }
 
  private:
@@ -103,49 +103,49 @@ TEST(ForkTest, StopInAChildRunsNoCallbackOfAPendingOpening) {
   const auto backend = std::make_shared<SlowToOpen>(OpenLocal()->backend());
   Coordinator coordinator(backend);
   std::stop_source stop;
-  int told = 0;
+  int calls = 0;
   coordinator.OpenSession({.cancel = stop.get_token()},
-                          [&](const absl::StatusOr<Session>&) { ++told; });
+                          [&](const absl::StatusOr<Session>&) { ++calls; });
   coordinator.mutex("a").Lock({.cancel = stop.get_token()},
-                              [&](const absl::StatusOr<LockGuard>&) { ++told; });
-  ASSERT_EQ(told, 0);
+                              [&](const absl::StatusOr<LockGuard>&) { ++calls; });
+  ASSERT_EQ(calls, 0);
   EXPECT_TRUE(InChild([&] {
     stop.request_stop();
-    return told == 0;
+    return calls == 0;
   }));
   stop.request_stop();
-  EXPECT_EQ(told, 2);
+  EXPECT_EQ(calls, 2);
 }
 
 TEST(ForkTest, AStopInAChildEndsNoneOfTheParentsWaits) {
   Coordinator coordinator = *OpenLocal();
   const LockGuard held = *coordinator.mutex("a").Lock();
   std::stop_source stop;
-  int told = 0;
+  int calls = 0;
   coordinator.mutex("a").Lock({.cancel = stop.get_token()},
-                              [&](const absl::StatusOr<LockGuard>&) { ++told; });
+                              [&](const absl::StatusOr<LockGuard>&) { ++calls; });
   EXPECT_TRUE(InChild([&] {
     stop.request_stop();
-    return told == 0;
+    return calls == 0;
   }));
   stop.request_stop();
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(calls, 1);
 }
 
 // Blocks a thread inside Now() or At(), so that the thread holds its mutexes while another thread
 // forks.
-class StandingLoop final : public Loop {
+class BlockingLoop final : public Loop {
  public:
   enum class Where { kNowhere, kNow, kAt };
 
-  explicit StandingLoop(Loop& under) : under_(under) {}
+  explicit BlockingLoop(Loop& under) : under_(under) {}
   // The next thread that reaches `where` blocks until Unblock().
-  void Stand(Where where) {
-    standing_ = false;
+  void BlockAt(Where where) {
+    blocked_ = false;
     where_ = where;
   }
-  void AwaitStanding() const { standing_.wait(false); }
-  void GoOn() {
+  void AwaitBlocked() const { blocked_.wait(false); }
+  void Unblock() {
     where_ = Where::kNowhere;
     where_.notify_all();
   }
@@ -163,50 +163,50 @@ class StandingLoop final : public Loop {
   bool OnLoop() const override { return under_.OnLoop(); }
 
  private:
-  void Pass(Where here) {
-    if (where_ != here) return;
-    standing_ = true;
-    standing_.notify_all();
-    where_.wait(here);
+  void Pass(Where point) {
+    if (where_ != point) return;
+    blocked_ = true;
+    blocked_.notify_all();
+    where_.wait(point);
   }
 
   Loop& under_;
   std::atomic<Where> where_{Where::kNowhere};
-  std::atomic<bool> standing_{false};
+  std::atomic<bool> blocked_{false};
 };
 
-class OnStandingLoop final : public Between {
+class BackendWithBlockingLoop final : public ForwardingBackend {
  public:
-  using Between::Between;
+  using ForwardingBackend::ForwardingBackend;
   Loop& loop() override { return loop_; }
 
-  StandingLoop loop_{Between::loop()};
+  BlockingLoop loop_{ForwardingBackend::loop()};
 };
 
 TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
   const auto refused = [](Mutex mutex) {
-    absl::Status told;
-    mutex.TryLock([&told](const absl::StatusOr<LockGuard>& guard) { told = guard.status(); });
-    return told.code() == absl::StatusCode::kFailedPrecondition;
+    absl::Status status;
+    mutex.TryLock([&status](const absl::StatusOr<LockGuard>& guard) { status = guard.status(); });
+    return status.code() == absl::StatusCode::kFailedPrecondition;
   };
-  const auto backend = std::make_shared<OnStandingLoop>(OpenLocal()->backend());
+  const auto backend = std::make_shared<BackendWithBlockingLoop>(OpenLocal()->backend());
   Coordinator coordinator(backend);
   Session session = *coordinator.OpenSession();
-  backend->loop_.Stand(StandingLoop::Where::kNow);
+  backend->loop_.BlockAt(BlockingLoop::Where::kNow);
   std::thread looks([&] { EXPECT_TRUE(session.Valid()); });  // holds the session's mutex
-  backend->loop_.AwaitStanding();
+  backend->loop_.AwaitBlocked();
   EXPECT_TRUE(InChild(
       [&] { return session.ttl() == absl::ZeroDuration() && refused(session.mutex("a")); }));
-  backend->loop_.GoOn();
+  backend->loop_.Unblock();
   looks.join();
 
-  backend->loop_.Stand(StandingLoop::Where::kAt);
+  backend->loop_.BlockAt(BlockingLoop::Where::kAt);
   std::thread asks([&] {  // sets a timer under the coordinator's mutex
     EXPECT_TRUE(coordinator.mutex("a").Lock({.wait = absl::Minutes(1)}).ok());
   });
-  backend->loop_.AwaitStanding();
+  backend->loop_.AwaitBlocked();
   EXPECT_TRUE(InChild([&] { return refused(coordinator.mutex("a")); }));
-  backend->loop_.GoOn();
+  backend->loop_.Unblock();
   asks.join();
 }
 
@@ -218,7 +218,7 @@ TEST(ForkTest, ChildCanDropASetWhoseLostCallbackWasRunningAtTheFork) {
     stage = next;
     stage.notify_all();
   };
-  const std::stop_callback told(set.lost(), [&] {
+  const std::stop_callback on_lost(set.lost(), [&] {
     reach(1);
     stage.wait(1);
   });
@@ -270,16 +270,16 @@ TEST_F(ForkedClientTest, LockSetInAChildReturnsAnEmptyLostToken) {
 
 TEST_F(ForkedClientTest, StopInAChildDoesNotEndTheParentsCampaignBackoff) {
   net_->script = Reply{.code = ReplyCode::kLimit};
-  Only<Campaign>(client_internal::Fate::kScript);
+  SetFate<Campaign>(client_internal::Fate::kScript);
   std::stop_source stop;
-  client_internal::Caught<absl::Status> ran;
+  client_internal::Captured<absl::Status> ran;
   client_.election("e").Run(
       {.cancel = stop.get_token()}, [](const Leadership&, const Election::Again&) {},
       ran.Callback());
   world_.RunFor(absl::Milliseconds(1));
   const auto ends = [&] {
     stop.request_stop();
-    return world_.RunUntil([&] { return ran.here(); }, absl::Milliseconds(1));
+    return world_.RunUntil([&] { return ran.ready(); }, absl::Milliseconds(1));
   };
   EXPECT_TRUE(InChild([&] { return !ends(); }));
   EXPECT_TRUE(ends());

@@ -16,21 +16,21 @@ using ::testing::HasSubstr;
 class AttemptTest : public ClientTest {
  protected:
   absl::StatusOr<Begun> Begin(Session& session, BeginOptions options = {}) {
-    Caught<absl::StatusOr<Begun>> begun;
+    Captured<absl::StatusOr<Begun>> begun;
     session.idempotency("s").Begin("k", "f", std::move(options), begun.Callback());
-    EXPECT_TRUE(world_.RunUntil([&] { return begun.here(); }, absl::Hours(1)));
+    EXPECT_TRUE(world_.RunUntil([&] { return begun.ready(); }, absl::Hours(1)));
     return std::move(*begun);
   }
   OperationState State() { return rival_.idempotency("s").Get("k")->state; }
-  absl::Status Told(Caught<absl::Status>& status) {
-    EXPECT_TRUE(world_.RunUntil([&] { return status.here(); }, absl::Hours(1)));
+  absl::Status AwaitStatus(Captured<absl::Status>& status) {
+    EXPECT_TRUE(world_.RunUntil([&] { return status.ready(); }, absl::Hours(1)));
     return *status;
   }
 };
 
 TEST_F(AttemptTest, RetriedBeginGetsItsOwnAttempt) {
   Session session = Open();
-  First<tenure::Begin>(2, Fate::kLoseReply);
+  SetFateOfFirst<tenure::Begin>(2, Fate::kLoseReply);
   const auto begun = Begin(session, {.wait = absl::Minutes(1)});
   ASSERT_TRUE(begun.ok()) << begun.status();
   EXPECT_EQ(begun->state, Begun::State::kStarted);
@@ -41,10 +41,10 @@ TEST_F(AttemptTest, RetriedBeginGetsItsOwnAttempt) {
 TEST_F(AttemptTest, ACompletionWhoseAnswerIsLostIsStoredOnce) {
   Session session = Open();
   auto begun = Begin(session);
-  First<FinishAttempt>(3, Fate::kLoseReply);
-  Caught<absl::Status> done;
+  SetFateOfFirst<FinishAttempt>(3, Fate::kLoseReply);
+  Captured<absl::Status> done;
   begun->attempt.Complete("once", absl::Seconds(30), done.Callback());
-  EXPECT_TRUE(Told(done).ok()) << *done;
+  EXPECT_TRUE(AwaitStatus(done).ok()) << *done;
   EXPECT_EQ(net_->Count<FinishAttempt>(), 4u);
   EXPECT_EQ(rival_.idempotency("s").Get("k")->response, "once");
 }
@@ -55,19 +55,19 @@ TEST_F(AttemptTest, I1AnExecutorThatWasPausedPastItsLeaseIsRefused) {
   auto paused = Begin(session);
   EXPECT_TRUE(paused->attempt.Valid());
   node_.Pause();
-  Caught<absl::StatusOr<Begun>> next;
+  Captured<absl::StatusOr<Begun>> next;
   rival_.idempotency("s").Begin("k", "f", {.wait = absl::Hours(1)}, next.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return next.here(); }, absl::Hours(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return next.ready(); }, absl::Hours(1)));
   ASSERT_EQ((*next)->state, Begun::State::kStarted);
   EXPECT_GT((*next)->attempt.token(), paused->attempt.token());
   node_.Resume();
   EXPECT_FALSE(paused->attempt.Valid());
-  Caught<absl::Status> late;
+  Captured<absl::Status> late;
   paused->attempt.Complete("late", absl::Seconds(5), late.Callback());
-  EXPECT_EQ(Told(late).code(), absl::StatusCode::kAborted);
-  Caught<absl::Status> first;
+  EXPECT_EQ(AwaitStatus(late).code(), absl::StatusCode::kAborted);
+  Captured<absl::Status> first;
   (*next)->attempt.Complete("right", absl::Seconds(5), first.Callback());
-  EXPECT_TRUE(Told(first).ok());
+  EXPECT_TRUE(AwaitStatus(first).ok());
   EXPECT_EQ(rival_.idempotency("s").Get("k")->response, "right");
 }
 
@@ -89,13 +89,13 @@ TEST_F(AttemptTest, AttemptStartedAfterTheTimeoutIsAbandoned) {
   // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
-  Caught<absl::StatusOr<Begun>> held;
+  Captured<absl::StatusOr<Begun>> held;
   rival_.idempotency("s").Begin("k", "f", {}, held.Callback());
-  ASSERT_TRUE(held.here());
+  ASSERT_TRUE(held.ready());
   Session session = Open();
   net_->hold_events = true;
-  Only<CancelWait>(Fate::kHold);
-  Caught<absl::StatusOr<Begun>> late;
+  SetFate<CancelWait>(Fate::kHold);
+  Captured<absl::StatusOr<Begun>> late;
   session.idempotency("s").Begin("k", "f", {.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
   *held = absl::UnknownError("given up");  // abandons the attempt; the cluster starts the waiter's
@@ -106,7 +106,8 @@ TEST_F(AttemptTest, AttemptStartedAfterTheTimeoutIsAbandoned) {
   EXPECT_EQ(State(), OperationState::kClaimable) << "at once, though the cancel has no answer yet";
   ASSERT_EQ(net_->held(), 1u);
   net_->Release();
-  ASSERT_TRUE(late.here() && late->ok());
+  ASSERT_TRUE(late.ready());
+  ASSERT_TRUE(late->ok()) << late->status();
   EXPECT_EQ((**late).state, Begun::State::kInProgress);
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_EQ(State(), OperationState::kClaimable);
@@ -114,14 +115,14 @@ TEST_F(AttemptTest, AttemptStartedAfterTheTimeoutIsAbandoned) {
 
 TEST_F(AttemptTest, CancelAbandonsAnAttemptThatHasAlreadyStarted) {
   Session session = Open();
-  First<tenure::Begin>(1, Fate::kHoldReply);
+  SetFateOfFirst<tenure::Begin>(1, Fate::kHoldReply);
   std::stop_source stop;
-  Caught<absl::StatusOr<Begun>> waiting;
+  Captured<absl::StatusOr<Begun>> waiting;
   session.idempotency("s").Begin("k", "f", {.wait = absl::Hours(1), .cancel = stop.get_token()},
                                  waiting.Callback());
   EXPECT_EQ(State(), OperationState::kInProgress);
   stop.request_stop();
-  ASSERT_TRUE(waiting.here());
+  ASSERT_TRUE(waiting.ready());
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kCancelled);
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_EQ(State(), OperationState::kClaimable);
@@ -129,15 +130,15 @@ TEST_F(AttemptTest, CancelAbandonsAnAttemptThatHasAlreadyStarted) {
 
 // The waiter fetches the outcome with a second Begin, which is lost twice.
 TEST_F(AttemptTest, WaiterGetsTheOutcomeDespiteLostRequests) {
-  Caught<absl::StatusOr<Begun>> other;
+  Captured<absl::StatusOr<Begun>> other;
   rival_.idempotency("s").Begin("k", "f", {}, other.Callback());
   Session session = Open();
-  Caught<absl::StatusOr<Begun>> waiting;
+  Captured<absl::StatusOr<Begun>> waiting;
   session.idempotency("s").Begin("k", "f", {.wait = absl::Minutes(1)}, waiting.Callback());
-  First<tenure::Begin>(2, Fate::kLoseRequest);
-  Caught<absl::Status> done;
+  SetFateOfFirst<tenure::Begin>(2, Fate::kLoseRequest);
+  Captured<absl::Status> done;
   (*other)->attempt.Complete("there", absl::Seconds(5), done.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Minutes(1)));
   ASSERT_TRUE(waiting->ok()) << waiting->status();
   EXPECT_EQ((*waiting)->state, Begun::State::kDone);
   EXPECT_EQ(*(*waiting)->outcome.result, "there");
@@ -145,19 +146,19 @@ TEST_F(AttemptTest, WaiterGetsTheOutcomeDespiteLostRequests) {
 
 // The Begin that fetches the outcome gets only the rest of the caller's timeout.
 TEST_F(AttemptTest, FetchingTheOutcomeDoesNotExtendTheWait) {
-  Caught<absl::StatusOr<Begun>> other;
+  Captured<absl::StatusOr<Begun>> other;
   rival_.idempotency("s").Begin("k", "f", {}, other.Callback());
   Session session = Open();
-  Caught<absl::StatusOr<Begun>> waiting;
+  Captured<absl::StatusOr<Begun>> waiting;
   session.idempotency("s").Begin("k", "f", {.wait = absl::Seconds(5)}, waiting.Callback());
   world_.RunFor(absl::Seconds(3));
-  Only<tenure::Begin>(Fate::kLoseRequest);
-  Caught<absl::Status> done;
+  SetFate<tenure::Begin>(Fate::kLoseRequest);
+  Captured<absl::Status> done;
   (*other)->attempt.Complete("there", absl::Seconds(5), done.Callback());
   world_.RunFor(absl::Seconds(1));
-  EXPECT_FALSE(waiting.here());
+  EXPECT_FALSE(waiting.ready());
   world_.RunFor(absl::Seconds(1) + absl::Milliseconds(1));
-  ASSERT_TRUE(waiting.here());
+  ASSERT_TRUE(waiting.ready());
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kUnavailable);
 }
 
@@ -165,30 +166,30 @@ TEST_F(AttemptTest, FetchingTheOutcomeDoesNotExtendTheWait) {
 TEST_F(AttemptTest, CheckpointsNeverOvertakeOneAnother) {
   Session session = Open();
   auto begun = Begin(session);
-  Only<tenure::Checkpoint>(Fate::kTimeOut);
-  Caught<absl::Status> first;
+  SetFate<tenure::Checkpoint>(Fate::kTimeOut);
+  Captured<absl::Status> first;
   begun->attempt.Checkpoint("one", absl::Seconds(1), first.Callback());
-  EXPECT_EQ(Told(first).code(), absl::StatusCode::kDeadlineExceeded);
-  Caught<absl::Status> second;
+  EXPECT_EQ(AwaitStatus(first).code(), absl::StatusCode::kDeadlineExceeded);
+  Captured<absl::Status> second;
   begun->attempt.Checkpoint("two", absl::Seconds(1), second.Callback());
-  EXPECT_EQ(Told(second).code(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(AwaitStatus(second).code(), absl::StatusCode::kUnavailable);
   Heal();
   world_.RunFor(absl::Seconds(1));  // the first checkpoint continues in the background
   EXPECT_EQ(rival_.idempotency("s").Get("k")->point, "one");
-  Caught<absl::Status> third;
+  Captured<absl::Status> third;
   begun->attempt.Checkpoint("three", absl::Seconds(1), third.Callback());
-  EXPECT_TRUE(Told(third).ok());
+  EXPECT_TRUE(AwaitStatus(third).ok());
   EXPECT_EQ(rival_.idempotency("s").Get("k")->point, "three");
 }
 
 TEST_F(AttemptTest, DestructorDoesNotAbandonACompletionInFlight) {
   Session session = Open();
-  Only<FinishAttempt>(Fate::kLoseRequest);
+  SetFate<FinishAttempt>(Fate::kLoseRequest);
   {
     auto begun = Begin(session);
-    Caught<absl::Status> done;
+    Captured<absl::Status> done;
     begun->attempt.Complete("kept", absl::Seconds(1), done.Callback());
-    EXPECT_EQ(Told(done).code(), absl::StatusCode::kDeadlineExceeded);
+    EXPECT_EQ(AwaitStatus(done).code(), absl::StatusCode::kDeadlineExceeded);
     EXPECT_THAT(done->message(), HasSubstr("in the background"));
   }
   Heal();
@@ -199,7 +200,7 @@ TEST_F(AttemptTest, DestructorDoesNotAbandonACompletionInFlight) {
 // Otherwise the key would stay in progress until the session ends.
 TEST_F(AttemptTest, RefusedCompletionAbandonsADestroyedAttempt) {
   Session session = Open();
-  First<FinishAttempt>(1, Fate::kHold);
+  SetFateOfFirst<FinishAttempt>(1, Fate::kHold);
   {
     auto begun = Begin(session);
     begun->attempt.Complete(std::string(70'000, 'x'), absl::Seconds(1), [](const absl::Status&) {});
@@ -213,7 +214,7 @@ TEST_F(AttemptTest, RefusedCompletionAbandonsADestroyedAttempt) {
 // A backend that was shut down refuses everything, so retries would never end.
 TEST_F(AttemptTest, RefusedAbandonIsNotRetried) {
   Session session = Open();
-  Only<FinishAttempt>(Fate::kRefuse);
+  SetFate<FinishAttempt>(Fate::kRefuse);
   { const auto dropped = Begin(session); }
   world_.RunFor(absl::Seconds(5));
   EXPECT_EQ(net_->Count<FinishAttempt>(), 1u);
@@ -223,12 +224,12 @@ TEST_F(AttemptTest, RefusedAbandonIsNotRetried) {
 // abandons it.
 TEST_F(AttemptTest, CompletionRefusedByTheBackendKeepsTheAttemptValid) {
   Session session = Open();
-  First<FinishAttempt>(2, Fate::kRefuse);
+  SetFateOfFirst<FinishAttempt>(2, Fate::kRefuse);
   {
     auto begun = Begin(session);
-    Caught<absl::Status> refused;
+    Captured<absl::Status> refused;
     begun->attempt.Complete("one", absl::Seconds(1), refused.Callback());
-    EXPECT_EQ(Told(refused).code(), absl::StatusCode::kUnimplemented);
+    EXPECT_EQ(AwaitStatus(refused).code(), absl::StatusCode::kUnimplemented);
     EXPECT_TRUE(begun->attempt.Valid());
     begun->attempt.Complete("two", absl::Seconds(1), [](const absl::Status&) {});
   }  // the Attempt is destroyed before the second refusal arrives
@@ -240,8 +241,8 @@ TEST_F(AttemptTest, CompletionRefusedByTheBackendKeepsTheAttemptValid) {
 TEST_F(AttemptTest, BreakInvalidatesTheAttemptAndFiresLostOnce) {
   Session session = Open();
   auto begun = Begin(session);
-  int told = 0;
-  const std::stop_callback on_lost(begun->attempt.lost(), [&told] { ++told; });
+  int calls = 0;
+  const std::stop_callback on_lost(begun->attempt.lost(), [&calls] { ++calls; });
   Command command;
   command.key = {7, 7};
   command.operation = OpenSession{10'000'000'000, "admin"};
@@ -262,12 +263,12 @@ TEST_F(AttemptTest, BreakInvalidatesTheAttemptAndFiresLostOnce) {
     EXPECT_EQ(reply->code, ReplyCode::kOk) << reply->message;
   });
   EXPECT_FALSE(begun->attempt.Valid());
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(calls, 1);
   EXPECT_TRUE(session.Valid());
-  Caught<absl::Status> late;
+  Captured<absl::Status> late;
   begun->attempt.Complete("late", absl::Seconds(5), late.Callback());
-  EXPECT_EQ(Told(late).code(), absl::StatusCode::kAborted);
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(AwaitStatus(late).code(), absl::StatusCode::kAborted);
+  EXPECT_EQ(calls, 1);
 }
 
 // The digest of FIPS 180-4's example "abc".
@@ -297,21 +298,21 @@ TEST_F(AttemptTest, AfterAbandonTheNextCallerStarts) {
 }
 
 TEST_F(AttemptTest, AResultThatMayStillBeStoredIsDeadlineExceeded) {
-  Only<FinishAttempt>(Fate::kHold);
+  SetFate<FinishAttempt>(Fate::kHold);
   const auto result = client_.idempotency("s").Execute("k", "f", [](Attempt&) { return "paid"; });
   EXPECT_EQ(result.status().code(), absl::StatusCode::kDeadlineExceeded);
 }
 
 TEST_F(AttemptTest, ASlowOutcomeIsStoredThoughItsCallerHasNoHandle) {
-  Only<FinishAttempt>(Fate::kLoseRequest);
-  Caught<absl::StatusOr<std::string>> result;
+  SetFate<FinishAttempt>(Fate::kLoseRequest);
+  Captured<absl::StatusOr<std::string>> result;
   Open({.ttl = absl::Seconds(60)})
       .idempotency("s")
       .Execute(
           "k", "f",
           [](Attempt&, IdempotencyStore::ResultCallback finish) { std::move(finish)("paid"); }, {},
           result.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return result.here(); }, absl::Seconds(6)));
+  ASSERT_TRUE(world_.RunUntil([&] { return result.ready(); }, absl::Seconds(6)));
   EXPECT_EQ(result->status().code(), absl::StatusCode::kDeadlineExceeded);
   Heal();
   world_.RunFor(absl::Seconds(2));
@@ -322,7 +323,7 @@ TEST_F(AttemptTest, ASlowOutcomeIsStoredThoughItsCallerHasNoHandle) {
 TEST_F(AttemptTest, ExecuteCallbackCanBeginAgainIfNoOutcomeWasStored) {
   IdempotencyStore store = client_.idempotency("s");
   for (const bool dropped : {true, false}) {
-    Caught<absl::StatusOr<Begun>> again;
+    Captured<absl::StatusOr<Begun>> again;
     store.Execute(
         "k", "f",
         [dropped](Attempt&, IdempotencyStore::ResultCallback finish) {
@@ -330,7 +331,7 @@ TEST_F(AttemptTest, ExecuteCallbackCanBeginAgainIfNoOutcomeWasStored) {
         },
         {},
         [&](const absl::StatusOr<std::string>&) { store.Begin("k", "f", {}, again.Callback()); });
-    ASSERT_TRUE(again.here());
+    ASSERT_TRUE(again.ready());
     EXPECT_EQ(again->value().state, Begun::State::kStarted) << dropped;
   }
 }

@@ -64,7 +64,7 @@ TEST_F(ClientTest, LeaseExpiresByTheRawClockIfBoottimeIsSlow) {
 
 TEST_F(ClientTest, L6LeaseCountsFromWhenTheRenewalWasSent) {
   const Session session = Open();
-  Only<RenewSession>(Fate::kHoldReply);
+  SetFate<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() == 1; }, absl::Seconds(5)));
   world_.RunFor(absl::Seconds(1));
   net_->Release();
@@ -78,7 +78,7 @@ TEST_F(ClientTest, L7SessionSurvivesOneFailedRenewal) {
   Session handle = session;
   std::vector<SessionState> seen;
   handle.Watch([&seen](SessionState state) { seen.push_back(state); });
-  First<RenewSession>(1, Fate::kLoseRequest);
+  SetFateOfFirst<RenewSession>(1, Fate::kLoseRequest);
   world_.RunFor(absl::Seconds(60));
   EXPECT_TRUE(session.Valid());
   EXPECT_EQ(session.state(), SessionState::kSafe);
@@ -87,7 +87,7 @@ TEST_F(ClientTest, L7SessionSurvivesOneFailedRenewal) {
 
 TEST_F(ClientTest, L8RenewalAppliedButAnswerLostKeepsTheLease) {
   const Session session = Open();
-  First<RenewSession>(2, Fate::kLoseReply);
+  SetFateOfFirst<RenewSession>(2, Fate::kLoseReply);
   world_.RunFor(absl::Seconds(60));
   EXPECT_TRUE(session.Valid());
 }
@@ -113,11 +113,11 @@ TEST_F(ClientTest, HolderIsInvalidBeforeTheNextHolderIsGranted) {
   ASSERT_TRUE(held.ok());
   world_.RunFor(absl::Seconds(17.3));
   CutOff();
-  Caught<Guard> next;
+  Captured<Guard> next;
   rival_.mutex("a").Lock({}, next.Callback());
-  while (!next.here()) {
+  while (!next.ready()) {
     world_.RunFor(absl::Milliseconds(1));
-    if (next.here()) {
+    if (next.ready()) {
       EXPECT_FALSE(held->Valid());
     }
   }
@@ -126,7 +126,7 @@ TEST_F(ClientTest, HolderIsInvalidBeforeTheNextHolderIsGranted) {
 
 TEST_F(ClientTest, NoLateAnswerRevivesASession) {
   const Session session = Open();
-  Only<RenewSession>(Fate::kHoldReply);
+  SetFate<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() >= 2; }, absl::Seconds(9)));
   node_.Pause();
   world_.RunFor(absl::Seconds(10));
@@ -142,7 +142,7 @@ TEST_F(ClientTest, NoLateAnswerRevivesASession) {
 
 TEST_F(ClientTest, T3ALateAnswerCountsForItsOwnAttempt) {
   const Session session = Open();
-  Only<RenewSession>(Fate::kHoldReply);
+  SetFate<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() == 2; }, absl::Seconds(9)));
   // Two attempts, 1.25 s apart; only the first is answered.
   const absl::Duration before = session.remaining();
@@ -171,11 +171,11 @@ TEST_F(ClientTest, T3ARetriedOpenCountsFromItsFirstAttempt) {
 
 TEST_F(ClientTest, SlowOpeningRenewsBeforeItReturnsTheSession) {
   CutOff();
-  Caught<absl::StatusOr<Session>> opened;
+  Captured<absl::StatusOr<Session>> opened;
   client_.OpenSession({.open_timeout = absl::Minutes(1)}, opened.Callback());
   world_.RunFor(absl::Seconds(30));
   Heal();
-  ASSERT_TRUE(world_.RunUntil([&] { return opened.here(); }, absl::Seconds(5)));
+  ASSERT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(5)));
   ASSERT_TRUE(opened->ok()) << opened->status();
   EXPECT_GT((*opened)->remaining(), absl::Seconds(9));
   world_.RunFor(absl::Seconds(30));
@@ -184,39 +184,39 @@ TEST_F(ClientTest, SlowOpeningRenewsBeforeItReturnsTheSession) {
 
 // Found by tenure_sim: the session's timer fired endlessly at the deadline of the expired lease.
 TEST_F(ClientTest, OpeningWithAnExpiredLeaseAwaitsItsRenewalWithoutSpinning) {
-  Only<OpenSession>(Fate::kHoldReply);
-  Caught<absl::StatusOr<Session>> opened;
+  SetFate<OpenSession>(Fate::kHoldReply);
+  Captured<absl::StatusOr<Session>> opened;
   client_.OpenSession({.ttl = absl::Seconds(10), .open_timeout = absl::Minutes(2)},
                       opened.Callback());
   world_.RunFor(absl::Seconds(8));
-  Only<RenewSession>(Fate::kHold);
+  SetFate<RenewSession>(Fate::kHold);
   net_->hold_events = true;
   net_->Release();  // the lease is nearly over, so a renewal follows, and hangs
   const std::uint64_t before = world_.events();
   world_.RunUntil([&] { return world_.events() > before + 10'000; }, absl::Seconds(30));
   EXPECT_LT(world_.events() - before, 2000u) << "it spins";
-  EXPECT_FALSE(opened.here());
+  EXPECT_FALSE(opened.ready());
 }
 
 // Found by tenure_sim: the callback of OpenSession() never ran.
 TEST_F(ClientTest, OpeningFailsIfTheClusterHasAlreadyEndedTheSession) {
-  Only<OpenSession>(Fate::kHoldReply);
-  Caught<absl::StatusOr<Session>> opened;
+  SetFate<OpenSession>(Fate::kHoldReply);
+  Captured<absl::StatusOr<Session>> opened;
   client_.OpenSession({.ttl = absl::Seconds(2), .open_timeout = absl::Minutes(2)},
                       opened.Callback());
   world_.RunFor(absl::Seconds(5));  // the session expires before the client gets the reply
-  Only<RenewSession>(Fate::kHold);
+  SetFate<RenewSession>(Fate::kHold);
   net_->Release();
   world_.RunFor(absl::Seconds(5));
-  ASSERT_TRUE(opened.here());
+  ASSERT_TRUE(opened.ready());
   EXPECT_EQ(opened->status().code(), absl::StatusCode::kUnavailable);
 }
 
 TEST_F(ClientTest, OpeningEndsAtItsTimeout) {
   CutOff();
-  Caught<absl::StatusOr<Session>> opened;
+  Captured<absl::StatusOr<Session>> opened;
   client_.OpenSession({.open_timeout = absl::Seconds(3)}, opened.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return opened.here(); }, absl::Seconds(3.6)));
+  ASSERT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(3.6)));
   EXPECT_EQ(opened->status().code(), absl::StatusCode::kUnavailable) << opened->status();
 }
 
@@ -225,23 +225,23 @@ TEST_F(ClientTest, OpeningEndsAtItsTimeout) {
 class CancelledOpening : public ClientTest {
  protected:
   // Starts to open a session, and cancels after one second.
-  void OpenAndLeave() {
+  void OpenAndCancel() {
     client_.OpenSession({.ttl = absl::Minutes(1), .cancel = stop_.get_token()}, opened_.Callback());
     world_.RunFor(absl::Seconds(1));
-    EXPECT_FALSE(opened_.here());
+    EXPECT_FALSE(opened_.ready());
     stop_.request_stop();
-    ASSERT_TRUE(opened_.here()) << "at once";
+    ASSERT_TRUE(opened_.ready()) << "at once";
     EXPECT_EQ(opened_->status().code(), absl::StatusCode::kCancelled) << opened_->status();
   }
   std::size_t Sessions() { return rival_.ListSessions()->sessions.size(); }
 
   std::stop_source stop_;
-  Caught<absl::StatusOr<Session>> opened_;
+  Captured<absl::StatusOr<Session>> opened_;
 };
 
 TEST_F(CancelledOpening, SessionIsClosedWhenTheLateReplyArrives) {
-  First<OpenSession>(1, Fate::kHoldReply);
-  OpenAndLeave();
+  SetFateOfFirst<OpenSession>(1, Fate::kHoldReply);
+  OpenAndCancel();
   EXPECT_EQ(Sessions(), 1u) << "the cluster has it";
   net_->Release();
   EXPECT_EQ(Sessions(), 0u);
@@ -249,8 +249,8 @@ TEST_F(CancelledOpening, SessionIsClosedWhenTheLateReplyArrives) {
 }
 
 TEST_F(CancelledOpening, SessionIsClosedIfTheRequestArrivesAfterTheCancel) {
-  First<OpenSession>(1, Fate::kHold);
-  OpenAndLeave();
+  SetFateOfFirst<OpenSession>(1, Fate::kHold);
+  OpenAndCancel();
   EXPECT_EQ(Sessions(), 0u);
   net_->Release();
   EXPECT_EQ(Sessions(), 0u);
@@ -259,7 +259,7 @@ TEST_F(CancelledOpening, SessionIsClosedIfTheRequestArrivesAfterTheCancel) {
 
 TEST_F(CancelledOpening, RequestIsNotResent) {
   CutOff();
-  OpenAndLeave();
+  OpenAndCancel();
   const std::size_t sent = net_->Count<OpenSession>();
   EXPECT_GT(sent, 1u);
   Heal();
@@ -270,14 +270,14 @@ TEST_F(CancelledOpening, RequestIsNotResent) {
 
 // The lease is nearly over when the reply arrives, so the opening waits for a renewal.
 TEST_F(CancelledOpening, SessionIsClosedDuringItsFirstRenewal) {
-  Only<OpenSession>(Fate::kHoldReply);
+  SetFate<OpenSession>(Fate::kHoldReply);
   client_.OpenSession({.ttl = absl::Seconds(10), .cancel = stop_.get_token()}, opened_.Callback());
   world_.RunFor(absl::Seconds(8));
-  Only<RenewSession>(Fate::kHoldReply);
+  SetFate<RenewSession>(Fate::kHoldReply);
   net_->Release();
-  EXPECT_FALSE(opened_.here());
+  EXPECT_FALSE(opened_.ready());
   stop_.request_stop();
-  ASSERT_TRUE(opened_.here());
+  ASSERT_TRUE(opened_.ready());
   EXPECT_EQ(opened_->status().code(), absl::StatusCode::kCancelled) << opened_->status();
   EXPECT_EQ(Sessions(), 0u) << "it is known, and closed at once";
   net_->Release();
@@ -289,7 +289,7 @@ TEST_F(CancelledOpening, CancelAfterTheAnswerKeepsTheSession) {
     stop_.request_stop();
     opened_.Callback()(std::move(opened));
   });
-  ASSERT_TRUE(opened_.here());
+  ASSERT_TRUE(opened_.ready());
   ASSERT_TRUE(opened_->ok()) << opened_->status();
   EXPECT_TRUE((*opened_)->Valid());
   EXPECT_EQ(Sessions(), 1u);
@@ -334,14 +334,14 @@ TEST_F(ClientTest, ClientClosesASessionThatExpiredByItsOwnClock) {
 TEST_F(ClientTest, InlineCallbackMayDropTheLastHandle) {
   std::stop_source stop;
   std::optional<Coordinator> last(std::in_place, machine_);
-  bool told = false;
+  bool called = false;
   last->OpenSession({.ttl = absl::ZeroDuration(), .cancel = stop.get_token()},
                     [&](absl::StatusOr<Session> session) {
                       EXPECT_FALSE(session.ok());
                       last.reset();
-                      told = true;
+                      called = true;
                     });
-  EXPECT_TRUE(told);
+  EXPECT_TRUE(called);
   last.emplace(machine_, CoordinatorOptions{.session = {.ttl = absl::ZeroDuration()}});
   auto mutex = std::make_unique<Mutex>(last->mutex("a"));
   last.reset();
@@ -357,15 +357,15 @@ TEST_F(ClientTest, ExpiredSessionWithALockDelayIsNotClosed) {
   for (const bool several : {false, true}) {
     Session session = Open();
     const std::string name = several ? "s" : "m";
-    Caught<Guard> one;
-    Caught<absl::StatusOr<LockSetGuard>> set;
+    Captured<Guard> one;
+    Captured<absl::StatusOr<LockSetGuard>> set;
     if (several) {
       session.AcquireAll({{name}}, {.lock_delay = absl::Hours(1)}, set.Callback());
-      ASSERT_TRUE(world_.RunUntil([&] { return set.here(); }, absl::Seconds(5)));
+      ASSERT_TRUE(world_.RunUntil([&] { return set.ready(); }, absl::Seconds(5)));
       ASSERT_TRUE(set->ok()) << set->status();
     } else {
       session.mutex(name).Lock({.lock_delay = absl::Hours(1)}, one.Callback());
-      ASSERT_TRUE(world_.RunUntil([&] { return one.here(); }, absl::Seconds(5)));
+      ASSERT_TRUE(world_.RunUntil([&] { return one.ready(); }, absl::Seconds(5)));
       ASSERT_TRUE(one->ok()) << one->status();
     }
     node_.JumpClock(tenure::testing::Clock::kBoottime, absl::Seconds(11));
@@ -388,11 +388,11 @@ TEST_F(ClientTest, LockDelayAppliesIfAnExpiredHolderReleasesBeforeItsTimerFires)
     world_.RunFor(absl::Seconds(9.9));  // past the client's deadline, but before the cluster's
     node_.Resume();
     EXPECT_FALSE(held->Valid());
-    Caught<absl::Status> told;
-    if (ends == 0) held->Unlock(absl::Seconds(1), told.Callback());
-    if (ends == 1) session.Close(absl::Seconds(1), told.Callback());
+    Captured<absl::Status> status;
+    if (ends == 0) held->Unlock(absl::Seconds(1), status.Callback());
+    if (ends == 1) session.Close(absl::Seconds(1), status.Callback());
     const bool asked = ends < 2;
-    EXPECT_TRUE(!asked || told->code() == absl::StatusCode::kNotFound);
+    EXPECT_TRUE(!asked || status->code() == absl::StatusCode::kNotFound);
     *held = LockGuard();
     session = Session();
     EXPECT_FALSE(IsFree(rival_, name));
@@ -404,9 +404,9 @@ TEST_F(ClientTest, LockDelayAppliesIfAnExpiredHolderReleasesBeforeItsTimerFires)
 TEST_F(ClientTest, L16RenewalStopsWithTheSession) {
   Session session = Open();
   world_.RunFor(absl::Seconds(30));
-  Caught<absl::Status> closed;
+  Captured<absl::Status> closed;
   session.Close(absl::Seconds(5), closed.Callback());
-  ASSERT_TRUE(closed.here());
+  ASSERT_TRUE(closed.ready());
   EXPECT_TRUE(closed->ok());
   const std::size_t sent = net_->sent.size();
   world_.RunFor(absl::Minutes(5));
@@ -422,14 +422,14 @@ TEST_F(ClientTest, L16RenewalStopsWithTheSession) {
 TEST_F(ClientTest, L17DestructorsDoNotWaitForTheCluster) {
   Session session = Open();
   Guard held = Lock(session, "a");
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   session.mutex("a").Lock({}, waiting.Callback());
   CutOff(Fate::kHold);
-  Caught<Guard> unanswered;
+  Captured<Guard> unanswered;
   session.mutex("b").Lock({}, unanswered.Callback());
-  Caught<Guard> unopened;
+  Captured<Guard> unopened;
   client_.mutex("c").Lock({}, unopened.Callback());
-  Caught<absl::StatusOr<Session>> opening;
+  Captured<absl::StatusOr<Session>> opening;
   client_.OpenSession({}, opening.Callback());
   // No time passes from here on.
   session = Session();

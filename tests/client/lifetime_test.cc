@@ -92,7 +92,7 @@ TEST_F(LifetimeTest, ABlockingExecuteThatTimesOutDoesNotRunTwice) {
 
 TEST_F(LifetimeTest, ABreakTakesEffectAfterItsTimeoutThoughTheHandlesAreGone) {
   const Guard held = Lock(rival_, "a");
-  Only<BreakLock>(Fate::kLoseRequest);
+  SetFate<BreakLock>(Fate::kLoseRequest);
   EXPECT_EQ(client_.BreakLock("a", held->token(), "stuck", absl::Seconds(1)).code(),
             StatusCode::kDeadlineExceeded);
   client_ = Coordinator();
@@ -217,41 +217,41 @@ TEST_F(LifetimeTest, CloseInShutdownsFinishFunctionDoesNotFireLost) {
 
 TEST_F(LifetimeTest, ShutdownEndsThePauseBetweenCampaignsAtOnce) {
   net_->script = Reply{.code = ReplyCode::kLimit};
-  Only<Campaign>(Fate::kScript);
-  Caught<absl::Status> ran;
+  SetFate<Campaign>(Fate::kScript);
+  Captured<absl::Status> ran;
   client_.election("e").Run(
       {}, [](const Leadership&, const Election::Again&) {}, ran.Callback());
   world_.RunFor(absl::Seconds(3));
   EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
-  ASSERT_TRUE(world_.RunUntil([&] { return ran.here(); }, absl::Milliseconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Milliseconds(1)));
   EXPECT_EQ(ran->code(), StatusCode::kCancelled);
 }
 
 TEST_F(LifetimeTest, AShutdownOfTheBackendCancelsQueuedWaits) {
   const Guard held = Lock(rival_, "a");
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   rival_.mutex("a").Lock({}, waiting.Callback());
   machine_->Shutdown();
-  ASSERT_TRUE(waiting.here());
+  ASSERT_TRUE(waiting.ready());
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 
 TEST_F(LifetimeTest, AShutdownOfTheBackendEndsAnOpeningThatAwaitsItsFirstRenewal) {
   CutOff(Fate::kHold);
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   client_.mutex("a").Lock({}, waiting.Callback());
   world_.RunFor(absl::Seconds(5));
   net_->Release();  // so late that a renewal is due
   ASSERT_EQ(net_->Count<RenewSession>(), 1U);
   Heal();
   machine_->Shutdown();
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 
 TEST_F(LifetimeTest, ObserverReturnsAFailedPreconditionThatIsNotASessionLoss) {
   net_->script = absl::FailedPreconditionError("another cluster");
-  First<OpenSession>(100, Fate::kScript);
+  SetFateOfFirst<OpenSession>(100, Fate::kScript);
   EXPECT_EQ(client_.mutex("a").Observe().Next().status(), net_->script.status());
   EXPECT_EQ(net_->Count<OpenSession>(), 1U);
 }
@@ -280,11 +280,11 @@ class MemberLifetimeTest : public ::testing::Test {
 TEST_F(MemberLifetimeTest, StopCancelsAQueuedLockAtOnce) {
   const Guard held = rival_.mutex("a").Lock();
   Mutex mutex = member().coordinator().mutex("a");
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   mutex.Lock({}, waiting.Callback());
   world_.RunFor(absl::Seconds(1));
   member().Stop();
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Milliseconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Milliseconds(1)));
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 

@@ -32,7 +32,7 @@ TEST_F(ClientTest, L9TheGateRefusesAHolderThatWasPausedPastItsLease) {
   EXPECT_TRUE(gate.Admit(next->token()).ok());
   // The old holder wakes up and writes without checking Valid().
   EXPECT_EQ(gate.Admit(paused->token()).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_FALSE(paused->Valid()) << "and it could have looked";
+  EXPECT_FALSE(paused->Valid()) << "Valid() would have shown the loss";
 }
 
 // The state machine keeps replies for a limited window of unacknowledged commands. The client
@@ -42,7 +42,7 @@ TEST_F(ClientTest, BurstBeyondTheWindowIsQueuedAndSentInOrder) {
   Session session = Open();
   Guard held = Lock(session, "held");
   ASSERT_TRUE(held.ok());
-  Only<AcquireLock>(Fate::kHold);
+  SetFate<AcquireLock>(Fate::kHold);
   std::size_t granted = 0;
   bool in_order = true;
   std::vector<LockGuard> guards;
@@ -56,15 +56,15 @@ TEST_F(ClientTest, BurstBeyondTheWindowIsQueuedAndSentInOrder) {
   const std::size_t sent = net_->Count<AcquireLock>();
   EXPECT_LT(sent, 8192u);
   EXPECT_GT(sent, 1000u);
-  Caught<absl::Status> unlocked;
+  Captured<absl::Status> unlocked;
   held->Unlock(absl::Seconds(5), unlocked.Callback());
-  EXPECT_TRUE(unlocked.here()) << "it waits behind the burst";
+  EXPECT_TRUE(unlocked.ready()) << "the unlock must bypass the queue";
   // A queued call can be cancelled before it is sent.
   std::stop_source stop;
-  Caught<Guard> left;
+  Captured<Guard> left;
   session.mutex("left").Lock({.cancel = stop.get_token()}, left.Callback());
   stop.request_stop();
-  ASSERT_TRUE(left.here());
+  ASSERT_TRUE(left.ready());
   EXPECT_EQ(left->status().code(), absl::StatusCode::kCancelled);
   while (net_->held() > 0) net_->Release();
   EXPECT_EQ(granted, kBurst);
@@ -75,7 +75,7 @@ TEST_F(ClientTest, BurstBeyondTheWindowIsQueuedAndSentInOrder) {
 TEST_F(ClientTest, CallsBeyondTheQueueLimitGetResourceExhausted) {
   if (testing::kSanitized) GTEST_SKIP() << "takes a minute under a sanitizer";
   Session session = Open();
-  Only<AcquireLock>(Fate::kHold);
+  SetFate<AcquireLock>(Fate::kHold);
   std::size_t granted = 0;
   std::size_t refused = 0;
   std::vector<LockGuard> guards;
@@ -109,14 +109,14 @@ TEST_F(ClientTest, UnlockQueuedBehindAFullWindowTimesOutOnTime) {
     });
   }
   ASSERT_EQ(guards.size(), kGuards);
-  Only<ReleaseLock>(Fate::kHold);
-  std::vector<Caught<absl::Status>> unlocked(kGuards);
+  SetFate<ReleaseLock>(Fate::kHold);
+  std::vector<Captured<absl::Status>> unlocked(kGuards);
   for (std::size_t i = 0; i < kGuards; ++i)
     guards[i].Unlock(absl::Seconds(2), unlocked[i].Callback());
   ASSERT_LT(net_->Count<ReleaseLock>(), kGuards);
-  EXPECT_FALSE(unlocked.back().here());
+  EXPECT_FALSE(unlocked.back().ready());
   world_.RunFor(absl::Seconds(2));
-  ASSERT_TRUE(unlocked.back().here());
+  ASSERT_TRUE(unlocked.back().ready());
   EXPECT_EQ(unlocked.back()->code(), absl::StatusCode::kDeadlineExceeded) << *unlocked.back();
   // The unlock continues in the background.
   Heal();
@@ -127,12 +127,12 @@ TEST_F(ClientTest, UnlockQueuedBehindAFullWindowTimesOutOnTime) {
 TEST_F(ClientTest, L10ARetriedUnlockFreesNoLaterGrant) {
   Session session = Open();
   Guard held = Lock(session, "a");
-  First<ReleaseLock>(1, Fate::kLoseReply);
-  Caught<absl::Status> unlocked;
+  SetFateOfFirst<ReleaseLock>(1, Fate::kLoseReply);
+  Captured<absl::Status> unlocked;
   held->Unlock(absl::Seconds(5), unlocked.Callback());
   const Guard next = Lock(session, "a");  // even in the same session
   ASSERT_TRUE(next.ok());
-  ASSERT_TRUE(world_.RunUntil([&] { return unlocked.here(); }, absl::Seconds(5)));
+  ASSERT_TRUE(world_.RunUntil([&] { return unlocked.ready(); }, absl::Seconds(5)));
   EXPECT_TRUE(unlocked->ok()) << *unlocked;
   EXPECT_EQ(net_->Count<ReleaseLock>(), 2u);
   EXPECT_FALSE(IsFree(rival_, "a"));
@@ -141,16 +141,16 @@ TEST_F(ClientTest, L10ARetriedUnlockFreesNoLaterGrant) {
 TEST_F(ClientTest, L11AWaitEndsWithItsSession) {
   const Guard held = Lock(rival_, "a");
   Session session = Open();
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   session.mutex("a").Lock({}, waiting.Callback());
   CutOff();
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Seconds(11)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Seconds(11)));
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
 TEST_F(ClientTest, L12RetriedAcquireGetsItsOwnGrant) {
   Session session = Open();
-  First<AcquireLock>(2, Fate::kLoseReply);
+  SetFateOfFirst<AcquireLock>(2, Fate::kLoseReply);
   {
     const Guard held = Lock(session, "a");
     ASSERT_TRUE(held.ok()) << held.status();
@@ -163,7 +163,7 @@ TEST_F(ClientTest, L12RetriedAcquireGetsItsOwnGrant) {
 
 TEST_F(ClientTest, L12RetriedTryGetsItsOwnGrant) {
   Session session = Open();
-  First<AcquireLock>(1, Fate::kLoseReply);
+  SetFateOfFirst<AcquireLock>(1, Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
   EXPECT_TRUE(tried.ok()) << tried.status();
   EXPECT_FALSE(IsFree(rival_, "a"));
@@ -171,7 +171,7 @@ TEST_F(ClientTest, L12RetriedTryGetsItsOwnGrant) {
 
 TEST_F(ClientTest, L12TryWhoseRepliesAreAllLostReleasesItsGrant) {
   Session session = Open();
-  Only<AcquireLock>(Fate::kLoseReply);
+  SetFate<AcquireLock>(Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
   EXPECT_EQ(tried.status().code(), absl::StatusCode::kUnavailable);
   EXPECT_TRUE(IsFree(rival_, "a"));
@@ -198,8 +198,8 @@ TEST_F(ClientTest, L14GrantAfterTheDeadlineIsReleased) {
   Guard held = Lock(rival_, "a");
   Session session = Open();
   net_->hold_events = true;
-  Only<CancelWait>(Fate::kHold);
-  Caught<Guard> late;
+  SetFate<CancelWait>(Fate::kHold);
+  Captured<Guard> late;
   session.mutex("a").Lock({.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
   *held = LockGuard();  // the cluster grants the lock to the waiter
@@ -208,7 +208,7 @@ TEST_F(ClientTest, L14GrantAfterTheDeadlineIsReleased) {
   net_->ReleaseEvents();
   EXPECT_EQ(net_->Count<ReleaseLock>(), 1u) << "the grant did not come, or was kept";
   EXPECT_TRUE(IsFree(rival_, "a")) << "at once, though the cancel has no answer yet";
-  EXPECT_FALSE(late.here());
+  EXPECT_FALSE(late.ready());
   ASSERT_EQ(net_->held(), 1u);
   net_->Release();
   EXPECT_EQ(late->status().code(), absl::StatusCode::kAborted);
@@ -231,7 +231,7 @@ TEST_F(ClientTest, EachUnansweredCallEndsAtItsOwnTimeout) {
   };
   unlock(0, 300);
   world_.RunFor(absl::Milliseconds(100));
-  Only<ReleaseLock>(Fate::kHold);
+  SetFate<ReleaseLock>(Fate::kHold);
   unlock(1, 2000);
   unlock(2, 100);
   unlock(3, 900);
@@ -248,7 +248,7 @@ TEST_F(ClientTest, TimedOutOrCancelledWaitReturnsOnlyAfterItIsUndone) {
     for (const bool granted : {false, true}) {
       Guard held = Lock(rival_, "a");
       std::stop_source stop;
-      Caught<Guard> waiting;
+      Captured<Guard> waiting;
       session.mutex("a").Lock({.wait = absl::Seconds(1), .cancel = stop.get_token()},
                               waiting.Callback());
       net_->hold_events = true;
@@ -260,13 +260,13 @@ TEST_F(ClientTest, TimedOutOrCancelledWaitReturnsOnlyAfterItIsUndone) {
       if (granted) *held = LockGuard();
       if (cancelled) stop.request_stop();
       world_.RunFor(absl::Milliseconds(1));
-      EXPECT_FALSE(waiting.here()) << "it still waits in the queue";
+      EXPECT_FALSE(waiting.ready()) << "it still waits in the queue";
       net_->Release();  // the cancel
       if (granted) {
-        EXPECT_FALSE(waiting.here()) << "the lock is not given back";
+        EXPECT_FALSE(waiting.ready()) << "the release is still pending";
         net_->Release();
       }
-      ASSERT_TRUE(waiting.here());
+      ASSERT_TRUE(waiting.ready());
       EXPECT_EQ(waiting->status().code(),
                 cancelled ? absl::StatusCode::kCancelled : absl::StatusCode::kAborted);
       *held = LockGuard();
@@ -283,21 +283,21 @@ TEST_F(ClientTest, CancelledWaitReturnsEvenIfTheClusterIsUnreachable) {
   const Guard held = Lock(rival_, "a");
   Session session = Open();
   std::stop_source stop;
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   session.mutex("a").Lock({.cancel = stop.get_token()}, waiting.Callback());
   CutOff();
   const absl::Duration start = world_.now();
   stop.request_stop();
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kCancelled);
-  EXPECT_EQ(world_.now() - start, kDepartureTime);
+  EXPECT_EQ(world_.now() - start, kCancelTimeout);
 }
 
 TEST_F(ClientTest, L14CancelThatArrivesAfterTheGrantReleasesIt) {
   Session session = Open();
-  First<AcquireLock>(1, Fate::kHoldReply);
+  SetFateOfFirst<AcquireLock>(1, Fate::kHoldReply);
   std::stop_source stop;
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   session.mutex("a").Lock({.cancel = stop.get_token()}, waiting.Callback());
   EXPECT_FALSE(IsFree(rival_, "a"));
   stop.request_stop();
@@ -316,11 +316,11 @@ TEST_F(ClientTest, L14CancelledGrantIsReleasedOnceAndKeepsTheOwnersOtherHold) {
   std::stop_source stop;
   LockOptions given_up = again;
   given_up.cancel = stop.get_token();
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   session.mutex("a").Lock(given_up, waiting.Callback());
   net_->hold_events = true;
   *held = LockGuard();  // the cluster grants the lock to the waiter
-  Only<CancelWait>(Fate::kHoldReply);
+  SetFate<CancelWait>(Fate::kHoldReply);
   stop.request_stop();
   const Guard guard = Lock(session, "a", again);
   ASSERT_TRUE(guard.ok()) << guard.status();
@@ -335,9 +335,9 @@ TEST_F(ClientTest, L14CancelledGrantIsReleasedOnceAndKeepsTheOwnersOtherHold) {
 
 TEST_F(ClientTest, T14CancelThatOvertakesItsAcquireLeavesTheLockFree) {
   Session session = Open();
-  First<AcquireLock>(1, Fate::kHold);
+  SetFateOfFirst<AcquireLock>(1, Fate::kHold);
   std::stop_source stop;
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   session.mutex("a").Lock({.cancel = stop.get_token()}, waiting.Callback());
   stop.request_stop();
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kCancelled);
@@ -349,10 +349,10 @@ TEST_F(ClientTest, T14CancelThatOvertakesItsAcquireLeavesTheLockFree) {
 TEST_F(ClientTest, L15TimedOutUnlockContinuesInTheBackground) {
   Session session = Open();
   Guard held = Lock(session, "a");
-  Only<ReleaseLock>(Fate::kLoseRequest);
-  Caught<absl::Status> unlocked;
+  SetFate<ReleaseLock>(Fate::kLoseRequest);
+  Captured<absl::Status> unlocked;
   held->Unlock(absl::Seconds(1), unlocked.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return unlocked.here(); }, absl::Seconds(2)));
+  ASSERT_TRUE(world_.RunUntil([&] { return unlocked.ready(); }, absl::Seconds(2)));
   EXPECT_EQ(unlocked->code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(KindOf(*unlocked), ErrorKind::kUncertain);
   EXPECT_FALSE(held->Valid());
@@ -371,15 +371,15 @@ TEST_F(ClientTest, TimedOutDowngradeCanBeRepeated) {
   Session session = Open();
   SharedMutex mutex = session.shared_mutex("a");
   Guard held = Lock(session, "a");
-  Only<Downgrade>(Fate::kLoseReply);
-  Caught<absl::Status> first;
+  SetFate<Downgrade>(Fate::kLoseReply);
+  Captured<absl::Status> first;
   mutex.Downgrade(*held, absl::Seconds(1), first.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return first.here(); }, absl::Seconds(2)));
+  ASSERT_TRUE(world_.RunUntil([&] { return first.ready(); }, absl::Seconds(2)));
   EXPECT_EQ(first->code(), absl::StatusCode::kDeadlineExceeded);
   Heal();
-  Caught<absl::Status> second;
+  Captured<absl::Status> second;
   mutex.Downgrade(*held, absl::Seconds(1), second.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return second.here(); }, absl::Seconds(2)));
+  ASSERT_TRUE(world_.RunUntil([&] { return second.ready(); }, absl::Seconds(2)));
   EXPECT_TRUE(second->ok()) << *second;
   EXPECT_TRUE(held->Valid());
 }
@@ -392,9 +392,9 @@ TEST_F(ClientTest, AnUnlockThatIsRefusedAfterItWasSentIsUncertain) {
       if (!Is<ReleaseLock>(command)) return Fate::kPass;
       return std::exchange(first, false) && sent_before ? Fate::kLoseReply : Fate::kRefuse;
     };
-    Caught<absl::Status> unlocked;
+    Captured<absl::Status> unlocked;
     held->Unlock(absl::Seconds(5), unlocked.Callback());
-    ASSERT_TRUE(world_.RunUntil([&] { return unlocked.here(); }, absl::Seconds(6)));
+    ASSERT_TRUE(world_.RunUntil([&] { return unlocked.ready(); }, absl::Seconds(6)));
     EXPECT_EQ(KindOf(*unlocked), sent_before ? ErrorKind::kUncertain : ErrorKind::kRefused)
         << *unlocked;
     const Sequence unlock = net_->sent.back().sequence;
@@ -407,7 +407,7 @@ TEST_F(ClientTest, AnUnlockThatIsRefusedAfterItWasSentIsUncertain) {
 
 TEST_F(ClientTest, L15DestroyedGuardReleasesItsLockDespiteFailures) {
   Session session = Open();
-  First<ReleaseLock>(5, Fate::kTimeOut);
+  SetFateOfFirst<ReleaseLock>(5, Fate::kTimeOut);
   { const Guard held = Lock(session, "a"); }
   EXPECT_FALSE(IsFree(rival_, "a"));
   world_.RunFor(absl::Seconds(5));
@@ -437,11 +437,11 @@ TEST_F(ClientTest, QueuedWaitReturnsUnavailableIfTheClusterStopsAnswering) {
   const Guard held = Lock(rival_, "a");
   ASSERT_TRUE(held.ok());
   Session session = Open();
-  Caught<Guard> waited;
+  Captured<Guard> waited;
   session.mutex("a").Lock({.wait = absl::Seconds(8)}, waited.Callback());
   world_.RunFor(absl::Seconds(1));
   CutOff(Fate::kHold);
-  ASSERT_TRUE(world_.RunUntil([&] { return waited.here(); }, absl::Seconds(8)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waited.ready(); }, absl::Seconds(8)));
   EXPECT_EQ(waited->status().code(), absl::StatusCode::kUnavailable) << waited->status();
   EXPECT_EQ(KindOf(waited->status()), ErrorKind::kRetrySafe);
   // While the cluster answers, the same timeout returns kAborted.
@@ -463,13 +463,13 @@ TEST_F(ClientTest, ImplicitSessionStopsOpeningWhenItsLastWaiterTimesOut) {
 
 // A caller without a timeout must never get kUnavailable.
 TEST_F(ClientTest, WaitContinuesIfTheImplicitSessionExpiresWhileOpening) {
-  Only<OpenSession>(Fate::kHoldReply);
-  Caught<Guard> got;
+  SetFate<OpenSession>(Fate::kHoldReply);
+  Captured<Guard> got;
   client_.mutex("a").Lock({}, got.Callback());
   world_.RunFor(absl::Seconds(15));  // the session expires before the client gets the reply
   Heal();
   net_->Release();
-  ASSERT_TRUE(world_.RunUntil([&] { return got.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return got.ready(); }, absl::Minutes(1)));
   ASSERT_TRUE(got->ok()) << got->status();
   EXPECT_TRUE((*got)->Valid());
 }
@@ -488,26 +488,28 @@ TEST_F(ClientTest, FirstCallAfterALongPauseReopensTheImplicitSession) {
 }
 
 TEST_F(ClientTest, ConcurrentFirstCallsShareOneSessionOpening) {
-  Only<OpenSession>(Fate::kHold);
-  Caught<Guard> a;
-  Caught<Guard> b;
+  SetFate<OpenSession>(Fate::kHold);
+  Captured<Guard> a;
+  Captured<Guard> b;
   client_.mutex("a").Lock({}, a.Callback());
   client_.mutex("b").Lock({}, b.Callback());
   EXPECT_EQ(net_->held(), 1u);
   net_->Release();
-  EXPECT_TRUE(a.here() && a->ok());
-  EXPECT_TRUE(b.here() && b->ok());
+  ASSERT_TRUE(a.ready());
+  EXPECT_TRUE(a->ok()) << a->status();
+  ASSERT_TRUE(b.ready());
+  EXPECT_TRUE(b->ok()) << b->status();
 }
 
 TEST_F(ClientTest, TimeToOpenTheSessionCountsTowardsTheWait) {
   const Guard held = Lock(rival_, "a");
-  Only<OpenSession>(Fate::kHold);
+  SetFate<OpenSession>(Fate::kHold);
   const absl::Duration start = world_.now();
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   client_.mutex("a").Lock({.wait = absl::Seconds(5)}, waiting.Callback());
   world_.RunFor(absl::Seconds(3));
   net_->Release();
-  ASSERT_TRUE(world_.RunUntil([&] { return waiting.here(); }, absl::Seconds(3)));
+  ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Seconds(3)));
   EXPECT_EQ(world_.now() - start, absl::Seconds(5));
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kAborted);
   EXPECT_THAT(waiting->status().message(), HasSubstr("within 5s"));
@@ -544,9 +546,9 @@ TEST_F(ClientTest, OwnerWaitingForItsOwnPermitGetsADeadlockError) {
 
 TEST_F(ClientTest, CallbackFormOfTryLockSharedJoinsAnotherReader) {
   const LockGuard other = rival_.shared_mutex("a").LockShared().value();
-  Caught<Guard> shared;
+  Captured<Guard> shared;
   client_.shared_mutex("a").TryLockShared(shared.Callback());
-  ASSERT_TRUE(shared.here());
+  ASSERT_TRUE(shared.ready());
   EXPECT_EQ(shared->status(), absl::OkStatus());
 }
 

@@ -10,7 +10,7 @@ class ObserverNewsTest : public ClientTest {
  protected:
   Observer observer_ = client_.mutex("a").Observe();
   const News initial_ = observer_.Next().value();
-  Caught<absl::StatusOr<News>> next_;
+  Captured<absl::StatusOr<News>> next_;
 };
 
 TEST_F(ObserverNewsTest, ChangeEventNamesTheNewHolderWithoutAnotherRequest) {
@@ -18,7 +18,7 @@ TEST_F(ObserverNewsTest, ChangeEventNamesTheNewHolderWithoutAnotherRequest) {
   const std::size_t asked = net_->Count<Observe>();
   Session session = OpenAt(rival_, {.label = "host-3"});
   const Guard held = Lock(session, "a", {.value = "v"});
-  ASSERT_TRUE(next_.here());
+  ASSERT_TRUE(next_.ready());
   EXPECT_EQ(next_->value().holder, (LockHolder{session.id(), held->token(), "host-3", "v"}));
   EXPECT_EQ(net_->Count<Observe>(), asked);
 }
@@ -44,7 +44,7 @@ TEST_F(ObserverNewsTest, ACallbackMayAskForTheNextNews) {
     if (news.ok()) observer_.Next(absl::Minutes(1), next_.Callback());
   });
   ASSERT_TRUE(IsFree(rival_, "a"));
-  ASSERT_TRUE(next_.here());
+  ASSERT_TRUE(next_.ready());
   EXPECT_EQ(next_->value().change.kind, ChangeKind::kReleased);
 }
 
@@ -53,7 +53,7 @@ TEST_F(ObserverNewsTest, ACancelDoesNotWaitForTheCluster) {
   observer_.Next(absl::Minutes(1), stop.get_token(), next_.Callback());
   CutOff(Fate::kHold);
   stop.request_stop();
-  ASSERT_TRUE(next_.here());
+  ASSERT_TRUE(next_.ready());
   EXPECT_EQ(next_->status().code(), absl::StatusCode::kCancelled);
 }
 
@@ -69,7 +69,7 @@ TEST_F(ObserverNewsTest, NextWithZeroWaitReturnsAtOnceAfterItsSessionEnded) {
   net_->hold_events = true;
   EndSessionAtCluster();
   observer_.Next(absl::ZeroDuration(), next_.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return next_.here(); }, absl::Milliseconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return next_.ready(); }, absl::Milliseconds(1)));
   EXPECT_EQ(next_->status().code(), absl::StatusCode::kAborted);
 }
 

@@ -24,17 +24,17 @@ TEST_F(ClientTest, WaitIsCancelledWhenItsRequestOrItsServiceEnds) {
   std::stop_source service;
   for (const bool client_goes : {true, false}) {
     const RequestEnd end(context, client_, service.get_token());
-    Caught<Guard> waiting;
+    Captured<Guard> waiting;
     client_.mutex("a").Lock({.wait = TimeLeft(context), .cancel = end.token()}, waiting.Callback());
     world_.RunFor(absl::Minutes(1));
-    EXPECT_FALSE(waiting.here());
+    EXPECT_FALSE(waiting.ready());
     if (client_goes) {
       context.cancelled = true;
     } else {
       service.request_stop();
     }
     world_.RunFor(absl::Milliseconds(101));
-    ASSERT_TRUE(waiting.here());
+    ASSERT_TRUE(waiting.ready());
     EXPECT_EQ(waiting->status().code(), absl::StatusCode::kCancelled);
     context.cancelled = false;
   }

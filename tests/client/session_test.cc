@@ -15,10 +15,10 @@ namespace {
 class SessionLifeTest : public ClientTest {
  protected:
   // The cluster opens a session, and its answer takes more than a third of the TTL.
-  Caught<absl::StatusOr<Session>> OpenSlowly(const SessionOptions& options) {
-    Caught<absl::StatusOr<Session>> opened;
+  Captured<absl::StatusOr<Session>> OpenSlowly(const SessionOptions& options) {
+    Captured<absl::StatusOr<Session>> opened;
     const auto fate = net_->fate;
-    Only<OpenSession>(Fate::kHoldReply);
+    SetFate<OpenSession>(Fate::kHoldReply);
     client_.OpenSession(options, opened.Callback());
     world_.RunFor(options.ttl * 0.4);
     net_->fate = fate;
@@ -58,7 +58,7 @@ TEST_F(SessionLifeTest, OpenSessionReturnsTheBackendsRefusal) {
 }
 
 TEST_F(SessionLifeTest, OpenSessionRetriesAnOverloadedCluster) {
-  First<OpenSession>(3, Fate::kOverload);
+  SetFateOfFirst<OpenSession>(3, Fate::kOverload);
   EXPECT_EQ(client_.OpenSession().status(), absl::OkStatus());
 }
 
@@ -76,13 +76,13 @@ TEST_F(SessionLifeTest, ImplicitSessionKeepsOpeningWhileItsCallerWaits) {
 }
 
 TEST_F(SessionLifeTest, CallThatRacesWithTheOpeningMayLockAgainInItsCallback) {
-  Only<OpenSession>(Fate::kHold);
-  Caught<Guard> first, third;
+  SetFate<OpenSession>(Fate::kHold);
+  Captured<Guard> first, third;
   client_.mutex("a").Lock({}, first.Callback());
-  net_->meanwhile = [this] { net_->Release(); };
+  net_->on_next_loop_access = [this] { net_->Release(); };
   client_.mutex("b").Lock(
       {}, [this, third](const Guard&) mutable { client_.mutex("c").Lock({}, third.Callback()); });
-  ASSERT_TRUE(third.here());
+  ASSERT_TRUE(third.ready());
   EXPECT_EQ(third->status(), absl::OkStatus());
 }
 
@@ -95,48 +95,49 @@ TEST_F(SessionLifeTest, DestroyedCoordinatorNotifiesEachCallerOnce) {
     stop.request_stop();
     world_.RunFor(absl::Seconds(2));
   });
-  Caught<Guard> stopped, late;
+  Captured<Guard> stopped, late;
   client_.mutex("b").Lock({.cancel = stop.get_token()}, stopped.Callback());
   client_.mutex("c").Lock({.wait = absl::Seconds(1)}, late.Callback());
   client_ = Coordinator();
-  ASSERT_TRUE(stopped.here() && late.here());
+  ASSERT_TRUE(stopped.ready());
+  ASSERT_TRUE(late.ready());
   EXPECT_EQ(stopped->status().code(), absl::StatusCode::kCancelled);
   EXPECT_FALSE(late->ok());
 }
 
 TEST_F(SessionLifeTest, SlowOpeningSurvivesAFailedRenewal) {
-  First<RenewSession>(1, Fate::kLoseRequest);
+  SetFateOfFirst<RenewSession>(1, Fate::kLoseRequest);
   auto opened = OpenSlowly({});
-  ASSERT_TRUE(world_.RunUntil([&] { return opened.here(); }, absl::Seconds(6)));
+  ASSERT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(6)));
   EXPECT_EQ(opened->status(), absl::OkStatus());
 }
 
 TEST_F(SessionLifeTest, SlowOpeningNeverReturnsAnExpiredSession) {
-  Only<RenewSession>(Fate::kHoldReply);
+  SetFate<RenewSession>(Fate::kHoldReply);
   auto opened = OpenSlowly({.open_timeout = absl::Minutes(1)});
   world_.RunFor(absl::Seconds(10));
   net_->Release();
-  EXPECT_FALSE(opened.here());
+  EXPECT_FALSE(opened.ready());
   net_->Release();
-  ASSERT_TRUE(opened.here());
+  ASSERT_TRUE(opened.ready());
   EXPECT_TRUE(opened->value().Valid());
 }
 
 TEST_F(SessionLifeTest, ASlowOpeningEndsAtItsTimeout) {
   net_->latency = absl::Minutes(1);
-  Only<RenewSession>(Fate::kSlow);
+  SetFate<RenewSession>(Fate::kSlow);
   auto opened = OpenSlowly({.open_timeout = absl::Seconds(5)});
-  ASSERT_TRUE(world_.RunUntil([&] { return opened.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Minutes(1)));
   EXPECT_LE(world_.now(), absl::Seconds(5));
 }
 
 TEST_F(SessionLifeTest, AfterASlowOpeningLostFiresBeforeTheNextHolderIsGranted) {
   net_->latency = absl::Milliseconds(970);
-  Only<RenewSession>(Fate::kSlow);
+  SetFate<RenewSession>(Fate::kSlow);
   auto opened = OpenSlowly({.ttl = absl::Seconds(1)});
-  Only<RenewSession>(Fate::kHold);
+  SetFate<RenewSession>(Fate::kHold);
   net_->hold_events = true;
-  ASSERT_TRUE(world_.RunUntil([&] { return opened.here(); }, absl::Seconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(1)));
   const LockGuard held = Lock(opened->value(), "a").value();
   const std::stop_token lost = held.lost();
   ASSERT_TRUE(Lock(rival_, "a").ok());
@@ -147,14 +148,14 @@ TEST_F(SessionLifeTest, AfterASlowOpeningLostFiresBeforeTheNextHolderIsGranted) 
 TEST_F(SessionLifeTest, SessionSurvivesSlowRenewals) {
   const Session session = Open();
   net_->latency = absl::Seconds(2);
-  Only<RenewSession>(Fate::kSlow);
+  SetFate<RenewSession>(Fate::kSlow);
   world_.RunFor(absl::Seconds(30));
   EXPECT_TRUE(session.Valid());
 }
 
 TEST_F(SessionLifeTest, RefusedRenewalCausesJeopardyUntilTheDeadline) {
   const Session session = Open();
-  Only<RenewSession>(Fate::kHold);
+  SetFate<RenewSession>(Fate::kHold);
   ASSERT_TRUE(RunUntilHeld(1));
   net_->AnswerHeld(Reply{.code = ReplyCode::kLimit});
   EXPECT_EQ(session.state(), SessionState::kJeopardy);
@@ -164,7 +165,7 @@ TEST_F(SessionLifeTest, RefusedRenewalCausesJeopardyUntilTheDeadline) {
 
 TEST_F(SessionLifeTest, ARenewalFollowsAFailureWithinAnEighthOfTheTtl) {
   const Session session = Open({.ttl = absl::Seconds(8)});
-  Only<RenewSession>(Fate::kHold);
+  SetFate<RenewSession>(Fate::kHold);
   ASSERT_TRUE(RunUntilHeld(2));
   net_->Release();
   net_->AnswerHeld(absl::UnavailableError("no leader"));
@@ -173,7 +174,7 @@ TEST_F(SessionLifeTest, ARenewalFollowsAFailureWithinAnEighthOfTheTtl) {
 
 TEST_F(SessionLifeTest, AShorterTtlCountsFromTheRenewalThatGrantsIt) {
   const Session session = Open({.ttl = absl::Seconds(24)});
-  Only<RenewSession>(Fate::kHold);
+  SetFate<RenewSession>(Fate::kHold);
   ASSERT_TRUE(RunUntilHeld(1));
   const auto attempt = std::get<RenewSession>(net_->sent.back().operation).attempt;
   net_->AnswerHeld(Reply{.result = SessionRenewed{attempt, 1'000'000'000}});
@@ -186,7 +187,7 @@ TEST_F(SessionLifeTest, ExpiredSessionWithoutALockDelayIsClosed) {
   Session session = Open();
   const LockSetGuard set = session.AcquireAll({{"a"}, {"b"}}, {}).value();
   const Leadership lead = session.election("e").Campaign().value();
-  Only<RenewSession>(Fate::kLoseReply);
+  SetFate<RenewSession>(Fate::kLoseReply);
   world_.RunFor(absl::Seconds(10));
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
@@ -203,12 +204,13 @@ TEST_F(SessionLifeTest, SessionEndedReplyToAnyCallInvalidatesTheGuards) {
 
 TEST_F(SessionLifeTest, WaitsCancelledByTheSessionsLossAreNotifiedOnce) {
   const Session session = Open();
-  Only<AcquireLock>(Fate::kHold);
-  Caught<Guard> answered, unanswered;
+  SetFate<AcquireLock>(Fate::kHold);
+  Captured<Guard> answered, unanswered;
   session.mutex("a").Lock({.cancel = session.lost()}, answered.Callback());
   session.mutex("b").Lock({.cancel = session.lost()}, unanswered.Callback());
   net_->AnswerHeld(Reply{.code = ReplyCode::kSessionEnded});
-  ASSERT_TRUE(answered.here() && unanswered.here());
+  ASSERT_TRUE(answered.ready());
+  ASSERT_TRUE(unanswered.ready());
   EXPECT_FALSE(answered->ok() || unanswered->ok());
 }
 
@@ -225,7 +227,7 @@ TEST_F(SessionLifeTest, SessionEndedByTheClusterStopsSendingAndListening) {
 TEST_F(SessionLifeTest, OtherThreadsMayUseAGuardWhileItsLostCallbackRuns) {
   const Guard held = Lock(client_, "a");
   bool seen = false;
-  const std::stop_callback told(
+  const std::stop_callback on_lost(
       held->lost(), [&] { std::thread([&] { seen = held->lost().stop_requested(); }).join(); });
   EndSessionAtCluster();
   EXPECT_TRUE(seen);

@@ -26,17 +26,18 @@ TEST_F(ShutdownTest, EndWaitsCancelsWaitsAndKeepsHeldLocks) {
   const Guard held = Lock(client_, "held");
   Session session = Open();
   const Guard own = Lock(session, "own");
-  Caught<Guard> implicit, explicit_one;
+  Captured<Guard> implicit, explicit_one;
   client_.mutex("busy").Lock({}, implicit.Callback());
   session.mutex("busy").Lock({}, explicit_one.Callback());
   group().EndWaits();
-  for (Caught<Guard>* wait : {&implicit, &explicit_one}) {
-    ASSERT_TRUE(wait->here());
+  for (Captured<Guard>* wait : {&implicit, &explicit_one}) {
+    ASSERT_TRUE(wait->ready());
     EXPECT_EQ((*wait)->status().code(), absl::StatusCode::kCancelled);
   }
   EXPECT_EQ(Lock(client_, "free").status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(Lock(session, "free").status().code(), absl::StatusCode::kCancelled);
-  EXPECT_TRUE(held->Valid() && own->Valid());
+  EXPECT_TRUE(held->Valid());
+  EXPECT_TRUE(own->Valid());
   EXPECT_FALSE(held->lost().stop_requested());
 }
 
@@ -45,24 +46,25 @@ TEST_F(ShutdownTest, CloseFreesLocksAndLeadershipsAtOnce) {
   auto session = std::make_unique<Session>(Open());
   const Guard own = Lock(*session, "own");
   session = nullptr;  // the guard keeps the session
-  Caught<absl::StatusOr<Leadership>> lead, next;
+  Captured<absl::StatusOr<Leadership>> lead, next;
   client_.election("e").Campaign({}, lead.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return lead.here(); }, absl::Seconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return lead.ready(); }, absl::Seconds(1)));
   rival_.election("e").Campaign({}, next.Callback());
   world_.RunFor(absl::Seconds(1));
-  ASSERT_FALSE(next.here());
+  ASSERT_FALSE(next.ready());
 
   group().EndWaits();
-  Caught<absl::Status> closed;
+  Captured<absl::Status> closed;
   group().Close(net_, absl::Seconds(5), closed.Callback());
-  ASSERT_TRUE(closed.here());
+  ASSERT_TRUE(closed.ready());
   EXPECT_TRUE(closed->ok()) << *closed;
   EXPECT_TRUE(IsFree(rival_, "held"));
   EXPECT_TRUE(IsFree(rival_, "own"));
-  EXPECT_TRUE(next.here()) << "the next candidate leads";
+  EXPECT_TRUE(next.ready()) << "the next candidate leads";
   // Another thread may still use these guards, so they must report the loss.
   EXPECT_FALSE(held->Valid() || own->Valid() || (**lead).Valid());
-  EXPECT_TRUE(held->lost().stop_requested() && (**lead).lost().stop_requested());
+  EXPECT_TRUE(held->lost().stop_requested());
+  EXPECT_TRUE((**lead).lost().stop_requested());
 }
 
 TEST_F(ShutdownTest, CloseTimesOutIfTheClusterIsUnreachable) {
@@ -70,9 +72,9 @@ TEST_F(ShutdownTest, CloseTimesOutIfTheClusterIsUnreachable) {
   CutOff();
   const absl::Duration start = world_.now();
   group().EndWaits();
-  Caught<absl::Status> closed;
+  Captured<absl::Status> closed;
   group().Close(net_, absl::Seconds(3), closed.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return closed.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return closed.ready(); }, absl::Minutes(1)));
   EXPECT_FALSE(closed->ok());
   EXPECT_EQ(world_.now() - start, absl::Seconds(3));
   EXPECT_FALSE(held->Valid());
@@ -80,14 +82,15 @@ TEST_F(ShutdownTest, CloseTimesOutIfTheClusterIsUnreachable) {
 
 TEST_F(ShutdownTest, EndWaitsCancelsCallersThatWaitForASession) {
   CutOff();
-  Caught<Guard> waiting;
+  Captured<Guard> waiting;
   client_.mutex("a").Lock({}, waiting.Callback());
-  Caught<absl::StatusOr<Session>> opening;
+  Captured<absl::StatusOr<Session>> opening;
   client_.OpenSession({}, opening.Callback());
   world_.RunFor(absl::Seconds(1));
-  ASSERT_FALSE(waiting.here() || opening.here());
+  ASSERT_FALSE(waiting.ready() || opening.ready());
   group().EndWaits();
-  ASSERT_TRUE(waiting.here() && opening.here());
+  ASSERT_TRUE(waiting.ready());
+  ASSERT_TRUE(opening.ready());
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(opening->status().code(), absl::StatusCode::kCancelled);
 }
@@ -101,9 +104,9 @@ TEST_F(ShutdownTest, FinishFunctionMayStillMakeChanges) {
 TEST_F(ShutdownTest, ASessionThatIsNotOpenYetDelaysNothing) {
   CutOff(Fate::kHold);
   client_.OpenSession({}, [](const absl::StatusOr<Session>&) {});
-  Caught<absl::Status> closed;
+  Captured<absl::Status> closed;
   group().Close(net_, absl::Seconds(5), closed.Callback());
-  ASSERT_TRUE(closed.here());
+  ASSERT_TRUE(closed.ready());
   EXPECT_EQ(*closed, absl::OkStatus());
 }
 
@@ -122,7 +125,7 @@ TEST(Shutdown, WaitsEndBeforeFinishAndLocksAreReleasedAfterIt) {
     valid = held->Valid();
   });
   EXPECT_TRUE(status.ok()) << status;
-  EXPECT_TRUE(valid) << "what runs under the lock may end first";
+  EXPECT_TRUE(valid) << "locks stay valid until finish returns";
   EXPECT_FALSE(held->Valid());
 }
 
@@ -134,7 +137,9 @@ TEST(Guards, OneThreadMayReleaseWhileOthersRead) {
     absl::StatusOr<LockGuard> guard = coordinator->mutex("a").Lock();
     absl::StatusOr<LockSetGuard> set = coordinator->AcquireAll({{"b"}, {"c"}});
     absl::StatusOr<Leadership> lead = coordinator->election("e").Campaign();
-    ASSERT_TRUE(guard.ok() && set.ok() && lead.ok());
+    ASSERT_TRUE(guard.ok()) << guard.status();
+    ASSERT_TRUE(set.ok()) << set.status();
+    ASSERT_TRUE(lead.ok()) << lead.status();
     std::atomic<int> looking{0};
     std::vector<std::jthread> others;
     for (int i = 0; i < 3; ++i) {
@@ -142,7 +147,8 @@ TEST(Guards, OneThreadMayReleaseWhileOthersRead) {
         ++looking;
         while (guard->Valid() || set->Valid() || lead->Valid()) {
           const std::string names = guard->name() + lead->name();
-          EXPECT_TRUE(names.size() <= 2 && set->size() % 2 == 0);
+          EXPECT_TRUE(names.size() <= 2);
+          EXPECT_TRUE(set->size() % 2 == 0);
           (void)(guard->token() + guard->fence() + set->token() + lead->term());
           (void)(guard->lost().stop_requested() || set->lost().stop_requested() ||
                  lead->lost().stop_requested());

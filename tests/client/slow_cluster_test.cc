@@ -45,25 +45,25 @@ TEST_F(SlowClusterTest, ACancelledWaitEndsOnceItHasLeftTheQueue) {
   net_->fate = [](const Command& command) {
     return Is<CancelWait>(command) ? Fate::kHold : Fate::kSlow;
   };
-  Caught<Guard> waited;
+  Captured<Guard> waited;
   std::stop_source stop;
   session.mutex("a").Lock({.cancel = stop.get_token()}, waited.Callback());
   stop.request_stop();
   world_.RunFor(absl::Seconds(3));
   ASSERT_EQ(net_->held(), 1u);
-  EXPECT_FALSE(waited.here());
+  EXPECT_FALSE(waited.ready());
   net_->Release();
-  EXPECT_TRUE(waited.here());
+  EXPECT_TRUE(waited.ready());
 }
 
 TEST_F(SlowClusterTest, ExecuteWaitsUntilItsOutcomeIsStored) {
   Session session = OpenSlowed(absl::Seconds(6));
-  Caught<absl::StatusOr<std::string>> result;
+  Captured<absl::StatusOr<std::string>> result;
   session.idempotency("pay").Execute(
       "key", "",
       [](Attempt&, IdempotencyStore::ResultCallback finish) { std::move(finish)("paid"); }, {},
       result.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return result.here(); }, absl::Minutes(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return result.ready(); }, absl::Minutes(1)));
   EXPECT_TRUE(result->ok()) << result->status();
 }
 

@@ -84,7 +84,7 @@ TEST_F(DestructorTest, LastHandleDoesNotWaitForeverForAWatcher) {
 
 TEST_F(UserCodeTest, AnOperationThatThrowsAbandonsItsAttempt) {
   absl::StatusOr<Begun> first = rival_.idempotency("s").Begin("k", "f");
-  Caught<Result> result;
+  Captured<Result> result;
   IdempotencyStore::ResultCallback kept;
   client_.idempotency("s").Execute(
       "k", "f",
@@ -94,7 +94,7 @@ TEST_F(UserCodeTest, AnOperationThatThrowsAbandonsItsAttempt) {
       },
       {}, result.Callback());
   EXPECT_EQ(first->attempt.Abandon(), absl::OkStatus());  // the function runs inside this call
-  ASSERT_TRUE(result.here());
+  ASSERT_TRUE(result.ready());
   EXPECT_EQ(result->status().code(), StatusCode::kUnknown);
   EXPECT_THAT(std::string(result->status().message()), HasSubstr("no database"));
   std::move(kept)("too late");
@@ -102,7 +102,7 @@ TEST_F(UserCodeTest, AnOperationThatThrowsAbandonsItsAttempt) {
 }
 
 TEST_F(UserCodeTest, AnOperationThatThrowsAfterItsResultKeepsTheResult) {
-  Caught<Result> result;
+  Captured<Result> result;
   client_.idempotency("s").Execute(
       "k", "f",
       [](Attempt&, IdempotencyStore::ResultCallback finish) {
@@ -115,7 +115,7 @@ TEST_F(UserCodeTest, AnOperationThatThrowsAfterItsResultKeepsTheResult) {
 }
 
 TEST_F(UserCodeTest, AStoresFunctionThatThrowsAbandonsTheAttempt) {
-  Caught<Result> result;
+  Captured<Result> result;
   IdempotencyStore::ResultCallback kept;
   client_.idempotency("s").Execute(
       "k", "f", [&](Attempt&, auto finish) { kept = std::move(finish); },
@@ -126,7 +126,7 @@ TEST_F(UserCodeTest, AStoresFunctionThatThrowsAbandonsTheAttempt) {
 }
 
 TEST_F(UserCodeTest, ALeaderThatThrowsResignsAndEndsTheRun) {
-  Caught<absl::Status> ran;
+  Captured<absl::Status> ran;
   int terms = 0;
   client_.election("e").Run(
       {},
@@ -135,7 +135,7 @@ TEST_F(UserCodeTest, ALeaderThatThrowsResignsAndEndsTheRun) {
         throw std::runtime_error("no schedule");
       },
       ran.Callback());
-  ASSERT_TRUE(world_.RunUntil([&] { return ran.here(); }, absl::Seconds(1)));
+  ASSERT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Seconds(1)));
   EXPECT_EQ(ran->code(), StatusCode::kUnknown);
   EXPECT_THAT(std::string(ran->message()), HasSubstr("no schedule"));
   EXPECT_EQ(terms, 1);

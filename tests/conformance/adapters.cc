@@ -19,40 +19,41 @@ namespace tenure::conformance {
 namespace {
 
 // Takes a lock, wins an election, observes that, and releases both. Each step is a co_await.
-Detached LockAndLead(Coordinator coordinator, Awaited<absl::Status>* told, Revision* token,
+Detached LockAndLead(Coordinator coordinator, Awaited<absl::Status>* result, Revision* token,
                      Revision* term) {
-  auto tell = told->Callback();
+  auto notify = result->Callback();
   const LockOptions lock_options{.wait = kLong, .value = "in a coroutine"};
   absl::StatusOr<LockGuard> guard = co_await co::Lock(coordinator.mutex("a"), lock_options);
-  if (!guard.ok()) co_return tell(guard.status());
+  if (!guard.ok()) co_return notify(guard.status());
   *token = guard->token();
   const CampaignOptions campaign_options{.value = "led", .wait = kLong};
   absl::StatusOr<Leadership> lead =
       co_await co::Campaign(coordinator.election("a"), campaign_options);
-  if (!lead.ok()) co_return tell(lead.status());
+  if (!lead.ok()) co_return notify(lead.status());
   *term = lead->term();
   Observer observer = coordinator.election("a").Observe();
   const absl::StatusOr<News> news = co_await co::Next(observer, kLong);
-  if (!news.ok()) co_return tell(news.status());
+  if (!news.ok()) co_return notify(news.status());
   EXPECT_EQ(news->holder.token, lead->term());
   EXPECT_EQ(news->holder.value, "led");
   const absl::Status resigned =
       co_await co::Await<absl::Status>([&](auto done) { lead->Resign(kLong, std::move(done)); });
-  if (!resigned.ok()) co_return tell(resigned);
-  tell(co_await co::Await<absl::Status>([&](auto done) { guard->Unlock(kLong, std::move(done)); }));
+  if (!resigned.ok()) co_return notify(resigned);
+  notify(
+      co_await co::Await<absl::Status>([&](auto done) { guard->Unlock(kLong, std::move(done)); }));
 }
 
 TEST_P(Conformance, CoroutinesWaitForEachCallInTurn) {
   absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
-  Awaited<absl::Status> told;
+  Awaited<absl::Status> result;
   Revision token = 0;
   Revision term = 0;
-  LockAndLead(two(), &told, &token, &term);
-  EXPECT_FALSE(told.IsHere()) << "the lock is held";
+  LockAndLead(two(), &result, &token, &term);
+  EXPECT_FALSE(result.IsReady()) << "the lock is held";
   const Revision first = held->token();
   ASSERT_TRUE(held->Unlock(kLong).ok());
-  const absl::Status done = told.Get();
+  const absl::Status done = result.Get();
   EXPECT_TRUE(done.ok()) << done;
   EXPECT_GT(token, first);
   EXPECT_GT(term, token);
@@ -62,45 +63,45 @@ TEST_P(Conformance, CoroutinesWaitForEachCallInTurn) {
 }
 
 // Executes an operation, or fetches its stored outcome.
-Detached Carry(IdempotencyStore store, Awaited<absl::StatusOr<std::string>>* told) {
-  auto tell = told->Callback();
+Detached ExecuteOnce(IdempotencyStore store, Awaited<absl::StatusOr<std::string>>* result) {
+  auto notify = result->Callback();
   const BeginOptions options{.wait = kLong};
   absl::StatusOr<Begun> begun = co_await co::Begin(std::move(store), "k", "f", options);
-  if (!begun.ok()) co_return tell(begun.status());
-  if (begun->state == Begun::State::kDone) co_return tell(begun->outcome.result);
+  if (!begun.ok()) co_return notify(begun.status());
+  if (begun->state == Begun::State::kDone) co_return notify(begun->outcome.result);
   const std::string receipt = absl::StrCat("receipt ", begun->attempt.number());
   const absl::Status stored = co_await co::Await<absl::Status>(
       [&](auto done) { begun->attempt.Complete(receipt, kLong, std::move(done)); });
-  if (!stored.ok()) co_return tell(stored);
-  tell(receipt);
+  if (!stored.ok()) co_return notify(stored);
+  notify(receipt);
 }
 
 TEST_P(Conformance, CoroutinesExecuteAnOperationOnce) {
   for (Coordinator* client : {&one(), &two()}) {
-    Awaited<absl::StatusOr<std::string>> told;
-    Carry(client->idempotency("s"), &told);
-    const absl::StatusOr<std::string> receipt = told.Get();
+    Awaited<absl::StatusOr<std::string>> result;
+    ExecuteOnce(client->idempotency("s"), &result);
+    const absl::StatusOr<std::string> receipt = result.Get();
     ASSERT_TRUE(receipt.ok()) << receipt.status();
     EXPECT_EQ(*receipt, "receipt 1");
   }
 }
 
-Detached WaitForLock(Mutex mutex, std::stop_token cancel, Awaited<absl::Status>* told) {
-  auto tell = told->Callback();
+Detached WaitForLock(Mutex mutex, std::stop_token cancel, Awaited<absl::Status>* result) {
+  auto notify = result->Callback();
   const LockOptions options{.cancel = std::move(cancel)};
   const absl::StatusOr<LockGuard> guard = co_await co::Lock(std::move(mutex), options);
-  tell(guard.status());
+  notify(guard.status());
 }
 
 TEST_P(Conformance, AStopTokenCancelsACoroutinesWait) {
   absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
   std::stop_source stop;
-  Awaited<absl::Status> told;
-  WaitForLock(two().mutex("a"), stop.get_token(), &told);
-  EXPECT_FALSE(told.IsHere());
+  Awaited<absl::Status> result;
+  WaitForLock(two().mutex("a"), stop.get_token(), &result);
+  EXPECT_FALSE(result.IsReady());
   stop.request_stop();
-  EXPECT_EQ(told.Get().code(), absl::StatusCode::kCancelled);
+  EXPECT_EQ(result.Get().code(), absl::StatusCode::kCancelled);
   ASSERT_TRUE(held->Unlock(kLong).ok());
   EXPECT_TRUE(one().mutex("a").Lock({.wait = kLong}).ok());
 }
@@ -119,7 +120,8 @@ TEST_P(Conformance, ScopedLocksInOppositeOrdersDoNotDeadlock) {
     StdLockable b(coordinator.mutex(second));
     for (int i = 0; i < kRounds; ++i) {
       const std::scoped_lock both(a, b);
-      EXPECT_TRUE(a.Valid() && b.Valid());
+      EXPECT_TRUE(a.Valid());
+      EXPECT_TRUE(b.Valid());
       EXPECT_NE(a.token(), b.token());
       const int before = here;
       std::this_thread::yield();

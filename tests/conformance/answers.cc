@@ -29,11 +29,11 @@ absl::StatusOr<Session> Open(Coordinator& client, const BackendCase& backend) {
 // A client that holds a lock, behind a network whose faults the test controls.
 struct Holder {
   Holder(Coordinator& coordinator, const BackendCase& backend)
-      : way(coordinator), client(way.Connect()), session(Open(client, backend)) {
+      : network(coordinator), client(network.Connect()), session(Open(client, backend)) {
     if (session.ok()) held = session->mutex("a").Lock();
   }
 
-  Unreliable way;
+  Unreliable network;
   Coordinator client;
   absl::StatusOr<Session> session;
   Guard held = absl::UnavailableError("there is no session");
@@ -45,7 +45,7 @@ TEST_P(Conformance, L1DeposedLeaderThatRejoinsExpiresNoSession) {
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
   fixture().DeposeLeader();
   // The old leader has rejoined, with stale lease deadlines.
-  holder.way.AwaitRenewals(holder.session->id(), 3);
+  holder.network.AwaitRenewals(holder.session->id(), 3);
   EXPECT_TRUE(holder.held->Valid());
   EXPECT_FALSE(holder.held->lost().stop_requested());
   const absl::StatusOr<LockDescription> seen = two().mutex("a").Inspect(kLong);
@@ -54,30 +54,30 @@ TEST_P(Conformance, L1DeposedLeaderThatRejoinsExpiresNoSession) {
 }
 
 TEST_P(Conformance, L6LeaseCountsFromWhenTheRenewalWasSent) {
-  Unreliable way(one());
-  Coordinator client = way.Connect();
+  Unreliable network(one());
+  Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());
   ASSERT_TRUE(session.ok()) << session.status();
-  way.SetJudge([first = true](const Command& command) mutable {
+  network.SetPolicy([first = true](const Command& command) mutable {
     if (!Is<RenewSession>(command)) return Fate::kPass;
     return std::exchange(first, false) ? Fate::kHoldReply : Fate::kLoseRequest;
   });
-  const Instant sent = way.AwaitHeldRenewal();
+  const Instant sent = network.AwaitHeldRenewal();
   // Hold the answer until half of the TTL is over.
   while (session->remaining() > Ttl(GetParam()) / 2) std::this_thread::yield();
   const absl::Duration before = session->remaining();
   const Instant answered = one().backend()->loop().Now();
-  way.Release();
+  network.Release();
   const absl::Duration after = session->remaining();
-  EXPECT_GT(after, before) << "it was prolonged";
+  EXPECT_GT(after, before) << "the renewal extends the lease";
   EXPECT_LT(after, Ttl(GetParam()) - absl::Nanoseconds(answered.LeaderElapsedNs(sent)));
 }
 
 TEST_P(Conformance, L7SessionSurvivesOneFailedRenewal) {
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
-  holder.way.LoseFirst<RenewSession>(1, Fate::kLoseRequest);
-  holder.way.AwaitRenewals(holder.session->id(), 2);
+  holder.network.LoseFirst<RenewSession>(1, Fate::kLoseRequest);
+  holder.network.AwaitRenewals(holder.session->id(), 2);
   EXPECT_TRUE(holder.held->Valid());
   EXPECT_EQ(holder.session->state(), SessionState::kSafe);
   EXPECT_FALSE(holder.held->lost().stop_requested());
@@ -86,8 +86,8 @@ TEST_P(Conformance, L7SessionSurvivesOneFailedRenewal) {
 TEST_P(Conformance, L8ARenewalWhoseAnswerIsLostKeepsTheLease) {
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
-  holder.way.LoseFirst<RenewSession>(2, Fate::kLoseReply);
-  holder.way.AwaitRenewals(holder.session->id(), 2);
+  holder.network.LoseFirst<RenewSession>(2, Fate::kLoseReply);
+  holder.network.AwaitRenewals(holder.session->id(), 2);
   EXPECT_TRUE(holder.held->Valid());
   EXPECT_EQ(holder.session->state(), SessionState::kSafe);
 }
@@ -106,15 +106,16 @@ TEST_P(Conformance, L11AWaitEndsWithItsSessionAndIsNeverGranted) {
   EXPECT_EQ(waited.Get().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(one().mutex("a").Inspect(kLong)->waiting, 0u);
   EXPECT_TRUE(held->Unlock(kLong).ok());
-  EXPECT_EQ(one().mutex("a").Inspect(kLong)->holder.token, 0u) << "granted to the dead";
+  EXPECT_EQ(one().mutex("a").Inspect(kLong)->holder.token, 0u)
+      << "the lock went to the closed session";
 }
 
 TEST_P(Conformance, L15AReleaseThatFailedCanBeRetried) {
-  Unreliable way(one());
-  Coordinator client = way.Connect();
+  Unreliable network(one());
+  Coordinator client = network.Connect();
   Guard held = client.mutex("a").Lock();
   ASSERT_TRUE(held.ok()) << held.status();
-  way.LoseFirst<ReleaseLock>(3, Fate::kLoseRequest);
+  network.LoseFirst<ReleaseLock>(3, Fate::kLoseRequest);
   EXPECT_TRUE(held->Unlock(kLong).ok());
   Guard next = two().mutex("a").TryLock();
   ASSERT_TRUE(next.ok()) << next.status();
@@ -123,45 +124,46 @@ TEST_P(Conformance, L15AReleaseThatFailedCanBeRetried) {
   for (const Fate fate : {Fate::kLoseRequest, Fate::kLoseReply}) {
     held = client.mutex("a").Lock();
     ASSERT_TRUE(held.ok()) << held.status();
-    way.Lose<ReleaseLock>(fate);
+    network.Lose<ReleaseLock>(fate);
     EXPECT_EQ(KindOf(held->Unlock(absl::Milliseconds(300))), ErrorKind::kUncertain);
     EXPECT_FALSE(held->Valid());
-    way.SetJudge(nullptr);
+    network.SetPolicy(nullptr);
     const Guard free = client.mutex("a").Lock({.wait = kLong});
     EXPECT_TRUE(free.ok()) << free.status() << ": it deadlocked with itself";
   }
 }
 
 TEST_P(Conformance, L16ClosedSessionSendsNoMoreRenewals) {
-  Unreliable way(one());
-  Coordinator client = way.Connect();
+  Unreliable network(one());
+  Coordinator client = network.Connect();
   absl::StatusOr<Session> ended = Open(client, GetParam());
   absl::StatusOr<Session> other = Open(client, GetParam());
-  ASSERT_TRUE(ended.ok() && other.ok());
+  ASSERT_TRUE(ended.ok()) << ended.status();
+  ASSERT_TRUE(other.ok()) << other.status();
   const SessionId session = ended->id();
-  way.AwaitRenewals(session, 1);
+  network.AwaitRenewals(session, 1);
   EXPECT_TRUE(ended->Close(kLong).ok());
   const auto renewals = [&] {
     int count = 0;
-    for (const auto& renewal : way.renewals()) count += renewal.session == session ? 1 : 0;
+    for (const auto& renewal : network.renewals()) count += renewal.session == session ? 1 : 0;
     return count;
   };
   const int before = renewals();
   // Wait for two renewals of the session that is still open.
-  way.AwaitRenewals(other->id(), 2);
+  network.AwaitRenewals(other->id(), 2);
   EXPECT_EQ(renewals(), before);
 }
 
 // The old leader receives no event, and its successor proclaims the same value.
 TEST_P(Conformance, E1LeadershipIsJudgedByTimeNotByNames) {
-  Unreliable way(one());
-  Coordinator client = way.Connect();
+  Unreliable network(one());
+  Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());
   ASSERT_TRUE(session.ok()) << session.status();
   const Lead leader = session->election("e").Campaign({.value = "same name", .wait = kLong});
   ASSERT_TRUE(leader.ok()) << leader.status();
-  way.LoseEvents();
-  way.Lose<RenewSession>(Fate::kLoseRequest);
+  network.LoseEvents();
+  network.Lose<RenewSession>(Fate::kLoseRequest);
   Awaited<Lead> next;
   two().election("e").Campaign({.value = "same name"}, next.Callback());
   Awaited<int> lost;

@@ -25,7 +25,7 @@ Coordinator Admin(BackendFixture& fixture) {
 }
 
 // Expects that `status` reports the administrator's break of `what`.
-void ExpectTold(const absl::Status& status, const std::string& what) {
+void ExpectBroken(const absl::Status& status, const std::string& what) {
   EXPECT_EQ(status.code(), absl::StatusCode::kAborted) << status;
   EXPECT_THAT(std::string(status.message()),
               AllOf(StartsWith(what + " was broken by root@ops (session "), HasSubstr("): it is "),
@@ -33,24 +33,25 @@ void ExpectTold(const absl::Status& status, const std::string& what) {
 }
 // Waits until `lost` fires.
 void Await(const std::stop_token& lost) {
-  Awaited<int> told;
-  const std::stop_callback on_lost(lost, [tell = told.Callback()] { tell(1); });
-  told.Get();
+  Awaited<int> fired;
+  const std::stop_callback on_lost(lost, [notify = fired.Callback()] { notify(1); });
+  fired.Get();
 }
 
 TEST_P(Conformance, ABrokenLocksHolderLearnsByWhomAndWhy) {
   Coordinator admin = Admin(fixture());
   auto held = one().mutex("a").Lock({.wait = kLong});
   auto other = one().mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok() && other.ok());
+  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_TRUE(other.ok()) << other.status();
   EXPECT_TRUE(held->status().ok());
   ASSERT_TRUE(admin.BreakLock("a", held->token(), kReason, kLong).ok());
   Await(held->lost());
-  ExpectTold(held->status(), "a");
+  ExpectBroken(held->status(), "a");
   EXPECT_TRUE(other->status().ok()) << "its session lives";
   // The guard keeps the reason when it is moved.
   const LockGuard moved = *std::move(held);
-  ExpectTold(moved.status(), "a");
+  ExpectBroken(moved.status(), "a");
 }
 
 TEST_P(Conformance, BreakReasonReachesTheHolderUnchanged) {
@@ -72,16 +73,18 @@ TEST_P(Conformance, BreakReasonReachesTheHolderUnchanged) {
 TEST_P(Conformance, BreakOfAShareOrPermitAffectsOnlyItsHolder) {
   Coordinator admin = Admin(fixture());
   auto share = one().shared_mutex("a").LockShared({.wait = kLong});
-  auto beside = two().shared_mutex("a").LockShared({.wait = kLong});
+  auto other_reader = two().shared_mutex("a").LockShared({.wait = kLong});
   auto permit = one().semaphore("s", 2).Acquire({.wait = kLong});
-  ASSERT_TRUE(share.ok() && beside.ok() && permit.ok());
+  ASSERT_TRUE(share.ok()) << share.status();
+  ASSERT_TRUE(other_reader.ok()) << other_reader.status();
+  ASSERT_TRUE(permit.ok()) << permit.status();
   ASSERT_TRUE(admin.BreakLock("a", share->token(), kReason, kLong).ok());
   ASSERT_TRUE(admin.BreakLock("s", permit->token(), kReason, kLong).ok());
   Await(share->lost());
   Await(permit->lost());
-  ExpectTold(share->status(), "a");
-  ExpectTold(permit->status(), "s");
-  EXPECT_TRUE(beside->status().ok());
+  ExpectBroken(share->status(), "a");
+  ExpectBroken(permit->status(), "s");
+  EXPECT_TRUE(other_reader->status().ok());
 }
 
 TEST_P(Conformance, BreakOfOneLockShowsInItsGuardAndInTheSet) {
@@ -91,9 +94,9 @@ TEST_P(Conformance, BreakOfOneLockShowsInItsGuardAndInTheSet) {
   EXPECT_TRUE(set->status().ok());
   ASSERT_TRUE(admin.BreakLock("b", set->token(), kReason, kLong).ok());
   Await(set->lost());
-  ExpectTold(set->status(), "b");
+  ExpectBroken(set->status(), "b");
   EXPECT_TRUE((*set)[0].status().ok());
-  ExpectTold((*set)[1].status(), "b");
+  ExpectBroken((*set)[1].status(), "b");
 }
 
 TEST_P(Conformance, LeaderLearnsByWhomItsLeadershipWasBrokenAndWhy) {
@@ -103,7 +106,7 @@ TEST_P(Conformance, LeaderLearnsByWhomItsLeadershipWasBrokenAndWhy) {
   EXPECT_TRUE(lead->status().ok());
   ASSERT_TRUE(admin.BreakLeadership("e", lead->term(), kReason, kLong).ok());
   Await(lead->lost());
-  ExpectTold(lead->status(), "the lead of e");
+  ExpectBroken(lead->status(), "the lead of e");
 }
 
 TEST_P(Conformance, AnAttemptLearnsByWhomItWasBrokenAndWhy) {
@@ -111,14 +114,15 @@ TEST_P(Conformance, AnAttemptLearnsByWhomItWasBrokenAndWhy) {
   IdempotencyStore store = one().idempotency("s");
   const auto alone = store.Begin("k", "f", {.wait = kLong});
   const auto locked = store.Begin("l", "f", {.wait = kLong, .lock = "x"});
-  ASSERT_TRUE(alone.ok() && locked.ok());
+  ASSERT_TRUE(alone.ok()) << alone.status();
+  ASSERT_TRUE(locked.ok()) << locked.status();
   EXPECT_TRUE(alone->attempt.status().ok());
   ASSERT_TRUE(admin.BreakAttempt("s", "k", alone->attempt.token(), kReason, kLong).ok());
   ASSERT_TRUE(admin.BreakLock("x", locked->attempt.token(), kReason, kLong).ok());
   Await(alone->attempt.lost());
   Await(locked->attempt.lost());
-  ExpectTold(alone->attempt.status(), "the attempt at k");
-  ExpectTold(locked->attempt.status(), "the attempt at l");
+  ExpectBroken(alone->attempt.status(), "the attempt at k");
+  ExpectBroken(locked->attempt.status(), "the attempt at l");
 }
 
 // After the attempt's deadline, another session takes its key or its lock. The status names that
@@ -129,10 +133,12 @@ TEST_P(Conformance, AnAttemptLearnsByWhomItWasTakenOver) {
   IdempotencyStore store = one().idempotency("s");
   const auto alone = store.Begin("k", "f", {.wait = kLong, .deadline = kSoon});
   const auto locked = store.Begin("l", "f", {.wait = kLong, .deadline = kSoon, .lock = "x"});
-  ASSERT_TRUE(alone.ok() && locked.ok()) << alone.status() << locked.status();
+  ASSERT_TRUE(alone.ok()) << alone.status();
+  ASSERT_TRUE(locked.ok()) << locked.status();
   const auto taken = next.idempotency("s").Begin("k", "f", {.wait = kLong});
   const auto lock = next.mutex("x").Lock({.wait = kLong});
-  ASSERT_TRUE(taken.ok() && lock.ok()) << taken.status() << lock.status();
+  ASSERT_TRUE(taken.ok()) << taken.status();
+  ASSERT_TRUE(lock.ok()) << lock.status();
   for (const auto* late : {&alone->attempt, &locked->attempt}) {
     Await(late->lost());
     EXPECT_FALSE(late->Valid());
@@ -153,7 +159,8 @@ TEST_P(Conformance, ClosedOrEmptyHandlesReportFailedPrecondition) {
   ASSERT_TRUE(session.ok()) << session.status();
   const auto held = session->mutex("a").Lock({.wait = kLong});
   const auto lead = session->election("e").Campaign({.wait = kLong});
-  ASSERT_TRUE(held.ok() && lead.ok());
+  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_TRUE(lead.ok()) << lead.status();
   EXPECT_TRUE(session->status().ok());
   ASSERT_TRUE(session->Close(kLong).ok());
   EXPECT_EQ(session->status().code(), over);

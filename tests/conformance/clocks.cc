@@ -58,7 +58,7 @@ timespec Shifted(const timespec& time, std::int64_t by_ns) {
 
 void WallClock::Set(absl::Duration off) { wall_off_ns = absl::ToInt64Nanoseconds(off); }
 
-void HasSlept(absl::Duration duration) { slept_ns += absl::ToInt64Nanoseconds(duration); }
+void SimulateSuspend(absl::Duration duration) { slept_ns += absl::ToInt64Nanoseconds(duration); }
 
 }  // namespace tenure::conformance
 

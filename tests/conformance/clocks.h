@@ -19,7 +19,7 @@ class WallClock {
 };
 
 // Simulates a suspend of the computer: advances CLOCK_BOOTTIME, but not CLOCK_MONOTONIC.
-void HasSlept(absl::Duration duration);
+void SimulateSuspend(absl::Duration duration);
 
 }  // namespace tenure::conformance
 

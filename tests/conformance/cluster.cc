@@ -8,9 +8,9 @@ namespace tenure::conformance {
 namespace {
 
 constexpr absl::Duration kHeartbeat = absl::Milliseconds(50);
-constexpr absl::Duration kQuickMin = absl::Milliseconds(150);
+constexpr absl::Duration kQuickElectionTimeout = absl::Milliseconds(150);
 // Longer than a turn with a thousand commands takes, under a sanitizer on a busy host.
-constexpr absl::Duration kPatientMin = absl::Seconds(2);
+constexpr absl::Duration kSlowElectionTimeout = absl::Seconds(2);
 
 }  // namespace
 
@@ -24,7 +24,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Start(
 }
 
 absl::Status Cluster::StartMembers() {
-  const absl::Duration timeout = elections_ == Elections::kPatient ? kPatientMin : kQuickMin;
+  const absl::Duration timeout =
+      elections_ == Elections::kSlow ? kSlowElectionTimeout : kQuickElectionTimeout;
   std::string list;
   for (int i = 0; i < kSize; ++i) {
     absl::StrAppend(&list, i == 0 ? "" : ",", "n", i + 1, "=",

@@ -94,8 +94,8 @@ class BackendFixture {
 
 // The election timeout of the members, if the backend has members.
 enum class Elections {
-  kQuick,    // fail-overs are fast, but a stall of the host can cause one
-  kPatient,  // seconds, so that a burst of work on a slow host causes no fail-over
+  kQuick,  // fail-overs are fast, but a stall of the host can cause one
+  kSlow,   // seconds, so that a burst of work on a slow host causes no fail-over
 };
 
 struct BackendCase {
@@ -140,7 +140,7 @@ class Conformance : public testing::TestWithParam<BackendCase> {
 // For tests that a change of leader would disturb. Only backends with kSteady instantiate it.
 class SteadyConformance : public Conformance {
  protected:
-  SteadyConformance() : Conformance(Elections::kPatient) {}
+  SteadyConformance() : Conformance(Elections::kSlow) {}
 };
 
 // A future for the value that a callback receives. The callbacks keep the shared state alive.
@@ -155,7 +155,7 @@ class Awaited {
       state->changed.notify_all();
     };
   }
-  bool IsHere() const {
+  bool IsReady() const {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     return state_->value.has_value();
   }
@@ -164,7 +164,7 @@ class Awaited {
     std::unique_lock<std::mutex> lock(state_->mutex);
     if (!state_->changed.wait_for(lock, std::chrono::seconds(100),
                                   [this] { return state_->value.has_value(); })) {
-      ADD_FAILURE() << "waited 100 s for what did not come";
+      ADD_FAILURE() << "the callback did not run within 100 s";
       std::abort();
     }
     return *std::move(state_->value);
@@ -198,7 +198,7 @@ class RawClient {
 
   // Returns the state machine's reply. The backend does not retry renewals, so this function
   // resends a renewal that was lost in a fail-over.
-  Reply Do(Operation operation, SessionId session = 0, Sequence sequence = 0) {
+  Reply Execute(Operation operation, SessionId session = 0, Sequence sequence = 0) {
     Command command;
     command.session = session;
     command.sequence = sequence;
@@ -220,7 +220,7 @@ class RawClient {
   // Like Execute(), but expects a result of type T and returns it.
   template <typename T>
   T Get(Operation operation, SessionId session = 0, Sequence sequence = 0) {
-    const Reply reply = Do(std::move(operation), session, sequence);
+    const Reply reply = Execute(std::move(operation), session, sequence);
     const T* const result = std::get_if<T>(&reply.result);
     EXPECT_NE(result, nullptr) << "code " << static_cast<int>(reply.code) << " " << reply.message;
     return result == nullptr ? T() : *result;

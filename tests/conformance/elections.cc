@@ -18,7 +18,7 @@ namespace tenure::conformance {
 namespace {
 
 using Lead = absl::StatusOr<Leadership>;
-using Told = absl::StatusOr<News>;
+using NewsOr = absl::StatusOr<News>;
 using ::testing::HasSubstr;
 
 // Wins the uncontested election "e".
@@ -47,7 +47,7 @@ TEST_P(Conformance, NextCandidateIsElectedWhenTheLeaderResigns) {
   Awaited<Lead> second;
   two().election("e").Campaign({.value = "two"}, second.Callback());
   AwaitCandidates(one(), 1);
-  EXPECT_FALSE(second.IsHere());
+  EXPECT_FALSE(second.IsReady());
   const Revision term = first.term();
   EXPECT_TRUE(first.Resign(kLong).ok());
   EXPECT_FALSE(first.Valid());
@@ -64,7 +64,7 @@ TEST_P(Conformance, ElectionAndLockWithTheSameNameAreIndependent) {
   const absl::StatusOr<LockGuard> lock = one().mutex("e").Lock({.wait = kLong});
   ASSERT_TRUE(lock.ok()) << lock.status();
   const Leadership lead = Win(one(), "");
-  EXPECT_GT(lead.term(), lock->token()) << "and yet their tokens are of one order";
+  EXPECT_GT(lead.term(), lock->token()) << "tokens and terms share one sequence";
 }
 
 TEST_P(Conformance, HigherPriorityIsElectedFirst) {
@@ -81,13 +81,13 @@ TEST_P(Conformance, HigherPriorityIsElectedFirst) {
   ASSERT_EQ(seen->candidates.size(), 3u);
   EXPECT_EQ(seen->candidates[0].value, "1");
   EXPECT_EQ(seen->candidates[2].value, "0");
-  EXPECT_TRUE(leader.Valid()) << "nobody is deposed for a greater one";
+  EXPECT_TRUE(leader.Valid()) << "a higher priority does not depose the leader";
   leader = Leadership();
   for (const std::size_t next : {std::size_t{1}, std::size_t{2}, std::size_t{0}}) {
     Lead lead = waits[next].Get();
     ASSERT_TRUE(lead.ok()) << lead.status();
     for (const std::size_t later : {std::size_t{1}, std::size_t{2}, std::size_t{0}}) {
-      EXPECT_TRUE(later != 0 || next == 0 || !waits[later].IsHere());
+      EXPECT_TRUE(later != 0 || next == 0 || !waits[later].IsReady());
     }
     EXPECT_TRUE(lead->Resign(kLong).ok());
   }
@@ -102,15 +102,15 @@ TEST_P(Conformance, LeaderHandsOverToTheChosenCandidate) {
   }
   const auto seen = one().election("e").Describe(kLong);
   ASSERT_TRUE(seen.ok()) << seen.status();
-  Candidate nobody = seen->candidates[1];
-  nobody.campaign += 1000;
-  EXPECT_EQ(leader.HandOver(nobody, kLong).code(), absl::StatusCode::kNotFound);
+  Candidate unknown = seen->candidates[1];
+  unknown.campaign += 1000;
+  EXPECT_EQ(leader.HandOver(unknown, kLong).code(), absl::StatusCode::kNotFound);
   EXPECT_TRUE(leader.Valid());
   EXPECT_TRUE(leader.HandOver(seen->candidates[1], kLong).ok());
   EXPECT_FALSE(leader.Valid());
   const Lead next = waits[1].Get();
   ASSERT_TRUE(next.ok()) << next.status();
-  EXPECT_FALSE(waits[0].IsHere());
+  EXPECT_FALSE(waits[0].IsReady());
 }
 
 TEST_P(Conformance, CampaignEndsOnCancelTimeoutOrInvalidArgument) {
@@ -132,11 +132,11 @@ TEST_P(Conformance, CampaignEndsOnCancelTimeoutOrInvalidArgument) {
 
 TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   Observer observer = two().election("e").Observe();
-  const Told first = observer.Next(kLong);
+  const NewsOr first = observer.Next(kLong);
   ASSERT_TRUE(first.ok()) << first.status();
   EXPECT_TRUE(first->initial);
   EXPECT_EQ(first->holder.session, 0u);
-  const Told nothing = observer.Next(absl::ZeroDuration());
+  const NewsOr nothing = observer.Next(absl::ZeroDuration());
   EXPECT_EQ(nothing.status().code(), absl::StatusCode::kAborted) << nothing.status();
   {
     Leadership leader = Win(one(), "a");
@@ -150,7 +150,7 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   Revision last = first->change.revision;
   Revision middle = 0;
   for (std::size_t i = 0; i < 4; ++i) {
-    const Told news = observer.Next(kLong);
+    const NewsOr news = observer.Next(kLong);
     ASSERT_TRUE(news.ok()) << news.status();
     EXPECT_FALSE(news->initial);
     EXPECT_FALSE(news->gap);
@@ -163,7 +163,7 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   }
   // A second observer resumes from a revision that the first has reported.
   Observer later = one().election("e").Observe(middle);
-  const Told again = later.Next(kLong);
+  const NewsOr again = later.Next(kLong);
   ASSERT_TRUE(again.ok()) << again.status();
   EXPECT_EQ(again->change.value, "c");
 }
@@ -173,10 +173,10 @@ TEST_P(Conformance, SlowObserverReportsAGap) {
   ASSERT_TRUE(observer.Next(kLong).ok());
   Leadership leader = Win(one(), "0");
   for (int i = 1; i <= 40; ++i) ASSERT_TRUE(leader.Proclaim(std::to_string(i), kLong).ok());
-  const Told news = observer.Next(kLong);
+  const NewsOr news = observer.Next(kLong);
   ASSERT_TRUE(news.ok()) << news.status();
   EXPECT_TRUE(news->gap);
-  Told last = news;
+  NewsOr last = news;
   while (last->holder.value != "40") {
     last = observer.Next(kLong);
     ASSERT_TRUE(last.ok()) << last.status();
@@ -185,13 +185,13 @@ TEST_P(Conformance, SlowObserverReportsAGap) {
 }
 
 TEST_P(Conformance, DestroyingAnObserverCancelsItsPendingNext) {
-  Awaited<Told> waiting;
+  Awaited<NewsOr> waiting;
   {
     Observer observer = two().election("e").Observe();
     ASSERT_TRUE(observer.Next(kLong).ok());
     observer.Next(absl::InfiniteDuration(), waiting.Callback());
     EXPECT_EQ(observer.Next(kLong).status().code(), absl::StatusCode::kFailedPrecondition);
-    EXPECT_FALSE(waiting.IsHere());
+    EXPECT_FALSE(waiting.IsReady());
   }
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
 }
@@ -201,16 +201,16 @@ TEST_P(Conformance, CancelledNextMissesNoChange) {
   Observer observer = two().election("e").Observe();
   ASSERT_TRUE(observer.Next(kLong).ok());
   std::stop_source stop;
-  Awaited<Told> waiting;
+  Awaited<NewsOr> waiting;
   observer.Next(absl::InfiniteDuration(), stop.get_token(), waiting.Callback());
-  EXPECT_FALSE(waiting.IsHere());
+  EXPECT_FALSE(waiting.IsReady());
   stop.request_stop();
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(observer.Next(kLong, stop.get_token()).status().code(), absl::StatusCode::kCancelled);
   EXPECT_TRUE(leader.Proclaim("b", kLong).ok());
-  const Told told = observer.Next(kLong, std::stop_token());
-  ASSERT_TRUE(told.ok()) << told.status();
-  EXPECT_EQ(told->change.value, "b");
+  const NewsOr reported = observer.Next(kLong, std::stop_token());
+  ASSERT_TRUE(reported.ok()) << reported.status();
+  EXPECT_EQ(reported->change.value, "b");
 }
 
 // E2: a late Resign or Proclaim of an earlier leader must not affect the successor's term.
@@ -221,8 +221,8 @@ TEST_P(Conformance, E2ALateResignLeavesTheSuccessorAlone) {
   late.Get<LockReleased>(Resign{"e", term}, session, 2);
   const Leadership next = Win(two(), "next");
   late.Get<LockReleased>(Resign{"e", term}, session, 2);
-  EXPECT_EQ(late.Do(Resign{"e", term}, session, 3).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(late.Do(Proclaim{"e", term, "late"}, session, 4).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(late.Execute(Resign{"e", term}, session, 3).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(late.Execute(Proclaim{"e", term, "late"}, session, 4).code, ReplyCode::kNotHeld);
   const auto seen = one().election("e").Describe(kLong);
   ASSERT_TRUE(seen.ok()) << seen.status();
   EXPECT_EQ(seen->leader.token, next.term());
@@ -253,10 +253,10 @@ TEST_P(Conformance, E5LostFiresOnceAndOnlyForALeader) {
   ASSERT_TRUE(leader.ok()) << leader.status();
   Awaited<Lead> candidate;
   session->election("e").Campaign({}, candidate.Callback());
-  std::atomic<int> told = 0;
+  std::atomic<int> losses = 0;
   Awaited<int> lost;
   const std::stop_callback on_lost(leader->lost(), [&] {
-    ++told;
+    ++losses;
     lost.Callback()(1);
   });
   // The cluster ends the leader's session.
@@ -265,12 +265,12 @@ TEST_P(Conformance, E5LostFiresOnceAndOnlyForALeader) {
   EXPECT_EQ(candidate.Get().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_FALSE(leader->Valid());
   *leader = Leadership();
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(losses, 1);
   // Resigning does not fire lost().
   Leadership other = Win(two(), "");
-  const std::stop_callback never(other.lost(), [&told] { ++told; });
+  const std::stop_callback never(other.lost(), [&losses] { ++losses; });
   EXPECT_TRUE(other.Resign(kLong).ok());
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(losses, 1);
 }
 
 TEST_P(Conformance, RunLeadsAgainUntilItIsStopped) {
@@ -295,10 +295,10 @@ TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
   constexpr std::uint64_t kSeed = 45;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   std::stop_source stop;
-  std::atomic<int> told = 0;
+  std::atomic<int> losses = 0;
   Awaited<SessionId> leads;
   std::vector<Revision> terms;
-  std::thread thief([&] {
+  std::thread closer([&] {
     // The cluster ends the leader's session.
     RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, leads.Get());
   });
@@ -312,7 +312,7 @@ TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
         }
         Awaited<int> lost;
         const std::stop_callback on_lost(leadership.lost(), [&] {
-          ++told;
+          ++losses;
           lost.Callback()(1);
         });
         const auto seen = one().election("e").Describe(kLong);
@@ -322,11 +322,11 @@ TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
         lost.Get();
         EXPECT_FALSE(leadership.Valid());
       });
-  thief.join();
+  closer.join();
   EXPECT_TRUE(ran.ok()) << ran;
   ASSERT_EQ(terms.size(), 2u);
   EXPECT_GT(terms[1], terms[0]);
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(losses, 1);
 }
 
 // Three terms: the callback drops the first, hands the second to the test's thread, and stops Run()
@@ -395,9 +395,9 @@ TEST_P(Conformance, EachElectionCallHasACallbackForm) {
   successor->Resign(kLong, resigned.Callback());
   EXPECT_TRUE(resigned.Get().ok());
   Observer observer = two().election("e").Observe();
-  Awaited<Told> told;
-  observer.Next(kLong, told.Callback());
-  const Told news = told.Get();
+  Awaited<NewsOr> next_news;
+  observer.Next(kLong, next_news.Callback());
+  const NewsOr news = next_news.Get();
   ASSERT_TRUE(news.ok()) << news.status();
   EXPECT_EQ(news->holder.session, 0u);
 }
@@ -465,7 +465,8 @@ TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
   }
   int status = 0;
   ASSERT_EQ(waitpid(child, &status, 0), child);
-  EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0) << "status " << status;
+  ASSERT_TRUE(WIFEXITED(status)) << "status " << status;
+  EXPECT_TRUE(WEXITSTATUS(status) == 0) << "status " << status;
   EXPECT_TRUE(leader->Valid());
   EXPECT_EQ(two().election("e").Campaign({.wait = absl::ZeroDuration()}).status().code(),
             absl::StatusCode::kAborted);
@@ -491,10 +492,10 @@ TEST_P(Conformance, ALeaderKeepsItsTermWhenTheClustersLeaderDies) {
   NEEDS(Capability::kLeaderKill);
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
-  const Told first = observer.Next(kLong);
+  const NewsOr first = observer.Next(kLong);
   ASSERT_TRUE(first.ok()) << first.status();
   EXPECT_EQ(first->holder.token, leader.term());
-  Awaited<Told> news;
+  Awaited<NewsOr> news;
   observer.Next(absl::InfiniteDuration(), news.Callback());
   Awaited<Lead> candidate;
   two().election("e").Campaign({.value = "b"}, candidate.Callback());
@@ -502,20 +503,20 @@ TEST_P(Conformance, ALeaderKeepsItsTermWhenTheClustersLeaderDies) {
   fixture().KillLeader();
   EXPECT_TRUE(leader.Valid());
   EXPECT_TRUE(leader.Proclaim("still a", kLong).ok());
-  Told told = news.Get();
-  ASSERT_TRUE(told.ok()) << told.status();
-  EXPECT_EQ(told->holder.value, "still a");
+  NewsOr reported = news.Get();
+  ASSERT_TRUE(reported.ok()) << reported.status();
+  EXPECT_EQ(reported->holder.value, "still a");
   const Revision term = leader.term();
   EXPECT_TRUE(leader.Resign(kLong).ok());
   const Lead next = candidate.Get();
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_GT(next->term(), term);
-  told = observer.Next(kLong);
-  ASSERT_TRUE(told.ok()) << told.status();
-  EXPECT_EQ(told->change.kind, ChangeKind::kReleased);
-  told = observer.Next(kLong);
-  ASSERT_TRUE(told.ok()) << told.status();
-  EXPECT_EQ(told->holder.value, "b");
+  reported = observer.Next(kLong);
+  ASSERT_TRUE(reported.ok()) << reported.status();
+  EXPECT_EQ(reported->change.kind, ChangeKind::kReleased);
+  reported = observer.Next(kLong);
+  ASSERT_TRUE(reported.ok()) << reported.status();
+  EXPECT_EQ(reported->holder.value, "b");
 }
 
 }  // namespace

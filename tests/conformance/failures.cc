@@ -30,7 +30,7 @@ void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
   ASSERT_TRUE(seen.ok()) << seen.status();
   EXPECT_EQ(seen->holder.token, token);
   EXPECT_EQ(seen->holder.value, "still mine");
-  EXPECT_FALSE(waited.IsHere());
+  EXPECT_FALSE(waited.IsReady());
   EXPECT_TRUE(held->Unlock(kLong).ok());
   const Guard next = waited.Get();
   ASSERT_TRUE(next.ok()) << next.status();
@@ -69,7 +69,8 @@ TEST_P(Conformance, WaitersKeepTheirPlacesWhenTheLeaderDies) {
     ASSERT_TRUE(next.ok()) << next.status();
     EXPECT_GT(next->token(), last);
     last = next->token();
-    for (std::size_t j = i + 1; j < kWaiters; ++j) EXPECT_FALSE(waits[j].IsHere()) << i << " " << j;
+    for (std::size_t j = i + 1; j < kWaiters; ++j)
+      EXPECT_FALSE(waits[j].IsReady()) << i << " " << j;
     ASSERT_TRUE(next->Unlock(kLong).ok());
   }
 }
@@ -151,13 +152,13 @@ TEST_P(Conformance, AnOutageEndsASessionByItsOwnDeadline) {
   std::mutex mutex;
   std::vector<SessionState> states;
   Awaited<int> expired;
-  session->Watch([&, tell = expired.Callback()](SessionState state) {
+  session->Watch([&, notify = expired.Callback()](SessionState state) {
     const std::lock_guard<std::mutex> lock(mutex);
     states.push_back(state);
-    if (state == SessionState::kExpired) tell(1);
+    if (state == SessionState::kExpired) notify(1);
   });
   Awaited<int> lost;
-  const std::stop_callback on_lost(held->lost(), [tell = lost.Callback()] { tell(1); });
+  const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   Awaited<Guard> waited;
   session->mutex("b").Lock({}, waited.Callback());
   ASSERT_TRUE(waited.Get().ok());

@@ -72,8 +72,8 @@ TEST_P(Conformance, CallbacksMayStartCallsButNotBlock) {
   Awaited<absl::Status> blocked;
   Awaited<absl::Status> done;
   two().mutex("a").Lock(
-      {}, [this, tell = blocked.Callback(), then = done.Callback()](Guard guard) mutable {
-        tell(two().mutex("b").Lock().status());
+      {}, [this, notify = blocked.Callback(), then = done.Callback()](Guard guard) mutable {
+        notify(two().mutex("b").Lock().status());
         ASSERT_TRUE(guard.ok());
         guard->Unlock(kLong, std::move(then));
       });
@@ -179,7 +179,8 @@ TEST_P(Conformance, AForkedChildIsRefused) {
   }
   int status = 0;
   ASSERT_EQ(waitpid(child, &status, 0), child);
-  EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0) << "status " << status;
+  ASSERT_TRUE(WIFEXITED(status)) << "status " << status;
+  EXPECT_TRUE(WEXITSTATUS(status) == 0) << "status " << status;
   EXPECT_TRUE(guard->Valid());
   EXPECT_EQ(two().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
   EXPECT_TRUE(guard->Unlock(kLong).ok());

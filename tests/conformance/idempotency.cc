@@ -193,7 +193,9 @@ TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
       },
       {}, first.Callback());
   Finish finish = started.Get();
-  const auto never = [](Attempt&, const Finish&) { ADD_FAILURE() << "another one attempts it"; };
+  const auto never = [](Attempt&, const Finish&) {
+    ADD_FAILURE() << "another caller runs the operation";
+  };
   Awaited<Text> impatient;
   two().idempotency("s").Execute("k", "f", never, {.wait = absl::ZeroDuration()},
                                  impatient.Callback());
@@ -387,7 +389,7 @@ TEST_P(Conformance, AttemptCanHoldALockUnderTheSameToken) {
   EXPECT_EQ(two().idempotency("s").Begin("k", "f").status().code(), absl::StatusCode::kOk);
   EXPECT_EQ(two().idempotency("s").Begin("k", "f", {.lock = "y"}).status().code(),
             absl::StatusCode::kFailedPrecondition)
-      << "all name the same";
+      << "all callers of a key must name the same lock";
 
   // Both requests queue for the lock. The first finds its key done, and the second starts an
   // attempt.

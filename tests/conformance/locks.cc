@@ -147,7 +147,8 @@ TEST_P(Conformance, L20HandOverIsFirstInFirstOutAndWakesOne) {
     ASSERT_TRUE(next.ok()) << next.status();
     EXPECT_GT(next->token(), last);
     last = next->token();
-    for (std::size_t j = i + 1; j < kWaiters; ++j) EXPECT_FALSE(waits[j].IsHere()) << i << " " << j;
+    for (std::size_t j = i + 1; j < kWaiters; ++j)
+      EXPECT_FALSE(waits[j].IsReady()) << i << " " << j;
     ASSERT_TRUE(next->Unlock().ok());
   }
 }
@@ -209,14 +210,16 @@ TEST_P(SteadyConformance, L14_L20TenThousandWaitersAreServedInOrderWhileHalfCanc
   EXPECT_GT(seen->tokens.front(), held);
   std::size_t stayed = 0;
   for (const std::size_t i : seen->granted) stayed += i % 2 == 0 ? 1 : 0;
-  EXPECT_EQ(stayed, kWaiters / 2) << "who stayed was granted, each once";
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok()) << "a ghost has it";
+  EXPECT_EQ(stayed, kWaiters / 2) << "each remaining waiter is granted once";
+  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok())
+      << "a cancelled waiter holds the lock";
 }
 
 TEST_P(Conformance, MovingAGuardTransfersItsLockAndReleasesTheOldOne) {
   Guard a = one().mutex("a").Lock();
   Guard b = one().mutex("b").Lock();
-  ASSERT_TRUE(a.ok() && b.ok());
+  ASSERT_TRUE(a.ok()) << a.status();
+  ASSERT_TRUE(b.ok()) << b.status();
   const Revision token = b->token();
   LockGuard moved = *std::move(a);
   EXPECT_EQ(moved.name(), "a");

@@ -28,9 +28,9 @@ TEST_P(Conformance, L13ASessionBelongsToItsOpenersKey) {
       RawClient(one(), {1, 1}).Get<SessionOpened>(OpenSession{kTtlNs, "same"}).session;
   RawClient other(two(), {1, 2});
   other.Get<SessionOpened>(OpenSession{kTtlNs, "same"});
-  EXPECT_EQ(other.Do(RenewSession{1}, session).code, ReplyCode::kWrongKey);
-  EXPECT_EQ(other.Do(AcquireLock{"a", 0, ""}, session, 1).code, ReplyCode::kWrongKey);
-  EXPECT_EQ(other.Do(CloseSession{}, session).code, ReplyCode::kWrongKey);
+  EXPECT_EQ(other.Execute(RenewSession{1}, session).code, ReplyCode::kWrongKey);
+  EXPECT_EQ(other.Execute(AcquireLock{"a", 0, ""}, session, 1).code, ReplyCode::kWrongKey);
+  EXPECT_EQ(other.Execute(CloseSession{}, session).code, ReplyCode::kWrongKey);
 }
 
 // L10: the first unlock took effect, and another client holds the lock now.
@@ -43,7 +43,7 @@ TEST_P(Conformance, L10ARepeatedUnlockFreesNoLaterGrant) {
   ASSERT_TRUE(next.ok()) << next.status();
   // First a resend of the same command, then a new command with the old token.
   client.Get<LockReleased>(ReleaseLock{"a", token}, session, 2);
-  EXPECT_EQ(client.Do(ReleaseLock{"a", token}, session, 3).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(client.Execute(ReleaseLock{"a", token}, session, 3).code, ReplyCode::kNotHeld);
   const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
   ASSERT_TRUE(seen.ok()) << seen.status();
   EXPECT_EQ(seen->holder.token, next->token());

@@ -129,16 +129,16 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
   for (std::size_t i = 0; i < kObservers; ++i) {
     observers.push_back(two().election("e").Observe());
   }
-  std::atomic<std::size_t> told = 0;
+  std::atomic<std::size_t> answers = 0;
   const auto ask = [&](auto expect) {
-    told = 0;
+    answers = 0;
     Awaited<int> all;
     for (Observer& observer : observers) {
       observer.Next(absl::Seconds(20),
-                    [&, expect, tell = all.Callback()](const absl::StatusOr<News>& news) {
+                    [&, expect, notify = all.Callback()](const absl::StatusOr<News>& news) {
                       EXPECT_TRUE(news.ok()) << news.status();
                       if (news.ok()) expect(*news);
-                      if (++told == kObservers) tell(1);
+                      if (++answers == kObservers) notify(1);
                     });
     }
     return all;
@@ -157,12 +157,12 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
     EXPECT_EQ(news.change.value, value);
   });
   await_waits(kObservers);
-  Awaited<int> go_on;
-  two().backend()->loop().Post([go_on]() mutable { go_on.Get(); });
+  Awaited<int> resume;
+  two().backend()->loop().Post([resume]() mutable { resume.Get(); });
   const absl::StatusOr<Leadership> leader = one().election("e").Campaign(value);
   ASSERT_TRUE(leader.ok()) << leader.status();
   await_waits(0);
-  go_on.Callback()(1);
+  resume.Callback()(1);
   all.Get();
 }
 

@@ -20,7 +20,7 @@ namespace {
 using Guard = absl::StatusOr<LockGuard>;
 
 // Acquires one grant of each kind, releases them all, and returns their tokens in order.
-std::vector<Revision> TakeOneOfEach(Coordinator& client) {
+std::vector<Revision> AcquireOneOfEach(Coordinator& client) {
   std::vector<Revision> tokens;
   const auto take = [&tokens](const Guard& guard) {
     ASSERT_TRUE(guard.ok()) << guard.status();
@@ -46,11 +46,11 @@ std::vector<Revision> TakeOneOfEach(Coordinator& client) {
 // So a resource that outlives the cluster refuses the holders from before the restart.
 TEST_P(Conformance, L22TokensKeepIncreasingAfterAFullRestart) {
   NEEDS(Capability::kRestart);
-  std::vector<Revision> last = TakeOneOfEach(one());
+  std::vector<Revision> last = AcquireOneOfEach(one());
   for (int restarts = 0; restarts < 2; ++restarts) {
     fixture().Restart();
     Coordinator client = fixture().Connect();
-    const std::vector<Revision> next = TakeOneOfEach(client);
+    const std::vector<Revision> next = AcquireOneOfEach(client);
     ASSERT_FALSE(last.empty() || next.empty());
     EXPECT_GT(next.front(), last.back());
     FencingGate gate(last.back());
@@ -68,10 +68,11 @@ TEST_P(Conformance, HoldersLoseTheirLocksAfterAFullRestart) {
   ASSERT_TRUE(session.ok()) << session.status();
   Guard held = session->mutex("a").Lock({.wait = kLong});
   Guard implicit = old.mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok() && implicit.ok());
+  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_TRUE(implicit.ok()) << implicit.status();
   const Revision last = implicit->token();
   Awaited<int> lost;
-  const std::stop_callback on_lost(held->lost(), [tell = lost.Callback()] { tell(1); });
+  const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
 
   const bool found = fixture().Restart();
 

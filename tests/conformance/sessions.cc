@@ -31,7 +31,8 @@ int Threads() {
 TEST_P(Conformance, SessionsOfOneCoordinatorAreIndependent) {
   absl::StatusOr<Session> a = one().OpenSession();
   absl::StatusOr<Session> b = one().OpenSession();
-  ASSERT_TRUE(a.ok() && b.ok());
+  ASSERT_TRUE(a.ok()) << a.status();
+  ASSERT_TRUE(b.ok()) << b.status();
   EXPECT_NE(a->id(), b->id());
   EXPECT_EQ(a->state(), SessionState::kSafe);
   EXPECT_TRUE(a->Valid());
@@ -50,23 +51,23 @@ using Opened = absl::StatusOr<Session>;
 // Expects that the client closes the session. `open` starts the opening.
 template <typename Ask>
 void CancelLate(Coordinator& coordinator, const Ask& open) {
-  Unreliable way(coordinator);
-  Coordinator client = way.Connect();
+  Unreliable network(coordinator);
+  Coordinator client = network.Connect();
   Awaited<SessionId> closed;
-  way.SetJudge([tell = closed.Callback()](const Command& command) mutable {
-    if (Is<CloseSession>(command)) tell(command.session);
+  network.SetPolicy([notify = closed.Callback()](const Command& command) mutable {
+    if (Is<CloseSession>(command)) notify(command.session);
     return Is<OpenSession>(command) ? Unreliable::Fate::kHoldReply : Unreliable::Fate::kPass;
   });
   std::stop_source stop;
   Awaited<Opened> opened;
   // With this TTL, a leaked session would outlast the test.
   open(client, {.ttl = absl::Seconds(60), .cancel = stop.get_token()}, opened.Callback());
-  way.AwaitHeld();
-  EXPECT_FALSE(opened.IsHere());
+  network.AwaitHeld();
+  EXPECT_FALSE(opened.IsReady());
   stop.request_stop();
   EXPECT_EQ(opened.Get().status().code(), absl::StatusCode::kCancelled) << "without the answer";
-  EXPECT_FALSE(closed.IsHere()) << "it is not known to be open yet";
-  way.Release();
+  EXPECT_FALSE(closed.IsReady()) << "it is not known to be open yet";
+  network.Release();
   const SessionId session = closed.Get();
   EXPECT_NE(session, 0u);
   for (;;) {
@@ -128,7 +129,8 @@ TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   ASSERT_TRUE(session.ok());
   Guard a = session->mutex("a").Lock();
   const Guard b = session->mutex("b").Lock();
-  ASSERT_TRUE(a.ok() && b.ok());
+  ASSERT_TRUE(a.ok()) << a.status();
+  ASSERT_TRUE(b.ok()) << b.status();
   Awaited<Guard> waited;
   session->mutex("a").Lock({}, waited.Callback());
   EXPECT_TRUE(session->Close().ok());
@@ -175,7 +177,7 @@ TEST_P(Conformance, SilentSessionExpires) {
   const Guard next = one().mutex("a").Lock({.wait = absl::Seconds(30)});
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_GT(next->token(), token);
-  EXPECT_EQ(dead.Do(RenewSession{1}, session).code, ReplyCode::kSessionEnded);
+  EXPECT_EQ(dead.Execute(RenewSession{1}, session).code, ReplyCode::kSessionEnded);
 }
 
 // Needs a steady leader, because a fail-over may take longer than this lease.
@@ -198,7 +200,7 @@ TEST_P(Conformance, HolderIsNotifiedWhenTheClusterEndsItsSession) {
   Guard held = session->mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   Awaited<int> lost;
-  const std::stop_callback on_lost(held->lost(), [tell = lost.Callback()] { tell(1); });
+  const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   Awaited<SessionState> state;
   session->Watch(state.Callback());
   Awaited<Guard> waited;
@@ -222,7 +224,7 @@ TEST_P(Conformance, ImplicitSessionIsReopenedAfterItsLoss) {
   Guard held = third.mutex("a").Lock({.value = "mine"});
   ASSERT_TRUE(held.ok());
   Awaited<int> lost;
-  const std::stop_callback on_lost(held->lost(), [tell = lost.Callback()] { tell(1); });
+  const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   const absl::StatusOr<LockDescription> seen = third.mutex("a").Inspect();
   ASSERT_TRUE(seen.ok());
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, seen->holder.session);
@@ -283,12 +285,12 @@ TEST_P(Conformance, L18AThousandWaitsCostNoThread) {
   std::atomic<Revision> last = 0;
   Awaited<int> all;
   for (int i = 0; i < kWaits; ++i) {
-    two().mutex("a").Lock({.wait = absl::Seconds(60)}, [&, tell = all.Callback()](Guard guard) {
+    two().mutex("a").Lock({.wait = absl::Seconds(60)}, [&, notify = all.Callback()](Guard guard) {
       ASSERT_TRUE(guard.ok()) << guard.status();
       EXPECT_GT(guard->token(), last.exchange(guard->token()));
-      guard->Unlock(absl::Seconds(20), [&unlocked, tell](absl::Status status) {
+      guard->Unlock(absl::Seconds(20), [&unlocked, notify](absl::Status status) {
         EXPECT_TRUE(status.ok()) << status;
-        if (++unlocked == kWaits) tell(1);
+        if (++unlocked == kWaits) notify(1);
       });
     });
   }

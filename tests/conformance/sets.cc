@@ -39,7 +39,7 @@ TEST_P(Conformance, SeveralLocksAreTakenAllOrNone) {
   Awaited<Set> waiting;
   one().AcquireAll({{"a"}, {"b", LockMode::kShared}}, {}, waiting.Callback());
   AwaitWaiters(two(), "b", 1);
-  EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "nothing later passes it, also where it is free";
+  EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a later request must not overtake the set";
   EXPECT_TRUE(b->Unlock(kLong).ok());
   Set both = waiting.Get();
   ASSERT_TRUE(both.ok()) << both.status();
@@ -155,7 +155,7 @@ TEST_P(Conformance, SeveralLocksOutliveTheLeader) {
   fixture().KillLeader();
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(two().mutex("c").TryLock().ok());
-  EXPECT_FALSE(waiting.IsHere());
+  EXPECT_FALSE(waiting.IsReady());
   EXPECT_TRUE(held->Unlock(kLong).ok());
   const Set next = waiting.Get();
   ASSERT_TRUE(next.ok()) << next.status();
@@ -198,12 +198,14 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
 
 TEST_P(Conformance, OwnersThatWouldWaitForEachOtherAreRefused) {
   absl::StatusOr<Session> first = one().OpenSession(), second = two().OpenSession();
-  ASSERT_TRUE(first.ok() && second.ok()) << first.status() << second.status();
+  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_TRUE(second.ok()) << second.status();
   const LockOptions as_a = {.wait = kLong, .owner = "a", .detect_deadlock = true};
   const LockOptions as_b = {.wait = kLong, .owner = "b", .detect_deadlock = true};
   const Guard x = first->mutex("x").Lock(as_a);
   Guard y = second->mutex("y").Lock(as_b);
-  ASSERT_TRUE(x.ok() && y.ok()) << x.status() << y.status();
+  ASSERT_TRUE(x.ok()) << x.status();
+  ASSERT_TRUE(y.ok()) << y.status();
   Awaited<Guard> waiting;
   first->mutex("y").Lock(as_a, waiting.Callback());
   AwaitWaiters(one(), "y", 1);
@@ -227,13 +229,14 @@ TEST_P(Conformance, OwnersThatWouldWaitForEachOtherAreRefused) {
       << "without an owner";
 
   EXPECT_TRUE(y->Unlock(kLong).ok());
-  EXPECT_TRUE(waiting.Get().ok()) << "who waited gets it when the other gives way";
+  EXPECT_TRUE(waiting.Get().ok()) << "the first waiter gets the released lock";
 
   // A wait for permits is a deadlock only if the other holders cannot release enough.
   const Guard permit = second->semaphore("s", 2).Acquire({.wait = kLong});
   const Guard own =
       first->semaphore("s", 2).Acquire({.wait = kLong, .owner = "a", .detect_deadlock = true});
-  ASSERT_TRUE(permit.ok() && own.ok()) << permit.status() << own.status();
+  ASSERT_TRUE(permit.ok()) << permit.status();
+  ASSERT_TRUE(own.ok()) << own.status();
   EXPECT_EQ(
       DeadlockOf(first->semaphore("s", 2)
                      .Acquire({.permits = 2, .wait = kLong, .owner = "a", .detect_deadlock = true})
@@ -245,7 +248,7 @@ TEST_P(Conformance, OwnersThatWouldWaitForEachOtherAreRefused) {
                     .status())
                 .size(),
             0u)
-      << "it may wait, if in vain";
+      << "this wait is not a deadlock";
 }
 
 TEST_P(Conformance, SharedMutexAndSemaphoreSupportTryAndCallbackForms) {

@@ -60,11 +60,11 @@ TEST_P(Conformance, AStreamOfReadersStarvesNoWriter) {
   Awaited<Guard> late;
   one().shared_mutex("a").LockShared({}, late.Callback());
   AwaitWaiters(one(), 2);
-  EXPECT_FALSE(late.IsHere()) << "it would pass the writer";
+  EXPECT_FALSE(late.IsReady()) << "it would pass the writer";
   EXPECT_TRUE(reader->Unlock(kLong).ok());
   Guard wrote = writer.Get();
   ASSERT_TRUE(wrote.ok()) << wrote.status();
-  EXPECT_FALSE(late.IsHere());
+  EXPECT_FALSE(late.IsReady());
   EXPECT_TRUE(wrote->Unlock(kLong).ok());
   EXPECT_TRUE(late.Get().ok());
 }
@@ -101,7 +101,7 @@ TEST_P(Conformance, DowngradeAdmitsReadersAndKeepsTheToken) {
   EXPECT_TRUE(writer->Valid());
   const Guard read = reader.Get();
   ASSERT_TRUE(read.ok()) << read.status();
-  EXPECT_TRUE(mutex.Downgrade(*writer, kLong).ok()) << "as who got no answer calls again";
+  EXPECT_TRUE(mutex.Downgrade(*writer, kLong).ok()) << "a downgrade is safe to repeat";
   LockGuard none;
   EXPECT_EQ(mutex.Downgrade(none, kLong).code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(one().shared_mutex("b").Downgrade(*writer, kLong).code(),
@@ -170,11 +170,11 @@ TEST_P(Conformance, PermitsGetDistinctSeatsAndAreGrantedInOrder) {
   two().semaphore("a", 3).Acquire({.permits = 1}, few.Callback());
   AwaitWaiters(one(), 2);
   EXPECT_TRUE(third->Unlock(kLong).ok());
-  EXPECT_FALSE(few.IsHere());
+  EXPECT_FALSE(few.IsReady());
   EXPECT_TRUE(two_of_three->Unlock(kLong).ok());
   Guard all = many.Get();
   ASSERT_TRUE(all.ok()) << all.status();
-  EXPECT_FALSE(few.IsHere());
+  EXPECT_FALSE(few.IsReady());
   EXPECT_TRUE(all->Unlock(kLong).ok());
   EXPECT_TRUE(few.Get().ok());
 }
@@ -272,16 +272,19 @@ TEST_P(Conformance, ReadersAndPermitsSurviveTheLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   Guard first = one().shared_mutex("a").LockShared({.wait = kLong});
   Guard second = two().shared_mutex("a").LockShared({.wait = kLong});
-  ASSERT_TRUE(first.ok() && second.ok());
+  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_TRUE(second.ok()) << second.status();
   Awaited<Guard> writer;
   two().shared_mutex("a").Lock({.owner = "writer"}, writer.Callback());
   AwaitWaiters(one(), 1);
   const Guard permit = one().semaphore("s", 2).Acquire({.permits = 2, .wait = kLong});
   ASSERT_TRUE(permit.ok()) << permit.status();
   fixture().KillLeader();
-  EXPECT_TRUE(first->Valid() && second->Valid() && permit->Valid());
+  EXPECT_TRUE(first->Valid());
+  EXPECT_TRUE(second->Valid());
+  EXPECT_TRUE(permit->Valid());
   EXPECT_TRUE(first->Unlock(kLong).ok());
-  EXPECT_FALSE(writer.IsHere());
+  EXPECT_FALSE(writer.IsReady());
   EXPECT_TRUE(second->Unlock(kLong).ok());
   EXPECT_TRUE(writer.Get().ok());
   EXPECT_FALSE(two().semaphore("s", 2).Acquire({.wait = absl::ZeroDuration()}).ok());

@@ -18,8 +18,8 @@ using Guard = absl::StatusOr<LockGuard>;
 // The wall clock jumps forward and back by more than any TTL.
 TEST_P(Conformance, L4WallClockJumpsNeitherEndNorExtendALease) {
   constexpr absl::Duration kTtl = absl::Seconds(3);
-  Unreliable way(one());
-  Coordinator client = way.Connect();
+  Unreliable network(one());
+  Coordinator client = network.Connect();
   absl::StatusOr<Session> session = client.OpenSession({.ttl = kTtl, .open_timeout = kLong});
   ASSERT_TRUE(session.ok()) << session.status();
   const Guard held = session->mutex("a").Lock({.wait = kLong});
@@ -39,10 +39,10 @@ TEST_P(Conformance, L4WallClockJumpsNeitherEndNorExtendALease) {
 
   WallClock wall_clock;
   wall_clock.Set(absl::Hours(1));
-  way.AwaitRenewals(session->id(), 1);
+  network.AwaitRenewals(session->id(), 1);
   EXPECT_TRUE(held->Valid());
   EXPECT_TRUE(begun->attempt.Valid());
-  EXPECT_FALSE(waited.IsHere());
+  EXPECT_FALSE(waited.IsReady());
   wall_clock.Set(-absl::Hours(48));
   Guard next = two().mutex("b").Lock({.wait = kLong});
   ASSERT_TRUE(next.ok()) << next.status();
@@ -51,7 +51,7 @@ TEST_P(Conformance, L4WallClockJumpsNeitherEndNorExtendALease) {
             absl::ToInt64Nanoseconds(kTtl) * 98 / 100)
       << "the dead one's lease was cut short";
   EXPECT_TRUE(held->Valid());
-  EXPECT_FALSE(waited.IsHere());
+  EXPECT_FALSE(waited.IsReady());
   const auto seen = one().mutex("a").Inspect(kLong);
   ASSERT_TRUE(seen.ok()) << seen.status();
   EXPECT_EQ(seen->holder.token, held->token());
@@ -66,12 +66,12 @@ TEST_P(Conformance, L5HolderSuspendedPastItsLeaseLosesTheLock) {
   const Guard held = session->mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
   ASSERT_TRUE(held->Valid());
-  HasSlept(ttl);
+  SimulateSuspend(ttl);
   EXPECT_FALSE(held->Valid());
   EXPECT_EQ(session->state(), SessionState::kExpired);
   EXPECT_EQ(session->remaining(), absl::ZeroDuration());
   Awaited<int> lost;
-  const std::stop_callback on_lost(held->lost(), [tell = lost.Callback()] { tell(1); });
+  const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   lost.Get();
   // The cluster does not count the suspend, and would keep the lock for another TTL. But the holder
   // closes its session.

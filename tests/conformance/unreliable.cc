@@ -8,16 +8,17 @@
 
 namespace tenure::conformance {
 
-class Unreliable::Way final : public Backend, public std::enable_shared_from_this<Way> {
+class Unreliable::FaultyBackend final : public Backend,
+                                        public std::enable_shared_from_this<FaultyBackend> {
  public:
-  explicit Way(std::shared_ptr<Backend> below) : below_(std::move(below)) {}
+  explicit FaultyBackend(std::shared_ptr<Backend> below) : below_(std::move(below)) {}
 
   void Call(Command command, CallOptions options, Done done) override {
     Fate fate = Fate::kPass;
     std::size_t renewal = kNone;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
-      if (judge_) fate = judge_(command);
+      if (policy_) fate = policy_(command);
       if (Is<RenewSession>(command)) {
         renewal = renewals_.size();
         renewals_.push_back({.session = command.session, .sent = below_->loop().Now()});
@@ -25,7 +26,7 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
     }
     switch (fate) {
       case Fate::kPass:
-        return below_->Call(std::move(command), options, Noting(renewal, std::move(done)));
+        return below_->Call(std::move(command), options, TrackRenewal(renewal, std::move(done)));
       case Fate::kLoseRequest:
         return SendAgain(std::move(command), std::move(options), std::move(done),
                          absl::UnavailableError("the request was lost"));
@@ -41,7 +42,8 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
         return below_->Call(std::move(command), options,
                             [self = shared_from_this(), renewal,
                              done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
-                              self->Hold(self->Noting(renewal, std::move(done)), std::move(reply));
+                              self->Hold(self->TrackRenewal(renewal, std::move(done)),
+                                         std::move(reply));
                             });
     }
   }
@@ -63,7 +65,7 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
   // renewal.
   mutable std::mutex mutex_;
   mutable std::condition_variable changed_;
-  Judge judge_;
+  FatePolicy policy_;
   std::vector<Renewal> renewals_;
   struct Held {
     Done done;
@@ -77,15 +79,15 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
 
   class Sink final : public EventSink {
    public:
-    Sink(std::shared_ptr<Way> way, std::shared_ptr<EventSink> sink)
-        : way_(std::move(way)), sink_(std::move(sink)) {}
+    Sink(std::shared_ptr<FaultyBackend> network, std::shared_ptr<EventSink> sink)
+        : backend_(std::move(network)), sink_(std::move(sink)) {}
     void OnEvent(SessionEvent event) override {
-      if (!way_->loses_events_) sink_->OnEvent(std::move(event));
+      if (!backend_->loses_events_) sink_->OnEvent(std::move(event));
     }
     void OnShutdown() override { sink_->OnShutdown(); }
 
    private:
-    const std::shared_ptr<Way> way_;
+    const std::shared_ptr<FaultyBackend> backend_;
     const std::shared_ptr<EventSink> sink_;
   };
 
@@ -106,7 +108,7 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
   }
 
   // Wraps `done`, so that the renewal is marked as answered after `done` has run.
-  Done Noting(std::size_t renewal, Done done) {
+  Done TrackRenewal(std::size_t renewal, Done done) {
     if (renewal == kNone) return done;
     return [self = shared_from_this(), renewal,
             done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
@@ -127,62 +129,62 @@ class Unreliable::Way final : public Backend, public std::enable_shared_from_thi
 };
 
 Unreliable::Unreliable(const Coordinator& coordinator)
-    : way_(std::make_shared<Way>(coordinator.backend())) {}
+    : backend_(std::make_shared<FaultyBackend>(coordinator.backend())) {}
 
 Coordinator Unreliable::Connect(CoordinatorOptions options) {
-  return Coordinator(way_, std::move(options));
+  return Coordinator(backend_, std::move(options));
 }
 
-void Unreliable::SetJudge(Judge judge) {
-  const std::lock_guard<std::mutex> lock(way_->mutex_);
-  way_->judge_ = std::move(judge);
+void Unreliable::SetPolicy(FatePolicy policy) {
+  const std::lock_guard<std::mutex> lock(backend_->mutex_);
+  backend_->policy_ = std::move(policy);
 }
 
-void Unreliable::LoseEvents() { way_->loses_events_ = true; }
+void Unreliable::LoseEvents() { backend_->loses_events_ = true; }
 
 std::vector<Unreliable::Renewal> Unreliable::renewals() const {
-  const std::lock_guard<std::mutex> lock(way_->mutex_);
-  return way_->renewals_;
+  const std::lock_guard<std::mutex> lock(backend_->mutex_);
+  return backend_->renewals_;
 }
 
 void Unreliable::AwaitRenewals(SessionId session, int count) const {
-  std::unique_lock<std::mutex> lock(way_->mutex_);
+  std::unique_lock<std::mutex> lock(backend_->mutex_);
   const auto answered = [&] {
     return std::count_if(
-        way_->renewals_.begin(), way_->renewals_.end(),
+        backend_->renewals_.begin(), backend_->renewals_.end(),
         [&](const Renewal& renewal) { return renewal.session == session && renewal.answered; });
   };
   const auto enough = answered() + count;
-  if (!way_->changed_.wait_for(lock, std::chrono::seconds(30),
-                               [&] { return answered() >= enough; })) {
+  if (!backend_->changed_.wait_for(lock, std::chrono::seconds(30),
+                                   [&] { return answered() >= enough; })) {
     ADD_FAILURE() << "no renewal was answered for 30 s";
   }
 }
 
 void Unreliable::AwaitHeld() const {
-  std::unique_lock<std::mutex> lock(way_->mutex_);
-  if (!way_->changed_.wait_for(lock, std::chrono::seconds(30),
-                               [&] { return !way_->held_.empty(); })) {
+  std::unique_lock<std::mutex> lock(backend_->mutex_);
+  if (!backend_->changed_.wait_for(lock, std::chrono::seconds(30),
+                                   [&] { return !backend_->held_.empty(); })) {
     ADD_FAILURE() << "no answer came for 30 s that could be held";
   }
 }
 
 Instant Unreliable::AwaitHeldRenewal() const {
   AwaitHeld();
-  const std::lock_guard<std::mutex> lock(way_->mutex_);
-  return way_->renewals_.empty() ? Instant() : way_->renewals_.front().sent;
+  const std::lock_guard<std::mutex> lock(backend_->mutex_);
+  return backend_->renewals_.empty() ? Instant() : backend_->renewals_.front().sent;
 }
 
 void Unreliable::Release() {
-  std::vector<Way::Held> held;
+  std::vector<FaultyBackend::Held> held;
   {
-    const std::lock_guard<std::mutex> lock(way_->mutex_);
-    held = std::exchange(way_->held_, {});
+    const std::lock_guard<std::mutex> lock(backend_->mutex_);
+    held = std::exchange(backend_->held_, {});
   }
   Awaited<int> done;
-  way_->loop().Post([&held, tell = done.Callback()] {
-    for (Way::Held& one : held) std::move(one.done)(std::move(one.reply));
-    tell(1);
+  backend_->loop().Post([&held, notify = done.Callback()] {
+    for (FaultyBackend::Held& one : held) std::move(one.done)(std::move(one.reply));
+    notify(1);
   });
   done.Get();
 }

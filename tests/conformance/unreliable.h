@@ -30,23 +30,23 @@ class Unreliable {
     kHoldReply,    // applied; the answer waits for Release()
   };
   // Decides the fate of a command. Runs under a mutex, in the order of the calls.
-  using Judge = std::function<Fate(const Command&)>;
+  using FatePolicy = std::function<Fate(const Command&)>;
 
   explicit Unreliable(const Coordinator& coordinator);
 
   // Returns a client whose commands pass through this object.
   Coordinator Connect(CoordinatorOptions options = {});
 
-  void SetJudge(Judge judge);
+  void SetPolicy(FatePolicy policy);
   // Applies `fate` to all commands of type T, until another policy is set.
   template <typename T>
   void Lose(Fate fate) {
-    SetJudge([fate](const Command& command) { return Is<T>(command) ? fate : Fate::kPass; });
+    SetPolicy([fate](const Command& command) { return Is<T>(command) ? fate : Fate::kPass; });
   }
   // Applies `fate` to the first `count` commands of type T.
   template <typename T>
   void LoseFirst(int count, Fate fate) {
-    SetJudge([fate, count](const Command& command) mutable {
+    SetPolicy([fate, count](const Command& command) mutable {
       return Is<T>(command) && count-- > 0 ? fate : Fate::kPass;
     });
   }
@@ -69,8 +69,8 @@ class Unreliable {
   void Release();
 
  private:
-  class Way;
-  const std::shared_ptr<Way> way_;
+  class FaultyBackend;
+  const std::shared_ptr<FaultyBackend> backend_;
 };
 
 }  // namespace tenure::conformance
