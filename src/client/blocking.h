@@ -65,8 +65,8 @@ class Answer {
 inline absl::Status MayBlock(const Loop& loop) {
   if (!loop.OnLoop()) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "a blocking call on the backend's own thread would wait for itself: use the callback form in "
-      "callbacks");
+      "a blocking call on the backend's own thread would deadlock: inside a callback, use the "
+      "callback form of the call");
 }
 
 // Block() for a Loop without a thread. The answer is on the heap, because it may still arrive after

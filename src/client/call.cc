@@ -151,8 +151,8 @@ absl::StatusOr<Reply> Call::ResultAtTimeout(bool silent, const absl::Status& tro
   }
   if (!silent) return *queued_;
   return absl::UnavailableError(absl::StrCat(
-      "nothing came of ", NameOf(operation()), " within ", absl::FormatDuration(timeout_),
-      ": it was waited for, and then the cluster did not answer any more"));
+      "the wait for ", NameOf(operation()), " timed out after ", absl::FormatDuration(timeout_),
+      ": the cluster queued it, and then stopped answering"));
 }
 
 absl::Status Call::StatusAfterFailure(const absl::Status& why) const {

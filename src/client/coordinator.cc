@@ -190,7 +190,8 @@ void Coordinator::TransferLeadership(TextArg name, DurationArg timeout, StatusCa
                    done = std::move(done)](absl::StatusOr<ClusterStatus> status) mutable noexcept {
     const auto held = core.lock();
     if (!status.ok()) return std::move(done)(std::move(status));
-    if (held == nullptr) return std::move(done)(absl::CancelledError("the coordinator is gone"));
+    if (held == nullptr)
+      return std::move(done)(absl::CancelledError("the coordinator was destroyed"));
     const std::int64_t passed_ns = held->backend().loop().Now().HolderElapsedNs(start);
     Read<ClusterStatus>(held, ChangeOf(MemberAction::kTransfer, "", "", status->leader.name),
                         timeout - absl::Nanoseconds(passed_ns), std::move(done));

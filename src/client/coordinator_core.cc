@@ -26,7 +26,7 @@ CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOp
 CoordinatorCore::~CoordinatorCore() {
   for (const OpeningPtr& opening : std::exchange(openings_, {})) {
     for (const auto& waiter : std::exchange(opening->waiters, {})) {
-      std::move(waiter->done)(absl::CancelledError("the coordinator is gone"));
+      std::move(waiter->done)(absl::CancelledError("the coordinator was destroyed"));
     }
   }
 }
@@ -113,7 +113,7 @@ void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
   std::stop_token cancel = std::exchange(options.cancel, {});  // the session must not retain it
   if (cancel.stop_requested()) {
     return callbacks_->Refuse(std::move(done),
-                              absl::CancelledError("cancelled before a session was asked for"));
+                              absl::CancelledError("cancelled before the session was requested"));
   }
   const std::shared_ptr<CoordinatorCore> alive = shared_from_this();
   const auto opening = std::make_shared<Opening>();
@@ -172,7 +172,7 @@ void CoordinatorCore::FailWaiterOnStop(const OpeningPtr& opening,
     const OpeningPtr pending = weak_opening.lock();
     if (self == nullptr || pending == nullptr || self->InForkedChild()) return;
     self->FailWaiter(pending, weak_waiter.lock(),
-                     absl::CancelledError("cancelled before it had a session"));
+                     absl::CancelledError("cancelled while the session was being opened"));
   };
   waiter->on_stop = StopHook(std::move(cancel), fail_waiter);
   waiter->on_ending = StopHook(group_->ending(), fail_waiter);

@@ -18,20 +18,21 @@ std::string Seconds(std::int64_t ns) {
 }
 
 std::string DescribeHolder(const LockHolder& holder) {
-  return absl::StrCat(holder.label.empty() ? "somebody" : holder.label, " (session ",
+  return absl::StrCat(holder.label.empty() ? "a client" : holder.label, " (session ",
                       holder.session, ", token ", holder.token, ") for ", Seconds(holder.held_ns));
 }
 
-std::string DescribeWaiters(std::uint64_t waiting, absl::string_view before) {
-  if (waiting == 0) return "nobody else is waiting";
-  return absl::StrCat(waiting, waiting == 1 ? " is" : " are", " waiting", before);
+std::string DescribeWaiters(std::uint64_t waiting) {
+  if (waiting == 0) return "no waiters ahead of you";
+  return absl::StrCat(waiting, waiting == 1 ? " waiter" : " waiters", " ahead of you");
 }
 
 std::string DescribeHoldBack(absl::string_view name, std::int64_t held_back_ns, Revision delay) {
-  return absl::StrCat(name, " was to be granted to nobody for another ", Seconds(held_back_ns),
-                      delay == 0 ? ", as this cluster is new and lets holders of an earlier one "
-                                   "run out"
-                                 : ", as its last holder was lost and had asked for a lock_delay");
+  return absl::StrCat(
+      name, " could not be granted for another ", Seconds(held_back_ns),
+      delay == 0
+          ? ", as this cluster is new and waits for the leases of an earlier cluster to expire"
+          : ", as its last holder lost it and had set a lock_delay");
 }
 
 template <typename T, typename... Others>
@@ -44,27 +45,27 @@ template <typename T>
 constexpr bool kIsAttemptCommand = kIsOneOf<T, FinishAttempt, Checkpoint, Extend>;
 
 absl::Status NotCurrent(absl::string_view key, Revision token, absl::string_view why) {
-  return absl::AbortedError(absl::StrCat("attempt ", token, " at '", key,
-                                         "' is not the current one: it was taken over, broken or "
-                                         "finished; nothing of this was stored (",
-                                         why, ")"));
+  return absl::AbortedError(absl::StrCat(
+      "attempt ", token, " at '", key,
+      "' is no longer current (taken over, broken or finished), so this call stored nothing (", why,
+      ")"));
 }
 
 // Describes an operation for error messages: "the release of invoices/42".
 struct DescribeOperation {
   std::string operator()(const ReleaseLock& one) const { return "the release of " + one.name; }
-  std::string operator()(const Resign& one) const { return "the release of " + one.name; }
+  std::string operator()(const Resign& one) const { return "the resignation from " + one.name; }
   std::string operator()(const Downgrade& one) const { return "the downgrade of " + one.name; }
-  std::string operator()(const Proclaim& one) const { return "the proclamation of " + one.name; }
-  std::string operator()(const HandOver& one) const { return "handing over " + one.name; }
+  std::string operator()(const Proclaim& one) const { return "the proclamation in " + one.name; }
+  std::string operator()(const HandOver& one) const { return "the hand-over of " + one.name; }
   std::string operator()(const BreakLock& one) const { return "the break of " + one.name; }
-  std::string operator()(const Forget& one) const { return "forgetting '" + one.key + "'"; }
+  std::string operator()(const Forget& one) const { return "the Forget of '" + one.key + "'"; }
   std::string operator()(const FinishAttempt& one) const {
-    return "the outcome of '" + one.key + "'";
+    return "storing the outcome of '" + one.key + "'";
   }
   template <typename T>
   std::string operator()(const T& one) const {
-    if constexpr (kIsAttemptCommand<T>) return "a step of '" + one.key + "'";
+    if constexpr (kIsAttemptCommand<T>) return "the Checkpoint or Extend of '" + one.key + "'";
     return "the call";
   }
 };
@@ -123,23 +124,24 @@ absl::Status NotDoneStatus(const Operation& operation, const absl::Status& why) 
 }
 
 absl::Status UncertainStatus(const Operation& operation, const absl::Status& why) {
-  return absl::UnknownError(absl::StrCat("no answer will come to ",
-                                         std::visit(DescribeOperation(), operation),
-                                         ": it happened, or it did not (", why.message(), ")"));
+  return absl::UnknownError(absl::StrCat(
+      std::visit(DescribeOperation(), operation),
+      " may or may not have taken effect: no answer will arrive (", why.message(), ")"));
 }
 
 absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
                             const absl::Status& trouble) {
-  return absl::DeadlineExceededError(absl::StrCat(
-      "no answer to ", std::visit(DescribeOperation(), operation), " within ",
-      absl::FormatDuration(timeout), trouble.ok() ? "" : " (", trouble.message(),
-      trouble.ok() ? "" : ")", "; it goes on in the background until the lease is over"));
+  return absl::DeadlineExceededError(
+      absl::StrCat("no answer to ", std::visit(DescribeOperation(), operation), " within ",
+                   absl::FormatDuration(timeout), trouble.ok() ? "" : " (", trouble.message(),
+                   trouble.ok() ? "" : ")",
+                   "; the client keeps trying in the background until the session ends"));
 }
 
 absl::Status RefusalStatus(const Reply& reply) {
   switch (reply.code) {
     case ReplyCode::kOk:
-      return absl::InternalError("the cluster's answer has another form than the command asks for");
+      return absl::InternalError("the cluster's reply has the wrong type for this command");
     case ReplyCode::kSessionEnded:
       return absl::FailedPreconditionError(absl::StrCat(reply.message, "; open a new session"));
     case ReplyCode::kWrongKey:
@@ -176,12 +178,12 @@ absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld
         absl::StrCat(of, DescribeHoldBack(which, held.held_back_ns, held.delay)));
   }
   if (held.holder.session == 0) {
-    return absl::AbortedError(absl::StrCat(of, which, " is being handed over; ",
-                                           DescribeWaiters(held.waiting, " before you")));
+    return absl::AbortedError(
+        absl::StrCat(of, which, " is being handed over; ", DescribeWaiters(held.waiting)));
   }
   return absl::AbortedError(absl::StrCat(of, which, is_election ? " is led by " : " is held by ",
                                          DescribeHolder(held.holder), "; ",
-                                         DescribeWaiters(held.waiting, " before you")));
+                                         DescribeWaiters(held.waiting)));
 }
 
 absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::Duration wait,
@@ -198,18 +200,18 @@ absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::
   }
   return absl::AbortedError(
       absl::StrCat(name, is_election ? " was not won within " : " was not acquired within ",
-                   absl::FormatDuration(wait), "; when the wait began, ", then, ", and ",
-                   DescribeWaiters(queued.ahead, " before you")));
+                   absl::FormatDuration(wait), "; when the wait began, ", then, ", with ",
+                   DescribeWaiters(queued.ahead)));
 }
 
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last) {
   if (last.code() == absl::StatusCode::kResourceExhausted) {
-    return WithRetryAfter(
-        absl::ResourceExhaustedError(absl::StrCat("nothing came of ", name, ": ", last.message())),
-        RetryAfter(last));
+    return WithRetryAfter(absl::ResourceExhaustedError(
+                              absl::StrCat("the request for ", name, " failed: ", last.message())),
+                          RetryAfter(last));
   }
-  std::string message = absl::StrCat("nothing came of ", name, ": no cluster answered within ",
-                                     absl::FormatDuration(wait));
+  std::string message = absl::StrCat(
+      "the request for ", name, " failed: no cluster answered within ", absl::FormatDuration(wait));
   if (!last.ok()) absl::StrAppend(&message, " (", last.message(), ")");
   return absl::UnavailableError(message);
 }
@@ -217,14 +219,14 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
 std::string DescribeAttempt(const AttemptInProgress& progress) {
   if (progress.held_back_ns > 0) {
     return absl::StrCat(
-        "for another ", Seconds(progress.held_back_ns),
+        "no attempt can start for another ", Seconds(progress.held_back_ns),
         progress.delay == 0
-            ? " this new cluster starts no attempt, so that those of an earlier one run out"
-            : " nobody gets its lock, whose last holder was lost and had asked for a lock_delay");
+            ? ", as this cluster is new and waits for the leases of an earlier cluster to expire"
+            : ", as the last holder of its lock lost it and had set a lock_delay");
   }
-  const std::string waiting = DescribeWaiters(progress.ahead, "");
-  if (progress.holder.session == 0) return absl::StrCat("nobody attempts it now; ", waiting);
-  return absl::StrCat("it is attempted by ", DescribeHolder(progress.holder), "; ", waiting);
+  const std::string waiting = DescribeWaiters(progress.ahead);
+  if (progress.holder.session == 0) return absl::StrCat("no attempt is running; ", waiting);
+  return absl::StrCat("it is being run by ", DescribeHolder(progress.holder), "; ", waiting);
 }
 
 absl::Status BrokenStatus(absl::string_view what, absl::string_view name, absl::string_view by) {
@@ -233,19 +235,17 @@ absl::Status BrokenStatus(absl::string_view what, absl::string_view name, absl::
       absl::StrCat(what, name, " was ", by.empty() ? "broken by an administrator" : by));
 }
 
-absl::Status ShutDownStatus() {
-  return absl::CancelledError("this coordinator was shut down, as its service stops");
-}
+absl::Status ShutDownStatus() { return absl::CancelledError("this coordinator was shut down"); }
 
 absl::Status ForkedStatus() {
   return absl::FailedPreconditionError(
-      "this process was forked from the one that opened the session: open a coordinator of its own "
-      "here");
+      "this handle belongs to the parent process: open a new coordinator after fork()");
 }
 
 absl::Status EmptyStatus() {
   return absl::FailedPreconditionError(
-      "this handle is empty: get one from a Coordinator or a Session");
+      "this handle is empty (default-constructed, moved from or released): get a new one from a "
+      "Coordinator or a Session");
 }
 
 }  // namespace tenure::client_internal

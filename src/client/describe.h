@@ -27,7 +27,7 @@ absl::Status UncertainStatus(const Operation& operation, const absl::Status& why
 absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
                             const absl::Status& trouble);
 
-// "invoices/42 is held by host-3 (session 7340041, token 1841) for 12.4 s; 3 are waiting before
+// "invoices/42 is held by host-3 (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of
 // you". `is_election`: `name` names an election.
 absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held);
 // Like HeldStatus, for a wait that timed out. Describes the lock as it was when the wait began.
@@ -36,7 +36,7 @@ absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::
 // The cluster never answered the wait. `last` is the last failure, or OK.
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last);
 
-// "host-3 (session 7340041, token 1841) has been running it for 12.4 s; 3 are waiting".
+// "it is being run by host-3 (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of you".
 std::string DescribeAttempt(const AttemptInProgress& progress);
 
 // A grant was revoked: "invoices/42 was broken by root@ops (session 7340041): it is stuck".

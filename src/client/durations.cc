@@ -15,7 +15,7 @@ absl::Status CheckFields(const T& command) {
     const absl::Duration delay = absl::Nanoseconds(command.delay_ns);
     if (delay < absl::ZeroDuration() || delay > absl::Hours(1)) {
       return absl::InvalidArgumentError(
-          "a lock_delay must not be negative, and lasts an hour at most: zero means no delay");
+          "a lock_delay must be between zero (no delay) and one hour");
     }
   }
   if constexpr (requires { command.deadline_ns; }) {
@@ -27,7 +27,7 @@ absl::Status CheckFields(const T& command) {
   if constexpr (requires { command.retention_ns; }) {
     if (command.retention_ns <= 0) {
       return absl::InvalidArgumentError(
-          "a retention must be above zero: give the time within which callers may retry");
+          "a retention must be above zero: set it to the time within which callers may retry");
     }
   }
   return absl::OkStatus();
@@ -52,7 +52,8 @@ absl::Status CheckDurations(const SessionOptions& options) {
         "a session's TTL must be positive and finite, not ", absl::FormatDuration(options.ttl)));
   }
   if (std::isnan(options.clock_drift_max)) {
-    return absl::InvalidArgumentError("clock_drift_max is not a number: give it 0.01 for 1 %");
+    return absl::InvalidArgumentError(
+        "clock_drift_max is not a number: set it to a fraction, such as 0.01 for 1 %");
   }
   return absl::OkStatus();
 }

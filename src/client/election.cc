@@ -110,7 +110,7 @@ absl::Status Leadership::status() const {
   absl::Status status = grant_->status();
   if (!status.ok() || state_->lead.owned()) return status;
   return absl::FailedPreconditionError(
-      absl::StrCat("the lead of ", grant_->name(), " is given to a successor"));
+      absl::StrCat("the lead of ", grant_->name(), " is being handed over to a successor"));
 }
 
 absl::Status Leadership::Proclaim(TextArg value, DurationArg timeout) {
@@ -123,8 +123,8 @@ void Leadership::Proclaim(TextArg value, DurationArg timeout, Done done) {
   if (state_->proclaiming.exchange(true, std::memory_order_acq_rel)) {
     return grant_->core()->callbacks().Refuse(
         std::move(done),
-        absl::UnavailableError(absl::StrCat("an earlier proclamation of ", grant_->name(),
-                                            " is still under way; try again")));
+        absl::UnavailableError(absl::StrCat("an earlier Proclaim in ", grant_->name(),
+                                            " is still in progress; try again")));
   }
   grant_->core()->Start(client_internal::NewChange(
       tenure::Proclaim{grant_->name(), grant_->token(), std::string(value)}, timeout,
@@ -156,9 +156,9 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
   // Lend() makes Valid() false before the command is sent.
   if (!state_->lead.Lend()) {
     return grant_->core()->callbacks().Refuse(
-        std::move(done),
-        absl::FailedPreconditionError(
-            absl::StrCat("the lead of ", grant_->name(), " is being handed over already, or was")));
+        std::move(done), absl::FailedPreconditionError(absl::StrCat(
+                             "the lead of ", grant_->name(),
+                             " is already being handed over, or has been handed over")));
   }
   // Only a definite refusal makes the Leadership valid again. After an uncertain outcome it stays
   // invalid, and the cluster frees the election at the latest when the session ends.

@@ -71,8 +71,7 @@ using client_internal::EncodeFailure;
 using Done = client_internal::StatusDone;
 
 absl::Status FinishedStatus(absl::string_view key) {
-  return absl::AbortedError(
-      absl::StrCat("this attempt at '", key, "' has been given an outcome already"));
+  return absl::AbortedError(absl::StrCat("this attempt at '", key, "' already has an outcome"));
 }
 
 const client_internal::SessionGroup* GroupOf(const client_internal::AttemptCore* core) {
@@ -173,9 +172,9 @@ void Step(client_internal::AttemptCore& core, Operation step, absl::Duration tim
   }
   if (core.progress->stepping.exchange(true, std::memory_order_acq_rel)) {
     return core.grant.core()->callbacks().Refuse(
-        std::move(done),
-        absl::UnavailableError(absl::StrCat("an earlier Checkpoint or Extend of '",
-                                            core.grant.name(), "' is still under way; try again")));
+        std::move(done), absl::UnavailableError(absl::StrCat("an earlier Checkpoint or Extend of '",
+                                                             core.grant.name(),
+                                                             "' is still in progress; try again")));
   }
   core.grant.core()->Start(client_internal::NewChange(
       std::move(step), timeout, std::move(done),
@@ -217,7 +216,8 @@ absl::Status Attempt::Fail(const absl::Status& failure, DurationArg timeout) {
 }
 void Attempt::Fail(const absl::Status& failure, DurationArg timeout, Done done) {
   if (failure.ok()) {
-    return RunCallback(done, absl::InvalidArgumentError("a failure must not be OK: use Complete"));
+    return RunCallback(
+        done, absl::InvalidArgumentError("Fail needs an error status: use Complete for a success"));
   }
   Finish(Outcome::kFailed, EncodeFailure(failure), timeout, std::move(done));
 }
@@ -359,7 +359,8 @@ class Execution : public std::enable_shared_from_this<Execution> {
   ~Execution() {
     if (!Claim()) return;
     Return(
-        absl::UnknownError("the operation was dropped without a result: its attempt is abandoned"));
+        absl::UnknownError("the operation's finish callback was destroyed without being called: "
+                           "the attempt is abandoned"));
   }
 
   void Run(Function fn) {

@@ -42,7 +42,8 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
       lock.unlock();
       return handle_->callbacks().Refuse(
           std::move(done), absl::FailedPreconditionError(absl::StrCat(
-                               "another Next for ", handle_->name(), " is under way")));
+                               "another Next for ", handle_->name(),
+                               " is in progress; call Next again when it has returned")));
     }
     news = Pop(lock);
     busy_ = !news.has_value();
@@ -93,7 +94,7 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
       const absl::Duration left = TimeLeft(request);
       return Ask(left, std::move(request));
     }
-    why = absl::AbortedError(absl::StrCat("nothing happened to ", handle_->name(), " within ",
+    why = absl::AbortedError(absl::StrCat(handle_->name(), " did not change within ",
                                           absl::FormatDuration(call.timeout())));
   }
   // If the implicit session was lost, resume on a new session from the same revision. A caller with

@@ -47,7 +47,7 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   if (cancel.stop_requested()) {
     const std::string what = NameOf(call->operation());
     return Call::Fail(*callbacks_, call, self,
-                      absl::CancelledError("cancelled before asking for " + what),
+                      absl::CancelledError("cancelled before requesting " + what),
                       /*caller_notified=*/false);
   }
   Require(!std::exchange(call->started_, true), "a call is started once");
@@ -78,7 +78,8 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
     holds_back_.store(true, std::memory_order_relaxed);
   } else {
     refused = absl::ResourceExhaustedError(absl::StrCat(
-        kHeldBackMax, " calls of this session wait to be sent; try again when some are answered"));
+        kHeldBackMax,
+        " calls of this session are waiting to be sent; try again when some are answered"));
   }
   if (lock.owns_lock()) lock.unlock();
   if (!refused.ok())

@@ -25,8 +25,8 @@ void SessionCore::OnTimer() {
   const Instant now = loop().Now();
   if (open_done_ && now.Reached(open_deadline_)) {
     lock.unlock();
-    return FinishOpening(
-        absl::UnavailableError("the session was opened, but could not be renewed"));
+    return FinishOpening(absl::UnavailableError(
+        "the session was opened, but its first renewal did not succeed within open_timeout"));
   }
   if (lease_.Over(now) && !open_done_) {
     const absl::Status why = WhyOver();
@@ -44,7 +44,7 @@ absl::Status SessionCore::WhyOver() const {
   if (!lease_.Over(loop().Now())) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "session ", id(),
-      " was lost: no renewal was answered for the time of its lease; open a new session"));
+      " was lost: its lease expired before a renewal was answered; open a new session"));
 }
 
 void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {

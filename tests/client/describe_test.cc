@@ -15,9 +15,9 @@ LockHolder HostThree() { return {7, 9, "host-3", "", 1'500'000'000}; }
 
 TEST(DescribeTest, AttemptMessageSaysWhatBlocksTheKey) {
   EXPECT_EQ(DescribeAttempt({.holder = HostThree(), .ahead = 1}),
-            "it is attempted by host-3 (session 7, token 9) for 1.5 s; 1 is waiting");
-  EXPECT_EQ(DescribeAttempt({}), "nobody attempts it now; nobody else is waiting");
-  EXPECT_THAT(DescribeAttempt({.held_back_ns = 1}), HasSubstr("new cluster"));
+            "it is being run by host-3 (session 7, token 9) for 1.5 s; 1 waiter ahead of you");
+  EXPECT_EQ(DescribeAttempt({}), "no attempt is running; no waiters ahead of you");
+  EXPECT_THAT(DescribeAttempt({.held_back_ns = 1}), HasSubstr("this cluster is new"));
   EXPECT_THAT(DescribeAttempt({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
 }
 
@@ -26,9 +26,9 @@ TEST(DescribeTest, LockMessageSaysWhatBlocksTheLock) {
     return std::string(HeldStatus("a", /*is_election=*/false, held).message());
   };
   EXPECT_EQ(tried({.holder = HostThree(), .waiting = 2}),
-            "a is held by host-3 (session 7, token 9) for 1.5 s; 2 are waiting before you");
+            "a is held by host-3 (session 7, token 9) for 1.5 s; 2 waiters ahead of you");
   EXPECT_EQ(tried({.name = "b"}),
-            "a was not acquired: b is being handed over; nobody else is waiting");
+            "a was not acquired: b is being handed over; no waiters ahead of you");
   EXPECT_THAT(tried({.held_back_ns = 1}), HasSubstr("this cluster is new"));
   EXPECT_THAT(tried({.held_back_ns = 1, .delay = 5}), HasSubstr("lock_delay"));
 
