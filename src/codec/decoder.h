@@ -36,10 +36,12 @@ class Input {
   // Returns 0 at the end of the input.
   TENURE_INLINE std::uint32_t NextTag() {
     if (empty()) return 0;
+    // A one-byte tag is 8 to 127. As a signed char, a byte with the continuation bit is negative.
     if (static_cast<signed char>(*at_) >= 8) return static_cast<unsigned char>(*at_++);
     return static_cast<std::uint32_t>(Pass(LongTag(at_, end_)));
   }
   TENURE_INLINE std::uint64_t Varint() {
+    // A byte without the continuation bit is the whole varint.
     if (at_ != end_ && static_cast<signed char>(*at_) >= 0) {
       return static_cast<unsigned char>(*at_++);
     }
@@ -58,7 +60,7 @@ class Input {
     return {at_ - length, static_cast<std::size_t>(length)};
   }
   void Skip(std::uint32_t tag) {
-    switch (tag & 7) {
+    switch (tag & 7) {  // the low three bits are the wire type: see Tag()
       case kVarint:
         Varint();
         return;
@@ -94,30 +96,43 @@ class Input {
     return LittleEndian(word);
   }
   [[gnu::noinline]] static Number LongTag(const char* at, const char* end) {
-    // Fast path for two-byte tags, which the alternatives of a oneof have.
+    // Fast path for two-byte tags, which the alternatives of a oneof have. Only the first byte has
+    // the continuation bit. The second is not 0, so the tag is at least 128.
     if (end - at >= 2 && static_cast<signed char>(at[0]) < 0 &&
         static_cast<signed char>(at[1]) > 0) {
       return {static_cast<std::uint64_t>((at[0] & 0x7f) | at[1] << 7), at + 2};
     }
     const Number tag = VarintByBytes(at, end, 0, 0);
-    // Rejects field number 0, and tags of more than 32 bits.
+    // A tag is 8 to 2^32 - 1, because field numbers start at 1. One unsigned comparison checks both
+    // bounds: a value below 8 wraps around.
     return tag.value - 8 > 0xffff'ffff - 8 ? Number() : tag;
   }
   // Reads a varint of more than one byte. Sequence numbers have two or three bytes. Session ids,
-  // tokens and revisions have eight, which are decoded as one word.
+  // tokens and revisions have eight, which are decoded as one word. Each byte holds 7 bits of the
+  // value, lowest first. Its top bit is the continuation bit: set if another byte follows.
   [[gnu::noinline]] static Number LongVarint(const char* at, const char* end) {
     if (end - at < 8) return VarintByBytes(at, end, 0, 0);
     std::uint64_t word = Word(at);
+    // Two or three bytes: the second or the third byte has no continuation bit. Shifting byte n
+    // right by n bits, counted from 0, closes the gaps that the continuation bits leave.
     if ((word & 0x80'8000) != 0x80'8000) {
       const std::uint64_t two = (word & 0x7f) | (word >> 1 & 0x3f80);
       return (word & 0x8000) == 0 ? Number{two, at + 2}
                                   : Number{two | (word >> 2 & 0x1f'c000), at + 3};
     }
+    // `ends` has one bit for each byte without a continuation bit. Its lowest bit marks the
+    // varint's last byte.
     const std::uint64_t ends = ~word & kMoreBits;
+    // The mask covers all bits up to that lowest bit, or all 64 if `ends` is 0. So this clears the
+    // bytes after the varint.
     word &= ends ^ (ends - 1);
+    // Three steps join neighbouring groups of bits. First, 8 groups of 7 bits become 4 of 14.
     word = (word & 0x007f'007f'007f'007f) | (word >> 1 & 0x3f80'3f80'3f80'3f80);
+    // Then 2 groups of 28 bits. Each upper group x has to move down two bits: x - 3 * (x / 4).
     word -= (word >> 2 & 0x0fff'c000'0fff'c000) * 3;
+    // Then one group of 56 bits.
     word = (word & 0xffff'ffff) | word >> 32 << 28;
+    // A varint of nine or ten bytes continues after the word.
     if (ends == 0) return VarintByBytes(at + 8, end, word, 56);
     return {word, at + std::countr_zero(ends) / 8 + 1};
   }
@@ -276,8 +291,10 @@ class Decoder {
       Fail();
     return room;
   }
+  // Returns `value` as an E. Above `max`, returns E{} and sets Decoded::unknown.
   template <typename E>
   E Chosen(std::uint64_t value, E max) {
+    // Like protobuf, ignores the upper 32 bits of an enum.
     if (static_cast<std::uint32_t>(value) <= static_cast<std::uint32_t>(max)) {
       return static_cast<E>(value);
     }
@@ -345,6 +362,7 @@ class Decoder {
 
   template <typename... Alternatives>
   TENURE_INLINE void TakeAlternative(std::variant<Alternatives...>& field) {
+    // A tag is the field number times 8, plus the wire type.
     if ((tag_ & 7) != kBytes) return;
     Input rest = in_;
     if (!ReadOneOf(rest.Bytes(), field, *shared_, tag_ >> 3, /*first=*/alternatives_ == 0)) return;
@@ -376,12 +394,12 @@ class Decoder {
   static bool ReadAs(absl::string_view bytes, Variant& field, Shared& shared, std::uint32_t number,
                      bool first) {
     T* const earlier = std::get_if<T>(&field);
-    T& chosen = earlier != nullptr ? *earlier : field.template emplace<T>();
-    if constexpr (IsOneOf<T>) return ReadOneOf(bytes, chosen, shared, number, first);
+    T& alternative = earlier != nullptr ? *earlier : field.template emplace<T>();
+    if constexpr (IsOneOf<T>) return ReadOneOf(bytes, alternative, shared, number, first);
     if constexpr (IsRecord<T>) {
       // Protobuf merges an alternative that comes twice in a row.
-      if (first || earlier == nullptr) WithFields(chosen, Absent());
-      Read(bytes, chosen, shared);
+      if (first || earlier == nullptr) WithFields(alternative, Absent());
+      Read(bytes, alternative, shared);
     }
     return true;
   }

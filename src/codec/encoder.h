@@ -143,15 +143,20 @@ class Encoder {
   // Sequence numbers have two or three bytes. Session ids, tokens and revisions have eight, which
   // are encoded as one word.
   [[gnu::noinline]] static char* LongVarint(char* to, std::uint64_t value) {
+    // Two or three bytes. Adding the upper bits to the value shifts them left by one, which makes
+    // room for a continuation bit.
     if (value >> 21 == 0) {
       const std::uint64_t two = (value + (value & ~std::uint64_t{0x7f})) | 0x80;
       if (value >> 14 == 0) return Word(to, two) + 2;
       return Word(to, (two + (two & ~std::uint64_t{0x7fff})) | 0x8000) + 3;
     }
+    // Spreads 56 bits into 2 groups of 28, then 4 of 14, then 8 of 7: the reverse of
+    // Input::LongVarint(). Adding 3 * x to x shifts it left by two, and adding x by one.
     std::uint64_t word = (value & 0x0fff'ffff) | (value << 4 & 0x0fff'ffff'0000'0000);
     word += (word & 0x0fff'c000'0fff'c000) * 3;
     word += word & 0x3f80'3f80'3f80'3f80;
     if (value >> 56 != 0) return Varint(Word(to, word | kMoreBits) + sizeof word, value >> 56);
+    // Sets the continuation bit in each used byte but the last.
     const int unused_bytes = std::countl_zero(word) / 8;
     return Word(to, word | kMoreBits >> (8 * unused_bytes + 8)) + sizeof word - unused_bytes;
   }

@@ -98,8 +98,10 @@ constexpr std::uint64_t LittleEndian(std::uint64_t word) {
 
 // ---- Wrappers for fields with a special encoding
 
-// In each wrapper, Put() writes the field and Take() reads it. Clear() sets the value that the
+// In each wrapper, Write() encodes the field and Read() decodes it. Clear() sets the value that the
 // field's absence on the wire means, which can differ from its C++ default.
+
+// Holds the place of a removed or unused field number.
 struct Gone {
   void Put(auto& /*out*/, int /*number*/) const {}
   void Clear() {}

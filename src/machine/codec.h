@@ -37,7 +37,7 @@ absl::StatusOr<SessionEvent> DecodeEvent(absl::string_view bytes);
 
 // Appends an encoded command to the payload of a log entry.
 void AppendToPayload(absl::string_view command, std::string* payload);
-// Decodes and visits one command after the other. Stops at the first error.
+// Decodes and visits the payload's commands in order. Stops at the first error.
 absl::Status ForEachCommand(absl::string_view payload, std::uint32_t newest,
                             absl::FunctionRef<void(const Command&)> visit);
 

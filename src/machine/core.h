@@ -46,9 +46,10 @@ inline constexpr Revision kRevisionMax = Revision{1} << 53;  // safe in JSON
 inline constexpr std::uint32_t kPageMax = 1000;
 inline constexpr std::size_t kPageBytesMax = 1 << 20;
 
-// From this version on, each new revision satisfies `revision % kSeats == Core::seat`. A recovered
-// cluster takes a different seat than its predecessor. So the two never issue the same token, even
-// if both keep running. These seats are unrelated to those of a semaphore.
+// From this version on, a cluster issues only revisions of its own *lane*: each new revision
+// satisfies `revision % kLanes == Core::seat`. A recovered cluster takes a different lane than its
+// predecessor. So the two never issue the same token, even if both keep running. The field is named
+// `seat` as in snapshot.proto, and is unrelated to the seats of a semaphore.
 inline constexpr std::uint32_t kSeatsVersion = 2;
 inline constexpr Revision kSeats = 8;
 
@@ -85,7 +86,7 @@ struct Core {
 
   // The events of the entry being applied.
   std::vector<SessionEvent> events;
-  std::uint64_t budget = 0;  // steps of clean-up that this entry may still take
+  std::uint64_t budget = 0;  // clean-up steps left for this entry
 
   // Copy-on-write for snapshots. Each snapshot raises `epoch`. An object with the current epoch is
   // either saved already or newer than the snapshot. A table must call Touch() before it changes or

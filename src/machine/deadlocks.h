@@ -1,4 +1,4 @@
-// Cycles of owners that wait for each other.
+// Deadlock detection: finds cycles of owners that wait for each other.
 #ifndef TENURE_MACHINE_DEADLOCKS_H_
 #define TENURE_MACHINE_DEADLOCKS_H_
 
@@ -16,7 +16,7 @@ struct Lock;
 struct Session;
 struct Wait;
 
-// The waits of owners that have a name, by session, owner and id.
+// The waits of named owners, keyed by session, owner and wait id.
 using NamedWaits = std::map<std::tuple<SessionId, std::string, Revision>, const Wait*>;
 
 // One of the locks that a new wait asks for.
@@ -26,8 +26,8 @@ struct WantedLock {
   std::uint64_t permits = 0;
 };
 
-// The cycle that a wait would close if it began. Empty: none was found. Costs a bounded number of
-// steps, in an order that is the same on every member.
+// Returns the cycle that a new wait would close, or an empty list if none is found. The search
+// takes a bounded number of steps, in the same order on every member.
 std::vector<WaitingOwner> FindDeadlock(const NamedWaits& waits, const Session& session,
                                        const std::string& owner,
                                        const std::vector<WantedLock>& wanted);

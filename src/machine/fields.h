@@ -1,5 +1,5 @@
-// The fields of each command, reply, event and stored record: the one place that lists them.
-// src/codec/fields.h has the rules of these lists, and src/proto/tenure/v1 their messages.
+// The only list of the fields of each command, reply, event and stored record. src/codec/fields.h
+// has the rules for these lists. src/proto/tenure/v1 has the matching protobuf messages.
 #ifndef TENURE_MACHINE_FIELDS_H_
 #define TENURE_MACHINE_FIELDS_H_
 

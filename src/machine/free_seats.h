@@ -10,7 +10,8 @@
 
 namespace tenure::machine {
 
-// Costs O(log n) for each range taken or returned. n is at most the number of held ranges plus one.
+// Costs O(log n) for each range allocated or released. n is at most the number of held ranges plus
+// one.
 class FreeSeats {
  public:
   FreeSeats() = default;
@@ -19,9 +20,9 @@ class FreeSeats {
     if (total != 0) ranges_.emplace(0, total);
   }
 
-  // Takes the `count` lowest free seats. That many must be free.
+  // Allocates the `count` lowest free seats. That many must be free.
   std::vector<SeatRange> Take(std::uint64_t count);
-  // Takes exactly `seats`. Returns false and changes nothing if one of them is not free.
+  // Allocates exactly `seats`. Returns false and changes nothing if one of them is not free.
   bool Take(const SeatRange& seats);
   void GiveBack(const SeatRange& seats);
 

@@ -28,7 +28,7 @@ std::string KeyName(absl::string_view scope, absl::string_view key);
 // queue, and the other waits are about to leave theirs.
 using WaitSet = std::vector<Wait*>;
 
-// The key that a Begin with a lock attempts once it has the lock.
+// The key on which a Begin with a lock starts its attempt, once the lock is granted.
 struct WantedKey {
   std::string name;  // see KeyName()
   std::string fingerprint;
@@ -161,13 +161,13 @@ struct Lock {
     return shares != nullptr && (!shares->holders.empty() || shares->delayed_until_ns != 0);
   }
   bool in_use() const { return held.session != nullptr || !queue.empty() || shared_or_delayed(); }
-  // True if an observer waits for the next change or outcome, or is about to be told of one.
+  // True if an observer waits for the next change or outcome, or is about to be notified.
   bool watched() const {
     return history != nullptr && (!history->observers.empty() || history->untold != 0);
   }
   // True if a key has waiters, observers or a deferred grant. Such a key must not be removed.
   bool awaited() const { return !queue.empty() || pending != 0 || watched(); }
-  // True if nothing is left but its history.
+  // True if only the lock's history is left.
   bool idle() const { return !in_use() && pending == 0 && !watched() && key() == nullptr; }
   // Whether the lock counts towards the limits. False while it is kept only for its history.
   bool counted() const { return history == nullptr || history->idle == 0; }

@@ -1,4 +1,4 @@
-// The commands of locks, elections and idempotency keys, one at a time.
+// Executes one command on a lock, election or idempotency key.
 #ifndef TENURE_MACHINE_LOCK_COMMAND_H_
 #define TENURE_MACHINE_LOCK_COMMAND_H_
 

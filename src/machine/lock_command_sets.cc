@@ -1,4 +1,4 @@
-// Several locks at once, all or none.
+// AcquireAll: acquires several locks atomically.
 #include <algorithm>
 #include <memory>
 #include <string>

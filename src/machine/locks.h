@@ -1,4 +1,4 @@
-// How locks, elections and idempotency keys are held, waited for, watched and handed on.
+// Holds, waits, observers and hand-overs of locks, elections and idempotency keys.
 #ifndef TENURE_MACHINE_LOCKS_H_
 #define TENURE_MACHINE_LOCKS_H_
 
@@ -48,14 +48,14 @@ class Locks {
   void Count(const Claim& claim, std::int64_t change);
   // Counts a key's record for the quotas of its client and its name. `sign` is 1 or -1.
   void CountKey(const Lock& key, std::int64_t sign);
-  // Ends the session's wait with that sequence, if it has one, and tells the session why.
+  // Ends the session's wait with that sequence, if there is one, and sends a kDenied event.
   void DenyWait(Session& session, Sequence sequence);
 
   const LockTable& table() const { return table_; }
   const Reads& reads() const { return reads_; }
   bool has_pending() const { return !pending_.empty(); }
   bool has_untold() const { return !untold_.empty(); }
-  // When RunTimers() has anything to do next; kWaitForever: never.
+  // When the next timer is due; kWaitForever: never.
   std::int64_t next_due_ns() const { return timers_.next_due_ns(); }
 
   // These restore a snapshot. Call them in this order: all locks, their exclusive holders, the
@@ -156,6 +156,7 @@ class Locks {
   void Expire(Lock& key, std::uint64_t& steps);
   void RemoveKey(Lock& key);
   // Whether an attempt with `lock` could start now. `key` and `lock` are null if they do not exist.
+  // kConflict: the key has another fingerprint, or an attempt that does not hold `lock`.
   enum class Chance { kFree, kDone, kElsewhere };
   static Chance ChanceOf(const Lock* key, absl::string_view fingerprint, const Lock* lock);
   Chance ChanceOf(const WantedKey& wanted, const Lock& lock) const;

@@ -1,4 +1,4 @@
-// How locks are held, waited for and handed on, whichever command asked for them.
+// Waits, holds and hand-overs of locks, shared by all commands.
 #include <algorithm>
 #include <memory>
 #include <string>

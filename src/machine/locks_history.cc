@@ -1,4 +1,4 @@
-// What happened to locks and elections, for observers.
+// The change history of locks and elections, and the notification of their observers.
 #include <algorithm>
 #include <utility>
 #include <vector>

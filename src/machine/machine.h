@@ -1,6 +1,6 @@
-// The state machine: everything that Tenure coordinates, as one deterministic value. It takes
-// entries of commands in log order and yields replies and events. It reads no clock: time is the
-// stamp that each entry carries. Equal logs make equal machines, byte for byte (StateHash).
+// The deterministic state machine that holds everything Tenure coordinates. It applies entries of
+// commands in log order and yields replies and events. Its only clock is the stamp that each entry
+// carries. Equal logs give equal states (see StateHash).
 #ifndef TENURE_MACHINE_MACHINE_H_
 #define TENURE_MACHINE_MACHINE_H_
 
@@ -33,10 +33,10 @@ struct Limits {
   std::uint64_t name_bytes_max = 512;
   std::uint64_t value_bytes_max = 4096;
   std::uint64_t label_bytes_max = 256;
-  std::uint64_t cleanup_per_entry = 1000;  // hand-overs and removals, at most, in one entry
+  std::uint64_t cleanup_per_entry = 1000;  // the most hand-overs and removals in one entry
   std::uint64_t elections_max = 100'000;   // led or campaigned for
   std::uint64_t observers_per_name_max = 100'000;
-  std::uint64_t changes_kept = 32;  // of each election, for observers
+  std::uint64_t changes_kept = 32;  // per election, for observers
   std::uint64_t keys_max = 1'000'000;
   // Limits the total size of recovery points and responses. At the limit new keys are refused, but
   // existing keys may still finish.
@@ -44,7 +44,7 @@ struct Limits {
   std::uint64_t response_bytes_max = 64 << 10;
   std::int64_t retention_max_ns = 30 * std::int64_t{86'400'000'000'000};
   std::uint64_t permits_max = 1'000'000;  // of one semaphore
-  std::uint64_t locks_at_once_max = 64;   // names of one AcquireAll
+  std::uint64_t locks_at_once_max = 64;   // locks in one AcquireAll
 
   friend bool operator==(const Limits&, const Limits&) = default;
 };
@@ -57,10 +57,10 @@ struct Genesis {
   Limits limits;
 };
 
-// kInvalidArgument, with the reason, if no machine can start with it.
+// kInvalidArgument, with the reason, if a machine cannot start from this genesis.
 absl::Status CheckGenesis(const Genesis& genesis);
 
-// What applying one entry yields.
+// The result of applying one entry.
 struct Applied {
   std::vector<Reply> replies;        // one for each command, in order
   std::vector<SessionEvent> events;  // in order of their revisions
@@ -78,7 +78,7 @@ class Machine {
   Machine(Machine&&) noexcept;
   Machine& operator=(Machine&&) noexcept;
 
-  // Entry 1. An error if the genesis is malformed: the member must stop.
+  // Applies entry 1. Returns an error if the genesis is malformed; the member must then stop.
   absl::Status Start(const Genesis& genesis, std::int64_t stamp_ns);
 
   // Starts a new cluster from this state, after the earlier cluster lost its majority and perhaps
@@ -87,8 +87,8 @@ class Machine {
   // continue from `genesis.first_revision`, or if that is too low, from far above the last one. If
   // `genesis.grants_from_ns` is above 0, grants pause for that long from now. The pause is longer
   // if this machine's maximum TTL exceeds that of `genesis`. The rest of `genesis` is ignored.
-  // `place` is the surviving member's number in the earlier cluster. It selects the new cluster's
-  // revisions: see kSeatsVersion.
+  // `lane_offset` is the surviving member's number in the earlier cluster. It selects the new
+  // cluster's lane of revisions: see kLanesVersion.
   absl::StatusOr<Applied> BeginAnew(const Genesis& genesis, std::int64_t stamp_ns,
                                     std::uint64_t place = 0);
 
@@ -115,10 +115,10 @@ class Machine {
   std::vector<SessionEvent> EventsAfter(SessionId session, Revision after) const;
   // Whether the session exists and was opened with another key.
   bool HasAnotherKey(SessionId session, const InstanceKey& key) const;
-  // Who opened a session, also one that has ended lately. Valid until the next entry.
+  // The client that opened a live or recently ended session. Valid until the next entry.
   struct Opener {
     InstanceKey key;
-    absl::string_view client;  // empty: it proved no name
+    absl::string_view client;  // empty: the client is not authenticated
   };
   std::optional<Opener> OpenerOf(SessionId session) const;
   // What a session waits for or watches, by sequence. A wait for several names appears once for
@@ -132,7 +132,7 @@ class Machine {
     std::vector<Name> waits;
     std::optional<Sequence> more_after;  // absent: this is the last page
   };
-  // Begins behind the sequence `after`. Each hold or wait that it passes takes one of `steps`.
+  // Lists the waits after the sequence `after`. Each visited hold or wait costs one of `steps`.
   WaitPage WaitsOf(SessionId session, Sequence after, std::uint64_t& steps) const;
   // How many holds and waits the session has. Absent unless it is alive and was opened with `key`.
   std::optional<std::uint64_t> ClaimsOf(SessionId session, const InstanceKey& key) const;
@@ -142,7 +142,7 @@ class Machine {
   std::uint64_t session_count() const;
   std::uint64_t lock_count() const;      // held, waited for, watched or delayed
   std::uint64_t election_count() const;  // led or campaigned for
-  std::uint64_t key_count() const;       // of operations, in whatever state
+  std::uint64_t key_count() const;       // idempotency keys, in any state
   std::int64_t grants_from_ns() const;
   const Limits& limits() const;
   const std::vector<Quota>& quotas() const;
@@ -166,7 +166,7 @@ class Machine {
   // Returns null while an earlier encoder is neither finished nor destroyed.
   std::unique_ptr<SnapshotEncoder> Freeze();
 
-  class Impl;  // for machine/ alone
+  class Impl;  // used only within src/machine
 
  private:
   friend class SnapshotDecoder;

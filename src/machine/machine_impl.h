@@ -1,4 +1,4 @@
-// The inside of Machine: for machine.cc, and for snapshots.
+// The implementation of Machine, shared by machine.cc and the snapshot code.
 #ifndef TENURE_MACHINE_MACHINE_IMPL_H_
 #define TENURE_MACHINE_MACHINE_IMPL_H_
 

@@ -16,13 +16,13 @@
 
 namespace tenure::machine {
 
-// From this version on, there are quotas.
+// The first machine version that has quotas.
 inline constexpr std::uint32_t kQuotasVersion = 2;
 // From this version on, a quota of bytes counts a key's whole record: also its scope, name and
 // fingerprint, and kRecordBytes. Earlier versions count only outcomes and recovery points.
 inline constexpr std::uint32_t kWholeRecordsVersion = 3;
 inline constexpr std::int64_t kRecordBytes = 256;
-// From this version on, quotas know a client by its CanonicalName().
+// From this version on, quotas identify a client by its CanonicalName().
 inline constexpr std::uint32_t kCanonicalNamesVersion = 3;
 // Small, because every acquire is checked against all quotas.
 inline constexpr std::size_t kQuotasMax = 64;
@@ -36,7 +36,7 @@ bool IsDnsName(absl::string_view name);
 // A DNS name in lower case (RFC 4343) and without a final dot. Any other name stays as it is.
 // Both functions are part of the rules of kCanonicalNamesVersion.
 std::string CanonicalName(absl::string_view name);
-// The name by which the quotas of that machine version know the client.
+// The name by which the quotas of that machine version identify the client.
 inline std::string QuotaName(absl::string_view client, std::uint32_t version) {
   return version < kCanonicalNamesVersion ? std::string(client) : CanonicalName(client);
 }
@@ -46,7 +46,7 @@ const Quota* QuotaOf(absl::Span<const Quota> quotas, absl::string_view client);
 inline bool Covers(const Quota& quota, absl::string_view name) {
   return quota.of_names && name.substr(0, quota.whose.size()) == quota.whose;
 }
-// For people: "the client orders.example.com".
+// Names the quota's subject for a message, such as "the client orders.example.com".
 std::string Describe(const Quota& quota, absl::string_view client = "");
 
 class Quotas {
@@ -59,8 +59,8 @@ class Quotas {
   bool Has(const Quota& quota) const;  // compares only `of_names` and `whose`
   std::vector<QuotaUse> List() const;
 
-  // Gives the quotas of clients their canonical names. Of two quotas for one client, the one that
-  // has that name already stays, or else the first. Usage must be recounted.
+  // Gives the quotas of clients their canonical names. If one client has several quotas, keeps the
+  // quota whose name is already canonical, or else the first. Usage must be recounted.
   void MakeNamesCanonical();
 
   // These track usage by client and by name prefix. ForgetUse() begins a count by the rules of that
@@ -79,7 +79,7 @@ class Quotas {
   std::vector<Quota> all;  // sorted by (of_names, whose)
 
  private:
-  // One kind of limit, with the words of a refusal.
+  // One kind of limit, with the texts for its refusal message.
   struct Limit {
     Amount amount;
     const char* what;

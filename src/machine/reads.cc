@@ -29,7 +29,7 @@ void DescribeWaiters(const Lock& lock, std::vector<Described>& waiters, Describe
 }
 
 // Fills a page with the entries that follow `after` in the same scope. `holder` is the field whose
-// strings count towards the page's size. `passes` returns true for entries to skip.
+// strings count towards the page's size. `skips` returns true for entries to skip.
 template <typename Described, typename Passes, typename Describe>
 void FillPage(const LockTable& table, const LockTable::Name& after, std::uint32_t limit,
               std::vector<Described>& page, bool& more, LockHolder Described::*holder,

@@ -1,4 +1,4 @@
-// How the tables are filled from a snapshot.
+// Fills the tables from a snapshot.
 #include <algorithm>
 #include <memory>
 #include <utility>

@@ -13,19 +13,19 @@ namespace tenure::machine {
 
 // Keeps each command's reply until the client acknowledges it. All sequences up to the *floor* are
 // acknowledged. Acknowledged sequences above the floor have a slot each. An acknowledged sequence
-// is never executed afterwards, even if its command had not arrived yet. Copying a window costs
-// some bytes a slot, whatever the replies' size.
+// is never executed afterwards, even if its command had not arrived yet. A copy of a window shares
+// the large replies, so it costs a fixed number of bytes per slot.
 class SequenceWindow {
  public:
   enum class Fate : std::uint8_t {
     kNew,        // not seen yet
-    kKept,       // executed, and its reply is here
+    kKept,       // executed, and its reply is kept
     kForgotten,  // acknowledged
-    kBeyond,     // farther above the floor than the window reaches
+    kBeyond,     // more than `window` above the floor
   };
 
   Fate Look(Sequence sequence, std::uint64_t window) const;
-  // The kept reply of `sequence`, whose fate is kKept.
+  // The kept reply of `sequence`, whose state must be kKept.
   Reply KeptReply(Sequence sequence) const;
   // Stores the reply for `sequence`, replacing any earlier reply.
   void Keep(Sequence sequence, const Reply& reply);
@@ -44,7 +44,7 @@ class SequenceWindow {
   std::size_t size() const { return slots_.size() - dropped_; }
 
  private:
-  // The commonest replies fit into the slot; all others are kept whole.
+  // The most common replies fit into the slot. Any other reply is kept in `whole`.
   enum class Kind : std::uint8_t { kAcknowledged, kGranted, kReleased, kCancelled, kWhole };
   struct Slot {
     Sequence sequence = 0;

@@ -9,8 +9,8 @@
 namespace tenure::machine {
 namespace {
 
-// How many ended sessions, and replies of theirs, are kept to answer late retries. Part of the
-// rules of machine version 1: not an option, since members must agree.
+// How many ended sessions, and how many of their replies, are kept to answer late retries. Part of
+// the rules of machine version 1. Not an option, because all members must agree.
 constexpr std::size_t kBuriedMax = 1024;
 constexpr std::size_t kBuriedRepliesMax = 16'384;
 

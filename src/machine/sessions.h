@@ -31,7 +31,7 @@ struct Claim : LockRequest {
   Revision token = 0;
   std::int64_t granted_ns = 0;
 };
-// By the command's sequence and the part.
+// Orders claims by the command's sequence, then by part.
 struct ClaimOrder {
   using is_transparent = void;
   struct Key {
@@ -102,13 +102,13 @@ class Sessions {
   void End(Session& session, SessionEnd reason);
   // Ends all sessions whose lease has expired, in (due, id) order.
   void EndDue();
-  // When EndDue() has anything to do next; kWaitForever: no live session is left.
+  // When the next session timer is due; kWaitForever: no live session is left.
   std::int64_t next_due_ns() const { return timers_.next_due_ns(); }
   // Ends all sessions, in id order.
   void EndAll();
   // Drops all kept replies, so that late retries cannot get them.
   void ForgetReplies();
-  // The dead session that died first and is not buried. Null if there is none.
+  // The session that ended first among those not yet buried. Null if there is none.
   Session* FirstDead() const { return dead_.empty() ? nullptr : dead_.begin()->second; }
   // Buries FirstDead(), which must have no claims or events left.
   void BuryFirstDead();
@@ -116,7 +116,7 @@ class Sessions {
   std::vector<SessionEvent> EventsAfter(SessionId id, Revision after) const;
   void List(const ListSessions& list, Reply& reply) const;
 
-  // The first session with an id above `after`, in whatever state. Null if there is none.
+  // The first session with an id above `after`, alive or not. Null if there is none.
   Session* NextAfter(SessionId after) const;
   // These restore sessions and events from a snapshot, in any order. They return null or false for
   // a duplicate. Call FinishRestore() last.
@@ -129,12 +129,12 @@ class Sessions {
 
   Core* core_;
   absl::btree_map<SessionId, std::unique_ptr<Session>> by_id_;
-  mutable Session* last_found_ = nullptr;              // a cache: a session's commands come in runs
+  mutable Session* last_found_ = nullptr;  // a cache: commands of one session come in bursts
   absl::flat_hash_map<InstanceKey, Session*> by_key_;  // live sessions; never iterated
   // A renewal changes only the session, not its timer. If a timer fires early, EndDue() resets it.
   Timers<Session*> timers_;
-  std::map<Revision, Session*> dead_;    // in the order of their deaths
-  std::map<Revision, Session*> buried_;  // in the same order
+  std::map<Revision, Session*> dead_;    // by the revision at which they ended
+  std::map<Revision, Session*> buried_;  // ordered like `dead_`
   std::size_t buried_replies_ = 0;
 };
 

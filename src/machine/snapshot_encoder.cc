@@ -133,7 +133,8 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     return next->second.get();
   }
 
-  // Encodes `thing`. If it is already saved or newer than the snapshot, takes one of `saved_`.
+  // Encodes `object`. If it is already saved or newer than the snapshot, writes a copy from
+  // `saved_` instead.
   template <typename T>
   void Take(T& thing) {
     if (thing.epoch == machine_->core.epoch) return TakeSaved();

@@ -1,5 +1,5 @@
 // A running hash of everything that happened to a machine, the same on every platform and build.
-// Abseil's hashing will not do: it is seeded anew in each process.
+// Abseil's hashing is unsuitable, because each process uses another seed.
 #ifndef TENURE_MACHINE_STATE_HASH_H_
 #define TENURE_MACHINE_STATE_HASH_H_
 
@@ -23,7 +23,7 @@ class StateHash {
     state_ ^= state_ >> 32;
   }
   void AddSigned(std::int64_t value) { Add(static_cast<std::uint64_t>(value)); }
-  // Bytes with their length, so that "ab","c" and "a","bc" differ.
+  // Adds the length and the bytes, so that "ab","c" and "a","bc" differ.
   void AddBytes(absl::string_view bytes) {
     Add(bytes.size());
     std::size_t i = 0;

@@ -32,7 +32,7 @@ class Timers {
   std::int64_t next_due_ns() const {
     return entries_.empty() ? kWaitForever : entries_.begin()->due_ns;
   }
-  // Takes out the first entry that is due at `now_ns`.
+  // Removes and returns the first entry that is due at `now_ns`.
   std::optional<Entry> PopDue(std::int64_t now_ns) {
     if (next_due_ns() > now_ns || entries_.empty()) return std::nullopt;
     const Entry first = *entries_.begin();

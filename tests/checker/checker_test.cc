@@ -20,13 +20,13 @@ namespace {
 using raft::Prng;
 constexpr std::uint64_t kBudget = 1'000'000;
 
-// Every order of every choice of the optional calls. For histories of a few calls.
+// Tries every order with every subset of the optional calls. Only for histories of a few calls.
 template <typename Model>
 bool BruteForce(const std::vector<Call<typename Model::Operation>>& calls) {
   std::vector<std::size_t> order(calls.size());
   std::iota(order.begin(), order.end(), std::size_t{0});
   do {
-    // An order is real if nobody comes before one that had ended before it started.
+    // An order respects real time if no call precedes a call that ended before it started.
     bool real = true;
     for (std::size_t i = 0; real && i < order.size(); ++i) {
       for (std::size_t j = i + 1; real && j < order.size(); ++j)
@@ -59,7 +59,7 @@ void Interval(Prng& random, Call<Operation>* call) {
   if (call->optional) call->end = kNeverEnds;
 }
 
-// Of random histories: what the checker says of each, against all orders tried.
+// Compares the checker's verdicts on random histories with those of BruteForce().
 class Agreement {
  public:
   template <typename Model, typename Operation>
@@ -72,7 +72,7 @@ class Agreement {
     fast_ += result.fast ? 1 : 0;
     return result.verdict == verdict;
   }
-  // Both answers were really asked for.
+  // Expects that both verdicts occurred often.
   void ExpectBoth() const {
     EXPECT_GT(linearizable_, histories_ / 10);
     EXPECT_LT(linearizable_, histories_ * 9 / 10);
@@ -110,7 +110,7 @@ TEST(CheckerTest, AgreesWithBruteForceOnLocks) {
   constexpr int kHistories = 6000;
   for (int i = 0; i < kHistories; ++i) {
     std::vector<Call<LockOperation>> calls;
-    // Each token is granted once, as in life; everything else is as it comes.
+    // Each token is granted once, as in a real cluster. All other calls are random.
     const std::uint64_t tokens = 1 + random.Below(2);
     for (std::uint64_t token = 1; token <= tokens; ++token) {
       calls.push_back({.operation = {LockOperation::Kind::kAcquire, token}});
@@ -163,7 +163,7 @@ TEST(CheckerTest, AgreesWithBruteForceOnSharedLocks) {
   agreement.ExpectBoth();
 }
 
-// A long, right history of one lock: `grants` of them, with reads in between and beside.
+// A long linearizable history of one lock, with `grants` grants and concurrent reads.
 std::vector<Call<LockOperation>> LongHistory(Prng& random, int grants) {
   std::vector<Call<LockOperation>> calls;
   std::int64_t now = 0;
@@ -184,7 +184,7 @@ std::vector<Call<LockOperation>> LongHistory(Prng& random, int grants) {
       around({LockOperation::Kind::kRead, token});
     }
     now += 10;
-    if (random.Below(4) == 0) {  // nobody knows when
+    if (random.Below(4) == 0) {  // the grant ends at an unknown time
       calls.push_back(
           {.operation = {LockOperation::Kind::kEnd, token}, .start = now, .optional = true});
     } else {
@@ -194,13 +194,13 @@ std::vector<Call<LockOperation>> LongHistory(Prng& random, int grants) {
   return calls;
 }
 
-TEST(CheckerTest, TakesLongHistoriesAndFindsWhatIsPlantedInThem) {
+TEST(CheckerTest, AcceptsLongHistoriesAndFindsPlantedViolations) {
   Prng random(3);
   for (int i = 0; i < 200; ++i) {
     std::vector<Call<LockOperation>> calls = LongHistory(random, 60);
     ASSERT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable) << i;
 
-    // A stale read: long after two later grants had been seen.
+    // A stale read returns the first token long after later grants.
     std::vector<Call<LockOperation>> stale = calls;
     const std::int64_t late = calls.back().start + 1000;
     stale.push_back({.operation = {LockOperation::Kind::kRead, calls.front().operation.token},
@@ -210,7 +210,7 @@ TEST(CheckerTest, TakesLongHistoriesAndFindsWhatIsPlantedInThem) {
       EXPECT_EQ(CheckLock(stale, kBudget).verdict, Verdict::kViolated) << i;
     }
 
-    // A grant to two at once: the second before the first could end.
+    // Two holders at once: the second grant comes while the first has not ended.
     std::vector<Call<LockOperation>> two = calls;
     std::uint64_t highest = 0;
     for (const auto& call : calls) highest = std::max(highest, call.operation.token);
@@ -224,7 +224,7 @@ TEST(CheckerTest, TakesLongHistoriesAndFindsWhatIsPlantedInThem) {
   }
 }
 
-// Of a lock that is shared, and held alone and downgraded, now and then.
+// A long linearizable history of one lock, with shared grants, exclusive grants and downgrades.
 std::vector<Call<LockOperation>> LongSharedHistory(Prng& random, int grants) {
   using Kind = LockOperation::Kind;
   std::vector<Call<LockOperation>> calls;
@@ -260,13 +260,13 @@ std::vector<Call<LockOperation>> LongSharedHistory(Prng& random, int grants) {
   return calls;
 }
 
-TEST(CheckerTest, TakesLongHistoriesOfSharedLocksAndFindsWhatIsPlantedInThem) {
+TEST(CheckerTest, AcceptsLongSharedHistoriesAndFindsPlantedViolations) {
   using Kind = LockOperation::Kind;
   Prng random(5);
   for (int i = 0; i < 200; ++i) {
     const std::vector<Call<LockOperation>> calls = LongSharedHistory(random, 60);
     ASSERT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable) << i;
-    // Alone again, by a read long after the downgrade was answered.
+    // A read shows an exclusive holder long after that holder's downgrade was answered.
     std::vector<Call<LockOperation>> undone = calls;
     const auto downgrade = std::find_if(undone.rbegin(), undone.rend(), [](const auto& call) {
       return call.operation.kind == Kind::kDowngrade;
@@ -279,15 +279,15 @@ TEST(CheckerTest, TakesLongHistoriesOfSharedLocksAndFindsWhatIsPlantedInThem) {
   }
 }
 
-// ---- Downgrades, as clients tell of them
+// ---- Downgrades in a LockHistory
 
-// One has the lock alone and downgrades it, another waits to share it.
+// Session 1 holds the lock exclusively and downgrades it. Session 2 waits for a share.
 class DowngradeTest : public testing::Test {
  protected:
   using Id = LockHistory::Id;
 
   static absl::Duration At(int ms) { return absl::Milliseconds(ms); }
-  // `shared_at`: when the other was told.
+  // The times of the downgrade's start, its answer, and session 2's grant. 0: never.
   void Play(int asked_at, int answered_at, int shared_at) {
     const Id first = history_.Asked("a", 1, At(0));
     history_.Granted(first, 5, At(1));
@@ -314,7 +314,7 @@ class DowngradeTest : public testing::Test {
   LockHistory history_;
 };
 
-TEST_F(DowngradeTest, LetsOthersInAndKeepsItsToken) {
+TEST_F(DowngradeTest, AdmitsReadersAndKeepsToken) {
   Play(10, 12, 13);
   ReadAlone(5, 1, 5, 6);
   Read({{5, 1}, {6, 2}}, 14, 15);
@@ -326,18 +326,18 @@ TEST_F(DowngradeTest, LetsOthersInAndKeepsItsToken) {
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(DowngradeTest, WithoutAnAnswerMayHaveHappened) {
+TEST_F(DowngradeTest, UnansweredDowngradeMayHaveTakenEffect) {
   Play(10, 0, 13);
   Unlock(5, 20, 21);
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(DowngradeTest, LetsNobodyInBeforeItIsAskedFor) {
+TEST_F(DowngradeTest, ShareGrantedBeforeDowngradeIsViolation) {
   Play(10, 12, 8);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, LetsNobodyHaveItAlone) {
+TEST_F(DowngradeTest, ExclusiveGrantAfterDowngradeIsViolation) {
   Play(10, 12, 13);
   history_.Granted(history_.Asked("a", 3, At(4)), 9, At(15));
   Unlock(5, 20, 21);
@@ -345,27 +345,27 @@ TEST_F(DowngradeTest, LetsNobodyHaveItAlone) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, IsSeenOnceItIsAnswered) {
+TEST_F(DowngradeTest, ExclusiveReadAfterAnsweredDowngradeIsViolation) {
   Play(10, 12, 0);
   ReadAlone(5, 1, 13, 14);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, LosesNothing) {
+TEST_F(DowngradeTest, ReadThatOmitsDowngradedHolderIsViolation) {
   Play(10, 12, 13);
   Read({{6, 2}}, 14, 15);
   Unlock(5, 20, 21);
   EXPECT_NE(Check(), "") << "the first of those who share it was left out";
 }
 
-TEST_F(DowngradeTest, IsNotInVainWhileItsHolderHasIt) {
+TEST_F(DowngradeTest, RefusedDowngradeOfHeldLockIsViolation) {
   Play(10, 0, 0);
   history_.Downgraded(history_.Downgrading("a", 5, At(11)), false, At(12));
   ReadAlone(5, 1, 13, 14);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, OnesShareThatNobodyAskedForIsAViolation) {
+TEST_F(DowngradeTest, ShareWithoutRequestIsViolation) {
   Play(10, 12, 0);
   Read({{5, 1}, {6, 2}}, 14, 15);
   EXPECT_EQ(Check(), "") << "its opener may not have heard of it yet";
@@ -373,7 +373,7 @@ TEST_F(DowngradeTest, OnesShareThatNobodyAskedForIsAViolation) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, NamesAllWhoShareIt) {
+TEST_F(DowngradeTest, ReadMustListExactlyTheCurrentReaders) {
   Play(10, 12, 13);
   history_.GrantedShare(history_.Asked("a", 3, At(3), /*to_share=*/true), 7, At(13));
   history_.MayEnd("a", 6, At(14));
@@ -384,7 +384,7 @@ TEST_F(DowngradeTest, NamesAllWhoShareIt) {
       << "as many, and the same first: but the one is over, and the other is not";
 }
 
-// ---- What nobody was told of
+// ---- Grants that no client saw
 
 class UntoldTest : public DowngradeTest {
  protected:
@@ -394,7 +394,7 @@ class UntoldTest : public DowngradeTest {
   }
 };
 
-TEST_F(UntoldTest, OneWaitExplainsOneToken) {
+TEST_F(UntoldTest, EachUnansweredWaitExplainsOneToken) {
   history_.Asked("a", 2, At(4));
   ReadAlone(7, 2, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -404,7 +404,7 @@ TEST_F(UntoldTest, OneWaitExplainsOneToken) {
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(UntoldTest, AWaitExplainsNothingThatWasSeenBeforeIt) {
+TEST_F(UntoldTest, WaitDoesNotExplainTokenSeenBeforeItBegan) {
   history_.Asked("a", 2, At(4));
   ReadAlone(7, 2, 10, 11);
   ReadAlone(9, 2, 12, 13);
@@ -412,7 +412,7 @@ TEST_F(UntoldTest, AWaitExplainsNothingThatWasSeenBeforeIt) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UntoldTest, WhoAskedToShareItNeverHasItAlone) {
+TEST_F(UntoldTest, SharedWaitDoesNotExplainExclusiveHold) {
   history_.Asked("a", 2, At(4), /*to_share=*/true);
   Read({{7, 2}}, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -421,13 +421,13 @@ TEST_F(UntoldTest, WhoAskedToShareItNeverHasItAlone) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UntoldTest, WhoAskedToHaveItAloneDoesNotShareIt) {
+TEST_F(UntoldTest, ExclusiveWaitDoesNotExplainShare) {
   history_.Asked("a", 2, At(4));
   Read({{7, 2}}, 10, 11);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UntoldTest, ATokenIsOfWhomItWasGivenTo) {
+TEST_F(UntoldTest, TokenSeenWithAnotherSessionIsViolation) {
   history_.Granted(history_.Asked("a", 2, At(4)), 7, At(5));
   ReadAlone(7, 2, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -456,8 +456,9 @@ TEST(CheckerTest, UnknownOutcomesMayHaveHappenedOrNot) {
   EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kViolated) << "not before it was asked";
 }
 
-TEST(CheckerTest, ABudgetThatIsUsedUpIsNoAnswer) {
-  // Writes of many values at once, and a read of one that nobody wrote: every order is tried.
+TEST(CheckerTest, ExhaustedBudgetGivesUnknownVerdict) {
+  // Many concurrent writes and a read of a value that was never written: the search tries every
+  // order.
   std::vector<Call<RegisterOperation>> calls;
   for (std::int64_t i = 1; i <= 14; ++i) {
     calls.push_back({.operation = {RegisterOperation::Kind::kWrite, i}, .start = 0, .end = 100});

@@ -1,10 +1,13 @@
-// Decides whether a history of concurrent calls on one object could have happened one at a time:
-// each at some moment between its start and its end, with the answers that it got.
+// Decides whether a history of concurrent calls on one object is linearizable. Each call must
+// appear to take effect at one moment between its start and its end, with the result that it got.
 //
-// Sources: Wing and Gong, "Testing and verifying concurrent objects" (1993), for the search; Lowe,
-// "Testing for linearizability" (2017), for remembering configurations that led nowhere; Horn and
-// Kroening, "Faster linearizability checking via P-compositionality" (2015), for the list of calls
-// and ends from which calls are lifted. Histories are cut by key before: one object at a time.
+// Sources:
+// - Wing and Gong, "Testing and verifying concurrent objects" (1993), for the search.
+// - Lowe, "Testing for linearizability" (2017), for caching the configurations already tried.
+// - Horn and Kroening, "Faster linearizability checking via P-compositionality" (2015), for the
+//   linked list of starts and ends from which calls are lifted.
+//
+// The caller must partition a history by key first, and check one object at a time.
 #ifndef TENURE_TESTS_CHECKER_LINEARIZABILITY_H_
 #define TENURE_TESTS_CHECKER_LINEARIZABILITY_H_
 
@@ -20,8 +23,8 @@ namespace tenure::checker {
 
 inline constexpr std::int64_t kNeverEnds = std::numeric_limits<std::int64_t>::max();
 
-// One call. `optional`: its outcome is unknown, so it may have taken effect at any moment after its
-// start, or never; it has no end.
+// One call. An `optional` call has an unknown outcome and no end. It may have taken effect at any
+// time after its start, or never.
 template <typename Operation>
 struct Call {
   Operation operation;
@@ -38,17 +41,18 @@ enum class Verdict : std::uint8_t {
 
 struct Result {
   Verdict verdict = Verdict::kUnknown;
-  std::uint64_t configurations = 0;  // that were looked at
-  bool fast = false;                 // settled without a search
-  std::size_t stuck = 0;  // of a violation: the call that the longest attempt could not place
+  std::uint64_t configurations = 0;  // the number of configurations visited
+  bool fast = false;                 // decided without a search
+  std::size_t stuck = 0;  // for a violation: the call that the longest order could not include
 };
 
-// A Model is a value: the object's state. It has
+// A Model is a value type that holds the object's state. It provides:
 //   using Operation = ...;
-//   bool Step(const Operation&);     takes effect, if the answer fits; else leaves it as it is
-//   std::uint64_t Hash() const;      operator==
+//   bool Step(const Operation&);  // false, with no change, if the operation's result is impossible
+//   std::uint64_t Hash() const;
+//   operator==
 //
-// Calls that touch (one ends in the very moment in which the other starts) count as concurrent.
+// Two calls count as concurrent if one ends at the exact time at which the other starts.
 template <typename Model>
 class Search {
  public:
@@ -66,7 +70,7 @@ class Search {
     std::stable_sort(order.begin(), order.end(), [](const Node& a, const Node& b) {
       return a.time != b.time ? a.time < b.time : a.start > b.start;
     });
-    // nodes_[0] is the head of a list through all of them; 0 also ends it.
+    // nodes_[0] is the head of a linked list of all nodes. Index 0 also marks the list's end.
     nodes_.push_back({});
     for (const Node& node : order) nodes_.push_back(node);
     end_of_.resize(calls.size(), 0);
@@ -98,8 +102,8 @@ class Search {
         at = nodes_[at].after;
         continue;
       }
-      // An end is reached of a call that did not take effect, or everything that may come first was
-      // tried: what was done last was wrong.
+      // The search has reached the end of a call that is not linearized yet, or has tried all
+      // candidates. So it undoes its last choice.
       if (at != 0 && path_.size() >= longest_) {
         longest_ = path_.size();
         stuck_ = nodes_[at].call;
@@ -125,7 +129,7 @@ class Search {
     std::size_t before = 0;
     std::size_t after = 0;
   };
-  // What was done, and what came of it: the way there does not matter.
+  // The set of linearized calls and the resulting state. The order of the calls does not matter.
   struct Configuration {
     std::vector<std::uint64_t> done;
     Model state;
@@ -142,7 +146,7 @@ class Search {
     }
   };
 
-  // Marks `call` as done, and says whether that configuration is new.
+  // Marks `call` as done and returns true, unless that configuration was already visited.
   bool Remember(std::size_t call, const Model& state) {
     done_[call / 64] |= std::uint64_t{1} << (call % 64);
     if (seen_.insert({done_, state}).second) {
@@ -172,7 +176,7 @@ class Search {
   const std::vector<Call<Operation>>& calls_;
   const std::uint64_t budget_;
   std::vector<Node> nodes_;
-  std::vector<std::size_t> end_of_;  // by call; 0: none
+  std::vector<std::size_t> end_of_;  // each call's end node; 0: none
   std::size_t mandatory_ = 0;
   std::vector<std::uint64_t> done_;
   std::vector<std::pair<std::size_t, Model>> path_;

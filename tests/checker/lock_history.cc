@@ -11,12 +11,13 @@ namespace {
 
 using Kind = LockOperation::Kind;
 
-// Configurations of one lock's search. Past it the answer is "unknown", which is a failure.
+// The most configurations that one lock's search may visit. Beyond that, the check fails as
+// undecided.
 constexpr std::uint64_t kBudget = 200'000;
 
 std::int64_t Ns(absl::Duration time) { return absl::ToInt64Nanoseconds(time); }
 
-// A call that fits nowhere, and those that touch it.
+// Describes the call that could not be linearized, and the calls close to it in time.
 std::string Around(const std::vector<Call<LockOperation>>& calls, std::size_t stuck) {
   const auto show = [](const Call<LockOperation>& call) {
     static constexpr const char* kNames[] = {"granted",     "ends",   "read held by",
@@ -77,8 +78,8 @@ void LockHistory::Unlocked(Id unlock, bool held, absl::Duration now) {
     call.end = Ns(now);
     call.optional = false;
   } else if (Ns(now) > open.start) {
-    // Otherwise no cluster was asked: its own lease was over, so it was not held, whatever the
-    // cluster still thinks.
+    // An answer that took no time came from the client itself, whose lease had expired. Such an
+    // answer says nothing about the cluster's state, so it is not recorded.
     of_[open.lock].push_back({{Kind::kNotHeld, open.token}, open.start, Ns(now), false});
   }
 }
@@ -111,13 +112,13 @@ void LockHistory::ReadShared(Id read, const std::vector<Sharer>& sharers, absl::
   of_[open.lock].push_back({std::move(operation), open.start, Ns(now), false});
 }
 
-// Who was told of a token is who was seen to hold it. A holder that no client knows of has given
-// its wait up, or its process died: nobody was there to downgrade it, so it had from the start what
-// it was seen to have, and each wait that nobody was told of explains one such token, seen after
-// it.
+// A read must show each token with the session that it was granted to. A read may also show a token
+// that no client received, because the client gave up its wait or died. Such a grant was never
+// downgraded, so the read shows its original mode. Each such token needs its own unanswered wait,
+// begun before the token was seen.
 std::string LockHistory::AddUntold(const std::string& lock, Calls* calls) const {
   std::map<Revision, SessionId> told;
-  std::map<Requester, std::vector<std::int64_t>> asked;  // of waits without an answer
+  std::map<Requester, std::vector<std::int64_t>> asked;  // start times of unanswered waits
   for (const Wait& wait : waits_) {
     if (wait.lock != lock) continue;
     if (wait.token == 0) {
@@ -131,7 +132,7 @@ std::string LockHistory::AddUntold(const std::string& lock, Calls* calls) const 
   }
   const auto seen = seen_.find(lock);
   if (seen == seen_.end()) return "";
-  std::map<Requester, std::vector<std::int64_t>> untold;  // when each such token was first seen
+  std::map<Requester, std::vector<std::int64_t>> untold;  // when each token was first seen
   for (const auto& [token, sights] : seen->second) {
     const auto known = told.find(token);
     const Seen& first = sights.front();

@@ -1,4 +1,4 @@
-// What clients asked of each lock and were told, for the linearizability checker.
+// Records the clients' calls on each lock and their results, for the linearizability checker.
 #ifndef TENURE_TESTS_CHECKER_LOCK_HISTORY_H_
 #define TENURE_TESTS_CHECKER_LOCK_HISTORY_H_
 
@@ -14,13 +14,13 @@
 
 namespace tenure::checker {
 
-// In one time for all clients: a simulator's true one, or that of a machine that they share.
+// All clients must use one clock: the simulator's true time, or the clock of their common host.
 class LockHistory {
  public:
   using Id = std::size_t;
 
-  // A wait for the lock, to have it alone or to share it, begins. Unless it is granted it may have
-  // been, and have been given back.
+  // Records the start of an exclusive or shared acquire. If no grant is recorded, the lock may
+  // still have been granted and released.
   Id Asked(const std::string& lock, SessionId session, absl::Duration now, bool to_share = false);
   absl::Duration asked(Id wait) const { return absl::Nanoseconds(waits_[wait].asked); }
   void Granted(Id wait, Revision token, absl::Duration now) { Granted(wait, token, false, now); }
@@ -28,16 +28,16 @@ class LockHistory {
     Granted(wait, token, true, now);
   }
 
-  // Unless it is answered it may or may not have taken effect.
+  // Records the start of a release. Until Unlocked() is called, its outcome is unknown.
   Id Unlocking(const std::string& lock, Revision token, absl::Duration now);
   void Unlocked(Id unlock, bool held, absl::Duration now);
-  // One that has it alone becomes one that shares it: likewise.
+  // Records the start of a downgrade. Until Downgraded() is called, its outcome is unknown.
   Id Downgrading(const std::string& lock, Revision token, absl::Duration now);
   void Downgraded(Id downgrade, bool held, absl::Duration now) { Unlocked(downgrade, held, now); }
-  // From `when` on, `token` may be over, by whatever end: dropped, its session lost, its holder
-  // dead.
+  // From `when` on, the grant `token` may have ended: its guard was dropped, its session was lost,
+  // or its holder died.
   void MayEnd(const std::string& lock, Revision token, absl::Duration when);
-  // The cluster was wiped: all tokens may be over.
+  // The cluster lost all its data, so any grant may have ended.
   void AllMayEnd(absl::Duration now);
 
   Id Reading(const std::string& lock, absl::Duration now);
@@ -46,11 +46,12 @@ class LockHistory {
     Revision token = 0;
     SessionId session = 0;
   };
-  // Who share it, by their tokens; one at least.
+  // Records that a read returned these shared holders. `sharers` must not be empty.
   void ReadShared(Id read, const std::vector<Sharer>& sharers, absl::Duration now);
 
-  // Empty if every lock's history is linearizable; otherwise which is not. Counts the calls, and
-  // the locks that needed a search.
+  // Returns an empty string if every lock's history is linearizable, or else describes a failure.
+  // Adds the number of calls to `operations`, and the number of locks that needed a search to
+  // `slow`.
   std::string Check(std::uint64_t* operations, std::uint64_t* slow) const;
 
  private:
@@ -66,19 +67,20 @@ class LockHistory {
     std::string lock;
     Revision token = 0;
     std::int64_t start = 0;
-    std::size_t place = 0;  // in of_[lock], of an unlock or a downgrade
+    std::size_t place = 0;  // for an unlock or a downgrade: its index in calls_of_[lock]
   };
-  // By a read.
+  // A holder that a read returned.
   struct Seen {
     SessionId session = 0;
     bool shares = false;
-    std::int64_t end = 0;  // of the read
+    std::int64_t end = 0;  // when the read ended
   };
-  using Requester = std::pair<SessionId, bool>;  // to share
+  using Requester = std::pair<SessionId, bool>;  // the session, and whether it asked for a share
 
   void Granted(Id wait, Revision token, bool shared, absl::Duration now);
   Id Changing(const std::string& lock, const LockOperation& operation, absl::Duration now);
-  // Adds what no client was told of; what is wrong with that.
+  // Adds the grants and ends that no client saw. Returns an error text if a read shows a grant that
+  // no request explains.
   std::string AddUntold(const std::string& lock, Calls* calls) const;
 
   std::vector<Wait> waits_;

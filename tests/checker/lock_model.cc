@@ -13,9 +13,9 @@ using LockCall = Call<LockOperation>;
 // What is known of one token.
 struct Grant {
   const LockCall* acquire = nullptr;
-  const LockCall* end = nullptr;      // a release that is certain, or else what may come first
-  bool needed = false;                // something certain tells of it
-  std::int64_t seen_by = kNeverEnds;  // something that saw it had ended by then
+  const LockCall* end = nullptr;      // a certain release, or else the earliest possible end
+  bool needed = false;                // a read or a certain release proves the grant
+  std::int64_t seen_by = kNeverEnds;  // the earliest end of a call that saw the token
 };
 
 // The place of a call in the order that tokens suggest.
@@ -40,7 +40,7 @@ class Witness {
             if (!call.optional || Needed(operation.token))
               order.push_back({{operation.token, 2, 0}, &call});
           } else if (!call.optional) {
-            return false;  // a second end that is certain: let the search tell
+            return false;  // a second certain end: the search decides
           }
           break;
         case Kind::kRead:
@@ -55,7 +55,7 @@ class Witness {
           break;
         case Kind::kShare:
         case Kind::kDowngrade:
-          return false;  // who share it end in any order
+          return false;  // shares can end in any order
       }
     }
     std::stable_sort(order.begin(), order.end(),
@@ -85,7 +85,7 @@ class Witness {
     const Grant& grant = grants_.at(token);
     return grant.acquire != nullptr && (!grant.acquire->optional || grant.needed);
   }
-  // The greatest token that certainly had been given when `call` started.
+  // The greatest token that had certainly been granted when `call` started.
   std::uint64_t LastBefore(const LockCall& call) {
     if (by_time_.empty()) {
       for (const auto& [token, grant] : grants_) {
@@ -100,7 +100,7 @@ class Witness {
                                      std::pair<std::int64_t, std::uint64_t>{call.start, 0});
     return it == by_time_.begin() ? 0 : std::prev(it)->second;
   }
-  // Each call at the earliest moment that the order leaves it.
+  // Checks the order by running each call at the earliest time that the order allows.
   static bool Holds(const std::vector<std::pair<Place, const LockCall*>>& order) {
     LockModel model;
     std::int64_t moment = std::numeric_limits<std::int64_t>::min();

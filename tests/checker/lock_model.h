@@ -1,4 +1,4 @@
-// A lock with fencing tokens, held by one or by many who share it, for the checker.
+// The checker's model of a lock with fencing tokens, held exclusively or shared.
 #ifndef TENURE_TESTS_CHECKER_LOCK_MODEL_H_
 #define TENURE_TESTS_CHECKER_LOCK_MODEL_H_
 
@@ -12,16 +12,16 @@ namespace tenure::checker {
 
 struct LockOperation {
   enum class Kind : std::uint8_t {
-    kAcquire,    // granted to one alone with `token`: it was free, and no token was as high
-    kEnd,        // `token` held it, and holds it no more: released, lost, expired
-    kRead,       // it was held by `token` alone, or by those of `shared`; 0 and none: by nobody
-    kNotHeld,    // it was not held by `token`: a release or a downgrade in vain
-    kShare,      // granted with `token` to one who shares it: nobody had it alone
-    kDowngrade,  // `token` had it alone, and shares it now
+    kAcquire,    // exclusive grant: the lock was free, and `token` is the highest so far
+    kEnd,        // the grant `token` ends: released, lost or expired
+    kRead,       // the lock was held by `token` exclusively, or by `shared`; neither: free
+    kNotHeld,    // a release or downgrade failed, because `token` did not hold the lock
+    kShare,      // shared grant with `token`: the lock had no exclusive holder
+    kDowngrade,  // the exclusive grant `token` becomes a shared grant
   };
   Kind kind = Kind::kRead;
   std::uint64_t token = 0;
-  std::vector<std::uint64_t> shared = {};  // of kRead, rising
+  std::vector<std::uint64_t> shared = {};  // for kRead: the readers' tokens, ascending
 };
 
 struct LockModel {
@@ -65,14 +65,14 @@ struct LockModel {
   }
   friend bool operator==(const LockModel&, const LockModel&) = default;
 
-  std::uint64_t holder = 0;            // alone
-  std::vector<std::uint64_t> sharers;  // by their tokens; beside no holder
+  std::uint64_t holder = 0;            // the exclusive holder's token; 0: none
+  std::vector<std::uint64_t> sharers;  // the readers' tokens; empty if `holder` is set
   std::uint64_t last = 0;
 };
 
-// Tries first the one order that tokens suggest: grants by their tokens, each followed by what saw
-// it and by its end. If that order is a witness, there is no need to search; if not, that says
-// nothing, and the search decides.
+// First tries the order that the tokens suggest: grants by token, each followed by the reads that
+// saw it and by its end. If that order is a valid linearization, the check is done. Otherwise the
+// full search decides.
 Result CheckLock(const std::vector<Call<LockOperation>>& calls, std::uint64_t budget);
 
 }  // namespace tenure::checker

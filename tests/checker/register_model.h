@@ -1,4 +1,4 @@
-// A register: the simplest object, to test the checker with.
+// A model of a register, used to test the checker itself.
 #ifndef TENURE_TESTS_CHECKER_REGISTER_MODEL_H_
 #define TENURE_TESTS_CHECKER_REGISTER_MODEL_H_
 
@@ -9,8 +9,8 @@ namespace tenure::checker {
 struct RegisterOperation {
   enum class Kind : std::uint8_t { kWrite, kRead, kSwapped, kNotSwapped };
   Kind kind = Kind::kRead;
-  std::int64_t value = 0;     // written, or read
-  std::int64_t expected = 0;  // of a compare-and-swap
+  std::int64_t value = 0;     // the value written or read
+  std::int64_t expected = 0;  // for a compare-and-swap
 };
 
 struct RegisterModel {

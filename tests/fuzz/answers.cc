@@ -1,4 +1,4 @@
-// What an idempotent gRPC handler has stored: a response or a failure, with its trailers.
+// Fuzzes the stored result of an idempotent gRPC handler: a response or a failure, with trailers.
 #include <string>
 #include <vector>
 

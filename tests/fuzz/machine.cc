@@ -1,4 +1,4 @@
-// What the state machine reads: commands, entries of the log, snapshots.
+// Fuzzes the state machine's input: commands, log entries and snapshots.
 #include "machine/machine.h"
 
 #include <cstdint>
@@ -28,7 +28,7 @@ namespace {
 
 using machine::Machine;
 
-// The codec reads what protobuf reads, however it is written. It may refuse more: groups, which no
+// The codec must decode any encoding as protobuf does. It may reject more, namely groups, which no
 // version of the schema has.
 template <typename Schema, typename Record>
 void IsReadAsByProtobuf(absl::string_view bytes) {
@@ -87,7 +87,7 @@ std::vector<std::string> EntrySeeds() {
   return seeds;
 }
 
-// Whatever payload is accepted, a machine takes.
+// The machine must be able to apply any payload that decodes.
 void ReadEntry(absl::string_view bytes) {
   (void)machine::DecodeVersionRaise(bytes);
   if (const auto genesis = machine::DecodeGenesis(bytes); genesis.ok()) {
@@ -133,21 +133,21 @@ std::vector<std::string> SnapshotSeeds() {
   return seeds;
 }
 
-// Damage with a right hash, so that it is not found by that alone.
+// Gives damaged records a valid trailer, so that the decoder's other checks are reached.
 std::string WithTrailer(v1::Snapshot snapshot) {
   machine::StateHash hash;
   std::uint64_t count = 0;
-  v1::Snapshot whole;
+  v1::Snapshot result;
   for (v1::SnapshotRecord& record : *snapshot.mutable_records()) {
     if (record.has_trailer()) continue;
     hash.AddBytes(record.SerializeAsString());
-    *whole.add_records() = std::move(record);
+    *result.add_records() = std::move(record);
     ++count;
   }
-  v1::SnapshotTrailer* const trailer = whole.add_records()->mutable_trailer();
+  v1::SnapshotTrailer* const trailer = result.add_records()->mutable_trailer();
   trailer->set_records(count);
   trailer->set_hash(hash.value());
-  return whole.SerializeAsString();
+  return result.SerializeAsString();
 }
 
 void ReadSnapshot(absl::string_view bytes) {

@@ -1,5 +1,5 @@
-// Feeds one parser, which TENURE_FUZZ names. Without it, prints the names of all. The last argument
-// is a directory for input that libFuzzer finds useful, or a file to try once.
+// Runs the fuzz target that TENURE_FUZZ names. If that variable is unset, prints all target names.
+// The last argument is libFuzzer's corpus directory, or a file to run once.
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>

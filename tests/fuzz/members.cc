@@ -1,4 +1,4 @@
-// What members read from others and from their disks: frames, and rows of the data file.
+// Fuzzes what members read from the network and from disk: frames, TLS files and database rows.
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -83,7 +83,7 @@ std::string Encode(const wire::ServerFrame& frame) {
   return bytes;
 }
 
-// What is accepted can be sent on, and is the same there.
+// A frame that parses must survive another round trip.
 template <typename Parser>
 void ComesBack(Parser parse, absl::string_view bytes) {
   const auto frame = parse(bytes);
@@ -95,7 +95,7 @@ void ComesBack(Parser parse, absl::string_view bytes) {
 
 void ReadFrame(absl::string_view bytes) {
   ComesBack(wire::ParsePeerFrame, bytes);
-  // The second parse gets used memory, as it does in a member and in a client.
+  // The second parse reuses pooled buffers, as members and clients do.
   codec::Buffers used;
   const auto with_used_memory = [&used](auto parse) {
     return [&used, parse](absl::string_view frame) {
@@ -114,7 +114,8 @@ std::vector<std::string> CallSeeds() {
   return {Prefix(2) + "ab" + Prefix(0) + Prefix(300) + std::string(300, '%')};
 }
 
-// What a server says, and why it ends the call, mean the same in one frame and in many.
+// A server's messages and final status must be the same whether they come in one HTTP/2 frame or in
+// many.
 void ReadCall(absl::string_view bytes) {
   using grpc_transport::Header;
   using grpc_transport::Http2Frame;
@@ -145,8 +146,8 @@ std::vector<std::string> RowSeeds() {
   return seeds;
 }
 
-// Damage with a right digest, so that it is not found by that alone. EncodeHead says how it is
-// made.
+// Gives damaged content a valid digest, so that the decoder's other checks are reached. See
+// EncodeHead() for the format.
 std::string WithDigest(absl::string_view content) {
   sqlite::Head head;
   head.transaction = 7;

@@ -1,4 +1,4 @@
-// Messages of the schema with random contents.
+// Generates protobuf messages with random contents.
 #ifndef TENURE_TESTS_FUZZ_MESSAGES_H_
 #define TENURE_TESTS_FUZZ_MESSAGES_H_
 
@@ -55,7 +55,7 @@ class Filler {
       case FieldDescriptor::CPPTYPE_MESSAGE:
         return Fill(many ? by->AddMessage(to, field) : by->MutableMessage(to, field));
       default:
-        return;  // the schema has no others
+        return;  // the schema has no other types
     }
   }
 

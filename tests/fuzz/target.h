@@ -1,4 +1,4 @@
-// The parsers that are fuzzed, and valid input for them to begin with.
+// The fuzz targets. Each has a parser and valid seed inputs.
 #ifndef TENURE_TESTS_FUZZ_TARGET_H_
 #define TENURE_TESTS_FUZZ_TARGET_H_
 
@@ -14,7 +14,7 @@ namespace tenure::fuzz {
 struct Target {
   const char* name;
   std::vector<std::string> (*seeds)();
-  // Ends the process if the parser errs.
+  // Aborts the process if the parser misbehaves.
   void (*run)(absl::string_view input);
 };
 

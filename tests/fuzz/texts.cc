@@ -1,5 +1,5 @@
-// What people write: lists of members, URIs, rules, command lines. And what `tenure once` has
-// stored.
+// Fuzzes text that people write: member lists, URIs, permission rules and command lines. Also
+// fuzzes the outcomes that `tenure once` stores.
 #include <string>
 #include <variant>
 #include <vector>
@@ -72,7 +72,7 @@ void ReadRules(absl::string_view file) {
   (void)rules->Check({.names = {"orders"}}, AcquireLock{.name = "orders/1"});
 }
 
-// Arguments are separated by zeros.
+// Arguments are separated by NUL bytes.
 std::vector<std::string> CommandLineSeeds() {
   std::vector<std::string> seeds;
   for (const char* const words :

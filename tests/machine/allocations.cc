@@ -14,7 +14,7 @@ std::atomic<std::uint64_t> bytes{0};
 }  // namespace
 
 #ifdef TENURE_TEST_THREAD_SANITIZED
-// The thread sanitizer brings these operators itself, and says what it hands out.
+// ThreadSanitizer defines operator new itself, and reports each allocation to this hook.
 extern "C" void __sanitizer_malloc_hook(const volatile void*, std::size_t size) {
   ++allocations;
   bytes += size;

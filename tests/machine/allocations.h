@@ -1,4 +1,4 @@
-// What the whole program allocates, counted: link allocations.cc with a test to count in it.
+// Counts the allocations of the whole program. A test that uses this must link allocations.cc.
 #ifndef TENURE_TESTS_MACHINE_ALLOCATIONS_H_
 #define TENURE_TESTS_MACHINE_ALLOCATIONS_H_
 

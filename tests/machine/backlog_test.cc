@@ -1,4 +1,4 @@
-// What commands and timers do while clean-up lags behind. Each entry has one step for it.
+// Commands and timers while clean-up lags behind. Each entry has a budget of one clean-up step.
 #include <cstdint>
 #include <string>
 
@@ -31,7 +31,7 @@ class BacklogTest : public MachineTest {
   Client a_, b_, doomed_;
 };
 
-TEST_F(BacklogTest, AKeyThatExpiresClearsNoWaitsAwayWithoutSteps) {
+TEST_F(BacklogTest, ExpiringKeyKeepsDeadWaitsWhenBudgetIsUsedUp) {
   Abandon("k");
   for (int i = 0; i < 3; ++i) Do(doomed_.Next(AwaitOperation{"", "k"}));
   Pass(1);
@@ -39,7 +39,7 @@ TEST_F(BacklogTest, AKeyThatExpiresClearsNoWaitsAwayWithoutSteps) {
             3u);
 }
 
-TEST_F(BacklogTest, ACommandThatFindsAnAwaitedKeyExpiredLeavesNothingToItsTimer) {
+TEST_F(BacklogTest, CommandOnExpiredKeyWithWaiterResetsExpiryTimer) {
   Close(doomed_);
   Abandon("first");
   Abandon("k");
@@ -49,7 +49,7 @@ TEST_F(BacklogTest, ACommandThatFindsAnAwaitedKeyExpiredLeavesNothingToItsTimer)
   EXPECT_EQ(machine.NextDeadline(), now + kSecond);
 }
 
-TEST_F(BacklogTest, ACommandLooksForDeadHoldersAmongTheFirstOnly) {
+TEST_F(BacklogTest, AcquireChecksOnlyFirstHoldersForDeadSessions) {
   for (const std::uint64_t total : {kStepsPerCommand, kStepsPerCommand + 1}) {
     StartSlow();
     const AcquireLock permit{"s", 0, "", LockMode::kPermits, 1, total};
@@ -61,13 +61,13 @@ TEST_F(BacklogTest, ACommandLooksForDeadHoldersAmongTheFirstOnly) {
   }
 }
 
-TEST_F(BacklogTest, TheDelayOfOneLockHoldsUpNoOtherHandOver) {
+TEST_F(BacklogTest, DelayedLockDoesNotBlockOtherPendingGrants) {
   StartSlow(kSecond);
   for (const char* name : {"first", "second", "delayed", "last"}) {
     Do(a_.Next(AcquireLock{.name = name, .wait_ns = kWaitForever, .delay_ns = kSecond}));
   }
   now += kSecond;
-  Acquire(b_, "delayed");  // The try lets the waiter in before its turn.
+  Acquire(b_, "delayed");  // this try grants the lock to its waiter early
   Do(b_.Next(BreakLock{.name = "delayed", .token = Look("delayed").holder.token}));
   ASSERT_NE(Look("delayed").delay, 0u);
   Pass(0);
@@ -75,7 +75,7 @@ TEST_F(BacklogTest, TheDelayOfOneLockHoldsUpNoOtherHandOver) {
   EXPECT_EQ(Look("last").holder.session, a_.session);
 }
 
-TEST_F(BacklogTest, ABeginIsComparedWithTheAttemptThatItLetsIn) {
+TEST_F(BacklogTest, BeginChecksFingerprintOfAttemptThatItsArrivalStarts) {
   StartSlow(kSecond);
   Acquire(a_, "first", kWaitForever);
   Do(a_.Next(Begin{.key = "k", .fingerprint = "one", .wait_ns = kWaitForever, .lock = "x"}));
@@ -85,7 +85,7 @@ TEST_F(BacklogTest, ABeginIsComparedWithTheAttemptThatItLetsIn) {
   EXPECT_NE(Begun(a_).token, 0u);
 }
 
-TEST_F(BacklogTest, TakingTheLockOfALateAttemptHandsItsKeyOn) {
+TEST_F(BacklogTest, TakingLockOfOverdueAttemptGrantsKeyToNextWaiter) {
   for (const Operation& take :
        {Operation(AcquireLock{"x"}), Operation(Begin{.key = "other", .lock = "x"})}) {
     StartSlow();
@@ -100,7 +100,7 @@ TEST_F(BacklogTest, TakingTheLockOfALateAttemptHandsItsKeyOn) {
   }
 }
 
-TEST_F(BacklogTest, ASetThatIsNotGrantedLeavesNoFreedLockBehind) {
+TEST_F(BacklogTest, FailedAcquireAllRemovesLockFreedFromDeadSession) {
   Acquire(a_, "x");
   Acquire(doomed_, "first");
   Acquire(doomed_, "y");
@@ -109,7 +109,7 @@ TEST_F(BacklogTest, ASetThatIsNotGrantedLeavesNoFreedLockBehind) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(BacklogTest, AnObserverIsNotToldOfAChangeThatItHasSeen) {
+TEST_F(BacklogTest, ObserverIsNotNotifiedOfChangeItHasSeen) {
   Watch(a_, kStepsPerCommand + 5);
   const Revision token = Token(Acquire(a_, "x"));
   EXPECT_TRUE(Is<Observing>(Do(b_.Next(Observe{ObjectKind::kLock, "x", token}))));
@@ -119,7 +119,7 @@ TEST_F(BacklogTest, AnObserverIsNotToldOfAChangeThatItHasSeen) {
   EXPECT_EQ(Told<ChangedEvent>(b_).size(), 1u);
 }
 
-TEST_F(BacklogTest, AnEntryWithoutStepsLeavesObservedLocksToALaterOne) {
+TEST_F(BacklogTest, ObservedLockIsRemovedInLaterEntryIfBudgetIsUsedUp) {
   const Revision token = Token(Acquire(a_, "x"));
   Watch(b_, kStepsPerCommand);
   Watch(doomed_, 1);
@@ -131,7 +131,7 @@ TEST_F(BacklogTest, AnEntryWithoutStepsLeavesObservedLocksToALaterOne) {
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
-TEST_F(BacklogTest, AReadLooksForLivingWaitersAmongTheFirstThousand) {
+TEST_F(BacklogTest, ReadListsLiveWaitersAmongFirstThousandOnly) {
   Acquire(a_, "x");
   Acquire(doomed_, "first");
   for (int i = 0; i < 999; ++i) Acquire(doomed_, "x", kWaitForever);

@@ -1,4 +1,5 @@
-// What a machine holds goes on in another cluster, after a majority of the earlier one was lost.
+// Recovery: a machine's state continues in a new cluster after the earlier cluster lost its
+// majority.
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -11,7 +12,7 @@ namespace {
 
 class BeginAnew : public MachineTest {
  protected:
-  // 60 s of hold-back, for leases of up to 50 s.
+  // A genesis that pauses grants for 60 s, and allows leases of up to 50 s.
   static Genesis Next() {
     Genesis genesis;
     genesis.grants_from_ns = 60 * kSecond;
@@ -25,7 +26,7 @@ class BeginAnew : public MachineTest {
   }
 };
 
-TEST_F(BeginAnew, OutcomesStayAndSessionsEnd) {
+TEST_F(BeginAnew, KeepsOutcomesEndsSessionsAndPausesGrants) {
   Client a = Open(30), b = Open(30);
   const Revision token = Token(Acquire(a, "door"));
   EXPECT_TRUE(Is<LockQueued>(Acquire(b, "door", kWaitForever)));
@@ -45,11 +46,11 @@ TEST_F(BeginAnew, OutcomesStayAndSessionsEnd) {
   const Reply outcome = Do(c.Next(Begin{.key = "done"}));
   ASSERT_TRUE(Is<OperationDone>(outcome)) << outcome.message;
   EXPECT_EQ(std::get<OperationDone>(outcome.result).response, "receipt");
-  // Somebody may hold either, by the word of those that are gone.
+  // Grants pause, because the lost members may have granted the lock or the key to another client.
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "door", kWaitForever)));
   EXPECT_TRUE(
       Is<AttemptInProgress>(Do(c.Next(Begin{.key = "under way", .wait_ns = kWaitForever}))));
-  // This machine's leases may be 10 s longer than the genesis knows.
+  // This machine's maximum TTL is 10 s above that of the genesis, so the pause is 20 s longer.
   Pass(59);
   Renew(c);
   Pass(20);
@@ -59,13 +60,13 @@ TEST_F(BeginAnew, OutcomesStayAndSessionsEnd) {
   EXPECT_NE(Begun(c).token, 0u);
 }
 
-TEST_F(BeginAnew, TokensRiseAboveWhateverIsGreater) {
+TEST_F(BeginAnew, TokensExceedBothGenesisAndPreviousRevision) {
   Open();
   Genesis genesis;
   genesis.first_revision = Revision{1} << 50;
   Recover(genesis);
   Client b = Open();
-  EXPECT_GT(Token(Acquire(b, "door")), genesis.first_revision);  // and at once
+  EXPECT_GT(Token(Acquire(b, "door")), genesis.first_revision);  // granted without a pause
   genesis.first_revision = 0;
   const Revision before = machine.revision();
   Recover(genesis);
@@ -74,9 +75,9 @@ TEST_F(BeginAnew, TokensRiseAboveWhateverIsGreater) {
   EXPECT_FALSE(machine.BeginAnew(genesis, now).ok());
 }
 
-// A cluster that begins with nothing starts from the time of day: what was recovered a moment
-// before must not be ahead of it.
-TEST_F(BeginAnew, L22_GoesOnFromTheTimeOfDayWhereThatIsAhead) {
+// A cluster without data takes its first revision from the wall clock. So a cluster that was
+// recovered just before must not be ahead of the wall clock.
+TEST_F(BeginAnew, L22_UsesWallClockRevisionIfItIsAhead) {
   Open();
   Genesis genesis;
   genesis.first_revision = machine.revision() + (Revision{60} << 22);  // a minute later
@@ -85,8 +86,9 @@ TEST_F(BeginAnew, L22_GoesOnFromTheTimeOfDayWhereThatIsAhead) {
   EXPECT_LT(machine.revision(), genesis.first_revision + (Revision{1} << 22));
 }
 
-// The earlier cluster may never have decided it, and have granted the same to somebody else.
-TEST_F(BeginAnew, NobodyIsToldLaterOfAnEarlierGrant) {
+// The earlier cluster may never have committed the grant, and may have granted the lock to another
+// session.
+TEST_F(BeginAnew, RetryDoesNotGetGrantFromBeforeRecovery) {
   Genesis first;
   first.machine_version = kSeatsVersion;
   Start(first);
@@ -97,8 +99,8 @@ TEST_F(BeginAnew, NobodyIsToldLaterOfAnEarlierGrant) {
   EXPECT_EQ(Do(acquire).code, ReplyCode::kSessionEnded);
 }
 
-// However soon it is recovered, and however often.
-TEST_F(BeginAnew, L22_AYoungClusterIsNotAheadOfTheTimeOfDay) {
+// Holds for recoveries that come soon after the start, and for repeated recoveries.
+TEST_F(BeginAnew, L22_RecoveredYoungClusterStaysAtWallClockRevision) {
   Genesis first;
   first.machine_version = kSeatsVersion;
   first.first_revision = Revision{1} << 40;
@@ -112,9 +114,9 @@ TEST_F(BeginAnew, L22_AYoungClusterIsNotAheadOfTheTimeOfDay) {
   }
 }
 
-// Operators on both sides of a partition may let what a member kept begin another cluster, while a
-// third side lives on.
-TEST_F(BeginAnew, ClustersThatComeFromOneNeverGiveATokenTwice) {
+// Operators on different sides of a partition may each recover a cluster from one member's data,
+// while the original cluster keeps running on another side.
+TEST_F(BeginAnew, ClustersRecoveredFromSameStateIssueDistinctTokens) {
   Genesis first;
   first.machine_version = kSeatsVersion;
   first.first_revision = Revision{1} << 40;
@@ -122,7 +124,7 @@ TEST_F(BeginAnew, ClustersThatComeFromOneNeverGiveATokenTwice) {
   next.first_revision = first.first_revision + (Revision{1} << 27);
   std::set<Revision> tokens;
   std::size_t given = 0;
-  for (const std::uint64_t place : {0, 1, 2, 3}) {  // 0: the earlier cluster goes on
+  for (const std::uint64_t place : {0, 1, 2, 3}) {  // 0: the original cluster keeps running
     Start(first);
     Client before = Open();
     Token(Acquire(before, "door"));
@@ -130,7 +132,7 @@ TEST_F(BeginAnew, ClustersThatComeFromOneNeverGiveATokenTwice) {
       ASSERT_TRUE(machine.BeginAnew(next, now, place).ok());
     } else {
       next.first_revision = machine.revision() + (Revision{1} << 27);
-      first.first_revision = next.first_revision - 800;  // it has come as far meanwhile
+      first.first_revision = next.first_revision - 800;  // the original has reached the same range
       Start(first);
       first.first_revision = Revision{1} << 40;
     }
@@ -146,8 +148,8 @@ TEST_F(BeginAnew, ClustersThatComeFromOneNeverGiveATokenTwice) {
   EXPECT_GT(*tokens.begin() + 4800 * 2, *tokens.rbegin()) << "they were not side by side";
 }
 
-// A wall clock that stood decades ahead leaves few tokens; the data stays usable.
-TEST_F(BeginAnew, GoesOnHoweverFewTokensAreLeft) {
+// A wall clock that was decades ahead leaves few tokens below 2^53. The data must stay usable.
+TEST_F(BeginAnew, SucceedsWhenFewTokensAreLeft) {
   for (const std::uint32_t version : {1, 2}) {
     Genesis first;
     first.machine_version = version;
@@ -163,7 +165,7 @@ TEST_F(BeginAnew, GoesOnHoweverFewTokensAreLeft) {
   }
 }
 
-TEST_F(BeginAnew, AClusterOfTheFirstVersionCountsByOne) {
+TEST_F(BeginAnew, MachineVersion1RaisesRevisionByOne) {
   Genesis first;
   first.machine_version = 1;
   Start(first);
@@ -173,12 +175,12 @@ TEST_F(BeginAnew, AClusterOfTheFirstVersionCountsByOne) {
   EXPECT_EQ(machine.revision(), before + 1);
 }
 
-TEST_F(BeginAnew, NeedsSomethingToBeginWith) {
+TEST_F(BeginAnew, FailsOnMachineThatWasNotStarted) {
   machine = Machine();
   EXPECT_EQ(machine.BeginAnew(Next(), 0).status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(BeginAnew, WithoutAHoldBackItGrantsAtOnceWhateverTheEarlierLeases) {
+TEST_F(BeginAnew, GrantsAtOnceIfGenesisHasNoPause) {
   Genesis genesis = Next();
   genesis.grants_from_ns = 0;
   Recover(genesis);
@@ -186,7 +188,7 @@ TEST_F(BeginAnew, WithoutAHoldBackItGrantsAtOnceWhateverTheEarlierLeases) {
   EXPECT_TRUE(Is<LockGranted>(Acquire(a, "door")));
 }
 
-TEST_F(BeginAnew, TheFirstRevisionCountsFromAFixedLeadOn) {
+TEST_F(BeginAnew, UsesGenesisRevisionOnlyIfFarEnoughAhead) {
   for (const std::uint32_t version : {1u, 2u}) {
     const Revision lead = Revision{1} << (version == 1 ? 26 : 16);
     Start({.machine_version = version});

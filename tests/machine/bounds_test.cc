@@ -1,5 +1,5 @@
-// What the machine accepts, keeps and tells at the very edge of each bound. Members with different
-// programs must agree on it.
+// The machine's behaviour exactly at each limit. Members with different program versions must agree
+// on it.
 #include <algorithm>
 #include <cstddef>
 #include <string>
@@ -22,7 +22,7 @@ class BoundsTest : public MachineTest {
   ElectionDescription Election(const std::string& name, Revision after = 0) const {
     return std::get<ElectionDescription>(machine.Query(GetElection{name, after}).result);
   }
-  // Closes a new session that has so many replies unacknowledged.
+  // Opens a session, leaves `replies` replies unacknowledged, and closes the session.
   Client CloseWithReplies(int replies) {
     Client client = Open();
     Command command = client.Plain(Forget{"", "k"});
@@ -38,7 +38,7 @@ class BoundsTest : public MachineTest {
   bool Remembered(const Client& client) { return Is<SessionClosed>(Close(client)); }
 };
 
-TEST_F(BoundsTest, TheLastValidRequestIsTakenAndTheNextChangesNothing) {
+TEST_F(BoundsTest, RequestAtLimitIsAcceptedAndOneBeyondChangesNothing) {
   const Limits limits;
   const std::string name(limits.name_bytes_max, 'n'), owner(limits.label_bytes_max, 'o');
   Client a = Open();
@@ -61,7 +61,7 @@ TEST_F(BoundsTest, TheLastValidRequestIsTakenAndTheNextChangesNothing) {
   }
 }
 
-TEST_F(BoundsTest, AGenesisMayAllowASingleTtlButMustAllowSomeRetention) {
+TEST_F(BoundsTest, GenesisAllowsEqualTtlBoundsButNotZeroRetention) {
   EXPECT_TRUE(CheckGenesis({.limits = {.ttl_min_ns = kSecond, .ttl_max_ns = kSecond}}).ok());
   EXPECT_TRUE(CheckGenesis({.limits = {.retention_max_ns = 1}}).ok());
   EXPECT_FALSE(CheckGenesis({.limits = {.retention_max_ns = 0}}).ok());
@@ -109,7 +109,7 @@ TEST_F(BoundsTest, EndedSessionsKeep16384RepliesAlsoAfterARecovery) {
   EXPECT_TRUE(Remembered(second));
 }
 
-TEST_F(BoundsTest, ASessionIsToldAMebibyteOfChangesUntilItAcknowledgesThem) {
+TEST_F(BoundsTest, UnacknowledgedChangeEventsCarryAtMostOneMebibyte) {
   Client leader = Open(60, "l"), observer = Open();
   const Revision term = Token(Do(leader.Next(Campaign{"e"})));
   const auto told_whole = [&](int observers) {

@@ -1,4 +1,4 @@
-// Delays after a loss, and what administrators may take.
+// Lock delays after a loss, and administrators breaking locks.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 namespace tenure::machine {
 namespace {
 
-TEST_F(SharesTest, AfterAnUncleanLossNobodyGetsItForAWhile) {
+TEST_F(SharesTest, ExpiredHolderDelaysNextGrant) {
   Client a = Open(5), b = Open(60), c = Open(60);
   Token(Delayed(a, 10 * kSecond));
   Lock(b);
@@ -24,7 +24,7 @@ TEST_F(SharesTest, AfterAnUncleanLossNobodyGetsItForAWhile) {
   EXPECT_NE(Granted(b), 0u);
 }
 
-TEST_F(SharesTest, ACleanEndHasNoDelay) {
+TEST_F(SharesTest, ReleaseAndCloseStartNoDelay) {
   Client a = Open(5), b = Open(60), c = Open(60);
   const Revision token = Token(Delayed(a, 10 * kSecond));
   Delayed(b, 10 * kSecond);
@@ -35,7 +35,7 @@ TEST_F(SharesTest, ACleanEndHasNoDelay) {
   EXPECT_NE(Granted(c), 0u);
 }
 
-TEST_F(SharesTest, ADelayIsCarriedByAWaitAndEndsWithNobodyThere) {
+TEST_F(SharesTest, DelayAppliesToQueuedGrantAndEndsWithoutWaiters) {
   Client a = Open(60), b = Open(5), c = Open(60);
   const Revision token = Token(Lock(a));
   Delayed(b, 10 * kSecond);
@@ -56,7 +56,7 @@ TEST_F(SharesTest, ADelayIsCarriedByAWaitAndEndsWithNobodyThere) {
   EXPECT_EQ(Do(c.Next(bad)).code, ReplyCode::kInvalid) << "a mistake would last";
 }
 
-TEST_F(SharesTest, AnAdministratorEndsADelayAndItIsOnRecord) {
+TEST_F(SharesTest, AdministratorEndsDelayAndBreakIsRecorded) {
   Client a = Open(5, "a"), b = Open(60), admin = Open(60, "root@ops");
   EXPECT_EQ(Break(admin, 0).code, ReplyCode::kAbsent);
   const Revision token = Token(Delayed(a, 100 * kSecond));
@@ -83,8 +83,8 @@ TEST_F(SharesTest, AnAdministratorEndsADelayAndItIsOnRecord) {
   Pass(100);
 }
 
-// Its timer is gone with it: it ends no later one.
-TEST_F(SharesTest, ADelayAfterOneThatWasEndedLastsItsTime) {
+// Ending a delay removes its timer, so that timer cannot cut the next delay short.
+TEST_F(SharesTest, DelayAfterEndedDelayLastsItsFullTime) {
   Client a = Open(60), b = Open(60), admin = Open(60);
   EXPECT_TRUE(Is<LockBroken>(Break(admin, Token(Delayed(a, 10 * kSecond)))));
   EXPECT_TRUE(Is<LockBroken>(Break(admin, Look("x").delay)));
@@ -100,7 +100,7 @@ TEST_F(SharesTest, ADelayAfterOneThatWasEndedLastsItsTime) {
   EXPECT_NE(Granted(a), 0u);
 }
 
-TEST_F(SharesTest, ABreakIsToldToTheLoserAndRecorded) {
+TEST_F(SharesTest, BreakNotifiesHolderAndIsRecorded) {
   Client a = Open(60, "a"), b = Open(60), admin = Open(60, "root@ops");
   const Revision token = Token(Lock(a));
   Lock(b);
@@ -124,7 +124,7 @@ TEST_F(SharesTest, ABreakIsToldToTheLoserAndRecorded) {
   EXPECT_NE(change.value.find("stuck"), std::string::npos) << change.value;
 }
 
-TEST_F(SharesTest, OneShareIsBrokenNotTheOthers) {
+TEST_F(SharesTest, BreakingOneShareKeepsTheOthers) {
   Client a = Open(60), b = Open(60), admin = Open(60);
   const Revision one = Got(Share(a)).token;
   Got(Share(b));

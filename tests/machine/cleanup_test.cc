@@ -1,4 +1,4 @@
-// The end of sessions with much hanging on them: dead at once, cleared away step by step.
+// A session with many holds and waits ends at once, but its clean-up is spread over entries.
 #include <string>
 #include <vector>
 
@@ -14,7 +14,7 @@ class CleanupTest : public MachineTest {
     genesis.limits.cleanup_per_entry = 10;
     Start(genesis);
   }
-  // Grants or queues `count` locks, many commands an entry.
+  // Acquires or waits for `count` locks in one entry.
   void AcquireMany(Client& client, int count, std::int64_t wait_ns) {
     std::vector<Command> commands;
     for (int i = 0; i < count; ++i) {
@@ -47,13 +47,13 @@ TEST_F(CleanupTest, T15_EndingASessionWithManyLocksIsBoundedPerEntry) {
   EXPECT_EQ(machine.session_count(), 1u);
 }
 
-TEST_F(CleanupTest, T15_DeathIsLogicalAtOnce) {
+TEST_F(CleanupTest, T15_ExpiredSessionsLocksAreFreeBeforeCleanup) {
   Client doomed = Open(10), other = Open(60);
   AcquireMany(doomed, 1000, 0);
   Pass(10);
   EXPECT_EQ(machine.session_count(), 1u);
   EXPECT_TRUE(machine.HasBacklog());
-  // A try gets the very last lock although clean-up is far from it; nobody seems to hold it.
+  // The last lock shows as free and a try gets it, although clean-up has not reached it yet.
   EXPECT_EQ(Look("lock999").holder, LockHolder{});
   EXPECT_TRUE(Is<LockGranted>(Acquire(other, "lock999")));
   EXPECT_EQ(Renew(doomed).code, ReplyCode::kSessionEnded);
@@ -63,7 +63,7 @@ TEST_F(CleanupTest, T15_DeathIsLogicalAtOnce) {
   EXPECT_EQ(Look("lock999").holder.session, other.session);
 }
 
-TEST_F(CleanupTest, T15_CloseIsBoundedToo) {
+TEST_F(CleanupTest, T15_ClosingSessionWithManyLocksIsBoundedPerEntry) {
   Client doomed = Open(10), waiter = Open(60);
   AcquireMany(doomed, 100, 0);
   AcquireMany(waiter, 1, kWaitForever);
@@ -74,7 +74,7 @@ TEST_F(CleanupTest, T15_CloseIsBoundedToo) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(CleanupTest, T15_AQueueOfDeadWaitersIsPassedStepByStep) {
+TEST_F(CleanupTest, T15_DeadWaitersAreSkippedOverSeveralEntries) {
   Client holder = Open(60), doomed = Open(10), next = Open(60);
   const Revision token = Token(Acquire(holder, "x"));
   std::vector<Command> commands;
@@ -96,8 +96,8 @@ TEST_F(CleanupTest, T15_AQueueOfDeadWaitersIsPassedStepByStep) {
   EXPECT_GE(entries, 90);
 }
 
-// In the order of their deadlines; and whoever's turn is still to come gets nothing meanwhile.
-TEST_F(CleanupTest, T15_ManyWaitsThatEndInOneMomentAreToldStepByStep) {
+// Waits end in deadline order. An expired wait is not granted while its timer is still queued.
+TEST_F(CleanupTest, T15_WaitsWithSameDeadlineEndOverSeveralEntries) {
   Client holder = Open(60), late = Open(60), next = Open(60);
   const Revision token = Token(Acquire(holder, "x"));
   AcquireMany(holder, 50, 0);
@@ -121,7 +121,7 @@ TEST_F(CleanupTest, T15_ManyWaitsThatEndInOneMomentAreToldStepByStep) {
   EXPECT_EQ(std::get<WaitEndedEvent>(told.back().body).acquire, last);
 }
 
-TEST_F(CleanupTest, L11_NoEventGoesToADeadSessionWhateverIsLeftOver) {
+TEST_F(CleanupTest, L11_DeadSessionGetsNoEventsDuringCleanup) {
   Client a = Open(10), b = Open(10), c = Open(60);
   AcquireMany(a, 50, 0);
   AcquireMany(b, 50, kWaitForever);
@@ -139,7 +139,7 @@ TEST_F(CleanupTest, L11_NoEventGoesToADeadSessionWhateverIsLeftOver) {
   EXPECT_EQ(machine.lock_count(), 50u);
 }
 
-TEST_F(CleanupTest, ADeadSessionsWaitsThatComeDueInSilenceLeaveNothingBehind) {
+TEST_F(CleanupTest, ExpiredWaitsOfDeadSessionAreRemovedWithoutEvents) {
   Client holder = Open(60), doomed = Open(10);
   AcquireMany(holder, 100, 0);
   AcquireMany(doomed, 100, 10 * kSecond);
@@ -155,7 +155,7 @@ TEST_F(CleanupTest, ADeadSessionsWaitsThatComeDueInSilenceLeaveNothingBehind) {
   EXPECT_FALSE(machine.HasDeadline());
 }
 
-TEST_F(CleanupTest, EventsOfTheDeadAreClearedWithinTheBudget) {
+TEST_F(CleanupTest, EventsOfDeadSessionAreRemovedWithinBudget) {
   Client holder = Open(60), doomed = Open(10);
   AcquireMany(holder, 1, 0);
   std::vector<Command> commands;

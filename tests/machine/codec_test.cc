@@ -1,4 +1,4 @@
-// The codec: every alternative there and back, nothing unknown let in, garbage harmless.
+// The machine's codec: round trips of every alternative, unknown fields, and garbage input.
 #include "machine/codec.h"
 
 #include <limits>
@@ -166,7 +166,7 @@ std::vector<SessionEvent> AllEvents() {
           {8, 9, SessionEndedEvent{SessionEnd::kUnknown}}};
 }
 
-TEST(CodecTest, CommandsComeBack) {
+TEST(CodecTest, CommandsRoundTrip) {
   std::size_t alternatives = 0;
   for (const Command& command : AllCommands()) {
     const std::string bytes = EncodeCommand(command);
@@ -190,7 +190,7 @@ TEST(CodecTest, CommandsComeBack) {
   EXPECT_EQ(acquire.value, "value");
 }
 
-TEST(CodecTest, RepliesComeBack) {
+TEST(CodecTest, RepliesRoundTrip) {
   std::set<std::size_t> alternatives;
   for (const Reply& reply : AllReplies()) {
     const std::string bytes = EncodeReply(reply);
@@ -226,7 +226,7 @@ TEST(CodecTest, RepliesComeBack) {
   EXPECT_EQ(status.state_hash, kBig);
 }
 
-TEST(CodecTest, AProgramReadsNothingOfALaterVersion) {
+TEST(CodecTest, GenesisAndCommandOfNewerVersionAreRejected) {
   Genesis genesis;
   genesis.machine_version = 7;
   EXPECT_TRUE(DecodeGenesis(EncodeGenesis(genesis), 7).ok());
@@ -239,7 +239,7 @@ TEST(CodecTest, AProgramReadsNothingOfALaterVersion) {
             absl::StatusCode::kUnimplemented);
 }
 
-TEST(CodecTest, ARaiseOfTheVersionComesBack) {
+TEST(CodecTest, VersionRaiseRoundTrips) {
   const std::string bytes = EncodeVersionRaise(7);
   EXPECT_EQ(*DecodeVersionRaise(bytes, 7), 7u);
   EXPECT_EQ(DecodeVersionRaise(bytes, 6).status().code(), absl::StatusCode::kUnimplemented);
@@ -249,7 +249,7 @@ TEST(CodecTest, ARaiseOfTheVersionComesBack) {
   }
 }
 
-TEST(CodecTest, EventsComeBack) {
+TEST(CodecTest, EventsRoundTrip) {
   for (const SessionEvent& event : AllEvents()) {
     const std::string bytes = EncodeEvent(event);
     const absl::StatusOr<SessionEvent> back = DecodeEvent(bytes);
@@ -261,7 +261,7 @@ TEST(CodecTest, EventsComeBack) {
   }
 }
 
-TEST(CodecTest, GenesisComesBack) {
+TEST(CodecTest, GenesisRoundTrips) {
   Genesis genesis;
   genesis.first_revision = 1ull << 50;
   genesis.grants_from_ns = 61;
@@ -283,8 +283,8 @@ TEST(CodecTest, GenesisComesBack) {
   EXPECT_FALSE(DecodeGenesis("\xff").ok());
 }
 
-// A genesis from before a limit existed has its default.
-TEST(CodecTest, LimitsThatAnOlderGenesisDoesNotHaveAreTheDefaults) {
+// A genesis that was written before a limit was added gets that limit's default.
+TEST(CodecTest, LimitsMissingFromOlderGenesisGetDefaults) {
   v1::Genesis old;
   ASSERT_TRUE(old.ParseFromString(EncodeGenesis({})));
   const auto* limits = v1::Limits::descriptor();
@@ -298,12 +298,12 @@ TEST(CodecTest, LimitsThatAnOlderGenesisDoesNotHaveAreTheDefaults) {
   EXPECT_EQ(DecodeGenesis(old.SerializeAsString())->limits, Limits{});
 }
 
-TEST(CodecTest, APayloadIsTheCommandsOwnBytes) {
+TEST(CodecTest, PayloadKeepsCommandBytesUnchanged) {
   std::vector<std::string> encoded;
   for (const Command& command : AllCommands()) {
     if (IsWrite(command.operation)) encoded.push_back(EncodeCommand(command));
   }
-  // Not the canonical form: a client in another language may order its fields otherwise.
+  // A non-canonical encoding: a client in another language may write its fields in another order.
   encoded.push_back(encoded[0].substr(2) + encoded[0].substr(0, 2));
   const std::vector<absl::string_view> views(encoded.begin(), encoded.end());
   const std::string payload = EncodePayload(views);
@@ -345,7 +345,7 @@ TEST(CodecTest, T9_UnknownFieldsInACommandAreRefused) {
               absl::StatusCode::kInvalidArgument)
         << field->name();
   }
-  // A known number with another wire type is as unknown.
+  // A known field number with the wrong wire type also counts as unknown.
   v1::Command message;
   message.set_machine_version(1);
   message.mutable_close_session();
@@ -353,8 +353,9 @@ TEST(CodecTest, T9_UnknownFieldsInACommandAreRefused) {
   EXPECT_FALSE(DecodeCommand(message.SerializeAsString()).ok());
 }
 
-// The codec looks for unknown fields in a command and in its alternative, not deeper.
-TEST(CodecTest, KnowsEveryMessageInsideACommand) {
+// A command's alternatives have no nested messages. So the test above covers every place where an
+// unknown field can occur.
+TEST(CodecTest, CommandAlternativesHaveNoNestedMessages) {
   const google::protobuf::Descriptor* command = v1::Command::descriptor();
   for (int i = 0; i < command->field_count(); ++i) {
     const google::protobuf::Descriptor* inner = command->field(i)->message_type();
@@ -367,7 +368,7 @@ TEST(CodecTest, KnowsEveryMessageInsideACommand) {
   }
 }
 
-TEST(CodecTest, NewerCommandsAreToldApartFromGarbage) {
+TEST(CodecTest, NewerCommandAndGarbageGetDifferentErrors) {
   v1::Command message;
   message.set_machine_version(kNewestMachineVersion + 1);
   message.GetReflection()->MutableUnknownFields(&message)->AddLengthDelimited(22, "");
@@ -379,7 +380,7 @@ TEST(CodecTest, NewerCommandsAreToldApartFromGarbage) {
   EXPECT_EQ(DecodeCommand("").status().code(), absl::StatusCode::kInvalidArgument);
 }
 
-TEST(CodecTest, RepliesThatSayNothingAreRefused) {
+TEST(CodecTest, EmptyReplyEmptyEventAndUnknownCodeAreRejected) {
   EXPECT_FALSE(DecodeReply("").ok());
   EXPECT_FALSE(DecodeEvent("").ok());
   v1::Reply reply;
@@ -387,7 +388,7 @@ TEST(CodecTest, RepliesThatSayNothingAreRefused) {
   EXPECT_FALSE(DecodeReply(reply.SerializeAsString()).ok());
 }
 
-TEST(CodecTest, X2_ALengthBeyondThePayloadIsRefusedBeforeAnythingIsAllocated) {
+TEST(CodecTest, X2_LengthBeyondPayloadIsRejected) {
   EXPECT_FALSE(DecodePayload(std::string("\x0a\xff\xff\xff\xff\x03", 6)).ok());
   EXPECT_FALSE(DecodePayload(std::string("\x0a\xff\xff\xff\xff\xff\xff\xff\xff\x7f", 10)).ok());
   EXPECT_FALSE(DecodePayload(std::string("\x0a\x05", 2) + "abc").ok());
@@ -408,7 +409,7 @@ TEST(CodecTest, GarbageNeverCrashes) {
   const auto decode = [](const std::string& bytes) {
     int understood = 0;
     if (const auto command = DecodeCommand(bytes); command.ok()) {
-      // What was understood can be said again.
+      // A command that decodes must survive another round trip.
       EXPECT_TRUE(DecodeCommand(EncodeCommand(*command)).ok());
       ++understood;
     }

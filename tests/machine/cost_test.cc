@@ -1,4 +1,4 @@
-// What things cost: counted where that can be counted, measured with wide margins elsewhere.
+// Memory and time costs. The tests count where they can, and otherwise measure with wide margins.
 #include <malloc.h>
 
 #include <algorithm>
@@ -40,7 +40,7 @@ TEST_F(CostTest, AHeldLockTakesAtMost300Bytes) {
   for (int i = 0; i < kLocks; ++i) {
     Client& client = clients[static_cast<std::size_t>(i % kSessions)];
     client.acknowledged_through = client.last;
-    // Names of 24 bytes, not in their order.
+    // The names have 24 bytes, and arrive in unsorted order.
     char name[32];
     std::snprintf(name, sizeof(name), "tenants/%016x", static_cast<unsigned>(i) * 2654435761u);
     machine.Apply(now, {client.Next(AcquireLock{name, 0, ""})});
@@ -51,13 +51,13 @@ TEST_F(CostTest, AHeldLockTakesAtMost300Bytes) {
   std::printf("bytes per held lock: %.0f\n", each);
   RecordProperty("bytes_per_lock", static_cast<int>(each));
   EXPECT_LE(each, 300);
-  // A page of a list costs the page.
+  // The cost of listing a page depends on the page's size, not on the number of locks.
   const double ten = BestOf(5, [&] { machine.Query(ListLocks{"tenants/000000008", 10}); });
   const double page = BestOf(5, [&] { machine.Query(ListLocks{"tenants/000000008", 1000}); });
   std::printf("a page of 1000 of a million locks: %.3f ms, of 10: %.3f ms\n", page / 1e6,
               ten / 1e6);
   EXPECT_LT(ten, page / 10);
-  // The death of their holders stalls nobody.
+  // When all holders expire, each entry frees a bounded number of locks.
   now += 60 * kSecond;
   double worst = 0;
   std::uint64_t most = 0;
@@ -72,7 +72,7 @@ TEST_F(CostTest, AHeldLockTakesAtMost300Bytes) {
   EXPECT_LE(most, 1000u);
 }
 
-TEST_F(CostTest, AcquireAndReleaseAreNearAMutexGuardedMap) {
+TEST_F(CostTest, AcquireAndReleaseCostIsCloseToMutexGuardedMap) {
   constexpr int kPairs = 100'000;
   Client client = Open(60);
   std::vector<std::string> names;
@@ -112,13 +112,13 @@ TEST_F(CostTest, AcquireAndReleaseAreNearAMutexGuardedMap) {
   });
   std::printf("acquire and release: %.0f ns; a mutex-guarded map: %.0f ns\n", ours / kPairs,
               theirs / kPairs);
-  // Asked for is a factor of 5 in a release build on a quiet machine; a test must also pass on
-  // others.
+  // The goal is a factor of 5 in a release build on an idle machine. The margin lets the test pass
+  // on busy machines too.
   EXPECT_LT(ours, theirs * 40);
 }
 
-TEST_F(CostTest, AHandOverCostsTheSameWhateverTheQueue) {
-  // Half of the waiters are cancelled; the holder dies; the rest get it in their order.
+TEST_F(CostTest, HandOverCostIsIndependentOfQueueLength) {
+  // Cancels half of the waits and lets the holder expire. The other waits are granted in order.
   const auto measure = [this](int waiters) {
     Start();
     Client holder = Open(10), client = Open(60);
@@ -161,7 +161,7 @@ TEST_F(CostTest, AHandOverCostsTheSameWhateverTheQueue) {
   EXPECT_LT(large, small * 10);
 }
 
-TEST_F(CostTest, AHandOverOfSeveralLocksCostsTheSameWhateverTheQueue) {
+TEST_F(CostTest, AcquireAllHandOverCostIsIndependentOfQueueLength) {
   const auto measure = [this](int waiters) {
     Start();
     Client client = Open(60);
@@ -195,7 +195,7 @@ TEST_F(CostTest, AHandOverOfSeveralLocksCostsTheSameWhateverTheQueue) {
   EXPECT_LT(large, small * 10);
 }
 
-TEST_F(CostTest, ARenewalCostsTheSameWhateverTheNumberOfSessions) {
+TEST_F(CostTest, RenewalCostIsIndependentOfSessionCount) {
   const auto measure = [this](int sessions) {
     Start();
     std::vector<Command> commands;

@@ -1,5 +1,4 @@
-// More of everything than one command or entry clears away: hundreds who hold and wait, of a few
-// sessions that die.
+// A few sessions end with hundreds of holds and waits, more than one command or entry can clean up.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -52,7 +51,7 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
     }
   }
 
-  // Once all is cleared away, nobody waits for what he could have.
+  // After clean-up, the first waiter must be blocked by a holder or a delay.
   void ExpectNobodyForgotten(const std::string& name) {
     const LockDescription lock = Look(name);
     if (lock.waiters.empty() || lock.delay != 0) return;
@@ -80,7 +79,7 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
   Client watcher_;
 };
 
-TEST_P(CrowdTest, EachIsToldAndServedInTurnAndNothingIsLeft) {
+TEST_P(CrowdTest, ChangesStayOrderedWaitersAreServedAndNothingLeaks) {
   const std::vector<std::string> names = {"a", "b", "c"};
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1 + Below(6);
@@ -101,7 +100,7 @@ TEST_P(CrowdTest, EachIsToldAndServedInTurnAndNothingIsLeft) {
     if (Below(2) == 0) Close(clients[ends]);
     std::erase_if(clients, [this](Client& client) { return !Is<SessionRenewed>(Renew(client)); });
     Renew(watcher_);
-    // Somebody comes before the dead are gone.
+    // A new request arrives before the dead sessions are cleaned up.
     if (!clients.empty()) Do(clients[0].Next(Draw(names[Below(names.size())])));
     for (const std::string& name : names) ExpectChangesInOrder(name);
     if (Below(2) == 0) continue;
@@ -110,7 +109,7 @@ TEST_P(CrowdTest, EachIsToldAndServedInTurnAndNothingIsLeft) {
   }
   Pass(100);
   ClearAway();
-  for (int i = 0; i < 3; ++i) {  // what was done is kept for its time
+  for (int i = 0; i < 3; ++i) {  // keys stay until their retention ends
     Pass(101);
     ClearAway();
   }

@@ -1,4 +1,4 @@
-// A decoder refuses a snapshot whose records no machine can have written, even if its trailer fits.
+// The decoder refuses a snapshot with impossible records, even if its trailer is valid.
 #include <cstdint>
 #include <string>
 
@@ -51,7 +51,7 @@ class DamageTest : public MachineTest {
     };
     return *Find(matches).mutable_wait();
   }
-  // Also takes the edits back.
+  // Also undoes the edits.
   void ExpectRefused(const char* what) {
     EXPECT_EQ(Restore(WithTrailer(edited_)).status().code(), absl::StatusCode::kDataLoss) << what;
     edited_ = whole_;
@@ -76,14 +76,14 @@ TEST_F(DamageTest, NumbersMustBeInRange) {
   ExpectRefused("a holder without a token");
 }
 
-TEST_F(DamageTest, SessionsShareNeitherTheirKeyNorTheirEnd) {
+TEST_F(DamageTest, SessionsWithSameKeyOrEndRevisionAreRefused) {
   SessionOf("idle").set_key_low(SessionOf("a").key_low());
   ExpectRefused("one key");
   SessionOf("closed too").set_ended(SessionOf("closed").ended());
   ExpectRefused("one end");
 }
 
-TEST_F(DamageTest, EachPermitHasASeatOfItsOwn) {
+TEST_F(DamageTest, SeatsThatDoNotMatchPermitsAreRefused) {
   LockOf("s").mutable_shares()->set_total(1);
   ExpectRefused("more permits than the total");
   WaitOf("seat 1").set_seats(0, 0);
@@ -96,7 +96,7 @@ TEST_F(DamageTest, EachPermitHasASeatOfItsOwn) {
   ExpectRefused("no seat");
 }
 
-TEST_F(DamageTest, AnAttemptAndItsLockAreHeldAsOne) {
+TEST_F(DamageTest, AttemptThatDoesNotMatchItsLockIsRefused) {
   Key().set_holder(SessionOf("idle").session());
   ExpectRefused("two holders");
   Key().set_token(Key().token() + 1);
@@ -108,7 +108,7 @@ TEST_F(DamageTest, AnAttemptAndItsLockAreHeldAsOne) {
   ExpectRefused("two attempts");
 }
 
-TEST_F(DamageTest, ThePartsOfASetFitTogether) {
+TEST_F(DamageTest, InconsistentPartsOfAcquireAllAreRefused) {
   WaitOf("pair", 1).set_parts(1);
   ExpectRefused("a part beyond its own count");
   WaitOf("pair", 1).set_parts(3);
@@ -118,7 +118,7 @@ TEST_F(DamageTest, ThePartsOfASetFitTogether) {
   ExpectRefused("more parts than the limit");
 }
 
-TEST_F(DamageTest, AnAttemptWaitsForOneExclusiveLock) {
+TEST_F(DamageTest, BeginMustWaitForSingleExclusiveLock) {
   *WaitOf("candidate").mutable_begin() = WaitOf("begin").begin();
   ExpectRefused("an election");
   WaitOf("begin").set_mode(static_cast<std::uint32_t>(LockMode::kShared));
@@ -127,7 +127,7 @@ TEST_F(DamageTest, AnAttemptWaitsForOneExclusiveLock) {
   ExpectRefused("a set");
 }
 
-TEST_F(DamageTest, DamageIsToldApartFromARecordOfANewerVersion) {
+TEST_F(DamageTest, DamagedRecordAndNewerRecordGetDifferentErrors) {
   const auto code = [](const std::string& bytes) { return SnapshotDecoder().Add(bytes).code(); };
   // 0x4a begins field 9, which no record has.
   EXPECT_EQ(code({0x0a, 3, 0x4a, 1, 'x'}), absl::StatusCode::kUnimplemented);
@@ -135,7 +135,7 @@ TEST_F(DamageTest, DamageIsToldApartFromARecordOfANewerVersion) {
   EXPECT_EQ(code({0x0a, 0}), absl::StatusCode::kDataLoss);
 }
 
-TEST_F(DamageTest, ALengthHasUpToFiveBytesAndSaysUpTo64MiB) {
+TEST_F(DamageTest, RecordLengthIsLimitedToFiveBytesAnd64MiB) {
   EXPECT_TRUE(SnapshotDecoder().Add("\x0a\x80\x80\x80\x20").ok());
   EXPECT_FALSE(SnapshotDecoder().Add("\x0a\x81\x80\x80\x20").ok());
   EXPECT_TRUE(SnapshotDecoder().Add({"\x0a\x81\x80\x80\x80\x00", 6}).ok());

@@ -1,4 +1,4 @@
-// Cycles of owners that wait for each other: which waits are refused, and that no others are.
+// Deadlock detection: a wait that closes a cycle of owners is refused, and other waits are queued.
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -56,7 +56,7 @@ class DeadlocksTest : public MachineTest {
   }
 };
 
-TEST_F(DeadlocksTest, TwoThatTakeTheSameLocksInAnotherOrder) {
+TEST_F(DeadlocksTest, OppositeLockOrderIsRefusedAsDeadlock) {
   Client a = Open(60), b = Open(60);
   Token(Lock(a, "a", "x"));
   Token(Lock(b, "b", "y"));
@@ -67,12 +67,12 @@ TEST_F(DeadlocksTest, TwoThatTakeTheSameLocksInAnotherOrder) {
   EXPECT_NE(refused.message.find("'b' of session"), std::string::npos) << refused.message;
   EXPECT_EQ(Look("x").waiting, 0u) << "it left nothing behind";
   EXPECT_EQ(Cycle(Do(b.Make(Wanted("x", "b"), b.last))), Cycle(refused)) << "a retry";
-  // Giving way is the way out.
+  // The refused owner resolves the conflict by releasing its lock.
   Release(b, "y", Look("y").holder.token);
   EXPECT_NE(Granted(a), 0u);
 }
 
-TEST_F(DeadlocksTest, OneThatWaitsForItself) {
+TEST_F(DeadlocksTest, OwnerWaitingForItsOwnLockIsRefused) {
   Client a = Open(60);
   Token(Lock(a, "a", "x"));
   EXPECT_EQ(Shown(Lock(a, "a", "x")), "a:x ");
@@ -82,7 +82,7 @@ TEST_F(DeadlocksTest, OneThatWaitsForItself) {
   EXPECT_TRUE(Is<LockGranted>(Do(a.Next(again))));
 }
 
-TEST_F(DeadlocksTest, OnlyWhoAsksIsRefusedAndOnlyWhoIsInTheCycle) {
+TEST_F(DeadlocksTest, OnlyWaitThatAsksForDetectionAndClosesCycleIsRefused) {
   Client a = Open(60), b = Open(60), c = Open(60), d = Open(60);
   Token(Lock(a, "a", "x"));
   Token(Lock(b, "b", "y"));
@@ -103,7 +103,7 @@ TEST_F(DeadlocksTest, OnlyWhoAsksIsRefusedAndOnlyWhoIsInTheCycle) {
   EXPECT_TRUE(Is<LockHeld>(Do(b.Next(tried)))) << "a try does not wait";
 }
 
-TEST_F(DeadlocksTest, SameNamesInOtherSessionsAreOthers) {
+TEST_F(DeadlocksTest, SameOwnerNameInAnotherSessionIsAnotherOwner) {
   Client a = Open(60), b = Open(60);
   Token(Lock(a, "me", "x"));
   Token(Lock(b, "me", "y"));
@@ -112,15 +112,15 @@ TEST_F(DeadlocksTest, SameNamesInOtherSessionsAreOthers) {
   EXPECT_TRUE(Is<LockQueued>(Lock(b, "other", "x")));
 }
 
-TEST_F(DeadlocksTest, WhoStandsBeforeIsInTheWay) {
+TEST_F(DeadlocksTest, CycleThroughEarlierWaiterIsFound) {
   Client a = Open(60), b = Open(60), c = Open(60), nobody = Open(60);
   Token(Lock(c, "c", "x"));
   Token(Lock(b, "b", "y"));
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "x")));
   EXPECT_TRUE(Is<LockQueued>(Lock(b, "b", "x")));
-  // b gets x only after a, who would not give it back before b gives y back.
+  // b gets x only after a. Owner a would keep x until b releases y.
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
-  // Also through somebody without a name: who shares, behind who does not.
+  // The cycle may also pass through an unnamed writer, behind which a reader waits.
   Start();
   a = Open(60), b = Open(60), nobody = Open(60);
   Token(Lock(a, "a", "x", LockMode::kShared));
@@ -128,7 +128,7 @@ TEST_F(DeadlocksTest, WhoStandsBeforeIsInTheWay) {
   EXPECT_TRUE(Is<LockQueued>(Lock(nobody, "", "x")));
   EXPECT_TRUE(Is<LockQueued>(Lock(b, "b", "x", LockMode::kShared)));
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
-  // Also with one between them that is dead, but still has to leave the queue.
+  // The cycle is also found if a dead session's wait is still queued between a and b.
   Genesis slow;
   slow.limits.cleanup_per_entry = 1;
   Start(slow);
@@ -144,7 +144,7 @@ TEST_F(DeadlocksTest, WhoStandsBeforeIsInTheWay) {
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
 }
 
-TEST_F(DeadlocksTest, WhoSharesIsInNobodysWayWhoSharesToo) {
+TEST_F(DeadlocksTest, ReadersDoNotBlockEachOther) {
   Client a = Open(60), b = Open(60), c = Open(60);
   Token(Lock(a, "a", "x", LockMode::kShared));
   Token(Lock(b, "b", "y"));
@@ -152,7 +152,7 @@ TEST_F(DeadlocksTest, WhoSharesIsInNobodysWayWhoSharesToo) {
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "y")));
   EXPECT_TRUE(Is<LockQueued>(Lock(b, "another", "x"))) << "who holds nothing closes no cycle";
   EXPECT_EQ(Lock(b, "b", "x").code, ReplyCode::kConflict) << "an upgrade, refused as ever";
-  // Two who share z behind one that has it: neither is in the other's way.
+  // Two readers wait for z behind its holder. Neither reader blocks the other.
   Token(Lock(c, "c", "z"));
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a2", "z", LockMode::kShared)));
   Token(Lock(b, "b2", "w"));
@@ -160,7 +160,7 @@ TEST_F(DeadlocksTest, WhoSharesIsInNobodysWayWhoSharesToo) {
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a2", "w")));
 }
 
-TEST_F(DeadlocksTest, SharedHoldersAreInAWritersWay) {
+TEST_F(DeadlocksTest, CycleThroughReaderThatBlocksWriterIsFound) {
   Client a = Open(60), b = Open(60), c = Open(60);
   Token(Lock(a, "a", "x", LockMode::kShared));
   Token(Lock(c, "", "x", LockMode::kShared));
@@ -169,7 +169,7 @@ TEST_F(DeadlocksTest, SharedHoldersAreInAWritersWay) {
   EXPECT_EQ(Shown(Lock(b, "b", "x")), "b:x a:y ");
 }
 
-TEST_F(DeadlocksTest, ASemaphoreClosesACycleOnlyIfTheRestDoesNotDo) {
+TEST_F(DeadlocksTest, SemaphoreClosesCycleOnlyIfTooFewPermitsRemain) {
   for (const bool enough : {true, false}) {
     Start();
     Client a = Open(60), b = Open(60), outside = Open(60);
@@ -178,7 +178,7 @@ TEST_F(DeadlocksTest, ASemaphoreClosesACycleOnlyIfTheRestDoesNotDo) {
     Token(Lock(b, "b", "y"));
     EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "y")));
     if (!enough) {
-      // a2 holds one, and waits for b as well.
+      // a2 holds one permit, and also waits for b.
       EXPECT_TRUE(Is<LockQueued>(Lock(outside, "a2", "y")));
     }
     EXPECT_EQ(Cycle(Take(b, "b", 3, 3)).size(), 2u) << "it needs what a has";
@@ -191,20 +191,20 @@ TEST_F(DeadlocksTest, ASemaphoreClosesACycleOnlyIfTheRestDoesNotDo) {
   }
 }
 
-TEST_F(DeadlocksTest, SeveralAtOnceStandInAllQueues) {
+TEST_F(DeadlocksTest, CycleThroughAnyQueueOfAcquireAllIsFound) {
   Client a = Open(60), b = Open(60), c = Open(60);
   Token(Lock(a, "a", "x"));
   EXPECT_TRUE(Is<LockQueued>(All(b, "b", {{"x"}, {"y"}})));
-  // y is free, but nobody passes b on it.
+  // y is free, but b is first in its queue.
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
   EXPECT_EQ(Shown(All(a, "a", {{"z"}, {"y"}})), "a:y b:x ");
   EXPECT_TRUE(Is<LockGranted>(Lock(a, "a", "z")));
-  // Nor does one that shares pass it where it wants to share.
+  // A reader also queues behind an AcquireAll that wants to share the same lock.
   EXPECT_TRUE(Is<LockQueued>(All(c, "c", {{"z"}, {"w", LockMode::kShared}})));
   EXPECT_EQ(Shown(Lock(a, "a", "w", LockMode::kShared)), "a:w c:z ");
 }
 
-TEST_F(DeadlocksTest, TheDeadAreInNobodysWay) {
+TEST_F(DeadlocksTest, DeadSessionsAndCancelledWaitsFormNoCycle) {
   Client a = Open(60), b = Open(5), c = Open(60);
   Token(Lock(a, "a", "x"));
   Token(Lock(b, "b", "y"));
@@ -212,7 +212,7 @@ TEST_F(DeadlocksTest, TheDeadAreInNobodysWay) {
   EXPECT_TRUE(Is<LockQueued>(Lock(b, "b", "x")));
   Close(b);
   EXPECT_TRUE(Is<LockGranted>(Lock(a, "a", "y")));
-  // The end of a wait takes it out of cycles.
+  // A cancelled wait is no longer part of any cycle.
   EXPECT_TRUE(Is<LockQueued>(Lock(c, "c", "x")));
   Cancel(c, c.last);
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "z")));
@@ -238,8 +238,9 @@ TEST_F(DeadlocksTest, LongCyclesAreFoundUpToABound) {
   }
 }
 
-// Ten thousand wait for x, each with a lock of its own: who comes last looks at as many as it may.
-TEST_F(DeadlocksTest, TheSearchIsBounded) {
+// Ten thousand owners wait for x, more than the search can visit. A cycle through the holder is
+// still found.
+TEST_F(DeadlocksTest, CycleThroughHolderIsFoundDespiteLongQueue) {
   Client holder = Open(60);
   Token(Lock(holder, "h", "x"));
   std::vector<Client> crowd;
@@ -255,7 +256,7 @@ TEST_F(DeadlocksTest, TheSearchIsBounded) {
   EXPECT_EQ(Shown(Lock(holder, "h", "y")), "h:y l:x ") << "the holder is looked at first";
 }
 
-TEST_F(DeadlocksTest, ASnapshotHasAllThatIsLookedAt) {
+TEST_F(DeadlocksTest, CycleIsFoundAfterRestoringSnapshot) {
   Client a = Open(60), b = Open(60);
   Token(Lock(a, "a", "x"));
   EXPECT_TRUE(Is<LockQueued>(All(b, "b", {{"x"}, {"y"}})));
@@ -272,11 +273,11 @@ TEST_F(DeadlocksTest, ASnapshotHasAllThatIsLookedAt) {
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
 }
 
-// ---- Against the plain truth: what never ends when everybody gives back what they can.
+// ---- Comparison with a brute-force check
 
-// Random owners do random things, and each wait is judged twice: by the machine when it begins, and
-// by playing on, in a copy, until nobody can go on. A wait is in a cycle if it is left over then,
-// since nobody else's was before it began.
+// Random owners acquire and release random locks. The machine judges each wait when it begins. The
+// test then replays the game in a copy, where every owner that does not wait releases its locks. If
+// waits remain, the new wait closed a cycle, because there was none before.
 class Game {
  public:
   struct Step {
@@ -295,7 +296,7 @@ class Game {
     }
   }
 
-  // Who holds what under its own name, and waits for what.
+  // The holds and waits of one owner.
   struct Owner {
     std::set<std::pair<std::string, Revision>> holds;
     std::set<Sequence> waits;
@@ -319,7 +320,8 @@ class Game {
     owners_[{client, owner}].holds.erase({name, token});
     EXPECT_EQ(Do(clients_[client].Next(ReleaseLock{name, token})).code, ReplyCode::kOk);
   }
-  // True if all waits end when those who do not wait, or have no name, give back what they have.
+  // Lets unnamed owners and owners without waits release their locks, repeatedly. True if that ends
+  // all waits.
   bool EndsWell() {
     for (bool more = true; more;) {
       more = false;
@@ -379,7 +381,8 @@ void SetDetection(Operation& operation, bool on) {
   }
 }
 
-// Of several locks if `what` is 0, of a semaphore if it is 1, and shared if it is 2 or 3.
+// A random request. `what` is 0 for an AcquireAll, 1 for permits, 2 or 3 for a share, and higher
+// for an exclusive lock.
 Operation AnyAcquire(std::uint32_t what, const std::string& owner,
                      absl::FunctionRef<std::uint32_t(std::uint32_t)> below) {
   if (what == 0) {
@@ -403,7 +406,7 @@ Operation AnyAcquire(std::uint32_t what, const std::string& owner,
   return acquire;
 }
 
-TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
+TEST(DeadlockGame, RefusesExactlyTheWaitsThatWouldNeverEnd) {
   constexpr std::size_t kClients = 4;
   std::uint64_t refused = 0, queued = 0, by_permits = 0, by_sets = 0;
   constexpr std::uint32_t kGames = testing::kSanitized ? 40 : 400;
@@ -411,7 +414,7 @@ TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
     std::mt19937 random(seed);
     const auto below = [&](std::uint32_t n) -> std::uint32_t { return random() % n; };
     Game game(kClients);
-    // What was asked for and stood, without detection: how a copy gets where the game is.
+    // The accepted steps, with detection off. A copy replays them to reach the same state.
     std::vector<std::function<void(Game&)>> steps;
     const auto replay = [&](Game& copy) {
       for (const auto& step : steps) step(copy);
@@ -421,7 +424,7 @@ TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
       const std::string owner = below(8) == 0 ? "" : absl::StrCat("o", below(2));
       const auto known = game.owners().find({client, owner});
       const bool waits = known != game.owners().end() && !known->second.waits.empty();
-      // Without a name nobody waits while it holds: the game has no other way out for it.
+      // An unnamed owner releases its locks before it waits, because its cycles are not detected.
       const bool holds = known != game.owners().end() && !known->second.holds.empty();
       if (holds && (owner.empty() || (!waits && below(4) == 0))) {
         steps.emplace_back([client, owner, hold = *known->second.holds.begin()](Game& any) {
@@ -445,7 +448,7 @@ TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
         replay(copy);
         copy.Ask(client, operation);
         ASSERT_FALSE(copy.EndsWell()) << "seed " << seed << ": " << reply.message;
-        // The copy numbers revisions otherwise from here on; a refusal raises none.
+        // The copy is discarded, because its extra wait used a revision and the refusal did not.
         const auto& cycle = std::get<Deadlock>(reply.result).cycle;
         ASSERT_FALSE(cycle.empty());
         ASSERT_EQ(cycle[0].owner, owner);
@@ -461,14 +464,14 @@ TEST(DeadlockGame, WhatIsRefusedWouldNeverEndAndWhatIsNotDoes) {
       }
     }
   }
-  // It was really about something.
+  // Checks that the games covered each case often enough.
   EXPECT_GT(refused, kGames);
   EXPECT_GT(queued, kGames);
   EXPECT_GT(by_permits, kGames / 20);
   EXPECT_GT(by_sets, kGames / 20);
 }
 
-TEST_F(DeadlocksTest, OfTwoCyclesTheShorterIsNamed) {
+TEST_F(DeadlocksTest, ShorterOfTwoCyclesIsReported) {
   Client c = Open();
   Token(Lock(c, "a", "x", LockMode::kShared));
   Token(Lock(c, "b", "x", LockMode::kShared));
@@ -482,9 +485,9 @@ TEST_F(DeadlocksTest, OfTwoCyclesTheShorterIsNamed) {
 // The search gives up at the same point in every program, because members must agree.
 class DeadlockBoundsTest : public DeadlocksTest {
  protected:
-  // Each holder of the semaphore has one permit. `chain` holders wait, each for the one before it.
-  // `idle` holders do not wait. The last one waits for "me", who then asks for all but `spare`
-  // permits.
+  // Each holder of the semaphore has one permit. `chain` holders wait, each for the previous
+  // holder. `idle` holders do not wait. The owner "last" waits for the owner "me", which then asks
+  // for all but `spare` permits.
   Reply AskBehindAChain(std::uint64_t chain, std::uint64_t idle, std::uint64_t spare) {
     Start();
     Client c = Open();
@@ -504,19 +507,19 @@ class DeadlockBoundsTest : public DeadlocksTest {
   }
 };
 
-TEST_F(DeadlockBoundsTest, PermitsThatAChainOfWaitersWillFreeAreWaitedFor) {
+TEST_F(DeadlockBoundsTest, WaitIsQueuedIfChainOfWaitersWillFreeEnoughPermits) {
   for (const std::uint64_t chain : {1u, 2u, 300u}) {
     EXPECT_TRUE(Is<LockQueued>(AskBehindAChain(chain, 0, 1))) << chain;
   }
 }
 
-TEST_F(DeadlockBoundsTest, FindingWhatIsStuckTakes65536StepsAtMost) {
+TEST_F(DeadlockBoundsTest, FindingStuckWaitsTakesAtMost65536Steps) {
   // The search takes (chain + 1) * (2 * chain + idle + 4) steps.
   EXPECT_EQ(Shown(AskBehindAChain(127, 254, 0)), "me:s last:x ");
   EXPECT_TRUE(Is<LockQueued>(AskBehindAChain(127, 255, 0)));
 }
 
-TEST_F(DeadlockBoundsTest, FindingWhoIsInTheWayTakes8192StepsAtMost) {
+TEST_F(DeadlockBoundsTest, BuildingWaitGraphTakesAtMost8192Steps) {
   Client crowd = Open(), c = Open();
   // The search takes one step for each share, and two for the other owner's wait.
   Revision share = 0;
@@ -537,10 +540,10 @@ TEST_F(DeadlockBoundsTest, FindingWhoIsInTheWayTakes8192StepsAtMost) {
   EXPECT_TRUE(found(writer, reader));
 }
 
-TEST_F(DeadlockBoundsTest, ACycleIsRefusedAlsoIfOtherWaitsWereNotLookedAt) {
+TEST_F(DeadlockBoundsTest, CycleIsFoundEvenIfOtherWaitsAreUnexplored) {
   Client c = Open();
   Token(Lock(c, "other", "x"));
-  // The sets bring the search for what is stuck above half of its steps.
+  // These AcquireAll waits make the search for stuck waits use more than half of its steps.
   for (int set = 0; set < 200; ++set) {
     AcquireAll all{.wait_ns = kWaitForever, .owner = "idle"};
     for (int i = 0; i < 63; ++i) all.locks.push_back({absl::StrCat(set, "/", i)});
@@ -550,7 +553,7 @@ TEST_F(DeadlockBoundsTest, ACycleIsRefusedAlsoIfOtherWaitsWereNotLookedAt) {
     Token(Lock(c, "me", absl::StrCat(set)));
     Do(c.Next(all));
   }
-  // The queue of the semaphore uses up the steps to find who is in the way.
+  // The semaphore's queue uses up the steps for building the wait-for graph.
   Token(Take(c, "me", 1, 1));
   const AcquireLock permit{"s", kWaitForever, "", LockMode::kPermits, 1, 1, 0, "other"};
   for (int i = 0; i < 150; ++i) Do(c.Next(permit));

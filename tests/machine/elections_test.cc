@@ -1,4 +1,4 @@
-// Elections and watching, as clients see them.
+// Elections, and observing elections and locks.
 #include <string>
 #include <vector>
 
@@ -20,13 +20,13 @@ class ElectionsTest : public MachineTest {
               const std::string& name = "e") {
     return Do(client.Next(Observe{kind, name, after}));
   }
-  // What the last entry told the client.
+  // The last entry's ChangedEvents for `client`.
   std::vector<ChangedEvent> Changes(const Client& client) const {
     return Told<ChangedEvent>(client);
   }
 };
 
-TEST_F(ElectionsTest, TheFirstLeadsTheOthersFollowInTheirOrder) {
+TEST_F(ElectionsTest, FirstCandidateLeadsAndOthersQueueInOrder) {
   Client a = Open(60, "a"), b = Open(60, "b"), c = Open(60, "c");
   const Revision first = Token(Run(a, "10.0.0.1"));
   EXPECT_TRUE(Is<LockQueued>(Run(b, "10.0.0.2")));
@@ -44,7 +44,7 @@ TEST_F(ElectionsTest, TheFirstLeadsTheOthersFollowInTheirOrder) {
   EXPECT_EQ(Granted(c), 0u);
 }
 
-TEST_F(ElectionsTest, AnElectionAndALockOfOneNameAreTwo) {
+TEST_F(ElectionsTest, ElectionAndLockWithSameNameAreIndependent) {
   Client a = Open(60), b = Open(60);
   const Revision term = Token(Run(a));
   const Revision token = Token(Acquire(b, "e"));
@@ -57,8 +57,8 @@ TEST_F(ElectionsTest, AnElectionAndALockOfOneNameAreTwo) {
   EXPECT_EQ(std::get<ElectionList>(machine.Query(ListElections{}).result).elections.size(), 1u);
 }
 
-// Neither held nor waited for, though somebody looks.
-TEST_F(ElectionsTest, WhatIsOnlyWatchedIsNotListed) {
+// A list shows only locks that are held or waited for.
+TEST_F(ElectionsTest, LockThatIsOnlyObservedIsNotListed) {
   Client a = Open(60), b = Open(60);
   Observe watch{ObjectKind::kLock, "e", 0};
   watch.after = machine.revision();
@@ -70,7 +70,7 @@ TEST_F(ElectionsTest, WhatIsOnlyWatchedIsNotListed) {
   EXPECT_TRUE(std::get<LockList>(machine.Query(ListLocks{}).result).locks.empty());
 }
 
-TEST_F(ElectionsTest, PriorityGoesBeforeOrder) {
+TEST_F(ElectionsTest, HigherPriorityWinsOverEarlierArrival) {
   Client leader = Open(60), low = Open(60), high = Open(60), high_too = Open(60), mid = Open(60);
   const Revision term = Token(Run(leader));
   Run(low, "", 1);
@@ -109,7 +109,7 @@ TEST_F(ElectionsTest, E2_ALateResignLeavesTheSuccessorAlone) {
   Do(a.Next(Resign{"e", first}));
   const Revision second = Granted(b);
   EXPECT_EQ(Do(a.Next(Resign{"e", first})).code, ReplyCode::kNotHeld);
-  // Nor does one of the same session's earlier term end its later one.
+  // A resign with an earlier term also leaves the same session's later term alone.
   Run(a);
   Do(b.Next(Resign{"e", second}));
   const Revision third = Granted(a);
@@ -126,8 +126,8 @@ TEST_F(ElectionsTest, E4_ACampaignThatIsSentTwiceMakesOneLeader) {
   EXPECT_EQ(See().changes.size(), 1u);
 }
 
-// Whoever never led is told of no loss: its wait ends, or nothing comes at all.
-TEST_F(ElectionsTest, E5_LossIsToldToNobodyWhoNeverLed) {
+// A candidate that never led gets only the end of its wait or session, or no event at all.
+TEST_F(ElectionsTest, E5_CandidateThatNeverLedGetsNoLossEvent) {
   Client leader = Open(60), late = Open(60), cancelled = Open(60), dead = Open(5);
   const Revision term = Token(Run(leader));
   Run(late, "", 0, 3 * kSecond);
@@ -149,7 +149,7 @@ TEST_F(ElectionsTest, E5_LossIsToldToNobodyWhoNeverLed) {
   for (const Change& change : See().changes) EXPECT_EQ(change.session, leader.session);
 }
 
-TEST_F(ElectionsTest, HandOverNamesItsCandidate) {
+TEST_F(ElectionsTest, HandOverMakesChosenCandidateLeader) {
   Client a = Open(60), b = Open(60), c = Open(60), d = Open(60);
   const Revision term = Token(Run(a));
   Run(b);
@@ -198,7 +198,7 @@ TEST_F(ElectionsTest, AnObserverFollowsEveryChange) {
     }
   };
   const auto hear = [&] {
-    if (Changes(observer).empty()) return;  // it listens still
+    if (Changes(observer).empty()) return;  // the observer is still waiting
     for (const ChangedEvent& event : Changes(observer)) {
       EXPECT_FALSE(event.gap);
       heard.push_back(event.change);
@@ -227,7 +227,7 @@ TEST_F(ElectionsTest, AnObserverFollowsEveryChange) {
   EXPECT_EQ(heard[4].label, "next");
 }
 
-TEST_F(ElectionsTest, BeyondTheHistoryThereIsAGapThatIsTold) {
+TEST_F(ElectionsTest, ObserverBehindKeptHistoryGetsGap) {
   Genesis genesis;
   genesis.limits.changes_kept = 4;
   Start(genesis);
@@ -245,12 +245,12 @@ TEST_F(ElectionsTest, BeyondTheHistoryThereIsAGapThatIsTold) {
   EXPECT_TRUE(See(1).gap);
 }
 
-TEST_F(ElectionsTest, WhatWasForgottenWithAnIdleElectionIsAGapToo) {
+TEST_F(ElectionsTest, ObserverOfEvictedIdleElectionGetsGap) {
   Client leader = Open(60), observer = Open(60);
   const Revision term = Token(Run(leader));
   Do(leader.Next(Resign{"e", term}));
   EXPECT_EQ(machine.election_count(), 0u);
-  // It stays for a while, for those who come back to it,
+  // An idle election keeps its history for observers that return.
   EXPECT_EQ(See(term).changes.size(), 1u);
   EXPECT_FALSE(See(term).gap);
   for (int i = 0; i < 1024; ++i) {
@@ -259,7 +259,7 @@ TEST_F(ElectionsTest, WhatWasForgottenWithAnIdleElectionIsAGapToo) {
     const Revision other = Token(Run(leader, "", 0, 0, name));
     Do(leader.Next(Resign{name, other}));
   }
-  // and then not.
+  // After 1,024 other elections became idle, the history is gone.
   EXPECT_TRUE(See(term).gap);
   const Reply reply = Watch(observer, term);
   ASSERT_TRUE(Is<Observed>(reply));
@@ -267,7 +267,7 @@ TEST_F(ElectionsTest, WhatWasForgottenWithAnIdleElectionIsAGapToo) {
   EXPECT_TRUE(Is<Observing>(Watch(observer, reply.revision)));
 }
 
-TEST_F(ElectionsTest, ALockCanBeWatchedFromWhenSomebodyFirstDid) {
+TEST_F(ElectionsTest, LockHistoryStartsWithFirstObserver) {
   Client holder = Open(60), waiter = Open(60), observer = Open(60);
   Reply reply = Watch(observer, 0, ObjectKind::kLock, "x");
   ASSERT_TRUE(Is<Observed>(reply));
@@ -287,7 +287,7 @@ TEST_F(ElectionsTest, ALockCanBeWatchedFromWhenSomebodyFirstDid) {
   EXPECT_EQ(std::get<Observed>(reply.result).holder.session, waiter.session);
 }
 
-TEST_F(ElectionsTest, AnObserverThatLeavesIsToldNothing) {
+TEST_F(ElectionsTest, CancelledOrDeadObserverGetsNoEvent) {
   Client leader = Open(60), gone = Open(60), dead = Open(60);
   const Reply first = Watch(gone, 0);
   Watch(gone, first.revision);
@@ -300,7 +300,7 @@ TEST_F(ElectionsTest, AnObserverThatLeavesIsToldNothing) {
   EXPECT_FALSE(machine.HasBacklog());
 }
 
-TEST_F(ElectionsTest, T15_ManyObserversAreToldStepByStep) {
+TEST_F(ElectionsTest, T15_ManyObserversAreNotifiedOverSeveralEntries) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 10;
   Start(genesis);
@@ -323,8 +323,9 @@ TEST_F(ElectionsTest, T15_ManyObserversAreToldStepByStep) {
   for (std::size_t i = 1; i < told.size(); ++i) EXPECT_LT(told[i - 1].observe, told[i].observe);
 }
 
-// Of a thousand who hear of a long value, and of one who follows a thousand elections.
-TEST_F(ElectionsTest, WhatIsLongIsToldToManyInPartsThatTheyAskFor) {
+// Two cases: a thousand observers of one long value, and one observer of a thousand elections.
+// Above the size limit an event is empty, and the observer has to ask for the change.
+TEST_F(ElectionsTest, ChangeEventsAreEmptyAboveSizeLimit) {
   constexpr int kMany = 1000;
   constexpr std::uint64_t kLittle = 1 << 20;
   const std::string value(4000, 'v');
@@ -354,7 +355,7 @@ TEST_F(ElectionsTest, WhatIsLongIsToldToManyInPartsThatTheyAskFor) {
   ASSERT_EQ(std::get<Observed>(asked.result).changes.size(), 1u);
   EXPECT_EQ(std::get<Observed>(asked.result).changes[0].token, term);
 
-  // What was acknowledged counts no more.
+  // Acknowledged events no longer count towards the limit.
   observer.acknowledged_through = observer.last;
   observer.events_seen_through = machine.revision();
   std::uint64_t bytes = 0;
@@ -391,7 +392,7 @@ TEST_F(ElectionsTest, TablesAreBounded) {
   EXPECT_EQ(Run(a, "", 0, 0, "e3").code, ReplyCode::kLimit) << "e1 has another leader";
 }
 
-TEST_F(ElectionsTest, NeitherAnObserverNorAnUnknownSessionIsHandedATerm) {
+TEST_F(ElectionsTest, HandOverToObserverOrUnknownSessionIsRefused) {
   Client a = Open(), b = Open();
   const Revision term = Token(Do(a.Next(Campaign{"e"})));
   ASSERT_TRUE(Is<Observing>(Do(b.Next(Observe{ObjectKind::kElection, "e", term}))));

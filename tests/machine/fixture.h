@@ -1,4 +1,5 @@
-// A machine to try things on: one command an entry, time in seconds, events gathered.
+// A test fixture with one machine. It applies one command per entry, takes times in seconds, and
+// collects the events.
 #ifndef TENURE_TESTS_MACHINE_FIXTURE_H_
 #define TENURE_TESTS_MACHINE_FIXTURE_H_
 
@@ -16,7 +17,7 @@ namespace tenure::machine {
 
 inline constexpr std::int64_t kSecond = 1'000'000'000;
 
-// A session as its client knows it: it numbers its commands and acknowledges nothing by itself.
+// The client side of a session. It numbers commands. Tests set the acknowledgements by hand.
 struct Client {
   SessionId session = 0;
   InstanceKey key;
@@ -48,7 +49,7 @@ class MachineTest : public ::testing::Test {
   }
   void SetUp() override { Start(); }
 
-  // Appends an entry at the present cluster time.
+  // Applies an entry at the current cluster time.
   std::vector<Reply> Apply(const std::vector<Command>& commands) {
     Applied applied = machine.Apply(now, commands);
     EXPECT_EQ(applied.replies.size(), commands.size());
@@ -57,7 +58,7 @@ class MachineTest : public ::testing::Test {
     return std::move(applied.replies);
   }
   Reply Do(const Command& command) { return Apply({command}).at(0); }
-  // An entry without commands, `seconds` later.
+  // Advances the time by `seconds`, and applies an empty entry.
   void Pass(double seconds) {
     now += static_cast<std::int64_t>(seconds * static_cast<double>(kSecond));
     Apply({});
@@ -96,7 +97,7 @@ class MachineTest : public ::testing::Test {
     return reply.code == ReplyCode::kOk && std::holds_alternative<T>(reply.result);
   }
 
-  // Events of the last entry for `client`, of one kind.
+  // The last entry's events of type T for `client`.
   template <typename T>
   std::vector<T> Told(const Client& client) const {
     std::vector<T> told;
@@ -106,7 +107,7 @@ class MachineTest : public ::testing::Test {
     }
     return told;
   }
-  // The token that the last entry granted to `client` by an event; 0 if it did not.
+  // The token of the last entry's LockGrantedEvent for `client`; 0 if there is none.
   Revision Granted(const Client& client) const {
     const std::vector<LockGrantedEvent> told = Told<LockGrantedEvent>(client);
     EXPECT_LE(told.size(), 1u);
@@ -116,7 +117,7 @@ class MachineTest : public ::testing::Test {
     EXPECT_TRUE(Is<AttemptStarted>(reply)) << reply.message;
     return Is<AttemptStarted>(reply) ? std::get<AttemptStarted>(reply.result).token : 0;
   }
-  // The attempt that the last entry started for `client` by an event; token 0 if it did not.
+  // The last entry's AttemptStartedEvent for `client`. Its token is 0 if there is none.
   AttemptStartedEvent Begun(const Client& client) const {
     const std::vector<AttemptStartedEvent> told = Told<AttemptStartedEvent>(client);
     EXPECT_LE(told.size(), 1u);

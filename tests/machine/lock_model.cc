@@ -7,7 +7,7 @@
 
 namespace tenure::machine {
 
-// ---- What there is
+// ---- Queries
 
 LockModel::Request* LockModel::Holder(const std::string& name, std::optional<LockMode> mode) {
   for (Request& request : requests) {
@@ -66,9 +66,9 @@ LockModel::Part* LockModel::Held(std::optional<std::size_t> client, const std::s
   return nullptr;
 }
 
-// ---- Who can have what
+// ---- Grants
 
-// Nobody has it in a way that keeps this out; an attempt whose deadline has passed keeps nobody.
+// True if no holder or delay conflicts with the part. An overdue attempt does not conflict.
 bool LockModel::Free(const Request& request, const Part& part) {
   if (delays.count(part.name) != 0) return false;
   if (const Request* holder = Holder(part.name, LockMode::kExclusive)) {
@@ -140,7 +140,7 @@ void LockModel::Forget() {
   }
 }
 
-// True if somebody got something, or was told that there is nothing to get.
+// True if the first waiter was granted, or its wait ended because its key is unavailable.
 bool LockModel::SettleLock(const std::string& name) {
   Forget();
   for (auto it = requests.begin(); it != requests.end(); ++it) {
@@ -154,7 +154,7 @@ bool LockModel::SettleLock(const std::string& name) {
     } else if (ChanceOf(*request.begin) == Chance::kFree) {
       Grant(*it);
       Begin begin = *request.begin;
-      // Others who wait may have asked for longer.
+      // Another waiter may have asked for a longer retention.
       const auto record = records.find(begin.key);
       if (record != records.end()) {
         begin.retention_ns = std::max(begin.retention_ns, record->second.retention);
@@ -214,7 +214,7 @@ std::string LockModel::Acquire(Request request, std::int64_t wait, bool reentran
     Settle({});
     return "granted";
   }
-  // The first of its names that is not to be had at once.
+  // The reply describes the first of the request's locks that is unavailable.
   std::string blocked = added.parts[0].name;
   for (std::size_t i = added.parts.size(); i-- > 0;) {
     const Part& part = added.parts[i];
@@ -250,7 +250,7 @@ std::string LockModel::Downgrade(std::size_t client, const std::string& name, Re
   return "granted";
 }
 
-// Of a lock, or of an attempt at a key.
+// Breaks a lock, or the attempt on a key.
 std::string LockModel::Break(const std::string& name, Revision token) {
   Request* of = nullptr;
   Part* const part = Held(std::nullopt, name, token, &of);
@@ -304,7 +304,8 @@ std::string LockModel::Cancel(std::size_t client, Sequence sequence) {
 
 void LockModel::End(std::size_t client, bool expired) {
   dues.erase(client);
-  // All of it is anybody's at once, and given away in the order in which it was asked for.
+  // All of the session's locks are freed at once. They are granted to waiters in the order of the
+  // session's requests.
   std::map<Sequence, std::vector<std::string>> left;
   const auto its = [client](const auto& one) { return one.client == client; };
   for (Request& request : requests) {
@@ -346,7 +347,7 @@ std::int64_t LockModel::NextDue() const {
   return due;
 }
 
-// Whoever calls stops wherever something is due, which is one thing at a time.
+// The caller stops at every due time, and at most one timer is due at each.
 void LockModel::PassTo(std::int64_t time) {
   now = time;
   const auto ends = std::find_if(dues.begin(), dues.end(),
@@ -377,7 +378,7 @@ void LockModel::PassTo(std::int64_t time) {
       it = records.erase(it);
       continue;
     }
-    // Who waits keeps it.
+    // A key with waiters is kept for another retention period.
     if (expires) record.expires = now + record.retention;
     ++it;
   }

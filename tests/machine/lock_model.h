@@ -1,6 +1,6 @@
-// A second machine for all that locks can do, and attempts with and without them, written for
-// obviousness: one list of requests in the order in which they came, searched from its beginning
-// for whatever there is to know. It knows nothing of budgets.
+// A simple reference model of all lock modes, and of attempts with and without a lock. It keeps one
+// list of requests in arrival order, and answers every question by a linear search. It has no
+// clean-up budget.
 #ifndef TENURE_TESTS_MACHINE_LOCK_MODEL_H_
 #define TENURE_TESTS_MACHINE_LOCK_MODEL_H_
 
@@ -23,7 +23,7 @@ class LockModel {
     std::string name;
     LockMode mode;
     bool held = false;
-    std::set<std::uint64_t> seats = {};  // of a semaphore, while it is held
+    std::set<std::uint64_t> seats = {};  // the seats held, for a semaphore
     std::uint64_t holds = 1;
   };
   struct Request {
@@ -34,24 +34,24 @@ class LockModel {
     std::int64_t delay;
     std::string owner;
     std::int64_t deadline;
-    std::optional<Begin> begin = {};  // it wants an attempt as one with its lock
+    std::optional<Begin> begin = {};  // set for a Begin that wants an attempt with this lock
     bool waiting = true;
-    Revision token = 0;  // as the machine had it
+    Revision token = 0;  // copied from the real machine
   };
   struct Granted {
     std::size_t client;
     Sequence sequence;
     std::set<std::uint64_t> seats;
-    std::vector<std::string> shared;  // whose fences are to be those of their first sharers
+    std::vector<std::string> shared;  // per part: the lock's name if shared, else empty
   };
   struct Attempt {
     std::size_t client;
     Sequence sequence;
-    std::string lock;  // that is one with it; empty: none
+    std::string lock;  // the lock held with the attempt; empty: none
     std::int64_t lasts, deadline;
-    Revision token = 0;  // as the machine had it
+    Revision token = 0;  // copied from the real machine
   };
-  // Who waits for a key without a lock, to attempt it or for its outcome.
+  // A wait for a key without a lock: to start an attempt, or for the outcome.
   struct KeyWait {
     std::size_t client;
     Sequence sequence;
@@ -63,32 +63,32 @@ class LockModel {
     bool done = false, failed = false;
     std::uint64_t attempts = 0;
     std::int64_t retention = 0;
-    std::int64_t expires = kWaitForever;  // while nobody attempts it
+    std::int64_t expires = kWaitForever;  // unset during an attempt
     std::optional<Attempt> attempt;
     std::list<KeyWait> queue, awaiting;
   };
 
   std::int64_t now = 0;
   std::list<Request> requests;
-  std::map<std::string, std::int64_t> delays;  // until when
-  std::map<std::string, Revision> first;       // the token of the first who shares
-  std::map<std::string, Record> records;       // by key; no lock has the name of a key
-  std::map<std::size_t, std::int64_t> dues;    // when each client's session ends by itself
-  // What the last step told.
+  std::map<std::string, std::int64_t> delays;  // when each lock's delay ends
+  std::map<std::string, Revision> first;       // each shared lock's first token: its fence
+  std::map<std::string, Record> records;       // by key; keys and locks have different names
+  std::map<std::size_t, std::int64_t> dues;    // when each client's session expires
+  // The grants and other events of the last step.
   std::vector<Granted> granted;
   std::set<std::string> told;
 
-  // The request that holds `name` exclusively, or any that has something of it.
+  // The first request that holds `name` in `mode`, or in any mode if `mode` is absent.
   Request* Holder(const std::string& name, std::optional<LockMode> mode);
   std::size_t Waiting(const std::string& name, const Request* before = nullptr);
   std::uint64_t Taken(const std::string& name);
   bool Overdue(const Record& record) const {
     return record.attempt && record.attempt->deadline <= now;
   }
-  // The first thing that time brings, if any.
+  // When the next timer is due; kWaitForever: never.
   std::int64_t NextDue() const;
 
-  // What the machine should answer.
+  // These run a command, and return the expected reply as text.
   std::string Acquire(Request request, std::int64_t wait, bool reentrant);
   std::string Release(std::size_t client, const std::string& name, Revision token);
   std::string Downgrade(std::size_t client, const std::string& name, Revision token);
@@ -104,11 +104,11 @@ class LockModel {
 
   void End(std::size_t client, bool expired);
   void PassTo(std::int64_t time);
-  // The machine's token of what was asked for by that.
+  // Records the token that the real machine gave to that request.
   void Take(std::size_t client, Sequence sequence, Revision token);
 
  private:
-  // ---- locks
+  // ---- Locks
   bool Sharing(std::size_t client, const std::string& owner, const std::string& name);
   Part* Held(std::optional<std::size_t> client, const std::string& name, Revision token,
              Request** of);
@@ -116,17 +116,17 @@ class LockModel {
   bool Ready(const Request& request);
   bool IsOfAnotherKind(const Request& request, const Part& part);
   void Grant(Request& request);
-  // Ends what the request has of that, and the attempt that is one with it.
+  // Ends the request's hold on `part`, and the attempt that is held with it.
   void Drop(Request& request, Part& part, bool uncleanly);
 
-  // ---- attempts
+  // ---- Attempts
   enum class Chance { kFree, kDone, kMismatch, kElsewhere };
   Chance ChanceOf(const Begin& begin);
-  // With or without a lock, which is the request's already.
+  // Starts an attempt. If the Begin names a lock, that lock must be granted already.
   std::string Start(std::size_t client, Sequence sequence, const Begin& begin);
   std::string Start(const std::string& key, const KeyWait& wait);
   void StartAnew(Record& record, Attempt attempt);
-  // What is one with it ends too.
+  // Also releases the lock that is held with the attempt.
   void EndAttempt(Record& record);
   void Overtake(Record& record);
   Record* Attempted(std::size_t client, const std::string& key, Revision token);
@@ -137,8 +137,8 @@ class LockModel {
     return time == kWaitForever ? kWaitForever : now + time;
   }
 
-  // ---- both
-  // Whoever can have something has it: first of these locks and keys, which were named or left.
+  // ---- Locks and attempts
+  // Makes all possible grants, starting with the locks and keys in `names`.
   void Settle(const std::vector<std::string>& names);
   bool SettleLock(const std::string& name);
   bool SettleKey(const std::string& key);

@@ -1,5 +1,5 @@
-// The naive model's attempts at operations, with and without locks: what command.h says of Begin,
-// line by line.
+// LockModel's attempts, with and without a lock. Follows the description of Begin in
+// include/tenure/command.h line by line.
 #include <algorithm>
 #include <utility>
 
@@ -8,7 +8,7 @@
 
 namespace tenure::machine {
 
-// ---- Who may attempt
+// ---- Whether an attempt may start
 
 LockModel::Chance LockModel::ChanceOf(const Begin& begin) {
   const auto it = records.find(begin.key);
@@ -17,9 +17,9 @@ LockModel::Chance LockModel::ChanceOf(const Begin& begin) {
   if (record.fingerprint != begin.fingerprint) return Chance::kMismatch;
   if (record.done) return Chance::kDone;
   if (!record.attempt) return Chance::kFree;
-  // Who attempts it with the same lock keeps others out by that.
+  // If the running attempt holds the same lock, that lock already makes the new Begin wait.
   if (record.attempt->lock == begin.lock) return Chance::kFree;
-  // Late, and with no lock that others had to name.
+  // An overdue attempt without a lock can be taken over with any lock.
   if (record.attempt->lock.empty() && Overdue(record)) return Chance::kFree;
   return Chance::kElsewhere;
 }
@@ -48,7 +48,7 @@ std::string LockModel::Start(const std::string& key, const KeyWait& wait) {
   return absl::StrCat("started ", record.attempts, " ", record.point);
 }
 
-// Who is late is told so.
+// Ends an overdue attempt, and notifies its session of the loss.
 void LockModel::Overtake(Record& record) {
   if (!record.attempt) return;
   told.insert(absl::StrCat("lost ", record.attempt->client, " ", record.attempt->sequence));
@@ -193,7 +193,7 @@ std::string LockModel::Remove(const std::string& key) {
   return "removed";
 }
 
-// ---- Shown
+// ---- Replies as text
 
 std::string LockModel::Progress(const Record* record) const {
   if (!record->attempt)
@@ -206,7 +206,7 @@ std::string LockModel::Progress(const Record* record) const {
 }
 
 std::string LockModel::ProgressUnder(const std::string& lock) {
-  // Of those who share it, the first.
+  // The reply names the holder with the lowest token.
   const Request* holder = nullptr;
   for (const Request& request : requests) {
     for (const Part& part : request.parts) {

@@ -1,5 +1,5 @@
-// Long random command sequences over all that locks can do, and attempts with and without them, the
-// machine against the naive model.
+// Compares the machine with LockModel on long random command sequences. They cover all lock modes,
+// and attempts with and without a lock.
 #include "lock_model.h"
 
 #include <algorithm>
@@ -39,7 +39,8 @@ class LockModelTest : public ::testing::TestWithParam<int> {
   }
   std::uint64_t Below(std::uint64_t n) { return random_() % n; }
   bool Chance(std::uint64_t percent) { return Below(100) < percent; }
-  // Never the same moment twice: then only one thing is due at a time.
+  // A random duration of up to `ms` milliseconds. A unique offset keeps two timers from being due
+  // at the same time.
   std::int64_t Soon(std::uint64_t ms) {
     return static_cast<std::int64_t>(1 + Below(ms)) * kMs + ++odd_;
   }
@@ -49,7 +50,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     client.key = {1, ++keys_};
     Command open;
     open.key = client.key;
-    // Some end by themselves.
+    // Half of the sessions expire during the test.
     const std::int64_t ttl = Chance(50) ? kTtl : 1000 * kMs + Soon(8000);
     if (ttl < kTtl) model_.dues[i] = model_.now + ttl;
     open.operation = OpenSession{ttl, ""};
@@ -62,7 +63,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     ApplyTheRest();
     return std::move(applied.replies[0]);
   }
-  // What is left of an ended session goes in the next entries.
+  // Applies empty entries until clean-up is finished.
   void ApplyTheRest() {
     while (machine_.HasBacklog()) {
       for (SessionEvent& event : machine_.Apply(model_.now, {}).events) {
@@ -80,7 +81,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     command.operation = std::move(operation);
     return Apply(command);
   }
-  // Time passes, stopping wherever something is due.
+  // Advances the time, and stops at each due timer.
   void Pass(std::int64_t ns) {
     const std::int64_t end = model_.now + ns;
     while (!HasFatalFailure() && model_.NextDue() <= end) PassTo(model_.NextDue());
@@ -112,7 +113,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     last_token_ = token;
     model_.Take(client, sequence, token);
   }
-  // One grant of the machine's: it has a token of its own, and what the model says it has.
+  // Checks one grant of the machine: its token is new, and its fences and seats match the model.
   void TakeGrant(std::size_t client, Sequence sequence, const LockGranted& grant) {
     const auto expected = std::find_if(
         model_.granted.begin(), model_.granted.end(),
@@ -130,7 +131,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     for (const SeatRange& range : grant.seats) {
       for (std::uint64_t i = 0; i < range.count; ++i) seats.insert(range.first + i);
     }
-    if (seats.empty() && !expected->seats.empty()) seats.insert(grant.seat);  // it is the only one
+    if (seats.empty() && !expected->seats.empty()) seats.insert(grant.seat);  // a single permit
     ASSERT_EQ(seats, expected->seats);
     ASSERT_EQ(grant.seat, seats.empty() ? 0 : *seats.begin());
     model_.granted.erase(expected);
@@ -309,7 +310,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     Compare(client, reply, expected, /*takes=*/true);
   }
   void GiveBack(std::size_t client) {
-    // Of this client mostly, of anybody else sometimes: that is refused.
+    // Picks a hold of this client, or rarely of another client, whose release is refused.
     std::vector<std::pair<std::string, Revision>> held;
     for (const LockModel::Request& request : model_.requests) {
       for (const LockModel::Part& part : request.parts) {
@@ -338,7 +339,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     if (Chance(60)) begin.deadline_ns = Soon(1500);
     begin.retention_ns = Soon(5000);
     if (!Chance(40)) begin.wait_ns = Chance(50) ? kWaitForever : Soon(3000);
-    // All who may attempt a key are to name the same lock, and mostly do.
+    // All attempts on a key should name the same lock. Most of these do.
     if (!Chance(25)) begin.lock = Names()[Chance(80) ? key : Below(5)];
     const Reply reply = Do(client, begin);
     const std::string expected = model_.Ask(client, clients_[client].last, begin);
@@ -348,7 +349,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     }
     Compare(client, reply, expected);
   }
-  // Goes on with a recent attempt of this client, mostly the last one, or of anybody.
+  // Continues a recent attempt: usually this client's last, and rarely another client's.
   void GoOn(std::size_t client) {
     for (std::size_t i = attempts_.size(), past = 0; i-- > 0 && past < 20; ++past) {
       const auto& [key, token, whose] = attempts_[i];
@@ -410,7 +411,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     Revision token;
     std::size_t client;
   };
-  std::vector<Attempted> attempts_;  // all that ever were
+  std::vector<Attempted> attempts_;  // all attempts so far
   std::uint64_t keys_ = 0;
   std::int64_t odd_ = 0;
   Revision last_token_ = 0;

@@ -1,4 +1,4 @@
-// Attempts at operations that are one with a lock: both or neither, from the grant to the end.
+// Attempts that also hold a lock. The key and the lock are granted together and end together.
 #include <memory>
 #include <string>
 #include <vector>
@@ -34,7 +34,7 @@ class LockedOperationsTest : public MachineTest {
   OperationDescription See(const std::string& key = "k") const {
     return std::get<OperationDescription>(machine.Query(GetOperation{"pay", key}).result);
   }
-  // Neither is held, and nobody waits.
+  // Expects that the lock and the key are free, and that the lock has no waiters.
   void ExpectBothFree() {
     EXPECT_EQ(Look("x").holder.session, 0u);
     EXPECT_EQ(Look("x").waiting, 0u);
@@ -46,7 +46,7 @@ class LockedOperationsTest : public MachineTest {
 
 TEST_F(LockedOperationsTest, AnUnusedSemaphoreBecomesALock) {
   Client a = Open(60), b = Open(60);
-  Do(b.Next(Observe{ObjectKind::kLock, "x", Revision{1} << 50}));  // which keeps its record
+  Do(b.Next(Observe{ObjectKind::kLock, "x", Revision{1} << 50}));  // keeps "x" in the table
   AcquireLock permit{"x", 0, ""};
   permit.mode = LockMode::kPermits;
   permit.permits = permit.total = 1;
@@ -55,14 +55,14 @@ TEST_F(LockedOperationsTest, AnUnusedSemaphoreBecomesALock) {
   EXPECT_TRUE(Is<LockHeld>(Acquire(b, "x"))) << "no semaphore";
 }
 
-TEST_F(LockedOperationsTest, ADescriptionHasTheScopeWhetherTheKeyIsThereOrNot) {
+TEST_F(LockedOperationsTest, DescriptionHasScopeEvenIfKeyIsAbsent) {
   Client a = Open();
   EXPECT_EQ(See().scope, "pay");
   Attempt(Try(a));
   EXPECT_EQ(See().scope, "pay");
 }
 
-TEST_F(LockedOperationsTest, AWaiterWithTheSameRetentionDoesNotPutOffTheExpiry) {
+TEST_F(LockedOperationsTest, WaiterWithSameRetentionDoesNotPostponeExpiry) {
   Client a = Open(), b = Open();
   Finish(a, Attempt(Try(a)), Outcome::kAbandoned);
   Token(Acquire(a, "x"));
@@ -71,7 +71,7 @@ TEST_F(LockedOperationsTest, AWaiterWithTheSameRetentionDoesNotPutOffTheExpiry) 
   EXPECT_EQ(See().expires_in_ns, 99 * kSecond);
 }
 
-TEST_F(LockedOperationsTest, BothAreTakenAndGivenBackAsOne) {
+TEST_F(LockedOperationsTest, KeyAndLockAreGrantedAndReleasedTogether) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   EXPECT_EQ(Look("x").holder.session, a.session);
@@ -90,7 +90,7 @@ TEST_F(LockedOperationsTest, BothAreTakenAndGivenBackAsOne) {
   ExpectBothFree();
 }
 
-TEST_F(LockedOperationsTest, NobodyFinishesWhatHasLostItsLock) {
+TEST_F(LockedOperationsTest, AttemptCannotFinishAfterLosingItsLock) {
   for (const int how : {0, 1, 2, 3}) {
     Start();
     Client a = Open(5), b = Open(60);
@@ -119,7 +119,7 @@ TEST_F(LockedOperationsTest, NobodyFinishesWhatHasLostItsLock) {
   }
 }
 
-TEST_F(LockedOperationsTest, TheRecordIsMadeOnlyAtTheGrant) {
+TEST_F(LockedOperationsTest, KeyIsCreatedOnlyWhenLockIsGranted) {
   Client holder = Open(60), a = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(a)));
@@ -131,7 +131,7 @@ TEST_F(LockedOperationsTest, TheRecordIsMadeOnlyAtTheGrant) {
   EXPECT_EQ(machine.key_count(), 1u);
 }
 
-TEST_F(LockedOperationsTest, TheRecordIsLookedAtAgainAtTheGrant) {
+TEST_F(LockedOperationsTest, KeyIsCheckedAgainWhenLockBecomesFree) {
   Client a = Open(60), b = Open(60), c = Open(60), other = Open(60);
   const Revision first = Attempt(Try(a));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(b)));
@@ -140,14 +140,14 @@ TEST_F(LockedOperationsTest, TheRecordIsLookedAtAgainAtTheGrant) {
   EXPECT_EQ(Do(other.Next(mismatch)).code, ReplyCode::kMismatch);
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "x", kWaitForever)));
   Finish(a, first);
-  // b's wait is over without the lock, which goes on to c.
+  // b's wait ends with the outcome, and the lock goes to c.
   ASSERT_EQ(Told<OperationEndedEvent>(b).size(), 1u);
   EXPECT_EQ(Told<OperationEndedEvent>(b)[0].scope, "pay");
   EXPECT_EQ(Told<OperationEndedEvent>(b)[0].key, "k");
   EXPECT_NE(Granted(c), 0u);
   EXPECT_TRUE(Is<OperationDone>(Try(b)));
 
-  // Another fingerprint, begun while it waited.
+  // While b waits, another session begins the key with another fingerprint.
   Begin late = Ask("l");
   EXPECT_TRUE(Is<AttemptInProgress>(Do(b.Next(late))));
   Begin without = Ask("l", 0);
@@ -160,9 +160,9 @@ TEST_F(LockedOperationsTest, TheRecordIsLookedAtAgainAtTheGrant) {
   EXPECT_EQ(Do(b.Next(late)).code, ReplyCode::kMismatch);
 }
 
-// While others share the lock, the record is not looked at, though somebody else tries for the
-// lock.
-TEST_F(LockedOperationsTest, TheRecordIsNotLookedAtWhileTheLockIsShared) {
+// A waiting Begin's key is checked only once the lock is available. Another session's try for the
+// lock does not trigger that check.
+TEST_F(LockedOperationsTest, KeyIsNotCheckedWhileLockIsShared) {
   Client sharer = Open(60), waiter = Open(60), other = Open(60);
   AcquireLock share{"x", 0, ""};
   share.mode = LockMode::kShared;
@@ -177,11 +177,11 @@ TEST_F(LockedOperationsTest, TheRecordIsNotLookedAtWhileTheLockIsShared) {
   EXPECT_GT(Begun(waiter).token, token);
 }
 
-TEST_F(LockedOperationsTest, TheDeadKeepNobodyFromAKeyThatIsNotClearedAwayYet) {
+TEST_F(LockedOperationsTest, KeyOfDeadSessionIsGrantedBeforeCleanup) {
   Client dead = Open(4), waiter = Open(60);
   Token(Acquire(dead, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(waiter)));
-  // Of its two, the lock is given away before the key is looked at.
+  // Clean-up frees the dead session's lock first, while that session still holds the key.
   const Revision token = Attempt(Plain(dead));
   Pass(5);
   EXPECT_EQ(Told<OperationEndedEvent>(waiter).size(), 0u);
@@ -190,9 +190,9 @@ TEST_F(LockedOperationsTest, TheDeadKeepNobodyFromAKeyThatIsNotClearedAwayYet) {
   EXPECT_EQ(See().attempts, 2u);
 }
 
-// Who only waits may lengthen what another one's outcome is kept for; whoever takes over may not
-// shorten that again.
-TEST_F(LockedOperationsTest, WhoWaitsMayHaveTheOutcomeKeptForLonger) {
+// A waiter may extend the retention of another attempt's outcome. A takeover must not shorten it
+// again.
+TEST_F(LockedOperationsTest, WaiterCanExtendRetentionOfOutcome) {
   for (const bool taken_over : {false, true}) {
     Start();
     Client a = Open(60), b = Open(60), c = Open(60);
@@ -208,7 +208,7 @@ TEST_F(LockedOperationsTest, WhoWaitsMayHaveTheOutcomeKeptForLonger) {
   }
 }
 
-TEST_F(LockedOperationsTest, AllNameTheSameLock) {
+TEST_F(LockedOperationsTest, BeginWithDifferentLockThanRunningAttemptConflicts) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Plain(a));
   EXPECT_EQ(Try(b).code, ReplyCode::kConflict);
@@ -219,7 +219,7 @@ TEST_F(LockedOperationsTest, AllNameTheSameLock) {
   elsewhere.lock = "y";
   const Revision other = Attempt(Do(a.Next(elsewhere)));
   EXPECT_EQ(Wait(b).code, ReplyCode::kConflict);
-  // Whoever names none waits for the key alone.
+  // A Begin without a lock waits for the key only.
   EXPECT_TRUE(Is<AttemptInProgress>(Plain(b, kWaitForever)));
   EXPECT_TRUE(Is<LockReleased>(Release(a, "y", other)));
   EXPECT_NE(Begun(b).token, 0u);
@@ -227,15 +227,15 @@ TEST_F(LockedOperationsTest, AllNameTheSameLock) {
   EXPECT_EQ(Look("y").holder.session, 0u);
 }
 
-TEST_F(LockedOperationsTest, AnOverdueAttemptGivesUpItsLockToWhoeverComes) {
+TEST_F(LockedOperationsTest, AnyRequestTakesOverLockOfOverdueAttempt) {
   Client slow = Open(60), next = Open(60);
-  // Until somebody does, its token still finishes it.
+  // Until another session takes over, the overdue attempt can still finish.
   Revision token = Attempt(Do(slow.Next(Ask("k", 0, 5 * kSecond))));
   Pass(20);
   EXPECT_EQ(Look("x").holder.session, slow.session);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(slow, token)));
   ExpectBothFree();
-  // Who waits gets it when the deadline passes,
+  // A waiter gets the lock when the deadline passes.
   token = Attempt(Do(slow.Next(Ask("l", 0, 5 * kSecond))));
   EXPECT_TRUE(Is<LockQueued>(Acquire(next, "x", kWaitForever)));
   Pass(5);
@@ -248,7 +248,8 @@ TEST_F(LockedOperationsTest, AnOverdueAttemptGivesUpItsLockToWhoeverComes) {
   EXPECT_EQ(Finish(slow, token, Outcome::kCompleted, "l").code, ReplyCode::kNotHeld);
   EXPECT_EQ(See("l").state, OperationState::kClaimable);
   Release(next, "x", granted);
-  // or whoever tries later, for the lock, for the same or another key, or for the key alone.
+  // A later try takes over too. It may ask for the lock, for the lock with the same or another key,
+  // or for the key alone.
   for (const int how : {0, 1, 2, 3}) {
     const std::string key = absl::StrCat("m", how);
     token = Attempt(Do(slow.Next(Ask(key, 0, 5 * kSecond))));
@@ -271,7 +272,7 @@ TEST_F(LockedOperationsTest, AnOverdueAttemptGivesUpItsLockToWhoeverComes) {
   }
 }
 
-TEST_F(LockedOperationsTest, FirstComeFirstServedWhateverTheyWant) {
+TEST_F(LockedOperationsTest, BeginAndAcquireShareOneFifoQueue) {
   Client holder = Open(60), a = Open(60), b = Open(60), c = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<LockQueued>(Acquire(a, "x", kWaitForever)));
@@ -303,7 +304,7 @@ TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo)
   EXPECT_EQ(std::get<AttemptStarted>(late.result).token, token);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, token, Outcome::kAbandoned)));
   ExpectBothFree();
-  // A wait that ends by its deadline leaves nothing either.
+  // A wait that times out also leaves both free.
   Token(Acquire(holder, "x"));
   Do(a.Next(Ask("k", kSecond)));
   Pass(2);
@@ -312,7 +313,7 @@ TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo)
   ExpectBothFree();
 }
 
-TEST_F(LockedOperationsTest, T10_ANewClusterGrantsNeitherBeforeItsTime) {
+TEST_F(LockedOperationsTest, T10_NewClusterGrantsNeitherKeyNorLockDuringPause) {
   Start({.grants_from_ns = 20 * kSecond});
   Client a = Open(60);
   const Reply tried = Try(a);
@@ -325,7 +326,7 @@ TEST_F(LockedOperationsTest, T10_ANewClusterGrantsNeitherBeforeItsTime) {
   EXPECT_NE(Begun(a).token, 0u);
 }
 
-TEST_F(LockedOperationsTest, BadRequestsAndFullTablesTakeNeither) {
+TEST_F(LockedOperationsTest, RefusedBeginTakesNeitherKeyNorLock) {
   Genesis genesis;
   genesis.limits.locks_per_session_max = 2;
   Start(genesis);
@@ -353,8 +354,8 @@ TEST_F(LockedOperationsTest, BadRequestsAndFullTablesTakeNeither) {
   EXPECT_EQ(Do(b.Next(semaphore)).code, ReplyCode::kConflict);
 }
 
-// Past the attempt's deadline whoever wants the lock may have it, also with others.
-TEST_F(LockedOperationsTest, ASetTakesALockWhoseAttemptIsOverdue) {
+// After the attempt's deadline any request may take its lock, including an AcquireAll.
+TEST_F(LockedOperationsTest, AcquireAllTakesOverLockOfOverdueAttempt) {
   AcquireAll both;
   both.locks = {{"x", LockMode::kShared}, {"y", LockMode::kExclusive}};
   for (const std::int64_t wait_ns : {std::int64_t{0}, kWaitForever}) {
@@ -370,8 +371,8 @@ TEST_F(LockedOperationsTest, ASetTakesALockWhoseAttemptIsOverdue) {
   }
 }
 
-// Until then it may still finish: who cannot have the lock takes it from nobody.
-TEST_F(LockedOperationsTest, ASetThatWaitsForAnotherLockTakesNothingFromAnOverdueAttempt) {
+// The overdue attempt can still finish until the AcquireAll gets all its locks.
+TEST_F(LockedOperationsTest, BlockedAcquireAllDoesNotEndOverdueAttempt) {
   for (const bool finishes : {true, false}) {
     Start();
     Client a = Open(60), b = Open(60), c = Open(60);
@@ -393,14 +394,14 @@ TEST_F(LockedOperationsTest, ASetThatWaitsForAnotherLockTakesNothingFromAnOverdu
   }
 }
 
-TEST_F(LockedOperationsTest, ASnapshotHasBothAsOneAndWhoWaits) {
+TEST_F(LockedOperationsTest, SnapshotKeepsAttemptWithItsLockAndWaiters) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   Wait(b);
   std::string bytes, chunk;
   {
     const std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
-    // What changes while it is read is in it as it was.
+    // The snapshot has the state from before this release.
     machine.Apply(now, {a.Next(ReleaseLock{"x", token})});
     while (reader->Next(100, &chunk)) bytes += chunk;
   }
@@ -420,10 +421,10 @@ TEST_F(LockedOperationsTest, ASnapshotHasBothAsOneAndWhoWaits) {
   ExpectBothFree();
 }
 
-// A set's wait for "a" and "x" ends as whoever attempts "k" as one with "x" dies. Who is next for
-// "a" takes "k" over, which ends "x": nobody uses that any more, though the set has only just left
-// it.
-TEST_F(LockedOperationsTest, ASetLeavesAsTheAttemptUnderOneOfItsLocksDies) {
+// An AcquireAll's wait for "a" and "x" times out in the entry in which the holder of "k" and "x"
+// expires. The next waiter for "a" takes over "k". That frees and deletes "x", while the AcquireAll
+// is still leaving its queues.
+TEST_F(LockedOperationsTest, AcquireAllTimesOutAsAttemptHoldingOneOfItsLocksExpires) {
   Client holder = Open(60), dying = Open(10), set = Open(60), next = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(dying)));
@@ -441,8 +442,8 @@ TEST_F(LockedOperationsTest, ASetLeavesAsTheAttemptUnderOneOfItsLocksDies) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-// Behind an attempt that is overdue at x waits a set that cannot have all yet, and somebody behind
-// it.
+// An overdue attempt holds "x". An AcquireAll that is blocked on "y" waits for "x", and another
+// request waits behind the AcquireAll.
 class OverdueBehindASetTest : public LockedOperationsTest {
  protected:
   void SetUp() override {
@@ -456,19 +457,19 @@ class OverdueBehindASetTest : public LockedOperationsTest {
     const Sequence set = all_.last;
     Do(next_.Next(std::move(wanted)));
     Pass(6);
-    EXPECT_EQ(Look("x").holder.session, late_.session);  // may still finish
+    EXPECT_EQ(Look("x").holder.session, late_.session);  // the attempt may still finish
     EXPECT_TRUE(Is<WaitCancelled>(Cancel(all_, set)));
   }
   Client late_, elsewhere_, all_, next_, other_;
 };
 
-TEST_F(OverdueBehindASetTest, WhoIsNextHasTheLockOnceTheSetLeaves) {
+TEST_F(OverdueBehindASetTest, NextWaiterGetsLockWhenAcquireAllIsCancelled) {
   Wait(AcquireLock{"x", kWaitForever, ""});
   EXPECT_EQ(Look("x").holder.session, next_.session);
   EXPECT_EQ(Look("x").waiting, 0u);
 }
 
-TEST_F(OverdueBehindASetTest, OneAttemptsTheKeyThoughAnotherAsksWithoutTheLock) {
+TEST_F(OverdueBehindASetTest, NextBeginKeepsKeyDespiteLaterBeginWithoutLock) {
   Wait(Ask());
   Plain(other_);
   EXPECT_EQ(Look("x").holder.session, next_.session);
@@ -476,14 +477,15 @@ TEST_F(OverdueBehindASetTest, OneAttemptsTheKeyThoughAnotherAsksWithoutTheLock) 
   EXPECT_TRUE(Is<AttemptFinished>(Finish(next_, See().holder.token)));
 }
 
-TEST_F(OverdueBehindASetTest, AKeyIsNotForgottenUnderWhoBeginsIt) {
+TEST_F(OverdueBehindASetTest, ForgetIsRefusedAfterNextBeginTakesOver) {
   Wait(Ask());
   EXPECT_EQ(Do(other_.Next(Forget{"pay", "k"})).code, ReplyCode::kConflict);
   EXPECT_TRUE(Is<LockQueued>(Acquire(other_, "x", kWaitForever)));
   EXPECT_EQ(See().holder.token, Look("x").holder.token);
 }
 
-// The clean-up of an entry has a budget: what dead waiters hold up is settled by whoever comes.
+// Dead waiters use up the entry's clean-up budget. So the next command has to make the grant that
+// they held up.
 class CleanUpBehindTest : public LockedOperationsTest {
  protected:
   void SetUp() override {
@@ -501,12 +503,12 @@ class CleanUpBehindTest : public LockedOperationsTest {
   Client waiter_, other_;
 };
 
-TEST_F(CleanUpBehindTest, OneAttemptsTheKey) {
+TEST_F(CleanUpBehindTest, ExactlyOneOfTwoBeginsStartsAttempt) {
   const int started = Is<AttemptStarted>(Plain(other_)) + (Begun(waiter_).token != 0);
   EXPECT_EQ(started, 1);
 }
 
-TEST_F(CleanUpBehindTest, AKeyIsForgottenWhole) {
+TEST_F(CleanUpBehindTest, WaiterGetsKeyAndLockTogetherAfterForget) {
   Do(other_.Next(Forget{"pay", "k"}));
   Pass(1);
   EXPECT_EQ(Look("x").holder.session, waiter_.session);

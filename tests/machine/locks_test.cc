@@ -1,4 +1,4 @@
-// Locks: queues, tries, deadlines, cancels, releases, a new cluster's patience.
+// Exclusive locks: queues, tries, deadlines, cancels, releases, and a new cluster's pause.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -38,7 +38,7 @@ TEST_F(LocksTest, TriesAreAnsweredWithTheHolder) {
   EXPECT_EQ(held.held_back_ns, 0);
 }
 
-TEST_F(LocksTest, WaitersGetItInTheirOrder) {
+TEST_F(LocksTest, WaitersAreGrantedInArrivalOrder) {
   Client holder = Open();
   Revision token = Token(Acquire(holder, "a"));
   std::vector<Client> waiters;
@@ -59,7 +59,7 @@ TEST_F(LocksTest, WaitersGetItInTheirOrder) {
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
-TEST_F(LocksTest, ATryDoesNotPassTheQueue) {
+TEST_F(LocksTest, TryDoesNotOvertakeQueue) {
   Client holder = Open(), waiter = Open(), other = Open();
   const Revision token = Token(Acquire(holder, "a"));
   Acquire(waiter, "a", kWaitForever);
@@ -97,15 +97,16 @@ TEST_F(LocksTest, L11_AWaiterWhoseSessionDiedIsNeverGranted) {
   Acquire(doomed, "a", kWaitForever);
   Acquire(next, "a", kWaitForever);
   now += 10 * kSecond;
-  // Its death and the release are in one entry.
+  // The waiter's session expires in the same entry as the release.
   Release(holder, "a", token);
   EXPECT_EQ(Granted(doomed), 0u);
   EXPECT_NE(Granted(next), 0u);
   EXPECT_EQ(machine.EventsAfter(doomed.session, 0).size(), 1u);
 }
 
-TEST_F(LocksTest, L13_AnOldSessionsEntryIsNotTakenForItsSuccessors) {
-  // The same process, reconnected: a new session, the same label. The old one still holds.
+TEST_F(LocksTest, L13_NewSessionWithSameLabelDoesNotInheritLock) {
+  // A process has reconnected with a new session and the same label. Its old session still holds
+  // the lock.
   Client old = Open(10);
   const Revision token = Token(Acquire(old, "a"));
   Client renewed = Open(60);
@@ -123,7 +124,7 @@ TEST_F(LocksTest, L14_AWaitThatEndedIsNeverGranted) {
   Pass(4.9);
   EXPECT_TRUE(Told<WaitEndedEvent>(waiter).empty());
   now += kSecond / 10;
-  // Deadline and release in one entry: the deadline came first.
+  // The deadline and the release fall into one entry. The deadline is handled first.
   Release(holder, "a", token);
   ASSERT_EQ(Told<WaitEndedEvent>(waiter).size(), 1u);
   EXPECT_EQ(Told<WaitEndedEvent>(waiter)[0].acquire, 1u);
@@ -132,7 +133,7 @@ TEST_F(LocksTest, L14_AWaitThatEndedIsNeverGranted) {
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
-TEST_F(LocksTest, DeadlinesEndByDeadlineThenOrder) {
+TEST_F(LocksTest, WaitsTimeOutByDeadlineThenArrival) {
   Client holder = Open(60), waiter = Open(60);
   Acquire(holder, "a");
   Acquire(waiter, "a", 5 * kSecond);
@@ -170,36 +171,36 @@ TEST_F(LocksTest, CancelRacingAGrantEndsInExactlyOneOfTheTwo) {
       Apply({holder.Next(ReleaseLock{"x", token}), waiter.Next(CancelWait{1})});
   EXPECT_EQ(Token(replies[1]), Granted(waiter));
   EXPECT_EQ(Look("x").holder.session, waiter.session);
-  // The same when reply and event were acknowledged before the cancel came.
+  // The cancel also reports the grant if the reply and the event were already acknowledged.
   waiter.acknowledged_through = 1;
   waiter.events_seen_through = machine.revision();
   EXPECT_EQ(Token(Cancel(waiter, 1)), Look("x").holder.token);
-  // And of a grant that came at once.
+  // The cancel also reports an immediate grant.
   Client direct = Open();
   const Revision granted = Token(Acquire(direct, "y"));
   EXPECT_EQ(Token(Cancel(direct, 1)), granted);
   EXPECT_EQ(Look("y").holder.token, granted);
 }
 
-TEST_F(LocksTest, T14_ACancelThatOvertakesItsAcquireLeavesNoGhost) {
+TEST_F(LocksTest, T14_CancelThatOvertakesItsAcquirePreventsGrant) {
   Client client = Open(), other = Open();
   EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(CancelWait{1}, 2))));
   EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(AcquireLock{"a", kWaitForever, ""}, 1))));
   EXPECT_EQ(machine.lock_count(), 0u);
   EXPECT_TRUE(Is<LockGranted>(Acquire(other, "a")));
-  // Also when the client has forgotten both before the acquire comes.
+  // The acquire is also not executed if the client acknowledged both commands before it arrives.
   EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(CancelWait{3}, 4))));
   client.acknowledged_through = 4;
   EXPECT_EQ(Do(client.Make(AcquireLock{"b", kWaitForever, ""}, 3)).code, ReplyCode::kForgotten);
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(LocksTest, CancelRefusesNonsense) {
+TEST_F(LocksTest, CancelWithInvalidSequenceIsRefused) {
   Client client = Open();
   EXPECT_EQ(Do(client.Make(CancelWait{0}, 1)).code, ReplyCode::kInvalid);
   EXPECT_EQ(Do(client.Make(CancelWait{2}, 2)).code, ReplyCode::kInvalid);
   EXPECT_EQ(Do(client.Make(CancelWait{1'000'000}, 3)).code, ReplyCode::kLimit);
-  // What was no wait has nothing to end; its own reply stays what it was.
+  // Cancelling a refused command succeeds, and leaves that command's kept reply unchanged.
   const Command attempt = client.Make(AcquireLock{"a", -1, ""}, 4);
   EXPECT_EQ(Do(attempt).code, ReplyCode::kInvalid);
   EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(CancelWait{4}, 5))));
@@ -260,7 +261,7 @@ TEST_F(LocksTest, T10_ANewClusterHoldsGrantsBack) {
   Pass(19.9);
   EXPECT_TRUE(Told<LockGrantedEvent>(a).empty() && Told<LockGrantedEvent>(b).empty());
   EXPECT_FALSE(machine.HasBacklog());
-  // Nobody waits for z and w any more.
+  // The waits for z and w have ended.
   EXPECT_EQ(std::get<LockList>(machine.Query(ListLocks{}).result).locks.size(), 2u);
   Pass(0.1);
   ASSERT_EQ(last_events.size(), 2u);
@@ -270,7 +271,7 @@ TEST_F(LocksTest, T10_ANewClusterHoldsGrantsBack) {
   EXPECT_TRUE(Is<LockGranted>(Acquire(a, "free")));
 }
 
-TEST_F(LocksTest, T10_HandOversAfterTheWaitAreBoundedAndTouchedLocksAreSettledAtOnce) {
+TEST_F(LocksTest, T10_GrantsAfterPauseAreBoundedButTouchedLockIsGrantedAtOnce) {
   Genesis genesis;
   genesis.grants_from_ns = 30 * kSecond;
   genesis.limits.cleanup_per_entry = 2;
@@ -321,7 +322,7 @@ TEST_F(LocksTest, X4_EveryTableHasALimitAndAMessage) {
   EXPECT_TRUE(full(Acquire(c, "1", kWaitForever)));  // waiters per lock
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "2", kSecond)));
   EXPECT_TRUE(full(Acquire(c, "3", kWaitForever)));  // waits per session
-  // Events that nobody acknowledges count as well: waits that end again and again fill nothing.
+  // Unacknowledged events count too, so waits that time out repeatedly cannot pile up events.
   Pass(1);
   EXPECT_TRUE(full(Acquire(c, "3", kWaitForever)));
   c.events_seen_through = machine.revision();
@@ -352,8 +353,8 @@ TEST_F(LocksTest, ListsByNameInPages) {
   EXPECT_EQ(page("", 0).locks.size(), 1u);
 }
 
-// More than the table of recent locks has room for, so that some are sorted and some are not.
-TEST_F(LocksTest, ListsOldAndNewLocksAlike) {
+// Uses more locks than LockTable's hash table holds, so some are in its B-tree and some are not.
+TEST_F(LocksTest, ListIncludesOldAndRecentLocks) {
   Client client = Open();
   std::map<std::string, Revision> held;
   for (int i = 0; i < 6000; ++i) {
@@ -372,7 +373,7 @@ TEST_F(LocksTest, ListsOldAndNewLocksAlike) {
   EXPECT_TRUE(std::get<LockList>(machine.Query(ListLocks{after, 1}).result).locks.empty());
 }
 
-TEST_F(LocksTest, GetRefusesNamesThatNoLockHas) {
+TEST_F(LocksTest, GetRefusesEmptyAndOverlongNames) {
   EXPECT_EQ(machine.Query(GetLock{""}).code, ReplyCode::kInvalid);
   EXPECT_EQ(machine.Query(GetLock{std::string(513, 'n')}).code, ReplyCode::kInvalid);
   EXPECT_EQ(machine.Query(GetLock{std::string(512, 'n')}).code, ReplyCode::kOk);
@@ -391,7 +392,7 @@ TEST_F(LocksTest, GetShowsTheFirstHundredWaiters) {
   EXPECT_EQ(lock.waiters[99], (LockWaiter{waiters[99].session, "host:1", kSecond}));
 }
 
-TEST_F(LocksTest, AReadTellsDurationsByItsOwnTimeAndLeavesNoTrace) {
+TEST_F(LocksTest, ReadUsesItsOwnTimeWithoutChangingState) {
   Client a = Open(), b = Open();
   Acquire(a, "x");
   const Reply read = machine.Query(GetLock{"x"}, 5 * kSecond);
@@ -410,8 +411,8 @@ TEST_F(LocksTest, APageEndsAtAMebibyte) {
   EXPECT_TRUE(page.more);
 }
 
-// The caller needs a name to go on from.
-TEST_F(LocksTest, AListStopsPassingOverFreeLocksAtTheTenThousandth) {
+// The page lists that free lock, because the caller needs a name to continue from.
+TEST_F(LocksTest, ListStopsSkippingAtTenThousandthFreeLock) {
   Client a = Open();
   for (int i = 1; i <= 10'001; ++i) {
     a.acknowledged_through = a.last;
@@ -433,7 +434,7 @@ TEST_F(LocksTest, AConflictSaysWhetherTheNameIsALockOrASemaphore) {
             "'x' is a lock, no semaphore");
 }
 
-TEST_F(LocksTest, ADeniedWaitEndsWithOneEventAndADeniedHoldStays) {
+TEST_F(LocksTest, DenyingEndsWaitWithOneEventButKeepsHold) {
   Start({.machine_version = kNewestMachineVersion});
   Client holder = Open();
   Client waiter = Open();

@@ -110,8 +110,8 @@ bool Model::RunFirstTimer() {
       return true;
   }
   told.push_back(absl::StrCat(first.who.first, ": wait ", first.who.second, " over ", first.name));
-  // Who stands behind may come in, but for what has a turn to come: what was held back until now,
-  // and what the dead have.
+  // The next waiter may be granted now, with two exceptions that PassTime() handles later: locks
+  // held back by a new cluster's pause, and keys held by dead sessions.
   const auto record = operations.find(first.name);
   const bool of_the_dead =
       record != operations.end() && record->second.holder.first != 0 && !record->second.overdue;
@@ -134,7 +134,7 @@ void Model::End(SessionId id, SessionEnd reason) {
   }
 }
 
-// Its locks go to whoever waits, in the order in which it had asked for them.
+// Grants a dead session's locks to their waiters, in the order of that session's requests.
 void Model::Estate(SessionId dead) {
   std::map<Sequence, std::string> held;
   for (const auto& [name, lock] : locks) {
@@ -233,7 +233,7 @@ std::string Model::Once(Session& session, const Command& command) {
   if (sequence <= session.floor || session.acknowledged.count(sequence) != 0) return "forgotten";
   if (sequence > session.floor + window_) return "limit";
   std::string reply = Execute(session, command);
-  if (reply.rfind("done", 0) == 0) return reply;  // to be asked for again
+  if (reply.rfind("done", 0) == 0) return reply;  // an outcome is not kept for retries
   session.replies[sequence] = reply;
   return reply;
 }
@@ -384,7 +384,7 @@ std::string Model::Cancel(Session& session, const Command& command, const Cancel
   return "cancelled";
 }
 
-// ---- Shown
+// ---- Replies and events as text
 
 std::string Model::Show(const Reply& reply) {
   switch (reply.code) {

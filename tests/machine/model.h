@@ -1,5 +1,5 @@
-// A second machine, written for obviousness: plain lists, linear searches, everything at once. It
-// knows nothing of budgets: whoever compares gives the real one a budget that is never exhausted.
+// A simple reference model of the machine, with plain lists and linear searches. It does all
+// clean-up at once. So a test that compares the two must give the real machine an ample budget.
 #ifndef TENURE_TESTS_MACHINE_MODEL_H_
 #define TENURE_TESTS_MACHINE_MODEL_H_
 
@@ -17,8 +17,8 @@ namespace tenure::machine {
 
 class Model {
  public:
-  // A grant is known by who asked for it. Which token it got is the machine's affair; whoever
-  // compares tells the model by `grants`.
+  // The model identifies a grant by its request. The real machine chooses the token, and the test
+  // records it in `grants`.
   using GrantId = std::pair<SessionId, Sequence>;
   struct Waiter {
     GrantId who;
@@ -29,16 +29,16 @@ class Model {
   struct Happened {
     ChangeKind kind;
     SessionId session;
-    Revision revision = 0;  // set by whoever compares
+    Revision revision = 0;  // the test copies it from the real machine
   };
   struct Observer {
     GrantId who;
-    std::size_t seen;  // how many changes it has seen
+    std::size_t seen;  // the number of changes that the observer has seen
   };
   struct Lock {
-    GrantId holder;  // {0, 0}: nobody
+    GrantId holder;  // {0, 0}: free
     std::list<Waiter> queue;
-    bool election = false;  // then it is never forgotten, and has the rest
+    bool election = false;  // an election is never removed, and uses the fields below
     std::vector<Happened> changes;
     std::list<Observer> observers;
   };
@@ -73,16 +73,17 @@ class Model {
       : grants_from_(grants_from), window_(window) {}
 
   void PassTime(std::int64_t now);
-  // What the machine should answer, as Show() has it. `opened` is the id that it gave to a new
-  // session.
+  // Returns the expected reply, in the format of Show(). `opened` is the id that the real machine
+  // gave to a new session.
   std::string Run(const Command& command, SessionId opened);
 
   static std::string Show(const Reply& reply);
   static std::string Show(const SessionEvent& event);
 
-  // What the entry told, in order, as Show() has it. Whoever compares clears it.
+  // The entry's events in order, in the format of Show(). The test clears the list.
   std::vector<std::string> told;
-  // Held or waited for, and elections. Names of the two must differ: the model has one table.
+  // All elections, and the locks that are held or waited for. Both share this table, so their names
+  // must differ.
   std::map<std::string, Lock> locks;
   std::map<std::string, Record> operations;  // by key; the model has one scope
   std::map<SessionId, Session> sessions;
@@ -91,7 +92,7 @@ class Model {
  private:
   void End(SessionId id, SessionEnd reason);
   void Estate(SessionId dead);
-  // The timer that is due first, if one is due, and what it does.
+  // Runs the earliest due timer. False if none is due.
   bool RunFirstTimer();
   void Settle(const std::string& name);
   void Tidy();
@@ -103,7 +104,7 @@ class Model {
   std::string Execute(Session& session, const Command& command);
   std::string Acquire(const Command& command, const std::string& name, std::int64_t wait_ns,
                       bool election, std::uint32_t priority);
-  // Null if the command's session does not hold it so.
+  // Null unless the command's session holds the lock or election with that token.
   Lock* Held(const Command& command, const std::string& name, Revision token, bool election);
   std::string Release(const Command& command, const std::string& name, Revision token,
                       bool election);
@@ -128,8 +129,8 @@ class Model {
   std::int64_t grants_from_;
   std::uint64_t window_;
   std::uint64_t order_ = 0;
-  std::vector<std::string> untold_;     // elections whose observers are to be told
-  std::vector<std::string> held_back_;  // locks waited for before grants began, in that order
+  std::vector<std::string> untold_;     // elections and keys with waits to notify
+  std::vector<std::string> held_back_;  // locks waited for before grants began, oldest first
 };
 
 }  // namespace tenure::machine

@@ -1,4 +1,4 @@
-// The naive model's operations.
+// Model's idempotency keys.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -40,7 +40,7 @@ std::string Model::Operate(const Command& command) {
                                      0});
     }
     std::string progress = Progress(&it->second);
-    return progress.substr(0, progress.rfind(' ')) + " 0";  // who only awaits is not held back
+    return progress.substr(0, progress.rfind(' ')) + " 0";  // no pause for an AwaitOperation
   }
   return Remove(std::get<Forget>(command.operation).key);
 }
@@ -60,7 +60,7 @@ std::string Model::Ask(const Command& command, const Begin& begin) {
     record = &operations[begin.key];
     record->fingerprint = begin.fingerprint;
   }
-  // Who waits keeps it no shorter.
+  // A waiter can only extend the retention.
   if (claimable || begin.retention_ns > record->retention) record->retention = begin.retention_ns;
   if (claimable) {
     Overtake(begin.key, *record);
@@ -123,7 +123,7 @@ void Model::Start(Record& record, GrantId who, std::int64_t attempt) {
   record.deadline = attempt == kWaitForever ? kWaitForever : now_ + attempt;
 }
 
-// Whoever attempts it and is late is told so.
+// Ends an overdue attempt, and notifies its session of the loss.
 void Model::Overtake(const std::string& key, Record& record) {
   if (record.holder.first == 0) return;
   told.push_back(absl::StrCat(record.holder.first, ": lost ", record.holder.second, " ", key));

@@ -1,5 +1,4 @@
-// Long random command sequences: the machine against the naive model, and machines against each
-// other.
+// Compares the machine with Model, and with other machines, on long random command sequences.
 #include "model.h"
 
 #include <algorithm>
@@ -26,7 +25,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
     return genesis;
   }
 
-  // Tokens are strictly rising over everything; each belongs to one grant.
+  // Records a grant. Each token must be unique, and greater than all earlier tokens.
   void Grant(Model& model, Workload& workload, Revision token, Model::GrantId who,
              const std::string& name) {
     EXPECT_TRUE(model.grants.emplace(token, who).second) << "one token, two grants";
@@ -40,7 +39,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
     const auto list = std::get<LockList>(machine.Query(ListLocks{}).result);
     std::vector<LockDescription> held;
     for (const LockDescription& lock : list.locks) {
-      // Idle ones that still stand in the list of hand-overs to come are nobody's business.
+      // Ignores idle locks that are only in the queue of deferred grants.
       if (lock.holder.session != 0 || lock.waiting != 0) held.push_back(lock);
     }
     auto it = model.locks.begin();
@@ -79,7 +78,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
     }
   }
 
-  // And tells the model the revisions of its changes.
+  // Also copies the revisions of the changes into the model.
   static void ExpectSameElections(const Machine& machine, Model& model) {
     for (auto& [name, election] : model.locks) {
       if (!election.election) continue;
@@ -103,8 +102,8 @@ class ModelTest : public ::testing::TestWithParam<int> {
     }
   }
 
-  // Applies one entry to both. The machine's events of an entry come before its replies can be told
-  // apart from them, so the model learns the tokens first: each command in an entry of its own.
+  // Applies one entry to the machine and the model. Each command gets its own entry, so that the
+  // model learns the tokens from one command's events before the next command runs.
   void Step(Machine& machine, Model& model, Workload& workload, const Entry& entry) {
     std::vector<Command> none;
     Compare(machine.Apply(entry.stamp, {}), {}, entry.stamp, model, workload);
@@ -133,7 +132,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
       ++shown_[expected.substr(0, expected.find(' '))];
       if (opened != nullptr) workload.Opened(command, id);
       const Revision token = Workload::TokenOf(reply);
-      // A cancel, or a kept reply that another command's retry meets, tells of a known grant.
+      // The token is already known if the reply answers a cancel, or is a kept reply.
       if (token != 0 && model.grants.count(token) == 0) {
         const std::string* name = Workload::NameOf(command);
         ASSERT_NE(name, nullptr);
@@ -180,7 +179,7 @@ TEST_P(ModelTest, AgreesWithTheNaiveModel) {
     EXPECT_GT(shown_[word], 0) << "the workload never came to: " << word;
   }
   EXPECT_GT(granted_, 250u);
-  // Everything ends: no ghost holds anything, nobody waits for ever.
+  // Once all sessions and keys have expired, no hold or wait may be left.
   entry.commands.clear();
   entry.stamp += 100'000 * kMillisecond;
   Step(machine, model, workload, entry);
@@ -192,7 +191,7 @@ TEST_P(ModelTest, AgreesWithTheNaiveModel) {
   EXPECT_FALSE(machine.HasDeadline());
 }
 
-TEST_P(ModelTest, KeepsItsPromisesOnATightBudget) {
+TEST_P(ModelTest, EventsStayOrderedAndCleanupFinishesOnTightBudget) {
   std::vector<Applied> applied;
   std::vector<std::uint64_t> hashes;
   const std::vector<Entry> log = RandomLog(GetParam(), TightGenesis(1), 2000, &applied, &hashes);
@@ -209,11 +208,11 @@ TEST_P(ModelTest, KeepsItsPromisesOnATightBudget) {
   Machine machine;
   ASSERT_TRUE(machine.Start(TightGenesis(1), 0).ok());
   for (const Entry& entry : log) machine.Apply(entry.stamp, entry.commands);
-  // Left alone, it comes to rest with nothing held and nobody waiting.
+  // Without further commands, all holds and waits end.
   std::int64_t stamp = log.back().stamp + 100'000 * kMillisecond;
   machine.Apply(stamp, {});
   for (int i = 0; i < 10'000 && machine.HasBacklog(); ++i) machine.Apply(stamp, {});
-  // What the attempts of the dead have left expires in its turn.
+  // The keys that dead sessions had attempted expire one retention period later.
   stamp += 100'000 * kMillisecond;
   machine.Apply(stamp, {});
   for (int i = 0; i < 10'000 && machine.HasBacklog(); ++i) machine.Apply(stamp, {});
@@ -228,8 +227,8 @@ TEST_P(ModelTest, T9_EqualLogsMakeEqualMachinesAtEachIndex) {
   const std::vector<Entry> log = RandomLog(GetParam(), TightGenesis(3), 2000, &applied, &hashes);
   Machine machine;
   ASSERT_TRUE(machine.Start(TightGenesis(3), 0).ok());
-  // Reads in between change nothing. Abseil seeds each hash table anew, so that any iteration over
-  // one would show.
+  // Reads between entries must change nothing. Abseil seeds each hash table differently, so a
+  // result that depends on iteration order would show here.
   for (std::size_t i = 0; i < log.size(); ++i) {
     const Applied again = machine.Apply(log[i].stamp, log[i].commands);
     machine.Query(ListLocks{});
@@ -244,7 +243,7 @@ TEST_P(ModelTest, T9_EqualLogsMakeEqualMachinesAtEachIndex) {
 INSTANTIATE_TEST_SUITE_P(Seeds, ModelTest, ::testing::Range(1, 4));
 INSTANTIATE_TEST_SUITE_P(MoreSeeds, ModelTest, ::testing::Range(4, 11));
 
-TEST(StateHashTest, T9_AnotherOrderOrStampOrValueIsAnotherHash) {
+TEST(StateHashTest, T9_HashDependsOnOrderStampAndValues) {
   const auto hash = [](auto change) {
     Machine machine;
     EXPECT_TRUE(machine.Start({}, 0).ok());

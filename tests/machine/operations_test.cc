@@ -1,4 +1,4 @@
-// Operations that take effect once, as clients see them.
+// Idempotency keys: operations that take effect once.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -34,7 +34,7 @@ class OperationsTest : public MachineTest {
   }
 };
 
-TEST_F(OperationsTest, DoneOnceTheSameForAll) {
+TEST_F(OperationsTest, AllClientsGetSameStoredOutcome) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   const Reply other = Try(b);
@@ -52,7 +52,7 @@ TEST_F(OperationsTest, DoneOnceTheSameForAll) {
   EXPECT_EQ(See().response, "receipt");
 }
 
-TEST_F(OperationsTest, WhoWaitsLearnsOfTheOutcome) {
+TEST_F(OperationsTest, WaitersAreNotifiedOfOutcome) {
   Client a = Open(60), b = Open(60), c = Open(60), late = Open(60);
   const Revision token = Attempt(Try(a));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b, kWaitForever)));
@@ -87,8 +87,8 @@ TEST_F(OperationsTest, I1_AnAttemptThatWasTakenOverCompletesNothing) {
   EXPECT_EQ(See().response, "right");
 }
 
-// Who only waits does not shorten what another one's outcome is kept for; it may lengthen it.
-TEST_F(OperationsTest, WhoWaitsKeepsAnOutcomeNoShorter) {
+// A waiter can extend the retention of another attempt's outcome, but cannot shorten it.
+TEST_F(OperationsTest, WaiterCannotShortenRetention) {
   for (const std::int64_t waiters_s : {1, 1000}) {
     Start();
     Client a = Open(60), b = Open(60);
@@ -105,7 +105,7 @@ TEST_F(OperationsTest, WhoWaitsKeepsAnOutcomeNoShorter) {
   }
 }
 
-TEST_F(OperationsTest, UntilItIsClaimedAnOverdueTokenStillCompletes) {
+TEST_F(OperationsTest, OverdueAttemptCanFinishUntilTakenOver) {
   Client slow = Open(60), late = Open(60);
   const Revision token = Attempt(Try(slow, 0, 5 * kSecond));
   Pass(20);
@@ -114,7 +114,7 @@ TEST_F(OperationsTest, UntilItIsClaimedAnOverdueTokenStillCompletes) {
   EXPECT_TRUE(Is<OperationDone>(Try(late)));
 }
 
-TEST_F(OperationsTest, AnOverdueAttemptIsTakenOverByWhoeverComes) {
+TEST_F(OperationsTest, NextBeginTakesOverOverdueAttempt) {
   Client slow = Open(60), next = Open(60);
   const Revision first = Attempt(Try(slow, 0, 5 * kSecond));
   Do(slow.Next(Checkpoint{"pay", "k", first, "charged"}));
@@ -127,7 +127,7 @@ TEST_F(OperationsTest, AnOverdueAttemptIsTakenOverByWhoeverComes) {
   EXPECT_EQ(Finish(slow, first, "stale").code, ReplyCode::kNotHeld);
 }
 
-TEST_F(OperationsTest, CheckpointAndExtendPutTheDeadlineOff) {
+TEST_F(OperationsTest, CheckpointAndExtendPostponeDeadline) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a, 0, 5 * kSecond));
   Pass(4);
@@ -137,13 +137,13 @@ TEST_F(OperationsTest, CheckpointAndExtendPutTheDeadlineOff) {
   EXPECT_TRUE(Is<AttemptExtended>(Do(a.Next(Extend{"pay", "k", token, 20 * kSecond}))));
   Pass(19);
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b)));
-  // Also when it was overdue already, but not claimed.
+  // Extend also works after the deadline, as long as no other session has taken over.
   Pass(2);
   EXPECT_TRUE(Is<AttemptExtended>(Do(a.Next(Extend{"pay", "k", token, 20 * kSecond}))));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b)));
 }
 
-TEST_F(OperationsTest, I2_ACrashFreesTheKeyAndNoDeadlineIsZero) {
+TEST_F(OperationsTest, I2_CrashFreesKeyAndZeroDeadlineIsRefused) {
   Client crashed = Open(10), waiter = Open(60), late = Open(60);
   EXPECT_EQ(Try(crashed, 0, 0).code, ReplyCode::kInvalid);
   EXPECT_EQ(Try(crashed, 0, -1).code, ReplyCode::kInvalid);
@@ -193,8 +193,8 @@ TEST_F(OperationsTest, I4_RetentionRunsOnClusterTime) {
   EXPECT_TRUE(Is<AttemptStarted>(Try(b)));
 }
 
-// The first version of the rules has a limit, which its clusters keep until they are upgraded.
-TEST_F(OperationsTest, I4_AnOutcomeIsKeptForAYearIfItsCallerWantsThat) {
+// Machine version 1 limits the retention to 30 days. A cluster keeps that limit until its upgrade.
+TEST_F(OperationsTest, I4_OutcomeCanBeKeptForAYearFromMachineVersion2) {
   constexpr std::int64_t kDay = 86'400 * kSecond;
   for (const std::uint32_t version : {1u, 2u}) {
     Genesis genesis;
@@ -209,7 +209,7 @@ TEST_F(OperationsTest, I4_AnOutcomeIsKeptForAYearIfItsCallerWantsThat) {
       Do(a.Next(FinishAttempt{"pay", begin.key, token, Outcome::kCompleted, "r"}));
       EXPECT_EQ(See(begin.key).expires_in_ns, (version == 1 ? 30 : 365) * kDay);
     }
-    // For ever is for as long as times can be counted.
+    // kWaitForever is clamped to the maximum retention.
     Begin begin = Ask("ever");
     begin.retention_ns = kWaitForever;
     const Revision token = Attempt(Do(a.Next(begin)));
@@ -218,7 +218,7 @@ TEST_F(OperationsTest, I4_AnOutcomeIsKeptForAYearIfItsCallerWantsThat) {
   }
 }
 
-TEST_F(OperationsTest, I5_AFailureIsStoredOnlyIfItIsSaidToBe) {
+TEST_F(OperationsTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
   Client a = Open(60), b = Open(60), waiter = Open(60);
   const Revision first = Attempt(Try(a));
   Try(waiter, kWaitForever);
@@ -232,7 +232,7 @@ TEST_F(OperationsTest, I5_AFailureIsStoredOnlyIfItIsSaidToBe) {
   EXPECT_EQ(std::get<OperationDone>(failed.result).response, "card declined");
 }
 
-TEST_F(OperationsTest, I6_TheNextAttemptLearnsHowFarTheLastOneCame) {
+TEST_F(OperationsTest, I6_NextAttemptGetsLastRecoveryPoint) {
   Client dead = Open(5), next = Open(60), third = Open(60);
   const Revision first = Attempt(Try(dead));
   EXPECT_TRUE(std::get<AttemptStarted>(Do(dead.Make(Ask("k"), 1)).result).point.empty());
@@ -242,7 +242,7 @@ TEST_F(OperationsTest, I6_TheNextAttemptLearnsHowFarTheLastOneCame) {
   Pass(5);
   EXPECT_EQ(Begun(next).point, "charged");
   EXPECT_EQ(Begun(next).attempts, 2u);
-  // Also if nobody waited when it ended.
+  // The recovery point is also kept if the attempt ends without waiters.
   Finish(next, Begun(next).token, "", Outcome::kAbandoned);
   Pass(50);
   Renew(third);
@@ -262,8 +262,8 @@ TEST_F(OperationsTest, ARetryOfBeginIsTheSameAttempt) {
   EXPECT_EQ(Attempt(Do(begin)), token) << "what was answered stays answered";
 }
 
-// Outcomes are large: they are not kept a second time to answer retries.
-TEST_F(OperationsTest, ARetryThatMeetsTheOutcomeAsksForItAgain) {
+// Outcomes can be large, so the sequence window keeps no copy of them.
+TEST_F(OperationsTest, RetryThatFoundOutcomeIsExecutedAgain) {
   Client a = Open(60);
   Finish(a, Attempt(Try(a)), "r");
   const Command begin = a.Next(Ask("k"));
@@ -285,7 +285,7 @@ TEST_F(OperationsTest, CancelRacesAStartAndEndsInExactlyOneOfTheTwo) {
   EXPECT_EQ(std::get<AttemptStarted>(late.result).token, See().holder.token);
 }
 
-TEST_F(OperationsTest, ForgetSparesWhatIsInUse) {
+TEST_F(OperationsTest, ForgetRefusesKeyWithRunningAttempt) {
   Client a = Open(60), b = Open(60);
   const auto forget = [&](Client& client) { return Do(client.Next(Forget{"pay", "k"})); };
   EXPECT_TRUE(Is<OperationForgotten>(forget(b))) << "what is not there is forgotten";
@@ -324,8 +324,9 @@ TEST_F(OperationsTest, TablesAndSizesAreBounded) {
   EXPECT_EQ(Do(a.Next(bad)).code, ReplyCode::kInvalid);
 }
 
-// Those who overtake it are not its friends: what they cost it, and the cluster, is bounded.
-TEST_F(OperationsTest, X4_WhoeverAcknowledgesNothingIsNotToldForEver) {
+// Other sessions cause the loss events of an overdue session. So the number of these events must be
+// bounded.
+TEST_F(OperationsTest, X4_LossEventsAreBoundedIfSessionNeverAcknowledges) {
   Genesis genesis;
   genesis.limits.waits_per_session_max = 10;
   Start(genesis);
@@ -360,7 +361,7 @@ TEST_F(OperationsTest, T15_ManyRecordsExpireStepByStep) {
   Pass(50);
   EXPECT_EQ(machine.key_count(), 90u);
   EXPECT_TRUE(machine.HasBacklog());
-  // Those that are left over are gone all the same.
+  // Expired keys count as absent even before clean-up removes them.
   EXPECT_EQ(See("k99").state, OperationState::kAbsent);
   EXPECT_TRUE(std::get<OperationList>(machine.Query(ListOperations{"pay", "", 1000}).result)
                   .operations.empty());
@@ -372,7 +373,7 @@ TEST_F(OperationsTest, T15_ManyRecordsExpireStepByStep) {
   EXPECT_EQ(machine.key_count(), 1u);
 }
 
-TEST_F(OperationsTest, T10_ANewClusterStartsNoAttemptBeforeItsTime) {
+TEST_F(OperationsTest, T10_NewClusterStartsNoAttemptDuringPause) {
   Genesis genesis;
   genesis.grants_from_ns = 5 * kSecond;
   Start(genesis);

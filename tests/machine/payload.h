@@ -1,4 +1,4 @@
-// The payload of an entry as a whole.
+// Encodes and decodes the whole payload of a log entry.
 #ifndef TENURE_TESTS_MACHINE_PAYLOAD_H_
 #define TENURE_TESTS_MACHINE_PAYLOAD_H_
 

@@ -1,4 +1,4 @@
-// What clients and names may have, and that only taking more is ever refused.
+// Quotas on clients and on name prefixes. A quota refuses only commands that would use more.
 #include "machine/quotas.h"
 
 #include <gmock/gmock.h>
@@ -48,8 +48,8 @@ class QuotasTest : public MachineTest {
   Client admin_;
 };
 
-// Members compare their hashes.
-TEST_F(QuotasTest, AnotherQuotaIsAnotherHash) {
+// Members compare their state hashes, so the hash must cover the quotas.
+TEST_F(QuotasTest, DifferentQuotaGivesDifferentHash) {
   const auto hash = [this](const Quota& quota) {
     keys = 0;
     QuotasTest::SetUp();
@@ -63,7 +63,7 @@ TEST_F(QuotasTest, AnotherQuotaIsAnotherHash) {
   EXPECT_NE(hash({.of_names = true, .whose = "a", .locks = 1}), base);
 }
 
-TEST_F(QuotasTest, X4_AClientHasItsOwnQuotaOrThatOfEach) {
+TEST_F(QuotasTest, X4_ClientUsesItsOwnQuotaOrElseTheDefault) {
   ASSERT_EQ(Set({.whose = "*", .sessions = 1}).code, ReplyCode::kOk);
   ASSERT_EQ(Set({.whose = "ops", .sessions = 2}).code, ReplyCode::kOk);
   Client orders;
@@ -78,13 +78,13 @@ TEST_F(QuotasTest, X4_AClientHasItsOwnQuotaOrThatOfEach) {
   EXPECT_EQ(OpenAs("ops", &other).code, ReplyCode::kOk);
   EXPECT_EQ(OpenAs("ops", &other).code, ReplyCode::kOk);
   EXPECT_EQ(OpenAs("ops", &other).code, ReplyCode::kLimit);
-  // Who has proved no name has no quota.
+  // No client quota applies to an unauthenticated client.
   EXPECT_EQ(OpenAs("", &other).code, ReplyCode::kOk);
   EXPECT_EQ(OpenAs("", &other).code, ReplyCode::kOk);
 
   Close(orders);
   EXPECT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
-  Pass(20);  // they expire
+  Pass(20);  // the sessions expire
   EXPECT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
 }
 
@@ -102,14 +102,14 @@ TEST_F(QuotasTest, X4_LocksAreCountedByClientAndByName) {
   const Reply all = Do(orders.Next(AcquireAll{.locks = {{"b/1"}, {"b/2"}}}));
   EXPECT_EQ(all.code, ReplyCode::kLimit);
   EXPECT_THAT(all.message, HasSubstr("the client orders is 3 locks"));
-  // A key of the scope "a" has a name, too; and with its lock it takes two.
+  // A key in the scope "a" counts under the prefix "a/". A key with a lock counts as two locks.
   EXPECT_EQ(Do(admin_.Next(Begin{.scope = "a", .key = "1"})).code, ReplyCode::kLimit);
   EXPECT_EQ(Do(orders.Next(Begin{.scope = "b", .key = "1", .lock = "b/1"})).code,
             ReplyCode::kLimit);
-  // What refused them left nothing behind.
+  // The refused commands created no locks.
   EXPECT_EQ(machine.lock_count(), 2u);
 
-  // Renewals and releases need no room.
+  // Renewals and releases succeed even above the quota.
   ASSERT_EQ(Set({.whose = "orders", .locks = 1}).code, ReplyCode::kOk);
   EXPECT_EQ(Renew(orders).code, ReplyCode::kOk);
   EXPECT_EQ(Release(orders, "a/1", first).code, ReplyCode::kOk);
@@ -118,7 +118,7 @@ TEST_F(QuotasTest, X4_LocksAreCountedByClientAndByName) {
   EXPECT_EQ(List()[1].used.locks, 2u);
 }
 
-TEST_F(QuotasTest, X4_OutcomesHaveABytesQuotaButAreStoredAndReadAllTheSame) {
+TEST_F(QuotasTest, X4_FullBytesQuotaRefusesOnlyNewKeys) {
   ASSERT_EQ(Set({.of_names = true, .whose = "pay/", .bytes = 4}).code, ReplyCode::kOk);
   const auto begin = [&](const std::string& key) {
     return Do(admin_.Next(Begin{.scope = "pay", .key = key}));
@@ -138,7 +138,7 @@ TEST_F(QuotasTest, X4_OutcomesHaveABytesQuotaButAreStoredAndReadAllTheSame) {
   EXPECT_TRUE(Is<AttemptStarted>(begin("3")));
 }
 
-TEST_F(QuotasTest, X4_AClientsOutcomesCountAlsoAfterItsSession) {
+TEST_F(QuotasTest, X4_OutcomesCountAgainstClientAfterItsSessionEnds) {
   Client orders;
   ASSERT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
   const auto store = [&](const std::string& key) {
@@ -176,7 +176,7 @@ TEST_F(QuotasTest, KeysWithEmptyOutcomesUseUpAQuotaOfBytes) {
   EXPECT_EQ(List()[0].used.bytes, 0u);
 }
 
-TEST_F(QuotasTest, AnUpgradeAndARestoreCountStoredKeysByTheVersionInForce) {
+TEST_F(QuotasTest, UpgradeAndRestoreRecountKeysByActiveVersion) {
   Set({.whose = "*", .bytes = 1000});
   Client orders;
   OpenAs("orders", &orders);
@@ -207,7 +207,7 @@ TEST_F(QuotasTest, AfterTheUpgradeTheCaseOfADnsNameDoesNotMatter) {
   EXPECT_TRUE(List().empty());
 }
 
-TEST_F(QuotasTest, OfTwoSpellingsTheQuotaInLowerCaseOutlastsTheUpgrade) {
+TEST_F(QuotasTest, UpgradeKeepsQuotaWhoseNameIsAlreadyCanonical) {
   Set({.whose = "A.x", .locks = 1});
   Set({.whose = "a.x", .locks = 2});
   Set({.whose = "a.x.", .locks = 3});
@@ -228,14 +228,15 @@ TEST_F(QuotasTest, QuotasAreSetReplacedAndRemoved) {
   EXPECT_TRUE(List().empty());
 }
 
-TEST_F(QuotasTest, AnOlderMachineHasNone) {
+TEST_F(QuotasTest, MachineVersion1RefusesSetQuota) {
   Start();
   admin_ = Open();
   EXPECT_EQ(Set({.whose = "*", .locks = 1}).code, ReplyCode::kVersion);
 }
 
-// Counts go on with each change. A snapshot has none, so its reader counts all anew.
-TEST_F(QuotasTest, WhatIsCountedIsWhatIsThere) {
+// The running machine updates its usage with each change. A restored machine recounts from scratch.
+// The two must agree.
+TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
   constexpr std::uint64_t kMany = std::numeric_limits<std::int64_t>::max();
   const auto prepare = [](int i, Entry& entry) {
     for (Command& command : entry.commands) {
@@ -289,12 +290,12 @@ TEST_F(QuotasTest, WhatIsCountedIsWhatIsThere) {
   }
 }
 
-TEST_F(QuotasTest, AQuotaOfNamesIsNoClientsAndANamelessClientHasNone) {
+TEST_F(QuotasTest, QuotaOfIgnoresPrefixQuotasAndUnnamedClients) {
   EXPECT_EQ(QuotaOf({Quota{.of_names = true, .whose = "a", .locks = 1}}, "a"), nullptr);
   EXPECT_EQ(QuotaOf({Quota{.whose = "*", .locks = 1}}, ""), nullptr);
 }
 
-TEST_F(QuotasTest, TheQuotaOfEachShowsTheMostSessionsThatOneHas) {
+TEST_F(QuotasTest, DefaultQuotaShowsHighestUsageOfAnyClient) {
   Set({.whose = "*", .sessions = 5});
   Client client;
   for (const char* name : {"a", "b", "b", "c"}) OpenAs(name, &client);

@@ -1,5 +1,5 @@
-// The rules of each machine version stay what they are: members with different programs apply the
-// same log. So what comes of random logs is compared with what came of them in the past.
+// The rules of a machine version must never change, because members with different programs apply
+// the same log. These tests compare the results of fixed logs with recorded hashes.
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -16,7 +16,7 @@
 namespace tenure::machine {
 namespace {
 
-// Hashes of all that a log brings about.
+// Hashes of everything that a log produces.
 struct Traces {
   std::uint64_t state = 0;  // StateHash() after each entry
   std::uint64_t told = 0;   // replies and events
@@ -30,7 +30,7 @@ struct Traces {
   }
 };
 
-// Limits that logs reach, different ones for each seed.
+// A genesis whose limits are low enough for a log to reach. The limits depend on the seed.
 Genesis GenesisOf(int seed) {
   constexpr std::uint64_t kBudgets[] = {1, 3, 8, 1000};
   Genesis genesis = TightGenesis(kBudgets[seed % 4]);
@@ -96,8 +96,8 @@ Traces OutcomeOf(int seed) {
   return {state.value(), told.value(), kept.value(), shown.value()};
 }
 
-// A log that ends otherwise needs a new machine version. Where only `shown` differs, reads do.
-TEST(RulesTest, TheSameLogsEndAsEver) {
+// A change to these hashes needs a new machine version, unless only `reads` changes.
+TEST(RulesTest, RandomLogsMatchRecordedHashes) {
   const std::map<int, Traces> expected = {
       {0, {0x66d3a00b353f4f3d, 0x68a0af8cd519b06c, 0xb1d206c6c4b486ef, 0xd6d319937ff513c0}},
       {1, {0x65e2a3a9998f08c7, 0x3e874a67ff0ac227, 0x457d3e606a0db84e, 0xd68182fde63c9af8}},
@@ -115,8 +115,8 @@ TEST(RulesTest, TheSameLogsEndAsEver) {
   for (const auto& [seed, outcome] : expected) EXPECT_EQ(OutcomeOf(seed), outcome) << seed;
 }
 
-// Random logs have no recovery, no raise of the version and no quota.
-TEST(RulesTest, RareEntriesEndAsEver) {
+// Covers what the random logs lack: recovery, raising the version, and quotas.
+TEST(RulesTest, RecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   Machine machine;
   ASSERT_TRUE(machine.Start({.machine_version = 1}, 0).ok());
   const Genesis next{.grants_from_ns = kMillisecond};
@@ -140,7 +140,7 @@ TEST(RulesTest, TimeBeginsAtTheFirstStamp) {
   EXPECT_EQ(machine.now_ns(), 5);
 }
 
-TEST(RulesTest, ARaiseToThePresentVersionChangesNothing) {
+TEST(RulesTest, RaiseToCurrentVersionChangesNothing) {
   Machine machine;
   ASSERT_TRUE(machine.Start({}, 0).ok());
   const std::uint64_t before = machine.StateHash();
@@ -150,8 +150,9 @@ TEST(RulesTest, ARaiseToThePresentVersionChangesNothing) {
 
 class RareCommandsTest : public MachineTest {};
 
-// Random logs do not take a lock again, and neither downgrade nor attempt one with a delay.
-TEST_F(RareCommandsTest, TheyEndAsEver) {
+// Covers what the random logs lack: re-entering a lock, and a Downgrade or Begin on a lock with a
+// delay.
+TEST_F(RareCommandsTest, ReentryDowngradeAndDelayMatchRecordedHashes) {
   Client a = Open();
   AcquireLock acquire{.name = "x", .delay_ns = kSecond, .owner = "me", .reentrant = true};
   const Revision token = Token(Do(a.Next(acquire)));

@@ -21,7 +21,7 @@ TEST_F(SessionsTest, OpenGrantsATtlWithinTheLimits) {
   EXPECT_EQ(granted(kWaitForever), machine.limits().ttl_max_ns);
 }
 
-TEST_F(SessionsTest, OpenRefusesNonsense) {
+TEST_F(SessionsTest, OpenRefusesInvalidArguments) {
   Client client;
   client.key = {1, 1};
   EXPECT_EQ(Do(client.Plain(OpenSession{0, ""})).code, ReplyCode::kInvalid);
@@ -44,7 +44,7 @@ TEST_F(SessionsTest, OpenIsIdempotentByKeyAndARetryExtendsNothing) {
   EXPECT_NE(Session(Do(Client{0, client.key}.Plain(OpenSession{kSecond, ""}))), client.session);
 }
 
-TEST_F(SessionsTest, AnotherInstanceIsRefused) {
+TEST_F(SessionsTest, CommandWithWrongInstanceKeyIsRefused) {
   Client client = Open();
   client.key.low ^= 1;
   EXPECT_EQ(Renew(client).code, ReplyCode::kWrongKey);
@@ -66,7 +66,7 @@ TEST_F(SessionsTest, T3_RenewalEchoesTheAttemptAndIsNeverDeduplicated) {
   EXPECT_EQ(machine.session_count(), 1u);
 }
 
-TEST_F(SessionsTest, T4_ARenewalThatIsAppliedTooLateIsRefusedByApply) {
+TEST_F(SessionsTest, T4_RenewalAppliedAfterExpiryIsRefused) {
   const Client client = Open(10);
   now += 10 * kSecond;
   EXPECT_EQ(Renew(client).code, ReplyCode::kSessionEnded);
@@ -74,11 +74,11 @@ TEST_F(SessionsTest, T4_ARenewalThatIsAppliedTooLateIsRefusedByApply) {
   EXPECT_EQ(Told<SessionEndedEvent>(client)[0].reason, SessionEnd::kExpired);
 }
 
-TEST_F(SessionsTest, L1_OnlyStampsOfTheLogExpireAndTheyAreNeverTakenBack) {
+TEST_F(SessionsTest, L1_ExpiryFollowsLogStampsAndTimeNeverGoesBack) {
   const Client client = Open(10);
   now += 9 * kSecond;
   Renew(client);
-  // A stamp from an old leader's clock, far behind: nothing moves.
+  // An old leader's stamp that is far behind does not move the time back.
   machine.Apply(kSecond, {});
   EXPECT_EQ(machine.now_ns(), 9 * kSecond);
   EXPECT_EQ(machine.session_count(), 1u);
@@ -88,8 +88,8 @@ TEST_F(SessionsTest, L1_OnlyStampsOfTheLogExpireAndTheyAreNeverTakenBack) {
   EXPECT_EQ(machine.session_count(), 0u);
 }
 
-TEST_F(SessionsTest, L2_NothingButARenewalRefillsALease) {
-  // Leader changes reach the machine as no-ops. However many there are, the dead holder is found.
+TEST_F(SessionsTest, L2_OnlyRenewalExtendsLease) {
+  // Leader changes reach the machine as no-ops. They must not extend the holder's lease.
   Client holder = Open(10);
   Client next = Open(60);
   Token(Acquire(holder, "a"));
@@ -97,7 +97,7 @@ TEST_F(SessionsTest, L2_NothingButARenewalRefillsALease) {
   for (int i = 0; i < 99; ++i) {
     Pass(0.1);
     ASSERT_EQ(Granted(next), 0u);
-    // Nor do the holder's other commands, say retries that are still under way.
+    // The holder's other commands, such as late retries, do not extend the lease either.
     if (i == 50) {
       Acquire(holder, "b");
     }
@@ -106,7 +106,7 @@ TEST_F(SessionsTest, L2_NothingButARenewalRefillsALease) {
   EXPECT_NE(Granted(next), 0u);
 }
 
-TEST_F(SessionsTest, L3_NoOpsDropNothingThatIsStillHeld) {
+TEST_F(SessionsTest, L3_NoOpEntriesKeepHeldLocks) {
   Client holder = Open(10);
   const Revision token = Token(Acquire(holder, "a", 0, "v"));
   for (int i = 0; i < 100; ++i) {
@@ -116,10 +116,10 @@ TEST_F(SessionsTest, L3_NoOpsDropNothingThatIsStillHeld) {
   EXPECT_EQ(Look("a").holder.token, token);
 }
 
-TEST_F(SessionsTest, SessionsThatAreDueEndByDueThenId) {
+TEST_F(SessionsTest, SessionsExpireByDueTimeThenId) {
   const Client a = Open(12), b = Open(10), c = Open(10), d = Open(11);
   now += 2 * kSecond;
-  Renew(b);  // b is now due at 12, as a is
+  Renew(b);  // b is now due at 12 s, like a
   Pass(30);
   std::vector<SessionId> ended;
   for (const SessionEvent& event : last_events) ended.push_back(event.session);
@@ -138,7 +138,7 @@ TEST_F(SessionsTest, CloseEndsAtOnceAndItsRetryIsAnsweredTheSame) {
   EXPECT_TRUE(last_events.empty());
   EXPECT_EQ(Renew(client).code, ReplyCode::kSessionEnded);
   EXPECT_EQ(Acquire(client, "a").code, ReplyCode::kSessionEnded);
-  Pass(100);  // its timer must be gone
+  Pass(100);  // the session's timer must be gone
   EXPECT_TRUE(last_events.empty());
 }
 
@@ -175,7 +175,7 @@ TEST_F(SessionsTest, L15_AReleaseWhoseReplyWasLostCanBeRetried) {
   EXPECT_NE(Token(Acquire(client, "a")), token);
 }
 
-TEST_F(SessionsTest, RefusalsAreKeptToo) {
+TEST_F(SessionsTest, RetryOfFailedTryGetsKeptReply) {
   Client holder = Open(), client = Open();
   const Revision token = Token(Acquire(holder, "a"));
   const Command attempt = client.Next(AcquireLock{"a", 0, ""});
@@ -184,7 +184,7 @@ TEST_F(SessionsTest, RefusalsAreKeptToo) {
   EXPECT_TRUE(Is<LockHeld>(Do(attempt))) << "executed twice";
 }
 
-TEST_F(SessionsTest, WhatWasAcknowledgedIsNeverExecutedAgain) {
+TEST_F(SessionsTest, AcknowledgedCommandIsNeverExecutedAgain) {
   Client client = Open();
   const Command first = client.Next(AcquireLock{"a", 0, ""});
   const Revision token = Token(Do(first));
@@ -193,7 +193,8 @@ TEST_F(SessionsTest, WhatWasAcknowledgedIsNeverExecutedAgain) {
   EXPECT_EQ(Do(first).code, ReplyCode::kForgotten);
   EXPECT_EQ(machine.lock_count(), 0u);
 
-  // Single ones above the floor, in any order; the floor follows when the gap closes.
+  // Sequences above the floor can be acknowledged singly, in any order. The floor rises once the
+  // gap is closed.
   Command renew = client.Plain(RenewSession{1});
   renew.acknowledged = {5, 4};
   Do(renew);
@@ -249,12 +250,12 @@ TEST_F(SessionsTest, ARetryForAnEndedSessionIsAnsweredByItsKeptReply) {
   EXPECT_EQ(Token(Do(acquire)), token);
   EXPECT_EQ(machine.lock_count(), 0u) << "executed again";
   EXPECT_EQ(Acquire(client, "a").code, ReplyCode::kSessionEnded);
-  // Only so many are kept.
+  // The number of ended sessions that are kept is limited.
   for (int i = 0; i < 2000; ++i) Close(Open());
   EXPECT_EQ(Do(acquire).code, ReplyCode::kSessionEnded);
 }
 
-TEST_F(SessionsTest, OnlySoManyRepliesAreKeptForLateRetries) {
+TEST_F(SessionsTest, KeptRepliesOfEndedSessionsAreBounded) {
   const auto end_with_replies = [this](int count) {
     Client client = Open(60);
     for (int i = 0; i < count; ++i) Release(client, "x", 1);
@@ -268,7 +269,7 @@ TEST_F(SessionsTest, OnlySoManyRepliesAreKeptForLateRetries) {
   EXPECT_TRUE(Is<SessionClosed>(Close(second)));
 }
 
-TEST_F(SessionsTest, CommandsThatMakeNoSenseAreInvalid) {
+TEST_F(SessionsTest, WrongSequenceVersionOrCommandKindIsRefused) {
   Client client = Open();
   EXPECT_EQ(Do(client.Plain(AcquireLock{"a", 0, ""})).code, ReplyCode::kInvalid);
   EXPECT_EQ(Do(client.Plain(ReleaseLock{"a", 1})).code, ReplyCode::kInvalid);
@@ -340,7 +341,7 @@ TEST_F(SessionsTest, ListsByIdInPages) {
   EXPECT_EQ(second.sessions[0].session, clients[3].session);
 }
 
-TEST_F(SessionsTest, L22_RevisionsBeginAboveTheFirst) {
+TEST_F(SessionsTest, L22_RevisionsStartAboveFirstRevisionOfGenesis) {
   Genesis genesis;
   genesis.first_revision = Revision{200'000'000} << 22;
   Start(genesis);
@@ -349,7 +350,7 @@ TEST_F(SessionsTest, L22_RevisionsBeginAboveTheFirst) {
   EXPECT_GT(Token(Acquire(client, "a")), client.session);
 }
 
-TEST_F(SessionsTest, StartRefusesWhatItCannotBe) {
+TEST_F(SessionsTest, StartRefusesInvalidOrSecondGenesis) {
   const auto status = [](auto change) {
     Genesis genesis;
     change(genesis);

@@ -1,4 +1,4 @@
-// Several locks at once, all or none.
+// AcquireAll: acquires a set of locks atomically.
 #include <algorithm>
 #include <random>
 #include <string>
@@ -31,7 +31,7 @@ class SetsTest : public MachineTest {
     EXPECT_TRUE(Is<LockQueued>(reply)) << reply.message;
     return Is<LockQueued>(reply) ? std::get<LockQueued>(reply.result) : LockQueued{};
   }
-  // Goes on with what a snapshot makes of the machine.
+  // Replaces the machine with a copy restored from its snapshot.
   void Reload() {
     SnapshotDecoder writer;
     const std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
@@ -44,7 +44,7 @@ class SetsTest : public MachineTest {
   }
 };
 
-TEST_F(SetsTest, OneTokenForAllAndEachIsReleasedByItself) {
+TEST_F(SetsTest, LocksShareOneTokenAndAreReleasedSeparately) {
   Client a = Open(60), b = Open(60);
   const LockGranted all = Got(All(a, {{"x"}, {"y"}, Shared("z")}));
   EXPECT_EQ(all.fences, (std::vector<Revision>{0, 0, all.token}));
@@ -63,7 +63,7 @@ TEST_F(SetsTest, OneTokenForAllAndEachIsReleasedByItself) {
   EXPECT_TRUE(Is<LockReleased>(Release(a, "z", all.token)));
 }
 
-TEST_F(SetsTest, AllOrNoneAndTheOneThatKeepsItOutIsNamed) {
+TEST_F(SetsTest, GrantsAllOrNoneAndNamesBlockingLock) {
   Client a = Open(60), b = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   const Reply tried = All(b, {{"x"}, {"y"}}, 0);
@@ -84,7 +84,7 @@ TEST_F(SetsTest, AllOrNoneAndTheOneThatKeepsItOutIsNamed) {
   EXPECT_EQ(Look("y").holder.token, told[0].token);
 }
 
-TEST_F(SetsTest, MalformedOnesAreRefused) {
+TEST_F(SetsTest, MalformedRequestsAreRefused) {
   Client a = Open(60);
   EXPECT_EQ(All(a, {}).code, ReplyCode::kInvalid);
   EXPECT_EQ(All(a, {{"x"}, {"y"}, {"x"}}).code, ReplyCode::kInvalid);
@@ -106,7 +106,7 @@ TEST_F(SetsTest, MalformedOnesAreRefused) {
   EXPECT_EQ(Look("free").waiting, 0u);
 }
 
-TEST_F(SetsTest, L19_SharingOneOfThemAlreadyIsRefusedNotHung) {
+TEST_F(SetsTest, L19_UpgradeOfOwnSharedLockIsRefused) {
   Client a = Open(60);
   Share(a, "y");
   EXPECT_EQ(All(a, {{"x"}, {"y"}}).code, ReplyCode::kConflict);
@@ -130,7 +130,7 @@ TEST_F(SetsTest, OppositeOrdersNeverWaitForEachOther) {
   EXPECT_NE(Granted(b), 0u);
 }
 
-TEST_F(SetsTest, AGrantLetsInThoseWhoShareOnItsOtherLocks) {
+TEST_F(SetsTest, GrantAlsoAdmitsReadersQueuedOnItsSharedLocks) {
   Client a = Open(60), b = Open(60), r = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(b, {Shared("x"), {"y"}});
@@ -159,7 +159,7 @@ TEST_F(SetsTest, L14_AWaitThatEndsLeavesAllQueuesAtOnce) {
   EXPECT_EQ(Look("y").holder.session, 0u) << "a ghost";
 }
 
-TEST_F(SetsTest, T14_ACancelMeetsTheGrantOrTheAcquire) {
+TEST_F(SetsTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
   Client a = Open(60), b = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(b, {Shared("x"), {"y"}});
@@ -173,7 +173,7 @@ TEST_F(SetsTest, T14_ACancelMeetsTheGrantOrTheAcquire) {
   EXPECT_EQ(Look("p").holder.session, 0u);
 }
 
-TEST_F(SetsTest, L11_ADeadWaiterIsGrantedNothingAndKeepsNobodyOut) {
+TEST_F(SetsTest, L11_DeadWaiterIsNotGrantedAndBlocksNoOtherWaiter) {
   Client a = Open(60), dead = Open(5), c = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(dead, {{"x"}, {"y"}});
@@ -185,7 +185,7 @@ TEST_F(SetsTest, L11_ADeadWaiterIsGrantedNothingAndKeepsNobodyOut) {
   EXPECT_TRUE(Told<LockGrantedEvent>(dead).empty());
 }
 
-TEST_F(SetsTest, TheSessionsEndAndABreakFreeWhatWasTakenTogether) {
+TEST_F(SetsTest, BreakFreesOneLockAndExpiryFreesTheRest) {
   Client a = Open(5), b = Open(60), c = Open(60), admin = Open(60);
   const Revision token = Got(All(a, {{"x"}, {"y"}, Shared("z")})).token;
   Acquire(b, "x", kWaitForever);
@@ -198,7 +198,7 @@ TEST_F(SetsTest, TheSessionsEndAndABreakFreeWhatWasTakenTogether) {
   EXPECT_NE(Granted(c), 0u);
 }
 
-TEST_F(SetsTest, WhoBrokeALockIsToldAfterASnapshotToo) {
+TEST_F(SetsTest, LossEventKeepsBreakReasonAfterSnapshot) {
   Client a = Open(60), admin = Open(60);
   const Revision token = Got(All(a, {{"x"}, {"y"}})).token;
   Do(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "why"}));
@@ -211,7 +211,7 @@ TEST_F(SetsTest, WhoBrokeALockIsToldAfterASnapshotToo) {
 
 // ---- Delays
 
-TEST_F(SetsTest, EachThatIsHeldAloneAndLostHasTheDelay) {
+TEST_F(SetsTest, DelayAppliesToEachLostExclusiveLock) {
   Client a = Open(5), c = Open(60);
   AcquireAll all{{{"x"}, {"y"}, Shared("z")}, kWaitForever, "v"};
   all.delay_ns = 10 * kSecond;
@@ -226,7 +226,7 @@ TEST_F(SetsTest, EachThatIsHeldAloneAndLostHasTheDelay) {
   EXPECT_EQ(Told<LockGrantedEvent>(c).size(), 2u);
 }
 
-TEST_F(SetsTest, ADelayIsCarriedByAWaitAndASnapshot) {
+TEST_F(SetsTest, DelaySurvivesWaitingAndSnapshot) {
   Client a = Open(60), b = Open(60), c = Open(60), admin = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   AcquireAll all{{{"x"}, {"y"}}, kWaitForever, "v"};
@@ -245,8 +245,9 @@ TEST_F(SetsTest, ADelayIsCarriedByAWaitAndASnapshot) {
   EXPECT_NE(Granted(c), 0u);
 }
 
-// One lock is held, another is delayed: what is said of a name is true of it.
-TEST_F(SetsTest, WhatIsSaidOfADelayIsSaidOfTheLockThatHasIt) {
+// One lock is held and another is delayed. The reply's delay must belong to the lock that the reply
+// names.
+TEST_F(SetsTest, ReplyReportsDelayOfTheLockItNames) {
   Client a = Open(60), b = Open(60), admin = Open(60);
   const Revision token = Token(Acquire(a, "x"));
   AcquireAll all{{{"y"}}, 0, "v"};
@@ -266,7 +267,7 @@ TEST_F(SetsTest, WhatIsSaidOfADelayIsSaidOfTheLockThatHasIt) {
   EXPECT_EQ(std::get<LockHeld>(delayed.result).held_back_ns, 10 * kSecond);
 }
 
-TEST_F(SetsTest, ADelayIsOfLocksThatAreHeldAlone) {
+TEST_F(SetsTest, DelayNeedsExclusiveLockAndValidDuration) {
   Client a = Open(60);
   AcquireAll all{{Shared("x"), Shared("y")}, 0, "v"};
   all.delay_ns = 1;
@@ -280,7 +281,7 @@ TEST_F(SetsTest, ADelayIsOfLocksThatAreHeldAlone) {
   }
 }
 
-TEST_F(SetsTest, T15_OnATightBudgetTheDeadAreClearedAwayInTurn) {
+TEST_F(SetsTest, T15_DeadWaiterIsRemovedOverSeveralEntriesOnTightBudget) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -300,10 +301,10 @@ TEST_F(SetsTest, T15_OnATightBudgetTheDeadAreClearedAwayInTurn) {
   for (const LockInSet& lock : many) EXPECT_EQ(Look(lock.name).holder.session, c.session);
 }
 
-// Of what is watched and not used, the oldest is forgotten as another comes to it: perhaps one of
-// those that are asked for together.
-TEST_F(SetsTest, OneOfThemIsForgottenWhileTheyAreLookedAt) {
-  constexpr int kIdle = 1024;  // so many are kept
+// When a lock becomes idle, the oldest idle lock may be evicted. Here that happens during an
+// AcquireAll, and the evicted lock is in its set.
+TEST_F(SetsTest, SurvivesEvictionOfRequestedIdleLock) {
+  constexpr int kIdle = 1024;  // the number of idle locks that are kept
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -324,7 +325,7 @@ TEST_F(SetsTest, OneOfThemIsForgottenWhileTheyAreLookedAt) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(SetsTest, L10_ARetryTakesNothingTwice) {
+TEST_F(SetsTest, L10_RetryReturnsSameGrant) {
   Client a = Open(60);
   const AcquireAll all{{{"x"}, {"y"}}, 0, "", ""};
   const LockGranted once = Got(Do(a.Next(all)));
@@ -333,7 +334,7 @@ TEST_F(SetsTest, L10_ARetryTakesNothingTwice) {
   EXPECT_EQ(again.fences, once.fences);
 }
 
-TEST_F(SetsTest, ANewClusterHoldsThemBack) {
+TEST_F(SetsTest, NewClusterGrantsNoSetDuringPause) {
   Genesis genesis;
   genesis.grants_from_ns = 5 * kSecond;
   Start(genesis);
@@ -358,7 +359,7 @@ struct Asked {
   bool over = false;
 };
 
-// Whether they name a common lock. `unless_shared`: one that both share does not count.
+// Whether the requests name a common lock. `unless_shared` ignores locks that both want to share.
 bool Meet(const Asked& a, const Asked& b, bool unless_shared = false) {
   for (const LockInSet& one : a.locks) {
     for (const LockInSet& other : b.locks) {
@@ -399,9 +400,10 @@ void CheckWaitsHaveReasons(const std::vector<Asked>& asked) {
   }
 }
 
-// Whatever is asked for, and however it ends: nothing is held by two, each wait is granted once at
-// most and all of it at once, in no other order than that of the requests that have a lock in
-// common; and a machine that was put together from a snapshot goes on alike.
+// Checks on a random workload, with restores from snapshots in between:
+// - Conflicting requests never hold a lock at the same time.
+// - Each request is granted at most once, with all its locks.
+// - Requests with a common lock are granted in arrival order.
 TEST_F(SetsTest, ALongRandomWorkloadKeepsOrderAndAtomicity) {
   std::mt19937 random(7);
   const auto below = [&random](std::uint64_t n) { return random() % n; };

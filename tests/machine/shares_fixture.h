@@ -1,4 +1,4 @@
-// Asks for one lock in all the ways that there are.
+// A test fixture that acquires the lock "x" in each mode.
 #ifndef TENURE_TESTS_MACHINE_SHARES_FIXTURE_H_
 #define TENURE_TESTS_MACHINE_SHARES_FIXTURE_H_
 

@@ -1,4 +1,4 @@
-// Shared locks, semaphores, delays after a loss, and what administrators may do.
+// Shared locks, re-entrancy and semaphores.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 namespace tenure::machine {
 namespace {
 
-TEST_F(SharesTest, TheQueueShowsWhatEachWaiterWants) {
+TEST_F(SharesTest, DescriptionShowsModeAndOwnerOfWaiters) {
   Client holder = Open(60), writer = Open(60), reader = Open(60);
   Lock(holder, kWaitForever, "me");
   Lock(writer, kWaitForever, "you");
@@ -22,7 +22,7 @@ TEST_F(SharesTest, TheQueueShowsWhatEachWaiterWants) {
   EXPECT_EQ(lock.broken, BreakRecord{});
 }
 
-TEST_F(SharesTest, PermitsAreShownOfHoldersAndWaiters) {
+TEST_F(SharesTest, DescriptionShowsPermitsOfHoldersAndWaiters) {
   Client a = Open(60), b = Open(60);
   Take(a, 2, 3);
   Take(b, 2, 3);
@@ -34,7 +34,7 @@ TEST_F(SharesTest, PermitsAreShownOfHoldersAndWaiters) {
   EXPECT_EQ(lock.waiters[0].permits, 2u);
 }
 
-TEST_F(SharesTest, WhoBrokeItWhenAndWhyIsShown) {
+TEST_F(SharesTest, DescriptionShowsAuthorTimeAndReasonOfLastBreak) {
   Client holder = Open(60), admin = Open(60);
   const Revision token = Token(Lock(holder));
   Break(admin, token);
@@ -46,7 +46,7 @@ TEST_F(SharesTest, WhoBrokeItWhenAndWhyIsShown) {
   EXPECT_EQ(broken.ago_ns, 2 * kSecond);
   EXPECT_THAT(broken.by, ::testing::HasSubstr("stuck"));
   EXPECT_THAT(broken.by, ::testing::HasSubstr(std::to_string(admin.session)));
-  // The last one, of several.
+  // After several breaks, the description shows the last.
   const Revision again = Token(Lock(holder));
   EXPECT_EQ(Look("x").broken, broken) << "on record, whoever has it";
   Break(admin, again);
@@ -56,7 +56,7 @@ TEST_F(SharesTest, WhoBrokeItWhenAndWhyIsShown) {
 
 // ---- Shared
 
-TEST_F(SharesTest, ManyShareNobodyElseHas) {
+TEST_F(SharesTest, ReadersShareOneFenceAndExcludeWriter) {
   Client a = Open(60), b = Open(60), writer = Open(60);
   const LockGranted first = Got(Share(a)), second = Got(Share(b));
   EXPECT_LT(first.token, second.token) << "each grant has its own token";
@@ -88,7 +88,7 @@ TEST_F(SharesTest, AStreamOfReadersStarvesNoWriter) {
   EXPECT_EQ(told[0].fence, told[0].token) << "the first of a new epoch";
 }
 
-TEST_F(SharesTest, L20_AReleaseWakesOnlyWhoMayHaveIt) {
+TEST_F(SharesTest, L20_ReleaseWakesOnlyWaitersThatAreGranted) {
   Client holder = Open(60), w1 = Open(60), r1 = Open(60), r2 = Open(60), w2 = Open(60),
          r3 = Open(60);
   const Revision token = Token(Lock(holder));
@@ -111,14 +111,14 @@ TEST_F(SharesTest, L20_AReleaseWakesOnlyWhoMayHaveIt) {
   EXPECT_NE(Granted(w2), 0u);
 }
 
-TEST_F(SharesTest, L19_AnUpgradeIsRefusedNotHung) {
+TEST_F(SharesTest, L19_UpgradeIsRefusedInsteadOfHanging) {
   Client a = Open(60);
   const Revision token = Got(Share(a)).token;
   const Reply refused = Lock(a);
   EXPECT_EQ(refused.code, ReplyCode::kConflict);
   EXPECT_EQ(Look("x").waiting, 0u);
   EXPECT_EQ(Lock(a, 0).code, ReplyCode::kConflict);
-  // Another owner in the same session waits for somebody else.
+  // Another owner in the same session may wait, because it does not wait for itself.
   EXPECT_TRUE(Is<LockQueued>(Lock(a, kWaitForever, "thread 2")));
   Release(a, "x", token);
   EXPECT_NE(Granted(a), 0u);
@@ -148,7 +148,7 @@ TEST_F(SharesTest, ADowngradeKeepsItsTokenAndLetsReadersIn) {
   EXPECT_EQ(Look("x").shares, 1u);
 }
 
-TEST_F(SharesTest, L10_ARepeatedReleaseFreesNobodyElsesShare) {
+TEST_F(SharesTest, L10_RepeatedReleaseKeepsOtherShares) {
   Client a = Open(60), b = Open(60);
   const Revision token = Got(Share(a)).token;
   Got(Share(b));
@@ -170,7 +170,7 @@ TEST_F(SharesTest, SharesEndWithTheirSession) {
   EXPECT_NE(Granted(w), 0u);
 }
 
-TEST_F(SharesTest, T15_TheDeadShareNothingAlsoBeforeTheyAreClearedAway) {
+TEST_F(SharesTest, T15_DeadReaderDoesNotBlockWriterBeforeCleanup) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -182,7 +182,7 @@ TEST_F(SharesTest, T15_TheDeadShareNothingAlsoBeforeTheyAreClearedAway) {
   EXPECT_TRUE(Is<LockGranted>(Lock(next, 0)));
 }
 
-TEST_F(SharesTest, T15_WhoSharesItWithTheDeadHasIt) {
+TEST_F(SharesTest, T15_DescriptionSkipsDeadReaderBeforeCleanup) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -195,8 +195,8 @@ TEST_F(SharesTest, T15_WhoSharesItWithTheDeadHasIt) {
   EXPECT_EQ(Look("x").holder.token, token);
 }
 
-// Whoever dies while he waits behind a thousand who share is cleared away, and who dies after him.
-TEST_F(SharesTest, T15_ManyWhoLiveKeepNobodyFromClearingTheDeadAway) {
+// Clean-up must get past a dead waiter behind many live readers, and reach the next dead session.
+TEST_F(SharesTest, T15_ManyLiveReadersDoNotStallCleanup) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 100;
   Start(genesis);
@@ -212,8 +212,8 @@ TEST_F(SharesTest, T15_ManyWhoLiveKeepNobodyFromClearingTheDeadAway) {
   EXPECT_EQ(Look("x").waiting, 0u);
 }
 
-// Whoever comes may clear away many of the dead, and each of these is a change of its own.
-TEST_F(SharesTest, WhoComesAfterTheDeadIsToldOfAfterThem) {
+// An acquire may end many shares of dead sessions. Each end is a change with its own revision.
+TEST_F(SharesTest, ChangesStayOrderedWhenAcquireEndsDeadShares) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   genesis.limits.changes_kept = 1000;
@@ -233,8 +233,8 @@ TEST_F(SharesTest, WhoComesAfterTheDeadIsToldOfAfterThem) {
   EXPECT_THAT(told, ::testing::Contains(token));
 }
 
-// Nobody living shares it, so that a gate must refuse them from now on.
-TEST_F(SharesTest, WhoSharesItWithTheDeadAloneFencesThemOff) {
+// All earlier readers are dead, so the fence must rise for a gate to refuse them.
+TEST_F(SharesTest, FenceRisesIfAllOtherReadersAreDead) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -248,7 +248,7 @@ TEST_F(SharesTest, WhoSharesItWithTheDeadAloneFencesThemOff) {
   EXPECT_EQ(second.fence, first.token) << "these two are there together";
 }
 
-TEST_F(SharesTest, WhoLeavesTheHeadOfTheQueueLetsInThoseBehind) {
+TEST_F(SharesTest, ReaderIsGrantedWhenWriterAheadLeavesQueue) {
   Client a = Open(60), writer = Open(60), hasty = Open(60), dying = Open(5), reader = Open(60);
   Got(Share(a));
   Lock(writer);
@@ -309,7 +309,7 @@ TEST_F(ReentrancyTest, L10_OnlyTheLastReleaseFreesAndARetryTakesNoSecondHold) {
   EXPECT_EQ(Release(a, "x", first.token).code, ReplyCode::kNotHeld);
 }
 
-TEST_F(ReentrancyTest, OnlyTheSameOwnerOfTheSameSessionThatAsksForIt) {
+TEST_F(ReentrancyTest, ReentryNeedsSameSessionSameOwnerAndFlag) {
   Client a = Open(60), b = Open(60);
   const Revision token = Got(Enter(a)).token;
   EXPECT_TRUE(Is<LockHeld>(Enter(a, "p")));
@@ -317,7 +317,7 @@ TEST_F(ReentrancyTest, OnlyTheSameOwnerOfTheSameSessionThatAsksForIt) {
   EXPECT_TRUE(Is<LockHeld>(Lock(a, 0, "o"))) << "without opting in nothing changes";
   EXPECT_EQ(Enter(a, "").code, ReplyCode::kInvalid);
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", token)));
-  // By an event, too, and although others wait.
+  // Re-entry also works after a grant by event, and while other sessions wait.
   const Revision held = Token(Lock(b));
   Enter(a, "o", kWaitForever);
   Lock(b, kWaitForever);
@@ -327,7 +327,7 @@ TEST_F(ReentrancyTest, OnlyTheSameOwnerOfTheSameSessionThatAsksForIt) {
   EXPECT_EQ(Got(Enter(a)).token, granted);
 }
 
-TEST_F(ReentrancyTest, L19_MixingWithSharesIsRefusedNotHung) {
+TEST_F(ReentrancyTest, L19_MixingWithSharesIsRefusedInsteadOfHanging) {
   Client a = Open(60), b = Open(60);
   const Revision token = Got(Enter(a)).token;
   EXPECT_EQ(Enter(a, "o", kWaitForever, LockMode::kShared).code, ReplyCode::kConflict);
@@ -363,8 +363,8 @@ TEST_F(ReentrancyTest, ABreakOrTheSessionsEndFreesAllHolds) {
 
 // ---- Semaphores
 
-// What is left of a broken one, its record, does not make a semaphore of the lock that comes after.
-TEST_F(SharesTest, TheNextUserSaysWhetherItIsALockOrASemaphore) {
+// A broken semaphore stays in the table for its history. Its name can still be used as a lock.
+TEST_F(SharesTest, UnusedNameCanSwitchBetweenLockAndSemaphore) {
   Client a = Open(60), b = Open(60), c = Open(60);
   const LockGranted permit = Got(Take(a, 1, 3));
   EXPECT_TRUE(Is<LockBroken>(Break(b, permit.token)));
@@ -403,7 +403,7 @@ TEST_F(SharesTest, EachHolderHasASeatOfItsOwn) {
   EXPECT_GT(next.token, two.token) << "a gate at this seat refuses the one before";
 }
 
-// Who takes over the permits of several sits on all of their seats, wherever these are.
+// A holder of several permits gets one seat for each. The seats need not be adjacent.
 TEST_F(SharesTest, EachPermitHasASeatOfItsOwn) {
   Client a = Open(60), b = Open(60), c = Open(60);
   const LockGranted first = Got(Take(a, 2, 6)), second = Got(Take(b, 1, 6));
@@ -426,7 +426,7 @@ TEST_F(SharesTest, EachPermitHasASeatOfItsOwn) {
   EXPECT_EQ(Told<LockGrantedEvent>(a)[0].seats, (std::vector<SeatRange>{{0, 6}}));
 }
 
-TEST_F(SharesTest, AnotherTotalIsRefused) {
+TEST_F(SharesTest, ConflictingOrInvalidTotalIsRefused) {
   Client a = Open(60), b = Open(60);
   const Revision token = Got(Take(a, 1, 3)).token;
   EXPECT_EQ(Take(b, 1, 4).code, ReplyCode::kConflict);
@@ -443,14 +443,12 @@ TEST_F(SharesTest, AnotherTotalIsRefused) {
   EXPECT_EQ(Take(b, 0, 4).code, ReplyCode::kInvalid);
   EXPECT_EQ(Take(b, 5, 4).code, ReplyCode::kInvalid);
   EXPECT_EQ(Take(b, 1, machine.limits().permits_max + 1).code, ReplyCode::kInvalid);
-  // A lock has neither.
+  // A lock takes neither `permits` nor `total`.
   EXPECT_EQ(Do(b.Next(Make(LockMode::kExclusive, 0, 1, 0))).code, ReplyCode::kInvalid);
   EXPECT_EQ(Do(b.Next(Make(LockMode::kShared, 0, 0, 1))).code, ReplyCode::kInvalid);
 }
 
-// ---- Delays
-
-// ---- Breaks
+// ---- Free seats
 
 // A damaged snapshot may name any seats.
 TEST(FreeSeatsTest, ARangeIsTakenOnlyIfAllOfItIsFree) {

@@ -1,4 +1,5 @@
-// Snapshots: taken at any moment, read while the machine goes on, put together into its equal.
+// Snapshots can be taken at any time and encoded while the machine runs. They restore an equal
+// machine.
 #include "machine/snapshot.h"
 
 #include <algorithm>
@@ -43,10 +44,10 @@ Genesis LogGenesis(int seed) {
 
 class RandomSnapshotTest : public ::testing::TestWithParam<int> {};
 
-// At every point of a random log: the frozen machine goes on while it is read in chunks of random
-// sizes, and what comes of them has the very state of a machine that was never frozen, answers the
-// rest of the log like it, and is the one that is frozen next.
-TEST_P(RandomSnapshotTest, RestoredAtEveryPointItIsTheOriginal) {
+// Takes a snapshot after every entry of a random log. The machine keeps running while the snapshot
+// is encoded in chunks of random sizes. The restored machine must equal a reference machine, and
+// give the same results for the next entries. The next snapshot is taken of the restored machine.
+TEST_P(RandomSnapshotTest, RestoredMachineEqualsOriginalAfterEveryEntry) {
   const Genesis genesis = LogGenesis(GetParam());
   std::vector<Applied> applied;
   std::vector<std::uint64_t> hashes;
@@ -61,7 +62,7 @@ TEST_P(RandomSnapshotTest, RestoredAtEveryPointItIsTheOriginal) {
     original.Apply(log[i].stamp, log[i].commands);
     machine.Apply(log[i].stamp, log[i].commands);
     const std::string expected = Snapshot(original);
-    // Whole at times, and else in bits: many entries are applied between its beginning and end.
+    // Sometimes uses one chunk. Otherwise uses small chunks, with entries applied in between.
     const std::size_t most =
         random() % 8 == 0 ? 1'000'000 : 1 + expected.size() / (1 + random() % 20);
     std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
@@ -94,10 +95,10 @@ TEST_P(RandomSnapshotTest, RestoredAtEveryPointItIsTheOriginal) {
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomSnapshotTest, ::testing::Range(1, 2));
 INSTANTIATE_TEST_SUITE_P(MoreSeeds, RandomSnapshotTest, ::testing::Range(2, 7));
 
-TEST(SnapshotCoverageTest, TheRandomLogsHaveAllThatASnapshotMayHaveToKeep) {
+TEST(SnapshotCoverageTest, RandomLogsCoverAllResultAndEventTypes) {
   std::set<std::size_t> results, told;
   bool shared = false, seated = false;
-  // Compilers draw arguments in different orders: no few seeds reach everything with all of them.
+  // Uses many seeds, so that the logs cover everything with any compiler.
   for (int seed = 1; seed < 25; ++seed) {
     std::vector<Applied> applied;
     std::vector<std::uint64_t> hashes;
@@ -115,7 +116,7 @@ TEST(SnapshotCoverageTest, TheRandomLogsHaveAllThatASnapshotMayHaveToKeep) {
   EXPECT_TRUE(shared);
   EXPECT_TRUE(seated);
   EXPECT_EQ(told.size(), std::variant_size_v<EventBody::variant>);
-  // All results but those of reads, which stand behind the others.
+  // Checks the result types up to LockBroken, which include no results of reads.
   Reply broken;
   broken.result = LockBroken{};
   for (std::size_t kind = 0; kind <= broken.result.index(); ++kind) {
@@ -125,7 +126,7 @@ TEST(SnapshotCoverageTest, TheRandomLogsHaveAllThatASnapshotMayHaveToKeep) {
 
 class SnapshotTest : public MachineTest {
  protected:
-  // Sessions in all states, events, waits with and without deadlines, kept replies.
+  // Creates live and ended sessions, events, waits with and without deadlines, and kept replies.
   void Fill() {
     Client holder = Open(10, "holder"), waiter = Open(20, "waiter"), doomed = Open(5, "doomed");
     Acquire(holder, "a", 0, "value");
@@ -148,14 +149,14 @@ class SnapshotTest : public MachineTest {
   }
 };
 
-TEST_F(SnapshotTest, AMachineThatWasNotStartedIsRestoredAsSuch) {
+TEST_F(SnapshotTest, UnstartedMachineIsRestoredAsUnstarted) {
   machine = Machine();
   absl::StatusOr<Machine> restored = Restore(Snapshot(machine));
   ASSERT_TRUE(restored.ok()) << restored.status();
   EXPECT_TRUE(restored->Start({}, 0).ok());
 }
 
-TEST_F(SnapshotTest, OneReaderAtATimeWhichMayBeDropped) {
+TEST_F(SnapshotTest, OnlyOneEncoderRunsAtATimeAndMayBeDropped) {
   Fill();
   std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
   EXPECT_EQ(machine.Freeze(), nullptr);
@@ -167,14 +168,14 @@ TEST_F(SnapshotTest, OneReaderAtATimeWhichMayBeDropped) {
   const std::string whole = Snapshot(machine);
   ASSERT_TRUE(Restore(whole).ok());
   EXPECT_EQ(Restore(whole)->StateHash(), machine.StateHash());
-  // One that is at its end stands in nobody's way.
+  // A finished encoder does not block the next snapshot.
   reader = machine.Freeze();
   EXPECT_EQ(ReadAll(*reader), whole);
   EXPECT_FALSE(reader->Next(10, &chunk));
   EXPECT_NE(machine.Freeze(), nullptr);
 }
 
-TEST_F(SnapshotTest, AReaderWhoseMachineIsGoneSaysSo) {
+TEST_F(SnapshotTest, EncoderReportsAbortedAfterMachineIsDestroyed) {
   Fill();
   std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
   std::string chunk;
@@ -187,7 +188,7 @@ TEST_F(SnapshotTest, AReaderWhoseMachineIsGoneSaysSo) {
   EXPECT_EQ(reader->status().code(), absl::StatusCode::kAborted);
 }
 
-TEST_F(SnapshotTest, CutShortAnywhereItIsRefused) {
+TEST_F(SnapshotTest, TruncatedSnapshotIsRefused) {
   Fill();
   const std::string whole = Snapshot(machine);
   ASSERT_TRUE(Restore(whole, 1).ok());
@@ -199,7 +200,7 @@ TEST_F(SnapshotTest, CutShortAnywhereItIsRefused) {
   EXPECT_FALSE(Restore(whole + whole).ok());
 }
 
-TEST_F(SnapshotTest, AnyBitThatTurnedIsNoticed) {
+TEST_F(SnapshotTest, FlippedBitInAnyByteIsDetected) {
   Fill();
   const std::string whole = Snapshot(machine);
   for (std::size_t i = 0; i < whole.size(); ++i) {
@@ -210,8 +211,8 @@ TEST_F(SnapshotTest, AnyBitThatTurnedIsNoticed) {
   }
 }
 
-// Damage that the trailer's hash cannot tell, because whoever wrote the snapshot hashed it.
-TEST_F(SnapshotTest, RecordsThatDoNotFitTogetherAreRefused) {
+// The trailer's hash cannot reveal this damage, because it was computed over the damaged records.
+TEST_F(SnapshotTest, InconsistentRecordsAreRefused) {
   Fill();
   v1::Snapshot whole;
   ASSERT_TRUE(whole.ParseFromString(Snapshot(machine)));
@@ -245,7 +246,7 @@ TEST_F(SnapshotTest, RecordsThatDoNotFitTogetherAreRefused) {
   EXPECT_EQ(restore(unknown).code(), absl::StatusCode::kUnimplemented);
 }
 
-TEST_F(SnapshotTest, ARaisedVersionIsStateLikeAnyOther) {
+TEST_F(SnapshotTest, RaisedVersionIsHashedAndRestored) {
   Client client = Open();
   Command acquire = client.Next(AcquireLock{"a", 0, ""});
   acquire.machine_version = kNewestMachineVersion + 1;
@@ -302,7 +303,7 @@ TEST_F(SnapshotTest, NoCommandChangesASnapshotThatHasBegun) {
   do_meanwhile(a, Resign{"e", term});
 }
 
-TEST_F(SnapshotTest, X2_ALengthAllocatesNothing) {
+TEST_F(SnapshotTest, X2_HugeLengthFieldAllocatesLittleMemory) {
   const std::string header = Snapshot(machine).substr(0, 2);
   for (const std::string& head :
        {std::string("\x0a\xff\xff\xff\x1f", 5), std::string("\x0a\xff\xff\xff\xff\x0f", 6),
@@ -334,8 +335,8 @@ TEST_F(SnapshotTest, GarbageNeverCrashes) {
   }
 }
 
-// Allocations stand for steps: every thing that is copied or encoded makes some.
-TEST_F(SnapshotTest, FreezingAndEachStepCostTheSameWhateverTheState) {
+// Counts allocations as a measure of work, because copying or encoding an object allocates.
+TEST_F(SnapshotTest, FreezeAndChunkCostsAreIndependentOfStateSize) {
   if (testing::kSanitized) GTEST_SKIP() << "costs are judged without sanitizers";
   struct Cost {
     std::uint64_t freeze, next, apply;
@@ -344,7 +345,7 @@ TEST_F(SnapshotTest, FreezingAndEachStepCostTheSameWhateverTheState) {
     Start();
     AcquireMany(locks);
     Client other = Open(60);
-    // Once before: what is allocated for the first time only is nobody's cost.
+    // Warms up, so that one-time allocations are not counted.
     Snapshot(machine);
     Cost cost{};
     std::uint64_t before = Allocations();
@@ -378,7 +379,7 @@ TEST_F(SnapshotTest, DroppingAnEarlierEncoderDoesNotDisturbThePresentOne) {
     if (finished) {
       ReadAll(*earlier);
     } else {
-      frozen = nullptr;  // The next one may get its address.
+      frozen = nullptr;  // the next machine may get the same address
       frozen = std::make_unique<Machine>();
     }
     const auto present = frozen->Freeze();
@@ -406,7 +407,7 @@ TEST_F(SnapshotTest, ARestoredOutcomeExpiresInTime) {
   EXPECT_EQ(machine.key_count(), 0u);
 }
 
-TEST_F(SnapshotTest, ALockThatGoesWhileItIsEncodedTakesNoWaitOfTheNextWithIt) {
+TEST_F(SnapshotTest, LockDeletedDuringEncodingKeepsWaitsOfNextLock) {
   Client a = Open(), b = Open();
   for (int i = 0; i < 2; ++i) Acquire(a, "y", kWaitForever);
   for (int i = 0; i < 2; ++i) Acquire(b, "x", kWaitForever);
@@ -422,8 +423,8 @@ TEST_F(SnapshotTest, ALockThatGoesWhileItIsEncodedTakesNoWaitOfTheNextWithIt) {
   }
 }
 
-// Takes a snapshot around single entries. The parameter is how many percent of it are encoded
-// before the entry.
+// Applies each entry in the middle of a snapshot. The parameter is the percentage of the snapshot
+// that is encoded before the entry.
 class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std::size_t> {
  protected:
   std::vector<Reply> ApplyFrozen(const std::vector<Command>& commands) {
@@ -448,7 +449,7 @@ class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std:
   int entries_ = 0;
 };
 
-TEST_P(FrozenTest, WhatBecomesOfAKeyLaterIsNotInTheSnapshot) {
+TEST_P(FrozenTest, LaterChangesToKeyAreNotInSnapshot) {
   Client a = Open(60), b = Open(60);
   Begin begin{"", "k", "f", kSecond, 2 * kSecond, kWaitForever, "x"};
   Revision token = Attempt(DoFrozen(a.Next(begin)));
@@ -469,7 +470,7 @@ TEST_P(FrozenTest, WhatBecomesOfAKeyLaterIsNotInTheSnapshot) {
   EXPECT_EQ(machine.key_count(), 0u);
 }
 
-TEST_P(FrozenTest, WhatBecomesOfAnObservedLockLaterIsNotInTheSnapshot) {
+TEST_P(FrozenTest, LaterChangesToObservedLockAreNotInSnapshot) {
   Client a = Open(60), b = Open(60);
   for (const AcquireLock& acquire : {AcquireLock{"x"}, AcquireLock{"x", 0, "", LockMode::kShared},
                                      AcquireLock{"x", 0, "", LockMode::kPermits, 1, 2}}) {

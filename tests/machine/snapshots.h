@@ -1,4 +1,4 @@
-// Snapshots as whole strings.
+// Takes and restores snapshots as single strings.
 #ifndef TENURE_TESTS_MACHINE_SNAPSHOTS_H_
 #define TENURE_TESTS_MACHINE_SNAPSHOTS_H_
 
@@ -35,7 +35,7 @@ inline absl::StatusOr<Machine> Restore(absl::string_view bytes, std::size_t chun
   return writer.Finish();
 }
 
-// The bytes of these records, and of the trailer that fits them.
+// Encodes the records, followed by a valid trailer.
 inline std::string WithTrailer(v1::Snapshot snapshot) {
   StateHash hash;
   for (const v1::SnapshotRecord& record : snapshot.records()) {

@@ -1,4 +1,4 @@
-// The codec against protobuf: every record with random contents, both ways.
+// Compares the codec with protobuf, by encoding and decoding every record with random contents.
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -27,7 +27,7 @@ namespace {
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
-// Fills fields with random contents: small, great, and often none.
+// Fills fields with random contents: small values, large values, and often zero or empty.
 class Filler {
  public:
   explicit Filler(std::uint64_t seed) : random_(seed) {}
@@ -65,7 +65,7 @@ class Filler {
     } else if constexpr (requires { field.emplace_back(); }) {
       field.clear();
       for (std::size_t n = Count(); n > 0; --n) Fill(field.emplace_back());
-    }  // else one of several, which Choose() fills
+    }  // otherwise a oneof, which Choose() fills
   }
   template <typename T>
   void Fill(codec::Fixed<T>& field) {
@@ -114,7 +114,7 @@ class Filler {
   std::mt19937_64 random_;
 };
 
-// Which fields of the schema are there, by their full names; a failure if any is unknown.
+// Adds the full names of the message's set fields to `seen`. Fails on an unknown field.
 void Collect(const Message& message, std::set<std::string>* seen) {
   const google::protobuf::Reflection* reflection = message.GetReflection();
   EXPECT_TRUE(reflection->GetUnknownFields(message).empty()) << message.GetTypeName();
@@ -140,7 +140,7 @@ void Expect(const google::protobuf::Descriptor* descriptor, std::set<std::string
   }
 }
 
-// No field of the schema is forgotten.
+// Expects that `seen` has every field of the schema.
 template <typename Schema>
 void ExpectAll(const std::set<std::string>& seen) {
   std::set<std::string> expected;
@@ -148,7 +148,7 @@ void ExpectAll(const std::set<std::string>& seen) {
   for (const std::string& name : expected) EXPECT_TRUE(seen.contains(name)) << name;
 }
 
-// `record` is what protobuf reads and writes as a `Schema`, and comes back as it was.
+// Expects that the codec encodes `record` as protobuf encodes a `Schema`, and decodes it again.
 template <typename Schema, typename R>
 void IsThatOfTheSchema(const R& record, std::set<std::string>* seen) {
   const std::string bytes = codec::Encode(record);
@@ -162,7 +162,7 @@ void IsThatOfTheSchema(const R& record, std::set<std::string>* seen) {
   EXPECT_EQ(codec::Encode(back), bytes) << message.ShortDebugString();
 }
 
-// All alternatives of `one_of`, a member of `R`, many times.
+// Checks each alternative of the member `one_of` with many random contents.
 template <typename Schema, typename R, typename Variant>
 void AllAlternatives(Variant R::*one_of) {
   std::set<std::string> seen;
@@ -195,7 +195,7 @@ TEST(Wire, PayloadsAreWhatProtobufWrites) {
   ExpectAll<v1::VersionRaise>(seen);
 }
 
-// What a snapshot has of each thing, with that thing.
+// Each snapshot record, with the object that it refers to.
 struct AHeader {
   Core core;
   StoredHeader stored{core};
@@ -246,10 +246,10 @@ TEST(Wire, SnapshotsAreWhatProtobufWrites) {
   IsStoredAsInTheSchema<v1::SnapshotTrailer, ATrailer>();
 }
 
-// Another program may write in another order, leave lists unpacked, or repeat a field: the last one
-// counts, as with protobuf.
-TEST(Wire, WhatOthersMayWriteIsRead) {
-  // acknowledged: 7 and 8, each by itself; sequence: 1, then 5; machine_version last.
+// Another program may reorder fields, leave lists unpacked, or repeat a field. As in protobuf, the
+// last value of a singular field wins.
+TEST(Wire, NonCanonicalEncodingIsDecodedAsByProtobuf) {
+  // `acknowledged` is 7 and 8, unpacked. `sequence` is 1, then 5. `machine_version` comes last.
   const std::string bytes = std::string("\x38\x07\x38\x08\x28\x01\x28\x05\x92\x01\x00\x08\x01", 13);
   v1::Command expected;
   ASSERT_TRUE(expected.ParseFromString(bytes));
@@ -261,9 +261,9 @@ TEST(Wire, WhatOthersMayWriteIsRead) {
   EXPECT_EQ(command.sequence, 5u);
 }
 
-// Bytes that protobuf takes for a message are one here, and those that it refuses are none,
-// whatever damage they took.
-TEST(Wire, JudgesDamagedBytesAsProtobufDoes) {
+// The codec rejects all bytes that protobuf rejects. If both accept the bytes, they decode the same
+// message.
+TEST(Wire, DamagedBytesAreDecodedOrRejectedAsByProtobuf) {
   std::mt19937_64 random(7);
   int whole = 0;
   for (int i = 0; i < 40'000; ++i) {
@@ -279,7 +279,7 @@ TEST(Wire, JudgesDamagedBytesAsProtobufDoes) {
     const bool parsed = message.ParseFromString(bytes);
     Command back;
     const codec::Decoded decoded = codec::Decode(bytes, back);
-    // Groups, which no version of the schema has, are refused here.
+    // The codec also rejects protobuf's groups, which no version of the schema has.
     if (parsed != decoded.whole) {
       EXPECT_FALSE(decoded.whole) << i;
       continue;

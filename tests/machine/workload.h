@@ -1,4 +1,4 @@
-// Random logs, for whoever compares machines.
+// Generates random logs for tests that compare machines.
 #ifndef TENURE_TESTS_MACHINE_WORKLOAD_H_
 #define TENURE_TESTS_MACHINE_WORKLOAD_H_
 
@@ -24,10 +24,10 @@ struct Entry {
   std::vector<Command> commands;
 };
 
-// Draws commands as clients would send them over a bad network: new ones, retries, strays.
+// Draws commands as they arrive over a bad network: new, retried, and out of order.
 class Workload {
  public:
-  // `shares`: also draw what the naive model does not have.
+  // `shares`: also draws commands that Model does not support, such as shared locks.
   Workload(std::uint32_t seed, const std::map<Revision, Model::GrantId>* grants,
            bool shares = false)
       : random_(seed), grants_(grants), shares_(shares) {}
@@ -40,7 +40,7 @@ class Workload {
     for (const Command& command : entry.commands) sent_.push_back(command);
     return entry;
   }
-  // What an AcquireLock, a Campaign or a Begin asks for; null for anything else.
+  // The name or key that an AcquireLock, AcquireAll, Campaign or Begin asks for. Otherwise null.
   static const std::string* NameOf(const Command& command) {
     if (const auto* acquire = std::get_if<AcquireLock>(&command.operation)) return &acquire->name;
     if (const auto* campaign = std::get_if<Campaign>(&command.operation)) return &campaign->name;
@@ -49,7 +49,7 @@ class Workload {
     if (all != nullptr && !all->locks.empty()) return &all->locks[0].name;
     return nullptr;
   }
-  // The token that a reply or an event gives; 0 if it gives none.
+  // The token that a reply or an event grants; 0 if there is none.
   static Revision TokenOf(const Reply& reply) {
     if (const auto* granted = std::get_if<LockGranted>(&reply.result)) return granted->token;
     if (const auto* started = std::get_if<AttemptStarted>(&reply.result)) return started->token;
@@ -156,7 +156,7 @@ class Workload {
     }
     if (what < 66) return Observe{ObjectKind::kElection, election, DrawAfter()};
     if (grants_->empty()) return ReleaseLock{name, 1};
-    // A recent token of this client, or of anyone.
+    // Picks a recent token, usually one of this client.
     auto it = grants_->end();
     for (std::uint64_t n = 1 + Below(6); n > 0 && it != grants_->begin();) {
       --it;
@@ -206,8 +206,8 @@ class Workload {
     }
     return ReleaseLock{held, it->first};
   }
-  // Here, and wherever two numbers are drawn, the order is that of the statements: compilers agree
-  // on no other, and each must make the same log.
+  // Here and elsewhere, each random number is drawn in its own statement. Compilers evaluate
+  // arguments in different orders, and all of them must generate the same log.
   std::string DrawName() {
     const char* const stem = Chance(50) ? "sh" : "lock";
     return absl::StrCat(stem, Below(2));
@@ -219,7 +219,7 @@ class Workload {
   }
   Revision DrawAfter() {
     if (grants_->empty() || Chance(10)) return 0;
-    if (Chance(50)) return 1'000'000'000;  // only what is to come
+    if (Chance(50)) return 1'000'000'000;  // a future revision: observes only new changes
     auto it = grants_->end();
     for (std::uint64_t n = 1 + Below(9); n > 0 && it != grants_->begin(); --n) --it;
     return it->first;
@@ -242,7 +242,7 @@ class Workload {
   }
 
  public:
-  std::map<Revision, std::string> names_;  // of each token's lock
+  std::map<Revision, std::string> names_;  // the name of each token's lock
 
  private:
   std::mt19937 random_;
@@ -254,7 +254,7 @@ class Workload {
   std::vector<Command> sent_;
 };
 
-// A small window and a tight budget: other interleavings, the same promises.
+// A genesis with a small window and the given clean-up budget, to reach more interleavings.
 inline Genesis TightGenesis(std::uint64_t budget) {
   Genesis genesis;
   genesis.limits.window = 16;
@@ -262,7 +262,8 @@ inline Genesis TightGenesis(std::uint64_t budget) {
   return genesis;
 }
 
-// A log, with what a machine made of each of its entries. `change` may change each before.
+// Returns a random log, and records each entry's result and state hash. `change` may edit each
+// entry before it is applied.
 inline std::vector<Entry> RandomLog(int seed, const Genesis& genesis, int entries,
                                     std::vector<Applied>* applied,
                                     std::vector<std::uint64_t>* hashes,
@@ -295,7 +296,7 @@ inline std::vector<Entry> RandomLog(int seed, const Genesis& genesis, int entrie
         workload.names_[given.token] = given.name;
       }
     }
-    // Whose token breaks it, too.
+    // Also records the tokens of delays, so that BreakLock can end a delay.
     for (const char* name : {"sh0", "sh1", "sh2"}) {
       const Reply seen = machine.Query(GetLock{name});
       const auto* lock = std::get_if<LockDescription>(&seen.result);

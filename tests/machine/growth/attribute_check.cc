@@ -1,5 +1,5 @@
-// With attribute.patch: a lock has one more attribute. What was asked comes to the machine, stays
-// with whoever holds or waits, and is in snapshots.
+// Built with attribute.patch, which adds an attribute to locks. Checks that the attribute survives
+// the encoding of a command, and the snapshot records of holds and waits.
 #include <cstdio>
 
 #include "codec/decoder.h"

@@ -1,4 +1,4 @@
-// With command.patch: there is one more command, which clients encode and the machine applies.
+// Built with command.patch, which adds a command. Checks that the command is encoded and applied.
 #include <cstdio>
 
 #include "machine/codec.h"
