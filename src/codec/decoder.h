@@ -38,18 +38,18 @@ class Input {
     if (empty()) return 0;
     // A one-byte tag is 8 to 127. As a signed char, a byte with the continuation bit is negative.
     if (static_cast<signed char>(*at_) >= 8) return static_cast<unsigned char>(*at_++);
-    return static_cast<std::uint32_t>(Pass(LongTag(at_, end_)));
+    return static_cast<std::uint32_t>(Consume(LongTag(at_, end_)));
   }
   TENURE_INLINE std::uint64_t Varint() {
     // A byte without the continuation bit is the whole varint.
     if (at_ != end_ && static_cast<signed char>(*at_) >= 0) {
       return static_cast<unsigned char>(*at_++);
     }
-    return Pass(LongVarint(at_, end_));
+    return Consume(LongVarint(at_, end_));
   }
   TENURE_INLINE std::uint64_t Fixed() {
     if (size() < 8) return Fail();
-    const std::uint64_t word = Word(at_);
+    const std::uint64_t word = LoadWord(at_);
     at_ += 8;
     return word;
   }
@@ -80,49 +80,49 @@ class Input {
 
  private:
   // Functions that are not inlined return this by value, so that an Input can stay in registers.
-  struct Number {
+  struct ParsedVarint {
     std::uint64_t value = 0;
     const char* end = nullptr;  // null: the varint is malformed
   };
-  TENURE_INLINE std::uint64_t Pass(Number number) {
+  TENURE_INLINE std::uint64_t Consume(ParsedVarint number) {
     if (number.end == nullptr) return Fail();
     at_ = number.end;
     return number.value;
   }
 
-  static std::uint64_t Word(const char* at) {
+  static std::uint64_t LoadWord(const char* at) {
     std::uint64_t word = 0;
     std::memcpy(&word, at, sizeof word);
     return LittleEndian(word);
   }
-  [[gnu::noinline]] static Number LongTag(const char* at, const char* end) {
+  [[gnu::noinline]] static ParsedVarint LongTag(const char* at, const char* end) {
     // Fast path for two-byte tags, which the alternatives of a oneof have. Only the first byte has
     // the continuation bit. The second is not 0, so the tag is at least 128.
     if (end - at >= 2 && static_cast<signed char>(at[0]) < 0 &&
         static_cast<signed char>(at[1]) > 0) {
       return {static_cast<std::uint64_t>((at[0] & 0x7f) | at[1] << 7), at + 2};
     }
-    const Number tag = VarintByBytes(at, end, 0, 0);
+    const ParsedVarint tag = VarintByBytes(at, end, 0, 0);
     // A tag is 8 to 2^32 - 1, because field numbers start at 1. One unsigned comparison checks both
     // bounds: a value below 8 wraps around.
-    return tag.value - 8 > 0xffff'ffff - 8 ? Number() : tag;
+    return tag.value - 8 > 0xffff'ffff - 8 ? ParsedVarint() : tag;
   }
   // Reads a varint of more than one byte. Sequence numbers have two or three bytes. Session ids,
   // tokens and revisions have eight, which are decoded as one word. Each byte holds 7 bits of the
   // value, lowest first. Its top bit is the continuation bit: set if another byte follows.
-  [[gnu::noinline]] static Number LongVarint(const char* at, const char* end) {
+  [[gnu::noinline]] static ParsedVarint LongVarint(const char* at, const char* end) {
     if (end - at < 8) return VarintByBytes(at, end, 0, 0);
-    std::uint64_t word = Word(at);
+    std::uint64_t word = LoadWord(at);
     // Two or three bytes: the second or the third byte has no continuation bit. Shifting byte n
     // right by n bits, counted from 0, closes the gaps that the continuation bits leave.
     if ((word & 0x80'8000) != 0x80'8000) {
       const std::uint64_t two = (word & 0x7f) | (word >> 1 & 0x3f80);
-      return (word & 0x8000) == 0 ? Number{two, at + 2}
-                                  : Number{two | (word >> 2 & 0x1f'c000), at + 3};
+      return (word & 0x8000) == 0 ? ParsedVarint{two, at + 2}
+                                  : ParsedVarint{two | (word >> 2 & 0x1f'c000), at + 3};
     }
     // `ends` has one bit for each byte without a continuation bit. Its lowest bit marks the
     // varint's last byte.
-    const std::uint64_t ends = ~word & kMoreBits;
+    const std::uint64_t ends = ~word & kContinuationBits;
     // The mask covers all bits up to that lowest bit, or all 64 if `ends` is 0. So this clears the
     // bytes after the varint.
     word &= ends ^ (ends - 1);
@@ -137,7 +137,8 @@ class Input {
     return {word, at + std::countr_zero(ends) / 8 + 1};
   }
   // Reads the rest of a varint, of which `value` has the lowest `bits`.
-  static Number VarintByBytes(const char* at, const char* end, std::uint64_t value, int bits) {
+  static ParsedVarint VarintByBytes(const char* at, const char* end, std::uint64_t value,
+                                    int bits) {
     // Bits beyond the 64th are dropped, as in protobuf.
     for (; at != end && bits < 64; bits += 7) {
       const auto byte = static_cast<unsigned char>(*at++);
@@ -153,7 +154,7 @@ class Input {
 };
 
 // Resets each field to the value that its absence on the wire means, not to its C++ default.
-struct Absent {
+struct ClearFields {
   template <typename... Fields>
   void operator()(Fields&&... fields) {
     (Clear(fields), ...);
@@ -162,7 +163,7 @@ struct Absent {
   void Clear(T& field) {
     if constexpr (IsRecord<T>) {
       WithFields(field, *this);
-    } else if constexpr (IsSpecial<T>) {
+    } else if constexpr (IsWrapper<T>) {
       field.Clear();
     } else if constexpr (std::integral<T> || std::is_enum_v<T>) {
       field = T{};
@@ -177,9 +178,9 @@ template <typename E>
 inline constexpr E kUnknown = static_cast<E>(255);
 
 struct Decoded {
-  bool whole = false;    // the message is well-formed
-  bool unknown = false;  // the message has a field or a value that this version does not know
-  bool chosen = false;   // the record's oneof is set
+  bool well_formed = false;  // the message is well-formed
+  bool unknown = false;      // the message has a field or a value that this version does not know
+  bool has_alternative = false;  // the record's oneof is set
 };
 
 // Reads one record. If the fields arrive in numeric order, one pass over the field list is enough.
@@ -195,7 +196,7 @@ class Decoder {
 
   // Merges `bytes` into `record`. Returns how many alternatives of the record's oneof were read.
   template <typename R>
-  [[gnu::noinline]] static int Read(absl::string_view bytes, R& record, Shared& shared) {
+  [[gnu::noinline]] static int ReadMessage(absl::string_view bytes, R& record, Shared& shared) {
     Decoder decoder(bytes, shared);
     while (decoder.tag_ != 0) {
       const std::size_t left = decoder.in_.size();
@@ -212,11 +213,11 @@ class Decoder {
   template <typename... Fields>
   TENURE_INLINE void operator()(Fields&&... fields) {
     int number = 0;
-    (Take(++number, fields), ...);
+    (Read(++number, fields), ...);
   }
 
   template <typename T>
-  TENURE_INLINE void Take(int number, T& field) {
+  TENURE_INLINE void Read(int number, T& field) {
     if constexpr (std::integral<T> || std::is_enum_v<T>) {
       if (!At(number, kVarint)) return;
       field = Narrow<T>(in_.Varint());
@@ -226,61 +227,61 @@ class Decoder {
       Assign(in_.Bytes(), field, shared_->buffers);
       Next();
     } else if constexpr (IsRecord<T>) {
-      for (; At(number, kBytes); Next()) Read(in_.Bytes(), field, *shared_);
-    } else if constexpr (IsSpecial<T>) {
-      field.Take(*this, number);
+      for (; At(number, kBytes); Next()) ReadMessage(in_.Bytes(), field, *shared_);
+    } else if constexpr (IsWrapper<T>) {
+      field.Read(*this, number);
     } else if constexpr (IsOneOf<T>) {
-      TakeAlternative(field);
+      ReadAlternative(field);
     } else if constexpr (std::integral<typename T::value_type>) {
-      TakePacked(number, [&](std::uint64_t read) {
+      ReadPacked(number, [&](std::uint64_t read) {
         field.push_back(static_cast<typename T::value_type>(read));
       });
     } else if (At(number, kBytes)) {
-      OnCopy([&](Decoder& copy) { copy.TakeElements(field); });
+      OnCopy([&](Decoder& copy) { copy.ReadElements(field); });
     }
   }
 
-  // ---- For field wrappers with their own Take()
+  // ---- For field wrappers with their own Read()
 
-  template <typename TakeOne>
-  TENURE_INLINE void TakeVarint(int number, TakeOne take) {
-    for (; At(number, kVarint); Next()) take(in_.Varint());
+  template <typename OnValue>
+  TENURE_INLINE void ReadVarint(int number, OnValue on_value) {
+    for (; At(number, kVarint); Next()) on_value(in_.Varint());
   }
-  template <typename TakeOne>
-  TENURE_INLINE void TakeFixed(int number, TakeOne take) {
+  template <typename OnValue>
+  TENURE_INLINE void ReadFixed(int number, OnValue on_value) {
     if (!At(number, kFixed64)) return;
-    take(in_.Fixed());
+    on_value(in_.Fixed());
     Next();
   }
-  template <typename TakeOne>
-  void TakeBytes(int number, TakeOne take) {
-    for (; At(number, kBytes); Next()) take(in_.Bytes());
+  template <typename OnValue>
+  void ReadBytes(int number, OnValue on_value) {
+    for (; At(number, kBytes); Next()) on_value(in_.Bytes());
   }
-  template <typename TakeOne>
-  TENURE_INLINE void TakePacked(int number, TakeOne take) {
+  template <typename OnValue>
+  TENURE_INLINE void ReadPacked(int number, OnValue on_value) {
     for (; At(number, kBytes) || At(number, kVarint); Next()) {
       if (At(number, kVarint)) {
-        take(in_.Varint());
+        on_value(in_.Varint());
         continue;
       }
       Input values(in_.Bytes());
-      while (!values.empty()) take(values.Varint());
+      while (!values.empty()) on_value(values.Varint());
       if (values.malformed()) Fail();
     }
   }
   // `make` returns true if it allocated the object behind `record`. A new object is cleared first.
   template <typename R, typename Make>
-  void TakeRecord(int number, R& record, Make make) {
+  void ReadRecord(int number, R& record, Make make) {
     for (; At(number, kBytes); Next()) {
-      if (make()) WithFields(record, Absent());
-      Read(in_.Bytes(), record, *shared_);
+      if (make()) WithFields(record, ClearFields());
+      ReadMessage(in_.Bytes(), record, *shared_);
     }
   }
   // Clears and reads a nested record. Returns how many oneof alternatives were read.
   template <typename R>
-  int ReadNew(absl::string_view bytes, R& record) {
-    WithFields(record, Absent());
-    return Read(bytes, record, *shared_);
+  int ClearAndRead(absl::string_view bytes, R& record) {
+    WithFields(record, ClearFields());
+    return ReadMessage(bytes, record, *shared_);
   }
   // Call before allocating elements. Above the limit, marks the input malformed and returns false.
   bool CountElements(std::size_t count) {
@@ -293,7 +294,7 @@ class Decoder {
   }
   // Returns `value` as an E. Above `max`, returns E{} and sets Decoded::unknown.
   template <typename E>
-  E Chosen(std::uint64_t value, E max) {
+  E ToEnum(std::uint64_t value, E max) {
     // Like protobuf, ignores the upper 32 bits of an enum.
     if (static_cast<std::uint32_t>(value) <= static_cast<std::uint32_t>(max)) {
       return static_cast<E>(value);
@@ -311,13 +312,13 @@ class Decoder {
   }
 
   // True if the current tag matches. The caller then reads the content and calls Next().
-  TENURE_INLINE bool At(int number, Type type) const { return tag_ == Tag(number, type); }
+  TENURE_INLINE bool At(int number, WireType type) const { return tag_ == Tag(number, type); }
   TENURE_INLINE void Next() { tag_ = in_.NextTag(); }
 
   template <typename T>
   TENURE_INLINE T Narrow(std::uint64_t read) {
     // Protobuf has no 8-bit type. A value above 255 is taken to come from a later version.
-    if constexpr (std::is_same_v<T, std::uint8_t>) return Chosen(read, T{255});
+    if constexpr (std::is_same_v<T, std::uint8_t>) return ToEnum(read, T{255});
     return static_cast<T>(std::is_enum_v<T> ? std::min(static_cast<std::uint32_t>(read), 255u)
                                             : read);
   }
@@ -344,7 +345,7 @@ class Decoder {
 
   // Reads consecutive elements of a repeated field.
   template <typename List>
-  void TakeElements(List& list) {
+  void ReadElements(List& list) {
     std::size_t count = 1;
     for (Input rest = in_; rest.Bytes(), rest.NextTag() == tag_;) ++count;
     if (!CountElements(count)) return Next();
@@ -353,7 +354,7 @@ class Decoder {
     }
     for (; count > 0; --count, Next()) {
       if constexpr (IsRecord<typename List::value_type>) {
-        ReadNew(in_.Bytes(), list.emplace_back());
+        ClearAndRead(in_.Bytes(), list.emplace_back());
       } else {
         list.emplace_back(in_.Bytes());
       }
@@ -361,7 +362,7 @@ class Decoder {
   }
 
   template <typename... Alternatives>
-  TENURE_INLINE void TakeAlternative(std::variant<Alternatives...>& field) {
+  TENURE_INLINE void ReadAlternative(std::variant<Alternatives...>& field) {
     // A tag is the field number times 8, plus the wire type.
     if ((tag_ & 7) != kBytes) return;
     Input rest = in_;
@@ -398,8 +399,8 @@ class Decoder {
     if constexpr (IsOneOf<T>) return ReadOneOf(bytes, alternative, shared, number, first);
     if constexpr (IsRecord<T>) {
       // Protobuf merges an alternative that comes twice in a row.
-      if (first || earlier == nullptr) WithFields(alternative, Absent());
-      Read(bytes, alternative, shared);
+      if (first || earlier == nullptr) WithFields(alternative, ClearFields());
+      ReadMessage(bytes, alternative, shared);
     }
     return true;
   }
@@ -417,10 +418,12 @@ template <typename R>
 Decoded Decode(absl::string_view bytes, R& record,
                std::size_t elements_max = std::numeric_limits<std::size_t>::max(),
                Buffers* buffers = nullptr) {
-  WithFields(record, Absent());
+  WithFields(record, ClearFields());
   Decoder::Shared shared{.elements_left = elements_max, .buffers = buffers};
-  const int alternatives = Decoder::Read(bytes, record, shared);
-  return {.whole = !shared.malformed, .unknown = shared.unknown, .chosen = alternatives > 0};
+  const int alternatives = Decoder::ReadMessage(bytes, record, shared);
+  return {.well_formed = !shared.malformed,
+          .unknown = shared.unknown,
+          .has_alternative = alternatives > 0};
 }
 
 }  // namespace tenure::codec

@@ -22,7 +22,7 @@ namespace tenure::codec {
 // Collects fields. The first bytes stay inside the object, so a short record allocates nothing.
 class Encoder {
  public:
-  Encoder() {}  // not `= default`, which could zero `here_`
+  Encoder() {}  // not `= default`, which could zero `inline_`
   Encoder(const Encoder&) = delete;
   Encoder& operator=(const Encoder&) = delete;
 
@@ -31,74 +31,74 @@ class Encoder {
   template <typename... Fields>
   TENURE_INLINE void operator()(const Fields&... fields) {
     int number = 0;
-    (Put(++number, fields), ...);
+    (Write(++number, fields), ...);
   }
 
   // Leaves out numbers that are zero and strings that are empty, as proto3 does.
   template <typename T>
-  TENURE_INLINE void Put(int number, const T& field) {
+  TENURE_INLINE void Write(int number, const T& field) {
     if constexpr (std::integral<T> || std::is_enum_v<T>) {
-      if (field != T{}) PutVarint(number, static_cast<std::uint64_t>(field));
+      if (field != T{}) WriteVarint(number, static_cast<std::uint64_t>(field));
     } else if constexpr (std::is_same_v<T, std::string>) {
-      if (!field.empty()) PutBytes(number, field);
+      if (!field.empty()) WriteBytes(number, field);
     } else if constexpr (IsRecord<T>) {
-      PutRecord(number, field);
-    } else if constexpr (IsSpecial<T>) {
-      field.Put(*this, number);
+      WriteRecord(number, field);
+    } else if constexpr (IsWrapper<T>) {
+      field.Write(*this, number);
     } else if constexpr (IsOneOf<T>) {
-      PutAlternative(field);
+      WriteAlternative(field);
     } else if constexpr (std::integral<typename T::value_type>) {
-      PutPacked(number, field, [this](auto value) { PutOne(value); });
+      WritePacked(number, field, [this](auto value) { WritePackedValue(value); });
     } else if constexpr (IsRecord<typename T::value_type>) {
-      for (const auto& each : field) PutRecord(number, each);
+      for (const auto& each : field) WriteRecord(number, each);
     } else {
-      for (const std::string& each : field) PutBytes(number, each);
+      for (const std::string& each : field) WriteBytes(number, each);
     }
   }
 
-  TENURE_INLINE void PutVarint(int number, std::uint64_t value) {
-    to_ = Varint(Begin(number, kVarint), value);
+  TENURE_INLINE void WriteVarint(int number, std::uint64_t value) {
+    to_ = Varint(WriteTag(number, kVarint), value);
   }
-  TENURE_INLINE void PutFixed(int number, std::uint64_t value) {
-    if (value != 0) to_ = Word(Begin(number, kFixed64), value) + sizeof value;
+  TENURE_INLINE void WriteFixed(int number, std::uint64_t value) {
+    if (value != 0) to_ = StoreWord(WriteTag(number, kFixed64), value) + sizeof value;
   }
-  void PutBytes(int number, absl::string_view bytes) {
-    char* const content = Varint(Begin(number, kBytes, bytes.size()), bytes.size());
+  void WriteBytes(int number, absl::string_view bytes) {
+    char* const content = Varint(WriteTag(number, kBytes, bytes.size()), bytes.size());
     to_ = content + bytes.size();
     if (!bytes.empty()) std::memcpy(content, bytes.data(), bytes.size());
   }
-  // `put` writes one element with PutOne().
-  template <typename T, typename PutElement>
-  void PutPacked(int number, const std::vector<T>& values, PutElement put) {
+  // `write` writes one element with WritePackedValue().
+  template <typename T, typename WriteElement>
+  void WritePacked(int number, const std::vector<T>& values, WriteElement write) {
     if (values.empty()) return;
     const std::size_t start = BeginLength(number);
-    for (const T& value : values) put(value);
+    for (const T& value : values) write(value);
     EndLength(start);
   }
-  void PutOne(std::uint64_t value) { to_ = Varint(Room(0), value); }
+  void WritePackedValue(std::uint64_t value) { to_ = Varint(EnsureRoom(0), value); }
 
  private:
   static constexpr std::size_t kHeadBytesMax = 15;  // a tag plus a varint
 
   template <typename R>
-  [[gnu::noinline]] void PutRecord(int number, const R& record) {
+  [[gnu::noinline]] void WriteRecord(int number, const R& record) {
     const std::size_t start = BeginLength(number);
     WithFields(record, *this);
     EndLength(start);
   }
   template <typename... Alternatives>
-  void PutAlternative(const std::variant<Alternatives...>& one) {
+  void WriteAlternative(const std::variant<Alternatives...>& one) {
     std::visit(
-        [&]<typename T>(const T& chosen) {
-          if constexpr (IsRecord<T>) PutRecord(kFields<T>.kNumber, chosen);
-          if constexpr (IsOneOf<T>) PutAlternative(chosen);
+        [&]<typename T>(const T& alternative) {
+          if constexpr (IsRecord<T>) WriteRecord(kFields<T>.kNumber, alternative);
+          if constexpr (IsOneOf<T>) WriteAlternative(alternative);
         },
         one);
   }
 
   // Reserves one byte for the length prefix, because most lengths are below 128.
   TENURE_INLINE std::size_t BeginLength(int number) {
-    to_ = Begin(number, kBytes) + 1;
+    to_ = WriteTag(number, kBytes) + 1;
     return size();
   }
   TENURE_INLINE void EndLength(std::size_t start) {
@@ -109,22 +109,22 @@ class Encoder {
   [[gnu::noinline]] void InsertLength(std::size_t start, std::size_t length) {
     char head[kHeadBytesMax];
     const auto bytes = static_cast<std::size_t>(Varint(head, length) - head);
-    to_ = Room(0) + bytes - 1;
+    to_ = EnsureRoom(0) + bytes - 1;
     std::memmove(begin_ + start - 1 + bytes, begin_ + start, length);
     std::memcpy(begin_ + start - 1, head, bytes);
   }
 
   // Writes a tag and returns its end. Ensures room there for a varint and `bytes` more bytes.
-  TENURE_INLINE char* Begin(int number, Type type, std::size_t bytes = 0) {
-    return Varint(Room(bytes), Tag(number, type));
+  TENURE_INLINE char* WriteTag(int number, WireType type, std::size_t bytes = 0) {
+    return Varint(EnsureRoom(bytes), Tag(number, type));
   }
-  TENURE_INLINE char* Room(std::size_t bytes) {
+  TENURE_INLINE char* EnsureRoom(std::size_t bytes) {
     if (static_cast<std::size_t>(end_ - to_) < kHeadBytesMax + bytes) Grow(kHeadBytesMax + bytes);
     return to_;
   }
   [[gnu::noinline]] void Grow(std::size_t bytes) {
     const std::size_t used = size();
-    const std::size_t capacity = 2 * used + bytes + here_.size();
+    const std::size_t capacity = 2 * used + bytes + inline_.size();
     auto larger = std::make_unique_for_overwrite<char[]>(capacity);
     std::memcpy(larger.get(), begin_, used);
     heap_ = std::move(larger);
@@ -147,30 +147,32 @@ class Encoder {
     // room for a continuation bit.
     if (value >> 21 == 0) {
       const std::uint64_t two = (value + (value & ~std::uint64_t{0x7f})) | 0x80;
-      if (value >> 14 == 0) return Word(to, two) + 2;
-      return Word(to, (two + (two & ~std::uint64_t{0x7fff})) | 0x8000) + 3;
+      if (value >> 14 == 0) return StoreWord(to, two) + 2;
+      return StoreWord(to, (two + (two & ~std::uint64_t{0x7fff})) | 0x8000) + 3;
     }
     // Spreads 56 bits into 2 groups of 28, then 4 of 14, then 8 of 7: the reverse of
     // Input::LongVarint(). Adding 3 * x to x shifts it left by two, and adding x by one.
     std::uint64_t word = (value & 0x0fff'ffff) | (value << 4 & 0x0fff'ffff'0000'0000);
     word += (word & 0x0fff'c000'0fff'c000) * 3;
     word += word & 0x3f80'3f80'3f80'3f80;
-    if (value >> 56 != 0) return Varint(Word(to, word | kMoreBits) + sizeof word, value >> 56);
+    if (value >> 56 != 0)
+      return Varint(StoreWord(to, word | kContinuationBits) + sizeof word, value >> 56);
     // Sets the continuation bit in each used byte but the last.
     const int unused_bytes = std::countl_zero(word) / 8;
-    return Word(to, word | kMoreBits >> (8 * unused_bytes + 8)) + sizeof word - unused_bytes;
+    return StoreWord(to, word | kContinuationBits >> (8 * unused_bytes + 8)) + sizeof word -
+           unused_bytes;
   }
-  static char* Word(char* to, std::uint64_t word) {
+  static char* StoreWord(char* to, std::uint64_t word) {
     word = LittleEndian(word);
     std::memcpy(to, &word, sizeof word);
     return to;
   }
 
-  std::array<char, 256> here_;
+  std::array<char, 256> inline_;
   std::unique_ptr<char[]> heap_;
-  char* begin_ = here_.data();
+  char* begin_ = inline_.data();
   char* to_ = begin_;
-  char* end_ = begin_ + here_.size();
+  char* end_ = begin_ + inline_.size();
 };
 
 // Appends the fields of `record` to `bytes`.
@@ -192,9 +194,9 @@ template <typename T>
 void AppendField(int number, const T& field, std::string* message) {
   Encoder encoder;
   if constexpr (IsRecord<T>) {
-    encoder.Put(number, field);
+    encoder.Write(number, field);
   } else {
-    encoder.PutBytes(number, field);
+    encoder.WriteBytes(number, field);
   }
   message->append(encoder.bytes().data(), encoder.bytes().size());
 }

@@ -1,7 +1,7 @@
 // How a struct lists its fields for the codec. Such a struct is a *record*.
 //
 // A field's number is its position in the list, from 1. Names, numbers and types match the record's
-// message in src/proto. So append a new field, and replace a removed field with `Gone()`.
+// message in src/proto. So append a new field, and replace a removed field with `Reserved()`.
 #ifndef TENURE_CODEC_FIELDS_H_
 #define TENURE_CODEC_FIELDS_H_
 
@@ -17,13 +17,13 @@ namespace tenure::codec {
 
 // A record's field list. kNumber is the record's own field number as an alternative of a oneof.
 template <int kNumberOrZero, typename List>
-struct Record {
+struct FieldList {
   static constexpr int kNumber = kNumberOrZero;
   const char* text;  // the list's source text, which FieldNames parses
   List list;
 };
 template <int kNumber = 0, typename List>
-constexpr Record<kNumber, List> Lists(const char* text, List list) {
+constexpr FieldList<kNumber, List> MakeFieldList(const char* text, List list) {
   return {text, list};
 }
 
@@ -37,17 +37,17 @@ void WithFields(R& record, Visit&& visit) {
 }
 
 // Declares the field list of the type `record`. Write each field as `r.field`. `number` becomes
-// Record::kNumber. Use the macro in the namespace `tenure`.
+// FieldList::kNumber. Use the macro in the namespace `tenure`.
 #define TENURE_FIELDS(record, number, ...)                                                        \
   template <>                                                                                     \
   inline constexpr auto codec::kFields<record> = /* NOLINT(bugprone-macro-parentheses): a type */ \
-      codec::Lists<number>(#__VA_ARGS__, []([[maybe_unused]] auto& r, auto&& v) {                 \
+      codec::MakeFieldList<number>(#__VA_ARGS__, []([[maybe_unused]] auto& r, auto&& v) {         \
         using namespace codec;                                                                    \
         v(__VA_ARGS__);                                                                           \
       })
 
-// Yields the names in a Record's text, one for each field: "id.name" for `Fixed(r.id.name)`. Only
-// for lists in which each field names `r` once.
+// Yields the names in a FieldList's text, one for each field: "id.name" for `Fixed(r.id.name)`.
+// Only for lists in which each field names `r` once.
 class FieldNames {
  public:
   explicit FieldNames(absl::string_view text) : rest_(text) {}
@@ -71,18 +71,18 @@ concept IsOneOf = requires(T field) {
 };
 // A field wrapper with its own encoding, such as Fixed below.
 template <typename T>
-concept IsSpecial = requires(T field) {
+concept IsWrapper = requires(T field) {
   field.Clear();
 };
 
 // ---- Protobuf's encoding (https://protobuf.dev/programming-guides/encoding)
 
-enum Type : std::uint32_t { kVarint = 0, kFixed64 = 1, kBytes = 2, kFixed32 = 5 };
-constexpr std::uint32_t Tag(int number, Type type) {
+enum WireType : std::uint32_t { kVarint = 0, kFixed64 = 1, kBytes = 2, kFixed32 = 5 };
+constexpr std::uint32_t Tag(int number, WireType type) {
   return static_cast<std::uint32_t>(number) << 3 | type;
 }
 // The continuation bits of eight varint bytes.
-inline constexpr std::uint64_t kMoreBits = 0x8080'8080'8080'8080;
+inline constexpr std::uint64_t kContinuationBits = 0x8080'8080'8080'8080;
 // Converts between the host's order of bytes and the wire's.
 constexpr std::uint64_t LittleEndian(std::uint64_t word) {
   return std::endian::native == std::endian::little ? word : __builtin_bswap64(word);
@@ -102,19 +102,19 @@ constexpr std::uint64_t LittleEndian(std::uint64_t word) {
 // field's absence on the wire means, which can differ from its C++ default.
 
 // Holds the place of a removed or unused field number.
-struct Gone {
-  void Put(auto& /*out*/, int /*number*/) const {}
+struct Reserved {
+  void Write(auto& /*out*/, int /*number*/) const {}
   void Clear() {}
-  void Take(auto& /*in*/, int /*number*/) {}
+  void Read(auto& /*in*/, int /*number*/) {}
 };
 // Protobuf's fixed64, for random numbers.
 template <typename T>
 struct Fixed {
   explicit Fixed(T& field) : value(field) {}
-  TENURE_INLINE void Put(auto& out, int number) const { out.PutFixed(number, value); }
+  TENURE_INLINE void Write(auto& out, int number) const { out.WriteFixed(number, value); }
   void Clear() { value = 0; }
-  TENURE_INLINE void Take(auto& in, int number) {
-    in.TakeFixed(number, [this](std::uint64_t read) { value = read; });
+  TENURE_INLINE void Read(auto& in, int number) {
+    in.ReadFixed(number, [this](std::uint64_t read) { value = read; });
   }
   T& value;
 };
@@ -122,48 +122,50 @@ struct Fixed {
 template <typename T>
 struct OneByDefault {
   explicit OneByDefault(T& field) : value(field) {}
-  TENURE_INLINE void Put(auto& out, int number) const { out.Put(number, value == 1 ? 0 : value); }
+  TENURE_INLINE void Write(auto& out, int number) const {
+    out.Write(number, value == 1 ? 0 : value);
+  }
   void Clear() { value = 1; }
-  TENURE_INLINE void Take(auto& in, int number) {
-    in.TakeVarint(number, [this](std::uint64_t read) { value = read == 0 ? 1 : read; });
+  TENURE_INLINE void Read(auto& in, int number) {
+    in.ReadVarint(number, [this](std::uint64_t read) { value = read == 0 ? 1 : read; });
   }
   T& value;
 };
 // A field that older versions do not write. It is written even if zero. If it is absent on the
 // wire, the struct keeps its default.
 template <typename T>
-struct Later {
-  explicit Later(T& field) : value(field) {}
-  TENURE_INLINE void Put(auto& out, int number) const {
-    out.PutVarint(number, static_cast<std::uint64_t>(value));
+struct AddedLater {
+  explicit AddedLater(T& field) : value(field) {}
+  TENURE_INLINE void Write(auto& out, int number) const {
+    out.WriteVarint(number, static_cast<std::uint64_t>(value));
   }
   void Clear() {}
-  TENURE_INLINE void Take(auto& in, int number) { in.Take(number, value); }
+  TENURE_INLINE void Read(auto& in, int number) { in.Read(number, value); }
   T& value;
 };
 // A range-checked enum. A value above `max` comes from a later version and sets Decoded::unknown.
 template <typename T>
-struct Choice {
-  Choice(T& field, std::remove_const_t<T> greatest) : value(field), max(greatest) {}
-  TENURE_INLINE void Put(auto& out, int number) const { out.Put(number, value); }
+struct ClosedEnum {
+  ClosedEnum(T& field, std::remove_const_t<T> greatest) : value(field), max(greatest) {}
+  TENURE_INLINE void Write(auto& out, int number) const { out.Write(number, value); }
   void Clear() { value = T{}; }
-  TENURE_INLINE void Take(auto& in, int number) {
-    in.TakeVarint(number, [&](std::uint64_t read) { value = in.Chosen(read, max); });
+  TENURE_INLINE void Read(auto& in, int number) {
+    in.ReadVarint(number, [&](std::uint64_t read) { value = in.ToEnum(read, max); });
   }
   T& value;
   std::remove_const_t<T> max;
 };
 // An optional record behind a pointer. The encoder omits the field if the pointer is null.
 template <typename R>  // R::at is the std::unique_ptr
-struct IfThere {
-  explicit IfThere(R of) : record(of) {}
-  TENURE_INLINE void Put(auto& out, int number) const {
-    if (record.at != nullptr) out.Put(number, record);
+struct IfPresent {
+  explicit IfPresent(R of) : record(of) {}
+  TENURE_INLINE void Write(auto& out, int number) const {
+    if (record.at != nullptr) out.Write(number, record);
   }
   void Clear() { record.at = nullptr; }
-  TENURE_INLINE void Take(auto& in, int number) {
+  TENURE_INLINE void Read(auto& in, int number) {
     using T = typename std::remove_reference_t<decltype(record.at)>::element_type;
-    in.TakeRecord(number, record, [this] {
+    in.ReadRecord(number, record, [this] {
       const bool made = record.at == nullptr;
       if (made) record.at = std::make_unique<T>();
       return made;

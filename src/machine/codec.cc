@@ -31,8 +31,8 @@ template <typename R>
 inline absl::Status Decode(absl::string_view what, absl::string_view bytes, std::uint32_t newest,
                            R& record) {
   const codec::Decoded decoded = codec::Decode(bytes, record);
-  const std::uint32_t version = decoded.whole ? record.machine_version : 0;
-  const bool known = !decoded.unknown && (decoded.chosen || !std::is_same_v<R, Command>);
+  const std::uint32_t version = decoded.well_formed ? record.machine_version : 0;
+  const bool known = !decoded.unknown && (decoded.has_alternative || !std::is_same_v<R, Command>);
   return known && version != 0 && version <= newest ? absl::OkStatus()
                                                     : Undecodable(what, version, newest);
 }
@@ -84,9 +84,9 @@ absl::StatusOr<Reply> DecodeReply(absl::string_view bytes) {
   absl::StatusOr<Reply> reply(absl::in_place, NewReply());
   // A client may ignore unknown fields, as long as it understands the code and the result.
   const codec::Decoded decoded = codec::Decode(bytes, *reply);
-  if (!decoded.whole || reply->code == codec::kUnknown<ReplyCode>) {
+  if (!decoded.well_formed || reply->code == codec::kUnknown<ReplyCode>) {
     reply = absl::InvalidArgumentError("these bytes are no reply, or its code is out of range");
-  } else if (reply->code == ReplyCode::kOk && !decoded.chosen) {
+  } else if (reply->code == ReplyCode::kOk && !decoded.has_alternative) {
     reply = absl::InvalidArgumentError("the reply has no result that this version knows");
   }
   return reply;
@@ -95,7 +95,7 @@ absl::StatusOr<Reply> DecodeReply(absl::string_view bytes) {
 absl::StatusOr<SessionEvent> DecodeEvent(absl::string_view bytes) {
   absl::StatusOr<SessionEvent> event(absl::in_place);
   const codec::Decoded decoded = codec::Decode(bytes, *event);
-  if (!decoded.whole || !decoded.chosen) {
+  if (!decoded.well_formed || !decoded.has_alternative) {
     event = absl::InvalidArgumentError("these bytes are no event that this version knows");
   }
   return event;

@@ -50,8 +50,8 @@ inline constexpr std::size_t kPageBytesMax = 1 << 20;
 // satisfies `revision % kLanes == Core::seat`. A recovered cluster takes a different lane than its
 // predecessor. So the two never issue the same token, even if both keep running. The field is named
 // `seat` as in snapshot.proto, and is unrelated to the seats of a semaphore.
-inline constexpr std::uint32_t kSeatsVersion = 2;
-inline constexpr Revision kSeats = 8;
+inline constexpr std::uint32_t kLanesVersion = 2;
+inline constexpr Revision kLanes = 8;
 
 // From this version on, an operation's record is kept as long as the caller asked, up to
 // kRetentionMaxNs. Earlier versions keep it for Limits::retention_max_ns at most.
@@ -71,12 +71,13 @@ struct Core {
   // The current time during Query(), used for the durations in the reply. On the leader it is ahead
   // of the last stamp. It is not replicated, and is 0 while an entry is applied.
   std::int64_t read_ns = 0;
-  std::int64_t ShownNs() const { return std::max(now_ns, read_ns); }
+  std::int64_t ReadTimeNs() const { return std::max(now_ns, read_ns); }
   std::int64_t grants_from_ns = 0;
   Revision revision = 0;
-  Revision seat = 0;  // see kSeatsVersion
+  Revision seat = 0;  // see kLanesVersion
   StateHash hash;
-  // The last positions assigned in the queues Locks::pending_, Locks::untold_ and LockTable::idle_.
+  // The last positions assigned in the queues Locks::pending_, Locks::to_notify_ and
+  // LockTable::idle_.
   std::uint64_t last_pending = 0;
   std::uint64_t last_untold = 0;
   std::uint64_t last_idle = 0;
@@ -102,7 +103,7 @@ struct Core {
 
   // Returns a new revision for a change. The revision of a grant is its fencing token.
   Revision Raise() {
-    return revision += version < kSeatsVersion ? 1 : kSeats - (revision - seat) % kSeats;
+    return revision += version < kLanesVersion ? 1 : kLanes - (revision - seat) % kLanes;
   }
   // The time left until the cluster starts to grant. A new cluster waits, because a holder from an
   // earlier cluster may still be running.

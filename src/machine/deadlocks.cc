@@ -88,7 +88,7 @@ class DeadlockSearch {
   // The nearest wait of a live session ahead of `wait` in the queue. A null `wait` means the end of
   // the queue. Returns null if there is none or the steps run out. Dead sessions cause no deadlock,
   // because clean-up removes their holds and waits.
-  const Wait* LivingBefore(const Lock& lock, const Wait* wait) {
+  const Wait* LiveWaitBefore(const Lock& lock, const Wait* wait) {
     auto place = wait == nullptr ? lock.queue.end() : lock.queue.find(wait);
     while (place != lock.queue.begin()) {
       const Wait* const before = (--place)->get();
@@ -134,7 +134,7 @@ class DeadlockSearch {
   void Expand(std::size_t node, const WantedLock& part, const Wait* wait) {
     Blocked blocked;
     blocked.lock = part.lock;
-    const Wait* const before = LivingBefore(*part.lock, wait);
+    const Wait* const before = LiveWaitBefore(*part.lock, wait);
     if (before != nullptr && Step()) blocked.before.push_back(NodeOf(*before));
     if (part.mode == LockMode::kPermits) {
       ExpandPermits(part, before, blocked);
@@ -150,7 +150,7 @@ class DeadlockSearch {
       if (taker.owner.empty()) return;
       blocked.takers.emplace_back(OwnerOf(*taker.session, taker.owner), taker.permits);
     };
-    for (; before != nullptr && Step(); before = LivingBefore(*part.lock, before)) take(*before);
+    for (; before != nullptr && Step(); before = LiveWaitBefore(*part.lock, before)) take(*before);
     if (part.lock->shares == nullptr) return;
     for (const auto& [token, holder] : part.lock->shares->holders) {
       if (!Step()) return;
@@ -176,7 +176,7 @@ class DeadlockSearch {
     }
     // An exclusive wait depends on the shared waits ahead, back to the nearest exclusive wait. That
     // wait's own node covers the rest of the queue.
-    for (; before != nullptr && Step(); before = LivingBefore(lock, before)) {
+    for (; before != nullptr && Step(); before = LiveWaitBefore(lock, before)) {
       const bool alone = before->mode == LockMode::kExclusive;
       if (alone || exclusive) need(*before);
       if (alone || !exclusive) return;
@@ -192,7 +192,7 @@ class DeadlockSearch {
   // Owner 0 has only the new wait here. The search ends once that wait is found not to be stuck.
   bool OwnerStuck(std::size_t owner) const { return owner == 0 || owners_[owner].stuck > 0; }
   // True if the stuck owners leave too few permits for `part`.
-  bool Short(const Blocked& part) const {
+  bool LacksPermits(const Blocked& part) const {
     std::uint64_t gone = 0;
     for (const auto& [owner, permits] : part.takers) {
       if (OwnerStuck(owner)) gone += permits;
@@ -204,7 +204,7 @@ class DeadlockSearch {
     const auto wait_stuck = [this](std::size_t before) { return nodes_[before].stuck; };
     const auto owner_stuck = [this](std::size_t owner) { return OwnerStuck(owner); };
     return std::any_of(part.before.begin(), part.before.end(), wait_stuck) ||
-           std::any_of(part.owners.begin(), part.owners.end(), owner_stuck) || Short(part);
+           std::any_of(part.owners.begin(), part.owners.end(), owner_stuck) || LacksPermits(part);
   }
   // False if the steps run out, or the new wait is not stuck.
   bool FindStuck() {
@@ -235,7 +235,7 @@ class DeadlockSearch {
       const std::size_t node = reached_[i];
       for (const Blocked& part : nodes_[node].parts) {
         std::vector<std::size_t> owners = part.owners;
-        if (Short(part)) {
+        if (LacksPermits(part)) {
           for (const auto& [owner, permits] : part.takers) owners.push_back(owner);
         }
         for (const std::size_t owner : owners) {

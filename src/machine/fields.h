@@ -27,27 +27,27 @@ namespace tenure::codec {
 template <typename T>
 struct IfRecorded {
   explicit IfRecorded(T& field) : value(field) {}
-  void Put(auto& out, int number) const {
-    if (value.revision != 0) out.Put(number, value);
+  void Write(auto& out, int number) const {
+    if (value.revision != 0) out.Write(number, value);
   }
   void Clear() { value = {}; }
-  void Take(auto& in, int number) { in.Take(number, value); }
+  void Read(auto& in, int number) { in.Read(number, value); }
   T& value;
 };
 // Ranges of seats, packed as pairs of (first, count).
 template <typename T>
 struct Ranges {
   explicit Ranges(T& field) : value(field) {}
-  void Put(auto& out, int number) const {
-    out.PutPacked(number, value, [&out](const SeatRange& seats) {
-      out.PutOne(seats.first);
-      out.PutOne(seats.count);
+  void Write(auto& out, int number) const {
+    out.WritePacked(number, value, [&out](const SeatRange& seats) {
+      out.WritePackedValue(seats.first);
+      out.WritePackedValue(seats.count);
     });
   }
   void Clear() { value.clear(); }
-  TENURE_INLINE void Take(auto& in, int number) {
+  TENURE_INLINE void Read(auto& in, int number) {
     std::optional<std::uint64_t> first;
-    in.TakePacked(number, [&](std::uint64_t read) {
+    in.ReadPacked(number, [&](std::uint64_t read) {
       if (first.has_value()) value.push_back({*first, read});
       first = first.has_value() ? std::nullopt : std::optional(read);
     });
@@ -59,12 +59,12 @@ struct Ranges {
 template <typename T>
 struct Names {
   explicit Names(T& field) : value(field) {}
-  void Put(auto& out, int number) const {
-    for (const auto& lock : value) out.PutBytes(number, lock.name);
+  void Write(auto& out, int number) const {
+    for (const auto& lock : value) out.WriteBytes(number, lock.name);
   }
   void Clear() { value.clear(); }
-  void Take(auto& in, int number) {
-    in.TakeBytes(number, [&](absl::string_view name) {
+  void Read(auto& in, int number) {
+    in.ReadBytes(number, [&](absl::string_view name) {
       value.emplace_back().name = std::string(name);
       ++in.unpaired;
     });
@@ -74,14 +74,15 @@ struct Names {
 template <typename T>
 struct Modes {
   explicit Modes(T& field) : value(field) {}
-  void Put(auto& out, int number) const {
-    out.PutPacked(number, value,
-                  [&out](const auto& lock) { out.PutOne(static_cast<std::uint64_t>(lock.mode)); });
+  void Write(auto& out, int number) const {
+    out.WritePacked(number, value, [&out](const auto& lock) {
+      out.WritePackedValue(static_cast<std::uint64_t>(lock.mode));
+    });
   }
   void Clear() {}
-  void Take(auto& in, int number) {
-    in.TakePacked(number, [&](std::uint64_t read) {
-      const LockMode mode = in.Chosen(read, LockMode::kPermits);
+  void Read(auto& in, int number) {
+    in.ReadPacked(number, [&](std::uint64_t read) {
+      const LockMode mode = in.ToEnum(read, LockMode::kPermits);
       if (in.unpaired > 0) value[value.size() - static_cast<std::size_t>(in.unpaired)].mode = mode;
       --in.unpaired;
     });
@@ -197,12 +198,12 @@ TENURE_COMMAND(OpenSession, 16, kObserve, r.ttl_ns, r.label, r.client);
 TENURE_COMMAND(RenewSession, 17, kObserve, r.attempt);
 TENURE_COMMAND(CloseSession, 18, kObserve);
 TENURE_COMMAND(AcquireLock, 19, kUse, r.name, r.wait_ns, r.value,
-               Choice(r.mode, LockMode::kPermits), r.permits, r.total, r.delay_ns, r.owner,
+               ClosedEnum(r.mode, LockMode::kPermits), r.permits, r.total, r.delay_ns, r.owner,
                r.reentrant, r.detect_deadlock);
 TENURE_COMMAND(CancelWait, 20, kObserve, r.acquire, r.denied);
 TENURE_COMMAND(ReleaseLock, 21, kUse, r.name, r.token);
 TENURE_COMMAND(Downgrade, 22, kUse, r.name, r.token);
-TENURE_COMMAND(BreakLock, 23, kBreak, Choice(r.kind, ObjectKind::kOperation), r.scope, r.name,
+TENURE_COMMAND(BreakLock, 23, kBreak, ClosedEnum(r.kind, ObjectKind::kOperation), r.scope, r.name,
                r.token, r.reason);
 TENURE_COMMAND(AcquireAll, 24, kUse, Names(r.locks), Modes(r.locks), r.wait_ns, r.value, r.owner,
                r.detect_deadlock, r.delay_ns);
@@ -212,13 +213,13 @@ TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);
 TENURE_COMMAND(Proclaim, 42, kUse, r.name, r.term, r.value);
 TENURE_COMMAND(Resign, 43, kUse, r.name, r.term);
 TENURE_COMMAND(HandOver, 44, kUse, r.name, r.term, r.candidate, r.campaign);
-TENURE_COMMAND(Observe, 45, kObserve, Choice(r.kind, ObjectKind::kElection), r.name, r.after);
+TENURE_COMMAND(Observe, 45, kObserve, ClosedEnum(r.kind, ObjectKind::kElection), r.name, r.after);
 TENURE_COMMAND(Begin, 51, kUse, r.scope, r.key, r.fingerprint, r.deadline_ns, r.retention_ns,
                r.wait_ns, r.lock, r.value);
 TENURE_COMMAND(Checkpoint, 52, kUse, r.scope, r.key, r.token, r.point);
 TENURE_COMMAND(Extend, 53, kUse, r.scope, r.key, r.token, r.deadline_ns);
 TENURE_COMMAND(FinishAttempt, 54, kUse, r.scope, r.key, r.token,
-               Choice(r.outcome, Outcome::kAbandoned), r.response);
+               ClosedEnum(r.outcome, Outcome::kAbandoned), r.response);
 TENURE_COMMAND(AwaitOperation, 55, kObserve, r.scope, r.key, r.wait_ns);
 TENURE_COMMAND(Forget, 56, kBreak, r.scope, r.key);
 TENURE_COMMAND(GetLock, 64, kObserve, r.name);
@@ -311,9 +312,10 @@ TENURE_FIELDS(machine::VersionRaise, 0, r.machine_version);
 TENURE_FIELDS(machine::Limits, 0, r.ttl_min_ns, r.ttl_max_ns, r.sessions_max, r.locks_max,
               r.waiters_per_lock_max, r.waits_per_session_max, r.locks_per_session_max, r.window,
               r.name_bytes_max, r.value_bytes_max, r.label_bytes_max, r.cleanup_per_entry,
-              Later(r.elections_max), Later(r.observers_per_name_max), Later(r.changes_kept),
-              Later(r.keys_max), Later(r.key_bytes_max), Later(r.response_bytes_max),
-              Later(r.retention_max_ns), Later(r.permits_max), Later(r.locks_at_once_max));
+              AddedLater(r.elections_max), AddedLater(r.observers_per_name_max),
+              AddedLater(r.changes_kept), AddedLater(r.keys_max), AddedLater(r.key_bytes_max),
+              AddedLater(r.response_bytes_max), AddedLater(r.retention_max_ns),
+              AddedLater(r.permits_max), AddedLater(r.locks_at_once_max));
 TENURE_FIELDS(machine::Genesis, 0, r.machine_version, r.first_revision, r.grants_from_ns, r.limits);
 
 // ---- Snapshots
@@ -324,7 +326,7 @@ TENURE_FIELDS(machine::StoredHeader, 1, r.core.version, r.core.limits, r.core.no
               r.core.quotas.all);
 TENURE_FIELDS(machine::StoredSession, 2, r.state.id, Fixed(r.state.key.high),
               Fixed(r.state.key.low), r.state.ttl_ns, r.state.due_ns, r.state.timer_ns,
-              r.state.label, r.state.ended, Choice(r.state.end, SessionEnd::kClosed),
+              r.state.label, r.state.ended, ClosedEnum(r.state.end, SessionEnd::kClosed),
               r.state.buried, r.window_floor, r.state.client);
 TENURE_FIELDS(machine::StoredWindow::Slot, 0, r.sequence, r.reply);
 TENURE_FIELDS(machine::StoredWindow, 3, r.session, r.slots);
@@ -332,21 +334,21 @@ TENURE_FIELDS(machine::StoredKey, 0, r.at->fingerprint, r.at->point, r.at->respo
               r.at->failed, r.at->retention_ns, r.at->attempt_ns, r.at->deadline_ns, r.at->overdue,
               r.at->expires_ns, r.at->expiry, r.at->attempts, r.with, r.at->client);
 TENURE_FIELDS(machine::StoredHistory, 0, r.at->changes, r.at->dropped_through, r.at->idle,
-              r.at->untold, IfThere(machine::StoredKey{r.at->key, r.with}));
+              r.at->untold, IfPresent(machine::StoredKey{r.at->key, r.with}));
 TENURE_FIELDS(machine::StoredShares, 0, r.at->total, r.at->first, r.held.delay_ns,
               r.at->delayed_until_ns, r.at->delay, r.held.owner, r.at->more_holds);
 TENURE_FIELDS(machine::StoredLock, 5, r.lock.name, r.lock.held.value, r.holder, r.lock.held.token,
               r.lock.held.acquire, r.lock.held.granted_ns, r.lock.pending,
-              Choice(r.lock.kind, ObjectKind::kOperation),
-              IfThere(machine::StoredHistory{r.lock.history, r.with}),
-              IfThere(machine::StoredShares{r.lock.shares, r.lock.held}), r.lock.held.part);
+              ClosedEnum(r.lock.kind, ObjectKind::kOperation),
+              IfPresent(machine::StoredHistory{r.lock.history, r.with}),
+              IfPresent(machine::StoredShares{r.lock.shares, r.lock.held}), r.lock.held.part);
 TENURE_FIELDS(machine::StoredWantedKey, 0, r.at->name, r.at->fingerprint, r.at->retention_ns);
 TENURE_FIELDS(machine::StoredWait, 6, r.session, r.wait.acquire, r.lock, r.wait.id,
               r.wait.queued_ns, r.wait.deadline_ns, r.wait.value,
-              Choice(r.kind, ObjectKind::kOperation), r.wait.priority, r.wait.observes,
-              r.wait.after, r.wait.attempt_ns, Choice(r.wait.mode, LockMode::kPermits),
+              ClosedEnum(r.kind, ObjectKind::kOperation), r.wait.priority, r.wait.observes,
+              r.wait.after, r.wait.attempt_ns, ClosedEnum(r.wait.mode, LockMode::kPermits),
               r.wait.permits, r.wait.delay_ns, r.wait.owner, r.wait.token, r.wait.granted_ns,
-              Gone(), r.wait.part, r.parts, IfThere(machine::StoredWantedKey{r.wait.key}),
+              Reserved(), r.wait.part, r.parts, IfPresent(machine::StoredWantedKey{r.wait.key}),
               Ranges(r.wait.seats));
 TENURE_FIELDS(machine::StoredTrailer, 15, r.records, Fixed(r.hash));
 

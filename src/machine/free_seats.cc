@@ -4,19 +4,19 @@
 
 namespace tenure::machine {
 
-std::vector<SeatRange> FreeSeats::Take(std::uint64_t count) {
+std::vector<SeatRange> FreeSeats::Allocate(std::uint64_t count) {
   std::vector<SeatRange> taken;
   while (count > 0) {
     const auto& [first, free] = *ranges_.begin();
     const SeatRange lowest{first, std::min(count, free)};
-    Take(lowest);
+    Allocate(lowest);
     taken.push_back(lowest);
     count -= lowest.count;
   }
   return taken;
 }
 
-bool FreeSeats::Take(const SeatRange& seats) {
+bool FreeSeats::Allocate(const SeatRange& seats) {
   auto range = ranges_.upper_bound(seats.first);
   if (range == ranges_.begin()) return false;
   --range;
@@ -30,7 +30,7 @@ bool FreeSeats::Take(const SeatRange& seats) {
   return true;
 }
 
-void FreeSeats::GiveBack(const SeatRange& seats) {
+void FreeSeats::Release(const SeatRange& seats) {
   SeatRange joined = seats;
   const auto next = ranges_.find(seats.first + seats.count);
   if (next != ranges_.end()) {

@@ -21,10 +21,10 @@ class FreeSeats {
   }
 
   // Allocates the `count` lowest free seats. That many must be free.
-  std::vector<SeatRange> Take(std::uint64_t count);
+  std::vector<SeatRange> Allocate(std::uint64_t count);
   // Allocates exactly `seats`. Returns false and changes nothing if one of them is not free.
-  bool Take(const SeatRange& seats);
-  void GiveBack(const SeatRange& seats);
+  bool Allocate(const SeatRange& seats);
+  void Release(const SeatRange& seats);
 
  private:
   std::map<std::uint64_t, std::uint64_t> ranges_;  // first seat -> count

@@ -110,7 +110,7 @@ struct History {
   Revision dropped_through = 0;                      // changes up to this revision are not kept
   Waits observers;                                   // in order of arrival
   std::uint64_t idle = 0;                            // position in LockTable::idle_; 0: in use
-  std::uint64_t untold = 0;                          // position in Locks::untold_; 0: not queued
+  std::uint64_t untold = 0;                          // position in Locks::to_notify_; 0: not queued
   std::map<std::uint8_t, std::uint64_t> candidates;  // priority -> number of candidates
   std::unique_ptr<KeyRecord> key;
 

@@ -48,7 +48,7 @@ void LockCommand::Acquire(ObjectKind kind, const AcquireLock& asked, std::uint32
     }
   }
 
-  const bool free = locks_.CanHave(lock, asked.mode, asked.permits);
+  const bool free = locks_.CanGrant(lock, asked.mode, asked.permits);
   if (!free && asked.wait_ns == 0) {
     reads_.DescribeObstacle<LockHeld>(lock, reply_).waiting =
         lock == nullptr ? 0 : lock->queue.size();
@@ -76,7 +76,7 @@ void LockCommand::Acquire(ObjectKind kind, const AcquireLock& asked, std::uint32
     locks_.Enqueue(*lock, session_, sequence_, asked, priority);
     return;
   }
-  locks_.Overtake(*lock, session_);
+  locks_.EndOverdueAttempt(*lock, session_);
   if (asked.mode == LockMode::kExclusive) {
     locks_.Hold(*lock, session_, sequence_, 0, LockRequest(asked, priority), core_->Raise());
     locks_.Record(*lock, lock->held, lock->held.token, ChangeKind::kGranted);
@@ -85,7 +85,7 @@ void LockCommand::Acquire(ObjectKind kind, const AcquireLock& asked, std::uint32
     auto share = locks_.NewWait(*lock, session_, sequence_, core_->Raise(), LockRequest(asked));
     locks_.HashRequest(*share);
     const Claim& hold = *share;
-    locks_.Give(std::move(share), core_->Raise());
+    locks_.MakeHolder(std::move(share), core_->Raise());
     reply_.result = locks_.GrantOf(hold);
   }
   locks_.GrantNextOfChanged(steps);
@@ -113,14 +113,14 @@ void LockCommand::Cancel(const CancelWait& cancel) {
 // ---- Releasing
 
 void LockCommand::Run(const ReleaseLock& release) {
-  GiveBack({ObjectKind::kLock, release.name}, release.token);
+  Release({ObjectKind::kLock, release.name}, release.token);
 }
 
 void LockCommand::Run(const Resign& resign) {
-  GiveBack({ObjectKind::kElection, resign.name}, resign.term);
+  Release({ObjectKind::kElection, resign.name}, resign.term);
 }
 
-void LockCommand::GiveBack(const LockTable::Name& name, Revision token) {
+void LockCommand::Release(const LockTable::Name& name, Revision token) {
   Lock* const lock = table_.Find(name);
   // The token identifies the grant, so a repeated release cannot end a later grant.
   Claim* const hold = lock == nullptr ? nullptr : lock->FindHold(token);
@@ -157,8 +157,8 @@ void LockCommand::Run(const HandOver& hand_over) {
   }
   locks_.End(election.held, ChangeKind::kHandedOver);
   Session& leader = *chosen->session;
-  locks_.Give(locks_.Unlink(chosen), core_->Raise());
-  locks_.TellGranted(leader, hand_over.campaign);
+  locks_.MakeHolder(locks_.Unlink(chosen), core_->Raise());
+  locks_.NotifyGranted(leader, hand_over.campaign);
   reply_.result = LockReleased{};
 }
 
@@ -237,7 +237,7 @@ void LockCommand::Run(const BreakLock& broken) {
     locks_.Record(*lock, {revision, ChangeKind::kBroken, broken.token, 0, "", by});
     locks_.EndDelay(*lock, steps);
   } else {
-    locks_.TellLost(*hold, by);
+    locks_.NotifyLost(*hold, by);
     locks_.End(*hold, ChangeKind::kBroken, by);
     locks_.GrantNext(*lock, steps);
     table_.RetireIfIdle(lock);

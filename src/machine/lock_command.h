@@ -60,7 +60,7 @@ class LockCommand {
   // `locks`. `free`: the caller will grant all waits at once.
   std::vector<std::unique_ptr<Wait>> NewWaits(const std::vector<AcquireLock>& requests,
                                               const std::vector<Lock*>& locks, bool free);
-  void GiveBack(const LockTable::Name& name, Revision token);
+  void Release(const LockTable::Name& name, Revision token);
   void BeginWithLock(const Begin& begin, const WantedKey& wanted);
   // Replies AttemptInProgress. `lock` is the blocking lock or key; null if it does not exist yet.
   void AnswerInProgress(const Lock* lock);

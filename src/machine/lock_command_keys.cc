@@ -33,7 +33,7 @@ void LockCommand::Run(const Begin& begin) {
     reply_.result = reads_.DescribeOutcome(*key->key());
     return;
   }
-  const bool free = locks_.CanHave(key, LockMode::kExclusive, 0);
+  const bool free = locks_.CanGrant(key, LockMode::kExclusive, 0);
   if (!free && begin.wait_ns == 0) return AnswerInProgress(key);
   if (!HasRoomToBegin(begin, key)) return;
   if (!free && !HasRoomToWait(key, false)) return;
@@ -46,7 +46,7 @@ void LockCommand::Run(const Begin& begin) {
   core_->hash.AddSigned(record.retention_ns);
   core_->hash.AddBytes(begin.fingerprint);
   if (free) {
-    locks_.Overtake(*key, session_);
+    locks_.EndOverdueAttempt(*key, session_);
     locks_.Hold(*key, session_, sequence_, 0, {}, core_->Raise());
     locks_.StartAttempt(*key, begin.deadline_ns);
     reply_.result = locks_.StartedOf(*key);
@@ -101,7 +101,7 @@ void LockCommand::Run(const FinishAttempt& finish) {
     locks_.Store(key, &KeyRecord::response, finish.response);
     core_->hash.AddBytes(record.response);
     core_->hash.Add(record.failed);
-    if (!key.queue.empty() || !key.history->observers.empty()) locks_.PutOffTelling(key);
+    if (!key.queue.empty() || !key.history->observers.empty()) locks_.DeferNotification(key);
   }
   locks_.End(*attempt, ChangeKind::kReleased);
   std::uint64_t steps = kStepsPerCommand;
@@ -142,7 +142,7 @@ void LockCommand::Run(const Forget& forget) {
       return Refuse(ReplyCode::kConflict, "the key '", forget.key, "' has ",
                     running ? "an attempt in progress" : "somebody who waits for it");
     }
-    locks_.Overtake(*key, session_, "forgotten");
+    locks_.EndOverdueAttempt(*key, session_, "forgotten");
     core_->Raise();
     locks_.RemoveKey(*key);
     locks_.GrantNextOfChanged(steps);
@@ -208,29 +208,29 @@ void LockCommand::BeginWithLock(const Begin& begin, const WantedKey& wanted) {
 
   const AcquireLock asked{"", begin.wait_ns, begin.value};
   if (!CheckFingerprint(begin, key)) return table_.RetireIfIdle(lock);
-  switch (locks_.ChanceOf(key, begin.fingerprint, lock)) {
-    case Locks::Chance::kFree:
+  switch (locks_.KeyStateOf(key, begin.fingerprint, lock)) {
+    case Locks::KeyState::kFree:
       break;
-    case Locks::Chance::kDone:
+    case Locks::KeyState::kDone:
       reply_.result = reads_.DescribeOutcome(*key->key());
       return table_.RetireIfIdle(lock);
-    case Locks::Chance::kElsewhere:
+    case Locks::KeyState::kConflict:
       Refuse(ReplyCode::kConflict, "the key '", begin.key, "' is attempted without the lock '",
              begin.lock, "': all who may attempt it have to name the same");
       return table_.RetireIfIdle(lock);
   }
-  const bool free = locks_.CanHave(lock, asked.mode, 0);
+  const bool free = locks_.CanGrant(lock, asked.mode, 0);
   if ((lock != nullptr && !CheckFits(*lock, asked)) ||
       ((free || begin.wait_ns > 0) && !HasRoomForBoth(begin, key, lock, !free))) {
     return table_.RetireIfIdle(lock);
   }
   if (!free) AnswerInProgress(lock);
   if (!free && begin.wait_ns == 0) return table_.RetireIfIdle(lock);
-  if (!free && key != nullptr) locks_.KeepLonger(*key, wanted.retention_ns);
+  if (!free && key != nullptr) locks_.ExtendRetention(*key, wanted.retention_ns);
   if (lock == nullptr) lock = table_.Create(name);
   locks_.SetTotal(*lock, 0);
   if (free) {
-    locks_.Overtake(*lock, session_);
+    locks_.EndOverdueAttempt(*lock, session_);
     const Lock& started =
         locks_.HoldBoth(*lock, session_, sequence_, begin.value, wanted, begin.deadline_ns);
     locks_.GrantNextOfChanged(steps);

@@ -46,7 +46,7 @@ void LockCommand::Run(const AcquireAll& all) {
     const LockMode mode = wanted.emplace_back(WantedLock{lock, requests[i].mode}).mode;
     if (lock == nullptr) continue;
     if (!CheckFits(*lock, requests[i])) return retire();
-    if (blocked == requests.size() && !locks_.CanHave(lock, mode, 0)) blocked = i;
+    if (blocked == requests.size() && !locks_.CanGrant(lock, mode, 0)) blocked = i;
   }
   const bool free = blocked == requests.size() && core_->HeldBackNs() == 0;
   if (blocked == requests.size()) blocked = 0;
@@ -74,7 +74,7 @@ void LockCommand::Run(const AcquireAll& all) {
   core_->hash.AddBytes(all.value);
   core_->hash.AddBytes(all.owner);
   if (free) {
-    locks_.GiveAll(std::move(parts));
+    locks_.MakeHolders(std::move(parts));
     reply_.result = locks_.GrantOf(session_, sequence_);
     return locks_.GrantNextOfChanged(steps);
   }
@@ -87,7 +87,7 @@ void LockCommand::Run(const AcquireAll& all) {
     set->push_back(part.get());
     part->set = set;
     locks_.Link(std::move(part));
-    if (core_->HeldBackNs() > 0) locks_.PutOff(lock);
+    if (core_->HeldBackNs() > 0) locks_.DeferGrant(lock);
   }
 }
 
@@ -99,7 +99,7 @@ std::vector<std::unique_ptr<Wait>> LockCommand::NewWaits(const std::vector<Acqui
   for (std::size_t i = 0; i < requests.size(); ++i) {
     Lock* lock = locks[i];
     if (lock == nullptr) lock = table_.Create({ObjectKind::kLock, requests[i].name});
-    if (free) locks_.Overtake(*lock, session_);
+    if (free) locks_.EndOverdueAttempt(*lock, session_);
     locks_.SetTotal(*lock, 0);
     parts.push_back(locks_.NewWait(*lock, session_, sequence_, id, LockRequest(requests[i]),
                                    static_cast<std::uint32_t>(i)));

@@ -25,11 +25,11 @@ bool Shares::Add(std::unique_ptr<Wait> share) {
     if (share->permits > total - taken) return false;
     taken += share->permits;
     if (share->seats.empty()) {
-      share->seats = free_seats.Take(share->permits);
+      share->seats = free_seats.Allocate(share->permits);
     } else {
       std::uint64_t seated = 0;
       for (const SeatRange& seats : share->seats) {
-        if (!free_seats.Take(seats)) return false;
+        if (!free_seats.Allocate(seats)) return false;
         seated += seats.count;
       }
       if (seated != share->permits) return false;
@@ -50,7 +50,7 @@ std::unique_ptr<Wait> Shares::Remove(Revision token) {
   } else {
     Require(taken >= share->permits, "permits that are given back were taken");
     taken -= share->permits;
-    for (const SeatRange& seats : share->seats) free_seats.GiveBack(seats);
+    for (const SeatRange& seats : share->seats) free_seats.Release(seats);
   }
   if (!holders.empty()) return share;
   free_seats = FreeSeats();
@@ -130,11 +130,11 @@ void LockTable::Retire(Lock& lock) {
   if (lock.history == nullptr || lock.kind == ObjectKind::kOperation) {
     Erase(lock);
   } else {
-    Rest(lock);
+    AddToIdleList(lock);
   }
 }
 
-void LockTable::Rest(Lock& lock) {
+void LockTable::AddToIdleList(Lock& lock) {
   core_->Touch(lock);
   lock.history->idle = ++core_->last_idle;
   idle_.emplace(lock.history->idle, &lock);

@@ -94,7 +94,7 @@ class LockTable {
   // Moves all of `recent_` into `sorted_`.
   void Sort() const;
   void Retire(Lock& lock);
-  void Rest(Lock& lock);
+  void AddToIdleList(Lock& lock);
   void Erase(Lock& lock);
 
   Core* core_;

@@ -36,10 +36,10 @@ class Locks {
   // attempts overdue and remove expired keys. The remaining timers run in a later entry. Even then,
   // no wait is granted after its deadline.
   void RunTimers();
-  // Continues the grants that PutOff() deferred, oldest first, within the budget.
+  // Continues the grants that DeferGrant() deferred, oldest first, within the budget.
   void GrantPending();
   // Notifies observers of changes and outcomes. Each notification costs one step.
-  void TellObservers(std::uint64_t& steps);
+  void NotifyObservers(std::uint64_t& steps);
   // Removes a dead session's holds and waits, in sequence order, and then its events. Stays within
   // the budget. True when nothing is left.
   bool CleanUp(Session& dead);
@@ -54,7 +54,7 @@ class Locks {
   const LockTable& table() const { return table_; }
   const Reads& reads() const { return reads_; }
   bool has_pending() const { return !pending_.empty(); }
-  bool has_untold() const { return !untold_.empty(); }
+  bool has_notifications() const { return !to_notify_.empty(); }
   // When the next timer is due; kWaitForever: never.
   std::int64_t next_due_ns() const { return timers_.next_due_ns(); }
 
@@ -71,8 +71,8 @@ class Locks {
 
   // True if the lock can be granted now to `head`, the first wait in its queue. A null `head`
   // stands for a new request.
-  bool CanHave(const Lock* lock, LockMode mode, std::uint64_t permits,
-               const Wait* head = nullptr) const;
+  bool CanGrant(const Lock* lock, LockMode mode, std::uint64_t permits,
+                const Wait* head = nullptr) const;
   // Creates a wait without queueing it.
   std::unique_ptr<Wait> NewWait(Lock& lock, Session& session, Sequence sequence, Revision id,
                                 LockRequest request = {}, std::uint32_t part = 0);
@@ -101,14 +101,14 @@ class Locks {
   void Hold(Lock& lock, Session& session, Sequence acquire, std::uint32_t part,
             LockRequest&& request, Revision token);
   // Turns a wait that is in no queue into a hold.
-  void Give(std::unique_ptr<Wait> wait, Revision token);
-  void GiveShare(std::unique_ptr<Wait> wait, Revision token);
-  // Calls Give() for all parts of a set, with one token.
-  void GiveAll(std::vector<std::unique_ptr<Wait>> parts);
+  void MakeHolder(std::unique_ptr<Wait> wait, Revision token);
+  void MakeShareHolder(std::unique_ptr<Wait> wait, Revision token);
+  // Calls MakeHolder() for all parts of a set, with one token.
+  void MakeHolders(std::vector<std::unique_ptr<Wait>> parts);
   // Ends a hold. An attempt and its lock end together: the partner is added to `changed_`.
   void End(Claim& hold, ChangeKind why, absl::string_view by = "");
   // Ends the overdue attempt that holds the lock, if any. The event to its session names `by`.
-  void Overtake(Lock& lock, const Session& by, absl::string_view what = "taken over");
+  void EndOverdueAttempt(Lock& lock, const Session& by, absl::string_view what = "taken over");
   // Ends the holds of dead sessions, and grants a free lock to its first live waiters. False if the
   // steps ran out and the rest was deferred.
   bool GrantNext(Lock& lock, std::uint64_t& steps);
@@ -122,25 +122,25 @@ class Locks {
   // Grants the first wait of a queue. False if its lock, or any lock of its set, is unavailable.
   bool Grant(Wait* wait);
   // Queues the lock for GrantPending(). Always false, for the caller to return.
-  bool PutOff(Lock& lock);
+  bool DeferGrant(Lock& lock);
   void EndSharesOfDead(Lock& lock, std::uint64_t& steps);
   // True if a live session shares the lock, or if there are too many dead sessions to check.
-  bool AnyoneShares(const Lock& lock) const;
+  bool HasLiveReader(const Lock& lock) const;
   void StartDelay(Lock& lock, std::int64_t delay_ns);
   void EndDelay(Lock& lock, std::uint64_t& steps);
 
   static LockGranted GrantOf(const Claim& hold);
   // Describes all holds that the session still has from the command `sequence`.
   static LockGranted GrantOf(const Session& session, Sequence sequence);
-  void TellGranted(Session& session, Sequence acquire);
-  void TellLost(const Claim& hold, std::string by);
+  void NotifyGranted(Session& session, Sequence acquire);
+  void NotifyLost(const Claim& hold, std::string by);
   // Appends a change of `hold` to the lock's history, if any, and schedules the observers' events.
   void Record(Lock& lock, const Claim& hold, Revision revision, ChangeKind kind,
               absl::string_view by = "");
   void Record(Lock& lock, Change change);
-  void TellChange(Wait* observer);
-  // Queues the lock for TellObservers(). The caller must have called Core::Touch() on the lock.
-  void PutOffTelling(Lock& lock);
+  void NotifyChange(Wait* observer);
+  // Queues the lock for NotifyObservers(). The caller must have called Core::Touch() on the lock.
+  void DeferNotification(Lock& lock);
 
   // Null if there is no such key. An expired key is removed first, unless it has waiters.
   Lock* FindKey(const std::string& name);
@@ -148,24 +148,24 @@ class Locks {
   void StartAttempt(Lock& key, std::int64_t attempt_ns);
   void SetDeadline(Lock& key, std::int64_t attempt_ns);
   void ClearDeadline(Lock& key);
-  void EndAttemptInTime(Lock& key);
+  void MarkOverdue(Lock& key);
   void SetExpiry(Lock& key);
   void ClearExpiry(Lock& key);
   // A session that waits for the key may want its outcome to be kept for longer.
-  void KeepLonger(Lock& key, std::int64_t retention_ns);
+  void ExtendRetention(Lock& key, std::int64_t retention_ns);
   void Expire(Lock& key, std::uint64_t& steps);
   void RemoveKey(Lock& key);
   // Whether an attempt with `lock` could start now. `key` and `lock` are null if they do not exist.
   // kConflict: the key has another fingerprint, or an attempt that does not hold `lock`.
-  enum class Chance { kFree, kDone, kElsewhere };
-  static Chance ChanceOf(const Lock* key, absl::string_view fingerprint, const Lock* lock);
-  Chance ChanceOf(const WantedKey& wanted, const Lock& lock) const;
+  enum class KeyState { kFree, kDone, kConflict };
+  static KeyState KeyStateOf(const Lock* key, absl::string_view fingerprint, const Lock* lock);
+  KeyState KeyStateOf(const WantedKey& wanted, const Lock& lock) const;
   // Grants the lock and the key together, with one token. Returns the key.
   Lock& HoldBoth(Lock& lock, Session& session, Sequence begin, const std::string& value,
                  const WantedKey& wanted, std::int64_t attempt_ns);
   void GrantBoth(std::unique_ptr<Wait> wait);
-  void TellStarted(const Lock& key);
-  void TellOutcome(Wait* wait);
+  void NotifyStarted(const Lock& key);
+  void NotifyOutcome(Wait* wait);
 
   static AttemptStarted StartedOf(const Lock& key);
   struct Timed {  // exactly one pointer is set
@@ -179,10 +179,10 @@ class Locks {
   Reads reads_;
   Timers<Timed> timers_;  // waits by their ids; attempts by their tokens; expiries and delays
   NamedWaits named_;
-  std::uint64_t key_bytes_ = 0;                    // all recovery points and responses
-  absl::btree_map<std::uint64_t, Lock*> pending_;  // locks with deferred grants, oldest first
-  std::vector<Lock*> changed_;                     // empty between commands and timers
-  absl::btree_map<std::uint64_t, Lock*> untold_;   // locks with observers to notify, oldest first
+  std::uint64_t key_bytes_ = 0;                      // all recovery points and responses
+  absl::btree_map<std::uint64_t, Lock*> pending_;    // locks with deferred grants, oldest first
+  std::vector<Lock*> changed_;                       // empty between commands and timers
+  absl::btree_map<std::uint64_t, Lock*> to_notify_;  // locks with observers to notify, oldest first
 };
 
 }  // namespace tenure::machine

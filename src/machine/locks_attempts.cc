@@ -68,7 +68,7 @@ void Locks::ClearExpiry(Lock& key) {
   record.expires_ns = kWaitForever;
 }
 
-void Locks::KeepLonger(Lock& key, std::int64_t retention_ns) {
+void Locks::ExtendRetention(Lock& key, std::int64_t retention_ns) {
   KeyRecord& record = *key.key();
   if (retention_ns <= record.retention_ns) return;
   core_->Touch(key);
@@ -78,7 +78,7 @@ void Locks::KeepLonger(Lock& key, std::int64_t retention_ns) {
   SetExpiry(key);
 }
 
-void Locks::EndAttemptInTime(Lock& key) {
+void Locks::MarkOverdue(Lock& key) {
   core_->Touch(key);
   core_->hash.Add(key.held.token);
   ClearDeadline(key);
@@ -131,29 +131,30 @@ void Locks::RemoveKey(Lock& key) {
   table_.RetireIfIdle(&key);
 }
 
-Locks::Chance Locks::ChanceOf(const Lock* key, absl::string_view fingerprint, const Lock* lock) {
-  if (key == nullptr) return Chance::kFree;
+Locks::KeyState Locks::KeyStateOf(const Lock* key, absl::string_view fingerprint,
+                                  const Lock* lock) {
+  if (key == nullptr) return KeyState::kFree;
   const KeyRecord& record = *key->key();
-  if (record.fingerprint != fingerprint) return Chance::kElsewhere;
-  if (record.done) return Chance::kDone;
+  if (record.fingerprint != fingerprint) return KeyState::kConflict;
+  if (record.done) return KeyState::kDone;
   // A key held by a dead session counts as free, even before clean-up releases it.
   const Session* const holder = key->held.session;
   const bool takes_over = lock != nullptr && record.with == lock;
-  if (holder == nullptr || holder->dead || takes_over) return Chance::kFree;
-  return record.with == nullptr && record.overdue ? Chance::kFree : Chance::kElsewhere;
+  if (holder == nullptr || holder->dead || takes_over) return KeyState::kFree;
+  return record.with == nullptr && record.overdue ? KeyState::kFree : KeyState::kConflict;
 }
 
-Locks::Chance Locks::ChanceOf(const WantedKey& wanted, const Lock& lock) const {
+Locks::KeyState Locks::KeyStateOf(const WantedKey& wanted, const Lock& lock) const {
   const Lock* const key = table_.Find({ObjectKind::kOperation, wanted.name});
   const bool gone = key != nullptr && reads_.Expired(*key->key()) && !key->awaited();
-  return ChanceOf(gone ? nullptr : key, wanted.fingerprint, &lock);
+  return KeyStateOf(gone ? nullptr : key, wanted.fingerprint, &lock);
 }
 
 Lock& Locks::HoldBoth(Lock& lock, Session& session, Sequence begin, const std::string& value,
                       const WantedKey& wanted, std::int64_t attempt_ns) {
   Lock* key = FindKey(wanted.name);
   if (key == nullptr) key = CreateKey(wanted, session);
-  Overtake(*key, session);
+  EndOverdueAttempt(*key, session);
   core_->Touch(*key);
   KeyRecord& record = *key->key();
   record.retention_ns = wanted.retention_ns;
@@ -176,30 +177,30 @@ void Locks::GrantBoth(std::unique_ptr<Wait> wait) {
   if (const Lock* const key = FindKey(wait->key->name)) {
     wait->key->retention_ns = std::max(wait->key->retention_ns, key->key()->retention_ns);
   }
-  TellStarted(HoldBoth(*wait->lock, *wait->session, wait->acquire, wait->value, *wait->key,
-                       wait->attempt_ns));
+  NotifyStarted(HoldBoth(*wait->lock, *wait->session, wait->acquire, wait->value, *wait->key,
+                         wait->attempt_ns));
 }
 
 AttemptStarted Locks::StartedOf(const Lock& key) {
   return {key.held.token, key.key()->point, key.key()->attempts};
 }
 
-void Locks::TellStarted(const Lock& key) {
+void Locks::NotifyStarted(const Lock& key) {
   const AttemptStarted started = StartedOf(key);
   Session& session = *key.held.session;
-  sessions_->Tell(session,
-                  {session.id, started.token,
-                   AttemptStartedEvent{key.held.acquire, std::string(key.scope()), key.shown_name(),
-                                       started.token, started.point, started.attempts}});
+  sessions_->Notify(
+      session, {session.id, started.token,
+                AttemptStartedEvent{key.held.acquire, std::string(key.scope()), key.shown_name(),
+                                    started.token, started.point, started.attempts}});
 }
 
-void Locks::TellOutcome(Wait* wait) {
+void Locks::NotifyOutcome(Wait* wait) {
   Session& session = *wait->session;
   const std::string name = wait->key != nullptr ? wait->key->name : wait->lock->name;
   const std::size_t end = name.find('\0');
   OperationEndedEvent event{wait->acquire, name.substr(0, end), name.substr(end + 1)};
   EndWait(wait);
-  if (!session.dead) sessions_->Tell(session, {session.id, core_->Raise(), std::move(event)});
+  if (!session.dead) sessions_->Notify(session, {session.id, core_->Raise(), std::move(event)});
 }
 
 }  // namespace tenure::machine

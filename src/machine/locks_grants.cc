@@ -39,7 +39,7 @@ Wait* Locks::Enqueue(Lock& lock, Session& session, Sequence sequence, const Acqu
   wait->deadline_ns = SaturatingAdd(core_->now_ns, asked.wait_ns);
   core_->hash.AddSigned(wait->deadline_ns);
   Link(std::move(owned));
-  if (core_->HeldBackNs() > 0) PutOff(lock);
+  if (core_->HeldBackNs() > 0) DeferGrant(lock);
   return wait;
 }
 
@@ -159,9 +159,9 @@ void Locks::Hold(Lock& lock, Session& session, Sequence acquire, std::uint32_t p
   core_->hash.AddBytes(hold.value);
 }
 
-void Locks::Give(std::unique_ptr<Wait> wait, Revision token) {
+void Locks::MakeHolder(std::unique_ptr<Wait> wait, Revision token) {
   wait->set = nullptr;
-  if (wait->mode != LockMode::kExclusive) return GiveShare(std::move(wait), token);
+  if (wait->mode != LockMode::kExclusive) return MakeShareHolder(std::move(wait), token);
   DropClaim(*wait);
   Lock& lock = *wait->lock;
   Hold(lock, *wait->session, wait->acquire, wait->part, std::move(static_cast<LockRequest&>(*wait)),
@@ -169,7 +169,7 @@ void Locks::Give(std::unique_ptr<Wait> wait, Revision token) {
   Record(lock, lock.held, token, ChangeKind::kGranted);
 }
 
-void Locks::GiveShare(std::unique_ptr<Wait> wait, Revision token) {
+void Locks::MakeShareHolder(std::unique_ptr<Wait> wait, Revision token) {
   Require(token == core_->revision, "a token is greater than all before it");
   Lock& lock = *wait->lock;
   core_->Touch(lock);
@@ -178,7 +178,7 @@ void Locks::GiveShare(std::unique_ptr<Wait> wait, Revision token) {
   wait->granted_ns = core_->now_ns;
   wait->deadline_ns = kWaitForever;
   // If all other readers are dead, this token becomes the shared fence and fences them off.
-  if (wait->mode == LockMode::kShared && !AnyoneShares(lock)) shares.first = token;
+  if (wait->mode == LockMode::kShared && !HasLiveReader(lock)) shares.first = token;
   const Wait& share = *wait;
   Require(shares.Add(std::move(wait)), "a share that is granted is free");
   core_->hash.Add(token);
@@ -222,24 +222,24 @@ void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
   changed_.push_back(other);
 }
 
-void Locks::Overtake(Lock& lock, const Session& by, absl::string_view what) {
+void Locks::EndOverdueAttempt(Lock& lock, const Session& by, absl::string_view what) {
   if (lock.held.session == nullptr) return;
   const Session& late = *lock.held.session;
   // Bounds the events of a session that never acknowledges. Its late outcome is refused anyway.
   if (!late.dead && late.events.size() < core_->limits.waits_per_session_max) {
-    TellLost(lock.held,
-             absl::StrCat(what, " by ", by.label, " (session ", by.id, ") after its deadline"));
+    NotifyLost(lock.held,
+               absl::StrCat(what, " by ", by.label, " (session ", by.id, ") after its deadline"));
   }
   End(lock.held, ChangeKind::kLost);
 }
 
-bool Locks::AnyoneShares(const Lock& lock) const {
+bool Locks::HasLiveReader(const Lock& lock) const {
   const auto& owners = lock.shares->owners;
   // Checks each session once, however many shares it holds.
-  std::uint64_t looks = kStepsPerCommand;
+  std::uint64_t checks_left = kStepsPerCommand;
   for (auto it = owners.begin(); it != owners.end();) {
     const SessionId id = it->first.first;
-    if (looks-- == 0 || !sessions_->Find(id)->dead) return true;
+    if (checks_left-- == 0 || !sessions_->Find(id)->dead) return true;
     it = owners.lower_bound({id + 1, ""});
   }
   return false;
@@ -250,8 +250,9 @@ void Locks::EndSharesOfDead(Lock& lock, std::uint64_t& steps) {
   auto& holders = lock.shares->holders;
   // Checks only the first few holders. Live holders cost no step, or a thousand of them would use
   // up every entry's budget. CleanUp() ends the remaining shares of dead sessions.
-  std::uint64_t looks = kStepsPerCommand;
-  for (auto it = holders.begin(); it != holders.end() && steps > 0 && looks > 0; --looks) {
+  std::uint64_t checks_left = kStepsPerCommand;
+  for (auto it = holders.begin(); it != holders.end() && steps > 0 && checks_left > 0;
+       --checks_left) {
     const Revision token = it->first;
     if (it->second->session->dead) {
       --steps;
@@ -263,8 +264,8 @@ void Locks::EndSharesOfDead(Lock& lock, std::uint64_t& steps) {
 
 // ---- Hand-overs
 
-bool Locks::CanHave(const Lock* lock, LockMode mode, std::uint64_t permits,
-                    const Wait* head) const {
+bool Locks::CanGrant(const Lock* lock, LockMode mode, std::uint64_t permits,
+                     const Wait* head) const {
   return reads_.HeldBackNs(lock) == 0 &&
          (lock == nullptr ||
           (lock->first() == head && (lock->Free(mode, permits) || lock->overdue())));
@@ -281,7 +282,7 @@ void Locks::GrantNextOfChanged(std::uint64_t& steps) {
     Lock& other = *changed_.back();
     changed_.pop_back();
     if (steps == 0) {
-      PutOff(other);
+      DeferGrant(other);
     } else {
       --steps;
       GrantNextOfOne(other, steps);
@@ -296,26 +297,26 @@ bool Locks::GrantNextOfOne(Lock& lock, std::uint64_t& steps) {
     if (lock.held.session->dead) End(lock.held, ChangeKind::kLost);
   }
   EndSharesOfDead(lock, steps);
-  // A key with an outcome is never granted. TellObservers() notifies its waiters.
+  // A key with an outcome is never granted. NotifyObservers() notifies its waiters.
   if (reads_.HeldBackNs(&lock) > 0 || (lock.key() != nullptr && lock.key()->done)) return true;
   while (Wait* const first = lock.first()) {
     const bool dead = first->session->dead;
     // The late wait's timer will remove the wait and retry the grant.
     if (!dead && IsLate(*first)) return true;
     // A waiting Begin has its key checked once the lock is available, not while readers hold it.
-    const bool in_vain = !dead && first->key != nullptr &&
-                         CanHave(&lock, first->mode, first->permits, first) &&
-                         ChanceOf(*first->key, lock) != Chance::kFree;
-    if (dead || in_vain) {
-      if (steps == 0) return PutOff(lock);
+    const bool key_unavailable = !dead && first->key != nullptr &&
+                                 CanGrant(&lock, first->mode, first->permits, first) &&
+                                 KeyStateOf(*first->key, lock) != KeyState::kFree;
+    if (dead || key_unavailable) {
+      if (steps == 0) return DeferGrant(lock);
       --steps;
-      dead ? EndWait(first) : TellOutcome(first);
+      dead ? EndWait(first) : NotifyOutcome(first);
       continue;
     }
     const bool alone = first->mode == LockMode::kExclusive;
     if (!Grant(first) || alone) return true;
     // More waiters may fit in after a grant that is not exclusive.
-    if (steps == 0) return lock.queue.empty() || PutOff(lock);
+    if (steps == 0) return lock.queue.empty() || DeferGrant(lock);
     --steps;
   }
   return true;
@@ -325,14 +326,14 @@ bool Locks::Grant(Wait* wait) {
   // Checks all parts first. An overdue attempt may still finish, so only a certain grant ends it.
   const WaitSet parts = wait->set == nullptr ? WaitSet{wait} : *wait->set;
   for (const Wait* part : parts) {
-    if (part == nullptr || !CanHave(part->lock, part->mode, part->permits, part)) return false;
+    if (part == nullptr || !CanGrant(part->lock, part->mode, part->permits, part)) return false;
   }
   Session& session = *wait->session;
   const Sequence acquire = wait->acquire;
   Lock& lock = *wait->lock;
   std::vector<std::unique_ptr<Wait>> granted;
   for (Wait* part : parts) {
-    Overtake(*part->lock, session);
+    EndOverdueAttempt(*part->lock, session);
     granted.push_back(Unlink(part));
     // The next waiters of a shared lock may now be granted too.
     const bool more = part->mode == LockMode::kShared && !part->lock->queue.empty();
@@ -342,19 +343,19 @@ bool Locks::Grant(Wait* wait) {
     GrantBoth(std::move(granted[0]));
   } else if (lock.kind == ObjectKind::kOperation) {
     const std::int64_t attempt_ns = wait->attempt_ns;
-    Give(std::move(granted[0]), core_->Raise());
+    MakeHolder(std::move(granted[0]), core_->Raise());
     StartAttempt(lock, attempt_ns);
-    TellStarted(lock);
+    NotifyStarted(lock);
   } else {
-    GiveAll(std::move(granted));
-    TellGranted(session, acquire);
+    MakeHolders(std::move(granted));
+    NotifyGranted(session, acquire);
   }
   return true;
 }
 
-void Locks::GiveAll(std::vector<std::unique_ptr<Wait>> parts) {
+void Locks::MakeHolders(std::vector<std::unique_ptr<Wait>> parts) {
   const Revision token = core_->Raise();
-  for (std::unique_ptr<Wait>& part : parts) Give(std::move(part), token);
+  for (std::unique_ptr<Wait>& part : parts) MakeHolder(std::move(part), token);
 }
 
 void Locks::GrantAfterLeaving(Lock& lock, std::uint64_t& steps) {
@@ -365,7 +366,7 @@ void Locks::GrantAfterLeaving(Lock& lock, std::uint64_t& steps) {
   }
 }
 
-bool Locks::PutOff(Lock& lock) {
+bool Locks::DeferGrant(Lock& lock) {
   if (lock.pending != 0) return false;
   core_->Touch(lock);
   lock.pending = ++core_->last_pending;
@@ -391,8 +392,9 @@ void Locks::DenyWait(Session& session, Sequence sequence) {
   if (place == session.claims.end() || (*place)->acquire != sequence || (*place)->token != 0)
     return;
   Wait* const wait = static_cast<Wait*>(*place);
-  sessions_->Tell(session, {session.id, core_->Raise(),
-                            WaitEndedEvent{sequence, wait->lock->shown_name(), WaitEnd::kDenied}});
+  sessions_->Notify(session,
+                    {session.id, core_->Raise(),
+                     WaitEndedEvent{sequence, wait->lock->shown_name(), WaitEnd::kDenied}});
   std::uint64_t steps = kStepsPerCommand;
   EndWaits(wait, steps);
 }
@@ -408,14 +410,14 @@ void Locks::RunTimers() {
     if (wait != nullptr) {
       Session& session = *wait->session;
       if (!session.dead) {
-        sessions_->Tell(session, {session.id, core_->Raise(),
-                                  WaitEndedEvent{wait->acquire, wait->lock->shown_name()}});
+        sessions_->Notify(session, {session.id, core_->Raise(),
+                                    WaitEndedEvent{wait->acquire, wait->lock->shown_name()}});
       }
       EndWaits(wait, core_->budget);
     } else if (due->id == lock->delay()) {
       EndDelay(*lock, core_->budget);
     } else if (due->id == lock->held.token) {
-      EndAttemptInTime(*lock);
+      MarkOverdue(*lock);
     } else {
       Expire(*lock, core_->budget);
     }
@@ -492,18 +494,19 @@ LockGranted Locks::GrantOf(const Session& session, Sequence sequence) {
   return granted;
 }
 
-void Locks::TellGranted(Session& session, Sequence acquire) {
+void Locks::NotifyGranted(Session& session, Sequence acquire) {
   const Claim& first = **session.claims.lower_bound(ClaimOrder::Key{acquire});
   LockGranted granted = GrantOf(session, acquire);
-  sessions_->Tell(session, {session.id, granted.token,
-                            LockGrantedEvent{acquire, first.lock->name, granted.token,
-                                             granted.fence, granted.seat, std::move(granted.fences),
-                                             std::move(granted.seats)}});
+  sessions_->Notify(
+      session,
+      {session.id, granted.token,
+       LockGrantedEvent{acquire, first.lock->name, granted.token, granted.fence, granted.seat,
+                        std::move(granted.fences), std::move(granted.seats)}});
 }
 
-void Locks::TellLost(const Claim& hold, std::string by) {
+void Locks::NotifyLost(const Claim& hold, std::string by) {
   Session& session = *hold.session;
-  sessions_->Tell(
+  sessions_->Notify(
       session, {session.id, core_->Raise(),
                 LockLostEvent{hold.acquire, hold.lock->shown_name(), hold.token, std::move(by)}});
 }

@@ -12,7 +12,7 @@ namespace {
 // not acknowledged. Above the limit, an event says only that something changed. Thousands of long
 // events would overflow a client's connection, again after every reconnect. Part of the rules of
 // machine version 1.
-constexpr std::uint64_t kChangesToldBytesMax = 1 << 20;
+constexpr std::uint64_t kChangeEventBytesMax = 1 << 20;
 
 }  // namespace
 
@@ -45,18 +45,18 @@ void Locks::Record(Lock& lock, Change change) {
     history.changes.pop_front();
   }
   if (lock.kind == ObjectKind::kOperation) return;
-  if (!history.observers.empty()) PutOffTelling(lock);
+  if (!history.observers.empty()) DeferNotification(lock);
 }
 
-void Locks::PutOffTelling(Lock& lock) {
+void Locks::DeferNotification(Lock& lock) {
   if (lock.history->untold != 0) return;
   lock.history->untold = ++core_->last_untold;
-  untold_.emplace(lock.history->untold, &lock);
+  to_notify_.emplace(lock.history->untold, &lock);
 }
 
 // ---- Observers
 
-void Locks::TellChange(Wait* observer) {
+void Locks::NotifyChange(Wait* observer) {
   Session& session = *observer->session;
   const History& history = *observer->lock->history;
   ChangedEvent event{observer->acquire, observer->lock->name,
@@ -65,21 +65,21 @@ void Locks::TellChange(Wait* observer) {
       std::find_if(history.changes.begin(), history.changes.end(),
                    [observer](const Change& each) { return each.revision > observer->after; });
   if (change != history.changes.end()) event.change = *change;
-  SessionEvent told{session.id, 0, std::move(event)};
-  const std::uint64_t bytes = ChangeBytes(told);
-  if (bytes * history.observers.size() > kChangesToldBytesMax ||
-      bytes + session.changes_bytes > kChangesToldBytesMax) {
-    told.body = ChangedEvent{observer->acquire};
+  SessionEvent notification{session.id, 0, std::move(event)};
+  const std::uint64_t bytes = ChangeBytes(notification);
+  if (bytes * history.observers.size() > kChangeEventBytesMax ||
+      bytes + session.changes_bytes > kChangeEventBytesMax) {
+    notification.body = ChangedEvent{observer->acquire};
   }
   EndWait(observer);
   if (session.dead) return;
-  told.revision = core_->Raise();
-  sessions_->Tell(session, std::move(told));
+  notification.revision = core_->Raise();
+  sessions_->Notify(session, std::move(notification));
 }
 
-void Locks::TellObservers(std::uint64_t& steps) {
-  while (!untold_.empty() && steps > 0) {
-    Lock& lock = *untold_.begin()->second;
+void Locks::NotifyObservers(std::uint64_t& steps) {
+  while (!to_notify_.empty() && steps > 0) {
+    Lock& lock = *to_notify_.begin()->second;
     History& history = *lock.history;
     // A key's outcome ends all waits for the key. Otherwise the loop stops at the first observer
     // that has seen the last change. Such observers are at the end of the queue.
@@ -91,9 +91,9 @@ void Locks::TellObservers(std::uint64_t& steps) {
       if (!done && (history.key != nullptr || first->after >= history.last_change())) break;
       if (steps == 0) return;
       --steps;
-      done ? TellOutcome(first) : TellChange(first);
+      done ? NotifyOutcome(first) : NotifyChange(first);
     }
-    untold_.erase(untold_.begin());
+    to_notify_.erase(to_notify_.begin());
     core_->Touch(lock);
     history.untold = 0;
     table_.RetireIfIdle(&lock);

@@ -20,15 +20,15 @@ namespace {
 constexpr Revision kUnseenChanges = Revision{1} << 32;
 // Recovery uses the revision derived from the wall clock only if it is this far ahead. That
 // revision rises faster than any cluster's. It gains this lead in 1/64 s, or in 16 s for machine
-// version 1 (kAheadByTimeAtFirst).
-constexpr Revision kAheadByTime = Revision{1} << 16;
-constexpr Revision kAheadByTimeAtFirst = Revision{1} << 26;
+// version 1 (kWallClockLeadMinV1).
+constexpr Revision kWallClockLeadMin = Revision{1} << 16;
+constexpr Revision kWallClockLeadMinV1 = Revision{1} << 26;
 
 void Add(const std::integral auto& limit, StateHash& hash) {
   hash.Add(static_cast<std::uint64_t>(limit));
 }
 template <typename T>
-void Add(const codec::Later<T>& limit, StateHash& hash) {
+void Add(const codec::AddedLater<T>& limit, StateHash& hash) {
   Add(limit.value, hash);
 }
 
@@ -43,7 +43,7 @@ void Machine::Impl::PassTime(std::int64_t stamp_ns) {
   sessions.EndDue();
   locks.RunTimers();
   CleanUp();
-  locks.TellObservers(core.budget);
+  locks.NotifyObservers(core.budget);
 }
 
 void Machine::Impl::CleanUp() {
@@ -74,7 +74,7 @@ void Machine::Impl::Run(const Command& command, Reply& reply) {
     RunInSession(command, reply);
   }
   std::uint64_t steps = kStepsPerCommand;
-  if (locks.has_untold()) locks.TellObservers(steps);
+  if (locks.has_notifications()) locks.NotifyObservers(steps);
   if (reply.revision == 0) reply.revision = core.revision;  // a kept reply has its own
   AddReply(reply, core.hash);
 }
@@ -121,19 +121,19 @@ void Machine::Impl::RunOnce(Session& session, const Command& command, Reply& rep
   if (sequence == 0) {
     return Refuse(reply, ReplyCode::kInvalid, "the command needs a sequence, from 1");
   }
-  switch (session.window.Look(sequence, core.limits.window)) {
-    case SequenceWindow::Fate::kKept:
+  switch (session.window.StateOf(sequence, core.limits.window)) {
+    case SequenceWindow::State::kKept:
       reply = session.window.KeptReply(sequence);
       return;
-    case SequenceWindow::Fate::kForgotten:
+    case SequenceWindow::State::kForgotten:
       return Refuse(reply, ReplyCode::kForgotten, "sequence ", sequence,
                     " was acknowledged before");
-    case SequenceWindow::Fate::kBeyond:
+    case SequenceWindow::State::kBeyond:
       // This refusal is not kept for retries, because the window has no slot for the sequence.
       return Refuse(reply, ReplyCode::kLimit, "sequence ", sequence, " is more than ",
                     core.limits.window, " above the last one acknowledged, ",
                     session.window.floor(), "; acknowledge replies first");
-    case SequenceWindow::Fate::kNew:
+    case SequenceWindow::State::kNew:
       break;
   }
   Execute(session, command, reply);
@@ -166,16 +166,16 @@ void Machine::Impl::Run(Session& session, Sequence sequence, const CancelWait& c
   if (cancel.acquire == 0 || cancel.acquire == sequence) {
     return Refuse(reply, ReplyCode::kInvalid, "the wait to cancel is named by its own sequence");
   }
-  const SequenceWindow::Fate fate = session.window.Look(cancel.acquire, core.limits.window);
-  switch (fate) {
-    case SequenceWindow::Fate::kBeyond:
+  const SequenceWindow::State state = session.window.StateOf(cancel.acquire, core.limits.window);
+  switch (state) {
+    case SequenceWindow::State::kBeyond:
       return Refuse(reply, ReplyCode::kLimit, "the wait's sequence ", cancel.acquire,
                     " is beyond the window; acknowledge replies first");
-    case SequenceWindow::Fate::kNew:
+    case SequenceWindow::State::kNew:
       // The cancellation overtook its acquire. The acquire will find this reply and will not wait.
       reply.result = WaitCancelled{};
       break;
-    case SequenceWindow::Fate::kKept: {
+    case SequenceWindow::State::kKept: {
       Reply kept = session.window.KeptReply(cancel.acquire);
       if (std::holds_alternative<LockGranted>(kept.result) ||
           std::holds_alternative<AttemptStarted>(kept.result)) {
@@ -192,7 +192,7 @@ void Machine::Impl::Run(Session& session, Sequence sequence, const CancelWait& c
       if (!std::holds_alternative<WaitCancelled>(reply.result)) return;
       break;
     }
-    case SequenceWindow::Fate::kForgotten:
+    case SequenceWindow::State::kForgotten:
       return LockCommand(locks, session, sequence, reply).Cancel(cancel);
   }
   reply.revision = core.revision;
@@ -214,7 +214,7 @@ void Machine::Impl::Run(const SetQuota& set, Reply& reply) {
                   " quotas, the most that there may be; remove some");
   }
   core.Raise();
-  if (core.quotas.Set(quota)) CountUse();
+  if (core.quotas.Set(quota)) RecountUsage();
   for (const Quota& one : core.quotas.all) {
     core.hash.AddBytes(one.whose);
     core.hash.Add(one.of_names);
@@ -226,8 +226,8 @@ void Machine::Impl::Run(const SetQuota& set, Reply& reply) {
   reply.result = QuotaList{core.quotas.List()};
 }
 
-void Machine::Impl::CountUse() {
-  core.quotas.ForgetUse(core.version);
+void Machine::Impl::RecountUsage() {
+  core.quotas.ResetUsage(core.version);
   if (!core.quotas.any()) return;
   for (const Session* session = sessions.NextAfter(0); session != nullptr;
        session = sessions.NextAfter(session->id)) {
@@ -248,8 +248,8 @@ void Machine::Impl::AnswerForDead(const Session& session, const Command& command
     reply.result = SessionClosed{};
     return;
   }
-  if (command.sequence != 0 &&
-      session.window.Look(command.sequence, core.limits.window) == SequenceWindow::Fate::kKept) {
+  if (command.sequence != 0 && session.window.StateOf(command.sequence, core.limits.window) ==
+                                   SequenceWindow::State::kKept) {
     reply = session.window.KeptReply(command.sequence);
     return;
   }
@@ -309,26 +309,26 @@ absl::Status Machine::Start(const Genesis& genesis, std::int64_t stamp_ns) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Applied> Machine::BeginAnew(const Genesis& genesis, std::int64_t stamp_ns,
-                                           std::uint64_t place) {
+absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int64_t stamp_ns,
+                                                std::uint64_t lane_offset) {
   Core& core = impl_->core;
   if (core.version == 0)
     return absl::FailedPreconditionError("there is nothing to begin anew with");
   if (genesis.first_revision >= kRevisionMax)
     return absl::InvalidArgumentError("genesis: the first revision is not below 2^53");
-  const bool seats = core.version >= kSeatsVersion;
+  const bool has_lanes = core.version >= kLanesVersion;
   // The entry is already in the log and must succeed. So the leap shrinks to stay below 2^53.
   const Revision left = core.revision < kRevisionMax ? kRevisionMax - core.revision : 0;
-  const Revision leap = std::min(kUnseenChanges * (seats ? kSeats : 1), left / 2);
+  const Revision leap = std::min(kUnseenChanges * (has_lanes ? kLanes : 1), left / 2);
   // Prefers the revision derived from the wall clock, if it is ahead. A later cluster without data
   // also starts from the wall clock, and its tokens must be above this cluster's.
-  const Revision ahead = seats ? kAheadByTime : kAheadByTimeAtFirst;
+  const Revision ahead = has_lanes ? kWallClockLeadMin : kWallClockLeadMinV1;
   const Revision next = genesis.first_revision >= core.revision + ahead ? genesis.first_revision
                                                                         : core.revision + leap;
   core.revision = next;
   core.hash.Add(core.revision);
-  if (seats) {
-    core.seat = (core.seat + place) % kSeats;
+  if (has_lanes) {
+    core.seat = (core.seat + lane_offset) % kLanes;
     core.hash.Add(core.seat);
   }
   if (genesis.grants_from_ns > 0) {
@@ -342,7 +342,7 @@ absl::StatusOr<Applied> Machine::BeginAnew(const Genesis& genesis, std::int64_t 
   impl_->sessions.EndAll();
   // The earlier cluster may never have committed this log's last entries, and may have granted the
   // same locks to other sessions. So retries must not get the kept replies.
-  if (seats) impl_->sessions.ForgetReplies();
+  if (has_lanes) impl_->sessions.ForgetReplies();
   return Apply(stamp_ns, {});
 }
 
@@ -352,7 +352,7 @@ void Machine::RaiseVersion(std::uint32_t version) {
   core.version = version;
   core.hash.Add(version);
   if (version >= kCanonicalNamesVersion) core.quotas.MakeNamesCanonical();
-  impl_->CountUse();  // each version counts by its own rules
+  impl_->RecountUsage();  // each version counts by its own rules
 }
 
 void Machine::BeginEntry(std::int64_t stamp_ns) { impl_->PassTime(stamp_ns); }
@@ -469,7 +469,7 @@ std::int64_t Machine::NextDeadline() const {
 }
 
 bool Machine::HasBacklog() const {
-  return impl_->sessions.FirstDead() != nullptr || impl_->locks.has_untold() ||
+  return impl_->sessions.FirstDead() != nullptr || impl_->locks.has_notifications() ||
          impl_->locks.next_due_ns() <= now_ns() ||
          (impl_->locks.has_pending() && impl_->core.HeldBackNs() == 0);
 }

@@ -89,8 +89,8 @@ class Machine {
   // if this machine's maximum TTL exceeds that of `genesis`. The rest of `genesis` is ignored.
   // `lane_offset` is the surviving member's number in the earlier cluster. It selects the new
   // cluster's lane of revisions: see kLanesVersion.
-  absl::StatusOr<Applied> BeginAnew(const Genesis& genesis, std::int64_t stamp_ns,
-                                    std::uint64_t place = 0);
+  absl::StatusOr<Applied> StartRecovered(const Genesis& genesis, std::int64_t stamp_ns,
+                                         std::uint64_t lane_offset = 0);
 
   // Accepts commands that need `version` from now on. The version never decreases.
   void RaiseVersion(std::uint32_t version);

@@ -25,7 +25,7 @@ class Machine::Impl {
   void PassTime(std::int64_t stamp_ns);
   TENURE_INLINE inline void Run(const Command& command, Reply& reply);
   // Recounts quota usage from scratch. The cost is linear in the size of the state.
-  void CountUse();
+  void RecountUsage();
 
   Core core;
   Sessions sessions;

@@ -12,7 +12,7 @@
 namespace tenure::machine {
 namespace {
 
-constexpr char kEach[] = "*";
+constexpr char kDefaultClient[] = "*";
 
 bool Before(const Quota& a, const Quota& b) {
   return std::tie(a.of_names, a.whose) < std::tie(b.of_names, b.whose);
@@ -43,7 +43,7 @@ const Quota* QuotaOf(absl::Span<const Quota> quotas, absl::string_view client) {
   for (const Quota& quota : quotas) {
     if (quota.of_names || client.empty()) continue;
     if (quota.whose == client) return &quota;
-    if (quota.whose == kEach) found = &quota;
+    if (quota.whose == kDefaultClient) found = &quota;
   }
   return found;
 }
@@ -102,7 +102,7 @@ void Quotas::MakeNamesCanonical() {
   }
 }
 
-void Quotas::ForgetUse(std::uint32_t version) {
+void Quotas::ResetUsage(std::uint32_t version) {
   version_ = version;
   clients_.clear();
   names_.assign(all.size(), {});

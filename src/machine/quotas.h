@@ -63,9 +63,9 @@ class Quotas {
   // quota whose name is already canonical, or else the first. Usage must be recounted.
   void MakeNamesCanonical();
 
-  // These track usage by client and by name prefix. ForgetUse() begins a count by the rules of that
-  // machine version.
-  void ForgetUse(std::uint32_t version);
+  // These track usage by client and by name prefix. ResetUsage() begins a count by the rules of
+  // that machine version.
+  void ResetUsage(std::uint32_t version);
   void CountClient(const std::string& client, Amount what, std::int64_t change);
   void CountName(absl::string_view name, Amount what, std::int64_t change);
 

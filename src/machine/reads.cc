@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kWaitersShown = 100;
 constexpr std::size_t kWaitersVisited = 1000;
 // Bounds how many free locks or expired keys one page skips. Further ones are listed.
-constexpr std::size_t kPassedOver = 10'000;
+constexpr std::size_t kSkippedMax = 10'000;
 
 // Appends `describe(wait)` for the first live waiters.
 template <typename Described, typename Describe>
@@ -30,17 +30,17 @@ void DescribeWaiters(const Lock& lock, std::vector<Described>& waiters, Describe
 
 // Fills a page with the entries that follow `after` in the same scope. `holder` is the field whose
 // strings count towards the page's size. `skips` returns true for entries to skip.
-template <typename Described, typename Passes, typename Describe>
+template <typename Described, typename Skips, typename Describe>
 void FillPage(const LockTable& table, const LockTable::Name& after, std::uint32_t limit,
-              std::vector<Described>& page, bool& more, LockHolder Described::*holder,
-              Passes passes, Describe describe) {
+              std::vector<Described>& page, bool& more, LockHolder Described::*holder, Skips skips,
+              Describe describe) {
   const std::size_t size = std::clamp<std::uint32_t>(limit, 1, kPageMax);
   const bool keys = after.kind == ObjectKind::kOperation;
   const absl::string_view scope = after.name.substr(0, keys ? after.name.find('\0') + 1 : 0);
-  std::size_t bytes = 0, passed = 0;
+  std::size_t bytes = 0, skipped = 0;
   table.ForEachAfter(after, [&](const Lock& lock) {
     if (!absl::StartsWith(lock.name, scope)) return false;
-    if (!lock.counted() || (passes(lock) && ++passed < kPassedOver)) return true;
+    if (!lock.counted() || (skips(lock) && ++skipped < kSkippedMax)) return true;
     more = page.size() == size || bytes >= kPageBytesMax;
     if (more) return false;
     const LockHolder& shown = page.emplace_back(describe(lock)).*holder;
@@ -61,7 +61,7 @@ std::int64_t Reads::HeldBackNs(const Lock* lock) const {
     left_ns = std::max({left_ns, lock->shares->delayed_until_ns - core_->now_ns, std::int64_t{1}});
   }
   if (left_ns == 0) return 0;
-  return std::max<std::int64_t>(1, left_ns + core_->now_ns - core_->ShownNs());
+  return std::max<std::int64_t>(1, left_ns + core_->now_ns - core_->ReadTimeNs());
 }
 
 LockHolder Reads::DescribeHold(const Claim& hold) const {
@@ -71,7 +71,7 @@ LockHolder Reads::DescribeHold(const Claim& hold) const {
           hold.token,
           hold.session->label,
           hold.value,
-          core_->ShownNs() - hold.granted_ns,
+          core_->ReadTimeNs() - hold.granted_ns,
           hold.owner,
           hold.permits};
 }
@@ -79,10 +79,10 @@ LockHolder Reads::DescribeHold(const Claim& hold) const {
 LockHolder Reads::DescribeHolder(const Lock& lock) const {
   if (lock.shares == nullptr || lock.shares->holders.empty()) return DescribeHold(lock.held);
   // Skips the shares of dead sessions that clean-up has not removed yet.
-  std::uint64_t looks = kStepsPerCommand;
+  std::uint64_t checks_left = kStepsPerCommand;
   for (const auto& [token, share] : lock.shares->holders) {
     if (!share->session->dead) return DescribeHold(*share);
-    if (--looks == 0) break;
+    if (--checks_left == 0) break;
   }
   return {};
 }
@@ -95,7 +95,7 @@ BreakRecord Reads::LastBreak(const Lock& lock) const {
   });
   if (last == changes.rend()) return {};
   return {last->revision, last->token, last->session,
-          last->label,    last->value, core_->ShownNs() - last->at_ns};
+          last->label,    last->value, core_->ReadTimeNs() - last->at_ns};
 }
 
 // ---- Locks
@@ -134,7 +134,7 @@ void Reads::Read(const GetLock& get, Reply& reply) const {
     }
   }
   DescribeWaiters(*lock, description.waiters, [this](const Wait& wait) {
-    return LockWaiter{wait.session->id, wait.session->label, core_->ShownNs() - wait.queued_ns,
+    return LockWaiter{wait.session->id, wait.session->label, core_->ReadTimeNs() - wait.queued_ns,
                       wait.mode,        wait.permits,        wait.owner};
   });
 }
@@ -172,7 +172,7 @@ void Reads::Read(const GetElection& get, Reply& reply) const {
   description.broken = LastBreak(*lock);
   DescribeWaiters(*lock, description.candidates, [this](const Wait& wait) {
     return Candidate{wait.session->id, wait.acquire,  wait.session->label,
-                     wait.value,       wait.priority, core_->ShownNs() - wait.queued_ns};
+                     wait.value,       wait.priority, core_->ReadTimeNs() - wait.queued_ns};
   });
 }
 
@@ -191,7 +191,7 @@ AttemptInProgress Reads::DescribeAttempt(const Lock& key) const {
   if (record.overdue) {
     progress.ends_in_ns = 0;
   } else if (record.deadline_ns != kWaitForever) {
-    progress.ends_in_ns = std::max<std::int64_t>(0, record.deadline_ns - core_->ShownNs());
+    progress.ends_in_ns = std::max<std::int64_t>(0, record.deadline_ns - core_->ReadTimeNs());
   }
   progress.ahead = key.queue.size();
   return progress;
@@ -217,7 +217,7 @@ OperationDescription Reads::DescribeKey(const Lock& key, bool whole) const {
   out.attempts = record.attempts;
   out.ends_in_ns = attempt.ends_in_ns;
   if (record.expires_ns != kWaitForever) {
-    out.expires_in_ns = std::max<std::int64_t>(0, record.expires_ns - core_->ShownNs());
+    out.expires_in_ns = std::max<std::int64_t>(0, record.expires_ns - core_->ReadTimeNs());
   }
   out.waiting = key.queue.size() + key.history->observers.size();
   if (record.with != nullptr) out.lock = record.with->name;

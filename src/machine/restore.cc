@@ -51,7 +51,7 @@ Lock* Locks::Restore(std::unique_ptr<Lock> lock) {
     return nullptr;
   }
   const std::uint64_t untold = restored->history == nullptr ? 0 : restored->history->untold;
-  if (untold != 0 && !untold_.emplace(untold, restored).second) return nullptr;
+  if (untold != 0 && !to_notify_.emplace(untold, restored).second) return nullptr;
   if (restored->delay() != 0) {
     timers_.Add(restored->shares->delayed_until_ns, restored->delay(), {nullptr, restored});
   }

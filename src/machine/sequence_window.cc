@@ -35,12 +35,12 @@ SequenceWindow::Slot& SequenceWindow::FindOrInsert(Sequence sequence) {
   if (slots_.capacity() > 64 && slots_.size() * 8 < slots_.capacity()) slots_.shrink_to_fit();
 }
 
-SequenceWindow::Fate SequenceWindow::Look(Sequence sequence, std::uint64_t window) const {
-  if (sequence <= floor_) return Fate::kForgotten;
+SequenceWindow::State SequenceWindow::StateOf(Sequence sequence, std::uint64_t window) const {
+  if (sequence <= floor_) return State::kForgotten;
   if (const Slot* slot = Find(sequence)) {
-    return slot->kind == Kind::kAcknowledged ? Fate::kForgotten : Fate::kKept;
+    return slot->kind == Kind::kAcknowledged ? State::kForgotten : State::kKept;
   }
-  return sequence - floor_ > window ? Fate::kBeyond : Fate::kNew;
+  return sequence - floor_ > window ? State::kBeyond : State::kNew;
 }
 
 Reply SequenceWindow::KeptReply(Sequence sequence) const {

@@ -17,14 +17,14 @@ namespace tenure::machine {
 // the large replies, so it costs a fixed number of bytes per slot.
 class SequenceWindow {
  public:
-  enum class Fate : std::uint8_t {
+  enum class State : std::uint8_t {
     kNew,        // not seen yet
     kKept,       // executed, and its reply is kept
     kForgotten,  // acknowledged
     kBeyond,     // more than `window` above the floor
   };
 
-  Fate Look(Sequence sequence, std::uint64_t window) const;
+  State StateOf(Sequence sequence, std::uint64_t window) const;
   // The kept reply of `sequence`, whose state must be kKept.
   Reply KeptReply(Sequence sequence) const;
   // Stores the reply for `sequence`, replacing any earlier reply.

@@ -93,7 +93,7 @@ void Sessions::AcknowledgeEvents(Session& session, Revision through) {
   session.events.erase(session.events.begin(), last);
 }
 
-void Sessions::Tell(Session& session, SessionEvent event) {
+void Sessions::Notify(Session& session, SessionEvent event) {
   core_->events.push_back(event);
   session.changes_bytes += ChangeBytes(event);
   const Revision revision = event.revision;
@@ -183,7 +183,7 @@ void Sessions::List(const ListSessions& list, Reply& reply) const {
       return;
     }
     page.sessions.push_back({session.id, session.label, session.ttl_ns,
-                             std::max<std::int64_t>(0, session.due_ns - core_->ShownNs()),
+                             std::max<std::int64_t>(0, session.due_ns - core_->ReadTimeNs()),
                              session.claims.size() - session.waits, session.waits});
   }
 }

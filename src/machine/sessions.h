@@ -96,7 +96,7 @@ class Sessions {
   void Renew(Session& session, const RenewSession& renew, Reply& reply);
   void AcknowledgeEvents(Session& session, Revision through);
   // Emits the event and keeps it until it is acknowledged. Its revision must be new.
-  void Tell(Session& session, SessionEvent event);
+  void Notify(Session& session, SessionEvent event);
 
   // Marks the session dead, in O(log n). Clean-up removes its claims and events later.
   void End(Session& session, SessionEnd reason);

@@ -40,19 +40,19 @@ class SnapshotDecoder::Impl {
   absl::Status Add(absl::string_view chunk) {
     if (!status_.ok()) return status_;
     buffer_.append(chunk.data(), chunk.size());
-    return status_ = TakeRecords();
+    return status_ = ReadRecords();
   }
 
   absl::StatusOr<Machine> Finish() {
     if (!status_.ok()) return status_;
     status_ = absl::FailedPreconditionError("the snapshot was finished already");
-    if (!whole_) {
+    if (!saw_trailer_) {
       return absl::DataLossError(
           absl::StrCat("the snapshot is cut short: ", records_, " records and no trailer"));
     }
     if (absl::Status status = Link(); !status.ok()) return status;
     if (!sessions().FinishRestore()) return Damaged("two sessions share what is one's own");
-    machine_.impl_->CountUse();
+    machine_.impl_->RecountUsage();
     return std::move(machine_);
   }
 
@@ -71,10 +71,10 @@ class SnapshotDecoder::Impl {
   Locks& locks() { return machine_.impl_->locks; }
 
   // Decodes all complete records and removes them from the buffer.
-  absl::Status TakeRecords() {
+  absl::Status ReadRecords() {
     std::size_t at = 0;
     while (at < buffer_.size()) {
-      if (whole_) return Damaged("there is more behind its trailer");
+      if (saw_trailer_) return Damaged("there is more behind its trailer");
       if (buffer_[at] != kRecordTag) return Damaged("a record begins with another byte");
       std::size_t head = at + 1;
       std::uint64_t length = 0;
@@ -91,38 +91,38 @@ class SnapshotDecoder::Impl {
       }
       if (buffer_.size() - head < length) break;
       const absl::string_view record = absl::string_view(buffer_).substr(head, length);
-      if (absl::Status status = TakeRecord(record); !status.ok()) return status;
+      if (absl::Status status = ReadRecord(record); !status.ok()) return status;
       at = head + length;
     }
     buffer_.erase(0, at);
     return absl::OkStatus();
   }
 
-  absl::Status TakeRecord(absl::string_view bytes) {
-    using Taker = absl::Status (Impl::*)(absl::string_view);
-    constexpr std::pair<int, Taker> kTakers[] = {
-        {kFields<StoredHeader>.kNumber, &Impl::TakeHeader},
-        {kFields<StoredSession>.kNumber, &Impl::TakeSession},
-        {kFields<StoredWindow>.kNumber, &Impl::TakeWindow},
-        {kStoredEvent, &Impl::TakeEvent},
-        {kFields<StoredLock>.kNumber, &Impl::TakeLock},
-        {kFields<StoredWait>.kNumber, &Impl::TakeWait},
-        {kFields<StoredTrailer>.kNumber, &Impl::TakeTrailer},
+  absl::Status ReadRecord(absl::string_view bytes) {
+    using Reader = absl::Status (Impl::*)(absl::string_view);
+    constexpr std::pair<int, Reader> kReaders[] = {
+        {kFields<StoredHeader>.kNumber, &Impl::ReadHeader},
+        {kFields<StoredSession>.kNumber, &Impl::ReadSession},
+        {kFields<StoredWindow>.kNumber, &Impl::ReadWindow},
+        {kStoredEvent, &Impl::ReadEvent},
+        {kFields<StoredLock>.kNumber, &Impl::ReadLock},
+        {kFields<StoredWait>.kNumber, &Impl::ReadWait},
+        {kFields<StoredTrailer>.kNumber, &Impl::ReadTrailer},
     };
     codec::Input input(bytes);
     const std::uint32_t tag = input.NextTag();
-    const auto* const taker = std::find_if(
-        std::begin(kTakers), std::end(kTakers),
+    const auto* const reader = std::find_if(
+        std::begin(kReaders), std::end(kReaders),
         [tag](const auto& each) { return tag == codec::Tag(each.first, codec::kBytes); });
-    const bool known = taker != std::end(kTakers);
+    const bool known = reader != std::end(kReaders);
     if (tag != 0 && !known) input.Skip(tag);
     const absl::string_view content = known ? input.Bytes() : "";
     if (tag == 0 || input.malformed()) return Damaged("a record is empty or malformed");
     if (!known || !input.empty()) return UnknownField();
-    if ((records_ == 0) != (taker == std::begin(kTakers))) {
+    if ((records_ == 0) != (reader == std::begin(kReaders))) {
       return Damaged("it does not begin with a header, or has two");
     }
-    if (absl::Status status = (this->*taker->second)(content); !status.ok()) return status;
+    if (absl::Status status = (this->*reader->second)(content); !status.ok()) return status;
     hash_.AddBytes(bytes);
     ++records_;
     return absl::OkStatus();
@@ -135,7 +135,7 @@ class SnapshotDecoder::Impl {
     return decoded.unknown ? UnknownField() : absl::OkStatus();
   }
 
-  absl::Status TakeHeader(absl::string_view bytes) {
+  absl::Status ReadHeader(absl::string_view bytes) {
     StoredHeader header{core()};
     absl::Status read = Read(bytes, header);
     if (core().version > newest_ && read.code() != absl::StatusCode::kDataLoss) {
@@ -144,7 +144,7 @@ class SnapshotDecoder::Impl {
                                                    ": start the newer one"));
     }
     if (!read.ok()) return read;
-    if (core().seat >= kSeats) return Damaged("its seat is out of range");
+    if (core().seat >= kLanes) return Damaged("its seat is out of range");
     core().hash = StateHash(header.state_hash);
     // Version 0 means that the machine was never started, so it is empty.
     if (core().version == 0) return absl::OkStatus();
@@ -152,7 +152,7 @@ class SnapshotDecoder::Impl {
     return status.ok() ? status : Damaged(status.message());
   }
 
-  absl::Status TakeSession(absl::string_view bytes) {
+  absl::Status ReadSession(absl::string_view bytes) {
     SessionState state;
     StoredSession session{state};
     if (absl::Status status = Read(bytes, session); !status.ok()) return status;
@@ -167,14 +167,14 @@ class SnapshotDecoder::Impl {
                          "a session is in it twice");
   }
 
-  absl::Status TakeWindow(absl::string_view bytes) {
+  absl::Status ReadWindow(absl::string_view bytes) {
     StoredWindow in;
     if (absl::Status status = Read(bytes, in); !status.ok()) return status;
     Session* const session = sessions().Find(in.session);
     if (session == nullptr) return Damaged("a window stands before its session");
     const std::uint64_t reach = core().limits.window;
     for (const StoredWindow::Slot& slot : in.slots) {
-      if (session->window.Look(slot.sequence, reach) != SequenceWindow::Fate::kNew) {
+      if (session->window.StateOf(slot.sequence, reach) != SequenceWindow::State::kNew) {
         return Damaged("a sequence is outside its window, or in it twice");
       }
       if (slot.reply.empty()) {
@@ -188,7 +188,7 @@ class SnapshotDecoder::Impl {
     return absl::OkStatus();
   }
 
-  absl::Status TakeEvent(absl::string_view bytes) {
+  absl::Status ReadEvent(absl::string_view bytes) {
     absl::StatusOr<SessionEvent> event = DecodeEvent(bytes);
     if (!event.ok()) return Damaged(event.status().message());
     if (event->revision > core().revision) return Damaged("an event is out of range");
@@ -196,7 +196,7 @@ class SnapshotDecoder::Impl {
     return absl::OkStatus();
   }
 
-  absl::Status TakeLock(absl::string_view bytes) {
+  absl::Status ReadLock(absl::string_view bytes) {
     auto lock = std::make_unique<Lock>();
     StoredLock stored{*lock};
     if (absl::Status status = Read(bytes, stored); !status.ok()) return status;
@@ -217,7 +217,7 @@ class SnapshotDecoder::Impl {
     return absl::OkStatus();
   }
 
-  absl::Status TakeWait(absl::string_view bytes) {
+  absl::Status ReadWait(absl::string_view bytes) {
     auto wait = std::make_unique<Wait>();
     StoredWait in{*wait};
     if (absl::Status status = Read(bytes, in); !status.ok()) return status;
@@ -234,11 +234,11 @@ class SnapshotDecoder::Impl {
     return absl::OkStatus();
   }
 
-  absl::Status TakeTrailer(absl::string_view bytes) {
+  absl::Status ReadTrailer(absl::string_view bytes) {
     StoredTrailer in;
     if (absl::Status status = Read(bytes, in); !status.ok()) return status;
-    whole_ = in.records == records_ && in.hash == hash_.value();
-    return DamagedUnless(whole_, "its trailer tells of other records than these");
+    saw_trailer_ = in.records == records_ && in.hash == hash_.value();
+    return DamagedUnless(saw_trailer_, "its trailer tells of other records than these");
   }
 
   absl::Status Link() {
@@ -280,7 +280,7 @@ class SnapshotDecoder::Impl {
   std::string buffer_;
   std::uint64_t records_ = 0;
   StateHash hash_;
-  bool whole_ = false;
+  bool saw_trailer_ = false;
   std::vector<SessionEvent> events_;
   std::vector<std::pair<Lock*, SessionId>> holders_;
   std::vector<std::pair<Lock*, std::string>> with_;  // keys, and the locks held with them

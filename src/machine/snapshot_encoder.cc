@@ -69,10 +69,10 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
 
   // Encodes one object into the buffer, or skips one.
   void Step() {
-    if (writing_.has_value()) return GoOnWithWindow();
+    if (writing_.has_value()) return WriteWindowSlots();
     if (machine_ != nullptr && (StepSession() || StepLock())) return;
     Detach();  // everything still to be written is in `saved_`
-    if (!saved_.empty()) return TakeSaved();
+    if (!saved_.empty()) return WriteNextSaved();
     Append(codec::EncodeAlternative(StoredTrailer{records_, hash_.value()}));
     done_ = true;
   }
@@ -85,7 +85,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
       const auto event = session->events.upper_bound(event_);
       if (event != session->events.end()) {
         event_ = event->first;
-        Take(event->second);
+        Visit(event->second);
         return true;
       }
     }
@@ -94,7 +94,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     if (!sessions_) return false;
     session_ = next->id;
     event_ = 0;
-    Take<SessionState>(*next);
+    Visit<SessionState>(*next);
     return true;
   }
 
@@ -103,7 +103,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     const LockTable& table = machine_->locks.table();
     if (Lock* const lock = table.Find({kind_, name_})) {
       if (Wait* const wait = NextWait(*lock)) {
-        Take(*wait);
+        Visit(*wait);
         return true;
       }
     }
@@ -113,7 +113,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     name_ = next->name;
     waits_ = 0;
     wait_ = kFirst;
-    Take(*next);
+    Visit(*next);
     return true;
   }
   // Returns the lock's next Wait: first from the queue, then the observers, then the shares.
@@ -136,16 +136,16 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
   // Encodes `object`. If it is already saved or newer than the snapshot, writes a copy from
   // `saved_` instead.
   template <typename T>
-  void Take(T& thing) {
-    if (thing.epoch == machine_->core.epoch) return TakeSaved();
-    thing.epoch = machine_->core.epoch;
+  void Visit(T& object) {
+    if (object.epoch == machine_->core.epoch) return WriteNextSaved();
+    object.epoch = machine_->core.epoch;
     if constexpr (std::is_same_v<T, SessionState>) {
-      Begin(thing);
+      Begin(object);
     } else {
-      Append(Encode(thing));
+      Append(Encode(object));
     }
   }
-  void TakeSaved() {
+  void WriteNextSaved() {
     if (saved_.empty()) return;
     auto first = std::move(saved_.front());
     saved_.pop_front();
@@ -160,7 +160,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     writing_ = std::move(state);
     slot_ = 0;
   }
-  void GoOnWithWindow() {
+  void WriteWindowSlots() {
     StoredWindow window{writing_->id, {}};
     std::size_t bytes = 0;
     std::unique_ptr<const Reply> reply;

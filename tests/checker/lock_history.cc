@@ -50,42 +50,42 @@ void LockHistory::Granted(Id wait, Revision token, bool shared, absl::Duration n
   Wait& asked = waits_[wait];
   asked.token = token;
   const Kind kind = shared ? Kind::kShare : Kind::kAcquire;
-  of_[asked.lock].push_back({{kind, token}, asked.asked, Ns(now), false});
+  calls_of_[asked.lock].push_back({{kind, token}, asked.asked, Ns(now), false});
 }
 
-LockHistory::Id LockHistory::Changing(const std::string& lock, const LockOperation& operation,
-                                      absl::Duration now) {
+LockHistory::Id LockHistory::BeginChange(const std::string& lock, const LockOperation& operation,
+                                         absl::Duration now) {
   open_.push_back({lock, operation.token, Ns(now)});
-  of_[lock].push_back({operation, Ns(now), kNeverEnds, true});
-  open_.back().place = of_[lock].size() - 1;
+  calls_of_[lock].push_back({operation, Ns(now), kNeverEnds, true});
+  open_.back().place = calls_of_[lock].size() - 1;
   return open_.size() - 1;
 }
 
 LockHistory::Id LockHistory::Unlocking(const std::string& lock, Revision token,
                                        absl::Duration now) {
-  return Changing(lock, {Kind::kEnd, token}, now);
+  return BeginChange(lock, {Kind::kEnd, token}, now);
 }
 
 LockHistory::Id LockHistory::Downgrading(const std::string& lock, Revision token,
                                          absl::Duration now) {
-  return Changing(lock, {Kind::kDowngrade, token}, now);
+  return BeginChange(lock, {Kind::kDowngrade, token}, now);
 }
 
 void LockHistory::Unlocked(Id unlock, bool held, absl::Duration now) {
   const Open& open = open_[unlock];
-  Call<LockOperation>& call = of_[open.lock][open.place];
+  Call<LockOperation>& call = calls_of_[open.lock][open.place];
   if (held) {
     call.end = Ns(now);
     call.optional = false;
   } else if (Ns(now) > open.start) {
     // An answer that took no time came from the client itself, whose lease had expired. Such an
     // answer says nothing about the cluster's state, so it is not recorded.
-    of_[open.lock].push_back({{Kind::kNotHeld, open.token}, open.start, Ns(now), false});
+    calls_of_[open.lock].push_back({{Kind::kNotHeld, open.token}, open.start, Ns(now), false});
   }
 }
 
 void LockHistory::MayEnd(const std::string& lock, Revision token, absl::Duration now) {
-  of_[lock].push_back({{Kind::kEnd, token}, Ns(now), kNeverEnds, true});
+  calls_of_[lock].push_back({{Kind::kEnd, token}, Ns(now), kNeverEnds, true});
 }
 
 void LockHistory::AllMayEnd(absl::Duration now) { wipes_.push_back(Ns(now)); }
@@ -97,7 +97,7 @@ LockHistory::Id LockHistory::Reading(const std::string& lock, absl::Duration now
 
 void LockHistory::Read(Id read, Revision holder, SessionId session, absl::Duration now) {
   const Open& open = open_[read];
-  of_[open.lock].push_back({{Kind::kRead, holder}, open.start, Ns(now), false});
+  calls_of_[open.lock].push_back({{Kind::kRead, holder}, open.start, Ns(now), false});
   if (holder != 0) seen_[open.lock][holder].push_back({session, false, Ns(now)});
 }
 
@@ -109,15 +109,15 @@ void LockHistory::ReadShared(Id read, const std::vector<Sharer>& sharers, absl::
     seen_[open.lock][sharer.token].push_back({sharer.session, true, Ns(now)});
   }
   std::sort(operation.shared.begin(), operation.shared.end());
-  of_[open.lock].push_back({std::move(operation), open.start, Ns(now), false});
+  calls_of_[open.lock].push_back({std::move(operation), open.start, Ns(now), false});
 }
 
 // A read must show each token with the session that it was granted to. A read may also show a token
 // that no client received, because the client gave up its wait or died. Such a grant was never
 // downgraded, so the read shows its original mode. Each such token needs its own unanswered wait,
 // begun before the token was seen.
-std::string LockHistory::AddUntold(const std::string& lock, Calls* calls) const {
-  std::map<Revision, SessionId> told;
+std::string LockHistory::AddUnreportedGrants(const std::string& lock, Calls* calls) const {
+  std::map<Revision, SessionId> reported;
   std::map<Requester, std::vector<std::int64_t>> asked;  // start times of unanswered waits
   for (const Wait& wait : waits_) {
     if (wait.lock != lock) continue;
@@ -125,35 +125,35 @@ std::string LockHistory::AddUntold(const std::string& lock, Calls* calls) const 
       asked[{wait.session, wait.to_share}].push_back(wait.asked);
       continue;
     }
-    told.emplace(wait.token, wait.session);
+    reported.emplace(wait.token, wait.session);
     for (const std::int64_t wipe : wipes_) {
       if (wait.asked < wipe) calls->push_back({{Kind::kEnd, wait.token}, wipe, kNeverEnds, true});
     }
   }
   const auto seen = seen_.find(lock);
   if (seen == seen_.end()) return "";
-  std::map<Requester, std::vector<std::int64_t>> untold;  // when each token was first seen
+  std::map<Requester, std::vector<std::int64_t>> unreported;  // when each token was first seen
   for (const auto& [token, sights] : seen->second) {
-    const auto known = told.find(token);
+    const auto known = reported.find(token);
     const Seen& first = sights.front();
     for (const Seen& sight : sights) {
-      if (sight.session != (known == told.end() ? first.session : known->second))
+      if (sight.session != (known == reported.end() ? first.session : known->second))
         return absl::StrCat("session ", sight.session, " was seen to hold ", lock, " with token ",
                             token, ", which is another's");
     }
-    if (known != told.end()) continue;
+    if (known != reported.end()) continue;
     const Requester requester{first.session, first.shares};
     const std::vector<std::int64_t>& waits = asked[requester];
     std::int64_t by = kNeverEnds;
     for (const Seen& sight : sights) by = std::min(by, sight.end);
-    untold[requester].push_back(by);
+    unreported[requester].push_back(by);
     const Kind kind = first.shares ? Kind::kShare : Kind::kAcquire;
     const std::int64_t since =
         waits.empty() ? kNeverEnds : *std::min_element(waits.begin(), waits.end());
     calls->push_back({{kind, token}, since, kNeverEnds, true});
     calls->push_back({{Kind::kEnd, token}, since, kNeverEnds, true});
   }
-  for (auto& [requester, sights] : untold) {
+  for (auto& [requester, sights] : unreported) {
     std::vector<std::int64_t>& waits = asked[requester];
     std::sort(sights.begin(), sights.end());
     std::sort(waits.begin(), waits.end());
@@ -168,9 +168,9 @@ std::string LockHistory::AddUntold(const std::string& lock, Calls* calls) const 
 }
 
 std::string LockHistory::Check(std::uint64_t* operations, std::uint64_t* slow) const {
-  for (const auto& [lock, recorded] : of_) {
+  for (const auto& [lock, recorded] : calls_of_) {
     Calls calls = recorded;
-    if (std::string wrong = AddUntold(lock, &calls); !wrong.empty()) return wrong;
+    if (std::string wrong = AddUnreportedGrants(lock, &calls); !wrong.empty()) return wrong;
     const Result result = CheckLock(calls, kBudget);
     *operations += calls.size();
     *slow += result.fast ? 0 : 1;

@@ -78,15 +78,15 @@ class LockHistory {
   using Requester = std::pair<SessionId, bool>;  // the session, and whether it asked for a share
 
   void Granted(Id wait, Revision token, bool shared, absl::Duration now);
-  Id Changing(const std::string& lock, const LockOperation& operation, absl::Duration now);
+  Id BeginChange(const std::string& lock, const LockOperation& operation, absl::Duration now);
   // Adds the grants and ends that no client saw. Returns an error text if a read shows a grant that
   // no request explains.
-  std::string AddUntold(const std::string& lock, Calls* calls) const;
+  std::string AddUnreportedGrants(const std::string& lock, Calls* calls) const;
 
   std::vector<Wait> waits_;
   std::vector<Open> open_;
   std::vector<std::int64_t> wipes_;
-  std::map<std::string, Calls> of_;
+  std::map<std::string, Calls> calls_of_;
   std::map<std::string, std::map<Revision, std::vector<Seen>>> seen_;
 };
 

@@ -31,13 +31,13 @@ using machine::Machine;
 // The codec must decode any encoding as protobuf does. It may reject more, namely groups, which no
 // version of the schema has.
 template <typename Schema, typename Record>
-void IsReadAsByProtobuf(absl::string_view bytes) {
+void ExpectSameAsProtobuf(absl::string_view bytes) {
   Schema message;
   const bool parsed = Parse(bytes, message);
   Record record;
   const codec::Decoded decoded = codec::Decode(bytes, record);
-  Require(parsed || !decoded.whole, "what protobuf refuses is refused");
-  if (!decoded.whole || decoded.unknown) return;
+  Require(parsed || !decoded.well_formed, "what protobuf refuses is refused");
+  if (!decoded.well_formed || decoded.unknown) return;
   Record same;
   codec::Decode(message.SerializeAsString(), same);
   Require(codec::Encode(same) == codec::Encode(record), "protobuf reads the same");
@@ -52,9 +52,9 @@ std::vector<std::string> CommandSeeds() {
 }
 
 void ReadCommand(absl::string_view bytes) {
-  IsReadAsByProtobuf<v1::Command, Command>(bytes);
-  IsReadAsByProtobuf<v1::Reply, Reply>(bytes);
-  IsReadAsByProtobuf<v1::SessionEvent, SessionEvent>(bytes);
+  ExpectSameAsProtobuf<v1::Command, Command>(bytes);
+  ExpectSameAsProtobuf<v1::Reply, Reply>(bytes);
+  ExpectSameAsProtobuf<v1::SessionEvent, SessionEvent>(bytes);
   if (const auto command = machine::DecodeCommand(bytes); command.ok()) {
     const std::string again = machine::EncodeCommand(*command);
     const auto back = machine::DecodeCommand(again);

@@ -85,7 +85,7 @@ std::string Encode(const wire::ServerFrame& frame) {
 
 // A frame that parses must survive another round trip.
 template <typename Parser>
-void ComesBack(Parser parse, absl::string_view bytes) {
+void ExpectRoundTrip(Parser parse, absl::string_view bytes) {
   const auto frame = parse(bytes);
   if (!frame.ok()) return;
   const std::string again = Encode(*frame);
@@ -94,7 +94,7 @@ void ComesBack(Parser parse, absl::string_view bytes) {
 }
 
 void ReadFrame(absl::string_view bytes) {
-  ComesBack(wire::ParsePeerFrame, bytes);
+  ExpectRoundTrip(wire::ParsePeerFrame, bytes);
   // The second parse reuses pooled buffers, as members and clients do.
   codec::Buffers used;
   const auto with_used_memory = [&used](auto parse) {
@@ -105,8 +105,8 @@ void ReadFrame(absl::string_view bytes) {
       return parsed;
     };
   };
-  ComesBack(with_used_memory(wire::ParseClientFrame), bytes);
-  ComesBack(with_used_memory(wire::ParseServerFrame), bytes);
+  ExpectRoundTrip(with_used_memory(wire::ParseClientFrame), bytes);
+  ExpectRoundTrip(with_used_memory(wire::ParseServerFrame), bytes);
 }
 
 std::vector<std::string> CallSeeds() {

@@ -19,12 +19,12 @@ class BacklogTest : public MachineTest {
   }
   // Leaves a key without an attempt, which expires after a second.
   void Abandon(const std::string& key) {
-    const Revision token = Attempt(Do(a_.Next(Begin{.key = key, .retention_ns = kSecond})));
-    Do(a_.Next(FinishAttempt{"", key, token, Outcome::kAbandoned}));
+    const Revision token = Attempt(Execute(a_.Next(Begin{.key = key, .retention_ns = kSecond})));
+    Execute(a_.Next(FinishAttempt{"", key, token, Outcome::kAbandoned}));
   }
   void Watch(Client& client, std::uint64_t times) {
     for (std::uint64_t i = 0; i < times; ++i) {
-      Do(client.Next(Observe{ObjectKind::kLock, "x", machine.revision()}));
+      Execute(client.Next(Observe{ObjectKind::kLock, "x", machine.revision()}));
     }
   }
 
@@ -33,8 +33,8 @@ class BacklogTest : public MachineTest {
 
 TEST_F(BacklogTest, ExpiringKeyKeepsDeadWaitsWhenBudgetIsUsedUp) {
   Abandon("k");
-  for (int i = 0; i < 3; ++i) Do(doomed_.Next(AwaitOperation{"", "k"}));
-  Pass(1);
+  for (int i = 0; i < 3; ++i) Execute(doomed_.Next(AwaitOperation{"", "k"}));
+  Advance(1);
   EXPECT_EQ(std::get<OperationDescription>(machine.Query(GetOperation{"", "k"}).result).waiting,
             3u);
 }
@@ -43,9 +43,9 @@ TEST_F(BacklogTest, CommandOnExpiredKeyWithWaiterResetsExpiryTimer) {
   Close(doomed_);
   Abandon("first");
   Abandon("k");
-  Do(b_.Next(AwaitOperation{"", "k"}));
+  Execute(b_.Next(AwaitOperation{"", "k"}));
   now += kSecond;
-  EXPECT_TRUE(Is<AttemptInProgress>(Do(a_.Next(AwaitOperation{"", "k", 0}))));
+  EXPECT_TRUE(Is<AttemptInProgress>(Execute(a_.Next(AwaitOperation{"", "k", 0}))));
   EXPECT_EQ(machine.NextDeadline(), now + kSecond);
 }
 
@@ -53,36 +53,36 @@ TEST_F(BacklogTest, AcquireChecksOnlyFirstHoldersForDeadSessions) {
   for (const std::uint64_t total : {kStepsPerCommand, kStepsPerCommand + 1}) {
     StartSlow();
     const AcquireLock permit{"s", 0, "", LockMode::kPermits, 1, total};
-    for (std::uint64_t i = 1; i < total; ++i) Token(Do(a_.Next(permit)));
+    for (std::uint64_t i = 1; i < total; ++i) Token(Execute(a_.Next(permit)));
     Acquire(doomed_, "first");
-    Token(Do(doomed_.Next(permit)));
+    Token(Execute(doomed_.Next(permit)));
     now += kSecond;
-    EXPECT_EQ(Is<LockGranted>(Do(b_.Next(permit))), total == kStepsPerCommand);
+    EXPECT_EQ(Is<LockGranted>(Execute(b_.Next(permit))), total == kStepsPerCommand);
   }
 }
 
 TEST_F(BacklogTest, DelayedLockDoesNotBlockOtherPendingGrants) {
   StartSlow(kSecond);
   for (const char* name : {"first", "second", "delayed", "last"}) {
-    Do(a_.Next(AcquireLock{.name = name, .wait_ns = kWaitForever, .delay_ns = kSecond}));
+    Execute(a_.Next(AcquireLock{.name = name, .wait_ns = kWaitForever, .delay_ns = kSecond}));
   }
   now += kSecond;
   Acquire(b_, "delayed");  // this try grants the lock to its waiter early
-  Do(b_.Next(BreakLock{.name = "delayed", .token = Look("delayed").holder.token}));
-  ASSERT_NE(Look("delayed").delay, 0u);
-  Pass(0);
-  Pass(0);
-  EXPECT_EQ(Look("last").holder.session, a_.session);
+  Execute(b_.Next(BreakLock{.name = "delayed", .token = GetLockState("delayed").holder.token}));
+  ASSERT_NE(GetLockState("delayed").delay, 0u);
+  Advance(0);
+  Advance(0);
+  EXPECT_EQ(GetLockState("last").holder.session, a_.session);
 }
 
 TEST_F(BacklogTest, BeginChecksFingerprintOfAttemptThatItsArrivalStarts) {
   StartSlow(kSecond);
   Acquire(a_, "first", kWaitForever);
-  Do(a_.Next(Begin{.key = "k", .fingerprint = "one", .wait_ns = kWaitForever, .lock = "x"}));
+  Execute(a_.Next(Begin{.key = "k", .fingerprint = "one", .wait_ns = kWaitForever, .lock = "x"}));
   now += kSecond;
-  EXPECT_EQ(Do(b_.Next(Begin{.key = "k", .fingerprint = "other", .lock = "x"})).code,
+  EXPECT_EQ(Execute(b_.Next(Begin{.key = "k", .fingerprint = "other", .lock = "x"})).code,
             ReplyCode::kMismatch);
-  EXPECT_NE(Begun(a_).token, 0u);
+  EXPECT_NE(StartedEvent(a_).token, 0u);
 }
 
 TEST_F(BacklogTest, TakingLockOfOverdueAttemptGrantsKeyToNextWaiter) {
@@ -90,13 +90,13 @@ TEST_F(BacklogTest, TakingLockOfOverdueAttemptGrantsKeyToNextWaiter) {
        {Operation(AcquireLock{"x"}), Operation(Begin{.key = "other", .lock = "x"})}) {
     StartSlow();
     Client taker = Open(60);
-    Attempt(Do(a_.Next(Begin{.key = "k", .deadline_ns = kSecond, .lock = "x"})));
-    Do(doomed_.Next(Begin{.key = "k", .wait_ns = kWaitForever}));
-    Do(b_.Next(Begin{.key = "k", .wait_ns = kWaitForever}));
+    Attempt(Execute(a_.Next(Begin{.key = "k", .deadline_ns = kSecond, .lock = "x"})));
+    Execute(doomed_.Next(Begin{.key = "k", .wait_ns = kWaitForever}));
+    Execute(b_.Next(Begin{.key = "k", .wait_ns = kWaitForever}));
     now += kSecond;
-    Do(taker.Next(take));
-    EXPECT_EQ(Look("x").holder.session, taker.session);
-    EXPECT_NE(Begun(b_).token, 0u);
+    Execute(taker.Next(take));
+    EXPECT_EQ(GetLockState("x").holder.session, taker.session);
+    EXPECT_NE(StartedEvent(b_).token, 0u);
   }
 }
 
@@ -105,18 +105,18 @@ TEST_F(BacklogTest, FailedAcquireAllRemovesLockFreedFromDeadSession) {
   Acquire(doomed_, "first");
   Acquire(doomed_, "y");
   now += kSecond;
-  EXPECT_TRUE(Is<LockHeld>(Do(b_.Next(AcquireAll{{{"x"}, {"y"}}}))));
+  EXPECT_TRUE(Is<LockHeld>(Execute(b_.Next(AcquireAll{{{"x"}, {"y"}}}))));
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
 TEST_F(BacklogTest, ObserverIsNotNotifiedOfChangeItHasSeen) {
   Watch(a_, kStepsPerCommand + 5);
   const Revision token = Token(Acquire(a_, "x"));
-  EXPECT_TRUE(Is<Observing>(Do(b_.Next(Observe{ObjectKind::kLock, "x", token}))));
-  EXPECT_EQ(Told<ChangedEvent>(a_).size(), 5u);
-  EXPECT_TRUE(Told<ChangedEvent>(b_).empty());
+  EXPECT_TRUE(Is<Observing>(Execute(b_.Next(Observe{ObjectKind::kLock, "x", token}))));
+  EXPECT_EQ(EventsFor<ChangedEvent>(a_).size(), 5u);
+  EXPECT_TRUE(EventsFor<ChangedEvent>(b_).empty());
   Release(a_, "x", token);
-  EXPECT_EQ(Told<ChangedEvent>(b_).size(), 1u);
+  EXPECT_EQ(EventsFor<ChangedEvent>(b_).size(), 1u);
 }
 
 TEST_F(BacklogTest, ObservedLockIsRemovedInLaterEntryIfBudgetIsUsedUp) {
@@ -124,10 +124,10 @@ TEST_F(BacklogTest, ObservedLockIsRemovedInLaterEntryIfBudgetIsUsedUp) {
   Watch(b_, kStepsPerCommand);
   Watch(doomed_, 1);
   Release(a_, "x", token);
-  Pass(1);
+  Advance(1);
   EXPECT_EQ(machine.lock_count(), 1u);
   EXPECT_TRUE(machine.HasBacklog());
-  Pass(0);
+  Advance(0);
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
@@ -136,8 +136,8 @@ TEST_F(BacklogTest, ReadListsLiveWaitersAmongFirstThousandOnly) {
   Acquire(doomed_, "first");
   for (int i = 0; i < 999; ++i) Acquire(doomed_, "x", kWaitForever);
   for (int i = 0; i < 2; ++i) Acquire(b_, "x", kWaitForever);
-  Pass(1);
-  EXPECT_EQ(Look("x").waiters.size(), 1u);
+  Advance(1);
+  EXPECT_EQ(GetLockState("x").waiters.size(), 1u);
 }
 
 }  // namespace

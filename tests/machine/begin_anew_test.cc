@@ -20,7 +20,7 @@ class BeginAnew : public MachineTest {
     return genesis;
   }
   void Recover(const Genesis& genesis) {
-    absl::StatusOr<Applied> applied = machine.BeginAnew(genesis, now);
+    absl::StatusOr<Applied> applied = machine.StartRecovered(genesis, now);
     ASSERT_TRUE(applied.ok()) << applied.status();
     last_events = applied->events;
   }
@@ -30,34 +30,34 @@ TEST_F(BeginAnew, KeepsOutcomesEndsSessionsAndPausesGrants) {
   Client a = Open(30), b = Open(30);
   const Revision token = Token(Acquire(a, "door"));
   EXPECT_TRUE(Is<LockQueued>(Acquire(b, "door", kWaitForever)));
-  const Revision done = Attempt(Do(a.Next(Begin{.key = "done"})));
+  const Revision done = Attempt(Execute(a.Next(Begin{.key = "done"})));
   EXPECT_TRUE(Is<AttemptFinished>(
-      Do(a.Next(FinishAttempt{.key = "done", .token = done, .response = "receipt"}))));
-  Attempt(Do(a.Next(Begin{.key = "under way"})));
+      Execute(a.Next(FinishAttempt{.key = "done", .token = done, .response = "receipt"}))));
+  Attempt(Execute(a.Next(Begin{.key = "under way"})));
 
   Recover(Next());
-  EXPECT_EQ(Told<SessionEndedEvent>(a).size(), 1u);
-  EXPECT_EQ(Told<SessionEndedEvent>(b).size(), 1u);
+  EXPECT_EQ(EventsFor<SessionEndedEvent>(a).size(), 1u);
+  EXPECT_EQ(EventsFor<SessionEndedEvent>(b).size(), 1u);
   EXPECT_EQ(Granted(b), 0u);
   EXPECT_EQ(machine.session_count(), 0u);
   EXPECT_EQ(Renew(a).code, ReplyCode::kSessionEnded);
 
   Client c = Open(60);
-  const Reply outcome = Do(c.Next(Begin{.key = "done"}));
+  const Reply outcome = Execute(c.Next(Begin{.key = "done"}));
   ASSERT_TRUE(Is<OperationDone>(outcome)) << outcome.message;
   EXPECT_EQ(std::get<OperationDone>(outcome.result).response, "receipt");
   // Grants pause, because the lost members may have granted the lock or the key to another client.
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "door", kWaitForever)));
   EXPECT_TRUE(
-      Is<AttemptInProgress>(Do(c.Next(Begin{.key = "under way", .wait_ns = kWaitForever}))));
+      Is<AttemptInProgress>(Execute(c.Next(Begin{.key = "under way", .wait_ns = kWaitForever}))));
   // This machine's maximum TTL is 10 s above that of the genesis, so the pause is 20 s longer.
-  Pass(59);
+  Advance(59);
   Renew(c);
-  Pass(20);
+  Advance(20);
   EXPECT_EQ(Granted(c), 0u);
-  Pass(2);
+  Advance(2);
   EXPECT_GT(Granted(c), token + (Revision{1} << 32));
-  EXPECT_NE(Begun(c).token, 0u);
+  EXPECT_NE(StartedEvent(c).token, 0u);
 }
 
 TEST_F(BeginAnew, TokensExceedBothGenesisAndPreviousRevision) {
@@ -72,7 +72,7 @@ TEST_F(BeginAnew, TokensExceedBothGenesisAndPreviousRevision) {
   Recover(genesis);
   EXPECT_GT(machine.revision(), before + (Revision{1} << 32));
   genesis.first_revision = Revision{1} << 53;
-  EXPECT_FALSE(machine.BeginAnew(genesis, now).ok());
+  EXPECT_FALSE(machine.StartRecovered(genesis, now).ok());
 }
 
 // A cluster without data takes its first revision from the wall clock. So a cluster that was
@@ -90,27 +90,27 @@ TEST_F(BeginAnew, L22_UsesWallClockRevisionIfItIsAhead) {
 // session.
 TEST_F(BeginAnew, RetryDoesNotGetGrantFromBeforeRecovery) {
   Genesis first;
-  first.machine_version = kSeatsVersion;
+  first.machine_version = kLanesVersion;
   Start(first);
   Client client = Open();
   const Command acquire = client.Next(AcquireLock{"door"});
-  EXPECT_TRUE(Is<LockGranted>(Do(acquire)));
-  ASSERT_TRUE(machine.BeginAnew(Next(), now, 1).ok());
-  EXPECT_EQ(Do(acquire).code, ReplyCode::kSessionEnded);
+  EXPECT_TRUE(Is<LockGranted>(Execute(acquire)));
+  ASSERT_TRUE(machine.StartRecovered(Next(), now, 1).ok());
+  EXPECT_EQ(Execute(acquire).code, ReplyCode::kSessionEnded);
 }
 
 // Holds for recoveries that come soon after the start, and for repeated recoveries.
 TEST_F(BeginAnew, L22_RecoveredYoungClusterStaysAtWallClockRevision) {
   Genesis first;
-  first.machine_version = kSeatsVersion;
+  first.machine_version = kLanesVersion;
   first.first_revision = Revision{1} << 40;
   Start(first);
   for (int age = 1; age < 200; age *= 2) {  // in 32nds of a second
     Open();
     Genesis next;
     next.first_revision = first.first_revision + (Revision{1} << 17) * age;
-    ASSERT_TRUE(machine.BeginAnew(next, now, 1).ok());
-    EXPECT_LT(machine.revision(), next.first_revision + 2 * kSeats);
+    ASSERT_TRUE(machine.StartRecovered(next, now, 1).ok());
+    EXPECT_LT(machine.revision(), next.first_revision + 2 * kLanes);
   }
 }
 
@@ -118,18 +118,18 @@ TEST_F(BeginAnew, L22_RecoveredYoungClusterStaysAtWallClockRevision) {
 // while the original cluster keeps running on another side.
 TEST_F(BeginAnew, ClustersRecoveredFromSameStateIssueDistinctTokens) {
   Genesis first;
-  first.machine_version = kSeatsVersion;
+  first.machine_version = kLanesVersion;
   first.first_revision = Revision{1} << 40;
   Genesis next;
   next.first_revision = first.first_revision + (Revision{1} << 27);
   std::set<Revision> tokens;
   std::size_t given = 0;
-  for (const std::uint64_t place : {0, 1, 2, 3}) {  // 0: the original cluster keeps running
+  for (const std::uint64_t lane_offset : {0, 1, 2, 3}) {  // 0: the original cluster keeps running
     Start(first);
     Client before = Open();
     Token(Acquire(before, "door"));
-    if (place > 0) {
-      ASSERT_TRUE(machine.BeginAnew(next, now, place).ok());
+    if (lane_offset > 0) {
+      ASSERT_TRUE(machine.StartRecovered(next, now, lane_offset).ok());
     } else {
       next.first_revision = machine.revision() + (Revision{1} << 27);
       first.first_revision = next.first_revision - 800;  // the original has reached the same range
@@ -139,7 +139,7 @@ TEST_F(BeginAnew, ClustersRecoveredFromSameStateIssueDistinctTokens) {
     Client client = Open();
     for (int i = 0; i < 300; ++i) {
       const Revision token = Token(Acquire(client, "door"));
-      EXPECT_TRUE(tokens.insert(token).second) << place << ' ' << token;
+      EXPECT_TRUE(tokens.insert(token).second) << lane_offset << ' ' << token;
       ++given;
       Release(client, "door", token);
     }
@@ -157,7 +157,7 @@ TEST_F(BeginAnew, SucceedsWhenFewTokensAreLeft) {
     Start(first);
     for (int i = 0; i < 5; ++i) {
       const Revision before = machine.revision();
-      ASSERT_TRUE(machine.BeginAnew(Genesis(), now, 1).ok());
+      ASSERT_TRUE(machine.StartRecovered(Genesis(), now, 1).ok());
       EXPECT_GT(machine.revision(), before);
       Client client = Open();
       EXPECT_LT(Token(Acquire(client, "door")), Revision{1} << 53);
@@ -169,7 +169,7 @@ TEST_F(BeginAnew, MachineVersion1RaisesRevisionByOne) {
   Genesis first;
   first.machine_version = 1;
   Start(first);
-  ASSERT_TRUE(machine.BeginAnew(Next(), now, 3).ok());
+  ASSERT_TRUE(machine.StartRecovered(Next(), now, 3).ok());
   const Revision before = machine.revision();
   Open();
   EXPECT_EQ(machine.revision(), before + 1);
@@ -177,7 +177,8 @@ TEST_F(BeginAnew, MachineVersion1RaisesRevisionByOne) {
 
 TEST_F(BeginAnew, FailsOnMachineThatWasNotStarted) {
   machine = Machine();
-  EXPECT_EQ(machine.BeginAnew(Next(), 0).status().code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(machine.StartRecovered(Next(), 0).status().code(),
+            absl::StatusCode::kFailedPrecondition);
 }
 
 TEST_F(BeginAnew, GrantsAtOnceIfGenesisHasNoPause) {

@@ -16,8 +16,8 @@ namespace {
 class BoundsTest : public MachineTest {
  protected:
   void LeadAndResign(Client& client, const std::string& name) {
-    const Revision term = Token(Do(client.Next(Campaign{name})));
-    Do(client.Next(Resign{name, term}));
+    const Revision term = Token(Execute(client.Next(Campaign{name})));
+    Execute(client.Next(Resign{name, term}));
   }
   ElectionDescription Election(const std::string& name, Revision after = 0) const {
     return std::get<ElectionDescription>(machine.Query(GetElection{name, after}).result);
@@ -25,7 +25,7 @@ class BoundsTest : public MachineTest {
   // Opens a session, leaves `replies` replies unacknowledged, and closes the session.
   Client CloseWithReplies(int replies) {
     Client client = Open();
-    Command command = client.Plain(Forget{"", "k"});
+    Command command = client.Unsequenced(Forget{"", "k"});
     machine.BeginEntry(now);
     for (int i = 0; i < replies; ++i) {
       command.sequence = ++client.last;
@@ -42,7 +42,7 @@ TEST_F(BoundsTest, RequestAtLimitIsAcceptedAndOneBeyondChangesNothing) {
   const Limits limits;
   const std::string name(limits.name_bytes_max, 'n'), owner(limits.label_bytes_max, 'o');
   Client a = Open();
-  const Revision token = Attempt(Do(a.Next(Begin{.key = "k"})));
+  const Revision token = Attempt(Execute(a.Next(Begin{.key = "k"})));
   const std::pair<Operation, Operation> cases[] = {
       {Extend{"", "k", token, 1}, Extend{"", "k", token, 0}},
       {Begin{name, "k"}, Begin{name + "n", "k"}},
@@ -55,9 +55,9 @@ TEST_F(BoundsTest, RequestAtLimitIsAcceptedAndOneBeyondChangesNothing) {
   for (const auto& [valid, invalid] : cases) {
     SCOPED_TRACE(valid.index());
     const Revision before = machine.revision();
-    EXPECT_EQ(Do(a.Next(invalid)).code, ReplyCode::kInvalid);
+    EXPECT_EQ(Execute(a.Next(invalid)).code, ReplyCode::kInvalid);
     EXPECT_EQ(machine.revision(), before);
-    EXPECT_EQ(Do(a.Next(valid)).code, ReplyCode::kOk);
+    EXPECT_EQ(Execute(a.Next(valid)).code, ReplyCode::kOk);
   }
 }
 
@@ -70,15 +70,15 @@ TEST_F(BoundsTest, GenesisAllowsEqualTtlBoundsButNotZeroRetention) {
 TEST_F(BoundsTest, TheLastSequenceOfTheWindowCanBeAcknowledged) {
   const Client a = Open();
   Command command = a.Make(AcquireLock{"x"}, machine.limits().window);
-  Token(Do(command));
+  Token(Execute(command));
   command.acknowledged = {command.sequence};
-  EXPECT_EQ(Do(command).code, ReplyCode::kForgotten);
+  EXPECT_EQ(Execute(command).code, ReplyCode::kForgotten);
 }
 
 TEST_F(BoundsTest, TheLast1024IdleElectionsKeepTheirChanges) {
   Client a = Open();
   LeadAndResign(a, "led again");
-  const Revision term = Token(Do(a.Next(Campaign{"led again"})));
+  const Revision term = Token(Execute(a.Next(Campaign{"led again"})));
   for (int i = 0; i < 1024; ++i) LeadAndResign(a, absl::StrCat(i));
   for (const char* oldest : {"0", "1", "2"}) {
     ASSERT_EQ(Election(oldest).changes.size(), 2u);
@@ -99,9 +99,9 @@ TEST_F(BoundsTest, TheLast1024EndedSessionsAnswerRetries) {
 }
 
 TEST_F(BoundsTest, EndedSessionsKeep16384RepliesAlsoAfterARecovery) {
-  Start({.machine_version = kSeatsVersion});
+  Start({.machine_version = kLanesVersion});
   CloseWithReplies(1);
-  ASSERT_TRUE(machine.BeginAnew({}, now).ok());
+  ASSERT_TRUE(machine.StartRecovered({}, now).ok());
   const Client first = CloseWithReplies(8192), second = CloseWithReplies(8192);
   EXPECT_TRUE(Remembered(first));
   CloseWithReplies(1);
@@ -111,25 +111,25 @@ TEST_F(BoundsTest, EndedSessionsKeep16384RepliesAlsoAfterARecovery) {
 
 TEST_F(BoundsTest, UnacknowledgedChangeEventsCarryAtMostOneMebibyte) {
   Client leader = Open(60, "l"), observer = Open();
-  const Revision term = Token(Do(leader.Next(Campaign{"e"})));
-  const auto told_whole = [&](int observers) {
+  const Revision term = Token(Execute(leader.Next(Campaign{"e"})));
+  const auto count_full_events = [&](int observers) {
     for (int i = 0; i < observers; ++i) {
-      Do(observer.Next(Observe{ObjectKind::kElection, "e", machine.revision()}));
+      Execute(observer.Next(Observe{ObjectKind::kElection, "e", machine.revision()}));
     }
     events.clear();
     // The change has 4096 bytes with the name and the label.
-    Do(leader.Next(Proclaim{"e", term, std::string(4094, 'v')}));
-    Pass(0);
+    Execute(leader.Next(Proclaim{"e", term, std::string(4094, 'v')}));
+    Advance(0);
     EXPECT_EQ(events.size(), static_cast<std::size_t>(observers));
     return std::count_if(events.begin(), events.end(), [](const SessionEvent& event) {
       return std::get<ChangedEvent>(event.body).change.revision != 0;
     });
   };
-  EXPECT_EQ(told_whole(256), 256);
+  EXPECT_EQ(count_full_events(256), 256);
   machine = Restore(Snapshot(machine)).value();
-  EXPECT_EQ(told_whole(1), 0);
+  EXPECT_EQ(count_full_events(1), 0);
   observer.events_seen_through = machine.revision();
-  EXPECT_EQ(told_whole(1), 1);
+  EXPECT_EQ(count_full_events(1), 1);
 }
 
 }  // namespace

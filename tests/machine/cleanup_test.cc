@@ -34,9 +34,9 @@ TEST_F(CleanupTest, T15_EndingASessionWithManyLocksIsBoundedPerEntry) {
   int entries = 0;
   do {
     Apply({});
-    const std::vector<LockGrantedEvent> told = Told<LockGrantedEvent>(waiter);
-    EXPECT_LE(told.size(), 10u);
-    for (const LockGrantedEvent& event : told) {
+    const std::vector<LockGrantedEvent> received = EventsFor<LockGrantedEvent>(waiter);
+    EXPECT_LE(received.size(), 10u);
+    for (const LockGrantedEvent& event : received) {
       EXPECT_EQ(event.name, "lock" + std::to_string(granted++)) << "out of order";
     }
     EXPECT_TRUE(machine.HasDeadline());
@@ -50,17 +50,17 @@ TEST_F(CleanupTest, T15_EndingASessionWithManyLocksIsBoundedPerEntry) {
 TEST_F(CleanupTest, T15_ExpiredSessionsLocksAreFreeBeforeCleanup) {
   Client doomed = Open(10), other = Open(60);
   AcquireMany(doomed, 1000, 0);
-  Pass(10);
+  Advance(10);
   EXPECT_EQ(machine.session_count(), 1u);
   EXPECT_TRUE(machine.HasBacklog());
   // The last lock shows as free and a try gets it, although clean-up has not reached it yet.
-  EXPECT_EQ(Look("lock999").holder, LockHolder{});
+  EXPECT_EQ(GetLockState("lock999").holder, LockHolder{});
   EXPECT_TRUE(Is<LockGranted>(Acquire(other, "lock999")));
   EXPECT_EQ(Renew(doomed).code, ReplyCode::kSessionEnded);
   EXPECT_EQ(Release(doomed, "lock998", 999).code, ReplyCode::kSessionEnded);
   while (machine.HasBacklog()) Apply({});
   EXPECT_EQ(machine.lock_count(), 1u);
-  EXPECT_EQ(Look("lock999").holder.session, other.session);
+  EXPECT_EQ(GetLockState("lock999").holder.session, other.session);
 }
 
 TEST_F(CleanupTest, T15_ClosingSessionWithManyLocksIsBoundedPerEntry) {
@@ -91,8 +91,8 @@ TEST_F(CleanupTest, T15_DeadWaitersAreSkippedOverSeveralEntries) {
     Apply({});
     ++entries;
   }
-  EXPECT_EQ(Look("x").holder.session, next.session);
-  EXPECT_EQ(Look("x").waiting, 0u);
+  EXPECT_EQ(GetLockState("x").holder.session, next.session);
+  EXPECT_EQ(GetLockState("x").waiting, 0u);
   EXPECT_GE(entries, 90);
 }
 
@@ -105,7 +105,7 @@ TEST_F(CleanupTest, T15_WaitsWithSameDeadlineEndOverSeveralEntries) {
   Acquire(late, "x", 5 * kSecond);
   const Sequence last = late.last;
   Acquire(next, "x", kWaitForever);
-  Pass(5);
+  Advance(5);
   EXPECT_TRUE(machine.HasBacklog());
   EXPECT_TRUE(Is<LockReleased>(Release(holder, "x", token)));
   EXPECT_TRUE(Is<LockHeld>(Acquire(holder, "x"))) << "somebody waits";
@@ -113,12 +113,12 @@ TEST_F(CleanupTest, T15_WaitsWithSameDeadlineEndOverSeveralEntries) {
     EXPECT_LE(last_events.size(), 10u);
     Apply({});
   }
-  EXPECT_EQ(Look("x").holder.session, next.session);
-  const std::vector<SessionEvent> told = machine.EventsAfter(late.session, 0);
-  ASSERT_EQ(told.size(), 51u);
-  for (const SessionEvent& event : told)
+  EXPECT_EQ(GetLockState("x").holder.session, next.session);
+  const std::vector<SessionEvent> received = machine.EventsAfter(late.session, 0);
+  ASSERT_EQ(received.size(), 51u);
+  for (const SessionEvent& event : received)
     EXPECT_NE(std::get_if<WaitEndedEvent>(&event.body), nullptr);
-  EXPECT_EQ(std::get<WaitEndedEvent>(told.back().body).acquire, last);
+  EXPECT_EQ(std::get<WaitEndedEvent>(received.back().body).acquire, last);
 }
 
 TEST_F(CleanupTest, L11_DeadSessionGetsNoEventsDuringCleanup) {
@@ -130,8 +130,8 @@ TEST_F(CleanupTest, L11_DeadSessionGetsNoEventsDuringCleanup) {
   Apply({});
   do {
     for (const Client* dead : {&a, &b}) {
-      EXPECT_TRUE(Told<LockGrantedEvent>(*dead).empty());
-      EXPECT_TRUE(Told<WaitEndedEvent>(*dead).empty());
+      EXPECT_TRUE(EventsFor<LockGrantedEvent>(*dead).empty());
+      EXPECT_TRUE(EventsFor<WaitEndedEvent>(*dead).empty());
     }
     Apply({});
   } while (machine.HasBacklog());
@@ -143,13 +143,13 @@ TEST_F(CleanupTest, ExpiredWaitsOfDeadSessionAreRemovedWithoutEvents) {
   Client holder = Open(60), doomed = Open(10);
   AcquireMany(holder, 100, 0);
   AcquireMany(doomed, 100, 10 * kSecond);
-  Pass(10);
+  Advance(10);
   while (machine.HasBacklog()) {
-    EXPECT_TRUE(Told<WaitEndedEvent>(doomed).empty());
+    EXPECT_TRUE(EventsFor<WaitEndedEvent>(doomed).empty());
     Apply({});
   }
-  EXPECT_EQ(Look("lock99").waiting, 0u);
-  Pass(60);
+  EXPECT_EQ(GetLockState("lock99").waiting, 0u);
+  Advance(60);
   while (machine.HasBacklog()) Apply({});
   EXPECT_EQ(machine.lock_count(), 0u);
   EXPECT_FALSE(machine.HasDeadline());
@@ -163,10 +163,10 @@ TEST_F(CleanupTest, EventsOfDeadSessionAreRemovedWithinBudget) {
     commands.push_back(doomed.Next(AcquireLock{"lock0", kSecond, ""}));
   }
   Apply(commands);
-  Pass(1);
+  Advance(1);
   while (machine.HasBacklog()) Apply({});
   EXPECT_EQ(machine.EventsAfter(doomed.session, 0).size(), 100u);
-  Pass(9);
+  Advance(9);
   EXPECT_TRUE(machine.HasBacklog());
   int entries = 1;
   while (machine.HasBacklog()) Apply({}), ++entries;
@@ -179,7 +179,7 @@ TEST_F(CleanupTest, ThousandsOfSessionsDueAtOnceEndInOneEntry) {
     Acquire(client, "lock" + std::to_string(i));
   }
   Client other = Open(60);
-  Pass(10);
+  Advance(10);
   EXPECT_EQ(machine.session_count(), 1u);
   EXPECT_EQ(last_events.size(), 3000u);
   EXPECT_TRUE(Is<LockGranted>(Acquire(other, "lock2999")));

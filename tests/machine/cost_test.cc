@@ -81,9 +81,9 @@ TEST_F(CostTest, AcquireAndReleaseCostIsCloseToMutexGuardedMap) {
   client.acknowledged_through = client.last;
   std::vector<Command> commands(1);
   Command& command = commands[0];
-  command = client.Plain(RenewSession{1});
-  Command acquire = client.Plain(AcquireLock{"tenants/7/invoices/new", 0, ""});
-  Command release = client.Plain(ReleaseLock{"tenants/7/invoices/new", 0});
+  command = client.Unsequenced(RenewSession{1});
+  Command acquire = client.Unsequenced(AcquireLock{"tenants/7/invoices/new", 0, ""});
+  Command release = client.Unsequenced(ReleaseLock{"tenants/7/invoices/new", 0});
   const double ours = BestOf(5, [&] {
     for (int i = 0; i < kPairs; ++i) {
       acquire.acknowledged_through = client.last;
@@ -135,7 +135,7 @@ TEST_F(CostTest, HandOverCostIsIndependentOfQueueLength) {
         EXPECT_TRUE(Is<WaitCancelled>(Cancel(client, s)));
       }
     });
-    Pass(10);
+    Advance(10);
     Revision held = Granted(client);
     Sequence expected = 1;
     const double hand_overs = Nanoseconds([&] {
@@ -143,13 +143,13 @@ TEST_F(CostTest, HandOverCostIsIndependentOfQueueLength) {
         client.acknowledged_through = client.last;
         client.events_seen_through = machine.revision();
         Release(client, "x", held);
-        const auto told = Told<LockGrantedEvent>(client);
-        ASSERT_EQ(told.size(), 1u);
-        EXPECT_EQ(told[0].acquire, expected += 2);
-        held = told[0].token;
+        const auto received = EventsFor<LockGrantedEvent>(client);
+        ASSERT_EQ(received.size(), 1u);
+        EXPECT_EQ(received[0].acquire, expected += 2);
+        held = received[0].token;
       }
     });
-    EXPECT_EQ(Look("x").waiting, 0u);
+    EXPECT_EQ(GetLockState("x").waiting, 0u);
     const double each = hand_overs / (waiters / 2.0 - 1);
     std::printf("%6d waiters: %.0f ns a cancel, %.0f ns a hand-over\n", waiters,
                 cancels / (waiters / 2.0), each);
@@ -166,11 +166,11 @@ TEST_F(CostTest, AcquireAllHandOverCostIsIndependentOfQueueLength) {
     Start();
     Client client = Open(60);
     const AcquireAll all{{{"x"}, {"y"}, {"z"}}, kWaitForever, "", ""};
-    const Reply first = Do(client.Next(all));
+    const Reply first = Execute(client.Next(all));
     Revision held = Token(first);
     for (int i = 0; i < waiters; ++i) {
       client.acknowledged_through = client.last;
-      EXPECT_TRUE(Is<LockQueued>(Do(client.Next(all))));
+      EXPECT_TRUE(Is<LockQueued>(Execute(client.Next(all))));
     }
     Sequence expected = 1;
     const double hand_overs = Nanoseconds([&] {
@@ -179,13 +179,13 @@ TEST_F(CostTest, AcquireAllHandOverCostIsIndependentOfQueueLength) {
         client.events_seen_through = machine.revision();
         Apply({client.Next(ReleaseLock{"y", held}), client.Next(ReleaseLock{"x", held}),
                client.Next(ReleaseLock{"z", held})});
-        const auto told = Told<LockGrantedEvent>(client);
-        ASSERT_EQ(told.size(), 1u);
-        EXPECT_EQ(told[0].acquire, ++expected);
-        held = told[0].token;
+        const auto received = EventsFor<LockGrantedEvent>(client);
+        ASSERT_EQ(received.size(), 1u);
+        EXPECT_EQ(received[0].acquire, ++expected);
+        held = received[0].token;
       }
     });
-    EXPECT_EQ(Look("y").waiting, 0u);
+    EXPECT_EQ(GetLockState("y").waiting, 0u);
     std::printf("%6d waiters: %.0f ns a hand-over of three locks\n", waiters, hand_overs / waiters);
     return hand_overs / waiters;
   };
@@ -199,7 +199,7 @@ TEST_F(CostTest, RenewalCostIsIndependentOfSessionCount) {
   const auto measure = [this](int sessions) {
     Start();
     std::vector<Command> commands;
-    for (int i = 0; i < sessions; ++i) commands.push_back(Open(60).Plain(RenewSession{1}));
+    for (int i = 0; i < sessions; ++i) commands.push_back(Open(60).Unsequenced(RenewSession{1}));
     return BestOf(5, [&] { machine.Apply(++now, commands); }) / sessions;
   };
   const double few = measure(1000), many = measure(50'000);

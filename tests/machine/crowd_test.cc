@@ -43,7 +43,7 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
   }
 
   void ExpectChangesInOrder(const std::string& name) {
-    const Reply reply = Do(watcher_.Next(Observe{ObjectKind::kLock, name, 0}));
+    const Reply reply = Execute(watcher_.Next(Observe{ObjectKind::kLock, name, 0}));
     ASSERT_TRUE(Is<Observed>(reply)) << reply.message;
     const std::vector<Change>& changes = std::get<Observed>(reply.result).changes;
     for (std::size_t i = 1; i < changes.size(); ++i) {
@@ -52,8 +52,8 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
   }
 
   // After clean-up, the first waiter must be blocked by a holder or a delay.
-  void ExpectNobodyForgotten(const std::string& name) {
-    const LockDescription lock = Look(name);
+  void ExpectFirstWaiterIsBlocked(const std::string& name) {
+    const LockDescription lock = GetLockState(name);
     if (lock.waiters.empty() || lock.delay != 0) return;
     const LockWaiter& first = lock.waiters[0];
     const bool alone = lock.holder.session != 0 && lock.shares == 0;
@@ -70,7 +70,7 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
     }
   }
 
-  void ClearAway() {
+  void FinishCleanUp() {
     for (int i = 0; i < 10'000 && machine.HasBacklog(); ++i) Apply({});
     ASSERT_FALSE(machine.HasBacklog());
   }
@@ -86,32 +86,32 @@ TEST_P(CrowdTest, ChangesStayOrderedWaitersAreServedAndNothingLeaks) {
   genesis.limits.changes_kept = 100'000;
   Start(genesis);
   watcher_ = Open(60);
-  for (const std::string& name : names) Do(watcher_.Next(Observe{ObjectKind::kLock, name, 0}));
+  for (const std::string& name : names) Execute(watcher_.Next(Observe{ObjectKind::kLock, name, 0}));
   std::vector<Client> clients;
   for (int round = 0; round < 12 && !HasFailure(); ++round) {
     while (clients.size() < 4) clients.push_back(Open(static_cast<double>(3 + Below(40))));
     for (std::uint64_t i = Below(300); i > 0; --i) {
       Client& client = clients[Below(clients.size())];
-      Do(client.Next(Below(8) == 0 ? Operation(CancelWait{1 + Below(client.last + 1)})
-                                   : Draw(names[Below(names.size())])));
+      Execute(client.Next(Below(8) == 0 ? Operation(CancelWait{1 + Below(client.last + 1)})
+                                        : Draw(names[Below(names.size())])));
     }
-    if (Below(2) == 0) Pass(static_cast<double>(Below(8)));
+    if (Below(2) == 0) Advance(static_cast<double>(Below(8)));
     const std::size_t ends = Below(clients.size());
     if (Below(2) == 0) Close(clients[ends]);
     std::erase_if(clients, [this](Client& client) { return !Is<SessionRenewed>(Renew(client)); });
     Renew(watcher_);
     // A new request arrives before the dead sessions are cleaned up.
-    if (!clients.empty()) Do(clients[0].Next(Draw(names[Below(names.size())])));
+    if (!clients.empty()) Execute(clients[0].Next(Draw(names[Below(names.size())])));
     for (const std::string& name : names) ExpectChangesInOrder(name);
     if (Below(2) == 0) continue;
-    ClearAway();
-    for (const std::string& name : names) ExpectNobodyForgotten(name);
+    FinishCleanUp();
+    for (const std::string& name : names) ExpectFirstWaiterIsBlocked(name);
   }
-  Pass(100);
-  ClearAway();
+  Advance(100);
+  FinishCleanUp();
   for (int i = 0; i < 3; ++i) {  // keys stay until their retention ends
-    Pass(101);
-    ClearAway();
+    Advance(101);
+    FinishCleanUp();
   }
   EXPECT_EQ(machine.session_count(), 0u);
   EXPECT_EQ(machine.lock_count(), 0u);

@@ -17,14 +17,14 @@ class DamageTest : public MachineTest {
     Open(60, "idle");
     Close(Open(60, "closed"));
     Close(Open(60, "closed too"));
-    Attempt(Do(a.Next(Begin{.key = "k", .lock = "x"})));
-    Do(b.Next(Begin{.key = "k", .wait_ns = kWaitForever, .lock = "x", .value = "begin"}));
-    Do(b.Next(AcquireAll{{{"x"}, {"y"}}, kWaitForever, "pair"}));
-    Do(b.Next(AcquireAll{{{"x"}, {"y"}, {"z"}}, kWaitForever, "largest set"}));
-    Token(Do(a.Next(AcquireLock{"s", 0, "seat 0", LockMode::kPermits, 1, 3})));
-    Token(Do(b.Next(AcquireLock{"s", 0, "seat 1", LockMode::kPermits, 1, 3})));
-    Token(Do(a.Next(Campaign{"e"})));
-    Do(b.Next(Campaign{"e", kWaitForever, "candidate"}));
+    Attempt(Execute(a.Next(Begin{.key = "k", .lock = "x"})));
+    Execute(b.Next(Begin{.key = "k", .wait_ns = kWaitForever, .lock = "x", .value = "begin"}));
+    Execute(b.Next(AcquireAll{{{"x"}, {"y"}}, kWaitForever, "pair"}));
+    Execute(b.Next(AcquireAll{{{"x"}, {"y"}, {"z"}}, kWaitForever, "largest set"}));
+    Token(Execute(a.Next(AcquireLock{"s", 0, "seat 0", LockMode::kPermits, 1, 3})));
+    Token(Execute(b.Next(AcquireLock{"s", 0, "seat 1", LockMode::kPermits, 1, 3})));
+    Token(Execute(a.Next(Campaign{"e"})));
+    Execute(b.Next(Campaign{"e", kWaitForever, "candidate"}));
     ASSERT_TRUE(whole_.ParseFromString(Snapshot(machine)));
     whole_.mutable_records()->RemoveLast();
     ASSERT_EQ(Restore(WithTrailer(whole_)).status(), absl::OkStatus());
@@ -62,7 +62,7 @@ class DamageTest : public MachineTest {
 
 TEST_F(DamageTest, NumbersMustBeInRange) {
   const Revision future = machine.revision() + 1;
-  edited_.mutable_records(0)->mutable_header()->set_seat(kSeats);
+  edited_.mutable_records(0)->mutable_header()->set_seat(kLanes);
   ExpectRefused("the cluster's seat");
   SessionOf("idle").set_session(0);
   ExpectRefused("session 0");

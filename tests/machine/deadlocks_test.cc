@@ -31,16 +31,18 @@ class DeadlocksTest : public MachineTest {
   }
   Reply Lock(Client& client, const std::string& owner, const std::string& name,
              LockMode mode = LockMode::kExclusive) {
-    return Do(client.Next(Wanted(name, owner, mode)));
+    return Execute(client.Next(Wanted(name, owner, mode)));
   }
-  Reply Take(Client& client, const std::string& owner, std::uint64_t permits, std::uint64_t total) {
+  Reply AcquirePermits(Client& client, const std::string& owner, std::uint64_t permits,
+                       std::uint64_t total) {
     AcquireLock acquire = Wanted("s", owner, LockMode::kPermits);
     acquire.permits = permits;
     acquire.total = total;
-    return Do(client.Next(acquire));
+    return Execute(client.Next(acquire));
   }
   Reply All(Client& client, const std::string& owner, std::vector<LockInSet> locks) {
-    return Do(client.Next(AcquireAll{std::move(locks), kWaitForever, "", owner, !owner.empty()}));
+    return Execute(
+        client.Next(AcquireAll{std::move(locks), kWaitForever, "", owner, !owner.empty()}));
   }
   static std::vector<WaitingOwner> Cycle(const Reply& reply) {
     EXPECT_EQ(reply.code, ReplyCode::kDeadlock) << reply.result.index();
@@ -65,10 +67,10 @@ TEST_F(DeadlocksTest, OppositeLockOrderIsRefusedAsDeadlock) {
   EXPECT_EQ(Cycle(refused),
             (std::vector<WaitingOwner>{{b.session, "b", "x"}, {a.session, "a", "y"}}));
   EXPECT_NE(refused.message.find("'b' of session"), std::string::npos) << refused.message;
-  EXPECT_EQ(Look("x").waiting, 0u) << "it left nothing behind";
-  EXPECT_EQ(Cycle(Do(b.Make(Wanted("x", "b"), b.last))), Cycle(refused)) << "a retry";
+  EXPECT_EQ(GetLockState("x").waiting, 0u) << "it left nothing behind";
+  EXPECT_EQ(Cycle(Execute(b.Make(Wanted("x", "b"), b.last))), Cycle(refused)) << "a retry";
   // The refused owner resolves the conflict by releasing its lock.
-  Release(b, "y", Look("y").holder.token);
+  Release(b, "y", GetLockState("y").holder.token);
   EXPECT_NE(Granted(a), 0u);
 }
 
@@ -79,7 +81,7 @@ TEST_F(DeadlocksTest, OwnerWaitingForItsOwnLockIsRefused) {
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "another", "x")));
   AcquireLock again = Wanted("x", "a");
   again.reentrant = true;
-  EXPECT_TRUE(Is<LockGranted>(Do(a.Next(again))));
+  EXPECT_TRUE(Is<LockGranted>(Execute(a.Next(again))));
 }
 
 TEST_F(DeadlocksTest, OnlyWaitThatAsksForDetectionAndClosesCycleIsRefused) {
@@ -90,17 +92,18 @@ TEST_F(DeadlocksTest, OnlyWaitThatAsksForDetectionAndClosesCycleIsRefused) {
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "y")));
   AcquireLock blind = Wanted("x", "b");
   blind.detect_deadlock = false;
-  EXPECT_TRUE(Is<LockQueued>(Do(b.Next(blind))));
+  EXPECT_TRUE(Is<LockQueued>(Execute(b.Next(blind))));
   EXPECT_TRUE(Is<LockQueued>(Lock(c, "c", "x"))) << "it waits for a cycle, and is none of it";
   EXPECT_TRUE(Is<LockQueued>(Lock(d, "d", "z")));
   EXPECT_EQ(Lock(a, "", "y").code, ReplyCode::kOk) << "without a name there are no cycles";
   AcquireLock nameless = Wanted("y", "");
   nameless.detect_deadlock = true;
-  EXPECT_EQ(Do(a.Next(nameless)).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(a.Next(AcquireAll{{{"y"}}, kWaitForever, "", "", true})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(nameless)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(AcquireAll{{{"y"}}, kWaitForever, "", "", true})).code,
+            ReplyCode::kInvalid);
   AcquireLock tried = Wanted("x", "b");
   tried.wait_ns = 0;
-  EXPECT_TRUE(Is<LockHeld>(Do(b.Next(tried)))) << "a try does not wait";
+  EXPECT_TRUE(Is<LockHeld>(Execute(b.Next(tried)))) << "a try does not wait";
 }
 
 TEST_F(DeadlocksTest, SameOwnerNameInAnotherSessionIsAnotherOwner) {
@@ -113,7 +116,7 @@ TEST_F(DeadlocksTest, SameOwnerNameInAnotherSessionIsAnotherOwner) {
 }
 
 TEST_F(DeadlocksTest, CycleThroughEarlierWaiterIsFound) {
-  Client a = Open(60), b = Open(60), c = Open(60), nobody = Open(60);
+  Client a = Open(60), b = Open(60), c = Open(60), unnamed = Open(60);
   Token(Lock(c, "c", "x"));
   Token(Lock(b, "b", "y"));
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "x")));
@@ -122,10 +125,10 @@ TEST_F(DeadlocksTest, CycleThroughEarlierWaiterIsFound) {
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
   // The cycle may also pass through an unnamed writer, behind which a reader waits.
   Start();
-  a = Open(60), b = Open(60), nobody = Open(60);
+  a = Open(60), b = Open(60), unnamed = Open(60);
   Token(Lock(a, "a", "x", LockMode::kShared));
   Token(Lock(b, "b", "y"));
-  EXPECT_TRUE(Is<LockQueued>(Lock(nobody, "", "x")));
+  EXPECT_TRUE(Is<LockQueued>(Lock(unnamed, "", "x")));
   EXPECT_TRUE(Is<LockQueued>(Lock(b, "b", "x", LockMode::kShared)));
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
   // The cycle is also found if a dead session's wait is still queued between a and b.
@@ -173,16 +176,16 @@ TEST_F(DeadlocksTest, SemaphoreClosesCycleOnlyIfTooFewPermitsRemain) {
   for (const bool enough : {true, false}) {
     Start();
     Client a = Open(60), b = Open(60), outside = Open(60);
-    Token(Take(a, "a", 1, 3));
-    Token(Take(outside, enough ? "" : "a2", 1, 3));
+    Token(AcquirePermits(a, "a", 1, 3));
+    Token(AcquirePermits(outside, enough ? "" : "a2", 1, 3));
     Token(Lock(b, "b", "y"));
     EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "y")));
     if (!enough) {
       // a2 holds one permit, and also waits for b.
       EXPECT_TRUE(Is<LockQueued>(Lock(outside, "a2", "y")));
     }
-    EXPECT_EQ(Cycle(Take(b, "b", 3, 3)).size(), 2u) << "it needs what a has";
-    const Reply two = Take(b, "b", 2, 3);
+    EXPECT_EQ(Cycle(AcquirePermits(b, "b", 3, 3)).size(), 2u) << "it needs what a has";
+    const Reply two = AcquirePermits(b, "b", 2, 3);
     if (enough) {
       EXPECT_TRUE(Is<LockQueued>(two)) << "who has no name may give its own back";
     } else {
@@ -248,7 +251,7 @@ TEST_F(DeadlocksTest, CycleThroughHolderIsFoundDespiteLongQueue) {
   AcquireLock shared = Wanted("x", "", LockMode::kShared);
   for (int i = 0; i < 10'000; ++i) {
     shared.owner = absl::StrCat("o", i);
-    EXPECT_TRUE(Is<LockQueued>(Do(crowd[i % 100].Next(shared))));
+    EXPECT_TRUE(Is<LockQueued>(Execute(crowd[i % 100].Next(shared))));
   }
   Client last = Open(60);
   EXPECT_TRUE(Is<LockQueued>(Lock(last, "l", "x")));
@@ -290,7 +293,7 @@ class Game {
     for (std::size_t i = 0; i < clients; ++i) {
       Client client;
       client.key = {7, i + 1};
-      const Reply opened = Do(client.Plain(OpenSession{3'600 * kSecond, ""}));
+      const Reply opened = Execute(client.Unsequenced(OpenSession{3'600 * kSecond, ""}));
       client.session = std::get<SessionOpened>(opened.result).session;
       clients_.push_back(client);
     }
@@ -304,7 +307,7 @@ class Game {
   using OwnerKey = std::pair<std::size_t, std::string>;
 
   Reply Ask(std::size_t client, const Operation& operation) {
-    Reply reply = Do(clients_[client].Next(operation));
+    Reply reply = Execute(clients_[client].Next(operation));
     if (std::holds_alternative<LockQueued>(reply.result)) {
       const Sequence sequence = clients_[client].last;
       asked_[{client, sequence}] = operation;
@@ -318,11 +321,11 @@ class Game {
   void Release(std::size_t client, const std::string& owner, const std::string& name,
                Revision token) {
     owners_[{client, owner}].holds.erase({name, token});
-    EXPECT_EQ(Do(clients_[client].Next(ReleaseLock{name, token})).code, ReplyCode::kOk);
+    EXPECT_EQ(Execute(clients_[client].Next(ReleaseLock{name, token})).code, ReplyCode::kOk);
   }
   // Lets unnamed owners and owners without waits release their locks, repeatedly. True if that ends
   // all waits.
-  bool EndsWell() {
+  bool AllWaitsEnd() {
     for (bool more = true; more;) {
       more = false;
       for (const auto& [key, owner] : std::map<OwnerKey, Owner>(owners_)) {
@@ -351,7 +354,7 @@ class Game {
       holds.insert({std::get<AcquireLock>(operation).name, token});
     }
   }
-  Reply Do(const Command& command) {
+  Reply Execute(const Command& command) {
     const Applied applied = machine_.Apply(0, {command});
     for (const SessionEvent& event : applied.events) {
       const auto* granted = std::get_if<LockGrantedEvent>(&event.body);
@@ -447,7 +450,7 @@ TEST(DeadlockGame, RefusesExactlyTheWaitsThatWouldNeverEnd) {
         Game copy(kClients);
         replay(copy);
         copy.Ask(client, operation);
-        ASSERT_FALSE(copy.EndsWell()) << "seed " << seed << ": " << reply.message;
+        ASSERT_FALSE(copy.AllWaitsEnd()) << "seed " << seed << ": " << reply.message;
         // The copy is discarded, because its extra wait used a revision and the refusal did not.
         const auto& cycle = std::get<Deadlock>(reply.result).cycle;
         ASSERT_FALSE(cycle.empty());
@@ -458,7 +461,7 @@ TEST(DeadlockGame, RefusesExactlyTheWaitsThatWouldNeverEnd) {
         ++queued;
         Game copy(kClients);
         replay(copy);
-        ASSERT_TRUE(copy.EndsWell()) << "seed " << seed << ", turn " << turn;
+        ASSERT_TRUE(copy.AllWaitsEnd()) << "seed " << seed << ", turn " << turn;
       } else {
         ASSERT_EQ(reply.code, ReplyCode::kConflict) << reply.message;
       }
@@ -495,15 +498,16 @@ class DeadlockBoundsTest : public DeadlocksTest {
     Token(Lock(c, "0", "0"));
     for (std::uint64_t i = 1; i <= chain; ++i) {
       const std::string owner = absl::StrCat(i);
-      Token(Take(c, owner, 1, total));
+      Token(AcquirePermits(c, owner, 1, total));
       Token(Lock(c, owner, owner));
-      Do(c.Next(AcquireLock{.name = absl::StrCat(i - 1), .wait_ns = kWaitForever, .owner = owner}));
+      Execute(c.Next(
+          AcquireLock{.name = absl::StrCat(i - 1), .wait_ns = kWaitForever, .owner = owner}));
     }
-    for (std::uint64_t i = 0; i < idle; ++i) Token(Take(c, "idle", 1, total));
-    Token(Take(c, "last", 1, total));
+    for (std::uint64_t i = 0; i < idle; ++i) Token(AcquirePermits(c, "idle", 1, total));
+    Token(AcquirePermits(c, "last", 1, total));
     Token(Lock(c, "me", "x"));
     Lock(c, "last", "x");
-    return Take(c, "me", total - spare, total);
+    return AcquirePermits(c, "me", total - spare, total);
   }
 };
 
@@ -527,8 +531,8 @@ TEST_F(DeadlockBoundsTest, BuildingWaitGraphTakesAtMost8192Steps) {
   Token(Lock(c, "reader", "x", LockMode::kShared));
   Token(Lock(c, "writer", "y"));
   const auto found = [&](const AcquireLock& first, const AcquireLock& second) {
-    Do(c.Next(first));
-    const ReplyCode code = Do(c.Next(second)).code;
+    Execute(c.Next(first));
+    const ReplyCode code = Execute(c.Next(second)).code;
     for (const Sequence wait : {c.last, c.last - 1}) Cancel(c, wait);
     return code == ReplyCode::kDeadlock;
   };
@@ -547,16 +551,16 @@ TEST_F(DeadlockBoundsTest, CycleIsFoundEvenIfOtherWaitsAreUnexplored) {
   for (int set = 0; set < 200; ++set) {
     AcquireAll all{.wait_ns = kWaitForever, .owner = "idle"};
     for (int i = 0; i < 63; ++i) all.locks.push_back({absl::StrCat(set, "/", i)});
-    Token(Do(c.Next(all)));
+    Token(Execute(c.Next(all)));
     all.owner = "other";
     all.locks.push_back({absl::StrCat(set)});
     Token(Lock(c, "me", absl::StrCat(set)));
-    Do(c.Next(all));
+    Execute(c.Next(all));
   }
   // The semaphore's queue uses up the steps for building the wait-for graph.
-  Token(Take(c, "me", 1, 1));
+  Token(AcquirePermits(c, "me", 1, 1));
   const AcquireLock permit{"s", kWaitForever, "", LockMode::kPermits, 1, 1, 0, "other"};
-  for (int i = 0; i < 150; ++i) Do(c.Next(permit));
+  for (int i = 0; i < 150; ++i) Execute(c.Next(permit));
   EXPECT_EQ(Shown(Lock(c, "me", "x")), "me:x other:0 ");
 }
 

@@ -11,18 +11,18 @@ class ElectionsTest : public MachineTest {
  protected:
   Reply Run(Client& client, const std::string& value = "", std::uint32_t priority = 0,
             std::int64_t wait_ns = kWaitForever, const std::string& name = "e") {
-    return Do(client.Next(Campaign{name, wait_ns, value, priority}));
+    return Execute(client.Next(Campaign{name, wait_ns, value, priority}));
   }
-  ElectionDescription See(Revision after = 0, const std::string& name = "e") const {
+  ElectionDescription Describe(Revision after = 0, const std::string& name = "e") const {
     return std::get<ElectionDescription>(machine.Query(GetElection{name, after}).result);
   }
   Reply Watch(Client& client, Revision after, ObjectKind kind = ObjectKind::kElection,
               const std::string& name = "e") {
-    return Do(client.Next(Observe{kind, name, after}));
+    return Execute(client.Next(Observe{kind, name, after}));
   }
   // The last entry's ChangedEvents for `client`.
   std::vector<ChangedEvent> Changes(const Client& client) const {
-    return Told<ChangedEvent>(client);
+    return EventsFor<ChangedEvent>(client);
   }
 };
 
@@ -34,12 +34,12 @@ TEST_F(ElectionsTest, FirstCandidateLeadsAndOthersQueueInOrder) {
   ASSERT_TRUE(Is<LockQueued>(third));
   EXPECT_EQ(std::get<LockQueued>(third.result).ahead, 1u);
   EXPECT_EQ(std::get<LockQueued>(third.result).holder.value, "10.0.0.1");
-  const ElectionDescription seen = See();
+  const ElectionDescription seen = Describe();
   EXPECT_EQ(seen.leader.token, first);
   ASSERT_EQ(seen.candidates.size(), 2u);
   EXPECT_EQ(seen.candidates[0].label, "b");
   EXPECT_EQ(seen.candidates[1].value, "10.0.0.3");
-  EXPECT_TRUE(Is<LockReleased>(Do(a.Next(Resign{"e", first}))));
+  EXPECT_TRUE(Is<LockReleased>(Execute(a.Next(Resign{"e", first}))));
   EXPECT_GT(Granted(b), first);
   EXPECT_EQ(Granted(c), 0u);
 }
@@ -49,8 +49,8 @@ TEST_F(ElectionsTest, ElectionAndLockWithSameNameAreIndependent) {
   const Revision term = Token(Run(a));
   const Revision token = Token(Acquire(b, "e"));
   EXPECT_NE(term, token);
-  EXPECT_EQ(Do(a.Next(ReleaseLock{"e", term})).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Do(b.Next(Resign{"e", token})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(a.Next(ReleaseLock{"e", term})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(b.Next(Resign{"e", token})).code, ReplyCode::kNotHeld);
   EXPECT_EQ(machine.lock_count(), 1u);
   EXPECT_EQ(machine.election_count(), 1u);
   EXPECT_EQ(std::get<LockList>(machine.Query(ListLocks{}).result).locks.size(), 1u);
@@ -62,7 +62,7 @@ TEST_F(ElectionsTest, LockThatIsOnlyObservedIsNotListed) {
   Client a = Open(60), b = Open(60);
   Observe watch{ObjectKind::kLock, "e", 0};
   watch.after = machine.revision();
-  EXPECT_TRUE(Is<Observing>(Do(a.Next(watch))));
+  EXPECT_TRUE(Is<Observing>(Execute(a.Next(watch))));
   EXPECT_TRUE(std::get<LockList>(machine.Query(ListLocks{}).result).locks.empty());
   const Revision token = Token(Acquire(b, "e"));
   EXPECT_EQ(std::get<LockList>(machine.Query(ListLocks{}).result).locks.size(), 1u);
@@ -79,14 +79,14 @@ TEST_F(ElectionsTest, HigherPriorityWinsOverEarlierArrival) {
   EXPECT_EQ(std::get<LockQueued>(second.result).ahead, 1u);
   EXPECT_EQ(std::get<LockQueued>(Run(mid, "", 5).result).ahead, 2u);
   std::vector<SessionId> order;
-  for (const Candidate& candidate : See().candidates) order.push_back(candidate.session);
+  for (const Candidate& candidate : Describe().candidates) order.push_back(candidate.session);
   EXPECT_EQ(order,
             (std::vector<SessionId>{high.session, high_too.session, mid.session, low.session}));
   Cancel(high_too, 1);
-  Do(leader.Next(Resign{"e", term}));
+  Execute(leader.Next(Resign{"e", term}));
   const Revision next = Granted(high);
   EXPECT_NE(next, 0u);
-  Do(high.Next(Resign{"e", next}));
+  Execute(high.Next(Resign{"e", next}));
   EXPECT_NE(Granted(mid), 0u);
   EXPECT_EQ(Run(low, "", kPriorityMax + 1).code, ReplyCode::kInvalid);
 }
@@ -94,36 +94,36 @@ TEST_F(ElectionsTest, HigherPriorityWinsOverEarlierArrival) {
 TEST_F(ElectionsTest, ProclaimNeedsTheTerm) {
   Client a = Open(60), b = Open(60);
   const Revision term = Token(Run(a, "old"));
-  EXPECT_TRUE(Is<Proclaimed>(Do(a.Next(Proclaim{"e", term, "new"}))));
-  EXPECT_EQ(See().leader.value, "new");
-  EXPECT_EQ(Do(a.Next(Proclaim{"e", term - 1, "x"})).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Do(b.Next(Proclaim{"e", term, "x"})).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Do(a.Next(Proclaim{"e", term, std::string(5000, 'x')})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(See().leader.value, "new");
+  EXPECT_TRUE(Is<Proclaimed>(Execute(a.Next(Proclaim{"e", term, "new"}))));
+  EXPECT_EQ(Describe().leader.value, "new");
+  EXPECT_EQ(Execute(a.Next(Proclaim{"e", term - 1, "x"})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(b.Next(Proclaim{"e", term, "x"})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(a.Next(Proclaim{"e", term, std::string(5000, 'x')})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Describe().leader.value, "new");
 }
 
 TEST_F(ElectionsTest, E2_ALateResignLeavesTheSuccessorAlone) {
   Client a = Open(60), b = Open(60);
   const Revision first = Token(Run(a));
   Run(b);
-  Do(a.Next(Resign{"e", first}));
+  Execute(a.Next(Resign{"e", first}));
   const Revision second = Granted(b);
-  EXPECT_EQ(Do(a.Next(Resign{"e", first})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(a.Next(Resign{"e", first})).code, ReplyCode::kNotHeld);
   // A resign with an earlier term also leaves the same session's later term alone.
   Run(a);
-  Do(b.Next(Resign{"e", second}));
+  Execute(b.Next(Resign{"e", second}));
   const Revision third = Granted(a);
-  EXPECT_EQ(Do(a.Next(Resign{"e", first})).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(See().leader.token, third);
+  EXPECT_EQ(Execute(a.Next(Resign{"e", first})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Describe().leader.token, third);
 }
 
 TEST_F(ElectionsTest, E4_ACampaignThatIsSentTwiceMakesOneLeader) {
   Client a = Open(60);
   const Command campaign = a.Next(Campaign{"e", kWaitForever, "v", 0});
-  const Revision term = Token(Do(campaign));
-  EXPECT_EQ(Token(Do(campaign)), term);
-  EXPECT_EQ(See().waiting, 0u);
-  EXPECT_EQ(See().changes.size(), 1u);
+  const Revision term = Token(Execute(campaign));
+  EXPECT_EQ(Token(Execute(campaign)), term);
+  EXPECT_EQ(Describe().waiting, 0u);
+  EXPECT_EQ(Describe().changes.size(), 1u);
 }
 
 // A candidate that never led gets only the end of its wait or session, or no event at all.
@@ -134,8 +134,8 @@ TEST_F(ElectionsTest, E5_CandidateThatNeverLedGetsNoLossEvent) {
   Run(cancelled);
   Run(dead);
   Cancel(cancelled, 1);
-  Pass(6);
-  Do(leader.Next(Resign{"e", term}));
+  Advance(6);
+  Execute(leader.Next(Resign{"e", term}));
   for (const Client* client : {&late, &cancelled, &dead}) {
     int ends = 0;
     for (const SessionEvent& event : events) {
@@ -146,7 +146,7 @@ TEST_F(ElectionsTest, E5_CandidateThatNeverLedGetsNoLossEvent) {
     }
     EXPECT_EQ(ends, client == &cancelled ? 0 : 1);
   }
-  for (const Change& change : See().changes) EXPECT_EQ(change.session, leader.session);
+  for (const Change& change : Describe().changes) EXPECT_EQ(change.session, leader.session);
 }
 
 TEST_F(ElectionsTest, HandOverMakesChosenCandidateLeader) {
@@ -154,20 +154,21 @@ TEST_F(ElectionsTest, HandOverMakesChosenCandidateLeader) {
   const Revision term = Token(Run(a));
   Run(b);
   Run(c);
-  const Candidate chosen = See().candidates.at(1);
-  EXPECT_EQ(Do(a.Next(HandOver{"e", term, d.session, 1})).code, ReplyCode::kAbsent);
-  EXPECT_EQ(Do(b.Next(HandOver{"e", term, c.session, 1})).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Do(a.Next(HandOver{"e", term, c.session, 9})).code, ReplyCode::kAbsent);
-  EXPECT_EQ(See().leader.token, term) << "a refusal changes nothing";
-  EXPECT_TRUE(Is<LockReleased>(Do(a.Next(HandOver{"e", term, chosen.session, chosen.campaign}))));
+  const Candidate chosen = Describe().candidates.at(1);
+  EXPECT_EQ(Execute(a.Next(HandOver{"e", term, d.session, 1})).code, ReplyCode::kAbsent);
+  EXPECT_EQ(Execute(b.Next(HandOver{"e", term, c.session, 1})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(a.Next(HandOver{"e", term, c.session, 9})).code, ReplyCode::kAbsent);
+  EXPECT_EQ(Describe().leader.token, term) << "a refusal changes nothing";
+  EXPECT_TRUE(
+      Is<LockReleased>(Execute(a.Next(HandOver{"e", term, chosen.session, chosen.campaign}))));
   EXPECT_NE(Granted(c), 0u);
-  EXPECT_EQ(See().leader.session, c.session);
-  const std::vector<Change> changes = See(term).changes;
+  EXPECT_EQ(Describe().leader.session, c.session);
+  const std::vector<Change> changes = Describe(term).changes;
   ASSERT_EQ(changes.size(), 2u);
   EXPECT_EQ(changes[0].kind, ChangeKind::kHandedOver);
   EXPECT_EQ(changes[0].token, term);
   EXPECT_EQ(changes[1].kind, ChangeKind::kGranted);
-  EXPECT_EQ(See().candidates.at(0).session, b.session);
+  EXPECT_EQ(Describe().candidates.at(0).session, b.session);
 }
 
 TEST_F(ElectionsTest, ADeadCandidateCannotBeChosen) {
@@ -175,7 +176,7 @@ TEST_F(ElectionsTest, ADeadCandidateCannotBeChosen) {
   const Revision term = Token(Run(a));
   Run(b);
   Close(b);
-  EXPECT_EQ(Do(a.Next(HandOver{"e", term, b.session, 1})).code, ReplyCode::kAbsent);
+  EXPECT_EQ(Execute(a.Next(HandOver{"e", term, b.session, 1})).code, ReplyCode::kAbsent);
 }
 
 TEST_F(ElectionsTest, AnObserverFollowsEveryChange) {
@@ -209,20 +210,20 @@ TEST_F(ElectionsTest, AnObserverFollowsEveryChange) {
   listen();
   const Revision term = Token(Run(leader, "one"));
   hear();
-  Do(leader.Next(Proclaim{"e", term, "two"}));
+  Execute(leader.Next(Proclaim{"e", term, "two"}));
   hear();
   Run(next);
   hear();
-  Do(leader.Next(Resign{"e", term}));
+  Execute(leader.Next(Resign{"e", term}));
   hear();
-  Pass(5);
+  Advance(5);
   hear();
   std::vector<ChangeKind> kinds;
   for (const Change& change : heard) kinds.push_back(change.kind);
   EXPECT_EQ(kinds, (std::vector<ChangeKind>{ChangeKind::kGranted, ChangeKind::kValue,
                                             ChangeKind::kReleased, ChangeKind::kGranted,
                                             ChangeKind::kLost}));
-  EXPECT_EQ(heard, See().changes);
+  EXPECT_EQ(heard, Describe().changes);
   EXPECT_EQ(heard[1].value, "two");
   EXPECT_EQ(heard[4].label, "next");
 }
@@ -233,34 +234,34 @@ TEST_F(ElectionsTest, ObserverBehindKeptHistoryGetsGap) {
   Start(genesis);
   Client leader = Open(60), observer = Open(60);
   const Revision term = Token(Run(leader, "0"));
-  for (int i = 1; i <= 10; ++i) Do(leader.Next(Proclaim{"e", term, std::to_string(i)}));
+  for (int i = 1; i <= 10; ++i) Execute(leader.Next(Proclaim{"e", term, std::to_string(i)}));
   Reply reply = Watch(observer, term);
   ASSERT_TRUE(Is<Observed>(reply));
   EXPECT_TRUE(std::get<Observed>(reply.result).gap);
   EXPECT_EQ(std::get<Observed>(reply.result).changes.size(), 4u);
   EXPECT_EQ(std::get<Observed>(reply.result).holder.value, "10");
-  const Revision third_last = See().changes[1].revision;
-  EXPECT_FALSE(See(third_last).gap);
-  EXPECT_EQ(See(third_last).changes.size(), 2u);
-  EXPECT_TRUE(See(1).gap);
+  const Revision third_last = Describe().changes[1].revision;
+  EXPECT_FALSE(Describe(third_last).gap);
+  EXPECT_EQ(Describe(third_last).changes.size(), 2u);
+  EXPECT_TRUE(Describe(1).gap);
 }
 
 TEST_F(ElectionsTest, ObserverOfEvictedIdleElectionGetsGap) {
   Client leader = Open(60), observer = Open(60);
   const Revision term = Token(Run(leader));
-  Do(leader.Next(Resign{"e", term}));
+  Execute(leader.Next(Resign{"e", term}));
   EXPECT_EQ(machine.election_count(), 0u);
   // An idle election keeps its history for observers that return.
-  EXPECT_EQ(See(term).changes.size(), 1u);
-  EXPECT_FALSE(See(term).gap);
+  EXPECT_EQ(Describe(term).changes.size(), 1u);
+  EXPECT_FALSE(Describe(term).gap);
   for (int i = 0; i < 1024; ++i) {
     const std::string name = "other" + std::to_string(i);
     leader.acknowledged_through = leader.last;
     const Revision other = Token(Run(leader, "", 0, 0, name));
-    Do(leader.Next(Resign{name, other}));
+    Execute(leader.Next(Resign{name, other}));
   }
   // After 1,024 other elections became idle, the history is gone.
-  EXPECT_TRUE(See(term).gap);
+  EXPECT_TRUE(Describe(term).gap);
   const Reply reply = Watch(observer, term);
   ASSERT_TRUE(Is<Observed>(reply));
   EXPECT_TRUE(std::get<Observed>(reply.result).gap);
@@ -309,18 +310,19 @@ TEST_F(ElectionsTest, T15_ManyObserversAreNotifiedOverSeveralEntries) {
   constexpr int kObservers = 200;
   for (int i = 0; i < kObservers; ++i) ASSERT_TRUE(Is<Observing>(Watch(observer, start)));
   Run(leader);
-  std::vector<ChangedEvent> told = Changes(observer);
-  EXPECT_GE(told.size(), 1u);
-  EXPECT_LE(told.size(), 32u);
+  std::vector<ChangedEvent> received = Changes(observer);
+  EXPECT_GE(received.size(), 1u);
+  EXPECT_LE(received.size(), 32u);
   while (machine.HasBacklog()) {
-    Pass(0);
+    Advance(0);
     const std::vector<ChangedEvent> more = Changes(observer);
     EXPECT_LE(more.size(), 10u);
     EXPECT_FALSE(more.empty());
-    told.insert(told.end(), more.begin(), more.end());
+    received.insert(received.end(), more.begin(), more.end());
   }
-  ASSERT_EQ(told.size(), static_cast<std::size_t>(kObservers));
-  for (std::size_t i = 1; i < told.size(); ++i) EXPECT_LT(told[i - 1].observe, told[i].observe);
+  ASSERT_EQ(received.size(), static_cast<std::size_t>(kObservers));
+  for (std::size_t i = 1; i < received.size(); ++i)
+    EXPECT_LT(received[i - 1].observe, received[i].observe);
 }
 
 // Two cases: a thousand observers of one long value, and one observer of a thousand elections.
@@ -340,7 +342,7 @@ TEST_F(ElectionsTest, ChangeEventsAreEmptyAboveSizeLimit) {
         EXPECT_EQ(event.name, "");
       }
     };
-    for (add(); machine.HasBacklog(); add()) Pass(0);
+    for (add(); machine.HasBacklog(); add()) Advance(0);
     return bytes;
   };
   const Revision start = Watch(observer, 0).revision;
@@ -388,17 +390,17 @@ TEST_F(ElectionsTest, TablesAreBounded) {
   EXPECT_EQ(Run(b, "", 0, kWaitForever, "e1").code, ReplyCode::kLimit);
   EXPECT_TRUE(Is<Observing>(Watch(b, machine.revision(), ObjectKind::kElection, "e2")));
   EXPECT_EQ(Watch(b, machine.revision(), ObjectKind::kElection, "e2").code, ReplyCode::kLimit);
-  Do(a.Next(Resign{"e1", term}));
+  Execute(a.Next(Resign{"e1", term}));
   EXPECT_EQ(Run(a, "", 0, 0, "e3").code, ReplyCode::kLimit) << "e1 has another leader";
 }
 
 TEST_F(ElectionsTest, HandOverToObserverOrUnknownSessionIsRefused) {
   Client a = Open(), b = Open();
-  const Revision term = Token(Do(a.Next(Campaign{"e"})));
-  ASSERT_TRUE(Is<Observing>(Do(b.Next(Observe{ObjectKind::kElection, "e", term}))));
-  EXPECT_EQ(Do(a.Next(HandOver{"e", term, b.session, b.last})).code, ReplyCode::kAbsent);
-  EXPECT_EQ(Do(a.Next(HandOver{"e", term, 999, 1})).code, ReplyCode::kAbsent);
-  EXPECT_TRUE(Is<LockReleased>(Do(a.Next(Resign{"e", term}))));
+  const Revision term = Token(Execute(a.Next(Campaign{"e"})));
+  ASSERT_TRUE(Is<Observing>(Execute(b.Next(Observe{ObjectKind::kElection, "e", term}))));
+  EXPECT_EQ(Execute(a.Next(HandOver{"e", term, b.session, b.last})).code, ReplyCode::kAbsent);
+  EXPECT_EQ(Execute(a.Next(HandOver{"e", term, 999, 1})).code, ReplyCode::kAbsent);
+  EXPECT_TRUE(Is<LockReleased>(Execute(a.Next(Resign{"e", term}))));
 }
 
 }  // namespace

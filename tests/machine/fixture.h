@@ -36,7 +36,7 @@ struct Client {
     return command;
   }
   Command Next(Operation operation) { return Make(std::move(operation), ++last); }
-  Command Plain(Operation operation) const { return Make(std::move(operation), 0); }
+  Command Unsequenced(Operation operation) const { return Make(std::move(operation), 0); }
 };
 
 class MachineTest : public ::testing::Test {
@@ -57,9 +57,9 @@ class MachineTest : public ::testing::Test {
     for (SessionEvent& event : applied.events) events.push_back(std::move(event));
     return std::move(applied.replies);
   }
-  Reply Do(const Command& command) { return Apply({command}).at(0); }
+  Reply Execute(const Command& command) { return Apply({command}).at(0); }
   // Advances the time by `seconds`, and applies an empty entry.
-  void Pass(double seconds) {
+  void Advance(double seconds) {
     now += static_cast<std::int64_t>(seconds * static_cast<double>(kSecond));
     Apply({});
   }
@@ -67,22 +67,24 @@ class MachineTest : public ::testing::Test {
   Client Open(double ttl_seconds = 10, std::string label = "host:1") {
     Client client;
     client.key = {7, ++keys};
-    client.session = Session(Do(client.Plain(
+    client.session = Session(Execute(client.Unsequenced(
         OpenSession{static_cast<std::int64_t>(ttl_seconds * kSecond), std::move(label)})));
     return client;
   }
   Reply Acquire(Client& client, const std::string& name, std::int64_t wait_ns = 0,
                 const std::string& value = "") {
-    return Do(client.Next(AcquireLock{name, wait_ns, value}));
+    return Execute(client.Next(AcquireLock{name, wait_ns, value}));
   }
   Reply Release(Client& client, const std::string& name, Revision token) {
-    return Do(client.Next(ReleaseLock{name, token}));
+    return Execute(client.Next(ReleaseLock{name, token}));
   }
-  Reply Cancel(Client& client, Sequence acquire) { return Do(client.Next(CancelWait{acquire})); }
+  Reply Cancel(Client& client, Sequence acquire) {
+    return Execute(client.Next(CancelWait{acquire}));
+  }
   Reply Renew(const Client& client, std::uint64_t attempt = 1) {
-    return Do(client.Plain(RenewSession{attempt}));
+    return Execute(client.Unsequenced(RenewSession{attempt}));
   }
-  Reply Close(const Client& client) { return Do(client.Plain(CloseSession{})); }
+  Reply Close(const Client& client) { return Execute(client.Unsequenced(CloseSession{})); }
 
   static SessionId Session(const Reply& reply) {
     EXPECT_TRUE(Is<SessionOpened>(reply)) << reply.message;
@@ -99,31 +101,31 @@ class MachineTest : public ::testing::Test {
 
   // The last entry's events of type T for `client`.
   template <typename T>
-  std::vector<T> Told(const Client& client) const {
-    std::vector<T> told;
+  std::vector<T> EventsFor(const Client& client) const {
+    std::vector<T> received;
     for (const SessionEvent& event : last_events) {
       if (event.session != client.session) continue;
-      if (const T* body = std::get_if<T>(&event.body)) told.push_back(*body);
+      if (const T* body = std::get_if<T>(&event.body)) received.push_back(*body);
     }
-    return told;
+    return received;
   }
   // The token of the last entry's LockGrantedEvent for `client`; 0 if there is none.
   Revision Granted(const Client& client) const {
-    const std::vector<LockGrantedEvent> told = Told<LockGrantedEvent>(client);
-    EXPECT_LE(told.size(), 1u);
-    return told.empty() ? 0 : told[0].token;
+    const std::vector<LockGrantedEvent> received = EventsFor<LockGrantedEvent>(client);
+    EXPECT_LE(received.size(), 1u);
+    return received.empty() ? 0 : received[0].token;
   }
   static Revision Attempt(const Reply& reply) {
     EXPECT_TRUE(Is<AttemptStarted>(reply)) << reply.message;
     return Is<AttemptStarted>(reply) ? std::get<AttemptStarted>(reply.result).token : 0;
   }
   // The last entry's AttemptStartedEvent for `client`. Its token is 0 if there is none.
-  AttemptStartedEvent Begun(const Client& client) const {
-    const std::vector<AttemptStartedEvent> told = Told<AttemptStartedEvent>(client);
-    EXPECT_LE(told.size(), 1u);
-    return told.empty() ? AttemptStartedEvent{} : told[0];
+  AttemptStartedEvent StartedEvent(const Client& client) const {
+    const std::vector<AttemptStartedEvent> received = EventsFor<AttemptStartedEvent>(client);
+    EXPECT_LE(received.size(), 1u);
+    return received.empty() ? AttemptStartedEvent{} : received[0];
   }
-  LockDescription Look(const std::string& name) const {
+  LockDescription GetLockState(const std::string& name) const {
     return std::get<LockDescription>(machine.Query(GetLock{name}).result);
   }
 

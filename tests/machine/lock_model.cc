@@ -102,7 +102,7 @@ void LockModel::Grant(Request& request) {
   request.waiting = false;
   for (Part& part : request.parts) {
     if (Request* late = Holder(part.name, LockMode::kExclusive)) {
-      Overtake(records[late->begin->key]);
+      EndOverdueAttempt(records[late->begin->key]);
     }
     if (part.mode == LockMode::kPermits) {
       std::set<std::uint64_t> taken;
@@ -130,7 +130,7 @@ void LockModel::Drop(Request& request, Part& part, bool uncleanly) {
   if (request.begin) EndAttempt(records[request.begin->key]);
 }
 
-void LockModel::Forget() {
+void LockModel::Prune() {
   std::erase_if(requests, [](const Request& request) {
     return !request.waiting && std::none_of(request.parts.begin(), request.parts.end(),
                                             [](const Part& part) { return part.held; });
@@ -142,7 +142,7 @@ void LockModel::Forget() {
 
 // True if the first waiter was granted, or its wait ended because its key is unavailable.
 bool LockModel::SettleLock(const std::string& name) {
-  Forget();
+  Prune();
   for (auto it = requests.begin(); it != requests.end(); ++it) {
     const bool wants_it = std::any_of(it->parts.begin(), it->parts.end(),
                                       [&](const Part& part) { return part.name == name; });
@@ -151,7 +151,7 @@ bool LockModel::SettleLock(const std::string& name) {
     const Request request = *it;
     if (!request.begin) {
       Grant(*it);
-    } else if (ChanceOf(*request.begin) == Chance::kFree) {
+    } else if (KeyStateOf(*request.begin) == KeyState::kFree) {
       Grant(*it);
       Begin begin = *request.begin;
       // Another waiter may have asked for a longer retention.
@@ -160,10 +160,10 @@ bool LockModel::SettleLock(const std::string& name) {
         begin.retention_ns = std::max(begin.retention_ns, record->second.retention);
       }
       const std::string started = Start(request.client, request.sequence, begin);
-      told.insert(absl::StrCat(request.client, " ", request.sequence, " ", request.begin->key, " ",
-                               started));
+      event_texts.insert(absl::StrCat(request.client, " ", request.sequence, " ",
+                                      request.begin->key, " ", started));
     } else {
-      told.insert(
+      event_texts.insert(
           absl::StrCat("outcome ", request.client, " ", request.sequence, " ", request.begin->key));
       requests.erase(it);
     }
@@ -186,7 +186,7 @@ void LockModel::Settle(const std::vector<std::string>& names) {
     for (const std::string& name : all) more = SettleLock(name) || more;
     for (const auto& [key, record] : records) more = SettleKey(key) || more;
   }
-  Forget();
+  Prune();
 }
 
 // ---- Commands
@@ -256,12 +256,12 @@ std::string LockModel::Break(const std::string& name, Revision token) {
   Part* const part = Held(std::nullopt, name, token, &of);
   const auto record = records.find(name);
   if (part != nullptr) {
-    told.insert(absl::StrCat("lost ", of->client, " ", of->sequence));
+    event_texts.insert(absl::StrCat("lost ", of->client, " ", of->sequence));
     Drop(*of, *part, /*uncleanly=*/true);
   } else if (record != records.end() && record->second.attempt &&
              record->second.attempt->token == token) {
     const Attempt& attempt = *record->second.attempt;
-    told.insert(absl::StrCat("lost ", attempt.client, " ", attempt.sequence));
+    event_texts.insert(absl::StrCat("lost ", attempt.client, " ", attempt.sequence));
     EndAttempt(record->second);
   } else {
     return "absent";
@@ -348,7 +348,7 @@ std::int64_t LockModel::NextDue() const {
 }
 
 // The caller stops at every due time, and at most one timer is due at each.
-void LockModel::PassTo(std::int64_t time) {
+void LockModel::AdvanceTo(std::int64_t time) {
   now = time;
   const auto ends = std::find_if(dues.begin(), dues.end(),
                                  [time](const auto& due) { return due.second <= time; });
@@ -357,7 +357,7 @@ void LockModel::PassTo(std::int64_t time) {
   std::erase_if(delays, [time](const auto& delay) { return delay.second <= time; });
   std::erase_if(requests, [&](const Request& request) {
     if (!request.waiting || request.deadline > time) return false;
-    told.insert(absl::StrCat("over ", request.client, " ", request.sequence));
+    event_texts.insert(absl::StrCat("over ", request.client, " ", request.sequence));
     for (const Part& part : request.parts) names.push_back(part.name);
     return true;
   });
@@ -366,7 +366,7 @@ void LockModel::PassTo(std::int64_t time) {
     for (auto* waits : {&record.queue, &record.awaiting}) {
       waits->remove_if([&](const KeyWait& wait) {
         if (wait.deadline > time) return false;
-        told.insert(absl::StrCat("over ", wait.client, " ", wait.sequence));
+        event_texts.insert(absl::StrCat("over ", wait.client, " ", wait.sequence));
         return true;
       });
     }
@@ -385,7 +385,7 @@ void LockModel::PassTo(std::int64_t time) {
   Settle(names);
 }
 
-void LockModel::Take(std::size_t client, Sequence sequence, Revision token) {
+void LockModel::SetToken(std::size_t client, Sequence sequence, Revision token) {
   for (Request& request : requests) {
     if (request.client == client && request.sequence == sequence) request.token = token;
   }

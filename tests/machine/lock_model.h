@@ -76,7 +76,7 @@ class LockModel {
   std::map<std::size_t, std::int64_t> dues;    // when each client's session expires
   // The grants and other events of the last step.
   std::vector<Granted> granted;
-  std::set<std::string> told;
+  std::set<std::string> event_texts;
 
   // The first request that holds `name` in `mode`, or in any mode if `mode` is absent.
   Request* Holder(const std::string& name, std::optional<LockMode> mode);
@@ -97,15 +97,15 @@ class LockModel {
   std::string Cancel(std::size_t client, Sequence sequence);
   std::string Ask(std::size_t client, Sequence sequence, const Begin& begin);
   std::string Store(std::size_t client, const Checkpoint& checkpoint);
-  std::string Lengthen(std::size_t client, const Extend& extend);
+  std::string RunExtend(std::size_t client, const Extend& extend);
   std::string Finish(std::size_t client, const FinishAttempt& finish);
   std::string Await(std::size_t client, Sequence sequence, const AwaitOperation& await);
   std::string Remove(const std::string& key);
 
   void End(std::size_t client, bool expired);
-  void PassTo(std::int64_t time);
+  void AdvanceTo(std::int64_t time);
   // Records the token that the real machine gave to that request.
-  void Take(std::size_t client, Sequence sequence, Revision token);
+  void SetToken(std::size_t client, Sequence sequence, Revision token);
 
  private:
   // ---- Locks
@@ -120,15 +120,15 @@ class LockModel {
   void Drop(Request& request, Part& part, bool uncleanly);
 
   // ---- Attempts
-  enum class Chance { kFree, kDone, kMismatch, kElsewhere };
-  Chance ChanceOf(const Begin& begin);
+  enum class KeyState { kFree, kDone, kMismatch, kConflict };
+  KeyState KeyStateOf(const Begin& begin);
   // Starts an attempt. If the Begin names a lock, that lock must be granted already.
   std::string Start(std::size_t client, Sequence sequence, const Begin& begin);
   std::string Start(const std::string& key, const KeyWait& wait);
-  void StartAnew(Record& record, Attempt attempt);
+  void StartAttempt(Record& record, Attempt attempt);
   // Also releases the lock that is held with the attempt.
   void EndAttempt(Record& record);
-  void Overtake(Record& record);
+  void EndOverdueAttempt(Record& record);
   Record* Attempted(std::size_t client, const std::string& key, Revision token);
   std::string Progress(const Record* record) const;
   std::string ProgressUnder(const std::string& lock);
@@ -142,7 +142,7 @@ class LockModel {
   void Settle(const std::vector<std::string>& names);
   bool SettleLock(const std::string& name);
   bool SettleKey(const std::string& key);
-  void Forget();
+  void Prune();
 };
 
 }  // namespace tenure::machine

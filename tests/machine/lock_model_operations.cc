@@ -10,24 +10,24 @@ namespace tenure::machine {
 
 // ---- Whether an attempt may start
 
-LockModel::Chance LockModel::ChanceOf(const Begin& begin) {
+LockModel::KeyState LockModel::KeyStateOf(const Begin& begin) {
   const auto it = records.find(begin.key);
-  if (it == records.end()) return Chance::kFree;
+  if (it == records.end()) return KeyState::kFree;
   const Record& record = it->second;
-  if (record.fingerprint != begin.fingerprint) return Chance::kMismatch;
-  if (record.done) return Chance::kDone;
-  if (!record.attempt) return Chance::kFree;
+  if (record.fingerprint != begin.fingerprint) return KeyState::kMismatch;
+  if (record.done) return KeyState::kDone;
+  if (!record.attempt) return KeyState::kFree;
   // If the running attempt holds the same lock, that lock already makes the new Begin wait.
-  if (record.attempt->lock == begin.lock) return Chance::kFree;
+  if (record.attempt->lock == begin.lock) return KeyState::kFree;
   // An overdue attempt without a lock can be taken over with any lock.
-  if (record.attempt->lock.empty() && Overdue(record)) return Chance::kFree;
-  return Chance::kElsewhere;
+  if (record.attempt->lock.empty() && Overdue(record)) return KeyState::kFree;
+  return KeyState::kConflict;
 }
 
 // ---- Steps
 
-void LockModel::StartAnew(Record& record, Attempt attempt) {
-  Overtake(record);
+void LockModel::StartAttempt(Record& record, Attempt attempt) {
+  EndOverdueAttempt(record);
   ++record.attempts;
   record.expires = kWaitForever;
   record.attempt = std::move(attempt);
@@ -37,21 +37,21 @@ std::string LockModel::Start(std::size_t client, Sequence sequence, const Begin&
   Record& record = records[begin.key];
   record.fingerprint = begin.fingerprint;
   record.retention = begin.retention_ns;
-  StartAnew(record, {client, sequence, begin.lock, begin.deadline_ns, After(begin.deadline_ns)});
+  StartAttempt(record, {client, sequence, begin.lock, begin.deadline_ns, After(begin.deadline_ns)});
   return absl::StrCat("started ", record.attempts, " ", record.point);
 }
 
 std::string LockModel::Start(const std::string& key, const KeyWait& wait) {
   Record& record = records[key];
-  StartAnew(record,
-            {wait.client, wait.sequence, "", wait.attempt_lasts, After(wait.attempt_lasts)});
+  StartAttempt(record,
+               {wait.client, wait.sequence, "", wait.attempt_lasts, After(wait.attempt_lasts)});
   return absl::StrCat("started ", record.attempts, " ", record.point);
 }
 
 // Ends an overdue attempt, and notifies its session of the loss.
-void LockModel::Overtake(Record& record) {
+void LockModel::EndOverdueAttempt(Record& record) {
   if (!record.attempt) return;
-  told.insert(absl::StrCat("lost ", record.attempt->client, " ", record.attempt->sequence));
+  event_texts.insert(absl::StrCat("lost ", record.attempt->client, " ", record.attempt->sequence));
   EndAttempt(record);
 }
 
@@ -72,7 +72,8 @@ bool LockModel::SettleKey(const std::string& key) {
   if (record.done || record.queue.empty() || taken) return false;
   const KeyWait next = record.queue.front();
   record.queue.pop_front();
-  told.insert(absl::StrCat(next.client, " ", next.sequence, " ", key, " ", Start(key, next)));
+  event_texts.insert(
+      absl::StrCat(next.client, " ", next.sequence, " ", key, " ", Start(key, next)));
   return true;
 }
 
@@ -90,14 +91,14 @@ std::string LockModel::Ask(std::size_t client, Sequence sequence, const Begin& b
   const auto it = records.find(begin.key);
   Record* record = it == records.end() ? nullptr : &it->second;
   if (!begin.lock.empty()) {
-    switch (ChanceOf(begin)) {
-      case Chance::kFree:
+    switch (KeyStateOf(begin)) {
+      case KeyState::kFree:
         break;
-      case Chance::kDone:
+      case KeyState::kDone:
         return Outcome(*record);
-      case Chance::kMismatch:
+      case KeyState::kMismatch:
         return "mismatch";
-      case Chance::kElsewhere:
+      case KeyState::kConflict:
         return "conflict";
     }
     Request request{client, sequence, {{begin.lock, LockMode::kExclusive}}, 0, 0, 0, ""};
@@ -144,7 +145,7 @@ std::string LockModel::Store(std::size_t client, const Checkpoint& checkpoint) {
   return absl::StrCat("extended ", record->attempt->lasts);
 }
 
-std::string LockModel::Lengthen(std::size_t client, const Extend& extend) {
+std::string LockModel::RunExtend(std::size_t client, const Extend& extend) {
   Record* record = Attempted(client, extend.key, extend.token);
   if (record == nullptr) return "not held";
   record->attempt->lasts = extend.deadline_ns;
@@ -162,7 +163,8 @@ std::string LockModel::Finish(std::size_t client, const FinishAttempt& finish) {
     record->response = finish.response;
     for (auto* waits : {&record->queue, &record->awaiting}) {
       for (const KeyWait& wait : *waits) {
-        told.insert(absl::StrCat("outcome ", wait.client, " ", wait.sequence, " ", finish.key));
+        event_texts.insert(
+            absl::StrCat("outcome ", wait.client, " ", wait.sequence, " ", finish.key));
       }
       waits->clear();
     }
@@ -187,7 +189,7 @@ std::string LockModel::Remove(const std::string& key) {
   Record& record = it->second;
   const bool running = record.attempt && !Overdue(record);
   if (running || !record.queue.empty() || !record.awaiting.empty()) return "conflict";
-  Overtake(record);
+  EndOverdueAttempt(record);
   records.erase(it);
   Settle({});
   return "removed";

@@ -42,7 +42,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
   // A random duration of up to `ms` milliseconds. A unique offset keeps two timers from being due
   // at the same time.
   std::int64_t Soon(std::uint64_t ms) {
-    return static_cast<std::int64_t>(1 + Below(ms)) * kMs + ++odd_;
+    return static_cast<std::int64_t>(1 + Below(ms)) * kMs + ++offset_ns_;
   }
 
   Client Opened(std::size_t i) {
@@ -60,18 +60,18 @@ class LockModelTest : public ::testing::TestWithParam<int> {
   Reply Apply(const Command& command) {
     Applied applied = machine_.Apply(model_.now, {command});
     events_ = std::move(applied.events);
-    ApplyTheRest();
+    FinishCleanUp();
     return std::move(applied.replies[0]);
   }
   // Applies empty entries until clean-up is finished.
-  void ApplyTheRest() {
+  void FinishCleanUp() {
     while (machine_.HasBacklog()) {
       for (SessionEvent& event : machine_.Apply(model_.now, {}).events) {
         events_.push_back(std::move(event));
       }
     }
   }
-  Reply Do(std::size_t client, Operation operation) {
+  Reply Execute(std::size_t client, Operation operation) {
     Command command;
     command.session = clients_[client].session;
     command.key = clients_[client].key;
@@ -82,23 +82,23 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     return Apply(command);
   }
   // Advances the time, and stops at each due timer.
-  void Pass(std::int64_t ns) {
+  void Advance(std::int64_t ns) {
     const std::int64_t end = model_.now + ns;
-    while (!HasFatalFailure() && model_.NextDue() <= end) PassTo(model_.NextDue());
-    if (!HasFatalFailure()) PassTo(end);
+    while (!HasFatalFailure() && model_.NextDue() <= end) AdvanceTo(model_.NextDue());
+    if (!HasFatalFailure()) AdvanceTo(end);
   }
-  void PassTo(std::int64_t time) {
+  void AdvanceTo(std::int64_t time) {
     events_ = machine_.Apply(time, {}).events;
     std::vector<std::size_t> ended;
     for (const auto& [client, due] : model_.dues) {
       if (due <= time) ended.push_back(client);
     }
-    model_.PassTo(time);
-    ApplyTheRest();
+    model_.AdvanceTo(time);
+    FinishCleanUp();
     CompareEvents();
     for (const std::size_t client : ended) {
       if (!HasFatalFailure()) clients_[client] = Opened(client);
-      ++shown_["expired"];
+      ++reply_counts_["expired"];
     }
   }
 
@@ -108,18 +108,18 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     }
     return clients_.size();
   }
-  void TakeToken(std::size_t client, Sequence sequence, Revision token) {
+  void RecordToken(std::size_t client, Sequence sequence, Revision token) {
     ASSERT_GT(token, last_token_);
     last_token_ = token;
-    model_.Take(client, sequence, token);
+    model_.SetToken(client, sequence, token);
   }
   // Checks one grant of the machine: its token is new, and its fences and seats match the model.
-  void TakeGrant(std::size_t client, Sequence sequence, const LockGranted& grant) {
+  void CheckGrant(std::size_t client, Sequence sequence, const LockGranted& grant) {
     const auto expected = std::find_if(
         model_.granted.begin(), model_.granted.end(),
         [&](const auto& each) { return each.client == client && each.sequence == sequence; });
     ASSERT_NE(expected, model_.granted.end()) << client << " is granted " << sequence;
-    TakeToken(client, sequence, grant.token);
+    RecordToken(client, sequence, grant.token);
     for (std::size_t i = 0; i < expected->shared.size(); ++i) {
       const std::string& name = expected->shared[i];
       if (!name.empty()) model_.first.emplace(name, grant.token);
@@ -138,29 +138,30 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     ++grants_;
   }
   void CompareEvents() {
-    std::set<std::string> told;
+    std::set<std::string> event_texts;
     for (const SessionEvent& event : events_) {
       const std::size_t client = ClientOf(event.session);
       if (const auto* grant = std::get_if<LockGrantedEvent>(&event.body)) {
-        TakeGrant(client, grant->acquire,
-                  {grant->token, grant->fence, grant->seat, 1, grant->fences, grant->seats});
+        CheckGrant(client, grant->acquire,
+                   {grant->token, grant->fence, grant->seat, 1, grant->fences, grant->seats});
       } else if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {
-        told.insert(absl::StrCat("lost ", client, " ", lost->acquire));
+        event_texts.insert(absl::StrCat("lost ", client, " ", lost->acquire));
       } else if (const auto* over = std::get_if<WaitEndedEvent>(&event.body)) {
-        told.insert(absl::StrCat("over ", client, " ", over->acquire));
+        event_texts.insert(absl::StrCat("over ", client, " ", over->acquire));
       } else if (const auto* outcome = std::get_if<OperationEndedEvent>(&event.body)) {
-        told.insert(absl::StrCat("outcome ", client, " ", outcome->begin, " ", outcome->key));
+        event_texts.insert(
+            absl::StrCat("outcome ", client, " ", outcome->begin, " ", outcome->key));
       } else if (const auto* start = std::get_if<AttemptStartedEvent>(&event.body)) {
-        told.insert(absl::StrCat(client, " ", start->begin, " ", start->key, " started ",
-                                 start->attempts, " ", start->point));
-        TakeToken(client, start->begin, start->token);
+        event_texts.insert(absl::StrCat(client, " ", start->begin, " ", start->key, " started ",
+                                        start->attempts, " ", start->point));
+        RecordToken(client, start->begin, start->token);
         attempts_.push_back({start->key, start->token, client});
       }
       if (HasFatalFailure()) return;
     }
-    ASSERT_EQ(told, model_.told);
+    ASSERT_EQ(event_texts, model_.event_texts);
     ASSERT_TRUE(model_.granted.empty()) << "the model granted more";
-    model_.told.clear();
+    model_.event_texts.clear();
     for (const std::string& name : Names()) {
       const auto seen = std::get<LockDescription>(machine_.Query(GetLock{name}).result);
       ASSERT_EQ(seen.waiting, model_.Waiting(name)) << name;
@@ -251,11 +252,11 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     return "something else";
   }
   void Compare(std::size_t client, const Reply& reply, const std::string& expected,
-               bool takes = false) {
+               bool acquires = false) {
     ASSERT_EQ(Show(reply), expected);
-    ++shown_[expected.substr(0, expected.find(' '))];
-    if (takes && expected == "granted") {
-      TakeGrant(client, clients_[client].last, std::get<LockGranted>(reply.result));
+    ++reply_counts_[expected.substr(0, expected.find(' '))];
+    if (acquires && expected == "granted") {
+      CheckGrant(client, clients_[client].last, std::get<LockGranted>(reply.result));
     }
     if (!HasFatalFailure()) CompareEvents();
   }
@@ -274,7 +275,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
       acquire.reentrant = !acquire.owner.empty() && Chance(70);
       if (acquire.mode == LockMode::kExclusive && Chance(50)) acquire.delay_ns = Soon(800);
     }
-    const Reply reply = Do(client, acquire);
+    const Reply reply = Execute(client, acquire);
     const bool forever = acquire.wait_ns == kWaitForever;
     const std::string expected =
         model_.Acquire({client,
@@ -286,7 +287,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
                         acquire.owner,
                         forever ? kWaitForever : model_.now + acquire.wait_ns},
                        acquire.wait_ns, acquire.reentrant);
-    Compare(client, reply, expected, /*takes=*/true);
+    Compare(client, reply, expected, /*acquires=*/true);
   }
   void AskForAll(std::size_t client) {
     AcquireAll all{{}, 0, "", Chance(50) ? "o" : ""};
@@ -301,15 +302,15 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     if (parts.empty()) return;
     const auto exclusive = [](const auto& part) { return part.mode == LockMode::kExclusive; };
     if (Chance(50) && std::any_of(parts.begin(), parts.end(), exclusive)) all.delay_ns = Soon(800);
-    const Reply reply = Do(client, all);
+    const Reply reply = Execute(client, all);
     const bool forever = all.wait_ns == kWaitForever;
     const std::string expected =
         model_.Acquire({client, clients_[client].last, parts, 0, 0, all.delay_ns, all.owner,
                         forever ? kWaitForever : model_.now + all.wait_ns},
                        all.wait_ns, false);
-    Compare(client, reply, expected, /*takes=*/true);
+    Compare(client, reply, expected, /*acquires=*/true);
   }
-  void GiveBack(std::size_t client) {
+  void ReleaseOrChangeHold(std::size_t client) {
     // Picks a hold of this client, or rarely of another client, whose release is refused.
     std::vector<std::pair<std::string, Revision>> held;
     for (const LockModel::Request& request : model_.requests) {
@@ -323,13 +324,13 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     const auto [name, token] = held[Below(held.size())];
     switch (Below(8)) {
       case 0:
-        return Compare(client, Do(client, Downgrade{name, token}),
+        return Compare(client, Execute(client, Downgrade{name, token}),
                        model_.Downgrade(client, name, token));
       case 1:
-        return Compare(client, Do(client, BreakLock{ObjectKind::kLock, "", name, token, ""}),
+        return Compare(client, Execute(client, BreakLock{ObjectKind::kLock, "", name, token, ""}),
                        model_.Break(name, token));
       default:
-        return Compare(client, Do(client, ReleaseLock{name, token}),
+        return Compare(client, Execute(client, ReleaseLock{name, token}),
                        model_.Release(client, name, token));
     }
   }
@@ -341,44 +342,44 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     if (!Chance(40)) begin.wait_ns = Chance(50) ? kWaitForever : Soon(3000);
     // All attempts on a key should name the same lock. Most of these do.
     if (!Chance(25)) begin.lock = Names()[Chance(80) ? key : Below(5)];
-    const Reply reply = Do(client, begin);
+    const Reply reply = Execute(client, begin);
     const std::string expected = model_.Ask(client, clients_[client].last, begin);
     if (const auto* started = std::get_if<AttemptStarted>(&reply.result)) {
-      TakeToken(client, clients_[client].last, started->token);
+      RecordToken(client, clients_[client].last, started->token);
       attempts_.push_back({begin.key, started->token, client});
     }
     Compare(client, reply, expected);
   }
   // Continues a recent attempt: usually this client's last, and rarely another client's.
-  void GoOn(std::size_t client) {
+  void ContinueAttempt(std::size_t client) {
     for (std::size_t i = attempts_.size(), past = 0; i-- > 0 && past < 20; ++past) {
       const auto& [key, token, whose] = attempts_[i];
       if (whose != client ? !Chance(2) : Chance(10)) continue;
       switch (Below(8)) {
         case 0: {
           const Checkpoint checkpoint{"", key, token, absl::StrCat("p", Below(9))};
-          return Compare(client, Do(client, checkpoint), model_.Store(client, checkpoint));
+          return Compare(client, Execute(client, checkpoint), model_.Store(client, checkpoint));
         }
         case 1: {
           const Extend extend{"", key, token, Chance(20) ? kWaitForever : Soon(1500)};
-          return Compare(client, Do(client, extend), model_.Lengthen(client, extend));
+          return Compare(client, Execute(client, extend), model_.RunExtend(client, extend));
         }
         case 2: {
           const BreakLock broken{ObjectKind::kOperation, "", key, token, ""};
-          return Compare(client, Do(client, broken), model_.Break(key, token));
+          return Compare(client, Execute(client, broken), model_.Break(key, token));
         }
         default: {
           const FinishAttempt finish{"", key, token, static_cast<Outcome>(Below(3)), "r"};
-          return Compare(client, Do(client, finish), model_.Finish(client, finish));
+          return Compare(client, Execute(client, finish), model_.Finish(client, finish));
         }
       }
     }
   }
   void AskOfKey(std::size_t client) {
     const std::string key = Keys()[Below(3)];
-    if (Chance(50)) return Compare(client, Do(client, Forget{"", key}), model_.Remove(key));
+    if (Chance(50)) return Compare(client, Execute(client, Forget{"", key}), model_.Remove(key));
     AwaitOperation await{"", key, Chance(30) ? 0 : Chance(50) ? kWaitForever : Soon(3000)};
-    const Reply reply = Do(client, await);
+    const Reply reply = Execute(client, await);
     Compare(client, reply, model_.Await(client, clients_[client].last, await));
   }
   void BreakDelay(std::size_t client) {
@@ -386,8 +387,8 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     const std::string name = model_.delays.begin()->first;
     const auto seen = std::get<LockDescription>(machine_.Query(GetLock{name}).result);
     const BreakLock broken{ObjectKind::kLock, "", name, seen.delay, ""};
-    Compare(client, Do(client, broken), model_.EndDelay(name));
-    ++shown_["delay"];
+    Compare(client, Execute(client, broken), model_.EndDelay(name));
+    ++reply_counts_["delay"];
   }
   void Close(std::size_t client) {
     Command close;
@@ -396,7 +397,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     close.operation = CloseSession{};
     ASSERT_TRUE(std::holds_alternative<SessionClosed>(Apply(close).result));
     model_.End(client, /*expired=*/false);
-    ++shown_["closed"];
+    ++reply_counts_["closed"];
     CompareEvents();
     if (!HasFatalFailure()) clients_[client] = Opened(client);
   }
@@ -413,17 +414,17 @@ class LockModelTest : public ::testing::TestWithParam<int> {
   };
   std::vector<Attempted> attempts_;  // all attempts so far
   std::uint64_t keys_ = 0;
-  std::int64_t odd_ = 0;
+  std::int64_t offset_ns_ = 0;
   Revision last_token_ = 0;
   std::uint64_t grants_ = 0;
-  std::map<std::string, int> shown_;
+  std::map<std::string, int> reply_counts_;
 };
 
 TEST_P(LockModelTest, AgreesWithTheNaiveModel) {
   for (int turn = 0; turn < 5'000; ++turn) {
     const std::size_t client = Below(clients_.size());
     const std::uint64_t what = Below(100);
-    if (what < 25) Pass(Soon(Chance(20) ? 2000 : 100));
+    if (what < 25) Advance(Soon(Chance(20) ? 2000 : 100));
     if (!HasFatalFailure()) {
       if (what < 35) {
         AskOne(client);
@@ -437,15 +438,15 @@ TEST_P(LockModelTest, AgreesWithTheNaiveModel) {
         if (clients_[client].last == 0) continue;
         const Sequence sequence =
             clients_[client].last - Below(std::min<Sequence>(clients_[client].last, 9));
-        Compare(client, Do(client, CancelWait{sequence}), model_.Cancel(client, sequence));
+        Compare(client, Execute(client, CancelWait{sequence}), model_.Cancel(client, sequence));
       } else if (what < 67) {
         Close(client);
       } else if (what < 71) {
         BreakDelay(client);
       } else if (what < 79) {
-        GoOn(client);
+        ContinueAttempt(client);
       } else {
-        GiveBack(client);
+        ReleaseOrChangeHold(client);
       }
     }
     if (HasFatalFailure()) FAIL() << "seed " << GetParam() << ", turn " << turn;
@@ -454,13 +455,13 @@ TEST_P(LockModelTest, AgreesWithTheNaiveModel) {
        {"granted",   "queued",   "held",    "again",    "released", "conflict", "not",
         "cancelled", "broken",   "closed",  "expired",  "started",  "progress", "done",
         "extended",  "finished", "removed", "mismatch", "absent",   "delay"}) {
-    EXPECT_GT(shown_[word], 0) << "the workload never came to: " << word;
+    EXPECT_GT(reply_counts_[word], 0) << "the workload never came to: " << word;
   }
   EXPECT_GT(grants_, 200u);
   for (std::size_t client = 0; client < clients_.size() && !HasFatalFailure(); ++client) {
     Close(client);
   }
-  Pass(100'000 * kMs);
+  Advance(100'000 * kMs);
   EXPECT_EQ(machine_.lock_count(), 0u);
   EXPECT_EQ(machine_.key_count(), 0u);
 }

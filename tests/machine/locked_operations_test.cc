@@ -20,70 +20,70 @@ class LockedOperationsTest : public MachineTest {
     Begin begin{"pay", key, "42 EUR", deadline_ns, 100 * kSecond, wait_ns, "x", "me"};
     return begin;
   }
-  Reply Try(Client& client) { return Do(client.Next(Ask("k", 0))); }
-  Reply Wait(Client& client) { return Do(client.Next(Ask())); }
-  Reply Plain(Client& client, std::int64_t wait_ns = 0) {
+  Reply Try(Client& client) { return Execute(client.Next(Ask("k", 0))); }
+  Reply Wait(Client& client) { return Execute(client.Next(Ask())); }
+  Reply BeginWithoutLock(Client& client, std::int64_t wait_ns = 0) {
     Begin begin = Ask("k", wait_ns);
     begin.lock.clear();
-    return Do(client.Next(begin));
+    return Execute(client.Next(begin));
   }
   Reply Finish(Client& client, Revision token, Outcome outcome = Outcome::kCompleted,
                const std::string& key = "k") {
-    return Do(client.Next(FinishAttempt{"pay", key, token, outcome, "receipt"}));
+    return Execute(client.Next(FinishAttempt{"pay", key, token, outcome, "receipt"}));
   }
-  OperationDescription See(const std::string& key = "k") const {
+  OperationDescription Describe(const std::string& key = "k") const {
     return std::get<OperationDescription>(machine.Query(GetOperation{"pay", key}).result);
   }
   // Expects that the lock and the key are free, and that the lock has no waiters.
   void ExpectBothFree() {
-    EXPECT_EQ(Look("x").holder.session, 0u);
-    EXPECT_EQ(Look("x").waiting, 0u);
-    EXPECT_EQ(See().holder.session, 0u);
-    EXPECT_EQ(See().lock, "");
+    EXPECT_EQ(GetLockState("x").holder.session, 0u);
+    EXPECT_EQ(GetLockState("x").waiting, 0u);
+    EXPECT_EQ(Describe().holder.session, 0u);
+    EXPECT_EQ(Describe().lock, "");
     EXPECT_EQ(machine.lock_count(), 0u) << "nothing is left of the lock";
   }
 };
 
 TEST_F(LockedOperationsTest, AnUnusedSemaphoreBecomesALock) {
   Client a = Open(60), b = Open(60);
-  Do(b.Next(Observe{ObjectKind::kLock, "x", Revision{1} << 50}));  // keeps "x" in the table
+  Execute(b.Next(Observe{ObjectKind::kLock, "x", Revision{1} << 50}));  // keeps "x" in the table
   AcquireLock permit{"x", 0, ""};
   permit.mode = LockMode::kPermits;
   permit.permits = permit.total = 1;
-  EXPECT_TRUE(Is<LockReleased>(Release(a, "x", Token(Do(a.Next(permit))))));
+  EXPECT_TRUE(Is<LockReleased>(Release(a, "x", Token(Execute(a.Next(permit))))));
   Attempt(Try(a));
   EXPECT_TRUE(Is<LockHeld>(Acquire(b, "x"))) << "no semaphore";
 }
 
 TEST_F(LockedOperationsTest, DescriptionHasScopeEvenIfKeyIsAbsent) {
   Client a = Open();
-  EXPECT_EQ(See().scope, "pay");
+  EXPECT_EQ(Describe().scope, "pay");
   Attempt(Try(a));
-  EXPECT_EQ(See().scope, "pay");
+  EXPECT_EQ(Describe().scope, "pay");
 }
 
 TEST_F(LockedOperationsTest, WaiterWithSameRetentionDoesNotPostponeExpiry) {
   Client a = Open(), b = Open();
   Finish(a, Attempt(Try(a)), Outcome::kAbandoned);
   Token(Acquire(a, "x"));
-  Pass(1);
+  Advance(1);
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(b)));
-  EXPECT_EQ(See().expires_in_ns, 99 * kSecond);
+  EXPECT_EQ(Describe().expires_in_ns, 99 * kSecond);
 }
 
 TEST_F(LockedOperationsTest, KeyAndLockAreGrantedAndReleasedTogether) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
-  EXPECT_EQ(Look("x").holder.session, a.session);
-  EXPECT_EQ(Look("x").holder.token, token) << "one token for both";
-  EXPECT_EQ(Look("x").holder.value, "me");
-  EXPECT_EQ(See().holder.token, token);
-  EXPECT_EQ(See().lock, "x");
+  EXPECT_EQ(GetLockState("x").holder.session, a.session);
+  EXPECT_EQ(GetLockState("x").holder.token, token) << "one token for both";
+  EXPECT_EQ(GetLockState("x").holder.value, "me");
+  EXPECT_EQ(Describe().holder.token, token);
+  EXPECT_EQ(Describe().lock, "x");
   const Reply other = Try(b);
   ASSERT_TRUE(Is<AttemptInProgress>(other));
   EXPECT_EQ(std::get<AttemptInProgress>(other.result).holder.session, a.session);
   EXPECT_TRUE(Is<LockHeld>(Acquire(b, "x")));
-  EXPECT_EQ(Do(a.Next(Downgrade{"x", token})).code, ReplyCode::kConflict);
+  EXPECT_EQ(Execute(a.Next(Downgrade{"x", token})).code, ReplyCode::kConflict);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, token)));
   ExpectBothFree();
   EXPECT_TRUE(Is<OperationDone>(Try(b))) << "and takes no lock";
@@ -102,17 +102,17 @@ TEST_F(LockedOperationsTest, AttemptCannotFinishAfterLosingItsLock) {
           b.Next(BreakLock{ObjectKind::kLock, "", "x", token, "stuck"}),
           b.Next(BreakLock{ObjectKind::kOperation, "pay", "k", token, ""}),
       };
-      EXPECT_EQ(Do(commands[how]).code, ReplyCode::kOk);
-      EXPECT_EQ(Told<LockLostEvent>(a).size(), how == 0 ? 0u : 1u);
+      EXPECT_EQ(Execute(commands[how]).code, ReplyCode::kOk);
+      EXPECT_EQ(EventsFor<LockLostEvent>(a).size(), how == 0 ? 0u : 1u);
     } else {
-      Pass(5);
+      Advance(5);
     }
-    const AttemptStartedEvent next = Begun(b);
+    const AttemptStartedEvent next = StartedEvent(b);
     EXPECT_GT(next.token, token) << how;
     EXPECT_EQ(next.attempts, 2u);
     EXPECT_EQ(next.scope, "pay");
     EXPECT_EQ(next.key, "k");
-    EXPECT_EQ(Look("x").holder.token, next.token);
+    EXPECT_EQ(GetLockState("x").holder.token, next.token);
     EXPECT_EQ(Finish(a, token).code, how == 3 ? ReplyCode::kSessionEnded : ReplyCode::kNotHeld);
     EXPECT_TRUE(Is<AttemptFinished>(Finish(b, next.token)));
     ExpectBothFree();
@@ -123,11 +123,11 @@ TEST_F(LockedOperationsTest, KeyIsCreatedOnlyWhenLockIsGranted) {
   Client holder = Open(60), a = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(a)));
-  EXPECT_EQ(See().state, OperationState::kAbsent);
+  EXPECT_EQ(Describe().state, OperationState::kAbsent);
   EXPECT_EQ(machine.key_count(), 0u);
   Release(holder, "x", held);
-  EXPECT_GT(Begun(a).token, held);
-  EXPECT_EQ(See().state, OperationState::kInProgress);
+  EXPECT_GT(StartedEvent(a).token, held);
+  EXPECT_EQ(Describe().state, OperationState::kInProgress);
   EXPECT_EQ(machine.key_count(), 1u);
 }
 
@@ -137,27 +137,27 @@ TEST_F(LockedOperationsTest, KeyIsCheckedAgainWhenLockBecomesFree) {
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(b)));
   Begin mismatch = Ask();
   mismatch.fingerprint = "43 EUR";
-  EXPECT_EQ(Do(other.Next(mismatch)).code, ReplyCode::kMismatch);
+  EXPECT_EQ(Execute(other.Next(mismatch)).code, ReplyCode::kMismatch);
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "x", kWaitForever)));
   Finish(a, first);
   // b's wait ends with the outcome, and the lock goes to c.
-  ASSERT_EQ(Told<OperationEndedEvent>(b).size(), 1u);
-  EXPECT_EQ(Told<OperationEndedEvent>(b)[0].scope, "pay");
-  EXPECT_EQ(Told<OperationEndedEvent>(b)[0].key, "k");
+  ASSERT_EQ(EventsFor<OperationEndedEvent>(b).size(), 1u);
+  EXPECT_EQ(EventsFor<OperationEndedEvent>(b)[0].scope, "pay");
+  EXPECT_EQ(EventsFor<OperationEndedEvent>(b)[0].key, "k");
   EXPECT_NE(Granted(c), 0u);
   EXPECT_TRUE(Is<OperationDone>(Try(b)));
 
   // While b waits, another session begins the key with another fingerprint.
   Begin late = Ask("l");
-  EXPECT_TRUE(Is<AttemptInProgress>(Do(b.Next(late))));
+  EXPECT_TRUE(Is<AttemptInProgress>(Execute(b.Next(late))));
   Begin without = Ask("l", 0);
   without.lock.clear();
   without.fingerprint = "43 EUR";
-  Attempt(Do(other.Next(without)));
-  Release(c, "x", Look("x").holder.token);
-  EXPECT_EQ(Told<OperationEndedEvent>(b).size(), 1u);
-  EXPECT_EQ(Look("x").holder.session, 0u);
-  EXPECT_EQ(Do(b.Next(late)).code, ReplyCode::kMismatch);
+  Attempt(Execute(other.Next(without)));
+  Release(c, "x", GetLockState("x").holder.token);
+  EXPECT_EQ(EventsFor<OperationEndedEvent>(b).size(), 1u);
+  EXPECT_EQ(GetLockState("x").holder.session, 0u);
+  EXPECT_EQ(Execute(b.Next(late)).code, ReplyCode::kMismatch);
 }
 
 // A waiting Begin's key is checked only once the lock is available. Another session's try for the
@@ -166,15 +166,15 @@ TEST_F(LockedOperationsTest, KeyIsNotCheckedWhileLockIsShared) {
   Client sharer = Open(60), waiter = Open(60), other = Open(60);
   AcquireLock share{"x", 0, ""};
   share.mode = LockMode::kShared;
-  const Revision shared = Token(Do(sharer.Next(share)));
+  const Revision shared = Token(Execute(sharer.Next(share)));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(waiter)));
-  const Revision token = Attempt(Plain(other));
+  const Revision token = Attempt(BeginWithoutLock(other));
   EXPECT_TRUE(Is<LockHeld>(Acquire(other, "x")));
-  EXPECT_EQ(Told<OperationEndedEvent>(waiter).size(), 0u);
-  EXPECT_EQ(Look("x").waiting, 1u);
+  EXPECT_EQ(EventsFor<OperationEndedEvent>(waiter).size(), 0u);
+  EXPECT_EQ(GetLockState("x").waiting, 1u);
   Finish(other, token, Outcome::kAbandoned);
   Release(sharer, "x", shared);
-  EXPECT_GT(Begun(waiter).token, token);
+  EXPECT_GT(StartedEvent(waiter).token, token);
 }
 
 TEST_F(LockedOperationsTest, KeyOfDeadSessionIsGrantedBeforeCleanup) {
@@ -182,12 +182,12 @@ TEST_F(LockedOperationsTest, KeyOfDeadSessionIsGrantedBeforeCleanup) {
   Token(Acquire(dead, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(waiter)));
   // Clean-up frees the dead session's lock first, while that session still holds the key.
-  const Revision token = Attempt(Plain(dead));
-  Pass(5);
-  EXPECT_EQ(Told<OperationEndedEvent>(waiter).size(), 0u);
-  EXPECT_GT(Begun(waiter).token, token);
-  EXPECT_EQ(See().lock, "x");
-  EXPECT_EQ(See().attempts, 2u);
+  const Revision token = Attempt(BeginWithoutLock(dead));
+  Advance(5);
+  EXPECT_EQ(EventsFor<OperationEndedEvent>(waiter).size(), 0u);
+  EXPECT_GT(StartedEvent(waiter).token, token);
+  EXPECT_EQ(Describe().lock, "x");
+  EXPECT_EQ(Describe().attempts, 2u);
 }
 
 // A waiter may extend the retention of another attempt's outcome. A takeover must not shorten it
@@ -199,72 +199,73 @@ TEST_F(LockedOperationsTest, WaiterCanExtendRetentionOfOutcome) {
     const Revision token = Attempt(Try(a));  // kept for 100 s
     Begin waiter = Ask();
     waiter.retention_ns = kSecond;
-    Do(b.Next(waiter));
+    Execute(b.Next(waiter));
     waiter.retention_ns = 1000 * kSecond;
-    Do(c.Next(waiter));
+    Execute(c.Next(waiter));
     if (taken_over) Release(a, "x", token);
-    EXPECT_TRUE(Is<AttemptFinished>(taken_over ? Finish(b, Begun(b).token) : Finish(a, token)));
-    EXPECT_EQ(See().expires_in_ns, 1000 * kSecond);
+    EXPECT_TRUE(
+        Is<AttemptFinished>(taken_over ? Finish(b, StartedEvent(b).token) : Finish(a, token)));
+    EXPECT_EQ(Describe().expires_in_ns, 1000 * kSecond);
   }
 }
 
 TEST_F(LockedOperationsTest, BeginWithDifferentLockThanRunningAttemptConflicts) {
   Client a = Open(60), b = Open(60);
-  const Revision token = Attempt(Plain(a));
+  const Revision token = Attempt(BeginWithoutLock(a));
   EXPECT_EQ(Try(b).code, ReplyCode::kConflict);
   EXPECT_EQ(Wait(b).code, ReplyCode::kConflict);
-  EXPECT_EQ(Look("x").holder.session, 0u);
+  EXPECT_EQ(GetLockState("x").holder.session, 0u);
   Finish(a, token, Outcome::kAbandoned);
   Begin elsewhere = Ask();
   elsewhere.lock = "y";
-  const Revision other = Attempt(Do(a.Next(elsewhere)));
+  const Revision other = Attempt(Execute(a.Next(elsewhere)));
   EXPECT_EQ(Wait(b).code, ReplyCode::kConflict);
   // A Begin without a lock waits for the key only.
-  EXPECT_TRUE(Is<AttemptInProgress>(Plain(b, kWaitForever)));
+  EXPECT_TRUE(Is<AttemptInProgress>(BeginWithoutLock(b, kWaitForever)));
   EXPECT_TRUE(Is<LockReleased>(Release(a, "y", other)));
-  EXPECT_NE(Begun(b).token, 0u);
-  EXPECT_EQ(See().lock, "");
-  EXPECT_EQ(Look("y").holder.session, 0u);
+  EXPECT_NE(StartedEvent(b).token, 0u);
+  EXPECT_EQ(Describe().lock, "");
+  EXPECT_EQ(GetLockState("y").holder.session, 0u);
 }
 
 TEST_F(LockedOperationsTest, AnyRequestTakesOverLockOfOverdueAttempt) {
   Client slow = Open(60), next = Open(60);
   // Until another session takes over, the overdue attempt can still finish.
-  Revision token = Attempt(Do(slow.Next(Ask("k", 0, 5 * kSecond))));
-  Pass(20);
-  EXPECT_EQ(Look("x").holder.session, slow.session);
+  Revision token = Attempt(Execute(slow.Next(Ask("k", 0, 5 * kSecond))));
+  Advance(20);
+  EXPECT_EQ(GetLockState("x").holder.session, slow.session);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(slow, token)));
   ExpectBothFree();
   // A waiter gets the lock when the deadline passes.
-  token = Attempt(Do(slow.Next(Ask("l", 0, 5 * kSecond))));
+  token = Attempt(Execute(slow.Next(Ask("l", 0, 5 * kSecond))));
   EXPECT_TRUE(Is<LockQueued>(Acquire(next, "x", kWaitForever)));
-  Pass(5);
-  ASSERT_EQ(Told<LockLostEvent>(slow).size(), 1u);
-  EXPECT_EQ(Told<LockLostEvent>(slow)[0].token, token);
-  EXPECT_EQ(Told<LockLostEvent>(slow)[0].acquire, slow.last);
-  EXPECT_THAT(Told<LockLostEvent>(slow)[0].by, StartsWith("taken over by host:1 (session "));
+  Advance(5);
+  ASSERT_EQ(EventsFor<LockLostEvent>(slow).size(), 1u);
+  EXPECT_EQ(EventsFor<LockLostEvent>(slow)[0].token, token);
+  EXPECT_EQ(EventsFor<LockLostEvent>(slow)[0].acquire, slow.last);
+  EXPECT_THAT(EventsFor<LockLostEvent>(slow)[0].by, StartsWith("taken over by host:1 (session "));
   const Revision granted = Granted(next);
   EXPECT_GT(granted, token);
   EXPECT_EQ(Finish(slow, token, Outcome::kCompleted, "l").code, ReplyCode::kNotHeld);
-  EXPECT_EQ(See("l").state, OperationState::kClaimable);
+  EXPECT_EQ(Describe("l").state, OperationState::kClaimable);
   Release(next, "x", granted);
   // A later try takes over too. It may ask for the lock, for the lock with the same or another key,
   // or for the key alone.
   for (const int how : {0, 1, 2, 3}) {
     const std::string key = absl::StrCat("m", how);
-    token = Attempt(Do(slow.Next(Ask(key, 0, 5 * kSecond))));
-    Pass(6);
+    token = Attempt(Execute(slow.Next(Ask(key, 0, 5 * kSecond))));
+    Advance(6);
     Begin alone = Ask(key, 0);
     alone.lock.clear();
     const Reply reply = how == 0   ? Acquire(next, "x")
-                        : how == 1 ? Do(next.Next(Ask(key, 0)))
-                        : how == 2 ? Do(next.Next(Ask("other", 0)))
-                                   : Do(next.Next(alone));
+                        : how == 1 ? Execute(next.Next(Ask(key, 0)))
+                        : how == 2 ? Execute(next.Next(Ask("other", 0)))
+                                   : Execute(next.Next(alone));
     const Revision got = how == 0 ? Token(reply) : Attempt(reply);
-    EXPECT_EQ(Told<LockLostEvent>(slow).size(), 1u) << "once, whatever was taken";
+    EXPECT_EQ(EventsFor<LockLostEvent>(slow).size(), 1u) << "once, whatever was taken";
     EXPECT_GT(got, token) << how;
     EXPECT_EQ(Finish(slow, token, Outcome::kCompleted, key).code, ReplyCode::kNotHeld) << how;
-    EXPECT_EQ(Look("x").holder.session, how == 3 ? 0 : next.session) << how;
+    EXPECT_EQ(GetLockState("x").holder.session, how == 3 ? 0 : next.session) << how;
     if (how == 0) Release(next, "x", got);
     if (how == 1 || how == 3) Finish(next, got, Outcome::kCompleted, key);
     if (how == 2) Finish(next, got, Outcome::kCompleted, "other");
@@ -281,11 +282,11 @@ TEST_F(LockedOperationsTest, BeginAndAcquireShareOneFifoQueue) {
   EXPECT_TRUE(Is<AttemptInProgress>(Try(c)));
   Release(holder, "x", held);
   Release(a, "x", Granted(a));
-  const Revision token = Begun(b).token;
+  const Revision token = StartedEvent(b).token;
   EXPECT_NE(token, 0u);
   Finish(b, token, Outcome::kFailed);
   EXPECT_NE(Granted(c), 0u);
-  EXPECT_EQ(See().state, OperationState::kFailed);
+  EXPECT_EQ(Describe().state, OperationState::kFailed);
 }
 
 TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo) {
@@ -294,11 +295,11 @@ TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo)
   Wait(a);
   const Sequence asked = a.last;
   EXPECT_TRUE(Is<WaitCancelled>(Cancel(a, asked)));
-  EXPECT_EQ(Look("x").waiting, 0u);
+  EXPECT_EQ(GetLockState("x").waiting, 0u);
   Wait(a);
   const Sequence again = a.last;
   Release(holder, "x", held);
-  const Revision token = Begun(a).token;
+  const Revision token = StartedEvent(a).token;
   const Reply late = Cancel(a, again);
   ASSERT_TRUE(Is<AttemptStarted>(late));
   EXPECT_EQ(std::get<AttemptStarted>(late.result).token, token);
@@ -306,10 +307,10 @@ TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo)
   ExpectBothFree();
   // A wait that times out also leaves both free.
   Token(Acquire(holder, "x"));
-  Do(a.Next(Ask("k", kSecond)));
-  Pass(2);
-  EXPECT_EQ(Told<WaitEndedEvent>(a).size(), 1u);
-  Release(holder, "x", Look("x").holder.token);
+  Execute(a.Next(Ask("k", kSecond)));
+  Advance(2);
+  EXPECT_EQ(EventsFor<WaitEndedEvent>(a).size(), 1u);
+  Release(holder, "x", GetLockState("x").holder.token);
   ExpectBothFree();
 }
 
@@ -320,10 +321,10 @@ TEST_F(LockedOperationsTest, T10_NewClusterGrantsNeitherKeyNorLockDuringPause) {
   ASSERT_TRUE(Is<AttemptInProgress>(tried));
   EXPECT_EQ(std::get<AttemptInProgress>(tried.result).held_back_ns, 20 * kSecond);
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(a)));
-  Pass(19);
-  EXPECT_EQ(Begun(a).token, 0u);
-  Pass(1);
-  EXPECT_NE(Begun(a).token, 0u);
+  Advance(19);
+  EXPECT_EQ(StartedEvent(a).token, 0u);
+  Advance(1);
+  EXPECT_NE(StartedEvent(a).token, 0u);
 }
 
 TEST_F(LockedOperationsTest, RefusedBeginTakesNeitherKeyNorLock) {
@@ -333,10 +334,10 @@ TEST_F(LockedOperationsTest, RefusedBeginTakesNeitherKeyNorLock) {
   Client a = Open(60);
   Begin bad = Ask();
   bad.lock = std::string(genesis.limits.name_bytes_max + 1, 'x');
-  EXPECT_EQ(Do(a.Next(bad)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(bad)).code, ReplyCode::kInvalid);
   bad = Ask();
   bad.value = std::string(genesis.limits.value_bytes_max + 1, 'x');
-  EXPECT_EQ(Do(a.Next(bad)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(bad)).code, ReplyCode::kInvalid);
   const Revision one = Token(Acquire(a, "other"));
   EXPECT_EQ(Try(a).code, ReplyCode::kLimit) << "it would be the second and the third";
   EXPECT_EQ(machine.lock_count(), 1u);
@@ -348,10 +349,10 @@ TEST_F(LockedOperationsTest, RefusedBeginTakesNeitherKeyNorLock) {
   AcquireLock permit{"s", 0, ""};
   permit.mode = LockMode::kPermits;
   permit.permits = permit.total = 1;
-  Token(Do(b.Next(permit)));
+  Token(Execute(b.Next(permit)));
   Begin semaphore = Ask("other");
   semaphore.lock = "s";
-  EXPECT_EQ(Do(b.Next(semaphore)).code, ReplyCode::kConflict);
+  EXPECT_EQ(Execute(b.Next(semaphore)).code, ReplyCode::kConflict);
 }
 
 // After the attempt's deadline any request may take its lock, including an AcquireAll.
@@ -361,12 +362,12 @@ TEST_F(LockedOperationsTest, AcquireAllTakesOverLockOfOverdueAttempt) {
   for (const std::int64_t wait_ns : {std::int64_t{0}, kWaitForever}) {
     Start();
     Client a = Open(60), b = Open(60);
-    const Revision token = Attempt(Do(a.Next(Ask("k", 0, kSecond))));
-    Pass(2);
+    const Revision token = Attempt(Execute(a.Next(Ask("k", 0, kSecond))));
+    Advance(2);
     both.wait_ns = wait_ns;
-    EXPECT_GT(Token(Do(b.Next(both))), token);
-    EXPECT_EQ(Look("x").holder.session, b.session);
-    EXPECT_EQ(See().state, OperationState::kClaimable);
+    EXPECT_GT(Token(Execute(b.Next(both))), token);
+    EXPECT_EQ(GetLockState("x").holder.session, b.session);
+    EXPECT_EQ(Describe().state, OperationState::kClaimable);
     EXPECT_EQ(Finish(a, token).code, ReplyCode::kNotHeld);
   }
 }
@@ -376,20 +377,20 @@ TEST_F(LockedOperationsTest, BlockedAcquireAllDoesNotEndOverdueAttempt) {
   for (const bool finishes : {true, false}) {
     Start();
     Client a = Open(60), b = Open(60), c = Open(60);
-    const Revision token = Attempt(Do(a.Next(Ask("k", 0, kSecond))));
+    const Revision token = Attempt(Execute(a.Next(Ask("k", 0, kSecond))));
     const Revision other = Token(Acquire(c, "y"));
     AcquireAll both;
     both.locks = {{"x"}, {"y"}};
     both.wait_ns = kWaitForever;
-    EXPECT_TRUE(Is<LockQueued>(Do(b.Next(both))));
-    Pass(2);
+    EXPECT_TRUE(Is<LockQueued>(Execute(b.Next(both))));
+    Advance(2);
     EXPECT_EQ(Granted(b), 0u);
     if (finishes) Finish(a, token);
-    EXPECT_EQ(See().state, finishes ? OperationState::kDone : OperationState::kClaimable);
-    EXPECT_EQ(Look("x").holder.session, finishes ? 0 : a.session);
+    EXPECT_EQ(Describe().state, finishes ? OperationState::kDone : OperationState::kClaimable);
+    EXPECT_EQ(GetLockState("x").holder.session, finishes ? 0 : a.session);
     Release(c, "y", other);
     EXPECT_GT(Granted(b), other);
-    EXPECT_EQ(Look("x").holder.session, b.session);
+    EXPECT_EQ(GetLockState("x").holder.session, b.session);
     EXPECT_EQ(Finish(a, token).code, ReplyCode::kNotHeld);
   }
 }
@@ -410,11 +411,11 @@ TEST_F(LockedOperationsTest, SnapshotKeepsAttemptWithItsLockAndWaiters) {
   absl::StatusOr<Machine> restored = writer.Finish();
   ASSERT_TRUE(restored.ok()) << restored.status();
   machine = *std::move(restored);
-  EXPECT_EQ(See().lock, "x");
-  EXPECT_EQ(See().holder.token, token);
-  EXPECT_EQ(Look("x").holder.token, token);
+  EXPECT_EQ(Describe().lock, "x");
+  EXPECT_EQ(Describe().holder.token, token);
+  EXPECT_EQ(GetLockState("x").holder.token, token);
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", token)));
-  const Revision next = Begun(b).token;
+  const Revision next = StartedEvent(b).token;
   EXPECT_GT(next, token);
   EXPECT_EQ(Finish(a, token).code, ReplyCode::kNotHeld);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(b, next)));
@@ -428,17 +429,17 @@ TEST_F(LockedOperationsTest, AcquireAllTimesOutAsAttemptHoldingOneOfItsLocksExpi
   Client holder = Open(60), dying = Open(10), set = Open(60), next = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(dying)));
-  EXPECT_TRUE(Is<LockQueued>(Do(set.Next(AcquireAll{{{"a"}, {"x"}}, 10 * kSecond, "", ""}))));
+  EXPECT_TRUE(Is<LockQueued>(Execute(set.Next(AcquireAll{{{"a"}, {"x"}}, 10 * kSecond, "", ""}))));
   Begin begin = Ask();
   begin.lock = "a";
-  EXPECT_TRUE(Is<AttemptInProgress>(Do(next.Next(begin))));
+  EXPECT_TRUE(Is<AttemptInProgress>(Execute(next.Next(begin))));
   Release(holder, "x", held);
-  EXPECT_GT(Begun(dying).token, held);
-  Pass(10);
-  EXPECT_EQ(Told<WaitEndedEvent>(set).size(), 1u);
-  EXPECT_EQ(See().holder.token, Begun(next).token);
-  EXPECT_EQ(See().lock, "a");
-  EXPECT_EQ(Look("x").holder.session, 0u);
+  EXPECT_GT(StartedEvent(dying).token, held);
+  Advance(10);
+  EXPECT_EQ(EventsFor<WaitEndedEvent>(set).size(), 1u);
+  EXPECT_EQ(Describe().holder.token, StartedEvent(next).token);
+  EXPECT_EQ(Describe().lock, "a");
+  EXPECT_EQ(GetLockState("x").holder.session, 0u);
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
@@ -451,13 +452,14 @@ class OverdueBehindASetTest : public LockedOperationsTest {
     for (Client* client : {&late_, &elsewhere_, &all_, &next_, &other_}) *client = Open(60);
   }
   void Wait(Operation wanted) {
-    Attempt(Do(late_.Next(Ask("k", 0, 5 * kSecond))));
+    Attempt(Execute(late_.Next(Ask("k", 0, 5 * kSecond))));
     Token(Acquire(elsewhere_, "y"));
-    EXPECT_TRUE(Is<LockQueued>(Do(all_.Next(AcquireAll{{{"x"}, {"y"}}, kWaitForever, "v", ""}))));
+    EXPECT_TRUE(
+        Is<LockQueued>(Execute(all_.Next(AcquireAll{{{"x"}, {"y"}}, kWaitForever, "v", ""}))));
     const Sequence set = all_.last;
-    Do(next_.Next(std::move(wanted)));
-    Pass(6);
-    EXPECT_EQ(Look("x").holder.session, late_.session);  // the attempt may still finish
+    Execute(next_.Next(std::move(wanted)));
+    Advance(6);
+    EXPECT_EQ(GetLockState("x").holder.session, late_.session);  // the attempt may still finish
     EXPECT_TRUE(Is<WaitCancelled>(Cancel(all_, set)));
   }
   Client late_, elsewhere_, all_, next_, other_;
@@ -465,23 +467,23 @@ class OverdueBehindASetTest : public LockedOperationsTest {
 
 TEST_F(OverdueBehindASetTest, NextWaiterGetsLockWhenAcquireAllIsCancelled) {
   Wait(AcquireLock{"x", kWaitForever, ""});
-  EXPECT_EQ(Look("x").holder.session, next_.session);
-  EXPECT_EQ(Look("x").waiting, 0u);
+  EXPECT_EQ(GetLockState("x").holder.session, next_.session);
+  EXPECT_EQ(GetLockState("x").waiting, 0u);
 }
 
 TEST_F(OverdueBehindASetTest, NextBeginKeepsKeyDespiteLaterBeginWithoutLock) {
   Wait(Ask());
-  Plain(other_);
-  EXPECT_EQ(Look("x").holder.session, next_.session);
-  EXPECT_EQ(See().holder.token, Look("x").holder.token);
-  EXPECT_TRUE(Is<AttemptFinished>(Finish(next_, See().holder.token)));
+  BeginWithoutLock(other_);
+  EXPECT_EQ(GetLockState("x").holder.session, next_.session);
+  EXPECT_EQ(Describe().holder.token, GetLockState("x").holder.token);
+  EXPECT_TRUE(Is<AttemptFinished>(Finish(next_, Describe().holder.token)));
 }
 
 TEST_F(OverdueBehindASetTest, ForgetIsRefusedAfterNextBeginTakesOver) {
   Wait(Ask());
-  EXPECT_EQ(Do(other_.Next(Forget{"pay", "k"})).code, ReplyCode::kConflict);
+  EXPECT_EQ(Execute(other_.Next(Forget{"pay", "k"})).code, ReplyCode::kConflict);
   EXPECT_TRUE(Is<LockQueued>(Acquire(other_, "x", kWaitForever)));
-  EXPECT_EQ(See().holder.token, Look("x").holder.token);
+  EXPECT_EQ(Describe().holder.token, GetLockState("x").holder.token);
 }
 
 // Dead waiters use up the entry's clean-up budget. So the next command has to make the grant that
@@ -495,7 +497,7 @@ class CleanUpBehindTest : public LockedOperationsTest {
     Client late = Open(60), dead = Open(4);
     waiter_ = Open(60);
     other_ = Open(60);
-    Attempt(Do(late.Next(Ask("k", 0, 5 * kSecond))));
+    Attempt(Execute(late.Next(Ask("k", 0, 5 * kSecond))));
     for (int i = 0; i < 10; ++i) EXPECT_TRUE(Is<LockQueued>(Acquire(dead, "x", kWaitForever)));
     EXPECT_TRUE(Is<AttemptInProgress>(Wait(waiter_)));
     now += 6 * kSecond;
@@ -504,15 +506,16 @@ class CleanUpBehindTest : public LockedOperationsTest {
 };
 
 TEST_F(CleanUpBehindTest, ExactlyOneOfTwoBeginsStartsAttempt) {
-  const int started = Is<AttemptStarted>(Plain(other_)) + (Begun(waiter_).token != 0);
+  const int started =
+      Is<AttemptStarted>(BeginWithoutLock(other_)) + (StartedEvent(waiter_).token != 0);
   EXPECT_EQ(started, 1);
 }
 
 TEST_F(CleanUpBehindTest, WaiterGetsKeyAndLockTogetherAfterForget) {
-  Do(other_.Next(Forget{"pay", "k"}));
-  Pass(1);
-  EXPECT_EQ(Look("x").holder.session, waiter_.session);
-  EXPECT_EQ(See().holder.token, Look("x").holder.token);
+  Execute(other_.Next(Forget{"pay", "k"}));
+  Advance(1);
+  EXPECT_EQ(GetLockState("x").holder.session, waiter_.session);
+  EXPECT_EQ(Describe().holder.token, GetLockState("x").holder.token);
   Acquire(other_, "x");
 }
 

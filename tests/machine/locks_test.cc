@@ -15,14 +15,14 @@ class LocksTest : public MachineTest {};
 TEST_F(LocksTest, GrantsReleasesAndGrantsAgain) {
   Client client = Open();
   const Revision first = Token(Acquire(client, "a", 0, "me"));
-  EXPECT_EQ(Look("a").holder.session, client.session);
-  EXPECT_EQ(Look("a").holder.value, "me");
-  EXPECT_EQ(Look("a").holder.label, "host:1");
+  EXPECT_EQ(GetLockState("a").holder.session, client.session);
+  EXPECT_EQ(GetLockState("a").holder.value, "me");
+  EXPECT_EQ(GetLockState("a").holder.label, "host:1");
   EXPECT_TRUE(Is<LockReleased>(Release(client, "a", first)));
   EXPECT_EQ(machine.lock_count(), 0u);
-  EXPECT_EQ(Look("a").holder, LockHolder{});
+  EXPECT_EQ(GetLockState("a").holder, LockHolder{});
   EXPECT_GT(Token(Acquire(client, "a")), first);
-  EXPECT_EQ(Look("a").holder.value, "");
+  EXPECT_EQ(GetLockState("a").holder.value, "");
 }
 
 TEST_F(LocksTest, TriesAreAnsweredWithTheHolder) {
@@ -52,7 +52,7 @@ TEST_F(LocksTest, WaitersAreGrantedInArrivalOrder) {
   for (int i = 0; i < 5; ++i) {
     const Revision next = Granted(waiters[i]);
     EXPECT_GT(next, token);
-    EXPECT_EQ(Look("a").holder.value, "v" + std::to_string(i));
+    EXPECT_EQ(GetLockState("a").holder.value, "v" + std::to_string(i));
     token = next;
     EXPECT_TRUE(Is<LockReleased>(Release(waiters[i], "a", token)));
   }
@@ -88,7 +88,7 @@ TEST_F(LocksTest, L10_ARepeatedReleaseFreesNoLaterGrant) {
   EXPECT_EQ(Release(a, "x", first).code, ReplyCode::kNotHeld);
   EXPECT_EQ(Release(b, "x", second).code, ReplyCode::kNotHeld);
   EXPECT_EQ(Release(a, "x", 0).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Look("x").holder.token, second);
+  EXPECT_EQ(GetLockState("x").holder.token, second);
 }
 
 TEST_F(LocksTest, L11_AWaiterWhoseSessionDiedIsNeverGranted) {
@@ -112,23 +112,23 @@ TEST_F(LocksTest, L13_NewSessionWithSameLabelDoesNotInheritLock) {
   Client renewed = Open(60);
   EXPECT_TRUE(Is<LockQueued>(Acquire(renewed, "a", kWaitForever)));
   EXPECT_EQ(Release(renewed, "a", token).code, ReplyCode::kNotHeld);
-  Pass(10);
+  Advance(10);
   EXPECT_GT(Granted(renewed), token);
-  EXPECT_EQ(Look("a").holder.session, renewed.session);
+  EXPECT_EQ(GetLockState("a").holder.session, renewed.session);
 }
 
 TEST_F(LocksTest, L14_AWaitThatEndedIsNeverGranted) {
   Client holder = Open(60), waiter = Open(60);
   const Revision token = Token(Acquire(holder, "a"));
   Acquire(waiter, "a", 5 * kSecond);
-  Pass(4.9);
-  EXPECT_TRUE(Told<WaitEndedEvent>(waiter).empty());
+  Advance(4.9);
+  EXPECT_TRUE(EventsFor<WaitEndedEvent>(waiter).empty());
   now += kSecond / 10;
   // The deadline and the release fall into one entry. The deadline is handled first.
   Release(holder, "a", token);
-  ASSERT_EQ(Told<WaitEndedEvent>(waiter).size(), 1u);
-  EXPECT_EQ(Told<WaitEndedEvent>(waiter)[0].acquire, 1u);
-  EXPECT_EQ(Told<WaitEndedEvent>(waiter)[0].name, "a");
+  ASSERT_EQ(EventsFor<WaitEndedEvent>(waiter).size(), 1u);
+  EXPECT_EQ(EventsFor<WaitEndedEvent>(waiter)[0].acquire, 1u);
+  EXPECT_EQ(EventsFor<WaitEndedEvent>(waiter)[0].name, "a");
   EXPECT_EQ(Granted(waiter), 0u);
   EXPECT_EQ(machine.lock_count(), 0u);
 }
@@ -140,27 +140,29 @@ TEST_F(LocksTest, WaitsTimeOutByDeadlineThenArrival) {
   Acquire(waiter, "a", 3 * kSecond);
   Acquire(waiter, "a", 5 * kSecond);
   Acquire(waiter, "a", kWaitForever);
-  Pass(30);
+  Advance(30);
   std::vector<Sequence> ended;
-  for (const WaitEndedEvent& event : Told<WaitEndedEvent>(waiter)) ended.push_back(event.acquire);
+  for (const WaitEndedEvent& event : EventsFor<WaitEndedEvent>(waiter))
+    ended.push_back(event.acquire);
   EXPECT_EQ(ended, (std::vector<Sequence>{2, 1, 3}));
-  EXPECT_EQ(Look("a").waiting, 1u);
+  EXPECT_EQ(GetLockState("a").waiting, 1u);
 }
 
 TEST_F(LocksTest, CancelEndsAWait) {
   Client holder = Open(), a = Open(), b = Open();
   const Revision token = Token(Acquire(holder, "x"));
   const Command wait = a.Next(AcquireLock{"x", 5 * kSecond, ""});
-  EXPECT_TRUE(Is<LockQueued>(Do(wait)));
+  EXPECT_TRUE(Is<LockQueued>(Execute(wait)));
   Acquire(b, "x", kWaitForever);
   EXPECT_TRUE(Is<WaitCancelled>(Cancel(a, 1)));
   EXPECT_TRUE(Is<WaitCancelled>(Cancel(a, 1)));
-  EXPECT_TRUE(Is<WaitCancelled>(Do(wait))) << "a late retry must not be told that it is queued";
+  EXPECT_TRUE(Is<WaitCancelled>(Execute(wait)))
+      << "a late retry must not be told that it is queued";
   Release(holder, "x", token);
   EXPECT_EQ(Granted(a), 0u);
   EXPECT_NE(Granted(b), 0u);
-  Pass(6);
-  EXPECT_TRUE(Told<WaitEndedEvent>(a).empty());
+  Advance(6);
+  EXPECT_TRUE(EventsFor<WaitEndedEvent>(a).empty());
 }
 
 TEST_F(LocksTest, CancelRacingAGrantEndsInExactlyOneOfTheTwo) {
@@ -170,41 +172,42 @@ TEST_F(LocksTest, CancelRacingAGrantEndsInExactlyOneOfTheTwo) {
   const std::vector<Reply> replies =
       Apply({holder.Next(ReleaseLock{"x", token}), waiter.Next(CancelWait{1})});
   EXPECT_EQ(Token(replies[1]), Granted(waiter));
-  EXPECT_EQ(Look("x").holder.session, waiter.session);
+  EXPECT_EQ(GetLockState("x").holder.session, waiter.session);
   // The cancel also reports the grant if the reply and the event were already acknowledged.
   waiter.acknowledged_through = 1;
   waiter.events_seen_through = machine.revision();
-  EXPECT_EQ(Token(Cancel(waiter, 1)), Look("x").holder.token);
+  EXPECT_EQ(Token(Cancel(waiter, 1)), GetLockState("x").holder.token);
   // The cancel also reports an immediate grant.
   Client direct = Open();
   const Revision granted = Token(Acquire(direct, "y"));
   EXPECT_EQ(Token(Cancel(direct, 1)), granted);
-  EXPECT_EQ(Look("y").holder.token, granted);
+  EXPECT_EQ(GetLockState("y").holder.token, granted);
 }
 
 TEST_F(LocksTest, T14_CancelThatOvertakesItsAcquirePreventsGrant) {
   Client client = Open(), other = Open();
-  EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(CancelWait{1}, 2))));
-  EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(AcquireLock{"a", kWaitForever, ""}, 1))));
+  EXPECT_TRUE(Is<WaitCancelled>(Execute(client.Make(CancelWait{1}, 2))));
+  EXPECT_TRUE(Is<WaitCancelled>(Execute(client.Make(AcquireLock{"a", kWaitForever, ""}, 1))));
   EXPECT_EQ(machine.lock_count(), 0u);
   EXPECT_TRUE(Is<LockGranted>(Acquire(other, "a")));
   // The acquire is also not executed if the client acknowledged both commands before it arrives.
-  EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(CancelWait{3}, 4))));
+  EXPECT_TRUE(Is<WaitCancelled>(Execute(client.Make(CancelWait{3}, 4))));
   client.acknowledged_through = 4;
-  EXPECT_EQ(Do(client.Make(AcquireLock{"b", kWaitForever, ""}, 3)).code, ReplyCode::kForgotten);
+  EXPECT_EQ(Execute(client.Make(AcquireLock{"b", kWaitForever, ""}, 3)).code,
+            ReplyCode::kForgotten);
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
 TEST_F(LocksTest, CancelWithInvalidSequenceIsRefused) {
   Client client = Open();
-  EXPECT_EQ(Do(client.Make(CancelWait{0}, 1)).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Make(CancelWait{2}, 2)).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Make(CancelWait{1'000'000}, 3)).code, ReplyCode::kLimit);
+  EXPECT_EQ(Execute(client.Make(CancelWait{0}, 1)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Make(CancelWait{2}, 2)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Make(CancelWait{1'000'000}, 3)).code, ReplyCode::kLimit);
   // Cancelling a refused command succeeds, and leaves that command's kept reply unchanged.
   const Command attempt = client.Make(AcquireLock{"a", -1, ""}, 4);
-  EXPECT_EQ(Do(attempt).code, ReplyCode::kInvalid);
-  EXPECT_TRUE(Is<WaitCancelled>(Do(client.Make(CancelWait{4}, 5))));
-  EXPECT_EQ(Do(attempt).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(attempt).code, ReplyCode::kInvalid);
+  EXPECT_TRUE(Is<WaitCancelled>(Execute(client.Make(CancelWait{4}, 5))));
+  EXPECT_EQ(Execute(attempt).code, ReplyCode::kInvalid);
 }
 
 TEST_F(LocksTest, L20_AReleaseWakesExactlyOneWaiter) {
@@ -247,23 +250,23 @@ TEST_F(LocksTest, T10_ANewClusterHoldsGrantsBack) {
   EXPECT_EQ(std::get<LockHeld>(held.result).held_back_ns, 20 * kSecond);
   EXPECT_EQ(std::get<LockHeld>(held.result).delay, 0u) << "no loss is the cause";
   EXPECT_EQ(machine.lock_count(), 0u);
-  EXPECT_EQ(Look("x").delay_left_ns, 20 * kSecond) << "nobody has it, nor gets it";
+  EXPECT_EQ(GetLockState("x").delay_left_ns, 20 * kSecond) << "nobody has it, nor gets it";
   const Reply queued = Acquire(b, "x", kWaitForever);
   ASSERT_TRUE(Is<LockQueued>(queued));
   EXPECT_EQ(std::get<LockQueued>(queued.result).held_back_ns, 20 * kSecond);
   EXPECT_EQ(std::get<LockQueued>(queued.result).holder, LockHolder{});
-  EXPECT_EQ(Look("x").delay_left_ns, 20 * kSecond);
+  EXPECT_EQ(GetLockState("x").delay_left_ns, 20 * kSecond);
   Acquire(c, "y", kWaitForever);
   Acquire(a, "x", kWaitForever);
   Acquire(c, "z", 5 * kSecond);
   Acquire(a, "w", kWaitForever);
   Cancel(a, a.last);
-  Pass(19.9);
-  EXPECT_TRUE(Told<LockGrantedEvent>(a).empty() && Told<LockGrantedEvent>(b).empty());
+  Advance(19.9);
+  EXPECT_TRUE(EventsFor<LockGrantedEvent>(a).empty() && EventsFor<LockGrantedEvent>(b).empty());
   EXPECT_FALSE(machine.HasBacklog());
   // The waits for z and w have ended.
   EXPECT_EQ(std::get<LockList>(machine.Query(ListLocks{}).result).locks.size(), 2u);
-  Pass(0.1);
+  Advance(0.1);
   ASSERT_EQ(last_events.size(), 2u);
   EXPECT_EQ(last_events[0].session, b.session);
   EXPECT_EQ(last_events[1].session, c.session);
@@ -278,14 +281,14 @@ TEST_F(LocksTest, T10_GrantsAfterPauseAreBoundedButTouchedLockIsGrantedAtOnce) {
   Start(genesis);
   Client waiter = Open(60), other = Open(60);
   for (int i = 0; i < 7; ++i) Acquire(waiter, "l" + std::to_string(i), kWaitForever);
-  Pass(30);
-  EXPECT_EQ(Told<LockGrantedEvent>(waiter).size(), 2u);
+  Advance(30);
+  EXPECT_EQ(EventsFor<LockGrantedEvent>(waiter).size(), 2u);
   EXPECT_TRUE(machine.HasBacklog());
   const Reply reply = Acquire(other, "l6");  // also hands over l2 and l3, as every entry does
   ASSERT_TRUE(Is<LockHeld>(reply));
   EXPECT_EQ(std::get<LockHeld>(reply.result).holder.session, waiter.session);
-  EXPECT_EQ(Told<LockGrantedEvent>(waiter).size(), 3u);
-  EXPECT_EQ(Told<LockGrantedEvent>(waiter)[2].name, "l6");
+  EXPECT_EQ(EventsFor<LockGrantedEvent>(waiter).size(), 3u);
+  EXPECT_EQ(EventsFor<LockGrantedEvent>(waiter)[2].name, "l6");
   while (machine.HasBacklog()) Apply({});
   EXPECT_EQ(machine.EventsAfter(waiter.session, 0).size(), 7u);
 }
@@ -323,7 +326,7 @@ TEST_F(LocksTest, X4_EveryTableHasALimitAndAMessage) {
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "2", kSecond)));
   EXPECT_TRUE(full(Acquire(c, "3", kWaitForever)));  // waits per session
   // Unacknowledged events count too, so waits that time out repeatedly cannot pile up events.
-  Pass(1);
+  Advance(1);
   EXPECT_TRUE(full(Acquire(c, "3", kWaitForever)));
   c.events_seen_through = machine.revision();
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "3", kWaitForever)));
@@ -386,7 +389,7 @@ TEST_F(LocksTest, GetShowsTheFirstHundredWaiters) {
   for (int i = 0; i < 120; ++i) Acquire(waiters.emplace_back(Open()), "a", kWaitForever);
   now += kSecond;
   Apply({});
-  const LockDescription lock = Look("a");
+  const LockDescription lock = GetLockState("a");
   EXPECT_EQ(lock.waiting, 120u);
   ASSERT_EQ(lock.waiters.size(), 100u);
   EXPECT_EQ(lock.waiters[99], (LockWaiter{waiters[99].session, "host:1", kSecond}));
@@ -428,9 +431,9 @@ TEST_F(LocksTest, ListStopsSkippingAtTenThousandthFreeLock) {
 TEST_F(LocksTest, AConflictSaysWhetherTheNameIsALockOrASemaphore) {
   Client a = Open();
   Token(Acquire(a, "x"));
-  Token(Do(a.Next(AcquireLock{"s", 0, "", LockMode::kPermits, 1, 3})));
+  Token(Execute(a.Next(AcquireLock{"s", 0, "", LockMode::kPermits, 1, 3})));
   EXPECT_EQ(Acquire(a, "s").message, "'s' is a semaphore of 3 permits");
-  EXPECT_EQ(Do(a.Next(AcquireLock{"x", 0, "", LockMode::kPermits, 1, 3})).message,
+  EXPECT_EQ(Execute(a.Next(AcquireLock{"x", 0, "", LockMode::kPermits, 1, 3})).message,
             "'x' is a lock, no semaphore");
 }
 
@@ -441,15 +444,15 @@ TEST_F(LocksTest, DenyingEndsWaitWithOneEventButKeepsHold) {
   const Revision token = Token(Acquire(holder, "a"));
   Acquire(waiter, "a", kWaitForever);
   const auto deny = [this](const Client& client) {
-    Command command = client.Plain(CancelWait{client.last, /*denied=*/true});
+    Command command = client.Unsequenced(CancelWait{client.last, /*denied=*/true});
     command.machine_version = VersionFor(command.operation);
-    EXPECT_EQ(Do(command).code, ReplyCode::kOk);
-    return Told<WaitEndedEvent>(client);
+    EXPECT_EQ(Execute(command).code, ReplyCode::kOk);
+    return EventsFor<WaitEndedEvent>(client);
   };
   EXPECT_EQ(deny(waiter).at(0).reason, WaitEnd::kDenied);
   EXPECT_TRUE(deny(waiter).empty());
   EXPECT_TRUE(deny(holder).empty());
-  EXPECT_EQ(Look("a").waiting, 0u);
+  EXPECT_EQ(GetLockState("a").waiting, 0u);
   EXPECT_EQ(Release(holder, "a", token).code, ReplyCode::kOk);
 }
 

@@ -22,32 +22,32 @@ void Model::PassTime(std::int64_t now) {
     for (const std::string& name : held_back_) Settle(name);
     held_back_.clear();
   }
-  for (const auto& [when, id] : due) Estate(id);
-  Tidy();
-  TellObservers(1'000'000);
+  for (const auto& [when, id] : due) ReleaseLocksOf(id);
+  RemoveUnusedLocks();
+  NotifyObservers(1'000'000);
 }
 
-void Model::Happen(const std::string& name, ChangeKind kind, SessionId session) {
+void Model::RecordChange(const std::string& name, ChangeKind kind, SessionId session) {
   Lock& lock = locks[name];
   if (!lock.election) return;
   lock.changes.push_back({kind, session});
-  const bool listed = std::count(untold_.begin(), untold_.end(), name) != 0;
-  if (!lock.observers.empty() && !listed) untold_.push_back(name);
+  const bool listed = std::count(to_notify_.begin(), to_notify_.end(), name) != 0;
+  if (!lock.observers.empty() && !listed) to_notify_.push_back(name);
 }
 
-void Model::TellObservers(std::uint64_t most) {
-  while (!untold_.empty() && most > 0) {
-    const std::string name = untold_.front();
+void Model::NotifyObservers(std::uint64_t most) {
+  while (!to_notify_.empty() && most > 0) {
+    const std::string name = to_notify_.front();
     if (const auto it = operations.find(name); it != operations.end()) {
       Record& record = it->second;
       for (std::list<Attempter>* all : {&record.queue, &record.awaiting}) {
         for (; !all->empty(); all->pop_front()) {
           if (most-- == 0) return;
           const GrantId who = all->front().who;
-          told.push_back(absl::StrCat(who.first, ": outcome ", who.second, " ", name));
+          event_texts.push_back(absl::StrCat(who.first, ": outcome ", who.second, " ", name));
         }
       }
-      untold_.erase(untold_.begin());
+      to_notify_.erase(to_notify_.begin());
       continue;
     }
     Lock& lock = locks[name];
@@ -55,11 +55,12 @@ void Model::TellObservers(std::uint64_t most) {
       if (most-- == 0) return;
       const Observer observer = lock.observers.front();
       lock.observers.pop_front();
-      const Happened& change = lock.changes[observer.seen];
-      told.push_back(absl::StrCat(observer.who.first, ": changed ", observer.who.second, " ", name,
-                                  " ", static_cast<int>(change.kind), " ", change.session));
+      const RecordedChange& change = lock.changes[observer.seen];
+      event_texts.push_back(absl::StrCat(observer.who.first, ": changed ", observer.who.second, " ",
+                                         name, " ", static_cast<int>(change.kind), " ",
+                                         change.session));
     }
-    untold_.erase(untold_.begin());
+    to_notify_.erase(to_notify_.begin());
   }
 }
 
@@ -109,7 +110,8 @@ bool Model::RunFirstTimer() {
       Expire(first.name);
       return true;
   }
-  told.push_back(absl::StrCat(first.who.first, ": wait ", first.who.second, " over ", first.name));
+  event_texts.push_back(
+      absl::StrCat(first.who.first, ": wait ", first.who.second, " over ", first.name));
   // The next waiter may be granted now, with two exceptions that PassTime() handles later: locks
   // held back by a new cluster's pause, and keys held by dead sessions.
   const auto record = operations.find(first.name);
@@ -123,7 +125,7 @@ bool Model::RunFirstTimer() {
 void Model::End(SessionId id, SessionEnd reason) {
   sessions[id].alive = false;
   sessions[id].end = reason;
-  told.push_back(absl::StrCat(id, ": ended ", static_cast<int>(reason)));
+  event_texts.push_back(absl::StrCat(id, ": ended ", static_cast<int>(reason)));
   for (auto& [name, lock] : locks) {
     lock.queue.remove_if([id](const Waiter& waiter) { return waiter.who.first == id; });
     lock.observers.remove_if([id](const Observer& observer) { return observer.who.first == id; });
@@ -135,7 +137,7 @@ void Model::End(SessionId id, SessionEnd reason) {
 }
 
 // Grants a dead session's locks to their waiters, in the order of that session's requests.
-void Model::Estate(SessionId dead) {
+void Model::ReleaseLocksOf(SessionId dead) {
   std::map<Sequence, std::string> held;
   for (const auto& [name, lock] : locks) {
     if (lock.holder.first == dead) held[lock.holder.second] = name;
@@ -149,7 +151,7 @@ void Model::Estate(SessionId dead) {
       continue;
     }
     locks[name].holder = {};
-    Happen(name, ChangeKind::kLost, dead);
+    RecordChange(name, ChangeKind::kLost, dead);
     Settle(name);
   }
 }
@@ -162,11 +164,12 @@ void Model::Settle(const std::string& name) {
   if (lock.holder.first != 0 || lock.queue.empty() || lock.queue.front().deadline <= now_) return;
   lock.holder = lock.queue.front().who;
   lock.queue.pop_front();
-  told.push_back(absl::StrCat(lock.holder.first, ": granted ", lock.holder.second, " ", name));
-  Happen(name, ChangeKind::kGranted, lock.holder.first);
+  event_texts.push_back(
+      absl::StrCat(lock.holder.first, ": granted ", lock.holder.second, " ", name));
+  RecordChange(name, ChangeKind::kGranted, lock.holder.first);
 }
 
-void Model::Tidy() {
+void Model::RemoveUnusedLocks() {
   std::erase_if(locks, [](const auto& entry) {
     return entry.second.holder.first == 0 && entry.second.queue.empty() && !entry.second.election;
   });
@@ -193,13 +196,13 @@ std::string Model::Run(const Command& command, SessionId opened) {
   }
   if (close) {
     End(command.session, SessionEnd::kClosed);
-    Estate(command.session);
-    Tidy();
-    TellObservers(32);
+    ReleaseLocksOf(command.session);
+    RemoveUnusedLocks();
+    NotifyObservers(32);
     return "closed";
   }
-  std::string reply = Once(session, command);
-  TellObservers(32);
+  std::string reply = RunOnce(session, command);
+  NotifyObservers(32);
   return reply;
 }
 
@@ -226,7 +229,7 @@ void Model::Acknowledge(Session& session, const Command& command) {
   });
 }
 
-std::string Model::Once(Session& session, const Command& command) {
+std::string Model::RunOnce(Session& session, const Command& command) {
   const Sequence sequence = command.sequence;
   const auto kept = session.replies.find(sequence);
   if (kept != session.replies.end()) return kept->second;
@@ -253,11 +256,11 @@ std::string Model::Execute(Session& session, const Command& command) {
   }
   if (const auto* proclaim = std::get_if<Proclaim>(&command.operation)) {
     if (Held(command, proclaim->name, proclaim->term, true) == nullptr) return "not held";
-    Happen(proclaim->name, ChangeKind::kValue, command.session);
+    RecordChange(proclaim->name, ChangeKind::kValue, command.session);
     return "proclaimed";
   }
   if (const auto* hand_over = std::get_if<HandOver>(&command.operation)) {
-    return Choose(command, *hand_over);
+    return RunHandOver(command, *hand_over);
   }
   if (const auto* observe = std::get_if<Observe>(&command.operation)) {
     return Watch(command, *observe);
@@ -283,7 +286,7 @@ std::string Model::Acquire(const Command& command, const std::string& name, std:
   if (holder == 0 && waiting == 0 && !held_back) {
     locks[name].holder = who;
     locks[name].election = election;
-    Happen(name, ChangeKind::kGranted, command.session);
+    RecordChange(name, ChangeKind::kGranted, command.session);
     return "granted";
   }
   const std::int64_t back = held_back ? grants_from_ - now_ : 0;
@@ -316,19 +319,19 @@ std::string Model::Release(const Command& command, const std::string& name, Revi
   Lock* lock = Held(command, name, token, election);
   if (lock == nullptr) return "not held";
   lock->holder = {};
-  Happen(name, ChangeKind::kReleased, command.session);
+  RecordChange(name, ChangeKind::kReleased, command.session);
   Settle(name);
-  Tidy();
+  RemoveUnusedLocks();
   return "released";
 }
 
-std::string Model::Choose(const Command& command, const HandOver& hand_over) {
+std::string Model::RunHandOver(const Command& command, const HandOver& hand_over) {
   Lock* lock = Held(command, hand_over.name, hand_over.term, true);
   if (lock == nullptr) return "not held";
   const GrantId chosen{hand_over.candidate, hand_over.campaign};
   for (auto it = lock->queue.begin(); it != lock->queue.end(); ++it) {
     if (it->who != chosen) continue;
-    Happen(hand_over.name, ChangeKind::kHandedOver, command.session);
+    RecordChange(hand_over.name, ChangeKind::kHandedOver, command.session);
     lock->queue.push_front(*it);
     lock->queue.erase(it);
     lock->holder = {};
@@ -343,7 +346,7 @@ std::string Model::Watch(const Command& command, const Observe& observe) {
   Lock& lock = locks[observe.name];
   lock.election = true;
   std::size_t later = 0;
-  for (const Happened& change : lock.changes) later += change.revision > observe.after;
+  for (const RecordedChange& change : lock.changes) later += change.revision > observe.after;
   if (observe.after == 0 || later > 0) {
     const std::size_t kept = std::min<std::size_t>(later, 32);
     return absl::StrCat("observed ", kept, " ", observe.after != 0 && kept < later);
@@ -370,7 +373,7 @@ std::string Model::Cancel(Session& session, const Command& command, const Cancel
     record.queue.remove_if([&](const Attempter& waiter) { return waiter.who == who; });
     record.awaiting.remove_if([&](const Attempter& waiter) { return waiter.who == who; });
   }
-  Tidy();
+  RemoveUnusedLocks();
   const bool forgotten =
       cancel.acquire <= session.floor || session.acknowledged.count(cancel.acquire) != 0;
   if (forgotten) return "cancelled";

@@ -26,7 +26,7 @@ class Model {
     std::uint64_t order;
     std::uint32_t priority;
   };
-  struct Happened {
+  struct RecordedChange {
     ChangeKind kind;
     SessionId session;
     Revision revision = 0;  // the test copies it from the real machine
@@ -39,7 +39,7 @@ class Model {
     GrantId holder;  // {0, 0}: free
     std::list<Waiter> queue;
     bool election = false;  // an election is never removed, and uses the fields below
-    std::vector<Happened> changes;
+    std::vector<RecordedChange> changes;
     std::list<Observer> observers;
   };
   struct Attempter {
@@ -81,7 +81,7 @@ class Model {
   static std::string Show(const SessionEvent& event);
 
   // The entry's events in order, in the format of Show(). The test clears the list.
-  std::vector<std::string> told;
+  std::vector<std::string> event_texts;
   // All elections, and the locks that are held or waited for. Both share this table, so their names
   // must differ.
   std::map<std::string, Lock> locks;
@@ -91,16 +91,16 @@ class Model {
 
  private:
   void End(SessionId id, SessionEnd reason);
-  void Estate(SessionId dead);
+  void ReleaseLocksOf(SessionId dead);
   // Runs the earliest due timer. False if none is due.
   bool RunFirstTimer();
   void Settle(const std::string& name);
-  void Tidy();
-  void Happen(const std::string& name, ChangeKind kind, SessionId session);
-  void TellObservers(std::uint64_t most);
+  void RemoveUnusedLocks();
+  void RecordChange(const std::string& name, ChangeKind kind, SessionId session);
+  void NotifyObservers(std::uint64_t most);
   void Acknowledge(Session& session, const Command& command);
   std::string Open(const Command& command, SessionId opened);
-  std::string Once(Session& session, const Command& command);
+  std::string RunOnce(Session& session, const Command& command);
   std::string Execute(Session& session, const Command& command);
   std::string Acquire(const Command& command, const std::string& name, std::int64_t wait_ns,
                       bool election, std::uint32_t priority);
@@ -108,7 +108,7 @@ class Model {
   Lock* Held(const Command& command, const std::string& name, Revision token, bool election);
   std::string Release(const Command& command, const std::string& name, Revision token,
                       bool election);
-  std::string Choose(const Command& command, const HandOver& hand_over);
+  std::string RunHandOver(const Command& command, const HandOver& hand_over);
   std::string Watch(const Command& command, const Observe& observe);
   std::string Operate(const Command& command);
   std::string Ask(const Command& command, const Begin& begin);
@@ -116,8 +116,8 @@ class Model {
   std::string Remove(const std::string& key);
   Record* Attempted(const Command& command, const std::string& key, Revision token);
   void Start(Record& record, GrantId who, std::int64_t attempt);
-  void Vacate(Record& record);
-  void Overtake(const std::string& key, Record& record);
+  void EndAttempt(Record& record);
+  void EndOverdueAttempt(const std::string& key, Record& record);
   void SettleRecord(const std::string& key);
   bool Awaited(const std::string& key);
   std::string Progress(const Record* record) const;
@@ -129,7 +129,7 @@ class Model {
   std::int64_t grants_from_;
   std::uint64_t window_;
   std::uint64_t order_ = 0;
-  std::vector<std::string> untold_;     // elections and keys with waits to notify
+  std::vector<std::string> to_notify_;  // elections and keys with waits to notify
   std::vector<std::string> held_back_;  // locks waited for before grants began, oldest first
 };
 

@@ -63,7 +63,7 @@ std::string Model::Ask(const Command& command, const Begin& begin) {
   // A waiter can only extend the retention.
   if (claimable || begin.retention_ns > record->retention) record->retention = begin.retention_ns;
   if (claimable) {
-    Overtake(begin.key, *record);
+    EndOverdueAttempt(begin.key, *record);
     Start(*record, who, begin.deadline_ns);
     return absl::StrCat("started ", record->attempts, " ", record->point);
   }
@@ -87,9 +87,9 @@ std::string Model::Finish(const Command& command, const FinishAttempt& finish) {
     record->done = true;
     record->failed = finish.outcome == tenure::Outcome::kFailed;
     record->response = finish.response;
-    if (!record->queue.empty() || !record->awaiting.empty()) untold_.push_back(finish.key);
+    if (!record->queue.empty() || !record->awaiting.empty()) to_notify_.push_back(finish.key);
   }
-  Vacate(*record);
+  EndAttempt(*record);
   SettleRecord(finish.key);
   return "finished";
 }
@@ -99,7 +99,7 @@ std::string Model::Remove(const std::string& key) {
   if (it == operations.end()) return "removed";
   const bool running = it->second.holder.first != 0 && !it->second.overdue;
   if (running || Awaited(key)) return "conflict";
-  Overtake(key, it->second);
+  EndOverdueAttempt(key, it->second);
   operations.erase(it);
   return "removed";
 }
@@ -124,13 +124,14 @@ void Model::Start(Record& record, GrantId who, std::int64_t attempt) {
 }
 
 // Ends an overdue attempt, and notifies its session of the loss.
-void Model::Overtake(const std::string& key, Record& record) {
+void Model::EndOverdueAttempt(const std::string& key, Record& record) {
   if (record.holder.first == 0) return;
-  told.push_back(absl::StrCat(record.holder.first, ": lost ", record.holder.second, " ", key));
-  Vacate(record);
+  event_texts.push_back(
+      absl::StrCat(record.holder.first, ": lost ", record.holder.second, " ", key));
+  EndAttempt(record);
 }
 
-void Model::Vacate(Record& record) {
+void Model::EndAttempt(Record& record) {
   record.holder = {};
   record.overdue = false;
   record.deadline = kWaitForever;
@@ -143,23 +144,23 @@ void Model::SettleRecord(const std::string& key) {
   if (record.holder.first != 0) {
     const bool alive = sessions[record.holder.first].alive;
     if (alive && !record.overdue) return;
-    if (!alive) Vacate(record);
+    if (!alive) EndAttempt(record);
   }
   if (now_ < grants_from_ || record.done || record.queue.empty()) return;
   if (record.queue.front().deadline <= now_) return;
-  Overtake(key, record);
+  EndOverdueAttempt(key, record);
   const Attempter next = record.queue.front();
   record.queue.pop_front();
   Start(record, next.who, next.attempt);
-  told.push_back(absl::StrCat(next.who.first, ": started ", next.who.second, " ", key, " ",
-                              record.attempts, " ", record.point));
+  event_texts.push_back(absl::StrCat(next.who.first, ": started ", next.who.second, " ", key, " ",
+                                     record.attempts, " ", record.point));
 }
 
 bool Model::Awaited(const std::string& key) {
   const Record& record = operations[key];
   return !record.queue.empty() || !record.awaiting.empty() ||
          std::count(held_back_.begin(), held_back_.end(), key) != 0 ||
-         std::count(untold_.begin(), untold_.end(), key) != 0;
+         std::count(to_notify_.begin(), to_notify_.end(), key) != 0;
 }
 
 void Model::Expire(const std::string& key) {

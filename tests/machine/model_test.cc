@@ -93,7 +93,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
       ASSERT_EQ(seen.changes.size(), std::min<std::size_t>(32, election.changes.size()));
       for (std::size_t i = 1; i <= seen.changes.size(); ++i) {
         const Change& change = seen.changes[seen.changes.size() - i];
-        Model::Happened& happened = election.changes[election.changes.size() - i];
+        Model::RecordedChange& happened = election.changes[election.changes.size() - i];
         ASSERT_EQ(change.kind, happened.kind);
         ASSERT_EQ(change.session, happened.session);
         ASSERT_TRUE(happened.revision == 0 || happened.revision == change.revision);
@@ -118,7 +118,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
 
   void Compare(const Applied& applied, const std::vector<Command>& commands, std::int64_t stamp,
                Model& model, Workload& workload) {
-    model.told.clear();
+    model.event_texts.clear();
     model.PassTime(stamp);
     for (std::size_t i = 0; i < commands.size(); ++i) {
       const Command& command = commands[i];
@@ -129,7 +129,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
       ASSERT_EQ(Model::Show(reply), expected)
           << "session " << command.session << " sequence " << command.sequence << " operation "
           << command.operation.index();
-      ++shown_[expected.substr(0, expected.find(' '))];
+      ++reply_counts_[expected.substr(0, expected.find(' '))];
       if (opened != nullptr) workload.Opened(command, id);
       const Revision token = Workload::TokenOf(reply);
       // The token is already known if the reply answers a cancel, or is a kept reply.
@@ -139,23 +139,23 @@ class ModelTest : public ::testing::TestWithParam<int> {
         Grant(model, workload, token, {command.session, command.sequence}, *name);
       }
     }
-    std::vector<std::string> told;
+    std::vector<std::string> event_texts;
     Revision last = 0;
     for (const SessionEvent& event : applied.events) {
       EXPECT_GT(event.revision, last);
       last = event.revision;
-      told.push_back(Model::Show(event));
+      event_texts.push_back(Model::Show(event));
       const Workload::Given given = Workload::TokenOf(event);
       if (given.token != 0) {
         Grant(model, workload, given.token, {event.session, given.asked}, given.name);
       }
     }
-    ASSERT_EQ(told, model.told);
+    ASSERT_EQ(event_texts, model.event_texts);
   }
 
   Revision last_token_ = 0;
   std::uint64_t granted_ = 0;
-  std::map<std::string, int> shown_;
+  std::map<std::string, int> reply_counts_;
 };
 
 TEST_P(ModelTest, AgreesWithTheNaiveModel) {
@@ -176,7 +176,7 @@ TEST_P(ModelTest, AgreesWithTheNaiveModel) {
         "closed",     "forgotten", "limit",     "not",      "wrong",     "invalid",  "opened",
         "proclaimed", "observed",  "observing", "absent",   "started",   "progress", "done",
         "extended",   "finished",  "removed",   "conflict", "mismatch"}) {
-    EXPECT_GT(shown_[word], 0) << "the workload never came to: " << word;
+    EXPECT_GT(reply_counts_[word], 0) << "the workload never came to: " << word;
   }
   EXPECT_GT(granted_, 250u);
   // Once all sessions and keys have expired, no hold or wait may be left.

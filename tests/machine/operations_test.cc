@@ -23,13 +23,13 @@ class OperationsTest : public MachineTest {
     return begin;
   }
   Reply Try(Client& client, std::int64_t wait_ns = 0, std::int64_t deadline_ns = kWaitForever) {
-    return Do(client.Next(Ask("k", wait_ns, deadline_ns)));
+    return Execute(client.Next(Ask("k", wait_ns, deadline_ns)));
   }
   Reply Finish(Client& client, Revision token, const std::string& response,
                Outcome outcome = Outcome::kCompleted) {
-    return Do(client.Next(FinishAttempt{"pay", "k", token, outcome, response}));
+    return Execute(client.Next(FinishAttempt{"pay", "k", token, outcome, response}));
   }
-  OperationDescription See(const std::string& key = "k") const {
+  OperationDescription Describe(const std::string& key = "k") const {
     return std::get<OperationDescription>(machine.Query(GetOperation{"pay", key}).result);
   }
 };
@@ -40,7 +40,7 @@ TEST_F(OperationsTest, AllClientsGetSameStoredOutcome) {
   const Reply other = Try(b);
   ASSERT_TRUE(Is<AttemptInProgress>(other));
   EXPECT_EQ(std::get<AttemptInProgress>(other.result).holder.session, a.session);
-  EXPECT_EQ(See().state, OperationState::kInProgress);
+  EXPECT_EQ(Describe().state, OperationState::kInProgress);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, token, "receipt")));
   for (Client* client : {&a, &b}) {
     const Reply done = Try(*client);
@@ -48,43 +48,43 @@ TEST_F(OperationsTest, AllClientsGetSameStoredOutcome) {
     EXPECT_EQ(std::get<OperationDone>(done.result).response, "receipt");
     EXPECT_FALSE(std::get<OperationDone>(done.result).failed);
   }
-  EXPECT_EQ(See().state, OperationState::kDone);
-  EXPECT_EQ(See().response, "receipt");
+  EXPECT_EQ(Describe().state, OperationState::kDone);
+  EXPECT_EQ(Describe().response, "receipt");
 }
 
 TEST_F(OperationsTest, WaitersAreNotifiedOfOutcome) {
   Client a = Open(60), b = Open(60), c = Open(60), late = Open(60);
   const Revision token = Attempt(Try(a));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b, kWaitForever)));
-  EXPECT_TRUE(Is<AttemptInProgress>(Do(c.Next(AwaitOperation{"pay", "k", kWaitForever}))));
+  EXPECT_TRUE(Is<AttemptInProgress>(Execute(c.Next(AwaitOperation{"pay", "k", kWaitForever}))));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(late, kSecond)));
-  Pass(2);
-  EXPECT_EQ(Told<WaitEndedEvent>(late).size(), 1u);
-  EXPECT_EQ(Told<WaitEndedEvent>(late)[0].name, "k");
+  Advance(2);
+  EXPECT_EQ(EventsFor<WaitEndedEvent>(late).size(), 1u);
+  EXPECT_EQ(EventsFor<WaitEndedEvent>(late)[0].name, "k");
   Finish(a, token, "receipt");
-  ASSERT_EQ(Told<OperationEndedEvent>(b).size(), 1u);
-  EXPECT_EQ(Told<OperationEndedEvent>(b)[0].key, "k");
-  EXPECT_EQ(Told<OperationEndedEvent>(c).size(), 1u);
-  EXPECT_TRUE(Told<OperationEndedEvent>(late).empty());
+  ASSERT_EQ(EventsFor<OperationEndedEvent>(b).size(), 1u);
+  EXPECT_EQ(EventsFor<OperationEndedEvent>(b)[0].key, "k");
+  EXPECT_EQ(EventsFor<OperationEndedEvent>(c).size(), 1u);
+  EXPECT_TRUE(EventsFor<OperationEndedEvent>(late).empty());
   EXPECT_TRUE(Is<OperationDone>(Try(b)));
-  EXPECT_TRUE(Is<OperationDone>(Do(c.Next(AwaitOperation{"pay", "k", 0}))));
-  EXPECT_EQ(Do(c.Next(AwaitOperation{"pay", "nobody's", 0})).code, ReplyCode::kAbsent);
+  EXPECT_TRUE(Is<OperationDone>(Execute(c.Next(AwaitOperation{"pay", "k", 0}))));
+  EXPECT_EQ(Execute(c.Next(AwaitOperation{"pay", "nobody's", 0})).code, ReplyCode::kAbsent);
 }
 
 TEST_F(OperationsTest, I1_AnAttemptThatWasTakenOverCompletesNothing) {
   Client slow = Open(60), next = Open(60);
   const Revision first = Attempt(Try(slow, 0, 5 * kSecond));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(next, kWaitForever)));
-  Pass(5);
-  const AttemptStartedEvent second = Begun(next);
+  Advance(5);
+  const AttemptStartedEvent second = StartedEvent(next);
   EXPECT_GT(second.token, first);
   EXPECT_EQ(second.attempts, 2u);
   EXPECT_EQ(Finish(slow, first, "stale").code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Do(slow.Next(Checkpoint{"pay", "k", first, "x"})).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Do(slow.Next(Extend{"pay", "k", first, kSecond})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(slow.Next(Checkpoint{"pay", "k", first, "x"})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(slow.Next(Extend{"pay", "k", first, kSecond})).code, ReplyCode::kNotHeld);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(next, second.token, "right")));
   EXPECT_EQ(Finish(slow, first, "stale").code, ReplyCode::kNotHeld);
-  EXPECT_EQ(See().response, "right");
+  EXPECT_EQ(Describe().response, "right");
 }
 
 // A waiter can extend the retention of another attempt's outcome, but cannot shorten it.
@@ -95,8 +95,8 @@ TEST_F(OperationsTest, WaiterCannotShortenRetention) {
     const Revision token = Attempt(Try(a));  // kept for 100 s
     Begin waiter = Ask("k", kSecond);
     waiter.retention_ns = waiters_s * kSecond;
-    EXPECT_TRUE(Is<AttemptInProgress>(Do(b.Next(waiter))));
-    Pass(2);
+    EXPECT_TRUE(Is<AttemptInProgress>(Execute(b.Next(waiter))));
+    Advance(2);
     EXPECT_TRUE(Is<AttemptFinished>(Finish(a, token, "receipt")));
     const Reply done = Try(b);
     ASSERT_TRUE(Is<OperationDone>(done));
@@ -108,8 +108,8 @@ TEST_F(OperationsTest, WaiterCannotShortenRetention) {
 TEST_F(OperationsTest, OverdueAttemptCanFinishUntilTakenOver) {
   Client slow = Open(60), late = Open(60);
   const Revision token = Attempt(Try(slow, 0, 5 * kSecond));
-  Pass(20);
-  EXPECT_EQ(See().state, OperationState::kClaimable);
+  Advance(20);
+  EXPECT_EQ(Describe().state, OperationState::kClaimable);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(slow, token, "done")));
   EXPECT_TRUE(Is<OperationDone>(Try(late)));
 }
@@ -117,10 +117,10 @@ TEST_F(OperationsTest, OverdueAttemptCanFinishUntilTakenOver) {
 TEST_F(OperationsTest, NextBeginTakesOverOverdueAttempt) {
   Client slow = Open(60), next = Open(60);
   const Revision first = Attempt(Try(slow, 0, 5 * kSecond));
-  Do(slow.Next(Checkpoint{"pay", "k", first, "charged"}));
-  Pass(4.9);
+  Execute(slow.Next(Checkpoint{"pay", "k", first, "charged"}));
+  Advance(4.9);
   EXPECT_TRUE(Is<AttemptInProgress>(Try(next)));
-  Pass(0.2);
+  Advance(0.2);
   const Reply taken = Try(next);
   EXPECT_GT(Attempt(taken), first);
   EXPECT_EQ(std::get<AttemptStarted>(taken.result).point, "charged");
@@ -130,16 +130,16 @@ TEST_F(OperationsTest, NextBeginTakesOverOverdueAttempt) {
 TEST_F(OperationsTest, CheckpointAndExtendPostponeDeadline) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a, 0, 5 * kSecond));
-  Pass(4);
-  EXPECT_TRUE(Is<AttemptExtended>(Do(a.Next(Checkpoint{"pay", "k", token, "p"}))));
-  Pass(4);
+  Advance(4);
+  EXPECT_TRUE(Is<AttemptExtended>(Execute(a.Next(Checkpoint{"pay", "k", token, "p"}))));
+  Advance(4);
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b)));
-  EXPECT_TRUE(Is<AttemptExtended>(Do(a.Next(Extend{"pay", "k", token, 20 * kSecond}))));
-  Pass(19);
+  EXPECT_TRUE(Is<AttemptExtended>(Execute(a.Next(Extend{"pay", "k", token, 20 * kSecond}))));
+  Advance(19);
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b)));
   // Extend also works after the deadline, as long as no other session has taken over.
-  Pass(2);
-  EXPECT_TRUE(Is<AttemptExtended>(Do(a.Next(Extend{"pay", "k", token, 20 * kSecond}))));
+  Advance(2);
+  EXPECT_TRUE(Is<AttemptExtended>(Execute(a.Next(Extend{"pay", "k", token, 20 * kSecond}))));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b)));
 }
 
@@ -149,14 +149,14 @@ TEST_F(OperationsTest, I2_CrashFreesKeyAndZeroDeadlineIsRefused) {
   EXPECT_EQ(Try(crashed, 0, -1).code, ReplyCode::kInvalid);
   Begin unkept = Ask("k");
   unkept.retention_ns = 0;
-  EXPECT_EQ(Do(crashed.Next(unkept)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(crashed.Next(unkept)).code, ReplyCode::kInvalid);
   const Revision first = Attempt(Try(crashed));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(late))) << "it is not open at once";
   EXPECT_TRUE(Is<AttemptInProgress>(Try(waiter, kWaitForever)));
-  Pass(9);
-  EXPECT_EQ(Begun(waiter).token, 0u);
-  Pass(1);
-  EXPECT_GT(Begun(waiter).token, first) << "and not locked for ever";
+  Advance(9);
+  EXPECT_EQ(StartedEvent(waiter).token, 0u);
+  Advance(1);
+  EXPECT_GT(StartedEvent(waiter).token, first) << "and not locked for ever";
 }
 
 TEST_F(OperationsTest, I3_TheSameKeyWithAnotherFingerprintIsAMismatch) {
@@ -164,11 +164,11 @@ TEST_F(OperationsTest, I3_TheSameKeyWithAnotherFingerprintIsAMismatch) {
   const Revision token = Attempt(Try(a));
   Begin other = Ask("k", kWaitForever);
   other.fingerprint = "43 EUR";
-  EXPECT_EQ(Do(b.Next(other)).code, ReplyCode::kMismatch);
+  EXPECT_EQ(Execute(b.Next(other)).code, ReplyCode::kMismatch);
   Finish(a, token, "receipt");
-  EXPECT_EQ(Do(b.Next(other)).code, ReplyCode::kMismatch);
+  EXPECT_EQ(Execute(b.Next(other)).code, ReplyCode::kMismatch);
   other.scope = "refund";
-  EXPECT_TRUE(Is<AttemptStarted>(Do(b.Next(other)))) << "another scope is another key";
+  EXPECT_TRUE(Is<AttemptStarted>(Execute(b.Next(other)))) << "another scope is another key";
 }
 
 TEST_F(OperationsTest, I4_RetentionRunsOnClusterTime) {
@@ -177,7 +177,7 @@ TEST_F(OperationsTest, I4_RetentionRunsOnClusterTime) {
   Finish(a, token, "receipt");
   const auto pass = [&](double seconds) {
     for (; seconds > 0; seconds -= 50) {
-      Pass(std::min(seconds, 50.0));
+      Advance(std::min(seconds, 50.0));
       Renew(a);
       Renew(b);
     }
@@ -189,7 +189,7 @@ TEST_F(OperationsTest, I4_RetentionRunsOnClusterTime) {
   EXPECT_TRUE(machine.HasDeadline());
   pass(0.5);
   EXPECT_EQ(machine.key_count(), 0u);
-  EXPECT_EQ(See().state, OperationState::kAbsent);
+  EXPECT_EQ(Describe().state, OperationState::kAbsent);
   EXPECT_TRUE(Is<AttemptStarted>(Try(b)));
 }
 
@@ -205,16 +205,16 @@ TEST_F(OperationsTest, I4_OutcomeCanBeKeptForAYearFromMachineVersion2) {
       Begin begin = Ask(std::string("k") + lock);
       begin.lock = lock;
       begin.retention_ns = 365 * kDay;
-      const Revision token = Attempt(Do(a.Next(begin)));
-      Do(a.Next(FinishAttempt{"pay", begin.key, token, Outcome::kCompleted, "r"}));
-      EXPECT_EQ(See(begin.key).expires_in_ns, (version == 1 ? 30 : 365) * kDay);
+      const Revision token = Attempt(Execute(a.Next(begin)));
+      Execute(a.Next(FinishAttempt{"pay", begin.key, token, Outcome::kCompleted, "r"}));
+      EXPECT_EQ(Describe(begin.key).expires_in_ns, (version == 1 ? 30 : 365) * kDay);
     }
     // kWaitForever is clamped to the maximum retention.
     Begin begin = Ask("ever");
     begin.retention_ns = kWaitForever;
-    const Revision token = Attempt(Do(a.Next(begin)));
-    Do(a.Next(FinishAttempt{"pay", "ever", token, Outcome::kCompleted, "r"}));
-    EXPECT_EQ(See("ever").expires_in_ns, version == 1 ? 30 * kDay : kRetentionMaxNs);
+    const Revision token = Attempt(Execute(a.Next(begin)));
+    Execute(a.Next(FinishAttempt{"pay", "ever", token, Outcome::kCompleted, "r"}));
+    EXPECT_EQ(Describe("ever").expires_in_ns, version == 1 ? 30 * kDay : kRetentionMaxNs);
   }
 }
 
@@ -223,7 +223,7 @@ TEST_F(OperationsTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
   const Revision first = Attempt(Try(a));
   Try(waiter, kWaitForever);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, first, "timeout", Outcome::kAbandoned)));
-  const Revision second = Begun(waiter).token;
+  const Revision second = StartedEvent(waiter).token;
   EXPECT_GT(second, first) << "a transient failure is nobody's answer";
   Finish(waiter, second, "card declined", Outcome::kFailed);
   const Reply failed = Try(b);
@@ -235,16 +235,16 @@ TEST_F(OperationsTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
 TEST_F(OperationsTest, I6_NextAttemptGetsLastRecoveryPoint) {
   Client dead = Open(5), next = Open(60), third = Open(60);
   const Revision first = Attempt(Try(dead));
-  EXPECT_TRUE(std::get<AttemptStarted>(Do(dead.Make(Ask("k"), 1)).result).point.empty());
-  Do(dead.Next(Checkpoint{"pay", "k", first, "reserved"}));
-  Do(dead.Next(Checkpoint{"pay", "k", first, "charged"}));
+  EXPECT_TRUE(std::get<AttemptStarted>(Execute(dead.Make(Ask("k"), 1)).result).point.empty());
+  Execute(dead.Next(Checkpoint{"pay", "k", first, "reserved"}));
+  Execute(dead.Next(Checkpoint{"pay", "k", first, "charged"}));
   Try(next, kWaitForever);
-  Pass(5);
-  EXPECT_EQ(Begun(next).point, "charged");
-  EXPECT_EQ(Begun(next).attempts, 2u);
+  Advance(5);
+  EXPECT_EQ(StartedEvent(next).point, "charged");
+  EXPECT_EQ(StartedEvent(next).attempts, 2u);
   // The recovery point is also kept if the attempt ends without waiters.
-  Finish(next, Begun(next).token, "", Outcome::kAbandoned);
-  Pass(50);
+  Finish(next, StartedEvent(next).token, "", Outcome::kAbandoned);
+  Advance(50);
   Renew(third);
   const Reply late = Try(third);
   EXPECT_EQ(std::get<AttemptStarted>(late.result).point, "charged");
@@ -254,12 +254,12 @@ TEST_F(OperationsTest, I6_NextAttemptGetsLastRecoveryPoint) {
 TEST_F(OperationsTest, ARetryOfBeginIsTheSameAttempt) {
   Client a = Open(60);
   const Command begin = a.Next(Ask("k"));
-  const Revision token = Attempt(Do(begin));
-  EXPECT_EQ(Attempt(Do(begin)), token);
+  const Revision token = Attempt(Execute(begin));
+  EXPECT_EQ(Attempt(Execute(begin)), token);
   const Command finish = a.Next(FinishAttempt{"pay", "k", token, Outcome::kCompleted, "r"});
-  EXPECT_TRUE(Is<AttemptFinished>(Do(finish)));
-  EXPECT_TRUE(Is<AttemptFinished>(Do(finish)));
-  EXPECT_EQ(Attempt(Do(begin)), token) << "what was answered stays answered";
+  EXPECT_TRUE(Is<AttemptFinished>(Execute(finish)));
+  EXPECT_TRUE(Is<AttemptFinished>(Execute(finish)));
+  EXPECT_EQ(Attempt(Execute(begin)), token) << "what was answered stays answered";
 }
 
 // Outcomes can be large, so the sequence window keeps no copy of them.
@@ -267,9 +267,9 @@ TEST_F(OperationsTest, RetryThatFoundOutcomeIsExecutedAgain) {
   Client a = Open(60);
   Finish(a, Attempt(Try(a)), "r");
   const Command begin = a.Next(Ask("k"));
-  EXPECT_TRUE(Is<OperationDone>(Do(begin)));
-  EXPECT_TRUE(Is<OperationForgotten>(Do(a.Next(Forget{"pay", "k"}))));
-  EXPECT_TRUE(Is<AttemptStarted>(Do(begin)));
+  EXPECT_TRUE(Is<OperationDone>(Execute(begin)));
+  EXPECT_TRUE(Is<OperationForgotten>(Execute(a.Next(Forget{"pay", "k"}))));
+  EXPECT_TRUE(Is<AttemptStarted>(Execute(begin)));
 }
 
 TEST_F(OperationsTest, CancelRacesAStartAndEndsInExactlyOneOfTheTwo) {
@@ -282,12 +282,12 @@ TEST_F(OperationsTest, CancelRacesAStartAndEndsInExactlyOneOfTheTwo) {
   Finish(a, token, "", Outcome::kAbandoned);
   const Reply late = Cancel(b, begin);
   ASSERT_TRUE(Is<AttemptStarted>(late));
-  EXPECT_EQ(std::get<AttemptStarted>(late.result).token, See().holder.token);
+  EXPECT_EQ(std::get<AttemptStarted>(late.result).token, Describe().holder.token);
 }
 
 TEST_F(OperationsTest, ForgetRefusesKeyWithRunningAttempt) {
   Client a = Open(60), b = Open(60);
-  const auto forget = [&](Client& client) { return Do(client.Next(Forget{"pay", "k"})); };
+  const auto forget = [&](Client& client) { return Execute(client.Next(Forget{"pay", "k"})); };
   EXPECT_TRUE(Is<OperationForgotten>(forget(b))) << "what is not there is forgotten";
   const Revision token = Attempt(Try(a));
   EXPECT_EQ(forget(b).code, ReplyCode::kConflict);
@@ -309,19 +309,19 @@ TEST_F(OperationsTest, TablesAndSizesAreBounded) {
   const Revision token = Attempt(Try(a));
   EXPECT_EQ(Finish(a, token, std::string(101, 'x')).code, ReplyCode::kInvalid);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, token, std::string(100, 'x'))));
-  const Reply full = Do(a.Next(Ask("k2")));
+  const Reply full = Execute(a.Next(Ask("k2")));
   EXPECT_EQ(full.code, ReplyCode::kLimit);
   EXPECT_NE(full.message.find("100 bytes"), std::string::npos) << full.message;
   EXPECT_EQ(std::get<OperationDone>(Try(a).result).expires_in_ns, 50 * kSecond);
-  Do(a.Next(Forget{"pay", "k"}));
-  Attempt(Do(a.Next(Ask("k2"))));
-  Attempt(Do(a.Next(Ask("k3"))));
-  EXPECT_EQ(Do(a.Next(Ask("k4"))).code, ReplyCode::kLimit);
+  Execute(a.Next(Forget{"pay", "k"}));
+  Attempt(Execute(a.Next(Ask("k2"))));
+  Attempt(Execute(a.Next(Ask("k3"))));
+  EXPECT_EQ(Execute(a.Next(Ask("k4"))).code, ReplyCode::kLimit);
   Begin bad = Ask("");
-  EXPECT_EQ(Do(a.Next(bad)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(bad)).code, ReplyCode::kInvalid);
   bad = Ask("k");
   bad.scope = std::string("a\0b", 3);
-  EXPECT_EQ(Do(a.Next(bad)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(bad)).code, ReplyCode::kInvalid);
 }
 
 // Other sessions cause the loss events of an overdue session. So the number of these events must be
@@ -336,9 +336,9 @@ TEST_F(OperationsTest, X4_LossEventsAreBoundedIfSessionNeverAcknowledges) {
     other.acknowledged_through = other.last;
     Begin begin = Ask("k");
     begin.deadline_ns = 1;
-    const Revision token = Attempt(Do(late.Next(begin)));
-    Pass(0.001);
-    EXPECT_TRUE(Is<OperationForgotten>(Do(other.Next(Forget{"pay", "k"}))));
+    const Revision token = Attempt(Execute(late.Next(begin)));
+    Advance(0.001);
+    EXPECT_TRUE(Is<OperationForgotten>(Execute(other.Next(Forget{"pay", "k"}))));
     EXPECT_EQ(Finish(late, token, "late").code, ReplyCode::kNotHeld);
   }
   EXPECT_EQ(machine.EventsAfter(late.session, 0).size(), 10u);
@@ -352,23 +352,23 @@ TEST_F(OperationsTest, T15_ManyRecordsExpireStepByStep) {
   for (int i = 0; i < 100; ++i) {
     a.acknowledged_through = a.last;
     const std::string key = "k" + std::to_string(i);
-    const Revision token = Attempt(Do(a.Next(Ask(key))));
-    Do(a.Next(FinishAttempt{"pay", key, token, Outcome::kCompleted, "r"}));
+    const Revision token = Attempt(Execute(a.Next(Ask(key))));
+    Execute(a.Next(FinishAttempt{"pay", key, token, Outcome::kCompleted, "r"}));
   }
   EXPECT_EQ(machine.key_count(), 100u);
-  Pass(50);
+  Advance(50);
   Renew(a);
-  Pass(50);
+  Advance(50);
   EXPECT_EQ(machine.key_count(), 90u);
   EXPECT_TRUE(machine.HasBacklog());
   // Expired keys count as absent even before clean-up removes them.
-  EXPECT_EQ(See("k99").state, OperationState::kAbsent);
+  EXPECT_EQ(Describe("k99").state, OperationState::kAbsent);
   EXPECT_TRUE(std::get<OperationList>(machine.Query(ListOperations{"pay", "", 1000}).result)
                   .operations.empty());
-  EXPECT_TRUE(Is<AttemptStarted>(Do(a.Next(Ask("k99")))));
+  EXPECT_TRUE(Is<AttemptStarted>(Execute(a.Next(Ask("k99")))));
   for (int i = 0; machine.HasBacklog(); ++i) {
     ASSERT_LT(i, 20);
-    Pass(0);
+    Advance(0);
   }
   EXPECT_EQ(machine.key_count(), 1u);
 }
@@ -384,17 +384,17 @@ TEST_F(OperationsTest, T10_NewClusterStartsNoAttemptDuringPause) {
   EXPECT_EQ(machine.key_count(), 0u);
   Try(a, kWaitForever);
   Try(b, kWaitForever);
-  Pass(5);
-  EXPECT_NE(Begun(a).token, 0u);
-  EXPECT_EQ(Begun(b).token, 0u);
+  Advance(5);
+  EXPECT_NE(StartedEvent(a).token, 0u);
+  EXPECT_EQ(StartedEvent(b).token, 0u);
 }
 
 TEST_F(OperationsTest, ListsAreByKeyWithinAScope) {
   Client a = Open(60);
-  for (const char* key : {"b", "a", "c"}) Do(a.Next(Ask(key)));
+  for (const char* key : {"b", "a", "c"}) Execute(a.Next(Ask(key)));
   Begin other = Ask("aa");
   other.scope = "pay2";
-  Do(a.Next(other));
+  Execute(a.Next(other));
   const auto page = std::get<OperationList>(machine.Query(ListOperations{"pay", "", 2}).result);
   ASSERT_EQ(page.operations.size(), 2u);
   EXPECT_EQ(page.operations[0].key, "a");

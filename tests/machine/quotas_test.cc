@@ -31,13 +31,13 @@ class QuotasTest : public MachineTest {
   Reply Set(const Quota& quota) {
     Command command = admin_.Next(SetQuota{quota});
     command.machine_version = kQuotasVersion;
-    return Do(command);
+    return Execute(command);
   }
   Reply OpenAs(const std::string& name, Client* client) {
     *client = {.key = {9, ++keys}};
-    Command command = client->Plain(OpenSession{10 * kSecond, "host:1", name});
+    Command command = client->Unsequenced(OpenSession{10 * kSecond, "host:1", name});
     command.machine_version = kQuotasVersion;
-    Reply reply = Do(command);
+    Reply reply = Execute(command);
     if (Is<SessionOpened>(reply)) client->session = std::get<SessionOpened>(reply.result).session;
     return reply;
   }
@@ -84,7 +84,7 @@ TEST_F(QuotasTest, X4_ClientUsesItsOwnQuotaOrElseTheDefault) {
 
   Close(orders);
   EXPECT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
-  Pass(20);  // the sessions expire
+  Advance(20);  // the sessions expire
   EXPECT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
 }
 
@@ -99,12 +99,12 @@ TEST_F(QuotasTest, X4_LocksAreCountedByClientAndByName) {
   EXPECT_EQ(full.code, ReplyCode::kLimit);
   EXPECT_THAT(full.message, HasSubstr("the names that begin with 'a/' is 2 locks"));
   EXPECT_EQ(Acquire(admin_, "a/3").code, ReplyCode::kLimit);
-  const Reply all = Do(orders.Next(AcquireAll{.locks = {{"b/1"}, {"b/2"}}}));
+  const Reply all = Execute(orders.Next(AcquireAll{.locks = {{"b/1"}, {"b/2"}}}));
   EXPECT_EQ(all.code, ReplyCode::kLimit);
   EXPECT_THAT(all.message, HasSubstr("the client orders is 3 locks"));
   // A key in the scope "a" counts under the prefix "a/". A key with a lock counts as two locks.
-  EXPECT_EQ(Do(admin_.Next(Begin{.scope = "a", .key = "1"})).code, ReplyCode::kLimit);
-  EXPECT_EQ(Do(orders.Next(Begin{.scope = "b", .key = "1", .lock = "b/1"})).code,
+  EXPECT_EQ(Execute(admin_.Next(Begin{.scope = "a", .key = "1"})).code, ReplyCode::kLimit);
+  EXPECT_EQ(Execute(orders.Next(Begin{.scope = "b", .key = "1", .lock = "b/1"})).code,
             ReplyCode::kLimit);
   // The refused commands created no locks.
   EXPECT_EQ(machine.lock_count(), 2u);
@@ -121,20 +121,20 @@ TEST_F(QuotasTest, X4_LocksAreCountedByClientAndByName) {
 TEST_F(QuotasTest, X4_FullBytesQuotaRefusesOnlyNewKeys) {
   ASSERT_EQ(Set({.of_names = true, .whose = "pay/", .bytes = 4}).code, ReplyCode::kOk);
   const auto begin = [&](const std::string& key) {
-    return Do(admin_.Next(Begin{.scope = "pay", .key = key}));
+    return Execute(admin_.Next(Begin{.scope = "pay", .key = key}));
   };
   const Revision first = Attempt(begin("1"));
   const Revision second = Attempt(begin("2"));
   const auto finish = [&](const std::string& key, Revision token) {
-    return Do(admin_.Next(FinishAttempt{"pay", key, token, Outcome::kCompleted, "done"})).code;
+    return Execute(admin_.Next(FinishAttempt{"pay", key, token, Outcome::kCompleted, "done"})).code;
   };
   EXPECT_EQ(finish("1", first), ReplyCode::kOk);
   EXPECT_EQ(finish("2", second), ReplyCode::kOk);
   EXPECT_EQ(List()[0].used.bytes, 8u);
   EXPECT_THAT(begin("3").message, HasSubstr("is 4 bytes of outcomes"));
   EXPECT_TRUE(Is<OperationDone>(begin("1")));
-  EXPECT_EQ(Do(admin_.Next(Forget{"pay", "1"})).code, ReplyCode::kOk);
-  EXPECT_EQ(Do(admin_.Next(Forget{"pay", "2"})).code, ReplyCode::kOk);
+  EXPECT_EQ(Execute(admin_.Next(Forget{"pay", "1"})).code, ReplyCode::kOk);
+  EXPECT_EQ(Execute(admin_.Next(Forget{"pay", "2"})).code, ReplyCode::kOk);
   EXPECT_TRUE(Is<AttemptStarted>(begin("3")));
 }
 
@@ -142,8 +142,8 @@ TEST_F(QuotasTest, X4_OutcomesCountAgainstClientAfterItsSessionEnds) {
   Client orders;
   ASSERT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
   const auto store = [&](const std::string& key) {
-    const Revision token = Attempt(Do(orders.Next(Begin{.key = key})));
-    return Do(orders.Next(FinishAttempt{"", key, token, Outcome::kCompleted, "done"})).code;
+    const Revision token = Attempt(Execute(orders.Next(Begin{.key = key})));
+    return Execute(orders.Next(FinishAttempt{"", key, token, Outcome::kCompleted, "done"})).code;
   };
   ASSERT_EQ(store("before"), ReplyCode::kOk);
   ASSERT_EQ(Set({.whose = "*", .bytes = 8}).code, ReplyCode::kOk);
@@ -151,12 +151,12 @@ TEST_F(QuotasTest, X4_OutcomesCountAgainstClientAfterItsSessionEnds) {
   Close(orders);
   EXPECT_EQ(List()[0].used.bytes, 8u);
   ASSERT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
-  EXPECT_THAT(Do(orders.Next(Begin{.key = "more"})).message,
+  EXPECT_THAT(Execute(orders.Next(Begin{.key = "more"})).message,
               HasSubstr("the client orders is 8 bytes"));
   Client billing;
   ASSERT_EQ(OpenAs("billing", &billing).code, ReplyCode::kOk);
-  EXPECT_TRUE(Is<AttemptStarted>(Do(billing.Next(Begin{.key = "other"}))));
-  ASSERT_EQ(Do(admin_.Next(Forget{"", "before"})).code, ReplyCode::kOk);
+  EXPECT_TRUE(Is<AttemptStarted>(Execute(billing.Next(Begin{.key = "other"}))));
+  ASSERT_EQ(Execute(admin_.Next(Forget{"", "before"})).code, ReplyCode::kOk);
   EXPECT_EQ(store("more"), ReplyCode::kOk);
 }
 
@@ -166,13 +166,14 @@ TEST_F(QuotasTest, KeysWithEmptyOutcomesUseUpAQuotaOfBytes) {
   int stored = 0;
   for (; stored < 10; ++stored) {
     const std::string key = absl::StrCat("k", stored);
-    const Reply begun = Do(admin_.Next(Begin{.scope = "pay", .key = key, .fingerprint = "print"}));
+    const Reply begun =
+        Execute(admin_.Next(Begin{.scope = "pay", .key = key, .fingerprint = "print"}));
     if (begun.code == ReplyCode::kLimit) break;
-    Do(admin_.Next(FinishAttempt{"pay", key, Attempt(begun)}));
+    Execute(admin_.Next(FinishAttempt{"pay", key, Attempt(begun)}));
   }
   EXPECT_EQ(stored, 4);
   EXPECT_EQ(List()[0].used.bytes, 4u * (256 + 3 + 2 + 5));
-  Pass(2 * 86'400);
+  Advance(2 * 86'400);
   EXPECT_EQ(List()[0].used.bytes, 0u);
 }
 
@@ -180,8 +181,8 @@ TEST_F(QuotasTest, UpgradeAndRestoreRecountKeysByActiveVersion) {
   Set({.whose = "*", .bytes = 1000});
   Client orders;
   OpenAs("orders", &orders);
-  const Revision token = Attempt(Do(orders.Next(Begin{.key = "k", .fingerprint = "print"})));
-  Do(orders.Next(FinishAttempt{"", "k", token, Outcome::kCompleted, "done"}));
+  const Revision token = Attempt(Execute(orders.Next(Begin{.key = "k", .fingerprint = "print"})));
+  Execute(orders.Next(FinishAttempt{"", "k", token, Outcome::kCompleted, "done"}));
   const auto expect_bytes = [this](std::uint64_t bytes) {
     EXPECT_EQ(List()[0].used.bytes, bytes);
     machine = *Restore(Snapshot(machine));
@@ -190,7 +191,7 @@ TEST_F(QuotasTest, UpgradeAndRestoreRecountKeysByActiveVersion) {
   expect_bytes(4);
   machine.RaiseVersion(kWholeRecordsVersion);
   expect_bytes(256 + 1 + 5 + 4);
-  Do(admin_.Next(Forget{"", "k"}));
+  Execute(admin_.Next(Forget{"", "k"}));
   expect_bytes(0);
 }
 
@@ -247,8 +248,8 @@ TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
     }
     if (i != 0) return;
     Client admin{.key = {5, 5}};
-    entry.commands = {admin.Plain(OpenSession{kSecond, "admin"})};
-    admin.session = kSeats;  // the first revision of a machine
+    entry.commands = {admin.Unsequenced(OpenSession{kSecond, "admin"})};
+    admin.session = kLanes;  // the first revision of a machine
     for (const Quota& quota :
          {Quota{.whose = "c0", .sessions = 2, .locks = 5}, Quota{.whose = "*", .locks = kMany},
           Quota{.of_names = true, .whose = "", .locks = kMany, .bytes = kMany},

@@ -18,15 +18,15 @@ namespace {
 
 // Hashes of everything that a log produces.
 struct Traces {
-  std::uint64_t state = 0;  // StateHash() after each entry
-  std::uint64_t told = 0;   // replies and events
-  std::uint64_t kept = 0;   // snapshots
-  std::uint64_t shown = 0;  // reads
+  std::uint64_t state = 0;      // StateHash() after each entry
+  std::uint64_t replies = 0;    // replies and events
+  std::uint64_t snapshots = 0;  // snapshots
+  std::uint64_t reads = 0;      // reads
 
   friend bool operator==(const Traces&, const Traces&) = default;
   friend void PrintTo(const Traces& outcome, std::ostream* out) {
-    *out << std::hex << "{0x" << outcome.state << ", 0x" << outcome.told << ", 0x" << outcome.kept
-         << ", 0x" << outcome.shown << "}" << std::dec;
+    *out << std::hex << "{0x" << outcome.state << ", 0x" << outcome.replies << ", 0x"
+         << outcome.snapshots << ", 0x" << outcome.reads << "}" << std::dec;
   }
 };
 
@@ -57,8 +57,8 @@ Genesis GenesisOf(int seed) {
   return genesis;
 }
 
-void AddReads(const Machine& machine, Revision after, StateHash& shown) {
-  const auto add = [&](const Operation& read) { shown.AddBytes(EncodeReply(machine.Query(read))); };
+void AddReads(const Machine& machine, Revision after, StateHash& reads) {
+  const auto add = [&](const Operation& read) { reads.AddBytes(EncodeReply(machine.Query(read))); };
   for (const char* name : {"lock0", "lock1", "lock2", "lock3", "sh0", "sh1", "sh2"}) {
     add(GetLock{name});
   }
@@ -68,10 +68,10 @@ void AddReads(const Machine& machine, Revision after, StateHash& shown) {
   add(ListElections{"", 1});
   add(ListOperations{"", "", 2});
   add(ListSessions{0, 3});
-  shown.Add(machine.lock_count());
-  shown.Add(machine.election_count());
-  shown.Add(machine.key_count());
-  shown.Add(machine.HasBacklog());
+  reads.Add(machine.lock_count());
+  reads.Add(machine.election_count());
+  reads.Add(machine.key_count());
+  reads.Add(machine.HasBacklog());
 }
 
 Traces OutcomeOf(int seed) {
@@ -81,19 +81,19 @@ Traces OutcomeOf(int seed) {
   const std::vector<Entry> log = RandomLog(seed, genesis, 1500, &applied, &hashes);
   Machine machine;
   EXPECT_TRUE(machine.Start(genesis, 0).ok());
-  StateHash state, told, kept, shown;
+  StateHash state, replies, snapshots, reads;
   for (std::size_t i = 0; i < log.size(); ++i) {
     machine.Apply(log[i].stamp, log[i].commands);
     state.Add(machine.StateHash());
-    for (const Reply& reply : applied[i].replies) told.AddBytes(EncodeReply(reply));
-    for (const SessionEvent& event : applied[i].events) told.AddBytes(EncodeEvent(event));
-    if (i % 3 == 0) AddReads(machine, i, shown);
+    for (const Reply& reply : applied[i].replies) replies.AddBytes(EncodeReply(reply));
+    for (const SessionEvent& event : applied[i].events) replies.AddBytes(EncodeEvent(event));
+    if (i % 3 == 0) AddReads(machine, i, reads);
     if (i % 7 != 0) continue;
     std::string chunk;
     const auto frozen = machine.Freeze();
-    while (frozen->Next(100'000, &chunk)) kept.AddBytes(chunk);
+    while (frozen->Next(100'000, &chunk)) snapshots.AddBytes(chunk);
   }
-  return {state.value(), told.value(), kept.value(), shown.value()};
+  return {state.value(), replies.value(), snapshots.value(), reads.value()};
 }
 
 // A change to these hashes needs a new machine version, unless only `reads` changes.
@@ -120,7 +120,7 @@ TEST(RulesTest, RecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   Machine machine;
   ASSERT_TRUE(machine.Start({.machine_version = 1}, 0).ok());
   const Genesis next{.grants_from_ns = kMillisecond};
-  ASSERT_TRUE(machine.BeginAnew(next, 1, /*place=*/2).ok());
+  ASSERT_TRUE(machine.StartRecovered(next, 1, /*lane_offset=*/2).ok());
   EXPECT_EQ(machine.StateHash(), 0x1950ddcc94c711d1u);
 
   machine.RaiseVersion(2);
@@ -130,7 +130,7 @@ TEST(RulesTest, RecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   command.sequence = 1;
   command.operation = SetQuota{{false, "client", 3, 4, 5, 6}};
   ASSERT_EQ(machine.Apply(3, {command}).replies[0].code, ReplyCode::kOk);
-  ASSERT_TRUE(machine.BeginAnew(next, 4, /*place=*/3).ok());
+  ASSERT_TRUE(machine.StartRecovered(next, 4, /*lane_offset=*/3).ok());
   EXPECT_EQ(machine.StateHash(), 0xf2336278f7b49a8u);
 }
 
@@ -155,18 +155,18 @@ class RareCommandsTest : public MachineTest {};
 TEST_F(RareCommandsTest, ReentryDowngradeAndDelayMatchRecordedHashes) {
   Client a = Open();
   AcquireLock acquire{.name = "x", .delay_ns = kSecond, .owner = "me", .reentrant = true};
-  const Revision token = Token(Do(a.Next(acquire)));
-  EXPECT_EQ(Token(Do(a.Next(acquire))), token);
+  const Revision token = Token(Execute(a.Next(acquire)));
+  EXPECT_EQ(Token(Execute(a.Next(acquire))), token);
   Release(a, "x", token);
-  Token(Do(a.Next(Downgrade{"x", token})));
+  Token(Execute(a.Next(Downgrade{"x", token})));
   acquire.name = "y";
-  const Revision broken = Token(Do(a.Next(acquire)));
-  Do(a.Next(BreakLock{.name = "y", .token = broken}));
-  EXPECT_TRUE(Is<AttemptInProgress>(Do(a.Next(Begin{.key = "k", .lock = "y"}))));
-  StateHash kept;
-  kept.AddBytes(Snapshot(machine));
+  const Revision broken = Token(Execute(a.Next(acquire)));
+  Execute(a.Next(BreakLock{.name = "y", .token = broken}));
+  EXPECT_TRUE(Is<AttemptInProgress>(Execute(a.Next(Begin{.key = "k", .lock = "y"}))));
+  StateHash snapshots;
+  snapshots.AddBytes(Snapshot(machine));
   EXPECT_EQ(machine.StateHash(), 0x30e36941e112b6cdu);
-  EXPECT_EQ(kept.value(), 0x9ebf99c06364e2f8u);
+  EXPECT_EQ(snapshots.value(), 0x9ebf99c06364e2f8u);
 }
 
 }  // namespace

@@ -14,7 +14,8 @@ TEST_F(SessionsTest, OpenGrantsATtlWithinTheLimits) {
   client.key = {1, 1};
   const auto granted = [&](std::int64_t ttl_ns) {
     client.key.low++;
-    return std::get<SessionOpened>(Do(client.Plain(OpenSession{ttl_ns, ""})).result).ttl_ns;
+    return std::get<SessionOpened>(Execute(client.Unsequenced(OpenSession{ttl_ns, ""})).result)
+        .ttl_ns;
   };
   EXPECT_EQ(granted(10 * kSecond), 10 * kSecond);
   EXPECT_EQ(granted(1), machine.limits().ttl_min_ns);
@@ -24,24 +25,25 @@ TEST_F(SessionsTest, OpenGrantsATtlWithinTheLimits) {
 TEST_F(SessionsTest, OpenRefusesInvalidArguments) {
   Client client;
   client.key = {1, 1};
-  EXPECT_EQ(Do(client.Plain(OpenSession{0, ""})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Plain(OpenSession{-1, ""})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Plain(OpenSession{kSecond, std::string(257, 'x')})).code,
+  EXPECT_EQ(Execute(client.Unsequenced(OpenSession{0, ""})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Unsequenced(OpenSession{-1, ""})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Unsequenced(OpenSession{kSecond, std::string(257, 'x')})).code,
             ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Next(OpenSession{kSecond, ""})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(Client().Plain(OpenSession{kSecond, ""})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Next(OpenSession{kSecond, ""})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(Client().Unsequenced(OpenSession{kSecond, ""})).code, ReplyCode::kInvalid);
   EXPECT_EQ(machine.session_count(), 0u);
 }
 
 TEST_F(SessionsTest, OpenIsIdempotentByKeyAndARetryExtendsNothing) {
   const Client client = Open(10);
   now += 6 * kSecond;
-  EXPECT_EQ(Session(Do(Client{0, client.key}.Plain(OpenSession{20 * kSecond, ""}))),
+  EXPECT_EQ(Session(Execute(Client{0, client.key}.Unsequenced(OpenSession{20 * kSecond, ""}))),
             client.session);
   EXPECT_EQ(machine.session_count(), 1u);
-  Pass(4);
+  Advance(4);
   EXPECT_EQ(machine.session_count(), 0u);
-  EXPECT_NE(Session(Do(Client{0, client.key}.Plain(OpenSession{kSecond, ""}))), client.session);
+  EXPECT_NE(Session(Execute(Client{0, client.key}.Unsequenced(OpenSession{kSecond, ""}))),
+            client.session);
 }
 
 TEST_F(SessionsTest, CommandWithWrongInstanceKeyIsRefused) {
@@ -70,8 +72,8 @@ TEST_F(SessionsTest, T4_RenewalAppliedAfterExpiryIsRefused) {
   const Client client = Open(10);
   now += 10 * kSecond;
   EXPECT_EQ(Renew(client).code, ReplyCode::kSessionEnded);
-  ASSERT_EQ(Told<SessionEndedEvent>(client).size(), 1u);
-  EXPECT_EQ(Told<SessionEndedEvent>(client)[0].reason, SessionEnd::kExpired);
+  ASSERT_EQ(EventsFor<SessionEndedEvent>(client).size(), 1u);
+  EXPECT_EQ(EventsFor<SessionEndedEvent>(client)[0].reason, SessionEnd::kExpired);
 }
 
 TEST_F(SessionsTest, L1_ExpiryFollowsLogStampsAndTimeNeverGoesBack) {
@@ -82,9 +84,9 @@ TEST_F(SessionsTest, L1_ExpiryFollowsLogStampsAndTimeNeverGoesBack) {
   machine.Apply(kSecond, {});
   EXPECT_EQ(machine.now_ns(), 9 * kSecond);
   EXPECT_EQ(machine.session_count(), 1u);
-  Pass(9.999);
+  Advance(9.999);
   EXPECT_EQ(machine.session_count(), 1u);
-  Pass(0.001);
+  Advance(0.001);
   EXPECT_EQ(machine.session_count(), 0u);
 }
 
@@ -95,14 +97,14 @@ TEST_F(SessionsTest, L2_OnlyRenewalExtendsLease) {
   Token(Acquire(holder, "a"));
   ASSERT_TRUE(Is<LockQueued>(Acquire(next, "a", kWaitForever)));
   for (int i = 0; i < 99; ++i) {
-    Pass(0.1);
+    Advance(0.1);
     ASSERT_EQ(Granted(next), 0u);
     // The holder's other commands, such as late retries, do not extend the lease either.
     if (i == 50) {
       Acquire(holder, "b");
     }
   }
-  Pass(0.1);
+  Advance(0.1);
   EXPECT_NE(Granted(next), 0u);
 }
 
@@ -110,17 +112,17 @@ TEST_F(SessionsTest, L3_NoOpEntriesKeepHeldLocks) {
   Client holder = Open(10);
   const Revision token = Token(Acquire(holder, "a", 0, "v"));
   for (int i = 0; i < 100; ++i) {
-    Pass(5);
+    Advance(5);
     ASSERT_TRUE(Is<SessionRenewed>(Renew(holder)));
   }
-  EXPECT_EQ(Look("a").holder.token, token);
+  EXPECT_EQ(GetLockState("a").holder.token, token);
 }
 
 TEST_F(SessionsTest, SessionsExpireByDueTimeThenId) {
   const Client a = Open(12), b = Open(10), c = Open(10), d = Open(11);
   now += 2 * kSecond;
   Renew(b);  // b is now due at 12 s, like a
-  Pass(30);
+  Advance(30);
   std::vector<SessionId> ended;
   for (const SessionEvent& event : last_events) ended.push_back(event.session);
   EXPECT_EQ(ended, (std::vector<SessionId>{c.session, d.session, a.session, b.session}));
@@ -132,13 +134,13 @@ TEST_F(SessionsTest, SessionsExpireByDueTimeThenId) {
 TEST_F(SessionsTest, CloseEndsAtOnceAndItsRetryIsAnsweredTheSame) {
   Client client = Open();
   EXPECT_TRUE(Is<SessionClosed>(Close(client)));
-  ASSERT_EQ(Told<SessionEndedEvent>(client).size(), 1u);
-  EXPECT_EQ(Told<SessionEndedEvent>(client)[0].reason, SessionEnd::kClosed);
+  ASSERT_EQ(EventsFor<SessionEndedEvent>(client).size(), 1u);
+  EXPECT_EQ(EventsFor<SessionEndedEvent>(client)[0].reason, SessionEnd::kClosed);
   EXPECT_TRUE(Is<SessionClosed>(Close(client)));
   EXPECT_TRUE(last_events.empty());
   EXPECT_EQ(Renew(client).code, ReplyCode::kSessionEnded);
   EXPECT_EQ(Acquire(client, "a").code, ReplyCode::kSessionEnded);
-  Pass(100);  // the session's timer must be gone
+  Advance(100);  // the session's timer must be gone
   EXPECT_TRUE(last_events.empty());
 }
 
@@ -153,25 +155,25 @@ TEST_F(SessionsTest, L8_ARenewalAfterALostReplyFindsTheLeaseAlive) {
 TEST_F(SessionsTest, L12_ARetryIsAnsweredByTheKeptReplyAndChangesNothing) {
   Client client = Open();
   const Command acquire = client.Next(AcquireLock{"a", kWaitForever, ""});
-  const Revision token = Token(Do(acquire));
+  const Revision token = Token(Execute(acquire));
   const Revision revision = machine.revision();
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(Token(Do(acquire)), token);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Token(Execute(acquire)), token);
   EXPECT_EQ(machine.revision(), revision);
-  EXPECT_EQ(Look("a").waiting, 0u);
+  EXPECT_EQ(GetLockState("a").waiting, 0u);
 
   Client other = Open();
   const Command wait = other.Next(AcquireLock{"a", kWaitForever, ""});
-  EXPECT_EQ(std::get<LockQueued>(Do(wait).result).ahead, 0u);
-  EXPECT_EQ(std::get<LockQueued>(Do(wait).result).ahead, 0u);
-  EXPECT_EQ(Look("a").waiting, 1u);
+  EXPECT_EQ(std::get<LockQueued>(Execute(wait).result).ahead, 0u);
+  EXPECT_EQ(std::get<LockQueued>(Execute(wait).result).ahead, 0u);
+  EXPECT_EQ(GetLockState("a").waiting, 1u);
 }
 
 TEST_F(SessionsTest, L15_AReleaseWhoseReplyWasLostCanBeRetried) {
   Client client = Open();
   const Revision token = Token(Acquire(client, "a"));
   const Command release = client.Next(ReleaseLock{"a", token});
-  EXPECT_TRUE(Is<LockReleased>(Do(release)));
-  EXPECT_TRUE(Is<LockReleased>(Do(release)));
+  EXPECT_TRUE(Is<LockReleased>(Execute(release)));
+  EXPECT_TRUE(Is<LockReleased>(Execute(release)));
   EXPECT_NE(Token(Acquire(client, "a")), token);
 }
 
@@ -179,34 +181,34 @@ TEST_F(SessionsTest, RetryOfFailedTryGetsKeptReply) {
   Client holder = Open(), client = Open();
   const Revision token = Token(Acquire(holder, "a"));
   const Command attempt = client.Next(AcquireLock{"a", 0, ""});
-  EXPECT_TRUE(Is<LockHeld>(Do(attempt)));
+  EXPECT_TRUE(Is<LockHeld>(Execute(attempt)));
   Release(holder, "a", token);
-  EXPECT_TRUE(Is<LockHeld>(Do(attempt))) << "executed twice";
+  EXPECT_TRUE(Is<LockHeld>(Execute(attempt))) << "executed twice";
 }
 
 TEST_F(SessionsTest, AcknowledgedCommandIsNeverExecutedAgain) {
   Client client = Open();
   const Command first = client.Next(AcquireLock{"a", 0, ""});
-  const Revision token = Token(Do(first));
+  const Revision token = Token(Execute(first));
   client.acknowledged_through = 1;
   Release(client, "a", token);
-  EXPECT_EQ(Do(first).code, ReplyCode::kForgotten);
+  EXPECT_EQ(Execute(first).code, ReplyCode::kForgotten);
   EXPECT_EQ(machine.lock_count(), 0u);
 
   // Sequences above the floor can be acknowledged singly, in any order. The floor rises once the
   // gap is closed.
-  Command renew = client.Plain(RenewSession{1});
+  Command renew = client.Unsequenced(RenewSession{1});
   renew.acknowledged = {5, 4};
-  Do(renew);
-  EXPECT_EQ(Do(client.Make(AcquireLock{"b", 0, ""}, 5)).code, ReplyCode::kForgotten);
-  EXPECT_EQ(Do(client.Make(AcquireLock{"b", 0, ""}, 4)).code, ReplyCode::kForgotten);
-  EXPECT_TRUE(Is<LockGranted>(Do(client.Make(AcquireLock{"b", 0, ""}, 3))));
+  Execute(renew);
+  EXPECT_EQ(Execute(client.Make(AcquireLock{"b", 0, ""}, 5)).code, ReplyCode::kForgotten);
+  EXPECT_EQ(Execute(client.Make(AcquireLock{"b", 0, ""}, 4)).code, ReplyCode::kForgotten);
+  EXPECT_TRUE(Is<LockGranted>(Execute(client.Make(AcquireLock{"b", 0, ""}, 3))));
   renew.acknowledged = {2, 3};
-  Do(renew);
+  Execute(renew);
   for (Sequence s = 1; s <= 5; ++s) {
-    EXPECT_EQ(Do(client.Make(AcquireLock{"c", 0, ""}, s)).code, ReplyCode::kForgotten);
+    EXPECT_EQ(Execute(client.Make(AcquireLock{"c", 0, ""}, s)).code, ReplyCode::kForgotten);
   }
-  EXPECT_TRUE(Is<LockGranted>(Do(client.Make(AcquireLock{"c", 0, ""}, 6))));
+  EXPECT_TRUE(Is<LockGranted>(Execute(client.Make(AcquireLock{"c", 0, ""}, 6))));
 }
 
 TEST_F(SessionsTest, X4_TheWindowIsBounded) {
@@ -215,7 +217,7 @@ TEST_F(SessionsTest, X4_TheWindowIsBounded) {
   Start(genesis);
   Client client = Open();
   const auto attempt = [&](Sequence sequence) {
-    return Do(client.Make(AcquireLock{"a" + std::to_string(sequence), 0, ""}, sequence));
+    return Execute(client.Make(AcquireLock{"a" + std::to_string(sequence), 0, ""}, sequence));
   };
   EXPECT_TRUE(Is<LockGranted>(attempt(4)));
   EXPECT_EQ(attempt(5).code, ReplyCode::kLimit);
@@ -234,25 +236,25 @@ TEST_F(SessionsTest, X4_TheTableOfSessionsIsBounded) {
   Start(genesis);
   const Client a = Open();
   Open();
-  const Reply refused = Do(Client{0, {9, 9}}.Plain(OpenSession{kSecond, ""}));
+  const Reply refused = Execute(Client{0, {9, 9}}.Unsequenced(OpenSession{kSecond, ""}));
   EXPECT_EQ(refused.code, ReplyCode::kLimit);
   EXPECT_NE(refused.message, "");
   Close(a);
-  EXPECT_TRUE(Is<SessionOpened>(Do(Client{0, {9, 9}}.Plain(OpenSession{kSecond, ""}))));
+  EXPECT_TRUE(Is<SessionOpened>(Execute(Client{0, {9, 9}}.Unsequenced(OpenSession{kSecond, ""}))));
 }
 
 TEST_F(SessionsTest, ARetryForAnEndedSessionIsAnsweredByItsKeptReply) {
   Client client = Open(10);
   const Command acquire = client.Next(AcquireLock{"a", 0, ""});
-  const Revision token = Token(Do(acquire));
-  Pass(10);
+  const Revision token = Token(Execute(acquire));
+  Advance(10);
   EXPECT_EQ(machine.lock_count(), 0u);
-  EXPECT_EQ(Token(Do(acquire)), token);
+  EXPECT_EQ(Token(Execute(acquire)), token);
   EXPECT_EQ(machine.lock_count(), 0u) << "executed again";
   EXPECT_EQ(Acquire(client, "a").code, ReplyCode::kSessionEnded);
   // The number of ended sessions that are kept is limited.
   for (int i = 0; i < 2000; ++i) Close(Open());
-  EXPECT_EQ(Do(acquire).code, ReplyCode::kSessionEnded);
+  EXPECT_EQ(Execute(acquire).code, ReplyCode::kSessionEnded);
 }
 
 TEST_F(SessionsTest, KeptRepliesOfEndedSessionsAreBounded) {
@@ -271,17 +273,17 @@ TEST_F(SessionsTest, KeptRepliesOfEndedSessionsAreBounded) {
 
 TEST_F(SessionsTest, WrongSequenceVersionOrCommandKindIsRefused) {
   Client client = Open();
-  EXPECT_EQ(Do(client.Plain(AcquireLock{"a", 0, ""})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Plain(ReleaseLock{"a", 1})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Plain(CancelWait{1})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Next(RenewSession{1})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Next(CloseSession{})).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(client.Plain(GetLock{"a"})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Unsequenced(AcquireLock{"a", 0, ""})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Unsequenced(ReleaseLock{"a", 1})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Unsequenced(CancelWait{1})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Next(RenewSession{1})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Next(CloseSession{})).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(client.Unsequenced(GetLock{"a"})).code, ReplyCode::kInvalid);
   Command command = client.Next(AcquireLock{"a", 0, ""});
   command.machine_version = kMachineVersion + 1;
-  EXPECT_EQ(Do(command).code, ReplyCode::kVersion);
+  EXPECT_EQ(Execute(command).code, ReplyCode::kVersion);
   command.machine_version = 0;
-  EXPECT_EQ(Do(command).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(command).code, ReplyCode::kInvalid);
   EXPECT_EQ(machine.Query(GetStatus{}).code, ReplyCode::kInvalid);
   EXPECT_EQ(machine.Query(CloseSession{}).code, ReplyCode::kInvalid);
 }

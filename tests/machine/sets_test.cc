@@ -16,14 +16,14 @@ class SetsTest : public MachineTest {
   static LockInSet Shared(std::string name) { return {std::move(name), LockMode::kShared}; }
   Reply All(Client& client, std::vector<LockInSet> locks, std::int64_t wait_ns = kWaitForever,
             const std::string& owner = "") {
-    return Do(client.Next(AcquireAll{std::move(locks), wait_ns, "v", owner}));
+    return Execute(client.Next(AcquireAll{std::move(locks), wait_ns, "v", owner}));
   }
   Reply Share(Client& client, const std::string& name, std::int64_t wait_ns = kWaitForever) {
     AcquireLock acquire{name, wait_ns, ""};
     acquire.mode = LockMode::kShared;
-    return Do(client.Next(acquire));
+    return Execute(client.Next(acquire));
   }
-  static LockGranted Got(const Reply& reply) {
+  static LockGranted GrantOf(const Reply& reply) {
     EXPECT_TRUE(Is<LockGranted>(reply)) << reply.message;
     return Is<LockGranted>(reply) ? std::get<LockGranted>(reply.result) : LockGranted{};
   }
@@ -46,11 +46,11 @@ class SetsTest : public MachineTest {
 
 TEST_F(SetsTest, LocksShareOneTokenAndAreReleasedSeparately) {
   Client a = Open(60), b = Open(60);
-  const LockGranted all = Got(All(a, {{"x"}, {"y"}, Shared("z")}));
+  const LockGranted all = GrantOf(All(a, {{"x"}, {"y"}, Shared("z")}));
   EXPECT_EQ(all.fences, (std::vector<Revision>{0, 0, all.token}));
   for (const char* name : {"x", "y", "z"}) {
-    EXPECT_EQ(Look(name).holder.token, all.token);
-    EXPECT_EQ(Look(name).holder.value, "v");
+    EXPECT_EQ(GetLockState(name).holder.token, all.token);
+    EXPECT_EQ(GetLockState(name).holder.value, "v");
   }
   EXPECT_TRUE(Is<LockHeld>(Acquire(b, "x")));
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", all.token)));
@@ -72,16 +72,16 @@ TEST_F(SetsTest, GrantsAllOrNoneAndNamesBlockingLock) {
   EXPECT_EQ(std::get<LockHeld>(tried.result).holder.session, a.session);
   EXPECT_EQ(machine.lock_count(), 1u) << "a try leaves nothing behind";
   EXPECT_EQ(Queued(All(b, {{"x"}, {"y"}})).name, "y");
-  EXPECT_EQ(Look("x").holder.session, 0u);
+  EXPECT_EQ(GetLockState("x").holder.session, 0u);
   EXPECT_TRUE(Is<LockHeld>(Acquire(a, "x"))) << "nothing later passes it, not even on a free one";
   Release(a, "y", token);
-  const auto told = Told<LockGrantedEvent>(b);
-  ASSERT_EQ(told.size(), 1u) << "one grant, one event";
-  EXPECT_EQ(told[0].name, "x");
-  EXPECT_EQ(told[0].acquire, b.last);
-  EXPECT_EQ(told[0].fences, (std::vector<Revision>{0, 0}));
-  EXPECT_EQ(Look("x").holder.token, told[0].token);
-  EXPECT_EQ(Look("y").holder.token, told[0].token);
+  const auto received = EventsFor<LockGrantedEvent>(b);
+  ASSERT_EQ(received.size(), 1u) << "one grant, one event";
+  EXPECT_EQ(received[0].name, "x");
+  EXPECT_EQ(received[0].acquire, b.last);
+  EXPECT_EQ(received[0].fences, (std::vector<Revision>{0, 0}));
+  EXPECT_EQ(GetLockState("x").holder.token, received[0].token);
+  EXPECT_EQ(GetLockState("y").holder.token, received[0].token);
 }
 
 TEST_F(SetsTest, MalformedRequestsAreRefused) {
@@ -101,9 +101,9 @@ TEST_F(SetsTest, MalformedRequestsAreRefused) {
   AcquireLock permits{"s", 0, ""};
   permits.mode = LockMode::kPermits;
   permits.permits = permits.total = 1;
-  Do(a.Next(permits));
+  Execute(a.Next(permits));
   EXPECT_EQ(All(a, {{"free"}, {"s"}}).code, ReplyCode::kConflict);
-  EXPECT_EQ(Look("free").waiting, 0u);
+  EXPECT_EQ(GetLockState("free").waiting, 0u);
 }
 
 TEST_F(SetsTest, L19_UpgradeOfOwnSharedLockIsRefused) {
@@ -139,7 +139,7 @@ TEST_F(SetsTest, GrantAlsoAdmitsReadersQueuedOnItsSharedLocks) {
   Release(a, "y", token);
   EXPECT_NE(Granted(b), 0u);
   EXPECT_NE(Granted(r), 0u);
-  EXPECT_EQ(Look("x").shares, 2u);
+  EXPECT_EQ(GetLockState("x").shares, 2u);
 }
 
 TEST_F(SetsTest, L14_AWaitThatEndsLeavesAllQueuesAtOnce) {
@@ -147,8 +147,8 @@ TEST_F(SetsTest, L14_AWaitThatEndsLeavesAllQueuesAtOnce) {
   const Revision token = Token(Acquire(a, "y"));
   All(b, {{"x"}, {"y"}}, 2 * kSecond);
   All(c, {{"x"}, {"z"}});
-  Pass(2);
-  EXPECT_EQ(Told<WaitEndedEvent>(b).size(), 1u);
+  Advance(2);
+  EXPECT_EQ(EventsFor<WaitEndedEvent>(b).size(), 1u);
   EXPECT_NE(Granted(c), 0u) << "nobody is before it on x any more";
   All(b, {{"y"}, {"w"}});
   Acquire(d, "w", kWaitForever);
@@ -156,7 +156,7 @@ TEST_F(SetsTest, L14_AWaitThatEndsLeavesAllQueuesAtOnce) {
   EXPECT_TRUE(Is<WaitCancelled>(Cancel(b, b.last)));
   EXPECT_NE(Granted(d), 0u);
   Release(a, "y", token);
-  EXPECT_EQ(Look("y").holder.session, 0u) << "a ghost";
+  EXPECT_EQ(GetLockState("y").holder.session, 0u) << "a ghost";
 }
 
 TEST_F(SetsTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
@@ -165,12 +165,12 @@ TEST_F(SetsTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
   All(b, {Shared("x"), {"y"}});
   const Sequence wait = b.last;
   Release(a, "y", token);
-  const LockGranted met = Got(Cancel(b, wait));
-  EXPECT_EQ(met.token, Look("y").holder.token);
+  const LockGranted met = GrantOf(Cancel(b, wait));
+  EXPECT_EQ(met.token, GetLockState("y").holder.token);
   EXPECT_EQ(met.fences, (std::vector<Revision>{met.token, 0}));
   EXPECT_TRUE(Is<WaitCancelled>(Cancel(a, a.last + 2)));
   EXPECT_TRUE(Is<WaitCancelled>(All(a, {{"p"}, {"q"}})));
-  EXPECT_EQ(Look("p").holder.session, 0u);
+  EXPECT_EQ(GetLockState("p").holder.session, 0u);
 }
 
 TEST_F(SetsTest, L11_DeadWaiterIsNotGrantedAndBlocksNoOtherWaiter) {
@@ -178,35 +178,36 @@ TEST_F(SetsTest, L11_DeadWaiterIsNotGrantedAndBlocksNoOtherWaiter) {
   const Revision token = Token(Acquire(a, "y"));
   All(dead, {{"x"}, {"y"}});
   Acquire(c, "x", kWaitForever);
-  Pass(5);
+  Advance(5);
   EXPECT_NE(Granted(c), 0u);
   Release(a, "y", token);
-  EXPECT_EQ(Look("y").holder.session, 0u);
-  EXPECT_TRUE(Told<LockGrantedEvent>(dead).empty());
+  EXPECT_EQ(GetLockState("y").holder.session, 0u);
+  EXPECT_TRUE(EventsFor<LockGrantedEvent>(dead).empty());
 }
 
 TEST_F(SetsTest, BreakFreesOneLockAndExpiryFreesTheRest) {
   Client a = Open(5), b = Open(60), c = Open(60), admin = Open(60);
-  const Revision token = Got(All(a, {{"x"}, {"y"}, Shared("z")})).token;
+  const Revision token = GrantOf(All(a, {{"x"}, {"y"}, Shared("z")})).token;
   Acquire(b, "x", kWaitForever);
-  EXPECT_TRUE(Is<LockBroken>(Do(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "why"}))));
-  EXPECT_EQ(Told<LockLostEvent>(a).at(0).name, "x");
+  EXPECT_TRUE(
+      Is<LockBroken>(Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "why"}))));
+  EXPECT_EQ(EventsFor<LockLostEvent>(a).at(0).name, "x");
   EXPECT_NE(Granted(b), 0u);
   All(c, {{"z"}, {"y"}});
-  EXPECT_EQ(Look("y").holder.token, token) << "the others are kept";
-  Pass(5);
+  EXPECT_EQ(GetLockState("y").holder.token, token) << "the others are kept";
+  Advance(5);
   EXPECT_NE(Granted(c), 0u);
 }
 
 TEST_F(SetsTest, LossEventKeepsBreakReasonAfterSnapshot) {
   Client a = Open(60), admin = Open(60);
-  const Revision token = Got(All(a, {{"x"}, {"y"}})).token;
-  Do(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "why"}));
+  const Revision token = GrantOf(All(a, {{"x"}, {"y"}})).token;
+  Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "why"}));
   Reload();
   const std::vector<SessionEvent> again = machine.EventsAfter(a.session, 0);
   ASSERT_EQ(again.size(), 1u);
-  EXPECT_EQ(std::get<LockLostEvent>(again[0].body).by, Look("x").broken.by);
-  EXPECT_NE(Look("x").broken.by, "");
+  EXPECT_EQ(std::get<LockLostEvent>(again[0].body).by, GetLockState("x").broken.by);
+  EXPECT_NE(GetLockState("x").broken.by, "");
 }
 
 // ---- Delays
@@ -215,15 +216,15 @@ TEST_F(SetsTest, DelayAppliesToEachLostExclusiveLock) {
   Client a = Open(5), c = Open(60);
   AcquireAll all{{{"x"}, {"y"}, Shared("z")}, kWaitForever, "v"};
   all.delay_ns = 10 * kSecond;
-  Got(Do(a.Next(all)));
-  Pass(5);
+  GrantOf(Execute(a.Next(all)));
+  Advance(5);
   EXPECT_EQ(Queued(Acquire(c, "x", kWaitForever)).held_back_ns, 10 * kSecond);
   EXPECT_EQ(Queued(Acquire(c, "y", kWaitForever)).held_back_ns, 10 * kSecond);
   EXPECT_TRUE(Is<LockGranted>(Acquire(c, "z")));
-  Pass(9.9);
-  EXPECT_TRUE(Told<LockGrantedEvent>(c).empty());
-  Pass(0.1);
-  EXPECT_EQ(Told<LockGrantedEvent>(c).size(), 2u);
+  Advance(9.9);
+  EXPECT_TRUE(EventsFor<LockGrantedEvent>(c).empty());
+  Advance(0.1);
+  EXPECT_EQ(EventsFor<LockGrantedEvent>(c).size(), 2u);
 }
 
 TEST_F(SetsTest, DelaySurvivesWaitingAndSnapshot) {
@@ -231,17 +232,17 @@ TEST_F(SetsTest, DelaySurvivesWaitingAndSnapshot) {
   const Revision token = Token(Acquire(a, "y"));
   AcquireAll all{{{"x"}, {"y"}}, kWaitForever, "v"};
   all.delay_ns = 10 * kSecond;
-  Queued(Do(b.Next(all)));
+  Queued(Execute(b.Next(all)));
   Reload();
   Release(a, "y", token);
   const Revision granted = Granted(b);
   ASSERT_NE(granted, 0u);
   Reload();
-  Do(admin.Next(BreakLock{ObjectKind::kLock, "", "x", granted, "why"}));
+  Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", granted, "why"}));
   Release(b, "y", granted);
   EXPECT_TRUE(Is<LockGranted>(Acquire(c, "y"))) << "it was given back";
   EXPECT_EQ(Queued(All(c, {{"z"}, {"x"}})).held_back_ns, 10 * kSecond);
-  Pass(10);
+  Advance(10);
   EXPECT_NE(Granted(c), 0u);
 }
 
@@ -252,10 +253,10 @@ TEST_F(SetsTest, ReplyReportsDelayOfTheLockItNames) {
   const Revision token = Token(Acquire(a, "x"));
   AcquireAll all{{{"y"}}, 0, "v"};
   all.delay_ns = 10 * kSecond;
-  const Reply granted = Do(b.Next(all));
+  const Reply granted = Execute(b.Next(all));
   ASSERT_TRUE(Is<LockGranted>(granted));
   const Revision lost = std::get<LockGranted>(granted.result).token;
-  Do(admin.Next(BreakLock{ObjectKind::kLock, "", "y", lost, "why"}));
+  Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "y", lost, "why"}));
   const Reply tried = All(b, {{"x"}, {"y"}}, 0);
   ASSERT_TRUE(Is<LockHeld>(tried));
   EXPECT_EQ(std::get<LockHeld>(tried.result).name, "x");
@@ -271,13 +272,13 @@ TEST_F(SetsTest, DelayNeedsExclusiveLockAndValidDuration) {
   Client a = Open(60);
   AcquireAll all{{Shared("x"), Shared("y")}, 0, "v"};
   all.delay_ns = 1;
-  EXPECT_EQ(Do(a.Next(all)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(all)).code, ReplyCode::kInvalid);
   all.locks.push_back({"z"});
-  EXPECT_TRUE(Is<LockGranted>(Do(a.Next(all))));
+  EXPECT_TRUE(Is<LockGranted>(Execute(a.Next(all))));
   for (const std::int64_t delay_ns : {std::int64_t{-1}, 3600 * kSecond + 1}) {
     AcquireAll bad{{{"b"}}, 0, "v"};
     bad.delay_ns = delay_ns;
-    EXPECT_EQ(Do(a.Next(bad)).code, ReplyCode::kInvalid) << delay_ns;
+    EXPECT_EQ(Execute(a.Next(bad)).code, ReplyCode::kInvalid) << delay_ns;
   }
 }
 
@@ -292,13 +293,13 @@ TEST_F(SetsTest, T15_DeadWaiterIsRemovedOverSeveralEntriesOnTightBudget) {
   All(dead, many);
   std::reverse(many.begin(), many.end());
   All(c, many);
-  Pass(5);
+  Advance(5);
   EXPECT_TRUE(machine.HasBacklog());
   Reload();
   Release(a, "l9", token);
-  for (int i = 0; i < 100 && machine.HasBacklog(); ++i) Pass(0);
+  for (int i = 0; i < 100 && machine.HasBacklog(); ++i) Advance(0);
   EXPECT_FALSE(machine.HasBacklog());
-  for (const LockInSet& lock : many) EXPECT_EQ(Look(lock.name).holder.session, c.session);
+  for (const LockInSet& lock : many) EXPECT_EQ(GetLockState(lock.name).holder.session, c.session);
 }
 
 // When a lock becomes idle, the oldest idle lock may be evicted. Here that happens during an
@@ -310,14 +311,14 @@ TEST_F(SetsTest, SurvivesEvictionOfRequestedIdleLock) {
   Start(genesis);
   Client a = Open(60), dying = Open(10);
   const auto watch = [&](const std::string& name) {
-    EXPECT_TRUE(Is<Observed>(Do(a.Next(Observe{ObjectKind::kLock, name, 0}))));
+    EXPECT_TRUE(Is<Observed>(Execute(a.Next(Observe{ObjectKind::kLock, name, 0}))));
   };
   for (const char* name : {"1", "2", "3", "dead's"}) Token(Acquire(dying, name));
   watch("dead's");
   watch("oldest");
   for (int i = 1; i < kIdle; ++i) watch("idle" + std::to_string(i));
   Token(Acquire(a, "held"));
-  Pass(10);
+  Advance(10);
   const Reply tried = All(a, {{"dead's"}, {"held"}, {"oldest"}}, 0);
   ASSERT_TRUE(Is<LockHeld>(tried));
   EXPECT_EQ(std::get<LockHeld>(tried.result).name, "held");
@@ -328,8 +329,8 @@ TEST_F(SetsTest, SurvivesEvictionOfRequestedIdleLock) {
 TEST_F(SetsTest, L10_RetryReturnsSameGrant) {
   Client a = Open(60);
   const AcquireAll all{{{"x"}, {"y"}}, 0, "", ""};
-  const LockGranted once = Got(Do(a.Next(all)));
-  const LockGranted again = Got(Do(a.Make(all, a.last)));
+  const LockGranted once = GrantOf(Execute(a.Next(all)));
+  const LockGranted again = GrantOf(Execute(a.Make(all, a.last)));
   EXPECT_EQ(again.token, once.token);
   EXPECT_EQ(again.fences, once.fences);
 }
@@ -342,7 +343,7 @@ TEST_F(SetsTest, NewClusterGrantsNoSetDuringPause) {
   EXPECT_EQ(Queued(All(a, {{"x"}, {"y"}})).held_back_ns, 5 * kSecond);
   All(b, {{"y"}, {"x"}});
   Reload();
-  Pass(5);
+  Advance(5);
   const Revision token = Granted(a);
   ASSERT_NE(token, 0u);
   Reload();
@@ -360,7 +361,7 @@ struct Asked {
 };
 
 // Whether the requests name a common lock. `unless_shared` ignores locks that both want to share.
-bool Meet(const Asked& a, const Asked& b, bool unless_shared = false) {
+bool Overlap(const Asked& a, const Asked& b, bool unless_shared = false) {
   for (const LockInSet& one : a.locks) {
     for (const LockInSet& other : b.locks) {
       const bool shared = one.mode == LockMode::kShared && other.mode == one.mode;
@@ -369,7 +370,7 @@ bool Meet(const Asked& a, const Asked& b, bool unless_shared = false) {
   }
   return false;
 }
-bool Conflict(const Asked& a, const Asked& b) { return Meet(a, b, /*unless_shared=*/true); }
+bool Conflict(const Asked& a, const Asked& b) { return Overlap(a, b, /*unless_shared=*/true); }
 
 void NoteGrant(std::vector<Asked>& asked, std::size_t client, Sequence sequence, Revision token) {
   const auto it = std::find_if(asked.begin(), asked.end(), [&](const Asked& one) {
@@ -381,7 +382,7 @@ void NoteGrant(std::vector<Asked>& asked, std::size_t client, Sequence sequence,
   for (auto before = asked.begin(); before != it; ++before) {
     if (before->over) continue;
     ASSERT_FALSE(before->token != 0 && Conflict(*before, *it)) << "held by two";
-    ASSERT_FALSE(before->token == 0 && Meet(*before, *it)) << "it was passed";
+    ASSERT_FALSE(before->token == 0 && Overlap(*before, *it)) << "it was passed";
   }
   for (auto after = it + 1; after != asked.end(); ++after) {
     ASSERT_FALSE(after->token != 0 && Conflict(*after, *it)) << "held by two";
@@ -394,7 +395,7 @@ void CheckWaitsHaveReasons(const std::vector<Asked>& asked) {
     const bool kept_out = std::any_of(asked.begin(), asked.end(), [&](const Asked& one) {
       if (&one == &asked[i]) return false;
       if (one.token != 0) return Conflict(one, asked[i]);
-      return &one < &asked[i] && Meet(one, asked[i]);
+      return &one < &asked[i] && Overlap(one, asked[i]);
     });
     ASSERT_TRUE(kept_out || asked[i].token != 0) << "it waits for nobody";
   }
@@ -437,7 +438,7 @@ TEST_F(SetsTest, ALongRandomWorkloadKeepsOrderAndAtomicity) {
       const std::string owner = std::to_string(step);
       asked.push_back({who, client.last + 1, locks});
       const Reply reply = All(client, locks, kWaitForever, owner);
-      if (Is<LockGranted>(reply)) granted(who, client.last, Got(reply).token);
+      if (Is<LockGranted>(reply)) granted(who, client.last, GrantOf(reply).token);
     } else if (!open.empty()) {
       Asked& one = asked[open[below(open.size())]];
       Client& owner = clients[one.client];

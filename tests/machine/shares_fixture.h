@@ -25,26 +25,26 @@ class SharesTest : public MachineTest {
   Reply Share(Client& client, std::int64_t wait_ns = kWaitForever, const std::string& owner = "") {
     AcquireLock acquire = Make(LockMode::kShared, wait_ns);
     acquire.owner = owner;
-    return Do(client.Next(acquire));
+    return Execute(client.Next(acquire));
   }
   Reply Lock(Client& client, std::int64_t wait_ns = kWaitForever, const std::string& owner = "") {
     AcquireLock acquire = Make(LockMode::kExclusive, wait_ns);
     acquire.owner = owner;
-    return Do(client.Next(acquire));
+    return Execute(client.Next(acquire));
   }
-  Reply Take(Client& client, std::uint64_t permits, std::uint64_t total,
-             std::int64_t wait_ns = kWaitForever) {
-    return Do(client.Next(Make(LockMode::kPermits, wait_ns, permits, total)));
+  Reply AcquirePermits(Client& client, std::uint64_t permits, std::uint64_t total,
+                       std::int64_t wait_ns = kWaitForever) {
+    return Execute(client.Next(Make(LockMode::kPermits, wait_ns, permits, total)));
   }
   Reply Delayed(Client& client, std::int64_t delay_ns, std::int64_t wait_ns = kWaitForever) {
     AcquireLock acquire = Make(LockMode::kExclusive, wait_ns);
     acquire.delay_ns = delay_ns;
-    return Do(client.Next(acquire));
+    return Execute(client.Next(acquire));
   }
   Reply Break(Client& client, Revision token, ObjectKind kind = ObjectKind::kLock) {
-    return Do(client.Next(BreakLock{kind, "", "x", token, "stuck"}));
+    return Execute(client.Next(BreakLock{kind, "", "x", token, "stuck"}));
   }
-  static LockGranted Got(const Reply& reply) {
+  static LockGranted GrantOf(const Reply& reply) {
     EXPECT_TRUE(Is<LockGranted>(reply)) << reply.message;
     return Is<LockGranted>(reply) ? std::get<LockGranted>(reply.result) : LockGranted{};
   }

@@ -13,7 +13,7 @@ TEST_F(SharesTest, DescriptionShowsModeAndOwnerOfWaiters) {
   Lock(holder, kWaitForever, "me");
   Lock(writer, kWaitForever, "you");
   Share(reader);
-  const LockDescription lock = Look("x");
+  const LockDescription lock = GetLockState("x");
   EXPECT_EQ(lock.holder.owner, "me");
   ASSERT_EQ(lock.waiters.size(), 2u);
   EXPECT_EQ(lock.waiters[0].mode, LockMode::kExclusive);
@@ -24,9 +24,9 @@ TEST_F(SharesTest, DescriptionShowsModeAndOwnerOfWaiters) {
 
 TEST_F(SharesTest, DescriptionShowsPermitsOfHoldersAndWaiters) {
   Client a = Open(60), b = Open(60);
-  Take(a, 2, 3);
-  Take(b, 2, 3);
-  const LockDescription lock = Look("x");
+  AcquirePermits(a, 2, 3);
+  AcquirePermits(b, 2, 3);
+  const LockDescription lock = GetLockState("x");
   ASSERT_EQ(lock.sharers.size(), 1u);
   EXPECT_EQ(lock.sharers[0].permits, 2u);
   ASSERT_EQ(lock.waiters.size(), 1u);
@@ -38,8 +38,8 @@ TEST_F(SharesTest, DescriptionShowsAuthorTimeAndReasonOfLastBreak) {
   Client holder = Open(60), admin = Open(60);
   const Revision token = Token(Lock(holder));
   Break(admin, token);
-  Pass(2);
-  const BreakRecord broken = Look("x").broken;
+  Advance(2);
+  const BreakRecord broken = GetLockState("x").broken;
   EXPECT_GT(broken.revision, token);
   EXPECT_EQ(broken.token, token);
   EXPECT_EQ(broken.session, holder.session);
@@ -48,34 +48,34 @@ TEST_F(SharesTest, DescriptionShowsAuthorTimeAndReasonOfLastBreak) {
   EXPECT_THAT(broken.by, ::testing::HasSubstr(std::to_string(admin.session)));
   // After several breaks, the description shows the last.
   const Revision again = Token(Lock(holder));
-  EXPECT_EQ(Look("x").broken, broken) << "on record, whoever has it";
+  EXPECT_EQ(GetLockState("x").broken, broken) << "on record, whoever has it";
   Break(admin, again);
-  EXPECT_EQ(Look("x").broken.token, again);
-  EXPECT_EQ(Look("y").broken, BreakRecord{});
+  EXPECT_EQ(GetLockState("x").broken.token, again);
+  EXPECT_EQ(GetLockState("y").broken, BreakRecord{});
 }
 
 // ---- Shared
 
 TEST_F(SharesTest, ReadersShareOneFenceAndExcludeWriter) {
   Client a = Open(60), b = Open(60), writer = Open(60);
-  const LockGranted first = Got(Share(a)), second = Got(Share(b));
+  const LockGranted first = GrantOf(Share(a)), second = GrantOf(Share(b));
   EXPECT_LT(first.token, second.token) << "each grant has its own token";
   EXPECT_EQ(first.fence, first.token);
   EXPECT_EQ(second.fence, first.token) << "a gate must admit both";
   EXPECT_TRUE(Is<LockHeld>(Lock(writer, 0)));
   EXPECT_TRUE(Is<LockQueued>(Lock(writer)));
-  EXPECT_EQ(Look("x").shares, 2u);
-  EXPECT_EQ(Look("x").sharers.size(), 2u);
+  EXPECT_EQ(GetLockState("x").shares, 2u);
+  EXPECT_EQ(GetLockState("x").sharers.size(), 2u);
   Release(a, "x", first.token);
   EXPECT_EQ(Granted(writer), 0u);
   Release(b, "x", second.token);
   EXPECT_GT(Granted(writer), second.token);
-  EXPECT_EQ(Look("x").shares, 0u);
+  EXPECT_EQ(GetLockState("x").shares, 0u);
 }
 
 TEST_F(SharesTest, AStreamOfReadersStarvesNoWriter) {
   Client reader = Open(60), writer = Open(60), late = Open(60);
-  const Revision token = Got(Share(reader)).token;
+  const Revision token = GrantOf(Share(reader)).token;
   EXPECT_TRUE(Is<LockQueued>(Lock(writer)));
   EXPECT_TRUE(Is<LockQueued>(Share(late))) << "it came after the writer";
   EXPECT_TRUE(Is<LockHeld>(Share(late, 0)));
@@ -83,9 +83,9 @@ TEST_F(SharesTest, AStreamOfReadersStarvesNoWriter) {
   const Revision written = Granted(writer);
   ASSERT_NE(written, 0u);
   Release(writer, "x", written);
-  const auto told = Told<LockGrantedEvent>(late);
-  ASSERT_EQ(told.size(), 1u);
-  EXPECT_EQ(told[0].fence, told[0].token) << "the first of a new epoch";
+  const auto received = EventsFor<LockGrantedEvent>(late);
+  ASSERT_EQ(received.size(), 1u);
+  EXPECT_EQ(received[0].fence, received[0].token) << "the first of a new epoch";
 }
 
 TEST_F(SharesTest, L20_ReleaseWakesOnlyWaitersThatAreGranted) {
@@ -113,10 +113,10 @@ TEST_F(SharesTest, L20_ReleaseWakesOnlyWaitersThatAreGranted) {
 
 TEST_F(SharesTest, L19_UpgradeIsRefusedInsteadOfHanging) {
   Client a = Open(60);
-  const Revision token = Got(Share(a)).token;
+  const Revision token = GrantOf(Share(a)).token;
   const Reply refused = Lock(a);
   EXPECT_EQ(refused.code, ReplyCode::kConflict);
-  EXPECT_EQ(Look("x").waiting, 0u);
+  EXPECT_EQ(GetLockState("x").waiting, 0u);
   EXPECT_EQ(Lock(a, 0).code, ReplyCode::kConflict);
   // Another owner in the same session may wait, because it does not wait for itself.
   EXPECT_TRUE(Is<LockQueued>(Lock(a, kWaitForever, "thread 2")));
@@ -130,42 +130,42 @@ TEST_F(SharesTest, ADowngradeKeepsItsTokenAndLetsReadersIn) {
   Share(r1);
   Lock(w);
   Share(r2);
-  EXPECT_EQ(Do(a.Next(Downgrade{"x", token + 1})).code, ReplyCode::kNotHeld);
-  const LockGranted kept = Got(Do(a.Next(Downgrade{"x", token})));
+  EXPECT_EQ(Execute(a.Next(Downgrade{"x", token + 1})).code, ReplyCode::kNotHeld);
+  const LockGranted kept = GrantOf(Execute(a.Next(Downgrade{"x", token})));
   EXPECT_EQ(kept.token, token);
   EXPECT_EQ(kept.fence, token);
-  ASSERT_EQ(Told<LockGrantedEvent>(r1).size(), 1u);
-  EXPECT_EQ(Told<LockGrantedEvent>(r1)[0].fence, token);
+  ASSERT_EQ(EventsFor<LockGrantedEvent>(r1).size(), 1u);
+  EXPECT_EQ(EventsFor<LockGrantedEvent>(r1)[0].fence, token);
   EXPECT_EQ(Granted(w), 0u);
   EXPECT_EQ(Granted(r2), 0u);
-  const LockGranted again = Got(Do(a.Next(Downgrade{"x", token})));
+  const LockGranted again = GrantOf(Execute(a.Next(Downgrade{"x", token})));
   EXPECT_EQ(again.token, token) << "as who got no answer asks";
   EXPECT_EQ(again.fence, token);
   EXPECT_TRUE(last_events.empty());
-  EXPECT_EQ(Do(r1.Next(Downgrade{"x", token})).code, ReplyCode::kNotHeld) << "another's";
+  EXPECT_EQ(Execute(r1.Next(Downgrade{"x", token})).code, ReplyCode::kNotHeld) << "another's";
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", token)));
-  EXPECT_EQ(Do(a.Next(Downgrade{"x", token})).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Look("x").shares, 1u);
+  EXPECT_EQ(Execute(a.Next(Downgrade{"x", token})).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(GetLockState("x").shares, 1u);
 }
 
 TEST_F(SharesTest, L10_RepeatedReleaseKeepsOtherShares) {
   Client a = Open(60), b = Open(60);
-  const Revision token = Got(Share(a)).token;
-  Got(Share(b));
+  const Revision token = GrantOf(Share(a)).token;
+  GrantOf(Share(b));
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", token)));
   EXPECT_EQ(Release(a, "x", token).code, ReplyCode::kNotHeld);
   EXPECT_EQ(Release(b, "x", token).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Look("x").shares, 1u);
+  EXPECT_EQ(GetLockState("x").shares, 1u);
 }
 
 TEST_F(SharesTest, SharesEndWithTheirSession) {
   Client a = Open(5), b = Open(60), w = Open(60);
-  Got(Share(a));
-  const Revision token = Got(Share(b)).token;
+  GrantOf(Share(a));
+  const Revision token = GrantOf(Share(b)).token;
   Lock(w);
-  Pass(5);
+  Advance(5);
   EXPECT_EQ(Granted(w), 0u);
-  EXPECT_EQ(Look("x").shares, 1u);
+  EXPECT_EQ(GetLockState("x").shares, 1u);
   Release(b, "x", token);
   EXPECT_NE(Granted(w), 0u);
 }
@@ -176,8 +176,8 @@ TEST_F(SharesTest, T15_DeadReaderDoesNotBlockWriterBeforeCleanup) {
   Start(genesis);
   Client dead = Open(5), next = Open(60);
   for (int i = 0; i < 20; ++i) Acquire(dead, "l" + std::to_string(i));
-  Got(Share(dead));
-  Pass(5);
+  GrantOf(Share(dead));
+  Advance(5);
   EXPECT_TRUE(machine.HasBacklog());
   EXPECT_TRUE(Is<LockGranted>(Lock(next, 0)));
 }
@@ -188,11 +188,11 @@ TEST_F(SharesTest, T15_DescriptionSkipsDeadReaderBeforeCleanup) {
   Start(genesis);
   Client dead = Open(5), other = Open(60);
   for (int i = 0; i < 20; ++i) Acquire(dead, "l" + std::to_string(i));
-  Got(Share(dead));
-  const Revision token = Got(Share(other)).token;
-  Pass(5);
+  GrantOf(Share(dead));
+  const Revision token = GrantOf(Share(other)).token;
+  Advance(5);
   EXPECT_TRUE(machine.HasBacklog());
-  EXPECT_EQ(Look("x").holder.token, token);
+  EXPECT_EQ(GetLockState("x").holder.token, token);
 }
 
 // Clean-up must get past a dead waiter behind many live readers, and reach the next dead session.
@@ -201,15 +201,15 @@ TEST_F(SharesTest, T15_ManyLiveReadersDoNotStallCleanup) {
   genesis.limits.cleanup_per_entry = 100;
   Start(genesis);
   Client readers = Open(60), dead = Open(5), dead_too = Open(5), next = Open(60);
-  for (int i = 0; i < 101; ++i) Got(Share(readers));
+  for (int i = 0; i < 101; ++i) GrantOf(Share(readers));
   for (int i = 0; i < 2; ++i) EXPECT_TRUE(Is<LockQueued>(Lock(dead)));
   Token(Acquire(dead_too, "y"));
   EXPECT_TRUE(Is<LockQueued>(Acquire(next, "y", kWaitForever)));
-  Pass(5);
+  Advance(5);
   for (int i = 0; i < 10 && machine.HasBacklog(); ++i) Apply({});
   EXPECT_FALSE(machine.HasBacklog());
-  EXPECT_EQ(Look("y").holder.session, next.session);
-  EXPECT_EQ(Look("x").waiting, 0u);
+  EXPECT_EQ(GetLockState("y").holder.session, next.session);
+  EXPECT_EQ(GetLockState("x").waiting, 0u);
 }
 
 // An acquire may end many shares of dead sessions. Each end is a change with its own revision.
@@ -219,18 +219,19 @@ TEST_F(SharesTest, ChangesStayOrderedWhenAcquireEndsDeadShares) {
   genesis.limits.changes_kept = 1000;
   Start(genesis);
   Client watcher = Open(60), dead = Open(5), next = Open(60);
-  const Reply start = Do(watcher.Next(Observe{ObjectKind::kLock, "x", 0}));
-  for (int i = 0; i < 100; ++i) Got(Share(dead));
-  Pass(5);
-  const Revision token = Got(Share(next)).token;
-  const Reply all = Do(watcher.Next(Observe{ObjectKind::kLock, "x", start.revision}));
+  const Reply start = Execute(watcher.Next(Observe{ObjectKind::kLock, "x", 0}));
+  for (int i = 0; i < 100; ++i) GrantOf(Share(dead));
+  Advance(5);
+  const Revision token = GrantOf(Share(next)).token;
+  const Reply all = Execute(watcher.Next(Observe{ObjectKind::kLock, "x", start.revision}));
   ASSERT_TRUE(Is<Observed>(all)) << all.message;
-  std::vector<Revision> told;
+  std::vector<Revision> received;
   for (const Change& change : std::get<Observed>(all.result).changes) {
-    told.push_back(change.revision);
+    received.push_back(change.revision);
   }
-  EXPECT_TRUE(std::is_sorted(told.begin(), told.end())) << ::testing::PrintToString(told);
-  EXPECT_THAT(told, ::testing::Contains(token));
+  EXPECT_TRUE(std::is_sorted(received.begin(), received.end()))
+      << ::testing::PrintToString(received);
+  EXPECT_THAT(received, ::testing::Contains(token));
 }
 
 // All earlier readers are dead, so the fence must rise for a gate to refuse them.
@@ -240,9 +241,9 @@ TEST_F(SharesTest, FenceRisesIfAllOtherReadersAreDead) {
   Start(genesis);
   Client dead = Open(5), next = Open(60), other = Open(60);
   Revision last = 0;
-  for (int i = 0; i < 100; ++i) last = Got(Share(dead)).token;
-  Pass(5);
-  const LockGranted first = Got(Share(next)), second = Got(Share(other));
+  for (int i = 0; i < 100; ++i) last = GrantOf(Share(dead)).token;
+  Advance(5);
+  const LockGranted first = GrantOf(Share(next)), second = GrantOf(Share(other));
   EXPECT_GT(first.fence, last);
   EXPECT_EQ(first.fence, first.token);
   EXPECT_EQ(second.fence, first.token) << "these two are there together";
@@ -250,7 +251,7 @@ TEST_F(SharesTest, FenceRisesIfAllOtherReadersAreDead) {
 
 TEST_F(SharesTest, ReaderIsGrantedWhenWriterAheadLeavesQueue) {
   Client a = Open(60), writer = Open(60), hasty = Open(60), dying = Open(5), reader = Open(60);
-  Got(Share(a));
+  GrantOf(Share(a));
   Lock(writer);
   const Sequence wait = writer.last;
   Share(reader);
@@ -261,13 +262,13 @@ TEST_F(SharesTest, ReaderIsGrantedWhenWriterAheadLeavesQueue) {
   Release(reader, "x", again);
   Lock(hasty, 2 * kSecond);
   Share(reader);
-  Pass(2);
+  Advance(2);
   const Revision third = Granted(reader);
   EXPECT_NE(third, 0u);
   Release(reader, "x", third);
   Lock(dying);
   Share(reader);
-  Pass(5);
+  Advance(5);
   EXPECT_NE(Granted(reader), 0u);
 }
 
@@ -280,27 +281,27 @@ class ReentrancyTest : public SharesTest {
     AcquireLock acquire = Make(mode, wait_ns);
     acquire.owner = owner;
     acquire.reentrant = true;
-    return Do(client.Next(acquire));
+    return Execute(client.Next(acquire));
   }
 };
 
 TEST_F(ReentrancyTest, L10_OnlyTheLastReleaseFreesAndARetryTakesNoSecondHold) {
   Client a = Open(60), b = Open(60);
-  const LockGranted first = Got(Enter(a));
+  const LockGranted first = GrantOf(Enter(a));
   EXPECT_EQ(first.holds, 1u);
-  const LockGranted second = Got(Enter(a));
+  const LockGranted second = GrantOf(Enter(a));
   EXPECT_EQ(second.token, first.token);
   EXPECT_EQ(second.holds, 2u);
   AcquireLock same = Make(LockMode::kExclusive, 0);
   same.owner = "o";
   same.reentrant = true;
-  EXPECT_EQ(Got(Do(a.Make(same, a.last))).holds, 2u) << "a retry, not a third hold";
-  EXPECT_EQ(Look("x").holds, 2u);
+  EXPECT_EQ(GrantOf(Execute(a.Make(same, a.last))).holds, 2u) << "a retry, not a third hold";
+  EXPECT_EQ(GetLockState("x").holds, 2u);
   Lock(b);
   const Reply once = Release(a, "x", first.token);
   ASSERT_TRUE(Is<LockReleased>(once));
   EXPECT_EQ(std::get<LockReleased>(once.result).holds, 1u);
-  const Reply retried = Do(a.Make(ReleaseLock{"x", first.token}, a.last));
+  const Reply retried = Execute(a.Make(ReleaseLock{"x", first.token}, a.last));
   EXPECT_EQ(std::get<LockReleased>(retried.result).holds, 1u);
   EXPECT_EQ(Granted(b), 0u);
   const Reply last = Release(a, "x", first.token);
@@ -311,7 +312,7 @@ TEST_F(ReentrancyTest, L10_OnlyTheLastReleaseFreesAndARetryTakesNoSecondHold) {
 
 TEST_F(ReentrancyTest, ReentryNeedsSameSessionSameOwnerAndFlag) {
   Client a = Open(60), b = Open(60);
-  const Revision token = Got(Enter(a)).token;
+  const Revision token = GrantOf(Enter(a)).token;
   EXPECT_TRUE(Is<LockHeld>(Enter(a, "p")));
   EXPECT_TRUE(Is<LockHeld>(Enter(b)));
   EXPECT_TRUE(Is<LockHeld>(Lock(a, 0, "o"))) << "without opting in nothing changes";
@@ -324,17 +325,17 @@ TEST_F(ReentrancyTest, ReentryNeedsSameSessionSameOwnerAndFlag) {
   Release(b, "x", held);
   const Revision granted = Granted(a);
   ASSERT_NE(granted, 0u);
-  EXPECT_EQ(Got(Enter(a)).token, granted);
+  EXPECT_EQ(GrantOf(Enter(a)).token, granted);
 }
 
 TEST_F(ReentrancyTest, L19_MixingWithSharesIsRefusedInsteadOfHanging) {
   Client a = Open(60), b = Open(60);
-  const Revision token = Got(Enter(a)).token;
+  const Revision token = GrantOf(Enter(a)).token;
   EXPECT_EQ(Enter(a, "o", kWaitForever, LockMode::kShared).code, ReplyCode::kConflict);
   Enter(a);
-  EXPECT_EQ(Do(a.Next(Downgrade{"x", token})).code, ReplyCode::kConflict);
+  EXPECT_EQ(Execute(a.Next(Downgrade{"x", token})).code, ReplyCode::kConflict);
   Release(a, "x", token);
-  EXPECT_EQ(Got(Do(a.Next(Downgrade{"x", token}))).token, token);
+  EXPECT_EQ(GrantOf(Execute(a.Next(Downgrade{"x", token}))).token, token);
   EXPECT_EQ(Enter(a, "o", kWaitForever).code, ReplyCode::kConflict);
   EXPECT_TRUE(Is<LockGranted>(Enter(a, "o", 0, LockMode::kShared)));
   Lock(b);
@@ -343,21 +344,21 @@ TEST_F(ReentrancyTest, L19_MixingWithSharesIsRefusedInsteadOfHanging) {
   permits.name = "y";
   permits.owner = "o";
   permits.reentrant = true;
-  EXPECT_EQ(Do(a.Next(permits)).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(a.Next(permits)).code, ReplyCode::kInvalid);
 }
 
 TEST_F(ReentrancyTest, ABreakOrTheSessionsEndFreesAllHolds) {
   Client a = Open(5), b = Open(60), admin = Open(60);
-  const Revision token = Got(Enter(a)).token;
+  const Revision token = GrantOf(Enter(a)).token;
   Enter(a);
   Enter(a);
   EXPECT_TRUE(Is<LockBroken>(Break(admin, token)));
-  EXPECT_EQ(Told<LockLostEvent>(a).size(), 1u);
+  EXPECT_EQ(EventsFor<LockLostEvent>(a).size(), 1u);
   EXPECT_EQ(Release(a, "x", token).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Got(Enter(a)).holds, 1u) << "it counts anew";
+  EXPECT_EQ(GrantOf(Enter(a)).holds, 1u) << "it counts anew";
   Enter(a);
   Lock(b);
-  Pass(5);
+  Advance(5);
   EXPECT_NE(Granted(b), 0u);
 }
 
@@ -366,39 +367,40 @@ TEST_F(ReentrancyTest, ABreakOrTheSessionsEndFreesAllHolds) {
 // A broken semaphore stays in the table for its history. Its name can still be used as a lock.
 TEST_F(SharesTest, UnusedNameCanSwitchBetweenLockAndSemaphore) {
   Client a = Open(60), b = Open(60), c = Open(60);
-  const LockGranted permit = Got(Take(a, 1, 3));
+  const LockGranted permit = GrantOf(AcquirePermits(a, 1, 3));
   EXPECT_TRUE(Is<LockBroken>(Break(b, permit.token)));
   const Revision token = Token(Lock(b, 0));
   EXPECT_TRUE(Is<LockQueued>(Lock(c)));
-  EXPECT_EQ(Take(a, 1, 3, 0).code, ReplyCode::kConflict);
-  EXPECT_EQ(Look("x").total, 0u);
+  EXPECT_EQ(AcquirePermits(a, 1, 3, 0).code, ReplyCode::kConflict);
+  EXPECT_EQ(GetLockState("x").total, 0u);
   Release(b, "x", token);
   Release(c, "x", Granted(c));
-  EXPECT_EQ(Got(Take(a, 2, 2, 0)).seat, 0u);
-  EXPECT_EQ(Look("x").total, 2u);
+  EXPECT_EQ(GrantOf(AcquirePermits(a, 2, 2, 0)).seat, 0u);
+  EXPECT_EQ(GetLockState("x").total, 2u);
 }
 
 TEST_F(SharesTest, PermitsAreNeverOverdrawnAndServedInOrder) {
   Client a = Open(60), b = Open(60), c = Open(60), d = Open(60);
-  const LockGranted two = Got(Take(a, 2, 3));
-  EXPECT_TRUE(Is<LockQueued>(Take(b, 2, 3)));
-  EXPECT_TRUE(Is<LockQueued>(Take(c, 1, 3))) << "it would pass one who waits";
-  EXPECT_EQ(Look("x").permits, 2u);
-  EXPECT_EQ(Look("x").total, 3u);
+  const LockGranted two = GrantOf(AcquirePermits(a, 2, 3));
+  EXPECT_TRUE(Is<LockQueued>(AcquirePermits(b, 2, 3)));
+  EXPECT_TRUE(Is<LockQueued>(AcquirePermits(c, 1, 3))) << "it would pass one who waits";
+  EXPECT_EQ(GetLockState("x").permits, 2u);
+  EXPECT_EQ(GetLockState("x").total, 3u);
   Release(a, "x", two.token);
   EXPECT_NE(Granted(b), 0u);
   EXPECT_NE(Granted(c), 0u);
-  EXPECT_TRUE(Is<LockHeld>(Take(d, 1, 3, 0)));
-  EXPECT_EQ(Look("x").permits, 3u);
+  EXPECT_TRUE(Is<LockHeld>(AcquirePermits(d, 1, 3, 0)));
+  EXPECT_EQ(GetLockState("x").permits, 3u);
 }
 
 TEST_F(SharesTest, EachHolderHasASeatOfItsOwn) {
   Client a = Open(60), b = Open(60), c = Open(60);
-  const LockGranted one = Got(Take(a, 1, 3)), two = Got(Take(b, 1, 3)), three = Got(Take(c, 1, 3));
+  const LockGranted one = GrantOf(AcquirePermits(a, 1, 3)), two = GrantOf(AcquirePermits(b, 1, 3)),
+                    three = GrantOf(AcquirePermits(c, 1, 3));
   EXPECT_EQ((std::set<std::uint64_t>{one.seat, two.seat, three.seat}),
             (std::set<std::uint64_t>{0, 1, 2}));
   Release(b, "x", two.token);
-  const LockGranted next = Got(Take(a, 1, 3));
+  const LockGranted next = GrantOf(AcquirePermits(a, 1, 3));
   EXPECT_EQ(next.seat, two.seat);
   EXPECT_GT(next.token, two.token) << "a gate at this seat refuses the one before";
 }
@@ -406,46 +408,47 @@ TEST_F(SharesTest, EachHolderHasASeatOfItsOwn) {
 // A holder of several permits gets one seat for each. The seats need not be adjacent.
 TEST_F(SharesTest, EachPermitHasASeatOfItsOwn) {
   Client a = Open(60), b = Open(60), c = Open(60);
-  const LockGranted first = Got(Take(a, 2, 6)), second = Got(Take(b, 1, 6));
-  const LockGranted third = Got(Take(a, 2, 6));
+  const LockGranted first = GrantOf(AcquirePermits(a, 2, 6)),
+                    second = GrantOf(AcquirePermits(b, 1, 6));
+  const LockGranted third = GrantOf(AcquirePermits(a, 2, 6));
   EXPECT_EQ(first.seats, (std::vector<SeatRange>{{0, 2}}));
   EXPECT_EQ(second.seat, 2u);
   EXPECT_EQ(second.seats, std::vector<SeatRange>());
   EXPECT_EQ(third.seats, (std::vector<SeatRange>{{3, 2}}));
   Release(a, "x", first.token);
   Release(a, "x", third.token);
-  EXPECT_TRUE(Is<LockQueued>(Take(c, 6, 6)));
+  EXPECT_TRUE(Is<LockQueued>(AcquirePermits(c, 6, 6)));
   Cancel(c, c.last);
-  const LockGranted rest = Got(Take(c, 5, 6));
+  const LockGranted rest = GrantOf(AcquirePermits(c, 5, 6));
   EXPECT_EQ(rest.seat, 0u);
   EXPECT_EQ(rest.seats, (std::vector<SeatRange>{{0, 2}, {3, 3}}));
-  Take(a, 6, 6);
+  AcquirePermits(a, 6, 6);
   Release(b, "x", second.token);
   Release(c, "x", rest.token);
-  ASSERT_EQ(Told<LockGrantedEvent>(a).size(), 1u);
-  EXPECT_EQ(Told<LockGrantedEvent>(a)[0].seats, (std::vector<SeatRange>{{0, 6}}));
+  ASSERT_EQ(EventsFor<LockGrantedEvent>(a).size(), 1u);
+  EXPECT_EQ(EventsFor<LockGrantedEvent>(a)[0].seats, (std::vector<SeatRange>{{0, 6}}));
 }
 
 TEST_F(SharesTest, ConflictingOrInvalidTotalIsRefused) {
   Client a = Open(60), b = Open(60);
-  const Revision token = Got(Take(a, 1, 3)).token;
-  EXPECT_EQ(Take(b, 1, 4).code, ReplyCode::kConflict);
+  const Revision token = GrantOf(AcquirePermits(a, 1, 3)).token;
+  EXPECT_EQ(AcquirePermits(b, 1, 4).code, ReplyCode::kConflict);
   EXPECT_EQ(Share(b).code, ReplyCode::kConflict);
   EXPECT_EQ(Lock(b).code, ReplyCode::kConflict);
   Release(a, "x", token);
-  EXPECT_TRUE(Is<LockGranted>(Take(b, 4, 4))) << "nobody uses it: a new one is created";
+  EXPECT_TRUE(Is<LockGranted>(AcquirePermits(b, 4, 4))) << "nobody uses it: a new one is created";
   Client c = Open(60);
   const Revision lock = Token(Acquire(c, "y"));
   AcquireLock permits = Make(LockMode::kPermits, 0, 1, 2);
   permits.name = "y";
-  EXPECT_EQ(Do(b.Next(permits)).code, ReplyCode::kConflict);
+  EXPECT_EQ(Execute(b.Next(permits)).code, ReplyCode::kConflict);
   EXPECT_NE(lock, 0u);
-  EXPECT_EQ(Take(b, 0, 4).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Take(b, 5, 4).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Take(b, 1, machine.limits().permits_max + 1).code, ReplyCode::kInvalid);
+  EXPECT_EQ(AcquirePermits(b, 0, 4).code, ReplyCode::kInvalid);
+  EXPECT_EQ(AcquirePermits(b, 5, 4).code, ReplyCode::kInvalid);
+  EXPECT_EQ(AcquirePermits(b, 1, machine.limits().permits_max + 1).code, ReplyCode::kInvalid);
   // A lock takes neither `permits` nor `total`.
-  EXPECT_EQ(Do(b.Next(Make(LockMode::kExclusive, 0, 1, 0))).code, ReplyCode::kInvalid);
-  EXPECT_EQ(Do(b.Next(Make(LockMode::kShared, 0, 0, 1))).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(b.Next(Make(LockMode::kExclusive, 0, 1, 0))).code, ReplyCode::kInvalid);
+  EXPECT_EQ(Execute(b.Next(Make(LockMode::kShared, 0, 0, 1))).code, ReplyCode::kInvalid);
 }
 
 // ---- Free seats
@@ -456,8 +459,8 @@ TEST(FreeSeatsTest, ARangeIsTakenOnlyIfAllOfItIsFree) {
   for (std::uint64_t first = 0; first <= seats.size(); ++first) {
     for (std::uint64_t count = 0; count <= 3; ++count) {
       FreeSeats free(seats.size());
-      ASSERT_TRUE(free.Take({0, 2}) && free.Take({4, 1}));
-      EXPECT_EQ(free.Take({first, count}),
+      ASSERT_TRUE(free.Allocate({0, 2}) && free.Allocate({4, 1}));
+      EXPECT_EQ(free.Allocate({first, count}),
                 count > 0 && seats.substr(first, count) == std::string(count, '.'))
           << first << "+" << count;
     }

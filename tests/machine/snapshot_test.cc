@@ -96,7 +96,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, RandomSnapshotTest, ::testing::Range(1, 2));
 INSTANTIATE_TEST_SUITE_P(MoreSeeds, RandomSnapshotTest, ::testing::Range(2, 7));
 
 TEST(SnapshotCoverageTest, RandomLogsCoverAllResultAndEventTypes) {
-  std::set<std::size_t> results, told;
+  std::set<std::size_t> results, event_types;
   bool shared = false, seated = false;
   // Uses many seeds, so that the logs cover everything with any compiler.
   for (int seed = 1; seed < 25; ++seed) {
@@ -110,12 +110,12 @@ TEST(SnapshotCoverageTest, RandomLogsCoverAllResultAndEventTypes) {
         shared |= granted != nullptr && granted->fence != 0;
         seated |= granted != nullptr && granted->seat != 0;
       }
-      for (const SessionEvent& event : one.events) told.insert(event.body.index());
+      for (const SessionEvent& event : one.events) event_types.insert(event.body.index());
     }
   }
   EXPECT_TRUE(shared);
   EXPECT_TRUE(seated);
-  EXPECT_EQ(told.size(), std::variant_size_v<EventBody::variant>);
+  EXPECT_EQ(event_types.size(), std::variant_size_v<EventBody::variant>);
   // Checks the result types up to LockBroken, which include no results of reads.
   Reply broken;
   broken.result = LockBroken{};
@@ -138,7 +138,7 @@ class SnapshotTest : public MachineTest {
     Client closed = Open(10);
     Acquire(closed, "c");
     Close(closed);
-    Pass(6);
+    Advance(6);
   }
   void AcquireMany(int count) {
     Client client = Open(60);
@@ -162,9 +162,9 @@ TEST_F(SnapshotTest, OnlyOneEncoderRunsAtATimeAndMayBeDropped) {
   EXPECT_EQ(machine.Freeze(), nullptr);
   std::string chunk;
   ASSERT_TRUE(reader->Next(10, &chunk));
-  Pass(1);
+  Advance(1);
   reader = nullptr;
-  Pass(20);
+  Advance(20);
   const std::string whole = Snapshot(machine);
   ASSERT_TRUE(Restore(whole).ok());
   EXPECT_EQ(Restore(whole)->StateHash(), machine.StateHash());
@@ -250,7 +250,7 @@ TEST_F(SnapshotTest, RaisedVersionIsHashedAndRestored) {
   Client client = Open();
   Command acquire = client.Next(AcquireLock{"a", 0, ""});
   acquire.machine_version = kNewestMachineVersion + 1;
-  EXPECT_EQ(Do(acquire).code, ReplyCode::kVersion);
+  EXPECT_EQ(Execute(acquire).code, ReplyCode::kVersion);
   const std::uint64_t before = machine.StateHash();
   machine.RaiseVersion(kNewestMachineVersion + 1);
   const std::uint64_t raised = machine.StateHash();
@@ -258,7 +258,7 @@ TEST_F(SnapshotTest, RaisedVersionIsHashedAndRestored) {
   machine.RaiseVersion(kMachineVersion);
   EXPECT_EQ(machine.version(), kNewestMachineVersion + 1) << "it never falls";
   EXPECT_EQ(machine.StateHash(), raised);
-  EXPECT_EQ(Do(acquire).code, ReplyCode::kOk);
+  EXPECT_EQ(Execute(acquire).code, ReplyCode::kOk);
   const std::string bytes = Snapshot(machine);
   EXPECT_EQ(Restore(bytes).status().code(), absl::StatusCode::kUnimplemented);
   SnapshotDecoder newer(kNewestMachineVersion + 1);
@@ -274,33 +274,33 @@ TEST_F(SnapshotTest, NoCommandChangesASnapshotThatHasBegun) {
   AcquireLock again{"x", 0, ""};
   again.owner = "me";
   again.reentrant = true;
-  const Revision held = Token(Do(a.Next(again)));
-  const Revision term = Token(Do(a.Next(Campaign{"e", 0})));
+  const Revision held = Token(Execute(a.Next(again)));
+  const Revision term = Token(Execute(a.Next(Campaign{"e", 0})));
   Begin begin{"", "k", "f", kWaitForever, 10 * kSecond, 0};
-  const Revision attempt = Attempt(Do(a.Next(begin)));
+  const Revision attempt = Attempt(Execute(a.Next(begin)));
   begin.retention_ns = 20 * kSecond;
   begin.wait_ns = kWaitForever;
-  const auto do_meanwhile = [this](Client& client, const Operation& operation) {
+  const auto execute_during_snapshot = [this](Client& client, const Operation& operation) {
     const std::string before = Snapshot(machine);
     const auto encoder = machine.Freeze();
-    const Reply reply = Do(client.Next(operation));
+    const Reply reply = Execute(client.Next(operation));
     EXPECT_EQ(reply.code, ReplyCode::kOk) << reply.message;
     absl::StatusOr<Machine> restored = Restore(ReadAll(*encoder));
     ASSERT_TRUE(restored.ok()) << restored.status();
     EXPECT_TRUE(Snapshot(*restored) == before) << "operation " << operation.index();
   };
-  do_meanwhile(a, again);
-  do_meanwhile(a, ReleaseLock{"x", held});
-  do_meanwhile(b, begin);
-  do_meanwhile(a, Checkpoint{"", "k", attempt, "point"});
-  do_meanwhile(a, Extend{"", "k", attempt, kSecond});
-  do_meanwhile(a, Proclaim{"e", term, "new"});
-  do_meanwhile(b, Observe{ObjectKind::kLock, "x", 0});
-  do_meanwhile(a, Downgrade{"x", held});
-  do_meanwhile(b, AcquireLock{"x", kWaitForever, ""});
-  do_meanwhile(a, ReleaseLock{"x", held});
-  do_meanwhile(a, FinishAttempt{"", "k", attempt, Outcome::kCompleted, "response"});
-  do_meanwhile(a, Resign{"e", term});
+  execute_during_snapshot(a, again);
+  execute_during_snapshot(a, ReleaseLock{"x", held});
+  execute_during_snapshot(b, begin);
+  execute_during_snapshot(a, Checkpoint{"", "k", attempt, "point"});
+  execute_during_snapshot(a, Extend{"", "k", attempt, kSecond});
+  execute_during_snapshot(a, Proclaim{"e", term, "new"});
+  execute_during_snapshot(b, Observe{ObjectKind::kLock, "x", 0});
+  execute_during_snapshot(a, Downgrade{"x", held});
+  execute_during_snapshot(b, AcquireLock{"x", kWaitForever, ""});
+  execute_during_snapshot(a, ReleaseLock{"x", held});
+  execute_during_snapshot(a, FinishAttempt{"", "k", attempt, Outcome::kCompleted, "response"});
+  execute_during_snapshot(a, Resign{"e", term});
 }
 
 TEST_F(SnapshotTest, X2_HugeLengthFieldAllocatesLittleMemory) {
@@ -398,12 +398,12 @@ TEST_F(SnapshotTest, ADecoderYieldsItsMachineOnce) {
 
 TEST_F(SnapshotTest, ARestoredOutcomeExpiresInTime) {
   Client a = Open(60);
-  const Revision token = Attempt(Do(a.Next(Begin{.key = "k", .retention_ns = 2 * kSecond})));
-  Do(a.Next(FinishAttempt{"", "k", token}));
+  const Revision token = Attempt(Execute(a.Next(Begin{.key = "k", .retention_ns = 2 * kSecond})));
+  Execute(a.Next(FinishAttempt{"", "k", token}));
   machine = Restore(Snapshot(machine)).value();
-  Pass(1);
+  Advance(1);
   EXPECT_EQ(machine.key_count(), 1u);
-  Pass(1);
+  Advance(1);
   EXPECT_EQ(machine.key_count(), 0u);
 }
 
@@ -439,7 +439,7 @@ class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std:
         << "entry " << entries_ << ": " << restored.status();
     return replies;
   }
-  Reply DoFrozen(const Command& command) {
+  Reply ExecuteFrozen(const Command& command) {
     Reply reply = ApplyFrozen({command}).at(0);
     EXPECT_EQ(reply.code, ReplyCode::kOk) << reply.message;
     return reply;
@@ -452,19 +452,19 @@ class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std:
 TEST_P(FrozenTest, LaterChangesToKeyAreNotInSnapshot) {
   Client a = Open(60), b = Open(60);
   Begin begin{"", "k", "f", kSecond, 2 * kSecond, kWaitForever, "x"};
-  Revision token = Attempt(DoFrozen(a.Next(begin)));
+  Revision token = Attempt(ExecuteFrozen(a.Next(begin)));
   begin.retention_ns += kSecond;
-  DoFrozen(b.Next(begin));
-  DoFrozen(b.Next(CancelWait{b.last}));
+  ExecuteFrozen(b.Next(begin));
+  ExecuteFrozen(b.Next(CancelWait{b.last}));
   now += kSecond;
   ApplyFrozen({});
-  DoFrozen(a.Next(FinishAttempt{"", "k", token, Outcome::kAbandoned}));
+  ExecuteFrozen(a.Next(FinishAttempt{"", "k", token, Outcome::kAbandoned}));
   begin.retention_ns += kSecond;
-  token = Attempt(DoFrozen(a.Next(begin)));
-  DoFrozen(a.Next(FinishAttempt{"", "k", token}));
-  DoFrozen(a.Next(Forget{"", "k"}));
-  token = Attempt(DoFrozen(a.Next(begin)));
-  DoFrozen(a.Next(FinishAttempt{"", "k", token}));
+  token = Attempt(ExecuteFrozen(a.Next(begin)));
+  ExecuteFrozen(a.Next(FinishAttempt{"", "k", token}));
+  ExecuteFrozen(a.Next(Forget{"", "k"}));
+  token = Attempt(ExecuteFrozen(a.Next(begin)));
+  ExecuteFrozen(a.Next(FinishAttempt{"", "k", token}));
   now += begin.retention_ns;
   ApplyFrozen({});
   EXPECT_EQ(machine.key_count(), 0u);
@@ -475,16 +475,16 @@ TEST_P(FrozenTest, LaterChangesToObservedLockAreNotInSnapshot) {
   for (const AcquireLock& acquire : {AcquireLock{"x"}, AcquireLock{"x", 0, "", LockMode::kShared},
                                      AcquireLock{"x", 0, "", LockMode::kPermits, 1, 2}}) {
     for (const bool watched : {true, false}) {
-      if (watched) DoFrozen(b.Next(NextChange()));
-      const Revision token = Token(DoFrozen(a.Next(acquire)));
-      DoFrozen(a.Next(ReleaseLock{"x", token}));
+      if (watched) ExecuteFrozen(b.Next(NextChange()));
+      const Revision token = Token(ExecuteFrozen(a.Next(acquire)));
+      ExecuteFrozen(a.Next(ReleaseLock{"x", token}));
     }
   }
   b.events_seen_through = machine.revision();
-  DoFrozen(b.Next(NextChange()));
-  DoFrozen(b.Next(CancelWait{b.last}));
-  for (int i = 0; i < 40; ++i) Do(b.Next(NextChange()));
-  DoFrozen(a.Next(AcquireLock{"x"}));
+  ExecuteFrozen(b.Next(NextChange()));
+  ExecuteFrozen(b.Next(CancelWait{b.last}));
+  for (int i = 0; i < 40; ++i) Execute(b.Next(NextChange()));
+  ExecuteFrozen(a.Next(AcquireLock{"x"}));
   ASSERT_TRUE(machine.HasBacklog());
   ApplyFrozen({});
 }
@@ -492,13 +492,13 @@ TEST_P(FrozenTest, LaterChangesToObservedLockAreNotInSnapshot) {
 TEST_P(FrozenTest, LaterSessionsAndWaitsAreNotInTheSnapshot) {
   Start({.grants_from_ns = kSecond});
   Client a = Open(60), b{.key = {1, 1}};
-  b.session = Session(DoFrozen(b.Plain(OpenSession{60 * kSecond})));
-  DoFrozen(b.Next(NextChange()));
-  DoFrozen(a.Next(AcquireLock{"x", kWaitForever}));
+  b.session = Session(ExecuteFrozen(b.Unsequenced(OpenSession{60 * kSecond})));
+  ExecuteFrozen(b.Next(NextChange()));
+  ExecuteFrozen(a.Next(AcquireLock{"x", kWaitForever}));
   now += kSecond;
   ApplyFrozen({});
-  DoFrozen(b.Next(AcquireAll{{{"x"}, {"y"}}, kWaitForever}));
-  DoFrozen(b.Next(CancelWait{b.last}));
+  ExecuteFrozen(b.Next(AcquireAll{{{"x"}, {"y"}}, kWaitForever}));
+  ExecuteFrozen(b.Next(CancelWait{b.last}));
 }
 
 INSTANTIATE_TEST_SUITE_P(Percent, FrozenTest, ::testing::Values(0u, 50u, 90u));

@@ -52,7 +52,7 @@ class Filler {
 
   template <typename T>
   void Fill(T& field) {
-    if constexpr (std::is_same_v<T, std::monostate> || std::is_same_v<T, codec::Gone>) {
+    if constexpr (std::is_same_v<T, std::monostate> || std::is_same_v<T, codec::Reserved>) {
       return;
     } else if constexpr (codec::IsRecord<T>) {
       WithFields(field, *this);
@@ -76,11 +76,11 @@ class Filler {
     field.value = Number() | 1;
   }
   template <typename T>
-  void Fill(codec::Later<T>& field) {
+  void Fill(codec::AddedLater<T>& field) {
     Fill(field.value);
   }
   template <typename T>
-  void Fill(codec::Choice<T>& field) {
+  void Fill(codec::ClosedEnum<T>& field) {
     field.value = static_cast<T>(random_() % (static_cast<unsigned>(field.max) + 1));
   }
   template <typename T>
@@ -90,7 +90,7 @@ class Filler {
     field.value.revision |= 1;
   }
   template <typename R>
-  void Fill(codec::IfThere<R>& field) {
+  void Fill(codec::IfPresent<R>& field) {
     if (random_() % 3 == 0) return;
     auto& at = field.record.at;
     at = std::make_unique<typename std::remove_reference_t<decltype(at)>::element_type>();
@@ -150,7 +150,7 @@ void ExpectAll(const std::set<std::string>& seen) {
 
 // Expects that the codec encodes `record` as protobuf encodes a `Schema`, and decodes it again.
 template <typename Schema, typename R>
-void IsThatOfTheSchema(const R& record, std::set<std::string>* seen) {
+void ExpectMatchesSchema(const R& record, std::set<std::string>* seen) {
   const std::string bytes = codec::Encode(record);
   Schema message;
   ASSERT_TRUE(message.ParseFromString(bytes));
@@ -158,7 +158,7 @@ void IsThatOfTheSchema(const R& record, std::set<std::string>* seen) {
   EXPECT_EQ(message.SerializeAsString(), bytes) << message.ShortDebugString();
   R back;
   const codec::Decoded decoded = codec::Decode(bytes, back);
-  EXPECT_TRUE(decoded.whole && !decoded.unknown) << message.ShortDebugString();
+  EXPECT_TRUE(decoded.well_formed && !decoded.unknown) << message.ShortDebugString();
   EXPECT_EQ(codec::Encode(back), bytes) << message.ShortDebugString();
 }
 
@@ -172,7 +172,7 @@ void AllAlternatives(Variant R::*one_of) {
       Filler filler(seed * 1000 + i);
       WithFields(record, filler);
       filler.Choose(record.*one_of, i);
-      ASSERT_NO_FATAL_FAILURE((IsThatOfTheSchema<Schema>(record, &seen)));
+      ASSERT_NO_FATAL_FAILURE((ExpectMatchesSchema<Schema>(record, &seen)));
     }
   }
   ExpectAll<Schema>(seen);
@@ -186,10 +186,10 @@ TEST(Wire, PayloadsAreWhatProtobufWrites) {
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     Genesis genesis;
     WithFields(genesis, Filler(seed));
-    ASSERT_NO_FATAL_FAILURE((IsThatOfTheSchema<v1::Genesis>(genesis, &seen)));
+    ASSERT_NO_FATAL_FAILURE((ExpectMatchesSchema<v1::Genesis>(genesis, &seen)));
     VersionRaise raise;
     WithFields(raise, Filler(seed));
-    ASSERT_NO_FATAL_FAILURE((IsThatOfTheSchema<v1::VersionRaise>(raise, &seen)));
+    ASSERT_NO_FATAL_FAILURE((ExpectMatchesSchema<v1::VersionRaise>(raise, &seen)));
   }
   ExpectAll<v1::Genesis>(seen);
   ExpectAll<v1::VersionRaise>(seen);
@@ -220,7 +220,7 @@ struct ATrailer {
 };
 
 template <typename Schema, typename Thing>
-void IsStoredAsInTheSchema() {
+void ExpectStoredMatchesSchema() {
   std::set<std::string> seen;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     Thing thing;
@@ -232,18 +232,18 @@ void IsStoredAsInTheSchema() {
     EXPECT_EQ(message.SerializeAsString(), bytes) << message.ShortDebugString();
     Thing back;
     const codec::Decoded decoded = codec::Decode(bytes, back.stored);
-    EXPECT_TRUE(decoded.whole && !decoded.unknown) << message.ShortDebugString();
+    EXPECT_TRUE(decoded.well_formed && !decoded.unknown) << message.ShortDebugString();
     EXPECT_EQ(codec::Encode(back.stored), bytes) << message.ShortDebugString();
   }
   ExpectAll<Schema>(seen);
 }
 TEST(Wire, SnapshotsAreWhatProtobufWrites) {
-  IsStoredAsInTheSchema<v1::SnapshotHeader, AHeader>();
-  IsStoredAsInTheSchema<v1::SnapshotSession, ASession>();
-  IsStoredAsInTheSchema<v1::SnapshotWindow, AWindow>();
-  IsStoredAsInTheSchema<v1::SnapshotLock, ALock>();
-  IsStoredAsInTheSchema<v1::SnapshotWait, AWait>();
-  IsStoredAsInTheSchema<v1::SnapshotTrailer, ATrailer>();
+  ExpectStoredMatchesSchema<v1::SnapshotHeader, AHeader>();
+  ExpectStoredMatchesSchema<v1::SnapshotSession, ASession>();
+  ExpectStoredMatchesSchema<v1::SnapshotWindow, AWindow>();
+  ExpectStoredMatchesSchema<v1::SnapshotLock, ALock>();
+  ExpectStoredMatchesSchema<v1::SnapshotWait, AWait>();
+  ExpectStoredMatchesSchema<v1::SnapshotTrailer, ATrailer>();
 }
 
 // Another program may reorder fields, leave lists unpacked, or repeat a field. As in protobuf, the
@@ -255,7 +255,7 @@ TEST(Wire, NonCanonicalEncodingIsDecodedAsByProtobuf) {
   ASSERT_TRUE(expected.ParseFromString(bytes));
   Command command;
   const codec::Decoded decoded = codec::Decode(bytes, command);
-  EXPECT_TRUE(decoded.whole && decoded.chosen && !decoded.unknown);
+  EXPECT_TRUE(decoded.well_formed && decoded.has_alternative && !decoded.unknown);
   EXPECT_EQ(codec::Encode(command), expected.SerializeAsString());
   EXPECT_EQ(command.acknowledged, (std::vector<Sequence>{7, 8}));
   EXPECT_EQ(command.sequence, 5u);
@@ -265,7 +265,7 @@ TEST(Wire, NonCanonicalEncodingIsDecodedAsByProtobuf) {
 // message.
 TEST(Wire, DamagedBytesAreDecodedOrRejectedAsByProtobuf) {
   std::mt19937_64 random(7);
-  int whole = 0;
+  int well_formed = 0;
   for (int i = 0; i < 40'000; ++i) {
     Command command;
     Filler filler(random());
@@ -280,15 +280,15 @@ TEST(Wire, DamagedBytesAreDecodedOrRejectedAsByProtobuf) {
     Command back;
     const codec::Decoded decoded = codec::Decode(bytes, back);
     // The codec also rejects protobuf's groups, which no version of the schema has.
-    if (parsed != decoded.whole) {
-      EXPECT_FALSE(decoded.whole) << i;
+    if (parsed != decoded.well_formed) {
+      EXPECT_FALSE(decoded.well_formed) << i;
       continue;
     }
-    if (!parsed || decoded.unknown || !decoded.chosen) continue;
-    ++whole;
+    if (!parsed || decoded.unknown || !decoded.has_alternative) continue;
+    ++well_formed;
     EXPECT_EQ(codec::Encode(back), message.SerializeAsString()) << i << message.ShortDebugString();
   }
-  EXPECT_GT(whole, 1000);
+  EXPECT_GT(well_formed, 1000);
 }
 
 }  // namespace
