@@ -128,7 +128,7 @@ TEST(CheckerTest, AgreesWithBruteForceOnLocks) {
   }
   agreement.ExpectBoth();
   EXPECT_GT(agreement.fast(), agreement.linearizable() / 2)
-      << "the fast path settles most of what is right";
+      << "the fast path decides most linearizable histories";
 }
 
 TEST(CheckerTest, AgreesWithBruteForceOnSharedLocks) {
@@ -355,7 +355,7 @@ TEST_F(DowngradeTest, ReadThatOmitsDowngradedHolderIsViolation) {
   Play(10, 12, 13);
   Read({{6, 2}}, 14, 15);
   Unlock(5, 20, 21);
-  EXPECT_NE(Check(), "") << "the first of those who share it was left out";
+  EXPECT_NE(Check(), "") << "the read omits the downgraded holder";
 }
 
 TEST_F(DowngradeTest, RefusedDowngradeOfHeldLockIsViolation) {
@@ -368,7 +368,7 @@ TEST_F(DowngradeTest, RefusedDowngradeOfHeldLockIsViolation) {
 TEST_F(DowngradeTest, ShareWithoutRequestIsViolation) {
   Play(10, 12, 0);
   Read({{5, 1}, {6, 2}}, 14, 15);
-  EXPECT_EQ(Check(), "") << "its opener may not have heard of it yet";
+  EXPECT_EQ(Check(), "") << "session 2 may not have seen its grant yet";
   Read({{5, 1}, {6, 2}, {7, 4}}, 16, 17);
   EXPECT_NE(Check(), "");
 }
@@ -380,8 +380,7 @@ TEST_F(DowngradeTest, ReadMustListExactlyTheCurrentReaders) {
   Read({{5, 1}, {7, 3}}, 15, 16);
   EXPECT_EQ(Check(), "");
   Read({{5, 1}, {6, 2}}, 17, 18);
-  EXPECT_NE(Check(), "")
-      << "as many, and the same first: but the one is over, and the other is not";
+  EXPECT_NE(Check(), "") << "the read lists the ended token 6 instead of token 7";
 }
 
 // ---- Grants that no client saw
@@ -451,9 +450,10 @@ TEST(CheckerTest, UnknownOutcomesMayHaveHappenedOrNot) {
       {.operation = {LockOperation::Kind::kEnd, 1}, .start = 2, .optional = true},
       {.operation = {LockOperation::Kind::kRead, 1}, .start = 10, .end = 11},
       {.operation = {LockOperation::Kind::kRead, 0}, .start = 12, .end = 13}};
-  EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable) << "it took its time";
+  EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable) << "the end may come late";
   calls[1].start = 14;
-  EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kViolated) << "not before it was asked";
+  EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kViolated)
+      << "the end cannot precede its call";
 }
 
 TEST(CheckerTest, ExhaustedBudgetGivesUnknownVerdict) {

@@ -26,9 +26,9 @@ std::string Around(const std::vector<Call<LockOperation>>& calls, std::size_t st
         kNames[static_cast<int>(call.operation.kind)], " ", call.operation.token,
         absl::StrJoin(call.operation.shared, "+"), " [",
         absl::FormatDuration(absl::Nanoseconds(call.start)), " to ",
-        call.optional ? "ever, perhaps" : absl::FormatDuration(absl::Nanoseconds(call.end)), "]");
+        call.optional ? "unknown" : absl::FormatDuration(absl::Nanoseconds(call.end)), "]");
   };
-  std::string text = absl::StrCat("; it is stuck at: ", show(calls[stuck]), ", beside:");
+  std::string text = absl::StrCat("; cannot linearize: ", show(calls[stuck]), "; nearby calls:");
   int shown = 0;
   for (const Call<LockOperation>& call : calls) {
     if (call.start > calls[stuck].end || call.end < calls[stuck].start - 200'000'000) continue;
@@ -139,7 +139,7 @@ std::string LockHistory::AddUnreportedGrants(const std::string& lock, Calls* cal
     for (const Seen& sight : sights) {
       if (sight.session != (known == reported.end() ? first.session : known->second))
         return absl::StrCat("session ", sight.session, " was seen to hold ", lock, " with token ",
-                            token, ", which is another's");
+                            token, ", which belongs to another session");
     }
     if (known != reported.end()) continue;
     const Requester requester{first.session, first.shares};
@@ -161,7 +161,7 @@ std::string LockHistory::AddUnreportedGrants(const std::string& lock, Calls* cal
       if (i < waits.size() && waits[i] <= sights[i]) continue;
       return absl::StrCat("session ", requester.first, " was seen to ",
                           requester.second ? "share " : "hold ", lock, " by ", i + 1,
-                          " tokens that it was not told of, and had not asked for so many");
+                          " tokens that it never received, but had fewer unanswered waits");
     }
   }
   return "";

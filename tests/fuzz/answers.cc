@@ -29,17 +29,17 @@ void ReadAnswer(absl::string_view stored) {
   const std::string response(SplitResponse(stored, &trailers));
   Trailers back;
   Require(SplitResponse(WithTrailers(response, trailers), &back) == response && back == trailers,
-          "a response comes back with its trailers");
+          "a response round-trips with its trailers");
   Trailers none;
   Require(SplitResponse(WithTrailers(std::string(stored), {}), &none) == stored && none.empty(),
-          "any bytes come back as a response");
+          "any bytes round-trip as a response");
 
   const absl::Status failure = DecodeFailure(stored);
   Require(!failure.ok(), "a failure is not OK");
-  Require(DecodeFailure(EncodeFailure(failure)) == failure, "a failure comes back");
+  Require(DecodeFailure(EncodeFailure(failure)) == failure, "a failure round-trips");
   trailers = TrailersOf(failure);
   Require(TrailersOf(DecodeFailure(EncodeFailure(WithTrailers(failure, trailers)))) == trailers,
-          "a failure's trailers come back");
+          "a failure's trailers round-trip");
 }
 
 }  // namespace

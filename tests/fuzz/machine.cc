@@ -58,7 +58,7 @@ void ReadCommand(absl::string_view bytes) {
   if (const auto command = machine::DecodeCommand(bytes); command.ok()) {
     const std::string again = machine::EncodeCommand(*command);
     const auto back = machine::DecodeCommand(again);
-    Require(back.ok() && machine::EncodeCommand(*back) == again, "a command comes back");
+    Require(back.ok() && machine::EncodeCommand(*back) == again, "a command round-trips");
   }
   (void)machine::DecodeReply(bytes);
   (void)machine::DecodeEvent(bytes);

@@ -45,7 +45,8 @@ std::vector<std::string> TlsFileSeeds() {
 
 void ReadTlsFile(absl::string_view bytes) {
   const auto certificates = grpc_transport::CertificatesIn(bytes);
-  Require(!certificates.intact.empty() || !certificates.fault.ok(), "no certificate is a fault");
+  Require(!certificates.intact.empty() || !certificates.fault.ok(),
+          "a file without certificates is an error");
   for (const auto& certificate : certificates.intact) {
     Require(grpc_transport::Describe(certificate.get()).find('\n') == std::string::npos,
             "a name is one line");
@@ -90,7 +91,7 @@ void ExpectRoundTrip(Parser parse, absl::string_view bytes) {
   if (!frame.ok()) return;
   const std::string again = Encode(*frame);
   const auto back = parse(again);
-  Require(back.ok() && Encode(*back) == again, "a frame comes back");
+  Require(back.ok() && Encode(*back) == again, "a frame round-trips");
 }
 
 void ReadFrame(absl::string_view bytes) {
@@ -132,7 +133,7 @@ void ReadCall(absl::string_view bytes) {
     said += Http2Frame(1, 5, 1, Header("grpc-status", "7") + Header("grpc-message", text));
     return absl::StrCat(call.Receive(said).ToString(), heard);
   };
-  Require(hear(1) == hear(bytes.size() + 1), "a call in pieces is the same");
+  Require(hear(1) == hear(bytes.size() + 1), "the split into frames does not matter");
 }
 
 std::vector<std::string> RowSeeds() {
@@ -163,13 +164,13 @@ void ReadRow(absl::string_view bytes) {
   if (const auto entry = sqlite::DecodeEntry(bytes); entry.ok()) {
     const std::string again = sqlite::EncodeEntry(*entry);
     const auto back = sqlite::DecodeEntry(again);
-    Require(back.ok() && sqlite::EncodeEntry(*back) == again, "an entry comes back");
+    Require(back.ok() && sqlite::EncodeEntry(*back) == again, "an entry round-trips");
   }
   (void)sqlite::DecodeHead(bytes);
   if (const auto head = sqlite::DecodeHead(WithDigest(bytes)); head.ok()) {
     const std::string again = sqlite::EncodeHead(*head);
     const auto back = sqlite::DecodeHead(again);
-    Require(back.ok() && sqlite::EncodeHead(*back) == again, "a head comes back");
+    Require(back.ok() && sqlite::EncodeHead(*back) == again, "a head round-trips");
   }
 }
 

@@ -23,7 +23,7 @@ extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kAnsw
 
 inline void Require(bool holds, const char* what) {
   if (holds) return;
-  std::fprintf(stderr, "not so: %s\n", what);
+  std::fprintf(stderr, "expectation failed: %s\n", what);
   std::abort();
 }
 

@@ -30,7 +30,7 @@ void ReadClusterList(absl::string_view text) {
   });
   const auto back = member::ParseClusterList(again);
   Require(back.ok() && member::ClusterListDigest(*back) == member::ClusterListDigest(*members),
-          "a list comes back");
+          "a list round-trips");
   (void)member::MayMove(members->front().address, members->back().address);
 }
 
@@ -104,7 +104,7 @@ void ReadOutput(absl::string_view stored) {
   const auto outcome = cli::DecodeOutcome(stored);
   if (!outcome.ok()) return;
   const auto back = cli::DecodeOutcome(cli::EncodeOutcome(*outcome));
-  Require(back.ok() && *back == *outcome, "an outcome comes back");
+  Require(back.ok() && *back == *outcome, "an outcome round-trips");
 }
 
 }  // namespace

@@ -145,7 +145,8 @@ TEST_F(BeginAnew, ClustersRecoveredFromSameStateIssueDistinctTokens) {
     }
   }
   EXPECT_EQ(tokens.size(), given);
-  EXPECT_GT(*tokens.begin() + 4800 * 2, *tokens.rbegin()) << "they were not side by side";
+  EXPECT_GT(*tokens.begin() + 4800 * 2, *tokens.rbegin())
+      << "the clusters' token ranges did not overlap";
 }
 
 // A wall clock that was decades ahead leaves few tokens below 2^53. The data must stay usable.

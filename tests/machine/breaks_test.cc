@@ -53,7 +53,7 @@ TEST_F(SharesTest, DelayAppliesToQueuedGrantAndEndsWithoutWaiters) {
   EXPECT_EQ(Execute(c.Next(bad)).code, ReplyCode::kInvalid);
   bad = Make(LockMode::kExclusive, 0);
   bad.delay_ns = 3600 * kSecond + 1;
-  EXPECT_EQ(Execute(c.Next(bad)).code, ReplyCode::kInvalid) << "a mistake would last";
+  EXPECT_EQ(Execute(c.Next(bad)).code, ReplyCode::kInvalid) << "a delay lasts an hour at most";
 }
 
 TEST_F(SharesTest, AdministratorEndsDelayAndBreakIsRecorded) {
@@ -78,7 +78,7 @@ TEST_F(SharesTest, AdministratorEndsDelayAndBreakIsRecorded) {
   EXPECT_EQ(record.session, 0u);
   EXPECT_NE(record.by.find("ended by root@ops (session "), std::string::npos) << record.by;
   EXPECT_NE(record.by.find("stuck"), std::string::npos) << record.by;
-  EXPECT_EQ(Break(admin, delay).code, ReplyCode::kAbsent) << "once";
+  EXPECT_EQ(Break(admin, delay).code, ReplyCode::kAbsent) << "a second break must fail";
   EXPECT_EQ(GetLockState("x").holder.session, b.session);
   Advance(100);
 }
@@ -88,8 +88,8 @@ TEST_F(SharesTest, DelayAfterEndedDelayLastsItsFullTime) {
   Client a = Open(60), b = Open(60), admin = Open(60);
   EXPECT_TRUE(Is<LockBroken>(Break(admin, Token(Delayed(a, 10 * kSecond)))));
   EXPECT_TRUE(Is<LockBroken>(Break(admin, GetLockState("x").delay)));
-  EXPECT_EQ(machine.lock_count(), 0u) << "nobody waits";
-  EXPECT_EQ(GetLockState("x").broken.session, 0u) << "and it is on record still";
+  EXPECT_EQ(machine.lock_count(), 0u) << "the lock has no waiters";
+  EXPECT_EQ(GetLockState("x").broken.session, 0u) << "the break is still recorded";
   EXPECT_NE(GetLockState("x").broken.revision, 0u);
   Advance(5);
   EXPECT_TRUE(Is<LockBroken>(Break(admin, Token(Delayed(b, 10 * kSecond)))));
@@ -112,7 +112,7 @@ TEST_F(SharesTest, BreakNotifiesHolderAndIsRecorded) {
   EXPECT_EQ(EventsFor<LockLostEvent>(a)[0].by, GetLockState("x").broken.by);
   EXPECT_NE(Granted(b), 0u);
   EXPECT_EQ(Release(a, "x", token).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(Break(admin, token).code, ReplyCode::kAbsent) << "once";
+  EXPECT_EQ(Break(admin, token).code, ReplyCode::kAbsent) << "a second break must fail";
   const Reply journal = Execute(admin.Next(Observe{ObjectKind::kLock, "x", 0}));
   ASSERT_TRUE(Is<Observed>(journal));
   const Change& change = std::get<Observed>(journal.result).changes.at(0);
@@ -140,7 +140,7 @@ TEST_F(SharesTest, TermsAndAttemptsCanBeBrokenToo) {
   Execute(b.Next(Campaign{"x", kWaitForever, "", 0}));
   EXPECT_TRUE(Is<LockBroken>(Break(admin, term, ObjectKind::kElection)));
   EXPECT_EQ(EventsFor<LockLostEvent>(a).size(), 1u);
-  EXPECT_TRUE(EventsFor<LockLostEvent>(b).empty()) << "E5: it had not led";
+  EXPECT_TRUE(EventsFor<LockLostEvent>(b).empty()) << "E5: b never led, so it loses nothing";
   EXPECT_NE(Granted(b), 0u);
   Begin begin;
   begin.key = "x";

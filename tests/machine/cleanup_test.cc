@@ -85,7 +85,7 @@ TEST_F(CleanupTest, T15_DeadWaitersAreSkippedOverSeveralEntries) {
   EXPECT_TRUE(Is<LockQueued>(Acquire(next, "x", kWaitForever)));
   now += 10 * kSecond;
   EXPECT_TRUE(Is<LockReleased>(Release(holder, "x", token)));
-  EXPECT_EQ(Granted(next), 0u) << "one command passed a thousand";
+  EXPECT_EQ(Granted(next), 0u) << "one command skipped a thousand dead waiters";
   int entries = 0;
   while (machine.HasBacklog()) {
     Apply({});
@@ -108,7 +108,7 @@ TEST_F(CleanupTest, T15_WaitsWithSameDeadlineEndOverSeveralEntries) {
   Advance(5);
   EXPECT_TRUE(machine.HasBacklog());
   EXPECT_TRUE(Is<LockReleased>(Release(holder, "x", token)));
-  EXPECT_TRUE(Is<LockHeld>(Acquire(holder, "x"))) << "somebody waits";
+  EXPECT_TRUE(Is<LockHeld>(Acquire(holder, "x"))) << "the lock still has a waiter";
   while (machine.HasBacklog()) {
     EXPECT_LE(last_events.size(), 10u);
     Apply({});

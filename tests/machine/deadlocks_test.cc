@@ -67,7 +67,7 @@ TEST_F(DeadlocksTest, OppositeLockOrderIsRefusedAsDeadlock) {
   EXPECT_EQ(Cycle(refused),
             (std::vector<WaitingOwner>{{b.session, "b", "x"}, {a.session, "a", "y"}}));
   EXPECT_NE(refused.message.find("'b' of session"), std::string::npos) << refused.message;
-  EXPECT_EQ(GetLockState("x").waiting, 0u) << "it left nothing behind";
+  EXPECT_EQ(GetLockState("x").waiting, 0u) << "the refused wait is not queued";
   EXPECT_EQ(Cycle(Execute(b.Make(Wanted("x", "b"), b.last))), Cycle(refused)) << "a retry";
   // The refused owner resolves the conflict by releasing its lock.
   Release(b, "y", GetLockState("y").holder.token);
@@ -93,9 +93,9 @@ TEST_F(DeadlocksTest, OnlyWaitThatAsksForDetectionAndClosesCycleIsRefused) {
   AcquireLock blind = Wanted("x", "b");
   blind.detect_deadlock = false;
   EXPECT_TRUE(Is<LockQueued>(Execute(b.Next(blind))));
-  EXPECT_TRUE(Is<LockQueued>(Lock(c, "c", "x"))) << "it waits for a cycle, and is none of it";
+  EXPECT_TRUE(Is<LockQueued>(Lock(c, "c", "x"))) << "c waits for a cycle, but is not in it";
   EXPECT_TRUE(Is<LockQueued>(Lock(d, "d", "z")));
-  EXPECT_EQ(Lock(a, "", "y").code, ReplyCode::kOk) << "without a name there are no cycles";
+  EXPECT_EQ(Lock(a, "", "y").code, ReplyCode::kOk) << "an unnamed owner is never in a cycle";
   AcquireLock nameless = Wanted("y", "");
   nameless.detect_deadlock = true;
   EXPECT_EQ(Execute(a.Next(nameless)).code, ReplyCode::kInvalid);
@@ -153,8 +153,8 @@ TEST_F(DeadlocksTest, ReadersDoNotBlockEachOther) {
   Token(Lock(b, "b", "y"));
   EXPECT_TRUE(Is<LockGranted>(Lock(b, "b", "x", LockMode::kShared)));
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "y")));
-  EXPECT_TRUE(Is<LockQueued>(Lock(b, "another", "x"))) << "who holds nothing closes no cycle";
-  EXPECT_EQ(Lock(b, "b", "x").code, ReplyCode::kConflict) << "an upgrade, refused as ever";
+  EXPECT_TRUE(Is<LockQueued>(Lock(b, "another", "x"))) << "an owner without holds closes no cycle";
+  EXPECT_EQ(Lock(b, "b", "x").code, ReplyCode::kConflict) << "an upgrade is always refused";
   // Two readers wait for z behind its holder. Neither reader blocks the other.
   Token(Lock(c, "c", "z"));
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a2", "z", LockMode::kShared)));
@@ -184,10 +184,10 @@ TEST_F(DeadlocksTest, SemaphoreClosesCycleOnlyIfTooFewPermitsRemain) {
       // a2 holds one permit, and also waits for b.
       EXPECT_TRUE(Is<LockQueued>(Lock(outside, "a2", "y")));
     }
-    EXPECT_EQ(Cycle(AcquirePermits(b, "b", 3, 3)).size(), 2u) << "it needs what a has";
+    EXPECT_EQ(Cycle(AcquirePermits(b, "b", 3, 3)).size(), 2u) << "b needs a's permit";
     const Reply two = AcquirePermits(b, "b", 2, 3);
     if (enough) {
-      EXPECT_TRUE(Is<LockQueued>(two)) << "who has no name may give its own back";
+      EXPECT_TRUE(Is<LockQueued>(two)) << "the unnamed owner may release its permit";
     } else {
       EXPECT_EQ(Shown(two).substr(0, 4), "b:s ");
     }
@@ -236,7 +236,7 @@ TEST_F(DeadlocksTest, LongCyclesAreFoundUpToABound) {
     if (owners == kCycleMax) {
       EXPECT_EQ(Cycle(last).size(), kCycleMax);
     } else {
-      EXPECT_TRUE(Is<LockQueued>(last)) << "too long to look for";
+      EXPECT_TRUE(Is<LockQueued>(last)) << "the cycle is too long to be found";
     }
   }
 }
@@ -256,7 +256,7 @@ TEST_F(DeadlocksTest, CycleThroughHolderIsFoundDespiteLongQueue) {
   Client last = Open(60);
   EXPECT_TRUE(Is<LockQueued>(Lock(last, "l", "x")));
   Token(Lock(last, "l", "y"));
-  EXPECT_EQ(Shown(Lock(holder, "h", "y")), "h:y l:x ") << "the holder is looked at first";
+  EXPECT_EQ(Shown(Lock(holder, "h", "y")), "h:y l:x ") << "the search visits the holder first";
 }
 
 TEST_F(DeadlocksTest, CycleIsFoundAfterRestoringSnapshot) {

@@ -272,7 +272,7 @@ TEST_F(ElectionsTest, LockHistoryStartsWithFirstObserver) {
   Client holder = Open(60), waiter = Open(60), observer = Open(60);
   Reply reply = Watch(observer, 0, ObjectKind::kLock, "x");
   ASSERT_TRUE(Is<Observed>(reply));
-  EXPECT_EQ(machine.lock_count(), 0u) << "to look is not to use";
+  EXPECT_EQ(machine.lock_count(), 0u) << "an idle lock is not counted";
   ASSERT_TRUE(Is<Observing>(Watch(observer, reply.revision, ObjectKind::kLock, "x")));
   const Revision token = Token(Acquire(holder, "x", 0, "v"));
   ASSERT_EQ(Changes(observer).size(), 1u);
@@ -280,7 +280,7 @@ TEST_F(ElectionsTest, LockHistoryStartsWithFirstObserver) {
   EXPECT_EQ(Changes(observer)[0].change.value, "v");
   Acquire(waiter, "x", kWaitForever);
   Release(holder, "x", token);
-  EXPECT_TRUE(Changes(observer).empty()) << "one answer to one question";
+  EXPECT_TRUE(Changes(observer).empty()) << "each Observe gets one event";
   reply = Watch(observer, token, ObjectKind::kLock, "x");
   ASSERT_TRUE(Is<Observed>(reply));
   ASSERT_EQ(std::get<Observed>(reply.result).changes.size(), 2u);
@@ -351,7 +351,7 @@ TEST_F(ElectionsTest, ChangeEventsAreEmptyAboveSizeLimit) {
   const Revision term = Token(Run(leader, value));
   EXPECT_LE(count(&bare), kLittle);
   EXPECT_GT(bare, kMany / 2);
-  EXPECT_LT(bare, kMany) << "as much as there is room for";
+  EXPECT_LT(bare, kMany) << "events within the limit are complete";
   const Reply asked = Watch(observer, start);
   ASSERT_TRUE(Is<Observed>(asked));
   ASSERT_EQ(std::get<Observed>(asked.result).changes.size(), 1u);

@@ -455,7 +455,7 @@ TEST_P(LockModelTest, AgreesWithTheNaiveModel) {
        {"granted",   "queued",   "held",    "again",    "released", "conflict", "not",
         "cancelled", "broken",   "closed",  "expired",  "started",  "progress", "done",
         "extended",  "finished", "removed", "mismatch", "absent",   "delay"}) {
-    EXPECT_GT(reply_counts_[word], 0) << "the workload never came to: " << word;
+    EXPECT_GT(reply_counts_[word], 0) << "the workload never produced: " << word;
   }
   EXPECT_GT(grants_, 200u);
   for (std::size_t client = 0; client < clients_.size() && !HasFatalFailure(); ++client) {

@@ -52,7 +52,7 @@ TEST_F(LockedOperationsTest, AnUnusedSemaphoreBecomesALock) {
   permit.permits = permit.total = 1;
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", Token(Execute(a.Next(permit))))));
   Attempt(Try(a));
-  EXPECT_TRUE(Is<LockHeld>(Acquire(b, "x"))) << "no semaphore";
+  EXPECT_TRUE(Is<LockHeld>(Acquire(b, "x"))) << "x is no longer a semaphore";
 }
 
 TEST_F(LockedOperationsTest, DescriptionHasScopeEvenIfKeyIsAbsent) {
@@ -86,7 +86,7 @@ TEST_F(LockedOperationsTest, KeyAndLockAreGrantedAndReleasedTogether) {
   EXPECT_EQ(Execute(a.Next(Downgrade{"x", token})).code, ReplyCode::kConflict);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, token)));
   ExpectBothFree();
-  EXPECT_TRUE(Is<OperationDone>(Try(b))) << "and takes no lock";
+  EXPECT_TRUE(Is<OperationDone>(Try(b))) << "a finished key needs no lock";
   ExpectBothFree();
 }
 
@@ -262,7 +262,7 @@ TEST_F(LockedOperationsTest, AnyRequestTakesOverLockOfOverdueAttempt) {
                         : how == 2 ? Execute(next.Next(Ask("other", 0)))
                                    : Execute(next.Next(alone));
     const Revision got = how == 0 ? Token(reply) : Attempt(reply);
-    EXPECT_EQ(EventsFor<LockLostEvent>(slow).size(), 1u) << "once, whatever was taken";
+    EXPECT_EQ(EventsFor<LockLostEvent>(slow).size(), 1u) << "one event covers the key and the lock";
     EXPECT_GT(got, token) << how;
     EXPECT_EQ(Finish(slow, token, Outcome::kCompleted, key).code, ReplyCode::kNotHeld) << how;
     EXPECT_EQ(GetLockState("x").holder.session, how == 3 ? 0 : next.session) << how;
@@ -339,7 +339,7 @@ TEST_F(LockedOperationsTest, RefusedBeginTakesNeitherKeyNorLock) {
   bad.value = std::string(genesis.limits.value_bytes_max + 1, 'x');
   EXPECT_EQ(Execute(a.Next(bad)).code, ReplyCode::kInvalid);
   const Revision one = Token(Acquire(a, "other"));
-  EXPECT_EQ(Try(a).code, ReplyCode::kLimit) << "it would be the second and the third";
+  EXPECT_EQ(Try(a).code, ReplyCode::kLimit) << "key and lock would make three claims";
   EXPECT_EQ(machine.lock_count(), 1u);
   EXPECT_EQ(machine.key_count(), 0u);
   Release(a, "other", one);

@@ -248,9 +248,9 @@ TEST_F(LocksTest, T10_ANewClusterHoldsGrantsBack) {
   const Reply held = Acquire(a, "x");
   ASSERT_TRUE(Is<LockHeld>(held));
   EXPECT_EQ(std::get<LockHeld>(held.result).held_back_ns, 20 * kSecond);
-  EXPECT_EQ(std::get<LockHeld>(held.result).delay, 0u) << "no loss is the cause";
+  EXPECT_EQ(std::get<LockHeld>(held.result).delay, 0u) << "the pause is not a delay after a loss";
   EXPECT_EQ(machine.lock_count(), 0u);
-  EXPECT_EQ(GetLockState("x").delay_left_ns, 20 * kSecond) << "nobody has it, nor gets it";
+  EXPECT_EQ(GetLockState("x").delay_left_ns, 20 * kSecond) << "the free lock shows the pause";
   const Reply queued = Acquire(b, "x", kWaitForever);
   ASSERT_TRUE(Is<LockQueued>(queued));
   EXPECT_EQ(std::get<LockQueued>(queued.result).held_back_ns, 20 * kSecond);
@@ -262,7 +262,8 @@ TEST_F(LocksTest, T10_ANewClusterHoldsGrantsBack) {
   Acquire(a, "w", kWaitForever);
   Cancel(a, a.last);
   Advance(19.9);
-  EXPECT_TRUE(EventsFor<LockGrantedEvent>(a).empty() && EventsFor<LockGrantedEvent>(b).empty());
+  EXPECT_TRUE(EventsFor<LockGrantedEvent>(a).empty());
+  EXPECT_TRUE(EventsFor<LockGrantedEvent>(b).empty());
   EXPECT_FALSE(machine.HasBacklog());
   // The waits for z and w have ended.
   EXPECT_EQ(std::get<LockList>(machine.Query(ListLocks{}).result).locks.size(), 2u);

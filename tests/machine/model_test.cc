@@ -176,7 +176,7 @@ TEST_P(ModelTest, AgreesWithTheNaiveModel) {
         "closed",     "forgotten", "limit",     "not",      "wrong",     "invalid",  "opened",
         "proclaimed", "observed",  "observing", "absent",   "started",   "progress", "done",
         "extended",   "finished",  "removed",   "conflict", "mismatch"}) {
-    EXPECT_GT(reply_counts_[word], 0) << "the workload never came to: " << word;
+    EXPECT_GT(reply_counts_[word], 0) << "the workload never produced: " << word;
   }
   EXPECT_GT(granted_, 250u);
   // Once all sessions and keys have expired, no hold or wait may be left.
@@ -201,7 +201,7 @@ TEST_P(ModelTest, EventsStayOrderedAndCleanupFinishesOnTightBudget) {
     for (const SessionEvent& event : one.events) {
       EXPECT_GT(event.revision, last);
       last = event.revision;
-      EXPECT_FALSE(dead[event.session]) << "an event after the last";
+      EXPECT_FALSE(dead[event.session]) << "an event after the session's end";
       dead[event.session] = std::holds_alternative<SessionEndedEvent>(event.body);
     }
   }

@@ -151,12 +151,12 @@ TEST_F(OperationsTest, I2_CrashFreesKeyAndZeroDeadlineIsRefused) {
   unkept.retention_ns = 0;
   EXPECT_EQ(Execute(crashed.Next(unkept)).code, ReplyCode::kInvalid);
   const Revision first = Attempt(Try(crashed));
-  EXPECT_TRUE(Is<AttemptInProgress>(Try(late))) << "it is not open at once";
+  EXPECT_TRUE(Is<AttemptInProgress>(Try(late))) << "the running attempt blocks the key";
   EXPECT_TRUE(Is<AttemptInProgress>(Try(waiter, kWaitForever)));
   Advance(9);
   EXPECT_EQ(StartedEvent(waiter).token, 0u);
   Advance(1);
-  EXPECT_GT(StartedEvent(waiter).token, first) << "and not locked for ever";
+  EXPECT_GT(StartedEvent(waiter).token, first) << "the session's expiry frees the key";
 }
 
 TEST_F(OperationsTest, I3_TheSameKeyWithAnotherFingerprintIsAMismatch) {
@@ -224,7 +224,7 @@ TEST_F(OperationsTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
   Try(waiter, kWaitForever);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, first, "timeout", Outcome::kAbandoned)));
   const Revision second = StartedEvent(waiter).token;
-  EXPECT_GT(second, first) << "a transient failure is nobody's answer";
+  EXPECT_GT(second, first) << "an abandoned attempt stores no outcome";
   Finish(waiter, second, "card declined", Outcome::kFailed);
   const Reply failed = Try(b);
   ASSERT_TRUE(Is<OperationDone>(failed));
@@ -259,7 +259,7 @@ TEST_F(OperationsTest, ARetryOfBeginIsTheSameAttempt) {
   const Command finish = a.Next(FinishAttempt{"pay", "k", token, Outcome::kCompleted, "r"});
   EXPECT_TRUE(Is<AttemptFinished>(Execute(finish)));
   EXPECT_TRUE(Is<AttemptFinished>(Execute(finish)));
-  EXPECT_EQ(Attempt(Execute(begin)), token) << "what was answered stays answered";
+  EXPECT_EQ(Attempt(Execute(begin)), token) << "a retry gets the kept reply";
 }
 
 // Outcomes can be large, so the sequence window keeps no copy of them.
@@ -288,7 +288,7 @@ TEST_F(OperationsTest, CancelRacesAStartAndEndsInExactlyOneOfTheTwo) {
 TEST_F(OperationsTest, ForgetRefusesKeyWithRunningAttempt) {
   Client a = Open(60), b = Open(60);
   const auto forget = [&](Client& client) { return Execute(client.Next(Forget{"pay", "k"})); };
-  EXPECT_TRUE(Is<OperationForgotten>(forget(b))) << "what is not there is forgotten";
+  EXPECT_TRUE(Is<OperationForgotten>(forget(b))) << "forgetting an absent key succeeds";
   const Revision token = Attempt(Try(a));
   EXPECT_EQ(forget(b).code, ReplyCode::kConflict);
   Finish(a, token, "r");

@@ -73,7 +73,7 @@ TEST_F(SetsTest, GrantsAllOrNoneAndNamesBlockingLock) {
   EXPECT_EQ(machine.lock_count(), 1u) << "a try leaves nothing behind";
   EXPECT_EQ(Queued(All(b, {{"x"}, {"y"}})).name, "y");
   EXPECT_EQ(GetLockState("x").holder.session, 0u);
-  EXPECT_TRUE(Is<LockHeld>(Acquire(a, "x"))) << "nothing later passes it, not even on a free one";
+  EXPECT_TRUE(Is<LockHeld>(Acquire(a, "x"))) << "b's wait also blocks the free lock";
   Release(a, "y", token);
   const auto received = EventsFor<LockGrantedEvent>(b);
   ASSERT_EQ(received.size(), 1u) << "one grant, one event";
@@ -135,7 +135,7 @@ TEST_F(SetsTest, GrantAlsoAdmitsReadersQueuedOnItsSharedLocks) {
   const Revision token = Token(Acquire(a, "y"));
   All(b, {Shared("x"), {"y"}});
   Share(r, "x");
-  EXPECT_EQ(Granted(r), 0u) << "it came later";
+  EXPECT_EQ(Granted(r), 0u) << "the reader is behind b";
   Release(a, "y", token);
   EXPECT_NE(Granted(b), 0u);
   EXPECT_NE(Granted(r), 0u);
@@ -149,14 +149,14 @@ TEST_F(SetsTest, L14_AWaitThatEndsLeavesAllQueuesAtOnce) {
   All(c, {{"x"}, {"z"}});
   Advance(2);
   EXPECT_EQ(EventsFor<WaitEndedEvent>(b).size(), 1u);
-  EXPECT_NE(Granted(c), 0u) << "nobody is before it on x any more";
+  EXPECT_NE(Granted(c), 0u) << "c is now first in the queue of x";
   All(b, {{"y"}, {"w"}});
   Acquire(d, "w", kWaitForever);
   EXPECT_EQ(Granted(d), 0u);
   EXPECT_TRUE(Is<WaitCancelled>(Cancel(b, b.last)));
   EXPECT_NE(Granted(d), 0u);
   Release(a, "y", token);
-  EXPECT_EQ(GetLockState("y").holder.session, 0u) << "a ghost";
+  EXPECT_EQ(GetLockState("y").holder.session, 0u) << "a wait that had ended was granted";
 }
 
 TEST_F(SetsTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
@@ -240,7 +240,7 @@ TEST_F(SetsTest, DelaySurvivesWaitingAndSnapshot) {
   Reload();
   Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", granted, "why"}));
   Release(b, "y", granted);
-  EXPECT_TRUE(Is<LockGranted>(Acquire(c, "y"))) << "it was given back";
+  EXPECT_TRUE(Is<LockGranted>(Acquire(c, "y"))) << "a release starts no delay";
   EXPECT_EQ(Queued(All(c, {{"z"}, {"x"}})).held_back_ns, 10 * kSecond);
   Advance(10);
   EXPECT_NE(Granted(c), 0u);
@@ -378,11 +378,11 @@ void NoteGrant(std::vector<Asked>& asked, std::size_t client, Sequence sequence,
   });
   ASSERT_NE(it, asked.end());
   ASSERT_EQ(it->token, 0u) << "granted twice";
-  ASSERT_FALSE(it->over) << "a ghost";
+  ASSERT_FALSE(it->over) << "a wait that had ended was granted";
   for (auto before = asked.begin(); before != it; ++before) {
     if (before->over) continue;
     ASSERT_FALSE(before->token != 0 && Conflict(*before, *it)) << "held by two";
-    ASSERT_FALSE(before->token == 0 && Overlap(*before, *it)) << "it was passed";
+    ASSERT_FALSE(before->token == 0 && Overlap(*before, *it)) << "an earlier request was overtaken";
   }
   for (auto after = it + 1; after != asked.end(); ++after) {
     ASSERT_FALSE(after->token != 0 && Conflict(*after, *it)) << "held by two";
@@ -397,7 +397,7 @@ void CheckWaitsHaveReasons(const std::vector<Asked>& asked) {
       if (one.token != 0) return Conflict(one, asked[i]);
       return &one < &asked[i] && Overlap(one, asked[i]);
     });
-    ASSERT_TRUE(kept_out || asked[i].token != 0) << "it waits for nobody";
+    ASSERT_TRUE(kept_out || asked[i].token != 0) << "a request waits without an obstacle";
   }
 }
 

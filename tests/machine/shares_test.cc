@@ -48,7 +48,7 @@ TEST_F(SharesTest, DescriptionShowsAuthorTimeAndReasonOfLastBreak) {
   EXPECT_THAT(broken.by, ::testing::HasSubstr(std::to_string(admin.session)));
   // After several breaks, the description shows the last.
   const Revision again = Token(Lock(holder));
-  EXPECT_EQ(GetLockState("x").broken, broken) << "on record, whoever has it";
+  EXPECT_EQ(GetLockState("x").broken, broken) << "a new grant keeps the record";
   Break(admin, again);
   EXPECT_EQ(GetLockState("x").broken.token, again);
   EXPECT_EQ(GetLockState("y").broken, BreakRecord{});
@@ -85,7 +85,8 @@ TEST_F(SharesTest, AStreamOfReadersStarvesNoWriter) {
   Release(writer, "x", written);
   const auto received = EventsFor<LockGrantedEvent>(late);
   ASSERT_EQ(received.size(), 1u);
-  EXPECT_EQ(received[0].fence, received[0].token) << "the first of a new epoch";
+  EXPECT_EQ(received[0].fence, received[0].token)
+      << "the first reader after a writer sets the fence";
 }
 
 TEST_F(SharesTest, L20_ReleaseWakesOnlyWaitersThatAreGranted) {
@@ -139,10 +140,11 @@ TEST_F(SharesTest, ADowngradeKeepsItsTokenAndLetsReadersIn) {
   EXPECT_EQ(Granted(w), 0u);
   EXPECT_EQ(Granted(r2), 0u);
   const LockGranted again = GrantOf(Execute(a.Next(Downgrade{"x", token})));
-  EXPECT_EQ(again.token, token) << "as who got no answer asks";
+  EXPECT_EQ(again.token, token) << "a repeated downgrade succeeds";
   EXPECT_EQ(again.fence, token);
   EXPECT_TRUE(last_events.empty());
-  EXPECT_EQ(Execute(r1.Next(Downgrade{"x", token})).code, ReplyCode::kNotHeld) << "another's";
+  EXPECT_EQ(Execute(r1.Next(Downgrade{"x", token})).code, ReplyCode::kNotHeld)
+      << "another session's token";
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", token)));
   EXPECT_EQ(Execute(a.Next(Downgrade{"x", token})).code, ReplyCode::kNotHeld);
   EXPECT_EQ(GetLockState("x").shares, 1u);
@@ -246,7 +248,7 @@ TEST_F(SharesTest, FenceRisesIfAllOtherReadersAreDead) {
   const LockGranted first = GrantOf(Share(next)), second = GrantOf(Share(other));
   EXPECT_GT(first.fence, last);
   EXPECT_EQ(first.fence, first.token);
-  EXPECT_EQ(second.fence, first.token) << "these two are there together";
+  EXPECT_EQ(second.fence, first.token) << "concurrent readers have one fence";
 }
 
 TEST_F(SharesTest, ReaderIsGrantedWhenWriterAheadLeavesQueue) {
@@ -258,7 +260,7 @@ TEST_F(SharesTest, ReaderIsGrantedWhenWriterAheadLeavesQueue) {
   EXPECT_EQ(Granted(reader), 0u);
   Cancel(writer, wait);
   const Revision again = Granted(reader);
-  EXPECT_NE(again, 0u) << "nobody waits before it any more";
+  EXPECT_NE(again, 0u) << "the writer ahead has left";
   Release(reader, "x", again);
   Lock(hasty, 2 * kSecond);
   Share(reader);
@@ -355,7 +357,7 @@ TEST_F(ReentrancyTest, ABreakOrTheSessionsEndFreesAllHolds) {
   EXPECT_TRUE(Is<LockBroken>(Break(admin, token)));
   EXPECT_EQ(EventsFor<LockLostEvent>(a).size(), 1u);
   EXPECT_EQ(Release(a, "x", token).code, ReplyCode::kNotHeld);
-  EXPECT_EQ(GrantOf(Enter(a)).holds, 1u) << "it counts anew";
+  EXPECT_EQ(GrantOf(Enter(a)).holds, 1u) << "the count of holds restarts";
   Enter(a);
   Lock(b);
   Advance(5);
@@ -383,7 +385,7 @@ TEST_F(SharesTest, PermitsAreNeverOverdrawnAndServedInOrder) {
   Client a = Open(60), b = Open(60), c = Open(60), d = Open(60);
   const LockGranted two = GrantOf(AcquirePermits(a, 2, 3));
   EXPECT_TRUE(Is<LockQueued>(AcquirePermits(b, 2, 3)));
-  EXPECT_TRUE(Is<LockQueued>(AcquirePermits(c, 1, 3))) << "it would pass one who waits";
+  EXPECT_TRUE(Is<LockQueued>(AcquirePermits(c, 1, 3))) << "c must not overtake b";
   EXPECT_EQ(GetLockState("x").permits, 2u);
   EXPECT_EQ(GetLockState("x").total, 3u);
   Release(a, "x", two.token);
@@ -402,7 +404,7 @@ TEST_F(SharesTest, EachHolderHasASeatOfItsOwn) {
   Release(b, "x", two.token);
   const LockGranted next = GrantOf(AcquirePermits(a, 1, 3));
   EXPECT_EQ(next.seat, two.seat);
-  EXPECT_GT(next.token, two.token) << "a gate at this seat refuses the one before";
+  EXPECT_GT(next.token, two.token) << "the seat's gate refuses the earlier holder";
 }
 
 // A holder of several permits gets one seat for each. The seats need not be adjacent.
@@ -436,7 +438,8 @@ TEST_F(SharesTest, ConflictingOrInvalidTotalIsRefused) {
   EXPECT_EQ(Share(b).code, ReplyCode::kConflict);
   EXPECT_EQ(Lock(b).code, ReplyCode::kConflict);
   Release(a, "x", token);
-  EXPECT_TRUE(Is<LockGranted>(AcquirePermits(b, 4, 4))) << "nobody uses it: a new one is created";
+  EXPECT_TRUE(Is<LockGranted>(AcquirePermits(b, 4, 4)))
+      << "an unused semaphore may get a new total";
   Client c = Open(60);
   const Revision lock = Token(Acquire(c, "y"));
   AcquireLock permits = Make(LockMode::kPermits, 0, 1, 2);
@@ -459,7 +462,8 @@ TEST(FreeSeatsTest, ARangeIsTakenOnlyIfAllOfItIsFree) {
   for (std::uint64_t first = 0; first <= seats.size(); ++first) {
     for (std::uint64_t count = 0; count <= 3; ++count) {
       FreeSeats free(seats.size());
-      ASSERT_TRUE(free.Allocate({0, 2}) && free.Allocate({4, 1}));
+      ASSERT_TRUE(free.Allocate({0, 2}));
+      ASSERT_TRUE(free.Allocate({4, 1}));
       EXPECT_EQ(free.Allocate({first, count}),
                 count > 0 && seats.substr(first, count) == std::string(count, '.'))
           << first << "+" << count;

@@ -72,7 +72,7 @@ TEST_P(RandomSnapshotTest, RestoredMachineEqualsOriginalAfterEveryEntry) {
       bytes += chunk;
       for (std::uint32_t n = random() % 3; n > 0 && ahead < log.size(); --n, ++ahead) {
         machine.Apply(log[ahead].stamp, log[ahead].commands);
-        ASSERT_EQ(machine.StateHash(), hashes[ahead]) << "being read changed it";
+        ASSERT_EQ(machine.StateHash(), hashes[ahead]) << "the snapshot changed the machine";
         ++interleaved;
       }
     }
@@ -230,7 +230,7 @@ TEST_F(SnapshotTest, InconsistentRecordsAreRefused) {
     without.mutable_records()->DeleteSubrange(i, 1);
     refused += !restore(without).ok();
   }
-  EXPECT_GT(refused, 4) << "what others hang on cannot be missing";
+  EXPECT_GT(refused, 4) << "records that others refer to must be present";
   v1::Snapshot newer = whole;
   newer.mutable_records(0)->mutable_header()->set_machine_version(kNewestMachineVersion + 1);
   EXPECT_EQ(restore(newer).code(), absl::StatusCode::kUnimplemented);
@@ -256,7 +256,7 @@ TEST_F(SnapshotTest, RaisedVersionIsHashedAndRestored) {
   const std::uint64_t raised = machine.StateHash();
   EXPECT_NE(raised, before);
   machine.RaiseVersion(kMachineVersion);
-  EXPECT_EQ(machine.version(), kNewestMachineVersion + 1) << "it never falls";
+  EXPECT_EQ(machine.version(), kNewestMachineVersion + 1) << "the version never decreases";
   EXPECT_EQ(machine.StateHash(), raised);
   EXPECT_EQ(Execute(acquire).code, ReplyCode::kOk);
   const std::string bytes = Snapshot(machine);
@@ -435,8 +435,10 @@ class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std:
     std::vector<Reply> replies = Apply(commands);
     absl::StatusOr<Machine> restored = Restore(first + ReadAll(*encoder));
     ++entries_;
-    EXPECT_TRUE(restored.ok() && Snapshot(*restored) == before)
-        << "entry " << entries_ << ": " << restored.status();
+    EXPECT_TRUE(restored.ok()) << "entry " << entries_ << ": " << restored.status();
+    if (restored.ok()) {
+      EXPECT_TRUE(Snapshot(*restored) == before) << "entry " << entries_;
+    }
     return replies;
   }
   Reply ExecuteFrozen(const Command& command) {

@@ -158,7 +158,8 @@ void ExpectMatchesSchema(const R& record, std::set<std::string>* seen) {
   EXPECT_EQ(message.SerializeAsString(), bytes) << message.ShortDebugString();
   R back;
   const codec::Decoded decoded = codec::Decode(bytes, back);
-  EXPECT_TRUE(decoded.well_formed && !decoded.unknown) << message.ShortDebugString();
+  EXPECT_TRUE(decoded.well_formed) << message.ShortDebugString();
+  EXPECT_FALSE(decoded.unknown) << message.ShortDebugString();
   EXPECT_EQ(codec::Encode(back), bytes) << message.ShortDebugString();
 }
 
@@ -232,7 +233,8 @@ void ExpectStoredMatchesSchema() {
     EXPECT_EQ(message.SerializeAsString(), bytes) << message.ShortDebugString();
     Thing back;
     const codec::Decoded decoded = codec::Decode(bytes, back.stored);
-    EXPECT_TRUE(decoded.well_formed && !decoded.unknown) << message.ShortDebugString();
+    EXPECT_TRUE(decoded.well_formed) << message.ShortDebugString();
+    EXPECT_FALSE(decoded.unknown) << message.ShortDebugString();
     EXPECT_EQ(codec::Encode(back.stored), bytes) << message.ShortDebugString();
   }
   ExpectAll<Schema>(seen);
@@ -255,7 +257,9 @@ TEST(Wire, NonCanonicalEncodingIsDecodedAsByProtobuf) {
   ASSERT_TRUE(expected.ParseFromString(bytes));
   Command command;
   const codec::Decoded decoded = codec::Decode(bytes, command);
-  EXPECT_TRUE(decoded.well_formed && decoded.has_alternative && !decoded.unknown);
+  EXPECT_TRUE(decoded.well_formed);
+  EXPECT_TRUE(decoded.has_alternative);
+  EXPECT_FALSE(decoded.unknown);
   EXPECT_EQ(codec::Encode(command), expected.SerializeAsString());
   EXPECT_EQ(command.acknowledged, (std::vector<Sequence>{7, 8}));
   EXPECT_EQ(command.sequence, 5u);
