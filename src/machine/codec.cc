@@ -16,14 +16,14 @@ namespace {
 // For a newer record, reports the version rather than unknown fields. `version` 0 means malformed.
 [[gnu::cold]] absl::Status Undecodable(absl::string_view what, std::uint32_t version,
                                        std::uint32_t newest) {
-  if (version == 0) return absl::InvalidArgumentError(absl::StrCat("these bytes are no ", what));
+  if (version == 0) return absl::InvalidArgumentError(absl::StrCat("the ", what, " is malformed"));
   if (version > newest) {
     return absl::UnimplementedError(absl::StrCat("the ", what, " needs machine version ", version,
                                                  "; this program has ", newest,
                                                  ": start the newer one"));
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("the ", what, " has a field that this version does not know, or no operation"));
+      absl::StrCat("the ", what, " has an unknown field, or lacks its operation"));
 }
 
 // Rejects unknown fields, because every member must understand all of a replicated record.
@@ -69,7 +69,8 @@ absl::Status DecodeCommand(absl::string_view bytes, std::uint32_t newest, Comman
   absl::Status status = Decode("command", bytes, newest, *command);
   // If such a command entered the log, a member with an older program would stop there.
   if (status.ok() && command->machine_version < VersionFor(command->operation)) {
-    status = absl::InvalidArgumentError("the command needs a newer machine version than it says");
+    status =
+        absl::InvalidArgumentError("the command needs a newer machine version than it declares");
   }
   return status;
 }
@@ -85,9 +86,9 @@ absl::StatusOr<Reply> DecodeReply(absl::string_view bytes) {
   // A client may ignore unknown fields, as long as it understands the code and the result.
   const codec::Decoded decoded = codec::Decode(bytes, *reply);
   if (!decoded.well_formed || reply->code == codec::kUnknown<ReplyCode>) {
-    reply = absl::InvalidArgumentError("these bytes are no reply, or its code is out of range");
+    reply = absl::InvalidArgumentError("the reply is malformed, or its code is out of range");
   } else if (reply->code == ReplyCode::kOk && !decoded.has_alternative) {
-    reply = absl::InvalidArgumentError("the reply has no result that this version knows");
+    reply = absl::InvalidArgumentError("the reply's result is missing, or unknown to this version");
   }
   return reply;
 }
@@ -96,7 +97,7 @@ absl::StatusOr<SessionEvent> DecodeEvent(absl::string_view bytes) {
   absl::StatusOr<SessionEvent> event(absl::in_place);
   const codec::Decoded decoded = codec::Decode(bytes, *event);
   if (!decoded.well_formed || !decoded.has_alternative) {
-    event = absl::InvalidArgumentError("these bytes are no event that this version knows");
+    event = absl::InvalidArgumentError("the event is malformed, or unknown to this version");
   }
   return event;
 }
@@ -115,7 +116,7 @@ absl::Status ForEachCommand(absl::string_view payload, std::uint32_t newest,
     if (input.malformed()) return absl::InvalidArgumentError("the entry's payload is malformed");
     absl::Status status = Decode("command", bytes, newest, command);
     if (status.ok() && !IsWrite(command.operation)) {
-      status = absl::InvalidArgumentError("a read stands in the log");
+      status = absl::InvalidArgumentError("a read is not allowed in the log");
     }
     if (!status.ok()) {
       return {status.code(), absl::StrCat("command ", number, " in the entry: ", status.message())};
@@ -128,13 +129,13 @@ absl::Status ForEachCommand(absl::string_view payload, std::uint32_t newest,
 absl::StatusOr<Genesis> DecodeGenesis(absl::string_view bytes, std::uint32_t newest) {
   absl::StatusOr<Genesis> genesis = Decode<Genesis>("genesis", bytes, newest);
   if (genesis.ok() && genesis->limits.ttl_max_ns == 0) {
-    genesis = absl::InvalidArgumentError("these bytes are no genesis: it has no limits");
+    genesis = absl::InvalidArgumentError("the genesis is malformed: it has no limits");
   }
   return genesis;
 }
 
 absl::StatusOr<std::uint32_t> DecodeVersionRaise(absl::string_view bytes, std::uint32_t newest) {
-  const auto raise = Decode<VersionRaise>("raise of the version", bytes, newest);
+  const auto raise = Decode<VersionRaise>("version upgrade entry", bytes, newest);
   if (!raise.ok()) return raise.status();
   return raise->machine_version;
 }

@@ -125,7 +125,7 @@ void LockTable::Use(Lock& lock) {
 void LockTable::Retire(Lock& lock) {
   if (!lock.counted()) return;
   std::uint64_t& count = counts_[static_cast<std::size_t>(lock.kind)];
-  Require(count > 0, "what there is of each kind is counted");
+  Require(count > 0, "a lock that is retired was counted");
   --count;
   if (lock.history == nullptr || lock.kind == ObjectKind::kOperation) {
     Erase(lock);

@@ -125,7 +125,7 @@ void Locks::DropClaim(Claim& claim) {
   // Fast path: the dropped claim is usually the oldest.
   const auto place =
       !claims.empty() && *claims.begin() == &claim ? claims.begin() : claims.find(&claim);
-  Require(place != claims.end() && *place == &claim, "a claim is among those of its session");
+  Require(place != claims.end() && *place == &claim, "a claim is in its session's set of claims");
   claims.erase(place);
 }
 
@@ -140,7 +140,7 @@ void Locks::SetTotal(Lock& lock, std::uint64_t total) {
 void Locks::Hold(Lock& lock, Session& session, Sequence acquire, std::uint32_t part,
                  LockRequest&& request, Revision token) {
   Require(lock.held.session == nullptr, "a lock that is granted is free");
-  Require(token == core_->revision, "a token is greater than all before it");
+  Require(token == core_->revision, "a new token is the latest revision");
   core_->Touch(lock);
   table_.Use(lock);
   Claim& hold = lock.held;
@@ -170,7 +170,7 @@ void Locks::MakeHolder(std::unique_ptr<Wait> wait, Revision token) {
 }
 
 void Locks::MakeShareHolder(std::unique_ptr<Wait> wait, Revision token) {
-  Require(token == core_->revision, "a token is greater than all before it");
+  Require(token == core_->revision, "a new token is the latest revision");
   Lock& lock = *wait->lock;
   core_->Touch(lock);
   Shares& shares = lock.MakeShares();

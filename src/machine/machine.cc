@@ -268,9 +268,9 @@ absl::Status CheckLimits(const Limits& limits) {
   const auto bad = [](absl::string_view what) {
     return absl::InvalidArgumentError(absl::StrCat("genesis: ", what));
   };
-  if (limits.ttl_min_ns <= 0) return bad("the least TTL must be above zero");
-  if (limits.ttl_max_ns < limits.ttl_min_ns) return bad("the greatest TTL is below the least");
-  if (limits.retention_max_ns <= 0) return bad("the greatest retention must be above zero");
+  if (limits.ttl_min_ns <= 0) return bad("the minimum TTL must be above zero");
+  if (limits.ttl_max_ns < limits.ttl_min_ns) return bad("the maximum TTL is below the minimum TTL");
+  if (limits.retention_max_ns <= 0) return bad("the maximum retention must be above zero");
   for (const std::uint64_t limit :
        {limits.sessions_max, limits.locks_max, limits.waiters_per_lock_max,
         limits.waits_per_session_max, limits.locks_per_session_max, limits.window,
@@ -294,7 +294,8 @@ absl::Status CheckGenesis(const Genesis& genesis) {
 
 absl::Status Machine::Start(const Genesis& genesis, std::int64_t stamp_ns) {
   Core& core = impl_->core;
-  if (core.version != 0) return absl::FailedPreconditionError("genesis: there was one already");
+  if (core.version != 0)
+    return absl::FailedPreconditionError("genesis: the machine is already started");
   if (absl::Status status = CheckGenesis(genesis); !status.ok()) return status;
   core.version = genesis.machine_version;
   core.revision = genesis.first_revision;
@@ -313,7 +314,7 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
                                                 std::uint64_t lane_offset) {
   Core& core = impl_->core;
   if (core.version == 0)
-    return absl::FailedPreconditionError("there is nothing to begin anew with");
+    return absl::FailedPreconditionError("cannot recover a machine that was never started");
   if (genesis.first_revision >= kRevisionMax)
     return absl::InvalidArgumentError("genesis: the first revision is not below 2^53");
   const bool has_lanes = core.version >= kLanesVersion;

@@ -45,7 +45,7 @@ SequenceWindow::State SequenceWindow::StateOf(Sequence sequence, std::uint64_t w
 
 Reply SequenceWindow::KeptReply(Sequence sequence) const {
   const Slot* const found = Find(sequence);
-  Require(found != nullptr, "a reply that is asked for again was kept");
+  Require(found != nullptr, "the reply to a retry was kept");
   const Slot& slot = *found;
   if (slot.kind == Kind::kWhole) return *slot.whole;
   Reply reply;

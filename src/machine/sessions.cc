@@ -142,7 +142,7 @@ void Sessions::ForgetReplies() {
 
 void Sessions::BuryFirstDead() {
   Session* session = FirstDead();
-  Require(session->dead && session->claims.empty(), "nothing is left of a session that is buried");
+  Require(session->dead && session->claims.empty(), "a buried session is dead and has no claims");
   dead_.erase(dead_.begin());
   core_->Touch<SessionState>(*session);
   session->buried = true;

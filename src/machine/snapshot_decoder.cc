@@ -28,7 +28,7 @@ absl::Status DamagedUnless(bool holds, absl::string_view what) {
 
 absl::Status UnknownField() {
   return absl::UnimplementedError(
-      "the snapshot has a record, or a field of one, that this version does not know");
+      "the snapshot has a record or field that this version does not know");
 }
 
 }  // namespace
@@ -45,13 +45,14 @@ class SnapshotDecoder::Impl {
 
   absl::StatusOr<Machine> Finish() {
     if (!status_.ok()) return status_;
-    status_ = absl::FailedPreconditionError("the snapshot was finished already");
+    status_ = absl::FailedPreconditionError("the snapshot decoder has already finished");
     if (!saw_trailer_) {
       return absl::DataLossError(
-          absl::StrCat("the snapshot is cut short: ", records_, " records and no trailer"));
+          absl::StrCat("the snapshot is truncated: ", records_, " records and no trailer"));
     }
     if (absl::Status status = Link(); !status.ok()) return status;
-    if (!sessions().FinishRestore()) return Damaged("two sessions share what is one's own");
+    if (!sessions().FinishRestore())
+      return Damaged("two sessions have the same key or end revision");
     machine_.impl_->RecountUsage();
     return std::move(machine_);
   }
@@ -74,8 +75,8 @@ class SnapshotDecoder::Impl {
   absl::Status ReadRecords() {
     std::size_t at = 0;
     while (at < buffer_.size()) {
-      if (saw_trailer_) return Damaged("there is more behind its trailer");
-      if (buffer_[at] != kRecordTag) return Damaged("a record begins with another byte");
+      if (saw_trailer_) return Damaged("data follows the trailer");
+      if (buffer_[at] != kRecordTag) return Damaged("a record begins with a wrong tag");
       std::size_t head = at + 1;
       std::uint64_t length = 0;
       bool complete = false;
@@ -87,7 +88,7 @@ class SnapshotDecoder::Impl {
       }
       if (!complete) break;
       if (length > kRecordBytesMax) {
-        return Damaged(absl::StrCat("a record of ", length, " bytes is longer than any may be"));
+        return Damaged(absl::StrCat("a record of ", length, " bytes exceeds the size limit"));
       }
       if (buffer_.size() - head < length) break;
       const absl::string_view record = absl::string_view(buffer_).substr(head, length);
@@ -144,7 +145,7 @@ class SnapshotDecoder::Impl {
                                                    ": start the newer one"));
     }
     if (!read.ok()) return read;
-    if (core().seat >= kLanes) return Damaged("its seat is out of range");
+    if (core().seat >= kLanes) return Damaged("its revision lane is out of range");
     core().hash = StateHash(header.state_hash);
     // Version 0 means that the machine was never started, so it is empty.
     if (core().version == 0) return absl::OkStatus();
@@ -162,20 +163,20 @@ class SnapshotDecoder::Impl {
     }
     state.dead = state.ended != 0;
     state.window.Restore(session.window_floor);
-    if (state.buried && !state.dead) return Damaged("a living session is buried");
+    if (state.buried && !state.dead) return Damaged("a live session is marked as cleaned up");
     return DamagedUnless(sessions().Restore(std::move(state)) != nullptr,
-                         "a session is in it twice");
+                         "a session appears twice");
   }
 
   absl::Status ReadWindow(absl::string_view bytes) {
     StoredWindow in;
     if (absl::Status status = Read(bytes, in); !status.ok()) return status;
     Session* const session = sessions().Find(in.session);
-    if (session == nullptr) return Damaged("a window stands before its session");
+    if (session == nullptr) return Damaged("a window comes before its session");
     const std::uint64_t reach = core().limits.window;
     for (const StoredWindow::Slot& slot : in.slots) {
       if (session->window.StateOf(slot.sequence, reach) != SequenceWindow::State::kNew) {
-        return Damaged("a sequence is outside its window, or in it twice");
+        return Damaged("a sequence is outside its window, or appears twice");
       }
       if (slot.reply.empty()) {
         session->window.Acknowledge(0, {slot.sequence}, reach);
@@ -208,10 +209,10 @@ class SnapshotDecoder::Impl {
       return Damaged("an election or an operation has no history");
     }
     if ((lock->key() != nullptr) != (lock->kind == ObjectKind::kOperation)) {
-      return Damaged("an operation has no record, or something else has one");
+      return Damaged("an operation lacks its record, or a lock or election has one");
     }
     Lock* const added = locks().Restore(std::move(lock));
-    if (added == nullptr) return Damaged("a lock, or its place in an order, is in it twice");
+    if (added == nullptr) return Damaged("a lock or its queue position appears twice");
     if (stored.holder != 0) holders_.emplace_back(added, stored.holder);
     if (!stored.with.empty()) with_.emplace_back(added, std::move(stored.with));
     return absl::OkStatus();
@@ -228,7 +229,7 @@ class SnapshotDecoder::Impl {
     }
     if (wait->key != nullptr && (in.kind != ObjectKind::kLock || wait->token != 0 ||
                                  in.parts != 0 || wait->mode != LockMode::kExclusive)) {
-      return Damaged("a wait for an attempt is no wait for a lock");
+      return Damaged("a wait for an attempt is not a wait for one exclusive lock");
     }
     waits_.push_back({std::move(wait), in.session, in.kind, std::move(in.lock), in.parts});
     return absl::OkStatus();
@@ -238,26 +239,26 @@ class SnapshotDecoder::Impl {
     StoredTrailer in;
     if (absl::Status status = Read(bytes, in); !status.ok()) return status;
     saw_trailer_ = in.records == records_ && in.hash == hash_.value();
-    return DamagedUnless(saw_trailer_, "its trailer tells of other records than these");
+    return DamagedUnless(saw_trailer_, "the trailer's count or hash does not match the records");
   }
 
   absl::Status Link() {
     for (SessionEvent& event : events_) {
       Session* const session = sessions().Find(event.session);
       if (session == nullptr || !sessions().RestoreEvent(*session, std::move(event))) {
-        return Damaged("an event is nobody's, or is in it twice");
+        return Damaged("an event has no session, or appears twice");
       }
     }
     for (const auto& [lock, holder] : holders_) {
       Session* const session = sessions().Find(holder);
       if (session == nullptr || !Locks::RestoreHolder(*lock, *session)) {
-        return Damaged("a lock's holder is no session, or holds it twice");
+        return Damaged("a lock's holder is an unknown session, or appears twice");
       }
     }
     for (const auto& [key, name] : with_) {
       Lock* const lock = locks().table().Find({ObjectKind::kLock, name});
       if (lock == nullptr || !Locks::RestoreAttemptWith(*key, *lock)) {
-        return Damaged("an attempt and its lock are not held as one");
+        return Damaged("an attempt and its lock do not have the same holder");
       }
     }
     for (Waiting& in : waits_) {
@@ -268,7 +269,7 @@ class SnapshotDecoder::Impl {
           (wait.observes && wait.lock->history == nullptr) ||
           (wait.token != 0 && wait.lock->shares == nullptr) ||
           !locks().RestoreWait(std::move(in.wait), in.parts)) {
-        return Damaged("a wait is nobody's, or is in it twice");
+        return Damaged("a wait does not match its session or lock, or appears twice");
       }
     }
     return absl::OkStatus();

@@ -40,7 +40,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
 
   absl::Status status() const override {
     if (!broken_) return absl::OkStatus();
-    return absl::AbortedError("the state machine went before its snapshot was read to the end");
+    return absl::AbortedError("the state machine was destroyed before its snapshot was complete");
   }
 
   bool Next(std::size_t bytes_max, std::string* chunk) override {

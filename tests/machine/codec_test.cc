@@ -459,7 +459,7 @@ TEST(CodecTest, AnErrorSaysWhichCommandOfTheEntryIsWrong) {
   const std::string write = EncodeCommand({.operation = CloseSession{}});
   const std::string read = EncodeCommand({.operation = GetLock{"x"}});
   EXPECT_EQ(DecodePayload(EncodePayload({write, read, write})).status().message(),
-            "command 2 in the entry: a read stands in the log");
+            "command 2 in the entry: a read is not allowed in the log");
 }
 
 }  // namespace
