@@ -132,7 +132,7 @@ class SnapshotDecoder::Impl {
   template <typename R>
   static absl::Status Read(absl::string_view bytes, R& record) {
     const codec::Decoded decoded = codec::Decode(bytes, record);
-    if (!decoded.whole) return Damaged("a record is malformed");
+    if (!decoded.well_formed) return Damaged("a record is malformed");
     return decoded.unknown ? UnknownField() : absl::OkStatus();
   }
 
