@@ -144,7 +144,7 @@ void SharedClient::Submit(std::string_view payload, Callback* callback) {
 }
 
 void SharedClient::Wake() {
-  // Set without the lock. An alarm must not be set again before its event has come out of the
+  // Called without the lock. An alarm must not be set again before its event has come out of the
   // queue. asleep_ stays false until then, so no other thread gets here.
   alarm_.Set(connection_.queue(), gpr_inf_past(GPR_CLOCK_MONOTONIC), &woken_);
 }
@@ -154,11 +154,12 @@ void SharedClient::Run() {
     WriteNext();
     {
       std::lock_guard lock(mutex_);
-      // An operation that came after WriteNext() has woken nobody, and no event would follow.
+      // An operation that was added after WriteNext() has not set the alarm, so no event would
+      // follow.
       if (in_flight_ == nullptr && !next_->callbacks.empty() && !connection_.duplex().writing())
         continue;
       const bool nothing_to_do = in_flight_ == nullptr && next_->callbacks.empty();
-      // If an alarm is pending, its event will make this thread look again.
+      // If an alarm is pending, its event will make this thread check again.
       asleep_ = nothing_to_do && !alarm_pending_;
       if (stopping_ && asleep_) return;
     }

@@ -1,7 +1,7 @@
 // The clients of the relay: the fastest known ways to send requests over one stream.
 //
-// Both end the process with a line on standard error when the stream breaks, because a benchmark
-// cannot use half a run.
+// Both clients end the process with a line on standard error when the stream breaks, because a
+// partial run is useless.
 #ifndef TENURE_BENCH_FLOOR_CLIENT_H_
 #define TENURE_BENCH_FLOOR_CLIENT_H_
 
@@ -63,7 +63,7 @@ class DirectClient {
   Frame frame_;
   ReplyFrame replies_;
   bool answered_ = false;
-  Connection connection_;  // last, so that it is destroyed before what its events use
+  Connection connection_;  // last, so that it is destroyed before the fields that its events use
 };
 
 // Many operations at a time. One thread does all input and output. One frame is in flight, and
@@ -93,7 +93,7 @@ class SharedClient {
   struct Batch {
     uint64_t first_id = 0;
     Frame frame;
-    std::vector<Callback*> callbacks;  // of each operation; null: a blocking caller
+    std::vector<Callback*> callbacks;  // one for each operation; null: a blocking caller
     ReplyFrame replies;
     std::atomic<uint32_t> readers{0};
     std::atomic<uint32_t> done{0};

@@ -21,7 +21,7 @@ class Duplex {
  public:
   struct Handlers {
     std::function<void(grpc::ByteBuffer*)> on_frame;
-    std::function<void()> on_failed;  // once, when nothing is under way any more
+    std::function<void()> on_failed;  // called once, when no operation is pending
   };
 
   Duplex(Rpc* rpc, Handlers handlers) : rpc_(rpc), handlers_(std::move(handlers)) {}

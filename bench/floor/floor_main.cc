@@ -1,4 +1,5 @@
-// tenure_bench_floor: a bare gRPC relay. It shows the least that a replicated operation can cost.
+// tenure_bench_floor: a bare gRPC relay. It shows the lowest possible cost (the "floor") of a
+// replicated operation.
 #include <absl/synchronization/mutex.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -37,7 +38,7 @@ struct Options {
   int spin_us = Loop::kDefaultSpin.count();
 };
 
-// When operations start to count, and when they end.
+// The period in which operations are counted.
 struct Window {
   Clock::time_point begin;
   Clock::time_point end;
@@ -73,7 +74,7 @@ void RunThreads(const Options& options, int count, Histogram* histogram) {
   std::vector<std::thread> threads;
   for (int i = 0; i < count; ++i) {
     threads.emplace_back([&, i] {
-      // Each caller has another payload, so that a reply to the wrong caller is noticed.
+      // Each caller has its own payload, so that a reply to the wrong caller is noticed.
       CallUntilEnd(&client, std::string(options.payload, static_cast<char>('0' + i)), window,
                    &histograms[i]);
     });
@@ -82,7 +83,7 @@ void RunThreads(const Options& options, int count, Histogram* histogram) {
   for (const Histogram& one : histograms) histogram->Add(one);
 }
 
-// One of the operations in flight. It starts again until the window ends.
+// Keeps one operation in flight: each reply starts the next operation, until the window ends.
 class Chain : public SharedClient::Callback {
  public:
   Chain(SharedClient* client, std::string payload, Window window, Histogram* histogram)
@@ -108,7 +109,7 @@ class Chain : public SharedClient::Callback {
 
 void RunInFlight(const Options& options, int count, Histogram* histogram) {
   std::deque<Chain> chains;
-  SharedClient client(options.client, options.relay.spin);  // ends when the last reply is there
+  SharedClient client(options.client, options.relay.spin);  // its destructor awaits all replies
   const Window window = WindowFromNow(options);
   for (int i = 0; i < count; ++i) {
     chains.emplace_back(&client, std::string(options.payload, static_cast<char>(i)), window,
@@ -164,13 +165,13 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 64;  // 0: help was asked for
   }
   options.relay.spin = std::chrono::microseconds(options.spin_us);
-  // The checks cost 6 to 12 % of an operation. Only a program may change this setting of the
-  // process.
+  // Abseil's deadlock detection costs 6 to 12 % of an operation. The setting is process-wide, so
+  // the library leaves it to the program.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);
   if (!options.client.empty()) return RunClient(options);
-  // Before gRPC starts threads, because they inherit the mask. Then the signals wait for the thread
-  // that asks for them.
+  // Blocks the signals before gRPC starts threads, which inherit the mask. Then only the thread
+  // that calls sigwait receives them.
   sigset_t set;
   sigemptyset(&set);
   sigaddset(&set, SIGTERM);

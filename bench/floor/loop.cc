@@ -17,12 +17,12 @@ Next Poll(grpc::CompletionQueue* queue, void** tag, bool* ok) {
 }  // namespace
 
 bool Loop::Wait(void** tag, bool* ok) {
-  // An event leads here, so something was in flight a moment ago. An idle process never polls.
+  // Wait is called right after an event, so polling follows only activity. An idle process blocks.
   const auto deadline = Clock::now() + spin_;
   do {
     const Next status = Poll(queue_, tag, ok);
     if (status != Next::TIMEOUT) return status == Next::GOT_EVENT;
-    // The peer may need this very core. Without the yield, polling gains nothing.
+    // The peer may need this core. Without the yield, polling gains nothing.
     sched_yield();
   } while (Clock::now() < deadline);
   return queue_->Next(tag, ok);

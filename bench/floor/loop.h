@@ -25,8 +25,8 @@ class Tag {
 
 class Loop {
  public:
-  // Much longer than a round trip. If it were only a little longer, one slow moment would make all
-  // processes block, and waking them would make the next round trip too long as well.
+  // Much longer than a round trip. With a value only a little longer, one slow round trip would
+  // make all processes block. Waking them would then make the next round trip too long as well.
   static constexpr std::chrono::microseconds kDefaultSpin{200};
 
   Loop(grpc::CompletionQueue* queue, std::chrono::microseconds spin) : queue_(queue), spin_(spin) {}
@@ -34,7 +34,7 @@ class Loop {
   // Waits for an event and handles it. False when the queue is shut down and empty.
   //
   // Handles one event a turn. Draining the queue first would cost each process of a round trip an
-  // empty poll, and what arrives during a Write joins the next frame anyway.
+  // empty poll. Operations that arrive during a Write join the next frame anyway.
   bool Turn();
 
   // Shuts the queue down and drops the remaining events.

@@ -199,7 +199,7 @@ class Leader {
   uint64_t committed_ = 0;
   bool peer_failed_ = false;
   std::map<ServerStream*, Client> clients_;
-  std::vector<std::unique_ptr<Peer>> peers_;  // outlive the server, which drains their queue
+  std::vector<std::unique_ptr<Peer>> peers_;  // must outlive the server, which drains their queue
   Server server_;
 };
 

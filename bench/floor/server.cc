@@ -30,9 +30,8 @@ Server::Server(int port, std::chrono::microseconds spin, std::string method, Han
 }
 
 Server::~Server() {
-  // First the calls: Shutdown waits for them until this deadline and then cancels them. The queue
-  // comes last, because their tags still come out of it. Only then can the streams with the tags be
-  // destroyed.
+  // The calls end first: Shutdown cancels them at this deadline. Then the queue is drained, because
+  // their tags still come out of it. Only then can the streams that own the tags be destroyed.
   if (server_ != nullptr) server_->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
   loop_->Drain();
 }
@@ -60,7 +59,7 @@ int Server::Run() {
 
 void Server::Stop(int status) {
   status_ = status;
-  kill(getpid(), SIGTERM);  // ends the thread that waits for the signal, too
+  kill(getpid(), SIGTERM);  // also ends the thread that waits for the signal
 }
 
 void Server::Accept() {

@@ -1,5 +1,5 @@
-// The base of leader and follower: a server with one thread and one queue, which runs until a
-// signal.
+// The server that leader and follower both use. It has one thread and one queue, and runs until a
+// signal arrives.
 #ifndef TENURE_BENCH_FLOOR_SERVER_H_
 #define TENURE_BENCH_FLOOR_SERVER_H_
 
@@ -39,10 +39,10 @@ class ServerStream {
 class Server {
  public:
   struct Handlers {
-    std::function<void(ServerStream*)> on_open;  // typically arms the first Read
+    std::function<void(ServerStream*)> on_open;  // typically starts the first Read
     std::function<void(ServerStream*, grpc::ByteBuffer*)> on_frame;
-    std::function<void(ServerStream*)> on_closed;  // the stream is gone afterwards
-    std::function<void()> on_turn_end;             // the moment to write
+    std::function<void(ServerStream*)> on_closed;  // the stream is destroyed afterwards
+    std::function<void()> on_turn_end;  // the place to start writes
   };
 
   // Serves streams of one method on a loopback port (0: any free one). Check `port()`.
@@ -51,7 +51,7 @@ class Server {
 
   // 0 if the port is not available.
   int port() const { return port_; }
-  // For outgoing calls as well, so that one thread does everything.
+  // Outgoing calls also use this queue, so that one thread does everything.
   grpc::CompletionQueue* queue() { return queue_.get(); }
 
   // Runs until SIGTERM, SIGINT or Stop, then ends all calls. Returns the exit status.

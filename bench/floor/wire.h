@@ -11,7 +11,7 @@ namespace tenure::bench::floor {
 inline constexpr char kOperateMethod[] = "/tenure.bench.floor.Relay/Operate";
 inline constexpr char kFollowMethod[] = "/tenure.bench.floor.Relay/Follow";
 
-// Copies of the buffer share its bytes, so a message can be serialised once and sent to many.
+// Copies of the buffer share its bytes, so a message can be serialised once for several streams.
 grpc::ByteBuffer Serialize(const google::protobuf::MessageLite& message);
 
 // Replaces `message`. Reuse the same message: it keeps its memory, so parsing allocates nothing.

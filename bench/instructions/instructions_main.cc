@@ -34,7 +34,8 @@
 namespace tenure::bench {
 namespace {
 
-// Cycles of 64 locks at once, each of which begins anew when it is over.
+// Runs `count` lock cycles on `in_flight` locks at once. Each lock starts its next cycle when the
+// previous one ends.
 class Cycles {
  public:
   Cycles(testing::World& world, Coordinator coordinator, int in_flight, int count)
@@ -85,8 +86,8 @@ void Client(int cycles) {
   Cycles(world, *std::move(coordinator), 1, cycles);
 }
 
-// Takes locks for as long as the result lives: lock i of the session that `session_of` names. A
-// thousand at a time, as a session has a bound for calls under way.
+// Takes `count` locks and returns their guards. `session_of(i)` takes lock i. A thousand locks are
+// requested at a time, because a session limits its calls under way.
 std::vector<LockGuard> HoldLocks(testing::World& world, absl::string_view prefix, int count,
                                  absl::FunctionRef<const Coordinator&(int)> session_of) {
   std::vector<LockGuard> held(count);
@@ -106,14 +107,14 @@ std::vector<LockGuard> HoldLocks(testing::World& world, absl::string_view prefix
   return held;
 }
 
-// What else a cluster is busy with.
+// The size of the cluster, and its background load.
 struct Crowd {
   int members = 3;
-  int locks = 0;     // that one session holds
-  int sessions = 0;  // that hold one lock each
+  int locks = 0;  // held by one session
+  int sessions = 0;  // each holds one lock
 };
 
-// A client, a leader and its followers, in memory. The virtual network is part of it.
+// A client, a leader and its followers, in memory. The count includes the virtual network.
 void Cluster(int in_flight, int cycles, const Crowd& crowd = {}) {
   testing::World world(1);
   std::vector<std::string> names;

@@ -15,7 +15,8 @@
 namespace tenure::bench {
 namespace {
 
-// Messages arrive and writes are durable at once. A member's incarnation is its place plus one.
+// Three Raft cores. Messages arrive and writes are durable at once. A member's incarnation is its
+// index plus one.
 class ThreeCores {
  public:
   ThreeCores() {
@@ -35,7 +36,7 @@ class ThreeCores {
 
   const raft::Core& leader() const { return cores_.front(); }
 
-  // Returns when all that follows from the event is done.
+  // Gives the event to the leader, and runs all cores until no events remain.
   void TellLeader(raft::Event event) {
     for (events_.emplace_back(0, std::move(event)); !events_.empty(); events_.pop_front()) {
       const std::size_t at = events_.front().first;

@@ -1,5 +1,5 @@
-// The cases of tenure_instructions that need no loop. Each does `cycles` times what its part does
-// for one lock cycle, an acquire and a release.
+// The cases of tenure_instructions that need no loop. Each repeats one component's work for a lock
+// cycle (an acquire and a release) `cycles` times.
 #ifndef TENURE_BENCH_INSTRUCTIONS_PURE_CASES_H_
 #define TENURE_BENCH_INSTRUCTIONS_PURE_CASES_H_
 

@@ -34,7 +34,7 @@ struct Options {
   double warmup = 0.5;
 };
 
-// When operations start to count, and when they end.
+// The period in which operations are counted.
 struct Window {
   Clock::time_point begin;
   Clock::time_point end;
@@ -47,14 +47,14 @@ Window WindowFromNow(const Options& options) {
   return {begin, begin + duration_cast<Clock::duration>(duration<double>(options.seconds))};
 }
 
-// Ends the process on an error, because a benchmark cannot use half a run.
+// Ends the process on an error, because a partial run is useless.
 void Require(const absl::Status& status) {
   if (status.ok()) return;
   std::fprintf(stderr, "tenure_bench_locks: %s\n", status.ToString().c_str());
   std::_Exit(1);
 }
 
-// Locks and unlocks until the window ends. Both count as an operation.
+// Locks and unlocks until the window ends. Each call counts as one operation.
 void CycleUntilEnd(Mutex mutex, Window window, Histogram* histogram) {
   for (auto start = Clock::now(); start < window.end;) {
     absl::StatusOr<LockGuard> guard = mutex.Lock();
@@ -84,7 +84,7 @@ void RunThreads(const Coordinator& coordinator, const Options& options, int coun
   for (const Histogram& one : histograms) histogram->Add(one);
 }
 
-// One of the cycles in flight. Its callback starts the next one until the window ends.
+// Keeps one lock cycle in flight: each cycle starts the next, until the window ends.
 class Chain {
  public:
   Chain(Mutex mutex, Window window, Histogram* histogram, std::atomic<int>* running)
@@ -151,8 +151,8 @@ int Main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 64;
   }
-  // The checks cost 6 to 12 % of an operation. Only a program may change this setting of the
-  // process.
+  // Abseil's deadlock detection costs 6 to 12 % of an operation. The setting is process-wide, so
+  // the library leaves it to the program.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   grpc::SilenceGrpc();
 

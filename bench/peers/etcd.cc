@@ -1,4 +1,5 @@
-// etcd's own lock service. Each thread has its own lease and connection, to the members in turn.
+// etcd's own lock service. Each thread has its own lease and connection. The threads are spread
+// over the members round-robin.
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 

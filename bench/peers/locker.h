@@ -1,4 +1,4 @@
-// A lock of some system, for one thread, as a service would use it there.
+// One thread's lock in Tenure, Redis or etcd, used in the way that is typical for that system.
 #ifndef TENURE_BENCH_PEERS_LOCKER_H_
 #define TENURE_BENCH_PEERS_LOCKER_H_
 
@@ -10,7 +10,7 @@
 
 namespace tenure::bench {
 
-// Both block. A failure ends the process, because a benchmark cannot use half a run.
+// Both methods block. A failure ends the process, because a partial run is useless.
 class Locker {
  public:
   virtual ~Locker() = default;
@@ -18,10 +18,10 @@ class Locker {
   virtual void Unlock() = 0;
 };
 
-// Gives thread `i` the lock of that name.
+// Creates thread `i`'s Locker for the lock `name`.
 using LockerFactory = std::function<std::unique_ptr<Locker>(int i, const std::string& name)>;
 
-// `addresses`: of all servers, host:port, separated by commas.
+// `addresses` lists all servers as host:port, separated by commas.
 LockerFactory TenureLocks(const std::string& addresses);
 LockerFactory RedisLocks(const std::string& addresses);
 LockerFactory EtcdLocks(const std::string& addresses);

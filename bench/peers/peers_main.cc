@@ -1,4 +1,4 @@
-// tenure_bench_peers: threads that take and give back locks of one of several systems. One cycle is
+// tenure_bench_peers: measures threads that lock and unlock in Tenure, Redis or etcd. One cycle is
 // a Lock and an Unlock.
 #include <CLI/CLI.hpp>
 #include <atomic>
@@ -44,7 +44,7 @@ int Main(int argc, char** argv) {
 
   const LockerFactory new_locker = systems.at(system)(addresses);
   std::vector<floor::Histogram> histograms(static_cast<std::size_t>(threads));
-  std::atomic<std::uint64_t> all = 0;  // cycles, also those before and after the window
+  std::atomic<std::uint64_t> all = 0;  // cycles, including those outside the window
   Clock::time_point begin;
   Clock::time_point end;
   std::barrier ready(threads, [&]() noexcept {

@@ -31,8 +31,8 @@ class TenureLocker final : public Locker {
 }  // namespace
 
 LockerFactory TenureLocks(const std::string& addresses) {
-  // The checks cost 6 to 12 % of an operation. Only a program may change this setting of the
-  // process.
+  // Abseil's deadlock detection costs 6 to 12 % of an operation. The setting is process-wide, so
+  // the library leaves it to the program.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   grpc::SilenceGrpc();
   absl::StatusOr<Coordinator> coordinator = Open("tenure://" + addresses);

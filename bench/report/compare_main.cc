@@ -82,7 +82,7 @@ Json Measure(const Options& options, const Subject& subject, const System& syste
   return run;
 }
 
-// Of each figure by itself.
+// The median of each figure, computed separately.
 Json MedianOf(const Json& runs) {
   Json median;
   for (const auto& [figure, value] : runs.at(0).items()) {
@@ -93,10 +93,10 @@ Json MedianOf(const Json& runs) {
   return median;
 }
 
-// By subject, by case, by round.
+// Indexed by subject, case and round.
 using Runs = std::vector<std::vector<Json>>;
 
-// All in turn in each round, so that changes of the machine affect all.
+// Each round runs all subjects, so that changes in the machine's speed affect them all.
 Runs MeasureAll(const Options& options, const std::vector<Subject>& subjects) {
   Runs runs(subjects.size(), std::vector<Json>(kCases.size()));
   for (int round = 0; round < options.rounds; ++round) {
@@ -114,11 +114,11 @@ Runs MeasureAll(const Options& options, const std::vector<Subject>& subjects) {
   return runs;
 }
 
-// Prints and returns the ratios of cycles a second that Tenure aims at, each within one round.
+// Prints and returns Tenure's cycles a second divided by another system's in the same round.
 Json ReportTargets(const Runs& runs) {
   struct Target {
     const char* title;
-    std::size_t in_case, tenure, peer;  // places in kCases and Subjects()
+    std::size_t in_case, tenure, peer;  // indexes into kCases and Subjects()
     double ratio;
   };
   Json results = Json::array();

@@ -1,4 +1,4 @@
-// What the benchmarks do with their figures.
+// Helpers to summarize and save the benchmarks' results.
 #ifndef TENURE_BENCH_REPORT_FIGURES_H_
 #define TENURE_BENCH_REPORT_FIGURES_H_
 

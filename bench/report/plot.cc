@@ -13,7 +13,7 @@ constexpr double kWidth = 620;
 constexpr double kHeight = 300;
 const char* const kColours[] = {"#0b6e4f", "#c1292e", "#1f77b4", "#b8860b", "#6a4c93"};
 
-// Whole powers of ten around all values, in pixels from `at` on.
+// A logarithmic axis between two powers of ten. It begins at the pixel `at`.
 class Axis {
  public:
   Axis(double least, double most, double at, double length)

@@ -48,7 +48,7 @@ struct Child {
   int output;
 };
 
-// `log` receives the child's standard error. -1 is this process's own.
+// `log` receives the child's standard error. With -1 the child inherits this process's.
 Child Spawn(const std::vector<std::string>& command, int log = -1) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) Fail("no pipe");

@@ -1,4 +1,4 @@
-// Child processes of a benchmark. They end with it in every case.
+// Child processes of a benchmark. They always end with the benchmark, even if it is killed.
 #ifndef TENURE_BENCH_REPORT_PROCESSES_H_
 #define TENURE_BENCH_REPORT_PROCESSES_H_
 
@@ -20,11 +20,11 @@ class Server {
   Server& operator=(Server&& other) noexcept;
   ~Server();
 
-  // The next line that the program prints. Empty if it ended.
+  // The next line that the program prints. Empty if the program has ended.
   std::string ReadLine();
-  // Ends it at once, without a word to it.
+  // Ends the program at once with SIGKILL.
   void Kill();
-  // The CPU time that it has used.
+  // The CPU time that the program has used.
   double CpuSeconds() const;
   pid_t pid() const { return pid_; }
 
@@ -33,13 +33,13 @@ class Server {
   int output_ = -1;
 };
 
-// Runs a program to its end, and returns its output. If it fails or takes longer than `limit`, this
-// ends the process with a line on standard error and the servers' messages. Adds the CPU time that
-// it used to `cpu_seconds`.
+// Runs a program to its end, and returns its output. Adds the program's CPU time to `cpu_seconds`.
+// If the program fails or takes longer than `limit`, this process prints the servers' messages and
+// an error, and exits.
 std::string Run(const std::vector<std::string>& command, std::chrono::seconds limit,
                 double* cpu_seconds = nullptr);
 
-// A loopback port that was free a moment ago, below those that the system gives to connections.
+// A loopback port that was free a moment ago, below the range of ephemeral ports.
 int FreePort();
 
 }  // namespace tenure::bench

@@ -37,8 +37,8 @@ struct Case {
   std::string title;
   std::string figure;  // the figure of a run that is compared
   bool higher_is_better;
-  double target;      // as a ratio to the relay
-  double tls_target;  // of TLS to plain text
+  double target;  // for the JSON: Tenure's ratio to the relay; 0: none
+  double tls_target;  // for the JSON: the ratio of TLS to plain text; 0: none
 };
 
 const std::vector<Case>& Cases() {
@@ -79,8 +79,8 @@ Json MeasureRun(const auto& system, const std::string& mode, double seconds) {
   return run;
 }
 
-// Runs both sides in turn, so that changes of the machine affect both. `floor` is what Tenure is
-// compared with.
+// Runs both sides in turn, so that changes in the machine's speed affect both. `floor` is the
+// baseline.
 Json MeasureCase(const Case& each, const Options& options, const auto& floor, const auto& cluster) {
   Json runs = Json::array();
   std::vector<double> floors, tenures, ratios;
@@ -136,7 +136,7 @@ Json MeasureAll(const Options& options, const Base& floor, const Cluster& cluste
   return results;
 }
 
-// The instructions in one of callgrind's files.
+// The total number of instructions in a callgrind output file.
 double Counted(const std::string& path) {
   std::ifstream file(path);
   std::string word;

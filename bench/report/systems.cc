@@ -11,7 +11,7 @@ std::string Name(int member) { return "n" + std::to_string(member); }
 
 std::string FreeAddress() { return "127.0.0.1:" + std::to_string(FreePort()); }
 
-// What the relay says first: "listening 127.0.0.1:PORT".
+// Parses the relay's first line: "listening 127.0.0.1:PORT".
 std::string AddressOf(Server* server) {
   const std::string line = server->ReadLine();
   return line.substr(line.find(' ') + 1);

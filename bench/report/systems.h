@@ -1,4 +1,4 @@
-// The servers that are measured. They end with these objects.
+// The systems that are measured. Destroying one of these objects ends its servers.
 #ifndef TENURE_BENCH_REPORT_SYSTEMS_H_
 #define TENURE_BENCH_REPORT_SYSTEMS_H_
 
@@ -33,7 +33,7 @@ class Floor final : public System {
  public:
   // `certificates`: a directory; empty: without TLS.
   explicit Floor(const std::string& bin, std::string certificates = "");
-  // The command line of one of its processes.
+  // The command line for a relay process with these arguments.
   std::vector<std::string> Command(std::vector<std::string> arguments) const;
 
  private:
@@ -47,7 +47,7 @@ class Cluster final : public System {
   struct Options {
     std::string certificates = {};        // a directory; empty: without TLS
     std::string data = {};                // a directory; empty: in memory
-    std::vector<std::string> under = {};  // a tool that runs each member, and slows it down
+    std::vector<std::string> under = {};  // a tool that runs each member, such as valgrind
   };
   Cluster(const std::string& bin, const Options& options);
   const std::string& bin() const { return bin_; }

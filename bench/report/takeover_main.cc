@@ -27,7 +27,7 @@ void Require(const absl::Status& status) {
   std::exit(1);
 }
 
-// Takes and gives back one lock all the time.
+// Locks and unlocks one mutex in a loop, on its own thread.
 class Caller {
  public:
   explicit Caller(Mutex mutex)
@@ -65,10 +65,10 @@ class Caller {
   Clock::time_point last_ = Clock::now();
   std::atomic<std::int64_t> longest_ns_ = 0;
   std::atomic<std::int64_t> cycles_ = 0;
-  std::jthread thread_;  // last, as it uses the others
+  std::jthread thread_;  // last, because it uses the other fields
 };
 
-// Once the cluster says that any member may be stopped.
+// Returns the status once the cluster reports that any one member may be stopped.
 ClusterStatus AwaitWhole(Coordinator& coordinator) {
   while (true) {
     absl::StatusOr<ClusterStatus> status = coordinator.Status();

@@ -1,4 +1,4 @@
-// Which messages a transport can return without knowing an address.
+// Identifies the messages that a transport can deliver without knowing the receiver's address.
 #ifndef TENURE_TRANSPORT_ANSWERS_H_
 #define TENURE_TRANSPORT_ANSWERS_H_
 
@@ -8,9 +8,9 @@
 
 namespace tenure {
 
-// True for answers to a peer's own message. They go back on the peer's stream, even if SetPeers did
-// not name it. A member whose log is behind does not know all members of its cluster, and may need
-// their answers.
+// True for answers to a peer's message. Answers go back on the stream that the peer opened, even if
+// SetPeers did not name the peer. A member whose log is behind does not know all members of its
+// cluster, but must still exchange answers with them.
 inline bool IsAnswer(const PeerBody& body) {
   if (const auto* message = std::get_if<raft::Message>(&body)) {
     return std::holds_alternative<raft::AppendResponse>(*message) ||

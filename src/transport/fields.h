@@ -1,5 +1,5 @@
 // The fields of each message between members, and between a client and a member. src/codec/fields.h
-// has the rules of these lists, and peer.proto, client.proto and log.proto their messages.
+// explains these lists. peer.proto, client.proto and log.proto define the same messages.
 #ifndef TENURE_TRANSPORT_FIELDS_H_
 #define TENURE_TRANSPORT_FIELDS_H_
 
@@ -20,7 +20,7 @@ namespace tenure {
 
 namespace codec {
 
-// An enum whose values above `last` are of a later version, and are read as `otherwise`.
+// An enum whose values above `last` come from a later version. They are read as `otherwise`.
 template <typename T>
 struct OpenEnum {
   using Enum = std::remove_const_t<T>;
@@ -59,10 +59,10 @@ struct IsDenied {
   }
   T& value;
 };
-// A payload, a configuration or a view behind a std::shared_ptr. It is left out while that is null.
+// A payload, a configuration or a view behind a std::shared_ptr. A null pointer is not encoded.
 template <typename T>
 struct SharedPart {
-  // The last two list only a few servers, so a larger one is rejected as malformed.
+  // A configuration or a view lists only a few servers, so a larger one is rejected as malformed.
   static constexpr std::size_t kConfigurationBytesMax = 64 << 10;
 
   explicit SharedPart(T& field) : value(field) {}
@@ -94,7 +94,7 @@ struct FrameHello {
   }
   T& value;
 };
-// The envelopes of a frame, without those whose body is of a later version.
+// The envelopes of a frame. Envelopes whose body comes from a later version are skipped.
 struct KnownEnvelopes {
   void Clear() { value.clear(); }
   void Take(auto& in, int number) {
@@ -161,7 +161,7 @@ TENURE_FIELDS(NotAMember, 38, r.reason, r.removed, r.lost, r.number);
 TENURE_FIELDS(AttestationQuery, 39, r.process);
 TENURE_FIELDS(Attestation, 40, r.what, r.process);
 
-// ---- Requests that a member passes on
+// ---- Forwarded requests
 
 TENURE_FIELDS(ForwardedRequests, 48, r.origin, r.requests);
 TENURE_FIELDS(ForwardedReplies, 49, r.origin, r.message, r.number);

@@ -21,7 +21,7 @@
 namespace tenure {
 namespace {
 
-// The most messages to one peer, and frames to one client, that were sent and not received yet.
+// The limits for undelivered messages to one peer, and for undelivered frames to one client.
 constexpr std::size_t kPeerQueueMax = 4096;
 constexpr std::size_t kClientQueueMax = 4096;
 
@@ -78,13 +78,13 @@ struct WayBack {
 };
 constexpr std::size_t kWaysBackMax = 64;
 
-// A started transport, as others see it.
+// The part of a started transport that other transports and clients use.
 struct Endpoint {
   Identity self;
-  // While the endpoint is registered, others use the loop under the network's mutex, so it cannot
-  // be destroyed.
+  // Other threads use the loop only under the network's mutex and while the endpoint is registered.
+  // So the loop cannot be destroyed during such a use.
   Loop* loop = nullptr;
-  // Used on the loop only, from here on.
+  // The following fields are used on the loop only.
   TransportSink* sink = nullptr;
   std::map<ConnectionId, std::shared_ptr<Stream>> streams;
   std::map<std::string, WayBack> ways_back;  // by name
@@ -231,7 +231,7 @@ void InProcessTransport::Send(Envelope envelope) {
   RequireOnLoop(*loop_);
   const Route* const route = RouteOf(envelope);
   if (route == nullptr || *route->in_flight >= kPeerQueueMax) return;
-  // The network sets the sender, so that no member can use another one's name.
+  // The transport sets the sender, so that a member cannot use another member's name.
   envelope.from = endpoint_->self.id;
   const std::string* address = &route->address;
   for (const std::string& earlier : route->earlier) {

@@ -1,6 +1,6 @@
 // A connection from a client to one member, as the replicated backend uses it. There are four
-// kinds: a gRPC stream, a socket in a forked process, a direct way into a member of this process,
-// and one in the simulator.
+// kinds: a gRPC stream, a socket in a forked process, a direct link to a member in this process,
+// and a simulated link.
 #ifndef TENURE_TRANSPORT_LINK_H_
 #define TENURE_TRANSPORT_LINK_H_
 
@@ -22,19 +22,20 @@ namespace tenure::backends {
 class LinkSink {
  public:
   virtual ~LinkSink() = default;
-  // The member answered. `leader_address` is that of the leader, if the member's hello names it.
+  // The member answered. `leader_address` is empty unless the member's hello names the leader.
   virtual void OnConnected(std::string leader_address) = 0;
   virtual void OnMessage(ServerMessage message) = 0;
-  // The last call. Requests without an answer may have arrived or not.
+  // The last call. The member may or may not have received the unanswered requests.
   virtual void OnClosed(absl::Status why) = 0;
   // A pool of buffers to reuse when parsing messages. May be null.
   virtual codec::Buffers* buffers() { return nullptr; }
-  // The link multiplies its time limits by this. It grows while attempts to connect time out.
+  // The link multiplies its timeouts by this factor, which grows while attempts to connect time
+  // out.
   virtual int timeout_factor() const { return 1; }
 };
 
 // Used on its Loop only. Requests sent before OnConnected are queued. Destroying a Link closes it
-// without a further call to the sink. That may happen inside a call to the sink.
+// without a further call to the sink. A Link may be destroyed inside a call to the sink.
 class Link {
  public:
   virtual ~Link() = default;
@@ -43,7 +44,7 @@ class Link {
   // Like Send, one request at a time. An override can encode each request straight into a frame.
   virtual void Add(const ClientRequest& request) { added_.push_back(request); }
   virtual void SendAdded() { Send(std::exchange(added_, {})); }
-  // All bytes that have arrived, also those of an incomplete message. 0 if the link cannot tell.
+  // The number of bytes received, including those of an incomplete message. 0 if it is not known.
   virtual std::uint64_t bytes_received() const { return 0; }
 
  private:

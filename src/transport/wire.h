@@ -1,8 +1,9 @@
-// Converts between the structs of transport.h and the frames of peer.proto and client.proto. Every
-// transport that leaves the process uses these bytes.
+// Converts between the structs of tenure/transport.h and the frames of peer.proto and client.proto.
+// Every transport that leaves the process uses this encoding.
 //
 // A frame is a message with repeated fields, so it can be built by appending one element after
-// another. Parsing trusts nothing: it allocates at most a small multiple of the bytes that arrived.
+// another. Parsing is safe for untrusted input: it allocates at most a small multiple of the
+// input's size.
 #ifndef TENURE_TRANSPORT_WIRE_H_
 #define TENURE_TRANSPORT_WIRE_H_
 
@@ -19,11 +20,11 @@
 
 namespace tenure::wire {
 
-// The protocol version. There is only this one so far, and a member refuses only 0.
+// The protocol version. Only version 1 exists so far, and a member refuses only version 0.
 inline constexpr std::uint32_t kProtocol = 1;
 
-// A frame with more elements than this is refused before they are created. It counts envelopes,
-// requests, replies, events and entries, nested ones too.
+// A frame with more elements is refused before they are allocated. Elements are envelopes,
+// requests, replies, events and entries, including nested ones.
 inline constexpr std::size_t kMaxElements = 65536;
 
 // The first frame of each kind of stream.
@@ -76,8 +77,8 @@ void AppendRequest(const ClientRequest& request, std::string* frame);
 void AppendReply(const ClientReply& reply, std::string* frame);
 void AppendEvent(absl::string_view event, std::string* frame);
 
-// kInvalidArgument: the bytes are no such frame. Close the connection, because the sender is broken
-// or hostile. Strings take their memory from `buffers`, unless that is null.
+// kInvalidArgument: the frame is malformed. Close the connection, because the sender is broken or
+// hostile. Strings take their memory from `buffers`, unless that is null.
 absl::StatusOr<PeerFrame> ParsePeerFrame(absl::string_view bytes);
 absl::StatusOr<ClientFrame> ParseClientFrame(absl::string_view bytes,
                                              codec::Buffers* buffers = nullptr);

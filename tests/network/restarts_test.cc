@@ -1,4 +1,4 @@
-// Members stop in good order under load, and start again. TENURE_RESTARTS sets how often:
+// Members stop gracefully under load, and start again. TENURE_RESTARTS sets how often:
 //
 //   TENURE_RESTARTS=500 build/release/bin/network_test --gtest_filter='RestartsTest.*'
 #include <gmock/gmock.h>
@@ -45,8 +45,9 @@ class Load {
 
 class RestartsTest : public ProcessTest {
  protected:
-  // Whether every member applies what is committed now, and misses no other one. A follower says
-  // `may_stop_one` only after the leader has answered on the follower's own stream.
+  // Whether every member applies the current commit index and reports no missing peer. A follower
+  // reports `may_stop_one` only after the leader has answered on the stream that the follower
+  // opened.
   static bool AllAreHeard(const Cluster& cluster) {
     const std::uint64_t goal = cluster.Status().value("commit", std::uint64_t{0});
     const std::vector<int> all = cluster.AllBut(-1);
@@ -60,7 +61,7 @@ class RestartsTest : public ProcessTest {
   }
 };
 
-TEST_F(RestartsTest, EveryMemberIsHeardAgainEachTime) {
+TEST_F(RestartsTest, AllMembersReconnectAfterEachRestart) {
   const char* const wanted = std::getenv("TENURE_RESTARTS");
   const int restarts = wanted == nullptr ? 4 : std::stoi(wanted);
   Cluster cluster({.data = Path(".")});
@@ -69,7 +70,7 @@ TEST_F(RestartsTest, EveryMemberIsHeardAgainEachTime) {
     const int leader = cluster.AwaitLeader();
     ASSERT_GE(leader, 0);
     const int next = restart % 4 == 3 ? leader : cluster.AllBut(leader)[restart % 2];
-    // A leader that pauses finds a follower's last answers and the end of its stream at once.
+    // After a pause, the leader sees a follower's last answers and the end of its stream together.
     cluster.member(next).Signal(SIGTERM);
     if (next != leader) {
       for (int pause = 0; pause < 20 && cluster.member(next).running(); ++pause) {

@@ -1,4 +1,4 @@
-// Signals that keep interrupting a sleep do not keep a timer from firing.
+// A timer fires even if signals keep interrupting the loop's sleep.
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <signal.h>

@@ -11,7 +11,7 @@
 
 namespace tenure::grpc_transport {
 
-// Passes each connection on to a port of 127.0.0.1.
+// Forwards each connection to a port of 127.0.0.1, with a delay and a limited rate.
 class SlowProxy {
  public:
   struct Options {
@@ -31,7 +31,7 @@ class SlowProxy {
   const Options options_;
   const int listening_;
   std::string address_;
-  std::vector<int> sockets_;  // the acceptor's until it is joined, like `copiers_`
+  std::vector<int> sockets_;  // like `copiers_`, used only by `acceptor_` until it is joined
   std::vector<std::thread> copiers_;
   std::thread acceptor_;
 };

@@ -1,4 +1,4 @@
-// Every state of a stream has a deadline, and a slow link is no reason to end one.
+// Every state of a stream has a deadline, but a stream on a slow link stays open.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -27,8 +27,8 @@ bool HasTrouble(Member& member, const std::string& peer, const std::string& part
       [&] { return TroubleOf(member, peer).find(part) != std::string::npos; });
 }
 
-// Reading is paused, so a Write is the first to fail.
-TEST(ClientStreamTest, EndsIfItBreaksWithUnreadFrames) {
+// Reading is paused, so a Write is the first operation to fail.
+TEST(ClientStreamTest, ReportsCloseReasonDespiteUnreadFrames) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const auto loop = NewGrpcClientLoop();
@@ -51,14 +51,14 @@ TEST(ClientStreamTest, EndsIfItBreaksWithUnreadFrames) {
   });
   ASSERT_TRUE(log.Await([&] { return answered; }));
   n1.OnLoop([&] { n1.transport().SendToClient(1, {.events = {"unread"}}); });
-  n1.OnLoop([] {});  // the frame has left
+  n1.OnLoop([] {});  // the frame has been written
   n1.OnLoop([&] { n1.transport().CloseClient(1, absl::AbortedError("the reason")); });
   ASSERT_TRUE(log.Await([&] { return !closed.ok(); }));
   EXPECT_THAT(std::string(closed.message()), ::testing::HasSubstr("the reason"));
 }
 
 TEST(PeerLinkTest, GivesUpOnAPeerThatNeverAnswersTheHello) {
-  // Accepts calls, and answers pings for as long as somebody polls its queue.
+  // This server accepts connections, and answers pings while `polls` polls its queue.
   ::grpc::AsyncGenericService service;
   ::grpc::ServerBuilder builder;
   int port = 0;
@@ -76,7 +76,7 @@ TEST(PeerLinkTest, GivesUpOnAPeerThatNeverAnswersTheHello) {
   server->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
 }
 
-TEST(PeerLinkTest, NamesALookupThatHangsAndStartsAnother) {
+TEST(PeerLinkTest, ReportsAHangingLookupAndStartsAnother) {
   Member n1(kN1, {.connect_timeout = absl::Milliseconds(100)});
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
@@ -94,7 +94,7 @@ TEST(PeerLinkTest, NamesALookupThatHangsAndStartsAnother) {
   SendUntilHeard(n1, n2, kN1, kN2, 7);
 }
 
-TEST(PeerLinkTest, ReachesAPeerThatIsSlowerThanTheFirstLimit) {
+TEST(PeerLinkTest, ReachesAPeerThatIsSlowerThanTheFirstConnectTimeout) {
   Member n1(kN1, {.connect_timeout = absl::Milliseconds(400)});
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
@@ -103,7 +103,7 @@ TEST(PeerLinkTest, ReachesAPeerThatIsSlowerThanTheFirstLimit) {
   SendUntilHeard(n1, n2, kN1, kN2, 7);
 }
 
-TEST(PeerLinkTest, NamesAPeerThatAnswersButDoesNotConnect) {
+TEST(PeerLinkTest, ReportsAPeerThatAnswersButDoesNotConnectBack) {
   Member n1(kN1);
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
@@ -113,7 +113,7 @@ TEST(PeerLinkTest, NamesAPeerThatAnswersButDoesNotConnect) {
   EXPECT_TRUE(process::Eventually([&] { return TroubleOf(n1, "n2").empty(); }));
 }
 
-// Each way takes 10 s: longer than the member's limit of silence, and than a ping may take.
+// Each direction takes 10 s, which exceeds the member's silence_timeout and the timeout of a ping.
 TEST(SlowLinkTest, ALongFrameArrivesInBothDirections) {
   Member n1(kN1, {.silence_timeout = absl::Seconds(6)});
   ASSERT_TRUE(n1.Start().ok());

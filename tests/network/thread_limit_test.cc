@@ -1,5 +1,5 @@
-// A limit on threads gives an error. The limit is this file's pthread_create, because RLIMIT_NPROC
-// does not bind root, and counts the user's other processes.
+// Reaching a limit on threads gives an error. This file's pthread_create enforces the limit,
+// because RLIMIT_NPROC does not apply to root, and also counts the user's other processes.
 #include <dlfcn.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -59,8 +59,8 @@ constexpr int kRefused = 10;
 
 class ThreadLimitTest : public ProcessTest {
  protected:
-  // Runs `work` in a child, so that gRPC starts anew. 0 for OK, kRefused for a limit's error, and
-  // anything else for another error, an abort or a hang.
+  // Runs `work` in a forked child, so that gRPC starts from scratch. Returns 0 for OK, and kRefused
+  // for an error about the limit. Any other value means another error, an abort or a hang.
   static int InChild(const std::function<absl::Status()>& work) {
     const pid_t child = fork();
     if (child == 0) {
@@ -147,7 +147,7 @@ TEST_F(ThreadLimitTest, AClientAtItsLimitReconnectsByNameAndCloses) {
             0);
 }
 
-TEST_F(ThreadLimitTest, ACallbackDropsTheLastHandleAndTheLoopEndsLater) {
+TEST_F(ThreadLimitTest, LoopDroppedByItsOwnCallbackEndsOnceAThreadCanStart) {
   EXPECT_EQ(InChild([] {
               Happening dropped;
               Happening posted;

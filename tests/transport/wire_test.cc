@@ -1,4 +1,4 @@
-// What is encoded comes back as it was, agrees with the schema, and no bytes crash the parser.
+// Frames survive a round trip and agree with the schema. Malformed input does not crash the parser.
 #include "transport/wire.h"
 
 #include <gmock/gmock.h>
@@ -53,7 +53,7 @@ raft::SnapshotRequest ChunkOfASnapshot() {
   return request;
 }
 
-// One of each alternative, with no field at its default.
+// One body of each kind, with non-default values in its fields.
 std::vector<PeerBody> AllBodies() {
   const ClusterId id{0x0123456789abcdef, 0xfedcba9876543210};
   const ClientRequest request{.id = 5,
@@ -116,7 +116,7 @@ std::string Encode(const PeerBody& body) {
   return frame;
 }
 
-TEST(Wire, EveryKindOfEnvelopeComesBackAsItWas) {
+TEST(Wire, EveryKindOfEnvelopeRoundTrips) {
   for (const PeerBody& body : AllBodies()) {
     const std::string bytes = Encode(body);
     const auto frame = ParsePeerFrame(bytes);
@@ -131,7 +131,7 @@ TEST(Wire, EveryKindOfEnvelopeComesBackAsItWas) {
   }
 }
 
-// The generated code must agree byte for byte.
+// The code that protoc generates must produce the same bytes.
 TEST(Wire, AgreesWithTheSchema) {
   for (const PeerBody& body : AllBodies()) {
     const std::string bytes = Encode(body);
@@ -157,7 +157,7 @@ TEST(Wire, EntriesKeepPayloadStampAndConfiguration) {
   EXPECT_EQ(*append.entries[2].configuration, *ConfigurationEntry().configuration);
 }
 
-TEST(Wire, HellosComeBackAsTheyWere) {
+TEST(Wire, HellosRoundTrip) {
   std::string frame;
   const PeerHello peer{.from_name = "n1", .from_incarnation = 5, .to_name = "n2"};
   AppendHello(peer, &frame);
@@ -172,7 +172,7 @@ TEST(Wire, HellosComeBackAsTheyWere) {
   EXPECT_EQ(ParseServerFrame(frame)->hello, server);
 }
 
-TEST(Wire, ClientFramesComeBackAsTheyWere) {
+TEST(Wire, ClientFramesRoundTrip) {
   std::string bytes;
   for (std::uint64_t id = 1; id <= 5; ++id) {
     AppendRequest({.id = id,
@@ -194,7 +194,7 @@ TEST(Wire, ClientFramesComeBackAsTheyWere) {
   EXPECT_EQ(frame->requests[4].session, 5'000'000'035u);
 }
 
-TEST(Wire, ServerFramesComeBackAsTheyWere) {
+TEST(Wire, ServerFramesRoundTrip) {
   std::string bytes;
   AppendReply({.id = 9,
                .refusal = Refusal::kUncertain,
@@ -214,8 +214,8 @@ TEST(Wire, ServerFramesComeBackAsTheyWere) {
   EXPECT_EQ(frame->message.events, std::vector<std::string>{"e1"});
 }
 
-// Clients from before there were permissions must not ask again.
-TEST(Wire, ADenialIsInvalidToOlderClients) {
+// Older clients do not know kDenied. They read kInvalid, so they do not retry.
+TEST(Wire, DenialIsEncodedAsInvalidForOlderClients) {
   std::string bytes;
   AppendReply({.id = 9, .refusal = Refusal::kDenied}, &bytes);
   v1::ServerFrame schema;
@@ -225,12 +225,12 @@ TEST(Wire, ADenialIsInvalidToOlderClients) {
   EXPECT_EQ(ParseServerFrame(bytes)->message.replies.at(0).refusal, Refusal::kDenied);
 }
 
-TEST(Wire, WhatALaterVersionSaysIsSkippedOrNamedUnknown) {
+TEST(Wire, ElementsFromALaterVersionAreSkippedOrMarkedUnknown) {
   v1::ClientFrame client;
-  client.add_requests()->set_kind(256);  // not 0, however it is stored
+  client.add_requests()->set_kind(256);  // truncated to a byte, this would be kind 0
   EXPECT_EQ(ParseClientFrame(client.SerializeAsString())->requests[0].kind, kUnknownKind);
 
-  // An envelope whose body has number 60, then one that is known.
+  // An envelope whose body has the unknown field number 60, followed by a known envelope.
   std::string bytes("\x12\x03\xe2\x03\x00", 5);
   bytes += Encode(Forward(ForwardClosed{1}));
   const auto frame = ParsePeerFrame(bytes);
@@ -248,18 +248,18 @@ TEST(Wire, AConfigurationEntryWithoutConfigurationIsRefused) {
   EXPECT_FALSE(ParsePeerFrame(frame.SerializeAsString()).ok());
 }
 
-// X2, in the frame: two bytes a request would become a hundred in memory.
-TEST(Wire, X2_TooManyElementsAreRefusedBeforeTheyAreMade) {
+// X2: an empty request has two bytes in a frame, but about a hundred bytes in memory.
+TEST(Wire, X2_TooManyElementsAreRefusedBeforeAllocation) {
   std::string bytes;
   for (std::size_t i = 0; i <= kMaxElements; ++i) bytes.append("\x12\x00", 2);
   EXPECT_FALSE(ParseClientFrame(bytes).ok());
   EXPECT_FALSE(ParseServerFrame(bytes).ok());
   EXPECT_FALSE(ParsePeerFrame(bytes).ok());
-  // A length that the frame does not have.
+  // A length field that exceeds the frame.
   EXPECT_FALSE(ParseClientFrame(std::string("\x12\xff\xff\xff\xff\x07", 6)).ok());
 }
 
-// Nor may they be spread over messages that are nested in the frame.
+// X2: the limit also applies to elements that are spread over nested messages.
 TEST(Wire, X2_NestedElementsCountForTheWholeFrame) {
   const std::size_t half = kMaxElements / 2 + 1;
   std::string elements;
@@ -313,7 +313,7 @@ TEST(Wire, MutatedFramesNeverCrash) {
       if (bytes.empty()) break;
     }
     const auto frame = ParsePeerFrame(bytes);
-    if (frame.ok()) {  // what is accepted can be sent on
+    if (frame.ok()) {  // an accepted envelope can be encoded again
       for (const Envelope& envelope : frame->envelopes) (void)Encode(envelope.body);
     }
     (void)ParseClientFrame(bytes);

@@ -56,7 +56,7 @@ absl::Status Admission::CheckPlainText() const {
 }
 
 // An editor may have added a byte-order mark to the token's file, before or after its SHA-256 went
-// into a rule. So both forms count.
+// into a rule. So the token is accepted with and without the mark.
 std::string Admission::DigestFor(const std::string& bearer_token) const {
   if (bearer_token.empty()) return "";
   std::string digest = DigestOf(bearer_token);

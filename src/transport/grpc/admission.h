@@ -1,4 +1,4 @@
-// Decides who may speak to this member, and reports those who may not.
+// Authenticates the members and clients that connect to this member, and reports refusals.
 #ifndef TENURE_TRANSPORT_GRPC_ADMISSION_H_
 #define TENURE_TRANSPORT_GRPC_ADMISSION_H_
 
@@ -29,7 +29,7 @@ class Admission {
   // Call when a stream has ended.
   void Forget(ServerStream* stream) { certified_.erase(stream); }
 
-  // Closes the streams whose certificates have expired or were revoked. They end with
+  // Closes the streams whose certificates have expired or were revoked. The streams end with
   // kUnavailable, because the other side may have a new certificate for its next connection.
   void CloseLapsed();
 
@@ -43,7 +43,7 @@ class Admission {
   const bool require_tls_;
   TransportSink* const sink_;
   std::unordered_map<ServerStream*, Chain> certified_;
-  Instant logged_at_;  // when a refusal last went to the log
+  Instant logged_at_;  // when a refusal was last logged
 };
 
 }  // namespace tenure::grpc_transport

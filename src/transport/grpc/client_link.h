@@ -18,16 +18,16 @@
 namespace tenure::grpc_transport {
 
 struct ClientLinkOptions {
-  std::string label;  // for people: "host:pid"
+  std::string label;  // identifies the client to operators: "host:pid"
   absl::Duration connect_timeout = absl::Seconds(2);
-  // The connection is closed if the member does not answer the hello, or the network takes no data,
-  // for this time.
+  // The connection is closed if the member does not answer the hello, or the network accepts no
+  // data, for this time.
   absl::Duration dead_after = absl::Seconds(5);
   std::shared_ptr<Tls> tls = nullptr;  // null: plain text
   std::string bearer_token_file = {};  // read for each connection; empty: none
 };
 
-// A Loop for outgoing streams. Its thread runs until it is destroyed, which also ends its streams.
+// A Loop for outgoing streams. Destroying the Loop ends its thread and its streams.
 std::unique_ptr<GrpcLoop> NewGrpcClientLoop(absl::Duration poll = Pacing::Rules().poll);
 
 // Starts to connect to `address`. All calls must be on `loop`.
@@ -38,9 +38,9 @@ std::unique_ptr<backends::Link> ConnectClientLink(GrpcLoop* loop, const std::str
 // Wraps ConnectClientLink for the backend. `loop` must outlive the factory and its links.
 backends::LinkFactory GrpcLinkFactory(GrpcLoop* loop, ClientLinkOptions options = {});
 
-// ---- Shared with socket_link.cc
+// ---- Shared with forked/socket_link.cc
 
-// The first frame to the member at `address`.
+// Encodes the first frame for the member at `address`.
 absl::StatusOr<std::string> HelloTo(const std::string& address, const ClientLinkOptions& options);
 
 // Detects a request that is too large for any member, and builds the refusal locally.

@@ -15,10 +15,10 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// How long a failing call may take to end. It waits for nothing on the network.
+// How long a failing call may take to end. Ending a call does not depend on the network.
 constexpr absl::Duration kEndMax = absl::Seconds(1);
 
-// A channel's argument is an int, which holds 24 days.
+// A channel argument is an int, which holds at most 24 days in milliseconds.
 int ArgumentMs(absl::Duration time) {
   return static_cast<int>(absl::ToInt64Milliseconds(std::min(time, absl::Hours(24 * 24))));
 }
@@ -40,16 +40,17 @@ int ArgumentMs(absl::Duration time) {
   arguments.SetInt("grpc.min_reconnect_backoff_ms", connect_ms);  // the limit for one attempt
   arguments.SetInt("grpc.initial_reconnect_backoff_ms", connect_ms);
   arguments.SetInt("grpc.max_reconnect_backoff_ms", connect_ms);
-  // Notices a host that vanished. gRPC also sets TCP_USER_TIMEOUT by these. A ping waits behind all
-  // unsent data, so it would end a slow link. But gRPC pings only after `keepalive_time_ms` in
-  // which no byte arrived (read_action_locked in chttp2_transport.cc), and members send more often.
+  // Detects a host that has vanished. gRPC also derives TCP_USER_TIMEOUT from these values. A ping
+  // waits behind all unsent data, so it would time out on a slow link. But gRPC pings only after
+  // `keepalive_time_ms` in which no byte arrived (read_action_locked in chttp2_transport.cc), and
+  // members send more often than that.
   arguments.SetInt("grpc.keepalive_time_ms", dead_ms / 10 * 7);
   arguments.SetInt("grpc.keepalive_timeout_ms", dead_ms);
   arguments.SetInt("grpc.http2.max_pings_without_data", 0);
   return arguments;
 }
 
-// gRPC's message also says what it was doing. This returns only what went wrong.
+// Shortens gRPC's error message to its cause.
 std::string WhatWentWrong(const std::string& message) {
   const char* const what =
       absl::StartsWith(message, "failed to connect to all addresses") ? "cannot connect: "
@@ -89,7 +90,7 @@ ClientStream::ClientStream(GrpcLoop* loop, const std::string& address, const cha
 void ClientStream::Start() {
   self_ = std::static_pointer_cast<ClientStream>(shared_from_this());
   loop()->Add(this);
-  // The resolver keeps a late answer for the next stream.
+  // The resolver caches a late answer for the next stream.
   watch_ = loop()->At(loop()->Now() + options_.connect_timeout,
                       [this] { TimeOut("no answer from the name server"); });
   loop()->resolver().Resolve(address_,
@@ -155,15 +156,15 @@ void ClientStream::Watch() {
   }
   const bool wrote = std::exchange(write_seen_, frames_written()) != frames_written();
   const bool heard = std::exchange(read_seen_, frames_read()) != frames_read();
-  // A long frame on a slow link may take any time. A member that is heard meanwhile is alive, and
-  // ends the stream itself if no bytes reach it (ServerStream::Watch).
+  // A long frame on a slow link may take any time. A member that sends frames meanwhile is alive,
+  // and it ends the stream itself if no bytes reach it (ServerStream::Watch).
   stalled_for_ = writing() && !wrote && !heard ? stalled_for_ + interval : absl::ZeroDuration();
   if (stalled_for_ > options_.dead_after) return TimeOut("does not take what is sent");
   quiet_for_ = wrote ? absl::ZeroDuration() : quiet_for_ + interval;
   if (quiet_for_ >= options_.keep_alive) KeepAlive();
 }
 
-// The call is failing. If gRPC does not end it soon, the owner goes on without it.
+// The call is failing. If gRPC does not end the call soon, the owner is notified anyway.
 void ClientStream::AwaitEnd() {
   watch_ = loop()->At(loop()->Now() + kEndMax, [this] {
     if (!std::exchange(closing_, true))
@@ -215,13 +216,14 @@ void ClientStream::OnBroken() {
 }
 
 // gRPC holds the status back until all messages before it are read
-// (grpc_chttp2_maybe_complete_recv_trailing_metadata in chttp2_transport.cc). Some are left if a
-// Write was the first to fail.
+// (grpc_chttp2_maybe_complete_recv_trailing_metadata in chttp2_transport.cc). Messages remain
+// unread if a Write was the first operation to fail.
 void ClientStream::Drain() { rpc_->Read(&dropped_, &drained_); }
 
 void ClientStream::OnFinished() {
   watch_.Cancel();
-  // gRPC's own limits: for an attempt, for a ping, and the kernel's for unacknowledged data.
+  // Recognizes gRPC's timeouts for an attempt and for a ping, and the kernel's for unacknowledged
+  // data.
   for (const char* const words : {"Timeout", "timeout", "timed out"})
     timed_out_ |= absl::StrContains(status_.error_message(), words);
   if (!opened_ && !closing_) {

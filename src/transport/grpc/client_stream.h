@@ -23,19 +23,19 @@ namespace tenure::grpc_transport {
 inline constexpr char kPeerMethod[] = "/tenure.v1.Tenure/Peer";
 inline constexpr char kClientMethod[] = "/tenure.v1.Tenure/Client";
 
-// Connects once, to the first of the name's IP addresses that answers. It has a channel of its own.
-// So it does not share the back-off of another stream.
+// Connects once, to the first of the name's IP addresses that answers. Each stream has its own gRPC
+// channel, so that streams do not share a back-off.
 //
-// Every state has a deadline: resolving and connecting have `connect_timeout`, an open stream has
-// `dead_after`, and a broken one reports its end within a second, whatever gRPC does.
+// Every state has a deadline. Resolving and connecting have `connect_timeout`, and an open stream
+// has `dead_after`. A broken stream reports its end within a second, even if gRPC hangs.
 class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWriter> {
  public:
   struct Options {
-    absl::Duration connect_timeout = absl::Seconds(2);  // for the name, and for each IP address
+    absl::Duration connect_timeout = absl::Seconds(2);  // for the lookup, and for each IP address
     // After this time without a write, the stream sends an empty frame.
     absl::Duration keep_alive = absl::Seconds(3);
-    // The stream ends if the network takes no data, or the host does not answer a ping, for this
-    // time. It does not end while the other side sends frames.
+    // The stream ends if the network accepts no data, or the host does not answer a ping, for this
+    // time. The stream stays open while the other side sends frames.
     absl::Duration dead_after = absl::Seconds(5);
     // Null: plain text. Otherwise the server's certificate must be valid for `member`, or for the
     // address's host if `member` is empty.
@@ -45,7 +45,7 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   struct Handlers {
     std::function<void()> on_open;  // connected, as far as gRPC can tell
     std::function<void(const ReceivedFrame&)> on_frame;
-    // The last call; never after Close. kPermissionDenied: one side has refused the other.
+    // The last call. Close suppresses it. kPermissionDenied: one side has refused the other.
     std::function<void(absl::Status)> on_closed;
   };
 
@@ -61,9 +61,9 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   // Ends the stream. on_closed gets the reason.
   void Fail(absl::Status why);
   void Abandon() override { Close(); }
-  // Whether the stream ended at one of its limits. A longer limit may help then.
+  // Whether the stream ended because of a timeout. A longer timeout may help then.
   bool timed_out() const { return timed_out_; }
-  // Fail for a limit that has passed. `what` follows the address in the reason.
+  // Calls Fail after a timeout. The error message is the address followed by `what`.
   void TimeOut(absl::string_view what);
 
  private:
@@ -93,12 +93,12 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> rpc_;
   ::grpc::Status status_;
   std::shared_ptr<TlsDial> dial_;  // per attempt; null: plain text
-  absl::Status refusal_;  // of an attempt's TLS; it says more than silence at the next address
+  absl::Status refusal_;  // an attempt's TLS refusal; more useful than a later timeout
   const std::string address_;
   const char* const method_;
   absl::Status why_;
   bool starting_ = false;   // an attempt is under way
-  bool timed_out_ = false;  // the attempt, or the open stream, exceeded a limit
+  bool timed_out_ = false;  // the attempt, or the open stream, timed out
   bool opened_ = false;
   bool closing_ = false;
   bool finishing_ = false;

@@ -5,7 +5,7 @@
 // not help (GRPC_ENABLE_FORK_SUPPORT; gRPC, src/core/lib/iomgr/fork_posix.cc). They do nothing
 // while a thread waits in a completion queue, as a server's threads always do. And grpc_prefork()
 // waits forever for threads that never end, such as the certificate file watcher. So a child
-// connects to members through socket_link.h, and cannot run a member.
+// connects to members through forked/socket_link.h, and cannot run a member.
 #ifndef TENURE_TRANSPORT_GRPC_FORK_H_
 #define TENURE_TRANSPORT_GRPC_FORK_H_
 

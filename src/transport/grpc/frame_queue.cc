@@ -40,7 +40,7 @@ void FrameQueue::Split(std::size_t at) {
   Require(!frames_.empty() && frames_.back().elements > 0, "a frame is split before an element");
   Frame& last = frames_.back();
   Frame next{last.bytes.substr(at), 1};
-  last.bytes = last.bytes.substr(0, at);  // gives the memory back as well
+  last.bytes = last.bytes.substr(0, at);  // also frees the memory
   --last.elements;
   frames_.push_back(std::move(next));
 }

@@ -1,4 +1,5 @@
-// The elements that wait to be written to one stream, in as few frames as their size allows.
+// The send queue of one stream. It packs elements (encoded messages) into as few frames as
+// possible.
 #ifndef TENURE_TRANSPORT_GRPC_FRAME_QUEUE_H_
 #define TENURE_TRANSPORT_GRPC_FRAME_QUEUE_H_
 
@@ -13,7 +14,7 @@ namespace tenure::grpc_transport {
 
 class FrameQueue {
  public:
-  // A frame takes more elements up to this size. A single element may be larger.
+  // A frame is filled with elements up to this size. A single element may be larger.
   static constexpr std::size_t kFrameBytes = 256 << 10;
   static constexpr std::size_t kFrameElements = 16384;
 
@@ -21,7 +22,7 @@ class FrameQueue {
   std::size_t bytes() const { return bytes_; }
   std::size_t elements() const { return elements_; }
 
-  // `encode(std::string* frame)` appends one element. Returns its size.
+  // Calls `encode(std::string* frame)`, which appends one element. Returns the element's size.
   template <typename Encode>
   std::size_t Append(Encode&& encode) {
     if (frames_.empty()) BeginFrame();
@@ -37,16 +38,16 @@ class FrameQueue {
     return size;
   }
 
-  // An empty frame, which only shows that the sender is alive. Only for an empty queue.
+  // Appends an empty frame, which shows that the sender is alive. The queue must be empty.
   void AppendKeepAlive() { frames_.emplace_back(); }
 
-  // The next element begins a new frame. Only for a queue that is not empty.
+  // Makes the next element begin a new frame. The queue must not be empty.
   void EndFrame() { frames_.back().ended = true; }
 
-  // Appends everything that waits in `other`.
+  // Appends all frames of `other`.
   void Adopt(FrameQueue other);
 
-  // Removes the last element, which has that size.
+  // Removes the last element. `size` is what Append returned for it.
   void Undo(std::size_t size);
 
   ::grpc::ByteBuffer TakeFrame();
@@ -66,7 +67,7 @@ class FrameQueue {
   std::size_t bytes_ = 0;
   std::size_t elements_ = 0;
   std::size_t last_bytes_ = 0;  // the last frame's size, as an estimate for the next
-  std::string spare_;           // keeps its memory from frame to frame
+  std::string spare_;  // an empty buffer whose memory the next frame reuses
 };
 
 // The bytes of a received message. Valid as long as this object exists.

@@ -1,5 +1,5 @@
-// A stream of frames, for clients and servers. At most one Read and one Write are under way, and
-// what is sent meanwhile joins the next frame. All calls come from the loop's thread.
+// A stream of frames, for clients and servers. At most one Read and one Write are under way.
+// Elements that are sent meanwhile join the next frame. All calls come from the loop's thread.
 #ifndef TENURE_TRANSPORT_GRPC_FRAME_STREAM_H_
 #define TENURE_TRANSPORT_GRPC_FRAME_STREAM_H_
 
@@ -14,12 +14,12 @@
 
 namespace tenure::grpc_transport {
 
-// `Rpc` is one of gRPC's generic asynchronous reader-writers. A stream lives as long as it is
-// resident in the loop or somebody holds it.
+// `Rpc` is one of gRPC's generic asynchronous reader-writers. A stream lives as long as it has gRPC
+// operations under way or another shared_ptr refers to it.
 //
 // Start a Write before the next Read. In the other order HTTP/2 sends a separate window update for
-// every message, which doubles the system calls. But start the next Read soon, because a failure is
-// noticed only while one is under way.
+// every message, which doubles the system calls. But start the next Read soon, because only a
+// pending Read detects a failure.
 template <typename Rpc>
 class FrameStream : public Resident, public std::enable_shared_from_this<FrameStream<Rpc>> {
  public:
@@ -39,7 +39,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   std::uint64_t frames_read() const { return frames_read_; }
 
   // Whether the other side may still have to answer. In a burst, a stream that expects no answer
-  // can wait with the next Read until the next Write.
+  // can postpone its next Read until the next Write.
   enum class Owed : bool { kNothing, kPerhaps };
   void set_owed(Owed owed) { owed_ = owed; }
 
@@ -50,15 +50,15 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
     Read();
   }
 
-  // Sends an empty frame, unless another one is on its way.
+  // Sends an empty frame, unless another frame is queued or being written.
   void KeepAlive() {
     if (!open() || writing_ || !outgoing_.empty()) return;
     outgoing_.AppendKeepAlive();
     FlushSoon();
   }
 
-  // Writes a frame at the end of this turn, or at once if the pacing says so. Then other processes
-  // can work on it while the turn continues.
+  // Writes a frame at the end of this turn, or at once if Pacing says so. An early write lets the
+  // receiver work on the frame while this turn continues.
   void FlushSoon() {
     if (loop_->pacing().WritesNow(outgoing_.elements())) Flush();
     if (flush_pending_ || outgoing_.empty()) return;
@@ -74,7 +74,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   virtual void OnFrame(::grpc::ByteBuffer* frame) = 0;
   // Called once when the stream has failed and neither Read nor Write is under way.
   virtual void OnBroken() = 0;
-  // Called when a Write that was under way at Break has ended.
+  // Called when a Write that was under way during Break has ended.
   virtual void OnLastWritten() {}
 
   // Starts to read and write on `rpc`.
@@ -84,7 +84,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
     Read();
     FlushSoon();
   }
-  // Starts nothing more. Operations under way end when the call is cancelled.
+  // Stops starting new operations. Pending operations end when the call is cancelled.
   void Break() {
     loop_->RequireOnLoop();
     broken_ = true;
@@ -119,7 +119,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
     if (read_pending_ && open()) ReadSoon(bytes);
   }
 
-  // Reads again with the next write, or when the pacing says so if that comes first.
+  // Starts the next Read with the next Write, or at the time that Pacing chooses if that is sooner.
   void ReadSoon(std::size_t bytes) {
     switch (loop_->pacing().ReadAfter(bytes, owed_ == Owed::kPerhaps)) {
       case Pacing::NextRead::kAtOnce:
@@ -136,7 +136,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   }
 
   // Schedules the Read that follows the current frame. The callback does nothing if a Write has
-  // started that Read meanwhile, because the next frame schedules its own.
+  // started that Read meanwhile, because the next frame schedules its own Read.
   void ReadLater(void (GrpcLoop::*defer)(GrpcLoop::Work)) {
     (loop_->*defer)([frame = frames_read_, self = this->shared_from_this()] {
       if (self->read_pending_ && self->frames_read_ == frame) self->Read();

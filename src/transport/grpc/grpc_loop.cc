@@ -14,20 +14,21 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// The thread sleeps on CLOCK_MONOTONIC, which stands still while the machine is suspended. Timers
-// compare both clocks. So while a timer waits, no sleep is longer than this, and a timer that
-// became due during a suspend runs soon afterwards.
+// The thread sleeps on CLOCK_MONOTONIC, which stops while the machine is suspended. Timers also
+// count suspended time. So while a timer is pending, no sleep is longer than this. Then a timer
+// that became due during a suspend runs soon afterwards.
 constexpr std::int64_t kLongestSleepNs = 1'000'000'000;
 
-// Each alarm wakes one of gRPC's threads, so short sleeps share one. Signals delay a timer by twice
-// this time at most.
+// Each backstop alarm wakes one of gRPC's threads, so short sleeps share an alarm. Signals delay a
+// timer by twice this time at most.
 constexpr std::int64_t kShortestBackstopNs = 10'000'000;
 
 // How long the loop's own thread waits for a caller to drive the loop again. Other events wait for
 // this time at most.
 constexpr std::chrono::milliseconds kStandBack(1);
 
-// A turn handles events up to this count and its time budget. Each may be a slow handshake.
+// A turn handles at most this many events, within its time budget. An event may be a slow
+// handshake.
 constexpr int kMaxEventsPerTurn = 256;
 
 }  // namespace
@@ -45,7 +46,7 @@ GrpcLoop::~GrpcLoop() {
   if (!status_.ok()) ShutDownQueue();
 }
 
-// ---- Called from anywhere
+// ---- Called from any thread
 
 TimerHandle GrpcLoop::At(Instant when, Work wake) {
   MutexLock lock = work_.Lock();
@@ -113,7 +114,7 @@ bool GrpcLoop::RunOnLoop(std::function<void()> work) {
   return call->ran;
 }
 
-// ---- Threads that wait
+// ---- Blocking callers that drive the loop
 
 bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept {
   if (OnLoop()) return false;
@@ -126,7 +127,8 @@ bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> 
   const GrpcLoop* const outer = std::exchange(current_, this);
   begin();
   work_.RunPosted();  // the request leaves before the sockets are polled
-  // The loop's own thread pauses while loans follow each other. So each loan has at least one turn.
+  // The loop's own thread stays paused while calls of Drive follow each other. So each call must
+  // run at least one turn.
   if (done()) RunTurn(MayWait::kNo);
   while (!done()) RunTurn(MayWait::kYes);
   current_ = outer;
@@ -143,7 +145,7 @@ void GrpcLoop::GiveBack() {
   if (reclaim_ || awaits_return_) own_.notify_one();
 }
 
-// Waits until the loop's own thread is needed, or no caller came for a moment.
+// Pauses the loop's own thread until it is needed, or until no caller has driven for kPauseMax.
 void GrpcLoop::StandBack() {
   current_ = nullptr;
   MutexLock lock = work_.Lock();
@@ -219,7 +221,7 @@ std::size_t GrpcLoop::residents() const {
   return residents_.size();
 }
 
-// True if the queue has no events of this loop, and gets no more.
+// True if the loop is stopping and no more events can arrive.
 bool GrpcLoop::Drained() {
   if (!stopping_ || !residents_.empty()) return false;
   const MutexLock lock = work_.Lock();
@@ -237,8 +239,8 @@ void GrpcLoop::RunTurn(MayWait may_wait) {
     event = pacing_.LooksForMore() && further.Take() && Poll(&tag, &ok);
   }
   work_.RunTurn();
-  // Callers that this turn woke may have called again already. Then the next turn is likely to
-  // write, and reads wait for that one turn.
+  // Callers that this turn woke may have made new calls already. Then the next turn is likely to
+  // write, so reads are postponed by one turn.
   reads_waited_ = !reads_waited_ && !brief_.empty() && work_.has_inbox();
   if (!reads_waited_) RunDelayed(&brief_, /*all=*/false);
   RunDelayed(&long_, /*all=*/false);
@@ -250,7 +252,7 @@ bool GrpcLoop::Poll(void** tag, bool* ok) {
   return queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT;
 }
 
-// True for an event. False if there is something else to do.
+// True for an event. False if other work is due.
 bool GrpcLoop::Wait(void** tag, bool* ok) {
   if (Poll(tag, ok)) return true;
   if (HasWork()) return false;
@@ -263,10 +265,9 @@ bool GrpcLoop::Wait(void** tag, bool* ok) {
 
 bool GrpcLoop::PollOn(void** tag, bool* ok) {
   while (!HasWork() && pacing_.PollsOn()) {
-    // The process that will answer may need this very core. Without the yield, polling gains
-    // nothing.
+    // The process that will answer may need this core. Without the yield, polling gains nothing.
     sched_yield();
-    // A stream without a Read shows no answer, however long the loop polls.
+    // A stream needs a pending Read to receive the answer that the loop polls for.
     if (!HasWork()) RunDelayed(&brief_, /*all=*/pacing_.HasInFlight());
     if (Poll(tag, ok)) return true;
   }
@@ -302,12 +303,12 @@ bool GrpcLoop::Block(void** tag, bool* ok) {
 
 // When a signal interrupts epoll_wait, gRPC calls it again with the whole timeout (do_epoll_wait in
 // src/core/lib/iomgr/ev_epoll1_linux.cc). Blocking signals is no help, because SIGSTOP and SIGCONT
-// interrupt it too (signal(7)). So frequent signals keep a sleep from ever ending. An alarm does
-// end it: gRPC's timer thread waits for an absolute time.
+// interrupt the call too (signal(7)). So frequent signals can prolong a sleep forever. This alarm
+// ends the sleep, because gRPC's timer thread waits for an absolute time.
 void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
   const std::int64_t after_ns = std::max(sleep_ns, kShortestBackstopNs);
   const Instant now = ReadMonotonicClocks();
-  if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_)) return;  // soon enough
+  if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_)) return;  // the alarm is due soon enough
   // The event of a cancelled alarm ends this sleep at once, and the next sleep sets the alarm.
   if (backstop_at_ != Instant::InfiniteFuture()) return backstop_.Cancel();
   backstop_at_ = now.PlusNs(after_ns);

@@ -38,10 +38,11 @@ class Tag {
   std::function<void(bool ok)> on_event_;
 };
 
-// An object with operations in the queue. It calls Remove when the last one has returned.
+// An object with operations in the completion queue. It calls GrpcLoop::Remove when its last
+// operation has returned.
 class Resident {
  public:
-  // Cancels the operations under way, soon and silently. May be called more than once.
+  // Cancels the pending operations soon, and silently. May be called more than once.
   virtual void Abandon() = 0;
 
  protected:
@@ -52,7 +53,7 @@ class GrpcLoop final : public Loop {
  public:
   using Work = WorkQueue::Work;
 
-  // Starts the thread. Work can be posted at once. See status().
+  // Starts the thread. status() tells whether that succeeded. Work can be posted at once.
   GrpcLoop(std::unique_ptr<::grpc::CompletionQueue> queue, const Pacing::Rules& rules);
   ~GrpcLoop() override;
 
@@ -73,13 +74,13 @@ class GrpcLoop final : public Loop {
 
   // ---- From the loop's thread only, or after the loop has stopped
 
-  // Asserts that.
+  // Asserts that the caller is on the loop's thread, or that the loop has stopped.
   void RequireOnLoop() const { work_.RequireOnLoopOrClosed(); }
 
-  // Work that can wait. Streams use it to start their next Read, unless a Write came first, which
-  // carries the window update along. DeferBriefly runs the work after kBriefNs, or sooner if the
-  // loop begins to sleep or to poll for an answer. DeferForLong runs it after kLongNs or
-  // soon after that, even if the loop sleeps until then.
+  // Both run `work` after a delay. Streams use them to start their next Read, unless a Write has
+  // started it first and so carried the window update. DeferBriefly runs the work after kBriefNs,
+  // or sooner if the loop begins to sleep or to poll for an answer. DeferForLong runs the work
+  // after kLongNs or soon after that, even if the loop sleeps until then.
   static constexpr std::int64_t kBriefNs = 100'000;
   static constexpr std::int64_t kLongNs = 1'000'000;
   void DeferBriefly(Work work) { Delay(&brief_, kBriefNs, std::move(work)); }
@@ -103,21 +104,22 @@ class GrpcLoop final : public Loop {
   // Runs `work` on the loop and returns when it has run. False if the loop has stopped.
   bool RunOnLoop(std::function<void()> work);
 
-  // Cancels every Resident's operations, waits for them, and ends the thread. May be called twice.
+  // Cancels the operations of every QueueUser, waits for them, and ends the thread. May be called
+  // twice.
   void Stop();
 
-  // The number of turns. An idle loop has none.
+  // The number of turns so far. An idle loop runs no turns.
   std::uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
 
  private:
   using Next = ::grpc::CompletionQueue::NextStatus;
 
-  // The thread that runs the turns. Only this thread uses the members below that are "the loop's
-  // thread only".
+  // The thread that runs the turns. Only that thread uses the fields marked "The loop's thread
+  // only".
   enum class Driver : std::uint8_t {
     kOwn,     // the loop's own thread
-    kNobody,  // the loop's own thread pauses for a moment
-    kLent,    // a caller's thread
+    kNobody,  // no thread: the loop's own thread pauses for a moment
+    kLent,  // a caller's thread, inside Drive
   };
 
   void Run();
@@ -148,7 +150,7 @@ class GrpcLoop final : public Loop {
   bool wake_pending_ = false;  // the alarm is set and its event has not come back yet
   Driver driver_ = Driver::kOwn;
   bool reclaim_ = false;         // the loop's own thread is needed
-  bool awaits_return_ = false;   // the own thread sleeps until GiveBack wakes it
+  bool awaits_return_ = false;  // the loop's own thread sleeps until GiveBack wakes it
   std::uint64_t loans_ = 0;      // how often a caller has driven the loop
   std::condition_variable own_;  // wakes the loop's own thread from a pause
 
@@ -169,8 +171,8 @@ class GrpcLoop final : public Loop {
   Delayed long_;
   bool reads_waited_ = false;  // the previous turn postponed `brief_`
   std::unordered_set<Resident*> residents_;
-  // Lives until its event has returned. gRPC 1.51 frees an alarm that is destroyed while it fires,
-  // and then uses it.
+  // Ends a sleep that signals keep prolonging (see SetBackstop). The alarm must live until its
+  // event has returned: gRPC 1.51 has a use-after-free if an alarm is destroyed while it fires.
   ::grpc::Alarm backstop_;
   Instant backstop_at_ = Instant::InfiniteFuture();  // while `backstop_` is pending
   Tag backstop_over_{[this](bool) { backstop_at_ = Instant::InfiniteFuture(); }};

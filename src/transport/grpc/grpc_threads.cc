@@ -12,7 +12,8 @@
 namespace tenure::grpc_transport {
 
 absl::Status StartGrpcThreads() {
-  // Two executors, two for timers, two for the event engine's timers, and two to spare.
+  // Threads outside the pool: two executors, two for timers, two for the event engine's timers, and
+  // two to spare.
   constexpr int kThreadsBesidesPool = 8;
   static std::mutex mutex;
   static const std::shared_ptr<::grpc::Channel>* kept = nullptr;

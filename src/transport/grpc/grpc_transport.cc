@@ -47,7 +47,7 @@ PeerLink::Options LinkOptions(const grpc::TransportOptions& options, std::shared
           .require_tls = options.require_tls};
 }
 
-// True if a frame carried operations, and not only heartbeats or handshakes.
+// True if a message carries operations, as opposed to a heartbeat or a handshake.
 bool CarriesOperations(const PeerBody& body) {
   if (const auto* message = std::get_if<raft::Message>(&body)) {
     const auto* append = std::get_if<raft::AppendRequest>(message);
@@ -65,7 +65,7 @@ absl::string_view View(const ReceivedFrame& frame) { return {frame.data(), frame
 
 constexpr absl::Duration kBetweenReports = absl::Seconds(10);
 
-// Why a client is refused, and what to do.
+// The message for a client that is refused because the member is full.
 std::string NoRoom(std::size_t max_connections) {
   rlimit files = {};
   getrlimit(RLIMIT_NOFILE, &files);
@@ -88,7 +88,7 @@ GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
                       .member_ca = options.tls_member_ca})),
       link_options_(LinkOptions(options, tls_.ok() ? *tls_ : nullptr)) {
   ::grpc::ServerBuilder builder;
-  // acceptor.h checks sizes and deadlines, so gRPC's filters for them are not needed.
+  // The Acceptor checks sizes and deadlines, so gRPC's filters for them are not needed.
   builder.AddChannelArgument("grpc.minimal_stack", 1);
   builder.AddChannelArgument("grpc.http2.bdp_probe", 0);
   builder.AddChannelArgument("grpc.http2.lookahead_bytes", 4 << 20);
@@ -99,7 +99,7 @@ GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
   builder.RegisterAsyncGenericService(&service_);
   if (tls_.ok() && *tls_ != nullptr) tls_listener_.emplace(builder, (*tls_)->ForServer());
   auto queue = builder.AddCompletionQueue();
-  server_ = builder.BuildAndStart();  // it does not listen, because the acceptor does
+  server_ = builder.BuildAndStart();  // no listening port: the acceptor listens
   loop_ = std::make_unique<GrpcLoop>(std::move(queue),
                                      Pacing::Rules{.poll = Pacing::PollFor(options.spin)});
 }
@@ -175,13 +175,13 @@ std::string GrpcTransport::bound_address() const {
 
 void GrpcTransport::Stop() {
   if (std::exchange(stopped_, true)) return;
-  std::unique_ptr<TlsWatch> tls_watch;  // ends here, because the loop must not wait for its thread
+  std::unique_ptr<TlsWatch> tls_watch;  // destroyed here: the loop must not wait for its thread
   loop_->RunOnLoop([&] {
     StopOnLoop();
     tls_watch = std::move(tls_watch_);
   });
   if (acceptor_ != nullptr) acceptor_->Stop();
-  // Cancels the remaining calls. They return through the loop.
+  // Cancels the remaining calls. Their events arrive on the loop.
   if (server_ != nullptr) server_->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
 }
 
@@ -199,7 +199,7 @@ void GrpcTransport::StopOnLoop() {
   for (const auto& stream : streams) stream->Abandon();
 }
 
-// ---- Streams that others opened
+// ---- Incoming streams
 
 // On the acceptor's thread.
 void GrpcTransport::HandOver(int socket, bool tls) {
@@ -222,8 +222,8 @@ void GrpcTransport::OnAccepted(const std::shared_ptr<ServerStream>& stream) {
   if (!peer && stream->method() != kClientMethod) {
     stream->Close(absl::UnimplementedError("this port speaks tenure.v1.Tenure only"));
   } else if (connection == nullptr) {
-    // The connection is closed already. Or this version of gRPC names connections in a new way,
-    // which must be reported.
+    // Either the connection is closed already, or this version of gRPC names connections in an
+    // unknown format. The message shows the name, so that the second case can be diagnosed.
     stream->Close(absl::UnavailableError(
         absl::StrCat("no connection is known here that gRPC calls '", stream->peer(), "'")));
   } else {
@@ -263,7 +263,8 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
     const auto back = ways_back_.find(incoming.peer.name);
     if (back != ways_back_.end() && back->second.stream == incoming.stream) {
       ways_back_.erase(back);
-      // A second process with that name may have replaced the member's own stream here.
+      // The closed stream may be that of a second process with the peer's name. Fall back to any
+      // other stream with that name.
       for (const auto& [key, other] : incoming_) {
         if (other.peer.name == incoming.peer.name)
           ways_back_[other.peer.name] = {other.peer, other.stream};
@@ -278,9 +279,11 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   if (sink_ != nullptr) sink_->OnClientClosed(incoming.client);
 }
 
-// Closes streams that sent no hello in time, or have been silent for too long. Keeps others alive.
+// Closes streams that sent no hello in time, or have been silent for too long. Sends keep-alives on
+// the other streams.
 void GrpcTransport::WatchStreams() {
-  // The other side ends a silent stream after a time of its own, however long these limits are.
+  // The other side ends a silent stream after its own timeout, however long this member's timeouts
+  // are.
   constexpr absl::Duration kOthersPatience = absl::Seconds(5);
   const absl::Duration interval = std::min({options_.hello_timeout, options_.silence_timeout,
                                             options_.stall_timeout, kOthersPatience}) /
@@ -351,7 +354,7 @@ absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHell
   });
   incoming.stream->FlushSoon();
   ways_back_[hello.from_name] = {incoming.peer, incoming.stream};
-  // A peer that connects again has given up its earlier stream.
+  // A peer that connects again no longer uses its earlier stream.
   for (auto& [stream, other] : incoming_) {
     if (stream != incoming.stream.get() && other.peer == incoming.peer) {
       stream->Close(absl::AbortedError("replaced by a newer stream"));
@@ -372,8 +375,8 @@ absl::Status GrpcTransport::OnPeerFrame(Incoming& incoming, const ReceivedFrame&
   if (incoming.peer.empty()) return absl::InvalidArgumentError("the first frame is not a hello");
   const MemberId from = incoming.peer;
   for (const Envelope& envelope : frame->envelopes) {
-    // A stream belongs to one incarnation of the peer. Messages of another one must not count as
-    // its own.
+    // A stream belongs to one incarnation of the peer, and must carry only that incarnation's
+    // messages.
     if (envelope.from.incarnation != from.incarnation) {
       return absl::InvalidArgumentError("a message of another incarnation than the stream's");
     }
@@ -421,8 +424,8 @@ void GrpcTransport::Send(Envelope envelope) {
   const bool answers = IsAnswer(envelope.body);
   if (link == peers_.end() && !answers) return;
   if (CarriesOperations(envelope.body)) loop_->pacing().MarkActive();
-  // Answers go back on the peer's own stream. There one write carries answer, acknowledgement and
-  // window update.
+  // Answers go back on the stream that the peer opened. There a single write carries the answer,
+  // the TCP acknowledgement and the window update.
   if (answers && SendBack(envelope)) return;
   if (link != peers_.end()) link->second->Send(envelope);
 }
@@ -450,7 +453,7 @@ absl::Status GrpcTransport::Trouble(absl::string_view peer) const {
   if (link == peers_.end()) return absl::OkStatus();
   absl::Status trouble = link->second->Trouble();
   if (!trouble.ok() || !link->second->answered() || ways_back_.contains(peer)) return trouble;
-  // Such a peer follows this member, but cannot forward to it or ask for its vote.
+  // Such a peer can follow this member, but cannot forward requests to it or ask for its vote.
   return absl::UnavailableError(
       absl::StrCat("it answers, but does not connect to ", self_.address, " itself"));
 }
@@ -505,7 +508,7 @@ absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFram
 }
 
 // A client with a session is recognized by kListen, which it sends on connecting, or by `reserved`
-// requests (renew, release, close). Read-only clients are tolerated, as they soon disconnect.
+// requests (renew, release, close). Read-only clients are tolerated, because they soon disconnect.
 absl::Status GrpcTransport::CheckRoom(Client& client, const std::vector<ClientRequest>& requests) {
   if (client.has_session || !client.stream->from_reserve()) return absl::OkStatus();
   bool writes = false;

@@ -53,14 +53,14 @@ class GrpcTransport final : public Transport {
   std::size_t clients() const { return clients_.size(); }
 
  private:
-  // A client's stream, from its hello on.
+  // A client's stream, once its hello has arrived.
   struct Client {
     std::shared_ptr<ServerStream> stream;
     std::size_t in_flight = 0;  // requests without an answer
     bool has_session = false;   // known only for clients that use the reserve
   };
   enum class StreamKind : std::uint8_t { kPeer, kClient };
-  // Any stream that was accepted.
+  // An accepted stream of either kind.
   struct Incoming {
     StreamKind kind = StreamKind::kClient;
     std::shared_ptr<ServerStream> stream;
@@ -81,10 +81,11 @@ class GrpcTransport final : public Transport {
   absl::Status OnPeerHello(Incoming& incoming, const wire::PeerHello& hello);
   absl::Status OnClientFrame(Incoming& incoming, const ReceivedFrame& frame);
   absl::Status OnClientHello(Incoming& incoming, const wire::ClientHello& hello);
-  // Refuses writes from a client that has no session and uses reserved capacity (acceptor.h).
+  // Refuses writes from a client that has no session and uses reserved capacity (net/acceptor.h).
   absl::Status CheckRoom(Client& client, const std::vector<ClientRequest>& requests);
   void ReportRefusals(Instant now);
-  // Answers the requests that must not reach the member, and removes them.
+  // Refuses requests of an unknown kind or over the client's limit, and removes them from
+  // `requests`.
   void RefuseSome(Client& client, std::vector<ClientRequest>* requests);
   void Reply(Client& client, ClientReply reply);
   void CheckQueue(Client& client);
@@ -111,7 +112,7 @@ class GrpcTransport final : public Transport {
   std::optional<Admission> admission_;  // from Start on
   std::map<std::string, std::unique_ptr<PeerLink>, std::less<>> peers_;
   std::unordered_map<ServerStream*, Incoming> incoming_;
-  // The newest stream of each peer, by name. Answers to the peer go back on it.
+  // The newest incoming stream of each peer, by name. Answers to the peer are sent on that stream.
   struct WayBack {
     MemberId peer;
     std::shared_ptr<ServerStream> stream;
@@ -126,7 +127,7 @@ class GrpcTransport final : public Transport {
   TimerHandle watch_;
   TimerHandle watch_certificates_;
   std::uint64_t refused_clients_ = 0;
-  std::uint64_t reported_refusals_ = 0;  // with the connections that the acceptor refused
+  std::uint64_t reported_refusals_ = 0;  // includes connections that the acceptor refused
   Instant reported_at_;
   const ServerStream::Handlers handlers_{
       .on_accepted = [this](const std::shared_ptr<ServerStream>& s) { OnAccepted(s); },

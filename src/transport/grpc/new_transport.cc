@@ -1,4 +1,4 @@
-// Makes the gRPC transport, where this process may use gRPC.
+// Creates the gRPC transport, if this process may use gRPC.
 #include <memory>
 #include <string>
 #include <utility>
@@ -10,7 +10,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// For a process that must not use gRPC, or has no room for its threads.
+// A transport whose Start fails: the process must not use gRPC, or cannot start gRPC's threads.
 class RefusedTransport final : public Transport {
  public:
   explicit RefusedTransport(absl::Status why) : why_(std::move(why)) {}

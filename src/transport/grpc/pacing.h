@@ -24,9 +24,10 @@ class Pacing {
     // Let a lone blocking caller run the loop, which saves two wake-ups. Sockets may then be polled
     // up to a millisecond late, so use this only if nothing else depends on them.
     bool lend = false;
-    // Read again with the next write, which carries the window update along. That saves a packet.
+    // Start the next read with the next write, which carries the window update. That saves a
+    // packet.
     bool read_late = true;
-    // Work on an event before looking for the next, while at most one operation is under way.
+    // While at most one operation is under way, handle an event before polling for the next event.
     bool work_first = true;
     // Write a frame before the turn ends if it has many elements, so that the receiver starts
     // sooner. Also do so with at most one operation under way, when there is nothing to batch.
@@ -46,7 +47,8 @@ class Pacing {
   // crosses the end of one costs a second read and a window update.
   static constexpr int kReadBufferBytes = 32 << 10;
 
-  // Rules::poll for a user's `spin`. It is limited, because timers wait while a loop polls.
+  // Converts a user's `spin` to Rules::poll. The result is capped, as timers wait while a loop
+  // polls.
   static absl::Duration PollFor(absl::Duration spin);
 
   // Follows rules.WithoutThoseOff().
@@ -54,7 +56,8 @@ class Pacing {
 
   // ---- From the loop's thread only
 
-  // This turn carried operations, rather than heartbeats: more are likely to follow at once.
+  // Records that this turn carried operations and not just heartbeats. More are likely to follow
+  // soon.
   void MarkActive() { active_ = true; }
   // Adjusts the number of requests that await an answer.
   void AddInFlight(std::int64_t change) {
@@ -74,13 +77,13 @@ class Pacing {
   // Whether the loop's own thread should pause, so that the caller it just answered can drive the
   // next call. True if that caller was alone and no answer is pending. Called after each turn.
   bool StandsBack();
-  // Whether the own thread is needed after a caller ran the loop.
+  // Whether requests or waiting threads remain. Then the loop's own thread must resume after Drive.
   bool AwaitsAnswers() const {
     return in_flight_ > 0 || waiters_.load(std::memory_order_relaxed) > 0;
   }
 
   // When a stream starts its next Read after a frame of `bytes`. Only a pending Read detects a
-  // failure, so the delay is short while the other side owes an answer.
+  // failure, so the delay is short while an answer is expected.
   enum class NextRead : std::uint8_t { kAtOnce, kAfterTurn, kBeforeSleep, kLater };
   NextRead ReadAfter(std::size_t bytes, bool owed_answer) const;
 

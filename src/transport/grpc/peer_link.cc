@@ -9,8 +9,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Longer attempts would delay the return of a peer after a partition, because TCP repeats its first
-// packet more and more rarely.
+// Longer attempts would delay reconnecting after a partition, because TCP retransmits its SYN with
+// exponential back-off.
 constexpr int kStretchMax = 4;
 
 }  // namespace
@@ -23,7 +23,7 @@ PeerLink::PeerLink(GrpcLoop* loop, MemberId self, Peer peer, const Options& opti
       address_(peer_.address),
       options_(options),
       on_envelopes_(std::move(on_envelopes)),
-      // Randomness, so that members that lost the same peer do not all return at once.
+      // Jitter keeps members that lost the same peer from all reconnecting at once.
       jitter_(static_cast<std::uint32_t>(self_.incarnation ^ (self_.incarnation >> 32))) {
   Connect();
 }
@@ -86,8 +86,8 @@ absl::Status PeerLink::TakeFrame(const ReceivedFrame& bytes) {
   }
   if (frame->envelopes.empty()) return absl::OkStatus();
   for (const Envelope& envelope : frame->envelopes) {
-    // A stream belongs to one incarnation of the peer. Messages of another one must not count as
-    // its own.
+    // A stream belongs to one incarnation of the peer, and must carry only that incarnation's
+    // messages.
     if (speaker_.empty() || envelope.from.incarnation != speaker_.incarnation) {
       return absl::InvalidArgumentError("a message of another incarnation than the stream's");
     }
@@ -109,9 +109,10 @@ std::string PeerLink::NextAddress() const {
 }
 
 void PeerLink::OnClosed(const absl::Status& why) {
-  // Keeps only errors from the newest address. Earlier ones fail because the peer has moved.
+  // Keeps only errors from the newest address. Earlier addresses fail because the peer has moved.
   if (address_ == peer_.address) trouble_ = why;
-  // The fallback lasts for one connection, because the peer may get a certificate in a rollout.
+  // The fallback to plain text lasts for one connection, because the peer may get a certificate
+  // during a rollout.
   plain_text_ = SpeaksPlainText(why) && !options_.require_tls;
   if (speaker_.empty()) address_ = NextAddress();  // no peer of that name answered
   failures_ = speaker_.empty() ? failures_ + 1 : 0;
@@ -157,7 +158,8 @@ bool PeerLink::MakeRoom() {
   if (connected_) {
     return queue.elements() < options_.queue_messages && queue.bytes() < options_.queue_bytes;
   }
-  // The hello at the start of a new stream must stay, so this message is dropped instead.
+  // During an attempt the queue begins with the hello, which must stay. So the new message is
+  // dropped.
   const bool full = queue.elements() >= kKeptWhileAway || queue.bytes() >= kKeptBytesWhileAway;
   if (full && stream_ == nullptr) {
     dropped_ += queue.elements();

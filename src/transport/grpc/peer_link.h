@@ -1,4 +1,4 @@
-// The connection to one peer: a stream that is opened again whenever it is lost, and a queue.
+// The connection to one peer: a send queue, and a stream that is reopened whenever it breaks.
 #ifndef TENURE_TRANSPORT_GRPC_PEER_LINK_H_
 #define TENURE_TRANSPORT_GRPC_PEER_LINK_H_
 
@@ -23,7 +23,7 @@ class PeerLink {
     ClientStream::Options stream;
     absl::Duration first_retry = absl::Milliseconds(50);
     absl::Duration last_retry = absl::Seconds(1);
-    // The longest queue for a connected peer. More is dropped.
+    // The queue's limits while the peer is connected. Further messages are dropped.
     std::size_t queue_bytes = 16 << 20;
     std::size_t queue_messages = 16384;
     std::size_t max_message_bytes = 4 << 20;
@@ -36,8 +36,8 @@ class PeerLink {
   static constexpr std::size_t kKeptWhileAway = 64;
   static constexpr std::size_t kKeptBytesWhileAway = 1 << 20;
 
-  // Called with the peer's messages on this stream, mostly answers. Never from inside a method of
-  // this class.
+  // Receives the peer's messages on this stream, which are mostly answers. Never called from inside
+  // a public method of this class.
   using OnEnvelopes = std::function<void(const MemberId& from, std::vector<Envelope>)>;
 
   PeerLink(GrpcLoop* loop, MemberId self, Peer peer, const Options& options,
@@ -47,7 +47,7 @@ class PeerLink {
   const Peer& peer() const { return peer_; }
   void SetEarlier(std::vector<std::string> addresses) { peer_.earlier = std::move(addresses); }
   void Send(const Envelope& envelope);
-  // The peer has just sent something, so connect now instead of waiting.
+  // Connects now instead of waiting for the retry timer. Call when the peer has just connected.
   void TryNow();
 
   bool connected() const { return connected_; }
@@ -59,7 +59,7 @@ class PeerLink {
 
  private:
   void Connect();
-  // The peer's next address to try. Wraps around from the oldest to the newest.
+  // The peer's next address to try. After the oldest address comes the newest again.
   std::string NextAddress() const;
   void OnFrame(const ReceivedFrame& bytes);
   absl::Status TakeFrame(const ReceivedFrame& bytes);
@@ -77,16 +77,16 @@ class PeerLink {
   const Options options_;
   const OnEnvelopes on_envelopes_;
   absl::Status trouble_;
-  MemberId speaker_;                      // the peer on the present stream; empty before its hello
+  MemberId speaker_;  // the peer on this stream; empty before its hello
   std::shared_ptr<ClientStream> stream_;  // null while waiting to try again
   FrameQueue away_;                       // messages queued while `stream_` is null
   bool connected_ = false;
-  bool plain_text_ = false;        // the peer speaks no TLS, as far as is known
+  bool plain_text_ = false;  // the last attempt found that the peer has no TLS
   std::uint64_t asked_index_ = 0;  // the last index of this stream's latest AppendRequest
   std::uint64_t asked_round_ = 0;
   bool forwards_ = false;  // a Forward was sent, so replies and events may come at any time
   int failures_ = 0;
-  int stretch_ = 1;  // multiplies the stream's limits; grows when one of them passes
+  int stretch_ = 1;  // multiplies the stream's timeouts; doubles after a timeout
   std::uint64_t dropped_ = 0;
   TimerHandle retry_;
   TimerHandle hello_timeout_;

@@ -5,12 +5,13 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// How long the last Write and the status may take. After that the other side only loses the reason.
+// How long the last Write and the status may take. After that the call is cancelled, and the other
+// side does not learn the reason.
 constexpr absl::Duration kLastWriteMax = absl::Seconds(1);
-// The slowest link on which a frame of any length arrives. A frame that trickles in more slowly,
-// and the pings that gRPC sends also for a hung process, only delay the stream's end.
+// The lowest rate at which an incomplete frame keeps a stream open. Slower traffic only delays the
+// silence timeout. That includes the pings that gRPC sends even for a hung process.
 constexpr std::int64_t kBytesPerSecondMin = 4000;
-// A stream that Watch has seen quiet for this time sends an empty frame.
+// A stream that has written nothing for this time sends an empty frame.
 constexpr absl::Duration kQuietMax = absl::Seconds(1);
 
 }  // namespace

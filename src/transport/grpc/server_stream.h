@@ -17,14 +17,14 @@ namespace tenure::grpc_transport {
 class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWriter> {
  public:
   struct Handlers {
-    // A stream was opened. Answer with Begin or Close. The next one can be accepted now.
+    // A stream was opened. Answer with Begin or Close. Accept may be called again now.
     std::function<void(const std::shared_ptr<ServerStream>&)> on_accepted;
     std::function<void(ServerStream*, const ReceivedFrame&)> on_frame;
-    // The last call. It also comes after Close, but never from inside it.
+    // The last call. It also follows Close, but is never made from inside Close.
     std::function<void(ServerStream*)> on_closed;
   };
 
-  // Waits for a stream. `handlers` must outlive it.
+  // Waits for the next incoming stream. `handlers` must outlive the stream.
   static void Accept(GrpcLoop* loop, ::grpc::AsyncGenericService* service,
                      const Handlers* handlers);
 
@@ -51,10 +51,9 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
 
   bool closing() const { return closing_; }
   const absl::Status& why() const { return why_; }
-  // When a frame last arrived, plus the time that the bytes of the next one have earned.
+  // When the last frame arrived, plus a credit for the bytes of the next frame that have arrived.
   Instant last_heard() const { return last_heard_; }
-  // Call at intervals after Introduced. Looks for progress, and shows the other side that this one
-  // is alive.
+  // Call at intervals after NoteHello. Updates last_heard(), and sends a keep-alive if one is due.
   void Watch(Instant now);
 
  private:
@@ -74,7 +73,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   std::shared_ptr<Connection> connection_;
   absl::Status why_;
   Instant last_heard_;
-  std::uint64_t bytes_seen_ = 0;  // of the connection, at the last Watch
+  std::uint64_t bytes_seen_ = 0;  // the connection's received bytes at the last Watch
   std::uint64_t write_seen_ = 0;  // frames_written() at the last Watch
   Instant keep_alive_at_;
   bool introduced_ = false;

@@ -16,13 +16,13 @@
 
 namespace tenure::grpc_transport {
 
-// All calls come from the loop's thread. Turns that a busy loop misses are not made up for. So a
-// message of a member or of another client waits behind the few clients of one turn at most.
+// All calls come from the loop's thread. A busy loop skips the turns that it misses. So any other
+// message waits at most for the few throttled clients of one turn.
 class SlowClients {
  public:
   static constexpr absl::Duration kBetweenTurns = absl::Milliseconds(1);
 
-  // Records the answers to `client`. True if its stream must pause until NextTurn() names it.
+  // Records the answers to `client`. True if its stream must pause until NextTurn() returns it.
   bool MustWait(ConnectionId client, const std::vector<ClientReply>& answers) {
     if (answers.empty()) return false;
     if (std::any_of(answers.begin(), answers.end(),
@@ -38,7 +38,7 @@ class SlowClients {
   void Forget(ConnectionId client) { refused_.erase(client); }
 
   bool AnyWaits() const { return !waiting_.empty(); }
-  // The clients to read now. Some may be gone.
+  // The clients to read now. Some may have disconnected.
   std::vector<ConnectionId> NextTurn() {
     std::vector<ConnectionId> turn;
     const std::size_t most = 1 + std::max(refused_.size(), waiting_.size()) / kTurnsForAll;

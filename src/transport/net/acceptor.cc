@@ -31,18 +31,20 @@ namespace {
 constexpr int kBacklog = 1024;
 constexpr unsigned kDeadAfterMs = 10'000;
 constexpr std::uint64_t kHurryBytes = 256 << 10;
-// Limits peeks, as each parses all bytes again. The longest ClientHello needs fewer TCP segments.
+// Limits peeks, because each peek parses all bytes again. Even the longest ClientHello arrives in
+// fewer TCP segments.
 constexpr int kLooksMax = 64;
 // How many times Limits::handshake_timeout a TLS handshake may take while it makes progress.
 constexpr int kHandshakeStepsMax = 4;
 
 // An eighth of all connections and descriptors is reserved for members and clients with a session.
 constexpr std::size_t kReserveShare = 8;
-// The smallest reserve of open files, and the part of it for files that this process opens itself.
+// The smallest reserve of file descriptors, and the part of it that is kept for the process's own
+// files.
 constexpr rlim_t kLeastReserve = 48;
 constexpr rlim_t kLeastOwn = 16;
-// How long a client that was refused may keep its connection in the reserve. It only has to read
-// the reason.
+// How long a refused client may keep its connection in the reserve. The client only has to read the
+// reason.
 constexpr absl::Duration kRefusedPatience = absl::Milliseconds(100);
 
 absl::Status CannotListen(const std::string& address, int error) {
@@ -163,7 +165,7 @@ void Acceptor::Stop() {
   if (!thread_.joinable()) return;
   const std::uint64_t one = 1;
   if (write(wake_, &one, sizeof(one)) < 0)
-    return;  // cannot fail, because nobody else uses the counter
+    return;  // cannot happen: only Stop increments the eventfd
   thread_.join();
   // Closed, so that clients do not connect to a listener that has stopped.
   CloseCloseOnFork(std::exchange(listening_, -1));
@@ -177,8 +179,8 @@ std::shared_ptr<Connection> Acceptor::Find(absl::string_view name) {
     const auto found = connections_.find(*socket);
     return found == connections_.end() ? nullptr : found->second;
   }
-  // Connections to two addresses of this host may have the same remote address. The wanted one has
-  // just opened its first stream.
+  // Connections to two addresses of this host may have the same remote address. The right
+  // connection has just opened its first stream, so it has no hello yet.
   std::shared_ptr<Connection> found;
   for (const auto& [fd, connection] : connections_) {
     if (remote.empty() || connection->remote_ != remote) continue;
@@ -254,8 +256,8 @@ void Acceptor::Accepted(int fd) {
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kDeadAfterMs, sizeof(kDeadAfterMs));
   auto connection = std::make_shared<Connection>();
   Room room = RoomFor(fd);
-  // Evicts up to two, so that the count falls. The limit is needed because gRPC frees their
-  // descriptors only later.
+  // Evicts up to two connections, so that the count falls. The limit is needed because gRPC frees
+  // their descriptors only later.
   for (int ended = 0; ended < 2 && room != Room::kForAll && EndAStranger(); ++ended) {
     room = RoomFor(fd);
   }
@@ -330,14 +332,15 @@ void Acceptor::BeginHandshakes() {
     if (!fd.has_value()) return;
     Connection& connection = *connections_.at(*fd);
     connection.queued_ = false;
-    connection.useless_since_ = ReadMonotonicClocks();  // the wait was not its fault
+    connection.useless_since_ = ReadMonotonicClocks();  // the time in the queue is not held against it
     on_accepted_(*fd, /*tls=*/true);
   }
 }
 
 // The time between two scans of the connections. It bounds how much data can arrive unchecked,
-// because only one thread receives. It is shorter while a connection has much unfinished data. It
-// is longer with many connections, or if all belong to peers, so an idle cluster rarely wakes.
+// because only one thread receives. The interval is shorter while a connection has much unfinished
+// data. It is longer with many connections, and also if all belong to peers, so that an idle
+// cluster rarely wakes.
 absl::Duration Acceptor::Interval() const {
   if (hurry_) return absl::Milliseconds(5);
   return std::max(absl::Milliseconds(peers_only_ ? 50 : 20),
@@ -403,9 +406,9 @@ void Acceptor::EndLargest() {
   End(largest->second);
 }
 
-// Evicts a connection without a valid hello, so that such connections cannot keep others out.
-// Prefers the oldest one whose protocol is still unknown, and otherwise takes the oldest. Returns
-// false if there is none.
+// Evicts a connection without a valid hello, so that such connections cannot lock out members and
+// clients. Prefers the oldest connection whose protocol is still unknown, and otherwise evicts the
+// oldest. Returns false if all connections have sent a hello.
 bool Acceptor::EndAStranger() {
   const auto strange = [](const auto& connection) { return connection->Strange(); };
   const auto silent = [](const auto& connection) {

@@ -1,9 +1,9 @@
-// The listening socket, and a guard for accepted connections.
+// Owns the listening socket, and enforces limits on accepted connections.
 //
-// gRPC checks a message's size only when it has the whole message. It never closes a connection
-// that sends nothing, or a frame without an end. So this class accepts the connections, passes them
-// to gRPC, and keeps a duplicate of each socket. With the duplicate it can ask the kernel how much
-// has arrived, and close the connection.
+// gRPC checks a message's size only when it has the whole message. gRPC also never closes a
+// connection that sends nothing, or that sends an endless frame. So this class accepts the
+// connections, passes them to gRPC, and keeps a duplicate of each socket. The duplicate lets it ask
+// the kernel how much has arrived, and close the connection.
 #ifndef TENURE_TRANSPORT_NET_ACCEPTOR_H_
 #define TENURE_TRANSPORT_NET_ACCEPTOR_H_
 
@@ -39,11 +39,11 @@ class Connection {
   }
   // Marks the connection as another member's, after its hello.
   void NotePeer() { peer_.store(true, std::memory_order_relaxed); }
-  // All that the kernel has received, as of the acceptor's last look.
+  // The bytes that the kernel has received, as of the acceptor's last scan.
   std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
   // True if the other side speaks TLS.
   bool tls() const { return tls_.load(std::memory_order_relaxed); }
-  // "ADDRESS PORT" of its other end.
+  // The remote end as "ADDRESS PORT".
   const std::string& remote() const { return remote_; }
   // True if the connection uses the capacity reserved for members and clients with a session.
   bool from_reserve() const { return from_reserve_; }
@@ -56,23 +56,23 @@ class Connection {
   std::atomic<int> streams_{0};
   std::atomic<bool> peer_{false};
   std::atomic<bool> tls_{false};
-  std::string remote_;  // its other end, as peer_name.h writes it
+  std::string remote_;  // from RemoteOf() in peer_name.h
   bool from_reserve_ = false;
 
   // ---- Used by the acceptor's thread only
 
-  // True for a "stranger": an open connection without a stream that has sent a valid hello.
+  // True for a "stranger": an open connection that has no stream with a valid hello.
   bool Strange() const { return watched_ >= 0 && streams_.load(std::memory_order_relaxed) == 0; }
 
-  int socket_ = -1;        // owned by the acceptor while `silent_` or `queued_`, then by gRPC
-  bool silent_ = false;    // TLS is expected, and its first bytes have not all arrived
-  bool queued_ = false;    // its handshake waits for its turn
+  int socket_ = -1;  // gRPC owns it, unless `undetected_` or `queued_`
+  bool silent_ = false;  // TLS is expected, and the protocol is not known yet
+  bool queued_ = false;  // the connection is in the HandshakeQueue
   int looks_ = 0;          // how often the first bytes were peeked at
-  int watched_ = -1;       // the duplicate; -1 once the connection is over
+  int watched_ = -1;  // a duplicate of `socket_`; -1 once the connection is over
   Instant useless_since_;  // since when no stream with a valid hello is open
   bool was_useful_ = false;
   Instant moved_at_;               // when its TLS handshake last made progress
-  std::uint64_t bytes_moved_ = 0;  // received and acknowledged by then
+  std::uint64_t bytes_moved_ = 0;  // bytes received or acknowledged by then
   std::uint64_t frames_seen_ = 0;
   std::uint64_t bytes_seen_ = 0;  // total bytes received when frames_seen_ last changed
   std::uint64_t unfinished_ = 0;  // bytes received since then
@@ -83,12 +83,12 @@ class Acceptor {
   struct Limits {
     std::size_t connections = 4096;
     // A connection is closed if none of its streams has sent a valid hello within this time. A TLS
-    // handshake has this time for each step, and four times as much in all.
+    // handshake has this time for each step, and four times as much in total.
     absl::Duration handshake_timeout = absl::Seconds(5);
-    // The most bytes that are not part of a whole frame yet, on one connection and on all together.
+    // Limits for bytes that are not part of a complete frame yet: per connection, and in total.
     std::uint64_t unfinished_bytes = 10 << 20;
     std::uint64_t all_unfinished_bytes = 64 << 20;
-    // Sockets are handed on once their first bytes tell whether they speak TLS.
+    // If true, OnAccepted gets a socket only after its first bytes show whether it uses TLS.
     bool expects_tls = false;
   };
   // Takes ownership of each new socket. Runs on the acceptor's thread.
@@ -105,7 +105,7 @@ class Acceptor {
 
   // True if the bound address is a loopback address.
   bool loopback() const;
-  // With the port that the system chose.
+  // The address with the port that the system chose.
   const std::string& bound_address() const { return bound_address_; }
 
   // The connection that gRPC calls `name` (peer_name.h). Null if it is closed.
@@ -116,7 +116,7 @@ class Acceptor {
 
   // Starts to accept. kResourceExhausted: the process may start no more threads.
   absl::Status Start();
-  // Accepts no more connections, closes all, and ends the thread. May be called twice.
+  // Stops accepting, closes all connections, and ends the thread. May be called twice.
   void Stop();
 
  private:
@@ -157,7 +157,7 @@ class Acceptor {
   std::mutex mutex_;
   std::unordered_map<int, std::shared_ptr<Connection>> connections_;  // by gRPC's socket
   bool hurry_ = false;       // a connection has much unfinished data
-  bool peers_only_ = false;  // all connections are peers'
+  bool peers_only_ = false;  // all connections belong to peers
   std::thread::id runner_;   // the thread in Run()
   std::thread thread_;
 };

@@ -12,21 +12,22 @@ enum class Speaks {
   kUnknownYet,
   kPlainText,
   kTls13,
-  // TLS 1.3 without a key for P-256, the only group of gRPC's servers (kSslEcCurveNames in
-  // ssl_transport_security.cc). The server will ask for a second hello (RFC 8446, 4.1.4).
+  // TLS 1.3 without a key share for P-256, the only group that gRPC's servers support
+  // (kSslEcCurveNames in ssl_transport_security.cc). The server will ask for a second hello (RFC
+  // 8446, 4.1.4).
   kTls13TwoHellos,
   kOlderTls,
   kNoTls,
 };
 
-// A ClientHello that has not ended after so many bytes is kNoTls.
+// A ClientHello that is still incomplete after this many bytes is kInvalidTls.
 inline constexpr std::size_t kFirstBytesMax = 20 << 10;
 // The record that tells a client of kOlderTls why it is refused: the fatal alert protocol_version
 // (RFC 8446, 6).
 inline constexpr absl::string_view kVersionAlert("\x15\x03\x03\x00\x02\x02\x46", 7);
 
-// gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that. But it chooses the newest
-// version that a client offers. So a member passes on only the connections that offer TLS 1.3.
+// gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that. But gRPC chooses the newest
+// version that a client offers. So a member gives gRPC only the TLS connections that offer TLS 1.3.
 // Thread-safe.
 Speaks WhatItSpeaks(absl::string_view first_bytes);
 

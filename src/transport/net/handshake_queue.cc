@@ -12,10 +12,10 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A request for another hello has about 100 bytes. The answer with a certificate has far more.
+// A HelloRetryRequest has about 100 bytes. The answer with a certificate has far more.
 constexpr std::uint64_t kSignedAnswerBytesMin = 256;
 
-// The kernel's include/net/tcp_states.h.
+// From the kernel's include/net/tcp_states.h.
 constexpr int kTcpEstablished = 1;
 constexpr int kTcpCloseWait = 8;
 
@@ -55,7 +55,7 @@ std::optional<int> HandshakeQueue::Next() {
     return line != lines_.end() && (!line->first.first || unsigned_.size() < kUnsignedMax);
   };
   auto line = lines_.upper_bound(served_);
-  if (!may(line)) line = lines_.begin();  // those with two hellos sort last
+  if (!may(line)) line = lines_.begin();  // queues with two hellos sort last
   if (!may(line)) return std::nullopt;
   served_ = line->first;
   auto& [waiting, newest_next] = line->second;

@@ -19,7 +19,7 @@ namespace tenure::grpc_transport {
 // The socket in `name`, if there is one.
 std::optional<int> SocketIn(absl::string_view name);
 
-// The remote address in `name` as "ADDRESS PORT", without an interface. Empty if there is none.
+// The remote address in `name` as "ADDRESS PORT", without an interface. Empty if `name` has none.
 std::string RemoteIn(absl::string_view name);
 
 // The socket's remote address as "ADDRESS PORT". Empty if the socket is not connected any more.

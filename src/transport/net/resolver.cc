@@ -24,11 +24,11 @@ namespace {
 // How long results are cached. A caller that timed out on a slow lookup gets the result on retry.
 constexpr absl::Duration kFoundServes = absl::Seconds(10);
 constexpr absl::Duration kErrorServes = absl::Seconds(1);
-// A lookup that hangs must not block its name for good. After this time another one starts beside
-// it, and the first answer counts. The time doubles for each lookup that is under way.
+// A lookup that hangs must not block its name forever. After this time another lookup starts in
+// parallel, and the first answer is used. The time doubles for each lookup that is under way.
 constexpr absl::Duration kLookupPatience = absl::Seconds(10);
 
-// False for what gRPC accepts as it is: IP addresses, and its own forms ("unix:...", "dns:///...").
+// True for a host name. False for IP addresses and gRPC's own forms ("unix:...", "dns:///...").
 bool IsName(const std::string& address) {
   const std::size_t colon = address.rfind(':');
   if (colon == std::string::npos || absl::StartsWith(address, "unix") ||
@@ -111,7 +111,7 @@ std::string ListenAddress(const std::string& address, const std::string& host_na
 
 struct Resolver::Anchor {
   std::mutex mutex;
-  Resolver* resolver = nullptr;  // null: it is destroyed, and its loop may be too
+  Resolver* resolver = nullptr;  // null: the resolver is destroyed, and its loop may be too
 };
 
 Resolver::Resolver(Loop* loop, Lookup lookup)
@@ -141,7 +141,7 @@ void Resolver::Resolve(const std::string& address, Done done) {
   name.waiting.push_back(std::move(done));
 }
 
-// getaddrinfo cannot be cancelled, so nobody waits for its thread.
+// getaddrinfo cannot be cancelled, so its thread is detached.
 absl::Status Resolver::StartLookup(const std::string& address) {
   return StartDetachedThread([anchor = anchor_, lookup = lookup_, address] {
     Addresses found = lookup(address);
@@ -170,7 +170,7 @@ void Resolver::Skip(const std::string& address) {
   if (at == names_.end() || !at->second.found.ok() || at->second.found->empty()) return;
   Name& name = at->second;
   std::rotate(name.found->begin(), name.found->begin() + 1, name.found->end());
-  // When all addresses were tried, ask again, because they may have changed.
+  // When all addresses were tried, expire the cache entry, because they may have changed.
   if (++name.skipped >= name.found->size()) name.until = loop_->Now();
 }
 

@@ -24,8 +24,8 @@ std::string HostOf(const std::string& address);
 // True for a loopback IP address and for `localhost`.
 bool IsLoopback(const std::string& address);
 
-// For "alpha:7400", for example, "10.0.0.1:7400" and "[fd00::1]:7400". At least one address, in the
-// order in which to try them.
+// The IP addresses of a name, in the order in which to try them. Never empty. For example,
+// "10.0.0.1:7400" and "[fd00::1]:7400" for "alpha:7400".
 using Addresses = absl::StatusOr<std::vector<std::string>>;
 
 // Resolves `address` with getaddrinfo, which blocks.
@@ -49,9 +49,9 @@ class Resolver {
   Resolver(const Resolver&) = delete;
   Resolver& operator=(const Resolver&) = delete;
 
-  // Calls `done` at once if the answer is known. That is so for IP addresses and for recent
-  // answers. Otherwise calls it later on the loop, unless the loop stops first. If the system
-  // refuses a thread, the answer is the name's last addresses, or else kUnavailable.
+  // Calls `done` at once for an IP address or a cached answer. Otherwise calls `done` later on the
+  // loop, unless the loop stops first. If no thread can start, the answer is the name's last known
+  // addresses, or else kUnavailable.
   void Resolve(const std::string& address, Done done);
   // Moves the first cached IP address of this name to the end, after a failure to connect.
   void Skip(const std::string& address);
@@ -61,7 +61,7 @@ class Resolver {
  private:
   struct Name {
     int lookups = 0;   // under way
-    Instant retry_at;  // from then on, Resolve starts another lookup beside these
+    Instant retry_at;  // from then on, Resolve starts another lookup in parallel
     std::vector<Done> waiting;
     Addresses found = std::vector<std::string>();
     Instant until;            // when `found` expires

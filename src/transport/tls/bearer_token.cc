@@ -14,7 +14,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A longer file is taken to be the wrong file.
+// A longer file is assumed to be the wrong file.
 constexpr std::size_t kMaxBytes = 4096;
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Bearer tokens, by which clients without a certificate prove who they are.
+// Bearer tokens, which authenticate clients without a certificate.
 #ifndef TENURE_TRANSPORT_TLS_BEARER_TOKEN_H_
 #define TENURE_TRANSPORT_TLS_BEARER_TOKEN_H_
 
@@ -11,7 +11,7 @@ namespace tenure::grpc_transport {
 
 // Reads the token for `address` from `file`, without trailing white space. Empty if no file is
 // named. kInvalidArgument: the file holds no token, or the token would leave this machine without
-// TLS. No error contains the token.
+// TLS. Error messages never contain the token.
 absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std::string& file,
                                            bool tls);
 

@@ -12,7 +12,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-constexpr int kSecurityBits = 112;  // of kSecurityLevel
+constexpr int kSecurityBits = 112;  // what kSecurityLevel requires
 
 void FreeNames(GENERAL_NAMES* names) { GENERAL_NAMES_free(names); }
 
@@ -32,7 +32,7 @@ std::vector<std::string> AlternativeNames(X509* certificate, int type) {
   return found;
 }
 
-// In UTF-8; empty if it has none. The last one is the most specific: CN=Users/CN=alice.
+// The last common name in UTF-8, or empty. The last is the most specific: CN=Users/CN=alice.
 std::string CommonName(X509* certificate) {
   X509_NAME* const subject = X509_get_subject_name(certificate);
   int last = -1;
@@ -96,7 +96,7 @@ std::string OutOfDate(const Chain& chain, absl::Time now) {
   return "";
 }
 
-// Tools that renew by themselves do so earlier: at half or two thirds of the lifetime.
+// Tools for automatic renewal act before this warning: at half or two thirds of the lifetime.
 std::string SoonOutOfDate(const Chain& chain, absl::Time now) {
   for (const auto& certificate : chain) {
     const ASN1_TIME* const end = X509_get0_notAfter(certificate.get());
@@ -116,7 +116,7 @@ std::string TooWeak(const Chain& chain) {
       return absl::StrCat(Describe(certificate), " is too weak: its key has ",
                           EVP_PKEY_get_bits(key), " bits; use P-256, or RSA with 2048 or more");
     }
-    // Nobody relies on the signature of a root.
+    // A root's signature is never verified, so it may be weak.
     if ((X509_get_extension_flags(certificate) & EXFLAG_SS) != 0) continue;
     int digest = NID_undef;
     int bits = 0;

@@ -1,4 +1,4 @@
-// What an X.509 certificate says. All functions are thread-safe.
+// Reads names, dates and strength from X.509 certificates. All functions are thread-safe.
 #ifndef TENURE_TRANSPORT_TLS_CERTIFICATE_H_
 #define TENURE_TRANSPORT_TLS_CERTIFICATE_H_
 
@@ -36,12 +36,13 @@ absl::Time TimeOf(const ASN1_TIME* time);
 // "2030-01-31 12:00:00 UTC".
 std::string DateOf(const ASN1_TIME* time);
 
-// These describe a fault of a certificate in `chain`, and are empty if there is none.
-// It has expired at `now`, or is not valid yet.
+// These three describe a fault of a certificate in `chain`, and return "" if there is none.
+//
+// A certificate has expired at `now`, or is not valid yet.
 std::string OutOfDate(const Chain& chain, absl::Time now);
-// Less than a fifth of its lifetime is left at `now`, and less than 30 days.
+// At `now`, a certificate has less than a fifth of its lifetime left, and less than 30 days.
 std::string SoonOutOfDate(const Chain& chain, absl::Time now);
-// Its key or its signature is below OpenSSL's security level kSecurityLevel.
+// A certificate's key or signature is below OpenSSL's security level kSecurityLevel.
 std::string TooWeak(const Chain& chain);
 
 // 112 bits: no MD5, no SHA-1, and RSA from 2048 bits on (SSL_CTX_set_security_level(3)).

@@ -23,7 +23,7 @@ struct PemBlock {
 };
 
 // The blocks whose label ends with `label`. OpenSSL's own search stops at a damaged block, and
-// misses a block behind a missing line end.
+// misses a block that follows another without a line end.
 std::vector<PemBlock> BlocksIn(absl::string_view bytes, absl::string_view label) {
   const std::string all = WithoutByteOrderMarks(bytes);
   const absl::string_view text = all;
@@ -37,7 +37,7 @@ std::vector<PemBlock> BlocksIn(absl::string_view bytes, absl::string_view label)
     at = text.find(kPemBegin, done + 1);
     const absl::string_view block = text.substr(done, at - done);
     const absl::string_view head = block.substr(0, block.find("-----", kPemBegin.size()));
-    // Other text before a block makes it a comment.
+    // Other text before BEGIN on the same line comments the block out.
     const bool begins = lead.empty() || absl::EndsWith(lead, "-----");
     if (begins && absl::EndsWith(head, label)) blocks.push_back({absl::StrCat(block, "\n"), line});
   }
@@ -49,7 +49,7 @@ Owned<BIO, BIO_free_all> ReaderOf(absl::string_view bytes) {
       BIO_new_mem_buf(bytes.empty() ? "" : bytes.data(), static_cast<int>(bytes.size())));
 }
 
-// Without this, OpenSSL would ask at the terminal.
+// Without this callback, OpenSSL would prompt for a password at the terminal.
 int NoPassword(char* /*password*/, int /*size*/, int /*writing*/, void* /*argument*/) { return -1; }
 
 absl::Status NothingIn(absl::string_view bytes, absl::string_view what) {

@@ -1,5 +1,5 @@
-// Certificates, keys and revocation lists from the bytes of a file, as people have them: PEM in
-// ASCII, UTF-8 or UTF-16, or one object in DER. All functions are thread-safe.
+// Decodes certificates, keys and revocation lists from the bytes of a file. The formats are PEM in
+// ASCII, UTF-8 or UTF-16, and DER. All functions are thread-safe.
 //
 // Errors are kInvalidArgument. Their messages continue a sentence that begins with the file's name.
 #ifndef TENURE_TRANSPORT_TLS_PEM_H_
@@ -22,7 +22,7 @@ namespace tenure::grpc_transport {
 template <typename T>
 struct Decoded {
   std::vector<std::shared_ptr<T>> intact;
-  absl::Status fault;  // nothing was found, or names the line of the first damaged block
+  absl::Status fault;  // says that nothing was found, or where the first damaged block is
 };
 
 Decoded<X509> CertificatesIn(absl::string_view bytes);
@@ -32,8 +32,8 @@ absl::StatusOr<std::shared_ptr<EVP_PKEY>> KeyIn(absl::string_view bytes);
 // The key, if there is one, and then the certificates.
 std::string ToPem(const Chain& chain, EVP_PKEY* key = nullptr);
 
-// Removes byte-order marks. Of UTF-16 with such a mark, keeps the low byte of each unit, which is
-// right for ASCII.
+// Removes byte-order marks. For UTF-16 with such a mark, keeps only the low byte of each unit,
+// which is correct for ASCII.
 std::string WithoutByteOrderMarks(absl::string_view bytes);
 
 }  // namespace tenure::grpc_transport

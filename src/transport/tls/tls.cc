@@ -17,7 +17,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// How often gRPC looks whether the files have changed.
+// How often gRPC checks whether the files have changed.
 constexpr unsigned kRefreshSeconds = 1;
 
 // The other side's certificate and chain, in PEM.
@@ -49,8 +49,8 @@ absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
 
 absl::Status Tls::BeginAs(const std::string& member) {
   const Chain own = checked_.content()->own.chain;
-  // Certificates often list n1, n1.tenure and n1.tenure.prod.svc. Only the last tells clusters
-  // apart.
+  // Certificates often list n1, n1.tenure and n1.tenure.prod.svc. Only the longest name tells
+  // clusters apart.
   std::string full = member;
   bool found = false;
   for (const std::string& name :
@@ -89,7 +89,7 @@ std::string Tls::Warning() const {
 }
 
 std::shared_ptr<::grpc::ServerCredentials> Tls::ForServer() const {
-  // No channel may share this provider. When one starts to watch the authorities, gRPC stops
+  // No channel may share this provider. When a channel starts to watch the authorities, gRPC stops
   // passing on new certificates (WatchTlsCertificates in grpc_tls_certificate_distributor.cc).
   const std::string copy = checked_.PathOfOwn();
   ::grpc::experimental::TlsServerCredentialsOptions options(

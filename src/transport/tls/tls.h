@@ -4,9 +4,10 @@
 // revoked.
 // - A client needs a valid certificate, or else a bearer token that the member knows.
 // - Member n1 needs a valid certificate for n1.DOMAIN, or n1, without a wildcard. Each member takes
-//   DOMAIN from its own certificate, so each cluster can have its own.
+//   DOMAIN from its own certificate, so each cluster can have its own domain.
 // - A client accepts a member whose certificate is valid for the host that the client called.
-// This class checks certificates in place of gRPC, so that both sides learn why one is refused.
+// This class checks certificates instead of gRPC, so that both sides learn the reason for a
+// refusal.
 #ifndef TENURE_TRANSPORT_TLS_TLS_H_
 #define TENURE_TRANSPORT_TLS_TLS_H_
 
@@ -34,28 +35,30 @@ class Tls : public std::enable_shared_from_this<Tls> {
   static absl::StatusOr<std::shared_ptr<Tls>> Load(const TlsFiles& files);
 
   // Reads the files again, and may block. A member has to call this regularly (tls_watch.h). A
-  // client's connections do it themselves.
+  // client's connections call it themselves.
   void Refresh() const { checked_.Refresh().IgnoreError(); }
   std::set<std::string> TakeReplaced() { return checked_.TakeReplaced(); }
-  // Why some content of the files is not in force.
+  // Says why a file's current content is not in use. OK if all files are in use.
   absl::Status fault() const { return checked_.content()->fault; }
 
-  // Before a member's first connection: finds DOMAIN. kInvalidArgument: the certificate is not this
-  // member's.
+  // Call before a member's first connection. Finds DOMAIN. kInvalidArgument: the certificate is not
+  // this member's.
   absl::Status BeginAs(const std::string& member);
-  // What an operator must do about a member's certificate or its revocation lists, such as "has to
-  // renew ...". Empty: nothing. Verifies signatures.
+  // What an operator must do about a member's certificate or its revocation lists, such as "needs a
+  // new certificate: ...". Empty if all is well. Slow, because it verifies signatures.
   std::string Warning() const;
 
-  // For connections to this process: each one has to pass CheckClient or CheckMember.
+  // Credentials for incoming connections. Each connection still has to pass CheckClient or
+  // CheckMember.
   std::shared_ptr<::grpc::ServerCredentials> ForServer() const;
   // Whether the other side of an incoming connection presented a certificate.
   static bool HasCertificate(const ::grpc::AuthContext& other);
-  // Authenticate an incoming connection as a client, or as member `name`. They return its chain.
+  // Authenticate an incoming connection as a client, or as member `name`. Both return the verified
+  // chain.
   absl::StatusOr<Chain> CheckClient(const ::grpc::AuthContext& other) const;
   absl::StatusOr<Chain> CheckMember(const ::grpc::AuthContext& other, absl::string_view name) const;
-  // Whether such a chain has expired, was revoked or has lost its authority since. Takes some
-  // microseconds.
+  // Fails if a verified chain has since expired, was revoked, or its authority is no longer
+  // trusted. Takes some microseconds.
   absl::Status Recheck(const Chain& chain) const;
 
  private:

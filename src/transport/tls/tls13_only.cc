@@ -18,7 +18,7 @@ bool HasRoot(SSL* ssl, const X509* marker) {
   STACK_OF(X509_OBJECT)* const roots = X509_STORE_get0_objects(store);
   const int count = sk_X509_OBJECT_num(roots);
   bool found = false;
-  for (int i = 0; count <= 2 && i < count; ++i) {  // a larger store is somebody else's
+  for (int i = 0; count <= 2 && i < count; ++i) {  // Tenure's stores have at most two roots
     const X509* const root = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(roots, i));
     found |= root != nullptr && X509_subject_name_cmp(root, marker) == 0;
   }
@@ -32,7 +32,7 @@ void OnNewSsl(void* made, void* /*data*/, CRYPTO_EX_DATA* /*all*/, int /*index*/
   if (HasRoot(ssl, static_cast<X509*>(marker))) SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
 }
 
-// A certificate whose key is thrown away, so that it certifies nothing.
+// A certificate that marks Tenure's channels. Its key is discarded, so it can certify nothing.
 struct Marker {
   Marker() {
     X509* const made = certificate.get();

@@ -8,13 +8,13 @@
 
 namespace tenure::grpc_transport {
 
-// Returns PEM that the caller must add to the channel's one root certificate. The channel must not
-// verify servers by its roots. Thread-safe.
+// Returns a marker certificate in PEM, which the caller must add to the channel's single root
+// certificate. The channel must not use its roots to verify servers. Thread-safe.
 //
 // gRPC 1.51 has no setting for the version, and gives no access to its SSL objects. But OpenSSL
-// calls a registered function for each new one (CRYPTO_get_ex_new_index(3)). That function raises
-// the version if it finds the returned certificate among the roots. So it changes no other
-// connection of the process. With a gRPC that has the setting, the result is empty.
+// calls a registered function for each new SSL object (CRYPTO_get_ex_new_index(3)). That function
+// raises the minimum version if it finds the marker among the roots. So other connections of the
+// process are unaffected. With a gRPC that has the setting, the result is empty.
 std::string DemandTls13(::grpc::experimental::TlsChannelCredentialsOptions& options);
 
 }  // namespace tenure::grpc_transport

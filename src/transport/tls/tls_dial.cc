@@ -25,7 +25,7 @@ constexpr char kSpeaksPlainText[] = "speaks plain text, not TLS";
 constexpr char kNoTls13[] = "does not offer TLS 1.3";
 
 // OpenSSL's reasons (crypto/err/openssl.txt), which gRPC repeats in its message. Members send no
-// alert about a certificate, but a proxy before them may.
+// alert about a certificate, but a proxy in front of them may.
 constexpr std::pair<const char*, const char*> kRefusals[] = {
     {"wrong version number", kSpeaksPlainText},
     {"alert protocol version", kNoTls13},
@@ -76,7 +76,8 @@ std::shared_ptr<::grpc::ChannelCredentials> TlsDial::Credentials() {
 Owned<SSL, SSL_free> TlsDial::NewSsl() {
   const Owned<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(TLS_client_method()));
   SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION);
-  // A key for the first group saves a round trip with gRPC's servers (first_bytes.h).
+  // The hello has a key share for the first group. P-256 saves a round trip with gRPC's servers
+  // (net/first_bytes.h).
   SSL_CTX_set1_groups_list(context.get(), "P-256:X25519:P-384");
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   const auto verify = [](X509_STORE_CTX* check, void* dial) {
@@ -109,7 +110,7 @@ absl::Status TlsDial::Verify(const Chain& presented) {
   verdict_ = verified.status();
   if (verified.ok()) {
     server_ = *std::move(verified);
-  } else if (!content->fault.ok()) {  // a client has no log that would name the file
+  } else if (!content->fault.ok()) {  // a client has no log, so the error names the faulty file
     verdict_ = absl::PermissionDeniedError(
         absl::StrCat(verdict_.message(), "; ", content->fault.message()));
   }

@@ -1,4 +1,4 @@
-// The TLS of one connection that this process opens, with gRPC or on a socket of its own.
+// The TLS state of one outgoing connection, over gRPC or over a plain socket.
 #ifndef TENURE_TRANSPORT_TLS_TLS_DIAL_H_
 #define TENURE_TRANSPORT_TLS_TLS_DIAL_H_
 
@@ -35,7 +35,7 @@ class TlsDial : public std::enable_shared_from_this<TlsDial> {
   // one side's TLS refused the other. Otherwise OK.
   absl::Status Refusal(absl::string_view error) const;
 
-  // Call regularly while the connection is open; it looks once a second at most. kUnavailable: the
+  // Call regularly while the connection is open. Checks at most once a second. kUnavailable: the
   // server's certificate has expired or was revoked, so connect again. A client with revocation
   // lists reads its files again here.
   absl::Status Recheck(Instant now);
@@ -52,7 +52,8 @@ class TlsDial : public std::enable_shared_from_this<TlsDial> {
   Instant recheck_at_;
 };
 
-// True for a Refusal() whose cause is a server without TLS, also behind a prefix.
+// True for an error from Refusal() that means "the server has no TLS". The message may have a
+// prefix.
 bool SpeaksPlainText(const absl::Status& refusal);
 
 }  // namespace tenure::grpc_transport

@@ -18,7 +18,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A longer file is taken to be the wrong file.
+// A longer file is assumed to be the wrong file.
 constexpr std::size_t kTlsFileBytesMax = 16 << 20;
 
 absl::Status InFile(const char* option, const std::string& file, const absl::Status& fault) {
@@ -79,7 +79,7 @@ absl::Status CheckedFiles::Refresh() {
   auto next = std::make_shared<TlsContent>(*content());
   Trust& trust = next->trust;
   std::vector<std::string> faults;
-  absl::Status unusable;  // at a start
+  absl::Status unusable;  // makes the first Refresh fail
   const auto note = [&](const char* option, const absl::Status& fault) {
     if (!fault.ok()) faults.emplace_back(fault.message());
     if (!taken_.contains(option)) unusable.Update(fault);
@@ -100,7 +100,7 @@ absl::Status CheckedFiles::Refresh() {
     note("tls_crl", fault);
     unusable.Update(fault);  // a damaged list would let revoked certificates in
   }
-  note("tls_cert", LoadOwn(refreshing, next.get()));  // last, because it is judged by the others
+  note("tls_cert", LoadOwn(refreshing, next.get()));  // last, because its check uses the others
   if (first_ && !unusable.ok()) return unusable;
   next->fault =
       faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
@@ -121,7 +121,8 @@ absl::Status CheckedFiles::Load(const MutexLock& refreshing, const char* option,
   if (seen.bytes == *bytes) return seen.fault;
   const auto decoded = decode(*bytes);
   seen = {*std::move(bytes), InFile(option, file, decoded.fault)};
-  // A damaged file may be half written, so earlier content is better. At a start there is none.
+  // A damaged file may be half written, so the earlier content is kept. The first read has no
+  // earlier content, and uses the intact blocks.
   if (seen.fault.ok() || (first_ && !decoded.intact.empty())) {
     take(decoded.intact);
     taken_.insert(option);
@@ -147,7 +148,8 @@ absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next
     if (pair.ok()) offered_ = *std::move(pair);
   }
   if (!offered_.has_value()) return seen.fault;
-  // Judged again each time: its day or its authority may come.
+  // Checked on each refresh: the certificate's start date may arrive, or its authority may be
+  // added.
   if (const absl::Status good = CheckRenewal(*next, offered_->chain); !good.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_cert: in '", files_.cert, "' ", good.message()));
@@ -171,7 +173,7 @@ absl::StatusOr<KeyPair> CheckedFiles::Pair(Chain chain, const std::string& key_b
     return absl::InvalidArgumentError(
         absl::StrCat("tls_key: '", files_.key, "' is not the key of '", files_.cert, "'"));
   }
-  // TLS sends the own certificate first (RFC 8446, 4.4.2). Some tools write the root first.
+  // TLS sends the leaf certificate first (RFC 8446, 4.4.2). Some tools write the root first.
   std::reverse(chain.begin(), own + 1);
   if (const std::string weak = TooWeak(chain); !weak.empty()) {
     return absl::InvalidArgumentError(absl::StrCat("tls_cert: in '", files_.cert, "' ", weak));
@@ -180,12 +182,12 @@ absl::StatusOr<KeyPair> CheckedFiles::Pair(Chain chain, const std::string& key_b
   return KeyPair{std::move(chain), *std::move(key), std::move(pem)};
 }
 
-// Refuses a new certificate only for a test that the one in force passes. So the process never
-// clings to one that nobody accepts.
+// Refuses a new certificate only for a check that the current certificate passes. So the process
+// can always replace a certificate that its peers reject.
 absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const Chain& renewed) const {
   const Chain& earlier = content.own.chain;
   if (earlier.empty()) return absl::OkStatus();
-  // Without the issuers, because a file may hold an expired one that no verifier needs.
+  // Checks only the leaf, because a file may hold an expired issuer that no verifier needs.
   absl::Status current = content.trust.Recheck({renewed.front()});
   if (!current.ok() && content.trust.Recheck({earlier.front()}).ok()) return current;
   const absl::Status accepted = VerifyOwn(content.trust, renewed).status();
@@ -208,7 +210,8 @@ std::string CheckedFiles::PathOfOwn() {
   return access(path.c_str(), R_OK) == 0 ? path : "";
 }
 
-// dup3 replaces the file behind a descriptor in one step (dup(2)), so no reader sees a part.
+// dup3 replaces the file behind a descriptor atomically (dup(2)), so readers always see a whole
+// file.
 bool CheckedFiles::WriteCopy(const MutexLock& refreshing, const std::string& pem) {
   RequireHeld(refreshing, refresh_mutex_);
   const int file = memfd_create("tenure-tls", MFD_CLOEXEC);

@@ -26,7 +26,7 @@
 
 namespace tenure::grpc_transport {
 
-// Files that are read again while the process runs. pem.h has their formats.
+// Paths of files that are read again while the process runs. pem.h lists their formats.
 struct TlsFiles {
   std::string cert;  // this process's certificate, and any intermediates
   std::string key;   // the private key of this process's certificate
@@ -34,39 +34,39 @@ struct TlsFiles {
   bool required = false;
   bool by_token = false;       // the process has a bearer token, so it needs no certificate
   std::string crl = {};        // revocation lists; optional
-  std::string member_ca = {};  // the authorities for members, in place of `ca`; optional
+  std::string member_ca = {};  // the authorities for members, instead of `ca`; optional
 };
 
-// A process's own certificate with its key. Empty if it has a bearer token instead.
+// A process's own certificate with its key. Empty if the process has a bearer token instead.
 struct KeyPair {
   Chain chain;
   std::shared_ptr<EVP_PKEY> key;
-  std::string pem;  // both
+  std::string pem;  // the key and the chain
 };
 
-// What the files held at one time.
+// A snapshot of the files' usable content.
 struct TlsContent {
   Trust trust;
   std::string first_authority;  // in PEM
   KeyPair own;
-  // Why some content of the files is not in force.
+  // Says why a file's current content is not in use. OK if all files are in use.
   absl::Status fault;
 };
 
-// Thread-safe. Only Refresh reads files, and only PathOfOwn waits for it.
+// Thread-safe. Only Refresh reads files, and only PathOfOwn can block on a running Refresh.
 class CheckedFiles {
  public:
   explicit CheckedFiles(TlsFiles files) : files_(std::move(files)) {}
   ~CheckedFiles();
 
-  // Reads all files. One that cannot be used keeps its earlier content, and TlsContent::fault names
-  // it. kInvalidArgument if there is no earlier content. Must succeed once before any other call.
+  // Reads all files. An unusable file keeps its earlier content, and TlsContent::fault names the
+  // file. kInvalidArgument if there is no earlier content. Must succeed once before any other call.
   absl::Status Refresh();
   std::shared_ptr<const TlsContent> content() const;
-  // The options whose files were replaced by usable ones since the last call.
+  // The options (such as "tls_ca") whose files have new, usable content since the last call.
   std::set<std::string> TakeReplaced();
 
-  // From now on, a new certificate of this process must be that of `member`, "n1.DOMAIN".
+  // From now on, a new certificate of this process must be valid for `member`, such as "n1.DOMAIN".
   void RenewAs(std::string member);
   // Whether other members with this `trust` accept `own`. Returns the verified chain.
   absl::StatusOr<Chain> VerifyOwn(const Trust& trust, const Chain& own) const;
@@ -76,13 +76,13 @@ class CheckedFiles {
   std::string PathOfOwn();
 
  private:
-  // The last bytes of a file, and what came of them.
+  // The bytes that were last read from a file, and the result of decoding them.
   struct Seen {
     std::string bytes;
     absl::Status fault;
   };
 
-  // If the file has changed, passes its objects to `take`.
+  // If the file has changed, passes its decoded objects to `apply`.
   template <typename Decoder, typename Take>
   absl::Status Load(const MutexLock& refreshing, const char* option, const std::string& file,
                     Decoder decode, Take take);
@@ -93,11 +93,11 @@ class CheckedFiles {
 
   const TlsFiles files_;
 
-  std::mutex refresh_mutex_;  // held during Refresh, for these
+  std::mutex refresh_mutex_;  // held during Refresh; guards the next five fields
   bool first_ = true;
   std::map<std::string, Seen, std::less<>> seen_;  // by option
-  std::optional<KeyPair> offered_;                 // in the files, but not in force yet
-  std::set<std::string> taken_;  // the options whose new content this Refresh has taken
+  std::optional<KeyPair> offered_;  // read from the files, but not in use yet
+  std::set<std::string> taken_;  // the options whose new content this Refresh has accepted
   int copy_ = -1;
 
   mutable std::mutex mutex_;

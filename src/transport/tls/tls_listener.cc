@@ -11,9 +11,9 @@
 
 namespace tenure::grpc_transport {
 
-// After 1.51, the external acceptor may run on gRPC's event engine. It then asserts that a socket
-// is still connected (ExternalConnectionHandler in tcp_server_posix.cc). So a remote reset can
-// abort the process.
+// After gRPC 1.51, the external acceptor may run on gRPC's event engine. gRPC then asserts that a
+// socket is still connected (ExternalConnectionHandler in tcp_server_posix.cc). So a remote reset
+// can abort the process.
 absl::Status CheckExternalAcceptor(int minor, absl::string_view experiments) {
   bool safe = minor <= 51;
   for (const absl::string_view one : absl::StrSplit(experiments, ','))

@@ -1,4 +1,4 @@
-// Gives gRPC the accepted sockets that speak TLS. The way depends on gRPC's version.
+// Passes accepted TLS sockets to gRPC. The API for that depends on gRPC's version.
 #ifndef TENURE_TRANSPORT_TLS_TLS_LISTENER_H_
 #define TENURE_TRANSPORT_TLS_TLS_LISTENER_H_
 
@@ -14,7 +14,7 @@ namespace tenure::grpc_transport {
 
 class TlsListener {
  public:
-  // Before `builder` builds its server.
+  // Call before `builder` builds its server.
   TlsListener(::grpc::ServerBuilder& builder,
               std::shared_ptr<::grpc::ServerCredentials> credentials);
 
@@ -31,7 +31,8 @@ class TlsListener {
 #endif
 };
 
-// CheckGrpc() for a gRPC 1.`minor` without a passive listener, and that value of GRPC_EXPERIMENTS.
+// The implementation of CheckGrpc() for gRPC 1.`minor` without a passive listener. `experiments` is
+// the value of GRPC_EXPERIMENTS.
 absl::Status CheckExternalAcceptor(int minor, absl::string_view experiments);
 
 }  // namespace tenure::grpc_transport

@@ -1,4 +1,4 @@
-// The callback by which gRPC has the other side's certificate verified during a handshake.
+// The callback that gRPC calls during a handshake to verify the other side's certificate.
 #ifndef TENURE_TRANSPORT_TLS_TLS_VERIFIER_H_
 #define TENURE_TRANSPORT_TLS_TLS_VERIFIER_H_
 

@@ -1,6 +1,6 @@
-// Reads a member's TLS files twice a second, and reports what operators should know of them.
+// Reads a member's TLS files twice a second, and reports changes and faults to operators.
 //
-// It has a thread of its own, because a read may hang and a long revocation list takes time.
+// The watch has its own thread, because a read may hang and a long revocation list takes time.
 #ifndef TENURE_TRANSPORT_TLS_TLS_WATCH_H_
 #define TENURE_TRANSPORT_TLS_TLS_WATCH_H_
 
@@ -16,15 +16,16 @@ namespace tenure::grpc_transport {
 
 class TlsWatch {
  public:
-  // After Tls::BeginAs. kResourceExhausted: the process may start no more threads.
+  // Call after Tls::BeginAs. kResourceExhausted: the process may start no more threads.
   static absl::StatusOr<std::unique_ptr<TlsWatch>> Start(std::shared_ptr<Tls> tls);
-  // Waits a second at most for a read that hangs, and then leaves the thread to end by itself.
+  // Waits at most a second for a read that hangs, and then detaches the thread.
   ~TlsWatch();
 
-  // These two are thread-safe, and wait for no file.
-  // New lines for the log. Call it regularly: only the newest 64 are kept.
+  // These two are thread-safe, and never block on a file.
+  //
+  // New lines for the log. Call regularly, because only the newest 64 lines are kept.
   std::vector<std::string> TakeNotices();
-  // For the status. Empty: all is well.
+  // The warning for the member's status. Empty if all is well.
   std::string Warning() const;
 
  private:

@@ -69,8 +69,9 @@ absl::Status CheckUseByMember(X509* certificate) {
       Describe(certificate), " is for clients only; a member's must allow serverAuth too"));
 }
 
-// With X509_V_FLAG_PARTIAL_CHAIN a chain ends at the first certificate in the store. The name
-// constraints and revocations above it would not count. So the store gets only the topmost ones.
+// With X509_V_FLAG_PARTIAL_CHAIN a chain ends at the first certificate in the store. Name
+// constraints and revocations above that certificate would be ignored. So the store gets only the
+// topmost authorities.
 Trust::Authorities Trust::Sort(const Chain& all) {
   Authorities sorted{.anchors = {X509_STORE_new(), X509_STORE_free}, .all = all};
   for (const auto& each : all) {
@@ -151,9 +152,9 @@ absl::Status Trust::CheckAuthority(const Chain& verified) const {
       Describe(verified.front().get()), " is from an authority that is not trusted any more"));
 }
 
-// OpenSSL's X509_V_FLAG_CRL_CHECK refuses every certificate of an authority whose list is missing
-// or overdue, which would stop the cluster. A list comes from the operator, like the authorities,
-// so its signature adds nothing.
+// OpenSSL's X509_V_FLAG_CRL_CHECK is not used. It refuses every certificate of an authority whose
+// list is missing or overdue, which would stop the cluster. A list's signature is not verified,
+// because the list comes from the operator, like the authorities.
 bool Trust::IsRevoked(X509* certificate) const {
   const ASN1_OCTET_STRING* const issuer_key = X509_get0_authority_key_id(certificate);
   return std::any_of(revocations_.begin(), revocations_.end(), [&](const RevocationList& each) {

@@ -14,7 +14,7 @@
 
 namespace tenure::grpc_transport {
 
-// Requirements on a certificate, beyond a valid chain. With neither name, it is a client's.
+// Requirements on a certificate, beyond a valid chain. For a client, both names are empty.
 struct Wanted {
   std::string host = {};
   std::string member = {};  // with its domain: "n1.DOMAIN"
@@ -25,16 +25,16 @@ struct Wanted {
 class Trust {
  public:
   void SetAuthorities(const Chain& authorities);
-  // Once set, only these count for members.
+  // Once set, only these authorities can certify members.
   void SetMemberAuthorities(const Chain& authorities);
   void SetRevocationLists(const std::vector<std::shared_ptr<X509_CRL>>& lists);
 
   // Returns the chain from the first of `presented` to its authority. Verifies one signature for
   // each certificate in it.
   absl::StatusOr<Chain> Verify(const Chain& presented, const Wanted& wanted) const;
-  // Whether a chain from Verify has expired or was revoked since. Verifies no signature.
+  // Fails if a chain from Verify has since expired or was revoked. Verifies no signature.
   absl::Status Recheck(const Chain& verified) const;
-  // Whether a certificate of such a chain is still one of the authorities.
+  // Fails if a chain from Verify no longer contains a trusted authority.
   absl::Status CheckAuthority(const Chain& verified) const;
   // Describes a revocation list whose next update is overdue. Empty if there is none.
   std::string OverdueList() const;
@@ -42,12 +42,12 @@ class Trust {
  private:
   struct RevocationList {
     std::shared_ptr<X509_CRL> list;
-    std::shared_ptr<AUTHORITY_KEYID> signer;  // null if the list does not say
+    std::shared_ptr<AUTHORITY_KEYID> signer;  // null if the list has no authority key id
   };
 
   struct Authorities {
     std::shared_ptr<X509_STORE> anchors = nullptr;
-    Chain intermediates = {};  // whose issuers are known too
+    Chain intermediates = {};  // authorities whose issuers are in `all` too
     Chain all = {};
   };
 

@@ -17,24 +17,24 @@ class GrpcClient : public ::testing::TestWithParam<Carrier> {};
 INSTANTIATE_TEST_SUITE_P(, GrpcClient, ::testing::Values(Carrier::kGrpc, Carrier::kSocket),
                          [](const auto& test) { return NameOf(test.param); });
 
-TEST_P(GrpcClient, RequestsAreAnsweredAndOneTurnsRequestsShareAFrame) {
+TEST_P(GrpcClient, RequestsOfOneTurnShareAFrameAndAreAnswered) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
-  client.SendEach(10);  // before it is connected: they wait
+  client.SendEach(10);  // queued until the client is connected
   ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == 10; }));
   EXPECT_TRUE(client.connected);
   EXPECT_EQ(n1.Get(&Member::request_batches), 1u);
 
   client.SendEach(1000);
   ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == 1010; }));
-  // One frame each way, but for what a slow machine splits.
+  // One frame in each direction, but a slow machine may split them.
   EXPECT_LE(n1.Get(&Member::request_batches), 3u);
   EXPECT_LE(client.messages, 6u);
   EXPECT_THAT(client.replies, Each(Field(&ClientReply::reply, "c")));
 }
 
-TEST_P(GrpcClient, WhatATurnSaysAfterItsFirstMessageIsOneFrame) {
+TEST_P(GrpcClient, MessagesOfOneTurnAfterTheFirstShareAFrame) {
   Member n1(kN1);
   n1.answer = [&](ConnectionId connection, const std::vector<ClientRequest>&) {
     for (int i = 0; i < 100; ++i) {
@@ -47,14 +47,14 @@ TEST_P(GrpcClient, WhatATurnSaysAfterItsFirstMessageIsOneFrame) {
   Client client(n1.address(), GetParam());
   client.SendEach(1);
   ASSERT_TRUE(client.log.Await([&] { return client.events.size() == 100; }));
-  EXPECT_LE(client.messages, 2u);  // with one operation under way, the first leaves at once
+  EXPECT_LE(client.messages, 2u);  // with one operation under way, the first is sent at once
 }
 
-TEST_P(GrpcClient, AMemberIsFoundByName) {
+TEST_P(GrpcClient, ClientConnectsByHostName) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const std::string port = n1.address().substr(n1.address().rfind(':'));
-  Client client("localhost" + port, GetParam());  // perhaps at [::1] first, where nobody listens
+  Client client("localhost" + port, GetParam());  // may try [::1] first, where no member listens
   EXPECT_TRUE(client.log.Await([&] { return client.connected; }));
 }
 
@@ -68,7 +68,7 @@ TEST_P(GrpcClient, LargeMessagesArrive) {
   EXPECT_EQ(client.replies[0].reply, large);
 }
 
-TEST_P(GrpcClient, RequestsThatNoMemberWouldTakeAreRefused) {
+TEST_P(GrpcClient, OversizedAndUnknownRequestsAreRefused) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
@@ -90,7 +90,7 @@ TEST_P(GrpcClient, TooManyUnansweredRequestsAreRefused) {
   EXPECT_THAT(n1.Get(&Member::requests), SizeIs(10));
 }
 
-TEST_P(GrpcClient, TheMemberHearsWhenAClientGoes) {
+TEST_P(GrpcClient, MemberIsNotifiedWhenClientCloses) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
@@ -98,11 +98,11 @@ TEST_P(GrpcClient, TheMemberHearsWhenAClientGoes) {
   ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == 1; }));
   client.Close();
   ASSERT_TRUE(n1.log.Await([&] { return n1.closed.size() == 1; }));
-  EXPECT_THAT(client.closed, IsEmpty());  // who closes is not told
+  EXPECT_THAT(client.closed, IsEmpty());  // the side that closes gets no OnClosed
 }
 
-TEST_P(GrpcClient, TheClientHearsWhenItIsClosedAndWhy) {
-  for (const std::uint64_t replies : {1, 1000}) {  // so many leave at once, and are on their way
+TEST_P(GrpcClient, ClientGetsTheReasonWhenMemberClosesIt) {
+  for (const std::uint64_t replies : {1, 1000}) {  // 1000 replies are still being written at the close
     Member n1(kN1);
     n1.answer = [&](ConnectionId connection, const std::vector<ClientRequest>&) {
       ServerMessage message;
@@ -119,7 +119,7 @@ TEST_P(GrpcClient, TheClientHearsWhenItIsClosedAndWhy) {
   }
 }
 
-TEST_P(GrpcClient, TheClientHearsWhenTheMemberStops) {
+TEST_P(GrpcClient, ClientIsNotifiedWhenMemberStops) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
@@ -132,7 +132,7 @@ TEST_P(GrpcClient, TheClientHearsWhenTheMemberStops) {
   EXPECT_FALSE(late.connected);
 }
 
-TEST_P(GrpcClient, AClientThatDoesNotReadIsClosedAtItsLimit) {
+TEST_P(GrpcClient, ClientThatDoesNotReadIsClosedWhenItsQueueIsFull) {
   Member n1(kN1, {.client_queue_bytes = 1 << 20});
   ConnectionId connection = 0;
   n1.answer = [&](ConnectionId c, const std::vector<ClientRequest>&) { connection = c; };
@@ -157,7 +157,7 @@ TEST_P(GrpcClient, AClientThatDoesNotReadIsClosedAtItsLimit) {
   ASSERT_TRUE(client.log.Await([&] { return client.closed.size() == 1; }));
 }
 
-TEST_P(GrpcClient, LongAnswersToAClientThatReadsSlowlyArePutOff) {
+TEST_P(GrpcClient, LongRepliesToASlowClientBecomeUncertain) {
   Member n1(kN1, {.client_queue_bytes = 1 << 20});
   ConnectionId connection = 0;
   n1.answer = [&](ConnectionId c, const std::vector<ClientRequest>&) { connection = c; };
@@ -188,7 +188,7 @@ TEST_P(GrpcClient, LongAnswersToAClientThatReadsSlowlyArePutOff) {
   EXPECT_TRUE(client.closed.empty()) << "it did not take offence";
 }
 
-TEST(GrpcClientLoop, EndsWithStreamsOpenAndOpening) {
+TEST(GrpcClientLoop, StopsWhileStreamsAreOpenOrConnecting) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   { const Client never_used("240.0.0.1:1"); }
@@ -201,7 +201,7 @@ TEST(GrpcClientLoop, EndsWithStreamsOpenAndOpening) {
   } silent;
   std::unique_ptr<backends::Link> link;
   loop->RunOnLoop([&] { link = ConnectClientLink(loop.get(), n1.address(), &silent); });
-  loop->Stop();  // the link is still there
+  loop->Stop();  // the link still exists
   link.reset();
 }
 

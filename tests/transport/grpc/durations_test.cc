@@ -1,4 +1,4 @@
-// The durations of the gRPC part at their edges (docs/durations.md).
+// Extreme values for the durations in TransportOptions (docs/durations.md).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@ using Options = grpc::TransportOptions;
 
 constexpr absl::Duration kTooShort[] = {-absl::InfiniteDuration(), absl::Milliseconds(-1),
                                         absl::ZeroDuration(), absl::Nanoseconds(1)};
-// The first is 1 ms if it is cut to 32 bits.
+// The first value becomes 1 ms if it is truncated to 32 bits.
 constexpr absl::Duration kHuge[] = {absl::Milliseconds((std::int64_t{1} << 32) + 1),
                                     absl::Hours(std::int64_t{300} * 365 * 24),
                                     absl::InfiniteDuration()};
@@ -26,7 +26,7 @@ Options WithTimeouts(absl::Duration time) {
           .connect_timeout = time};
 }
 
-// n1 tries to reach n2 before n2 listens, so it needs a retry.
+// n2 restarts, so n1 has to retry until n2 listens again.
 void ExpectReachesALatePeer(const Options& options) {
   Member n1(kN1, options);
   ASSERT_TRUE(n1.Start().ok());
@@ -79,7 +79,7 @@ TEST(GrpcDurations, AMemberWithoutTimeoutsKeepsAnIdleClientAlive) {
   client.log.Change([&] { EXPECT_THAT(client.closed, ::testing::IsEmpty()); });
 }
 
-// Clients limit their `spin` by the same function.
+// Clients cap their `spin` with the same function, Pacing::PollFor.
 TEST(GrpcDurations, ALoopWithAnySpinRunsItsTimersAndStops) {
   for (const absl::Duration spin : {-absl::InfiniteDuration(), absl::InfiniteDuration()}) {
     GrpcTransport transport({.spin = spin});

@@ -1,5 +1,5 @@
-// What the tests of the gRPC transport share. Loopback only, ports chosen by the system; everything
-// is awaited, nothing is slept for.
+// Helpers for the tests of the gRPC transport. They use loopback with ports that the system
+// chooses, and wait for conditions instead of sleeping.
 #ifndef TENURE_TESTS_TRANSPORT_GRPC_FIXTURE_H_
 #define TENURE_TESTS_TRANSPORT_GRPC_FIXTURE_H_
 
@@ -27,7 +27,7 @@ namespace tenure::grpc_transport {
 inline const MemberId kN1{"n1", 11};
 inline const MemberId kN2{"n2", 22};
 
-// Values that the loop's thread writes and the test awaits.
+// Guards values that the loop's thread writes and the test awaits.
 class Log {
  public:
   void Change(const std::function<void()>& change) {
@@ -35,7 +35,7 @@ class Log {
     change();
     changed_.notify_all();
   }
-  // False after a limit that no healthy run comes near.
+  // False after a timeout that is far longer than a healthy run needs.
   [[nodiscard]] bool Await(const std::function<bool()>& condition) {
     std::unique_lock<std::mutex> lock(mutex_);
     return changed_.wait_for(lock, std::chrono::seconds(30), condition);
@@ -46,8 +46,8 @@ class Log {
   std::condition_variable changed_;
 };
 
-// A transport that records what it hears. Requests are answered with their own command, unless told
-// otherwise.
+// A transport with a sink that records all it receives. By default, the reply to a request is its
+// own command. Set `answer` to change that.
 class Member : public TransportSink {
  public:
   explicit Member(MemberId id, const grpc::TransportOptions& options = {})
@@ -75,7 +75,7 @@ class Member : public TransportSink {
     Send(to, Forward(ForwardClosed{number}));
   }
 
-  // What was recorded so far, of any kind.
+  // Returns a copy of one of the recorded fields, read under the mutex.
   template <typename Value>
   Value Get(Value Member::*recorded) {
     Value value;
@@ -83,7 +83,7 @@ class Member : public TransportSink {
     return value;
   }
 
-  // Numbers that were heard from exactly that incarnation.
+  // The numbers that SendNumber delivered from exactly that incarnation.
   std::vector<std::uint64_t> NumbersFrom(const MemberId& from) const {
     std::vector<std::uint64_t> numbers;
     for (const Envelope& envelope : heard) {
@@ -99,8 +99,8 @@ class Member : public TransportSink {
   std::vector<ConnectionId> closed;
   std::vector<std::string> notices;
   std::vector<ClientIdentity> opened;
-  std::vector<std::string> refused;  // why
-  std::string known_token;           // its digest
+  std::vector<std::string> refused;  // the reasons
+  std::string known_token;  // the digest of the only accepted token
   std::size_t request_batches = 0;
   std::function<void(ConnectionId, const std::vector<ClientRequest>&)> answer =
       [this](ConnectionId connection, const std::vector<ClientRequest>& asked) {
@@ -140,7 +140,7 @@ class Member : public TransportSink {
   std::unique_ptr<GrpcTransport> transport_;
 };
 
-// A peer that is sent to again and again, as members do, until it hears.
+// Sends `number` repeatedly, as members retransmit, until `to` has received it.
 inline void SendUntilHeard(Member& from, Member& to, const MemberId& from_id, const MemberId& to_id,
                            std::uint64_t number) {
   for (int tries = 0; tries < 3000; ++tries) {
@@ -159,7 +159,7 @@ inline void SendUntilHeard(Member& from, Member& to, const MemberId& from_id, co
   FAIL() << number << " was never heard";
 }
 
-// Keeps a loop from doing anything, until Release.
+// Blocks a loop until Release.
 class HeldLoop {
  public:
   explicit HeldLoop(Loop& loop) {
@@ -173,14 +173,14 @@ class HeldLoop {
   void Release() { release_.set_value(); }
 
  private:
-  std::promise<void> release_;  // dropped without Release, it lets go, too
+  std::promise<void> release_;  // destroying the promise also unblocks the loop
 };
 
-// What a client connects with: gRPC, or what a forked process has instead.
+// How a client connects: over gRPC, or over the plain socket that a forked process uses.
 enum class Carrier { kGrpc, kSocket };
 inline std::string NameOf(Carrier carrier) { return carrier == Carrier::kGrpc ? "Grpc" : "Socket"; }
 
-// A client that records what it hears.
+// A client that records all it receives.
 class Client : public backends::LinkSink {
  public:
   explicit Client(const std::string& address, Carrier carrier = Carrier::kGrpc,
@@ -205,7 +205,7 @@ class Client : public backends::LinkSink {
   void Send(std::vector<ClientRequest> asked) {
     OnLoop([&] { link_->Send(std::move(asked)); });
   }
-  // One request a call, all in one turn.
+  // Calls Link::Send once for each of `count` requests, all in one turn.
   void SendEach(std::uint64_t count) {
     OnLoop([&] {
       for (std::uint64_t id = 1; id <= count; ++id) link_->Send({{.id = id, .command = "c"}});

@@ -1,4 +1,4 @@
-// The Loop that is a completion queue keeps the Loop's contract.
+// GrpcLoop keeps the contract of Loop, defers work, and lets a blocking caller drive it.
 #include "transport/grpc/grpc_loop.h"
 
 #include <gmock/gmock.h>
@@ -80,7 +80,8 @@ TEST_F(GrpcLoopTest, TimersFireInOrderAndNotTooEarly) {
       if (number == 3) last.set_value();
     }));
   };
-  // From another thread, with the loop asleep: the sooner deadline wakes it.
+  // The timers are set from another thread while the loop sleeps. An earlier deadline wakes the
+  // loop.
   at(In(60), 3);
   at(In(20), 1);
   at(In(40), 2);
@@ -89,7 +90,7 @@ TEST_F(GrpcLoopTest, TimersFireInOrderAndNotTooEarly) {
   EXPECT_FALSE(early);
 }
 
-TEST_F(GrpcLoopTest, LateWorkRunsAlsoIfTheLoopWouldSleep) {
+TEST_F(GrpcLoopTest, WorkDeferredBrieflyRunsBeforeTheLoopSleeps) {
   std::promise<void> done;
   loop_->Post([&] { loop_->DeferBriefly([&] { done.set_value(); }); });
   done.get_future().wait();
@@ -109,14 +110,14 @@ TEST_F(GrpcLoopTest, WorkDeferredBrieflyDoesNotWaitForTheEndOfPolling) {
   loop_->Stop();
 }
 
-TEST_F(GrpcLoopTest, WorkDeferredForLongCutsTheSleepShort) {
+TEST_F(GrpcLoopTest, WorkDeferredForLongWakesASleepingLoop) {
   std::promise<void> done;
   loop_->Post([&] { loop_->DeferForLong([&] { done.set_value(); }); });
   done.get_future().wait();
 }
 
-// Unlike brief delays: these do not end because the loop has nothing to do.
-TEST_F(GrpcLoopTest, WorkDeferredForLongWaits) {
+// Unlike DeferBriefly, DeferForLong keeps its delay when the loop is idle.
+TEST_F(GrpcLoopTest, WorkDeferredForLongWaitsForItsWholeDelay) {
   std::promise<Instant> ran;
   Instant asked;
   loop_->Post([&] {
@@ -126,8 +127,8 @@ TEST_F(GrpcLoopTest, WorkDeferredForLongWaits) {
   EXPECT_GE(ran.get_future().get().LeaderElapsedNs(asked), GrpcLoop::kLongNs);
 }
 
-// An idle loop takes no turns, also while an operation is in flight for long: it spins for a moment
-// after a turn, then sleeps.
+// An idle loop polls for a moment after a turn, and then sleeps. That also holds while an operation
+// is in flight for a long time.
 TEST_F(GrpcLoopTest, AnIdleLoopDoesNotSpin) {
   OnLoop([&] { loop_->pacing().AddInFlight(1); });
   std::promise<void> later;
@@ -139,7 +140,7 @@ TEST_F(GrpcLoopTest, AnIdleLoopDoesNotSpin) {
 
 class GrpcLoopLoanTest : public GrpcLoopTest {
  protected:
-  // Waits for an answer as a blocking call does, by driving if the loop lets it. True if it did.
+  // Waits for an answer as a blocking call does. Returns true if this thread drove the loop.
   bool Call(absl::AnyInvocable<void()> on_loop = [] {}) {
     std::atomic<bool> ready{false};
     std::promise<void> answered;
@@ -159,14 +160,15 @@ class GrpcLoopLoanTest : public GrpcLoopTest {
     answered.get_future().wait();
     return false;
   }
-  // Calls until the loop takes the loan: it does once a single caller keeps coming.
+  // Repeats Call until this thread drives the loop, which the loop allows to a lone repeating
+  // caller.
   [[nodiscard]] bool CallUntilItDrives(absl::AnyInvocable<void()> on_loop = [] {}) {
     for (int i = 0; i < 10'000; ++i) {
       if (Call([&] { on_loop(); })) return true;
     }
     return false;
   }
-  // Makes one call that ends at once, as with a bad argument, on a lent thread.
+  // Drives the loop for one call that ends at once, as a call with a bad argument does.
   [[nodiscard]] bool DriveOnce(absl::FunctionRef<void()> begin) {
     for (int i = 0; i < 10'000; ++i) {
       Call();
@@ -176,7 +178,7 @@ class GrpcLoopLoanTest : public GrpcLoopTest {
   }
 };
 
-TEST_F(GrpcLoopLoanTest, AnOnlyCallerDrivesTheLoopItself) {
+TEST_F(GrpcLoopLoanTest, LoneCallerDrivesTheLoopItself) {
   const std::thread::id self = std::this_thread::get_id();
   std::thread::id ran_on;
   bool on_loop = false;
@@ -189,16 +191,16 @@ TEST_F(GrpcLoopLoanTest, AnOnlyCallerDrivesTheLoopItself) {
   EXPECT_FALSE(loop_->OnLoop());
 }
 
-TEST_F(GrpcLoopLoanTest, WhatOthersPostAndTimersRunDuringALoanAndAfterIt) {
+TEST_F(GrpcLoopLoanTest, PostsAndTimersRunDuringAndAfterDrive) {
   ASSERT_TRUE(CallUntilItDrives());
   std::promise<void> after, timer;
-  loop_->Post([&] { after.set_value(); });  // the own thread stands back, and is called
+  loop_->Post([&] { after.set_value(); });  // wakes the loop's paused thread
   after.get_future().wait();
   ASSERT_TRUE(CallUntilItDrives());
   const TimerHandle handle = loop_->At(In(5), [&] { timer.set_value(); });
   timer.get_future().wait();
 
-  // A caller whose answer depends on what another thread posts while it drives.
+  // The driving caller's answer depends on work that another thread posts meanwhile.
   std::atomic<bool> others{false};
   std::thread other;
   bool drove = false;
@@ -211,7 +213,7 @@ TEST_F(GrpcLoopLoanTest, WhatOthersPostAndTimersRunDuringALoanAndAfterIt) {
   other.join();
 }
 
-// The loop's own thread pauses for as long as such calls follow each other.
+// The loop's own thread stays paused while such calls follow each other.
 TEST_F(GrpcLoopLoanTest, ACallThatEndsAtOnceRunsDueTimersAndEvents) {
   std::promise<std::thread::id> timer_ran_on;
   std::promise<std::thread::id> event_ran_on;
@@ -227,7 +229,7 @@ TEST_F(GrpcLoopLoanTest, ACallThatEndsAtOnceRunsDueTimersAndEvents) {
   loop_->Stop();
 }
 
-TEST_F(GrpcLoopLoanTest, AnotherCallersChainDoesNotKeepTheLentThread) {
+TEST_F(GrpcLoopLoanTest, DriveReturnsBeforeAnotherCallersChainOfPostsEnds) {
   int links = 0;
   int links_on_this_thread = 0;
   std::promise<void> ended;
@@ -242,28 +244,28 @@ TEST_F(GrpcLoopLoanTest, AnotherCallersChainDoesNotKeepTheLentThread) {
   EXPECT_LT(links_on_this_thread, links);
 }
 
-TEST_F(GrpcLoopLoanTest, WorkThatThrowsOnALentThreadEndsTheProcess) {
+TEST_F(GrpcLoopLoanTest, ExceptionDuringDriveEndsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto throws = [] { throw std::runtime_error("thrown by work"); };
   EXPECT_DEATH((void)DriveOnce([&] { loop_->Post(throws); }), "terminate");
   EXPECT_DEATH((void)DriveOnce(throws), "terminate");
 }
 
-TEST_F(GrpcLoopTest, UseFromOutsideOrACounterBelowZeroEndsTheProcess) {
+TEST_F(GrpcLoopTest, UseOffTheLoopOrNegativeCounterEndsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(loop_->pacing().MarkActive(), "the caller is on the Loop");
   EXPECT_DEATH(OnLoop([&] { loop_->pacing().AddInFlight(-1); }), "no more requests are answered");
   EXPECT_DEATH(loop_->NoteWaiter(false), "only a thread that waits");
 }
 
-TEST_F(GrpcLoopTest, AnyThreadMayEndTheObjectsOfAStoppedLoop) {
+TEST_F(GrpcLoopTest, AnyThreadMayUseTheStateOfAStoppedLoop) {
   OnLoop([&] { loop_->pacing().AddInFlight(1); });
   loop_->Stop();
   loop_->pacing().AddInFlight(-1);
   EXPECT_FALSE(loop_->pacing().HasInFlight());
 }
 
-TEST_F(GrpcLoopLoanTest, ALoopThatStandsBackStops) {
+TEST_F(GrpcLoopLoanTest, StopWorksWhileOwnThreadIsPaused) {
   ASSERT_TRUE(CallUntilItDrives());
   loop_->Stop();
   EXPECT_FALSE(loop_->Drive([] { ADD_FAILURE(); }, [] { return true; }));
@@ -284,7 +286,7 @@ TEST_F(GrpcLoopLoanTest, ManyCallersAreAllAnswered) {
   EXPECT_EQ(answered, 4000);
 }
 
-TEST_F(GrpcLoopTest, StoppingDestroysWhatHasNotRun) {
+TEST_F(GrpcLoopTest, StopDestroysPendingTimersAndPosts) {
   auto token = std::make_shared<int>(0);
   const TimerHandle timer = loop_->At(In(3'600'000), [token] {});
   EXPECT_EQ(token.use_count(), 2);
@@ -294,7 +296,7 @@ TEST_F(GrpcLoopTest, StoppingDestroysWhatHasNotRun) {
   EXPECT_FALSE(loop_->RunOnLoop([] {}));
 }
 
-TEST_F(GrpcLoopTest, PostsRaceWithStop) {
+TEST_F(GrpcLoopTest, StopIsSafeWhileAnotherThreadPosts) {
   std::atomic<bool> stop{false};
   std::thread poster([&] {
     while (!stop) loop_->Post([] {});

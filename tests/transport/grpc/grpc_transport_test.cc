@@ -1,4 +1,4 @@
-// Members that reach each other over gRPC.
+// Messages between members over gRPC.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -26,7 +26,7 @@ TEST(GrpcTransport, EnvelopesGoBothWaysInOrder) {
   n1.SetPeers({{"n2", n2.address()}, {"n1", n1.address()}});
   n2.SetPeers({{"n1", n1.address()}});
   for (std::uint64_t i = 0; i < 50; ++i) n1.SendNumber(kN2, i);
-  n2.SendNumber({"n1", 0}, 7);  // whichever incarnation has that name
+  n2.SendNumber({"n1", 0}, 7);  // incarnation 0: any incarnation with that name
 
   ASSERT_TRUE(n2.log.Await([&] { return n2.heard.size() == 50; }));
   ASSERT_TRUE(n1.log.Await([&] { return n1.heard.size() == 1; }));
@@ -38,15 +38,15 @@ TEST(GrpcTransport, EnvelopesGoBothWaysInOrder) {
   EXPECT_EQ(n1.heard[0].to, (MemberId{"n1", 0}));
 }
 
-TEST(GrpcTransport, PostsBeforeStartRun) {
+TEST(GrpcTransport, PostedWorkRunsBeforeStart) {
   GrpcTransport transport({});
   std::promise<void> ran;
   transport.loop().Post([&] { ran.set_value(); });
   ran.get_future().wait();
 }
 
-// T11: what an earlier incarnation said is never taken for a later one's word.
-TEST(GrpcTransport, T11_APeerThatComesBackIsAnotherMember) {
+// T11: a message from an earlier incarnation is never attributed to a later incarnation.
+TEST(GrpcTransport, T11_RestartedPeerIsANewIncarnation) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const MemberId again{"n2", 23};
@@ -65,13 +65,13 @@ TEST(GrpcTransport, T11_APeerThatComesBackIsAnotherMember) {
   ASSERT_TRUE(n2.Start(address).ok());
   n2.SetPeers({{"n1", n1.address()}});
   SendUntilHeard(n2, n1, again, kN1, 4);
-  SendUntilHeard(n1, n2, kN1, again, 5);  // n1 found its way back by itself
+  SendUntilHeard(n1, n2, kN1, again, 5);  // n1 has reconnected by itself
   n1.Stop();
   EXPECT_THAT(n1.NumbersFrom(again), ::testing::Each(4u));
   EXPECT_THAT(n1.NumbersFrom(kN2), ::testing::Not(Contains(4u)));
 }
 
-TEST(GrpcTransport, NobodySpeaksForAnotherIncarnation) {
+TEST(GrpcTransport, SendDropsEnvelopeFromAnotherIncarnation) {
   Member n1(kN1);
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -87,8 +87,7 @@ TEST(GrpcTransport, NobodySpeaksForAnotherIncarnation) {
   EXPECT_THAT(n1.Get(&Member::heard), SizeIs(1));
 }
 
-// A stream that says it is one incarnation and carries messages of another is ended.
-TEST(GrpcTransport, AStreamSpeaksForTheIncarnationOfItsHello) {
+TEST(GrpcTransport, StreamIsClosedIfMessageAndHelloDifferInIncarnation) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const auto loop = NewGrpcClientLoop();
@@ -115,7 +114,7 @@ TEST(GrpcTransport, AStreamSpeaksForTheIncarnationOfItsHello) {
   EXPECT_THAT(n1.Get(&Member::heard), IsEmpty());
 }
 
-// How a hello is answered; empty if the stream is still open when n1 is stopped.
+// Sends `hello` on a new stream, and returns the error with which n1 closes the stream.
 absl::Status AnswerToHello(Member& n1, const wire::PeerHello& hello) {
   const auto loop = NewGrpcClientLoop();
   Log log;
@@ -133,7 +132,7 @@ absl::Status AnswerToHello(Member& n1, const wire::PeerHello& hello) {
   return closed;
 }
 
-TEST(GrpcTransport, AStreamForAnotherMemberIsRefusedAndToldWhy) {
+TEST(GrpcTransport, HelloWithWrongOrMissingNameIsRefusedWithReason) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const absl::Status wrong_name =
@@ -147,8 +146,8 @@ TEST(GrpcTransport, AStreamForAnotherMemberIsRefusedAndToldWhy) {
   EXPECT_EQ(nobody.code(), absl::StatusCode::kInvalidArgument);
 }
 
-// A member that lags behind must be able to answer one that its own configuration does not name.
-TEST(GrpcTransport, AnAnswerFindsItsWayToWhomIsNoPeer) {
+// A member that lags behind must be able to answer a member that its own configuration lacks.
+TEST(GrpcTransport, OnlyAnswersReachASenderThatIsNotAKnownPeer) {
   Member n1(kN1);
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -156,7 +155,7 @@ TEST(GrpcTransport, AnAnswerFindsItsWayToWhomIsNoPeer) {
   n1.SetPeers({{"n2", n2.address()}});
   SendUntilHeard(n1, n2, kN1, kN2, 1);
   n2.OnLoop([&] {
-    n2.transport().Send({.from = kN2, .to = kN1, .body = Forward(ForwardClosed{1})});  // no answer
+    n2.transport().Send({.from = kN2, .to = kN1, .body = Forward(ForwardClosed{1})});  // dropped
     n2.transport().Send({.from = kN2,
                          .to = kN1,
                          .body = raft::Message(raft::VoteResponse{.term = 3, .granted = true})});
@@ -167,7 +166,7 @@ TEST(GrpcTransport, AnAnswerFindsItsWayToWhomIsNoPeer) {
   EXPECT_TRUE(std::holds_alternative<raft::Message>(n1.Get(&Member::heard).front().body));
 }
 
-TEST(GrpcTransport, MessagesForAnAbsentPeerAreDroppedNotHoarded) {
+TEST(GrpcTransport, QueueForAbsentPeerIsBounded) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   std::string address;
@@ -192,7 +191,7 @@ TEST(GrpcTransport, MessagesForAnAbsentPeerAreDroppedNotHoarded) {
 }
 
 TEST(GrpcTransport, MessagesForAPeerThatDoesNotReadAreDropped) {
-  // Its loop is held up, so it reads nothing.
+  // n2's loop is blocked, so n2 reads nothing.
   Member n1(kN1, {.peer_queue_bytes = 1 << 20});
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -217,7 +216,7 @@ TEST(GrpcTransport, MessagesForAPeerThatDoesNotReadAreDropped) {
   EXPECT_TRUE(dropped);
 }
 
-TEST(GrpcTransport, ATakenPortIsNamed) {
+TEST(GrpcTransport, StartOnPortInUseFailsAndNamesTheAddress) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Member n2(kN2);
@@ -226,10 +225,10 @@ TEST(GrpcTransport, ATakenPortIsNamed) {
   EXPECT_THAT(std::string(status.message()), HasSubstr(n1.address()));
   EXPECT_THAT(std::string(status.message()), HasSubstr("taken"));
   EXPECT_EQ(n2.Start("nonsense").code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_TRUE(n2.Start().ok());  // another port will do
+  EXPECT_TRUE(n2.Start().ok());  // Start can be retried with another port
 }
 
-TEST(GrpcTransport, StopIsPromptWhateverPeersDo) {
+TEST(GrpcTransport, StopIsPromptWithBlockedOrUnreachablePeers) {
   auto n1 = std::make_unique<Member>(kN1);
   ASSERT_TRUE(n1->Start().ok());
   Member n2(kN2);
@@ -240,7 +239,7 @@ TEST(GrpcTransport, StopIsPromptWhateverPeersDo) {
     ASSERT_TRUE(n3.Start().ok());
     dead = n3.address();
   }
-  // One that is there but stands still, one that is gone, and one that never answers.
+  // n2 is connected but blocked, n3 has stopped, and n4 never answers.
   n1->SetPeers({{"n2", n2.address()}, {"n3", dead}, {"n4", "240.0.0.1:1"}});
   SendUntilHeard(*n1, n2, kN1, kN2, 1);
   HeldLoop held(n2.transport().loop());

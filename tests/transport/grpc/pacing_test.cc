@@ -1,4 +1,4 @@
-// Each pacing rule decides as stated, and can be switched off by itself.
+// Each pacing rule works as pacing.h states, and can be switched off separately.
 #include <gtest/gtest.h>
 
 #include <vector>
@@ -16,7 +16,7 @@ constexpr Pacing::Rules kAll = {.lend = true};
 const std::vector<ClientReply> kRefused = {{.refusal = Refusal::kOverloaded}};
 const std::vector<ClientReply> kServed = {{.refusal = Refusal::kOverloaded}, {}};
 
-// Active turns until they count as a burst. They do once some of them follow each other closely.
+// Runs active turns until Pacing detects a burst, which takes several turns in quick succession.
 [[nodiscard]] bool ReachesBurst(Pacing& pacing) {
   for (int i = 0; i < 10'000; ++i) {
     pacing.MarkActive();
@@ -44,7 +44,7 @@ TEST(PacingTest, BatchingHasItsOwnSwitch) {
   EXPECT_FALSE(kAll.Without("poll,batch").batch);
 }
 
-TEST(PacingTest, ReadsLateOnlyWhereNoFailureWouldBeMissed) {
+TEST(PacingTest, ReadsLateOnlyInBurstWithoutExpectedAnswer) {
   Pacing pacing(kAll);
   EXPECT_EQ(pacing.ReadAfter(10, /*owed_answer=*/false), NextRead::kBeforeSleep) << "no burst";
   ASSERT_TRUE(ReachesBurst(pacing));
@@ -53,7 +53,7 @@ TEST(PacingTest, ReadsLateOnlyWhereNoFailureWouldBeMissed) {
   EXPECT_EQ(Pacing(kAll.Without("read_late")).ReadAfter(10, false), NextRead::kAtOnce);
 }
 
-TEST(PacingTest, LooksForMoreOnlyWhereThereMayBeMore) {
+TEST(PacingTest, PollsForMoreEventsOnlyWithSeveralRequestsInFlight) {
   Pacing pacing(kAll);
   EXPECT_FALSE(pacing.LooksForMore());
   pacing.AddInFlight(2);
@@ -71,7 +71,7 @@ TEST(PacingTest, WritesLongFramesAndLoneOperationsEarly) {
   EXPECT_FALSE(Pacing(kAll.Without("write_early")).WritesNow(1'000'000));
 }
 
-TEST(PacingTest, StandsBackForAnOnlyCaller) {
+TEST(PacingTest, OwnThreadPausesOnlyAfterAnsweringALoneCaller) {
   const auto after = [](const Pacing::Rules& rules, int callers, int answered) {
     Pacing pacing(rules);
     for (int i = 0; i < callers; ++i) pacing.NoteWaiter(true);
@@ -91,7 +91,7 @@ TEST(PacingTest, StandsBackForAnOnlyCaller) {
   EXPECT_FALSE(pacing.StandsBack()) << "an answer is awaited";
 }
 
-TEST(SlowClients, AreReadInTurnUntilOneIsServed) {
+TEST(SlowClients, AreReadRoundRobinUntilARequestIsServed) {
   SlowClients slow;
   for (const ConnectionId client : {1, 2}) {
     for (int i = 0; i < 10; ++i) EXPECT_FALSE(slow.MustWait(client, kRefused));
@@ -106,8 +106,8 @@ TEST(SlowClients, AreReadInTurnUntilOneIsServed) {
   EXPECT_FALSE(slow.AnyWaits());
 }
 
-// A client leaves a member that is silent for a second.
-TEST(SlowClients, ThatWereRefusedTogetherAreReadApartWithinHalfASecond) {
+// A client reconnects after a second of silence, so each client must be read sooner than that.
+TEST(SlowClients, ThousandsAreReadInSmallGroupsWithinHalfASecond) {
   SlowClients slow;
   for (ConnectionId client = 1; client <= 4096; ++client) {
     for (int i = 0; i < 11; ++i) slow.MustWait(client, kRefused);

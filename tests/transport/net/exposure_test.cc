@@ -1,4 +1,5 @@
-// What strangers may do to the port: X1, X2 and their kin. Each connection here is a bare socket.
+// A member's port withstands silent, malformed and excessive connections (X1 and X2 in
+// tests/pitfalls.md).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -22,7 +23,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// What a member may hold of frames that are not whole; a sanitizer's shadow comes on top.
+// The limit for the memory that incomplete frames may use. A sanitizer adds its shadow memory.
 constexpr std::int64_t kResidentMax = (testing::kSanitized ? 96 : 48) << 20;
 
 // Resident memory of this process, in bytes.
@@ -36,13 +37,13 @@ std::int64_t Resident() {
 
 class GrpcExposure : public ::testing::Test {
  protected:
-  // Short, so that the tests are: what counts is that each limit is there.
+  // The timeouts are short to keep the tests fast. The tests only check that each timeout exists.
   GrpcExposure()
       : member_(kN1, {.hello_timeout = absl::Milliseconds(300),
                       .silence_timeout = absl::Milliseconds(1500)}) {
     EXPECT_TRUE(member_.Start().ok());
   }
-  // Others are served all the while.
+  // Checks that a well-behaved client is still served.
   void ExpectOthersServed() {
     Client client(member_.address());
     client.SendEach(1);
@@ -52,12 +53,12 @@ class GrpcExposure : public ::testing::Test {
   Member member_;
 };
 
-TEST_F(GrpcExposure, X1_AConnectionThatSaysNothingIsClosed) {
+TEST_F(GrpcExposure, X1_SilentConnectionIsClosed) {
   Stranger stranger(member_.address());
   EXPECT_TRUE(stranger.Closed());
 }
 
-TEST_F(GrpcExposure, X1_AConnectionThatOpensNoStreamIsClosed) {
+TEST_F(GrpcExposure, X1_ConnectionWithoutHelloIsClosed) {
   Stranger silent(member_.address());
   silent.Write(Http2Preface());
   Stranger without_hello(member_.address());
@@ -70,7 +71,7 @@ TEST_F(GrpcExposure, X1_AConnectionThatOpensNoStreamIsClosed) {
   EXPECT_TRUE(elsewhere.Closed());
 }
 
-TEST_F(GrpcExposure, GarbageIsClosed) {
+TEST_F(GrpcExposure, ConnectionThatSendsGarbageIsClosed) {
   for (const std::string& garbage :
        {std::string(1000, 'x'), std::string("GET / HTTP/1.1\r\n\r\n"), std::string(100, '\xff'),
         "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string(1000, '\xff'),
@@ -83,11 +84,12 @@ TEST_F(GrpcExposure, GarbageIsClosed) {
   ExpectOthersServed();
 }
 
-// X2: a length field of 1 GiB costs nothing, and the connection is closed.
+// X2: a length field of 1 GiB allocates no memory, and the connection is closed.
 TEST_F(GrpcExposure, X2_ALengthOf1GiBIsNotAllocated) {
   ExpectOthersServed();
   const std::int64_t before = Resident();
-  // In a frame of HTTP/2, in gRPC's prefix before the hello and after it, and on both methods.
+  // A huge length is sent in an HTTP/2 frame header, and in gRPC's prefix: before and after the
+  // hello, and for both methods.
   Stranger http2(member_.address());
   http2.Write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string("\xff\xff\xff\x00\x00", 5) +
               std::string(4, '\0'));
@@ -105,8 +107,8 @@ TEST_F(GrpcExposure, X2_ALengthOf1GiBIsNotAllocated) {
   ExpectOthersServed();
 }
 
-// The same, and the sender means it: it sends as fast as flow control lets it.
-TEST_F(GrpcExposure, X2_AFrameOfManyMegabytesIsNotCollected) {
+// X2: this sender really sends the data, as fast as flow control allows.
+TEST_F(GrpcExposure, X2_FrameOfManyMegabytesIsNotBuffered) {
   ExpectOthersServed();
   const auto loop = NewGrpcClientLoop();
   const std::string huge(128 << 20, 'x');
@@ -131,7 +133,7 @@ TEST_F(GrpcExposure, X2_AFrameOfManyMegabytesIsNotCollected) {
     before = Resident();
     stream->FlushSoon();
   });
-  // Looked at every few milliseconds until the connection is closed.
+  // Samples the memory every few milliseconds until the connection is closed.
   TimerHandle timer;
   std::function<void()> look = [&] {
     log.Change([&] { most = std::max(most, Resident() - before); });
@@ -148,7 +150,7 @@ TEST_F(GrpcExposure, X2_AFrameOfManyMegabytesIsNotCollected) {
   ExpectOthersServed();
 }
 
-TEST_F(GrpcExposure, AFrameWithoutEndIsClosed) {
+TEST_F(GrpcExposure, ConnectionThatTricklesAFrameIsClosed) {
   Stranger stranger(member_.address());
   stranger.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1'000'000)));
   bool closed = false;
@@ -170,8 +172,8 @@ TEST_F(GrpcExposure, AnOversizedFrameIsRefused) {
   EXPECT_TRUE(small.Get(&Member::requests).empty());
 }
 
-// Whoever holds connections without a word keeps nobody out.
-TEST_F(GrpcExposure, TheOldestStrangerGivesWayToANewcomer) {
+// Connections that never send a hello cannot lock out clients.
+TEST_F(GrpcExposure, FullMemberEvictsOldestConnectionWithoutHello) {
   Member full(kN1, {.max_connections = 3, .hello_timeout = absl::Hours(1)});
   ASSERT_TRUE(full.Start().ok());
   Client client(full.address());
@@ -188,8 +190,8 @@ TEST_F(GrpcExposure, TheOldestStrangerGivesWayToANewcomer) {
   EXPECT_TRUE(client.log.Await([&] { return client.replies.size() == 1; }));
 }
 
-// Nor does it leave them the reserve alone, where a client without a session is refused.
-TEST_F(GrpcExposure, StrangersTakeNoClientsPlace) {
+// Such connections must not push a client into the reserve, where it is refused without a session.
+TEST_F(GrpcExposure, ConnectionsWithoutHelloDoNotPushAClientIntoTheReserve) {
   Member full(kN1, {.max_connections = 16, .hello_timeout = absl::Hours(1)});
   ASSERT_TRUE(full.Start().ok());
   std::vector<std::unique_ptr<Stranger>> strangers;
@@ -200,8 +202,8 @@ TEST_F(GrpcExposure, StrangersTakeNoClientsPlace) {
   EXPECT_TRUE(client.closed.empty());
 }
 
-// The last eighth is for members, and for clients that have a session.
-TEST_F(GrpcExposure, AFullMemberStillTakesMembersAndClientsWithASession) {
+// The last eighth of the connections is reserved for members, and for clients that have a session.
+TEST_F(GrpcExposure, FullMemberStillAcceptsMembersAndClientsWithASession) {
   Member full(kN1, {.max_connections = 32});
   ASSERT_TRUE(full.Start().ok());
   std::vector<std::unique_ptr<Client>> clients;
@@ -235,7 +237,7 @@ TEST_F(GrpcExposure, AFullMemberStillTakesMembersAndClientsWithASession) {
   EXPECT_TRUE(full.log.Await([&] { return full.heard.size() == 1; }));
 }
 
-// A crowd that was refused and stays connected does not keep out a client with a session.
+// Refused clients that stay connected must not lock out a client with a session.
 TEST_F(GrpcExposure, ARefusedClientFreesItsPlaceInTheReserve) {
   Member full(kN1, {.max_connections = 8, .hello_timeout = absl::Hours(1)});
   ASSERT_TRUE(full.Start().ok());
@@ -259,8 +261,8 @@ TEST_F(GrpcExposure, ARefusedClientFreesItsPlaceInTheReserve) {
   EXPECT_TRUE(served);
 }
 
-// Who was refused again and again is read more rarely, but each request has its answer.
-TEST_F(GrpcExposure, AClientThatIsRefusedOftenIsServedInTheEnd) {
+// A client that is refused repeatedly is read less often, but each request is still answered.
+TEST_F(GrpcExposure, ThrottledClientGetsEveryAnswerAndIsServedLater) {
   Member member(kN1);
   member.answer = [&member](ConnectionId connection, const std::vector<ClientRequest>& asked) {
     const bool refused = asked.front().id <= 20;
@@ -278,8 +280,7 @@ TEST_F(GrpcExposure, AClientThatIsRefusedOftenIsServedInTheEnd) {
   EXPECT_TRUE(client.closed.empty());
 }
 
-// A client that is merely idle stays.
-TEST_F(GrpcExposure, AnIdleClientStays) {
+TEST_F(GrpcExposure, IdleClientStaysConnected) {
   Member member(kN1);
   ASSERT_TRUE(member.Start().ok());
   Client client(member.address());

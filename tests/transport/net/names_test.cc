@@ -1,4 +1,4 @@
-// Peers that are reached by names, and that are not where they were.
+// Peers that are addressed by host name, and peers whose address has changed.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
@@ -22,7 +22,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// A port that takes connections and says nothing.
+// A port that accepts connections and never sends anything.
 class SilentPort {
  public:
   SilentPort() {
@@ -63,7 +63,7 @@ class Names : public ::testing::Test {
   Member n2_{kN2};
 };
 
-TEST_F(Names, ANameMayTakeLongerToResolveThanAConnectionToOpen) {
+TEST_F(Names, LookupMayTakeLongerThanTheConnectTimeout) {
   std::promise<void> slow;
   SetLookup([&, answer = slow.get_future().share()](const std::string&) -> Addresses {
     answer.wait();
@@ -76,7 +76,7 @@ TEST_F(Names, ANameMayTakeLongerToResolveThanAConnectionToOpen) {
   ExpectReached();
 }
 
-TEST_F(Names, EachOfItsAddressesIsTried) {
+TEST_F(Names, EachAddressOfANameIsTried) {
   const SilentPort silent;
   SetLookup([&](const std::string&) -> Addresses {
     return std::vector<std::string>{silent.address(), n2_.address()};
@@ -85,7 +85,7 @@ TEST_F(Names, EachOfItsAddressesIsTried) {
   ExpectReached();
 }
 
-TEST_F(Names, AnUnknownNameIsNamedAndAskedForAgain) {
+TEST_F(Names, FailedLookupIsReportedAndRetried) {
   std::atomic<int> lookups = 0;
   std::promise<void> known;
   SetLookup([&, answer = known.get_future().share()](const std::string& address) -> Addresses {
@@ -101,7 +101,7 @@ TEST_F(Names, AnUnknownNameIsNamedAndAskedForAgain) {
   ExpectReached();
 }
 
-TEST_F(Names, AMemberIsFoundWhereItWasBefore) {
+TEST_F(Names, PeerIsReachedAtAnEarlierAddress) {
   const SilentPort silent;
   Member n3({"n3", 33});
   ASSERT_TRUE(n3.Start().ok());
@@ -109,7 +109,7 @@ TEST_F(Names, AMemberIsFoundWhereItWasBefore) {
   ExpectReached();
 }
 
-TEST_F(Names, APeerThatIsNowhereIsMissedAtItsNewestAddress) {
+TEST_F(Names, TroubleOfUnreachablePeerNamesItsNewestAddress) {
   std::atomic<int> lookups = 0;
   std::promise<void> over;
   SetLookup([&, answer = over.get_future().share()](const std::string& address) -> Addresses {
@@ -122,7 +122,7 @@ TEST_F(Names, APeerThatIsNowhereIsMissedAtItsNewestAddress) {
   over.set_value();
 }
 
-TEST(ResolverTest, WhoeverComesBackFindsTheAnswer) {
+TEST(ResolverTest, CallersShareOneLookupAndItsResultIsCached) {
   const auto loop = NewGrpcClientLoop();
   std::promise<void> slow;
   std::atomic<int> lookups = 0;
@@ -148,7 +148,7 @@ TEST(ResolverTest, WhoeverComesBackFindsTheAnswer) {
   EXPECT_EQ(lookups, 1);
 }
 
-TEST(ResolverTest, NumbersNeedNoLookup) {
+TEST(ResolverTest, IpAddressesAndGrpcUrisNeedNoLookup) {
   const auto loop = NewGrpcClientLoop();
   loop->RunOnLoop([&] {
     loop->resolver().SetLookup([](const std::string& address) -> Addresses {
@@ -164,7 +164,7 @@ TEST(ResolverTest, NumbersNeedNoLookup) {
   });
 }
 
-TEST(ListenAddress, IsReachableWhereAMachineKnowsItselfAsLoopback) {
+TEST(ListenAddress, IsWildcardIfOwnHostNameResolvesToLoopback) {
   const auto known_as = [](std::vector<std::string> found) {
     return [found = std::move(found)](const std::string&) -> Addresses { return found; };
   };
@@ -178,7 +178,7 @@ TEST(ListenAddress, IsReachableWhereAMachineKnowsItselfAsLoopback) {
   EXPECT_EQ(ListenAddress("alpha:7400", "alpha", known_as({"10.0.0.1:7400"})), "alpha:7400");
 }
 
-TEST(LookUp, FindsThisMachine) {
+TEST(LookUp, ResolvesLocalhost) {
   const Addresses here = LookUp("localhost:7400");
   ASSERT_TRUE(here.ok()) << here.status();
   EXPECT_THAT(*here, ::testing::Contains(::testing::AnyOf("127.0.0.1:7400", "[::1]:7400")));

@@ -1,4 +1,5 @@
-// gRPC's names for connections, in each form that they have had: how a stream finds its socket.
+// A stream finds its socket by gRPC's name for the connection. These tests cover each format of
+// that name.
 #include "transport/net/peer_name.h"
 
 #include <arpa/inet.h>
@@ -22,13 +23,13 @@
 
 namespace {
 
-// What ServerContext::peer() answers in place of gRPC's own name.
+// If set, converts gRPC's name to the name that ServerContext::peer() returns.
 std::atomic<std::string (*)(const char* name)> rename_peer = nullptr;
 
 }  // namespace
 
-// Stands in for gRPC's own function, which ServerContext::peer() asks. Weak: where gRPC is linked
-// statically its own stays, and the tests run with whatever that answers.
+// Overrides the gRPC function that ServerContext::peer() calls. The symbol is weak: a statically
+// linked gRPC keeps its own function, and the tests then see gRPC's real names.
 extern "C" __attribute__((weak, visibility("default"))) char* grpc_call_get_peer(grpc_call* call) {
   using GetPeer = char* (*)(grpc_call*);
   static const auto real = reinterpret_cast<GetPeer>(dlsym(RTLD_NEXT, "grpc_call_get_peer"));
@@ -45,7 +46,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(GrpcPeerName, EachFormThatGrpcHasHadIsRead) {
+TEST(GrpcPeerName, ParsesTheFormatsOfAllGrpcVersions) {
   EXPECT_EQ(SocketIn("fd:12"), 12);
   EXPECT_EQ(SocketIn("fd:"), std::nullopt);
   EXPECT_EQ(SocketIn("ipv4:10.0.0.1:5000"), std::nullopt);
@@ -59,7 +60,7 @@ TEST(GrpcPeerName, EachFormThatGrpcHasHadIsRead) {
   }
 }
 
-// Of a connection that this test opened to itself over `family`.
+// Connects to a listener of `family` in this process, and returns RemoteOf() the accepted socket.
 std::string OwnRemote(int family, const sockaddr* address, socklen_t size, std::string* expected) {
   const int listening = socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   EXPECT_EQ(bind(listening, address, size), 0);
@@ -70,7 +71,7 @@ std::string OwnRemote(int family, const sockaddr* address, socklen_t size, std::
   sockaddr_in to = {};
   to.sin_family = AF_INET;
   to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  to.sin_port = reinterpret_cast<const sockaddr_in&>(bound).sin_port;  // at one place in both
+  to.sin_port = reinterpret_cast<const sockaddr_in&>(bound).sin_port;  // same offset in IPv6
   const int here = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   EXPECT_EQ(connect(here, reinterpret_cast<sockaddr*>(&to), sizeof(to)), 0);
   const int accepted = accept(listening, nullptr, nullptr);
@@ -83,7 +84,7 @@ std::string OwnRemote(int family, const sockaddr* address, socklen_t size, std::
   return remote;
 }
 
-TEST(GrpcPeerName, ASocketsOtherEndIsWrittenAlike) {
+TEST(GrpcPeerName, RemoteOfASocketHasTheSameFormatAsRemoteIn) {
   std::string expected;
   sockaddr_in here = {};
   here.sin_family = AF_INET;
@@ -95,7 +96,7 @@ TEST(GrpcPeerName, ASocketsOtherEndIsWrittenAlike) {
   const int ipv6 = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (ipv6 < 0) GTEST_SKIP() << "this machine has no IPv6";
   close(ipv6);
-  // A listener for both sees ::ffff:127.0.0.1, which gRPC writes as IPv4.
+  // A dual-stack listener sees ::ffff:127.0.0.1, which gRPC writes as IPv4.
   sockaddr_in6 both = {};
   both.sin6_family = AF_INET6;
   ASSERT_EQ(inet_pton(AF_INET6, "::ffff:127.0.0.1", &both.sin6_addr), 1);
@@ -103,13 +104,13 @@ TEST(GrpcPeerName, ASocketsOtherEndIsWrittenAlike) {
             expected);
 }
 
-// A member under a gRPC that names connections otherwise than the one that is installed here.
+// Simulates a gRPC version that names connections differently from the installed version.
 class GrpcRenamed : public ::testing::Test {
  protected:
   ~GrpcRenamed() override { rename_peer = nullptr; }
 };
 
-TEST_F(GrpcRenamed, ConnectionsAreKnownByTheirOtherEnd) {
+TEST_F(GrpcRenamed, ConnectionsAreFoundByRemoteAddress) {
   rename_peer = [](const char* name) -> std::string {
     const std::optional<int> socket = SocketIn(name);
     if (!socket.has_value()) return name;
@@ -132,7 +133,7 @@ TEST_F(GrpcRenamed, ConnectionsAreKnownByTheirOtherEnd) {
   EXPECT_TRUE(a.closed.empty());
 }
 
-TEST_F(GrpcRenamed, AFormThatIsNotKnownIsReportedToTheClient) {
+TEST_F(GrpcRenamed, UnknownNameFormatIsReportedToTheClient) {
   rename_peer = [](const char*) -> std::string { return "socket/12"; };
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());

@@ -1,4 +1,4 @@
-// A bare socket that a stranger opened to a member, and as much of HTTP/2 as it takes to be one.
+// A raw client socket to a member, and enough of HTTP/2 to send hand-made frames on it.
 #ifndef TENURE_TESTS_TRANSPORT_NET_STRANGER_H_
 #define TENURE_TESTS_TRANSPORT_NET_STRANGER_H_
 
@@ -33,12 +33,12 @@ inline std::string Header(const std::string& name, const std::string& value) {
          static_cast<char>(value.size()) + value;
 }
 
-// What every connection of HTTP/2 begins with.
+// The bytes that begin every HTTP/2 connection.
 inline std::string Http2Preface() {
   return "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Http2Frame(4, 0, 0, "");
 }
 
-// As much as it takes to open a stream of `method`.
+// The preface and the headers that open a stream for `method`.
 inline std::string Opening(const std::string& method) {
   return Http2Preface() +
          Http2Frame(1, 4, 1,
@@ -47,7 +47,7 @@ inline std::string Opening(const std::string& method) {
                         Header("content-type", "application/grpc") + Header("te", "trailers"));
 }
 
-// gRPC's prefix of a message: not compressed, and its length.
+// gRPC's prefix of a message: the flag "not compressed", and the length.
 inline std::string Prefix(std::uint32_t length) {
   std::string prefix(1, '\0');
   for (const int shift : {24, 16, 8, 0}) prefix.push_back(static_cast<char>(length >> shift));
@@ -81,12 +81,12 @@ class Stranger {
   bool Write(const std::string& bytes) {
     return send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) >= 0;
   }
-  // Its end will be a reset, and no orderly close.
+  // Makes the destructor reset the connection instead of closing it in order.
   void ResetAtEnd() {
     const linger at_once = {.l_onoff = 1, .l_linger = 0};
     setsockopt(fd_, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
   }
-  // Takes what comes, for at most so long. True once the other side has closed.
+  // Reads and discards data for at most `ms`. True once the other side has closed.
   bool ClosedWithin(int ms) {
     const Instant until = ReadMonotonicClocks() + absl::Milliseconds(ms);
     char bytes[4096];

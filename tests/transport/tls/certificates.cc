@@ -39,7 +39,7 @@ void AddExtension(X509* certificate, int extension, const char* value) {
   X509_EXTENSION_free(added);
 }
 
-// Signed by `issuer_key`, in the name of `issuer`. Its own key becomes part of the result.
+// Makes a certificate for `key`, signed with `issuer_key` in the name of `issuer`.
 Certificate Make(const Profile& profile, EVP_PKEY* key, const std::string& issuer,
                  EVP_PKEY* issuer_key, int extension, const std::string& value) {
   static long serial = 0;

@@ -1,4 +1,4 @@
-// Authorities and certificates for tests, made on the spot.
+// Generates authorities and certificates for tests.
 #ifndef TENURE_TESTS_TRANSPORT_TLS_CERTIFICATES_H_
 #define TENURE_TESTS_TRANSPORT_TLS_CERTIFICATES_H_
 
@@ -12,13 +12,13 @@
 
 namespace tenure::for_testing {
 
-// In PEM.
+// A certificate and its private key, in PEM.
 struct Certificate {
   std::string cert;
   std::string key;
 };
 
-// What a certificate says besides its names. Times count from now.
+// The properties of a certificate besides its alternative names. Times are relative to now.
 struct Profile {
   int begin_seconds = -7200;
   int end_seconds = 3600;
@@ -34,12 +34,14 @@ class Authority {
   explicit Authority(const std::string& name, const Authority* parent = nullptr);
 
   const std::string& pem() const { return own_.cert; }
-  // `names` as OpenSSL writes them: "DNS:n1.prod,IP:127.0.0.1". A lifetime below zero is over.
+  // `names` is in OpenSSL's syntax: "DNS:n1.prod,IP:127.0.0.1". A negative lifetime gives an
+  // expired certificate.
   Certificate Issue(const std::string& names, int lifetime_seconds = 3600) const {
     return IssueWith(names, {.end_seconds = lifetime_seconds});
   }
   Certificate IssueWith(const std::string& names, const Profile& profile) const;
-  // A revocation list with these certificates, all in PEM. Its successor is due in so many seconds.
+  // Returns a revocation list with these certificates, all in PEM. Its next update is due in
+  // `due_seconds`.
   std::string Revoke(const std::vector<std::string>& certificates, int due_seconds = 3600) const;
 
  private:
@@ -48,7 +50,7 @@ class Authority {
   const Certificate own_;
 };
 
-// Behind which nobody stands but itself.
+// A certificate that is signed with its own key, and by no authority.
 Certificate SelfSigned(const std::string& names);
 
 }  // namespace tenure::for_testing

@@ -1,4 +1,4 @@
-// Certificates and their files as people have them, and the end of a certificate's life.
+// File formats and contents of certificates, and their renewal, expiry and revocation.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <openssl/pem.h>
@@ -79,7 +79,7 @@ TEST_P(GrpcTlsClient, FilesWorkInDerInUtf16AndWithAByteOrderMark) {
   }
 }
 
-TEST_F(GrpcTls, AnEncryptedKeyAndPkcs12AreNamed) {
+TEST_F(GrpcTls, ErrorSaysThatAKeyIsEncryptedOrPkcs12) {
   const Certificate own = authority_.Issue(kOfN1);
   const std::shared_ptr<EVP_PKEY> key = *KeyIn(own.key);
   const auto fault = [&](const std::function<void(BIO*)>& write) {
@@ -106,7 +106,7 @@ TEST_F(GrpcTls, AnEncryptedKeyAndPkcs12AreNamed) {
               HasSubstr("n1.key' is PKCS#12"));
 }
 
-TEST_P(GrpcTlsClient, AChainWorksInEitherOrderAndWithAnIntermediateAsTheAuthority) {
+TEST_P(GrpcTlsClient, ChainWorksRootFirstAndWithAnIntermediateAsAuthority) {
   const Authority middle("middle", &authority_);
   const Certificate own = middle.Issue(kOfN1);
   for (const std::string& ca : {authority_.pem(), middle.pem()}) {
@@ -119,7 +119,7 @@ TEST_P(GrpcTlsClient, AChainWorksInEitherOrderAndWithAnIntermediateAsTheAuthorit
   }
 }
 
-TEST_F(GrpcTls, ABundleKeepsEveryIntactBlockAndNamesTheLineOfADamagedOne) {
+TEST_F(GrpcTls, BundleKeepsIntactBlocksAndReportsLineOfDamagedBlock) {
   const std::string& pem = authority_.pem();
   const Decoded<X509> glued =
       CertificatesIn(absl::StrCat(absl::StripTrailingAsciiWhitespace(pem), pem, "# ", pem));
@@ -135,7 +135,7 @@ TEST_F(GrpcTls, ABundleKeepsEveryIntactBlockAndNamesTheLineOfADamagedOne) {
   EXPECT_THAT(WarningOf(n1), HasSubstr("damaged certificate at line 2"));
 }
 
-TEST_P(GrpcTlsClient, ATokenCountsWithAndWithoutItsByteOrderMark) {
+TEST_P(GrpcTlsClient, TokenIsAcceptedWithAndWithoutByteOrderMark) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   const std::string marked = "\xef\xbb\xbfs3cret";
   const std::pair<std::string, std::string> rules_and_files[] = {
@@ -149,8 +149,8 @@ TEST_P(GrpcTlsClient, ATokenCountsWithAndWithoutItsByteOrderMark) {
   }
 }
 
-// Nobody writes to the pipe, so a read that waits would never end.
-TEST_P(GrpcTlsClient, AFileThatBecomesAPipeHoldsUpNobody) {
+// The pipe has no writer, so a blocking read would never end.
+TEST_P(GrpcTlsClient, MemberStillServesAfterTlsFileBecomesAPipe) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   Member n1(kN1, Options(files));
   ASSERT_TRUE(n1.Start().ok());
@@ -160,9 +160,9 @@ TEST_P(GrpcTlsClient, AFileThatBecomesAPipeHoldsUpNobody) {
             absl::OkStatus());
 }
 
-// ---- What a certificate says
+// ---- Contents of a certificate
 
-TEST_P(GrpcTlsClient, TheLastCommonNameCounts) {
+TEST_P(GrpcTlsClient, ClientIsNamedByItsLastCommonName) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   const Certificate alice = authority_.IssueWith("email:a@b", {.common_names = {"Users", "alice"}});
@@ -170,7 +170,7 @@ TEST_P(GrpcTlsClient, TheLastCommonNameCounts) {
   EXPECT_THAT(n1.Get(&Member::opened).back().names, ElementsAre("alice"));
 }
 
-TEST_F(GrpcTls, WeakCertificatesAreRefusedAsOwnAndAsOthers) {
+TEST_F(GrpcTls, WeakCertificatesAreRefusedOnLoadAndOnVerify) {
   Trust trust;
   trust.SetAuthorities(CertificatesIn(authority_.pem()).intact);
   for (const testing::Profile& weak :
@@ -182,7 +182,7 @@ TEST_F(GrpcTls, WeakCertificatesAreRefusedAsOwnAndAsOthers) {
   }
 }
 
-TEST_P(GrpcTlsClient, OnlyTheMembersAuthorityMakesMembers) {
+TEST_P(GrpcTlsClient, OnlyTheMemberAuthorityCanCertifyMembers) {
   const Authority of_members("members");
   TlsFiles files = Files("n1", of_members.Issue(kOfN1));
   files.member_ca = Write("members.pem", of_members.pem());
@@ -197,7 +197,7 @@ TEST_P(GrpcTlsClient, OnlyTheMembersAuthorityMakesMembers) {
   EXPECT_EQ(WarningOf(n1), "");
 }
 
-TEST_F(GrpcTls, BothMembersNameAnotherClustersCertificate) {
+TEST_F(GrpcTls, MembersOfDifferentDomainsBothReportTheMismatch) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   Member n2(kN2, Options(Files("n2", authority_.Issue("DNS:n2.staging"))));
   ASSERT_TRUE(n1.Start().ok());
@@ -219,7 +219,7 @@ TEST_F(GrpcTls, BothMembersNameAnotherClustersCertificate) {
 
 // ---- Renewal, expiry and revocation
 
-TEST_F(GrpcTls, ARenewalThatNobodyAcceptsIsRefusedWithItsCause) {
+TEST_F(GrpcTls, UnusableRenewalIsRefusedWithItsCause) {
   const Certificate good = authority_.Issue(kOfN1);
   const Certificate revoked = authority_.Issue(kOfN1);
   TlsFiles files = Files("n1", good);
@@ -243,13 +243,13 @@ TEST_F(GrpcTls, ARenewalThatNobodyAcceptsIsRefusedWithItsCause) {
     EXPECT_THAT(checked.content()->fault.ToString(), HasSubstr(cause));
     EXPECT_THAT(checked.content()->own.pem, HasSubstr(good.cert)) << cause;
   }
-  Write("n1-ca.pem", authority_.pem() + next.pem());  // the last one's authority follows it
+  Write("n1-ca.pem", authority_.pem() + next.pem());  // now the last renewal's authority is trusted
   ASSERT_EQ(checked.Refresh(), absl::OkStatus());
   EXPECT_EQ(checked.content()->fault, absl::OkStatus());
   EXPECT_THAT(checked.content()->own.pem, Not(HasSubstr(good.cert)));
 }
 
-TEST_F(GrpcTls, ARunningMemberKeepsItsGoodCertificateAndSaysWhy) {
+TEST_F(GrpcTls, RunningMemberIgnoresBadRenewalAndReportsWhy) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   Files("n1", Authority("foreign").Issue(kOfN1));
@@ -258,7 +258,7 @@ TEST_F(GrpcTls, ARunningMemberKeepsItsGoodCertificateAndSaysWhy) {
   EXPECT_EQ(SpeakAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
 }
 
-TEST_F(GrpcTls, AMemberWarnsOfAnEndingCertificateAndOfAnOverdueList) {
+TEST_F(GrpcTls, MemberWarnsOfExpiringCertificateAndOverdueRevocationList) {
   const auto expect = [&](int lifetime_seconds, int due_seconds, const char* warning) {
     TlsFiles files = Files("n1", authority_.Issue(kOfN1, lifetime_seconds));
     files.crl = Write("crl", authority_.Revoke({}, due_seconds));
@@ -279,7 +279,8 @@ TEST_P(GrpcTlsClient, RevokedCertificatesAreRefusedOnBothSides) {
   const Certificate fine = authority_.Issue("DNS:billing");
   const Certificate below = middle.Issue("DNS:orders");
   TlsFiles files = Files("n1", of_n1);
-  // An overdue list still counts, and another authority's list revokes nothing here.
+  // An overdue list still applies. A list from another authority revokes none of these
+  // certificates.
   files.crl = Write("crl", Authority("foreign").Revoke({fine.cert}) +
                                authority_.Revoke({of_n2.cert, middle.pem()}, -60));
   Member n1(kN1, Options(files));
@@ -296,7 +297,7 @@ TEST_P(GrpcTlsClient, RevokedCertificatesAreRefusedOnBothSides) {
   EXPECT_THAT(Connect(n1.address(), client).ToString(), HasSubstr("damaged revocation list"));
 }
 
-TEST_P(GrpcTlsClient, ABundleWithTheIssuerDoesNotHideARevocationAboveIt) {
+TEST_P(GrpcTlsClient, RevokedIntermediateIsRefusedAlthoughItsChildIsInTheBundle) {
   const Authority middle("middle", &authority_);
   const Authority low("low", &middle);
   const std::string bundle = low.pem() + middle.pem() + authority_.pem();
@@ -312,7 +313,7 @@ TEST_P(GrpcTlsClient, ABundleWithTheIssuerDoesNotHideARevocationAboveIt) {
   }
 }
 
-TEST_F(GrpcTls, AnOpenConnectionLapsesWhenItsAuthorityIsRemoved) {
+TEST_F(GrpcTls, VerifiedChainFailsOnceItsAuthorityIsRemoved) {
   const Authority next("next");
   Trust trust;
   trust.SetAuthorities(CertificatesIn(authority_.pem() + next.pem()).intact);
@@ -324,7 +325,7 @@ TEST_F(GrpcTls, AnOpenConnectionLapsesWhenItsAuthorityIsRemoved) {
   EXPECT_THAT(trust.CheckAuthority(*chain), IsDenied("not trusted any more"));
 }
 
-TEST_P(GrpcTlsClient, OpenConnectionsEndWithTheirCertificates) {
+TEST_P(GrpcTlsClient, OpenConnectionsEndWhenCertificateExpiresOrIsRevoked) {
   const Certificate of_n1 = authority_.Issue(kOfN1);
   const Certificate lasting = authority_.Issue("DNS:lasting");
   const Certificate stolen = authority_.Issue("DNS:stolen");
@@ -350,7 +351,7 @@ TEST_P(GrpcTlsClient, OpenConnectionsEndWithTheirCertificates) {
   const auto expires = open(Files("brief", authority_.Issue("DNS:brief", 4)));
   Write("crl", authority_.Revoke({stolen.cert}));
   Write("wary-crl", authority_.Revoke({of_n1.cert}));
-  // Not kPermissionDenied: the next connection may have a new certificate.
+  // The code is kUnavailable, because the next connection may have a new certificate.
   EXPECT_THAT(end_of(*is_revoked), AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("stolen is revoked")));
   EXPECT_THAT(end_of(*revokes), AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("n1.prod is revoked")));
   EXPECT_THAT(end_of(*expires), AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("brief expired on")));

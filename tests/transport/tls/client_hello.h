@@ -10,7 +10,7 @@
 
 namespace tenure::for_testing {
 
-// It has a key for the first of `groups`.
+// Returns a ClientHello with a key share for the first of `groups`.
 inline std::string ClientHello(int newest_version, const char* groups = "P-256") {
   SSL_CTX* const context = SSL_CTX_new(TLS_client_method());
   SSL_CTX_set_max_proto_version(context, newest_version);

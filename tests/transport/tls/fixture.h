@@ -1,4 +1,4 @@
-// Files for TLS, and attempts to connect with them.
+// Helpers that write TLS files and try to connect with them.
 #ifndef TENURE_TESTS_TRANSPORT_TLS_FIXTURE_H_
 #define TENURE_TESTS_TRANSPORT_TLS_FIXTURE_H_
 
@@ -24,13 +24,13 @@ inline constexpr char kOfN2[] = "DNS:n2.prod,IP:127.0.0.1";
 class GrpcTls : public ::testing::Test {
  protected:
   std::string Write(const std::string& name, const std::string& text) {
-    // In one step, as whoever replaces certificates should.
+    // Replaces the file atomically, as a tool that renews certificates should.
     std::string file = directory_ / name;
     std::ofstream(file + ".new", std::ios::binary) << text;
     std::filesystem::rename(file + ".new", file);
     return file;
   }
-  // With files called `name`, behind the trusted authority unless another is given.
+  // Writes NAME.pem, NAME.key and NAME-ca.pem. `ca` defaults to the certificate of `authority_`.
   TlsFiles Files(const std::string& name, const testing::Certificate& certificate,
                  std::string ca = "") {
     if (ca.empty()) ca = authority_.pem();
@@ -47,7 +47,7 @@ class GrpcTls : public ::testing::Test {
             .tls_crl = files.crl};
   }
 
-  // Opens a stream to `to` and says `hello` on it. How it ended; OK if it was answered.
+  // Opens a stream to `to` and sends `hello`. Returns OK if the member answers, or else the error.
   absl::Status Speak(const std::string& to, const char* method, const TlsFiles& files,
                      const std::function<void(std::string*)>& hello) {
     const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
@@ -82,7 +82,7 @@ class GrpcTls : public ::testing::Test {
 
 class GrpcTlsClient : public GrpcTls, public ::testing::WithParamInterface<Carrier> {
  protected:
-  // How an attempt to connect ends; OK if the member answers.
+  // Connects a client. Returns OK if the member answers, or else the error.
   absl::Status Connect(const std::string& to, const TlsFiles& files,
                        const std::string& token = "") {
     const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);

@@ -1,4 +1,4 @@
-// TLS handshakes: their version, their number at once, and their time.
+// TLS handshakes: the required version, the limits on concurrent handshakes, and the timeouts.
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -23,7 +23,7 @@ namespace {
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 
-// An acceptor whose sockets the test gets, in place of gRPC.
+// An acceptor that passes its sockets to the test instead of gRPC.
 class Handshakes {
  public:
   explicit Handshakes(absl::Duration timeout = absl::Seconds(60))
@@ -43,9 +43,9 @@ class Handshakes {
     client.Write(first_bytes);
     return client;
   }
-  // Returns when the acceptor has heard all earlier clients.
+  // Returns when the acceptor has seen the first bytes of all earlier clients.
   void Settle() { EXPECT_TRUE(Open(testing::ClientHello(TLS1_2_VERSION)).Closed()); }
-  // The socket that was handed on as number `index`.
+  // Waits until the acceptor has passed on socket number `index`, and returns that socket.
   int Await(std::size_t index) {
     int socket = -1;
     EXPECT_TRUE(
@@ -57,7 +57,7 @@ class Handshakes {
     log_.Change([&] { count = sockets_.size(); });
     return count;
   }
-  // Reads that client's hello and returns it, and answers with so many bytes.
+  // Reads and returns the hello on socket number `index`, and answers with `bytes` bytes.
   std::string Answer(std::size_t index, std::size_t bytes) {
     const int socket = Await(index);
     char hello[4096];
@@ -76,7 +76,7 @@ class Handshakes {
 constexpr std::size_t kWholeAnswerBytes = 1000;
 constexpr std::size_t kAskAgainBytes = 99;
 
-TEST(GrpcHandshakes, ABurstIsHandedOnAsFastAsItIsAnsweredAndALatecomerDoesNotWaitForIt) {
+TEST(GrpcHandshakes, BurstIsPacedAndALateClientIsServedEarly) {
   Handshakes handshakes;
   constexpr std::size_t kBurst = 40;
   const std::string hello = testing::ClientHello(TLS1_3_VERSION);
@@ -85,7 +85,7 @@ TEST(GrpcHandshakes, ABurstIsHandedOnAsFastAsItIsAnsweredAndALatecomerDoesNotWai
   const std::string late = testing::ClientHello(TLS1_3_VERSION);
   handshakes.Open(late);
   handshakes.Settle();
-  // No client ever goes on, as if all were far away.
+  // No client continues its handshake, as if all were far away.
   for (std::size_t i = 0; i <= kBurst; ++i) {
     EXPECT_LE(handshakes.count(), i + HandshakeQueue::kUnreadMax);
     if (handshakes.Answer(i, kWholeAnswerBytes) == late) {
@@ -94,7 +94,7 @@ TEST(GrpcHandshakes, ABurstIsHandedOnAsFastAsItIsAnsweredAndALatecomerDoesNotWai
   }
 }
 
-TEST(GrpcHandshakes, FewMayOweASecondHelloAndTheyHoldUpNoOthers) {
+TEST(GrpcHandshakes, HandshakesWithTwoHellosAreLimitedAndDoNotBlockOthers) {
   Handshakes handshakes;
   constexpr std::size_t kMax = HandshakeQueue::kUnsignedMax;
   const std::string first_of_two = testing::ClientHello(TLS1_3_VERSION, "X25519:P-256");
@@ -110,7 +110,7 @@ TEST(GrpcHandshakes, FewMayOweASecondHelloAndTheyHoldUpNoOthers) {
   EXPECT_EQ(handshakes.count(), kMax + 2);
 }
 
-TEST(GrpcHandshakes, ASlowHandshakeOutlastsTheTimeoutButNotForever) {
+TEST(GrpcHandshakes, ProgressingHandshakeOutlastsTheTimeoutButIsClosedLater) {
   constexpr absl::Duration kTimeout = absl::Milliseconds(500);
   Handshakes handshakes(kTimeout);
   const Instant begun = ReadMonotonicClocks();
@@ -127,7 +127,7 @@ TEST_F(GrpcTls, AThreadThatCannotStartIsAnError) {
   const auto tls = Tls::Load(Files("n1", authority_.Issue(kOfN1)));
   ASSERT_TRUE(acceptor.ok() && tls.ok());
   pthread_attr_t usual;
-  pthread_attr_t huge;  // a stack that fits no address space
+  pthread_attr_t huge;  // a stack that is larger than the address space
   pthread_getattr_default_np(&usual);
   pthread_attr_init(&huge);
   pthread_attr_setstacksize(&huge, std::size_t{1} << 60);
@@ -141,7 +141,7 @@ TEST_F(GrpcTls, AThreadThatCannotStartIsAnError) {
   EXPECT_TRUE(absl::IsResourceExhausted(watching)) << watching;
 }
 
-TEST_P(GrpcTlsClient, AServerWithoutTlsIsARefusal) {
+TEST_P(GrpcTlsClient, ServerWithoutTlsIsRefused) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   EXPECT_THAT(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing"))).ToString(),
@@ -158,7 +158,7 @@ TEST_P(GrpcTlsClient, AServerWithOnlyTls12IsRefused) {
   const auto server = Acceptor::Listen(
       "127.0.0.1:0", {},
       [&](int socket, bool /*tls*/) {
-        fcntl(socket, F_SETFL, 0);  // blocks
+        fcntl(socket, F_SETFL, 0);  // makes the socket blocking
         const Owned<SSL, SSL_free> ssl(SSL_new(context.get()));
         SSL_set_fd(ssl.get(), socket);
         if (SSL_accept(ssl.get()) == 1) shook_hands = true;
@@ -169,7 +169,7 @@ TEST_P(GrpcTlsClient, AServerWithOnlyTls12IsRefused) {
   EXPECT_THAT(Connect((*server)->bound_address(), files).ToString(),
               AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("does not offer TLS 1.3")));
   EXPECT_FALSE(shook_hands);
-  // The rest of the process may still speak TLS 1.2.
+  // Other connections of the process may still use TLS 1.2.
   const Owned<SSL, SSL_free> other(SSL_new(context.get()));
   EXPECT_NE(SSL_get_min_proto_version(other.get()), TLS1_3_VERSION);
 }

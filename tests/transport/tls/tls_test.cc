@@ -1,4 +1,4 @@
-// Who may speak as whom over TLS, and that both sides learn why not.
+// Authentication of members and clients over TLS. Both sides learn the reason for a refusal.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -61,8 +61,8 @@ TEST_P(GrpcTlsClient, MembersAndClientsReachEachOther) {
   EXPECT_THAT(n1.Get(&Member::notices), IsEmpty());
 }
 
-// Each is refused with the same reason on both sides.
-TEST_F(GrpcTls, X5_OnlyN2SpeaksAsN2) {
+// Each wrong certificate is refused with its reason, and the member logs a refusal.
+TEST_F(GrpcTls, X5_OnlyCertificateOfN2IsAcceptedForN2) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   ASSERT_TRUE(SpeakAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))).ok());
@@ -89,7 +89,7 @@ TEST_F(GrpcTls, X5_OnlyN2SpeaksAsN2) {
   EXPECT_THAT(n1.Get(&Member::heard), IsEmpty());
 }
 
-TEST_F(GrpcTls, X5_ShortNamesDoNotLetAnotherClusterIn) {
+TEST_F(GrpcTls, X5_SharedShortNameDoesNotAdmitAnotherCluster) {
   const auto of = [&](const std::string& name, const char* cluster) {
     return Files(name, authority_.Issue(absl::StrCat(
                            "DNS:", name, ",DNS:", name, ".tenure,DNS:", name, ".tenure.", cluster,
@@ -102,14 +102,14 @@ TEST_F(GrpcTls, X5_ShortNamesDoNotLetAnotherClusterIn) {
               HasSubstr("not that of member n2.tenure.prod"));
 }
 
-TEST_F(GrpcTls, AStrangersNameBringsNoControlCharactersIntoTheLog) {
+TEST_F(GrpcTls, ControlCharactersInACertificateNameAreEscapedInTheLog) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   EXPECT_FALSE(SpeakAsN2(n1.address(), Files("other", SelfSigned("DNS:a\x1b[2K"))).ok());
   EXPECT_THAT(n1.Get(&Member::notices), ElementsAre(HasSubstr("a\\x1b[2K")));
 }
 
-TEST(TlsListener, AGrpcThatWouldAbortIsRefusedWithTheWayOut) {
+TEST(TlsListener, GrpcVersionThatCanAbortIsRefusedWithWorkaround) {
   EXPECT_TRUE(CheckExternalAcceptor(51, "").ok());
   EXPECT_TRUE(CheckExternalAcceptor(62, "other,-event_engine_listener").ok());
   for (const char* experiments : {"", "event_engine_listener"}) {
@@ -118,7 +118,7 @@ TEST(TlsListener, AGrpcThatWouldAbortIsRefusedWithTheWayOut) {
   }
 }
 
-TEST(FirstBytes, AreJudgedOnceTheHelloIsWhole) {
+TEST(FirstBytes, ProtocolIsDetectedOnceTheHelloIsComplete) {
   const std::string hello = testing::ClientHello(TLS1_3_VERSION);
   for (std::size_t size = 0; size < hello.size(); ++size) {
     ASSERT_EQ(WhatItSpeaks(hello.substr(0, size)), Speaks::kUnknownYet) << size;
@@ -131,7 +131,7 @@ TEST(FirstBytes, AreJudgedOnceTheHelloIsWhole) {
   EXPECT_EQ(WhatItSpeaks("\x16 is how TLS begins"), Speaks::kNoTls);
 }
 
-TEST_P(GrpcTlsClient, AClientNeedsACertificateThatCounts) {
+TEST_P(GrpcTlsClient, ClientWithExpiredCertificateOrPlainTextIsRefused) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   const absl::Status expired =
@@ -143,7 +143,7 @@ TEST_P(GrpcTlsClient, AClientNeedsACertificateThatCounts) {
   EXPECT_THAT(std::string(plain.message()), HasSubstr("tls_cert"));
 }
 
-TEST_P(GrpcTlsClient, ATokenThatARuleHasStandsInForACertificate) {
+TEST_P(GrpcTlsClient, KnownBearerTokenReplacesAClientCertificate) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   Member n1(kN1, Options(files));
   const std::string digest = DigestOf("s3cret");
@@ -161,13 +161,13 @@ TEST_P(GrpcTlsClient, ATokenThatARuleHasStandsInForACertificate) {
               HasSubstr("no rule has the token whose SHA-256 begins with " +
                         DigestOf("s3crets").substr(0, 8)));
   EXPECT_THAT(std::string(Connect(n1.address(), client).message()), HasSubstr("no certificate"));
-  // It stands in for no bad certificate, and for no member's.
+  // A token does not make up for a bad certificate, and cannot authenticate a member.
   const TlsFiles expired = Files("expired", authority_.Issue("DNS:billing", -60));
   EXPECT_FALSE(Connect(n1.address(), expired, "s3cret").ok());
   EXPECT_FALSE(SpeakAsN2(n1.address(), client).ok());
 }
 
-TEST_F(GrpcTls, ATokenIsAFileAndNobodyReadsItOnItsWay) {
+TEST_F(GrpcTls, TokenIsReadFromFileAndNeedsTlsExceptOnLoopback) {
   const std::string file = Write("token", "s3cret\n");
   for (const char* end : {"", "\n", "\r\n", " \n\n"}) {
     const std::string saved = Write("saved", absl::StrCat("s3cret", end));
@@ -204,7 +204,7 @@ TEST_P(GrpcTlsClient, AMemberLearnsTheNamesInAClientsCertificate) {
   EXPECT_THAT(names({}), IsEmpty());
 }
 
-// The first says nothing; the others begin a TLS record and do not end it.
+// The first connection sends nothing. The others send an incomplete TLS record.
 TEST_P(GrpcTlsClient, X1_AHandshakeThatNeverEndsIsClosed) {
   grpc::TransportOptions options = Options(Files("n1", authority_.Issue(kOfN1)));
   options.hello_timeout = absl::Milliseconds(300);
@@ -220,7 +220,7 @@ TEST_P(GrpcTlsClient, X1_AHandshakeThatNeverEndsIsClosed) {
   }
 }
 
-TEST_P(GrpcTlsClient, X5_AClientTakesNobodyElseForTheMember) {
+TEST_P(GrpcTlsClient, X5_ClientRefusesMemberWithWrongCertificate) {
   const TlsFiles client = Files("client", authority_.Issue("DNS:billing"));
   const struct {
     Certificate certificate;
@@ -237,7 +237,7 @@ TEST_P(GrpcTlsClient, X5_AClientTakesNobodyElseForTheMember) {
   }
 }
 
-// gRPC ends these connections by itself, and says nothing.
+// gRPC closes such connections silently, so the acceptor has to report them.
 TEST_P(GrpcTlsClient, AHandshakeThatFailsIsReported) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
@@ -254,8 +254,8 @@ TEST_P(GrpcTlsClient, AHandshakeThatFailsIsReported) {
   EXPECT_THAT(n1.Get(&Member::refused), Each(HasSubstr("before it said who it is")));
 }
 
-// Members get their certificates one after the other.
-TEST_P(GrpcTlsClient, PlainTextGoesOnUntilTlsIsRequired) {
+// In a rollout, members get their certificates one after the other.
+TEST_P(GrpcTlsClient, PlainTextIsAcceptedUntilTlsIsRequired) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1)), /*required=*/false));
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -268,7 +268,7 @@ TEST_P(GrpcTlsClient, PlainTextGoesOnUntilTlsIsRequired) {
   EXPECT_TRUE(Connect(n1.address(), {}).ok());
 }
 
-TEST_P(GrpcTlsClient, FilesAreReadAgain) {
+TEST_P(GrpcTlsClient, RunningMemberReloadsItsFiles) {
   const Authority next("next");
   const std::string both = authority_.pem() + next.pem();
   const TlsFiles client = Files("client", next.Issue("DNS:billing"), next.pem());
@@ -288,13 +288,13 @@ TEST_P(GrpcTlsClient, AClientKeepsItsLastUsableFiles) {
   ASSERT_TRUE(n1.Start().ok());
   const auto tls = Tls::Load(Files("client", authority_.Issue("DNS:billing")));
   ASSERT_TRUE(tls.ok());
-  Write("client.key", authority_.Issue("DNS:billing").key);  // the certificate has yet to follow
+  Write("client.key", authority_.Issue("DNS:billing").key);  // the key no longer matches the certificate
   Client client(n1.address(), GetParam(), {.label = "test", .tls = *tls});
   ASSERT_TRUE(client.log.Await([&] { return client.connected || !client.closed.empty(); }));
   EXPECT_TRUE(client.connected);
 }
 
-TEST_F(GrpcTls, FilesThatDoNotServeAreNamed) {
+TEST_F(GrpcTls, StartReportsMissingOrUnusableFiles) {
   const TlsFiles good = Files("n1", authority_.Issue(kOfN1));
   const auto start = [](const TlsFiles& files) {
     return std::string(Member(kN1, Options(files)).Start().message());

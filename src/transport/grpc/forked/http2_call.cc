@@ -14,7 +14,7 @@ namespace {
 constexpr std::int32_t kStream = 1;  // the id of a client's first HTTP/2 stream
 constexpr std::int32_t kWindowBytes = 4 << 20;
 
-constexpr std::size_t kPrefixBytes = 5;  // of a gRPC message: compressed or not, and its length
+constexpr std::size_t kPrefixBytes = 5;  // of a gRPC message: compression flag and length
 constexpr std::size_t kMessageBytesMax = 64 << 20;
 
 std::uint32_t NumberIn(absl::string_view text) {
@@ -105,7 +105,7 @@ void Http2Call::Begin(absl::string_view method, absl::string_view authority, boo
   Collect();
 }
 
-// ---- Out
+// ---- Sending
 
 void Http2Call::Send(absl::string_view message) {
   const auto size = static_cast<std::uint32_t>(message.size());
@@ -140,7 +140,7 @@ void Http2Call::Written(std::size_t bytes) {
   written_ = 0;
 }
 
-// ---- In
+// ---- Receiving
 
 absl::Status Http2Call::Receive(absl::string_view bytes) {
   const ssize_t taken = nghttp2_session_mem_recv(

@@ -1,5 +1,5 @@
-// One gRPC call over HTTP/2, as its client sees it: bytes in, bytes out. It is for processes that
-// cannot use gRPC's library.
+// The client side of one gRPC call over HTTP/2, without I/O: the caller moves the bytes. This is
+// for processes that cannot use gRPC's library.
 #ifndef TENURE_TRANSPORT_GRPC_FORKED_HTTP2_CALL_H_
 #define TENURE_TRANSPORT_GRPC_FORKED_HTTP2_CALL_H_
 
@@ -30,7 +30,7 @@ class Http2Call {
   absl::string_view outgoing() const { return absl::string_view(outgoing_).substr(written_); }
   void Written(std::size_t bytes);
 
-  // Takes bytes that arrived. An error says why the call has ended.
+  // Processes received bytes. An error says why the call has ended.
   absl::Status Receive(absl::string_view bytes);
 
  private:
@@ -45,7 +45,7 @@ class Http2Call {
   const std::function<void(absl::string_view message)> on_message_;
   std::string outgoing_;
   std::size_t written_ = 0;
-  std::string unsent_;  // messages that wait until the other side accepts data
+  std::string unsent_;  // messages that wait for HTTP/2 flow control
   std::size_t sent_ = 0;
   std::string message_;  // the incomplete message being received
   int end_code_ = 0;     // grpc-status

@@ -1,4 +1,4 @@
-// In place of socket_link.cc where nghttp2 is missing.
+// Replaces socket_link.cc in a build without nghttp2.
 #include "transport/grpc/forked/socket_link.h"
 
 namespace tenure::grpc_transport {

@@ -19,7 +19,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// ALPN (RFC 7301): gRPC's servers insist on HTTP/2.
+// ALPN (RFC 7301): gRPC's servers require HTTP/2.
 constexpr unsigned char kProtocols[] = {2, 'h', '2'};
 
 absl::Status CannotConnect(int error) {
@@ -90,7 +90,7 @@ absl::Status Socket::BeginTls(std::shared_ptr<const Tls> tls, const std::string&
   return absl::OkStatus();
 }
 
-// ---- Bytes
+// ---- Reading and writing
 
 absl::StatusOr<std::size_t> Socket::Write(absl::string_view bytes) {
   full_ = false;

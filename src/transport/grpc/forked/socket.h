@@ -1,4 +1,4 @@
-// A connection that is made and used without gRPC, with TLS if wanted.
+// A TCP connection without gRPC, optionally with TLS.
 #ifndef TENURE_TRANSPORT_GRPC_FORKED_SOCKET_H_
 #define TENURE_TRANSPORT_GRPC_FORKED_SOCKET_H_
 
@@ -18,12 +18,12 @@
 
 namespace tenure::grpc_transport {
 
-// Never waits for the network. Errors are kUnavailable, or kPermissionDenied if one side's TLS
+// All calls are non-blocking. Errors are kUnavailable, or kPermissionDenied if one side's TLS
 // refuses the other.
 class Socket {
  public:
-  // Begins to connect to an IP address with its port, such as "[::1]:7400". With `tls`, the other
-  // side proves that it is `host`.
+  // Begins to connect to an IP address with its port, such as "[::1]:7400". With `tls`, the
+  // server's certificate must be valid for `host`.
   static absl::StatusOr<std::unique_ptr<Socket>> Connect(const std::string& address,
                                                          std::shared_ptr<const Tls> tls,
                                                          const std::string& host);
@@ -31,7 +31,7 @@ class Socket {
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
-  // The connection ends if the other side does not acknowledge what was sent for so long.
+  // Sets TCP_USER_TIMEOUT: the connection ends if sent data stays unacknowledged for `time`.
   void EndWhenSilentFor(absl::Duration time) const;
 
   int descriptor() const { return descriptor_; }

@@ -75,7 +75,7 @@ void SocketCall::Run() {
     const absl::Status ended = Attempt(target);
     const std::lock_guard<std::mutex> lock(mutex_);
     if (ending_) return;
-    // A refusal at one address says more than silence at the next.
+    // A refusal at one address is a more useful error than a timeout at the next address.
     if (answered_ || !absl::IsPermissionDenied(why)) why = ended;
     if (answered_) break;
   }
@@ -107,7 +107,7 @@ absl::Status SocketCall::Converse(Socket& socket) {
     const Instant silent_until = spoke + (answered_ ? options_.keep_alive : options_.dead_after);
     if (frames.empty() && now.Reached(silent_until)) {
       if (!answered_) return absl::UnavailableError("no answer");
-      frames.emplace_back();  // shows that this process is alive
+      frames.emplace_back();  // a keep-alive
     }
     if (!frames.empty()) spoke = now;
     for (const std::string& frame : std::exchange(frames, {})) call.Send(frame);
@@ -123,7 +123,7 @@ absl::Status SocketCall::Converse(Socket& socket) {
 absl::StatusOr<bool> SocketCall::Exchange(Socket& socket, Http2Call& call) {
   const absl::StatusOr<std::size_t> written = socket.Write(call.outgoing());
   if (written.ok()) call.Written(*written);
-  if (absl::IsPermissionDenied(written.status())) return written.status();  // no read says more
+  if (absl::IsPermissionDenied(written.status())) return written.status();  // a read would add nothing
   const absl::StatusOr<std::size_t> read = Reads() ? Read(socket, call) : 0;
   if (!read.ok()) return read.status();
   // After a failed write, keeps reading: the server's final status explains more than the errno.

@@ -1,4 +1,4 @@
-// A call of a gRPC method without gRPC: on a socket, by a thread of its own.
+// A call of a gRPC method without gRPC's library. The call has its own socket and thread.
 #ifndef TENURE_TRANSPORT_GRPC_FORKED_SOCKET_CALL_H_
 #define TENURE_TRANSPORT_GRPC_FORKED_SOCKET_CALL_H_
 
@@ -33,8 +33,8 @@ class SocketCall {
     absl::Duration keep_alive = absl::Seconds(3);  // the longest time without a frame to the server
     std::shared_ptr<const Tls> tls;
   };
-  // Both are called on the call's own thread. If the system refuses that thread, the constructor
-  // calls on_closed.
+  // Both are called on the call's own thread. If that thread cannot start, the constructor calls
+  // on_closed.
   struct Handlers {
     std::function<void(absl::string_view frame)> on_frame;  // call Handled() for each frame
     std::function<void(absl::Status why)> on_closed;        // the last call
@@ -51,21 +51,21 @@ class SocketCall {
   void Send(std::string frame);
   // Reports a received frame as processed. Reading pauses while too many bytes are unprocessed.
   void Handled(std::size_t bytes);
-  // All bytes that were read, also those of an incomplete frame.
+  // The number of bytes read so far, including those of an incomplete frame.
   std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
 
  private:
   void Run();
   absl::Status Attempt(const std::string& target);
   absl::Status Converse(Socket& socket);
-  // True if bytes went either way.
+  // Writes and reads once. True if any bytes were transferred.
   absl::StatusOr<bool> Exchange(Socket& socket, Http2Call& call);
   absl::StatusOr<std::size_t> Read(Socket& socket, Http2Call& call);
   void OnFrame(absl::string_view frame);
-  // Takes the frames that Send queued, once the server has answered. False if the call must end.
+  // Moves the queued frames to `frames`, once the server has answered. False if the call must end.
   bool Take(std::vector<std::string>* frames);
   bool Reads();
-  // Waits for the socket, and for other threads. False if nothing happened.
+  // Waits for `events` on the socket, or for Wake. False on a timeout.
   bool Wait(const Socket& socket, short events, Instant until) const;
   void Wake() const;
 
@@ -79,7 +79,7 @@ class SocketCall {
   std::vector<std::string> frames_;
   bool ending_ = false;
   bool answered_ = false;
-  std::size_t held_ = 0;  // bytes of frames that the owner is not done with
+  std::size_t held_ = 0;  // bytes of received frames that await Handled()
 
   std::thread thread_;  // last: it uses all of the above
 };

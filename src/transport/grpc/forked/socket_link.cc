@@ -34,7 +34,7 @@ class SocketLink final : public backends::Link {
   void OnFrame(absl::StatusOr<wire::ServerFrame> frame);
   void Close(absl::Status why);
 
-  // Runs `work` on the loop, unless this is destroyed by then.
+  // Runs `work` on the loop, unless this link is destroyed by then.
   void Post(absl::AnyInvocable<void() &&> work) {
     loop_->Post([alive = alive_, work = std::move(work)]() mutable {
       if (*alive) std::move(work)();
@@ -46,7 +46,7 @@ class SocketLink final : public backends::Link {
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   bool connected_ = false;
   bool closed_ = false;
-  std::vector<std::string> early_;  // frames from before the call began
+  std::vector<std::string> early_;  // frames that were sent before `call_` existed
   std::string frame_;
   Resolver resolver_{loop_};
   std::optional<SocketCall> call_;  // last: its thread uses all of the above

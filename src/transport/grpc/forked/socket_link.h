@@ -1,4 +1,4 @@
-// A client's connection to one member without gRPC, which a forked process cannot use (fork.h).
+// A client's connection to one member without gRPC, which a forked process cannot use (../fork.h).
 #ifndef TENURE_TRANSPORT_GRPC_FORKED_SOCKET_LINK_H_
 #define TENURE_TRANSPORT_GRPC_FORKED_SOCKET_LINK_H_
 

@@ -1,4 +1,4 @@
-// No member starts in a child whose parent uses gRPC.
+// A member cannot start in a forked child whose parent uses gRPC.
 #include <gtest/gtest.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -9,7 +9,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// What a child is told.
+// The result of CheckFork() in a forked child.
 absl::StatusCode InChild() {
   const pid_t child = fork();
   if (child == 0) _exit(CheckFork().raw_code());
@@ -18,7 +18,7 @@ absl::StatusCode InChild() {
   return static_cast<absl::StatusCode>(WEXITSTATUS(status));
 }
 
-TEST(GrpcForkTest, AChildIsRefused) {
+TEST(GrpcForkTest, ForkedChildMayNotUseGrpc) {
   EXPECT_TRUE(CheckFork().ok());
   EXPECT_EQ(InChild(), absl::StatusCode::kFailedPrecondition);
   setenv("GRPC_POLL_STRATEGY", "poll", 1);

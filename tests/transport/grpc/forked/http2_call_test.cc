@@ -1,4 +1,4 @@
-// The bytes of a gRPC call. How it fares with a real member is in grpc_fork_test.cc.
+// Tests Http2Call byte by byte. ../client_test.cc tests it against a real transport.
 #include "transport/grpc/forked/http2_call.h"
 
 #include <gmock/gmock.h>
@@ -23,7 +23,7 @@ std::string Room(int stream) { return Http2Frame(8, 0, stream, std::string("\0\1
 
 class Http2CallTest : public ::testing::Test {
  protected:
-  // The bytes of messages that it has written since.
+  // The payload bytes of the DATA frames that the call has written since the last check.
   std::size_t DataWritten() {
     const std::string bytes(call_.outgoing());
     call_.Written(bytes.size());
@@ -55,7 +55,7 @@ TEST_F(Http2CallTest, MessagesMayArriveInPieces) {
   EXPECT_THAT(heard_, ElementsAre("one", "", "three"));
 }
 
-TEST_F(Http2CallTest, MessagesWaitUntilTheServerAcceptsThem) {
+TEST_F(Http2CallTest, MessagesWaitForFlowControlWindows) {
   call_.Written(call_.outgoing().size());
   call_.Send(std::string(65'530, 'x'));
   EXPECT_EQ(DataWritten(), 65'535u);
@@ -68,7 +68,7 @@ TEST_F(Http2CallTest, MessagesWaitUntilTheServerAcceptsThem) {
   EXPECT_EQ(DataWritten(), 6u);
 }
 
-TEST_F(Http2CallTest, AnEndSaysWhy) {
+TEST_F(Http2CallTest, EndOfCallGivesStatusAndMessage) {
   EXPECT_EQ(End(Header("grpc-status", "7") + Header("grpc-message", "100%25 no%")),
             absl::PermissionDeniedError("100% no%"));
   EXPECT_EQ(End(Header("grpc-status", "0")), absl::UnavailableError("closed the connection"));
@@ -77,7 +77,7 @@ TEST_F(Http2CallTest, AnEndSaysWhy) {
   EXPECT_EQ(call_.Receive(kBegin + reset), absl::UnavailableError("closed the connection"));
 }
 
-TEST_F(Http2CallTest, WhatIsNotGrpcIsRefused) {
+TEST_F(Http2CallTest, BytesThatAreNotGrpcAreRefused) {
   EXPECT_EQ(call_.Receive("HTTP/1.1 400 Bad Request\r\n\r\n").code(), absl::StatusCode::kInternal);
   for (const std::string& no_message : {"\1" + Message("packed").substr(1), Prefix(~0u)}) {
     Http2Call call("/a.B/C", "h:1", /*tls=*/false, [](auto) {});
