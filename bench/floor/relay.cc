@@ -83,7 +83,7 @@ class Peer {
 
   // Called after the turn's writes. A Read without an expected answer would only cost a window
   // update.
-  void ReadIfOwed() {
+  void ReadIfAnswerExpected() {
     if (acknowledged_ < sent_ && !duplex_->reading()) duplex_->Read();
   }
 
@@ -162,7 +162,7 @@ class Leader {
   void Flush() {
     FlushReplies();
     FlushAppend();
-    for (const auto& peer : peers_) peer->ReadIfOwed();
+    for (const auto& peer : peers_) peer->ReadIfAnswerExpected();
   }
 
   void FlushReplies() {

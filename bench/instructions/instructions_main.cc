@@ -108,17 +108,17 @@ std::vector<LockGuard> HoldLocks(testing::World& world, absl::string_view prefix
 }
 
 // The size of the cluster, and its background load.
-struct Crowd {
+struct Background {
   int members = 3;
   int locks = 0;  // held by one session
   int sessions = 0;  // each holds one lock
 };
 
 // A client, a leader and its followers, in memory. The count includes the virtual network.
-void Cluster(int in_flight, int cycles, const Crowd& crowd = {}) {
+void Cluster(int in_flight, int cycles, const Background& background = {}) {
   testing::World world(1);
   std::vector<std::string> names;
-  for (int i = 1; i <= crowd.members; ++i) names.push_back(absl::StrCat("n", i));
+  for (int i = 1; i <= background.members; ++i) names.push_back(absl::StrCat("n", i));
   const auto list = [&names](absl::string_view separator) {
     return absl::StrJoin(names, ",", [separator](std::string* out, const std::string& name) {
       if (!separator.empty()) absl::StrAppend(out, name, separator);
@@ -139,31 +139,31 @@ void Cluster(int in_flight, int cycles, const Crowd& crowd = {}) {
     return *std::move(coordinator);
   };
   std::vector<Coordinator> holders;
-  for (int i = 0; i <= crowd.sessions; ++i) holders.push_back(open(absl::StrCat("holder", i)));
+  for (int i = 0; i <= background.sessions; ++i) holders.push_back(open(absl::StrCat("holder", i)));
   const std::vector<LockGuard> many = HoldLocks(
-      world, "many/", crowd.locks, [&](int) -> const Coordinator& { return holders.back(); });
+      world, "many/", background.locks, [&](int) -> const Coordinator& { return holders.back(); });
   const std::vector<LockGuard> one_each = HoldLocks(
-      world, "one/", crowd.sessions, [&](int i) -> const Coordinator& { return holders[i]; });
+      world, "one/", background.sessions, [&](int i) -> const Coordinator& { return holders[i]; });
   const Coordinator client = open("client");
   Cycles(world, client, in_flight, cycles);
 }
 
-const std::map<std::string, std::function<void(int, const Crowd&)>>& Cases() {
-  static const auto& cases = *new std::map<std::string, std::function<void(int, const Crowd&)>>{
-      {"codec", [](int cycles, const Crowd&) { Codec(cycles); }},
-      {"machine", [](int cycles, const Crowd&) { StateMachine(cycles); }},
-      {"core", [](int cycles, const Crowd&) { Consensus(cycles); }},
-      {"client", [](int cycles, const Crowd&) { Client(cycles); }},
-      {"cluster", [](int cycles, const Crowd& crowd) { Cluster(1, cycles, crowd); }},
-      {"cluster64", [](int cycles, const Crowd& crowd) { Cluster(64, cycles, crowd); }},
+const std::map<std::string, std::function<void(int, const Background&)>>& Cases() {
+  static const auto& cases = *new std::map<std::string, std::function<void(int, const Background&)>>{
+      {"codec", [](int cycles, const Background&) { Codec(cycles); }},
+      {"machine", [](int cycles, const Background&) { StateMachine(cycles); }},
+      {"core", [](int cycles, const Background&) { Consensus(cycles); }},
+      {"client", [](int cycles, const Background&) { Client(cycles); }},
+      {"cluster", [](int cycles, const Background& background) { Cluster(1, cycles, background); }},
+      {"cluster64", [](int cycles, const Background& background) { Cluster(64, cycles, background); }},
   };
   return cases;
 }
 
 int Main(absl::Span<char*> arguments) {
   int cycles = 0;
-  Crowd crowd;
-  int* numbers[] = {&cycles, &crowd.members, &crowd.locks, &crowd.sessions};
+  Background background;
+  int* numbers[] = {&cycles, &background.members, &background.locks, &background.sessions};
   const auto found = arguments.size() > 2 ? Cases().find(arguments[1]) : Cases().end();
   bool valid = found != Cases().end() && arguments.size() <= 2 + std::size(numbers);
   for (std::size_t i = 2; valid && i < arguments.size(); ++i)
@@ -176,7 +176,7 @@ int Main(absl::Span<char*> arguments) {
     std::fprintf(stderr, "\n");
     return 64;
   }
-  found->second(cycles, crowd);
+  found->second(cycles, background);
   return 0;
 }
 

@@ -31,13 +31,13 @@ class ThreeCores {
                           raft::Initial{.hard_state = {.term = 1}, .entries = {first}}, now_);
     }
     now_ = now_ + absl::Seconds(1);
-    TellLeader(raft::Timer{});
+    StepLeader(raft::Timer{});
   }
 
   const raft::Core& leader() const { return cores_.front(); }
 
   // Gives the event to the leader, and runs all cores until no events remain.
-  void TellLeader(raft::Event event) {
+  void StepLeader(raft::Event event) {
     for (events_.emplace_back(0, std::move(event)); !events_.empty(); events_.pop_front()) {
       const std::size_t at = events_.front().first;
       raft::Output output = cores_[at].Step(now_, std::move(events_.front().second));
@@ -113,7 +113,7 @@ void StateMachine(int cycles) {
 void Consensus(int cycles) {
   ThreeCores cores;
   const auto payload = std::make_shared<const std::string>(64, 'x');
-  for (int i = 0; i < 2 * cycles; ++i) cores.TellLeader(raft::Propose{payload});
+  for (int i = 0; i < 2 * cycles; ++i) cores.StepLeader(raft::Propose{payload});
   if (cores.leader().commit_index() < 2 * static_cast<std::uint64_t>(cycles)) {
     Require(absl::InternalError("the entries were not committed"));
   }

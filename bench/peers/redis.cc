@@ -23,33 +23,33 @@ class RedisLocker final : public Locker {
     const std::size_t colon = address.rfind(':');
     const std::string host = address.substr(0, colon);
     const int port = std::stoi(address.substr(colon + 1));
-    const auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
     // The server may have just been started.
     while (true) {
       connection_.reset(redisConnect(host.c_str(), port));
       if (connection_ != nullptr && connection_->err == 0) break;
-      if (std::chrono::steady_clock::now() > patience) Fail("no Redis at " + address);
+      if (std::chrono::steady_clock::now() > deadline) Fail("no Redis at " + address);
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }
-    const Answer loaded = Take(redisCommand(connection_.get(), "SCRIPT LOAD %s", kDeleteIfMine));
+    const Answer loaded = CheckReply(redisCommand(connection_.get(), "SCRIPT LOAD %s", kDeleteIfMine));
     script_ = std::string(loaded->str, loaded->len);
   }
   void Lock() override {
     while (true) {
-      const Answer answer = Take(
+      const Answer answer = CheckReply(
           redisCommand(connection_.get(), "SET %s %s NX PX 10000", name_.c_str(), mine_.c_str()));
       if (answer->type == REDIS_REPLY_STATUS) return;
       std::this_thread::sleep_for(kBetweenAttempts);
     }
   }
   void Unlock() override {
-    const Answer answer = Take(redisCommand(connection_.get(), "EVALSHA %s 1 %s %s",
+    const Answer answer = CheckReply(redisCommand(connection_.get(), "EVALSHA %s 1 %s %s",
                                             script_.c_str(), name_.c_str(), mine_.c_str()));
     if (answer->integer != 1) Fail("Redis no longer had " + name_);
   }
 
  private:
-  Answer Take(void* reply) {
+  Answer CheckReply(void* reply) {
     if (reply == nullptr) Fail(std::string("Redis: ") + connection_->errstr);
     Answer answer(static_cast<redisReply*>(reply), freeReplyObject);
     if (answer->type == REDIS_REPLY_ERROR) Fail(std::string("Redis: ") + answer->str);

@@ -115,8 +115,8 @@ Runs MeasureAll(const Options& options, const std::vector<Subject>& subjects) {
 }
 
 // Prints and returns Tenure's cycles a second divided by another system's in the same round.
-Json ReportTargets(const Runs& runs) {
-  struct Target {
+Json ReportRatios(const Runs& runs) {
+  struct Comparison {
     const char* title;
     std::size_t in_case, tenure, peer;  // indexes into kCases and Subjects()
     double ratio;
@@ -124,21 +124,21 @@ Json ReportTargets(const Runs& runs) {
   Json results = Json::array();
   std::printf("\n%-46s %7s  %-16s  %s\n", "cycles a second, 64 threads", "ratio", "(spread)",
               "target");
-  for (const Target& target : {Target{"a lock each, in memory, against Redis", 2, 0, 1, 1.5},
-                               Target{"a lock each, with disks, against etcd", 2, 2, 3, 10},
-                               Target{"one lock, in memory, against etcd", 3, 0, 3, 10}}) {
-    const Json& ours = runs[target.tenure][target.in_case];
-    const Json& theirs = runs[target.peer][target.in_case];
+  for (const Comparison& comparison : {Comparison{"a lock each, in memory, against Redis", 2, 0, 1, 1.5},
+                               Comparison{"a lock each, with disks, against etcd", 2, 2, 3, 10},
+                               Comparison{"one lock, in memory, against etcd", 3, 0, 3, 10}}) {
+    const Json& ours = runs[comparison.tenure][comparison.in_case];
+    const Json& theirs = runs[comparison.peer][comparison.in_case];
     std::vector<double> ratios;
     for (std::size_t round = 0; round < ours.size(); ++round) {
       ratios.push_back(ours[round]["cycles_per_second"].get<double>() /
                        theirs[round]["cycles_per_second"].get<double>());
     }
     const auto [least, most] = std::minmax_element(ratios.begin(), ratios.end());
-    std::printf("  %-44s %7.2f  (%5.2f to %5.2f)  >= %.1f\n", target.title, Median(ratios), *least,
-                *most, target.ratio);
+    std::printf("  %-44s %7.2f  (%5.2f to %5.2f)  >= %.1f\n", comparison.title, Median(ratios), *least,
+                *most, comparison.ratio);
     results.push_back(
-        {{"case", target.title}, {"ratio", Median(ratios)}, {"target_ratio", target.ratio}});
+        {{"case", comparison.title}, {"ratio", Median(ratios)}, {"target_ratio", comparison.ratio}});
   }
   return results;
 }
@@ -186,7 +186,7 @@ int Main(int argc, char** argv) {
   const Json all{{"seconds", options.seconds},
                  {"rounds", options.rounds},
                  {"results", table},
-                 {"targets", ReportTargets(runs)}};
+                 {"targets", ReportRatios(runs)}};
   WriteFile(options.json, all.dump(2));
   if (!options.svg.empty()) WriteFile(options.svg, Plot(curves));
   return 0;

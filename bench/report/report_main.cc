@@ -137,7 +137,7 @@ Json MeasureAll(const Options& options, const Base& floor, const Cluster& cluste
 }
 
 // The total number of instructions in a callgrind output file.
-double Counted(const std::string& path) {
+double InstructionsIn(const std::string& path) {
   std::ifstream file(path);
   std::string word;
   while (file >> word && word != "totals:") continue;
@@ -154,7 +154,7 @@ void CountInstructions(const Options& options) {
                                     "--callgrind-out-file=" + options.counts + "/" + file};
   };
   const Cluster cluster(options.bin, {.under = callgrind("%p")});
-  const auto tell_members = [&](const char* command) {
+  const auto send_to_members = [&](const char* command) {
     for (const Server& member : cluster.servers()) {
       Run({"/usr/bin/vgdb", "--pid=" + std::to_string(member.pid()), command}, Limit(0));
     }
@@ -164,16 +164,16 @@ void CountInstructions(const Options& options) {
   client.emplace_back("--zero-before=main");
   for (const std::string& word : ClientOf(cluster)) client.push_back(word);
   client.insert(client.end(), {"--mode=inflight1024", "--seconds=40", "--warmup=0"});
-  tell_members("zero");
+  send_to_members("zero");
   const double operations = Json::parse(Run(client, Limit(40)))["operations"];
-  tell_members("dump");
+  send_to_members("dump");
   std::vector<double> members;
   for (const Server& member : cluster.servers()) {
-    members.push_back(Counted(options.counts + "/" + std::to_string(member.pid()) + ".1") /
+    members.push_back(InstructionsIn(options.counts + "/" + std::to_string(member.pid()) + ".1") /
                       operations);
   }
   std::sort(members.rbegin(), members.rend());
-  const double own = Counted(options.counts + "/client") / operations;
+  const double own = InstructionsIn(options.counts + "/client") / operations;
   std::printf(
       "1,024 in flight, instructions an operation: client %.0f, members %.0f, %.0f and %.0f, "
       "together %.0f (target <= 14000)\n",

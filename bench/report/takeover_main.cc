@@ -69,7 +69,7 @@ class Caller {
 };
 
 // Returns the status once the cluster reports that any one member may be stopped.
-ClusterStatus AwaitWhole(Coordinator& coordinator) {
+ClusterStatus AwaitHealthy(Coordinator& coordinator) {
   while (true) {
     absl::StatusOr<ClusterStatus> status = coordinator.Status();
     if (status.ok() && status->may_stop_one) return *std::move(status);
@@ -111,13 +111,13 @@ int Main(int argc, char** argv) {
   std::vector<double> planned;
   std::vector<double> killed;
   for (int i = 0; i < times; ++i) {
-    AwaitWhole(*coordinator);
+    AwaitHealthy(*coordinator);
     planned.push_back(
         caller.LongestWaitMs([&] { Require(coordinator->TransferLeadership().status()); }));
   }
   Json results = {Report("the leader hands over", std::move(planned))};
   for (int i = 0; i < times; ++i) {
-    const std::string leader = AwaitWhole(*coordinator).leader.name;
+    const std::string leader = AwaitHealthy(*coordinator).leader.name;
     killed.push_back(caller.LongestWaitMs([&] { cluster.Kill(leader); }));
     cluster.StartAgain(leader);
   }

@@ -72,11 +72,11 @@ struct Route {
 };
 
 // The route for answers to a peer that has sent a message.
-struct WayBack {
+struct ReturnPath {
   MemberId peer;
   Route route;
 };
-constexpr std::size_t kWaysBackMax = 64;
+constexpr std::size_t kReturnPathsMax = 64;
 
 // The part of a started transport that other transports and clients use.
 struct Endpoint {
@@ -87,12 +87,12 @@ struct Endpoint {
   // The following fields are used on the loop only.
   TransportSink* sink = nullptr;
   std::map<ConnectionId, std::shared_ptr<Stream>> streams;
-  std::map<std::string, WayBack> ways_back;  // by name
+  std::map<std::string, ReturnPath> return_paths;  // by name
 
-  void NoteWayBack(const MemberId& peer, const std::string& address) {
+  void NoteReturnPath(const MemberId& peer, const std::string& address) {
     RequireOnLoop(*loop);
-    if (ways_back.size() >= kWaysBackMax) ways_back.clear();
-    WayBack& back = ways_back[peer.name];
+    if (return_paths.size() >= kReturnPathsMax) return_paths.clear();
+    ReturnPath& back = return_paths[peer.name];
     if (back.peer == peer && back.route.address == address) return;
     back = {peer, {address, std::make_shared<std::atomic<std::size_t>>(0)}};
   }
@@ -222,8 +222,8 @@ void InProcessTransport::SetPeers(absl::Span<const Peer> peers) {
 const Route* InProcessTransport::RouteOf(const Envelope& envelope) const {
   const auto route = routes_.find(envelope.to.name);
   if (route != routes_.end()) return &route->second;
-  const auto back = endpoint_->ways_back.find(envelope.to.name);
-  const bool known = back != endpoint_->ways_back.end() && back->second.peer == envelope.to;
+  const auto back = endpoint_->return_paths.find(envelope.to.name);
+  const bool known = back != endpoint_->return_paths.end() && back->second.peer == envelope.to;
   return known && IsAnswer(envelope.body) ? &back->second.route : nullptr;
 }
 
@@ -242,7 +242,7 @@ void InProcessTransport::Send(Envelope envelope) {
                   [envelope = std::move(envelope), counted = InFlight(route->in_flight),
                    sender = endpoint_->self.address](const EndpointPtr& to) mutable {
                     if (to->sink == nullptr || to->self.id.name != envelope.to.name) return;
-                    to->NoteWayBack(envelope.from, sender);
+                    to->NoteReturnPath(envelope.from, sender);
                     to->sink->OnPeer(std::move(envelope));
                   });
 }

@@ -48,7 +48,7 @@ class RestartsTest : public ProcessTest {
   // Whether every member applies the current commit index and reports no missing peer. A follower
   // reports `may_stop_one` only after the leader has answered on the stream that the follower
   // opened.
-  static bool AllAreHeard(const Cluster& cluster) {
+  static bool AllAreConnected(const Cluster& cluster) {
     const std::uint64_t goal = cluster.Status().value("commit", std::uint64_t{0});
     const std::vector<int> all = cluster.AllBut(-1);
     return std::all_of(all.begin(), all.end(), [&](int member) {
@@ -83,7 +83,7 @@ TEST_F(RestartsTest, AllMembersReconnectAfterEachRestart) {
     const Result stopped = cluster.member(next).Wait();
     ASSERT_EQ(stopped.status, 0) << stopped.err;
     cluster.Restart(next);
-    ASSERT_TRUE(AllAreHeard(cluster))
+    ASSERT_TRUE(AllAreConnected(cluster))
         << "restart " << restart << ", of " << Cluster::Name(next) << "\n"
         << cluster.Status(0) << "\n"
         << cluster.Status(1) << "\n"

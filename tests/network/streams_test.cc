@@ -79,7 +79,8 @@ TEST(PeerLinkTest, GivesUpOnAPeerThatNeverAnswersTheHello) {
 TEST(PeerLinkTest, ReportsAHangingLookupAndStartsAnother) {
   Member n1(kN1, {.connect_timeout = absl::Milliseconds(100)});
   Member n2(kN2);
-  ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
+  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_TRUE(n2.Start().ok());
   std::promise<void> end;
   n1.OnLoop([&] {
     n1.transport().grpc_loop().resolver().SetLookup(
@@ -91,22 +92,24 @@ TEST(PeerLinkTest, ReportsAHangingLookupAndStartsAnother) {
   });
   n1.SetPeers({{"n2", "alpha:7400"}});
   EXPECT_TRUE(HasTrouble(n1, "n2", "name server"));
-  SendUntilHeard(n1, n2, kN1, kN2, 7);
+  SendUntilReceived(n1, n2, kN1, kN2, 7);
 }
 
 TEST(PeerLinkTest, ReachesAPeerThatIsSlowerThanTheFirstConnectTimeout) {
   Member n1(kN1, {.connect_timeout = absl::Milliseconds(400)});
   Member n2(kN2);
-  ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
+  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_TRUE(n2.Start().ok());
   const SlowProxy proxy(n2.address(), {.delay = absl::Milliseconds(700)});
   n1.SetPeers({{"n2", proxy.address()}});
-  SendUntilHeard(n1, n2, kN1, kN2, 7);
+  SendUntilReceived(n1, n2, kN1, kN2, 7);
 }
 
 TEST(PeerLinkTest, ReportsAPeerThatAnswersButDoesNotConnectBack) {
   Member n1(kN1);
   Member n2(kN2);
-  ASSERT_TRUE(n1.Start().ok() && n2.Start().ok());
+  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_TRUE(n2.Start().ok());
   n1.SetPeers({{"n2", n2.address()}});
   EXPECT_TRUE(HasTrouble(n1, "n2", "does not connect"));
   n2.SetPeers({{"n1", n1.address()}});

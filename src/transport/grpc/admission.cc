@@ -24,28 +24,28 @@ absl::Status Admission::AdmitMember(ServerStream& stream, absl::string_view name
 absl::StatusOr<ClientIdentity> Admission::AdmitClient(ServerStream& stream,
                                                       const std::string& bearer_token) {
   stream.loop()->RequireOnLoop();
-  ClientIdentity who{.token_digest = DigestFor(bearer_token), .address = stream.remote()};
-  absl::Status verdict = Report(stream, "a client", CheckClient(stream, &who));
+  ClientIdentity client{.token_digest = DigestFor(bearer_token), .address = stream.remote()};
+  absl::Status verdict = Report(stream, "a client", CheckClient(stream, &client));
   if (!verdict.ok()) return verdict;
-  return who;
+  return client;
 }
 
-absl::Status Admission::CheckClient(ServerStream& stream, ClientIdentity* who) {
+absl::Status Admission::CheckClient(ServerStream& stream, ClientIdentity* client) {
   if (!stream.tls()) return CheckPlainText();
   const std::shared_ptr<const ::grpc::AuthContext> identity = stream.identity();
   if (Tls::HasCertificate(*identity)) {
     absl::StatusOr<Chain> chain = tls_->CheckClient(*identity);
     if (!chain.ok()) return chain.status();
-    who->names = ClientNames(chain->front().get());
+    client->names = ClientNames(chain->front().get());
     certified_[&stream] = *std::move(chain);
     return absl::OkStatus();
   }
   // Without `require_tls` a refusal is pointless, because the client could use plain text.
-  if (!require_tls_ || sink_->KnowsToken(who->token_digest)) return absl::OkStatus();
+  if (!require_tls_ || sink_->KnowsToken(client->token_digest)) return absl::OkStatus();
   return absl::PermissionDeniedError(
-      who->token_digest.empty() ? "no certificate was presented"
+      client->token_digest.empty() ? "no certificate was presented"
                                 : absl::StrCat("no rule has the token whose SHA-256 begins with ",
-                                               who->token_digest.substr(0, 8)));
+                                               client->token_digest.substr(0, 8)));
 }
 
 absl::Status Admission::CheckPlainText() const {
@@ -65,7 +65,7 @@ std::string Admission::DigestFor(const std::string& bearer_token) const {
   return DigestOf(absl::StripTrailingAsciiWhitespace(text));
 }
 
-void Admission::CloseLapsed() {
+void Admission::CloseExpiredOrRevoked() {
   std::erase_if(certified_, [this](const auto& each) {
     const auto& [stream, chain] = each;
     const absl::Status verdict = Report(*stream, "an open connection", tls_->Recheck(chain));
@@ -74,7 +74,7 @@ void Admission::CloseLapsed() {
   });
 }
 
-absl::Status Admission::Report(const ServerStream& stream, absl::string_view whom,
+absl::Status Admission::Report(const ServerStream& stream, absl::string_view role,
                                absl::Status verdict) {
   stream.loop()->RequireOnLoop();
   if (verdict.ok()) return verdict;
@@ -83,7 +83,7 @@ absl::Status Admission::Report(const ServerStream& stream, absl::string_view who
   if (now.Reached(logged_at_ + kBetweenLoggedRefusals)) {
     logged_at_ = now;
     sink_->OnNotice(
-        absl::StrCat("refuses ", whom, " at ", stream.remote(), ": ", verdict.message()));
+        absl::StrCat("refuses ", role, " at ", stream.remote(), ": ", verdict.message()));
   }
   return verdict;
 }

@@ -31,13 +31,13 @@ class Admission {
 
   // Closes the streams whose certificates have expired or were revoked. The streams end with
   // kUnavailable, because the other side may have a new certificate for its next connection.
-  void CloseLapsed();
+  void CloseExpiredOrRevoked();
 
  private:
-  absl::Status CheckClient(ServerStream& stream, ClientIdentity* who);
+  absl::Status CheckClient(ServerStream& stream, ClientIdentity* client);
   absl::Status CheckPlainText() const;
   std::string DigestFor(const std::string& bearer_token) const;
-  absl::Status Report(const ServerStream& stream, absl::string_view whom, absl::Status verdict);
+  absl::Status Report(const ServerStream& stream, absl::string_view role, absl::Status verdict);
 
   const std::shared_ptr<const Tls> tls_;
   const bool require_tls_;

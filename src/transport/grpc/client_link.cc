@@ -53,7 +53,7 @@ ClientLink::ClientLink(GrpcLoop* loop, const std::string& address, backends::Lin
       {.on_open = [] {},
        .on_frame = [this](const ReceivedFrame& frame) { OnFrame(frame); },
        .on_closed = [this](absl::Status why) { sink_->OnClosed(std::move(why)); }});
-  const absl::StatusOr<std::string> hello = HelloTo(address, options);
+  const absl::StatusOr<std::string> hello = EncodeHello(address, options);
   if (!hello.ok()) {
     stream_->Fail(hello.status());
     return;
@@ -119,7 +119,7 @@ void ClientLink::OnAnswered(std::size_t replies) {
 
 }  // namespace
 
-absl::StatusOr<std::string> HelloTo(const std::string& address, const ClientLinkOptions& options) {
+absl::StatusOr<std::string> EncodeHello(const std::string& address, const ClientLinkOptions& options) {
   absl::StatusOr<std::string> token =
       BearerTokenFor(address, options.bearer_token_file, options.tls != nullptr);
   if (!token.ok()) return token;

@@ -16,7 +16,7 @@ namespace tenure::grpc_transport {
 namespace {
 
 // How long a failing call may take to end. Ending a call does not depend on the network.
-constexpr absl::Duration kEndMax = absl::Seconds(1);
+constexpr absl::Duration kEndTimeout = absl::Seconds(1);
 
 // A channel argument is an int, which holds at most 24 days in milliseconds.
 int ArgumentMs(absl::Duration time) {
@@ -51,7 +51,7 @@ int ArgumentMs(absl::Duration time) {
 }
 
 // Shortens gRPC's error message to its cause.
-std::string WhatWentWrong(const std::string& message) {
+std::string CauseOf(const std::string& message) {
   const char* const what =
       absl::StartsWith(message, "failed to connect to all addresses") ? "cannot connect: "
       : absl::StartsWith(message, "DNS resolution failed") ? "no address is known for this host: "
@@ -62,7 +62,7 @@ std::string WhatWentWrong(const std::string& message) {
 }
 
 absl::Status FromGrpc(const std::string& address, const ::grpc::Status& status) {
-  const std::string message = absl::StrCat(address, ": ", WhatWentWrong(status.error_message()));
+  const std::string message = absl::StrCat(address, ": ", CauseOf(status.error_message()));
   if (status.ok()) return absl::UnavailableError(absl::StrCat(address, ": closed the connection"));
   if (status.error_code() == ::grpc::StatusCode::CANCELLED) return absl::UnavailableError(message);
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), message);
@@ -154,11 +154,11 @@ void ClientStream::Watch() {
       !lapsed.ok()) {
     return Fail(absl::UnavailableError(absl::StrCat(address_, ": ", lapsed.message())));
   }
-  const bool wrote = std::exchange(write_seen_, frames_written()) != frames_written();
-  const bool heard = std::exchange(read_seen_, frames_read()) != frames_read();
+  const bool wrote = std::exchange(frames_written_seen_, frames_written()) != frames_written();
+  const bool read = std::exchange(frames_read_seen_, frames_read()) != frames_read();
   // A long frame on a slow link may take any time. A member that sends frames meanwhile is alive,
   // and it ends the stream itself if no bytes reach it (ServerStream::Watch).
-  stalled_for_ = writing() && !wrote && !heard ? stalled_for_ + interval : absl::ZeroDuration();
+  stalled_for_ = writing() && !wrote && !read ? stalled_for_ + interval : absl::ZeroDuration();
   if (stalled_for_ > options_.dead_after) return TimeOut("does not take what is sent");
   quiet_for_ = wrote ? absl::ZeroDuration() : quiet_for_ + interval;
   if (quiet_for_ >= options_.keep_alive) KeepAlive();
@@ -166,12 +166,12 @@ void ClientStream::Watch() {
 
 // The call is failing. If gRPC does not end the call soon, the owner is notified anyway.
 void ClientStream::AwaitEnd() {
-  watch_ = loop()->At(loop()->Now() + kEndMax, [this] {
+  watch_ = loop()->At(loop()->Now() + kEndTimeout, [this] {
     if (!std::exchange(closing_, true))
       why_ = absl::UnavailableError(absl::StrCat(address_, ": the connection broke"));
     Break();
     if (context_ != nullptr) context_->TryCancel();
-    TellClosed();
+    NotifyClosed();
   });
 }
 
@@ -179,11 +179,11 @@ void ClientStream::OnFrame(::grpc::ByteBuffer* frame) {
   const ReceivedFrame received(frame);
   if (!received.ok())
     return Fail(absl::InternalError(absl::StrCat(address_, ": unreadable frame")));
-  if (!muted_) handlers_.on_frame(received);
+  if (!handlers_disabled_) handlers_.on_frame(received);
 }
 
 void ClientStream::Close() {
-  muted_ = true;
+  handlers_disabled_ = true;
   Fail(absl::CancelledError("closed"));
 }
 
@@ -240,11 +240,11 @@ void ClientStream::OnFinished() {
   rpc_.reset();
   context_.reset();
   stub_.reset();
-  TellClosed();
+  NotifyClosed();
 }
 
-void ClientStream::TellClosed() {
-  if (std::exchange(muted_, true)) return;
+void ClientStream::NotifyClosed() {
+  if (std::exchange(handlers_disabled_, true)) return;
   handlers_.on_closed(why_.ok() ? FromGrpc(address_, status_) : why_);
 }
 

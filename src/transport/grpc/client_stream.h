@@ -80,11 +80,11 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   void OnFinished();
   void Watch();
   void AwaitEnd();
-  void TellClosed();
+  void NotifyClosed();
 
   const Options options_;
   const Handlers handlers_;
-  bool muted_ = false;                  // no handler is called any more
+  bool handlers_disabled_ = false;                  // no handler is called any more
   std::shared_ptr<ClientStream> self_;  // keeps the stream alive during gRPC operations
   std::vector<std::string> targets_;    // IP addresses, once they are known
   std::size_t target_ = 0;
@@ -103,8 +103,8 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   bool closing_ = false;
   bool finishing_ = false;
   TimerHandle watch_;             // the deadline of the present state
-  std::uint64_t write_seen_ = 0;  // frames_written() at the last Watch
-  std::uint64_t read_seen_ = 0;   // frames_read() at the last Watch
+  std::uint64_t frames_written_seen_ = 0;  // frames_written() at the last Watch
+  std::uint64_t frames_read_seen_ = 0;   // frames_read() at the last Watch
   ::grpc::ByteBuffer dropped_;
   absl::Duration stalled_for_;
   absl::Duration quiet_for_;

@@ -11,18 +11,18 @@ namespace {
 bool in_use_at_fork = false;
 bool inherited = false;
 
-const int kWatched = pthread_atfork([] { in_use_at_fork = grpc_is_initialized() != 0; }, nullptr,
+const int kAtForkError = pthread_atfork([] { in_use_at_fork = grpc_is_initialized() != 0; }, nullptr,
                                     [] { inherited = inherited || in_use_at_fork; });
 
 // False in the children of a process that called this, even if that process has shut gRPC down.
-bool IsFirst() {
+bool IsFirstProcess() {
   static const pid_t first = getpid();
   return getpid() == first;
 }
 
 }  // namespace
 
-bool MayUseGrpc() { return kWatched == 0 && IsFirst() && !inherited; }
+bool MayUseGrpc() { return kAtForkError == 0 && IsFirstProcess() && !inherited; }
 
 absl::Status CheckFork() {
   if (MayUseGrpc()) return absl::OkStatus();

@@ -45,7 +45,7 @@ void FrameQueue::Split(std::size_t at) {
   frames_.push_back(std::move(next));
 }
 
-void FrameQueue::Undo(std::size_t size) {
+void FrameQueue::RemoveLast(std::size_t size) {
   Require(!frames_.empty() && frames_.back().elements > 0 && frames_.back().bytes.size() >= size &&
               bytes_ >= size && elements_ > 0,
           "only an appended element is taken back");
@@ -56,13 +56,13 @@ void FrameQueue::Undo(std::size_t size) {
   if (--last.elements == 0) frames_.pop_back();
 }
 
-void FrameQueue::Adopt(FrameQueue other) {
+void FrameQueue::AppendAll(FrameQueue other) {
   for (Frame& frame : other.frames_) frames_.push_back(std::move(frame));
   bytes_ += other.bytes_;
   elements_ += other.elements_;
 }
 
-::grpc::ByteBuffer FrameQueue::TakeFrame() {
+::grpc::ByteBuffer FrameQueue::PopFrame() {
   Require(!frames_.empty(), "a frame waits to be taken");
   Frame frame = std::move(frames_.front());
   frames_.pop_front();

@@ -45,12 +45,12 @@ class FrameQueue {
   void EndFrame() { frames_.back().ended = true; }
 
   // Appends all frames of `other`.
-  void Adopt(FrameQueue other);
+  void AppendAll(FrameQueue other);
 
   // Removes the last element. `size` is what Append returned for it.
-  void Undo(std::size_t size);
+  void RemoveLast(std::size_t size);
 
-  ::grpc::ByteBuffer TakeFrame();
+  ::grpc::ByteBuffer PopFrame();
   void Clear();
 
  private:

@@ -21,7 +21,7 @@ namespace tenure::grpc_transport {
 // every message, which doubles the system calls. But start the next Read soon, because only a
 // pending Read detects a failure.
 template <typename Rpc>
-class FrameStream : public Resident, public std::enable_shared_from_this<FrameStream<Rpc>> {
+class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameStream<Rpc>> {
  public:
   explicit FrameStream(GrpcLoop* loop) : loop_(loop) {}
   FrameStream(const FrameStream&) = delete;
@@ -40,8 +40,8 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
 
   // Whether the other side may still have to answer. In a burst, a stream that expects no answer
   // can postpone its next Read until the next Write.
-  enum class Owed : bool { kNothing, kPerhaps };
-  void set_owed(Owed owed) { owed_ = owed; }
+  enum class AnswerExpected : bool { kNo, kMaybe };
+  void set_answer_expected(AnswerExpected expected) { answer_expected_ = expected; }
 
   // While reading is paused, incoming data fills the buffers and then backs up at the sender.
   void PauseReading() { paused_ = true; }
@@ -60,7 +60,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   // Writes a frame at the end of this turn, or at once if Pacing says so. An early write lets the
   // receiver work on the frame while this turn continues.
   void FlushSoon() {
-    if (loop_->pacing().WritesNow(outgoing_.elements())) Flush();
+    if (loop_->pacing().ShouldWriteNow(outgoing_.elements())) Flush();
     if (flush_pending_ || outgoing_.empty()) return;
     flush_pending_ = true;
     loop_->Defer([self = this->shared_from_this()] {
@@ -97,7 +97,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
     if (!open() || writing_ || outgoing_.empty()) return;
     writing_ = true;
     ++frames_written_;
-    rpc_->Write(outgoing_.TakeFrame(), &written_);
+    rpc_->Write(outgoing_.PopFrame(), &written_);
     if (read_pending_) Read();
   }
 
@@ -111,7 +111,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
 
   void OnRead(bool ok) {
     reading_ = false;
-    if (!ok || broken_) return Lost();
+    if (!ok || broken_) return OnFailure();
     const std::size_t bytes = incoming_.Length();
     ++frames_read_;
     read_pending_ = true;  // set first, so that a Write from OnFrame also starts the Read
@@ -121,7 +121,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
 
   // Starts the next Read with the next Write, or at the time that Pacing chooses if that is sooner.
   void ReadSoon(std::size_t bytes) {
-    switch (loop_->pacing().ReadAfter(bytes, owed_ == Owed::kPerhaps)) {
+    switch (loop_->pacing().ReadAfter(bytes, answer_expected_ == AnswerExpected::kMaybe)) {
       case Pacing::NextRead::kAtOnce:
         return Read();
       case Pacing::NextRead::kAfterTurn:
@@ -146,11 +146,11 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   void OnWritten(bool ok) {
     writing_ = false;
     if (broken_) OnLastWritten();
-    if (!ok || broken_) return Lost();
+    if (!ok || broken_) return OnFailure();
     if (!outgoing_.empty()) FlushSoon();
   }
 
-  void Lost() {
+  void OnFailure() {
     Break();
     if (idle()) OnBroken();
   }
@@ -166,7 +166,7 @@ class FrameStream : public Resident, public std::enable_shared_from_this<FrameSt
   bool read_pending_ = false;  // the next Read is due but not started
   bool paused_ = false;
   std::uint64_t frames_read_ = 0;
-  Owed owed_ = Owed::kPerhaps;
+  AnswerExpected answer_expected_ = AnswerExpected::kMaybe;
   bool flush_pending_ = false;
   std::uint64_t frames_written_ = 0;
   Tag read_{[this](bool ok) { OnRead(ok); }};

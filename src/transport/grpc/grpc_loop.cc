@@ -25,7 +25,7 @@ constexpr std::int64_t kShortestBackstopNs = 10'000'000;
 
 // How long the loop's own thread waits for a caller to drive the loop again. Other events wait for
 // this time at most.
-constexpr std::chrono::milliseconds kStandBack(1);
+constexpr std::chrono::milliseconds kPauseMax(1);
 
 // A turn handles at most this many events, within its time budget. An event may be a slow
 // handshake.
@@ -66,9 +66,9 @@ void GrpcLoop::Post(Work work) {
     const MutexLock lock = work_.Lock();
     if (!work_.PostFromOutside(lock, std::move(work))) return;
     must_wake = asleep_ && !std::exchange(wake_pending_, true);
-    if (driver_ == Driver::kNobody) {
+    if (driver_ == Driver::kNone) {
       reclaim_ = true;
-      own_.notify_one();
+      resume_.notify_one();
     }
   }
   if (must_wake) WakeUp();
@@ -120,9 +120,9 @@ bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> 
   if (OnLoop()) return false;
   {
     const MutexLock lock = work_.Lock();
-    if (driver_ != Driver::kNobody || reclaim_ || work_.closed()) return false;
-    driver_ = Driver::kLent;
-    ++loans_;
+    if (driver_ != Driver::kNone || reclaim_ || work_.closed()) return false;
+    driver_ = Driver::kCaller;
+    ++drives_;
   }
   const GrpcLoop* const outer = std::exchange(current_, this);
   begin();
@@ -139,26 +139,26 @@ bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> 
 void GrpcLoop::GiveBack() {
   const bool work_left = HasWork() || pacing_.AwaitsAnswers() || stopping_;
   const MutexLock lock = work_.Lock();
-  driver_ = Driver::kNobody;
+  driver_ = Driver::kNone;
   if (work_left) reclaim_ = true;
   // Saves a wake-up where possible: the loop's own thread normally checks at intervals.
-  if (reclaim_ || awaits_return_) own_.notify_one();
+  if (reclaim_ || awaits_return_) resume_.notify_one();
 }
 
 // Pauses the loop's own thread until it is needed, or until no caller has driven for kPauseMax.
-void GrpcLoop::StandBack() {
+void GrpcLoop::PauseOwnThread() {
   current_ = nullptr;
   MutexLock lock = work_.Lock();
   if (!work_.has_inbox()) {
-    driver_ = Driver::kNobody;
-    std::uint64_t seen = loans_;
+    driver_ = Driver::kNone;
+    std::uint64_t seen = drives_;
     while (true) {
-      if (reclaim_ && driver_ == Driver::kNobody) break;
-      if (own_.wait_for(lock, kStandBack) != std::cv_status::timeout) continue;
-      if (loans_ != std::exchange(seen, loans_)) continue;  // callers drove the loop meanwhile
-      if (driver_ == Driver::kNobody) break;                // no caller came
+      if (reclaim_ && driver_ == Driver::kNone) break;
+      if (resume_.wait_for(lock, kPauseMax) != std::cv_status::timeout) continue;
+      if (drives_ != std::exchange(seen, drives_)) continue;  // callers drove the loop meanwhile
+      if (driver_ == Driver::kNone) break;                // no caller came
       awaits_return_ = true;                                // one caller is still driving
-      own_.wait(lock);
+      resume_.wait(lock);
       awaits_return_ = false;
     }
   }
@@ -173,8 +173,8 @@ void GrpcLoop::Stop() {
   if (!thread_.joinable()) return;
   Post([this] {
     stopping_ = true;
-    const std::vector<Resident*> all(residents_.begin(), residents_.end());
-    for (Resident* resident : all) resident->Abandon();
+    const std::vector<QueueUser*> all(users_.begin(), users_.end());
+    for (QueueUser* user : all) user->Abandon();
   });
   thread_.join();
   work_.Clear();
@@ -186,7 +186,7 @@ void GrpcLoop::Run() {
   current_ = this;
   while (!Drained()) {
     RunTurn(MayWait::kYes);
-    if (pacing_.StandsBack() && !HasWork() && !stopping_) StandBack();
+    if (pacing_.ShouldPause() && !HasWork() && !stopping_) PauseOwnThread();
   }
   ShutDownQueue();
   brief_.clear();
@@ -202,28 +202,28 @@ void GrpcLoop::ShutDownQueue() {
   while (queue_->Next(&tag, &ok)) static_cast<Tag*>(tag)->Fire(ok);
 }
 
-void GrpcLoop::Add(Resident* resident) {
+void GrpcLoop::Add(QueueUser* user) {
   RequireOnLoop();
-  residents_.insert(resident);
+  users_.insert(user);
   if (!stopping_) return;
-  Post([this, resident] {
-    if (residents_.contains(resident)) resident->Abandon();
+  Post([this, user] {
+    if (users_.contains(user)) user->Abandon();
   });
 }
 
-void GrpcLoop::Remove(Resident* resident) {
+void GrpcLoop::Remove(QueueUser* user) {
   RequireOnLoop();
-  residents_.erase(resident);
+  users_.erase(user);
 }
 
-std::size_t GrpcLoop::residents() const {
+std::size_t GrpcLoop::users() const {
   RequireOnLoop();
-  return residents_.size();
+  return users_.size();
 }
 
 // True if the loop is stopping and no more events can arrive.
 bool GrpcLoop::Drained() {
-  if (!stopping_ || !residents_.empty()) return false;
+  if (!stopping_ || !users_.empty()) return false;
   const MutexLock lock = work_.Lock();
   work_.Close(lock);
   return !wake_pending_;
@@ -236,13 +236,13 @@ void GrpcLoop::RunTurn(MayWait may_wait) {
   turns_.fetch_add(1, std::memory_order_relaxed);
   for (TurnBudget further(*this, kMaxEventsPerTurn - 1); event;) {
     static_cast<Tag*>(tag)->Fire(ok);
-    event = pacing_.LooksForMore() && further.Take() && Poll(&tag, &ok);
+    event = pacing_.ShouldPollForMore() && further.Take() && Poll(&tag, &ok);
   }
   work_.RunTurn();
   // Callers that this turn woke may have made new calls already. Then the next turn is likely to
   // write, so reads are postponed by one turn.
-  reads_waited_ = !reads_waited_ && !brief_.empty() && work_.has_inbox();
-  if (!reads_waited_) RunDelayed(&brief_, /*all=*/false);
+  reads_postponed_ = !reads_postponed_ && !brief_.empty() && work_.has_inbox();
+  if (!reads_postponed_) RunDelayed(&brief_, /*all=*/false);
   RunDelayed(&long_, /*all=*/false);
   pacing_.EndTurn();
 }
@@ -256,15 +256,15 @@ bool GrpcLoop::Poll(void** tag, bool* ok) {
 bool GrpcLoop::Wait(void** tag, bool* ok) {
   if (Poll(tag, ok)) return true;
   if (HasWork()) return false;
-  if (PollOn(tag, ok)) return true;
+  if (BusyPoll(tag, ok)) return true;
   if (HasWork()) return false;
   RunDelayed(&brief_, /*all=*/true);
   if (HasWork()) return false;
   return Block(tag, ok);
 }
 
-bool GrpcLoop::PollOn(void** tag, bool* ok) {
-  while (!HasWork() && pacing_.PollsOn()) {
+bool GrpcLoop::BusyPoll(void** tag, bool* ok) {
+  while (!HasWork() && pacing_.ShouldBusyPoll()) {
     // The process that will answer may need this core. Without the yield, polling gains nothing.
     sched_yield();
     // A stream needs a pending Read to receive the answer that the loop polls for.
@@ -325,7 +325,7 @@ void GrpcLoop::RunDelayed(Delayed* delayed, bool all) {
   const Instant now = ReadMonotonicClocks();
   for (std::size_t left = delayed->size(); left > 0 && (all || now.Reached(delayed->front().due));
        --left) {
-    Late late = std::move(delayed->front());
+    DelayedWork late = std::move(delayed->front());
     delayed->pop_front();
     std::move(late.work)();
   }

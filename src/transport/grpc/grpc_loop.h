@@ -40,13 +40,13 @@ class Tag {
 
 // An object with operations in the completion queue. It calls GrpcLoop::Remove when its last
 // operation has returned.
-class Resident {
+class QueueUser {
  public:
   // Cancels the pending operations soon, and silently. May be called more than once.
   virtual void Abandon() = 0;
 
  protected:
-  ~Resident() = default;
+  ~QueueUser() = default;
 };
 
 class GrpcLoop final : public Loop {
@@ -91,9 +91,9 @@ class GrpcLoop final : public Loop {
     return pacing_;
   }
 
-  void Add(Resident* resident);
-  void Remove(Resident* resident);
-  std::size_t residents() const;
+  void Add(QueueUser* user);
+  void Remove(QueueUser* user);
+  std::size_t users() const;
   Resolver& resolver() {
     RequireOnLoop();
     return resolver_;
@@ -118,18 +118,18 @@ class GrpcLoop final : public Loop {
   // only".
   enum class Driver : std::uint8_t {
     kOwn,     // the loop's own thread
-    kNobody,  // no thread: the loop's own thread pauses for a moment
-    kLent,  // a caller's thread, inside Drive
+    kNone,  // no thread: the loop's own thread pauses for a moment
+    kCaller,  // a caller's thread, inside Drive
   };
 
   void Run();
   void ShutDownQueue();
   enum class MayWait : bool { kNo, kYes };
   void RunTurn(MayWait may_wait);
-  void StandBack();
+  void PauseOwnThread();
   void GiveBack();
   bool Wait(void** tag, bool* ok);
-  bool PollOn(void** tag, bool* ok);
+  bool BusyPoll(void** tag, bool* ok);
   bool Block(void** tag, bool* ok);
   void SetBackstop(std::int64_t sleep_ns);
   bool Poll(void** tag, bool* ok);
@@ -151,8 +151,8 @@ class GrpcLoop final : public Loop {
   Driver driver_ = Driver::kOwn;
   bool reclaim_ = false;         // the loop's own thread is needed
   bool awaits_return_ = false;  // the loop's own thread sleeps until GiveBack wakes it
-  std::uint64_t loans_ = 0;      // how often a caller has driven the loop
-  std::condition_variable own_;  // wakes the loop's own thread from a pause
+  std::uint64_t drives_ = 0;      // how often a caller has driven the loop
+  std::condition_variable resume_;  // wakes the loop's own thread from a pause
 
   std::atomic<bool> stopping_{false};
 
@@ -160,17 +160,17 @@ class GrpcLoop final : public Loop {
   Tag woken_{[this](bool) { OnWoken(); }};
 
   // The loop's thread only.
-  struct Late {
+  struct DelayedWork {
     Instant due;
     Work work;
   };
-  using Delayed = std::deque<Late>;
+  using Delayed = std::deque<DelayedWork>;
   void Delay(Delayed* delayed, std::int64_t ns, Work work);
   static void RunDelayed(Delayed* delayed, bool all);
   Delayed brief_;
   Delayed long_;
-  bool reads_waited_ = false;  // the previous turn postponed `brief_`
-  std::unordered_set<Resident*> residents_;
+  bool reads_postponed_ = false;  // the previous turn postponed `brief_`
+  std::unordered_set<QueueUser*> users_;
   // Ends a sleep that signals keep prolonging (see SetBackstop). The alarm must live until its
   // event has returned: gRPC 1.51 has a use-after-free if an alarm is destroyed while it fires.
   ::grpc::Alarm backstop_;

@@ -66,7 +66,7 @@ absl::string_view View(const ReceivedFrame& frame) { return {frame.data(), frame
 constexpr absl::Duration kBetweenReports = absl::Seconds(10);
 
 // The message for a client that is refused because the member is full.
-std::string NoRoom(std::size_t max_connections) {
+std::string NoRoomMessage(std::size_t max_connections) {
   rlimit files = {};
   getrlimit(RLIMIT_NOFILE, &files);
   return absl::StrCat("no room for more clients: this member's process may have ", files.rlim_cur,
@@ -193,7 +193,7 @@ void GrpcTransport::StopOnLoop() {
   slow_turn_.Cancel();
   peers_.clear();
   clients_.clear();
-  ways_back_.clear();
+  return_paths_.clear();
   std::vector<std::shared_ptr<ServerStream>> streams;
   for (auto& [stream, incoming] : incoming_) streams.push_back(incoming.stream);
   for (const auto& stream : streams) stream->Abandon();
@@ -204,7 +204,7 @@ void GrpcTransport::StopOnLoop() {
 // On the acceptor's thread.
 void GrpcTransport::HandOver(int socket, bool tls) {
   if (!tls) return ::grpc::AddInsecureChannelFromFd(server_.get(), socket);
-  tls_listener_->Take(socket);
+  tls_listener_->Accept(socket);
 }
 
 // On the acceptor's thread.
@@ -260,14 +260,14 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   if (!incoming.peer.empty()) {
     Require(peer_streams_ > 0, "each stream of a peer is counted");
     --peer_streams_;
-    const auto back = ways_back_.find(incoming.peer.name);
-    if (back != ways_back_.end() && back->second.stream == incoming.stream) {
-      ways_back_.erase(back);
+    const auto back = return_paths_.find(incoming.peer.name);
+    if (back != return_paths_.end() && back->second.stream == incoming.stream) {
+      return_paths_.erase(back);
       // The closed stream may be that of a second process with the peer's name. Fall back to any
       // other stream with that name.
       for (const auto& [key, other] : incoming_) {
         if (other.peer.name == incoming.peer.name)
-          ways_back_[other.peer.name] = {other.peer, other.stream};
+          return_paths_[other.peer.name] = {other.peer, other.stream};
       }
     }
   }
@@ -284,17 +284,17 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
 void GrpcTransport::WatchStreams() {
   // The other side ends a silent stream after its own timeout, however long this member's timeouts
   // are.
-  constexpr absl::Duration kOthersPatience = absl::Seconds(5);
+  constexpr absl::Duration kRemoteTimeout = absl::Seconds(5);
   const absl::Duration interval = std::min({options_.hello_timeout, options_.silence_timeout,
-                                            options_.stall_timeout, kOthersPatience}) /
+                                            options_.stall_timeout, kRemoteTimeout}) /
                                   4;
   const Instant now = loop_->Now();
   std::vector<std::shared_ptr<ServerStream>> late;
   for (auto& [stream, incoming] : incoming_) {
-    const bool introduced = incoming.client != 0 || !incoming.peer.empty();
-    const absl::Duration patience = introduced ? options_.silence_timeout : options_.hello_timeout;
-    if (introduced) stream->Watch(now);
-    const Instant since = introduced ? stream->last_heard() : incoming.opened;
+    const bool has_hello = incoming.client != 0 || !incoming.peer.empty();
+    const absl::Duration patience = has_hello ? options_.silence_timeout : options_.hello_timeout;
+    if (has_hello) stream->Watch(now);
+    const Instant since = has_hello ? stream->last_heard() : incoming.opened;
     if (now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience)) {
       late.push_back(incoming.stream);
     }
@@ -307,8 +307,8 @@ void GrpcTransport::WatchStreams() {
 }
 
 void GrpcTransport::WatchCertificates() {
-  for (std::string& line : tls_watch_->TakeNotices()) sink_->OnNotice(std::move(line));
-  admission_->CloseLapsed();
+  for (std::string& line : tls_watch_->DrainNotices()) sink_->OnNotice(std::move(line));
+  admission_->CloseExpiredOrRevoked();
   watch_certificates_ = loop_->At(loop_->Now() + absl::Seconds(1), [this] { WatchCertificates(); });
 }
 
@@ -317,7 +317,7 @@ void GrpcTransport::ReportRefusals(Instant now) {
   if (refused == reported_refusals_) return;
   if (reported_refusals_ != 0 && !now.Reached(reported_at_ + kBetweenReports)) return;
   sink_->OnNotice(absl::StrCat("connections refused: ", refused - reported_refusals_, "; ",
-                               NoRoom(options_.max_connections)));
+                               NoRoomMessage(options_.max_connections)));
   reported_refusals_ = refused;
   reported_at_ = now;
 }
@@ -345,7 +345,7 @@ absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHell
   if (!admitted.ok()) return admitted;
   ++peer_streams_;
   incoming.peer = {hello.from_name, hello.from_incarnation};
-  incoming.stream->Introduced(/*as_peer=*/true);
+  incoming.stream->NoteHello(/*as_peer=*/true);
   incoming.stream->outgoing().Append([&](std::string* frame) {
     wire::AppendHello(wire::PeerHello{.from_name = self_.id.name,
                                       .from_incarnation = self_.id.incarnation,
@@ -353,7 +353,7 @@ absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHell
                       frame);
   });
   incoming.stream->FlushSoon();
-  ways_back_[hello.from_name] = {incoming.peer, incoming.stream};
+  return_paths_[hello.from_name] = {incoming.peer, incoming.stream};
   // A peer that connects again no longer uses its earlier stream.
   for (auto& [stream, other] : incoming_) {
     if (stream != incoming.stream.get() && other.peer == incoming.peer) {
@@ -361,7 +361,7 @@ absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHell
     }
   }
   const auto link = peers_.find(hello.from_name);
-  if (link != peers_.end()) link->second->TryNow();
+  if (link != peers_.end()) link->second->ConnectNow();
   return absl::OkStatus();
 }
 
@@ -381,11 +381,11 @@ absl::Status GrpcTransport::OnPeerFrame(Incoming& incoming, const ReceivedFrame&
       return absl::InvalidArgumentError("a message of another incarnation than the stream's");
     }
   }
-  TakeEnvelopes(from, std::move(frame->envelopes));
+  DeliverEnvelopes(from, std::move(frame->envelopes));
   return absl::OkStatus();
 }
 
-void GrpcTransport::TakeEnvelopes(const MemberId& from, std::vector<Envelope> envelopes) {
+void GrpcTransport::DeliverEnvelopes(const MemberId& from, std::vector<Envelope> envelopes) {
   for (Envelope& envelope : envelopes) {
     if (CarriesOperations(envelope.body)) loop_->pacing().MarkActive();
     envelope.from = from;
@@ -409,7 +409,7 @@ void GrpcTransport::SetPeers(absl::Span<const Peer> peers) {
     link =
         std::make_unique<PeerLink>(loop_.get(), self_.id, peer, link_options_,
                                    [this](const MemberId& from, std::vector<Envelope> envelopes) {
-                                     TakeEnvelopes(from, std::move(envelopes));
+                                     DeliverEnvelopes(from, std::move(envelopes));
                                    });
   }
   for (auto at = peers_.begin(); at != peers_.end();) {
@@ -431,8 +431,8 @@ void GrpcTransport::Send(Envelope envelope) {
 }
 
 bool GrpcTransport::SendBack(const Envelope& envelope) {
-  const auto back = ways_back_.find(envelope.to.name);
-  if (back == ways_back_.end() || back->second.peer != envelope.to) return false;
+  const auto back = return_paths_.find(envelope.to.name);
+  if (back == return_paths_.end() || back->second.peer != envelope.to) return false;
   ServerStream& stream = *back->second.stream;
   FrameQueue& queue = stream.outgoing();
   if (!stream.open() || stream.closing() || queue.elements() >= options_.peer_queue_messages ||
@@ -442,7 +442,7 @@ bool GrpcTransport::SendBack(const Envelope& envelope) {
   const std::size_t size =
       queue.Append([&](std::string* frame) { wire::AppendEnvelope(envelope, frame); });
   if (size > link_options_.max_message_bytes)
-    queue.Undo(size);  // the peer would close the connection
+    queue.RemoveLast(size);  // the peer would close the connection
   stream.FlushSoon();
   return true;
 }
@@ -452,7 +452,7 @@ absl::Status GrpcTransport::Trouble(absl::string_view peer) const {
   const auto link = peers_.find(peer);
   if (link == peers_.end()) return absl::OkStatus();
   absl::Status trouble = link->second->Trouble();
-  if (!trouble.ok() || !link->second->answered() || ways_back_.contains(peer)) return trouble;
+  if (!trouble.ok() || !link->second->answered() || return_paths_.contains(peer)) return trouble;
   // Such a peer can follow this member, but cannot forward requests to it or ask for its vote.
   return absl::UnavailableError(
       absl::StrCat("it answers, but does not connect to ", self_.address, " itself"));
@@ -475,7 +475,7 @@ absl::Status GrpcTransport::OnClientHello(Incoming& incoming, const wire::Client
   sink_->OnClientOpened(incoming.client, *std::move(who));
   Client& client = clients_[incoming.client];
   client.stream = incoming.stream;
-  incoming.stream->Introduced(/*as_peer=*/false);
+  incoming.stream->NoteHello(/*as_peer=*/false);
   incoming.stream->outgoing().Append([this](std::string* frame) {
     wire::AppendHello(wire::ServerHello{.member_name = self_.id.name}, frame);
   });
@@ -493,7 +493,7 @@ absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFram
   if (frame->requests.empty()) return absl::OkStatus();
   Client& client = clients_[incoming.client];
   if (absl::Status room = CheckRoom(client, frame->requests); !room.ok()) return room;
-  RefuseSome(client, &frame->requests);
+  RefuseUnknownAndExcess(client, &frame->requests);
   for (const ClientRequest& request : frame->requests) {
     if (request.kind == RequestKind::kUnlisten) continue;
     ++client.in_flight;
@@ -501,8 +501,8 @@ absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFram
   }
   loop_->pacing().MarkActive();
   // The next answer will carry the window update, so reading can wait for it.
-  incoming.stream->set_owed(client.in_flight > 0 ? ServerStream::Owed::kNothing
-                                                 : ServerStream::Owed::kPerhaps);
+  incoming.stream->set_answer_expected(client.in_flight > 0 ? ServerStream::AnswerExpected::kNo
+                                                 : ServerStream::AnswerExpected::kMaybe);
   sink_->OnClientRequests(incoming.client, std::move(frame->requests));
   return absl::OkStatus();
 }
@@ -519,10 +519,10 @@ absl::Status GrpcTransport::CheckRoom(Client& client, const std::vector<ClientRe
   if (client.has_session || !writes) return absl::OkStatus();
   ++refused_clients_;
   // Only this case ends a client's stream with this code, so the client knows that no write ran.
-  return absl::FailedPreconditionError(NoRoom(options_.max_connections));
+  return absl::FailedPreconditionError(NoRoomMessage(options_.max_connections));
 }
 
-void GrpcTransport::RefuseSome(Client& client, std::vector<ClientRequest>* requests) {
+void GrpcTransport::RefuseUnknownAndExcess(Client& client, std::vector<ClientRequest>* requests) {
   std::size_t room =
       options_.client_requests - std::min(options_.client_requests, client.in_flight);
   const auto refuse = [&](const ClientRequest& request) {
@@ -574,7 +574,7 @@ void GrpcTransport::SendToClient(ConnectionId connection, ServerMessage message)
   client.in_flight -= answered;
   loop_->pacing().AddInFlight(-static_cast<std::int64_t>(answered));
   loop_->pacing().MarkActive();
-  const bool takes_turns = slow_clients_.AnyWaits();
+  const bool takes_turns = slow_clients_.HasWaiting();
   if (slow_clients_.MustWait(connection, message.replies)) {
     client.stream->PauseReading();  // before the write, which would start the next read
     if (!takes_turns) ReadSlowClientsSoon();
@@ -589,7 +589,7 @@ void GrpcTransport::ReadSlowClientsSoon() {
       if (const auto it = clients_.find(id); it != clients_.end())
         it->second.stream->ResumeReading();
     }
-    if (slow_clients_.AnyWaits()) ReadSlowClientsSoon();
+    if (slow_clients_.HasWaiting()) ReadSlowClientsSoon();
   });
 }
 

@@ -75,7 +75,7 @@ class GrpcTransport final : public Transport {
   void OnFrame(ServerStream* stream, const ReceivedFrame& frame);
   void OnClosed(ServerStream* stream);
   absl::Status OnPeerFrame(Incoming& incoming, const ReceivedFrame& frame);
-  void TakeEnvelopes(const MemberId& from, std::vector<Envelope> envelopes);
+  void DeliverEnvelopes(const MemberId& from, std::vector<Envelope> envelopes);
   // Sends on the stream that the peer opened. False if that stream is missing, closed or full.
   bool SendBack(const Envelope& envelope);
   absl::Status OnPeerHello(Incoming& incoming, const wire::PeerHello& hello);
@@ -86,7 +86,7 @@ class GrpcTransport final : public Transport {
   void ReportRefusals(Instant now);
   // Refuses requests of an unknown kind or over the client's limit, and removes them from
   // `requests`.
-  void RefuseSome(Client& client, std::vector<ClientRequest>* requests);
+  void RefuseUnknownAndExcess(Client& client, std::vector<ClientRequest>* requests);
   void Reply(Client& client, ClientReply reply);
   void CheckQueue(Client& client);
   void ReadSlowClientsSoon();
@@ -113,11 +113,11 @@ class GrpcTransport final : public Transport {
   std::map<std::string, std::unique_ptr<PeerLink>, std::less<>> peers_;
   std::unordered_map<ServerStream*, Incoming> incoming_;
   // The newest incoming stream of each peer, by name. Answers to the peer are sent on that stream.
-  struct WayBack {
+  struct ReturnPath {
     MemberId peer;
     std::shared_ptr<ServerStream> stream;
   };
-  std::map<std::string, WayBack, std::less<>> ways_back_;
+  std::map<std::string, ReturnPath, std::less<>> return_paths_;
   std::unordered_map<ConnectionId, Client> clients_;
   ConnectionId last_client_ = 0;
   codec::Buffers buffers_;  // memory of sent replies, reused for the next requests

@@ -36,9 +36,9 @@ namespace tenure::over_grpc {
 
 std::unique_ptr<Transport> NewTransport(  // By value, as in the released API.
     TransportOptions options) {           // NOLINT(performance-unnecessary-value-param)
-  absl::Status may = grpc_transport::CheckFork();
-  if (may.ok()) may = grpc_transport::StartGrpcThreads();
-  if (!may.ok()) return std::make_unique<grpc_transport::RefusedTransport>(std::move(may));
+  absl::Status status = grpc_transport::CheckFork();
+  if (status.ok()) status = grpc_transport::StartGrpcThreads();
+  if (!status.ok()) return std::make_unique<grpc_transport::RefusedTransport>(std::move(status));
   return std::make_unique<grpc_transport::GrpcTransport>(options);
 }
 

@@ -40,20 +40,20 @@ void Pacing::EndTurn() {
   if (poll_ns_ <= 0 || (!active && in_flight_ <= 0)) return;
   const Instant now = ReadMonotonicClocks();
   if (active) {
-    const bool close = now.LeaderElapsedNs(last_active_) <= kCloseNs;
-    close_turns_ = close ? std::min(close_turns_ + 1, kCloseTurns) : 0;
+    const bool close = now.LeaderElapsedNs(last_active_) <= kBurstGapMaxNs;
+    burst_turns_ = close ? std::min(burst_turns_ + 1, kBurstTurns) : 0;
     last_active_ = now;
   }
   poll_until_ = now.PlusNs(InBurst() ? poll_ns_ : std::min(poll_ns_, kFirstPollNs));
 }
 
-bool Pacing::PollsOn() const { return poll_ns_ > 0 && !ReadMonotonicClocks().Reached(poll_until_); }
+bool Pacing::ShouldBusyPoll() const { return poll_ns_ > 0 && !ReadMonotonicClocks().Reached(poll_until_); }
 
 void Pacing::BeforeSleep() {
-  if (InBurst() && ReadMonotonicClocks().LeaderElapsedNs(last_active_) > kCloseNs) close_turns_ = 0;
+  if (InBurst() && ReadMonotonicClocks().LeaderElapsedNs(last_active_) > kBurstGapMaxNs) burst_turns_ = 0;
 }
 
-bool Pacing::StandsBack() {
+bool Pacing::ShouldPause() {
   if (!rules_.lend || waiters_ended_.load(std::memory_order_relaxed) == 0) return false;
   const int ended = waiters_ended_.exchange(0, std::memory_order_relaxed);
   return ended == 1 && !AwaitsAnswers();
@@ -69,11 +69,11 @@ void Pacing::NoteWaiter(bool waits) {
   }
 }
 
-Pacing::NextRead Pacing::ReadAfter(std::size_t bytes, bool owed_answer) const {
+Pacing::NextRead Pacing::ReadAfter(std::size_t bytes, bool answer_expected) const {
   if (!rules_.read_late) return NextRead::kAtOnce;
   // More data is likely to follow a long frame, so a separate window update pays off.
   if (bytes >= kLongFrameBytes) return NextRead::kAfterTurn;
-  return owed_answer || !InBurst() ? NextRead::kBeforeSleep : NextRead::kLater;
+  return answer_expected || !InBurst() ? NextRead::kBeforeSleep : NextRead::kLater;
 }
 
 }  // namespace tenure::grpc_transport

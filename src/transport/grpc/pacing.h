@@ -69,14 +69,14 @@ class Pacing {
   void EndTurn();
   // Whether to poll for more events before running timers and posted work. With one operation under
   // way no further event is expected, and polling costs a system call.
-  bool LooksForMore() const { return !rules_.work_first || in_flight_ > 1; }
+  bool ShouldPollForMore() const { return !rules_.work_first || in_flight_ > 1; }
   // Whether to poll once more before the loop sleeps.
-  bool PollsOn() const;
+  bool ShouldBusyPoll() const;
   void BeforeSleep();
 
   // Whether the loop's own thread should pause, so that the caller it just answered can drive the
   // next call. True if that caller was alone and no answer is pending. Called after each turn.
-  bool StandsBack();
+  bool ShouldPause();
   // Whether requests or waiting threads remain. Then the loop's own thread must resume after Drive.
   bool AwaitsAnswers() const {
     return in_flight_ > 0 || waiters_.load(std::memory_order_relaxed) > 0;
@@ -85,9 +85,9 @@ class Pacing {
   // When a stream starts its next Read after a frame of `bytes`. Only a pending Read detects a
   // failure, so the delay is short while an answer is expected.
   enum class NextRead : std::uint8_t { kAtOnce, kAfterTurn, kBeforeSleep, kLater };
-  NextRead ReadAfter(std::size_t bytes, bool owed_answer) const;
+  NextRead ReadAfter(std::size_t bytes, bool answer_expected) const;
 
-  bool WritesNow(std::size_t elements) const {
+  bool ShouldWriteNow(std::size_t elements) const {
     return rules_.write_early && (elements >= kManyElements || in_flight_ <= 1);
   }
 
@@ -103,23 +103,23 @@ class Pacing {
   static constexpr std::int64_t kFirstPollNs = 50'000;
   // The longest gap between two active turns of a burst. It exceeds the longest poll, so that a
   // burst is also detected where slow wake-ups spread operations apart. Polling closes such gaps.
-  static constexpr std::int64_t kCloseNs = 1'000'000;
-  static constexpr int kCloseTurns = 8;
+  static constexpr std::int64_t kBurstGapMaxNs = 1'000'000;
+  static constexpr int kBurstTurns = 8;
 
-  // True after kCloseTurns active turns in quick succession, until a gap above kCloseNs is seen.
-  bool InBurst() const { return close_turns_ == kCloseTurns; }
+  // True after kBurstTurns active turns in quick succession, until a gap above kBurstGapMaxNs is seen.
+  bool InBurst() const { return burst_turns_ == kBurstTurns; }
 
   const Rules rules_;
   const std::int64_t poll_ns_;
 
   std::int64_t in_flight_ = 0;
   bool active_ = false;  // this turn carried operations
-  int close_turns_ = 0;  // active turns in a row with gaps up to kCloseNs; at most kCloseTurns
+  int burst_turns_ = 0;  // active turns in a row with gaps up to kBurstGapMaxNs; at most kBurstTurns
   Instant last_active_;
   Instant poll_until_;
 
   std::atomic<int> waiters_{0};        // threads that wait for an answer, without driving
-  std::atomic<int> waiters_ended_{0};  // waiters answered since the last StandsBack()
+  std::atomic<int> waiters_ended_{0};  // waiters answered since the last ShouldPause()
 };
 
 }  // namespace tenure::grpc_transport

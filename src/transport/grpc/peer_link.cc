@@ -11,7 +11,7 @@ namespace {
 
 // Longer attempts would delay reconnecting after a partition, because TCP retransmits its SYN with
 // exponential back-off.
-constexpr int kStretchMax = 4;
+constexpr int kTimeoutFactorMax = 4;
 
 }  // namespace
 
@@ -36,12 +36,12 @@ void PeerLink::Connect() {
   loop_->RequireOnLoop();
   retry_.Cancel();
   connected_ = false;
-  asked_index_ = 0;
-  asked_round_ = 0;
+  sent_index_ = 0;
+  sent_round_ = 0;
   forwards_ = false;
   ClientStream::Options stream = options_.stream;
-  stream.connect_timeout *= stretch_;
-  stream.dead_after *= stretch_;
+  stream.connect_timeout *= timeout_factor_;
+  stream.dead_after *= timeout_factor_;
   stream.member = peer_.name;
   if (plain_text_) stream.tls = nullptr;
   stream_ = ClientStream::Connect(
@@ -62,38 +62,38 @@ void PeerLink::Connect() {
         frame);
   });
   stream_->outgoing().EndFrame();  // on a slow link, long messages would make the hello late
-  if (!away_.empty()) stream_->outgoing().Adopt(std::move(away_));
-  away_.Clear();
+  if (!disconnected_queue_.empty()) stream_->outgoing().AppendAll(std::move(disconnected_queue_));
+  disconnected_queue_.Clear();
 }
 
 void PeerLink::OnFrame(const ReceivedFrame& bytes) {
-  if (absl::Status status = TakeFrame(bytes); !status.ok()) stream_->Fail(std::move(status));
+  if (absl::Status status = HandleFrame(bytes); !status.ok()) stream_->Fail(std::move(status));
 }
 
-absl::Status PeerLink::TakeFrame(const ReceivedFrame& bytes) {
+absl::Status PeerLink::HandleFrame(const ReceivedFrame& bytes) {
   if (bytes.size() > options_.max_frame_bytes) {
     return absl::ResourceExhaustedError(absl::StrCat("a frame of ", bytes.size(), " bytes"));
   }
   absl::StatusOr<wire::PeerFrame> frame = wire::ParsePeerFrame({bytes.data(), bytes.size()});
   if (!frame.ok()) return frame.status();
   if (frame->hello.has_value()) {
-    if (!speaker_.empty()) return absl::InvalidArgumentError("a second hello");
+    if (!remote_id_.empty()) return absl::InvalidArgumentError("a second hello");
     if (frame->hello->from_name != peer_.name || frame->hello->from_incarnation == 0) {
       return absl::FailedPreconditionError(absl::StrCat("at ", address_, " is not ", peer_.name));
     }
-    speaker_ = {frame->hello->from_name, frame->hello->from_incarnation};
+    remote_id_ = {frame->hello->from_name, frame->hello->from_incarnation};
     hello_timeout_.Cancel();
   }
   if (frame->envelopes.empty()) return absl::OkStatus();
   for (const Envelope& envelope : frame->envelopes) {
     // A stream belongs to one incarnation of the peer, and must carry only that incarnation's
     // messages.
-    if (speaker_.empty() || envelope.from.incarnation != speaker_.incarnation) {
+    if (remote_id_.empty() || envelope.from.incarnation != remote_id_.incarnation) {
       return absl::InvalidArgumentError("a message of another incarnation than the stream's");
     }
     NoteAnswer(envelope);
   }
-  on_envelopes_(speaker_, std::move(frame->envelopes));
+  on_envelopes_(remote_id_, std::move(frame->envelopes));
   return absl::OkStatus();
 }
 
@@ -114,11 +114,11 @@ void PeerLink::OnClosed(const absl::Status& why) {
   // The fallback to plain text lasts for one connection, because the peer may get a certificate
   // during a rollout.
   plain_text_ = SpeaksPlainText(why) && !options_.require_tls;
-  if (speaker_.empty()) address_ = NextAddress();  // no peer of that name answered
-  failures_ = speaker_.empty() ? failures_ + 1 : 0;
-  stretch_ = stream_->timed_out() ? std::min(2 * stretch_, kStretchMax) : std::max(stretch_ / 2, 1);
+  if (remote_id_.empty()) address_ = NextAddress();  // no peer of that name answered
+  failures_ = remote_id_.empty() ? failures_ + 1 : 0;
+  timeout_factor_ = stream_->timed_out() ? std::min(2 * timeout_factor_, kTimeoutFactorMax) : std::max(timeout_factor_ / 2, 1);
   hello_timeout_.Cancel();
-  speaker_ = {};
+  remote_id_ = {};
   connected_ = false;
   stream_ = nullptr;
   absl::Duration wait = options_.first_retry * (1 << std::min(failures_, 8));
@@ -127,40 +127,40 @@ void PeerLink::OnClosed(const absl::Status& why) {
   retry_ = loop_->At(loop_->Now() + wait, [this] { Connect(); });
 }
 
-void PeerLink::TryNow() {
+void PeerLink::ConnectNow() {
   loop_->RequireOnLoop();
   if (stream_ == nullptr) Connect();
 }
 
-void PeerLink::NoteAsked(const Envelope& envelope) {
+void PeerLink::NoteSent(const Envelope& envelope) {
   const auto* message = std::get_if<raft::Message>(&envelope.body);
   const auto* append = message == nullptr ? nullptr : std::get_if<raft::AppendRequest>(message);
   if (append == nullptr) {
     forwards_ = forwards_ || std::holds_alternative<Forward>(envelope.body);
-    if (stream_ != nullptr) stream_->set_owed(ClientStream::Owed::kPerhaps);
+    if (stream_ != nullptr) stream_->set_answer_expected(ClientStream::AnswerExpected::kMaybe);
     return;
   }
-  asked_index_ = append->prev_index + append->entries.size();
-  asked_round_ = append->round;
+  sent_index_ = append->prev_index + append->entries.size();
+  sent_round_ = append->round;
 }
 
 void PeerLink::NoteAnswer(const Envelope& envelope) {
   const auto* message = std::get_if<raft::Message>(&envelope.body);
   const auto* answer = message == nullptr ? nullptr : std::get_if<raft::AppendResponse>(message);
   if (answer == nullptr) return;
-  const bool even = answer->accepted && answer->match_index >= asked_index_ &&
-                    answer->round >= asked_round_ && !forwards_;
-  stream_->set_owed(even ? ClientStream::Owed::kNothing : ClientStream::Owed::kPerhaps);
+  const bool all_answered = answer->accepted && answer->match_index >= sent_index_ &&
+                    answer->round >= sent_round_ && !forwards_;
+  stream_->set_answer_expected(all_answered ? ClientStream::AnswerExpected::kNo : ClientStream::AnswerExpected::kMaybe);
 }
 
 bool PeerLink::MakeRoom() {
-  FrameQueue& queue = stream_ == nullptr ? away_ : stream_->outgoing();
+  FrameQueue& queue = stream_ == nullptr ? disconnected_queue_ : stream_->outgoing();
   if (connected_) {
     return queue.elements() < options_.queue_messages && queue.bytes() < options_.queue_bytes;
   }
   // During an attempt the queue begins with the hello, which must stay. So the new message is
   // dropped.
-  const bool full = queue.elements() >= kKeptWhileAway || queue.bytes() >= kKeptBytesWhileAway;
+  const bool full = queue.elements() >= kDisconnectedQueueMessages || queue.bytes() >= kDisconnectedQueueBytes;
   if (full && stream_ == nullptr) {
     dropped_ += queue.elements();
     queue.Clear();
@@ -175,15 +175,15 @@ void PeerLink::Send(const Envelope& envelope) {
     ++dropped_;
     return;
   }
-  FrameQueue& queue = stream_ == nullptr ? away_ : stream_->outgoing();
+  FrameQueue& queue = stream_ == nullptr ? disconnected_queue_ : stream_->outgoing();
   const std::size_t size =
       queue.Append([&](std::string* frame) { wire::AppendEnvelope(envelope, frame); });
   if (size > options_.max_message_bytes) {  // the peer would close the connection
-    queue.Undo(size);
+    queue.RemoveLast(size);
     ++dropped_;
     return;
   }
-  NoteAsked(envelope);
+  NoteSent(envelope);
   if (connected_) stream_->FlushSoon();
 }
 

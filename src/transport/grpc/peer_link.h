@@ -33,8 +33,8 @@ class PeerLink {
   };
   // The queue's limits while the peer is disconnected. Between attempts a full queue is emptied,
   // because its messages are out of date. During an attempt a full queue drops new messages.
-  static constexpr std::size_t kKeptWhileAway = 64;
-  static constexpr std::size_t kKeptBytesWhileAway = 1 << 20;
+  static constexpr std::size_t kDisconnectedQueueMessages = 64;
+  static constexpr std::size_t kDisconnectedQueueBytes = 1 << 20;
 
   // Receives the peer's messages on this stream, which are mostly answers. Never called from inside
   // a public method of this class.
@@ -48,12 +48,12 @@ class PeerLink {
   void SetEarlier(std::vector<std::string> addresses) { peer_.earlier = std::move(addresses); }
   void Send(const Envelope& envelope);
   // Connects now instead of waiting for the retry timer. Call when the peer has just connected.
-  void TryNow();
+  void ConnectNow();
 
   bool connected() const { return connected_; }
-  bool answered() const { return !speaker_.empty(); }  // the peer has said hello on this stream
+  bool answered() const { return !remote_id_.empty(); }  // the peer has said hello on this stream
   // Why the last attempt failed. OK while the peer is connected, and during the first attempt.
-  absl::Status Trouble() const { return speaker_.empty() ? trouble_ : absl::OkStatus(); }
+  absl::Status Trouble() const { return remote_id_.empty() ? trouble_ : absl::OkStatus(); }
   std::uint64_t dropped() const { return dropped_; }
   std::size_t queued_bytes() { return stream_ == nullptr ? 0 : stream_->outgoing().bytes(); }
 
@@ -62,12 +62,12 @@ class PeerLink {
   // The peer's next address to try. After the oldest address comes the newest again.
   std::string NextAddress() const;
   void OnFrame(const ReceivedFrame& bytes);
-  absl::Status TakeFrame(const ReceivedFrame& bytes);
+  absl::Status HandleFrame(const ReceivedFrame& bytes);
   void OnClosed(const absl::Status& why);
   bool MakeRoom();
   // Records whether the peer still has to answer on this stream. That decides how soon the stream
   // is read again.
-  void NoteAsked(const Envelope& envelope);
+  void NoteSent(const Envelope& envelope);
   void NoteAnswer(const Envelope& envelope);
 
   GrpcLoop* const loop_;
@@ -77,16 +77,16 @@ class PeerLink {
   const Options options_;
   const OnEnvelopes on_envelopes_;
   absl::Status trouble_;
-  MemberId speaker_;  // the peer on this stream; empty before its hello
+  MemberId remote_id_;  // the peer on this stream; empty before its hello
   std::shared_ptr<ClientStream> stream_;  // null while waiting to try again
-  FrameQueue away_;                       // messages queued while `stream_` is null
+  FrameQueue disconnected_queue_;                       // messages queued while `stream_` is null
   bool connected_ = false;
   bool plain_text_ = false;  // the last attempt found that the peer has no TLS
-  std::uint64_t asked_index_ = 0;  // the last index of this stream's latest AppendRequest
-  std::uint64_t asked_round_ = 0;
+  std::uint64_t sent_index_ = 0;  // the last index of this stream's latest AppendRequest
+  std::uint64_t sent_round_ = 0;
   bool forwards_ = false;  // a Forward was sent, so replies and events may come at any time
   int failures_ = 0;
-  int stretch_ = 1;  // multiplies the stream's timeouts; doubles after a timeout
+  int timeout_factor_ = 1;  // multiplies the stream's timeouts; doubles after a timeout
   std::uint64_t dropped_ = 0;
   TimerHandle retry_;
   TimerHandle hello_timeout_;

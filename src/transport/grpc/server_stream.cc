@@ -7,12 +7,12 @@ namespace {
 
 // How long the last Write and the status may take. After that the call is cancelled, and the other
 // side does not learn the reason.
-constexpr absl::Duration kLastWriteMax = absl::Seconds(1);
+constexpr absl::Duration kLastWriteTimeout = absl::Seconds(1);
 // The lowest rate at which an incomplete frame keeps a stream open. Slower traffic only delays the
 // silence timeout. That includes the pings that gRPC sends even for a hung process.
 constexpr std::int64_t kBytesPerSecondMin = 4000;
 // A stream that has written nothing for this time sends an empty frame.
-constexpr absl::Duration kQuietMax = absl::Seconds(1);
+constexpr absl::Duration kKeepAliveAfter = absl::Seconds(1);
 
 }  // namespace
 
@@ -44,10 +44,10 @@ void ServerStream::Begin(std::shared_ptr<Connection> connection) {
   Open(&rpc_);
 }
 
-void ServerStream::Introduced(bool as_peer) {
-  if (introduced_) return;
+void ServerStream::NoteHello(bool as_peer) {
+  if (has_hello_) return;
   if (as_peer) connection_->NotePeer();
-  introduced_ = true;
+  has_hello_ = true;
   connection_->AddStream(1);
 }
 
@@ -63,8 +63,8 @@ void ServerStream::Watch(Instant now) {
   const std::uint64_t bytes = connection_->bytes_received();
   const auto arrived = static_cast<std::int64_t>(bytes - std::exchange(bytes_seen_, bytes));
   last_heard_ = Instant::Earlier(now, last_heard_ + absl::Seconds(arrived) / kBytesPerSecondMin);
-  if (std::exchange(write_seen_, frames_written()) != frames_written()) {
-    keep_alive_at_ = now + kQuietMax;
+  if (std::exchange(frames_written_seen_, frames_written()) != frames_written()) {
+    keep_alive_at_ = now + kKeepAliveAfter;
   } else if (now.Reached(keep_alive_at_)) {
     KeepAlive();
   }
@@ -78,7 +78,7 @@ void ServerStream::Close(const absl::Status& why) {
   // The final status follows the pending Write. If the client does not read, the call is cancelled.
   AwaitEnd();
   if (!writing()) Finish();
-  loop()->Post([self = self_] { self->TellClosed(); });
+  loop()->Post([self = self_] { self->NotifyClosed(); });
 }
 
 void ServerStream::Abandon() {
@@ -96,13 +96,13 @@ void ServerStream::OnBroken() {
     closing_ = true;
     why_ = absl::UnavailableError("the other side closed the connection");
     AwaitEnd();
-    TellClosed();
+    NotifyClosed();
   }
   Finish();
 }
 
 void ServerStream::AwaitEnd() {
-  end_ = loop()->At(loop()->Now() + kLastWriteMax, [this] { context_.TryCancel(); });
+  end_ = loop()->At(loop()->Now() + kLastWriteTimeout, [this] { context_.TryCancel(); });
 }
 
 void ServerStream::Finish() {
@@ -126,12 +126,12 @@ void ServerStream::OnFinished() {
   end_.Cancel();
   loop()->Remove(this);
   const auto self = std::move(self_);
-  TellClosed();
+  NotifyClosed();
 }
 
-void ServerStream::TellClosed() {
-  if (std::exchange(closed_told_, true)) return;
-  if (introduced_) connection_->AddStream(-1);
+void ServerStream::NotifyClosed() {
+  if (std::exchange(close_notified_, true)) return;
+  if (has_hello_) connection_->AddStream(-1);
   handlers_->on_closed(this);
 }
 

@@ -42,7 +42,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   // The other side's TLS identity.
   std::shared_ptr<const ::grpc::AuthContext> identity() const { return context_.auth_context(); }
   // Records that the other side has sent a valid hello.
-  void Introduced(bool as_peer);
+  void NoteHello(bool as_peer);
 
   // Ends the stream and tells the other side why.
   void Close(const absl::Status& why);
@@ -64,7 +64,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   void OnFinished();
   void AwaitEnd();
   void Finish();
-  void TellClosed();
+  void NotifyClosed();
 
   const Handlers* const handlers_;
   std::shared_ptr<ServerStream> self_;  // keeps the stream alive during gRPC operations
@@ -74,15 +74,15 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   absl::Status why_;
   Instant last_heard_;
   std::uint64_t bytes_seen_ = 0;  // the connection's received bytes at the last Watch
-  std::uint64_t write_seen_ = 0;  // frames_written() at the last Watch
+  std::uint64_t frames_written_seen_ = 0;  // frames_written() at the last Watch
   Instant keep_alive_at_;
-  bool introduced_ = false;
+  bool has_hello_ = false;
   bool accepted_ok_ = false;
   bool closing_ = false;
   TimerHandle end_;  // cancels the call if its last Write or its status hangs
   bool finishing_ = false;
   bool finished_done_ = false;
-  bool closed_told_ = false;
+  bool close_notified_ = false;
   Tag accepted_{[this](bool ok) { OnAccepted(ok); }};
   Tag finished_{[this](bool) { OnFinished(); }};
 };

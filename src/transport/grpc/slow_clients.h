@@ -37,12 +37,12 @@ class SlowClients {
   }
   void Forget(ConnectionId client) { refused_.erase(client); }
 
-  bool AnyWaits() const { return !waiting_.empty(); }
+  bool HasWaiting() const { return !waiting_.empty(); }
   // The clients to read now. Some may have disconnected.
   std::vector<ConnectionId> NextTurn() {
     std::vector<ConnectionId> turn;
     const std::size_t most = 1 + std::max(refused_.size(), waiting_.size()) / kTurnsForAll;
-    for (; AnyWaits() && turn.size() < most; waiting_.pop_front()) {
+    for (; HasWaiting() && turn.size() < most; waiting_.pop_front()) {
       turn.push_back(waiting_.front());
       if (const auto it = refused_.find(turn.back()); it != refused_.end())
         it->second.waits = false;

@@ -33,7 +33,7 @@ constexpr unsigned kDeadAfterMs = 10'000;
 constexpr std::uint64_t kHurryBytes = 256 << 10;
 // Limits peeks, because each peek parses all bytes again. Even the longest ClientHello arrives in
 // fewer TCP segments.
-constexpr int kLooksMax = 64;
+constexpr int kPeeksMax = 64;
 // How many times Limits::handshake_timeout a TLS handshake may take while it makes progress.
 constexpr int kHandshakeStepsMax = 4;
 
@@ -45,7 +45,7 @@ constexpr rlim_t kLeastReserve = 48;
 constexpr rlim_t kLeastOwn = 16;
 // How long a refused client may keep its connection in the reserve. The client only has to read the
 // reason.
-constexpr absl::Duration kRefusedPatience = absl::Milliseconds(100);
+constexpr absl::Duration kRefusedTimeout = absl::Milliseconds(100);
 
 absl::Status CannotListen(const std::string& address, int error) {
   std::string what = strerror(error);
@@ -113,7 +113,7 @@ Acceptor::~Acceptor() {
   Stop();
   CloseCloseOnFork(listening_);
   if (wake_ >= 0) close(wake_);
-  if (silent_ >= 0) close(silent_);
+  if (undetected_epoll_ >= 0) close(undetected_epoll_);
 }
 
 absl::Status Acceptor::Bind(const std::string& address) {
@@ -141,8 +141,8 @@ absl::Status Acceptor::Bind(const std::string& address) {
   freeaddrinfo(found);
   if (listening_ < 0) return CannotListen(address, bind_error);
   wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  silent_ = epoll_create1(EPOLL_CLOEXEC);
-  if (wake_ < 0 || silent_ < 0) return CannotListen(address, errno);
+  undetected_epoll_ = epoll_create1(EPOLL_CLOEXEC);
+  if (wake_ < 0 || undetected_epoll_ < 0) return CannotListen(address, errno);
   bound_address_ = absl::StrCat(address.substr(0, address.rfind(':')), ":", BoundPort(listening_));
   return absl::OkStatus();
 }
@@ -203,10 +203,10 @@ void Acceptor::Run() {
     const int timeout_ms =
         connections_.empty() ? -1 : static_cast<int>(absl::ToInt64Milliseconds(Interval()));
     std::array<pollfd, 3> polled = {
-        {{wake_, POLLIN, 0}, {full ? -1 : listening_, POLLIN, 0}, {silent_, POLLIN, 0}}};
+        {{wake_, POLLIN, 0}, {full ? -1 : listening_, POLLIN, 0}, {undetected_epoll_, POLLIN, 0}}};
     poll(polled.data(), polled.size(), !handshakes_.empty() ? 1 : full ? 100 : timeout_ms);
     if (polled[0].revents != 0) break;
-    if (polled[2].revents != 0) HearSilent();
+    if (polled[2].revents != 0) OnFirstBytesReady();
     BeginHandshakes();
     // Without a free file descriptor, accepting pauses for one poll. The counter makes the shortage
     // appear in the member's log.
@@ -258,20 +258,20 @@ void Acceptor::Accepted(int fd) {
   Room room = RoomFor(fd);
   // Evicts up to two connections, so that the count falls. The limit is needed because gRPC frees
   // their descriptors only later.
-  for (int ended = 0; ended < 2 && room != Room::kForAll && EndAStranger(); ++ended) {
+  for (int ended = 0; ended < 2 && room != Room::kForAll && EvictStranger(); ++ended) {
     room = RoomFor(fd);
   }
   connection->from_reserve_ = room == Room::kReserve;
-  connection->watched_ = room == Room::kNone ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
-  if (connection->watched_ < 0) {
+  connection->duplicate_ = room == Room::kNone ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  if (connection->duplicate_ < 0) {
     close(fd);
     turned_away_.fetch_add(1, std::memory_order_relaxed);
     return;
   }
   connection->socket_ = fd;
-  connection->silent_ = limits_.expects_tls;
+  connection->undetected_ = limits_.expects_tls;
   connection->remote_ = RemoteOf(fd);
-  connection->useless_since_ = ReadMonotonicClocks();
+  connection->no_hello_since_ = ReadMonotonicClocks();
   {
     std::lock_guard<std::mutex> lock(mutex_);
     std::shared_ptr<Connection>& slot = connections_[fd];
@@ -280,49 +280,49 @@ void Acceptor::Accepted(int fd) {
     slot = connection;
   }
   strangers_.push_back(connection);
-  if (!connection->silent_) return on_accepted_(fd, /*tls=*/false);
+  if (!connection->undetected_) return on_accepted_(fd, /*tls=*/false);
   // Edge-triggered, because the bytes stay in the socket for gRPC.
   epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.fd = fd}};
-  epoll_ctl(silent_, EPOLL_CTL_ADD, fd, &event);
+  epoll_ctl(undetected_epoll_, EPOLL_CTL_ADD, fd, &event);
 }
 
-void Acceptor::HearSilent() {
+void Acceptor::OnFirstBytesReady() {
   std::array<epoll_event, 256> events;
-  const int count = epoll_wait(silent_, events.data(), events.size(), 0);
-  for (int i = 0; i < count; ++i) HearFirst(events[i].data.fd);
+  const int count = epoll_wait(undetected_epoll_, events.data(), events.size(), 0);
+  for (int i = 0; i < count; ++i) PeekFirstBytes(events[i].data.fd);
 }
 
-void Acceptor::HearFirst(int fd) {
+void Acceptor::PeekFirstBytes(int fd) {
   std::array<char, kFirstBytesMax> bytes;
-  const ssize_t heard = recv(fd, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
-  if (heard < 0 && errno == EAGAIN) return;
+  const ssize_t peeked = recv(fd, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+  if (peeked < 0 && errno == EAGAIN) return;
   const std::shared_ptr<Connection> connection = connections_.at(fd);
-  if (heard <= 0 || ++connection->looks_ > kLooksMax) return End(connection);
-  const Speaks speaks = WhatItSpeaks({bytes.data(), static_cast<std::size_t>(heard)});
-  connection->tls_ = speaks != Speaks::kPlainText && speaks != Speaks::kOlderTls;
-  switch (speaks) {
-    case Speaks::kUnknownYet:
+  if (peeked <= 0 || ++connection->peeks_ > kPeeksMax) return End(connection);
+  const Protocol protocol = DetectProtocol({bytes.data(), static_cast<std::size_t>(peeked)});
+  connection->tls_ = protocol != Protocol::kPlainText && protocol != Protocol::kOlderTls;
+  switch (protocol) {
+    case Protocol::kUnknownYet:
       return;
-    case Speaks::kOlderTls:
+    case Protocol::kOlderTls:
       // Unread bytes would make the close a reset, which may overtake the alert.
       recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
       send(fd, kVersionAlert.data(), kVersionAlert.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
       on_refused_(connection->remote_, absl::PermissionDeniedError("it does not offer TLS 1.3"));
       [[fallthrough]];
-    case Speaks::kNoTls:
+    case Protocol::kInvalidTls:
       return End(connection);
-    case Speaks::kPlainText:
-    case Speaks::kTls13:
-    case Speaks::kTls13TwoHellos:
+    case Protocol::kPlainText:
+    case Protocol::kTls13:
+    case Protocol::kTls13TwoHellos:
       break;
   }
-  epoll_ctl(silent_, EPOLL_CTL_DEL, fd, nullptr);
-  connection->silent_ = false;
+  epoll_ctl(undetected_epoll_, EPOLL_CTL_DEL, fd, nullptr);
+  connection->undetected_ = false;
   if (!connection->tls()) return on_accepted_(fd, /*tls=*/false);
   connection->queued_ = true;
   const std::string& remote = connection->remote_;
-  handshakes_.Add({.handed = fd, .watched = connection->watched_},
-                  remote.substr(0, remote.find(' ')), speaks == Speaks::kTls13TwoHellos);
+  handshakes_.Add({.for_grpc = fd, .duplicate = connection->duplicate_},
+                  remote.substr(0, remote.find(' ')), protocol == Protocol::kTls13TwoHellos);
 }
 
 void Acceptor::BeginHandshakes() {
@@ -332,7 +332,7 @@ void Acceptor::BeginHandshakes() {
     if (!fd.has_value()) return;
     Connection& connection = *connections_.at(*fd);
     connection.queued_ = false;
-    connection.useless_since_ = ReadMonotonicClocks();  // the time in the queue is not held against it
+    connection.no_hello_since_ = ReadMonotonicClocks();  // the time in the queue is not held against it
     on_accepted_(*fd, /*tls=*/true);
   }
 }
@@ -362,14 +362,14 @@ void Acceptor::Watch(Instant now) {
     peers_only_ &= connection->peer_.load(std::memory_order_relaxed);
   }
   if (unfinished > limits_.all_unfinished_bytes) EndLargest();
-  while (!strangers_.empty() && !strangers_.front()->Strange()) strangers_.pop_front();
+  while (!strangers_.empty() && !strangers_.front()->AwaitsHello()) strangers_.pop_front();
 }
 
 // False if the connection must be closed.
 bool Acceptor::Inspect(Connection& connection, Instant now) {
   tcp_info info = {};
   socklen_t size = sizeof(info);
-  if (getsockopt(connection.watched_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
+  if (getsockopt(connection.duplicate_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
   if (info.tcpi_state != 1 /* TCP_ESTABLISHED */) return false;
 
   connection.bytes_received_.store(info.tcpi_bytes_received, std::memory_order_relaxed);
@@ -379,23 +379,23 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
     connection.bytes_seen_ = info.tcpi_bytes_received;
   }
   connection.unfinished_ = info.tcpi_bytes_received - connection.bytes_seen_;
-  const bool useful = connection.streams_.load(std::memory_order_relaxed) > 0;
-  if (useful || connection.was_useful_) connection.useless_since_ = now;
-  connection.was_useful_ = useful;
+  const bool has_hello = connection.streams_.load(std::memory_order_relaxed) > 0;
+  if (has_hello || connection.had_hello_) connection.no_hello_since_ = now;
+  connection.had_hello_ = has_hello;
 
-  const bool shakes_hands = connection.tls() && frames == 0;
+  const bool in_handshake = connection.tls() && frames == 0;
   const std::uint64_t moved = info.tcpi_bytes_received + info.tcpi_bytes_acked;
-  if (shakes_hands && moved != std::exchange(connection.bytes_moved_, moved))
+  if (in_handshake && moved != std::exchange(connection.bytes_moved_, moved))
     connection.moved_at_ = now;
   const auto over = [now](Instant since, absl::Duration patience) {
     return now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience);
   };
   const bool refused = connection.from_reserve_ && frames > 0;
-  const absl::Duration patience = refused ? kRefusedPatience : limits_.handshake_timeout;
-  const bool goes_on =
-      shakes_hands && (connection.queued_ || !over(connection.moved_at_, patience));
+  const absl::Duration patience = refused ? kRefusedTimeout : limits_.handshake_timeout;
+  const bool makes_progress =
+      in_handshake && (connection.queued_ || !over(connection.moved_at_, patience));
   const bool too_late =
-      over(connection.useless_since_, goes_on ? kHandshakeStepsMax * patience : patience);
+      over(connection.no_hello_since_, makes_progress ? kHandshakeStepsMax * patience : patience);
   return !too_late && connection.unfinished_ <= limits_.unfinished_bytes;
 }
 
@@ -409,14 +409,14 @@ void Acceptor::EndLargest() {
 // Evicts a connection without a valid hello, so that such connections cannot lock out members and
 // clients. Prefers the oldest connection whose protocol is still unknown, and otherwise evicts the
 // oldest. Returns false if all connections have sent a hello.
-bool Acceptor::EndAStranger() {
-  const auto strange = [](const auto& connection) { return connection->Strange(); };
-  const auto silent = [](const auto& connection) {
-    return connection->Strange() && connection->silent_;
+bool Acceptor::EvictStranger() {
+  const auto awaits_hello = [](const auto& connection) { return connection->AwaitsHello(); };
+  const auto undetected = [](const auto& connection) {
+    return connection->AwaitsHello() && connection->undetected_;
   };
-  auto chosen = std::find_if(strangers_.begin(), strangers_.end(), silent);
+  auto chosen = std::find_if(strangers_.begin(), strangers_.end(), undetected);
   if (chosen == strangers_.end()) {
-    chosen = std::find_if(strangers_.begin(), strangers_.end(), strange);
+    chosen = std::find_if(strangers_.begin(), strangers_.end(), awaits_hello);
   }
   if (chosen == strangers_.end()) return false;
   const std::shared_ptr<Connection> ended = std::move(*chosen);
@@ -428,7 +428,7 @@ bool Acceptor::EndAStranger() {
 
 void Acceptor::End(const std::shared_ptr<Connection>& connection) {
   RequireOwnThread();
-  shutdown(connection->watched_, SHUT_RDWR);  // gRPC notices this and releases the connection
+  shutdown(connection->duplicate_, SHUT_RDWR);  // gRPC notices this and releases the connection
   Drop(*connection);
   const int socket = connection->socket_;
   std::lock_guard<std::mutex> lock(mutex_);
@@ -436,11 +436,11 @@ void Acceptor::End(const std::shared_ptr<Connection>& connection) {
 }
 
 void Acceptor::Drop(Connection& connection) {
-  handshakes_.Remove(connection.watched_);
-  close(std::exchange(connection.watched_, -1));
-  if (connection.silent_ || connection.queued_) {
+  handshakes_.Remove(connection.duplicate_);
+  close(std::exchange(connection.duplicate_, -1));
+  if (connection.undetected_ || connection.queued_) {
     // close() alone leaves the socket in the epoll set if a forked process also holds it.
-    epoll_ctl(silent_, EPOLL_CTL_DEL, connection.socket_, nullptr);
+    epoll_ctl(undetected_epoll_, EPOLL_CTL_DEL, connection.socket_, nullptr);
     close(connection.socket_);
   }
   if (connection.tls() && !connection.queued_ &&

@@ -62,15 +62,15 @@ class Connection {
   // ---- Used by the acceptor's thread only
 
   // True for a "stranger": an open connection that has no stream with a valid hello.
-  bool Strange() const { return watched_ >= 0 && streams_.load(std::memory_order_relaxed) == 0; }
+  bool AwaitsHello() const { return duplicate_ >= 0 && streams_.load(std::memory_order_relaxed) == 0; }
 
   int socket_ = -1;  // gRPC owns it, unless `undetected_` or `queued_`
-  bool silent_ = false;  // TLS is expected, and the protocol is not known yet
+  bool undetected_ = false;  // TLS is expected, and the protocol is not known yet
   bool queued_ = false;  // the connection is in the HandshakeQueue
-  int looks_ = 0;          // how often the first bytes were peeked at
-  int watched_ = -1;  // a duplicate of `socket_`; -1 once the connection is over
-  Instant useless_since_;  // since when no stream with a valid hello is open
-  bool was_useful_ = false;
+  int peeks_ = 0;          // how often the first bytes were peeked at
+  int duplicate_ = -1;  // a duplicate of `socket_`; -1 once the connection is over
+  Instant no_hello_since_;  // since when no stream with a valid hello is open
+  bool had_hello_ = false;
   Instant moved_at_;               // when its TLS handshake last made progress
   std::uint64_t bytes_moved_ = 0;  // bytes received or acknowledged by then
   std::uint64_t frames_seen_ = 0;
@@ -127,13 +127,13 @@ class Acceptor {
   enum class Room { kForAll, kReserve, kNone };
   Room RoomFor(int fd) const;
   void Accepted(int fd);
-  void HearSilent();
-  void HearFirst(int fd);
+  void OnFirstBytesReady();
+  void PeekFirstBytes(int fd);
   void BeginHandshakes();
   void Watch(Instant now);
   bool Inspect(Connection& connection, Instant now);
   void EndLargest();
-  bool EndAStranger();
+  bool EvictStranger();
   void End(const std::shared_ptr<Connection>& connection);
   // Closes the acceptor's descriptors of the connection. Reports a TLS connection without frames.
   void Drop(Connection& connection);
@@ -146,7 +146,7 @@ class Acceptor {
   std::string bound_address_;
   int listening_ = -1;
   int wake_ = -1;    // an eventfd that Stop writes to
-  int silent_ = -1;  // an epoll set of the sockets whose protocol is not known yet
+  int undetected_epoll_ = -1;  // an epoll set of the sockets whose protocol is not known yet
   Instant watched_at_;
   HandshakeQueue handshakes_;
   // The connections that may not have sent a valid hello yet, oldest first.

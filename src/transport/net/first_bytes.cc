@@ -22,40 +22,40 @@ bool HasKeyForP256(SSL* ssl) {
 
 // Reads the list of versions (RFC 8446, 4.2.1), and ends the handshake before any key is computed.
 int OnClientHello(SSL* ssl, int* /*alert*/, void* /*argument*/) {
-  Speaks& speaks = *static_cast<Speaks*>(SSL_get_app_data(ssl));
-  speaks = Speaks::kOlderTls;
+  Protocol& protocol = *static_cast<Protocol*>(SSL_get_app_data(ssl));
+  protocol = Protocol::kOlderTls;
   const unsigned char* versions = nullptr;
   std::size_t size = 0;
   SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_supported_versions, &versions, &size);
   for (std::size_t i = 1; i + 1 < size; i += 2) {
-    if ((versions[i] << 8 | versions[i + 1]) == TLS1_3_VERSION) speaks = Speaks::kTls13;
+    if ((versions[i] << 8 | versions[i + 1]) == TLS1_3_VERSION) protocol = Protocol::kTls13;
   }
-  if (speaks == Speaks::kTls13 && !HasKeyForP256(ssl)) speaks = Speaks::kTls13TwoHellos;
+  if (protocol == Protocol::kTls13 && !HasKeyForP256(ssl)) protocol = Protocol::kTls13TwoHellos;
   return SSL_CLIENT_HELLO_RETRY;
 }
 
 }  // namespace
 
-Speaks WhatItSpeaks(absl::string_view first_bytes) {
-  if (first_bytes.empty()) return Speaks::kUnknownYet;
+Protocol DetectProtocol(absl::string_view first_bytes) {
+  if (first_bytes.empty()) return Protocol::kUnknownYet;
   // TLS begins with a record of type 22 (RFC 8446, 5.1), HTTP/2 in plain text with "PRI" (RFC 9113,
   // 3.4).
-  if (first_bytes.front() != SSL3_RT_HANDSHAKE) return Speaks::kPlainText;
+  if (first_bytes.front() != SSL3_RT_HANDSHAKE) return Protocol::kPlainText;
   static SSL_CTX* const context = [] {
     SSL_CTX* const made = SSL_CTX_new(TLS_server_method());
     if (made != nullptr) SSL_CTX_set_client_hello_cb(made, OnClientHello, nullptr);
     return made;
   }();
   const std::unique_ptr<SSL, decltype(&SSL_free)> ssl(SSL_new(context), SSL_free);
-  if (ssl == nullptr) return Speaks::kNoTls;
+  if (ssl == nullptr) return Protocol::kInvalidTls;
   BIO* const in = BIO_new_mem_buf(first_bytes.data(), static_cast<int>(first_bytes.size()));
   BIO_set_mem_eof_return(in, -1);  // the buffer's end means "retry", not EOF
   SSL_set_bio(ssl.get(), in, BIO_new(BIO_s_null()));
-  Speaks speaks = Speaks::kNoTls;
-  SSL_set_app_data(ssl.get(), &speaks);
+  Protocol protocol = Protocol::kInvalidTls;
+  SSL_set_app_data(ssl.get(), &protocol);
   const bool wants_more = SSL_get_error(ssl.get(), SSL_accept(ssl.get())) == SSL_ERROR_WANT_READ;
   ERR_clear_error();
-  return wants_more && first_bytes.size() < kFirstBytesMax ? Speaks::kUnknownYet : speaks;
+  return wants_more && first_bytes.size() < kFirstBytesMax ? Protocol::kUnknownYet : protocol;
 }
 
 }  // namespace tenure::grpc_transport

@@ -8,7 +8,7 @@
 
 namespace tenure::grpc_transport {
 
-enum class Speaks {
+enum class Protocol {
   kUnknownYet,
   kPlainText,
   kTls13,
@@ -17,7 +17,7 @@ enum class Speaks {
   // 8446, 4.1.4).
   kTls13TwoHellos,
   kOlderTls,
-  kNoTls,
+  kInvalidTls,
 };
 
 // A ClientHello that is still incomplete after this many bytes is kInvalidTls.
@@ -29,7 +29,7 @@ inline constexpr absl::string_view kVersionAlert("\x15\x03\x03\x00\x02\x02\x46",
 // gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that. But gRPC chooses the newest
 // version that a client offers. So a member gives gRPC only the TLS connections that offer TLS 1.3.
 // Thread-safe.
-Speaks WhatItSpeaks(absl::string_view first_bytes);
+Protocol DetectProtocol(absl::string_view first_bytes);
 
 }  // namespace tenure::grpc_transport
 

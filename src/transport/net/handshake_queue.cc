@@ -36,34 +36,34 @@ std::uint64_t QueuedBytes(int socket, unsigned request) {
 
 void HandshakeQueue::Add(Sockets sockets, const std::string& host, bool two_hellos) {
   const Key key(two_hellos, host);
-  lines_[key].waiting.push_back(sockets);
-  keys_[sockets.watched] = key;
+  queues_[key].waiting.push_back(sockets);
+  keys_[sockets.duplicate] = key;
 }
 
-void HandshakeQueue::Remove(int watched) {
-  std::erase(unsigned_, watched);
-  const auto key = keys_.extract(watched);
+void HandshakeQueue::Remove(int duplicate) {
+  std::erase(unsigned_, duplicate);
+  const auto key = keys_.extract(duplicate);
   if (key.empty()) return;
-  std::deque<Sockets>& waiting = lines_.at(key.mapped()).waiting;
-  std::erase_if(waiting, [watched](const Sockets& each) { return each.watched == watched; });
-  if (waiting.empty()) lines_.erase(key.mapped());
+  std::deque<Sockets>& waiting = queues_.at(key.mapped()).waiting;
+  std::erase_if(waiting, [duplicate](const Sockets& each) { return each.duplicate == duplicate; });
+  if (waiting.empty()) queues_.erase(key.mapped());
 }
 
 std::optional<int> HandshakeQueue::Next() {
-  if (lines_.empty() || CountUnread() >= kUnreadMax) return std::nullopt;
-  const auto may = [this](const auto line) {
-    return line != lines_.end() && (!line->first.first || unsigned_.size() < kUnsignedMax);
+  if (queues_.empty() || CountUnread() >= kUnreadMax) return std::nullopt;
+  const auto may_serve = [this](const auto queue) {
+    return queue != queues_.end() && (!queue->first.first || unsigned_.size() < kUnsignedMax);
   };
-  auto line = lines_.upper_bound(served_);
-  if (!may(line)) line = lines_.begin();  // queues with two hellos sort last
-  if (!may(line)) return std::nullopt;
-  served_ = line->first;
-  auto& [waiting, newest_next] = line->second;
+  auto queue = queues_.upper_bound(served_);
+  if (!may_serve(queue)) queue = queues_.begin();  // queues with two hellos sort last
+  if (!may_serve(queue)) return std::nullopt;
+  served_ = queue->first;
+  auto& [waiting, newest_next] = queue->second;
   const Sockets next = newest_next ? waiting.back() : waiting.front();
   newest_next = !newest_next;
-  Remove(next.watched);
-  unsigned_.push_back(next.watched);
-  return next.handed;
+  Remove(next.duplicate);
+  unsigned_.push_back(next.duplicate);
+  return next.for_grpc;
 }
 
 std::size_t HandshakeQueue::CountUnread() {

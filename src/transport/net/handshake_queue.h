@@ -30,24 +30,24 @@ class HandshakeQueue {
   static constexpr std::size_t kUnsignedMax = 16;
 
   struct Sockets {
-    int handed = -1;  // the socket for gRPC
-    int watched = -1;  // its duplicate
+    int for_grpc = -1;  // the socket for gRPC
+    int duplicate = -1;  // its duplicate
   };
 
   // Queues a connection from the IP address `host`. Its ClientHello is complete and unread.
   void Add(Sockets sockets, const std::string& host, bool two_hellos);
   // Call before the duplicate is closed, even if the connection is not queued.
-  void Remove(int watched);
+  void Remove(int duplicate);
   // The socket to give to gRPC now, if any. While not empty(), ask every millisecond.
   //
   // Hosts are served round-robin. Within a host, the oldest and the newest connection alternate. So
   // a member that connects during a burst is served soon, and the burst still makes progress.
   std::optional<int> Next();
-  bool empty() const { return lines_.empty(); }
+  bool empty() const { return queues_.empty(); }
 
  private:
   using Key = std::pair<bool, std::string>;  // two hellos, and the host
-  struct Line {
+  struct HostQueue {
     std::deque<Sockets> waiting;
     bool newest_next = false;
   };
@@ -56,7 +56,7 @@ class HandshakeQueue {
   // unread.
   std::size_t CountUnread();
 
-  std::map<Key, Line> lines_;
+  std::map<Key, HostQueue> queues_;
   std::unordered_map<int, Key> keys_;  // of all queued connections, by duplicate
   Key served_;  // the queue that was served last
   std::vector<int> unsigned_;  // duplicates of sockets that gRPC has yet to sign for

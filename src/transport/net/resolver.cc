@@ -22,11 +22,11 @@ namespace tenure::grpc_transport {
 namespace {
 
 // How long results are cached. A caller that timed out on a slow lookup gets the result on retry.
-constexpr absl::Duration kFoundServes = absl::Seconds(10);
-constexpr absl::Duration kErrorServes = absl::Seconds(1);
+constexpr absl::Duration kAnswerTtl = absl::Seconds(10);
+constexpr absl::Duration kErrorTtl = absl::Seconds(1);
 // A lookup that hangs must not block its name forever. After this time another lookup starts in
 // parallel, and the first answer is used. The time doubles for each lookup that is under way.
-constexpr absl::Duration kLookupPatience = absl::Seconds(10);
+constexpr absl::Duration kLookupTimeout = absl::Seconds(10);
 
 // True for a host name. False for IP addresses and gRPC's own forms ("unix:...", "dns:///...").
 bool IsName(const std::string& address) {
@@ -39,7 +39,7 @@ bool IsName(const std::string& address) {
   return !host.empty() && !absl::StrContains(host, ":") && !IsIpAddress(host);
 }
 
-std::string Number(const addrinfo& info) {
+std::string NumericAddress(const addrinfo& info) {
   char host[NI_MAXHOST];
   char port[NI_MAXSERV];
   if (getnameinfo(info.ai_addr, info.ai_addrlen, host, sizeof(host), port, sizeof(port),
@@ -88,7 +88,7 @@ Addresses LookUp(const std::string& address) {
   }
   std::vector<std::string> found;
   for (const addrinfo* info = all; info != nullptr; info = info->ai_next) {
-    std::string number = Number(*info);
+    std::string number = NumericAddress(*info);
     if (!number.empty() && std::find(found.begin(), found.end(), number) == found.end())
       found.push_back(std::move(number));
   }
@@ -136,7 +136,7 @@ void Resolver::Resolve(const std::string& address, Done done) {
       return std::move(done)(
           absl::UnavailableError(absl::StrCat(address, ": ", started.message())));
     }
-    name.retry_at = now + kLookupPatience * std::exp2(name.lookups++);
+    name.retry_at = now + kLookupTimeout * std::exp2(name.lookups++);
   }
   name.waiting.push_back(std::move(done));
 }
@@ -159,7 +159,7 @@ void Resolver::OnFound(const std::string& address, Addresses found) {
   Require(name.lookups > 0, "each lookup is counted");
   --name.lookups;
   name.skipped = 0;
-  name.until = loop_->Now() + (found.ok() ? kFoundServes : kErrorServes);
+  name.until = loop_->Now() + (found.ok() ? kAnswerTtl : kErrorTtl);
   name.found = std::move(found);
   const Addresses answer = name.found;  // a callback may call Resolve again
   for (Done& done : std::exchange(name.waiting, {})) std::move(done)(answer);

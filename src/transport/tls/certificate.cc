@@ -97,7 +97,7 @@ std::string OutOfDate(const Chain& chain, absl::Time now) {
 }
 
 // Tools for automatic renewal act before this warning: at half or two thirds of the lifetime.
-std::string SoonOutOfDate(const Chain& chain, absl::Time now) {
+std::string ExpiresSoon(const Chain& chain, absl::Time now) {
   for (const auto& certificate : chain) {
     const ASN1_TIME* const end = X509_get0_notAfter(certificate.get());
     const absl::Duration lifetime = TimeOf(end) - TimeOf(X509_get0_notBefore(certificate.get()));

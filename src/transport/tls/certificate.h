@@ -14,11 +14,11 @@
 namespace tenure::grpc_transport {
 
 template <typename T, void (*kFree)(T*)>
-struct Freed {
+struct Deleter {
   void operator()(T* object) const { kFree(object); }
 };
 template <typename T, void (*kFree)(T*)>
-using Owned = std::unique_ptr<T, Freed<T, kFree>>;
+using Owned = std::unique_ptr<T, Deleter<T, kFree>>;
 
 // A certificate, followed by those of its issuers. Cheap to copy.
 using Chain = std::vector<std::shared_ptr<X509>>;
@@ -41,7 +41,7 @@ std::string DateOf(const ASN1_TIME* time);
 // A certificate has expired at `now`, or is not valid yet.
 std::string OutOfDate(const Chain& chain, absl::Time now);
 // At `now`, a certificate has less than a fifth of its lifetime left, and less than 30 days.
-std::string SoonOutOfDate(const Chain& chain, absl::Time now);
+std::string ExpiresSoon(const Chain& chain, absl::Time now);
 // A certificate's key or signature is below OpenSSL's security level kSecurityLevel.
 std::string TooWeak(const Chain& chain);
 

@@ -68,7 +68,7 @@ absl::Status Tls::BeginAs(const std::string& member) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_cert: in '", files_.cert, "' ", usable.message()));
   }
-  of_member_ = true;
+  is_member_ = true;
   domain_ = full.substr(member.size());
   checked_.RenewAs(full);
   return absl::OkStatus();
@@ -79,7 +79,7 @@ std::string Tls::Warning() const {
   const absl::StatusOr<Chain> own = checked_.VerifyOwn(content->trust, content->own.chain);
   const absl::Time now = absl::Now();  // wall-clock: certificates state their lifetime in dates
   const std::string fault =
-      own.ok() ? SoonOutOfDate(*own, now) : std::string(own.status().message());
+      own.ok() ? ExpiresSoon(*own, now) : std::string(own.status().message());
   std::vector<std::string> warnings;
   if (!fault.empty()) warnings.push_back("needs a new certificate: " + fault);
   if (const std::string overdue = content->trust.OverdueList(); !overdue.empty()) {

@@ -37,7 +37,7 @@ class Tls : public std::enable_shared_from_this<Tls> {
   // Reads the files again, and may block. A member has to call this regularly (tls_watch.h). A
   // client's connections call it themselves.
   void Refresh() const { checked_.Refresh().IgnoreError(); }
-  std::set<std::string> TakeReplaced() { return checked_.TakeReplaced(); }
+  std::set<std::string> DrainReplaced() { return checked_.DrainReplaced(); }
   // Says why a file's current content is not in use. OK if all files are in use.
   absl::Status fault() const { return checked_.content()->fault; }
 
@@ -68,7 +68,7 @@ class Tls : public std::enable_shared_from_this<Tls> {
 
   const TlsFiles files_;
   mutable CheckedFiles checked_;
-  bool of_member_ = false;
+  bool is_member_ = false;
   std::string domain_;  // ".DOMAIN"; empty if certificates have bare member names
 };
 

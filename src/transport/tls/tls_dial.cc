@@ -44,11 +44,11 @@ constexpr std::pair<const char*, const char*> kRefusals[] = {
 
 TlsDial::TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const std::string& member)
     : tls_(std::move(tls)),
-      wanted_{.host = member.empty() ? host : "",
+      requirements_{.host = member.empty() ? host : "",
               .member = member.empty() ? "" : member + tls_->domain_,
               .server = true},
       recheck_at_(ReadMonotonicClocks() + kBetweenRechecks) {
-  if (!tls_->of_member_) tls_->Refresh();
+  if (!tls_->is_member_) tls_->Refresh();
 }
 
 std::shared_ptr<::grpc::ChannelCredentials> TlsDial::Credentials() {
@@ -105,7 +105,7 @@ Owned<SSL, SSL_free> TlsDial::NewSsl() {
 
 absl::Status TlsDial::Verify(const Chain& presented) {
   const std::shared_ptr<const TlsContent> content = tls_->checked_.content();
-  absl::StatusOr<Chain> verified = content->trust.Verify(presented, wanted_);
+  absl::StatusOr<Chain> verified = content->trust.Verify(presented, requirements_);
   const std::lock_guard lock(mutex_);
   verdict_ = verified.status();
   if (verified.ok()) {
@@ -135,7 +135,7 @@ absl::Status TlsDial::Recheck(Instant now) {
   recheck_at_ = now + kBetweenRechecks;
   const Chain server = server_;
   lock.unlock();
-  if (!tls_->of_member_ && !tls_->files_.crl.empty()) tls_->Refresh();
+  if (!tls_->is_member_ && !tls_->files_.crl.empty()) tls_->Refresh();
   const absl::Status current = tls_->Recheck(server);
   return current.ok() ? current : absl::UnavailableError(current.message());
 }

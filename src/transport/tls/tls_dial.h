@@ -44,7 +44,7 @@ class TlsDial : public std::enable_shared_from_this<TlsDial> {
   absl::Status Verify(const Chain& presented);
 
   const std::shared_ptr<const Tls> tls_;
-  const Wanted wanted_;
+  const Requirements requirements_;
 
   mutable std::mutex mutex_;
   absl::Status verdict_;

@@ -64,7 +64,7 @@ std::shared_ptr<const TlsContent> CheckedFiles::content() const {
   return content_;
 }
 
-std::set<std::string> CheckedFiles::TakeReplaced() {
+std::set<std::string> CheckedFiles::DrainReplaced() {
   const std::lock_guard lock(mutex_);
   return std::exchange(replaced_, {});
 }
@@ -82,7 +82,7 @@ absl::Status CheckedFiles::Refresh() {
   absl::Status unusable;  // makes the first Refresh fail
   const auto note = [&](const char* option, const absl::Status& fault) {
     if (!fault.ok()) faults.emplace_back(fault.message());
-    if (!taken_.contains(option)) unusable.Update(fault);
+    if (!accepted_.contains(option)) unusable.Update(fault);
   };
   note("tls_ca",
        Load(refreshing, "tls_ca", files_.ca, CertificatesIn, [&](const Chain& authorities) {
@@ -106,14 +106,14 @@ absl::Status CheckedFiles::Refresh() {
       faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
   const std::lock_guard lock(mutex_);
   content_ = std::move(next);
-  if (!std::exchange(first_, false)) replaced_.merge(taken_);
-  taken_.clear();
+  if (!std::exchange(first_, false)) replaced_.merge(accepted_);
+  accepted_.clear();
   return absl::OkStatus();
 }
 
-template <typename Decoder, typename Take>
+template <typename Decoder, typename Apply>
 absl::Status CheckedFiles::Load(const MutexLock& refreshing, const char* option,
-                                const std::string& file, Decoder decode, Take take) {
+                                const std::string& file, Decoder decode, Apply apply) {
   RequireHeld(refreshing, refresh_mutex_);
   absl::StatusOr<std::string> bytes = ReadTlsFile(option, file, first_);
   if (!bytes.ok()) return bytes.status();
@@ -124,8 +124,8 @@ absl::Status CheckedFiles::Load(const MutexLock& refreshing, const char* option,
   // A damaged file may be half written, so the earlier content is kept. The first read has no
   // earlier content, and uses the intact blocks.
   if (seen.fault.ok() || (first_ && !decoded.intact.empty())) {
-    take(decoded.intact);
-    taken_.insert(option);
+    apply(decoded.intact);
+    accepted_.insert(option);
   }
   return seen.fault;
 }
@@ -141,24 +141,24 @@ absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next
   if (seen.bytes != *cert + *key) {
     const Decoded<X509> decoded = CertificatesIn(*cert);
     seen = {*cert + *key, InFile("tls_cert", files_.cert, decoded.fault)};
-    offered_.reset();
+    pending_.reset();
     if (!seen.fault.ok() && (!first_ || decoded.intact.empty())) return seen.fault;
     absl::StatusOr<KeyPair> pair = Pair(decoded.intact, *key);
     seen.fault.Update(pair.status());
-    if (pair.ok()) offered_ = *std::move(pair);
+    if (pair.ok()) pending_ = *std::move(pair);
   }
-  if (!offered_.has_value()) return seen.fault;
+  if (!pending_.has_value()) return seen.fault;
   // Checked on each refresh: the certificate's start date may arrive, or its authority may be
   // added.
-  if (const absl::Status good = CheckRenewal(*next, offered_->chain); !good.ok()) {
+  if (const absl::Status good = CheckRenewal(*next, pending_->chain); !good.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_cert: in '", files_.cert, "' ", good.message()));
   }
-  if (copy_ >= 0 && !WriteCopy(refreshing, offered_->pem)) {
+  if (copy_ >= 0 && !WriteCopy(refreshing, pending_->pem)) {
     return absl::InvalidArgumentError("tls_cert: cannot copy it into memory; see `ulimit -n`");
   }
-  next->own = *std::exchange(offered_, std::nullopt);
-  taken_.insert("tls_cert");
+  next->own = *std::exchange(pending_, std::nullopt);
+  accepted_.insert("tls_cert");
   return seen.fault;
 }
 

@@ -64,7 +64,7 @@ class CheckedFiles {
   absl::Status Refresh();
   std::shared_ptr<const TlsContent> content() const;
   // The options (such as "tls_ca") whose files have new, usable content since the last call.
-  std::set<std::string> TakeReplaced();
+  std::set<std::string> DrainReplaced();
 
   // From now on, a new certificate of this process must be valid for `member`, such as "n1.DOMAIN".
   void RenewAs(std::string member);
@@ -83,9 +83,9 @@ class CheckedFiles {
   };
 
   // If the file has changed, passes its decoded objects to `apply`.
-  template <typename Decoder, typename Take>
+  template <typename Decoder, typename Apply>
   absl::Status Load(const MutexLock& refreshing, const char* option, const std::string& file,
-                    Decoder decode, Take take);
+                    Decoder decode, Apply apply);
   absl::Status LoadOwn(const MutexLock& refreshing, TlsContent* next);
   absl::StatusOr<KeyPair> Pair(Chain chain, const std::string& key_bytes) const;
   absl::Status CheckRenewal(const TlsContent& content, const Chain& renewed) const;
@@ -96,8 +96,8 @@ class CheckedFiles {
   std::mutex refresh_mutex_;  // held during Refresh; guards the next five fields
   bool first_ = true;
   std::map<std::string, Seen, std::less<>> seen_;  // by option
-  std::optional<KeyPair> offered_;  // read from the files, but not in use yet
-  std::set<std::string> taken_;  // the options whose new content this Refresh has accepted
+  std::optional<KeyPair> pending_;  // read from the files, but not in use yet
+  std::set<std::string> accepted_;  // the options whose new content this Refresh has accepted
   int copy_ = -1;
 
   mutable std::mutex mutex_;

@@ -35,7 +35,7 @@ TlsListener::TlsListener(::grpc::ServerBuilder& builder,
 absl::Status TlsListener::CheckGrpc() { return absl::OkStatus(); }
 
 // After any other failure gRPC owns the socket already (AcceptConnectedFd in chttp2_server.cc).
-void TlsListener::Take(int socket) {
+void TlsListener::Accept(int socket) {
   if (absl::IsUnimplemented(listener_->AcceptConnectedFd(socket))) close(socket);
 }
 
@@ -52,7 +52,7 @@ absl::Status TlsListener::CheckGrpc() {
                                absl::NullSafeStringView(std::getenv("GRPC_EXPERIMENTS")));
 }
 
-void TlsListener::Take(int socket) {
+void TlsListener::Accept(int socket) {
   ::grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
   parameters.fd = socket;
   listener_->HandleNewConnection(&parameters);

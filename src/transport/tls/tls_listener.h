@@ -21,7 +21,7 @@ class TlsListener {
   // kInvalidArgument, naming a workaround, if any remote party could make this gRPC version abort.
   static absl::Status CheckGrpc();
   // Takes ownership of the socket.
-  void Take(int socket);
+  void Accept(int socket);
 
  private:
 #if __has_include(<grpcpp/passive_listener.h>)

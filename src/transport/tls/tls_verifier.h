@@ -18,12 +18,12 @@ class TlsVerifier final : public ::grpc::experimental::ExternalCertificateVerifi
   // Gets the certificate and its chain in PEM, on any thread.
   using Check = std::function<absl::Status(const std::string& pem)>;
 
-  explicit TlsVerifier(Check check) : check_(std::move(check)) { Pass(); }
-  ~TlsVerifier() override { Pass(); }
+  explicit TlsVerifier(Check check) : check_(std::move(check)) { Synchronize(); }
+  ~TlsVerifier() override { Synchronize(); }
 
   bool Verify(::grpc::experimental::TlsCustomVerificationCheckRequest* request,
               std::function<void(::grpc::Status)> /*callback*/, ::grpc::Status* status) override {
-    Pass();
+    Synchronize();
     const ::grpc::string_ref own = request->peer_cert();
     const ::grpc::string_ref chain = request->peer_cert_full_chain();
     const absl::Status verdict =
@@ -31,7 +31,7 @@ class TlsVerifier final : public ::grpc::experimental::ExternalCertificateVerifi
     *status = verdict.ok() ? ::grpc::Status::OK
                            : ::grpc::Status(::grpc::StatusCode::PERMISSION_DENIED,
                                             std::string(verdict.message()));
-    Pass();
+    Synchronize();
     return true;
   }
   void Cancel(::grpc::experimental::TlsCustomVerificationCheckRequest* /*request*/) override {}
@@ -39,7 +39,7 @@ class TlsVerifier final : public ::grpc::experimental::ExternalCertificateVerifi
  private:
   // gRPC calls this object from several threads, under locks that the thread sanitizer cannot see.
   // This atomic shows the ordering to the sanitizer.
-  static void Pass() {
+  static void Synchronize() {
     static std::atomic<unsigned> passed = 0;
     passed.fetch_add(1, std::memory_order_acq_rel);
   }

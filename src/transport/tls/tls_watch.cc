@@ -12,14 +12,14 @@ namespace tenure::grpc_transport {
 
 class TlsWatch::State {
  public:
-  explicit State(std::shared_ptr<Tls> tls) : tls_(std::move(tls)) { Look(/*starting=*/true); }
+  explicit State(std::shared_ptr<Tls> tls) : tls_(std::move(tls)) { CheckFiles(/*starting=*/true); }
 
   void Run() {
     std::unique_lock lock(mutex_);
     while (!changed_.wait_for(lock, std::chrono::milliseconds(500), [this] { return stopping_; })) {
       lock.unlock();
       tls_->Refresh();
-      Look(/*starting=*/false);
+      CheckFiles(/*starting=*/false);
       lock.lock();
     }
     stopped_ = true;
@@ -34,7 +34,7 @@ class TlsWatch::State {
     return changed_.wait_for(lock, std::chrono::seconds(1), [this] { return stopped_; });
   }
 
-  std::vector<std::string> TakeNotices() {
+  std::vector<std::string> DrainNotices() {
     const std::lock_guard lock(mutex_);
     return std::exchange(notices_, {});
   }
@@ -48,7 +48,7 @@ class TlsWatch::State {
  private:
   static constexpr std::size_t kNoticesMax = 64;
 
-  void Look(bool starting) {
+  void CheckFiles(bool starting) {
     const absl::Status fault = tls_->fault();
     const std::string warning = tls_->Warning();
     const std::lock_guard lock(mutex_);
@@ -58,7 +58,7 @@ class TlsWatch::State {
                : absl::StrCat(fault.message(), starting ? "; the rest is in force"
                                                         : "; the earlier content stays in force"));
     }
-    for (const std::string& option : tls_->TakeReplaced()) Note("uses a new " + option);
+    for (const std::string& option : tls_->DrainReplaced()) Note("uses a new " + option);
     if (warning != warning_ && !warning.empty()) Note(warning);
     fault_ = fault;
     warning_ = warning;
@@ -98,7 +98,7 @@ TlsWatch::~TlsWatch() {
   }
 }
 
-std::vector<std::string> TlsWatch::TakeNotices() { return state_->TakeNotices(); }
+std::vector<std::string> TlsWatch::DrainNotices() { return state_->DrainNotices(); }
 
 std::string TlsWatch::Warning() const { return state_->Warning(); }
 

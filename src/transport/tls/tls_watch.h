@@ -24,7 +24,7 @@ class TlsWatch {
   // These two are thread-safe, and never block on a file.
   //
   // New lines for the log. Call regularly, because only the newest 64 lines are kept.
-  std::vector<std::string> TakeNotices();
+  std::vector<std::string> DrainNotices();
   // The warning for the member's status. Empty if all is well.
   std::string Warning() const;
 

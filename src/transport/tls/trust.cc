@@ -72,7 +72,7 @@ absl::Status CheckUseByMember(X509* certificate) {
 // With X509_V_FLAG_PARTIAL_CHAIN a chain ends at the first certificate in the store. Name
 // constraints and revocations above that certificate would be ignored. So the store gets only the
 // topmost authorities.
-Trust::Authorities Trust::Sort(const Chain& all) {
+Trust::Authorities Trust::SplitAnchors(const Chain& all) {
   Authorities sorted{.anchors = {X509_STORE_new(), X509_STORE_free}, .all = all};
   for (const auto& each : all) {
     const auto issued_it = [&each](const auto& issuer) {
@@ -87,10 +87,10 @@ Trust::Authorities Trust::Sort(const Chain& all) {
   return sorted;
 }
 
-void Trust::SetAuthorities(const Chain& authorities) { authorities_ = Sort(authorities); }
+void Trust::SetAuthorities(const Chain& authorities) { authorities_ = SplitAnchors(authorities); }
 
 void Trust::SetMemberAuthorities(const Chain& authorities) {
-  member_authorities_ = Sort(authorities);
+  member_authorities_ = SplitAnchors(authorities);
 }
 
 void Trust::SetRevocationLists(const std::vector<std::shared_ptr<X509_CRL>>& lists) {
@@ -104,24 +104,24 @@ void Trust::SetRevocationLists(const std::vector<std::shared_ptr<X509_CRL>>& lis
   }
 }
 
-absl::StatusOr<Chain> Trust::Verify(const Chain& presented, const Wanted& wanted) const {
+absl::StatusOr<Chain> Trust::Verify(const Chain& presented, const Requirements& required) const {
   if (presented.empty()) return absl::PermissionDeniedError("no certificate was presented");
   X509* const own = presented.front().get();
-  const bool of_member = !wanted.member.empty();
+  const bool for_member = !required.member.empty();
   const Authorities& trusted =
-      of_member && member_authorities_.anchors != nullptr ? member_authorities_ : authorities_;
+      for_member && member_authorities_.anchors != nullptr ? member_authorities_ : authorities_;
   absl::StatusOr<Chain> verified =
-      BuildChain(trusted.anchors.get(), trusted.intermediates, presented, wanted.server);
+      BuildChain(trusted.anchors.get(), trusted.intermediates, presented, required.server);
   if (!verified.ok()) return verified;
   if (absl::Status current = Recheck(*verified); !current.ok()) return current;
-  if (!wanted.host.empty() && !IsValidForHost(own, wanted.host)) {
+  if (!required.host.empty() && !IsValidForHost(own, required.host)) {
     return absl::PermissionDeniedError(
-        absl::StrCat(Describe(own), " is not valid for ", wanted.host));
+        absl::StrCat(Describe(own), " is not valid for ", required.host));
   }
-  if (!of_member) return verified;
-  if (!IsValidForMember(own, wanted.member)) {
+  if (!for_member) return verified;
+  if (!IsValidForMember(own, required.member)) {
     return absl::PermissionDeniedError(
-        absl::StrCat(Describe(own), " is not that of member ", Printable(wanted.member)));
+        absl::StrCat(Describe(own), " is not that of member ", Printable(required.member)));
   }
   if (absl::Status usable = CheckUseByMember(own); !usable.ok()) return usable;
   return verified;

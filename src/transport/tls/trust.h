@@ -15,7 +15,7 @@
 namespace tenure::grpc_transport {
 
 // Requirements on a certificate, beyond a valid chain. For a client, both names are empty.
-struct Wanted {
+struct Requirements {
   std::string host = {};
   std::string member = {};  // with its domain: "n1.DOMAIN"
   bool server = false;      // verify it as a server's certificate
@@ -31,7 +31,7 @@ class Trust {
 
   // Returns the chain from the first of `presented` to its authority. Verifies one signature for
   // each certificate in it.
-  absl::StatusOr<Chain> Verify(const Chain& presented, const Wanted& wanted) const;
+  absl::StatusOr<Chain> Verify(const Chain& presented, const Requirements& required) const;
   // Fails if a chain from Verify has since expired or was revoked. Verifies no signature.
   absl::Status Recheck(const Chain& verified) const;
   // Fails if a chain from Verify no longer contains a trusted authority.
@@ -51,7 +51,7 @@ class Trust {
     Chain all = {};
   };
 
-  static Authorities Sort(const Chain& all);
+  static Authorities SplitAnchors(const Chain& all);
   bool IsRevoked(X509* certificate) const;
 
   Authorities authorities_;

@@ -141,7 +141,7 @@ TEST_P(GrpcClient, ClientThatDoesNotReadIsClosedWhenItsQueueIsFull) {
   client.SendEach(1);
   ASSERT_TRUE(n1.log.Await([&] { return n1.requests.size() == 1; }));
 
-  HeldLoop held(client.loop());
+  BlockedLoop held(client.loop());
   std::size_t sent = 0;
   for (int i = 0; i < 1000 && sent < (200u << 20); ++i) {
     n1.OnLoop([&] {
@@ -167,7 +167,7 @@ TEST_P(GrpcClient, LongRepliesToASlowClientBecomeUncertain) {
   client.SendEach(kAsked);
   ASSERT_TRUE(n1.log.Await([&] { return n1.requests.size() == kAsked; }));
 
-  HeldLoop held(client.loop());
+  BlockedLoop held(client.loop());
   for (std::size_t i = 0; i < kAsked; ++i) {  // 30 MB
     n1.OnLoop([&] {
       ServerMessage message;
@@ -185,7 +185,7 @@ TEST_P(GrpcClient, LongRepliesToASlowClientBecomeUncertain) {
   }
   EXPECT_GT(whole, 4u) << "until half of its queue is full";
   EXPECT_LT(whole, kAsked);
-  EXPECT_TRUE(client.closed.empty()) << "it did not take offence";
+  EXPECT_TRUE(client.closed.empty()) << "the connection must stay open";
 }
 
 TEST(GrpcClientLoop, StopsWhileStreamsAreOpenOrConnecting) {

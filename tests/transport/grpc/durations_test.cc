@@ -36,11 +36,11 @@ void ExpectReachesALatePeer(const Options& options) {
     ASSERT_TRUE(earlier.Start().ok());
     address = earlier.address();
     n1.SetPeers({{"n2", address}});
-    SendUntilHeard(n1, earlier, kN1, kN2, 1);
+    SendUntilReceived(n1, earlier, kN1, kN2, 1);
   }
   Member n2(kN2, options);
   ASSERT_TRUE(n2.Start(address).ok());
-  SendUntilHeard(n1, n2, kN1, kN2, 2);
+  SendUntilReceived(n1, n2, kN1, kN2, 2);
 }
 
 TEST(GrpcDurations, ATimeoutBelowAMillisecondIsRefused) {

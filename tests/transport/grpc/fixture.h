@@ -86,7 +86,7 @@ class Member : public TransportSink {
   // The numbers that SendNumber delivered from exactly that incarnation.
   std::vector<std::uint64_t> NumbersFrom(const MemberId& from) const {
     std::vector<std::uint64_t> numbers;
-    for (const Envelope& envelope : heard) {
+    for (const Envelope& envelope : received) {
       if (envelope.from != from) continue;
       numbers.push_back(std::get<ForwardClosed>(std::get<Forward>(envelope.body)).origin);
     }
@@ -94,7 +94,7 @@ class Member : public TransportSink {
   }
 
   Log log;
-  std::vector<Envelope> heard;
+  std::vector<Envelope> received;
   std::vector<ClientRequest> requests;
   std::vector<ConnectionId> closed;
   std::vector<std::string> notices;
@@ -113,7 +113,7 @@ class Member : public TransportSink {
 
  private:
   void OnPeer(Envelope envelope) override {
-    log.Change([&] { heard.push_back(std::move(envelope)); });
+    log.Change([&] { received.push_back(std::move(envelope)); });
   }
   void OnClientOpened(ConnectionId /*connection*/, ClientIdentity who) override {
     log.Change([&] { opened.push_back(std::move(who)); });
@@ -141,7 +141,7 @@ class Member : public TransportSink {
 };
 
 // Sends `number` repeatedly, as members retransmit, until `to` has received it.
-inline void SendUntilHeard(Member& from, Member& to, const MemberId& from_id, const MemberId& to_id,
+inline void SendUntilReceived(Member& from, Member& to, const MemberId& from_id, const MemberId& to_id,
                            std::uint64_t number) {
   for (int tries = 0; tries < 3000; ++tries) {
     from.SendNumber(to_id, number);
@@ -149,20 +149,20 @@ inline void SendUntilHeard(Member& from, Member& to, const MemberId& from_id, co
     const TimerHandle timer = from.transport().loop().At(
         from.transport().loop().Now() + absl::Milliseconds(10), [&] { later.set_value(); });
     later.get_future().wait();
-    bool heard = false;
+    bool received = false;
     to.log.Change([&] {
       const auto numbers = to.NumbersFrom(from_id);
-      heard = std::find(numbers.begin(), numbers.end(), number) != numbers.end();
+      received = std::find(numbers.begin(), numbers.end(), number) != numbers.end();
     });
-    if (heard) return;
+    if (received) return;
   }
-  FAIL() << number << " was never heard";
+  FAIL() << number << " was never received";
 }
 
 // Blocks a loop until Release.
-class HeldLoop {
+class BlockedLoop {
  public:
-  explicit HeldLoop(Loop& loop) {
+  explicit BlockedLoop(Loop& loop) {
     const auto held = std::make_shared<std::promise<void>>();
     loop.Post([held, released = release_.get_future()] {
       held->set_value();

@@ -28,14 +28,14 @@ TEST(GrpcTransport, EnvelopesGoBothWaysInOrder) {
   for (std::uint64_t i = 0; i < 50; ++i) n1.SendNumber(kN2, i);
   n2.SendNumber({"n1", 0}, 7);  // incarnation 0: any incarnation with that name
 
-  ASSERT_TRUE(n2.log.Await([&] { return n2.heard.size() == 50; }));
-  ASSERT_TRUE(n1.log.Await([&] { return n1.heard.size() == 1; }));
+  ASSERT_TRUE(n2.log.Await([&] { return n2.received.size() == 50; }));
+  ASSERT_TRUE(n1.log.Await([&] { return n1.received.size() == 1; }));
   std::vector<std::uint64_t> sent(50);
   std::iota(sent.begin(), sent.end(), 0);
   EXPECT_EQ(n2.NumbersFrom(kN1), sent);
-  EXPECT_EQ(n2.heard[0].to, kN2);
-  EXPECT_EQ(n1.heard[0].from, kN2);
-  EXPECT_EQ(n1.heard[0].to, (MemberId{"n1", 0}));
+  EXPECT_EQ(n2.received[0].to, kN2);
+  EXPECT_EQ(n1.received[0].from, kN2);
+  EXPECT_EQ(n1.received[0].to, (MemberId{"n1", 0}));
 }
 
 TEST(GrpcTransport, PostedWorkRunsBeforeStart) {
@@ -57,15 +57,15 @@ TEST(GrpcTransport, T11_RestartedPeerIsANewIncarnation) {
     address = n2.address();
     n1.SetPeers({{"n2", address}});
     n2.SetPeers({{"n1", n1.address()}});
-    SendUntilHeard(n2, n1, kN2, kN1, 1);
-    SendUntilHeard(n1, n2, kN1, kN2, 2);
+    SendUntilReceived(n2, n1, kN2, kN1, 1);
+    SendUntilReceived(n1, n2, kN1, kN2, 2);
     n2.SendNumber(kN1, 3);
   }
   Member n2(again);
   ASSERT_TRUE(n2.Start(address).ok());
   n2.SetPeers({{"n1", n1.address()}});
-  SendUntilHeard(n2, n1, again, kN1, 4);
-  SendUntilHeard(n1, n2, kN1, again, 5);  // n1 has reconnected by itself
+  SendUntilReceived(n2, n1, again, kN1, 4);
+  SendUntilReceived(n1, n2, kN1, again, 5);  // n1 has reconnected by itself
   n1.Stop();
   EXPECT_THAT(n1.NumbersFrom(again), ::testing::Each(4u));
   EXPECT_THAT(n1.NumbersFrom(kN2), ::testing::Not(Contains(4u)));
@@ -81,10 +81,10 @@ TEST(GrpcTransport, SendDropsEnvelopeFromAnotherIncarnation) {
     n2.transport().Send({.from = {"n2", 21}, .to = kN1, .body = Forward(ForwardClosed{1})});
   });
   n2.SendNumber(kN1, 2);
-  ASSERT_TRUE(n1.log.Await([&] { return !n1.heard.empty(); }));
+  ASSERT_TRUE(n1.log.Await([&] { return !n1.received.empty(); }));
   n1.Stop();
   EXPECT_THAT(n1.NumbersFrom(kN2), ElementsAre(2));
-  EXPECT_THAT(n1.Get(&Member::heard), SizeIs(1));
+  EXPECT_THAT(n1.Get(&Member::received), SizeIs(1));
 }
 
 TEST(GrpcTransport, StreamIsClosedIfMessageAndHelloDifferInIncarnation) {
@@ -111,7 +111,7 @@ TEST(GrpcTransport, StreamIsClosedIfMessageAndHelloDifferInIncarnation) {
   });
   ASSERT_TRUE(log.Await([&] { return !closed.ok(); }));
   EXPECT_EQ(closed.code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_THAT(n1.Get(&Member::heard), IsEmpty());
+  EXPECT_THAT(n1.Get(&Member::received), IsEmpty());
 }
 
 // Sends `hello` on a new stream, and returns the error with which n1 closes the stream.
@@ -142,8 +142,8 @@ TEST(GrpcTransport, HelloWithWrongOrMissingNameIsRefusedWithReason) {
   const absl::Status same_name =
       AnswerToHello(n1, {.from_name = "n1", .from_incarnation = 12, .to_name = "n1"});
   EXPECT_EQ(same_name.code(), absl::StatusCode::kFailedPrecondition);
-  const absl::Status nobody = AnswerToHello(n1, {.to_name = "n1"});
-  EXPECT_EQ(nobody.code(), absl::StatusCode::kInvalidArgument);
+  const absl::Status no_sender = AnswerToHello(n1, {.to_name = "n1"});
+  EXPECT_EQ(no_sender.code(), absl::StatusCode::kInvalidArgument);
 }
 
 // A member that lags behind must be able to answer a member that its own configuration lacks.
@@ -153,17 +153,17 @@ TEST(GrpcTransport, OnlyAnswersReachASenderThatIsNotAKnownPeer) {
   ASSERT_TRUE(n1.Start().ok());
   ASSERT_TRUE(n2.Start().ok());
   n1.SetPeers({{"n2", n2.address()}});
-  SendUntilHeard(n1, n2, kN1, kN2, 1);
+  SendUntilReceived(n1, n2, kN1, kN2, 1);
   n2.OnLoop([&] {
     n2.transport().Send({.from = kN2, .to = kN1, .body = Forward(ForwardClosed{1})});  // dropped
     n2.transport().Send({.from = kN2,
                          .to = kN1,
                          .body = raft::Message(raft::VoteResponse{.term = 3, .granted = true})});
   });
-  ASSERT_TRUE(n1.log.Await([&] { return !n1.heard.empty(); }));
+  ASSERT_TRUE(n1.log.Await([&] { return !n1.received.empty(); }));
   n1.Stop();
-  ASSERT_THAT(n1.Get(&Member::heard), SizeIs(1));
-  EXPECT_TRUE(std::holds_alternative<raft::Message>(n1.Get(&Member::heard).front().body));
+  ASSERT_THAT(n1.Get(&Member::received), SizeIs(1));
+  EXPECT_TRUE(std::holds_alternative<raft::Message>(n1.Get(&Member::received).front().body));
 }
 
 TEST(GrpcTransport, QueueForAbsentPeerIsBounded) {
@@ -197,8 +197,8 @@ TEST(GrpcTransport, MessagesForAPeerThatDoesNotReadAreDropped) {
   ASSERT_TRUE(n1.Start().ok());
   ASSERT_TRUE(n2.Start().ok());
   n1.SetPeers({{"n2", n2.address()}});
-  SendUntilHeard(n1, n2, kN1, kN2, 1);
-  HeldLoop held(n2.transport().loop());
+  SendUntilReceived(n1, n2, kN1, kN2, 1);
+  BlockedLoop held(n2.transport().loop());
   const auto payload = std::make_shared<const std::string>(std::string(100'000, 'x'));
   bool dropped = false;
   for (int i = 0; i < 2'000 && !dropped; ++i) {
@@ -241,8 +241,8 @@ TEST(GrpcTransport, StopIsPromptWithBlockedOrUnreachablePeers) {
   }
   // n2 is connected but blocked, n3 has stopped, and n4 never answers.
   n1->SetPeers({{"n2", n2.address()}, {"n3", dead}, {"n4", "240.0.0.1:1"}});
-  SendUntilHeard(*n1, n2, kN1, kN2, 1);
-  HeldLoop held(n2.transport().loop());
+  SendUntilReceived(*n1, n2, kN1, kN2, 1);
+  BlockedLoop held(n2.transport().loop());
   const auto payload = std::make_shared<const std::string>(std::string(1'000'000, 'x'));
   for (int i = 0; i < 30; ++i) {
     n1->Send(kN2,

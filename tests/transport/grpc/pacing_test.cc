@@ -21,7 +21,7 @@ const std::vector<ClientReply> kServed = {{.refusal = Refusal::kOverloaded}, {}}
   for (int i = 0; i < 10'000; ++i) {
     pacing.MarkActive();
     pacing.EndTurn();
-    if (pacing.ReadAfter(10, /*owed_answer=*/false) == NextRead::kLater) return true;
+    if (pacing.ReadAfter(10, /*answer_expected=*/false) == NextRead::kLater) return true;
   }
   return false;
 }
@@ -29,14 +29,14 @@ const std::vector<ClientReply> kServed = {{.refusal = Refusal::kOverloaded}, {}}
 TEST(PacingTest, PollsAfterOperationsOnly) {
   Pacing pacing({.poll = absl::Hours(1)});
   pacing.EndTurn();
-  EXPECT_FALSE(pacing.PollsOn());
+  EXPECT_FALSE(pacing.ShouldBusyPoll());
   ASSERT_TRUE(ReachesBurst(pacing));
-  EXPECT_TRUE(pacing.PollsOn());
+  EXPECT_TRUE(pacing.ShouldBusyPoll());
 
   Pacing off(Pacing::Rules{.poll = absl::Hours(1)}.Without("poll"));
   off.MarkActive();
   off.EndTurn();
-  EXPECT_FALSE(off.PollsOn());
+  EXPECT_FALSE(off.ShouldBusyPoll());
 }
 
 TEST(PacingTest, BatchingHasItsOwnSwitch) {
@@ -46,29 +46,29 @@ TEST(PacingTest, BatchingHasItsOwnSwitch) {
 
 TEST(PacingTest, ReadsLateOnlyInBurstWithoutExpectedAnswer) {
   Pacing pacing(kAll);
-  EXPECT_EQ(pacing.ReadAfter(10, /*owed_answer=*/false), NextRead::kBeforeSleep) << "no burst";
+  EXPECT_EQ(pacing.ReadAfter(10, /*answer_expected=*/false), NextRead::kBeforeSleep) << "no burst";
   ASSERT_TRUE(ReachesBurst(pacing));
-  EXPECT_EQ(pacing.ReadAfter(10, /*owed_answer=*/true), NextRead::kBeforeSleep);
-  EXPECT_EQ(pacing.ReadAfter(1 << 20, /*owed_answer=*/false), NextRead::kAfterTurn);
+  EXPECT_EQ(pacing.ReadAfter(10, /*answer_expected=*/true), NextRead::kBeforeSleep);
+  EXPECT_EQ(pacing.ReadAfter(1 << 20, /*answer_expected=*/false), NextRead::kAfterTurn);
   EXPECT_EQ(Pacing(kAll.Without("read_late")).ReadAfter(10, false), NextRead::kAtOnce);
 }
 
 TEST(PacingTest, PollsForMoreEventsOnlyWithSeveralRequestsInFlight) {
   Pacing pacing(kAll);
-  EXPECT_FALSE(pacing.LooksForMore());
+  EXPECT_FALSE(pacing.ShouldPollForMore());
   pacing.AddInFlight(2);
-  EXPECT_TRUE(pacing.LooksForMore());
-  EXPECT_TRUE(Pacing(kAll.Without("work_first")).LooksForMore());
+  EXPECT_TRUE(pacing.ShouldPollForMore());
+  EXPECT_TRUE(Pacing(kAll.Without("work_first")).ShouldPollForMore());
 }
 
 TEST(PacingTest, WritesLongFramesAndLoneOperationsEarly) {
   Pacing pacing(kAll);
   pacing.AddInFlight(1);
-  EXPECT_TRUE(pacing.WritesNow(1));
+  EXPECT_TRUE(pacing.ShouldWriteNow(1));
   pacing.AddInFlight(1);
-  EXPECT_FALSE(pacing.WritesNow(255));
-  EXPECT_TRUE(pacing.WritesNow(256));
-  EXPECT_FALSE(Pacing(kAll.Without("write_early")).WritesNow(1'000'000));
+  EXPECT_FALSE(pacing.ShouldWriteNow(255));
+  EXPECT_TRUE(pacing.ShouldWriteNow(256));
+  EXPECT_FALSE(Pacing(kAll.Without("write_early")).ShouldWriteNow(1'000'000));
 }
 
 TEST(PacingTest, OwnThreadPausesOnlyAfterAnsweringALoneCaller) {
@@ -76,19 +76,19 @@ TEST(PacingTest, OwnThreadPausesOnlyAfterAnsweringALoneCaller) {
     Pacing pacing(rules);
     for (int i = 0; i < callers; ++i) pacing.NoteWaiter(true);
     for (int i = 0; i < answered; ++i) pacing.NoteWaiter(false);
-    return pacing.StandsBack();
+    return pacing.ShouldPause();
   };
   EXPECT_TRUE(after(kAll, 1, 1));
-  EXPECT_FALSE(after(kAll, 0, 0)) << "nobody called";
-  EXPECT_FALSE(after(kAll, 2, 1)) << "another one waits";
-  EXPECT_FALSE(after(kAll, 2, 2)) << "there are several";
+  EXPECT_FALSE(after(kAll, 0, 0)) << "no caller";
+  EXPECT_FALSE(after(kAll, 2, 1)) << "another caller waits";
+  EXPECT_FALSE(after(kAll, 2, 2)) << "several callers";
   EXPECT_FALSE(after(kAll.Without("poll,lend"), 1, 1));
 
   Pacing pacing(kAll);
   pacing.AddInFlight(1);
   pacing.NoteWaiter(true);
   pacing.NoteWaiter(false);
-  EXPECT_FALSE(pacing.StandsBack()) << "an answer is awaited";
+  EXPECT_FALSE(pacing.ShouldPause()) << "an answer is awaited";
 }
 
 TEST(SlowClients, AreReadRoundRobinUntilARequestIsServed) {
@@ -103,7 +103,7 @@ TEST(SlowClients, AreReadRoundRobinUntilARequestIsServed) {
   EXPECT_FALSE(slow.MustWait(2, kServed));
   EXPECT_FALSE(slow.MustWait(2, kRefused));
   EXPECT_EQ(slow.NextTurn(), std::vector<ConnectionId>{1});
-  EXPECT_FALSE(slow.AnyWaits());
+  EXPECT_FALSE(slow.HasWaiting());
 }
 
 // A client reconnects after a second of silence, so each client must be read sooner than that.

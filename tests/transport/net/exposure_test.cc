@@ -24,10 +24,10 @@ namespace {
 using ::testing::HasSubstr;
 
 // The limit for the memory that incomplete frames may use. A sanitizer adds its shadow memory.
-constexpr std::int64_t kResidentMax = (testing::kSanitized ? 96 : 48) << 20;
+constexpr std::int64_t kResidentBytesMax = (testing::kSanitized ? 96 : 48) << 20;
 
 // Resident memory of this process, in bytes.
-std::int64_t Resident() {
+std::int64_t ResidentBytes() {
   std::ifstream statm("/proc/self/statm");
   std::int64_t total = 0;
   std::int64_t resident = 0;
@@ -87,7 +87,7 @@ TEST_F(GrpcExposure, ConnectionThatSendsGarbageIsClosed) {
 // X2: a length field of 1 GiB allocates no memory, and the connection is closed.
 TEST_F(GrpcExposure, X2_ALengthOf1GiBIsNotAllocated) {
   ExpectOthersServed();
-  const std::int64_t before = Resident();
+  const std::int64_t before = ResidentBytes();
   // A huge length is sent in an HTTP/2 frame header, and in gRPC's prefix: before and after the
   // hello, and for both methods.
   Stranger http2(member_.address());
@@ -103,7 +103,7 @@ TEST_F(GrpcExposure, X2_ALengthOf1GiBIsNotAllocated) {
   EXPECT_TRUE(before_hello.Closed());
   EXPECT_TRUE(peer.Closed());
   EXPECT_TRUE(after_hello.Closed());
-  EXPECT_LT(Resident() - before, 8 << 20);
+  EXPECT_LT(ResidentBytes() - before, 8 << 20);
   ExpectOthersServed();
 }
 
@@ -113,30 +113,30 @@ TEST_F(GrpcExposure, X2_FrameOfManyMegabytesIsNotBuffered) {
   const auto loop = NewGrpcClientLoop();
   const std::string huge(128 << 20, 'x');
   Log log;
-  bool welcome = false;
+  bool answered = false;
   bool closed = false;
   std::shared_ptr<ClientStream> stream;
   loop->RunOnLoop([&] {
     stream = ClientStream::Connect(
         loop.get(), member_.address(), kClientMethod, {},
         {.on_open = [] {},
-         .on_frame = [&](const ReceivedFrame&) { log.Change([&] { welcome = true; }); },
+         .on_frame = [&](const ReceivedFrame&) { log.Change([&] { answered = true; }); },
          .on_closed = [&](const absl::Status&) { log.Change([&] { closed = true; }); }});
     stream->outgoing().Append(
         [](std::string* hello) { wire::AppendHello(wire::ClientHello{}, hello); });
   });
-  ASSERT_TRUE(log.Await([&] { return welcome; }));
+  ASSERT_TRUE(log.Await([&] { return answered; }));
   std::int64_t most = 0;
   std::int64_t before = 0;
   loop->RunOnLoop([&] {
     stream->outgoing().Append([&](std::string* element) { element->append(huge); });
-    before = Resident();
+    before = ResidentBytes();
     stream->FlushSoon();
   });
   // Samples the memory every few milliseconds until the connection is closed.
   TimerHandle timer;
   std::function<void()> look = [&] {
-    log.Change([&] { most = std::max(most, Resident() - before); });
+    log.Change([&] { most = std::max(most, ResidentBytes() - before); });
     timer = loop->At(loop->Now() + absl::Milliseconds(3), [&] { look(); });
   };
   loop->RunOnLoop(look);
@@ -146,7 +146,7 @@ TEST_F(GrpcExposure, X2_FrameOfManyMegabytesIsNotBuffered) {
     stream = nullptr;
   });
   RecordProperty("resident_kib", static_cast<int>(most >> 10));
-  EXPECT_LT(most, kResidentMax) << "what all connections together may leave unfinished";
+  EXPECT_LT(most, kResidentBytesMax) << "incomplete frames use too much memory";
   ExpectOthersServed();
 }
 
@@ -234,7 +234,7 @@ TEST_F(GrpcExposure, FullMemberStillAcceptsMembersAndClientsWithASession) {
   ASSERT_TRUE(n2.Start().ok());
   n2.SetPeers({{"n1", full.address()}});
   n2.SendNumber(kN1, 7);
-  EXPECT_TRUE(full.log.Await([&] { return full.heard.size() == 1; }));
+  EXPECT_TRUE(full.log.Await([&] { return full.received.size() == 1; }));
 }
 
 // Refused clients that stay connected must not lock out a client with a session.

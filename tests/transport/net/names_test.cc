@@ -52,7 +52,7 @@ class Names : public ::testing::Test {
   void SetLookup(Resolver::Lookup lookup) {
     n1_.OnLoop([&] { n1_.transport().grpc_loop().resolver().SetLookup(std::move(lookup)); });
   }
-  void ExpectReached() { SendUntilHeard(n1_, n2_, kN1, kN2, 7); }
+  void ExpectReached() { SendUntilReceived(n1_, n2_, kN1, kN2, 7); }
   absl::Status Trouble() {
     absl::Status trouble;
     n1_.OnLoop([&] { trouble = n1_.transport().Trouble("n2"); });
@@ -156,10 +156,10 @@ TEST(ResolverTest, IpAddressesAndGrpcUrisNeedNoLookup) {
       return absl::NotFoundError("");
     });
     for (const char* number : {"127.0.0.1:1", "[::1]:1", "unix:/run/x", "dns:///a:1"}) {
-      bool told = false;
+      bool called = false;
       loop->resolver().Resolve(number,
-                               [&](const Addresses& all) { told = all->front() == number; });
-      EXPECT_TRUE(told) << number;
+                               [&](const Addresses& all) { called = all->front() == number; });
+      EXPECT_TRUE(called) << number;
     }
   });
 }

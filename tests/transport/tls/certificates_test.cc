@@ -130,7 +130,7 @@ TEST_F(GrpcTls, BundleKeepsIntactBlocksAndReportsLineOfDamagedBlock) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1), damaged);
   Member n1(kN1, Options(files));
   ASSERT_EQ(n1.Start(), absl::OkStatus());
-  EXPECT_EQ(SpeakAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
+  EXPECT_EQ(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
   EXPECT_TRUE(AwaitNotice(n1, "n1-ca.pem' has a damaged certificate at line 2"));
   EXPECT_THAT(WarningOf(n1), HasSubstr("damaged certificate at line 2"));
 }
@@ -190,9 +190,9 @@ TEST_P(GrpcTlsClient, OnlyTheMemberAuthorityCanCertifyMembers) {
   ASSERT_TRUE(n1.Start().ok());
   const TlsFiles member = Files("n2", of_members.Issue(kOfN2), of_members.pem());
   const TlsFiles client = Files("client", authority_.Issue(kOfN2), of_members.pem());
-  EXPECT_EQ(SpeakAsN2(n1.address(), member), absl::OkStatus());
+  EXPECT_EQ(ConnectAsN2(n1.address(), member), absl::OkStatus());
   EXPECT_EQ(Connect(n1.address(), client), absl::OkStatus());
-  EXPECT_THAT(SpeakAsN2(n1.address(), client), IsDenied("issuer certificate"));
+  EXPECT_THAT(ConnectAsN2(n1.address(), client), IsDenied("issuer certificate"));
   EXPECT_THAT(Connect(n1.address(), member), IsDenied("does not count"));
   EXPECT_EQ(WarningOf(n1), "");
 }
@@ -255,7 +255,7 @@ TEST_F(GrpcTls, RunningMemberIgnoresBadRenewalAndReportsWhy) {
   Files("n1", Authority("foreign").Issue(kOfN1));
   EXPECT_TRUE(AwaitNotice(n1, "issuer certificate); the earlier content stays in force"));
   EXPECT_THAT(WarningOf(n1), AllOf(HasSubstr("cannot use tls_cert"), HasSubstr("issuer")));
-  EXPECT_EQ(SpeakAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
+  EXPECT_EQ(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
 }
 
 TEST_F(GrpcTls, MemberWarnsOfExpiringCertificateAndOverdueRevocationList) {
@@ -288,7 +288,7 @@ TEST_P(GrpcTlsClient, RevokedCertificatesAreRefusedOnBothSides) {
   TlsFiles client = Files("client", fine);
   EXPECT_EQ(Connect(n1.address(), client), absl::OkStatus());
   EXPECT_THAT(Connect(n1.address(), Files("n2", of_n2)), IsDenied("n2.prod is revoked"));
-  EXPECT_THAT(SpeakAsN2(n1.address(), Files("n2", of_n2)), IsDenied("n2.prod is revoked"));
+  EXPECT_THAT(ConnectAsN2(n1.address(), Files("n2", of_n2)), IsDenied("n2.prod is revoked"));
   EXPECT_THAT(Connect(n1.address(), Files("below", {below.cert + middle.pem(), below.key})),
               IsDenied("middle is revoked"));
   client.crl = Write("client-crl", authority_.Revoke({of_n1.cert}));

@@ -48,7 +48,7 @@ class GrpcTls : public ::testing::Test {
   }
 
   // Opens a stream to `to` and sends `hello`. Returns OK if the member answers, or else the error.
-  absl::Status Speak(const std::string& to, const char* method, const TlsFiles& files,
+  absl::Status SendHello(const std::string& to, const char* method, const TlsFiles& files,
                      const std::function<void(std::string*)>& hello) {
     const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
     if (!tls.ok()) return tls.status();
@@ -69,8 +69,8 @@ class GrpcTls : public ::testing::Test {
     loop->RunOnLoop([&] { stream->Close(); });
     return closed;
   }
-  absl::Status SpeakAsN2(const std::string& to, const TlsFiles& files) {
-    return Speak(to, kPeerMethod, files, [](std::string* frame) {
+  absl::Status ConnectAsN2(const std::string& to, const TlsFiles& files) {
+    return SendHello(to, kPeerMethod, files, [](std::string* frame) {
       wire::AppendHello(wire::PeerHello{.from_name = "n2", .from_incarnation = 22, .to_name = "n1"},
                         frame);
     });

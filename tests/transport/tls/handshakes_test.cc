@@ -74,7 +74,7 @@ class Handshakes {
 };
 
 constexpr std::size_t kWholeAnswerBytes = 1000;
-constexpr std::size_t kAskAgainBytes = 99;
+constexpr std::size_t kHelloRetryBytes = 99;
 
 TEST(GrpcHandshakes, BurstIsPacedAndALateClientIsServedEarly) {
   Handshakes handshakes;
@@ -99,13 +99,13 @@ TEST(GrpcHandshakes, HandshakesWithTwoHellosAreLimitedAndDoNotBlockOthers) {
   constexpr std::size_t kMax = HandshakeQueue::kUnsignedMax;
   const std::string first_of_two = testing::ClientHello(TLS1_3_VERSION, "X25519:P-256");
   for (std::size_t i = 0; i < kMax + 3; ++i) handshakes.Open(first_of_two);
-  for (std::size_t i = 0; i < kMax; ++i) handshakes.Answer(i, kAskAgainBytes);
+  for (std::size_t i = 0; i < kMax; ++i) handshakes.Answer(i, kHelloRetryBytes);
   handshakes.Settle();
   const std::string only = testing::ClientHello(TLS1_3_VERSION);
   handshakes.Open(only);
   EXPECT_TRUE(handshakes.Answer(kMax, kWholeAnswerBytes) == only);
   handshakes.Answer(0, kWholeAnswerBytes);
-  EXPECT_TRUE(handshakes.Answer(kMax + 1, kAskAgainBytes) == first_of_two);
+  EXPECT_TRUE(handshakes.Answer(kMax + 1, kHelloRetryBytes) == first_of_two);
   handshakes.Settle();
   EXPECT_EQ(handshakes.count(), kMax + 2);
 }
@@ -125,7 +125,8 @@ TEST(GrpcHandshakes, ProgressingHandshakeOutlastsTheTimeoutButIsClosedLater) {
 TEST_F(GrpcTls, AThreadThatCannotStartIsAnError) {
   const auto acceptor = Acceptor::Listen("127.0.0.1:0", {}, nullptr, nullptr);
   const auto tls = Tls::Load(Files("n1", authority_.Issue(kOfN1)));
-  ASSERT_TRUE(acceptor.ok() && tls.ok());
+  ASSERT_TRUE(acceptor.ok());
+  ASSERT_TRUE(tls.ok());
   pthread_attr_t usual;
   pthread_attr_t huge;  // a stack that is larger than the address space
   pthread_getattr_default_np(&usual);
@@ -165,7 +166,8 @@ TEST_P(GrpcTlsClient, AServerWithOnlyTls12IsRefused) {
         close(socket);
       },
       nullptr);
-  ASSERT_TRUE(server.ok() && (*server)->Start().ok());
+  ASSERT_TRUE(server.ok());
+  ASSERT_TRUE((*server)->Start().ok());
   EXPECT_THAT(Connect((*server)->bound_address(), files).ToString(),
               AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("does not offer TLS 1.3")));
   EXPECT_FALSE(shook_hands);

@@ -55,8 +55,8 @@ TEST_P(GrpcTlsClient, MembersAndClientsReachEachOther) {
   ASSERT_TRUE(n2.Start().ok());
   n1.SetPeers({{"n2", n2.address()}});
   n2.SetPeers({{"n1", n1.address()}});
-  SendUntilHeard(n1, n2, kN1, kN2, 1);
-  SendUntilHeard(n2, n1, kN2, kN1, 2);
+  SendUntilReceived(n1, n2, kN1, kN2, 1);
+  SendUntilReceived(n2, n1, kN2, kN1, 2);
   EXPECT_TRUE(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing.prod"))).ok());
   EXPECT_THAT(n1.Get(&Member::notices), IsEmpty());
 }
@@ -65,7 +65,7 @@ TEST_P(GrpcTlsClient, MembersAndClientsReachEachOther) {
 TEST_F(GrpcTls, X5_OnlyCertificateOfN2IsAcceptedForN2) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(SpeakAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))).ok());
+  ASSERT_TRUE(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))).ok());
   const struct {
     const char* what;
     Certificate certificate;
@@ -81,12 +81,12 @@ TEST_F(GrpcTls, X5_OnlyCertificateOfN2IsAcceptedForN2) {
   };
   for (const auto& [what, certificate, reason] : cases) {
     SCOPED_TRACE(what);
-    const absl::Status refused = SpeakAsN2(n1.address(), Files("other", certificate));
+    const absl::Status refused = ConnectAsN2(n1.address(), Files("other", certificate));
     EXPECT_EQ(refused.code(), absl::StatusCode::kPermissionDenied) << refused;
     EXPECT_THAT(std::string(refused.message()), HasSubstr(reason));
   }
   EXPECT_THAT(n1.Get(&Member::notices), Contains(HasSubstr("refuses a member at 127.0.0.1 ")));
-  EXPECT_THAT(n1.Get(&Member::heard), IsEmpty());
+  EXPECT_THAT(n1.Get(&Member::received), IsEmpty());
 }
 
 TEST_F(GrpcTls, X5_SharedShortNameDoesNotAdmitAnotherCluster) {
@@ -97,15 +97,15 @@ TEST_F(GrpcTls, X5_SharedShortNameDoesNotAdmitAnotherCluster) {
   };
   Member n1(kN1, Options(of("n1", "prod")));
   ASSERT_TRUE(n1.Start().ok());
-  EXPECT_TRUE(SpeakAsN2(n1.address(), of("n2", "prod")).ok());
-  EXPECT_THAT(SpeakAsN2(n1.address(), of("n2", "staging")).message(),
+  EXPECT_TRUE(ConnectAsN2(n1.address(), of("n2", "prod")).ok());
+  EXPECT_THAT(ConnectAsN2(n1.address(), of("n2", "staging")).message(),
               HasSubstr("not that of member n2.tenure.prod"));
 }
 
 TEST_F(GrpcTls, ControlCharactersInACertificateNameAreEscapedInTheLog) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
-  EXPECT_FALSE(SpeakAsN2(n1.address(), Files("other", SelfSigned("DNS:a\x1b[2K"))).ok());
+  EXPECT_FALSE(ConnectAsN2(n1.address(), Files("other", SelfSigned("DNS:a\x1b[2K"))).ok());
   EXPECT_THAT(n1.Get(&Member::notices), ElementsAre(HasSubstr("a\\x1b[2K")));
 }
 
@@ -121,14 +121,14 @@ TEST(TlsListener, GrpcVersionThatCanAbortIsRefusedWithWorkaround) {
 TEST(FirstBytes, ProtocolIsDetectedOnceTheHelloIsComplete) {
   const std::string hello = testing::ClientHello(TLS1_3_VERSION);
   for (std::size_t size = 0; size < hello.size(); ++size) {
-    ASSERT_EQ(WhatItSpeaks(hello.substr(0, size)), Speaks::kUnknownYet) << size;
+    ASSERT_EQ(DetectProtocol(hello.substr(0, size)), Protocol::kUnknownYet) << size;
   }
-  EXPECT_EQ(WhatItSpeaks(hello), Speaks::kTls13);
-  EXPECT_EQ(WhatItSpeaks(testing::ClientHello(TLS1_3_VERSION, "X25519:P-256")),
-            Speaks::kTls13TwoHellos);
-  EXPECT_EQ(WhatItSpeaks(testing::ClientHello(TLS1_2_VERSION)), Speaks::kOlderTls);
-  EXPECT_EQ(WhatItSpeaks("P"), Speaks::kPlainText);
-  EXPECT_EQ(WhatItSpeaks("\x16 is how TLS begins"), Speaks::kNoTls);
+  EXPECT_EQ(DetectProtocol(hello), Protocol::kTls13);
+  EXPECT_EQ(DetectProtocol(testing::ClientHello(TLS1_3_VERSION, "X25519:P-256")),
+            Protocol::kTls13TwoHellos);
+  EXPECT_EQ(DetectProtocol(testing::ClientHello(TLS1_2_VERSION)), Protocol::kOlderTls);
+  EXPECT_EQ(DetectProtocol("P"), Protocol::kPlainText);
+  EXPECT_EQ(DetectProtocol("\x16 is how TLS begins"), Protocol::kInvalidTls);
 }
 
 TEST_P(GrpcTlsClient, ClientWithExpiredCertificateOrPlainTextIsRefused) {
@@ -164,7 +164,7 @@ TEST_P(GrpcTlsClient, KnownBearerTokenReplacesAClientCertificate) {
   // A token does not make up for a bad certificate, and cannot authenticate a member.
   const TlsFiles expired = Files("expired", authority_.Issue("DNS:billing", -60));
   EXPECT_FALSE(Connect(n1.address(), expired, "s3cret").ok());
-  EXPECT_FALSE(SpeakAsN2(n1.address(), client).ok());
+  EXPECT_FALSE(ConnectAsN2(n1.address(), client).ok());
 }
 
 TEST_F(GrpcTls, TokenIsReadFromFileAndNeedsTlsExceptOnLoopback) {
@@ -261,10 +261,10 @@ TEST_P(GrpcTlsClient, PlainTextIsAcceptedUntilTlsIsRequired) {
   ASSERT_TRUE(n1.Start().ok());
   ASSERT_TRUE(n2.Start().ok());
   n1.SetPeers({{"n2", n2.address()}});
-  SendUntilHeard(n1, n2, kN1, kN2, 1);
+  SendUntilReceived(n1, n2, kN1, kN2, 1);
   n1.SetPeers({});
   n2.SetPeers({{"n1", n1.address()}});
-  SendUntilHeard(n2, n1, kN2, kN1, 2);
+  SendUntilReceived(n2, n1, kN2, kN1, 2);
   EXPECT_TRUE(Connect(n1.address(), {}).ok());
 }
 

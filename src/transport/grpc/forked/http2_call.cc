@@ -17,7 +17,7 @@ constexpr std::int32_t kWindowBytes = 4 << 20;
 constexpr std::size_t kPrefixBytes = 5;  // of a gRPC message: compression flag and length
 constexpr std::size_t kMessageBytesMax = 64 << 20;
 
-std::uint32_t NumberIn(absl::string_view text) {
+std::uint32_t ParseBigEndian(absl::string_view text) {
   std::uint32_t value = 0;
   for (const char byte : text) value = value << 8 | static_cast<std::uint8_t>(byte);
   return value;
@@ -51,7 +51,7 @@ std::string Unescape(absl::string_view text) {
   return plain;
 }
 
-absl::Status Foreign() {
+absl::Status ProtocolError() {
   return absl::InternalError("the server does not speak Tenure's protocol");
 }
 
@@ -97,7 +97,7 @@ void Http2Call::Begin(absl::string_view method, absl::string_view authority, boo
                               std::size_t room, std::uint32_t* /*flags*/, nghttp2_data_source*,
                               void* call) -> ssize_t {
     const std::size_t bytes =
-        static_cast<Http2Call*>(call)->TakeUnsent(reinterpret_cast<char*>(to), room);
+        static_cast<Http2Call*>(call)->PopUnsent(reinterpret_cast<char*>(to), room);
     return bytes > 0 ? static_cast<ssize_t>(bytes) : static_cast<ssize_t>(NGHTTP2_ERR_DEFERRED);
   };
   nghttp2_submit_request(session_.get(), nullptr, headers.data(), headers.size(), &messages,
@@ -116,7 +116,7 @@ void Http2Call::Send(absl::string_view message) {
   Collect();
 }
 
-std::size_t Http2Call::TakeUnsent(char* to, std::size_t room) {
+std::size_t Http2Call::PopUnsent(char* to, std::size_t room) {
   const std::size_t bytes = unsent_.copy(to, room, sent_);
   sent_ += bytes;
   if (sent_ == unsent_.size()) {
@@ -145,11 +145,11 @@ void Http2Call::Written(std::size_t bytes) {
 absl::Status Http2Call::Receive(absl::string_view bytes) {
   const ssize_t taken = nghttp2_session_mem_recv(
       session_.get(), reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
-  if (taken < 0) return Foreign();
+  if (taken < 0) return ProtocolError();
   Collect();
   if (nghttp2_session_get_stream_remote_close(session_.get(), kStream) == 0) {
     // After a protocol error by the server, nghttp2 sends GOAWAY and stops reading.
-    return nghttp2_session_want_read(session_.get()) != 0 ? absl::OkStatus() : Foreign();
+    return nghttp2_session_want_read(session_.get()) != 0 ? absl::OkStatus() : ProtocolError();
   }
   const auto code = static_cast<absl::StatusCode>(end_code_);
   if (code == absl::StatusCode::kOk) return absl::UnavailableError("closed the connection");
@@ -166,7 +166,7 @@ bool Http2Call::OnData(absl::string_view data) {
   absl::StrAppend(&message_, data);
   absl::string_view left = message_;
   while (left.size() >= kPrefixBytes) {
-    const std::size_t size = NumberIn(left.substr(1, 4));
+    const std::size_t size = ParseBigEndian(left.substr(1, 4));
     if (left.front() != 0 || size > kMessageBytesMax) return false;
     if (left.size() < kPrefixBytes + size) break;
     on_message_(left.substr(kPrefixBytes, size));

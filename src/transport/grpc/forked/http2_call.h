@@ -37,7 +37,7 @@ class Http2Call {
   void Begin(absl::string_view method, absl::string_view authority, bool tls);
   // Appends nghttp2's pending output to outgoing().
   void Collect();
-  std::size_t TakeUnsent(char* to, std::size_t room);
+  std::size_t PopUnsent(char* to, std::size_t room);
   void OnHeader(absl::string_view name, absl::string_view value);
   // False if the data has a compressed, oversized or malformed gRPC message.
   bool OnData(absl::string_view data);

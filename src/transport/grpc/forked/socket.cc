@@ -60,7 +60,7 @@ absl::StatusOr<std::unique_ptr<Socket>> Socket::Connect(const std::string& addre
 
 Socket::~Socket() { close(descriptor_); }
 
-void Socket::EndWhenSilentFor(absl::Duration time) const {
+void Socket::SetUserTimeout(absl::Duration time) const {
   const auto ms = static_cast<unsigned>(absl::ToInt64Milliseconds(time));
   setsockopt(descriptor_, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }

@@ -32,7 +32,7 @@ class Socket {
   Socket& operator=(const Socket&) = delete;
 
   // Sets TCP_USER_TIMEOUT: the connection ends if sent data stays unacknowledged for `time`.
-  void EndWhenSilentFor(absl::Duration time) const;
+  void SetUserTimeout(absl::Duration time) const;
 
   int descriptor() const { return descriptor_; }
   // The result of connecting. Call when poll(2) reports the socket as writable.

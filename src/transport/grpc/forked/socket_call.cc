@@ -18,7 +18,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-constexpr std::size_t kHeldBytesMax = 4 << 20;
+constexpr std::size_t kUnhandledBytesMax = 4 << 20;
 
 }  // namespace
 
@@ -52,10 +52,10 @@ void SocketCall::Send(std::string frame) {
 
 void SocketCall::Handled(std::size_t bytes) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  const bool was_full = held_ > kHeldBytesMax;
-  Require(held_ >= bytes, "only received bytes are handled");
-  held_ -= bytes;
-  if (was_full && held_ <= kHeldBytesMax) Wake();
+  const bool was_full = unhandled_bytes_ > kUnhandledBytesMax;
+  Require(unhandled_bytes_ >= bytes, "only received bytes are handled");
+  unhandled_bytes_ -= bytes;
+  if (was_full && unhandled_bytes_ <= kUnhandledBytesMax) Wake();
 }
 
 void SocketCall::Wake() const {
@@ -91,30 +91,30 @@ absl::Status SocketCall::Attempt(const std::string& target) {
     return absl::UnavailableError("no answer");
   }
   if (absl::Status connected = (*socket)->Connected(); !connected.ok()) return connected;
-  (*socket)->EndWhenSilentFor(options_.dead_after);
-  return Converse(**socket);
+  (*socket)->SetUserTimeout(options_.dead_after);
+  return RunCall(**socket);
 }
 
-absl::Status SocketCall::Converse(Socket& socket) {
+absl::Status SocketCall::RunCall(Socket& socket) {
   Http2Call call(options_.method, options_.address, options_.tls != nullptr,
                  [this](absl::string_view frame) { OnFrame(frame); });
   call.Send(options_.hello);
-  Instant spoke = ReadMonotonicClocks();
+  Instant last_sent = ReadMonotonicClocks();
   std::vector<std::string> frames;
-  while (Take(&frames)) {
+  while (PopFrames(&frames)) {
     const Instant now = ReadMonotonicClocks();
     if (absl::Status current = socket.Recheck(now); !current.ok()) return current;
-    const Instant silent_until = spoke + (answered_ ? options_.keep_alive : options_.dead_after);
+    const Instant silent_until = last_sent + (answered_ ? options_.keep_alive : options_.dead_after);
     if (frames.empty() && now.Reached(silent_until)) {
       if (!answered_) return absl::UnavailableError("no answer");
       frames.emplace_back();  // a keep-alive
     }
-    if (!frames.empty()) spoke = now;
+    if (!frames.empty()) last_sent = now;
     for (const std::string& frame : std::exchange(frames, {})) call.Send(frame);
     const absl::StatusOr<bool> moved = Exchange(socket, call);
     if (!moved.ok()) return moved.status();
     if (*moved) continue;
-    const int events = (socket.full() ? POLLOUT : 0) | (Reads() ? POLLIN : 0);
+    const int events = (socket.full() ? POLLOUT : 0) | (MayRead() ? POLLIN : 0);
     Wait(socket, static_cast<short>(events), silent_until);
   }
   return absl::CancelledError("closed");
@@ -124,7 +124,7 @@ absl::StatusOr<bool> SocketCall::Exchange(Socket& socket, Http2Call& call) {
   const absl::StatusOr<std::size_t> written = socket.Write(call.outgoing());
   if (written.ok()) call.Written(*written);
   if (absl::IsPermissionDenied(written.status())) return written.status();  // a read would add nothing
-  const absl::StatusOr<std::size_t> read = Reads() ? Read(socket, call) : 0;
+  const absl::StatusOr<std::size_t> read = MayRead() ? Read(socket, call) : 0;
   if (!read.ok()) return read.status();
   // After a failed write, keeps reading: the server's final status explains more than the errno.
   if (!written.ok() && *read == 0) return written.status();
@@ -140,21 +140,21 @@ absl::StatusOr<std::size_t> SocketCall::Read(Socket& socket, Http2Call& call) {
   return open.ok() ? read : open;
 }
 
-bool SocketCall::Reads() {
+bool SocketCall::MayRead() {
   const std::lock_guard<std::mutex> lock(mutex_);
-  return held_ <= kHeldBytesMax;
+  return unhandled_bytes_ <= kUnhandledBytesMax;
 }
 
 void SocketCall::OnFrame(absl::string_view frame) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     answered_ = true;
-    held_ += frame.size();
+    unhandled_bytes_ += frame.size();
   }
   handlers_.on_frame(frame);
 }
 
-bool SocketCall::Take(std::vector<std::string>* frames) {
+bool SocketCall::PopFrames(std::vector<std::string>* frames) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (answered_) frames->swap(frames_);
   return !ending_;

@@ -57,14 +57,14 @@ class SocketCall {
  private:
   void Run();
   absl::Status Attempt(const std::string& target);
-  absl::Status Converse(Socket& socket);
+  absl::Status RunCall(Socket& socket);
   // Writes and reads once. True if any bytes were transferred.
   absl::StatusOr<bool> Exchange(Socket& socket, Http2Call& call);
   absl::StatusOr<std::size_t> Read(Socket& socket, Http2Call& call);
   void OnFrame(absl::string_view frame);
   // Moves the queued frames to `frames`, once the server has answered. False if the call must end.
-  bool Take(std::vector<std::string>* frames);
-  bool Reads();
+  bool PopFrames(std::vector<std::string>* frames);
+  bool MayRead();
   // Waits for `events` on the socket, or for Wake. False on a timeout.
   bool Wait(const Socket& socket, short events, Instant until) const;
   void Wake() const;
@@ -79,7 +79,7 @@ class SocketCall {
   std::vector<std::string> frames_;
   bool ending_ = false;
   bool answered_ = false;
-  std::size_t held_ = 0;  // bytes of received frames that await Handled()
+  std::size_t unhandled_bytes_ = 0;  // bytes of received frames that await Handled()
 
   std::thread thread_;  // last: it uses all of the above
 };

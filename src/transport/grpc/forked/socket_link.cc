@@ -55,7 +55,7 @@ class SocketLink final : public backends::Link {
 SocketLink::SocketLink(Loop* loop, const std::string& address, backends::LinkSink* sink,
                        const ClientLinkOptions& options)
     : loop_(loop), sink_(sink) {
-  absl::StatusOr<std::string> hello = HelloTo(address, options);
+  absl::StatusOr<std::string> hello = EncodeHello(address, options);
   if (!hello.ok()) {
     Post([this, why = hello.status()] { Close(why); });
     return;

@@ -19,7 +19,7 @@ using ::testing::IsEmpty;
 std::string Message(const std::string& text) {
   return Prefix(static_cast<std::uint32_t>(text.size())) + text;
 }
-std::string Room(int stream) { return Http2Frame(8, 0, stream, std::string("\0\1\0\0", 4)); }
+std::string WindowUpdate(int stream) { return Http2Frame(8, 0, stream, std::string("\0\1\0\0", 4)); }
 
 class Http2CallTest : public ::testing::Test {
  protected:
@@ -43,16 +43,16 @@ class Http2CallTest : public ::testing::Test {
 
   const std::string kSettings = Http2Frame(4, 0, 0, "");
   const std::string kBegin = kSettings + Http2Frame(1, 4, 1, Header(":status", "200"));
-  std::vector<std::string> heard_;
+  std::vector<std::string> received_;
   Http2Call call_{"/a.B/C", "h:1", /*tls=*/false,
-                  [this](absl::string_view text) { heard_.emplace_back(text); }};
+                  [this](absl::string_view text) { received_.emplace_back(text); }};
 };
 
 TEST_F(Http2CallTest, MessagesMayArriveInPieces) {
   const std::string three = Message("one") + Message("") + Message("three");
   const std::string bytes = kBegin + Data(three.substr(0, 6)) + Data(three.substr(6));
   for (const char byte : bytes) ASSERT_TRUE(call_.Receive(std::string(1, byte)).ok());
-  EXPECT_THAT(heard_, ElementsAre("one", "", "three"));
+  EXPECT_THAT(received_, ElementsAre("one", "", "three"));
 }
 
 TEST_F(Http2CallTest, MessagesWaitForFlowControlWindows) {
@@ -60,9 +60,9 @@ TEST_F(Http2CallTest, MessagesWaitForFlowControlWindows) {
   call_.Send(std::string(65'530, 'x'));
   EXPECT_EQ(DataWritten(), 65'535u);
   call_.Send(std::string(100, 'x'));
-  ASSERT_TRUE(call_.Receive(kSettings + Room(1)).ok());
+  ASSERT_TRUE(call_.Receive(kSettings + WindowUpdate(1)).ok());
   EXPECT_EQ(DataWritten(), 0u) << "the connection has no room yet";
-  ASSERT_TRUE(call_.Receive(Room(0)).ok());
+  ASSERT_TRUE(call_.Receive(WindowUpdate(0)).ok());
   EXPECT_EQ(DataWritten(), 105u);
   call_.Send("x");
   EXPECT_EQ(DataWritten(), 6u);
@@ -83,7 +83,7 @@ TEST_F(Http2CallTest, BytesThatAreNotGrpcAreRefused) {
     Http2Call call("/a.B/C", "h:1", /*tls=*/false, [](auto) {});
     EXPECT_EQ(call.Receive(kBegin + Data(no_message)).code(), absl::StatusCode::kInternal);
   }
-  EXPECT_THAT(heard_, IsEmpty());
+  EXPECT_THAT(received_, IsEmpty());
 }
 
 }  // namespace
