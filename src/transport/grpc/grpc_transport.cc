@@ -13,39 +13,11 @@
 #include "base/require.h"
 #include "transport/answers.h"
 #include "transport/grpc/client_stream.h"
+#include "transport/grpc/transport_options.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::grpc_transport {
 namespace {
-
-// Shorter times would keep the loop busy with its timers.
-constexpr absl::Duration kShortestTime = absl::Milliseconds(1);
-
-absl::Status CheckTimeouts(const grpc::TransportOptions& options) {
-  for (const auto& [name, timeout] : {std::pair("hello_timeout", options.hello_timeout),
-                                      std::pair("silence_timeout", options.silence_timeout),
-                                      std::pair("stall_timeout", options.stall_timeout),
-                                      std::pair("connect_timeout", options.connect_timeout)}) {
-    if (timeout >= kShortestTime) continue;
-    return absl::InvalidArgumentError(
-        absl::StrCat("TransportOptions::", name, " is ", absl::FormatDuration(timeout),
-                     ": give it 1ms or more, or InfiniteDuration() for no limit"));
-  }
-  return absl::OkStatus();
-}
-
-PeerLink::Options LinkOptions(const grpc::TransportOptions& options, std::shared_ptr<Tls> tls) {
-  return {.stream = {.connect_timeout = options.connect_timeout,
-                     .dead_after = options.stall_timeout,
-                     .tls = std::move(tls)},
-          .first_retry = std::max(options.first_retry, kShortestTime),
-          .last_retry = std::max(options.last_retry, kShortestTime),
-          .queue_bytes = options.peer_queue_bytes,
-          .queue_messages = options.peer_queue_messages,
-          .max_message_bytes = options.max_frame_bytes - (64 << 10),
-          .max_frame_bytes = options.max_frame_bytes,
-          .require_tls = options.require_tls};
-}
 
 // True if a message carries operations, as opposed to a heartbeat or a handshake.
 bool CarriesOperations(const PeerBody& body) {
@@ -80,13 +52,8 @@ std::string NoRoomMessage(std::size_t max_connections) {
 
 GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
     : options_(options),
-      tls_(Tls::Load({.cert = options.tls_cert,
-                      .key = options.tls_key,
-                      .ca = options.tls_ca,
-                      .required = options.require_tls,
-                      .crl = options.tls_crl,
-                      .member_ca = options.tls_member_ca})),
-      link_options_(LinkOptions(options, tls_.ok() ? *tls_ : nullptr)) {
+      tls_(Tls::Load(TlsFilesOf(options))),
+      link_options_(PeerLinkOptionsOf(options, tls_.ok() ? *tls_ : nullptr)) {
   ::grpc::ServerBuilder builder;
   // The Acceptor checks sizes and deadlines, so gRPC's filters for them are not needed.
   builder.AddChannelArgument("grpc.minimal_stack", 1);
@@ -155,12 +122,7 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
 }
 
 std::optional<TransportSecurity> GrpcTransport::security() const {
-  return TransportSecurity{.tls_cert = options_.tls_cert,
-                           .tls_key = options_.tls_key,
-                           .tls_ca = options_.tls_ca,
-                           .tls_member_ca = options_.tls_member_ca,
-                           .tls_crl = options_.tls_crl,
-                           .require_tls = options_.require_tls};
+  return SecurityOf(options_);
 }
 
 std::string GrpcTransport::Warning() const {

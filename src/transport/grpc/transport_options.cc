@@ -1,0 +1,61 @@
+#include "transport/grpc/transport_options.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+
+namespace tenure::grpc_transport {
+namespace {
+
+// Shorter times would keep the loop busy with its timers.
+constexpr absl::Duration kShortestTime = absl::Milliseconds(1);
+
+}  // namespace
+
+absl::Status CheckTimeouts(const grpc::TransportOptions& options) {
+  for (const auto& [name, timeout] : {std::pair("hello_timeout", options.hello_timeout),
+                                      std::pair("silence_timeout", options.silence_timeout),
+                                      std::pair("stall_timeout", options.stall_timeout),
+                                      std::pair("connect_timeout", options.connect_timeout)}) {
+    if (timeout >= kShortestTime) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("TransportOptions::", name, " is ", absl::FormatDuration(timeout),
+                     ": give it 1ms or more, or InfiniteDuration() for no limit"));
+  }
+  return absl::OkStatus();
+}
+
+PeerLink::Options PeerLinkOptionsOf(const grpc::TransportOptions& options, std::shared_ptr<Tls> tls) {
+  return {.stream = {.connect_timeout = options.connect_timeout,
+                     .dead_after = options.stall_timeout,
+                     .tls = std::move(tls)},
+          .first_retry = std::max(options.first_retry, kShortestTime),
+          .last_retry = std::max(options.last_retry, kShortestTime),
+          .queue_bytes = options.peer_queue_bytes,
+          .queue_messages = options.peer_queue_messages,
+          .max_message_bytes = options.max_frame_bytes - (64 << 10),
+          .max_frame_bytes = options.max_frame_bytes,
+          .require_tls = options.require_tls};
+}
+
+TlsFiles TlsFilesOf(const grpc::TransportOptions& options) {
+  return {.cert = options.tls_cert,
+                      .key = options.tls_key,
+                      .ca = options.tls_ca,
+                      .required = options.require_tls,
+                      .crl = options.tls_crl,
+                      .member_ca = options.tls_member_ca};
+}
+
+TransportSecurity SecurityOf(const grpc::TransportOptions& options) {
+  return {.tls_cert = options.tls_cert,
+                           .tls_key = options.tls_key,
+                           .tls_ca = options.tls_ca,
+                           .tls_member_ca = options.tls_member_ca,
+                           .tls_crl = options.tls_crl,
+                           .require_tls = options.require_tls};
+}
+
+}  // namespace tenure::grpc_transport
