@@ -36,17 +36,16 @@ struct Case {
   std::string mode;
   std::string title;
   std::string figure;  // the figure of a run that is compared
-  bool higher_is_better;
   double target;  // for the JSON: Tenure's ratio to the relay; 0: none
   double tls_target;  // for the JSON: the ratio of TLS to plain text; 0: none
 };
 
 const std::vector<Case>& Cases() {
   static const auto& cases = *new std::vector<Case>{
-      {"one", "one client, one operation at a time, p50", "p50_us", false, 1.2, 1.15},
-      {"threads64", "64 blocking threads, operations per second", "operations_per_second", true, 0,
+      {"one", "one client, one operation at a time, p50", "p50_us", 1.2, 1.15},
+      {"threads64", "64 blocking threads, operations per second", "operations_per_second", 0,
        0.8},
-      {"inflight1024", "1,024 in flight, operations per second", "operations_per_second", true,
+      {"inflight1024", "1,024 in flight, operations per second", "operations_per_second",
        0.35, 0},
   };
   return cases;
@@ -107,15 +106,10 @@ Json MeasureCase(const Case& each, const Options& options, const auto& floor, co
 }
 
 void PrintRow(const Case& each, const Json& result) {
-  char target[32] = "-";
-  if (result.contains("target_ratio")) {
-    std::snprintf(target, sizeof target, "%s %.2f",
-                  each.higher_is_better ? ">=" : "<=", result["target_ratio"].get<double>());
-  }
-  std::printf("%-46s %12.1f %12.1f %7.2f  (%.2f to %.2f)  %s\n", each.title.c_str(),
+  std::printf("%-46s %12.1f %12.1f %7.2f  (%.2f to %.2f)\n", each.title.c_str(),
               result["floor"].get<double>(), result["tenure"].get<double>(),
               result["ratio"].get<double>(), result["ratio_min"].get<double>(),
-              result["ratio_max"].get<double>(), target);
+              result["ratio_max"].get<double>());
   const auto cpu_us = [&result](const char* side) {
     std::vector<double> values;
     for (const Json& pair : result["runs"]) values.push_back(pair[side]["cpu_us_per_operation"]);
@@ -176,7 +170,7 @@ void CountInstructions(const Options& options) {
   const double own = InstructionsIn(options.counts + "/client") / operations;
   std::printf(
       "1,024 in flight, instructions an operation: client %.0f, members %.0f, %.0f and %.0f, "
-      "together %.0f (target <= 14000)\n",
+      "together %.0f\n",
       own, members[0], members[1], members[2], own + members[0] + members[1] + members[2]);
 }
 
@@ -199,13 +193,13 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 64;
   }
   const bool tls = !options.certificates.empty();
-  std::printf("%-46s %12s %12s %7s  %-14s  %s\n", "case (3 members, loopback, in memory)",
-              tls ? "plain text" : "floor", tls ? "TLS" : "tenure", "ratio", "(spread)", "target");
+  std::printf("%-46s %12s %12s %7s  %s\n", "case (3 members, loopback, in memory)",
+              tls ? "plain text" : "floor", tls ? "TLS" : "tenure", "ratio", "(spread)");
   const Cluster cluster(options.bin, {.certificates = options.certificates});
   Json results = tls ? MeasureAll(options, Cluster(options.bin, {}), cluster)
                      : MeasureAll(options, Floor(options.bin), cluster);
   if (tls) {
-    const Case relay{"one", "the bare relay, one operation at a time, p50", "p50_us", false, 0, 0};
+    const Case relay{"one", "the bare relay, one operation at a time, p50", "p50_us", 0, 0};
     results.push_back(
         MeasureCase(relay, options, Floor(options.bin), Floor(options.bin, options.certificates)));
     PrintRow(relay, results.back());
