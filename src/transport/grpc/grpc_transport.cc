@@ -254,10 +254,10 @@ void GrpcTransport::WatchStreams() {
   std::vector<std::shared_ptr<ServerStream>> late;
   for (auto& [stream, incoming] : incoming_) {
     const bool has_hello = incoming.client != 0 || !incoming.peer.empty();
-    const absl::Duration patience = has_hello ? options_.silence_timeout : options_.hello_timeout;
+    const absl::Duration timeout = has_hello ? options_.silence_timeout : options_.hello_timeout;
     if (has_hello) stream->Watch(now);
     const Instant since = has_hello ? stream->last_heard() : incoming.opened;
-    if (now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience)) {
+    if (now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(timeout)) {
       late.push_back(incoming.stream);
     }
   }

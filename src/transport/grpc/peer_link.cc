@@ -47,9 +47,9 @@ void PeerLink::Connect() {
   stream_ = ClientStream::Connect(
       loop_, address_, kPeerMethod, stream,
       {.on_open =
-           [this, patience = stream.dead_after] {
+           [this, timeout = stream.dead_after] {
              connected_ = true;
-             hello_timeout_ = loop_->At(loop_->Now() + patience,
+             hello_timeout_ = loop_->At(loop_->Now() + timeout,
                                         [this] { stream_->TimeOut("does not answer the hello"); });
              stream_->FlushSoon();
            },

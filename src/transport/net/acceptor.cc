@@ -387,15 +387,15 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
   const std::uint64_t moved = info.tcpi_bytes_received + info.tcpi_bytes_acked;
   if (in_handshake && moved != std::exchange(connection.bytes_moved_, moved))
     connection.moved_at_ = now;
-  const auto over = [now](Instant since, absl::Duration patience) {
-    return now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(patience);
+  const auto over = [now](Instant since, absl::Duration timeout) {
+    return now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(timeout);
   };
   const bool refused = connection.from_reserve_ && frames > 0;
-  const absl::Duration patience = refused ? kRefusedTimeout : limits_.handshake_timeout;
+  const absl::Duration timeout = refused ? kRefusedTimeout : limits_.handshake_timeout;
   const bool makes_progress =
-      in_handshake && (connection.queued_ || !over(connection.moved_at_, patience));
+      in_handshake && (connection.queued_ || !over(connection.moved_at_, timeout));
   const bool too_late =
-      over(connection.no_hello_since_, makes_progress ? kHandshakeStepsMax * patience : patience);
+      over(connection.no_hello_since_, makes_progress ? kHandshakeStepsMax * timeout : timeout);
   return !too_late && connection.unfinished_ <= limits_.unfinished_bytes;
 }
 
