@@ -145,7 +145,7 @@ int Main(int argc, char** argv) {
   app.add_option("--mode", options.mode, "How operations are issued")
       ->check(CLI::IsMember({"one", "threads64", "inflight1024"}));
   app.add_option("--seconds", options.seconds, "How long to measure");
-  app.add_option("--warmup", options.warmup, "Seconds before that");
+  app.add_option("--warmup", options.warmup, "Seconds of warm-up before measuring");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

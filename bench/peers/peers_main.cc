@@ -30,12 +30,12 @@ int Main(int argc, char** argv) {
   bool contended = false;
   double seconds = 1;
   double warmup = 0.5;
-  app.add_option("--system", system, "Whose locks")->required()->check(CLI::IsMember(systems));
-  app.add_option("--addresses", addresses, "Of its servers, separated by commas")->required();
-  app.add_option("--threads", threads, "How many")->check(CLI::Range(1, 1000));
+  app.add_option("--system", system, "The system to measure")->required()->check(CLI::IsMember(systems));
+  app.add_option("--addresses", addresses, "Its servers, separated by commas")->required();
+  app.add_option("--threads", threads, "Number of threads")->check(CLI::Range(1, 1000));
   app.add_flag("--contended", contended, "All threads want the same lock");
   app.add_option("--seconds", seconds, "How long to measure");
-  app.add_option("--warmup", warmup, "Seconds before that");
+  app.add_option("--warmup", warmup, "Seconds of warm-up before measuring");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -143,13 +143,13 @@ Json ReportRatios(const Runs& runs) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("Lock cycles of Tenure beside Redis and etcd");
+  CLI::App app("Lock cycles of Tenure compared with Redis and etcd");
   Options options;
   app.add_option("--bin", options.bin, "Directory of the programs")->required();
   app.add_option("--json", options.json, "Where to write all figures")->required();
   app.add_option("--data", options.data, "Directory for disks. It is emptied")->required();
   app.add_option("--svg", options.svg, "Where to plot latency against throughput");
-  app.add_option("--seconds", options.seconds, "Of each run");
+  app.add_option("--seconds", options.seconds, "Duration of each run");
   app.add_option("--rounds", options.rounds, "Runs of each case")->check(CLI::Range(1, 100));
   try {
     app.parse(argc, argv);

@@ -51,13 +51,13 @@ struct Child {
 // `log` receives the child's standard error. With -1 the child inherits this process's.
 Child Spawn(const std::vector<std::string>& command, int log = -1) {
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) Fail("no pipe");
+  if (pipe2(ends, O_CLOEXEC) != 0) Fail("cannot create a pipe");
   std::vector<char*> argv;
   for (const std::string& word : command) argv.push_back(const_cast<char*>(word.c_str()));
   argv.push_back(nullptr);
   const pid_t parent = getpid();
   const pid_t pid = fork();
-  if (pid < 0) Fail("no process");
+  if (pid < 0) Fail("cannot start a process");
   if (pid == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(1);
@@ -165,7 +165,7 @@ int FreePort() {
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     address.sin_port = htons(static_cast<std::uint16_t>(port));
-    if (fd < 0) Fail("no socket");
+    if (fd < 0) Fail("cannot create a socket");
     const bool is_free = bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
     close(fd);
     if (is_free) return port;

@@ -184,7 +184,7 @@ int Main(int argc, char** argv) {
       "Compare TLS with plain text. The directory has the files of n1, n2, n3 and client");
   app.add_option("--counts", options.counts,
                  "Also count instructions, with files in this directory");
-  app.add_option("--seconds", options.seconds, "Of each run");
+  app.add_option("--seconds", options.seconds, "Duration of each run");
   app.add_option("--rounds", options.rounds, "Pairs of runs of each case")
       ->check(CLI::Range(1, 100));
   try {

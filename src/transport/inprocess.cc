@@ -316,7 +316,7 @@ class Client final : public InProcessClient {
       });
     };
     if (!network_.PostTo(stream_->client_address, to_, accept)) {
-      CloseAtClient(stream_, absl::UnavailableError(absl::StrCat("nobody answers at ", to_)));
+      CloseAtClient(stream_, absl::UnavailableError(absl::StrCat("no member answers at ", to_)));
     }
   }
 

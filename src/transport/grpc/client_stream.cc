@@ -159,7 +159,7 @@ void ClientStream::Watch() {
   // A long frame on a slow link may take any time. A member that sends frames meanwhile is alive,
   // and it ends the stream itself if no bytes reach it (ServerStream::Watch).
   stalled_for_ = writing() && !wrote && !read ? stalled_for_ + interval : absl::ZeroDuration();
-  if (stalled_for_ > options_.dead_after) return TimeOut("does not take what is sent");
+  if (stalled_for_ > options_.dead_after) return TimeOut("does not read the data sent to it");
   quiet_for_ = wrote ? absl::ZeroDuration() : quiet_for_ + interval;
   if (quiet_for_ >= options_.keep_alive) KeepAlive();
 }

@@ -187,7 +187,7 @@ void GrpcTransport::OnAccepted(const std::shared_ptr<ServerStream>& stream) {
     // Either the connection is closed already, or this version of gRPC names connections in an
     // unknown format. The message shows the name, so that the second case can be diagnosed.
     stream->Close(absl::UnavailableError(
-        absl::StrCat("no connection is known here that gRPC calls '", stream->peer(), "'")));
+        absl::StrCat("cannot find the connection that gRPC calls '", stream->peer(), "'")));
   } else {
     Incoming& incoming = incoming_[stream.get()];
     incoming.kind = peer ? StreamKind::kPeer : StreamKind::kClient;
@@ -262,7 +262,7 @@ void GrpcTransport::WatchStreams() {
     }
   }
   for (const auto& stream : late) {
-    stream->Close(absl::DeadlineExceededError("nothing was heard for too long"));
+    stream->Close(absl::DeadlineExceededError("the connection was silent for too long"));
   }
   ReportRefusals(now);
   watch_ = loop_->At(now + interval, [this] { WatchStreams(); });
@@ -289,7 +289,7 @@ void GrpcTransport::ReportRefusals(Instant now) {
 absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHello& hello) {
   if (!incoming.peer.empty()) return absl::InvalidArgumentError("a second hello");
   if (hello.protocol == 0 || hello.from_name.empty() || hello.from_incarnation == 0) {
-    return absl::InvalidArgumentError("a hello that does not say who speaks");
+    return absl::InvalidArgumentError("a hello lacks the protocol or the sender");
   }
   if (hello.to_name != self_.id.name) {
     return absl::FailedPreconditionError(
@@ -491,7 +491,7 @@ void GrpcTransport::RefuseUnknownAndExcess(Client& client, std::vector<ClientReq
     if (request.kind == wire::kUnknownKind) {
       Reply(client, {.id = request.id,
                      .refusal = Refusal::kInvalid,
-                     .message = "this member does not know such requests"});
+                     .message = "this member does not know this kind of request"});
       return true;
     }
     if (room == 0 && request.kind != RequestKind::kUnlisten) {
@@ -524,7 +524,7 @@ void GrpcTransport::SendToClient(ConnectionId connection, ServerMessage message)
     if (reply.reply.size() >= kLongReplyBytes && queue.bytes() > options_.client_queue_bytes / 2) {
       reply = {.id = reply.id,
                .refusal = Refusal::kUncertain,
-               .message = "too much waits to be sent to this client"};
+               .message = "this client's send queue is too long"};
     }
     queue.Append([&](std::string* frame) { wire::AppendReply(reply, frame); });
     buffers_.Keep(reply.reply);
@@ -557,7 +557,7 @@ void GrpcTransport::ReadSlowClientsSoon() {
 
 void GrpcTransport::CheckQueue(Client& client) {
   if (client.stream->outgoing().bytes() <= options_.client_queue_bytes) return;
-  client.stream->Close(absl::ResourceExhaustedError("the client does not read what it is sent"));
+  client.stream->Close(absl::ResourceExhaustedError("the client reads too slowly: its send queue is full"));
 }
 
 void GrpcTransport::CloseClient(ConnectionId connection, absl::Status why) {

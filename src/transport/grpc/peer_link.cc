@@ -79,7 +79,7 @@ absl::Status PeerLink::HandleFrame(const ReceivedFrame& bytes) {
   if (frame->hello.has_value()) {
     if (!remote_id_.empty()) return absl::InvalidArgumentError("a second hello");
     if (frame->hello->from_name != peer_.name || frame->hello->from_incarnation == 0) {
-      return absl::FailedPreconditionError(absl::StrCat("at ", address_, " is not ", peer_.name));
+      return absl::FailedPreconditionError(absl::StrCat("the member at ", address_, " is not ", peer_.name));
     }
     remote_id_ = {frame->hello->from_name, frame->hello->from_incarnation};
     hello_timeout_.Cancel();

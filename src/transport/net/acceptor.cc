@@ -121,7 +121,7 @@ absl::Status Acceptor::Bind(const std::string& address) {
   std::string port;
   if (!SplitAddress(address, &host, &port)) {
     return absl::InvalidArgumentError(
-        absl::StrCat("'", address, "' is no address to listen on; write host:port"));
+        absl::StrCat("'", address, "' is not an address to listen on; write host:port"));
   }
   addrinfo hints = {};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;

@@ -69,7 +69,7 @@ std::string Printable(absl::string_view name) {
 std::string Describe(X509* certificate) {
   const std::vector<std::string> names = ClientNames(certificate);
   return absl::StrCat("the certificate of ",
-                      names.empty() ? "somebody without a name" : Printable(names.front()));
+                      names.empty() ? "an unnamed subject" : Printable(names.front()));
 }
 
 absl::Time TimeOf(const ASN1_TIME* time) {

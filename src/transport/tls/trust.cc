@@ -34,8 +34,8 @@ absl::StatusOr<Chain> BuildChain(X509_STORE* authorities, const Chain& intermedi
   if (X509_verify_cert(check.get()) != 1) {
     ERR_clear_error();
     return absl::PermissionDeniedError(
-        absl::StrCat(Describe(presented.front().get()), " does not count (",
-                     X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())), ")"));
+        absl::StrCat(Describe(presented.front().get()), " is rejected: ",
+                     X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()))));
   }
   Chain verified;
   STACK_OF(X509)* const built = X509_STORE_CTX_get0_chain(check.get());
@@ -173,7 +173,7 @@ std::string Trust::OverdueList() const {
   for (const RevocationList& each : revocations_) {
     const ASN1_TIME* const next = X509_CRL_get0_nextUpdate(each.list.get());
     if (next != nullptr && TimeOf(next) < WallClock()) {
-      return absl::StrCat("a revocation list was to be replaced on ", DateOf(next));
+      return absl::StrCat("a revocation list has been overdue since ", DateOf(next));
     }
   }
   return "";

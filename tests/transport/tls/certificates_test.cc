@@ -193,7 +193,7 @@ TEST_P(GrpcTlsClient, OnlyTheMemberAuthorityCanCertifyMembers) {
   EXPECT_EQ(ConnectAsN2(n1.address(), member), absl::OkStatus());
   EXPECT_EQ(Connect(n1.address(), client), absl::OkStatus());
   EXPECT_THAT(ConnectAsN2(n1.address(), client), IsDenied("issuer certificate"));
-  EXPECT_THAT(Connect(n1.address(), member), IsDenied("does not count"));
+  EXPECT_THAT(Connect(n1.address(), member), IsDenied("is rejected"));
   EXPECT_EQ(WarningOf(n1), "");
 }
 
@@ -253,7 +253,7 @@ TEST_F(GrpcTls, RunningMemberIgnoresBadRenewalAndReportsWhy) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   Files("n1", Authority("foreign").Issue(kOfN1));
-  EXPECT_TRUE(AwaitNotice(n1, "issuer certificate); the earlier content stays in force"));
+  EXPECT_TRUE(AwaitNotice(n1, "issuer certificate; the earlier content stays in force"));
   EXPECT_THAT(WarningOf(n1), AllOf(HasSubstr("cannot use tls_cert"), HasSubstr("issuer")));
   EXPECT_EQ(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
 }

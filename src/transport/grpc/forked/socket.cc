@@ -41,7 +41,7 @@ absl::StatusOr<std::unique_ptr<Socket>> Socket::Connect(const std::string& addre
   addrinfo* found = nullptr;
   const std::string port = address.substr(address.rfind(':') + 1);
   if (getaddrinfo(HostOf(address).c_str(), port.c_str(), &hints, &found) != 0) {
-    return absl::UnavailableError(absl::StrCat("'", address, "' is no IP address with a port"));
+    return absl::UnavailableError(absl::StrCat("'", address, "' is not an IP address with a port"));
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> to(found, freeaddrinfo);
   const int descriptor = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
