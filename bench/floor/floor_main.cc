@@ -146,7 +146,8 @@ void Define(CLI::App* app, Options* options) {
       ->check(CLI::IsMember({"one", "threads64", "inflight1024"}))
       ->needs(client);
   app->add_option("--seconds", options->seconds, "How long to measure")->needs(client);
-  app->add_option("--warmup", options->warmup, "Seconds of warm-up before measuring")->needs(client);
+  app->add_option("--warmup", options->warmup, "Seconds of warm-up before measuring")
+      ->needs(client);
   app->add_option("--payload", options->payload, "Bytes of an operation")->needs(client);
   app->add_option("--spin", options->spin_us, "Microseconds to poll before blocking; 0: none");
   app->add_option("--certificates", CertificateDirectory(),

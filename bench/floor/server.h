@@ -42,7 +42,7 @@ class Server {
     std::function<void(ServerStream*)> on_open;  // typically starts the first Read
     std::function<void(ServerStream*, grpc::ByteBuffer*)> on_frame;
     std::function<void(ServerStream*)> on_closed;  // the stream is destroyed afterwards
-    std::function<void()> on_turn_end;  // the place to start writes
+    std::function<void()> on_turn_end;             // the place to start writes
   };
 
   // Serves streams of one method on a loopback port (0: any free one). Check `port()`.

@@ -110,7 +110,7 @@ std::vector<LockGuard> HoldLocks(testing::World& world, absl::string_view prefix
 // The size of the cluster, and its background load.
 struct Background {
   int members = 3;
-  int locks = 0;  // held by one session
+  int locks = 0;     // held by one session
   int sessions = 0;  // each holds one lock
 };
 
@@ -149,14 +149,17 @@ void Cluster(int in_flight, int cycles, const Background& background = {}) {
 }
 
 const std::map<std::string, std::function<void(int, const Background&)>>& Cases() {
-  static const auto& cases = *new std::map<std::string, std::function<void(int, const Background&)>>{
-      {"codec", [](int cycles, const Background&) { Codec(cycles); }},
-      {"machine", [](int cycles, const Background&) { StateMachine(cycles); }},
-      {"core", [](int cycles, const Background&) { Consensus(cycles); }},
-      {"client", [](int cycles, const Background&) { Client(cycles); }},
-      {"cluster", [](int cycles, const Background& background) { Cluster(1, cycles, background); }},
-      {"cluster64", [](int cycles, const Background& background) { Cluster(64, cycles, background); }},
-  };
+  static const auto& cases =
+      *new std::map<std::string, std::function<void(int, const Background&)>>{
+          {"codec", [](int cycles, const Background&) { Codec(cycles); }},
+          {"machine", [](int cycles, const Background&) { StateMachine(cycles); }},
+          {"core", [](int cycles, const Background&) { Consensus(cycles); }},
+          {"client", [](int cycles, const Background&) { Client(cycles); }},
+          {"cluster",
+           [](int cycles, const Background& background) { Cluster(1, cycles, background); }},
+          {"cluster64",
+           [](int cycles, const Background& background) { Cluster(64, cycles, background); }},
+      };
   return cases;
 }
 

@@ -30,7 +30,9 @@ int Main(int argc, char** argv) {
   bool contended = false;
   double seconds = 1;
   double warmup = 0.5;
-  app.add_option("--system", system, "The system to measure")->required()->check(CLI::IsMember(systems));
+  app.add_option("--system", system, "The system to measure")
+      ->required()
+      ->check(CLI::IsMember(systems));
   app.add_option("--addresses", addresses, "Its servers, separated by commas")->required();
   app.add_option("--threads", threads, "Number of threads")->check(CLI::Range(1, 1000));
   app.add_flag("--contended", contended, "All threads want the same lock");

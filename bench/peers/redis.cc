@@ -31,7 +31,8 @@ class RedisLocker final : public Locker {
       if (std::chrono::steady_clock::now() > deadline) Fail("no Redis at " + address);
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }
-    const Answer loaded = CheckReply(redisCommand(connection_.get(), "SCRIPT LOAD %s", kDeleteIfMine));
+    const Answer loaded =
+        CheckReply(redisCommand(connection_.get(), "SCRIPT LOAD %s", kDeleteIfMine));
     script_ = std::string(loaded->str, loaded->len);
   }
   void Lock() override {
@@ -44,7 +45,7 @@ class RedisLocker final : public Locker {
   }
   void Unlock() override {
     const Answer answer = CheckReply(redisCommand(connection_.get(), "EVALSHA %s 1 %s %s",
-                                            script_.c_str(), name_.c_str(), mine_.c_str()));
+                                                  script_.c_str(), name_.c_str(), mine_.c_str()));
     if (answer->integer != 1) Fail("Redis no longer had " + name_);
   }
 

@@ -119,13 +119,14 @@ Json ReportRatios(const Runs& runs) {
   struct Comparison {
     const char* title;
     std::size_t in_case, tenure, peer;  // indexes into kCases and Subjects()
-    double ratio;  // "target_ratio" in the JSON
+    double ratio;                       // "target_ratio" in the JSON
   };
   Json results = Json::array();
   std::printf("\n%-46s %7s  %s\n", "cycles a second, 64 threads", "ratio", "(spread)");
-  for (const Comparison& comparison : {Comparison{"a lock each, in memory, against Redis", 2, 0, 1, 1.5},
-                               Comparison{"a lock each, with disks, against etcd", 2, 2, 3, 10},
-                               Comparison{"one lock, in memory, against etcd", 3, 0, 3, 10}}) {
+  for (const Comparison& comparison :
+       {Comparison{"a lock each, in memory, against Redis", 2, 0, 1, 1.5},
+        Comparison{"a lock each, with disks, against etcd", 2, 2, 3, 10},
+        Comparison{"one lock, in memory, against etcd", 3, 0, 3, 10}}) {
     const Json& ours = runs[comparison.tenure][comparison.in_case];
     const Json& theirs = runs[comparison.peer][comparison.in_case];
     std::vector<double> ratios;
@@ -136,8 +137,9 @@ Json ReportRatios(const Runs& runs) {
     const auto [least, most] = std::minmax_element(ratios.begin(), ratios.end());
     std::printf("  %-44s %7.2f  (%5.2f to %5.2f)\n", comparison.title, Median(ratios), *least,
                 *most);
-    results.push_back(
-        {{"case", comparison.title}, {"ratio", Median(ratios)}, {"target_ratio", comparison.ratio}});
+    results.push_back({{"case", comparison.title},
+                       {"ratio", Median(ratios)},
+                       {"target_ratio", comparison.ratio}});
   }
   return results;
 }

@@ -36,17 +36,15 @@ struct Case {
   std::string mode;
   std::string title;
   std::string figure;  // the figure of a run that is compared
-  double target;  // for the JSON: Tenure's ratio to the relay; 0: none
-  double tls_target;  // for the JSON: the ratio of TLS to plain text; 0: none
+  double target;       // for the JSON: Tenure's ratio to the relay; 0: none
+  double tls_target;   // for the JSON: the ratio of TLS to plain text; 0: none
 };
 
 const std::vector<Case>& Cases() {
   static const auto& cases = *new std::vector<Case>{
       {"one", "one client, one operation at a time, p50", "p50_us", 1.2, 1.15},
-      {"threads64", "64 blocking threads, operations per second", "operations_per_second", 0,
-       0.8},
-      {"inflight1024", "1,024 in flight, operations per second", "operations_per_second",
-       0.35, 0},
+      {"threads64", "64 blocking threads, operations per second", "operations_per_second", 0, 0.8},
+      {"inflight1024", "1,024 in flight, operations per second", "operations_per_second", 0.35, 0},
   };
   return cases;
 }

@@ -94,7 +94,8 @@ int Main(int argc, char** argv) {
   int times = 200;
   app.add_option("--bin", bin, "Directory of the programs")->required();
   app.add_option("--json", json, "Where to write all figures")->required();
-  app.add_option("--times", times, "Number of kills, and of hand-overs")->check(CLI::Range(1, 10'000));
+  app.add_option("--times", times, "Number of kills, and of hand-overs")
+      ->check(CLI::Range(1, 10'000));
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -43,9 +43,10 @@ absl::Status Admission::CheckClient(ServerStream& stream, ClientIdentity* client
   // Without `require_tls` a refusal is pointless, because the client could use plain text.
   if (!require_tls_ || sink_->KnowsToken(client->token_digest)) return absl::OkStatus();
   return absl::PermissionDeniedError(
-      client->token_digest.empty() ? "no certificate was presented"
-                                : absl::StrCat("no rule has the token whose SHA-256 begins with ",
-                                               client->token_digest.substr(0, 8)));
+      client->token_digest.empty()
+          ? "no certificate was presented"
+          : absl::StrCat("no rule has the token whose SHA-256 begins with ",
+                         client->token_digest.substr(0, 8)));
 }
 
 absl::Status Admission::CheckPlainText() const {

@@ -119,7 +119,8 @@ void ClientLink::OnAnswered(std::size_t replies) {
 
 }  // namespace
 
-absl::StatusOr<std::string> EncodeHello(const std::string& address, const ClientLinkOptions& options) {
+absl::StatusOr<std::string> EncodeHello(const std::string& address,
+                                        const ClientLinkOptions& options) {
   absl::StatusOr<std::string> token =
       BearerTokenFor(address, options.bearer_token_file, options.tls != nullptr);
   if (!token.ok()) return token;

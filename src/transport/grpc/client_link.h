@@ -41,7 +41,8 @@ backends::LinkFactory GrpcLinkFactory(GrpcLoop* loop, ClientLinkOptions options 
 // ---- Shared with forked/socket_link.cc
 
 // Encodes the first frame for the member at `address`.
-absl::StatusOr<std::string> EncodeHello(const std::string& address, const ClientLinkOptions& options);
+absl::StatusOr<std::string> EncodeHello(const std::string& address,
+                                        const ClientLinkOptions& options);
 
 // Detects a request that is too large for any member, and builds the refusal locally.
 bool IsTooLarge(const ClientRequest& request);

@@ -84,7 +84,7 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
 
   const Options options_;
   const Handlers handlers_;
-  bool handlers_disabled_ = false;                  // no handler is called any more
+  bool handlers_disabled_ = false;      // no handler is called any more
   std::shared_ptr<ClientStream> self_;  // keeps the stream alive during gRPC operations
   std::vector<std::string> targets_;    // IP addresses, once they are known
   std::size_t target_ = 0;
@@ -93,7 +93,7 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> rpc_;
   ::grpc::Status status_;
   std::shared_ptr<TlsDial> dial_;  // per attempt; null: plain text
-  absl::Status refusal_;  // an attempt's TLS refusal; more useful than a later timeout
+  absl::Status refusal_;           // an attempt's TLS refusal; more useful than a later timeout
   const std::string address_;
   const char* const method_;
   absl::Status why_;
@@ -102,9 +102,9 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   bool opened_ = false;
   bool closing_ = false;
   bool finishing_ = false;
-  TimerHandle watch_;             // the deadline of the present state
+  TimerHandle watch_;                      // the deadline of the present state
   std::uint64_t frames_written_seen_ = 0;  // frames_written() at the last Watch
-  std::uint64_t frames_read_seen_ = 0;   // frames_read() at the last Watch
+  std::uint64_t frames_read_seen_ = 0;     // frames_read() at the last Watch
   ::grpc::ByteBuffer dropped_;
   absl::Duration stalled_for_;
   absl::Duration quiet_for_;

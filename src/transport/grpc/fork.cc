@@ -11,8 +11,8 @@ namespace {
 bool in_use_at_fork = false;
 bool inherited = false;
 
-const int kAtForkError = pthread_atfork([] { in_use_at_fork = grpc_is_initialized() != 0; }, nullptr,
-                                    [] { inherited = inherited || in_use_at_fork; });
+const int kAtForkError = pthread_atfork([] { in_use_at_fork = grpc_is_initialized() != 0; },
+                                        nullptr, [] { inherited = inherited || in_use_at_fork; });
 
 // False in the children of a process that called this, even if that process has shut gRPC down.
 bool IsFirstProcess() {

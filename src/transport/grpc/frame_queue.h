@@ -67,7 +67,7 @@ class FrameQueue {
   std::size_t bytes_ = 0;
   std::size_t elements_ = 0;
   std::size_t last_bytes_ = 0;  // the last frame's size, as an estimate for the next
-  std::string spare_;  // an empty buffer whose memory the next frame reuses
+  std::string spare_;           // an empty buffer whose memory the next frame reuses
 };
 
 // The bytes of a received message. Valid as long as this object exists.

@@ -156,8 +156,8 @@ void GrpcLoop::PauseOwnThread() {
       if (reclaim_ && driver_ == Driver::kNone) break;
       if (resume_.wait_for(lock, kPauseMax) != std::cv_status::timeout) continue;
       if (drives_ != std::exchange(seen, drives_)) continue;  // callers drove the loop meanwhile
-      if (driver_ == Driver::kNone) break;                // no caller came
-      awaits_return_ = true;                                // one caller is still driving
+      if (driver_ == Driver::kNone) break;                    // no caller came
+      awaits_return_ = true;                                  // one caller is still driving
       resume_.wait(lock);
       awaits_return_ = false;
     }
@@ -308,7 +308,8 @@ bool GrpcLoop::Block(void** tag, bool* ok) {
 void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
   const std::int64_t after_ns = std::max(sleep_ns, kShortestBackstopNs);
   const Instant now = ReadMonotonicClocks();
-  if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_)) return;  // the alarm is due soon enough
+  if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_))
+    return;  // the alarm is due soon enough
   // The event of a cancelled alarm ends this sleep at once, and the next sleep sets the alarm.
   if (backstop_at_ != Instant::InfiniteFuture()) return backstop_.Cancel();
   backstop_at_ = now.PlusNs(after_ns);

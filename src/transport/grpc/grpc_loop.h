@@ -118,7 +118,7 @@ class GrpcLoop final : public Loop {
   // only".
   enum class Driver : std::uint8_t {
     kOwn,     // the loop's own thread
-    kNone,  // no thread: the loop's own thread pauses for a moment
+    kNone,    // no thread: the loop's own thread pauses for a moment
     kCaller,  // a caller's thread, inside Drive
   };
 
@@ -149,9 +149,9 @@ class GrpcLoop final : public Loop {
   bool asleep_ = false;        // blocked in the queue, or about to be
   bool wake_pending_ = false;  // the alarm is set and its event has not come back yet
   Driver driver_ = Driver::kOwn;
-  bool reclaim_ = false;         // the loop's own thread is needed
-  bool awaits_return_ = false;  // the loop's own thread sleeps until GiveBack wakes it
-  std::uint64_t drives_ = 0;      // how often a caller has driven the loop
+  bool reclaim_ = false;            // the loop's own thread is needed
+  bool awaits_return_ = false;      // the loop's own thread sleeps until GiveBack wakes it
+  std::uint64_t drives_ = 0;        // how often a caller has driven the loop
   std::condition_variable resume_;  // wakes the loop's own thread from a pause
 
   std::atomic<bool> stopping_{false};

@@ -121,9 +121,7 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
   return started;
 }
 
-std::optional<TransportSecurity> GrpcTransport::security() const {
-  return SecurityOf(options_);
-}
+std::optional<TransportSecurity> GrpcTransport::security() const { return SecurityOf(options_); }
 
 std::string GrpcTransport::Warning() const {
   loop_->RequireOnLoop();
@@ -464,7 +462,7 @@ absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFram
   loop_->pacing().MarkActive();
   // The next answer will carry the window update, so reading can wait for it.
   incoming.stream->set_answer_expected(client.in_flight > 0 ? ServerStream::AnswerExpected::kNo
-                                                 : ServerStream::AnswerExpected::kMaybe);
+                                                            : ServerStream::AnswerExpected::kMaybe);
   sink_->OnClientRequests(incoming.client, std::move(frame->requests));
   return absl::OkStatus();
 }
@@ -557,7 +555,8 @@ void GrpcTransport::ReadSlowClientsSoon() {
 
 void GrpcTransport::CheckQueue(Client& client) {
   if (client.stream->outgoing().bytes() <= options_.client_queue_bytes) return;
-  client.stream->Close(absl::ResourceExhaustedError("the client reads too slowly: its send queue is full"));
+  client.stream->Close(
+      absl::ResourceExhaustedError("the client reads too slowly: its send queue is full"));
 }
 
 void GrpcTransport::CloseClient(ConnectionId connection, absl::Status why) {

@@ -47,10 +47,13 @@ void Pacing::EndTurn() {
   poll_until_ = now.PlusNs(InBurst() ? poll_ns_ : std::min(poll_ns_, kFirstPollNs));
 }
 
-bool Pacing::ShouldBusyPoll() const { return poll_ns_ > 0 && !ReadMonotonicClocks().Reached(poll_until_); }
+bool Pacing::ShouldBusyPoll() const {
+  return poll_ns_ > 0 && !ReadMonotonicClocks().Reached(poll_until_);
+}
 
 void Pacing::BeforeSleep() {
-  if (InBurst() && ReadMonotonicClocks().LeaderElapsedNs(last_active_) > kBurstGapMaxNs) burst_turns_ = 0;
+  if (InBurst() && ReadMonotonicClocks().LeaderElapsedNs(last_active_) > kBurstGapMaxNs)
+    burst_turns_ = 0;
 }
 
 bool Pacing::ShouldPause() {

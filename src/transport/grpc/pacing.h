@@ -106,7 +106,8 @@ class Pacing {
   static constexpr std::int64_t kBurstGapMaxNs = 1'000'000;
   static constexpr int kBurstTurns = 8;
 
-  // True after kBurstTurns active turns in quick succession, until a gap above kBurstGapMaxNs is seen.
+  // True after kBurstTurns active turns in quick succession, until a gap above kBurstGapMaxNs is
+  // seen.
   bool InBurst() const { return burst_turns_ == kBurstTurns; }
 
   const Rules rules_;
@@ -114,7 +115,8 @@ class Pacing {
 
   std::int64_t in_flight_ = 0;
   bool active_ = false;  // this turn carried operations
-  int burst_turns_ = 0;  // active turns in a row with gaps up to kBurstGapMaxNs; at most kBurstTurns
+  int burst_turns_ =
+      0;  // active turns in a row with gaps up to kBurstGapMaxNs; at most kBurstTurns
   Instant last_active_;
   Instant poll_until_;
 

@@ -79,7 +79,8 @@ absl::Status PeerLink::HandleFrame(const ReceivedFrame& bytes) {
   if (frame->hello.has_value()) {
     if (!remote_id_.empty()) return absl::InvalidArgumentError("a second hello");
     if (frame->hello->from_name != peer_.name || frame->hello->from_incarnation == 0) {
-      return absl::FailedPreconditionError(absl::StrCat("the member at ", address_, " is not ", peer_.name));
+      return absl::FailedPreconditionError(
+          absl::StrCat("the member at ", address_, " is not ", peer_.name));
     }
     remote_id_ = {frame->hello->from_name, frame->hello->from_incarnation};
     hello_timeout_.Cancel();
@@ -116,7 +117,8 @@ void PeerLink::OnClosed(const absl::Status& why) {
   plain_text_ = SpeaksPlainText(why) && !options_.require_tls;
   if (remote_id_.empty()) address_ = NextAddress();  // no peer of that name answered
   failures_ = remote_id_.empty() ? failures_ + 1 : 0;
-  timeout_factor_ = stream_->timed_out() ? std::min(2 * timeout_factor_, kTimeoutFactorMax) : std::max(timeout_factor_ / 2, 1);
+  timeout_factor_ = stream_->timed_out() ? std::min(2 * timeout_factor_, kTimeoutFactorMax)
+                                         : std::max(timeout_factor_ / 2, 1);
   hello_timeout_.Cancel();
   remote_id_ = {};
   connected_ = false;
@@ -149,8 +151,9 @@ void PeerLink::NoteAnswer(const Envelope& envelope) {
   const auto* answer = message == nullptr ? nullptr : std::get_if<raft::AppendResponse>(message);
   if (answer == nullptr) return;
   const bool all_answered = answer->accepted && answer->match_index >= sent_index_ &&
-                    answer->round >= sent_round_ && !forwards_;
-  stream_->set_answer_expected(all_answered ? ClientStream::AnswerExpected::kNo : ClientStream::AnswerExpected::kMaybe);
+                            answer->round >= sent_round_ && !forwards_;
+  stream_->set_answer_expected(all_answered ? ClientStream::AnswerExpected::kNo
+                                            : ClientStream::AnswerExpected::kMaybe);
 }
 
 bool PeerLink::MakeRoom() {
@@ -160,7 +163,8 @@ bool PeerLink::MakeRoom() {
   }
   // During an attempt the queue begins with the hello, which must stay. So the new message is
   // dropped.
-  const bool full = queue.elements() >= kDisconnectedQueueMessages || queue.bytes() >= kDisconnectedQueueBytes;
+  const bool full =
+      queue.elements() >= kDisconnectedQueueMessages || queue.bytes() >= kDisconnectedQueueBytes;
   if (full && stream_ == nullptr) {
     dropped_ += queue.elements();
     queue.Clear();

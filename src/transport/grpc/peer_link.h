@@ -77,11 +77,11 @@ class PeerLink {
   const Options options_;
   const OnEnvelopes on_envelopes_;
   absl::Status trouble_;
-  MemberId remote_id_;  // the peer on this stream; empty before its hello
+  MemberId remote_id_;                    // the peer on this stream; empty before its hello
   std::shared_ptr<ClientStream> stream_;  // null while waiting to try again
-  FrameQueue disconnected_queue_;                       // messages queued while `stream_` is null
+  FrameQueue disconnected_queue_;         // messages queued while `stream_` is null
   bool connected_ = false;
-  bool plain_text_ = false;  // the last attempt found that the peer has no TLS
+  bool plain_text_ = false;       // the last attempt found that the peer has no TLS
   std::uint64_t sent_index_ = 0;  // the last index of this stream's latest AppendRequest
   std::uint64_t sent_round_ = 0;
   bool forwards_ = false;  // a Forward was sent, so replies and events may come at any time

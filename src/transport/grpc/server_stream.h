@@ -73,7 +73,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
   std::shared_ptr<Connection> connection_;
   absl::Status why_;
   Instant last_heard_;
-  std::uint64_t bytes_seen_ = 0;  // the connection's received bytes at the last Watch
+  std::uint64_t bytes_seen_ = 0;           // the connection's received bytes at the last Watch
   std::uint64_t frames_written_seen_ = 0;  // frames_written() at the last Watch
   Instant keep_alive_at_;
   bool has_hello_ = false;

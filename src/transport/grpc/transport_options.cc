@@ -27,7 +27,8 @@ absl::Status CheckTimeouts(const grpc::TransportOptions& options) {
   return absl::OkStatus();
 }
 
-PeerLink::Options PeerLinkOptionsOf(const grpc::TransportOptions& options, std::shared_ptr<Tls> tls) {
+PeerLink::Options PeerLinkOptionsOf(const grpc::TransportOptions& options,
+                                    std::shared_ptr<Tls> tls) {
   return {.stream = {.connect_timeout = options.connect_timeout,
                      .dead_after = options.stall_timeout,
                      .tls = std::move(tls)},
@@ -42,20 +43,20 @@ PeerLink::Options PeerLinkOptionsOf(const grpc::TransportOptions& options, std::
 
 TlsFiles TlsFilesOf(const grpc::TransportOptions& options) {
   return {.cert = options.tls_cert,
-                      .key = options.tls_key,
-                      .ca = options.tls_ca,
-                      .required = options.require_tls,
-                      .crl = options.tls_crl,
-                      .member_ca = options.tls_member_ca};
+          .key = options.tls_key,
+          .ca = options.tls_ca,
+          .required = options.require_tls,
+          .crl = options.tls_crl,
+          .member_ca = options.tls_member_ca};
 }
 
 TransportSecurity SecurityOf(const grpc::TransportOptions& options) {
   return {.tls_cert = options.tls_cert,
-                           .tls_key = options.tls_key,
-                           .tls_ca = options.tls_ca,
-                           .tls_member_ca = options.tls_member_ca,
-                           .tls_crl = options.tls_crl,
-                           .require_tls = options.require_tls};
+          .tls_key = options.tls_key,
+          .tls_ca = options.tls_ca,
+          .tls_member_ca = options.tls_member_ca,
+          .tls_crl = options.tls_crl,
+          .require_tls = options.require_tls};
 }
 
 }  // namespace tenure::grpc_transport

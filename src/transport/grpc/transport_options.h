@@ -17,7 +17,8 @@ namespace tenure::grpc_transport {
 absl::Status CheckTimeouts(const grpc::TransportOptions& options);
 
 // `tls` is null for plain text.
-PeerLink::Options PeerLinkOptionsOf(const grpc::TransportOptions& options, std::shared_ptr<Tls> tls);
+PeerLink::Options PeerLinkOptionsOf(const grpc::TransportOptions& options,
+                                    std::shared_ptr<Tls> tls);
 TlsFiles TlsFilesOf(const grpc::TransportOptions& options);
 TransportSecurity SecurityOf(const grpc::TransportOptions& options);
 

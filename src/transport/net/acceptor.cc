@@ -332,7 +332,8 @@ void Acceptor::BeginHandshakes() {
     if (!fd.has_value()) return;
     Connection& connection = *connections_.at(*fd);
     connection.queued_ = false;
-    connection.no_hello_since_ = ReadMonotonicClocks();  // the time in the queue is not held against it
+    connection.no_hello_since_ =
+        ReadMonotonicClocks();  // the time in the queue is not held against it
     on_accepted_(*fd, /*tls=*/true);
   }
 }

@@ -62,14 +62,16 @@ class Connection {
   // ---- Used by the acceptor's thread only
 
   // True for a "stranger": an open connection that has no stream with a valid hello.
-  bool AwaitsHello() const { return duplicate_ >= 0 && streams_.load(std::memory_order_relaxed) == 0; }
+  bool AwaitsHello() const {
+    return duplicate_ >= 0 && streams_.load(std::memory_order_relaxed) == 0;
+  }
 
-  int socket_ = -1;  // gRPC owns it, unless `undetected_` or `queued_`
+  int socket_ = -1;          // gRPC owns it, unless `undetected_` or `queued_`
   bool undetected_ = false;  // TLS is expected, and the protocol is not known yet
-  bool queued_ = false;  // the connection is in the HandshakeQueue
-  int peeks_ = 0;          // how often the first bytes were peeked at
-  int duplicate_ = -1;  // a duplicate of `socket_`; -1 once the connection is over
-  Instant no_hello_since_;  // since when no stream with a valid hello is open
+  bool queued_ = false;      // the connection is in the HandshakeQueue
+  int peeks_ = 0;            // how often the first bytes were peeked at
+  int duplicate_ = -1;       // a duplicate of `socket_`; -1 once the connection is over
+  Instant no_hello_since_;   // since when no stream with a valid hello is open
   bool had_hello_ = false;
   Instant moved_at_;               // when its TLS handshake last made progress
   std::uint64_t bytes_moved_ = 0;  // bytes received or acknowledged by then
@@ -145,7 +147,7 @@ class Acceptor {
   const OnRefused on_refused_;
   std::string bound_address_;
   int listening_ = -1;
-  int wake_ = -1;    // an eventfd that Stop writes to
+  int wake_ = -1;              // an eventfd that Stop writes to
   int undetected_epoll_ = -1;  // an epoll set of the sockets whose protocol is not known yet
   Instant watched_at_;
   HandshakeQueue handshakes_;

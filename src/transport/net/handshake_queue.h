@@ -30,7 +30,7 @@ class HandshakeQueue {
   static constexpr std::size_t kUnsignedMax = 16;
 
   struct Sockets {
-    int for_grpc = -1;  // the socket for gRPC
+    int for_grpc = -1;   // the socket for gRPC
     int duplicate = -1;  // its duplicate
   };
 
@@ -58,8 +58,8 @@ class HandshakeQueue {
 
   std::map<Key, HostQueue> queues_;
   std::unordered_map<int, Key> keys_;  // of all queued connections, by duplicate
-  Key served_;  // the queue that was served last
-  std::vector<int> unsigned_;  // duplicates of sockets that gRPC has yet to sign for
+  Key served_;                         // the queue that was served last
+  std::vector<int> unsigned_;          // duplicates of sockets that gRPC has yet to sign for
 };
 
 }  // namespace tenure::grpc_transport

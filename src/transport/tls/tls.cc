@@ -78,8 +78,7 @@ std::string Tls::Warning() const {
   const std::shared_ptr<const TlsContent> content = checked_.content();
   const absl::StatusOr<Chain> own = checked_.VerifyOwn(content->trust, content->own.chain);
   const absl::Time now = absl::Now();  // wall-clock: certificates state their lifetime in dates
-  const std::string fault =
-      own.ok() ? ExpiresSoon(*own, now) : std::string(own.status().message());
+  const std::string fault = own.ok() ? ExpiresSoon(*own, now) : std::string(own.status().message());
   std::vector<std::string> warnings;
   if (!fault.empty()) warnings.push_back("needs a new certificate: " + fault);
   if (const std::string overdue = content->trust.OverdueList(); !overdue.empty()) {

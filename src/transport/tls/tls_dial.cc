@@ -45,8 +45,8 @@ constexpr std::pair<const char*, const char*> kRefusals[] = {
 TlsDial::TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const std::string& member)
     : tls_(std::move(tls)),
       requirements_{.host = member.empty() ? host : "",
-              .member = member.empty() ? "" : member + tls_->domain_,
-              .server = true},
+                    .member = member.empty() ? "" : member + tls_->domain_,
+                    .server = true},
       recheck_at_(ReadMonotonicClocks() + kBetweenRechecks) {
   if (!tls_->is_member_) tls_->Refresh();
 }

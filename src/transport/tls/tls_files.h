@@ -96,7 +96,7 @@ class CheckedFiles {
   std::mutex refresh_mutex_;  // held during Refresh; guards the next five fields
   bool first_ = true;
   std::map<std::string, Seen, std::less<>> seen_;  // by option
-  std::optional<KeyPair> pending_;  // read from the files, but not in use yet
+  std::optional<KeyPair> pending_;                 // read from the files, but not in use yet
   std::set<std::string> accepted_;  // the options whose new content this Refresh has accepted
   int copy_ = -1;
 

@@ -33,9 +33,9 @@ absl::StatusOr<Chain> BuildChain(X509_STORE* authorities, const Chain& intermedi
   X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()), kSecurityLevel);
   if (X509_verify_cert(check.get()) != 1) {
     ERR_clear_error();
-    return absl::PermissionDeniedError(
-        absl::StrCat(Describe(presented.front().get()), " is rejected: ",
-                     X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()))));
+    return absl::PermissionDeniedError(absl::StrCat(
+        Describe(presented.front().get()),
+        " is rejected: ", X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()))));
   }
   Chain verified;
   STACK_OF(X509)* const built = X509_STORE_CTX_get0_chain(check.get());

@@ -102,7 +102,8 @@ TEST_P(GrpcClient, MemberIsNotifiedWhenClientCloses) {
 }
 
 TEST_P(GrpcClient, ClientGetsTheReasonWhenMemberClosesIt) {
-  for (const std::uint64_t replies : {1, 1000}) {  // 1000 replies are still being written at the close
+  for (const std::uint64_t replies :
+       {1, 1000}) {  // 1000 replies are still being written at the close
     Member n1(kN1);
     n1.answer = [&](ConnectionId connection, const std::vector<ClientRequest>&) {
       ServerMessage message;

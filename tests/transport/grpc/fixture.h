@@ -100,7 +100,7 @@ class Member : public TransportSink {
   std::vector<std::string> notices;
   std::vector<ClientIdentity> opened;
   std::vector<std::string> refused;  // the reasons
-  std::string known_token;  // the digest of the only accepted token
+  std::string known_token;           // the digest of the only accepted token
   std::size_t request_batches = 0;
   std::function<void(ConnectionId, const std::vector<ClientRequest>&)> answer =
       [this](ConnectionId connection, const std::vector<ClientRequest>& asked) {
@@ -141,8 +141,8 @@ class Member : public TransportSink {
 };
 
 // Sends `number` repeatedly, as members retransmit, until `to` has received it.
-inline void SendUntilReceived(Member& from, Member& to, const MemberId& from_id, const MemberId& to_id,
-                           std::uint64_t number) {
+inline void SendUntilReceived(Member& from, Member& to, const MemberId& from_id,
+                              const MemberId& to_id, std::uint64_t number) {
   for (int tries = 0; tries < 3000; ++tries) {
     from.SendNumber(to_id, number);
     std::promise<void> later;

@@ -1,9 +1,10 @@
 // Each pacing rule works as pacing.h states, and can be switched off separately.
+#include "transport/grpc/pacing.h"
+
 #include <gtest/gtest.h>
 
 #include <vector>
 
-#include "transport/grpc/pacing.h"
 #include "transport/grpc/slow_clients.h"
 
 namespace tenure::grpc_transport {

@@ -61,7 +61,8 @@ TEST(GrpcPeerName, ParsesTheFormatsOfAllGrpcVersions) {
 }
 
 // Connects to a listener of `family` in this process, and returns RemoteOf() the accepted socket.
-std::string RemoteOfLoopbackConnection(int family, const sockaddr* address, socklen_t size, std::string* expected) {
+std::string RemoteOfLoopbackConnection(int family, const sockaddr* address, socklen_t size,
+                                       std::string* expected) {
   const int listening = socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   EXPECT_EQ(bind(listening, address, size), 0);
   EXPECT_EQ(listen(listening, 1), 0);
@@ -89,7 +90,8 @@ TEST(GrpcPeerName, RemoteOfASocketHasTheSameFormatAsRemoteIn) {
   sockaddr_in here = {};
   here.sin_family = AF_INET;
   here.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  EXPECT_EQ(RemoteOfLoopbackConnection(AF_INET, reinterpret_cast<sockaddr*>(&here), sizeof(here), &expected),
+  EXPECT_EQ(RemoteOfLoopbackConnection(AF_INET, reinterpret_cast<sockaddr*>(&here), sizeof(here),
+                                       &expected),
             expected);
   EXPECT_EQ(RemoteOf(-1), "");
 
@@ -100,7 +102,8 @@ TEST(GrpcPeerName, RemoteOfASocketHasTheSameFormatAsRemoteIn) {
   sockaddr_in6 both = {};
   both.sin6_family = AF_INET6;
   ASSERT_EQ(inet_pton(AF_INET6, "::ffff:127.0.0.1", &both.sin6_addr), 1);
-  EXPECT_EQ(RemoteOfLoopbackConnection(AF_INET6, reinterpret_cast<sockaddr*>(&both), sizeof(both), &expected),
+  EXPECT_EQ(RemoteOfLoopbackConnection(AF_INET6, reinterpret_cast<sockaddr*>(&both), sizeof(both),
+                                       &expected),
             expected);
 }
 

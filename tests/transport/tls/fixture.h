@@ -49,7 +49,7 @@ class GrpcTls : public ::testing::Test {
 
   // Opens a stream to `to` and sends `hello`. Returns OK if the member answers, or else the error.
   absl::Status SendHello(const std::string& to, const char* method, const TlsFiles& files,
-                     const std::function<void(std::string*)>& hello) {
+                         const std::function<void(std::string*)>& hello) {
     const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
     if (!tls.ok()) return tls.status();
     const auto loop = NewGrpcClientLoop();

@@ -288,7 +288,8 @@ TEST_P(GrpcTlsClient, AClientKeepsItsLastUsableFiles) {
   ASSERT_TRUE(n1.Start().ok());
   const auto tls = Tls::Load(Files("client", authority_.Issue("DNS:billing")));
   ASSERT_TRUE(tls.ok());
-  Write("client.key", authority_.Issue("DNS:billing").key);  // the key no longer matches the certificate
+  Write("client.key",
+        authority_.Issue("DNS:billing").key);  // the key no longer matches the certificate
   Client client(n1.address(), GetParam(), {.label = "test", .tls = *tls});
   ASSERT_TRUE(client.log.Await([&] { return client.connected || !client.closed.empty(); }));
   EXPECT_TRUE(client.connected);

@@ -104,7 +104,8 @@ absl::Status SocketCall::RunCall(Socket& socket) {
   while (PopFrames(&frames)) {
     const Instant now = ReadMonotonicClocks();
     if (absl::Status current = socket.Recheck(now); !current.ok()) return current;
-    const Instant silent_until = last_sent + (answered_ ? options_.keep_alive : options_.dead_after);
+    const Instant silent_until =
+        last_sent + (answered_ ? options_.keep_alive : options_.dead_after);
     if (frames.empty() && now.Reached(silent_until)) {
       if (!answered_) return absl::UnavailableError("no answer");
       frames.emplace_back();  // a keep-alive
@@ -123,7 +124,8 @@ absl::Status SocketCall::RunCall(Socket& socket) {
 absl::StatusOr<bool> SocketCall::Exchange(Socket& socket, Http2Call& call) {
   const absl::StatusOr<std::size_t> written = socket.Write(call.outgoing());
   if (written.ok()) call.Written(*written);
-  if (absl::IsPermissionDenied(written.status())) return written.status();  // a read would add nothing
+  if (absl::IsPermissionDenied(written.status()))
+    return written.status();  // a read would add nothing
   const absl::StatusOr<std::size_t> read = MayRead() ? Read(socket, call) : 0;
   if (!read.ok()) return read.status();
   // After a failed write, keeps reading: the server's final status explains more than the errno.

@@ -1,10 +1,10 @@
 // A member cannot start in a forked child whose parent uses gRPC.
+#include "transport/grpc/fork.h"
+
 #include <gtest/gtest.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include "transport/grpc/fork.h"
 
 namespace tenure::grpc_transport {
 namespace {

@@ -19,7 +19,9 @@ using ::testing::IsEmpty;
 std::string Message(const std::string& text) {
   return Prefix(static_cast<std::uint32_t>(text.size())) + text;
 }
-std::string WindowUpdate(int stream) { return Http2Frame(8, 0, stream, std::string("\0\1\0\0", 4)); }
+std::string WindowUpdate(int stream) {
+  return Http2Frame(8, 0, stream, std::string("\0\1\0\0", 4));
+}
 
 class Http2CallTest : public ::testing::Test {
  protected:
