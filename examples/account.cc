@@ -1,5 +1,5 @@
-// Reads what clients wrote down, and checks that only one at a time held the lock. Exit status 1 if
-// not.
+// Reads the clients' journals, and checks that only one client at a time held the lock. Exits with
+// 1 if a check fails.
 //
 //   account COUNTER KILLED_AT JOURNAL...
 //
@@ -33,7 +33,7 @@ int main(int argc, char** argv) {
   const examples::Faults faults = examples::FindFaults(sections, counter);
 
   std::int64_t after = 0;
-  std::int64_t gap_us = 0;  // the longest time without a grant, from the kill on
+  std::int64_t gap_us = 0;  // the longest time without a grant after the kill
   std::int64_t last_us = killed_us;
   for (const examples::Section& section : sections) {
     if (section.begin_us < killed_us) continue;

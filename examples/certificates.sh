@@ -1,14 +1,14 @@
 #!/bin/bash
-# Makes an authority, and certificates from it for members and clients: for trials and tests. In production an
-# authority that you run already should issue them; docs/security.md says what they need.
+# Creates a certificate authority and certificates for members and clients, for trials and tests. In production your
+# existing authority should issue them; docs/security.md says what they need.
 #
 #   examples/certificates.sh DIR [--domain=DOMAIN] [--host=HOST]... [--days=N] [MEMBER]... [--client=NAME]...
 #     MEMBER      gets DIR/MEMBER.pem and DIR/MEMBER.key
-#     --client    the same for a client, whose certificate no process accepts from a member
-#     --domain    what follows the names: n1.DOMAIN; the same for all members of a cluster. tenure.internal by default
-#     --host      a name or an address at which clients reach the members; localhost and 127.0.0.1 always count
+#     --client    the same for a client; a member cannot use this certificate
+#     --domain    the suffix of the names, as in n1.DOMAIN; the same for all members of a cluster. tenure.internal by default
+#     --host      a name or an address at which clients reach the members; localhost and 127.0.0.1 are always included
 #
-# DIR/ca.pem is what all trust. An authority that is there already is used again; keep DIR/ca.key secret.
+# Members and clients trust DIR/ca.pem. An existing authority in DIR is reused. Keep DIR/ca.key secret.
 set -euo pipefail
 fail() { echo "certificates.sh: $1" >&2; exit 64; }
 
@@ -48,7 +48,7 @@ for name in "${names[@]}"; do
   quietly openssl req "${new_key[@]}" -subj "/CN=$name.$domain" -keyout "$name.key.new" -out "$name.csr"
   quietly openssl x509 -req -in "$name.csr" -CA ca.pem -CAkey ca.key -CAcreateserial -days "$days" \
     -extfile <(printf '%s\n' "subjectAltName=$alternatives" "extendedKeyUsage=$use") -out "$name.pem.new"
-  # Each file in one step, because running processes may read it.
+  # Replaces each file atomically, because running processes may read it.
   mv "$name.key.new" "$name.key"
   mv "$name.pem.new" "$name.pem"
   rm "$name.csr"

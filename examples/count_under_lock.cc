@@ -36,9 +36,10 @@ struct Options {
 
 volatile std::sig_atomic_t stop = 0;
 
-// Reads the counter, waits, and writes it. Two processes at once would lose an increment. False if
-// the lock was lost before the write. The counter has no fence, so that it tests the lock alone: a
-// real one needs it against a pause after the last check (docs/fencing.md).
+// Reads the counter, waits, and writes it. Two processes at once would lose an increment. Returns
+// false if the lock was lost before the write. The counter checks no fencing token, so that it
+// tests the lock alone. A real resource needs that check, because a holder can pause just before it
+// writes (docs/fencing.md).
 bool CountOnce(const Options& options, std::uint64_t token, const std::function<bool()>& valid) {
   examples::Section section{.begin_us = NowUs(), .token = token};
   section.end_us = section.begin_us;
@@ -87,8 +88,8 @@ int CountUnderLock(const Options& options) {
       std::fprintf(stderr, "lost the lock, token %s\n", std::to_string(guard->token()).c_str());
       return 76;
     }
-    // Without an answer the client retries in the background, or the end of the lease frees the
-    // lock.
+    // If the cluster does not answer, the client retries in the background. At the latest, the end
+    // of the lease frees the lock.
     guard->Unlock().IgnoreError();
   }
   return 0;

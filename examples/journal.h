@@ -1,4 +1,4 @@
-// What clients write down each time they hold the lock, and checks of it.
+// The record that a client writes each time it holds the lock, and checks of these records.
 #ifndef TENURE_EXAMPLES_JOURNAL_H_
 #define TENURE_EXAMPLES_JOURNAL_H_
 
@@ -15,8 +15,8 @@ namespace examples {
 struct Section {
   std::int64_t begin_us = 0;  // by a clock that all processes of the machine share
   std::int64_t end_us = 0;    // the last moment at which the lock was certainly held
-  std::uint64_t token = 0;    // of the grant
-  std::int64_t count = 0;     // the new value of the counter; 0: the lock was lost before
+  std::uint64_t token = 0;    // the grant's fencing token
+  std::int64_t count = 0;     // the counter's new value; 0: the lock was lost first
 };
 
 // The clock of /proc/uptime.
@@ -26,7 +26,7 @@ inline std::int64_t NowUs() {
   return now.tv_sec * std::int64_t{1'000'000} + now.tv_nsec / 1000;
 }
 
-// Only this process appends to that file.
+// Each process has its own journal file.
 inline void Append(const std::string& journal, const Section& section) {
   std::ofstream(journal, std::ios::app) << section.begin_us << ' ' << section.end_us << ' '
                                         << section.token << ' ' << section.count << std::endl;
@@ -46,8 +46,8 @@ inline std::vector<Section> ReadJournals(const std::vector<std::string>& journal
 
 // The number of violations. All are 0 if the lock works.
 struct Faults {
-  std::int64_t overlaps = 0;  // began before an earlier one had ended
-  std::int64_t falls = 0;     // had no higher token than the one before
+  std::int64_t overlaps = 0;  // sections that began before an earlier one had ended
+  std::int64_t falls = 0;     // sections whose token was not above the previous one
   std::int64_t lost = 0;      // increments that the counter does not show
 };
 inline Faults FindFaults(const std::vector<Section>& sections, std::int64_t counter) {

@@ -1,16 +1,16 @@
 #!/bin/bash
 # Three `tenure serve` processes on loopback, eight client processes that contend for one lock and count in
-# a file under it, and a leader that is killed with SIGKILL halfway. Ends with an account of what happened;
-# exit status 0 if the lock was one. On a bare Debian 12 it first installs what is missing, and builds.
+# a file under it, and a leader that is killed with SIGKILL halfway. Ends with a report, and exits with 0
+# if the lock held. On a bare Debian 12 it first installs what is missing, and builds.
 #
 #   examples/local_cluster.sh [--seconds=S] [--without-lock] [--bin=DIR]
 #     --seconds=S       how long the clients count; 10 by default, at least 6
-#     --without-lock    they count without the lock: to see what the account says then
+#     --without-lock    the clients count without the lock, so the report shows violations
 #     --bin=DIR         run the programs in DIR; install and build nothing
 #
 # Six clients are programs that link Tenure (count_under_lock.cc), two are shells that run
-# `tenure lock NAME -- COMMAND` again and again. The file is read, a millisecond goes by, and the count is
-# written: without the lock, counts are lost. Nothing that it starts outlives it.
+# `tenure lock NAME -- COMMAND` again and again. A client reads the file, waits a millisecond and writes
+# the count, so increments are lost without the lock. No process outlives this script.
 set -euo pipefail
 usage() { sed -n '2,14s/^# \{0,1\}//p' "$0"; }
 fail() { echo "local_cluster.sh: $1" >&2; exit "${2:-1}"; }
@@ -31,11 +31,11 @@ done
 [ -z "$bin" ] || bin=$(cd "$bin" && pwd)
 cd "$(dirname "$0")/.."
 
-# ---- What runs in the background, each in a process group of its own, and how it ends ----------------
+# ---- Background processes, each in its own process group, and their cleanup --------------------------
 scratch=$(mktemp -d)
 members=() others=()
-# Not beyond this script either, should it be killed outright: also not what was started so late that
-# it is bound to nobody any more.
+# Children must die with this script, even if it gets SIGKILL. The check of PPID covers a child
+# whose parent died before setpriv set the parent-death signal.
 export BOUND_TO=$$
 bound=()
 ! command -v setpriv >/dev/null ||
@@ -43,7 +43,7 @@ bound=()
 
 running() { kill -0 -- "-$1" 2>/dev/null; }
 signal_all() { for group in "${@:2}"; do kill "-$1" -- "-$group" 2>/dev/null || true; done; }
-await_end() {  # of these groups, for at most ten seconds
+await_end() {  # GROUP...: waits at most ten seconds
   local group turns=0
   for group in "$@"; do
     while running "$group" && [ $((turns += 1)) -lt 200 ]; do pause 0.05; done
@@ -52,7 +52,7 @@ await_end() {  # of these groups, for at most ten seconds
     if running "$group"; then return 1; fi
   done
 }
-# `sleep` in the background: a signal to this script is acted on at once.
+# Sleeps in the background, so that this script handles a signal at once.
 sleeper=
 pause() { "${bound[@]}" sleep "$1" & sleeper=$!; wait "$sleeper"; sleeper=; }
 
@@ -60,7 +60,7 @@ clean_up() {
   local status=$?
   trap '' HUP INT TERM
   [ -z "$sleeper" ] || kill "$sleeper"
-  # Clients first, while there is a cluster that they can take leave of.
+  # Stops the clients first, so that they can still close their sessions.
   signal_all TERM "${others[@]}"
   await_end "${others[@]}" || true
   signal_all KILL "${others[@]}" "${members[@]}"
@@ -75,7 +75,7 @@ trap 'exit 143' TERM
 
 # ---- Install and build -------------------------------------------------------------------------------
 if [ -z "$bin" ]; then
-  # In the foreground: sudo may ask for a password, and apt-get is not to be torn away.
+  # Runs in the foreground: sudo may ask for a password, and apt-get must not be killed halfway.
   tests/setup.sh
   bin=$PWD/build/trial/bin
   set -m
@@ -89,12 +89,12 @@ fi
 export TZ=UTC
 declare -A member
 serve() {  # ID CLUSTER
-  : >"$scratch/$1.out"  # may be read before its writer runs
+  : >"$scratch/$1.out"  # the file may be read before the member creates it
   set -m
   "${bound[@]}" "$bin/tenure" serve --id="$1" --cluster="$2" --new \
     >"$scratch/$1.out" 2>"$scratch/$1.log" </dev/null &
   set +m
-  # Bash would report that it was killed, which is meant.
+  # Otherwise bash would report the intended kill of this member.
   disown $!
   member[$1]=$!
   members+=($!)
@@ -152,7 +152,8 @@ for number in 7 8; do
   if [ -n "$without_lock" ]; then
     client "$number" "$bin/count_under_lock" "$without_lock"
   else
-    # TERM reaches the shell and `tenure lock`, which passes it on; the last count is finished all the same.
+    # SIGTERM reaches the shell and `tenure lock`, which forwards it. The last increment still
+    # finishes.
     client "$number" bash -c 'export BOUND_TO=$$
       trap "stop=1" TERM
       while [ -z "${stop:-}" ]; do "$@" || [ -n "${stop:-}" ] || exit; done' \
@@ -177,10 +178,10 @@ for pid in "${clients[@]}"; do
   wait "$pid" || { echo "A client ended with status $?:"; tail -n 5 "$scratch/clients.log"; good=false; }
 done
 
-# ---- The account -------------------------------------------------------------------------------------
+# ---- The report --------------------------------------------------------------------------------------
 echo
 "$bin/account" "$scratch/counter" "$killed_at" "$scratch"/journal.? || good=false
-# "2026-01-31 12:00:00.000 n2: leads in term 3": the first of the survivors', after the kill.
+# Finds the first line like "2026-01-31 12:00:00.000 n2: leads in term 3" after the kill.
 led_ms= next=
 while read -r day time id _; do
   ms=$(date -d "$day $time" +%s%3N)

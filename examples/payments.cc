@@ -5,9 +5,9 @@
 //   payments serve n1 $CLUSTER 127.0.0.1:8001 LEDGER new
 //   payments charge 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003 KEY alice 1000
 //
-// All replicas share the file LEDGER. Leave out `new` when you start a replica again. SIGTERM ends
-// it within 15 seconds. gRPC's health service says whether it takes requests: Kubernetes can ask
-// it.
+// All replicas share the file LEDGER. Leave out `new` when you restart a replica. SIGTERM ends a
+// replica within 15 seconds. gRPC's health service reports whether it accepts requests, for example
+// to Kubernetes.
 #include "examples/payments.h"
 
 #include <grpcpp/grpcpp.h>
@@ -37,7 +37,7 @@ void Pause(absl::Duration duration, const std::stop_token& stop) {
 
 absl::Status Serve(const std::string& id, const std::string& cluster, const std::string& address,
                    const std::string& path, bool all_new) {
-  // Before there are threads, because they inherit the signal mask.
+  // Blocks SIGTERM before there are threads, because they inherit the signal mask.
   sigset_t ends;
   sigemptyset(&ends);
   sigaddset(&ends, SIGTERM);
@@ -81,7 +81,8 @@ absl::Status Serve(const std::string& id, const std::string& cluster, const std:
 
 int Charge(const std::string& replicas, const std::string& key,
            const payments::ChargeRequest& request) {
-  // gRPC repeats the call with the same key, to any replica. A replica that stops cancels it.
+  // gRPC retries the call with the same key, on any replica. A replica that stops cancels its
+  // calls.
   grpc::ChannelArguments arguments;
   arguments.SetLoadBalancingPolicyName("round_robin");
   arguments.SetServiceConfigJSON(R"({"methodConfig": [{"name": [{}], "retryPolicy": {

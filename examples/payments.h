@@ -1,4 +1,4 @@
-// What one replica of examples/payments.cc does, without its port. So
+// The logic of one replica of examples/payments.cc, without the gRPC server. So
 // tests/examples/payments_test.cc can run three replicas in virtual time.
 #ifndef TENURE_EXAMPLES_PAYMENTS_H_
 #define TENURE_EXAMPLES_PAYMENTS_H_
@@ -17,7 +17,7 @@ namespace payments {
 
 class Replica final : public Payments::Service {
  public:
-  // Waits for that time, or until the token is stopped.
+  // Waits for the duration, or until a stop is requested.
   using Pause = std::function<void(absl::Duration, const std::stop_token&)>;
 
   Replica(std::string name, tenure::Coordinator coordinator, Ledger& ledger, Pause pause)
@@ -36,7 +36,7 @@ class Replica final : public Payments::Service {
       }
       const absl::StatusOr<std::string> receipt =
           ledger_.Charge(attempt.key(), request->account(), request->cents());
-      // This failure passes, so it is not stored, and the next call tries again.
+      // UNAVAILABLE is a transient error. So it is not stored, and the next call tries again.
       if (!receipt.ok()) return {grpc::StatusCode::UNAVAILABLE, "the ledger cannot be written"};
       reply->set_receipt(*receipt);
       return grpc::Status::OK;
@@ -46,12 +46,12 @@ class Replica final : public Payments::Service {
                                        {.required = true, .wait = absl::Seconds(5)});
   }
 
-  // Pays out every second while this replica is the elected one. Returns when `stop` is stopped.
+  // Pays out every second while this replica leads the election. Returns when a stop is requested.
   absl::Status PayOut(const std::stop_token& stop) {
     return coordinator_.election("payout").Run(
         {.value = name_, .cancel = stop}, [&](tenure::Leadership& leadership) {
           while (leadership.Valid() && !stop.stop_requested()) {
-            // What a round cannot pay is left to the next one.
+            // If a payout fails, the next round pays that amount too.
             ledger_.PayOut(leadership.term(), name_).IgnoreError();
             pause_(absl::Seconds(1), stop);
           }

@@ -24,7 +24,7 @@
 
 namespace {
 
-// A resource that only the leader may write. It has a gate of its own, as every such resource
+// A resource that only the leader may write. It checks fencing tokens, as every such resource
 // should: it refuses terms below that of its last line.
 class Ledger {
  public:
@@ -64,7 +64,7 @@ class Ledger {
   const std::string path_;
 };
 
-// Waits for that time, or until `stop`.
+// Waits for the duration, or until a stop is requested.
 void Pause(std::chrono::milliseconds duration, const std::stop_token& stop) {
   std::mutex mutex;
   std::condition_variable_any woken;
@@ -103,7 +103,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: scheduler AT ELECTION LEDGER WHO [TTL_SECONDS]\n");
     return 64;
   }
-  // Before there are threads, because they inherit the signal mask.
+  // Blocks the signals before there are threads, because they inherit the signal mask.
   sigset_t ends;
   sigemptyset(&ends);
   sigaddset(&ends, SIGTERM);
@@ -120,7 +120,7 @@ int main(int argc, char** argv) {
   absl::Status result;
   std::jthread scheduling([&](const std::stop_token& stop) {
     result = Schedule(*coordinator, argv[2], ledger, argv[4], stop);
-    kill(getpid(), SIGTERM);  // ends the thread that waits for a signal
+    kill(getpid(), SIGTERM);  // wakes the main thread from sigwait
   });
   int signal = 0;
   sigwait(&ends, &signal);

@@ -1,5 +1,5 @@
-// Workers that share out shards. Each shard is a lock, so it has one worker at a time. If a worker
-// dies, another one takes its shards when the lease ends.
+// Workers that divide shards among themselves. Each shard is a lock, so it has one worker at a
+// time. If a worker dies, another worker takes its shards when the lease ends.
 //
 //   shard_worker tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403 NAME SHARDS AT_MOST
 //
@@ -33,7 +33,8 @@ class Worker {
         shards_(shards),
         at_most_(at_most) {}
 
-  // Runs until `end` is stopped. Does the work for callbacks here, because they must not block.
+  // Runs until a stop is requested. Callbacks must not block, so they leave their work to this
+  // loop.
   void Run(const std::stop_token& end) {
     const std::stop_callback wake(end, [this] { Wake(); });
     while (!end.stop_requested()) {
@@ -51,7 +52,7 @@ class Worker {
       for (auto& [shard, guard] : std::exchange(granted_, {})) {
         waiting_.erase(shard);
         if (!guard.ok() || held_.size() >= at_most_)
-          continue;  // the destructor gives back what is too much
+          continue;  // the guard's destructor releases a surplus shard
         Say("works on", shard, guard->token());
         const std::stop_token lost = guard->lost();
         held_.try_emplace(shard, *std::move(guard), lost, [this] { Wake(); });
@@ -67,7 +68,7 @@ class Worker {
   }
 
  private:
-  // A shard of this worker. Its loss wakes the worker.
+  // A shard that this worker holds. Losing it wakes the worker.
   struct Held {
     template <typename OnLost>
     Held(tenure::LockGuard g, const std::stop_token& lost, OnLost on_lost)

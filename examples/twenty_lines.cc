@@ -1,5 +1,5 @@
-// README's twenty lines, as a program: prints a page under a lock, leads an election, and charges
-// an order once.
+// A short tour of the API: prints a page under a lock, leads an election, and charges an order
+// once. README.md quotes the lines that connect and take the lock.
 //
 //   twenty_lines memory:
 //   twenty_lines tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
@@ -9,7 +9,7 @@
 
 namespace {
 
-tenure::FencingGate gate;  // the printer's own: it refuses lower tokens than it has seen
+tenure::FencingGate gate;  // belongs to the printer; refuses tokens below the highest seen
 
 absl::Status PrintPage(tenure::Revision token) {
   absl::Status admitted = gate.Admit(token);
@@ -23,20 +23,19 @@ bool ScheduleOneRound(tenure::Revision /*term*/) {
   return round == 3;
 }
 
-// This runs again if the process dies before the outcome is stored. So a real one gives `order` to
-// the payment provider as its idempotency key (docs/idempotency.md).
+// This runs again if the process dies before the outcome is stored. So real code passes `order` to
+// the payment provider as an idempotency key (docs/idempotency.md).
 absl::StatusOr<std::string> Charge(absl::string_view order) {
   std::printf("charged %s\n", std::string(order).c_str());
   return "receipt for " + std::string(order);
 }
 
-// In README from here:
 absl::Status Work(absl::string_view where, const std::string& order) {
   // "tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403", or "memory:" within one process
   absl::StatusOr<tenure::Coordinator> coordinator = tenure::Open(where);
   if (!coordinator.ok()) return coordinator.status();
 
-  // A lock. The printer refuses whoever comes with an outdated token.
+  // A lock. The printer refuses a client with an outdated token.
   absl::StatusOr<tenure::LockGuard> guard =
       coordinator->mutex("printer/3").Lock({.wait = absl::Seconds(5)});
   if (!guard.ok()) return guard.status();  // "... printer/3 was held by host-3:71 ..."
@@ -48,7 +47,7 @@ absl::Status Work(absl::string_view where, const std::string& order) {
   if (!lead.ok()) return lead.status();
   while (lead->Valid() && !ScheduleOneRound(lead->term())) continue;
 
-  // An operation with one outcome: whoever retries it gets the same answer.
+  // An operation with one outcome: every retry gets the same answer.
   absl::StatusOr<std::string> receipt = coordinator->idempotency("orders").Execute(
       order, tenure::Fingerprint("10 EUR"),
       [&](tenure::Attempt& attempt) { return Charge(attempt.key()); });
@@ -56,7 +55,6 @@ absl::Status Work(absl::string_view where, const std::string& order) {
   std::printf("%s\n", receipt->c_str());
   return guard->Unlock();
 }
-// To here.
 
 }  // namespace
 

@@ -1,4 +1,4 @@
-// The examples do what README says of them, and its code is theirs.
+// Tests that the examples behave as README says, and that README's code comes from them.
 #include <signal.h>
 
 #include <algorithm>
@@ -32,7 +32,8 @@ std::string Read(const std::filesystem::path& path) {
   return text.str();
 }
 
-// Code without its indentation and empty lines, so that a part of a function compares.
+// Splits code into lines without indentation and drops empty lines, so that excerpts can be
+// compared.
 std::vector<std::string> Lines(const std::string& code) {
   std::vector<std::string> lines;
   for (absl::string_view line : absl::StrSplit(code, '\n')) {
@@ -46,7 +47,7 @@ bool Has(const std::vector<std::string>& code, const std::vector<std::string>& p
   return std::search(code.begin(), code.end(), part.begin(), part.end()) != code.end();
 }
 
-TEST(Readme, CodeIsThatOfTheExamples) {
+TEST(Readme, EveryCodeBlockIsQuotedFromAnExample) {
   std::vector<std::vector<std::string>> examples;
   for (const auto& entry : std::filesystem::directory_iterator(TENURE_SOURCE_DIR "/examples")) {
     if (entry.path().extension() == ".cc") examples.push_back(Lines(Read(entry.path())));
@@ -56,7 +57,8 @@ TEST(Readme, CodeIsThatOfTheExamples) {
   ASSERT_GE(parts.size(), 3) << "README has lost its code";
   for (size_t i = 1; i < parts.size(); ++i) {
     std::vector<std::string> code = Lines(parts[i].substr(0, parts[i].find("```")));
-    // Includes come first in the example, and not only these.
+    // The includes are matched separately, because an example has other code between them and the
+    // excerpt.
     std::vector<std::string> includes;
     while (!code.empty() && absl::StartsWith(code.front(), "#include")) {
       includes.push_back(code.front());
@@ -75,7 +77,7 @@ class ExamplesTest : public ProcessTest {
   static std::string Program(const std::string& name) { return TENURE_BIN_DIR "/" + name; }
 };
 
-TEST_F(ExamplesTest, TheTwentyLinesDoWhatTheySay) {
+TEST_F(ExamplesTest, TwentyLinesRunsInMemoryAndOnClusterAndChargesOnce) {
   const std::string rounds =
       "scheduled round 1 of 3\nscheduled round 2 of 3\nscheduled round 3 of 3\n";
   const std::string all =
@@ -94,9 +96,9 @@ TEST_F(ExamplesTest, TheTwentyLinesDoWhatTheySay) {
   EXPECT_THAT(malformed.err, HasSubstr("tenure://host:port"));
 }
 
-// The scheduler that leads is stopped past its lease, and its successor killed; meanwhile a member
-// dies. One at a time schedules, and no round is left out or done twice.
-TEST_F(ExamplesTest, OneSchedulerSchedulesWhicheverIsStopped) {
+// The leading scheduler is paused past its lease. Then a member is killed, and then the next
+// scheduler. Each term has one scheduler, and no round is skipped or repeated.
+TEST_F(ExamplesTest, SchedulerRunsEachRoundOnceDespitePausesAndKills) {
   Cluster cluster;
   const auto start = [&](const std::string& who) {
     return Process({Program("scheduler"), "tenure://" + cluster.endpoints(), "jobs", Path("ledger"),
@@ -162,7 +164,7 @@ class LocalClusterTest : public ExamplesTest {
   }
 };
 
-TEST_F(LocalClusterTest, TellsThatTheLockHeld) {
+TEST_F(LocalClusterTest, ReportsThatLockHeld) {
   const Result result = Start().Wait(absl::Seconds(150));
   EXPECT_EQ(result.status, 0) << result.out << result.err;
   EXPECT_THAT(result.out, AllOf(HasSubstr("increments: exact"), HasSubstr("no two holders"),
@@ -172,7 +174,7 @@ TEST_F(LocalClusterTest, TellsThatTheLockHeld) {
   EXPECT_TRUE(NothingLeft());
 }
 
-TEST_F(LocalClusterTest, TellsThatNoLockDidNot) {
+TEST_F(LocalClusterTest, ReportsViolationsWithoutLock) {
   const Result result = Start({"--without-lock"}).Wait();
   EXPECT_EQ(result.status, 1);
   EXPECT_THAT(result.out, AllOf(HasSubstr("counter   WRONG"), HasSubstr("overlap   WRONG"),
@@ -181,7 +183,7 @@ TEST_F(LocalClusterTest, TellsThatNoLockDidNot) {
   EXPECT_TRUE(NothingLeft());
 }
 
-TEST_F(LocalClusterTest, LeavesNothingWhenItIsInterrupted) {
+TEST_F(LocalClusterTest, LeavesNoProcessesWhenInterrupted) {
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
     Process script = Start();
     ASSERT_TRUE(script.AwaitOut("Eight client processes")) << script.err();
@@ -191,15 +193,16 @@ TEST_F(LocalClusterTest, LeavesNothingWhenItIsInterrupted) {
   }
 }
 
-// What it starts is bound to it a moment after its start, so this is not done right then.
-TEST_F(LocalClusterTest, LeavesNothingWhenItIsKilled) {
+// A child of the script gets its parent-death signal shortly after it starts. So the test waits
+// until all children run before it kills the script.
+TEST_F(LocalClusterTest, LeavesNoProcessesWhenKilled) {
   Process script = Start();
   ASSERT_TRUE(script.AwaitOut("with SIGKILL")) << script.err();
   script.Kill();
   EXPECT_TRUE(NothingLeft());
 }
 
-TEST_F(LocalClusterTest, HelpsAndRefuses) {
+TEST_F(LocalClusterTest, PrintsHelpAndRejectsBadFlags) {
   EXPECT_THAT(Start({"--help"}).Wait().out, HasSubstr("--seconds=S"));
   for (const char* flag : {"--seconds=5", "--seconds=x", "--fast", "--bin=/nowhere"}) {
     EXPECT_EQ(Start({flag}).Wait().status, 64) << flag;

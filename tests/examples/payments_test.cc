@@ -1,5 +1,5 @@
-// Three replicas of examples/payments.h in virtual time: what a service can test of its own use of
-// Tenure, without a port, a process or a sleep.
+// Runs three replicas of examples/payments.h in virtual time. Shows how a service can test its use
+// of Tenure without ports, processes or sleeps.
 #include "examples/payments.h"
 
 #include <grpcpp/test/server_context_test_spouse.h>
@@ -24,7 +24,7 @@ namespace {
 using tenure::testing::VirtualNode;
 using tenure::testing::World;
 
-// The shared ledger, as one replica reaches it: a call takes time, in which the replica can be
+// One replica's connection to the shared ledger. A call takes time, during which the replica can be
 // paused or killed.
 class SlowLedger final : public Ledger {
  public:
@@ -84,7 +84,8 @@ class Machine {
 
   VirtualNode& node() { return node_; }
 
-  // The receipt that a client on another machine gets. Empty: none within ten seconds.
+  // Sends a charge from a client on another machine. Returns the receipt, or "" if none arrives
+  // within ten seconds.
   std::string Call(VirtualNode& client, const std::string& key) {
     const auto answer = std::make_shared<std::optional<Answer>>();
     node_.Run([=, this] { *answer = Charge(replica_, key, 100); });
@@ -140,16 +141,16 @@ void ChargeWhileReplicasFail(std::uint64_t seed) {
   EXPECT_EQ(receipts.size(), kCharges);
   for (const auto& [key, of_key] : receipts) EXPECT_EQ(of_key.size(), 1) << key;
   EXPECT_EQ(*ledger.Run("SELECT count(*) FROM charges"), absl::StrCat(kCharges));
-  // Not more often than a replica was stopped in the middle of a charge.
+  // A charge reaches the ledger again only if its replica was paused or killed in the middle of it.
   EXPECT_EQ(*ledger.Run("SELECT sum(calls - 1) <= 2 FROM charges"), "1");
   EXPECT_EQ(*ledger.Run("SELECT total(cents) FROM payouts"), "10000.0");
 }
 
-TEST(PaymentReplicasTest, ChargesOnceAndPaysAllOutWhicheverReplicasFail) {
+TEST(PaymentReplicasTest, ChargesOnceAndPaysOutEverythingDespiteReplicaFailures) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) ChargeWhileReplicasFail(seed);
 }
 
-// Fails once.
+// A ledger whose first charge fails.
 class FailingLedger final : public Ledger {
  public:
   FailingLedger() : Ledger(":memory:") {}
@@ -163,7 +164,7 @@ class FailingLedger final : public Ledger {
   bool fails_ = true;
 };
 
-TEST(PaymentReplicasTest, I5_AFailureThatPassesIsTriedAgainAndALastingOneIsNot) {
+TEST(PaymentReplicasTest, I5_TransientFailureIsRetriedAndPermanentFailureRepeats) {
   FailingLedger ledger;
   Replica replica("n1", *tenure::Open("memory:"), ledger, nullptr);
   EXPECT_EQ(Charge(replica, "a", 100).status.error_code(), grpc::StatusCode::UNAVAILABLE);

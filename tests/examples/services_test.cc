@@ -1,4 +1,4 @@
-// Examples that are services: what a client or a queue repeats is done once.
+// Tests the example services: a request that a client or a queue repeats takes effect once.
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
 #include <signal.h>
@@ -51,12 +51,12 @@ class PaymentsTest : public ProcessTest {
     if (all_new) command.emplace_back("new");
     replicas_[replica] = Process(command);
   }
-  // A client that knows all replicas.
+  // Starts a client that knows all replicas.
   Process Charge(const std::string& key, int cents) const {
     return Process({Program("payments"), "charge", absl::StrJoin(addresses_, ","), key, "alice",
                     absl::StrCat(cents)});
   }
-  // What a platform's readiness probe learns from gRPC's health service.
+  // Asks gRPC's health service, as a readiness probe does.
   bool Ready(int replica) const {
     ::grpc::GenericStub stub(
         ::grpc::CreateChannel(addresses_[replica], ::grpc::InsecureChannelCredentials()));
@@ -117,11 +117,11 @@ class PaymentsTest : public ProcessTest {
   }
 
   std::string list_;
-  std::vector<std::string> addresses_;  // of the service
+  std::vector<std::string> addresses_;  // the replicas' gRPC service addresses
 };
 
-// I1, I3 and I5 as a service's clients meet them.
-TEST_F(PaymentsTest, I3_ARepeatedCallIsAnsweredAsBeforeAndChargedOnce) {
+// Pitfalls I1, I3 and I5, seen from a service's clients.
+TEST_F(PaymentsTest, I3_RepeatedCallGetsStoredAnswerAndIsChargedOnce) {
   const Result first = Charge("k1", 1000).Wait();
   EXPECT_EQ(first.out, "receipt 1\n") << first.err;
   for (int i = 0; i < 3; ++i) EXPECT_EQ(Charge("k1", 1000).Wait().out, "receipt 1 (as before)\n");
@@ -134,8 +134,8 @@ TEST_F(PaymentsTest, I3_ARepeatedCallIsAnsweredAsBeforeAndChargedOnce) {
   EXPECT_EQ(Ledger("SELECT count(*) || ' ' || sum(calls) FROM charges"), "1 1");
 }
 
-// Each charge is sent twice at once. Meanwhile the replica that pays out ends by SIGTERM and is
-// started again, and then the one that pays out next is killed.
+// Each charge is sent twice at once. Meanwhile the replica that pays out gets SIGTERM and is
+// restarted. Then the next replica that pays out is killed.
 TEST_F(PaymentsTest, ChargesOnceWhileReplicasStopAndDie) {
   constexpr int kCharges = 60;
   constexpr int kUnderWay = 4;
@@ -183,8 +183,9 @@ TEST_F(PaymentsTest, ChargesOnceWhileReplicasStopAndDie) {
 
 class ConsumerTest : public ProcessTest {};
 
-// I6: each message is delivered to three consumers at once, one of which dies in the middle of one.
-TEST_F(ConsumerTest, I6_EachMessageIsWorkedOnOnceThoughOneConsumerDies) {
+// I6: each message is delivered to three consumers at once. One consumer dies halfway through the
+// last message.
+TEST_F(ConsumerTest, I6_EachMessageIsProcessedOnceAlthoughOneConsumerDies) {
   Cluster cluster;
   const std::string where = "tenure://" + cluster.endpoints();
   std::string messages;
@@ -215,7 +216,7 @@ TEST_F(ConsumerTest, I6_EachMessageIsWorkedOnOnceThoughOneConsumerDies) {
 
 class ShardsTest : public ProcessTest {};
 
-TEST_F(ShardsTest, EachShardHasOneWorkerAndADeadOnesAreTakenOver) {
+TEST_F(ShardsTest, EachShardHasOneWorkerAndIsTakenOverWhenItDies) {
   Cluster cluster;
   const std::string where = "tenure://" + cluster.endpoints();
   const auto start = [&](const std::string& name) {
@@ -231,7 +232,7 @@ TEST_F(ShardsTest, EachShardHasOneWorkerAndADeadOnesAreTakenOver) {
   for (int shard = 0; shard < 4; ++shard) {
     EXPECT_THAT(LinesOf(all, absl::StrCat("shard ", shard, ",")), SizeIs(1)) << all;
   }
-  Process c = start("c");  // waits for what becomes free
+  Process c = start("c");  // waits for shards to become free
   cluster.member(cluster.AwaitLeader()).Kill();
   b.Kill();
   ASSERT_TRUE(Eventually([&] { return works(c) == 2; })) << c.err();

@@ -1,4 +1,4 @@
-// A real database of a test's own.
+// A real SQL database that belongs to one test.
 #ifndef TENURE_TESTS_MANUAL_DATABASE_H_
 #define TENURE_TESTS_MANUAL_DATABASE_H_
 

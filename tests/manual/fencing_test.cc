@@ -54,7 +54,7 @@ class SqlFenceTest : public SqlTest {
   LockGuard guard_;
 };
 
-TEST_P(SqlFenceTest, L9AHolderThatWakesAfterTheNextOneHasReadIsRefused) {
+TEST_P(SqlFenceTest, L9StaleHolderIsRefusedAfterNextHolderHasRead) {
   for (const char* recipe : {kRead, kReadOrCreate}) {
     const int balance = std::stoi(Balance());
     const Revision paused = TakeOver();
@@ -69,7 +69,7 @@ TEST_P(SqlFenceTest, L9AHolderThatWakesAfterTheNextOneHasReadIsRefused) {
   }
 }
 
-TEST_P(SqlFenceTest, AHolderThatWakesBeforeTheNextOneHasReadLosesNothing) {
+TEST_P(SqlFenceTest, StaleWriteBeforeNextHoldersReadIsSeenByThatRead) {
   const Revision paused = TakeOver();
   EXPECT_EQ(Read(paused), 100);
   const Revision next = TakeOver();
@@ -77,7 +77,7 @@ TEST_P(SqlFenceTest, AHolderThatWakesBeforeTheNextOneHasReadLosesNothing) {
   EXPECT_EQ(Read(next), 110);
 }
 
-TEST_P(SqlFenceTest, TheNextHolderWaitsForAWriteThatIsNotCommittedYet) {
+TEST_P(SqlFenceTest, NextHoldersReadWaitsForUncommittedWrite) {
   const Revision paused = TakeOver();
   EXPECT_EQ(Read(paused), 100);
   const std::unique_ptr<Connection> connection = database_->Connect();
@@ -91,14 +91,14 @@ TEST_P(SqlFenceTest, TheNextHolderWaitsForAWriteThatIsNotCommittedYet) {
   EXPECT_EQ(read.get(), 110);
 }
 
-TEST_P(SqlFenceTest, AWriteWithoutAReadShutsEarlierHoldersOutToo) {
+TEST_P(SqlFenceTest, WriteWithoutReadAlsoFencesEarlierHolders) {
   const Revision paused = TakeOver();
   EXPECT_TRUE(Write(TakeOver(), 105));
   EXPECT_FALSE(Write(paused, 110));
   EXPECT_EQ(Balance(), "105");
 }
 
-TEST_P(SqlFenceTest, AMissingRowIsCreatedWithItsFence) {
+TEST_P(SqlFenceTest, MissingRowIsCreatedWithItsFence) {
   const Revision paused = TakeOver();
   const Revision next = TakeOver();
   EXPECT_EQ(Read(next, kRead, "bob"), std::nullopt);
@@ -109,7 +109,7 @@ TEST_P(SqlFenceTest, AMissingRowIsCreatedWithItsFence) {
   EXPECT_EQ(Balance("bob"), "5");
 }
 
-TEST_P(SqlFenceTest, TheColumnTellsTheHighestTokensApart) {
+TEST_P(SqlFenceTest, FenceColumnDistinguishesTheHighestTokens) {
   constexpr Revision kHighest = (Revision{1} << 53) - 1;
   EXPECT_EQ(Read(kHighest), 100);
   EXPECT_FALSE(Write(kHighest - 1, 110));
@@ -117,14 +117,14 @@ TEST_P(SqlFenceTest, TheColumnTellsTheHighestTokensApart) {
 
 INSTANTIATE_TEST_SUITE_P(Each, SqlFenceTest, ::testing::ValuesIn(kSystems), SystemName);
 
-TEST(FencingPageTest, TheHeaderHasTheStatementsOfThePage) {
+TEST(FencingPageTest, HeaderQuotesSameSqlAsManual) {
   for (const char* words : {"Store the token beside the row", "**Read**", "**Write**"}) {
     EXPECT_THAT(TextOf("include/tenure/fencing.h"),
                 ::testing::HasSubstr(SqlAfter(kFencingPage, words).at(0)));
   }
 }
 
-TEST(FencingPageTest, TheAccountInMemoryRefusesAHolderOnceTheNextOneHasRead) {
+TEST(FencingPageTest, InMemoryAccountRefusesStaleHolderAfterNextHolderHasRead) {
   Account account;
   EXPECT_TRUE(account.Write(7, 100).ok());
   EXPECT_EQ(account.Read(8).value_or(-1), 100);

@@ -36,7 +36,7 @@ class SqlKeyTest : public SqlTest {
   Attempt Begin(const std::string& key) {
     return std::move(coordinator_.idempotency("payments").Begin(key, "1000")->attempt);
   }
-  // As the end of its executor's lease does.
+  // Revokes the attempt, as the expiry of its executor's lease would.
   void Lose(const Attempt& attempt) {
     EXPECT_TRUE(coordinator_.BreakAttempt("payments", attempt.key(), attempt.token(), "lost").ok());
   }
@@ -47,7 +47,7 @@ class SqlKeyTest : public SqlTest {
             {":cents", "1000"},
             {":receipt", absl::StrCat("receipt of attempt ", attempt.number())}};
   }
-  // What a caller gets who pays as the page says.
+  // Pays with the manual's recipe, and returns the receipt that the caller gets.
   std::string Pay(const std::string& key) {
     return coordinator_.idempotency("payments")
         .Execute(key, "1000",
@@ -59,7 +59,8 @@ class SqlKeyTest : public SqlTest {
         .value_or("no outcome");
   }
 
-  // Runs the recipe's first statements in another process, which is killed then.
+  // Runs the first `steps` statements of the recipe in another process, and then kills that
+  // process.
   void RunAndDie(std::size_t steps, const Values& values) {
     const pid_t executor = fork();
     ASSERT_GE(executor, 0);
@@ -77,7 +78,7 @@ class SqlKeyTest : public SqlTest {
   std::vector<std::string> recipe_;
 };
 
-TEST_P(SqlKeyTest, AnExecutorThatIsKilledAtAnyStepPaysOnce) {
+TEST_P(SqlKeyTest, ExecutorKilledAtAnyStepPaysOnce) {
   for (std::size_t steps = 0; steps <= recipe_.size(); ++steps) {
     const std::string key = absl::StrCat("killed after ", steps);
     const Attempt first = Begin(key);
@@ -88,7 +89,7 @@ TEST_P(SqlKeyTest, AnExecutorThatIsKilledAtAnyStepPaysOnce) {
   }
 }
 
-TEST_P(SqlKeyTest, AnExecutorThatPausesAtAnyStepPaysOnce) {
+TEST_P(SqlKeyTest, ExecutorPausedAtAnyStepPaysOnce) {
   for (std::size_t steps = 0; steps <= recipe_.size(); ++steps) {
     const std::string key = absl::StrCat("paused after ", steps);
     const Attempt first = Begin(key);
@@ -108,8 +109,8 @@ TEST_P(SqlKeyTest, AnExecutorThatPausesAtAnyStepPaysOnce) {
   }
 }
 
-// As an executor does that got no answer to its commit.
-TEST_P(SqlKeyTest, AnExecutorThatRepeatsItsTransactionPaysOnce) {
+// An executor repeats its transaction if its commit got no answer.
+TEST_P(SqlKeyTest, ExecutorThatRepeatsItsTransactionPaysOnce) {
   const Attempt attempt = Begin("order");
   for (int run = 0; run < 2; ++run) {
     EXPECT_THAT(Execute(recipe_, PaymentOf(attempt)).rows,
@@ -118,8 +119,8 @@ TEST_P(SqlKeyTest, AnExecutorThatRepeatsItsTransactionPaysOnce) {
   EXPECT_EQ(Balance(), "1100");
 }
 
-// The page warns of this.
-TEST_P(SqlKeyTest, TheTokenAlonePaysTwice) {
+// docs/idempotency.md warns that a fencing token does not replace the key.
+TEST_P(SqlKeyTest, FencingTokenWithoutKeyPaysTwice) {
   for (int run = 0; run < 2; ++run) {
     const Attempt attempt = Begin("order");
     Values values = {{":id", "alice"}, {":token", absl::StrCat(attempt.token())}};

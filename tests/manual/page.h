@@ -15,8 +15,8 @@ namespace tenure::manual {
 // The text of a file, by its path from the project's root.
 std::string TextOf(const std::string& path);
 
-// The statements of the first block of SQL after `words` on that page. The test fails if there is
-// none.
+// Returns the statements of the first SQL block after `words` on that page. Fails the test if there
+// is no such block.
 std::vector<std::string> SqlAfter(const std::string& page, const std::string& words);
 
 inline constexpr const char* kSystems[] = {"SQLite", "PostgreSQL"};
@@ -29,8 +29,8 @@ class SqlTest : public ::testing::TestWithParam<const char*> {
  protected:
   void SetUp() override;
 
-  // Runs the statements on a new connection. Returns the last answer that has rows, or else the
-  // last one.
+  // Runs the statements on a new connection. Returns the last answer that has rows, or the last
+  // answer if none has rows.
   Answer Execute(const std::vector<std::string>& statements, const Values& values = {});
   std::string Balance(const std::string& id = "alice");
 

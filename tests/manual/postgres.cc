@@ -42,7 +42,8 @@ class PostgresServer {
   }
 
  private:
-  // Where Debian puts the server's programs, or else one of the usual places.
+  // Returns the directory of the server's programs. Searches Debian's location first, then other
+  // common ones.
   static std::string FindPrograms() {
     std::vector<std::string> places;
     std::error_code missing;
@@ -118,7 +119,7 @@ class PostgresServer {
   }
 
   const testing::ScratchDirectory directory_;
-  const passwd* user_ = nullptr;  // null: this process's own
+  const passwd* user_ = nullptr;  // null: run as this process's user
   pid_t server_ = 0;
   const absl::Status status_;
 };

@@ -22,7 +22,7 @@ class SqliteConnection final : public Connection {
           return times < 6000 ? 1 : 0;
         },
         waited);
-    // Only processes die here, and not the machine.
+    // These tests kill only processes, never the machine, so syncing is unnecessary.
     sqlite3_exec(database_, "PRAGMA synchronous = OFF", nullptr, nullptr, nullptr);
   }
   ~SqliteConnection() override { sqlite3_close(database_); }

@@ -1,4 +1,5 @@
-// Which certificates real members refuse, and that all can be replaced while they work.
+// Tests which certificates member processes reject, and that certificates can be replaced under
+// load.
 #include <atomic>
 #include <filesystem>
 #include <fstream>
@@ -24,14 +25,14 @@ using ::testing::HasSubstr;
 
 struct BadCertificate {
   const char* name;
-  const char* make;  // a command that writes bad/n2.pem and bad/n2.key; $0 is the script
+  const char* make;  // writes bad/n2.pem and bad/n2.key; $0 is certificates.sh
   const char* reason;
   friend void PrintTo(const BadCertificate& bad, std::ostream* out) { *out << bad.name; }
 };
 
 class BadCertificateTest : public TlsTest, public ::testing::WithParamInterface<BadCertificate> {};
 
-TEST_P(BadCertificateTest, X5_DoesNotReplaceAGoodOneAndTheLogSaysWhy) {
+TEST_P(BadCertificateTest, X5_IsNotLoadedAndLogSaysWhy) {
   const std::string make = absl::StrCat("cd \"$1\" && cp -r certificates bad && ", GetParam().make);
   const Result made = Process({"/bin/sh", "-c", make, kScript, Path("")}).Wait();
   ASSERT_EQ(made.status, 0) << made.err;
@@ -61,7 +62,7 @@ INSTANTIATE_TEST_SUITE_P(
         BadCertificate{"OfAnotherCluster", "\"$0\" bad --domain=staging n2", kNotOfN2}),
     ::testing::PrintToStringParamName());
 
-TEST_F(TlsTest, AtAFirstStartBothSidesNameAnotherClustersCertificate) {
+TEST_F(TlsTest, AtFirstStartBothMembersReportCertificateOfForeignCluster) {
   ASSERT_EQ(Process({kScript, Path("certificates"), "--domain=staging", "n2"}).Wait().status, 0);
   const std::vector<int> ports = FreePorts(2);
   const auto address = [&](int member) { return absl::StrCat("127.0.0.1:", ports[member]); };
@@ -79,7 +80,7 @@ TEST_F(TlsTest, AtAFirstStartBothSidesNameAnotherClustersCertificate) {
   }
 }
 
-TEST_F(TlsTest, X5_AClientsCertificateIsNoMembersToOtherClients) {
+TEST_F(TlsTest, X5_ClientCertificateCannotBeUsedToServe) {
   const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   const Result own = Tenure({"serve", "--id=client", "--cluster=client=" + address}).Wait();
   EXPECT_EQ(own.status, 64);
@@ -93,7 +94,7 @@ TEST_F(TlsTest, X5_AClientsCertificateIsNoMembersToOtherClients) {
   EXPECT_THAT(asked.err, HasSubstr("certificate purpose"));
 }
 
-TEST_F(TlsTest, OnlyVersion13IsSpoken) {
+TEST_F(TlsTest, OnlyTls13IsAccepted) {
   ClusterOptions options = Options();
   options.members = 1;
   options.flags.push_back("--audit-log=" + Path("audit"));
@@ -104,8 +105,8 @@ TEST_F(TlsTest, OnlyVersion13IsSpoken) {
       Eventually([&] { return absl::StrContains(Text("audit"), "does not offer TLS 1.3"); }));
 }
 
-// gRPC gets sockets that are not connected any more.
-TEST_F(TlsTest, AResetAfterTheFirstBytesCostsNothing) {
+// The member hands gRPC sockets that the peer has already reset.
+TEST_F(TlsTest, ConnectionsResetAfterFirstBytesLeakNoDescriptors) {
   ClusterOptions options = Options();
   options.members = 1;
   Cluster cluster(options);
@@ -118,7 +119,7 @@ TEST_F(TlsTest, AResetAfterTheFirstBytesCostsNothing) {
   const auto before = open_files();
   std::list<grpc_transport::Stranger> strangers;
   for (int i = 0; i < 40; ++i) strangers.emplace_back(cluster.address(0)).ResetAtEnd();
-  ASSERT_TRUE(Eventually([&] { return open_files() > before + 75; }));  // two for each
+  ASSERT_TRUE(Eventually([&] { return open_files() > before + 75; }));  // two per connection
   cluster.member(0).Pause();
   for (bool tls = true; !strangers.empty(); strangers.pop_front(), tls = !tls) {
     strangers.front().Write(tls ? testing::ClientHello(TLS1_3_VERSION) : "PRI * HTTP/2.0");
@@ -128,7 +129,7 @@ TEST_F(TlsTest, AResetAfterTheFirstBytesCostsNothing) {
   EXPECT_EQ(RunTenure({"status"}, cluster.endpoints()).status, 0);
 }
 
-TEST_F(TlsTest, ADirectoryInPlaceOfAFileIsNamed) {
+TEST_F(TlsTest, DirectoryInPlaceOfFileIsUsageError) {
   const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   for (const char* flag : {"--tls-ca=", "--tls-cert=", "--tls-key=", "--bearer-token-file="}) {
     const Result result = RunTenure({"status", flag + Path("certificates")}, address);
@@ -144,7 +145,7 @@ TEST_F(TlsTest, ADirectoryInPlaceOfAFileIsNamed) {
   EXPECT_THAT(member.err, HasSubstr("permissions"));
 }
 
-TEST_F(TlsTest, UnusableFilesAreNamedAndTheEarlierOnesStay) {
+TEST_F(TlsTest, UnusableFilesAreLoggedAndPreviousOnesStayInUse) {
   Cluster cluster(Options());
   std::filesystem::copy(Path("certificates"), Path("earlier"));
   const auto survives = [&](const std::string& file, const std::string& text, const char* reason) {
@@ -162,8 +163,8 @@ TEST_F(TlsTest, UnusableFilesAreNamedAndTheEarlierOnesStay) {
   EXPECT_TRUE(Eventually([&] { return Presents(cluster.address(0), "certificates/n1.pem"); }));
 }
 
-// With their authority, under load, and without a restart.
-TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
+// Replaces the certificates and their authority under load, without a restart.
+TEST_F(TlsTest, ReplacingAllCertificatesLosesNoLock) {
   Cluster cluster(Options());
   absl::StatusOr<Coordinator> coordinator = OpenAs("certificates/client", cluster);
   ASSERT_TRUE(coordinator.ok()) << coordinator.status();
@@ -201,7 +202,7 @@ TEST_F(TlsTest, CertificatesAreReplacedWithoutALostLock) {
     return absl::StrContains(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,
                              "does not count");
   }));
-  // The client needs a new connection now.
+  // Forces the client to open a new connection.
   cluster.member(cluster.AwaitLeader()).Kill();
   const int before = cycles;
   EXPECT_TRUE(Eventually([&] { return cycles > before + 100; }));

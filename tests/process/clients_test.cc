@@ -1,4 +1,5 @@
-// Clients on a real network: distant ones, narrow links, other clusters and refused certificates.
+// Tests clients on a real network: high latency, low bandwidth, other clusters and rejected
+// certificates.
 #include <string>
 #include <vector>
 
@@ -29,14 +30,14 @@ class SlowLinkTest : public TlsTest {
   const int port_ = FreePorts(1)[0];
 };
 
-TEST_F(SlowLinkTest, AClientASecondAwayTakesALock) {
+TEST_F(SlowLinkTest, ClientAcquiresLockWithOneSecondRoundTrip) {
   const Relay relay({.port = port_, .round_trip = absl::Seconds(1)});
   const Process member = ServeBehind(relay);
   const Result locked = RunTenure({"lock", "x", "--ttl=30s", "--", "true"}, relay.address());
   EXPECT_EQ(locked.status, 0) << locked.err;
 }
 
-TEST_F(SlowLinkTest, ALongOutcomeIsStoredAndReplayedOverANarrowLink) {
+TEST_F(SlowLinkTest, LargeOutcomeIsStoredAndReplayedAtLowBandwidth) {
   const Relay relay({.port = port_, .bytes_per_second = 20'000});
   const Process member = ServeBehind(relay);
   const Result first = RunTenure(
@@ -50,7 +51,7 @@ TEST_F(SlowLinkTest, ALongOutcomeIsStoredAndReplayedOverANarrowLink) {
 
 using ClientIdentityTest = ProcessTest;
 
-TEST_F(ClientIdentityTest, APinnedClientUsesOnlyItsCluster) {
+TEST_F(ClientIdentityTest, ClientWithClusterIdUsesOnlyThatCluster) {
   const Cluster own({.members = 1});
   const Cluster other({.members = 1});
   const std::string pin = "--cluster-id=" + own.Status()["cluster"].get<std::string>();
@@ -66,7 +67,7 @@ TEST_F(ClientIdentityTest, APinnedClientUsesOnlyItsCluster) {
   EXPECT_THAT(mistyped.err, HasSubstr("32 digits"));
 }
 
-TEST_F(TlsTest, ARefusedCertificateEndsAnEndlessWaitWithStatus64) {
+TEST_F(TlsTest, RejectedCertificateEndsUnlimitedWaitWithStatus64) {
   const Cluster cluster(Options());
   Issue("foreign");
   const Result refused = RunAs("foreign/client", {"elect", "x", "--", "true"}, cluster);

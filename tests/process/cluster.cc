@@ -23,7 +23,7 @@
 namespace tenure::process {
 namespace {
 
-// A socket bound to that port of loopback; none if it is taken.
+// Returns a socket bound to that loopback port. The descriptor is closed if the port is taken.
 cli::Descriptor Bind(int port) {
   cli::Descriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in address{};
@@ -116,7 +116,7 @@ Process Cluster::Serve(int member) const {
 
 void Cluster::Restart(int member) {
   members_[member].Kill();
-  // Nobody else gets the port meanwhile, but for an outgoing connection whose time is short.
+  // Retries, because a short-lived outgoing connection may occupy the port.
   EXPECT_TRUE(Eventually([&] {
     members_[member] = Serve(member);
     return members_[member].AwaitOut("serves on");
@@ -173,7 +173,7 @@ nlohmann::json Cluster::Lock(const std::string& name) const {
   return nlohmann::json::parse(result.out, nullptr, /*allow_exceptions=*/false);
 }
 
-// What a killed program leaves behind falls to this process and is found by it.
+// Makes this process the parent of orphans, so that the test can find and kill them.
 ProcessTest::ProcessTest() { prctl(PR_SET_CHILD_SUBREAPER, 1); }
 
 ProcessTest::~ProcessTest() { EXPECT_TRUE(cli::KillDescendants(0, absl::Seconds(10))); }

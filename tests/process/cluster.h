@@ -1,5 +1,5 @@
-// A cluster of real `tenure serve` processes on loopback, and the program's other subcommands
-// against it.
+// A cluster of real `tenure serve` processes on loopback, and helpers that run the other
+// subcommands against it.
 #ifndef TENURE_TESTS_PROCESS_CLUSTER_H_
 #define TENURE_TESTS_PROCESS_CLUSTER_H_
 
@@ -16,18 +16,18 @@ namespace tenure::process {
 
 // This build's `tenure`.
 extern const char kProgram[];
-// `tenure` with these arguments, asking `endpoints` if there are any.
+// Starts `tenure` with these arguments. Sets TENURE_ENDPOINTS to `endpoints` unless that is empty.
 Process Tenure(std::vector<std::string> arguments, const std::string& endpoints = "",
                ProcessOptions options = {}, const std::string& program = kProgram);
-// The same, to its end.
+// Like Tenure, but waits until the process exits.
 Result RunTenure(std::vector<std::string> arguments, const std::string& endpoints = "",
                  const std::string& program = kProgram);
 
-// Loopback ports that were free a moment ago, outside the range from which the kernel takes the
-// ports of outgoing connections. Somebody may still be faster: starters try again.
+// Returns loopback ports that were free a moment ago, outside the kernel's range for outgoing
+// connections. Another process may still take one first, so callers must retry.
 std::vector<int> FreePorts(int count);
 
-// A port that is taken, by somebody who accepts connections and says nothing.
+// Occupies a port. Connections to it succeed and never get an answer.
 class Listener {
  public:
   Listener();
@@ -41,12 +41,12 @@ class Listener {
 struct ClusterOptions {
   int members = 3;
   bool assert_new = true;
-  std::string data;                // a directory that has one of each member's; empty: in memory
-  std::vector<std::string> flags;  // of each `tenure serve`; "{id}" becomes its name
-  std::vector<std::string> programs = {};  // of each member; none: this build's
+  std::string data;                // parent of the members' data directories; empty: in memory
+  std::vector<std::string> flags;  // for each `tenure serve`; "{id}" becomes the member's name
+  std::vector<std::string> programs = {};  // one per member; empty: this build's
 };
 
-// Starts the members and waits until one leads. They are killed with it.
+// Starts the members and waits for a leader. The destructor kills them.
 class Cluster {
  public:
   explicit Cluster(ClusterOptions options = {});
@@ -57,22 +57,22 @@ class Cluster {
   int Number(const std::string& name) const;
   std::vector<int> AllBut(int member) const;
   const std::string& address(int member) const { return addresses_[member]; }
-  // Of all of them.
+  // The addresses of all members, separated by commas.
   const std::string& endpoints() const { return endpoints_; }
   Process& member(int member) { return members_[member]; }
-  // Starts that member again, and kills it before, if it still lives: its memory is gone.
+  // Kills the member if it still runs, and starts it again. It loses all state that is not on disk.
   void Restart(int member);
-  // From its next start on it runs that one.
+  // Sets the program that the member runs from its next start on.
   void SetProgram(int member, const std::string& program) { options_.programs[member] = program; }
-  // Kills all members, and starts them at other addresses, which all their lists give.
+  // Kills all members and restarts them on new ports, with a matching --cluster list.
   void Move();
   std::string data(int member) const { return options_.data + "/" + Name(member); }
 
-  // What `tenure status --json` says, asking one member, or any.
+  // The output of `tenure status --json`, from one member or from the whole cluster.
   nlohmann::json Status(int member) const { return StatusFrom(addresses_[member]); }
   nlohmann::json Status() const { return StatusFrom(endpoints_); }
-  // The number of a leader other than `not_member`, once all that are asked name the same; -1, and
-  // the test fails, if they never do.
+  // Waits until all `asked` members name the same leader, other than `not_member`, and returns its
+  // number. On a timeout, fails the test.
   int AwaitLeader(const std::vector<int>& asked, int not_member = -1) const;
   int AwaitLeader() const { return AwaitLeader(AllBut(-1)); }
   // `tenure inspect lock NAME --json`.
@@ -90,23 +90,25 @@ class Cluster {
   std::vector<Process> members_;
 };
 
-// The token of a lock that a client of that program takes and releases.
+// Acquires and releases the lock with `program`, and returns the fencing token.
 std::int64_t TokenOf(const Cluster& cluster, const std::string& lock,
                      const std::string& program = kProgram);
 
-// Whatever a test leaves behind is ended with it: also what a killed program had started.
+// Kills all processes that a test leaves behind, including the children of killed programs.
 class ProcessTest : public ::testing::Test {
  protected:
   ProcessTest();
   ~ProcessTest() override;
 
-  // A path in a directory of this test's own.
+  // A path in this test's temporary directory.
   std::string Path(const std::string& name) const { return directory_ / name; }
   // A file's content, empty if there is none.
   std::string Text(const std::string& name) const;
-  // The number in a file, once it is there: how scripts here tell their process ids.
+  // Waits until the file has a whole line, and returns its number. Test scripts report their pids
+  // this way.
   int AwaitNumber(const std::string& name) const;
-  // True if nothing that was started here is alive or becomes so. Only when each Process is over.
+  // Waits until this process has no children left. Returns false on a timeout. Call it only after
+  // every Process has exited, because it reaps.
   static bool NothingLeft();
 
  private:

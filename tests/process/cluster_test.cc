@@ -1,4 +1,4 @@
-// A cluster of processes under faults: its promise to clients in other processes.
+// Tests the guarantees that a cluster of processes gives to client processes under faults.
 #include "tests/process/cluster.h"
 
 #include <signal.h>
@@ -38,8 +38,8 @@ void ExpectNoFaults(const std::vector<examples::Section>& sections, std::int64_t
   EXPECT_EQ(faults.lost, 0);
 }
 
-// L3 at the level of processes: the lock that clients hold and wait for outlives its leader.
-TEST_F(ClusterTest, L3_T9_AKilledLeaderCostsNoCountAndNoOrder) {
+// L3 with real processes: a lock's holder and waiters survive the death of the leader.
+TEST_F(ClusterTest, L3_T9_KillingLeaderLosesNoIncrementAndKeepsTokenOrder) {
   Cluster cluster;
   constexpr int kClients = 5;
   std::vector<Process> clients;
@@ -60,7 +60,7 @@ TEST_F(ClusterTest, L3_T9_AKilledLeaderCostsNoCountAndNoOrder) {
     EXPECT_EQ(result.status, 0) << result.err;
   }
 
-  // All have taken their leave: sooner than their leases end.
+  // The clients closed their sessions, so the sessions are gone before their leases expire.
   EXPECT_TRUE(Eventually([&] { return cluster.Status()["sessions"] == 0; }, absl::Seconds(5)));
   const std::vector<examples::Section> sections = examples::ReadJournals(journals);
   ExpectNoFaults(sections, Counter());
@@ -68,7 +68,7 @@ TEST_F(ClusterTest, L3_T9_AKilledLeaderCostsNoCountAndNoOrder) {
   EXPECT_GT(sections.back().begin_us, killed_us);
   EXPECT_NE(cluster.AwaitLeader(cluster.AllBut(leader), leader), -1);
 
-  // T9: the survivors have applied the same, to the same state.
+  // T9: the surviving members reach the same state from the same entries.
   nlohmann::json one;
   nlohmann::json other;
   ASSERT_TRUE(Eventually([&] {
@@ -80,11 +80,11 @@ TEST_F(ClusterTest, L3_T9_AKilledLeaderCostsNoCountAndNoOrder) {
   EXPECT_EQ(one["state_hash"], other["state_hash"]);
 }
 
-// L1: a leader that is stopped for longer than any lease comes back and ends nobody's.
-TEST_F(ClusterTest, L1_APausedLeaderComesBackAndRevokesNothing) {
+// L1: a leader that was paused for longer than the lease must not expire it when it resumes.
+TEST_F(ClusterTest, L1_PausedLeaderRevokesNoLockWhenItResumes) {
   Cluster cluster;
-  // Ends with 76 if its lease is lost. The lease is long enough for a client to find the new
-  // leader.
+  // The holder exits with 76 if its lease is lost. The lease is long enough for a client to find
+  // the new leader.
   Process holder =
       Tenure({"lock", "a", "--ttl=5s", "--", "sh", "-c", "echo $TENURE_FENCING_TOKEN; cat"},
              cluster.endpoints(), {.input_stays_open = true});
@@ -92,7 +92,7 @@ TEST_F(ClusterTest, L1_APausedLeaderComesBackAndRevokesNothing) {
   const int old_leader = cluster.AwaitLeader();
   cluster.member(old_leader).Pause();
   const int new_leader = cluster.AwaitLeader(cluster.AllBut(old_leader), old_leader);
-  // The old leader stands still for more than the lease, by the cluster's own time.
+  // Keeps the old leader paused for longer than the lease, measured in cluster time.
   const double until = cluster.Status(new_leader)["cluster_time_seconds"].get<double>() + 6;
   const auto has_passed = [&](int member) {
     return cluster.Status(member)["cluster_time_seconds"].get<double>() > until;
@@ -109,9 +109,9 @@ TEST_F(ClusterTest, L1_APausedLeaderComesBackAndRevokesNothing) {
   EXPECT_EQ(holder.Wait().status, 0);
 }
 
-// L9: a client that is paused past its lease ends as lost, writes nothing, and was no holder any
-// more when its successor became one.
-TEST_F(ClusterTest, L9_AClientPausedPastItsLeaseHasLost) {
+// L9: a client that is paused past its lease reports the loss and skips its write. Its time as the
+// holder ends before its successor's begins.
+TEST_F(ClusterTest, L9_ClientPausedPastItsLeaseLosesLockAndDoesNotWrite) {
   Cluster cluster({.members = 1});
   Process paused = Client(cluster, 0, {"--ttl-s=1", "--hold-ms=600000", "--verbose"});
   ASSERT_TRUE(paused.AwaitOut("holds"));

@@ -1,4 +1,4 @@
-// More clients than a member may have open files for.
+// Tests members that have more clients than their limit of open files allows.
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -20,10 +20,10 @@ namespace {
 using ::testing::Contains;
 using ::testing::HasSubstr;
 
-// Clients that each ask for something and stay, on one thread.
+// Many clients on one thread. Each sends one request and stays connected.
 class Crowd {
  public:
-  // Returns once each was answered or sent away.
+  // Returns when every client has got an answer or was disconnected.
   Crowd(const std::vector<std::string>& addresses, int size_each) {
     for (const std::string& address : addresses) {
       for (int i = 0; i < size_each; ++i) {
@@ -42,7 +42,7 @@ class Crowd {
     loop_->RunOnLoop([this] { visitors_.clear(); });
   }
 
-  // What those were told that were sent away.
+  // The error messages of the clients that were disconnected.
   std::vector<std::string> refusals() {
     std::lock_guard<std::mutex> lock(mutex_);
     return refusals_;
@@ -80,7 +80,7 @@ class Crowd {
   std::vector<std::unique_ptr<Visitor>> visitors_;
 };
 
-// Of the only session, in seconds; 0 if there is none.
+// The remaining lease of the only session, in seconds. 0 if there is no session.
 double LeaseLeft(const Cluster& cluster) {
   const Result inspected = RunTenure({"inspect", "sessions", "--json"}, cluster.endpoints());
   const nlohmann::json all = nlohmann::json::parse(inspected.out, nullptr, /*exceptions=*/false);
@@ -90,7 +90,7 @@ double LeaseLeft(const Cluster& cluster) {
 
 class CrowdTest : public ProcessTest {};
 
-TEST_F(CrowdTest, AHolderOutlivesIt) {
+TEST_F(CrowdTest, HolderKeepsLockThroughFailoverWhileMembersAreFull) {
   Cluster cluster;
   const rlimit few = {192, 192};
   for (int i = 0; i < cluster.size(); ++i) {
@@ -105,10 +105,11 @@ TEST_F(CrowdTest, AHolderOutlivesIt) {
   EXPECT_THAT(crowd.refusals(), Contains(HasSubstr("no room for more clients")));
   EXPECT_TRUE(cluster.member(leader).AwaitErr("connections refused: "));
 
-  // The others need each other now, and the holder needs one of them. Leases of 5 s outlast that.
+  // The surviving members must reach each other now, and the holder must reach one of them. A lease
+  // of 5 s is long enough for that.
   cluster.member(leader).Kill();
   cluster.AwaitLeader(cluster.AllBut(leader), leader);
-  // A new leader prolongs each lease once; the second time it is the holder.
+  // A new leader extends each lease once. So a second extension proves that the holder renewed.
   double left = LeaseLeft(cluster);
   int renewals = 0;
   EXPECT_TRUE(Eventually([&] {
@@ -122,7 +123,7 @@ TEST_F(CrowdTest, AHolderOutlivesIt) {
   EXPECT_EQ(holder.Wait().status, 0);
 }
 
-TEST_F(CrowdTest, AMemberRaisesItsSoftLimit) {
+TEST_F(CrowdTest, MemberRaisesItsSoftLimitOfOpenFiles) {
   rlimit own = {};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &own), 0);
   const rlimit low = {std::min<rlim_t>(256, own.rlim_max / 2), own.rlim_max};

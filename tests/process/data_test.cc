@@ -1,4 +1,4 @@
-// Members with a disk: what was acknowledged outlives them all.
+// Tests members with a data directory: acknowledged changes survive the death of all members.
 #include <sys/resource.h>
 
 #include <cstdint>
@@ -35,8 +35,8 @@ class DataTest : public ProcessTest {
   }
 };
 
-// The power of all fails at once. The holder of a lock, who lives on, notices nothing.
-TEST_F(DataTest, WhatWasAcknowledgedOutlivesAllMembers) {
+// All members are killed at once. A lock's holder keeps running and keeps its lock.
+TEST_F(DataTest, AcknowledgedChangesSurviveKillingAllMembers) {
   Cluster cluster(OnDisk(3));
   const Result first =
       RunTenure({"once", "k", "--", "sh", "-c", "echo charged; exit 7"}, cluster.endpoints());
@@ -69,7 +69,7 @@ TEST_F(DataTest, WhatWasAcknowledgedOutlivesAllMembers) {
   EXPECT_EQ(holder.Wait().status, 0);
 }
 
-TEST_F(DataTest, MembersThatAllMovedFindEachOther) {
+TEST_F(DataTest, ClusterKeepsDataWhenAllAddressesChange) {
   Cluster cluster(OnDisk(3));
   EXPECT_EQ(RunTenure({"once", "k", "--", "echo", "kept"}, cluster.endpoints()).status, 0);
   const std::string before = cluster.endpoints();
@@ -78,8 +78,8 @@ TEST_F(DataTest, MembersThatAllMovedFindEachOther) {
   EXPECT_EQ(RunTenure({"once", "k", "--", "echo", "other"}, cluster.endpoints()).out, "kept\n");
 }
 
-// One after the other, none is replaced: each is the member that it was, at once.
-TEST_F(DataTest, ARestartedMemberIsTheOneThatItWas) {
+// Restarts the members one by one. Each rejoins at once, without being replaced.
+TEST_F(DataTest, RestartedMemberKeepsItsIncarnation) {
   Cluster cluster(OnDisk(3));
   for (int i = 0; i < 3; ++i) {
     const std::string incarnation = Incarnation(cluster, i);
@@ -91,8 +91,8 @@ TEST_F(DataTest, ARestartedMemberIsTheOneThatItWas) {
   EXPECT_EQ(cluster.Status()["message"], "");
 }
 
-// Its files were moved away, as the message of a damaged one says.
-TEST_F(DataTest, ADamagedMemberIsToldWhatToDoAndTheOthersReplaceIt) {
+// The test follows the error message's advice and moves the damaged files away.
+TEST_F(DataTest, DamagedMemberGivesAdviceAndRejoinsWithEmptyDirectory) {
   Cluster cluster(OnDisk(3));
   const int damaged = cluster.AllBut(cluster.AwaitLeader())[0];
   const std::string incarnation = Incarnation(cluster, damaged);
@@ -122,7 +122,7 @@ TEST_F(DataTest, ADamagedMemberIsToldWhatToDoAndTheOthersReplaceIt) {
   }));
 }
 
-TEST_F(DataTest, AMemberThatWasRemovedDoesNotSayThatItServes) {
+TEST_F(DataTest, RemovedMemberExitsWithoutPrintingServesOn) {
   Cluster cluster(OnDisk(3));
   const int removed = cluster.AllBut(cluster.AwaitLeader())[0];
   const std::string name = Cluster::Name(removed);
@@ -142,8 +142,8 @@ TEST_F(DataTest, AMemberThatWasRemovedDoesNotSayThatItServes) {
   EXPECT_EQ(RunTenure(serve).status, 65);
 }
 
-// Its disk was mounted where another's belongs. No restart changes that.
-TEST_F(DataTest, AMemberOnAnothersDirectoryEndsForGood) {
+// This happens if the wrong disk is mounted. A restart cannot help.
+TEST_F(DataTest, MemberWithAnotherMembersDataExitsWithFinalStatus) {
   Cluster cluster(OnDisk(1));
   cluster.AwaitLeader();
   cluster.member(0).Kill();
@@ -156,8 +156,8 @@ TEST_F(DataTest, AMemberOnAnothersDirectoryEndsForGood) {
   EXPECT_EQ(RunTenure(serve).status, 65);
 }
 
-// An operator "restored a backup". The member is what it was then, and the others know better.
-TEST_F(DataTest, AMemberOnAnOlderCopyOfItsDataIsFoundOutAndReplaced) {
+// An operator restores a backup. The other members remember a later state of that member.
+TEST_F(DataTest, MemberRestoredFromOldBackupIsDetectedAndReplaced) {
   ClusterOptions options = OnDisk(3);
   options.flags = {"--strict-restart"};
   Cluster cluster(options);
@@ -185,7 +185,7 @@ TEST_F(DataTest, AMemberOnAnOlderCopyOfItsDataIsFoundOutAndReplaced) {
   EXPECT_GT(TokenOf(cluster, "a"), token);
 }
 
-TEST_F(DataTest, OneMemberAloneKeepsItsDataAndItsDirectoryIsItsOwn) {
+TEST_F(DataTest, SingleMemberKeepsDataAndUnusableDirectoriesAreRejected) {
   Cluster cluster(
       {.members = 1, .assert_new = false, .data = Path("."), .flags = {"--ttl-max=1s"}});
   const std::int64_t token = TokenOf(cluster, "a");
@@ -208,12 +208,12 @@ TEST_F(DataTest, OneMemberAloneKeepsItsDataAndItsDirectoryIsItsOwn) {
   EXPECT_THAT(nowhere.err, AllOf(IsOneLine(), HasSubstr("cannot make the directory /nowhere/n1")));
 }
 
-// A disk that fails ends the member, which says so; the others go on.
-TEST_F(DataTest, AFailedDiskStopsItsMember) {
+// The member reports the failure and exits. The other members keep serving.
+TEST_F(DataTest, DiskFailureStopsOnlyThatMember) {
   Cluster cluster(OnDisk(3));
   const int leader = cluster.AwaitLeader();
   const int failing = cluster.AllBut(leader)[0];
-  // Its files may grow no more; what is beyond is an error, as a full disk's would be.
+  // Writes beyond this file size fail, as on a full disk.
   const rlimit limit = {64 << 10, 64 << 10};
   ASSERT_EQ(prlimit(cluster.member(failing).pid(), RLIMIT_FSIZE, &limit, nullptr), 0);
   for (int i = 0; i < 100 && cluster.member(failing).running(); ++i) {

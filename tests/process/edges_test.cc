@@ -1,4 +1,4 @@
-// Ignored signals, silent clusters, closed pipes: what a shell may bring about.
+// Tests edge cases of shell use: ignored signals, unresponsive clusters and closed pipes.
 #include <signal.h>
 #include <sys/wait.h>
 
@@ -15,8 +15,8 @@ namespace {
 
 class EdgesTest : public ProcessTest {};
 
-// As flock's users expect it: what nohup, or a shell's `trap '' INT`, told a program to ignore.
-TEST_F(EdgesTest, AWaiterHeedsNoSignalThatItWasToldToIgnore) {
+// Like flock(1), `tenure lock` respects nohup and a shell's `trap '' INT`.
+TEST_F(EdgesTest, WaiterKeepsIgnoringSignalsThatItsCallerIgnored) {
   Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -32,8 +32,8 @@ TEST_F(EdgesTest, AWaiterHeedsNoSignalThatItWasToldToIgnore) {
   EXPECT_EQ(result.out, "got\n");
 }
 
-// As ^Z does where no shell could continue it, such as in a container.
-TEST_F(EdgesTest, AWaiterThatLeadsASessionIsNotFrozen) {
+// ^Z sends SIGTSTP. No shell could continue a session leader, for example in a container.
+TEST_F(EdgesTest, SigtstpDoesNotFreezeWaiterThatLeadsSession) {
   Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -48,8 +48,8 @@ TEST_F(EdgesTest, AWaiterThatLeadsASessionIsNotFrozen) {
   EXPECT_THAT(waiter.Wait().out, ::testing::HasSubstr("got"));
 }
 
-// The cluster falls silent while somebody waits.
-TEST_F(EdgesTest, AWaiterOfASilentClusterEndsAsNotAcquired) {
+// The cluster stops answering while the client is queued for the lock.
+TEST_F(EdgesTest, WaiterExitsWith75IfClusterStopsAnswering) {
   Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -61,10 +61,10 @@ TEST_F(EdgesTest, AWaiterOfASilentClusterEndsAsNotAcquired) {
   cluster.member(0).Resume();
 }
 
-// Nobody reads what COMMAND wrote; its status is what it was.
-TEST_F(EdgesTest, OnceKeepsTheStatusIfNobodyReadsTheOutput) {
+TEST_F(EdgesTest, OnceKeepsCommandsExitStatusIfOutputPipeIsClosed) {
   Cluster cluster({.members = 1});
-  // COMMAND writes once the reader has closed its end, which it tells by a pipe with a name.
+  // COMMAND writes only after the reader has closed its end. The reader signals that through a
+  // named pipe.
   const std::string closed = Path("closed");
   Process once({"/bin/bash", "-c",
                 "mkfifo " + closed + "; " TENURE_BIN_DIR "/tenure once k --endpoints " +
@@ -74,8 +74,8 @@ TEST_F(EdgesTest, OnceKeepsTheStatusIfNobodyReadsTheOutput) {
   EXPECT_EQ(once.Wait().status, 3);
 }
 
-// A disk that is full, or a caller that has closed it. Half an answer is none.
-TEST_F(EdgesTest, WhatCannotBePrintedIsSaid) {
+// Standard output is on a full disk, or the caller closed it. Incomplete output is an error.
+TEST_F(EdgesTest, UnwritableStandardOutputExitsWith74) {
   Cluster cluster({.members = 1});
   const auto run = [&](const std::string& words, const std::string& where) {
     return Process({"/bin/sh", "-c", "exec " TENURE_BIN_DIR "/tenure " + words + " " + where},
@@ -93,14 +93,14 @@ TEST_F(EdgesTest, WhatCannotBePrintedIsSaid) {
   EXPECT_EQ(run("once k -- echo other", "").out, "hi\n") << "it is stored all the same";
 }
 
-// Whoever has no process 1 that reaps, as in a container, would be left with a zombie for each run.
-TEST_F(EdgesTest, ARunLeavesNothingToReap) {
+// Otherwise each run would leave a zombie where process 1 does not reap, as in many containers.
+TEST_F(EdgesTest, LockReapsCommandBeforeItExits) {
   Cluster cluster({.members = 1});
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(RunTenure({"lock", "a", "--", "sh", "-c", "exit 3"}, cluster.endpoints()).status, 3);
   }
   cluster.member(0).Kill();
-  // Orphans come to this process. Nothing but what ends in time may be left to it.
+  // This process inherits the orphans. All of them must exit, and COMMAND must not be among them.
   std::vector<std::string> orphans;
   ASSERT_TRUE(Eventually([&] {
     int status = 0;

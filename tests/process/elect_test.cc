@@ -23,7 +23,7 @@ using ::testing::HasSubstr;
 
 class ElectTest : public ProcessTest {
  protected:
-  // Leads, once it is elected, until its input is closed. "leads TERM" shows that it does.
+  // Starts a candidate. Once elected, it prints "leads e TERM" and leads until its input is closed.
   static Process Lead(const Cluster& cluster, const std::string& value,
                       std::vector<std::string> flags = {}) {
     std::vector<std::string> arguments = {"elect", "e", absl::StrCat("--value=", value)};
@@ -37,7 +37,7 @@ class ElectTest : public ProcessTest {
     const std::string::size_type at = out.find("leads e ");
     return at == std::string::npos ? 0 : std::atoll(out.c_str() + at + 8);
   }
-  // The only one of `tenure inspect elections`; null if there is none.
+  // The only election that `tenure inspect elections` lists, or null.
   static json Election(const Cluster& cluster) {
     const Result result = RunTenure({"inspect", "elections", "--json"}, cluster.endpoints());
     EXPECT_EQ(result.status, 0) << result.err;
@@ -68,7 +68,7 @@ class ElectTest : public ProcessTest {
   }
 };
 
-TEST_F(ElectTest, OneLeadsAfterTheOther) {
+TEST_F(ElectTest, NextCandidateLeadsWhenFirstCommandExits) {
   const Cluster cluster({.members = 1});
   Process first = Lead(cluster, "one");
   ASSERT_TRUE(first.AwaitOut("leads e ")) << first.err();
@@ -95,7 +95,7 @@ TEST_F(ElectTest, OneLeadsAfterTheOther) {
   EXPECT_EQ(cluster.Status()["sessions"], 0);
 }
 
-TEST_F(ElectTest, PassesStatusesThroughAndRefuses) {
+TEST_F(ElectTest, ExitStatusReflectsCommandOutageOrInterrupt) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(RunTenure({"elect", "e", "--", "sh", "-c", "exit 7"}, cluster.endpoints()).status, 7);
   EXPECT_EQ(RunTenure({"elect", "e", "--", "/nowhere/none"}, cluster.endpoints()).status, 127);
@@ -112,8 +112,8 @@ TEST_F(ElectTest, PassesStatusesThroughAndRefuses) {
   EXPECT_EQ(Election(cluster)["waiting"], 0);
 }
 
-// E1: the leader's lease runs out while nobody answers it.
-TEST_F(ElectTest, E1_WhoCannotRenewLeadsNoMore) {
+// E1: the leader's lease runs out while the cluster does not answer.
+TEST_F(ElectTest, E1_LeaderThatCannotRenewExitsWith76) {
   Cluster cluster({.members = 1});
   Process leader = Lead(cluster, "one", {"--ttl=1s"});
   ASSERT_TRUE(leader.AwaitOut("leads e ")) << leader.err();
@@ -127,8 +127,8 @@ TEST_F(ElectTest, E1_WhoCannotRenewLeadsNoMore) {
   EXPECT_GT(TermOf(next), TermOf(leader));
 }
 
-// The cluster's own leader is killed under a leader, a candidate and a watcher.
-TEST_F(ElectTest, AKilledMemberDeposesNobodyAndHidesNoChange) {
+// Kills the Raft leader while the election has a leader, a candidate and a watcher.
+TEST_F(ElectTest, KillingRaftLeaderKeepsElectionLeaderAndWatchSeesAllChanges) {
   Cluster cluster;
   Process watch = Watch(cluster, {"election", "e"});
   ASSERT_TRUE(AwaitLines(watch, 1)) << watch.err();
@@ -166,7 +166,7 @@ TEST_F(ElectTest, AKilledMemberDeposesNobodyAndHidesNoChange) {
   EXPECT_TRUE(lines[2]["holder"].is_null());
   EXPECT_EQ(lines[3]["value"], "two");
   EXPECT_EQ(lines[3]["token"], TermOf(second));
-  // Another one goes on where that one was.
+  // A second watch with --after continues from a revision that the first watch printed.
   Process later = Watch(
       cluster, {"election", "e", absl::StrCat("--after=", lines[1]["revision"].get<long long>())});
   ASSERT_TRUE(AwaitLines(later, 2)) << later.err();
@@ -174,7 +174,7 @@ TEST_F(ElectTest, AKilledMemberDeposesNobodyAndHidesNoChange) {
   EXPECT_EQ(Lines(later.Wait().out), std::vector<json>(lines.begin() + 2, lines.end()));
 }
 
-TEST_F(ElectTest, ALockIsWatchedAndABreakIsTold) {
+TEST_F(ElectTest, WatchOfLockReportsGrantAndBreak) {
   const Cluster cluster({.members = 1});
   Process watch = Watch(cluster, {"lock", "a"});
   ASSERT_TRUE(AwaitLines(watch, 1)) << watch.err();
@@ -200,7 +200,7 @@ TEST_F(ElectTest, ALockIsWatchedAndABreakIsTold) {
   EXPECT_TRUE(lines[2]["holder"].is_null());
 }
 
-TEST_F(ElectTest, ABrokenLeadGoesToTheNextAndIsOnRecord) {
+TEST_F(ElectTest, BreakElectsNextCandidateAndIsRecorded) {
   const Cluster cluster({.members = 1});
   Process first = Lead(cluster, "one");
   ASSERT_TRUE(first.AwaitOut("leads")) << first.err();
@@ -227,9 +227,9 @@ TEST_F(ElectTest, ABrokenLeadGoesToTheNextAndIsOnRecord) {
   EXPECT_THAT(nobody.err, IsOneLine());
 }
 
-TEST_F(ElectTest, AWatchSaysWhatItMissedAndEndsWithItsReader) {
+TEST_F(ElectTest, WatchReportsGapAndExitsWhenItsReaderDoes) {
   const Cluster cluster({.members = 1});
-  // Only the last 32 changes are kept, and these are 40.
+  // The cluster keeps only the last 32 changes, and this loop makes 40.
   for (int i = 0; i < 20; ++i) {
     ASSERT_EQ(RunTenure({"elect", "e", "--", "true"}, cluster.endpoints()).status, 0);
   }
@@ -242,7 +242,7 @@ TEST_F(ElectTest, AWatchSaysWhatItMissedAndEndsWithItsReader) {
   EXPECT_EQ(lines[1]["event"], "granted");
   EXPECT_EQ(lines[32]["event"], "released");
   EXPECT_EQ(cluster.Status()["sessions"], 0);
-  // `head` reads one line and goes; the watch, which has nothing more to say, sees that.
+  // `head` exits after one line. The watch must notice that although it has nothing more to write.
   Process piped({"/bin/sh", "-c",
                  absl::StrCat(TENURE_BIN_DIR "/tenure watch election e --endpoints=",
                               cluster.endpoints(), " | head -n 1")});

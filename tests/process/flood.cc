@@ -1,9 +1,10 @@
-// Holds many connections to members, and opens each one again that a member closes:
+// Holds many connections to members, and reopens each connection that a member closes:
 //
 //   flood silent|asking COUNT ADDRESS...
 //
-// Silent ones never send a byte. The others introduce themselves, as TENURE_TLS_CERT, and open
-// sessions as fast as members answer. Once each connection was answered or closed, a line says so.
+// Silent connections never send a byte. Asking connections authenticate with TENURE_TLS_CERT, and
+// open sessions as fast as the members answer. Prints a line once every connection was answered or
+// closed.
 #include <sys/epoll.h>
 
 #include <algorithm>
@@ -36,9 +37,9 @@ using grpc_transport::Socket;
 using grpc_transport::Tls;
 
 constexpr int kAskedAtOnce = 8;
-// Each of them takes part in a handshake, which must not take long.
+// Limits the concurrent TLS handshakes, so that each finishes quickly.
 constexpr std::size_t kOpeningAtOnce = 1024;
-// Silent ones that are closed come again, but not as an attack of their own.
+// Limits the rate of silent connects, so that reconnecting does not become a separate load.
 constexpr std::size_t kSilentAtOnce = 16;
 constexpr std::chrono::milliseconds kBetweenSilent(10);
 
@@ -129,7 +130,7 @@ class Flood {
     closed_.push_back(i);
   }
 
-  // True if bytes went either way.
+  // Returns true if any bytes were sent or received.
   absl::StatusOr<bool> Exchange(Connection& connection) {
     std::size_t written = 0;
     if (connection.call != nullptr) {

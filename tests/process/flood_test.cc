@@ -1,5 +1,5 @@
-// More connections than members have room for, and more requests than quotas allow, beside honest
-// clients.
+// Tests that well-behaved clients keep working while others exceed the members' connection limit
+// and their quotas.
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -20,21 +20,22 @@
 namespace tenure::process {
 namespace {
 
-// Most of them find no room.
+// The number of silent connections. Most of them exceed the members' limit.
 constexpr int kSilent = 10'000;
-// Each costs the members a handshake, and then as much as it can. TENURE_FLOOD=10000 takes longer.
+// The number of asking connections. Each costs the members a handshake, and then sends requests as
+// fast as it can. Set TENURE_FLOOD=10000 for a longer test.
 int Asking() {
   const char* const count = std::getenv("TENURE_FLOOD");
   return count == nullptr ? 500 : std::atoi(count);
 }
 
-// An honest client that takes and releases a lock again and again, within its quota.
+// A well-behaved client that repeatedly acquires and releases a lock, within its quota.
 class Probe {
  public:
   explicit Probe(Mutex mutex) : mutex_(std::move(mutex)) {}
 
   int cycles() const { return cycles_; }
-  // Stops, and says how long the cycles took.
+  // Stops the client, and returns a summary of the cycles' latencies.
   std::string Finish() {
     thread_ = {};
     std::sort(times_ns_.begin(), times_ns_.end());
@@ -64,7 +65,7 @@ class Probe {
 
 class FloodTest : public TlsTest {
  protected:
-  // Members with such rules and quotas as docs/permissions.md has.
+  // Starts members with rules and quotas like those in docs/permissions.md.
   Cluster Guarded() const {
     std::ofstream(Path("rules")) << "certificate client.tenure.internal use flood/\n"
                                     "certificate ops.tenure.internal use *\n"
@@ -83,26 +84,26 @@ class FloodTest : public TlsTest {
     return StartAs("certificates/ops",
                    {"lock", lock, "--ttl=5s", "--", "sh", "-c", "echo held; cat"}, cluster);
   }
-  // With as many connections as this machine lets a process have.
+  // Starts the flood program. The limit of open files may reduce the number of connections.
   static Process Flood(const std::string& kind, int connections, const Cluster& cluster) {
     rlimit files = {};
     getrlimit(RLIMIT_NOFILE, &files);
     const int most = static_cast<int>(std::min<rlim_t>(connections, files.rlim_max - 100));
     if (most < connections) std::cout << "only " << most << " connections: see ulimit -Hn\n";
     const std::string program = TENURE_BIN_DIR "/flood";
-    // The members' processors are their own, as if the flood came from other machines.
+    // The lowest priority leaves the CPU to the members, as if the flood came from other machines.
     std::vector<std::string> command = {"/usr/bin/nice", "-n", "19",
                                         program,         kind, absl::StrCat(most)};
     for (int i = 0; i < cluster.size(); ++i) command.push_back(cluster.address(i));
     return Process(command);
   }
-  // Each connection was answered or closed.
+  // Waits until every connection of the flood was answered or closed.
   static bool Settles(const Process& flood) {
     return Eventually([&] { return !flood.out().empty(); }, absl::Seconds(90 + Asking() / 50));
   }
 };
 
-TEST_F(FloodTest, X4_HoldersKeepTheirLocksAndOthersGetTheirs) {
+TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringFlood) {
   Cluster cluster = Guarded();
   std::vector<Process> holders;
   for (int i = 0; i < 8; ++i) {
@@ -116,7 +117,7 @@ TEST_F(FloodTest, X4_HoldersKeepTheirLocksAndOthersGetTheirs) {
   const int term = cluster.Status()["term"];
   const Process silent = Flood("silent", kSilent, cluster);
   const Process asking = Flood("asking", Asking(), cluster);
-  // Members wait for silent connections as long as a lease lasts.
+  // Members keep a silent connection open for about as long as a holder's lease lasts.
   EXPECT_TRUE(Settles(silent)) << silent.err();
   EXPECT_TRUE(Settles(asking)) << asking.err();
 

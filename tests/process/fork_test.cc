@@ -1,5 +1,5 @@
-// A service that is a member and forks workers. This program itself never uses gRPC, because what
-// it forks must be able to.
+// Tests a service that is a member and forks workers. The test process itself never uses gRPC,
+// because its children could then not start members.
 #include <grpcpp/alarm.h>
 #include <grpcpp/completion_queue.h>
 #include <signal.h>
@@ -57,7 +57,7 @@ class ForkTest : public ProcessTest {
   const std::string address_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
 };
 
-// A member whose parts its program chose.
+// Starts a member with an explicit transport and storage.
 absl::StatusOr<std::unique_ptr<Member>> StartOfParts(const std::string& address) {
   return Member::Start({.id = "n1", .cluster = "n1=" + address, .assert_new = true},
                        grpc::NewTransport(), NewMemoryStorage());
@@ -73,7 +73,7 @@ bool Refuses(const absl::Status& status) {
   return !::testing::Test::HasFailure();
 }
 
-// What a worker does with all that its parent had open.
+// Runs in a forked worker. Checks that all inherited handles refuse calls, and destroys them.
 bool IsRefusedAtOnce(std::unique_ptr<Member> member, Coordinator client, GroupLeadership lead) {
   const bool refused = Refuses(member->coordinator().mutex("a").TryLock().status()) &&
                        Refuses(client.mutex("a").TryLock().status()) &&
@@ -88,7 +88,7 @@ bool IsRefusedAtOnce(std::unique_ptr<Member> member, Coordinator client, GroupLe
   return refused;
 }
 
-TEST_F(ForkTest, AWorkerHarmsNoMemberAndKeepsNoneFromStartingAgain) {
+TEST_F(ForkTest, ForkedWorkerNeitherDisturbsMemberNorBlocksItsRestart) {
   const pid_t service = Fork([this] {
     std::unique_ptr<Member> member = StartIt();
     if (member == nullptr) return false;
@@ -108,7 +108,7 @@ TEST_F(ForkTest, AWorkerHarmsNoMemberAndKeepsNoneFromStartingAgain) {
                           lead.IsLeader() && Locks(client, "a") &&
                           Locks(member->coordinator(), "b") &&
                           Eventually([this] { return Told("crash"); });
-    _exit(unharmed ? 0 : 1);  // without a word to anybody
+    _exit(unharmed ? 0 : 1);  // like a crash: nothing is closed
   });
   const auto waiting = [this] {
     return absl::StrContains(RunTenure({"inspect", "lock", "held", "--json"}, address_).out,
@@ -133,8 +133,8 @@ TEST_F(ForkTest, AWorkerHarmsNoMemberAndKeepsNoneFromStartingAgain) {
   kill(worker, SIGKILL);
 }
 
-// As a server does that starts its workers when they are needed.
-TEST_F(ForkTest, WorkersLockOverCoordinatorsOfTheirOwn) {
+// Imitates a server that forks workers on demand.
+TEST_F(ForkTest, ForkedWorkersLockThroughTheirOwnCoordinators) {
   const pid_t service = Fork([this] {
     const std::unique_ptr<Member> member = StartIt();
     if (member == nullptr) return false;
@@ -142,8 +142,8 @@ TEST_F(ForkTest, WorkersLockOverCoordinatorsOfTheirOwn) {
     const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = absl::Seconds(20)});
     const GroupLeadership lead = member->leadership();
     if (!held.ok() || !Eventually([&] { return lead.IsLeader(); })) return false;
-    // gRPC is in use whenever this process forks. The address sanitizer does not bear that: a child
-    // may find its allocator locked by a thread of the parent.
+    // A thread keeps gRPC busy during every fork. Not under a sanitizer: with the address
+    // sanitizer, a child may find the allocator locked by a thread of the parent.
     std::atomic<bool> busy = true;
     std::thread user;
     if (!for_testing::kSanitized) {
@@ -169,7 +169,7 @@ TEST_F(ForkTest, WorkersLockOverCoordinatorsOfTheirOwn) {
   EXPECT_EQ(Wait(service), 0);
 }
 
-TEST_F(ForkTest, WorkersLockAlsoIfTheirParentUsesGrpcByItselfAndAreNoMembers) {
+TEST_F(ForkTest, ChildOfDirectGrpcUserCanLockButCannotStartMember) {
   const pid_t service = Fork([this] {
     const std::unique_ptr<Member> member = StartIt();
     return member != nullptr && Eventually([this] { return Told("done"); });
@@ -196,8 +196,8 @@ TEST_F(ForkTest, WorkersLockAlsoIfTheirParentUsesGrpcByItselfAndAreNoMembers) {
   EXPECT_EQ(Wait(service), 0);
 }
 
-// As a server does that goes into the background first.
-TEST_F(ForkTest, AProcessThatUsesGrpcOnlyAfterItsForkMayBeAMember) {
+// Imitates a server that daemonizes first.
+TEST_F(ForkTest, ProcessThatFirstUsesGrpcAfterForkCanStartMember) {
   const pid_t service = Fork([this] {
     const ::grpc::CompletionQueue queue;
     const std::unique_ptr<Member> member = StartIt();
@@ -206,7 +206,7 @@ TEST_F(ForkTest, AProcessThatUsesGrpcOnlyAfterItsForkMayBeAMember) {
   EXPECT_EQ(Wait(service), 0);
 }
 
-TEST_F(ForkTest, AWorkerIsNoMemberAlsoIfItsParentUsedOnlyATransport) {
+TEST_F(ForkTest, ChildOfMemberWithExplicitTransportCannotStartMember) {
   const pid_t service = Fork([this] {
     const absl::StatusOr<std::unique_ptr<Member>> member = StartOfParts(address_);
     if (!member.ok()) return false;

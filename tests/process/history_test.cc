@@ -1,5 +1,5 @@
-// What client processes asked of a cluster of processes and were told, under faults, judged by the
-// linearizability checker.
+// Records the calls of client processes to a cluster of processes under faults, and checks the
+// history for linearizability.
 #include <fstream>
 #include <map>
 #include <string>
@@ -32,7 +32,7 @@ class HistoryTest : public ProcessTest {
   }
   std::string Journal(std::size_t number) const { return Path(absl::StrCat("journal.", number)); }
 
-  // Of all clients so far.
+  // The number of grants to all clients so far.
   std::size_t Grants() const {
     std::size_t grants = 0;
     for (std::size_t number = 0; number < clients_.size(); ++number) {
@@ -69,7 +69,8 @@ class HistoryTest : public ProcessTest {
   std::vector<Process> clients_;
 
  private:
-  // One client's journal. What a killed one held may end from then on.
+  // Adds one client's journal to `history`. The locks of a killed client may end at any time after
+  // `killed_ns`.
   static void Take(const std::string& path, std::int64_t killed_ns, checker::LockHistory* history) {
     using Id = checker::LockHistory::Id;
     std::ifstream journal(path);
@@ -102,18 +103,18 @@ class HistoryTest : public ProcessTest {
       history->MayEnd(lock, token, absl::Nanoseconds(killed_ns));
   }
 
-  std::vector<std::int64_t> killed_ns_;  // 0: it was not
+  std::vector<std::int64_t> killed_ns_;  // per client; 0: not killed
 };
 
 TEST_F(HistoryTest, LocksOfProcessesAreLinearizableUnderFaults) {
   Cluster cluster;
   for (int i = 0; i < 5; ++i) StartClient(cluster);
   AwaitGrants(300);
-  // A client dies with what it holds; another takes its place.
+  // A client is killed without releasing its locks. A new client replaces it.
   KillClient(0);
   StartClient(cluster);
   AwaitGrants(100);
-  // A leader stands still for longer than elections take, and comes back.
+  // The leader is paused until another one is elected, and then resumes.
   const int paused = cluster.AwaitLeader();
   cluster.member(paused).Pause();
   const int second = cluster.AwaitLeader(cluster.AllBut(paused), paused);
@@ -122,7 +123,7 @@ TEST_F(HistoryTest, LocksOfProcessesAreLinearizableUnderFaults) {
   ASSERT_NE(second, -1);
   cluster.AwaitLeader();
   AwaitGrants(100);
-  // A client stands still for longer than its lease, by the cluster's own time.
+  // A client is paused for longer than its lease, measured in cluster time.
   clients_[1].Pause();
   const double until = cluster.Status()["cluster_time_seconds"].get<double>() + 4;
   ASSERT_TRUE(
@@ -140,7 +141,7 @@ TEST_F(HistoryTest, LocksOfProcessesAreLinearizableUnderFaults) {
 
   const checker::LockHistory history = History();
   EXPECT_EQ(Check(history), "") << "seed " << seed_;
-  // It would have been noticed: a second holder beside one that has the lock for a while.
+  // The checker must reject the same history with two overlapping holders added.
   checker::LockHistory doctored = history;
   const absl::Duration now = absl::Nanoseconds(JournalNow());
   const auto ms = [&](int n) { return now + absl::Milliseconds(n); };

@@ -1,5 +1,5 @@
-// A client that takes, gives back and looks at locks at random until SIGTERM, and writes down what
-// it was told:
+// A client that acquires, releases and inspects locks at random until SIGTERM, and records each
+// call and result in a journal:
 //
 //   journaling_client ENDPOINTS JOURNAL SEED
 #include <absl/synchronization/mutex.h>  // absl-mutex: only to turn its deadlock detection off
@@ -49,7 +49,7 @@ class Client {
   }
 
   void Hold(const std::string& lock) {
-    std::int64_t valid_ns = JournalNow();  // then, or later, it was certainly not over
+    std::int64_t valid_ns = JournalNow();  // a grant cannot have ended before this time
     Note("asked", lock, session_.id(), 0, valid_ns);
     const bool waits = random_() % 3 != 0;
     absl::StatusOr<LockGuard> guard =
@@ -57,7 +57,7 @@ class Client {
     if (!guard.ok()) return;
     const std::uint64_t token = guard->token();
     Note("granted", lock, token);
-    // This process may have stood still since: a lease may be over when its grant is written down.
+    // This process may have been paused, so the lease may be over before the grant is recorded.
     const auto valid = [&] {
       const std::int64_t now = JournalNow();
       const bool held = guard->Valid();
@@ -67,7 +67,7 @@ class Client {
     for (auto rounds = random_() % 3; rounds > 0 && valid(); --rounds) Look(lock);
     if (!valid()) {
       Note("may-end", lock, token, 0, valid_ns);
-      return;  // what it leaves is given back in the background
+      return;  // the guard's destructor releases the lock in the background
     }
     Note("unlocking", lock, token);
     const absl::Status unlocked = guard->Unlock(absl::Seconds(5));

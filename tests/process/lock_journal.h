@@ -1,5 +1,5 @@
-// What one client process did with locks and was told: a line for each event, on the clock that all
-// processes of a machine share. One that is killed leaves all that it knew.
+// The journal of one client process: a line for each lock call and result, timed by a clock that
+// all processes of a machine share. Each line is flushed, so a killed client's journal is complete.
 #ifndef TENURE_TESTS_PROCESS_LOCK_JOURNAL_H_
 #define TENURE_TESTS_PROCESS_LOCK_JOURNAL_H_
 
@@ -12,7 +12,7 @@
 
 namespace tenure::process {
 
-// One event. Which numbers it has depends on what it is.
+// One event. The meaning of `first` and `second` depends on `what`.
 struct JournalLine {
   // "asked" (session), "granted" (token), "unlocking" (token), "unlocked" (1: it was held),
   // "may-end" (token; from at_ns on), "reading", "read" (token, session of the holder)
@@ -29,7 +29,7 @@ inline std::int64_t JournalNow() {
 
 inline void Write(std::ostream& journal, const JournalLine& line) {
   journal << line.what << ' ' << line.lock << ' ' << line.at_ns << ' ' << line.first << ' '
-          << line.second << std::endl;  // at once
+          << line.second << std::endl;  // flushes
 }
 
 // False at the end, or at a line that its writer did not finish.

@@ -1,4 +1,4 @@
-// `tenure lock` as flock's users expect it, on a cluster.
+// Tests `tenure lock` on a cluster. It should behave as users of flock(1) expect.
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -29,7 +29,7 @@ using ::testing::StartsWith;
 
 class LockTest : public ProcessTest {
  protected:
-  // Runs a shell's script under the lock "a".
+  // Runs a shell script under the lock "a".
   Process Start(const std::string& script, std::vector<std::string> flags = {},
                 ProcessOptions options = {}) {
     std::vector<std::string> arguments = {"lock", "a"};
@@ -40,8 +40,8 @@ class LockTest : public ProcessTest {
   Result Run(const std::string& script, std::vector<std::string> flags = {}) {
     return Start(script, std::move(flags)).Wait();
   }
-  // Holds the lock until its input is closed. What it echoes shows that it runs; a shell may miss a
-  // signal between two commands.
+  // Holds the lock until its input is closed. Returns when COMMAND has echoed its input. COMMAND is
+  // `cat`, because a shell may miss a signal between two commands.
   Process Hold() {
     Process holder = Tenure({"lock", "a", "--", "cat"}, cluster_.endpoints(),
                             {.input = "ready\n", .input_stays_open = true});
@@ -58,7 +58,7 @@ class LockTest : public ProcessTest {
   Cluster cluster_{{.members = 1}};
 };
 
-TEST_F(LockTest, ADelayAfterALossIsShownAndAnAdministratorEndsIt) {
+TEST_F(LockTest, LockDelayAfterBreakIsShownAndCanBeEnded) {
   const auto tenure = [this](std::vector<std::string> arguments) {
     return RunTenure(std::move(arguments), cluster_.endpoints());
   };
@@ -68,7 +68,7 @@ TEST_F(LockTest, ADelayAfterALossIsShownAndAnAdministratorEndsIt) {
   EXPECT_EQ(tenure({"break", "lock", "a", "--delay"}).status, 75);
   EXPECT_THAT(tenure({"break", "lock", "a"}).out, HasSubstr("held back for another 1h"));
   EXPECT_EQ(holder.Wait().status, 76);
-  // Again, as whoever got no answer does: it ends nothing that the first one began.
+  // An operator who got no answer repeats the break. The delay from the first break must stay.
   const Result again = tenure({"break", "lock", "a"});
   EXPECT_EQ(again.status, 75);
   EXPECT_THAT(again.err, AllOf(HasSubstr("nobody holds a"), HasSubstr("--delay")));
@@ -95,20 +95,20 @@ TEST_F(LockTest, ADelayAfterALossIsShownAndAnAdministratorEndsIt) {
   EXPECT_EQ(tenure({"lock", "a", "--try", "--", "true"}).status, 0);
 }
 
-TEST_F(LockTest, ALeaseLongerThanGrantedIsSaid) {
+TEST_F(LockTest, TtlAboveMaximumPrintsNoteAndKeepsExitStatus) {
   const Result longer = Run("exit 3", {"--ttl=10m"});
   EXPECT_EQ(longer.status, 3);
   EXPECT_THAT(longer.err, AllOf(IsOneLine(), HasSubstr("leases of 1m at most")));
   EXPECT_EQ(Run("exit 3", {"--ttl=1m"}).err, "");
 }
 
-TEST_F(LockTest, PassesEverythingThrough) {
+TEST_F(LockTest, PassesExitStatusArgumentsAndStreamsThrough) {
   EXPECT_EQ(Run("exit 7").status, 7);
   EXPECT_EQ(Run("kill -TERM $$").status, 128 + SIGTERM);
   EXPECT_EQ(Run("kill -KILL $$").status, 128 + SIGKILL);
   EXPECT_EQ(RunTenure({"lock", "a", "--", "/nowhere/none"}, cluster_.endpoints()).status, 127);
   EXPECT_EQ(RunTenure({"lock", "a", "--", "/etc/passwd"}, cluster_.endpoints()).status, 126);
-  // COMMAND's words are its own, and so are its input and its two outputs.
+  // COMMAND gets its arguments and its three standard streams unchanged.
   const Result words = RunTenure(
       {"lock", "[a,b]", "--", "printf", "%s|", "[a,b]", "", "c d", "--wait=1s", "--", "{x}"},
       cluster_.endpoints());
@@ -119,7 +119,7 @@ TEST_F(LockTest, PassesEverythingThrough) {
   ExpectNothingLeft();
 }
 
-TEST_F(LockTest, CommandLearnsNameAndToken) {
+TEST_F(LockTest, CommandGetsLockNameAndRisingToken) {
   const std::vector<std::string> command = {
       "lock", "jobs/night ly", "--", "sh", "-c", "echo \"$TENURE_NAME|$TENURE_FENCING_TOKEN\""};
   const Result first = RunTenure(command, cluster_.endpoints());
@@ -130,7 +130,7 @@ TEST_F(LockTest, CommandLearnsNameAndToken) {
   EXPECT_GT(std::atoll(second.out.substr(14).c_str()), std::atoll(first.out.substr(14).c_str()));
 }
 
-TEST_F(LockTest, WhatIsHeldIsNotAcquired) {
+TEST_F(LockTest, HeldLockGives75OrIsAcquiredAfterRelease) {
   Process holder = Hold();
   for (const char* flag : {"--try", "--wait=1s"}) {
     const Result refused = Run("echo ran", {flag});
@@ -147,8 +147,8 @@ TEST_F(LockTest, WhatIsHeldIsNotAcquired) {
   ExpectNothingLeft();
 }
 
-TEST_F(LockTest, ASilentClusterIsGivenUp) {
-  // Nobody there; somebody who accepts and says nothing; a member that stands still.
+TEST_F(LockTest, UnresponsiveClusterGives69) {
+  // Three endpoints: a closed port, a listener that never answers, and a paused member.
   const Listener silent;
   cluster_.member(0).Pause();
 
@@ -167,7 +167,7 @@ TEST_F(LockTest, ASilentClusterIsGivenUp) {
   }
 }
 
-TEST_F(LockTest, SignalsArePassedOnAndNothingStaysLocked) {
+TEST_F(LockTest, SignalsAreForwardedAndLockIsReleased) {
   Process heeds =
       Start("trap 'exit 9' TERM; echo ready; while :; do read up _ </proc/uptime; done");
   ASSERT_TRUE(heeds.AwaitOut("ready"));
@@ -181,7 +181,7 @@ TEST_F(LockTest, SignalsArePassedOnAndNothingStaysLocked) {
   ExpectNothingLeft();
 }
 
-TEST_F(LockTest, AWaitThatIsInterruptedLeavesTheQueue) {
+TEST_F(LockTest, InterruptedWaiterLeavesQueue) {
   Process holder = Hold();
   for (const int signal : {SIGINT, SIGTERM}) {
     Process waiter = Start("echo ran");
@@ -198,8 +198,9 @@ TEST_F(LockTest, AWaitThatIsInterruptedLeavesTheQueue) {
   ExpectNothingLeft();
 }
 
-// A daemon in a session of its own. It becomes the watchdog's child only when COMMAND is over.
-TEST_F(LockTest, ABreakEndsAlsoWhatLeftTheGroup) {
+// COMMAND starts a daemon in a new session. The daemon becomes the watchdog's child only after
+// COMMAND has exited.
+TEST_F(LockTest, BreakAlsoEndsProcessesOutsideCommandsGroup) {
   Process holder =
       Start(absl::StrCat("trap '' TERM; setsid sh -c 'trap \"\" TERM; echo $$ >", Path("daemon"),
                          "; while :; do read up _ </proc/uptime; done' & wait"));
@@ -209,8 +210,8 @@ TEST_F(LockTest, ABreakEndsAlsoWhatLeftTheGroup) {
   EXPECT_FALSE(Alive(daemon));
 }
 
-// As with sudo: COMMAND belongs to root, and `tenure` does not.
-TEST_F(LockTest, WhatBecameAnotherUsersMayRunOnAndTheStatusSaysSo) {
+// Imitates sudo: COMMAND runs as root, so the unprivileged `tenure` cannot signal it.
+TEST_F(LockTest, BreakGives77IfCommandRunsAsAnotherUser) {
   struct statvfs disk = {};
   ASSERT_EQ(statvfs(Path(".").c_str(), &disk), 0);
   if (geteuid() != 0 || (disk.f_flag & ST_NOSUID) != 0) {
@@ -231,7 +232,7 @@ TEST_F(LockTest, WhatBecameAnotherUsersMayRunOnAndTheStatusSaysSo) {
   EXPECT_EQ(holder.Wait().status, 77);
 }
 
-TEST_F(LockTest, UntilIdleHoldsTheLockForWhatCommandLeftRunning) {
+TEST_F(LockTest, UntilIdleHoldsLockUntilBackgroundProcessesExit) {
   const std::string end = Path("end");
   Process holder = Start(
       absl::StrCat("mkfifo ", end, "; cat ", end, " & echo $$ >", Path("command"), "; exit 3"),
@@ -245,8 +246,8 @@ TEST_F(LockTest, UntilIdleHoldsTheLockForWhatCommandLeftRunning) {
   EXPECT_EQ(waiter.Wait().out, "ran\n");
 }
 
-// The cluster stands still for longer than the lease.
-TEST_F(LockTest, ALostLeaseEndsTheCommandWithItsGroup) {
+// The only member is paused for longer than the lease.
+TEST_F(LockTest, LostLeaseEndsCommandAndItsGroup) {
   Process holder = Start(absl::StrCat("trap '' TERM; sh -c 'echo $$ >", Path("inner"),
                                       "; trap \"\" TERM; while :; do read up _ </proc/uptime; "
                                       "done' & echo $TENURE_FENCING_TOKEN; wait"),
@@ -258,15 +259,16 @@ TEST_F(LockTest, ALostLeaseEndsTheCommandWithItsGroup) {
   EXPECT_EQ(lost.status, 76);
   EXPECT_FALSE(Alive(inner));
   EXPECT_THAT(lost.err, HasSubstr("lost a"));
-  // Cluster time has not run meanwhile; the lock is free a TTL later.
+  // Cluster time did not advance during the pause, so the lock becomes free one TTL later.
   cluster_.member(0).Resume();
   const Result next = Run("echo $TENURE_FENCING_TOKEN");
   EXPECT_EQ(next.status, 0);
   EXPECT_GT(std::atoll(next.out.c_str()), std::atoll(lost.out.c_str()));
 }
 
-// COMMAND is ended before its lease is over, and the cluster may answer again in between.
-TEST_F(LockTest, ADelayFollowsALossThatTheClusterHadNotFound) {
+// COMMAND is ended shortly before its lease expires. The cluster answers again within that time,
+// and the lock delay must still follow.
+TEST_F(LockTest, LockDelayFollowsLossThatClientDetectedFirst) {
   Process holder = Tenure({"lock", "a", "--lock-delay=1h", "--ttl=6s", "--", "cat"},
                           cluster_.endpoints(), {.input = "ready\n", .input_stays_open = true});
   ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
@@ -278,7 +280,7 @@ TEST_F(LockTest, ADelayFollowsALossThatTheClusterHadNotFound) {
       << cluster_.Lock("a");
 }
 
-TEST_F(LockTest, SaysWhenALeaseIsShorterThanAsked) {
+TEST_F(LockTest, PrintsNoteOnlyIfGrantedTtlIsShorterThanRequested) {
   const Result shorter = RunTenure({"lock", "a", "--ttl=90s", "--", "true"}, cluster_.endpoints());
   EXPECT_EQ(shorter.status, 0);
   EXPECT_THAT(shorter.err, AllOf(IsOneLine(), HasSubstr("leases of 1m at most")));
@@ -287,9 +289,9 @@ TEST_F(LockTest, SaysWhenALeaseIsShorterThanAsked) {
   EXPECT_EQ(granted.err, "");
 }
 
-// T16: `tenure` is killed, or stopped for longer than its lease. COMMAND is over before its
-// successor begins; both read the same clock.
-TEST_F(LockTest, T16_NoCommandRunsOnBesideItsSuccessor) {
+// T16: `tenure` is killed, or stopped for longer than its lease. COMMAND must end before the next
+// holder's COMMAND begins. Both read /proc/uptime.
+TEST_F(LockTest, T16_CommandEndsBeforeNextHolderStarts) {
   for (const int signal : {SIGKILL, SIGSTOP}) {
     const std::string beats = Path(absl::StrCat("beats.", signal));
     Process holder = Start(
@@ -310,9 +312,9 @@ TEST_F(LockTest, T16_NoCommandRunsOnBesideItsSuccessor) {
   }
 }
 
-// What a caller has closed gets no other meaning: messages once went into the watchdog's socket,
-// which took them for its orders.
-TEST_F(LockTest, ClosedStandardStreamsRunNothingThatIsNotHeld) {
+// The watchdog's socket must not get the number of a closed standard stream. The watchdog would
+// then receive error messages, and could mistake them for a start message.
+TEST_F(LockTest, ClosedStandardStreamsNeverRunCommandWithoutLock) {
   Process holder = Hold();
   for (const char* closed : {"2>&-", "<&- 2>&-", ">&- 2>&-", "<&- >&- 2>&-"}) {
     for (const char* what :
@@ -335,7 +337,7 @@ TEST_F(LockTest, ClosedStandardStreamsRunNothingThatIsNotHeld) {
   waiting.Wait();
   holder.CloseInput();
   EXPECT_EQ(holder.Wait().status, 0);
-  // And what is held runs, with its streams as the caller gave them.
+  // Once the lock is free, COMMAND runs, and its standard error is still closed.
   Process process(
       {"/bin/sh", "-c",
        absl::StrCat("exec " TENURE_BIN_DIR "/tenure lock a -- sh -c '[ ! -e /proc/self/fd/2 ] && "

@@ -1,4 +1,4 @@
-// What the program writes: outputs that nobody reads, and an audit log that is rotated.
+// Tests the program's output: pipes that are not read, and the rotation of the audit log.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -24,7 +24,7 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-// A named pipe that is full, and that nobody reads until ReadUntil.
+// A named pipe that stays full until ReadUntil drains it.
 class FullPipe {
  public:
   explicit FullPipe(const std::string& path) {
@@ -53,14 +53,14 @@ class FullPipe {
 
 class LogTest : public ProcessTest {
  protected:
-  // `tenure` with these words of a shell, in the test's directory.
+  // Runs `tenure` through a shell in the test's directory. `words` may contain redirections.
   Process InShell(const std::string& words, const std::string& before = "") const {
     return Process({"/bin/sh", "-c",
                     absl::StrCat("cd ", Path("."), "; ", before, " exec ", kProgram, " ", words)},
                    {.environment = {"TENURE_ENDPOINTS=" + endpoints_}});
   }
 
-  // A member that has granted a lock.
+  // Starts a member, and waits until a first client has finished.
   Process Serving(const std::string& words) {
     for (int attempt = 0; attempt < 20; ++attempt) {
       endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
@@ -89,19 +89,19 @@ class LogTest : public ProcessTest {
   std::string endpoints_;
 };
 
-TEST_F(LogTest, AMemberServesAndEndsWhileNobodyReadsItsOutputs) {
+TEST_F(LogTest, MemberServesAndExitsWhileItsOutputPipesAreFull) {
   const FullPipe pipe(Path("pipe"));
   Process member = Serving(">pipe 2>pipe");
   EXPECT_EQ(Terminated(member), 0);
 }
 
-TEST_F(LogTest, AReaderThatComesBackGetsTheLinesThatWaited) {
+TEST_F(LogTest, QueuedLogLinesArriveWhenPipeIsReadAgain) {
   FullPipe pipe(Path("pipe"));
   const Process member = Serving("2>pipe");
   EXPECT_TRUE(pipe.ReadUntil("leads in term"));
 }
 
-TEST_F(LogTest, AMemberServesAndEndsWhileItsAuditLogTakesNothing) {
+TEST_F(LogTest, MemberServesAndExitsWhileAuditPipeIsFull) {
   const FullPipe pipe(Path("pipe"));
   Process member = Serving("--audit-log=pipe");
   Audit("alice");
@@ -110,10 +110,10 @@ TEST_F(LogTest, AMemberServesAndEndsWhileItsAuditLogTakesNothing) {
   EXPECT_THAT(member.err(), HasSubstr("--audit-log: dropped the last"));
 }
 
-TEST_F(LogTest, TheAuditLogCountsTheLinesThatItDropped) {
+TEST_F(LogTest, AuditLogReportsNumberOfDroppedLines) {
   FullPipe pipe(Path("pipe"));
   const std::unique_ptr<cli::AuditFile> audit = *cli::AuditFile::Open(Path("pipe"), "n1");
-  // The thread takes one line at most, and the queue has room for three.
+  // The writing thread holds at most one line, and the queue has room for three.
   for (int line = 0; line < 6; ++line) audit->Append(std::string(1 << 20, '.'));
   ASSERT_TRUE(pipe.ReadUntil("}\n"));
   const std::string read = pipe.text();
@@ -124,7 +124,7 @@ TEST_F(LogTest, TheAuditLogCountsTheLinesThatItDropped) {
   EXPECT_THAT(gap.at("lines_dropped").get<int>(), ::testing::AnyOf(1, 2, 3));
 }
 
-TEST_F(LogTest, AnAuditPipeGetsItsLinesWhenItsReaderComes) {
+TEST_F(LogTest, AuditPipeDeliversEarlierLinesToLateReader) {
   ASSERT_EQ(mkfifo(Path("pipe").c_str(), 0600), 0);
   const Process member = Serving("--audit-log=pipe");
   Audit("alice");
@@ -132,7 +132,7 @@ TEST_F(LogTest, AnAuditPipeGetsItsLinesWhenItsReaderComes) {
   EXPECT_TRUE(reader.AwaitOut("alice"));
 }
 
-TEST_F(LogTest, LinesReachTheNamedAuditLogAfterARenameOrARemoval) {
+TEST_F(LogTest, AuditLogFollowsItsPathAfterRenameOrRemoval) {
   const Process member = Serving("--audit-log=audit");
   Audit("alice");
   ASSERT_TRUE(Gets("audit", "alice"));
@@ -146,7 +146,7 @@ TEST_F(LogTest, LinesReachTheNamedAuditLogAfterARenameOrARemoval) {
   EXPECT_TRUE(Gets("audit", "carol"));
 }
 
-TEST_F(LogTest, NoAuditLineIsLostWhileItsFileCannotBeOpened) {
+TEST_F(LogTest, NoAuditLineIsLostWhileFileCannotBeOpened) {
   std::filesystem::create_directory(Path("logs"));
   Process member = Serving("--audit-log=logs/audit");
   std::filesystem::rename(Path("logs"), Path("moved"));
@@ -173,14 +173,14 @@ TEST_F(LogTest, SighupReopensTheAuditLog) {
   EXPECT_THAT(Text("audit"), HasSubstr("alice"));
 }
 
-TEST_F(LogTest, SighupEndsNoMemberWithoutAnAuditLog) {
+TEST_F(LogTest, SighupIsHarmlessWithoutAuditLog) {
   Process member = Serving("");
   member.Signal(SIGHUP);
   EXPECT_EQ(InShell("lock a --wait=10s -- true").Wait().status, 0);
   EXPECT_EQ(Terminated(member), 0);
 }
 
-TEST_F(LogTest, AnAuditLogThatCannotBeWrittenIsSaidInOneLine) {
+TEST_F(LogTest, UnwritableAuditLogGivesOneLineError) {
   const Result result =
       InShell(absl::StrCat("serve --audit-log=none/audit --listen=127.0.0.1:", FreePorts(1)[0]))
           .Wait();
@@ -189,7 +189,7 @@ TEST_F(LogTest, AnAuditLogThatCannotBeWrittenIsSaidInOneLine) {
 }
 
 // A thread's stack has the size of `ulimit -s`, which here exceeds the memory that is allowed.
-TEST_F(LogTest, AThreadThatCannotStartIsSaidInOneLine) {
+TEST_F(LogTest, FailureToStartThreadGivesOneLineError) {
   endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   for (const std::string& words : {"serve --listen=" + endpoints_, std::string("lock a -- true")}) {
     const Result result =
@@ -200,7 +200,7 @@ TEST_F(LogTest, AThreadThatCannotStartIsSaidInOneLine) {
   }
 }
 
-TEST_F(LogTest, AHolderWhoseErrorsNobodyReadsEndsCommandAndGivesTheLockBack) {
+TEST_F(LogTest, HolderWithFullStderrPipeStillEndsCommandAndReleasesLock) {
   const FullPipe pipe(Path("pipe"));
   const Process member = Serving("");
   Process holder = InShell(
@@ -215,11 +215,11 @@ TEST_F(LogTest, AHolderWhoseErrorsNobodyReadsEndsCommandAndGivesTheLockBack) {
   EXPECT_EQ(InShell("lock a --try -- true").Wait().status, 0);
 }
 
-TEST_F(LogTest, SigtermEndsAWatchWhoseOutputIsFull) {
+TEST_F(LogTest, SigtermEndsWatchWhoseOutputPipeIsFull) {
   const FullPipe pipe(Path("pipe"));
   const Process member = Serving("");
   Process watch = InShell("watch lock a >pipe");
-  // The watch has its first line by the time that others have made a few round trips.
+  // After these round trips of other clients, the watch is blocked on its first line.
   ASSERT_TRUE(Eventually([&] {
     return absl::StrContains(InShell("inspect sessions").Wait().out,
                              absl::StrCat(":", watch.pid()));
@@ -228,7 +228,7 @@ TEST_F(LogTest, SigtermEndsAWatchWhoseOutputIsFull) {
   EXPECT_EQ(Terminated(watch), 0);
 }
 
-TEST_F(LogTest, SigtermEndsAOnceWhoseOutputIsFull) {
+TEST_F(LogTest, SigtermEndsOnceWhoseOutputPipeIsFull) {
   const FullPipe pipe(Path("pipe"));
   const Process member = Serving("");
   ASSERT_EQ(InShell("once a -- echo done").Wait().out, "done\n");

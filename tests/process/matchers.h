@@ -1,4 +1,4 @@
-// What tests of a program's words say again and again.
+// Matchers for the program's output.
 #ifndef TENURE_TESTS_PROCESS_MATCHERS_H_
 #define TENURE_TESTS_PROCESS_MATCHERS_H_
 
@@ -6,7 +6,7 @@
 
 namespace tenure::process {
 
-// One line, for people: no stack trace, no library's chatter.
+// Matches exactly one line, so a stack trace or a library's log output fails the match.
 MATCHER(IsOneLine, "") { return arg.size() > 1 && arg.find('\n') == arg.size() - 1; }
 
 }  // namespace tenure::process

@@ -1,4 +1,4 @@
-// `tenure member`: a cluster's members change while it serves.
+// Tests `tenure member`, which changes the members of a running cluster.
 #include <string>
 #include <vector>
 
@@ -17,7 +17,7 @@ using ::testing::UnorderedElementsAre;
 
 class MemberCommandTest : public ProcessTest {
  protected:
-  // `tenure member` with these arguments, which is to be done.
+  // Runs `tenure member` with these arguments and expects success. Returns its JSON.
   nlohmann::json Change(std::vector<std::string> arguments) const {
     arguments.insert(arguments.begin(), "member");
     arguments.emplace_back("--json");
@@ -33,7 +33,7 @@ class MemberCommandTest : public ProcessTest {
     EXPECT_THAT(result.err, HasSubstr(why));
     EXPECT_EQ(result.out, "");
   }
-  // The names of its members that have `role`, or of all.
+  // The names of the members that have `role`, or of all members if `role` is empty.
   static std::vector<std::string> Names(const nlohmann::json& status,
                                         const std::string& role = "") {
     std::vector<std::string> names;
@@ -54,12 +54,12 @@ class MemberCommandTest : public ProcessTest {
   std::string endpoints_;
 };
 
-TEST_F(MemberCommandTest, AClusterMovesMemberByMember) {
+TEST_F(MemberCommandTest, AddTransferAndRemoveKeepLockHeld) {
   Cluster cluster;
   const int first = cluster.AwaitLeader();
   const std::string fourth = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   endpoints_ = absl::StrCat(cluster.endpoints(), ",", fourth);
-  // A lock that is held all the while.
+  // This lock is held during the whole test.
   Process holder = Tenure({"lock", "held", "--", "sh", "-c", "echo got; read line"}, endpoints_,
                           {.input_stays_open = true});
   ASSERT_TRUE(holder.AwaitOut("got"));
@@ -73,12 +73,12 @@ TEST_F(MemberCommandTest, AClusterMovesMemberByMember) {
   ASSERT_TRUE(added.AwaitOut("serves on")) << added.err();
   EXPECT_THAT(Names(Change({"add", "n4=" + fourth})), UnorderedElementsAre("n1", "n2", "n3", "n4"));
   EXPECT_EQ(Names(Change({"add", "n4=" + fourth})).size(), 4u) << "again";
-  // It becomes a voter by itself once it has caught up; who asks for it waits for that.
+  // A learner becomes a voter automatically when it has caught up. `promote` waits for that.
   EXPECT_EQ(Names(Change({"promote", "n4"}), "learner").size(), 0u);
   ExpectServes();
 
-  // Leadership goes where it is wanted, and elsewhere if nobody is named.
-  // Who has only just started takes part in no election yet.
+  // `transfer` moves leadership to the named member, or to any other member if none is named. The
+  // first call is retried, because a member that has just started cannot be elected yet.
   ASSERT_TRUE(Eventually([&] {
     return RunTenure({"member", "transfer", "n4"}, endpoints_).status == 0;
   }));
@@ -87,7 +87,7 @@ TEST_F(MemberCommandTest, AClusterMovesMemberByMember) {
   EXPECT_EQ(Change({"transfer", Cluster::Name(first)})["leader"], Cluster::Name(first));
   ExpectServes();
 
-  // A leader that is to go hands over first; whoever is gone is told, and stops.
+  // A leader hands over before it is removed. The removed member is notified and exits.
   EXPECT_EQ(Names(Change({"remove", Cluster::Name(first)})).size(), 3u);
   EXPECT_NE(Leader(), Cluster::Name(first));
   const Result gone = cluster.member(first).Wait();
@@ -95,7 +95,7 @@ TEST_F(MemberCommandTest, AClusterMovesMemberByMember) {
   EXPECT_THAT(gone.err, HasSubstr("it was removed from the cluster"));
   EXPECT_EQ(Names(Change({"remove", Cluster::Name(first)})).size(), 3u) << "again";
   ExpectServes();
-  // One that is dead can be removed, too, while the others are a quorum.
+  // A dead member can be removed too, as long as the others form a quorum.
   const int other = cluster.AllBut(first)[0];
   cluster.member(other).Kill();
   EXPECT_EQ(Names(Change({"remove", Cluster::Name(other)})).size(), 2u);
@@ -107,7 +107,7 @@ TEST_F(MemberCommandTest, AClusterMovesMemberByMember) {
   holder.Wait();
 }
 
-TEST_F(MemberCommandTest, OneTakesAnothersPlace) {
+TEST_F(MemberCommandTest, AddWithReplaceSwapsOutDeadMember) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const int gone = cluster.AllBut(leader)[0];
@@ -124,7 +124,7 @@ TEST_F(MemberCommandTest, OneTakesAnothersPlace) {
   ExpectServes();
 }
 
-TEST_F(MemberCommandTest, WhatCannotBeIsRefusedInOneLine) {
+TEST_F(MemberCommandTest, ImpossibleChangesGiveOneLineError) {
   Cluster cluster;
   cluster.AwaitLeader();
   endpoints_ = cluster.endpoints();
@@ -141,12 +141,12 @@ TEST_F(MemberCommandTest, WhatCannotBeIsRefusedInOneLine) {
   EXPECT_EQ(absent.status, 0) << "it is not there, as was asked";
   EXPECT_THAT(absent.err,
               AllOf(IsOneLine(), HasSubstr("no member is named n9"), HasSubstr("n1, n2, n3")));
-  // Who joins has to be there in time; it stays a learner that counts for nothing.
+  // Adding a member that does not run times out. It stays a learner, so the quorum is unaffected.
   const std::string nobody = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   ExpectRefused({"add", "n4=" + nobody, "--timeout=1s"}, 69,
                 "n4 does not answer at " + nobody + ": start it there");
   ExpectServes();
-  // Without a quorum nothing changes, and that is said within the time given.
+  // Without a quorum the change fails within --timeout.
   const int leader = cluster.AwaitLeader();
   for (const int i : cluster.AllBut(leader)) cluster.member(i).Pause();
   ExpectRefused({"remove", Cluster::Name(cluster.AllBut(leader)[0]), "--timeout=2s"}, 69, "");

@@ -1,4 +1,4 @@
-// `tenure once`: whoever calls, however often, COMMAND completes once for its key.
+// Tests `tenure once`: COMMAND completes once for each key, however many clients call it.
 #include <signal.h>
 #include <sys/stat.h>
 
@@ -48,7 +48,7 @@ class OnceTest : public ProcessTest {
   }
 };
 
-TEST_F(OnceTest, RepeatsAnswerWhatTheFirstOneDid) {
+TEST_F(OnceTest, RepeatedCallReplaysFirstOutputAndExitStatus) {
   const Cluster cluster({.members = 1});
   const Result first = Run(cluster, "echo $TENURE_NAME; echo bad >&2; exit 7");
   EXPECT_EQ(first.status, 7);
@@ -66,7 +66,6 @@ TEST_F(OnceTest, RepeatsAnswerWhatTheFirstOneDid) {
   EXPECT_EQ(cluster.Status()["sessions"], 0);
 }
 
-// I3.
 TEST_F(OnceTest, I3_AnotherFingerprintIsRefused) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(Run(cluster, "echo ten", {"--fingerprint=10"}).out, "ten\n");
@@ -80,8 +79,8 @@ TEST_F(OnceTest, I3_AnotherFingerprintIsRefused) {
   EXPECT_EQ(Run(cluster, "echo other", {"--fingerprint=10"}).out, "ten\n");
 }
 
-// What has not run to its own end is run again.
-TEST_F(OnceTest, I5_WhatDidNotCompleteIsNotStored) {
+// A COMMAND that could not start, or that a signal ended, is run again by the next caller.
+TEST_F(OnceTest, I5_UnfinishedCommandIsNotStored) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(RunTenure({"once", "k", "--", "/nowhere/none"}, cluster.endpoints()).status, 127);
   EXPECT_EQ(RunTenure({"once", "k", "--", "/etc/passwd"}, cluster.endpoints()).status, 126);
@@ -98,8 +97,8 @@ TEST_F(OnceTest, I5_WhatDidNotCompleteIsNotStored) {
   EXPECT_EQ(Run(cluster, "echo other").out, "ran\n");
 }
 
-// It may have stopped halfway, whatever it ends with.
-TEST_F(OnceTest, WhatWasAskedToEndIsNotStored) {
+// COMMAND may have stopped halfway, even if it exits with 0.
+TEST_F(OnceTest, OutcomeAfterSigtermIsNotStored) {
   const Cluster cluster({.members = 1});
   ASSERT_EQ(mkfifo(Path("never").c_str(), 0600), 0);
   Process interrupted =
@@ -114,7 +113,7 @@ TEST_F(OnceTest, WhatWasAskedToEndIsNotStored) {
   EXPECT_EQ(Run(cluster, "echo whole").out, "whole\n");
 }
 
-TEST_F(OnceTest, OnlyChosenStatusesAreOutcomes) {
+TEST_F(OnceTest, OnlyExitStatusesListedInOutcomesAreStored) {
   const Cluster cluster({.members = 1});
   const std::vector<std::string> flags = {"--outcomes=0,3"};
   const Result failed = Run(cluster, "echo tried; exit 1", flags);
@@ -124,7 +123,7 @@ TEST_F(OnceTest, OnlyChosenStatusesAreOutcomes) {
   EXPECT_EQ(Run(cluster, "echo other", flags).status, 3);
 }
 
-TEST_F(OnceTest, WhatIsForgottenRunsAgain) {
+TEST_F(OnceTest, ForgottenKeyRunsAgain) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(Run(cluster, "echo first").out, "first\n");
   EXPECT_EQ(RunTenure({"forget", "key", "k"}, cluster.endpoints()).status, 0);
@@ -132,7 +131,7 @@ TEST_F(OnceTest, WhatIsForgottenRunsAgain) {
   EXPECT_EQ(RunTenure({"forget", "key", "none"}, cluster.endpoints()).status, 0);
 }
 
-TEST_F(OnceTest, WhoWaitsTooLongIsToldSo) {
+TEST_F(OnceTest, WaitTimeoutGives75IfKeyIsBusyAnd69WithoutCluster) {
   const Cluster cluster({.members = 1});
   Process running =
       Start(cluster, absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null"));
@@ -149,8 +148,8 @@ TEST_F(OnceTest, WhoWaitsTooLongIsToldSo) {
   EXPECT_THAT(nobody.err, IsOneLine());
 }
 
-// The second size is more than waits in memory.
-TEST_F(OnceTest, OfMuchOutputAllIsPrintedAndTheBeginningIsStored) {
+// The second output exceeds the buffer (kUnprintedOutputMax).
+TEST_F(OnceTest, LargeOutputIsPrintedInFullAndStoredTruncated) {
   const Cluster cluster({.members = 1});
   for (const int lines : {30'000, 2'500'000}) {
     std::string all;
@@ -168,7 +167,7 @@ TEST_F(OnceTest, OfMuchOutputAllIsPrintedAndTheBeginningIsStored) {
   }
 }
 
-TEST_F(OnceTest, MuchOutputThatNobodyTakesDoesNotHoldUpCommand) {
+TEST_F(OnceTest, LargeOutputToClosedPipeOrFullDiskDoesNotBlockCommand) {
   const Cluster cluster({.members = 1});
   const auto status = [&](const std::string& key, const std::string& where) {
     return Process({"/bin/bash", "-c",
@@ -182,7 +181,7 @@ TEST_F(OnceTest, MuchOutputThatNobodyTakesDoesNotHoldUpCommand) {
   EXPECT_EQ(status("b", ">/dev/full"), 74);
 }
 
-TEST_F(OnceTest, OutputIsPrintedThoughTheClusterIsGone) {
+TEST_F(OnceTest, OutputIsPrintedEvenIfClusterIsGone) {
   Cluster cluster({.members = 1});
   ASSERT_EQ(mkfifo(Path("go").c_str(), 0600), 0);
   Process once = Start(
@@ -190,15 +189,15 @@ TEST_F(OnceTest, OutputIsPrintedThoughTheClusterIsGone) {
       {"--ttl=4s"});
   AwaitNumber("pid");
   cluster.member(0).Kill();
-  std::fstream go(Path("go"));  // also reads, so it does not wait for a COMMAND that was ended
+  std::fstream go(Path("go"));  // read-write, so opening does not block if COMMAND is gone
   go << "go" << std::endl;
   const Result result = once.Wait();
   EXPECT_EQ(result.status, 76) << result.err;
   EXPECT_EQ(result.out, "receipt\n");
 }
 
-// Ten at the same moment, and the leader is killed while the one that runs COMMAND does.
-TEST_F(OnceTest, TenCallersRunItOnceThoughTheLeaderDies) {
+// Ten callers start at once. The leader is killed while one of them runs COMMAND.
+TEST_F(OnceTest, TenCallersRunCommandOnceAlthoughLeaderDies) {
   Cluster cluster;
   const std::string script = absl::StrCat("echo $TENURE_ATTEMPT >>", Path("ran"), "; read go <",
                                           Path("go"), "; echo receipt $TENURE_ATTEMPT $$; exit 5");
@@ -219,8 +218,9 @@ TEST_F(OnceTest, TenCallersRunItOnceThoughTheLeaderDies) {
   EXPECT_THAT(Lines("ran"), SizeIs(1));
 }
 
-// I2, I6: the caller that ran it was killed: COMMAND goes with it, and the next caller runs it.
-TEST_F(OnceTest, I2_AKilledCallersWorkIsTakenOver) {
+// I2, I6: the caller that runs COMMAND is killed. COMMAND ends too, and a waiting caller runs it
+// again.
+TEST_F(OnceTest, I2_WaiterTakesOverFromKilledCaller) {
   Cluster cluster;
   const std::string script = absl::StrCat("echo $TENURE_ATTEMPT >>", Path("ran"), "; echo $$ >",
                                           Path("pid"), "; read go <", Path("go"), "; echo done");
@@ -244,8 +244,9 @@ TEST_F(OnceTest, I2_AKilledCallersWorkIsTakenOver) {
   EXPECT_GT(std::atoll(attempts[1].c_str()), std::atoll(attempts[0].c_str()));
 }
 
-// I1: the caller that ran it was paused past its lease, and comes back when another one is done.
-TEST_F(OnceTest, I1_ACallerThatComesBackLateStoresNothing) {
+// I1: the caller that runs COMMAND is paused past its lease. It resumes after another caller has
+// completed the key.
+TEST_F(OnceTest, I1_CallerPausedPastItsLeaseStoresNothing) {
   const Cluster cluster({.members = 1});
   Process paused = Start(
       cluster, absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null"), {"--ttl=1s"});
@@ -261,7 +262,7 @@ TEST_F(OnceTest, I1_ACallerThatComesBackLateStoresNothing) {
   EXPECT_EQ(Run(cluster, "echo third").out, "second\n");
 }
 
-TEST_F(OnceTest, ABrokenLockEndsItsCommand) {
+TEST_F(OnceTest, BreakingLockEndsItsCommand) {
   const Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "sh", "-c",
                            absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null")},
@@ -286,7 +287,7 @@ TEST_F(OnceTest, ABrokenLockEndsItsCommand) {
   EXPECT_EQ(RunTenure({"break", "lock", "a"}, cluster.endpoints()).status, 75);
 }
 
-TEST_F(OnceTest, ABrokenAttemptStoresNothingAndTheNextCallerRunsIt) {
+TEST_F(OnceTest, BrokenAttemptStoresNothingAndNextCallerRunsCommand) {
   const Cluster cluster({.members = 1});
   Process stuck =
       Start(cluster, absl::StrCat("echo half; echo $$ >", Path("pid"), "; exec tail -f /dev/null"));
@@ -308,7 +309,7 @@ TEST_F(OnceTest, ABrokenAttemptStoresNothingAndTheNextCallerRunsIt) {
   EXPECT_EQ(RunTenure({"break", "key", "k"}, cluster.endpoints()).status, 75);
 }
 
-TEST_F(OnceTest, SharedLocksAndPermitsAreHeldTogether) {
+TEST_F(OnceTest, SharedLocksAndPermitsAllowConcurrentHolders) {
   const Cluster cluster({.members = 1});
   const auto hold = [&](const std::string& name, const std::string& flag) {
     return Tenure({"lock", name, flag, "--", "cat"}, cluster.endpoints(),

@@ -41,7 +41,8 @@ std::vector<char*> Pointers(const std::vector<std::string>& words) {
   return pointers;
 }
 
-// This process's own, but for what a user of these tests may have set for his own cluster.
+// Returns this process's environment plus `added`. Clears TENURE_ENDPOINTS unless `added` sets it,
+// so that tests never use the developer's own cluster.
 std::vector<std::string> Environment(const std::vector<std::string>& added) {
   std::vector<std::string> all = added;
   const auto add = [&all](const std::string& variable) {
@@ -72,7 +73,7 @@ Process::Process(const std::vector<std::string>& command, const ProcessOptions& 
   if (pid_ == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(1);
-    // Whoever runs the tests in the background ignores some.
+    // Resets ignored signals: a shell ignores some when it runs the tests in the background.
     for (int number = 1; number < SIGRTMIN; ++number) signal(number, SIG_DFL);
     dup2(in.get(), 0);
     dup2(out_.get(), 1);
@@ -125,7 +126,7 @@ bool Process::running() {
 }
 
 void Process::Signal(int signal) const {
-  // Once reaped, its number may be somebody else's.
+  // After the process is reaped, its pid may belong to another process.
   if (pid_ > 0 && status_ < 0) kill(pid_, signal);
 }
 

@@ -1,4 +1,4 @@
-// A program that a test starts, and what it leaves behind.
+// A child process of a test, with its captured output and exit status.
 #ifndef TENURE_TESTS_PROCESS_PROCESS_H_
 #define TENURE_TESTS_PROCESS_PROCESS_H_
 
@@ -13,52 +13,52 @@
 namespace tenure::process {
 
 struct Result {
-  int status = -1;  // as a shell says it: 128 + n if signal n ended it
+  int status = -1;  // as in a shell: 128 + n if signal n ended the process
   std::string out;
   std::string err;
 };
 
 struct ProcessOptions {
-  std::vector<std::string> environment;  // NAME=value, besides this process's own
-  std::string input;                     // on its standard input, which ends then
-  bool input_stays_open = false;         // it ends with CloseInput() instead
+  std::vector<std::string> environment;  // NAME=value, added to this process's environment
+  std::string input;                     // written to standard input, which is then closed
+  bool input_stays_open = false;         // keep standard input open until CloseInput()
 };
 
-// Runs until it ends or this is destroyed, and never beyond this process's own end. Not
-// thread-safe; it belongs to the thread that made it.
+// The child is killed when this object is destroyed or the test process dies. Not thread-safe: use
+// it only on the thread that created it.
 class Process {
  public:
-  Process() = default;  // none
+  Process() = default;  // no process
   explicit Process(const std::vector<std::string>& command, const ProcessOptions& options = {});
   Process(Process&& other) noexcept;
   Process& operator=(Process&& other) noexcept;
-  // SIGKILL, also to one that is stopped.
+  // Sends SIGKILL, which also ends a stopped process.
   ~Process();
 
   pid_t pid() const { return pid_; }
   bool running();
   void Signal(int signal) const;
-  // SIGSTOP, and waits until it has: what follows happens while it stands still.
+  // Sends SIGSTOP, and waits until the process has stopped.
   void Pause() const;
   void Resume() const;
-  // SIGKILL, and waits until it is gone.
+  // Sends SIGKILL, and waits until the process is gone.
   void Kill();
 
   void CloseInput() { input_.Close(); }
-  // What it has written so far.
+  // The output so far.
   std::string out() const;
   std::string err() const;
   bool AwaitOut(const std::string& text);
   bool AwaitErr(const std::string& text);
 
-  // Its end. A test fails if that does not come within `limit`; it is killed then.
+  // Waits until the process exits. After `limit`, fails the test and kills the process.
   Result Wait(absl::Duration limit = absl::Seconds(60));
 
  private:
   void Reap(int status);
 
   pid_t pid_ = 0;
-  int status_ = -1;  // once it was reaped
+  int status_ = -1;  // -1 until the process is reaped
   cli::Descriptor handle_;
   cli::Descriptor input_;
   cli::Descriptor out_;

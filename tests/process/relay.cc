@@ -30,7 +30,7 @@ class Direction {
  public:
   Direction(const RelayOptions& options, Instant open) : options_(options), free_(open) {}
 
-  // False once the end of the stream has passed through.
+  // Forwards the packets that are due. Returns false once the end of the stream has passed through.
   bool Move(int from, int to) {
     const Instant now = ReadMonotonicClocks();
     while (packets_.empty() || !packets_.back().bytes.empty()) {
@@ -55,7 +55,7 @@ class Direction {
  private:
   struct Packet {
     Instant due;
-    std::string bytes;  // empty: the end
+    std::string bytes;  // empty: end of stream
   };
   const RelayOptions& options_;
   Instant free_;  // when the link has carried all packets

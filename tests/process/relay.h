@@ -1,4 +1,4 @@
-// A TCP relay on loopback that imitates a distant or a narrow link.
+// A TCP relay on loopback that imitates a link with high latency or low bandwidth.
 #ifndef TENURE_TESTS_PROCESS_RELAY_H_
 #define TENURE_TESTS_PROCESS_RELAY_H_
 
@@ -13,9 +13,9 @@
 namespace tenure::process {
 
 struct RelayOptions {
-  int port = 0;  // of the target
+  int port = 0;  // the loopback port to forward to
   absl::Duration round_trip = absl::ZeroDuration();
-  std::size_t bytes_per_second = 0;  // of each direction of each connection; 0: no limit
+  std::size_t bytes_per_second = 0;  // per connection and direction; 0: no limit
 };
 
 // Runs a thread until it is destroyed.

@@ -1,4 +1,4 @@
-// Members in memory that come back, and clusters that begin anew.
+// Tests restarts of members that have no disk, and of whole clusters that lost their state.
 #include <signal.h>
 
 #include <string>
@@ -28,9 +28,9 @@ class RestartTest : public ProcessTest {
   }
 };
 
-// T11: whoever comes back without memory is another incarnation. It is told so, and takes the
-// earlier one's place without an operator; from then on it counts.
-TEST_F(RestartTest, T11_AMemberWithoutItsMemoryIsAnotherAndTakesItsPlace) {
+// T11: a member that restarts without its state is a new incarnation, and logs that. It replaces
+// the earlier incarnation as a voter, without an operator.
+TEST_F(RestartTest, T11_MemberRestartedWithoutStateReplacesItsOldIncarnation) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const int restarted = cluster.AllBut(leader)[0];
@@ -51,15 +51,15 @@ TEST_F(RestartTest, T11_AMemberWithoutItsMemoryIsAnotherAndTakesItsPlace) {
   EXPECT_EQ(cluster.Status(leader)["message"], "");
   EXPECT_EQ(cluster.Status(leader)["members"].size(), 3u);
 
-  // It is a voter: with it alone beside the leader there is a quorum.
+  // The restarted member is a voter: it forms a quorum with the leader alone.
   cluster.member(other).Pause();
   EXPECT_EQ(RunTenure({"lock", "a", "--", "true"}, cluster.endpoints()).status, 0);
   cluster.member(other).Resume();
 }
 
-// C10: until it has taken its place it counts for nothing. With it and one of the two others alive
-// nobody leads, and nothing is granted.
-TEST_F(RestartTest, C10_AMemberWithoutItsMemoryIsNotCountedForTheEarlierOne) {
+// C10: a new incarnation has no vote until it has replaced the old one. So with one other member
+// paused, there is no leader and no grant.
+TEST_F(RestartTest, C10_NewIncarnationDoesNotCountTowardsQuorum) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const int restarted = cluster.AllBut(leader)[0];
@@ -75,7 +75,7 @@ TEST_F(RestartTest, C10_AMemberWithoutItsMemoryIsNotCountedForTheEarlierOne) {
   EXPECT_THAT(refused.err, IsOneLine());
   EXPECT_EQ(cluster.Status(leader)["leader"], "");
   EXPECT_NE(MemberOf(cluster.Status(leader), name)["role"], "follower");
-  // Who asks all hears the one that kept its memory.
+  // Asked with all endpoints, `status` shows the answer of the member that kept its state.
   EXPECT_TRUE(Eventually([&] {
     const Result asked = RunTenure({"status", "--json"}, cluster.endpoints());
     return asked.status == 0 &&
@@ -86,8 +86,8 @@ TEST_F(RestartTest, C10_AMemberWithoutItsMemoryIsNotCountedForTheEarlierOne) {
   EXPECT_EQ(RunTenure({"lock", "a", "--", "true"}, cluster.endpoints()).status, 0);
 }
 
-// A second process under a member's id, by mistake at another address, changes nothing.
-TEST_F(RestartTest, WhoeverBorrowsAMembersNameCountsForNothing) {
+// A second process is started by mistake with a member's id, at another address.
+TEST_F(RestartTest, SecondProcessWithMembersIdIsReportedAndIgnored) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const int real = cluster.AllBut(leader)[0];
@@ -111,9 +111,9 @@ TEST_F(RestartTest, WhoeverBorrowsAMembersNameCountsForNothing) {
   EXPECT_EQ(MemberOf(cluster.Status(leader), name)["role"], "follower");
 }
 
-// T10: a cluster that kept nothing and starts again holds grants back while an earlier holder may
-// still live, and says until when; its tokens are higher all the same.
-TEST_F(RestartTest, T10_L22_ANewClusterWaitsForEarlierHolders) {
+// T10: a cluster that restarts without its state delays grants while an earlier holder may still
+// run, and reports for how long. Its tokens are still higher than the earlier ones.
+TEST_F(RestartTest, T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire) {
   Cluster cluster({.members = 1, .assert_new = false, .flags = {"--ttl-max=4s"}});
   const auto token = [](const Result& result) {
     EXPECT_EQ(result.status, 0) << result.err;
@@ -142,8 +142,9 @@ TEST_F(RestartTest, T10_L22_ANewClusterWaitsForEarlierHolders) {
   EXPECT_GT(token(RunTenure(take, cluster.endpoints())), earlier);
 }
 
-// The last resort: two of three lost their memory at once. What the third kept goes on.
-TEST_F(RestartTest, WhatOneMemberKeptBeginsAnotherCluster) {
+// Two of three members lose their state at once. `member recover` continues with the third member's
+// data.
+TEST_F(RestartTest, RecoverStartsNewClusterFromSurvivorsData) {
   Cluster cluster;
   const int survivor = cluster.AwaitLeader();
   const std::string name = Cluster::Name(survivor);
@@ -157,7 +158,8 @@ TEST_F(RestartTest, WhatOneMemberKeptBeginsAnotherCluster) {
 
   for (const int i : cluster.AllBut(survivor)) cluster.member(i).Kill();
   for (const int i : cluster.AllBut(survivor)) cluster.Restart(i);
-  // The survivor, or one that had its log from it just before the last leader went.
+  // The status recommends the survivor, or a member that received the survivor's log just before
+  // the last leader stepped down.
   std::string advised;
   ASSERT_TRUE(Eventually([&] {
     const std::string message = cluster.Status(survivor)["message"];
@@ -174,8 +176,8 @@ TEST_F(RestartTest, WhatOneMemberKeptBeginsAnotherCluster) {
   EXPECT_NE(after["cluster"], before["cluster"]);
   EXPECT_GT(after["revision"], before["revision"]);
 
-  // The others join by themselves, also if the earlier cluster let them in in its last moments.
-  // What it had done is not done a second time.
+  // The other members join automatically, even if the old cluster admitted them just before it
+  // failed. An operation that the old cluster completed is not run again.
   ASSERT_TRUE(Eventually([&] { return cluster.Status()["may_stop_one"] == true; }))
       << cluster.Status();
   const Result again =

@@ -1,4 +1,4 @@
-// Members whose platform restarts them, and asks nobody first.
+// Tests rolling restarts by a platform that sends SIGTERM without checking --may-stop-one first.
 #include <signal.h>
 
 #include <string>
@@ -17,7 +17,7 @@ class RollingRestartTest : public ProcessTest {};
 
 class StopWaitStartAndGoOn : public ProcessTest, public ::testing::WithParamInterface<bool> {};
 
-TEST_P(StopWaitStartAndGoOn, LosesNothing) {
+TEST_P(StopWaitStartAndGoOn, RestartingEachMemberTwiceKeepsLockHeld) {
   Cluster cluster({.data = GetParam() ? Path(".") : ""});
   Process holder = Tenure({"lock", "held", "--ttl=30s", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -39,9 +39,9 @@ TEST_P(StopWaitStartAndGoOn, LosesNothing) {
 INSTANTIATE_TEST_SUITE_P(, StopWaitStartAndGoOn, ::testing::Bool(),
                          [](const auto& test) { return test.param ? "OnDisk" : "InMemory"; });
 
-// The only one that is left holds all that there is: it waits for another, but not for ever, nor
-// for somebody who is in a hurry.
-TEST_F(RollingRestartTest, TheLastMemberWaitsForAStatedTime) {
+// The last member has the only copy of the state, so it waits for another member before it exits.
+// The wait is limited, and a second SIGTERM ends it.
+TEST_F(RollingRestartTest, LastMemberWaitsUntilTimeoutOrSecondSignal) {
   struct Case {
     std::string limit;
     bool hurry;

@@ -1,4 +1,4 @@
-// `tenure serve`: what cannot work is one line that says what to do, and a status.
+// Tests `tenure serve`. Each failure gives an exit status and one line that says what to do.
 #include <signal.h>
 
 #include <string>
@@ -17,7 +17,7 @@ using ::testing::HasSubstr;
 
 class ServeTest : public ProcessTest {};
 
-TEST_F(ServeTest, ATakenPortIsSaidInOneLine) {
+TEST_F(ServeTest, PortInUseGivesOneLineError) {
   const Listener taken;
   const Result result =
       RunTenure({"serve", "--id=n1", absl::StrCat("--cluster=n1=", taken.address())});
@@ -30,8 +30,7 @@ TEST_F(ServeTest, ATakenPortIsSaidInOneLine) {
   EXPECT_THAT(alone.err, IsOneLine());
 }
 
-// Of two members on one port, the second is refused and the first goes on.
-TEST_F(ServeTest, ASecondMemberOnAPortIsRefused) {
+TEST_F(ServeTest, SecondMemberOnSamePortFailsAndFirstKeepsServing) {
   Cluster cluster({.members = 1});
   const Result second = RunTenure({"serve", "--id=n1", "--cluster=n1=" + cluster.address(0)});
   EXPECT_EQ(second.status, 69);
@@ -39,7 +38,7 @@ TEST_F(ServeTest, ASecondMemberOnAPortIsRefused) {
   EXPECT_EQ(cluster.Status()["leader"], "n1");
 }
 
-TEST_F(ServeTest, WhatCannotWorkIsSaidInOneLine) {
+TEST_F(ServeTest, InvalidArgumentsGiveOneLineError) {
   struct Wrong {
     std::vector<std::string> arguments;
     std::string said;
@@ -71,7 +70,7 @@ TEST_F(ServeTest, WhatCannotWorkIsSaidInOneLine) {
     EXPECT_EQ(result.out, "");
     EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr(said)));
   }
-  // An address of nobody's here.
+  // This machine does not have the address, so the member cannot listen on it.
   const Result nowhere = RunTenure({"serve", "--id=n1", "--cluster=n1=192.0.2.1:7400"});
   EXPECT_EQ(nowhere.status, 69);
   EXPECT_THAT(nowhere.err, AllOf(IsOneLine(), HasSubstr("192.0.2.1:7400")));
@@ -91,7 +90,7 @@ TEST_F(ServeTest, HelpIsOnStandardOutput) {
   }
 }
 
-TEST_F(ServeTest, EndsInOrderWhenItIsAsked) {
+TEST_F(ServeTest, ExitsWithZeroOnSigtermAndSigint) {
   for (const int signal : {SIGTERM, SIGINT}) {
     Cluster cluster({.members = 1});
     cluster.member(0).Signal(signal);
@@ -101,20 +100,20 @@ TEST_F(ServeTest, EndsInOrderWhenItIsAsked) {
   }
 }
 
-// Without a cluster it is one member for development, and says so.
+// Without --cluster, `tenure serve` runs a single member for development and prints a note.
 class DevelopmentTest : public ServeTest {
  protected:
   static void ExpectServes(Process& member, const std::string& endpoints) {
     EXPECT_THAT(member.err(), HasSubstr("for development"));
     EXPECT_THAT(member.err(), HasSubstr("--new is implied"));
-    // Grants at once.
+    // The member grants locks at once, without the delay of a new cluster.
     const Result held = RunTenure({"lock", "a", "--", "echo", "held"}, endpoints);
     EXPECT_EQ(held.status, 0) << held.err;
     EXPECT_EQ(held.out, "held\n");
   }
 };
 
-TEST_F(DevelopmentTest, ServesWhereItIsTold) {
+TEST_F(DevelopmentTest, ServesOnListenAddress) {
   for (int attempt = 0; attempt < 20; ++attempt) {
     const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
     Process member = Tenure({"serve", "--listen=" + address});
@@ -124,7 +123,7 @@ TEST_F(DevelopmentTest, ServesWhereItIsTold) {
   FAIL() << "no port was free";
 }
 
-TEST_F(DevelopmentTest, IsFoundWhereTheOthersLookForIt) {
+TEST_F(DevelopmentTest, ServesOnClientsDefaultEndpoint) {
   Process member = Tenure({"serve"});
   if (!member.AwaitOut("serves on 127.0.0.1:7400")) {
     EXPECT_THAT(member.Wait().err, HasSubstr("the port is taken"));

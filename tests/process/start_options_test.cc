@@ -41,7 +41,7 @@ class StartOptionsTest : public TlsTest {
   }
 };
 
-TEST_F(StartOptionsTest, StartRefusesWhatTheTransportOrTheStorageWouldIgnore) {
+TEST_F(StartOptionsTest, StartRejectsOptionsThatTransportWouldIgnore) {
   const grpc::TransportOptions tls = WithTls(grpc::TransportOptions());
   EXPECT_EQ(Start(WithTls(Plain()), grpc::NewTransport(tls)), "OK");
   EXPECT_EQ(Start(Plain(), grpc::NewTransport(tls)), "OK");
@@ -64,7 +64,7 @@ TEST_F(StartOptionsTest, StartRefusesWhatTheTransportOrTheStorageWouldIgnore) {
   }
 }
 
-TEST_F(StartOptionsTest, StartMemberJoinsTheOptionsOfMemberTransportAndStorage) {
+TEST_F(StartOptionsTest, StartMemberMergesMemberTransportAndStorageOptions) {
   const auto member =
       StartMember(WithTls(Plain()), {.spin = absl::ZeroDuration()}, {.directory = Path("data")});
   ASSERT_TRUE(member.ok()) << member.status();
@@ -79,7 +79,7 @@ TEST_F(StartOptionsTest, StartMemberJoinsTheOptionsOfMemberTransportAndStorage) 
               HasSubstr("give only one"));
 }
 
-TEST_F(StartOptionsTest, ServeKeepsToMaxConnections) {
+TEST_F(StartOptionsTest, ServeEnforcesMaxConnections) {
   ClusterOptions options = Options();
   options.members = 1;
   options.flags.insert(options.flags.end(), {"--max-connections=16", "--spin=0"});
@@ -89,7 +89,7 @@ TEST_F(StartOptionsTest, ServeKeepsToMaxConnections) {
   EXPECT_TRUE(cluster.member(0).AwaitErr("and 16 connections")) << cluster.member(0).err();
 }
 
-TEST_F(StartOptionsTest, RevocationListsAndTheMembersAuthorityAreReadWhereTheyAreNamed) {
+TEST_F(StartOptionsTest, MissingCrlOrMemberCaFileIsReported) {
   const std::string none = Path("none");
   for (const char* const flag : {"--tls-crl=", "--tls-member-ca="}) {
     EXPECT_THAT(

@@ -16,7 +16,7 @@ using ::testing::UnorderedElementsAre;
 
 class StatusTest : public ProcessTest {
  protected:
-  // Every field that scripts may count on, with its type, and none left out.
+  // Checks that every field that scripts rely on is present and has the right type.
   static void ExpectComplete(const nlohmann::json& status) {
     ASSERT_TRUE(status.is_object());
     EXPECT_TRUE(status["leader"].is_string());
@@ -38,10 +38,10 @@ class StatusTest : public ProcessTest {
   }
 };
 
-TEST_F(StatusTest, IsWholeWithALeaderAndWithout) {
+TEST_F(StatusTest, JsonIsCompleteWithAndWithoutLeader) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
-  // Whoever is asked first, the leader's own view is what is shown.
+  // `status` shows the leader's answer, whichever endpoint comes first.
   for (int first = 0; first < cluster.size(); ++first) {
     const Result asked = RunTenure({"status", "--json"},
                                    absl::StrCat(cluster.address(first), ",", cluster.endpoints()));
@@ -56,7 +56,7 @@ TEST_F(StatusTest, IsWholeWithALeaderAndWithout) {
       EXPECT_EQ(member["role"], member["id"] == status["leader"] ? "leader" : "follower");
     }
   }
-  // One that is asked alone tells what it sees.
+  // With a single endpoint, `status` shows that member's view.
   for (int i = 0; i < cluster.size(); ++i) {
     const nlohmann::json status = cluster.Status(i);
     ExpectComplete(status);
@@ -66,7 +66,7 @@ TEST_F(StatusTest, IsWholeWithALeaderAndWithout) {
   EXPECT_THAT(text.out, HasSubstr(absl::StrCat("leader    ", Cluster::Name(leader), "\n")));
   EXPECT_THAT(text.out, HasSubstr("One member may be stopped."));
 
-  // Alone, a member of three has no leader after a while, and answers all the same.
+  // A member that is cut off from the other two soon has no leader, but still answers.
   const int alone = leader;
   for (const int other : cluster.AllBut(alone)) cluster.member(other).Pause();
   ASSERT_TRUE(
@@ -79,14 +79,14 @@ TEST_F(StatusTest, IsWholeWithALeaderAndWithout) {
   }
   EXPECT_THAT(cluster.Status()["message"].get<std::string>(),
               HasSubstr("do not answer, and a leader needs 2 of 3 members: start them"));
-  // What needs a leader says within its time that there is none.
+  // A subcommand that needs a leader fails within its timeout.
   const Result inspected = RunTenure({"inspect", "locks", "--timeout=1s"}, cluster.endpoints());
   EXPECT_EQ(inspected.status, 69);
   EXPECT_THAT(inspected.err, IsOneLine());
 }
 
-// An orchestrator asks each member alone, the leader and its followers.
-TEST_F(StatusTest, AProbeLearnsWhetherAMemberIsReadyAndWhetherOneMayBeStopped) {
+// An orchestrator probes each member separately, leader and followers alike.
+TEST_F(StatusTest, ReadyAndMayStopOneProbesWorkOnEveryMember) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   for (int i = 0; i < cluster.size(); ++i) {
@@ -114,7 +114,7 @@ TEST_F(StatusTest, AProbeLearnsWhetherAMemberIsReadyAndWhetherOneMayBeStopped) {
   EXPECT_THAT(alone.err, HasSubstr("no leader is known"));
 }
 
-TEST_F(StatusTest, InspectShowsWhoHoldsAndWhoWaits) {
+TEST_F(StatusTest, InspectShowsHolderAndWaiters) {
   Cluster cluster({.members = 1});
   Process holder = Tenure(
       {"lock", "a", "--value=invoice 42", "--", "sh", "-c", "echo $TENURE_FENCING_TOKEN; cat"},
@@ -154,7 +154,7 @@ TEST_F(StatusTest, InspectShowsWhoHoldsAndWhoWaits) {
   EXPECT_EQ(cluster.Lock("a")["held"], false);
 }
 
-TEST_F(StatusTest, InspectCountsThoseWhoShare) {
+TEST_F(StatusTest, InspectCountsSharersAndPermits) {
   Cluster cluster({.members = 1});
   std::vector<Process> holders;
   for (const std::vector<std::string>& how : {std::vector<std::string>{"shared", "--shared"},
@@ -175,8 +175,8 @@ TEST_F(StatusTest, InspectCountsThoseWhoShare) {
   }
 }
 
-// A follower knows of the others no more than who leads, and shows no guesses.
-TEST_F(StatusTest, AFollowerShowsWhatItKnows) {
+// A follower knows only its own state and which member leads. It shows "-" for the rest.
+TEST_F(StatusTest, FollowerShowsDashesForOtherFollower) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const std::vector<int> others = cluster.AllBut(leader);
@@ -192,7 +192,7 @@ TEST_F(StatusTest, AFollowerShowsWhatItKnows) {
                                    "-         -          -")));
 }
 
-TEST_F(StatusTest, NoAnswerIsSaidInTime) {
+TEST_F(StatusTest, UnresponsiveEndpointGivesOneLineErrorInTime) {
   const Listener silent;
   std::vector<Process> started;
   for (const std::string& endpoint :
@@ -212,7 +212,7 @@ TEST_F(StatusTest, NoAnswerIsSaidInTime) {
     EXPECT_EQ(result.out, "");
     EXPECT_THAT(result.err, IsOneLine());
   }
-  // And why, without what a library went through meanwhile.
+  // The message ends with the cause, without a library's internal details.
   const std::string nobody = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   EXPECT_THAT(RunTenure({"status", "--timeout=1s"}, nobody).err,
               HasSubstr(absl::StrCat(nobody, ": cannot connect: Connection refused\n")));

@@ -1,4 +1,4 @@
-// What strangers may do to the port of a live member: X2 and its kin, on a cluster of processes.
+// Sends malformed data to the port of a member process (pitfall X2 and similar cases).
 #include <fstream>
 #include <memory>
 #include <string>
@@ -43,7 +43,7 @@ class StrangersTest : public ProcessTest {
   Cluster cluster_;
 };
 
-TEST_F(StrangersTest, X2_GarbageAndEndlessFramesCostNothing) {
+TEST_F(StrangersTest, X2_GarbageAndEndlessFramesAreDroppedWithBoundedMemory) {
   const int leader = cluster_.AwaitLeader();
   ExpectServes();
   const pid_t pid = cluster_.member(leader).pid();
@@ -56,14 +56,14 @@ TEST_F(StrangersTest, X2_GarbageAndEndlessFramesCostNothing) {
         Http2Preface() + std::string(1000, '\xff'),
         Opening(kClientMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff"),
         Opening(kPeerMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff"),
-        // 1 GiB is to come, they say: before they introduced themselves, and after.
+        // These announce a frame of 1 GiB, before and after the hello.
         Opening(kClientMethod) + Data(Prefix(1 << 30) + "x"),
         Opening(kPeerMethod) + Data(Prefix(1 << 30) + "x"),
         Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1 << 30) + "x")}) {
     strangers.push_back(std::make_unique<Stranger>(cluster_.address(leader)));
     strangers.back()->Write(bytes);
   }
-  // And this one goes on, byte by byte, and never gets to the end of its frame.
+  // This connection sends one byte at a time and never finishes its frame.
   Stranger slow(cluster_.address(leader));
   slow.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1'000'000)));
   ExpectServes();

@@ -25,7 +25,8 @@ class TlsTest : public ProcessTest {
 
   TlsTest() {
     Issue();
-    // For all that is started here; members are told of their own.
+    // Every process that a test starts inherits the client's files. Members override them with
+    // flags.
     for (const auto& [variable, file] : kOfClients) {
       setenv(variable, Path(absl::StrCat("certificates/", file)).c_str(), 1);
     }
@@ -33,7 +34,7 @@ class TlsTest : public ProcessTest {
   ~TlsTest() override {
     for (const auto& [variable, file] : kOfClients) unsetenv(variable);
   }
-  // Anew, from the same authority if it is the same directory.
+  // Issues new certificates. Reuses the authority if the directory already has one.
   void Issue(const std::string& directory = "certificates") {
     const Result issued =
         Process({kScript, Path(directory), "n1", "n2", "n3", "--client=client", "--client=ops"})
@@ -48,7 +49,7 @@ class TlsTest : public ProcessTest {
                                    "TENURE_TLS_KEY=" + Path(certificate + ".key")},
                    .input_stays_open = true});
   }
-  // The same, to its end.
+  // Like StartAs, but waits until the process exits.
   Result RunAs(const std::string& certificate, const std::vector<std::string>& arguments,
                const Cluster& cluster) const {
     return StartAs(certificate, arguments, cluster).Wait();
@@ -58,7 +59,7 @@ class TlsTest : public ProcessTest {
                              ".pem&tls_key=", Path(certificate),
                              ".key&tls_ca=", Path("certificates/ca.pem")));
   }
-  // What OpenSSL's own client says of a handshake.
+  // Runs a handshake with `openssl s_client`, and returns its output.
   static Result ShakeHands(const std::string& address, const std::string& flag) {
     return Process(
                {"/usr/bin/env", "openssl", "s_client", "-alpn", "h2", "-connect", address, flag})

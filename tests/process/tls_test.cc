@@ -26,7 +26,7 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-TEST_F(TlsTest, WhoHasNoCertificateIsToldWhatToGive) {
+TEST_F(TlsTest, ClientWithoutCertificateGetsErrorThatNamesTlsCert) {
   const Cluster cluster(Options());
   const std::vector<std::string> status = {"status", "--timeout=2s"};
   EXPECT_EQ(RunTenure(status, cluster.endpoints()).status, 0);
@@ -38,7 +38,7 @@ TEST_F(TlsTest, WhoHasNoCertificateIsToldWhatToGive) {
   EXPECT_THAT(plain.err, AllOf(IsOneLine(), HasSubstr("tls_cert")));
 }
 
-TEST_F(TlsTest, X6_RulesSayWhoMayDoWhatAndTheAuditLogWhoDidItWithoutSecrets) {
+TEST_F(TlsTest, X6_RulesAreEnforcedAndAuditLogHasNoSecrets) {
   std::ofstream(Path("rules")) << "certificate client.tenure.internal use orders/\n"
                                   "certificate ops.tenure.internal break *\n";
   ClusterOptions options = Options();
@@ -65,7 +65,7 @@ TEST_F(TlsTest, X6_RulesSayWhoMayDoWhatAndTheAuditLogWhoDidItWithoutSecrets) {
   Issue("elsewhere");
   EXPECT_NE(RunAs("elsewhere/ops", {"status", "--timeout=1s"}, cluster).status, 0);
 
-  // It does not trust the members.
+  // This client does not trust the members' authority.
   EXPECT_NE(Tenure({"status", "--timeout=1s"}, cluster.endpoints(),
                    {.environment = {"TENURE_TLS_CA=" + Path("elsewhere/ca.pem")}})
                 .Wait()
@@ -86,19 +86,19 @@ TEST_F(TlsTest, X6_RulesSayWhoMayDoWhatAndTheAuditLogWhoDidItWithoutSecrets) {
   for (std::string line; std::getline(lines, line);) {
     EXPECT_TRUE(nlohmann::json::accept(line)) << line;
   }
-  // What clients store and publish is theirs.
+  // Values and outcomes of clients must not appear in any log.
   for (int member = 0; member < cluster.size(); ++member) {
     EXPECT_THAT(audit + cluster.member(member).err(), Not(HasSubstr("hunter2")));
   }
 }
 
-// What a client holds outlives the change of its token, which no log has.
-TEST_F(TlsTest, X6_ATokenInAFileStandsInForACertificateAndCanBeReplaced) {
+// A client keeps its lock while its bearer token is replaced. The token appears in no log.
+TEST_F(TlsTest, X6_BearerTokenAuthenticatesClientAndCanBeRotated) {
   const auto write = [&](const std::string& name, const std::string& text) {
     std::ofstream(Path(name + ".new")) << text;
     std::filesystem::rename(Path(name + ".new"), Path(name));
   };
-  // As an operator would do it.
+  // Builds a rule with sha256sum, as an operator would.
   const auto rule = [&](const std::string& file) {
     const Result digest = Process({"/usr/bin/sha256sum", Path(file)}).Wait();
     return "token " + digest.out.substr(0, 64) + " use orders/\n" +
@@ -129,7 +129,7 @@ TEST_F(TlsTest, X6_ATokenInAFileStandsInForACertificateAndCanBeReplaced) {
   ASSERT_TRUE(Eventually([&] { return run({"lock", "orders/2", "--", "true"}).status == 0; }));
   write("rules", rule("next"));
   write("old", "hunter2\n");
-  // Now nobody knows the earlier one.
+  // The members now reject the old token.
   const auto refused = [&] {
     const Result with_old = Tenure({"status", "--timeout=1s", "--bearer-token-file=" + Path("old")},
                                    cluster.endpoints(), with_token)
@@ -137,7 +137,7 @@ TEST_F(TlsTest, X6_ATokenInAFileStandsInForACertificateAndCanBeReplaced) {
     return with_old.status == 64 && with_old.err.find("no rule has the token") != std::string::npos;
   };
   EXPECT_TRUE(Eventually(refused));
-  // The holder renews with the next one.
+  // The holder renews with the new token, so the lock stays held for longer than its TTL.
   EXPECT_EQ(run({"lock", "orders/1", "--wait=4s", "--", "true"}).status, 75);
   holder.CloseInput();
   EXPECT_EQ(holder.Wait().status, 0);
@@ -146,7 +146,7 @@ TEST_F(TlsTest, X6_ATokenInAFileStandsInForACertificateAndCanBeReplaced) {
   EXPECT_THAT(logs, AllOf(HasSubstr("\"who\":\"token "), Not(HasSubstr("hunter"))));
 }
 
-TEST_F(TlsTest, X4_AQuotaKeepsAClientFromTakingEverything) {
+TEST_F(TlsTest, X4_QuotaLimitsLocksOfEachClient) {
   const Cluster cluster(Options());
   const Result set = RunAs("certificates/ops", {"quota", "client", "*", "--locks=1"}, cluster);
   EXPECT_EQ(set.status, 0) << set.err;
@@ -164,7 +164,7 @@ TEST_F(TlsTest, X4_AQuotaKeepsAClientFromTakingEverything) {
   EXPECT_EQ(RunTenure({"lock", "b", "--", "true"}, cluster.endpoints()).status, 0);
 }
 
-TEST_F(TlsTest, X6_ASecretInAMistypedUriIsNotRepeated) {
+TEST_F(TlsTest, X6_ErrorForMistypedUriOmitsSecret) {
   for (const char* const uri :
        {"tenure://127.0.0.1:1?bearer_token=hunter2", "tenur://127.0.0.1:1?t=hunter2"}) {
     EXPECT_THAT(Open(uri).status().ToString(),
@@ -172,10 +172,10 @@ TEST_F(TlsTest, X6_ASecretInAMistypedUriIsNotRepeated) {
   }
 }
 
-// A member listens on all addresses of a network that has only loopback.
-TEST_F(TlsTest, PlainTextBeyondLoopbackIsInTheLogAndInTheStatus) {
+// The member listens on 0.0.0.0, inside a network namespace that has only loopback.
+TEST_F(TlsTest, PlainTextBeyondLoopbackGivesWarningInLogAndStatus) {
   bool has_network = false;
-  // The network is that of one thread, and of the processes that it starts (unshare(2)).
+  // The namespace applies to this thread and the processes that it starts (unshare(2)).
   std::thread([&] {
     if (unshare(CLONE_NEWNET) != 0) return;
     const cli::Descriptor control(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
@@ -199,7 +199,7 @@ TEST_F(TlsTest, PlainTextBeyondLoopbackIsInTheLogAndInTheStatus) {
   if (!has_network) GTEST_SKIP() << "this process may not make a network of its own";
 }
 
-TEST_F(TlsTest, RulesNeedTls) {
+TEST_F(TlsTest, PermissionsRequireTls) {
   std::ofstream(Path("rules")) << "certificate a use *\n";
   const Result started = RunTenure({"serve", "--permissions=" + Path("rules")});
   EXPECT_EQ(started.status, 64);

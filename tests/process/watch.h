@@ -1,5 +1,4 @@
-// What tests see of other processes, which tell nobody what happens in them: they look again and
-// again until it has.
+// Helpers that poll for the state of other processes, which send the test no notifications.
 #ifndef TENURE_TESTS_PROCESS_WATCH_H_
 #define TENURE_TESTS_PROCESS_WATCH_H_
 
@@ -16,7 +15,7 @@
 
 namespace tenure::process {
 
-// False if it does not come true within `limit`: only then does it take long.
+// Polls `condition` until it is true. Returns false if `limit` passes first.
 [[nodiscard]] inline bool Eventually(const std::function<bool()>& condition,
                                      absl::Duration limit = absl::Seconds(30)) {
   const Instant until = ReadMonotonicClocks() + limit;
@@ -27,7 +26,8 @@ namespace tenure::process {
   return true;
 }
 
-// A letter as in ps: R, S, T (stopped), Z (over, not yet reaped), ...; 0 if there is none.
+// The process state as in ps: R, S, T (stopped), Z (zombie) and so on. 0 if there is no such
+// process.
 inline char StateOf(pid_t pid) {
   std::ifstream stat(absl::StrCat("/proc/", pid, "/stat"));
   std::string line;

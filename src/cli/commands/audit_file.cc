@@ -19,7 +19,7 @@
 namespace tenure::cli {
 namespace {
 
-// In the queue, this stands for Reopen.
+// An empty line in the queue asks the thread to reopen the file.
 constexpr absl::string_view kReopenMark;
 
 // Not world-readable, because the log contains the names of clients and locks.
@@ -34,7 +34,7 @@ std::string CannotWrite(const std::string& path) {
                       "': ", std::generic_category().message(why));
 }
 
-// Used by the queue's thread alone.
+// Only the queue's thread uses this class.
 class Appender {
  public:
   Appender(std::string path, Descriptor file) : path_(std::move(path)), file_(std::move(file)) {}
@@ -66,7 +66,7 @@ class Appender {
     return fstat(file_.get(), &opened) == 0 && S_ISREG(opened.st_mode) && opened.st_nlink == 0;
   }
 
-  // Keeps the earlier file if that fails, so that no line is lost.
+  // Keeps the old file open if the new one cannot be opened, so that no line is lost.
   bool OpenAgain() {
     Descriptor file = OpenToAppend(path_);
     if (file.open()) {
@@ -92,7 +92,7 @@ absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& pa
   Descriptor file = OpenToAppend(path, O_NONBLOCK);
   if (!file.open()) {
     const absl::Status failure = absl::InvalidArgumentError(CannotWrite(path));
-    // A named pipe without a reader cannot be opened yet (fifo(7)). The thread waits for one.
+    // A named pipe without a reader cannot be opened yet (fifo(7)). The thread waits for a reader.
     struct stat named;
     const bool pipe = stat(path.c_str(), &named) == 0 && S_ISFIFO(named.st_mode);
     if (!pipe || access(path.c_str(), W_OK) != 0) return failure;
@@ -103,7 +103,7 @@ absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& pa
        .write = [appender](absl::string_view line) { appender->Take(line); },
        .on_dropped =
            [appender, member](std::uint64_t lines) {
-             const absl::Time now = absl::Now();  // wall-clock: as in the other lines
+             const absl::Time now = absl::Now();  // wall-clock: like the other audit lines
              appender->Take(DroppedLinesJson(now, member, lines));
              WriteLogLine(absl::StrCat("--audit-log: dropped ", lines,
                                        " lines, because the file did not take them in time"));

@@ -11,12 +11,13 @@
 
 namespace tenure::cli {
 
-// Appends lines to the file that has a name now. So the file can be rotated by renaming or removing
-// it. A thread of its own does all that can block. Failures go to standard error. Thread-safe.
+// Appends each line to the file that is currently at the given path. So the log can be rotated by
+// renaming or removing the file. A separate thread does all blocking work. Failures go to standard
+// error. Thread-safe.
 class AuditFile {
  public:
-  // `member` is for the line that counts dropped ones. kInvalidArgument if `path` cannot be
-  // written, kUnavailable if no thread can be started.
+  // `member` is the member's name, for the line that reports dropped lines. Returns
+  // kInvalidArgument if `path` cannot be written, and kUnavailable if no thread can be started.
   static absl::StatusOr<std::unique_ptr<AuditFile>> Open(const std::string& path,
                                                          const std::string& member);
   // Waits five seconds at most for the queued lines.
@@ -24,7 +25,7 @@ class AuditFile {
 
   // `line` has no newline.
   void Append(absl::string_view line);
-  // Opens the file again, without waiting for the next line.
+  // Reopens the file now instead of at the next line.
   void Reopen();
 
  private:

@@ -22,7 +22,7 @@
 namespace tenure::cli {
 namespace {
 
-// The name of the person who breaks a lock. A process id would be useless later.
+// Returns "user@host" of the person who breaks a lock. A process id would be useless later.
 std::string Person() {
   const passwd* const user = getpwuid(getuid());
   char host[256] = {};
@@ -41,7 +41,7 @@ class Breaker {
   Breaker(Coordinator coordinator, const BreakFlags& flags)
       : coordinator_(std::move(coordinator)), flags_(flags) {}
 
-  // The text to print.
+  // Returns the text to print.
   absl::StatusOr<std::string> Run() {
     if (flags_.delay) return EndDelay();
     const absl::StatusOr<LockHolder> holder = Find();
@@ -82,7 +82,7 @@ class Breaker {
     return absl::StrCat(flags_.name, " is held back no longer");
   }
 
-  // The holder that the flags name, or the only one.
+  // Returns the holder that --token names, or the only holder.
   absl::StatusOr<LockHolder> Find() {
     switch (flags_.what) {
       case BreakFlags::What::kLock: {

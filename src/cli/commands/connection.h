@@ -1,4 +1,4 @@
-// Shared by all subcommands that ask a cluster.
+// Helpers for all subcommands that connect to a cluster.
 #ifndef CLI_COMMANDS_CONNECTION_H_
 #define CLI_COMMANDS_CONNECTION_H_
 
@@ -12,14 +12,14 @@
 
 namespace tenure::cli {
 
-// Stops gRPC from writing to standard error, and Abseil from checking mutexes for deadlocks. Only a
-// program may change these settings of the process.
+// Stops gRPC from writing to standard error, and Abseil from checking mutexes for deadlocks. These
+// settings affect the whole process, so the program changes them and the library does not.
 void QuietLibraries();
 
 // Sets the TLS files for later calls of ConnectTo. Call once, before any thread starts.
 void SetTls(TlsFlags tls);
 
-// A client of the members at `endpoints`, "host:port,host:port".
+// Returns a client of the members at `endpoints`, which has the form "host:port,host:port".
 absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints,
                                       CoordinatorOptions options = {});
 

@@ -50,7 +50,8 @@ class ElectRun final : public LeasedRun {
       SayLost(absl::StrCat("the lead of ", flags_.name, ", term ", leadership_.term()), result,
               leadership_.status());
     }
-    // Resigns before the session ends, in the same round trip. So observers see no loss.
+    // Resigns before the session closes, in the same round trip. So observers see a release instead
+    // of a loss.
     if (!result.lost) leadership_.Resign(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {

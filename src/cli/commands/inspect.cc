@@ -30,7 +30,7 @@ std::string Seconds(std::int64_t ns) {
   return absl::StrFormat("%.1f s", static_cast<double>(ns) / 1e9);
 }
 
-// The holder, or the first one of several that share the lock.
+// Describes the holder. For a shared lock, names the first holder and counts the others.
 std::string HeldBy(const LockDescription& lock) {
   if (lock.holder.session == 0) return lock.delay_left_ns == 0 ? "nobody" : "nobody, held back";
   std::string text = lock.holder.label;
@@ -129,7 +129,7 @@ std::string KeyTable(const std::vector<OperationDescription>& keys) {
   return Table(rows);
 }
 
-// The stored outcome as text. Escapes bytes that are no text.
+// Describes the key and its stored outcome. Escapes unprintable bytes.
 std::string KeyText(const OperationDescription& key) {
   std::string text = KeyTable({key});
   if (!key.lock.empty()) {
@@ -248,7 +248,7 @@ class Inspection {
   }
 
  private:
-  // The timeout is for all pages together.
+  // Returns the rest of --timeout, which covers all pages of a list together.
   absl::Duration Left() const {
     const absl::Duration over = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
     return std::max(flags_.timeout - over, absl::Milliseconds(1));

@@ -21,7 +21,7 @@ using cli::NameOf;
 
 double Seconds(std::int64_t ns) { return static_cast<double>(ns) / 1e9; }
 
-// Names and values can be any bytes. Those that are not UTF-8 become U+FFFD.
+// Names and values can contain any bytes. Invalid UTF-8 becomes U+FFFD.
 std::string Text(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
@@ -118,7 +118,7 @@ Json ToJson(const T& value) {
   }
 }
 
-// The fields of `first`, and then the record's other ones.
+// Returns the fields of `first`, followed by the record's remaining fields.
 template <typename R>
 Json Object(Json first, const R& record) {
   first.update(ToJson(record));

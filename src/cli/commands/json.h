@@ -1,4 +1,4 @@
-// The cluster's answers as JSON. Numbers are numbers, and no field is left out.
+// Formats the cluster's answers as JSON. Numbers are not quoted, and empty fields are included.
 #ifndef CLI_COMMANDS_JSON_H_
 #define CLI_COMMANDS_JSON_H_
 
@@ -24,15 +24,15 @@ std::string KeyJson(const OperationDescription& key);
 const char* NameOf(OperationState state);
 std::string ElectionJson(const ElectionDescription& election);
 std::string ElectionsJson(const std::vector<ElectionDescription>& elections);
-// A line of `tenure watch`. Two lines if there was a gap before it.
+// Returns a line of `tenure watch`. If changes were missed, a "gap" line comes first.
 std::string NewsJson(absl::string_view kind, absl::string_view name, const News& news);
 std::string QuotasJson(const QuotaList& list);
 std::string SessionsJson(const std::vector<SessionDescription>& sessions);
-// What `tenure break` took, and from which holder. `label` is empty if it ended a delay. `after` is
-// the lock's state since then, or null if that is not known.
+// Describes the grant that `tenure break` revoked. `label` names its holder, and is empty if the
+// command ended a delay. `after` is the lock's state after the break, or null if that is unknown.
 std::string TakenJson(absl::string_view name, Revision token, absl::string_view label,
                       const LockDescription* after);
-// The line of the audit log that says how many lines are missing before it. Without a newline.
+// Returns the audit log line that says how many lines were dropped before it. Has no newline.
 std::string DroppedLinesJson(absl::Time time, absl::string_view member, std::uint64_t lines);
 
 }  // namespace tenure::cli

@@ -31,7 +31,8 @@ LeasedRun::LeasedRun(const char* subcommand, const LeaseFlags& flags,
       started_(ReadMonotonicClocks()) {}
 
 int LeasedRun::Run() {
-  // A full pipe must not keep this process from ending COMMAND, or from giving the lock back.
+  // A full standard error pipe must not keep this process from ending COMMAND or releasing the
+  // lock.
   if (const absl::Status queued = QueueStandardError(); !queued.ok()) return Fail(queued);
   if (flags_.until_idle && !SeesProcesses()) {
     Say("--until-idle: there is no /proc that tells which processes COMMAND has started; mount it");
@@ -47,7 +48,8 @@ int LeasedRun::Run() {
       Close().IgnoreError();
       return kExitSignalBase + signal_;
     }
-    // The session ended during the wait, and lost its place in the queue. Begin again.
+    // If the session ended during the wait, its place in the queue is lost. Retry with a new
+    // session.
     const bool again = session_.id() != 0 && !session_.Valid() &&
                        (status.code() == absl::StatusCode::kFailedPrecondition ||
                         status.code() == absl::StatusCode::kUnknown);
@@ -128,7 +130,8 @@ bool LeasedRun::AwaitOne(int descriptor) {
 
 int LeasedRun::Fail(const absl::Status& status) {
   Say(status.message());
-  // The session is valid, so the request conflicts with how others use the name.
+  // With a valid session, kFailedPrecondition means that other clients use the name differently,
+  // for example with another total of permits.
   const bool conflict = status.code() == absl::StatusCode::kFailedPrecondition && session_.Valid();
   Close(kGiveUpPatience).IgnoreError();
   return conflict ? kExitUsage : ExitStatusFor(status);

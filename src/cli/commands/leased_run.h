@@ -56,13 +56,13 @@ class LeasedRun {
   // The time left of --wait. With --try, the time left for the cluster to answer.
   absl::Duration Left() const;
   bool once() const { return flags_.wait <= absl::ZeroDuration(); }
-  // The wait for the grant. Zero for a try, and more than zero otherwise, even if opening the
-  // session took all the time.
+  // How long to wait for the grant. Zero with --try. Otherwise positive, even if opening the
+  // session used up all of --wait.
   absl::Duration Wait() const {
     return once() ? absl::ZeroDuration() : std::max(Left(), absl::Milliseconds(1));
   }
 
-  // Empty if a signal that ends `tenure` comes first.
+  // Waits for the outcome. Returns nothing if a signal asks `tenure` to exit first.
   template <typename T>
   std::optional<T> Await(Outcome<T>& outcome) {
     while (!outcome.ready()) {
@@ -85,7 +85,7 @@ class LeasedRun {
 
  private:
   absl::Status OpenAndAcquire();
-  // False if a signal that ends `tenure` came.
+  // Polls once. Returns false if a signal asks `tenure` to exit, or if the watchdog is gone.
   bool AwaitOne(int descriptor);
   int Fail(const absl::Status& status);
 

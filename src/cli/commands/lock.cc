@@ -73,12 +73,14 @@ class LockRun final : public LeasedRun {
       SayLost(absl::StrCat(flags_.name, ", token ", guard_.token()), result, guard_.status());
     }
     if (result.lost && flags_.lock_delay > absl::ZeroDuration() && guard_.Valid()) {
-      // The lease is not quite over. If the session were closed now, that would not count as a
-      // loss, and no delay would follow. So the cluster has to detect the loss.
+      // The lease has not quite expired. Closing the session now would be an orderly release, and
+      // no lock delay would follow. So exit without closing it, and let the cluster detect the
+      // loss.
       FlushStandardError();
       _exit(result.exit_status);
     }
-    // Unlocks before the session ends, in the same round trip. So observers see no loss.
+    // Unlocks before the session closes, in the same round trip. So observers see a release instead
+    // of a loss.
     if (!result.lost) guard_.Unlock(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {

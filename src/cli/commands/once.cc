@@ -90,7 +90,7 @@ class OnceRun final : public LeasedRun {
       Close().IgnoreError();
       return result.exit_status;
     }
-    // A COMMAND that was asked to end may have stopped halfway, even if it ended with 0.
+    // A COMMAND that was asked to terminate may have stopped halfway, even if it exited with 0.
     const std::vector<int>& outcomes = flags_.outcomes;
     const bool ended = result.interrupted || result.signalled;
     if (!ended && (outcomes.empty() || std::find(outcomes.begin(), outcomes.end(),
@@ -107,13 +107,13 @@ class OnceRun final : public LeasedRun {
 
   int Complete(const CommandOutcome& outcome) {
     const std::string encoded = EncodeOutcome(outcome);
-    // Retries as long as the lease lasts. Later another process may have the attempt.
+    // Retries while the lease lasts. After that, another process may have taken over the key.
     const absl::Status stored = begun_.attempt.Complete(encoded, session().remaining());
     if (stored.ok()) {
       Close().IgnoreError();
       return TellStored(PrintOwn(), outcome);
     }
-    // The outcome may be stored all the same, or another process may have stored one.
+    // Despite the error, the outcome may be stored. Or another process has stored its own.
     const absl::StatusOr<StoredOutcome> counts =
         coordinator().idempotency(flags_.scope).Wait(flags_.name, {.wait = absl::Seconds(5)});
     if (counts.ok() && counts->result.ok() && *counts->result == encoded) {
@@ -123,7 +123,7 @@ class OnceRun final : public LeasedRun {
     Say(absl::StrCat("COMMAND is done, but its outcome ", unknown ? "may not be" : "was not",
                      " stored: ", stored.message()));
     if (counts.ok() && counts->result.ok() && DecodeOutcome(*counts->result).ok()) {
-      // Standard output is for the outcome that all callers get.
+      // Standard output is reserved for the stored outcome, which all callers get.
       Say("another caller's outcome counts; here COMMAND wrote:");
       FlushStandardError();
       WriteErrorLine(absl::StripSuffix(output_.TakeRest(), "\n"));
@@ -144,17 +144,17 @@ class OnceRun final : public LeasedRun {
       return kExitUsage;
     }
     Say(absl::StrCat(flags_.name, " was done before: this is what was stored then"));
-    FlushStandardError();  // keeps the order, if both go to one file
+    FlushStandardError();  // keeps the order if both streams go to one file
     return TellStored(Print("once", outcome->output, &signals()), *outcome);
   }
 
   // Prints all that COMMAND wrote in this process, whether it is stored or not.
   Printed PrintOwn() {
-    FlushStandardError();  // keeps the order, if both go to one file
+    FlushStandardError();  // keeps the order if both streams go to one file
     return output_.PrintRest(&signals());
   }
 
-  // As StatusAfter, for an outcome that is stored.
+  // Like StatusAfter, for a stored outcome. Also reports if the stored output is truncated.
   int TellStored(Printed printed, const CommandOutcome& outcome) {
     if (outcome.written > outcome.output.size()) {
       Say(absl::StrCat("COMMAND wrote ", outcome.written, " bytes, of which the first ",

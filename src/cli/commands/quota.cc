@@ -37,10 +37,11 @@ std::string QuotaTable(const QuotaList& list) {
   return Table(rows);
 }
 
-// People write the prefix `orders/` as `orders/*`, too. A quota that has the `*` in its prefix
-// already can still be changed and removed.
+// Normalizes the quota's name. Users also write the prefix `orders/` as `orders/*`, so a trailing
+// `*` is removed. It stays if a quota with that exact name exists, so that this quota can still be
+// changed and removed.
 absl::StatusOr<Quota> AsMeant(Quota quota, Coordinator& coordinator, absl::Duration timeout) {
-  // As in rules.
+  // Permission rules accept the prefix "DNS:" too.
   if (!quota.of_names && absl::StartsWith(quota.whose, "DNS:")) quota.whose.erase(0, 4);
   if (!quota.of_names || !absl::EndsWith(quota.whose, "*")) return quota;
   const absl::StatusOr<QuotaList> list = coordinator.ListQuotas(timeout);

@@ -1,4 +1,4 @@
-// The seats of a semaphore, as a variable of COMMAND.
+// Formats the seats of a semaphore as an environment variable for COMMAND.
 #ifndef CLI_COMMANDS_SEATS_H_
 #define CLI_COMMANDS_SEATS_H_
 
@@ -9,8 +9,8 @@
 
 namespace tenure::cli {
 
-// "TENURE_SEATS=0-2,5": the format of `taskset -c` and cpusets. Without a value if that would be
-// longer than the kernel lets a variable be.
+// Returns for example "TENURE_SEATS=0-2,5", the format of `taskset -c` and cpusets. The value is
+// empty if it would exceed the kernel's limit for one variable.
 std::string SeatsVariable(const std::vector<SeatRange>& seats);
 
 }  // namespace tenure::cli

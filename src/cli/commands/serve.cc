@@ -28,7 +28,7 @@
 namespace tenure::cli {
 namespace {
 
-// Where a member writes, besides standard error. Each has a thread, because a write can block.
+// A member's outputs besides standard error. Each has a thread, because a write can block.
 struct Outputs {
   std::unique_ptr<LineQueue> standard;
   std::unique_ptr<AuditFile> audit;  // null without --audit-log
@@ -38,7 +38,7 @@ absl::StatusOr<Outputs> OpenOutputs(const ServeFlags& flags) {
   if (absl::Status queued = QueueStandardError(); !queued.ok()) return queued;
   absl::StatusOr<std::unique_ptr<LineQueue>> standard =
       LineQueue::Start({.name = "standard output", .write = [](absl::string_view line) {
-                          // A reader of both streams finds the earlier lines of the log first.
+                          // Earlier log lines come first if both streams go to one reader.
                           FlushStandardError();
                           WriteAll(STDOUT_FILENO, absl::StrCat(line, "\n"));
                         }});
@@ -51,8 +51,8 @@ absl::StatusOr<Outputs> OpenOutputs(const ServeFlags& flags) {
   return outputs;
 }
 
-// Waits until one of the descriptors is readable, and returns 0. Or until SIGINT or SIGTERM comes,
-// and returns it. SIGHUP reopens the audit log.
+// Returns 0 when one of the descriptors is readable, or the signal when SIGINT or SIGTERM arrives.
+// SIGHUP reopens the audit log and continues the wait.
 int AwaitEnd(Signals& signals, Outputs& outputs, int descriptor, int other_descriptor = -1) {
   while (true) {
     pollfd ready[] = {
@@ -82,7 +82,7 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
   };
   absl::StatusOr<std::thread> leaving = StartThreadFor("leaving the cluster", leave);
   if (!leaving.ok()) {
-    // The member still leaves in good order. Only a second signal cannot cut that short.
+    // The member still leaves cleanly, on this thread. A second signal cannot interrupt that.
     WriteLogLine(absl::StrCat(member.id().name, ": ", leaving.status().message()));
     leave();
   }
@@ -121,7 +121,7 @@ MemberOptions OptionsOf(const ServeFlags& flags) {
   return options;
 }
 
-// The exit status. Empty if the member should start again.
+// Runs the member until it stops. Returns the exit status, or nothing if the member should restart.
 std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs) {
   Outcome<absl::Status> stopped;
   MemberOptions options = OptionsOf(flags);
@@ -156,7 +156,7 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
     return kExitOk;
   }
   const absl::Status why = *stopped.Take(0);
-  // The cluster held nothing yet, or this member's data was too old and was deleted.
+  // The cluster was still empty, or this member's data was too old and was deleted.
   if (absl::IsAborted(why)) return std::nullopt;
   Complain("serve", absl::StrCat(flags.id, " has stopped: ", why.message()));
   return ExitStatusOfMember(why, flags.final_status);
@@ -165,7 +165,7 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
 }  // namespace
 
 int RunServe(const ServeFlags& flags) {
-  // A member must not end because nobody reads its log any more.
+  // A member must keep running when the reader of its log is gone.
   signal(SIGPIPE, SIG_IGN);
   // A write beyond the file size limit then fails as a storage error, and does not kill the member.
   signal(SIGXFSZ, SIG_IGN);

@@ -1,4 +1,4 @@
-// Tables for people.
+// Human-readable tables.
 #ifndef CLI_COMMANDS_TABLE_H_
 #define CLI_COMMANDS_TABLE_H_
 

@@ -29,7 +29,7 @@ namespace {
 // How long closing the session may take.
 constexpr absl::Duration kClosePatience = absl::Seconds(2);
 
-// Uses a session of its own, to close it at the end.
+// Runs `tenure watch`. Opens an explicit session, so that it can close the session on exit.
 class Watching {
  public:
   explicit Watching(const WatchFlags& flags)
@@ -48,8 +48,8 @@ class Watching {
   }
 
  private:
-  // Returns OK when the program should end. Sets lost_ if the session was lost; then Run continues
-  // with another one.
+  // Returns OK when the program should exit. Sets lost_ if the session was lost. Run then continues
+  // with a new session.
   absl::Status WatchUnderOneSession() {
     lost_ = false;
     Outcome<absl::StatusOr<Session>> opened;
@@ -87,7 +87,7 @@ class Watching {
     closed.Take(static_cast<int>(absl::ToInt64Milliseconds(kClosePatience)));
   }
 
-  // False if a signal came, or nobody reads the output any more.
+  // Returns false if a signal arrived, or if standard output has no reader any more.
   template <typename T>
   bool Await(Outcome<T>& next) {
     while (!next.ready()) {

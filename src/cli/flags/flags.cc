@@ -30,7 +30,7 @@ constexpr char kSubcommands[] =
 std::string WhatIsWrong(const CLI::ParseError& error, const CLI::App& app, bool misses_dashes) {
   std::string wrong = OneLine(error.what());
   if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
-    // Builds the list anew, because CLI11's message has the arguments in reverse order.
+    // Rebuilds the list, because CLI11's message has the arguments in reverse order.
     wrong = absl::StrCat("not expected: ", absl::StrJoin(app.remaining(true), " "));
     if (misses_dashes) wrong += "; COMMAND stands after `--`";
   } else if (absl::StrContains(wrong, "At Most 1 required")) {
@@ -44,7 +44,7 @@ std::string WhatIsWrong(const CLI::ParseError& error, const CLI::App& app, bool 
       wrong, {{"--name is required", name}, {"--key is required", "KEY is required"}});
 }
 
-// The options that take a value, "--ttl", and those that do not, of all subcommands.
+// The long options of all subcommands, divided into those with a value ("--ttl") and those without.
 struct KnownOptions {
   std::set<std::string> with_value;
   std::set<std::string> without;
@@ -68,13 +68,13 @@ struct KnownOptions {
 // Rewrites the arguments before `--` that CLI11 would misread. Returns a usage error, if any.
 std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string>* arguments) {
   std::vector<std::string> prepared;
-  std::string wants_value;  // the option before, if its value is the next argument
+  std::string wants_value;  // the previous option, if this argument is its value
   for (const std::string& argument : *arguments) {
     const std::string subcommand = prepared.empty() ? "" : prepared.front();
     const std::string option = std::exchange(wants_value, "");
     const bool empty = argument.size() > 3 && absl::StartsWith(argument, "--") &&
                        argument.find('=') + 1 == argument.size();
-    // An empty variable, written as `--data="$DIR"`, `--data "$DIR"` or `--data=$DIR`.
+    // Detects an empty shell variable, as in `--data="$DIR"`, `--data "$DIR"` or `--data=$DIR`.
     const std::string& without = argument.empty() ? option : argument;
     const bool needs_value = absl::StartsWith(without, "--endpoints") ||
                              absl::StartsWith(without, "--tls-") ||
@@ -108,7 +108,7 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
   return std::nullopt;
 }
 
-// "tenure://a:1, b:2," as "a:1,b:2".
+// Normalizes a list of endpoints: "tenure://a:1, b:2," becomes "a:1,b:2".
 std::string EndpointsIn(absl::string_view text) {
   std::vector<absl::string_view> endpoints;
   for (absl::string_view endpoint : absl::StrSplit(text, ',')) {
@@ -161,7 +161,7 @@ std::optional<Ending> Parse(CLI::App& app,
 
 Invocation ParseArguments(const std::vector<std::string>& arguments,
                           const std::string& environment_endpoints, TlsFlags* tls) {
-  // Everything after `--` belongs to COMMAND. CLI11 would split its `[a,b]`.
+  // Everything after `--` belongs to COMMAND. CLI11 would split an argument such as `[a,b]`.
   const auto dashes = std::find(arguments.begin(), arguments.end(), "--");
   const bool has_command = dashes != arguments.end();
   std::vector<std::string> own(arguments.begin(), dashes);

@@ -65,7 +65,7 @@ struct LeaseFlags {
 struct LockFlags : LeaseFlags {
   std::string value;
   bool shared = false;
-  std::uint64_t permits = 0;  // of `total`; 0: it is a lock
+  std::uint64_t permits = 0;  // how many of `total` to take; 0: not a semaphore
   std::uint64_t total = 0;
   absl::Duration lock_delay;  // how long the lock stays blocked after a loss; exclusive only
 };
@@ -81,10 +81,10 @@ struct OnceFlags : LeaseFlags {  // `name` is the key
 struct BreakFlags {
   enum class What { kLock, kElection, kKey };
   What what = What::kLock;
-  std::string name;         // the key of kKey
-  std::string scope;        // of kKey
+  std::string name;         // for kKey, the key
+  std::string scope;        // only for kKey
   std::uint64_t token = 0;  // 0: the only holder
-  bool delay = false;       // end a lock_delay, of kLock
+  bool delay = false;       // only for kLock: end a lock_delay
   std::string reason;
   bool json = false;
   std::string endpoints;
@@ -118,7 +118,7 @@ struct WatchFlags {
   std::string name;
   std::uint64_t after = 0;  // a revision; 0: begin with the current state
   std::string endpoints;
-  absl::Duration timeout = absl::Seconds(5);  // of the first answer
+  absl::Duration timeout = absl::Seconds(5);  // for the first answer only
 };
 
 struct StatusFlags {
@@ -132,8 +132,8 @@ struct StatusFlags {
 struct InspectFlags {
   enum class What { kLocks, kLock, kSessions, kKeys, kKey, kElections, kElection };
   What what = What::kLocks;
-  std::string name;   // of kLock and kElection; the key of kKey
-  std::string scope;  // of kKeys and kKey
+  std::string name;   // for kLock and kElection; for kKey, the key
+  std::string scope;  // for kKeys and kKey
   std::string endpoints;
   bool json = false;
   absl::Duration timeout = absl::Seconds(5);
@@ -143,16 +143,17 @@ struct MemberFlags {
   enum class What { kList, kAdd, kRemove, kPromote, kTransfer, kRecover };
   What what = What::kList;
   std::string name;               // empty for kTransfer: the member that lags least
-  std::string address;            // of kAdd
-  std::string replaced;           // of kAdd; empty: nobody
-  std::vector<std::string> lost;  // of kRecover
-  bool assert_new = false;        // of kRecover
+  std::string address;            // for kAdd
+  std::string replaced;           // for kAdd: the member to remove, if any
+  std::vector<std::string> lost;  // for kRecover
+  bool assert_new = false;        // for kRecover
   std::string endpoints;
   bool json = false;
   absl::Duration timeout = absl::Seconds(30);
 };
 
-// The program only has to print `text` and end. It prints to standard output if `status` is 0.
+// The program only prints `text` and exits with `status`. The text goes to standard output if
+// `status` is 0, and otherwise to standard error.
 struct Ending {
   int status = 0;
   std::string text;

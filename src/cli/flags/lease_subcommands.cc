@@ -23,7 +23,7 @@ std::string ExitStatuses(absl::string_view done, absl::string_view own = "") {
       " in time,\n76 lost while running, 77 lost, and a process that COMMAND started may run on.");
 }
 
-// Checks the flags that these subcommands share. Empty if they are valid.
+// Checks the flags that these subcommands share. Returns an error message, or "" if they are valid.
 std::string LeaseTrouble(LeaseFlags& flags, const char* subcommand, const char* what,
                          std::vector<std::string> command) {
   if (flags.ttl < absl::Seconds(1)) {

@@ -12,7 +12,7 @@ namespace {
 
 constexpr char kWaysToWriteDurations[] = "write a duration like 500ms, 30s, 1m, 1h or 7d, or inf";
 
-// As absl::ParseDuration, and with days first: 7d, 1d12h.
+// Like absl::ParseDuration, but also accepts leading days: 7d, 1d12h.
 bool ParseWithDays(absl::string_view text, absl::Duration* value) {
   const std::size_t end = text.find('d');
   if (end == absl::string_view::npos) return absl::ParseDuration(text, value);

@@ -1,4 +1,4 @@
-// The base of each subcommand's flags, for flags.h.
+// The base class for the flags of each subcommand. Used by ParseArguments in flags.h.
 #ifndef CLI_FLAGS_SUBCOMMAND_H_
 #define CLI_FLAGS_SUBCOMMAND_H_
 

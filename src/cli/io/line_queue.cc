@@ -43,9 +43,9 @@ struct LineQueue::State {
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<Entry> waiting;
-  std::size_t bytes = 0;   // of `waiting`
+  std::size_t bytes = 0;   // total size of `waiting`
   std::uint64_t left = 0;  // lines that were added, and neither written nor reported as dropped
-  bool stalled = false;    // a Flush has failed, and no line was written since
+  bool stalled = false;    // a Flush timed out, and no line was written since
   bool closed = false;
 };
 

@@ -1,5 +1,5 @@
-// A bounded queue of lines, which a thread of its own writes. So a reader that stalls, or a disk
-// that hangs, holds up nobody else.
+// A bounded queue of lines that a separate thread writes. So a stalled reader or a hanging disk
+// blocks only that thread.
 #ifndef CLI_IO_LINE_QUEUE_H_
 #define CLI_IO_LINE_QUEUE_H_
 
@@ -21,10 +21,10 @@ struct LineQueueOptions {
   std::string name;
   // Writes one line, and may block. It can outlive the queue, so it must own all that it uses.
   absl::AnyInvocable<void(absl::string_view line)> write;
-  // Says that so many lines are missing. The thread calls it where it would have written them. May
-  // be null, and can outlive the queue too.
+  // Reports the number of dropped lines. The thread calls it at the point where it would have
+  // written them. May be null. Like `write`, it can outlive the queue.
   absl::AnyInvocable<void(std::uint64_t lines)> on_dropped;
-  // The most memory of the lines that wait. A longer line is taken if no other one waits.
+  // The memory limit for queued lines. An empty queue also accepts a line that is longer.
   std::size_t bytes_max = std::size_t{1} << 20;
   // How long Flush and the destructor wait.
   absl::Duration patience = absl::Seconds(2);
@@ -35,13 +35,14 @@ class LineQueue {
  public:
   // kUnavailable if no thread can be started.
   static absl::StatusOr<std::unique_ptr<LineQueue>> Start(LineQueueOptions options);
-  // Flushes. If that fails, the lines that still wait are dropped and the thread is left behind.
+  // Flushes. If the flush times out, drops the queued lines and detaches the thread.
   ~LineQueue();
 
   // Never waits for `write`. Drops and counts the line if the queue is full.
   void Add(std::string line);
-  // Waits until no line is left, `patience` at most. Returns how many are left, dropped ones
-  // included. Does not wait again for a write that outlasted an earlier Flush.
+  // Waits until all lines are written, for at most `flush_timeout`. Returns the number of unwritten
+  // lines, including dropped ones. Returns at once while a write that made an earlier Flush time
+  // out is still blocked.
   std::uint64_t Flush();
 
  private:
@@ -53,8 +54,8 @@ class LineQueue {
   std::thread thread_;
 };
 
-// Writes all of `text`, and waits while a pipe is full. Makes one write if it can, so that
-// processes can share a file. False after an error, which is in errno.
+// Writes all of `text`, and waits while a pipe is full. Uses a single write if possible, so that
+// processes can share a file. On an error, returns false and leaves errno set.
 bool WriteAll(int descriptor, absl::string_view text);
 
 }  // namespace tenure::cli

@@ -16,7 +16,7 @@ namespace tenure::cli {
 
 namespace {
 
-// False if a signal asks this process to end first.
+// Waits until standard output is writable. Returns false if a termination signal arrives first.
 bool AwaitRoom(Signals& signals) {
   while (true) {
     pollfd ready[] = {{STDOUT_FILENO, POLLOUT, 0}, {signals.descriptor(), POLLIN, 0}};
@@ -33,7 +33,7 @@ bool AwaitRoom(Signals& signals) {
 Printed Print(absl::string_view subcommand, absl::string_view text, Signals* signals) {
   while (!text.empty()) {
     if (signals != nullptr && !AwaitRoom(*signals)) return Printed::kInterrupted;
-    // A pipe that poll calls writable takes PIPE_BUF bytes without blocking (pipe(7)).
+    // If poll reports a pipe as writable, PIPE_BUF bytes can be written without blocking (pipe(7)).
     const absl::string_view part = signals == nullptr ? text : text.substr(0, PIPE_BUF);
     const ssize_t size = write(STDOUT_FILENO, part.data(), part.size());
     if (size >= 0) {

@@ -10,16 +10,16 @@ namespace tenure::cli {
 
 enum class Printed {
   kAll,
-  kNobodyReads,  // the other end of the pipe is closed, which is no failure
+  kNobodyReads,  // the reader closed the pipe; not a failure
   kFailed,       // the reason is on standard error
-  kInterrupted,  // a signal asked this process to end while the pipe was full
+  kInterrupted,  // a termination signal arrived while the pipe was full
 };
 
-// Writes everything, and waits while a pipe is full. A subcommand that blocks `signals` passes
-// them, so that they end the wait.
+// Writes everything, and waits while a pipe is full. A subcommand that has blocked signals passes
+// them as `signals`, so that they can interrupt the wait.
 Printed Print(absl::string_view subcommand, absl::string_view text, Signals* signals = nullptr);
 
-// For a subcommand that has finished once it has printed.
+// The exit status of a subcommand whose last step is to print.
 inline int ExitStatusFor(Printed printed) {
   return printed == Printed::kFailed ? kExitNotPrinted : kExitOk;
 }

@@ -1,5 +1,5 @@
-// The program's lines on standard error. A subcommand that has something else to do, such as to
-// serve or to end COMMAND, queues them. So it goes on while nobody reads them.
+// Writes the program's lines to standard error. Subcommands that must not block, because they serve
+// or supervise COMMAND, queue the lines. So they keep running while standard error is not read.
 #ifndef CLI_IO_STANDARD_ERROR_H_
 #define CLI_IO_STANDARD_ERROR_H_
 
@@ -14,7 +14,7 @@ absl::Status QueueStandardError();
 
 // Writes `line` and a newline. Thread-safe. Never blocks after QueueStandardError.
 void WriteErrorLine(absl::string_view line);
-// The same, after the local time.
+// Like WriteErrorLine, but prefixes the local time.
 void WriteLogLine(absl::string_view line);
 
 // Waits two seconds at most for the queued lines. Call it before the process ends.

@@ -4,9 +4,10 @@
 
 namespace tenure::cli {
 
-// Occupies the numbers 0, 1 and 2 if they are closed. Otherwise a file or socket that is opened
-// later could get them, and messages would go there. Reading and writing still fail, and a program
-// that is run finds them closed. Call this first in a process. It ends the process if it fails.
+// Opens /dev/null for each of the descriptors 0, 1 and 2 that is closed. Otherwise a file or socket
+// that is opened later could get that number, and messages would go there. Reading and writing
+// still fail, and the descriptors are closed on exec. Call this first in a process. Exits the
+// process on failure.
 void ReserveStandardStreams();
 
 }  // namespace tenure::cli

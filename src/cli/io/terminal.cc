@@ -17,7 +17,7 @@ bool Terminal::Lend() {
 void Terminal::TakeBack() {
   if (!lent_) return;
   lent_ = false;
-  // Blocks SIGTTOU, by which tcsetpgrp would stop this background process.
+  // Blocks SIGTTOU, because tcsetpgrp would otherwise stop this background process.
   sigset_t ttou;
   sigset_t before;
   sigemptyset(&ttou);

@@ -20,9 +20,10 @@ class Terminal {
   explicit Terminal(pid_t group) : group_(group) {}
   ~Terminal() { TakeBack(); }
 
-  // False if this process is in the background itself and has no terminal to lend.
+  // Makes COMMAND's group the foreground group. Returns false if this process has no terminal or is
+  // in the background itself.
   bool Lend();
-  // Also continues the processes in this group that were stopped for using the terminal.
+  // Also continues the processes in the group of `tenure` that were stopped for using the terminal.
   void TakeBack();
   bool lent() const { return lent_; }
 

@@ -1,4 +1,4 @@
-// Starts a thread, or says why that fails.
+// Starts a thread, and returns a failure as a status.
 #ifndef CLI_IO_THREAD_H_
 #define CLI_IO_THREAD_H_
 
@@ -15,8 +15,9 @@
 
 namespace tenure::cli {
 
-// The thread has all signals blocked, so that Signals reads them whenever it is created.
-// kUnavailable if the system allows no more threads; `purpose` is for that message: "the log".
+// The thread blocks all signals, so that a Signals object receives them even if it is created
+// later. Returns kUnavailable if the system allows no more threads. `purpose`, such as "the log",
+// is part of that message.
 template <typename Body>
 absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose, Body body) {
   sigset_t all;

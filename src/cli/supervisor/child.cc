@@ -26,7 +26,7 @@ namespace {
 
 // Moves `control` and `go` to 3 and 4, and closes everything else.
 void LetGoOfDescriptors(Descriptor& control, Descriptor& go) {
-  // First to higher numbers, because 3 and 4 may be in use.
+  // Duplicates them to higher numbers first, because 3 and 4 may be in use.
   Descriptor high_control(fcntl(control.get(), F_DUPFD_CLOEXEC, 10));
   Descriptor high_go(fcntl(go.get(), F_DUPFD_CLOEXEC, 10));
   // Exiting closes `go`, so the child that waits to run COMMAND exits too.
@@ -45,13 +45,13 @@ void LetGoOfDescriptors(Descriptor& control, Descriptor& go) {
   static_cast<void>(high_go.Release());
 }
 
-// Changes the name and the arguments of this process. So `killall tenure` or `pkill` leaves the
-// watchdog, which then ends COMMAND and all that it started.
+// Changes the name and the arguments of this process. So the watchdog survives `killall tenure` and
+// `pkill`, and then ends COMMAND and its descendants.
 void TakeNameOfItsOwn() {
   constexpr absl::string_view kName = "lease-watchdog";
   prctl(PR_SET_NAME, kName.data());
-  // The arguments are the bytes from arg_start to arg_end, the 48th and 49th field. The second
-  // field is the name, in brackets.
+  // The arguments are the bytes from arg_start to arg_end, fields 48 and 49 of /proc/self/stat.
+  // Field 2 is the name, in parentheses.
   std::string stat;
   std::getline(std::ifstream("/proc/self/stat"), stat);
   const std::vector<absl::string_view> fields =
@@ -99,8 +99,8 @@ void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
 void BecomeCommand(Descriptor go, const std::vector<std::string>& command, const sigset_t& callers,
                    volatile int* exec_failed) {
   setpgid(0, 0);
-  // COMMAND ends if the watchdog is killed. If the watchdog ended before this call, the pipe is
-  // closed.
+  // The kernel kills COMMAND if the watchdog dies. If the watchdog died before this call, the pipe
+  // is closed and the read below returns nothing.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   sigprocmask(SIG_SETMASK, &callers, nullptr);
   std::string variables;
@@ -111,7 +111,7 @@ void BecomeCommand(Descriptor go, const std::vector<std::string>& command, const
     if (size <= 0) break;
     variables.append(buffer, static_cast<size_t>(size));
   }
-  if (variables.empty()) _exit(0);  // there is no COMMAND to run
+  if (variables.empty()) _exit(0);  // the watchdog closed the pipe without starting COMMAND
   for (size_t at = 0; at < variables.size(); at += std::strlen(&variables[at]) + 1) {
     // The environment keeps the pointer, and `variables` lives until exec.
     putenv(&variables[at]);

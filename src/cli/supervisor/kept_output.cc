@@ -80,7 +80,7 @@ pollfd KeptOutput::awaited() const {
 
 void KeptOutput::Proceed() {
   if (full()) {
-    // A pipe that poll calls writable takes one part without blocking (pipe(7)).
+    // If poll reports a pipe as writable, one part can be written without blocking (pipe(7)).
     PrintPart(nullptr);
   } else {
     Take();

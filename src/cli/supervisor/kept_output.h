@@ -20,23 +20,24 @@ namespace tenure::cli {
 
 // How much of COMMAND's output is stored: the size of a record, less the space for its first line.
 inline constexpr std::size_t kKeptOutputMax = 64 * 1024 - 128;
-// How much of COMMAND's output waits in memory for COMMAND's end. Earlier output is printed then.
+// The most output that is buffered until COMMAND exits. Beyond that, the oldest output is printed
+// early.
 inline constexpr std::size_t kUnprintedOutputMax = 16 << 20;
 
 struct CommandOutcome {
   int exit_status = 0;
   std::uint64_t written = 0;  // bytes
-  std::string output;         // the first kKeptOutputMax of them
+  std::string output;         // the first kKeptOutputMax bytes
 
   friend bool operator==(const CommandOutcome&, const CommandOutcome&) = default;
 };
 
 std::string EncodeOutcome(const CommandOutcome& outcome);
-// kDataLoss: `tenure once` did not write `stored`.
+// Returns kDataLoss if `tenure once` did not write `stored`.
 absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored);
 
-// A pipe in place of standard output, for processes that are forked meanwhile. A process that
-// writes into it waits until Proceed reads. No output is lost, however much there is.
+// Replaces standard output with a pipe, which processes inherit that are forked before Restore.
+// When the pipe is full, they block until Proceed reads. So output of any size is complete.
 class KeptOutput {
  public:
   // From now until Restore, standard output is the pipe.
@@ -45,14 +46,14 @@ class KeptOutput {
 
   // What to poll for before Proceed.
   pollfd awaited() const;
-  // Reads some of the output. If too much of it waits, prints some instead.
+  // Reads some output from the pipe. If the buffer is full, prints some output instead.
   void Proceed();
 
-  // Call this when COMMAND has ended. Returns how much it wrote, and the first part of that.
+  // Call this when COMMAND has exited. Returns the size of its output, and the first part of it.
   CommandOutcome Read(int exit_status);
   // Call this after Read. Prints all that Proceed has not printed.
   Printed PrintRest(Signals* signals);
-  // Returns that output instead.
+  // Like PrintRest, but returns the output instead of printing it.
   std::string TakeRest();
 
  private:
@@ -62,12 +63,12 @@ class KeptOutput {
   void PrintPart(Signals* signals);
 
   Descriptor read_;
-  Descriptor write_;     // kept open, so that the pipe does not end early
+  Descriptor write_;     // kept open, so that the reader never sees end of file
   Descriptor standard_;  // the former standard output
   CommandOutcome taken_;
   std::deque<std::string> unprinted_;  // in parts of PIPE_BUF bytes at most
   std::size_t unprinted_bytes_ = 0;
-  Printed printed_ = Printed::kAll;  // after anything else, the rest is dropped
+  Printed printed_ = Printed::kAll;  // after any other value, further output is dropped
 };
 
 }  // namespace tenure::cli

@@ -28,8 +28,8 @@ void AddChildren(pid_t parent, std::vector<pid_t>& processes) {
 }
 
 std::set<pid_t> Descendants(pid_t root) {
-  // A walk misses the children of a process that ends meanwhile, and the next walk finds them. The
-  // walks are limited, because some programs fork all the time.
+  // A walk misses the children of a process that exits during the walk. The next walk finds them.
+  // The number of walks is limited, because some programs fork all the time.
   constexpr int kWalksMax = 4;
   std::set<pid_t> found;
   for (int walk = 0; walk < kWalksMax; ++walk) {
@@ -74,8 +74,8 @@ std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group) {
     const pid_t its_group = getpgid(process);
     const pid_t its_session = getsid(process);
     if (its_group <= 0 || its_session < 0 || its_group == group) continue;
-    // In the caller's session a process can join a group of strangers. And to kill(2), -1 means
-    // all.
+    // In the caller's session, a process can join a group of unrelated processes, which must not be
+    // signalled. Group 1 is excluded because kill(2) takes -1 for all processes.
     const bool whole_group =
         its_group != 1 && (its_session != getsid(root) || descendants.contains(its_group));
     targets.insert(whole_group ? -its_group : process);

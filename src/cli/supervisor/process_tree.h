@@ -1,4 +1,4 @@
-// Finds and signals the descendants of a process, by /proc.
+// Finds the descendants of a process through /proc.
 #ifndef CLI_SUPERVISOR_PROCESS_TREE_H_
 #define CLI_SUPERVISOR_PROCESS_TREE_H_
 
@@ -8,14 +8,14 @@
 
 namespace tenure::cli {
 
-// True while a descendant of this process runs in `group`. One that has exited does not count, also
-// if it was not reaped. Without /proc, only children count. This process must be a subreaper.
+// True while a descendant of this process runs in `group`. Zombies are ignored. Without /proc, only
+// direct children are found. This process must be a subreaper.
 bool AnyRunsInGroup(pid_t group);
 
-// The arguments for kill(2) that together reach each descendant of `root` outside `group` once. A
-// negative one is a whole group, and so reaches a child that is forked meanwhile too. Empty without
-// /proc. `root` must be a subreaper. Use them at once, because the number of a process that ends
-// can be reused.
+// Returns the arguments for kill(2) that together signal each descendant of `root` outside `group`
+// once. A negative value is a whole group, and so also covers children that are forked later. Empty
+// without /proc. `root` must be a subreaper. Use the result at once, because the pid of a process
+// that exits can be reused.
 std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group);
 
 }  // namespace tenure::cli

@@ -74,7 +74,7 @@ class Run {
   Instant Deadline() {
     const Instant now = ReadMonotonicClocks();
     const Instant deadline = now + std::max(options_.remaining(), absl::ZeroDuration());
-    // Once there is no time left, the deadline stays and does not move with the clock.
+    // Once the lease has run out, the deadline stays fixed instead of moving with the clock.
     if (deadline == now) {
       if (!over_at_.has_value()) over_at_ = now;
       return *over_at_;
@@ -121,18 +121,19 @@ class Run {
       }
       interrupted_ |= AsksToEnd(signal);
       watchdog_.PassOn(signal);
-      // After COMMAND's exit there may be nobody in its group whose stop the watchdog reports.
+      // After COMMAND has exited, its group may be empty. The watchdog then reports no stop, so
+      // this process stops itself here.
       if (left_ && StopsJob(signal)) StopBy(signal);
       // A stopped process would never act on the signal.
       if (left_ || AsksToEnd(signal)) watchdog_.PassOn(SIGCONT);
     }
   }
 
-  // Stops with COMMAND, until the shell continues both.
+  // Stops this process together with COMMAND, until the shell continues both.
   void OnStopped(int signal) {
-    if (!StopsJob(signal)) return;  // somebody stopped COMMAND only, and not the whole job
+    if (!StopsJob(signal)) return;  // only COMMAND was stopped, not the whole job
     const bool wants_terminal = signal != SIGTSTP;
-    if (left_ && !wants_terminal && !terminal_.lent()) return;  // PassSignalsOn has stopped for it
+    if (left_ && !wants_terminal && !terminal_.lent()) return;  // PassSignalsOn handled this stop
     if (!(wants_terminal && terminal_.Lend())) {
       const bool had_terminal = terminal_.lent();
       terminal_.TakeBack();

@@ -23,7 +23,7 @@ struct RunOptions {
   std::function<absl::Duration()> remaining;
   // Returns the reason for a loss other than the lease's expiry. May be null.
   std::function<std::string()> why_lost;
-  // Waits also for all that COMMAND started, until the lease is lost.
+  // Also waits for all descendants of COMMAND, as long as the lease lasts.
   bool until_idle = false;
   // Collects COMMAND's output. Null if COMMAND writes to standard output itself.
   KeptOutput* output = nullptr;
@@ -33,23 +33,24 @@ struct RunResult {
   int exit_status = 0;
   // True if the lease was being lost and COMMAND was ended.
   bool lost = false;
-  // True if something that COMMAND started may run on.
+  // True if a descendant of COMMAND may still be running.
   bool outlived = false;
   // True if a signal ended COMMAND.
   bool signalled = false;
-  // True if `tenure` was asked to end, and passed that on.
+  // True if `tenure` received a termination signal and forwarded it.
   bool interrupted = false;
   // False if COMMAND could not be run or was not found.
   bool ran = true;
 };
 
-// The signals that RunCommand needs: those that it passes on, and those of job control.
+// The signals that RunCommand needs: those that it forwards, and those of job control.
 Signals CommandSignals();
 
-// Runs the command for which `watchdog` was forked, to its end. Passes signals on, and lends
-// COMMAND the terminal when it reads it. ^Z stops both if a shell can continue them; the lease is
-// then not renewed and ends at its deadline. After a signal that asks to end, waits for COMMAND's
-// whole process group. Call QueueStandardError first, or a full pipe holds this function up.
+// Runs the command for which `watchdog` was forked, until it exits. Forwards signals, and lends
+// COMMAND the terminal when COMMAND reads from it. ^Z stops both processes if a shell can continue
+// them. The lease is then not renewed and ends at its deadline. After a termination signal, waits
+// for COMMAND's whole process group. Call QueueStandardError first, or a full pipe blocks this
+// function.
 RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options);
 
 }  // namespace tenure::cli

@@ -34,7 +34,7 @@
 namespace tenure::cli {
 namespace {
 
-// The children of this process, also dead ones that were not reaped. None if there is no /proc.
+// The children of this process, including zombies. Returns nothing if there is no /proc.
 std::optional<std::vector<pid_t>> Children() {
   // Orphaned processes become children of the main thread.
   std::ifstream file(absl::StrCat("/proc/self/task/", getpid(), "/children"));
@@ -60,8 +60,8 @@ int StatusIn(const siginfo_t& how) {
 bool KillDescendants(pid_t keep, absl::Duration limit) {
   const Instant until = ReadMonotonicClocks() + limit;
   while (true) {
-    // A child's number cannot be reused until it is reaped here. The children of a dead child
-    // become children of this process.
+    // A child's pid cannot be reused until it is reaped here. The children of a dead child become
+    // children of this process.
     siginfo_t how;
     bool any = keep != 0 && !IsOver(keep, &how);
     const std::optional<std::vector<pid_t>> children = Children();
@@ -132,8 +132,8 @@ void WatchdogProcess::SetTimer() {
                                                   : Instant::InfiniteFuture();
   itimerspec when = {};
   if (!(next == Instant::InfiniteFuture())) {
-    // The timer uses one of the two clocks, and the other may be a few per cent faster. So it wakes
-    // early and looks again.
+    // The timer follows one of the two clocks, and the other may run a few per cent faster. So the
+    // timer fires early, and the loop checks again.
     const Instant now = ReadMonotonicClocks();
     const std::int64_t left = std::min(next.boottime_ns() - now.boottime_ns(),
                                        next.monotonic_raw_ns() - now.monotonic_raw_ns());
@@ -195,7 +195,7 @@ void WatchdogProcess::OnHangUp() {
       finished_ = true;
       return;
     case Phase::kRunning:
-      // `tenure` is gone, so nobody renews the lease.
+      // `tenure` is gone, so the lease is no longer renewed.
       kill_at_ = Instant::Earlier(kill_at_, ReadMonotonicClocks().PlusNs(window_ns_));
       Terminate();
       return;
@@ -235,7 +235,8 @@ void WatchdogProcess::Watch() {
   const bool leader_over = IsOver(leader_, &info);
   const int status = StatusIn(info);
   if (leader_over) {
-    // If a signal of `tenure` has ended COMMAND, the message that says so has arrived by now.
+    // If `tenure` forwarded the signal that ended COMMAND, its await_group message has arrived by
+    // now.
     ReadControl();
     await_group_ |= WIFSIGNALED(status) && AsksToEnd(WTERMSIG(status));
   }
@@ -358,7 +359,7 @@ absl::Status Watchdog::Feed(Instant deadline) {
   const FeedMessage message = {.start = false,
                                .boottime_ns = deadline.boottime_ns(),
                                .monotonic_raw_ns = deadline.monotonic_raw_ns()};
-  // Does not wait for a watchdog that is stopped and does not read.
+  // Does not block, because the watchdog may be stopped.
   if (send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT) < 0 &&
       errno != EAGAIN) {
     return SystemError("reach the watchdog");
@@ -367,12 +368,13 @@ absl::Status Watchdog::Feed(Instant deadline) {
 }
 
 void Watchdog::PassOn(int signal) {
-  // Before the signal, so that the watchdog knows it when COMMAND exits.
+  // Sent before the signal, so that the watchdog has the message when COMMAND exits.
   if (AsksToEnd(signal)) {
     const FeedMessage message = {.await_group = true};
     send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
-  // Also before the signal, which must not reach what a handler starts to clean up.
+  // Lists the targets before sending the signal, so that it spares the cleanup processes that a
+  // signal handler starts.
   std::set<pid_t> targets;
   if (until_idle_) targets = TargetsOutsideGroup(process_, group_);
   targets.insert(-group_);

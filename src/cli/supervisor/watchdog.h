@@ -13,12 +13,12 @@
 // watchdog is gone, the kernel kills COMMAND (PR_SET_PDEATHSIG), and `tenure`, the next subreaper,
 // kills the rest.
 //
-// The leader of COMMAND's group is not reaped until `tenure` closes the connection. So its number
-// is not reused, and both may send signals to the group.
+// The leader of COMMAND's group is not reaped until `tenure` closes the connection. So its pid is
+// not reused, and both `tenure` and the watchdog can safely signal the group.
 //
 // Limits: a process that changes its user cannot be signalled. The watchdog reports that. After the
-// whole machine stood still (suspended, or a frozen container), COMMAND may run for a moment before
-// it is ended. Only the fencing token protects then.
+// whole machine was paused (suspended, or a frozen container), COMMAND may run for a moment before
+// it is ended. Only the fencing token protects the resource then.
 #ifndef CLI_SUPERVISOR_WATCHDOG_H_
 #define CLI_SUPERVISOR_WATCHDOG_H_
 
@@ -37,11 +37,11 @@
 
 namespace tenure::cli {
 
-// A message of the watchdog.
+// A message from the watchdog to `tenure`.
 struct Report {
   enum class Kind : int {
     kStopped,  // COMMAND, or after its exit a process of its group, was stopped by signal `value`
-    kEnding,   // TERM was sent because the deadline is near
+    kEnding,   // SIGTERM was sent because the deadline is near
     kLeft,     // COMMAND has exited, and the watchdog waits for processes that it started
     kEnded,    // COMMAND has exited; `value` is its wait status
   };
@@ -55,22 +55,22 @@ struct Report {
 
 class Watchdog {
  public:
-  // Call this before the process has threads. Only Start() looks for COMMAND and runs it.
+  // Call this before the process has threads. COMMAND is not looked up or run until Start().
   static absl::StatusOr<std::unique_ptr<Watchdog>> Fork(const std::vector<std::string>& command);
   // Closes the connection, and so ends COMMAND if it still runs. Waits a moment for the watchdog to
   // end.
   ~Watchdog();
 
-  // Runs COMMAND with these variables ("NAME=value") besides its own. COMMAND gets SIGTERM `window`
-  // before a deadline, and SIGKILL `margin` before it. With `until_idle`, kEnded comes when all
-  // that COMMAND started has ended too; see SeesProcesses.
+  // Runs COMMAND with these additional variables ("NAME=value"). COMMAND gets SIGTERM `window`
+  // before a deadline, and SIGKILL `margin` before it. With `until_idle`, kEnded is reported only
+  // when all descendants of COMMAND have exited too; see SeesProcesses.
   absl::Status Start(const std::vector<std::string>& environment, absl::Duration window,
                      absl::Duration margin, Instant deadline, bool until_idle = false);
   // Sets a new deadline, which may also be earlier.
   absl::Status Feed(Instant deadline);
-  // Sends `signal` to COMMAND's group. With `until_idle`, also to all that COMMAND started outside
-  // it. After a signal that asks to end, kEnded comes when the whole group has ended. That holds
-  // too if such a signal ends COMMAND without this call, as ^C does while COMMAND has the terminal.
+  // Sends `signal` to COMMAND's group, and with `until_idle` also to descendants outside the group.
+  // After a termination signal, kEnded is reported only when the whole group has exited. The same
+  // holds if such a signal reaches COMMAND directly, as ^C does while COMMAND has the terminal.
   void PassOn(int signal);
 
   // Readable when there is a report, or when the watchdog is gone.
@@ -99,9 +99,9 @@ class Watchdog {
 // Whether /proc lists child processes, which is needed to find COMMAND's descendants.
 bool SeesProcesses();
 
-// Kills all descendants of this process except `keep` (0: none), and reaps them. Returns true when
-// none is left and `keep` has ended, false if `limit` is over first or there is no /proc. This
-// process must be a subreaper.
+// Kills and reaps all descendants of this process except `keep` (0: none). Returns true when they
+// are all gone and `keep` has exited. Returns false if `limit` passes first or there is no /proc.
+// This process must be a subreaper.
 bool KillDescendants(pid_t keep, absl::Duration limit);
 
 }  // namespace tenure::cli

@@ -17,8 +17,8 @@
 
 namespace tenure::cli {
 
-// A message from `tenure` to the watchdog, over a socket that preserves messages. With `start`,
-// COMMAND's variables follow, each with a terminating zero.
+// A message from `tenure` to the watchdog, over a socket that preserves message boundaries. With
+// `start`, COMMAND's variables follow, each with a terminating zero.
 struct FeedMessage {
   // Identifies these messages, because other processes may write to the socket.
   static constexpr std::uint64_t kMagic = 0x9e7a1c0d54656e75;
@@ -29,7 +29,7 @@ struct FeedMessage {
   std::int64_t window_ns = 0;  // with `start` only
   std::int64_t margin_ns = 0;
   bool until_idle = false;
-  bool await_group = false;  // COMMAND's group is asked to end. The message has no deadline
+  bool await_group = false;  // COMMAND's group gets a termination signal; carries no deadline
 };
 // More than COMMAND's longest variable, and less than a socket's default limit of 212,960 bytes
 // (unix(7), SO_SNDBUF).
@@ -48,7 +48,7 @@ class WatchdogProcess {
   enum class Phase {
     kWaiting,  // for Start
     kRunning,
-    kEnding,  // TERM was sent
+    kEnding,  // SIGTERM was sent
     kEnded,
   };
 

@@ -1,4 +1,4 @@
-// The JSON that people script against: its names, and that nothing is ever left out.
+// Tests the JSON that scripts rely on: the key names, and that empty fields are included.
 #include "cli/commands/json.h"
 
 #include <sstream>
@@ -14,7 +14,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-TEST(Json, StatusWithoutALeaderHasAllItsFields) {
+TEST(Json, StatusWithoutLeaderHasAllFields) {
   const Json json = Json::parse(StatusJson(ClusterStatus()));
   EXPECT_EQ(json.at("leader"), "");
   for (const char* name :
@@ -24,7 +24,7 @@ TEST(Json, StatusWithoutALeaderHasAllItsFields) {
   EXPECT_TRUE(json.at("members").is_array());
 }
 
-TEST(Json, StatusNamesMembersAsTheirIdFlagDoes) {
+TEST(Json, StatusShowsMemberNameAsId) {
   ClusterStatus status;
   status.leader = {"n2", 7};
   status.revision = (Revision{1} << 53) - 1;
@@ -41,9 +41,9 @@ TEST(Json, StatusNamesMembersAsTheirIdFlagDoes) {
   EXPECT_EQ(member.at("applied"), 9);
 }
 
-TEST(Json, AFreeLockHasNoHolderAndSaysSo) {
+TEST(Json, FreeLockHasNullHolderAndShowsItsDelay) {
   LockDescription lock;
-  lock.name = "a\xff";  // not UTF-8: shown, not thrown at
+  lock.name = "a\xff";  // invalid UTF-8 must not throw
   const Json json = Json::parse(LockJson(lock));
   EXPECT_EQ(json.at("held"), false);
   EXPECT_TRUE(json.at("holder").is_null());
@@ -58,7 +58,7 @@ TEST(Json, AFreeLockHasNoHolderAndSaysSo) {
   EXPECT_EQ(Json::parse(SessionsJson({})).at("sessions").size(), 0u);
 }
 
-TEST(Json, OneLockShowsWhoSharesWhoWaitsAndWhoBrokeIt) {
+TEST(Json, SingleLockShowsSharersWaitersAndLastBreak) {
   LockDescription lock;
   lock.name = "a";
   lock.waiters = {{.session = 4, .mode = LockMode::kPermits, .permits = 2, .owner = "o"}};
@@ -78,7 +78,7 @@ TEST(Json, OneLockShowsWhoSharesWhoWaitsAndWhoBrokeIt) {
   EXPECT_FALSE(listed.contains("waiters")) << "an empty list would say that nobody waits";
 }
 
-TEST(Json, AKeyShowsWhatItsCommandDid) {
+TEST(Json, KeyShowsExitStatusAndOutputOfCommand) {
   OperationDescription key;
   key.key = "k";
   key.response = "a response";
@@ -90,7 +90,7 @@ TEST(Json, AKeyShowsWhatItsCommandDid) {
   EXPECT_EQ(json.at("output_bytes"), 5);
 }
 
-TEST(Json, WhatWasTakenSaysWhetherTheLockIsHeldBack) {
+TEST(Json, BreakResultShowsRemainingLockDelay) {
   LockDescription after;
   after.delay = 9;
   after.delay_left_ns = 1'500'000'000;
@@ -105,7 +105,7 @@ TEST(Json, WhatWasTakenSaysWhetherTheLockIsHeldBack) {
   EXPECT_TRUE(Json::parse(TakenJson("a", 7, "host:1", nullptr)).at("delay_token").is_null());
 }
 
-TEST(Json, AnElectionNamesItsLeaderOrNobody) {
+TEST(Json, ElectionShowsLeaderOrNull) {
   ElectionDescription led;
   led.name = "a";
   led.leader = {.session = 4, .token = 9, .label = "h:1", .value = "v", .held_ns = 500'000'000};
@@ -122,7 +122,7 @@ TEST(Json, AnElectionNamesItsLeaderOrNobody) {
   EXPECT_TRUE(list[1].at("leader").is_null());
 }
 
-// What NewsJson makes of it, line by line.
+// Parses each line that NewsJson returns for `news`.
 std::vector<Json> Lines(const News& news) {
   std::vector<Json> lines;
   std::istringstream text(NewsJson("election", "e", news));
@@ -130,7 +130,7 @@ std::vector<Json> Lines(const News& news) {
   return lines;
 }
 
-TEST(Json, EachLineOfAWatchHasAllItsFields) {
+TEST(Json, WatchLineHasAllFields) {
   News news;
   news.change = {.revision = 12,
                  .kind = ChangeKind::kHandedOver,
@@ -153,7 +153,7 @@ TEST(Json, EachLineOfAWatchHasAllItsFields) {
                             {"holder", nullptr}}));
 }
 
-TEST(Json, AGapIsALineOfItsOwnWithTheSameFields) {
+TEST(Json, GapGetsSeparateWatchLineWithSameFields) {
   News news;
   news.gap = true;
   news.change = {.revision = 12, .kind = ChangeKind::kValue, .token = 9, .session = 4};
@@ -164,7 +164,7 @@ TEST(Json, AGapIsALineOfItsOwnWithTheSameFields) {
   EXPECT_EQ(lines[1].at("event"), "value");
   EXPECT_EQ(lines[1].at("holder").at("value"), "v");
   for (const auto& [field, value] : lines[1].items()) EXPECT_TRUE(lines[0].contains(field));
-  // Nothing is known but how things stand.
+  // After this gap only the current state is known, without a change.
   news.change = {.revision = 15};
   lines = Lines(news);
   ASSERT_EQ(lines.size(), 2u);

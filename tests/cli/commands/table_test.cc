@@ -1,4 +1,4 @@
-// What tables show of names and values that anybody may choose.
+// Tests table output, whose names and values can be any text that clients chose.
 #include "cli/commands/table.h"
 
 #include <gmock/gmock.h>
@@ -15,22 +15,20 @@ TEST(TableTest, AlignsItsColumns) {
             "printer/3  a\n");
 }
 
-TEST(TableTest, ShowsControlCharactersByTheirCodes) {
+TEST(TableTest, EscapesAsciiControlCharacters) {
   const std::string table = Table({{"VALUE"}, {std::string("\x1b[2J\ntwo\tthree\x7f\0", 16)}});
   EXPECT_EQ(table, "VALUE\n\\x1b[2J\\x0atwo\\x09three\\x7f\\x00\n");
 }
 
-// U+009B, which begins a terminal's commands as ESC [ does.
-TEST(TableTest, ShowsLongControlCharactersToo) {
+// U+009B starts a terminal command, like ESC [.
+TEST(TableTest, EscapesTwoByteControlCharacters) {
   EXPECT_EQ(Table({{"VALUE"},
                    {"a\xc2\x9b"
                     "2J\xc2\xa0z"}}),
             "VALUE\na\\xc2\\x9b2J\xc2\xa0z\n");
 }
 
-TEST(TableTest, LeavesOtherAlphabetsAlone) {
-  EXPECT_EQ(Table({{"NAME"}, {"прин́тер"}}), "NAME\nприн́тер\n");
-}
+TEST(TableTest, KeepsNonLatinText) { EXPECT_EQ(Table({{"NAME"}, {"прин́тер"}}), "NAME\nприн́тер\n"); }
 
 }  // namespace
 }  // namespace tenure::cli

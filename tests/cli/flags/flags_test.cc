@@ -1,4 +1,4 @@
-// What the command line says, and what is wrong with it in one line.
+// Tests the parsing of the command line, and its one-line usage errors.
 #include "cli/flags/flags.h"
 
 #include <string>
@@ -23,7 +23,7 @@ Invocation Parse(const std::vector<std::string>& arguments, const std::string& e
   return ParseArguments(arguments, environment);
 }
 
-// The complaint, if it is one: a single line, status 64.
+// Returns the usage error, or "(accepted)". Expects an error to be one line with exit status 64.
 std::string Complaint(const std::vector<std::string>& arguments) {
   const Invocation invocation = Parse(arguments);
   const Ending* ending = std::get_if<Ending>(&invocation);
@@ -33,7 +33,7 @@ std::string Complaint(const std::vector<std::string>& arguments) {
   return ending->text;
 }
 
-TEST(Flags, LockTakesWhatFollowsTheDashesAsItIs) {
+TEST(Flags, LockKeepsArgumentsAfterDashesUnchanged) {
   const Invocation invocation = Parse({"lock", "a,b", "--wait=500ms", "--ttl=1m", "--value=[x]",
                                        "--", "sh", "-c", "[a,b]", "--", "--wait=1s", ""});
   const LockFlags& flags = std::get<LockFlags>(invocation);
@@ -50,7 +50,7 @@ TEST(Flags, LockNamesMayLookLikeLists) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "[a,b]", "--", "true"})).name, "[a,b]");
 }
 
-// One in 64 random ones begins so.
+// One in 64 random base64url names begins with a dash.
 TEST(Flags, NamesMayBeginWithADash) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "-x", "--ttl", "5s", "--", "true"})).name, "-x");
   EXPECT_EQ(std::get<OnceFlags>(Parse({"once", "-hQ3xY", "--", "true"})).name, "-hQ3xY");
@@ -66,9 +66,9 @@ TEST(Flags, NamesMayBeginWithADash) {
     EXPECT_EQ(std::get<MemberFlags>(Parse({"member", change, "-h1"})).name, "-h1");
   }
   EXPECT_EQ(std::get<MemberFlags>(Parse({"member", "add", "-h1=a:1"})).name, "-h1");
-  // But before the subcommand there are no names.
+  // Before the subcommand, an argument with a dash is an option and not a name.
   EXPECT_THAT(Complaint({"-h5", "lock", "x", "--", "true"}), HasSubstr("no option '-h5'"));
-  // Whatever it is.
+  // --name= and --key= accept any text.
   for (const char* const name : {"--help", "-h", "--wait=1s", "a b", "="}) {
     EXPECT_EQ(
         std::get<LockFlags>(Parse({"lock", std::string("--name=") + name, "--", "true"})).name,
@@ -79,7 +79,7 @@ TEST(Flags, NamesMayBeginWithADash) {
   EXPECT_EQ(std::get<Ending>(Parse({"once", "-h"})).status, kExitOk);
 }
 
-TEST(Flags, WhatRunsCommandMayWaitForWhatItStarted) {
+TEST(Flags, LockElectAndOnceAcceptUntilIdle) {
   const char* const flag = "--until-idle";
   EXPECT_TRUE(std::get<LockFlags>(Parse({"lock", "x", flag, "--", "true"})).until_idle);
   EXPECT_TRUE(std::get<ElectFlags>(Parse({"elect", "x", flag, "--", "true"})).until_idle);
@@ -87,7 +87,7 @@ TEST(Flags, WhatRunsCommandMayWaitForWhatItStarted) {
   EXPECT_FALSE(std::get<LockFlags>(Parse({"lock", "x", "--", "true", flag})).until_idle);
 }
 
-TEST(Flags, AnEmptyVariableIsNoticed) {
+TEST(Flags, MissingOrEmptyOptionValueIsRejected) {
   EXPECT_THAT(Complaint({"serve", "--data", "--new"}),
               HasSubstr("--data has no value: --new follows it"));
   EXPECT_THAT(Complaint({"lock", "x", "--value", "--ttl=5s", "--", "true"}), HasSubstr("--value"));
@@ -103,7 +103,7 @@ TEST(Flags, AnEmptyVariableIsNoticed) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "x", "--value", "", "--", "true"})).value, "");
 }
 
-TEST(Flags, LimitsAreNotNegative) {
+TEST(Flags, NegativeQuotaIsRejected) {
   EXPECT_THAT(Complaint({"quota", "client", "a", "--locks=-1"}), HasSubstr("--locks"));
 }
 
@@ -120,8 +120,9 @@ TEST(Flags, DurationsMayHaveDays) {
   }
 }
 
-// The member and the client refuse more: see tests/client/durations_test.cc.
-TEST(Flags, DurationsAtTheEdgesAreTakenOrRefused) {
+// The member and the client reject further values; see tests/client/durations_test.cc. In each row,
+// + means that the value at that position is accepted.
+TEST(Flags, ExtremeDurationsAreAcceptedOrRejectedPerFlag) {
   const std::vector<std::string> values = {"-inf", "-1ms",   "nan",           "0",
                                            "1ns",  "73000d", "365000000000d", "inf"};
   const std::pair<std::vector<std::string>, std::string> rows[] = {
@@ -143,7 +144,7 @@ TEST(Flags, DurationsAtTheEdgesAreTakenOrRefused) {
   }
 }
 
-TEST(Flags, DefaultsAreTheDesigns) {
+TEST(Flags, OmittedFlagsGetTheirDefaults) {
   const LockFlags lock = std::get<LockFlags>(Parse({"lock", "x", "--", "true"}));
   EXPECT_EQ(lock.wait, absl::Seconds(30));
   EXPECT_EQ(lock.ttl, absl::Seconds(10));
@@ -155,7 +156,7 @@ TEST(Flags, DefaultsAreTheDesigns) {
   EXPECT_TRUE(serve.development);
 }
 
-TEST(Flags, ServeWithAClusterIsNotNewUnlessItSaysSo) {
+TEST(Flags, ServeWithClusterDoesNotImplyNew) {
   const ServeFlags flags = std::get<ServeFlags>(
       Parse({"serve", "--id=n2", "--cluster=n1=a:1,n2=b:2", "--listen=0.0.0.0:2"}));
   EXPECT_FALSE(flags.assert_new);
@@ -164,7 +165,7 @@ TEST(Flags, ServeWithAClusterIsNotNewUnlessItSaysSo) {
   EXPECT_EQ(flags.listen, "0.0.0.0:2");
 }
 
-TEST(Flags, ServeIsStrictOfADiskAlone) {
+TEST(Flags, StrictRestartRequiresData) {
   const ServeFlags flags =
       std::get<ServeFlags>(Parse({"serve", "--data=/var/lib/t", "--strict-restart"}));
   EXPECT_EQ(flags.data, "/var/lib/t");
@@ -180,7 +181,7 @@ TEST(Flags, EndpointsComeFromTheFlagThenTheEnvironment) {
             "e:1,e:2");
 }
 
-TEST(Flags, InspectKnowsWhatIsThereNow) {
+TEST(Flags, InspectParsesItsSubcommands) {
   EXPECT_EQ(std::get<InspectFlags>(Parse({"inspect", "locks"})).what, InspectFlags::What::kLocks);
   const InspectFlags lock =
       std::get<InspectFlags>(Parse({"inspect", "lock", "a", "--json", "--timeout=1s"}));
@@ -199,7 +200,7 @@ TEST(Flags, InspectKnowsWhatIsThereNow) {
   Complaint({"inspect"});
 }
 
-TEST(Flags, LocksElectionsAndKeysAreBroken) {
+TEST(Flags, BreakParsesLockElectionAndKey) {
   EXPECT_EQ(std::get<BreakFlags>(Parse({"break", "lock", "a"})).what, BreakFlags::What::kLock);
   EXPECT_FALSE(std::get<BreakFlags>(Parse({"break", "lock", "a"})).delay);
   EXPECT_TRUE(std::get<BreakFlags>(Parse({"break", "lock", "a", "--delay"})).delay);
@@ -216,7 +217,7 @@ TEST(Flags, LocksElectionsAndKeysAreBroken) {
   EXPECT_THAT(Complaint({"break"}), HasSubstr("election NAME"));
 }
 
-TEST(Flags, WhatCannotWorkIsOneLineThatSaysWhatToDo) {
+TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(
       Complaint({}),
       HasSubstr(
@@ -260,7 +261,7 @@ TEST(Flags, WhatCannotWorkIsOneLineThatSaysWhatToDo) {
   EXPECT_THAT(Complaint({"once", "k", "--help=x", "--", "true"}), HasSubstr("--help"));
 }
 
-TEST(Flags, HelpIsNoError) {
+TEST(Flags, HelpExitsWithZero) {
   for (const std::vector<std::string>& arguments :
        {std::vector<std::string>{"--help"}, {"lock", "--help"}, {"inspect", "lock", "--help"}}) {
     const Ending ending = std::get<Ending>(Parse(arguments));
@@ -273,13 +274,13 @@ TEST(Flags, HelpIsNoError) {
   EXPECT_EQ(std::get<Ending>(Parse({"help"})).text, std::get<Ending>(Parse({"--help"})).text);
 }
 
-TEST(Flags, VersionIsNoErrorEither) {
+TEST(Flags, VersionExitsWithZero) {
   const Ending ending = std::get<Ending>(Parse({"--version"}));
   EXPECT_EQ(ending.status, 0);
   EXPECT_THAT(ending.text, MatchesRegex("tenure [0-9]+[.][0-9]+[.][0-9]+"));
 }
 
-TEST(Flags, LocksAreExclusiveSharedOrOfPermits) {
+TEST(Flags, LockParsesSharedAndPermits) {
   EXPECT_FALSE(std::get<LockFlags>(Parse({"lock", "x", "--", "true"})).shared);
   EXPECT_TRUE(std::get<LockFlags>(Parse({"lock", "x", "--shared", "--", "true"})).shared);
   const auto permits = std::get<LockFlags>(Parse({"lock", "x", "--permits=2/5", "--", "true"}));
@@ -287,7 +288,7 @@ TEST(Flags, LocksAreExclusiveSharedOrOfPermits) {
   EXPECT_EQ(permits.total, 5u);
 }
 
-TEST(Flags, ALockMayBeHeldBackAfterALoss) {
+TEST(Flags, LockDelayIsAcceptedOnlyForExclusiveLocks) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "x", "--", "true"})).lock_delay,
             absl::ZeroDuration());
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "x", "--lock-delay=1m", "--", "true"})).lock_delay,
@@ -298,7 +299,7 @@ TEST(Flags, ALockMayBeHeldBackAfterALoss) {
   }
 }
 
-TEST(Flags, OnceTakesAKeyAndWhatItIsKnownBy) {
+TEST(Flags, OnceParsesKeyScopeFingerprintAndRetention) {
   EXPECT_THAT(Complaint({"once", "k", "--retention=36526d", "--", "true"}), HasSubstr("100 years"));
   const auto plain = std::get<OnceFlags>(Parse({"once", "k", "--", "echo", "[a,b]"}));
   EXPECT_EQ(plain.name, "k");
@@ -319,7 +320,7 @@ TEST(Flags, OnceTakesAKeyAndWhatItIsKnownBy) {
   EXPECT_EQ(std::get<InspectFlags>(Parse({"inspect", "keys"})).what, InspectFlags::What::kKeys);
 }
 
-TEST(Flags, BreakNamesALockAndMaySayWhoseAndWhy) {
+TEST(Flags, BreakLockParsesTokenAndReason) {
   const auto flags =
       std::get<BreakFlags>(Parse({"break", "lock", "x", "--token=41", "--reason=it is stuck"}));
   EXPECT_EQ(flags.name, "x");
@@ -327,8 +328,8 @@ TEST(Flags, BreakNamesALockAndMaySayWhoseAndWhy) {
   EXPECT_EQ(flags.reason, "it is stuck");
 }
 
-// A script's variable that is not set: what follows is no value.
-TEST(Flags, AnEmptyValueTakesNothingFromTheNextArgument) {
+// An unset shell variable gives `--value=`. The next argument must not become the value.
+TEST(Flags, EmptyValueDoesNotConsumeNextArgument) {
   const auto lock = std::get<LockFlags>(Parse({"lock", "x", "--value=", "--shared", "--", "true"}));
   EXPECT_EQ(lock.value, "");
   EXPECT_TRUE(lock.shared);
@@ -341,7 +342,7 @@ TEST(Flags, AnEmptyValueTakesNothingFromTheNextArgument) {
   EXPECT_THAT(Complaint({"lock", "x", "--wait=", "--", "true"}), HasSubstr("--wait"));
 }
 
-TEST(Flags, MemberTakesAVerbAndAName) {
+TEST(Flags, MemberParsesSubcommandAndName) {
   EXPECT_EQ(std::get<MemberFlags>(Parse({"member", "list"})).what, MemberFlags::What::kList);
   const auto add = std::get<MemberFlags>(Parse({"member", "add", "n4=10.0.0.4:7400"}));
   EXPECT_EQ(add.what, MemberFlags::What::kAdd);
@@ -363,7 +364,7 @@ TEST(Flags, MemberTakesAVerbAndAName) {
   EXPECT_THAT(Complaint({"member", "remove"}), HasSubstr("ID"));
 }
 
-TEST(Flags, ElectWaitsWithoutLimitUnlessItIsTold) {
+TEST(Flags, ElectParsesFlagsAndWaitsForeverByDefault) {
   const auto plain = std::get<ElectFlags>(Parse({"elect", "e", "--", "echo", "[a,b]"}));
   EXPECT_EQ(plain.name, "e");
   EXPECT_EQ(plain.wait, absl::InfiniteDuration());
@@ -383,7 +384,7 @@ TEST(Flags, ElectWaitsWithoutLimitUnlessItIsTold) {
   EXPECT_THAT(Complaint({"elect", "e", "--priority=-1", "--", "x"}), HasSubstr("--priority"));
 }
 
-TEST(Flags, WatchTakesAKindAndAName) {
+TEST(Flags, WatchParsesKindAndName) {
   const auto lock = std::get<WatchFlags>(Parse({"watch", "lock", "a", "--after=7"}));
   EXPECT_EQ(lock.what, WatchFlags::What::kLock);
   EXPECT_EQ(lock.name, "a");

@@ -1,4 +1,4 @@
-// The queue between a member and a log that may not be read.
+// Tests the queue between a member and a log whose reader may stall.
 #include "cli/io/line_queue.h"
 
 #include <future>
@@ -15,11 +15,11 @@ namespace {
 
 using ::testing::ElementsAre;
 
-// Stalls in the line "stall" until it is told to go on.
+// Records the written lines. Writing the line "stall" blocks until `resume` is set.
 struct Reader {
   std::promise<void> stalls;
   std::promise<void> goes_on;
-  std::promise<void> let_go;  // by the queue's thread
+  std::promise<void> let_go;  // set when the queue's thread drops its callbacks
   std::vector<std::string> lines;
 };
 
@@ -54,7 +54,7 @@ class LineQueueTest : public ::testing::Test {
   const std::shared_ptr<Reader> reader_ = std::make_shared<Reader>();
 };
 
-TEST_F(LineQueueTest, TheDestructorWritesAllLinesInTheirOrder) {
+TEST_F(LineQueueTest, DestructorWritesAllLinesInOrder) {
   {
     const std::unique_ptr<LineQueue> queue = StartQueue();
     for (const char* line : {"a", "b", "c"}) queue->Add(line);
@@ -62,7 +62,7 @@ TEST_F(LineQueueTest, TheDestructorWritesAllLinesInTheirOrder) {
   EXPECT_THAT(reader_->lines, ElementsAre("a", "b", "c"));
 }
 
-TEST_F(LineQueueTest, AFullQueueCountsWhatItDropsAtEachGap) {
+TEST_F(LineQueueTest, FullQueueReportsDroppedLinesAtEachGap) {
   const std::unique_ptr<LineQueue> queue = StartQueue();
   Stall(*queue);
   for (const char* word : {"a", "b", "c", "d", "e"}) queue->Add(Long(word));
@@ -76,7 +76,7 @@ TEST_F(LineQueueTest, AFullQueueCountsWhatItDropsAtEachGap) {
   EXPECT_EQ(reader_->lines.back(), "g");
 }
 
-TEST_F(LineQueueTest, ALineBeyondTheLimitIsTakenIfNoOtherWaits) {
+TEST_F(LineQueueTest, OversizedLineIsAcceptedOnlyIfQueueIsEmpty) {
   const std::unique_ptr<LineQueue> queue = StartQueue();
   Stall(*queue);
   for (const char* word : {"a", "b"}) queue->Add(Long(word, 5000));
@@ -85,7 +85,7 @@ TEST_F(LineQueueTest, ALineBeyondTheLimitIsTakenIfNoOtherWaits) {
   EXPECT_THAT(reader_->lines, ElementsAre("stall", "a", "1 dropped"));
 }
 
-TEST_F(LineQueueTest, AStalledWriteHoldsUpNeitherFlushNorTheDestructor) {
+TEST_F(LineQueueTest, FlushAndDestructorReturnDespiteStalledWrite) {
   std::unique_ptr<LineQueue> queue = StartQueue(absl::Milliseconds(10));
   Stall(*queue);
   for (const char* word : {"a", "b", "c"}) queue->Add(Long(word));

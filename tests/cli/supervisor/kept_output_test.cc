@@ -14,7 +14,7 @@
 namespace tenure::cli {
 namespace {
 
-TEST(KeptOutputTest, AnOutcomeComesBackAsItWas) {
+TEST(KeptOutputTest, OutcomeSurvivesEncodingAndDecoding) {
   for (const std::string& output : {std::string(), std::string("one\ntwo\n"),
                                     std::string("\0bytes\xff", 7), std::string(60'000, 'x')}) {
     for (const int status : {0, 1, 255}) {
@@ -29,7 +29,7 @@ TEST(KeptOutputTest, AnOutcomeComesBackAsItWas) {
   EXPECT_EQ(*DecodeOutcome(EncodeOutcome(cut)), cut);
 }
 
-TEST(KeptOutputTest, WhatOthersHaveStoredIsNoOutcome) {
+TEST(KeptOutputTest, DecodeRejectsTruncatedOrForeignData) {
   const std::string good = EncodeOutcome({3, 4, "four"});
   for (std::size_t size = 0; size < good.size(); ++size) {
     EXPECT_FALSE(DecodeOutcome(good.substr(0, size)).ok()) << good.substr(0, size);
@@ -43,8 +43,7 @@ TEST(KeptOutputTest, WhatOthersHaveStoredIsNoOutcome) {
   }
 }
 
-// Runs `body` in a child that is forked while standard output is kept. It returns whether all went
-// well.
+// Runs `body` in a child whose standard output is captured. `body` returns true on success.
 template <typename Body>
 CommandOutcome OutputOf(Body body) {
   auto kept = KeptOutput::Redirect();
@@ -64,7 +63,7 @@ bool Put(absl::string_view text, int fd = STDOUT_FILENO) {
   return write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
 }
 
-TEST(KeptOutputTest, KeepsWhatChildrenWriteInTheirOrder) {
+TEST(KeptOutputTest, CapturesOutputOfChildAndGrandchildInOrder) {
   const CommandOutcome outcome = OutputOf([] {
     const bool wrote = Put("one ");
     const pid_t grandchild = fork();
@@ -76,8 +75,8 @@ TEST(KeptOutputTest, KeepsWhatChildrenWriteInTheirOrder) {
   EXPECT_EQ(outcome, (CommandOutcome{0, 13, "one two three"}));
 }
 
-// As a shell does for `>/dev/stdout`: a file would be truncated by that.
-TEST(KeptOutputTest, KeepsWhatWasWrittenBeforeItIsOpenedAnew) {
+// A shell reopens standard output for `>/dev/stdout`. That would truncate a regular file.
+TEST(KeptOutputTest, ReopeningStandardOutputKeepsEarlierOutput) {
   const CommandOutcome outcome = OutputOf([] {
     const bool wrote = Put("one ");
     const int again = open("/dev/stdout", O_WRONLY | O_CREAT | O_TRUNC, 0666);
@@ -86,7 +85,7 @@ TEST(KeptOutputTest, KeepsWhatWasWrittenBeforeItIsOpenedAnew) {
   EXPECT_EQ(outcome, (CommandOutcome{0, 13, "one two three"}));
 }
 
-TEST(KeptOutputTest, CountsWhatItDoesNotStore) {
+TEST(KeptOutputTest, OutputBeyondLimitIsCountedButNotStored) {
   constexpr std::uint64_t kMegabytes = 10;
   const std::string first(kKeptOutputMax, 'a');
   const CommandOutcome outcome = OutputOf([&first] {

@@ -1,4 +1,4 @@
-// COMMAND's life under a lease, without a cluster: the lease is whatever the test says it is.
+// Runs COMMAND under a lease without a cluster. The test decides how long the lease lasts.
 #ifndef TENURE_TESTS_CLI_SUPERVISOR_RUNNER_FIXTURE_H_
 #define TENURE_TESTS_CLI_SUPERVISOR_RUNNER_FIXTURE_H_
 
@@ -21,10 +21,10 @@
 
 namespace tenure::cli {
 
-// What a process does that stands for `tenure`.
+// Lets a test process play the role of `tenure`.
 class RunnerFixture : public ::testing::Test {
  protected:
-  // What escapes a test falls to this process and is found by it.
+  // Makes this process the parent of orphans, so that the destructor finds and kills them.
   RunnerFixture() { prctl(PR_SET_CHILD_SUBREAPER, 1); }
   ~RunnerFixture() override { EXPECT_TRUE(KillDescendants(0, absl::Seconds(10))); }
 
@@ -34,14 +34,14 @@ class RunnerFixture : public ::testing::Test {
     text << std::ifstream(Path(name)).rdbuf();
     return text.str();
   }
-  // Waits for a line in a file.
+  // Waits until the file ends with a newline, and returns its content.
   std::string Line(const std::string& name) {
     EXPECT_TRUE(process::Eventually([&] { return Text(name).ends_with('\n'); })) << name;
     return Text(name);
   }
   pid_t Pid(const std::string& name) { return std::stoi(Line(name)); }
 
-  // Runs `script` under a lease to its end, in this process. Returns the exit status.
+  // Runs `script` under a lease, with this process as `tenure`. Returns the exit status.
   int Run(const std::string& script, RunOptions options) {
     std::unique_ptr<Watchdog> watchdog =
         *Watchdog::Fork({"sh", "-c", "cd " + directory_.path() + "; " + script});

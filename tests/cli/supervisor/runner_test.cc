@@ -1,5 +1,5 @@
-// What becomes of COMMAND. Each test forks a process that stands for `tenure`, so that it can be
-// killed and stopped.
+// Tests how COMMAND is run and ended. Each test forks a process that plays the role of `tenure`, so
+// that the test can kill or stop it.
 #include "cli/supervisor/runner.h"
 
 #include <fcntl.h>
@@ -41,8 +41,8 @@ constexpr absl::Duration kTtl = absl::Seconds(2);
 
 class RunnerTest : public RunnerFixture {
  protected:
-  // Starts a process that runs `script` under a lease of `lease`, renewed all the time if
-  // `renewed`.
+  // Starts a process that runs `script` under a lease of length `lease`. If `renewed` is true, the
+  // lease never runs out.
   pid_t Start(const std::string& script, absl::Duration lease = absl::Hours(1), bool renewed = true,
               bool until_idle = false) {
     const pid_t pid = fork();
@@ -70,13 +70,13 @@ TEST_F(RunnerTest, PassesTheExitStatusThrough) {
   EXPECT_EQ(Wait(Start("kill -KILL $$")), 128 + SIGKILL);
 }
 
-TEST_F(RunnerTest, GivesTheVariables) {
+TEST_F(RunnerTest, CommandGetsEnvironmentVariables) {
   EXPECT_EQ(Wait(Start("printf %s \"$TENURE_NAME\" >out")), 0);
   EXPECT_EQ(Text("out"), "a b");
 }
 
-// A semaphore has up to 1,000,000 seats, and any of them may be free.
-TEST_F(RunnerTest, GivesTheSeatsInHoweverManyPieces) {
+// A semaphore has up to 1,000,000 seats, so a holder's seats can form many ranges.
+TEST_F(RunnerTest, SeatsVariableIsPassedWholeOrEmptyIfTooLong) {
   for (const auto& [pieces, bytes] : {std::pair(3, 5), {10'000, 54'444}, {500'000, 0}}) {
     std::vector<SeatRange> seats;
     for (int i = 0; i < pieces; ++i) seats.push_back({static_cast<std::uint64_t>(2 * i), 1});
@@ -88,7 +88,7 @@ TEST_F(RunnerTest, GivesTheSeatsInHoweverManyPieces) {
   }
 }
 
-TEST_F(RunnerTest, SaysWhatCannotBeFoundOrRun) {
+TEST_F(RunnerTest, MissingCommandGives127AndUnrunnableCommand126) {
   EXPECT_EQ(Wait(Start("exec ./none 2>/dev/null")), 127);
   for (const auto& [program, expected] : std::vector<std::pair<std::string, int>>{
            {"/nowhere/none", 127}, {"/etc/passwd", 126}, {"", 127}}) {
@@ -104,7 +104,7 @@ TEST_F(RunnerTest, SaysWhatCannotBeFoundOrRun) {
   }
 }
 
-TEST_F(RunnerTest, PassesSignalsOnToTheWholeGroup) {
+TEST_F(RunnerTest, ForwardsSignalsToWholeGroup) {
   for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
     std::filesystem::remove(Path("pid"));
     const pid_t pid = Start("sh -c 'echo $$ >pid; exec tail -f /dev/null'; exit 3");
@@ -115,16 +115,16 @@ TEST_F(RunnerTest, PassesSignalsOnToTheWholeGroup) {
   }
 }
 
-TEST_F(RunnerTest, CommandMayHeedASignalItself) {
+TEST_F(RunnerTest, CommandThatHandlesSignalKeepsItsExitStatus) {
   const pid_t pid = Start("trap 'exit 9' TERM; echo $$ >pid; while :; do :; done");
   Pid("pid");
   kill(pid, SIGTERM);
   EXPECT_EQ(Wait(pid), 9);
 }
 
-TEST_F(RunnerTest, ALostLeaseEndsTheGroupBeforeTheDeadline) {
+TEST_F(RunnerTest, LostLeaseEndsGroupBeforeDeadline) {
   const Instant before = ReadMonotonicClocks();
-  // Shrugs TERM off, as does its child.
+  // COMMAND and its child both survive SIGTERM.
   const pid_t pid = Start(
       "trap 'echo term >>out' TERM; (trap '' TERM; echo $$ >pid; while :; do :; done) & "
       "while :; do :; done",
@@ -136,7 +136,7 @@ TEST_F(RunnerTest, ALostLeaseEndsTheGroupBeforeTheDeadline) {
   EXPECT_EQ(Text("out"), "term\n");
 }
 
-TEST_F(RunnerTest, ALostLeaseEndsWhatLeftTheGroup) {
+TEST_F(RunnerTest, LostLeaseEndsProcessesOutsideGroup) {
   const pid_t pid = Start("setsid sh -c 'echo $$ >pid; exec tail -f /dev/null' & wait",
                           absl::Seconds(3), /*renewed=*/false);
   const pid_t inner = Pid("pid");
@@ -144,13 +144,13 @@ TEST_F(RunnerTest, ALostLeaseEndsWhatLeftTheGroup) {
   EXPECT_FALSE(Alive(inner));
 }
 
-TEST_F(RunnerTest, WhatEndsOrderlyOnTermIsStillLost) {
+TEST_F(RunnerTest, CleanExitOnSigtermAfterLostLeaseReportsLoss) {
   EXPECT_EQ(Wait(Start("trap 'exit 0' TERM; while :; do :; done", absl::Seconds(1), false)),
             kExitLost);
 }
 
-// T16: `tenure` is killed, and COMMAND runs on beside its successor.
-TEST_F(RunnerTest, T16_KilledTenureTakesCommandWithIt) {
+// T16: if `tenure` is killed, COMMAND must not keep running alongside the next holder.
+TEST_F(RunnerTest, T16_KillingTenureEndsCommand) {
   const pid_t pid = Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'");
   const pid_t inner = Pid("pid");
   const pid_t watchdog = Pid("watchdog");
@@ -158,12 +158,12 @@ TEST_F(RunnerTest, T16_KilledTenureTakesCommandWithIt) {
   kill(pid, SIGKILL);
   EXPECT_EQ(Wait(pid), 1000 + SIGKILL);
   EXPECT_TRUE(Eventually([&] { return !Alive(inner) && !Alive(watchdog); }));
-  // A quarter of the TTL, not the hour that the lease lasts.
+  // COMMAND ends after a quarter of the TTL, although the lease would last an hour.
   EXPECT_LT(ReadMonotonicClocks().HolderElapsedNs(before), 5e9);
 }
 
-// T16: `tenure` is stopped; nobody feeds deadlines.
-TEST_F(RunnerTest, T16_StoppedTenureLosesCommandInTime) {
+// T16: `tenure` is stopped, so the watchdog gets no new deadlines.
+TEST_F(RunnerTest, T16_StoppingTenureEndsCommandAtDeadline) {
   const pid_t pid =
       Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'", absl::Seconds(3));
   const pid_t inner = Pid("pid");
@@ -173,7 +173,7 @@ TEST_F(RunnerTest, T16_StoppedTenureLosesCommandInTime) {
   EXPECT_EQ(Wait(pid), kExitLost);
 }
 
-TEST_F(RunnerTest, AKilledWatchdogTakesCommandWithIt) {
+TEST_F(RunnerTest, KillingWatchdogEndsCommandAndItsDescendants) {
   const pid_t pid = Start("setsid sh -c 'echo $$ >pid; exec tail -f /dev/null'; wait");
   const pid_t inner = Pid("pid");
   kill(Pid("watchdog"), SIGKILL);
@@ -181,8 +181,8 @@ TEST_F(RunnerTest, AKilledWatchdogTakesCommandWithIt) {
   EXPECT_FALSE(Alive(inner));
 }
 
-// Nobody but the kernel is left to end anything, and it ends COMMAND alone.
-TEST_F(RunnerTest, T16_WhoKillsBothEndsCommand) {
+// With both processes dead, the kernel ends COMMAND (PR_SET_PDEATHSIG), but not its descendants.
+TEST_F(RunnerTest, T16_KillingTenureAndWatchdogEndsCommand) {
   const pid_t pid = Start("echo $$ >pid; exec tail -f /dev/null");
   const pid_t command = Pid("pid");
   const pid_t watchdog = Pid("watchdog");
@@ -193,13 +193,13 @@ TEST_F(RunnerTest, T16_WhoKillsBothEndsCommand) {
   EXPECT_TRUE(Eventually([&] { return !Alive(command); }));
 }
 
-TEST_F(RunnerTest, TheWatchdogHasNothingOfTheNameOfTenure) {
+TEST_F(RunnerTest, WatchdogHasItsOwnProcessName) {
   const pid_t pid = Start("exec tail -f /dev/null");
   const pid_t watchdog = Pid("watchdog");
   for (const char* const file : {"comm", "cmdline"}) {
     std::ostringstream text;
     text << std::ifstream(absl::StrCat("/proc/", watchdog, "/", file)).rdbuf();
-    // What follows are ends of lines and words.
+    // Removes the trailing newline and zero bytes.
     std::string name = text.str();
     std::erase_if(name, [](char byte) { return byte == '\0' || byte == '\n'; });
     EXPECT_EQ(name, "lease-watchdog") << file;
@@ -208,7 +208,7 @@ TEST_F(RunnerTest, TheWatchdogHasNothingOfTheNameOfTenure) {
   Wait(pid);
 }
 
-TEST_F(RunnerTest, AStoppedWatchdogIsStoodInFor) {
+TEST_F(RunnerTest, TenureKillsCommandIfWatchdogIsStopped) {
   const pid_t pid =
       Start("trap '' TERM; echo $$ >pid; while :; do :; done", absl::Seconds(3), false);
   const pid_t inner = Pid("pid");
@@ -217,15 +217,15 @@ TEST_F(RunnerTest, AStoppedWatchdogIsStoodInFor) {
   EXPECT_FALSE(Alive(inner));
 }
 
-TEST_F(RunnerTest, AStoppedCommandIsEndedToo) {
+TEST_F(RunnerTest, LostLeaseEndsStoppedCommand) {
   const pid_t pid = Start("echo $$ >pid; kill -STOP $$; exit 0", absl::Seconds(2), false);
   Pid("pid");
   EXPECT_EQ(Wait(pid), kExitLost);
 }
 
-// The reader of a pipe sees its end when COMMAND ends, though the watchdog may live a little
-// longer, and COMMAND has what the caller had open, and nothing of ours.
-TEST_F(RunnerTest, TheWatchdogKeepsNoDescriptorsAndCommandGetsOnlyTheCallers) {
+// The reader of a pipe must see end of file when COMMAND exits, even if the watchdog lives a little
+// longer. COMMAND inherits the caller's descriptors, and none that `tenure` opened.
+TEST_F(RunnerTest, CallersDescriptorsGoToCommandButNotToWatchdog) {
   int pipe_ends[2];
   ASSERT_EQ(pipe(pipe_ends), 0);
   const int callers = open("/dev/null", O_RDONLY);
@@ -259,10 +259,10 @@ TEST_F(RunnerTest, TheWatchdogKeepsNoDescriptorsAndCommandGetsOnlyTheCallers) {
   close(callers);
 }
 
-TEST_F(RunnerTest, OnlyTheFirstRealOrderStartsCommand) {
+TEST_F(RunnerTest, OnlyFirstValidStartMessageRunsCommand) {
   std::unique_ptr<Watchdog> watchdog =
       *Watchdog::Fork({"sh", "-c", "cd " + directory_.path() + "; echo $WHO >who"});
-  // What somebody else may write to its socket, in the very form of an order.
+  // Imitates a stray write to the watchdog's socket: a start message without the magic number.
   const Instant deadline = ReadMonotonicClocks() + absl::Hours(1);
   const FeedMessage order = {.magic = 0,
                              .start = true,
@@ -281,14 +281,14 @@ TEST_F(RunnerTest, OnlyTheFirstRealOrderStartsCommand) {
 }
 
 TEST_F(RunnerTest, UntilIdleWaitsForTheLastProcess) {
-  // Each but the last ends as soon as it has started the next one.
+  // Each process except the last exits as soon as it has started the next one.
   EXPECT_EQ(Wait(StartUntilIdle("go_on() { if [ $1 = 0 ]; then echo done >out; else go_on $(($1 - "
                                 "1)) & fi; }; go_on 300; exit 5")),
             5);
   EXPECT_EQ(Text("out"), "done\n");
 }
 
-TEST_F(RunnerTest, UntilIdleAlsoEndsWithTheLease) {
+TEST_F(RunnerTest, UntilIdleEndsDescendantsWhenLeaseIsLost) {
   const pid_t pid = Start(
       "setsid sh -c 'trap \"echo term >out; exit\" TERM; echo $$ >pid; while :; do :; done' & exit "
       "5",
@@ -299,7 +299,7 @@ TEST_F(RunnerTest, UntilIdleAlsoEndsWithTheLease) {
   EXPECT_EQ(Text("out"), "term\n") << "it was not asked to end";
 }
 
-TEST_F(RunnerTest, UntilIdlePassesSignalsOnToWhatIsLeft) {
+TEST_F(RunnerTest, UntilIdleForwardsSignalsAfterCommandExits) {
   const pid_t pid = StartUntilIdle(
       "echo $$ >command; setsid sh -c 'trap \"echo term >out; exit\" TERM; echo $$ >pid; while :; "
       "do "
@@ -312,7 +312,7 @@ TEST_F(RunnerTest, UntilIdlePassesSignalsOnToWhatIsLeft) {
   EXPECT_EQ(Text("out"), "term\n");
 }
 
-// After a signal that asks to end, this worker drains until the file `drained` is there.
+// After a termination signal, this worker keeps running until the file `drained` has content.
 constexpr char kDrainingWorker[] =
     "sh -c 'drain() { echo >draining; until [ -s drained ]; do :; done; echo >done; exit; }; "
     "trap drain HUP INT QUIT TERM; echo $$ >pid; while :; do :; done'";
@@ -333,7 +333,7 @@ class DrainTest : public RunnerTest {
   }
 };
 
-TEST_F(DrainTest, AfterASignalToEndTheWholeGroupIsAwaited) {
+TEST_F(DrainTest, TerminationSignalWaitsForWholeGroup) {
   for (const int signal : {SIGHUP, SIGTERM}) {
     for (const char* file : {"pid", "draining", "drained", "done"}) unlink(Path(file).c_str());
     const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
@@ -343,7 +343,7 @@ TEST_F(DrainTest, AfterASignalToEndTheWholeGroupIsAwaited) {
   }
 }
 
-TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfCommandHandlesTheSignal) {
+TEST_F(DrainTest, WaitsForGroupIfCommandHandlesSignal) {
   const pid_t pid =
       Start(absl::StrCat("echo $$ >command; trap 'exit 9' TERM; ", kDrainingWorker, " & wait"));
   Pid("pid");
@@ -351,7 +351,7 @@ TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfCommandHandlesTheSignal) {
   EXPECT_EQ(ExpectWaitsForWorker(pid), 9);
 }
 
-TEST_F(DrainTest, AStoppedWorkerIsContinuedSoThatItCanEnd) {
+TEST_F(DrainTest, StoppedWorkerIsContinuedSoThatItCanExit) {
   const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
   const pid_t worker = Pid("pid");
   kill(worker, SIGSTOP);
@@ -360,15 +360,15 @@ TEST_F(DrainTest, AStoppedWorkerIsContinuedSoThatItCanEnd) {
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-// As ^C does while COMMAND has the terminal.
-TEST_F(DrainTest, TheGroupIsAwaitedAlsoIfTheSignalBypassesTenure) {
+// ^C bypasses `tenure` like this while COMMAND has the terminal.
+TEST_F(DrainTest, WaitsForGroupIfSignalBypassesTenure) {
   const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
   Pid("pid");
   kill(-Pid("command"), SIGTERM);
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-TEST_F(DrainTest, AWorkerIsAwaitedWhoseParentLeftTheGroupAndDoesNotReapIt) {
+TEST_F(DrainTest, WaitsForWorkerWhoseParentLeftGroupAndNeverReapsIt) {
   const pid_t pid =
       Start(absl::StrCat("echo $$ >command; (", kDrainingWorker,
                          " & exec setsid sh -c 'echo $$ >parent; exec tail -f /dev/null') & wait"));
@@ -379,7 +379,7 @@ TEST_F(DrainTest, AWorkerIsAwaitedWhoseParentLeftTheGroupAndDoesNotReapIt) {
   EXPECT_TRUE(Alive(parent)) << "other groups are neither signalled nor awaited";
 }
 
-TEST_F(DrainTest, AWorkerThatDrainsEndsWithTheLease) {
+TEST_F(DrainTest, LostLeaseEndsDrainingWorker) {
   const pid_t pid =
       Start(absl::StrCat(kDrainingWorker, "; exit 3"), absl::Seconds(3), /*renewed=*/false);
   const pid_t worker = Pid("pid");
@@ -388,8 +388,8 @@ TEST_F(DrainTest, AWorkerThatDrainsEndsWithTheLease) {
   EXPECT_FALSE(Alive(worker));
 }
 
-// The worker is in a session of its own, below a parent in a third one that ignores the signal.
-TEST_F(DrainTest, UntilIdlePassesASignalOnToEveryProcess) {
+// The worker and its parent each have a session of their own. The parent survives the signal.
+TEST_F(DrainTest, UntilIdleForwardsSignalToEveryDescendant) {
   std::ofstream(Path("parent")) << "trap : TERM; setsid " << kDrainingWorker << "; exit 0";
   const pid_t pid = StartUntilIdle("echo $$ >command; setsid sh parent & wait");
   Pid("pid");
@@ -397,14 +397,14 @@ TEST_F(DrainTest, UntilIdlePassesASignalOnToEveryProcess) {
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-TEST_F(DrainTest, ALostLeaseAsksEveryProcessToEnd) {
+TEST_F(DrainTest, LostLeaseSendsSigtermToEveryDescendant) {
   const pid_t pid = Start(absl::StrCat("trap : TERM; setsid ", kDrainingWorker, "; exit 3"),
                           absl::Seconds(3), /*renewed=*/false);
   EXPECT_EQ(Wait(pid), kExitLost);
   EXPECT_EQ(Text("draining"), "\n");
 }
 
-TEST_F(RunnerTest, ABackgroundProcessMayOutliveItsCommand) {
+TEST_F(RunnerTest, BackgroundProcessOutlivesCommandByDefault) {
   EXPECT_EQ(Wait(Start("sh -c 'echo $$ >pid; exec tail -f /dev/null' & exit 5")), 5);
   EXPECT_TRUE(Alive(Pid("pid")));
 }

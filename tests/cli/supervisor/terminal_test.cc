@@ -1,4 +1,4 @@
-// COMMAND on a terminal: each test opens one of its own, and has a process that leads its session.
+// Tests COMMAND on a terminal. Each test opens a pseudoterminal and forks a session leader for it.
 #include "cli/io/terminal.h"
 
 #include <fcntl.h>
@@ -31,17 +31,19 @@ class TerminalTest : public RunnerFixture {
     EXPECT_EQ(write(keyboard_.get(), keys.data(), keys.size()), static_cast<ssize_t>(keys.size()));
   }
 
-  // Runs `body` in a process that leads a session on the terminal, and ends with its result.
+  // Runs `body` in a new process that leads a session on the terminal. The process exits with the
+  // result of `body`.
   pid_t LeadSession(const std::function<int()>& body) {
     const pid_t pid = fork();
     if (pid != 0) return pid;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     setsid();
-    const Descriptor terminal(open(ptsname(keyboard_.get()), O_RDWR));  // controls the session
+    const Descriptor terminal(
+        open(ptsname(keyboard_.get()), O_RDWR));  // becomes the controlling tty
     _exit(terminal.open() ? body() : 99);
   }
 
-  // As a shell: a job is a group of its own, and gets the terminal. Returns its process.
+  // Starts a job as a shell does: in its own process group, in the foreground. Returns its pid.
   pid_t StartJob(const std::function<int()>& body) {
     const pid_t pid = fork();
     if (pid == 0) {
@@ -63,7 +65,7 @@ class TerminalTest : public RunnerFixture {
   const Descriptor keyboard_;
 };
 
-TEST_F(TerminalTest, CommandAndAPagerBesideTenureBothReadIt) {
+TEST_F(TerminalTest, CommandAndPagerInTenuresGroupBothReadTerminal) {
   const pid_t shell = LeadSession([this] {
     const pid_t job = StartJob([this] {
       if (fork() == 0) {
@@ -92,7 +94,7 @@ TEST_F(TerminalTest, CommandAndAPagerBesideTenureBothReadIt) {
   EXPECT_EQ(Wait(shell), 3);
 }
 
-TEST_F(TerminalTest, AWorkerThatDrainsAfterSigtermStillGetsTheTerminal) {
+TEST_F(TerminalTest, WorkerDrainingAfterSigtermStillGetsTerminal) {
   std::ofstream(Path("worker"))
       << "drain() { while grep -q '^State:.[^Z]' /proc/$1/status; do :; done; echo >draining; "
          "read -r key </dev/tty; echo $key >last; exit; }; trap \"drain $PPID\" TERM; "
@@ -111,12 +113,12 @@ TEST_F(TerminalTest, AWorkerThatDrainsAfterSigtermStillGetsTheTerminal) {
   EXPECT_EQ(Wait(shell), 128 + SIGTERM);
 }
 
-// Ends with 3 when the file `go` is there, and tells of each SIGCONT.
+// Appends to the file `continued` on each SIGCONT. Exits with 3 when the file `go` has content.
 constexpr char kTellsOfContinuing[] =
     "trap 'echo >>continued' CONT; echo >ready; until [ -s go ]; do read up _ </proc/uptime; done; "
     "exit 3";
 
-TEST_F(TerminalTest, SuspendingFreezesNoLeaderOfASession) {
+TEST_F(TerminalTest, CtrlZDoesNotFreezeTenureAsSessionLeader) {
   for (const char* const wants_terminal : {"", "stty -F /dev/tty echo; "}) {
     for (const char* const file : {"ready", "continued", "go"}) unlink(Path(file).c_str());
     const pid_t tenure =
@@ -129,7 +131,7 @@ TEST_F(TerminalTest, SuspendingFreezesNoLeaderOfASession) {
   }
 }
 
-TEST_F(TerminalTest, SuspendingFreezesNoProcess1) {
+TEST_F(TerminalTest, CtrlZDoesNotFreezeTenureAsProcess1) {
   const pid_t outside = fork();
   if (outside == 0) {
     if (unshare(CLONE_NEWPID) != 0 && unshare(CLONE_NEWUSER | CLONE_NEWPID) != 0) _exit(98);
@@ -144,7 +146,7 @@ TEST_F(TerminalTest, SuspendingFreezesNoProcess1) {
   EXPECT_EQ(Wait(outside), 3);
 }
 
-TEST_F(TerminalTest, AShellSuspendsTheWholeJobAndContinuesIt) {
+TEST_F(TerminalTest, CtrlZStopsWholeJobAndShellContinuesIt) {
   const pid_t shell = LeadSession([this] {
     const pid_t job = StartJob([this] {
       return Run(
