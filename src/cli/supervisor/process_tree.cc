@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <system_error>
 #include <vector>
 
@@ -51,6 +52,20 @@ bool StillRuns(pid_t process) {
 }
 
 }  // namespace
+
+std::optional<std::vector<pid_t>> Children() {
+  // Orphaned processes become children of the main thread.
+  std::ifstream file(absl::StrCat("/proc/self/task/", getpid(), "/children"));
+  if (!file.is_open()) return std::nullopt;
+  std::vector<pid_t> children;
+  for (pid_t child; file >> child;) children.push_back(child);
+  return children;
+}
+
+bool IsOver(pid_t child, siginfo_t* how) {
+  *how = {};
+  return waitid(P_PID, child, how, WEXITED | WNOHANG | WNOWAIT) == 0 && how->si_pid == child;
+}
 
 bool AnyRunsInGroup(pid_t group) {
   // Without WEXITED this fails unless a living child is in the group (Linux, wait_consider_task()

@@ -2,11 +2,21 @@
 #ifndef CLI_SUPERVISOR_PROCESS_TREE_H_
 #define CLI_SUPERVISOR_PROCESS_TREE_H_
 
+#include <signal.h>
 #include <sys/types.h>
 
+#include <optional>
 #include <set>
+#include <vector>
 
 namespace tenure::cli {
+
+// The children of this process, including zombies. Returns nothing if there is no /proc.
+std::optional<std::vector<pid_t>> Children();
+
+// Whether `child` has exited; does not reap it. By then the subreaper has inherited its children
+// (Linux, exit_notify() in kernel/exit.c).
+bool IsOver(pid_t child, siginfo_t* how);
 
 // True while a descendant of this process runs in `group`. Zombies are ignored. Without /proc, only
 // direct children are found. This process must be a subreaper.

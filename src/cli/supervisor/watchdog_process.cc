@@ -1,0 +1,236 @@
+#include "cli/supervisor/watchdog_process.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "cli/io/signals.h"
+#include "cli/supervisor/process_tree.h"
+#include "tenure/loop.h"
+
+namespace tenure::cli {
+namespace {
+
+int StatusIn(const siginfo_t& how) {
+  return how.si_code == CLD_EXITED ? W_EXITCODE(how.si_status, 0) : how.si_status;
+}
+
+}  // namespace
+
+bool WatchdogProcess::AnyOtherChild() {
+  while (true) {
+    const std::optional<std::vector<pid_t>> children = Children();
+    if (!children.has_value()) return true;
+    bool reaped = false;
+    for (const pid_t child : *children) {
+      if (child == leader_) continue;
+      if (waitpid(child, nullptr, WNOHANG) != child) return true;
+      reaped = true;
+    }
+    // Lists again after reaping, because the dead child's orphans may be missing from this list.
+    if (!reaped) return false;
+  }
+}
+
+void WatchdogProcess::Run() {
+  sigset_t child_signal;
+  sigemptyset(&child_signal);
+  sigaddset(&child_signal, SIGCHLD);
+  signals_ = Descriptor(signalfd(-1, &child_signal, SFD_CLOEXEC | SFD_NONBLOCK));
+  // This clock runs while the machine is suspended. So a deadline that passed meanwhile is noticed
+  // at once.
+  timer_ = Descriptor(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
+  while (!finished_) {
+    SetTimer();
+    pollfd ready[] = {
+        {control_.get(), POLLIN, 0}, {signals_.get(), POLLIN, 0}, {timer_.get(), POLLIN, 0}};
+    if (poll(ready, 3, -1) < 0 && errno != EINTR) break;
+    if (control_.open()) ReadControl();
+    signalfd_siginfo drained;
+    while (read(signals_.get(), &drained, sizeof(drained)) > 0) {
+    }
+    std::uint64_t times;
+    while (read(timer_.get(), &times, sizeof(times)) > 0) {
+    }
+    if (!finished_) Watch();
+  }
+  // COMMAND must not run without a watchdog, whatever ended the loop.
+  if (phase_ != Phase::kEnded) {
+    kill(-leader_, SIGKILL);
+    KillDescendants(0, absl::Seconds(1));
+  }
+  // Reaps orphans, because process 1 may be a service that does not.
+  while (waitpid(-1, nullptr, WNOHANG) > 0) {
+  }
+}
+
+void WatchdogProcess::SetTimer() {
+  const Instant next = phase_ == Phase::kRunning  ? term_at_
+                       : phase_ == Phase::kEnding ? kill_at_
+                                                  : Instant::InfiniteFuture();
+  itimerspec when = {};
+  if (!(next == Instant::InfiniteFuture())) {
+    // The timer follows one of the two clocks, and the other may run a few per cent faster. So the
+    // timer fires early, and the loop checks again.
+    const Instant now = ReadMonotonicClocks();
+    const std::int64_t left = std::min(next.boottime_ns() - now.boottime_ns(),
+                                       next.monotonic_raw_ns() - now.monotonic_raw_ns());
+    const std::int64_t wait = std::max<std::int64_t>(left > 10'000'000 ? left / 8 * 7 : left, 1);
+    when.it_value.tv_sec = wait / 1'000'000'000;
+    when.it_value.tv_nsec = wait % 1'000'000'000;
+  }
+  timerfd_settime(timer_.get(), 0, &when, nullptr);
+}
+
+void WatchdogProcess::ReadControl() {
+  char buffer[kMessageBytesMax];
+  while (control_.open()) {
+    const ssize_t size = recv(control_.get(), buffer, sizeof(buffer), MSG_DONTWAIT);
+    if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    if (size <= 0) {
+      control_.Close();
+      OnHangUp();
+      return;
+    }
+    FeedMessage message;
+    if (static_cast<size_t>(size) < sizeof(message)) continue;
+    std::memcpy(&message, buffer, sizeof(message));
+    if (message.magic != FeedMessage::kMagic) continue;
+    if (message.await_group) {
+      await_group_ = true;
+      continue;
+    }
+    deadline_ = Instant::FromReadings(message.boottime_ns, message.monotonic_raw_ns);
+    if (message.start && phase_ == Phase::kWaiting) {
+      window_ns_ = message.window_ns;
+      margin_ns_ = message.margin_ns;
+      until_idle_ = message.until_idle;
+      phase_ = Phase::kRunning;
+      const char* variables = buffer + sizeof(message);
+      const auto length = static_cast<ssize_t>(size - sizeof(message));
+      if (write(go_.get(), variables, length) != length) kill(leader_, SIGKILL);
+      go_.Close();
+    }
+    if (phase_ != Phase::kRunning && phase_ != Phase::kEnding) continue;
+    const Instant term_at = Before(deadline_, window_ns_);
+    const Instant kill_at = Before(deadline_, margin_ns_);
+    term_at_ = term_at;
+    // After SIGTERM, the time of SIGKILL can only move earlier.
+    kill_at_ = phase_ == Phase::kEnding ? Instant::Earlier(kill_at_, kill_at) : kill_at;
+  }
+}
+
+Instant WatchdogProcess::Before(Instant deadline, std::int64_t ns) {
+  return Instant::FromReadings(deadline.boottime_ns() - ns, deadline.monotonic_raw_ns() - ns);
+}
+
+void WatchdogProcess::OnHangUp() {
+  switch (phase_) {
+    case Phase::kWaiting:
+      kill(leader_, SIGKILL);
+      waitpid(leader_, nullptr, 0);
+      phase_ = Phase::kEnded;
+      finished_ = true;
+      return;
+    case Phase::kRunning:
+      // `tenure` is gone, so the lease is no longer renewed.
+      kill_at_ = Instant::Earlier(kill_at_, ReadMonotonicClocks().PlusNs(window_ns_));
+      Terminate();
+      return;
+    case Phase::kEnding:
+      return;
+    case Phase::kEnded:
+      finished_ = true;
+      return;
+  }
+}
+
+void WatchdogProcess::Terminate() {
+  phase_ = Phase::kEnding;
+  const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_);
+  for (const int signal : {SIGTERM, SIGCONT}) {  // a stopped process does not react to SIGTERM
+    kill(-leader_, signal);
+    for (const pid_t target : others) kill(target, signal);
+  }
+  Tell({Report::Kind::kEnding});
+}
+
+void WatchdogProcess::ReportStops(bool leader_over) {
+  // One report for all processes that a signal has stopped together.
+  int signal = 0;
+  siginfo_t info = {};
+  while (waitid(leader_over ? P_PGID : P_PID, leader_, &info, WSTOPPED | WNOHANG) == 0 &&
+         info.si_pid != 0) {
+    signal = info.si_status;
+    info = {};
+  }
+  if (signal != 0) Tell({Report::Kind::kStopped, signal});
+}
+
+void WatchdogProcess::Watch() {
+  // Does not reap COMMAND: its pid is also the group's id, which must not be reused.
+  siginfo_t info;
+  const bool leader_over = IsOver(leader_, &info);
+  const int status = StatusIn(info);
+  if (leader_over) {
+    // If `tenure` forwarded the signal that ended COMMAND, its await_group message has arrived by
+    // now.
+    ReadControl();
+    await_group_ |= WIFSIGNALED(status) && AsksToEnd(WTERMSIG(status));
+  }
+  const Instant now = ReadMonotonicClocks();
+  const bool others = AnyOtherChild();
+  const bool waits =
+      leader_over && (until_idle_ ? others : await_group_ && AnyRunsInGroup(leader_));
+  if (waits && !std::exchange(left_, true)) Tell({Report::Kind::kLeft});
+  ReportStops(leader_over);
+  switch (phase_) {
+    case Phase::kWaiting:
+    case Phase::kRunning:
+      // The processes that COMMAND started must also end with the lease, even if COMMAND has ended.
+      if (leader_over && !now.Reached(kill_at_) && !waits) {
+        phase_ = Phase::kEnded;
+        Tell({Report::Kind::kEnded, status, false});
+      } else if (phase_ == Phase::kRunning && now.Reached(term_at_)) {
+        Terminate();
+      } else {
+        return;
+      }
+      break;
+    case Phase::kEnding:
+      break;
+    case Phase::kEnded:
+      return;
+  }
+  if (phase_ != Phase::kEnding) return;
+  if (!(leader_over && !others) && now.Reached(kill_at_)) {
+    kill(-leader_, SIGKILL);
+    const bool all = KillDescendants(leader_, absl::Seconds(1));
+    IsOver(leader_, &info);
+    phase_ = Phase::kEnded;
+    Tell({Report::Kind::kEnded, StatusIn(info), /*lost=*/true, /*outlived=*/!all});
+  } else if (leader_over && !others) {
+    phase_ = Phase::kEnded;
+    Tell({Report::Kind::kEnded, status, true});
+  }
+  if (phase_ == Phase::kEnded && !control_.open()) finished_ = true;
+}
+
+void WatchdogProcess::Tell(const Report& report) {
+  if (control_.open()) send(control_.get(), &report, sizeof(report), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+}  // namespace tenure::cli
