@@ -15,9 +15,9 @@
 
 namespace {
 
-bool Tell(bool true_so_far, const char* what, const std::string& text) {
-  std::printf("  %-9s %s%s\n", what, true_so_far ? "" : "WRONG: ", text.c_str());
-  return true_so_far;
+bool PrintCheck(bool passed, const char* what, const std::string& text) {
+  std::printf("  %-9s %s%s\n", what, passed ? "" : "WRONG: ", text.c_str());
+  return passed;
 }
 
 }  // namespace
@@ -45,22 +45,25 @@ int main(int argc, char** argv) {
   char seconds[32];
   std::snprintf(seconds, sizeof(seconds), "%.2f s", static_cast<double>(gap_us) / 1e6);
 
-  bool good = Tell(faults.lost == 0, "counter",
-                   std::to_string(counter) + " after " + std::to_string(counter + faults.lost) +
-                       " increments" + (faults.lost == 0 ? ": exact" : ""));
-  good &= Tell(
+  bool good =
+      PrintCheck(faults.lost == 0, "counter",
+                 std::to_string(counter) + " after " + std::to_string(counter + faults.lost) +
+                     " increments" + (faults.lost == 0 ? ": exact" : ""));
+  good &= PrintCheck(
       faults.overlaps == 0, "overlap",
       faults.overlaps == 0
           ? "no two holders: each of " + all + " began after the one before had ended"
           : std::to_string(faults.overlaps) + " of " + all + " began before another had ended");
-  good &= Tell(faults.falls == 0, "tokens",
-               faults.falls == 0 ? "only rose, from one holder to the next"
-                                 : std::to_string(faults.falls) + " times did not rise");
-  good &= Tell(after > 0 && after < static_cast<std::int64_t>(sections.size()), "progress",
-               std::to_string(sections.size() - after) +
-                   " times held before the leader was killed, " + std::to_string(after) + " after");
-  Tell(true, "waiting",
-       "no client was granted the lock for " + std::string(seconds) +
-           " (longest gap after the kill, by the clients' clock)");
+  good &= PrintCheck(faults.token_regressions == 0, "tokens",
+                     faults.token_regressions == 0
+                         ? "only rose, from one holder to the next"
+                         : std::to_string(faults.token_regressions) + " times did not rise");
+  good &= PrintCheck(after > 0 && after < static_cast<std::int64_t>(sections.size()), "progress",
+                     std::to_string(sections.size() - after) +
+                         " times held before the leader was killed, " + std::to_string(after) +
+                         " after");
+  PrintCheck(true, "waiting",
+             "no client was granted the lock for " + std::string(seconds) +
+                 " (longest gap after the kill, by the clients' clock)");
   return good ? 0 : 1;
 }

@@ -46,9 +46,9 @@ inline std::vector<Section> ReadJournals(const std::vector<std::string>& journal
 
 // The number of violations. All are 0 if the lock works.
 struct Faults {
-  std::int64_t overlaps = 0;  // sections that began before an earlier one had ended
-  std::int64_t falls = 0;     // sections whose token was not above the previous one
-  std::int64_t lost = 0;      // increments that the counter does not show
+  std::int64_t overlaps = 0;           // sections that began before an earlier one had ended
+  std::int64_t token_regressions = 0;  // sections whose token was not above the previous one
+  std::int64_t lost = 0;               // increments that the counter does not show
 };
 inline Faults FindFaults(const std::vector<Section>& sections, std::int64_t counter) {
   Faults faults;
@@ -57,7 +57,7 @@ inline Faults FindFaults(const std::vector<Section>& sections, std::int64_t coun
   std::int64_t increments = 0;
   for (const Section& section : sections) {
     if (section.begin_us < held_until_us) ++faults.overlaps;
-    if (section.token <= token) ++faults.falls;
+    if (section.token <= token) ++faults.token_regressions;
     if (section.count > 0) ++increments;
     held_until_us = std::max(held_until_us, section.end_us);
     token = section.token;

@@ -43,17 +43,17 @@ class Worker {
           ++it;
           continue;
         }
-        Say("loses", it->first, it->second.guard.token());
+        Print("loses", it->first, it->second.guard.token());
         it = held_.erase(it);
       }
       if (held_.size() < at_most_ && waits_.stop_requested()) waits_ = std::stop_source();
-      if (held_.size() < at_most_) AskForTheRest();
+      if (held_.size() < at_most_) RequestMissingShards();
       Await();
       for (auto& [shard, guard] : std::exchange(granted_, {})) {
         waiting_.erase(shard);
         if (!guard.ok() || held_.size() >= at_most_)
           continue;  // the guard's destructor releases a surplus shard
-        Say("works on", shard, guard->token());
+        Print("works on", shard, guard->token());
         const std::stop_token lost = guard->lost();
         held_.try_emplace(shard, *std::move(guard), lost, [this] { Wake(); });
       }
@@ -77,7 +77,7 @@ class Worker {
     std::stop_callback<std::function<void()>> callback;
   };
 
-  void AskForTheRest() {
+  void RequestMissingShards() {
     for (int shard = 0; shard < shards_; ++shard) {
       if (held_.count(shard) > 0 || !waiting_.emplace(shard, true).second) continue;
       coordinator_.mutex(absl::StrCat("shards/", shard))
@@ -85,7 +85,7 @@ class Worker {
                 [this, shard](absl::StatusOr<tenure::LockGuard> guard) {
                   {
                     const std::lock_guard<std::mutex> lock(mutex_);
-                    came_.emplace(shard, std::move(guard));
+                    arrived_.emplace(shard, std::move(guard));
                   }
                   Wake();
                 });
@@ -95,16 +95,16 @@ class Worker {
   void Wake() {
     const std::lock_guard<std::mutex> lock(mutex_);
     woken_ = true;
-    something_.notify_one();
+    wakeup_.notify_one();
   }
   void Await() {
     std::unique_lock<std::mutex> lock(mutex_);
-    something_.wait(lock, [this] { return woken_; });
+    wakeup_.wait(lock, [this] { return woken_; });
     woken_ = false;
-    granted_.swap(came_);
+    granted_.swap(arrived_);
   }
 
-  void Say(const char* what, int shard, tenure::Revision token) const {
+  void Print(const char* what, int shard, tenure::Revision token) const {
     std::printf("%s %s shard %d, token %llu\n", name_.c_str(), what, shard,
                 static_cast<unsigned long long>(token));
     std::fflush(stdout);
@@ -122,9 +122,9 @@ class Worker {
   Guards granted_;
 
   std::mutex mutex_;
-  std::condition_variable something_;
+  std::condition_variable wakeup_;
   bool woken_ = false;
-  Guards came_;
+  Guards arrived_;
 };
 
 }  // namespace

@@ -31,7 +31,7 @@ class Database {
   virtual ~Database() = default;
   virtual std::unique_ptr<Connection> Connect() = 0;
   // True if a statement waits for another connection's transaction.
-  virtual bool SomebodyWaits() = 0;
+  virtual bool HasBlockedStatement() = 0;
 };
 
 // Each returns an empty database. kNotFound if that system is not installed.

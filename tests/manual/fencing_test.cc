@@ -86,7 +86,7 @@ TEST_P(SqlFenceTest, NextHoldersReadWaitsForUncommittedWrite) {
             1);
   const Revision next = TakeOver();
   std::future<std::optional<int>> read = std::async(std::launch::async, [&] { return Read(next); });
-  EXPECT_TRUE(process::Eventually([&] { return database_->SomebodyWaits(); }));
+  EXPECT_TRUE(process::Eventually([&] { return database_->HasBlockedStatement(); }));
   connection->Run("COMMIT", {});
   EXPECT_EQ(read.get(), 110);
 }

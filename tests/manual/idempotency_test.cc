@@ -100,7 +100,7 @@ TEST_P(SqlKeyTest, ExecutorPausedAtAnyStepPaysOnce) {
     std::future<std::string> second = std::async(std::launch::async, [&] { return Pay(key); });
     EXPECT_TRUE(process::Eventually([&] {
       return second.wait_for(std::chrono::seconds(0)) == std::future_status::ready ||
-             (steps > 1 && database_->SomebodyWaits());
+             (steps > 1 && database_->HasBlockedStatement());
     }));
     while (step < recipe_.size()) connection->Run(recipe_[step++], PaymentOf(first));
     // The first statement only begins the transaction.

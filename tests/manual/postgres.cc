@@ -60,7 +60,7 @@ class PostgresServer {
 
   // Variables such as PGHOSTADDR and PGSERVICE would lead to another server
   // (https://www.postgresql.org/docs/15/libpq-envars.html).
-  static void ForgetVariables() {
+  static void UnsetPgVariables() {
     std::vector<std::string> names;
     for (char** variable = environ; *variable != nullptr; ++variable) {
       const std::string text = *variable;
@@ -74,7 +74,7 @@ class PostgresServer {
     if (programs.empty()) {
       return absl::NotFoundError("no PostgreSQL server: `tests/setup.sh ci` installs it");
     }
-    ForgetVariables();
+    UnsetPgVariables();
     if (geteuid() == 0) {  // the server refuses to run as root
       user_ = getpwnam("nobody");
       if (user_ == nullptr || chown(directory_.path().c_str(), user_->pw_uid, user_->pw_gid) != 0) {
@@ -175,7 +175,7 @@ class Postgres final : public Database {
   std::unique_ptr<Connection> Connect() override {
     return std::make_unique<PostgresConnection>(address_);
   }
-  bool SomebodyWaits() override {
+  bool HasBlockedStatement() override {
     return !Connect()->Run("SELECT pid FROM pg_locks WHERE NOT granted", {}).rows.empty();
   }
 

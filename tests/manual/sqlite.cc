@@ -55,7 +55,7 @@ class Sqlite final : public Database {
   std::unique_ptr<Connection> Connect() override {
     return std::make_unique<SqliteConnection>(directory_ / "database", &waited_);
   }
-  bool SomebodyWaits() override { return waited_.exchange(false); }
+  bool HasBlockedStatement() override { return waited_.exchange(false); }
 
  private:
   const testing::ScratchDirectory directory_;

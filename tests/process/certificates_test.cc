@@ -46,7 +46,7 @@ TEST_P(BadCertificateTest, X5_IsNotLoadedAndLogSaysWhy) {
   EXPECT_TRUE(Presents(cluster.address(1), "good.pem"));
 }
 
-constexpr char kNotOfN2[] = "is not that of member n2.tenure.internal";
+constexpr char kNotN2Error[] = "is not that of member n2.tenure.internal";
 INSTANTIATE_TEST_SUITE_P(
     , BadCertificateTest,
     ::testing::Values(
@@ -58,8 +58,8 @@ INSTANTIATE_TEST_SUITE_P(
                        "-addext subjectAltName=DNS:n2.tenure.internal",
                        "self-signed certificate"},
         BadCertificate{"OfAClient", "\"$0\" bad --client=n2", "is for clients only"},
-        BadCertificate{"OfN1", "cp bad/n1.pem bad/n2.pem && cp bad/n1.key bad/n2.key", kNotOfN2},
-        BadCertificate{"OfAnotherCluster", "\"$0\" bad --domain=staging n2", kNotOfN2}),
+        BadCertificate{"OfN1", "cp bad/n1.pem bad/n2.pem && cp bad/n1.key bad/n2.key", kNotN2Error},
+        BadCertificate{"OfAnotherCluster", "\"$0\" bad --domain=staging n2", kNotN2Error}),
     ::testing::PrintToStringParamName());
 
 TEST_F(TlsTest, AtFirstStartBothMembersReportCertificateOfForeignCluster) {
@@ -73,7 +73,7 @@ TEST_F(TlsTest, AtFirstStartBothMembersReportCertificateOfForeignCluster) {
                               "--tls-cert=" + Path("certificates/" + id + ".pem"),
                               "--tls-key=" + Path("certificates/" + id + ".key")}));
   }
-  const char* const reasons[] = {kNotOfN2, "is not that of member n1.staging"};
+  const char* const reasons[] = {kNotN2Error, "is not that of member n1.staging"};
   for (int i = 0; i < 2; ++i) {
     EXPECT_TRUE(members[i].AwaitErr(reasons[i])) << members[i].err();
     EXPECT_THAT(RunTenure({"status"}, address(i)).out, HasSubstr(reasons[i]));
@@ -99,8 +99,8 @@ TEST_F(TlsTest, OnlyTls13IsAccepted) {
   options.members = 1;
   options.flags.push_back("--audit-log=" + Path("audit"));
   const Cluster cluster(options);
-  EXPECT_THAT(ShakeHands(cluster.address(0), "-no_tls1").out, HasSubstr("New, TLSv1.3"));
-  EXPECT_THAT(ShakeHands(cluster.address(0), "-tls1_2").err, HasSubstr("alert protocol version"));
+  EXPECT_THAT(Handshake(cluster.address(0), "-no_tls1").out, HasSubstr("New, TLSv1.3"));
+  EXPECT_THAT(Handshake(cluster.address(0), "-tls1_2").err, HasSubstr("alert protocol version"));
   EXPECT_TRUE(
       Eventually([&] { return absl::StrContains(Text("audit"), "does not offer TLS 1.3"); }));
 }

@@ -34,7 +34,7 @@ class ClusterTest : public ProcessTest {
 void ExpectNoFaults(const std::vector<examples::Section>& sections, std::int64_t counter) {
   const examples::Faults faults = examples::FindFaults(sections, counter);
   EXPECT_EQ(faults.overlaps, 0);
-  EXPECT_EQ(faults.falls, 0);
+  EXPECT_EQ(faults.token_regressions, 0);
   EXPECT_EQ(faults.lost, 0);
 }
 

@@ -161,26 +161,26 @@ TEST_F(DataTest, MemberRestoredFromOldBackupIsDetectedAndReplaced) {
   ClusterOptions options = OnDisk(3);
   options.flags = {"--strict-restart"};
   Cluster cluster(options);
-  const int back = cluster.AllBut(cluster.AwaitLeader())[0];
-  const std::string incarnation = Incarnation(cluster, back);
-  cluster.member(back).Kill();
-  std::filesystem::copy(cluster.data(back), Path("backup"));
-  cluster.Restart(back);
+  const int restored = cluster.AllBut(cluster.AwaitLeader())[0];
+  const std::string incarnation = Incarnation(cluster, restored);
+  cluster.member(restored).Kill();
+  std::filesystem::copy(cluster.data(restored), Path("backup"));
+  cluster.Restart(restored);
   EXPECT_TRUE(Eventually([&] {
     TokenOf(cluster, "a");
-    return cluster.Status(back)["applied"] == cluster.Status(cluster.AwaitLeader())["applied"];
+    return cluster.Status(restored)["applied"] == cluster.Status(cluster.AwaitLeader())["applied"];
   }));
-  EXPECT_EQ(Incarnation(cluster, back), incarnation) << "an honest restart is believed";
+  EXPECT_EQ(Incarnation(cluster, restored), incarnation) << "an honest restart is believed";
   const std::int64_t token = TokenOf(cluster, "a");
-  cluster.member(back).Kill();
-  std::filesystem::remove_all(cluster.data(back));
-  std::filesystem::rename(Path("backup"), cluster.data(back));
-  cluster.Restart(back);
+  cluster.member(restored).Kill();
+  std::filesystem::remove_all(cluster.data(restored));
+  std::filesystem::rename(Path("backup"), cluster.data(restored));
+  cluster.Restart(restored);
   EXPECT_TRUE(Eventually([&] {
-    const nlohmann::json status = cluster.Status(cluster.AwaitLeader(cluster.AllBut(back)));
-    return status["may_stop_one"] == true && Incarnation(cluster, back) != incarnation;
+    const nlohmann::json status = cluster.Status(cluster.AwaitLeader(cluster.AllBut(restored)));
+    return status["may_stop_one"] == true && Incarnation(cluster, restored) != incarnation;
   }));
-  EXPECT_THAT(cluster.member(back).err(),
+  EXPECT_THAT(cluster.member(restored).err(),
               AllOf(HasSubstr("its storage went back"), HasSubstr("heard it attest")));
   EXPECT_GT(TokenOf(cluster, "a"), token);
 }

@@ -222,9 +222,9 @@ TEST_F(ElectTest, BreakElectsNextCandidateAndIsRecorded) {
   EXPECT_EQ(election["broken"]["token"], TermOf(first));
   EXPECT_THAT(election["broken"]["by"].get<std::string>(), HasSubstr("stuck"));
   EXPECT_EQ(election["changes"].back()["event"], "granted");
-  const Result nobody = RunTenure({"break", "election", "f"}, cluster.endpoints());
-  EXPECT_EQ(nobody.status, 75);
-  EXPECT_THAT(nobody.err, IsOneLine());
+  const Result no_leader = RunTenure({"break", "election", "f"}, cluster.endpoints());
+  EXPECT_EQ(no_leader.status, 75);
+  EXPECT_THAT(no_leader.err, IsOneLine());
 }
 
 TEST_F(ElectTest, WatchReportsGapAndExitsWhenItsReaderDoes) {

@@ -43,7 +43,7 @@ constexpr std::size_t kOpeningAtOnce = 1024;
 constexpr std::size_t kSilentAtOnce = 16;
 constexpr std::chrono::milliseconds kBetweenSilent(10);
 
-std::string EnvironmentSays(const char* variable) {
+std::string GetEnv(const char* variable) {
   const char* const value = std::getenv(variable);
   return value == nullptr ? "" : value;
 }
@@ -179,9 +179,9 @@ int Main(const std::vector<std::string>& arguments) {
   std::shared_ptr<const Tls> tls;
   if (arguments[1] == "asking") {
     const absl::StatusOr<std::shared_ptr<Tls>> loaded =
-        Tls::Load({.cert = EnvironmentSays("TENURE_TLS_CERT"),
-                   .key = EnvironmentSays("TENURE_TLS_KEY"),
-                   .ca = EnvironmentSays("TENURE_TLS_CA")});
+        Tls::Load({.cert = GetEnv("TENURE_TLS_CERT"),
+                   .key = GetEnv("TENURE_TLS_KEY"),
+                   .ca = GetEnv("TENURE_TLS_CA")});
     if (!loaded.ok()) {
       std::fprintf(stderr, "%s\n", loaded.status().ToString().c_str());
       return 64;

@@ -21,10 +21,10 @@ namespace tenure::process {
 namespace {
 
 // The number of silent connections. Most of them exceed the members' limit.
-constexpr int kSilent = 10'000;
+constexpr int kSilentConnections = 10'000;
 // The number of asking connections. Each costs the members a handshake, and then sends requests as
 // fast as it can. Set TENURE_FLOOD=10000 for a longer test.
-int Asking() {
+int AskingConnections() {
   const char* const count = std::getenv("TENURE_FLOOD");
   return count == nullptr ? 500 : std::atoi(count);
 }
@@ -66,7 +66,7 @@ class Probe {
 class FloodTest : public TlsTest {
  protected:
   // Starts members with rules and quotas like those in docs/permissions.md.
-  Cluster Guarded() const {
+  Cluster StartClusterWithQuotas() const {
     std::ofstream(Path("rules")) << "certificate client.tenure.internal use flood/\n"
                                     "certificate ops.tenure.internal use *\n"
                                     "certificate ops.tenure.internal operate *\n";
@@ -98,13 +98,14 @@ class FloodTest : public TlsTest {
     return Process(command);
   }
   // Waits until every connection of the flood was answered or closed.
-  static bool Settles(const Process& flood) {
-    return Eventually([&] { return !flood.out().empty(); }, absl::Seconds(90 + Asking() / 50));
+  static bool AwaitSettled(const Process& flood) {
+    return Eventually([&] { return !flood.out().empty(); },
+                      absl::Seconds(90 + AskingConnections() / 50));
   }
 };
 
 TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringFlood) {
-  Cluster cluster = Guarded();
+  Cluster cluster = StartClusterWithQuotas();
   std::vector<Process> holders;
   for (int i = 0; i < 8; ++i) {
     holders.push_back(Hold(absl::StrCat("orders/", i), cluster));
@@ -115,11 +116,11 @@ TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringFlood) {
   Probe probe(coordinator->mutex("orders/probe"));
   ASSERT_TRUE(Eventually([&] { return probe.cycles() > 0; }));
   const int term = cluster.Status()["term"];
-  const Process silent = Flood("silent", kSilent, cluster);
-  const Process asking = Flood("asking", Asking(), cluster);
+  const Process silent = Flood("silent", kSilentConnections, cluster);
+  const Process asking = Flood("asking", AskingConnections(), cluster);
   // Members keep a silent connection open for about as long as a holder's lease lasts.
-  EXPECT_TRUE(Settles(silent)) << silent.err();
-  EXPECT_TRUE(Settles(asking)) << asking.err();
+  EXPECT_TRUE(AwaitSettled(silent)) << silent.err();
+  EXPECT_TRUE(AwaitSettled(asking)) << asking.err();
 
   const int before = probe.cycles();
   EXPECT_TRUE(Eventually([&] { return probe.cycles() > before + 200; }));

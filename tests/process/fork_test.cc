@@ -43,10 +43,10 @@ class ForkTest : public ProcessTest {
     EXPECT_EQ(waitpid(pid, &status, 0), pid);
     return status;
   }
-  void Tell(const std::string& file) { std::ofstream(Path(file)) << "\n"; }
-  bool Told(const std::string& file) { return !Text(file).empty(); }
+  void SetFlag(const std::string& file) { std::ofstream(Path(file)) << "\n"; }
+  bool IsFlagSet(const std::string& file) { return !Text(file).empty(); }
 
-  std::unique_ptr<Member> StartIt() {
+  std::unique_ptr<Member> StartServiceMember() {
     absl::StatusOr<std::unique_ptr<Member>> member = StartMember(
         {.id = "n1", .cluster = "n1=" + address_, .data = Path("data"), .assert_new = true});
     if (member.ok()) return *std::move(member);
@@ -58,7 +58,7 @@ class ForkTest : public ProcessTest {
 };
 
 // Starts a member with an explicit transport and storage.
-absl::StatusOr<std::unique_ptr<Member>> StartOfParts(const std::string& address) {
+absl::StatusOr<std::unique_ptr<Member>> StartWithExplicitTransport(const std::string& address) {
   return Member::Start({.id = "n1", .cluster = "n1=" + address, .assert_new = true},
                        grpc::NewTransport(), NewMemoryStorage());
 }
@@ -67,7 +67,7 @@ bool Locks(const Coordinator& coordinator, const std::string& name) {
   return coordinator.mutex(name).Lock({.wait = absl::Seconds(20)}).ok();
 }
 
-bool Refuses(const absl::Status& status) {
+bool IsForkError(const absl::Status& status) {
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition) << status;
   EXPECT_TRUE(absl::StrContains(status.message(), "fork")) << status;
   return !::testing::Test::HasFailure();
@@ -75,12 +75,12 @@ bool Refuses(const absl::Status& status) {
 
 // Runs in a forked worker. Checks that all inherited handles refuse calls, and destroys them.
 bool IsRefusedAtOnce(std::unique_ptr<Member> member, Coordinator client, GroupLeadership lead) {
-  const bool refused = Refuses(member->coordinator().mutex("a").TryLock().status()) &&
-                       Refuses(client.mutex("a").TryLock().status()) &&
-                       Refuses(member->HandOver()) && Refuses(member->Leave(absl::Seconds(1))) &&
-                       Refuses(StartMember({.id = "n2", .cluster = "n2=127.0.0.1:1"}).status()) &&
-                       !lead.IsLeader() && lead.lost().stop_requested() &&
-                       !member->leadership().IsLeader();
+  const bool refused =
+      IsForkError(member->coordinator().mutex("a").TryLock().status()) &&
+      IsForkError(client.mutex("a").TryLock().status()) && IsForkError(member->HandOver()) &&
+      IsForkError(member->Leave(absl::Seconds(1))) &&
+      IsForkError(StartMember({.id = "n2", .cluster = "n2=127.0.0.1:1"}).status()) &&
+      !lead.IsLeader() && lead.lost().stop_requested() && !member->leadership().IsLeader();
   member->Stop();
   member.reset();
   client = Coordinator();
@@ -90,7 +90,7 @@ bool IsRefusedAtOnce(std::unique_ptr<Member> member, Coordinator client, GroupLe
 
 TEST_F(ForkTest, ForkedWorkerNeitherDisturbsMemberNorBlocksItsRestart) {
   const pid_t service = Fork([this] {
-    std::unique_ptr<Member> member = StartIt();
+    std::unique_ptr<Member> member = StartServiceMember();
     if (member == nullptr) return false;
     Coordinator client = *Open("tenure://" + address_, {.session = {.ttl = absl::Seconds(2)}});
     const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = absl::Seconds(20)});
@@ -99,35 +99,36 @@ TEST_F(ForkTest, ForkedWorkerNeitherDisturbsMemberNorBlocksItsRestart) {
     const pid_t worker = fork();
     if (worker == 0) {
       alarm(50);
-      if (IsRefusedAtOnce(std::move(member), std::move(client), std::move(lead))) Tell("refused");
+      if (IsRefusedAtOnce(std::move(member), std::move(client), std::move(lead)))
+        SetFlag("refused");
       pause();
       _exit(0);
     }
     std::ofstream(Path("worker")) << worker << "\n";
-    const bool unharmed = Eventually([this] { return Told("refused"); }) && held->Valid() &&
+    const bool unharmed = Eventually([this] { return IsFlagSet("refused"); }) && held->Valid() &&
                           lead.IsLeader() && Locks(client, "a") &&
                           Locks(member->coordinator(), "b") &&
-                          Eventually([this] { return Told("crash"); });
+                          Eventually([this] { return IsFlagSet("crash"); });
     _exit(unharmed ? 0 : 1);  // like a crash: nothing is closed
   });
   const auto waiting = [this] {
     return absl::StrContains(RunTenure({"inspect", "lock", "held", "--json"}, address_).out,
                              "\"waiting\":1");
   };
-  ASSERT_TRUE(Eventually([this] { return Told("worker"); }));
+  ASSERT_TRUE(Eventually([this] { return IsFlagSet("worker"); }));
   Process waiter = Tenure({"lock", "held", "--wait=50s", "--", "true"}, address_);
   ASSERT_TRUE(Eventually(waiting));
-  Tell("crash");
+  SetFlag("crash");
   EXPECT_EQ(Wait(service), 0);
   const int worker = AwaitNumber("worker");
   ASSERT_TRUE(Alive(worker));
   const pid_t again = Fork([this] {
-    const std::unique_ptr<Member> member = StartIt();
-    return member != nullptr && Eventually([this] { return Told("waited"); });
+    const std::unique_ptr<Member> member = StartServiceMember();
+    return member != nullptr && Eventually([this] { return IsFlagSet("waited"); });
   });
   const Result waited = waiter.Wait();
   EXPECT_EQ(waited.status, 0) << waited.err;
-  Tell("waited");
+  SetFlag("waited");
   EXPECT_EQ(Wait(again), 0);
   EXPECT_TRUE(Alive(worker));
   kill(worker, SIGKILL);
@@ -136,7 +137,7 @@ TEST_F(ForkTest, ForkedWorkerNeitherDisturbsMemberNorBlocksItsRestart) {
 // Imitates a server that forks workers on demand.
 TEST_F(ForkTest, ForkedWorkersLockThroughTheirOwnCoordinators) {
   const pid_t service = Fork([this] {
-    const std::unique_ptr<Member> member = StartIt();
+    const std::unique_ptr<Member> member = StartServiceMember();
     if (member == nullptr) return false;
     Coordinator client = *Open("tenure://" + address_);
     const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = absl::Seconds(20)});
@@ -171,8 +172,8 @@ TEST_F(ForkTest, ForkedWorkersLockThroughTheirOwnCoordinators) {
 
 TEST_F(ForkTest, ChildOfDirectGrpcUserCanLockButCannotStartMember) {
   const pid_t service = Fork([this] {
-    const std::unique_ptr<Member> member = StartIt();
-    return member != nullptr && Eventually([this] { return Told("done"); });
+    const std::unique_ptr<Member> member = StartServiceMember();
+    return member != nullptr && Eventually([this] { return IsFlagSet("done"); });
   });
   const pid_t parent = Fork([this] {
     auto* const queue = new ::grpc::CompletionQueue;  // in use until this process ends
@@ -187,12 +188,12 @@ TEST_F(ForkTest, ChildOfDirectGrpcUserCanLockButCannotStartMember) {
     }).detach();
     in_use.get_future().wait();
     return Wait(Fork([this] {
-             return Refuses(StartMember({.id = "n2", .cluster = "n2=127.0.0.1:1"}).status()) &&
+             return IsForkError(StartMember({.id = "n2", .cluster = "n2=127.0.0.1:1"}).status()) &&
                     Locks(*Open("tenure://" + address_), "a");
            })) == 0;
   });
   EXPECT_EQ(Wait(parent), 0);
-  Tell("done");
+  SetFlag("done");
   EXPECT_EQ(Wait(service), 0);
 }
 
@@ -200,7 +201,7 @@ TEST_F(ForkTest, ChildOfDirectGrpcUserCanLockButCannotStartMember) {
 TEST_F(ForkTest, ProcessThatFirstUsesGrpcAfterForkCanStartMember) {
   const pid_t service = Fork([this] {
     const ::grpc::CompletionQueue queue;
-    const std::unique_ptr<Member> member = StartIt();
+    const std::unique_ptr<Member> member = StartServiceMember();
     return member != nullptr && Locks(member->coordinator(), "a");
   });
   EXPECT_EQ(Wait(service), 0);
@@ -208,11 +209,11 @@ TEST_F(ForkTest, ProcessThatFirstUsesGrpcAfterForkCanStartMember) {
 
 TEST_F(ForkTest, ChildOfMemberWithExplicitTransportCannotStartMember) {
   const pid_t service = Fork([this] {
-    const absl::StatusOr<std::unique_ptr<Member>> member = StartOfParts(address_);
+    const absl::StatusOr<std::unique_ptr<Member>> member = StartWithExplicitTransport(address_);
     if (!member.ok()) return false;
     const pid_t worker = Fork([this] {
-      return Refuses(StartOfParts("127.0.0.1:1").status()) &&
-             Refuses(StartMember({.id = "n2", .cluster = "n2=127.0.0.1:1"}).status()) &&
+      return IsForkError(StartWithExplicitTransport("127.0.0.1:1").status()) &&
+             IsForkError(StartMember({.id = "n2", .cluster = "n2=127.0.0.1:1"}).status()) &&
              Locks(*Open("tenure://" + address_), "a");
     });
     return Wait(worker) == 0 && Locks((*member)->coordinator(), "a");

@@ -49,7 +49,7 @@ class HistoryTest : public ProcessTest {
   checker::LockHistory History() const {
     checker::LockHistory history;
     for (std::size_t number = 0; number < clients_.size(); ++number) {
-      Take(Journal(number), killed_ns_[number], &history);
+      AddJournal(Journal(number), killed_ns_[number], &history);
     }
     return history;
   }
@@ -71,7 +71,8 @@ class HistoryTest : public ProcessTest {
  private:
   // Adds one client's journal to `history`. The locks of a killed client may end at any time after
   // `killed_ns`.
-  static void Take(const std::string& path, std::int64_t killed_ns, checker::LockHistory* history) {
+  static void AddJournal(const std::string& path, std::int64_t killed_ns,
+                         checker::LockHistory* history) {
     using Id = checker::LockHistory::Id;
     std::ifstream journal(path);
     std::map<std::string, Id> asked, unlocking, reading;

@@ -34,7 +34,7 @@ class Client {
       }
       const std::string lock(1, static_cast<char>('a' + random_() % 3));
       if (random_() % 4 == 0) {
-        Look(lock);
+        Inspect(lock);
       } else {
         Hold(lock);
       }
@@ -42,7 +42,7 @@ class Client {
   }
 
  private:
-  void Look(const std::string& lock) {
+  void Inspect(const std::string& lock) {
     Note("reading", lock);
     const absl::StatusOr<LockDescription> seen = coordinator_.mutex(lock).Inspect(absl::Seconds(2));
     if (seen.ok()) Note("read", lock, seen->holder.token, seen->holder.session);
@@ -64,7 +64,7 @@ class Client {
       if (held) valid_ns = now;
       return held;
     };
-    for (auto rounds = random_() % 3; rounds > 0 && valid(); --rounds) Look(lock);
+    for (auto rounds = random_() % 3; rounds > 0 && valid(); --rounds) Inspect(lock);
     if (!valid()) {
       Note("may-end", lock, token, 0, valid_ns);
       return;  // the guard's destructor releases the lock in the background

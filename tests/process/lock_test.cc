@@ -168,11 +168,11 @@ TEST_F(LockTest, UnresponsiveClusterGives69) {
 }
 
 TEST_F(LockTest, SignalsAreForwardedAndLockIsReleased) {
-  Process heeds =
+  Process handles_signal =
       Start("trap 'exit 9' TERM; echo ready; while :; do read up _ </proc/uptime; done");
-  ASSERT_TRUE(heeds.AwaitOut("ready"));
-  heeds.Signal(SIGTERM);
-  EXPECT_EQ(heeds.Wait().status, 9);
+  ASSERT_TRUE(handles_signal.AwaitOut("ready"));
+  handles_signal.Signal(SIGTERM);
+  EXPECT_EQ(handles_signal.Wait().status, 9);
   ExpectNothingLeft();
 
   Process interrupted = Hold();

@@ -61,7 +61,7 @@ class LogTest : public ProcessTest {
   }
 
   // Starts a member, and waits until a first client has finished.
-  Process Serving(const std::string& words) {
+  Process StartServing(const std::string& words) {
     for (int attempt = 0; attempt < 20; ++attempt) {
       endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
       Process member = InShell(absl::StrCat("serve --listen=", endpoints_, " ", words));
@@ -78,10 +78,10 @@ class LogTest : public ProcessTest {
     const Result result = RunTenure({"quota", "client", name, "--locks=1"}, endpoints_);
     EXPECT_EQ(result.status, 0) << result.err;
   }
-  bool Gets(const std::string& file, const std::string& text) const {
+  bool AwaitText(const std::string& file, const std::string& text) const {
     return Eventually([&] { return absl::StrContains(Text(file), text); });
   }
-  static int Terminated(Process& process) {
+  static int TerminateAndWait(Process& process) {
     process.Signal(SIGTERM);
     return process.Wait(absl::Seconds(30)).status;
   }
@@ -91,22 +91,22 @@ class LogTest : public ProcessTest {
 
 TEST_F(LogTest, MemberServesAndExitsWhileItsOutputPipesAreFull) {
   const FullPipe pipe(Path("pipe"));
-  Process member = Serving(">pipe 2>pipe");
-  EXPECT_EQ(Terminated(member), 0);
+  Process member = StartServing(">pipe 2>pipe");
+  EXPECT_EQ(TerminateAndWait(member), 0);
 }
 
 TEST_F(LogTest, QueuedLogLinesArriveWhenPipeIsReadAgain) {
   FullPipe pipe(Path("pipe"));
-  const Process member = Serving("2>pipe");
+  const Process member = StartServing("2>pipe");
   EXPECT_TRUE(pipe.ReadUntil("leads in term"));
 }
 
 TEST_F(LogTest, MemberServesAndExitsWhileAuditPipeIsFull) {
   const FullPipe pipe(Path("pipe"));
-  Process member = Serving("--audit-log=pipe");
+  Process member = StartServing("--audit-log=pipe");
   Audit("alice");
   Audit("bob");
-  EXPECT_EQ(Terminated(member), 0);
+  EXPECT_EQ(TerminateAndWait(member), 0);
   EXPECT_THAT(member.err(), HasSubstr("--audit-log: dropped the last"));
 }
 
@@ -126,58 +126,58 @@ TEST_F(LogTest, AuditLogReportsNumberOfDroppedLines) {
 
 TEST_F(LogTest, AuditPipeDeliversEarlierLinesToLateReader) {
   ASSERT_EQ(mkfifo(Path("pipe").c_str(), 0600), 0);
-  const Process member = Serving("--audit-log=pipe");
+  const Process member = StartServing("--audit-log=pipe");
   Audit("alice");
   Process reader({"/bin/cat", Path("pipe")});
   EXPECT_TRUE(reader.AwaitOut("alice"));
 }
 
 TEST_F(LogTest, AuditLogFollowsItsPathAfterRenameOrRemoval) {
-  const Process member = Serving("--audit-log=audit");
+  const Process member = StartServing("--audit-log=audit");
   Audit("alice");
-  ASSERT_TRUE(Gets("audit", "alice"));
+  ASSERT_TRUE(AwaitText("audit", "alice"));
   std::filesystem::rename(Path("audit"), Path("audit.1"));
   std::ofstream(Path("audit")).close();
   Audit("bob");
-  ASSERT_TRUE(Gets("audit", "bob"));
+  ASSERT_TRUE(AwaitText("audit", "bob"));
   EXPECT_THAT(Text("audit.1"), Not(HasSubstr("bob")));
   std::filesystem::remove(Path("audit"));
   Audit("carol");
-  EXPECT_TRUE(Gets("audit", "carol"));
+  EXPECT_TRUE(AwaitText("audit", "carol"));
 }
 
 TEST_F(LogTest, NoAuditLineIsLostWhileFileCannotBeOpened) {
   std::filesystem::create_directory(Path("logs"));
-  Process member = Serving("--audit-log=logs/audit");
+  Process member = StartServing("--audit-log=logs/audit");
   std::filesystem::rename(Path("logs"), Path("moved"));
   Audit("alice");
-  EXPECT_TRUE(Gets("moved/audit", "alice"));
+  EXPECT_TRUE(AwaitText("moved/audit", "alice"));
   ASSERT_TRUE(member.AwaitErr("cannot write 'logs/audit': No such file"));
   std::filesystem::remove_all(Path("moved"));
   Audit("bob");
   EXPECT_TRUE(member.AwaitErr("the file is gone; the line was {"));
   std::filesystem::create_directory(Path("logs"));
   Audit("carol");
-  EXPECT_TRUE(Gets("logs/audit", "carol"));
+  EXPECT_TRUE(AwaitText("logs/audit", "carol"));
 }
 
 TEST_F(LogTest, SighupReopensTheAuditLog) {
-  Process member = Serving("--audit-log=audit");
+  Process member = StartServing("--audit-log=audit");
   std::filesystem::rename(Path("audit"), Path("audit.1"));
   member.Signal(SIGHUP);
   EXPECT_TRUE(
       Eventually([&] { return std::filesystem::exists(Path("audit")) || !member.running(); }));
   ASSERT_TRUE(member.running());
   Audit("alice");
-  EXPECT_EQ(Terminated(member), 0);
+  EXPECT_EQ(TerminateAndWait(member), 0);
   EXPECT_THAT(Text("audit"), HasSubstr("alice"));
 }
 
 TEST_F(LogTest, SighupIsHarmlessWithoutAuditLog) {
-  Process member = Serving("");
+  Process member = StartServing("");
   member.Signal(SIGHUP);
   EXPECT_EQ(InShell("lock a --wait=10s -- true").Wait().status, 0);
-  EXPECT_EQ(Terminated(member), 0);
+  EXPECT_EQ(TerminateAndWait(member), 0);
 }
 
 TEST_F(LogTest, UnwritableAuditLogGivesOneLineError) {
@@ -202,7 +202,7 @@ TEST_F(LogTest, FailureToStartThreadGivesOneLineError) {
 
 TEST_F(LogTest, HolderWithFullStderrPipeStillEndsCommandAndReleasesLock) {
   const FullPipe pipe(Path("pipe"));
-  const Process member = Serving("");
+  const Process member = StartServing("");
   Process holder = InShell(
       "lock a -- sh -c 'echo $PPID >watchdog; tail -f /dev/null & echo $! >worker; wait' 2>pipe");
   const int worker = AwaitNumber("worker");
@@ -217,7 +217,7 @@ TEST_F(LogTest, HolderWithFullStderrPipeStillEndsCommandAndReleasesLock) {
 
 TEST_F(LogTest, SigtermEndsWatchWhoseOutputPipeIsFull) {
   const FullPipe pipe(Path("pipe"));
-  const Process member = Serving("");
+  const Process member = StartServing("");
   Process watch = InShell("watch lock a >pipe");
   // After these round trips of other clients, the watch is blocked on its first line.
   ASSERT_TRUE(Eventually([&] {
@@ -225,16 +225,16 @@ TEST_F(LogTest, SigtermEndsWatchWhoseOutputPipeIsFull) {
                              absl::StrCat(":", watch.pid()));
   }));
   EXPECT_EQ(InShell("lock a -- true").Wait().status, 0);
-  EXPECT_EQ(Terminated(watch), 0);
+  EXPECT_EQ(TerminateAndWait(watch), 0);
 }
 
 TEST_F(LogTest, SigtermEndsOnceWhoseOutputPipeIsFull) {
   const FullPipe pipe(Path("pipe"));
-  const Process member = Serving("");
+  const Process member = StartServing("");
   ASSERT_EQ(InShell("once a -- echo done").Wait().out, "done\n");
   Process again = InShell("once a -- echo done >pipe");
   ASSERT_TRUE(again.AwaitErr("was done before"));
-  EXPECT_EQ(Terminated(again), 74);
+  EXPECT_EQ(TerminateAndWait(again), 74);
 }
 
 }  // namespace

@@ -142,9 +142,9 @@ TEST_F(MemberCommandTest, ImpossibleChangesGiveOneLineError) {
   EXPECT_THAT(absent.err,
               AllOf(IsOneLine(), HasSubstr("no member is named n9"), HasSubstr("n1, n2, n3")));
   // Adding a member that does not run times out. It stays a learner, so the quorum is unaffected.
-  const std::string nobody = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
-  ExpectRefused({"add", "n4=" + nobody, "--timeout=1s"}, 69,
-                "n4 does not answer at " + nobody + ": start it there");
+  const std::string closed_port = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
+  ExpectRefused({"add", "n4=" + closed_port, "--timeout=1s"}, 69,
+                "n4 does not answer at " + closed_port + ": start it there");
   ExpectServes();
   // Without a quorum the change fails within --timeout.
   const int leader = cluster.AwaitLeader();

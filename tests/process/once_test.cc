@@ -141,11 +141,11 @@ TEST_F(OnceTest, WaitTimeoutGives75IfKeyIsBusyAnd69WithoutCluster) {
   EXPECT_THAT(late.err, AllOf(IsOneLine(), HasSubstr("under way elsewhere")));
   running.Signal(SIGTERM);
   EXPECT_EQ(running.Wait().status, 128 + SIGTERM);
-  const Result nobody =
+  const Result no_cluster =
       Tenure({"once", "k", "--wait=1s", "--", "true"}, absl::StrCat("127.0.0.1:", FreePorts(1)[0]))
           .Wait();
-  EXPECT_EQ(nobody.status, 69);
-  EXPECT_THAT(nobody.err, IsOneLine());
+  EXPECT_EQ(no_cluster.status, 69);
+  EXPECT_THAT(no_cluster.err, IsOneLine());
 }
 
 // The second output exceeds the buffer (kUnprintedOutputMax).

@@ -44,10 +44,10 @@ INSTANTIATE_TEST_SUITE_P(, StopWaitStartAndGoOn, ::testing::Bool(),
 TEST_F(RollingRestartTest, LastMemberWaitsUntilTimeoutOrSecondSignal) {
   struct Case {
     std::string limit;
-    bool hurry;
-    std::string said;
+    bool second_signal;
+    std::string message;
   };
-  for (const auto& [limit, hurry, said] :
+  for (const auto& [limit, second_signal, message] :
        std::vector<Case>{{"20s", false, "n1 holds may be lost now: no other member is there"},
                          {"1s", false, "n1 holds may be lost now: the others have not got it"},
                          {"1h", true, "does not wait any longer"}}) {
@@ -56,10 +56,10 @@ TEST_F(RollingRestartTest, LastMemberWaitsUntilTimeoutOrSecondSignal) {
     EXPECT_EQ(cluster.member(1).Wait().status, 0);
     cluster.member(0).Signal(SIGTERM);
     ASSERT_TRUE(cluster.member(0).AwaitErr("stops: SIGTERM"));
-    if (hurry) cluster.member(0).Signal(SIGTERM);
+    if (second_signal) cluster.member(0).Signal(SIGTERM);
     const Result stopped = cluster.member(0).Wait();
     EXPECT_EQ(stopped.status, 0);
-    EXPECT_THAT(stopped.err, HasSubstr(said));
+    EXPECT_THAT(stopped.err, HasSubstr(message));
   }
 }
 

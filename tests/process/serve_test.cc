@@ -41,9 +41,9 @@ TEST_F(ServeTest, SecondMemberOnSamePortFailsAndFirstKeepsServing) {
 TEST_F(ServeTest, InvalidArgumentsGiveOneLineError) {
   struct Wrong {
     std::vector<std::string> arguments;
-    std::string said;
+    std::string message;
   };
-  for (const auto& [arguments, said] : std::vector<Wrong>{
+  for (const auto& [arguments, message] : std::vector<Wrong>{
            {{"serve", "--id=n4", "--cluster=n1=127.0.0.1:1,n2=127.0.0.1:2"},
             "give it one of those"},
            {{"serve", "--cluster=n1=127.0.0.1:1"}, "--id"},
@@ -68,7 +68,7 @@ TEST_F(ServeTest, InvalidArgumentsGiveOneLineError) {
     const Result result = RunTenure(arguments);
     EXPECT_EQ(result.status, 64) << result.err;
     EXPECT_EQ(result.out, "");
-    EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr(said)));
+    EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr(message)));
   }
   // This machine does not have the address, so the member cannot listen on it.
   const Result nowhere = RunTenure({"serve", "--id=n1", "--cluster=n1=192.0.2.1:7400"});

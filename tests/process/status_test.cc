@@ -213,9 +213,9 @@ TEST_F(StatusTest, UnresponsiveEndpointGivesOneLineErrorInTime) {
     EXPECT_THAT(result.err, IsOneLine());
   }
   // The message ends with the cause, without a library's internal details.
-  const std::string nobody = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
-  EXPECT_THAT(RunTenure({"status", "--timeout=1s"}, nobody).err,
-              HasSubstr(absl::StrCat(nobody, ": cannot connect: Connection refused\n")));
+  const std::string closed_port = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
+  EXPECT_THAT(RunTenure({"status", "--timeout=1s"}, closed_port).err,
+              HasSubstr(absl::StrCat(closed_port, ": cannot connect: Connection refused\n")));
 }
 
 }  // namespace

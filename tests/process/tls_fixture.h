@@ -14,7 +14,7 @@
 
 namespace tenure::process {
 
-inline constexpr std::pair<const char*, const char*> kOfClients[] = {
+inline constexpr std::pair<const char*, const char*> kClientTlsFiles[] = {
     {"TENURE_TLS_CERT", "client.pem"},
     {"TENURE_TLS_KEY", "client.key"},
     {"TENURE_TLS_CA", "ca.pem"}};
@@ -27,12 +27,12 @@ class TlsTest : public ProcessTest {
     Issue();
     // Every process that a test starts inherits the client's files. Members override them with
     // flags.
-    for (const auto& [variable, file] : kOfClients) {
+    for (const auto& [variable, file] : kClientTlsFiles) {
       setenv(variable, Path(absl::StrCat("certificates/", file)).c_str(), 1);
     }
   }
   ~TlsTest() override {
-    for (const auto& [variable, file] : kOfClients) unsetenv(variable);
+    for (const auto& [variable, file] : kClientTlsFiles) unsetenv(variable);
   }
   // Issues new certificates. Reuses the authority if the directory already has one.
   void Issue(const std::string& directory = "certificates") {
@@ -60,13 +60,13 @@ class TlsTest : public ProcessTest {
                              ".key&tls_ca=", Path("certificates/ca.pem")));
   }
   // Runs a handshake with `openssl s_client`, and returns its output.
-  static Result ShakeHands(const std::string& address, const std::string& flag) {
+  static Result Handshake(const std::string& address, const std::string& flag) {
     return Process(
                {"/usr/bin/env", "openssl", "s_client", "-alpn", "h2", "-connect", address, flag})
         .Wait();
   }
   bool Presents(const std::string& address, const std::string& file) const {
-    return ShakeHands(address, "-showcerts").out.find(Text(file)) != std::string::npos;
+    return Handshake(address, "-showcerts").out.find(Text(file)) != std::string::npos;
   }
   ClusterOptions Options() const {
     return {.flags = {"--require-tls", absl::StrCat("--tls-cert=", Path("certificates/{id}.pem")),

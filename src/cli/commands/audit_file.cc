@@ -39,13 +39,13 @@ class Appender {
  public:
   Appender(std::string path, Descriptor file) : path_(std::move(path)), file_(std::move(file)) {}
 
-  void Take(absl::string_view line) {
+  void Write(absl::string_view line) {
     if (line == kReopenMark) {
-      complained_ = false;
-      OpenAgain();
+      open_error_logged_ = false;
+      TryReopen();
       return;
     }
-    if (!HasNamedFile() && !OpenAgain() && WasRemoved()) {
+    if (!PathMatchesOpenFile() && !TryReopen() && WasRemoved()) {
       return WriteLogLine(absl::StrCat("--audit-log: the file is gone; the line was ", line));
     }
     if (!WriteAll(file_.get(), absl::StrCat(line, "\n"))) {
@@ -54,7 +54,7 @@ class Appender {
   }
 
  private:
-  bool HasNamedFile() const {
+  bool PathMatchesOpenFile() const {
     struct stat named;
     struct stat opened;
     return stat(path_.c_str(), &named) == 0 && fstat(file_.get(), &opened) == 0 &&
@@ -67,14 +67,14 @@ class Appender {
   }
 
   // Keeps the old file open if the new one cannot be opened, so that no line is lost.
-  bool OpenAgain() {
+  bool TryReopen() {
     Descriptor file = OpenToAppend(path_);
     if (file.open()) {
       file_ = std::move(file);
-      complained_ = false;
+      open_error_logged_ = false;
       return true;
     }
-    if (!std::exchange(complained_, true)) {
+    if (!std::exchange(open_error_logged_, true)) {
       WriteLogLine(absl::StrCat(CannotWrite(path_), "; lines go to the earlier file meanwhile"));
     }
     return false;
@@ -82,7 +82,7 @@ class Appender {
 
   const std::string path_;
   Descriptor file_;
-  bool complained_ = false;
+  bool open_error_logged_ = false;
 };
 
 }  // namespace
@@ -100,16 +100,16 @@ absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& pa
   const auto appender = std::make_shared<Appender>(path, std::move(file));
   absl::StatusOr<std::unique_ptr<LineQueue>> queue = LineQueue::Start(
       {.name = "the audit log",
-       .write = [appender](absl::string_view line) { appender->Take(line); },
+       .write = [appender](absl::string_view line) { appender->Write(line); },
        .on_dropped =
            [appender, member](std::uint64_t lines) {
              const absl::Time now = absl::Now();  // wall-clock: like the other audit lines
-             appender->Take(DroppedLinesJson(now, member, lines));
+             appender->Write(DroppedLinesJson(now, member, lines));
              WriteLogLine(absl::StrCat("--audit-log: dropped ", lines,
                                        " lines, because the file did not take them in time"));
            },
        .bytes_max = std::size_t{4} << 20,
-       .patience = absl::Seconds(5)});
+       .flush_timeout = absl::Seconds(5)});
   if (!queue.ok()) return queue.status();
   return std::unique_ptr<AuditFile>(new AuditFile(*std::move(queue)));
 }

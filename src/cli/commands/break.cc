@@ -23,7 +23,7 @@ namespace tenure::cli {
 namespace {
 
 // Returns "user@host" of the person who breaks a lock. A process id would be useless later.
-std::string Person() {
+std::string UserAtHost() {
   const passwd* const user = getpwuid(getuid());
   char host[256] = {};
   gethostname(host, sizeof(host) - 1);
@@ -51,7 +51,7 @@ class Breaker {
     const bool lock = flags_.what == BreakFlags::What::kLock;
     const absl::StatusOr<LockDescription> after = lock ? Inspect() : LockDescription();
     if (flags_.json) {
-      return TakenJson(flags_.name, holder->token, holder->label, after.ok() ? &*after : nullptr);
+      return BreakJson(flags_.name, holder->token, holder->label, after.ok() ? &*after : nullptr);
     }
     const bool held_back = after.ok() && after->delay != 0;
     return absl::StrCat(flags_.name, " was taken from ", holder->label, ", token ", holder->token,
@@ -78,7 +78,7 @@ class Breaker {
     }
     if (absl::Status ended = Break(lock->delay); !ended.ok()) return ended;
     const LockDescription free;
-    if (flags_.json) return TakenJson(flags_.name, lock->delay, "", &free);
+    if (flags_.json) return BreakJson(flags_.name, lock->delay, "", &free);
     return absl::StrCat(flags_.name, " is held back no longer");
   }
 
@@ -114,14 +114,14 @@ class Breaker {
     return absl::InternalError("no such thing to break");
   }
 
-  absl::StatusOr<LockHolder> Check(LockHolder holder, absl::string_view does) const {
+  absl::StatusOr<LockHolder> Check(LockHolder holder, absl::string_view verb) const {
     if (flags_.token != 0 && holder.token != flags_.token) {
       // The holder may have changed, so the cluster decides.
       holder = LockHolder();
       holder.label = "its holder";
       holder.token = flags_.token;
     } else if (holder.session == 0) {
-      return absl::NotFoundError(absl::StrCat("nobody ", does, " ", flags_.name));
+      return absl::NotFoundError(absl::StrCat("nobody ", verb, " ", flags_.name));
     }
     return holder;
   }
@@ -167,12 +167,12 @@ int RunForget(const ForgetFlags& flags) {
 
 int RunBreak(const BreakFlags& flags) {
   CoordinatorOptions options;
-  options.session.label = Person();  // the cluster stores it with the break
+  options.session.label = UserAtHost();  // the cluster stores it with the break
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints, std::move(options));
   if (!coordinator.ok()) return Fail(coordinator.status());
-  const absl::StatusOr<std::string> said = Breaker(*std::move(coordinator), flags).Run();
-  if (!said.ok()) return Fail(said.status());
-  return ExitStatusFor(Print("break", *said + "\n"));
+  const absl::StatusOr<std::string> text = Breaker(*std::move(coordinator), flags).Run();
+  if (!text.ok()) return Fail(text.status());
+  return ExitStatusFor(Print("break", *text + "\n"));
 }
 
 }  // namespace tenure::cli

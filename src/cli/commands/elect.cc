@@ -47,16 +47,16 @@ class ElectRun final : public LeasedRun {
         RunUnderLease({absl::StrCat("TENURE_FENCING_TOKEN=", leadership_.term())},
                       [this] { return leadership_.status(); });
     if (result.lost) {
-      SayLost(absl::StrCat("the lead of ", flags_.name, ", term ", leadership_.term()), result,
-              leadership_.status());
+      PrintLoss(absl::StrCat("the lead of ", flags_.name, ", term ", leadership_.term()), result,
+                leadership_.status());
     }
     // Resigns before the session closes, in the same round trip. So observers see a release instead
     // of a loss.
     if (!result.lost) leadership_.Resign(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {
-      Say(absl::StrCat("COMMAND is done, but nobody answers to resigning from ", flags_.name,
-                       "; another one leads within ", absl::FormatDuration(ttl())));
+      PrintError(absl::StrCat("COMMAND is done, but nobody answers to resigning from ", flags_.name,
+                              "; another one leads within ", absl::FormatDuration(ttl())));
     }
     return result.exit_status;
   }

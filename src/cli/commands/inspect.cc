@@ -219,7 +219,7 @@ class Inspection {
       }
       case InspectFlags::What::kKey: {
         const absl::StatusOr<OperationDescription> key =
-            coordinator_.idempotency(flags_.scope).Get(flags_.name, Left());
+            coordinator_.idempotency(flags_.scope).Get(flags_.name, TimeLeft());
         if (!key.ok()) return key.status();
         return flags_.json ? KeyJson(*key) + "\n" : KeyText(*key);
       }
@@ -230,7 +230,7 @@ class Inspection {
       }
       case InspectFlags::What::kElection: {
         absl::StatusOr<ElectionDescription> election =
-            coordinator_.election(flags_.name).Describe(Left());
+            coordinator_.election(flags_.name).Describe(TimeLeft());
         if (!election.ok()) return election.status();
         election->name = flags_.name;
         if (flags_.json) return ElectionJson(*election) + "\n";
@@ -249,30 +249,33 @@ class Inspection {
 
  private:
   // Returns the rest of --timeout, which covers all pages of a list together.
-  absl::Duration Left() const {
-    const absl::Duration over = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
-    return std::max(flags_.timeout - over, absl::Milliseconds(1));
+  absl::Duration TimeLeft() const {
+    const absl::Duration elapsed =
+        absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
+    return std::max(flags_.timeout - elapsed, absl::Milliseconds(1));
   }
 
   absl::StatusOr<std::vector<LockDescription>> Locks() {
     std::vector<LockDescription> all;
     while (true) {
       absl::StatusOr<LockList> page =
-          coordinator_.ListLocks(all.empty() ? "" : all.back().name, 1000, Left());
+          coordinator_.ListLocks(all.empty() ? "" : all.back().name, 1000, TimeLeft());
       if (!page.ok()) return page.status();
       std::move(page->locks.begin(), page->locks.end(), std::back_inserter(all));
       if (!page->more) return all;
     }
   }
 
-  absl::StatusOr<LockDescription> Lock() { return coordinator_.mutex(flags_.name).Inspect(Left()); }
+  absl::StatusOr<LockDescription> Lock() {
+    return coordinator_.mutex(flags_.name).Inspect(TimeLeft());
+  }
 
   absl::StatusOr<std::vector<OperationDescription>> Keys() {
     std::vector<OperationDescription> all;
     while (true) {
       absl::StatusOr<OperationList> page =
           coordinator_.idempotency(flags_.scope)
-              .List(all.empty() ? "" : all.back().key, 1000, Left());
+              .List(all.empty() ? "" : all.back().key, 1000, TimeLeft());
       if (!page.ok()) return page.status();
       std::move(page->operations.begin(), page->operations.end(), std::back_inserter(all));
       if (!page->more) return all;
@@ -283,7 +286,7 @@ class Inspection {
     std::vector<ElectionDescription> all;
     while (true) {
       absl::StatusOr<ElectionList> page =
-          coordinator_.ListElections(all.empty() ? "" : all.back().name, 1000, Left());
+          coordinator_.ListElections(all.empty() ? "" : all.back().name, 1000, TimeLeft());
       if (!page.ok()) return page.status();
       std::move(page->elections.begin(), page->elections.end(), std::back_inserter(all));
       if (!page->more) return all;
@@ -294,7 +297,7 @@ class Inspection {
     std::vector<SessionDescription> all;
     while (true) {
       absl::StatusOr<SessionList> page =
-          coordinator_.ListSessions(all.empty() ? 0 : all.back().session, 1000, Left());
+          coordinator_.ListSessions(all.empty() ? 0 : all.back().session, 1000, TimeLeft());
       if (!page.ok()) return page.status();
       std::move(page->sessions.begin(), page->sessions.end(), std::back_inserter(all));
       if (!page->more) return all;

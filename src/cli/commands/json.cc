@@ -58,7 +58,7 @@ const char* NameOf(ChangeKind kind) {
 
 // A JSON key is normally the field's name, with "_seconds" in place of "_ns". This table lists the
 // exceptions. An empty key hides the field.
-constexpr std::pair<absl::string_view, absl::string_view> kShownAs[] = {
+constexpr std::pair<absl::string_view, absl::string_view> kRenamedKeys[] = {
     {"ago_ns", "seconds_ago"},
     {"answered_by.incarnation", ""},
     {"answered_by.name", "answered_by"},
@@ -79,13 +79,13 @@ constexpr std::pair<absl::string_view, absl::string_view> kShownAs[] = {
     {"point", "recovery_point"},
     {"shared_by", ""}};
 
-void Show(absl::string_view name, Json value, Json& object) {
+void AddField(absl::string_view name, Json value, Json& object) {
   std::string shown(name);
   if (absl::string_view stem = name; absl::ConsumeSuffix(&stem, "_ns")) {
     shown = absl::StrCat(stem, "_seconds");
     value = value == kWaitForever ? Json() : Json(Seconds(value.get<std::int64_t>()));
   }
-  for (const auto& [field, other] : kShownAs) {
+  for (const auto& [field, other] : kRenamedKeys) {
     if (field == name) shown = std::string(other);
   }
   if (!shown.empty()) object[shown] = std::move(value);
@@ -100,8 +100,9 @@ Json ToJson(const T& value) {
   if constexpr (codec::IsRecord<T>) {
     Json object;
     codec::FieldNames names(codec::kFields<T>.text);
-    codec::WithFields(
-        value, [&](const auto&... fields) { (Show(names.Next(), ToJson(fields), object), ...); });
+    codec::WithFields(value, [&](const auto&... fields) {
+      (AddField(names.Next(), ToJson(fields), object), ...);
+    });
     return object;
   } else if constexpr (std::is_same_v<T, codec::IfRecorded<const BreakRecord>>) {
     return value.value.revision == 0 ? Json() : ToJson(value.value);
@@ -232,7 +233,7 @@ std::string SessionsJson(const std::vector<SessionDescription>& sessions) {
   return Text({{"sessions", ToJson(sessions)}});
 }
 
-std::string TakenJson(absl::string_view name, Revision token, absl::string_view label,
+std::string BreakJson(absl::string_view name, Revision token, absl::string_view label,
                       const LockDescription* after) {
   const bool known = after != nullptr;
   return Text({{"name", std::string(name)},

@@ -30,7 +30,7 @@ std::string QuotasJson(const QuotaList& list);
 std::string SessionsJson(const std::vector<SessionDescription>& sessions);
 // Describes the grant that `tenure break` revoked. `label` names its holder, and is empty if the
 // command ended a delay. `after` is the lock's state after the break, or null if that is unknown.
-std::string TakenJson(absl::string_view name, Revision token, absl::string_view label,
+std::string BreakJson(absl::string_view name, Revision token, absl::string_view label,
                       const LockDescription* after);
 // Returns the audit log line that says how many lines were dropped before it. Has no newline.
 std::string DroppedLinesJson(absl::Time time, absl::string_view member, std::uint64_t lines);

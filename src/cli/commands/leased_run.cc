@@ -13,12 +13,14 @@ namespace tenure::cli {
 namespace {
 
 // How long --try waits for the cluster to answer.
-constexpr absl::Duration kTryPatience = absl::Seconds(5);
+constexpr absl::Duration kTryTimeout = absl::Seconds(5);
 // The timeout for closing the session if nothing was acquired. The lease expires anyway.
-constexpr absl::Duration kGiveUpPatience = absl::Milliseconds(300);
+constexpr absl::Duration kCloseAfterFailureTimeout = absl::Milliseconds(300);
 
 // The reason for a loss. Escaped, because the message can quote text from other clients.
-std::string Words(const absl::Status& status) { return absl::Utf8SafeCEscape(status.message()); }
+std::string EscapedMessage(const absl::Status& status) {
+  return absl::Utf8SafeCEscape(status.message());
+}
 
 }  // namespace
 
@@ -34,8 +36,9 @@ int LeasedRun::Run() {
   // A full standard error pipe must not keep this process from ending COMMAND or releasing the
   // lock.
   if (const absl::Status queued = QueueStandardError(); !queued.ok()) return Fail(queued);
-  if (flags_.until_idle && !SeesProcesses()) {
-    Say("--until-idle: there is no /proc that tells which processes COMMAND has started; mount it");
+  if (flags_.until_idle && !CanListChildren()) {
+    PrintError(
+        "--until-idle: there is no /proc that tells which processes COMMAND has started; mount it");
     return kExitUsage;
   }
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
@@ -53,7 +56,7 @@ int LeasedRun::Run() {
     const bool again = session_.id() != 0 && !session_.Valid() &&
                        (status.code() == absl::StatusCode::kFailedPrecondition ||
                         status.code() == absl::StatusCode::kUnknown);
-    if (!again || Left() <= absl::ZeroDuration()) return Fail(status);
+    if (!again || TimeLeft() <= absl::ZeroDuration()) return Fail(status);
     session_ = Session();
   }
   return Hold();
@@ -70,50 +73,50 @@ RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
        // `tenure break` can take the lock away while the session is still valid.
        .remaining = [this,
                      &held] { return held().ok() ? session_.remaining() : absl::ZeroDuration(); },
-       .why_lost = [&held] { return Words(held()); },
+       .why_lost = [&held] { return EscapedMessage(held()); },
        .until_idle = flags_.until_idle,
        .output = output});
   watchdog_.reset();
   return result;
 }
 
-void LeasedRun::SayLost(absl::string_view what, const RunResult& result,
-                        const absl::Status& status) const {
-  Say(absl::StrCat("lost ", what, ", while COMMAND was running; COMMAND was ended",
-                   result.outlived ? ", but what it had started may run on" : "",
-                   status.ok() ? "" : absl::StrCat(": ", Words(status))));
+void LeasedRun::PrintLoss(absl::string_view what, const RunResult& result,
+                          const absl::Status& status) const {
+  PrintError(absl::StrCat("lost ", what, ", while COMMAND was running; COMMAND was ended",
+                          result.outlived ? ", but what it had started may run on" : "",
+                          status.ok() ? "" : absl::StrCat(": ", EscapedMessage(status))));
 }
 
-absl::Duration LeasedRun::Left() const {
-  const absl::Duration limit = flags_.wait > absl::ZeroDuration() ? flags_.wait : kTryPatience;
+absl::Duration LeasedRun::TimeLeft() const {
+  const absl::Duration limit = flags_.wait > absl::ZeroDuration() ? flags_.wait : kTryTimeout;
   if (limit == absl::InfiniteDuration()) return limit;
-  const absl::Duration over = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
+  const absl::Duration elapsed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
   // Rounded up, because error messages show this duration.
-  return absl::Ceil(std::max(limit - over, absl::ZeroDuration()), absl::Milliseconds(10));
+  return absl::Ceil(std::max(limit - elapsed, absl::ZeroDuration()), absl::Milliseconds(10));
 }
 
 absl::Status LeasedRun::OpenAndAcquire() {
   Outcome<absl::StatusOr<Session>> opened;
-  coordinator_.OpenSession({.ttl = flags_.ttl, .open_timeout = Left()}, opened.callback());
+  coordinator_.OpenSession({.ttl = flags_.ttl, .open_timeout = TimeLeft()}, opened.callback());
   std::optional<absl::StatusOr<Session>> session = Await(opened);
   if (!session.has_value()) return absl::CancelledError("interrupted");
   if (!session->ok()) return session->status();
   session_ = **std::move(session);
   ttl_ = session_.ttl();
   if (ttl_ < flags_.ttl) {
-    Say(absl::StrCat("the cluster grants leases of ", absl::FormatDuration(ttl_),
-                     " at most: --ttl is taken for that"));
+    PrintError(absl::StrCat("the cluster grants leases of ", absl::FormatDuration(ttl_),
+                            " at most: --ttl is taken for that"));
   }
   return Acquire();
 }
 
-bool LeasedRun::AwaitOne(int descriptor) {
+bool LeasedRun::PollOnce(int descriptor) {
   pollfd ready[] = {{descriptor, POLLIN, 0},
                     {signals_.descriptor(), POLLIN, 0},
                     {watchdog_ == nullptr ? -1 : watchdog_->descriptor(), POLLIN, 0}};
   poll(ready, 3, -1);
   while (const int signal = signals_.Next()) {
-    if (StopsJob(signal)) {
+    if (IsJobStopSignal(signal)) {
       StopBy(signal);
     } else if (signal != SIGCONT) {
       signal_ = signal;
@@ -121,7 +124,7 @@ bool LeasedRun::AwaitOne(int descriptor) {
     }
   }
   if (watchdog_ != nullptr && ready[2].revents != 0) {
-    Say("the watchdog was ended; giving up");
+    PrintError("the watchdog was ended; giving up");
     signal_ = SIGKILL;
     return false;
   }
@@ -129,20 +132,20 @@ bool LeasedRun::AwaitOne(int descriptor) {
 }
 
 int LeasedRun::Fail(const absl::Status& status) {
-  Say(status.message());
+  PrintError(status.message());
   // With a valid session, kFailedPrecondition means that other clients use the name differently,
   // for example with another total of permits.
   const bool conflict = status.code() == absl::StatusCode::kFailedPrecondition && session_.Valid();
-  Close(kGiveUpPatience).IgnoreError();
+  Close(kCloseAfterFailureTimeout).IgnoreError();
   return conflict ? kExitUsage : ExitStatusFor(status);
 }
 
-absl::Status LeasedRun::Close(absl::Duration patience) {
+absl::Status LeasedRun::Close(absl::Duration timeout) {
   if (session_.id() == 0) return absl::OkStatus();
   Outcome<absl::Status> closed;
-  session_.Close(patience, closed.callback());
+  session_.Close(timeout, closed.callback());
   std::optional<absl::Status> status =
-      closed.Take(static_cast<int>(absl::ToInt64Milliseconds(patience)));
+      closed.Take(static_cast<int>(absl::ToInt64Milliseconds(timeout)));
   return status.has_value() ? *std::move(status) : absl::UnavailableError("no answer");
 }
 

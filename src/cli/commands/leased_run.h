@@ -1,4 +1,4 @@
-// Runs COMMAND under a lease. `lock`, `elect` and `once` derive from this.
+// Runs COMMAND under a lease. `lock`, `elect` and `try_only` derive from this.
 #ifndef CLI_COMMANDS_LEASED_RUN_H_
 #define CLI_COMMANDS_LEASED_RUN_H_
 
@@ -39,8 +39,9 @@ class LeasedRun {
   int Run();
 
  protected:
-  // Acquires under session(), waiting at most Left(). Returns kCancelled if Await was interrupted.
-  // After kFailedPrecondition or kUnknown with a lost session, Run retries with a new session.
+  // Acquires under session(), waiting at most TimeLeft(). Returns kCancelled if Await was
+  // interrupted. After kFailedPrecondition or kUnknown with a lost session, Run retries with a new
+  // session.
   virtual absl::Status Acquire() = 0;
   // Called after Acquire succeeded. Returns the exit status.
   virtual int Hold() = 0;
@@ -51,29 +52,29 @@ class LeasedRun {
                           const std::function<absl::Status()>& held, KeptOutput* output = nullptr);
 
   // Reports that `what` was lost while COMMAND ran, what became of COMMAND, and why.
-  void SayLost(absl::string_view what, const RunResult& result, const absl::Status& status) const;
+  void PrintLoss(absl::string_view what, const RunResult& result, const absl::Status& status) const;
 
   // The time left of --wait. With --try, the time left for the cluster to answer.
-  absl::Duration Left() const;
-  bool once() const { return flags_.wait <= absl::ZeroDuration(); }
+  absl::Duration TimeLeft() const;
+  bool try_only() const { return flags_.wait <= absl::ZeroDuration(); }
   // How long to wait for the grant. Zero with --try. Otherwise positive, even if opening the
   // session used up all of --wait.
   absl::Duration Wait() const {
-    return once() ? absl::ZeroDuration() : std::max(Left(), absl::Milliseconds(1));
+    return try_only() ? absl::ZeroDuration() : std::max(TimeLeft(), absl::Milliseconds(1));
   }
 
   // Waits for the outcome. Returns nothing if a signal asks `tenure` to exit first.
   template <typename T>
   std::optional<T> Await(Outcome<T>& outcome) {
     while (!outcome.ready()) {
-      if (!AwaitOne(outcome.descriptor())) return std::nullopt;
+      if (!PollOnce(outcome.descriptor())) return std::nullopt;
     }
     return outcome.Take(0);
   }
 
   // Closes the session, which releases all its locks and cancels its waits. Waits at most
-  // `patience` for the answer.
-  absl::Status Close(absl::Duration patience = absl::Seconds(2));
+  // `timeout` for the answer.
+  absl::Status Close(absl::Duration timeout = absl::Seconds(2));
 
   const LeaseFlags& flags() const { return flags_; }
   Coordinator& coordinator() { return coordinator_; }
@@ -81,12 +82,12 @@ class LeasedRun {
   Signals& signals() { return signals_; }
   Watchdog& watchdog() { return *watchdog_; }
   absl::Duration ttl() const { return ttl_; }
-  void Say(absl::string_view text) const { Complain(subcommand_, text); }
+  void PrintError(absl::string_view text) const { Complain(subcommand_, text); }
 
  private:
   absl::Status OpenAndAcquire();
   // Polls once. Returns false if a signal asks `tenure` to exit, or if the watchdog is gone.
-  bool AwaitOne(int descriptor);
+  bool PollOnce(int descriptor);
   int Fail(const absl::Status& status);
 
   const char* const subcommand_;

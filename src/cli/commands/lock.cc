@@ -31,7 +31,7 @@ class LockRun final : public LeasedRun {
   absl::Status Acquire() override {
     Outcome<absl::StatusOr<LockGuard>> locked;
     std::stop_source cancel;
-    Ask(Wait(), cancel.get_token(), locked);
+    RequestLock(Wait(), cancel.get_token(), locked);
     std::optional<absl::StatusOr<LockGuard>> guard = Await(locked);
     if (!guard.has_value()) {
       cancel.request_stop();
@@ -43,8 +43,8 @@ class LockRun final : public LeasedRun {
     return absl::OkStatus();
   }
 
-  void Ask(absl::Duration wait, std::stop_token cancel,
-           Outcome<absl::StatusOr<LockGuard>>& locked) {
+  void RequestLock(absl::Duration wait, std::stop_token cancel,
+                   Outcome<absl::StatusOr<LockGuard>>& locked) {
     if (flags_.total > 0) {
       session()
           .semaphore(flags_.name, flags_.total)
@@ -70,7 +70,7 @@ class LockRun final : public LeasedRun {
     const RunResult result =
         RunUnderLease(std::move(environment), [this] { return guard_.status(); });
     if (result.lost) {
-      SayLost(absl::StrCat(flags_.name, ", token ", guard_.token()), result, guard_.status());
+      PrintLoss(absl::StrCat(flags_.name, ", token ", guard_.token()), result, guard_.status());
     }
     if (result.lost && flags_.lock_delay > absl::ZeroDuration() && guard_.Valid()) {
       // The lease has not quite expired. Closing the session now would be an orderly release, and
@@ -84,8 +84,8 @@ class LockRun final : public LeasedRun {
     if (!result.lost) guard_.Unlock(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {
-      Say(absl::StrCat("COMMAND is done, but nobody answers to giving ", flags_.name,
-                       " back; it is free within ", absl::FormatDuration(ttl())));
+      PrintError(absl::StrCat("COMMAND is done, but nobody answers to giving ", flags_.name,
+                              " back; it is free within ", absl::FormatDuration(ttl())));
     }
     return result.exit_status;
   }

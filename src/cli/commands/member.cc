@@ -17,13 +17,13 @@
 namespace tenure::cli {
 namespace {
 
-constexpr absl::Duration kNotePatience = absl::Seconds(2);
+constexpr absl::Duration kStatusTimeout = absl::Seconds(2);
 
 // Removing an absent member is no error, because the call may be repeated. But the name may be
 // mistyped, so this prints a note.
 void NoteIfAbsent(const MemberFlags& flags) {
   const absl::StatusOr<ClusterStatus> status =
-      AskStatus(flags.endpoints, std::min(flags.timeout, kNotePatience));
+      AskStatus(flags.endpoints, std::min(flags.timeout, kStatusTimeout));
   if (!status.ok() || status->leader.empty()) return;
   std::vector<std::string> names;
   for (const MemberStatus& member : status->members) names.push_back(member.id.name);
@@ -37,7 +37,7 @@ void NoteIfAbsent(const MemberFlags& flags) {
 absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
   std::string address;
   const absl::StatusOr<ClusterStatus> status =
-      AskStatus(flags.endpoints, std::min(flags.timeout, kNotePatience));
+      AskStatus(flags.endpoints, std::min(flags.timeout, kStatusTimeout));
   if (status.ok()) {
     std::vector<std::string> names;
     for (const MemberStatus& member : status->members) {
@@ -59,7 +59,7 @@ absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
 // Explains a failed add. The leader only reports a timeout, so this probes the new member.
 std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
   const std::string start = "with a --cluster that has it and the others";
-  if (absl::IsDeadlineExceeded(status) && !AskStatus(flags.address, kNotePatience).ok()) {
+  if (absl::IsDeadlineExceeded(status) && !AskStatus(flags.address, kStatusTimeout).ok()) {
     return absl::StrCat(flags.name, " does not answer at ", flags.address, ": start it there, ",
                         start, ", and add it again");
   }
@@ -67,7 +67,7 @@ std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
                       start);
 }
 
-absl::StatusOr<ClusterStatus> Ask(Coordinator& coordinator, const MemberFlags& flags) {
+absl::StatusOr<ClusterStatus> Execute(Coordinator& coordinator, const MemberFlags& flags) {
   switch (flags.what) {
     case MemberFlags::What::kList:
       break;
@@ -97,7 +97,7 @@ int RunMember(const MemberFlags& flags) {
     Complain("member", coordinator.status().message());
     return ExitStatusFor(coordinator.status());
   }
-  const absl::StatusOr<ClusterStatus> status = Ask(*coordinator, flags);
+  const absl::StatusOr<ClusterStatus> status = Execute(*coordinator, flags);
   if (!status.ok()) {
     const bool usage =
         absl::IsInvalidArgument(status.status()) || absl::IsPermissionDenied(status.status());

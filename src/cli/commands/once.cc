@@ -81,9 +81,9 @@ class OnceRun final : public LeasedRun {
         [&attempt] { return attempt.status(); }, &output_);
     const CommandOutcome outcome = output_.Read(result.exit_status);
     if (result.lost) {
-      SayLost(absl::StrCat(flags_.name, ", attempt ", attempt.token()), result, attempt.status());
+      PrintLoss(absl::StrCat(flags_.name, ", attempt ", attempt.token()), result, attempt.status());
       Close().IgnoreError();
-      PrintOwn();
+      PrintOwnOutput();
       return result.exit_status;
     }
     if (!result.ran) {
@@ -99,10 +99,11 @@ class OnceRun final : public LeasedRun {
     }
     Close().IgnoreError();
     if (ended) {
-      Say(absl::StrCat(result.signalled ? "a signal ended COMMAND" : "COMMAND was asked to end",
+      PrintError(
+          absl::StrCat(result.signalled ? "a signal ended COMMAND" : "COMMAND was asked to end",
                        ", so nothing is stored: the next caller runs it again"));
     }
-    return StatusAfter(PrintOwn(), outcome, "the next caller runs it again");
+    return StatusAfter(PrintOwnOutput(), outcome, "the next caller runs it again");
   }
 
   int Complete(const CommandOutcome& outcome) {
@@ -111,54 +112,54 @@ class OnceRun final : public LeasedRun {
     const absl::Status stored = begun_.attempt.Complete(encoded, session().remaining());
     if (stored.ok()) {
       Close().IgnoreError();
-      return TellStored(PrintOwn(), outcome);
+      return StatusAfterStored(PrintOwnOutput(), outcome);
     }
     // Despite the error, the outcome may be stored. Or another process has stored its own.
-    const absl::StatusOr<StoredOutcome> counts =
+    const absl::StatusOr<StoredOutcome> current =
         coordinator().idempotency(flags_.scope).Wait(flags_.name, {.wait = absl::Seconds(5)});
-    if (counts.ok() && counts->result.ok() && *counts->result == encoded) {
-      return TellStored(PrintOwn(), outcome);
+    if (current.ok() && current->result.ok() && *current->result == encoded) {
+      return StatusAfterStored(PrintOwnOutput(), outcome);
     }
-    const bool unknown = !counts.ok() && KindOf(stored) == ErrorKind::kUncertain;
-    Say(absl::StrCat("COMMAND is done, but its outcome ", unknown ? "may not be" : "was not",
-                     " stored: ", stored.message()));
-    if (counts.ok() && counts->result.ok() && DecodeOutcome(*counts->result).ok()) {
+    const bool unknown = !current.ok() && KindOf(stored) == ErrorKind::kUncertain;
+    PrintError(absl::StrCat("COMMAND is done, but its outcome ", unknown ? "may not be" : "was not",
+                            " stored: ", stored.message()));
+    if (current.ok() && current->result.ok() && DecodeOutcome(*current->result).ok()) {
       // Standard output is reserved for the stored outcome, which all callers get.
-      Say("another caller's outcome counts; here COMMAND wrote:");
+      PrintError("another caller's outcome counts; here COMMAND wrote:");
       FlushStandardError();
-      WriteErrorLine(absl::StripSuffix(output_.TakeRest(), "\n"));
+      WriteErrorLine(absl::StripSuffix(output_.DrainRest(), "\n"));
     } else {
-      PrintOwn();
+      PrintOwnOutput();
     }
-    return counts.ok() ? Replay(counts->result) : kExitLost;
+    return current.ok() ? Replay(current->result) : kExitLost;
   }
 
   int Replay(const absl::StatusOr<std::string>& stored) {
     if (!stored.ok()) {  // a failure that was stored through the library
-      Say(stored.status().message());
+      PrintError(stored.status().message());
       return kExitUnavailable;
     }
     const absl::StatusOr<CommandOutcome> outcome = DecodeOutcome(*stored);
     if (!outcome.ok()) {
-      Say(outcome.status().message());
+      PrintError(outcome.status().message());
       return kExitUsage;
     }
-    Say(absl::StrCat(flags_.name, " was done before: this is what was stored then"));
+    PrintError(absl::StrCat(flags_.name, " was done before: this is what was stored then"));
     FlushStandardError();  // keeps the order if both streams go to one file
-    return TellStored(Print("once", outcome->output, &signals()), *outcome);
+    return StatusAfterStored(Print("once", outcome->output, &signals()), *outcome);
   }
 
   // Prints all that COMMAND wrote in this process, whether it is stored or not.
-  Printed PrintOwn() {
+  Printed PrintOwnOutput() {
     FlushStandardError();  // keeps the order if both streams go to one file
     return output_.PrintRest(&signals());
   }
 
   // Like StatusAfter, for a stored outcome. Also reports if the stored output is truncated.
-  int TellStored(Printed printed, const CommandOutcome& outcome) {
+  int StatusAfterStored(Printed printed, const CommandOutcome& outcome) {
     if (outcome.written > outcome.output.size()) {
-      Say(absl::StrCat("COMMAND wrote ", outcome.written, " bytes, of which the first ",
-                       outcome.output.size(), " are stored"));
+      PrintError(absl::StrCat("COMMAND wrote ", outcome.written, " bytes, of which the first ",
+                              outcome.output.size(), " are stored"));
     }
     return StatusAfter(printed, outcome, "it is stored, and the same call prints it again");
   }
@@ -166,9 +167,9 @@ class OnceRun final : public LeasedRun {
   // Returns the exit status. If the output is not printed, `next` tells the user what repeating the
   // call will do.
   int StatusAfter(Printed printed, const CommandOutcome& outcome, absl::string_view next) {
-    if (printed == Printed::kAll || printed == Printed::kNobodyReads) return outcome.exit_status;
-    Say(absl::StrCat("COMMAND is done, with status ", outcome.exit_status,
-                     ", and its output cannot be written: ", next));
+    if (printed == Printed::kAll || printed == Printed::kPipeClosed) return outcome.exit_status;
+    PrintError(absl::StrCat("COMMAND is done, with status ", outcome.exit_status,
+                            ", and its output cannot be written: ", next));
     return kExitNotPrinted;
   }
 

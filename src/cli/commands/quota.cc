@@ -19,7 +19,7 @@ namespace tenure::cli {
 namespace {
 
 // "3 of 10", or "-" if there is no limit.
-std::string Share(std::uint64_t used, std::uint64_t limit) {
+std::string FormatUsage(std::uint64_t used, std::uint64_t limit) {
   return limit == 0 ? "-" : absl::StrCat(used, " of ", limit);
 }
 
@@ -30,8 +30,8 @@ std::string QuotaTable(const QuotaList& list) {
   for (const auto& [quota, used] : list.quotas) {
     rows.push_back(
         {quota.of_names ? "names" : "client", quota.whose.empty() ? "*" : quota.whose,
-         Share(used.sessions, quota.sessions), Share(used.locks, quota.locks),
-         Share(used.bytes, quota.bytes),
+         FormatUsage(used.sessions, quota.sessions), FormatUsage(used.locks, quota.locks),
+         FormatUsage(used.bytes, quota.bytes),
          quota.commands_per_second == 0 ? "-" : absl::StrCat(quota.commands_per_second)});
   }
   return Table(rows);
@@ -40,7 +40,7 @@ std::string QuotaTable(const QuotaList& list) {
 // Normalizes the quota's name. Users also write the prefix `orders/` as `orders/*`, so a trailing
 // `*` is removed. It stays if a quota with that exact name exists, so that this quota can still be
 // changed and removed.
-absl::StatusOr<Quota> AsMeant(Quota quota, Coordinator& coordinator, absl::Duration timeout) {
+absl::StatusOr<Quota> NormalizeName(Quota quota, Coordinator& coordinator, absl::Duration timeout) {
   // Permission rules accept the prefix "DNS:" too.
   if (!quota.of_names && absl::StartsWith(quota.whose, "DNS:")) quota.whose.erase(0, 4);
   if (!quota.of_names || !absl::EndsWith(quota.whose, "*")) return quota;
@@ -53,11 +53,11 @@ absl::StatusOr<Quota> AsMeant(Quota quota, Coordinator& coordinator, absl::Durat
   return quota;
 }
 
-absl::StatusOr<std::string> Answer(const QuotaFlags& flags) {
+absl::StatusOr<std::string> Execute(const QuotaFlags& flags) {
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
   if (!flags.list) {
-    const absl::StatusOr<Quota> quota = AsMeant(flags.quota, *coordinator, flags.timeout);
+    const absl::StatusOr<Quota> quota = NormalizeName(flags.quota, *coordinator, flags.timeout);
     if (!quota.ok()) return quota.status();
     if (absl::Status set = coordinator->SetQuota(*quota, flags.timeout); !set.ok()) return set;
     if (quota->whose != "*" && absl::StrContains(quota->whose, '*')) {
@@ -72,7 +72,7 @@ absl::StatusOr<std::string> Answer(const QuotaFlags& flags) {
 }  // namespace
 
 int RunQuota(const QuotaFlags& flags) {
-  const absl::StatusOr<std::string> text = Answer(flags);
+  const absl::StatusOr<std::string> text = Execute(flags);
   if (text.ok()) return ExitStatusFor(Print("quota", *text));
   Complain("quota", text.status().message());
   return ExitStatusFor(text.status());

@@ -14,7 +14,7 @@ void AppendCode(unsigned char byte, std::string& plain) {
 }
 
 // Escapes control characters: those of ASCII, and those that UTF-8 encodes as C2 80 to C2 9F.
-std::string Plain(const std::string& cell) {
+std::string EscapeControlCharacters(const std::string& cell) {
   std::string plain;
   for (std::size_t i = 0; i < cell.size(); ++i) {
     const auto byte = static_cast<unsigned char>(cell[i]);
@@ -37,7 +37,7 @@ std::string Plain(const std::string& cell) {
 std::string Table(const std::vector<std::vector<std::string>>& cells) {
   std::vector<std::vector<std::string>> rows = cells;
   for (std::vector<std::string>& row : rows) {
-    for (std::string& cell : row) cell = Plain(cell);
+    for (std::string& cell : row) cell = EscapeControlCharacters(cell);
   }
   std::vector<size_t> widths;
   for (const std::vector<std::string>& row : rows) {

@@ -27,13 +27,13 @@ namespace tenure::cli {
 namespace {
 
 // How long closing the session may take.
-constexpr absl::Duration kClosePatience = absl::Seconds(2);
+constexpr absl::Duration kCloseTimeout = absl::Seconds(2);
 
 // Runs `tenure watch`. Opens an explicit session, so that it can close the session on exit.
-class Watching {
+class WatchRun {
  public:
-  explicit Watching(const WatchFlags& flags)
-      : flags_(flags), after_(flags.after), patience_(flags.timeout) {}
+  explicit WatchRun(const WatchFlags& flags)
+      : flags_(flags), after_(flags.after), timeout_(flags.timeout) {}
 
   int Run() {
     absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
@@ -53,7 +53,7 @@ class Watching {
   absl::Status WatchUnderOneSession() {
     lost_ = false;
     Outcome<absl::StatusOr<Session>> opened;
-    coordinator_.OpenSession({.open_timeout = patience_}, opened.callback());
+    coordinator_.OpenSession({.open_timeout = timeout_}, opened.callback());
     if (!Await(opened)) return absl::OkStatus();
     absl::StatusOr<Session> session = *opened.Take(0);
     if (!session.ok()) return session.status();
@@ -64,7 +64,7 @@ class Watching {
     while (true) {
       Outcome<absl::StatusOr<News>> next;
       // With --after the first line is a change, which may take arbitrarily long.
-      observer.Next(after_ == 0 ? patience_ : absl::InfiniteDuration(), next.callback());
+      observer.Next(after_ == 0 ? timeout_ : absl::InfiniteDuration(), next.callback());
       if (!Await(next)) return absl::OkStatus();
       const absl::StatusOr<News> news = *next.Take(0);
       if (!news.ok()) {
@@ -76,15 +76,15 @@ class Watching {
       if (printed_ != Printed::kAll) return absl::OkStatus();
       // Only the first answer has a timeout. After that, the watch waits out any outage.
       after_ = observer.revision();
-      patience_ = absl::InfiniteDuration();
+      timeout_ = absl::InfiniteDuration();
     }
   }
 
   void Close() {
     if (session_.id() == 0) return;
     Outcome<absl::Status> closed;
-    session_.Close(kClosePatience, closed.callback());
-    closed.Take(static_cast<int>(absl::ToInt64Milliseconds(kClosePatience)));
+    session_.Close(kCloseTimeout, closed.callback());
+    closed.Take(static_cast<int>(absl::ToInt64Milliseconds(kCloseTimeout)));
   }
 
   // Returns false if a signal arrived, or if standard output has no reader any more.
@@ -108,7 +108,7 @@ class Watching {
 
   const WatchFlags& flags_;
   Revision after_;
-  absl::Duration patience_;
+  absl::Duration timeout_;
   bool lost_ = false;
   Printed printed_ = Printed::kAll;
   Coordinator coordinator_;
@@ -118,6 +118,6 @@ class Watching {
 
 }  // namespace
 
-int RunWatch(const WatchFlags& flags) { return Watching(flags).Run(); }
+int RunWatch(const WatchFlags& flags) { return WatchRun(flags).Run(); }
 
 }  // namespace tenure::cli

@@ -27,7 +27,8 @@ constexpr char kSubcommands[] =
     "serve, lock, elect, once, watch, break, forget, status, inspect, member and quota";
 
 // Rewrites CLI11's error message.
-std::string WhatIsWrong(const CLI::ParseError& error, const CLI::App& app, bool misses_dashes) {
+std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app,
+                               bool misses_dashes) {
   std::string wrong = OneLine(error.what());
   if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
     // Rebuilds the list, because CLI11's message has the arguments in reverse order.
@@ -109,7 +110,7 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
 }
 
 // Normalizes a list of endpoints: "tenure://a:1, b:2," becomes "a:1,b:2".
-std::string EndpointsIn(absl::string_view text) {
+std::string NormalizeEndpoints(absl::string_view text) {
   std::vector<absl::string_view> endpoints;
   for (absl::string_view endpoint : absl::StrSplit(text, ',')) {
     endpoint = absl::StripAsciiWhitespace(endpoint);
@@ -148,8 +149,9 @@ std::optional<Ending> Parse(CLI::App& app,
       used = absl::StrCat(subcommand->app()->get_name(), " ");
       misses_dashes = subcommand->RunsCommand() && !has_command;
     }
-    return Usage(absl::StripSuffix(used, " "), absl::StrCat(WhatIsWrong(error, app, misses_dashes),
-                                                            "; see `tenure ", used, "--help`"));
+    return Usage(absl::StripSuffix(used, " "),
+                 absl::StrCat(DescribeParseError(error, app, misses_dashes), "; see `tenure ", used,
+                              "--help`"));
   }
   if (app.get_subcommands().empty()) {
     return Usage("", absl::StrCat("which subcommand? ", kSubcommands, "; see `tenure --help`"));
@@ -201,7 +203,7 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   }
   if (endpoints.empty()) endpoints = environment_endpoints;
   if (endpoints.empty()) endpoints = kDefaultEndpoint;
-  endpoints = EndpointsIn(endpoints);
+  endpoints = NormalizeEndpoints(endpoints);
   if (endpoints.empty() && given->get_name() != "serve") {
     return Usage(given->get_name(), "--endpoints or TENURE_ENDPOINTS has no address");
   }

@@ -24,8 +24,8 @@ std::string ExitStatuses(absl::string_view done, absl::string_view own = "") {
 }
 
 // Checks the flags that these subcommands share. Returns an error message, or "" if they are valid.
-std::string LeaseTrouble(LeaseFlags& flags, const char* subcommand, const char* what,
-                         std::vector<std::string> command) {
+std::string CheckLeaseFlags(LeaseFlags& flags, const char* subcommand, const char* what,
+                            std::vector<std::string> command) {
   if (flags.ttl < absl::Seconds(1)) {
     return absl::StrCat("--ttl: ", absl::FormatDuration(flags.ttl),
                         " is too short; leases last one second at least");
@@ -57,8 +57,8 @@ Invocation CheckLock(LockFlags flags, const std::string& permits, bool try_once,
   if (flags.lock_delay > absl::ZeroDuration() && (flags.shared || flags.total > 0)) {
     return Usage("lock", "--lock-delay: is for a lock that one holds alone");
   }
-  const std::string trouble = LeaseTrouble(flags, "lock", "lock's NAME", std::move(command));
-  if (!trouble.empty()) return Usage("lock", trouble);
+  const std::string error = CheckLeaseFlags(flags, "lock", "lock's NAME", std::move(command));
+  if (!error.empty()) return Usage("lock", error);
   return flags;
 }
 
@@ -74,8 +74,8 @@ Invocation CheckOnce(OnceFlags flags, std::vector<std::string> command) {
   if (flags.retention > absl::Hours(36'525 * 24)) {
     return Usage("once", "--retention: an outcome is kept for 100 years, 36525d, at most");
   }
-  const std::string trouble = LeaseTrouble(flags, "once", "KEY", std::move(command));
-  if (!trouble.empty()) return Usage("once", trouble);
+  const std::string error = CheckLeaseFlags(flags, "once", "KEY", std::move(command));
+  if (!error.empty()) return Usage("once", error);
   return flags;
 }
 
@@ -83,8 +83,8 @@ Invocation CheckElect(ElectFlags flags, std::vector<std::string> command) {
   if (flags.wait == absl::ZeroDuration()) {
     return Usage("elect", "--wait: a candidate waits for its election: 30s, or inf");
   }
-  const std::string trouble = LeaseTrouble(flags, "elect", "election's NAME", std::move(command));
-  if (!trouble.empty()) return Usage("elect", trouble);
+  const std::string error = CheckLeaseFlags(flags, "elect", "election's NAME", std::move(command));
+  if (!error.empty()) return Usage("elect", error);
   return flags;
 }
 

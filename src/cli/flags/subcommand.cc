@@ -10,7 +10,7 @@
 namespace tenure::cli {
 namespace {
 
-constexpr char kWaysToWriteDurations[] = "write a duration like 500ms, 30s, 1m, 1h or 7d, or inf";
+constexpr char kDurationHint[] = "write a duration like 500ms, 30s, 1m, 1h or 7d, or inf";
 
 // Like absl::ParseDuration, but also accepts leading days: 7d, 1d12h.
 bool ParseWithDays(absl::string_view text, absl::Duration* value) {
@@ -66,7 +66,7 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration*
             absl::Duration parsed;
             if (!ParseWithDays(text, &parsed) || parsed < absl::ZeroDuration()) {
               throw CLI::ValidationError(
-                  flag, absl::StrCat("'", text, "' is no duration: ", kWaysToWriteDurations));
+                  flag, absl::StrCat("'", text, "' is no duration: ", kDurationHint));
             }
             *value = parsed;
           },

@@ -92,7 +92,7 @@ std::uint64_t LineQueue::Flush() {
   std::unique_lock lock(state_->mutex);
   if (!state_->stalled) {
     state_->stalled =
-        !state_->changed.wait_for(lock, absl::ToChronoMilliseconds(state_->options.patience),
+        !state_->changed.wait_for(lock, absl::ToChronoMilliseconds(state_->options.flush_timeout),
                                   [this] { return state_->left == 0; });
   }
   return state_->left;

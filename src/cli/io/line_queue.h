@@ -27,7 +27,7 @@ struct LineQueueOptions {
   // The memory limit for queued lines. An empty queue also accepts a line that is longer.
   std::size_t bytes_max = std::size_t{1} << 20;
   // How long Flush and the destructor wait.
-  absl::Duration patience = absl::Seconds(2);
+  absl::Duration flush_timeout = absl::Seconds(2);
 };
 
 // Thread-safe.

@@ -17,14 +17,14 @@ namespace tenure::cli {
 namespace {
 
 // Waits until standard output is writable. Returns false if a termination signal arrives first.
-bool AwaitRoom(Signals& signals) {
+bool AwaitWritable(Signals& signals) {
   while (true) {
     pollfd ready[] = {{STDOUT_FILENO, POLLOUT, 0}, {signals.descriptor(), POLLIN, 0}};
     poll(ready, 2, -1);
     if (ready[0].revents != 0) return true;
     const int signal = signals.Next();
-    if (AsksToEnd(signal)) return false;
-    if (StopsJob(signal)) StopBy(signal);
+    if (IsTerminationSignal(signal)) return false;
+    if (IsJobStopSignal(signal)) StopBy(signal);
   }
 }
 
@@ -32,7 +32,7 @@ bool AwaitRoom(Signals& signals) {
 
 Printed Print(absl::string_view subcommand, absl::string_view text, Signals* signals) {
   while (!text.empty()) {
-    if (signals != nullptr && !AwaitRoom(*signals)) return Printed::kInterrupted;
+    if (signals != nullptr && !AwaitWritable(*signals)) return Printed::kInterrupted;
     // If poll reports a pipe as writable, PIPE_BUF bytes can be written without blocking (pipe(7)).
     const absl::string_view part = signals == nullptr ? text : text.substr(0, PIPE_BUF);
     const ssize_t size = write(STDOUT_FILENO, part.data(), part.size());
@@ -42,7 +42,7 @@ Printed Print(absl::string_view subcommand, absl::string_view text, Signals* sig
       pollfd writable = {STDOUT_FILENO, POLLOUT, 0};
       poll(&writable, 1, -1);
     } else if (errno == EPIPE) {
-      return Printed::kNobodyReads;
+      return Printed::kPipeClosed;
     } else if (errno != EINTR) {
       WriteErrorLine(absl::StrCat("tenure ", subcommand,
                                   ": cannot write to standard output: ", std::strerror(errno)));

@@ -10,7 +10,7 @@ namespace tenure::cli {
 
 enum class Printed {
   kAll,
-  kNobodyReads,  // the reader closed the pipe; not a failure
+  kPipeClosed,   // the reader closed the pipe; not a failure
   kFailed,       // the reason is on standard error
   kInterrupted,  // a termination signal arrived while the pipe was full
 };

@@ -13,7 +13,7 @@
 namespace tenure::cli {
 
 // The signals by which a user or a service manager asks a process to end.
-inline bool AsksToEnd(int signal) {
+inline bool IsTerminationSignal(int signal) {
   return signal == SIGHUP || signal == SIGINT || signal == SIGQUIT || signal == SIGTERM;
 }
 

@@ -21,7 +21,7 @@ LineQueue* error_queue = nullptr;
 
 void WriteErrorNow(absl::string_view line) { WriteAll(STDERR_FILENO, absl::StrCat(line, "\n")); }
 
-std::string AfterLocalTime(absl::string_view line) {
+std::string WithLocalTime(absl::string_view line) {
   const absl::Time now = absl::Now();  // wall-clock: for the people who read the log
   return absl::StrCat(absl::FormatTime("%Y-%m-%d %H:%M:%E3S ", now, absl::LocalTimeZone()), line);
 }
@@ -32,7 +32,7 @@ absl::Status QueueStandardError() {
   Require(error_queue == nullptr, "standard error gets one queue");
   absl::StatusOr<std::unique_ptr<LineQueue>> queue = LineQueue::Start(
       {.name = "standard error", .write = WriteErrorNow, .on_dropped = [](std::uint64_t lines) {
-         WriteErrorNow(AfterLocalTime(
+         WriteErrorNow(WithLocalTime(
              absl::StrCat("tenure: dropped ", lines,
                           " lines here, because standard error was not read in time")));
        }});
@@ -45,7 +45,7 @@ void WriteErrorLine(absl::string_view line) {
   error_queue->Add(std::string(line));
 }
 
-void WriteLogLine(absl::string_view line) { WriteErrorLine(AfterLocalTime(line)); }
+void WriteLogLine(absl::string_view line) { WriteErrorLine(WithLocalTime(line)); }
 
 void FlushStandardError() {
   if (error_queue != nullptr) error_queue->Flush();

@@ -25,7 +25,7 @@ namespace tenure::cli {
 namespace {
 
 // Moves `control` and `go` to 3 and 4, and closes everything else.
-void LetGoOfDescriptors(Descriptor& control, Descriptor& go) {
+void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
   // Duplicates them to higher numbers first, because 3 and 4 may be in use.
   Descriptor high_control(fcntl(control.get(), F_DUPFD_CLOEXEC, 10));
   Descriptor high_go(fcntl(go.get(), F_DUPFD_CLOEXEC, 10));
@@ -47,7 +47,7 @@ void LetGoOfDescriptors(Descriptor& control, Descriptor& go) {
 
 // Changes the name and the arguments of this process. So the watchdog survives `killall tenure` and
 // `pkill`, and then ends COMMAND and its descendants.
-void TakeNameOfItsOwn() {
+void SetWatchdogProcessName() {
   constexpr absl::string_view kName = "lease-watchdog";
   prctl(PR_SET_NAME, kName.data());
   // The arguments are the bytes from arg_start to arg_end, fields 48 and 49 of /proc/self/stat.
@@ -69,7 +69,7 @@ void TakeNameOfItsOwn() {
 }  // namespace
 
 void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
-                    const sigset_t& callers, volatile int* exec_failed) {
+                    const sigset_t& caller_mask, volatile int* exec_failed) {
   setpgid(0, 0);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   // If the caller left SIGCHLD ignored, the kernel would reap COMMAND before the watchdog sees its
@@ -84,25 +84,25 @@ void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
   if (leader == 0) {
     control.Close();
     go_write.Close();
-    BecomeCommand(std::move(go_read), command, callers, exec_failed);
+    BecomeCommand(std::move(go_read), command, caller_mask, exec_failed);
   }
   go_read.Close();
   setpgid(leader, leader);  // the child does this too, because either may run first
-  LetGoOfDescriptors(control, go_write);
+  CloseInheritedDescriptors(control, go_write);
   if (chdir("/") != 0) _exit(1);
-  TakeNameOfItsOwn();
+  SetWatchdogProcessName();
   send(control.get(), &leader, sizeof(leader), MSG_NOSIGNAL);
   WatchdogProcess(std::move(control), std::move(go_write), leader).Run();
   _exit(0);
 }
 
-void BecomeCommand(Descriptor go, const std::vector<std::string>& command, const sigset_t& callers,
-                   volatile int* exec_failed) {
+void BecomeCommand(Descriptor go, const std::vector<std::string>& command,
+                   const sigset_t& caller_mask, volatile int* exec_failed) {
   setpgid(0, 0);
   // The kernel kills COMMAND if the watchdog dies. If the watchdog died before this call, the pipe
   // is closed and the read below returns nothing.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  sigprocmask(SIG_SETMASK, &callers, nullptr);
+  sigprocmask(SIG_SETMASK, &caller_mask, nullptr);
   std::string variables;
   char buffer[kMessageBytesMax];
   while (true) {

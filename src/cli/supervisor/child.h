@@ -12,14 +12,14 @@
 namespace tenure::cli {
 
 // Runs in the child of Watchdog::Fork, with all signals blocked. Forks the process that will run
-// COMMAND, closes the caller's descriptors, and watches. `callers` is the caller's signal mask.
+// COMMAND, closes the caller's descriptors, and watches. `caller_mask` is the caller's signal mask.
 [[noreturn]] void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
-                                 const sigset_t& callers, volatile int* exec_failed);
+                                 const sigset_t& caller_mask, volatile int* exec_failed);
 
 // Runs in the watchdog's child. Reads environment variables from the pipe `go`, then executes
 // COMMAND. If exec fails, sets `exec_failed`, which is in memory shared with `tenure`.
 [[noreturn]] void BecomeCommand(Descriptor go, const std::vector<std::string>& command,
-                                const sigset_t& callers, volatile int* exec_failed);
+                                const sigset_t& caller_mask, volatile int* exec_failed);
 
 }  // namespace tenure::cli
 

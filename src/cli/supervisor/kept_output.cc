@@ -30,24 +30,24 @@ std::string EncodeOutcome(const CommandOutcome& outcome) {
 }
 
 absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored) {
-  const absl::Status strange =
+  const absl::Status not_an_outcome =
       absl::DataLossError("what is stored for this key was not written by `tenure once`");
   const std::size_t end = stored.find('\n');
   absl::string_view head = stored.substr(0, end);
-  if (end == absl::string_view::npos || !absl::ConsumePrefix(&head, kHead)) return strange;
+  if (end == absl::string_view::npos || !absl::ConsumePrefix(&head, kHead)) return not_an_outcome;
   const std::vector<absl::string_view> fields = absl::StrSplit(head, ' ');
   CommandOutcome outcome;
-  if (fields.size() != 2) return strange;
+  if (fields.size() != 2) return not_an_outcome;
   absl::string_view status = fields[0], bytes = fields[1];
   if (!absl::ConsumePrefix(&status, "status=") || !absl::ConsumePrefix(&bytes, "bytes=") ||
       !absl::SimpleAtoi(status, &outcome.exit_status) ||
       !absl::SimpleAtoi(bytes, &outcome.written) || outcome.exit_status < 0 ||
       outcome.exit_status > 255) {
-    return strange;
+    return not_an_outcome;
   }
   outcome.output = std::string(stored.substr(end + 1));
   if (outcome.output.size() != std::min<std::uint64_t>(outcome.written, kKeptOutputMax)) {
-    return strange;
+    return not_an_outcome;
   }
   return outcome;
 }
@@ -83,25 +83,25 @@ void KeptOutput::Proceed() {
     // If poll reports a pipe as writable, one part can be written without blocking (pipe(7)).
     PrintPart(nullptr);
   } else {
-    Take();
+    ReadFromPipe();
   }
 }
 
-std::size_t KeptOutput::Take() {
+std::size_t KeptOutput::ReadFromPipe() {
   char buffer[64 * 1024];
   const ssize_t size = read(read_.get(), buffer, sizeof(buffer));
   if (size <= 0) return 0;
-  const auto taken = static_cast<std::size_t>(size);
-  taken_.written += taken;
-  taken_.output.append(buffer, std::min(taken, kKeptOutputMax - taken_.output.size()));
-  for (absl::string_view rest(buffer, taken); !rest.empty() && printed_ == Printed::kAll;) {
+  const auto bytes_read = static_cast<std::size_t>(size);
+  outcome_.written += bytes_read;
+  outcome_.output.append(buffer, std::min(bytes_read, kKeptOutputMax - outcome_.output.size()));
+  for (absl::string_view rest(buffer, bytes_read); !rest.empty() && printed_ == Printed::kAll;) {
     if (unprinted_.empty() || unprinted_.back().size() == PIPE_BUF) unprinted_.emplace_back();
     const absl::string_view part = rest.substr(0, PIPE_BUF - unprinted_.back().size());
     unprinted_.back().append(part.data(), part.size());
     unprinted_bytes_ += part.size();
     rest.remove_prefix(part.size());
   }
-  return taken;
+  return bytes_read;
 }
 
 void KeptOutput::PrintPart(Signals* signals) {
@@ -118,7 +118,7 @@ Printed KeptOutput::PrintRest(Signals* signals) {
   return printed_;
 }
 
-std::string KeptOutput::TakeRest() {
+std::string KeptOutput::DrainRest() {
   unprinted_bytes_ = 0;
   return absl::StrJoin(std::exchange(unprinted_, {}), "");
 }
@@ -128,10 +128,10 @@ CommandOutcome KeptOutput::Read(int exit_status) {
   // write.
   int left = 0;
   ioctl(read_.get(), FIONREAD, &left);
-  for (std::size_t taken = 1; left > 0 && taken > 0; left -= static_cast<int>(taken))
-    taken = Take();
-  taken_.exit_status = exit_status;
-  return taken_;
+  for (std::size_t bytes_read = 1; left > 0 && bytes_read > 0; left -= static_cast<int>(bytes_read))
+    bytes_read = ReadFromPipe();
+  outcome_.exit_status = exit_status;
+  return outcome_;
 }
 
 }  // namespace tenure::cli

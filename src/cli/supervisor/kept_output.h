@@ -54,18 +54,18 @@ class KeptOutput {
   // Call this after Read. Prints all that Proceed has not printed.
   Printed PrintRest(Signals* signals);
   // Like PrintRest, but returns the output instead of printing it.
-  std::string TakeRest();
+  std::string DrainRest();
 
  private:
   bool full() const { return unprinted_bytes_ > kUnprintedOutputMax; }
   // Returns the number of bytes that it has read, or 0 if there are none.
-  std::size_t Take();
+  std::size_t ReadFromPipe();
   void PrintPart(Signals* signals);
 
   Descriptor read_;
   Descriptor write_;     // kept open, so that the reader never sees end of file
   Descriptor standard_;  // the former standard output
-  CommandOutcome taken_;
+  CommandOutcome outcome_;
   std::deque<std::string> unprinted_;  // in parts of PIPE_BUF bytes at most
   std::size_t unprinted_bytes_ = 0;
   Printed printed_ = Printed::kAll;  // after any other value, further output is dropped

@@ -62,7 +62,7 @@ std::optional<std::vector<pid_t>> Children() {
   return children;
 }
 
-bool IsOver(pid_t child, siginfo_t* how) {
+bool HasExited(pid_t child, siginfo_t* how) {
   *how = {};
   return waitid(P_PID, child, how, WEXITED | WNOHANG | WNOWAIT) == 0 && how->si_pid == child;
 }

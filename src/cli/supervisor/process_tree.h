@@ -16,7 +16,7 @@ std::optional<std::vector<pid_t>> Children();
 
 // Whether `child` has exited; does not reap it. By then the subreaper has inherited its children
 // (Linux, exit_notify() in kernel/exit.c).
-bool IsOver(pid_t child, siginfo_t* how);
+bool HasExited(pid_t child, siginfo_t* how);
 
 // True while a descendant of this process runs in `group`. Zombies are ignored. Without /proc, only
 // direct children are found. This process must be a subreaper.

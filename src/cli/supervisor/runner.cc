@@ -39,7 +39,7 @@ class Run {
   Run(Watchdog& watchdog, Signals& signals, const RunOptions& options)
       : watchdog_(watchdog), signals_(signals), options_(options), terminal_(watchdog.group()) {}
 
-  RunResult ToItsEnd() {
+  RunResult RunUntilExit() {
     const absl::Duration window = std::min(options_.grace, options_.ttl / 4);
     const absl::Duration margin = KillMargin(options_.ttl);
     const Instant first = Deadline();
@@ -55,12 +55,12 @@ class Run {
       if (ready[2].revents != 0) options_.output->Proceed();
       const Instant deadline = Deadline();
       if (!watchdog_.Feed(deadline).ok()) return Abandon();
-      PassSignalsOn();
+      ForwardSignals();
       while (true) {
         absl::StatusOr<std::optional<Report>> report = watchdog_.Read();
         if (!report.ok()) return Abandon();
         if (!report->has_value()) break;
-        if (const std::optional<RunResult> result = Heed(**report)) return *result;
+        if (const std::optional<RunResult> result = OnReport(**report)) return *result;
       }
       // Sends SIGKILL as a backup, because the watchdog itself may be stopped.
       const Instant past_margin = ReadMonotonicClocks() + margin / 2;
@@ -76,20 +76,20 @@ class Run {
     const Instant deadline = now + std::max(options_.remaining(), absl::ZeroDuration());
     // Once the lease has run out, the deadline stays fixed instead of moving with the clock.
     if (deadline == now) {
-      if (!over_at_.has_value()) over_at_ = now;
-      return *over_at_;
+      if (!expired_at_.has_value()) expired_at_ = now;
+      return *expired_at_;
     }
     return deadline;
   }
 
-  std::optional<RunResult> Heed(const Report& report) {
+  std::optional<RunResult> OnReport(const Report& report) {
     switch (report.kind) {
       case Report::Kind::kStopped:
         OnStopped(report.value);
         return std::nullopt;
-      case Report::Kind::kLeft:
+      case Report::Kind::kAwaitingDescendants:
         terminal_.TakeBack();
-        left_ = true;
+        command_exited_ = true;
         return std::nullopt;
       case Report::Kind::kEnding: {
         const std::string why = options_.why_lost ? options_.why_lost() : "";
@@ -113,27 +113,28 @@ class Run {
     return std::nullopt;
   }
 
-  void PassSignalsOn() {
+  void ForwardSignals() {
     while (const int signal = signals_.Next()) {
       if ((signal == SIGTTIN || signal == SIGTTOU) && terminal_.lent()) {
         terminal_.TakeBack();
         continue;
       }
-      interrupted_ |= AsksToEnd(signal);
-      watchdog_.PassOn(signal);
+      interrupted_ |= IsTerminationSignal(signal);
+      watchdog_.ForwardSignal(signal);
       // After COMMAND has exited, its group may be empty. The watchdog then reports no stop, so
       // this process stops itself here.
-      if (left_ && StopsJob(signal)) StopBy(signal);
+      if (command_exited_ && IsJobStopSignal(signal)) StopBy(signal);
       // A stopped process would never act on the signal.
-      if (left_ || AsksToEnd(signal)) watchdog_.PassOn(SIGCONT);
+      if (command_exited_ || IsTerminationSignal(signal)) watchdog_.ForwardSignal(SIGCONT);
     }
   }
 
   // Stops this process together with COMMAND, until the shell continues both.
   void OnStopped(int signal) {
-    if (!StopsJob(signal)) return;  // only COMMAND was stopped, not the whole job
+    if (!IsJobStopSignal(signal)) return;  // only COMMAND was stopped, not the whole job
     const bool wants_terminal = signal != SIGTSTP;
-    if (left_ && !wants_terminal && !terminal_.lent()) return;  // PassSignalsOn handled this stop
+    if (command_exited_ && !wants_terminal && !terminal_.lent())
+      return;  // ForwardSignals handled this stop
     if (!(wants_terminal && terminal_.Lend())) {
       const bool had_terminal = terminal_.lent();
       terminal_.TakeBack();
@@ -143,7 +144,7 @@ class Run {
       // stopped, orphaned process group the same way (setpgid(2)).
       if (wants_terminal && !lent && !continued) kill(-watchdog_.group(), SIGHUP);
     }
-    watchdog_.PassOn(SIGCONT);
+    watchdog_.ForwardSignal(SIGCONT);
   }
 
   // The watchdog is gone or does not react. COMMAND must not continue without it.
@@ -160,9 +161,9 @@ class Run {
   Signals& signals_;
   const RunOptions& options_;
   Terminal terminal_;
-  bool left_ = false;  // COMMAND has exited, but processes that it started still run
+  bool command_exited_ = false;  // COMMAND has exited, but processes that it started still run
   bool interrupted_ = false;
-  std::optional<Instant> over_at_;
+  std::optional<Instant> expired_at_;
 };
 
 }  // namespace
@@ -173,7 +174,7 @@ Signals CommandSignals() {
 }
 
 RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options) {
-  return Run(watchdog, signals, options).ToItsEnd();
+  return Run(watchdog, signals, options).RunUntilExit();
 }
 
 }  // namespace tenure::cli

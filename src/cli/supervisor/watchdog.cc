@@ -32,7 +32,7 @@ bool KillDescendants(pid_t keep, absl::Duration limit) {
     // A child's pid cannot be reused until it is reaped here. The children of a dead child become
     // children of this process.
     siginfo_t how;
-    bool any = keep != 0 && !IsOver(keep, &how);
+    bool any = keep != 0 && !HasExited(keep, &how);
     const std::optional<std::vector<pid_t>> children = Children();
     for (const pid_t child : children.value_or(std::vector<pid_t>())) {
       if (child == keep) continue;
@@ -46,7 +46,7 @@ bool KillDescendants(pid_t keep, absl::Duration limit) {
   }
 }
 
-bool SeesProcesses() { return Children().has_value(); }
+bool CanListChildren() { return Children().has_value(); }
 
 absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Fork(const std::vector<std::string>& command) {
   int control[2];
@@ -60,15 +60,15 @@ absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Fork(const std::vector<std::
   volatile int* const flag = NewFlag();
   if (flag == nullptr) return SystemError("share memory");
   sigset_t all;
-  sigset_t callers;
+  sigset_t caller_mask;
   sigfillset(&all);
-  sigprocmask(SIG_BLOCK, &all, &callers);
+  sigprocmask(SIG_BLOCK, &all, &caller_mask);
   const pid_t process = fork();
   if (process == 0) {
     ours.Close();
-    BecomeWatchdog(std::move(theirs), command, callers, flag);
+    BecomeWatchdog(std::move(theirs), command, caller_mask, flag);
   }
-  sigprocmask(SIG_SETMASK, &callers, nullptr);
+  sigprocmask(SIG_SETMASK, &caller_mask, nullptr);
   if (process < 0) return SystemError("fork the watchdog");
   theirs.Close();
   std::unique_ptr<Watchdog> watchdog(new Watchdog);
@@ -133,9 +133,9 @@ absl::Status Watchdog::Feed(Instant deadline) {
   return absl::OkStatus();
 }
 
-void Watchdog::PassOn(int signal) {
+void Watchdog::ForwardSignal(int signal) {
   // Sent before the signal, so that the watchdog has the message when COMMAND exits.
-  if (AsksToEnd(signal)) {
+  if (IsTerminationSignal(signal)) {
     const FeedMessage message = {.await_group = true};
     send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
   }

@@ -42,8 +42,9 @@ struct Report {
   enum class Kind : int {
     kStopped,  // COMMAND, or after its exit a process of its group, was stopped by signal `value`
     kEnding,   // SIGTERM was sent because the deadline is near
-    kLeft,     // COMMAND has exited, and the watchdog waits for processes that it started
-    kEnded,    // COMMAND has exited; `value` is its wait status
+    kAwaitingDescendants,  // COMMAND has exited, and the watchdog waits for processes that it
+                           // started
+    kEnded,                // COMMAND has exited; `value` is its wait status
   };
   Kind kind = Kind::kEnded;
   int value = 0;
@@ -63,7 +64,7 @@ class Watchdog {
 
   // Runs COMMAND with these additional variables ("NAME=value"). COMMAND gets SIGTERM `window`
   // before a deadline, and SIGKILL `margin` before it. With `until_idle`, kEnded is reported only
-  // when all descendants of COMMAND have exited too; see SeesProcesses.
+  // when all descendants of COMMAND have exited too; see CanListChildren.
   absl::Status Start(const std::vector<std::string>& environment, absl::Duration window,
                      absl::Duration margin, Instant deadline, bool until_idle = false);
   // Sets a new deadline, which may also be earlier.
@@ -71,7 +72,7 @@ class Watchdog {
   // Sends `signal` to COMMAND's group, and with `until_idle` also to descendants outside the group.
   // After a termination signal, kEnded is reported only when the whole group has exited. The same
   // holds if such a signal reaches COMMAND directly, as ^C does while COMMAND has the terminal.
-  void PassOn(int signal);
+  void ForwardSignal(int signal);
 
   // Readable when there is a report, or when the watchdog is gone.
   int descriptor() const { return control_.get(); }
@@ -97,7 +98,7 @@ class Watchdog {
 };
 
 // Whether /proc lists child processes, which is needed to find COMMAND's descendants.
-bool SeesProcesses();
+bool CanListChildren();
 
 // Kills and reaps all descendants of this process except `keep` (0: none). Returns true when they
 // are all gone and `keep` has exited. Returns false if `limit` passes first or there is no /proc.

@@ -24,7 +24,7 @@
 namespace tenure::cli {
 namespace {
 
-int StatusIn(const siginfo_t& how) {
+int WaitStatusOf(const siginfo_t& how) {
   return how.si_code == CLD_EXITED ? W_EXITCODE(how.si_status, 0) : how.si_status;
 }
 
@@ -165,45 +165,46 @@ void WatchdogProcess::Terminate() {
     kill(-leader_, signal);
     for (const pid_t target : others) kill(target, signal);
   }
-  Tell({Report::Kind::kEnding});
+  SendReport({Report::Kind::kEnding});
 }
 
-void WatchdogProcess::ReportStops(bool leader_over) {
+void WatchdogProcess::ReportStops(bool leader_exited) {
   // One report for all processes that a signal has stopped together.
   int signal = 0;
   siginfo_t info = {};
-  while (waitid(leader_over ? P_PGID : P_PID, leader_, &info, WSTOPPED | WNOHANG) == 0 &&
+  while (waitid(leader_exited ? P_PGID : P_PID, leader_, &info, WSTOPPED | WNOHANG) == 0 &&
          info.si_pid != 0) {
     signal = info.si_status;
     info = {};
   }
-  if (signal != 0) Tell({Report::Kind::kStopped, signal});
+  if (signal != 0) SendReport({Report::Kind::kStopped, signal});
 }
 
 void WatchdogProcess::Watch() {
   // Does not reap COMMAND: its pid is also the group's id, which must not be reused.
   siginfo_t info;
-  const bool leader_over = IsOver(leader_, &info);
-  const int status = StatusIn(info);
-  if (leader_over) {
+  const bool leader_exited = HasExited(leader_, &info);
+  const int status = WaitStatusOf(info);
+  if (leader_exited) {
     // If `tenure` forwarded the signal that ended COMMAND, its await_group message has arrived by
     // now.
     ReadControl();
-    await_group_ |= WIFSIGNALED(status) && AsksToEnd(WTERMSIG(status));
+    await_group_ |= WIFSIGNALED(status) && IsTerminationSignal(WTERMSIG(status));
   }
   const Instant now = ReadMonotonicClocks();
   const bool others = AnyOtherChild();
   const bool waits =
-      leader_over && (until_idle_ ? others : await_group_ && AnyRunsInGroup(leader_));
-  if (waits && !std::exchange(left_, true)) Tell({Report::Kind::kLeft});
-  ReportStops(leader_over);
+      leader_exited && (until_idle_ ? others : await_group_ && AnyRunsInGroup(leader_));
+  if (waits && !std::exchange(command_exited_, true))
+    SendReport({Report::Kind::kAwaitingDescendants});
+  ReportStops(leader_exited);
   switch (phase_) {
     case Phase::kWaiting:
     case Phase::kRunning:
       // The processes that COMMAND started must also end with the lease, even if COMMAND has ended.
-      if (leader_over && !now.Reached(kill_at_) && !waits) {
+      if (leader_exited && !now.Reached(kill_at_) && !waits) {
         phase_ = Phase::kEnded;
-        Tell({Report::Kind::kEnded, status, false});
+        SendReport({Report::Kind::kEnded, status, false});
       } else if (phase_ == Phase::kRunning && now.Reached(term_at_)) {
         Terminate();
       } else {
@@ -216,20 +217,20 @@ void WatchdogProcess::Watch() {
       return;
   }
   if (phase_ != Phase::kEnding) return;
-  if (!(leader_over && !others) && now.Reached(kill_at_)) {
+  if (!(leader_exited && !others) && now.Reached(kill_at_)) {
     kill(-leader_, SIGKILL);
     const bool all = KillDescendants(leader_, absl::Seconds(1));
-    IsOver(leader_, &info);
+    HasExited(leader_, &info);
     phase_ = Phase::kEnded;
-    Tell({Report::Kind::kEnded, StatusIn(info), /*lost=*/true, /*outlived=*/!all});
-  } else if (leader_over && !others) {
+    SendReport({Report::Kind::kEnded, WaitStatusOf(info), /*lost=*/true, /*outlived=*/!all});
+  } else if (leader_exited && !others) {
     phase_ = Phase::kEnded;
-    Tell({Report::Kind::kEnded, status, true});
+    SendReport({Report::Kind::kEnded, status, true});
   }
   if (phase_ == Phase::kEnded && !control_.open()) finished_ = true;
 }
 
-void WatchdogProcess::Tell(const Report& report) {
+void WatchdogProcess::SendReport(const Report& report) {
   if (control_.open()) send(control_.get(), &report, sizeof(report), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 

@@ -58,9 +58,9 @@ class WatchdogProcess {
   void OnHangUp();
   void Watch();
   void Terminate();
-  void ReportStops(bool leader_over);
+  void ReportStops(bool leader_exited);
   bool AnyOtherChild();
-  void Tell(const Report& report);
+  void SendReport(const Report& report);
 
   Descriptor control_;
   Descriptor go_;
@@ -71,7 +71,7 @@ class WatchdogProcess {
   bool finished_ = false;
   bool until_idle_ = false;
   bool await_group_ = false;
-  bool left_ = false;  // kLeft was reported
+  bool command_exited_ = false;  // kAwaitingDescendants was reported
   Instant deadline_ = Instant::InfiniteFuture();
   Instant term_at_ = Instant::InfiniteFuture();
   Instant kill_at_ = Instant::InfiniteFuture();

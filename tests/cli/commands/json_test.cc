@@ -94,15 +94,15 @@ TEST(Json, BreakResultShowsRemainingLockDelay) {
   LockDescription after;
   after.delay = 9;
   after.delay_left_ns = 1'500'000'000;
-  const Json held_back = Json::parse(TakenJson("a", 7, "host:1", &after));
+  const Json held_back = Json::parse(BreakJson("a", 7, "host:1", &after));
   EXPECT_EQ(held_back, (Json{{"name", "a"},
                              {"token", 7},
                              {"label", "host:1"},
                              {"held_back_seconds", 1.5},
                              {"delay_token", 9}}));
   const LockDescription free;
-  EXPECT_EQ(Json::parse(TakenJson("a", 9, "", &free)).at("delay_token"), 0);
-  EXPECT_TRUE(Json::parse(TakenJson("a", 7, "host:1", nullptr)).at("delay_token").is_null());
+  EXPECT_EQ(Json::parse(BreakJson("a", 9, "", &free)).at("delay_token"), 0);
+  EXPECT_TRUE(Json::parse(BreakJson("a", 7, "host:1", nullptr)).at("delay_token").is_null());
 }
 
 TEST(Json, ElectionShowsLeaderOrNull) {

@@ -24,7 +24,7 @@ Invocation Parse(const std::vector<std::string>& arguments, const std::string& e
 }
 
 // Returns the usage error, or "(accepted)". Expects an error to be one line with exit status 64.
-std::string Complaint(const std::vector<std::string>& arguments) {
+std::string UsageError(const std::vector<std::string>& arguments) {
   const Invocation invocation = Parse(arguments);
   const Ending* ending = std::get_if<Ending>(&invocation);
   if (ending == nullptr) return "(accepted)";
@@ -67,7 +67,7 @@ TEST(Flags, NamesMayBeginWithADash) {
   }
   EXPECT_EQ(std::get<MemberFlags>(Parse({"member", "add", "-h1=a:1"})).name, "-h1");
   // Before the subcommand, an argument with a dash is an option and not a name.
-  EXPECT_THAT(Complaint({"-h5", "lock", "x", "--", "true"}), HasSubstr("no option '-h5'"));
+  EXPECT_THAT(UsageError({"-h5", "lock", "x", "--", "true"}), HasSubstr("no option '-h5'"));
   // --name= and --key= accept any text.
   for (const char* const name : {"--help", "-h", "--wait=1s", "a b", "="}) {
     EXPECT_EQ(
@@ -88,23 +88,23 @@ TEST(Flags, LockElectAndOnceAcceptUntilIdle) {
 }
 
 TEST(Flags, MissingOrEmptyOptionValueIsRejected) {
-  EXPECT_THAT(Complaint({"serve", "--data", "--new"}),
+  EXPECT_THAT(UsageError({"serve", "--data", "--new"}),
               HasSubstr("--data has no value: --new follows it"));
-  EXPECT_THAT(Complaint({"lock", "x", "--value", "--ttl=5s", "--", "true"}), HasSubstr("--value"));
+  EXPECT_THAT(UsageError({"lock", "x", "--value", "--ttl=5s", "--", "true"}), HasSubstr("--value"));
   for (const char* const flag : {"--data", "--permissions", "--tls-ca", "--id", "--cluster"}) {
-    EXPECT_THAT(Complaint({"serve", flag, "", "--new"}),
+    EXPECT_THAT(UsageError({"serve", flag, "", "--new"}),
                 HasSubstr(absl::StrCat(flag, " has no value")));
   }
-  EXPECT_THAT(Complaint({"status", "--endpoints", ""}), HasSubstr("--endpoints has no value"));
+  EXPECT_THAT(UsageError({"status", "--endpoints", ""}), HasSubstr("--endpoints has no value"));
   for (const char* const none : {",", " ", "tenure://,"}) {
-    EXPECT_THAT(Complaint({"status", absl::StrCat("--endpoints=", none)}),
+    EXPECT_THAT(UsageError({"status", absl::StrCat("--endpoints=", none)}),
                 HasSubstr("has no address"));
   }
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "x", "--value", "", "--", "true"})).value, "");
 }
 
 TEST(Flags, NegativeQuotaIsRejected) {
-  EXPECT_THAT(Complaint({"quota", "client", "a", "--locks=-1"}), HasSubstr("--locks"));
+  EXPECT_THAT(UsageError({"quota", "client", "a", "--locks=-1"}), HasSubstr("--locks"));
 }
 
 TEST(Flags, DurationsMayHaveDays) {
@@ -115,7 +115,7 @@ TEST(Flags, DurationsMayHaveDays) {
   EXPECT_EQ(retention("1d12h"), absl::Hours(36));
   EXPECT_EQ(retention("0.5d"), absl::Hours(12));
   for (const char* const wrong : {"d", "1d2", "-1d", "infd", "1dd"}) {
-    EXPECT_THAT(Complaint({"once", "k", std::string("--retention=") + wrong, "--", "true"}),
+    EXPECT_THAT(UsageError({"once", "k", std::string("--retention=") + wrong, "--", "true"}),
                 HasSubstr("7d"));
   }
 }
@@ -138,7 +138,7 @@ TEST(Flags, ExtremeDurationsAreAcceptedOrRejectedPerFlag) {
       std::vector<std::string> arguments = words;
       arguments.back() += "=" + value;
       if (words[1] == "x") arguments.insert(arguments.end(), {"--", "true"});
-      taken += Complaint(arguments) == "(accepted)" ? '+' : '-';
+      taken += UsageError(arguments) == "(accepted)" ? '+' : '-';
     }
     EXPECT_EQ(taken, expected) << words.front() << " " << words.back();
   }
@@ -170,7 +170,7 @@ TEST(Flags, StrictRestartRequiresData) {
       std::get<ServeFlags>(Parse({"serve", "--data=/var/lib/t", "--strict-restart"}));
   EXPECT_EQ(flags.data, "/var/lib/t");
   EXPECT_TRUE(flags.strict_restart);
-  EXPECT_THAT(Complaint({"serve", "--strict-restart"}), HasSubstr("members with --data"));
+  EXPECT_THAT(UsageError({"serve", "--strict-restart"}), HasSubstr("members with --data"));
 }
 
 TEST(Flags, EndpointsComeFromTheFlagThenTheEnvironment) {
@@ -196,8 +196,8 @@ TEST(Flags, InspectParsesItsSubcommands) {
   const InspectFlags election = std::get<InspectFlags>(Parse({"inspect", "election", "e"}));
   EXPECT_EQ(election.what, InspectFlags::What::kElection);
   EXPECT_EQ(election.name, "e");
-  EXPECT_THAT(Complaint({"inspect", "weather"}), HasSubstr("weather"));
-  Complaint({"inspect"});
+  EXPECT_THAT(UsageError({"inspect", "weather"}), HasSubstr("weather"));
+  UsageError({"inspect"});
 }
 
 TEST(Flags, BreakParsesLockElectionAndKey) {
@@ -214,51 +214,51 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
   EXPECT_EQ(key.what, BreakFlags::What::kKey);
   EXPECT_EQ(key.name, "k");
   EXPECT_EQ(key.scope, "s");
-  EXPECT_THAT(Complaint({"break"}), HasSubstr("election NAME"));
+  EXPECT_THAT(UsageError({"break"}), HasSubstr("election NAME"));
 }
 
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(
-      Complaint({}),
+      UsageError({}),
       HasSubstr(
           "serve, lock, elect, once, watch, break, forget, status, inspect, member and quota"));
-  EXPECT_THAT(Complaint({"lokc", "x", "--", "true"}),
+  EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
               HasSubstr("there is no subcommand 'lokc'; there are serve, lock"));
-  EXPECT_THAT(Complaint({"serve", "--colour=red"}), HasSubstr("--colour"));
-  EXPECT_THAT(Complaint({"serve", "--cluster=n1=a:1"}), HasSubstr("--id"));
-  EXPECT_THAT(Complaint({"serve", "--data="}), HasSubstr("--data= has no value"));
-  EXPECT_THAT(Complaint({"status", "--endpoints="}), HasSubstr("--endpoints= has no value"));
-  EXPECT_THAT(Complaint({"serve", "--id=n1", "--id=n2"}),
+  EXPECT_THAT(UsageError({"serve", "--colour=red"}), HasSubstr("--colour"));
+  EXPECT_THAT(UsageError({"serve", "--cluster=n1=a:1"}), HasSubstr("--id"));
+  EXPECT_THAT(UsageError({"serve", "--data="}), HasSubstr("--data= has no value"));
+  EXPECT_THAT(UsageError({"status", "--endpoints="}), HasSubstr("--endpoints= has no value"));
+  EXPECT_THAT(UsageError({"serve", "--id=n1", "--id=n2"}),
               HasSubstr("--id is given more than once"));
-  EXPECT_THAT(Complaint({"serve", "--new=maybe"}), HasSubstr("--new = maybe is no value"));
-  EXPECT_THAT(Complaint({"lock", "x"}), HasSubstr("-- COMMAND"));
-  EXPECT_THAT(Complaint({"lock", "x", "--"}), HasSubstr("-- COMMAND"));
-  EXPECT_THAT(Complaint({"lock", "--", "true"}), HasSubstr("NAME"));
-  EXPECT_THAT(Complaint({"lock", "x", "make", "all"}),
+  EXPECT_THAT(UsageError({"serve", "--new=maybe"}), HasSubstr("--new = maybe is no value"));
+  EXPECT_THAT(UsageError({"lock", "x"}), HasSubstr("-- COMMAND"));
+  EXPECT_THAT(UsageError({"lock", "x", "--"}), HasSubstr("-- COMMAND"));
+  EXPECT_THAT(UsageError({"lock", "--", "true"}), HasSubstr("NAME"));
+  EXPECT_THAT(UsageError({"lock", "x", "make", "all"}),
               HasSubstr("not expected: make all; COMMAND stands after `--`"));
   for (const char* permits : {"0/2", "3/2", "1", "1/2/3", "a/b", "/", "-1/2"}) {
-    EXPECT_THAT(Complaint({"lock", "x", "--permits", permits, "--", "true"}), HasSubstr("K/N"));
+    EXPECT_THAT(UsageError({"lock", "x", "--permits", permits, "--", "true"}), HasSubstr("K/N"));
   }
-  EXPECT_THAT(Complaint({"lock", "x", "--shared", "--permits=1/2", "--", "true"}),
+  EXPECT_THAT(UsageError({"lock", "x", "--shared", "--permits=1/2", "--", "true"}),
               HasSubstr("--permits"));
-  EXPECT_THAT(Complaint({"once", "--", "true"}), HasSubstr("KEY"));
-  EXPECT_THAT(Complaint({"once", "k"}), HasSubstr("-- COMMAND"));
-  EXPECT_THAT(Complaint({"once", "k", "--retention=0", "--", "true"}), HasSubstr("--retention"));
-  EXPECT_THAT(Complaint({"once", "k", "--outcomes=", "--", "true"}), HasSubstr("--outcomes"));
-  EXPECT_THAT(Complaint({"break"}), HasSubstr("lock NAME"));
-  EXPECT_THAT(Complaint({"break", "lock"}), HasSubstr("NAME"));
+  EXPECT_THAT(UsageError({"once", "--", "true"}), HasSubstr("KEY"));
+  EXPECT_THAT(UsageError({"once", "k"}), HasSubstr("-- COMMAND"));
+  EXPECT_THAT(UsageError({"once", "k", "--retention=0", "--", "true"}), HasSubstr("--retention"));
+  EXPECT_THAT(UsageError({"once", "k", "--outcomes=", "--", "true"}), HasSubstr("--outcomes"));
+  EXPECT_THAT(UsageError({"break"}), HasSubstr("lock NAME"));
+  EXPECT_THAT(UsageError({"break", "lock"}), HasSubstr("NAME"));
   for (const char* const token : {"--token=0", "--token=-4", "--token=x", "--token="}) {
-    EXPECT_THAT(Complaint({"break", "lock", "a", token}), HasSubstr("--token")) << token;
+    EXPECT_THAT(UsageError({"break", "lock", "a", token}), HasSubstr("--token")) << token;
   }
-  EXPECT_THAT(Complaint({"break", "lock", "a", "--token=0"}), HasSubstr("above 0"));
-  EXPECT_THAT(Complaint({"break", "key", "a", "--delay"}), HasSubstr("--delay"));
-  EXPECT_THAT(Complaint({"inspect", "key"}), HasSubstr("KEY"));
-  EXPECT_THAT(Complaint({"lock", "x", "--ttl=999ms", "--", "true"}), HasSubstr("one second"));
-  EXPECT_THAT(Complaint({"lock", "x", "--wait=30", "--", "true"}), HasSubstr("500ms, 30s"));
-  EXPECT_THAT(Complaint({"lock", "x", "--wait=-1s", "--", "true"}), HasSubstr("'-1s'"));
-  EXPECT_THAT(Complaint({"lock", "x", "--try", "--wait=1s", "--", "true"}), HasSubstr("--wait"));
-  EXPECT_THAT(Complaint({"status", "--", "x"}), HasSubstr("no COMMAND"));
-  EXPECT_THAT(Complaint({"once", "k", "--help=x", "--", "true"}), HasSubstr("--help"));
+  EXPECT_THAT(UsageError({"break", "lock", "a", "--token=0"}), HasSubstr("above 0"));
+  EXPECT_THAT(UsageError({"break", "key", "a", "--delay"}), HasSubstr("--delay"));
+  EXPECT_THAT(UsageError({"inspect", "key"}), HasSubstr("KEY"));
+  EXPECT_THAT(UsageError({"lock", "x", "--ttl=999ms", "--", "true"}), HasSubstr("one second"));
+  EXPECT_THAT(UsageError({"lock", "x", "--wait=30", "--", "true"}), HasSubstr("500ms, 30s"));
+  EXPECT_THAT(UsageError({"lock", "x", "--wait=-1s", "--", "true"}), HasSubstr("'-1s'"));
+  EXPECT_THAT(UsageError({"lock", "x", "--try", "--wait=1s", "--", "true"}), HasSubstr("--wait"));
+  EXPECT_THAT(UsageError({"status", "--", "x"}), HasSubstr("no COMMAND"));
+  EXPECT_THAT(UsageError({"once", "k", "--help=x", "--", "true"}), HasSubstr("--help"));
 }
 
 TEST(Flags, HelpExitsWithZero) {
@@ -294,13 +294,14 @@ TEST(Flags, LockDelayIsAcceptedOnlyForExclusiveLocks) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "x", "--lock-delay=1m", "--", "true"})).lock_delay,
             absl::Minutes(1));
   for (const char* other : {"--shared", "--permits=1/2"}) {
-    EXPECT_THAT(Complaint({"lock", "x", "--lock-delay=1m", other, "--", "true"}),
+    EXPECT_THAT(UsageError({"lock", "x", "--lock-delay=1m", other, "--", "true"}),
                 HasSubstr("--lock-delay"));
   }
 }
 
 TEST(Flags, OnceParsesKeyScopeFingerprintAndRetention) {
-  EXPECT_THAT(Complaint({"once", "k", "--retention=36526d", "--", "true"}), HasSubstr("100 years"));
+  EXPECT_THAT(UsageError({"once", "k", "--retention=36526d", "--", "true"}),
+              HasSubstr("100 years"));
   const auto plain = std::get<OnceFlags>(Parse({"once", "k", "--", "echo", "[a,b]"}));
   EXPECT_EQ(plain.name, "k");
   EXPECT_EQ(plain.scope, "");
@@ -337,9 +338,9 @@ TEST(Flags, EmptyValueDoesNotConsumeNextArgument) {
       Parse({"once", "k", "--fingerprint=", "--wait=5s", "--", "echo", "--x="}));
   EXPECT_EQ(once.fingerprint, "");
   EXPECT_EQ(once.wait, absl::Seconds(5));
-  EXPECT_THAT(Complaint({"serve", "--id=n1", "--cluster=", "--new"}),
+  EXPECT_THAT(UsageError({"serve", "--id=n1", "--cluster=", "--new"}),
               HasSubstr("--cluster= has no value"));
-  EXPECT_THAT(Complaint({"lock", "x", "--wait=", "--", "true"}), HasSubstr("--wait"));
+  EXPECT_THAT(UsageError({"lock", "x", "--wait=", "--", "true"}), HasSubstr("--wait"));
 }
 
 TEST(Flags, MemberParsesSubcommandAndName) {
@@ -359,9 +360,9 @@ TEST(Flags, MemberParsesSubcommandAndName) {
   EXPECT_EQ(transfer.what, MemberFlags::What::kTransfer);
   EXPECT_EQ(transfer.name, "");
   EXPECT_EQ(std::get<MemberFlags>(Parse({"member", "transfer", "n3"})).name, "n3");
-  EXPECT_THAT(Complaint({"member"}), HasSubstr("list, add, remove, promote, transfer or recover"));
-  EXPECT_THAT(Complaint({"member", "add", "n4"}), HasSubstr("is not ID=HOST:PORT"));
-  EXPECT_THAT(Complaint({"member", "remove"}), HasSubstr("ID"));
+  EXPECT_THAT(UsageError({"member"}), HasSubstr("list, add, remove, promote, transfer or recover"));
+  EXPECT_THAT(UsageError({"member", "add", "n4"}), HasSubstr("is not ID=HOST:PORT"));
+  EXPECT_THAT(UsageError({"member", "remove"}), HasSubstr("ID"));
 }
 
 TEST(Flags, ElectParsesFlagsAndWaitsForeverByDefault) {
@@ -377,11 +378,11 @@ TEST(Flags, ElectParsesFlagsAndWaitsForeverByDefault) {
   EXPECT_EQ(all.priority, 7u);
   EXPECT_EQ(all.wait, absl::Minutes(1));
   EXPECT_EQ(all.ttl, absl::Seconds(3));
-  EXPECT_THAT(Complaint({"elect", "e"}), HasSubstr("-- COMMAND"));
-  EXPECT_THAT(Complaint({"elect", "", "--", "x"}), HasSubstr("NAME"));
-  EXPECT_THAT(Complaint({"elect", "e", "--wait=0", "--", "x"}), HasSubstr("--wait"));
-  EXPECT_THAT(Complaint({"elect", "e", "--ttl=1ms", "--", "x"}), HasSubstr("one second"));
-  EXPECT_THAT(Complaint({"elect", "e", "--priority=-1", "--", "x"}), HasSubstr("--priority"));
+  EXPECT_THAT(UsageError({"elect", "e"}), HasSubstr("-- COMMAND"));
+  EXPECT_THAT(UsageError({"elect", "", "--", "x"}), HasSubstr("NAME"));
+  EXPECT_THAT(UsageError({"elect", "e", "--wait=0", "--", "x"}), HasSubstr("--wait"));
+  EXPECT_THAT(UsageError({"elect", "e", "--ttl=1ms", "--", "x"}), HasSubstr("one second"));
+  EXPECT_THAT(UsageError({"elect", "e", "--priority=-1", "--", "x"}), HasSubstr("--priority"));
 }
 
 TEST(Flags, WatchParsesKindAndName) {
@@ -395,9 +396,9 @@ TEST(Flags, WatchParsesKindAndName) {
   EXPECT_EQ(election.after, 0u);
   EXPECT_EQ(election.endpoints, "h:1");
   EXPECT_EQ(election.timeout, absl::Seconds(5));
-  EXPECT_THAT(Complaint({"watch"}), HasSubstr("lock NAME or election NAME"));
-  EXPECT_THAT(Complaint({"watch", "lock"}), HasSubstr("NAME"));
-  EXPECT_THAT(Complaint({"watch", "lock", "a", "--", "x"}), HasSubstr("no COMMAND"));
+  EXPECT_THAT(UsageError({"watch"}), HasSubstr("lock NAME or election NAME"));
+  EXPECT_THAT(UsageError({"watch", "lock"}), HasSubstr("NAME"));
+  EXPECT_THAT(UsageError({"watch", "lock", "a", "--", "x"}), HasSubstr("no COMMAND"));
 }
 
 }  // namespace

@@ -17,35 +17,35 @@ using ::testing::ElementsAre;
 
 // Records the written lines. Writing the line "stall" blocks until `resume` is set.
 struct Reader {
-  std::promise<void> stalls;
-  std::promise<void> goes_on;
-  std::promise<void> let_go;  // set when the queue's thread drops its callbacks
+  std::promise<void> stalled;
+  std::promise<void> resume;
+  std::promise<void> released;  // set when the queue's thread drops its callbacks
   std::vector<std::string> lines;
 };
 
 class LineQueueTest : public ::testing::Test {
  protected:
   // Has room for two lines of 400 bytes.
-  std::unique_ptr<LineQueue> StartQueue(absl::Duration patience = absl::Seconds(30)) {
+  std::unique_ptr<LineQueue> StartQueue(absl::Duration flush_timeout = absl::Seconds(30)) {
     const std::shared_ptr<Reader> reader(reader_.get(),
-                                         [kept = reader_](Reader*) { kept->let_go.set_value(); });
+                                         [kept = reader_](Reader*) { kept->released.set_value(); });
     return *LineQueue::Start({.write =
                                   [reader](absl::string_view line) {
                                     reader->lines.emplace_back(line.substr(0, line.find(' ')));
                                     if (line != "stall") return;
-                                    reader->stalls.set_value();
-                                    reader->goes_on.get_future().wait();
+                                    reader->stalled.set_value();
+                                    reader->resume.get_future().wait();
                                   },
                               .on_dropped =
                                   [reader](std::uint64_t lines) {
                                     reader->lines.push_back(absl::StrCat(lines, " dropped"));
                                   },
                               .bytes_max = 1000,
-                              .patience = patience});
+                              .flush_timeout = flush_timeout});
   }
   void Stall(LineQueue& queue) {
     queue.Add("stall");
-    reader_->stalls.get_future().wait();
+    reader_->stalled.get_future().wait();
   }
   static std::string Long(const char* word, int bytes = 400) {
     return word + std::string(bytes, ' ');
@@ -68,7 +68,7 @@ TEST_F(LineQueueTest, FullQueueReportsDroppedLinesAtEachGap) {
   for (const char* word : {"a", "b", "c", "d", "e"}) queue->Add(Long(word));
   queue->Add("short");
   queue->Add(Long("f"));
-  reader_->goes_on.set_value();
+  reader_->resume.set_value();
   EXPECT_EQ(queue->Flush(), 0);
   EXPECT_THAT(reader_->lines, ElementsAre("stall", "a", "b", "3 dropped", "short", "1 dropped"));
   queue->Add(Long("g"));
@@ -80,7 +80,7 @@ TEST_F(LineQueueTest, OversizedLineIsAcceptedOnlyIfQueueIsEmpty) {
   const std::unique_ptr<LineQueue> queue = StartQueue();
   Stall(*queue);
   for (const char* word : {"a", "b"}) queue->Add(Long(word, 5000));
-  reader_->goes_on.set_value();
+  reader_->resume.set_value();
   EXPECT_EQ(queue->Flush(), 0);
   EXPECT_THAT(reader_->lines, ElementsAre("stall", "a", "1 dropped"));
 }
@@ -91,8 +91,8 @@ TEST_F(LineQueueTest, FlushAndDestructorReturnDespiteStalledWrite) {
   for (const char* word : {"a", "b", "c"}) queue->Add(Long(word));
   EXPECT_EQ(queue->Flush(), 4);
   queue.reset();
-  reader_->goes_on.set_value();
-  reader_->let_go.get_future().wait();
+  reader_->resume.set_value();
+  reader_->released.get_future().wait();
   EXPECT_THAT(reader_->lines, ElementsAre("stall"));
 }
 

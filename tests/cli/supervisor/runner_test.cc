@@ -264,12 +264,12 @@ TEST_F(RunnerTest, OnlyFirstValidStartMessageRunsCommand) {
       *Watchdog::Fork({"sh", "-c", "cd " + directory_.path() + "; echo $WHO >who"});
   // Imitates a stray write to the watchdog's socket: a start message without the magic number.
   const Instant deadline = ReadMonotonicClocks() + absl::Hours(1);
-  const FeedMessage order = {.magic = 0,
-                             .start = true,
-                             .boottime_ns = deadline.boottime_ns(),
-                             .monotonic_raw_ns = deadline.monotonic_raw_ns(),
-                             .window_ns = 1'000'000'000};
-  std::string bytes(reinterpret_cast<const char*>(&order), sizeof(order));
+  const FeedMessage message = {.magic = 0,
+                               .start = true,
+                               .boottime_ns = deadline.boottime_ns(),
+                               .monotonic_raw_ns = deadline.monotonic_raw_ns(),
+                               .window_ns = 1'000'000'000};
+  std::string bytes(reinterpret_cast<const char*>(&message), sizeof(message));
   bytes.append("WHO=stranger", sizeof("WHO=stranger"));
   ASSERT_EQ(send(watchdog->descriptor(), bytes.data(), bytes.size(), MSG_NOSIGNAL),
             static_cast<ssize_t>(bytes.size()));

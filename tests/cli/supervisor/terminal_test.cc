@@ -114,7 +114,7 @@ TEST_F(TerminalTest, WorkerDrainingAfterSigtermStillGetsTerminal) {
 }
 
 // Appends to the file `continued` on each SIGCONT. Exits with 3 when the file `go` has content.
-constexpr char kTellsOfContinuing[] =
+constexpr char kRecordsSigcont[] =
     "trap 'echo >>continued' CONT; echo >ready; until [ -s go ]; do read up _ </proc/uptime; done; "
     "exit 3";
 
@@ -122,7 +122,7 @@ TEST_F(TerminalTest, CtrlZDoesNotFreezeTenureAsSessionLeader) {
   for (const char* const wants_terminal : {"", "stty -F /dev/tty echo; "}) {
     for (const char* const file : {"ready", "continued", "go"}) unlink(Path(file).c_str());
     const pid_t tenure =
-        LeadSession([&] { return Run(std::string(wants_terminal) + kTellsOfContinuing, {}); });
+        LeadSession([&] { return Run(std::string(wants_terminal) + kRecordsSigcont, {}); });
     Line("ready");
     Type(kSuspend);
     Line("continued");
@@ -136,7 +136,7 @@ TEST_F(TerminalTest, CtrlZDoesNotFreezeTenureAsProcess1) {
   if (outside == 0) {
     if (unshare(CLONE_NEWPID) != 0 && unshare(CLONE_NEWUSER | CLONE_NEWPID) != 0) _exit(98);
     // The next child is process 1.
-    _exit(Wait(LeadSession([this] { return Run(kTellsOfContinuing, {}); })));
+    _exit(Wait(LeadSession([this] { return Run(kRecordsSigcont, {}); })));
   }
   ASSERT_TRUE(Eventually([&] { return !Text("ready").empty() || !process::Alive(outside); }));
   if (Text("ready").empty()) GTEST_SKIP() << "no namespace for processes, status " << Wait(outside);
