@@ -122,7 +122,7 @@ TEST_F(ExamplesTest, SchedulerRunsEachRoundOnceDespitePausesAndKills) {
   first.Resume();
   ASSERT_TRUE(first.AwaitOut("one leads no more")) << first.err();
   cluster.member(cluster.AwaitLeader()).Kill();
-  ASSERT_TRUE(await_rounds(2)) << "a member's death stops nobody";
+  ASSERT_TRUE(await_rounds(2)) << "scheduling continues after a member dies";
   EXPECT_EQ(third.out(), "");
   second.Kill();
   ASSERT_TRUE(Eventually([&] {

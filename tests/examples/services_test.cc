@@ -203,7 +203,7 @@ TEST_F(ConsumerTest, I6_EachMessageIsProcessedOnceAlthoughOneConsumerDies) {
     out += result.out;
     died += result.status == 0 ? 0 : 1;
   }
-  EXPECT_EQ(died, 1) << "it crashes once: the next one finds how far it came";
+  EXPECT_EQ(died, 1) << "it crashes once: the next consumer resumes from the recovery point";
   EXPECT_THAT(LinesOf(out, " reserves for "), SizeIs(21));
   EXPECT_THAT(LinesOf(out, " ships "), SizeIs(21));
   for (int i = 0; i < 20; ++i) {

@@ -134,10 +134,10 @@ TEST_F(DataTest, RemovedMemberExitsWithoutPrintingServesOn) {
   }
   std::vector<std::string> serve = {"serve", "--id=" + name, "--cluster=" + list,
                                     "--data=" + cluster.data(removed)};
-  const Result told = RunTenure(serve);
-  EXPECT_EQ(told.status, 69);
-  EXPECT_THAT(told.err, HasSubstr("it was removed from the cluster"));
-  EXPECT_EQ(told.out, "");
+  const Result notified = RunTenure(serve);
+  EXPECT_EQ(notified.status, 69);
+  EXPECT_THAT(notified.err, HasSubstr("it was removed from the cluster"));
+  EXPECT_EQ(notified.out, "");
   serve.emplace_back("--final-status=65");
   EXPECT_EQ(RunTenure(serve).status, 65);
 }
@@ -170,7 +170,7 @@ TEST_F(DataTest, MemberRestoredFromOldBackupIsDetectedAndReplaced) {
     TokenOf(cluster, "a");
     return cluster.Status(restored)["applied"] == cluster.Status(cluster.AwaitLeader())["applied"];
   }));
-  EXPECT_EQ(Incarnation(cluster, restored), incarnation) << "an honest restart is believed";
+  EXPECT_EQ(Incarnation(cluster, restored), incarnation) << "a restart with intact data keeps it";
   const std::int64_t token = TokenOf(cluster, "a");
   cluster.member(restored).Kill();
   std::filesystem::remove_all(cluster.data(restored));
@@ -195,7 +195,7 @@ TEST_F(DataTest, SingleMemberKeepsDataAndUnusableDirectoriesAreRejected) {
   cluster.Restart(0);
   cluster.AwaitLeader();
   EXPECT_EQ(cluster.Status()["held_back_seconds"], 0.0)
-      << "it holds nothing back: it forgot nothing";
+      << "no grants are delayed, because no state was lost";
   EXPECT_GT(TokenOf(cluster, "a"), token);
 
   cluster.member(0).Kill();

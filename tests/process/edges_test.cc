@@ -110,7 +110,7 @@ TEST_F(EdgesTest, LockReapsCommandBeforeItExits) {
     }
     return child < 0 && errno == ECHILD;
   }));
-  EXPECT_THAT(orphans, ::testing::IsEmpty()) << "COMMAND itself, that nobody had waited for";
+  EXPECT_THAT(orphans, ::testing::IsEmpty()) << "COMMAND was left as a zombie";
 }
 
 }  // namespace

@@ -332,7 +332,7 @@ TEST_F(LockTest, ClosedStandardStreamsNeverRunCommandWithoutLock) {
   ASSERT_TRUE(Eventually([&] { return cluster_.Lock("a")["waiting"] == 1; }));
   EXPECT_EQ(std::filesystem::read_symlink(absl::StrCat("/proc/", waiting.pid(), "/fd/2")),
             "/dev/null")
-      << "something else is written to for an error";
+      << "descriptor 2 was reused for another file";
   waiting.Signal(SIGTERM);
   waiting.Wait();
   holder.CloseInput();

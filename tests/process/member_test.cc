@@ -138,7 +138,7 @@ TEST_F(MemberCommandTest, ImpossibleChangesGiveOneLineError) {
   ExpectRefused({"add", "n 4=127.0.0.1:1"}, 64, "no name for a member");
   ExpectRefused({"remove"}, 64, "");
   const Result absent = RunTenure({"member", "remove", "n9"}, endpoints_);
-  EXPECT_EQ(absent.status, 0) << "it is not there, as was asked";
+  EXPECT_EQ(absent.status, 0) << "removing an absent member succeeds";
   EXPECT_THAT(absent.err,
               AllOf(IsOneLine(), HasSubstr("no member is named n9"), HasSubstr("n1, n2, n3")));
   // Adding a member that does not run times out. It stays a learner, so the quorum is unaffected.

@@ -86,14 +86,14 @@ TEST_F(OnceTest, I5_UnfinishedCommandIsNotStored) {
   EXPECT_EQ(RunTenure({"once", "k", "--", "/etc/passwd"}, cluster.endpoints()).status, 126);
   const Result killed = Run(cluster, "echo half; kill -KILL $$");
   EXPECT_EQ(killed.status, 128 + SIGKILL);
-  EXPECT_EQ(killed.out, "half\n") << "for this caller alone";
+  EXPECT_EQ(killed.out, "half\n") << "printed, but not stored";
   EXPECT_THAT(killed.err, AllOf(IsOneLine(), HasSubstr("nothing is stored")));
   Process interrupted =
       Start(cluster, absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null"));
   AwaitNumber("pid");
   interrupted.Signal(SIGINT);
   EXPECT_EQ(interrupted.Wait().status, 128 + SIGINT);
-  EXPECT_EQ(Run(cluster, "echo ran; exit 127").status, 127) << "its own";
+  EXPECT_EQ(Run(cluster, "echo ran; exit 127").status, 127) << "COMMAND's own 127 is stored";
   EXPECT_EQ(Run(cluster, "echo other").out, "ran\n");
 }
 
@@ -108,7 +108,7 @@ TEST_F(OnceTest, OutcomeAfterSigtermIsNotStored) {
   interrupted.Signal(SIGTERM);
   const Result ended = interrupted.Wait();
   EXPECT_EQ(ended.status, 0);
-  EXPECT_EQ(ended.out, "half\n") << "for this caller alone";
+  EXPECT_EQ(ended.out, "half\n") << "printed, but not stored";
   EXPECT_THAT(ended.err, HasSubstr("nothing is stored"));
   EXPECT_EQ(Run(cluster, "echo whole").out, "whole\n");
 }
@@ -296,7 +296,7 @@ TEST_F(OnceTest, BrokenAttemptStoresNothingAndNextCallerRunsCommand) {
   EXPECT_EQ(broken.status, 0) << broken.err;
   const Result ended = stuck.Wait();
   EXPECT_EQ(ended.status, 76);
-  EXPECT_EQ(ended.out, "half\n") << "for this caller alone";
+  EXPECT_EQ(ended.out, "half\n") << "printed, but not stored";
   EXPECT_THAT(ended.err, AllOf(HasSubstr("the attempt at k was broken by "), HasSubstr(": stuck")));
   EXPECT_FALSE(Alive(command));
   EXPECT_EQ(Run(cluster, "echo again; exit 3").out, "again\n");

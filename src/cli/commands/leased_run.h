@@ -1,4 +1,4 @@
-// Runs COMMAND under a lease. `lock`, `elect` and `try_only` derive from this.
+// Runs COMMAND under a lease. `lock`, `elect` and `once` derive from this.
 #ifndef CLI_COMMANDS_LEASED_RUN_H_
 #define CLI_COMMANDS_LEASED_RUN_H_
 
