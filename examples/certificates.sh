@@ -21,7 +21,7 @@ while [ $# -gt 0 ]; do
     --client=?*) names+=("${1#*=}"); is_client[${1#*=}]=1 ;;
     --days=?*) days=${1#*=} ;;
     --help|-h) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    -*) fail "what is '$1'? See --help" ;;
+    -*) fail "unknown option '$1'; see --help" ;;
     *) if [ -z "$directory" ]; then directory=$1; else names+=("$1"); fi ;;
   esac
   shift

@@ -120,12 +120,13 @@ int main(int argc, char** argv) {
   app.add_option("--at", options.at, "tenure://host:port,...; else the caller is `tenure lock`");
   app.add_option("--lock", options.lock, "The lock's name");
   app.add_option("--counter", options.counter, "The file with the count")->required();
-  app.add_option("--journal", options.journal, "Where to write down each time it held the lock")
+  app.add_option("--journal", options.journal, "The file that records each time the lock was held")
       ->required();
   app.add_option("--hold-ms", options.hold_ms, "How long to hold the lock each time");
   app.add_option("--ttl-s", options.ttl_s, "The lease");
-  app.add_flag("--without-lock", options.without_lock, "To see what becomes of the count then");
-  app.add_flag("--verbose", options.verbose, "Say when it holds the lock");
+  app.add_flag("--without-lock", options.without_lock,
+               "Count without the lock, to show lost increments");
+  app.add_flag("--verbose", options.verbose, "Print a line each time the lock is acquired");
   CLI11_PARSE(app, argc, argv);
   // gRPC prints messages, and Debian's Abseil checks mutexes for deadlocks. A program may turn both
   // off.

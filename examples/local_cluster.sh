@@ -22,7 +22,7 @@ while [ $# -gt 0 ]; do
     --without-lock) without_lock=--without-lock ;;
     --bin=*) bin=${1#*=} ;;
     --help|-h) usage; exit 0 ;;
-    *) fail "what is '$1'? See examples/local_cluster.sh --help" 64 ;;
+    *) fail "unknown option '$1'; see examples/local_cluster.sh --help" 64 ;;
   esac
   shift
 done

@@ -32,7 +32,7 @@ class Replica final : public Payments::Service {
                       ChargeReply* reply) override {
     const auto charge = [&](tenure::Attempt& attempt) -> grpc::Status {
       if (request->cents() <= 0) {
-        return {grpc::StatusCode::INVALID_ARGUMENT, "a charge is of one cent at least"};
+        return {grpc::StatusCode::INVALID_ARGUMENT, "a charge must be at least one cent"};
       }
       const absl::StatusOr<std::string> receipt =
           ledger_.Charge(attempt.key(), request->account(), request->cents());

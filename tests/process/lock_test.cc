@@ -88,7 +88,7 @@ TEST_F(LockTest, LockDelayAfterBreakIsShownAndCanBeEnded) {
   EXPECT_THAT(tenure({"break", "lock", "a", token}).err, HasSubstr("see --delay"));
   const Result ended = tenure({"break", "lock", "a", "--delay", token, "--reason=it is gone"});
   EXPECT_EQ(ended.status, 0) << ended.err;
-  EXPECT_EQ(ended.out, "a is held back no longer\n");
+  EXPECT_EQ(ended.out, "a is no longer held back\n");
   EXPECT_THAT(tenure({"inspect", "lock", "a"}).out,
               AllOf(HasSubstr("DELAY ENDED"), HasSubstr("it is gone")));
   EXPECT_EQ(tenure({"break", "lock", "a", "--delay"}).status, 75);

@@ -57,7 +57,7 @@ TEST_F(OnceTest, RepeatedCallReplaysFirstOutputAndExitStatus) {
   const Result again = Run(cluster, "echo other");
   EXPECT_EQ(again.status, 7);
   EXPECT_EQ(again.out, "k\n");
-  EXPECT_THAT(again.err, AllOf(IsOneLine(), HasSubstr("what was stored")))
+  EXPECT_THAT(again.err, AllOf(IsOneLine(), HasSubstr("the stored outcome")))
       << "only standard output is stored";
   EXPECT_EQ(Run(cluster, "echo other", {"--scope=s"}).out, "other\n");
   EXPECT_EQ(Key(cluster)["state"], "done");

@@ -75,7 +75,7 @@ class Appender {
       return true;
     }
     if (!std::exchange(open_error_logged_, true)) {
-      WriteLogLine(absl::StrCat(CannotWrite(path_), "; lines go to the earlier file meanwhile"));
+      WriteLogLine(absl::StrCat(CannotWrite(path_), "; lines still go to the previous file"));
     }
     return false;
   }
@@ -106,7 +106,7 @@ absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& pa
              const absl::Time now = absl::Now();  // wall-clock: like the other audit lines
              appender->Write(DroppedLinesJson(now, member, lines));
              WriteLogLine(absl::StrCat("--audit-log: dropped ", lines,
-                                       " lines, because the file did not take them in time"));
+                                       " lines, because writing to the file was too slow"));
            },
        .bytes_max = std::size_t{4} << 20,
        .flush_timeout = absl::Seconds(5)});
@@ -119,7 +119,7 @@ AuditFile::AuditFile(std::unique_ptr<LineQueue> queue) : queue_(std::move(queue)
 AuditFile::~AuditFile() {
   if (const std::uint64_t lines = queue_->Flush()) {
     WriteLogLine(absl::StrCat("--audit-log: dropped the last ", lines,
-                              " lines, because the file did not take them in time"));
+                              " lines, because writing to the file was too slow"));
   }
 }
 

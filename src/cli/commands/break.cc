@@ -79,7 +79,7 @@ class Breaker {
     if (absl::Status ended = Break(lock->delay); !ended.ok()) return ended;
     const LockDescription free;
     if (flags_.json) return BreakJson(flags_.name, lock->delay, "", &free);
-    return absl::StrCat(flags_.name, " is held back no longer");
+    return absl::StrCat(flags_.name, " is no longer held back");
   }
 
   // Returns the holder that --token names, or the only holder.
@@ -132,15 +132,16 @@ class Breaker {
       for (const LockHolder& holder : lock.sharers) {
         absl::StrAppend(&tokens, tokens.empty() ? "" : ", ", holder.token);
       }
-      return absl::InvalidArgumentError(
-          absl::StrCat(lock.shares, " share ", flags_.name, ": say which, with --token; ", tokens));
+      return absl::InvalidArgumentError(absl::StrCat(lock.shares, " holders share ", flags_.name,
+                                                     ": choose one with --token: ", tokens));
     }
     for (const LockHolder& holder : lock.sharers) {
       if (holder.token == flags_.token) return holder;
     }
     if (flags_.token != 0 && flags_.token == lock.delay) {
       return absl::NotFoundError(absl::StrCat("nobody holds ", flags_.name, " with token ",
-                                              flags_.token, ": a delay has it, see --delay"));
+                                              flags_.token,
+                                              ": that is the token of a lock delay, see --delay"));
     }
     if (flags_.token == 0 && lock.holder.session == 0 && lock.delay != 0) {
       return absl::NotFoundError(

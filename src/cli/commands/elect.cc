@@ -55,8 +55,9 @@ class ElectRun final : public LeasedRun {
     if (!result.lost) leadership_.Resign(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {
-      PrintError(absl::StrCat("COMMAND is done, but nobody answers to resigning from ", flags_.name,
-                              "; another one leads within ", absl::FormatDuration(ttl())));
+      PrintError(absl::StrCat(
+          "COMMAND is done, but the cluster did not confirm the resignation from ", flags_.name,
+          "; another candidate can lead within ", absl::FormatDuration(ttl())));
     }
     return result.exit_status;
   }

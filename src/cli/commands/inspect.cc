@@ -76,8 +76,9 @@ std::string DelayText(const LockDescription& lock) {
   const std::string text =
       absl::StrCat("\nHELD BACK       for another ", Seconds(lock.delay_left_ns));
   if (lock.delay == 0) {
-    return absl::StrCat(text,
-                        ", as this cluster is new and lets holders of an earlier one run out\n");
+    return absl::StrCat(
+        text,
+        ", as this cluster is new and waits for the leases of an earlier cluster to expire\n");
   }
   return absl::StrCat(text, ", as its holder was lost (token ", lock.delay,
                       "): `tenure break lock ", absl::Utf8SafeCEscape(lock.name),

@@ -37,8 +37,7 @@ int LeasedRun::Run() {
   // lock.
   if (const absl::Status queued = QueueStandardError(); !queued.ok()) return Fail(queued);
   if (flags_.until_idle && !CanListChildren()) {
-    PrintError(
-        "--until-idle: there is no /proc that tells which processes COMMAND has started; mount it");
+    PrintError("--until-idle: needs /proc to find the processes that COMMAND starts; mount it");
     return kExitUsage;
   }
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
@@ -105,7 +104,7 @@ absl::Status LeasedRun::OpenAndAcquire() {
   ttl_ = session_.ttl();
   if (ttl_ < flags_.ttl) {
     PrintError(absl::StrCat("the cluster grants leases of ", absl::FormatDuration(ttl_),
-                            " at most: --ttl is taken for that"));
+                            " at most; using that instead of --ttl"));
   }
   return Acquire();
 }
@@ -124,7 +123,7 @@ bool LeasedRun::PollOnce(int descriptor) {
     }
   }
   if (watchdog_ != nullptr && ready[2].revents != 0) {
-    PrintError("the watchdog was ended; giving up");
+    PrintError("the watchdog process has died; giving up");
     signal_ = SIGKILL;
     return false;
   }

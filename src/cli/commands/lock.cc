@@ -84,8 +84,9 @@ class LockRun final : public LeasedRun {
     if (!result.lost) guard_.Unlock(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {
-      PrintError(absl::StrCat("COMMAND is done, but nobody answers to giving ", flags_.name,
-                              " back; it is free within ", absl::FormatDuration(ttl())));
+      PrintError(absl::StrCat("COMMAND is done, but the cluster did not confirm the release of ",
+                              flags_.name, "; the lock is free within ",
+                              absl::FormatDuration(ttl())));
     }
     return result.exit_status;
   }

@@ -58,7 +58,7 @@ absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
 
 // Explains a failed add. The leader only reports a timeout, so this probes the new member.
 std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
-  const std::string start = "with a --cluster that has it and the others";
+  const std::string start = "with a --cluster list that names it and the other members";
   if (absl::IsDeadlineExceeded(status) && !AskStatus(flags.address, kStatusTimeout).ok()) {
     return absl::StrCat(flags.name, " does not answer at ", flags.address, ": start it there, ",
                         start, ", and add it again");

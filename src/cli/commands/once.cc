@@ -60,7 +60,7 @@ class OnceRun final : public LeasedRun {
           flags_.name, " could not begin within ", within,
           ": this cluster is new, and starts nothing for another ",
           absl::FormatDuration(absl::Ceil(absl::Nanoseconds(held_back_ns), absl::Seconds(1))),
-          ", so that attempts of an earlier one run out"));
+          ", until the attempts of an earlier cluster have expired"));
     }
     return absl::AbortedError(
         absl::StrCat(flags_.name, " is under way elsewhere, and was not done within ", within));
@@ -125,7 +125,7 @@ class OnceRun final : public LeasedRun {
                             " stored: ", stored.message()));
     if (current.ok() && current->result.ok() && DecodeOutcome(*current->result).ok()) {
       // Standard output is reserved for the stored outcome, which all callers get.
-      PrintError("another caller's outcome counts; here COMMAND wrote:");
+      PrintError("another caller's outcome was stored instead; here COMMAND wrote:");
       FlushStandardError();
       WriteErrorLine(absl::StripSuffix(output_.DrainRest(), "\n"));
     } else {
@@ -144,7 +144,7 @@ class OnceRun final : public LeasedRun {
       PrintError(outcome.status().message());
       return kExitUsage;
     }
-    PrintError(absl::StrCat(flags_.name, " was done before: this is what was stored then"));
+    PrintError(absl::StrCat(flags_.name, " was done before: replaying the stored outcome"));
     FlushStandardError();  // keeps the order if both streams go to one file
     return StatusAfterStored(Print("once", outcome->output, &signals()), *outcome);
   }

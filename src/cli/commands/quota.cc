@@ -61,7 +61,7 @@ absl::StatusOr<std::string> Execute(const QuotaFlags& flags) {
     if (!quota.ok()) return quota.status();
     if (absl::Status set = coordinator->SetQuota(*quota, flags.timeout); !set.ok()) return set;
     if (quota->whose != "*" && absl::StrContains(quota->whose, '*')) {
-      Complain("quota", "the * in this name is no wildcard: it matches only a *");
+      Complain("quota", "the * in this name is not a wildcard: it matches only a *");
     }
   }
   const absl::StatusOr<QuotaList> list = coordinator->ListQuotas(flags.timeout);

@@ -89,7 +89,7 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
   AwaitEnd(signals, outputs, stopped.descriptor(), left.descriptor());
   const std::optional<absl::Status> status = left.Take(0);
   if (!status.has_value()) {
-    WriteLogLine(absl::StrCat(member.id().name, ": does not wait any longer"));
+    WriteLogLine(absl::StrCat(member.id().name, ": stops waiting for the other members"));
   } else if (!status->ok()) {
     WriteLogLine(absl::StrCat(member.id().name, ": ", status->message()));
   }
@@ -139,8 +139,8 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   if (flags.development) {
     const std::string where = flags.data.empty() ? "in memory" : "on disk in " + flags.data;
     WriteErrorLine(absl::StrCat("tenure: no --cluster: one member, ", where,
-                                ", for development; --new is implied: it takes it, at its first "
-                                "start, that no holder of an earlier lock still runs"));
+                                ", for development; --new is implied: the first start assumes that "
+                                "no process still holds an earlier lock"));
   }
   // Delays the "serves on" line, because the member may have been removed while it was down. It
   // learns that from the first peer that it reaches. No member votes so soon after its start, so

@@ -42,7 +42,7 @@ class Watch final : public Subcommand {
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {
-      return Usage("watch", "what? lock NAME or election NAME");
+      return Usage("watch", "missing subcommand; write lock NAME or election NAME");
     }
     flags_.endpoints = endpoints;
     flags_.what = Chosen() == election_ ? WatchFlags::What::kElection : WatchFlags::What::kLock;
@@ -95,7 +95,7 @@ class Break final : public Subcommand {
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {
-      return Usage("break", "what? lock NAME, election NAME or key KEY");
+      return Usage("break", "missing subcommand; write lock NAME, election NAME or key KEY");
     }
     flags_.endpoints = endpoints;
     flags_.what = Chosen() == election_ ? BreakFlags::What::kElection
@@ -113,20 +113,22 @@ class Break final : public Subcommand {
 class Forget final : public Subcommand {
  public:
   Forget(CLI::App& program, std::string* endpoints)
-      : Subcommand(program, "forget", "Remove what is stored: the next caller runs it again") {
+      : Subcommand(program, "forget",
+                   "Remove a stored outcome, so that the next caller runs COMMAND again") {
     CLI::App* const forget = app();
     forget->require_subcommand(0, 1);
     forget->fallthrough();
     CLI::App* const key =
         forget->add_subcommand("key", "The outcome of an operation")->fallthrough();
-    key->add_option("KEY,--key,--name", flags_.key, "What the operation is known by")->required();
+    key->add_option("KEY,--key,--name", flags_.key, "The operation's key")->required();
     key->add_option("--scope", flags_.scope, "The scope of the key")->type_name("TEXT");
     AddDuration(forget, "--timeout", &flags_.timeout, "How long to wait for an answer");
     AddEndpoints(forget, endpoints);
-    forget->footer("Also done if nothing is stored. Exit status: 75 while COMMAND runs.");
+    forget->footer("Also succeeds if nothing is stored. Exit status: 75 while COMMAND runs.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
-    if (app()->get_subcommands().empty()) return Usage("forget", "what? key KEY");
+    if (app()->get_subcommands().empty())
+      return Usage("forget", "missing subcommand; write key KEY");
     flags_.endpoints = endpoints;
     return flags_;
   }
@@ -143,9 +145,9 @@ class Status final : public Subcommand {
     CLI::App* const status = app();
     status->add_flag("--json", flags_.json, "One JSON object");
     status->add_flag("--ready", flags_.ready,
-                     "Show nothing, and end with 0 if requests are answered, 69 if not");
+                     "Print nothing; exit with 0 if requests are answered, 69 if not");
     status->add_flag("--may-stop-one", flags_.may_stop_one,
-                     "The same, and end with 75 if no member may be stopped now");
+                     "Like --ready, but exit with 75 if no member may be stopped now");
     AddDuration(status, "--timeout", &flags_.timeout, "How long to wait for an answer");
     AddEndpoints(status, endpoints);
     status->footer(
@@ -193,7 +195,8 @@ class Inspect final : public Subcommand {
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {
       return Usage("inspect",
-                   "what? locks, lock NAME, elections, election NAME, sessions, keys or key KEY");
+                   "missing subcommand; write locks, lock NAME, elections, election NAME, "
+                   "sessions, keys or key KEY");
     }
     flags_.endpoints = endpoints;
     flags_.what = Chosen() == locks_       ? InspectFlags::What::kLocks
@@ -266,7 +269,8 @@ class Members final : public Subcommand {
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {
-      return Usage("member", "what? list, add, remove, promote, transfer or recover");
+      return Usage("member",
+                   "missing subcommand; write list, add, remove, promote, transfer or recover");
     }
     flags_.endpoints = endpoints;
     flags_.what = Chosen() == add_        ? MemberFlags::What::kAdd
@@ -303,32 +307,33 @@ class Members final : public Subcommand {
 class Quotas final : public Subcommand {
  public:
   Quotas(CLI::App& program, std::string* endpoints)
-      : Subcommand(program, "quota", "Limit what clients may have, or show it") {
+      : Subcommand(program, "quota", "Set or show the quotas of clients") {
     CLI::App* const quota = app();
     quota->require_subcommand(0, 1);
     quota->fallthrough();
-    client_ =
-        quota->add_subcommand("client", "Set what one client, or each, may have")->fallthrough();
+    client_ = quota->add_subcommand("client", "Set the quota of one client, or of every client")
+                  ->fallthrough();
     client_->add_option("NAME,--name", flags_.quota.whose, "Its name, or '*' for each other client")
         ->required();
     AddLimit(client_, "--sessions", &flags_.quota.sessions, "Sessions");
-    names_ = quota->add_subcommand("names", "Set what all clients together may have by some names")
-                 ->fallthrough();
-    names_->add_option("PREFIX,--name", prefix_, "What the names begin with, or '*'")->required();
+    names_ =
+        quota->add_subcommand("names", "Set a quota for a prefix of names, shared by all clients")
+            ->fallthrough();
+    names_->add_option("PREFIX,--name", prefix_, "The prefix of the names, or '*'")->required();
     for (CLI::App* what : {client_, names_}) {
       AddLimit(what, "--locks", &flags_.quota.locks,
                "Locks, elections and attempts that are held or waited for");
       AddLimit(what, "--bytes", &flags_.quota.bytes,
                "Bytes of idempotency keys and their outcomes");
       AddLimit(what, "--commands-per-second", &flags_.quota.commands_per_second,
-               "Commands in a second, without needed renewals and releases");
+               "Commands per second, not counting necessary renewals and releases");
     }
     quota->add_flag("--json", flags_.json, "One JSON object");
     AddDuration(quota, "--timeout", &flags_.timeout, "How long to wait for an answer");
     AddEndpoints(quota, endpoints);
     quota->footer(
-        "A new quota takes the place of the earlier one. Without limits it is removed.\n"
-        "Clients keep what they have.");
+        "A new quota replaces the previous one. A quota without limits is removed.\n"
+        "Clients keep what they already hold.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     flags_.endpoints = endpoints;

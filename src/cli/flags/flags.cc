@@ -33,11 +33,11 @@ std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app
   if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
     // Rebuilds the list, because CLI11's message has the arguments in reverse order.
     wrong = absl::StrCat("not expected: ", absl::StrJoin(app.remaining(true), " "));
-    if (misses_dashes) wrong += "; COMMAND stands after `--`";
+    if (misses_dashes) wrong += "; put COMMAND after `--`";
   } else if (absl::StrContains(wrong, "At Most 1 required")) {
     wrong = absl::StrCat(wrong.substr(0, wrong.find(':')), " is given more than once");
   } else if (absl::StartsWith(wrong, "Could not convert: ")) {
-    wrong = absl::StrCat(wrong.substr(wrong.find(": ") + 2), " is no value that it can have");
+    wrong = absl::StrCat(wrong.substr(wrong.find(": ") + 2), " is not a valid value");
   }
   // Shows the positional form, which users normally type. --name is only for unusual names.
   const char* const name = app.got_subcommand("member") ? "ID is required" : "NAME is required";
@@ -154,7 +154,8 @@ std::optional<Ending> Parse(CLI::App& app,
                               "--help`"));
   }
   if (app.get_subcommands().empty()) {
-    return Usage("", absl::StrCat("which subcommand? ", kSubcommands, "; see `tenure --help`"));
+    return Usage("", absl::StrCat("missing subcommand; choose from ", kSubcommands,
+                                  "; see `tenure --help`"));
   }
   return std::nullopt;
 }

@@ -31,9 +31,9 @@ std::string CheckLeaseFlags(LeaseFlags& flags, const char* subcommand, const cha
                         " is too short; leases last one second at least");
   }
   if (flags.ttl == absl::InfiniteDuration()) {
-    return "--ttl: a lease has an end; 60s is the most that a cluster grants";
+    return "--ttl: must be finite; a cluster grants at most its --ttl-max, 60s by default";
   }
-  if (flags.name.empty()) return absl::StrCat("the ", what, " is empty; give it one");
+  if (flags.name.empty()) return absl::StrCat("the ", what, " must not be empty");
   if (command.empty()) {
     return absl::StrCat("no COMMAND: write `tenure ", subcommand, " ", flags.name,
                         " -- COMMAND...`");
@@ -55,7 +55,7 @@ Invocation CheckLock(LockFlags flags, const std::string& permits, bool try_once,
     }
   }
   if (flags.lock_delay > absl::ZeroDuration() && (flags.shared || flags.total > 0)) {
-    return Usage("lock", "--lock-delay: is for a lock that one holds alone");
+    return Usage("lock", "--lock-delay: cannot be combined with --shared or --permits");
   }
   const std::string error = CheckLeaseFlags(flags, "lock", "lock's NAME", std::move(command));
   if (!error.empty()) return Usage("lock", error);
@@ -69,7 +69,7 @@ Invocation CheckOnce(OnceFlags flags, std::vector<std::string> command) {
     }
   }
   if (flags.retention <= absl::ZeroDuration() || flags.retention == absl::InfiniteDuration()) {
-    return Usage("once", "--retention: an outcome is kept for some time, and not for ever: 24h");
+    return Usage("once", "--retention: must be finite and above zero, such as 24h");
   }
   if (flags.retention > absl::Hours(36'525 * 24)) {
     return Usage("once", "--retention: an outcome is kept for 100 years, 36525d, at most");
@@ -81,7 +81,7 @@ Invocation CheckOnce(OnceFlags flags, std::vector<std::string> command) {
 
 Invocation CheckElect(ElectFlags flags, std::vector<std::string> command) {
   if (flags.wait == absl::ZeroDuration()) {
-    return Usage("elect", "--wait: a candidate waits for its election: 30s, or inf");
+    return Usage("elect", "--wait: must be above zero, such as 30s or inf");
   }
   const std::string error = CheckLeaseFlags(flags, "elect", "election's NAME", std::move(command));
   if (!error.empty()) return Usage("elect", error);
@@ -103,7 +103,7 @@ class Lock final : public Subcommand {
  public:
   Lock(CLI::App& program, std::string* endpoints)
       : Subcommand(program, "lock",
-                   "Run COMMAND while it holds a lock: tenure lock NAME [flags] -- COMMAND...") {
+                   "Run COMMAND while holding a lock: tenure lock NAME [flags] -- COMMAND...") {
     CLI::App* const lock = app();
     lock->add_option("NAME,--name", flags_.name, "The lock's name")->required();
     CLI::Option* wait_option =
@@ -142,8 +142,9 @@ class Lock final : public Subcommand {
 class Once final : public Subcommand {
  public:
   Once(CLI::App& program, std::string* endpoints)
-      : Subcommand(program, "once",
-                   "Run COMMAND to its end once for a key: tenure once KEY [flags] -- COMMAND...") {
+      : Subcommand(
+            program, "once",
+            "Run COMMAND to completion once per key: tenure once KEY [flags] -- COMMAND...") {
     CLI::App* const once = app();
     once->add_option("KEY,--key,--name", flags_.name, "The operation's key")->required();
     once->add_option("--scope", flags_.scope, "Keeps these keys apart from those of other uses")
@@ -188,7 +189,7 @@ class Elect final : public Subcommand {
   Elect(CLI::App& program, std::string* endpoints)
       : Subcommand(
             program, "elect",
-            "Run COMMAND while it leads an election: tenure elect NAME [flags] -- COMMAND...") {
+            "Run COMMAND while leading an election: tenure elect NAME [flags] -- COMMAND...") {
     CLI::App* const elect = app();
     elect->add_option("NAME,--name", flags_.name, "The election's name")->required();
     elect

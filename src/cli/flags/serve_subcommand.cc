@@ -45,7 +45,7 @@ Invocation CheckServe(ServeFlags flags) {
                  "incarnation, which is not trusted anyway");
   }
   if (flags.election_timeout < absl::Milliseconds(10)) {
-    return Usage("serve", "--election-timeout: 10ms is the least that a network keeps up with");
+    return Usage("serve", "--election-timeout: must be at least 10ms");
   }
   if (flags.ttl_max < absl::Seconds(1)) {
     return Usage("serve", "--ttl-max: leases last one second at least");
@@ -78,20 +78,19 @@ class Serve final : public Subcommand {
                      "The directory for this member's data. Without it, the data is in memory")
         ->type_name("DIR");
     serve->add_flag("--strict-restart", flags_.strict_restart,
-                    "With --data: after a start, do not vote until all other members have said "
-                    "what they know of this one. So data that is too old is found first");
-    AddDuration(
-        serve, "--election-timeout", &flags_.election_timeout,
-        "Members miss a leader after this time to twice this time. The same on every member");
+                    "With --data: after a start, do not vote until all other members have reported "
+                    "what they know of this member. This detects outdated data before it is used");
+    AddDuration(serve, "--election-timeout", &flags_.election_timeout,
+                "Members start an election after one to two times this long without a leader. The "
+                "same on every member");
     AddDuration(serve, "--ttl-max", &flags_.ttl_max,
                 "The longest lease. Fixed at the cluster's first start");
-    AddDuration(
-        serve, "--leave-timeout", &flags_.leave_timeout,
-        "In memory: how long to wait at most, after SIGTERM, until the others hold all that "
-        "this member does");
+    AddDuration(serve, "--leave-timeout", &flags_.leave_timeout,
+                "In memory: how long to wait at most, after SIGTERM, until the other members have "
+                "all of this member's data");
     serve
         ->add_option("--final-status", flags_.final_status,
-                     "What to end with if a restart cannot help: the cluster removed this member, "
+                     "The exit status if a restart cannot help: the cluster removed this member, "
                      "its data is damaged, or its program is too old")
         ->type_name("STATUS")
         ->capture_default_str()

@@ -41,16 +41,16 @@ Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::st
   add("--tls-crl", &tls_.crl, "TENURE_TLS_CRL", "Lists of revoked certificates");
   if (name == "serve") {
     add("--tls-member-ca", &tls_.member_ca, "TENURE_TLS_MEMBER_CA",
-        "The authorities to trust for members. Then --tls-ca counts for clients only");
+        "The authorities to trust for members. Then --tls-ca applies only to clients");
   } else {
     add("--bearer-token-file", &tls_.bearer_token, "TENURE_BEARER_TOKEN_FILE",
-        "A secret that the cluster's rules know, in place of a certificate and its key");
+        "A bearer token from the cluster's rules, used instead of a certificate and key");
     app_->add_option("--cluster-id", tls_.cluster_id,
                      "Use only the cluster with this id, as `tenure status` shows it")
         ->envname("TENURE_CLUSTER_ID")
         ->type_name("ID");
   }
-  app_->add_flag("--require-tls", tls_.required, "Refuse to speak plain text")
+  app_->add_flag("--require-tls", tls_.required, "Refuse connections without TLS")
       ->envname("TENURE_REQUIRE_TLS")
       ->group("TLS");
 }
@@ -66,7 +66,7 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration*
             absl::Duration parsed;
             if (!ParseWithDays(text, &parsed) || parsed < absl::ZeroDuration()) {
               throw CLI::ValidationError(
-                  flag, absl::StrCat("'", text, "' is no duration: ", kDurationHint));
+                  flag, absl::StrCat("'", text, "' is not a duration: ", kDurationHint));
             }
             *value = parsed;
           },

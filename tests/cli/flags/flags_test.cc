@@ -230,12 +230,13 @@ TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({"status", "--endpoints="}), HasSubstr("--endpoints= has no value"));
   EXPECT_THAT(UsageError({"serve", "--id=n1", "--id=n2"}),
               HasSubstr("--id is given more than once"));
-  EXPECT_THAT(UsageError({"serve", "--new=maybe"}), HasSubstr("--new = maybe is no value"));
+  EXPECT_THAT(UsageError({"serve", "--new=maybe"}),
+              HasSubstr("--new = maybe is not a valid value"));
   EXPECT_THAT(UsageError({"lock", "x"}), HasSubstr("-- COMMAND"));
   EXPECT_THAT(UsageError({"lock", "x", "--"}), HasSubstr("-- COMMAND"));
   EXPECT_THAT(UsageError({"lock", "--", "true"}), HasSubstr("NAME"));
   EXPECT_THAT(UsageError({"lock", "x", "make", "all"}),
-              HasSubstr("not expected: make all; COMMAND stands after `--`"));
+              HasSubstr("not expected: make all; put COMMAND after `--`"));
   for (const char* permits : {"0/2", "3/2", "1", "1/2/3", "a/b", "/", "-1/2"}) {
     EXPECT_THAT(UsageError({"lock", "x", "--permits", permits, "--", "true"}), HasSubstr("K/N"));
   }
