@@ -38,9 +38,8 @@ inline bool IsJobStopSignal(int signal) {
   return signal == SIGTSTP || signal == SIGTTIN || signal == SIGTTOU;
 }
 
-// Stops this process, or its whole group, with a IsJobStopSignal signal, even if the signal is
-// blocked. Returns true once SIGCONT has continued the process. The caller must have blocked
-// SIGCONT.
+// Stops this process, or its whole group, with a job stop signal, even if the signal is blocked.
+// Returns true once SIGCONT has continued the process. The caller must have blocked SIGCONT.
 //
 // Returns false at once in process 1 of a container and in an orphaned process group (POSIX), where
 // no shell would continue the process. The kernel ignores these signals there, unlike SIGSTOP
