@@ -1,4 +1,5 @@
-// tenure::Open and tenure::StartMember. They use the parts that were built.
+// tenure::Open and tenure::StartMember. They use the optional parts (gRPC, SQLite) if those were
+// built.
 #include <memory>
 #include <string>
 #include <utility>
@@ -83,7 +84,7 @@ absl::StatusOr<std::unique_ptr<Member>> StartMember(
   if (!made.ok()) return made.status();
 #ifdef TENURE_WITH_GRPC
   if (absl::Status may = grpc_transport::CheckFork(); !may.ok()) return may;
-  // Member::Start refuses a setting that both have, with different values.
+  // Member::Start refuses a setting that has different values in `options` and `transport`.
   grpc::TransportOptions merged = transport;
   if (merged.tls_cert.empty()) merged.tls_cert = options.tls_cert;
   if (merged.tls_key.empty()) merged.tls_key = options.tls_key;

@@ -33,7 +33,7 @@ absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest) {
     } else if (name == "require_tls" && (value == "true" || value == "false")) {
       options.require_tls = value == "true";
     } else {
-      // The value may be a secret.
+      // The message omits the value, which may be a secret.
       return absl::InvalidArgumentError(absl::StrCat(
           "'", name, value.empty() ? "" : "=...",
           "' means nothing here: after ? stand tls_cert=, tls_key=, tls_ca=, tls_crl= and "

@@ -8,7 +8,8 @@
 
 namespace tenure::backends {
 
-// kInvalidArgument names an option that would have no effect, and says where to give it.
+// Returns kInvalidArgument for an option that would have no effect. The message says where to set
+// it.
 absl::Status CheckApplied(const MemberOptions& options, const Transport& transport);
 
 }  // namespace tenure::backends

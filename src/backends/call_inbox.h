@@ -22,8 +22,9 @@ class CallInbox {
 
   // True if the call starts a new batch. The caller then posts work that calls TakeBatch().
   //
-  // A call from the Loop joins the last batch, even a full one. Work that the Loop posts may run
-  // after work that another thread posts later, such as the backend's end.
+  // A call from the Loop's thread joins the last batch, even a full one. A new batch would need a
+  // post from the Loop, which may run after work that another thread posts later, such as the
+  // backend's shutdown.
   [[nodiscard]] bool Add(PendingPtr call, bool on_loop) {
     const std::lock_guard lock(mutex_);
     const bool starts = batches_.empty() || (!on_loop && batches_.back().size() >= kBatchMax);

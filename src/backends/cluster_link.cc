@@ -22,11 +22,12 @@ constexpr int kTimeoutFactorMax = 16;
 constexpr absl::Duration kNoRoomBackoffMax = absl::Seconds(5);
 
 constexpr absl::Duration kSilenceLimitMax = absl::Minutes(2);
-// A raised limit halves after this time without a silence of half its length.
+// A raised silence limit halves after this time, unless a silence has reached half of the limit.
 constexpr absl::Duration kSilenceLimitLasts = absl::Seconds(30);
 
 // Members may still name a leader that has just died. After this time they would have elected
-// another. So a named leader that stays unreachable is cut off from this client only.
+// another. So if the named leader is still unreachable, it is alive but this client has no route to
+// it.
 constexpr absl::Duration kLeaderTimeout = absl::Seconds(1);
 // How often a client whose requests are forwarded tries to reach the leader directly.
 constexpr absl::Duration kProbeInterval = absl::Seconds(5);
@@ -89,7 +90,8 @@ void ClusterLink::SearchAfter(absl::Duration wait, std::string address) {
 void ClusterLink::Search(std::string address) {
   const Instant now = loop_->Now();
   if (!tries_members_) tries_members_ = user_.needs() == User::Needs::kLeader;
-  // The address that has just failed comes last. A leader hint may have led there out of turn.
+  // The address that has just failed is tried last. It may be next in the list if a leader hint led
+  // to it.
   if (address.empty()) {
     address = cluster_.NextAddress([&](const std::string& each) {
       if (!tries_members_ && !cluster_.IsEndpoint(each)) return false;
@@ -105,7 +107,8 @@ void ClusterLink::Search(std::string address) {
 }
 
 // A second attempt to one address may reach another server behind a load balancer, or take another
-// route. At a member's own address each waits twice as long, because it may only be overloaded.
+// route. For a member's own address the delay doubles with each attempt, because the member may
+// only be overloaded.
 bool ClusterLink::IsDue(const std::string& address, Instant now) const {
   int under_way = 0;
   Instant newest;
@@ -212,8 +215,8 @@ void ClusterLink::Use(ConnectionPtr connection) {
   search_timer_.Cancel();
   search_scheduled_ = false;
   const ClusterView* const view = current_->view();
-  // The address of a member that was removed, or not added yet, looks like a load balancer's. That
-  // member knows no leader, and must not become the one that is always tried first.
+  // The address of a member that was removed, or not added yet, looks like a load balancer's. Such
+  // a member knows no leader, and its address must not become the preferred one.
   if (view == nullptr || !view->leader.empty()) cluster_.NoteConnected(address_);
   const std::string hint = view != nullptr ? view->leader_address : "";
   if (!hint.empty()) SetLeader(hint);
@@ -248,7 +251,7 @@ void ClusterLink::Reconnect(const absl::Status& why) {
 void ClusterLink::Disconnect(bool none_ran) {
   current_.reset();
   silent_ = false;
-  search_scheduled_ = true;  // the caller decides where to go next, not a callback's new call
+  search_scheduled_ = true;  // keeps calls from callbacks from starting a search; the caller does
   user_.OnDisconnected(none_ran);
 }
 
@@ -334,7 +337,7 @@ void ClusterLink::SetLeader(const std::string& address) {
   probe_at_ = loop_->Now();
 }
 
-// The leader may be one of the endpoints, under another address than the members know it by.
+// The leader may be one of the endpoints, under a different address than the members use for it.
 bool ClusterLink::AllEndpointsTried() const {
   const std::vector<std::string>& endpoints = cluster_.endpoints();
   const auto others = std::count_if(endpoints.begin(), endpoints.end(),
@@ -350,7 +353,7 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
   if (stopped_) return;
   SetLeader(hint);
   if (hint.empty()) {
-    // The member's own message says more, if there is one.
+    // Keeps the member's own message if there is one, because it has more detail.
     if (trouble_.ok()) NoteTrouble(address_, absl::UnavailableError("no leader is known"));
     return SearchAfter(NextBackoff());
   }
@@ -373,7 +376,7 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
   }
   if (out_of_reach || hint == from) return SearchAfter(NextBackoff());
   if (attempt != nullptr) return SearchAfter(kAttemptDelay);
-  // A hint skips the backoff, but only every other time: members may name each other.
+  // Only every other hint skips the backoff, because two members may name each other as leader.
   follows_hint_ = !follows_hint_;
   SearchAfter(follows_hint_ ? absl::ZeroDuration() : NextBackoff(), hint);
 }
@@ -381,7 +384,7 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
 void ClusterLink::ProbeLeader(Instant now) {
   if (!silent_) {
     std::erase_if(attempts_, [this](const ConnectionPtr& attempt) {
-      return attempt->address() != leader_;  // it was for an earlier leader
+      return attempt->address() != leader_;  // a probe of an earlier leader
     });
   }
   if (!forward_ || leader_.empty() || Leads(*current_)) return;

@@ -1,14 +1,14 @@
-// A client's way to its cluster: one connection in use, and attempts to find a better one.
+// Connects a client to its cluster. One connection is in use, and further attempts look for a
+// better one.
 //
-// - While no connection serves, a new attempt starts every quarter of a second. The earlier ones go
-//   on, and the first member that answers wins. So a hung member costs little time, and a distant
-//   one gets the time that it needs.
+// - While there is no working connection, a new attempt starts every 250 ms. Earlier attempts
+//   continue, and the first member that answers wins. So a hung member costs little time, and a
+//   distant member gets the time that it needs.
 // - A silent connection stays in use during such a search. It is replaced at once if the cluster
-// has
-//   another leader. Otherwise it may only be slow, and has a limit that grows with each failure.
-// - A client that cannot reach the leader's own address asks its member to forward requests. It
-// goes
-//   on doing so until an attempt in the background reaches a leader.
+//   has another leader. Otherwise it may only be slow, and is replaced after a time limit that
+//   grows with each replacement.
+// - A client that cannot reach the leader's own address asks its member to forward requests, until
+//   an attempt in the background reaches a leader.
 #ifndef TENURE_BACKENDS_CLUSTER_LINK_H_
 #define TENURE_BACKENDS_CLUSTER_LINK_H_
 
@@ -32,7 +32,7 @@
 
 namespace tenure::backends {
 
-// On its Loop only. Another thread may stop and destroy it once the Loop has stopped.
+// Use it only on its Loop. Another thread may stop and destroy it once the Loop has stopped.
 class ClusterLink final : private MemberConnection::Owner {
  public:
   // The sender of the requests.
@@ -46,9 +46,10 @@ class ClusterLink final : private MemberConnection::Owner {
 
     virtual void OnConnected() = 0;
     virtual void OnMessage(ServerMessage message) = 0;
-    // No answer will come to the requests in flight. `none_ran`: the member executed none of them.
+    // The requests in flight will get no answer. `none_ran` is true if the member executed none.
     virtual void OnDisconnected(bool none_ran) = 0;
-    // Most members refuse this client, as for its certificate. The search goes on.
+    // Most members refuse this client, for example because of its certificate. The search
+    // continues.
     virtual void OnRefused(const absl::Status& why) = 0;
 
    protected:
@@ -58,12 +59,12 @@ class ClusterLink final : private MemberConnection::Owner {
   ClusterLink(Loop* loop, LinkFactory factory, const ReplicatedOptions& options, User* user);
 
   bool connected() const { return current_ != nullptr; }
-  // These two only while connected. Call StartWaiting before a request, if none awaits an answer.
+  // These two require a connection. Call StartWaiting before a request if no other is unanswered.
   Link& link() { return current().link(); }
   void StartWaiting() { current().StartWaiting(); }
   // The value for ClientRequest::forward.
   bool forwards() const { return forward_; }
-  // Of the connection in use, or of the last attempt.
+  // The address of the connection in use, or of the last attempt.
   const std::string& address() const { return address_; }
   codec::Buffers& buffers() { return buffers_; }
 
@@ -73,11 +74,11 @@ class ClusterLink final : private MemberConnection::Owner {
   void Tick(Instant now);
   // The member in use does not lead. `hint` is the leader's address, or empty if it knows none.
   void OnNotLeader(const std::string& hint);
-  // Gives the connection in use up, if there is one, and looks for another.
+  // Closes the connection in use, if there is one, and looks for another.
   void Reconnect(const absl::Status& why);
   // A leader has answered a request.
   void OnServed();
-  // Closes all connections for good, and does not call the user.
+  // Closes all connections permanently, without calling the User.
   void Stop();
 
   // Why the cluster does not answer, for error messages. OK if no problem is known.
@@ -135,19 +136,19 @@ class ClusterLink final : private MemberConnection::Owner {
   absl::Duration backoff_;
   raft::Prng jitter_;
   int timeout_factor_ = 1;
-  // A client that only asks members about themselves, as for their status, means its endpoints.
-  // It tries other members once it has needed a leader, or has met another cluster.
+  // A client that only asks members about themselves, such as for their status, uses only its
+  // endpoints. It also tries other members once it has needed a leader, or has met another cluster.
   bool tries_members_ = false;
 
   ConnectionPtr current_;
-  bool silent_ = false;           // current_ owes an answer for longer than silence_max
-  absl::Duration silence_limit_;  // after which it is replaced although the leader is the same
+  bool silent_ = false;  // an answer on current_ is overdue by silence_max
+  absl::Duration silence_limit_;  // then current_ is replaced even if the leader is the same
   Instant silence_limit_set_;
 
   std::string leader_;                    // the leader's address, as members name it
-  std::optional<Instant> leader_missed_;  // the first attempt to it since one last succeeded
+  std::optional<Instant> leader_missed_;  // since when the leader has been unreachable
   std::size_t tried_ = 0;                 // attempts to other addresses since then
-  bool follows_hint_ = false;             // the last attempt to it had no backoff
+  bool follows_hint_ = false;  // the last hint was followed without backoff
   bool forward_ = false;
   Instant probe_at_;
 

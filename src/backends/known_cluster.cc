@@ -12,10 +12,11 @@
 namespace tenure::backends {
 namespace {
 
-// A load balancer may have a stranger among its servers. Within this time, one of the client's many
-// attempts reaches another server.
+// One server behind a load balancer may belong to a foreign cluster. Within this time, one of the
+// client's many attempts reaches another server.
 constexpr absl::Duration kIndirectEvidence = absl::Seconds(5);
-// Likewise, one of its servers may refuse the client. So many refusals in a row are no accident.
+// One server behind a load balancer may refuse the client. This many refusals in a row show that
+// the others do too.
 constexpr int kIndirectRefusals = 6;
 
 bool IsMajority(std::ptrdiff_t count, std::size_t of) {
@@ -71,7 +72,7 @@ KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
 // ---- Identity
 
 absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& view, Instant now) {
-  // A member without a cluster runs no command, and says why.
+  // A member without a cluster is harmless: it refuses all commands and gives the reason.
   if (view.cluster.empty() || !identified() || Continues(view)) {
     if (Answer* const answer = AnswerAt(address)) *answer = {.own = !view.cluster.empty()};
     Learn(view);
@@ -109,8 +110,9 @@ bool KnownCluster::Continues(const ClusterView& view) const {
                      [&](const raft::Ancestor& ancestor) { return is_own(ancestor.cluster); });
 }
 
-// A cluster that lost all data keeps nothing that proves its past. But it has the earlier members'
-// names, and it answers where they did.
+// True if the foreign cluster in `view` is the client's own, started again after it lost all data.
+// Such a cluster cannot prove its past. But it has the earlier members' names, and it answers at
+// their addresses.
 bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
   const std::set<std::string> names = NamesOf(members_);
   const std::set<std::string> new_names = NamesOf(view.members);
@@ -118,9 +120,10 @@ bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
     return new_names.contains(name);
   });
   if (!IsMajority(kept, names.size())) return false;
-  // The own cluster may still answer at an address that was not tried yet.
+  // The client's cluster may still answer at an address that was not tried yet.
   if (!AllTried(Addresses(/*indirect=*/false))) return false;
-  // The names of the new cluster's members that have answered at `addresses` for that long.
+  // The names of the new cluster's members that have answered at `addresses` for at least
+  // `lasting`.
   const auto answering = [&](const std::vector<std::string>& addresses, absl::Duration lasting) {
     std::multiset<std::string> found;
     for (const auto& [address, answer] : answers_) {
@@ -136,14 +139,15 @@ bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
       IsMajority(std::ssize(answering(witnesses, absl::ZeroDuration())), witnesses.size())) {
     return true;
   }
-  // An endpoint may be a load balancer, so its evidence has to last, and nothing may contradict it.
+  // An endpoint may be a load balancer. So the new cluster must answer for some time, and the old
+  // one must answer nowhere.
   if (!AllTried(addresses_) || std::any_of(answers_.begin(), answers_.end(),
                                            [](const auto& each) { return each.second.own; })) {
     return false;
   }
   if (!direct())
     return IsMajority(std::ssize(answering(witnesses, kIndirectEvidence)), witnesses.size());
-  // Members may have moved at that start, to other addresses among the endpoints.
+  // The members may have restarted at other addresses among the endpoints.
   const std::multiset<std::string> moved = answering(addresses_, kIndirectEvidence);
   const auto answers = [&moved](const std::string& name) { return moved.contains(name); };
   return IsMajority(std::count_if(names.begin(), names.end(), answers), names.size());
@@ -153,7 +157,8 @@ void KnownCluster::Learn(const ClusterView& view) {
   if (view.cluster.empty() || view.members.empty()) return;
   const bool same_cluster = view.cluster == id_;
   if (!same_cluster || !view.leader.empty()) answers_.clear();
-  // A follower may lag. A leader may have overwritten an entry that named other members.
+  // Ignores an older member list from a follower, which may lag. A leader's list always counts,
+  // because the leader may have overwritten the entry with the newer one.
   if (same_cluster && !view.leads() && view.members_index < members_index_) return;
   id_ = view.cluster;
   members_ = view.members;
@@ -192,7 +197,7 @@ absl::Status KnownCluster::TakeMajorityRefusal() {
     const auto found = answers_.find(each);
     return found != answers_.end() && !found->second.refusal.ok();
   });
-  // One address that was not tried yet may be the only right one of the list.
+  // An address that was not tried yet may be the only correct one in the list.
   if (!AllTried(addresses) || !IsMajority(refusals, addresses.size())) return absl::OkStatus();
   if (!direct() && refusals_ < kIndirectRefusals) return absl::OkStatus();
   refusals_ = 0;

@@ -33,31 +33,32 @@ class KnownCluster {
   // True for an endpoint that no member has as its own address: a load balancer, or another name.
   bool IsIndirect(const std::string& address) const;
 
-  // Judges the member that answered at `address`, and learns from it. kPermissionDenied: it is not
-  // of the pinned cluster. kUnavailable: it is of another cluster than the client's.
+  // Checks that the member at `address` belongs to the client's cluster, and updates the member
+  // list from its view. Returns kPermissionDenied for another cluster than the pinned one, and
+  // kUnavailable for another cluster if none is pinned.
   absl::Status Admit(const std::string& address, const ClusterView& view, Instant now);
   // A connection to `address` ended before a member answered.
   void NoteFailure(const std::string& address, const absl::Status& why);
   // The client now uses the member at `address`.
   void NoteConnected(const std::string& address);
 
-  // Why an address refused this client, as for its certificate. OK if none did.
+  // Why an address refused this client, for example because of its certificate. OK if none did.
   absl::Status AnyRefusal() const;
   // Returns and forgets that refusal if most addresses have refused. Otherwise OK.
   absl::Status TakeMajorityRefusal();
 
-  // The next address that `wanted` accepts. Empty if there is none. Addresses of the kind that
-  // served last, members' own or indirect ones, alternate with those of the other kind.
+  // The next address that `wanted` accepts. Empty if there is none. Alternates between members' own
+  // addresses and indirect ones, starting with the kind that worked last.
   std::string NextAddress(absl::FunctionRef<bool(const std::string&)> wanted);
 
  private:
-  // What an address answered since a member of the own cluster last named a leader.
+  // What an address answered since a member of the client's cluster last named a leader.
   struct Answer {
-    ClusterId stranger = {};  // the other cluster that answers there, if any
-    Instant since = {};       // its first answer
+    ClusterId stranger = {};  // the foreign cluster that answers there, if any
+    Instant since = {};  // when that cluster first answered
     absl::Status refusal = {};
-    std::string member = {};  // of the stranger
-    bool own = false;         // a member of the own cluster answers there, without a leader
+    std::string member = {};  // the name of the foreign cluster's member
+    bool own = false;  // a member of the client's cluster answers, without a leader
   };
 
   bool Continues(const ClusterView& view) const;
@@ -68,7 +69,7 @@ class KnownCluster {
   // The addresses that are indirect, or those that are not.
   std::vector<std::string> Addresses(bool indirect) const;
   bool direct() const { return reaches_members_ && !served_indirectly_; }
-  // The addresses whose answers tell something about the own cluster.
+  // The addresses whose answers count as evidence about the client's cluster.
   std::vector<std::string> Witnesses() const;
   bool AllTried(const std::vector<std::string>& addresses) const;
 
@@ -81,8 +82,8 @@ class KnownCluster {
   std::map<std::string, Answer> answers_;
 
   int refusals_ = 0;  // since a member was last admitted
-  // A member has answered at its own address. Otherwise such an address may mean another machine
-  // here than in the members' network.
+  // True once a member has answered at its own address. Until then, such an address may lead to a
+  // different machine from the client's network than from the members'.
   bool reaches_members_ = false;
   bool served_indirectly_ = false;
   bool other_kind_next_ = false;

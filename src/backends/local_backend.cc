@@ -18,8 +18,8 @@ constexpr absl::string_view kName = "local";
 // A callback often starts the next call, so callbacks nest. At this depth the next callback is
 // posted to the Loop, which bounds the stack.
 constexpr int kNestedMax = 32;
-// A coroutine goes on after an answer without nesting. So a thread that timers or events wait for
-// also counts its answers, and posts those past this number.
+// A coroutine continues after an answer without nesting. So the Loop's thread, and a thread that
+// delivers events, also count their answers in a row. They post the answers beyond this number.
 constexpr int kAnswersInARowMax = 32;
 
 absl::Status ShutDown() { return absl::CancelledError("this backend was shut down"); }
@@ -50,8 +50,8 @@ LocalBackend::LocalBackend(std::unique_ptr<Loop> owned, Loop* loop)
 
 Reply LocalBackend::Apply(const MutexLock& lock, const Command* command) {
   RequireHeld(lock, mutex_);
-  // The clock is read after the commands came in. Otherwise a pause in between would date them too
-  // early.
+  // The clock is read after the command has arrived. Otherwise a pause in between would give the
+  // command too early a time.
   const Instant now = loop_->Now();
   const std::int64_t passed = std::clamp<std::int64_t>(now.LeaderElapsedNs(last_), 0, kTurnMaxNs);
   last_ = now;
@@ -107,7 +107,7 @@ void LocalBackend::CallByReference(const Command& command, CallOptions&& /*optio
   // An event's callback may drop every other reference.
   const std::shared_ptr<LocalBackend> self = events_.empty() ? nullptr : shared_from_this();
   Deliver(lock);
-  // A renewal's answer must not wait behind the chains of others.
+  // A renewal's answer is not posted, so that it does not wait behind other callers' callbacks.
   if (std::holds_alternative<RenewSession>(command.operation) && loop_->OnLoop()) {
     return std::move(done)(std::move(reply));
   }

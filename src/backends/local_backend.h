@@ -1,4 +1,4 @@
-// The backend whose state machine is in this process, for this process alone.
+// The backend for `memory:`. Its state machine is in this process and serves only this process.
 #ifndef TENURE_BACKENDS_LOCAL_BACKEND_H_
 #define TENURE_BACKENDS_LOCAL_BACKEND_H_
 
@@ -30,8 +30,9 @@ namespace tenure::backends {
 // process loses no time. If the process or host is suspended for an hour, leases hardly age. So the
 // state machine expires no session at once, and renewals come first.
 //
-// Answers and events run users' callbacks, which may call again for ever. Such a chain holds no
-// thread for long: past a limit, the backend posts the next answer or event to the Loop.
+// Answers and events run users' callbacks, which may start further calls endlessly. To keep such a
+// chain from occupying a thread, the backend posts the next answer or event to the Loop after a
+// limit.
 class LocalBackend final : public Backend, public std::enable_shared_from_this<LocalBackend> {
  public:
   static constexpr std::int64_t kTickNs = 100'000'000;
@@ -111,9 +112,10 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
   absl::flat_hash_map<SessionId, std::shared_ptr<EventSink>> sinks_;
   std::deque<std::pair<std::shared_ptr<EventSink>, SessionEvent>> events_;
   std::atomic<std::thread::id> delivering_{};  // the thread in Deliver; written under mutex_
-  bool delivery_posted_ = false;               // the Loop delivers next, and no caller before it
-  // Answers that ran inside their calls: on the Loop's thread since the last posted answer, and on
-  // another delivering thread for the present event. Each is used by that thread only.
+  bool delivery_posted_ = false;  // a delivery is posted, and callers leave the events to it
+  // Count the answers that ran inside their calls. The first is for the Loop's thread, since the
+  // last posted answer. The second is for another thread that delivers events, within the current
+  // event. Only that thread uses each counter.
   int answered_on_loop_ = 0;
   int answered_in_event_ = 0;
   // Work deferred by a delivering thread other than the Loop's. Runs at the end of Deliver().

@@ -36,8 +36,8 @@ using backends::LinkSink;
 struct Shared {
   explicit Shared(std::unique_ptr<Transport> t) : transport(std::move(t)) {}
 
-  // In a child of fork() nothing here may be used or destroyed: its threads are the parent's, and
-  // so are its sockets and files.
+  // A child of fork() must not use or destroy anything here, because the threads, sockets and files
+  // belong to the parent.
   bool InForkedChild() const { return sessions->InForkedChild(); }
 
   // The sessions of all coordinators.
@@ -94,8 +94,8 @@ void RunOnLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
   backends::RunOn(loop, [&](std::promise<void> /*end*/) { std::move(work)(); });
 }
 
-// Fails every call, and its Loop runs nothing. A forked child gets this backend from the member of
-// its parent.
+// A backend that fails every call, with a Loop that runs nothing. Member::coordinator() uses it in
+// a forked child.
 class ForkedBackend final : public Backend, private Loop {
  public:
   void Call(Command /*command*/, CallOptions /*options*/, Done done) override {

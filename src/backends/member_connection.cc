@@ -15,7 +15,7 @@ constexpr absl::Duration kGreetingTimeout = absl::Seconds(5);
 // Fewer bytes than this may be keep-alive frames, which a stuck member's libraries still send.
 constexpr std::uint64_t kSignOfLifeBytes = 1024;
 
-// Null if the member refused to tell its status.
+// Null if the member refused the status request.
 std::shared_ptr<const ClusterView> ViewFromStatus(const ClientReply& reply) {
   if (reply.refusal != Refusal::kNone) return nullptr;
   const absl::StatusOr<Reply> answer = machine::DecodeReply(reply.reply);
@@ -110,7 +110,7 @@ void MemberConnection::OnFirstAnswer(const ClientReply& reply) {
   state_ = State::kGreeted;
   greeting_timeout_.Cancel();
   heard_ = loop_->Now();
-  // A member that was paused answers the greeting late. So this counts only up to a limit.
+  // A member that was paused answers the greeting late, so the measured time is capped.
   round_trip_ = std::min(absl::Nanoseconds(heard_.HolderElapsedNs(started_)), absl::Seconds(1)) / 2;
   owner_.OnGreeted(*this);
 }

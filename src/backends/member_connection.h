@@ -1,4 +1,4 @@
-// A client's connection to one member. It asks the member which cluster it is of, and afterwards
+// A client's connection to one member. It asks which cluster the member belongs to, and afterwards
 // measures how long the member is silent.
 #ifndef TENURE_BACKENDS_MEMBER_CONNECTION_H_
 #define TENURE_BACKENDS_MEMBER_CONNECTION_H_
@@ -20,7 +20,7 @@ namespace tenure::backends {
 // The id of a connection's own requests. The engine's ids never have this value.
 inline constexpr std::uint64_t kGreetingId = std::uint64_t{1} << 62;
 
-// On its Loop only. Another thread may destroy it once the Loop has stopped.
+// Use it only on its Loop. Another thread may destroy it once the Loop has stopped.
 class MemberConnection final : private LinkSink {
  public:
   // Each of these calls may destroy the connection.
@@ -31,14 +31,15 @@ class MemberConnection final : private LinkSink {
     // `message` may be empty if view() has changed.
     virtual void OnMessage(MemberConnection& connection, ServerMessage message,
                            bool view_changed) = 0;
-    // The last call.
+    // No other call follows this one.
     virtual void OnClosed(MemberConnection& connection, absl::Status why) = 0;
 
    protected:
     ~Owner() = default;
   };
   struct Options {
-    // A member of an earlier release answers no greeting. If this is set, its status is the view.
+    // A member of an earlier release refuses the greeting. If this is set, the connection then asks
+    // for its status, and builds the view from that.
     bool needs_view = false;
     int timeout_factor = 1;  // stretches all time limits for connecting
     codec::Buffers* buffers = nullptr;
@@ -54,14 +55,14 @@ class MemberConnection final : private LinkSink {
   const ClusterView* view() const { return view_.get(); }
   Link& link() { return *link_; }
 
-  // Silence counts from now, because the member owed no answer before.
+  // Restarts the silence timer. Call it when a request is sent and no other is unanswered.
   void StartWaiting() { heard_ = loop_->Now(); }
-  // The time since the last sign of life, beyond the shortest round trip. Signs of life are
+  // The time since the last sign of life, minus the shortest round trip. Signs of life are
   // messages, parts of a long message, and a leader's answers to Ping(). A follower's answers to
-  // Ping() do not show that its requests reach the leader.
+  // Ping() do not count, because the follower may be unable to reach the leader.
   absl::Duration Silence(Instant now);
   Instant heard() const { return heard_; }  // when that silence began
-  // The silence that the last message ended.
+  // How long the member was silent before its last message.
   absl::Duration last_silence() const { return last_silence_; }
   // Asks for a sign of life, unless such a request is under way.
   void Ping();
@@ -91,7 +92,7 @@ class MemberConnection final : private LinkSink {
   absl::Duration round_trip_;  // the shortest time from a greeting or ping to its answer
   std::optional<Instant> pinged_;
   TimerHandle greeting_timeout_;
-  const std::unique_ptr<Link> link_;  // last: it reads the options
+  const std::unique_ptr<Link> link_;  // declared last, because its constructor reads options_
 };
 
 }  // namespace tenure::backends

@@ -64,8 +64,9 @@ inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
 }
 
 // Releases `owner`, which may own `loop`, after the work that was posted so far. A Loop's
-// destructor joins its thread. So on that thread a short-lived one releases `owner` instead. It
-// also does so if a callback keeps the Loop busy, which may wait for a mutex of the caller.
+// destructor joins the Loop's thread. So if this is called on that thread, a short-lived thread
+// releases `owner`. The same happens if a callback keeps the Loop busy, because that callback may
+// wait for a mutex that the caller holds.
 template <typename Owner>
 void ReleaseOffLoop(Loop& loop, Owner owner) {
   constexpr absl::Duration kBusyMax = absl::Milliseconds(1400);

@@ -15,11 +15,11 @@ namespace tenure::backends {
 struct CallState {
   bool changes = true;            // the command changes the cluster's state
   bool outlives_session = false;  // the command's effect remains after its session ends
-  bool renews = false;            // a renewal, which overtakes the calls that wait
+  bool renews = false;  // a renewal, which overtakes queued calls
   bool retry = true;
   bool settles = false;     // see CallOptions
-  bool insist = false;      // sent again also while the cluster is overloaded
-  bool queued = false;      // waits for room among the calls in flight
+  bool insist = false;  // resent even if the cluster reports overload
+  bool queued = false;  // waits because too many calls are in flight
   bool in_flight = false;   // sent on the present link, not answered
   bool unresolved = false;  // an earlier send got no answer and may have taken effect
   bool has_owner = false;
@@ -27,7 +27,7 @@ struct CallState {
   std::weak_ptr<const void> owner;
   Instant deadline = Instant::InfiniteFuture();
   Backend::Done done;
-  // Where the caller had its command. Only for prefetching: the command may be gone.
+  // The address of the caller's command. Only for prefetching, because the command may be gone.
   std::uintptr_t command_address = 0;
 
   // The owner is gone, so the call is not sent again.

@@ -1,7 +1,7 @@
-// The Backend of a replicated cluster: finds the leader over Links, follows it, sends again what is
-// safe to send again, and carries all sessions of a process over one connection. Remote clients use
-// it over gRPC streams, a member's own process over a port into its member, tests over virtual
-// connections.
+// The Backend for a replicated cluster. It finds and follows the leader over Links, resends
+// requests where that is safe, and carries all sessions of a process over one connection. The Links
+// are gRPC streams for remote clients, an in-memory port for a member's own process, and virtual
+// connections in tests.
 #ifndef TENURE_BACKENDS_REPLICATED_H_
 #define TENURE_BACKENDS_REPLICATED_H_
 
@@ -35,8 +35,8 @@ struct ReplicatedOptions {
   // member is connected. Zero on virtual time.
   absl::Duration linger = absl::Milliseconds(300);
   std::uint64_t seed = 1;  // of the jitter
-  // Holds requests back, for a millisecond at most, until they are half of the unanswered ones. If
-  // false, the requests of each turn leave at its end.
+  // Batches requests: they are sent when they make up half of the unanswered ones, or after one
+  // millisecond. If false, the requests of each turn are sent at its end.
   bool batch = true;
 };
 

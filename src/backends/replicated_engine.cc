@@ -12,8 +12,8 @@
 namespace tenure::backends {
 namespace {
 
-// How often deadlines are looked at, while calls are under way: an exact timer for each would cost
-// more than the calls.
+// How often deadlines are checked while calls are pending. An exact timer for each call would cost
+// more than the call.
 constexpr std::int64_t kTickNs = 20'000'000;
 constexpr int kOverloadTicks = 5;
 constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks * kTickNs);
@@ -22,8 +22,8 @@ constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks 
 // batches, one process works while the others wait.
 constexpr std::size_t kManyRequests = 256;
 
-// The limits on calls in flight, and so on what a renewal waits behind in the socket and at the
-// member. The number is what a member takes in one turn, and the whole window of one session.
+// The limits on calls in flight. They bound how long a renewal waits in the socket and at the
+// member. The count equals what a member handles in one turn, and the whole window of one session.
 constexpr std::size_t kInFlightMax = 8192;
 constexpr std::size_t kInFlightBytesMax = 4 << 20;
 
@@ -174,8 +174,9 @@ void ReplicatedEngine::OnDisconnected(bool none_ran) {
   });
 }
 
-// Calls that keep or free something go on, as do those with an unknown outcome: a replaced
-// certificate or token may let them through before their deadline.
+// Fails the calls, except reserved ones (such as renewals and releases) and those with an unknown
+// outcome. Those keep trying, because the certificate or token may be replaced before their
+// deadline.
 void ReplicatedEngine::OnRefused(const absl::Status& why) {
   ForEachCall([&](const PendingCall& call) {
     if (!call.request.reserved && !call.may_have_happened()) Finish(call, why);
@@ -367,7 +368,7 @@ void ReplicatedEngine::StopWithin(absl::Duration limit) {
 }
 
 // Calls are short: a wait for a lock is answered at once and ends with an event. So one coarse tick
-// serves all their deadlines, and runs only while something is under way.
+// serves all their deadlines. It runs only while a request is pending.
 void ReplicatedEngine::ArmTick() {
   if (tick_armed_) return;
   tick_armed_ = true;

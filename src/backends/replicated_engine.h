@@ -1,5 +1,5 @@
-// The part of a replicated backend that lives on its Loop: the calls under way, and the sessions
-// that are listened to.
+// The part of a replicated backend that runs on its Loop: the pending calls, and the listeners for
+// sessions' events.
 #ifndef TENURE_BACKENDS_REPLICATED_ENGINE_H_
 #define TENURE_BACKENDS_REPLICATED_ENGINE_H_
 
@@ -30,8 +30,8 @@ constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;  // in ids o
 // Use only on the Loop; another thread may call Stop() once the Loop has stopped. Held by
 // shared_ptr, because a callback may destroy the owning backend.
 //
-// Calls leave in their order, and only a limited number are in flight. The others wait here, where
-// a renewal can overtake them. That is safe: a renewal has no sequence, and acknowledges only
+// Calls are sent in order, and only a limited number are in flight. The others are queued here,
+// where a renewal can overtake them. That is safe: a renewal has no sequence, and acknowledges only
 // commands that are answered or will not be sent again.
 class ReplicatedEngine final : private ClusterLink::User,
                                public std::enable_shared_from_this<ReplicatedEngine> {
@@ -79,7 +79,7 @@ class ReplicatedEngine final : private ClusterLink::User,
 
   void PrefetchAfter(std::uint64_t id) const;
   // One message can have thousands of answers and events. Their callbacks run at once while this is
-  // true. The others run in order through callbacks_, where renewals pass them.
+  // true. The rest run in order through callbacks_. The callback of a renewal always runs at once.
   bool MayCallBack(TurnBudget& budget) const { return callbacks_.idle() && budget.Take(); }
   void OnReply(const ClientReply& reply, TurnBudget& budget);
   void OnEvent(const std::string& bytes, TurnBudget& budget);
@@ -93,12 +93,12 @@ class ReplicatedEngine final : private ClusterLink::User,
   }
 
   // ---- sending
-  // Sends the call, or queues it until there is room. Only while connected.
+  // Sends the call, or queues it if too many are in flight. Requires a connection.
   void Submit(PendingCall& call);
   bool HasRoom() const;
   void SendQueued();
   void SendCall(PendingCall& call);
-  // The call is not in flight any more.
+  // Marks the call as no longer in flight.
   void Land(PendingCall& call);
   void SendListen(SessionId session, Listener* listener);
   void QueueRequest(const ClientRequest& request);

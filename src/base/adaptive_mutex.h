@@ -1,4 +1,4 @@
-// A mutex for short sections that many threads enter.
+// A mutex for short critical sections that many threads enter.
 #ifndef TENURE_BASE_ADAPTIVE_MUTEX_H_
 #define TENURE_BASE_ADAPTIVE_MUTEX_H_
 

@@ -1,5 +1,6 @@
-// Descriptors that no forked child keeps. fork() copies all, and a flock(2) lock or a listening
-// port is in use as long as one copy is open. Linux has no O_CLOFORK (POSIX.1-2024).
+// File descriptors that are closed in forked children. fork() copies all descriptors, and a
+// flock(2) lock or a listening port is in use as long as one copy is open. Linux has no O_CLOFORK
+// (POSIX.1-2024).
 #ifndef TENURE_BASE_CLOSE_ON_FORK_H_
 #define TENURE_BASE_CLOSE_ON_FORK_H_
 

@@ -1,4 +1,4 @@
-// A number by which members find out that they were started with different texts.
+// A hash of several strings. Members compare it to detect that their settings differ.
 #ifndef TENURE_BASE_DIGEST_H_
 #define TENURE_BASE_DIGEST_H_
 

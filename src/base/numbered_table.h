@@ -18,7 +18,7 @@ class NumberedTable {
   std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
-  // `number` must be greater than all before it, and `thing` not null.
+  // `number` must be greater than all earlier numbers, and `object` must not be null.
   void Add(std::uint64_t number, Pointer thing) {
     if (slots_.size() >= 2 * size_ + kSlack) {
       std::erase_if(slots_, [](const Slot& slot) { return slot.thing == nullptr; });
@@ -26,7 +26,7 @@ class NumberedTable {
     slots_.push_back({number, std::move(thing)});
     ++size_;
   }
-  // Null if there is none. The reference holds until the table changes.
+  // Null if there is no such entry. The reference is valid until the table changes.
   const Pointer& Find(std::uint64_t number) const {
     const std::size_t at = From(number);
     return at < slots_.size() && slots_[at].number == number ? slots_[at].thing : none_;

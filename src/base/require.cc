@@ -9,7 +9,7 @@
 namespace tenure {
 
 void Broken(const char* what) {
-  // The process must end also if nobody reads its standard error.
+  // Aborts without the message if standard error is blocked, such as by a full pipe.
   pollfd room = {STDERR_FILENO, POLLOUT, 0};
   if (poll(&room, 1, /*timeout=*/2000) == 0) std::abort();
   std::fprintf(

@@ -9,11 +9,12 @@
 
 namespace tenure {
 
-// For functions that are "on the Loop only". Not for those that also end the objects of a stopped
-// Loop, because another thread does that.
+// For functions that must run on the Loop's thread. Do not use it in functions that also destroy
+// the objects of a stopped Loop, because another thread does that.
 inline void RequireOnLoop(const Loop& loop) { Require(loop.OnLoop(), "the caller is on the Loop"); }
 
-// A std::mutex cannot tell who holds it. So a function that needs one takes the caller's lock.
+// A std::mutex does not know which thread holds it. So a function that needs the mutex takes the
+// caller's lock as a parameter.
 using MutexLock = std::unique_lock<std::mutex>;
 inline void RequireHeld(const MutexLock& lock, const std::mutex& mutex) {
   Require(lock.owns_lock() && lock.mutex() == &mutex, "the caller holds the mutex");

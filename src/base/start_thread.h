@@ -13,7 +13,7 @@ namespace tenure {
 // kResourceExhausted if the system refuses the thread. The caller's thread destroys `main` then.
 absl::Status StartThread(std::thread* thread, absl::AnyInvocable<void() &&> main);
 
-// The same for a thread that nobody joins.
+// Like StartThread, but detaches the thread.
 absl::Status StartDetachedThread(absl::AnyInvocable<void() &&> main);
 
 // OK if the process can have `count` more threads now. Starts them, and waits for their end.

@@ -8,7 +8,7 @@ namespace tenure {
 // The pieces of one burst.
 class WorkChain::Pieces {
  public:
-  // False, and leaves `work` as it is, if the burst is over.
+  // Returns false and leaves `work` untouched if the burst is over.
   bool Push(Work& work) {
     const std::lock_guard lock(mutex_);
     if (!over_) waiting_.push_back(std::move(work));

@@ -12,7 +12,8 @@ namespace tenure {
 
 // Runs pieces of work on a Loop in their order, and has only one of them posted at a time. So other
 // posted work, such as the sending of a renewal, never waits for more than one piece. The Loop owns
-// the pieces: they run also if the chain is destroyed, and end with a Loop that stops. Thread-safe.
+// the pieces: they still run after the chain is destroyed, and are dropped if the Loop stops.
+// Thread-safe.
 class WorkChain {
  public:
   using Work = absl::AnyInvocable<void() &&>;

@@ -14,9 +14,9 @@
 namespace tenure {
 namespace {
 
-// The thread sleeps on CLOCK_MONOTONIC, which stands still while the machine is suspended. Timers
-// compare both clocks after the sleep. So while a timer waits, no sleep is longer than this, and a
-// timer that became due during a suspend runs soon afterwards.
+// The thread sleeps on CLOCK_MONOTONIC, which does not advance while the machine is suspended.
+// Timers are checked against both clocks after the sleep. So while a timer is set, no sleep is
+// longer than this. A timer that became due during a suspend then runs soon afterwards.
 constexpr std::int64_t kLongestSleepNs = 1'000'000'000;
 
 class ThreadLoop final : public Loop {
@@ -41,7 +41,7 @@ class ThreadLoop final : public Loop {
 
   static thread_local const ThreadLoop* current_;
 
-  // These two are under the mutex of `work_`.
+  // The mutex of `work_` guards these two fields.
   std::condition_variable wake_;
   bool asleep_ = false;  // the thread sleeps and has not been notified yet
   WorkQueue work_{this};

@@ -8,8 +8,8 @@
 
 namespace tenure {
 
-// Code that runs one piece of work after another asks a budget before each. It leaves the rest for
-// the next turn, so that timers and sockets come in between. The budget ends after a number of
+// Code that runs many pieces of work asks the budget before each one. It leaves the rest for the
+// next turn, so that timers and sockets are served in between. The budget ends after a number of
 // pieces or after kTimeNs. The first 2 * kPiecesPerLook pieces always run.
 class TurnBudget {
  public:

@@ -67,8 +67,8 @@ WorkQueue::Begun WorkQueue::BeginTurn() {
   return {.timers = due_.size(), .arrived = arrived_.size()};
 }
 
-// A thread may wait for work A and then post B. Then B runs after the work that A posted, also if a
-// budget has left that work over.
+// A thread may wait for work A and then post B. B must run after the work that A posted, even if a
+// budget has postponed that work. `older_` ensures this.
 void WorkQueue::TakeInbox(const MutexLock& lock) {
   RequireLocked(lock);
   if (inbox_.empty() || !arrived_.empty()) return;

@@ -31,7 +31,7 @@ class WorkQueue {
 
   // ---- From any thread
 
-  // Locks what threads share here. The Loop keeps its state of sleep under the same mutex.
+  // Locks the state that threads share. The Loop guards its own sleep state with the same mutex.
   MutexLock Lock() { return MutexLock(mutex_); }
   void RequireLocked(const MutexLock& lock) const { RequireHeld(lock, mutex_); }
 
@@ -40,7 +40,7 @@ class WorkQueue {
   // False after Close(). The caller then still has `work`, and destroys it without the lock.
   bool PostFromOutside(const MutexLock& lock, Work&& work);
   bool has_inbox() const { return has_inbox_.load(std::memory_order_relaxed); }
-  // The earliest deadline of the timers that no turn has found due, or Instant::InfiniteFuture().
+  // The earliest deadline of the timers that are not collected yet, or Instant::InfiniteFuture().
   Instant NextTimer(const MutexLock& lock) const;
 
   // While the queue is halted, no further piece of work starts.
@@ -50,7 +50,7 @@ class WorkQueue {
   void Close(const MutexLock& lock);
   bool closed() const { return closed_.load(std::memory_order_relaxed); }
 
-  // Any thread may end the objects of a Loop that has stopped.
+  // Any thread may destroy the objects of a Loop that has stopped.
   void RequireOnLoopOrClosed() const {
     if (!closed()) RequireOnLoop(loop_);
   }
@@ -72,15 +72,16 @@ class WorkQueue {
     BeginTurn();
     FinishTurn();
   }
-  // The two halves of a turn. BeginTurn takes the due timers and the work from other threads, and
-  // returns how much of each waits. FinishTurn is false if it was halted; it can then be repeated.
+  // The two halves of a turn. BeginTurn collects the due timers and the work from other threads,
+  // and returns their counts. FinishTurn runs the work. It returns false if the queue was halted,
+  // and can then be called again.
   struct Begun {
     std::size_t timers = 0;
     std::size_t arrived = 0;
   };
   Begun BeginTurn();
   bool FinishTurn() noexcept;
-  // Only the two steps for posted work.
+  // Runs only the second and third step of a turn.
   void RunPosted() noexcept;
 
   // Destroys all work without running it. Call it after Close(), when no other thread runs a turn.
@@ -120,12 +121,12 @@ class WorkQueue {
   std::atomic<bool> closed_{false};
   std::atomic<bool> halted_{false};
 
-  // Of the thread that runs the turns.
+  // Only the thread that runs the turns uses the following fields.
   Batch<TimerQueue::Key> due_;
   Batch<Work> arrived_;        // taken from `inbox_`
   std::deque<Work> posted_;    // by the Loop's own thread
-  std::size_t left_over_ = 0;  // the first of `posted_`, for which the last budget had no room
-  std::size_t older_ = 0;      // the first of `posted_`, which must run before `arrived_`
+  std::size_t left_over_ = 0;  // number of `posted_` items that the last budget postponed
+  std::size_t older_ = 0;  // number of `posted_` items that must run before `arrived_`
   std::vector<Work> deferred_;
   Batch<Work> ending_;  // taken from `deferred_`
 };

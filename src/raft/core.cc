@@ -54,7 +54,7 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
       rounds_(PatienceMaxNs()) {
   peers_.Follow(log_.configuration(), {});
   ResetElectionTimer();
-  if (peers_.SelfAlone()) election_timeout_ns_ = 0;  // there is nobody to wait for
+  if (peers_.SelfAlone()) election_timeout_ns_ = 0;  // a sole voter campaigns at once
   told_ = {role_, term_, leader_};
 }
 
@@ -91,8 +91,8 @@ void Core::Impl::On(const WriteDurable& durable) {
 }
 
 void Core::Impl::On(const WriteFailed&) {
-  // After a failed write nobody knows what reached the disk, and a retry cannot tell (Rebello et
-  // al., ATC'20).
+  // After a failed write the disk's content is unknown, and a successful retry proves nothing
+  // (Rebello et al., ATC'20). So the core stops.
   reads_.RefuseAll(out_.reads_refused);
   transfer_.reset();
   role_ = Role::kStopped;
@@ -142,9 +142,10 @@ void Core::Impl::On(const Timer& timer) {
   }
 }
 
-// A leader's time counts only if this log ends with an entry of that leader. The log is then a
-// prefix of the leader's, so the leader counted on from its stamps. Another leader's time may
-// include an hour from before an entry of this log, and would end that entry's lease too early.
+// Accepts a leader's cluster time only if this log ends with an entry of that leader. The log is
+// then a prefix of the leader's, so the leader's time continues from this log's stamps. Another
+// leader's time may include an hour that passed before an entry of this log was written. It would
+// end a lease that this entry granted too early.
 void Core::Impl::HearTime(Term term, std::int64_t time_ns) {
   if (time_ns == 0 || term != log_.last_term()) return;
   time_ns_ = time_term_ == term ? std::max(time_ns_, time_ns) : time_ns;
@@ -230,7 +231,7 @@ void Core::Impl::BecomeFollower(Term term, MemberId leader) {
     vote_ = {};
     SaveHardState();
     transfer_heard_ = 0;
-  }  // else the vote of this term stands, whatever the role was (redpanda#19)
+  }  // within a term the vote is kept, whatever the role was (redpanda#19)
   if (role_ == Role::kLeader) {
     reads_.RefuseAll(out_.reads_refused);
     transfer_.reset();

@@ -57,7 +57,7 @@ struct Options {
   std::uint32_t priority = 0;
 };
 
-// What a member starts with: from its storage, or from the first start.
+// The state that a member starts with: loaded from its storage, or that of a first start.
 struct Initial {
   HardState hard_state;
   Index trimmed_through = 0;  // entries up to here are gone from the log...
@@ -66,12 +66,12 @@ struct Initial {
   std::shared_ptr<const Configuration> trimmed_configuration;  // in force at trimmed_through
   std::vector<Entry> entries;  // contiguous from trimmed_through + 1
   Index applied = 0;           // the last entry in the state machine; 0: none
-  SnapshotInfo snapshot;       // what the storage holds, durable and whole
+  SnapshotInfo snapshot;  // the stored snapshot, durable and complete
   // The first moment at which this member may vote or pre-vote. It is one maximum election timeout
-  // after the start, because the restart forgot a promise to a leader. Instant{} in the first
-  // election of a cluster.
+  // after the start. Before the restart, the member may have promised a leader to elect no other.
+  // Instant{} in the first election of a cluster.
   Instant may_vote_from;
-  // Do not vote or campaign until AllowVotes, because the storage may be too old.
+  // Do not vote or campaign until AllowVotes, because the storage may have lost recent writes.
   bool votes_withheld = false;
 };
 
@@ -89,7 +89,7 @@ struct Received {
 struct WriteDurable {
   WriteId id = 0;
 };
-// The batch with this id may be durable or not. The core stops for good.
+// Writing the batch with this id failed. It may be durable or not. The core stops permanently.
 struct WriteFailed {
   WriteId id = 0;
 };
@@ -120,14 +120,14 @@ struct Configure {
   std::vector<Server> voters;
   std::vector<Server> learners;
 };
-// A newer incarnation of that name reported that this one is lost, with everything that it held.
-// See Peers for what follows.
+// A newer incarnation with the same name reported that `who` has lost all its state.
+// Peers::AttestLost describes the consequences.
 struct AttestLost {
   MemberId who;
 };
 // `who` restarted from its storage and asks for its last reported state
-// (member/membership/attestations.h). Late messages of its earlier process do not count, because
-// the storage may have lost that state.
+// (member/membership/attestations.h). Late votes and acknowledgements of its earlier process are
+// ignored, because the storage may have lost what they confirm.
 struct PeerRestarted {
   MemberId who;
 };
@@ -146,8 +146,8 @@ struct Transfer {
 // because it leads.
 struct Recover {
   ClusterId cluster;
-  std::string address;         // this member's
-  Payload payload;             // for the state machine, of the entry that begins that cluster
+  std::string address;  // this member's address
+  Payload payload;  // for the state machine, in the new cluster's first entry
   std::vector<Ancestor> line;  // the new cluster's ancestors
 };
 // A recovery has continued this member's cluster as `cluster`, whose ancestors are `line`. The
@@ -180,14 +180,14 @@ struct Outgoing {
   Message message;
 };
 
-// A message that may leave only once the write is durable.
+// A message that may be sent only when the write `after` is durable.
 struct GatedOutgoing {
   WriteId after = 0;
   Outgoing outgoing;
 };
 
 // A part of a snapshot from the leader, in order from offset 0. With the last part, the state
-// machine takes the snapshot's state, and `committed` continues from there.
+// machine loads the snapshot's state, and `committed` continues from there.
 struct InstallPiece {
   SnapshotInfo snapshot;
   std::uint64_t offset = 0;
@@ -218,8 +218,9 @@ struct Output {
   std::vector<ReadReady> reads_ready;
   std::vector<ReadId> reads_refused;      // retry-safe: this member does not (or no longer) lead
   std::optional<RoleChange> role_change;  // whenever role, term or known leader changed
-  // For Propose and Configure: the place of the entry. Absent if this member does not lead or is
-  // handing over. The entry is committed only if `committed` brings this index *with this term*.
+  // For Propose and Configure: the index and term of the entry. Absent if this member does not lead
+  // or is handing over. The entry is committed only if `committed` later contains this index *with
+  // this term*.
   struct Proposed {
     Index index = 0;
     Term term = 0;
@@ -241,15 +242,15 @@ class Core {
   Core(Core&&) noexcept;
   Core& operator=(Core&&) noexcept;
 
-  // Takes one event and returns what follows from it. Never blocks. Costs O(followers + entries
-  // moved).
+  // Handles one event and returns what the caller must do. Never blocks. Costs O(followers +
+  // entries moved).
   Output Step(Instant now, Event event);
 
   Role role() const;
   Term term() const;
   const MemberId& leader() const;  // empty: unknown
   Index last_index() const;
-  std::int64_t last_stamp_ns() const;  // of the last entry of the own log
+  std::int64_t last_stamp_ns() const;  // of the last entry in this member's log
   Term TermAt(Index index) const;      // of that entry; 0: not in the log
   Index commit_index() const;
   std::int64_t committed_stamp_ns() const;  // of the last committed entry (its value when trimmed)
@@ -265,11 +266,12 @@ class Core {
   bool awaits_cluster() const;
   // True if a newer incarnation reported this one as lost.
   bool lost(const MemberId& id) const;
-  // True while this leader hands over. It takes no proposals then.
+  // True while this leader hands over. It refuses proposals then.
   bool transferring() const;
-  // True while no other member can lead, according to a quorum's answers, the clocks' drift and the
-  // members' promises (section 6.4.1). False from the moment that a TimeoutNow leaves until the end
-  // of the term, unless its receiver acknowledged the withdrawal.
+  // True while no other member can lead, according to a quorum's answers and the clocks' drift
+  // (section 6.4.1). With each answer, a member promises to elect no other leader for some time.
+  // False from when a TimeoutNow is sent until the end of the term, unless its receiver
+  // acknowledges that the hand-over was cancelled.
   bool HasLease(Instant now) const;
   // The shortest election timeout in force. Longer than in the options where round trips are long.
   std::int64_t patience_ns() const;

@@ -1,8 +1,13 @@
-// The core's state and methods, by file. core.cc: events and durable writes. election.cc: votes.
-// follower.cc: receives appends. leader.cc: sends appends, serves linearizable reads, trims the
-// log. snapshots.cc: writes, sends and installs snapshots. membership.cc: changes the members.
-// transfer.cc: hands leadership over. patience.cc: adapts timeouts to slow links and disks.
-// spares.cc: delays appends to voters that the majority does not need.
+// The core's state and methods. The methods are defined in these files:
+// - core.cc: events and durable writes
+// - election.cc: votes
+// - follower.cc: receives appends
+// - leader.cc: sends appends, serves linearizable reads, trims the log
+// - snapshots.cc: writes, sends and installs snapshots
+// - membership.cc: changes the members
+// - transfer.cc: hands leadership over
+// - timeouts.cc: adapts timeouts to slow links and disks
+// - spares.cc: delays appends to voters that the majority does not need
 #ifndef TENURE_RAFT_CORE_IMPL_H_
 #define TENURE_RAFT_CORE_IMPL_H_
 
@@ -106,23 +111,23 @@ class Core::Impl {
   void AskForVotes(Term term, bool pre_vote, bool transfer = false);
   void CountVotes();
 
-  // ---- patience.cc
+  // ---- timeouts.cc
 
   // Records the time of a round trip to that peer.
   void Measure(Peer& peer, std::int64_t round_trip_ns);
   std::int64_t PatienceMaxNs() const;
   // The shortest election timeout that suits such round trips.
   std::int64_t PatienceFor(std::int64_t round_trip_ns) const;
-  // Starts to time how long the log's last entry takes to another voter's disk, unless one is
-  // timed.
+  // Starts to measure how long the log's last entry takes to reach another voter's disk. Does
+  // nothing while an earlier measurement runs.
   void TimeLastEntry();
-  // Ends that if the peer has the entry.
+  // Ends the measurement if the peer has stored the timed entry.
   void MeasureWrite(const Peer& peer);
-  // How long the leader's disk may take for a write before another voter's counts as better.
+  // How long a write of the leader may take before its disk counts as stalled.
   std::int64_t DiskPatienceNs() const;
-  // Starts the election timeout anew, because term and vote have just become durable.
+  // Restarts the election timeout, because term and vote have just become durable.
   void OnVoteDurable();
-  // Promises a leader to elect nobody else for that time.
+  // Promises the leader to elect no other member for the given time.
   void Promise(std::int64_t patience_ns);
   // How long a leader may rely on such a promise, despite clock drift.
   std::int64_t LeaseNs(std::int64_t promise_ns) const;
@@ -130,14 +135,14 @@ class Core::Impl {
   // ---- follower.cc
   void On(const MemberId& from, AppendRequest& request);
   void HearLeader(Term term, const MemberId& leader, std::int64_t patience_ns);
-  // True if the message says that a committed entry is a different one. No correct leader sends
-  // that.
+  // True if the request has another term for an entry that is committed here. A correct leader
+  // never sends such a request.
   bool ContradictsCommitted(const AppendRequest& request) const;
-  // Appends the entries from position `first` on. Those before agree with the log, and none of the
-  // replaced entries is committed.
+  // Appends the entries from position `first` on. The entries before `first` must agree with the
+  // log. Replaces conflicting entries, which must be uncommitted.
   void TakeEntries(std::vector<Entry>& entries, std::size_t first);
   void RefuseAppend(const MemberId& from, const AppendRequest& request);
-  // The part that is the same in all answers to a leader.
+  // An AppendResponse with the fields that all answers to a leader have in common.
   AppendResponse Answer(std::uint64_t round) const;
 
   // ---- leader.cc
@@ -157,11 +162,11 @@ class Core::Impl {
   void MaybeCommit();
   void ServeReads();
   void MaybeTrim();
-  // How far the log may be trimmed because of the snapshot.
+  // The index through which the snapshot allows the log to be trimmed.
   Index SnapshotTrim() const;
   // The start of the newest round that a quorum has answered.
   Instant QuorumContact() const;
-  // The moment that a quorum has reached by `contact(peer)`, clock by clock.
+  // The latest `contact(peer)` that a quorum has reached, computed for each clock separately.
   template <typename F>
   Instant QuorumInstant(F contact) const {
     return Instant::FromReadings(
@@ -171,9 +176,9 @@ class Core::Impl {
 
   // ---- spares.cc
 
-  // True if the entries that the peer lacks may wait. They are sent when delayed_due_ has come.
+  // True if sending the peer's missing entries may be delayed until delayed_due_.
   bool MayWait(const Peer& peer);
-  // Sends all entries, also those that may wait.
+  // Sends all entries now, also to spare voters.
   void SendAtOnce();
   // Chooses the spare voters by their answers to the last heartbeats.
   void ChooseSpares();
@@ -201,8 +206,8 @@ class Core::Impl {
   // Completes a Follow if this step's batch has the new cluster's first entry or snapshot.
   void MaybeEnter();
   void AppendConfiguration(Configuration configuration, Payload payload = nullptr);
-  // Called when the configuration in force is committed. Leaves a joint one, and hands over if it
-  // does not name this leader.
+  // Called when the commit index advances. Once the configuration in force is committed, leaves a
+  // joint configuration, or hands over if this leader is no longer a voter.
   void OnCommitted();
 
   // ---- transfer.cc
@@ -214,9 +219,9 @@ class Core::Impl {
   // Sends TimeoutNow when the target has the whole log.
   void GoOnWithTransfer();
   void AbortTransfer();
-  // True if this leader's disk stands still, while another voter's does not.
+  // True if this leader's write takes too long, and another voter has stored more of the log.
   bool DiskStalls() const;
-  // The priority that this member reports: 0 while it could not lead.
+  // The priority that this member reports. 0 while it is not a voter or may not vote.
   std::uint32_t Priority() const { return peers_.SelfVotes() && MayVote() ? options_.priority : 0; }
   std::uint64_t Candidacy() const { return MayVote() ? options_.process : 0; }
   // True if enough voters may vote to elect another leader.
@@ -235,14 +240,14 @@ class Core::Impl {
   Term term_ = 0;
   MemberId vote_;
   MemberId leader_;
-  SnapshotInfo snapshot_;  // durable and whole
+  SnapshotInfo snapshot_;  // durable and complete
   Index commit_ = 0;
   Index applied_ = 0;
   WriteId last_write_ = 0;
-  WriteId hard_state_write_ = 0;  // the last one that carried the hard state
+  WriteId hard_state_write_ = 0;  // the last write that contained the hard state
 
-  Instant hard_state_since_;  // when that one began
-  Instant disk_moved_;  // when a write last became durable, or the first of those under way began
+  Instant hard_state_since_;  // when that write began
+  Instant disk_moved_;  // when a write last became durable, or the first pending one began
   struct TimedEntry {
     Index index = 0;
     Instant since;
@@ -254,12 +259,12 @@ class Core::Impl {
   WriteId made_by_ = 0;    // the write that completes it; 0: none yet
   SnapshotInfo incoming_;  // from the leader
   std::uint64_t incoming_bytes_ = 0;
-  Term incoming_term_ = 0;  // the leader's
+  Term incoming_term_ = 0;  // the term of the leader that sends incoming_
 
   const std::int64_t timeout_min_ns_;
-  std::int64_t patience_ns_;     // the shortest election timeout in force, see patience.cc
-  std::int64_t silence_ns_;      // a peer that is silent for longer does not count for the leader
-  std::int64_t promise_ns_ = 0;  // to the leader that was heard last
+  std::int64_t patience_ns_;  // the shortest election timeout in force, see timeouts.cc
+  std::int64_t silence_ns_;  // the leader treats a peer that is silent for longer as down
+  std::int64_t promise_ns_ = 0;  // the duration of the last promise to a leader
   Instant promised_until_;
   const Instant may_vote_from_;
   bool votes_withheld_;

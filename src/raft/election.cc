@@ -33,7 +33,7 @@ void Core::Impl::HastenElection() {
 std::optional<std::int64_t> Core::Impl::UntilElection() const {
   // A member that cannot campaign has no deadline, unless it must notice that its leader is silent.
   if (!MayCampaign() && leader_.empty()) return std::nullopt;
-  // No message leaves before term and vote are durable, so no answer can be late yet.
+  // Messages are held back until term and vote are durable, so the timeout has not begun yet.
   if (SavingHardState() && leader_.empty()) return std::nullopt;
   // The slower clock counts, because these waits keep a promise to a leader.
   const std::int64_t timeout = election_timeout_ns_ - now_.LeaderElapsedNs(election_since_);
@@ -54,7 +54,7 @@ void Core::Impl::On(const AllowVotes&) {
 }
 
 bool Core::Impl::HeardFromLeader() const {
-  if (role_ == Role::kLeader) return true;  // until check-quorum ends that
+  if (role_ == Role::kLeader) return true;  // until check-quorum makes it step down
   return now_.LeaderElapsedNs(promised_until_) < 0;
 }
 
@@ -63,13 +63,13 @@ bool Core::Impl::UpToDate(Index last_index, Term last_term) const {
   return last_index >= log_.last_index();
 }
 
-// Votes also for a candidate that its configuration does not name. A member that lags behind an
-// exchange of voters must be able to elect one that it does not know yet (section 4.1).
+// A member also votes for a candidate that is not in its configuration. A member that missed a
+// change of voters must be able to elect a voter that it does not know yet (section 4.1).
 void Core::Impl::On(const MemberId& from, const VoteRequest& request) {
-  // A follower that hears its leader refuses to vote and does not take the candidate's term
-  // (4.2.3). Nor does a member vote soon after a restart, because it may have forgotten such a
-  // promise. If the leader itself asked for the election, it has given up its lease already
-  // (section 3.10).
+  // A follower that hears from its leader refuses to vote and keeps its term (section 4.2.3). A
+  // member also refuses soon after a restart, because it may have forgotten such a promise. An
+  // election that the leader asked for is exempt from the promise, because the leader has given up
+  // its lease already (section 3.10).
   const bool deaf = (HeardFromLeader() && !request.transfer) || !MayVote();
   // Every refusal contains the responder's term. Otherwise a candidate with a lower term would ask
   // for ever (etcd#8243).
@@ -78,7 +78,7 @@ void Core::Impl::On(const MemberId& from, const VoteRequest& request) {
     return;
   }
   const bool up_to_date = UpToDate(request.last_index, request.last_term);
-  if (request.pre_vote) {  // promises nothing, changes nothing
+  if (request.pre_vote) {  // a pre-vote changes neither term nor vote
     const bool free = request.term > term_ || vote_.empty() || vote_ == from;
     Send(from, VoteResponse{term_, request.term, true, free && up_to_date, request.sent_ns});
     if (!up_to_date) HastenElection();

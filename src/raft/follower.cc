@@ -9,8 +9,8 @@
 
 namespace tenure::raft {
 
-// The sender need not be in this member's configuration. A member that lags behind an exchange of
-// voters learns of it from a leader that it does not know yet (section 4.1).
+// The sender need not be in this member's configuration. A member that missed a change of voters
+// learns of it from a leader that it does not know yet (section 4.1).
 void Core::Impl::On(const MemberId& from, AppendRequest& request) {
   if (!WellFormed(request)) return;
   if (request.term < term_) {
@@ -18,15 +18,15 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
     return;
   }
   if (request.term == term_) {
-    // A term has only one leader, so one of the messages is wrong. Neither is believed.
+    // A term has only one leader, so a message from a second one is dropped.
     if (role_ == Role::kLeader || (!leader_.empty() && leader_ != from)) return;
   }
   if (ContradictsCommitted(request)) return;
   HearLeader(request.term, from, request.patience_ns);
   transfer_heard_ = std::max(transfer_heard_, request.transfer);
 
-  // Committed entries agree with any leader's log (section 3.6.3). So an append that begins earlier
-  // is taken from the commit index on, and never truncates a committed entry.
+  // Committed entries agree with any leader's log (section 3.6.3). So entries up to the commit
+  // index are skipped, and a committed entry is never truncated.
   const Index last_sent = request.prev_index + request.entries.size();
   const Index agreed = std::max(request.prev_index, commit_);
   if (request.prev_index > commit_ && log_.TermAt(request.prev_index) != request.prev_term) {

@@ -54,7 +54,7 @@ void Core::Impl::OnHeartbeatTimer(const Timer& timer) {
     return;
   }
   if (transfer_.has_value() && now_.Reached(transfer_->since.PlusNs(silence_ns_))) {
-    return AbortTransfer();  // the heartbeat, if it is due, has its turn next
+    return AbortTransfer();  // a heartbeat that is due is sent at the next Timer
   }
   if (now_.Reached(delayed_due_)) SendAtOnce();
   if (!now_.Reached(heartbeat_due_)) return;
@@ -70,8 +70,8 @@ Instant Core::Impl::QuorumContact() const {
 }
 
 Core::Lease Core::Impl::lease(Instant now) const {
-  // Every follower that answered a round elects nobody else for as long as it promised. The
-  // follower uses the slower of its clocks for that, and the leader the faster of its own.
+  // Every follower that answered a round elects no other leader for as long as it promised. The
+  // follower measures that time by the slower of its clocks, the leader by the faster of its own.
   if (role_ != Role::kLeader || commit_ < term_start_ || !loose_.empty() || short_handed_) {
     return {};
   }
@@ -184,7 +184,8 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   if (response.promise_ns > 0) {
     Answered(*peer, response.round, std::min(response.promise_ns, PatienceMaxNs()));
   } else if (response.accepted) {
-    // The first release names no promise. Its refusals may repeat a round of an earlier term.
+    // Version 0.1.0 with machine version 1 sends no promise_ns. Its refusals may repeat a round of
+    // an earlier term, so only its acceptances count.
     Answered(*peer, response.round, timeout_min_ns_);
   }
   progress.Told(response.transfer, response.priority, response.candidacy);
@@ -193,11 +194,11 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   });
   if (response.round <= progress.log_known_after()) return ServeReads();
   progress.Applied(response.applied);
-  progress.Matched(response.applied);  // what it applied is committed and durable there
+  progress.Matched(response.applied);  // applied entries are committed and durable there
   if (response.accepted) {
     progress.Matched(response.match_index);
     MeasureWrite(*peer);
-    // True if this answers the probe or shows more. A late answer from before the probe does not.
+    // True if the match reaches the probe's position. A late answer to an earlier append is lower.
     const bool found = response.match_index + 1 >= progress.next();
     if (progress.state() == raft::Progress::State::kProbe && found) progress.BecomeReplicate();
     // The follower has installed the snapshot or got the missing entries otherwise. The log can
@@ -211,7 +212,7 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   MaybeCommit();
   if (role_ != Role::kLeader) return;
   ServeReads();
-  peer = peers_.Find(from);  // a committed configuration may have been followed by another
+  peer = peers_.Find(from);  // MaybeCommit may have changed the configuration
   if (peer != nullptr) SendEntries(*peer);
   if (transfer_.has_value()) GoOnWithTransfer();
   MaybeTrim();
@@ -261,7 +262,8 @@ void Core::Impl::MaybeTrim() {
   for (const Peer& peer : peers_) {
     if (!peer.self) applied = std::min(applied, peer.progress.applied());
   }
-  // A member that is away cannot hold back the log for ever. It gets the snapshot (etcd#18055).
+  // With a snapshot, the log is trimmed even if a member is down. That member gets the snapshot
+  // later (etcd#18055).
   TrimLog(std::max(applied, SnapshotTrim()));
 }
 

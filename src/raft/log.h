@@ -60,7 +60,7 @@ class Log {
   // Drops the entries up to `index`, which must not exceed last_index().
   void TrimThrough(Index index);
 
-  // Drops everything. The log begins anew after `base`.
+  // Drops all entries. The log then continues after `base`.
   void Reset(Base base);
 
   // The size of all entries, and of those that TrimThrough(index) would drop.
@@ -83,7 +83,7 @@ class Log {
  private:
   struct Slot {
     Entry entry;
-    std::size_t total;  // charged bytes of this entry and all before it, ever
+    std::size_t total;  // charged bytes through this entry, including trimmed ones
   };
   struct InForce {
     Index since;

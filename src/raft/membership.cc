@@ -56,7 +56,7 @@ void Core::Impl::On(Recover& recover) {
     out_.refused = absl::FailedPreconditionError("this member leads");
     return;
   }
-  // Any entry may have been acknowledged by the lost members. So nothing of the log is dropped.
+  // The lost members may have committed any entry of this log, so all entries are kept.
   BecomeFollower(term_ + 1, {});
   votes_withheld_ = false;  // no other voter is left to ask
   follows_.reset();
@@ -65,8 +65,8 @@ void Core::Impl::On(Recover& recover) {
   Configuration alone;
   alone.line = std::move(recover.line);
   alone.voters.push_back({options_.self, std::move(recover.address)});
-  // The other members keep their places. If a name has both a voter and a learner, the learner is
-  // the newer incarnation.
+  // The other members become learners. If a name has both a voter and a learner, the learner is the
+  // newer incarnation and is kept.
   const Configuration& earlier = *log_.configuration();
   for (const auto* servers : {&earlier.learners, &earlier.voters, &earlier.voters_outgoing}) {
     for (const Server& server : *servers) {
@@ -127,8 +127,8 @@ void Core::Impl::OnCommitted() {
   }
   if (!peers_.ShortHanded()) short_handed_ = false;
   if (peers_.SelfVotes() || transfer_.has_value()) return;
-  // The leader may not be a voter of the new configuration, but leads until this moment (section
-  // 4.2.2).
+  // The committed configuration has removed this leader from the voters. It had to lead until now
+  // (section 4.2.2).
   StartRound(/*everybody=*/true);
   if (const Peer* successor = BestSuccessor()) {
     BeginTransfer(successor->id);
@@ -146,7 +146,8 @@ void Core::Impl::On(const PeerRestarted& restarted) {
 
 void Core::Impl::On(const AttestLost& attest) {
   peers_.AttestLost(attest.who);
-  // The lost member obeys no TimeoutNow any more, and nobody can be elected by its vote.
+  // The lost member can no longer obey a TimeoutNow, so the ones sent to it stop blocking the
+  // lease.
   std::erase_if(loose_, [&](const Loose& sent) { return sent.target == attest.who; });
   if (role_ == Role::kLeader) {
     if (peers_.ShortHanded()) short_handed_ = true;

@@ -22,7 +22,7 @@ struct Peer {
   bool self = false;
   bool incoming = false;  // a voter of the configuration, or of its newer half
   bool outgoing = false;  // a voter of its older half, if it is joint
-  bool lost = false;      // reported by a newer incarnation
+  bool lost = false;  // a newer incarnation reported it as lost
   Ballot ballot = Ballot::kNone;
   Term votes_after = 0;            // its votes count only in later terms, see PeerRestarted
   std::int64_t round_trip_ns = 0;  // as this member measured it; 0: not yet
@@ -37,7 +37,7 @@ class Peers {
  public:
   explicit Peers(MemberId self) : self_(std::move(self)) {}
 
-  // Takes a new configuration. Members that stay keep their progress, and new ones start with
+  // Switches to a new configuration. Members that stay keep their progress, and new ones start with
   // `fresh`.
   void Follow(std::shared_ptr<const Configuration> configuration, const Progress& fresh);
   const Configuration& configuration() const { return *configuration_; }
@@ -51,9 +51,9 @@ class Peers {
   bool SelfVotes() const;
   bool SelfAlone() const;
 
-  // Records that an incarnation is lost for ever. It stays a voter, because its last vote or
-  // acknowledgement may count for anybody. If too few others are left for a majority, RestIsQuorum
-  // applies.
+  // Records that an incarnation is lost permanently. It stays a voter, because its last vote or
+  // acknowledgement is unknown and may have been counted. If too few others are left for a
+  // majority, RestIsQuorum applies.
   void AttestLost(const MemberId& id);
   bool Lost(const MemberId& id) const;
   // True if a half of the configuration has fewer voters left than its ordinary quorum.
@@ -97,7 +97,7 @@ class Peers {
   MemberId self_;
   std::shared_ptr<const Configuration> configuration_;
   std::vector<Peer> peers_;
-  std::vector<MemberId> lost_;  // a few
+  std::vector<MemberId> lost_;  // short, so it is searched linearly
 };
 
 }  // namespace tenure::raft

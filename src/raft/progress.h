@@ -42,10 +42,10 @@ class Progress {
     return under_way_.size() < std::min(max_appends, window_) && bytes_under_way_ < max_bytes;
   }
 
-  // The member answered `round`, which did not begin before `began`, and promised to elect nobody
-  // else for this time. True if this is new.
+  // The member answered `round`, which began at `began` or later. It promised to elect no other
+  // leader for `promise_ns`. True if the round is newer than all that it answered before.
   bool Answered(std::uint64_t round, Instant began, std::int64_t promise_ns);
-  // The member has this leader's log up to `index`, durable. True if this is new.
+  // The member has stored this leader's log up to `index`. True if match() has grown.
   bool Matched(Index index);
   void Applied(Index index) { applied_ = index > applied_ ? index : applied_; }
   void Told(std::uint64_t transfer, std::uint32_t priority, std::uint64_t candidacy) {
@@ -58,7 +58,7 @@ class Progress {
   void Restarted(std::uint64_t round) { log_known_after_ = round; }
   std::uint64_t log_known_after() const { return log_known_after_; }
 
-  // A probe was sent. It is not repeated until an answer asks for that.
+  // A probe was sent. The next probe with entries waits for an answer.
   void SentProbe() { probe_sent_ = true; }
   void SentAppend(Index last, std::size_t bytes);
 

@@ -37,8 +37,8 @@ constexpr bool RestIsQuorum(std::size_t n, std::size_t left) {
   return left > 0 && left < QuorumSize(n) && left >= n - QuorumSize(n) + 1;
 }
 
-// What one half of a configuration has reached: the value of any quorum in `all`, or the lowest
-// value in `left`, the voters that are not lost.
+// The value that one half of a configuration has reached. That is the quorum value of `all` its
+// voters. If RestIsQuorum applies, it is at least the lowest value of the voters that are `left`.
 template <typename T>
 T HalfValue(absl::Span<T> all, absl::Span<T> left) {
   const T ordinary = QuorumValue(all);

@@ -25,7 +25,7 @@ class Reads {
     waiting_.push_back(id);
     ++size_;
   }
-  // Round `round` begins. Everything up to `commit` is committed.
+  // Assigns the waiting reads to `round`, which begins now. They will be served at index `commit`.
   void Join(std::uint64_t round, Index commit) {
     if (waiting_.empty()) return;
     under_way_.push_back({round, commit, std::exchange(waiting_, {})});
@@ -38,7 +38,7 @@ class Reads {
       under_way_.pop_front();
     }
   }
-  // Leadership is gone.
+  // Refuses all reads, because this member no longer leads.
   void RefuseAll(std::vector<ReadId>& refused) {
     for (const Group& group : under_way_) {
       refused.insert(refused.end(), group.ids.begin(), group.ids.end());

@@ -14,7 +14,7 @@ namespace tenure::raft {
 
 class Rounds {
  public:
-  // Remembers when rounds began for `window_ns`. Older answers say nothing about the present.
+  // Keeps the start times of rounds for `window_ns`. Answers to older rounds are useless.
   explicit Rounds(std::int64_t window_ns) : window_ns_(window_ns) {}
 
   std::uint64_t current() const { return current_; }
@@ -24,8 +24,8 @@ class Rounds {
     while (!begun_.empty() && now.HolderElapsedNs(begun_.front().at) > window_ns_) {
       begun_.pop_front();
     }
-    // Rounds within a millisecond share the beginning of the first one, so that a busy leader
-    // remembers few.
+    // Rounds within a millisecond share the start time of the first one, so that a busy leader
+    // stores few times.
     if (begun_.empty() || now.HolderElapsedNs(begun_.back().at) >= kGrainNs) {
       begun_.push_back({current_, now});
     }

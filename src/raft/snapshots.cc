@@ -13,8 +13,8 @@ void Core::Impl::On(SnapshotPiece& piece) {
   if (piece.data == nullptr) return;
   if (piece.offset == 0) {
     // Applied entries are committed, and so is the configuration in force there
-    // (canonical/raft#250). A snapshot that was being received but is not needed any more does not
-    // prevent this member's own. The missing entries arrived from another leader meanwhile.
+    // (canonical/raft#250). A partly received snapshot is dropped if another leader has sent its
+    // entries meanwhile. Otherwise it would block this member's own snapshots.
     if (incoming_.index <= commit_) incoming_ = {};
     const bool useful = piece.through > snapshot_.index && piece.through <= applied_ &&
                         piece.through >= log_.trimmed_through() && incoming_.empty();

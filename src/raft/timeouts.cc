@@ -16,7 +16,8 @@ constexpr std::int64_t kRoundTrips = 3;
 constexpr std::int64_t kStretchMax = 10;
 // A leader's disk may take this many times as long as the fastest other voter's.
 constexpr std::int64_t kSlowerDisk = 3;
-// A candidate waits for its voters' disks this long at most. Its own may have stalled for a while.
+// The most that a candidate waits for its voters' disks. The estimate comes from its own write,
+// which may have stalled.
 constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
 
 // Rises at once and falls slowly, because a wait that is too long costs less than a failed
@@ -67,8 +68,8 @@ std::int64_t Core::Impl::DiskPatienceNs() const {
                   kSlowerDisk * std::max(peer_write_ns_, under_way_ns));
 }
 
-// A candidate's requests leave now. Its voters' disks may be as slow as its own, and each may have
-// to finish another sync first.
+// A candidate's requests are sent now. Its voters' disks may be as slow as its own, and each may
+// have to finish another sync first.
 void Core::Impl::OnVoteDurable() {
   election_since_ = now_;
   if (role_ != Role::kCandidate) return;

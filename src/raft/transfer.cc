@@ -67,7 +67,7 @@ bool Core::Impl::AnotherCanBeElected() const {
 void Core::Impl::BeginTransfer(const MemberId& target, bool named) {
   transfer_ = Handover{target, transfer_.has_value() ? transfer_->since : now_, false, named};
   ++transfer_number_;
-  // The target must learn the new number first, so that it ignores an older, late TimeoutNow.
+  // The target must learn the new hand-over number first, so that it ignores an older TimeoutNow.
   if (Peer* peer = peers_.Find(target)) SendHeartbeat(*peer);
   SendAtOnce();
 }
@@ -79,7 +79,7 @@ void Core::Impl::GoOnWithTransfer() {
       target->progress.transfer() < transfer_number_) {
     return;
   }
-  if (target->progress.candidacy() == 0) {  // it restarted a moment ago
+  if (target->progress.candidacy() == 0) {  // the target has just restarted and may not campaign
     const Peer* other = transfer_->named ? nullptr : BestSuccessor();
     if (other != nullptr && other->progress.candidacy() != 0) BeginTransfer(other->id);
     return;
@@ -93,9 +93,9 @@ void Core::Impl::GoOnWithTransfer() {
 
 void Core::Impl::AbortTransfer() {
   transfer_.reset();
-  ++transfer_number_;  // makes earlier TimeoutNow messages void
+  ++transfer_number_;  // invalidates earlier TimeoutNow messages
   out_.transfer_failed = true;
-  // A leader that is no voter any more, or whose disk stalls, gives up.
+  // A leader that is no longer a voter, or whose disk stalls, steps down.
   if (!peers_.SelfVotes() || DiskStalls()) return BecomeFollower(term_, {});
   StartRound(/*everybody=*/true);
   SendAtOnce();
@@ -126,8 +126,8 @@ void Core::Impl::MaybeTransfer() {
     if (peer.progress.priority() > least) preferred = &peer;
   }
   if (preferred == nullptr) return;
-  // A voter that took leadership and gave it back since counts as if it were asked for the first
-  // time: see HearLeader.
+  // HearLeader clears preferred_ when that voter leads. So only consecutive failures double the
+  // wait.
   preferred_in_vain_ = preferred_ == preferred->id ? preferred_in_vain_ + 1 : 0;
   preferred_ = preferred->id;
   preferred_at_ = now_;
@@ -136,8 +136,8 @@ void Core::Impl::MaybeTransfer() {
 
 void Core::Impl::On(const MemberId& from, const TimeoutNow& now) {
   if (now.term != term_ || role_ != Role::kFollower || leader_ != from) return;
-  // Obeys only the newest hand-over, because earlier ones were withdrawn. A process that started
-  // since then has heard of none, and refuses.
+  // Obeys only the newest hand-over, because earlier ones were cancelled. Also ignores a TimeoutNow
+  // that was meant for an earlier process of this member.
   if (now.transfer == 0 || now.transfer != transfer_heard_) return;
   if (now.candidacy == 0 || now.candidacy != Candidacy() || !MayCampaign()) return;
   StartElection(/*transfer=*/true);

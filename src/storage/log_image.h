@@ -29,7 +29,7 @@ class LogImage {
   };
   // The effects of a batch that depend on the image's earlier state.
   struct Effect {
-    bool replaced_log = false;  // by a snapshot whose entry the log did not hold
+    bool replaced_log = false;  // a snapshot replaced the log, which lacked its entry
     Index trimmed_through = 0;
     std::uint64_t piece = 0;  // the Piece::number of the batch's chunk
   };

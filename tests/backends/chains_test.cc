@@ -1,5 +1,6 @@
-// Chains of callbacks on backends that answer without a network. Each chain gives up after a count
-// that is beyond all limits of a turn, so that a test fails and does not hang.
+// Chains of callbacks that start further calls, on backends that answer without a network. Each
+// chain ends after more steps than any limit of a turn allows, so a broken limit fails the test
+// instead of hanging it.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -20,14 +21,15 @@
 namespace tenure::backends {
 namespace {
 
-// Returns once the Loop has left the callback that it runs now.
+// Waits until the Loop has finished its current callback.
 void AwaitLoop(Loop& loop) {
   Happening ran;
   loop.Post([&ran] { ran.Set(); });
   ASSERT_TRUE(ran.Await());
 }
 
-// Locks and unlocks in callbacks, until a timer has fired that the chain sets on its way.
+// Locks and unlocks in a chain of callbacks, and sets a timer in the middle. True if the timer
+// fires before the chain ends.
 bool TimerInterruptsLockingChain(const Coordinator& coordinator) {
   Loop& loop = coordinator.backend()->loop();
   Mutex mutex = coordinator.mutex("busy");
@@ -51,11 +53,11 @@ bool TimerInterruptsLockingChain(const Coordinator& coordinator) {
   return interrupted;
 }
 
-TEST(ChainTest, OnMemoryItLetsATimerRun) {
+TEST(ChainTest, CallbackChainOnLocalBackendLetsTimerRun) {
   EXPECT_TRUE(TimerInterruptsLockingChain(Coordinator(LocalBackend::New())));
 }
 
-TEST(ChainTest, OnALoneMemberItLetsATimerRun) {
+TEST(ChainTest, CallbackChainOnSingleMemberLetsTimerRun) {
   const std::unique_ptr<InProcessNetwork> network = NewInProcessNetwork();
   const absl::StatusOr<std::unique_ptr<Member>> member =
       Member::Start({.id = "n1", .cluster = "n1=n1:1", .assert_new = true}, network->NewTransport(),
@@ -66,8 +68,8 @@ TEST(ChainTest, OnALoneMemberItLetsATimerRun) {
 
 class LocalChainTest : public ::testing::Test {
  protected:
-  // Calls like a coroutine: in a loop for as long as the answers come at once. Returns their
-  // number.
+  // Calls in a loop, like a coroutine, while the answers arrive within the call. Returns the number
+  // of such answers.
   int CallWhileAnsweredAtOnce(const Operation& operation = GetStatus{}) {
     for (int calls = 0; calls < kCallsMax; ++calls) {
       const auto here = std::make_shared<std::atomic<bool>>(false);
@@ -86,12 +88,12 @@ class LocalChainTest : public ::testing::Test {
   Coordinator two_{backend_};
 };
 
-TEST_F(LocalChainTest, TwoChainsThatPassALockDoNotKeepTheThreadThatStartedThem) {
+TEST_F(LocalChainTest, ChainsPassingALockMoveOffTheStartingThread) {
   constexpr int kGrants = 5000;
   int grants = 0;
   int grants_on_this_thread = 0;
   Happening ended;
-  // Each holder has the other one queue, and then lets the lock go.
+  // Each holder makes the other coordinator queue for the lock, and then releases it.
   std::function<void(bool)> queue = [&, self = std::this_thread::get_id()](bool first) {
     (first ? one_ : two_).mutex("a").Lock({}, [&, self, first](absl::StatusOr<LockGuard> guard) {
       ASSERT_TRUE(guard.ok()) << guard.status();
@@ -109,11 +111,11 @@ TEST_F(LocalChainTest, TwoChainsThatPassALockDoNotKeepTheThreadThatStartedThem) 
   EXPECT_LT(grants_on_this_thread, kGrants);
 }
 
-TEST_F(LocalChainTest, ACallersOwnThreadGetsEveryAnswerAtOnce) {
+TEST_F(LocalChainTest, ThreadOutsideTheLoopGetsEveryAnswerAtOnce) {
   EXPECT_EQ(CallWhileAnsweredAtOnce(), kCallsMax);
 }
 
-TEST_F(LocalChainTest, ACoroutineOnTheLoopIsSuspendedButARenewalIsNot) {
+TEST_F(LocalChainTest, AnswersInARowOnTheLoopAreLimitedExceptRenewals) {
   backend_->loop().Post([this] {
     EXPECT_LT(CallWhileAnsweredAtOnce(), kCallsMax);
     EXPECT_EQ(CallWhileAnsweredAtOnce(RenewSession{}), kCallsMax);
@@ -121,7 +123,7 @@ TEST_F(LocalChainTest, ACoroutineOnTheLoopIsSuspendedButARenewalIsNot) {
   AwaitLoop(backend_->loop());
 }
 
-TEST_F(LocalChainTest, ACoroutineThatAnEventResumedIsSuspended) {
+TEST_F(LocalChainTest, AnswersInARowInAnEventCallbackAreLimited) {
   absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();
   ASSERT_TRUE(held.ok()) << held.status();
   int answers = 0;
@@ -151,7 +153,7 @@ TEST_F(LocalChainTest, RetriesAfterShutdownDoNotNestWithoutLimit) {
   EXPECT_LT(calls_on_this_stack, kCallsMax);
 }
 
-TEST_F(LocalChainTest, ACallbackThatThrowsDoesNotLeaveThroughAnotherCallersUnlock) {
+TEST_F(LocalChainTest, ThrowingCallbackTerminatesInsteadOfReachingUnlocker) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto unlock = [this] {
     absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();

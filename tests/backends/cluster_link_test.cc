@@ -1,4 +1,5 @@
-// How a client finds a member, and when it gives one up: scripted members on virtual time.
+// How a client finds a member, and when it switches to another. The members are scripted, on
+// virtual time.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -26,7 +27,7 @@ class ClusterLinkTest : public ReplicatedTest {
     Greet(link, ViewOf(member, leader));
     return link;
   }
-  // Sends a renewal, which fails if its connection is given up, to the leader a.
+  // Sends a renewal to the leader a. The renewal fails if the client drops that connection.
   FakeLink* Renew() {
     Call(RenewSession{.attempt = 1}, &outcome_, {.timeout = absl::Minutes(10), .retry = false});
     return Meet("a:1", "a", "a");
@@ -45,7 +46,7 @@ class ClusterLinkTest : public ReplicatedTest {
   Outcome outcome_;
 };
 
-TEST_F(ClusterLinkTest, ADistantMemberGetsTheTimeThatItNeedsToConnect) {
+TEST_F(ClusterLinkTest, SlowConnectionAttemptIsKeptUntilItSucceeds) {
   Acquire(&outcome_);
   FakeLink* const first = AwaitLink("a:1");
   world_.RunFor(absl::Seconds(4));
@@ -55,7 +56,7 @@ TEST_F(ClusterLinkTest, ADistantMemberGetsTheTimeThatItNeedsToConnect) {
   ExpectServedOn(first);
 }
 
-TEST_F(ClusterLinkTest, TimeLimitsGrowWhileAttemptsTimeOutAndAttemptsStayFew) {
+TEST_F(ClusterLinkTest, TimeoutsGrowAndAttemptsStayFewWhileNoneAnswers) {
   Acquire(&outcome_);
   EXPECT_EQ(AwaitLink("a:1")->sink->timeout_factor(), 1);
   world_.RunFor(absl::Minutes(3));
@@ -63,8 +64,9 @@ TEST_F(ClusterLinkTest, TimeLimitsGrowWhileAttemptsTimeOutAndAttemptsStayFew) {
   EXPECT_LE(links_.size(), 12u);
 }
 
-// Found by tenure_sim: the client took it for a load balancer, and asked no other member any more.
-TEST_F(ClusterLinkTest, AnEndpointThatIsNoMemberYetIsPassedBy) {
+// Found by tenure_sim: the client mistook that endpoint for a load balancer, and never tried the
+// other members again.
+TEST_F(ClusterLinkTest, ClientMovesOnFromEndpointThatIsNotAMemberYet) {
   MakeBackend({.endpoints = {"a:1", "d:1"}});
   Acquire(&outcome_);
   Close(Meet("a:1", "a", "a"), absl::UnavailableError("reset"));
@@ -108,8 +110,8 @@ TEST_F(ClusterLinkTest, TheSilenceLimitGrowsButANewLeaderIsFollowedAtOnce) {
   MakeBackend({.endpoints = {"a:1"}});
   Acquire(&outcome_);
   FakeLink* link = Meet("a:1", "a", "a");
-  // Each new connection finds the same leader, whose answer never arrives. Returns how many it
-  // took.
+  // Each new connection finds the same leader, whose answer never arrives. Returns how many
+  // connections were opened until the client switched to one.
   const auto replace = [&] {
     int attempts = 0;
     do {
@@ -132,7 +134,7 @@ TEST_F(ClusterLinkTest, TheSilenceLimitGrowsButANewLeaderIsFollowedAtOnce) {
   ExpectServedOn(next);
 }
 
-TEST_F(ClusterLinkTest, AMemberWithoutALeaderDoesNotCutAGrownSilenceLimitShort) {
+TEST_F(ClusterLinkTest, LeaderlessMemberDoesNotReplaceConnectionWithinLimit) {
   FakeLink* const link = Renew();
   world_.RunFor(absl::Seconds(4));
   Send(link, {.events = {Event(1, 1)}});  // the limit is 8 s now
@@ -145,7 +147,7 @@ TEST_F(ClusterLinkTest, AMemberWithoutALeaderDoesNotCutAGrownSilenceLimitShort) 
 
 TEST_F(ClusterLinkTest, AFollowerForwardsWhileTheLeaderIsOutOfReach) {
   Acquire(&outcome_);
-  // Each follower that the client tries answers, until one gets the request.
+  // Every follower that the client tries answers the greeting, until one gets the request.
   FakeLink* link = nullptr;
   for (int tries = 0; tries < 20 && link == nullptr; ++tries) {
     ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty() && links_.back()->address != "c:1"; },
@@ -158,7 +160,7 @@ TEST_F(ClusterLinkTest, AFollowerForwardsWhileTheLeaderIsOutOfReach) {
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, BehindABalancerForwardingOutlastsAChangeOfLeaderUntilOneIsReached) {
+TEST_F(ClusterLinkTest, ForwardingViaBalancerContinuesUntilALeaderIsReached) {
   MakeBackend({.endpoints = {"balancer:1"}});
   Acquire(&outcome_);
   FakeLink* link = Meet("balancer:1", "a", "c");
@@ -174,7 +176,7 @@ TEST_F(ClusterLinkTest, BehindABalancerForwardingOutlastsAChangeOfLeaderUntilOne
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, AStrangerGetsNoRequest) {
+TEST_F(ClusterLinkTest, MemberOfForeignClusterGetsNoRequest) {
   Acquire(&outcome_);
   Close(Meet("a:1", "a", "a"), absl::UnavailableError("gone"));
   Greet(AwaitLink("b:1"), ViewOf("b", "b", kOtherCluster));
@@ -182,7 +184,7 @@ TEST_F(ClusterLinkTest, AStrangerGetsNoRequest) {
   ExpectServedOn(Meet("c:1", "c", "c"));
 }
 
-TEST_F(ClusterLinkTest, AMemberOfAnEarlierReleaseIsJudgedByItsStatus) {
+TEST_F(ClusterLinkTest, ClusterOfMemberWithoutGreetingIsReadFromItsStatus) {
   Acquire(&outcome_);
   Close(Meet("a:1", "a", "a"), absl::UnavailableError("gone"));
   const auto answer_as_of = [&](FakeLink* link, const ClusterId& cluster) {
@@ -216,7 +218,7 @@ TEST_F(ClusterLinkTest, MembersThatWereAnnouncedAreTried) {
   ExpectServedOn(next);
 }
 
-TEST_F(ClusterLinkTest, AQuestionForOneMemberGoesToNoOtherOne) {
+TEST_F(ClusterLinkTest, StatusRequestIsSentOnlyToTheGivenEndpoint) {
   MakeBackend({.endpoints = {"a:1"}});
   Call(GetStatus{}, &outcome_, {.timeout = absl::Minutes(1)});
   Close(Meet("a:1", "a", "b"), absl::UnavailableError("gone"));

@@ -1,5 +1,5 @@
-// A callback may end the process with exit(), which destroys what is global on the callback's own
-// thread. Destructors of globals may use the library. Each test runs in a process of its own.
+// A callback may end the process with exit(), which destroys global objects on the callback's
+// thread. Their destructors may use the library. Each test runs in a process of its own.
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -39,7 +39,7 @@ class FailingStorage final : public member::PassingStorage {
   const std::atomic<bool>& fails_;
 };
 
-// What a service has as global variables.
+// The global variables of a typical service.
 struct Globals {
   std::unique_ptr<Member> member;
   Coordinator coordinator;
@@ -47,7 +47,7 @@ struct Globals {
 };
 Globals& Global() {
   static Globals globals;
-  alarm(60);  // a process that hangs is ended, with another status
+  alarm(60);  // kills a hanging process, which fails the test
   return globals;
 }
 
@@ -60,7 +60,7 @@ absl::StatusOr<std::unique_ptr<Member>> StartAlone(std::unique_ptr<Storage> stor
   return Member::Start(std::move(options), grpc::NewTransport(), std::move(storage));
 }
 
-// Holds a lock, and ends the process in the callback of another one.
+// Holds a lock, and calls exit() in the callback of a second Lock call.
 [[noreturn]] void ExitInACallback() {
   Global().guard = *Global().coordinator.mutex("a").Lock();
   Global().coordinator.mutex("a").Lock({.wait = absl::Milliseconds(1)},
@@ -73,7 +73,7 @@ class ExitTest : public ::testing::Test {
   ExitTest() { GTEST_FLAG_SET(death_test_style, "threadsafe"); }
 };
 
-TEST_F(ExitTest, OfAMemberThatStopped) {
+TEST_F(ExitTest, ExitInMembersOnStoppedCallbackEndsCleanly) {
   EXPECT_EXIT(
       {
         std::atomic<bool> fails{false};
@@ -88,7 +88,7 @@ TEST_F(ExitTest, OfAMemberThatStopped) {
       ::testing::ExitedWithCode(kStatus), "");
 }
 
-TEST_F(ExitTest, OfAMembersCoordinator) {
+TEST_F(ExitTest, ExitInCallbackOfMembersCoordinatorEndsCleanly) {
   EXPECT_EXIT(
       {
         Global().member = *StartAlone(NewMemoryStorage());
@@ -98,7 +98,7 @@ TEST_F(ExitTest, OfAMembersCoordinator) {
       ::testing::ExitedWithCode(kStatus), "");
 }
 
-TEST_F(ExitTest, OfAClient) {
+TEST_F(ExitTest, ExitInCallbackOfRemoteClientEndsCleanly) {
   EXPECT_EXIT(
       {
         Global().member = *StartAlone(NewMemoryStorage());
@@ -108,7 +108,7 @@ TEST_F(ExitTest, OfAClient) {
       ::testing::ExitedWithCode(kStatus), "");
 }
 
-TEST_F(ExitTest, OfAProcessThatCoordinatesItself) {
+TEST_F(ExitTest, ExitInCallbackOfLocalCoordinatorEndsCleanly) {
   EXPECT_EXIT(
       {
         Global().coordinator = *OpenLocal();
@@ -118,7 +118,7 @@ TEST_F(ExitTest, OfAProcessThatCoordinatesItself) {
 }
 
 #ifdef TENURE_WITH_SQLITE
-TEST_F(ExitTest, MembersOnDiskAndClientsWorkEndAndStartDuringIt) {
+TEST_F(ExitTest, MembersOnDiskAndClientsWorkStopAndStartDuringExit) {
   const auto use_during_exit = [] {
     const testing::ScratchDirectory directory;
     const auto start = [&] { return *StartAlone(sqlite::NewStorage({directory.path()})); };

@@ -1,4 +1,4 @@
-// How a coordinator takes its leave, on a Loop with a thread of its own.
+// A coordinator closes its sessions when it is destroyed. The Loop here has a thread of its own.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -22,10 +22,10 @@
 namespace tenure::backends {
 namespace {
 
-// A member that opens and closes sessions, and counts the latter.
+// A fake member that answers every request, and counts the closed sessions. It answers a Forget
+// after 50 ms, and all other requests at once.
 class ObligingLink final : public Link {
  public:
-  // It takes 50 ms for a Forget.
   ObligingLink(Loop* loop, LinkSink* sink, std::atomic<int>* closes)
       : loop_(loop), sink_(sink), closes_(closes) {
     Later([](LinkSink* to) { to->OnConnected(""); });
@@ -70,10 +70,9 @@ class ObligingLink final : public Link {
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
-// A callback has woken the thread that drops the last handles, and is not over yet itself: it still
-// holds the session. The session is closed all the same before the handles are gone, since the
-// process may end right then.
-TEST(Farewell, IsTakenBeforeTheLastHandleIsGone) {
+// The last handles are dropped while a callback still runs and holds the session. The session must
+// be closed before the coordinator's destructor returns, because the process may exit right after.
+TEST(Farewell, SessionIsClosedOnDestructionDespiteRunningCallback) {
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
   Coordinator coordinator(
@@ -98,7 +97,7 @@ TEST(Farewell, IsTakenBeforeTheLastHandleIsGone) {
   gone.Set();
 }
 
-TEST(Farewell, TheLastCoordinatorWaitsForAChangeAndThenClosesItsSession) {
+TEST(Farewell, LastCoordinatorAwaitsPendingChangeThenClosesSession) {
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
   Coordinator coordinator(

@@ -1,5 +1,5 @@
-// What a gRPC handler answers that tenure::grpc::RunIdempotent wraps; with a server around it, see
-// tests/examples/services_test.cc.
+// Tests tenure::grpc::RunIdempotent without a server. For tests with a server, see
+// idempotent_server_test.cc and tests/examples/services_test.cc.
 #include "tenure/grpc/idempotent_handler.h"
 
 #include <google/protobuf/wrappers.pb.h>
@@ -34,7 +34,7 @@ class IdempotentHandlerTest : public ::testing::Test {
     std::string response;
     std::map<std::string, std::string> trailing;
   };
-  // `handler` counts, and answers with `answer` and the request.
+  // Makes one call. The handler counts its runs, responds "did <request>", and returns `answer`.
   Call Do(const std::string& key, const std::string& request,
           const ::grpc::Status& answer = ::grpc::Status::OK,
           const IdempotentOptions& options = {}) {
@@ -67,7 +67,7 @@ class IdempotentHandlerTest : public ::testing::Test {
   Revision token_ = 0;
 };
 
-TEST_F(IdempotentHandlerTest, ARepeatIsAnsweredAndMarked) {
+TEST_F(IdempotentHandlerTest, RepeatGetsStoredResponseMarkedAsReplayed) {
   const Call first = Do("k", "a");
   EXPECT_TRUE(first.status.ok());
   EXPECT_EQ(first.response, "did a");
@@ -80,7 +80,7 @@ TEST_F(IdempotentHandlerTest, ARepeatIsAnsweredAndMarked) {
   EXPECT_EQ(runs_, 1);
 }
 
-TEST_F(IdempotentHandlerTest, ACallInFlightIsAbortedWithWhenToAskAgain) {
+TEST_F(IdempotentHandlerTest, RepeatDuringFirstCallIsAbortedWithRetryPushback) {
   Call meanwhile;
   inside_ = [&] {
     inside_ = nullptr;
@@ -92,7 +92,7 @@ TEST_F(IdempotentHandlerTest, ACallInFlightIsAbortedWithWhenToAskAgain) {
   EXPECT_EQ(runs_, 1);
 }
 
-TEST_F(IdempotentHandlerTest, AnotherRequestIsAnInvalidArgument) {
+TEST_F(IdempotentHandlerTest, SameKeyWithDifferentRequestIsInvalidArgument) {
   Do("k", "a");
   const Call other = Do("k", "b");
   EXPECT_EQ(other.status.error_code(), ::grpc::StatusCode::INVALID_ARGUMENT);
@@ -100,7 +100,7 @@ TEST_F(IdempotentHandlerTest, AnotherRequestIsAnInvalidArgument) {
   EXPECT_EQ(runs_, 1);
 }
 
-TEST_F(IdempotentHandlerTest, WithoutAKeyItRunsEachTimeUnlessOneIsRequired) {
+TEST_F(IdempotentHandlerTest, CallWithoutKeyAlwaysRunsUnlessKeyIsRequired) {
   EXPECT_TRUE(Do("", "a").status.ok());
   EXPECT_TRUE(Do("", "a").status.ok());
   EXPECT_EQ(runs_, 2);
@@ -110,8 +110,8 @@ TEST_F(IdempotentHandlerTest, WithoutAKeyItRunsEachTimeUnlessOneIsRequired) {
   EXPECT_EQ(runs_, 2);
 }
 
-// A lost session of the replica is none of the request's failures: another replica may do it.
-TEST_F(IdempotentHandlerTest, WithoutASessionNothingIsDoneAndTheCallMayBeMadeAgain) {
+// The replica's lost session is not a failure of the request. Another replica can run it.
+TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler) {
   absl::StatusOr<Session> session = coordinator_.OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
   store_ = session->idempotency("Method");
@@ -122,7 +122,7 @@ TEST_F(IdempotentHandlerTest, WithoutASessionNothingIsDoneAndTheCallMayBeMadeAga
   EXPECT_EQ(runs_, 0);
 }
 
-TEST_F(IdempotentHandlerTest, I5LastingFailuresAreStoredAndPassingOnesAreNot) {
+TEST_F(IdempotentHandlerTest, I5PermanentFailuresAreStoredAndTransientOnesAreNot) {
   const ::grpc::Status busy(::grpc::StatusCode::UNAVAILABLE, "busy");
   EXPECT_EQ(Do("k", "a", busy).status.error_message(), "busy");
   EXPECT_EQ(Do("k", "a", busy).status.error_message(), "busy");
@@ -140,13 +140,13 @@ TEST_F(IdempotentHandlerTest, I5LastingFailuresAreStoredAndPassingOnesAreNot) {
   EXPECT_EQ(runs_, 4);
 }
 
-TEST_F(IdempotentHandlerTest, AReplyThatIsTooLongIsSaidAndNotStored) {
+TEST_F(IdempotentHandlerTest, OversizedResponseIsInternalErrorAndNotStored) {
   const std::string large(70'000, 'x');
   EXPECT_EQ(Do("k", large).status.error_code(), ::grpc::StatusCode::INTERNAL);
   EXPECT_EQ(coordinator_.idempotency("Method").Get("k")->state, OperationState::kClaimable);
 }
 
-TEST_F(IdempotentHandlerTest, WhatIsNoAnswerOfTheMethodIsSaid) {
+TEST_F(IdempotentHandlerTest, UnparsableStoredResponseIsInternalError) {
   Do("k", "a");
   IdempotencyStore store = store_;
   EXPECT_TRUE(store.Forget("k").ok());
@@ -157,13 +157,13 @@ TEST_F(IdempotentHandlerTest, WhatIsNoAnswerOfTheMethodIsSaid) {
   EXPECT_EQ(Do("k", "a").status.error_code(), ::grpc::StatusCode::INTERNAL);
 }
 
-TEST_F(IdempotentHandlerTest, AThrowLeavesTheCallAndAbandonsTheAttempt) {
+TEST_F(IdempotentHandlerTest, ExceptionPropagatesAndAbandonsTheAttempt) {
   inside_ = [] { throw std::runtime_error("no"); };
   EXPECT_THROW(Do("k", "a"), std::runtime_error);
   EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
 }
 
-// Earlier releases stored a response as it was, and a failure as "<code> <message>".
+// Earlier releases stored a response unchanged, and a failure as "<code> <message>".
 TEST_F(IdempotentHandlerTest, ARecordWithoutTrailersHasTheBytesOfEarlierReleases) {
   Do("k", "a");
   EXPECT_EQ(store_.Get("k")->response, Text("did a").SerializeAsString());
@@ -172,7 +172,7 @@ TEST_F(IdempotentHandlerTest, ARecordWithoutTrailersHasTheBytesOfEarlierReleases
   EXPECT_EQ(Do("j", "a").status.error_message(), "\tno such\n");
 }
 
-// Reads the records in the way of those releases.
+// The test parses the records as earlier releases do.
 TEST_F(IdempotentHandlerTest, ARecordWithTrailersIsReadByEarlierReleases) {
   adds_ = {{"x-receipt", "17"}};
   Do("k", "a");
@@ -192,7 +192,7 @@ TEST_F(IdempotentHandlerTest, ARecordWithTrailersIsReadByEarlierReleases) {
   EXPECT_EQ(stored.substr(stored.find(' ') + 1), "no such");
 }
 
-TEST_F(IdempotentHandlerTest, TrailersWithoutRoomAreLeftOutAndTheRestIsStored) {
+TEST_F(IdempotentHandlerTest, OversizedTrailersAreOmittedAndTheRestIsStored) {
   adds_ = {{"x-long", std::string(20'000, 'x')}};
   const std::string large(50'000, 'x');
   for (const bool again : {false, true}) {
@@ -216,7 +216,7 @@ TEST_F(IdempotentHandlerTest, MetadataThatGrpcCannotSendIsNotReplayed) {
 }  // namespace
 }  // namespace tenure::over_grpc
 
-// A program that uses both, and is `using namespace tenure`.
+// With `using namespace tenure`, `grpc::` must find both gRPC's and Tenure's names.
 namespace program {
 using namespace tenure;
 static_assert(std::is_same_v<grpc::Status, ::grpc::Status>);

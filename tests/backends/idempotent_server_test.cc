@@ -1,4 +1,4 @@
-// tenure::grpc::RunIdempotent under a server of gRPC: no call waits longer than its client.
+// Tests tenure::grpc::RunIdempotent in a gRPC server, with the blocking and the callback API.
 #include <google/protobuf/wrappers.pb.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/impl/client_unary_call.h>
@@ -81,8 +81,8 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   ~IdempotentServerTest() override { server_->Shutdown(); }
 
   Call Do(const std::string& request, ::grpc::ClientContext& context) {
-    // Handlers count their call first. So the thread sanitizer, which cannot see through gRPC,
-    // knows that they run after what the test did so far.
+    // Each handler increments calls_ first. This access shows the thread sanitizer, which cannot
+    // see through gRPC, that handlers run after the test's earlier steps.
     calls_ += 0;
     context.AddMetadata(kIdempotencyKey, "k");
     StringValue message;
@@ -108,7 +108,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
     ::grpc::ClientContext context;
     return Do(request, context);
   }
-  // Of the key that all calls have.
+  // The number of calls that wait for the key "k", which all calls use.
   std::uint64_t Waiting() { return store_.Get("k")->waiting; }
 
   ::grpc::Status Answer(::grpc::ServerContextBase* context, const StringValue& request,
@@ -126,7 +126,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
 
   std::atomic<int> calls_{0};
   std::atomic<int> runs_{0};
-  std::function<void(FinishCall)> instead_;  // of the callback form's handler
+  std::function<void(FinishCall)> instead_;  // if set, replaces the callback API's handler
   std::stop_source service_stops_;
   IdempotentOptions options_{.wait = absl::Hours(1), .cancel = service_stops_.get_token()};
   Coordinator coordinator_ = *OpenLocal();
@@ -172,7 +172,7 @@ TEST_P(IdempotentServerTest, ARepeatIsAnsweredAsBefore) {
   EXPECT_EQ(runs_, 2);
 }
 
-// What the method adds before the handler belongs to each call, and is not stored.
+// Metadata that the method adds before RunIdempotent belongs to that call, and is not stored.
 TEST_P(IdempotentServerTest, ARepeatGetsTheDetailsAndTheHandlersTrailingMetadata) {
   for (const std::string request : {"a", ""}) {
     for (const bool again : {false, true}) {
@@ -202,7 +202,7 @@ TEST_P(IdempotentServerTest, AThrowAbandonsTheAttemptAndIsUnknownToTheClient) {
   }
 }
 
-// Passes an outcome on after more than 5 s, and all else at once.
+// A backend that delays FinishAttempt by 5.5 s, and forwards all other commands at once.
 class SlowToStore final : public Backend {
  public:
   explicit SlowToStore(std::shared_ptr<Backend> backend) : backend_(std::move(backend)) {}
@@ -227,14 +227,13 @@ class SlowToStore final : public Backend {
   TimerHandle timer_;
 };
 
-TEST_P(IdempotentServerTest, ASlowClusterMayStoreAsLongAsTheClientWaits) {
+TEST_P(IdempotentServerTest, SlowStoreSucceedsWhileTheClientStillWaits) {
   store_ = Coordinator(std::make_shared<SlowToStore>(coordinator_.backend())).idempotency("Method");
   const Call call = Do("a");
   EXPECT_TRUE(call.status.ok()) << call.status.error_message();
 }
 
-// The call would wait for an hour: it ends with its client, or with the service.
-TEST_P(IdempotentServerTest, AWaitEndsWithItsClientOrTheService) {
+TEST_P(IdempotentServerTest, WaitEndsWhenClientCancelsOrServiceStops) {
   StringValue request;
   request.set_value("a");
   const absl::StatusOr<Begun> other =
@@ -268,13 +267,13 @@ INSTANTIATE_TEST_SUITE_P(Apis, IdempotentServerTest, ::testing::Values(kBlocking
 class CallbackServerTest : public IdempotentServerTest {};
 INSTANTIATE_TEST_SUITE_P(Api, CallbackServerTest, ::testing::Values(kCallback));
 
-TEST_P(CallbackServerTest, AHandlerThatDropsItsCallHasNoResult) {
+TEST_P(CallbackServerTest, DroppedFinishCallGivesUnknownAndAbandonsAttempt) {
   EXPECT_EQ(Do("dropped").status.error_code(), ::grpc::StatusCode::UNKNOWN);
   ASSERT_TRUE(store_.Forget("k").ok()) << "the attempt is abandoned";
   EXPECT_EQ(Do("a").response, "did a");
 }
 
-TEST_P(CallbackServerTest, AHandlerThatThrowsAndKeepsFinishEndsWithItAndStoresNothing) {
+TEST_P(CallbackServerTest, HandlerThatThrowsBeforeFinishingStoresNothing) {
   FinishCall kept;
   std::atomic<bool> has_finish{false};
   instead_ = [&](FinishCall finish) {

@@ -34,7 +34,7 @@ class KnownClusterTest : public ::testing::Test {
   Instant now_;
 };
 
-TEST_F(KnownClusterTest, AStrangerAtOneAddressIsRefusedAlsoWhileNobodyElseAnswers) {
+TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   Fail("a:1");
   Fail("c:1");
@@ -47,7 +47,7 @@ TEST_F(KnownClusterTest, AStrangerAtOneAddressIsRefusedAlsoWhileNobodyElseAnswer
   EXPECT_TRUE(Admits("c:1", ViewOf("c", "c")));
 }
 
-TEST_F(KnownClusterTest, ANewStartIsFollowedOnceMostAddressesAnswerAsItAndAllWereTried) {
+TEST_F(KnownClusterTest, RestartedClusterIsAcceptedAtMajorityOnceAllWereTried) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
   EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster))) << "c may be of the own cluster";
@@ -57,7 +57,7 @@ TEST_F(KnownClusterTest, ANewStartIsFollowedOnceMostAddressesAnswerAsItAndAllWer
 }
 
 // Found by tenure_sim.
-TEST_F(KnownClusterTest, ANewStartIsFollowedToOtherEndpoints) {
+TEST_F(KnownClusterTest, RestartedClusterIsAcceptedAtOtherEndpoints) {
   KnownCluster cluster({"a:1", "b:1", "c:1", "a:2", "b:2"}, {});
   const auto admits = [&](const std::string& name) {
     return cluster.Admit(name + ":2", ViewOf(name, "a", kOtherCluster), now_).ok();
@@ -74,7 +74,7 @@ TEST_F(KnownClusterTest, ANewStartIsFollowedToOtherEndpoints) {
   EXPECT_TRUE(admits("b"));
 }
 
-TEST_F(KnownClusterTest, AMemberOfTheOwnClusterWithALeaderVoidsTheEvidenceOfANewStart) {
+TEST_F(KnownClusterTest, OwnMemberWithLeaderResetsEvidenceOfARestart) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
   EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster)));
@@ -82,14 +82,14 @@ TEST_F(KnownClusterTest, AMemberOfTheOwnClusterWithALeaderVoidsTheEvidenceOfANew
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
 }
 
-TEST_F(KnownClusterTest, AClusterWithOtherNamesIsNoNewStartAlsoAtAllAddresses) {
+TEST_F(KnownClusterTest, ClusterWithOtherNamesIsRefusedEvenAtAllAddresses) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   ClusterView other = ViewOf("x", "x", kOtherCluster);
   other.members = {{{"x", 1}, "a:1"}, {{"y", 1}, "b:1"}, {{"c", 1}, "c:1"}};
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) EXPECT_FALSE(Admits(address, other));
 }
 
-TEST_F(KnownClusterTest, ARecoveryIsFollowedAtOnceAlsoWhenPinned) {
+TEST_F(KnownClusterTest, RecoveredClusterIsAcceptedAtOnceEvenIfPinned) {
   ClusterView recovered = ViewOf("b", "b", kOtherCluster);
   recovered.ancestors = {{.cluster = kOwnCluster}};
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
@@ -98,7 +98,7 @@ TEST_F(KnownClusterTest, ARecoveryIsFollowedAtOnceAlsoWhenPinned) {
   EXPECT_TRUE(pinned.Admit("b:1", recovered, now_).ok());
 }
 
-TEST_F(KnownClusterTest, APinnedClientRefusesANewStart) {
+TEST_F(KnownClusterTest, PinnedClientRefusesRestartedCluster) {
   KnownCluster pinned({"a:1", "b:1", "c:1"}, kOwnCluster);
   ASSERT_TRUE(pinned.Admit("a:1", ViewOf("a", "a"), now_).ok());
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) {
@@ -108,7 +108,7 @@ TEST_F(KnownClusterTest, APinnedClientRefusesANewStart) {
   EXPECT_EQ(pinned.TakeMajorityRefusal().code(), absl::StatusCode::kPermissionDenied);
 }
 
-TEST_F(KnownClusterTest, BehindABalancerANewStartHasToAnswerForAWhile) {
+TEST_F(KnownClusterTest, RestartedClusterBehindBalancerMustAnswerForAWhile) {
   KnownCluster cluster({"balancer:1"}, {});
   const auto admits = [&](const ClusterId& id) {
     for (const char* address : {"a:1", "b:1", "c:1"}) {
@@ -129,8 +129,8 @@ TEST_F(KnownClusterTest, BehindABalancerANewStartHasToAnswerForAWhile) {
   EXPECT_TRUE(admits(kOtherCluster));
 }
 
-// A port mapping: on the client's host, the member's own address is another cluster's.
-TEST_F(KnownClusterTest, AStrangerAtAnAddressThatNeverServedIsNoNewStart) {
+// With a port mapping, the member's own address may lead to another cluster on the client's host.
+TEST_F(KnownClusterTest, ForeignClusterAtAddressThatNeverWorkedIsRefused) {
   KnownCluster cluster({"mapped:1"}, {});
   ClusterView view = ViewOf("a", "a");
   view.members.resize(1);
@@ -141,7 +141,7 @@ TEST_F(KnownClusterTest, AStrangerAtAnAddressThatNeverServedIsNoNewStart) {
   EXPECT_FALSE(cluster.Admit("a:1", view, now_ + absl::Hours(1)).ok());
 }
 
-TEST_F(KnownClusterTest, RefusalsAtAddressesThatNeverServedDoNotCount) {
+TEST_F(KnownClusterTest, RefusalsAtAddressesThatNeverWorkedAreIgnored) {
   KnownCluster cluster({"alias:1"}, {});
   ASSERT_TRUE(cluster.Admit("alias:1", ViewOf("a", ""), now_).ok());
   for (int round = 0; round < 9; ++round) {
@@ -152,7 +152,7 @@ TEST_F(KnownClusterTest, RefusalsAtAddressesThatNeverServedDoNotCount) {
   EXPECT_TRUE(cluster.TakeMajorityRefusal().ok());
 }
 
-TEST_F(KnownClusterTest, OneRefusalBehindABalancerIsNoMajority) {
+TEST_F(KnownClusterTest, SixRefusalsBehindABalancerCountAsMajority) {
   KnownCluster cluster({"balancer:1"}, {});
   int refusals = 0;
   while (refusals < 99 && cluster.TakeMajorityRefusal().ok()) {
@@ -162,7 +162,7 @@ TEST_F(KnownClusterTest, OneRefusalBehindABalancerIsNoMajority) {
   EXPECT_EQ(refusals, 6);
 }
 
-TEST_F(KnownClusterTest, LearnedMembersAlternateWithEndpointsThatAreNoMembersAnyMore) {
+TEST_F(KnownClusterTest, MemberAddressesAlternateWithOutdatedEndpoints) {
   ClusterView view = ViewOf("x", "x");
   view.members = {{{"x", 1}, "x:1"}, {{"y", 1}, "y:1"}};
   view.members_index = 9;

@@ -1,4 +1,4 @@
-// Renewals of the replicated backend overtake the calls that wait. All others keep their order.
+// In the replicated backend, renewals overtake queued calls. All other calls keep their order.
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -29,7 +29,7 @@ class OvertakingTest : public ReplicatedTest {
     backend_->Call({.sequence = sequence, .operation = std::move(operation)}, {.timeout = timeout},
                    [this](const absl::StatusOr<Reply>& answer) { last_ = answer.status(); });
   }
-  // Releases are reserved like renewals, but must keep their place.
+  // Ends with a release. Releases are reserved like renewals, but must not overtake.
   void StartMany() {
     for (Sequence sequence = 1; sequence < kCalls; ++sequence) Start(AcquireLock{"x"}, sequence);
     Start(ReleaseLock{"x"}, kCalls);
@@ -58,7 +58,7 @@ class OvertakingTest : public ReplicatedTest {
   absl::Status last_;
 };
 
-TEST_F(OvertakingTest, ARenewalOvertakesTheInbox) {
+TEST_F(OvertakingTest, RenewalOvertakesCallsInTheInbox) {
   const TimerHandle timer = node_.loop().At(node_.loop().Now(), [this] { Renew(); });
   for (Sequence sequence = 1; sequence <= 1000; ++sequence) Start(AcquireLock{"x"}, sequence);
   Settle();
@@ -69,9 +69,9 @@ TEST_F(OvertakingTest, ARenewalOvertakesTheInbox) {
   }
 }
 
-TEST_F(OvertakingTest, ARenewalOvertakesTheCallsThatWaitForRoom) {
+TEST_F(OvertakingTest, RenewalOvertakesCallsQueuedByTheInFlightLimit) {
   StartMany();
-  world_.RunFor(absl::Milliseconds(50));  // the engine's ticks send nothing either
+  world_.RunFor(absl::Milliseconds(50));  // the engine's ticks must keep the limit too
   Renew();
   Settle();
   ASSERT_EQ(link_->sent.size(), kInFlightMax + 1);
@@ -92,7 +92,7 @@ TEST_F(OvertakingTest, ANewConnectionHasTheSameLimitAndOrder) {
   ExpectTheRestInOrder();
 }
 
-TEST_F(OvertakingTest, LongCallsFillTheRoomSooner) {
+TEST_F(OvertakingTest, LargeCallsReachTheInFlightByteLimit) {
   const AcquireLock megabyte{std::string(1 << 20, 'x')};
   for (Sequence sequence = 1; sequence <= 6; ++sequence) Start(megabyte, sequence);
   Renew();
@@ -103,7 +103,7 @@ TEST_F(OvertakingTest, LongCallsFillTheRoomSooner) {
   EXPECT_EQ(link_->sent.size(), 2u);
 }
 
-TEST_F(OvertakingTest, ACallThatFoundNoRoomInTimeIsRetrySafeAndNeverSent) {
+TEST_F(OvertakingTest, CallThatTimesOutInTheQueueIsRetrySafeAndNeverSent) {
   Start(AcquireLock{std::string(4 << 20, 'x')}, 1);
   Start(AcquireLock{"y"}, 2, absl::Milliseconds(10));
   world_.RunFor(absl::Milliseconds(50));
@@ -112,7 +112,7 @@ TEST_F(OvertakingTest, ACallThatFoundNoRoomInTimeIsRetrySafeAndNeverSent) {
   EXPECT_TRUE(link_->sent.empty());
 }
 
-TEST_F(OvertakingTest, TroubleFromOutsideTheLoopEndsTheProcess) {
+TEST_F(OvertakingTest, ErrorQueryFromOutsideTheLoopAborts) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(backend_->Trouble().IgnoreError(), "the caller is on the Loop");
 }

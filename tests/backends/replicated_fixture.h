@@ -36,7 +36,7 @@ inline ClusterView ViewOf(const std::string& member, const std::string& leader,
           .members_index = 1};
 }
 
-// A connection as the test sees it: what was sent on it, and a way to answer.
+// A Link that records its requests. The test answers them through `sink`.
 struct FakeLink final : Link {
   FakeLink(std::string to, LinkSink* its_sink, std::vector<FakeLink*>* all)
       : address(std::move(to)), sink(its_sink), links(all) {
@@ -56,7 +56,7 @@ struct FakeLink final : Link {
   std::vector<FakeLink*>* const links;
   std::vector<ClientRequest> sent;
   std::vector<RequestKind> greetings;  // the connection's own requests, which are not in `sent`
-  std::size_t sends = 0;               // of how many requests each
+  std::size_t sends = 0;  // the number of Send() calls, without greetings
 };
 
 class ReplicatedTest : public ::testing::Test {
@@ -79,7 +79,7 @@ class ReplicatedTest : public ::testing::Test {
         options);
   }
 
-  // A call whose outcome lands in `*outcome`.
+  // Starts a call. Its result will be stored in `*outcome`.
   void Call(Operation operation, std::optional<absl::StatusOr<Reply>>* outcome,
             CallOptions options = {}) {
     Command command;

@@ -24,7 +24,7 @@ TEST_F(ReplicatedTest, FollowsTheHintToTheLeader) {
   EXPECT_EQ((*outcome)->revision, 7u);
 }
 
-TEST_F(ReplicatedTest, KeepsLookingWhileNobodyLeads) {
+TEST_F(ReplicatedTest, KeepsTryingMembersWhileThereIsNoLeader) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) {
@@ -38,7 +38,7 @@ TEST_F(ReplicatedTest, KeepsLookingWhileNobodyLeads) {
   EXPECT_TRUE(outcome->ok());
 }
 
-TEST_F(ReplicatedTest, FollowsAHintAtOnceHoweverLongNobodyLed) {
+TEST_F(ReplicatedTest, FollowsHintWithoutBackoffEvenAfterLongSearch) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   for (const char* address : {"a:1", "b:1", "c:1", "a:1", "b:1", "c:1", "a:1"}) {
@@ -49,7 +49,8 @@ TEST_F(ReplicatedTest, FollowsAHintAtOnceHoweverLongNobodyLed) {
   Refuse(link, link->sent.at(0), Refusal::kNotLeader, "leader:9");
   ASSERT_EQ(links_.size(), 1u);
   EXPECT_EQ(links_[0]->address, "leader:9");
-  // Two members that name each other would otherwise keep it busy.
+  // The second hint in a row has a backoff. Otherwise two members that name each other would cause
+  // a busy loop.
   link = AwaitConnected("leader:9");
   Refuse(link, link->sent.at(0), Refusal::kNotLeader, "b:1");
   EXPECT_TRUE(links_.empty());
@@ -58,8 +59,8 @@ TEST_F(ReplicatedTest, FollowsAHintAtOnceHoweverLongNobodyLed) {
   EXPECT_TRUE(outcome.has_value() && outcome->ok());
 }
 
-// Whoever gives up is told what the last member said, and once who it was.
-TEST_F(ReplicatedTest, TellsWhyNobodyLeads) {
+// The error contains the last member's message, and its address exactly once.
+TEST_F(ReplicatedTest, TimeoutErrorContainsLastMembersMessage) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(GetLock{.name = "x"}, &outcome, {.timeout = absl::Milliseconds(100)});
   FakeLink* const link = AwaitConnected("a:1");
@@ -76,8 +77,8 @@ TEST_F(ReplicatedTest, TellsWhyNobodyLeads) {
   EXPECT_EQ(later->status().message(), "no leader answered in time, nothing happened: b:1: gone");
 }
 
-// A member that is full must not be stormed by those that it refuses.
-TEST_F(ReplicatedTest, WhomALeaderHasNoRoomForComesBackSeldomAndIsToldWhy) {
+// Refused clients must not flood a member that is at its client limit.
+TEST_F(ReplicatedTest, ClientRejectedByFullLeaderBacksOffAndGetsReason) {
   std::optional<absl::StatusOr<Reply>> outcome;
   bool full = true;
   int refused = 0;
@@ -113,7 +114,7 @@ TEST_F(ReplicatedTest, WhomALeaderHasNoRoomForComesBackSeldomAndIsToldWhy) {
   EXPECT_TRUE(outcome->ok()) << outcome->status();
 }
 
-TEST_F(ReplicatedTest, SendsAgainWhatMayBeSentAgainAfterALostConnection) {
+TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
   std::optional<absl::StatusOr<Reply>> acquire, renew;
   Call(AcquireLock{.name = "x"}, &acquire);
   Call(RenewSession{.attempt = 1}, &renew, {.retry = false});
@@ -135,7 +136,7 @@ TEST_F(ReplicatedTest, SendsAgainWhatMayBeSentAgainAfterALostConnection) {
 
 class BatchTest : public ReplicatedTest {
  protected:
-  // Returns a link on which nothing is under way.
+  // Returns a link with no request in flight.
   FakeLink* Connect() {
     Ask(1);
     FakeLink* const link = AwaitConnected("a:1");
@@ -143,7 +144,7 @@ class BatchTest : public ReplicatedTest {
     link->sent.clear();
     return link;
   }
-  // Starts the calls in one turn, and lets far less time pass than a batch may wait.
+  // Starts the calls in one turn. Then advances time by much less than the longest batch delay.
   void Ask(int calls) {
     node_.loop().Post([this, calls] {
       for (int i = 0; i < calls; ++i) {
@@ -156,7 +157,7 @@ class BatchTest : public ReplicatedTest {
   }
 };
 
-TEST_F(BatchTest, SwitchedOffARequestLeavesHoweverManyAreUnderWay) {
+TEST_F(BatchTest, WithoutBatchingRequestIsSentAtOnce) {
   MakeBackend({.batch = false});
   const FakeLink* const link = Connect();
   Ask(9);
@@ -164,8 +165,8 @@ TEST_F(BatchTest, SwitchedOffARequestLeavesHoweverManyAreUnderWay) {
   EXPECT_EQ(link->sent.size(), 10u);
 }
 
-// Many callers share frames, also when they do not ask at one moment.
-TEST_F(BatchTest, FewRequestsWaitForCompanyWhileManyAreUnderWay) {
+// Callers share frames, even if they do not call at the same moment.
+TEST_F(BatchTest, RequestsAreHeldUntilHalfOfUnansweredOrOneMillisecond) {
   FakeLink* const link = Connect();
   Ask(9);
   EXPECT_EQ(link->sent.size(), 9u) << "nothing else was under way";
@@ -191,8 +192,8 @@ TEST_F(BatchTest, FewRequestsWaitForCompanyWhileManyAreUnderWay) {
   EXPECT_EQ(link->sent.size(), 29u) << "nobody waits for long";
 }
 
-// A member works on the first part of what a long turn asks while the turn goes on.
-TEST_F(ReplicatedTest, ALongTurnIsSentInParts) {
+// So the member can work on the first requests while the client's turn produces more.
+TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
   constexpr std::size_t kCalls = 1000;
   std::optional<absl::StatusOr<Reply>> first;
   Call(AcquireLock{.name = "x"}, &first);
@@ -218,9 +219,9 @@ TEST_F(ReplicatedTest, ALongTurnIsSentInParts) {
   }
 }
 
-// Whoever asked first stands first in the queue, also when the leader changes meanwhile: the slots
-// of earlier calls are used again in another order.
-TEST_F(ReplicatedTest, WhatIsSentAgainKeepsItsOrder) {
+// A lock's queue must keep the order of the calls, also across a change of leader. The earlier
+// calls end out of order, so that the order cannot come from reused memory.
+TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
   std::vector<std::optional<absl::StatusOr<Reply>>> earlier(5);
   for (auto& outcome : earlier) Call(AcquireLock{.name = "x"}, &outcome);
   FakeLink* const first = AwaitConnected("a:1");
@@ -245,9 +246,9 @@ TEST_F(ReplicatedTest, WhatIsSentAgainKeepsItsOrder) {
   FakeLink* const second = AwaitConnected("b:1");
   std::vector<std::string> again = commands(second);
   ASSERT_EQ(again.size(), asked.size() + 1);
-  again.erase(again.begin());  // the one that was left of the earlier
+  again.erase(again.begin());  // the unanswered one of the earlier calls
   EXPECT_EQ(again, asked);
-  // Likewise when the answers were put off.
+  // The order is also kept after kUncertain refusals that arrive in reverse order.
   const std::vector<ClientRequest> sent = std::exchange(second->sent, {});
   ServerMessage put_off;
   for (std::size_t i = sent.size(); i-- > 0;) {
@@ -276,7 +277,8 @@ TEST_F(ReplicatedTest, TimeOutIsRetrySafeIfNothingWasSentAndUncertainOtherwise) 
   EXPECT_EQ(sent->status().code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(KindOf(sent->status()), ErrorKind::kUncertain);
 
-  // A read changes nothing; what changes the members does, although it is no entry of the log.
+  // A read changes nothing, so it is retry-safe. A change of members is uncertain, although it is
+  // not sent as a write.
   std::optional<absl::StatusOr<Reply>> read, change;
   Call(GetLock{"x"}, &read, {.timeout = absl::Milliseconds(100)});
   Call(ChangeMembers{MemberAction::kRemove, "n2", ""}, &change,
@@ -287,7 +289,7 @@ TEST_F(ReplicatedTest, TimeOutIsRetrySafeIfNothingWasSentAndUncertainOtherwise) 
   EXPECT_THAT(std::string(change->status().message()), HasSubstr("a:1: it does not answer"));
 }
 
-TEST_F(ReplicatedTest, ALateAnswerMeetsNoLaterCall) {
+TEST_F(ReplicatedTest, LateAnswerIsNotGivenToALaterCall) {
   std::optional<absl::StatusOr<Reply>> first, second;
   Call(AcquireLock{.name = "x"}, &first, {.timeout = absl::Milliseconds(50)});
   FakeLink* const link = AwaitConnected("a:1");
@@ -301,10 +303,10 @@ TEST_F(ReplicatedTest, ALateAnswerMeetsNoLaterCall) {
   EXPECT_EQ((*second)->revision, 2u);
 }
 
-TEST_F(ReplicatedTest, GivesUpASilentLeader) {
+TEST_F(ReplicatedTest, SwitchesAwayFromASilentLeader) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(10)});
-  AwaitConnected("a:1");  // and then not a word: it is paused
+  AwaitConnected("a:1");  // silent from now on, as if paused
   FakeLink* const next = AwaitConnected("b:1");
   ASSERT_EQ(next->sent.size(), 1u);
   Answer(next, next->sent[0], 5);
@@ -312,13 +314,13 @@ TEST_F(ReplicatedTest, GivesUpASilentLeader) {
   EXPECT_TRUE(outcome->ok());
 }
 
-// A hint has led to `b`, which comes next in the list too. To try it again would take as long
-// again, and cost a holder its lease.
+// A hint has led to `b`, which is also next in the list. Trying it again would double the delay,
+// and a holder could lose its lease.
 TEST_F(ReplicatedTest, DoesNotReturnToASilentLeaderBeforeTheOthers) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(10)});
   AwaitConnected("a:1", "b:1");
-  AwaitConnected("b:1");  // and then not a word: it is paused
+  AwaitConnected("b:1");  // silent from now on, as if paused
   ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty() && links_.back()->address != "b:1"; },
                               absl::Seconds(5)));
   EXPECT_EQ(links_.back()->address, "c:1");
@@ -328,7 +330,7 @@ TEST_F(ReplicatedTest, DoesNotReturnToASilentLeaderBeforeTheOthers) {
   EXPECT_TRUE(outcome->ok());
 }
 
-TEST_F(ReplicatedTest, ListensAgainAfterAFailOverFromWhereItWas) {
+TEST_F(ReplicatedTest, ListenerResumesAfterLastEventOnFailOver) {
   const auto sink = std::make_shared<RecordingSink>();
   backend_->Listen(4, 10, sink);
   Settle();
@@ -352,7 +354,7 @@ TEST_F(ReplicatedTest, ListensAgainAfterAFailOverFromWhereItWas) {
   EXPECT_THAT(sink->revisions, ElementsAre(11, 13, 15));
 }
 
-TEST_F(ReplicatedTest, AnyMemberAnswersForStatus) {
+TEST_F(ReplicatedTest, StatusRequestIsSentToAFollower) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(GetStatus{}, &outcome);
   FakeLink* const link = AwaitConnected("a:1", "leader:9");
@@ -363,7 +365,7 @@ TEST_F(ReplicatedTest, AnyMemberAnswersForStatus) {
   EXPECT_TRUE(outcome->ok());
 }
 
-TEST_F(ReplicatedTest, ShutdownAnswersEverybody) {
+TEST_F(ReplicatedTest, ShutdownFailsPendingAndLaterCalls) {
   std::optional<absl::StatusOr<Reply>> sent, read, after;
   Call(AcquireLock{.name = "x"}, &sent, {.timeout = absl::InfiniteDuration()});
   Call(GetLock{.name = "x"}, &read, {.timeout = absl::InfiniteDuration()});
@@ -380,7 +382,7 @@ TEST_F(ReplicatedTest, ShutdownAnswersEverybody) {
   EXPECT_EQ(after->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ReplicatedTest, WhatWasNeverSentEndsAsCancelled) {
+TEST_F(ReplicatedTest, ShutdownCancelsCallThatWasNeverSent) {
   std::optional<absl::StatusOr<Reply>> unsent;
   Call(AcquireLock{.name = "x"}, &unsent, {.timeout = absl::InfiniteDuration()});
   backend_->Shutdown();

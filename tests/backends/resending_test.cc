@@ -1,4 +1,4 @@
-// What the replicated backend sends again, and what it does not.
+// Which calls the replicated backend resends, and which it fails.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST_F(ReplicatedTest, RefusesPastItsLimitAllButWhatFreesSomething) {
+TEST_F(ReplicatedTest, CallsBeyondTheLimitAreRefusedExceptReleases) {
   MakeBackend({.calls_max = 10});
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(14);
   for (int i = 0; i < 11; ++i) Call(AcquireLock{.name = "x"}, &outcomes[i]);
@@ -26,9 +26,9 @@ TEST_F(ReplicatedTest, RefusesPastItsLimitAllButWhatFreesSomething) {
   Settle();
 }
 
-// A new leader's refusal says nothing of what the client had sent to the earlier leader. To answer
-// "nothing happened" would be wrong: the earlier acquire may still be granted, to nobody.
-TEST_F(ReplicatedTest, ARefusalDoesNotResolveAnEarlierSending) {
+// A new leader's refusal says nothing about the request that was sent to the earlier leader.
+// "Nothing happened" would be wrong: that acquire may still be granted, without its caller knowing.
+TEST_F(ReplicatedTest, RefusalOfResendLeavesEarlierSendUncertain) {
   std::optional<absl::StatusOr<Reply>> insists, version, once;
   Call(AcquireLock{.name = "x"}, &insists, {.timeout = absl::Seconds(10)});
   Call(AcquireLock{.name = "y"}, &version, {.timeout = absl::Seconds(10)});
@@ -54,7 +54,7 @@ TEST_F(ReplicatedTest, ARefusalDoesNotResolveAnEarlierSending) {
   EXPECT_TRUE(insists->ok());
 }
 
-TEST_F(ReplicatedTest, InsistsOnReleasesWhenTheLeaderIsOverloaded) {
+TEST_F(ReplicatedTest, ReleaseIsResentWhenLeaderIsOverloaded) {
   std::optional<absl::StatusOr<Reply>> acquire, release;
   Call(AcquireLock{.name = "x"}, &acquire);
   Call(ReleaseLock{.name = "x", .token = 1}, &release);
@@ -71,7 +71,7 @@ TEST_F(ReplicatedTest, InsistsOnReleasesWhenTheLeaderIsOverloaded) {
   EXPECT_TRUE(release->ok());
 }
 
-TEST_F(ReplicatedTest, InsistsWhereItIsAskedTo) {
+TEST_F(ReplicatedTest, CallWithInsistIsResentOnOverloadUntilItsDeadline) {
   std::optional<absl::StatusOr<Reply>> late, insists;
   Call(AcquireLock{.name = "x"}, &insists, {.timeout = absl::Seconds(60), .insist = true});
   Call(AcquireLock{.name = "y"}, &late, {.timeout = absl::Seconds(1), .insist = true});
@@ -92,8 +92,8 @@ TEST_F(ReplicatedTest, InsistsWhereItIsAskedTo) {
   EXPECT_TRUE(insists->ok()) << insists->status();
 }
 
-// A session that is over, or an opening that was given up, wants none of its answers.
-TEST_F(ReplicatedTest, SendsNothingAgainThatNobodyWants) {
+// A call's owner is gone if its session has ended, or if opening the session was abandoned.
+TEST_F(ReplicatedTest, CallWhoseOwnerIsGoneIsNotResent) {
   std::optional<absl::StatusOr<Reply>> left, kept;
   auto owner = std::make_shared<int>();
   Call(AcquireLock{.name = "x"}, &left, {.timeout = absl::InfiniteDuration(), .wanted = owner});
@@ -113,8 +113,8 @@ TEST_F(ReplicatedTest, SendsNothingAgainThatNobodyWants) {
   EXPECT_EQ(left->status().code(), absl::StatusCode::kCancelled);
 }
 
-// The first sending may have taken effect before the session ended.
-TEST_F(ReplicatedTest, TheEndOfASessionDoesNotResolveAnEarlierSending) {
+// The first send may have taken effect before the session ended.
+TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(2);
   Command command;
   command.sequence = 1;
@@ -141,8 +141,8 @@ TEST_F(ReplicatedTest, TheEndOfASessionDoesNotResolveAnEarlierSending) {
   EXPECT_EQ((*outcomes[1])->code, ReplyCode::kSessionEnded);
 }
 
-// Nothing is left of what it may have got.
-TEST_F(ReplicatedTest, TheEndOfASessionAnswersAWait) {
+// The result is certain, because anything that the first send obtained ended with the session.
+TEST_F(ReplicatedTest, SessionEndedAnswerToResentWaitIsDefinite) {
   Command command;
   command.sequence = 1;
   command.operation = Campaign{.name = "x"};
@@ -159,7 +159,7 @@ TEST_F(ReplicatedTest, TheEndOfASessionAnswersAWait) {
   EXPECT_EQ((*outcome)->code, ReplyCode::kSessionEnded);
 }
 
-TEST_F(ReplicatedTest, ResolvesTheUncertainByAskingAgain) {
+TEST_F(ReplicatedTest, UncertainRefusalCausesResend) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   FakeLink* const link = AwaitConnected("a:1");
@@ -170,7 +170,7 @@ TEST_F(ReplicatedTest, ResolvesTheUncertainByAskingAgain) {
   EXPECT_TRUE(outcome->ok());
 }
 
-TEST_F(ReplicatedTest, PassesOnWhatNoRetryMends) {
+TEST_F(ReplicatedTest, PermanentErrorsAreReturnedWithoutRetry) {
   std::optional<absl::StatusOr<Reply>> invalid, version, garbage;
   Call(AcquireLock{.name = "x"}, &invalid);
   Call(AcquireLock{.name = "x"}, &version);

@@ -1,4 +1,4 @@
-// The small tools that the hot path stands on.
+// Tests of small utilities on the hot path.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -41,7 +41,7 @@ TEST(NumberedTable, AgreesWithAMap) {
   EXPECT_TRUE(map.empty());
 }
 
-TEST(NumberedTable, AVisitMayAddAndTake) {
+TEST(NumberedTable, ForEachCallbackMayAddAndRemoveEntries) {
   Table table;
   for (const Number number : {1, 2, 3}) table.Add(number, std::make_shared<Number>(number));
   Number visited = 0;
@@ -53,7 +53,7 @@ TEST(NumberedTable, AVisitMayAddAndTake) {
   EXPECT_EQ(visited, 100u);
 }
 
-TEST(AdaptiveMutex, ExcludesAndWakesAllThatSleep) {
+TEST(AdaptiveMutex, GivesMutualExclusionAndWakesAllSleepers) {
   AdaptiveMutex mutex;
   int count = 0;
   std::vector<std::thread> threads(8);
@@ -62,7 +62,7 @@ TEST(AdaptiveMutex, ExcludesAndWakesAllThatSleep) {
       for (int i = 0; i < 2000; ++i) {
         const std::lock_guard lock(mutex);
         const int before = count;
-        if (i % 100 == 0) std::this_thread::yield();  // the others give up trying, and sleep
+        if (i % 100 == 0) std::this_thread::yield();  // makes the others stop spinning and sleep
         count = before + 1;
       }
     });
@@ -71,7 +71,7 @@ TEST(AdaptiveMutex, ExcludesAndWakesAllThatSleep) {
   EXPECT_EQ(count, 16'000);
 }
 
-TEST(Buffers, PassOnMemoryWithoutItsContentUpToTheirLimits) {
+TEST(Buffers, AreReusedEmptyUpToCountAndSizeLimits) {
   const auto supplied = [](std::size_t bytes) {
     codec::Buffers buffers;
     std::vector<std::string> strings(codec::Buffers::kCountMax + 1, std::string(bytes, 'x'));

@@ -1,4 +1,4 @@
-// What tests that involve threads wait for.
+// Lets a test wait for another thread.
 #ifndef TENURE_TESTS_LOOP_AWAIT_H_
 #define TENURE_TESTS_LOOP_AWAIT_H_
 
@@ -8,7 +8,7 @@
 
 namespace tenure {
 
-// Happens once, on whatever thread.
+// A one-time event that any thread may set.
 class Happening {
  public:
   void Set() {
@@ -20,7 +20,7 @@ class Happening {
     std::lock_guard<std::mutex> lock(mutex_);
     return set_;
   }
-  // False if it does not happen: only then does it take long.
+  // Waits until the event is set. False if `limit` passes first.
   [[nodiscard]] bool Await(std::chrono::nanoseconds limit = std::chrono::seconds(20)) {
     std::unique_lock<std::mutex> lock(mutex_);
     return changed_.wait_for(lock, limit, [this] { return set_; });

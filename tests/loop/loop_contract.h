@@ -1,8 +1,5 @@
-// What every Loop promises (tenure/loop.h), as one suite. A Loop joins it with
-//
-//   class MyLoopUnderTest : public LoopUnderTest { ... };
-//   INSTANTIATE_TEST_SUITE_P(MyLoop, LoopContract, ::testing::Values(LoopMaker{[] { return ...;
-//   }}));
+// The contract of Loop (tenure/loop.h) as one test suite. To test another Loop, derive a class from
+// LoopUnderTest and instantiate LoopContract with a LoopMaker for it, as loop_test.cc does.
 #ifndef TENURE_TESTS_LOOP_LOOP_CONTRACT_H_
 #define TENURE_TESTS_LOOP_LOOP_CONTRACT_H_
 
@@ -28,16 +25,17 @@ class LoopUnderTest {
 
   virtual ~LoopUnderTest() = default;
   virtual Loop& loop() = 0;
-  // Lets the loop run until it happened.
+  // Lets the loop run until the event is set. False after a timeout.
   virtual bool Await(Happening& happening) { return happening.Await(); }
-  // Stops the loop. It is not asked for afterwards.
+  // Stops the loop. loop() must not be called afterwards.
   virtual void Destroy() = 0;
 
-  // Posts all of `works` from outside, so that one turn finds them together.
+  // Posts all of `works` from another thread, so that the same turn receives them.
   void PostTogether(std::vector<Work> works);
   // Runs `work` on the loop and waits for the end of that turn.
   void RunTurn(Work work);
-  // Keeps the loop from running until `release` is set; a virtual one does not run anyway.
+  // Blocks the loop until `release` is set. A virtual loop runs only in Await, and needs no
+  // blocking.
   virtual void Hold(Happening& release);
 };
 
@@ -51,7 +49,8 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
     for (int i = 0; i < 3; ++i) under_test_->RunTurn([] {});
   }
 
-  // Runs `link` again and again, each time by `next`, until it returns true. False if it does not.
+  // Runs `link` up to kMany times, and schedules each further run with `next`. True as soon as
+  // `link` returns true.
   bool Chain(void (Loop::*next)(LoopUnderTest::Work), const std::function<bool()>& link) {
     Happening ended;
     bool reached = false;
@@ -126,7 +125,7 @@ TEST_P(LoopContract, RunsPostsInOrderOnTheLoop) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(seen_[static_cast<std::size_t>(i)], std::to_string(i));
 }
 
-TEST_P(LoopContract, ATurnIsWhatIsReadyThenPostedThenDeferred) {
+TEST_P(LoopContract, TurnRunsOutsideWorkThenOwnPostsThenDeferredWork) {
   std::vector<LoopUnderTest::Work> works;
   works.push_back([this] {
     seen_.push_back("first");
@@ -145,7 +144,7 @@ TEST_P(LoopContract, ATurnIsWhatIsReadyThenPostedThenDeferred) {
                                             "posted by posted", "deferred", "deferred later"));
 }
 
-TEST_P(LoopContract, AnActorSeesAllMessagesOfATurnAtOnce) {
+TEST_P(LoopContract, WorkPostedInATurnRunsAfterAllOutsideWorkOfThatTurn) {
   int inbox = 0;
   std::vector<int> processed;
   std::vector<LoopUnderTest::Work> works;
@@ -160,14 +159,14 @@ TEST_P(LoopContract, AnActorSeesAllMessagesOfATurnAtOnce) {
   EXPECT_THAT(processed, ::testing::ElementsAre(5));
 }
 
-TEST_P(LoopContract, WhatTheTurnsEndPostsRunsWithoutAWait) {
+TEST_P(LoopContract, WorkPostedByDeferredWorkRunsWithoutAWakeUp) {
   Happening done;
   loop().Post(
       [&] { loop().Defer([&] { loop().Post([&] { loop().Defer([&] { done.Set(); }); }); }); });
   EXPECT_TRUE(under_test_->Await(done));
 }
 
-TEST_P(LoopContract, ATimerFiresOnTheLoopAndNotBefore) {
+TEST_P(LoopContract, TimerFiresOnTheLoopAndNotBeforeItsDeadline) {
   Happening fired;
   bool reached = false;
   bool on_loop = false;
@@ -213,10 +212,10 @@ TEST_P(LoopContract, TimersFireByDeadlineThenByAge) {
   EXPECT_THAT(seen_, ::testing::ElementsAre("first", "second", "second too", "third"));
 }
 
-TEST_P(LoopContract, AnEarlierTimerOvertakes) {
+TEST_P(LoopContract, NewEarlierTimerWakesSleepingLoop) {
   Happening done;
   const TimerHandle late = loop().At(InMs(3'600'000), See("late"));
-  AwaitNextTurns();  // by now a thread sleeps for the late one
+  AwaitNextTurns();  // the loop now sleeps until the late timer
   const TimerHandle early = loop().At(InMs(1), [&] { done.Set(); });
   EXPECT_TRUE(under_test_->Await(done));
   EXPECT_THAT(seen_, ::testing::IsEmpty());
@@ -243,7 +242,7 @@ TEST_P(LoopContract, ACancelledTimerDoesNotFire) {
   });
   EXPECT_TRUE(under_test_->Await(done));
   EXPECT_THAT(seen_, ::testing::ElementsAre("first"));
-  first.Cancel();  // it has fired: nothing happens
+  first.Cancel();  // has no effect, because it has fired
 }
 
 TEST_P(LoopContract, ATimerCanBeSetAgainFromItself) {
@@ -259,7 +258,7 @@ TEST_P(LoopContract, ATimerCanBeSetAgainFromItself) {
   EXPECT_EQ(fired, 5);
 }
 
-TEST_P(LoopContract, AHandleCancelsWhenItIsAssignedOrMovedAway) {
+TEST_P(LoopContract, TimerIsCancelledByAssigningToItsHandleNotByAMove) {
   TimerHandle timer = loop().At(InMs(3'600'000), See("a"));
   auto token = std::make_shared<int>();
   timer = loop().At(InMs(3'600'000), [token] {});
@@ -277,7 +276,7 @@ TEST_P(LoopContract, AChainOfDeferredWorkLetsATimerRun) {
   EXPECT_TRUE(TimerInterruptsChain(&Loop::Defer));
 }
 
-TEST_P(LoopContract, AChainOfPostedWorkLetsDeferredWorkAndOtherThreadsThrough) {
+TEST_P(LoopContract, PostChainDoesNotStarveDeferredWorkOrOtherThreads) {
   bool begun = false;
   EXPECT_TRUE(Chain(&Loop::Post, [&] {
     if (!std::exchange(begun, true)) {
@@ -288,8 +287,9 @@ TEST_P(LoopContract, AChainOfPostedWorkLetsDeferredWorkAndOtherThreadsThrough) {
   }));
 }
 
-// As with a renewal: a timer starts it, posted work flushes it, and deferred work writes it.
-TEST_P(LoopContract, AFloodFromOutsideKeepsItsOrderAndLetsATimersWorkThrough) {
+// A renewal takes these steps: a timer starts it, posted work flushes it, and deferred work writes
+// it.
+TEST_P(LoopContract, FloodFromOutsideKeepsOrderAndDoesNotStarveTimers) {
   int ran = 0;
   int ran_before_the_timers_work = kMany;
   TimerHandle timer;
@@ -306,7 +306,7 @@ TEST_P(LoopContract, AFloodFromOutsideKeepsItsOrderAndLetsATimersWorkThrough) {
   EXPECT_LT(ran_before_the_timers_work, kMany);
 }
 
-TEST_P(LoopContract, AFloodOfTimersKeepsItsOrderAndLetsPostedWorkThrough) {
+TEST_P(LoopContract, FloodOfTimersKeepsOrderAndDoesNotStarvePostedWork) {
   int fired = 0;
   int fired_before_the_post = kMany;
   Happening all;
@@ -326,8 +326,9 @@ TEST_P(LoopContract, AFloodOfTimersKeepsItsOrderAndLetsPostedWorkThrough) {
   EXPECT_LT(fired_before_the_post, kMany);
 }
 
-// Code that ends a backend waits for one piece of work, and then relies on what that has posted.
-TEST_P(LoopContract, WorkThatATurnLeftOverRunsBeforeLaterWorkOfOtherThreads) {
+// Code that shuts a backend down waits for one piece of work. It then assumes that the work which
+// that piece posted runs before any later work.
+TEST_P(LoopContract, PostponedWorkRunsBeforeLaterWorkOfOtherThreads) {
   int ran = 0;
   int ran_before_the_other = 0;
   Happening done;
@@ -354,8 +355,8 @@ TEST_P(LoopContract, DeferFromOutsideEndsTheProcess) {
   EXPECT_DEATH(loop().Defer([] {}), "the caller is on the Loop");
 }
 
-TEST_P(LoopContract, WhatHasNotRunIsDestroyedWithTheLoop) {
-  // Something that is pending at any time, as each turn's end makes the next turn's work.
+TEST_P(LoopContract, PendingWorkIsDestroyedWithTheLoop) {
+  // Work that is always pending, because the end of each turn posts it again.
   struct Again {
     static void Run(Loop& loop, std::shared_ptr<int> token) {
       loop.Defer([&loop, token] { loop.Post([&loop, token] { Run(loop, token); }); });

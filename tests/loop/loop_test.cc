@@ -43,7 +43,7 @@ INSTANTIATE_TEST_SUITE_P(Virtual, LoopContract, ::testing::Values(LoopMaker([] {
                            return std::make_unique<VirtualLoopUnderTest>();
                          })));
 
-TEST(TurnBudgetTest, SlowPiecesEndItEarly) {
+TEST(TurnBudgetTest, SlowPiecesExhaustBudgetByTime) {
   testing::World world(1);
   TurnBudget budget(world.AddNode("a").loop());
   int pieces = 0;
@@ -51,7 +51,7 @@ TEST(TurnBudgetTest, SlowPiecesEndItEarly) {
   EXPECT_EQ(pieces, 8);
 }
 
-TEST(TurnBudgetTest, QuickPiecesAreCounted) {
+TEST(TurnBudgetTest, QuickPiecesExhaustBudgetByCount) {
   testing::World world(1);
   TurnBudget budget(world.AddNode("a").loop(), /*pieces_max=*/100);
   int pieces = 0;
@@ -59,7 +59,7 @@ TEST(TurnBudgetTest, QuickPiecesAreCounted) {
   EXPECT_EQ(pieces, 100);
 }
 
-TEST(VirtualLoopTest, ACallerWhoseCallsEndAtOnceLetsTimePass) {
+TEST(VirtualLoopTest, TimeAdvancesEvenIfEveryDriveEndsAtOnce) {
   testing::World world(1);
   Loop& loop = world.AddNode("a").loop();
   bool fired = false;
@@ -71,7 +71,7 @@ TEST(VirtualLoopTest, ACallerWhoseCallsEndAtOnceLetsTimePass) {
   EXPECT_TRUE(fired);
 }
 
-TEST(VirtualLoopTest, ATransportStopsAfterAllThatWasPosted) {
+TEST(VirtualLoopTest, TransportStopRunsAllPostedWorkFirst) {
   testing::World world(1);
   testing::VirtualNode& node = world.AddNode("a");
   struct Deaf final : TransportSink {
@@ -95,7 +95,7 @@ TEST(ClockTest, BothClocksRunForward) {
   EXPECT_GT(before.monotonic_raw_ns(), 0);
 }
 
-TEST(ThreadLoopTest, RunsWhatManyThreadsPostAndCancel) {
+TEST(ThreadLoopTest, RunsAllPostsWhileManyThreadsSetAndCancelTimers) {
   constexpr int kThreads = 4;
   constexpr int kPosts = 2000;
   const std::unique_ptr<Loop> loop = NewThreadLoop();
@@ -128,8 +128,8 @@ TEST(ThreadLoopTest, LoopsPostToEachOther) {
   EXPECT_TRUE(done.Await());
 }
 
-// A thread that stops must not wait for the timers, nor for what works on and on.
-TEST(ThreadLoopTest, StopsAtOnce) {
+// The destructor must not wait for work that posts itself again forever.
+TEST(ThreadLoopTest, DestructorStopsLoopDespiteEndlessWork) {
   std::unique_ptr<Loop> loop = NewThreadLoop();
   Happening started;
   auto destroyed = std::make_shared<int>();

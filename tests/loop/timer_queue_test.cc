@@ -12,7 +12,7 @@ namespace {
 
 Instant At(std::int64_t ns) { return Instant::FromReadings(ns, ns); }
 
-// Against a map, with additions, cancellations and the passing of time in random order.
+// Compares the queue with a map, while timers are added, cancelled and fired in random order.
 TEST(TimerQueueTest, AgreesWithAModel) {
   TimerQueue queue;
   std::map<std::pair<std::int64_t, int>, TimerQueue::Key> model;
@@ -62,7 +62,7 @@ TEST(TimerQueueTest, ADueTimerCanBeCancelledUntilItIsTaken) {
   ASSERT_EQ(due.size(), 1u);
   EXPECT_TRUE(queue.Take(key) != nullptr);
   EXPECT_TRUE(queue.Take(due[0]) == nullptr);
-  // The slot's next timer is not the old key's.
+  // The old key does not match a new timer in the same slot.
   (void)queue.Add(At(2), [] {});
   EXPECT_TRUE(queue.Take(key) == nullptr);
 }

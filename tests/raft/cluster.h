@@ -1,5 +1,5 @@
-// Several Raft cores, their disks and the network between them, all deterministic: what the
-// scenarios and the random runs drive. Nothing happens unless it is asked for.
+// A deterministic cluster of Raft cores, with their disks and network, for the scenarios and the
+// random runs. The test triggers every step, write and delivery.
 #ifndef TENURE_TESTS_RAFT_CLUSTER_H_
 #define TENURE_TESTS_RAFT_CLUSTER_H_
 
@@ -18,7 +18,7 @@
 
 namespace tenure::raft {
 
-// A log as a disk holds it.
+// The log and snapshot on a simulated disk.
 struct DiskLog {
   Index trimmed_through = 0;
   Term trimmed_term = 0;
@@ -46,14 +46,14 @@ class Cluster {
     Index applied_at_start = 0;
     HardState hard_state;             // durable
     DiskLog disk;                     // durable
-    DiskLog memory;                   // what the core's log must be
-    std::deque<WriteBatch> writes;    // under way
-    std::deque<GatedOutgoing> gated;  // messages that wait for them
+    DiskLog memory;  // `disk` with all pending writes applied
+    std::deque<WriteBatch> writes;  // not durable yet
+    std::deque<GatedOutgoing> gated;  // messages that wait for those writes
     std::optional<Core> core;         // absent while crashed
     Instant deadline = Instant::InfiniteFuture();
     Index committed = 0;   // last entry of Output::committed
-    Index applied = 0;     // last one told to the core
-    std::string incoming;  // of a snapshot that is being installed
+    Index applied = 0;  // last index reported by Applied
+    std::string incoming;  // the received bytes of a snapshot
 
     const MemberId& id() const { return options.self; }
   };
@@ -61,12 +61,12 @@ class Cluster {
     MemberId from;
     MemberId to;
     Message message;
-    std::int64_t due_ns = 0;  // for whoever schedules deliveries
+    std::int64_t due_ns = 0;  // delivery time, used by the random runs
   };
 
-  // Called after each step, with its event and output, before anything is done about the output.
+  // Called after each step with its event and output, before the cluster acts on the output.
   std::function<void(Node&, const Event&, const Output&)> on_step;
-  // Called when a message leaves; false drops it.
+  // Called when a message is sent. Returning false drops the message.
   std::function<bool(Node&, Flight&)> on_send;
 
   Instant now() const { return Instant::FromReadings(now_ns_, now_ns_); }
@@ -81,7 +81,7 @@ class Cluster {
 
   // Starts a core from what its disk holds.
   void Start(Node& node, Instant may_vote_from);
-  // Loses the core, its messages and all writes that are not durable.
+  // Destroys the core, its held-back messages and all writes that are not durable.
   void Crash(Node& node);
   Output Step(Node& node, const Event& event);
   // Completes the oldest write under way, if there is one.
@@ -90,9 +90,9 @@ class Cluster {
   void ApplyAll(Node& node);
   // Takes a snapshot of what is applied, and gives it to the core piece by piece.
   void TakeSnapshot(Node& node);
-  // The state machine's state at a place of the committed log: what snapshots must hold.
+  // The state machine's state after the committed entry `index`. A snapshot there must equal it.
   const std::string& StateAt(Index index) { return states_[index]; }
-  // Takes a message to where it goes, if anybody lives there.
+  // Delivers a message, or drops it if the receiver is unknown or down.
   void Deliver(Flight flight);
 
  private:
@@ -104,7 +104,7 @@ class Cluster {
   std::map<Index, std::string> states_;
 };
 
-// A configuration of voters, and the entry 1 that brings it.
+// Make a configuration with these voters, and log entry 1 with a configuration.
 std::shared_ptr<const Configuration> Voters(const std::vector<MemberId>& ids);
 Entry FirstEntry(std::shared_ptr<const Configuration> configuration);
 

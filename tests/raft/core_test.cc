@@ -1,4 +1,5 @@
-// What the scenarios cannot say: stamps, clocks that disagree, configurations, determinism.
+// Tests that the scenario files cannot express: stamps, clocks that disagree, configurations and
+// determinism.
 #include "raft/core.h"
 
 #include <gmock/gmock.h>
@@ -28,7 +29,7 @@ Core Make(const MemberId& self, std::uint64_t seed = 1, Instant now = At(0)) {
   return Core(options, Fresh(Voters({kA, kB, kC})), now);
 }
 
-// Makes `core` the leader of the term after its own, by the vote of `voter`; its last output.
+// Makes `core` the leader of the next term with the vote of `voter`. Returns its last output.
 Output Elect(Core& core, const MemberId& voter, Instant now) {
   core.Step(now, Timer{});
   const Term term = core.term() + 1;
@@ -39,7 +40,7 @@ Output Elect(Core& core, const MemberId& voter, Instant now) {
 
 // ---- Time ----
 
-TEST(PitfallC26, TimeoutsLieStrictlyBetweenTheirBounds) {
+TEST(PitfallC26, ElectionTimeoutsLieStrictlyBetweenMinAndMax) {
   std::int64_t least = 1'000'000 * kMs;
   std::int64_t most = 0;
   for (std::uint64_t seed = 0; seed < 2000; ++seed) {
@@ -54,7 +55,7 @@ TEST(PitfallC26, TimeoutsLieStrictlyBetweenTheirBounds) {
   EXPECT_GT(most, 598 * kMs);
 }
 
-TEST(PitfallC26, EvenWhereTheBoundsCoincide) {
+TEST(PitfallC26, ElectionTimeoutExceedsMinEvenIfMaxEqualsMin) {
   Options options;
   options.self = kA;
   options.election_timeout_max = options.election_timeout_min;
@@ -62,14 +63,14 @@ TEST(PitfallC26, EvenWhereTheBoundsCoincide) {
   EXPECT_GT(core.Step(At(0), Timer{}).deadline.boottime_ns(), 300 * kMs);
 }
 
-TEST(CoreTest, WhoseLogIsLongerAsksSoonInTheAskersPlace) {
+TEST(CoreTest, PreVoteFromShorterLogShortensElectionTimeout) {
   std::int64_t most = 0;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     Core core = Make(kA, seed);
     const Instant own =
         core.Step(At(0), Received{kB, Append(1, 1, 1, {Command(2, 1, 0)})}).deadline;
     const VoteRequest shorter{.term = 2, .pre_vote = true, .last_index = 1, .last_term = 1};
-    // Before its promise to the leader ends, it listens to nobody.
+    // The request has no effect while the promise to the leader lasts.
     EXPECT_EQ(core.Step(At(299), Received{kC, shorter}).deadline, own);
     const Instant late = At(301);
     const Instant deadline = core.Step(late, Received{kC, shorter}).deadline;
@@ -80,7 +81,7 @@ TEST(CoreTest, WhoseLogIsLongerAsksSoonInTheAskersPlace) {
   EXPECT_LT(most, 38 * kMs);
 }
 
-TEST(CoreTest, ASeedReplaysTimeouts) {
+TEST(CoreTest, SameSeedGivesSameElectionTimeout) {
   for (int i = 0; i < 2; ++i) {
     Core core = Make(kA, 42);
     EXPECT_EQ(core.Step(At(0), Timer{}).deadline, Make(kA, 42).Step(At(0), Timer{}).deadline);
@@ -108,7 +109,7 @@ TEST(CoreTest, TheElectionTimerDoesNotSpinWhereClocksDisagree) {
   EXPECT_FALSE(now.Reached(out.deadline));
 }
 
-TEST(PitfallT12, ARestartedMemberAsksForNothingBeforeItMayVote) {
+TEST(PitfallT12, RestartedMemberDoesNotCampaignBeforeItMayVote) {
   Options options;
   options.self = kA;
   Initial initial = Fresh(Voters({kA, kB, kC}));
@@ -117,7 +118,7 @@ TEST(PitfallT12, ARestartedMemberAsksForNothingBeforeItMayVote) {
   Output out = core.Step(At(1599), Timer{});
   EXPECT_EQ(core.role(), Role::kFollower);
   EXPECT_EQ(out.deadline, At(1600));
-  // By the slower clock, too.
+  // The slower clock must have reached that time too.
   out = core.Step(At(9000, 1599), Timer{});
   EXPECT_EQ(core.role(), Role::kFollower);
   EXPECT_THAT(out.messages, IsEmpty());
@@ -125,8 +126,8 @@ TEST(PitfallT12, ARestartedMemberAsksForNothingBeforeItMayVote) {
   EXPECT_EQ(core.role(), Role::kPreCandidate);
 }
 
-// A member whose storage may have gone back.
-TEST(CoreTest, WhoseVotesAreWithheldNeitherVotesNorCampaigns) {
+// Votes are withheld while the member's storage may have lost recent writes.
+TEST(CoreTest, MemberWithWithheldVotesNeitherVotesNorCampaigns) {
   Options options;
   options.self = kA;
   Initial initial = Fresh(Voters({kA, kB, kC}));
@@ -144,7 +145,7 @@ TEST(CoreTest, WhoseVotesAreWithheldNeitherVotesNorCampaigns) {
   }
   core.Step(At(5000), Received{kB, TimeoutNow{.term = 2, .transfer = 1}});
   EXPECT_EQ(core.role(), Role::kFollower);
-  // It follows all the same.
+  // The member still follows a leader.
   core.Step(At(5001), Received{kB, Append(2, 1, 1, {Command(2, 2, 500)})});
   EXPECT_EQ(core.leader(), kB);
   EXPECT_EQ(core.last_index(), 2u);
@@ -154,7 +155,7 @@ TEST(CoreTest, WhoseVotesAreWithheldNeitherVotesNorCampaigns) {
   EXPECT_EQ(core.role(), Role::kPreCandidate);
 }
 
-TEST(PitfallT12, ACandidateOfOneIsBoundToo) {
+TEST(PitfallT12, SoleVoterAlsoWaitsBeforeItCampaigns) {
   Options options;
   options.self = kA;
   Initial initial = Fresh(Voters({kA}));
@@ -189,7 +190,7 @@ TEST(PitfallT1, ANewLeaderRepeatsTheLastStampOfItsOwnLog) {
   EXPECT_EQ(core.term_start_index(), 4u);
 }
 
-// A follower with two entries of term 2, the last of them stamped 700, that is `heard` something.
+// A follower with two entries of term 2, the last stamped 700, that has then received `heard`.
 Core HearingOfTime(AppendRequest heard) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {Command(2, 2, 500), Command(3, 2, 700)}, 3)});
@@ -204,20 +205,20 @@ AppendRequest Heartbeat(Term term, std::int64_t time_ns) {
   return heartbeat;
 }
 
-TEST(PitfallT6, ANewLeaderGoesOnFromTheTimeInHeartbeats) {
+TEST(PitfallT6, NewLeaderContinuesFromClusterTimeInHeartbeats) {
   Core core = HearingOfTime(Heartbeat(2, 5000));
   EXPECT_EQ(Elect(core, kB, At(5000)).write->entries[0].stamp_ns, 5000);
 }
 
-// The log ends with an entry of term 2. What a leader of term 3 counted may be far ahead of what
-// another one wrote since.
-TEST(PitfallT1, TheTimeOfALeaderWhoseEntriesItLacksCountsForNothing) {
+// The log ends with an entry of term 2. The cluster time of the leader of term 3 may be far ahead
+// of the stamps that another leader has written since.
+TEST(PitfallT1, ClusterTimeIsIgnoredIfLogLacksEntriesOfItsLeader) {
   Core core = HearingOfTime(Heartbeat(3, 5000));
   EXPECT_EQ(Elect(core, kB, At(5000)).write->entries[0].stamp_ns, 700);
 }
 
-// A leader's time has reached a quorum, but not this member.
-TEST(PitfallT6, AVoterTellsTheTimeThatItHeard) {
+// The old leader's cluster time has reached a quorum, but not the candidate.
+TEST(PitfallT6, VoteCarriesClusterTimeToNewLeader) {
   for (const auto& [time_term, stamp] : {std::pair<Term, std::int64_t>{2, 5000}, {3, 700}}) {
     Core core = HearingOfTime(Heartbeat(2, 0));
     core.Step(At(5000), Timer{});
@@ -236,7 +237,7 @@ TEST(PitfallT6, AVoterTellsTheTimeThatItHeard) {
   EXPECT_EQ(vote.time_ns, 5000);
 }
 
-TEST(PitfallT6, HeartbeatsTellTheTime) {
+TEST(PitfallT6, HeartbeatsCarryClusterTime) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   const Output out = core.Step(At(1100), Timer{5000});
@@ -250,7 +251,7 @@ TEST(CoreTest, StampsNeverFallAlongTheLog) {
   core.Step(At(1000), Propose{Bytes("x"), 900});
   const Output out = core.Step(At(1000), Propose{Bytes("y"), 800});
   EXPECT_EQ(out.write->entries[0].stamp_ns, 900);
-  // Nor in an append.
+  // A follower drops an append whose stamps fall.
   Core follower = Make(kB);
   follower.Step(At(0), Received{kA, Append(2, 1, 1, {Command(2, 2, 900), Command(3, 2, 800)})});
   EXPECT_EQ(follower.last_index(), 1u);
@@ -258,7 +259,7 @@ TEST(CoreTest, StampsNeverFallAlongTheLog) {
 
 // ---- Proposals and reads ----
 
-TEST(CoreTest, TellsWhereAProposalWent) {
+TEST(CoreTest, ProposeReturnsIndexAndTermOfTheEntry) {
   Core core = Make(kA);
   EXPECT_FALSE(core.Step(At(0), Propose{Bytes("x"), 1}).proposed.has_value());
   Elect(core, kB, At(1000));
@@ -280,19 +281,19 @@ TEST(CoreTest, PayloadsAreSharedNotCopied) {
   EXPECT_EQ(std::get<AppendRequest>(out.messages[0].message).entries[0].payload, payload);
 }
 
-TEST(PitfallC14, TheOwnEntryCountsOnlyWhenItIsDurable) {
+TEST(PitfallC14, LeadersOwnCopyCountsOnlyWhenDurable) {
   Core core = Make(kA);
   const Output elected = Elect(core, kB, At(1000));
-  // One follower has it; the own disk does not.
+  // One follower has stored the entry, but the leader's own write is pending.
   EXPECT_THAT(core.Step(At(1000), Received{kB, Accept(2, 2, 1)}).committed, IsEmpty());
   EXPECT_THAT(core.Step(At(1000), WriteDurable{elected.write->id}).committed, SizeIs(2));
 }
 
-TEST(PitfallC13, ANoticeOfANumberNeverWrittenIsNotBelieved) {
+TEST(PitfallC13, NoticeOfUnknownWriteDoesNotCoverLaterWrites) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   core.Step(At(1000), Received{kB, Accept(2, 2, 1)});
-  core.Step(At(1000), WriteDurable{99});  // all that was written: 1 and 2
+  core.Step(At(1000), WriteDurable{99});  // only writes 1 and 2 exist
   EXPECT_EQ(core.commit_index(), 2u);
   core.Step(At(1000), Propose{Bytes("x"), 1});
   core.Step(At(1000), Received{kB, Accept(2, 3, 1)});
@@ -301,7 +302,7 @@ TEST(PitfallC13, ANoticeOfANumberNeverWrittenIsNotBelieved) {
   EXPECT_EQ(core.commit_index(), 3u);
 }
 
-TEST(CoreTest, AnAcknowledgementOfWhatWasNeverSentIsNotBelieved) {
+TEST(CoreTest, AcknowledgementBeyondTheLogIsIgnored) {
   Core core = Make(kA);
   const Output elected = Elect(core, kB, At(1000));
   core.Step(At(1000), WriteDurable{elected.write->id});
@@ -310,8 +311,9 @@ TEST(CoreTest, AnAcknowledgementOfWhatWasNeverSentIsNotBelieved) {
   EXPECT_EQ(core.progress(kB)->match_index, 0u);
 }
 
-// Its storage may have lost what it said before it asked, and nobody told it.
-TEST(CoreTest, WhatWasSaidBeforeARestartAndComesAfterItCountsForNothing) {
+// The restarted peer's storage may have lost what these messages confirm. The peer cannot detect
+// that, because they arrive after it asked for its last reported state.
+TEST(CoreTest, LateAckOrVoteFromBeforePeerRestartIsIgnored) {
   Core core = Make(kA);
   const Output elected = Elect(core, kB, At(1000));
   core.Step(At(1000), WriteDurable{elected.write->id});
@@ -336,7 +338,7 @@ TEST(CoreTest, WhatWasSaidBeforeARestartAndComesAfterItCountsForNothing) {
 
 // ---- Configurations ----
 
-TEST(PitfallC9, AConfigurationIsInForceWhenAppendedAndGoesWithItsEntry) {
+TEST(PitfallC9, ConfigurationAppliesOnAppendAndIsUndoneByTruncation) {
   Core core = Make(kA);
   const auto only_bc = Voters({kB, kC});
   core.Step(At(0), Received{kB, Append(2, 1, 1, {Change(2, 2, only_bc)})});
@@ -347,14 +349,14 @@ TEST(PitfallC9, AConfigurationIsInForceWhenAppendedAndGoesWithItsEntry) {
   EXPECT_EQ(core.role(), Role::kPreCandidate);
 }
 
-TEST(PitfallC27, WhoeverACommittedConfigurationLeavesOutDoesNotCampaign) {
+TEST(PitfallC27, MemberRemovedByCommittedConfigurationDoesNotCampaign) {
   Core core = Make(kA);
   core.Step(At(0), Received{kB, Append(2, 1, 1, {Change(2, 2, Voters({kB, kC}))}, 2)});
   EXPECT_EQ(core.Step(At(9000), Timer{}).deadline, Instant::InfiniteFuture());
   EXPECT_EQ(core.role(), Role::kFollower);
 }
 
-TEST(CoreTest, AnotherIncarnationOfItsNameIsNotItself) {
+TEST(CoreTest, NewIncarnationOfAVoterDoesNotCampaign) {
   Core core = Make({"a", 99});
   EXPECT_EQ(core.Step(At(9000), Timer{}).deadline, Instant::InfiniteFuture());
   EXPECT_EQ(core.role(), Role::kFollower);
@@ -387,7 +389,7 @@ TEST(CoreTest, AJointConfigurationNeedsBothHalves) {
   EXPECT_EQ(core.commit_index(), 2u);
 }
 
-TEST(CoreTest, LearnersAreFedButNotCounted) {
+TEST(CoreTest, LearnersGetEntriesButDoNotCountForQuorums) {
   auto configuration = std::make_shared<Configuration>(*Voters({kA, kB}));
   configuration->learners = Voters({kC})->voters;
   Options options;
@@ -409,7 +411,7 @@ TEST(CoreTest, LearnersAreFedButNotCounted) {
   EXPECT_EQ(core.commit_index(), 2u);
 }
 
-TEST(CoreTest, AMemberThatLagsBehindAnExchangeElectsOneThatItDoesNotKnow) {
+TEST(CoreTest, MemberVotesForCandidateOutsideItsConfiguration) {
   Core core = Make(kA);
   Output out = core.Step(At(1000), Received{{"d", 44}, VoteRequest{2, false, 5, 1}});
   ASSERT_THAT(out.after_write, SizeIs(1));
@@ -434,7 +436,7 @@ TEST(CoreTest, StartsFromATrimmedLog) {
   EXPECT_EQ(core.committed_stamp_ns(), 1234);
   EXPECT_EQ(core.last_stamp_ns(), 1234);
   EXPECT_EQ(core.term(), 7u);
-  // An append from below the trimmed part is taken up where the log begins.
+  // The entries of an append that are trimmed here already are skipped.
   Output out = core.Step(
       At(0), Received{kB, Append(7, 8, 5,
                                  {Command(9, 5, 1), Command(10, 5, 2), Command(11, 7, 2000)}, 11)});
@@ -443,7 +445,7 @@ TEST(CoreTest, StartsFromATrimmedLog) {
   EXPECT_EQ(core.committed_stamp_ns(), 2000);
 }
 
-TEST(CoreTest, ChargesTheLogByItsEntries) {
+TEST(CoreTest, LogBytesFollowAppendsAndTruncation) {
   Core core = Make(kA);
   const std::size_t before = core.log_bytes();
   core.Step(At(0), Received{kB, Append(2, 1, 1, {Command(2, 2, 0), Command(3, 2, 0)})});
@@ -454,7 +456,7 @@ TEST(CoreTest, ChargesTheLogByItsEntries) {
   EXPECT_EQ(core.last_index(), 2u);
 }
 
-TEST(PitfallC22, AFailedWriteEndsEverything) {
+TEST(PitfallC22, FailedWriteStopsCoreAndRefusesReads) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   core.Step(At(1000), Read{5});
@@ -477,7 +479,7 @@ TEST(CoreTest, AMemberThatFollowsAnotherClusterForgetsItsLeader) {
   EXPECT_TRUE(core.leader().empty());
 }
 
-TEST(CoreTest, AHandOverPassesOverALearnerThatLagsLeast) {
+TEST(CoreTest, HandOverSkipsLearnerEvenIfItLagsLeast) {
   Configuration members = *Voters({kA, kB});
   members.learners.push_back({kC, "c:1"});
   Core core({.self = kA}, Fresh(std::make_shared<const Configuration>(members)), At(0));
@@ -489,7 +491,7 @@ TEST(CoreTest, AHandOverPassesOverALearnerThatLagsLeast) {
   EXPECT_EQ(core.Step(At(1002), Transfer{}).refused, absl::OkStatus());
 }
 
-TEST(CoreTest, ALeaderWithTheSlowestDiskTrimsWhenThatHasWritten) {
+TEST(CoreTest, LeaderWithSlowestDiskTrimsOnceItsWriteIsDurable) {
   Options options{.self = kA};
   options.trim_without_snapshot = true;
   Core core(options, Fresh(Voters({kA, kB, kC})), At(0));

@@ -1,4 +1,4 @@
-// Votes, how long members wait for each other, and the time from which a new leader goes on.
+// Votes, adaptive election timeouts, and the cluster time from which a new leader continues.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -11,7 +11,7 @@ namespace {
 
 using VotingTest = OneCoreTest;
 
-TEST_F(VotingTest, APreVoteForThePresentTermIsGrantedUnlessAnotherHasTheVote) {
+TEST_F(VotingTest, PreVoteForCurrentTermIsGrantedUnlessVotedForAnother) {
   for (const MemberId& vote : {MemberId{}, kB, kC}) {
     Initial initial = Fresh(Voters({kA, kB, kC}));
     initial.hard_state = {2, vote};
@@ -21,7 +21,7 @@ TEST_F(VotingTest, APreVoteForThePresentTermIsGrantedUnlessAnotherHasTheVote) {
   }
 }
 
-TEST_F(VotingTest, APreVoteCountsOnlyWhileTheMemberAsksForThatTerm) {
+TEST_F(VotingTest, PreVoteGrantIsIgnoredForOtherTermOrByFollower) {
   From(kB, Append(2, 1, 1, {}));
   TimeOut();
   From(kC, VoteResponse{1, 2, true, true});
@@ -31,7 +31,7 @@ TEST_F(VotingTest, APreVoteCountsOnlyWhileTheMemberAsksForThatTerm) {
   EXPECT_EQ(core_->role(), Role::kFollower);
 }
 
-TEST_F(VotingTest, AnElectionHasAWholeTimeoutAfterASlowPreVote) {
+TEST_F(VotingTest, ElectionGetsFullTimeoutAfterSlowPreVote) {
   TimeOut();
   Pass(300);
   const Output out = From(kB, VoteResponse{1, 2, true, true});
@@ -41,7 +41,7 @@ TEST_F(VotingTest, AnElectionHasAWholeTimeoutAfterASlowPreVote) {
 
 using VotingDeathTest = OneCoreTest;
 
-TEST_F(VotingDeathTest, AMemberWhoseStorageLostATermDoesNotBecomeItsSecondLeader) {
+TEST_F(VotingDeathTest, WinningATermThatIsAlreadyInTheLogAborts) {
   Initial initial = Fresh(Voters({kA, kB, kC}));
   initial.entries.push_back(Command(2, 2, 0));
   Start(initial);
@@ -50,7 +50,7 @@ TEST_F(VotingDeathTest, AMemberWhoseStorageLostATermDoesNotBecomeItsSecondLeader
 
 using PatienceTest = OneCoreTest;
 
-TEST_F(PatienceTest, IsThreeRoundTripsOfTheFastestQuorum) {
+TEST_F(PatienceTest, TimeoutIsThreeRoundTripsOfTheFastestQuorum) {
   Win();
   Pass(200);
   From(kB, Ack());
@@ -61,7 +61,7 @@ TEST_F(PatienceTest, IsThreeRoundTripsOfTheFastestQuorum) {
   EXPECT_EQ(core_->patience_ns(), 300 * kMs);
 }
 
-TEST_F(PatienceTest, IgnoresRoundTripsOfNoTimeOrMoreThanTenTimeouts) {
+TEST_F(PatienceTest, RoundTripOfZeroOrOverTenTimeoutsIsIgnored) {
   Win();
   Pass(200);
   From(kB, Ack());
@@ -73,7 +73,7 @@ TEST_F(PatienceTest, IgnoresRoundTripsOfNoTimeOrMoreThanTenTimeouts) {
   }
 }
 
-TEST_F(PatienceTest, AShorterPromiseShortensNoEarlierOneOnEitherClock) {
+TEST_F(PatienceTest, ShorterPromiseKeepsEarlierOneOnBothClocks) {
   for (const Instant later : {At(400, 700), At(700, 400)}) {
     now_ = At(0);
     Start();
@@ -88,13 +88,13 @@ TEST_F(PatienceTest, AShorterPromiseShortensNoEarlierOneOnEitherClock) {
   }
 }
 
-TEST_F(PatienceTest, AnAnswerThatNamesNoPromiseGivesTheUsualLease) {
+TEST_F(PatienceTest, AnswerWithoutPromiseGivesLeaseOfMinimumTimeout) {
   Lead();
   EXPECT_TRUE(core_->HasLease(now_.PlusNs(290 * kMs)));
   EXPECT_FALSE(core_->HasLease(now_.PlusNs(300 * kMs)));
 }
 
-// The leader of term 2 has stamped an entry with 700, and counted on to 5000.
+// The leader of term 2 has stamped an entry with 700. Its heartbeat reported cluster time 5000.
 class HeardTimeTest : public OneCoreTest {
  protected:
   HeardTimeTest() {
@@ -108,23 +108,23 @@ class HeardTimeTest : public OneCoreTest {
   }
 };
 
-TEST_F(HeardTimeTest, ALateHeartbeatDoesNotSetItBack) {
+TEST_F(HeardTimeTest, LateHeartbeatDoesNotLowerClusterTime) {
   Hear(kB, 2, 4000);
   EXPECT_EQ(Win().stamp_ns, 5000);
 }
 
-TEST_F(HeardTimeTest, ALeaderWithoutEntriesInTheLogDoesNotReplaceIt) {
+TEST_F(HeardTimeTest, TimeFromLeaderWithoutEntriesInTheLogIsIgnored) {
   Hear(kC, 3, 9000);
   EXPECT_EQ(Win().stamp_ns, 5000);
 }
 
-TEST_F(HeardTimeTest, ANewLeaderDoesNotTellItAsItsOwn) {
+TEST_F(HeardTimeTest, NewLeaderDoesNotSendOldLeadersTimeInHeartbeats) {
   Lead();
   Beat();
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).time_ns, 0);
 }
 
-TEST_F(HeardTimeTest, ARecoveredMemberDoesNotPassItOn) {
+TEST_F(HeardTimeTest, RecoveredMemberSendsNoOldClusterTimeInVotes) {
   Step(Recover{{7, 7}, "a:7400", Bytes("anew")});
   Pass(600);
   From(kC, VoteRequest{9, false, 9, 8});
@@ -132,7 +132,7 @@ TEST_F(HeardTimeTest, ARecoveredMemberDoesNotPassItOn) {
   EXPECT_EQ(Sent<VoteResponse>(kC).at(0).time_ns, 0);
 }
 
-TEST_F(HeardTimeTest, ItDoesNotCountInTheSameTermOfAnotherCluster) {
+TEST_F(HeardTimeTest, TimeIsNotCarriedIntoSameTermOfAnotherCluster) {
   Step(Follow{{7, 7}, {}});
   Entry first = Change(3, 2, Voters({kA, kB, kC}));
   first.payload = Bytes("anew");

@@ -42,7 +42,7 @@ TEST(LogTest, AnEmptyLogEndsAtItsBase) {
   EXPECT_NE(log.configuration(), nullptr);
 }
 
-TEST(LogTest, TrimsFromBelowAndRemembersTheLastTrimmed) {
+TEST(LogTest, TrimDropsPrefixAndKeepsLastTermAndStamp) {
   Log log = Filled({1, 1, 2, 3});
   const std::size_t all = log.bytes();
   EXPECT_EQ(log.BytesThrough(2), 2 * Log::kEntryCharge);
@@ -61,7 +61,7 @@ TEST(LogTest, TrimsFromBelowAndRemembersTheLastTrimmed) {
   EXPECT_EQ(log.BytesThrough(5), Log::kEntryCharge + 10);
 }
 
-TEST(LogTest, TruncatesFromAbove) {
+TEST(LogTest, TruncateDropsSuffix) {
   Log log = Filled({1, 1, 2, 3});
   log.TruncateFrom(3);
   EXPECT_EQ(log.last_index(), 2u);
@@ -70,7 +70,7 @@ TEST(LogTest, TruncatesFromAbove) {
   EXPECT_EQ(log.TermAt(3), 5u);
 }
 
-TEST(LogTest, FindsTheLastEntryOfATermNotAbove) {
+TEST(LogTest, LastNotAfterFindsLastEntryWithAtMostTheTerm) {
   Log log = Filled({1, 1, 2, 2, 4, 4});
   EXPECT_EQ(log.LastNotAfter(6, 9), 6u);
   EXPECT_EQ(log.LastNotAfter(6, 3), 4u);
@@ -82,7 +82,7 @@ TEST(LogTest, FindsTheLastEntryOfATermNotAbove) {
   EXPECT_EQ(log.LastNotAfter(1, 9), 3u);
 }
 
-TEST(LogTest, SlicesWithinLimitsButNeverEmpty) {
+TEST(LogTest, SliceKeepsLimitsButHasAtLeastOneEntry) {
   Log log({}, {});
   for (Index i = 1; i <= 4; ++i) log.Append(Make(i, 1, 100));
   EXPECT_EQ(log.Slice(2, 2, 1 << 20).size(), 2u);
@@ -93,7 +93,7 @@ TEST(LogTest, SlicesWithinLimitsButNeverEmpty) {
   EXPECT_EQ(log.Slice(2, 2, 1 << 20)[1].index, 3u);
 }
 
-TEST(PitfallC9, ConfigurationsComeAndGoWithTheirEntries) {
+TEST(PitfallC9, ConfigurationIsUndoneByTruncationButSurvivesTrim) {
   Log log({0, 0, 0, Named("base")}, {});
   log.Append(Make(1, 1));
   Entry change = Make(2, 1);
@@ -113,7 +113,7 @@ TEST(PitfallC9, ConfigurationsComeAndGoWithTheirEntries) {
   EXPECT_EQ(log.configuration()->voters[0].id.name, "second");
 }
 
-TEST(PitfallC9, ATruncatedConfigurationGivesWayToTheBase) {
+TEST(PitfallC9, TruncatingOnlyConfigurationEntryRestoresTheBase) {
   Log log({5, 1, 0, Named("base")}, {});
   Entry change = Make(6, 2);
   change.configuration = Named("sixth");
@@ -122,7 +122,7 @@ TEST(PitfallC9, ATruncatedConfigurationGivesWayToTheBase) {
   EXPECT_EQ(log.configuration()->voters[0].id.name, "base");
 }
 
-TEST(LogTest, WhatIsTrimmedIsNeitherTrimmedAgainNorTruncated) {
+TEST(LogTest, TrimOrTruncateAtTrimmedIndexChangesNothing) {
   Log log = Filled({1});
   Entry change = Make(2, 1);
   change.configuration = Named("second");
@@ -138,7 +138,7 @@ TEST(LogTest, WhatIsTrimmedIsNeitherTrimmedAgainNorTruncated) {
   EXPECT_EQ(restarted.TermAt(7), 3u);
 }
 
-TEST(LogDeathTest, EndsTheProcessRatherThanBreakItsOrder) {
+TEST(LogDeathTest, GapOrFallingTermOrTrimPastTheEndAborts) {
   Log log = Filled({1, 2});
   EXPECT_DEATH(log.Append(Make(4, 2)), "an entry follows the last one");
   EXPECT_DEATH(log.Append(Make(3, 1)), "terms never fall along a log");

@@ -1,4 +1,4 @@
-// Changes of members, lost voters, and logs that go on in another cluster.
+// Changes of members, lost voters, and recovery into a new cluster.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -12,7 +12,7 @@ namespace {
 
 using MembershipTest = OneCoreTest;
 
-TEST_F(MembershipTest, AChangeSortsTheMembersAndTellsItsPlace) {
+TEST_F(MembershipTest, ConfigureSortsMembersAndReturnsIndexAndTerm) {
   Lead();
   const Output out =
       Step(Configure{{{kB, "b:7400"}, {kA, "a:7400"}}, {{kD, "d:7400"}, {kC, "c:7400"}}});
@@ -42,17 +42,17 @@ TEST_F(MembershipTest, AJointConfigurationIsLeftOnlyWhenItsOwnEntryIsCommitted) 
   EXPECT_FALSE(core_->configuration().joint());
 }
 
-TEST_F(MembershipTest, ARemovedLeaderWithoutASuccessorTellsEverybodyAndStepsDown) {
+TEST_F(MembershipTest, RemovedLeaderWithoutSuccessorSendsCommitAndStepsDown) {
   Lead();
   Step(Configure{Servers({kB, kC}), Servers({kD})});
   BothAck();
-  Pass(301);  // the answers are too old to show that anybody can take over
+  Pass(301);  // the answers are now too old to choose a successor
   BothAck();
   for (const MemberId& id : {kB, kC, kD}) EXPECT_EQ(Sent<AppendRequest>(id).at(0).commit, 4u);
   EXPECT_EQ(core_->role(), Role::kFollower);
 }
 
-TEST_F(MembershipTest, AChangeThatNeedsALostVoterMakesAMemberShortHandedWhileItLeads) {
+TEST_F(MembershipTest, LeaderIsShortHandedAfterChangeThatNeedsLostVoter) {
   Lead();
   Step(AttestLost{kC});
   EXPECT_FALSE(core_->short_handed());
@@ -62,7 +62,7 @@ TEST_F(MembershipTest, AChangeThatNeedsALostVoterMakesAMemberShortHandedWhileItL
   EXPECT_FALSE(core_->short_handed());
 }
 
-TEST_F(MembershipTest, WhatWaitedOnlyForLostVotersEndsAtOnce) {
+TEST_F(MembershipTest, CommitAndReadCompleteOnceMissingVotersAreLost) {
   Start(Fresh(Voters({kA, kB, kC, kD})));
   Lead();
   Step(Propose{Bytes("x")});
@@ -76,7 +76,7 @@ TEST_F(MembershipTest, WhatWaitedOnlyForLostVotersEndsAtOnce) {
 
 class AnotherClusterTest : public OneCoreTest {
  protected:
-  // An entry by which b begins a cluster.
+  // The first entry of a cluster that b has recovered.
   static Entry Beginning(Index index, const std::vector<Ancestor>& line) {
     Entry entry = Change(index, 2,
                          std::make_shared<const Configuration>(
@@ -89,7 +89,7 @@ class AnotherClusterTest : public OneCoreTest {
   const Recover recover_{{8, 8}, "a:7400", Bytes("anew")};
 };
 
-TEST_F(AnotherClusterTest, AMemberEntersItWithItsFirstEntryAndNotWithAnAncestors) {
+TEST_F(AnotherClusterTest, MemberEntersNewClusterAtItsFirstEntryNotAnAncestors) {
   Step(follow_);
   Output out = From(kB, Append(2, 1, 1, {Beginning(2, {follow_.line[0]})}));
   EXPECT_FALSE(out.write.value().entered.has_value());
@@ -99,14 +99,14 @@ TEST_F(AnotherClusterTest, AMemberEntersItWithItsFirstEntryAndNotWithAnAncestors
   EXPECT_FALSE(core_->awaits_cluster());
 }
 
-TEST_F(AnotherClusterTest, ALeaderRefusesIt) {
+TEST_F(AnotherClusterTest, LeaderRefusesFollowAndRecover) {
   Lead();
   EXPECT_EQ(Step(follow_).refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(Step(recover_).refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(core_->role(), Role::kLeader);
 }
 
-TEST_F(AnotherClusterTest, ARecoveredMemberLeadsWhateverItWaitedFor) {
+TEST_F(AnotherClusterTest, RecoveredMemberLeadsDespiteWithheldVotesAndFollow) {
   Initial initial = WithLearnerD();
   initial.votes_withheld = true;
   Start(initial);
@@ -117,7 +117,7 @@ TEST_F(AnotherClusterTest, ARecoveredMemberLeadsWhateverItWaitedFor) {
   EXPECT_EQ(core_->configuration().learners, Servers({kB, kC, kD}));
 }
 
-TEST_F(AnotherClusterTest, AMemberGivesUpTheSnapshotThatItWasReceiving) {
+TEST_F(AnotherClusterTest, FollowAndRecoverDropPartlyReceivedSnapshot) {
   for (const Event& event : {Event(follow_), Event(recover_)}) {
     Start();
     From(kB, Append(2, 1, 1, {}, 1));

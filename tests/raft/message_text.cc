@@ -34,7 +34,7 @@ std::vector<Entry> EntriesFromText(absl::string_view text) {
     const std::pair<absl::string_view, absl::string_view> halves = absl::StrSplit(part, ':');
     Entry& entry = entries.emplace_back();
     std::tie(entry.index, entry.term) = Place(halves.first);
-    if (halves.second == "config") {  // without the configuration that belongs to it
+    if (halves.second == "config") {  // the entry gets no Configuration object
       entry.kind = EntryKind::kConfiguration;
     } else if (halves.second != "noop") {
       entry.kind = EntryKind::kCommands;
@@ -44,7 +44,7 @@ std::vector<Entry> EntriesFromText(absl::string_view text) {
   return entries;
 }
 
-// The words of a message after its first, by key.
+// The key=value words of a message.
 class Fields {
  public:
   explicit Fields(const std::vector<std::string>& words) {
@@ -142,7 +142,7 @@ std::string ToText(const Configuration& configuration) {
 std::string ToText(const Entry& entry) {
   std::string what = "noop";
   if (entry.kind == EntryKind::kConfiguration) what = "config";
-  // Entry 1 says what the scenario began with.
+  // Entry 1 is printed as "config", because the scenario's set-up shows its members.
   if (entry.configuration != nullptr && entry.index > 1) what = ToText(*entry.configuration);
   if (entry.kind == EntryKind::kCommands) what = entry.payload == nullptr ? "" : *entry.payload;
   if (what.size() > 20 && entry.configuration == nullptr)

@@ -85,10 +85,10 @@ class OneCoreTest : public ::testing::Test {
     core_.emplace(options_, std::move(initial), now_);
     written_ = 0;
   }
-  // No timer fires meanwhile.
+  // Advances the clock without firing a timer.
   void Pass(std::int64_t ms) { now_ = now_.PlusNs(ms * kMs); }
 
-  // The disk completes all writes after the step, unless it stalls.
+  // Steps the core. Then completes all writes, unless disk_stalls_ is set.
   Output Step(Event event) {
     sent_.clear();
     Output out = core_->Step(now_, std::move(event));
@@ -131,7 +131,7 @@ class OneCoreTest : public ::testing::Test {
     response.candidacy = 1;
     return response;
   }
-  // The follower's log may agree up to `hint`, which has term 1.
+  // A refusal of the append after `prev`. The logs may agree up to `hint`, which has term 1.
   AppendResponse Refusal(Index prev, Index hint) const {
     return {.term = core_->term(),
             .match_index = hint,

@@ -30,7 +30,7 @@ std::uint64_t Reached(std::vector<std::uint64_t> in, std::vector<std::uint64_t> 
                      : std::min(reached, HalfValue(absl::MakeSpan(out), absl::MakeSpan(out)));
 }
 
-TEST(QuorumTest, IsWhatMoreThanHalfHaveReached) {
+TEST(QuorumTest, ValueIsTheGreatestThatAMajorityReached) {
   EXPECT_EQ(Reached({}), 0u);
   EXPECT_EQ(Reached({7}), 7u);
   EXPECT_EQ(Reached({7, 3}), 3u);
@@ -39,7 +39,7 @@ TEST(QuorumTest, IsWhatMoreThanHalfHaveReached) {
   EXPECT_EQ(Reached({9, 1, 5, 7, 0}), 5u);
 }
 
-TEST(QuorumTest, OfAJointConfigurationIsWhatBothHalvesHaveReached) {
+TEST(QuorumTest, JointValueIsTheLowerOfBothHalves) {
   EXPECT_EQ(Reached({9, 8, 7}, {1, 2, 3}), 2u);
   EXPECT_EQ(Reached({1, 2, 3}, {9}), 2u);
   EXPECT_EQ(Reached({}, {9}), 0u);
@@ -56,14 +56,15 @@ TEST(QuorumTest, CountsVotes) {
   EXPECT_EQ(Votes({y, n, o}), VoteResult::kPending);
   EXPECT_EQ(Votes({y, n, n}), VoteResult::kLost);
   EXPECT_EQ(Votes({y, y, n, n}), VoteResult::kLost);
-  EXPECT_EQ(Votes({}), VoteResult::kLost);  // nobody elects nobody
+  EXPECT_EQ(Votes({}), VoteResult::kLost);  // an empty set of voters cannot elect
   EXPECT_EQ(Both(Votes({y, y, o}), Votes({n, y, o})), VoteResult::kPending);
   EXPECT_EQ(Both(Votes({y, y, o}), Votes({n, n, o})), VoteResult::kLost);
   EXPECT_EQ(Both(Votes({y, y, o}), Votes({y, y})), VoteResult::kWon);
 }
 
-// For every size: the remaining voters are a quorum only if every ordinary quorum has one of them.
-TEST(PitfallT17, WhoIsLeftMeetsEveryOrdinaryQuorum) {
+// For every cluster size, the remaining voters are a quorum only if every majority contains one of
+// them.
+TEST(PitfallT17, RemainingVotersAreQuorumOnlyIfTheyMeetEveryMajority) {
   int found = 0;
   for (std::size_t n = 0; n <= 7; ++n) {
     for (std::size_t left = 0; left <= n; ++left) {
@@ -76,7 +77,7 @@ TEST(PitfallT17, WhoIsLeftMeetsEveryOrdinaryQuorum) {
   EXPECT_EQ(found, 3);  // one of two, two of four, three of six
 }
 
-TEST(PitfallT17, WhoIsLeftMustAgreeToTheLast) {
+TEST(PitfallT17, RemainingVotersMustBeUnanimous) {
   const Ballot y = Ballot::kYes;
   const Ballot n = Ballot::kNo;
   const Ballot o = Ballot::kNone;
@@ -84,8 +85,8 @@ TEST(PitfallT17, WhoIsLeftMustAgreeToTheLast) {
   EXPECT_EQ(CountVotes({y, o}, {y, o}), VoteResult::kPending);
   EXPECT_EQ(CountVotes({y, y, o, o}, {y, y}), VoteResult::kWon);
   EXPECT_EQ(CountVotes({y, o, o, o}, {y, o}), VoteResult::kPending);
-  EXPECT_EQ(CountVotes({y, n, o, o}, {y, n}), VoteResult::kPending);  // the lost may have voted yet
-  EXPECT_EQ(CountVotes({y, o, o}, {y}), VoteResult::kPending);  // one of three meets not every pair
+  EXPECT_EQ(CountVotes({y, n, o, o}, {y, n}), VoteResult::kPending);  // lost voters' votes may arrive
+  EXPECT_EQ(CountVotes({y, o, o}, {y}), VoteResult::kPending);  // one of three is never a quorum
   EXPECT_EQ(CountVotes({}, {}), VoteResult::kLost);
   std::vector<Index> all = {9, 4, 0, 0};
   std::vector<Index> left = {9, 4};
@@ -103,7 +104,7 @@ TEST(DurableTest, FollowsWritesInOrder) {
   EXPECT_EQ(durable.WriteFor(3), 0u);
   EXPECT_EQ(durable.WriteFor(4), 1u);
   EXPECT_EQ(durable.WriteFor(6), 3u);
-  durable.Notice(2);  // and so all before it
+  durable.Notice(2);  // also covers write 1
   EXPECT_EQ(durable.index(), 5u);
   EXPECT_EQ(durable.write(), 2u);
   durable.Notice(1);
@@ -112,7 +113,7 @@ TEST(DurableTest, FollowsWritesInOrder) {
   EXPECT_EQ(durable.index(), 9u);
 }
 
-TEST(PitfallC13, ALateNoticeVouchesForWhatIsStillThere) {
+TEST(PitfallC13, LateNoticeCoversOnlyEntriesThatWereNotTruncated) {
   Durable durable(3);
   durable.Written(1, 8);
   durable.Truncated(6);
@@ -126,7 +127,7 @@ TEST(PitfallC13, ALateNoticeVouchesForWhatIsStillThere) {
   EXPECT_EQ(durable.index(), 6u);
 }
 
-TEST(RoundsTest, RememberWhenTheyBegan) {
+TEST(RoundsTest, StartTimesAreKeptWithinTheWindow) {
   Rounds rounds(300 * kMs);
   EXPECT_EQ(rounds.BeganAt(1), std::nullopt);
   EXPECT_EQ(rounds.Start(At(10)), 1u);
@@ -134,11 +135,11 @@ TEST(RoundsTest, RememberWhenTheyBegan) {
   EXPECT_EQ(rounds.BeganAt(1), At(10));
   EXPECT_EQ(rounds.BeganAt(2), At(20));
   rounds.Start(At(315));
-  EXPECT_EQ(rounds.BeganAt(1), std::nullopt);  // long ago
+  EXPECT_EQ(rounds.BeganAt(1), std::nullopt);  // older than the window
   EXPECT_EQ(rounds.BeganAt(2), At(20));
 }
 
-TEST(RoundsTest, NeverSeemYoungerThanTheyAre) {
+TEST(RoundsTest, RoundsWithinAMillisecondShareTheEarliestStart) {
   Rounds rounds(300 * kMs);
   for (int i = 0; i < 1000; ++i) rounds.Start(Instant::FromReadings(i * 1000, i * 1000));
   EXPECT_EQ(rounds.BeganAt(1000), Instant::FromReadings(0, 0));
@@ -167,7 +168,7 @@ TEST(ReadsTest, AreServedByTheRoundThatTheyJoined) {
   EXPECT_EQ(reads.size(), 0u);
 }
 
-TEST(ProgressTest, KeepsWithinItsLimits) {
+TEST(ProgressTest, AppendsInFlightAreLimitedByCountAndBytes) {
   Progress progress(5, At(0));
   progress.BecomeReplicate();
   progress.SentAppend(3, 100);
@@ -199,7 +200,7 @@ TEST(ProgressTest, StartsSlowlyAfterARefusal) {
   EXPECT_FALSE(progress.HasRoom(9, 9));
 }
 
-TEST(ProgressTest, OlderAnswersDoNotSetItBack) {
+TEST(ProgressTest, OlderAnswersAreIgnored) {
   Progress progress(5, At(0));
   progress.Answered(3, At(30), 300 * kMs);
   progress.Answered(2, At(20), 600 * kMs);
@@ -220,7 +221,7 @@ TEST(ProgressTest, ARepeatedAnswerIsNotNew) {
   }
 }
 
-TEST(ProgressTest, EachStateBeginsWithNothingUnderWay) {
+TEST(ProgressTest, StateChangeClearsAppendsInFlight) {
   Progress progress(5, At(0));
   progress.Matched(4);
   progress.SentAppend(9, 100);
@@ -243,7 +244,7 @@ TEST(ProgressTest, AnotherSnapshotIsSentFromTheBeginning) {
   EXPECT_EQ(progress.chunk_round(), 0u);
 }
 
-TEST(PeersTest, AreTheConfigurationByIncarnation) {
+TEST(PeersTest, ConfigurationMembersAreFoundByNameAndIncarnation) {
   Peers peers({"b", 2});
   auto joint = std::make_shared<Configuration>(*Voters({{"a", 1}, {"b", 2}}));
   joint->voters_outgoing = Voters({{"a", 9}, {"b", 2}})->voters;
@@ -255,7 +256,7 @@ TEST(PeersTest, AreTheConfigurationByIncarnation) {
   EXPECT_TRUE(peers.SelfVotes());
   EXPECT_FALSE(peers.SelfAlone());
   EXPECT_FALSE(peers.Find({"c", 3})->voter());
-  // Who stays keeps what is known of it.
+  // A member that stays keeps its progress.
   peers.Find({"a", 1})->progress.Matched(3);
   peers.Follow(Voters({{"a", 1}, {"d", 4}}), Progress(9, At(0)));
   EXPECT_EQ(peers.Find({"a", 1})->progress.match(), 3u);
@@ -263,7 +264,7 @@ TEST(PeersTest, AreTheConfigurationByIncarnation) {
   EXPECT_FALSE(peers.SelfVotes());
 }
 
-TEST(PeersTest, ARoundTripOutlastsAChangeOfMembersButNoElection) {
+TEST(PeersTest, RoundTripSurvivesConfigurationChangeButNotElection) {
   Peers peers(kA);
   peers.Follow(Voters({kA, kB}), {});
   peers.Find(kB)->round_trip_ns = kMs;
@@ -273,20 +274,20 @@ TEST(PeersTest, ARoundTripOutlastsAChangeOfMembersButNoElection) {
   EXPECT_EQ(peers.Find(kB)->round_trip_ns, 0);
 }
 
-TEST(PeersTest, AMemberDoesNotBelieveThatItIsLostItself) {
+TEST(PeersTest, ReportOfOwnLossIsIgnored) {
   Peers peers(kA);
   peers.AttestLost(kA);
   EXPECT_FALSE(peers.Lost(kA));
 }
 
-TEST(PrngTest, IsTheSameEverywhere) {
+TEST(PrngTest, MatchesPublishedSplitMix64Values) {
   Prng prng(1234567);
   EXPECT_EQ(prng.Next(), 6457827717110365317u);  // the published vector of SplitMix64
   EXPECT_EQ(prng.Next(), 3203168211198807973u);
   EXPECT_EQ(prng.Below(0), 0u);
 }
 
-TEST(PitfallC16, AConfigurationIsWhereItBelongs) {
+TEST(PitfallC16, MisplacedConfigurationOrIndexOverflowIsMalformed) {
   AppendRequest request;
   request.term = 2;
   request.prev_index = 1;
@@ -308,8 +309,8 @@ TEST(PitfallC16, AConfigurationIsWhereItBelongs) {
   EXPECT_FALSE(WellFormed(request));
 }
 
-// Two of four are lost, after both had said no.
-TEST(VotesOfTheRest, DecideAlone) {
+// Two of four voters are lost, after both had voted no.
+TEST(VotesOfTheRest, DecideDespiteRefusalsOfLostVoters) {
   using enum Ballot;
   EXPECT_EQ(CountVotes({kYes, kNone, kNo, kNo}, {kYes, kNone}), VoteResult::kPending);
   EXPECT_EQ(CountVotes({kYes, kYes, kNo, kNo}, {kYes, kYes}), VoteResult::kWon);

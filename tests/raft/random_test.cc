@@ -1,8 +1,7 @@
-// Random runs of whole clusters under fixed seeds: loss, duplication, reordering, partitions,
-// crashes that drop what was not durable, restarts, slow and failing disks, changes of members,
-// hand-overs and snapshots. After every step the
-// properties of figure 3.2 of the dissertation are checked, and what this core promises beyond
-// them.
+// Random runs of whole clusters with fixed seeds. They include lost, duplicated and reordered
+// messages, partitions, crashes that drop pending writes, restarts, slow and failing disks, changes
+// of members, hand-overs and snapshots. After every step the test checks the properties in figure
+// 3.2 of Ongaro's dissertation, and this core's further guarantees.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -23,7 +22,7 @@
 namespace tenure::raft {
 namespace {
 
-// What must hold, whatever happens. Fed with every step and every message.
+// Checks the safety properties. It is called for every step and every message.
 class Invariants {
  public:
   explicit Invariants(Cluster* cluster) : cluster_(cluster) {}
@@ -45,7 +44,7 @@ class Invariants {
   }
 
   void OnSend(const Cluster::Node& node, const Message& message) {
-    // Nothing is said of a term, and no vote or entry acknowledged, before it is durable.
+    // A message may mention a term, grant a vote or acknowledge an entry only once that is durable.
     const Term durable = node.hard_state.term;
     if (const auto* m = std::get_if<VoteRequest>(&message)) {
       ASSERT_LE(m->term, m->pre_vote ? durable + 1 : durable);
@@ -56,13 +55,13 @@ class Invariants {
       }
     } else if (const auto* r = std::get_if<AppendResponse>(&message)) {
       ASSERT_LE(r->term, durable);
-      // A disk that a later leader rewrote meanwhile may end sooner.
+      // Checked only for the current term, because a later leader may have truncated the log.
       if (r->accepted && r->term == durable) {
         ASSERT_LE(r->match_index, node.disk.last_index());
       }
     } else if (const auto* t = std::get_if<TimeoutNow>(&message)) {
       ASSERT_EQ(t->term, durable);
-      // Whoever asks for an election has no lease, from before anybody hears of it.
+      // A leader gives up its lease before it sends TimeoutNow.
       ASSERT_FALSE(node.core->HasLease(cluster_->now()));
     } else {
       ASSERT_LE(std::visit([](const auto& any) { return any.term; }, message), durable);
@@ -118,7 +117,7 @@ class Invariants {
     trims += batch.trim_through != 0;
     if (batch.trim_through == 0 || batch.trim_through <= node.memory.snapshot.index) return;
     ASSERT_TRUE(node.options.trim_without_snapshot) << "trimmed what a restart needs";
-    if (node.core->role() != Role::kLeader) return;  // its leader decided it
+    if (node.core->role() != Role::kLeader) return;  // a follower trims as its leader says
     for (auto& other : cluster_->nodes()) {
       if (!Names(node.core->configuration(), other->id())) continue;
       ASSERT_LE(batch.trim_through, other->disk.last_index()) << "trimmed what another may need";
@@ -135,7 +134,7 @@ class Invariants {
           << node.id().name << " leads in term " << change.term << " within the lease of "
           << other->id().name;
     }
-    // Leader completeness: with the entries that were committed in earlier terms.
+    // Leader completeness: the leader has all entries that were committed in earlier terms.
     for (const auto& [index, known] : committed_) {
       if (index <= node.memory.trimmed_through || commit_term_[index] >= change.term) continue;
       ASSERT_EQ(node.memory.TermAt(index), known.term)
@@ -149,8 +148,8 @@ class Invariants {
     ASSERT_EQ(it->second.payload, entry.payload);
     if (!first) return;
     commit_term_[entry.index] = node.core->term();
-    // On the disks of a majority, now and for ever: of the configuration before this step, which
-    // may have appended the next one.
+    // A committed entry is on the disks of a majority. The configuration from before this step
+    // applies, because the step may have appended the next one.
     const Configuration& c = configuration_[node.id().name];
     ASSERT_TRUE(HeldByMost(c.voters, entry) && (!c.joint() || HeldByMost(c.voters_outgoing, entry)))
         << "committed too early: " << entry.index;
@@ -201,7 +200,7 @@ class RandomRun {
       options.append_entries_max = 1 + prng_.Below(8);
       options.append_bytes_max = 20000;
       if (seed % 4 >= 2) options.spare_delay = absl::Milliseconds(30);
-      // Half the runs with the default, so that a storm of repetitions would be seen.
+      // Half the runs keep the default limit, so that a storm of retransmissions would show.
       if (seed % 2 == 0) options.inflight_appends_max = 1 + prng_.Below(6);
       Cluster::Node& node = cluster_.Add(options);
       node.hard_state.term = 1;
@@ -239,14 +238,14 @@ class RandomRun {
     flight.due_ns = cluster_.now_ns() + 1 +
                     static_cast<std::int64_t>(prng_.Below(static_cast<std::uint64_t>(delay_ns_)));
     if (prng_.Below(100) < repeat_) {
-      Cluster::Flight copy = flight;  // and some of them very late
+      Cluster::Flight copy = flight;  // a duplicate, which may arrive very late
       copy.due_ns += static_cast<std::int64_t>(prng_.Below(20)) * delay_ns_;
       cluster_.flights().push_back(std::move(copy));
     }
     return true;
   }
 
-  // A few milliseconds pass: messages arrive, disks sync, timers fire, clients come.
+  // A few milliseconds pass: messages arrive, disks sync, timers fire and clients send requests.
   void Turn() {
     cluster_.set_now_ns(cluster_.now_ns() + static_cast<std::int64_t>(1 + prng_.Below(4)) * kMs);
     auto& flights = cluster_.flights();
@@ -291,7 +290,7 @@ class RandomRun {
   void Disturb() {
     auto& nodes = cluster_.nodes();
     Cluster::Node* chosen = nodes[prng_.Below(nodes.size())].get();
-    for (auto& other : nodes) {  // a leader's troubles are the interesting ones
+    for (auto& other : nodes) {  // prefer the leader, whose faults matter most
       const bool leads = other->core.has_value() && other->core->role() == Role::kLeader;
       if (leads && prng_.Below(2) == 0) chosen = other.get();
     }
@@ -337,7 +336,7 @@ class RandomRun {
     }
   }
 
-  // Who is where, for whoever reads of a failure.
+  // The state of each member, for failure messages.
   std::string Describe() {
     std::string text;
     for (auto& node : cluster_.nodes()) {
@@ -383,7 +382,7 @@ class RandomRun {
     cluster_.Start(node, cluster_.now() + node.options.election_timeout_max);
   }
 
-  // Once the faults are over, everybody agrees within seconds.
+  // Ends all faults, and checks that all members agree within seconds.
   void Heal() {
     cut_.clear();
     loss_ = repeat_ = 0;
@@ -461,8 +460,8 @@ TEST_P(RandomCluster, KeepsEveryInvariant) {
   }
   RecordProperty("committed", static_cast<int>(committed));
   EXPECT_GT(committed, 0u);
-  if (tenure::testing::kSanitized) return;  // a few runs need not visit everything
-  // The runs did visit what they are for.
+  if (tenure::testing::kSanitized) return;  // too few runs for the coverage checks
+  // The runs must have covered each kind of event.
   EXPECT_GT(committed, 1000u);
   EXPECT_GT(reads, 500);
   EXPECT_GT(leaders, kSeedsPerCase);
@@ -477,7 +476,7 @@ TEST_P(RandomCluster, KeepsEveryInvariant) {
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomCluster, ::testing::Range(0, 1));
 INSTANTIATE_TEST_SUITE_P(MoreSeeds, RandomCluster, ::testing::Range(1, 16));
 
-TEST(RandomRunTest, IsReplayedByItsSeed) {
+TEST(RandomRunTest, SameSeedGivesSameRun) {
   RandomRun a(4711);
   RandomRun b(4711);
   a.Run(500);

@@ -21,7 +21,7 @@ TEST_F(AppendingTest, AnAppendThatContradictsTheLastCommittedEntryIsDropped) {
   }
 }
 
-TEST_F(AppendingTest, AHeartbeatThatTrimsTheLogIsAnsweredAtOnceWithWhatIsDurable) {
+TEST_F(AppendingTest, HeartbeatThatTrimsIsAnsweredAtOnceWithDurableIndex) {
   Entry large = Command(2, 2, 0);
   large.payload = Bytes(std::string(100'000, 'x'));
   From(kB, Append(2, 1, 1, {large}, 2));
@@ -36,7 +36,7 @@ TEST_F(AppendingTest, AHeartbeatThatTrimsTheLogIsAnsweredAtOnceWithWhatIsDurable
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).match_index, 2u);
 }
 
-TEST_F(AppendingTest, AnEntryThatOnlyTellsTheTimeHoldsNoCommands) {
+TEST_F(AppendingTest, EntryWithoutPayloadDoesNotCountAsCommands) {
   Lead();
   Step(Propose{nullptr, 5});
   EXPECT_FALSE(core_->HoldsCommands());
@@ -44,7 +44,7 @@ TEST_F(AppendingTest, AnEntryThatOnlyTellsTheTimeHoldsNoCommands) {
   EXPECT_TRUE(core_->HoldsCommands());
 }
 
-TEST_F(AppendingTest, ALeaderThatAppliesLastTrimsThen) {
+TEST_F(AppendingTest, LeaderThatAppliesLastTrimsWhenItApplies) {
   Lead();
   Step(Propose{Bytes(std::string(100'000, 'x'))});
   AppendResponse applied = Ack();
@@ -53,7 +53,7 @@ TEST_F(AppendingTest, ALeaderThatAppliesLastTrimsThen) {
   EXPECT_EQ(Step(Applied{3}).write.value().trim_through, 3u);
 }
 
-TEST_F(AppendingTest, ALateRefusalOfWhatWasAcknowledgedSinceRepeatsNothing) {
+TEST_F(AppendingTest, LateRefusalOfAcknowledgedEntryCausesNoResend) {
   Lead();
   Step(Propose{Bytes("x")});
   From(kB, Refusal(2, 1));
@@ -72,15 +72,15 @@ TEST_F(AppendingTest, TheRefusalOfAnEarlierTermsAppendConfirmsNoReadAndNoLease) 
   Core b({.self = kB}, initial, now_);
   b.Step(now_, Received{kA, Append(3, 1, 1, {})});
   const Message refusal = b.Step(now_, Received{kA, late}).messages.at(0).message;
-  // The others may elect another leader in this time.
+  // The other members could elect another leader in this time.
   Pass(1000);
   Step(Read{7});
   EXPECT_TRUE(From(kB, refusal).reads_ready.empty());
   EXPECT_FALSE(core_->HasLease(now_));
 }
 
-// Its refusal of an earlier term's append looks the same.
-TEST_F(AppendingTest, AFollowerOfTheFirstReleaseConfirmsAReadOnlyByAccepting) {
+// Version 0.1.0 sends no promise_ns. Its refusal could be the answer to an earlier term's append.
+TEST_F(AppendingTest, FollowerWithoutPromiseConfirmsReadOnlyByAccepting) {
   Lead();
   Step(Read{7});
   AppendResponse refusal = Refusal(1, 1);
@@ -102,7 +102,7 @@ class ProbingTest : public OneCoreTest {
   }
 };
 
-TEST_F(ProbingTest, AnswersToOtherAppendsSendNothing) {
+TEST_F(ProbingTest, AnswersToOtherAppendsThanTheProbeAreIgnored) {
   From(kB, Refusal(11, 10));
   EXPECT_TRUE(SentNothing());
   From(kB, Accept(2, 10, round_));
@@ -114,12 +114,12 @@ TEST_F(ProbingTest, EachRefusalMovesTheProbeBack) {
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).prev_index, 11u);
 }
 
-TEST_F(ProbingTest, ALogThatEndsWhereTheLeadersBeginsNeedsNoSnapshot) {
+TEST_F(ProbingTest, FollowerEndingAtTheTrimPointNeedsNoSnapshot) {
   From(kB, Refusal(12, 10));
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).prev_index, 10u);
 }
 
-TEST_F(ProbingTest, WhatAFollowerAppliedAgreesWhateverItsHintSays) {
+TEST_F(ProbingTest, FollowersAppliedIndexOverridesLowerHint) {
   AppendResponse refusal = Refusal(12, 5);
   refusal.applied = 10;
   From(kB, refusal);
@@ -142,7 +142,7 @@ class SpareVotersTest : public OneCoreTest {
     From(kC, Ack());
     Beat();
   }
-  // The names of those who get a new entry at once.
+  // Proposes an entry. Returns the names of the members that get it at once.
   std::string Receivers(std::size_t bytes = 1) {
     std::string names;
     const Output out = Step(Propose{Bytes(std::string(bytes, 'x'))});
@@ -151,36 +151,36 @@ class SpareVotersTest : public OneCoreTest {
   }
 };
 
-TEST_F(SpareVotersTest, LessThan32KiBWait) {
+TEST_F(SpareVotersTest, EntriesAreDelayedOnlyBelow32KiB) {
   AnswerAfter(1, 4);
   EXPECT_EQ(Receivers(31 << 10), "b");
   EXPECT_EQ(Receivers(1 << 10), "bc");
 }
 
-TEST_F(SpareVotersTest, OfEqualVotersTheLastByNameWaits) {
+TEST_F(SpareVotersTest, LastByNameOfEquallyFastVotersIsSpare) {
   AnswerAfter(1, 1);
   EXPECT_EQ(Receivers(), "b");
 }
 
-TEST_F(SpareVotersTest, NobodyWaitsBeforeARoundTripIsMeasured) {
+TEST_F(SpareVotersTest, NoVoterIsSpareBeforeARoundTripIsMeasured) {
   AnswerAfter(0, 0);
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, NobodyWaitsOnceRoundTripsExceedTheDelay) {
+TEST_F(SpareVotersTest, NoVoterIsSpareOnceRoundTripsExceedTheDelay) {
   AnswerAfter(1, 4);
   AnswerAfter(6, 20);
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, NobodyWaitsInANewTerm) {
+TEST_F(SpareVotersTest, NoVoterIsSpareAtTheStartOfATerm) {
   AnswerAfter(1, 4);
   TimeOut();
   Lead();
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, NobodyWaitsInAJointConfiguration) {
+TEST_F(SpareVotersTest, NoVoterIsSpareInAJointConfiguration) {
   AnswerAfter(1, 4);
   Step(Configure{Servers({kA, kB, kC, kD})});
   From(kD, Accept(2, 3, round_));
@@ -188,7 +188,7 @@ TEST_F(SpareVotersTest, NobodyWaitsInAJointConfiguration) {
   EXPECT_EQ(Receivers(), "bcd");
 }
 
-TEST_F(SpareVotersTest, NobodyWaitsIfTheLeaderIsNoVoter) {
+TEST_F(SpareVotersTest, NoVoterIsSpareIfTheLeaderIsNotAVoter) {
   AnswerAfter(1, 4);
   Step(Configure{Servers({kB, kC})});
   BothAck();
@@ -197,7 +197,7 @@ TEST_F(SpareVotersTest, NobodyWaitsIfTheLeaderIsNoVoter) {
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, AFastVoterThatRefusesEntriesMakesNoOtherWait) {
+TEST_F(SpareVotersTest, SlowVoterIsNotSpareWhileFastVoterRefusesEntries) {
   Pass(1);
   From(kB, Refusal(1, 0));
   Pass(3);
@@ -206,7 +206,7 @@ TEST_F(SpareVotersTest, AFastVoterThatRefusesEntriesMakesNoOtherWait) {
   EXPECT_EQ(Receivers(), "c");
 }
 
-TEST_F(SpareVotersTest, AVoterOfGreaterPriorityThatLagsDoesNotWait) {
+TEST_F(SpareVotersTest, LaggingVoterOfGreaterPriorityIsNotSpare) {
   AnswerAfter(1, 4);
   const AppendResponse lagging = Ack(/*priority=*/5);
   EXPECT_EQ(Receivers(), "b");

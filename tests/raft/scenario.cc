@@ -74,7 +74,7 @@ Scenario::Scenario() {
 std::string Scenario::Run(const std::string& text) {
   std::string result;
   for (absl::string_view line : absl::StrSplit(text, '\n')) {
-    if (line.rfind("  ", 0) == 0) continue;  // what it said the last time
+    if (line.rfind("  ", 0) == 0) continue;  // recorded output, which is generated again
     absl::StrAppend(&result, line, "\n");
     if (line.empty() || line[0] == '#') continue;
     output_.clear();

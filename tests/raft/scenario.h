@@ -1,40 +1,46 @@
-// Runs a scenario: a text of commands, each followed by what came of it, indented by two blanks.
+// Runs a scenario: a text of commands, each followed by its output, indented by two blanks.
 //
-//   cluster n1 n2 n3             voters; each starts with entry 1, term 1, incarnation 1
+// Set-up, before the members start:
+//   cluster n1 n2 n3             the voters; each starts with entry 1, term 1, incarnation 1
 //   member n1 log=1,1,2 term=3 vote=n2 may-vote=600ms
-//                                before the start: terms of its log from entry 1 on, its hard
-//                                state, and when it may first vote
-//   spare n4 n5                  members of the same cluster that nothing names yet
+//                                the terms of its entries from index 1 on, its hard state, and when
+//                                it may first vote
+//   spare n4 n5                  further members, which are in no configuration yet
 //   options entries=2 bytes=9 inflight=1 heartbeat=100ms min=300ms max=600ms spare-delay=1ms
-//                                before the start
-//   show results|all|nothing     roles, commits and reads; or writes and messages too; or neither
-//   auto on|off                  whether disks and network act at once, which at first they do not
-//   apply on|off                 whether what is committed is applied at once, which at first it is
-//   advance 100ms                time passes, timers fire
-//   skip 100ms                   time passes, timers are late
-//   timer n1                     it wakes now
-//   elect n1                     a long silence, then n1 campaigns and everything settles
-//   campaign n1                  the same, but stops once it leads
-//   settle                       disks and network act until there is nothing left
-//   deliver [n1->n2]             what is on the network (on one link) now, and nothing that follows
-//   drop [n1->n2]                loses it
-//   stash a n1->n2               takes the oldest message of a link off it, under a name
-//   replay a                     delivers it, as often as it is said
-//   send n2#7->n1 MESSAGE        delivers what nobody sent; see message_text.h
-//   durable n1 [count]           the disk completes its writes, or the oldest ones
-//   fail n1                      a write fails
-//   propose n1 x [stamp]         propose-many n1 COUNT BYTES
-//   read n1 7                    read number 7
-//   configure n1 n1,n2,n4 [n5]   the voters, and the learners, that shall be
-//   lost n1 n2                   n2's loss is attested to n1
-//   transfer n1 [n2]             n1 hands over
-//   recover n1                   what n1 holds goes on as another cluster's, of n1 alone
-//   applied n1 [index]           with apply off
-//   snapshot n1                  n1 takes a snapshot of what it applied
-//   cut n1->n2, cut n1 n2, isolate n1, heal
-//   crash n1, restart n1         loses what was not durable; starts again, bound to its first
-//   silence restart-free n1              starts again, and may vote at once (which is wrong outside
-//   tests) status, progress n1, log n1, members n1, lease n1, snapshots n1
+//                                the options of all members; must come before `cluster`
+// At any time:
+//   show results|all|nothing     prints roles, commits and reads; also writes and messages; nothing
+//   auto on|off                  whether `settle` follows every command (default: off)
+//   apply on|off                 whether committed entries are applied at once (default: on)
+//   advance 100ms                advances the clock and fires timers
+//   skip 100ms                   advances the clock without firing timers
+//   timer n1                     fires n1's timer
+//   elect n1                     skips the maximum election timeout, fires n1's timer, and settles
+//   campaign n1                  like `elect`, but stops as soon as n1 leads
+//   settle                       completes writes and delivers messages until none are left
+//   deliver [n1->n2]             delivers the messages now in flight (on one link), not the answers
+//   drop [n1->n2]                drops the messages now in flight (on one link)
+//   stash a n1->n2               removes the oldest message from a link, and saves it as `a`
+//   replay a                     delivers a copy of the saved message
+//   send n2#7->n1 MESSAGE        delivers a made-up message; see message_text.h
+//   durable n1 [count]           completes all pending writes, or the oldest `count`
+//   fail n1                      fails a write
+//   propose n1 x [stamp]         proposes the payload x
+//   propose-many n1 COUNT BYTES  proposes COUNT entries of BYTES each
+//   read n1 7                    starts a read with id 7
+//   configure n1 n1,n2,n4 [n5]   changes to these voters and learners
+//   lost n1 n2                   reports to n1 that n2 is lost
+//   transfer n1 [n2]             n1 hands leadership over
+//   recover n1                   n1 continues its log as the only voter of a new cluster
+//   applied n1 [index]           reports the applied index, for use with `apply off`
+//   snapshot n1                  n1 takes a snapshot at its applied index
+//   cut n1->n2, cut n1 n2        cuts a link in one direction, or in both
+//   isolate n1, heal             cuts all links of n1; restores all links
+//   crash n1                     stops n1 and drops its pending writes
+//   restart n1                   starts n1, which may vote after the maximum election timeout
+//   restart-free n1              starts n1, which may vote at once (unsafe outside tests)
+//   status, progress n1, log n1, members n1, lease n1, snapshots n1
+//                                print state
 #ifndef TENURE_TESTS_RAFT_SCENARIO_H_
 #define TENURE_TESTS_RAFT_SCENARIO_H_
 
@@ -52,7 +58,7 @@ class Scenario {
  public:
   Scenario();
 
-  // The scenario with the output that it has now.
+  // Runs the commands in `text`. Returns the text with the actual output in place of the recorded.
   std::string Run(const std::string& text);
 
  private:
@@ -70,7 +76,7 @@ class Scenario {
   void DescribeMember(const Words& words);
   void StartAll();
   void Settle(const Cluster::Node* until_it_leads = nullptr);
-  // Delivers, or loses, what is under way on `link` or, if it is empty, everywhere.
+  // Delivers or drops the messages in flight on `link`, or on all links if `link` is empty.
   void Move(const std::string& link, bool deliver);
   void Deliver(Cluster::Flight flight);
   void Advance(std::int64_t ns);

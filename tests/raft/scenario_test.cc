@@ -1,6 +1,6 @@
-// Every file in tests/raft/scenarios is a test of its name: its commands must say again what it
-// says. With TENURE_REWRITE_SCENARIOS=1 in the environment, the files are rewritten instead: read
-// the diff.
+// Every file in tests/raft/scenarios is a test: its commands must produce the output that the file
+// records. With TENURE_REWRITE_SCENARIOS=1 in the environment, the files are rewritten instead.
+// Review the diff then.
 #include "tests/raft/scenario.h"
 
 #include <gtest/gtest.h>
@@ -29,7 +29,7 @@ std::vector<std::string> ScenarioNames() {
 
 class ScenarioFile : public ::testing::TestWithParam<std::string> {};
 
-TEST_P(ScenarioFile, SaysWhatItSaid) {
+TEST_P(ScenarioFile, OutputMatchesFile) {
   const std::string path = TENURE_SOURCE_DIR "/tests/raft/scenarios/" + GetParam() + ".txt";
   std::ostringstream expected;
   expected << std::ifstream(path).rdbuf();
@@ -41,7 +41,7 @@ TEST_P(ScenarioFile, SaysWhatItSaid) {
   EXPECT_EQ(actual, expected.str());
 }
 
-// "c1_old_term_is_not_counted" becomes "C1_old_term_is_not_counted": the line of tests/pitfalls.md.
+// "c1_old_term" becomes "C1_old_term", because tests/pitfalls.md calls that pitfall C1.
 std::string TestName(const ::testing::TestParamInfo<std::string>& info) {
   std::string name = info.param;
   name[0] = static_cast<char>(std::toupper(name[0]));
@@ -50,7 +50,7 @@ std::string TestName(const ::testing::TestParamInfo<std::string>& info) {
 
 INSTANTIATE_TEST_SUITE_P(Raft, ScenarioFile, ::testing::ValuesIn(ScenarioNames()), TestName);
 
-TEST(ScenarioFiles, AreThere) { EXPECT_GE(ScenarioNames().size(), 20u); }
+TEST(ScenarioFiles, NoneIsMissing) { EXPECT_GE(ScenarioNames().size(), 20u); }
 
 }  // namespace
 }  // namespace tenure::raft

@@ -15,9 +15,9 @@
 namespace tenure::raft {
 namespace {
 
-// A follower is sent the first chunk of a snapshot; the leader then dies. The next leader still has
-// the log, and the follower catches up from that. From now on it can never take a snapshot.
-TEST(SnapshotChunksTest, AnAbandonedSnapshotForbidsNoOwnOnes) {
+// A follower gets the first chunk of a snapshot, and then the leader dies. The follower catches up
+// from the next leader's log. The unfinished snapshot must not block the follower's own.
+TEST(SnapshotChunksTest, AbandonedIncomingSnapshotDoesNotBlockOwnSnapshots) {
   auto voters = Voters({kA, kB, kC});
   Options options;
   options.self = kA;
@@ -57,12 +57,13 @@ TEST(SnapshotChunksTest, AnAbandonedSnapshotForbidsNoOwnOnes) {
   ASSERT_EQ(core.commit_index(), 20u);
   core.Step(At(501), Applied{20});
 
-  // It is the leader of the next term, b stays away: only a snapshot can bound its log or feed b.
+  // The member needs its own snapshot: to bound its log while b is down, and to send to b if it
+  // leads.
   Output piece = core.Step(At(502), SnapshotPiece{20, 0, Bytes("state"), true});
   EXPECT_TRUE(piece.write.has_value()) << "the snapshot was not taken";
   durable(At(502), piece);
   EXPECT_EQ(core.snapshot().index, 20u);
-  // One that has nothing new, or what is not applied yet, is not taken.
+  // A snapshot is ignored if it is not newer, or if it covers entries that are not applied yet.
   for (const Index through : {20, 21}) {
     piece = core.Step(At(503), SnapshotPiece{through, 0, Bytes("state"), true});
     EXPECT_FALSE(piece.write.has_value()) << through;
@@ -86,8 +87,9 @@ Initial WithSnapshot() {
   return initial;
 }
 
-// c is away and needs the snapshot. Each round of reads, answered by b, sends c the same chunk.
-TEST(SnapshotChunksTest, ReadsDoNotRepeatAChunkToWhoIsAway) {
+// c is down and needs the snapshot. The rounds for reads, which b answers, must not each send c the
+// same chunk.
+TEST(SnapshotChunksTest, ReadRoundsDoNotResendChunkToSilentFollower) {
   Options options;
   options.self = kA;
   Core core(options, WithSnapshot(), At(0));
@@ -117,7 +119,7 @@ TEST(SnapshotChunksTest, ReadsDoNotRepeatAChunkToWhoIsAway) {
     return core.Step(At(701), Received{kB, response});
   };
   look(answer());
-  // c said once that it has nothing, and is not heard of again.
+  // c reports an empty log once, and is silent afterwards.
   AppendResponse refusal;
   refusal.term = term;
   refusal.rejected_prev = core.last_index() - 1;
@@ -166,14 +168,14 @@ TEST_F(FollowerSnapshotTest, AFirstPartDropsAnUnfinishedSnapshot) {
   EXPECT_EQ(core_->snapshot().bytes, 4u);
 }
 
-TEST_F(FollowerSnapshotTest, TheLeadersSnapshotEndsAnUnfinishedOwnOne) {
+TEST_F(FollowerSnapshotTest, LeadersSnapshotCancelsUnfinishedOwnSnapshot) {
   Writes(3, 0);
   From(kB, Chunk(10, 0));
   EXPECT_EQ(core_->making_snapshot(), 0u);
   EXPECT_FALSE(Writes(3, 4));
 }
 
-TEST_F(FollowerSnapshotTest, TheLeadersSnapshotReplacesAnOwnOneThatIsNotDurableYet) {
+TEST_F(FollowerSnapshotTest, LeadersSnapshotReplacesOwnSnapshotThatIsNotDurable) {
   disk_stalls_ = true;
   Writes(3, 0, /*last=*/true);
   From(kB, Chunk(10, 0));
@@ -182,13 +184,13 @@ TEST_F(FollowerSnapshotTest, TheLeadersSnapshotReplacesAnOwnOneThatIsNotDurableY
   EXPECT_EQ(core_->snapshot().index, 10u);
 }
 
-TEST_F(FollowerSnapshotTest, ItTakesItsOwnOnceTheLogReachesTheOneThatItWasReceiving) {
+TEST_F(FollowerSnapshotTest, OwnSnapshotIsAllowedOnceLogCoversTheIncomingOne) {
   From(kB, Chunk(5, 0));
   From(kC, Append(3, 5, 2, {}, 5));
   EXPECT_TRUE(TakesSnapshot());
 }
 
-TEST_F(FollowerSnapshotTest, ItTakesItsOwnOnceTheNextLeaderSendsOneThatItDoesNotNeed) {
+TEST_F(FollowerSnapshotTest, OwnSnapshotIsAllowedOnceNextLeaderSendsObsoleteOne) {
   From(kB, Chunk(10, 0));
   SnapshotRequest needless = Chunk(3, 0);
   needless.term = 3;
@@ -196,7 +198,7 @@ TEST_F(FollowerSnapshotTest, ItTakesItsOwnOnceTheNextLeaderSendsOneThatItDoesNot
   EXPECT_TRUE(TakesSnapshot());
 }
 
-TEST_F(FollowerSnapshotTest, ANeedlessSnapshotIsAnsweredWithWhatIsCommittedAndDurable) {
+TEST_F(FollowerSnapshotTest, ObsoleteSnapshotIsAnsweredWithDurableCommitIndex) {
   From(kB, Chunk(2, 0));
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).match_index, 3u);
   disk_stalls_ = true;
@@ -205,14 +207,14 @@ TEST_F(FollowerSnapshotTest, ANeedlessSnapshotIsAnsweredWithWhatIsCommittedAndDu
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).match_index, 5u);
 }
 
-TEST_F(FollowerSnapshotTest, AnEarlierLeaderIsToldTheTerm) {
+TEST_F(FollowerSnapshotTest, ChunkFromEarlierTermIsRefusedWithCurrentTerm) {
   From(kC, Append(3, 5, 2, {}));
   From(kB, Chunk(10, 0));
   EXPECT_FALSE(Sent<AppendResponse>(kB).at(0).accepted);
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).term, 3u);
 }
 
-TEST_F(FollowerSnapshotTest, ASecondLeaderOfTheTermIsNotBelieved) {
+TEST_F(FollowerSnapshotTest, ChunkFromSecondLeaderOfTheTermIsDropped) {
   EXPECT_FALSE(From(kC, Chunk(10, 0)).install.has_value());
   EXPECT_EQ(core_->leader(), kB);
 }
@@ -246,7 +248,7 @@ TEST_F(FollowerSnapshotTest, ASnapshotWithinTheLogDropsOnlyTheEntriesThatItCover
   EXPECT_EQ(core_->last_index(), 5u);
 }
 
-TEST_F(FollowerSnapshotTest, ItCampaignsAmongTheVotersOfAnInstalledSnapshot) {
+TEST_F(FollowerSnapshotTest, FollowerCampaignsAmongVotersOfInstalledSnapshot) {
   for (SnapshotRequest chunk : {Chunk(10, 0), Chunk(10, 4)}) {
     chunk.snapshot.configuration = Voters({kA, kB, kD});
     From(kB, chunk);
@@ -258,7 +260,7 @@ TEST_F(FollowerSnapshotTest, ItCampaignsAmongTheVotersOfAnInstalledSnapshot) {
 
 class LeaderSnapshotTest : public OneCoreTest {
  protected:
-  // The core leads term 2. Member c says that it has nothing.
+  // Makes the core the leader of term 2. Member c reports an empty log.
   void LeadEmptyC(Initial initial = WithSnapshot()) {
     Start(std::move(initial));
     Win();
@@ -281,7 +283,7 @@ TEST_F(LeaderSnapshotTest, ASnapshotIsWantedUntilItIsBegunAndSentWhenItIsComplet
   EXPECT_TRUE(core_->sending_snapshot());
 }
 
-TEST_F(LeaderSnapshotTest, AMemberThatNeverAnsweredDelaysNoNewSnapshot) {
+TEST_F(LeaderSnapshotTest, SnapshotToSilentMemberDoesNotCountAsBeingSent) {
   Win();
   Step(Propose{Bytes(std::string(2 << 20, 'x'))});
   From(kB, Ack());
@@ -291,7 +293,7 @@ TEST_F(LeaderSnapshotTest, AMemberThatNeverAnsweredDelaysNoNewSnapshot) {
   EXPECT_FALSE(core_->sending_snapshot());
 }
 
-TEST_F(LeaderSnapshotTest, AnAnswerOfALaterTermDeposesUnlessAStrangerSentIt) {
+TEST_F(LeaderSnapshotTest, AnswerWithLaterTermDeposesLeaderOnlyIfFromAMember) {
   LeadEmptyC();
   From(kD, SnapshotResponse{.term = 3});
   EXPECT_EQ(core_->role(), Role::kLeader);
@@ -300,7 +302,7 @@ TEST_F(LeaderSnapshotTest, AnAnswerOfALaterTermDeposesUnlessAStrangerSentIt) {
   EXPECT_EQ(core_->term(), 3u);
 }
 
-TEST_F(LeaderSnapshotTest, AnAnswerToWhatWasNotSentGetsNoChunk) {
+TEST_F(LeaderSnapshotTest, AnswerWithWrongTermRoundIndexOrOffsetGetsNoChunk) {
   LeadEmptyC();
   std::vector<SnapshotResponse> answers(4, Wants(4));
   answers[0].term = 1;

@@ -13,13 +13,13 @@ class HandOverTest : public OneCoreTest {
  protected:
   HandOverTest() { Start(WithLearnerD()); }
 
-  // A heartbeat that tells the number of a hand-over.
+  // A heartbeat that carries the number of a hand-over.
   static AppendRequest Announcement(Term term, std::uint64_t transfer) {
     AppendRequest heartbeat = Append(term, 1, 1, {});
     heartbeat.transfer = transfer;
     return heartbeat;
   }
-  // The followers answer each heartbeat, but take no leadership.
+  // The followers answer each heartbeat, but never take over.
   void Beats(int count) {
     for (int i = 0; i < count; ++i) {
       Beat();
@@ -68,14 +68,14 @@ TEST_F(HandOverTest, ASecondRequestIsRefusedOnlyIfItNamesAnotherVoter) {
   EXPECT_EQ(Step(Transfer{kC}).refused.code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(HandOverTest, EndsWithAFailedWrite) {
+TEST_F(HandOverTest, FailedWriteEndsHandOver) {
   Lead();
   Step(Transfer{kB});
   Step(WriteFailed{});
   EXPECT_FALSE(core_->transferring());
 }
 
-TEST_F(HandOverTest, EndsWithTheTermAndTheNextTermCountsFromOne) {
+TEST_F(HandOverTest, NewTermEndsHandOverAndRestartsItsNumbering) {
   for (int i = 0; i < 2; ++i) {
     Lead();
     Step(Transfer{kB});
@@ -85,7 +85,7 @@ TEST_F(HandOverTest, EndsWithTheTermAndTheNextTermCountsFromOne) {
   }
 }
 
-TEST_F(HandOverTest, IsWithdrawnFromEverybodyAfterOneElectionTimeout) {
+TEST_F(HandOverTest, TimedOutHandOverIsCancelledAtAllMembers) {
   Lead();
   Pass(50);
   Step(Transfer{kB});
@@ -115,7 +115,7 @@ TEST_F(HandOverTest, ACandidateThatLostObeysTheWinnersFirstHandOver) {
   EXPECT_EQ(core_->term(), 4u);
 }
 
-TEST_F(HandOverTest, ARefusalRepeatsTheNumberOnlyToTheLeaderThatToldIt) {
+TEST_F(HandOverTest, RefusalEchoesHandOverNumberOnlyToCurrentLeader) {
   From(kB, Announcement(3, 5));
   From(kB, Append(3, 9, 3, {}));
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).transfer, 5u);
@@ -133,7 +133,7 @@ TEST_F(HandOverTest, ADiskThatIsAlwaysOneWriteBehindDoesNotStall) {
   }
 }
 
-TEST_F(HandOverTest, ALeaderWhoseDiskStallsStepsDownIfNobodyTakesOver) {
+TEST_F(HandOverTest, LeaderWithStalledDiskStepsDownIfHandOverFails) {
   Lead();
   disk_stalls_ = true;
   Step(Propose{Bytes("x")});

@@ -1,4 +1,4 @@
-// Members and payloads that the tests of consensus name.
+// Member ids and payloads for the Raft tests.
 #ifndef TENURE_TESTS_RAFT_VALUES_H_
 #define TENURE_TESTS_RAFT_VALUES_H_
 

@@ -1,4 +1,4 @@
-// What every storage promises, whatever it is made of.
+// The contract of Storage, tested for every implementation.
 #include <algorithm>
 #include <cstdint>
 #include <functional>
@@ -61,7 +61,7 @@ INSTANTIATE_TEST_SUITE_P(All, StorageTest, ::testing::ValuesIn(Kinds()),
                            return kind.param.name;
                          });
 
-TEST_P(StorageTest, FindsWhatTheFirstMemberLeft) {
+TEST_P(StorageTest, ReopenReturnsStoredIncarnationAndState) {
   Enter(3);
   EXPECT_EQ(storage_->durable(), GetParam().durable);
   const absl::StatusOr<Recovered> recovered = storage_->Open({"n1", 8});
@@ -80,7 +80,7 @@ TEST_P(StorageTest, RefusesAnotherMember) {
   EXPECT_THAT(std::string(status.message()), HasSubstr("n1"));
 }
 
-TEST_P(StorageTest, ForgetsAMemberThatNeverEntered) {
+TEST_P(StorageTest, OpenDropsDataOfMemberThatNeverJoined) {
   raft::WriteBatch batch;
   batch.hard_state = raft::HardState{.term = 3};
   batch.entries.push_back(EntryAt(1, 1));
@@ -93,7 +93,7 @@ TEST_P(StorageTest, ForgetsAMemberThatNeverEntered) {
   EXPECT_THAT(recovered->entries, IsEmpty());
 }
 
-TEST_P(StorageTest, KeepsWhatOthersAttestedAsItWasLastWritten) {
+TEST_P(StorageTest, KeepsTheLastWrittenAttestations) {
   Enter(1);
   const raft::Attested first{.who = {"n2", 5}, .term = 3, .vote = {"n1", 7}};
   const raft::Attested second{
@@ -102,14 +102,14 @@ TEST_P(StorageTest, KeepsWhatOthersAttestedAsItWasLastWritten) {
     raft::WriteBatch batch;
     batch.attested = table;
     ASSERT_TRUE(Write(std::move(batch)).ok());
-    ASSERT_TRUE(Write(Append({})).ok());  // which says nothing of it
+    ASSERT_TRUE(Write(Append({})).ok());  // a batch without attestations keeps them
     const absl::StatusOr<Recovered> recovered = storage_->Open({"n1", 7});
     ASSERT_TRUE(recovered.ok()) << recovered.status();
     EXPECT_EQ(recovered->attested, table);
   }
 }
 
-TEST_P(StorageTest, ForgetsAllWhenItIsTold) {
+TEST_P(StorageTest, ForgetBatchErasesAllData) {
   Enter(5);
   ASSERT_TRUE(Write(LastPiece(4, 1, 0, "abcd")).ok());
   raft::WriteBatch batch;
@@ -125,7 +125,7 @@ TEST_P(StorageTest, ForgetsAllWhenItIsTold) {
   EXPECT_THAT(recovered->entries, IsEmpty());
   EXPECT_THAT(recovered->attested, IsEmpty());
   EXPECT_FALSE(storage_->ReadSnapshot(4, 0).ok());
-  // As new: another life begins on it.
+  // A new incarnation can use the empty storage.
   Enter(2);
   ASSERT_TRUE(Write(LastPiece(2, 1, 0, "xy")).ok());
   const absl::StatusOr<Recovered> next = storage_->Open({"n1", 9});
@@ -146,7 +146,7 @@ TEST_P(StorageTest, TruncatesBeforeItAppends) {
   EXPECT_EQ(recovered->entries[2].term, 2u);
 }
 
-TEST_P(StorageTest, RemembersWhatATrimmedLogBeganWith) {
+TEST_P(StorageTest, TrimKeepsLastTermStampAndConfiguration) {
   Enter(2);
   const auto configuration = ConfigurationOf("n1");
   raft::WriteBatch batch;
@@ -165,7 +165,7 @@ TEST_P(StorageTest, RemembersWhatATrimmedLogBeganWith) {
   EXPECT_THAT(Indexes(*storage_->Read(5, 5, 100)), ElementsAre(5));
 }
 
-TEST_P(StorageTest, ReadsWithinALimitButAtLeastOne) {
+TEST_P(StorageTest, ReadKeepsByteLimitButReturnsAtLeastOneEntry) {
   Enter(4);
   EXPECT_THAT(Indexes(*storage_->Read(1, 4, 1000)), ElementsAre(1, 2, 3, 4));
   EXPECT_THAT(Indexes(*storage_->Read(2, 4, 5)), ElementsAre(2, 3));
@@ -173,7 +173,7 @@ TEST_P(StorageTest, ReadsWithinALimitButAtLeastOne) {
   EXPECT_EQ(storage_->Read(2, 5, 1000).status().code(), absl::StatusCode::kOutOfRange);
 }
 
-TEST_P(StorageTest, SharesThePayloads) {
+TEST_P(StorageTest, PayloadsAreSharedNotCopied) {
   raft::WriteBatch batch;
   batch.entries.push_back(EntryAt(1, 1));
   const raft::Payload payload = batch.entries[0].payload;
@@ -181,7 +181,7 @@ TEST_P(StorageTest, SharesThePayloads) {
   EXPECT_EQ((*storage_->Read(1, 1, 100))[0].payload, payload);
 }
 
-TEST_P(StorageTest, AnErrorIsFinalAndLeavesNothingOfItsBatch) {
+TEST_P(StorageTest, FailedBatchChangesNothingAndFailsLaterWrites) {
   Enter(2);
   raft::WriteBatch gap;
   gap.hard_state = raft::HardState{.term = 9};
@@ -195,7 +195,7 @@ TEST_P(StorageTest, AnErrorIsFinalAndLeavesNothingOfItsBatch) {
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(1, 2));
 }
 
-TEST_P(StorageTest, RefusesToCutWhatWasTrimmed) {
+TEST_P(StorageTest, RefusesToTruncateTrimmedEntries) {
   Enter(4);
   raft::WriteBatch trim;
   trim.trim_through = 3;
@@ -207,7 +207,7 @@ TEST_P(StorageTest, RefusesToCutWhatWasTrimmed) {
 
 // ---- Snapshots
 
-TEST_P(StorageTest, ASnapshotCountsOnceItIsComplete) {
+TEST_P(StorageTest, SnapshotIsReadableOnlyOnceComplete) {
   Enter(5);
   ASSERT_TRUE(Write(Piece(3, 0, "abc")).ok());
   EXPECT_TRUE(absl::IsNotFound(storage_->ReadSnapshot(3, 0).status()));
@@ -223,17 +223,17 @@ TEST_P(StorageTest, ASnapshotCountsOnceItIsComplete) {
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(4, 5));
 }
 
-TEST_P(StorageTest, AnEarlierSnapshotHoldsUntilTheNextIsComplete) {
+TEST_P(StorageTest, EarlierSnapshotStaysUntilNextIsComplete) {
   Enter(5);
   ASSERT_TRUE(Write(LastPiece(2, 1, 0, "two")).ok());
   ASSERT_TRUE(Write(Piece(4, 0, "fo")).ok());
   EXPECT_EQ(Whole(*storage_, 2), "two");
-  ASSERT_TRUE(storage_->Open({"n1", 7}).ok());  // whoever made the other is gone, and it with him
+  ASSERT_TRUE(storage_->Open({"n1", 7}).ok());  // drops the unfinished snapshot
   EXPECT_EQ(Whole(*storage_, 2), "two");
   EXPECT_FALSE(Write(Piece(4, 2, "ur")).ok());
 }
 
-TEST_P(StorageTest, AForeignSnapshotReplacesTheLogInOneStep) {
+TEST_P(StorageTest, SnapshotBeyondTheLogReplacesTheLog) {
   Enter(5);
   raft::WriteBatch batch = LastPiece(9, 2, 0, "nine");
   batch.entries = {EntryAt(10, 2)};
@@ -257,7 +257,6 @@ TEST_P(StorageTest, RefusesSnapshotsWithGaps) {
   EXPECT_TRUE(absl::IsNotFound(storage_->ReadSnapshot(3, 0).status()));
 }
 
-// All that makes up an entry and a hard state comes back as it was.
 TEST_P(StorageTest, KeepsEveryFieldOfAnEntry) {
   raft::WriteBatch batch = Entering(0);
   raft::Entry first;
@@ -298,7 +297,7 @@ TEST_P(StorageTest, CallsDoneInTheOrderOfTheWrites) {
       EXPECT_TRUE(status.ok()) << status;
       done.push_back(index);
     });
-    // What was written can be read, whether it is durable yet or not.
+    // An entry can be read even before it is durable.
     ASSERT_THAT(Indexes(*storage_->Read(index, index, 100)), ElementsAre(index));
   }
   ASSERT_TRUE(Write({}).ok());

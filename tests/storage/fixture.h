@@ -1,5 +1,4 @@
-// What the tests of storages share: entries, snapshots, and a storage that is written to step by
-// step.
+// Helpers for the storage tests: they build batches, write them and read the results.
 #ifndef TENURE_TESTS_STORAGE_FIXTURE_H_
 #define TENURE_TESTS_STORAGE_FIXTURE_H_
 
@@ -57,7 +56,7 @@ inline raft::SnapshotInfo Info(Index index, Term term, std::uint64_t bytes) {
   return info;
 }
 
-// The last piece, with what makes a snapshot of all of them.
+// The batch with the last piece, which also completes the snapshot.
 inline raft::WriteBatch LastPiece(Index index, Term term, std::uint64_t offset,
                                   const std::string& bytes) {
   raft::WriteBatch batch = Piece(index, offset, bytes);
@@ -65,7 +64,7 @@ inline raft::WriteBatch LastPiece(Index index, Term term, std::uint64_t offset,
   return batch;
 }
 
-// With what a member enters its cluster.
+// The batch with which a member joins its cluster. It has the entries 1 to `last`.
 inline raft::WriteBatch Entering(Index last) {
   raft::WriteBatch batch;
   batch.entered = ClusterId{1, 2};
@@ -74,7 +73,7 @@ inline raft::WriteBatch Entering(Index last) {
   return batch;
 }
 
-// Once it is durable.
+// Writes the batch, and waits until it is durable or has failed.
 inline absl::Status WriteTo(Storage& storage, raft::WriteBatch batch) {
   std::promise<absl::Status> done;
   storage.Write(std::move(batch), [&](absl::Status status) { done.set_value(std::move(status)); });
@@ -87,7 +86,7 @@ inline std::vector<Index> Indexes(const std::vector<raft::Entry>& entries) {
   return indexes;
 }
 
-// What a snapshot holds, read piece by piece.
+// All bytes of a snapshot, read piece by piece.
 inline std::string Whole(Storage& storage, Index index) {
   std::string whole;
   for (;;) {

@@ -1,5 +1,4 @@
-// A small wrapper of SQLite: connections and statements that end with their scope, and errors as
-// statuses.
+// A small wrapper of SQLite, with RAII connections and statements, and errors as statuses.
 #ifndef TENURE_STORAGE_SQLITE_CONNECTION_H_
 #define TENURE_STORAGE_SQLITE_CONNECTION_H_
 
@@ -38,13 +37,12 @@ class Statement {
   std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> statement_{nullptr, sqlite3_finalize};
 };
 
-// One thread at a time.
+// Only one thread at a time may use a connection.
 class Connection {
  public:
   Connection() = default;  // not open
   // Opens the file, and creates it if `create`. `vfs` names SQLite's VFS; null is the system's.
-  // Nothing is written before the caller asks for it, nor when the connection closes: the
-  // write-ahead log stays as it is.
+  // Opening and closing write nothing, so the write-ahead log stays as it is.
   static absl::StatusOr<Connection> Open(const std::string& file, bool create,
                                          const char* vfs = nullptr);
 

@@ -37,7 +37,7 @@ absl::Status Database::Apply(const Change& change) {
   absl::Status done;
   if (batch.chunk) done = PutPiece(*batch.chunk, change.effect.piece);
   if (batch.snapshot) {
-    // The new snapshot is complete, and everything before it can be deleted.
+    // The new snapshot is complete, so the parts of earlier ones can be deleted.
     first_piece_ = making_piece_;
     making_piece_ = change.effect.piece + (batch.chunk && !batch.chunk->data->empty() ? 1 : 0);
   }

@@ -1,5 +1,4 @@
-// The database of a storage on disk. Opening it checks all data. Each transaction changes it as a
-// whole.
+// The database of a storage on disk. Opening it checks all data. Each change is atomic.
 #ifndef TENURE_STORAGE_SQLITE_DATABASE_H_
 #define TENURE_STORAGE_SQLITE_DATABASE_H_
 
@@ -91,7 +90,7 @@ class Database {
   // The first rows of trimmed entries and of replaced snapshots that may still await deletion.
   Index stale_entry_ = 0;
   std::uint64_t stale_piece_ = 0;
-  // The first parts of the complete snapshot and of the unfinished one.
+  // The numbers of the first parts of the complete snapshot and of the unfinished one.
   std::uint64_t first_piece_ = 0;
   std::uint64_t making_piece_ = 0;
 };

@@ -41,8 +41,8 @@ class Directory {
 // and locks it against other processes.
 absl::StatusOr<std::unique_ptr<Directory>> HoldDirectory(const std::string& path);
 
-// The newest transaction whose seal (sqlite_format.h) is anywhere in the write-ahead log. 0 if
-// there is none.
+// The newest transaction whose seal (format.h) is anywhere in the write-ahead log. 0 if there is
+// none.
 absl::StatusOr<std::uint64_t> LastSealed(const Directory& directory, const Nonce& nonce);
 
 }  // namespace tenure::sqlite

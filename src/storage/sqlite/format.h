@@ -27,12 +27,12 @@ inline absl::string_view View(const Digest& digest) { return {digest.data(), dig
 // Covers the entry's index and, through `before`, all earlier entries. So a missing or misplaced
 // row is noticed.
 Digest EntryDigest(const Digest& before, Index index, absl::string_view content);
-// Covers the place of the part. Numbers are never reused, so a part of an earlier snapshot has
-// another digest.
+// Covers the part's number and offset. Numbers are never reused, so a part of an earlier snapshot
+// has another digest.
 Digest PieceDigest(std::uint64_t number, std::uint64_t begin, absl::string_view content);
 
 std::string EncodeEntry(const raft::Entry& entry);
-// kDataLoss with what is wrong.
+// Returns kDataLoss with the reason if the content is invalid.
 absl::StatusOr<raft::Entry> DecodeEntry(absl::string_view content);
 
 // A random number per database, unknown to clients. So no payload can imitate a seal (see below).
@@ -60,7 +60,7 @@ absl::StatusOr<Head> DecodeHead(absl::string_view record);
 // both. A seal is so short that SQLite never splits it between two pages. So it can be found in the
 // bytes of a damaged file that SQLite does not read.
 inline constexpr std::size_t kSealBytes = 16 + 8 + 16;
-// The number in this seal. 0 if it is no seal with this nonce.
+// The transaction number in this seal. 0 if the bytes are not a seal with this nonce.
 std::uint64_t ReadSeal(const Nonce& nonce, absl::string_view bytes);
 
 }  // namespace tenure::sqlite

@@ -1,4 +1,4 @@
-// Files that have rotted: what was acknowledged is there, or its loss is reported.
+// Corrupted files: acknowledged data is either intact or reported as lost.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -26,7 +26,8 @@ constexpr std::size_t kFrame = kPage + 24;
 
 class SqliteDamageTest : public SqliteTest {
  protected:
-  // A log with all kinds of entries, a snapshot of several pieces, and what is left of others.
+  // Writes a log with several kinds of entries, a snapshot of two pieces, a replaced snapshot and
+  // an unfinished one.
   void Fill() const {
     const std::unique_ptr<Storage> storage = Opened();
     raft::WriteBatch batch = Entering(20);
@@ -41,10 +42,10 @@ class SqliteDamageTest : public SqliteTest {
     ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
     ASSERT_TRUE(WriteTo(*storage, Piece(7, 0, std::string(2000, 'c'))).ok());
   }
-  // Moves all of it into the database proper.
+  // Moves the write-ahead log's content into the database file.
   void Settle() const { ASSERT_TRUE(Reopened().ok()); }
 
-  // Changes the rows behind the storage's back, as no digest allows.
+  // Changes rows by SQL, without updating their digests.
   void Change(const std::string& sql) const {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
     ASSERT_TRUE(other.ok());
@@ -61,8 +62,8 @@ class SqliteDamageTest : public SqliteTest {
   }
 };
 
-// C23: an entry that was acknowledged and has rotted is not taken for one that was never there.
-TEST_F(SqliteDamageTest, C23_ACorruptCommittedEntryIsReportedNotCut) {
+// C23: a corrupted entry that was acknowledged must not be mistaken for an interrupted write.
+TEST_F(SqliteDamageTest, C23_CorruptCommittedEntryIsReportedNotTruncated) {
   {
     const std::unique_ptr<Storage> storage = Opened();
     ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
@@ -87,8 +88,8 @@ TEST_F(SqliteDamageTest, C23_ACorruptCommittedEntryIsReportedNotCut) {
   EXPECT_THAT(Indexes(Reopened()->entries), ElementsAre(1, 2, 3, 4, 5));
 }
 
-// C23: SQLite takes all that follows a bad frame of its log for the tail of a torn write.
-TEST_F(SqliteDamageTest, C23_ARottenWriteAheadLogIsNotATornTail) {
+// C23: SQLite treats everything after a bad frame of its write-ahead log as an interrupted write.
+TEST_F(SqliteDamageTest, C23_CorruptWriteAheadLogIsNotMistakenForTornWrite) {
   std::vector<std::size_t> ends;
   {
     const std::unique_ptr<Storage> storage = Opened();
@@ -100,7 +101,7 @@ TEST_F(SqliteDamageTest, C23_ARottenWriteAheadLogIsNotATornTail) {
   }
   const std::string intact = BytesOf(directory_ + kLog);
   for (std::size_t i = 0; i < 5; ++i) {
-    // In the head of a frame, in its page, in the last frame of a transaction; and much of it.
+    // Corrupts a frame's header, its page, a transaction's last frame, and a whole transaction.
     for (const auto& [at, count] :
          std::vector<std::pair<std::size_t, std::size_t>>{{ends[i], 1},
                                                           {ends[i] + 9, 1},
@@ -115,7 +116,7 @@ TEST_F(SqliteDamageTest, C23_ARottenWriteAheadLogIsNotATornTail) {
       ASSERT_EQ(BytesOf(directory_ + kLog), bytes) << "it was changed";
     }
   }
-  // Its head: SQLite would begin anew.
+  // With a corrupted file header, SQLite would treat the write-ahead log as empty.
   std::string bytes = intact;
   bytes[3] ^= 1;
   PutBytes(directory_ + kLog, bytes);
@@ -124,7 +125,7 @@ TEST_F(SqliteDamageTest, C23_ARottenWriteAheadLogIsNotATornTail) {
   EXPECT_EQ(Reopened()->entries.size(), 6u);
 }
 
-TEST_F(SqliteDamageTest, ADatabaseThatIsGoneIsNotAnEmptyOne) {
+TEST_F(SqliteDamageTest, MissingDatabaseWithWriteAheadLogIsDataLoss) {
   Fill();
   const std::string log = BytesOf(directory_ + kLog);
   ASSERT_GT(log.size(), kPage);
@@ -136,7 +137,7 @@ TEST_F(SqliteDamageTest, ADatabaseThatIsGoneIsNotAnEmptyOne) {
   }
 }
 
-TEST_F(SqliteDamageTest, RowsThatAreMissingOrElsewhereAreNoticed) {
+TEST_F(SqliteDamageTest, MissingOrMovedRowsAreDataLoss) {
   Fill();
   Settle();
   CopyDirectory(directory_, scratch_ / "intact");
@@ -164,8 +165,8 @@ TEST_F(SqliteDamageTest, RowsThatAreMissingOrElsewhereAreNoticed) {
   }
 }
 
-// As the head's page would be, had the disk lost its last write.
-TEST_F(SqliteDamageTest, AnOlderHeadIsNoticed) {
+// Simulates a disk that lost the last write to the page of the head row.
+TEST_F(SqliteDamageTest, OutdatedHeadRowIsDataLoss) {
   Fill();
   Settle();
   std::string record;
@@ -178,7 +179,7 @@ TEST_F(SqliteDamageTest, AnOlderHeadIsNoticed) {
   ExpectLoss("ends with entry 21, and should with 20");
 }
 
-TEST_F(SqliteDamageTest, ARottenPieceIsNotServed) {
+TEST_F(SqliteDamageTest, ReadingCorruptSnapshotPieceFails) {
   Fill();
   Settle();
   const std::unique_ptr<Storage> storage = Opened();
@@ -186,7 +187,7 @@ TEST_F(SqliteDamageTest, ARottenPieceIsNotServed) {
   std::string bytes = BytesOf(directory_ + kDatabase);
   const std::size_t at = bytes.find(std::string(1000, 'b'));
   ASSERT_NE(at, bytes.npos);
-  storage->Open({"n1", 7}).IgnoreError();  // so that SQLite remembers no page
+  storage->Open({"n1", 7}).IgnoreError();  // empties SQLite's page cache
   std::fstream(directory_ + kDatabase, std::ios::in | std::ios::out | std::ios::binary)
           .seekp(static_cast<std::streamoff>(at + 100))
       << '!';
@@ -203,14 +204,15 @@ struct Outcome {
   std::size_t reported = 0;
 };
 
-// Flips bytes of `file` in turn. What is found must be `held`, or, within [last_begin, ...), which
-// the last transaction takes, `before`; or a loss is reported.
+// Flips bytes of `file`, one at a time, and opens the database. It must report an error or contain
+// `held`. If the byte is in the last transaction, which starts at `last_begin`, it may contain
+// `before` instead.
 Outcome FlipBytes(const std::string& directory, const std::string& file, std::size_t stride,
                   const std::string& held, const std::string& before, std::size_t last_begin) {
   Outcome outcome;
   const std::string intact = BytesOf(file);
   std::string bytes = intact;
-  // The head of the file byte by byte, those of pages and of frames nearly so.
+  // Flips every byte of the file's header, and every fifth byte at the start of each page.
   const auto step = [&](std::size_t at) { return at < 128 ? 1 : at % kPage < 128 ? 5 : stride; };
   for (std::size_t at = 0; at < bytes.size(); at += step(at)) {
     for (const char flip : {'\x01', '\x80'}) {
@@ -236,10 +238,10 @@ Outcome FlipBytes(const std::string& directory, const std::string& file, std::si
   return outcome;
 }
 
-// Of how many bytes one is flipped: each time a whole start has to run.
+// Only one byte in this many is flipped, because each flip costs a whole start.
 constexpr std::size_t kStride = testing::kSanitized ? 487 : 61;
 
-TEST_F(SqliteDamageTest, AnyByteOfTheDatabaseThatRotsIsHarmlessOrReported) {
+TEST_F(SqliteDamageTest, FlippedDatabaseByteIsHarmlessOrReported) {
   Fill();
   Settle();
   const std::string held = *Look(directory_);
@@ -249,7 +251,7 @@ TEST_F(SqliteDamageTest, AnyByteOfTheDatabaseThatRotsIsHarmlessOrReported) {
   EXPECT_EQ(*Look(directory_), held);
 }
 
-TEST_F(SqliteDamageTest, AnyByteOfTheLogThatRotsIsReportedUnlessItIsTheLastTransactions) {
+TEST_F(SqliteDamageTest, FlippedLogByteIsReportedOrLosesOnlyLastTransaction) {
   Fill();
   Settle();
   const std::unique_ptr<Storage> storage = Opened();

@@ -1,4 +1,4 @@
-// Storages on disk, their files, and what they hold, for tests.
+// Helpers for tests that open storages on disk and inspect their files.
 #ifndef TENURE_TESTS_STORAGE_SQLITE_FIXTURE_H_
 #define TENURE_TESTS_STORAGE_SQLITE_FIXTURE_H_
 
@@ -35,7 +35,7 @@ inline void CopyDirectory(const std::string& from, const std::string& to) {
   std::filesystem::copy(from, to);
 }
 
-// All that an image holds, but for its pieces' bytes, in a form that can be compared.
+// The content of an image as a string for comparisons, without the bytes of its snapshot.
 inline std::string Text(LogImage image) {
   Head head = HeadOf(image);
   head.transaction = 1;
@@ -46,7 +46,7 @@ inline std::string Text(LogImage image) {
   return text;
 }
 
-// What a directory holds, or why it cannot be read. Changes nothing in it.
+// The content of a storage's directory, or the error from opening it. Changes no data.
 inline absl::StatusOr<std::string> Look(const std::string& directory) {
   absl::StatusOr<std::unique_ptr<Directory>> held = HoldDirectory(directory);
   if (!held.ok()) return held.status();

@@ -1,5 +1,5 @@
-// What a storage on disk does beyond what every storage does: it survives, it is one process's, and
-// it ends with the first error.
+// Tests of the SQLite storage beyond contract_test.cc: persistence, the directory lock, write
+// errors, crashes and file sizes.
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -28,7 +28,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
-TEST_F(SqliteTest, AnotherProcessFindsAllThatWasWritten) {
+TEST_F(SqliteTest, NewStorageObjectRecoversAllWrites) {
   {
     const std::unique_ptr<Storage> storage = Opened();
     EXPECT_TRUE(storage->durable());
@@ -38,7 +38,7 @@ TEST_F(SqliteTest, AnotherProcessFindsAllThatWasWritten) {
     batch.truncate_from = 5;
     batch.trim_through = 2;
     batch.hard_state = raft::HardState{.term = 4, .vote = {"n3", 1}};
-    // Not awaited: the destructor writes what waits.
+    // The test does not wait, because the destructor completes pending writes.
     storage->Write(std::move(batch), [](absl::Status status) { EXPECT_TRUE(status.ok()); });
   }
   const std::unique_ptr<Storage> storage = New();
@@ -55,7 +55,7 @@ TEST_F(SqliteTest, AnotherProcessFindsAllThatWasWritten) {
   EXPECT_EQ(Whole(*storage, 3), "state");
 }
 
-// Its disk may be a copy of another's, or be mounted where another's belongs.
+// This happens if a disk was copied from another member, or mounted on the wrong machine.
 TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
   ASSERT_TRUE(WriteTo(*Opened(), Entering(1)).ok());
   const absl::Status status = New()->Open({"n2", 1}).status();
@@ -65,7 +65,7 @@ TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
   EXPECT_THAT(Indexes(Reopened()->entries), ElementsAre(1));
 }
 
-TEST_F(SqliteTest, WhatNeverEnteredAClusterIsForgotten) {
+TEST_F(SqliteTest, DataOfMemberThatNeverJoinedIsDropped) {
   {
     const std::unique_ptr<Storage> storage = Opened();
     raft::WriteBatch batch = LastPiece(1, 1, 0, "state");
@@ -82,7 +82,7 @@ TEST_F(SqliteTest, WhatNeverEnteredAClusterIsForgotten) {
   EXPECT_TRUE(absl::IsNotFound(storage->ReadSnapshot(1, 0).status()));
 }
 
-TEST_F(SqliteTest, ADirectoryIsOneProcesss) {
+TEST_F(SqliteTest, DirectoryInUseCannotBeOpenedAgain) {
   const std::unique_ptr<Storage> storage = Opened();
   ASSERT_TRUE(WriteTo(*storage, Entering(1)).ok());
   const absl::Status second = Reopened().status();
@@ -96,7 +96,7 @@ TEST_F(SqliteTest, ADirectoryIsOneProcesss) {
   ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(2, 1)})).ok());
 }
 
-TEST_F(SqliteTest, TheDirectoryIsMadeForItsOwnerAlone) {
+TEST_F(SqliteTest, NewDirectoryIsAccessibleOnlyToItsOwner) {
   Opened();
   struct stat made;
   ASSERT_EQ(stat(directory_.c_str(), &made), 0);
@@ -105,7 +105,7 @@ TEST_F(SqliteTest, TheDirectoryIsMadeForItsOwnerAlone) {
   EXPECT_EQ(made.st_mode & 0077 & ~0044, 0u);
 }
 
-TEST_F(SqliteTest, ADirectoryThatCannotBeMadeIsSaid) {
+TEST_F(SqliteTest, ErrorNamesDirectoryThatCannotBeCreated) {
   for (const std::string& wrong : {scratch_ / "nowhere/data", std::string("/dev/null")}) {
     const absl::Status status = Reopened(wrong).status();
     EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition) << status;
@@ -138,7 +138,7 @@ TEST_F(SqliteTest, AnotherProgramsDatabaseIsLeftAlone) {
 
 // ---- Errors
 
-// Lets files grow up to there, in this process, while it lives.
+// Limits the size of this process's files while the object exists.
 class FileLimit {
  public:
   explicit FileLimit(rlim_t bytes) {
@@ -159,7 +159,7 @@ class FileLimit {
   sighandler_t former_handler_;
 };
 
-// C22: no other write follows, whether it would succeed or not.
+// C22: all later writes fail too, even if the disk would accept them.
 TEST_F(SqliteTest, C22_AFailedWriteIsFinal) {
   {
     const std::unique_ptr<Storage> storage = Opened();
@@ -171,7 +171,7 @@ TEST_F(SqliteTest, C22_AFailedWriteIsFinal) {
     }
     ASSERT_TRUE(absl::IsUnavailable(failed)) << failed;
     EXPECT_THAT(std::string(failed.message()), HasSubstr(directory_ + kDatabase));
-    // The disk has room again, and nothing of it is used.
+    // The limit is lifted, but writes still fail.
     EXPECT_EQ(WriteTo(*storage, {}), failed);
     EXPECT_EQ(WriteTo(*storage, Append({EntryAt(3, 1)})), failed);
   }
@@ -189,7 +189,7 @@ TEST_F(SqliteTest, AFullDiskIsNoticedBeforeAMemberServes) {
   EXPECT_THAT(Indexes(Reopened()->entries), ElementsAre(1));
 }
 
-TEST_F(SqliteTest, MoreThanMayWaitIsAnErrorAndLosesNothingOfWhatWaits) {
+TEST_F(SqliteTest, QueueOverflowFailsLaterWritesButCompletesEarlierOnes) {
   const std::unique_ptr<Storage> storage =
       NewStorage({.directory = directory_, .queue_bytes_max = 100000});
   ASSERT_TRUE(storage->Open({"n1", 7}).ok());
@@ -207,14 +207,13 @@ TEST_F(SqliteTest, MoreThanMayWaitIsAnErrorAndLosesNothingOfWhatWaits) {
   EXPECT_THAT(done, ElementsAre(absl::OkStatus(), last, last));
 }
 
-TEST_F(SqliteTest, NothingIsWrittenBeforeItIsOpen) {
+TEST_F(SqliteTest, WriteBeforeOpenFails) {
   const std::unique_ptr<Storage> storage = New();
   EXPECT_TRUE(absl::IsFailedPrecondition(WriteTo(*storage, Entering(1))));
 }
 
 // ---- Crashes
 
-// Killed in the midst of its writes, a process leaves all that it said was durable.
 TEST_F(SqliteTest, SigkillLosesNothingThatWasAcknowledged) {
   Index before = 0;
   for (const Index awaited : {1u, 10u, 100u, 400u}) {
@@ -261,8 +260,8 @@ TEST_F(SqliteTest, SigkillLosesNothingThatWasAcknowledged) {
   }
 }
 
-// The files as they stand between two transactions, while more of them wait.
-TEST_F(SqliteTest, ACopyTakenInTheMidstOfWritesHasAllThatWasAcknowledged) {
+// Copies the files between two transactions, while further writes are queued.
+TEST_F(SqliteTest, CopyTakenDuringWritesHasAllAcknowledgedEntries) {
   constexpr Index kEntries = 40;
   {
     const std::unique_ptr<Storage> storage = Opened();
@@ -281,8 +280,9 @@ TEST_F(SqliteTest, ACopyTakenInTheMidstOfWritesHasAllThatWasAcknowledged) {
   }
 }
 
-// Wherever the last transaction's bytes end, it is cut, and what came before is there.
-TEST_F(SqliteTest, ATornTailIsCut) {
+// The write-ahead log ends at many places within its last transaction. That transaction is dropped,
+// and the earlier ones are intact.
+TEST_F(SqliteTest, TornLastTransactionIsDropped) {
   std::vector<std::size_t> ends;
   std::vector<std::string> held;
   const std::unique_ptr<Storage> storage = Opened();
@@ -299,7 +299,7 @@ TEST_F(SqliteTest, ATornTailIsCut) {
     for (std::size_t end = ends[i]; end < ends[i + 1]; end += 397) {
       PutBytes(scratch_ / "copy" + kLog, log.substr(0, end));
       ASSERT_EQ(*Look(scratch_ / "copy"), held[i]) << end;
-      // Sectors that were never written, before others that were.
+      // An unwritten sector, followed by written ones.
       std::string hole = log.substr(0, ends[i + 1]);
       for (std::size_t at = end; at < std::min(end + 512, hole.size()); ++at) hole[at] = 0;
       PutBytes(scratch_ / "copy" + kLog, hole);
@@ -308,7 +308,7 @@ TEST_F(SqliteTest, ATornTailIsCut) {
       ASSERT_TRUE(*found == held[i] || *found == held[i + 1]) << end;
     }
   }
-  // And it goes on from there.
+  // Writing continues after the dropped transaction.
   PutBytes(scratch_ / "copy" + kLog, log.substr(0, ends[2] + 5000));
   {
     const std::unique_ptr<Storage> cut = Opened(scratch_ / "copy");
@@ -317,14 +317,14 @@ TEST_F(SqliteTest, ATornTailIsCut) {
   EXPECT_EQ(Reopened(scratch_ / "copy")->entries.back().term, 2u);
 }
 
-// ---- Upkeep
+// ---- Deleting old data
 
 std::string Count(const std::string& directory, const std::string& what) {
   absl::StatusOr<Connection> other = Connection::Open(directory + kDatabase, false);
   return *other->Ask(absl::StrCat("SELECT count(*) FROM ", what).c_str());
 }
 
-TEST_F(SqliteTest, WhatWasTrimmedOrReplacedGoes) {
+TEST_F(SqliteTest, TrimmedAndReplacedRowsAreDeleted) {
   const std::unique_ptr<Storage> storage = Opened();
   ASSERT_TRUE(WriteTo(*storage, Entering(10000)).ok());
   ASSERT_TRUE(WriteTo(*storage, LastPiece(2, 1, 0, "two")).ok());
@@ -337,7 +337,7 @@ TEST_F(SqliteTest, WhatWasTrimmedOrReplacedGoes) {
   EXPECT_EQ(Count(directory_, "log"), "500");
   EXPECT_EQ(Count(directory_, "pieces"), "2");
   EXPECT_EQ(Whole(*storage, 9500), "ninety-five");
-  // Another's, with another log: what is left of this one's is of no use.
+  // A snapshot whose term differs from the log's entry replaces the whole log.
   batch = LastPiece(9700, 8, 0, "foreign");
   batch.entries = {EntryAt(9701, 8)};
   ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
@@ -350,7 +350,7 @@ TEST_F(SqliteTest, WhatWasTrimmedOrReplacedGoes) {
   EXPECT_EQ(Whole(*storage, 9700), "foreign");
 }
 
-TEST_F(SqliteTest, TheFilesDoNotGrowForEver) {
+TEST_F(SqliteTest, FileSizesStayBoundedWhileLogIsTrimmed) {
   const std::unique_ptr<Storage> storage = Opened();
   ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
   for (Index index = 1; index <= 100; ++index) {

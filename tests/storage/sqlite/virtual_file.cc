@@ -8,15 +8,15 @@
 namespace tenure::sqlite {
 namespace {
 
-// Over what is there, which grows if that does not reach so far.
+// Overwrites `bytes` from `at` on, and extends it if necessary.
 void PutInto(std::string& bytes, std::uint64_t at, absl::string_view data) {
   if (data.empty()) return;
   bytes.resize(std::max<std::size_t>(bytes.size(), at + data.size()));
   std::copy(data.begin(), data.end(), bytes.begin() + static_cast<std::ptrdiff_t>(at));
 }
 
-// The sector is as it was; what the file had not reached is empty there, and the file ends before
-// it if nothing follows.
+// Restores a sector to `before`. Missing bytes become zeros, or shorten the file if this is its
+// last sector.
 void PutBack(std::string& bytes, std::uint64_t sector, const std::string& before) {
   const std::size_t begin = sector * kSectorBytes;
   if (begin + kSectorBytes >= bytes.size()) {
@@ -85,7 +85,7 @@ void VirtualFile::FailSync(raft::Prng& random) {
 void VirtualFile::LosePower(raft::Prng& random) {
   std::string found = uncut_.has_value() && testing::DrawChance(random, 0.5) ? *uncut_ : "";
   const bool was_cut = found.empty();
-  // Often none or all of it; otherwise each sector by itself.
+  // Loses all unsynced sectors, none of them, or each with a chance of one half.
   const std::uint64_t share = random.Below(4);
   const double lost = share == 0 ? 1 : share == 1 ? 0 : 0.5;
   std::map<std::uint64_t, std::string> kept;

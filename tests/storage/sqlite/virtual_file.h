@@ -1,4 +1,4 @@
-// One file in memory, as its process sees it and as the disk would give it back after a power loss.
+// A file in memory. It tracks both what a process reads and what would survive a power loss.
 #ifndef TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILE_H_
 #define TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILE_H_
 
@@ -15,36 +15,36 @@ namespace tenure::sqlite {
 
 inline constexpr std::size_t kSectorBytes = 512;
 
-// Until it is synced, each sector is on the disk as it was last written, or as it was before that.
+// After a power loss, each unsynced sector has either its new or its old content.
 class VirtualFile {
  public:
   struct Sector {
     std::string before;
-    bool given_up = false;  // by a sync that failed
+    bool given_up = false;  // a failed sync dropped this write
   };
 
-  // What reads see.
+  // The content that reads return.
   const std::string& bytes() const { return bytes_; }
 
-  // At most up to the end of a sector: that is what a disk writes as one.
+  // `data` must not cross a sector boundary, because the disk writes each sector atomically.
   void Write(std::uint64_t at, absl::string_view data);
   void Truncate(std::uint64_t size);
   void Sync();
-  // Some of what was not synced is on the disk. The rest is read as it was written and never will
-  // be there: no later sync tries again, unless it is written anew.
+  // Simulates a failed sync. Some unsynced sectors reach the disk. The others can still be read,
+  // but later syncs skip them unless they are written again.
   void FailSync(raft::Prng& random);
   void LosePower(raft::Prng& random);
 
-  // What a power loss leaves that loses all it can.
+  // The content after a power loss that loses all unsynced writes.
   std::string OnDisk() const;
-  // What rots, whether it was synced or not.
+  // Overwrites bytes directly, to simulate corruption.
   void Put(std::uint64_t at, absl::string_view data);
-  // The sectors that were synced last, in this block of so many bytes or in all of them, are as
-  // they were before. False if there were none.
+  // Restores the sectors of the last sync to their earlier content: those in block number `block`,
+  // or all if `block_bytes` is 0. False if there were none.
   bool Undo(std::uint64_t block, std::uint64_t block_bytes);
-  // The last sync wrote nothing before that.
+  // The lowest offset that the last sync wrote.
   std::uint64_t synced_from() const { return synced_from_; }
-  // Where sectors begin that the last sync wrote.
+  // The sectors that the last sync wrote, by number.
   const std::map<std::uint64_t, Sector>& overwritten() const { return overwritten_; }
 
  private:
@@ -53,10 +53,10 @@ class VirtualFile {
   std::string bytes_;
   std::map<std::uint64_t, Sector> unsynced_;  // by number
   std::map<std::uint64_t, Sector> overwritten_;
-  bool gave_up_ = false;  // any of them
+  bool gave_up_ = false;  // true if any unsynced sector was dropped
   std::uint64_t unsynced_from_ = 0;
   std::uint64_t synced_from_ = 0;
-  // All of it as it was before it was cut to nothing, which the disk may not have done.
+  // The content before an unsynced truncation to size 0. A power loss may bring it back.
   std::optional<std::string> uncut_;
 };
 

@@ -20,7 +20,7 @@ constexpr std::uint64_t kFrameBytes = kPageBytes + 24;
 
 }  // namespace
 
-// ---- As the storage sees it
+// ---- The Directory for the storage
 
 class VirtualDirectory final : public Directory {
  public:
@@ -52,7 +52,7 @@ class VirtualDirectory final : public Directory {
 };
 
 VirtualFiles::VirtualFiles(std::uint64_t seed) : random_(seed), vfs_(std::make_unique<Vfs>(*this)) {
-  // SQLite draws what tells one log from the next by a generator of its own, for all of a process.
+  // Seeds SQLite's process-wide random generator, which chooses the salts of write-ahead logs.
   sqlite3_test_control(SQLITE_TESTCTRL_PRNG_SEED, static_cast<int>(1 + random_.Below(1u << 30)),
                        nullptr);
 }
@@ -67,7 +67,7 @@ VirtualFile* VirtualFiles::Find(const std::string& name) {
   return it == names_.end() ? nullptr : it->second.get();
 }
 
-// ---- While a process lives
+// ---- While a process runs
 
 bool VirtualFiles::Step() {
   if (!running()) {
@@ -134,7 +134,7 @@ void VirtualFiles::Restart(bool power_lost) {
   last_fault_.clear();
 }
 
-// ---- While nobody has it open
+// ---- While no database is open
 
 std::string VirtualFiles::Damage() {
   const std::string name = testing::DrawChance(random_, 0.5) ? kDatabaseName : kLogName;
@@ -169,7 +169,7 @@ std::string VirtualFiles::Damage() {
     }
     default: {
       if (file->overwritten().empty()) return "";
-      // One page of it, or all.
+      // Undoes the last sync, for one page or for all.
       const bool one = testing::DrawChance(random_, 0.5);
       auto sector = file->overwritten().begin();
       std::advance(sector, static_cast<std::ptrdiff_t>(random_.Below(file->overwritten().size())));

@@ -1,5 +1,5 @@
-// A disk in memory with the files of one storage on it, for SQLite: it loses power, fails, fills up
-// and rots as it is told.
+// A simulated disk for SQLite, with the files of one storage. A test can make it lose power, fail,
+// fill up and corrupt data.
 #ifndef TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILES_H_
 #define TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILES_H_
 
@@ -15,50 +15,50 @@
 
 namespace tenure::sqlite {
 
-struct Vfs;  // as SQLite calls it
+struct Vfs;  // the interface to SQLite
 
-// Deterministic, whatever else is done with SQLite. One thread.
+// Deterministic, even if the process uses SQLite for other things. Not thread-safe.
 class VirtualFiles {
  public:
   explicit VirtualFiles(std::uint64_t seed);
-  ~VirtualFiles();  // no database is open any more
+  ~VirtualFiles();  // all databases must be closed by then
   VirtualFiles(const VirtualFiles&) = delete;
   VirtualFiles& operator=(const VirtualFiles&) = delete;
 
-  // For Database::Open. Not beyond this object.
+  // The directory for Database::Open. It must not outlive this object.
   std::unique_ptr<Directory> Hold();
 
-  // ---- While a process lives
+  // ---- While a process runs
   void FailNextWrite() { fail_write_ = true; }
   void FailNextSync() { fail_sync_ = true; }
   void FailNothing() { fail_write_ = fail_sync_ = false; }
-  // No file grows until there is room again.
+  // While the disk is full, writes that would extend a file fail.
   void set_full(bool full) { full_ = full; }
   bool full() const { return full_; }
-  // After so many sectors were written or files synced, all that is asked of it fails.
+  // All operations fail after `steps` more sector writes, syncs or other changes.
   void StopAfter(std::uint64_t steps) { steps_left_ = steps; }
   void DoNotStop() { steps_left_ = std::numeric_limits<std::uint64_t>::max(); }
-  // Whether it was told to fail.
+  // True if a fault is set up.
   bool armed() const {
     return full_ || fail_write_ || fail_sync_ ||
            steps_left_ != std::numeric_limits<std::uint64_t>::max();
   }
-  // How often the database itself was synced, which its log is copied into at times.
+  // The number of syncs of the database file. A checkpoint of the write-ahead log causes one.
   std::uint64_t database_syncs() const { return database_syncs_; }
-  // What it was that failed last; empty: nothing did since Restart.
+  // Describes the last fault. Empty if there was none since Restart.
   const std::string& last_fault() const { return last_fault_; }
 
-  // Between two processes: all works again, but for a full disk. If power was lost, so is some of
-  // what was not synced; otherwise all is as it was written.
+  // Call between two processes. Clears all faults except a full disk. If `power_lost`, a random
+  // part of the unsynced writes is lost.
   void Restart(bool power_lost);
 
-  // ---- While nobody has it open
-  // One of: a bit flips, a page or a sector stands in another's place, a sector is zero, what was
-  // synced last never came to the disk. Says which; nothing if there is nothing to damage.
+  // ---- While no database is open
+  // Corrupts a file in a random way: flips a bit, copies a page or sector over another, zeroes a
+  // sector, or undoes the last sync. Returns a description, or "" if it changed nothing.
   std::string Damage();
   using Copied = std::map<std::string, std::string>;
-  Copied Copy() const;  // as a power loss would leave it that loses all it can
-  // As a process sees it, but for what the last sync wrote to the log, and all after that.
+  Copied Copy() const;  // the files after a power loss that loses all unsynced writes
+  // The files as a process reads them, but the write-ahead log ends before its last synced write.
   Copied CopyWithoutLast() const;
   void PutBack(const Copied& copied);
 
@@ -68,7 +68,7 @@ class VirtualFiles {
   using Names = std::map<std::string, std::shared_ptr<VirtualFile>>;
 
   bool running() const { return steps_left_ > 0; }
-  bool Step();  // false: it stopped before
+  bool Step();  // counts an operation; false if the disk has stopped
   int Fail(int code, const char* what);
   int Write(VirtualFile& file, std::uint64_t at, absl::string_view data);
   int Sync(VirtualFile& file);
@@ -77,7 +77,7 @@ class VirtualFiles {
 
   raft::Prng random_;
   Names names_;
-  Names synced_names_;  // what a power loss leaves for certain
+  Names synced_names_;  // the files that are sure to survive a power loss
   std::uint64_t steps_left_ = std::numeric_limits<std::uint64_t>::max();
   bool full_ = false;
   bool fail_write_ = false;

@@ -1,4 +1,4 @@
-// The storage on a disk that loses power, fails and fills up; and that disk itself.
+// Tests the simulated disk, and the storage on it with power losses, failures and a full disk.
 #include "tests/storage/sqlite/virtual_files.h"
 
 #include <cstdint>
@@ -34,7 +34,7 @@ void WriteAll(VirtualFile& file, std::uint64_t at, absl::string_view data) {
   }
 }
 
-TEST(VirtualFileTest, EachSectorThatWasNotSyncedIsOldOrNew) {
+TEST(VirtualFileTest, UnsyncedSectorIsOldOrNewAfterPowerLoss) {
   bool torn = false;
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
     raft::Prng random(seed);
@@ -63,16 +63,16 @@ TEST(VirtualFileTest, EachSectorThatWasNotSyncedIsOldOrNew) {
   EXPECT_TRUE(torn);
 }
 
-TEST(VirtualFileTest, WhatASyncFailedToWriteIsReadAndThenLost) {
+TEST(VirtualFileTest, DataOfFailedSyncIsReadableUntilPowerLoss) {
   raft::Prng random(1);
   VirtualFile file;
   WriteAll(file, 0, Sectors('a', 20));
   file.Sync();
   WriteAll(file, 0, Sectors('A', 20));
   file.FailSync(random);
-  file.Sync();  // which has nothing to do
+  file.Sync();  // skips the dropped sectors
   EXPECT_EQ(file.bytes(), Sectors('A', 20));
-  WriteAll(file, 0, Sectors('A', 1));  // written anew
+  WriteAll(file, 0, Sectors('A', 1));  // written again, so the next sync covers it
   file.Sync();
   file.LosePower(random);
   EXPECT_NE(file.bytes(), Sectors('A', 20));
@@ -80,7 +80,7 @@ TEST(VirtualFileTest, WhatASyncFailedToWriteIsReadAndThenLost) {
   EXPECT_EQ(file.bytes().substr(0, kSectorBytes), Sectors('A', 1));
 }
 
-TEST(VirtualFileTest, WhatWasCutMayComeBackUntilItIsSynced) {
+TEST(VirtualFileTest, UnsyncedTruncationMayBeUndoneByPowerLoss) {
   bool back = false;
   bool gone = false;
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
@@ -98,16 +98,16 @@ TEST(VirtualFileTest, WhatWasCutMayComeBackUntilItIsSynced) {
   EXPECT_TRUE(back && gone);
 }
 
-// ---- The storage on it
+// ---- The storage on the simulated disk
 
 class VirtualFilesTest : public ::testing::Test {
  protected:
-  // Another disk.
+  // Replaces the disk by an empty one.
   void New(std::uint64_t seed) {
     database_ = nullptr;
     files_ = std::make_unique<VirtualFiles>(seed);
   }
-  // A process's beginning.
+  // Opens the database as a starting process does.
   absl::Status Open() {
     absl::StatusOr<std::unique_ptr<Database>> opened = Database::Open(files_->Hold(), &image_);
     if (!opened.ok()) return opened.status();
@@ -120,7 +120,7 @@ class VirtualFilesTest : public ::testing::Test {
     if (absl::Status fits = image_.Apply(change.batch, &change.effect); !fits.ok()) return fits;
     return database_->Commit({&change}, HeadOf(image_));
   }
-  // And its end.
+  // Ends the process, with or without a power loss.
   void Kill(bool power_lost) {
     files_->StopAfter(0);
     database_ = nullptr;
@@ -152,8 +152,7 @@ TEST_F(VirtualFilesTest, APowerLossLosesNothingThatWasSynced) {
   }
 }
 
-// Wherever the power goes in the midst of a transaction, all of it is there or nothing.
-TEST_F(VirtualFilesTest, ATornTransactionIsThereOrNot) {
+TEST_F(VirtualFilesTest, TransactionIsAtomicAtEveryPointOfPowerLoss) {
   int before = 0;
   int after = 0;
   for (std::uint64_t steps = 0; steps < 60; ++steps) {
@@ -174,8 +173,8 @@ TEST_F(VirtualFilesTest, ATornTransactionIsThereOrNot) {
   EXPECT_GT(after, 5);
 }
 
-// Also the first start of all, and one that moves a log into the database.
-TEST_F(VirtualFilesTest, AStartMayBeCutShortAnywhere) {
+// Covers both the first start and a start that checkpoints a write-ahead log.
+TEST_F(VirtualFilesTest, PowerLossAtEveryPointOfAStartIsHarmless) {
   for (const bool used : {false, true}) {
     bool whole = false;
     for (std::uint64_t steps = 0; !whole; ++steps) {
@@ -199,7 +198,7 @@ TEST_F(VirtualFilesTest, AStartMayBeCutShortAnywhere) {
   }
 }
 
-TEST_F(VirtualFilesTest, RotIsFoundOrHarmlessOrTheLastTransactions) {
+TEST_F(VirtualFilesTest, CorruptionIsReportedHarmlessOrLosesLastTransaction) {
   int reported = 0;
   int harmless = 0;
   int last_lost = 0;
@@ -248,8 +247,9 @@ TEST_F(VirtualFilesTest, AFullDiskIsAnErrorUntilThereIsRoom) {
   EXPECT_TRUE(Write(Append({EntryAt(6, 1)})).ok());
 }
 
-// C22: what a failed sync left in memory alone looks well to the next process, whose power fails.
-TEST_F(VirtualFilesTest, C22_NothingRestsOnWhatASyncFailedToWrite) {
+// C22: after a failed sync, the data is only in the system's memory. The next process reads it and
+// builds on it. Then the power fails.
+TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Fill(seed, 5));
     const std::string held = Text(image_);
@@ -268,7 +268,7 @@ TEST_F(VirtualFilesTest, C22_NothingRestsOnWhatASyncFailedToWrite) {
   }
 }
 
-TEST_F(VirtualFilesTest, AnOlderCopyIsPutBack) {
+TEST_F(VirtualFilesTest, RestoredCopyHasTheOlderContent) {
   ASSERT_NO_FATAL_FAILURE(Fill(1, 5));
   const std::string held = Text(image_);
   const VirtualFiles::Copied copied = files_->Copy();

@@ -16,10 +16,10 @@ namespace tenure::sqlite {
 struct Vfs::Handle : sqlite3_file {
   Vfs* vfs = nullptr;
   std::shared_ptr<VirtualFile> file;
-  std::string name;         // empty: a temporary one
-  bool syncs_name = false;  // its first sync makes its name durable, as SQLite does it on Unix
+  std::string name;  // empty for a temporary file
+  bool syncs_name = false;  // its first sync also syncs the directory, as SQLite does on Unix
   int lock = SQLITE_LOCK_NONE;
-  unsigned shared = 0;  // locks of the memory that connections share, a bit each
+  unsigned shared = 0;  // locks on the shared memory, one bit each
   unsigned exclusive = 0;
   bool maps = false;
 };
@@ -115,7 +115,7 @@ struct Vfs::Calls {
 
   // ---- Locks
 
-  // The strongest that another connection has.
+  // The strongest lock that another connection holds on this file.
   static int OthersLock(sqlite3_file* file) {
     int most = SQLITE_LOCK_NONE;
     for (const Handle* other : SharedOf(file).handles) {
@@ -148,7 +148,7 @@ struct Vfs::Calls {
     return SQLITE_OK;
   }
 
-  // ---- The memory that connections share
+  // ---- Shared memory
 
   static int ShmMap(sqlite3_file* file, int region, int bytes, int extend, void volatile** mapped) {
     std::vector<std::unique_ptr<char[]>>& regions = SharedOf(file).regions;
@@ -201,7 +201,7 @@ struct Vfs::Calls {
     std::memset(to, 'r', static_cast<std::size_t>(count));
     return count;
   }
-  // Nobody who is waited for could run meanwhile.
+  // Returns at once, because with one thread no lock can be released during a sleep.
   static int Sleep(sqlite3_vfs* /*vfs*/, int microseconds) { return microseconds; }
   static int CurrentTime(sqlite3_vfs* /*vfs*/, double* days) {
     *days = 2461000;

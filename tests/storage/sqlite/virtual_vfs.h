@@ -13,7 +13,7 @@
 
 namespace tenure::sqlite {
 
-// Registered with SQLite, under a name of its own, for as long as it lives.
+// A VFS that is registered with SQLite under a unique name while this object exists.
 struct Vfs {
   explicit Vfs(VirtualFiles& of);
   Vfs(const Vfs&) = delete;
@@ -22,7 +22,7 @@ struct Vfs {
 
   struct Handle;
   struct Calls;
-  // What connections to one file share.
+  // The state that all connections to one file share.
   struct Shared {
     std::vector<Handle*> handles;
     std::vector<std::unique_ptr<char[]>> regions;
