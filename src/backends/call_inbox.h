@@ -20,7 +20,7 @@ class CallInbox {
  public:
   bool empty() const { return empty_.load(std::memory_order_relaxed); }
 
-  // True if the call starts a new batch. The caller then posts work that calls TakeBatch().
+  // True if the call starts a new batch. The caller then posts work that calls PopBatch().
   //
   // A call from the Loop's thread joins the last batch, even a full one. A new batch would need a
   // post from the Loop, which may run after work that another thread posts later, such as the
@@ -34,7 +34,7 @@ class CallInbox {
     return starts;
   }
 
-  std::vector<PendingPtr> TakeBatch() {
+  std::vector<PendingPtr> PopBatch() {
     const std::lock_guard lock(mutex_);
     Require(!batches_.empty(), "each batch of calls is taken once");
     std::vector<PendingPtr> batch = std::move(batches_.front());

@@ -19,7 +19,7 @@ constexpr int kTimeoutFactorMax = 16;
 
 // The longest backoff while members are at their client limit. Many clients are refused then, and
 // each attempt costs a member a connection.
-constexpr absl::Duration kNoRoomBackoffMax = absl::Seconds(5);
+constexpr absl::Duration kClientLimitBackoffMax = absl::Seconds(5);
 
 constexpr absl::Duration kSilenceLimitMax = absl::Minutes(2);
 // A raised silence limit halves after this time, unless a silence has reached half of the limit.
@@ -56,19 +56,19 @@ void ClusterLink::Stop() {
   current_.reset();
 }
 
-absl::Status ClusterLink::trouble() const {
+absl::Status ClusterLink::last_error() const {
   if (!stopped_) RequireOnLoop(*loop_);
-  if (!no_room_.ok()) return no_room_;
+  if (!client_limit_error_.ok()) return client_limit_error_;
   // A refusal by one member explains more than the silence of another.
   const absl::Status refusal = connected() ? absl::OkStatus() : cluster_.AnyRefusal();
-  return refusal.ok() ? trouble_ : absl::UnavailableError(refusal.message());
+  return refusal.ok() ? last_error_ : absl::UnavailableError(refusal.message());
 }
 
-void ClusterLink::NoteTrouble(const std::string& address, const absl::Status& why) {
+void ClusterLink::NoteError(const std::string& address, const absl::Status& why) {
   // Errors of real streams already start with the address. Those of test links do not.
   const bool named = absl::StartsWith(why.message(), absl::StrCat(address, ": "));
-  trouble_ = absl::UnavailableError(named ? std::string(why.message())
-                                          : absl::StrCat(address, ": ", why.message()));
+  last_error_ = absl::UnavailableError(named ? std::string(why.message())
+                                             : absl::StrCat(address, ": ", why.message()));
 }
 
 // ---- Attempts
@@ -100,7 +100,7 @@ void ClusterLink::Search(std::string address) {
   }
   if (address.empty() && IsDue(address_, now)) address = address_;
   if (!address.empty()) StartAttempt(address);
-  if (!no_room_.ok()) return SearchAfter(kNoRoomBackoffMax);
+  if (!client_limit_error_.ok()) return SearchAfter(kClientLimitBackoffMax);
   // Members' own addresses are unlikely to answer a client that forwards. They must not delay it.
   const bool unlikely = forward_ && cluster_.IsMemberAddress(address);
   SearchAfter(unlikely ? options_.backoff_min : kAttemptDelay);
@@ -127,8 +127,8 @@ void ClusterLink::StartAttempt(const std::string& address) {
   if (!connected()) address_ = address;
   if (address != leader_) {
     ++tried_;
-  } else if (!leader_missed_.has_value()) {
-    leader_missed_ = loop_->Now();
+  } else if (!leader_unreachable_since_.has_value()) {
+    leader_unreachable_since_ = loop_->Now();
     tried_ = 0;
   }
   MemberConnection::Owner* const owner = this;
@@ -146,7 +146,7 @@ MemberConnection* ClusterLink::AttemptTo(const std::string& address) const {
   return nullptr;
 }
 
-ClusterLink::ConnectionPtr ClusterLink::TakeAttempt(const MemberConnection& attempt) {
+ClusterLink::ConnectionPtr ClusterLink::ExtractAttempt(const MemberConnection& attempt) {
   const auto found =
       std::find_if(attempts_.begin(), attempts_.end(),
                    [&](const ConnectionPtr& each) { return each.get() == &attempt; });
@@ -169,9 +169,9 @@ void ClusterLink::OnGreeted(MemberConnection& connection) {
                     absl::PermissionDeniedError(absl::StrCat(
                         connection.address(), ": it does not say which cluster it is of")));
   }
-  if (!connected()) return Use(TakeAttempt(connection));
+  if (!connected()) return Use(ExtractAttempt(connection));
   if (silent_) return ReplaceSilent(connection);
-  if (!forward_ || connection.address() != leader_) return TakeAttempt(connection).reset();
+  if (!forward_ || connection.address() != leader_) return ExtractAttempt(connection).reset();
   ProbeLeader(now);
 }
 
@@ -186,19 +186,20 @@ void ClusterLink::OnClosed(MemberConnection& connection, absl::Status why) {
 }
 
 void ClusterLink::OnAttemptFailed(const MemberConnection& attempt, const absl::Status& why) {
-  const ConnectionPtr failed = TakeAttempt(attempt);
+  const ConnectionPtr failed = ExtractAttempt(attempt);
   if (!Searches()) return;
-  if (!connected()) NoteTrouble(failed->address(), why);
+  if (!connected()) NoteError(failed->address(), why);
   SearchAfter(NextBackoff());
   if (connected()) return;
-  if (const absl::Status refusal = cluster_.TakeMajorityRefusal(); !refusal.ok()) {
+  if (const absl::Status refusal = cluster_.PopMajorityRefusal(); !refusal.ok()) {
     user_.OnRefused(refusal);
   }
 }
 
 // The first retry has no delay, because another member is usually up.
 absl::Duration ClusterLink::NextBackoff() {
-  const absl::Duration longest = no_room_.ok() ? options_.backoff_max : kNoRoomBackoffMax;
+  const absl::Duration longest =
+      client_limit_error_.ok() ? options_.backoff_max : kClientLimitBackoffMax;
   const absl::Duration wait =
       std::exchange(backoff_, std::min(std::max(2 * backoff_, options_.backoff_min), longest));
   const auto wait_ns = static_cast<std::uint64_t>(absl::ToInt64Nanoseconds(wait));
@@ -221,7 +222,7 @@ void ClusterLink::Use(ConnectionPtr connection) {
   const std::string hint = view != nullptr ? view->leader_address : "";
   if (!hint.empty()) SetLeader(hint);
   if (address_ == leader_) {
-    leader_missed_.reset();
+    leader_unreachable_since_.reset();
     forward_ = false;
   } else if (cluster_.IsIndirect(address_)) {
     forward_ = true;
@@ -233,18 +234,18 @@ void ClusterLink::Use(ConnectionPtr connection) {
   if (!leads && !hint.empty() && !forward_ && user_.needs() == User::Needs::kLeader) {
     return OnNotLeader(hint);
   }
-  trouble_ = absl::OkStatus();
+  last_error_ = absl::OkStatus();
   user_.OnConnected();
 }
 
 void ClusterLink::Reconnect(const absl::Status& why) {
   RequireOnLoop(*loop_);
   if (!connected()) return;
-  NoteTrouble(address_, why);
+  NoteError(address_, why);
   // Only a member at its client limit ends a connection with this code, before any write ran.
-  const bool no_room = absl::IsFailedPrecondition(why);
-  if (no_room) no_room_ = trouble_;
-  Disconnect(no_room);
+  const bool at_client_limit = absl::IsFailedPrecondition(why);
+  if (at_client_limit) client_limit_error_ = last_error_;
+  Disconnect(at_client_limit);
   SearchAfter(NextBackoff());
 }
 
@@ -266,8 +267,8 @@ void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
   }
   if (&connection != current_.get() || (message.empty() && !Leads(connection))) return;
   if (std::exchange(silent_, false)) {
-    trouble_ = absl::OkStatus();
-    if (address_ == leader_) leader_missed_.reset();
+    last_error_ = absl::OkStatus();
+    if (address_ == leader_) leader_unreachable_since_.reset();
     std::erase_if(attempts_, [this](const ConnectionPtr& attempt) {
       return !forward_ || attempt->address() != leader_;
     });
@@ -283,9 +284,9 @@ void ClusterLink::Tick(Instant now) {
     const absl::Duration silence = current_->Silence(now);
     if (silence >= options_.silence_max / 4) current_->Ping();
     if (silence >= options_.silence_max && !std::exchange(silent_, true)) {
-      NoteTrouble(address_, absl::UnavailableError("it does not answer"));
+      NoteError(address_, absl::UnavailableError("it does not answer"));
       if (address_ == leader_) {
-        leader_missed_ = current_->heard();
+        leader_unreachable_since_ = current_->heard();
         tried_ = 0;
       }
       Search("");
@@ -295,7 +296,7 @@ void ClusterLink::Tick(Instant now) {
 }
 
 void ClusterLink::ReplaceSilent(MemberConnection& attempt) {
-  ConnectionPtr found = TakeAttempt(attempt);
+  ConnectionPtr found = ExtractAttempt(attempt);
   const ClusterView* const before = current_->view();
   const ClusterView* const after = found->view();
   if (before != nullptr && after != nullptr && !after->leader.empty() &&
@@ -324,7 +325,7 @@ void ClusterLink::OnServed() {
   RequireOnLoop(*loop_);
   tries_members_ = true;
   backoff_ = absl::ZeroDuration();
-  no_room_ = absl::OkStatus();
+  client_limit_error_ = absl::OkStatus();
   if (!forward_) attempts_.clear();
 }
 
@@ -333,7 +334,7 @@ void ClusterLink::OnServed() {
 void ClusterLink::SetLeader(const std::string& address) {
   if (address == leader_) return;
   leader_ = address;
-  leader_missed_.reset();
+  leader_unreachable_since_.reset();
   probe_at_ = loop_->Now();
 }
 
@@ -354,12 +355,12 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
   SetLeader(hint);
   if (hint.empty()) {
     // Keeps the member's own message if there is one, because it has more detail.
-    if (trouble_.ok()) NoteTrouble(address_, absl::UnavailableError("no leader is known"));
+    if (last_error_.ok()) NoteError(address_, absl::UnavailableError("no leader is known"));
     return SearchAfter(NextBackoff());
   }
   const Instant now = loop_->Now();
   MemberConnection* const attempt = AttemptTo(hint);
-  if (attempt != nullptr && attempt->greeted()) return Use(TakeAttempt(*attempt));
+  if (attempt != nullptr && attempt->greeted()) return Use(ExtractAttempt(*attempt));
   if (forward_) {
     if (attempt == nullptr && now.Reached(probe_at_)) {
       probe_at_ = now + kProbeInterval;
@@ -367,8 +368,8 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
     }
     return SearchAfter(NextBackoff(), first_failure ? from : "");
   }
-  const bool out_of_reach =
-      leader_missed_.has_value() && now.Reached(*leader_missed_ + kLeaderTimeout);
+  const bool out_of_reach = leader_unreachable_since_.has_value() &&
+                            now.Reached(*leader_unreachable_since_ + kLeaderTimeout);
   if (out_of_reach && AllEndpointsTried()) {
     forward_ = true;
     probe_at_ = now + kProbeInterval;
@@ -390,7 +391,7 @@ void ClusterLink::ProbeLeader(Instant now) {
   if (!forward_ || leader_.empty() || Leads(*current_)) return;
   MemberConnection* const probe = AttemptTo(leader_);
   if (probe != nullptr) {
-    if (probe->greeted() && !user_.HasUnrepeatableRequest()) Use(TakeAttempt(*probe));
+    if (probe->greeted() && !user_.HasUnrepeatableRequest()) Use(ExtractAttempt(*probe));
   } else if (now.Reached(probe_at_) && user_.needs() == User::Needs::kLeader) {
     probe_at_ = now + kProbeInterval;
     StartAttempt(leader_);

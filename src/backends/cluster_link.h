@@ -82,8 +82,8 @@ class ClusterLink final : private MemberConnection::Owner {
   void Stop();
 
   // Why the cluster does not answer, for error messages. OK if no problem is known.
-  absl::Status trouble() const;
-  void set_trouble(absl::Status trouble) { trouble_ = std::move(trouble); }
+  absl::Status last_error() const;
+  void set_last_error(absl::Status last_error) { last_error_ = std::move(last_error); }
 
  private:
   using ConnectionPtr = std::unique_ptr<MemberConnection>;
@@ -100,7 +100,7 @@ class ClusterLink final : private MemberConnection::Owner {
   bool IsDue(const std::string& address, Instant now) const;
   void StartAttempt(const std::string& address);
   MemberConnection* AttemptTo(const std::string& address) const;
-  ConnectionPtr TakeAttempt(const MemberConnection& attempt);
+  ConnectionPtr ExtractAttempt(const MemberConnection& attempt);
   void OnAttemptFailed(const MemberConnection& attempt, const absl::Status& why);
   absl::Duration NextBackoff();
 
@@ -114,7 +114,7 @@ class ClusterLink final : private MemberConnection::Owner {
   void Disconnect(bool none_ran = false);
   void ReplaceSilent(MemberConnection& attempt);
   void AdjustSilenceLimit(absl::Duration silence);
-  void NoteTrouble(const std::string& address, const absl::Status& why);
+  void NoteError(const std::string& address, const absl::Status& why);
 
   // ---- The leader
   void SetLeader(const std::string& address);
@@ -141,19 +141,19 @@ class ClusterLink final : private MemberConnection::Owner {
   bool tries_members_ = false;
 
   ConnectionPtr current_;
-  bool silent_ = false;  // an answer on current_ is overdue by silence_max
+  bool silent_ = false;           // an answer on current_ is overdue by silence_max
   absl::Duration silence_limit_;  // then current_ is replaced even if the leader is the same
   Instant silence_limit_set_;
 
-  std::string leader_;                    // the leader's address, as members name it
-  std::optional<Instant> leader_missed_;  // since when the leader has been unreachable
-  std::size_t tried_ = 0;                 // attempts to other addresses since then
-  bool follows_hint_ = false;  // the last hint was followed without backoff
+  std::string leader_;                               // the leader's address, as members name it
+  std::optional<Instant> leader_unreachable_since_;  // since when the leader has been unreachable
+  std::size_t tried_ = 0;                            // attempts to other addresses since then
+  bool follows_hint_ = false;                        // the last hint was followed without backoff
   bool forward_ = false;
   Instant probe_at_;
 
-  absl::Status trouble_;
-  absl::Status no_room_;  // why a full member refused this client; OK once it is served
+  absl::Status last_error_;
+  absl::Status client_limit_error_;  // why a full member refused this client; OK once it is served
 };
 
 }  // namespace tenure::backends

@@ -14,7 +14,7 @@ namespace {
 
 // One server behind a load balancer may belong to a foreign cluster. Within this time, one of the
 // client's many attempts reaches another server.
-constexpr absl::Duration kIndirectEvidence = absl::Seconds(5);
+constexpr absl::Duration kIndirectConfirmTime = absl::Seconds(5);
 // One server behind a load balancer may refuse the client. This many refusals in a row show that
 // the others do too.
 constexpr int kIndirectRefusals = 6;
@@ -55,7 +55,7 @@ std::vector<std::string> KnownCluster::Addresses(bool indirect) const {
   return chosen;
 }
 
-std::vector<std::string> KnownCluster::Witnesses() const {
+std::vector<std::string> KnownCluster::EvidenceAddresses() const {
   return direct() ? Addresses(/*indirect=*/false) : endpoints_;
 }
 
@@ -80,21 +80,21 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
     reaches_members_ |= !view.cluster.empty() && IsMemberAddress(address);
     return absl::OkStatus();
   }
-  const std::string stranger =
+  const std::string foreign =
       absl::StrCat("member ", view.member, " is of cluster ", view.cluster.ToString(), ", not of ",
                    (pinned_.empty() ? id_ : pinned_).ToString());
   if (!pinned_.empty()) {
     absl::Status refusal = absl::PermissionDeniedError(absl::StrCat(
-        address, ": ", stranger, "; correct the endpoints or cluster_id (--cluster-id)"));
+        address, ": ", foreign, "; correct the endpoints or cluster_id (--cluster-id)"));
     NoteFailure(address, refusal);
     return refusal;
   }
   Answer* const answer = AnswerAt(address);
-  if (answer != nullptr && answer->stranger != view.cluster) *answer = {view.cluster, now};
+  if (answer != nullptr && answer->foreign != view.cluster) *answer = {view.cluster, now};
   if (answer != nullptr) answer->member = view.member;
-  if (!IsNewStart(view, now)) {
+  if (!IsRestartedCluster(view, now)) {
     return absl::UnavailableError(
-        absl::StrCat(address, ": ", stranger,
+        absl::StrCat(address, ": ", foreign,
                      ", which this client uses; if that cluster is gone, restart this client"));
   }
   Learn(view);
@@ -113,7 +113,7 @@ bool KnownCluster::Continues(const ClusterView& view) const {
 // True if the foreign cluster in `view` is the client's own, started again after it lost all data.
 // Such a cluster cannot prove its past. But it has the earlier members' names, and it answers at
 // their addresses.
-bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
+bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) const {
   const std::set<std::string> names = NamesOf(members_);
   const std::set<std::string> new_names = NamesOf(view.members);
   const auto kept = std::count_if(names.begin(), names.end(), [&](const std::string& name) {
@@ -127,14 +127,14 @@ bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
   const auto answering = [&](const std::vector<std::string>& addresses, absl::Duration lasting) {
     std::multiset<std::string> found;
     for (const auto& [address, answer] : answers_) {
-      if (answer.stranger == view.cluster && now.Reached(answer.since + lasting) &&
+      if (answer.foreign == view.cluster && now.Reached(answer.since + lasting) &&
           std::find(addresses.begin(), addresses.end(), address) != addresses.end()) {
         found.insert(answer.member);
       }
     }
     return found;
   };
-  const std::vector<std::string> witnesses = Witnesses();
+  const std::vector<std::string> witnesses = EvidenceAddresses();
   if (direct() &&
       IsMajority(std::ssize(answering(witnesses, absl::ZeroDuration())), witnesses.size())) {
     return true;
@@ -146,9 +146,9 @@ bool KnownCluster::IsNewStart(const ClusterView& view, Instant now) const {
     return false;
   }
   if (!direct())
-    return IsMajority(std::ssize(answering(witnesses, kIndirectEvidence)), witnesses.size());
+    return IsMajority(std::ssize(answering(witnesses, kIndirectConfirmTime)), witnesses.size());
   // The members may have restarted at other addresses among the endpoints.
-  const std::multiset<std::string> moved = answering(addresses_, kIndirectEvidence);
+  const std::multiset<std::string> moved = answering(addresses_, kIndirectConfirmTime);
   const auto answers = [&moved](const std::string& name) { return moved.contains(name); };
   return IsMajority(std::count_if(names.begin(), names.end(), answers), names.size());
 }
@@ -175,7 +175,7 @@ void KnownCluster::Learn(const ClusterView& view) {
 
 void KnownCluster::NoteFailure(const std::string& address, const absl::Status& why) {
   const bool refused = absl::IsPermissionDenied(why) || absl::IsUnimplemented(why);
-  const std::vector<std::string> witnesses = Witnesses();
+  const std::vector<std::string> witnesses = EvidenceAddresses();
   if (refused && std::find(witnesses.begin(), witnesses.end(), address) != witnesses.end())
     ++refusals_;
   if (Answer* const answer = AnswerAt(address)) {
@@ -184,15 +184,15 @@ void KnownCluster::NoteFailure(const std::string& address, const absl::Status& w
 }
 
 absl::Status KnownCluster::AnyRefusal() const {
-  for (const std::string& address : Witnesses()) {
+  for (const std::string& address : EvidenceAddresses()) {
     const auto found = answers_.find(address);
     if (found != answers_.end() && !found->second.refusal.ok()) return found->second.refusal;
   }
   return absl::OkStatus();
 }
 
-absl::Status KnownCluster::TakeMajorityRefusal() {
-  const std::vector<std::string> addresses = Witnesses();
+absl::Status KnownCluster::PopMajorityRefusal() {
+  const std::vector<std::string> addresses = EvidenceAddresses();
   const auto refusals = std::count_if(addresses.begin(), addresses.end(), [this](const auto& each) {
     const auto found = answers_.find(each);
     return found != answers_.end() && !found->second.refusal.ok();

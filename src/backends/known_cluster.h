@@ -45,7 +45,7 @@ class KnownCluster {
   // Why an address refused this client, for example because of its certificate. OK if none did.
   absl::Status AnyRefusal() const;
   // Returns and forgets that refusal if most addresses have refused. Otherwise OK.
-  absl::Status TakeMajorityRefusal();
+  absl::Status PopMajorityRefusal();
 
   // The next address that `wanted` accepts. Empty if there is none. Alternates between members' own
   // addresses and indirect ones, starting with the kind that worked last.
@@ -54,15 +54,15 @@ class KnownCluster {
  private:
   // What an address answered since a member of the client's cluster last named a leader.
   struct Answer {
-    ClusterId stranger = {};  // the foreign cluster that answers there, if any
-    Instant since = {};  // when that cluster first answered
+    ClusterId foreign = {};  // the foreign cluster that answers there, if any
+    Instant since = {};      // when that cluster first answered
     absl::Status refusal = {};
     std::string member = {};  // the name of the foreign cluster's member
-    bool own = false;  // a member of the client's cluster answers, without a leader
+    bool own = false;         // a member of the client's cluster answers, without a leader
   };
 
   bool Continues(const ClusterView& view) const;
-  bool IsNewStart(const ClusterView& view, Instant now) const;
+  bool IsRestartedCluster(const ClusterView& view, Instant now) const;
   void Learn(const ClusterView& view);
   // Null for an address that is not one of `addresses_`.
   Answer* AnswerAt(const std::string& address);
@@ -70,7 +70,7 @@ class KnownCluster {
   std::vector<std::string> Addresses(bool indirect) const;
   bool direct() const { return reaches_members_ && !served_indirectly_; }
   // The addresses whose answers count as evidence about the client's cluster.
-  std::vector<std::string> Witnesses() const;
+  std::vector<std::string> EvidenceAddresses() const;
   bool AllTried(const std::vector<std::string>& addresses) const;
 
   const std::vector<std::string> endpoints_;

@@ -196,7 +196,7 @@ void LocalBackend::Deliver(MutexLock& lock) noexcept {
     return lock.unlock();
   }
   delivering_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-  for (TurnBudget budget(*loop_); !events_.empty() && budget.Take();) {
+  for (TurnBudget budget(*loop_); !events_.empty() && budget.TrySpend();) {
     answered_in_event_ = 0;
     std::pair<std::shared_ptr<EventSink>, SessionEvent> next = std::move(events_.front());
     events_.pop_front();

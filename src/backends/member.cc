@@ -121,11 +121,11 @@ class ForkedBackend final : public Backend, private Loop {
 class MemberImpl final : public Member {
  public:
   MemberImpl(std::shared_ptr<Shared> shared, std::unique_ptr<Storage> storage,
-             std::unique_ptr<member::Node> node, absl::Duration patience)
+             std::unique_ptr<member::Node> node, absl::Duration pause_timeout)
       : shared_(std::move(shared)),
         storage_(std::move(storage)),
         node_(std::move(node)),
-        patience_(patience) {
+        pause_timeout_(pause_timeout) {
     RunOnLoop(loop(), [this] { shared_->node = node_.get(); });
   }
 
@@ -178,7 +178,7 @@ class MemberImpl final : public Member {
   }
 
   absl::Status HandOver() override {
-    if (absl::Status refusal = RefusalToBlock(); !refusal.ok()) return refusal;
+    if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
     return backends::Await(loop(), absl::OkStatus(), [shared = shared_](auto done) {
       // A node that is stopped meanwhile drops `done`.
       if (shared->node != nullptr) shared->node->HandOver(std::move(done));
@@ -186,7 +186,7 @@ class MemberImpl final : public Member {
   }
 
   absl::Status Leave(absl::Duration limit) override {
-    if (absl::Status refusal = RefusalToBlock(); !refusal.ok()) return refusal;
+    if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
     bool has_cluster = false;
     RunOnLoop(loop(), [&] {
       has_cluster = shared_->node != nullptr && !shared_->node->Status().cluster.empty();
@@ -194,7 +194,7 @@ class MemberImpl final : public Member {
     if (!has_cluster) return absl::OkStatus();
     if (storage_->durable()) {
       // A member on disk loses nothing by stopping early, so it waits only briefly for the others.
-      (void)AskToLeave(MemberAction::kPause, std::min(limit, patience_));
+      (void)AskToLeave(MemberAction::kPause, std::min(limit, pause_timeout_));
       return HandOver();
     }
     const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
@@ -208,7 +208,7 @@ class MemberImpl final : public Member {
   }
 
   absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {
-    if (absl::Status refusal = RefusalToBlock(); !refusal.ok()) return refusal;
+    if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
     shared_->sessions->EndWaits();
     finish();
     const Instant start = loop().Now();
@@ -248,7 +248,7 @@ class MemberImpl final : public Member {
   Loop& loop() const { return shared_->transport->loop(); }
   bool InForkedChild() const { return shared_->InForkedChild(); }
   // Not OK in a forked child, and on the Loop's thread.
-  absl::Status RefusalToBlock() const {
+  absl::Status CheckMayBlock() const {
     absl::Status refusal = client_internal::HandleRefusal(shared_->sessions.get());
     return refusal.ok() && HasThread(loop()) ? client_internal::MayBlock(loop()) : refusal;
   }
@@ -282,7 +282,7 @@ class MemberImpl final : public Member {
   const std::shared_ptr<Shared> shared_;
   std::unique_ptr<Storage> storage_;
   std::unique_ptr<member::Node> node_;
-  const absl::Duration patience_;  // how long a member on disk waits for others in Leave()
+  const absl::Duration pause_timeout_;  // how long a member on disk waits for others in Leave()
   std::mutex mutex_;
   std::vector<std::weak_ptr<Backend>> backends_;
   bool stopped_ = false;
@@ -326,11 +326,11 @@ absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions opti
     if (last->InForkedChild()) return;
     backends::ReleaseOffLoop(last->transport->loop(), std::unique_ptr<Shared>(last));
   });
-  const absl::Duration patience = 30 * options.heartbeat_interval;
+  const absl::Duration pause_timeout = 30 * options.heartbeat_interval;
   absl::StatusOr<std::unique_ptr<member::Node>> node = member::Node::Start(
       std::move(options), shared->transport.get(), storage.get(), std::move(environment));
   if (!node.ok()) return node.status();
-  return std::make_unique<MemberImpl>(shared, std::move(storage), *std::move(node), patience);
+  return std::make_unique<MemberImpl>(shared, std::move(storage), *std::move(node), pause_timeout);
 }
 
 }  // namespace tenure

@@ -51,15 +51,15 @@ T Await(Loop& loop, T otherwise, Start start) {
 inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
   Require(loop.OnLoop(), "work is moved off the Loop on the Loop");
   constexpr absl::Duration kBetweenTries = absl::Milliseconds(100);
-  struct Errand {
+  struct Task {
     absl::AnyInvocable<void() &&> work;
     TimerHandle retry;
   };
-  const auto errand = std::make_shared<Errand>(Errand{std::move(work), {}});
-  if (StartDetachedThread([errand] { std::exchange(errand->work, nullptr)(); }).ok()) return;
-  errand->retry = loop.At(loop.Now() + kBetweenTries, [&loop, errand] {
-    errand->retry.Cancel();
-    RunOffLoop(loop, std::move(errand->work));
+  const auto task = std::make_shared<Task>(Task{std::move(work), {}});
+  if (StartDetachedThread([task] { std::exchange(task->work, nullptr)(); }).ok()) return;
+  task->retry = loop.At(loop.Now() + kBetweenTries, [&loop, task] {
+    task->retry.Cancel();
+    RunOffLoop(loop, std::move(task->work));
   });
 }
 

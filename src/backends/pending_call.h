@@ -15,15 +15,15 @@ namespace tenure::backends {
 struct CallState {
   bool changes = true;            // the command changes the cluster's state
   bool outlives_session = false;  // the command's effect remains after its session ends
-  bool renews = false;  // a renewal, which overtakes queued calls
+  bool renews = false;            // a renewal, which overtakes queued calls
   bool retry = true;
   bool settles = false;     // see CallOptions
-  bool insist = false;  // resent even if the cluster reports overload
-  bool queued = false;  // waits because too many calls are in flight
+  bool insist = false;      // resent even if the cluster reports overload
+  bool queued = false;      // waits because too many calls are in flight
   bool in_flight = false;   // sent on the present link, not answered
   bool unresolved = false;  // an earlier send got no answer and may have taken effect
   bool has_owner = false;
-  int rest = 0;  // ticks until it is sent again
+  int resend_in_ticks = 0;  // ticks until it is sent again
   std::weak_ptr<const void> owner;
   Instant deadline = Instant::InfiniteFuture();
   Backend::Done done;

@@ -100,7 +100,7 @@ class ReplicatedBackend final : public Backend {
     if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
     if (!inbox_->Add(std::move(pending), on_loop)) return;
     loop_->Post([engine = engine_, inbox = inbox_] {
-      for (PendingPtr& each : inbox->TakeBatch()) engine->Start(std::move(each));
+      for (PendingPtr& each : inbox->PopBatch()) engine->Start(std::move(each));
     });
   }
 
@@ -114,7 +114,7 @@ class ReplicatedBackend final : public Backend {
     loop_->Post([engine = engine_, session] { engine->Unlisten(session); });
   }
 
-  absl::Status Trouble() override { return engine_->trouble(); }
+  absl::Status Trouble() override { return engine_->last_error(); }
   Loop& loop() override { return *loop_; }
 
   void Settle() override {

@@ -20,7 +20,7 @@ constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks 
 
 // The largest batch: a quarter of the requests that fill a member's pipeline in bench/. With larger
 // batches, one process works while the others wait.
-constexpr std::size_t kManyRequests = 256;
+constexpr std::size_t kBatchRequestsMax = 256;
 
 // The limits on calls in flight. They bound how long a renewal waits in the socket and at the
 // member. The count equals what a member handles in one turn, and the whole window of one session.
@@ -33,7 +33,7 @@ constexpr std::size_t kInFlightBytesMax = 4 << 20;
 constexpr std::size_t kFramesUnderWay = 2;
 
 // The longest delay of a batch: far above a local round trip, and small against a distant one.
-constexpr std::int64_t kCompanyNs = 1'000'000;
+constexpr std::int64_t kBatchDelayMaxNs = 1'000'000;
 
 constexpr std::size_t kCacheLineBytes = 64;
 
@@ -163,7 +163,7 @@ void ReplicatedEngine::OnDisconnected(bool none_ran) {
   ForEachCall([this, none_ran](PendingCall& call) {
     call.queued = false;
     if (!call.in_flight) return;
-    Land(call);
+    ClearInFlight(call);
     if (none_ran) return;
     call.unresolved = true;
     if (!call.retry) {
@@ -222,10 +222,10 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   const PendingPtr& found = calls_.Find(reply.id);
   if (found == nullptr || !found->in_flight) return;  // the client has given up on the call
   PendingCall& call = *found;
-  Land(call);
+  ClearInFlight(call);
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
   if (IsForLeader(call.request.kind)) cluster_.OnServed();
-  PendingPtr finished = calls_.Take(reply.id);
+  PendingPtr finished = calls_.Extract(reply.id);
   if (call.renews || MayCallBack(budget)) {
     std::move(call.done)(AnswerTo(call, reply));
   } else {
@@ -237,11 +237,11 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
 }
 
 void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
-  const std::string trouble = absl::StrCat(cluster_.address(), ": ", reply.message);
-  cluster_.set_trouble(
+  const std::string last_error = absl::StrCat(cluster_.address(), ": ", reply.message);
+  cluster_.set_last_error(
       reply.refusal == Refusal::kOverloaded
-          ? WithRetryAfter(absl::ResourceExhaustedError(trouble), kOverloadRetryAfter)
-          : absl::UnavailableError(trouble));
+          ? WithRetryAfter(absl::ResourceExhaustedError(last_error), kOverloadRetryAfter)
+          : absl::UnavailableError(last_error));
   switch (reply.refusal) {
     case Refusal::kNone:
     case Refusal::kNotLeader:  // OnMessage reconnects, which resends the call
@@ -250,7 +250,7 @@ void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
       // A later tick resends a call that insists. It also resends a call whose earlier send may
       // have taken effect, because this refusal does not reveal that outcome.
       if (call.retry && (call.insist || call.may_have_happened())) {
-        call.rest = kOverloadTicks;
+        call.resend_in_ticks = kOverloadTicks;
         return;
       }
       if (call.may_have_happened()) return Finish(call, absl::UnknownError(reply.message));
@@ -298,9 +298,9 @@ void ReplicatedEngine::OnEvent(const std::string& bytes, TurnBudget& budget) {
 }
 
 void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
-  PendingPtr finished = calls_.Take(call.request.id);
+  PendingPtr finished = calls_.Extract(call.request.id);
   Require(finished != nullptr, "a call ends once");
-  if (finished->in_flight) Land(*finished);
+  if (finished->in_flight) ClearInFlight(*finished);
   std::move(finished->done)(std::move(why));
   OnFinished(std::move(finished));
 }
@@ -343,8 +343,8 @@ void ReplicatedEngine::Stop() {
   if (stopped_) return;
   stopped_ = true;
   tick_.Cancel();
-  company_timer_.Cancel();
-  last_moment_.Cancel();
+  batch_timer_.Cancel();
+  stop_timer_.Cancel();
   cluster_.Stop();
   listen_requests_.clear();
   unsent_ = 0;
@@ -358,7 +358,7 @@ void ReplicatedEngine::Stop() {
 void ReplicatedEngine::StopWithin(absl::Duration limit) {
   RequireOnLoop(*loop_);
   if (stopped_) return;
-  last_moment_ = loop_->At(loop_->Now() + limit, [self = shared_from_this()] { self->Stop(); });
+  stop_timer_ = loop_->At(loop_->Now() + limit, [self = shared_from_this()] { self->Stop(); });
   // Stop() is posted, because it destroys the link, which is still delivering the last answer.
   Drain([weak = weak_from_this(), loop = loop_] {
     loop->Post([weak] {
@@ -382,27 +382,28 @@ void ReplicatedEngine::OnTick() {
   const Instant now = loop_->Now();
   ForEachCall([&](PendingCall& call) {
     if (now.Reached(call.deadline)) {
-      FinishLate(call);
+      FinishTimedOut(call);
     } else if (!call.in_flight && call.abandoned()) {
       Finish(call, absl::CancelledError("nobody waits for it any more"));
-    } else if (cluster_.connected() && !call.in_flight && !call.queued && --call.rest < 0) {
+    } else if (cluster_.connected() && !call.in_flight && !call.queued &&
+               --call.resend_in_ticks < 0) {
       Submit(call);
     }
   });
   if (stopped_) return;
   SendQueued();
-  bool unheard = false;  // some listener is not confirmed by a member yet
+  bool unconfirmed = false;  // some listener is not confirmed by a member yet
   for (auto& [session, listener] : listeners_) {
-    unheard |= !listener.confirmed;
+    unconfirmed |= !listener.confirmed;
     if (!cluster_.connected()) break;
     if (!listener.confirmed && listener.request == 0) SendListen(session, &listener);
   }
   cluster_.Tick(now);
-  if (!stopped_ && (!calls_.empty() || unheard || AwaitsAnswer())) ArmTick();
+  if (!stopped_ && (!calls_.empty() || unconfirmed || AwaitsAnswer())) ArmTick();
 }
 
-void ReplicatedEngine::FinishLate(const PendingCall& call) {
-  absl::Status last = trouble();
+void ReplicatedEngine::FinishTimedOut(const PendingCall& call) {
+  absl::Status last = last_error();
   if (last.ok())
     last = absl::UnavailableError(absl::StrCat(cluster_.address(), ": it does not answer"));
   if (call.may_have_happened()) {
@@ -441,7 +442,7 @@ void ReplicatedEngine::SendQueued() {
   }
 }
 
-void ReplicatedEngine::Land(PendingCall& call) {
+void ReplicatedEngine::ClearInFlight(PendingCall& call) {
   const std::size_t bytes = call.request.command.size();
   Require(call.in_flight && in_flight_ > 0 && in_flight_bytes_ >= bytes,
           "each call in flight is counted");
@@ -477,7 +478,7 @@ void ReplicatedEngine::QueueRequest(const ClientRequest& request) {
   cluster_.link().Add(request);
   ++unsent_;
   // A full batch leaves at once, so the member can work while this turn produces more requests.
-  if (unsent_ >= kManyRequests) return Flush();
+  if (unsent_ >= kBatchRequestsMax) return Flush();
   FlushSoon();
 }
 
@@ -488,19 +489,19 @@ void ReplicatedEngine::FlushSoon() {
   loop_->Post([self = shared_from_this()] {
     self->flush_deferred_ = false;
     const bool few = kFramesUnderWay * self->unsent_ < self->in_flight_;
-    if (few && self->options_.batch) return self->AwaitCompany();
+    if (few && self->options_.batch) return self->DelayBatch();
     self->Flush();
   });
 }
 
 // Nagle's algorithm (RFC 896) with a time limit. Each new answer or request rechecks the batch.
-void ReplicatedEngine::AwaitCompany() {
-  if (std::exchange(awaits_company_, true)) return;
-  company_timer_ = loop_->At(loop_->Now().PlusNs(kCompanyNs), [this] { Flush(); });
+void ReplicatedEngine::DelayBatch() {
+  if (std::exchange(batch_delayed_, true)) return;
+  batch_timer_ = loop_->At(loop_->Now().PlusNs(kBatchDelayMaxNs), [this] { Flush(); });
 }
 
 void ReplicatedEngine::Flush() {
-  if (std::exchange(awaits_company_, false)) company_timer_.Cancel();
+  if (std::exchange(batch_delayed_, false)) batch_timer_.Cancel();
   if (unsent_ == 0 || !cluster_.connected()) return;
   unsent_ = 0;
   cluster_.link().SendAdded();

@@ -59,7 +59,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   void StopWithin(absl::Duration limit);
 
   // Why the cluster does not answer, for error messages. OK if no problem is known.
-  absl::Status trouble() const { return cluster_.trouble(); }
+  absl::Status last_error() const { return cluster_.last_error(); }
 
  private:
   struct Listener {
@@ -80,7 +80,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   void PrefetchAfter(std::uint64_t id) const;
   // One message can have thousands of answers and events. Their callbacks run at once while this is
   // true. The rest run in order through callbacks_. The callback of a renewal always runs at once.
-  bool MayCallBack(TurnBudget& budget) const { return callbacks_.idle() && budget.Take(); }
+  bool MayCallBack(TurnBudget& budget) const { return callbacks_.idle() && budget.TrySpend(); }
   void OnReply(const ClientReply& reply, TurnBudget& budget);
   void OnEvent(const std::string& bytes, TurnBudget& budget);
   void OnListenReply(const ClientReply& reply);
@@ -99,17 +99,17 @@ class ReplicatedEngine final : private ClusterLink::User,
   void SendQueued();
   void SendCall(PendingCall& call);
   // Marks the call as no longer in flight.
-  void Land(PendingCall& call);
+  void ClearInFlight(PendingCall& call);
   void SendListen(SessionId session, Listener* listener);
   void QueueRequest(const ClientRequest& request);
   void FlushSoon();
-  void AwaitCompany();
+  void DelayBatch();
   void Flush();
 
   // ---- time
   void ArmTick();
   void OnTick();
-  void FinishLate(const PendingCall& call);
+  void FinishTimedOut(const PendingCall& call);
 
   Loop* const loop_;
   const ReplicatedOptions options_;
@@ -129,8 +129,8 @@ class ReplicatedEngine final : private ClusterLink::User,
 
   std::size_t unsent_ = 0;  // requests added to the link and not flushed yet
   bool flush_deferred_ = false;
-  bool awaits_company_ = false;
-  TimerHandle company_timer_;
+  bool batch_delayed_ = false;
+  TimerHandle batch_timer_;
 
   TimerHandle tick_;
   bool tick_armed_ = false;
@@ -141,7 +141,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   bool stopped_ = false;
   bool draining_ = false;
   absl::AnyInvocable<void() &&> drained_;
-  TimerHandle last_moment_;
+  TimerHandle stop_timer_;
 };
 
 }  // namespace tenure::backends

@@ -21,7 +21,7 @@ constexpr absl::string_view kWithoutRestartUrl = "tenure/without-restart";  // w
 constexpr absl::string_view kDeadlockUrl = "tenure/deadlock";
 
 // Removes a number and its blank from the front. False if there is none.
-bool TakeNumber(absl::string_view& from, std::uint64_t* number) {
+bool ConsumeNumber(absl::string_view& from, std::uint64_t* number) {
   const std::size_t blank = from.find(' ');
   if (blank == absl::string_view::npos || !absl::SimpleAtoi(from.substr(0, blank), number)) {
     return false;
@@ -91,8 +91,8 @@ std::vector<WaitingOwner> DeadlockOf(const absl::Status& status) {
   while (!rest.empty()) {
     WaitingOwner& waiting = cycle.emplace_back();
     std::uint64_t owner = 0, lock = 0;
-    if (!TakeNumber(rest, &waiting.session) || !TakeNumber(rest, &owner) ||
-        !TakeNumber(rest, &lock) || owner > rest.size() || lock > rest.size() - owner) {
+    if (!ConsumeNumber(rest, &waiting.session) || !ConsumeNumber(rest, &owner) ||
+        !ConsumeNumber(rest, &lock) || owner > rest.size() || lock > rest.size() - owner) {
       return {};
     }
     waiting.owner = std::string(rest.substr(0, owner));

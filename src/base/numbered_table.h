@@ -19,31 +19,31 @@ class NumberedTable {
   bool empty() const { return size_ == 0; }
 
   // `number` must be greater than all earlier numbers, and `object` must not be null.
-  void Add(std::uint64_t number, Pointer thing) {
+  void Add(std::uint64_t number, Pointer object) {
     if (slots_.size() >= 2 * size_ + kSlack) {
-      std::erase_if(slots_, [](const Slot& slot) { return slot.thing == nullptr; });
+      std::erase_if(slots_, [](const Slot& slot) { return slot.object == nullptr; });
     }
-    slots_.push_back({number, std::move(thing)});
+    slots_.push_back({number, std::move(object)});
     ++size_;
   }
   // Null if there is no such entry. The reference is valid until the table changes.
   const Pointer& Find(std::uint64_t number) const {
     const std::size_t at = From(number);
-    return at < slots_.size() && slots_[at].number == number ? slots_[at].thing : none_;
+    return at < slots_.size() && slots_[at].number == number ? slots_[at].object : none_;
   }
   // Like Find(), but removes the entry.
-  Pointer Take(std::uint64_t number) {
-    auto& thing = const_cast<Pointer&>(Find(number));
-    if (thing != nullptr) --size_;
-    return std::move(thing);
+  Pointer Extract(std::uint64_t number) {
+    auto& object = const_cast<Pointer&>(Find(number));
+    if (object != nullptr) --size_;
+    return std::move(object);
   }
-  // Calls `visit(pointer)` for each entry, by number. `visit` may call Add() and Take(), which
+  // Calls `visit(pointer)` for each entry, by number. `visit` may call Add() and Extract(), which
   // invalidate its argument.
   template <typename Visit>
   void ForEach(Visit visit) const {
     for (std::size_t at = 0; at < slots_.size();) {
       const std::uint64_t number = slots_[at].number;
-      if (slots_[at].thing != nullptr) visit(slots_[at].thing);
+      if (slots_[at].object != nullptr) visit(slots_[at].object);
       at = at < slots_.size() && slots_[at].number == number ? at + 1 : From(number + 1);
     }
   }
@@ -53,7 +53,7 @@ class NumberedTable {
 
   struct Slot {
     std::uint64_t number = 0;
-    Pointer thing;  // null after Take()
+    Pointer object;  // null after Extract()
   };
 
   // The first slot with that number or a greater one.

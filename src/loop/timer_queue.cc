@@ -33,7 +33,7 @@ void TimerQueue::CollectDue(Instant now, std::vector<Key>* due) {
   collect(by_monotonic_raw_, now.monotonic_raw_ns());
 }
 
-TimerQueue::Wake TimerQueue::Take(Key key) {
+TimerQueue::Wake TimerQueue::Extract(Key key) {
   if (key.slot >= timers_.size() || timers_[key.slot].order != key.order) return nullptr;
   by_boottime_.Remove(key.slot);
   by_monotonic_raw_.Remove(key.slot);
@@ -43,10 +43,10 @@ TimerQueue::Wake TimerQueue::Take(Key key) {
   return std::exchange(timer.wake, nullptr);
 }
 
-std::vector<TimerQueue::Wake> TimerQueue::TakeAll() {
+std::vector<TimerQueue::Wake> TimerQueue::ExtractAll() {
   std::vector<Wake> all;
   for (DeadlineHeap::Slot slot = 0; slot < timers_.size(); ++slot) {
-    if (timers_[slot].order != 0) all.push_back(Take({slot, timers_[slot].order}));
+    if (timers_[slot].order != 0) all.push_back(Extract({slot, timers_[slot].order}));
   }
   return all;
 }

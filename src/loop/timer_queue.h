@@ -25,14 +25,15 @@ class TimerQueue {
   Key Add(Instant when, Wake wake);
 
   // Appends to `due` the timers that either clock has reached, sorted by deadline and then by age.
-  // A collected timer can still be cancelled until Take(), such as by an earlier timer's callback.
+  // A collected timer can still be cancelled until Extract(), such as by an earlier timer's
+  // callback.
   void CollectDue(Instant now, std::vector<Key>* due);
 
   // Takes a timer out to run or to cancel it. Empty if it is gone already. O(log n). The caller
   // destroys a cancelled timer, outside its lock.
-  [[nodiscard]] Wake Take(Key key);
+  [[nodiscard]] Wake Extract(Key key);
 
-  [[nodiscard]] std::vector<Wake> TakeAll();
+  [[nodiscard]] std::vector<Wake> ExtractAll();
 
   // The earliest deadline of the waiting timers, clock by clock, or Instant::InfiniteFuture().
   Instant Earliest() const;

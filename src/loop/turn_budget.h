@@ -10,7 +10,7 @@ namespace tenure {
 
 // Code that runs many pieces of work asks the budget before each one. It leaves the rest for the
 // next turn, so that timers and sockets are served in between. The budget ends after a number of
-// pieces or after kTimeNs. The first 2 * kPiecesPerLook pieces always run.
+// pieces or after kTimeNs. The first 2 * kPiecesPerClockRead pieces always run.
 class TurnBudget {
  public:
   static constexpr int kPiecesMax = 4096;
@@ -20,11 +20,11 @@ class TurnBudget {
       : loop_(loop), pieces_max_(pieces_max) {}
 
   // True if one more piece may run.
-  [[nodiscard]] bool Take() {
+  [[nodiscard]] bool TrySpend() {
     if (taken_ == pieces_max_) return false;
-    if (taken_ == kPiecesPerLook) {
+    if (taken_ == kPiecesPerClockRead) {
       end_ = loop_.Now().PlusNs(kTimeNs);
-    } else if (taken_ != 0 && taken_ % kPiecesPerLook == 0 && loop_.Now().Reached(end_)) {
+    } else if (taken_ != 0 && taken_ % kPiecesPerClockRead == 0 && loop_.Now().Reached(end_)) {
       return false;
     }
     ++taken_;
@@ -33,7 +33,7 @@ class TurnBudget {
 
  private:
   // Most steps have fewer pieces than this, and so read no clock.
-  static constexpr int kPiecesPerLook = 4;
+  static constexpr int kPiecesPerClockRead = 4;
 
   Loop& loop_;
   const int pieces_max_;

@@ -17,7 +17,7 @@ TimerHandle WorkQueue::At(const MutexLock& lock, Instant when, Work&& wake, bool
 void WorkQueue::Cancel(TimerQueue::Key key) {
   Work cancelled;  // destroyed without the lock, because its destructor may call the Loop
   const MutexLock lock = Lock();
-  cancelled = timers_.Take(key);
+  cancelled = timers_.Extract(key);
 }
 
 bool WorkQueue::PostFromOutside(const MutexLock& lock, Work&& work) {
@@ -43,14 +43,14 @@ void WorkQueue::Clear() {
   // The destructors of this work may call the Loop. So the queues are empty before any of them
   // runs.
   MutexLock lock = Lock();
-  const std::vector<Work> timers = timers_.TakeAll();
+  const std::vector<Work> timers = timers_.ExtractAll();
   const std::vector<Work> inbox = std::exchange(inbox_, {});
   has_inbox_.store(false, std::memory_order_relaxed);
   lock.unlock();
   const Batch<Work> arrived = std::exchange(arrived_, {});
   const std::deque<Work> posted = std::exchange(posted_, {});
   const std::vector<Work> deferred = std::exchange(deferred_, {});
-  const Batch<Work> ending = std::exchange(ending_, {});
+  const Batch<Work> ending = std::exchange(running_deferred_, {});
   due_ = {};
   left_over_ = older_ = 0;
 }
@@ -63,13 +63,13 @@ WorkQueue::Begun WorkQueue::BeginTurn() {
   if (due_.empty() && NextTimer(lock) != Instant::InfiniteFuture()) {
     timers_.CollectDue(loop_.Now(), &due_.items);
   }
-  TakeInbox(lock);
+  DrainInbox(lock);
   return {.timers = due_.size(), .arrived = arrived_.size()};
 }
 
 // A thread may wait for work A and then post B. B must run after the work that A posted, even if a
 // budget has postponed that work. `older_` ensures this.
-void WorkQueue::TakeInbox(const MutexLock& lock) {
+void WorkQueue::DrainInbox(const MutexLock& lock) {
   RequireLocked(lock);
   if (inbox_.empty() || !arrived_.empty()) return;
   arrived_.items.swap(inbox_);
@@ -82,35 +82,36 @@ bool WorkQueue::FinishTurn() noexcept {
   RunTimers();
   RunArrivedAndPosted();
   if (halted()) return false;
-  if (ending_.empty()) ending_.items.swap(deferred_);
-  while (!halted() && !ending_.empty()) ending_.Take()();
-  return ending_.empty();
+  if (running_deferred_.empty()) running_deferred_.items.swap(deferred_);
+  while (!halted() && !running_deferred_.empty()) running_deferred_.Pop()();
+  return running_deferred_.empty();
 }
 
 void WorkQueue::RunPosted() noexcept {
   RequireOnLoop(loop_);
-  if (has_inbox()) TakeInbox(Lock());
+  if (has_inbox()) DrainInbox(Lock());
   RunArrivedAndPosted();
 }
 
 void WorkQueue::RunTimers() {
-  for (TurnBudget budget(loop_); !halted() && !due_.empty() && budget.Take();) {
+  for (TurnBudget budget(loop_); !halted() && !due_.empty() && budget.TrySpend();) {
     MutexLock lock = Lock();
-    Work wake = timers_.Take(due_.Take());
+    Work wake = timers_.Extract(due_.Pop());
     lock.unlock();
     if (wake) std::move(wake)();
   }
 }
 
 void WorkQueue::RunArrivedAndPosted() {
-  for (TurnBudget budget(loop_); !halted() && !arrived_.empty() && budget.Take();) {
+  for (TurnBudget budget(loop_); !halted() && !arrived_.empty() && budget.TrySpend();) {
     if (older_ > 0) {
       RunFirstPosted();
     } else {
-      arrived_.Take()();
+      arrived_.Pop()();
     }
   }
-  for (TurnBudget budget(loop_); !halted() && !posted_.empty() && budget.Take();) RunFirstPosted();
+  for (TurnBudget budget(loop_); !halted() && !posted_.empty() && budget.TrySpend();)
+    RunFirstPosted();
   left_over_ = posted_.size();
 }
 

@@ -93,7 +93,7 @@ class WorkQueue {
   struct Batch {
     bool empty() const { return items.empty(); }
     std::size_t size() const { return items.size() - taken; }
-    T Take() {
+    T Pop() {
       T first = std::move(items[taken]);
       if (++taken == items.size()) {
         items.clear();
@@ -107,7 +107,7 @@ class WorkQueue {
   };
 
   void Cancel(TimerQueue::Key key);
-  void TakeInbox(const MutexLock& lock);
+  void DrainInbox(const MutexLock& lock);
   void RunTimers();
   void RunArrivedAndPosted();
   void RunFirstPosted();
@@ -126,9 +126,9 @@ class WorkQueue {
   Batch<Work> arrived_;        // taken from `inbox_`
   std::deque<Work> posted_;    // by the Loop's own thread
   std::size_t left_over_ = 0;  // number of `posted_` items that the last budget postponed
-  std::size_t older_ = 0;  // number of `posted_` items that must run before `arrived_`
+  std::size_t older_ = 0;      // number of `posted_` items that must run before `arrived_`
   std::vector<Work> deferred_;
-  Batch<Work> ending_;  // taken from `deferred_`
+  Batch<Work> running_deferred_;  // taken from `deferred_`
 };
 
 }  // namespace tenure

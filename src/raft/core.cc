@@ -24,7 +24,7 @@ Log MakeLog(Initial& initial) {
              std::move(initial.entries));
 }
 
-[[gnu::flatten]] Output TakeOutput(Output& output) {
+[[gnu::flatten]] Output DrainOutput(Output& output) {
   Output taken = std::move(output);
   Renew(output);
   return taken;
@@ -45,29 +45,29 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
       commit_(std::clamp(initial.applied, log_.trimmed_through(), log_.last_index())),
       applied_(commit_),
       timeout_min_ns_(absl::ToInt64Nanoseconds(options_.election_timeout_min)),
-      patience_ns_(timeout_min_ns_),
-      silence_ns_(timeout_min_ns_),
+      base_timeout_ns_(timeout_min_ns_),
+      peer_timeout_ns_(timeout_min_ns_),
       promised_until_(now),
       may_vote_from_(initial.may_vote_from),
       votes_withheld_(initial.votes_withheld),
       lease_ns_(LeaseNs(timeout_min_ns_)),
-      rounds_(PatienceMaxNs()) {
+      rounds_(BaseTimeoutMaxNs()) {
   peers_.Follow(log_.configuration(), {});
   ResetElectionTimer();
   if (peers_.SelfAlone()) election_timeout_ns_ = 0;  // a sole voter campaigns at once
-  told_ = {role_, term_, leader_};
+  reported_role_ = {role_, term_, leader_};
 }
 
 Output Core::Impl::Step(Instant now, Event& event) {
   now_ = now;
   if (role_ == Role::kStopped) {
     if (const Read* read = std::get_if<Read>(&event)) out_.reads_refused.push_back(read->id);
-    return TakeOutput(out_);
+    return DrainOutput(out_);
   }
   std::visit([this](auto& e) { On(e); }, event);
-  MaybeEnter();
+  MaybeEnterCluster();
   Finish();
-  return TakeOutput(out_);
+  return DrainOutput(out_);
 }
 
 void Core::Impl::On(Received& received) {
@@ -76,8 +76,8 @@ void Core::Impl::On(Received& received) {
 
 void Core::Impl::On(const WriteDurable& durable) {
   const bool saving = SavingHardState();
-  durable_.Notice(durable.id);
-  disk_moved_ = now_;
+  durable_.OnDurable(durable.id);
+  disk_progress_at_ = now_;
   if (saving && !SavingHardState() && leader_.empty()) OnVoteDurable();
   if (role_ == Role::kCandidate && durable_.write() >= hard_state_write_) {
     if (Peer* self = peers_.self()) self->ballot = Ballot::kYes;
@@ -146,7 +146,7 @@ void Core::Impl::On(const Timer& timer) {
 // then a prefix of the leader's, so the leader's time continues from this log's stamps. Another
 // leader's time may include an hour that passed before an entry of this log was written. It would
 // end a lease that this entry granted too early.
-void Core::Impl::HearTime(Term term, std::int64_t time_ns) {
+void Core::Impl::OnLeaderTime(Term term, std::int64_t time_ns) {
   if (time_ns == 0 || term != log_.last_term()) return;
   time_ns_ = time_term_ == term ? std::max(time_ns_, time_ns) : time_ns;
   time_term_ = term;
@@ -159,7 +159,7 @@ std::int64_t Core::Impl::KnownTime() const {
 
 WriteBatch& Core::Impl::Batch() {
   if (!out_.write.has_value()) {
-    if (!durable_.waiting()) disk_moved_ = now_;
+    if (!durable_.waiting()) disk_progress_at_ = now_;
     out_.write.emplace().id = ++last_write_;
     durable_.Written(last_write_, log_.last_index());
   }
@@ -230,7 +230,7 @@ void Core::Impl::BecomeFollower(Term term, MemberId leader) {
     term_ = term;
     vote_ = {};
     SaveHardState();
-    transfer_heard_ = 0;
+    leader_transfer_number_ = 0;
   }  // within a term the vote is kept, whatever the role was (redpanda#19)
   if (role_ == Role::kLeader) {
     reads_.RefuseAll(out_.reads_refused);
@@ -243,9 +243,10 @@ void Core::Impl::BecomeFollower(Term term, MemberId leader) {
 }
 
 void Core::Impl::Finish() {
-  if (role_ != told_.role || term_ != told_.term || leader_ != told_.leader) {
-    told_ = {role_, term_, leader_};
-    out_.role_change = told_;
+  if (role_ != reported_role_.role || term_ != reported_role_.term ||
+      leader_ != reported_role_.leader) {
+    reported_role_ = {role_, term_, leader_};
+    out_.role_change = reported_role_;
   }
   out_.deadline = Deadline();
 }
@@ -255,10 +256,10 @@ Instant Core::Impl::Deadline() const {
   if (role_ == Role::kLeader) {
     Instant deadline = Instant::Earlier(heartbeat_due_, delayed_due_);
     if (transfer_.has_value()) {
-      deadline = Instant::Earlier(deadline, transfer_->since.PlusNs(silence_ns_));
+      deadline = Instant::Earlier(deadline, transfer_->since.PlusNs(peer_timeout_ns_));
     }
     if (peers_.SelfAlone()) return deadline;
-    return Instant::Earlier(deadline, QuorumContact().PlusNs(silence_ns_));
+    return Instant::Earlier(deadline, QuorumContact().PlusNs(peer_timeout_ns_));
   }
   const std::optional<std::int64_t> wait = UntilElection();
   return wait.has_value() ? now_.PlusNs(*wait) : Instant::InfiniteFuture();
@@ -271,7 +272,7 @@ std::optional<Core::Progress> Core::Impl::progress(const MemberId& id) const {
     return Core::Progress{durable_.index(), applied_, true, options_.priority, false, now_, true};
   const raft::Progress& known = peer->progress;
   const bool active =
-      known.answered_round() > 0 && now_.HolderElapsedNs(known.contact()) < silence_ns_;
+      known.answered_round() > 0 && now_.HolderElapsedNs(known.contact()) < peer_timeout_ns_;
   return Core::Progress{known.match(),
                         known.applied(),
                         active,
@@ -309,7 +310,7 @@ bool Core::awaits_cluster() const { return impl_->awaits_cluster(); }
 bool Core::lost(const MemberId& id) const { return impl_->lost(id); }
 bool Core::transferring() const { return impl_->transferring(); }
 bool Core::HasLease(Instant now) const { return impl_->HasLease(now); }
-std::int64_t Core::patience_ns() const { return impl_->patience_ns(); }
+std::int64_t Core::base_timeout_ns() const { return impl_->base_timeout_ns(); }
 Core::Lease Core::lease(Instant now) const { return impl_->lease(now); }
 const SnapshotInfo& Core::snapshot() const { return impl_->snapshot(); }
 Index Core::making_snapshot() const { return impl_->making_snapshot(); }

@@ -66,7 +66,7 @@ struct Initial {
   std::shared_ptr<const Configuration> trimmed_configuration;  // in force at trimmed_through
   std::vector<Entry> entries;  // contiguous from trimmed_through + 1
   Index applied = 0;           // the last entry in the state machine; 0: none
-  SnapshotInfo snapshot;  // the stored snapshot, durable and complete
+  SnapshotInfo snapshot;       // the stored snapshot, durable and complete
   // The first moment at which this member may vote or pre-vote. It is one maximum election timeout
   // after the start. Before the restart, the member may have promised a leader to elect no other.
   // Instant{} in the first election of a cluster.
@@ -146,8 +146,8 @@ struct Transfer {
 // because it leads.
 struct Recover {
   ClusterId cluster;
-  std::string address;  // this member's address
-  Payload payload;  // for the state machine, in the new cluster's first entry
+  std::string address;         // this member's address
+  Payload payload;             // for the state machine, in the new cluster's first entry
   std::vector<Ancestor> line;  // the new cluster's ancestors
 };
 // A recovery has continued this member's cluster as `cluster`, whose ancestors are `line`. The
@@ -274,7 +274,7 @@ class Core {
   // acknowledges that the hand-over was cancelled.
   bool HasLease(Instant now) const;
   // The shortest election timeout in force. Longer than in the options where round trips are long.
-  std::int64_t patience_ns() const;
+  std::int64_t base_timeout_ns() const;
   // The start of the lease, and how long it lasts without another answer, by the clock that shows
   // more time. `ns` is 0 without a lease.
   struct Lease {

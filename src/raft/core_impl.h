@@ -41,12 +41,12 @@ class Core::Impl {
   Index term_start() const { return role_ == Role::kLeader ? term_start_ : 0; }
   std::optional<Core::Progress> progress(const MemberId& id) const;
   bool short_handed() const { return short_handed_; }
-  bool awaits_cluster() const { return follows_.has_value(); }
+  bool awaits_cluster() const { return pending_follow_.has_value(); }
   bool lost(const MemberId& id) const { return peers_.Lost(id); }
   bool transferring() const { return transfer_.has_value(); }
   bool HasLease(Instant now) const;
   Core::Lease lease(Instant now) const;
-  std::int64_t patience_ns() const { return patience_ns_; }
+  std::int64_t base_timeout_ns() const { return base_timeout_ns_; }
   const SnapshotInfo& snapshot() const { return snapshot_; }
   Index making_snapshot() const { return making_.index; }
   bool snapshot_wanted() const;
@@ -63,7 +63,7 @@ class Core::Impl {
   void On(const Timer& timer);
 
   // Records the cluster time that the leader of `term` had reached.
-  void HearTime(Term term, std::int64_t time_ns);
+  void OnLeaderTime(Term term, std::int64_t time_ns);
   // The latest cluster time from which this member may continue as leader.
   std::int64_t KnownTime() const;
 
@@ -94,7 +94,7 @@ class Core::Impl {
   void ResetElectionTimer();
   // Shortens the election timeout after a pre-vote request from a member whose log is behind ours.
   // The remaining wait is random, because other voters may have got the same request.
-  void HastenElection();
+  void ShortenElectionTimeout();
   // Nanoseconds until the election timeout. A member that cannot campaign forgets its silent leader
   // then. Absent if the member has no leader, and cannot campaign or waits for its disk.
   std::optional<std::int64_t> UntilElection() const;
@@ -102,7 +102,8 @@ class Core::Impl {
   bool HeardFromLeader() const;
   void On(const AllowVotes& allow);
   bool MayVote() const {
-    return !votes_withheld_ && !follows_.has_value() && now_.LeaderElapsedNs(may_vote_from_) >= 0;
+    return !votes_withheld_ && !pending_follow_.has_value() &&
+           now_.LeaderElapsedNs(may_vote_from_) >= 0;
   }
   bool UpToDate(Index last_index, Term last_term) const;
   void StartPreVote();
@@ -115,32 +116,32 @@ class Core::Impl {
 
   // Records the time of a round trip to that peer.
   void Measure(Peer& peer, std::int64_t round_trip_ns);
-  std::int64_t PatienceMaxNs() const;
+  std::int64_t BaseTimeoutMaxNs() const;
   // The shortest election timeout that suits such round trips.
-  std::int64_t PatienceFor(std::int64_t round_trip_ns) const;
+  std::int64_t BaseTimeoutFor(std::int64_t round_trip_ns) const;
   // Starts to measure how long the log's last entry takes to reach another voter's disk. Does
   // nothing while an earlier measurement runs.
   void TimeLastEntry();
   // Ends the measurement if the peer has stored the timed entry.
   void MeasureWrite(const Peer& peer);
   // How long a write of the leader may take before its disk counts as stalled.
-  std::int64_t DiskPatienceNs() const;
+  std::int64_t DiskTimeoutNs() const;
   // Restarts the election timeout, because term and vote have just become durable.
   void OnVoteDurable();
   // Promises the leader to elect no other member for the given time.
-  void Promise(std::int64_t patience_ns);
+  void Promise(std::int64_t base_timeout_ns);
   // How long a leader may rely on such a promise, despite clock drift.
   std::int64_t LeaseNs(std::int64_t promise_ns) const;
 
   // ---- follower.cc
   void On(const MemberId& from, AppendRequest& request);
-  void HearLeader(Term term, const MemberId& leader, std::int64_t patience_ns);
+  void OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns);
   // True if the request has another term for an entry that is committed here. A correct leader
   // never sends such a request.
   bool ContradictsCommitted(const AppendRequest& request) const;
   // Appends the entries from position `first` on. The entries before `first` must agree with the
   // log. Replaces conflicting entries, which must be uncommitted.
-  void TakeEntries(std::vector<Entry>& entries, std::size_t first);
+  void AppendEntries(std::vector<Entry>& entries, std::size_t first);
   void RefuseAppend(const MemberId& from, const AppendRequest& request);
   // An AppendResponse with the fields that all answers to a leader have in common.
   AppendResponse Answer(std::uint64_t round) const;
@@ -152,7 +153,7 @@ class Core::Impl {
   void OnHeartbeatTimer(const Timer& timer);
   void OnRefused(Peer& peer, const AppendResponse& response);
   // Starts a round of empty appends, to the voters only or to all members.
-  void StartRound(bool everybody);
+  void StartRound(bool with_learners);
   void SendHeartbeat(Peer& peer, bool repeat_chunk = true);
   // Sends what the peer's state and the limits allow.
   void SendEntries(Peer& peer);
@@ -204,7 +205,7 @@ class Core::Impl {
   void On(Recover& recover);
   void On(Follow& follow);
   // Completes a Follow if this step's batch has the new cluster's first entry or snapshot.
-  void MaybeEnter();
+  void MaybeEnterCluster();
   void AppendConfiguration(Configuration configuration, Payload payload = nullptr);
   // Called when the commit index advances. Once the configuration in force is committed, leaves a
   // joint configuration, or hands over if this leader is no longer a voter.
@@ -217,7 +218,7 @@ class Core::Impl {
   const Peer* BestSuccessor() const;
   void BeginTransfer(const MemberId& target, bool named = false);
   // Sends TimeoutNow when the target has the whole log.
-  void GoOnWithTransfer();
+  void AdvanceTransfer();
   void AbortTransfer();
   // True if this leader's write takes too long, and another voter has stored more of the log.
   bool DiskStalls() const;
@@ -247,7 +248,7 @@ class Core::Impl {
   WriteId hard_state_write_ = 0;  // the last write that contained the hard state
 
   Instant hard_state_since_;  // when that write began
-  Instant disk_moved_;  // when a write last became durable, or the first pending one began
+  Instant disk_progress_at_;  // when a write last became durable, or the first pending one began
   struct TimedEntry {
     Index index = 0;
     Instant since;
@@ -255,24 +256,24 @@ class Core::Impl {
   std::optional<TimedEntry> timed_;
   std::int64_t peer_write_ns_ = 0;  // until the fastest other voter has an entry on its disk
 
-  SnapshotInfo making_;    // this member's own snapshot, while it is written
-  WriteId made_by_ = 0;    // the write that completes it; 0: none yet
-  SnapshotInfo incoming_;  // from the leader
+  SnapshotInfo making_;         // this member's own snapshot, while it is written
+  WriteId snapshot_write_ = 0;  // the write that completes it; 0: none yet
+  SnapshotInfo incoming_;       // from the leader
   std::uint64_t incoming_bytes_ = 0;
   Term incoming_term_ = 0;  // the term of the leader that sends incoming_
 
   const std::int64_t timeout_min_ns_;
-  std::int64_t patience_ns_;  // the shortest election timeout in force, see timeouts.cc
-  std::int64_t silence_ns_;  // the leader treats a peer that is silent for longer as down
-  std::int64_t promise_ns_ = 0;  // the duration of the last promise to a leader
+  std::int64_t base_timeout_ns_;  // the shortest election timeout in force, see timeouts.cc
+  std::int64_t peer_timeout_ns_;  // the leader treats a peer that is silent for longer as down
+  std::int64_t promise_ns_ = 0;   // the duration of the last promise to a leader
   Instant promised_until_;
   const Instant may_vote_from_;
   bool votes_withheld_;
-  std::optional<Follow> follows_;
+  std::optional<Follow> pending_follow_;
   const std::int64_t lease_ns_;
   Instant election_since_;
   std::int64_t election_timeout_ns_ = 0;
-  std::uint64_t transfer_heard_ = 0;  // the newest hand-over number from this term's leader
+  std::uint64_t leader_transfer_number_ = 0;  // the newest hand-over number from this term's leader
 
   struct Handover {
     MemberId target;
@@ -283,16 +284,16 @@ class Core::Impl {
   std::optional<Handover> transfer_;
   std::uint64_t transfer_number_ = 0;  // of this term
   // TimeoutNow messages of this term that may still be obeyed.
-  struct Loose {
+  struct SentTimeoutNow {
     MemberId target;
     std::uint64_t number = 0;
   };
-  std::vector<Loose> loose_;
+  std::vector<SentTimeoutNow> open_timeout_nows_;
   // Back-off for hand-overs by priority: when this member last began one or was handed leadership,
   // the last target, and how often that target failed. Kept across terms, as each attempt ends one.
   std::optional<Instant> preferred_at_;
   MemberId preferred_;
-  int preferred_in_vain_ = 0;
+  int preferred_failures_ = 0;
   bool asked_to_lead_ = false;  // a TimeoutNow began this member's last election
   bool short_handed_ = false;
   Index term_start_ = 0;
@@ -305,7 +306,7 @@ class Core::Impl {
   Term time_term_ = 0;  // the term of the leader that reported time_ns_
   std::int64_t time_ns_ = 0;
 
-  RoleChange told_;
+  RoleChange reported_role_;
   Output out_;
 };
 

@@ -44,7 +44,7 @@ class Durable {
     for (Write& write : under_way_) write.last = std::min(write.last, from - 1);
   }
   // The disk reports that write `id` is durable. Ignores numbers that were never written.
-  void Notice(WriteId id) {
+  void OnDurable(WriteId id) {
     while (!under_way_.empty() && under_way_.front().id <= id) {
       index_ = std::max(index_, under_way_.front().last);
       write_ = under_way_.front().id;

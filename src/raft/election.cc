@@ -12,7 +12,8 @@ std::int64_t Core::Impl::RandomWaitNs(int fraction) {
   const absl::Duration spread_by_options =
       options_.election_timeout_max - options_.election_timeout_min;
   const std::int64_t spread =
-      absl::ToInt64Nanoseconds(spread_by_options * patience_ns_ / timeout_min_ns_ / fraction) - 1;
+      absl::ToInt64Nanoseconds(spread_by_options * base_timeout_ns_ / timeout_min_ns_ / fraction) -
+      1;
   return static_cast<std::int64_t>(
       prng_.Below(static_cast<std::uint64_t>(std::max<std::int64_t>(spread, 1))));
 }
@@ -21,10 +22,10 @@ void Core::Impl::ResetElectionTimer() {
   election_since_ = now_;
   // Strictly above the minimum. Check-quorum and the followers' promise to their leader last
   // exactly the minimum, and an equal timeout would race with them (etcd#10483).
-  election_timeout_ns_ = patience_ns_ + 1 + RandomWaitNs();
+  election_timeout_ns_ = base_timeout_ns_ + 1 + RandomWaitNs();
 }
 
-void Core::Impl::HastenElection() {
+void Core::Impl::ShortenElectionTimeout() {
   if (role_ != Role::kFollower) return;
   election_timeout_ns_ = std::min(
       election_timeout_ns_, now_.LeaderElapsedNs(election_since_) + RandomWaitNs(/*fraction=*/8));
@@ -45,7 +46,7 @@ std::optional<std::int64_t> Core::Impl::UntilElection() const {
 // A member that the newest configuration leaves out can campaign until that configuration is
 // committed. It may be the only one with a log that the new voters accept (section 4.2.2).
 bool Core::Impl::MayCampaign() const {
-  return !votes_withheld_ && !follows_.has_value() &&
+  return !votes_withheld_ && !pending_follow_.has_value() &&
          (peers_.SelfVotes() || log_.NamesVoterSince(commit_, options_.self));
 }
 
@@ -70,10 +71,10 @@ void Core::Impl::On(const MemberId& from, const VoteRequest& request) {
   // member also refuses soon after a restart, because it may have forgotten such a promise. An
   // election that the leader asked for is exempt from the promise, because the leader has given up
   // its lease already (section 3.10).
-  const bool deaf = (HeardFromLeader() && !request.transfer) || !MayVote();
+  const bool ignores_request = (HeardFromLeader() && !request.transfer) || !MayVote();
   // Every refusal contains the responder's term. Otherwise a candidate with a lower term would ask
   // for ever (etcd#8243).
-  if (deaf || request.term < term_) {
+  if (ignores_request || request.term < term_) {
     Send(from, VoteResponse{term_, request.term, request.pre_vote, false, request.sent_ns});
     return;
   }
@@ -81,7 +82,7 @@ void Core::Impl::On(const MemberId& from, const VoteRequest& request) {
   if (request.pre_vote) {  // a pre-vote changes neither term nor vote
     const bool free = request.term > term_ || vote_.empty() || vote_ == from;
     Send(from, VoteResponse{term_, request.term, true, free && up_to_date, request.sent_ns});
-    if (!up_to_date) HastenElection();
+    if (!up_to_date) ShortenElectionTimeout();
     return;
   }
   if (request.term > term_) BecomeFollower(request.term, {});
@@ -115,7 +116,7 @@ void Core::Impl::On(const MemberId& from, const VoteResponse& response) {
     Measure(*peer, now_.boottime_ns() - response.sent_ns);
   }
   // A leader's newest time reached a quorum, so one of the voters knows it.
-  HearTime(response.time_term, response.time_ns);
+  OnLeaderTime(response.time_term, response.time_ns);
   peer->ballot = granted ? Ballot::kYes : Ballot::kNo;
   CountVotes();
 }
@@ -136,7 +137,7 @@ void Core::Impl::StartElection(bool transfer) {
   ++term_;
   vote_ = options_.self;
   leader_ = {};
-  transfer_heard_ = 0;
+  leader_transfer_number_ = 0;
   SaveHardState();
   ResetElectionTimer();
   peers_.BeginVote();

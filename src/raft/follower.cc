@@ -22,8 +22,8 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
     if (role_ == Role::kLeader || (!leader_.empty() && leader_ != from)) return;
   }
   if (ContradictsCommitted(request)) return;
-  HearLeader(request.term, from, request.patience_ns);
-  transfer_heard_ = std::max(transfer_heard_, request.transfer);
+  OnLeaderContact(request.term, from, request.patience_ns);
+  leader_transfer_number_ = std::max(leader_transfer_number_, request.transfer);
 
   // Committed entries agree with any leader's log (section 3.6.3). So entries up to the commit
   // index are skipped, and a committed entry is never truncated.
@@ -33,8 +33,8 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
     RefuseAppend(from, request);
     return;
   }
-  TakeEntries(request.entries, agreed - request.prev_index);
-  HearTime(request.term, request.time_ns);
+  AppendEntries(request.entries, agreed - request.prev_index);
+  OnLeaderTime(request.term, request.time_ns);
 
   const Index match = std::max(last_sent, commit_);
   CommitThrough(std::max(commit_, std::min(request.commit, match)));
@@ -53,7 +53,7 @@ AppendResponse Core::Impl::Answer(std::uint64_t round) const {
   AppendResponse response;
   response.term = term_;
   response.round = round;
-  response.transfer = transfer_heard_;
+  response.transfer = leader_transfer_number_;
   response.priority = Priority();
   response.candidacy = Candidacy();
   response.promise_ns = promise_ns_;
@@ -62,10 +62,10 @@ AppendResponse Core::Impl::Answer(std::uint64_t round) const {
   return response;
 }
 
-void Core::Impl::HearLeader(Term term, const MemberId& leader, std::int64_t patience_ns) {
+void Core::Impl::OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns) {
   BecomeFollower(term, leader);
   if (leader == preferred_) preferred_ = {};
-  Promise(patience_ns);
+  Promise(base_timeout_ns);
   ResetElectionTimer();
 }
 
@@ -81,7 +81,7 @@ bool Core::Impl::ContradictsCommitted(const AppendRequest& request) const {
   return false;
 }
 
-void Core::Impl::TakeEntries(std::vector<Entry>& entries, std::size_t first) {
+void Core::Impl::AppendEntries(std::vector<Entry>& entries, std::size_t first) {
   for (std::size_t i = first; i < entries.size(); ++i) {
     Entry& entry = entries[i];
     if (entry.index <= log_.last_index()) {

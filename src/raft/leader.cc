@@ -16,11 +16,11 @@ void Core::Impl::BecomeLeader() {
   role_ = Role::kLeader;
   leader_ = options_.self;
   term_start_ = log_.last_index() + 1;
-  rounds_ = Rounds(PatienceMaxNs());
+  rounds_ = Rounds(BaseTimeoutMaxNs());
   reads_ = Reads();
   transfer_.reset();
   transfer_number_ = 0;
-  loose_.clear();
+  open_timeout_nows_.clear();
   timed_.reset();
   // A leader receives no snapshot.
   incoming_ = {};
@@ -49,11 +49,11 @@ void Core::Impl::BecomeLeader() {
 
 void Core::Impl::OnHeartbeatTimer(const Timer& timer) {
   // No quorum answers any more, so the members may have another leader by now (section 6.2).
-  if (!peers_.SelfAlone() && now_.Reached(QuorumContact().PlusNs(silence_ns_))) {
+  if (!peers_.SelfAlone() && now_.Reached(QuorumContact().PlusNs(peer_timeout_ns_))) {
     BecomeFollower(term_, {});
     return;
   }
-  if (transfer_.has_value() && now_.Reached(transfer_->since.PlusNs(silence_ns_))) {
+  if (transfer_.has_value() && now_.Reached(transfer_->since.PlusNs(peer_timeout_ns_))) {
     return AbortTransfer();  // a heartbeat that is due is sent at the next Timer
   }
   if (now_.Reached(delayed_due_)) SendAtOnce();
@@ -61,8 +61,8 @@ void Core::Impl::OnHeartbeatTimer(const Timer& timer) {
   ChooseSpares();
   MaybeTransfer();
   heartbeat_due_ = now_ + options_.heartbeat_interval;
-  HearTime(term_, timer.time_ns);
-  StartRound(/*everybody=*/true);
+  OnLeaderTime(term_, timer.time_ns);
+  StartRound(/*with_learners=*/true);
 }
 
 Instant Core::Impl::QuorumContact() const {
@@ -72,7 +72,8 @@ Instant Core::Impl::QuorumContact() const {
 Core::Lease Core::Impl::lease(Instant now) const {
   // Every follower that answered a round elects no other leader for as long as it promised. The
   // follower measures that time by the slower of its clocks, the leader by the faster of its own.
-  if (role_ != Role::kLeader || commit_ < term_start_ || !loose_.empty() || short_handed_) {
+  if (role_ != Role::kLeader || commit_ < term_start_ || !open_timeout_nows_.empty() ||
+      short_handed_) {
     return {};
   }
   const auto shifted = [](Instant at, std::int64_t ns) {
@@ -89,11 +90,11 @@ Core::Lease Core::Impl::lease(Instant now) const {
 
 bool Core::Impl::HasLease(Instant now) const { return lease(now).ns > 0; }
 
-void Core::Impl::StartRound(bool everybody) {
+void Core::Impl::StartRound(bool with_learners) {
   const std::uint64_t round = rounds_.Start(now_);
   if (commit_ >= term_start_) reads_.Join(round, commit_);
   for (Peer& peer : peers_) {
-    if (!peer.self && (everybody || peer.voter())) SendHeartbeat(peer, everybody);
+    if (!peer.self && (with_learners || peer.voter())) SendHeartbeat(peer, with_learners);
   }
 }
 
@@ -155,7 +156,7 @@ void Core::Impl::SendAppendAfter(Peer& peer, Index prev_index, std::vector<Entry
   request.trim_through = log_.trimmed_through();
   request.transfer = transfer_number_;
   request.durable = durable_.index();
-  request.patience_ns = patience_ns_;
+  request.patience_ns = base_timeout_ns_;
   if (request.entries.empty() && time_term_ == term_) request.time_ns = time_ns_;
   Send(peer.id, std::move(request));
 }
@@ -182,14 +183,14 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
 
   raft::Progress& progress = peer->progress;
   if (response.promise_ns > 0) {
-    Answered(*peer, response.round, std::min(response.promise_ns, PatienceMaxNs()));
+    Answered(*peer, response.round, std::min(response.promise_ns, BaseTimeoutMaxNs()));
   } else if (response.accepted) {
     // Version 0.1.0 with machine version 1 sends no promise_ns. Its refusals may repeat a round of
     // an earlier term, so only its acceptances count.
     Answered(*peer, response.round, timeout_min_ns_);
   }
-  progress.Told(response.transfer, response.priority, response.candidacy);
-  std::erase_if(loose_, [&](const Loose& sent) {
+  progress.OnReport(response.transfer, response.priority, response.candidacy);
+  std::erase_if(open_timeout_nows_, [&](const SentTimeoutNow& sent) {
     return sent.target == from && response.transfer > sent.number;
   });
   if (response.round <= progress.log_known_after()) return ServeReads();
@@ -214,7 +215,7 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   ServeReads();
   peer = peers_.Find(from);  // MaybeCommit may have changed the configuration
   if (peer != nullptr) SendEntries(*peer);
-  if (transfer_.has_value()) GoOnWithTransfer();
+  if (transfer_.has_value()) AdvanceTransfer();
   MaybeTrim();
 }
 
@@ -253,7 +254,7 @@ void Core::Impl::ServeReads() {
   // Before an entry of its own term is committed, a leader's commit index may be lower than that of
   // an earlier leader.
   if (commit_ < term_start_ || !reads_.waiting() || reads_.under_way()) return;
-  StartRound(/*everybody=*/false);
+  StartRound(/*with_learners=*/false);
   if (peers_.SelfAlone()) confirm();
 }
 
@@ -270,7 +271,7 @@ void Core::Impl::MaybeTrim() {
 Index Core::Impl::SnapshotTrim() const {
   Index through = snapshot_.index;
   for (const Peer& peer : peers_) {
-    if (peer.self || now_.HolderElapsedNs(peer.progress.contact()) >= silence_ns_) continue;
+    if (peer.self || now_.HolderElapsedNs(peer.progress.contact()) >= peer_timeout_ns_) continue;
     // A member that answers and follows closely should not have to start over because of a few
     // entries.
     const Index match = peer.progress.match();

@@ -59,7 +59,7 @@ void Core::Impl::On(Recover& recover) {
   // The lost members may have committed any entry of this log, so all entries are kept.
   BecomeFollower(term_ + 1, {});
   votes_withheld_ = false;  // no other voter is left to ask
-  follows_.reset();
+  pending_follow_.reset();
   incoming_ = {};
   time_ns_ = 0;
   Configuration alone;
@@ -90,18 +90,18 @@ void Core::Impl::On(Follow& follow) {
   BecomeFollower(term_, {});
   incoming_ = {};
   time_ns_ = 0;  // the same term has another leader in the new cluster
-  follows_ = std::move(follow);
+  pending_follow_ = std::move(follow);
 }
 
-void Core::Impl::MaybeEnter() {
-  if (!follows_.has_value() || !out_.write.has_value()) return;
+void Core::Impl::MaybeEnterCluster() {
+  if (!pending_follow_.has_value() || !out_.write.has_value()) return;
   const std::vector<Entry>& entries = out_.write->entries;
   const bool begins = out_.write->snapshot.has_value() ||
                       std::any_of(entries.begin(), entries.end(),
                                   [](const Entry& entry) { return entry.BeginsCluster(); });
-  if (!begins || log_.configuration()->line != follows_->line) return;
-  out_.write->entered = follows_->cluster;
-  follows_.reset();
+  if (!begins || log_.configuration()->line != pending_follow_->line) return;
+  out_.write->entered = pending_follow_->cluster;
+  pending_follow_.reset();
 }
 
 void Core::Impl::AppendConfiguration(Configuration configuration, Payload payload) {
@@ -129,7 +129,7 @@ void Core::Impl::OnCommitted() {
   if (peers_.SelfVotes() || transfer_.has_value()) return;
   // The committed configuration has removed this leader from the voters. It had to lead until now
   // (section 4.2.2).
-  StartRound(/*everybody=*/true);
+  StartRound(/*with_learners=*/true);
   if (const Peer* successor = BestSuccessor()) {
     BeginTransfer(successor->id);
   } else {
@@ -148,7 +148,8 @@ void Core::Impl::On(const AttestLost& attest) {
   peers_.AttestLost(attest.who);
   // The lost member can no longer obey a TimeoutNow, so the ones sent to it stop blocking the
   // lease.
-  std::erase_if(loose_, [&](const Loose& sent) { return sent.target == attest.who; });
+  std::erase_if(open_timeout_nows_,
+                [&](const SentTimeoutNow& sent) { return sent.target == attest.who; });
   if (role_ == Role::kLeader) {
     if (peers_.ShortHanded()) short_handed_ = true;
     MaybeCommit();

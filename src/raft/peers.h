@@ -22,7 +22,7 @@ struct Peer {
   bool self = false;
   bool incoming = false;  // a voter of the configuration, or of its newer half
   bool outgoing = false;  // a voter of its older half, if it is joint
-  bool lost = false;  // a newer incarnation reported it as lost
+  bool lost = false;      // a newer incarnation reported it as lost
   Ballot ballot = Ballot::kNone;
   Term votes_after = 0;            // its votes count only in later terms, see PeerRestarted
   std::int64_t round_trip_ns = 0;  // as this member measured it; 0: not yet

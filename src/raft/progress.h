@@ -48,7 +48,7 @@ class Progress {
   // The member has stored this leader's log up to `index`. True if match() has grown.
   bool Matched(Index index);
   void Applied(Index index) { applied_ = index > applied_ ? index : applied_; }
-  void Told(std::uint64_t transfer, std::uint32_t priority, std::uint64_t candidacy) {
+  void OnReport(std::uint64_t transfer, std::uint32_t priority, std::uint64_t candidacy) {
     transfer_ = std::max(transfer_, transfer);
     priority_ = priority;
     candidacy_ = candidacy;

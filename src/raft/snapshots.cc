@@ -18,25 +18,26 @@ void Core::Impl::On(SnapshotPiece& piece) {
     if (incoming_.index <= commit_) incoming_ = {};
     const bool useful = piece.through > snapshot_.index && piece.through <= applied_ &&
                         piece.through >= log_.trimmed_through() && incoming_.empty();
-    if (!useful || made_by_ != 0) return;
+    if (!useful || snapshot_write_ != 0) return;
     making_ = {};
     making_.index = piece.through;
     making_.term = log_.TermAt(piece.through).value_or(0);
     making_.stamp_ns = log_.StampAt(piece.through).value_or(0);
     making_.configuration = log_.ConfigurationAt(piece.through);
-  } else if (piece.through != making_.index || piece.offset != making_.bytes || made_by_ != 0) {
+  } else if (piece.through != making_.index || piece.offset != making_.bytes ||
+             snapshot_write_ != 0) {
     return;
   }
   making_.bytes += piece.data->size();
   Batch().chunk = SnapshotChunk{making_.index, piece.offset, std::move(piece.data)};
   if (!piece.last) return;
   Batch().snapshot = making_;
-  made_by_ = Batch().id;
+  snapshot_write_ = Batch().id;
 }
 
 void Core::Impl::MaybeAdoptSnapshot() {
-  if (made_by_ == 0 || durable_.write() < made_by_) return;
-  made_by_ = 0;
+  if (snapshot_write_ == 0 || durable_.write() < snapshot_write_) return;
+  snapshot_write_ = 0;
   snapshot_ = std::exchange(making_, {});
   if (role_ != Role::kLeader) return TrimLog(snapshot_.index);
   for (Peer& peer : peers_) {
@@ -58,7 +59,7 @@ bool Core::Impl::sending_snapshot() const {
   return std::any_of(peers_.begin(), peers_.end(), [this](const Peer& peer) {
     return peer.progress.state() == raft::Progress::State::kSnapshot &&
            peer.progress.snapshot() != 0 && peer.progress.answered_round() > 0 &&
-           now_.HolderElapsedNs(peer.progress.contact()) < silence_ns_;
+           now_.HolderElapsedNs(peer.progress.contact()) < peer_timeout_ns_;
   });
 }
 
@@ -122,7 +123,7 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
   if (request.term == term_) {
     if (role_ == Role::kLeader || (!leader_.empty() && leader_ != from)) return;
   }
-  HearLeader(request.term, from, patience_ns_);
+  OnLeaderContact(request.term, from, base_timeout_ns_);
   if (snapshot.index <= commit_) {  // the log has caught up already
     incoming_ = {};
     AppendResponse response = Answer(request.round);
@@ -138,7 +139,7 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
     incoming_ = snapshot;
     incoming_bytes_ = 0;
     incoming_term_ = term_;
-    if (made_by_ == 0) making_ = {};
+    if (snapshot_write_ == 0) making_ = {};
   }
   if (request.offset == incoming_bytes_) {
     incoming_bytes_ += request.data->size();
@@ -156,7 +157,7 @@ void Core::Impl::Install(const MemberId& from, const SnapshotRequest& request) {
   const SnapshotInfo snapshot = std::exchange(incoming_, {});
   incoming_bytes_ = 0;
   making_ = {};
-  made_by_ = 0;
+  snapshot_write_ = 0;
   snapshot_ = snapshot;  // becomes durable with this write, before any later write
   WriteBatch& batch = Batch();
   batch.snapshot = snapshot;

@@ -35,7 +35,7 @@ void Core::Impl::ChooseSpares() {
   const std::int64_t delay_ns = absl::ToInt64Nanoseconds(options_.spare_delay);
   // If a round trip exceeds the delay, the delayed entries would leave before any answer arrives.
   const auto is_fast = [&](const Peer* peer) {
-    const bool answers = now_.HolderElapsedNs(peer->progress.contact()) < silence_ns_;
+    const bool answers = now_.HolderElapsedNs(peer->progress.contact()) < peer_timeout_ns_;
     return answers && peer->round_trip_ns > 0 && peer->round_trip_ns < delay_ns;
   };
   std::vector<Peer*> followers;

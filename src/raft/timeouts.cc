@@ -13,9 +13,9 @@ namespace {
 // trip.
 constexpr std::int64_t kRoundTrips = 3;
 // The waits grow to this multiple of those in the options at most.
-constexpr std::int64_t kStretchMax = 10;
+constexpr std::int64_t kTimeoutFactorMax = 10;
 // A leader's disk may take this many times as long as the fastest other voter's.
-constexpr std::int64_t kSlowerDisk = 3;
+constexpr std::int64_t kSlowDiskFactor = 3;
 // The most that a candidate waits for its voters' disks. The estimate comes from its own write,
 // which may have stalled.
 constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
@@ -28,24 +28,24 @@ std::int64_t Smoothed(std::int64_t before_ns, std::int64_t sample_ns) {
 
 }  // namespace
 
-std::int64_t Core::Impl::PatienceMaxNs() const { return kStretchMax * timeout_min_ns_; }
+std::int64_t Core::Impl::BaseTimeoutMaxNs() const { return kTimeoutFactorMax * timeout_min_ns_; }
 
-std::int64_t Core::Impl::PatienceFor(std::int64_t round_trip_ns) const {
-  return std::clamp(kRoundTrips * std::min(round_trip_ns, PatienceMaxNs()), timeout_min_ns_,
-                    PatienceMaxNs());
+std::int64_t Core::Impl::BaseTimeoutFor(std::int64_t round_trip_ns) const {
+  return std::clamp(kRoundTrips * std::min(round_trip_ns, BaseTimeoutMaxNs()), timeout_min_ns_,
+                    BaseTimeoutMaxNs());
 }
 
 void Core::Impl::Measure(Peer& peer, std::int64_t round_trip_ns) {
-  if (round_trip_ns <= 0 || round_trip_ns > PatienceMaxNs()) return;  // unusable, or too old
+  if (round_trip_ns <= 0 || round_trip_ns > BaseTimeoutMaxNs()) return;  // unusable, or too old
   peer.round_trip_ns = Smoothed(peer.round_trip_ns, round_trip_ns);
   std::int64_t slowest = 0;
   for (const Peer& p : peers_) {
     if (p.voter()) slowest = std::max(slowest, p.round_trip_ns);
   }
   // The slowest voter may be the one that completes the next quorum, so the leader waits for it.
-  silence_ns_ = PatienceFor(slowest);
+  peer_timeout_ns_ = BaseTimeoutFor(slowest);
   // Elections use the time that a quorum takes, so one slow member does not delay them.
-  patience_ns_ = PatienceFor(-peers_.QuorumOf([&](const Peer& p) {
+  base_timeout_ns_ = BaseTimeoutFor(-peers_.QuorumOf([&](const Peer& p) {
     return p.self ? 0 : p.round_trip_ns == 0 ? -slowest : -p.round_trip_ns;
   }));
 }
@@ -62,10 +62,10 @@ void Core::Impl::MeasureWrite(const Peer& peer) {
 }
 
 // Where all disks are slow, another leader would be no faster, and its election takes three syncs.
-std::int64_t Core::Impl::DiskPatienceNs() const {
+std::int64_t Core::Impl::DiskTimeoutNs() const {
   const std::int64_t under_way_ns = timed_.has_value() ? now_.LeaderElapsedNs(timed_->since) : 0;
   return std::max(absl::ToInt64Nanoseconds(options_.election_timeout_max),
-                  kSlowerDisk * std::max(peer_write_ns_, under_way_ns));
+                  kSlowDiskFactor * std::max(peer_write_ns_, under_way_ns));
 }
 
 // A candidate's requests are sent now. Its voters' disks may be as slow as its own, and each may
@@ -82,11 +82,11 @@ std::int64_t Core::Impl::LeaseNs(std::int64_t promise_ns) const {
   return static_cast<std::int64_t>(static_cast<double>(promise_ns) * (1 - drift) / (1 + drift));
 }
 
-void Core::Impl::Promise(std::int64_t patience_ns) {
-  patience_ns_ = std::clamp(patience_ns, timeout_min_ns_, PatienceMaxNs());
+void Core::Impl::Promise(std::int64_t base_timeout_ns) {
+  base_timeout_ns_ = std::clamp(base_timeout_ns, timeout_min_ns_, BaseTimeoutMaxNs());
   // A restarted member forgets its promise, but does not vote for the longest election timeout of
   // the options. So no promise may be longer.
-  promise_ns_ = std::min(patience_ns_, absl::ToInt64Nanoseconds(options_.election_timeout_max));
+  promise_ns_ = std::min(base_timeout_ns_, absl::ToInt64Nanoseconds(options_.election_timeout_max));
   const Instant until = now_.PlusNs(promise_ns_);
   // A shorter promise does not shorten an earlier one.
   promised_until_ =

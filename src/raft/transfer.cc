@@ -14,7 +14,7 @@ namespace {
 // not take it, in longest election timeouts. The wait doubles with each failure, kDoublingsMax
 // times at most. Without it, a voter that reaches no other member would interrupt the leadership
 // again and again.
-constexpr std::int64_t kPreferAgain = 10;
+constexpr std::int64_t kPreferredRetryTimeouts = 10;
 constexpr int kDoublingsMax = 10;
 
 }  // namespace
@@ -47,7 +47,7 @@ const Peer* Core::Impl::BestSuccessor() const {
   const Peer* best = nullptr;
   for (const Peer& peer : peers_) {
     if (peer.self || !peer.incoming || peer.lost || peer.progress.answered_round() == 0) continue;
-    if (now_.HolderElapsedNs(peer.progress.contact()) >= silence_ns_) continue;
+    if (now_.HolderElapsedNs(peer.progress.contact()) >= peer_timeout_ns_) continue;
     const auto merit = [](const Peer& p) {
       return std::pair(p.progress.candidacy() != 0, p.progress.match());
     };
@@ -59,7 +59,7 @@ const Peer* Core::Impl::BestSuccessor() const {
 bool Core::Impl::AnotherCanBeElected() const {
   return peers_.QuorumOf([this](const Peer& peer) {
     const bool may = peer.progress.candidacy() != 0 &&
-                     now_.HolderElapsedNs(peer.progress.contact()) < silence_ns_;
+                     now_.HolderElapsedNs(peer.progress.contact()) < peer_timeout_ns_;
     return peer.self || may ? 1 : 0;
   }) != 0;
 }
@@ -72,7 +72,7 @@ void Core::Impl::BeginTransfer(const MemberId& target, bool named) {
   SendAtOnce();
 }
 
-void Core::Impl::GoOnWithTransfer() {
+void Core::Impl::AdvanceTransfer() {
   Peer* target = peers_.Find(transfer_->target);
   if (target == nullptr) return AbortTransfer();
   if (transfer_->sent || target->progress.match() < log_.last_index() ||
@@ -86,7 +86,7 @@ void Core::Impl::GoOnWithTransfer() {
   }
   transfer_->sent = true;
   // The lease ends here, because the election that follows does not wait for it (etcd#12704).
-  loose_.push_back({target->id, transfer_number_});
+  open_timeout_nows_.push_back({target->id, transfer_number_});
   Send(target->id, TimeoutNow{term_, transfer_number_, target->progress.candidacy()});
   if (!peers_.SelfVotes()) BecomeFollower(term_, {});  // a non-voter led only to hand over
 }
@@ -97,12 +97,13 @@ void Core::Impl::AbortTransfer() {
   out_.transfer_failed = true;
   // A leader that is no longer a voter, or whose disk stalls, steps down.
   if (!peers_.SelfVotes() || DiskStalls()) return BecomeFollower(term_, {});
-  StartRound(/*everybody=*/true);
+  StartRound(/*with_learners=*/true);
   SendAtOnce();
 }
 
 bool Core::Impl::DiskStalls() const {
-  if (!durable_.waiting() || now_.LeaderElapsedNs(disk_moved_) < DiskPatienceNs()) return false;
+  if (!durable_.waiting() || now_.LeaderElapsedNs(disk_progress_at_) < DiskTimeoutNs())
+    return false;
   return std::any_of(peers_.begin(), peers_.end(), [this](const Peer& peer) {
     return !peer.self && peer.voter() && peer.progress.match() > durable_.index();
   });
@@ -115,20 +116,21 @@ void Core::Impl::MaybeTransfer() {
     return;
   }
   if (log_.configuration()->joint() || !AnotherCanBeElected()) return;
-  const std::int64_t wait_ns = (kPreferAgain << std::min(preferred_in_vain_, kDoublingsMax)) *
-                               absl::ToInt64Nanoseconds(options_.election_timeout_max);
+  const std::int64_t wait_ns =
+      (kPreferredRetryTimeouts << std::min(preferred_failures_, kDoublingsMax)) *
+      absl::ToInt64Nanoseconds(options_.election_timeout_max);
   if (preferred_at_.has_value() && now_.HolderElapsedNs(*preferred_at_) < wait_ns) return;
   const Peer* preferred = nullptr;
   for (const Peer& peer : peers_) {
     if (peer.self || !peer.incoming || peer.lost || peer.progress.match() < commit_) continue;
-    if (now_.HolderElapsedNs(peer.progress.contact()) >= silence_ns_) continue;
+    if (now_.HolderElapsedNs(peer.progress.contact()) >= peer_timeout_ns_) continue;
     const std::uint32_t least = preferred ? preferred->progress.priority() : options_.priority;
     if (peer.progress.priority() > least) preferred = &peer;
   }
   if (preferred == nullptr) return;
-  // HearLeader clears preferred_ when that voter leads. So only consecutive failures double the
-  // wait.
-  preferred_in_vain_ = preferred_ == preferred->id ? preferred_in_vain_ + 1 : 0;
+  // OnLeaderContact clears preferred_ when that voter leads. So only consecutive failures double
+  // the wait.
+  preferred_failures_ = preferred_ == preferred->id ? preferred_failures_ + 1 : 0;
   preferred_ = preferred->id;
   preferred_at_ = now_;
   BeginTransfer(preferred->id);
@@ -138,7 +140,7 @@ void Core::Impl::On(const MemberId& from, const TimeoutNow& now) {
   if (now.term != term_ || role_ != Role::kFollower || leader_ != from) return;
   // Obeys only the newest hand-over, because earlier ones were cancelled. Also ignores a TimeoutNow
   // that was meant for an earlier process of this member.
-  if (now.transfer == 0 || now.transfer != transfer_heard_) return;
+  if (now.transfer == 0 || now.transfer != leader_transfer_number_) return;
   if (now.candidacy == 0 || now.candidacy != Candidacy() || !MayCampaign()) return;
   StartElection(/*transfer=*/true);
 }

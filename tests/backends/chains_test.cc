@@ -23,7 +23,7 @@ namespace {
 
 // Waits until the Loop has finished its current callback.
 void AwaitLoop(Loop& loop) {
-  Happening ran;
+  OneShotEvent ran;
   loop.Post([&ran] { ran.Set(); });
   ASSERT_TRUE(ran.Await());
 }
@@ -37,7 +37,7 @@ bool TimerInterruptsLockingChain(const Coordinator& coordinator) {
   TimerHandle timer;
   bool interrupted = false;
   int cycles = 0;
-  Happening ended;
+  OneShotEvent ended;
   std::function<void()> cycle = [&] {
     if (++cycles == 100) timer = loop.At(loop.Now(), [&fired] { fired = true; });
     interrupted = fired;
@@ -92,7 +92,7 @@ TEST_F(LocalChainTest, ChainsPassingALockMoveOffTheStartingThread) {
   constexpr int kGrants = 5000;
   int grants = 0;
   int grants_on_this_thread = 0;
-  Happening ended;
+  OneShotEvent ended;
   // Each holder makes the other coordinator queue for the lock, and then releases it.
   std::function<void(bool)> queue = [&, self = std::this_thread::get_id()](bool first) {
     (first ? one_ : two_).mutex("a").Lock({}, [&, self, first](absl::StatusOr<LockGuard> guard) {
@@ -127,7 +127,7 @@ TEST_F(LocalChainTest, AnswersInARowInAnEventCallbackAreLimited) {
   absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();
   ASSERT_TRUE(held.ok()) << held.status();
   int answers = 0;
-  Happening ended;
+  OneShotEvent ended;
   two_.mutex("a").Lock({}, [&](const absl::StatusOr<LockGuard>&) {
     answers = CallWhileAnsweredAtOnce();
     ended.Set();
@@ -141,7 +141,7 @@ TEST_F(LocalChainTest, RetriesAfterShutdownDoNotNestWithoutLimit) {
   backend_->Shutdown();
   std::atomic<int> calls = 0;
   int calls_on_this_stack = 0;
-  Happening ended;
+  OneShotEvent ended;
   std::function<void()> call = [&, self = std::this_thread::get_id()] {
     if (std::this_thread::get_id() == self) ++calls_on_this_stack;
     if (++calls == kCallsMax) return ended.Set();

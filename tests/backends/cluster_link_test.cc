@@ -22,7 +22,8 @@ class ClusterLinkTest : public ReplicatedTest {
     Call(AcquireLock{.name = "x"}, outcome, {.timeout = absl::Minutes(10)});
   }
   // Answers the greeting at `address` as `member`, whose leader is `leader`.
-  FakeLink* Meet(const std::string& address, const std::string& member, const std::string& leader) {
+  FakeLink* GreetAs(const std::string& address, const std::string& member,
+                    const std::string& leader) {
     FakeLink* const link = AwaitLink(address);
     Greet(link, ViewOf(member, leader));
     return link;
@@ -30,7 +31,7 @@ class ClusterLinkTest : public ReplicatedTest {
   // Sends a renewal to the leader a. The renewal fails if the client drops that connection.
   FakeLink* Renew() {
     Call(RenewSession{.attempt = 1}, &outcome_, {.timeout = absl::Minutes(10), .retry = false});
-    return Meet("a:1", "a", "a");
+    return GreetAs("a:1", "a", "a");
   }
   void ExpectServedOn(FakeLink* link) {
     ASSERT_FALSE(link->sent.empty());
@@ -69,7 +70,7 @@ TEST_F(ClusterLinkTest, TimeoutsGrowAndAttemptsStayFewWhileNoneAnswers) {
 TEST_F(ClusterLinkTest, ClientMovesOnFromEndpointThatIsNotAMemberYet) {
   MakeBackend({.endpoints = {"a:1", "d:1"}});
   Acquire(&outcome_);
-  Close(Meet("a:1", "a", "a"), absl::UnavailableError("reset"));
+  Close(GreetAs("a:1", "a", "a"), absl::UnavailableError("reset"));
   FakeLink* const outsider = AwaitLink("d:1");
   Greet(outsider, {.member = "d"});
   ASSERT_FALSE(outsider->sent.empty());
@@ -109,7 +110,7 @@ TEST_F(ClusterLinkTest, ASilentMemberIsKeptWhileNoOtherAnswers) {
 TEST_F(ClusterLinkTest, TheSilenceLimitGrowsButANewLeaderIsFollowedAtOnce) {
   MakeBackend({.endpoints = {"a:1"}});
   Acquire(&outcome_);
-  FakeLink* link = Meet("a:1", "a", "a");
+  FakeLink* link = GreetAs("a:1", "a", "a");
   // Each new connection finds the same leader, whose answer never arrives. Returns how many
   // connections were opened until the client switched to one.
   const auto replace = [&] {
@@ -163,14 +164,14 @@ TEST_F(ClusterLinkTest, AFollowerForwardsWhileTheLeaderIsOutOfReach) {
 TEST_F(ClusterLinkTest, ForwardingViaBalancerContinuesUntilALeaderIsReached) {
   MakeBackend({.endpoints = {"balancer:1"}});
   Acquire(&outcome_);
-  FakeLink* link = Meet("balancer:1", "a", "c");
+  FakeLink* link = GreetAs("balancer:1", "a", "c");
   EXPECT_TRUE(link->sent.at(0).forward);
   AwaitLink("c:1");
   Refuse(link, link->sent[0], Refusal::kNotLeader, "b:1");
-  link = Meet("balancer:1", "a", "b");
+  link = GreetAs("balancer:1", "a", "b");
   EXPECT_TRUE(link->sent.at(0).forward);
 
-  link = Meet("b:1", "b", "b");
+  link = GreetAs("b:1", "b", "b");
   EXPECT_EQ(links_.size(), 1u);
   EXPECT_FALSE(link->sent.at(0).forward);
   ExpectServedOn(link);
@@ -178,15 +179,15 @@ TEST_F(ClusterLinkTest, ForwardingViaBalancerContinuesUntilALeaderIsReached) {
 
 TEST_F(ClusterLinkTest, MemberOfForeignClusterGetsNoRequest) {
   Acquire(&outcome_);
-  Close(Meet("a:1", "a", "a"), absl::UnavailableError("gone"));
+  Close(GreetAs("a:1", "a", "a"), absl::UnavailableError("gone"));
   Greet(AwaitLink("b:1"), ViewOf("b", "b", kOtherCluster));
   EXPECT_EQ(LinkTo("b:1"), nullptr);
-  ExpectServedOn(Meet("c:1", "c", "c"));
+  ExpectServedOn(GreetAs("c:1", "c", "c"));
 }
 
 TEST_F(ClusterLinkTest, ClusterOfMemberWithoutGreetingIsReadFromItsStatus) {
   Acquire(&outcome_);
-  Close(Meet("a:1", "a", "a"), absl::UnavailableError("gone"));
+  Close(GreetAs("a:1", "a", "a"), absl::UnavailableError("gone"));
   const auto answer_as_of = [&](FakeLink* link, const ClusterId& cluster) {
     Refuse(link, {.id = kGreetingId}, Refusal::kInvalid);
     ASSERT_EQ(link->greetings.back(), RequestKind::kStatus);
@@ -206,7 +207,7 @@ TEST_F(ClusterLinkTest, ClusterOfMemberWithoutGreetingIsReadFromItsStatus) {
 TEST_F(ClusterLinkTest, MembersThatWereAnnouncedAreTried) {
   MakeBackend({.endpoints = {"a:1"}});
   Acquire(&outcome_);
-  FakeLink* const link = Meet("a:1", "a", "a");
+  FakeLink* const link = GreetAs("a:1", "a", "a");
   ClusterView replaced = ViewOf("a", "a");
   replaced.members = {{{"x", 1}, "x:1"}};
   Greet(link, replaced);
@@ -221,10 +222,10 @@ TEST_F(ClusterLinkTest, MembersThatWereAnnouncedAreTried) {
 TEST_F(ClusterLinkTest, StatusRequestIsSentOnlyToTheGivenEndpoint) {
   MakeBackend({.endpoints = {"a:1"}});
   Call(GetStatus{}, &outcome_, {.timeout = absl::Minutes(1)});
-  Close(Meet("a:1", "a", "b"), absl::UnavailableError("gone"));
+  Close(GreetAs("a:1", "a", "b"), absl::UnavailableError("gone"));
   EXPECT_FALSE(world_.RunUntil([&] { return LinkTo("b:1") != nullptr || LinkTo("c:1") != nullptr; },
                                absl::Seconds(20)));
-  ExpectServedOn(Meet("a:1", "a", "b"));
+  ExpectServedOn(GreetAs("a:1", "a", "b"));
 }
 
 TEST_F(ClusterLinkTest, ARefusedCertificateFailsNewCallsButNoRelease) {
@@ -237,7 +238,7 @@ TEST_F(ClusterLinkTest, ARefusedCertificateFailsNewCallsButNoRelease) {
   }
   ASSERT_TRUE(outcome_.has_value());
   EXPECT_EQ(outcome_->status(), absl::PermissionDeniedError("it has expired"));
-  FakeLink* const link = Meet("a:1", "a", "a");
+  FakeLink* const link = GreetAs("a:1", "a", "a");
   Answer(link, link->sent.at(0), 1);
   ASSERT_TRUE(release.has_value());
   EXPECT_TRUE(release->ok());

@@ -24,13 +24,13 @@ namespace {
 
 // A fake member that answers every request, and counts the closed sessions. It answers a Forget
 // after 50 ms, and all other requests at once.
-class ObligingLink final : public Link {
+class FakeMemberLink final : public Link {
  public:
-  ObligingLink(Loop* loop, LinkSink* sink, std::atomic<int>* closes)
+  FakeMemberLink(Loop* loop, LinkSink* sink, std::atomic<int>* closes)
       : loop_(loop), sink_(sink), closes_(closes) {
     Later([](LinkSink* to) { to->OnConnected(""); });
   }
-  ~ObligingLink() override { *alive_ = false; }
+  ~FakeMemberLink() override { *alive_ = false; }
 
   void Send(std::vector<ClientRequest> requests) override {
     for (const ClientRequest& request : requests) {
@@ -78,11 +78,11 @@ TEST(Farewell, SessionIsClosedOnDestructionDespiteRunningCallback) {
   Coordinator coordinator(
       NewReplicatedBackend(loop,
                            [&](const std::string&, LinkSink* sink) {
-                             return std::make_unique<ObligingLink>(loop.get(), sink, &closes);
+                             return std::make_unique<FakeMemberLink>(loop.get(), sink, &closes);
                            },
                            {.endpoints = {"a:1"}, .linger = absl::Seconds(20)}));
-  Happening opened;
-  Happening gone;
+  OneShotEvent opened;
+  OneShotEvent gone;
   std::optional<Session> session;
   coordinator.OpenSession({}, [&](absl::StatusOr<Session> answer) {
     ASSERT_TRUE(answer.ok()) << answer.status();
@@ -103,7 +103,7 @@ TEST(Farewell, LastCoordinatorAwaitsPendingChangeThenClosesSession) {
   Coordinator coordinator(
       NewReplicatedBackend(loop,
                            [&](const std::string&, LinkSink* sink) {
-                             return std::make_unique<ObligingLink>(loop.get(), sink, &closes);
+                             return std::make_unique<FakeMemberLink>(loop.get(), sink, &closes);
                            },
                            {.endpoints = {"a:1"}, .linger = absl::Seconds(20)}));
   coordinator.OpenSession()->idempotency("s").Forget("k", absl::Seconds(20),

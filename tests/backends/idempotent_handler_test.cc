@@ -35,9 +35,9 @@ class IdempotentHandlerTest : public ::testing::Test {
     std::map<std::string, std::string> trailing;
   };
   // Makes one call. The handler counts its runs, responds "did <request>", and returns `answer`.
-  Call Do(const std::string& key, const std::string& request,
-          const ::grpc::Status& answer = ::grpc::Status::OK,
-          const IdempotentOptions& options = {}) {
+  Call Invoke(const std::string& key, const std::string& request,
+              const ::grpc::Status& answer = ::grpc::Status::OK,
+              const IdempotentOptions& options = {}) {
     ::grpc::ServerContext context;
     ::grpc::testing::ServerContextTestSpouse spouse(&context);
     if (!key.empty()) spouse.AddClientMetadata(kIdempotencyKey, key);
@@ -49,8 +49,9 @@ class IdempotentHandlerTest : public ::testing::Test {
           ++runs_;
           token_ = attempt.token();
           response.set_value("did " + request);
-          for (const auto& [name, value] : adds_) context.AddTrailingMetadata(name, value);
-          if (inside_) inside_();
+          for (const auto& [name, value] : handler_trailers_)
+            context.AddTrailingMetadata(name, value);
+          if (in_handler_) in_handler_();
           return answer;
         },
         options);
@@ -61,19 +62,19 @@ class IdempotentHandlerTest : public ::testing::Test {
 
   Coordinator coordinator_ = *OpenLocal();
   IdempotencyStore store_ = coordinator_.idempotency("Method");
-  std::function<void()> inside_;
-  std::map<std::string, std::string> adds_;  // the handler's trailing metadata
+  std::function<void()> in_handler_;
+  std::map<std::string, std::string> handler_trailers_;  // the handler's trailing metadata
   int runs_ = 0;
   Revision token_ = 0;
 };
 
 TEST_F(IdempotentHandlerTest, RepeatGetsStoredResponseMarkedAsReplayed) {
-  const Call first = Do("k", "a");
+  const Call first = Invoke("k", "a");
   EXPECT_TRUE(first.status.ok());
   EXPECT_EQ(first.response, "did a");
   EXPECT_EQ(first.trailing.count(kIdempotencyReplayed), 0u);
   EXPECT_GT(token_, 0u);
-  const Call again = Do("k", "a");
+  const Call again = Invoke("k", "a");
   EXPECT_TRUE(again.status.ok());
   EXPECT_EQ(again.response, "did a");
   EXPECT_EQ(again.trailing.at(kIdempotencyReplayed), "true");
@@ -82,30 +83,30 @@ TEST_F(IdempotentHandlerTest, RepeatGetsStoredResponseMarkedAsReplayed) {
 
 TEST_F(IdempotentHandlerTest, RepeatDuringFirstCallIsAbortedWithRetryPushback) {
   Call meanwhile;
-  inside_ = [&] {
-    inside_ = nullptr;
-    meanwhile = Do("k", "a", ::grpc::Status::OK, {.retry_after = absl::Milliseconds(70)});
+  in_handler_ = [&] {
+    in_handler_ = nullptr;
+    meanwhile = Invoke("k", "a", ::grpc::Status::OK, {.retry_after = absl::Milliseconds(70)});
   };
-  EXPECT_TRUE(Do("k", "a").status.ok());
+  EXPECT_TRUE(Invoke("k", "a").status.ok());
   EXPECT_EQ(meanwhile.status.error_code(), ::grpc::StatusCode::ABORTED);
   EXPECT_EQ(meanwhile.trailing.at(kRetryPushback), "70");
   EXPECT_EQ(runs_, 1);
 }
 
 TEST_F(IdempotentHandlerTest, SameKeyWithDifferentRequestIsInvalidArgument) {
-  Do("k", "a");
-  const Call other = Do("k", "b");
+  Invoke("k", "a");
+  const Call other = Invoke("k", "b");
   EXPECT_EQ(other.status.error_code(), ::grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_THAT(other.status.error_message(), HasSubstr("another request"));
   EXPECT_EQ(runs_, 1);
 }
 
 TEST_F(IdempotentHandlerTest, CallWithoutKeyAlwaysRunsUnlessKeyIsRequired) {
-  EXPECT_TRUE(Do("", "a").status.ok());
-  EXPECT_TRUE(Do("", "a").status.ok());
+  EXPECT_TRUE(Invoke("", "a").status.ok());
+  EXPECT_TRUE(Invoke("", "a").status.ok());
   EXPECT_EQ(runs_, 2);
   EXPECT_EQ(token_, 0u);
-  EXPECT_EQ(Do("", "a", ::grpc::Status::OK, {.required = true}).status.error_code(),
+  EXPECT_EQ(Invoke("", "a", ::grpc::Status::OK, {.required = true}).status.error_code(),
             ::grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(runs_, 2);
 }
@@ -116,7 +117,7 @@ TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler
   ASSERT_TRUE(session.ok()) << session.status();
   store_ = session->idempotency("Method");
   ASSERT_TRUE(session->Close().ok());
-  const Call call = Do("k", "a");
+  const Call call = Invoke("k", "a");
   EXPECT_EQ(call.status.error_code(), ::grpc::StatusCode::UNAVAILABLE);
   EXPECT_THAT(call.status.error_message(), HasSubstr("nothing was done"));
   EXPECT_EQ(runs_, 0);
@@ -124,67 +125,67 @@ TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler
 
 TEST_F(IdempotentHandlerTest, I5PermanentFailuresAreStoredAndTransientOnesAreNot) {
   const ::grpc::Status busy(::grpc::StatusCode::UNAVAILABLE, "busy");
-  EXPECT_EQ(Do("k", "a", busy).status.error_message(), "busy");
-  EXPECT_EQ(Do("k", "a", busy).status.error_message(), "busy");
+  EXPECT_EQ(Invoke("k", "a", busy).status.error_message(), "busy");
+  EXPECT_EQ(Invoke("k", "a", busy).status.error_message(), "busy");
   EXPECT_EQ(runs_, 2);
   const ::grpc::Status none(::grpc::StatusCode::NOT_FOUND, "none");
-  EXPECT_EQ(Do("k", "a", none).trailing.count(kIdempotencyReplayed), 0u);
-  const Call again = Do("k", "a");
+  EXPECT_EQ(Invoke("k", "a", none).trailing.count(kIdempotencyReplayed), 0u);
+  const Call again = Invoke("k", "a");
   EXPECT_EQ(again.status.error_code(), ::grpc::StatusCode::NOT_FOUND);
   EXPECT_EQ(again.status.error_message(), "none");
   EXPECT_EQ(again.trailing.at(kIdempotencyReplayed), "true");
   EXPECT_EQ(runs_, 3);
   const auto stores = [](const absl::Status&) { return true; };
-  Do("j", "a", busy, {.stores = stores});
-  EXPECT_EQ(Do("j", "a").status.error_message(), "busy");
+  Invoke("j", "a", busy, {.stores = stores});
+  EXPECT_EQ(Invoke("j", "a").status.error_message(), "busy");
   EXPECT_EQ(runs_, 4);
 }
 
 TEST_F(IdempotentHandlerTest, OversizedResponseIsInternalErrorAndNotStored) {
   const std::string large(70'000, 'x');
-  EXPECT_EQ(Do("k", large).status.error_code(), ::grpc::StatusCode::INTERNAL);
+  EXPECT_EQ(Invoke("k", large).status.error_code(), ::grpc::StatusCode::INTERNAL);
   EXPECT_EQ(coordinator_.idempotency("Method").Get("k")->state, OperationState::kClaimable);
 }
 
 TEST_F(IdempotentHandlerTest, UnparsableStoredResponseIsInternalError) {
-  Do("k", "a");
+  Invoke("k", "a");
   IdempotencyStore store = store_;
   EXPECT_TRUE(store.Forget("k").ok());
   absl::StatusOr<Begun> begun =
       store.Begin("k", Fingerprint(internal::DeterministicBytes(Text("a"))));
   ASSERT_TRUE(begun.ok());
   EXPECT_TRUE(begun->attempt.Complete("\xff not a message").ok());
-  EXPECT_EQ(Do("k", "a").status.error_code(), ::grpc::StatusCode::INTERNAL);
+  EXPECT_EQ(Invoke("k", "a").status.error_code(), ::grpc::StatusCode::INTERNAL);
 }
 
 TEST_F(IdempotentHandlerTest, ExceptionPropagatesAndAbandonsTheAttempt) {
-  inside_ = [] { throw std::runtime_error("no"); };
-  EXPECT_THROW(Do("k", "a"), std::runtime_error);
+  in_handler_ = [] { throw std::runtime_error("no"); };
+  EXPECT_THROW(Invoke("k", "a"), std::runtime_error);
   EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
 }
 
 // Earlier releases stored a response unchanged, and a failure as "<code> <message>".
 TEST_F(IdempotentHandlerTest, ARecordWithoutTrailersHasTheBytesOfEarlierReleases) {
-  Do("k", "a");
+  Invoke("k", "a");
   EXPECT_EQ(store_.Get("k")->response, Text("did a").SerializeAsString());
-  Do("j", "a", {::grpc::StatusCode::NOT_FOUND, "\tno such\n"});
+  Invoke("j", "a", {::grpc::StatusCode::NOT_FOUND, "\tno such\n"});
   EXPECT_EQ(store_.Get("j")->response, "5 \tno such\n");
-  EXPECT_EQ(Do("j", "a").status.error_message(), "\tno such\n");
+  EXPECT_EQ(Invoke("j", "a").status.error_message(), "\tno such\n");
 }
 
 // The test parses the records as earlier releases do.
 TEST_F(IdempotentHandlerTest, ARecordWithTrailersIsReadByEarlierReleases) {
-  adds_ = {{"x-receipt", "17"}};
-  Do("k", "a");
-  ASSERT_EQ(Do("k", "a").trailing["x-receipt"], "17");
+  handler_trailers_ = {{"x-receipt", "17"}};
+  Invoke("k", "a");
+  ASSERT_EQ(Invoke("k", "a").trailing["x-receipt"], "17");
   StringValue response;
   ASSERT_TRUE(response.ParseFromString(store_.Get("k")->response));
   EXPECT_EQ(response.value(), "did a");
 
   std::string details;
   for (int byte = 0; byte < 256; ++byte) details += static_cast<char>(byte);
-  Do("j", "a", {::grpc::StatusCode::UNIMPLEMENTED, "no such", details});
-  ASSERT_EQ(Do("j", "a").status.error_details(), details);
+  Invoke("j", "a", {::grpc::StatusCode::UNIMPLEMENTED, "no such", details});
+  ASSERT_EQ(Invoke("j", "a").status.error_details(), details);
   const std::string stored = store_.Get("j")->response;
   int code = 0;
   ASSERT_TRUE(absl::SimpleAtoi(stored.substr(0, stored.find(' ')), &code));
@@ -193,13 +194,13 @@ TEST_F(IdempotentHandlerTest, ARecordWithTrailersIsReadByEarlierReleases) {
 }
 
 TEST_F(IdempotentHandlerTest, OversizedTrailersAreOmittedAndTheRestIsStored) {
-  adds_ = {{"x-long", std::string(20'000, 'x')}};
+  handler_trailers_ = {{"x-long", std::string(20'000, 'x')}};
   const std::string large(50'000, 'x');
   for (const bool again : {false, true}) {
-    const Call reply = Do("k", large);
+    const Call reply = Invoke("k", large);
     EXPECT_EQ(reply.response, "did " + large);
     EXPECT_EQ(reply.trailing.count("x-long"), again ? 0u : 1u);
-    const Call failure = Do("j", "a", {::grpc::StatusCode::NOT_FOUND, "none"});
+    const Call failure = Invoke("j", "a", {::grpc::StatusCode::NOT_FOUND, "none"});
     EXPECT_EQ(failure.status.error_message(), "none");
     EXPECT_EQ(failure.trailing.count("x-long"), again ? 0u : 1u);
   }
@@ -207,10 +208,11 @@ TEST_F(IdempotentHandlerTest, OversizedTrailersAreOmittedAndTheRestIsStored) {
 }
 
 TEST_F(IdempotentHandlerTest, MetadataThatGrpcCannotSendIsNotReplayed) {
-  adds_ = {{"X-Upper", "1"}, {"x-line", "a\nb"}, {"x-line-bin", "a\nb"}};
-  Do("k", "a");
-  EXPECT_THAT(Do("k", "a").trailing, ::testing::ElementsAre(::testing::Key(kIdempotencyReplayed),
-                                                            ::testing::Key("x-line-bin")));
+  handler_trailers_ = {{"X-Upper", "1"}, {"x-line", "a\nb"}, {"x-line-bin", "a\nb"}};
+  Invoke("k", "a");
+  EXPECT_THAT(
+      Invoke("k", "a").trailing,
+      ::testing::ElementsAre(::testing::Key(kIdempotencyReplayed), ::testing::Key("x-line-bin")));
 }
 
 }  // namespace

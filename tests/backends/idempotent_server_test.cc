@@ -80,7 +80,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   }
   ~IdempotentServerTest() override { server_->Shutdown(); }
 
-  Call Do(const std::string& request, ::grpc::ClientContext& context) {
+  Call Invoke(const std::string& request, ::grpc::ClientContext& context) {
     // Each handler increments calls_ first. This access shows the thread sanitizer, which cannot
     // see through gRPC, that handlers run after the test's earlier steps.
     calls_ += 0;
@@ -104,9 +104,9 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
     }
     return call;
   }
-  Call Do(const std::string& request) {
+  Call Invoke(const std::string& request) {
     ::grpc::ClientContext context;
-    return Do(request, context);
+    return Invoke(request, context);
   }
   // The number of calls that wait for the key "k", which all calls use.
   std::uint64_t Waiting() { return store_.Get("k")->waiting; }
@@ -126,7 +126,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
 
   std::atomic<int> calls_{0};
   std::atomic<int> runs_{0};
-  std::function<void(FinishCall)> instead_;  // if set, replaces the callback API's handler
+  std::function<void(FinishCall)> handler_override_;  // if set, replaces the callback API's handler
   std::stop_source service_stops_;
   IdempotentOptions options_{.wait = absl::Hours(1), .cancel = service_stops_.get_token()};
   Coordinator coordinator_ = *OpenLocal();
@@ -145,7 +145,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
             context, store_, *request, response,
             [=, this](Attempt& /*attempt*/, FinishCall finish) {
               if (request->value() == "dropped") return;
-              if (instead_) return instead_(std::move(finish));
+              if (handler_override_) return handler_override_(std::move(finish));
               std::move(finish)(Answer(context, *request, response));
             },
             options_);
@@ -156,16 +156,16 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
 
 TEST_P(IdempotentServerTest, ARepeatIsAnsweredAsBefore) {
   for (const bool again : {false, true}) {
-    const Call call = Do("a");
+    const Call call = Invoke("a");
     EXPECT_TRUE(call.status.ok()) << call.status.error_message();
     EXPECT_EQ(call.response, "did a");
     EXPECT_EQ(call.replayed, again);
   }
-  EXPECT_EQ(Do("b").status.error_code(), ::grpc::StatusCode::INVALID_ARGUMENT);
+  EXPECT_EQ(Invoke("b").status.error_code(), ::grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(runs_, 1);
   ASSERT_TRUE(store_.Forget("k").ok());
   for (const bool again : {false, true}) {
-    const Call failure = Do("");
+    const Call failure = Invoke("");
     EXPECT_EQ(failure.status.error_message(), "an empty request");
     EXPECT_EQ(failure.replayed, again);
   }
@@ -176,7 +176,7 @@ TEST_P(IdempotentServerTest, ARepeatIsAnsweredAsBefore) {
 TEST_P(IdempotentServerTest, ARepeatGetsTheDetailsAndTheHandlersTrailingMetadata) {
   for (const std::string request : {"a", ""}) {
     for (const bool again : {false, true}) {
-      const Call call = Do(request);
+      const Call call = Invoke(request);
       EXPECT_EQ(call.replayed, again);
       EXPECT_EQ(call.status.error_details(), request.empty() ? kBinary : "");
       EXPECT_THAT(call.trailing,
@@ -194,7 +194,7 @@ TEST_P(IdempotentServerTest, AThrowAbandonsTheAttemptAndIsUnknownToTheClient) {
     return true;
   };
   for (const char* const request : {"throws", ""}) {
-    const Call call = Do(request);
+    const Call call = Invoke(request);
     EXPECT_EQ(call.status.error_code(), ::grpc::StatusCode::UNKNOWN);
     EXPECT_THAT(call.status.error_message(), ::testing::Not(::testing::HasSubstr("secret")));
     EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
@@ -229,7 +229,7 @@ class SlowToStore final : public Backend {
 
 TEST_P(IdempotentServerTest, SlowStoreSucceedsWhileTheClientStillWaits) {
   store_ = Coordinator(std::make_shared<SlowToStore>(coordinator_.backend())).idempotency("Method");
-  const Call call = Do("a");
+  const Call call = Invoke("a");
   EXPECT_TRUE(call.status.ok()) << call.status.error_message();
 }
 
@@ -242,14 +242,14 @@ TEST_P(IdempotentServerTest, WaitEndsWhenClientCancelsOrServiceStops) {
 
   ::grpc::ClientContext context;
   std::thread client(
-      [&] { EXPECT_EQ(Do("a", context).status.error_code(), ::grpc::StatusCode::CANCELLED); });
+      [&] { EXPECT_EQ(Invoke("a", context).status.error_code(), ::grpc::StatusCode::CANCELLED); });
   while (Waiting() == 0) std::this_thread::yield();
   context.TryCancel();
   client.join();
   while (Waiting() != 0) std::this_thread::yield();
 
   std::thread living([&] {
-    EXPECT_EQ(Do("a").status.error_code(), ::grpc::StatusCode::UNAVAILABLE)
+    EXPECT_EQ(Invoke("a").status.error_code(), ::grpc::StatusCode::UNAVAILABLE)
         << "it may ask another replica";
   });
   while (Waiting() == 0) std::this_thread::yield();
@@ -268,20 +268,21 @@ class CallbackServerTest : public IdempotentServerTest {};
 INSTANTIATE_TEST_SUITE_P(Api, CallbackServerTest, ::testing::Values(kCallback));
 
 TEST_P(CallbackServerTest, DroppedFinishCallGivesUnknownAndAbandonsAttempt) {
-  EXPECT_EQ(Do("dropped").status.error_code(), ::grpc::StatusCode::UNKNOWN);
+  EXPECT_EQ(Invoke("dropped").status.error_code(), ::grpc::StatusCode::UNKNOWN);
   ASSERT_TRUE(store_.Forget("k").ok()) << "the attempt is abandoned";
-  EXPECT_EQ(Do("a").response, "did a");
+  EXPECT_EQ(Invoke("a").response, "did a");
 }
 
 TEST_P(CallbackServerTest, HandlerThatThrowsBeforeFinishingStoresNothing) {
   FinishCall kept;
   std::atomic<bool> has_finish{false};
-  instead_ = [&](FinishCall finish) {
+  handler_override_ = [&](FinishCall finish) {
     kept = std::move(finish);
     has_finish = true;
     throw std::runtime_error("after the start");
   };
-  std::thread client([&] { EXPECT_EQ(Do("a").status.error_code(), ::grpc::StatusCode::UNKNOWN); });
+  std::thread client(
+      [&] { EXPECT_EQ(Invoke("a").status.error_code(), ::grpc::StatusCode::UNKNOWN); });
   while (!has_finish || store_.Get("k")->state != OperationState::kClaimable) {
     std::this_thread::yield();
   }
@@ -291,12 +292,12 @@ TEST_P(CallbackServerTest, HandlerThatThrowsBeforeFinishingStoresNothing) {
 }
 
 TEST_P(CallbackServerTest, AThrowAfterFinishChangesNothing) {
-  instead_ = [](FinishCall finish) {
+  handler_override_ = [](FinishCall finish) {
     std::move(finish)(::grpc::Status::OK);
     throw std::runtime_error("after the end");
   };
-  EXPECT_TRUE(Do("a").status.ok());
-  EXPECT_TRUE(Do("a").replayed);
+  EXPECT_TRUE(Invoke("a").status.ok());
+  EXPECT_TRUE(Invoke("a").replayed);
 }
 
 }  // namespace

@@ -105,7 +105,7 @@ TEST_F(KnownClusterTest, PinnedClientRefusesRestartedCluster) {
     EXPECT_EQ(pinned.Admit(address, ViewOf("a", "a", kOtherCluster), now_).code(),
               absl::StatusCode::kPermissionDenied);
   }
-  EXPECT_EQ(pinned.TakeMajorityRefusal().code(), absl::StatusCode::kPermissionDenied);
+  EXPECT_EQ(pinned.PopMajorityRefusal().code(), absl::StatusCode::kPermissionDenied);
 }
 
 TEST_F(KnownClusterTest, RestartedClusterBehindBalancerMustAnswerForAWhile) {
@@ -149,13 +149,13 @@ TEST_F(KnownClusterTest, RefusalsAtAddressesThatNeverWorkedAreIgnored) {
       cluster.NoteFailure(address, absl::PermissionDeniedError("not valid for this host"));
     }
   }
-  EXPECT_TRUE(cluster.TakeMajorityRefusal().ok());
+  EXPECT_TRUE(cluster.PopMajorityRefusal().ok());
 }
 
 TEST_F(KnownClusterTest, SixRefusalsBehindABalancerCountAsMajority) {
   KnownCluster cluster({"balancer:1"}, {});
   int refusals = 0;
-  while (refusals < 99 && cluster.TakeMajorityRefusal().ok()) {
+  while (refusals < 99 && cluster.PopMajorityRefusal().ok()) {
     cluster.NoteFailure("balancer:1", absl::PermissionDeniedError("expired"));
     ++refusals;
   }
@@ -182,13 +182,13 @@ TEST_F(KnownClusterTest, RefusalsCountWhenTheyAreTheMajorityAndAllAddressesWereT
   cluster_.NoteFailure("a:1", expired);
   Fail("b:1");
   Fail("c:1");
-  EXPECT_TRUE(cluster_.TakeMajorityRefusal().ok());
+  EXPECT_TRUE(cluster_.PopMajorityRefusal().ok());
   EXPECT_EQ(cluster_.AnyRefusal(), expired);
   cluster_.NoteFailure("b:1", expired);
-  EXPECT_EQ(cluster_.TakeMajorityRefusal(), expired);
+  EXPECT_EQ(cluster_.PopMajorityRefusal(), expired);
   cluster_.NoteFailure("a:1", expired);
   cluster_.NoteFailure("b:1", expired);
-  EXPECT_TRUE(cluster_.TakeMajorityRefusal().ok()) << "c was not tried again";
+  EXPECT_TRUE(cluster_.PopMajorityRefusal().ok()) << "c was not tried again";
 }
 
 }  // namespace

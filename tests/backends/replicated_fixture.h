@@ -56,7 +56,7 @@ struct FakeLink final : Link {
   std::vector<FakeLink*>* const links;
   std::vector<ClientRequest> sent;
   std::vector<RequestKind> greetings;  // the connection's own requests, which are not in `sent`
-  std::size_t sends = 0;  // the number of Send() calls, without greetings
+  std::size_t sends = 0;               // the number of Send() calls, without greetings
 };
 
 class ReplicatedTest : public ::testing::Test {

@@ -138,14 +138,14 @@ class BatchTest : public ReplicatedTest {
  protected:
   // Returns a link with no request in flight.
   FakeLink* Connect() {
-    Ask(1);
+    StartCalls(1);
     FakeLink* const link = AwaitConnected("a:1");
     Answer(link, link->sent[0], 1);
     link->sent.clear();
     return link;
   }
   // Starts the calls in one turn. Then advances time by much less than the longest batch delay.
-  void Ask(int calls) {
+  void StartCalls(int calls) {
     node_.loop().Post([this, calls] {
       for (int i = 0; i < calls; ++i) {
         Command command;
@@ -160,22 +160,22 @@ class BatchTest : public ReplicatedTest {
 TEST_F(BatchTest, WithoutBatchingRequestIsSentAtOnce) {
   MakeBackend({.batch = false});
   const FakeLink* const link = Connect();
-  Ask(9);
-  Ask(1);
+  StartCalls(9);
+  StartCalls(1);
   EXPECT_EQ(link->sent.size(), 10u);
 }
 
 // Callers share frames, even if they do not call at the same moment.
 TEST_F(BatchTest, RequestsAreHeldUntilHalfOfUnansweredOrOneMillisecond) {
   FakeLink* const link = Connect();
-  Ask(9);
+  StartCalls(9);
   EXPECT_EQ(link->sent.size(), 9u) << "nothing else was under way";
-  Ask(1);
+  StartCalls(1);
   EXPECT_EQ(link->sent.size(), 9u);
-  Ask(8);
+  StartCalls(8);
   EXPECT_EQ(link->sent.size(), 18u) << "half of all";
 
-  Ask(1);
+  StartCalls(1);
   EXPECT_EQ(link->sent.size(), 18u);
   ServerMessage answers;
   for (int i = 0; i < 17; ++i) {
@@ -185,8 +185,8 @@ TEST_F(BatchTest, RequestsAreHeldUntilHalfOfUnansweredOrOneMillisecond) {
   world_.RunFor(absl::Microseconds(10));
   EXPECT_EQ(link->sent.size(), 19u) << "few are under way now";
 
-  Ask(9);
-  Ask(1);
+  StartCalls(9);
+  StartCalls(1);
   EXPECT_EQ(link->sent.size(), 28u);
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_EQ(link->sent.size(), 29u) << "nobody waits for long";
@@ -250,11 +250,11 @@ TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
   EXPECT_EQ(again, asked);
   // The order is also kept after kUncertain refusals that arrive in reverse order.
   const std::vector<ClientRequest> sent = std::exchange(second->sent, {});
-  ServerMessage put_off;
+  ServerMessage refusals;
   for (std::size_t i = sent.size(); i-- > 0;) {
-    put_off.replies.push_back({.id = sent[i].id, .refusal = Refusal::kUncertain});
+    refusals.replies.push_back({.id = sent[i].id, .refusal = Refusal::kUncertain});
   }
-  Send(second, std::move(put_off));
+  Send(second, std::move(refusals));
   world_.RunFor(absl::Milliseconds(50));
   again = commands(second);
   ASSERT_EQ(again.size(), asked.size() + 1);

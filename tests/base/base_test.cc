@@ -33,11 +33,11 @@ TEST(NumberedTable, AgreesWithAMap) {
     }
     const Number number = last + 2 - random() % (random() % 8 == 0 ? last + 1 : 12);
     const auto node = map.extract(number);
-    ASSERT_EQ(table.Take(number), node.empty() ? nullptr : node.mapped()) << step;
+    ASSERT_EQ(table.Extract(number), node.empty() ? nullptr : node.mapped()) << step;
     ASSERT_EQ(table.size(), map.size());
   }
   ASSERT_FALSE(map.empty());
-  table.ForEach([&](const auto& thing) { EXPECT_EQ(thing, map.extract(map.begin()).mapped()); });
+  table.ForEach([&](const auto& object) { EXPECT_EQ(object, map.extract(map.begin()).mapped()); });
   EXPECT_TRUE(map.empty());
 }
 
@@ -45,9 +45,9 @@ TEST(NumberedTable, ForEachCallbackMayAddAndRemoveEntries) {
   Table table;
   for (const Number number : {1, 2, 3}) table.Add(number, std::make_shared<Number>(number));
   Number visited = 0;
-  table.ForEach([&](const auto& thing) {
-    EXPECT_EQ(*thing, ++visited);
-    table.Take(visited);
+  table.ForEach([&](const auto& object) {
+    EXPECT_EQ(*object, ++visited);
+    table.Extract(visited);
     if (visited <= 97) table.Add(visited + 3, std::make_shared<Number>(visited + 3));
   });
   EXPECT_EQ(visited, 100u);

@@ -9,7 +9,7 @@
 namespace tenure {
 
 // A one-time event that any thread may set.
-class Happening {
+class OneShotEvent {
  public:
   void Set() {
     std::lock_guard<std::mutex> lock(mutex_);

@@ -26,7 +26,7 @@ class LoopUnderTest {
   virtual ~LoopUnderTest() = default;
   virtual Loop& loop() = 0;
   // Lets the loop run until the event is set. False after a timeout.
-  virtual bool Await(Happening& happening) { return happening.Await(); }
+  virtual bool Await(OneShotEvent& event) { return event.Await(); }
   // Stops the loop. loop() must not be called afterwards.
   virtual void Destroy() = 0;
 
@@ -36,7 +36,7 @@ class LoopUnderTest {
   void RunTurn(Work work);
   // Blocks the loop until `release` is set. A virtual loop runs only in Await, and needs no
   // blocking.
-  virtual void Hold(Happening& release);
+  virtual void Hold(OneShotEvent& release);
 };
 
 using LoopMaker = std::function<std::unique_ptr<LoopUnderTest>()>;
@@ -52,7 +52,7 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
   // Runs `link` up to kMany times, and schedules each further run with `next`. True as soon as
   // `link` returns true.
   bool Chain(void (Loop::*next)(LoopUnderTest::Work), const std::function<bool()>& link) {
-    Happening ended;
+    OneShotEvent ended;
     bool reached = false;
     int left = kMany;
     std::function<void()> again = [&] {
@@ -83,13 +83,13 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
   static constexpr int kMany = 10'000;  // more pieces of work than a turn takes
   std::unique_ptr<LoopUnderTest> under_test_ = GetParam()();
   std::vector<std::string> seen_;  // written on the loop
-  LoopUnderTest::Work See(const std::string& what) {
+  LoopUnderTest::Work Record(const std::string& what) {
     return [this, what] { seen_.push_back(what); };
   }
 };
 
-inline void LoopUnderTest::Hold(Happening& release) {
-  auto held = std::make_shared<Happening>();
+inline void LoopUnderTest::Hold(OneShotEvent& release) {
+  auto held = std::make_shared<OneShotEvent>();
   loop().Post([held, &release] {
     held->Set();
     ASSERT_TRUE(release.Await());
@@ -98,8 +98,8 @@ inline void LoopUnderTest::Hold(Happening& release) {
 }
 
 inline void LoopUnderTest::PostTogether(std::vector<Work> works) {
-  Happening release;
-  Happening ended;
+  OneShotEvent release;
+  OneShotEvent ended;
   Hold(release);
   for (Work& work : works) loop().Post(std::move(work));
   loop().Post([this, &ended] { loop().Defer([&ended] { ended.Set(); }); });
@@ -117,7 +117,7 @@ TEST_P(LoopContract, RunsPostsInOrderOnTheLoop) {
   EXPECT_FALSE(loop().OnLoop());
   std::vector<LoopUnderTest::Work> works;
   bool on_loop = false;
-  for (int i = 0; i < 100; ++i) works.push_back(See(std::to_string(i)));
+  for (int i = 0; i < 100; ++i) works.push_back(Record(std::to_string(i)));
   works.push_back([&] { on_loop = loop().OnLoop(); });
   under_test_->PostTogether(std::move(works));
   EXPECT_TRUE(on_loop);
@@ -129,15 +129,15 @@ TEST_P(LoopContract, TurnRunsOutsideWorkThenOwnPostsThenDeferredWork) {
   std::vector<LoopUnderTest::Work> works;
   works.push_back([this] {
     seen_.push_back("first");
-    loop().Defer(See("deferred"));
+    loop().Defer(Record("deferred"));
     loop().Post([this] {
       seen_.push_back("posted");
-      loop().Defer(See("deferred later"));
-      loop().Post(See("posted by posted"));
+      loop().Defer(Record("deferred later"));
+      loop().Post(Record("posted by posted"));
     });
   });
-  works.push_back(See("second"));
-  works.push_back(See("third"));
+  works.push_back(Record("second"));
+  works.push_back(Record("third"));
   under_test_->PostTogether(std::move(works));
   AwaitNextTurns();
   EXPECT_THAT(seen_, ::testing::ElementsAre("first", "second", "third", "posted",
@@ -160,14 +160,14 @@ TEST_P(LoopContract, WorkPostedInATurnRunsAfterAllOutsideWorkOfThatTurn) {
 }
 
 TEST_P(LoopContract, WorkPostedByDeferredWorkRunsWithoutAWakeUp) {
-  Happening done;
+  OneShotEvent done;
   loop().Post(
       [&] { loop().Defer([&] { loop().Post([&] { loop().Defer([&] { done.Set(); }); }); }); });
   EXPECT_TRUE(under_test_->Await(done));
 }
 
 TEST_P(LoopContract, TimerFiresOnTheLoopAndNotBeforeItsDeadline) {
-  Happening fired;
+  OneShotEvent fired;
   bool reached = false;
   bool on_loop = false;
   const Instant when = InMs(5);
@@ -184,8 +184,8 @@ TEST_P(LoopContract, TimerFiresOnTheLoopAndNotBeforeItsDeadline) {
 TEST_P(LoopContract, ATimerFiresByEitherClock) {
   const Instant now = loop().Now();
   const Instant never = Instant::InfiniteFuture();
-  Happening by_boottime;
-  Happening by_raw;
+  OneShotEvent by_boottime;
+  OneShotEvent by_raw;
   const TimerHandle a =
       loop().At(Instant::FromReadings(now.boottime_ns() + 1'000'000, never.monotonic_raw_ns()),
                 [&] { by_boottime.Set(); });
@@ -197,24 +197,24 @@ TEST_P(LoopContract, ATimerFiresByEitherClock) {
 }
 
 TEST_P(LoopContract, TimersFireByDeadlineThenByAge) {
-  Happening done;
+  OneShotEvent done;
   std::vector<TimerHandle> timers;
   under_test_->RunTurn([&] {
     const Instant now = loop().Now();
     timers.push_back(loop().At(now.PlusNs(4'000'000), [&] { done.Set(); }));
-    timers.push_back(loop().At(now.PlusNs(3'000'000), See("third")));
-    timers.push_back(loop().At(now.PlusNs(1'000'000), See("first")));
-    timers.push_back(loop().At(now.PlusNs(2'000'000), See("second")));
-    timers.push_back(loop().At(now.PlusNs(2'000'000), See("second too")));
-    timers.push_back(loop().At(Instant::InfiniteFuture(), See("never")));
+    timers.push_back(loop().At(now.PlusNs(3'000'000), Record("third")));
+    timers.push_back(loop().At(now.PlusNs(1'000'000), Record("first")));
+    timers.push_back(loop().At(now.PlusNs(2'000'000), Record("second")));
+    timers.push_back(loop().At(now.PlusNs(2'000'000), Record("second too")));
+    timers.push_back(loop().At(Instant::InfiniteFuture(), Record("never")));
   });
   EXPECT_TRUE(under_test_->Await(done));
   EXPECT_THAT(seen_, ::testing::ElementsAre("first", "second", "second too", "third"));
 }
 
 TEST_P(LoopContract, NewEarlierTimerWakesSleepingLoop) {
-  Happening done;
-  const TimerHandle late = loop().At(InMs(3'600'000), See("late"));
+  OneShotEvent done;
+  const TimerHandle late = loop().At(InMs(3'600'000), Record("late"));
   AwaitNextTurns();  // the loop now sleeps until the late timer
   const TimerHandle early = loop().At(InMs(1), [&] { done.Set(); });
   EXPECT_TRUE(under_test_->Await(done));
@@ -222,7 +222,7 @@ TEST_P(LoopContract, NewEarlierTimerWakesSleepingLoop) {
 }
 
 TEST_P(LoopContract, ACancelledTimerDoesNotFire) {
-  Happening done;
+  OneShotEvent done;
   auto token = std::make_shared<int>();
   TimerHandle first;
   TimerHandle second;
@@ -237,7 +237,7 @@ TEST_P(LoopContract, ACancelledTimerDoesNotFire) {
       seen_.push_back("first");
       second.Cancel();
     });
-    second = loop().At(due, See("second"));
+    second = loop().At(due, Record("second"));
     last = loop().At(due.PlusNs(1'000'000), [&] { done.Set(); });
   });
   EXPECT_TRUE(under_test_->Await(done));
@@ -246,7 +246,7 @@ TEST_P(LoopContract, ACancelledTimerDoesNotFire) {
 }
 
 TEST_P(LoopContract, ATimerCanBeSetAgainFromItself) {
-  Happening done;
+  OneShotEvent done;
   TimerHandle timer;
   int fired = 0;
   std::function<void()> tick = [&] {
@@ -259,7 +259,7 @@ TEST_P(LoopContract, ATimerCanBeSetAgainFromItself) {
 }
 
 TEST_P(LoopContract, TimerIsCancelledByAssigningToItsHandleNotByAMove) {
-  TimerHandle timer = loop().At(InMs(3'600'000), See("a"));
+  TimerHandle timer = loop().At(InMs(3'600'000), Record("a"));
   auto token = std::make_shared<int>();
   timer = loop().At(InMs(3'600'000), [token] {});
   TimerHandle other = std::move(timer);
@@ -280,8 +280,8 @@ TEST_P(LoopContract, PostChainDoesNotStarveDeferredWorkOrOtherThreads) {
   bool begun = false;
   EXPECT_TRUE(Chain(&Loop::Post, [&] {
     if (!std::exchange(begun, true)) {
-      loop().Defer(See("deferred"));
-      PostFromAnotherThread(See("other"));
+      loop().Defer(Record("deferred"));
+      PostFromAnotherThread(Record("other"));
     }
     return seen_.size() == 2;
   }));
@@ -309,7 +309,7 @@ TEST_P(LoopContract, FloodFromOutsideKeepsOrderAndDoesNotStarveTimers) {
 TEST_P(LoopContract, FloodOfTimersKeepsOrderAndDoesNotStarvePostedWork) {
   int fired = 0;
   int fired_before_the_post = kMany;
-  Happening all;
+  OneShotEvent all;
   std::vector<TimerHandle> timers;
   under_test_->RunTurn([&] {
     const Instant now = loop().Now();
@@ -331,7 +331,7 @@ TEST_P(LoopContract, FloodOfTimersKeepsOrderAndDoesNotStarvePostedWork) {
 TEST_P(LoopContract, PostponedWorkRunsBeforeLaterWorkOfOtherThreads) {
   int ran = 0;
   int ran_before_the_other = 0;
-  Happening done;
+  OneShotEvent done;
   loop().Post([&] {
     for (int i = 0; i < kMany; ++i) loop().Post([&ran, i] { EXPECT_EQ(ran++, i); });
     PostFromAnotherThread([&] {

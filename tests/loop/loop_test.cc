@@ -25,11 +25,11 @@ class ThreadLoopUnderTest final : public LoopUnderTest {
 class VirtualLoopUnderTest final : public LoopUnderTest {
  public:
   Loop& loop() override { return node_.loop(); }
-  bool Await(Happening& happening) override {
-    return world_.RunUntil([&] { return happening.IsSet(); }, absl::Seconds(20));
+  bool Await(OneShotEvent& event) override {
+    return world_.RunUntil([&] { return event.IsSet(); }, absl::Seconds(20));
   }
   void Destroy() override { node_.Kill(); }
-  void Hold(Happening& /*release*/) override {}
+  void Hold(OneShotEvent& /*release*/) override {}
 
  private:
   testing::World world_{1};
@@ -47,7 +47,7 @@ TEST(TurnBudgetTest, SlowPiecesExhaustBudgetByTime) {
   testing::World world(1);
   TurnBudget budget(world.AddNode("a").loop());
   int pieces = 0;
-  for (; budget.Take(); ++pieces) world.RunFor(absl::Milliseconds(5));
+  for (; budget.TrySpend(); ++pieces) world.RunFor(absl::Milliseconds(5));
   EXPECT_EQ(pieces, 8);
 }
 
@@ -55,7 +55,7 @@ TEST(TurnBudgetTest, QuickPiecesExhaustBudgetByCount) {
   testing::World world(1);
   TurnBudget budget(world.AddNode("a").loop(), /*pieces_max=*/100);
   int pieces = 0;
-  while (budget.Take()) ++pieces;
+  while (budget.TrySpend()) ++pieces;
   EXPECT_EQ(pieces, 100);
 }
 
@@ -74,7 +74,7 @@ TEST(VirtualLoopTest, TimeAdvancesEvenIfEveryDriveEndsAtOnce) {
 TEST(VirtualLoopTest, TransportStopRunsAllPostedWorkFirst) {
   testing::World world(1);
   testing::VirtualNode& node = world.AddNode("a");
-  struct Deaf final : TransportSink {
+  struct NullSink final : TransportSink {
     void OnPeer(Envelope /*envelope*/) override {}
     void OnClientRequests(ConnectionId /*id*/, std::vector<ClientRequest> /*requests*/) override {}
     void OnClientClosed(ConnectionId /*id*/) override {}
@@ -100,7 +100,7 @@ TEST(ThreadLoopTest, RunsAllPostsWhileManyThreadsSetAndCancelTimers) {
   constexpr int kPosts = 2000;
   const std::unique_ptr<Loop> loop = NewThreadLoop();
   int ran = 0;
-  Happening done;
+  OneShotEvent done;
   std::vector<std::thread> threads;
   for (int t = 0; t < kThreads; ++t) {
     threads.emplace_back([&] {
@@ -119,7 +119,7 @@ TEST(ThreadLoopTest, RunsAllPostsWhileManyThreadsSetAndCancelTimers) {
 TEST(ThreadLoopTest, LoopsPostToEachOther) {
   const std::unique_ptr<Loop> a = NewThreadLoop();
   const std::unique_ptr<Loop> b = NewThreadLoop();
-  Happening done;
+  OneShotEvent done;
   std::function<void(int)> bounce = [&](int left) {
     if (left == 0) return done.Set();
     (left % 2 == 0 ? a : b)->Post([&, left] { bounce(left - 1); });
@@ -131,7 +131,7 @@ TEST(ThreadLoopTest, LoopsPostToEachOther) {
 // The destructor must not wait for work that posts itself again forever.
 TEST(ThreadLoopTest, DestructorStopsLoopDespiteEndlessWork) {
   std::unique_ptr<Loop> loop = NewThreadLoop();
-  Happening started;
+  OneShotEvent started;
   auto destroyed = std::make_shared<int>();
   loop->Post([&, destroyed] {
     struct Again {

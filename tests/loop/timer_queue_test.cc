@@ -31,8 +31,8 @@ TEST(TimerQueueTest, AgreesWithAModel) {
     } else if (what < 8 && !model.empty()) {
       auto victim = model.begin();
       std::advance(victim, draw(model.size()));
-      EXPECT_TRUE(queue.Take(victim->second) != nullptr);
-      EXPECT_TRUE(queue.Take(victim->second) == nullptr);
+      EXPECT_TRUE(queue.Extract(victim->second) != nullptr);
+      EXPECT_TRUE(queue.Extract(victim->second) == nullptr);
       model.erase(victim);
     } else {
       now += static_cast<std::int64_t>(draw(50));
@@ -44,13 +44,13 @@ TEST(TimerQueueTest, AgreesWithAModel) {
       fired.clear();
       std::vector<TimerQueue::Key> due;
       queue.CollectDue(At(now), &due);
-      for (const TimerQueue::Key key : due) queue.Take(key)();
+      for (const TimerQueue::Key key : due) queue.Extract(key)();
       EXPECT_EQ(fired, expected);
     }
     EXPECT_EQ(queue.Earliest(),
               model.empty() ? Instant::InfiniteFuture() : At(model.begin()->first.first));
   }
-  EXPECT_EQ(queue.TakeAll().size(), model.size());
+  EXPECT_EQ(queue.ExtractAll().size(), model.size());
   EXPECT_EQ(queue.Earliest(), Instant::InfiniteFuture());
 }
 
@@ -60,11 +60,11 @@ TEST(TimerQueueTest, ADueTimerCanBeCancelledUntilItIsTaken) {
   std::vector<TimerQueue::Key> due;
   queue.CollectDue(At(1), &due);
   ASSERT_EQ(due.size(), 1u);
-  EXPECT_TRUE(queue.Take(key) != nullptr);
-  EXPECT_TRUE(queue.Take(due[0]) == nullptr);
+  EXPECT_TRUE(queue.Extract(key) != nullptr);
+  EXPECT_TRUE(queue.Extract(due[0]) == nullptr);
   // The old key does not match a new timer in the same slot.
   (void)queue.Add(At(2), [] {});
-  EXPECT_TRUE(queue.Take(key) == nullptr);
+  EXPECT_TRUE(queue.Extract(key) == nullptr);
 }
 
 }  // namespace

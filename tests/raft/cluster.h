@@ -46,13 +46,13 @@ class Cluster {
     Index applied_at_start = 0;
     HardState hard_state;             // durable
     DiskLog disk;                     // durable
-    DiskLog memory;  // `disk` with all pending writes applied
-    std::deque<WriteBatch> writes;  // not durable yet
+    DiskLog memory;                   // `disk` with all pending writes applied
+    std::deque<WriteBatch> writes;    // not durable yet
     std::deque<GatedOutgoing> gated;  // messages that wait for those writes
     std::optional<Core> core;         // absent while crashed
     Instant deadline = Instant::InfiniteFuture();
     Index committed = 0;   // last entry of Output::committed
-    Index applied = 0;  // last index reported by Applied
+    Index applied = 0;     // last index reported by Applied
     std::string incoming;  // the received bytes of a snapshot
 
     const MemberId& id() const { return options.self; }

@@ -191,7 +191,7 @@ TEST(PitfallT1, ANewLeaderRepeatsTheLastStampOfItsOwnLog) {
 }
 
 // A follower with two entries of term 2, the last stamped 700, that has then received `heard`.
-Core HearingOfTime(AppendRequest heard) {
+Core FollowerAfter(AppendRequest heard) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {Command(2, 2, 500), Command(3, 2, 700)}, 3)});
   core.Step(At(1000), WriteDurable{1});
@@ -206,21 +206,21 @@ AppendRequest Heartbeat(Term term, std::int64_t time_ns) {
 }
 
 TEST(PitfallT6, NewLeaderContinuesFromClusterTimeInHeartbeats) {
-  Core core = HearingOfTime(Heartbeat(2, 5000));
+  Core core = FollowerAfter(Heartbeat(2, 5000));
   EXPECT_EQ(Elect(core, kB, At(5000)).write->entries[0].stamp_ns, 5000);
 }
 
 // The log ends with an entry of term 2. The cluster time of the leader of term 3 may be far ahead
 // of the stamps that another leader has written since.
 TEST(PitfallT1, ClusterTimeIsIgnoredIfLogLacksEntriesOfItsLeader) {
-  Core core = HearingOfTime(Heartbeat(3, 5000));
+  Core core = FollowerAfter(Heartbeat(3, 5000));
   EXPECT_EQ(Elect(core, kB, At(5000)).write->entries[0].stamp_ns, 700);
 }
 
 // The old leader's cluster time has reached a quorum, but not the candidate.
 TEST(PitfallT6, VoteCarriesClusterTimeToNewLeader) {
   for (const auto& [time_term, stamp] : {std::pair<Term, std::int64_t>{2, 5000}, {3, 700}}) {
-    Core core = HearingOfTime(Heartbeat(2, 0));
+    Core core = FollowerAfter(Heartbeat(2, 0));
     core.Step(At(5000), Timer{});
     core.Step(At(5000), Received{kB, VoteResponse{2, 3, true, true}});
     core.Step(At(5000), WriteDurable{2});
@@ -229,7 +229,7 @@ TEST(PitfallT6, VoteCarriesClusterTimeToNewLeader) {
     ASSERT_EQ(core.role(), Role::kLeader);
     EXPECT_EQ(out.write->entries[0].stamp_ns, stamp);
   }
-  Core voter = HearingOfTime(Heartbeat(2, 5000));
+  Core voter = FollowerAfter(Heartbeat(2, 5000));
   const Output out = voter.Step(At(5000), Received{kC, VoteRequest{3, false, 3, 2}});
   const auto& vote = std::get<VoteResponse>(out.after_write.at(0).outgoing.message);
   EXPECT_TRUE(vote.granted);

@@ -54,11 +54,11 @@ TEST_F(PatienceTest, TimeoutIsThreeRoundTripsOfTheFastestQuorum) {
   Win();
   Pass(200);
   From(kB, Ack());
-  EXPECT_EQ(core_->patience_ns(), 600 * kMs);
+  EXPECT_EQ(core_->base_timeout_ns(), 600 * kMs);
   Step(Timer{});
   Pass(1);
   From(kC, Ack());
-  EXPECT_EQ(core_->patience_ns(), 300 * kMs);
+  EXPECT_EQ(core_->base_timeout_ns(), 300 * kMs);
 }
 
 TEST_F(PatienceTest, RoundTripOfZeroOrOverTenTimeoutsIsIgnored) {
@@ -69,7 +69,7 @@ TEST_F(PatienceTest, RoundTripOfZeroOrOverTenTimeoutsIsIgnored) {
     Beat();
     Pass(ms);
     From(kB, Ack());
-    EXPECT_EQ(core_->patience_ns(), 600 * kMs) << ms;
+    EXPECT_EQ(core_->base_timeout_ns(), 600 * kMs) << ms;
   }
 }
 

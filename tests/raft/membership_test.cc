@@ -77,7 +77,7 @@ TEST_F(MembershipTest, CommitAndReadCompleteOnceMissingVotersAreLost) {
 class AnotherClusterTest : public OneCoreTest {
  protected:
   // The first entry of a cluster that b has recovered.
-  static Entry Beginning(Index index, const std::vector<Ancestor>& line) {
+  static Entry RecoveryEntry(Index index, const std::vector<Ancestor>& line) {
     Entry entry = Change(index, 2,
                          std::make_shared<const Configuration>(
                              Configuration{Servers({kB}), {}, Servers({kA}), line}));
@@ -91,10 +91,10 @@ class AnotherClusterTest : public OneCoreTest {
 
 TEST_F(AnotherClusterTest, MemberEntersNewClusterAtItsFirstEntryNotAnAncestors) {
   Step(follow_);
-  Output out = From(kB, Append(2, 1, 1, {Beginning(2, {follow_.line[0]})}));
+  Output out = From(kB, Append(2, 1, 1, {RecoveryEntry(2, {follow_.line[0]})}));
   EXPECT_FALSE(out.write.value().entered.has_value());
   EXPECT_TRUE(core_->awaits_cluster());
-  out = From(kB, Append(2, 2, 2, {Beginning(3, follow_.line)}));
+  out = From(kB, Append(2, 2, 2, {RecoveryEntry(3, follow_.line)}));
   EXPECT_EQ(out.write.value().entered, follow_.cluster);
   EXPECT_FALSE(core_->awaits_cluster());
 }

@@ -85,7 +85,8 @@ TEST(PitfallT17, RemainingVotersMustBeUnanimous) {
   EXPECT_EQ(CountVotes({y, o}, {y, o}), VoteResult::kPending);
   EXPECT_EQ(CountVotes({y, y, o, o}, {y, y}), VoteResult::kWon);
   EXPECT_EQ(CountVotes({y, o, o, o}, {y, o}), VoteResult::kPending);
-  EXPECT_EQ(CountVotes({y, n, o, o}, {y, n}), VoteResult::kPending);  // lost voters' votes may arrive
+  EXPECT_EQ(CountVotes({y, n, o, o}, {y, n}),
+            VoteResult::kPending);                              // lost voters' votes may arrive
   EXPECT_EQ(CountVotes({y, o, o}, {y}), VoteResult::kPending);  // one of three is never a quorum
   EXPECT_EQ(CountVotes({}, {}), VoteResult::kLost);
   std::vector<Index> all = {9, 4, 0, 0};
@@ -104,12 +105,12 @@ TEST(DurableTest, FollowsWritesInOrder) {
   EXPECT_EQ(durable.WriteFor(3), 0u);
   EXPECT_EQ(durable.WriteFor(4), 1u);
   EXPECT_EQ(durable.WriteFor(6), 3u);
-  durable.Notice(2);  // also covers write 1
+  durable.OnDurable(2);  // also covers write 1
   EXPECT_EQ(durable.index(), 5u);
   EXPECT_EQ(durable.write(), 2u);
-  durable.Notice(1);
+  durable.OnDurable(1);
   EXPECT_EQ(durable.index(), 5u);
-  durable.Notice(3);
+  durable.OnDurable(3);
   EXPECT_EQ(durable.index(), 9u);
 }
 
@@ -118,10 +119,10 @@ TEST(PitfallC13, LateNoticeCoversOnlyEntriesThatWereNotTruncated) {
   durable.Written(1, 8);
   durable.Truncated(6);
   durable.Written(2, 9);
-  durable.Notice(1);
+  durable.OnDurable(1);
   EXPECT_EQ(durable.index(), 5u);
   EXPECT_EQ(durable.WriteFor(6), 2u);
-  durable.Notice(2);
+  durable.OnDurable(2);
   EXPECT_EQ(durable.index(), 9u);
   durable.Truncated(7);
   EXPECT_EQ(durable.index(), 6u);

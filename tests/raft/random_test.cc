@@ -27,7 +27,9 @@ class Invariants {
  public:
   explicit Invariants(Cluster* cluster) : cluster_(cluster) {}
 
-  void OnRead(ReadId id) { read_floor_[id] = committed_.empty() ? 0 : committed_.rbegin()->first; }
+  void OnRead(ReadId id) {
+    read_index_min_[id] = committed_.empty() ? 0 : committed_.rbegin()->first;
+  }
 
   void OnStep(Cluster::Node& node, const Output& out) {
     if (out.write.has_value()) OnWrite(node, *out.write);
@@ -37,7 +39,7 @@ class Invariants {
     if (node.core->configuration().joint()) ++joint_steps;
     for (const ReadReady& ready : out.reads_ready) {
       ++reads_served;
-      ASSERT_GE(ready.index, read_floor_[ready.id]) << "a stale read on " << node.id().name;
+      ASSERT_GE(ready.index, read_index_min_[ready.id]) << "a stale read on " << node.id().name;
       ASSERT_LE(ready.index, committed_.rbegin()->first);
     }
     configuration_[node.id().name] = node.core->configuration();
@@ -170,7 +172,7 @@ class Invariants {
   std::map<std::pair<Index, Term>, std::pair<Term, Payload>> entries_;
   std::map<Index, Known> committed_;
   std::map<Index, Term> commit_term_;
-  std::map<ReadId, Index> read_floor_;
+  std::map<ReadId, Index> read_index_min_;
   std::map<std::string, Configuration> configuration_;  // by member, after its last step
 };
 
@@ -183,7 +185,7 @@ class RandomRun {
     repeat_ = prng_.Below(2) == 0 ? 0 : prng_.Below(10);
     delay_ns_ = static_cast<std::int64_t>(1 + prng_.Below(60)) * kMs;
     write_percent_ = 5 + prng_.Below(90);
-    calm_ = 20 + prng_.Below(150);
+    turns_per_fault_ = 20 + prng_.Below(150);
     std::vector<MemberId> ids;
     for (std::size_t i = 1; i <= size; ++i) ids.push_back({absl::StrCat("n", i), 100 + i});
     auto voters = Voters(ids);
@@ -218,7 +220,7 @@ class RandomRun {
   void Run(int turns) {
     for (int i = 0; i < turns && !::testing::Test::HasFatalFailure(); ++i) {
       Turn();
-      if (prng_.Below(calm_) == 0) Disturb();
+      if (prng_.Below(turns_per_fault_) == 0) InjectFault();
     }
     if (!::testing::Test::HasFatalFailure()) Heal();
   }
@@ -270,11 +272,11 @@ class RandomRun {
       if (prng_.Below(4) != 0) cluster_.ApplyAll(*node);
       if (cluster_.now().Reached(node->deadline)) cluster_.Step(*node, Timer{});
       if (node->core->snapshot_wanted() || prng_.Below(500) == 0) cluster_.TakeSnapshot(*node);
-      if (clients_ && prng_.Below(5) == 0) Ask(*node);
+      if (clients_ && prng_.Below(5) == 0) SendClientRequest(*node);
     }
   }
 
-  void Ask(Cluster::Node& node) {
+  void SendClientRequest(Cluster::Node& node) {
     if (node.core->role() != Role::kLeader && prng_.Below(10) != 0) return;
     if (prng_.Below(3) == 0) {
       invariants_.OnRead(++last_read_);
@@ -287,7 +289,7 @@ class RandomRun {
     }
   }
 
-  void Disturb() {
+  void InjectFault() {
     auto& nodes = cluster_.nodes();
     Cluster::Node* chosen = nodes[prng_.Below(nodes.size())].get();
     for (auto& other : nodes) {  // prefer the leader, whose faults matter most
@@ -421,7 +423,7 @@ class RandomRun {
   std::uint64_t repeat_ = 0;
   std::int64_t delay_ns_ = 0;
   std::uint64_t write_percent_ = 0;
-  std::uint64_t calm_ = 1;  // turns between two disturbances, on average
+  std::uint64_t turns_per_fault_ = 1;  // turns between two disturbances, on average
   bool clients_ = true;
   std::set<std::pair<std::string, std::string>> cut_;
   ReadId last_read_ = 0;

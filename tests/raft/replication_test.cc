@@ -79,7 +79,8 @@ TEST_F(AppendingTest, TheRefusalOfAnEarlierTermsAppendConfirmsNoReadAndNoLease) 
   EXPECT_FALSE(core_->HasLease(now_));
 }
 
-// Version 0.1.0 sends no promise_ns. Its refusal could be the answer to an earlier term's append.
+// Version 0.1.0 with machine version 1 sends no promise_ns. Its refusal could be the answer to an
+// earlier term's append.
 TEST_F(AppendingTest, FollowerWithoutPromiseConfirmsReadOnlyByAccepting) {
   Lead();
   Step(Read{7});

@@ -132,7 +132,7 @@ TEST_P(StorageTest, ForgetBatchErasesAllData) {
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_EQ(next->self, (MemberId{"n1", 8}));
   EXPECT_THAT(Indexes(next->entries), ElementsAre(1, 2));
-  EXPECT_EQ(Whole(*storage_, 2), "xy");
+  EXPECT_EQ(ReadWholeSnapshot(*storage_, 2), "xy");
 }
 
 TEST_P(StorageTest, TruncatesBeforeItAppends) {
@@ -214,7 +214,7 @@ TEST_P(StorageTest, SnapshotIsReadableOnlyOnceComplete) {
   raft::WriteBatch last = LastPiece(3, 1, 3, "de");
   last.trim_through = 3;
   ASSERT_TRUE(Write(std::move(last)).ok());
-  EXPECT_EQ(Whole(*storage_, 3), "abcde");
+  EXPECT_EQ(ReadWholeSnapshot(*storage_, 3), "abcde");
   EXPECT_EQ(**storage_->ReadSnapshot(3, 4), "e");
   const absl::StatusOr<Recovered> recovered = storage_->Open({"n1", 7});
   ASSERT_TRUE(recovered.ok());
@@ -227,9 +227,9 @@ TEST_P(StorageTest, EarlierSnapshotStaysUntilNextIsComplete) {
   Enter(5);
   ASSERT_TRUE(Write(LastPiece(2, 1, 0, "two")).ok());
   ASSERT_TRUE(Write(Piece(4, 0, "fo")).ok());
-  EXPECT_EQ(Whole(*storage_, 2), "two");
+  EXPECT_EQ(ReadWholeSnapshot(*storage_, 2), "two");
   ASSERT_TRUE(storage_->Open({"n1", 7}).ok());  // drops the unfinished snapshot
-  EXPECT_EQ(Whole(*storage_, 2), "two");
+  EXPECT_EQ(ReadWholeSnapshot(*storage_, 2), "two");
   EXPECT_FALSE(Write(Piece(4, 2, "ur")).ok());
 }
 
@@ -318,13 +318,13 @@ TEST_P(StorageTest, ASnapshotCanBeReadAsSoonAsItIsWritten) {
     write(Piece(4, 2, ""));
     write(Piece(4, 2, "cd"));
     write(LastPiece(4, 1, 4, absl::StrCat(round)));
-    EXPECT_EQ(Whole(*storage_, 4), absl::StrCat("abcd", round));
+    EXPECT_EQ(ReadWholeSnapshot(*storage_, 4), absl::StrCat("abcd", round));
     write(Piece(5, 0, "in the making, and dropped"));
   }
   for (auto& each : done) EXPECT_TRUE(each.get().ok());
-  EXPECT_EQ(Whole(*storage_, 4), "abcd19");
+  EXPECT_EQ(ReadWholeSnapshot(*storage_, 4), "abcd19");
   ASSERT_TRUE(storage_->Open({"n1", 7}).ok());
-  EXPECT_EQ(Whole(*storage_, 4), "abcd19");
+  EXPECT_EQ(ReadWholeSnapshot(*storage_, 4), "abcd19");
 }
 
 }  // namespace

@@ -87,7 +87,7 @@ inline std::vector<Index> Indexes(const std::vector<raft::Entry>& entries) {
 }
 
 // All bytes of a snapshot, read piece by piece.
-inline std::string Whole(Storage& storage, Index index) {
+inline std::string ReadWholeSnapshot(Storage& storage, Index index) {
   std::string whole;
   for (;;) {
     const absl::StatusOr<raft::Payload> piece = storage.ReadSnapshot(index, whole.size());

@@ -90,7 +90,7 @@ absl::StatusOr<Statement> Connection::Prepare(const char* sql) {
   return statement;
 }
 
-absl::StatusOr<std::string> Connection::Ask(const char* sql) {
+absl::StatusOr<std::string> Connection::QueryText(const char* sql) {
   absl::StatusOr<Statement> statement = Prepare(sql);
   if (!statement.ok()) return statement.status();
   const int code = statement->Step();
@@ -107,9 +107,9 @@ absl::Status Connection::Finish(Statement& statement) {
 }
 
 absl::Status Connection::Error(int code) const {
-  const char* const said =
+  const char* const reason =
       connection_ == nullptr ? sqlite3_errstr(code) : sqlite3_errmsg(connection_.get());
-  std::string what = absl::StrCat(file_, ": ", said);
+  std::string what = absl::StrCat(file_, ": ", reason);
   if (connection_ != nullptr) {
     const int error = sqlite3_system_errno(connection_.get());
     if (error != 0) absl::StrAppend(&what, " (", std::strerror(error), ")");
@@ -120,7 +120,7 @@ absl::Status Connection::Error(int code) const {
     case SQLITE_ERROR:  // a table is not as this program created it
     case SQLITE_CONSTRAINT:
     case SQLITE_MISMATCH:
-      return Damaged(file_, said);
+      return Damaged(file_, reason);
     case SQLITE_FULL:
       return absl::UnavailableError(absl::StrCat(what, "; make room, and start the member again"));
     case SQLITE_IOERR:

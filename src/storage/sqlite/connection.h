@@ -51,7 +51,7 @@ class Connection {
   absl::Status Run(const char* sql);
   absl::StatusOr<Statement> Prepare(const char* sql);
   // The first column of the first row, as text.
-  absl::StatusOr<std::string> Ask(const char* sql);
+  absl::StatusOr<std::string> QueryText(const char* sql);
   // Runs a step that returns no row.
   absl::Status Finish(Statement& statement);
   // Converts `code`, the result of the last SQLite call, to a status.

@@ -27,7 +27,7 @@ absl::Status Database::Commit(absl::Span<const Change* const> changes, Head afte
   if (absl::Status put = PutHead(&after); !put.ok()) return put;
   if (absl::Status done = writer_.Finish(statements_.commit); !done.ok()) return done;
   if (writer_.log_pages() < kLogPages) return absl::OkStatus();
-  return writer_.Ask("PRAGMA wal_checkpoint(PASSIVE)").status();
+  return writer_.QueryText("PRAGMA wal_checkpoint(PASSIVE)").status();
 }
 
 // In the same order as LogImage::Apply.

@@ -56,7 +56,7 @@ class Database {
   absl::Status Load(LogImage* image);
   absl::StatusOr<bool> IsNew(std::uint64_t bytes);
   absl::Status Create();
-  absl::Status CheckWhole();
+  absl::Status CheckStructure();
   absl::StatusOr<Head> LoadHead();
   absl::Status LoadLog(const Head& head, std::vector<raft::Entry>* entries);
   absl::Status LoadPieces(const Head& head, std::vector<std::uint64_t>* begins);

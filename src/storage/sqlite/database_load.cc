@@ -11,7 +11,7 @@
 namespace tenure::sqlite {
 namespace {
 
-// The schema. CheckWhole compares these statements with the text in sqlite_schema.
+// The schema. CheckStructure compares these statements with the text in sqlite_schema.
 constexpr const char* kTables[] = {
     "CREATE TABLE head(id INTEGER PRIMARY KEY,record BLOB NOT NULL)",
     "CREATE TABLE log(number INTEGER PRIMARY KEY,digest BLOB NOT NULL,content BLOB NOT NULL)",
@@ -55,7 +55,7 @@ absl::Status Database::Load(LogImage* image) {
   if (*is_new) {
     if (absl::Status created = Create(); !created.ok()) return created;
   }
-  if (absl::Status whole = CheckWhole(); !whole.ok()) return whole;
+  if (absl::Status whole = CheckStructure(); !whole.ok()) return whole;
   absl::StatusOr<Head> head = LoadHead();
   if (!head.ok()) return head.status();
   std::vector<std::uint64_t> begins;
@@ -72,7 +72,7 @@ absl::StatusOr<bool> Database::IsNew(std::uint64_t bytes) {
   const char* const questions[] = {"PRAGMA application_id", "PRAGMA user_version",
                                    "SELECT count(*) FROM sqlite_schema"};
   for (int i = 0; i < 3; ++i) {
-    const absl::StatusOr<std::string> answer = writer_.Ask(questions[i]);
+    const absl::StatusOr<std::string> answer = writer_.QueryText(questions[i]);
     if (!answer.ok()) return answer.status();
     if (!absl::SimpleAtoi(*answer, &numbers[i])) return Damage("its version cannot be read");
   }
@@ -109,8 +109,8 @@ absl::Status Database::Create() {
 }
 
 // Checks the structure, as far as SQLite can, and the tables.
-absl::Status Database::CheckWhole() {
-  const absl::StatusOr<std::string> check = writer_.Ask("PRAGMA quick_check(1)");
+absl::Status Database::CheckStructure() {
+  const absl::StatusOr<std::string> check = writer_.QueryText("PRAGMA quick_check(1)");
   if (!check.ok()) return check.status();
   if (*check != "ok") return Damage(*check);
   absl::StatusOr<Statement> schema = writer_.Prepare("SELECT sql FROM sqlite_schema ORDER BY name");
@@ -125,7 +125,8 @@ absl::Status Database::CheckWhole() {
 }
 
 absl::StatusOr<Head> Database::LoadHead() {
-  const absl::StatusOr<std::string> record = writer_.Ask("SELECT record FROM head WHERE id=1");
+  const absl::StatusOr<std::string> record =
+      writer_.QueryText("SELECT record FROM head WHERE id=1");
   if (!record.ok()) return record.status();
   absl::StatusOr<Head> head = DecodeHead(*record);
   if (!head.ok()) return Damage(head.status().message());
@@ -255,7 +256,7 @@ absl::Status Database::Begin(const LogImage& image) {
       "PRAGMA journal_size_limit=67108864");
   for (const auto& [question, answer] :
        {std::pair("PRAGMA journal_mode", "wal"), std::pair("PRAGMA synchronous", "2")}) {
-    const absl::StatusOr<std::string> is = writer_.Ask(question);
+    const absl::StatusOr<std::string> is = writer_.QueryText(question);
     if (done.ok() && !is.ok()) done = is.status();
     if (done.ok() && *is != answer) {
       done = absl::FailedPreconditionError(
@@ -267,7 +268,7 @@ absl::Status Database::Begin(const LogImage& image) {
   // may be only in the system's memory. So everything is written again and synced before anything
   // follows it.
   const auto sync = [this] {
-    const absl::StatusOr<std::string> busy = writer_.Ask("PRAGMA wal_checkpoint(TRUNCATE)");
+    const absl::StatusOr<std::string> busy = writer_.QueryText("PRAGMA wal_checkpoint(TRUNCATE)");
     if (!busy.ok()) return busy.status();
     return *busy == "0" ? absl::OkStatus() : writer_.Error(SQLITE_BUSY);
   };

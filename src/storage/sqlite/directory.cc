@@ -36,10 +36,10 @@ class Descriptor {
 
 absl::Status Errno(absl::string_view what, const std::string& path) {
   const int error = errno;
-  const std::string said = absl::StrCat("cannot ", what, " ", path, ": ", std::strerror(error));
+  const std::string message = absl::StrCat("cannot ", what, " ", path, ": ", std::strerror(error));
   // These errors come from the disk. The owner of the directory can correct all others.
-  if (error == EIO || error == ENOSPC || error == EDQUOT) return absl::UnavailableError(said);
-  return absl::FailedPreconditionError(said);
+  if (error == EIO || error == ENOSPC || error == EDQUOT) return absl::UnavailableError(message);
+  return absl::FailedPreconditionError(message);
 }
 
 absl::Status SyncDirectory(const std::string& path) {
@@ -64,7 +64,7 @@ class SystemDirectory final : public Directory {
   std::string database() const override { return path_ + "/tenure.db"; }
   absl::StatusOr<std::uint64_t> FileBytes(const std::string& file) const override;
   absl::Status Scan(const std::string& file,
-                    absl::FunctionRef<void(absl::string_view)> take) const override;
+                    absl::FunctionRef<void(absl::string_view)> consume) const override;
   absl::Status Sync() const override { return SyncDirectory(path_); }
   absl::StatusOr<Nonce> NewNonce() override { return DrawNonce(); }
 
@@ -81,7 +81,7 @@ absl::StatusOr<std::uint64_t> SystemDirectory::FileBytes(const std::string& file
 }
 
 absl::Status SystemDirectory::Scan(const std::string& file,
-                                   absl::FunctionRef<void(absl::string_view)> take) const {
+                                   absl::FunctionRef<void(absl::string_view)> consume) const {
   const Descriptor opened(open(file.c_str(), O_RDONLY | O_CLOEXEC));
   if (!opened.open()) return errno == ENOENT ? absl::OkStatus() : Errno("open", file);
   std::string bytes(std::size_t{1} << 20, '\0');
@@ -89,7 +89,7 @@ absl::Status SystemDirectory::Scan(const std::string& file,
     const ssize_t got = read(opened.get(), bytes.data(), bytes.size());
     if (got == 0) return absl::OkStatus();
     if (got > 0) {
-      take(absl::string_view(bytes).substr(0, static_cast<std::size_t>(got)));
+      consume(absl::string_view(bytes).substr(0, static_cast<std::size_t>(got)));
     } else if (errno != EINTR) {
       return Errno("read", file);
     }
@@ -98,7 +98,7 @@ absl::Status SystemDirectory::Scan(const std::string& file,
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Directory>> HoldDirectory(const std::string& path) {
+absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path) {
   if (path.empty()) return absl::InvalidArgumentError("a storage on disk needs a directory");
   if (mkdir(path.c_str(), 0700) == 0) {
     if (absl::Status synced = SyncDirectory(ParentOf(path)); !synced.ok()) return synced;

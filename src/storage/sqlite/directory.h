@@ -30,7 +30,7 @@ class Directory {
   virtual absl::StatusOr<std::uint64_t> FileBytes(const std::string& file) const = 0;
   // Reads the file from its beginning to its end, in parts.
   virtual absl::Status Scan(const std::string& file,
-                            absl::FunctionRef<void(absl::string_view)> take) const = 0;
+                            absl::FunctionRef<void(absl::string_view)> consume) const = 0;
   // Makes new files in the directory survive a loss of power.
   virtual absl::Status Sync() const = 0;
   // A random number for a new database.
@@ -39,7 +39,7 @@ class Directory {
 
 // A directory of the file system. Creates it if it is missing, makes that survive a loss of power,
 // and locks it against other processes.
-absl::StatusOr<std::unique_ptr<Directory>> HoldDirectory(const std::string& path);
+absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path);
 
 // The newest transaction whose seal (format.h) is anywhere in the write-ahead log. 0 if there is
 // none.

@@ -51,7 +51,7 @@ class SqliteStorage final : public Storage {
     std::size_t bytes = 0;
   };
 
-  absl::Status Take(const MutexLock& lock, Waiting& waiting);
+  absl::Status Accept(const MutexLock& lock, Waiting& waiting);
   absl::Status StartWriting();
   void StopWriting();
   void WriteAll();
@@ -76,7 +76,7 @@ class SqliteStorage final : public Storage {
 absl::StatusOr<Recovered> SqliteStorage::Open(const MemberId& self) {
   StopWriting();
   database_.reset();
-  absl::StatusOr<std::unique_ptr<Directory>> directory = HoldDirectory(options_.directory);
+  absl::StatusOr<std::unique_ptr<Directory>> directory = LockDirectory(options_.directory);
   if (!directory.ok()) return directory.status();
   LogImage image;
   absl::StatusOr<std::unique_ptr<Database>> database =
@@ -109,7 +109,7 @@ void SqliteStorage::Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::
   {
     const MutexLock lock(mutex_);
     // After an error all writes fail, because each batch builds on the previous one.
-    if (failed_.ok()) failed_ = Take(lock, waiting);
+    if (failed_.ok()) failed_ = Accept(lock, waiting);
     waiting.status = failed_;
     if (writer_.joinable()) {
       waiting_bytes_ += waiting.bytes;
@@ -121,7 +121,7 @@ void SqliteStorage::Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::
   std::move(waiting.done)(waiting.status);
 }
 
-absl::Status SqliteStorage::Take(const MutexLock& lock, Waiting& waiting) {
+absl::Status SqliteStorage::Accept(const MutexLock& lock, Waiting& waiting) {
   RequireHeld(lock, mutex_);
   if (database_ == nullptr) return absl::FailedPreconditionError("the storage is not open");
   if (waiting_bytes_ + waiting.bytes > options_.queue_bytes_max) {

@@ -51,7 +51,7 @@ class SqliteDamageTest : public SqliteTest {
     ASSERT_TRUE(other.ok());
     const absl::Status changed = other->Run(sql.c_str());
     ASSERT_TRUE(changed.ok()) << changed;
-    ASSERT_EQ(*other->Ask("PRAGMA wal_checkpoint(TRUNCATE)"), "0");
+    ASSERT_EQ(*other->QueryText("PRAGMA wal_checkpoint(TRUNCATE)"), "0");
   }
   void ExpectLoss(const std::string& why) const {
     const absl::Status status = Reopened().status();
@@ -172,7 +172,7 @@ TEST_F(SqliteDamageTest, OutdatedHeadRowIsDataLoss) {
   std::string record;
   {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
-    record = *other->Ask("SELECT hex(record) FROM head");
+    record = *other->QueryText("SELECT hex(record) FROM head");
   }
   ASSERT_TRUE(WriteTo(*Opened(), Append({EntryAt(21, 2)})).ok());
   Change(absl::StrCat("UPDATE head SET record=x'", record, "'"));
@@ -183,7 +183,7 @@ TEST_F(SqliteDamageTest, ReadingCorruptSnapshotPieceFails) {
   Fill();
   Settle();
   const std::unique_ptr<Storage> storage = Opened();
-  EXPECT_EQ(Whole(*storage, 5), std::string(5000, 'b') + "end");
+  EXPECT_EQ(ReadWholeSnapshot(*storage, 5), std::string(5000, 'b') + "end");
   std::string bytes = BytesOf(directory_ + kDatabase);
   const std::size_t at = bytes.find(std::string(1000, 'b'));
   ASSERT_NE(at, bytes.npos);
@@ -218,7 +218,7 @@ Outcome FlipBytes(const std::string& directory, const std::string& file, std::si
     for (const char flip : {'\x01', '\x80'}) {
       bytes[at] = static_cast<char>(intact[at] ^ flip);
       PutBytes(file, bytes);
-      const absl::StatusOr<std::string> found = Look(directory);
+      const absl::StatusOr<std::string> found = ReadContent(directory);
       if (!found.ok()) {
         const bool newer = absl::IsFailedPrecondition(found.status()) &&
                            absl::StrContains(found.status().message(), "newer version");
@@ -244,11 +244,11 @@ constexpr std::size_t kStride = testing::kSanitized ? 487 : 61;
 TEST_F(SqliteDamageTest, FlippedDatabaseByteIsHarmlessOrReported) {
   Fill();
   Settle();
-  const std::string held = *Look(directory_);
+  const std::string held = *ReadContent(directory_);
   const Outcome outcome = FlipBytes(directory_, directory_ + kDatabase, kStride, held, held, 0);
   EXPECT_GT(outcome.harmless, 0u);
   EXPECT_GT(outcome.reported, 0u);
-  EXPECT_EQ(*Look(directory_), held);
+  EXPECT_EQ(*ReadContent(directory_), held);
 }
 
 TEST_F(SqliteDamageTest, FlippedLogByteIsReportedOrLosesOnlyLastTransaction) {
@@ -258,11 +258,11 @@ TEST_F(SqliteDamageTest, FlippedLogByteIsReportedOrLosesOnlyLastTransaction) {
   ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(21, 2), EntryAt(22, 2)})).ok());
   ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(23, 2)})).ok());
   CopyDirectory(directory_, scratch_ / "copy");
-  const std::string before = *Look(scratch_ / "copy");
+  const std::string before = *ReadContent(scratch_ / "copy");
   const std::size_t last_begin = BytesOf(directory_ + kLog).size();
   ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(24, 2)})).ok());
   CopyDirectory(directory_, scratch_ / "copy");
-  const std::string held = *Look(scratch_ / "copy");
+  const std::string held = *ReadContent(scratch_ / "copy");
   const Outcome outcome =
       FlipBytes(scratch_ / "copy", scratch_ / "copy" + kLog, kStride, held, before, last_begin);
   EXPECT_GT(outcome.last_lost, 0u);

@@ -47,8 +47,8 @@ inline std::string Text(LogImage image) {
 }
 
 // The content of a storage's directory, or the error from opening it. Changes no data.
-inline absl::StatusOr<std::string> Look(const std::string& directory) {
-  absl::StatusOr<std::unique_ptr<Directory>> held = HoldDirectory(directory);
+inline absl::StatusOr<std::string> ReadContent(const std::string& directory) {
+  absl::StatusOr<std::unique_ptr<Directory>> held = LockDirectory(directory);
   if (!held.ok()) return held.status();
   LogImage image;
   const absl::StatusOr<std::unique_ptr<Database>> database =

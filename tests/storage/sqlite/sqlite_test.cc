@@ -52,7 +52,7 @@ TEST_F(SqliteTest, NewStorageObjectRecoversAllWrites) {
   EXPECT_EQ(recovered->entries[2].term, 4u);
   EXPECT_EQ(recovered->snapshot.index, 3u);
   EXPECT_EQ(*recovered->snapshot.configuration, *ConfigurationOf("s"));
-  EXPECT_EQ(Whole(*storage, 3), "state");
+  EXPECT_EQ(ReadWholeSnapshot(*storage, 3), "state");
 }
 
 // This happens if a disk was copied from another member, or mounted on the wrong machine.
@@ -292,18 +292,18 @@ TEST_F(SqliteTest, TornLastTransactionIsDropped) {
     ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
     ends.push_back(BytesOf(directory_ + kLog).size());
     CopyDirectory(directory_, scratch_ / "copy");
-    held.push_back(*Look(scratch_ / "copy"));
+    held.push_back(*ReadContent(scratch_ / "copy"));
   }
   const std::string log = BytesOf(directory_ + kLog);
   for (std::size_t i = 0; i + 1 < ends.size(); ++i) {
     for (std::size_t end = ends[i]; end < ends[i + 1]; end += 397) {
       PutBytes(scratch_ / "copy" + kLog, log.substr(0, end));
-      ASSERT_EQ(*Look(scratch_ / "copy"), held[i]) << end;
+      ASSERT_EQ(*ReadContent(scratch_ / "copy"), held[i]) << end;
       // An unwritten sector, followed by written ones.
       std::string hole = log.substr(0, ends[i + 1]);
       for (std::size_t at = end; at < std::min(end + 512, hole.size()); ++at) hole[at] = 0;
       PutBytes(scratch_ / "copy" + kLog, hole);
-      const absl::StatusOr<std::string> found = Look(scratch_ / "copy");
+      const absl::StatusOr<std::string> found = ReadContent(scratch_ / "copy");
       ASSERT_TRUE(found.ok()) << found.status();
       ASSERT_TRUE(*found == held[i] || *found == held[i + 1]) << end;
     }
@@ -321,7 +321,7 @@ TEST_F(SqliteTest, TornLastTransactionIsDropped) {
 
 std::string Count(const std::string& directory, const std::string& what) {
   absl::StatusOr<Connection> other = Connection::Open(directory + kDatabase, false);
-  return *other->Ask(absl::StrCat("SELECT count(*) FROM ", what).c_str());
+  return *other->QueryText(absl::StrCat("SELECT count(*) FROM ", what).c_str());
 }
 
 TEST_F(SqliteTest, TrimmedAndReplacedRowsAreDeleted) {
@@ -336,7 +336,7 @@ TEST_F(SqliteTest, TrimmedAndReplacedRowsAreDeleted) {
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(WriteTo(*storage, {}).ok());
   EXPECT_EQ(Count(directory_, "log"), "500");
   EXPECT_EQ(Count(directory_, "pieces"), "2");
-  EXPECT_EQ(Whole(*storage, 9500), "ninety-five");
+  EXPECT_EQ(ReadWholeSnapshot(*storage, 9500), "ninety-five");
   // A snapshot whose term differs from the log's entry replaces the whole log.
   batch = LastPiece(9700, 8, 0, "foreign");
   batch.entries = {EntryAt(9701, 8)};
@@ -347,7 +347,7 @@ TEST_F(SqliteTest, TrimmedAndReplacedRowsAreDeleted) {
   ASSERT_TRUE(recovered.ok()) << recovered.status();
   EXPECT_EQ(recovered->trimmed_through, 9700u);
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(9701));
-  EXPECT_EQ(Whole(*storage, 9700), "foreign");
+  EXPECT_EQ(ReadWholeSnapshot(*storage, 9700), "foreign");
 }
 
 TEST_F(SqliteTest, FileSizesStayBoundedWhileLogIsTrimmed) {

@@ -33,7 +33,7 @@ void PutBack(std::string& bytes, std::uint64_t sector, const std::string& before
 
 void VirtualFile::Remember(std::uint64_t sector) {
   const auto [kept, is_new] = unsynced_.try_emplace(sector);
-  kept->second.given_up = false;
+  kept->second.dropped = false;
   const std::size_t begin = sector * kSectorBytes;
   if (is_new && begin < bytes_.size()) kept->second.before = bytes_.substr(begin, kSectorBytes);
 }
@@ -47,7 +47,7 @@ void VirtualFile::Write(std::uint64_t at, absl::string_view data) {
 void VirtualFile::Truncate(std::uint64_t size) {
   if (size >= bytes_.size()) return;
   if (size == 0 && unsynced_.empty()) {
-    if (!uncut_.has_value()) uncut_ = std::move(bytes_);
+    if (!before_truncation_.has_value()) before_truncation_ = std::move(bytes_);
     bytes_.clear();
     return;
   }
@@ -60,14 +60,14 @@ void VirtualFile::Truncate(std::uint64_t size) {
 }
 
 void VirtualFile::Sync() {
-  uncut_.reset();
+  before_truncation_.reset();
   std::map<std::uint64_t, Sector> synced = std::exchange(unsynced_, {});
-  if (std::exchange(gave_up_, false)) {
+  if (std::exchange(any_dropped_, false)) {
     for (auto it = synced.begin(); it != synced.end();) {
       const auto sector = it++;
-      if (sector->second.given_up) unsynced_.insert(synced.extract(sector));
+      if (sector->second.dropped) unsynced_.insert(synced.extract(sector));
     }
-    gave_up_ = !unsynced_.empty();
+    any_dropped_ = !unsynced_.empty();
   }
   if (synced.empty()) return;
   overwritten_ = std::move(synced);
@@ -75,15 +75,16 @@ void VirtualFile::Sync() {
 }
 
 void VirtualFile::FailSync(raft::Prng& random) {
-  gave_up_ = true;
+  any_dropped_ = true;
   for (auto it = unsynced_.begin(); it != unsynced_.end();) {
-    it->second.given_up = true;
+    it->second.dropped = true;
     it = testing::DrawChance(random, 0.5) ? unsynced_.erase(it) : std::next(it);
   }
 }
 
 void VirtualFile::LosePower(raft::Prng& random) {
-  std::string found = uncut_.has_value() && testing::DrawChance(random, 0.5) ? *uncut_ : "";
+  std::string found =
+      before_truncation_.has_value() && testing::DrawChance(random, 0.5) ? *before_truncation_ : "";
   const bool was_cut = found.empty();
   // Loses all unsynced sectors, none of them, or each with a chance of one half.
   const std::uint64_t share = random.Below(4);
@@ -91,7 +92,7 @@ void VirtualFile::LosePower(raft::Prng& random) {
   std::map<std::uint64_t, std::string> kept;
   for (auto it = unsynced_.rbegin(); it != unsynced_.rend(); ++it) {
     const auto& [sector, was] = *it;
-    if (was.given_up || testing::DrawChance(random, lost)) {
+    if (was.dropped || testing::DrawChance(random, lost)) {
       PutBack(bytes_, sector, was.before);
     } else if (!was_cut) {
       kept[sector] = bytes_.substr(std::min(bytes_.size(), sector * kSectorBytes), kSectorBytes);
@@ -102,11 +103,11 @@ void VirtualFile::LosePower(raft::Prng& random) {
     bytes_ = std::move(found);
   }
   unsynced_.clear();
-  uncut_.reset();
+  before_truncation_.reset();
 }
 
 std::string VirtualFile::OnDisk() const {
-  if (uncut_.has_value()) return *uncut_;
+  if (before_truncation_.has_value()) return *before_truncation_;
   std::string found = bytes_;
   for (auto it = unsynced_.rbegin(); it != unsynced_.rend(); ++it) {
     PutBack(found, it->first, it->second.before);

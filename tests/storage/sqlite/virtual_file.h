@@ -20,7 +20,7 @@ class VirtualFile {
  public:
   struct Sector {
     std::string before;
-    bool given_up = false;  // a failed sync dropped this write
+    bool dropped = false;  // a failed sync dropped this write
   };
 
   // The content that reads return.
@@ -53,11 +53,11 @@ class VirtualFile {
   std::string bytes_;
   std::map<std::uint64_t, Sector> unsynced_;  // by number
   std::map<std::uint64_t, Sector> overwritten_;
-  bool gave_up_ = false;  // true if any unsynced sector was dropped
+  bool any_dropped_ = false;  // true if any unsynced sector was dropped
   std::uint64_t unsynced_from_ = 0;
   std::uint64_t synced_from_ = 0;
   // The content before an unsynced truncation to size 0. A power loss may bring it back.
-  std::optional<std::string> uncut_;
+  std::optional<std::string> before_truncation_;
 };
 
 }  // namespace tenure::sqlite

@@ -33,8 +33,8 @@ class VirtualDirectory final : public Directory {
     return file == nullptr ? 0 : file->bytes().size();
   }
   absl::Status Scan(const std::string& name,
-                    absl::FunctionRef<void(absl::string_view)> take) const override {
-    if (const VirtualFile* const file = files_.Find(name); file != nullptr) take(file->bytes());
+                    absl::FunctionRef<void(absl::string_view)> consume) const override {
+    if (const VirtualFile* const file = files_.Find(name); file != nullptr) consume(file->bytes());
     return absl::OkStatus();
   }
   absl::Status Sync() const override {

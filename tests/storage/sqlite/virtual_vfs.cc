@@ -16,7 +16,7 @@ namespace tenure::sqlite {
 struct Vfs::Handle : sqlite3_file {
   Vfs* vfs = nullptr;
   std::shared_ptr<VirtualFile> file;
-  std::string name;  // empty for a temporary file
+  std::string name;         // empty for a temporary file
   bool syncs_name = false;  // its first sync also syncs the directory, as SQLite does on Unix
   int lock = SQLITE_LOCK_NONE;
   unsigned shared = 0;  // locks on the shared memory, one bit each
@@ -127,10 +127,10 @@ struct Vfs::Calls {
     Handle& handle = Of(file);
     if (level <= handle.lock) return SQLITE_OK;
     const int others = OthersLock(file);
-    const int bearable = level == SQLITE_LOCK_SHARED     ? SQLITE_LOCK_RESERVED
-                         : level == SQLITE_LOCK_RESERVED ? SQLITE_LOCK_SHARED
-                                                         : SQLITE_LOCK_NONE;
-    if (others <= bearable) {
+    const int compatible = level == SQLITE_LOCK_SHARED     ? SQLITE_LOCK_RESERVED
+                           : level == SQLITE_LOCK_RESERVED ? SQLITE_LOCK_SHARED
+                                                           : SQLITE_LOCK_NONE;
+    if (others <= compatible) {
       handle.lock = level;
       return SQLITE_OK;
     }
