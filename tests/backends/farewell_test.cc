@@ -70,17 +70,21 @@ class FakeMemberLink final : public Link {
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
+// A coordinator whose backend runs on `loop`. Its member counts closed sessions in `closes`.
+Coordinator ConnectToFakeMember(const std::shared_ptr<Loop>& loop, std::atomic<int>* closes) {
+  const auto links = [raw = loop.get(), closes](const std::string&, LinkSink* sink) {
+    return std::make_unique<FakeMemberLink>(raw, sink, closes);
+  };
+  return Coordinator(
+      NewReplicatedBackend(loop, links, {.endpoints = {"a:1"}, .linger = absl::Seconds(20)}));
+}
+
 // The last handles are dropped while a callback still runs and holds the session. The session must
 // be closed before the coordinator's destructor returns, because the process may exit right after.
 TEST(Farewell, SessionIsClosedOnDestructionDespiteRunningCallback) {
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
-  Coordinator coordinator(
-      NewReplicatedBackend(loop,
-                           [&](const std::string&, LinkSink* sink) {
-                             return std::make_unique<FakeMemberLink>(loop.get(), sink, &closes);
-                           },
-                           {.endpoints = {"a:1"}, .linger = absl::Seconds(20)}));
+  Coordinator coordinator = ConnectToFakeMember(loop, &closes);
   OneShotEvent opened;
   OneShotEvent gone;
   std::optional<Session> session;
@@ -100,12 +104,7 @@ TEST(Farewell, SessionIsClosedOnDestructionDespiteRunningCallback) {
 TEST(Farewell, LastCoordinatorAwaitsPendingChangeThenClosesSession) {
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
-  Coordinator coordinator(
-      NewReplicatedBackend(loop,
-                           [&](const std::string&, LinkSink* sink) {
-                             return std::make_unique<FakeMemberLink>(loop.get(), sink, &closes);
-                           },
-                           {.endpoints = {"a:1"}, .linger = absl::Seconds(20)}));
+  Coordinator coordinator = ConnectToFakeMember(loop, &closes);
   coordinator.OpenSession()->idempotency("s").Forget("k", absl::Seconds(20),
                                                      [](const absl::Status&) {});
   coordinator = Coordinator();

@@ -238,7 +238,8 @@ TEST_P(IdempotentServerTest, WaitEndsWhenClientCancelsOrServiceStops) {
   request.set_value("a");
   const absl::StatusOr<Begun> other =
       store_.Begin("k", Fingerprint(internal::DeterministicBytes(request)));
-  ASSERT_TRUE(other.ok() && other->state == Begun::State::kStarted);
+  ASSERT_TRUE(other.ok()) << other.status();
+  ASSERT_EQ(other->state, Begun::State::kStarted);
 
   ::grpc::ClientContext context;
   std::thread client(

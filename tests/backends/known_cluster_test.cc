@@ -53,7 +53,7 @@ TEST_F(KnownClusterTest, RestartedClusterIsAcceptedAtMajorityOnceAllWereTried) {
   EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster))) << "c may be of the own cluster";
   Fail("c:1");
   EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
-  EXPECT_FALSE(Admits("c:1", ViewOf("c", "c"))) << "the earlier cluster is the stranger now";
+  EXPECT_FALSE(Admits("c:1", ViewOf("c", "c"))) << "the earlier cluster is the foreign one now";
 }
 
 // Found by tenure_sim.

@@ -56,7 +56,8 @@ TEST_F(ReplicatedTest, FollowsHintWithoutBackoffEvenAfterLongSearch) {
   EXPECT_TRUE(links_.empty());
   link = AwaitConnected("b:1");
   Answer(link, link->sent.at(0), 1);
-  EXPECT_TRUE(outcome.has_value() && outcome->ok());
+  ASSERT_TRUE(outcome.has_value());
+  EXPECT_TRUE(outcome->ok()) << outcome->status();
 }
 
 // The error contains the last member's message, and its address exactly once.
@@ -123,7 +124,7 @@ TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
   const std::string bytes = first->sent[0].command;
   LinkSink* const sink = first->sink;
   OnLoop([sink] { sink->OnClosed(absl::UnavailableError("gone")); });
-  ASSERT_TRUE(renew.has_value()) << "an attempt's answer must be that of one sending";
+  ASSERT_TRUE(renew.has_value()) << "a renewal must not be resent";
   EXPECT_EQ(renew->status().code(), absl::StatusCode::kUnknown);
   EXPECT_EQ(KindOf(renew->status()), ErrorKind::kUncertain);
   FakeLink* const second = AwaitConnected("b:1");
@@ -189,7 +190,7 @@ TEST_F(BatchTest, RequestsAreHeldUntilHalfOfUnansweredOrOneMillisecond) {
   StartCalls(1);
   EXPECT_EQ(link->sent.size(), 28u);
   world_.RunFor(absl::Milliseconds(1));
-  EXPECT_EQ(link->sent.size(), 29u) << "nobody waits for long";
+  EXPECT_EQ(link->sent.size(), 29u) << "the batch delay has passed";
 }
 
 // So the member can work on the first requests while the client's turn produces more.
@@ -347,7 +348,7 @@ TEST_F(ReplicatedTest, ListenerResumesAfterLastEventOnFailOver) {
   ASSERT_EQ(second->sent.size(), 1u);
   EXPECT_EQ(second->sent[0].after, 13u);
   Send(second, {.events = {Event(4, 13), Event(4, 15)}});
-  EXPECT_THAT(sink->revisions, ElementsAre(11, 13, 15)) << "an event is told once";
+  EXPECT_THAT(sink->revisions, ElementsAre(11, 13, 15)) << "each event is delivered once";
   backend_->Unlisten(4);
   Settle();
   Send(second, {.events = {Event(4, 16)}});

@@ -46,7 +46,7 @@ TEST_F(ReplicatedTest, RefusalOfResendLeavesEarlierSendUncertain) {
   EXPECT_FALSE(insists.has_value());
   ASSERT_TRUE(version.has_value());
   EXPECT_EQ(KindOf(version->status()), ErrorKind::kUncertain);
-  ASSERT_TRUE(once.has_value()) << "sent here alone, and refused";
+  ASSERT_TRUE(once.has_value()) << "its only send was refused";
   EXPECT_EQ(KindOf(once->status()), ErrorKind::kRetrySafe);
   ASSERT_TRUE(world_.RunUntil([&] { return second->sent.size() >= 4; }, absl::Seconds(1)));
   Answer(second, second->sent[3], 7);
@@ -81,7 +81,7 @@ TEST_F(ReplicatedTest, CallWithInsistIsResentOnOverloadUntilItsDeadline) {
         world_.RunUntil([&] { return link->sent.size() > answered || late; }, absl::Seconds(2)));
     if (!late) Refuse(link, link->sent[answered], Refusal::kOverloaded);
   }
-  EXPECT_LE(link->sent.size(), 24u) << "it storms a member that has too much to do";
+  EXPECT_LE(link->sent.size(), 24u) << "too many resends to an overloaded member";
   EXPECT_EQ(late->status().code(), absl::StatusCode::kResourceExhausted) << late->status();
   EXPECT_GT(RetryAfter(late->status()), absl::ZeroDuration());
   EXPECT_FALSE(insists.has_value());
@@ -135,7 +135,8 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
   call(outcomes[1]);
   end(link, 0);
   end(link, 1);
-  ASSERT_TRUE(outcomes[0] && outcomes[1]);
+  ASSERT_TRUE(outcomes[0].has_value());
+  ASSERT_TRUE(outcomes[1].has_value());
   EXPECT_EQ(KindOf(outcomes[0]->status()), ErrorKind::kUncertain);
   ASSERT_TRUE(outcomes[1]->ok()) << "sent once";
   EXPECT_EQ((*outcomes[1])->code, ReplyCode::kSessionEnded);
@@ -155,7 +156,8 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentWaitIsDefinite) {
   Reply reply;
   reply.code = ReplyCode::kSessionEnded;
   Send(link, {.replies = {{.id = link->sent.at(0).id, .reply = machine::EncodeReply(reply)}}});
-  ASSERT_TRUE(outcome && outcome->ok());
+  ASSERT_TRUE(outcome.has_value());
+  ASSERT_TRUE(outcome->ok()) << outcome->status();
   EXPECT_EQ((*outcome)->code, ReplyCode::kSessionEnded);
 }
 
@@ -179,7 +181,9 @@ TEST_F(ReplicatedTest, PermanentErrorsAreReturnedWithoutRetry) {
   Refuse(link, link->sent[0], Refusal::kInvalid);
   Refuse(link, link->sent[1], Refusal::kVersion);
   Send(link, {.replies = {{.id = link->sent[2].id, .reply = "\xff\xff"}}});
-  ASSERT_TRUE(invalid.has_value() && version.has_value() && garbage.has_value());
+  ASSERT_TRUE(invalid.has_value());
+  ASSERT_TRUE(version.has_value());
+  ASSERT_TRUE(garbage.has_value());
   EXPECT_EQ(invalid->status().code(), absl::StatusCode::kInvalidArgument);
   EXPECT_THAT(std::string(invalid->status().message()), HasSubstr("because"));
   EXPECT_EQ(version->status().code(), absl::StatusCode::kUnimplemented);

@@ -153,8 +153,9 @@ class Invariants {
     // A committed entry is on the disks of a majority. The configuration from before this step
     // applies, because the step may have appended the next one.
     const Configuration& c = configuration_[node.id().name];
-    ASSERT_TRUE(HeldByMost(c.voters, entry) && (!c.joint() || HeldByMost(c.voters_outgoing, entry)))
-        << "committed too early: " << entry.index;
+    ASSERT_TRUE(HeldByMost(c.voters, entry)) << "committed too early: " << entry.index;
+    ASSERT_TRUE(!c.joint() || HeldByMost(c.voters_outgoing, entry))
+        << "committed without a majority of the outgoing voters: " << entry.index;
   }
   bool HeldByMost(const std::vector<Server>& servers, const Entry& entry) const {
     std::size_t copies = 0;

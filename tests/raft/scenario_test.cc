@@ -50,7 +50,9 @@ std::string TestName(const ::testing::TestParamInfo<std::string>& info) {
 
 INSTANTIATE_TEST_SUITE_P(Raft, ScenarioFile, ::testing::ValuesIn(ScenarioNames()), TestName);
 
-TEST(ScenarioFiles, NoneIsMissing) { EXPECT_GE(ScenarioNames().size(), 20u); }
+// A scenario that is lost or loses its .txt would otherwise just not run. Update the number when
+// you add or remove one.
+TEST(ScenarioFiles, NoneIsMissing) { EXPECT_EQ(ScenarioNames().size(), 87u); }
 
 }  // namespace
 }  // namespace tenure::raft

@@ -135,7 +135,7 @@ TEST(SnapshotChunksTest, ReadRoundsDoNotResendChunkToSilentFollower) {
     served += o.reads_ready.size();
   }
   EXPECT_EQ(served, 1000u);
-  EXPECT_LE(chunks, 3) << "chunks (of 256 KiB) sent to who has not answered the first";
+  EXPECT_LE(chunks, 3) << "chunks (of 256 KiB) sent to a member that has not answered the first";
 }
 
 // The core follows b in term 2. It holds five entries and has applied three.

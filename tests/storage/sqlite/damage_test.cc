@@ -227,7 +227,7 @@ Outcome FlipBytes(const std::string& directory, const std::string& file, std::si
       } else if (*found == held) {
         ++outcome.harmless;
       } else {
-        EXPECT_EQ(*found, before) << "less than that at " << at;
+        EXPECT_EQ(*found, before) << "unexpected content after a flip at " << at;
         EXPECT_GE(at, last_begin) << "more than the last transaction is lost";
         ++outcome.last_lost;
       }

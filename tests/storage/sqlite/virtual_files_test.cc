@@ -95,7 +95,8 @@ TEST(VirtualFileTest, UnsyncedTruncationMayBeUndoneByPowerLoss) {
     back = back || file.bytes() == Sectors('a', 3);
     gone = gone || file.bytes().empty();
   }
-  EXPECT_TRUE(back && gone);
+  EXPECT_TRUE(back);
+  EXPECT_TRUE(gone);
 }
 
 // ---- The storage on the simulated disk
