@@ -36,9 +36,8 @@ absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest) {
       // The message omits the value, which may be a secret.
       return absl::InvalidArgumentError(absl::StrCat(
           "'", name, value.empty() ? "" : "=...",
-          "' means nothing here: after ? stand tls_cert=, tls_key=, tls_ca=, tls_crl= and "
-          "bearer_token_file= with files, cluster_id=ID and require_tls=true, with & between "
-          "them"));
+          "' is not a valid setting: after ?, give tls_cert=, tls_key=, tls_ca=, tls_crl= or "
+          "bearer_token_file= with a file, cluster_id=ID or require_tls=true, separated by &"));
     }
   }
   uri.endpoints = absl::StrSplit(absl::StripSuffix(parts.first, "/"), ',');

@@ -167,7 +167,7 @@ void ClusterLink::OnGreeted(MemberConnection& connection) {
   } else if (!options_.cluster.empty()) {
     return OnClosed(connection,
                     absl::PermissionDeniedError(absl::StrCat(
-                        connection.address(), ": it does not say which cluster it is of")));
+                        connection.address(), ": the member does not report its cluster id")));
   }
   if (!connected()) return Use(ExtractAttempt(connection));
   if (silent_) return ReplaceSilent(connection);

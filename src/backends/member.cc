@@ -201,7 +201,7 @@ class MemberImpl final : public Member {
     if (reply.ok() && reply->code == ReplyCode::kOk) return absl::OkStatus();
     if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();  // an older leader
     const std::string late =
-        absl::StrCat("the others have not got it within ",
+        absl::StrCat("the other members did not receive it within ",
                      absl::FormatDuration(std::max(limit, absl::ZeroDuration())));
     return absl::UnavailableError(absl::StrCat(
         "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late));

@@ -384,7 +384,7 @@ void ReplicatedEngine::OnTick() {
     if (now.Reached(call.deadline)) {
       FinishTimedOut(call);
     } else if (!call.in_flight && call.abandoned()) {
-      Finish(call, absl::CancelledError("nobody waits for it any more"));
+      Finish(call, absl::CancelledError("the caller no longer waits for this call"));
     } else if (cluster_.connected() && !call.in_flight && !call.queued &&
                --call.resend_in_ticks < 0) {
       Submit(call);

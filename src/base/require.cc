@@ -14,8 +14,8 @@ void Broken(const char* what) {
   if (poll(&room, 1, /*timeout=*/2000) == 0) std::abort();
   std::fprintf(
       stderr,
-      "tenure: this does not hold: %s. It is a defect of the program. The process ends here, "
-      "so that its data stays as it is; please report this line.\n",
+      "tenure: assertion failed: %s. This is a bug. The process aborts to protect its data; "
+      "please report this line.\n",
       what);
   std::abort();
 }

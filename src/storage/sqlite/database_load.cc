@@ -44,7 +44,8 @@ absl::Status Database::Load(LogImage* image) {
   const absl::StatusOr<std::uint64_t> log_bytes = directory_->FileBytes(directory_->log());
   if (!log_bytes.ok()) return log_bytes.status();
   // Checked before opening, because SQLite deletes the write-ahead log of an empty database.
-  if (*bytes == 0 && *log_bytes != 0) return Damage("it is gone, and left its log behind");
+  if (*bytes == 0 && *log_bytes != 0)
+    return Damage("it is missing or empty, but its write-ahead log exists");
 
   absl::StatusOr<Connection> opened =
       Connection::Open(directory_->database(), /*create=*/true, directory_->vfs());
@@ -78,13 +79,13 @@ absl::StatusOr<bool> Database::IsNew(std::uint64_t bytes) {
   }
   const auto [application, version, tables] = numbers;
   if (application == 0 && version == 0 && tables == 0 && bytes <= kPageBytes) return true;
-  if (application != kApplicationId) return Damage("it is not a database of Tenure's");
+  if (application != kApplicationId) return Damage("it is not a Tenure database");
   if (version > kFormatVersion) {
     return WithoutRestart(absl::FailedPreconditionError(absl::StrCat(
         directory_->database(), " was written by a newer version of Tenure, in format ", version,
         " (this one reads up to ", kFormatVersion, "): start the member with that version")));
   }
-  if (version != kFormatVersion) return Damage("its version cannot be right");
+  if (version != kFormatVersion) return Damage("its format version is invalid");
   return false;
 }
 
@@ -117,10 +118,10 @@ absl::Status Database::CheckStructure() {
   if (!schema.ok()) return schema.status();
   for (const char* const table : kTables) {
     if (schema->Step() != SQLITE_ROW || schema->Bytes(0) != table) {
-      return Damage("its tables are not those of a member");
+      return Damage("its tables do not match the expected schema");
     }
   }
-  if (schema->Step() != SQLITE_DONE) return Damage("it has a table too many");
+  if (schema->Step() != SQLITE_DONE) return Damage("it has an unexpected table");
   return absl::OkStatus();
 }
 
@@ -171,14 +172,14 @@ absl::Status Database::LoadLog(const Head& head, std::vector<raft::Entry>* entri
     absl::StatusOr<raft::Entry> entry = DecodeEntry(rows->Bytes(2));
     if (!entry.ok() || entry->index != index) {
       return Damage(absl::StrCat("entry ", index, " of its log: ",
-                                 entry.ok() ? "it is another one" : entry.status().message()));
+                                 entry.ok() ? "it has the wrong index" : entry.status().message()));
     }
     entries->push_back(*std::move(entry));
     digests_.push_back(digest);
   }
   if (code != SQLITE_DONE) return writer_.Error(code);
   if (last_index() != head.last_index || digest != head.last_digest) {
-    return Damage(absl::StrCat("its log ends with entry ", last_index(), ", and should with ",
+    return Damage(absl::StrCat("its log ends with entry ", last_index(), ", but should end with ",
                                head.last_index));
   }
   return absl::OkStatus();

@@ -77,7 +77,7 @@ absl::StatusOr<std::uint64_t> SystemDirectory::FileBytes(const std::string& file
   struct stat found;
   if (stat(file.c_str(), &found) == 0) return static_cast<std::uint64_t>(found.st_size);
   if (errno == ENOENT) return 0;
-  return Errno("look at", file);
+  return Errno("get the size of", file);
 }
 
 absl::Status SystemDirectory::Scan(const std::string& file,

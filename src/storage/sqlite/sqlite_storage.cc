@@ -87,7 +87,7 @@ absl::StatusOr<Recovered> SqliteStorage::Open(const MemberId& self) {
     return WithoutRestart(
         absl::Status(recovered.status().code(),
                      absl::StrCat(options_.directory, ": ", recovered.status().message(),
-                                  "; give each member the directory that is its own")));
+                                  "; start each member with its own data directory")));
   }
   if (absl::Status begun = (*database)->Begin(image); !begun.ok()) return begun;
   image_ = std::move(image);
@@ -129,7 +129,8 @@ absl::Status SqliteStorage::Accept(const MutexLock& lock, Waiting& waiting) {
         options_.directory, ": ", waiting_bytes_ + waiting.bytes,
         " bytes wait for the disk, more "
         "than ",
-        options_.queue_bytes_max, ": it stands still, or is too slow for this member"));
+        options_.queue_bytes_max,
+        ": the disk has stalled or is too slow; check it, and start the member again"));
   }
   return image_.Apply(waiting.change.batch, &waiting.change.effect);
 }

@@ -132,7 +132,7 @@ TEST_F(SqliteDamageTest, MissingDatabaseWithWriteAheadLogIsDataLoss) {
   for (const bool empty : {true, false}) {
     if (empty) PutBytes(directory_ + kDatabase, "");
     if (!empty) std::filesystem::remove(directory_ + kDatabase);
-    ExpectLoss("left its log behind");
+    ExpectLoss("but its write-ahead log exists");
     EXPECT_EQ(BytesOf(directory_ + kLog), log);
   }
 }
@@ -143,10 +143,10 @@ TEST_F(SqliteDamageTest, MissingOrMovedRowsAreDataLoss) {
   CopyDirectory(directory_, scratch_ / "intact");
   const std::string kHead = "its head";
   for (const auto& [sql, why] : std::vector<std::pair<std::string, std::string>>{
-           {"DELETE FROM log WHERE number=20", "ends with entry 19, and should with 20"},
+           {"DELETE FROM log WHERE number=20", "ends with entry 19, but should end with 20"},
            {"DELETE FROM log WHERE number=5", "entry 5 of its log is missing"},
            {"DELETE FROM log WHERE number=12", "entry 12 of its log is missing"},
-           {"DELETE FROM log", "ends with entry 4, and should with 20"},
+           {"DELETE FROM log", "ends with entry 4, but should end with 20"},
            {"UPDATE log SET number=21 WHERE number=20", "entry 20 of its log is missing"},
            {"UPDATE log SET content=(SELECT content FROM log WHERE number=7),"
             "digest=(SELECT digest FROM log WHERE number=7) WHERE number=8",
@@ -176,7 +176,7 @@ TEST_F(SqliteDamageTest, OutdatedHeadRowIsDataLoss) {
   }
   ASSERT_TRUE(WriteTo(*Opened(), Append({EntryAt(21, 2)})).ok());
   Change(absl::StrCat("UPDATE head SET record=x'", record, "'"));
-  ExpectLoss("ends with entry 21, and should with 20");
+  ExpectLoss("ends with entry 21, but should end with 20");
 }
 
 TEST_F(SqliteDamageTest, ReadingCorruptSnapshotPieceFails) {
