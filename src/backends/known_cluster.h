@@ -1,6 +1,6 @@
 // What a client knows of its cluster: its identity, its members' addresses, and what each address
-// answered last. It decides which address to try next, and whether a member is of this cluster. It
-// reads no clock and opens no connection.
+// answered last. KnownCluster decides which address to try next, and whether a member belongs to
+// the cluster. It reads no clock and opens no connection.
 #ifndef TENURE_BACKENDS_KNOWN_CLUSTER_H_
 #define TENURE_BACKENDS_KNOWN_CLUSTER_H_
 

@@ -51,7 +51,7 @@ class MemberConnection final : private LinkSink {
   const std::string& address() const { return address_; }
   Instant started() const { return started_; }
   bool greeted() const { return state_ == State::kGreeted; }
-  // Null if the member is of an earlier release and was not asked for its status, or refused it.
+  // Null if the member runs an earlier release and was not asked for its status, or refused it.
   const ClusterView* view() const { return view_.get(); }
   Link& link() { return *link_; }
 
