@@ -22,7 +22,7 @@ namespace tenure::member {
 
 class Host {
  public:
-  virtual Instant Now() const = 0;  // of this turn
+  virtual Instant Now() const = 0;  // the time of this turn
   virtual const MemberOptions& options() const = 0;
   virtual const MemberId& self() const = 0;
   virtual const std::string& address() const = 0;  // from this member's static list
@@ -41,16 +41,17 @@ class Host {
   virtual std::int64_t ClusterTimeNs() const = 0;
   virtual const MemberId& leader() const = 0;  // empty: none is known
   virtual std::string LeaderAddress() const = 0;
-  // Why this member does not answer as a leader, for people.
+  // Why this member does not answer as a leader, as a message for users.
   virtual std::string NotLeaderMessage() const = 0;
   virtual bool durable() const = 0;  // whether the storage survives a restart
   // Whether the log or the state has a client's command.
   virtual bool HoldsCommands() const = 0;
-  // Used only for the first revision of a cluster, and for people.
+  // Used only for the first revision of a cluster, and for the audit log.
   virtual absl::Time WallClock() = 0;
 
   virtual void Log(absl::string_view line) const = 0;
-  // Both ask for a turn. Within a turn, only ScheduleNext() asks for another one.
+  // Both request a turn. During a turn, Schedule() does nothing and ScheduleNext() requests the
+  // next turn.
   virtual void Schedule() = 0;
   virtual void ScheduleNext() = 0;
   virtual void Send(const MemberId& to, PeerBody body) = 0;
@@ -63,15 +64,16 @@ class Host {
   virtual Bootstrap& bootstrap() = 0;
   virtual const Bootstrap& bootstrap() const = 0;
   virtual void Do(Bootstrap::Output output) = 0;
-  // Members that operators want to add, and where they are.
+  // The names and addresses of the members that operators are adding.
   virtual std::vector<Peer> ToBeAdded() const = 0;
-  // A number for a question, above all earlier ones.
+  // Returns a new question number, higher than all earlier ones.
   virtual std::uint64_t NewQuestion() = 0;
-  // Switches to a recovered cluster. `begins`: the recovery is from this member's own data.
+  // Switches to a recovered cluster. `begins`: the recovery uses this member's own data.
   virtual void ChangeCluster(const ClusterId& cluster, bool begins) = 0;
-  // Begins to hand leadership over to `target`, or, if that is empty, to the voter that lags least.
+  // Starts a leadership transfer to `target`. If `target` is empty, picks the voter that lags
+  // least.
   virtual absl::Status BeginTransfer(const MemberId& target) = 0;
-  // Both stop the member for good and report why. ForgetAll() also erases its storage.
+  // Both stop the member permanently and report why. EraseAndStop() also erases its storage.
   virtual void FailForGood(absl::Status why) = 0;
   virtual void ForgetAll(absl::string_view why) = 0;
   virtual ClusterStatus Status() const = 0;
@@ -80,7 +82,7 @@ class Host {
   ~Host() = default;
 };
 
-// A part of a member, with short names for what it uses of its host.
+// Base class of a member's parts. It provides short names for the common Host calls.
 class Part {
  protected:
   explicit Part(Host* host) : host_(*host) {}

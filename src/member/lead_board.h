@@ -1,4 +1,4 @@
-// Whether a member leads its group, for its own process: written by the actor, read by anybody.
+// Tells a member's own process whether the member leads. The actor writes, and any thread reads.
 #ifndef TENURE_MEMBER_LEAD_BOARD_H_
 #define TENURE_MEMBER_LEAD_BOARD_H_
 
@@ -14,8 +14,8 @@
 
 namespace tenure {
 
-// Thread-safe. Readers compare the clock with the lease themselves. So a member whose actor hangs
-// does not lead for longer than its lease.
+// Thread-safe. Readers compare the clock with the lease themselves. So readers stop seeing a leader
+// when the lease expires, even if the actor hangs.
 class LeadBoard {
  public:
   // Only reads the clock of `loop`, which works even if the Loop's thread hangs.
@@ -33,7 +33,7 @@ class LeadBoard {
     since_ = since;
     lease_ns_ = lease_ns;
   }
-  // The member no longer leads, or hands over. Fires lost().
+  // The member no longer leads, or is transferring leadership. Fires lost().
   void Withdraw() {
     std::stop_source lost{std::nostopstate};
     {
@@ -51,11 +51,11 @@ class LeadBoard {
   // The term in which the member leads at this moment. 0: it does not lead, or has no lease.
   Term Leads() const {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // The clock is read under the lock: an answer is never older than what is published.
+    // The clock is read under the lock, so the time is never older than the published lease.
     if (term_ == 0 || loop_->Now().HolderElapsedNs(since_) >= lease_ns_) return 0;
     return term_;
   }
-  // Fires when the present lead is over for good. Has fired already if the member does not lead.
+  // Fires when the current leadership ends. Has fired already if the member does not lead.
   std::stop_token lost() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (term_ != 0) return lost_.get_token();

@@ -1,6 +1,5 @@
-// One member as one actor on its transport's Loop: inbox in, Output out. It drives the Raft core
-// and the state machine over Transport and Storage, finds its cluster by bootstrap, and serves
-// clients.
+// A member runs as one actor on its transport's Loop. The actor drives the Raft core and the state
+// machine over Transport and Storage, finds its cluster by bootstrap, and serves clients.
 #ifndef TENURE_MEMBER_NODE_H_
 #define TENURE_MEMBER_NODE_H_
 
@@ -42,24 +41,24 @@ class PortSink {
 };
 using PortId = std::uint64_t;
 
-// Lets a simulator watch and check each step of a member. It must change nothing. Called on the
-// Loop only.
+// Lets a simulator watch and check each step of a member. An observer must not change the member.
+// Called on the Loop only.
 class NodeObserver {
  public:
   virtual ~NodeObserver() = default;
   // The core took a step. The member has not carried out its output yet.
   virtual void OnStep(const ClusterId& cluster, const raft::Core& core,
                       const raft::Output& output) = 0;
-  // The machine applied an entry. No client has its answer yet. Entry 1 has no commands.
+  // The machine applied an entry. The replies are not sent yet. Entry 1 has no commands.
   virtual void OnApplied(const ClusterId& cluster, const raft::Entry& entry,
                          absl::Span<const Command> commands, const machine::Applied& applied,
                          const machine::Machine& machine) = 0;
 };
 
-// What a member takes from its environment besides transport, storage and loop.
+// A member's dependencies other than transport, storage and loop.
 struct NodeEnvironment {
-  // Used only for the first revision of a new cluster, and for people. The default is the wall
-  // clock. A simulator sets it, so that a seed replays a run.
+  // Used only for the first revision of a new cluster, and for the audit log. The default is the
+  // wall clock. A simulator sets it, so that a seed replays a run.
   absl::AnyInvocable<absl::Time()> wall_clock;
   // The newest machine version of this program. A test may set another one.
   std::uint32_t machine_version = kNewestMachineVersion;
@@ -68,11 +67,12 @@ struct NodeEnvironment {
 
 class Node {
  public:
-  // Opens the storage, starts the transport, posts the actor's first turn. Both outlive the Node.
+  // Opens the storage, starts the transport, and posts the actor's first turn. The storage and the
+  // transport must outlive the Node.
   static absl::StatusOr<std::unique_ptr<Node>> Start(MemberOptions options, Transport* transport,
                                                      Storage* storage,
                                                      NodeEnvironment environment = {});
-  // Stops first. Not on the Loop.
+  // Calls Stop(). Must not run on the Loop.
   virtual ~Node() = default;
 
   // A port is the in-process equivalent of a remote client's stream. It gets its answers in
@@ -80,7 +80,7 @@ class Node {
   // they are refused with kNotLeader. On the Loop only.
   virtual PortId OpenPort(PortSink* sink) = 0;
   virtual void SendOnPort(PortId port, std::vector<ClientRequest> requests) = 0;
-  // The sink is not called any more.
+  // After this call, the port's sink gets no more messages.
   virtual void ClosePort(PortId port) = 0;
 
   // On the Loop only.
@@ -97,13 +97,14 @@ class Node {
 
   virtual MemberId id() const = 0;
 
-  // Whether this member leads; outlives the node, and then says no. From any thread.
+  // Shows whether this member leads. The board outlives the node, and then reports that the member
+  // does not lead. Callable from any thread.
   virtual const std::shared_ptr<LeadBoard>& lead() const = 0;
   // Starts to keep lead() up to date. On the Loop only.
   virtual void WatchLead() = 0;
 
-  // Stops taking part; the transport is stopped with it. Idempotent. Not on the Loop, except on a
-  // virtual one.
+  // Stops the member and its transport. Idempotent. Must not be called on the Loop, unless the Loop
+  // is virtual.
   virtual void Stop() = 0;
 };
 

@@ -213,7 +213,7 @@ std::unique_ptr<Caller> Caller::Connect(Cluster& cluster, testing::VirtualNode& 
 }
 
 Caller::~Caller() {
-  // The member may be gone, or its successor be there.
+  // The member may have stopped, or restarted as another Node.
   if (port_ != 0 && cluster_.running(member_) && &cluster_.node(member_) == node_)
     node_->ClosePort(port_);
 }
@@ -250,7 +250,7 @@ std::uint64_t Caller::Change(MemberAction action, absl::string_view name,
                              absl::string_view address) {
   Command command;
   command.operation = ChangeMembers{action, std::string(name), std::string(address)};
-  // A recovery is asked of the member itself, as nobody leads.
+  // A recovery request goes to the member itself, because the cluster has no leader.
   return Send({.kind = action == MemberAction::kRecover ? RequestKind::kMember : RequestKind::kRead,
                .command = machine::EncodeCommand(command)});
 }

@@ -1,4 +1,4 @@
-// A cluster of real members in the virtual world, and callers that speak to them.
+// A cluster of real members in the virtual world, and callers that send requests to them.
 #ifndef TENURE_TESTS_MEMBER_CLUSTER_H_
 #define TENURE_TESTS_MEMBER_CLUSTER_H_
 
@@ -25,14 +25,14 @@ struct ClusterOptions {
   bool durable = false;
   bool assert_new = true;
   absl::Duration disk_latency_max = absl::ZeroDuration();
-  std::function<void(MemberOptions&)> change;  // of every member
-  // Sees what member `i` sends to another, in the turn that sends it.
+  std::function<void(MemberOptions&)> change;  // adjusts every member's options
+  // Called for each message that member `i` sends to another member, in the turn that sends it.
   std::function<void(int i, const Envelope&)> on_send;
-  // Stands before the storage of member `i`, from its next start on.
+  // Wraps the storage of member `i`, from its next start on.
   std::function<std::unique_ptr<Storage>(int i, std::unique_ptr<Storage>)> storage;
   absl::Time wall_clock = absl::FromUnixSeconds(1'790'000'000);
-  NodeObserver* observer = nullptr;  // of every member
-  // The machine version that the program of member `i` has, from its next start on.
+  NodeObserver* observer = nullptr;  // observes every member
+  // The newest machine version of member `i`'s program, from its next start on.
   std::map<int, std::uint32_t> machine_versions;
 };
 
@@ -44,20 +44,21 @@ class Cluster {
   // Members are numbered from 0; number 0 is "n1", at "n1:1".
   void Start(int i, bool must_succeed = true);
   void StartAll();
-  void Kill(int i);     // a process that runs is ended without a word
-  void Restart(int i);  // killed, if it runs, and started again
+  void Kill(int i);     // ends a running process abruptly
+  void Restart(int i);  // kills the member, if it runs, and starts it again
   bool running(int i) const { return members_[i].node != nullptr; }
 
   Node& node(int i) { return *members_[i].node; }
   MemberId id(int i) const { return members_[i].node->id(); }
   testing::VirtualNode& machine(int i) { return *members_[i].machine; }
   testing::World& world() { return world_; }
-  // One more machine, whose member is started with a list that has it. The others keep theirs.
+  // Adds a machine. Its member starts with a list that includes it. Running members keep their
+  // lists.
   int AddMachine();
   int size() const { return static_cast<int>(members_.size()); }
   std::string name(int i) const;
   std::string address(int i) const;
-  // From its next start on it is at another address, and lists that are made from now on say so.
+  // Gives member `i` a new address from its next start on. Later member lists have that address.
   void Move(int i) { ++members_[i].port; }
   std::string list() const;
   const std::vector<std::string>& log(int i) const { return members_[i].log; }
@@ -66,16 +67,17 @@ class Cluster {
   ClusterOptions& options() { return options_; }
   ClusterStatus Status(int i) const { return members_[i].node->Status(); }
 
-  // The member that leads in the greatest term, as itself believes; -1: none.
+  // The member that believes it leads, in the greatest term; -1: none.
   int Leader() const;
-  // Runs until one leads and all running members of its cluster agree and have applied all that is
-  // committed; false after `limit`.
+  // AwaitLeader() runs until a leader has applied an entry after entry 1. AwaitConverged() also
+  // waits until all running members follow that leader and have nearly caught up. Both return false
+  // after `limit`.
   bool AwaitLeader(absl::Duration limit = absl::Seconds(10));
   bool AwaitConverged(absl::Duration limit = absl::Seconds(20));
   void Isolate(int i, bool cut);
-  // Fails the test if two members with the same applied index differ in their state's hash (T9).
+  // Fails the test if two members with the same applied index have different state hashes (T9).
   void CheckHashes();
-  // How often a member was compared with another.
+  // How often CheckHashes() compared two different members.
   int hashes_compared() const { return hashes_compared_; }
 
  private:
@@ -91,7 +93,7 @@ class Cluster {
   };
   testing::World& world_;
   ClusterOptions options_;
-  std::deque<Process> members_;  // their logs are referred to
+  std::deque<Process> members_;  // a deque, because callbacks keep references to its elements
   struct Seen {
     std::uint64_t hash;
     int by;
@@ -100,13 +102,13 @@ class Cluster {
   int hashes_compared_ = 0;
 };
 
-// Speaks to one member, over a port from its own process or over a client's connection. Sends raw
-// requests and keeps what came back.
+// Talks to one member, over an in-process port or over a client's connection. Sends raw requests
+// and records the responses.
 class Caller : public PortSink, public testing::ClientStreamSink {
  public:
-  // A port into member `i`.
+  // Opens a port into member `i`.
   static std::unique_ptr<Caller> Port(Cluster& cluster, int i);
-  // A connection to it, from a machine of its own.
+  // Connects to member `i` from the machine `from`.
   static std::unique_ptr<Caller> Connect(Cluster& cluster, testing::VirtualNode& from, int i);
   ~Caller() override;
 
@@ -118,14 +120,14 @@ class Caller : public PortSink, public testing::ClientStreamSink {
   std::uint64_t Change(MemberAction action, absl::string_view name, absl::string_view address = "");
   std::uint64_t NextId() { return ++last_id_; }
 
-  // Runs the world until it is answered. A ClientReply with id 0 if it was not within `limit`.
+  // Runs the world until the request is answered. Returns a ClientReply with id 0 after `limit`.
   ClientReply Await(std::uint64_t id, absl::Duration limit = absl::Seconds(5));
-  // The machine's reply; fails the test if the request was refused.
+  // Returns the state machine's reply. Fails the test if the request was refused.
   Reply AwaitReply(std::uint64_t id, absl::Duration limit = absl::Seconds(5));
   bool Has(std::uint64_t id) const { return replies.contains(id); }
 
   std::map<std::uint64_t, ClientReply> replies;
-  std::vector<ClientReply> notices;  // of id 0
+  std::vector<ClientReply> notices;  // replies with id 0
   std::vector<SessionEvent> events;
   bool connected = false;
   bool closed = false;
@@ -146,7 +148,7 @@ class Caller : public PortSink, public testing::ClientStreamSink {
   std::uint64_t last_id_ = 0;
 };
 
-// Commands of one session.
+// Builds the commands of one session.
 struct Session {
   SessionId id = 0;
   InstanceKey key;
@@ -163,15 +165,16 @@ struct Session {
 // Opens a session over `caller`.
 Session OpenSessionOn(Caller& caller, absl::Duration ttl, std::uint64_t key);
 
-// The reply's result, if it is of this kind.
+// The reply's result, or null if it is not a T.
 template <typename T>
 const T* As(const Reply& reply) {
   return std::get_if<T>(&reply.result);
 }
 
-// Member `i` as it runs now is a voter, as `at` knows, and all is well.
+// Whether member `at` knows the running incarnation of member `i` as a voter, and reports no
+// problem.
 bool TookItsPlace(const Cluster& cluster, int at, int i);
-// Names, by what member `at` knows.
+// The voters' names, as member `at` knows them.
 std::vector<std::string> VotersOf(const Cluster& cluster, int at);
 inline int Other(const Cluster& cluster, int not_this) { return (not_this + 1) % cluster.size(); }
 

@@ -1,4 +1,4 @@
-// Clients that reach only members which do not lead.
+// Clients that can reach only followers.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -44,7 +44,7 @@ class CutOffClient : public ::testing::Test {
         testing::VirtualLinks(world_, machine),
         {.endpoints = std::move(endpoints), .linger = absl::ZeroDuration()}));
   }
-  // The client and member `i`, both ways.
+  // Connects or cuts the client and member `i`, in both directions.
   void SetLinks(int i, bool up) { world_.network().SetLinks("client", cluster_.address(i), up); }
   void Lock(absl::Duration ttl = absl::Seconds(10)) {
     std::optional<absl::StatusOr<tenure::Session>> opened;
@@ -59,7 +59,7 @@ class CutOffClient : public ::testing::Test {
   }
 
   World world_{19};
-  int passed_on_ = 0;  // messages with requests, from a follower to the leader
+  int passed_on_ = 0;  // ForwardedRequests messages from followers
   Cluster cluster_{
       world_, [this] {
         ClusterOptions options;
@@ -76,7 +76,7 @@ class CutOffClient : public ::testing::Test {
   std::optional<absl::StatusOr<LockGuard>> guard_;
 };
 
-TEST_F(CutOffClient, KeepsItsLockAndTakesOthersThroughAFollower) {
+TEST_F(CutOffClient, KeepsItsLockAndAcquiresAnotherThroughAFollower) {
   Lock();
   const int leader = cluster_.Leader();
   SetLinks(leader, false);
@@ -89,7 +89,7 @@ TEST_F(CutOffClient, KeepsItsLockAndTakesOthersThroughAFollower) {
   EXPECT_TRUE(other->ok()) << other->status();
 }
 
-// `tenure lock` ends COMMAND when a quarter of the lease is left.
+// `tenure lock` stops its COMMAND when a quarter of the lease is left.
 TEST_F(CutOffClient, RenewsAShortLeaseThroughAFollowerBeforeItsLastQuarter) {
   Lock(absl::Seconds(5));
   SetLinks(cluster_.Leader(), false);
@@ -97,7 +97,7 @@ TEST_F(CutOffClient, RenewsAShortLeaseThroughAFollowerBeforeItsLastQuarter) {
                                absl::Seconds(20)));
 }
 
-TEST_F(CutOffClient, ReturnsToTheLeaderWhenItCanReachIt) {
+TEST_F(CutOffClient, ReturnsToTheLeaderOnceItIsReachable) {
   Lock();
   EXPECT_EQ(passed_on_, 0) << "it reaches the leader itself";
   const int leader = cluster_.Leader();
@@ -112,8 +112,8 @@ TEST_F(CutOffClient, ReturnsToTheLeaderWhenItCanReachIt) {
   EXPECT_TRUE((*guard_)->Valid());
 }
 
-// Only a member's own process says that it is about to stop.
-TEST_F(CutOffClient, DoesNotSpeakForTheFollower) {
+// Only a member's own process may announce that the member is about to stop.
+TEST_F(CutOffClient, LeaveRequestOnBehalfOfTheFollowerIsRejected) {
   const int follower = Other(cluster_, cluster_.Leader());
   auto caller = Caller::Connect(cluster_, client_, follower);
   Command leave;
@@ -126,8 +126,8 @@ TEST_F(CutOffClient, DoesNotSpeakForTheFollower) {
   EXPECT_EQ(VotersOf(cluster_, cluster_.Leader()).size(), 3u);
 }
 
-// The one that passes requests on dies, and then the leader does.
-TEST_F(CutOffClient, KeepsItsLockWhateverMemberStops) {
+// The members restart one after another, so the forwarding follower and the leader both die once.
+TEST_F(CutOffClient, KeepsItsLockThroughARestartOfEachMember) {
   Lock();
   const int leader = cluster_.Leader();
   SetLinks(leader, false);

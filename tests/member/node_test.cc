@@ -21,7 +21,7 @@ using testing::LinkOptions;
 using testing::VirtualNode;
 using testing::World;
 
-// Keeps a session alive over whoever leads, until its destruction; a lost renewal is tried again.
+// Renews a session at the current leader every 200 ms, until it is destroyed.
 class Keeper {
  public:
   Keeper(Cluster& cluster, VirtualNode& machine, Session session)
@@ -67,7 +67,7 @@ class Keeper {
   TimerHandle timer_;
 };
 
-TEST(Node, BootstrapsUnderLossRepetitionReorderingAndRestarts) {
+TEST(Node, BootstrapsUnderLossDuplicationReorderingAndRestarts) {
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     World world(seed);
     LinkOptions bad;
@@ -82,7 +82,8 @@ TEST(Node, BootstrapsUnderLossRepetitionReorderingAndRestarts) {
       cluster.Start(i);
       world.RunFor(world.RandomDuration(absl::ZeroDuration(), absl::Milliseconds(50)));
     }
-    // (Two members could not do without the second, had the first counted it already.)
+    // Skips clusters of two, which could not go on without a member that the other has already
+    // counted.
     if (size > 2 && seed % 3 == 0 && cluster.Status(0).cluster.empty() &&
         cluster.Status(1).cluster.empty()) {
       cluster.Restart(static_cast<int>(seed % static_cast<std::uint64_t>(size)));
@@ -91,7 +92,7 @@ TEST(Node, BootstrapsUnderLossRepetitionReorderingAndRestarts) {
   }
 }
 
-TEST(Node, AMemberWaitsForTheOthersAndSaysForWhom) {
+TEST(Node, FreeMemberReportsWhichMembersItWaitsFor) {
   World world(1);
   Cluster cluster(world);
   cluster.Start(0);
@@ -115,7 +116,7 @@ TEST(Node, AMemberWaitsForTheOthersAndSaysForWhom) {
   EXPECT_TRUE(cluster.AwaitLeader(absl::Seconds(20)));
 }
 
-// Starts all members, and returns the leader once any of them may be stopped.
+// Starts all members, and returns the leader once any one member may be stopped.
 int StartToSpareOne(World& world, Cluster& cluster) {
   cluster.StartAll();
   EXPECT_TRUE(cluster.AwaitConverged());
@@ -123,7 +124,7 @@ int StartToSpareOne(World& world, Cluster& cluster) {
   return cluster.Leader();
 }
 
-TEST(Node, StatusTellsWhoIsThere) {
+TEST(Node, StatusReportsAMemberThatDoesNotAnswer) {
   World world(2);
   Cluster cluster(world);
   const int leader = StartToSpareOne(world, cluster);
@@ -138,8 +139,8 @@ TEST(Node, StatusTellsWhoIsThere) {
   EXPECT_TRUE(absl::StrContains(status.message, "does not answer"));
 }
 
-// A probe may ask any member.
-TEST(Node, AFollowerKnowsWhetherOneMayBeStopped) {
+// A health probe may ask any member.
+TEST(Node, FollowerReportsWhetherAMemberMayBeStopped) {
   World world(2);
   Cluster cluster(world);
   const int leader = StartToSpareOne(world, cluster);
@@ -154,13 +155,13 @@ TEST(Node, AFollowerKnowsWhetherOneMayBeStopped) {
   cluster.Kill(3 - leader - follower);
   world.RunFor(absl::Seconds(2));
   EXPECT_FALSE(may_stop_one());
-  // Nor does it say so when the leader does not answer.
+  // The follower also says no when the leader does not answer.
   cluster.Kill(leader);
   EXPECT_FALSE(may_stop_one());
 }
 
 // A leader that is cut off answers no read.
-TEST(Node, T8ADeposedLeaderNeitherReadsNorTellsOfALoss) {
+TEST(Node, T8IsolatedLeaderNeverReportsASessionAsEnded) {
   World world(6);
   Cluster cluster(world);
   cluster.StartAll();
@@ -168,7 +169,7 @@ TEST(Node, T8ADeposedLeaderNeitherReadsNorTellsOfALoss) {
   const int leader = cluster.Leader();
   auto port = Caller::Port(cluster, leader);
   cluster.Isolate(leader, true);
-  // It still believes; asked about a session that it does not know, it must not say that it has
+  // The isolated member still believes that it leads. It must not report an unknown session as
   // ended.
   const std::uint64_t listen = port->Listen(12345);
   const std::uint64_t renew = port->Write(Session{.id = 12345}.Renew(1));
@@ -185,8 +186,8 @@ TEST(Node, T8ADeposedLeaderNeitherReadsNorTellsOfALoss) {
   EXPECT_NE(std::get_if<SessionEndedEvent>(&now->events[0].body), nullptr);
 }
 
-// A paused leader that comes back must not end the leases.
-TEST(Node, L1APausedLeaderThatComesBackEndsNobody) {
+// A paused leader that resumes must not end the leases.
+TEST(Node, L1PausedLeaderThatResumesEndsNoSession) {
   World world(7);
   Cluster cluster(world);
   cluster.StartAll();
@@ -210,7 +211,7 @@ TEST(Node, L1APausedLeaderThatComesBackEndsNobody) {
 }
 
 // All members are paused for an hour, and the lease continues where it was.
-TEST(Node, L1AnOutageOfTheWholeClusterEndsNobody) {
+TEST(Node, L1OutageOfTheWholeClusterEndsNoSession) {
   World world(8);
   Cluster cluster(world);
   cluster.StartAll();
@@ -220,14 +221,14 @@ TEST(Node, L1AnOutageOfTheWholeClusterEndsNobody) {
   for (int i = 0; i < 3; ++i) cluster.machine(i).Pause();
   world.RunFor(absl::Hours(1));
   for (int i = 0; i < 3; ++i) cluster.machine(i).Resume();
-  world.RunFor(absl::Milliseconds(1));  // in which they find out
+  world.RunFor(absl::Milliseconds(1));  // the members notice the pause
   ASSERT_TRUE(cluster.AwaitConverged());
   auto now = Caller::Port(cluster, cluster.Leader());
   EXPECT_EQ(now->AwaitReply(now->Write(session.Renew(1))).code, ReplyCode::kOk);
 }
 
 // Changes of leader must neither renew a dead holder's lease nor delay its end without bound.
-TEST(Node, L2T6ADeadHolderIsFoundHoweverOftenLeadersChange) {
+TEST(Node, L2T6DeadHoldersSessionEndsDespiteFrequentLeaderChanges) {
   World world(9);
   Cluster cluster(world, {.size = 3, .durable = true});
   cluster.StartAll();
@@ -235,7 +236,7 @@ TEST(Node, L2T6ADeadHolderIsFoundHoweverOftenLeadersChange) {
   Session session;
   {
     auto port = Caller::Port(cluster, cluster.Leader());
-    session = OpenSessionOn(*port, absl::Seconds(5), 1);  // and is never heard of again
+    session = OpenSessionOn(*port, absl::Seconds(5), 1);  // and never renews it
   }
   const absl::Duration begin = world.now();
   absl::Duration leaderless = absl::ZeroDuration();
@@ -260,14 +261,14 @@ TEST(Node, L2T6ADeadHolderIsFoundHoweverOftenLeadersChange) {
   }
   EXPECT_GE(changes, 3);
   EXPECT_EQ(cluster.Status(cluster.Leader()).sessions, 0u);
-  // TTL/(1-rho), the time in which no leader commits, a heartbeat interval for each change; and the
-  // rounds of this loop.
+  // The bound adds up TTL/(1-rho), where rho is the clock drift, the time without a committing
+  // leader, 400 ms for each change, and the granularity of the loop above.
   EXPECT_LE(world.now() - begin, absl::Seconds(5.1) + leaderless +
                                      changes * absl::Milliseconds(400) + absl::Seconds(1.5));
 }
 
 // A change of leader must not drop locks that clients hold.
-TEST(Node, L3ALeaderChangeDropsNoLock) {
+TEST(Node, L3LeaderChangeKeepsLocks) {
   World world(10);
   Cluster cluster(world);
   cluster.StartAll();
@@ -292,7 +293,7 @@ TEST(Node, L3ALeaderChangeDropsNoLock) {
 }
 
 // A wall clock that jumps by an hour must neither end leases nor keep them.
-TEST(Node, L4TheWallClockDecidesNothing) {
+TEST(Node, L4WallClockJumpsDoNotAffectLeases) {
   World world(11);
   Cluster cluster(world);
   cluster.StartAll();
@@ -311,12 +312,12 @@ TEST(Node, L4TheWallClockDecidesNothing) {
 }
 
 // After an idle hour, a change of leader must not add that hour at once.
-TEST(Node, T1AnIdleHourDoesNotArriveWithTheNextLeader) {
+TEST(Node, T1IdleHourIsNotAddedAfterALeaderChange) {
   World world(12);
   Cluster cluster(world);
   cluster.StartAll();
   ASSERT_TRUE(cluster.AwaitConverged());
-  // Nothing is pending: no entries, heartbeats alone.
+  // No deadline is pending, so the leader sends only heartbeats.
   world.RunFor(testing::kSanitized ? absl::Minutes(10) : absl::Hours(1));
   const int old = cluster.Leader();
   auto port = Caller::Port(cluster, old);
@@ -332,8 +333,8 @@ TEST(Node, T1AnIdleHourDoesNotArriveWithTheNextLeader) {
   cluster.machine(old).Resume();
 }
 
-// Pauses a leader in the middle of a turn, after it took its peers' messages and before its
-// commands. If it had read its clock before the pause, it would date renewals too early.
+// Pauses a leader in the middle of a turn, after it has handled its peers' messages and before it
+// admits commands. If it had read its clock before the pause, it would stamp renewals too early.
 struct PauseWithinTurn final : NodeObserver {
   void OnStep(const ClusterId&, const raft::Core& core, const raft::Output& output) override {
     if (machine == nullptr || core.role() != raft::Role::kLeader) return;
@@ -353,7 +354,7 @@ struct PauseWithinTurn final : NodeObserver {
   std::int64_t stamp_ns = 0;  // of the next entry
 };
 
-TEST(Node, T2TheStampIsReadAfterTheLastCommandWasTaken) {
+TEST(Node, T2StampIsReadAfterTheLastCommandIsAdmitted) {
   World world(13);
   PauseWithinTurn pause;
   Cluster cluster(world, {.observer = &pause});
@@ -364,7 +365,7 @@ TEST(Node, T2TheStampIsReadAfterTheLastCommandWasTaken) {
   const Session session = OpenSessionOn(*port, absl::Seconds(2), 1);
   port->AwaitReply(port->Write(session.Renew(0)));
   const std::int64_t before = cluster.Status(leader).cluster_time_ns;
-  // A heartbeat that is due and a renewal, for one turn.
+  // A due heartbeat and a renewal fall into the same turn.
   cluster.machine(leader).Pause();
   const std::uint64_t renewal = port->Write(session.Renew(1));
   world.RunFor(absl::Milliseconds(110));
@@ -372,7 +373,7 @@ TEST(Node, T2TheStampIsReadAfterTheLastCommandWasTaken) {
   cluster.machine(leader).Resume();
   EXPECT_EQ(port->AwaitReply(renewal).code, ReplyCode::kOk);
   ASSERT_TRUE(pause.paused);
-  // Without the pause within the turn it would be 110 ms.
+  // Without the pause within the turn, the difference would be 110 ms.
   EXPECT_GE(pause.stamp_ns - before, absl::ToInt64Nanoseconds(absl::Milliseconds(200)));
 }
 
@@ -393,9 +394,9 @@ TEST(Node, T3AnswersToRenewalsEchoTheirAttempt) {
   EXPECT_EQ(As<SessionRenewed>(two)->attempt, 42u);
 }
 
-// An entry with a renewal can be committed after the session has expired. The answer must then say
-// so.
-TEST(Node, T4TheAnswerIsTheVerdictOfApply) {
+// An entry with a renewal can be committed after the session has expired. The reply must then
+// report the expiry.
+TEST(Node, T4RenewalAppliedAfterExpiryReportsSessionEnded) {
   World world(15);
   Cluster cluster(world, {.size = 1});
   cluster.StartAll();
@@ -404,14 +405,14 @@ TEST(Node, T4TheAnswerIsTheVerdictOfApply) {
   const Session session = OpenSessionOn(*port, absl::Seconds(1), 1);
   world.RunFor(absl::Milliseconds(950));
   const std::uint64_t renewal = port->Write(session.Renew(1));
-  cluster.machine(0).Pause();  // committed, but in an entry whose stamp is past the lease
+  cluster.machine(0).Pause();  // so the renewal's entry is stamped after the lease
   world.RunFor(absl::Milliseconds(200));
   cluster.machine(0).Resume();
   EXPECT_EQ(port->AwaitReply(renewal).code, ReplyCode::kSessionEnded);
 }
 
-// When the followers' disks stall, time must not run on while a renewal waits to be committed.
-TEST(Node, T7StalledFollowersDisksEndNobody) {
+// When the followers' disks stall, cluster time must stop while a renewal waits to be committed.
+TEST(Node, T7StalledFollowerDisksEndNoSession) {
   World world(16);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -432,7 +433,7 @@ TEST(Node, T7StalledFollowersDisksEndNobody) {
 
 // A cluster that lost its data must not grant a lock whose earlier holder still believes in its
 // lease.
-TEST(Node, T10ANewClusterHoldsItsGrantsBack) {
+TEST(Node, T10NewClusterDelaysGrantsForTheMaximumTtl) {
   World world(17);
   Cluster cluster(world, {.size = 3, .assert_new = false});
   cluster.options().change = [](MemberOptions& options) { options.ttl_max = absl::Seconds(5); };
@@ -458,7 +459,7 @@ TEST(Node, T10ANewClusterHoldsItsGrantsBack) {
   EXPECT_GE(world.now() - begin, absl::Seconds(4));
 }
 
-TEST(Node, ARestartedMemberDoesNotAnnounceAWaitThatIsOver) {
+TEST(Node, RestartedMemberDoesNotLogAFinishedGrantDelay) {
   World world(18);
   Cluster cluster(world, {.size = 3, .durable = true, .assert_new = false});
   cluster.options().change = [](MemberOptions& options) { options.ttl_max = absl::Seconds(5); };
@@ -481,7 +482,7 @@ TEST(Node, ARestartedMemberDoesNotAnnounceAWaitThatIsOver) {
 }
 
 // A restarted member may have promised its leader not to vote, and has to keep that promise.
-TEST(Node, T12NobodyVotesWithinAnElectionTimeoutOfItsStart) {
+TEST(Node, T12RestartedMemberDoesNotVoteForAnElectionTimeout) {
   World world(19);
   Cluster cluster(world, {.size = 3, .durable = true});
   cluster.StartAll();
@@ -520,14 +521,14 @@ TEST(Node, EventsAreReplayedAfterAFailOver) {
   const LockGrantedEvent* event = std::get_if<LockGrantedEvent>(&port->events[0].body);
   ASSERT_NE(event, nullptr);
   EXPECT_EQ(event->acquire, wait);
-  // What was seen is not told again.
+  // Events that the client has seen are not sent again.
   auto again = Caller::Port(cluster, cluster.Leader());
   again->Await(again->Listen(b.id, port->events[0].revision));
   world.RunFor(absl::Milliseconds(100));
   EXPECT_TRUE(again->events.empty());
 }
 
-TEST(Node, ARetryOverAFailOverTakesEffectOnce) {
+TEST(Node, RetryAcrossAFailoverTakesEffectOnce) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     World world(100 + seed);
     Cluster cluster(world);
@@ -539,7 +540,7 @@ TEST(Node, ARetryOverAFailOverTakesEffectOnce) {
     const Command acquire = session.Acquire("x", absl::ZeroDuration());
     port->Write(acquire);
     world.RunFor(world.RandomDuration(absl::ZeroDuration(),
-                                      absl::Milliseconds(2)));  // maybe applied, or not
+                                      absl::Milliseconds(2)));  // applied by now, or not
     cluster.machine(old).Pause();
     ASSERT_TRUE(world.RunUntil([&] { return cluster.Leader() >= 0 && cluster.Leader() != old; },
                                absl::Seconds(5)));
@@ -555,7 +556,7 @@ TEST(Node, ARetryOverAFailOverTakesEffectOnce) {
   }
 }
 
-TEST(Node, AnotherListOfMembersIsNamed) {
+TEST(Node, StatusNamesAMemberWithADifferentClusterList) {
   World world(30);
   Cluster cluster(world, {.size = 2});
   cluster.Start(0);
@@ -568,7 +569,7 @@ TEST(Node, AnotherListOfMembersIsNamed) {
       << cluster.Status(0).message;
 }
 
-TEST(Node, NothingIsCalledAfterStop) {
+TEST(Node, PortGetsNoMessageAfterStop) {
   World world(31);
   Cluster cluster(world, {.size = 3});
   cluster.StartAll();

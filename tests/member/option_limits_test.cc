@@ -1,4 +1,4 @@
-// The limits of the list of members and of the other options of a member.
+// The limits of the member list and of a member's other options.
 #include <gtest/gtest.h>
 
 #include <limits>
@@ -19,19 +19,19 @@ class OptionLimitsTest : public ::testing::Test {
   }
 };
 
-TEST_F(OptionLimitsTest, NamesAndPortsAreTakenUpToTheirLimits) {
+TEST_F(OptionLimitsTest, NamesAndPortsAreAcceptedUpToTheirLimits) {
   EXPECT_TRUE(ParseClusterList("a-b_c.1=h:65535").ok());
   EXPECT_FALSE(ParseClusterList("a=h:65536").ok());
   EXPECT_TRUE(ParseClusterList(std::string(64, 'n') + "=h:1").ok());
   EXPECT_FALSE(ParseClusterList(std::string(65, 'n') + "=h:1").ok());
 }
 
-TEST_F(OptionLimitsTest, NoTwoMembersShareANameOrAnAddress) {
+TEST_F(OptionLimitsTest, DuplicateNameOrAddressIsRejected) {
   EXPECT_FALSE(ParseClusterList("a=h:1,b=h:2,b=h:3").ok());
   EXPECT_FALSE(ParseClusterList("a=h:1,b=h:2,c=h:2").ok());
 }
 
-TEST_F(OptionLimitsTest, AListWithAnotherNameIsAnotherList) {
+TEST_F(OptionLimitsTest, ListDigestDependsOnTheNames) {
   EXPECT_NE(ClusterListDigest({{"a", "h:1"}}), ClusterListDigest({{"b", "h:1"}}));
 }
 
@@ -44,20 +44,20 @@ TEST_F(OptionLimitsTest, ElectionTimeoutsLieBetweenTwoHeartbeatsAndTenMinutes) {
   EXPECT_FALSE(Valid({.election_timeout_max = absl::Seconds(601)}));
 }
 
-TEST_F(OptionLimitsTest, TheLongestTtlLiesBetweenASecondAndADay) {
+TEST_F(OptionLimitsTest, MaximumTtlLiesBetweenASecondAndADay) {
   EXPECT_FALSE(Valid({.ttl_max = absl::Milliseconds(999)}));
   EXPECT_TRUE(Valid({.ttl_max = absl::Seconds(1)}));
   EXPECT_TRUE(Valid({.ttl_max = absl::Hours(24)}));
   EXPECT_FALSE(Valid({.ttl_max = absl::Hours(24) + absl::Seconds(1)}));
 }
 
-TEST_F(OptionLimitsTest, ClocksDriftByAFifthAtMost) {
+TEST_F(OptionLimitsTest, ClockDriftLiesBetweenZeroAndAFifth) {
   for (const double drift : {0.0, 0.2}) EXPECT_TRUE(Valid({.clock_drift_max = drift})) << drift;
   for (const double drift : {-0.01, 0.21, std::numeric_limits<double>::quiet_NaN()})
     EXPECT_FALSE(Valid({.clock_drift_max = drift})) << drift;
 }
 
-TEST_F(OptionLimitsTest, TheLogAndTheQueueHaveALeastSize) {
+TEST_F(OptionLimitsTest, LogAndQueueHaveAMinimumSize) {
   EXPECT_TRUE(Valid({.log_bytes_max = 65536, .commands_pending_max = 10}));
   EXPECT_FALSE(Valid({.log_bytes_max = 65535}));
   EXPECT_FALSE(Valid({.commands_pending_max = 9}));

@@ -9,7 +9,7 @@
 namespace tenure::member {
 namespace {
 
-TEST(ClusterList, TheSameListInAnyOrderIsTheSame) {
+TEST(ClusterList, OrderOfMembersDoesNotMatter) {
   const auto a = ParseClusterList("n2=h:2,n1=h:1, n3=h:3");
   const auto b = ParseClusterList("n1=h:1,n2=h:2,n3=h:3");
   ASSERT_TRUE(a.ok() && b.ok());
@@ -18,7 +18,7 @@ TEST(ClusterList, TheSameListInAnyOrderIsTheSame) {
   EXPECT_NE(ClusterListDigest(*a), ClusterListDigest(*ParseClusterList("n1=h:1,n2=h:2,n3=h:4")));
 }
 
-TEST(ClusterList, ErrorsSayWhatToDo) {
+TEST(ClusterList, MalformedListIsRejectedWithAOneLineError) {
   for (const char* bad :
        {"", "n1", "n1=", "=h:1", "n1=h", "n1=h:99999", "n1=h:1,n1=h:2", "n1=h:1,n2=h:1", "n 1=h:1",
         "n1=h:1,", "n1=h:1,n2=h:80:90", "n1=h:1;n2=h:2", "n1=[::1:1", "n1=unix:/run/n1", "n1=a b:1",
@@ -30,14 +30,14 @@ TEST(ClusterList, ErrorsSayWhatToDo) {
   }
 }
 
-TEST(ClusterList, AddressesOfEachKindAreTaken) {
+TEST(ClusterList, AcceptsHostNamesIpv4AndIpv6) {
   for (const char* good : {"n1=h:1", "n1=10.0.0.1:7400", "n1=a_b-c.example:1", "n1=[::1]:7400",
                            "n1=[fe80::1%eth0]:7400"}) {
     EXPECT_TRUE(ParseClusterList(good).ok()) << good;
   }
 }
 
-TEST(MemberOptionsTest, AnUnknownIdIsNamed) {
+TEST(MemberOptionsTest, IdMissingFromTheListIsNamedInTheError) {
   MemberOptions options;
   options.id = "n9";
   options.cluster = "n1=h:1,n2=h:2";
@@ -48,7 +48,7 @@ TEST(MemberOptionsTest, AnUnknownIdIsNamed) {
   EXPECT_TRUE(ValidateMemberOptions(options).ok());
 }
 
-// Without any data from an earlier cluster, the wall clock makes sure that tokens still rise.
+// Without any data from an earlier cluster, the wall clock ensures that tokens still rise.
 TEST(Genesis, TheFirstRevisionRisesWithTheWallClockAndStaysBelow2To53) {
   const auto first = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'000));
   const auto later = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'001));
@@ -61,24 +61,24 @@ TEST(Genesis, TheFirstRevisionRisesWithTheWallClockAndStaysBelow2To53) {
   EXPECT_EQ(survivor->first_revision, (Revision{1} << 51) + (Revision{1} << 32));
 }
 
-// Found by tenure_sim: a cluster that was wiped and came back within a second gave its tokens
-// again.
+// Regression test from tenure_sim: a cluster that was wiped and restarted within a second reused
+// its tokens.
 TEST(Genesis, L22TwoStartsWithinOneSecondDoNotShareTokens) {
   const absl::Time wall = absl::FromUnixSeconds(1'790'000'000);
   const auto first = MakeGenesis({}, wall);
   const auto second = MakeGenesis({}, wall + absl::Milliseconds(100));
   ASSERT_TRUE(first.ok() && second.ok());
-  // More than any cluster can have used up meanwhile.
+  // That is more revisions than any cluster can use in 100 ms.
   EXPECT_GT(second->first_revision, first->first_revision + 400'000);
 }
 
-TEST(Genesis, AWallClockThatCannotBeIsRefused) {
+TEST(Genesis, ImplausibleWallClockIsRefused) {
   EXPECT_FALSE(MakeGenesis({}, absl::FromUnixSeconds(0)).ok());
   EXPECT_FALSE(MakeGenesis({}, absl::FromUnixSeconds(1'577'836'800)).ok());
 }
 
 // An earlier holder may have a slow clock, and the new leader a fast one.
-TEST(Genesis, T10ANewClusterHoldsBackForTheLongestTtlStretchedByDrift) {
+TEST(Genesis, T10GrantDelayIsTheMaximumTtlExtendedByDrift) {
   const auto genesis = MakeGenesis({.ttl_max = absl::Seconds(60), .clock_drift_max = 0.01},
                                    absl::FromUnixSeconds(1'790'000'000));
   ASSERT_TRUE(genesis.ok());

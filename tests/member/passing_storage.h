@@ -1,5 +1,5 @@
-// Stands before a member's storage and passes everything on, for tests that change or count some of
-// it.
+// Wraps a member's storage and forwards every call. Tests override the calls that they change or
+// count.
 #ifndef TENURE_TESTS_MEMBER_PASSING_STORAGE_H_
 #define TENURE_TESTS_MEMBER_PASSING_STORAGE_H_
 

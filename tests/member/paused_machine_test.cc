@@ -1,4 +1,4 @@
-// A hypervisor pauses a virtual machine with a client: its clocks stand still, too
+// A hypervisor pauses a client's virtual machine, and the machine's clocks stop too
 // (docs/guarantees.md).
 #include <gtest/gtest.h>
 
@@ -22,8 +22,9 @@ namespace {
 using testing::Clock;
 using testing::World;
 
-// The session's lease is no protection there. The cluster's word is, as soon as it arrives.
-TEST(PausedMachine, AHolderLearnsOfItsLossFromTheCluster) {
+// The holder's own lease cannot detect the loss. The holder learns of it when the cluster's event
+// arrives.
+TEST(PausedMachine, HolderLearnsOfItsLostLockFromTheCluster) {
   for (const bool connection_breaks : {false, true}) {
     SCOPED_TRACE(connection_breaks);
     World world(71);

@@ -21,7 +21,7 @@ class RecordingHost final : public Host, public Transport {
   MemberOptions settings;
   MemberId own_id{"n1", 1};
   MemberId leader_id{"n2", 2};
-  // The part fills these.
+  // The part under test fills these.
   mutable std::vector<std::string> logged;
   std::vector<Envelope> to_members;
   std::map<ConnectionId, std::vector<ServerMessage>> to_clients;
@@ -43,7 +43,7 @@ class RecordingHost final : public Host, public Transport {
     to_clients[connection].push_back(std::move(message));
   }
 
-  // No such part calls the rest.
+  // The parts under test never call the remaining methods.
   const std::string& address() const override { std::abort(); }
   const ClusterId& cluster() const override { std::abort(); }
   const absl::Status& failure() const override { std::abort(); }

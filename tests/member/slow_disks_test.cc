@@ -1,4 +1,4 @@
-// Members with the default options, whose disks all take longer for a sync than an election does.
+// Members with the default options, on disks whose sync takes longer than an election timeout.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -19,7 +19,7 @@
 namespace tenure::member {
 namespace {
 
-// The number of members, and the time of a sync in milliseconds.
+// Parameters: the number of members, and the duration of a sync in milliseconds.
 class SlowDisks : public ::testing::TestWithParam<std::tuple<int, int>> {
  protected:
   SlowDisks() {
@@ -44,7 +44,7 @@ class SlowDisks : public ::testing::TestWithParam<std::tuple<int, int>> {
       cluster_.machine(i).disk().SetLatency(0.9 * Sync(), 1.1 * Sync());
   }
   Term TermNow() const { return cluster_.Status(0).term; }
-  // Not valid if it could not be opened.
+  // Returns an invalid session if opening fails.
   tenure::Session Open(absl::Duration ttl) {
     std::optional<absl::StatusOr<tenure::Session>> opened;
     coordinator_.OpenSession({.ttl = ttl},
@@ -58,7 +58,7 @@ class SlowDisks : public ::testing::TestWithParam<std::tuple<int, int>> {
   Coordinator coordinator_;
 };
 
-TEST_P(SlowDisks, TheLeaderStays) {
+TEST_P(SlowDisks, LeaderKeepsItsTerm) {
   auto port = Caller::Port(cluster_, cluster_.Leader());
   const Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
   const Term term = TermNow();
@@ -70,7 +70,7 @@ TEST_P(SlowDisks, TheLeaderStays) {
   EXPECT_EQ(TermNow(), term);
 }
 
-TEST_P(SlowDisks, OneElectionFindsANewLeader) {
+TEST_P(SlowDisks, OneElectionSufficesAfterTheLeaderRestarts) {
   const Term term = TermNow();
   SlowDown();
   cluster_.Restart(cluster_.Leader());
@@ -80,7 +80,7 @@ TEST_P(SlowDisks, OneElectionFindsANewLeader) {
   EXPECT_EQ(TermNow(), term + 1);
 }
 
-TEST_P(SlowDisks, HoldersKeepTheirSessionsAndOthersOpenOne) {
+TEST_P(SlowDisks, SessionsStayValidAndNewOnesOpen) {
   const tenure::Session brief = Open(absl::Seconds(10));
   const tenure::Session lasting = Open(absl::Seconds(30));
   SlowDown();

@@ -1,4 +1,4 @@
-// Members with the default options, far from each other.
+// Members with the default options, on links with long round trips.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -13,7 +13,7 @@ namespace {
 using testing::LinkOptions;
 using testing::World;
 
-// Round trip in milliseconds, and whether members keep their data on disk.
+// Parameters: the round trip in milliseconds, and whether members keep their data on disk.
 class SlowLinks : public ::testing::TestWithParam<std::tuple<int, bool>> {
  protected:
   SlowLinks() {
@@ -33,7 +33,7 @@ class SlowLinks : public ::testing::TestWithParam<std::tuple<int, bool>> {
                    {.durable = std::get<1>(GetParam()), .disk_latency_max = absl::Milliseconds(5)}};
 };
 
-TEST_P(SlowLinks, ALeaderIsElectedStaysAndGrants) {
+TEST_P(SlowLinks, LeaderIsElectedGrantsLocksAndKeepsItsTerm) {
   ASSERT_TRUE(cluster_.AwaitConverged(absl::Seconds(10)));
   const Term term = TermNow();
   EXPECT_LE(term, 6u);
@@ -47,8 +47,8 @@ TEST_P(SlowLinks, ALeaderIsElectedStaysAndGrants) {
   EXPECT_EQ(TermNow(), term) << "nothing happened that could end its term";
 }
 
-// The time in which a leader is missed and another one elected grows with the round trip alone.
-TEST_P(SlowLinks, AnotherLeaderFollowsADeadOne) {
+// The time to detect a dead leader and elect another depends only on the round trip.
+TEST_P(SlowLinks, DeadLeaderIsReplacedInBoundedTime) {
   ASSERT_TRUE(cluster_.AwaitConverged(absl::Seconds(10)));
   for (int round = 0; round < 5; ++round) {
     world_.RunFor(absl::Seconds(5));
@@ -61,8 +61,8 @@ TEST_P(SlowLinks, AnotherLeaderFollowsADeadOne) {
   }
 }
 
-// A dead holder is found in time, as the cluster's time passes as fast as any.
-TEST_P(SlowLinks, ADeadHolderIsFoundInTime) {
+// Cluster time runs at full speed on slow links too.
+TEST_P(SlowLinks, DeadHoldersSessionEndsOnTime) {
   ASSERT_TRUE(cluster_.AwaitConverged(absl::Seconds(10)));
   auto port = Caller::Port(cluster_, cluster_.Leader());
   OpenSessionOn(*port, absl::Seconds(5), 1);
@@ -73,8 +73,8 @@ TEST_P(SlowLinks, ADeadHolderIsFoundInTime) {
   EXPECT_LE(world_.now() - opened, absl::Seconds(5.1) + Trip() + absl::Milliseconds(200));
 }
 
-// Member::leadership() has a lease to go by.
-TEST_P(SlowLinks, TheLeaderHasALeaseAllTheTime) {
+// Member::leadership() relies on this lease.
+TEST_P(SlowLinks, LeaderHoldsItsLeaseWithoutGaps) {
   ASSERT_TRUE(cluster_.AwaitConverged(absl::Seconds(10)));
   const int leader = cluster_.Leader();
   cluster_.node(leader).WatchLead();

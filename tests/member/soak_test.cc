@@ -1,5 +1,6 @@
-// Seeded random runs of whole clusters with clients that retry: no two holders, tokens rise, states
-// agree, everything that was acknowledged survives, and all is well again after the faults.
+// Seeded random runs of whole clusters with clients that retry. Checks that a lock has one holder,
+// tokens rise, states agree, acknowledged commands survive, and the cluster recovers after the
+// faults.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -23,9 +24,10 @@ using testing::World;
 
 constexpr absl::Duration kSoakTtl = absl::Seconds(3);
 constexpr int kRuns = testing::kSanitized ? 1 : 16;
-constexpr int kRounds = testing::kSanitized ? 12 : 40;  // of a fault each
+constexpr int kRounds = testing::kSanitized ? 12 : 40;  // one fault in each
 
-// Takes one lock again and again, over whoever leads; every command is sent until it is answered.
+// Acquires and releases one lock in a loop, at the current leader. Retries every command until it
+// is answered.
 class LockClient {
  public:
   LockClient(Cluster& cluster, VirtualNode& machine, int number, std::string lock)
@@ -38,7 +40,7 @@ class LockClient {
   const std::string& lock() const { return lock_; }
   SessionId session() const { return session_.id; }
 
-  // By its own clock, from when the acknowledged renewal was sent.
+  // Judges by the client's own clock, counted from when it sent the last acknowledged renewal.
   bool Holds() const {
     if (token_ == 0 || machine_.paused()) return false;
     const auto lease = static_cast<std::int64_t>(
@@ -59,7 +61,7 @@ class LockClient {
     if (machine_.paused()) return;
     TakeAnswers();
     const Instant now = machine_.loop().Now();
-    if (token_ != 0 && !Holds()) return Lose();  // final, whatever comes later
+    if (token_ != 0 && !Holds()) return Lose();  // final, even if a renewal succeeds later
     if (session_.id != 0 && now.Reached(renew_at_)) {
       renew_at_ = now + absl::Milliseconds(500);
       renewals_[++attempt_] = now;
@@ -68,7 +70,7 @@ class LockClient {
     if (token_ != 0 && !command_.has_value() && now.Reached(release_at_)) {
       release_ = true;
       Do(session_.Release(lock_, token_));
-      token_ = 0;  // from now on it does not act on it
+      token_ = 0;  // the client stops using the lock now
     } else if (session_.id != 0 && !command_.has_value() && token_ == 0 && waiting_for_ == 0) {
       release_ = false;
       waiting_for_ = session_.last + 1;
@@ -298,8 +300,8 @@ class Soak {
     }
   }
 
-  // Restarts a member without its memory, one at a time: the next one only when the last has taken
-  // its place. More is not survived, and not promised.
+  // Restarts a member without its data, but only after the previous such member is a voter again.
+  // The cluster does not promise to survive more.
   void Forget(int i) {
     const int leader = cluster_.Leader();
     if (leader < 0 || !cluster_.running(i)) return;
@@ -364,7 +366,7 @@ class Soak {
     compared += cluster_.hashes_compared();
     for (int i = 0; i < cluster_.size(); ++i)
       EXPECT_TRUE(cluster_.stopped(i).ok()) << cluster_.stopped(i);
-    // What was acknowledged is there, on whoever leads.
+    // The current leader has every acknowledged grant.
     auto port = Caller::Port(cluster_, cluster_.Leader());
     for (const auto& client : clients_) {
       if (!client->Holds()) continue;
@@ -392,7 +394,7 @@ class Soak {
 class SoakTest : public ::testing::TestWithParam<bool> {};
 
 // Under faults of all kinds, a lock has one holder and all members reach equal states.
-TEST_P(SoakTest, T9NoTwoHoldersAndEqualStatesWhateverHappens) {
+TEST_P(SoakTest, T9LocksStayExclusiveAndStatesEqualUnderRandomFaults) {
   int cycles = 0;
   int compared = 0;
   int forgotten = 0;
@@ -415,7 +417,7 @@ TEST_P(SoakTest, T9NoTwoHoldersAndEqualStatesWhateverHappens) {
   }
 }
 
-TEST(SoakDeterminism, ASeedReplaysARun) {
+TEST(SoakDeterminism, SameSeedGivesTheSameRun) {
   if (testing::kSanitized) GTEST_SKIP() << "takes a minute under a sanitizer";
   const auto run = [] {
     Soak soak(4242, true);

@@ -1,5 +1,5 @@
-// One real member, n1, in virtual time. The test plays its transport, its disk, its clients and the
-// other members.
+// One real member, n1, in virtual time. The test simulates its transport, its disk, its clients and
+// the other members.
 #ifndef TENURE_TESTS_MEMBER_SOLO_H_
 #define TENURE_TESTS_MEMBER_SOLO_H_
 
@@ -27,7 +27,7 @@
 
 namespace tenure::member {
 
-// Keeps what the member hands to it.
+// Records everything that the member sends.
 struct SoloTransport final : Transport {
   explicit SoloTransport(Loop& on) : own_loop(on) {}
   Loop& loop() override { return own_loop; }
@@ -108,7 +108,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
 
   SoloTest() {
     wire_.on_send = [this](const Envelope& envelope) { PlayReceiver(envelope); };
-    wire_.on_stop = [this] {  // a transport first runs the work that was posted
+    wire_.on_stop = [this] {  // a real transport first runs the posted work
       if (!wire_.loop().OnLoop()) Pass(0);
     };
   }
@@ -126,7 +126,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
     for (const int i : voters) configuration->voters.push_back({Id(i), Id(i).name + ":1"});
     return configuration;
   }
-  // An entry that begins a cluster.
+  // Entry 1 of a cluster with these voters.
   raft::Entry FirstEntry(const std::vector<int>& voters) const {
     return {.index = 1,
             .term = 1,
@@ -148,7 +148,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
 
   // ---- The member
 
-  // Starts it on the disk as it is. Ends its earlier process.
+  // Ends the member's earlier process, if any, and starts the member on the current disk.
   void Start(MemberOptions options = {}) {
     node_.reset();
     wire_.sent.clear();
@@ -165,7 +165,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
             .value();
     Pass(0);
   }
-  // Starts it on a disk that has the first entry of a cluster of `voters_`.
+  // Starts the member on a disk that has entry 1 of a cluster of `voters_`.
   void Resume(MemberOptions options = {}) {
     EXPECT_TRUE(disk_.Open(Id(1)).ok());
     disk_.Write(
@@ -174,12 +174,12 @@ class SoloTest : public ::testing::Test, private NodeObserver {
     Start(std::move(options));
     Pass(1);
   }
-  // The same, and n2 leads it in term 2.
+  // Like Resume(), and then n2 leads in term 2.
   void Follow(MemberOptions options = {}) {
     Resume(std::move(options));
     Append({});
   }
-  // The same, but the member itself leads in term 2.
+  // Like Resume(), and then the member itself leads in term 2.
   void Lead(MemberOptions options = {}) {
     Resume(std::move(options));
     Elect();
@@ -225,7 +225,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
     wire_.sink->OnPeer({cluster, from, Id(1), std::move(body)});
     Pass(0);
   }
-  // n2 sends the next entry as the leader of `term`, and says that it is committed.
+  // n2 sends the next entry as the leader of `term`, and marks it as committed.
   void Append(raft::Entry entry, Term term = 2) {
     const Index last = core_->last_index();
     entry.index = last + 1;
@@ -233,7 +233,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
     Hear(Id(2),
          raft::AppendRequest{term, last, core_->TermAt(last), {std::move(entry)}, last + 1, 1});
   }
-  // n2 lets the free member in, without a log.
+  // n2 invites the free member into the cluster, without a log.
   void Invite() {
     Hear(Id(2), BootstrapPropose{.proposal = kOurs, .invitation = true});
     Hear(Id(2), BootstrapStart{kOurs, LastTo<BootstrapAccept>(2).number});
@@ -270,8 +270,8 @@ class SoloTest : public ::testing::Test, private NodeObserver {
 
   std::vector<int> voters_ = {1, 2, 3};
   machine::Genesis genesis_{.machine_version = kNewestMachineVersion};
-  std::set<std::string> silent_;              // these members answer nothing
-  std::map<std::string, Index> stores_only_;  // these members acknowledge no later entry
+  std::set<std::string> silent_;              // these members never answer
+  std::map<std::string, Index> stores_only_;  // the last index that each member acknowledges
   absl::Duration round_trip_ = absl::Milliseconds(1);
   bool following_ = false;
   std::uint64_t last_id_ = 0;
@@ -279,7 +279,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
   std::vector<std::string> log_;
   std::vector<std::string> audit_;
   absl::Status stopped_;
-  const raft::Core* core_ = nullptr;  // as the member's observer sees it
+  const raft::Core* core_ = nullptr;  // set by the member's observer
   std::vector<SessionEvent> observed_events_;
   std::unique_ptr<Node> node_;
 

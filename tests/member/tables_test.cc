@@ -1,4 +1,4 @@
-// The small tables of a member, each by itself.
+// Unit tests of a member's small lookup tables.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -20,13 +20,13 @@ TEST(AddressBookTest, KeepsFourAddressesWithHintsLast) {
   EXPECT_FALSE(book.Knows("n2", "a"));
 }
 
-TEST(AddressBookTest, GivesNoAddressIfItKnowsNone) {
+TEST(AddressBookTest, UnknownNameHasNoAddress) {
   AddressBook book({{"n1", "a"}});
   book.Logged("n2", "");
   for (const char* name : {"n2", "n3"}) EXPECT_EQ(book.Of(name), (Peer{name, ""}));
 }
 
-TEST(RequestersTest, AFreedSlotIsUsedAgainButNotByAnOldReference) {
+TEST(RequestersTest, StaleReferenceDoesNotFindAReusedSlot) {
   Requesters requesters(1);
   const RequesterRef first = requesters.Connection(1);
   requesters.RemoveConnection(1);

@@ -1,5 +1,5 @@
-// Members on real threads: start, serve, stop at any moment. What it guards against shows under the
-// thread sanitizer.
+// Members on real threads start, serve, and stop at any moment. The thread sanitizer detects the
+// bugs that this test looks for.
 #include <gtest/gtest.h>
 
 #include <future>

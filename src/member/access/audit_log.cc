@@ -15,7 +15,7 @@ namespace {
 constexpr std::uint64_t kLinesPerClient = 100;
 constexpr std::uint64_t kRepeatsMax = 1000;
 constexpr std::size_t kClientsMax = 1000;
-// Several clients may share a host. So this many different reasons pass the host's limit.
+// Several clients may share a host. So this many distinct reasons are exempt from a host's limit.
 constexpr std::size_t kReasonsPerHost = 16;
 
 // Clients choose parts of these texts, so the middle of a long one is left out.

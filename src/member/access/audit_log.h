@@ -1,5 +1,5 @@
-// Writes the lines of the audit log (docs/permissions.md, Audit log), and limits those that clients
-// can cause at will.
+// Writes the audit log (docs/permissions.md, Audit log). Rate-limits the lines that clients can
+// cause at will.
 #ifndef TENURE_MEMBER_ACCESS_AUDIT_LOG_H_
 #define TENURE_MEMBER_ACCESS_AUDIT_LOG_H_
 
@@ -32,27 +32,27 @@ class AuditLog : private Part {
     absl::string_view why;
   };
   void Write(const Line& line) { Write(line, 0); }
-  // Writes the line, or only counts it if its client has caused too many in this second. A client
-  // that has not `proved` its name is known by its host.
+  // Writes the line, or only counts it if its client has caused too many lines in this second. A
+  // client that has not `proved` its name is identified by its host.
   void WriteRefusal(const Line& line, bool proved);
 
-  // When WriteCountsIfDue() has to be called. The infinite future: no line was left out.
+  // The time to call WriteCountsIfDue(). The infinite future if no line was left out.
   Instant due() const { return left_out_ ? until_ : Instant::InfiniteFuture(); }
   void WriteCountsIfDue();
-  // Writes how many lines of each client were left out, and begins to count anew.
+  // Writes how many lines of each client were left out, and resets the counts.
   void WriteCounts();
 
  private:
   struct Client {
     std::uint64_t written = 0;
     std::uint64_t left_out = 0;
-    std::vector<std::uint64_t> reasons;  // digests of the first different ones
+    std::vector<std::uint64_t> reasons;  // digests of the client's first distinct reasons
   };
   // The refusals of one event in this second.
   struct Event {
     std::map<std::pair<std::string, std::string>, Client> clients;  // by `who` and host
-    std::uint64_t repeats = 0;  // written lines behind each client's first
-    std::uint64_t others = 0;   // left out, because `clients` had no room
+    std::uint64_t repeats = 0;  // lines written after each client's first line
+    std::uint64_t others = 0;   // lines left out because `clients` was full
   };
 
   bool Admit(Event& event, const Line& line, bool proved);

@@ -17,11 +17,12 @@ bool HasProvedName(const ClientIdentity& who) {
   return !who.names.empty() || !who.token_digest.empty();
 }
 
-// The request's command, or one that needs the same rule.
+// Returns the request's command, or a stand-in command that needs the same permission.
 absl::StatusOr<Command> CommandOf(const ClientRequest& request) {
   if (request.kind == RequestKind::kStatus) return Command{.operation = GetStatus{}};
   if (request.kind != RequestKind::kListen) return machine::DecodeCommand(request.command);
-  // The leader compares the key with the session's. Without one, the session may be anybody's.
+  // The leader compares the key with the session's key. A request without a key may name any
+  // client's session.
   const bool has_key = request.key != InstanceKey();
   return Command{.session = request.session,
                  .key = request.key,
@@ -33,8 +34,8 @@ std::string DescribeRequest(RequestKind kind, const Command& command) {
                                       : Describe(command.operation);
 }
 
-// Whether the operation only keeps or gives up what its own session has. The machine refuses each
-// of them for another session's hold, and its answers say nothing about other holders.
+// Whether the operation only keeps or releases what its own session holds. The machine refuses such
+// an operation on another session's hold, and the reply reveals nothing about other holders.
 bool KeepsOrGivesUp(const Operation& operation) {
   return IsReserved(operation) && !std::holds_alternative<BreakLock>(operation);
 }
@@ -57,7 +58,7 @@ void Gate::EndDeniedWaits(Node& node) {
   if (permissions() == nullptr) return;
   std::vector<ClientRequest> requests;
   const auto is_open = [this](ConnectionId connection) {
-    // A client whose token is gone is being disconnected, and may return with the next token.
+    // A client whose token was removed is being disconnected, and may return with a new token.
     const auto found = clients_.find(connection);
     return found != clients_.end() &&
            (found->second.token_digest.empty() || KnowsToken(found->second.token_digest));
@@ -98,7 +99,7 @@ std::string Gate::ClientBehind(ConnectionId connection) const {
 
 Gate::Verdict Gate::Judge(ConnectionId connection, const ClientRequest& request) {
   if (!judges() || request.kind == RequestKind::kUnlisten) return {};
-  if (request.kind == RequestKind::kGreet) return {};  // also a client without a rule has to renew
+  if (request.kind == RequestKind::kGreet) return {};  // a client without a rule must still renew
   const absl::StatusOr<Command> command = CommandOf(request);
   if (!command.ok()) {
     if (permissions() == nullptr) return {};
@@ -125,7 +126,7 @@ Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Co
   if (command.session != 0 && KeepsOrGivesUp(command.operation)) {
     const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
     if (opener.has_value() && opener->key == command.key) return {};
-    if (command.session > state().revision()) {  // this member may not have applied its opening yet
+    if (command.session > state().revision()) {  // this member may not have applied OpenSession yet
       if (!leading()) return {Refusal::kNotLeader, host_.NotLeaderMessage()};
       if (host_.applied() < core().term_start_index())
         return {Refusal::kOverloaded, "it does not know all sessions yet"};
@@ -180,7 +181,8 @@ void Gate::NoteForeignSession(const ClientIdentity& who, RequestKind kind, const
   if (command.session == 0) return;
   const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
   if (!opener.has_value() || opener->key == command.key) return;
-  // Older clients listen to their own sessions without a key. Only their names tell them apart.
+  // Older clients listen to their own sessions without a key. Only the client's name shows whether
+  // the session is its own.
   if (kind == RequestKind::kListen && command.key == InstanceKey() &&
       (opener->client.empty() ||
        machine::CanonicalName(opener->client) == machine::CanonicalName(NameOf(who)))) {

@@ -1,5 +1,5 @@
-// Checks clients' requests against the rules, and says what the audit log gets. Each request is
-// checked once, before it is forwarded to a leader or enters the log. Other members and this
+// Checks clients' requests against the permission rules, and writes to the audit log. Each request
+// is checked once, before it is forwarded to a leader or enters the log. Other members and this
 // process itself are trusted.
 #ifndef TENURE_MEMBER_ACCESS_GATE_H_
 #define TENURE_MEMBER_ACCESS_GATE_H_
@@ -30,17 +30,19 @@ class Gate final : private Part, private PortSink {
   Gate(Host* host, absl::AnyInvocable<void(absl::string_view)> audit)
       : Part(host), rules_(host), audit_(host, std::move(audit)), review_(host) {}
 
-  // Reads the file MemberOptions::permissions, if any. kInvalidArgument says what is wrong in it.
+  // Reads the file MemberOptions::permissions, if any. kInvalidArgument describes an error in the
+  // file.
   absl::Status Open() { return rules_.Open(); }
-  // Once a turn. Follows the file, and writes the audit log's counts that are due. Returns the
-  // clients with a token that no rule has any more.
+  // Call once a turn. Reloads a changed rule file, and writes the audit log's counts that are due.
+  // Returns the clients whose token is no longer in any rule.
   std::vector<ConnectionId> LookAgain();
-  // Once a turn. Asks the leader, by a port of `node`, to end waits that no rule allows any more.
+  // Call once a turn. Asks the leader, through a port of `node`, to end the waits that the rules no
+  // longer allow.
   void EndDeniedWaits(Node& node);
-  // When LookAgain() is needed, even if nothing else happens. And whether it is needed at once.
+  // due(): the latest time for the next Refresh(). busy(): whether Refresh() has more work now.
   Instant due() const { return audit_.due(); }
   bool busy() const { return rules_.parsing(); }
-  // Writes what the audit log has only counted so far. Call it when the member stops.
+  // Writes the audit log's counts of omitted lines. Call it when the member stops.
   void Flush() { audit_.WriteCounts(); }
 
   bool KnowsToken(absl::string_view digest) const {
@@ -53,21 +55,21 @@ class Gate final : private Part, private PortSink {
   std::string ClientBehind(ConnectionId connection) const;
 
   struct Verdict {
-    Refusal refusal = Refusal::kNone;  // kNone: the request may enter
+    Refusal refusal = Refusal::kNone;  // kNone: the request is allowed
     std::string message = {};
   };
   Verdict Judge(ConnectionId connection, const ClientRequest& request);
   // Audits a request of this process, which needs no permission.
   void NoteOwn(const ClientRequest& request);
-  // Audits a client's request that the member `by` has forwarded, if it uses another client's
-  // session. That member may not have known the session yet.
+  // Audits a client's request that the member `by` has forwarded, if the request uses another
+  // client's session. The forwarding member may not have known the session yet.
   void NoteForwarded(const MemberId& by, const ClientRequest& request);
   // Audits a connection that the transport refused.
   void OnRefused(absl::string_view address, const absl::Status& why);
 
   // The digest of the permissions. 0: there are none.
   std::uint64_t digest() const { return permissions() != nullptr ? permissions()->digest() : 0; }
-  // What is wrong with the rule file, for the status. Empty: nothing.
+  // The problems of the rule file, for the status. Empty if there are none.
   std::string Trouble() const { return rules_.Trouble(); }
   // False if there are neither permissions nor an audit log, so that Judge() can be skipped.
   bool judges() const { return permissions() != nullptr || audit_.enabled(); }
@@ -82,14 +84,14 @@ class Gate final : private Part, private PortSink {
                    absl::string_view why);
   // Audits the command if its session is another client's.
   void NoteForeignSession(const ClientIdentity& who, RequestKind kind, const Command& command);
-  // The next round of the review repeats a command that has failed, so its answer does not matter.
+  // Ignores the answers to EndDeniedWaits(). The next round of the review repeats a failed command.
   void OnMessage(ServerMessage /*message*/) override {}
 
   RuleFile rules_;
   AuditLog audit_;
   WaitReview review_;
   absl::flat_hash_map<ConnectionId, ClientIdentity> clients_;
-  const ClientIdentity nobody_;  // of a connection that has proved nothing
+  const ClientIdentity nobody_;  // the identity of an unauthenticated connection
   PortId port_ = 0;              // for EndDeniedWaits(); 0: not opened yet
   std::uint64_t last_request_ = 0;
 };

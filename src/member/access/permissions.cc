@@ -23,15 +23,15 @@ namespace {
 
 using machine::Role;
 
-// So many doubtful lines are named.
+// The most ambiguous lines that get a warning of their own.
 constexpr std::size_t kDoubtsMax = 20;
 
 constexpr char kCertificate[] = "certificate ";
 constexpr char kToken[] = "token ";
 
-// The names that a command concerns. A rule has to cover each. The empty name stands for all names,
-// so only the prefix `*` covers it. No name at all: any rule will do, because the command concerns
-// only the client's own session.
+// The names that a command concerns. A rule must cover each name. The empty name stands for all
+// names, so only the prefix `*` covers it. An empty list means that any rule suffices, because the
+// command concerns only the client's own session.
 struct Names {
   using List = std::vector<std::string>;
   List operator()(const OpenSession&) const { return {}; }
@@ -93,7 +93,7 @@ std::string Describe(const ChangeMembers& change) {
   return text;
 }
 
-// The file as UTF-8 with one line feed a line, whatever an editor made of it.
+// Converts the file to UTF-8 without a byte-order mark, and all line ends to line feeds.
 std::string Normalized(absl::string_view file) {
   std::string text;
   if (absl::ConsumePrefix(&file, "\xff\xfe")) {

@@ -1,4 +1,4 @@
-// The rules of who may do what (docs/permissions.md, Rules). They read no file and no clock.
+// The permission rules (docs/permissions.md, Rules). This code reads no file and no clock.
 #ifndef TENURE_MEMBER_ACCESS_PERMISSIONS_H_
 #define TENURE_MEMBER_ACCESS_PERMISSIONS_H_
 
@@ -18,9 +18,10 @@
 
 namespace tenure::member {
 
-// A client, for people: the first name in its certificate, or the beginning of its token's digest.
+// A client's name for messages: the first name in its certificate, or the start of its token's
+// digest.
 std::string NameOf(const ClientIdentity& who);
-// What a command asks for, for people: "AcquireLock of 'orders/42'".
+// Describes an operation for messages, such as "AcquireLock of 'orders/42'".
 std::string Describe(const Operation& operation);
 // The names that the operation concerns. The empty name stands for all names.
 std::vector<std::string> NamesOf(const Operation& operation);
@@ -32,19 +33,19 @@ class Permissions {
   // Reads the bytes of a rule file. kInvalidArgument names the line and the cause.
   static absl::StatusOr<Permissions> Parse(absl::string_view file);
 
-  // kPermissionDenied names the client, the command, and the role that no rule gives.
+  // kPermissionDenied names the client, the command, and the missing role.
   absl::Status Check(const ClientIdentity& who, const Operation& operation) const;
-  // The same for a wait or a watch that has begun already.
+  // Like Check(), for a wait or a watch that has already begun.
   absl::Status CheckWait(const ClientIdentity& who, const std::string& name, bool observes) const;
 
-  // Whether a rule is for the token with that digest.
+  // Whether a rule names the token with this digest.
   bool KnowsToken(absl::string_view digest) const;
 
-  // Equal for the same lines in any order, also in earlier releases. Never 0.
+  // The same lines in any order give the same digest, also in earlier releases. Never 0.
   std::uint64_t digest() const { return digest_; }
 
-  // The first lines that may not do what their author wants, each with its number and the cause.
-  // And how many there are in all.
+  // Warnings about the first lines that may not do what their author wants, each with its line
+  // number and the cause. warning_count() counts all such lines.
   const std::vector<std::string>& doubts() const { return doubts_; }
   std::size_t doubt_count() const { return doubt_count_; }
 
@@ -56,7 +57,7 @@ class Permissions {
 
   bool Allows(const ClientIdentity& who, machine::Role role, const std::string* name) const;
 
-  // By the words that name a client: "certificate NAME" or "token DIGEST".
+  // Keyed by the words that name a client: "certificate NAME" or "token DIGEST".
   absl::flat_hash_map<std::string, std::vector<Grant>> clients_;
   std::uint64_t digest_ = 0;
   std::vector<std::string> doubts_;
@@ -68,15 +69,15 @@ class Permissions::Parser {
  public:
   explicit Parser(absl::string_view file);
 
-  // Parses about that many rules or blank lines. True if more are left.
+  // Parses about `rules` rules or blank lines. Returns true if more are left.
   bool Step(std::size_t rules);
-  // After Step() has returned false.
+  // Call after Step() has returned false.
   absl::StatusOr<Permissions> Finish() &&;
 
  private:
   std::string text_;
   std::size_t at_ = 0;      // where the next line begins
-  std::size_t number_ = 0;  // of the last line
+  std::size_t number_ = 0;  // the number of the last parsed line
   std::set<std::string> lines_;
   Permissions permissions_;
   absl::Status status_;

@@ -23,17 +23,17 @@ class Rates {
                    const Command& command, Instant now);
 
  private:
-  // What a session may still send in this second without counting. The shortest lease is renewed
-  // eight times a second at most.
+  // The commands that a session may still send in this second outside the quota. The shortest lease
+  // is renewed eight times a second at most.
   struct Allowance {
     std::uint64_t renewals = 16;
-    std::uint64_t ends = 16;    // of holds, waits, attempts and the session
-    std::uint64_t others = 16;  // such as checkpoints, which must not use up the ends
+    std::uint64_t ends = 16;    // commands that end a hold, wait, attempt or session
+    std::uint64_t others = 16;  // such as checkpoints, which must not use up `ends`
 
     std::uint64_t& For(const Operation& operation);
     void AddClaims(std::uint64_t count);
   };
-  // Null unless the command's session lives and has that key.
+  // Null unless the command's session exists and has the command's key.
   Allowance* AllowanceOf(const machine::Machine& machine, const Command& command);
 
   Instant until_;  // the end of this second

@@ -29,8 +29,8 @@ constexpr std::pair<absl::string_view, absl::string_view> kQuotes[] = {
     {"\u2018", "\u2019"}, {"\u201e", "\u201c"}, {"\u00ab", "\u00bb"}};
 constexpr absl::string_view kSpaces[] = {"\t",     "\v",     "\f",     "\u00a0", "\u2002", "\u2003",
                                          "\u2007", "\u2009", "\u200a", "\u202f", "\u3000"};
-// The soft hyphen, the zero-width space, two marks of direction, the word joiner, and the
-// byte-order mark of a second file that was appended.
+// The soft hyphen, the zero-width space, the two direction marks, the word joiner, and the
+// byte-order mark of an appended second file.
 constexpr absl::string_view kInvisible[] = {"\u00ad", "\u200b", "\u200e",
                                             "\u200f", "\u2060", "\ufeff"};
 
@@ -49,7 +49,7 @@ absl::Status Mistake(const Parts&... parts) {
 // The literal reading may be right, but probably is not what the author wants.
 absl::Status Doubt(absl::string_view why) { return absl::FailedPreconditionError(why); }
 
-// As `sha256sum` prints it.
+// Whether `text` is a digest in the format of `sha256sum`.
 bool IsSha256(absl::string_view text) {
   return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == absl::string_view::npos;
 }
@@ -81,7 +81,8 @@ absl::StatusOr<std::string> AsSeen(absl::string_view line) {
   return seen;
 }
 
-// Takes an item from the beginning of `line`. Absent if quotes do not enclose it as a whole.
+// Removes an item from the start of `line` and returns it. Absent if quotes enclose only a part of
+// the item.
 std::optional<Item> TakeItem(absl::string_view& line) {
   for (const auto& [open, close] : kQuotes) {
     if (!absl::ConsumePrefix(&line, open)) continue;
@@ -115,7 +116,7 @@ absl::StatusOr<std::vector<Word>> WordsOf(absl::string_view line) {
   return words;
 }
 
-// ---- What an item means
+// ---- The lenient reading of an item
 
 absl::StatusOr<std::string> MeantName(const Item& item) {
   absl::string_view name = item.text;
@@ -125,7 +126,7 @@ absl::StatusOr<std::string> MeantName(const Item& item) {
   if (absl::StartsWith(name, "\\*")) {
     name.remove_prefix(1);
   } else if (absl::StrContains(name, '*')) {
-    // It may stand for many clients, or for the one certificate that has this wildcard as its name.
+    // The `*` could mean many clients, or the one certificate whose name is this wildcard.
     return Doubt(
         "a * in a client's name is no wildcard: write one rule for each client, or \\* for a "
         "certificate whose name begins with *");
@@ -148,7 +149,7 @@ absl::StatusOr<std::string> MeantName(const Item& item) {
 
 absl::StatusOr<std::string> MeantPrefix(const Item& item) {
   if (item.text == "*" && !item.listed) return "";
-  // Nothing but a lone `*` may become the empty prefix, which covers all names.
+  // Only a lone `*` may become the empty prefix, which covers all names.
   const std::string prefix = item.text.substr(0, item.text.find_last_not_of('*') + 1);
   if (prefix.empty()) return Doubt("a prefix is empty: write a lone * for all names");
   const bool starred = prefix.size() < item.text.size();
@@ -185,7 +186,7 @@ absl::StatusOr<std::string> TokenDigest(const Item& item) {
       "after `token` belongs its SHA-256, as `sha256sum` prints it, and never the token");
 }
 
-// ---- The rules of four words
+// ---- From four words to rules
 
 using ReadItem = absl::StatusOr<std::string> (*)(const Item&);
 

@@ -25,11 +25,12 @@ struct Rule {
   friend bool operator==(const Rule&, const Rule&) = default;
 };
 
-// A line has two readings. The literal one takes four words byte for byte. The other one knows
-// quotes, lists, a final `*` and invisible characters, and counts only if it has a single meaning.
+// A line is parsed in two ways. The literal reading takes four words byte for byte. The lenient
+// reading understands quotes, lists, a final `*` and invisible characters. The lenient reading
+// applies only if it is unambiguous.
 struct RuleLine {
   std::vector<Rule> rules;  // of both readings; none for a blank line
-  // Why only the literal reading counts, and what to write instead. It quotes nothing of the line.
+  // Why only the literal reading applies, and what to write instead. Never quotes the line.
   std::string doubt;
   // The words without a comment, with one space between them. Members of all releases compare
   // their rules by this text, so it must stay as it is.

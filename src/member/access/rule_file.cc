@@ -43,7 +43,8 @@ absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
   const int file = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY);
   if (file < 0) return unreadable;
   const absl::Cleanup closes = [file] { close(file); };
-  // The spare byte shows a file that has grown meanwhile. A rule that is cut off covers more names.
+  // The spare byte detects a file that has grown since stat(). A truncated rule would cover more
+  // names than intended.
   std::string content(size + 1, '\0');
   if (size == 0 || read(file, content.data(), content.size()) != facts.st_size) return unreadable;
   content.pop_back();
@@ -59,7 +60,8 @@ std::string RuleFile::About(absl::string_view what) const {
 absl::Status RuleFile::Open() {
   if (path().empty()) return absl::OkStatus();
   std::ostringstream bytes;
-  bytes << std::ifstream(path(), std::ios::binary).rdbuf();  // an iterator throws at a directory
+  bytes
+      << std::ifstream(path(), std::ios::binary).rdbuf();  // an iterator would throw on a directory
   content_ = bytes.str();
   if (content_.empty()) {
     return absl::InvalidArgumentError(

@@ -17,18 +17,18 @@ class RuleFile : private Part {
  public:
   explicit RuleFile(Host* host) : Part(host) {}
 
-  // Reads all of the file MemberOptions::permissions, if any. It may be a pipe, so this may block.
-  // kInvalidArgument says what is wrong in it.
+  // Reads the whole file MemberOptions::permissions, if any. The file may be a pipe, so this may
+  // block. kInvalidArgument describes an error in the file.
   absl::Status Open();
-  // Once a turn. Reads the file at most once a second, and parses a changed one over several
-  // turns. A file with a mistake changes nothing. True if other rules are in force now.
+  // Call once a turn. Reads the file at most once a second, and parses a changed file over several
+  // turns. An invalid file leaves the rules unchanged. Returns true if new rules took effect.
   bool LookAgain();
   // Whether LookAgain() has more to parse, and should be called again soon.
   bool parsing() const { return parser_.has_value(); }
 
-  // Null: there is no file, and everybody may do everything.
+  // Null if there is no rule file. Then every request is allowed.
   const Permissions* permissions() const { return permissions_ ? &*permissions_ : nullptr; }
-  // For the status: why the file is not in force, and its first doubtful lines. Empty: all is well.
+  // For the status: why the file is not in force, or its first warnings. Empty if all is well.
   std::string Trouble() const;
 
  private:
@@ -39,9 +39,9 @@ class RuleFile : private Part {
   void LogDoubts() const;
 
   std::optional<Permissions> permissions_;
-  std::string content_;  // when the file was last read; empty: it could not be
+  std::string content_;  // as last read; empty if the read failed
   std::optional<Permissions::Parser> parser_;
-  std::string not_in_force_;  // why; empty: `permissions_` are those of the file
+  std::string not_in_force_;  // the reason; empty if `permissions_` match the file
   Instant look_at_;
   bool looked_ = false;
 };

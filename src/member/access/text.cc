@@ -39,7 +39,7 @@ std::size_t CharacterBytes(absl::string_view text) {
   const unsigned first = at(0);
   if (first < 0x80) return text.empty() ? 0 : 1;
   if (first < 0xc2 || first > 0xf4) return 0;
-  // Overlong forms, surrogates and what lies above U+10FFFF are excluded by the second byte.
+  // The second byte's range excludes overlong forms, surrogates and values above U+10FFFF.
   const unsigned least = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
   const unsigned most = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
   if (at(1) < least || at(1) > most) return 0;

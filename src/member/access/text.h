@@ -15,10 +15,10 @@ std::size_t CharacterBytes(absl::string_view text);
 // Converts UTF-16 without a byte-order mark to UTF-8. Invalid sequences become U+FFFD.
 std::string FromUtf16(absl::string_view bytes, bool big_endian);
 
-// The beginning of a user's text for a message. Control characters are escaped as in JSON.
+// Shortens a user's text for a message. Control characters are escaped as in JSON.
 std::string Shown(absl::string_view text);
 
-// A string of JSON, with its quotes. Bytes that are no UTF-8 become U+FFFD.
+// Returns `text` as a quoted JSON string. Invalid UTF-8 becomes U+FFFD.
 std::string JsonString(absl::string_view text);
 
 }  // namespace tenure::member

@@ -9,7 +9,7 @@ namespace tenure::member {
 namespace {
 
 constexpr absl::Duration kBetweenRounds = absl::Seconds(1);
-// Sessions, holds and waits that one call looks at.
+// The number of sessions, holds and waits that one call examines.
 constexpr std::uint64_t kStepsAtOnce = 2048;
 
 }  // namespace

@@ -1,8 +1,8 @@
-// Goes through the waits and watches of the sessions that this member's clients use, again and
-// again, so that the gate finds those that no rule allows any more.
+// Repeatedly scans the waits and watches of the sessions that this member's clients use. The gate
+// ends those that the rules no longer allow.
 //
-// It reads them from this member's own machine. So it also finds a wait that began at another
-// member, or whose command was still on its way when the rules changed.
+// The scan reads this member's own machine. So it also finds a wait that began at another member,
+// or whose command was still in flight when the rules changed.
 #ifndef TENURE_MEMBER_ACCESS_WAIT_REVIEW_H_
 #define TENURE_MEMBER_ACCESS_WAIT_REVIEW_H_
 
@@ -21,7 +21,8 @@ class WaitReview : private Part {
  public:
   explicit WaitReview(Host* host) : Part(host) {}
 
-  // The client on that connection has used the session with that key. The last one to do so counts.
+  // Records that the client on `connection` used the session with `key`. The latest client replaces
+  // earlier ones.
   void Track(SessionId session, const InstanceKey& key, ConnectionId connection);
   // Begins the next round at once.
   void Restart();
@@ -32,8 +33,8 @@ class WaitReview : private Part {
     InstanceKey key;
     machine::Machine::WaitPage::Name wait;
   };
-  // Once a turn. The next few thousand waits, at most once a heartbeat interval. A round over all
-  // of them begins at most once a second. Forgets sessions that have ended or lost their
+  // Call once a turn. Returns the next few thousand waits, at most once a heartbeat interval. A
+  // full round begins at most once a second. Forgets sessions that have ended or lost their
   // connection.
   std::vector<Found> Next(absl::FunctionRef<bool(ConnectionId)> is_open);
 
@@ -42,12 +43,12 @@ class WaitReview : private Part {
     InstanceKey key;
     ConnectionId connection = 0;
   };
-  // Whether the session may be so new that this member has not applied its opening yet.
+  // Whether the session may be so new that this member has not applied its OpenSession yet.
   bool MayComeYet(SessionId session) const { return session > state().revision(); }
 
   absl::btree_map<SessionId, User> sessions_;
   Instant next_at_;
-  // Where the round goes on.
+  // The position at which the round continues.
   SessionId session_ = 0;
   Sequence after_ = 0;
 };

@@ -21,7 +21,8 @@
 namespace tenure::member {
 namespace {
 
-// Past this, a peer's messages are dropped until the next turn: a transport may lose them anyway.
+// Beyond this many, peer messages are dropped until the next turn. That is safe, because a
+// transport may lose messages too.
 constexpr std::size_t kPeerInboxMax = 65536;
 
 std::uint64_t DrawRandom() {
@@ -36,8 +37,8 @@ std::uint64_t MixSeed(std::uint64_t seed, const MemberId& self) {
   return mixed;
 }
 
-// The first number of a process's questions. A member that restarts under the same incarnation must
-// not take answers to its earlier process for its own.
+// The first question number of a process. A member that restarts under the same incarnation must
+// not mistake answers to its earlier process for answers to the current one.
 std::uint64_t FirstNumber(std::uint64_t seed, Instant now) {
   return raft::Prng(seed ^ static_cast<std::uint64_t>(now.boottime_ns())).Next() >> 1;
 }
@@ -145,7 +146,7 @@ Actor::Actor(Beginning beginning, Transport* transport, Storage* storage)
 Actor::~Actor() { Stop(); }
 
 absl::Time Actor::WallClock() {
-  // wall-clock: a new cluster's first revision rises above an earlier one's; and for the audit log
+  // wall-clock: for the first revision of a new cluster, and for the audit log
   const auto now = [] { return absl::Now(); };
   return environment_.wall_clock ? environment_.wall_clock() : now();
 }
@@ -159,8 +160,8 @@ absl::Status Actor::Start() {
   return absl::OkStatus();
 }
 
-// Once the transport has stopped, posted work has run or never will. So nothing enters the actor
-// after the second Close, which does nothing if the first one ran.
+// Once the transport has stopped, posted work has either run or never will. So nothing enters the
+// actor after the second Close(). That call does nothing if the first Close() ran.
 void Actor::Stop() {
   if (std::exchange(stopped_, true)) return;
   if (loop_.OnLoop()) {

@@ -1,6 +1,6 @@
-// The actor behind Node: it runs the turns (turn.cc) and carries out what the core says
-// (output.cc). It owns the core, the machine and the writes to storage. Its parts own the rest of
-// the state.
+// The actor behind Node. It runs the turns (actor_turn.cc) and executes the Raft core's output
+// (actor_output.cc). It owns the core, the machine and the writes to storage. Its parts own the
+// rest of the state.
 #ifndef TENURE_MEMBER_ACTOR_ACTOR_H_
 #define TENURE_MEMBER_ACTOR_ACTOR_H_
 
@@ -85,7 +85,7 @@ class Actor final : public Node, public TransportSink, private Host {
   struct Anchor {
     Actor* actor = nullptr;  // used on the Loop only; null once the actor has closed
     std::mutex mutex;
-    Loop* loop = nullptr;  // used by the storage's threads, under `mutex`; null once it has closed
+    Loop* loop = nullptr;  // for storage threads, under `mutex`; null once closed
   };
 
   // ---- Host, for the actor's parts
@@ -129,13 +129,13 @@ class Actor final : public Node, public TransportSink, private Host {
   void FailForGood(absl::Status why) override;
   void ForgetAll(absl::string_view why) override;
 
-  // ---- node.cc
-  // On the Loop. Does nothing if the actor is gone.
+  // ---- actor.cc
+  // Runs `work` with the actor, on the Loop. Does nothing if the actor is gone.
   template <typename Work>
   static void Enter(const std::shared_ptr<Anchor>& anchor, Work work) {
     if (anchor->actor != nullptr) work(*anchor->actor);
   }
-  // The same from any thread: on the Loop at once, otherwise posted there.
+  // Like Enter(), from any thread. Runs `work` at once on the Loop, and otherwise posts it there.
   template <typename Work>
   static void EnterFromAnywhere(const std::shared_ptr<Anchor>& anchor, Work work);
   void Close();
@@ -145,13 +145,15 @@ class Actor final : public Node, public TransportSink, private Host {
   // Creates the Raft core from the recovered or bootstrapped state.
   void StartCore(raft::Initial initial);
 
-  // ---- turn.cc
+  // ---- actor_turn.cc
   void Begin();
   void Turn();
   void TakePeers();
   void TakeFromPeer(Envelope& envelope);
+  // Whether a removed member is campaigning, because it has not learned of its removal.
+  bool IsVoteRequestOfRemovedMember(const Envelope& envelope) const;
   void TakeTimers();
-  // The cluster time, as this leader counts it.
+  // Advances this leader's cluster time, and returns it.
   std::int64_t CountTime();
   // Whether an empty entry is needed to write this cluster time into the log.
   bool EntryIsDue(std::int64_t stamp_ns) const;
@@ -165,10 +167,10 @@ class Actor final : public Node, public TransportSink, private Host {
   // Begins a snapshot when it is due, and writes its next piece.
   void GoOnWithSnapshot();
 
-  // ---- output.cc
+  // ---- actor_output.cc
   void Execute(raft::Output&& output);
-  // Tells this process whether the member leads. A loss is published before another member can
-  // lead.
+  // Tells this process whether the member leads. A loss of leadership is published before another
+  // member can lead.
   void PublishLead();
   void SendToPeer(Envelope envelope);
   void SendRaft(raft::Outgoing&& outgoing);
@@ -196,8 +198,8 @@ class Actor final : public Node, public TransportSink, private Host {
   const MemberId self_;
   const std::string address_;
   const std::uint64_t seed_;
-  const std::uint64_t process_;  // numbers this process among those of its incarnation
-  Recovered recovered_;          // until the first turn
+  const std::uint64_t process_;  // distinguishes the processes of one incarnation
+  Recovered recovered_;          // used until the first turn
   Transport* const transport_;
   Storage* const storage_;
   Loop& loop_;
@@ -206,7 +208,7 @@ class Actor final : public Node, public TransportSink, private Host {
   bool stopped_ = false;
   bool begun_ = false;
   bool closed_ = false;
-  absl::Status failed_;  // the member stopped by itself
+  absl::Status failed_;  // why the member stopped by itself, or OK
 
   Bootstrap bootstrap_;
   Instant bootstrap_deadline_ = Instant::InfiniteFuture();
@@ -226,9 +228,9 @@ class Actor final : public Node, public TransportSink, private Host {
 
   // Writes, and the messages that wait for them.
   raft::WriteId last_write_ = 0;
-  raft::WriteId written_ = 0;  // durable, as storage said
+  raft::WriteId written_ = 0;  // the last write that storage reported durable
   absl::Status write_status_;
-  raft::WriteId durable_ = 0;  // durable, as the core knows
+  raft::WriteId durable_ = 0;  // the last durable write reported to the core
   // The write that begins a recovered cluster. Peers get no message until it is durable. If a
   // restart lost the write, followers would otherwise wait for a log that no member has.
   raft::WriteId begun_by_ = 0;
@@ -242,7 +244,7 @@ class Actor final : public Node, public TransportSink, private Host {
 
   Index applied_ = 0;
   Index applied_told_ = 0;  // the last index reported to the core
-  Instant last_entry_at_;   // this leader's last proposal, or its election
+  Instant last_entry_at_;   // when this leader last proposed, or was elected
 
   const std::shared_ptr<LeadBoard> lead_;
 
@@ -258,7 +260,7 @@ class Actor final : public Node, public TransportSink, private Host {
   RestartCheck restart_check_;
   Snapshots snapshots_;
 
-  MemberId leader_;  // as last told by the core
+  MemberId leader_;  // as last reported by the core
   Term leader_term_ = 0;
 };
 

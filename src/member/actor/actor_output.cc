@@ -1,5 +1,5 @@
-// Carries out the output of the Raft core: writes, messages once they may leave, and entries to
-// apply.
+// Executes the output of the Raft core: starts writes, sends messages once their writes are
+// durable, and applies entries.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -37,14 +37,16 @@ void Actor::Execute(raft::Output&& output) {
   if (environment_.observer != nullptr) environment_.observer->OnStep(cluster_, *core_, output);
   core_deadline_ = output.deadline;
   if (ShortHanded() != short_handed_) OnShortHanded();
-  // If the lead ends, readers see it before a TimeoutNow leaves or this member votes for another.
+  // Readers must see the end of leadership before a TimeoutNow leaves or this member votes for
+  // another.
   if (lead_->watched()) PublishLead();
   // Followers write in parallel with the leader (Ongaro's dissertation, section 10.2.1).
   for (raft::Outgoing& outgoing : output.messages) SendRaft(std::move(outgoing));
   for (raft::GatedOutgoing& gated : output.after_write) gated_.push_back(std::move(gated));
   if (output.write.has_value()) Write(*std::move(output.write));
   if (output.install.has_value()) Install(*output.install);
-  // A storage in memory has answered already. Then a follower acknowledges before it applies.
+  // In-memory storage has finished the write already. A follower then acknowledges before it
+  // applies.
   while (!gated_.empty() && gated_.front().after <= written_) {
     SendRaft(std::move(gated_.front().outgoing));
     gated_.pop_front();
@@ -152,7 +154,7 @@ void Actor::BecomeMachine(machine::Machine machine, Index applied) {
   machine_ = std::move(machine);
   versions_.Publish();
   applied_ = applied_told_ = applied;
-  held_commands_ = true;  // assumed, because a snapshot does not tell
+  held_commands_ = true;  // assumed, because a snapshot does not record it
 }
 
 bool Actor::Apply(std::vector<raft::Entry>& entries) {
@@ -170,7 +172,7 @@ bool Actor::Apply(std::vector<raft::Entry>& entries) {
   return true;
 }
 
-// Starts with an empty machine, or with what the machine keeps from an earlier cluster.
+// Starts an empty machine, or restarts the machine with what it keeps from the earlier cluster.
 absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   absl::StatusOr<machine::Genesis> genesis =
       machine::DecodeGenesis(*entry.payload, newest_version_);
@@ -188,7 +190,7 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   // Only a leader logs this. A follower that replays its log does not know the cluster time yet.
   if (const std::string why = leading() ? reporter_.HeldBack() : ""; !why.empty()) Log(why);
   members_.BeginCluster();
-  ask_at_ = now_;  // the next Tend() summons the other members
+  ask_at_ = now_;  // the next OnHeartbeat() summons the other members
   OnConfiguration(entry.configuration);
   if (environment_.observer != nullptr)
     environment_.observer->OnApplied(cluster_, entry, {}, applied, machine_);
@@ -205,7 +207,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
   const std::vector<RequestRef> asked = requests_.TakeWaitingFor(entry);
 
   machine::Applied applied;
-  std::vector<Command> commands;  // like the replies, only for an observer
+  std::vector<Command> commands;  // collected only for an observer, like the replies
   machine_.BeginEntry(entry.stamp_ns);
   if (entry.kind == raft::EntryKind::kCommands && entry.payload_bytes() > 0) {
     held_commands_ = true;
@@ -219,7 +221,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
           }
           if (request != asked.end()) responder_.Answer(*request++, std::move(reply));
         });
-    // The member stops then, with a part of the entry applied. Only its status shows that state.
+    // On an error the member stops with the entry partly applied. Only its status shows that state.
     if (!status.ok()) return status;
     Require(request == asked.end(), "each request has its reply");
   }
@@ -237,7 +239,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
 
 void Actor::OnRoleChange(const raft::RoleChange& change) {
   const bool leads = change.role == raft::Role::kLeader;
-  // A leader that was elected again no longer knows its clients.
+  // A new term counts as a change too, because a re-elected leader has forgotten its clients.
   const bool moved = leader_ != change.leader || leader_term_ != change.term;
   const bool reign_ended = clock_.leading() && !leads;
   leader_ = change.leader;
@@ -250,7 +252,7 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
     OnLeadershipLost();
   }
   if (leads && !clock_.leading()) {
-    // A new leader counts on from the stamp of its own first entry. Any other time could end a
+    // A new leader continues from the stamp of its own first entry. Any other time could end a
     // lease too early: see HearTime in raft/core.cc.
     clock_.Lead(now_, core_->last_stamp_ns());
     last_entry_at_ = now_;

@@ -1,5 +1,5 @@
-// One turn of the actor: it takes everything that arrived, proposes one entry for all commands, and
-// sends each client its answers together.
+// One turn of the actor: handles all input, proposes one entry for all commands, and sends each
+// client its answers in one batch.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -19,10 +19,11 @@ namespace {
 // Heartbeat intervals between questions about members that do not answer.
 constexpr int kAskEvery = 5;
 
-// While a deadline is pending, the leader writes cluster time to the log at least this often. That
-// serves if all members restart at once. Otherwise the next leader has the time from heartbeats.
+// While a deadline is pending, the leader writes cluster time to the log at least this often. The
+// log's time is needed only if all members restart at once. Otherwise the next leader has the time
+// from heartbeats.
 constexpr absl::Duration kStampEvery = absl::Seconds(2);
-// Programs with an older machine version do not listen to the time in heartbeats.
+// Programs with an older machine version ignore the time in heartbeats.
 constexpr std::uint32_t kTimeInHeartbeatsSince = 2;
 
 // Long enough to collect several entries. If a fast voter stalls, a command waits this much longer.
@@ -43,7 +44,7 @@ void Actor::Turn() {
   if (!begun_) Begin();
   TakePeers();
   TakeDurable();
-  responder_.Flush();  // clients go on while the rest of the turn runs
+  responder_.Flush();  // clients can proceed during the rest of the turn
   if (closed_) return;
   TakeTimers();
   gate_.EndDeniedWaits(*this);
@@ -57,7 +58,7 @@ void Actor::Turn() {
   in_turn_ = false;
   if (closed_) return;  // a port's sink may have stopped the member
   Arm();
-  // The rest is for the next turn: the sockets come first.
+  // Remaining work waits for the next turn, so that the Loop serves its sockets first.
   if ((requests_.has_queued() || snapshots_.HasNext(durable_) || gate_.busy()) &&
       !std::exchange(scheduled_, true)) {
     loop_.Defer([anchor = anchor_] {
@@ -100,8 +101,8 @@ void Actor::Begin() {
     OnConfiguration(recovered_.snapshot.configuration);
     initial.applied = applied_;
   }
-  // The member may have promised a leader not to vote, shortly before it restarted. So it waits
-  // until that promise is over.
+  // Shortly before the restart, the member may have promised a leader not to vote. So it waits
+  // until that promise has expired.
   initial.may_vote_from = now_ + options_.election_timeout_max;
   initial.votes_withheld = options_.strict_restart;
   recovered_ = {};
@@ -152,11 +153,7 @@ void Actor::TakeFromPeer(Envelope& envelope) {
   // member ignores those of another cluster.
   if (!core_.has_value() || envelope.cluster != cluster_) return;
   if (core_->lost(envelope.from)) return members_.TellLost(envelope.from);
-  if (const auto* message = std::get_if<raft::Message>(&envelope.body);
-      message != nullptr && std::holds_alternative<raft::VoteRequest>(*message) && leading() &&
-      core_->commit_index() >= core_->term_start_index() &&
-      !members_.InConfiguration(envelope.from) && members_.has_committed() &&
-      !bootstrap_.Named(envelope.from) && !members_.IsToBeAdded(envelope.from.name)) {
+  if (IsVoteRequestOfRemovedMember(envelope)) {
     members_.TellRemoved(envelope.from);
   }
   if (!roster_.Admit(envelope)) return;
@@ -167,6 +164,16 @@ void Actor::TakeFromPeer(Envelope& envelope) {
     restart_check_.Witness(envelope.from, message);
     Step(raft::Received{envelope.from, std::move(message)});
   }
+}
+
+bool Actor::IsVoteRequestOfRemovedMember(const Envelope& envelope) const {
+  const auto* message = std::get_if<raft::Message>(&envelope.body);
+  if (message == nullptr || !std::holds_alternative<raft::VoteRequest>(*message)) return false;
+  // Only a leader that has committed an entry of its own term knows the current members.
+  if (!leading() || core_->commit_index() < core_->term_start_index()) return false;
+  const MemberId& sender = envelope.from;
+  return !members_.InConfiguration(sender) && members_.has_committed() &&
+         !bootstrap_.Named(sender) && !members_.IsToBeAdded(sender.name);
 }
 
 void Actor::TakeTimers() {
@@ -195,8 +202,8 @@ void Actor::Tend() {
     members_.AskWhetherRemoved();
     recovery_.AskWhoHolds();
   }
-  // Most records are written together with other data. The rest must not wait for long, because a
-  // member that is killed loses them.
+  // Most attestation records are written together with other data. The rest are written here,
+  // because a killed member loses unwritten records.
   if (restart_check_.records().changed() && storage_->durable()) Write({.id = last_write_});
   changes_.GoOn();
   recovery_.MaybeStartAnew();
@@ -225,7 +232,7 @@ bool Actor::EntryIsDue(std::int64_t stamp_ns) const {
 }
 
 void Actor::ProposeTurn() {
-  // The clock is read after the last command was taken. Otherwise a pause in between would date
+  // Reads the clock after the last command was admitted. Otherwise a pause in between would stamp
   // renewals too early.
   now_ = loop_.Now();
   // Leadership may have ended in this very turn.
@@ -243,7 +250,7 @@ void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {
   raft::Propose propose;
   propose.stamp_ns = stamp_ns;
   std::string& payload = batch.payload;
-  // The log does not count unused capacity, so there must be little of it.
+  // The log's size limit ignores unused capacity, so keep that small.
   if (payload.capacity() > payload.size() + payload.size() / 8) payload.shrink_to_fit();
   if (!payload.empty()) propose.payload = std::make_shared<const std::string>(std::move(payload));
   raft::Output output = core_->Step(now_, std::move(propose));
@@ -252,8 +259,8 @@ void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {
 }
 
 absl::Status Actor::BeginTransfer(const MemberId& target) {
-  // The log gets the time up to here. Otherwise each change of leader would delay the end of a dead
-  // holder's lease.
+  // Writes the current cluster time to the log first. Otherwise each change of leader would delay
+  // the end of a dead holder's lease.
   if (!core_->transferring() && machine_.HasDeadline()) {
     const std::int64_t stamp = CountTime();
     if (stamp > core_->last_stamp_ns()) ProposeEntry(stamp, {});
@@ -270,7 +277,7 @@ void Actor::GoOnWithSnapshot() {
   ReportProgress();
 }
 
-// Tells the core what became durable and what was applied, until nothing new follows.
+// Reports durable writes and applied entries to the core, until there is no further progress.
 void Actor::ReportProgress() {
   while (!closed_) {
     if (TakeDurable()) continue;
@@ -285,8 +292,8 @@ void Actor::ReportProgress() {
   }
 }
 
-// One timer serves all deadlines. If it fires too early, that costs a turn. To move it at each
-// message would cost more.
+// One timer serves all deadlines. A timer that fires too early costs one turn, which is cheaper
+// than moving the timer at each message.
 void Actor::Arm() {
   Instant due = Instant::Earlier(core_deadline_, bootstrap_deadline_);
   // The earliest moment at which EntryIsDue() can be true.
@@ -334,7 +341,8 @@ void Actor::Do(Bootstrap::Output output) {
     return FailForGood(absl::PermissionDeniedError(output.told_to_stop));
   }
   if (!output.entering.has_value()) return;
-  // The member belongs to the cluster when this is durable. It tells nobody before.
+  // The member belongs to the cluster once this write is durable. It announces that only
+  // afterwards.
   Bootstrap::Entering& entering = *output.entering;
   raft::WriteBatch batch;
   batch.hard_state = raft::HardState{1, {}};
@@ -356,8 +364,8 @@ void Actor::OnEntered(Bootstrap::Entering entering, absl::Status status) {
   raft::Initial initial;
   initial.hard_state = {1, {}};
   if (entering.first.index != 0) initial.entries = {std::move(entering.first)};
-  // In a new cluster's first election, no member can have promised a leader not to vote. A cluster
-  // that invites may have run for a while.
+  // In a new cluster's first election, no member can have promised a leader not to vote. An
+  // inviting cluster may have run for a while, so an invited member waits.
   if (entering.invited) initial.may_vote_from = now_ + options_.election_timeout_max;
   StartCore(std::move(initial));
   Do(bootstrap_.Entered(now_));

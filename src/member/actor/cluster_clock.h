@@ -8,8 +8,9 @@
 
 namespace tenure::member {
 
-// Counts the time that passes for the leader, and too little rather than too much. So it never ends
-// a lease in which the holder may still believe. Time that it misses is never added later. Pure.
+// Counts the time that passes for the leader, erring on the low side. So it never ends a lease that
+// the holder may still consider valid. Missed time is never added later. Does no I/O and reads no
+// clock.
 class ClusterClock {
  public:
   // `limit_ns`: the minimum election timeout. The clock advances by at most that much in one turn
@@ -29,8 +30,8 @@ class ClusterClock {
   bool leading() const { return leading_; }
   std::int64_t time_ns() const { return time_ns_; }
 
-  // In each turn of the leading actor, after the turn's last command was taken. Returns the stamp
-  // for what the turn appends. `settled`: no entry waits to be committed.
+  // The leader calls this in each turn, after it has admitted the turn's last command. Returns the
+  // stamp for the turn's entries. `settled`: no entry waits to be committed.
   std::int64_t Advance(Instant now, std::int64_t committed_stamp_ns, bool settled);
 
  private:

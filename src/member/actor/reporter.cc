@@ -18,12 +18,12 @@
 namespace tenure::member {
 namespace {
 
-// The most status requests that wait for the others' answers. Others are answered at once, from
-// what is known.
+// The most status requests that wait for other members' answers. Further requests are answered at
+// once, from what this member knows.
 constexpr std::size_t kStatusesMax = 1024;
 // Shorter outages are not logged, because every restart causes one.
 constexpr absl::Duration kReachPatience = absl::Seconds(2);
-// Members start at slightly different times. So missing ones are logged only after this delay.
+// Members start at slightly different times. So missing members are logged only after this delay.
 constexpr absl::Duration kTroublePatience = absl::Seconds(2);
 
 }  // namespace
@@ -73,7 +73,7 @@ ClusterStatus Reporter::Status() const {
   }
   const std::size_t quorum = configuration.voters.size() / 2 + 1;
   // After any one voter stops, even the leader, a majority must be ready to elect a leader at once.
-  // False during a change of members, when the old voters count as well.
+  // The result is false during a change of members, because the old voters count as well.
   status.may_stop_one = members_.MayConfigure() && ready > quorum;
   status.message = Advice(status);
   return status;
@@ -83,7 +83,7 @@ void Reporter::Ask(Node::StatusCallback done) {
   if (host_.closed() || leader().empty() || statuses_.size() >= kStatusesMax) {
     return std::move(done)(Status());
   }
-  // Only the leader knows whom it reaches, and so whether a member may be stopped.
+  // Only the leader knows which members it reaches, and so whether a member may be stopped.
   const std::uint64_t question = leading() ? 0 : AskTheLeader();
   statuses_.push_back({loop_.Now(), std::move(done), question});
   wants_round_ |= question == 0;
@@ -112,8 +112,7 @@ void Reporter::OnMessage(ServerMessage message) {
   host_.ScheduleNext();
 }
 
-// A member that does not answer counts as away after an election timeout. Then the status no longer
-// waits for it.
+// The status stops waiting for a member that has been silent for an election timeout.
 bool Reporter::HeardOfAllSince(Instant since) const {
   const std::vector<raft::Server>& voters = core().configuration().voters;
   return std::all_of(voters.begin(), voters.end(), [&](const raft::Server& server) {

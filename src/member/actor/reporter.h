@@ -1,4 +1,4 @@
-// Tells people how a member and its cluster are, in the status and in the log.
+// Reports the health of a member and its cluster, in the status and in the log.
 #ifndef TENURE_MEMBER_ACTOR_REPORTER_H_
 #define TENURE_MEMBER_ACTOR_REPORTER_H_
 
@@ -33,11 +33,11 @@ class Reporter final : private Part, private PortSink {
         gate_(*gate),
         roster_(*roster) {}
 
-  // What this member knows now.
+  // The status, from what this member knows now.
   ClusterStatus Status() const;
-  // The same, after the other members had time to answer.
+  // Like Status(), but first gives the other members time to answer.
   void Ask(Node::StatusCallback done);
-  // True once after Ask(), if the leader has to start a round that shows which members answer.
+  // True once after Ask(), if the leader must start a heartbeat round to see which members answer.
   bool TakeWantsRound() { return std::exchange(wants_round_, false); }
   // Answers the calls of Ask() whose wait is over.
   void AnswerDue();
@@ -54,7 +54,7 @@ class Reporter final : private Part, private PortSink {
   struct PendingStatus {
     Instant since;
     Node::StatusCallback done;
-    std::uint64_t question = 0;  // to the leader; 0: this member led
+    std::uint64_t question = 0;  // the question sent to the leader; 0: this member led
   };
 
   bool IsOver(const PendingStatus& status) const;
@@ -63,12 +63,12 @@ class Reporter final : private Part, private PortSink {
   std::uint64_t AskTheLeader();
   void OnMessage(ServerMessage message) override;  // the leader's answer
 
-  // Why that member cannot be reached. Empty if it can, or may not have started yet.
+  // Why that member is unreachable. Empty if it is reachable, or may not have started yet.
   std::string OutOfReach(const std::string& name) const;
-  // The same, but empty until the outage has lasted long enough to be logged.
+  // Like OutOfReach(), but empty until the outage has lasted long enough to be logged.
   std::string LongOutOfReach(const std::string& name) const;
   // Whether the last message under that name came from another incarnation: a restarted member, or
-  // a second process by mistake.
+  // a second process started by mistake.
   bool HeardAnother(const MemberId& id) const;
   MemberStatus StatusOf(const raft::Server& server) const;
   std::string Advice(const ClusterStatus& status) const;
@@ -93,7 +93,7 @@ class Reporter final : private Part, private PortSink {
 
   std::string trouble_said_;
   Instant trouble_due_;
-  std::map<std::string, Instant> out_of_reach_;  // since when; the infinite future: it was logged
+  std::map<std::string, Instant> out_of_reach_;  // since when; infinite future: already logged
   Instant look_for_reach_;
 };
 

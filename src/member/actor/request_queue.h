@@ -1,4 +1,5 @@
-// The requests that have arrived and wait for a turn. They stay in the lists in which they came.
+// The requests that have arrived and wait for a turn. They stay in the vectors in which they
+// arrived.
 #ifndef TENURE_MEMBER_ACTOR_REQUEST_QUEUE_H_
 #define TENURE_MEMBER_ACTOR_REQUEST_QUEUE_H_
 
@@ -22,7 +23,8 @@ class RequestQueue {
     if (!requests.empty()) batches_.push_back({requester, std::move(requests)});
   }
 
-  // Calls `take(requester, request)` with the oldest request, and removes it. `take` may add more.
+  // Calls `handle(requester, request)` with the oldest request, and removes it. `handle` may add
+  // more requests.
   void TakeFirst(auto take) {
     Batch& batch = batches_.front();
     --size_;
@@ -30,7 +32,7 @@ class RequestQueue {
     if (batch.taken == batch.requests.size()) batches_.pop_front();
   }
 
-  // Removes the newest request. Returns who asked, and the request's id.
+  // Removes the newest request. Returns its requester and its id.
   std::pair<RequesterRef, std::uint64_t> DropLast() {
     Batch& batch = batches_.back();
     const std::pair dropped(batch.requester, batch.requests.back().id);

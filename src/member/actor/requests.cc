@@ -16,16 +16,16 @@
 namespace tenure::member {
 namespace {
 
-// The longest command that a member takes. An entry with one command must fit into a peer's frame
-// (4 MiB). Otherwise no follower accepts it, and nothing after it is committed.
+// The longest command that a member accepts. An entry with one command must fit into a peer's frame
+// (4 MiB). Otherwise no follower could receive the entry, and the log would stall.
 constexpr std::size_t kCommandBytesMax = 3 << 20;
 
-// An entry's payload is cut near this, so that it fits into one append.
+// An entry's payload ends near this size, so that the entry fits into one append.
 constexpr std::size_t kEntryBytes = 512 << 10;
 
 constexpr std::uint32_t kFirstMachineVersion = 1;
 
-// The most that one turn takes on, so that heartbeats and timers are not late.
+// The most requests that one turn admits, so that heartbeats and timers stay on time.
 constexpr std::size_t kRequestsPerTurn = 8192;
 
 }  // namespace
@@ -129,7 +129,7 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
                   absl::StrCat("needs machine version ", command->machine_version, "; active is ",
                                state().version()));
   }
-  // The command itself decides, not the sender's flag.
+  // The decoded command decides whether it is reserved. The sender's flag is not trusted.
   if (crowded != nullptr && !IsReserved(command->operation)) {
     return Refuse(asked, Refusal::kOverloaded, crowded);
   }
@@ -278,7 +278,7 @@ raft::ReadId Requests::StartReads() {
 
 void Requests::ServeReads(absl::Span<const raft::ReadReady> ready) {
   for (const raft::ReadReady& one : ready) {
-    auto group = reads_.extract(one.id);  // all that is committed was applied before
+    auto group = reads_.extract(one.id);  // all committed entries are applied by now
     if (group.empty()) continue;
     for (PendingRead& read : group.mapped()) ServeRead(read);
   }
@@ -294,8 +294,8 @@ void Requests::ServeRead(PendingRead& read) {
     return Refuse(read.asked, Refusal::kDenied,
                   absl::StrCat("session ", read.session, " belongs to another client"));
   }
-  // This member confirmed that it leads after the client had asked. So the client never hears from
-  // a deposed leader that its session is unknown. Later events follow as they are applied, without
+  // This member confirmed its leadership after the client had asked. So a deposed leader never
+  // tells the client that its session is unknown. Later events follow as they are applied, without
   // a gap.
   responder_.Listen(read.asked, read.session, state().EventsAfter(read.session, read.after));
 }

@@ -1,5 +1,5 @@
-// The requests of clients, from their arrival to their answer: in the queue, admitted in this turn,
-// or waiting for a majority.
+// Tracks clients' requests from arrival to answer. A request is queued, admitted in this turn, or
+// waiting for a majority.
 #ifndef TENURE_MEMBER_ACTOR_REQUESTS_H_
 #define TENURE_MEMBER_ACTOR_REQUESTS_H_
 
@@ -47,7 +47,7 @@ class Requests final : private Part {
   void Enqueue(RequesterRef ref, std::vector<ClientRequest> requests) {
     queue_.Add(ref, std::move(requests));
   }
-  // Takes requests that another member forwards, or the leader's answers to forwarded requests.
+  // Handles requests that another member forwards, or the leader's answers to forwarded requests.
   void TakeForward(const MemberId& from, Forward& forward);
   bool has_queued() const { return !queue_.empty(); }
   // Admits, refuses or forwards queued requests, up to the limit for one turn.
@@ -55,16 +55,17 @@ class Requests final : private Part {
   // Refuses what this turn admitted, because this member does not lead.
   void RefuseAdmitted();
 
-  // The writes that this turn admitted. Each batch comes back by OnProposed().
+  // Removes and returns the writes that this turn admitted. Call OnProposed() for each batch.
   std::vector<Batch> TakeBatches() { return std::exchange(batches_, {}); }
   void OnProposed(const std::optional<raft::Output::Proposed>& proposed,
                   std::vector<RequestRef> asked);
-  // The requests that wait here for a committed entry, one a command, for the caller to answer.
+  // Removes and returns the requests that wait for this committed entry, one for each command. The
+  // caller answers them.
   std::vector<RequestRef> TakeWaitingFor(const raft::Entry& entry);
   void OnLeadershipLost();
 
   bool has_new_reads() const { return !new_reads_.empty(); }
-  // The reads that this turn admitted wait from now on until the core confirms the returned id.
+  // Makes the reads that this turn admitted wait until the core confirms the returned id.
   raft::ReadId StartReads();
   void ServeReads(absl::Span<const raft::ReadReady> ready);
   void RefuseReads(const std::vector<raft::ReadId>& ids);
@@ -79,8 +80,8 @@ class Requests final : private Part {
   struct PendingRead {
     RequestRef asked;
     bool listen = false;
-    Operation operation;    // unless `listen`
-    SessionId session = 0;  // of `listen`
+    Operation operation;    // used unless `listen` is set
+    SessionId session = 0;  // used if `listen` is set
     Revision after = 0;
     InstanceKey key;
   };
@@ -93,11 +94,11 @@ class Requests final : private Part {
   std::string ClientBehind(RequesterRef ref, const ClientRequest& request);
   // Refuses the request and returns false if it exceeds a quota of commands per second.
   bool WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command);
-  // Why no further write fits, or null. The last tenth of the room is for `reserved` commands.
+  // Why no further write fits, or null. The last tenth of each limit is for `reserved` commands.
   const char* NoRoom(bool reserved) const;
   void AnswerStatus(const RequestRef& asked);
   void ServeRead(PendingRead& read);
-  // Refuses writes that were admitted and are in no log.
+  // Refuses admitted writes that are not in any log.
   void RefuseWrites(const std::vector<RequestRef>& asked);
   void Refuse(const RequestRef& request, Refusal refusal, std::string message) {
     responder_.Refuse(request, refusal, std::move(message));
@@ -114,7 +115,7 @@ class Requests final : private Part {
   RequestQueue queue_;
   Rates rates_;
   std::size_t taken_ = 0;  // commands and reads admitted and not answered
-  Command admitted_;       // the last write that was admitted; the next one reuses its memory
+  Command admitted_;       // the last admitted write; the next write reuses its memory
   std::vector<Batch> batches_;
   std::deque<PendingEntry> pending_;
   std::vector<PendingRead> new_reads_;

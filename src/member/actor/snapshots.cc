@@ -71,15 +71,15 @@ void Snapshots::Took(const raft::Core& core, raft::WriteId write) {
 
 // ---- Sending
 
-// Joins several stored pieces to one message. Only one message is under way at a time, and each
-// takes a round trip. With small ones, the log could grow faster than the snapshot arrives.
+// Joins several stored pieces into one message. Only one message is in flight at a time, and each
+// takes a round trip. With small messages, the log could grow faster than the snapshot arrives.
 absl::StatusOr<raft::Payload> Snapshots::ReadFrom(Index index, std::uint64_t offset) const {
   absl::StatusOr<raft::Payload> first = storage_->ReadSnapshot(index, offset);
   if (!first.ok() || (*first)->size() >= kSentBytes) return first;
   std::string all(**first);
   while (all.size() < kSentBytes) {
     const absl::StatusOr<raft::Payload> next = storage_->ReadSnapshot(index, offset + all.size());
-    if (!next.ok()) break;  // mostly the end; the next request finds any damage
+    if (!next.ok()) break;  // usually the end; the next request finds any damage
     all += **next;
   }
   return std::make_shared<const std::string>(std::move(all));

@@ -1,6 +1,6 @@
-// The snapshots of a member's machine: taken piece by piece between other work, read for members
-// that lag behind the log, and made into a machine again. The core decides when they are stored,
-// sent and installed.
+// Takes snapshots of a member's machine in pieces, between other work. Reads snapshots for members
+// that lag behind the log, and restores a machine from a snapshot. The core decides when snapshots
+// are stored, sent and installed.
 #ifndef TENURE_MEMBER_ACTOR_SNAPSHOTS_H_
 #define TENURE_MEMBER_ACTOR_SNAPSHOTS_H_
 
@@ -23,20 +23,20 @@ namespace tenure::member {
 class Snapshots {
  public:
   struct Options {
-    std::size_t log_bytes_max = 0;  // of the log: see MemberOptions
+    std::size_t log_bytes_max = 0;  // see MemberOptions
     std::size_t snapshot_log_bytes = 0;
-    std::uint32_t machine_version = 0;  // the newest that this program has
+    std::uint32_t machine_version = 0;  // the newest version of this program
   };
   Snapshots(Storage* storage, const Options& options) : storage_(storage), options_(options) {}
 
   // ---- Taking
 
-  // The next piece for the core, when a snapshot is due and the piece before it is durable.
-  // `applied`: how far the machine is.
+  // Returns the next piece for the core, if a snapshot is due and the previous piece is durable.
+  // `applied`: the machine's last applied index.
   std::optional<raft::SnapshotPiece> Next(const raft::Core& core, machine::Machine& machine,
                                           Index applied, raft::WriteId durable);
-  // The core took that piece, with this write. It may have dropped the snapshot, for example
-  // because a leader's has arrived.
+  // Call after the core got a piece. `write` carries the piece. The core may have dropped the
+  // snapshot, for example because a leader's snapshot has arrived.
   void Took(const raft::Core& core, raft::WriteId write);
   bool HasNext(raft::WriteId durable) const {
     return encoder_ != nullptr && durable >= written_by_;

@@ -20,9 +20,9 @@ namespace {
 
 // In steps of BootstrapOptions::step.
 constexpr int kQuickHellos = 20;      // sent 1 to 2 steps apart; later Hellos 5 to 10 steps
-constexpr int kProposalSendings = 6;  // of one proposal, before a fresh one
-// How long a member without --new listens for a cluster that counts on it, before it forms another.
-// In this time the cluster has to notice that the member is missing, and to reach it.
+constexpr int kProposalSendings = 6;  // a new proposal follows after this many sends
+// How long a member without --new waits for an existing cluster to claim it, before it forms a new
+// cluster. In this time the existing cluster must notice that the member is missing, and reach it.
 constexpr int kListenSteps = 30;
 constexpr std::size_t kOwnKept = 64;
 
@@ -217,7 +217,7 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
     return AskForLoss(from);
   }
   const raft::Server* earlier = FindName(configuration_->voters, from.name);
-  // A member that announced its stop was demoted to a learner (leave.cc).
+  // A member that announced its stop was demoted to a learner (membership/changes_leave.cc).
   if (earlier == nullptr) earlier = FindName(configuration_->learners, from.name);
   // The sender may not know the leader's present address, nor the leader the sender's.
   if (earlier != nullptr && (!known.in || CameFrom(known.cluster)))
@@ -340,7 +340,8 @@ void Bootstrap::SendProposal() {
 
 void Bootstrap::On(const MemberId& from, const ClusterId&, const BootstrapAccept& accept) {
   if (state_ == State::kIn) {
-    // This member invites, and lets in every incarnation that its configuration names (rule 7).
+    // This member sent an invitation. It lets in every incarnation that it has invited or that its
+    // configuration names (rule 7).
     if (accept.proposal == cluster_ && (Named(from) || invited_.contains(from)))
       Send(from, BootstrapStart{cluster_, accept.number});
     return;
@@ -425,7 +426,7 @@ void Bootstrap::Enter(ClusterId cluster, raft::Entry first, bool invited) {
   not_a_member_.clear();
 }
 
-// ---- What people see
+// ---- Advice for operators
 
 std::string Bootstrap::Trouble(Instant now) const {
   std::vector<std::string> troubles;

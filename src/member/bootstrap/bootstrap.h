@@ -1,24 +1,25 @@
-// First start: how free members become a cluster. A pure state machine. The comments of this class
-// and of its source name these rules by their numbers:
+// First start: how free members (members in no cluster) form a cluster. A pure state machine.
+// Comments in bootstrap*.cc refer to these rules by number:
 //
-//   1 A member that starts without a cluster's data is a new incarnation, and free.
-//   2 Hello says a member's name, its incarnation, and whether it is free or in a cluster. Once all
-//     listed members are there and free, the one with the smallest name proposes. The others
-//     propose, and all propose again, after random delays of several round trips.
-//   3 A proposal has a random cluster id, new each time, and entry 1, which names all incarnations.
-//   4 A free member that a proposal names accepts it under a new number. That voids everything that
-//     it accepted before, and its own proposal.
-//   5 Only the proposer counts acceptances. It is in the cluster once it has all of them, if its
-//     own latest acceptance is this proposal.
-//   6 The others are in the cluster when they get a Start with the newest number that they gave.
-//   7 Members of the cluster invite a member that missed its Start. It answers as in rule 4. A
-//     leader also invites other free members, as learners, without an entry 1. A member's static
-//     list may name no current member. So the cluster sends silent members a summons, with all
-//     addresses. A member that is summoned by an unlisted member forms no other cluster, until
-//     the sender says hello and has stopped summoning. Silence is not enough: it may just be down.
-//   8 Only a younger incarnation of the same name can say that an incarnation is lost, and only
-//     when it is asked about that one.
-//   9 Every message names the incarnations of sender and receiver, and the cluster.
+// 1. A member that starts without a cluster's data is a new incarnation, and free.
+// 2. A Hello gives a member's name, its incarnation, and whether it is free or in a cluster. Once
+//    all listed members are present and free, the member with the smallest name proposes. The other
+//    members propose, and all members retry, after random delays of several round trips.
+// 3. A proposal has a new random cluster id, and entry 1, which names all incarnations.
+// 4. A free member that a proposal names accepts it under a new number. That voids the member's
+//    earlier acceptances and its own proposal.
+// 5. Only the proposer counts acceptances. The proposer enters the cluster once it has all
+//    acceptances, if its own latest acceptance is for this proposal.
+// 6. Each other member enters the cluster when it gets a Start with its newest acceptance number.
+// 7. Members of the cluster invite a member that missed its Start. That member answers as in rule
+//    4. A leader also invites other free members, as learners, without an entry 1. A member's
+//    static list may name no current member. So the cluster sends silent members a summons: a
+//    message with all addresses. A member summoned by an unlisted sender forms no other cluster
+//    until the sender says hello and has stopped summoning. Silence is not enough, because the
+//    sender may just be down.
+// 8. Only a younger incarnation of the same name can report an incarnation as lost, and only when
+//    asked about that incarnation.
+// 9. Every message names the incarnations of sender and receiver, and the cluster.
 //
 // An exhaustive search found that looser rules lose data or split the cluster.
 #ifndef TENURE_MEMBER_BOOTSTRAP_BOOTSTRAP_H_
@@ -45,22 +46,22 @@ namespace tenure::member {
 
 struct BootstrapOptions {
   MemberId self;
-  std::vector<Peer> members;  // the static list, sorted by name, this member among them
+  std::vector<Peer> members;  // the static list, including this member, sorted by name
   std::uint64_t config_digest = 0;
   bool assert_new = false;
   std::uint64_t seed = 0;
   absl::Duration step = absl::Milliseconds(100);  // a few round trips
   // The newest machine version of this program.
   std::uint32_t machine_version = 0;
-  // Makes the payload of entry 1. `all_new`: every voter asserts that no holder of an earlier
-  // cluster lives (--new). `machine_version`: the newest version that all voters support.
+  // Makes the payload of entry 1. `all_new`: every voter asserts (--new) that no lock holder of an
+  // earlier cluster is alive. `machine_version`: the newest version that all voters support.
   absl::AnyInvocable<absl::StatusOr<std::string>(bool all_new, std::uint32_t machine_version)>
       make_genesis;
   // Whether this member's state machine can start from that payload.
   absl::AnyInvocable<absl::Status(absl::string_view genesis)> check_genesis;
 };
 
-// Not thread-safe. Each call returns what follows from it.
+// Not thread-safe. Each call returns the actions that the caller must carry out.
 class Bootstrap {
  public:
   enum class State : std::uint8_t { kFree, kEntering, kIn };
@@ -78,9 +79,9 @@ class Bootstrap {
   struct Output {
     std::vector<Message> messages;
     std::optional<Entering> entering;
-    std::vector<std::string> log;  // for people; rare
-    // An incarnation that the configuration does not name has said hello. The leader decides: it
-    // invites a free one (Invite), and adds one that is in this cluster already.
+    std::vector<std::string> log;  // log lines; rare
+    // An incarnation that the configuration does not name has said hello. The leader invites it if
+    // it is free (Invite), and adds it if it is in this cluster already.
     struct Stranger {
       MemberId id;
       bool in = false;
@@ -93,7 +94,7 @@ class Bootstrap {
     std::vector<raft::Server> moved;
     std::vector<Peer> hints;     // members' addresses, learned second-hand
     std::vector<MemberId> lost;  // attested by a younger incarnation (rule 8)
-    std::string told_to_stop;    // why: this incarnation was removed, or counts as lost
+    std::string told_to_stop;    // why this incarnation must stop: removed, or lost
     // The name of a member that reported this member's removal. The report may be stale, so the
     // caller confirms it with a numbered question (Greet).
     std::string in_doubt;
@@ -107,7 +108,8 @@ class Bootstrap {
     // A cluster to follow: it was recovered from this member's cluster, or it summons this member
     // while this member has no configuration yet.
     std::optional<Another> heir;
-    // Any other cluster that summons this member. It has a leader, and the sender is listed here.
+    // Any other cluster that summons this member. That cluster has a leader, and the sender is in
+    // this member's static list.
     std::optional<Another> beside;
     // The name of a member whose recovery takes precedence over this member's own.
     std::string gives_way_to;
@@ -122,14 +124,14 @@ class Bootstrap {
 
   // Call this first, and whenever the deadline has come. It is harmless at any other time.
   Output Timer(Instant now);
-  // `cluster` and `from` are the envelope's, whose `to` was checked to mean this incarnation or
-  // this name.
+  // `cluster` and `from` come from the envelope. The caller has checked that the envelope is for
+  // this incarnation or this name.
   Output Received(Instant now, ClusterId cluster, const MemberId& from, const Handshake& body);
   // Call this when Output::entering is durable.
   Output Entered(Instant now);
   // Asks that member for its incarnation and state. `number`: as in AskWhoHolds, or 0.
   Output Greet(Instant now, const std::string& name, std::uint64_t number = 0);
-  // Invites a free incarnation as a learner (rule 7). For a leader alone.
+  // Invites a free incarnation as a learner (rule 7). Only a leader calls this.
   Output Invite(Instant now, const MemberId& id);
   // Tells `who` that it belongs to this cluster, and where the other members are (rule 7).
   Output Summon(Instant now, const Peer& who);
@@ -171,7 +173,7 @@ class Bootstrap {
     bool led = false;
   };
   void SetLogEnd(const LogEnd& end) { log_end_ = end; }
-  // Sets whether this member is being recovered. If so, it does not give way to an older log.
+  // Sets whether this member is being recovered. If so, it refuses a recovery from an older log.
   void SetRecovers(bool recovers) { recovers_ = recovers; }
   // The digest of this member's permissions, and the one in another member's last Hello. 0: none.
   void SetPermissionsDigest(std::uint64_t digest) { permissions_digest_ = digest; }
@@ -193,14 +195,14 @@ class Bootstrap {
 
   // AskWhoHolds asks `names` and all listed or introduced members what they hold. `number`
   // identifies the question: it is above 0, and stays the same in a retry. NobodyHolds is true if
-  // all of them answered that question, in their latest incarnation, and none holds `what`.
+  // the latest incarnations of all these members answered that question, and none holds `what`.
   Output AskWhoHolds(Instant now, std::uint64_t number, const std::set<std::string>& names);
   enum class What : std::uint8_t {
     kCommands,  // a client's command
     kALog,      // a log with a cluster's configuration
   };
   bool NobodyHolds(What what, std::uint64_t number, const std::set<std::string>& names) const;
-  // The incarnation in which a member of that name was last heard; 0: never.
+  // The incarnation from which this member last heard under that name; 0: never.
   std::uint64_t HeardIncarnation(const std::string& name) const;
   // The newest machine version that `id` supports, by a recent numbered answer. 0: no such answer.
   std::uint32_t MachineVersionOf(const MemberId& id, Instant now) const;
@@ -299,7 +301,7 @@ class Bootstrap {
   std::uint64_t last_number_ = 0;
   std::optional<Accepted> accepted_;
   std::optional<Proposing> proposing_;
-  std::vector<ClusterId> own_;  // proposals of this member's, newest last
+  std::vector<ClusterId> own_;  // this member's proposals, newest last
   Instant hello_at_;
   int hellos_ = 0;
   std::optional<Instant> propose_at_;
@@ -310,11 +312,11 @@ class Bootstrap {
     Instant at;
     std::optional<Instant> hello_since;  // the sender's first Hello after the summons
   };
-  std::optional<Summons> summoned_;  // the last
+  std::optional<Summons> summoned_;  // the last summons
   std::vector<Peer> introduced_;     // kept until this member has a configuration
   // The reason in each member's last NotAMember, by the sender's name.
   std::map<std::string, std::string> not_a_member_;
-  std::string last_told_;  // the last of these
+  std::string last_told_;  // the latest of these reasons
   std::string refused_;    // why a proposal failed or was refused; logged once
 
   // Entering and in.
@@ -322,7 +324,7 @@ class Bootstrap {
   std::optional<raft::Entry> first_;
   std::shared_ptr<const raft::Configuration> configuration_;
   std::map<std::string, std::uint64_t> starts_;  // acceptance numbers for Entered()'s Starts
-  std::set<MemberId> invited_;                   // as learners
+  std::set<MemberId> invited_;                   // invited as learners
   std::set<std::string> welcome_;
   std::map<std::uint64_t, Instant> questions_;  // recent numbers, and when each was first asked
   std::uint32_t required_version_ = 0;

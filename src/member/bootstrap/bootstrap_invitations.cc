@@ -35,7 +35,7 @@ Bootstrap::Output Bootstrap::Summon(Instant now, const Peer& who) {
   return Finish();
 }
 
-// An invitation that has the cluster's configuration, and no entry of its log.
+// A summons is an invitation that carries the cluster's configuration instead of a log entry.
 void Bootstrap::Summon(const Peer& who) {
   // The list includes the receiver, with an unknown incarnation, because it may not be added yet.
   auto all = std::make_shared<raft::Configuration>(*configuration_);
@@ -75,7 +75,7 @@ bool Bootstrap::TakeSummons(const ClusterId& cluster, const MemberId& from, cons
     }
     return true;
   }
-  std::vector<Peer> introduced;  // that this member did not know yet
+  std::vector<Peer> introduced;  // members that this member did not know yet
   bool meant = false;
   bool counted = false;  // this member is in that cluster, not just about to be added
   bool led = false;      // the sender is in the static list and knows a leader
@@ -138,7 +138,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const LostQue
       query.who == options_.self || cluster.empty()) {
     return;
   }
-  // A member that was started on another cluster's data cannot know that the right data is lost.
+  // A member that was started on another cluster's data does not answer. The right data may still
+  // exist.
   if (resumed_ && cluster != cluster_ && !CameFrom(cluster)) return;
   out_.messages.push_back({cluster, from, Lost{query.who}});
 }

@@ -128,7 +128,7 @@ absl::Status ValidateMemberOptions(const MemberOptions& options) {
         absl::StrCat("this member's id is \"", options.id, "\", which the cluster's list \"",
                      options.cluster, "\" does not name: give it one of those, or name it there"));
   }
-  // With less, the member would do nothing but run its timers.
+  // With a shorter interval, the member would spend all its time on timers.
   if (options.heartbeat_interval < absl::Microseconds(100)) {
     return absl::InvalidArgumentError("heartbeat_interval must be at least 100us");
   }

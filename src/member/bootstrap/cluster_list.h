@@ -1,4 +1,4 @@
-// The static list of members that each of them is started with.
+// The static list of members (--cluster) that each member is started with.
 #ifndef TENURE_MEMBER_BOOTSTRAP_CLUSTER_LIST_H_
 #define TENURE_MEMBER_BOOTSTRAP_CLUSTER_LIST_H_
 
@@ -26,8 +26,7 @@ bool MayMove(absl::string_view from, absl::string_view to);
 // to do.
 absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text);
 
-// Equal on members that were given the same list, in whatever order. Not a secret, not for
-// security.
+// The same list in any order gives the same digest. The digest is not cryptographic.
 std::uint64_t ClusterListDigest(absl::Span<const Peer> sorted);
 
 }  // namespace tenure::member

@@ -44,7 +44,7 @@ absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl
   }
   if (absl::Status status = CheckRevisionFloor(options.revision_floor); !status.ok()) return status;
   machine::Genesis genesis;
-  // 2^22 revisions a second. Fractions of a second count, so that a cluster that starts anew within
+  // 2^22 revisions a second. Fractions of a second count, so that a cluster that starts over within
   // the same second still gets higher revisions.
   const absl::Duration age = wall_clock - absl::FromUnixSeconds(k2020);
   genesis.first_revision = static_cast<Revision>(

@@ -9,7 +9,7 @@
 
 namespace tenure::member {
 
-// Null if there is none.
+// Null if no server has that name.
 inline const raft::Server* FindName(const std::vector<raft::Server>& servers,
                                     const std::string& name) {
   for (const raft::Server& server : servers) {

@@ -1,4 +1,5 @@
-// The members' addresses. The static list, the log and the member itself may each give another one.
+// The members' addresses. The static list, the log and the member itself may each give a different
+// address.
 #ifndef TENURE_MEMBER_MEMBERSHIP_ADDRESS_BOOK_H_
 #define TENURE_MEMBER_MEMBERSHIP_ADDRESS_BOOK_H_
 
@@ -12,8 +13,8 @@
 
 namespace tenure::member {
 
-// Keeps several addresses for a name, the newest first. An older one serves when nobody answers at
-// the newer ones.
+// Keeps several addresses for a name, the newest first. An older address is the fallback when the
+// newer ones do not answer.
 class AddressBook {
  public:
   // `listed`: the static list of members (--cluster).
@@ -22,9 +23,9 @@ class AddressBook {
   // Records the address in the newest configuration. The first address logged for a name ranks
   // below the static list's. A later change ranks first.
   void Logged(const std::string& name, const std::string& address);
-  // Ranks first an address from the member itself or an operator. False if it was first already.
+  // Puts an address from the member itself or an operator first. False if it was first already.
   bool Told(const std::string& name, const std::string& address);
-  // Ranks last an address that was learned second-hand. False if it is known already.
+  // Puts an address that was learned second-hand last. False if it is known already.
   bool Hinted(const std::string& name, const std::string& address);
 
   bool Knows(const std::string& name, const std::string& address) const;
@@ -32,7 +33,7 @@ class AddressBook {
   Peer Of(const std::string& name) const;
 
  private:
-  static constexpr std::size_t kKept = 4;  // for each name
+  static constexpr std::size_t kKept = 4;  // addresses for each name
 
   struct Entry {
     std::vector<std::string> addresses;

@@ -40,7 +40,7 @@ bool TakeAnswer(raft::Attested& record, const raft::AppendResponse& answer, Term
   return true;
 }
 
-// Nothing in a leader's log is overwritten while it leads.
+// A leader never overwrites its own log.
 bool TakeLeader(raft::Attested& record, const raft::AppendRequest& request) {
   const bool newer = TakeTerm(record, request.term);
   if (request.term != record.term || request.durable <= record.match_index) return newer;

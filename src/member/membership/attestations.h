@@ -1,8 +1,8 @@
 // Records of what other members have reported of their own term, vote and log. A member reports
 // these only when they are durable (section 3.8 of Ongaro's dissertation). So a member that
-// restarts must find at least what the others have recorded of it. If it finds less, its storage is
-// older: somebody restored a copy, or the disk lost acknowledged writes. Raft itself would not
-// notice, and would let the member vote twice in one term.
+// restarts must find at least what the others have recorded of it. If it finds less, its storage
+// was rolled back: an operator restored a copy, or the disk lost acknowledged writes. Raft itself
+// would not notice, and would let the member vote twice in one term.
 #ifndef TENURE_MEMBER_MEMBERSHIP_ATTESTATIONS_H_
 #define TENURE_MEMBER_MEMBERSHIP_ATTESTATIONS_H_
 
@@ -21,7 +21,8 @@ namespace tenure::member {
 // The term of the entry that was acknowledged at that index in that term; 0 if it is unknown.
 using TermOf = absl::FunctionRef<Term(Term term, Index index)>;
 
-// Updates `record` from `message`, which record.who sent to `receiver`. True if something was new.
+// Updates `record` from `message`, which record.who sent to `receiver`. True if the record has to
+// be written again.
 bool Witness(raft::Attested& record, const raft::Message& message, const MemberId& receiver,
              TermOf term_of);
 
@@ -52,9 +53,10 @@ class Recollection {
  public:
   explicit Recollection(const Recovered& recovered);
 
-  // What of `attested` is missing, in words; empty if nothing is. This member has sent nothing to
-  // the other one since its start. So everything reported in the same or a later term must be
-  // there. Entries of earlier terms may have been overwritten.
+  // Describes the part of `attested` that the storage lacks. Empty if nothing is missing. This
+  // member has sent no Raft message to the recording member since its start. So everything reported
+  // in the same or a later term must be present. Entries of earlier terms may have been
+  // overwritten.
   std::string Missing(const raft::Attested& attested) const;
 
  private:
@@ -67,7 +69,7 @@ class Recollection {
     Index first = 0;
     Term term = 0;
   };
-  std::vector<Run> runs_;  // of entries of one term, in order
+  std::vector<Run> runs_;  // runs of entries with the same term, in order
 };
 
 }  // namespace tenure::member

@@ -18,7 +18,7 @@ namespace tenure::member {
 namespace {
 
 constexpr std::size_t kChangesMax = 64;
-// The leader gives a change up after this time.
+// The leader abandons a change after this time.
 constexpr absl::Duration kChangeLimit = absl::Minutes(2);
 
 }  // namespace
@@ -155,8 +155,8 @@ bool Changes::GoOnAdding(const PendingChange& change) {
   const raft::Configuration& now = core().configuration();
   const raft::Server* learner = FindName(now.learners, name);
   const bool replaces_self = replaced == self().name;
-  // This member hands over before the new one joins. Otherwise the next leader could make a voter
-  // of the new one before it gets the request to replace this member.
+  // This member hands over before the new member joins. Otherwise the next leader could promote the
+  // new member before it gets the request to replace this member.
   if (replaces_self && now.voters.size() > 1 && FindName(now.voters, name) == nullptr) {
     return HandOverToBeLeftOut(change);
   }
@@ -166,7 +166,7 @@ bool Changes::GoOnAdding(const PendingChange& change) {
                                        ": to move it, start it with a --cluster list that gives "
                                        "its new address"));
     }
-    // If the new member became a voter by itself, the one that it replaces is still there.
+    // If the new member was promoted automatically, the member that it replaces is still a voter.
     if (replaced.empty() || FindName(now.voters, replaced) == nullptr) return Done(change);
     return LeaveOut(change, replaced, now);
   }
@@ -175,7 +175,7 @@ bool Changes::GoOnAdding(const PendingChange& change) {
     if (now.voters.size() + now.learners.size() >= kMembersMax + (replaced.empty() ? 0 : 1)) {
       return Fail(change, absl::StrCat("a cluster has ", kMembersMax, " members at most"));
     }
-    return false;  // waits for its hello: OnStranger
+    return false;  // waits for the new member's Hello: see OnStranger
   }
   // TendLearners promotes a learner that has caught up. If the learner replaces another member,
   // promotion and removal happen here, in one change. A leader that is the only voter first needs

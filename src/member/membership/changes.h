@@ -1,5 +1,5 @@
-// Operators' changes: members and leadership. Each change waits until it is done or its requester
-// is gone. Also members in memory that are about to stop (leave.cc).
+// Carries out operators' changes of members and leadership. Each change waits until it is done or
+// its requester is gone. Also handles members that are about to stop (changes_leave.cc).
 #ifndef TENURE_MEMBER_MEMBERSHIP_CHANGES_H_
 #define TENURE_MEMBER_MEMBERSHIP_CHANGES_H_
 
@@ -35,7 +35,8 @@ class Changes final : private Part {
   void GoOn();
   std::vector<Peer> ToBeAdded() const;
 
-  // Answer with the cluster's status, or with an error. Both return true: the change is over.
+  // Done() answers with the cluster's status, Fail() with an error. Both return true, which means
+  // that the change is over.
   bool Done(const PendingChange& change);
   bool Fail(const PendingChange& change, std::string why, ReplyCode code = ReplyCode::kInvalid);
 
@@ -63,7 +64,7 @@ class Changes final : private Part {
   bool HandOverToBeLeftOut(const PendingChange& change);
   bool GoOnTransferring(const PendingChange& change);
 
-  // ---- leave.cc
+  // ---- changes_leave.cc
   // The leaving member, if it sent the request itself. Otherwise empty.
   MemberId WhoLeaves(const PendingChange& change);
   bool GoOnLeaving(const PendingChange& change);
@@ -74,7 +75,7 @@ class Changes final : private Part {
   Members& members_;
   Responder& responder_;
   std::deque<PendingChange> changes_;
-  std::map<MemberId, Instant> leaving_;  // when each first asked; these are not promoted again
+  std::map<MemberId, Instant> leaving_;  // since when; these members are not promoted again
   std::vector<absl::AnyInvocable<void(absl::Status) &&>> handovers_;
 };
 

@@ -13,12 +13,13 @@ namespace tenure::member {
 namespace {
 
 // For how many heartbeat intervals a leaving member waits for absent members. In that time a
-// restarted member says hello and catches up, unless it needs much data.
+// restarted member says hello and catches up, unless it needs a lot of data.
 constexpr int kPatience = 30;
 
 }  // namespace
 
-// Returns the sender's incarnation, because a request of an earlier one may arrive late.
+// Returns the sender's id with its incarnation, because an earlier incarnation's request may arrive
+// late.
 MemberId Changes::WhoLeaves(const PendingChange& change) {
   const MemberId who = responder_.MemberBehind(change.asked.requester);
   return who.name == change.change.name ? who : MemberId();
@@ -56,7 +57,7 @@ bool Changes::GoOnLeaving(const PendingChange& change) {
     if (!Now().Reached(leaving_.at(who) + patience)) return false;
     if (next.voters.empty()) {
       if (AnotherIsThere(who)) return false;
-      leaving_.erase(who);  // should it stay after all, it may ask anew later
+      leaving_.erase(who);  // if the member stays, a later request starts a new wait
       return Fail(change, "no other member is there", ReplyCode::kLimit);
     }
   }
@@ -69,8 +70,8 @@ bool Changes::GoOnLeaving(const PendingChange& change) {
   return false;
 }
 
-// A member on disk may stop when the other voters are a ready majority. With two voters it waits
-// for the other one, so that the cluster serves between their restarts.
+// A member with a disk may stop when the other voters are a ready majority. With two voters it
+// waits for the other voter, so that the cluster serves clients between their restarts.
 bool Changes::GoOnPausing(const PendingChange& change) {
   if (!members_.MayConfigure()) return false;
   const std::vector<raft::Server>& voters = core().configuration().voters;

@@ -16,8 +16,9 @@
 namespace tenure::member {
 namespace {
 
-// A learner has caught up within this many entries of the log's end one heartbeat ago. It then
-// keeps pace, and lags only by disk and network latency (Ongaro's dissertation, section 4.2.1).
+// A learner has caught up when it is within this many entries of the log's end one heartbeat ago.
+// It then keeps pace, and lags only by disk and network latency (Ongaro's dissertation, section
+// 4.2.1).
 constexpr Index kClose = 64;
 
 }  // namespace
@@ -67,7 +68,7 @@ bool Members::Answers(const MemberId& id) const {
   return progress.has_value() && progress->active;
 }
 
-// A change to voters of which no majority answers would block the cluster until one returns.
+// A change would block the cluster if no majority of the new voters answers.
 bool Members::MajorityAnswers(const std::vector<raft::Server>& voters) const {
   const auto answers = std::count_if(voters.begin(), voters.end(),
                                      [this](const raft::Server& s) { return Answers(s.id); });
@@ -129,7 +130,8 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
     if (const raft::Server* found = FindName(*servers, stranger.id.name)) earlier = found;
   }
   std::string address = earlier == nullptr ? "" : earlier->address;
-  // A restarted member may have moved. But if the old incarnation answers, this is a duplicate.
+  // A restarted member may have moved. But if the old incarnation answers, the stranger is a
+  // duplicate process.
   if (earlier != nullptr && MayMove(address, stranger.address) && !Answers(earlier->id)) {
     address = stranger.address;
     if (book_.Told(stranger.id.name, address)) UpdatePeers();
@@ -162,7 +164,7 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
 void Members::OnMoved(const raft::Server& member) {
   const raft::Server* const known = has_core() ? core().configuration().Find(member.id) : nullptr;
   if (known == nullptr) {
-    // A member that started anew. Followers answer it too, so they need its address.
+    // The member restarted as a new incarnation. Followers answer it too, so they need its address.
     if (MayMove(book_.Of(member.id.name).address, member.address) &&
         book_.Hinted(member.id.name, member.address))
       UpdatePeers();
@@ -196,8 +198,8 @@ void Members::OnLost(const MemberId& who) {
 
 void Members::AskForLosses() {
   const raft::Configuration now = core().configuration();  // a loss may change it
-  // The incarnation that this member replaces is lost: the leader began the exchange only after it
-  // had heard so. Perhaps no other member knows it now.
+  // The incarnation that this member replaces is lost, because the leader began the exchange only
+  // after that was reported. This member may be the only one left that knows it.
   const raft::Server* const before = FindName(now.voters_outgoing, self().name);
   const raft::Server* const after = FindName(now.voters, self().name);
   if (before != nullptr && after != nullptr && before->id != self() && after->id == self())
@@ -238,8 +240,8 @@ void Members::AskWhetherRemoved() {
   for (const std::string& name : names) host_.Do(host_.bootstrap().Greet(Now(), name));
 }
 
-// Looks for members that operators add. Such a member may not speak first: if its own log names it,
-// it believes that it is a member, although that change may have been undone.
+// Contacts the members that operators are adding. Such a member may stay silent: if its own log
+// names it, it believes that it is a member, although that change may have been undone.
 void Members::GreetTheAdded() {
   if (!leading()) return;
   for (const Peer& peer : host_.ToBeAdded()) {
@@ -272,7 +274,7 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
           newest.Find(server.id) == nullptr) {
         std::erase_if(departed_, [&](const Peer& peer) { return peer.name == server.id.name; });
         if (departed_.size() == kMembersMax) departed_.erase(departed_.begin());
-        departed_.push_back({server.id.name, server.address});  // a later leader may tell it
+        departed_.push_back({server.id.name, server.address});  // a later leader may notify it
         UpdatePeers();
         if (leading()) TellRemoved(server.id);
       }

@@ -1,5 +1,5 @@
-// Who takes part in the cluster: how a leader replaces members that restarted without their data,
-// and what a member does that the cluster has replaced or removed.
+// Tracks the cluster's membership. A leader replaces members that restarted without their data. A
+// member finds out here that the cluster has replaced or removed it.
 #ifndef TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
 #define TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
 
@@ -31,10 +31,11 @@ class Members final : private Part {
   // ---- What a leader knows of the members
 
   bool InConfiguration(const MemberId& id) const;
-  // The same for any incarnation. A leader also counts a member whose removal is not committed yet.
+  // Like InConfiguration(), for any incarnation. A leader also counts a member whose removal is not
+  // committed yet.
   bool HasName(const std::string& name) const;
   std::set<std::string> NamesInLog() const;
-  // An earlier change is over, and a new one may begin.
+  // Whether this member leads and may begin a change, because the previous change is over.
   bool MayConfigure() const;
   bool CaughtUp(const MemberId& id) const;
   // Whether that member could lead at once if this leader stopped.
@@ -70,7 +71,7 @@ class Members final : private Part {
   // LeaveCluster(): this member is recovered. Follow(): it joins another member's recovery.
   void LeaveCluster() { departed_.clear(); }
   void Follow(std::shared_ptr<const raft::Configuration> configuration);
-  // The last configuration that is committed leaves this incarnation out.
+  // Whether the last committed configuration has removed this incarnation.
   bool removed() const { return removed_; }
   bool has_committed() const { return committed_ != nullptr; }
 
@@ -78,8 +79,8 @@ class Members final : private Part {
 
   void AskForLosses();
   void GreetTheAdded();
-  // True for a learner without a leader. It does not campaign, so no member would notice it and
-  // tell it that it was removed.
+  // True for a learner without a leader. A learner does not campaign, so it has to ask whether it
+  // was removed.
   bool ForgottenLearner() const;
   void AskWhetherRemoved();
   bool IsToBeAdded(const std::string& name) const;
@@ -101,7 +102,7 @@ class Members final : private Part {
   std::shared_ptr<const raft::Configuration> committed_;  // the last committed configuration
   bool named_once_ = false;                               // committed_ has named this incarnation
   bool removed_ = false;
-  std::vector<Peer> departed_;  // removed members, the last few, which may still have to be told
+  std::vector<Peer> departed_;  // recently removed members, which may still need notice
   Index peers_since_ = 0;       // the configuration whose members the transport knows
   Index ended_ = 0;             // the last log index at the latest heartbeat...
   Index ended_before_ = 0;      // ...and at the one before

@@ -1,7 +1,7 @@
-// When a majority is gone for good, an operator chooses one of the remaining members. The data of
-// that member begins another cluster. Nobody can know what else was acknowledged. So all leases
-// end, and the new cluster grants nothing while a holder that this member never heard of may still
-// believe in its lease.
+// When a majority is permanently lost, an operator chooses one of the remaining members. That
+// member's data begins a new cluster. The old cluster may have acknowledged commands that this data
+// lacks. So all leases end, and the new cluster grants nothing until any lease of an unknown holder
+// has expired.
 #include "member/membership/recovery.h"
 
 #include <algorithm>
@@ -41,10 +41,11 @@ std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>
       if (std::find(lost.begin(), lost.end(), server.id.name) == lost.end()) ++left;
     }
     const std::size_t quorum = half->size() / 2 + 1;
-    // Fewer than a quorum decide together if no quorum can be formed without one of them.
+    // The remaining voters can commit without a quorum if every possible quorum includes one of
+    // them.
     const bool together = !here && left == kept && kept >= half->size() - quorum + 1;
     if (half->empty() || left >= quorum || together) continue;
-    return {};  // nothing is decided without this half
+    return {};  // each half of a joint configuration must agree
   }
   std::vector<std::string> others;
   for (const raft::Server& server : now.voters) {
@@ -77,7 +78,7 @@ std::string Recovery::WhyNotRecover(const ChangeMembers& change) const {
   return "";
 }
 
-// An operator or an unanswered client may repeat the request.
+// An operator, or a client that got no answer, may repeat the request.
 bool Recovery::AlreadyRecovered() const {
   if (!began_anew_.has_value()) return false;
   const raft::Configuration& now = core().configuration();

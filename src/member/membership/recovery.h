@@ -1,6 +1,6 @@
-// What is done when a majority is lost. An operator chooses one of the remaining members, whose
-// state begins another cluster (recover.cc), if the others agree (agreement.cc). A cluster that
-// held nothing yet starts anew by itself (start_anew.cc).
+// Recovers from the loss of a majority. An operator chooses one of the remaining members. That
+// member's state begins a new cluster (recovery.cc), if the others agree (recovery_agreement.cc). A
+// cluster that is still empty starts over by itself (recovery_start_anew.cc).
 #ifndef TENURE_MEMBER_MEMBERSHIP_RECOVERY_H_
 #define TENURE_MEMBER_MEMBERSHIP_RECOVERY_H_
 
@@ -25,7 +25,7 @@ class Recovery final : private Part {
   Recovery(Host* host, Members* members, Changes* changes, Responder* responder)
       : Part(host), members_(*members), changes_(*changes), responder_(*responder) {}
 
-  // Takes an operator's request to recover from this member's state, and asks the other members.
+  // Accepts an operator's request to recover from this member's state, and asks the other members.
   void Admit(const RequestRef& request, ChangeMembers change);
   void GoOn();
   Instant ask_at() const {
@@ -34,17 +34,18 @@ class Recovery final : private Part {
   // Another member is being recovered, and this one agreed.
   void GiveWayTo(const std::string& name);
 
-  // Another cluster has summoned this member: see `heir` and `beside` in Bootstrap::Output.
+  // Another cluster has summoned this member: see `successor` and `foreign_cluster` in
+  // Bootstrap::Output.
   void OnHeir(const Bootstrap::Output::Another& heir);
   void OnBeside(const Bootstrap::Output::Another& another);
 
   // Updates the state that this member's Hellos report.
   void TellBootstrap();
-  // Gives up a cluster that lost its majority before it held anything, and starts anew.
+  // These abandon a cluster that lost its majority while it was empty, and start over.
   void AskWhoHolds();
   void MaybeStartAnew();
 
-  // ---- For people; empty: all is well
+  // ---- Advice for operators; empty if all is well
   // Advice for the operator if too many voters are lost for any quorum.
   std::string MajorityLost() const;
   // Why this member does not join the cluster that was recovered from its own.
@@ -55,16 +56,17 @@ class Recovery final : private Part {
  private:
   // Empty if this member may recover.
   std::string WhyNotRecover(const ChangeMembers& change) const;
-  // Other voters that could still be a majority, if `lost` and those known to be lost never come
-  // back.
+  // The other voters, if they could still be a majority without `lost` and the voters known to be
+  // lost.
   std::vector<std::string> MayStillDecide(const std::vector<std::string>& lost) const;
   absl::Status Recover(std::vector<raft::Ancestor> line, bool assert_new);
-  // Whether a request repeats a finished recovery: certainly (Already) or possibly (Lately).
+  // Whether a request repeats a finished recovery: certainly (AlreadyRecovered) or possibly
+  // (RecoveredLately).
   bool AlreadyRecovered() const;
   bool RecoveredLately() const;
   void AnswerRecovered(PendingChange change);
 
-  // ---- agreement.cc
+  // ---- recovery_agreement.cc
   Bootstrap::LogEnd LogEnd() const;
   void EndRecovery(const std::string& why);
   void AskWhoRuns();
@@ -80,7 +82,7 @@ class Recovery final : private Part {
   // Tells the operator which member to recover. All members choose by the same rule.
   std::string WhoGoesOn() const;
 
-  // ---- start_anew.cc
+  // ---- recovery_start_anew.cc
   bool MayStartAnew() const;
 
   Members& members_;
@@ -94,7 +96,7 @@ class Recovery final : private Part {
     std::uint64_t question = 0;          // the current question's number; 0: none yet
     Instant asked_since;                 // when that question was first asked
     Instant ask_at;
-    // The members asked to agree, and this log's end then. Absent until AskToAgree().
+    // The members asked to agree, and this log's end at that time. Absent until AskToAgree().
     std::optional<std::vector<MemberId>> all;
     Bootstrap::LogEnd end;
   };
@@ -104,7 +106,7 @@ class Recovery final : private Part {
   std::string outlived_;
   std::string beside_;
   Instant beside_at_;
-  std::uint64_t who_holds_ = 0;  // the question number of AskWhoHolds(); 0: none counts
+  std::uint64_t who_holds_ = 0;  // AskWhoHolds()'s question number; 0: none is valid
 };
 
 }  // namespace tenure::member

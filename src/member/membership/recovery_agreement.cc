@@ -1,6 +1,6 @@
 // Decides whether a member may be recovered, and whether the others follow it. The member first
-// asks which incarnations run, and then each of them must agree. So two members are never recovered
-// at once, and no running member has a newer log than the recovered one.
+// asks which incarnations are running, and then each of them must agree. So two members are never
+// recovered at once, and the recovered member has the newest log of all running members.
 #include <algorithm>
 #include <cstddef>
 #include <limits>
@@ -175,12 +175,12 @@ void Recovery::GoOn() {
                : host_.bootstrap().AskWhoHolds(Now(), asking.question, members_.NamesInLog()));
 }
 
-// ---- The others
+// ---- The other members
 
-// The new cluster's ancestors, each with the log position up to which it is inherited. That is this
-// member's log end, also for a cluster that it follows but has no entry of yet. The position is
-// unlimited if all members answered and can commit nothing without this one: any further entry of
-// an old leader then stays uncommitted.
+// The new cluster's ancestors, each with the log position up to which it is inherited. That
+// position is this member's log end, also for a cluster that it follows but has no entry of yet.
+// The position is unlimited if all members answered and can commit nothing without this member. Any
+// further entry of an old leader then stays uncommitted.
 std::vector<raft::Ancestor> Recovery::NextLine() const {
   std::vector<raft::Ancestor> line = core().configuration().line;
   Bootstrap::LogEnd end = LogEnd();
@@ -198,7 +198,7 @@ std::vector<raft::Ancestor> Recovery::NextLine() const {
   return line;
 }
 
-// Finds in `line` the cluster that wrote this member's last entry. That may not be its present
+// Finds in `ancestors` the cluster that wrote this member's last entry. That may not be its current
 // cluster: the member may have followed a recovery and crashed before it had the first entry.
 raft::Ancestor Recovery::TakenOver(const std::vector<raft::Ancestor>& line) const {
   const auto find = [&line](const ClusterId& cluster) {
@@ -270,8 +270,8 @@ void Recovery::SayBeside(std::string what) {
 }
 
 // Either two clusters share an ancestor, because an operator wrongly declared members lost, or this
-// member was started on another cluster's data. In the second case the members of the static list
-// are believed, and this member may have to stop. It keeps running if it has a leader of its own.
+// member was started on another cluster's data. In the second case this member trusts the members
+// of its static list, and may have to stop. It keeps running if it has a leader of its own.
 void Recovery::OnBeside(const Bootstrap::Output::Another& another) {
   if (!has_core() || host_.failed()) return;
   const std::vector<raft::Ancestor>& line = another.configuration->line;

@@ -1,4 +1,4 @@
-// What a member does when its cluster has lost a majority before it held anything.
+// Starts a member over when its cluster has lost a majority while still empty.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -23,8 +23,8 @@ std::string Recovery::MajorityLost() const {
   return "";
 }
 
-// This member may start anew if it holds no client's command, knows no leader, and its cluster can
-// elect none or has never sent it a configuration.
+// This member may start over if it holds no client's command and knows no leader. Also, its cluster
+// must be unable to elect a leader, or must never have sent it a configuration.
 bool Recovery::MayStartAnew() const {
   return leader().empty() && (core().configuration().voters.empty() || !MajorityLost().empty()) &&
          !host_.HoldsCommands();
@@ -39,11 +39,11 @@ void Recovery::AskWhoHolds() {
   if (MayStartAnew()) who_holds_ = question;
 }
 
-// If a cluster lost its majority before it held a client's command, its members start anew by
+// If a cluster lost its majority before it held a client's command, its members start over by
 // themselves. This member's log may be old, and the members that it counts as lost may have been
-// exchanged long ago. So it asks all members that it knows of. If none of them holds a client's
-// command, starting anew loses nothing: a command that was committed earlier no longer exists
-// anywhere, and one that is committed later is with a quorum that does not need this member.
+// replaced long ago. So it asks all members that it knows of. If none of them holds a client's
+// command, starting over is safe. A command that was committed earlier is already gone everywhere.
+// A command that is committed later has a quorum without this member.
 void Recovery::MaybeStartAnew() {
   using What = Bootstrap::What;
   if (who_holds_ == 0 || !MayStartAnew()) return;

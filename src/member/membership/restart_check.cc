@@ -45,8 +45,9 @@ std::vector<std::string> RestartCheck::NotYetAnswered() const {
   for (const auto* servers : {&now.voters, &now.voters_outgoing}) {
     for (const raft::Server& server : *servers) {
       if (server.id.name == self().name) continue;
-      // The question goes to the present incarnation of that name. It may know more than the one
-      // that an old log names. Only one that is in no cluster, or in another, has no records.
+      // The question goes to the current incarnation of that name, which may know more than the
+      // incarnation that an old log names. A member that is free or in another cluster has no
+      // records.
       if (!asking_->answered.contains(server.id.name) &&
           !host_.bootstrap().IsElsewhere(server.id.name, Now()))
         missing.push_back(server.id.name);
@@ -85,7 +86,8 @@ bool RestartCheck::Take(const Envelope& envelope, const Handshake& handshake) {
   if (!has_core() || envelope.cluster != host_.cluster()) return true;
   if (asks) {  // any member of this cluster may ask, because an old log does not name all
     const std::uint64_t process = std::get<AttestationQuery>(handshake).process;
-    // Once for each process, because it repeats the question until all have answered.
+    // Notifies the core once for each process. The peer repeats its question until all members have
+    // answered.
     if (std::exchange(asked_by_[from.name], process) != process)
       host_.Step(raft::PeerRestarted{from});
     host_.Send(from, Handshake(Attestation{records_.Of(from), process}));

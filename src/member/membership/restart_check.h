@@ -1,6 +1,5 @@
-// Finds storage that is older than it should be. Every member records the last reported state of
-// the others. A member that starts from disk asks for these records and compares them with its own
-// data.
+// Detects storage that was rolled back. Every member records the last reported state of the others.
+// A member that starts from disk asks for these records and compares them with its own data.
 #ifndef TENURE_MEMBER_MEMBERSHIP_RESTART_CHECK_H_
 #define TENURE_MEMBER_MEMBERSHIP_RESTART_CHECK_H_
 
@@ -20,15 +19,15 @@ namespace tenure::member {
 
 class RestartCheck final : private Part {
  public:
-  // `process`: numbers this process among those of its incarnation.
+  // `process`: distinguishes the processes of one incarnation.
   RestartCheck(Host* host, std::uint64_t process) : Part(host), process_(process) {}
 
   // Records what a peer's message says of the peer's own term, vote and log.
   void Witness(const MemberId& from, const raft::Message& message);
-  // These records, which are written with other data or soon after it.
+  // The records of the peers. The actor writes them with other data, or at the next heartbeat.
   Attestations& records() { return records_; }
 
-  // After a start from disk.
+  // Begins the check after a start from disk.
   void Begin(const Recovered& recovered);
   void GoOn();
   Instant ask_at() const {

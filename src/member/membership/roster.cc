@@ -20,13 +20,14 @@ namespace {
 constexpr int kVouchedFor = 40;
 constexpr int kListedCountAfter = 30;
 constexpr int kAskWhoLeadsEvery = 2;
-// A new member is a stranger until somebody has vouched for it, which is no reason for a report.
+// The first report is delayed, because a new member is a stranger until a member has vouched for
+// it.
 constexpr int kReportAfter = 20;
 constexpr int kReportEvery = 100;
 
 constexpr std::size_t kStrangersMax = 16;
 constexpr std::size_t kNameBytesShown = 64;
-// Marks the question who leads. The origins of ports count up from below 2^63.
+// Marks the request of AskWhoLeads(). The origins of ports count up from below 2^63.
 constexpr std::uint64_t kWhoLeadsOrigin = std::numeric_limits<std::uint64_t>::max();
 
 BootstrapPropose* SummonsIn(Envelope& envelope) {
@@ -36,8 +37,9 @@ BootstrapPropose* SummonsIn(Envelope& envelope) {
   return summons ? propose : nullptr;
 }
 
-// A Hello speaks only of its sender, and a LostQuery changes nothing here. So a member that
-// is removed, or not added yet, learns that. And one that is left alone learns whom it has lost.
+// A Hello describes only its sender, and a LostQuery changes nothing here. The answers tell a
+// sender that it was removed or is not added yet. They also tell a lone member which of its peers
+// are lost.
 bool IsHarmless(const Envelope& envelope) {
   const auto* const handshake = std::get_if<Handshake>(&envelope.body);
   if (const auto* const hello = std::get_if<Hello>(handshake)) return !hello->recovers;
@@ -83,8 +85,9 @@ bool Roster::Admit(Envelope& envelope) {
   if (IsHarmless(envelope)) return true;
   NoteStranger(from.name);
   if (summons == nullptr || has_core()) return false;
-  // The stranger may be right. Then this member must form no second cluster (rule 7 of
-  // bootstrap.h). It does not join the stranger's, and learns no third member from it.
+  // The stranger may be right. Then this member must not form a second cluster (rule 7 of
+  // bootstrap.h). But it does not join the stranger's cluster, and ignores the other members in the
+  // summons.
   auto both = std::make_shared<raft::Configuration>(*summons->first.configuration);
   for (auto* servers : {&both->voters, &both->voters_outgoing, &both->learners}) {
     std::erase_if(*servers, [&](const raft::Server& server) {

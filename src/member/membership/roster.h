@@ -1,18 +1,17 @@
-// Decides whose messages count as those of a member. The transport only proves a sender's name, and
-// a client or a removed member can prove one too.
+// Decides which senders count as members. The transport only proves a sender's name, and a client
+// or a removed member can prove a name too.
 //
-// A member believes its leader, the members in its log's newest configuration, and those that an
-// operator is adding. Its log may lack the newest members. So while it hears no leader, it also
-// believes:
+// A member trusts its leader, the members in its log's newest configuration, and the members that
+// an operator is adding. Its log may lack the newest members. So while it has no leader, it also
+// trusts:
 //
-//   1 A name for which a believed member vouches. A leader and a member without a leader vouch by
-//     their summons. A follower vouches for its leader when it is asked. All releases do both.
-//   2 A name in its static list, if it has no configuration yet.
-//   3 A name in its static list that it has never seen in a configuration, once no believed member
-//     has had a leader for a while. That is how an operator vouches.
-//   4 Any name, if the transport admits plain text. A sender can choose its name there, so a
-//   refusal
-//     would protect nothing, and could cost the cluster its majority.
+// 1. A name for which a trusted member vouches. A leader, or a member without a leader, vouches by
+//    its summons. A follower vouches for its leader when asked. All releases do both.
+// 2. A name in its static list, if it has no configuration yet.
+// 3. A name in its static list that it has never seen in a configuration, once all trusted members
+//    have been without a leader for a while. That is how an operator vouches.
+// 4. Any name, if the transport admits plain text. A sender can choose its name there. So a refusal
+//    would protect nothing, and could cost the cluster its majority.
 #ifndef TENURE_MEMBER_MEMBERSHIP_ROSTER_H_
 #define TENURE_MEMBER_MEMBERSHIP_ROSTER_H_
 
@@ -34,10 +33,10 @@ class Roster final : private Part {
   // `names_proved`: the transport admits only senders whose certificate has their name.
   Roster(Host* host, const Members* members, Gate* gate, bool names_proved);
 
-  // False if the member must ignore the message. May cut a stranger's message down to what is
-  // harmless.
+  // False if the member must ignore the message. May strip a stranger's message down to its
+  // harmless part.
   bool Admit(Envelope& envelope);
-  // Once a turn: reports strangers.
+  // Call once a turn. Reports strangers: senders that are not trusted as members.
   void GoOn();
   // What an operator should know. Empty if no stranger was reported lately.
   std::string Advice(Instant now) const;
@@ -62,16 +61,17 @@ class Roster final : private Part {
   Gate& gate_;
   const bool names_proved_;
   std::map<std::string, Instant> vouched_;  // until when
-  std::set<std::string> only_listed_;       // this process has seen them in no configuration
-  Index noted_ = 0;                         // the configuration that `only_listed_` reflects
+  std::set<std::string>
+      only_listed_;  // listed names that this process never saw in a configuration
+  Index noted_ = 0;  // the configuration that `only_listed_` reflects
   Instant listed_count_from_ = Instant::InfiniteFuture();  // rule 3
   std::map<std::string, Stranger> strangers_;
   Instant ask_at_;
   Instant report_others_at_;  // for strangers that `strangers_` has no room for
 };
 
-// What a follower answers to a request for the leader. Other members read the leader's name from
-// it, so its words must stay.
+// A follower's answer to a request that is meant for the leader. Other members parse the leader's
+// name from this text, so it must not change.
 std::string LeadsNot(const std::string& leader, const std::string& follower);
 
 }  // namespace tenure::member

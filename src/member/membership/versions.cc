@@ -63,8 +63,8 @@ std::uint32_t Versions::VersionOf(const MemberId& id) const {
   return id == self() ? newest_ : host_.bootstrap().MachineVersionOf(id, Now());
 }
 
-// The version rises by a log entry, and never during a change of members. So a member that joins
-// later is checked against it.
+// A log entry raises the version, and never during a change of members. So a member that joins
+// later is checked against the new version.
 void Versions::MaybePropose() {
   if (active() == 0 || active() >= newest_) return;
   std::uint32_t least = newest_;

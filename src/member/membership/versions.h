@@ -19,7 +19,7 @@ class Versions final : private Part {
   Versions(Host* host, const Gate* gate, std::uint32_t newest)
       : Part(host), gate_(*gate), newest_(newest) {}
 
-  std::uint32_t newest() const { return newest_; }            // that this program has
+  std::uint32_t newest() const { return newest_; }            // of this program
   std::uint32_t active() const { return state().version(); }  // 0: entry 1 is not applied yet
 
   // The leader asks the others for their versions, and for the digests of their permissions.
@@ -28,19 +28,19 @@ class Versions final : private Part {
   absl::Status Apply(const raft::Entry& entry, machine::Machine& machine);
   // Tells the bootstrap which version a joining member needs. Call it when the machine is replaced.
   void Publish();
-  // A proposed version may not stay in the log.
+  // The next leader may overwrite a proposed version.
   void OnLeadershipLost() {
     proposed_ = 0;
     Publish();
   }
 
-  // Says which members hold a newer version back. Empty: none.
+  // Names the members that delay a newer version. Empty if there are none.
   std::string HeldBack() const;
   // The members whose permissions differ from this one's.
   std::vector<std::string> WithOtherPermissions() const;
 
  private:
-  // The newest version that the member's program lately said it has. 0: it did not say.
+  // The newest machine version that the member reported recently. 0: no recent report.
   std::uint32_t VersionOf(const MemberId& id) const;
 
   const Gate& gate_;

@@ -1,4 +1,4 @@
-// Answers RequestKind::kGreet: tells clients which cluster this is, and who its members are.
+// Answers RequestKind::kGreet: tells clients the cluster's id and its members.
 #ifndef TENURE_MEMBER_REPLIES_GREETER_H_
 #define TENURE_MEMBER_REPLIES_GREETER_H_
 
@@ -20,7 +20,7 @@ class Greeter : private Part {
   // Answers with the view. The answer is empty if the requester has the view already. Refuses
   // more than a few greetings a second.
   void Greet(const RequestRef& asked);
-  // Sends the view to all clients that have greeted, if the members have changed. Once a turn.
+  // Call once a turn. If the members have changed, sends the view to all clients that have greeted.
   void AnnounceChanges();
   // True if the requester greeted this member while it was in another cluster, or in none. Such a
   // client has not checked the present cluster, so its commands must not run here.

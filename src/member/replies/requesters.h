@@ -1,6 +1,6 @@
 // Requesters are the senders of requests to this member: a client's connection, a port of this
-// process, or a port of another member that passes requests on. Each gets its answers and events
-// in batches.
+// process, or a port of another member that forwards requests. Each gets its answers and events in
+// batches.
 #ifndef TENURE_MEMBER_REPLIES_REQUESTERS_H_
 #define TENURE_MEMBER_REPLIES_REQUESTERS_H_
 
@@ -25,28 +25,28 @@ struct Requester {
 
   Kind kind = Kind::kNone;
   std::uint32_t generation = 0;
-  std::uint64_t id = 0;  // of the connection or port; at kForwarded the origin
+  std::uint64_t id = 0;  // of the connection or port; kForwarded: the origin
   // Identifies this requester in requests that are forwarded to the leader. 0: not assigned yet.
   PortId origin = 0;
-  MemberId peer;             // kForwarded: the member whose port it is
+  MemberId peer;             // kForwarded: the member that owns the port
   bool client = false;       // kForwarded: a client of that member, not its own process
   PortSink* sink = nullptr;  // kPort
   bool listened = false;     // has subscribed to events, here or at the leader
   bool dirty = false;        // `out` waits to be sent
   ServerMessage out;
-  std::size_t last_replies = 0;  // in its last message; the next one is likely to have as many
-  std::size_t out_bytes = 0;     // of its long replies, and of events that it had missed
-  // What was passed on to the leader and is not answered yet.
+  std::size_t last_replies = 0;  // in its last message; sizes the next message
+  std::size_t out_bytes = 0;     // of the long replies and missed events in `out`
+  // The requests that were forwarded to the leader and are not answered yet.
   struct Forwarded {
     RequestKind kind = RequestKind::kWrite;
     Instant since;
   };
   absl::flat_hash_map<std::uint64_t, Forwarded> forwarded;
-  std::vector<ClientRequest> to_forward;  // this turn's
+  std::vector<ClientRequest> to_forward;  // collected in this turn
   // Detects lost ForwardedReplies. kForwarded: the last number sent. Otherwise: the last received.
   std::uint64_t answers = 0;
   Instant asked_at;  // kForwarded: the time of its last request
-  // Of a requester that has greeted (greeter.h).
+  // Set once the requester has greeted (greeter.h).
   std::uint64_t view_number = 0;  // of the last view that it got; 0: none
   std::uint64_t greeting = 0;     // the id of its last greeting
   ClusterId greeted_cluster;      // this member's cluster at its first greeting
@@ -54,7 +54,7 @@ struct Requester {
   int greetings = 0;
 };
 
-// Refers to one requester. It does not find a later requester in the same slot.
+// Refers to one requester. A stale reference never finds a later requester in the same slot.
 struct RequesterRef {
   std::uint32_t slot = 0;
   std::uint32_t generation = 0;
@@ -65,14 +65,14 @@ struct RequesterRef {
 class Requesters {
  public:
   // Ports are numbered from `first_port` on. A member that restarts under the same incarnation must
-  // not take answers to its earlier process for its own.
+  // not mistake answers to its earlier process for answers to the current one.
   explicit Requesters(PortId first_port) : last_port_(first_port) {}
 
   RequesterRef Connection(ConnectionId id) {
     return FindOrAdd(connections_, id, Requester::Kind::kConnection);
   }
   RequesterRef AddPort(PortSink* sink);
-  // A connection whose requests are to be passed on gets a number among the ports.
+  // Gives a connection whose requests are forwarded an origin, from the range of port numbers.
   void GiveOrigin(RequesterRef ref);
   // A port, or a connection by its origin. Null once it is closed.
   Requester* Port(PortId id, RequesterRef* ref);
@@ -129,8 +129,8 @@ class Requesters {
   std::vector<RequesterRef> dirty_;
 };
 
-// The requesters that want a session's events. Only the latest few count: earlier ones are most
-// likely connections that the client has left.
+// The requesters that subscribe to each session's events. Only the latest few are kept, because
+// earlier ones are most likely connections that the client has abandoned.
 class Listeners {
  public:
   void Add(SessionId session, RequesterRef requester);

@@ -13,7 +13,7 @@
 namespace tenure::member {
 namespace {
 
-// The limit for one requester's long replies and missed events in one message. Without it,
+// The limit for one requester's long replies and missed events in one message. Without the limit,
 // thousands of waiters for one outcome could overflow their process's stream. The client asks again
 // for the rest. Short replies are always sent.
 constexpr std::size_t kLongRepliesBytesMax = 2 << 20;

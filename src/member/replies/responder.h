@@ -41,7 +41,8 @@ class Responder {
   std::optional<RequesterRef> Port(PortId id);
   void ClosePort(PortId id);
   bool Waits(const RequestRef& request) { return requesters_.Find(request.requester) != nullptr; }
-  // The client's connection to this member. Absent: another member asks, or this process.
+  // The client's connection to this member. Absent if the requester is another member or this
+  // process.
   std::optional<ConnectionId> ConnectionOf(RequesterRef ref);
   // The member whose own process is the requester. Empty for a remote client.
   MemberId MemberBehind(RequesterRef ref);
@@ -67,17 +68,18 @@ class Responder {
   // Sends the queued answers, events and forwarded requests.
   void Flush();
 
-  // ---- Forwarding (forward.cc)
+  // ---- Forwarding (responder_forward.cc)
 
   // Forwards the request to the leader with the next Flush(). False: the caller must redirect
   // instead.
   bool PassOn(RequesterRef ref, ClientRequest& request);
-  // Gives up requests whose answers must have been lost. Once a turn.
+  // Call once a turn. Fails the forwarded requests that have timed out.
   void GiveUpLost();
   // Fails all forwarded requests, because the leader has changed or is unknown.
   void OnLeaderChanged();
   void OnLeadershipLost() { requesters_.RemoveAllForwarded(); }
-  // Another member passes requests on. Absent if they are refused.
+  // Handles requests that another member forwards. Returns their requester. Absent if they are
+  // refused.
   std::optional<RequesterRef> TakeRequests(const MemberId& from, const ForwardedRequests& forward,
                                            bool leading);
   void TakeReplies(const MemberId& from, ForwardedReplies& forward);

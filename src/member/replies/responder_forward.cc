@@ -1,5 +1,5 @@
 // Forwards requests to the leader, for this process and for clients that cannot reach the leader.
-// On the leader, takes the requests that other members forward.
+// On the leader, accepts the requests that other members forward.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -18,9 +18,8 @@ namespace {
 constexpr std::size_t kForwardBytes = 512 << 10;
 // The most ports of other members that a leader serves.
 constexpr std::size_t kForwardedMax = 16384;
-// After this time a request that was passed on counts as lost, because messages between members can
-// be lost. A leader answers `kListen` at once. A change of members takes long, and is passed on as
-// a read.
+// After this time a forwarded request counts as lost, because messages between members can be lost.
+// A leader answers `kListen` at once. A change of members takes long, and is forwarded as a read.
 absl::Duration PatienceWith(RequestKind kind) {
   if (kind == RequestKind::kListen) return absl::Seconds(2);
   return kind == RequestKind::kRead ? absl::Seconds(20) : absl::Seconds(10);
@@ -132,20 +131,20 @@ std::optional<RequesterRef> Responder::TakeRequests(const MemberId& from,
 void Responder::TakeReplies(const MemberId& from, ForwardedReplies& forward) {
   RequesterRef ref;
   Requester* const port = requesters_.Port(forward.origin, &ref);
-  if (port == nullptr) {  // closed, and the leader has not heard of it
+  if (port == nullptr) {  // the port is closed, and the leader does not know yet
     return host_.Send(from, ForwardClosed{forward.origin});
   }
   for (ClientReply& reply : forward.message.replies) {
-    // Only a request that still waits takes an answer. Id 0 ends the subscription to events.
+    // Only a request that still waits gets an answer. Id 0 ends the subscription to events.
     const bool notice = reply.id == 0 && std::exchange(port->listened, false);
     if (!notice && port->forwarded.erase(reply.id) == 0) continue;
     requesters_.Out(ref, *port).replies.push_back(std::move(reply));
   }
   if (from != host_.leader()) return;
   if (forward.number != 0 && forward.number != port->answers + 1) {
-    // Answers or events were lost on the way, or the leader has forgotten the port. The client
-    // connects again, repeats its unanswered requests, and asks for the events after the last one
-    // that it got. So it must get no event from behind the gap.
+    // Answers or events were lost in transit, or the leader has forgotten the port. The client
+    // reconnects, repeats its unanswered requests, and asks for the events after the last one that
+    // it got. So events after the gap must be dropped.
     return Refuse({ref, 0}, Refusal::kNotLeader, "something that the leader said was lost");
   }
   if (forward.number != 0) port->answers = forward.number;
@@ -187,7 +186,7 @@ void Responder::OnLeaderChanged() {
         Refuse({ref, id}, Refusal::kNotLeader, host_.NotLeaderMessage());
       }
     }
-    // A client may reach the next leader itself.
+    // Redirects clients, because they may be able to reach the next leader directly.
     if (std::exchange(requester.listened, false) ||
         (requester.kind == Requester::Kind::kConnection && host_.leader() != host_.self()))
       Refuse({ref, 0}, Refusal::kNotLeader, host_.NotLeaderMessage());

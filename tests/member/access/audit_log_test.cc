@@ -1,4 +1,4 @@
-// Which refusals the audit log writes, and that it counts all others.
+// The audit log writes some refusals, and counts all others.
 #include "member/access/audit_log.h"
 
 #include <gmock/gmock.h>
@@ -21,7 +21,7 @@ class AuditLogTest : public ::testing::Test {
   void Deny(const std::string& who, int times) {
     for (int i = 0; i < times; ++i) log_.WriteRefusal({"denied", who, "h 1", "", ""}, true);
   }
-  // The refusals that the lines show or count.
+  // The number of refusals that the lines show or count.
   int Accounted() const {
     int sum = 0;
     for (const std::string& line : lines_) {
@@ -36,14 +36,14 @@ class AuditLogTest : public ::testing::Test {
   AuditLog log_{&host_, [this](absl::string_view line) { lines_.emplace_back(line); }};
 };
 
-TEST_F(AuditLogTest, FloodsOfSomeClientsHideNoOtherClient) {
+TEST_F(AuditLogTest, FloodsFromSomeClientsDoNotHideAnotherClient) {
   for (int i = 0; i < 50; ++i) Deny(absl::StrCat("loud", i), 150);
   EXPECT_EQ(lines_.size(), 1050u);
   Deny("quiet", 1);
   EXPECT_THAT(lines_.back(), HasSubstr(R"("who":"quiet")"));
 }
 
-TEST_F(AuditLogTest, AClientWithoutANameIsKnownByItsHostAndItsReason) {
+TEST_F(AuditLogTest, UnnamedClientIsLimitedPerHostAndReason) {
   const auto refuse = [this](const std::string& from, const char* why) {
     log_.WriteRefusal({"refused", "unknown", from, "connect", why}, false);
   };
@@ -56,7 +56,7 @@ TEST_F(AuditLogTest, AClientWithoutANameIsKnownByItsHostAndItsReason) {
   EXPECT_EQ(Accounted(), 152);
 }
 
-TEST_F(AuditLogTest, ClientsBeyondTheTableAreCountedTogether) {
+TEST_F(AuditLogTest, ClientsBeyondTheLimitAreCountedTogether) {
   for (int i = 0; i < 1500; ++i) Deny(absl::StrCat("c", i), 3);
   host_.now = log_.due();
   log_.WriteCountsIfDue();

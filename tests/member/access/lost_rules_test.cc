@@ -1,4 +1,4 @@
-// What a client may still do when its rules are gone, and what becomes of its waits.
+// What a client may still do after its rules are removed, and what happens to its waits.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -64,7 +64,7 @@ class LostRulesTest : public ::testing::Test {
   Session other_;
 };
 
-TEST_F(LostRulesTest, ASessionKeepsAndGivesUpWhatItHolds) {
+TEST_F(LostRulesTest, SessionWithoutRulesCanRenewAndReleaseWhatItHolds) {
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
   const auto run = [&](Operation operation) { return Do(*client, session, std::move(operation)); };
@@ -87,7 +87,7 @@ TEST_F(LostRulesTest, ASessionKeepsAndGivesUpWhatItHolds) {
   EXPECT_EQ(client->AwaitReply(client->Write(session.Close())).code, ReplyCode::kOk);
 }
 
-TEST_F(LostRulesTest, ASessionTakesReadsAndTouchesNothingElse) {
+TEST_F(LostRulesTest, SessionWithoutRulesCannotAcquireReadOrTouchOtherHolds) {
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
   const Revision theirs =
@@ -104,7 +104,7 @@ TEST_F(LostRulesTest, ASessionTakesReadsAndTouchesNothingElse) {
     EXPECT_EQ(refusal(Next(session, operation)), Refusal::kDenied) << operation.index();
   }
   EXPECT_EQ(Do(*client, session, ReleaseLock{"l", theirs}).code, ReplyCode::kNotHeld);
-  // Without a session's key, nothing reaches the log.
+  // Without the session's key, a command is refused before it reaches the log.
   for (const SessionId id : {other_.id, SessionId{1}, ~SessionId{0}}) {
     Session guessed{.id = id, .key = session.key};
     EXPECT_EQ(refusal(guessed.Release("l", theirs)), Refusal::kDenied) << id;
@@ -112,7 +112,7 @@ TEST_F(LostRulesTest, ASessionTakesReadsAndTouchesNothingElse) {
   EXPECT_EQ(client->Await(client->Listen(session.id)).refusal, Refusal::kDenied);
 }
 
-TEST_F(LostRulesTest, AWaitEndsAmongThousandsOfHolds) {
+TEST_F(LostRulesTest, DeniedWaitIsFoundAmongThousandsOfHolds) {
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
   Do(*own_, other_, AcquireLock{.name = "l"});
@@ -128,13 +128,13 @@ TEST_F(LostRulesTest, AWaitEndsAmongThousandsOfHolds) {
   EXPECT_EQ(Waiting("mine/free"), 0u);
 }
 
-TEST_F(LostRulesTest, AWaitThatBeganAtAnotherMemberEnds) {
+TEST_F(LostRulesTest, DeniedWaitEndsAlsoIfItBeganAtAnotherMember) {
   Do(*own_, other_, AcquireLock{.name = "l"});
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
   Do(*client, session, Begin{.key = "k", .wait_ns = kWaitForever, .lock = "l"});
   client.reset();
-  ChangeRules("certificate client use l");  // the key's rule is gone
+  ChangeRules("certificate client use l");  // no rule covers the key "k" now
   ASSERT_EQ(Waiting("l"), 1u);
 
   client = Caller::Connect(cluster_, machine_, Other(cluster_, leader_));

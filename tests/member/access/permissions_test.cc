@@ -1,4 +1,4 @@
-// Which client may do what, by the rules of a file, and what the audit log has of it.
+// Which client may do what under a rule file, and what the audit log records.
 #include "member/access/permissions.h"
 
 #include <gmock/gmock.h>
@@ -60,7 +60,7 @@ std::string Mistake(const std::string& file) {
   return parsed.ok() ? "" : std::string(parsed.status().message());
 }
 
-TEST(Permissions, AFileReadsAlikeHoweverAnEditorSavedIt) {
+TEST(Permissions, EncodingLineEndsAndOrderDoNotChangeTheDigest) {
   const auto plain = Permissions::Parse(kRules);
   ASSERT_TRUE(plain.ok()) << plain.status();
   const std::string windows = WithLineEnds(kRules, "\r\n");
@@ -75,7 +75,7 @@ TEST(Permissions, AFileReadsAlikeHoweverAnEditorSavedIt) {
   EXPECT_NE(Permissions::Parse("certificate ops.prod operate *")->digest(), plain->digest());
 }
 
-TEST(Permissions, AMistakeIsNamedWithItsLine) {
+TEST(Permissions, ParseErrorNamesItsLine) {
   const std::string good = "certificate a use *\r\n";
   EXPECT_THAT(Mistake(good + "user b use *"),
               AllOf(StartsWith("line 2: "), HasSubstr("neither `certificate` nor `token`")));
@@ -83,7 +83,7 @@ TEST(Permissions, AMistakeIsNamedWithItsLine) {
   EXPECT_THAT(Mistake(good + "certificate b admin *"), HasSubstr("'admin' is no role"));
   EXPECT_THAT(Mistake(good + "certificate b operate x/"), HasSubstr("write * in place of 'x/'"));
   EXPECT_THAT(Mistake(good + "certificate b use auftr\xe4ge/"), StartsWith("line 2: this is no"));
-  // UTF-16 without its mark.
+  // UTF-16 without a byte-order mark.
   EXPECT_THAT(Mistake(Utf16(good, false).substr(2)), HasSubstr("save the file as UTF-8"));
   for (const char* const empty : {"", "\n", "# certificate a use *\n"}) {
     EXPECT_THAT(Mistake(empty), HasSubstr("no rule")) << empty;
@@ -92,7 +92,7 @@ TEST(Permissions, AMistakeIsNamedWithItsLine) {
 
 constexpr char kDigest[] = "1ec1c26b50d5d3c58d9583181af8076655fe00756bf7285940ba3670f99fcba0";
 
-TEST(Permissions, ARuleHasTheDigestOfATokenAndNeverTheToken) {
+TEST(Permissions, TokenRuleMatchesByDigestAndErrorsNeverQuoteTheToken) {
   const auto rules = Permissions::Parse(absl::StrCat("token ", kDigest, " use orders/"));
   ASSERT_TRUE(rules.ok()) << rules.status();
   const auto may = [&](const ClientIdentity& who) {
@@ -120,7 +120,7 @@ TEST(Permissions, ADigestHas64HexadecimalDigits) {
   }
 }
 
-TEST(Permissions, AHashSignWithinAWordBeginsNoComment) {
+TEST(Permissions, HashSignInsideAWordIsNotAComment) {
   for (const char* const comment : {"", " # why", "\t# why"}) {
     const auto rules = Permissions::Parse(absl::StrCat("certificate a use room#1", comment));
     ASSERT_TRUE(rules.ok()) << rules.status();
@@ -129,7 +129,7 @@ TEST(Permissions, AHashSignWithinAWordBeginsNoComment) {
   }
 }
 
-TEST(Permissions, AChangeOfMembersIsDescribedWithAllThatItNames) {
+TEST(Permissions, DescriptionOfAMemberChangeHasAllItsArguments) {
   EXPECT_EQ(Describe(ChangeMembers{MemberAction::kAdd, "n4", "n4:1", "n1"}),
             "ChangeMembers: add n4 at n4:1 in place of n1");
   EXPECT_EQ(Describe(ChangeMembers{MemberAction::kTransfer, "n2", "", "n1"}),
@@ -137,7 +137,7 @@ TEST(Permissions, AChangeOfMembersIsDescribedWithAllThatItNames) {
   EXPECT_EQ(Describe(ChangeMembers{static_cast<MemberAction>(7)}), "ChangeMembers: unknown");
 }
 
-// Each command of the machine's list: nobody may send it without a rule, and its role is enough.
+// Checks every command type: it is denied without a rule, and allowed with its role.
 template <std::size_t... kIndex>
 void CheckEachCommand(std::index_sequence<kIndex...>) {
   const auto check = [](const Operation& operation) {
@@ -164,7 +164,7 @@ TEST(Permissions, X3_EachCommandNeedsItsRole) {
   CheckEachCommand(std::make_index_sequence<std::variant_size_v<Operation::variant>>());
 }
 
-TEST(Permissions, APrefixCoversTheNamesThatACommandConcerns) {
+TEST(Permissions, PrefixMustCoverEveryNameOfACommand) {
   const auto rules = Permissions::Parse("certificate a use orders/\ncertificate a break orders/");
   ASSERT_TRUE(rules.ok());
   const auto may = [&](const Operation& operation) {
@@ -185,7 +185,7 @@ TEST(Permissions, APrefixCoversTheNamesThatACommandConcerns) {
   EXPECT_FALSE(may(BreakLock{.kind = ObjectKind::kLock, .scope = "orders", .name = "1"}));
 }
 
-// ---- A gate by itself
+// ---- A gate without a cluster
 
 class LoneGateTest : public ::testing::Test {
  protected:
@@ -204,7 +204,7 @@ class LoneGateTest : public ::testing::Test {
   Gate gate_{&host_, [this](absl::string_view line) { audit_.emplace_back(line); }};
 };
 
-TEST_F(LoneGateTest, RulesHoldWithoutAnAuditLog) {
+TEST_F(LoneGateTest, RulesAreEnforcedWithoutAnAuditLog) {
   Gate unaudited(&host_, nullptr);
   ASSERT_TRUE(unaudited.Open().ok());
   const Gate::Verdict verdict = unaudited.Judge(1, status_);
@@ -212,7 +212,7 @@ TEST_F(LoneGateTest, RulesHoldWithoutAnAuditLog) {
   EXPECT_THAT(verdict.message, StartsWith("GetStatus needs the role observe"));
 }
 
-TEST_F(LoneGateTest, EverybodyMayStopListening) {
+TEST_F(LoneGateTest, UnlistenNeedsNoRule) {
   EXPECT_EQ(gate_.Judge(1, {.kind = RequestKind::kUnlisten, .session = 5}).refusal, Refusal::kNone);
 }
 
@@ -227,14 +227,14 @@ TEST_F(LoneGateTest, TheFileIsReadOnceASecondAndAChangeIsLogged) {
   EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("has changed, and its rules are in force")));
 }
 
-TEST_F(LoneGateTest, OnlyAClientWhoseTokenHasNoRuleLosesItsConnection) {
+TEST_F(LoneGateTest, OnlyClientsWhoseTokenWasRemovedAreDisconnected) {
   gate_.OnClientOpened(2, {.token_digest = kDigest});
   gate_.OnClientOpened(3, {.token_digest = std::string(64, '7')});
   Write(absl::StrCat("token ", kDigest, " use *"));
   EXPECT_THAT(gate_.LookAgain(), ElementsAre(3));
 }
 
-TEST_F(LoneGateTest, TheAuditLogSaysWhoWasNotLetIn) {
+TEST_F(LoneGateTest, AuditLogRecordsRefusedAndUnfinishedConnections) {
   gate_.OnRefused("a:1", absl::PermissionDeniedError("expired"));
   gate_.OnRefused("b:2", absl::UnavailableError("closed"));
   EXPECT_THAT(audit_,
@@ -242,14 +242,14 @@ TEST_F(LoneGateTest, TheAuditLogSaysWhoWasNotLetIn) {
                           HasSubstr(R"("event":"unfinished","who":"unknown","from":"b:2")")));
 }
 
-TEST_F(LoneGateTest, TheAuditLogMarksACutOnlyWhereItLeavesSomethingOut) {
+TEST_F(LoneGateTest, AuditLogShortensOnlyFieldsOverTheLimit) {
   const std::string half(1024, 'x');
   gate_.OnRefused("a:1", absl::PermissionDeniedError(half + half));
   gate_.OnRefused("a:1", absl::PermissionDeniedError(half + "y" + half));
   EXPECT_THAT(audit_, ElementsAre(HasSubstr(half + half), HasSubstr(half + "..." + half)));
 }
 
-// ---- A cluster with rules. A machine of the virtual world proves its own name.
+// ---- A cluster with rules. A client authenticates with its virtual machine's name.
 
 class GateTest : public ::testing::Test {
  protected:
@@ -283,7 +283,7 @@ class GateTest : public ::testing::Test {
   int leader_ = -1;
 };
 
-TEST_F(GateTest, X3_TheMemberThatAClientReachesJudgesIt) {
+TEST_F(GateTest, X3_LeaderAndFollowerBothCheckTheirOwnClients) {
   Begin();
   testing::VirtualNode& orders = world_.AddNode("orders");
   testing::VirtualNode& billing = world_.AddNode("billing");
@@ -313,11 +313,11 @@ TEST_F(GateTest, X3_TheMemberThatAClientReachesJudgesIt) {
     EXPECT_EQ(stranger->Await(stranger->Send({.command = "\x12\xff garbage"})).refusal,
               Refusal::kInvalid);
   }
-  // This process itself needs no rule.
+  // The member's own process needs no rule.
   OpenSessionOn(*Caller::Port(cluster_, leader_), absl::Seconds(10), 9);
 }
 
-TEST_F(GateTest, X3_NobodyListensToAnotherClientsSession) {
+TEST_F(GateTest, X3_ListeningToASessionNeedsItsKey) {
   Begin();
   auto near = Caller::Port(cluster_, leader_);
   const Session session = OpenSessionOn(*near, absl::Seconds(30), 5);
@@ -332,7 +332,7 @@ TEST_F(GateTest, X3_NobodyListensToAnotherClientsSession) {
   EXPECT_EQ(listen(session.key), Refusal::kNone);
 }
 
-TEST_F(GateTest, RulesAreReadAgainAndAForgottenCopyIsShown) {
+TEST_F(GateTest, RulesAreReloadedAndStatusShowsMembersWithOtherRules) {
   Begin();
   auto client = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
   const auto asks = [&] {
@@ -359,13 +359,13 @@ TEST_F(GateTest, RulesAreReadAgainAndAForgottenCopyIsShown) {
                       absl::Seconds(5)));
 }
 
-TEST_F(GateTest, AMemberDoesNotStartWithAMistake) {
+TEST_F(GateTest, MemberWithAnInvalidRuleFileDoesNotStart) {
   Write("n1", "certificate a use\n");
   cluster_.Start(0, /*must_succeed=*/false);
   EXPECT_FALSE(cluster_.running(0));
 }
 
-TEST_F(GateTest, TheAuditLogSaysWhoTookOrChangedWhat) {
+TEST_F(GateTest, AuditLogRecordsBreaksDenialsAndOperatorChanges) {
   for (const char* const id : {"n1", "n2", "n3"}) Write(id, "certificate ops break *\n");
   Begin();
   auto client = Caller::Connect(cluster_, world_.AddNode("ops"), leader_);
@@ -401,7 +401,8 @@ TEST_F(GateTest, TheAuditLogSaysWhoTookOrChangedWhat) {
   EXPECT_THAT(audit_[2], HasSubstr(R"("what":"ChangeMembers: remove n9")"));
 }
 
-// It changes no answer: a newer leader may understand what this member does not.
+// The audit log must not change any answer. A newer leader may understand a command that this
+// member cannot decode.
 TEST_F(GateTest, WithoutRulesTheAuditLogRefusesNothing) {
   cluster_.options().change = [this](MemberOptions& options) {
     options.audit = [this](absl::string_view line) { audit_.emplace_back(line); };
@@ -414,7 +415,7 @@ TEST_F(GateTest, WithoutRulesTheAuditLogRefusesNothing) {
   EXPECT_THAT(audit_, ElementsAre(HasSubstr(R"("event":"members","who":"a")")));
 }
 
-TEST_F(GateTest, AFileThatIsGoneIsReported) {
+TEST_F(GateTest, DeletedRuleFileIsLogged) {
   Begin();
   std::filesystem::remove(FileOf(cluster_.name(leader_)));
   EXPECT_TRUE(world_.RunUntil(
@@ -422,7 +423,7 @@ TEST_F(GateTest, AFileThatIsGoneIsReported) {
       absl::Seconds(5)));
 }
 
-TEST_F(GateTest, ALongNameMakesNoLongLine) {
+TEST_F(GateTest, LongNameIsShortenedInTheAuditLog) {
   Begin();
   auto client = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
   ASSERT_EQ(client->Await(client->Read(GetLock{std::string(1 << 20, 'x')})).refusal,
@@ -431,8 +432,8 @@ TEST_F(GateTest, ALongNameMakesNoLongLine) {
   EXPECT_LT(audit_[0].size(), 5000u);
 }
 
-// A client that floods a member with refused requests does not fill its disk.
-TEST_F(GateTest, RefusalsHaveALimit) {
+// A client that floods a member with refused requests must not fill the member's disk.
+TEST_F(GateTest, AuditedRefusalsAreRateLimitedPerClient) {
   Begin();
   auto client = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
   std::uint64_t last = 0;
@@ -447,7 +448,7 @@ TEST_F(GateTest, RefusalsHaveALimit) {
               AllOf(HasSubstr(R"("who":"billing")"), HasSubstr(R"("refusals_left_out":400)")));
 }
 
-TEST_F(GateTest, AMemberThatStopsWritesItsCountOfRefusals) {
+TEST_F(GateTest, StoppingMemberWritesItsCountOfOmittedRefusals) {
   Begin();
   auto client = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
   std::uint64_t last = 0;
@@ -477,7 +478,7 @@ TEST_F(GateTest, UseOfAnotherClientsSessionIsAudited) {
   };
   EXPECT_THAT(audit_, ElementsAre(line("CloseSession"), line("Listen"), line("Listen")));
 
-  // A follower may lag, so the leader looks, too.
+  // A follower may lag, so the leader checks forwarded requests too.
   const int follower = Other(cluster_, leader_);
   auto far = Caller::Connect(cluster_, world_.AddNode("c.x"), follower);
   far->Await(far->Send(Asks(guessed.Close())));

@@ -1,5 +1,5 @@
-// Whose quota a client uses is for the cluster to say, whichever member it asks; and a flood is
-// refused before the log.
+// The cluster decides which quota a client uses, at whichever member the client asks. A flood is
+// refused before it reaches the log.
 #include "machine/quotas.h"
 
 #include <gmock/gmock.h>
@@ -45,7 +45,7 @@ class QuotasTest : public ::testing::Test {
     command.machine_version = VersionFor(command.operation);
     return command;
   }
-  // Asks for a session, whether it is for the leader or passed on.
+  // Sends the command and waits for the reply. A follower forwards it to the leader.
   static Reply Ask(Caller& client, const Command& command) {
     return client.AwaitReply(
         client.Send({.command = machine::EncodeCommand(command), .forward = true, .client = "x"}));
@@ -58,7 +58,7 @@ class QuotasTest : public ::testing::Test {
   int leader_ = -1;
 };
 
-TEST_F(QuotasTest, X4_AClientHasOneQuotaAtAllMembersWhateverItSays) {
+TEST_F(QuotasTest, X4_QuotaFollowsTheAuthenticatedNameAtEveryMember) {
   Begin();
   ASSERT_EQ(Set({.whose = "orders", .sessions = 1}).code, ReplyCode::kOk);
   testing::VirtualNode& orders = world_.AddNode("orders");
@@ -74,7 +74,7 @@ TEST_F(QuotasTest, X4_AClientHasOneQuotaAtAllMembersWhateverItSays) {
   cluster_.CheckHashes();
 }
 
-TEST_F(QuotasTest, X4_AFloodIsRefusedAndRenewalsAndReleasesAreNot) {
+TEST_F(QuotasTest, X4_FloodIsRefusedButRenewalsAndReleasesPass) {
   Begin();
   const auto client = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 9);
@@ -92,14 +92,14 @@ TEST_F(QuotasTest, X4_AFloodIsRefusedAndRenewalsAndReleasesAreNot) {
   const Revision token = As<LockGranted>(held)->token;
   EXPECT_EQ(client->AwaitReply(client->Write(session.Release("orders/1", token))).code,
             ReplyCode::kOk);
-  // Others have a second of their own.
+  // Another client has its own rate.
   const auto other = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
   OpenSessionOn(*other, absl::Seconds(30), 10);
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(client->AwaitReply(client->Read(GetLock{"orders/1"})).code, ReplyCode::kOk);
 }
 
-TEST_F(QuotasTest, X4_RenewalsAndReleasesThatNoSessionNeedsCount) {
+TEST_F(QuotasTest, X4_ExcessRenewalsAndReleasesCountAgainstTheRate) {
   Begin();
   const auto client = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);
   Session honest = OpenSessionOn(*client, absl::Seconds(30), 9);
@@ -135,7 +135,7 @@ TEST_F(QuotasTest, X4_RenewalsAndReleasesThatNoSessionNeedsCount) {
   EXPECT_EQ(client->AwaitReply(client->Write(honest.Renew(1))).code, ReplyCode::kOk);
 }
 
-TEST_F(QuotasTest, WhatWasTakenWithinTheRateIsReleasedBeyondIt) {
+TEST_F(QuotasTest, ReleasesPassWhenAcquiresHaveUsedUpTheRate) {
   Begin();
   const auto client = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 9);
@@ -151,8 +151,8 @@ TEST_F(QuotasTest, WhatWasTakenWithinTheRateIsReleasedBeyondIt) {
   EXPECT_EQ(client->Await(client->Read(GetLock{"a"})).refusal, Refusal::kOverloaded);
 }
 
-// Each member answers them, whether it leads or not.
-TEST_F(QuotasTest, X4_AFloodOfQuestionsForTheStatusIsRefused) {
+// Followers answer status requests too, so each member must limit them.
+TEST_F(QuotasTest, X4_FloodOfStatusRequestsIsRefused) {
   Begin();
   ASSERT_EQ(Set({.whose = "*", .commands_per_second = 10}).code, ReplyCode::kOk);
   ASSERT_TRUE(cluster_.AwaitConverged());
@@ -167,7 +167,7 @@ TEST_F(QuotasTest, X4_AFloodOfQuestionsForTheStatusIsRefused) {
   }
 }
 
-TEST_F(QuotasTest, ASessionThatNamesItsClientSaysInTheLogWhichVersionItNeeds) {
+TEST_F(QuotasTest, OpenSessionWithAClientNameIsLoggedWithTheQuotasVersion) {
   const auto logged = std::make_shared<Command>();
   cluster_.options().on_send = [logged](int, const Envelope& envelope) {
     const auto* append =
@@ -186,7 +186,7 @@ TEST_F(QuotasTest, ASessionThatNamesItsClientSaysInTheLogWhichVersionItNeeds) {
 }
 
 // A member with an older program would stop at a session that names its client.
-TEST_F(QuotasTest, AnOlderMachineHearsOfNoClients) {
+TEST_F(QuotasTest, ClientNamesStayOutOfTheLogUnderAnOlderMachineVersion) {
   cluster_.options().machine_versions = {{2, 1}};
   Begin();
   const auto client = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);

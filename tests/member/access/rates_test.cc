@@ -28,7 +28,7 @@ class RatesTest : public ::testing::Test {
             .sequence = ++session_.last,
             .operation = operation};
   }
-  // How much of a flood passes in this second.
+  // How many copies of the operation pass in this second.
   int Passed(const Operation& operation) {
     const Command command = CommandOf(operation);
     int count = 0;
@@ -42,7 +42,7 @@ class RatesTest : public ::testing::Test {
   Instant now_;
 };
 
-TEST_F(RatesTest, NamesHaveTheirRateAgainEachSecond) {
+TEST_F(RatesTest, RateOfANamePrefixResetsEachSecond) {
   Limit({.of_names = true, .whose = "orders/", .commands_per_second = 5});
   for (const int expected : {5, 0, 5, 0}) {
     EXPECT_EQ(Passed(GetLock{"orders/1"}), expected);
@@ -50,7 +50,7 @@ TEST_F(RatesTest, NamesHaveTheirRateAgainEachSecond) {
   }
 }
 
-TEST_F(RatesTest, EachSecondALockAllowsTwoMoreReleasesAndOneMoreCheckpoint) {
+TEST_F(RatesTest, EachLockAllowsTwoMoreReleasesAndOneMoreCheckpointPerSecond) {
   Limit({.whose = "orders", .commands_per_second = 2});
   Apply(CommandOf(AcquireLock{.name = "held"}));
   for (int second = 0; second < 2; ++second) {
@@ -62,7 +62,7 @@ TEST_F(RatesTest, EachSecondALockAllowsTwoMoreReleasesAndOneMoreCheckpoint) {
   }
 }
 
-TEST_F(RatesTest, ASetThatIsTooLargeAllowsNoMoreThanTheLargestOne) {
+TEST_F(RatesTest, OversizedLockSetGetsOnlyTheAllowanceOfTheLargestSet) {
   Limit({.whose = "orders", .commands_per_second = 1});
   EXPECT_EQ(Passed(AcquireAll{.locks = std::vector<LockInSet>(200)}), 1);
   EXPECT_EQ(Passed(ReleaseLock{}), 16 + 2 * 64);

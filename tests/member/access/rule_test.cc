@@ -1,4 +1,4 @@
-// Rules as people type them, and the file that a running member reads again.
+// Rules as people type them, and reloading of the rule file.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
@@ -29,7 +29,7 @@ bool MayUse(const Permissions& rules, const std::string& client, const std::stri
   return rules.Check({.names = {client}}, AcquireLock{.name = name}).ok();
 }
 
-TEST(TypedRules, ALineWithOneMeaningGrantsThatAndNoMore) {
+TEST(TypedRules, UnambiguousLineGrantsExactlyWhatItMeans) {
   for (const char* const line : {
            "certificate a.example use orders/*",
            "certificate a.example use orders/**",
@@ -59,7 +59,7 @@ TEST(TypedRules, ALineWithOneMeaningGrantsThatAndNoMore) {
   }
 }
 
-TEST(TypedRules, ADoubtfulLineIsNamedAndCountsLetterForLetter) {
+TEST(TypedRules, AmbiguousLineGetsAWarningAndIsReadLiterally) {
   const std::vector<std::pair<std::string, std::string>> lines = {
       {"*.example", "orders/"},    {"*", "orders/"},
       {"CN=a,O=b", "orders/"},     {"\"a.example", "orders/"},
@@ -82,7 +82,7 @@ TEST(TypedRules, ADoubtfulLineIsNamedAndCountsLetterForLetter) {
   }
 }
 
-TEST(TypedRules, QuotesAndABackslashSayThatAWordIsMeantAsItIs) {
+TEST(TypedRules, QuotesAndBackslashMakeAWordLiteral) {
   const auto rules = Permissions::Parse(
       "certificate \\*.example use \"cn=a,dc=b\"\ncertificate \"Jane Doe\" use o'neil/");
   ASSERT_TRUE(rules.ok()) << rules.status();
@@ -106,7 +106,7 @@ TEST(TypedRules, OnlyDnsNamesAndDigestsIgnoreCase) {
 }
 
 // Members of earlier releases compare this digest with their own.
-TEST(TypedRules, TheDigestIsOfTheWordsAsTheyWereTyped) {
+TEST(TypedRules, DigestCoversTheWordsAsTyped) {
   Digest typed;
   typed.Add("certificate A.Example use \"a/*\"\u00a0");
   EXPECT_EQ(Permissions::Parse(" certificate\tA.Example  use \"a/*\"\u00a0 # why\n")->digest(),
@@ -132,7 +132,7 @@ class RuleFileTest : public ::testing::Test {
   RuleFile file_{&host_};
 };
 
-TEST_F(RuleFileTest, ADoubtIsLoggedOnceAndShownUntilItsLineIsMended) {
+TEST_F(RuleFileTest, WarningIsLoggedOnceAndShownUntilTheLineIsFixed) {
   Open("certificate a use *\ncertificate *.example use *");
   LookLater();
   LookLater();
@@ -143,7 +143,7 @@ TEST_F(RuleFileTest, ADoubtIsLoggedOnceAndShownUntilItsLineIsMended) {
   EXPECT_EQ(file_.Trouble(), "");
 }
 
-TEST_F(RuleFileTest, ManyDoubtsAreCounted) {
+TEST_F(RuleFileTest, WarningsBeyondTheLimitAreOnlyCounted) {
   std::string rules;
   for (int i = 0; i < 100; ++i) absl::StrAppend(&rules, "certificate * use ", i, "\n");
   Open(rules);
@@ -153,7 +153,7 @@ TEST_F(RuleFileTest, ManyDoubtsAreCounted) {
   EXPECT_THAT(file_.Trouble(), HasSubstr("97 more"));
 }
 
-TEST_F(RuleFileTest, AFifoInItsPlaceIsNotWaitedFor) {
+TEST_F(RuleFileTest, ReloadDoesNotBlockOnAFifo) {
   Open("certificate a use *");
   std::filesystem::remove(path_);
   ASSERT_EQ(mkfifo(path_.c_str(), 0600), 0);
@@ -163,7 +163,7 @@ TEST_F(RuleFileTest, AFifoInItsPlaceIsNotWaitedFor) {
   EXPECT_TRUE(MayUse(*file_.permissions(), "a", "x"));
 }
 
-TEST_F(RuleFileTest, AHugeFileInItsPlaceIsNotRead) {
+TEST_F(RuleFileTest, ReloadSkipsAHugeFile) {
   Open("certificate a use *");
   std::filesystem::resize_file(path_, 64 << 20);
   EXPECT_FALSE(LookLater());
@@ -173,7 +173,7 @@ TEST_F(RuleFileTest, AHugeFileInItsPlaceIsNotRead) {
   EXPECT_EQ(file_.Trouble(), "");
 }
 
-TEST_F(RuleFileTest, ALongFileTakesSeveralTurnsAndComesIntoForceAsAWhole) {
+TEST_F(RuleFileTest, LongFileIsParsedOverSeveralTurnsAndAppliedAtomically) {
   Open("certificate a use *");
   std::string rules;
   for (int i = 0; i < 1200; ++i) absl::StrAppend(&rules, "certificate c", i, " use *\n");

@@ -1,4 +1,4 @@
-// Text from outside: what is a character, and what becomes of the rest.
+// Handling of valid and invalid characters in untrusted text.
 #include "member/access/text.h"
 
 #include <gtest/gtest.h>
@@ -10,8 +10,8 @@
 namespace tenure::member {
 namespace {
 
-// The first and the last of each length, and what lies beside them (RFC 3629, 4).
-TEST(Text, OnlyWholeCharactersCount) {
+// The first and last character of each length, and their invalid neighbours (RFC 3629, 4).
+TEST(Text, CharacterBytesAcceptsOnlyValidUtf8) {
   for (const std::string whole :
        {"\x7f", "\xc2\x80", "\xdf\xbf", "\xe0\xa0\x80", "\xed\x9f\xbf", "\xee\x80\x80",
         "\xef\xbf\xbf", "\xf0\x90\x80\x80", "\xf4\x8f\xbf\xbf"}) {
@@ -24,22 +24,23 @@ TEST(Text, OnlyWholeCharactersCount) {
   }
 }
 
-TEST(Text, JsonHasWhatIsNoTextAsAReplacement) {
+TEST(Text, JsonStringEscapesAndReplacesInvalidBytes) {
   EXPECT_EQ(JsonString("a \"b\" \\ \n\x7f"), R"("a \"b\" \\ \u000a\u007f")");
   EXPECT_EQ(JsonString("\x80\xc3\xa9"), "\"\xef\xbf\xbd\xc3\xa9\"");
 }
 
-TEST(Text, Utf16IsReadInEitherOrder) {
+TEST(Text, Utf16IsDecodedInBothByteOrders) {
   using std::string_literals::operator""s;
-  const std::string all = "a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80";  // of one to four bytes
+  const std::string all =
+      "a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80";  // characters of one to four bytes
   EXPECT_EQ(FromUtf16("a\0\xe9\0\xac \x3d\xd8\0\xde"s, /*big_endian=*/false), all);
   EXPECT_EQ(FromUtf16("\0a\0\xe9 \xac\xd8\x3d\xde\0"s, /*big_endian=*/true), all);
   EXPECT_EQ(FromUtf16("\x00\xd8z\0"s, /*big_endian=*/false), "\xef\xbf\xbdz") << "half a pair";
   EXPECT_EQ(FromUtf16("z\0?"s, /*big_endian=*/false), "z\xef\xbf\xbd") << "half a unit";
 }
 
-// The first character of each length, and the ends of the surrogates (RFC 2781, 2.2).
-TEST(Text, Utf16IsReadAtTheEndsOfItsRanges) {
+// The first character of each UTF-8 length, and the bounds of the surrogates (RFC 2781, 2.2).
+TEST(Text, Utf16IsDecodedAtTheBoundsOfItsRanges) {
   const std::vector<std::pair<std::vector<int>, std::string>> cases = {
       {{0x80}, "\u0080"},
       {{0x800}, "\u0800"},

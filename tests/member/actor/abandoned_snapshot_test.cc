@@ -1,4 +1,4 @@
-// A member is sent a part of a snapshot, and catches up from another leader's log.
+// A member receives a part of a snapshot, and then catches up from another leader's log.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -28,7 +28,8 @@ void Pour(Caller& caller, Session& session, int commands, const std::string& pre
   caller.SendMany(std::move(requests));
 }
 
-// Whether a member that is lost under load comes back, while the leader refuses nothing.
+// Kills member `lost` under load and restarts it. True if it catches up and the leader refuses no
+// command.
 bool CatchesUp(World& world, Cluster& cluster, int leader, int lost) {
   cluster.Kill(lost);
   auto more = Caller::Port(cluster, leader);
@@ -48,7 +49,7 @@ bool CatchesUp(World& world, Cluster& cluster, int leader, int lost) {
   return back && refused == 0 && last.refusal == Refusal::kNone;
 }
 
-// Below 0: the seed did not come to the point; 1: all was well; 2: a lost member never came back.
+// Below 0: the seed did not reach the scenario. 1: success. 2: the lost member never caught up.
 int Once(std::uint64_t seed) {
   World world(seed);
   int leader = -1, slow = -1, away = -1;
@@ -79,7 +80,7 @@ int Once(std::uint64_t seed) {
     Pour(*caller, s, 40, "k");
     world.RunFor(absl::Milliseconds(50));
   }
-  // One follower's disk is slow: its own snapshot takes a while.
+  // One follower's disk is slow, so its own snapshot takes a while.
   cluster.machine(slow).disk().SetLatency(absl::Milliseconds(40), absl::Milliseconds(50));
   const int before = static_cast<int>(world.RandomBelow(40));
   for (int i = 0; i < before; ++i) {
@@ -95,18 +96,18 @@ int Once(std::uint64_t seed) {
   leader = a;
   cluster.Isolate(away, false);
   if (!world.RunUntil([&] { return chunks > 0; }, absl::Milliseconds(300))) return -3;
-  world.RunFor(absl::Milliseconds(1));  // it arrives
+  world.RunFor(absl::Milliseconds(1));  // the first piece arrives
   leader = -1;
   caller.reset();
-  cluster.Kill(a);  // in the middle of it
+  cluster.Kill(a);  // in the middle of the snapshot
   if (!cluster.AwaitConverged()) return -4;
   if (cluster.Logged(away, "installed the leader's snapshot")) return -5;
   cluster.machine(slow).disk().SetLatency(absl::ZeroDuration(), absl::ZeroDuration());
-  // It has caught up from the next leader's log. The lost member is replaced.
+  // `away` has caught up from the next leader's log. The killed member is replaced.
   cluster.Restart(a);
   if (!cluster.AwaitConverged()) return -6;
   world.RunFor(absl::Seconds(3));
-  // It comes to lead; another member is lost, and restarts.
+  // `away` becomes the leader. Then another member loses its data and restarts.
   auto operator_ = Caller::Port(cluster, cluster.Leader());
   if (cluster.Leader() != away) {
     operator_->Change(MemberAction::kTransfer, cluster.name(away));
@@ -116,7 +117,7 @@ int Once(std::uint64_t seed) {
   return CatchesUp(world, cluster, away, slow) ? 1 : 2;
 }
 
-TEST(AbandonedSnapshotTest, HoldsNobodyOut) {
+TEST(AbandonedSnapshotTest, MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp) {
   if (testing::kSanitized) GTEST_SKIP() << "takes two minutes under a sanitizer";
   int reached = 0;
   for (std::uint64_t seed = 1; seed <= 200 && reached < 1; ++seed) {

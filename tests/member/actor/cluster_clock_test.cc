@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::int64_t kLimit = 300 * kMs;
 
-// Two clocks that began apart.
+// An instant whose two clocks have different origins.
 Instant Apart(std::int64_t ms) { return Instant::FromReadings(ms * kMs + 7, ms * kMs + 1'000'003); }
 
 TEST(ClusterClock, RunsWithTheLeadersClock) {
@@ -21,7 +21,7 @@ TEST(ClusterClock, RunsWithTheLeadersClock) {
   EXPECT_EQ(clock.Advance(Apart(1050), 60 * kMs, false), 100 * kMs);
 }
 
-TEST(ClusterClock, CountsTheSmallerElapsedOfTheTwoClocks) {
+TEST(ClusterClock, CountsTheSmallerElapsedTimeOfTheTwoClocks) {
   ClusterClock clock(kLimit);
   clock.Lead(Instant::FromReadings(0, 0), 0);
   EXPECT_EQ(clock.Advance(Instant::FromReadings(20 * kMs, 10 * kMs), 0, false), 10 * kMs);
@@ -33,21 +33,21 @@ TEST(ClusterClock, NeverGoesBack) {
   clock.Lead(Apart(1000), 0);
   EXPECT_EQ(clock.Advance(Apart(1100), 0, false), 100 * kMs);
   EXPECT_EQ(clock.Advance(Apart(900), 0, false), 100 * kMs);
-  // Nor is what it counted before the step back counted again.
+  // After the step back, time continues from the value that it had reached.
   EXPECT_EQ(clock.Advance(Apart(910), 0, false), 110 * kMs);
 }
 
 // A leader that was paused for an hour must not add that hour at once.
-TEST(ClusterClock, L1APauseCountsAsOneElectionTimeoutAtMost) {
+TEST(ClusterClock, L1PauseCountsAsOneElectionTimeoutAtMost) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   EXPECT_EQ(clock.Advance(Apart(3'600'000), 0, false), kLimit);
   EXPECT_EQ(clock.Advance(Apart(3'600'010), kLimit, false),
-            kLimit + 10 * kMs);  // what was not counted is dropped
+            kLimit + 10 * kMs);  // the rest of the pause is dropped
 }
 
 // A new leader starts from the stamp of the last entry in its own log.
-TEST(ClusterClock, T1ANewReignForgetsWhatAnEarlierOneCounted) {
+TEST(ClusterClock, T1NewLeadershipStartsFromTheLogNotFromAnEarlierTerm) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   EXPECT_EQ(clock.Advance(Apart(200), 0, false), 200 * kMs);
@@ -64,11 +64,11 @@ TEST(ClusterClock, T7TimeStaysWithinOneElectionTimeoutOfTheLastCommittedStamp) {
     EXPECT_LE(clock.Advance(Apart(turn * 100), 0, false), kLimit);
   EXPECT_EQ(clock.Advance(Apart(10'050), 0, false), kLimit);
   EXPECT_EQ(clock.Advance(Apart(10'060), 200 * kMs, false),
-            kLimit + 10 * kMs);  // dropped, not made up
+            kLimit + 10 * kMs);  // the stalled time is never added
 }
 
-// Without entries time runs on, and still has an election timeout when the next one is appended.
-TEST(ClusterClock, TimeRunsOnWhileNoEntryWaits) {
+// Time runs while no entry waits. The next entry then has a full election timeout to be committed.
+TEST(ClusterClock, TimeAdvancesWhileNoEntryWaits) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   for (int turn = 1; turn <= 20; ++turn)
@@ -77,7 +77,7 @@ TEST(ClusterClock, TimeRunsOnWhileNoEntryWaits) {
   EXPECT_EQ(clock.Advance(Apart(2300), 0, false), 2200 * kMs);
 }
 
-TEST(ClusterClock, ALogAheadOfTheCommittedStampIsKeptUp) {
+TEST(ClusterClock, TimeNeverFallsBelowTheLastStampInTheLog) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 900 * kMs);  // its last entries are not committed yet
   EXPECT_EQ(clock.Advance(Apart(100), 100 * kMs, false), 900 * kMs);

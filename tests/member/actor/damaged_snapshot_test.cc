@@ -1,4 +1,4 @@
-// A leader that cannot read its snapshot any more: its disk was damaged while it had it open.
+// A leader cannot read its snapshot, because its disk was damaged while it was running.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -15,7 +15,7 @@ namespace {
 
 using ::tenure::testing::World;
 
-// Finds the first `damaged` snapshots damaged that anybody asks for, of all members together.
+// Makes the first `damaged` snapshots that are read unreadable, counted over all members.
 struct Rot {
   int damaged = 1;
   Index last = 0;
@@ -38,8 +38,8 @@ class RottenStorage final : public PassingStorage {
   Rot& rot_;
 };
 
-// The state in its memory is sound, so it writes down another one.
-TEST(DamagedSnapshot, WhoeverLagsGetsTheNextOne) {
+// The leader's state in memory is intact, so it takes a new snapshot.
+TEST(DamagedSnapshot, LaggingMemberGetsANewSnapshot) {
   for (const bool idle : {false, true}) {
     SCOPED_TRACE(idle);
     World world(31);
@@ -64,7 +64,7 @@ TEST(DamagedSnapshot, WhoeverLagsGetsTheNextOne) {
       const std::string name = absl::StrCat(i, std::string(400, 'x'));
       port->AwaitReply(port->Write(session.Acquire(name, absl::ZeroDuration())));
     }
-    // Then nobody asks for anything, and nothing is appended any more.
+    // The session expires. After that, the leader has no reason to append entries.
     if (idle) world.RunFor(absl::Seconds(30));
     ASSERT_EQ(cluster.Status(leader).sessions, idle ? 0u : 1u);
     cluster.Start(away);

@@ -1,4 +1,5 @@
-// How often a member writes while little happens, and what of the time survives a restart of all.
+// How often a nearly idle member writes, and how much cluster time survives a restart of all
+// members.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -43,22 +44,22 @@ TEST(DiskWear, AHeldLockCostsFewWrites) {
   port->AwaitReply(port->Write(session.Acquire("x", absl::ZeroDuration())));
   world.RunFor(absl::Seconds(2));
   const std::map<int, int> before = writes;
-  for (int i = 1; i <= 30; ++i) {  // in 100 s
+  for (int i = 1; i <= 30; ++i) {  // 100 s in all
     EXPECT_EQ(port->AwaitReply(port->Write(session.Renew(i))).code, ReplyCode::kOk);
     world.RunFor(absl::Seconds(10) / 3);
   }
   for (const auto& [i, count] : writes) EXPECT_LE(count - before.at(i), 130) << i;
 }
 
-// Each restart of all members costs the time since the last entry, and no more.
-TEST(DiskWear, T6ADeadHolderIsFoundHoweverOftenAllRestart) {
+// Each restart of all members loses only the cluster time since the last entry.
+TEST(DiskWear, T6DeadHoldersSessionEndsDespiteRestartsOfAllMembers) {
   World world(62);
   Cluster cluster(world, {.durable = true});
   cluster.StartAll();
   ASSERT_TRUE(cluster.AwaitConverged());
   {
     auto port = Caller::Port(cluster, cluster.Leader());
-    OpenSessionOn(*port, absl::Seconds(10), 1);  // and is never heard of again
+    OpenSessionOn(*port, absl::Seconds(10), 1);  // and never renews it
   }
   absl::Duration led = absl::ZeroDuration();
   int restarts = 0;
@@ -75,8 +76,8 @@ TEST(DiskWear, T6ADeadHolderIsFoundHoweverOftenAllRestart) {
   EXPECT_GE(restarts, 1);
 }
 
-// While a member's program is older, it does not listen to the time in heartbeats.
-TEST(DiskWear, T6AnOlderProgramFindsADeadHolderAsWell) {
+// An older program ignores the time in heartbeats.
+TEST(DiskWear, T6LeaderLogsTheTimeEachHeartbeatUnderMachineVersion1) {
   World world(63);
   Cluster cluster(world, {.durable = true});
   cluster.options().machine_versions = {{0, 1}};
@@ -89,7 +90,7 @@ TEST(DiskWear, T6AnOlderProgramFindsADeadHolderAsWell) {
   EXPECT_GE(cluster.Status(cluster.Leader()).commit, before + 45);
 }
 
-// Notes how many pieces of snapshots were being written when each new one came.
+// Records how many snapshot pieces were still being written when each new piece arrived.
 class PieceCounter final : public PassingStorage {
  public:
   PieceCounter(std::vector<int>& seen, std::unique_ptr<Storage> below)
@@ -109,8 +110,8 @@ class PieceCounter final : public PassingStorage {
   int writing_ = 0;
 };
 
-// So an entry never waits behind a whole snapshot.
-TEST(SnapshotWrites, OnePieceIsUnderWayAtATime) {
+// This way an entry never waits behind a whole snapshot.
+TEST(SnapshotWrites, OnePieceIsWrittenAtATime) {
   testing::World world(1);
   std::vector<int> seen;
   Cluster cluster(world, {.size = 1, .durable = true, .disk_latency_max = absl::Milliseconds(20)});
@@ -132,7 +133,7 @@ TEST(SnapshotWrites, OnePieceIsUnderWayAtATime) {
   EXPECT_EQ(seen, std::vector<int>(seen.size(), 0));
 }
 
-TEST(StalledDisk, TheLogDoesNotGrowWhileClusterTimeStands) {
+TEST(StalledDisk, LogDoesNotGrowWhileClusterTimeIsStopped) {
   testing::World world(2);
   Cluster cluster(world, {.size = 1, .durable = true});
   cluster.StartAll();

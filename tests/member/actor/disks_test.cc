@@ -1,4 +1,4 @@
-// What members keep: their disks, and how much of the log.
+// What members keep on their disks, and how much of the log they keep.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -21,7 +21,7 @@ using testing::VirtualNode;
 using testing::World;
 
 // A cluster of one must not answer before its disk has synced.
-TEST(Node, C14OneMemberAnswersOnlyWhatItsDiskHas) {
+TEST(Node, C14SingleMemberAnswersOnlyAfterItsDiskSyncs) {
   World world(20);
   Cluster cluster(world, {.size = 1, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -64,7 +64,7 @@ TEST(Node, ADurableClusterResumesAfterAllWereKilled) {
 }
 
 // After a failed sync, a member stops rather than guess what reached the disk.
-TEST(Node, C22AFailedWriteStopsTheMemberAndTheOthersGoOn) {
+TEST(Node, C22FailedWriteStopsTheMemberAndAnotherLeads) {
   World world(22);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -82,8 +82,8 @@ TEST(Node, C22AFailedWriteStopsTheMemberAndTheOthersGoOn) {
                              absl::Seconds(5)));
 }
 
-// What the log holds is bounded by size, whoever is away: it takes a snapshot then.
-TEST(Node, C24AMemberThatIsAwayHoldsNoLogBackAndCatchesUp) {
+// The log's size is bounded even while a member is down. That member gets a snapshot later.
+TEST(Node, C24LogStaysBoundedWhileAMemberIsDownAndTheMemberCatchesUp) {
   World world(25);
   Cluster cluster(world, {.size = 3, .durable = true});
   cluster.options().change = [](MemberOptions& options) { options.log_bytes_max = 200'000; };
@@ -94,7 +94,7 @@ TEST(Node, C24AMemberThatIsAwayHoldsNoLogBackAndCatchesUp) {
   auto port = Caller::Port(cluster, leader);
   Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
   cluster.Kill(away);
-  world.RunFor(absl::Seconds(1));  // until then it may only be slow, and the log is kept for it
+  world.RunFor(absl::Seconds(1));  // the leader keeps the log for a merely slow member
   for (int i = 0; i < 1000; ++i) {
     const std::string name = absl::StrCat(std::string(400, 'x'), i % 100);
     const Reply reply = port->AwaitReply(port->Write(session.Acquire(name, absl::ZeroDuration())));
@@ -107,7 +107,7 @@ TEST(Node, C24AMemberThatIsAwayHoldsNoLogBackAndCatchesUp) {
   EXPECT_TRUE(cluster.Logged(away, "installed the leader's snapshot"));
   world.RunFor(absl::Seconds(1));
   cluster.CheckHashes();
-  // And it can lead with what it got.
+  // The member's new state is enough for the cluster to survive the leader.
   cluster.Kill(leader);
   ASSERT_TRUE(cluster.AwaitConverged());
   auto again = Caller::Port(cluster, away);
@@ -115,9 +115,9 @@ TEST(Node, C24AMemberThatIsAwayHoldsNoLogBackAndCatchesUp) {
   EXPECT_EQ(As<LockDescription>(held)->holder.session, session.id);
 }
 
-// A snapshot's index and state are one: after a power loss of all members nothing is applied twice
-// or left out.
-TEST(Node, C25AllMembersGoOnFromTheirSnapshotsAfterAPowerLoss) {
+// A snapshot's index must match its state. Otherwise entries are applied twice or skipped after a
+// power loss of all members.
+TEST(Node, C25AllMembersResumeFromTheirSnapshotsAfterAPowerLoss) {
   World world(27);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.options().change = [](MemberOptions& options) { options.snapshot_log_bytes = 50'000; };
@@ -147,7 +147,7 @@ TEST(Node, C25AllMembersGoOnFromTheirSnapshotsAfterAPowerLoss) {
   }
 }
 
-TEST(Node, WhatEveryMemberAppliedIsDropped) {
+TEST(Node, EntriesThatAllMembersAppliedAreTrimmed) {
   World world(26);
   Cluster cluster(world);
   cluster.StartAll();
@@ -164,7 +164,7 @@ TEST(Node, WhatEveryMemberAppliedIsDropped) {
   for (int i = 0; i < 3; ++i) EXPECT_LT(cluster.Status(i).log_bytes, 100'000u);
 }
 
-// The log lies in memory too. A state of one lock needs no 64 MiB of it.
+// The log is also kept in memory. A state of one lock must not keep 64 MiB of log.
 TEST(Node, WithADiskTheLogOfASmallStateStaysShort) {
   World world(28);
   Cluster cluster(world, {.durable = true});

@@ -1,4 +1,4 @@
-// What a member takes from its transport and its ports, and what it ignores.
+// Which input a member accepts from its transport and its ports, and which it ignores.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -33,7 +33,7 @@ class SoloInbox : public SoloTest {
   const Hello hello_{.in = true, .answer_wanted = true, .machine_version = kNewestMachineVersion};
 };
 
-TEST_F(SoloInbox, OnlyAHandshakeMayBeForAnyIncarnation) {
+TEST_F(SoloInbox, OnlyHandshakesMayOmitTheReceiversIncarnation) {
   Follow();
   EXPECT_TRUE(Answers(Id(3), Id(1), vote_));
   EXPECT_FALSE(Answers(Id(3), Id(1, 0), vote_));
@@ -42,13 +42,13 @@ TEST_F(SoloInbox, OnlyAHandshakeMayBeForAnyIncarnation) {
   EXPECT_FALSE(Answers(Id(3), Id(1, 2), hello_));
 }
 
-TEST_F(SoloInbox, ASenderNeedsAnIncarnationAndAnotherName) {
+TEST_F(SoloInbox, SenderWithoutIncarnationOrWithTheOwnNameIsIgnored) {
   Follow();
   EXPECT_FALSE(Answers(Id(3, 0), Id(1), vote_));
   EXPECT_FALSE(Answers(Id(1, 2), Id(1), vote_));
 }
 
-TEST_F(SoloInbox, OneTurnTakesABoundedNumberOfMessages) {
+TEST_F(SoloInbox, PeerMessagesBeyondTheInboxLimitAreDropped) {
   constexpr int kBound = 65536;
   Follow();
   const Envelope ignored{ClusterId(), Id(2), Id(1), vote_};
@@ -102,7 +102,7 @@ TEST_F(SoloInbox, OpenConnectionsAreClosedWhenTheirTokenLeavesTheRules) {
   EXPECT_THAT(wire_.closed, ElementsAre(Pair(2u, absl::StatusCode::kPermissionDenied)));
 }
 
-TEST_F(SoloInbox, TheTransportsNoticesAndRefusalsAreWrittenDown) {
+TEST_F(SoloInbox, TransportNoticesAreLoggedAndRefusalsAudited) {
   Start();
   wire_.sink->OnNotice("the certificate has changed");
   EXPECT_EQ(Logged("n1: the certificate has changed"), 1);
@@ -110,7 +110,7 @@ TEST_F(SoloInbox, TheTransportsNoticesAndRefusalsAreWrittenDown) {
   EXPECT_THAT(audit_, ElementsAre(HasSubstr("no certificate")));
 }
 
-TEST_F(SoloInbox, APortTakesNothingOnceItIsClosedOrTheMemberHasStopped) {
+TEST_F(SoloInbox, PortIgnoresRequestsAfterCloseOrStop) {
   struct Unused final : PortSink {
     void OnMessage(ServerMessage) override { ADD_FAILURE(); }
   } sink;

@@ -1,4 +1,4 @@
-// Whether a member leads its group, as its own process sees it.
+// Whether a member leads, as its own process sees it through the LeadBoard.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -32,7 +32,7 @@ class LeadTest : public ::testing::Test {
     boards_[static_cast<std::size_t>(i)] = cluster_.node(i).lead();
   }
   Term Leads(int i) const { return boards_[static_cast<std::size_t>(i)]->Leads(); }
-  // The one that says so; -1: nobody. Two at once fail the test.
+  // The member whose board says that it leads; -1: none. Two leaders at once fail the test.
   int WhoLeads() const {
     int who = -1;
     for (int i = 0; i < cluster_.size(); ++i) {
@@ -43,7 +43,7 @@ class LeadTest : public ::testing::Test {
     }
     return who;
   }
-  // Looks all the time, until `condition`.
+  // Runs until `condition` holds, and checks for two leaders every millisecond.
   bool Await(const std::function<bool()>& condition, absl::Duration limit = absl::Seconds(10)) {
     for (absl::Duration over; over < limit; over += absl::Milliseconds(1)) {
       WhoLeads();
@@ -61,7 +61,7 @@ class LeadTest : public ::testing::Test {
   std::vector<std::shared_ptr<LeadBoard>> boards_;
 };
 
-TEST_F(LeadTest, TheLeaderKnowsAndNobodyElseClaimsIt) {
+TEST_F(LeadTest, OnlyTheLeadersBoardShowsLeadership) {
   ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
   const int leader = WhoLeads();
   EXPECT_EQ(leader, cluster_.Leader());
@@ -69,13 +69,13 @@ TEST_F(LeadTest, TheLeaderKnowsAndNobodyElseClaimsIt) {
   EXPECT_FALSE(boards_[static_cast<std::size_t>(leader)]->lost().stop_requested());
   const int other = (leader + 1) % 3;
   EXPECT_TRUE(boards_[static_cast<std::size_t>(other)]->lost().stop_requested());
-  // It stays so while nothing happens.
+  // The leader stays the same while the cluster is idle.
   EXPECT_FALSE(AwaitOther(leader));
   EXPECT_EQ(WhoLeads(), leader);
 }
 
-// E1: by the clock, though the actor that stands still was told nothing.
-TEST_F(LeadTest, E1AMemberThatIsPausedLeadsNoLongerThanItsLease) {
+// E1: the reader's clock ends the leadership, although the paused actor cannot publish anything.
+TEST_F(LeadTest, E1PausedLeaderLeadsNoLongerThanItsLease) {
   ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
   const int paused = WhoLeads();
   const Term term = Leads(paused);
@@ -90,8 +90,8 @@ TEST_F(LeadTest, E1AMemberThatIsPausedLeadsNoLongerThanItsLease) {
   EXPECT_EQ(Leads(paused), 0u);
 }
 
-// E3: the round that its followers do not answer does not keep it in office.
-TEST_F(LeadTest, E3AMemberThatIsCutOffLeadsNoLongerThanItsLease) {
+// E3: heartbeats that the followers do not answer must not extend the lease.
+TEST_F(LeadTest, E3IsolatedLeaderLeadsNoLongerThanItsLease) {
   for (int round = 0; round < 5; ++round) {
     ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
     const int cut = WhoLeads();
@@ -103,8 +103,8 @@ TEST_F(LeadTest, E3AMemberThatIsCutOffLeadsNoLongerThanItsLease) {
   }
 }
 
-// The clocks of members run as far apart as they may, and the leader's the slowest.
-TEST_F(LeadTest, ClocksWithinTheirBoundMakeNoTwoLeaders) {
+// The members' clocks drift by nearly the allowed maximum, and the leader's clock is the slowest.
+TEST_F(LeadTest, ClockDriftWithinTheBoundNeverGivesTwoLeaders) {
   for (int round = 0; round < 6; ++round) {
     ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
     const int cut = WhoLeads();
@@ -121,8 +121,9 @@ TEST_F(LeadTest, ClocksWithinTheirBoundMakeNoTwoLeaders) {
   }
 }
 
-// T13, C4: whoever hands over leads no more before anybody is told to campaign, and is told first.
-TEST_F(LeadTest, T13HandingOverEndsTheLeadBeforeItsSuccessorBegins) {
+// T13, C4: a leader that hands over gives up leadership, and fires lost(), before it tells the
+// target to campaign.
+TEST_F(LeadTest, T13HandOverEndsLeadershipBeforeTheSuccessorLeads) {
   for (int round = 0; round < 5; ++round) {
     ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
     const int leader = WhoLeads();
@@ -138,7 +139,7 @@ TEST_F(LeadTest, T13HandingOverEndsTheLeadBeforeItsSuccessorBegins) {
   }
 }
 
-TEST_F(LeadTest, AMemberThatStopsLeadsNoMore) {
+TEST_F(LeadTest, StoppedMemberLosesLeadership) {
   ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
   const int leader = WhoLeads();
   const std::stop_token lost = boards_[static_cast<std::size_t>(leader)]->lost();
@@ -148,9 +149,10 @@ TEST_F(LeadTest, AMemberThatStopsLeadsNoMore) {
   ASSERT_TRUE(AwaitOther(leader));
 }
 
-// The target dies before it could obey, and another incarnation takes its place: nobody is left who
-// might. Whoever leads on has to say so again, and not only in its next term, which may never come.
-TEST(Lead, T13AHandOverWhoseTargetDiedEndsNoLeadForGood) {
+// The target dies before it can obey TimeoutNow, and a new incarnation replaces it. So no process
+// can obey that message any more. The leader must publish its leadership again in the same term,
+// because a next term may never come.
+TEST(Lead, T13LeaderPublishesLeadershipAgainAfterHandOverTargetDies) {
   World world(8);
   bool asked = false;
   Cluster cluster(world, {.on_send = [&](int, const Envelope& envelope) {
@@ -175,10 +177,10 @@ TEST(Lead, T13AHandOverWhoseTargetDiedEndsNoLeadForGood) {
   EXPECT_NE(lead->Leads(), 0u) << "all is well for ten minutes, and nobody is the leader";
 }
 
-// A member that was started a moment ago obeys no TimeoutNow, so that hand-over is withdrawn, which
-// it acknowledges; then it is started again, and does not hear the leader any more but for what the
-// network delivers late.
-TEST(Lead, T13AWithdrawnHandOverStaysSoWhenItsTargetRestarts) {
+// A member that has just started ignores TimeoutNow. So the leader withdraws the hand-over, and the
+// target acknowledges that. Then the target restarts again, and gets only late duplicates of the
+// leader's old messages.
+TEST(Lead, T13WithdrawnHandOverStaysWithdrawnWhenItsTargetRestarts) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);
@@ -198,7 +200,7 @@ TEST(Lead, T13AWithdrawnHandOverStaysSoWhenItsTargetRestarts) {
     world.network().SetLinkOptions(from, to, replayed);
     auto port = Caller::Port(cluster, leader);
     const std::uint64_t transfer = port->Change(MemberAction::kTransfer, cluster.name(target));
-    while (!port->Has(transfer)) {  // rounds of heartbeats
+    while (!port->Has(transfer)) {  // each read causes a heartbeat round
       port->Read(GetLock{"x"});
       world.RunFor(absl::Milliseconds(5));
     }
@@ -220,7 +222,7 @@ TEST(Lead, T13AWithdrawnHandOverStaysSoWhenItsTargetRestarts) {
   }
 }
 
-TEST(Node, ALeadersStatusWaitsForNoHeartbeat) {
+TEST(Node, LeaderAnswersStatusWithoutWaitingForAHeartbeat) {
   testing::World world(3);
   Cluster cluster(world, {.size = 1});
   cluster.StartAll();

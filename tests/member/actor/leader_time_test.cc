@@ -1,4 +1,4 @@
-// How a member keeps time while it leads, and whom it tells when its lead ends.
+// How a leader keeps time, and whom it notifies when its leadership ends.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -28,7 +28,7 @@ class SoloReign : public SoloTest {
     node_->HandOver([this](absl::Status status) { handed_over_ = status.code(); });
     return core_->last_index() - before;
   }
-  // Time passes, and the member gets no turn.
+  // Lets time pass while the member is paused.
   void Hang(int milliseconds) {
     machine_.Pause();
     Pass(milliseconds);
@@ -40,14 +40,14 @@ class SoloReign : public SoloTest {
 
 // ---- Options
 
-TEST_F(SoloReign, HeartbeatsComeAtTheIntervalOfTheOptions) {
+TEST_F(SoloReign, HeartbeatsUseTheConfiguredInterval) {
   Lead({.heartbeat_interval = absl::Milliseconds(20)});
   wire_.sent.clear();
   Pass(200);
   EXPECT_EQ(SentTo<raft::AppendRequest>(2).size(), 10u);
 }
 
-TEST_F(SoloReign, ElectionTimeoutsSpreadOverTheRangeOfTheOptions) {
+TEST_F(SoloReign, ElectionTimeoutsSpreadOverTheConfiguredRange) {
   Follow({.election_timeout_min = absl::Seconds(2), .election_timeout_max = absl::Seconds(4)});
   int long_ones = 0;
   for (int i = 0; i < 20; ++i) {
@@ -61,7 +61,7 @@ TEST_F(SoloReign, ElectionTimeoutsSpreadOverTheRangeOfTheOptions) {
   EXPECT_GE(long_ones, 4);
 }
 
-TEST_F(SoloReign, TheLeaseAllowsForTheDriftOfTheOptions) {
+TEST_F(SoloReign, LeaseIsShortenedByTheConfiguredDrift) {
   Lead({.clock_drift_max = 0.2});  // 300 ms * 0.8 / 1.2 = 200 ms
   node_->WatchLead();
   Hang(190);
@@ -79,7 +79,7 @@ TEST_F(SoloReign, WithLeaseReadsTheLeaderAnswersWithoutARoundTrip) {
 
 // ---- Time
 
-TEST_F(SoloReign, ASoleVoterLeadsWhenAskedHoweverLongAgoItsLastTurnWas) {
+TEST_F(SoloReign, SoleVoterStillLeadsAfterAPause) {
   voters_ = {1};
   Lead();
   Hang(1000);
@@ -106,7 +106,7 @@ TEST_F(SoloReign, ANewLeaderWritesTheTimeTwoSecondsAfterItsFirstEntry) {
   EXPECT_EQ(Status().commit, core_->term_start_index() + 1);
 }
 
-TEST_F(SoloReign, TimeKeepsItsSpeedWhereACommitTakesLongerThanTheElectionTimeout) {
+TEST_F(SoloReign, TimeKeepsItsSpeedWhenCommitsExceedTheElectionTimeout) {
   Lead();
   const Session session = Open();
   for (const int milliseconds : {150, 300, 500}) {
@@ -122,11 +122,11 @@ TEST_F(SoloReign, TimeKeepsItsSpeedWhereACommitTakesLongerThanTheElectionTimeout
 
 // ---- Handing over
 
-TEST_F(SoloReign, AHandOverWritesTheTimeIfADeadlineNeedsItAndTheLogLacksIt) {
+TEST_F(SoloReign, HandOverLogsTheTimeOnlyIfADeadlineIsPendingAndTimeAdvanced) {
   Lead();
   Pass(50);
   EXPECT_EQ(HandOver(), 0u);
-  Pass(400);  // nobody takes over
+  Pass(400);  // the hand-over times out
   const Session session = Open();
   Pass(50);
   EXPECT_EQ(HandOver(), 1u);
@@ -135,7 +135,7 @@ TEST_F(SoloReign, AHandOverWritesTheTimeIfADeadlineNeedsItAndTheLogLacksIt) {
   EXPECT_EQ(HandOver(), 0u);
 }
 
-TEST_F(SoloReign, AHandOverGetsOneElectionTimeoutFromTheCall) {
+TEST_F(SoloReign, HandOverTimesOutOneElectionTimeoutAfterTheCall) {
   Lead();
   Pass(50);
   HandOver();
@@ -145,7 +145,7 @@ TEST_F(SoloReign, AHandOverGetsOneElectionTimeoutFromTheCall) {
   EXPECT_EQ(handed_over_, absl::StatusCode::kUnavailable);
 }
 
-TEST_F(SoloReign, TheLeadIsLostWhenAHandOverBegins) {
+TEST_F(SoloReign, LeadershipIsWithdrawnWhenAHandOverBegins) {
   Lead();
   node_->WatchLead();
   ASSERT_EQ(node_->lead()->Leads(), 2u);
@@ -153,16 +153,16 @@ TEST_F(SoloReign, TheLeadIsLostWhenAHandOverBegins) {
   EXPECT_EQ(node_->lead()->Leads(), 0u);
 }
 
-// ---- The end
+// ---- The end of leadership
 
-TEST_F(SoloReign, ADeposedLeaderSendsItsListenersToTheNextOne) {
+TEST_F(SoloReign, DeposedLeaderRedirectsItsListeners) {
   Lead();
   Listen();
   Append({}, /*term=*/3);
   EXPECT_THAT(wire_.notices, ElementsAre("n2 leads, not n1"));
 }
 
-TEST_F(SoloReign, ADeposedLeaderAnswersWhatWasPassedOnAndCountsAnewInItsNextTerm) {
+TEST_F(SoloReign, DeposedLeaderAnswersForwardsAndRenumbersRepliesNextTerm) {
   Lead();
   Hear(Id(3), ForwardedRequests{5, {RequestFor(Opening())}});
   Append({}, /*term=*/3);
@@ -174,7 +174,7 @@ TEST_F(SoloReign, ADeposedLeaderAnswersWhatWasPassedOnAndCountsAnewInItsNextTerm
   EXPECT_EQ(LastTo<ForwardedReplies>(3).number, 1u);
 }
 
-TEST_F(SoloReign, AFollowersClientHearsOnceThatTheLeaderIsGone) {
+TEST_F(SoloReign, FollowersClientIsNotifiedOnceThatTheLeaderIsGone) {
   Follow();
   Ask(Opening());
   Pass(700);
@@ -184,7 +184,7 @@ TEST_F(SoloReign, AFollowersClientHearsOnceThatTheLeaderIsGone) {
   EXPECT_THAT(wire_.notices, ElementsAre("no leader is known"));
 }
 
-TEST_F(SoloReign, ALeaderWithoutAnOrdinaryMajorityTellsItsProcessListenersAndLog) {
+TEST_F(SoloReign, LeaderWithoutAMajorityWithdrawsNotifiesListenersAndLogs) {
   voters_ = {1, 2};
   Lead();
   node_->WatchLead();
@@ -196,7 +196,7 @@ TEST_F(SoloReign, ALeaderWithoutAnOrdinaryMajorityTellsItsProcessListenersAndLog
   EXPECT_EQ(Logged("too few members are left"), 1);
 }
 
-TEST_F(SoloReign, TheLeaderForgetsThatARemovedMemberWasAboutToStop) {
+TEST_F(SoloReign, MemberThatLeftIsPromotedAfterItIsRemovedAndAddedAgain) {
   Lead();
   ClientRequest leave = RequestFor({.operation = ChangeMembers{MemberAction::kLeave, "n3"}});
   leave.forward = false;

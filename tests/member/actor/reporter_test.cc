@@ -1,4 +1,4 @@
-// What a member tells people, in its status and in its log.
+// What a member reports in its status and in its log.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -22,11 +22,11 @@ using ::testing::StartsWith;
 
 class SoloStatus : public SoloTest {
  protected:
-  void TearDown() override { node_.reset(); }  // it answers the questions that wait
+  void TearDown() override { node_.reset(); }  // the node's stop still appends to `answers_`
   void AskStatus() {
     node_->AskStatus([this](ClusterStatus status) { answers_.push_back(std::move(status)); });
   }
-  // Of each member: its role, whether it is reachable, and what it has applied.
+  // One row for each member: its role, whether it is reachable, and its applied index.
   std::vector<std::string> Rows() const {
     std::vector<std::string> rows;
     for (const MemberStatus& member : Status().members)
@@ -38,7 +38,7 @@ class SoloStatus : public SoloTest {
   std::vector<ClusterStatus> answers_;
 };
 
-TEST_F(SoloStatus, HasTheTimeTheWaitForGrantsAndTheHashOfTheState) {
+TEST_F(SoloStatus, ShowsClusterTimeGrantDelayAndStateHash) {
   genesis_.grants_from_ns = 5000;
   Follow();
   const std::uint64_t hash = Status().state_hash;
@@ -94,7 +94,7 @@ TEST_F(SoloStatus, WarnsWhenOnlyTheLastTenthOfTheLogIsLeft) {
   EXPECT_THAT(Status().message, HasSubstr("nearly full"));
 }
 
-TEST_F(SoloStatus, NobodyMayBeStoppedWhileAVoterLagsFarBehind) {
+TEST_F(SoloStatus, MayStopOneIsFalseWhileAVoterLagsFarBehind) {
   Lead();
   EXPECT_TRUE(Status().may_stop_one);
   stores_only_["n3"] = 2;
@@ -114,7 +114,7 @@ TEST_F(SoloStatus, IsAnsweredAtOnceWithoutALeaderAndAfterAStop) {
   EXPECT_EQ(answers_.size(), 2u);
 }
 
-TEST_F(SoloStatus, IsAnsweredAtOnceIfTooManyWait) {
+TEST_F(SoloStatus, IsAnsweredAtOnceIfTooManyRequestsWait) {
   Lead();
   for (int i = 0; i < 1024; ++i) AskStatus();
   EXPECT_THAT(answers_, IsEmpty());
@@ -131,7 +131,7 @@ TEST_F(SoloStatus, TheLeaderWaitsOneElectionTimeoutForAMemberThatHasJustStopped)
   EXPECT_FALSE(answers_[0].members.at(2).reachable);
 }
 
-TEST_F(SoloStatus, AFollowerDoesNotRepeatWhatTheLeaderAllowedEarlier) {
+TEST_F(SoloStatus, FollowerDoesNotReuseTheLeadersEarlierMayStopOne) {
   Follow();
   AskStatus();
   Pass(0);
@@ -163,7 +163,7 @@ TEST_F(SoloLog, HasOneLineForTheStartAndForEachChangeOfLeader) {
                           StartsWith("n1: leads no more")));
 }
 
-TEST_F(SoloLog, AFreeMemberSaysWhomItWaitsForAfterTwoSecondsAndOnlyOnce) {
+TEST_F(SoloLog, FreeMemberLogsMissingMembersOnceAfterTwoSeconds) {
   Start();
   Pass(1999);
   EXPECT_THAT(log_, ElementsAre("n1: starts as a new incarnation, " + Id(1).ToString()));
@@ -171,7 +171,7 @@ TEST_F(SoloLog, AFreeMemberSaysWhomItWaitsForAfterTwoSecondsAndOnlyOnce) {
   EXPECT_EQ(Logged("waiting for n2, n3 to start"), 1);
 }
 
-TEST_F(SoloLog, AnotherReasonToWaitFollowsAfterTwoSeconds) {
+TEST_F(SoloLog, ChangedReasonToWaitIsLoggedAfterTwoSeconds) {
   Start();
   Await([this] { return Logged("waiting for") == 1; });
   Hear(Id(2), Hello{.config_digest = LastTo<Hello>(2).config_digest}, ClusterId());
@@ -181,7 +181,7 @@ TEST_F(SoloLog, AnotherReasonToWaitFollowsAfterTwoSeconds) {
   EXPECT_EQ(Logged("waiting for n3"), 1);
 }
 
-TEST_F(SoloLog, NamesAMemberOnceForEachOutageThatLasts) {
+TEST_F(SoloLog, NamesAnUnreachableMemberOncePerLongOutage) {
   Lead();
   const auto lines_after_outage = [this](int milliseconds) {
     wire_.trouble_of_n3 = absl::UnavailableError("connection refused");
@@ -195,7 +195,7 @@ TEST_F(SoloLog, NamesAMemberOnceForEachOutageThatLasts) {
   EXPECT_EQ(lines_after_outage(3500), 2);
 }
 
-TEST_F(SoloLog, AFreeMemberNamesOnlyTroubleThatNeedsAnOperator) {
+TEST_F(SoloLog, FreeMemberLogsOnlyConnectionErrorsThatNeedAnOperator) {
   wire_.trouble_of_n3 = absl::UnavailableError("connection refused");
   Start();
   Pass(6000);

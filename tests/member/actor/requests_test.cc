@@ -1,4 +1,4 @@
-// What a member answers to whom: ports, connections, other members' processes.
+// How a member answers requests from ports, connections and other members' processes.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -19,7 +19,7 @@ namespace {
 
 using testing::World;
 
-TEST(Node, AConnectionToAFollowerIsToldWhoLeads) {
+TEST(Node, FollowerRedirectsAConnectionToTheLeader) {
   World world(3);
   Cluster cluster(world);
   cluster.StartAll();
@@ -31,7 +31,7 @@ TEST(Node, AConnectionToAFollowerIsToldWhoLeads) {
   EXPECT_EQ(reply.leader_address, cluster.address(leader));
 }
 
-TEST(Node, APortIntoAFollowerIsServedThroughIt) {
+TEST(Node, FollowerForwardsThePortsRequestsAndEvents) {
   World world(4);
   Cluster cluster(world);
   cluster.StartAll();
@@ -65,11 +65,11 @@ TEST(Node, AForwardedRequestIsUncertainWhenTheLeaderIsGone) {
   const std::uint64_t read = near->Read(GetLock{"x"});
   EXPECT_EQ(near->Await(write).refusal, Refusal::kUncertain);
   EXPECT_EQ(near->Await(read).refusal, Refusal::kNotLeader);
-  EXPECT_FALSE(near->notices.empty());  // who listens must look for the next leader
+  EXPECT_FALSE(near->notices.empty());  // listeners must find the next leader
   cluster.machine(leader).Resume();
 }
 
-TEST(Node, GarbageIsRefusedAndNothingElseHappens) {
+TEST(Node, MalformedRequestsAreRefusedAndTheMemberKeepsServing) {
   World world(23);
   Cluster cluster(world);
   cluster.StartAll();
@@ -93,7 +93,7 @@ TEST(Node, GarbageIsRefusedAndNothingElseHappens) {
   OpenSessionOn(*port, absl::Seconds(10), 1);
 }
 
-TEST(Node, PastTheLimitOnlyWhatKeepsOrFreesIsTaken) {
+TEST(Node, LastTenthOfThePendingLimitIsForRenewalsAndReleases) {
   World world(24);
   Cluster cluster(world);
   cluster.options().change = [](MemberOptions& options) { options.commands_pending_max = 100; };
@@ -119,14 +119,14 @@ TEST(Node, PastTheLimitOnlyWhatKeepsOrFreesIsTaken) {
   for (const std::uint64_t id : renewals)
     refused += port->Has(id) && port->replies[id].refusal == Refusal::kOverloaded;
   EXPECT_EQ(refused, 2);
-  // The client's own word for it does not help.
+  // The client's own `reserved` flag does not help.
   const std::uint64_t liar =
       port->Send({.reserved = true,
                   .command = machine::EncodeCommand(session.Acquire("y", absl::ZeroDuration()))});
   EXPECT_EQ(port->Await(liar).refusal, Refusal::kOverloaded);
 }
 
-TEST(Node, AFullLogRefusesWhatIsNew) {
+TEST(Node, FullLogRefusesNewCommands) {
   World world(40);
   Cluster cluster(world);
   cluster.options().change = [](MemberOptions& options) { options.log_bytes_max = 100'000; };
@@ -135,7 +135,7 @@ TEST(Node, AFullLogRefusesWhatIsNew) {
   const int leader = cluster.Leader();
   auto port = Caller::Port(cluster, leader);
   Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
-  cluster.Isolate(leader, true);  // nothing is committed, so no snapshot stands for anything
+  cluster.Isolate(leader, true);  // nothing commits, so the log cannot be trimmed
   std::vector<std::uint64_t> sent;
   for (int i = 0; i < 400; ++i) {
     sent.push_back(port->Write(session.Acquire(std::string(400, 'x'), absl::ZeroDuration())));
@@ -177,7 +177,7 @@ TEST(Node, CommandsOfOneTurnAreOneEntryAndOneMessage) {
   EXPECT_EQ(port->messages, messages + 1);
 }
 
-TEST(Node, AHugeTurnIsCutIntoTurnsAndLosesNothing) {
+TEST(Node, HugeBatchIsSplitOverTurnsAndFullyAnswered) {
   World world(29);
   Cluster cluster(world, {.size = 3});
   cluster.StartAll();
@@ -197,7 +197,7 @@ TEST(Node, AHugeTurnIsCutIntoTurnsAndLosesNothing) {
 
 constexpr std::size_t kLong = 60'000;
 
-// Leaves an outcome of that length under the key "k".
+// Stores an outcome of kLong bytes under the key "k".
 void StoreLongOutcome(Caller& caller, Session& session) {
   Command begin;
   begin.session = session.id;
@@ -214,7 +214,7 @@ void StoreLongOutcome(Caller& caller, Session& session) {
   ASSERT_NE(As<AttemptFinished>(caller.AwaitReply(caller.Write(finish))), nullptr);
 }
 
-// The same read, so often, in one message.
+// Returns `count` copies of the same read, for one message.
 std::vector<ClientRequest> Reads(Caller& caller, std::size_t count, const Operation& operation) {
   Command read;
   read.operation = operation;
@@ -227,7 +227,7 @@ std::vector<ClientRequest> Reads(Caller& caller, std::size_t count, const Operat
   return requests;
 }
 
-TEST(Node, LongAnswersOfOneTurnArePutOffPastABoundAndShortOnesNever) {
+TEST(Node, LongRepliesOverTheLimitAreRefusedButShortOnesAreSent) {
   World world(41);
   Cluster cluster(world, {.size = 1});
   cluster.StartAll();
@@ -253,16 +253,16 @@ TEST(Node, LongAnswersOfOneTurnArePutOffPastABoundAndShortOnesNever) {
   EXPECT_EQ(whole, (2u << 20) / (kLong + 100)) << "two mebibytes";
   EXPECT_EQ(put_off, 100 - whole);
   EXPECT_EQ(short_ones, 5u);
-  // Asked again, there is place for them.
+  // A repeated read succeeds.
   port->replies.clear();
   port->SendMany(Reads(*port, 1, GetOperation{.key = "k"}));
   ASSERT_TRUE(world.RunUntil([&] { return port->replies.size() == 1; }, absl::Seconds(5)));
   EXPECT_EQ(port->replies.begin()->second.refusal, Refusal::kNone);
 }
 
-// All at once it would overflow what leads to the client, again each time that it connects anew,
-// and its session would be over.
-TEST(Node, WhoMissedMuchIsToldInPartsThatItAsksFor) {
+// Sent all at once, the events would overflow the client's stream after each reconnect, and the
+// client would lose its session.
+TEST(Node, ManyMissedEventsAreDeliveredInParts) {
   constexpr std::size_t kWaits = 6000;
   World world(43);
   Cluster cluster(world, {.size = 1});
@@ -279,7 +279,7 @@ TEST(Node, WhoMissedMuchIsToldInPartsThatItAsksFor) {
     waits.push_back({.id = port->NextId(), .command = machine::EncodeCommand(wait)});
   }
   port->SendMany(std::move(waits));
-  world.RunFor(absl::Seconds(3));  // all of them end
+  world.RunFor(absl::Seconds(3));  // all waits time out
   std::size_t parts = 0;
   Revision after = 0;
   for (bool all = false; !all && parts < 10; ++parts) {
@@ -293,12 +293,12 @@ TEST(Node, WhoMissedMuchIsToldInPartsThatItAsksFor) {
   }
   EXPECT_EQ(port->events.size(), kWaits) << "each of them once";
   EXPECT_GT(parts, 1u);
-  // It listens from then on.
+  // After the last part, the client is subscribed.
   port->Write(session.Acquire(name, absl::Seconds(1)));
   EXPECT_TRUE(world.RunUntil([&] { return port->events.size() > kWaits; }, absl::Seconds(3)));
 }
 
-TEST(Node, WhatIsPassedOnFitsIntoFrames) {
+TEST(Node, ForwardedRepliesAreSplitToFitIntoFrames) {
   World world(42);
   std::size_t longest = 0;
   std::size_t messages = 0;
@@ -340,7 +340,7 @@ class RequestRefusalTest : public ::testing::Test {
     follower_ = Other(cluster_, leader_);
     port_ = Caller::Port(cluster_, leader_);
   }
-  // The leader appends a write that its follower does not get.
+  // The leader appends a write that its follower does not receive.
   std::uint64_t WriteAlone() {
     cluster_.Kill(follower_);
     const std::uint64_t id = port_->Write(Session{.key = {1, 1}}.Open(absl::Seconds(10)));
@@ -361,8 +361,8 @@ TEST_F(RequestRefusalTest, ReadsLeaveTheLastTenthOfTheLimitFree) {
   EXPECT_EQ(port_->Await(91).refusal, Refusal::kOverloaded);
 }
 
-TEST_F(RequestRefusalTest, WhatFitsNeitherIntoTheTurnNorIntoTheQueueIsRefused) {
-  // A turn takes 8192 requests, and 100 may wait. These fill all places but one.
+TEST_F(RequestRefusalTest, RequestsBeyondOneTurnPlusTheQueueLimitAreRefused) {
+  // A turn admits 8192 requests, and 100 may wait. These leave room for one more.
   std::vector<ClientRequest> requests(8192 + 99, {.kind = RequestKind::kUnlisten});
   for (ClientRequest& read : Reads(*port_, 2, GetLock{"x"})) requests.push_back(std::move(read));
   port_->SendMany(std::move(requests));
@@ -370,7 +370,7 @@ TEST_F(RequestRefusalTest, WhatFitsNeitherIntoTheTurnNorIntoTheQueueIsRefused) {
   EXPECT_EQ(port_->Await(2).refusal, Refusal::kOverloaded);
 }
 
-TEST_F(RequestRefusalTest, ACommandMayHaveThreeMebibytes) {
+TEST_F(RequestRefusalTest, CommandSizeIsLimitedToThreeMebibytes) {
   const auto client = Caller::Connect(cluster_, world_.AddNode("client"), follower_);
   const auto send = [&](std::size_t bytes) {
     return client->Await(client->Send({.command = std::string(bytes, 'x')})).refusal;
@@ -379,7 +379,7 @@ TEST_F(RequestRefusalTest, ACommandMayHaveThreeMebibytes) {
   EXPECT_EQ(send((3 << 20) + 1), Refusal::kInvalid);
 }
 
-TEST_F(RequestRefusalTest, OneMemberDoesNotTakeWhatIsForTheCluster) {
+TEST_F(RequestRefusalTest, MemberRequestWithAClusterCommandIsInvalid) {
   for (const std::string& command :
        {machine::EncodeCommand({.operation = GetLock{"x"}}),
         machine::EncodeCommand({.operation = ChangeMembers{MemberAction::kRemove, "n2"}}),
@@ -391,7 +391,7 @@ TEST_F(RequestRefusalTest, OneMemberDoesNotTakeWhatIsForTheCluster) {
 
 TEST_F(RequestRefusalTest, AWriteThatIsCommittedWithoutAMajorityIsUncertain) {
   const std::uint64_t write = WriteAlone();
-  cluster_.Start(follower_);  // without its memory
+  cluster_.Start(follower_);  // without its data
   const ClientReply reply = port_->Await(write);
   EXPECT_EQ(reply.refusal, Refusal::kUncertain);
   EXPECT_TRUE(absl::StrContains(reply.message, "too few members")) << reply.message;

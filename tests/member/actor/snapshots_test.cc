@@ -1,4 +1,4 @@
-// When a member takes a snapshot, how it sends one, and what it knows from one.
+// When a member takes a snapshot, how it sends it, and what it restores from it.
 #include "member/actor/snapshots.h"
 
 #include <gmock/gmock.h>
@@ -39,7 +39,7 @@ class SoloSnapshot : public SoloTest {
                                .round = 1});
     EXPECT_EQ(Status().applied, kThrough);
   }
-  // The member leads after that, and n3 says that its log is empty.
+  // Call after Install(). The member becomes the leader, and n3 reports an empty log.
   void LeadOneThatLags() {
     Pass(1);
     silent_ = {"n3"};
@@ -47,7 +47,8 @@ class SoloSnapshot : public SoloTest {
     Hear(Id(3),
          raft::AppendResponse{.term = 3, .rejected_prev = kThrough, .round = 1, .promise_ns = 1});
   }
-  // The member leads alone. Its next turn takes 300 locks of 4 kB, and then a snapshot is due.
+  // The member leads alone. Its next turn acquires 300 locks of 4 kB each, and then a snapshot is
+  // due.
   void QueueALargeState() {
     voters_ = {1};
     Lead({.snapshot_log_bytes = 1 << 20});
@@ -82,7 +83,7 @@ class SoloSnapshot : public SoloTest {
 
 // ---- Taking
 
-TEST_F(SoloSnapshot, NoOtherBeginsWhileTheLastPieceWaitsForTheDisk) {
+TEST_F(SoloSnapshot, NextSnapshotWaitsUntilTheLastPieceIsDurable) {
   Install();
   Append({.stamp_ns = kStampNs});
   Snapshots snapshots(&disk_, {.log_bytes_max = kPlenty, .snapshot_log_bytes = 0});
@@ -109,14 +110,14 @@ TEST_F(SoloSnapshot, WaitsForAHalfFullLogWhileTheLastOneIsBeingSent) {
   EXPECT_TRUE(IsDue({.log_bytes_max = 2 * grown, .snapshot_log_bytes = 1}));
 }
 
-TEST_F(SoloSnapshot, NothingFollowsTheLastPiece) {
+TEST_F(SoloSnapshot, HasNextIsFalseAfterTheLastPiece) {
   Follow();
   Snapshots snapshots(&disk_, {.log_bytes_max = kPlenty, .snapshot_log_bytes = 1});
   EXPECT_TRUE(snapshots.Next(*core_, state_, Status().applied, 0).value().last);
   EXPECT_FALSE(snapshots.HasNext(0));
 }
 
-TEST_F(SoloSnapshot, ASlowDiskCausesNoSecondOne) {
+TEST_F(SoloSnapshot, SlowDiskDoesNotCauseASecondSnapshot) {
   Follow({.snapshot_log_bytes = 50'000});
   disk_.stalled = true;
   Append(LongEntry());
@@ -126,7 +127,7 @@ TEST_F(SoloSnapshot, ASlowDiskCausesNoSecondOne) {
   EXPECT_EQ(PiecesWritten(), 1);
 }
 
-// The sockets get their turn between two pieces.
+// The Loop serves its sockets between two pieces.
 TEST_F(SoloSnapshot, EachTurnOfTheLoopWritesOnePiece) {
   QueueALargeState();
   for (int turn = 1; turn <= 4; ++turn) {
@@ -136,7 +137,7 @@ TEST_F(SoloSnapshot, EachTurnOfTheLoopWritesOnePiece) {
   }
 }
 
-TEST_F(SoloSnapshot, ALargeOneIsWrittenWithoutAPauseAndRestoredAsAWhole) {
+TEST_F(SoloSnapshot, LargeSnapshotIsWrittenWithoutDelayAndFullyRestored) {
   QueueALargeState();
   Pass(0);
   const ClusterStatus before = Status();
@@ -148,7 +149,7 @@ TEST_F(SoloSnapshot, ALargeOneIsWrittenWithoutAPauseAndRestoredAsAWhole) {
 
 // ---- Sending
 
-TEST_F(SoloSnapshot, AMessageJoinsPiecesToOneMebibyte) {
+TEST_F(SoloSnapshot, MessageJoinsPiecesUpToOneMebibyte) {
   QueueALargeState();
   Pass(0);
   raft::SnapshotRequest request{.snapshot = core_->snapshot()};
@@ -156,7 +157,7 @@ TEST_F(SoloSnapshot, AMessageJoinsPiecesToOneMebibyte) {
   EXPECT_EQ(request.data->size(), 1u << 20);
 }
 
-TEST_F(SoloSnapshot, DamageIsLoggedOnceAndAReplacedSnapshotIsNoDamage) {
+TEST_F(SoloSnapshot, DamageIsLoggedOnceAndAReplacedSnapshotIsNotLogged) {
   Install();
   disk_.read_status = absl::NotFoundError("replaced");
   LeadOneThatLags();
@@ -170,7 +171,7 @@ TEST_F(SoloSnapshot, DamageIsLoggedOnceAndAReplacedSnapshotIsNoDamage) {
 
 // ---- Restoring
 
-TEST_F(SoloSnapshot, ARestartedMemberGoesOnFromItsTermAndTimeAndSendsItToOthers) {
+TEST_F(SoloSnapshot, RestartedMemberUsesTheSnapshotsTermAndTimeAndSendsIt) {
   Install();
   Start();
   LeadOneThatLags();
@@ -179,25 +180,25 @@ TEST_F(SoloSnapshot, ARestartedMemberGoesOnFromItsTermAndTimeAndSendsItToOthers)
   EXPECT_EQ(LastTo<raft::SnapshotRequest>(3).snapshot.index, kThrough);
 }
 
-TEST_F(SoloSnapshot, AMemberThatOnlyTheLeadersSnapshotNamesNoticesItsRemoval) {
+TEST_F(SoloSnapshot, MemberNamedOnlyInTheLeadersSnapshotNoticesItsRemoval) {
   Install();
   ExpectToStopWhenRemoved();
 }
 
-TEST_F(SoloSnapshot, AMemberThatOnlyItsStoredSnapshotNamesNoticesItsRemoval) {
+TEST_F(SoloSnapshot, MemberNamedOnlyInItsStoredSnapshotNoticesItsRemoval) {
   Install();
   Start();
   ExpectToStopWhenRemoved();
 }
 
-TEST_F(SoloSnapshot, ItsMachineVersionKeepsOlderProgramsOut) {
+TEST_F(SoloSnapshot, MachineVersionFromASnapshotKeepsOlderProgramsOut) {
   Install();
   Hear(Id(3, 2), Hello{.machine_version = 1}, ClusterId());
   EXPECT_THAT(LastTo<NotAMember>(3).reason, HasSubstr("needs machine version"));
 }
 
-// Otherwise the others could start anew, and the commands would be lost.
-TEST_F(SoloSnapshot, AMemberHoldsCommandsAlsoWhenItsLogHasDroppedThem) {
+// Otherwise the other members could start over, and the commands would be lost.
+TEST_F(SoloSnapshot, MemberReportsCommandsThatAreOnlyInItsSnapshot) {
   Follow({.snapshot_log_bytes = 50'000});
   EXPECT_FALSE(SaysItHoldsCommands());
   Append(LongEntry());

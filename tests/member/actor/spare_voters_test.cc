@@ -1,5 +1,5 @@
-// A leader sends new entries to a majority first. What that changes for callers when a member
-// stalls.
+// A leader sends new entries to a majority first. These tests check the effect on callers and on
+// the remaining voters.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -14,7 +14,7 @@ class SpareVoters : public ::testing::TestWithParam<bool> {  // whether members 
   SpareVoters() {
     cluster_.StartAll();
     EXPECT_TRUE(cluster_.AwaitConverged());
-    world_.RunFor(absl::Seconds(1));  // heartbeats have shown who is fast
+    world_.RunFor(absl::Seconds(1));  // heartbeats show which voters are fast
   }
 
   // How long the next command takes.
@@ -43,10 +43,10 @@ TEST_P(SpareVoters, AFollowerThatStallsDelaysACommandByMilliseconds) {
   EXPECT_EQ(cluster_.Leader(), leader);
 }
 
-TEST_P(SpareVoters, WhoGetsACommandLaterCanApplyItAtOnce) {
+TEST_P(SpareVoters, SpareVoterAppliesACommandAsSoonAsItArrives) {
   TimeCommand();
   const Index applied = cluster_.Status(cluster_.Leader()).applied;
-  world_.RunFor(absl::Milliseconds(8));  // long before the next heartbeat tells of it
+  world_.RunFor(absl::Milliseconds(8));  // long before the next heartbeat
   int have_it = 0;
   for (int i = 0; i < cluster_.size(); ++i) have_it += cluster_.Status(i).applied == applied;
   EXPECT_EQ(have_it, 2) << "the leader, and the follower that got it when it was committed";

@@ -17,7 +17,7 @@ using ::testing::IsEmpty;
 
 using SoloStart = SoloTest;
 
-TEST_F(SoloStart, AFreeMemberSaysHelloAtThePaceOfItsHeartbeats) {
+TEST_F(SoloStart, FreeMemberSendsHellosAtItsHeartbeatInterval) {
   Start({.heartbeat_interval = absl::Seconds(1),
          .election_timeout_min = absl::Seconds(3),
          .election_timeout_max = absl::Seconds(6)});
@@ -27,7 +27,7 @@ TEST_F(SoloStart, AFreeMemberSaysHelloAtThePaceOfItsHeartbeats) {
   EXPECT_EQ(SentTo<Hello>(2).size(), 2u);
 }
 
-TEST_F(SoloStart, AMemberThatWasLetInKeepsItsTermAndSaysHelloAfterARestart) {
+TEST_F(SoloStart, InvitedMemberKeepsItsTermAndSaysHelloAfterARestart) {
   Start();
   Invite();
   ASSERT_EQ(Status().term, 1u);
@@ -37,7 +37,7 @@ TEST_F(SoloStart, AMemberThatWasLetInKeepsItsTermAndSaysHelloAfterARestart) {
   EXPECT_GE(SentTo<Hello>(2).size(), 5u);
 }
 
-TEST_F(SoloStart, AnInvitedMemberWithholdsItsVoteFromWhenItsDiskHasTheCluster) {
+TEST_F(SoloStart, InvitedMemberWithholdsItsVoteForATimeoutAfterEntering) {
   Start();
   disk_.stalled = true;
   Invite();
@@ -64,7 +64,7 @@ TEST_F(SoloStart, TheTransportKnowsTheMembersOfTheLogBeforeTheFirstMessage) {
   EXPECT_EQ(wire_.sent_without_address, 0);
 }
 
-TEST_F(SoloStart, AMemberObeysNoHandOverToItsEarlierProcess) {
+TEST_F(SoloStart, MemberIgnoresAHandOverToItsEarlierProcess) {
   const auto offer = [this] {
     Pass(601);
     Hear(Id(2), raft::AppendRequest{.term = 2, .round = 1, .transfer = 1});
@@ -104,7 +104,7 @@ TEST_F(SoloRecovery, TheSurvivorAsksTheOthersOnceAHeartbeat) {
   EXPECT_EQ(SentTo<Hello>(2).size(), 9u);
 }
 
-TEST_F(SoloRecovery, TheSurvivorCallsTheOthersAsSoonAsItLeads) {
+TEST_F(SoloRecovery, TheSurvivorSummonsTheOthersAsSoonAsItLeads) {
   Resume();
   AskForRecovery();
   Await([this] { return Status().leader == Id(1); });
@@ -113,7 +113,7 @@ TEST_F(SoloRecovery, TheSurvivorCallsTheOthersAsSoonAsItLeads) {
   EXPECT_TRUE(LastTo<BootstrapPropose>(2).led);
 }
 
-TEST_F(SoloRecovery, AnObserverSeesTheSessionsEnd) {
+TEST_F(SoloRecovery, ObserverSeesSessionsEndAtARecovery) {
   Follow();
   Append(EntryOf(Opening()));
   Pass(1000);
@@ -124,7 +124,7 @@ TEST_F(SoloRecovery, AnObserverSeesTheSessionsEnd) {
 }
 
 // The operator has chosen this data, however old it is.
-TEST_F(SoloRecovery, TheSurvivorKeepsItsDataWhateverOthersHadHeardOfIt) {
+TEST_F(SoloRecovery, SurvivorKeepsItsDataDespiteANewerAttestation) {
   silent_ = {"n2", "n3"};
   Resume();
   AskForRecovery();
@@ -134,7 +134,7 @@ TEST_F(SoloRecovery, TheSurvivorKeepsItsDataWhateverOthersHadHeardOfIt) {
   EXPECT_EQ(stopped_, absl::OkStatus());
 }
 
-TEST_F(SoloRecovery, TheEntryThatBeginsAClusterRemovesNobody) {
+TEST_F(SoloRecovery, LeftOutOfAClustersFirstEntryIsNotARemoval) {
   Follow();
   Append(FirstEntry({2}));
   ASSERT_EQ(Status().applied, 3u);
@@ -170,7 +170,7 @@ TEST_F(SoloStop, AWaitingStatusIsAnsweredOnTheLoop) {
   EXPECT_EQ(on_loop, true);
 }
 
-TEST_F(SoloStop, TheLeadEndsBeforeTheTransportStops) {
+TEST_F(SoloStop, LeadershipEndsBeforeTheTransportStops) {
   Lead();
   node_->WatchLead();
   ASSERT_EQ(node_->lead()->Leads(), 2u);
@@ -180,7 +180,7 @@ TEST_F(SoloStop, TheLeadEndsBeforeTheTransportStops) {
 }
 
 // Member::HandOver returns when its callback is destroyed.
-TEST_F(SoloStop, TheCallbackOfAHandOverIsReleased) {
+TEST_F(SoloStop, StopDestroysTheCallbackOfAPendingHandOver) {
   Lead();
   const auto held = std::make_shared<int>();
   node_->HandOver([held](absl::Status) {});
@@ -189,7 +189,7 @@ TEST_F(SoloStop, TheCallbackOfAHandOverIsReleased) {
   EXPECT_EQ(held.use_count(), 1);
 }
 
-TEST_F(SoloStop, NeitherATimerNorALateWriteUsesTheLoopAfterwards) {
+TEST_F(SoloStop, TimersAndLateWritesPostNothingAfterStop) {
   Follow();
   disk_.stalled = true;
   Append({});
@@ -198,7 +198,7 @@ TEST_F(SoloStop, NeitherATimerNorALateWriteUsesTheLoopAfterwards) {
   EXPECT_FALSE(world_.Step());
 }
 
-TEST_F(SoloStop, WorkThatWasPostedAlreadyDoesNothing) {
+TEST_F(SoloStop, WorkPostedBeforeStopIsIgnored) {
   Start();
   disk_.stalled = true;
   Invite();
@@ -216,7 +216,7 @@ TEST_F(SoloStop, AMemberThatWasStoppedReportsNoFailure) {
   EXPECT_EQ(stopped_, absl::OkStatus());
 }
 
-TEST_F(SoloStop, ACommandThatArrivesWithTheFailureOfTheDiskIsSafeToRepeat) {
+TEST_F(SoloStop, CommandArrivingWithADiskFailureIsRefusedAsNotLeader) {
   Lead();
   disk_.stalled = true;
   Open();
@@ -226,7 +226,7 @@ TEST_F(SoloStop, ACommandThatArrivesWithTheFailureOfTheDiskIsSafeToRepeat) {
   EXPECT_EQ(wire_.replies.at(1).refusal, Refusal::kNotLeader);
 }
 
-TEST_F(SoloStop, TheNumbersOfWritesDoNotFallWhenTheMemberDeletesItsData) {
+TEST_F(SoloStop, WriteIdsDoNotDecreaseWhenTheMemberErasesItsData) {
   silent_ = {"n3"};
   Follow();
   Hear(Id(3), Attestation{{.who = Id(1), .term = 9}, LastTo<AttestationQuery>(3).process});

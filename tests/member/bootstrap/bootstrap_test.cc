@@ -1,4 +1,5 @@
-// The protocol of first start: each row of its table of looser variants, and random runs.
+// The first-start protocol: a test against each looser variant of its rules (T17 in
+// tests/pitfalls.md), and random runs.
 #include "member/bootstrap/bootstrap.h"
 
 #include <gtest/gtest.h>
@@ -20,7 +21,7 @@
 namespace tenure::member {
 namespace {
 
-TEST(Bootstrap, TheSmallestNameProposesAndAllGetIn) {
+TEST(Bootstrap, SmallestNameProposesAndAllMembersEnter) {
   for (int size : {1, 2, 3, 5, 7}) {
     Village village(size);
     for (int i = size - 1; i >= 0; --i) village.Start(i);
@@ -38,7 +39,7 @@ TEST(Bootstrap, TheSmallestNameProposesAndAllGetIn) {
   }
 }
 
-TEST(Bootstrap, NewMeansThatEveryVoterSaysSo) {
+TEST(Bootstrap, GenesisIsNewOnlyIfEveryVoterAssertsNew) {
   Village some(3);
   for (int i = 0; i < 3; ++i) some.Start(i, /*asserts_new=*/i != 1);
   some.DeliverAll();
@@ -50,8 +51,8 @@ TEST(Bootstrap, NewMeansThatEveryVoterSaysSo) {
   EXPECT_EQ(*all.at(0).entering->first.payload, "new");
 }
 
-// Another process under its name may have another program.
-TEST(Bootstrap, WhatAProgramHasIsKnownOfThatIncarnationAlone) {
+// Another process with the same name may run another program.
+TEST(Bootstrap, MachineVersionIsKnownPerIncarnationAndExpires) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
   village.DeliverAll();
@@ -68,7 +69,7 @@ TEST(Bootstrap, WhatAProgramHasIsKnownOfThatIncarnationAlone) {
   EXPECT_EQ(first.MachineVersionOf(again, village.Now()), 0u) << "it may have another by now";
 }
 
-TEST(Bootstrap, WhoHasAnotherListIsNamed) {
+TEST(Bootstrap, MemberWithADifferentListIsNamed) {
   Village village(3);
   village.Start(0);
   village.Start(1, false, /*digest=*/2);
@@ -80,11 +81,11 @@ TEST(Bootstrap, WhoHasAnotherListIsNamed) {
   EXPECT_FALSE(village.at(0).log.empty());
 }
 
-TEST(Bootstrap, SaysWhomItWaitsFor) {
+TEST(Bootstrap, TroubleNamesTheMissingMembers) {
   Village village(3);
   village.Start(0);
   village.DeliverAll();
-  // Or it is to be added to a cluster that they are.
+  // The others may already be a cluster that has yet to add n1.
   EXPECT_EQ(village.at(0).bootstrap->Trouble(village.Now()),
             "waiting for n2, n3 to start, or to let n1 in");
   village.Start(2);
@@ -92,8 +93,8 @@ TEST(Bootstrap, SaysWhomItWaitsFor) {
   EXPECT_EQ(village.at(0).bootstrap->Trouble(village.Now()), "waiting for n2 to start");
 }
 
-// T17, row 1: a majority of acceptances starts the cluster.
-TEST(Bootstrap, T17AMajorityOfAcceptancesStartsNothing) {
+// T17, the bug: a majority of acceptances starts the cluster.
+TEST(Bootstrap, T17ClusterStartsOnlyAfterAllMembersAccept) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
   village.Greet();
@@ -108,14 +109,14 @@ TEST(Bootstrap, T17AMajorityOfAcceptancesStartsNothing) {
   EXPECT_TRUE(village.In(0) && village.In(1) && village.In(2));
 }
 
-// T17, row 2: acceptance is for ever.
-TEST(Bootstrap, T17AnAcceptanceDoesNotBindForEver) {
+// T17, the bug: an acceptance binds a member for ever.
+TEST(Bootstrap, T17MembersAcceptANewProposalAfterTheProposerRestarts) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
   village.Greet();
   for (const Mail& m : village.Pick<BootstrapPropose>(0)) village.Deliver(m);  // accepted by both
-  village.mail.clear();  // but nobody hears of it
-  village.Start(0);      // and the proposer is gone
+  village.mail.clear();  // the acceptances are lost
+  village.Start(0);      // the proposer restarts
   for (int round = 0; round < 40 && !village.In(0); ++round) {
     village.Pass(200);
     for (int i = 0; i < 3; ++i) village.Tick(i);
@@ -124,7 +125,7 @@ TEST(Bootstrap, T17AnAcceptanceDoesNotBindForEver) {
   EXPECT_TRUE(village.In(0) && village.In(1) && village.In(2));
 }
 
-// T17, row 3: acceptance may be replaced, without numbers; the late Start of a dead proposer.
+// T17, the bug: acceptances have no numbers, so a member obeys the late Start of a dead proposer.
 TEST(Bootstrap, T17ALateStartOfADeadProposerIsIgnored) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
@@ -141,7 +142,7 @@ TEST(Bootstrap, T17ALateStartOfADeadProposerIsIgnored) {
   ASSERT_EQ(late.size(), 2u);
   village.mail.clear();
 
-  village.Start(0);  // without its memory; the Starts are still on their way
+  village.Start(0);  // without its data; the Starts are still in flight
   village.Pass(10);
   village.Greet();
   const auto second = village.Pick<BootstrapPropose>(0);
@@ -156,8 +157,8 @@ TEST(Bootstrap, T17ALateStartOfADeadProposerIsIgnored) {
   EXPECT_EQ(village.at(1).in, village.at(0).in);
 }
 
-// Also of one and the same proposal, an older number starts nothing.
-TEST(Bootstrap, T17OnlyTheNewestNumberStarts) {
+// A Start with an older number is ignored even for the same proposal.
+TEST(Bootstrap, T17OnlyAStartWithTheNewestNumberIsObeyed) {
   Village village(2);
   for (int i = 0; i < 2; ++i) village.Start(i);
   village.Greet();
@@ -175,14 +176,14 @@ TEST(Bootstrap, T17OnlyTheNewestNumberStarts) {
   ASSERT_TRUE(village.In(0));
   village.DeliverAll();
   EXPECT_FALSE(village.In(1));
-  village.Deliver(second[0]);  // it is in the cluster, and answers with the number that it received
+  village.Deliver(second[0]);  // n1 has entered, and answers with the number that it got
   village.DeliverAll();
   EXPECT_TRUE(village.In(1));
   EXPECT_EQ(village.at(1).in, village.at(0).in);
 }
 
-// T17, row 4: anyone may find that all have accepted.
-TEST(Bootstrap, T17TheProposerAloneCounts) {
+// T17, the bug: any member may conclude that all members have accepted.
+TEST(Bootstrap, T17OnlyTheProposerCountsAcceptances) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
   village.Greet();
@@ -199,7 +200,7 @@ TEST(Bootstrap, T17TheProposerAloneCounts) {
   EXPECT_FALSE(village.In(1) || village.In(2));
 }
 
-// T17, row 5: a proposer completes a proposal that it abandoned.
+// T17, the bug: a proposer completes a proposal that it abandoned.
 TEST(Bootstrap, T17AnAbandonedProposalIsNeverCompleted) {
   Village village(2);
   village.Start(0);
@@ -207,7 +208,7 @@ TEST(Bootstrap, T17AnAbandonedProposalIsNeverCompleted) {
   village.Greet();
   const auto first = village.Pick<BootstrapPropose>(0);
   village.mail.clear();
-  // The second proposes, too, in its time.
+  // n2 proposes too, after its delay.
   std::vector<Mail> second;
   for (int round = 0; round < 60 && second.empty(); ++round) {
     village.Pass(100);
@@ -218,10 +219,10 @@ TEST(Bootstrap, T17AnAbandonedProposalIsNeverCompleted) {
   }
   ASSERT_FALSE(second.empty());
   village.mail.clear();
-  village.Deliver(second[0]);  // n1 accepts n2's, which voids its own
+  village.Deliver(second[0]);  // n1 accepts n2's proposal, which voids its own
   const auto accept_second = village.Pick<BootstrapAccept>(0);
   ASSERT_EQ(accept_second.size(), 1u);
-  village.Deliver(first[0]);  // n2 accepts n1's, which voids its own
+  village.Deliver(first[0]);  // n2 accepts n1's proposal, which voids its own
   const auto accept_first = village.Pick<BootstrapAccept>(1);
   ASSERT_EQ(accept_first.size(), 1u);
   village.Deliver(accept_first[0]);
@@ -230,8 +231,8 @@ TEST(Bootstrap, T17AnAbandonedProposalIsNeverCompleted) {
   EXPECT_FALSE(village.In(1));
 }
 
-// T17, row 6: a member is bound only at its first vote or entry.
-TEST(Bootstrap, T17WhoIsInNeverChangesCluster) {
+// T17, the bug: a member is bound to its cluster only at its first vote or entry.
+TEST(Bootstrap, T17MemberInAClusterIgnoresOtherProposals) {
   Village village(2);
   village.Start(0);
   village.Start(1);
@@ -247,10 +248,8 @@ TEST(Bootstrap, T17WhoIsInNeverChangesCluster) {
   EXPECT_EQ(village.at(1).in, cluster);
 }
 
-// T17, row 8: a loss attested without naming the lost incarnation. Said once, it can be heard again
-// when the younger one has taken the place.
-// An operator may correct his mistake: the data that belongs here is still on some disk.
-TEST(Bootstrap, OneOnAnotherClustersDataAttestsNoLoss) {
+// The operator may still correct the mistake, because the right data may be on another disk.
+TEST(Bootstrap, MemberOnAnotherClustersDataReportsNoLoss) {
   Village village(2);
   village.Start(0);
   village.Start(1);
@@ -267,7 +266,9 @@ TEST(Bootstrap, OneOnAnotherClustersDataAttestsNoLoss) {
   EXPECT_EQ(village.Pick<Lost>(1).size(), 1u);
 }
 
-TEST(Bootstrap, T17ALossIsOfTheIncarnationThatItNames) {
+// T17, the bug: a loss is reported by name alone. A late copy of that report would then hit the
+// younger incarnation that has taken the lost one's place.
+TEST(Bootstrap, T17RepeatedLossReportAffectsOnlyTheIncarnationItNames) {
   Village village(2);
   village.Start(0);
   village.Start(1);
@@ -275,7 +276,7 @@ TEST(Bootstrap, T17ALossIsOfTheIncarnationThatItNames) {
   ASSERT_TRUE(village.In(0));
   const ClusterId cluster = village.at(0).in;
   const MemberId old = village.at(1).id;
-  village.Start(1);  // without its memory
+  village.Start(1);  // without its data
   const MemberId young = village.at(1).id;
   village.mail.clear();
   village.Deliver({cluster, village.at(0).id, young, LostQuery{old}});
@@ -291,12 +292,12 @@ TEST(Bootstrap, T17ALossIsOfTheIncarnationThatItNames) {
   exchanged->voters[1].id = young;
   village.at(0).bootstrap->SetConfiguration(exchanged);
   EXPECT_EQ(hear(), std::vector<MemberId>{old});
-  // Nor does it say so of itself.
+  // A member never reports itself as lost.
   village.Deliver({cluster, village.at(0).id, young, LostQuery{young}});
   EXPECT_TRUE(village.Pick<Lost>(1).empty());
 }
 
-TEST(Bootstrap, WhoHoldsACommandIsToldToWhoAsksAndNotByTheWay) {
+TEST(Bootstrap, NobodyHoldsNeedsEveryMembersAnswerToTheSameQuestion) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
   village.DeliverAll();
@@ -316,7 +317,7 @@ TEST(Bootstrap, WhoHoldsACommandIsToldToWhoAsksAndNotByTheWay) {
       << "the others are in, and were told who is";
   EXPECT_FALSE(nobody_holds(2, {})) << "another question";
   EXPECT_FALSE(nobody_holds(1, {"n4"})) << "who was not asked";
-  // One does by now: an older answer that comes late is none.
+  // n3 holds a command by now. Its late answer to the older question must not hide that.
   ask(2);
   std::vector<Mail> late;
   for (int i = 1; i < 3; ++i) {
@@ -330,7 +331,7 @@ TEST(Bootstrap, WhoHoldsACommandIsToldToWhoAsksAndNotByTheWay) {
   for (const Mail& m : late) village.Deliver(m);
   EXPECT_FALSE(nobody_holds(3, {}));
   EXPECT_FALSE(nobody_holds(2, {}));
-  // Its next incarnation does not, and has to be asked itself.
+  // n3's next incarnation holds no command, but must be asked again.
   village.Start(2);
   for (const Mail& m : village.Pick<Hello>(2)) village.Deliver(m);
   EXPECT_FALSE(nobody_holds(3, {}));
@@ -339,8 +340,7 @@ TEST(Bootstrap, WhoHoldsACommandIsToldToWhoAsksAndNotByTheWay) {
   EXPECT_TRUE(nobody_holds(4, {}));
 }
 
-// An acceptance by an earlier incarnation does not count.
-TEST(Bootstrap, T11AnEarlierIncarnationsAcceptanceCountsForNothing) {
+TEST(Bootstrap, T11AcceptanceFromAnotherIncarnationIsIgnored) {
   Village village(2);
   village.Start(0);
   village.Start(1);
@@ -353,8 +353,8 @@ TEST(Bootstrap, T11AnEarlierIncarnationsAcceptanceCountsForNothing) {
   EXPECT_FALSE(village.In(0));
 }
 
-// Rule 7: who missed the Start is invited by whoever is in.
-TEST(Bootstrap, WhoMissedItsStartIsInvitedAlsoByOthersThanTheProposer) {
+// Rule 7: any member of the cluster invites a member that missed its Start.
+TEST(Bootstrap, MemberThatMissedItsStartIsInvitedByANonProposer) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
   village.Greet();
@@ -374,7 +374,7 @@ TEST(Bootstrap, WhoMissedItsStartIsInvitedAlsoByOthersThanTheProposer) {
   ASSERT_TRUE(village.In(2));
   EXPECT_TRUE(village.at(2).invited);
   EXPECT_EQ(village.at(2).in, village.at(1).in);
-  // And the one that lost its memory is told why it is not counted.
+  // The member that lost its data is told why it is not counted.
   village.Tick(0);
   village.DeliverAll();
   EXPECT_FALSE(village.In(0));
@@ -382,8 +382,8 @@ TEST(Bootstrap, WhoMissedItsStartIsInvitedAlsoByOthersThanTheProposer) {
                                 "restarted without its memory"));
 }
 
-// It does not know yet who is a member.
-TEST(Bootstrap, WhoWasLetInAMomentAgoTurnsNobodyAway) {
+// The member does not know the configuration yet.
+TEST(Bootstrap, MemberWithoutAConfigurationSendsNoNotAMember) {
   Village village(3);
   village.Start(0);
   village.Start(1);
@@ -393,7 +393,7 @@ TEST(Bootstrap, WhoWasLetInAMomentAgoTurnsNobodyAway) {
   EXPECT_TRUE(village.Pick<NotAMember>(1).empty());
 }
 
-// Loss, repetition, reordering, and restarts at any step.
+// Messages are lost, duplicated and reordered, and members restart at any step.
 TEST(Bootstrap, RandomRunsNeverSplitAndAlwaysEnd) {
   std::uint64_t entered = 0;
   constexpr std::uint64_t kRuns = testing::kSanitized ? 30 : 300;
@@ -458,10 +458,10 @@ TEST(Bootstrap, RandomRunsNeverSplitAndAlwaysEnd) {
     }
     entered += village.CountIn(cluster) == size;
   }
-  EXPECT_GT(entered, kRuns * 2 / 5);  // most restarts come before anybody is in
+  EXPECT_GT(entered, kRuns * 2 / 5);  // most restarts happen before any member enters
 }
 
-// Otherwise a new cluster would begin beside the recovered one.
+// Otherwise a new cluster would form in addition to the recovered cluster.
 TEST(Bootstrap, AProposerThatAgreesToARecoveryDropsItsProposal) {
   Village village(3);
   for (int i = 0; i < 3; ++i) village.Start(i);
@@ -477,7 +477,7 @@ TEST(Bootstrap, AProposerThatAgreesToARecoveryDropsItsProposal) {
   EXPECT_FALSE(village.In(0));
 }
 
-TEST(Bootstrap, AMemberThatAClusterHasSummonedProposesNoOther) {
+TEST(Bootstrap, SummonedMemberProposesNoNewCluster) {
   for (const bool summoned : {false, true}) {
     Village village(1);
     village.Start(0, /*asserts_new=*/false);

@@ -1,5 +1,5 @@
-// Whatever options a member takes, each machine can start with the entry that follows from them,
-// and go on with it as another cluster.
+// All valid options give a genesis from which a machine can start, and with which it can be
+// recovered.
 #include "member/bootstrap/genesis.h"
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace {
 
 constexpr Revision kTokensEnd = Revision{1} << 53;
 
-// Of any magnitude, and often at the edge of one.
+// A random number of any magnitude, often next to a power of two.
 std::uint64_t AnyNumber(raft::Prng& prng) {
   const std::uint64_t power = std::uint64_t{1} << prng.Below(64);
   const std::uint64_t kind = prng.Below(4);
@@ -44,7 +44,7 @@ Taken MakeAny(raft::Prng& prng, MemberOptions& options) {
                              wall)};
 }
 
-TEST(GenesisTest, NoOptionsThatAreTakenBringAnEntryThatNoMachineCanApply) {
+TEST(GenesisTest, ValidOptionsAlwaysGiveAGenesisThatAMachineCanApply) {
   raft::Prng prng(7);
   int started = 0;
   for (int i = 0; i < 20'000; ++i) {
@@ -84,7 +84,7 @@ TEST(GenesisTest, AFloorThatLeavesTooFewTokensIsRefused) {
   EXPECT_TRUE(ValidateMemberOptions(options).ok());
 }
 
-TEST(GenesisTest, TheWallClockMustLieBetween2026AndTheEndOfTheTokens) {
+TEST(GenesisTest, WallClockMustLieBetween2026AndTokenExhaustion) {
   const absl::Time first = absl::FromCivil(absl::CivilYear(2026), absl::UTCTimeZone());
   const absl::Time end =
       absl::FromCivil(absl::CivilYear(2020), absl::UTCTimeZone()) + absl::Seconds(kTokensEnd >> 22);
@@ -94,13 +94,13 @@ TEST(GenesisTest, TheWallClockMustLieBetween2026AndTheEndOfTheTokens) {
   EXPECT_TRUE(absl::IsFailedPrecondition(MakeGenesis({}, end).status()));
 }
 
-TEST(GenesisTest, TheLongestTtlBecomesALimitOfTheCluster) {
+TEST(GenesisTest, MaximumTtlBecomesALimitOfTheCluster) {
   const auto genesis =
       MakeGenesis({.ttl_max = absl::Seconds(7)}, absl::FromUnixSeconds(1'790'000'000));
   EXPECT_EQ(genesis.value().limits.ttl_max_ns, 7'000'000'000);
 }
 
-TEST(GenesisTest, TheTimeWithoutGrantsDoesNotOverflow) {
+TEST(GenesisTest, GrantDelayDoesNotOverflow) {
   for (const double drift : {0.0, 0.2})
     EXPECT_EQ(HoldBackNs(absl::InfiniteDuration(), drift),
               std::numeric_limits<std::int64_t>::max());

@@ -1,4 +1,4 @@
-// How a cluster invites, calls and turns away members (rules 7 to 9 of
+// How a cluster invites, summons and rejects members (rules 7 to 9 of
 // member/bootstrap/bootstrap.h).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -24,7 +24,8 @@ class InvitationsTest : public OneBootstrap {
   bool IsStarted(const MemberId& who, ClusterId accepted) {
     return !Sent<BootstrapStart>(Hear(who, BootstrapAccept{accepted, 1})).empty();
   }
-  // `who` says that it is free, and gets a summons and then an invitation.
+  // `who` says that it is free, and gets a summons and then an invitation. True if the invitation
+  // has entry 1.
   bool GetsEntryOne(const MemberId& who) {
     return Sent<BootstrapPropose>(Hear(who, Hello{})).at(1).first.index == 1;
   }
@@ -36,7 +37,7 @@ class InvitationsTest : public OneBootstrap {
       .voters = {{n1_, "h:1"}, {n2_, "h:2"}, {unlisted_, "h:9"}}};
 };
 
-TEST_F(InvitationsTest, OnlyIncarnationsOfOtherKnownNamesAreAnswered) {
+TEST_F(InvitationsTest, AnswersOnlyKnownOtherNamesWithAnIncarnation) {
   StartIn(with_unlisted_);
   const Hello hello{.answer_wanted = true};
   for (const MemberId& from : {MemberId{"n8", 8}, MemberId{"n1", 11}, MemberId{"n2", 0}})
@@ -45,7 +46,7 @@ TEST_F(InvitationsTest, OnlyIncarnationsOfOtherKnownNamesAreAnswered) {
     EXPECT_EQ(Sent<Hello>(Hear(from, hello)).size(), 1u) << from.ToString();
 }
 
-TEST_F(InvitationsTest, EntryOneGoesOnlyToThoseThatItNamesInItsOwnCluster) {
+TEST_F(InvitationsTest, EntryOneIsSentOnlyToItsVotersAndNotAfterARecovery) {
   StartIn(with_unlisted_, EntryOne(three_));
   EXPECT_TRUE(GetsEntryOne(n2_));
   EXPECT_FALSE(GetsEntryOne(unlisted_));
@@ -53,7 +54,7 @@ TEST_F(InvitationsTest, EntryOneGoesOnlyToThoseThatItNamesInItsOwnCluster) {
   EXPECT_FALSE(GetsEntryOne(n2_));
 }
 
-TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfANameIsStarted) {
+TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfANameGetsAStart) {
   StartIn(three_);
   EXPECT_FALSE(IsStarted(young_n2_, kOurs));
   const MemberId youngest{"n2", 22};
@@ -63,7 +64,7 @@ TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfANameIsStarted) {
   EXPECT_TRUE(IsStarted(young_n3_, kOurs));
 }
 
-TEST_F(InvitationsTest, AnInvitationIsForOneCluster) {
+TEST_F(InvitationsTest, InvitationIsValidOnlyForItsCluster) {
   StartIn(three_);
   boot_->Invite(now_, young_n2_);
   EXPECT_FALSE(IsStarted(young_n2_, kForeign));
@@ -75,7 +76,7 @@ TEST_F(InvitationsTest, AFreeMemberLearnsWhereTheOthersAre) {
   EXPECT_THAT(Hear(n2_, Hello{.address = "g:2"}).moved, ElementsAre(raft::Server{n2_, "g:2"}));
 }
 
-TEST_F(InvitationsTest, AMemberHasMovedOnlyIfItSaysSoFromWithinTheCluster) {
+TEST_F(InvitationsTest, NewAddressIsAcceptedOnlyFromWithinTheCluster) {
   StartIn(three_);
   const Hello moved{.in = true, .address = "g:2"};
   EXPECT_THAT(Hear(n2_, Hello{.in = true, .address = "h:2"}, kOurs).moved, IsEmpty());
@@ -83,7 +84,7 @@ TEST_F(InvitationsTest, AMemberHasMovedOnlyIfItSaysSoFromWithinTheCluster) {
   EXPECT_THAT(Hear(n2_, moved, kOurs).moved, ElementsAre(raft::Server{n2_, "g:2"}));
 }
 
-TEST_F(InvitationsTest, AMemberOfAnotherClusterIsTurnedAwayAndLoggedOnce) {
+TEST_F(InvitationsTest, MemberOfAnotherClusterIsRejectedAndLoggedOnce) {
   StartIn(three_);
   const Output out = Hear(young_n2_, Hello{.in = true}, kForeign);
   EXPECT_THAT(out.strangers, IsEmpty());
@@ -121,7 +122,7 @@ TEST_F(InvitationsTest, AMemberAttestsOnlyTheLossOfAnIncarnationOfItsOwnName) {
   EXPECT_EQ(Sent<Lost>(Hear(n2_, LostQuery{{"n1", 11}}, kOurs)).size(), 1u);
 }
 
-TEST_F(InvitationsTest, ALossCountsOnlyFromAnotherIncarnationOfThatNameAndForThisCluster) {
+TEST_F(InvitationsTest, LossReportNeedsThisClusterAndAnotherIncarnationOfTheName) {
   StartIn(three_);
   EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kForeign).lost, IsEmpty());
   EXPECT_THAT(Hear(n3_, Lost{n2_}, kOurs).lost, IsEmpty());
@@ -172,7 +173,7 @@ TEST_F(InvitationsTest, UnlistedMembersAreIntroducedOnceAndGreetedWithinAStep) {
   EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).size(), 3u);
 }
 
-TEST_F(InvitationsTest, OnlyAMemberThatWasToldNothingLeavesForAnUnrelatedCluster) {
+TEST_F(InvitationsTest, OnlyAMemberWithoutAConfigurationFollowsAnUnrelatedCluster) {
   StartIn({});
   EXPECT_TRUE(Summoned(n2_, three_).heir.has_value());
   StartIn(three_);
@@ -185,7 +186,7 @@ TEST_F(InvitationsTest, AnotherClusterIsReportedOnlyIfAListedMemberLeadsIt) {
   EXPECT_TRUE(Summoned(n2_, with_unlisted_).beside.has_value());
 }
 
-TEST_F(InvitationsTest, AClusterThatOnlyPlansToAddAMemberDoesNotCountOnIt) {
+TEST_F(InvitationsTest, PlannedAdditionDoesNotCountAsMembership) {
   StartIn(three_);
   EXPECT_TRUE(Summoned(n2_, three_).beside.value().counts_on_this);
   const raft::Configuration plans{.voters = {{n2_, "h:2"}}, .learners = {{{"n1", 0}, "h:1"}}};
@@ -209,7 +210,7 @@ TEST_F(InvitationsTest, ASummonsDoesNotVoidAnAcceptedInvitation) {
   EXPECT_TRUE(Hear(n2_, start, kOurs).entering.has_value());
 }
 
-TEST_F(InvitationsTest, ASummonsBindsUntilItsSenderSaysHelloAndCallsNoMore) {
+TEST_F(InvitationsTest, SummonsBindsUntilItsSenderSaysHelloAndStopsSummoning) {
   StartFree(/*assert_new=*/false);
   Summoned(unlisted_, with_unlisted_);
   for (const MemberId& from : {n2_, n2_, unlisted_}) {

@@ -1,4 +1,4 @@
-// The Bootstrap of member n1. The test speaks for n2 and n3.
+// The Bootstrap of member n1. The test simulates n2 and n3.
 #ifndef TENURE_TESTS_MEMBER_BOOTSTRAP_ONE_BOOTSTRAP_H_
 #define TENURE_TESTS_MEMBER_BOOTSTRAP_ONE_BOOTSTRAP_H_
 
@@ -33,7 +33,7 @@ class OneBootstrap : public ::testing::Test {
     options.check_genesis = [](absl::string_view) { return absl::OkStatus(); };
     boot_.emplace(std::move(options), now_);
   }
-  // Starts n1 with data of kOurs.
+  // Starts n1 with data of the cluster kOurs.
   void StartIn(const raft::Configuration& members, std::optional<raft::Entry> first = {}) {
     StartFree();
     boot_->Resume(kOurs, std::move(first));
@@ -43,13 +43,13 @@ class OneBootstrap : public ::testing::Test {
   Output Hear(const MemberId& from, const Handshake& body, ClusterId cluster = {}) {
     return boot_->Received(now_, cluster, from, body);
   }
-  // The others say that they are free, which lets n1 propose.
+  // The other members report that they are free, which lets n1 propose.
   Output HearAllFree() {
     Output out = Hear(n2_, Hello{});
     Output last = Hear(n3_, Hello{});
     return out.messages.empty() && out.log.empty() ? std::move(last) : std::move(out);
   }
-  // n2 invites n1 to kOurs. Returns the Start that n1 waits for then.
+  // n2 invites n1 to kOurs. Returns the Start that n1 then waits for.
   BootstrapStart Invited(const raft::Entry& first = {}) {
     const Output out = Hear(n2_, BootstrapPropose{kOurs, first, /*invitation=*/true}, kOurs);
     return {kOurs, Sent<BootstrapAccept>(out).at(0).number};

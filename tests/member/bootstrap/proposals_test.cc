@@ -18,12 +18,12 @@ using ::testing::IsEmpty;
 class ProposalsTest : public OneBootstrap {
  protected:
   BootstrapPropose OwnProposal() { return Sent<BootstrapPropose>(HearAllFree()).at(0); }
-  // Lets time pass until the timer has something to do.
+  // Advances time to the next deadline, and runs the timer.
   Output NextTimer() {
     now_ = boot_->Timer(now_).deadline;
     return boot_->Timer(now_);
   }
-  // Counts hellos until a pause of more than two steps follows one.
+  // Counts the Hellos up to the first gap of more than two steps.
   int QuickHellos() {
     int hellos = 0;
     for (Output out = boot_->Timer(now_); !Sent<Hello>(out).empty(); out = boot_->Timer(now_)) {
@@ -72,7 +72,7 @@ TEST_F(ProposalsTest, AProposalIsNotRepeatedOnceAMemberIsInACluster) {
   EXPECT_THAT(Sent<BootstrapPropose>(boot_->Timer(now_)), IsEmpty());
 }
 
-TEST_F(ProposalsTest, NothingIsDueBeforeTheDeadline) {
+TEST_F(ProposalsTest, NothingIsSentBeforeTheDeadline) {
   for (int i = 0; i < 60; ++i) {
     HearAllFree();
     const Instant deadline = boot_->Timer(now_).deadline;
@@ -95,7 +95,7 @@ TEST_F(ProposalsTest, AMemberThatCannotProposeSaysWhyOnceAndTriesAgainLater) {
   EXPECT_EQ(boot_->Trouble(now_), "");
 }
 
-TEST_F(ProposalsTest, AnotherListIsLoggedOnce) {
+TEST_F(ProposalsTest, DifferentMemberListIsLoggedOnce) {
   EXPECT_THAT(Hear(n3_, Hello{}).log, IsEmpty());
   EXPECT_THAT(Hear(n2_, Hello{.config_digest = 5}).log, ElementsAre(HasSubstr("another list")));
   EXPECT_THAT(Hear(n2_, Hello{.config_digest = 5}).log, IsEmpty());
@@ -109,14 +109,14 @@ TEST_F(ProposalsTest, AProposerAcceptsItsOwnProposalUnderANewNumber) {
   EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).at(0).accepted_number, boot_->accepted_number());
 }
 
-TEST_F(ProposalsTest, NobodyElseCanOfferOrStartAMembersOwnProposal) {
+TEST_F(ProposalsTest, OwnProposalOrItsStartFromAnotherMemberIsIgnored) {
   const BootstrapPropose own = OwnProposal();
   EXPECT_THAT(Hear(n2_, own).messages, IsEmpty());
   Hear(n2_, BootstrapStart{own.proposal, boot_->accepted_number()}, own.proposal);
   EXPECT_EQ(boot_->state(), Bootstrap::State::kFree);
 }
 
-TEST_F(ProposalsTest, ARepeatedAcceptanceStartsNobodyBeforeEntryOneIsDurable) {
+TEST_F(ProposalsTest, StartsAreSentOnlyAfterEntryOneIsDurable) {
   const BootstrapAccept accept{OwnProposal().proposal, 1};
   Hear(n2_, accept);
   EXPECT_TRUE(Hear(n3_, accept).entering.has_value());
@@ -157,20 +157,20 @@ TEST_F(ProposalsTest, AProposalMustNameEachListedMemberAtItsAddress) {
   }
 }
 
-TEST_F(ProposalsTest, OnlyTheAcceptedClusterStartsAMember) {
+TEST_F(ProposalsTest, StartMustBeForTheAcceptedCluster) {
   const BootstrapStart start = Invited();
   EXPECT_FALSE(Hear(n2_, start, kForeign).entering.has_value());
   EXPECT_FALSE(Hear(n2_, BootstrapStart{kForeign, start.number}, kForeign).entering.has_value());
   EXPECT_TRUE(Hear(n2_, start, kOurs).entering.has_value());
 }
 
-TEST_F(ProposalsTest, AgreeingToARecoveryVoidsAStartThatIsOnItsWay) {
+TEST_F(ProposalsTest, AgreeingToARecoveryVoidsAStartInFlight) {
   const BootstrapStart start = Invited();
   Hear(n3_, Hello{.in = true, .answer_wanted = true, .number = 4, .recovers = true}, kOurs);
   EXPECT_FALSE(Hear(n2_, start, kOurs).entering.has_value());
 }
 
-TEST_F(ProposalsTest, EntryOneNamesTheMembersUntilTheCallerSetsOthers) {
+TEST_F(ProposalsTest, ConfigurationComesFromEntryOneUntilItIsReplaced) {
   Hear(n2_, Invited(EntryOne(three_)), kOurs);
   EXPECT_TRUE(boot_->Named(n3_));
   three_.voters.pop_back();

@@ -22,7 +22,7 @@ class QuestionsTest : public OneBootstrap {
   }
 };
 
-TEST_F(QuestionsTest, AMemberSaysWhetherItHasALogAndHearsALeader) {
+TEST_F(QuestionsTest, AnswerReportsWhetherTheMemberHasALogAndALeader) {
   boot_->SetLogEnd({.term = 2, .index = 5, .led = true});
   EXPECT_TRUE(OwnAnswer().has_log);
   EXPECT_TRUE(OwnAnswer().led);
@@ -31,7 +31,7 @@ TEST_F(QuestionsTest, AMemberSaysWhetherItHasALogAndHearsALeader) {
   EXPECT_FALSE(OwnAnswer().led);
 }
 
-TEST_F(QuestionsTest, APromptAnswerCountsAfterALongSilence) {
+TEST_F(QuestionsTest, AnswerCountsOnlyWhileItsQuestionIsRecent) {
   Pass(60'000);
   boot_->Greet(now_, "n2", 1);
   EXPECT_TRUE(AnswerCounts(1));
@@ -46,7 +46,7 @@ TEST_F(QuestionsTest, APromptAnswerCountsAfterALongSilence) {
   EXPECT_TRUE(boot_->Present("n2", now_));
 }
 
-TEST_F(QuestionsTest, TheLastAnswerToARepeatedQuestionSaysWhetherAMemberIsElsewhere) {
+TEST_F(QuestionsTest, IsElsewhereUsesTheLastAnswerToARepeatedQuestion) {
   for (const ClusterId cluster : {ClusterId{}, kOurs, kForeign}) {
     boot_->Greet(now_, "n2", 1);
     Hear(n2_, Hello{.in = !cluster.empty(), .number = 1}, cluster);

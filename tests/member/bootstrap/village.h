@@ -1,4 +1,4 @@
-// Members that have only their Bootstrap, and the messages between them.
+// A group of members that consist only of a Bootstrap, and the messages between them.
 #ifndef TENURE_TESTS_MEMBER_BOOTSTRAP_VILLAGE_H_
 #define TENURE_TESTS_MEMBER_BOOTSTRAP_VILLAGE_H_
 
@@ -34,7 +34,7 @@ struct Mail {
   Handshake body;
 };
 
-// Members without machinery: what each says lies in `mail` until the test delivers it.
+// Each sent message waits in `mail` until the test delivers it.
 class Village {
  public:
   explicit Village(int size) : size_(size) {
@@ -73,7 +73,7 @@ class Village {
       mail.push_back({m.cluster, member.id, std::move(m.to), std::move(m.body)});
     }
     if (!output.entering.has_value()) return;
-    // Durable at once.
+    // The write is durable at once.
     member.in = output.entering->cluster;
     member.invited = output.entering->invited;
     member.entering = std::move(output.entering);
@@ -89,7 +89,7 @@ class Village {
       Take(i, member.bootstrap->Received(Now(), m.cluster, m.from, m.body));
     }
   }
-  // Delivers everything, and what follows from it.
+  // Delivers all messages, including the messages that they cause.
   void DeliverAll() {
     while (!mail.empty()) {
       std::vector<Mail> now;
@@ -97,7 +97,7 @@ class Village {
       for (const Mail& m : now) Deliver(m);
     }
   }
-  // Takes from the mail what is of this kind; the rest stays.
+  // Removes and returns the messages of type T from member `from`.
   template <typename T>
   std::vector<Mail> Pick(int from) {
     std::vector<Mail> picked;
@@ -112,7 +112,7 @@ class Village {
   void Tick(int i) {
     if (members_[i].bootstrap != nullptr) Take(i, members_[i].bootstrap->Timer(Now()));
   }
-  // Delivers Hellos alone, so that everybody knows of everybody; what else was said waits.
+  // Delivers only the Hellos, so that all members know each other. Other messages stay in `mail`.
   void Greet() {
     for (int round = 0; round < 2; ++round) {
       std::vector<Mail> now;

@@ -1,4 +1,4 @@
-// When the others agree that the data of n1 begins a cluster, and when n1 follows another one.
+// When the other members agree to a recovery from n1's data, and when n1 follows another cluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -35,7 +35,7 @@ class AgreementTest : public OneBootstrap, public Host {
     ClusterId cluster;
     Hello says;
   };
-  // Keeps the names of the peers, and what the operator was told.
+  // Records the names of the peers, and the reply to the operator.
   struct Wire final : Transport {
     Loop& loop() override { std::abort(); }
     absl::Status Start(const Identity&, TransportSink*) override { return absl::OkStatus(); }
@@ -81,7 +81,7 @@ class AgreementTest : public OneBootstrap, public Host {
     recovery_->Admit({responder_.Connection(1), 1},
                      {.action = MemberAction::kRecover, .name = "n1", .lost = std::move(lost)});
   }
-  // The others answer the questions that n1 has sent, and n1 takes a turn. No time passes.
+  // The other members answer the questions that n1 has sent, and n1 runs a turn. No time passes.
   void RoundTrip() {
     const Output sent = std::exchange(sent_, {});
     for (const Bootstrap::Message& message : sent.messages) {
@@ -110,12 +110,12 @@ class AgreementTest : public OneBootstrap, public Host {
     return Decision();
   }
   std::string Advice() {
-    Pass(60'000);  // earlier answers count no more
+    Pass(60'000);  // earlier answers expire
     recovery_->AskWhoHolds();
     RoundTrip();
     return recovery_->MajorityLost();
   }
-  // A cluster of n9 that took over the log of n1's cluster up to `index`.
+  // A cluster of n9 that inherited the log of n1's cluster up to `index`.
   Output::Another Heir(ClusterId cluster, Index index = 5) const {
     return {cluster, unlisted_,
             Shared({.voters = {{unlisted_, "h:9"}}, .line = {{cluster_, 2, index}}})};
@@ -184,7 +184,7 @@ class AgreementTest : public OneBootstrap, public Host {
 
 // ---- The member that an operator chose
 
-TEST_F(AgreementTest, ARecoveryTakesTwoRoundTripsAndTellsWhereTheLogEnds) {
+TEST_F(AgreementTest, RecoveryTakesTwoRoundTripsAndReportsTheLogEnd) {
   AskToRecover();
   RoundTrip();
   const Hello question = Sent<Hello>(sent_).at(0);
@@ -195,13 +195,13 @@ TEST_F(AgreementTest, ARecoveryTakesTwoRoundTripsAndTellsWhereTheLogEnds) {
   EXPECT_TRUE(recovered_);
 }
 
-TEST_F(AgreementTest, AMemberAgreesIfItHoldsNoMoreOrNothingOrAnEarlierCluster) {
+TEST_F(AgreementTest, MemberAgreesIfItsLogIsNotNewerAbsentOrOfAnAncestor) {
   EXPECT_EQ(DecisionIfN2Says(kOurs, Holds(5)), "recovered");
   EXPECT_EQ(DecisionIfN2Says(kForeign, {.in = true}), "recovered");
   EXPECT_EQ(DecisionIfN2Says(kAncestor, Holds(9)), "recovered");
 }
 
-TEST_F(AgreementTest, AMemberObjectsIfItHoldsMoreOrAnotherClusterOrHearsALeader) {
+TEST_F(AgreementTest, MemberObjectsWithANewerLogAnotherClusterOrALeader) {
   EXPECT_THAT(DecisionIfN2Says(kOurs, Holds(6)), StartsWith("n2 holds more than n1"));
   EXPECT_THAT(DecisionIfN2Says(kForeign, Holds(1)), StartsWith("n2 belongs to cluster"));
   EXPECT_THAT(DecisionIfN2Says(kAncestor, Holds(1, /*led=*/true)), HasSubstr("has a leader"));
@@ -226,7 +226,7 @@ TEST_F(AgreementTest, AMemberThatIsNamedAsLostButAnswersMustAgreeLikeTheOthers) 
   }
 }
 
-TEST_F(AgreementTest, AMemberThatFallsSilentBeforeItAgreesIsNamed) {
+TEST_F(AgreementTest, MemberThatGoesSilentBeforeAgreeingIsNamedInTheError) {
   const Script n2 = others_.extract("n2").mapped();
   AskToRecover();
   Pass(4500);
@@ -237,7 +237,7 @@ TEST_F(AgreementTest, AMemberThatFallsSilentBeforeItAgreesIsNamed) {
   EXPECT_THAT(Decision(), StartsWith("n2 does not answer"));
 }
 
-TEST_F(AgreementTest, ARepeatedAnswerToTheFirstQuestionIsNoAgreement) {
+TEST_F(AgreementTest, RepeatedAnswerToTheFirstQuestionIsNotAnAgreement) {
   AskToRecover();
   const Output first = sent_;
   RoundTrip();
@@ -269,7 +269,7 @@ TEST_F(AgreementTest, AllAreAskedAgainAtOnceIfTheLogGrowsMeanwhile) {
   EXPECT_TRUE(recovered_);
 }
 
-TEST_F(AgreementTest, ARecoveryGivesWayToThatOfAMemberWhichHoldsMore) {
+TEST_F(AgreementTest, RecoveryYieldsToARecoveryFromANewerLog) {
   AskToRecover();
   Hello question = Holds(6);
   question.answer_wanted = question.recovers = true;
@@ -277,7 +277,7 @@ TEST_F(AgreementTest, ARecoveryGivesWayToThatOfAMemberWhichHoldsMore) {
   EXPECT_THAT(Decision(), StartsWith("n2 is being recovered"));
 }
 
-TEST_F(AgreementTest, TheNewClusterHasAllThatCountsOnlyIfEverybodyAnswered) {
+TEST_F(AgreementTest, InheritedLogPositionIsUnlimitedOnlyIfAllAnswered) {
   AskToRecover();
   ASSERT_EQ(Decision(), "recovered");
   EXPECT_EQ(
@@ -292,7 +292,7 @@ TEST_F(AgreementTest, TheNewClusterHasAllThatCountsOnlyIfEverybodyAnswered) {
 
 // ---- Other clusters
 
-TEST_F(AgreementTest, AMemberThatFollowsAnHeirConnectsToItsMembersAndGreetsThem) {
+TEST_F(AgreementTest, MemberThatFollowsASuccessorGreetsItsMembers) {
   recovery_->OnHeir(Heir(kForeign));
   EXPECT_EQ(cluster_, kForeign);
   EXPECT_THAT(wire_.peers, ElementsAre("n2", "n3", "n9"));
@@ -301,7 +301,7 @@ TEST_F(AgreementTest, AMemberThatFollowsAnHeirConnectsToItsMembersAndGreetsThem)
   EXPECT_EQ(sent_.messages.back().cluster, kForeign);
 }
 
-TEST_F(AgreementTest, AMemberThatHoldsMoreThanAnHeirSaysSoUntilItFollowsAnother) {
+TEST_F(AgreementTest, MemberWithANewerLogRefusesASuccessorAndReportsIt) {
   for (int i = 0; i < 2; ++i) {
     recovery_->OnHeir(Heir(kForeign, 4));
     EXPECT_THAT(log_, ElementsAre(HasSubstr("n1 does not join")));
@@ -312,7 +312,7 @@ TEST_F(AgreementTest, AMemberThatHoldsMoreThanAnHeirSaysSoUntilItFollowsAnother)
   EXPECT_EQ(recovery_->outlived(), "");
 }
 
-TEST_F(AgreementTest, ARecoveredClusterComesFromAllThatItsMemberFollowedInVain) {
+TEST_F(AgreementTest, AncestorsIncludeClustersFollowedWithoutGettingAnEntry) {
   const ClusterId second{4, 4};
   recovery_->OnHeir(Heir(kForeign));
   recovery_->OnHeir(Heir(second));
@@ -337,7 +337,7 @@ TEST_F(AgreementTest, AMemberThatHasFailedIgnoresOtherClusters) {
   EXPECT_THAT(log_, IsEmpty());
 }
 
-TEST_F(AgreementTest, ForeignDataEndsOnlyAMemberWithADiskAndNoLeaderThatTheOthersCountOn) {
+TEST_F(AgreementTest, ForeignDataStopsOnlyADurableLeaderlessMemberOfTheOtherCluster) {
   recovery_->OnBeside(LedByN2(kForeign, /*counts_on_this=*/false));
   leader_ = n3_;
   recovery_->OnBeside(LedByN2(kForeign));
@@ -353,7 +353,7 @@ TEST_F(AgreementTest, ForeignDataEndsOnlyAMemberWithADiskAndNoLeaderThatTheOther
 
 // ---- Without an operator's request
 
-TEST_F(AgreementTest, TheAdviceNamesTheMemberThatHoldsMost) {
+TEST_F(AgreementTest, AdviceNamesTheMemberWithTheNewestLog) {
   others_["n2"] = {young_n2_, kForeign, {.in = true}};
   EXPECT_THAT(Advice(), HasSubstr("tenure member recover n1"));
   others_["n2"] = {young_n2_, kOurs, Holds(9)};
@@ -371,7 +371,7 @@ TEST_F(AgreementTest, TheAdviceNamesTheMembersThatDoNotAnswer) {
   EXPECT_THAT(Advice(), EndsWith("(--lost=n2,n3)"));
 }
 
-TEST_F(AgreementTest, AnswersFromBeforeTheLastLeaderLetNobodyStartAnew) {
+TEST_F(AgreementTest, AnswersFromBeforeTheLastLeaderDoNotTriggerAStartOver) {
   recovery_->AskWhoHolds();
   RoundTrip();
   leader_ = n1_;

@@ -1,4 +1,4 @@
-// What members are seen to attest, and what a storage is found to lack of it.
+// What members record of each other's messages, and how a storage is compared with those records.
 #include "member/membership/attestations.h"
 
 #include <gmock/gmock.h>
@@ -34,17 +34,17 @@ class AttestationsTest : public ::testing::Test {
   raft::Attested heard() const { return heard_.Of(kPeer); }
 
   Attestations heard_;
-  Term log_term_ = 0;  // of each entry, as the leader knows
+  Term log_term_ = 0;  // the term of every entry in the leader's log
 };
 
-TEST_F(AttestationsTest, AVoteIsHeardFromWhoGaveItAndFromWhoTookIt) {
+TEST_F(AttestationsTest, GrantedVoteAndCandidacyAreBothRecorded) {
   Hear(raft::VoteResponse{.term = 4, .request_term = 4, .granted = true});
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 4, .vote = kMe}));
   Hear(raft::VoteRequest{.term = 5});
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 5, .vote = kPeer}));
 }
 
-TEST_F(AttestationsTest, WhatPromisesNothingAttestsNothing) {
+TEST_F(AttestationsTest, PreVotesAndRejectionsAreNotRecorded) {
   Hear(raft::VoteRequest{.term = 9, .pre_vote = true});
   Hear(raft::VoteResponse{.term = 9, .request_term = 9, .pre_vote = true, .granted = true});
   Hear(raft::VoteResponse{.term = 9, .request_term = 9, .granted = false});
@@ -56,29 +56,29 @@ TEST_F(AttestationsTest, WhatPromisesNothingAttestsNothing) {
   EXPECT_FALSE(heard_.changed());
 }
 
-TEST_F(AttestationsTest, AcknowledgementsOfATermOnlyRise) {
+TEST_F(AttestationsTest, MatchIndexOnlyRisesWithinATerm) {
   log_term_ = 2;
   Hear(Accepted(3, 10, 4));
-  Hear(Accepted(3, 8, 6));  // late
+  Hear(Accepted(3, 8, 6));  // arrives late
   EXPECT_EQ(
       heard(),
       (raft::Attested{.who = kPeer, .term = 3, .match_index = 10, .match_term = 2, .applied = 6}));
-  // The next leader may overwrite what was not committed.
+  // The next leader may overwrite uncommitted entries.
   Hear(raft::AppendRequest{.term = 4});
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 4, .applied = 6}));
   Hear(Accepted(3, 11));
   EXPECT_EQ(heard().match_index, 0u) << "of a term that is over";
 }
 
-// Nobody else knows what it counted of its own disk.
-TEST_F(AttestationsTest, ALeaderTellsHowFarItsOwnLogIsDurable) {
+// Only the leader knows how much of its own disk it counted towards a commit.
+TEST_F(AttestationsTest, LeadersDurableIndexIsRecorded) {
   Hear(raft::AppendRequest{.term = 4, .durable = 20});
   Hear(raft::AppendRequest{.term = 4, .durable = 19});
   Hear(raft::AppendRequest{.term = 3, .durable = 30});
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 4, .match_index = 20}));
 }
 
-TEST_F(AttestationsTest, WhatIsTakenIsTakenOnceAndWhoLeftIsForgotten) {
+TEST_F(AttestationsTest, ChangesAreReturnedOnceAndRemovedMembersAreDropped) {
   Hear(raft::AppendRequest{.term = 4});
   const auto taken = heard_.TakeChanged();
   ASSERT_TRUE(taken.has_value());
@@ -94,7 +94,7 @@ TEST_F(AttestationsTest, WhatIsTakenIsTakenOnceAndWhoLeftIsForgotten) {
   EXPECT_TRUE(heard_.changed());
 }
 
-TEST_F(AttestationsTest, WhatALeaderTellsOfItsOwnLogNamesNoTermOfAnEntry) {
+TEST_F(AttestationsTest, LeadersDurableIndexClearsTheMatchTerm) {
   heard_ =
       Attestations({raft::Attested{.who = kPeer, .term = 4, .match_index = 3, .match_term = 2}});
   Hear(raft::AppendRequest{.term = 4, .durable = 20});
@@ -107,7 +107,7 @@ TEST_F(AttestationsTest, ALateVoteDoesNotReplaceThatOfANewerTerm) {
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 5, .vote = kPeer}));
 }
 
-TEST_F(AttestationsTest, WhatWasAppliedBeyondAllAcknowledgementsIsWrittenOnce) {
+TEST_F(AttestationsTest, AppliedIndexBeyondTheMatchIndexIsWrittenOnce) {
   raft::AppendResponse refused;
   refused.applied = 7;
   Hear(refused);
@@ -116,7 +116,7 @@ TEST_F(AttestationsTest, WhatWasAppliedBeyondAllAcknowledgementsIsWrittenOnce) {
   EXPECT_FALSE(heard_.changed());
 }
 
-TEST_F(AttestationsTest, AConfigurationThatDropsNobodyNeedsNoWrite) {
+TEST_F(AttestationsTest, ConfigurationThatRemovesNoMemberNeedsNoWrite) {
   heard_ = Attestations({raft::Attested{.who = kPeer, .term = 4}});
   heard_.Keep({.voters = {{kPeer, "n2:1"}}});
   EXPECT_FALSE(heard_.changed());
@@ -136,26 +136,26 @@ Recollection Found(Term term, MemberId vote, const std::vector<Term>& log, Index
   return Recollection(recovered);
 }
 
-TEST(RecollectionTest, WhatIsThereIsNotMissed) {
+TEST(RecollectionTest, IntactStorageLacksNothing) {
   const Recollection found = Found(5, kThird, {1, 1, 3, 5});
   EXPECT_THAT(found.Missing({.who = kMe}), IsEmpty());
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .vote = kThird}), IsEmpty());
   EXPECT_THAT(
       found.Missing({.who = kMe, .term = 5, .match_index = 4, .match_term = 5, .applied = 4}),
       IsEmpty());
-  // Overwritten since by the leader of another term.
+  // The leader of a later term may have overwritten that entry.
   EXPECT_THAT(found.Missing({.who = kMe, .term = 4, .match_index = 9, .match_term = 4}), IsEmpty());
   EXPECT_THAT(Found(5, {}, {5}, /*trimmed=*/7)
                   .Missing({.who = kMe, .term = 5, .match_index = 6, .match_term = 2}),
               IsEmpty());
 }
 
-TEST(RecollectionTest, TheLastTrimmedEntryIsNotMissed) {
+TEST(RecollectionTest, LastTrimmedEntryCountsAsPresent) {
   const Recollection found = Found(5, {}, {}, /*trimmed=*/7);
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 7, .match_term = 5}), IsEmpty());
 }
 
-TEST(RecollectionTest, WhatIsMissingIsNamed) {
+TEST(RecollectionTest, MissingTermVoteOrEntryIsDescribed) {
   const Recollection found = Found(5, {}, {1, 1, 3, 3});
   EXPECT_THAT(found.Missing({.who = kMe, .term = 6}), HasSubstr("term 6, where it holds 5"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .vote = kThird}), HasSubstr("its vote for n3"));
@@ -164,7 +164,7 @@ TEST(RecollectionTest, WhatIsMissingIsNamed) {
   EXPECT_THAT(found.Missing({.who = kMe, .term = 3, .applied = 5}), HasSubstr("entry 5"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 5}), HasSubstr("entry 5"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 4}), IsEmpty());
-  // As long, but with what was acknowledged no more in it.
+  // The log is long enough, but has another entry at the acknowledged index.
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 3, .match_term = 2}),
               HasSubstr("entry 3 in term 5"));
 }

@@ -1,6 +1,6 @@
-// An operator who recovers in haste: whichever member is at hand, several at once, on both sides of
-// a partition, while members lose their memory and come back. As long as nothing untrue is said of
-// lost members, one cluster at a time grants, and in the end all are in one.
+// A careless operator recovers random members: several at once, on both sides of a partition, and
+// while members lose their data and restart. The operator never declares a member lost. Then only
+// one cluster grants at a time, and all members end in the same cluster.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -32,7 +32,7 @@ class CarelessOperator {
   void Run() {
     cluster_.StartAll();
     ASSERT_TRUE(cluster_.AwaitConverged());
-    cluster_.options().assert_new = false;  // from now on others may be believed in
+    cluster_.options().assert_new = false;  // from now on, holders of earlier grants may exist
     for (int step = 0; step < 60 && !::testing::Test::HasFailure(); ++step) {
       Next();
       world_.RunFor(world_.RandomDuration(absl::Milliseconds(10), absl::Seconds(2)));
@@ -47,7 +47,7 @@ class CarelessOperator {
  private:
   struct Hold {
     Revision token = 0;
-    absl::Duration until;  // its holder may believe in it so long
+    absl::Duration until;  // the holder may rely on the lock until then
     ClusterId cluster;
   };
 
@@ -80,7 +80,7 @@ class CarelessOperator {
         return Recover({i, Any()});
     }
   }
-  // As a service manager does, also of one that stopped itself.
+  // Acts like a service manager: starts a member that is down or has stopped itself.
   void Start(int i) {
     if (cluster_.running(i) && cluster_.stopped(i).ok()) return;
     if (cluster_.running(i)) cluster_.Kill(i);
@@ -89,7 +89,7 @@ class CarelessOperator {
     cluster_.Start(i);
   }
 
-  // All at once.
+  // Asks all these members at the same time.
   void Recover(const std::vector<int>& members) {
     cluster_.options().wall_clock = began_ + world_.now();
     std::vector<std::pair<std::unique_ptr<Caller>, std::uint64_t>> asked;
@@ -114,7 +114,8 @@ class CarelessOperator {
     }
   }
 
-  // What the member answers to one who will not wait; an empty reply if it refuses or is silent.
+  // Sends a command and waits one second. Returns an empty reply if the member refuses or is
+  // silent.
   static Reply Ask(Caller& caller, const Command& command) {
     const ClientReply reply = caller.Await(caller.Write(command), absl::Seconds(1));
     const absl::StatusOr<Reply> decoded = machine::DecodeReply(reply.reply);
@@ -122,7 +123,7 @@ class CarelessOperator {
     return *decoded;
   }
 
-  // Somebody asks this member for the lock, and keeps it until the lease ends, or gives it back.
+  // A client asks member `i` for the lock. It releases the lock, or keeps it until the lease ends.
   void Take(int i) {
     if (!cluster_.running(i)) return;
     const auto caller = Caller::Port(cluster_, i);
@@ -148,7 +149,7 @@ class CarelessOperator {
       holds_.back().until = world_.now();
   }
 
-  // The operator does what `status` says until it says nothing.
+  // The operator follows the advice of `status` until all members are in one cluster.
   void EndsAsOne() {
     for (int i = 0; i < 3; ++i) {
       cluster_.Isolate(i, false);
@@ -194,10 +195,10 @@ class CarelessOperator {
   std::vector<std::string> story_;
 };
 
-// By hundreds of seeds.
+// The parameter selects a block of seeds.
 class CarelessOperatorTest : public ::testing::TestWithParam<int> {};
 
-TEST_P(CarelessOperatorTest, NeverMakesTwoClustersThatGrant) {
+TEST_P(CarelessOperatorTest, NeverCausesTwoClustersToGrantAtOnce) {
   constexpr int kSeeds = testing::kSanitized ? 10 : 50;
   int recoveries = 0;
   int grants = 0;
@@ -208,7 +209,7 @@ TEST_P(CarelessOperatorTest, NeverMakesTwoClustersThatGrant) {
     recoveries += careless.recoveries();
     grants += careless.grants();
   }
-  // It happened at all.
+  // The runs really had recoveries and grants.
   EXPECT_GT(recoveries, kSeeds / 20);
   EXPECT_GT(grants, kSeeds * 4);
 }

@@ -1,4 +1,4 @@
-// The parts of member n1 that change a cluster, around a real core. A test plays the other members.
+// The membership parts of member n1, around a real Raft core. The test simulates the other members.
 #ifndef TENURE_TESTS_MEMBER_MEMBERSHIP_CHANGE_BENCH_H_
 #define TENURE_TESTS_MEMBER_MEMBERSHIP_CHANGE_BENCH_H_
 
@@ -57,7 +57,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
     members.UpdatePeers();
   }
 
-  // Lets heartbeat intervals pass. The others grant each vote and take each entry.
+  // Lets `times` heartbeat intervals pass. The other members grant each vote and accept each entry.
   void Beat(int times = 1) {
     for (int i = 0; i < times; ++i) {
       now_ = now_ + (settings.heartbeat_interval - absl::Milliseconds(1));
@@ -77,7 +77,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
     Beat(8);
     ASSERT_TRUE(members.MayConfigure());
   }
-  // That member leads in the next term, and sends the beginning of its log.
+  // Member `who` leads in the next term, and sends `entries` as the start of its log.
   void HearLeader(absl::string_view who, std::vector<raft::Entry> entries = {}) {
     Step(raft::Received{BenchId(who), raft::AppendRequest{.term = core_.term() + 1,
                                                           .entries = std::move(entries)}});
@@ -95,7 +95,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
                          .configuration = std::move(configuration)}}};
   }
 
-  // The process of member `from` asks for a change. Returns the number of the request.
+  // The process of member `from` asks for a change. Returns the request's id.
   std::uint64_t Ask(ChangeMembers change, absl::string_view from = "n1") {
     const RequestRef request{from == "n1" ? *responder_.Port(responder_.OpenPort(this))
                                           : *responder_.TakeRequests(BenchId(from), {1, {}}, true),
@@ -107,12 +107,12 @@ class ChangeBench final : public Host, private Transport, private PortSink {
     }
     return request.id;
   }
-  // "waits", "done", or why it failed.
+  // "waits", "done", or the error message.
   std::string Outcome(std::uint64_t request) {
     responder_.Flush();
     return outcomes_.contains(request) ? outcomes_.at(request) : "waits";
   }
-  // The names of those that were sent such a message, in order.
+  // The names of the members that were sent a `Message`, in order.
   template <typename Message>
   std::string Got() const {
     std::string names;
@@ -203,7 +203,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   void ForgetAll(absl::string_view why) override { ADD_FAILURE() << why; }
   ClusterStatus Status() const override { return {}; }
 
-  Loop& loop() override { std::abort(); }  // these parts use none
+  Loop& loop() override { std::abort(); }  // these parts use no Loop
   absl::Status Start(const Identity&, TransportSink*) override { return absl::OkStatus(); }
   std::string bound_address() const override { return listed_address; }
   void SetPeers(absl::Span<const Peer> all) override {
@@ -225,15 +225,15 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   raft::Core core_;
   Bootstrap bootstrap_;
   Responder responder_{this, this, 100, 1};
-  std::deque<raft::Event> due_;  // at the next beat
+  std::deque<raft::Event> due_;  // events for the next Beat()
   std::map<std::uint64_t, std::string> outcomes_;
   std::uint64_t last_number_ = 0;
 
  public:
   MemberOptions settings;
   std::string listed_address = "n1:1";
-  std::set<std::string> silent;           // these answer nothing
-  std::map<std::string, Index> stuck_at;  // these answer, but their disks take no later entry
+  std::set<std::string> silent;           // these members never answer
+  std::map<std::string, Index> stuck_at;  // the last index that each member acknowledges
 
   std::vector<std::pair<std::string, Handshake>> sent;
   mutable std::vector<std::string> log;

@@ -11,7 +11,7 @@ namespace {
 using ::testing::Contains;
 using ::testing::HasSubstr;
 
-TEST(ChangeRules, AMalformedChangeIsAnsweredWithItsMistake) {
+TEST(ChangeRules, MalformedChangeGetsASpecificError) {
   const std::pair<ChangeMembers, const char*> cases[] = {
       {{static_cast<MemberAction>(99), "n2"}, "upgrade it"},
       {{MemberAction::kRemove, ""}, "which member?"},
@@ -41,7 +41,7 @@ TEST(ChangeRules, AnEighthMemberCanOnlyReplaceAnother) {
   EXPECT_EQ(n1.Outcome(n1.Ask({MemberAction::kAdd, "n8", "n8:1", "n2"})), "waits");
 }
 
-TEST(ChangeRules, ChangesWaitForTheOneThatIsUnderWay) {
+TEST(ChangeRules, ChangesWaitForTheChangeInProgress) {
   ChangeBench n1("n1 n2 n3 n4");
   n1.Lead();
   const auto remove = n1.Ask({MemberAction::kRemove, "n4"});
@@ -55,7 +55,7 @@ TEST(ChangeRules, ChangesWaitForTheOneThatIsUnderWay) {
   EXPECT_THAT(n1.log, Contains(HasSubstr(BenchId("n3").ToString() + " is about to stop")));
 }
 
-TEST(ChangeRules, AMemberIsReplacedOnlyByOneThatHasCaughtUp) {
+TEST(ChangeRules, ReplacementWaitsUntilTheNewMemberHasCaughtUp) {
   ChangeBench n1("n1 n2 n3", "n4");
   n1.stuck_at["n4"] = 0;
   n1.Lead();
@@ -85,7 +85,7 @@ TEST(ChangeRules, ATransferThatHasHappenedIsNotRepeated) {
   EXPECT_FALSE(n1.core()->transferring());
 }
 
-TEST(ChangeRules, TheLastVoterWaitsForALearnerAsLongAsThatAnswers) {
+TEST(ChangeRules, LastVotersLeaveWaitsWhileALearnerAnswers) {
   ChangeBench n1("n1", "n2");
   n1.stuck_at["n2"] = 0;
   n1.Lead();

@@ -1,4 +1,4 @@
-// What operators ask of who takes part, where it goes beyond one member more or less.
+// Operators' membership changes other than a plain addition or removal.
 #include <cstdint>
 #include <set>
 #include <string>
@@ -22,8 +22,8 @@ std::uint64_t Replace(Caller& caller, const Cluster& cluster, int replaced, int 
   return caller.Read(std::move(change));
 }
 
-// In one change: the cluster is never of two voters, nor of four.
-TEST(Changes, AMemberTakesAnothersPlace) {
+// The replacement is one change, so the cluster never has two or four voters.
+TEST(Changes, MemberIsReplacedInOneChange) {
   for (const bool lives : {true, false}) {
     SCOPED_TRACE(lives);
     World world(51);
@@ -55,12 +55,12 @@ TEST(Changes, AMemberTakesAnothersPlace) {
       EXPECT_TRUE(world.RunUntil([&] { return !cluster.stopped(replaced).ok(); }, absl::Seconds(5)))
           << "it was not told";
     }
-    // Again: it is so already.
+    // A repeated request succeeds, because the change is done.
     EXPECT_EQ(port->AwaitReply(Replace(*port, cluster, replaced, added)).code, ReplyCode::kOk);
   }
 }
 
-// Nor is it then, unless the leader is the only one.
+// The number of voters stays the same throughout, unless the leader is the only voter.
 TEST(Changes, TheLeaderCanBeReplaced) {
   for (const int size : {1, 3}) {
     SCOPED_TRACE(size);
@@ -76,7 +76,7 @@ TEST(Changes, TheLeaderCanBeReplaced) {
       if (cluster.Leader() >= 0) sizes.insert(VotersOf(cluster, cluster.Leader()).size());
       return false;
     };
-    // Whoever asks goes on asking, of whoever leads; a little later.
+    // The operator retries at the current leader after a short pause.
     ASSERT_TRUE(world.RunUntil(
         [&] {
           const int leader = cluster.Leader();
@@ -99,7 +99,7 @@ TEST(Changes, TheLeaderCanBeReplaced) {
 }
 
 // An operator may ask for this after the member has lost its disk.
-TEST(Changes, AMemberThatIsToReplaceItselfStaysAVoter) {
+TEST(Changes, RequestToReplaceAMemberByItselfLeavesItAVoter) {
   World world(54);
   Cluster cluster(world);
   cluster.StartAll();
@@ -113,7 +113,7 @@ TEST(Changes, AMemberThatIsToReplaceItselfStaysAVoter) {
   EXPECT_TRUE(cluster.stopped(other).ok()) << cluster.stopped(other);
 }
 
-TEST(Changes, ALearnerBecomesAVoterThoughNobodyWaitsForItAnyMore) {
+TEST(Changes, LearnerIsPromotedAfterTheRequesterIsGone) {
   World world(53);
   Cluster cluster(world);
   cluster.StartAll();

@@ -1,4 +1,4 @@
-// A member that was started on the data of another cluster's member of its name.
+// A member is started on the data of a member with the same name from another cluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -39,7 +39,7 @@ class ForeignData : public ::testing::TestWithParam<bool> {
     OpenSessionOn(*caller, absl::Seconds(30), 1);
     ASSERT_TRUE(cluster_->AwaitConverged());
   }
-  // On what it had in the first cluster.
+  // Restarts member `i` on its data from the first cluster.
   void StartOnForeignData(int i) {
     if (cluster_->running(i)) cluster_->Kill(i);
     cluster_->machine(i).disk().GoBack();
@@ -53,7 +53,7 @@ class ForeignData : public ::testing::TestWithParam<bool> {
   ClusterId second_;
 };
 
-TEST_P(ForeignData, IsNamedAndTheMemberStops) {
+TEST_P(ForeignData, MemberStopsAndNamesBothClusters) {
   StartOnForeignData(0);
   ASSERT_TRUE(world_.RunUntil([&] { return Stopped(0); }, absl::Seconds(10)))
       << cluster_->Status(0).message;
@@ -61,15 +61,15 @@ TEST_P(ForeignData, IsNamedAndTheMemberStops) {
   EXPECT_THAT(cluster_->Status(0).message,
               AllOf(HasSubstr("another cluster"), HasSubstr(first_.ToString()),
                     HasSubstr(second_.ToString())));
-  // Nothing of it was changed: it is the other cluster's, which may need it.
+  // The data is unchanged, because the other cluster may need it.
   cluster_->Kill(0);
   cluster_->Start(0);
   ASSERT_TRUE(world_.RunUntil([&] { return Stopped(0); }, absl::Seconds(10)));
   EXPECT_EQ(cluster_->Status(0).cluster, first_);
 }
 
-// Whoever is in the majority is right, and goes on.
-TEST_P(ForeignData, OfAMajorityMakesTheThirdTheForeignOne) {
+// The cluster with the majority of the members continues.
+TEST_P(ForeignData, MajorityOnTheOldDataStopsTheThirdMember) {
   for (const int i : {0, 1}) cluster_->Kill(i);
   for (const int i : {0, 1}) StartOnForeignData(i);
   ASSERT_TRUE(world_.RunUntil([&] { return Stopped(2); }, absl::Seconds(20)));
@@ -82,9 +82,9 @@ TEST_P(ForeignData, OfAMajorityMakesTheThirdTheForeignOne) {
   EXPECT_GE(cluster_->Leader(), 0);
 }
 
-// A member in memory was cut off while all others of its cluster restarted and began another one.
-// An operator then adds it to that one.
-TEST(ForeignMemory, OfAMemberThatIsToBeAddedIsNamed) {
+// An in-memory member is cut off while all other members restart and form a new cluster. An
+// operator then adds it to the new cluster.
+TEST(ForeignMemory, MemberToBeAddedReportsItsForeignDataAndKeepsRunning) {
   World world(84);
   Cluster cluster(world);
   cluster.StartAll();

@@ -1,4 +1,4 @@
-// Leadership is handed over: before a stop, to whom an operator names, and by priority.
+// Leadership transfers: before a stop, to a member that an operator names, and by priority.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -19,8 +19,7 @@ namespace {
 
 using testing::World;
 
-// A transfer to a member that is gone ends, and says so.
-TEST(Node, C5ATransferToADeadMemberEndsAndSaysSo) {
+TEST(Node, C5TransferToADeadMemberFailsAndTheLeaderKeepsServing) {
   World world(34);
   Cluster cluster(world);
   cluster.StartAll();
@@ -35,14 +34,13 @@ TEST(Node, C5ATransferToADeadMemberEndsAndSaysSo) {
   EXPECT_EQ(reply.code, ReplyCode::kLimit);
   EXPECT_EQ(cluster.Leader(), leader);
   EXPECT_EQ(port->AwaitReply(port->Write(session.Renew(1))).code, ReplyCode::kOk);
-  // To the other one it works.
+  // A transfer to the running follower succeeds.
   const Reply moved = port->AwaitReply(port->Change(MemberAction::kTransfer, ""), absl::Seconds(5));
   ASSERT_NE(As<ClusterStatus>(moved), nullptr) << moved.message;
   EXPECT_EQ(As<ClusterStatus>(moved)->leader.name, cluster.name(3 - leader - dead));
 }
 
-// Nobody leads for at most 50 ms of virtual time.
-TEST(Node, AHandOverBeforeAStopIsNotMissed) {
+TEST(Node, HandOverBeforeAStopGivesANewLeaderWithin50Ms) {
   World world(35);
   Cluster cluster(world);
   cluster.StartAll();
@@ -60,7 +58,7 @@ TEST(Node, AHandOverBeforeAStopIsNotMissed) {
   EXPECT_GE(cluster.Leader(), 0);
 }
 
-TEST(Node, AHandOverThatNobodyTakesEnds) {
+TEST(Node, HandOverOfAnIsolatedLeaderEnds) {
   World world(36);
   Cluster cluster(world);
   cluster.StartAll();
@@ -73,7 +71,7 @@ TEST(Node, AHandOverThatNobodyTakesEnds) {
   EXPECT_TRUE(world.RunUntil([&] { return ended == 1; }, absl::Seconds(1)));
 }
 
-// The leader's disk stalls while its heartbeats go on.
+// The leader's disk stalls while its heartbeats continue.
 TEST(Node, C21ALeaderWhoseDiskStallsHandsOver) {
   World world(37);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
@@ -83,7 +81,7 @@ TEST(Node, C21ALeaderWhoseDiskStallsHandsOver) {
   auto port = Caller::Port(cluster, leader);
   const Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
   cluster.machine(leader).disk().Stall();
-  port->Write(session.Renew(1));  // something that its disk has to take
+  port->Write(session.Renew(1));  // a write for the stalled disk
   ASSERT_TRUE(world.RunUntil([&] { return cluster.Leader() >= 0 && cluster.Leader() != leader; },
                              absl::Seconds(5)));
   auto next = Caller::Port(cluster, cluster.Leader());
@@ -93,9 +91,9 @@ TEST(Node, C21ALeaderWhoseDiskStallsHandsOver) {
   cluster.CheckHashes();
 }
 
-// With --strict-restart those that restarted do not vote while one is down. Who leads must not give
-// that up of its own accord: nobody could follow it.
-TEST(Node, APriorityEndsNoLeadThatNobodyCanTakeOver) {
+// With --strict-restart, restarted members do not vote while another member is down. The leader
+// must not step down for a higher priority then, because no other member could be elected.
+TEST(Node, LeaderDoesNotYieldToAPriorityThatCannotBeElected) {
   for (const std::uint32_t priority : {0, 5}) {
     SCOPED_TRACE(priority);
     World world(39);
@@ -119,7 +117,7 @@ TEST(Node, APriorityEndsNoLeadThatNobodyCanTakeOver) {
       if (i != leader && i != first) others.push_back(i);
     }
     cluster.Kill(others[2]);
-    for (const int i : {others[0], others[1]}) {  // at once: their leader does not miss them
+    for (const int i : {others[0], others[1]}) {  // too quick for the leader to notice
       cluster.Restart(i);
       world.RunFor(absl::Seconds(1));
     }
@@ -130,8 +128,8 @@ TEST(Node, APriorityEndsNoLeadThatNobodyCanTakeOver) {
   }
 }
 
-// All members reach one member, and only that one. So only it can lead, whatever the priorities,
-// and it has to stay the leader.
+// All members can reach only one member, the hub. So only the hub can lead, whatever the
+// priorities, and it has to stay the leader.
 TEST(Node, C18APriorityDoesNotMakeLeadershipBounceForEver) {
   for (const std::uint32_t priority : {0, 5}) {
     SCOPED_TRACE(priority);
@@ -176,7 +174,7 @@ TEST(Node, LeadershipGoesToTheGreatestPriority) {
   EXPECT_TRUE(world.RunUntil([&] { return cluster.Leader() == 1; }, absl::Seconds(10)));
 }
 
-TEST(Node, AFollowerHasNothingToHandOver) {
+TEST(Node, HandOverOnAFollowerSucceedsAtOnce) {
   World world(37);
   Cluster cluster(world);
   cluster.StartAll();

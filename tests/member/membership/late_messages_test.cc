@@ -1,4 +1,4 @@
-// Messages of incarnations that are long gone.
+// Late messages from incarnations that no longer run.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -15,9 +15,8 @@ namespace {
 
 using testing::World;
 
-// What an incarnation said that is long lost may come late, also to those who never heard that it
-// is lost.
-TEST(Node, WhatOneThatIsLostSaidLongAgoMakesItNoMember) {
+// A lost incarnation's messages may arrive late, even at members that never heard of the loss.
+TEST(Node, LateMessagesOfALostIncarnationDoNotKeepItAMember) {
   constexpr std::uint64_t kSeeds = testing::kSanitized ? 3 : 20;
   for (const bool known : {true, false}) {
     int came_back = 0;
@@ -60,7 +59,7 @@ TEST(Node, WhatOneThatIsLostSaidLongAgoMakesItNoMember) {
   }
 }
 
-// Says what an earlier incarnation of a member said long ago.
+// Imitates a late Hello from an earlier incarnation of a member.
 class Ghost final : public TransportSink {
  public:
   Ghost(World& world, const MemberId& id) : transport_(world.AddNode("ghost").NewTransport()) {
@@ -84,9 +83,9 @@ class Ghost final : public TransportSink {
   MemberId id_;
 };
 
-// A late message brought an earlier incarnation back as a learner, and its own successor leads:
-// nobody else could attest that it is lost.
-TEST(Node, AnEarlierIncarnationOfTheLeaderIsNoMember) {
+// A late message brings an earlier incarnation back as a learner. Then its successor, the only
+// member that can report it lost, becomes the leader.
+TEST(Node, LeaderRemovesAnEarlierIncarnationOfItself) {
   int led_with_it = 0;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
@@ -102,7 +101,7 @@ TEST(Node, AnEarlierIncarnationOfTheLeaderIsNoMember) {
     cluster.Start(second);
     ASSERT_TRUE(
         world.RunUntil([&] { return TookItsPlace(cluster, first, second); }, absl::Seconds(30)));
-    cluster.Restart(first);  // so that it has forgotten the loss
+    cluster.Restart(first);  // so that it forgets the loss
     ASSERT_TRUE(cluster.AwaitConverged());
     const auto transfer_to = [&](int i) {
       auto port = Caller::Port(cluster, cluster.Leader());

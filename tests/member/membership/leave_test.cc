@@ -1,4 +1,4 @@
-// Members that stop one after another, as platforms restart them: nobody asks `status` in between.
+// Members stop one after another, as in a platform's rolling restart, which never checks `status`.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -30,7 +30,7 @@ class Leaving : public ::testing::Test {
     token_ = As<LockGranted>(held)->token;
   }
 
-  // Asks as Member::Leave does: again whenever nobody led, or the leader changed.
+  // Asks as Member::Leave does: retries while there is no leader, and after a change of leader.
   bool Leave(int i, absl::Duration limit = absl::Seconds(10),
              MemberAction how = MemberAction::kLeave) {
     auto port = Caller::Port(*cluster_, i);
@@ -46,7 +46,7 @@ class Leaving : public ::testing::Test {
     return false;
   }
 
-  // The session is renewed and still has its lock.
+  // Checks that the session can be renewed and still has its lock.
   void ExpectHeld() {
     ASSERT_TRUE(cluster_->AwaitLeader());
     auto port = Caller::Port(*cluster_, cluster_->Leader());
@@ -63,14 +63,14 @@ class Leaving : public ::testing::Test {
   std::uint64_t renewals_ = 0;
 };
 
-// Stop a member, wait for its end, start it, and go on to the next 0.2 s later.
+// Stops a member, starts it again, and moves to the next member 0.2 s later.
 TEST_F(Leaving, ARollingRestartByAPlatformLosesNothing) {
   for (const int size : {3, 2}) {
     SCOPED_TRACE(size);
     Begin({.size = size});
     for (int step = 0; step < 100; ++step) {
       SCOPED_TRACE(step);
-      const int next = size - 1 - step % size;  // as a StatefulSet: the last one first
+      const int next = size - 1 - step % size;  // the last member first, like a StatefulSet
       ASSERT_TRUE(Leave(next)) << cluster_->Status(next).message;
       cluster_->Kill(next);
       cluster_->Start(next);
@@ -84,7 +84,7 @@ TEST_F(Leaving, ARollingRestartByAPlatformLosesNothing) {
   }
 }
 
-// With disks nothing is forgotten. But whoever has just started does not vote at once.
+// With disks no data is lost. But a member that has just started does not vote at once.
 TEST_F(Leaving, WithDisksTheClusterServesBetweenAnyTwoRestarts) {
   for (const int size : {3, 2, 1}) {
     SCOPED_TRACE(size);
@@ -95,7 +95,7 @@ TEST_F(Leaving, WithDisksTheClusterServesBetweenAnyTwoRestarts) {
       ASSERT_TRUE(Leave(next, absl::Seconds(3), MemberAction::kPause));
       ASSERT_NO_FATAL_FAILURE(ExpectHeld());
       cluster_->Kill(next);
-      // The others serve without it, as soon as they have noticed that a leader is gone.
+      // The other members serve without it, as soon as they have elected a leader.
       ASSERT_TRUE(size < 3 || cluster_->AwaitLeader(absl::Seconds(1)));
       cluster_->Start(next);
     }
@@ -103,7 +103,7 @@ TEST_F(Leaving, WithDisksTheClusterServesBetweenAnyTwoRestarts) {
   }
 }
 
-// Three members stop for good, one after the other: each that is left serves alone in the end.
+// Two of three members stop for good, one after the other. The remaining members serve throughout.
 TEST_F(Leaving, TheLastMemberServesAlone) {
   Begin();
   const int last = cluster_->Leader();
@@ -114,15 +114,15 @@ TEST_F(Leaving, TheLastMemberServesAlone) {
   }
   EXPECT_EQ(VotersOf(*cluster_, last).size(), 1u);
   EXPECT_FALSE(Leave(last)) << "all would be lost";
-  // It waits for one that comes back.
+  // The last member may leave once another member has returned.
   cluster_->Start(Other(*cluster_, last));
   EXPECT_TRUE(Leave(last));
   cluster_->Kill(last);
   ExpectHeld();
 }
 
-// Also where nothing else is going on, and whoever hears nothing for a second asks again.
-TEST_F(Leaving, TheLastMemberIsToldThatNobodyElseIsThere) {
+// The cluster is idle, and the member retries after each second without an answer.
+TEST_F(Leaving, LastMembersLeaveFailsBecauseNoOtherMemberRuns) {
   cluster_.emplace(world_, ClusterOptions{.size = 2});
   cluster_->StartAll();
   ASSERT_TRUE(cluster_->AwaitConverged());
@@ -138,8 +138,8 @@ TEST_F(Leaving, TheLastMemberIsToldThatNobodyElseIsThere) {
   EXPECT_EQ(machine::DecodeReply(reply.reply)->message, "no other member is there");
 }
 
-// A member that died counts for nothing in the quorum that is left.
-TEST_F(Leaving, AMemberThatIsGoneIsNotWaitedForForEver) {
+// The dead member is left out of the remaining voters.
+TEST_F(Leaving, LeaveDoesNotWaitForEverForADeadMember) {
   Begin();
   cluster_->Kill(Other(*cluster_, cluster_->Leader()));
   const int leader = cluster_->Leader();
@@ -148,8 +148,8 @@ TEST_F(Leaving, AMemberThatIsGoneIsNotWaitedForForEver) {
   ExpectHeld();
 }
 
-// A member that died just now still looks as if it could vote.
-TEST_F(Leaving, NobodyIsReplacedByADeadMember) {
+// A member that has just died still looks active.
+TEST_F(Leaving, LeaveDoesNotKeepAJustKilledMemberAsAVoter) {
   Begin();
   const int leader = cluster_->Leader();
   const int dead = Other(*cluster_, leader);
@@ -160,7 +160,7 @@ TEST_F(Leaving, NobodyIsReplacedByADeadMember) {
   ExpectHeld();
 }
 
-// Who stops a whole cluster need not wait for what nobody can keep.
+// When the whole cluster stops, no member could keep the data, so none has to wait.
 TEST_F(Leaving, AllMayStopAtOnce) {
   Begin();
   struct Asking {
@@ -182,7 +182,7 @@ TEST_F(Leaving, AllMayStopAtOnce) {
     for (int i = 0; i < 3; ++i) {
       if (asking[i].port == nullptr || !asking[i].port->Has(asking[i].id)) continue;
       if (asking[i].port->replies[asking[i].id].refusal != Refusal::kNone) {
-        ask(i);  // another one leads now
+        ask(i);  // the leader has changed
         continue;
       }
       asking[i].port.reset();
@@ -193,7 +193,7 @@ TEST_F(Leaving, AllMayStopAtOnce) {
   EXPECT_EQ(running, 0);
 }
 
-TEST_F(Leaving, OnlyAMemberItselfSaysThatItLeaves) {
+TEST_F(Leaving, LeaveForAnotherMemberIsRejected) {
   Begin();
   const int leader = cluster_->Leader();
   auto client = Caller::Connect(*cluster_, world_.AddNode("client"), leader);
@@ -206,8 +206,9 @@ TEST_F(Leaving, OnlyAMemberItselfSaysThatItLeaves) {
   EXPECT_EQ(VotersOf(*cluster_, leader).size(), 3u);
 }
 
-// Whichever member an operator stops then, the leader too: another one takes over at once.
-TEST_F(Leaving, StatusLetsTheLeaderStopOnceAnotherMayLead) {
+// Once the status allows a stop, the operator may stop the leader too. Another member must then
+// take over at once.
+TEST_F(Leaving, MayStopOneImpliesThatAHandOverSucceeds) {
   Begin({.durable = true});
   const int leader = cluster_->Leader();
   auto port = Caller::Port(*cluster_, leader);

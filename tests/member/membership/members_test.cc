@@ -1,4 +1,4 @@
-// Who takes part: restarted members, changes that operators ask for, hand-overs.
+// Membership of whole clusters: restarted members, operators' changes, and hand-overs.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -19,9 +19,9 @@ namespace {
 
 using testing::World;
 
-// A member that restarted without its memory is a new incarnation. It does not count for the
-// earlier one, and takes its place in one joint change, without an operator.
-TEST(Node, T11ARestartedMemberWithoutItsMemoryIsAnotherAndTakesItsPlace) {
+// A member that restarted without its data is a new incarnation. It does not count as the earlier
+// incarnation, but replaces it in one joint change, without an operator.
+TEST(Node, T11MemberRestartedWithoutDataReplacesItsOldIncarnation) {
   World world(18);
   Cluster cluster(world);
   cluster.StartAll();
@@ -45,15 +45,15 @@ TEST(Node, T11ARestartedMemberWithoutItsMemoryIsAnotherAndTakesItsPlace) {
     EXPECT_NE(member.id, before);
   }
   EXPECT_EQ(status.message, "");
-  // It counts now: with the third gone, the two of them are a majority.
+  // The new incarnation votes now. With the third member down, it forms a majority with the leader.
   cluster.Kill(3 - leader - lost);
   EXPECT_EQ(port->AwaitReply(port->Write(session.Renew(1)), absl::Seconds(10)).code,
             ReplyCode::kOk);
   cluster.CheckHashes();
 }
 
-// Before it has taken its place its word must not make up a majority.
-TEST(Node, C10ARestartedMemberIsNotCountedForTheEarlierOne) {
+// Until it has replaced the old incarnation, the new one must not count towards a majority.
+TEST(Node, C10NewIncarnationDoesNotCountTowardsTheOldOnesMajority) {
   World world(18);
   Cluster cluster(world);
   cluster.StartAll();
@@ -70,9 +70,9 @@ TEST(Node, C10ARestartedMemberIsNotCountedForTheEarlierOne) {
   EXPECT_EQ(cluster.Leader(), -1);
 }
 
-// A follower's acknowledgements are as far behind as its disk and the network take, however long it
-// keeps up with the leader.
-TEST(Node, ARestartedMemberTakesItsPlaceUnderLoad) {
+// Under load, a follower's acknowledgements always lag by the latency of its disk and the network.
+// It must count as caught up all the same.
+TEST(Node, RestartedMemberBecomesAVoterUnderLoad) {
   for (const bool durable : {false, true}) {
     SCOPED_TRACE(durable);
     World world(18);
@@ -86,7 +86,7 @@ TEST(Node, ARestartedMemberTakesItsPlaceUnderLoad) {
     ASSERT_TRUE(cluster.AwaitConverged());
     const int leader = cluster.Leader();
     const int lost = Other(cluster, leader);
-    if (durable) {  // they sync in 20 ms
+    if (durable) {  // a sync takes 20 ms
       for (int i = 0; i < 3; ++i)
         cluster.machine(i).disk().SetLatency(absl::Milliseconds(20), absl::Milliseconds(20));
     }
@@ -113,8 +113,7 @@ TEST(Node, ARestartedMemberTakesItsPlaceUnderLoad) {
 }
 
 // A member that lags behind the log gets a snapshot although the log grows meanwhile, by 10 MB a
-// second. The log may have 5 MB, and the state has 8. Each round trip takes 20 ms and carries a
-// piece of 256 KiB.
+// second. The log may have 5 MB, and the state has 8 MB. Each round trip takes 20 ms.
 TEST(Node, C24ARestartedMemberGetsAWholeSnapshotUnderLoad) {
   World world(18);
   testing::LinkOptions far;
@@ -145,7 +144,7 @@ TEST(Node, C24ARestartedMemberGetsAWholeSnapshotUnderLoad) {
   cluster.Restart(lost);
   bool back = false;
   int refused = 0;
-  for (int i = 0; i < 30'000 && !back; ++i) {  // of locks that are held: the state grows no more
+  for (int i = 0; i < 30'000 && !back; ++i) {  // the same locks, so the state stops growing
     write(i % 2000);
     world.RunFor(absl::Microseconds(400));
     if (i % 100 == 0) back = cluster.Logged(lost, "installed the leader's snapshot");
@@ -159,8 +158,8 @@ TEST(Node, C24ARestartedMemberGetsAWholeSnapshotUnderLoad) {
       << "nor without load: " << cluster.Status(leader).message;
 }
 
-// Two members survive the restart of one. The other one decides alone and answers no client until
-// the new incarnation has taken its place.
+// Two members survive the restart of one. The other member commits alone, and answers no client
+// until the new incarnation is a voter.
 TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
   for (const bool the_leader : {false, true}) {
     World world(19);
@@ -189,7 +188,7 @@ TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
     auto port = Caller::Port(cluster, left);
     const Reply held = port->AwaitReply(port->Read(GetLock{"x"}));
     EXPECT_EQ(As<LockDescription>(held)->holder.token, token);
-    // And again, the other way round.
+    // Now the other member restarts.
     ASSERT_TRUE(cluster.AwaitConverged());
     port.reset();
     cluster.Restart(left);
@@ -203,7 +202,6 @@ TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
   }
 }
 
-// One after the other, all members are restarted without their memory, and nothing is lost.
 TEST(Node, ARollingRestartOfMembersWithoutADiskLosesNothing) {
   World world(20);
   Cluster cluster(world);
@@ -240,10 +238,9 @@ TEST(Node, ARollingRestartOfMembersWithoutADiskLosesNothing) {
   EXPECT_EQ(cluster.Status(cluster.Leader()).locks, 200u);
 }
 
-// The same by the book (docs/operating.md): "restart one member after the other, and the next only
-// when `tenure status` says: Another member may be stopped." Whoever asks at once, while the new
-// process is still being started, must not hear that.
-TEST(Node, ARollingRestartThatHeedsTheStatusLosesNothing) {
+// Follows docs/operating.md: restart the next member only when `tenure status` says that another
+// member may be stopped. The status must not say so while the previous process is still starting.
+TEST(Node, RollingRestartGuidedByTheStatusLosesNothing) {
   World world(20);
   Cluster cluster(world);
   cluster.StartAll();
@@ -264,7 +261,7 @@ TEST(Node, ARollingRestartThatHeedsTheStatusLosesNothing) {
   const int last = cluster.Leader();
   for (const int i : {Other(cluster, last), 3 - last - Other(cluster, last), last}) {
     ASSERT_TRUE(world.RunUntil(may_stop_one, absl::Seconds(20))) << cluster.Status(last).message;
-    cluster.Kill(i);  // `systemctl restart` comes back at once; the process is there a little later
+    cluster.Kill(i);  // `systemctl restart` returns before the new process runs
     world.After(absl::Milliseconds(60), [&cluster, i] { cluster.Start(i); });
     world.RunFor(absl::Milliseconds(20));
   }
@@ -272,8 +269,8 @@ TEST(Node, ARollingRestartThatHeedsTheStatusLosesNothing) {
   EXPECT_EQ(cluster.Status(cluster.Leader()).sessions, 1u);
 }
 
-// What the leader answered before says nothing of now.
-TEST(Node, WhoeverHearsNoLeaderLetsNobodyBeStopped) {
+// An earlier answer of the leader must not be reused.
+TEST(Node, IsolatedFollowerReportsThatNoMemberMayBeStopped) {
   World world(22);
   Cluster cluster(world);
   cluster.StartAll();
@@ -289,7 +286,7 @@ TEST(Node, WhoeverHearsNoLeaderLetsNobodyBeStopped) {
   EXPECT_FALSE(may_stop_one());
 }
 
-TEST(Node, ALostMajorityIsSaid) {
+TEST(Node, StatusReportsALostMajority) {
   World world(21);
   Cluster cluster(world);
   cluster.StartAll();
@@ -309,7 +306,7 @@ TEST(Node, ALostMajorityIsSaid) {
   EXPECT_EQ(cluster.Leader(), -1);
 }
 
-// ---- What operators ask
+// ---- Operators' changes
 
 TEST(Node, AMemberIsAddedByOneRequestAndCanLead) {
   World world(31);
@@ -332,19 +329,19 @@ TEST(Node, AMemberIsAddedByOneRequestAndCanLead) {
     const int fourth = cluster.AddMachine();
     const std::uint64_t add = port->Change(MemberAction::kAdd, "n4", cluster.address(fourth));
     world.RunFor(absl::Seconds(1));
-    EXPECT_FALSE(port->Has(add));  // it is not there yet
+    EXPECT_FALSE(port->Has(add));  // n4 does not run yet
     cluster.Start(fourth);
     const Reply reply = port->AwaitReply(add, absl::Seconds(20));
     ASSERT_NE(As<ClusterStatus>(reply), nullptr) << reply.message;
     EXPECT_EQ(VotersOf(cluster, leader), (std::vector<std::string>{"n1", "n2", "n3", "n4"}));
     EXPECT_TRUE(cluster.Logged(fourth, "installed the leader's snapshot"));
-    // Again, it is done already.
+    // A repeated request succeeds, because the change is done.
     EXPECT_NE(As<ClusterStatus>(port->AwaitReply(
                   port->Change(MemberAction::kAdd, "n4", cluster.address(fourth)))),
               nullptr);
     EXPECT_EQ(port->AwaitReply(port->Change(MemberAction::kAdd, "n4", "elsewhere:1")).code,
               ReplyCode::kInvalid);
-    world.RunFor(absl::Seconds(1));  // until then it may not campaign (T12)
+    world.RunFor(absl::Seconds(1));  // a new member may not campaign yet (T12)
     EXPECT_EQ(port->AwaitReply(port->Change(MemberAction::kTransfer, "n4")).message, "");
   }
   ASSERT_TRUE(cluster.AwaitConverged());
@@ -353,15 +350,15 @@ TEST(Node, AMemberIsAddedByOneRequestAndCanLead) {
   auto port = Caller::Port(cluster, 3);
   const Reply held = port->AwaitReply(port->Read(GetLock{"lock499"}));
   EXPECT_EQ(As<LockDescription>(held)->holder.token, token);
-  // A member that was started with the first list follows it, and its own restarts too.
+  // An original member restarts without its data and rejoins under the new leader.
   cluster.Restart(0);
   ASSERT_TRUE(world.RunUntil([&] { return TookItsPlace(cluster, 3, 0); }, absl::Seconds(10)))
       << cluster.Status(3).message;
 }
 
-// The exchange is in the log of whoever takes the place, and the leader that had heard of the loss
-// is back without it: nobody else than the one that took the place can say that the loss is one.
-TEST(Node, AnExchangeOutlivesItsLeader) {
+// The leader crashes during the exchange of incarnations, and forgets the reported loss. Only the
+// new incarnation, whose log has the exchange, can still report the old one as lost.
+TEST(Node, IncarnationExchangeCompletesAfterItsLeaderCrashes) {
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);
@@ -372,7 +369,7 @@ TEST(Node, AnExchangeOutlivesItsLeader) {
     const int lost = 1 - leader;
     {
       auto port = Caller::Port(cluster, leader);
-      OpenSessionOn(*port, absl::Seconds(60), 1);  // so that entries of time follow
+      OpenSessionOn(*port, absl::Seconds(60), 1);  // so that the leader keeps logging the time
     }
     cluster.Kill(lost);
     cluster.machine(lost).disk().Wipe();
@@ -393,7 +390,8 @@ TEST(Node, AnExchangeOutlivesItsLeader) {
   }
 }
 
-// A member with a disk is let in by a leader who is not there any more when it is to be named.
+// A leader invites a member with a disk, and dies before a committed configuration names that
+// member.
 class InterruptedAddition : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -416,7 +414,8 @@ class InterruptedAddition : public ::testing::Test {
                                 absl::Seconds(10)));
     ASSERT_FALSE(cluster_->Logged(first_, "joins as a learner"));
   }
-  // Both stop, another leads, and the operator asks again.
+  // Kills the leader and the new member. Another member leads, and the operator repeats the
+  // request.
   void ExpectAddedByTheNextLeader() {
     asker_ = nullptr;
     cluster_->Kill(fourth_);
@@ -438,19 +437,19 @@ class InterruptedAddition : public ::testing::Test {
   std::optional<Cluster> cluster_;
   int first_ = -1;
   int fourth_ = -1;
-  int hellos_ = 0;  // of the fourth
+  int hellos_ = 0;  // sent by the fourth member
   int hellos_unasked_ = 0;
   std::unique_ptr<Caller> asker_;
 };
 
-TEST_F(InterruptedAddition, AMemberThatRestartsBeforeItIsNamedComesIn) {
+TEST_F(InterruptedAddition, MemberThatRestartsBeforeAConfigurationNamesItIsAdded) {
   ExpectAddedByTheNextLeader();
   EXPECT_GT(hellos_unasked_, 0) << "it says that it is there";
 }
 
-// The change that names it reaches nobody else, and is undone by the next leader; its own log names
-// it, so that it has nothing to ask for.
-TEST_F(InterruptedAddition, AMemberThatOnlyItsOwnLogNamesComesIn) {
+// The change that names the new member reaches no other follower, and the next leader undoes it.
+// The new member's own log names it, so it sends no Hello by itself.
+TEST_F(InterruptedAddition, MemberNamedOnlyInItsOwnLogIsAdded) {
   for (int i = 0; i < 3; ++i) {
     if (i != first_)
       world_.network().SetLinks(cluster_->address(first_), cluster_->address(i), false);
@@ -465,9 +464,10 @@ TEST_F(InterruptedAddition, AMemberThatOnlyItsOwnLogNamesComesIn) {
   ExpectAddedByTheNextLeader();
 }
 
-// One after the other, members are restarted, each as soon as `status` allows it
-// (docs/operating.md). Who was restarted last may not campaign yet; the other one can.
-TEST(Node, AHandOverGoesToWhoMayLead) {
+// Members are restarted one after the other, each as soon as `status` allows it
+// (docs/operating.md). The follower that restarted last may not campaign yet, but the other
+// follower may.
+TEST(Node, HandOverSkipsAFollowerThatMayNotCampaignYet) {
   for (const bool durable : {true, false}) {
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
       SCOPED_TRACE(absl::StrCat(durable, " ", seed));

@@ -1,4 +1,4 @@
-// Whom a member counts, where it looks for the others, and what it tells those that are out.
+// Which members count, at which addresses they are contacted, and how removed members are notified.
 #include <variant>
 
 #include "gmock/gmock.h"
@@ -35,7 +35,7 @@ TEST(MembershipRules, AChangeNeedsAMajorityThatAnswersAndNoOtherChange) {
 
 // ---- Addresses
 
-TEST(MembershipRules, AMemberThatStartsAnewElsewhereJoinsAtItsNewAddress) {
+TEST(MembershipRules, NewIncarnationJoinsAtItsNewAddress) {
   ChangeBench n1("n1 n2 n3");
   n1.silent = {"n3"};
   n1.Lead();
@@ -44,7 +44,7 @@ TEST(MembershipRules, AMemberThatStartsAnewElsewhereJoinsAtItsNewAddress) {
   EXPECT_EQ(n1.peers, "n2:1 n3:2|n3:1");
 }
 
-TEST(MembershipRules, ANewMemberIsSoughtWhereTheOperatorSaysAndThenWhereItSays) {
+TEST(MembershipRules, OperatorsAddressForANewMemberRanksBeforeItsOwn) {
   ChangeBench n1("n1");
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n2", "n2:1"});
@@ -55,7 +55,7 @@ TEST(MembershipRules, ANewMemberIsSoughtWhereTheOperatorSaysAndThenWhereItSays) 
   EXPECT_EQ(n1.peers, "n2:1|n2:2");
 }
 
-TEST(MembershipRules, AMemberDoesNotMoveWhileItIsBeingAdded) {
+TEST(MembershipRules, AddressIsNotChangedWhileTheMemberIsBeingAdded) {
   ChangeBench n1("n1 n2", "n3");
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n3", "n3:1"});
@@ -65,7 +65,7 @@ TEST(MembershipRules, AMemberDoesNotMoveWhileItIsBeingAdded) {
   EXPECT_EQ(n1.configuration().Find(BenchId("n2"))->address, "n2:2");
 }
 
-TEST(MembershipRules, AMemberDoesNotMoveToLocalhostNorOnceItIsLost) {
+TEST(MembershipRules, MoveToLocalhostOrByALostMemberIsIgnored) {
   ChangeBench n1("n1 n2 n3");
   n1.Lead();
   n1.members.OnLost(BenchId("n3"));
@@ -85,14 +85,14 @@ TEST(MembershipRules, ThePeersAreCurrentUntilTheConfigurationChanges) {
 
 // ---- Members that are lost or do not answer
 
-TEST(MembershipRules, OnlyTheLossOfAMemberIsNotedAndOnlyOnce) {
+TEST(MembershipRules, LossIsRecordedOnceAndOnlyForMembers) {
   ChangeBench n1("n1 n2 n3");
   for (const char* who : {"n3", "n3", "n2'"}) n1.members.OnLost(BenchId(who));
   EXPECT_THAT(n1.log, ElementsAre(HasSubstr(BenchId("n3").ToString() + " is lost")));
   EXPECT_FALSE(n1.core()->lost(BenchId("n2'")));
 }
 
-TEST(MembershipRules, ALostIncarnationThatSpeaksIsToldToStop) {
+TEST(MembershipRules, LostIncarnationThatSaysHelloIsToldToStop) {
   ChangeBench n1("n1 n2 n3");
   n1.Lead();
   n1.members.OnLost(BenchId("n3"));
@@ -109,7 +109,7 @@ TEST(MembershipRules, AMemberKnowsThatTheIncarnationWhichItReplacesIsLost) {
   }
 }
 
-TEST(MembershipRules, ALeaderAsksOnlyThoseThatDoNotAnswerWhetherTheyAreLost) {
+TEST(MembershipRules, LeaderSendsLostQueriesOnlyToSilentMembers) {
   ChangeBench n1("n1 n2 n3");
   n1.silent = {"n3"};
   n1.Lead();
@@ -117,7 +117,7 @@ TEST(MembershipRules, ALeaderAsksOnlyThoseThatDoNotAnswerWhetherTheyAreLost) {
   EXPECT_EQ(n1.Got<LostQuery>(), "n3");
 }
 
-TEST(MembershipRules, ALeaderCallsAndGreetsANewMemberUntilItHasJoined) {
+TEST(MembershipRules, LeaderSummonsAndGreetsANewMemberUntilItHasJoined) {
   ChangeBench n1("n1", "n2");
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n2", "n2:1"});
@@ -146,7 +146,7 @@ TEST(MembershipRules, OnlyAStrangerWithALogIsToldThatItWasRemoved) {
   EXPECT_EQ(n1.Got<NotAMember>(), "n3");
 }
 
-TEST(MembershipRules, AMemberIsRemovedWhenItIsLeftOutAfterItWasNamed) {
+TEST(MembershipRules, MemberCountsAsRemovedOnlyIfItWasNamedBefore) {
   ChangeBench n1("n2 n3");
   n1.members.OnConfiguration(BenchMembers("n2 n3"));
   EXPECT_FALSE(n1.members.removed());
@@ -155,7 +155,7 @@ TEST(MembershipRules, AMemberIsRemovedWhenItIsLeftOutAfterItWasNamed) {
   EXPECT_TRUE(n1.members.removed());
 }
 
-TEST(MembershipRules, ALeaderTellsOnlyTheMemberThatItRemoved) {
+TEST(MembershipRules, LeaderNotifiesOnlyTheMemberThatItRemoved) {
   ChangeBench n1("n1 n2 n3");
   n1.Lead();
   n1.Ask({MemberAction::kRemove, "n3"});
@@ -163,7 +163,7 @@ TEST(MembershipRules, ALeaderTellsOnlyTheMemberThatItRemoved) {
   EXPECT_EQ(n1.Got<NotAMember>(), "n3");
 }
 
-// This member may lead later, and then has to tell them.
+// This member may lead later, and then has to notify them.
 TEST(MembershipRules, RemovedMembersStayPeers) {
   ChangeBench n1("n1 n2");
   for (const char* learners : {"n3 n4", "n4", ""})
@@ -171,7 +171,7 @@ TEST(MembershipRules, RemovedMembersStayPeers) {
   EXPECT_EQ(n1.peers, "n2:1 n3:1 n4:1");
 }
 
-TEST(MembershipRules, RemovalsDoNotCountInTheClusterThatAMemberFollowsNext) {
+TEST(MembershipRules, FollowingAnotherClusterForgetsEarlierRemovals) {
   ChangeBench n1("n2");
   n1.members.OnConfiguration(BenchMembers("n2", "n1 n3"));
   n1.members.OnConfiguration(BenchMembers("n2"));

@@ -1,4 +1,4 @@
-// Members that are started again at other addresses than before: a moved machine, a new container.
+// Members restart at new addresses, as on a moved machine or in a new container.
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -30,7 +30,7 @@ class Moved : public ::testing::Test {
     options.durable = true;
     Start(std::move(options));
   }
-  // Stops them, moves them, and starts them with a list that says so.
+  // Stops the members, and restarts them at new addresses with an updated list.
   void Move(const std::vector<int>& members) {
     for (const int i : members) {
       if (cluster_->running(i)) cluster_->Kill(i);
@@ -38,7 +38,7 @@ class Moved : public ::testing::Test {
     for (const int i : members) cluster_->Move(i);
     for (const int i : members) cluster_->Start(i);
   }
-  // Each list is up to date for its own member alone, from the next start on.
+  // From the next start on, each member's list has the current address only for that member itself.
   void GiveOwnLists(bool strict_restart) {
     cluster_->options().change = [this, strict_restart](MemberOptions& options) {
       std::string list;
@@ -51,7 +51,7 @@ class Moved : public ::testing::Test {
       options.strict_restart = strict_restart;
     };
   }
-  // All members answer, and the cluster has taken down where each of them is.
+  // Whether all members answer, and the configuration has the current address of each.
   bool Recorded() {
     const int leader = cluster_->Leader();
     if (leader < 0) return false;
@@ -74,7 +74,7 @@ class Moved : public ::testing::Test {
   std::optional<Cluster> cluster_;
 };
 
-TEST_F(Moved, AFollowerIsFoundByTheOthersWhoseListsAreOld) {
+TEST_F(Moved, FollowerIsFoundByMembersWithOldLists) {
   StartDurable();
   const int follower = Other(*cluster_, cluster_->Leader());
   Move({follower});
@@ -82,8 +82,9 @@ TEST_F(Moved, AFollowerIsFoundByTheOthersWhoseListsAreOld) {
   EXPECT_TRUE(cluster_->Logged(cluster_->Leader(), cluster_->name(follower) + " is at "));
 }
 
-// The one that stayed leads no more, and has to answer the one that came back with nothing.
-TEST_F(Moved, OneWithoutItsMemoryIsFoundThoughNobodyLeads) {
+// The member that stayed no longer leads. It must still answer the member that returned without
+// data.
+TEST_F(Moved, MemberWithoutDataRejoinsALeaderlessCluster) {
   Start({.size = 2});
   const int moved = cluster_->Leader();
   cluster_->Kill(moved);
@@ -95,19 +96,19 @@ TEST_F(Moved, OneWithoutItsMemoryIsFoundThoughNobodyLeads) {
       << cluster_->Status(moved).message;
 }
 
-TEST_F(Moved, ALeaderIsFoundByTheOthersWhoseListsAreOld) {
+TEST_F(Moved, LeaderIsFoundByMembersWithOldLists) {
   StartDurable();
   Move({cluster_->Leader()});
   ExpectRecorded();
 }
 
-TEST_F(Moved, AMajorityFindsTheOneThatStayed) {
+TEST_F(Moved, MovedMajorityFindsTheMemberThatStayed) {
   StartDurable();
   Move({0, 1});
   ExpectRecorded();
 }
 
-TEST_F(Moved, AllFindEachOther) {
+TEST_F(Moved, AllMembersMoveAndFindEachOther) {
   StartDurable();
   Move({0, 1, 2});
   ExpectRecorded();
@@ -115,8 +116,8 @@ TEST_F(Moved, AllFindEachOther) {
   ExpectRecorded();
 }
 
-// Each list was brought up to date for its own member alone: the log knows the rest.
-TEST_F(Moved, OldListsDoNotHideWhatTheLogKnows) {
+// Each list is current only for its own member. The log has the other addresses.
+TEST_F(Moved, AddressesFromTheLogAreUsedDespiteOldLists) {
   StartDurable();
   Move({0, 1, 2});
   ExpectRecorded();
@@ -126,8 +127,9 @@ TEST_F(Moved, OldListsDoNotHideWhatTheLogKnows) {
   ExpectRecorded();
 }
 
-// Neither of the two that moved votes before it has heard the other. Only the third knows both.
-TEST_F(Moved, ACommonAcquaintanceIntroducesTwo) {
+// Each of the two moved members votes only after it has heard from the other. Only the third member
+// knows both addresses.
+TEST_F(Moved, ThirdMemberIntroducesTwoMovedMembers) {
   StartDurable();
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
   GiveOwnLists(/*strict_restart=*/true);
@@ -136,14 +138,14 @@ TEST_F(Moved, ACommonAcquaintanceIntroducesTwo) {
   ExpectRecorded();
 }
 
-TEST_F(Moved, WithoutADiskItTakesItsPlaceFromTheNewAddress) {
+TEST_F(Moved, MemberWithoutADiskRejoinsFromItsNewAddress) {
   Start({});
   Move({Other(*cluster_, cluster_->Leader())});
   ExpectRecorded();
 }
 
-// The others tell it, as its list does not, where the leader is.
-TEST_F(Moved, WithoutADiskItFindsALeaderThatHadMovedBefore) {
+// The member's list has the leader's old address. The other members tell it the new one.
+TEST_F(Moved, MemberWithoutADiskFindsALeaderThatMovedEarlier) {
   Start({});
   const int first = Other(*cluster_, cluster_->Leader());
   Move({first});
@@ -161,7 +163,7 @@ TEST_F(Moved, WithoutADiskItFindsALeaderThatHadMovedBefore) {
   ExpectRecorded();
 }
 
-TEST_F(Moved, OneIsAddedUnderAnotherAddressThanItsOwnListGives) {
+TEST_F(Moved, MemberIsAddedUnderAnAddressThatDiffersFromItsList) {
   StartDurable();
   const int added = cluster_->AddMachine();
   cluster_->Start(added);
@@ -175,7 +177,7 @@ TEST_F(Moved, OneIsAddedUnderAnotherAddressThanItsOwnListGives) {
   EXPECT_EQ(VotersOf(*cluster_, cluster_->Leader()).size(), 4u);
 }
 
-TEST(AddressBook, PrefersNewsToTheListAndTheListToTheOldLog) {
+TEST(AddressBook, RanksNewAddressesBeforeTheListAndTheListBeforeTheLog) {
   AddressBook book(std::vector<Peer>{{"a", "new:1"}});
   book.Logged("a", "old:1");
   EXPECT_EQ(book.Of("a"), (Peer{"a", "new:1", {"old:1"}}));
@@ -189,7 +191,7 @@ TEST(AddressBook, PrefersNewsToTheListAndTheListToTheOldLog) {
   EXPECT_EQ(book.Of("b").address, "");
 }
 
-TEST(MayMove, NotToAnAddressThatMeansAnotherMachineElsewhere) {
+TEST(MayMove, RejectsInvalidAddressesAndMovesToLoopback) {
   EXPECT_TRUE(MayMove("10.0.0.1:7400", "10.0.0.2:7400"));
   EXPECT_TRUE(MayMove("127.0.0.1:7400", "127.0.0.1:7401"));
   EXPECT_TRUE(MayMove("127.0.0.1:7400", "alpha:7400"));

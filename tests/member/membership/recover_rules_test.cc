@@ -1,4 +1,4 @@
-// When a member may begin another cluster, and what it keeps of the earlier one.
+// When a member may be recovered, and what it keeps of the earlier cluster.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -17,7 +17,8 @@ class RecoverRules : public ::testing::Test {
   static std::uint64_t AskWithoutTheOthers(ChangeBench& n1) {
     return n1.Ask({.action = MemberAction::kRecover, .name = "n1", .lost = {"n2", "n3"}});
   }
-  // Returns the request when the new cluster has begun. Nobody leads it yet.
+  // Recovers n1 without the others. Returns the request's id once the new cluster exists, still
+  // without a leader.
   static std::uint64_t BeginAlone(ChangeBench& n1) {
     n1.silent = {"n2", "n3"};
     n1.Beat(10);
@@ -29,21 +30,22 @@ class RecoverRules : public ::testing::Test {
   }
 };
 
-TEST_F(RecoverRules, ItIsRefusedWhileTheOthersMayStillDecide) {
+TEST_F(RecoverRules, IsRefusedWhileTheOthersMayStillBeAMajority) {
   const struct {
     const char* voters;
-    const char* attested;            // as lost, by younger incarnations
-    std::vector<std::string> named;  // as lost, by the operator
+    const char* attested;            // reported lost by younger incarnations
+    std::vector<std::string> named;  // named as lost by the operator
     const char* outcome;
   } cases[] = {
       {"n1 n2 n3", "", {}, "start n2 and n3 again"},
       {"n1 n2 n3", "n3", {}, "start n2 again"},
       {"n1 n2 n3", "n3", {"n2"}, "waits"},
-      // Two of four meet every majority. So together they can replace the lost voters.
+      // Every majority of four includes one of the two remaining voters. So these two can replace
+      // the lost voters.
       {"n1' n2 n3 n4", "n1' n2", {}, "start n3 and n4 again"},
       {"n1' n2 n3 n4", "n1' n2", {"n3"}, "waits"},
       {"n1' n2 n3 n4", "n1' n2 n3", {}, "waits"},
-      {"n1 n2 n3 n4", "n2 n3", {}, "waits"},  // n4 decides nothing without n1
+      {"n1 n2 n3 n4", "n2 n3", {}, "waits"},  // n4 cannot commit without n1
   };
   for (const auto& each : cases) {
     ChangeBench n1(each.voters);
@@ -54,13 +56,13 @@ TEST_F(RecoverRules, ItIsRefusedWhileTheOthersMayStillDecide) {
   }
 }
 
-TEST_F(RecoverRules, EvenThoseNamedAsLostAreAskedAtOnce) {
+TEST_F(RecoverRules, MembersNamedAsLostAreStillAskedAtOnce) {
   ChangeBench n1("n1 n2 n3");
   AskWithoutTheOthers(n1);
   EXPECT_EQ(n1.Got<Hello>(), "n2 n3");
 }
 
-TEST_F(RecoverRules, ItIsDoneAlsoIfAnotherMemberLeadsTheNewCluster) {
+TEST_F(RecoverRules, SucceedsAlsoIfAnotherMemberLeadsTheNewCluster) {
   ChangeBench n1("n1 n2 n3");
   const auto asked = BeginAlone(n1);
   ASSERT_EQ(n1.Outcome(asked), "waits");
@@ -70,7 +72,7 @@ TEST_F(RecoverRules, ItIsDoneAlsoIfAnotherMemberLeadsTheNewCluster) {
   EXPECT_EQ(n1.Outcome(AskWithoutTheOthers(n1)), "done");
 }
 
-TEST_F(RecoverRules, TheMemberKeepsItsRecordedAddressOrElseTakesThatOfItsList) {
+TEST_F(RecoverRules, MemberKeepsItsLoggedAddressOrUsesItsListedOne) {
   for (const bool recorded : {true, false}) {
     ChangeBench n1(recorded ? "n1 n2 n3" : "n2 n3");
     n1.listed_address = "localhost:1";
@@ -79,7 +81,7 @@ TEST_F(RecoverRules, TheMemberKeepsItsRecordedAddressOrElseTakesThatOfItsList) {
   }
 }
 
-TEST_F(RecoverRules, MembersThatTheEarlierClusterRemovedAreNoPeersAnyMore) {
+TEST_F(RecoverRules, MembersRemovedByTheEarlierClusterAreDroppedAsPeers) {
   ChangeBench n1("n1 n2 n3", "n4");
   n1.Lead();
   n1.Ask({MemberAction::kRemove, "n4"});
@@ -89,7 +91,7 @@ TEST_F(RecoverRules, MembersThatTheEarlierClusterRemovedAreNoPeersAnyMore) {
   EXPECT_EQ(n1.peers, "n2:1 n3:1");
 }
 
-TEST_F(RecoverRules, TheMemberNoLongerSaysThatAnotherClusterWentOnWithoutIt) {
+TEST_F(RecoverRules, RecoveryClearsTheAdviceAboutARefusedSuccessor) {
   ChangeBench n1("n1 n2 n3");
   const auto heir = BenchMembers("n2", "n1 n3");
   heir->line = {{n1.cluster(), 0, 0}};
@@ -99,7 +101,7 @@ TEST_F(RecoverRules, TheMemberNoLongerSaysThatAnotherClusterWentOnWithoutIt) {
   EXPECT_EQ(n1.recovery.outlived(), "");
 }
 
-TEST_F(RecoverRules, TheNewClusterDoesNotComeFromOneThatToldTheMemberNothing) {
+TEST_F(RecoverRules, ClusterThatSentNoConfigurationIsNotAnAncestor) {
   ChangeBench n1("");
   const ClusterId first = n1.cluster();
   const auto second = BenchMembers("n1 n2 n3");

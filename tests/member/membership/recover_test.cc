@@ -1,5 +1,4 @@
-// When a majority is gone for good, an operator can begin another cluster with the data of one
-// member.
+// When a majority is permanently lost, an operator can begin a new cluster from one member's data.
 #include <algorithm>
 #include <cstdint>
 #include <limits>
@@ -40,7 +39,7 @@ Command InSession(Session& session, Operation operation) {
   return command;
 }
 
-// What was done stays done; who held a lock holds none any more.
+// A recovery keeps the outcomes of finished operations, and ends all holds.
 class Recover : public ::testing::Test {
  protected:
   void Begin(bool durable) {
@@ -71,7 +70,7 @@ class Recover : public ::testing::Test {
                                                         .response = "receipt 7"})));
     ASSERT_NE(As<AttemptFinished>(finished), nullptr) << finished.message;
   }
-  // A cluster that calls others names the clusters that it came from.
+  // Inspects sent handshakes. A summons lists the ancestors of its cluster.
   void Watch(const Envelope& sent) {
     const auto* handshake = std::get_if<Handshake>(&sent.body);
     another_told_ |= handshake != nullptr && !sent.cluster.empty() && sent.cluster != first_;
@@ -80,13 +79,13 @@ class Recover : public ::testing::Test {
     const std::vector<raft::Ancestor>& line = call->first.configuration->line;
     if (!line.empty()) taken_over_ = line.back().index;
   }
-  // The reply that it gives to whoever asks member `i` now.
+  // Asks member `i` to recover, and returns its reply.
   Reply Answer(int i, std::vector<std::string> lost = {}, bool assert_new = false) {
     const auto caller = Caller::Port(*cluster_, i);
     return caller->AwaitReply(
         AskToRecover(*caller, cluster_->name(i), std::move(lost), assert_new));
   }
-  // Both that restarted are let in by the earlier cluster, which can elect nobody any more.
+  // Runs until both restarted members have joined the earlier cluster, and that has no leader.
   bool AwaitCopies() {
     return world_->RunUntil(
         [&] {
@@ -101,7 +100,7 @@ class Recover : public ::testing::Test {
     const auto* description = As<OperationDescription>(reply);
     return description == nullptr ? reply.message : description->response;
   }
-  // That are there, and not only named.
+  // Counts the voters that are neither lost nor learners.
   int Voters() const {
     const int leader = cluster_->Leader();
     if (leader < 0) return 0;
@@ -121,14 +120,14 @@ class Recover : public ::testing::Test {
   ClusterId first_;
   Session session_;
   Revision token_ = 0;
-  Index taken_over_ = 0;       // of the last cluster before the present one
-  bool another_told_ = false;  // somebody said that it belongs to another cluster than the first
+  Index taken_over_ = 0;       // the inherited log index of the latest ancestor
+  bool another_told_ = false;  // a handshake named a cluster other than `first_`
   int leader_ = -1;
   int survivor_ = -1;
   int third_ = -1;
 };
 
-TEST_F(Recover, WhatOneKeptBeginsAnotherClusterWhichTheOthersJoin) {
+TEST_F(Recover, SurvivorsDataBeginsANewClusterThatTheOthersJoin) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   cluster_->Restart(leader_);
   cluster_->Restart(third_);
@@ -145,14 +144,14 @@ TEST_F(Recover, WhatOneKeptBeginsAnotherClusterWhichTheOthersJoin) {
   ASSERT_EQ(recovered.code, ReplyCode::kOk) << recovered.message;
   const ClusterId second = cluster_->Status(survivor_).cluster;
   EXPECT_NE(second, first_);
-  // Without an operator's further word.
+  // The others join without any further command.
   ASSERT_TRUE(AwaitVoters(3)) << cluster_->Status(survivor_).message;
   for (int i = 0; i < 3; ++i) EXPECT_EQ(cluster_->Status(i).cluster, second);
   cluster_->CheckHashes();
   EXPECT_EQ(OutcomeAt(survivor_), "receipt 7");
 
-  // The holder's session has ended; others get the lock, but only once none that the lost majority
-  // may have granted can be believed in.
+  // The holder's session has ended. Another session gets the lock, but only after every lease that
+  // the lost majority may have granted has expired.
   const auto caller = Caller::Port(*cluster_, cluster_->Leader());
   const Reply renewed = caller->AwaitReply(caller->Write(session_.Renew(1)));
   EXPECT_EQ(renewed.code, ReplyCode::kSessionEnded) << renewed.message;
@@ -173,9 +172,9 @@ TEST_F(Recover, WhatOneKeptBeginsAnotherClusterWhichTheOthersJoin) {
   EXPECT_GT(world_->now() - asked, absl::Seconds(30));
 }
 
-// The leader let the others in again before it missed them: they have a copy of the earlier
-// cluster's log.
-TEST_F(Recover, WhoWasLetInByTheEarlierClusterJoinsTheNextOneByItself) {
+// The leader invited the restarted members before it stepped down. So they have a copy of the
+// earlier cluster's log.
+TEST_F(Recover, MembersThatRejoinedTheOldClusterFollowTheRecovery) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   std::swap(survivor_, leader_);
   cluster_->Restart(leader_);
@@ -190,9 +189,9 @@ TEST_F(Recover, WhoWasLetInByTheEarlierClusterJoinsTheNextOneByItself) {
   cluster_->CheckHashes();
 }
 
-// Whoever is asked, `status` names one member alone; and whoever is asked to begin another cluster,
-// at whatever time, only one does.
-TEST_F(Recover, SeveralThatAreAskedBeginOneCluster) {
+// The status of every member recommends the same member. If all members are asked to recover,
+// together or in turn, only one of them does.
+TEST_F(Recover, RequestsToSeveralMembersBeginOnlyOneCluster) {
   for (const bool at_once : {true, false}) {
     SCOPED_TRACE(at_once);
     ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
@@ -238,8 +237,8 @@ TEST_F(Recover, SeveralThatAreAskedBeginOneCluster) {
   }
 }
 
-// In whatever order the others come back, with what they held or without it.
-TEST_F(Recover, TheOthersReturnByThemselves) {
+// The others may return before or after the recovery, with or without their data.
+TEST_F(Recover, OtherMembersRejoinWithoutAnOperator) {
   for (const bool durable : {false, true}) {
     for (const bool leader_kept : {false, true}) {
       for (const bool before : {false, true}) {
@@ -261,7 +260,7 @@ TEST_F(Recover, TheOthersReturnByThemselves) {
         ASSERT_TRUE(AwaitVoters(3)) << cluster_->Status(survivor_).message;
         EXPECT_EQ(OutcomeAt(survivor_), "receipt 7");
         cluster_->CheckHashes();
-        // They belong to the new one from now on.
+        // All members stay in the new cluster, also after a restart.
         const ClusterId second = cluster_->Status(survivor_).cluster;
         if (durable) {
           for (int i = 0; i < 3; ++i) cluster_->Kill(i);
@@ -274,7 +273,7 @@ TEST_F(Recover, TheOthersReturnByThemselves) {
   }
 }
 
-// What the operators said was not true: both clusters live, and grant the same lock.
+// The operators wrongly declared members lost. So two clusters run, and grant the same lock.
 TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   std::set<Revision> tokens;
@@ -304,7 +303,7 @@ TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
   EXPECT_EQ(tokens.size(), 100u);
   EXPECT_LT(*tokens.rbegin() - *tokens.begin(), Revision{60} << 22) << "they were not side by side";
 
-  // Once they meet, each side says so, and neither gives way by itself.
+  // Once the partition heals, both clusters report the conflict, and both keep running.
   for (int i = 0; i < 3; ++i) cluster_->Isolate(i, false);
   for (const int i : {survivor_, third_}) {
     EXPECT_TRUE(world_->RunUntil(
@@ -315,7 +314,7 @@ TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
         << "there is one thing to do";
   }
   EXPECT_NE(cluster_->Status(survivor_).cluster, cluster_->Status(third_).cluster);
-  // The operator gives one of them up.
+  // The operator abandons one of the clusters.
   const ClusterId kept = cluster_->Status(survivor_).cluster;
   for (int i = 0; i < 3; ++i) {
     if (cluster_->Status(i).cluster != kept) cluster_->Restart(i);
@@ -323,7 +322,7 @@ TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
   EXPECT_TRUE(AwaitVoters(3)) << cluster_->Status(survivor_).message;
 }
 
-TEST_F(Recover, NothingIsHeldBackIfNobodyHoldsAnything) {
+TEST_F(Recover, AssertNewSkipsTheGrantDelay) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   cluster_->Restart(leader_);
   cluster_->Restart(third_);
@@ -338,7 +337,7 @@ TEST_F(Recover, NothingIsHeldBackIfNobodyHoldsAnything) {
   EXPECT_GT(As<LockGranted>(granted)->token, token_);
 }
 
-TEST_F(Recover, WaitsForAWallClockThatCanBe) {
+TEST_F(Recover, IsRefusedUntilTheWallClockIsPlausible) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   cluster_->Restart(leader_);
   cluster_->Restart(third_);
@@ -350,7 +349,7 @@ TEST_F(Recover, WaitsForAWallClockThatCanBe) {
   EXPECT_EQ(Answer(survivor_).code, ReplyCode::kOk);
 }
 
-TEST_F(Recover, IsRefusedWhileAMajorityMayBeThere) {
+TEST_F(Recover, IsRefusedWhileAMajorityMayExist) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   EXPECT_TRUE(absl::StrContains(Answer(survivor_).message, "leads"));
   EXPECT_TRUE(absl::StrContains(Answer(leader_).message, "leads"));
@@ -359,7 +358,7 @@ TEST_F(Recover, IsRefusedWhileAMajorityMayBeThere) {
   const Reply refused = Answer(survivor_);
   EXPECT_EQ(refused.code, ReplyCode::kInvalid);
   EXPECT_TRUE(absl::StrContains(refused.message, "--lost=")) << refused.message;
-  // One of them does not suffice, and itself it cannot be.
+  // A member cannot name itself as lost, nor recover another member.
   EXPECT_EQ(Answer(survivor_, {cluster_->name(survivor_)}).code, ReplyCode::kInvalid);
   const auto caller = Caller::Port(*cluster_, survivor_);
   const Reply other = caller->AwaitReply(AskToRecover(*caller, cluster_->name(third_)));
@@ -369,9 +368,9 @@ TEST_F(Recover, IsRefusedWhileAMajorityMayBeThere) {
   EXPECT_TRUE(cluster_->AwaitConverged());
 }
 
-// All went down; the disks of two are gone, and nobody says so but the operator. The third starts
-// again, and does not even know what of its log was committed.
-TEST_F(Recover, ADiskThatIsLeftHoldsAllThatWasAcknowledgedThere) {
+// All members go down, and only the operator knows that two disks are gone. The third member
+// restarts, and does not even know how much of its log was committed.
+TEST_F(Recover, LastRemainingDiskKeepsAllThatItAcknowledged) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/true));
   ASSERT_TRUE(cluster_->AwaitConverged());
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
@@ -384,15 +383,15 @@ TEST_F(Recover, ADiskThatIsLeftHoldsAllThatWasAcknowledgedThere) {
   const ClusterId second = cluster_->Status(survivor_).cluster;
   ASSERT_NE(second, first_);
 
-  // It belongs to that one from now on. A word that got lost is said again.
+  // The member stays in the new cluster after a restart.
   cluster_->Restart(survivor_);
   ASSERT_TRUE(cluster_->AwaitLeader());
   EXPECT_EQ(cluster_->Status(survivor_).cluster, second);
   EXPECT_EQ(OutcomeAt(survivor_), "receipt 7");
 }
 
-// A restart without that write would leave those who followed waiting for a log that nobody has.
-TEST_F(Recover, NobodyHearsOfAClusterThatIsNotDurableYet) {
+// If a restart lost that write, followers would wait for a log that no member has.
+TEST_F(Recover, NewClusterIsAnnouncedOnlyOnceItIsDurable) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/true));
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
   cluster_->machine(third_).disk().Wipe();
@@ -412,9 +411,8 @@ TEST_F(Recover, NobodyHearsOfAClusterThatIsNotDurableYet) {
   EXPECT_TRUE(another_told_);
 }
 
-// The one that was named as lost had gone on with a third: what it acknowledged since is only
-// there.
-TEST_F(Recover, WhoHoldsMoreThanWasTakenOverDoesNotJoin) {
+// The two members named as lost had kept committing. Only they have those entries.
+TEST_F(Recover, MemberWithANewerLogThanTheRecoveryDoesNotJoin) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/true));
   cluster_->Isolate(survivor_, true);
   ASSERT_TRUE(cluster_->AwaitLeader());
@@ -442,9 +440,9 @@ TEST_F(Recover, WhoHoldsMoreThanWasTakenOverDoesNotJoin) {
   cluster_->CheckHashes();
 }
 
-// One that agreed may still be made leader, by a vote that the chosen one had sent before. What it
-// appends then counts for nothing, and must not keep it from joining.
-TEST_F(Recover, NothingIsLeftBehindIfAllAgreed) {
+// A member that agreed may still be elected, by a vote that the recovered member sent earlier. The
+// entries that it appends then can never commit, and must not keep it from joining.
+TEST_F(Recover, InheritedLogIndexIsUnlimitedOnlyIfAllMembersAgreed) {
   for (const bool all : {true, false}) {
     SCOPED_TRACE(all);
     ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
@@ -465,14 +463,14 @@ TEST_F(Recover, NothingIsLeftBehindIfAllAgreed) {
   }
 }
 
-// It happens again, long after, to the very process that was chosen the first time.
-TEST_F(Recover, AMajorityMayBeLostAgain) {
+// The same process is recovered several times.
+TEST_F(Recover, SameMemberCanBeRecoveredRepeatedly) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   std::set<ClusterId> clusters = {first_};
   for (int times = 1; times <= 3; ++times) {
     SCOPED_TRACE(times);
     for (const int lost : {leader_, third_}) cluster_->Kill(lost);
-    world_->RunFor(absl::Seconds(1));  // or it lets them in before it misses them
+    world_->RunFor(absl::Seconds(1));  // or the survivor invites them while it still leads
     for (const int lost : {leader_, third_}) cluster_->Start(lost);
     world_->RunFor(absl::Seconds(2));
     const Reply recovered = Answer(survivor_);
@@ -484,8 +482,8 @@ TEST_F(Recover, AMajorityMayBeLostAgain) {
   EXPECT_EQ(clusters.size(), 4u);
 }
 
-// Also at once, and whether the others are there without their memory or gone.
-TEST_F(Recover, AMajorityMayBeLostAgainAtOnce) {
+// The second loss follows at once, and the other members are down during both recoveries.
+TEST_F(Recover, SecondRecoveryMayFollowTheFirstAtOnce) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   for (int times = 0; times < 2; ++times) {
     for (const int lost : {leader_, third_}) cluster_->Kill(lost);
@@ -501,8 +499,8 @@ TEST_F(Recover, AMajorityMayBeLostAgainAtOnce) {
   }
 }
 
-// Whoever leads by then lets it in, also if the one that was chosen was started again.
-TEST_F(Recover, WhoComesLateTakesItsPlaceToo) {
+// The current leader invites the late member, even if the recovered member has restarted since.
+TEST_F(Recover, MemberThatReturnsLateBecomesAVoterToo) {
   for (const bool durable : {false, true}) {
     SCOPED_TRACE(durable);
     ASSERT_NO_FATAL_FAILURE(Begin(durable));
@@ -530,7 +528,7 @@ TEST_F(Recover, WhoComesLateTakesItsPlaceToo) {
   }
 }
 
-TEST_F(Recover, TheWordMayBeRepeated) {
+TEST_F(Recover, RepeatedRequestsRecoverOnlyOnce) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   cluster_->Restart(leader_);
   cluster_->Restart(third_);

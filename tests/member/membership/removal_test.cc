@@ -1,4 +1,4 @@
-// Members that are removed: they are told so, stop, and may come back.
+// Removed members are notified, stop, and may be added again.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -13,7 +13,6 @@ namespace {
 
 using testing::World;
 
-// A member that is removed hears of it and stops.
 TEST(Node, C27ARemovedMemberIsToldAndStops) {
   for (const bool away : {false, true}) {
     World world(32);
@@ -33,22 +32,22 @@ TEST(Node, C27ARemovedMemberIsToldAndStops) {
       EXPECT_TRUE(cluster.stopped(removed).ok());
       cluster.Isolate(removed, false);
     }
-    // One that can be reached is told at once, and does not have to ask.
+    // A reachable member is notified at once, without asking.
     ASSERT_TRUE(world.RunUntil([&] { return !cluster.stopped(removed).ok(); },
                                away ? absl::Seconds(10) : absl::Milliseconds(50)));
     EXPECT_TRUE(absl::StrContains(cluster.stopped(removed).message(), "removed from the cluster"))
         << cluster.stopped(removed);
-    EXPECT_EQ(cluster.Leader(), leader);  // nobody was disturbed
-    // Nor is anybody when it is started again.
+    EXPECT_EQ(cluster.Leader(), leader);  // the leader was not disturbed
+    // A restart of the removed member does not disturb the leader either.
     cluster.Restart(removed);
     ASSERT_TRUE(world.RunUntil([&] { return !cluster.stopped(removed).ok(); }, absl::Seconds(10)));
     EXPECT_EQ(cluster.Leader(), leader);
-    // The other one of the two is needed now.
+    // Both remaining members are needed now.
     EXPECT_FALSE(cluster.Status(leader).may_stop_one);
   }
 }
 
-// Its log says that it was removed; what was decided since, it has still to hear.
+// The member's log says that it was removed. It has yet to receive the entries that add it again.
 TEST(Node, ARemovedMemberCanBeAddedAgainWithItsData) {
   for (const bool heard : {true, false}) {
     SCOPED_TRACE(heard);
@@ -71,11 +70,11 @@ TEST(Node, ARemovedMemberCanBeAddedAgainWithItsData) {
     }
     const std::uint64_t added =
         port->Change(MemberAction::kAdd, cluster.name(removed), cluster.address(removed));
-    world.RunFor(absl::Milliseconds(100));  // whoever starts now is expected
+    world.RunFor(absl::Milliseconds(100));  // the leader now expects the member
     cluster.Start(removed);
     EXPECT_EQ(port->AwaitReply(added, absl::Seconds(30)).code, ReplyCode::kOk);
     EXPECT_EQ(VotersOf(cluster, leader).size(), 3u);
-    // That it hears of nobody means nothing any more.
+    // Losing the leader must not make the member stop as removed.
     for (int i = 0; i < 3; ++i) {
       if (i != removed) cluster.Kill(i);
     }
@@ -90,8 +89,8 @@ TEST(Node, ARemovedMemberCanBeAddedAgainWithItsData) {
   }
 }
 
-// What it was told then may come late, and once more: it was true, and is not any more.
-TEST(Node, AMemberThatWasAddedAgainIsNotStoppedByWhatItWasToldBefore) {
+// The network may repeat the old notice of removal after the member was added again.
+TEST(Node, LateRemovalNoticeDoesNotStopAMemberThatWasAddedAgain) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);
@@ -133,7 +132,7 @@ TEST(Node, ALeaderThatIsToBeRemovedHandsOverFirst) {
     auto port = Caller::Port(cluster, leader);
     const ClientReply reply =
         port->Await(port->Change(MemberAction::kRemove, cluster.name(leader)), absl::Seconds(10));
-    EXPECT_EQ(reply.refusal, Refusal::kNotLeader);  // ask the next one
+    EXPECT_EQ(reply.refusal, Refusal::kNotLeader);  // the client must ask the next leader
   }
   ASSERT_TRUE(cluster.AwaitConverged());
   const int next = cluster.Leader();
@@ -149,9 +148,9 @@ TEST(Node, ALeaderThatIsToBeRemovedHandsOverFirst) {
             ReplyCode::kInvalid);
 }
 
-// Also one that only the configuration knows: the others' own lists do not have it.
+// The added member is only in the configuration. The other members' static lists lack it.
 
-TEST(Node, C27AMemberThatWasAddedIsToldOfItsRemovalToo) {
+TEST(Node, C27AddedMemberIsAlsoNotifiedOfItsRemoval) {
   World world(39);
   Cluster cluster(world);
   cluster.StartAll();
@@ -167,8 +166,8 @@ TEST(Node, C27AMemberThatWasAddedIsToldOfItsRemovalToo) {
   EXPECT_EQ(cluster.Leader(), leader);
 }
 
-// Its successor keeps leadership for as long as the removal takes, though it has a greater
-// priority.
+// The next leader keeps leadership until the removal is done, although the removed member has a
+// greater priority.
 TEST(Node, TheLeaderOfTheGreatestPriorityCanBeRemoved) {
   for (const int size : {2, 3, 5}) {
     SCOPED_TRACE(size);
@@ -183,7 +182,7 @@ TEST(Node, TheLeaderOfTheGreatestPriorityCanBeRemoved) {
     ASSERT_TRUE(cluster.AwaitConverged());
     ASSERT_TRUE(world.RunUntil([&] { return cluster.Leader() == 0; }, absl::Minutes(1)));
     const Term before = cluster.Status(0).term;
-    // Whoever leads is asked again at once, as a client does.
+    // Retries at once at the current leader, as a client does.
     ASSERT_TRUE(world.RunUntil(
         [&] {
           const int leader = cluster.Leader();
@@ -201,9 +200,9 @@ TEST(Node, TheLeaderOfTheGreatestPriorityCanBeRemoved) {
   }
 }
 
-// Two of three are there and healthy, before the command and after it. What it asks for can never
-// be committed while the third is away, nor can anything after it.
-TEST(Node, ARemovalThatNeedsADeadMemberStopsNobody) {
+// Two of three members are healthy. A removal of one of them could never be committed while the
+// third is down, and would block all later entries.
+TEST(Node, RemovalThatNeedsADeadMemberDoesNotBlockTheCluster) {
   for (const bool durable : {false, true}) {
     SCOPED_TRACE(durable);
     World world(41);
@@ -226,7 +225,7 @@ TEST(Node, ARemovalThatNeedsADeadMemberStopsNobody) {
   }
 }
 
-// A learner that an operator gave up on, and that is removed.
+// An operator gives up on a learner and removes it.
 class RemovedLearner : public ::testing::Test {
  protected:
   void AddAndGiveUp() {
@@ -238,7 +237,7 @@ class RemovedLearner : public ::testing::Test {
       auto port = Caller::Port(cluster_, leader);
       for (std::uint64_t key = 1; key <= 80; ++key) OpenSessionOn(*port, absl::Seconds(10), key);
       port->Change(MemberAction::kAdd, cluster_.name(learner_), cluster_.address(learner_));
-      // It has the log, and cannot say so: it counts as lagging, and is no voter yet.
+      // The learner has the log, but is cut off before it acknowledges. So it is not promoted.
       cluster_.machine(learner_).disk().SetLatency(absl::Milliseconds(20), absl::Milliseconds(20));
       cluster_.Start(learner_);
       ASSERT_TRUE(world_.RunUntil([&] { return cluster_.Status(learner_).log_bytes > 0; },
@@ -264,7 +263,7 @@ class RemovedLearner : public ::testing::Test {
   int learner_ = -1;
 };
 
-TEST_F(RemovedLearner, C27_IsToldThoughTheFirstWordOfItWasLost) {
+TEST_F(RemovedLearner, C27_StopsAlthoughTheFirstNoticeWasLost) {
   ASSERT_NO_FATAL_FAILURE(AddAndGiveUp());
   Remove();
   world_.RunFor(absl::Seconds(1));
@@ -274,8 +273,8 @@ TEST_F(RemovedLearner, C27_IsToldThoughTheFirstWordOfItWasLost) {
   EXPECT_TRUE(AwaitStop());
 }
 
-// Whoever starts from a snapshot knows from it who is a member.
-TEST_F(RemovedLearner, C27_IsToldByALeaderThatStartedFromASnapshot) {
+// A member that starts from a snapshot takes the configuration from it.
+TEST_F(RemovedLearner, C27_IsNotifiedByALeaderThatStartedFromASnapshot) {
   ASSERT_NO_FATAL_FAILURE(AddAndGiveUp());
   {
     auto port = Caller::Port(cluster_, cluster_.Leader());

@@ -1,4 +1,5 @@
-// A member whose storage went back, among members that remember what it attested.
+// A member's storage is rolled back, and the other members remember what it had reported. A member
+// with such a record is called a witness.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -37,12 +38,12 @@ class RestartCheckTest : public ::testing::Test {
     auto port = Caller::Port(*cluster_, cluster_->Leader());
     OpenSessionOn(*port, absl::Seconds(30), ++last_key_);
   }
-  // The member's disk as it was before what it acknowledged last.
+  // Kills the member, and rolls its disk back to before its last acknowledgement.
   void GoBack() {
     cluster_->machine(back_).disk().Copy();
     OpenASession();
     ASSERT_TRUE(cluster_->AwaitConverged());
-    world_->RunFor(absl::Milliseconds(10));  // it has everything, and has said so
+    world_->RunFor(absl::Milliseconds(10));  // it has acknowledged everything
     cluster_->Kill(back_);
     cluster_->machine(back_).disk().GoBack();
   }
@@ -50,13 +51,13 @@ class RestartCheckTest : public ::testing::Test {
   bool RunUntilStopped(int i) {
     return world_->RunUntil([&] { return Stopped(i); }, absl::Seconds(10));
   }
-  // As whoever runs a member does when it is told so.
+  // Restarts a member that stopped with kAborted, as its process must.
   void StartAnew(int i) {
     EXPECT_EQ(cluster_->stopped(i).code(), absl::StatusCode::kAborted) << cluster_->stopped(i);
     cluster_->Restart(i);
   }
 
-  // Its disk is replaced by an empty one, and so is it.
+  // Restarts the member on an empty disk, and waits until the new incarnation is a voter.
   void Replace(int i) {
     cluster_->Kill(i);
     cluster_->machine(i).disk().Wipe();
@@ -92,7 +93,7 @@ class RestartCheckTest : public ::testing::Test {
   int third_ = -1;
 };
 
-TEST_F(RestartCheckTest, AStorageThatWentBackIsFoundAndItsMemberReplaced) {
+TEST_F(RestartCheckTest, RolledBackStorageIsDetectedAndItsMemberReplaced) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(GoBack());
   const MemberId before = [&] {
@@ -121,8 +122,8 @@ TEST_F(RestartCheckTest, AStorageThatWentBackIsFoundAndItsMemberReplaced) {
   cluster_->CheckHashes();
 }
 
-// Its own disk was counted, too, and its followers know how far.
-TEST_F(RestartCheckTest, ALeadersStorageThatWentBackIsFound) {
+// The leader counted its own disk towards commits, and its followers recorded how far.
+TEST_F(RestartCheckTest, LeadersRolledBackStorageIsDetected) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   back_ = leader_;
   ASSERT_NO_FATAL_FAILURE(GoBack());
@@ -133,11 +134,11 @@ TEST_F(RestartCheckTest, ALeadersStorageThatWentBackIsFound) {
   ASSERT_TRUE(cluster_->AwaitConverged());
 }
 
-// The witness itself was restarted since: what it heard is on its own disk.
-TEST_F(RestartCheckTest, AWitnessRemembersOverItsOwnRestart) {
+// The witness keeps its records on its own disk.
+TEST_F(RestartCheckTest, WitnessKeepsItsRecordsAcrossItsOwnRestart) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(GoBack());
-  world_->RunFor(absl::Seconds(1));  // what was heard last is kept within a heartbeat
+  world_->RunFor(absl::Seconds(1));  // the last record is written within a heartbeat
   cluster_->Restart(leader_);
   ASSERT_TRUE(cluster_->AwaitLeader());
   cluster_->Start(back_);
@@ -146,9 +147,9 @@ TEST_F(RestartCheckTest, AWitnessRemembersOverItsOwnRestart) {
               HasSubstr(cluster_->name(leader_) + " heard it attest"));
 }
 
-// As above, though nothing was written since it was heard: without a session, time needs no
-// entries.
-TEST_F(RestartCheckTest, AWitnessOfAQuietClusterRemembersToo) {
+// The witness writes no entry after the last acknowledgement, because no session needs the time
+// logged.
+TEST_F(RestartCheckTest, WitnessInAnIdleClusterKeepsItsRecordsToo) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   {
     auto port = Caller::Port(*cluster_, leader_);
@@ -166,7 +167,7 @@ TEST_F(RestartCheckTest, AWitnessOfAQuietClusterRemembersToo) {
   EXPECT_TRUE(RunUntilStopped(back_));
 }
 
-TEST_F(RestartCheckTest, AnHonestRestartIsMissedNothing) {
+TEST_F(RestartCheckTest, RestartWithIntactDiskReportsNoLoss) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   for (int round = 0; round < 6; ++round) {
     OpenASession();
@@ -181,12 +182,13 @@ TEST_F(RestartCheckTest, AnHonestRestartIsMissedNothing) {
   }
 }
 
-// Who counted its acknowledgement is away: only patience keeps what was acknowledged.
-TEST_F(RestartCheckTest, AStrictRestartWaitsForWhoCountedItsAcknowledgement) {
+// The leader that counted the lost acknowledgement is down. Only waiting for it preserves the
+// acknowledged command.
+TEST_F(RestartCheckTest, StrictRestartWaitsForTheWitnessThatIsDown) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
-  cluster_->Kill(third_);  // so that the two others alone hold what is acknowledged next
+  cluster_->Kill(third_);  // so that only the other two get the next entry
   ASSERT_NO_FATAL_FAILURE(GoBack());
-  world_->RunFor(absl::Seconds(1));  // what was heard last is kept within a heartbeat
+  world_->RunFor(absl::Seconds(1));  // the last record is written within a heartbeat
   cluster_->Kill(leader_);
   cluster_->Start(third_);
   cluster_->Start(back_);
@@ -205,13 +207,13 @@ TEST_F(RestartCheckTest, AStrictRestartWaitsForWhoCountedItsAcknowledgement) {
   EXPECT_EQ(list->sessions.size(), 1u) << "what was acknowledged is there";
 }
 
-// As above, but the network delivers once more what the witness, which is down now, had answered to
-// an earlier process of this member: that was before it counted the acknowledgement that is lost.
-TEST_F(RestartCheckTest, AStrictRestartIsNotContentWithAnAnswerToAnEarlierStart) {
+// The witness is down. The network repeats its answer to an earlier process of this member. That
+// answer is older than the lost acknowledgement.
+TEST_F(RestartCheckTest, StrictRestartIgnoresAnAnswerToAnEarlierProcess) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(seed);
     ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true, seed));
-    cluster_->Isolate(third_, true);  // so that the two others alone hold what is acknowledged next
+    cluster_->Isolate(third_, true);  // so that only the other two get the next entry
     world_->RunFor(absl::Seconds(1));
     ASSERT_EQ(cluster_->Leader(), leader_);
     testing::LinkOptions replayed;
@@ -228,7 +230,7 @@ TEST_F(RestartCheckTest, AStrictRestartIsNotContentWithAnAnswerToAnEarlierStart)
     ASSERT_TRUE(world_->RunUntil(follows, absl::Seconds(5)));
     world_->network().SetLinkOptions(from, to, {});
     cluster_->machine(back_).disk().Copy();
-    OpenASession();  // acknowledged by these two
+    OpenASession();  // acknowledged by the leader and `back_`
     ASSERT_TRUE(world_->RunUntil(follows, absl::Seconds(5)));
     cluster_->Kill(back_);
     cluster_->machine(back_).disk().GoBack();
@@ -242,9 +244,9 @@ TEST_F(RestartCheckTest, AStrictRestartIsNotContentWithAnAnswerToAnEarlierStart)
   }
 }
 
-// An acknowledgement that was on its way when its storage went back, and when it asked, is
-// nobody's: a leader that counted it would never send that entry again.
-TEST_F(RestartCheckTest, WhatItSaidBeforeItAskedAndComesLaterCountsForNothing) {
+// An acknowledgement is still in flight when the storage is rolled back and the member asks for its
+// record. A leader that counted it would never send that entry again.
+TEST_F(RestartCheckTest, AcknowledgementFromBeforeTheRestartIsIgnored) {
   const auto link = [this](const testing::LinkOptions& options) {
     world_->network().SetLinkOptions(cluster_->address(back_), cluster_->address(leader_), options);
   };
@@ -264,9 +266,8 @@ TEST_F(RestartCheckTest, WhatItSaidBeforeItAskedAndComesLaterCountsForNothing) {
   }
 }
 
-// Applying an old log anew, whose first configuration does not name it, is no reason to forget
-// it.
-TEST_F(RestartCheckTest, WitnessesRememberOneThatCameLater) {
+// The witnesses replay a log whose first configuration lacks the member. They must keep its record.
+TEST_F(RestartCheckTest, WitnessesKeepTheRecordOfAMemberThatJoinedLater) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(Replace(back_));
   leader_ = cluster_->Leader();
@@ -282,8 +283,8 @@ TEST_F(RestartCheckTest, WitnessesRememberOneThatCameLater) {
   EXPECT_TRUE(RunUntilStopped(back_));
 }
 
-// What it said since must not hide what it lost before.
-TEST_F(RestartCheckTest, WhoStoodForElectionMeanwhileIsFoundLater) {
+// The member's newer messages must not hide the earlier loss.
+TEST_F(RestartCheckTest, RollbackIsDetectedEvenAfterTheMemberWasElected) {
   constexpr int kTries = testing::kSanitized ? 5 : 40;
   int tried = 0;
   for (std::uint64_t seed = 1; seed < 300 && tried < kTries; ++seed) {
@@ -302,8 +303,8 @@ TEST_F(RestartCheckTest, WhoStoodForElectionMeanwhileIsFoundLater) {
   EXPECT_EQ(tried, kTries);
 }
 
-// Whoever asks need not be known to the log of whoever is asked.
-TEST_F(RestartCheckTest, AStrictClusterStartsAgainThoughOneMissedAChange) {
+// A member must answer a query even from a member that its own log does not name.
+TEST_F(RestartCheckTest, StrictClusterRestartsAlthoughAMemberMissedAChange) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   cluster_->Kill(third_);
   const int four = cluster_->AddMachine();
@@ -316,8 +317,8 @@ TEST_F(RestartCheckTest, AStrictClusterStartsAgainThoughOneMissedAChange) {
   EXPECT_TRUE(cluster_->AwaitLeader(absl::Minutes(1))) << "all three members are up";
 }
 
-// Whoever lost all can have nothing to say: it must not be waited for.
-TEST_F(RestartCheckTest, AStrictClusterStartsAgainThoughOneLostItsDisk) {
+// A member that lost its disk has no records, so the others must not wait for it.
+TEST_F(RestartCheckTest, StrictClusterRestartsAlthoughAMemberLostItsDisk) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   OpenASession();
   ASSERT_TRUE(cluster_->AwaitConverged());
@@ -328,7 +329,7 @@ TEST_F(RestartCheckTest, AStrictClusterStartsAgainThoughOneLostItsDisk) {
   EXPECT_TRUE(world_->RunUntil([&] { return IsAVoter(third_); }, absl::Seconds(30)));
 }
 
-// Its own log names two incarnations that are gone: those that took their place know more.
+// The rolled-back log names two incarnations that are gone. Their successors have the records.
 void RestartCheckTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
   int tried = 0;
   for (std::uint64_t seed = 1; seed < 30 && tried < 8; ++seed) {
@@ -341,7 +342,7 @@ void RestartCheckTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
     if (leads == back_) continue;
     ++tried;
     cluster_->Kill(3 - back_ - leads);
-    OpenASession();  // which `leads` and `back_` alone know
+    OpenASession();  // only `leads` and `back_` get this entry
     ASSERT_TRUE(cluster_->AwaitConverged());
     world_->RunFor(absl::Seconds(1));
     for (const int i : {back_, leads}) cluster_->Kill(i);
@@ -351,10 +352,10 @@ void RestartCheckTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
   }
   EXPECT_EQ(tried, 8);
 }
-TEST_F(RestartCheckTest, ACopyFromBeforeTheOthersWereExchangedIsFound) {
+TEST_F(RestartCheckTest, CopyFromBeforeTheOthersWereReplacedIsDetected) {
   TryACopyFromBeforeTheOthersWereExchanged(/*strict=*/false);
 }
-TEST_F(RestartCheckTest, AStrictRestartFindsACopyFromBeforeTheOthersWereExchanged) {
+TEST_F(RestartCheckTest, StrictRestartDetectsACopyFromBeforeTheOthersWereReplaced) {
   TryACopyFromBeforeTheOthersWereExchanged(/*strict=*/true);
 }
 

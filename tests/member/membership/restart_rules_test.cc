@@ -19,7 +19,7 @@ class RestartRules : public ::testing::Test {
     return check_.Take({cluster, BenchId("n2"), BenchId("n1"), from_n2}, from_n2);
   }
   bool TakeAnswerOfN2() { return Take(n1_.cluster(), Attestation{{BenchId("n1")}, kProcess}); }
-  // Returns in how many of these heartbeat intervals it asks.
+  // Lets `beats` heartbeat intervals pass. Returns in how many of them the member sent a query.
   int AskFor(int beats) {
     int asked = 0;
     for (int i = 0; i < beats; ++i) {
@@ -36,7 +36,7 @@ class RestartRules : public ::testing::Test {
 };
 
 // The member may have acknowledged another entry at that index.
-TEST_F(RestartRules, ALateAcknowledgementOfAnEarlierTermAttestsNoEntry) {
+TEST_F(RestartRules, LateAcknowledgementOfAnEarlierTermIsNotRecorded) {
   n1_.Lead();
   const Term term = n1_.core()->term();
   check_.Witness(BenchId("n2"),
@@ -55,7 +55,7 @@ TEST_F(RestartRules, AMemberThatHasNotAnsweredGetsOnlyTheQuestion) {
   EXPECT_EQ(n1_.Got<AttestationQuery>(), "n3");
 }
 
-TEST_F(RestartRules, TheQuestionIsRepeatedEachHeartbeatAtFirstAndThenSeldom) {
+TEST_F(RestartRules, QueryIsRepeatedEachHeartbeatAtFirstAndThenRarely) {
   check_.Begin({});
   check_.GoOn();
   EXPECT_EQ(n1_.Got<Hello>(), "n2 n3") << "they may be in another cluster, or in none";
@@ -64,7 +64,7 @@ TEST_F(RestartRules, TheQuestionIsRepeatedEachHeartbeatAtFirstAndThenSeldom) {
   EXPECT_THAT(n1_.log, IsEmpty());
 }
 
-TEST_F(RestartRules, AStrictRestartThatTakesLongSaysOnceForWhomItWaits) {
+TEST_F(RestartRules, SlowStrictRestartLogsTheMissingMembersOnce) {
   n1_.settings.strict_restart = true;
   check_.Begin({});
   TakeAnswerOfN2();

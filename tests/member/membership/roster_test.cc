@@ -1,4 +1,4 @@
-// Only members of the cluster count as members.
+// A member ignores senders that are not members of its cluster (strangers).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -21,7 +21,7 @@ class RosterTest : public SoloTest {
   }
   static constexpr char kFour[] = "n1=n1:1,n2=n2:1,n3=n3:1,n4=n4:1";
 
-  // Whether the member follows member `i`, which says that it leads.
+  // Member `i` claims to lead. Returns whether the member under test follows it.
   bool Follows(int i) {
     Hear(Id(i), raft::AppendRequest{.term = core_->term() + 1});
     return Status().leader == Id(i);
@@ -29,7 +29,7 @@ class RosterTest : public SoloTest {
   void LoseLeader() {
     Await([this] { return Status().leader.empty(); });
   }
-  // Member `i` answers the last question who leads, in the words of all releases.
+  // Member `i` answers the last query for the leader, with the text that all releases use.
   void SayWhoLeads(int i, const std::string& leader) {
     ServerMessage answer;
     answer.replies.push_back(
@@ -75,7 +75,7 @@ TEST_F(RosterTest, InPlainTextAMemberWithoutALeaderFollowsAnyName) {
 }
 
 TEST_F(RosterTest, AStrangersHandshakesChangeNothing) {
-  silent_ = {"n3"};  // so the member still asks what it had attested
+  silent_ = {"n3"};  // so that the restart check is still running
   Resume(WithTls(kFour));
   Hear(Id(9), Attestation{{.who = Id(1), .term = 9}, LastTo<AttestationQuery>(3).process});
   Hear(Id(4), NotAMember{.reason = "stop", .lost = true});
@@ -107,7 +107,7 @@ TEST_F(RosterTest, AFollowerVouchesForItsLeader) {
   EXPECT_TRUE(Follows(4));
 }
 
-TEST_F(RosterTest, AMembersSummonsVouchesForAWhile) {
+TEST_F(RosterTest, SummonsFromAMemberVouchesForALimitedTime) {
   Resume(WithTls());
   Hear(Id(4), Summons({1, 2, 3, 4}));
   EXPECT_FALSE(Follows(4));
@@ -140,7 +140,7 @@ TEST_F(RosterTest, AFreeMemberJoinsAnUnlistedLeaderOnlyIfAListedMemberVouches) {
   EXPECT_THAT(SentTo<BootstrapAccept>(9), ::testing::SizeIs(1));
 }
 
-TEST_F(RosterTest, RefusalsAreReportedWithinBounds) {
+TEST_F(RosterTest, ReportsOfStrangersAreLimited) {
   Resume(WithTls());
   for (int round = 0; round < 50; ++round) {
     for (int i = 10; i < 110; ++i) Follows(i);
@@ -152,7 +152,7 @@ TEST_F(RosterTest, RefusalsAreReportedWithinBounds) {
   EXPECT_THAT(Status().message, ::testing::HasSubstr("for whom no member vouches"));
 }
 
-TEST_F(RosterTest, TheStatusNamesAMemberThatStaysOutOfReach) {
+TEST_F(RosterTest, StatusNamesAMemberThatStaysUnreachable) {
   Lead();
   wire_.trouble_of_n3 = absl::UnavailableError("it does not connect");
   EXPECT_EQ(Status().message, "");

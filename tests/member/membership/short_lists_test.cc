@@ -1,5 +1,5 @@
-// Members whose own lists lack who was added since: each keeps the list that it was started with
-// (docs/operating.md), and has to find the others all the same.
+// Each member keeps the static list that it was started with (docs/operating.md). That list lacks
+// members that were added later, but the member must still find them.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,7 +14,7 @@ namespace {
 
 using testing::World;
 
-// Three members, and a fourth that only its own list has.
+// Three members, and a fourth member that only its own list names.
 class ShortLists : public ::testing::TestWithParam<bool> {
  protected:
   void SetUp() override {
@@ -34,7 +34,7 @@ class ShortLists : public ::testing::TestWithParam<bool> {
                                absl::Seconds(20))
                   .code,
               ReplyCode::kOk);
-    world_.RunFor(absl::Seconds(1));  // until then it may not campaign
+    world_.RunFor(absl::Seconds(1));  // a new member may not campaign yet
   }
   void TransferTo(int i) {
     {
@@ -58,8 +58,8 @@ class ShortLists : public ::testing::TestWithParam<bool> {
   int fourth_ = -1;
 };
 
-// It says that it is there to those on its list, and who leads is not on it.
-TEST_P(ShortLists, WhoRestartsWithoutItsMemoryFindsALeaderThatItsListLacks) {
+// The member sends Hellos only to listed members, and the leader is not listed.
+TEST_P(ShortLists, MemberRestartedWithoutDataFindsAnUnlistedLeader) {
   ASSERT_NO_FATAL_FAILURE(TransferTo(fourth_));
   cluster_->Kill(0);
   cluster_->machine(0).disk().Wipe();
@@ -69,8 +69,8 @@ TEST_P(ShortLists, WhoRestartsWithoutItsMemoryFindsALeaderThatItsListLacks) {
   EXPECT_EQ(cluster_->Leader(), fourth_);
 }
 
-// It was removed, and is added again with nothing: its list is the one that it had.
-TEST_P(ShortLists, WhoIsAddedAgainFindsALeaderThatItsListLacks) {
+// The member is removed, and added again without data and with its old list.
+TEST_P(ShortLists, MemberThatIsAddedAgainFindsAnUnlistedLeader) {
   ASSERT_NO_FATAL_FAILURE(TransferTo(fourth_));
   auto port = Caller::Port(*cluster_, fourth_);
   ASSERT_EQ(port->AwaitReply(port->Change(MemberAction::kRemove, "n1"), absl::Seconds(20)).code,
@@ -83,9 +83,9 @@ TEST_P(ShortLists, WhoIsAddedAgainFindsALeaderThatItsListLacks) {
   EXPECT_TRUE(IsVoter(0)) << cluster_->Status(0).message;
 }
 
-// Only the fourth member kept the cluster's data, and it is down. It had called the others before.
-// They wait for it, and begin no second cluster.
-TEST_P(ShortLists, WhoWasCalledBeginsNoClusterWhileTheCallerIsDown) {
+// Only the fourth member kept the cluster's data. It summons the others and then goes down. They
+// wait for it instead of forming a second cluster.
+TEST_P(ShortLists, SummonedMembersFormNoClusterWhileTheSummonerIsDown) {
   cluster_->options().assert_new = false;
   for (int i = 0; i < 3; ++i) {
     cluster_->Kill(i);
@@ -105,7 +105,7 @@ TEST_P(ShortLists, WhoWasCalledBeginsNoClusterWhileTheCallerIsDown) {
 
   cluster_->Start(fourth_);
   if (!GetParam()) {
-    // It lost what it had, too, and calls nobody.
+    // The fourth member lost its data too, and stops summoning.
     EXPECT_TRUE(cluster_->AwaitLeader(absl::Seconds(30)));
     return;
   }
@@ -119,9 +119,9 @@ TEST_P(ShortLists, WhoWasCalledBeginsNoClusterWhileTheCallerIsDown) {
   EXPECT_NE(cluster_->Status(0).cluster, before);
 }
 
-// The leader that removed the member no longer leads. The present leader was restarted since, from
-// its disk.
-TEST_P(ShortLists, C27_WhoWasAddedAndRemovedIsToldByTheNextLeader) {
+// The leader that removed the member no longer leads. With disks, the current leader has restarted
+// since.
+TEST_P(ShortLists, C27_RemovedUnlistedMemberIsNotifiedByTheNextLeader) {
   const int first = cluster_->Leader();
   cluster_->Isolate(fourth_, true);
   world_.RunFor(absl::Seconds(1));
@@ -140,9 +140,10 @@ TEST_P(ShortLists, C27_WhoWasAddedAndRemovedIsToldByTheNextLeader) {
       << cluster_->Status(fourth_).message;
 }
 
-// A cluster that was begun by few, whose lists have nobody else. With all of them started again,
-// there is a majority still: what they begin by themselves would serve beside it.
-TEST(ShortList, WhoRestartsBeginsNoClusterBesideTheOneThatItWasIn) {
+// A few members founded the cluster, and their lists name only each other. When they all restart,
+// the members added later are still a majority. If the founders formed a new cluster, two clusters
+// would serve.
+TEST(ShortList, RestartedFoundersRejoinInsteadOfFormingASecondCluster) {
   for (const int first : {1, 2}) {
     SCOPED_TRACE(first);
     const int all = 2 * first + 1;

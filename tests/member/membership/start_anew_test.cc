@@ -1,5 +1,5 @@
-// Members of a cluster that held nothing and can elect no leader any more start anew by themselves.
-// Members of any other cluster never do.
+// Members of an empty cluster that can no longer elect a leader start over by themselves. Members
+// of any other cluster never do.
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -22,14 +22,14 @@ bool HasRole(const Cluster& cluster, int asked, const MemberId& who, absl::strin
   return false;
 }
 
-// Runs until the member is in that cluster, and before it hears what that consists of.
+// Runs until the member has entered that cluster, but has no configuration yet.
 void AwaitLetIn(Cluster& cluster, int member, const ClusterId& into) {
   ASSERT_TRUE(cluster.world().RunUntil([&] { return cluster.Status(member).cluster == into; },
                                        absl::Seconds(10)));
   ASSERT_TRUE(cluster.Status(member).members.empty());
 }
 
-// Runs until the member says that it must start anew, and does that, as `tenure serve` does.
+// Runs until the member stops with kAborted, and then restarts it, as `tenure serve` does.
 void AwaitAnew(Cluster& cluster, int member) {
   ASSERT_TRUE(cluster.world().RunUntil([&] { return absl::IsAborted(cluster.stopped(member)); },
                                        absl::Seconds(30)))
@@ -38,7 +38,7 @@ void AwaitAnew(Cluster& cluster, int member) {
   ASSERT_TRUE(cluster.AwaitConverged());
 }
 
-TEST(StartAnew, T17ADisturbedFirstStartRepairsItself) {
+TEST(StartAnew, T17EmptyClusterThatLostItsMajorityStartsOver) {
   World world(22);
   Cluster cluster(world);
   cluster.StartAll();
@@ -50,9 +50,9 @@ TEST(StartAnew, T17ADisturbedFirstStartRepairsItself) {
   EXPECT_NE(cluster.Status(0).cluster, first);
 }
 
-// Let in as a learner, by a cluster that is gone before it said what it consists of: nobody is lost
-// that this one could know of, and the free cannot begin without it.
-TEST(StartAnew, T17WhoWasLetInByAClusterThatIsGone) {
+// A cluster invites a learner and disappears before it sends a configuration. The learner knows of
+// no lost voter, and the free members cannot form a cluster without it.
+TEST(StartAnew, T17MemberInvitedByAVanishedClusterStartsOver) {
   World world(23);
   Cluster cluster(world);
   cluster.StartAll();
@@ -67,9 +67,9 @@ TEST(StartAnew, T17WhoWasLetInByAClusterThatIsGone) {
   EXPECT_EQ(cluster.Status(2).cluster, cluster.Status(0).cluster);
 }
 
-// Let in, and told nothing yet, when its leader stopped: that holds no command, but the log, and
-// leads again in a moment.
-TEST(StartAnew, WaitsForWhoHasTheLog) {
+// The leader stops before the invited member has a configuration. The leader holds no command, but
+// it has the log, and leads again soon.
+TEST(StartAnew, InvitedMemberWaitsForTheMemberThatHasTheLog) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);
@@ -92,7 +92,8 @@ TEST(StartAnew, WaitsForWhoHasTheLog) {
   }
 }
 
-// One of two members came back as a learner; before it takes its place the other one restarts.
+// One of two members returns as a learner. The other member restarts before the learner is
+// promoted.
 class TwoOfTwo : public ::testing::Test {
  protected:
   void RestartBoth() {
@@ -114,12 +115,12 @@ class TwoOfTwo : public ::testing::Test {
   int back_ = -1;
 };
 
-TEST_F(TwoOfTwo, T17LostDuringAnExchangeRepairItself) {
+TEST_F(TwoOfTwo, T17EmptyClusterStartsOverIfBothAreLostDuringAnExchange) {
   RestartBoth();
   AwaitAnew(cluster_, back_);
 }
 
-TEST_F(TwoOfTwo, T17LostDuringAnExchangeSaySo) {
+TEST_F(TwoOfTwo, T17ClusterWithCommandsAsksForAnOperatorIfBothAreLost) {
   {
     auto port = Caller::Port(cluster_, cluster_.Leader());
     OpenSessionOn(*port, absl::Seconds(30), 1);
@@ -147,14 +148,14 @@ class ADiskBesideMemory : public ::testing::Test {
   ClusterId first_;
 };
 
-TEST_F(ADiskBesideMemory, T17RepairsADisturbedFirstStart) {
+TEST_F(ADiskBesideMemory, T17EmptyClusterStartsOverWhenBothMemoryMembersRestart) {
   cluster_.Restart(0);
   cluster_.Restart(1);
   AwaitAnew(cluster_, 2);
   EXPECT_NE(cluster_.Status(2).cluster, first_);
 }
 
-TEST_F(ADiskBesideMemory, T17WasLetInByAClusterThatIsGone) {
+TEST_F(ADiskBesideMemory, T17DiskMemberInvitedByAVanishedClusterStartsOver) {
   cluster_.Kill(2);
   cluster_.machine(2).disk().Wipe();
   cluster_.Start(2);
@@ -165,7 +166,7 @@ TEST_F(ADiskBesideMemory, T17WasLetInByAClusterThatIsGone) {
   EXPECT_NE(cluster_.Status(2).cluster, first_);
 }
 
-TEST_F(ADiskBesideMemory, KeepsWhatClientsWereTold) {
+TEST_F(ADiskBesideMemory, DiskMemberWithCommandsDoesNotStartOver) {
   {
     auto port = Caller::Port(cluster_, cluster_.Leader());
     OpenSessionOn(*port, absl::Seconds(30), 1);
@@ -181,8 +182,8 @@ TEST_F(ADiskBesideMemory, KeepsWhatClientsWereTold) {
   EXPECT_EQ(cluster_.Status(2).cluster, first_);
 }
 
-// Nobody ever loses more than one member's memory at once, and what was acknowledged is held by two
-// of three. The one that lags behind takes those for lost that were exchanged long ago.
+// Only one member loses its data at a time, and two of three members hold every acknowledged
+// command. But the lagging member counts incarnations as lost that were replaced long ago.
 class Lagging : public ::testing::TestWithParam<std::uint64_t> {
  protected:
   Lagging() : world_(GetParam()) {
@@ -190,7 +191,7 @@ class Lagging : public ::testing::TestWithParam<std::uint64_t> {
     options.on_send = [this](int, const Envelope& envelope) { Watch(envelope); };
     cluster_.emplace(world_, std::move(options));
   }
-  // Cuts off who lags before it hears of the final configuration.
+  // Isolates the lagging member before it receives the final configuration.
   void Watch(const Envelope& envelope) {
     if (cut_ || lags_ < 0 || envelope.to.name != cluster_->name(lags_)) return;
     const auto* message = std::get_if<raft::Message>(&envelope.body);
@@ -211,7 +212,7 @@ class Lagging : public ::testing::TestWithParam<std::uint64_t> {
   bool cut_ = false;
 };
 
-TEST_P(Lagging, T17BehindAnExchangeKeepsItsLog) {
+TEST_P(Lagging, T17MemberThatMissedAnExchangeDoesNotStartOver) {
   cluster_->StartAll();
   ASSERT_TRUE(cluster_->AwaitConverged());
   const int leader = cluster_->Leader();

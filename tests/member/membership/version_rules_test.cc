@@ -1,4 +1,4 @@
-// When a leader asks for versions and permissions, and from when an older program stays out.
+// When a leader asks for versions and permissions, and when it starts to reject an older program.
 #include <cstdint>
 #include <fstream>
 #include <memory>
@@ -17,7 +17,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-// The program of n1 has version 2.
+// The program of n1 has machine version 2.
 class VersionRules : public ::testing::Test {
  protected:
   void StartWith(std::uint32_t version) {
@@ -77,7 +77,7 @@ TEST_F(VersionRules, AFollowerAnnouncesANewVersionOnceAndKeepsOlderProgramsOut) 
   EXPECT_FALSE(LetsTheOlderProgramIn());
 }
 
-TEST_F(VersionRules, AfterAnUpgradeTheLeaderAsksOnlyIfSomebodyHasPermissions) {
+TEST_F(VersionRules, AfterAnUpgradeTheLeaderAsksOnlyIfAMemberHasPermissions) {
   StartWith(2);
   n1_.Lead();
   EXPECT_EQ(WhomItAsks(), "");
@@ -85,7 +85,7 @@ TEST_F(VersionRules, AfterAnUpgradeTheLeaderAsksOnlyIfSomebodyHasPermissions) {
   EXPECT_EQ(WhomItAsks(), "n2 n3");
 }
 
-TEST_F(VersionRules, OnlyAMemberThatWasHeardCanHaveOtherPermissions) {
+TEST_F(VersionRules, OnlyMembersThatSentAHelloAreComparedForPermissions) {
   const testing::ScratchDirectory directory;
   n1_.settings.permissions = directory / "permissions";
   std::ofstream(n1_.settings.permissions) << "certificate ops.prod operate *\n";

@@ -1,4 +1,4 @@
-// Members of two versions of the program, and the version of the machine's rules that they live by.
+// Clusters that mix two versions of the program, and the machine version that is active in them.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -40,7 +40,7 @@ class VersionsTest : public ::testing::Test {
     cluster_->StartAll();
     ASSERT_TRUE(cluster_->AwaitConverged());
   }
-  // As an operator upgrades a member, or tries to go back.
+  // Upgrades or downgrades a member, as an operator does.
   void RestartWith(int i, std::uint32_t program) {
     cluster_->options().machine_versions[i] = program;
     cluster_->Restart(i);
@@ -76,7 +76,7 @@ class VersionsTest : public ::testing::Test {
   std::uint64_t last_key_ = 0;
 };
 
-TEST_F(VersionsTest, ANewerOneIsActiveOnceAllHaveIt) {
+TEST_F(VersionsTest, NewerVersionBecomesActiveOnceAllMembersHaveIt) {
   for (const bool durable : {true, false}) {
     SCOPED_TRACE(durable);
     ASSERT_NO_FATAL_FAILURE(Begin({kOlder, kOlder, kOlder}, durable));
@@ -94,9 +94,9 @@ TEST_F(VersionsTest, ANewerOneIsActiveOnceAllHaveIt) {
   }
 }
 
-// A leader that was only now started has applied nothing, and does not know which version is
-// active. Whoever has an older program could not apply the entry, and would stop.
-TEST_F(VersionsTest, ALeaderThatDoesNotKnowTheVersionYetTakesNothingNewer) {
+// A leader that has just started has applied nothing, and does not know which version is active. A
+// member with an older program could not apply a newer command, and would stop.
+TEST_F(VersionsTest, LeaderRefusesNewerCommandsUntilItKnowsTheActiveVersion) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kOlder}, true));
   int asked = 0;
   while (asked < 3) {
@@ -112,12 +112,12 @@ TEST_F(VersionsTest, ALeaderThatDoesNotKnowTheVersionYetTakesNothingNewer) {
   }
 }
 
-// Nor does it refuse for good what may be active.
-TEST_F(VersionsTest, ALeaderThatDoesNotKnowTheVersionYetSaysSo) {
+// The refusal must be temporary, because the newer version may be active.
+TEST_F(VersionsTest, LeaderThatDoesNotKnowTheVersionYetRefusesAsOverloaded) {
   snapshot_log_bytes_ = 5'000;
   ASSERT_NO_FATAL_FAILURE(Begin({kOlder, kOlder, kOlder}, true));
   auto port = Caller::Port(*cluster_, cluster_->Leader());
-  for (std::uint64_t key = 1; key <= 100; ++key) {  // a snapshot of the older version
+  for (std::uint64_t key = 1; key <= 100; ++key) {  // enough for a snapshot with the older version
     Session session;
     session.key = {key, 2};
     port->Await(port->Write(session.Open(absl::Seconds(60))));
@@ -133,7 +133,7 @@ TEST_F(VersionsTest, ALeaderThatDoesNotKnowTheVersionYetSaysSo) {
   EXPECT_EQ(TryNewer().refusal, Refusal::kNone);
 }
 
-TEST_F(VersionsTest, StatusSaysWhoHoldsItBack) {
+TEST_F(VersionsTest, StatusNamesTheMemberThatDelaysTheUpgrade) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kOlder, kNewer}, true));
   cluster_->Kill(1);
   ASSERT_TRUE(cluster_->AwaitLeader());
@@ -145,7 +145,7 @@ TEST_F(VersionsTest, StatusSaysWhoHoldsItBack) {
   EXPECT_EQ(cluster_->Status(2 - cluster_->Leader()).message, "") << "a follower does not know";
 }
 
-TEST_F(VersionsTest, ANewClusterBeginsWithWhatAllHave) {
+TEST_F(VersionsTest, NewClusterStartsWithTheVersionThatAllMembersHave) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kOlder, kNewer}, false));
   EXPECT_TRUE(AwaitActive(kOlder));
   EXPECT_FALSE(cluster_->Logged(1, "cannot be followed")) << "n1 knew what n2 has";
@@ -155,7 +155,7 @@ TEST_F(VersionsTest, ANewClusterBeginsWithWhatAllHave) {
   EXPECT_TRUE(AwaitActive(kNewer));
 }
 
-TEST_F(VersionsTest, WhoeverGoesBackStopsAndMayReturn) {
+TEST_F(VersionsTest, DowngradedMemberStopsAndRejoinsWhenUpgradedAgain) {
   ASSERT_NO_FATAL_FAILURE(Begin({kOlder, kOlder, kOlder}, true));
   for (int i = 0; i < 3; ++i) RestartWith(i, kNewer);
   ASSERT_TRUE(cluster_->AwaitConverged());
@@ -170,8 +170,8 @@ TEST_F(VersionsTest, WhoeverGoesBackStopsAndMayReturn) {
   EXPECT_EQ(TryNewer().refusal, Refusal::kNone);
 }
 
-// What it read before it met the entry that it cannot apply lacks all that came after that.
-TEST_F(VersionsTest, WhoeverGoesBackAnswersNoReadFromHalfAState) {
+// The member's state lacks every entry from the first one that it cannot apply.
+TEST_F(VersionsTest, DowngradedMemberAnswersNoReadFromItsPartialState) {
   ASSERT_NO_FATAL_FAILURE(Begin({kOlder}, true));
   RestartWith(0, kNewer);
   ASSERT_TRUE(AwaitActive(kNewer));
@@ -195,8 +195,8 @@ TEST_F(VersionsTest, WhoeverGoesBackAnswersNoReadFromHalfAState) {
   EXPECT_TRUE(cluster_->Status(0).leader.empty());
 }
 
-// It would stop over the first entry; and the cluster would count on it.
-TEST_F(VersionsTest, AnOlderProgramIsNotLetInAgain) {
+// The member would stop at entry 1, while the cluster counted it as a voter.
+TEST_F(VersionsTest, MemberRestartedWithAnOlderProgramIsNotAdmitted) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer}, false));
   RestartWith(2, kOlder);
   ASSERT_TRUE(cluster_->AwaitLeader());
@@ -209,7 +209,7 @@ TEST_F(VersionsTest, AnOlderProgramIsNotLetInAgain) {
   ASSERT_TRUE(world_->RunUntil([&] { return AllMayStop(); }, absl::Seconds(30)));
 }
 
-TEST_F(VersionsTest, ASnapshotBringsItToWhoeverWasAway) {
+TEST_F(VersionsTest, SnapshotCarriesTheActiveVersionToANewMember) {
   snapshot_log_bytes_ = 20'000;
   ASSERT_NO_FATAL_FAILURE(Begin({kOlder, kOlder, kOlder}, true));
   for (int i = 0; i < 3; ++i) RestartWith(i, kNewer);
@@ -226,7 +226,7 @@ TEST_F(VersionsTest, ASnapshotBringsItToWhoeverWasAway) {
   cluster_->CheckHashes();
 }
 
-// Removed meanwhile, it did not count; its own data says that it is a member.
+// The version was raised after the member's removal. Its own data still says that it is a member.
 TEST_F(VersionsTest, AnOlderProgramIsNotAddedAgainWithItsData) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer, kOlder}, true));
   ASSERT_NE(cluster_->Leader(), 3);
@@ -246,8 +246,9 @@ TEST_F(VersionsTest, AnOlderProgramIsNotAddedAgainWithItsData) {
   EXPECT_EQ(port->AwaitReply(added, absl::Seconds(30)).code, ReplyCode::kOk);
 }
 
-// It was let in while its version was active, and is heard of again when another one is.
-TEST_F(VersionsTest, WhoeverWasInvitedBeforeTheRaiseIsNotNamedAfterIt) {
+// The member is invited under the older version, and next heard from when the newer version is
+// active.
+TEST_F(VersionsTest, OlderMemberInvitedBeforeTheUpgradeIsNotAddedAfterIt) {
   bool cut = false;
   on_send_ = [&](int i, const Envelope& envelope) {
     const auto* handshake = std::get_if<Handshake>(&envelope.body);
@@ -274,8 +275,8 @@ TEST_F(VersionsTest, WhoeverWasInvitedBeforeTheRaiseIsNotNamedAfterIt) {
     EXPECT_NE(member.id, cluster_->node(3).id()) << member.role;
 }
 
-// What was heard of it before says nothing of what it runs now.
-TEST_F(VersionsTest, OneThatIsTakenBackInTimeIsNotCountedByItsOldWord) {
+// The member's earlier report says nothing about the program that it runs now.
+TEST_F(VersionsTest, DowngradedMembersOldVersionReportExpires) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer, kNewer, kOlder}, true));
   world_->RunFor(absl::Seconds(3));
   const int leader = cluster_->Leader();
@@ -297,8 +298,8 @@ TEST_F(VersionsTest, OneThatIsTakenBackInTimeIsNotCountedByItsOldWord) {
   EXPECT_TRUE(AwaitActive(kNewer));
 }
 
-// Nor is what it said before, when the network repeats that long after.
-TEST_F(VersionsTest, OneThatIsTakenBackIsNotCountedByAnOldWordThatComesLate) {
+// The network repeats the member's old report long after the downgrade.
+TEST_F(VersionsTest, DowngradedMembersLateVersionReportIsIgnored) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer, kNewer, kOlder}, true));
   const int leader = cluster_->Leader();
   ASSERT_NE(leader, 4);
@@ -322,7 +323,7 @@ TEST_F(VersionsTest, OneThatIsTakenBackIsNotCountedByAnOldWordThatComesLate) {
   EXPECT_TRUE(AwaitActive(kNewer));
 }
 
-TEST_F(VersionsTest, ARaiseThatWasLostKeepsNobodyOut) {
+TEST_F(VersionsTest, UncommittedVersionRaiseDoesNotKeepOlderProgramsOut) {
   int raised_by = -1;
   on_send_ = [&](int i, const Envelope& envelope) {
     const auto* message = std::get_if<raft::Message>(&envelope.body);
@@ -338,7 +339,7 @@ TEST_F(VersionsTest, ARaiseThatWasLostKeepsNobodyOut) {
   world_->RunFor(absl::Seconds(3));
   RestartWith(4, kNewer);
   ASSERT_TRUE(world_->RunUntil([&] { return raised_by >= 0; }, absl::Seconds(30)));
-  RestartWith(4, kOlder);  // the upgrade is taken back
+  RestartWith(4, kOlder);  // the upgrade is rolled back
   world_->RunFor(absl::Seconds(15));
   ASSERT_NE(cluster_->Leader(), raised_by);
   ASSERT_EQ(Active(cluster_->Leader()), kOlder);
@@ -362,8 +363,8 @@ TEST_F(VersionsTest, ARaiseThatWasLostKeepsNobodyOut) {
   EXPECT_FALSE(cluster_->Logged(4, "needs machine version"));
 }
 
-// The leader that proposed it may be gone before anybody has heard of it.
-TEST_F(VersionsTest, ALeaderThatDiesMeanwhileIsFollowedByOneThatGoesOn) {
+// The leader may die before any other member has its proposal of the new version.
+TEST_F(VersionsTest, UpgradeCompletesAlthoughTheLeaderDiesDuringIt) {
   int before = 0;
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);

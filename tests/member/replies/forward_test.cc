@@ -1,4 +1,4 @@
-// What a member passes on for its own process, over links that lose some of it.
+// A follower forwards the requests of its own process, over links that lose messages.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -24,7 +24,7 @@ namespace {
 
 using testing::World;
 
-// As src/backends/member.cc has it.
+// A link over a port, like the one in src/backends/member.cc.
 class PortLink final : public backends::Link, public PortSink {
  public:
   PortLink(Node* node, Loop& loop, backends::LinkSink* sink)
@@ -51,11 +51,11 @@ class PortLink final : public backends::Link, public PortSink {
   PortId port_ = 0;
 };
 
-// A follower's own process, whose coordinator asks through that member.
+// A coordinator in a follower's own process, which sends its requests through that follower.
 class ForwardTest : public ::testing::Test {
  protected:
-  // `lose`: whether to break the link that way when `envelope` has just been put on it; it stays
-  // broken until Mend().
+  // `lose` sees each envelope that was just sent. When it first returns true, the link breaks in
+  // that direction, until Mend().
   void Start(std::function<bool(const Envelope&)> lose = nullptr) {
     ClusterOptions options;
     options.change = [](MemberOptions& o) { o.commands_pending_max = 1000; };
@@ -92,7 +92,7 @@ class ForwardTest : public ::testing::Test {
     world.RunFor(absl::Seconds(1));
   }
 
-  // The link between the two, one way.
+  // Sets the link between leader and follower, in the direction away from `from`.
   void SetLink(int from, bool up) {
     const int to = from == leader ? follower : leader;
     world.network().SetLink(cluster->address(from), cluster->address(to), up);
@@ -105,7 +105,7 @@ class ForwardTest : public ::testing::Test {
   void Lock(const std::string& name) {
     session.mutex(name).Lock({}, [this](absl::StatusOr<LockGuard> g) { guard = std::move(g); });
   }
-  // Somebody else has the lock, until Release().
+  // Another session holds the lock until Release().
   void Occupy(const std::string& name) {
     there = Caller::Port(*cluster, leader);
     rival.emplace(OpenSessionOn(*there, absl::Seconds(59), 1));
@@ -116,7 +116,7 @@ class ForwardTest : public ::testing::Test {
   void Release(const std::string& name) {
     there->AwaitReply(there->Write(rival->Release(name, token)));
   }
-  // The lock is the session's, and the session knows.
+  // Checks that the session holds the lock, and has been notified.
   void ExpectGranted(const std::string& name) {
     ASSERT_EQ(cluster->Leader(), leader) << "no change of leaders has helped";
     const Reply now = there->AwaitReply(there->Read(GetLock{name}));
@@ -139,13 +139,13 @@ class ForwardTest : public ::testing::Test {
   Revision token = 0;
 };
 
-// What is passed on and lost on the way to a leader that goes on leading.
-TEST_F(ForwardTest, LostForwardsDoNotFillAPortForEver) {
+// Forwarded requests are lost, and the leader stays the same.
+TEST_F(ForwardTest, LostForwardedRequestsDoNotBlockAPortForEver) {
   Start();
   auto near = Caller::Port(*cluster, follower);
   Session b = OpenSessionOn(*near, absl::Seconds(50), 2);
 
-  // Ten hiccups of one link, of 50 ms each: no election, no other leader.
+  // Ten outages of one link, 50 ms each. They are too short to cause an election.
   for (int round = 0; round < 10; ++round) {
     SetLink(follower, false);
     std::vector<ClientRequest> requests;
@@ -170,8 +170,8 @@ TEST_F(ForwardTest, LostForwardsDoNotFillAPortForEver) {
   EXPECT_EQ(again.refusal, Refusal::kNone) << again.message;
 }
 
-// The same through a member's own coordinator, which is in use meanwhile.
-TEST_F(ForwardTest, AMembersCoordinatorOutlivesHiccupsOfOneLink) {
+// Forwarded requests of a member's own coordinator are lost while the coordinator is in use.
+TEST_F(ForwardTest, MembersCoordinatorSurvivesShortOutagesOfOneLink) {
   Start();
   OpenCoordinator();
   Lock("mine");
@@ -188,14 +188,14 @@ TEST_F(ForwardTest, AMembersCoordinatorOutlivesHiccupsOfOneLink) {
     for (int i = 0; i < 100; ++i) inspect(count);
     world.RunFor(absl::Milliseconds(50));
     SetLink(follower, true);
-    for (int i = 0; i < 30; ++i) {  // the ordinary traffic goes on
+    for (int i = 0; i < 30; ++i) {  // ordinary traffic
       inspect(count);
       world.RunFor(absl::Milliseconds(100));
     }
   }
   EXPECT_GT(answered, 0);
   ASSERT_EQ(cluster->Leader(), leader);
-  world.RunFor(absl::Seconds(60));  // nobody calls any more
+  world.RunFor(absl::Seconds(60));  // only renewals from here on
   EXPECT_TRUE((*guard)->Valid()) << "its lease could not be renewed";
   std::optional<absl::StatusOr<LockDescription>> last;
   inspect([&](absl::StatusOr<LockDescription> d) { last = std::move(d); });
@@ -203,7 +203,7 @@ TEST_F(ForwardTest, AMembersCoordinatorOutlivesHiccupsOfOneLink) {
   EXPECT_TRUE(last->ok()) << last->status();
 }
 
-// One message from a member to its leader is lost: the one in which a session asks for its events.
+// One message from a follower to the leader is lost: the one that subscribes to a session's events.
 TEST_F(ForwardTest, AGrantArrivesAlthoughOneListenWasLost) {
   Start([](const Envelope& envelope) {
     const auto* forward = std::get_if<Forward>(&envelope.body);
@@ -217,7 +217,7 @@ TEST_F(ForwardTest, AGrantArrivesAlthoughOneListenWasLost) {
   ASSERT_TRUE(world.RunUntil([&] { return lost; }, absl::Seconds(5)));
   Mend();
   int answered = 0;
-  const auto traffic = [&](absl::Duration time) {  // other callers: the link is never silent
+  const auto traffic = [&](absl::Duration time) {  // other calls keep the link busy
     for (absl::Duration t; t < time; t += absl::Milliseconds(200)) {
       coordinator.mutex("other").Inspect(
           absl::Seconds(2),
@@ -234,8 +234,8 @@ TEST_F(ForwardTest, AGrantArrivesAlthoughOneListenWasLost) {
   ExpectGranted("x");
 }
 
-// One message from the leader to another member is lost: the one with the grant. No other faults,
-// no election, no other traffic than the session's renewals.
+// One message from the leader to a follower is lost: the one with the grant. The only other traffic
+// is the session's renewals.
 TEST_F(ForwardTest, AGrantArrivesAlthoughOneEventWasLost) {
   Start([](const Envelope& envelope) {
     const auto* forward = std::get_if<Forward>(&envelope.body);
@@ -254,8 +254,8 @@ TEST_F(ForwardTest, AGrantArrivesAlthoughOneEventWasLost) {
   ExpectGranted("x");
 }
 
-// The leader serves so many ports of other members, and does not hear that these were closed.
-TEST_F(ForwardTest, PortsWhoseEndWasLostMakeRoomForOthers) {
+// The leader serves the maximum number of forwarded ports, and misses the messages that close them.
+TEST_F(ForwardTest, LeaderDropsIdlePortsWhoseCloseWasLost) {
   Start();
   const auto read_on = [&](Caller& port) {
     return port.Await(port.Read(GetLock{"x"}), absl::Seconds(5)).refusal;
@@ -279,7 +279,7 @@ TEST_F(ForwardTest, PortsWhoseEndWasLostMakeRoomForOthers) {
   auto late = Caller::Port(*cluster, follower);
   EXPECT_EQ(read_on(*late), Refusal::kOverloaded) << "there is a bound";
   EXPECT_EQ(read_on(*listener), Refusal::kNone) << "who is served already, is served on";
-  for (int i = 1; i <= 2; ++i) {  // its session lives on, and it asks nothing but that
+  for (int i = 1; i <= 2; ++i) {  // the listener only renews its session
     world.RunFor(absl::Seconds(35));
     listener->AwaitReply(listener->Write(kept.Renew(i)));
   }
@@ -288,8 +288,9 @@ TEST_F(ForwardTest, PortsWhoseEndWasLostMakeRoomForOthers) {
   ASSERT_EQ(cluster->Leader(), leader);
 }
 
-// A port that is closed after it was answered is forgotten by the leader at once.
-TEST_F(ForwardTest, PortsThatWereClosedLeaveNothingBehind) {
+// The leader forgets a port at once when it is closed after its answer. 20,000 ports would
+// otherwise exceed the leader's limit.
+TEST_F(ForwardTest, ClosedPortsDoNotCountAgainstTheLeadersLimit) {
   Start();
   for (int i = 0; i < 40; ++i) {
     std::vector<std::unique_ptr<Caller>> ports(500);
@@ -301,9 +302,9 @@ TEST_F(ForwardTest, PortsThatWereClosedLeaveNothingBehind) {
   }
 }
 
-// The leader is elected again so fast that a member sees no other between, and does not hear that
-// it was forgotten.
-TEST_F(ForwardTest, AGrantArrivesAlthoughTheSameLeaderWasElectedAgain) {
+// The leader is re-elected so fast that the follower sees no other leader in between. The follower
+// misses the notice that its subscription has ended.
+TEST_F(ForwardTest, ListenerIsNotifiedWhenTheSameLeaderIsElectedAgain) {
   Start();
   Occupy("x");
   auto near = Caller::Port(*cluster, follower);
@@ -332,7 +333,7 @@ TEST_F(ForwardTest, AGrantArrivesAlthoughTheSameLeaderWasElectedAgain) {
       << "whoever listened is not told to listen anew";
 }
 
-TEST_F(ForwardTest, LongAnswersComeBackInFewParts) {
+TEST_F(ForwardTest, LongRepliesAreReturnedInPartsOf512KiB) {
   const auto parts = std::make_shared<int>(0);
   Start([parts](const Envelope& envelope) {
     const auto* forward = std::get_if<Forward>(&envelope.body);

@@ -1,4 +1,4 @@
-// What members tell clients about their cluster, and what real clients make of it.
+// What members tell clients about their cluster, and how real clients use it.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -25,7 +25,7 @@ class GreeterTest : public ::testing::Test {
     coordinator_ = Coordinator();
     world_.RunFor(absl::Seconds(1));
   }
-  // Through a client that is given only the address of n1.
+  // Acquires the lock through a client that is given only the address of n1.
   void Lock() {
     if (!std::exchange(opened_, true)) {
       coordinator_ = Coordinator(backends::NewReplicatedBackend(
@@ -39,7 +39,7 @@ class GreeterTest : public ::testing::Test {
     ASSERT_TRUE(world_.RunUntil([&] { return guard_.has_value(); }, absl::Seconds(9)));
     ASSERT_TRUE(guard_->ok()) << guard_->status();
   }
-  // A leader that is to be removed hands over, and the next one has to be asked again.
+  // Retries, because a leader that is to be removed hands over instead of answering.
   void Change(MemberAction action, int member) {
     ClientReply reply{.refusal = Refusal::kNotLeader};
     for (int asked = 0; asked < 5 && reply.refusal != Refusal::kNone; ++asked) {
@@ -64,7 +64,7 @@ class GreeterTest : public ::testing::Test {
   std::optional<absl::StatusOr<LockGuard>> guard_;
 };
 
-TEST_F(GreeterTest, AConnectionGetsEachViewOnceAndAChangeOfMembersUnasked) {
+TEST_F(GreeterTest, ConnectionGetsEachViewOnceAndMemberChangesArePushed) {
   cluster_.StartAll();
   ASSERT_TRUE(cluster_.AwaitConverged());
   const int leader = cluster_.Leader();
@@ -129,7 +129,7 @@ TEST_F(GreeterTest, AHolderKeepsItsLockWhenAllMembersAreReplacedAndTheLeaderRest
   EXPECT_TRUE((*guard_)->Valid());
 }
 
-TEST_F(GreeterTest, AClientFollowsANewStartOfItsCluster) {
+TEST_F(GreeterTest, ClientContinuesWithANewClusterAtTheSameAddresses) {
   cluster_.StartAll();
   ASSERT_TRUE(cluster_.AwaitConverged());
   Lock();

@@ -28,7 +28,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
   static constexpr std::size_t kPendingMax = 20;
   static constexpr PortId kFirstPort = 100;
   static constexpr SessionId kSession = 7;
-  static constexpr ConnectionId kPorts = 0;  // the fixture files messages to ports under this
+  static constexpr ConnectionId kPorts = 0;  // the key for messages to ports in `to_clients`
   using Outcome = std::pair<std::uint64_t, Refusal>;
   // Tells a client to ask for its events again.
   static constexpr Outcome kNotice{0, Refusal::kNotLeader};
@@ -37,7 +37,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
 
   RequesterRef Client(ConnectionId id) { return responder_.Connection(id); }
   RequesterRef NewPort() { return *responder_.Port(responder_.OpenPort(this)); }
-  // A port of n3 asks this member as its leader.
+  // A port of n3 forwards a request to this member as its leader.
   std::optional<RequesterRef> Serve(std::uint64_t origin) {
     return responder_.TakeRequests(third_, {origin, {}}, /*leading=*/true);
   }
@@ -55,7 +55,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
     responder_.OnLeaderChanged();
   }
   void Listen(ConnectionId id) { responder_.Listen({Client(id), 1}, kSession, {}); }
-  // An event whose encoding has so many bytes.
+  // An event whose encoding has exactly `bytes` bytes.
   static SessionEvent EventOf(std::size_t bytes) {
     const auto named = [](std::size_t size) {
       return SessionEvent{kSession, 1, LockGrantedEvent{.name = std::string(size, 'x')}};
@@ -63,7 +63,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
     return named(2 * bytes - machine::EncodeEvent(named(bytes)).size());
   }
 
-  // These end the turn, and take what was sent.
+  // These end the turn, and return and clear what was sent.
   std::vector<ServerMessage> MessagesTo(ConnectionId id) {
     responder_.Flush();
     return std::exchange(host_.to_clients[id], {});
@@ -87,7 +87,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
     }
     return sent;
   }
-  // How often the client hears of a new event of the session.
+  // Delivers a new event of the session. Returns how many copies the client gets.
   std::size_t TimesHeardBy(ConnectionId id) {
     MessagesTo(id);
     responder_.Deliver({EventOf(50)});
@@ -101,9 +101,9 @@ class ResponderTest : public ::testing::Test, public PortSink {
   Responder responder_{&host_, &host_, kPendingMax, kFirstPort};
 };
 
-// ---- Who asks
+// ---- Requesters
 
-TEST_F(ResponderTest, PortsAndConnectionsArePassedOnUnderRisingNumbers) {
+TEST_F(ResponderTest, PortsAndConnectionsAreForwardedWithRisingOrigins) {
   const PortId port = responder_.OpenPort(this);
   EXPECT_GE(port, kFirstPort);
   PassOn(*responder_.Port(port), {.id = 1});
@@ -130,7 +130,7 @@ TEST_F(ResponderTest, ALateAnswerForAClosedConnectionReachesNoOtherClient) {
   EXPECT_THAT(SentTo<ForwardClosed>(second_), SizeIs(1)) << "the leader is told again";
 }
 
-TEST_F(ResponderTest, ClosingTwiceClosesNobodyElse) {
+TEST_F(ResponderTest, ClosingTwiceDoesNotCloseALaterRequester) {
   const PortId port = responder_.OpenPort(this);
   Client(1);
   const auto close = [&] {
@@ -143,7 +143,7 @@ TEST_F(ResponderTest, ClosingTwiceClosesNobodyElse) {
   for (const RequesterRef ref : later) EXPECT_TRUE(responder_.Waits({ref, 1}));
 }
 
-TEST_F(ResponderTest, OnlyAnOpenPortSpeaksForAMember) {
+TEST_F(ResponderTest, MemberBehindIsSetOnlyForOpenPorts) {
   const RequesterRef far = *Serve(1);
   EXPECT_EQ(responder_.MemberBehind(far), third_);
   EXPECT_EQ(responder_.MemberBehind(NewPort()), host_.self());
@@ -170,7 +170,7 @@ TEST_F(ResponderTest, ATurnHasRoomForTwoMebibytesOfLongReplies) {
 }
 
 // The client asks again from the last event that it got. A new event would hide the gap.
-TEST_F(ResponderTest, AListenerHearsNoNewEventBeforeAllThatItMissed) {
+TEST_F(ResponderTest, ListenerGetsNoNewEventUntilItHasAllMissedEvents) {
   responder_.Listen({Client(1), 1}, kSession, {EventOf(1 << 20), EventOf(1 << 20), EventOf(50)});
   const ServerMessage first = MessagesTo(1).at(0);
   EXPECT_EQ(first.events.size(), 2u);
@@ -180,7 +180,7 @@ TEST_F(ResponderTest, AListenerHearsNoNewEventBeforeAllThatItMissed) {
   EXPECT_EQ(TimesHeardBy(1), 1u);
 }
 
-TEST_F(ResponderTest, WhoListensTwiceHearsOnceUntilItUnlistens) {
+TEST_F(ResponderTest, RepeatedListenDeliversEachEventOnceUntilUnlisten) {
   for (const ConnectionId id : {1, 1, 2}) Listen(id);
   EXPECT_EQ(TimesHeardBy(1), 1u);
   responder_.Unlisten(Client(1), kSession);
@@ -188,7 +188,7 @@ TEST_F(ResponderTest, WhoListensTwiceHearsOnceUntilItUnlistens) {
   EXPECT_EQ(TimesHeardBy(2), 1u);
 }
 
-TEST_F(ResponderTest, ListenersThatWereFoundClosedDisplaceNoOpenOne) {
+TEST_F(ResponderTest, ClosedListenersDoNotDisplaceAnOpenOne) {
   Listen(1);
   for (ConnectionId id = 2; id < 10; ++id) {
     Listen(id);
@@ -197,7 +197,7 @@ TEST_F(ResponderTest, ListenersThatWereFoundClosedDisplaceNoOpenOne) {
   }
 }
 
-TEST_F(ResponderTest, DroppedListenersAreToldOnceAndHearNoMore) {
+TEST_F(ResponderTest, DroppedListenersAreNotifiedOnceAndGetNoMoreEvents) {
   Client(1);
   Listen(2);
   RepliesTo(2);
@@ -208,19 +208,19 @@ TEST_F(ResponderTest, DroppedListenersAreToldOnceAndHearNoMore) {
   EXPECT_EQ(TimesHeardBy(2), 0u);
 }
 
-// ---- A follower passes requests on
+// ---- A follower forwards requests
 
-TEST_F(ResponderTest, PastTheLimitOnlyATenthMoreThatKeepsOrFreesIsPassedOn) {
+TEST_F(ResponderTest, ReservedRequestsMayExceedTheForwardLimitByATenth) {
   for (std::uint64_t id = 1; id <= kPendingMax; ++id) PassOn(Client(1), {.id = id});
   PassOn(Client(1), {.id = 21});
   for (const std::uint64_t id : {22, 23, 24}) PassOn(Client(1), {.id = id, .reserved = true});
-  PassOn(Client(1), {.id = 25, .kind = RequestKind::kUnlisten});  // never has an answer
+  PassOn(Client(1), {.id = 25, .kind = RequestKind::kUnlisten});  // never gets an answer
   EXPECT_THAT(RepliesTo(1),
               ElementsAre(Outcome(21, Refusal::kOverloaded), Outcome(24, Refusal::kOverloaded)));
   EXPECT_THAT(SentTo<ForwardedRequests>(second_).at(0).requests, SizeIs(22));
 }
 
-TEST_F(ResponderTest, LongRequestsArePassedOnInParts) {
+TEST_F(ResponderTest, LongRequestsAreForwardedInParts) {
   for (const std::uint64_t id : {1, 2, 3}) {
     PassOn(Client(1), {.id = id, .command = std::string(300'000, 'x')});
   }
@@ -228,7 +228,7 @@ TEST_F(ResponderTest, LongRequestsArePassedOnInParts) {
 }
 
 // A read may be a change of members, which takes long.
-TEST_F(ResponderTest, AnUnansweredListenIsGivenUpFirstAndAReadLast) {
+TEST_F(ResponderTest, ForwardedListenTimesOutFirstAndReadLast) {
   // Each id is the second in which the request counts as lost.
   PassOn(Client(1), {.id = 2, .kind = RequestKind::kListen});
   PassOn(Client(1), {.id = 10, .kind = RequestKind::kWrite});
@@ -245,7 +245,7 @@ TEST_F(ResponderTest, AnUnansweredListenIsGivenUpFirstAndAReadLast) {
   EXPECT_EQ(given_up, 3);
 }
 
-TEST_F(ResponderTest, TheLeaderHearsOfAClosedPortIfItMayKnowIt) {
+TEST_F(ResponderTest, LeaderIsToldOfAClosedPortOnlyIfThePortForwarded) {
   enum Stage { kSilent, kAsked, kAnswered };
   for (const Stage stage : {kSilent, kAsked, kAnswered}) {
     const PortId port = responder_.OpenPort(this);
@@ -259,7 +259,7 @@ TEST_F(ResponderTest, TheLeaderHearsOfAClosedPortIfItMayKnowIt) {
   }
 }
 
-TEST_F(ResponderTest, APortHearsOnceThatItsEventsHaveEnded) {
+TEST_F(ResponderTest, PortIsNotifiedOnceThatItsSubscriptionEnded) {
   for (const bool leader_says_so : {true, false}) {
     const PortId port = responder_.OpenPort(this);
     PassOn(*responder_.Port(port), {.id = 1, .kind = RequestKind::kListen});
@@ -272,7 +272,7 @@ TEST_F(ResponderTest, APortHearsOnceThatItsEventsHaveEnded) {
   }
 }
 
-TEST_F(ResponderTest, AConnectionIsToldOfTheNextLeaderUnlessThatIsThisMember) {
+TEST_F(ResponderTest, ConnectionIsRedirectedUnlessThisMemberIsTheNewLeader) {
   PassOn(Client(1), {.id = 1});
   ChangeLeader(third_);
   EXPECT_THAT(RepliesTo(1), ElementsAre(Outcome(1, Refusal::kUncertain), kNotice));
@@ -287,7 +287,7 @@ TEST_F(ResponderTest, ARefusedRequestDoesNotGoToTheNextLeader) {
   EXPECT_THAT(SentTo<ForwardedRequests>(third_), IsEmpty());
 }
 
-TEST_F(ResponderTest, EachLeaderCountsItsAnswersFromOne) {
+TEST_F(ResponderTest, ReplyNumbersRestartAtOneWithEachLeader) {
   const PortId port = responder_.OpenPort(this);
   for (const std::uint64_t id : {1, 2}) {
     ChangeLeader(id == 1 ? second_ : third_);
@@ -297,9 +297,9 @@ TEST_F(ResponderTest, EachLeaderCountsItsAnswersFromOne) {
   }
 }
 
-// ---- Another member passes requests on to this one
+// ---- Another member forwards requests to this member
 
-TEST_F(ResponderTest, AFollowerTellsAnotherMemberWhoLeads) {
+TEST_F(ResponderTest, FollowerRedirectsAnotherMemberToTheLeader) {
   EXPECT_FALSE(responder_.TakeRequests(third_, {1, {{.id = 5}}}, /*leading=*/false).has_value());
   const ClientReply reply = SentTo<ForwardedReplies>(third_).at(0).message.replies.at(0);
   EXPECT_EQ(reply.refusal, Refusal::kNotLeader);
@@ -307,12 +307,12 @@ TEST_F(ResponderTest, AFollowerTellsAnotherMemberWhoLeads) {
   EXPECT_EQ(reply.message, host_.NotLeaderMessage());
 }
 
-TEST_F(ResponderTest, ManyEventsGoBackInParts) {
+TEST_F(ResponderTest, ManyEventsAreReturnedInParts) {
   responder_.Listen({*Serve(1), 1}, kSession, std::vector(12, EventOf(100'000)));
   EXPECT_THAT(SentTo<ForwardedReplies>(third_), SizeIs(3)) << "1.2 MB, in parts of 512 KiB";
 }
 
-TEST_F(ResponderTest, ADeposedLeaderForgetsOnlyThePortsOfOthers) {
+TEST_F(ResponderTest, DeposedLeaderForgetsOnlyOtherMembersPorts) {
   const RequesterRef far = *Serve(1);
   const RequesterRef near = NewPort();
   responder_.OnLeadershipLost();
@@ -320,7 +320,7 @@ TEST_F(ResponderTest, ADeposedLeaderForgetsOnlyThePortsOfOthers) {
   EXPECT_TRUE(responder_.Waits({near, 1}));
 }
 
-TEST_F(ResponderTest, AFullLeaderRefusesEachFurtherPortUntilOneCloses) {
+TEST_F(ResponderTest, FullLeaderRefusesNewPortsUntilOneCloses) {
   constexpr std::uint64_t kServedMax = 16384;
   for (std::uint64_t origin = 1; origin <= kServedMax; ++origin) Serve(origin);
   EXPECT_FALSE(Serve(kServedMax + 1).has_value());
