@@ -56,14 +56,14 @@ class Host {
   virtual void ScheduleNext() = 0;
   virtual void Send(const MemberId& to, PeerBody body) = 0;
   // Step() passes the event to the Raft core and carries out the output.
-  struct Taken {
+  struct StepResult {
     std::optional<raft::Output::Proposed> proposed;
     absl::Status refused;
   };
-  virtual Taken Step(raft::Event event) = 0;
+  virtual StepResult Step(raft::Event event) = 0;
   virtual Bootstrap& bootstrap() = 0;
   virtual const Bootstrap& bootstrap() const = 0;
-  virtual void Do(Bootstrap::Output output) = 0;
+  virtual void ExecuteBootstrap(Bootstrap::Output output) = 0;
   // The names and addresses of the members that operators are adding.
   virtual std::vector<Peer> ToBeAdded() const = 0;
   // Returns a new question number, higher than all earlier ones.
@@ -74,8 +74,8 @@ class Host {
   // least.
   virtual absl::Status BeginTransfer(const MemberId& target) = 0;
   // Both stop the member permanently and report why. EraseAndStop() also erases its storage.
-  virtual void FailForGood(absl::Status why) = 0;
-  virtual void ForgetAll(absl::string_view why) = 0;
+  virtual void FailAndStop(absl::Status why) = 0;
+  virtual void EraseAndStop(absl::string_view why) = 0;
   virtual ClusterStatus Status() const = 0;
 
  protected:

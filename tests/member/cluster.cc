@@ -352,7 +352,7 @@ Session OpenSessionOn(Caller& caller, absl::Duration ttl, std::uint64_t key) {
   return session;
 }
 
-bool TookItsPlace(const Cluster& cluster, int at, int i) {
+bool IsHealthyVoter(const Cluster& cluster, int at, int i) {
   const ClusterStatus status = cluster.Status(at);
   for (const MemberStatus& member : status.members) {
     if (member.id == cluster.id(i)) {

@@ -173,7 +173,7 @@ const T* As(const Reply& reply) {
 
 // Whether member `at` knows the running incarnation of member `i` as a voter, and reports no
 // problem.
-bool TookItsPlace(const Cluster& cluster, int at, int i);
+bool IsHealthyVoter(const Cluster& cluster, int at, int i);
 // The voters' names, as member `at` knows them.
 std::vector<std::string> VotersOf(const Cluster& cluster, int at);
 inline int Other(const Cluster& cluster, int not_this) { return (not_this + 1) % cluster.size(); }

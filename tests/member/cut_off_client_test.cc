@@ -59,14 +59,14 @@ class CutOffClient : public ::testing::Test {
   }
 
   World world_{19};
-  int passed_on_ = 0;  // ForwardedRequests messages from followers
+  int forwarded_ = 0;  // ForwardedRequests messages from followers
   Cluster cluster_{
       world_, [this] {
         ClusterOptions options;
         options.on_send = [this](int, const Envelope& envelope) {
           const auto* forward = std::get_if<Forward>(&envelope.body);
           if (forward != nullptr && std::holds_alternative<ForwardedRequests>(*forward))
-            ++passed_on_;
+            ++forwarded_;
         };
         return options;
       }()};
@@ -99,16 +99,16 @@ TEST_F(CutOffClient, RenewsAShortLeaseThroughAFollowerBeforeItsLastQuarter) {
 
 TEST_F(CutOffClient, ReturnsToTheLeaderOnceItIsReachable) {
   Lock();
-  EXPECT_EQ(passed_on_, 0) << "it reaches the leader itself";
+  EXPECT_EQ(forwarded_, 0) << "it reaches the leader itself";
   const int leader = cluster_.Leader();
   SetLinks(leader, false);
   world_.RunFor(absl::Seconds(30));
-  EXPECT_GT(passed_on_, 0);
+  EXPECT_GT(forwarded_, 0);
   SetLinks(leader, true);
   world_.RunFor(absl::Seconds(20));
-  const int before = passed_on_;
+  const int before = forwarded_;
   world_.RunFor(absl::Seconds(30));
-  EXPECT_EQ(passed_on_, before);
+  EXPECT_EQ(forwarded_, before);
   EXPECT_TRUE((*guard_)->Valid());
 }
 
@@ -122,7 +122,7 @@ TEST_F(CutOffClient, LeaveRequestOnBehalfOfTheFollowerIsRejected) {
   const std::uint64_t asked = caller->Send(
       {.kind = RequestKind::kRead, .command = machine::EncodeCommand(leave), .forward = true});
   EXPECT_EQ(caller->AwaitReply(asked).code, ReplyCode::kInvalid);
-  EXPECT_GT(passed_on_, 0);
+  EXPECT_GT(forwarded_, 0);
   EXPECT_EQ(VotersOf(cluster_, cluster_.Leader()).size(), 3u);
 }
 

@@ -22,9 +22,9 @@ using testing::VirtualNode;
 using testing::World;
 
 // Renews a session at the current leader every 200 ms, until it is destroyed.
-class Keeper {
+class SessionRenewer {
  public:
-  Keeper(Cluster& cluster, VirtualNode& machine, Session session)
+  SessionRenewer(Cluster& cluster, VirtualNode& machine, Session session)
       : cluster_(cluster), machine_(machine), session_(std::move(session)) {
     Beat();
   }
@@ -117,7 +117,7 @@ TEST(Node, FreeMemberReportsWhichMembersItWaitsFor) {
 }
 
 // Starts all members, and returns the leader once any one member may be stopped.
-int StartToSpareOne(World& world, Cluster& cluster) {
+int StartUntilOneMayStop(World& world, Cluster& cluster) {
   cluster.StartAll();
   EXPECT_TRUE(cluster.AwaitConverged());
   world.RunFor(absl::Seconds(1));
@@ -127,7 +127,7 @@ int StartToSpareOne(World& world, Cluster& cluster) {
 TEST(Node, StatusReportsAMemberThatDoesNotAnswer) {
   World world(2);
   Cluster cluster(world);
-  const int leader = StartToSpareOne(world, cluster);
+  const int leader = StartUntilOneMayStop(world, cluster);
   ClusterStatus status = cluster.Status(leader);
   EXPECT_TRUE(status.may_stop_one);
   EXPECT_EQ(status.message, "");
@@ -143,7 +143,7 @@ TEST(Node, StatusReportsAMemberThatDoesNotAnswer) {
 TEST(Node, FollowerReportsWhetherAMemberMayBeStopped) {
   World world(2);
   Cluster cluster(world);
-  const int leader = StartToSpareOne(world, cluster);
+  const int leader = StartUntilOneMayStop(world, cluster);
   const int follower = Other(cluster, leader);
   auto port = Caller::Port(cluster, follower);
   const auto may_stop_one = [&] {
@@ -199,14 +199,14 @@ TEST(Node, L1PausedLeaderThatResumesEndsNoSession) {
     session = OpenSessionOn(*port, absl::Seconds(3), 1);
   }
   VirtualNode& machine = world.AddNode("client");
-  Keeper keeper(cluster, machine, session);
+  SessionRenewer renewer(cluster, machine, session);
   world.RunFor(absl::Seconds(1));
   cluster.machine(old).Pause();
   world.RunFor(absl::Seconds(30));
   cluster.machine(old).Resume();
   world.RunFor(absl::Seconds(5));
-  EXPECT_FALSE(keeper.ended());
-  EXPECT_GT(keeper.renewed(), 50);
+  EXPECT_FALSE(renewer.ended());
+  EXPECT_GT(renewer.renewed(), 50);
   cluster.CheckHashes();
 }
 
@@ -468,17 +468,17 @@ TEST(Node, RestartedMemberDoesNotLogAFinishedGrantDelay) {
   EXPECT_TRUE(cluster.Logged(cluster.Leader(), "grants nothing for another 6s"));
   world.RunFor(absl::Seconds(10));
   const int restarted = Other(cluster, cluster.Leader());
-  const auto told = [&] {
+  const auto count_logged = [&] {
     const std::vector<std::string>& log = cluster.log(restarted);
     return std::count_if(log.begin(), log.end(), [](const std::string& line) {
       return absl::StrContains(line, "grants nothing");
     });
   };
-  const auto before = told();
+  const auto before = count_logged();
   cluster.Restart(restarted);
   ASSERT_TRUE(cluster.AwaitConverged());
   world.RunFor(absl::Seconds(3));
-  EXPECT_EQ(told(), before);
+  EXPECT_EQ(count_logged(), before);
 }
 
 // A restarted member may have promised its leader not to vote, and has to keep that promise.

@@ -12,7 +12,8 @@ namespace {
 TEST(ClusterList, OrderOfMembersDoesNotMatter) {
   const auto a = ParseClusterList("n2=h:2,n1=h:1, n3=h:3");
   const auto b = ParseClusterList("n1=h:1,n2=h:2,n3=h:3");
-  ASSERT_TRUE(a.ok() && b.ok());
+  ASSERT_TRUE(a.ok());
+  ASSERT_TRUE(b.ok());
   EXPECT_EQ(*a, *b);
   EXPECT_EQ(ClusterListDigest(*a), ClusterListDigest(*b));
   EXPECT_NE(ClusterListDigest(*a), ClusterListDigest(*ParseClusterList("n1=h:1,n2=h:2,n3=h:4")));
@@ -52,7 +53,8 @@ TEST(MemberOptionsTest, IdMissingFromTheListIsNamedInTheError) {
 TEST(Genesis, TheFirstRevisionRisesWithTheWallClockAndStaysBelow2To53) {
   const auto first = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'000));
   const auto later = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'001));
-  ASSERT_TRUE(first.ok() && later.ok());
+  ASSERT_TRUE(first.ok());
+  ASSERT_TRUE(later.ok());
   EXPECT_EQ(first->first_revision, Revision{1'790'000'000 - 1'577'836'800} << 22);
   EXPECT_GT(later->first_revision, first->first_revision);
   EXPECT_LT(later->first_revision, Revision{1} << 53);
@@ -67,7 +69,8 @@ TEST(Genesis, L22TwoStartsWithinOneSecondDoNotShareTokens) {
   const absl::Time wall = absl::FromUnixSeconds(1'790'000'000);
   const auto first = MakeGenesis({}, wall);
   const auto second = MakeGenesis({}, wall + absl::Milliseconds(100));
-  ASSERT_TRUE(first.ok() && second.ok());
+  ASSERT_TRUE(first.ok());
+  ASSERT_TRUE(second.ok());
   // That is more revisions than any cluster can use in 100 ms.
   EXPECT_GT(second->first_revision, first->first_revision + 400'000);
 }

@@ -55,16 +55,16 @@ class RecordingHost final : public Host, public Transport {
   bool HoldsCommands() const override { std::abort(); }
   void Schedule() override { std::abort(); }
   void ScheduleNext() override { std::abort(); }
-  Taken Step(raft::Event) override { std::abort(); }
+  StepResult Step(raft::Event) override { std::abort(); }
   Bootstrap& bootstrap() override { std::abort(); }
   const Bootstrap& bootstrap() const override { std::abort(); }
-  void Do(Bootstrap::Output) override { std::abort(); }
+  void ExecuteBootstrap(Bootstrap::Output) override { std::abort(); }
   std::vector<Peer> ToBeAdded() const override { std::abort(); }
   std::uint64_t NewQuestion() override { std::abort(); }
   void ChangeCluster(const ClusterId&, bool) override { std::abort(); }
   absl::Status BeginTransfer(const MemberId&) override { std::abort(); }
-  void FailForGood(absl::Status) override { std::abort(); }
-  void ForgetAll(absl::string_view) override { std::abort(); }
+  void FailAndStop(absl::Status) override { std::abort(); }
+  void EraseAndStop(absl::string_view) override { std::abort(); }
   ClusterStatus Status() const override { std::abort(); }
   Loop& loop() override { std::abort(); }
   absl::Status Start(const Identity&, TransportSink*) override { std::abort(); }

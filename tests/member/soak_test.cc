@@ -59,7 +59,7 @@ class LockClient {
 
   void Tick() {
     if (machine_.paused()) return;
-    TakeAnswers();
+    HandleReplies();
     const Instant now = machine_.loop().Now();
     if (token_ != 0 && !Holds()) return Lose();  // final, even if a renewal succeeds later
     if (session_.id != 0 && now.Reached(renew_at_)) {
@@ -69,12 +69,12 @@ class LockClient {
     }
     if (token_ != 0 && !command_.has_value() && now.Reached(release_at_)) {
       release_ = true;
-      Do(session_.Release(lock_, token_));
+      StartCommand(session_.Release(lock_, token_));
       token_ = 0;  // the client stops using the lock now
     } else if (session_.id != 0 && !command_.has_value() && token_ == 0 && waiting_for_ == 0) {
       release_ = false;
       waiting_for_ = session_.last + 1;
-      Do(session_.Acquire(lock_, absl::InfiniteDuration()));
+      StartCommand(session_.Acquire(lock_, absl::InfiniteDuration()));
     }
     if (command_.has_value() && now.Reached(resend_at_)) Resend();
     if (waiting_for_ != 0 && !command_.has_value() && now.Reached(listen_at_)) Relisten();
@@ -89,13 +89,13 @@ class LockClient {
     seen_ = 0;
     renewals_.clear();
     opened_at_ = machine_.loop().Now();
-    Do(session_.Open(kSoakTtl));
+    StartCommand(session_.Open(kSoakTtl));
   }
   void Lose() {
     ++lost_;
     NewSession();
   }
-  void Do(Command command) {
+  void StartCommand(Command command) {
     command.events_seen_through = seen_;
     command_ = std::move(command);
     Resend();
@@ -125,7 +125,7 @@ class LockClient {
     return caller_->Write(command);
   }
 
-  void TakeAnswers() {
+  void HandleReplies() {
     if (caller_ == nullptr) return;
     bool move = !caller_->notices.empty();
     std::string hint;
@@ -239,7 +239,7 @@ class Soak {
     }
     for (int round = 0; round < kRounds; ++round) {
       Fault();
-      Live(world_.RandomDuration(absl::Milliseconds(50), absl::Seconds(1)));
+      RunClients(world_.RandomDuration(absl::Milliseconds(50), absl::Seconds(1)));
       if (::testing::Test::HasFatalFailure()) return;
     }
     Heal();
@@ -281,7 +281,7 @@ class Soak {
           cluster_.machine(i).disk().KeepAtNextCrash(world_.RandomBelow(3));
           cluster_.Kill(i);
         }
-        if (!durable_) Forget(i);
+        if (!durable_) RestartWithoutData(i);
         break;
       case 8:
         if (const int leader = cluster_.Leader(); leader >= 0) {
@@ -302,7 +302,7 @@ class Soak {
 
   // Restarts a member without its data, but only after the previous such member is a voter again.
   // The cluster does not promise to survive more.
-  void Forget(int i) {
+  void RestartWithoutData(int i) {
     const int leader = cluster_.Leader();
     if (leader < 0 || !cluster_.running(i)) return;
     const ClusterStatus status = cluster_.Status(leader);
@@ -314,11 +314,11 @@ class Soak {
       }
       if (!voter) return;
     }
-    ++forgotten;
+    ++wiped_restarts;
     cluster_.Restart(i);
   }
 
-  void Live(absl::Duration duration) {
+  void RunClients(absl::Duration duration) {
     const absl::Duration until = world_.now() + duration;
     while (world_.now() < until) {
       world_.RunFor(absl::Milliseconds(5));
@@ -356,7 +356,7 @@ class Soak {
     }
     std::vector<int> before;
     for (const auto& client : clients_) before.push_back(client->cycles());
-    Live(absl::Seconds(20));
+    RunClients(absl::Seconds(20));
     ASSERT_TRUE(cluster_.AwaitConverged());
     for (std::size_t i = 0; i < clients_.size(); ++i) {
       EXPECT_GT(clients_[i]->cycles(), before[i])
@@ -378,7 +378,7 @@ class Soak {
 
   int cycles = 0;
   int compared = 0;
-  int forgotten = 0;
+  int wiped_restarts = 0;
   int hand_overs = 0;
   std::uint64_t trace() const { return world_.trace_hash(); }
 
@@ -397,7 +397,7 @@ class SoakTest : public ::testing::TestWithParam<bool> {};
 TEST_P(SoakTest, T9LocksStayExclusiveAndStatesEqualUnderRandomFaults) {
   int cycles = 0;
   int compared = 0;
-  int forgotten = 0;
+  int wiped_restarts = 0;
   int hand_overs = 0;
   for (std::uint64_t seed = 1; seed <= kRuns; ++seed) {
     SCOPED_TRACE(absl::StrCat("seed ", seed));
@@ -406,14 +406,14 @@ TEST_P(SoakTest, T9LocksStayExclusiveAndStatesEqualUnderRandomFaults) {
     if (HasFatalFailure()) return;
     cycles += soak.cycles;
     compared += soak.compared;
-    forgotten += soak.forgotten;
+    wiped_restarts += soak.wiped_restarts;
     hand_overs += soak.hand_overs;
   }
   EXPECT_GT(cycles, kRuns * kRounds * 3 / 2);
   EXPECT_GT(compared, kRuns * kRounds * 15) << "states were hardly ever compared";
   EXPECT_GE(hand_overs, kRuns / 2);
   if (!GetParam()) {
-    EXPECT_GE(forgotten, kRuns / 4);
+    EXPECT_GE(wiped_restarts, kRuns / 4);
   }
 }
 

@@ -10,11 +10,11 @@ namespace {
 
 TEST(AddressBookTest, KeepsFourAddressesWithHintsLast) {
   AddressBook book({{"n1", "a"}});
-  EXPECT_FALSE(book.Told("n1", "a"));
-  EXPECT_FALSE(book.Hinted("n1", "a"));
-  for (const char* hint : {"b", "c", "d", "e"}) EXPECT_TRUE(book.Hinted("n1", hint));
+  EXPECT_FALSE(book.AddFirst("n1", "a"));
+  EXPECT_FALSE(book.AddLast("n1", "a"));
+  for (const char* hint : {"b", "c", "d", "e"}) EXPECT_TRUE(book.AddLast("n1", hint));
   EXPECT_THAT(book.Of("n1").earlier, ::testing::ElementsAre("b", "c", "e"));
-  for (const char* told : {"b", "f"}) EXPECT_TRUE(book.Told("n1", told));
+  for (const char* address : {"b", "f"}) EXPECT_TRUE(book.AddFirst("n1", address));
   EXPECT_EQ(book.Of("n1").address, "f");
   EXPECT_THAT(book.Of("n1").earlier, ::testing::ElementsAre("b", "a", "c"));
   EXPECT_FALSE(book.Knows("n2", "a"));
@@ -22,7 +22,7 @@ TEST(AddressBookTest, KeepsFourAddressesWithHintsLast) {
 
 TEST(AddressBookTest, UnknownNameHasNoAddress) {
   AddressBook book({{"n1", "a"}});
-  book.Logged("n2", "");
+  book.AddFromLog("n2", "");
   for (const char* name : {"n2", "n3"}) EXPECT_EQ(book.Of(name), (Peer{name, ""}));
 }
 

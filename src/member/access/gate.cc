@@ -36,15 +36,15 @@ std::string DescribeRequest(RequestKind kind, const Command& command) {
 
 // Whether the operation only keeps or releases what its own session holds. The machine refuses such
 // an operation on another session's hold, and the reply reveals nothing about other holders.
-bool KeepsOrGivesUp(const Operation& operation) {
+bool KeepsOrReleases(const Operation& operation) {
   return IsReserved(operation) && !std::holds_alternative<BreakLock>(operation);
 }
 
 }  // namespace
 
-std::vector<ConnectionId> Gate::LookAgain() {
+std::vector<ConnectionId> Gate::Refresh() {
   audit_.WriteCountsIfDue();
-  if (!rules_.LookAgain()) return {};
+  if (!rules_.Refresh()) return {};
   review_.Restart();
   std::vector<ConnectionId> unknown;
   for (const auto& [connection, who] : clients_) {
@@ -73,8 +73,8 @@ void Gate::EndDeniedWaits(Node& node) {
                     .operation = CancelWait{found.wait.sequence, /*denied=*/true}};
     command.machine_version = VersionFor(command.operation);
     if (leader().empty() || command.machine_version > state().version()) return;
-    NoteRefusal("denied", who, absl::StrCat("go on waiting for '", found.wait.name, "'"),
-                allowed.message());
+    AuditRefusal("denied", who, absl::StrCat("go on waiting for '", found.wait.name, "'"),
+                 allowed.message());
     requests.push_back(
         {.id = ++last_request_, .reserved = true, .command = machine::EncodeCommand(command)});
   }
@@ -89,7 +89,7 @@ void Gate::OnClientOpened(ConnectionId connection, ClientIdentity who) {
 
 const ClientIdentity& Gate::IdentityOf(ConnectionId connection) const {
   const auto found = clients_.find(connection);
-  return found == clients_.end() ? nobody_ : found->second;
+  return found == clients_.end() ? anonymous_ : found->second;
 }
 
 std::string Gate::ClientBehind(ConnectionId connection) const {
@@ -97,8 +97,8 @@ std::string Gate::ClientBehind(ConnectionId connection) const {
   return HasProvedName(who) ? NameOf(who) : "";
 }
 
-Gate::Verdict Gate::Judge(ConnectionId connection, const ClientRequest& request) {
-  if (!judges() || request.kind == RequestKind::kUnlisten) return {};
+Gate::Verdict Gate::Check(ConnectionId connection, const ClientRequest& request) {
+  if (!checks_requests() || request.kind == RequestKind::kUnlisten) return {};
   if (request.kind == RequestKind::kGreet) return {};  // a client without a rule must still renew
   const absl::StatusOr<Command> command = CommandOf(request);
   if (!command.ok()) {
@@ -108,13 +108,13 @@ Gate::Verdict Gate::Judge(ConnectionId connection, const ClientRequest& request)
             std::string(command.status().message())};
   }
   const ClientIdentity& who = IdentityOf(connection);
-  if (audit_.enabled()) NoteForeignSession(who, request.kind, *command);
+  if (audit_.enabled()) AuditForeignSession(who, request.kind, *command);
   if (permissions() != nullptr) {
     Verdict verdict = Permit(who, request.kind, *command);
     if (verdict.refusal != Refusal::kNone) return verdict;
     if (command->session != 0) review_.Track(command->session, command->key, connection);
   }
-  if (audit_.enabled()) Note(NameOf(who), who.address, command->operation);
+  if (audit_.enabled()) Audit(NameOf(who), who.address, command->operation);
   return {};
 }
 
@@ -123,7 +123,7 @@ Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Co
   if (allowed.ok()) return {};
   // The session's key takes the place of a rule. It is checked here, so that a client without
   // rules and without a session cannot fill the log.
-  if (command.session != 0 && KeepsOrGivesUp(command.operation)) {
+  if (command.session != 0 && KeepsOrReleases(command.operation)) {
     const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
     if (opener.has_value() && opener->key == command.key) return {};
     if (command.session > state().revision()) {  // this member may not have applied OpenSession yet
@@ -132,25 +132,25 @@ Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Co
         return {Refusal::kOverloaded, "it does not know all sessions yet"};
     }
   }
-  NoteRefusal("denied", who, DescribeRequest(kind, command), allowed.message());
+  AuditRefusal("denied", who, DescribeRequest(kind, command), allowed.message());
   return {Refusal::kDenied, std::string(allowed.message())};
 }
 
 // ---- For the audit log
 
-void Gate::NoteOwn(const ClientRequest& request) {
+void Gate::AuditOwn(const ClientRequest& request) {
   if (!audit_.enabled() || request.command.empty()) return;
   const absl::StatusOr<Command> command = machine::DecodeCommand(request.command);
-  if (command.ok()) Note(absl::StrCat("member ", self().name), "", command->operation);
+  if (command.ok()) Audit(absl::StrCat("member ", self().name), "", command->operation);
 }
 
-void Gate::NoteForwarded(const MemberId& by, const ClientRequest& request) {
+void Gate::AuditForwarded(const MemberId& by, const ClientRequest& request) {
   if (!audit_.enabled() || !request.forward || request.kind == RequestKind::kUnlisten) return;
   const absl::StatusOr<Command> command = CommandOf(request);
   if (!command.ok()) return;
   ClientIdentity who{.address = absl::StrCat("member ", by.name)};
   if (!request.client.empty()) who.names = {request.client};
-  NoteForeignSession(who, request.kind, *command);
+  AuditForeignSession(who, request.kind, *command);
 }
 
 void Gate::OnRefused(absl::string_view address, const absl::Status& why) {
@@ -158,7 +158,7 @@ void Gate::OnRefused(absl::string_view address, const absl::Status& why) {
   audit_.WriteRefusal({event, "unknown", address, "connect", why.message()}, /*proved=*/false);
 }
 
-void Gate::Note(const std::string& who, absl::string_view address, const Operation& operation) {
+void Gate::Audit(const std::string& who, absl::string_view address, const Operation& operation) {
   const machine::Role role = RoleFor(operation);
   if (role == machine::Role::kBreak) {
     const auto* const broken = std::get_if<BreakLock>(&operation);
@@ -172,12 +172,13 @@ void Gate::Note(const std::string& who, absl::string_view address, const Operati
   }
 }
 
-void Gate::NoteRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
-                       absl::string_view why) {
+void Gate::AuditRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
+                        absl::string_view why) {
   audit_.WriteRefusal({event, NameOf(who), who.address, what, why}, HasProvedName(who));
 }
 
-void Gate::NoteForeignSession(const ClientIdentity& who, RequestKind kind, const Command& command) {
+void Gate::AuditForeignSession(const ClientIdentity& who, RequestKind kind,
+                               const Command& command) {
   if (command.session == 0) return;
   const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
   if (!opener.has_value() || opener->key == command.key) return;
@@ -188,10 +189,10 @@ void Gate::NoteForeignSession(const ClientIdentity& who, RequestKind kind, const
        machine::CanonicalName(opener->client) == machine::CanonicalName(NameOf(who)))) {
     return;
   }
-  NoteRefusal("session", who, DescribeRequest(kind, command),
-              absl::StrCat("session ", command.session, " belongs to ",
-                           opener->client.empty() ? "another client" : opener->client,
-                           ", and the request lacks its key"));
+  AuditRefusal("session", who, DescribeRequest(kind, command),
+               absl::StrCat("session ", command.session, " belongs to ",
+                            opener->client.empty() ? "another client" : opener->client,
+                            ", and the request lacks its key"));
 }
 
 }  // namespace tenure::member

@@ -35,7 +35,7 @@ class Gate final : private Part, private PortSink {
   absl::Status Open() { return rules_.Open(); }
   // Call once a turn. Reloads a changed rule file, and writes the audit log's counts that are due.
   // Returns the clients whose token is no longer in any rule.
-  std::vector<ConnectionId> LookAgain();
+  std::vector<ConnectionId> Refresh();
   // Call once a turn. Asks the leader, through a port of `node`, to end the waits that the rules no
   // longer allow.
   void EndDeniedWaits(Node& node);
@@ -58,12 +58,12 @@ class Gate final : private Part, private PortSink {
     Refusal refusal = Refusal::kNone;  // kNone: the request is allowed
     std::string message = {};
   };
-  Verdict Judge(ConnectionId connection, const ClientRequest& request);
+  Verdict Check(ConnectionId connection, const ClientRequest& request);
   // Audits a request of this process, which needs no permission.
-  void NoteOwn(const ClientRequest& request);
+  void AuditOwn(const ClientRequest& request);
   // Audits a client's request that the member `by` has forwarded, if the request uses another
   // client's session. The forwarding member may not have known the session yet.
-  void NoteForwarded(const MemberId& by, const ClientRequest& request);
+  void AuditForwarded(const MemberId& by, const ClientRequest& request);
   // Audits a connection that the transport refused.
   void OnRefused(absl::string_view address, const absl::Status& why);
 
@@ -71,19 +71,19 @@ class Gate final : private Part, private PortSink {
   std::uint64_t digest() const { return permissions() != nullptr ? permissions()->digest() : 0; }
   // The problems of the rule file, for the status. Empty if there are none.
   std::string Trouble() const { return rules_.Trouble(); }
-  // False if there are neither permissions nor an audit log, so that Judge() can be skipped.
-  bool judges() const { return permissions() != nullptr || audit_.enabled(); }
+  // False if there are neither permissions nor an audit log, so that Check() can be skipped.
+  bool checks_requests() const { return permissions() != nullptr || audit_.enabled(); }
 
  private:
   const Permissions* permissions() const { return rules_.permissions(); }
   const ClientIdentity& IdentityOf(ConnectionId connection) const;
   Verdict Permit(const ClientIdentity& who, RequestKind kind, const Command& command);
   // Audits the operation if it needs the role `break` or `operate`.
-  void Note(const std::string& who, absl::string_view address, const Operation& operation);
-  void NoteRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
-                   absl::string_view why);
+  void Audit(const std::string& who, absl::string_view address, const Operation& operation);
+  void AuditRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
+                    absl::string_view why);
   // Audits the command if its session is another client's.
-  void NoteForeignSession(const ClientIdentity& who, RequestKind kind, const Command& command);
+  void AuditForeignSession(const ClientIdentity& who, RequestKind kind, const Command& command);
   // Ignores the answers to EndDeniedWaits(). The next round of the review repeats a failed command.
   void OnMessage(ServerMessage /*message*/) override {}
 
@@ -91,8 +91,8 @@ class Gate final : private Part, private PortSink {
   AuditLog audit_;
   WaitReview review_;
   absl::flat_hash_map<ConnectionId, ClientIdentity> clients_;
-  const ClientIdentity nobody_;  // the identity of an unauthenticated connection
-  PortId port_ = 0;              // for EndDeniedWaits(); 0: not opened yet
+  const ClientIdentity anonymous_;  // the identity of an unauthenticated connection
+  PortId port_ = 0;                 // for EndDeniedWaits(); 0: not opened yet
   std::uint64_t last_request_ = 0;
 };
 

@@ -24,7 +24,7 @@ namespace {
 using machine::Role;
 
 // The most ambiguous lines that get a warning of their own.
-constexpr std::size_t kDoubtsMax = 20;
+constexpr std::size_t kWarningsMax = 20;
 
 constexpr char kCertificate[] = "certificate ";
 constexpr char kToken[] = "token ";
@@ -176,9 +176,9 @@ bool Permissions::Parser::Step(std::size_t rules) {
       permissions_.clients_[absl::StrCat(rule.token ? kToken : kCertificate, rule.client)]
           .push_back({rule.role, std::move(rule.prefix)});
     }
-    if (!line->doubt.empty() && ++permissions_.doubt_count_ <= kDoubtsMax) {
-      permissions_.doubts_.push_back(
-          absl::StrCat("line ", number_, " counts only letter for letter, because ", line->doubt));
+    if (!line->warning.empty() && ++permissions_.warning_count_ <= kWarningsMax) {
+      permissions_.warnings_.push_back(absl::StrCat(
+          "line ", number_, " counts only letter for letter, because ", line->warning));
     }
   }
   return false;

@@ -46,8 +46,8 @@ class Permissions {
 
   // Warnings about the first lines that may not do what their author wants, each with its line
   // number and the cause. warning_count() counts all such lines.
-  const std::vector<std::string>& doubts() const { return doubts_; }
-  std::size_t doubt_count() const { return doubt_count_; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
+  std::size_t warning_count() const { return warning_count_; }
 
  private:
   struct Grant {
@@ -60,8 +60,8 @@ class Permissions {
   // Keyed by the words that name a client: "certificate NAME" or "token DIGEST".
   absl::flat_hash_map<std::string, std::vector<Grant>> clients_;
   std::uint64_t digest_ = 0;
-  std::vector<std::string> doubts_;
-  std::size_t doubt_count_ = 0;
+  std::vector<std::string> warnings_;
+  std::size_t warning_count_ = 0;
 };
 
 // Permissions::Parse() in steps.

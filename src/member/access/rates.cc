@@ -34,8 +34,8 @@ Rates::Allowance* Rates::AllowanceOf(const machine::Machine& machine, const Comm
   return &place->second;
 }
 
-std::string Rates::Take(const machine::Machine& machine, const std::string& client,
-                        const Command& command, Instant now) {
+std::string Rates::Charge(const machine::Machine& machine, const std::string& client,
+                          const Command& command, Instant now) {
   if (now.Reached(until_)) {
     until_ = now + absl::Seconds(1);
     clients_.clear();

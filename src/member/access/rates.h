@@ -19,8 +19,8 @@ namespace tenure::member {
 class Rates {
  public:
   // Counts a command of `client`. Returns why a quota refuses it, or an empty string.
-  std::string Take(const machine::Machine& machine, const std::string& client,
-                   const Command& command, Instant now);
+  std::string Charge(const machine::Machine& machine, const std::string& client,
+                     const Command& command, Instant now);
 
  private:
   // The commands that a session may still send in this second outside the quota. The shortest lease

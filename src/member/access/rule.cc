@@ -43,11 +43,11 @@ struct Item {
 using Word = std::vector<Item>;
 
 template <typename... Parts>
-absl::Status Mistake(const Parts&... parts) {
+absl::Status ParseError(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
 // The literal reading may be right, but probably is not what the author wants.
-absl::Status Doubt(absl::string_view why) { return absl::FailedPreconditionError(why); }
+absl::Status Ambiguous(absl::string_view why) { return absl::FailedPreconditionError(why); }
 
 // Whether `text` is a digest in the format of `sha256sum`.
 bool IsSha256(absl::string_view text) {
@@ -64,12 +64,12 @@ absl::string_view WithoutComment(absl::string_view line) {
 }
 
 // The line as it looks on a screen: with plain spaces, and without invisible characters.
-absl::StatusOr<std::string> AsSeen(absl::string_view line) {
+absl::StatusOr<std::string> AsDisplayed(absl::string_view line) {
   std::string seen;
   while (!line.empty()) {
     const absl::string_view character = line.substr(0, CharacterBytes(line));
     if (character.empty() || character[0] == '\0') {
-      return Mistake("this is no text in UTF-8: save the file as UTF-8");
+      return ParseError("this is no text in UTF-8: save the file as UTF-8");
     }
     line.remove_prefix(character.size());
     const auto among = [character](const auto& list) {
@@ -83,7 +83,7 @@ absl::StatusOr<std::string> AsSeen(absl::string_view line) {
 
 // Removes an item from the start of `line` and returns it. Absent if quotes enclose only a part of
 // the item.
-std::optional<Item> TakeItem(absl::string_view& line) {
+std::optional<Item> ParseItem(absl::string_view& line) {
   for (const auto& [open, close] : kQuotes) {
     if (!absl::ConsumePrefix(&line, open)) continue;
     const std::size_t end = line.find(close);
@@ -105,10 +105,11 @@ absl::StatusOr<std::vector<Word>> WordsOf(absl::string_view line) {
   std::vector<Word> words;
   bool after_comma = false;
   while (!(line = absl::StripLeadingAsciiWhitespace(line)).empty()) {
-    std::optional<Item> item = TakeItem(line);
-    if (!item.has_value()) return Doubt("its quotes do not enclose a whole word");
+    std::optional<Item> item = ParseItem(line);
+    if (!item.has_value()) return Ambiguous("its quotes do not enclose a whole word");
     if (!after_comma) words.emplace_back();
-    if (words.back().size() == kItemsMax) return Doubt("its list is too long: use several lines");
+    if (words.back().size() == kItemsMax)
+      return Ambiguous("its list is too long: use several lines");
     const bool before_comma = absl::ConsumePrefix(&line, ",");
     item->listed = std::exchange(after_comma, before_comma) || before_comma;
     words.back().push_back(*std::move(item));
@@ -118,7 +119,7 @@ absl::StatusOr<std::vector<Word>> WordsOf(absl::string_view line) {
 
 // ---- The lenient reading of an item
 
-absl::StatusOr<std::string> MeantName(const Item& item) {
+absl::StatusOr<std::string> LenientName(const Item& item) {
   absl::string_view name = item.text;
   // OpenSSL prints names with these labels.
   const bool labelled = absl::ConsumePrefix(&name, "DNS:") || absl::ConsumePrefix(&name, "URI:") ||
@@ -127,46 +128,49 @@ absl::StatusOr<std::string> MeantName(const Item& item) {
     name.remove_prefix(1);
   } else if (absl::StrContains(name, '*')) {
     // The `*` could mean many clients, or the one certificate whose name is this wildcard.
-    return Doubt(
+    return Ambiguous(
         "a * in a client's name is no wildcard: write one rule for each client, or \\* for a "
         "certificate whose name begins with *");
   }
-  if (name.empty()) return Doubt("a client's name is empty");
+  if (name.empty()) return Ambiguous("a client's name is empty");
   if (!(item.quoted && !labelled) && !machine::IsDnsName(name)) {
     if (item.listed) {
-      return Doubt(
+      return Ambiguous(
           "a comma separates only DNS names: write one rule for each client, or quote each");
     }
     const bool other = absl::StrContains(name, '=') || absl::StrContains(name, ';') ||
                        absl::EndsWith(name, ":") || absl::StartsWith(name, "IP:") ||
                        absl::StartsWith(name, "email:");
     if (other && !absl::StrContains(name, "://")) {
-      return Doubt("a client's name is one DNS name, URI or common name: quote it if it is one");
+      return Ambiguous(
+          "a client's name is one DNS name, URI or common name: quote it if it is one");
     }
   }
   return std::string(name);
 }
 
-absl::StatusOr<std::string> MeantPrefix(const Item& item) {
+absl::StatusOr<std::string> LenientPrefix(const Item& item) {
   if (item.text == "*" && !item.listed) return "";
   // Only a lone `*` may become the empty prefix, which covers all names.
   const std::string prefix = item.text.substr(0, item.text.find_last_not_of('*') + 1);
-  if (prefix.empty()) return Doubt("a prefix is empty: write a lone * for all names");
+  if (prefix.empty()) return Ambiguous("a prefix is empty: write a lone * for all names");
   const bool starred = prefix.size() < item.text.size();
   const bool expression = starred && (prefix == "." || absl::EndsWith(prefix, "/."));
   if (expression || absl::StrContains(prefix, '*')) {
-    return Doubt("a prefix is no pattern: write the text with which the names begin");
+    return Ambiguous("a prefix is no pattern: write the text with which the names begin");
   }
   if (item.quoted) {
-    if (absl::StrContains(prefix, "/,")) return Doubt("quotes enclose a list: quote each prefix");
+    if (absl::StrContains(prefix, "/,"))
+      return Ambiguous("quotes enclose a list: quote each prefix");
     return prefix;
   }
   if (prefix.find_first_of("?;|^$<[") != std::string::npos || prefix.back() == '%') {
-    return Doubt("a prefix is no pattern: quote it if the names begin with these very characters");
+    return Ambiguous(
+        "a prefix is no pattern: quote it if the names begin with these very characters");
   }
   // The comma of `cn=a,dc=b` may be part of the names. Then `cn=a` would cover more than was meant.
   if (item.listed && !starred && prefix.back() != '/') {
-    return Doubt(
+    return Ambiguous(
         "a comma separates only prefixes that end with /: write one rule for each, or quote a "
         "prefix that has a comma");
   }
@@ -182,7 +186,7 @@ absl::StatusOr<std::string> LiteralPrefix(const Item& item) {
 absl::StatusOr<std::string> TokenDigest(const Item& item) {
   std::string digest = absl::AsciiStrToLower(item.text);
   if (IsSha256(digest)) return digest;
-  return Mistake(
+  return ParseError(
       "after `token` belongs its SHA-256, as `sha256sum` prints it, and never the token");
 }
 
@@ -196,10 +200,10 @@ absl::StatusOr<std::vector<Rule>> RulesOf(const std::vector<Word>& words, ReadIt
   const std::string kind = words[0].size() == 1 ? absl::AsciiStrToLower(words[0][0].text) : "";
   const bool token = kind == "token";
   if (!token && kind != "certificate") {
-    return Mistake("it begins with neither `certificate` nor `token`: ", FormOfRules());
+    return ParseError("it begins with neither `certificate` nor `token`: ", FormOfRules());
   }
   if (words.size() != 4) {
-    return Mistake("it has ", words.size(), " words and not 4: ", FormOfRules());
+    return ParseError("it has ", words.size(), " words and not 4: ", FormOfRules());
   }
   std::vector<Rule> rules;
   for (const Item& who : words[1]) {
@@ -209,16 +213,16 @@ absl::StatusOr<std::vector<Rule>> RulesOf(const std::vector<Word>& words, ReadIt
       const auto* const found =
           std::find(std::begin(kRoles), std::end(kRoles), absl::AsciiStrToLower(what.text));
       if (found == std::end(kRoles)) {
-        return Mistake("'", Shown(what.text), "' is no role; the roles are ",
-                       absl::StrJoin(kRoles, ", "));
+        return ParseError("'", Shown(what.text), "' is no role; the roles are ",
+                          absl::StrJoin(kRoles, ", "));
       }
       const auto role = static_cast<machine::Role>(found - std::begin(kRoles));
       for (const Item& where : words[3]) {
         absl::StatusOr<std::string> prefix = read_prefix(where);
         if (!prefix.ok()) return prefix.status();
         if (role == machine::Role::kOperate && !prefix->empty()) {
-          return Mistake("operate is for the whole cluster: write * in place of '",
-                         Shown(where.text), "'");
+          return ParseError("operate is for the whole cluster: write * in place of '",
+                            Shown(where.text), "'");
         }
         rules.push_back({token, machine::CanonicalName(*client), role, *std::move(prefix)});
       }
@@ -237,7 +241,7 @@ absl::string_view FormOfRules() {
 }
 
 absl::StatusOr<RuleLine> ReadRuleLine(absl::string_view line) {
-  const absl::StatusOr<std::string> seen = AsSeen(line);
+  const absl::StatusOr<std::string> seen = AsDisplayed(line);
   if (!seen.ok()) return seen.status();
   RuleLine read;
   std::vector<Word> plain;
@@ -248,18 +252,18 @@ absl::StatusOr<RuleLine> ReadRuleLine(absl::string_view line) {
   }
   const absl::StatusOr<std::vector<Rule>> literal = RulesOf(plain, LiteralName, LiteralPrefix);
   const absl::StatusOr<std::vector<Word>> words = WordsOf(WithoutComment(*seen));
-  absl::StatusOr<std::vector<Rule>> meant =
-      words.ok() ? RulesOf(*words, MeantName, MeantPrefix) : words.status();
-  if (meant.ok()) {
-    read.rules = *std::move(meant);
+  absl::StatusOr<std::vector<Rule>> lenient =
+      words.ok() ? RulesOf(*words, LenientName, LenientPrefix) : words.status();
+  if (lenient.ok()) {
+    read.rules = *std::move(lenient);
     if (literal.ok() && *literal != read.rules) read.rules.push_back(literal->front());
     return read;
   }
-  if (!literal.ok()) return Mistake(meant.status().message());
+  if (!literal.ok()) return ParseError(lenient.status().message());
   read.rules = *literal;
-  read.doubt =
-      absl::IsFailedPrecondition(meant.status())
-          ? std::string(meant.status().message())
+  read.warning =
+      absl::IsFailedPrecondition(lenient.status())
+          ? std::string(lenient.status().message())
           : "a comma or an invisible space is part of a word: remove it, or quote the word";
   return read;
 }

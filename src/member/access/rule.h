@@ -31,7 +31,7 @@ struct Rule {
 struct RuleLine {
   std::vector<Rule> rules;  // of both readings; none for a blank line
   // Why only the literal reading applies, and what to write instead. Never quotes the line.
-  std::string doubt;
+  std::string warning;
   // The words without a comment, with one space between them. Members of all releases compare
   // their rules by this text, so it must stay as it is.
   std::string text;

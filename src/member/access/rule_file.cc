@@ -20,11 +20,11 @@
 namespace tenure::member {
 namespace {
 
-constexpr absl::Duration kBetweenLooks = absl::Seconds(1);
+constexpr absl::Duration kReadInterval = absl::Seconds(1);
 // The largest file that a running member reads. It has room for about 80,000 rules.
 constexpr std::size_t kFileBytesMax = 4 << 20;
 constexpr std::size_t kRulesPerTurn = 500;
-constexpr std::size_t kDoubtsInStatus = 3;
+constexpr std::size_t kWarningsInStatus = 3;
 
 // Reads a file on the Loop. A FIFO would block in open() or read(), and a device may never end.
 absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
@@ -73,10 +73,11 @@ absl::Status RuleFile::Open() {
   return absl::OkStatus();
 }
 
-bool RuleFile::LookAgain() {
+bool RuleFile::Refresh() {
   if (!permissions_.has_value()) return false;
-  if (!std::exchange(looked_, true)) LogDoubts();  // Open() is not on the Loop, so it cannot log
-  if (!parsing() && Now().Reached(look_at_)) Read();
+  if (!std::exchange(refreshed_, true))
+    LogWarnings();  // Open() is not on the Loop, so it cannot log
+  if (!parsing() && Now().Reached(read_at_)) Read();
   if (!parsing() || parser_->Step(kRulesPerTurn)) return false;
   absl::StatusOr<Permissions> parsed = std::move(*parser_).Finish();
   parser_.reset();
@@ -87,12 +88,12 @@ bool RuleFile::LookAgain() {
   permissions_ = *std::move(parsed);
   not_in_force_.clear();
   Log(absl::StrCat("permissions: ", path(), " has changed, and its rules are in force"));
-  LogDoubts();
+  LogWarnings();
   return true;
 }
 
 void RuleFile::Read() {
-  look_at_ = Now() + kBetweenLooks;
+  read_at_ = Now() + kReadInterval;
   absl::StatusOr<std::string> content = ReadRegularFile(path());
   if (!content.ok()) {
     content_.clear();
@@ -109,20 +110,20 @@ void RuleFile::KeepEarlierRules(const absl::Status& why) {
   not_in_force_ = std::move(line);
 }
 
-void RuleFile::LogDoubts() const {
-  for (const std::string& doubt : permissions_->doubts()) Log(About(doubt));
-  if (const std::size_t more = permissions_->doubt_count() - permissions_->doubts().size()) {
+void RuleFile::LogWarnings() const {
+  for (const std::string& warning : permissions_->warnings()) Log(About(warning));
+  if (const std::size_t more = permissions_->warning_count() - permissions_->warnings().size()) {
     Log(About(absl::StrCat(more, " more lines count only letter for letter")));
   }
 }
 
 std::string RuleFile::Trouble() const {
   if (!not_in_force_.empty() || !permissions_.has_value()) return not_in_force_;
-  const std::vector<std::string>& doubts = permissions_->doubts();
-  if (doubts.empty()) return "";
-  const std::size_t shown = std::min(doubts.size(), kDoubtsInStatus);
-  std::string trouble = About(absl::StrJoin(doubts.data(), doubts.data() + shown, "; "));
-  if (const std::size_t more = permissions_->doubt_count() - shown) {
+  const std::vector<std::string>& warnings = permissions_->warnings();
+  if (warnings.empty()) return "";
+  const std::size_t shown = std::min(warnings.size(), kWarningsInStatus);
+  std::string trouble = About(absl::StrJoin(warnings.data(), warnings.data() + shown, "; "));
+  if (const std::size_t more = permissions_->warning_count() - shown) {
     absl::StrAppend(&trouble, "; see the log for ", more, " more");
   }
   return trouble;

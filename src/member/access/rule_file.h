@@ -22,8 +22,8 @@ class RuleFile : private Part {
   absl::Status Open();
   // Call once a turn. Reads the file at most once a second, and parses a changed file over several
   // turns. An invalid file leaves the rules unchanged. Returns true if new rules took effect.
-  bool LookAgain();
-  // Whether LookAgain() has more to parse, and should be called again soon.
+  bool Refresh();
+  // Whether Refresh() has more to parse, and should be called again soon.
   bool parsing() const { return parser_.has_value(); }
 
   // Null if there is no rule file. Then every request is allowed.
@@ -36,14 +36,14 @@ class RuleFile : private Part {
   std::string About(absl::string_view what) const;
   void Read();
   void KeepEarlierRules(const absl::Status& why);
-  void LogDoubts() const;
+  void LogWarnings() const;
 
   std::optional<Permissions> permissions_;
   std::string content_;  // as last read; empty if the read failed
   std::optional<Permissions::Parser> parser_;
   std::string not_in_force_;  // the reason; empty if `permissions_` match the file
-  Instant look_at_;
-  bool looked_ = false;
+  Instant read_at_;
+  bool refreshed_ = false;
 };
 
 }  // namespace tenure::member

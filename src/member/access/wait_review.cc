@@ -17,7 +17,7 @@ constexpr std::uint64_t kStepsAtOnce = 2048;
 void WaitReview::Track(SessionId session, const InstanceKey& key, ConnectionId connection) {
   if (const auto opener = state().OpenerOf(session)) {
     if (opener->key == key) sessions_[session] = {key, connection};
-  } else if (MayComeYet(session) && sessions_.size() < state().limits().sessions_max) {
+  } else if (MayBeUnapplied(session) && sessions_.size() < state().limits().sessions_max) {
     sessions_.try_emplace(session, User{key, connection});  // Next() checks the key
   }
 }
@@ -37,7 +37,7 @@ std::vector<WaitReview::Found> WaitReview::Next(absl::FunctionRef<bool(Connectio
     const auto [session, user] = *it;
     if (std::exchange(session_, session) != session) after_ = 0;
     const bool lives = state().ClaimsOf(session, user.key).has_value();
-    if (!is_open(user.connection) || !(lives || MayComeYet(session))) {
+    if (!is_open(user.connection) || !(lives || MayBeUnapplied(session))) {
       it = sessions_.erase(it);
     } else {
       machine::Machine::WaitPage page = state().WaitsOf(session, after_, steps);

@@ -44,7 +44,7 @@ class WaitReview : private Part {
     ConnectionId connection = 0;
   };
   // Whether the session may be so new that this member has not applied its OpenSession yet.
-  bool MayComeYet(SessionId session) const { return session > state().revision(); }
+  bool MayBeUnapplied(SessionId session) const { return session > state().revision(); }
 
   absl::btree_map<SessionId, User> sessions_;
   Instant next_at_;

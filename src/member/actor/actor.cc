@@ -48,13 +48,13 @@ bool RequiresTls(const MemberOptions& options, const Transport& transport) {
   return security.has_value() ? security->require_tls : options.require_tls;
 }
 
-BootstrapOptions BootstrapOptionsOf(const Beginning& beginning, const MemberOptions& of_member) {
+BootstrapOptions BootstrapOptionsOf(const StartState& start, const MemberOptions& of_member) {
   BootstrapOptions options;
-  options.self = beginning.self;
-  options.members = beginning.members;
-  options.config_digest = ClusterListDigest(beginning.members);
+  options.self = start.self;
+  options.members = start.members;
+  options.config_digest = ClusterListDigest(start.members);
   options.assert_new = of_member.assert_new;
-  options.seed = MixSeed(beginning.seed, beginning.self);
+  options.seed = MixSeed(start.seed, start.self);
   options.step = of_member.heartbeat_interval;
   return options;
 }
@@ -65,17 +65,17 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(MemberOptions options, Transpo
                                                   Storage* storage, NodeEnvironment environment) {
   if (absl::Status valid = ValidateMemberOptions(options); !valid.ok()) return valid;
   if (absl::Status runs = transport->loop().status(); !runs.ok()) return runs;
-  Beginning beginning;
-  beginning.members = *ParseClusterList(options.cluster);
-  beginning.self = {options.id, options.incarnation != 0 ? options.incarnation : DrawRandom()};
-  beginning.seed = options.seed != 0 ? options.seed : DrawRandom();
-  beginning.environment = std::move(environment);
-  for (const Peer& peer : beginning.members) {
-    if (peer.name == options.id) beginning.address = peer.address;
+  StartState start;
+  start.members = *ParseClusterList(options.cluster);
+  start.self = {options.id, options.incarnation != 0 ? options.incarnation : DrawRandom()};
+  start.seed = options.seed != 0 ? options.seed : DrawRandom();
+  start.environment = std::move(environment);
+  for (const Peer& peer : start.members) {
+    if (peer.name == options.id) start.address = peer.address;
   }
-  beginning.options = std::move(options);
+  start.options = std::move(options);
 
-  absl::StatusOr<Recovered> recovered = storage->Open(beginning.self);
+  absl::StatusOr<Recovered> recovered = storage->Open(start.self);
   if (!recovered.ok()) return recovered.status();
   if (!recovered->cluster.empty()) {
     if (recovered->trimmed_through > recovered->snapshot.index) {
@@ -83,31 +83,31 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(MemberOptions options, Transpo
           "the log of ", recovered->self.ToString(), " begins after entry ",
           recovered->trimmed_through, ": what came before cannot be restored without a snapshot"));
     }
-    beginning.self = recovered->self;
+    start.self = recovered->self;
   }
-  beginning.recovered = *std::move(recovered);
+  start.recovered = *std::move(recovered);
 
-  auto actor = std::make_unique<Actor>(std::move(beginning), transport, storage);
+  auto actor = std::make_unique<Actor>(std::move(start), transport, storage);
   if (absl::Status started = actor->Start(); !started.ok()) return started;
   return actor;
 }
 
-Actor::Actor(Beginning beginning, Transport* transport, Storage* storage)
+Actor::Actor(StartState start, Transport* transport, Storage* storage)
     : anchor_(std::make_shared<Anchor>()),
-      options_(std::move(beginning.options)),
-      environment_(std::move(beginning.environment)),
+      options_(std::move(start.options)),
+      environment_(std::move(start.environment)),
       newest_version_(environment_.machine_version),
-      self_(beginning.self),
-      address_(beginning.address),
-      seed_(MixSeed(beginning.seed + 1, self_)),
+      self_(start.self),
+      address_(start.address),
+      seed_(MixSeed(start.seed + 1, self_)),
       process_(FirstNumber(seed_, transport->loop().Now()) | 1),
-      recovered_(std::move(beginning.recovered)),
+      recovered_(std::move(start.recovered)),
       transport_(transport),
       storage_(storage),
       loop_(transport->loop()),
       bootstrap_(
-          [this, &beginning] {
-            BootstrapOptions options = BootstrapOptionsOf(beginning, options_);
+          [this, &start] {
+            BootstrapOptions options = BootstrapOptionsOf(start, options_);
             options.machine_version = newest_version_;
             options.check_genesis = [this](absl::string_view bytes) {
               const auto genesis = machine::DecodeGenesis(bytes, newest_version_);
@@ -130,7 +130,7 @@ Actor::Actor(Beginning beginning, Transport* transport, Storage* storage)
       lead_(std::make_shared<LeadBoard>(&loop_)),
       gate_(this, std::move(options_.audit)),
       responder_(this, transport, options_.commands_pending_max, process_),
-      members_(this, transport, beginning.members),
+      members_(this, transport, start.members),
       changes_(this, &members_, &responder_),
       roster_(this, &members_, &gate_, RequiresTls(options_, *transport)),
       recovery_(this, &members_, &changes_, &responder_),
@@ -187,10 +187,10 @@ void Actor::Close() {
   reporter_.AnswerDue();
 }
 
-void Actor::FailForGood(absl::Status why) {
+void Actor::FailAndStop(absl::Status why) {
   if (!failed_.ok() || closed_) return;
   Retire(std::move(why));
-  TellStopped();
+  NotifyStopped();
 }
 
 void Actor::Retire(absl::Status why) {
@@ -204,7 +204,7 @@ void Actor::Retire(absl::Status why) {
   core_deadline_ = bootstrap_deadline_ = Instant::InfiniteFuture();
 }
 
-void Actor::ForgetAll(absl::string_view why) {
+void Actor::EraseAndStop(absl::string_view why) {
   Retire(absl::AbortedError(why));
   raft::WriteBatch batch;
   batch.id = last_write_;
@@ -212,12 +212,12 @@ void Actor::ForgetAll(absl::string_view why) {
   storage_->Write(std::move(batch), [anchor = anchor_](absl::Status status) {
     EnterFromAnywhere(anchor, [status = std::move(status)](Actor& actor) mutable {
       if (!status.ok()) actor.failed_ = std::move(status);  // do not start again on this storage
-      actor.TellStopped();
+      actor.NotifyStopped();
     });
   });
 }
 
-void Actor::TellStopped() {
+void Actor::NotifyStopped() {
   if (options_.on_stopped) std::exchange(options_.on_stopped, nullptr)(failed_);
 }
 
@@ -236,7 +236,7 @@ std::string Actor::NotLeaderMessage() const {
     return trouble.empty() ? absl::StrCat(self_.name, " is not in a cluster yet") : trouble;
   }
   if (leader_.empty()) return "no leader is known";
-  return LeadsNot(leader_.name, self_.name);
+  return NotLeaderText(leader_.name, self_.name);
 }
 
 void Actor::ScheduleNext() {
@@ -266,12 +266,12 @@ void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest>
   if (closed_) return;
   const RequesterRef ref = responder_.Connection(connection);
   const auto refuse = [&](const ClientRequest& request) {
-    Gate::Verdict verdict = gate_.Judge(connection, request);
+    Gate::Verdict verdict = gate_.Check(connection, request);
     if (verdict.refusal == Refusal::kNone) return false;
     responder_.Refuse({ref, request.id}, verdict.refusal, std::move(verdict.message));
     return true;
   };
-  if (gate_.judges()) std::erase_if(requests, refuse);
+  if (gate_.checks_requests()) std::erase_if(requests, refuse);
   requests_.Enqueue(ref, std::move(requests));
   Schedule();
 }
@@ -303,7 +303,7 @@ PortId Actor::OpenPort(PortSink* sink) { return responder_.OpenPort(sink); }
 void Actor::SendOnPort(PortId port, std::vector<ClientRequest> requests) {
   const std::optional<RequesterRef> ref = responder_.Port(port);
   if (closed_ || !ref.has_value()) return;
-  for (const ClientRequest& request : requests) gate_.NoteOwn(request);
+  for (const ClientRequest& request : requests) gate_.AuditOwn(request);
   requests_.Enqueue(*ref, std::move(requests));
   Schedule();
 }

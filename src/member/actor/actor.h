@@ -44,7 +44,7 @@
 namespace tenure::member {
 
 // What a node starts with.
-struct Beginning {
+struct StartState {
   MemberOptions options;
   NodeEnvironment environment;
   std::vector<Peer> members;  // sorted by name
@@ -56,7 +56,7 @@ struct Beginning {
 
 class Actor final : public Node, public TransportSink, private Host {
  public:
-  Actor(Beginning beginning, Transport* transport, Storage* storage);
+  Actor(StartState start, Transport* transport, Storage* storage);
   ~Actor() override;
 
   absl::Status Start();
@@ -118,16 +118,16 @@ class Actor final : public Node, public TransportSink, private Host {
   void Send(const MemberId& to, PeerBody body) override {
     SendToPeer({cluster_, self_, to, std::move(body)});
   }
-  Taken Step(raft::Event event) override;
+  StepResult Step(raft::Event event) override;
   Bootstrap& bootstrap() override { return bootstrap_; }
   const Bootstrap& bootstrap() const override { return bootstrap_; }
-  void Do(Bootstrap::Output output) override;
+  void ExecuteBootstrap(Bootstrap::Output output) override;
   std::vector<Peer> ToBeAdded() const override { return changes_.ToBeAdded(); }
   std::uint64_t NewQuestion() override { return ++last_question_; }
   void ChangeCluster(const ClusterId& cluster, bool begins) override;
   absl::Status BeginTransfer(const MemberId& target) override;
-  void FailForGood(absl::Status why) override;
-  void ForgetAll(absl::string_view why) override;
+  void FailAndStop(absl::Status why) override;
+  void EraseAndStop(absl::string_view why) override;
 
   // ---- actor.cc
   // Runs `work` with the actor, on the Loop. Does nothing if the actor is gone.
@@ -139,22 +139,22 @@ class Actor final : public Node, public TransportSink, private Host {
   template <typename Work>
   static void EnterFromAnywhere(const std::shared_ptr<Anchor>& anchor, Work work);
   void Close();
-  // The two halves of FailForGood.
+  // The two halves of FailAndStop.
   void Retire(absl::Status why);
-  void TellStopped();
+  void NotifyStopped();
   // Creates the Raft core from the recovered or bootstrapped state.
   void StartCore(raft::Initial initial);
 
   // ---- actor_turn.cc
   void Begin();
   void Turn();
-  void TakePeers();
-  void TakeFromPeer(Envelope& envelope);
+  void HandlePeerMessages();
+  void HandlePeerMessage(Envelope& envelope);
   // Whether a removed member is campaigning, because it has not learned of its removal.
   bool IsVoteRequestOfRemovedMember(const Envelope& envelope) const;
-  void TakeTimers();
+  void HandleTimers();
   // Advances this leader's cluster time, and returns it.
-  std::int64_t CountTime();
+  std::int64_t AdvanceClusterTime();
   // Whether an empty entry is needed to write this cluster time into the log.
   bool EntryIsDue(std::int64_t stamp_ns) const;
   void ProposeTurn();
@@ -162,10 +162,10 @@ class Actor final : public Node, public TransportSink, private Host {
   void ReportProgress();
   void Arm();
   // Once a heartbeat: advances changes of members, and contacts members that do not answer.
-  void Tend();
+  void OnHeartbeat();
   void OnEntered(Bootstrap::Entering entering, absl::Status status);
   // Begins a snapshot when it is due, and writes its next piece.
-  void GoOnWithSnapshot();
+  void AdvanceSnapshot();
 
   // ---- actor_output.cc
   void Execute(raft::Output&& output);
@@ -176,7 +176,7 @@ class Actor final : public Node, public TransportSink, private Host {
   void SendRaft(raft::Outgoing&& outgoing);
   void Write(raft::WriteBatch batch);
   void OnWritten(raft::WriteId id, absl::Status status);
-  bool TakeDurable();
+  bool ReportDurable();
   void Install(const raft::InstallPiece& piece);
   void BecomeMachine(machine::Machine machine, Index applied);
   // False if the member has failed, for example because an entry could not be applied.
@@ -233,18 +233,18 @@ class Actor final : public Node, public TransportSink, private Host {
   raft::WriteId durable_ = 0;  // the last durable write reported to the core
   // The write that begins a recovered cluster. Peers get no message until it is durable. If a
   // restart lost the write, followers would otherwise wait for a log that no member has.
-  raft::WriteId begun_by_ = 0;
+  raft::WriteId recovery_write_ = 0;
   std::deque<raft::GatedOutgoing> gated_;
 
   bool short_handed_ = false;   // as OnShortHanded() last saw it
   bool held_commands_ = false;  // a client's command was applied, or is in a snapshot
   std::uint64_t last_question_;
-  Instant tend_at_;
+  Instant heartbeat_at_;
   Instant ask_at_;
 
   Index applied_ = 0;
-  Index applied_told_ = 0;  // the last index reported to the core
-  Instant last_entry_at_;   // when this leader last proposed, or was elected
+  Index applied_reported_ = 0;  // the last index reported to the core
+  Instant last_entry_at_;       // when this leader last proposed, or was elected
 
   const std::shared_ptr<LeadBoard> lead_;
 

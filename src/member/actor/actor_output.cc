@@ -26,11 +26,11 @@ std::uint64_t PlaceOfSurvivor(const raft::Configuration& configuration) {
 
 }  // namespace
 
-Host::Taken Actor::Step(raft::Event event) {
+Host::StepResult Actor::Step(raft::Event event) {
   raft::Output output = core_->Step(now_, std::move(event));
-  Taken taken{output.proposed, output.refused};
+  StepResult result{output.proposed, output.refused};
   Execute(std::move(output));
-  return taken;
+  return result;
 }
 
 void Actor::Execute(raft::Output&& output) {
@@ -59,7 +59,7 @@ void Actor::Execute(raft::Output&& output) {
   }
   requests_.RefuseReads(output.reads_refused);
   if (output.role_change.has_value()) OnRoleChange(*output.role_change);
-  if (output.transfer_failed) changes_.OnTransferEnded(/*leads_on=*/leading());
+  if (output.transfer_failed) changes_.OnTransferEnded(/*still_leads=*/leading());
   requests_.ServeReads(output.reads_ready);
 }
 
@@ -95,13 +95,13 @@ void Actor::SendRaft(raft::Outgoing&& outgoing) {
 }
 
 void Actor::SendToPeer(Envelope envelope) {
-  if (written_ < begun_by_) return;  // see begun_by_; important messages are retried
+  if (written_ < recovery_write_) return;  // see recovery_write_; important messages are retried
   transport_->Send(std::move(envelope));
 }
 
 void Actor::Write(raft::WriteBatch batch) {
   const raft::WriteId id = last_write_ = batch.id;
-  if (storage_->durable()) batch.attested = restart_check_.records().TakeChanged();
+  if (storage_->durable()) batch.attested = restart_check_.records().PopChanged();
   storage_->Write(std::move(batch), [anchor = anchor_, id](absl::Status status) {
     EnterFromAnywhere(anchor, [id, status = std::move(status)](Actor& actor) mutable {
       actor.OnWritten(id, std::move(status));
@@ -119,10 +119,10 @@ void Actor::OnWritten(raft::WriteId id, absl::Status status) {
   Schedule();
 }
 
-bool Actor::TakeDurable() {
+bool Actor::ReportDurable() {
   if (!failed_.ok() || !core_.has_value()) return false;
   if (!write_status_.ok()) {
-    FailForGood(write_status_);
+    FailAndStop(write_status_);
     return false;
   }
   if (written_ <= durable_) return false;
@@ -138,7 +138,7 @@ void Actor::Install(const raft::InstallPiece& piece) {
   absl::StatusOr<std::optional<machine::Machine>> machine = snapshots_.Install(piece);
   if (!machine.ok()) {
     const absl::Status& why = machine.status();
-    return FailForGood(
+    return FailAndStop(
         absl::Status(why.code(), absl::StrCat("the leader's snapshot ", piece.snapshot.index,
                                               " cannot be installed: ", why.message())));
   }
@@ -153,7 +153,7 @@ void Actor::BecomeMachine(machine::Machine machine, Index applied) {
   snapshots_.OnNewMachine();
   machine_ = std::move(machine);
   versions_.Publish();
-  applied_ = applied_told_ = applied;
+  applied_ = applied_reported_ = applied;
   held_commands_ = true;  // assumed, because a snapshot does not record it
 }
 
@@ -162,7 +162,7 @@ bool Actor::Apply(std::vector<raft::Entry>& entries) {
     if (!failed_.ok()) return false;
     Require(entry.index == applied_ + 1, "entries are applied in their order");
     if (absl::Status status = ApplyEntry(entry); !status.ok()) {
-      FailForGood(absl::Status(
+      FailAndStop(absl::Status(
           status.code(),
           absl::StrCat("entry ", entry.index, " cannot be applied: ", status.message())));
       return false;
@@ -204,7 +204,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
     return absl::DataLossError("a cluster's first entry must be its configuration and first state");
   }
   if (entry.kind == raft::EntryKind::kConfiguration) OnConfiguration(entry.configuration);
-  const std::vector<RequestRef> asked = requests_.TakeWaitingFor(entry);
+  const std::vector<RequestRef> asked = requests_.PopWaitingFor(entry);
 
   machine::Applied applied;
   std::vector<Command> commands;  // collected only for an observer, like the replies
@@ -241,10 +241,10 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   const bool leads = change.role == raft::Role::kLeader;
   // A new term counts as a change too, because a re-elected leader has forgotten its clients.
   const bool moved = leader_ != change.leader || leader_term_ != change.term;
-  const bool reign_ended = clock_.leading() && !leads;
+  const bool leadership_ended = clock_.leading() && !leads;
   leader_ = change.leader;
   leader_term_ = change.term;
-  if (reign_ended) {
+  if (leadership_ended) {
     if (leader_.empty()) {
       Log(absl::StrCat("leads no more: another member asks to lead, or too few answer, in term ",
                        change.term));
@@ -271,7 +271,7 @@ void Actor::OnLeadershipLost() {
   versions_.OnLeadershipLost();
   requests_.OnLeadershipLost();
   // Only a leader sends events, so listeners must look for the next one.
-  changes_.OnTransferEnded(/*leads_on=*/false);
+  changes_.OnTransferEnded(/*still_leads=*/false);
   responder_.DropListeners(NotLeaderMessage());
   responder_.Flush();
   responder_.OnLeadershipLost();
@@ -290,7 +290,7 @@ void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
   gated_.clear();  // these messages were for the old cluster
   if (!begins) return;
   restart_check_.End();
-  begun_by_ = last_write_ + 1;
+  recovery_write_ = last_write_ + 1;
 }
 
 void Actor::OnShortHanded() {

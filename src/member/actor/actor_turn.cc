@@ -17,7 +17,7 @@ namespace tenure::member {
 namespace {
 
 // Heartbeat intervals between questions about members that do not answer.
-constexpr int kAskEvery = 5;
+constexpr int kAskEveryHeartbeats = 5;
 
 // While a deadline is pending, the leader writes cluster time to the log at least this often. The
 // log's time is needed only if all members restart at once. Otherwise the next leader has the time
@@ -36,23 +36,23 @@ void Actor::Turn() {
   if (closed_) return;
   in_turn_ = true;
   now_ = loop_.Now();
-  for (const ConnectionId client : gate_.LookAgain()) {
+  for (const ConnectionId client : gate_.Refresh()) {
     // The client rereads its token when it reconnects.
     transport_->CloseClient(client, absl::PermissionDeniedError("no rule has this client's token"));
   }
   bootstrap_.SetPermissionsDigest(gate_.digest());
   if (!begun_) Begin();
-  TakePeers();
-  TakeDurable();
+  HandlePeerMessages();
+  ReportDurable();
   responder_.Flush();  // clients can proceed during the rest of the turn
   if (closed_) return;
-  TakeTimers();
+  HandleTimers();
   gate_.EndDeniedWaits(*this);
   requests_.AdmitQueued();
   ProposeTurn();
   ReportProgress();
-  GoOnWithSnapshot();
-  responder_.GiveUpLost();
+  AdvanceSnapshot();
+  responder_.FailTimedOut();
   reporter_.AnswerDue();
   responder_.Flush();
   in_turn_ = false;
@@ -76,7 +76,7 @@ void Actor::Begin() {
   if (recovered_.cluster.empty()) {
     Log(absl::StrCat("starts as a new incarnation, ", self_.ToString()));
     reporter_.OnFirstStart();
-    Do(bootstrap_.Timer(now_));
+    ExecuteBootstrap(bootstrap_.Timer(now_));
     return;
   }
   cluster_ = recovered_.cluster;
@@ -96,7 +96,7 @@ void Actor::Begin() {
   initial.snapshot = recovered_.snapshot;
   if (!recovered_.snapshot.empty()) {
     absl::StatusOr<machine::Machine> machine = snapshots_.Restore(recovered_.snapshot);
-    if (!machine.ok()) return FailForGood(machine.status());
+    if (!machine.ok()) return FailAndStop(machine.status());
     BecomeMachine(*std::move(machine), recovered_.snapshot.index);
     OnConfiguration(recovered_.snapshot.configuration);
     initial.applied = applied_;
@@ -108,7 +108,7 @@ void Actor::Begin() {
   recovered_ = {};
   StartCore(std::move(initial));
   // A member that entered the cluster and stopped before a configuration named it says hello again.
-  Do(bootstrap_.Timer(now_));
+  ExecuteBootstrap(bootstrap_.Timer(now_));
 }
 
 void Actor::StartCore(raft::Initial initial) {
@@ -128,40 +128,40 @@ void Actor::StartCore(raft::Initial initial) {
   core_.emplace(std::move(options), std::move(initial), now_);
   core_deadline_ = now_;
   bootstrap_.SetConfiguration(std::make_shared<const raft::Configuration>(core_->configuration()));
-  tend_at_ = ask_at_ = now_;
+  heartbeat_at_ = ask_at_ = now_;
   members_.BeginLog();
   members_.UpdatePeers();
 }
 
-void Actor::TakePeers() {
+void Actor::HandlePeerMessages() {
   std::vector<Envelope> peers;
   peers.swap(peers_in_);
   for (Envelope& envelope : peers) {
     if (!failed_.ok()) return;
-    TakeFromPeer(envelope);
+    HandlePeerMessage(envelope);
   }
 }
 
-void Actor::TakeFromPeer(Envelope& envelope) {
+void Actor::HandlePeerMessage(Envelope& envelope) {
   if (Handshake* handshake = std::get_if<Handshake>(&envelope.body)) {
-    if (!roster_.Admit(envelope) || restart_check_.Take(envelope, *handshake)) return;
-    recovery_.TellBootstrap();
-    Do(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
+    if (!roster_.Admit(envelope) || restart_check_.Handle(envelope, *handshake)) return;
+    recovery_.UpdateBootstrap();
+    ExecuteBootstrap(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
     return;
   }
   // A member that belongs to no cluster yet ignores vote requests, appends and heartbeats. Every
   // member ignores those of another cluster.
   if (!core_.has_value() || envelope.cluster != cluster_) return;
-  if (core_->lost(envelope.from)) return members_.TellLost(envelope.from);
+  if (core_->lost(envelope.from)) return members_.SendLost(envelope.from);
   if (IsVoteRequestOfRemovedMember(envelope)) {
-    members_.TellRemoved(envelope.from);
+    members_.SendRemoved(envelope.from);
   }
   if (!roster_.Admit(envelope)) return;
   if (Forward* forward = std::get_if<Forward>(&envelope.body)) {
-    if (members_.InConfiguration(envelope.from)) requests_.TakeForward(envelope.from, *forward);
+    if (members_.InConfiguration(envelope.from)) requests_.HandleForward(envelope.from, *forward);
   } else {
     raft::Message& message = std::get<raft::Message>(envelope.body);
-    restart_check_.Witness(envelope.from, message);
+    restart_check_.Record(envelope.from, message);
     Step(raft::Received{envelope.from, std::move(message)});
   }
 }
@@ -176,26 +176,26 @@ bool Actor::IsVoteRequestOfRemovedMember(const Envelope& envelope) const {
          !bootstrap_.Named(sender) && !members_.IsToBeAdded(sender.name);
 }
 
-void Actor::TakeTimers() {
+void Actor::HandleTimers() {
   if (!failed_.ok()) return;
   if (core_.has_value() && now_.Reached(core_deadline_))
-    Step(raft::Timer{leading() && machine_.HasDeadline() ? CountTime() : 0});
-  if (core_.has_value()) restart_check_.GoOn();
-  Tend();
-  recovery_.GoOn();
-  if (now_.Reached(bootstrap_deadline_)) Do(bootstrap_.Timer(now_));
-  roster_.GoOn();
+    Step(raft::Timer{leading() && machine_.HasDeadline() ? AdvanceClusterTime() : 0});
+  if (core_.has_value()) restart_check_.Advance();
+  OnHeartbeat();
+  recovery_.Advance();
+  if (now_.Reached(bootstrap_deadline_)) ExecuteBootstrap(bootstrap_.Timer(now_));
+  roster_.Advance();
   reporter_.LogTrouble();
   reporter_.LogOutOfReach();
 }
 
-void Actor::Tend() {
-  if (!core_.has_value() || !failed_.ok() || !now_.Reached(tend_at_)) return;
-  tend_at_ = now_ + options_.heartbeat_interval;
+void Actor::OnHeartbeat() {
+  if (!core_.has_value() || !failed_.ok() || !now_.Reached(heartbeat_at_)) return;
+  heartbeat_at_ = now_ + options_.heartbeat_interval;
   members_.NoteLogEnd();
   if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {
-    ask_at_ = now_ + kAskEvery * options_.heartbeat_interval;
-    recovery_.TellBootstrap();
+    ask_at_ = now_ + kAskEveryHeartbeats * options_.heartbeat_interval;
+    recovery_.UpdateBootstrap();
     members_.AskForLosses();
     members_.GreetTheAdded();
     versions_.Ask();
@@ -205,15 +205,15 @@ void Actor::Tend() {
   // Most attestation records are written together with other data. The rest are written here,
   // because a killed member loses unwritten records.
   if (restart_check_.records().changed() && storage_->durable()) Write({.id = last_write_});
-  changes_.GoOn();
-  recovery_.MaybeStartAnew();
+  changes_.Advance();
+  recovery_.MaybeStartOver();
   if (!members_.MayConfigure()) return;
   versions_.MaybePropose();
   members_.OnMoved({self_, address_});
-  members_.TendLearners([this](const MemberId& id) { return changes_.Leaves(id); });
+  members_.PromoteLearners([this](const MemberId& id) { return changes_.Leaves(id); });
 }
 
-std::int64_t Actor::CountTime() {
+std::int64_t Actor::AdvanceClusterTime() {
   clock_.SetLimit(core_->patience_ns());
   const bool settled = core_->commit_index() == core_->last_index() && machine_.HasDeadline();
   return clock_.Advance(now_, core_->committed_stamp_ns(), settled);
@@ -237,11 +237,11 @@ void Actor::ProposeTurn() {
   now_ = loop_.Now();
   // Leadership may have ended in this very turn.
   if (!leading() || !failed_.ok()) return requests_.RefuseAdmitted();
-  const std::int64_t stamp = CountTime();
-  std::vector<Requests::Batch> batches = requests_.TakeBatches();
+  const std::int64_t stamp = AdvanceClusterTime();
+  std::vector<Requests::Batch> batches = requests_.DrainBatches();
   if (batches.empty() && EntryIsDue(stamp)) batches.emplace_back();
   for (Requests::Batch& batch : batches) ProposeEntry(stamp, std::move(batch));
-  if (reporter_.TakeWantsRound() || requests_.has_new_reads())
+  if (reporter_.PopWantsRound() || requests_.has_new_reads())
     Step(raft::Read{requests_.StartReads()});
 }
 
@@ -262,32 +262,32 @@ absl::Status Actor::BeginTransfer(const MemberId& target) {
   // Writes the current cluster time to the log first. Otherwise each change of leader would delay
   // the end of a dead holder's lease.
   if (!core_->transferring() && machine_.HasDeadline()) {
-    const std::int64_t stamp = CountTime();
+    const std::int64_t stamp = AdvanceClusterTime();
     if (stamp > core_->last_stamp_ns()) ProposeEntry(stamp, {});
   }
   return Step(raft::Transfer{target}).refused;
 }
 
-void Actor::GoOnWithSnapshot() {
+void Actor::AdvanceSnapshot() {
   if (closed_ || !core_.has_value() || !failed_.ok()) return;
   std::optional<raft::SnapshotPiece> piece = snapshots_.Next(*core_, machine_, applied_, durable_);
   if (!piece.has_value()) return;
   Step(*std::move(piece));
-  snapshots_.Took(*core_, last_write_);
+  snapshots_.OnPieceWritten(*core_, last_write_);
   ReportProgress();
 }
 
 // Reports durable writes and applied entries to the core, until there is no further progress.
 void Actor::ReportProgress() {
   while (!closed_) {
-    if (TakeDurable()) continue;
+    if (ReportDurable()) continue;
     // If a leader still sends to this member, the leader has added it again.
     if (members_.removed() && failed_.ok() && leader_.empty()) {
-      return FailForGood(absl::PermissionDeniedError(kRemoved));
+      return FailAndStop(absl::PermissionDeniedError(kRemoved));
     }
     if (core_.has_value() && !members_.PeersAreCurrent()) members_.UpdatePeers();
-    if (!core_.has_value() || !failed_.ok() || applied_told_ >= applied_) return;
-    applied_told_ = applied_;
+    if (!core_.has_value() || !failed_.ok() || applied_reported_ >= applied_) return;
+    applied_reported_ = applied_;
     Step(raft::Applied{applied_});
   }
 }
@@ -300,7 +300,7 @@ void Actor::Arm() {
   const Instant tick = last_entry_at_ + options_.heartbeat_interval;
   if (leading() && machine_.HasDeadline() && !now_.Reached(tick)) due = Instant::Earlier(due, tick);
   const bool waits = core_.has_value() && failed_.ok() && core_->awaits_cluster();
-  if (waits || members_.ForgottenLearner()) due = Instant::Earlier(due, tend_at_);
+  if (waits || members_.IsLeaderlessLearner()) due = Instant::Earlier(due, heartbeat_at_);
   if (failed_.ok()) {
     due = Instant::Earlier(due, recovery_.ask_at());
     due = Instant::Earlier(due, restart_check_.ask_at());
@@ -321,7 +321,7 @@ void Actor::Arm() {
 
 // ---- First start
 
-void Actor::Do(Bootstrap::Output output) {
+void Actor::ExecuteBootstrap(Bootstrap::Output output) {
   bootstrap_deadline_ = output.deadline;
   if (output.introduced) members_.UpdatePeers();
   for (const std::string& line : output.log) Log(line);
@@ -333,12 +333,13 @@ void Actor::Do(Bootstrap::Output output) {
   for (const MemberId& who : output.lost) members_.OnLost(who);
   for (const raft::Server& member : output.moved) members_.OnMoved(member);
   for (const Peer& peer : output.hints) members_.OnHint(peer);
-  if (!output.in_doubt.empty()) Do(bootstrap_.Greet(now_, output.in_doubt, NewQuestion()));
-  if (!output.gives_way_to.empty()) recovery_.GiveWayTo(output.gives_way_to);
-  if (output.heir.has_value()) recovery_.OnHeir(*output.heir);
-  if (output.beside.has_value()) recovery_.OnBeside(*output.beside);
-  if (!output.told_to_stop.empty()) {
-    return FailForGood(absl::PermissionDeniedError(output.told_to_stop));
+  if (!output.unconfirmed_removal.empty())
+    ExecuteBootstrap(bootstrap_.Greet(now_, output.unconfirmed_removal, NewQuestion()));
+  if (!output.yields_to.empty()) recovery_.YieldTo(output.yields_to);
+  if (output.successor.has_value()) recovery_.OnSuccessor(*output.successor);
+  if (output.foreign_cluster.has_value()) recovery_.OnForeignCluster(*output.foreign_cluster);
+  if (!output.stop_reason.empty()) {
+    return FailAndStop(absl::PermissionDeniedError(output.stop_reason));
   }
   if (!output.entering.has_value()) return;
   // The member belongs to the cluster once this write is durable. It announces that only
@@ -358,7 +359,7 @@ void Actor::Do(Bootstrap::Output output) {
 }
 
 void Actor::OnEntered(Bootstrap::Entering entering, absl::Status status) {
-  if (!status.ok()) return FailForGood(std::move(status));
+  if (!status.ok()) return FailAndStop(std::move(status));
   now_ = loop_.Now();
   cluster_ = entering.cluster;
   raft::Initial initial;
@@ -368,7 +369,7 @@ void Actor::OnEntered(Bootstrap::Entering entering, absl::Status status) {
   // inviting cluster may have run for a while, so an invited member waits.
   if (entering.invited) initial.may_vote_from = now_ + options_.election_timeout_max;
   StartCore(std::move(initial));
-  Do(bootstrap_.Entered(now_));
+  ExecuteBootstrap(bootstrap_.Entered(now_));
   Schedule();
 }
 

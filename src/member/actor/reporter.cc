@@ -22,9 +22,9 @@ namespace {
 // once, from what this member knows.
 constexpr std::size_t kStatusesMax = 1024;
 // Shorter outages are not logged, because every restart causes one.
-constexpr absl::Duration kReachPatience = absl::Seconds(2);
+constexpr absl::Duration kUnreachableLogDelay = absl::Seconds(2);
 // Members start at slightly different times. So missing members are logged only after this delay.
-constexpr absl::Duration kTroublePatience = absl::Seconds(2);
+constexpr absl::Duration kTroubleLogDelay = absl::Seconds(2);
 
 }  // namespace
 
@@ -152,20 +152,20 @@ std::string Reporter::LongOutOfReach(const std::string& name) const {
   return logged ? OutOfReach(name) : "";
 }
 
-void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroublePatience; }
+void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroubleLogDelay; }
 
 void Reporter::LogTrouble() {
   if (has_core() || !Now().Reached(trouble_due_)) return;
   std::string trouble = host_.bootstrap().Trouble(Now());
-  if (trouble.empty() || trouble == trouble_said_) return;
+  if (trouble.empty() || trouble == trouble_logged_) return;
   Log(trouble);
-  trouble_said_ = std::move(trouble);
-  trouble_due_ = Now() + kTroublePatience;
+  trouble_logged_ = std::move(trouble);
+  trouble_due_ = Now() + kTroubleLogDelay;
 }
 
 void Reporter::LogOutOfReach() {
-  if (!Now().Reached(look_for_reach_)) return;
-  look_for_reach_ = Now() + kReachPatience / 2;
+  if (!Now().Reached(reach_check_at_)) return;
+  reach_check_at_ = Now() + kUnreachableLogDelay / 2;
   std::set<std::string> names;
   if (has_core()) {
     names = members_.NamesInLog();
@@ -180,7 +180,8 @@ void Reporter::LogOutOfReach() {
       continue;
     }
     Instant& since = out_of_reach_.try_emplace(name, Now()).first->second;
-    if (since == Instant::InfiniteFuture() || !Now().Reached(since + kReachPatience)) continue;
+    if (since == Instant::InfiniteFuture() || !Now().Reached(since + kUnreachableLogDelay))
+      continue;
     since = Instant::InfiniteFuture();
     Log(why);
   }
@@ -286,17 +287,18 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
       if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
     }
   }
-  if (leader().empty() && !recovery_.outlived().empty()) advice.push_back(recovery_.outlived());
+  if (leader().empty() && !recovery_.why_not_following().empty())
+    advice.push_back(recovery_.why_not_following());
   // A conflict between two clusters explains the members' troubles, so it replaces that advice.
-  if (std::string beside = recovery_.Beside(loop_.Now()); !beside.empty()) {
-    advice.push_back(std::move(beside));
+  if (std::string conflict = recovery_.Conflict(loop_.Now()); !conflict.empty()) {
+    advice.push_back(std::move(conflict));
   } else {
     for (const MemberStatus& member : status.members) {
       if (std::string why = AdviceOn(member); !why.empty()) advice.push_back(std::move(why));
     }
   }
   if (std::string lost = recovery_.MajorityLost();
-      !lost.empty() && leader().empty() && recovery_.outlived().empty())
+      !lost.empty() && leader().empty() && recovery_.why_not_following().empty())
     advice.push_back(std::move(lost));
   if (leading() &&
       (core().configuration().joint() || core().configuration_index() > core().commit_index())) {

@@ -38,7 +38,7 @@ class Reporter final : private Part, private PortSink {
   // Like Status(), but first gives the other members time to answer.
   void Ask(Node::StatusCallback done);
   // True once after Ask(), if the leader must start a heartbeat round to see which members answer.
-  bool TakeWantsRound() { return std::exchange(wants_round_, false); }
+  bool PopWantsRound() { return std::exchange(wants_round_, false); }
   // Answers the calls of Ask() whose wait is over.
   void AnswerDue();
 
@@ -91,10 +91,10 @@ class Reporter final : private Part, private PortSink {
   std::uint64_t leader_answered_ = 0;
   bool leader_lets_stop_one_ = false;
 
-  std::string trouble_said_;
+  std::string trouble_logged_;
   Instant trouble_due_;
   std::map<std::string, Instant> out_of_reach_;  // since when; infinite future: already logged
-  Instant look_for_reach_;
+  Instant reach_check_at_;
 };
 
 }  // namespace tenure::member

@@ -25,11 +25,11 @@ class RequestQueue {
 
   // Calls `handle(requester, request)` with the oldest request, and removes it. `handle` may add
   // more requests.
-  void TakeFirst(auto take) {
+  void PopFirst(auto handle) {
     Batch& batch = batches_.front();
     --size_;
-    take(batch.requester, batch.requests[batch.taken++]);
-    if (batch.taken == batch.requests.size()) batches_.pop_front();
+    handle(batch.requester, batch.requests[batch.popped++]);
+    if (batch.popped == batch.requests.size()) batches_.pop_front();
   }
 
   // Removes the newest request. Returns its requester and its id.
@@ -38,7 +38,7 @@ class RequestQueue {
     const std::pair dropped(batch.requester, batch.requests.back().id);
     --size_;
     batch.requests.pop_back();
-    if (batch.taken == batch.requests.size()) batches_.pop_back();
+    if (batch.popped == batch.requests.size()) batches_.pop_back();
     return dropped;
   }
 
@@ -46,7 +46,7 @@ class RequestQueue {
   struct Batch {
     RequesterRef requester;
     std::vector<ClientRequest> requests;
-    std::size_t taken = 0;
+    std::size_t popped = 0;
   };
 
   std::deque<Batch> batches_;

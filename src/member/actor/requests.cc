@@ -33,7 +33,7 @@ constexpr std::size_t kRequestsPerTurn = 8192;
 void Requests::AdmitQueued() {
   greeter_.AnnounceChanges();
   for (std::size_t i = 0; i < kRequestsPerTurn && !queue_.empty(); ++i) {
-    queue_.TakeFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
+    queue_.PopFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
   }
   // Requests past this bound are refused at once, before they are decoded.
   while (queue_.size() > host_.options().commands_pending_max) {
@@ -61,7 +61,7 @@ void Requests::Admit(RequesterRef ref, ClientRequest& request) {
   }
   if (!leading() || host_.failed()) {
     request.client = ClientBehind(ref, request);
-    if (responder_.PassOn(ref, request) || request.kind == RequestKind::kUnlisten) return;
+    if (responder_.ForwardToLeader(ref, request) || request.kind == RequestKind::kUnlisten) return;
     return Refuse({ref, request.id}, Refusal::kNotLeader, host_.NotLeaderMessage());
   }
   switch (request.kind) {
@@ -140,7 +140,7 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
     command->machine_version = std::max(command->machine_version, VersionFor(command->operation));
     request.command = machine::EncodeCommand(*command);
   }
-  ++taken_;
+  ++in_flight_;
   if (batches_.empty() || batches_.back().payload.size() >= kEntryBytes) {
     // The rest of the queue is likely to follow, with commands of about this length.
     const std::size_t bytes = (queue_.size() + 1) * (request.command.size() + 6);
@@ -153,7 +153,7 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
 
 bool Requests::WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command) {
   if (state().quotas().empty()) return true;
-  std::string why = rates_.Take(state(), ClientBehind(ref, request), command, Now());
+  std::string why = rates_.Charge(state(), ClientBehind(ref, request), command, Now());
   if (why.empty()) return true;
   Refuse({ref, request.id}, Refusal::kOverloaded, std::move(why));
   return false;
@@ -161,7 +161,8 @@ bool Requests::WithinRate(RequesterRef ref, const ClientRequest& request, const 
 
 void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   const RequestRef asked{ref, request.id};
-  if (taken_ >= host_.options().commands_pending_max - host_.options().commands_pending_max / 10) {
+  if (in_flight_ >=
+      host_.options().commands_pending_max - host_.options().commands_pending_max / 10) {
     return Refuse(asked, Refusal::kOverloaded, "too many commands under way");
   }
   PendingRead read;
@@ -194,7 +195,7 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   }
   if (core().short_handed())
     return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
-  ++taken_;
+  ++in_flight_;
   new_reads_.push_back(std::move(read));
 }
 
@@ -203,34 +204,34 @@ const char* Requests::NoRoom(bool reserved) const {
     return used < (reserved ? max : max - max / 10);
   };
   const MemberOptions& options = host_.options();
-  if (!room(taken_, options.commands_pending_max)) return "too many commands under way";
+  if (!room(in_flight_, options.commands_pending_max)) return "too many commands under way";
   if (room(core().log_bytes(), options.log_bytes_max)) return nullptr;
   return "the log is full: it grows faster than snapshots are taken and sent";
 }
 
-void Requests::TakeForward(const MemberId& from, Forward& forward) {
+void Requests::HandleForward(const MemberId& from, Forward& forward) {
   if (ForwardedRequests* requests = std::get_if<ForwardedRequests>(&forward)) {
-    const auto ref = responder_.TakeRequests(from, *requests, leading());
+    const auto ref = responder_.HandleRequests(from, *requests, leading());
     if (!ref.has_value()) return;
-    for (const ClientRequest& request : requests->requests) gate_.NoteForwarded(from, request);
+    for (const ClientRequest& request : requests->requests) gate_.AuditForwarded(from, request);
     queue_.Add(*ref, std::move(requests->requests));
   } else if (ForwardedReplies* replies = std::get_if<ForwardedReplies>(&forward)) {
-    responder_.TakeReplies(from, *replies);
+    responder_.HandleReplies(from, *replies);
   } else if (const ForwardClosed* closed = std::get_if<ForwardClosed>(&forward)) {
-    responder_.TakeClosed(from, *closed);
+    responder_.HandleClosed(from, *closed);
   }
 }
 
 // ---- Writes
 
 void Requests::RefuseWrites(const std::vector<RequestRef>& asked) {
-  taken_ -= asked.size();
+  in_flight_ -= asked.size();
   for (const RequestRef& request : asked)
     Refuse(request, Refusal::kNotLeader, host_.NotLeaderMessage());
 }
 
 void Requests::RefuseAdmitted() {
-  for (const Batch& batch : TakeBatches()) RefuseWrites(batch.asked);
+  for (const Batch& batch : DrainBatches()) RefuseWrites(batch.asked);
   if (has_new_reads()) RefuseReads({StartReads()});
 }
 
@@ -240,7 +241,7 @@ void Requests::OnProposed(const std::optional<raft::Output::Proposed>& proposed,
   if (!asked.empty()) pending_.push_back({proposed->index, proposed->term, std::move(asked)});
 }
 
-std::vector<RequestRef> Requests::TakeWaitingFor(const raft::Entry& entry) {
+std::vector<RequestRef> Requests::PopWaitingFor(const raft::Entry& entry) {
   std::vector<RequestRef> asked;
   for (; !pending_.empty() && pending_.front().index <= entry.index; pending_.pop_front()) {
     PendingEntry& own = pending_.front();
@@ -250,7 +251,7 @@ std::vector<RequestRef> Requests::TakeWaitingFor(const raft::Entry& entry) {
       RefuseWrites(own.asked);  // another leader's entry has overwritten it
     }
   }
-  taken_ -= asked.size();
+  in_flight_ -= asked.size();
   if (core().short_handed()) {
     for (const RequestRef& request : std::exchange(asked, {})) {
       Refuse(request, Refusal::kUncertain, "too few members are left to be sure of it");
@@ -263,7 +264,7 @@ void Requests::OnLeadershipLost() {
   // This member cannot know whether the next leader keeps these entries.
   for (const PendingEntry& entry : std::exchange(pending_, {})) {
     for (const RequestRef& asked : entry.asked) {
-      --taken_;
+      --in_flight_;
       Refuse(asked, Refusal::kUncertain, "leadership was lost while the command was on its way");
     }
   }
@@ -285,7 +286,7 @@ void Requests::ServeReads(absl::Span<const raft::ReadReady> ready) {
 }
 
 void Requests::ServeRead(PendingRead& read) {
-  --taken_;
+  --in_flight_;
   if (core().short_handed())
     return Refuse(read.asked, Refusal::kOverloaded, "a lost member is being replaced");
   if (!read.listen)
@@ -305,7 +306,7 @@ void Requests::RefuseReads(const std::vector<raft::ReadId>& ids) {
     auto group = reads_.extract(id);
     if (group.empty()) continue;
     for (const PendingRead& read : group.mapped()) {
-      --taken_;
+      --in_flight_;
       Refuse(read.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
     }
   }

@@ -48,7 +48,7 @@ class Requests final : private Part {
     queue_.Add(ref, std::move(requests));
   }
   // Handles requests that another member forwards, or the leader's answers to forwarded requests.
-  void TakeForward(const MemberId& from, Forward& forward);
+  void HandleForward(const MemberId& from, Forward& forward);
   bool has_queued() const { return !queue_.empty(); }
   // Admits, refuses or forwards queued requests, up to the limit for one turn.
   void AdmitQueued();
@@ -56,12 +56,12 @@ class Requests final : private Part {
   void RefuseAdmitted();
 
   // Removes and returns the writes that this turn admitted. Call OnProposed() for each batch.
-  std::vector<Batch> TakeBatches() { return std::exchange(batches_, {}); }
+  std::vector<Batch> DrainBatches() { return std::exchange(batches_, {}); }
   void OnProposed(const std::optional<raft::Output::Proposed>& proposed,
                   std::vector<RequestRef> asked);
   // Removes and returns the requests that wait for this committed entry, one for each command. The
   // caller answers them.
-  std::vector<RequestRef> TakeWaitingFor(const raft::Entry& entry);
+  std::vector<RequestRef> PopWaitingFor(const raft::Entry& entry);
   void OnLeadershipLost();
 
   bool has_new_reads() const { return !new_reads_.empty(); }
@@ -114,8 +114,8 @@ class Requests final : private Part {
   Greeter greeter_;
   RequestQueue queue_;
   Rates rates_;
-  std::size_t taken_ = 0;  // commands and reads admitted and not answered
-  Command admitted_;       // the last admitted write; the next write reuses its memory
+  std::size_t in_flight_ = 0;  // commands and reads admitted and not answered
+  Command admitted_;           // the last admitted write; the next write reuses its memory
   std::vector<Batch> batches_;
   std::deque<PendingEntry> pending_;
   std::vector<PendingRead> new_reads_;

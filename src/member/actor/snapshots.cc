@@ -64,7 +64,7 @@ std::optional<raft::SnapshotPiece> Snapshots::Next(const raft::Core& core,
   return piece;
 }
 
-void Snapshots::Took(const raft::Core& core, raft::WriteId write) {
+void Snapshots::OnPieceWritten(const raft::Core& core, raft::WriteId write) {
   written_by_ = write;
   if (core.making_snapshot() != through_) encoder_.reset();
 }

@@ -37,7 +37,7 @@ class Snapshots {
                                           Index applied, raft::WriteId durable);
   // Call after the core got a piece. `write` carries the piece. The core may have dropped the
   // snapshot, for example because a leader's snapshot has arrived.
-  void Took(const raft::Core& core, raft::WriteId write);
+  void OnPieceWritten(const raft::Core& core, raft::WriteId write);
   bool HasNext(raft::WriteId durable) const {
     return encoder_ != nullptr && durable >= written_by_;
   }

@@ -51,7 +51,7 @@ void Bootstrap::Resume(ClusterId cluster, std::optional<raft::Entry> first) {
   first_ = std::move(first);
 }
 
-ClusterId Bootstrap::BeginAnew() {
+ClusterId Bootstrap::StartRecoveredCluster() {
   Follow(NewClusterId());
   return cluster_;
 }
@@ -88,7 +88,7 @@ Bootstrap::Output Bootstrap::Timer(Instant now) {
 Bootstrap::Output Bootstrap::Received(Instant now, ClusterId cluster, const MemberId& from,
                                       const Handshake& body) {
   now_ = now;
-  if (TakeSummons(cluster, from, body)) return Finish();
+  if (HandleSummons(cluster, from, body)) return Finish();
   const bool listed = Known(from.name);
   // Messages under an unknown name or this member's own, or without an incarnation, are ignored.
   if (listed && from.name != options_.self.name && from.incarnation != 0) {
@@ -169,15 +169,15 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
     if (hello.recovers) Agree(from, hello);
     SendHello(from, /*answer_wanted=*/false, hello.number);
   } else if (const auto question = questions_.find(hello.number); question != questions_.end()) {
-    TakeAnswer(known, question->second, hello);
+    HandleAnswer(known, question->second, hello);
   }
-  if (Disagrees(known) && !std::exchange(known.told, true)) {
+  if (Disagrees(known) && !std::exchange(known.warned, true)) {
     out_.log.push_back(absl::StrCat(from.name,
                                     " was started with another list of members than this one: give "
                                     "every member the same --cluster"));
   }
   if (state_ == State::kFree) {
-    NoteCaller(from);
+    NoteSummoner(from);
     out_.moved.push_back({from, hello.address});
     MaybePropose();
   } else if (state_ == State::kIn) {
@@ -224,7 +224,7 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
     Summon({from.name, hello.address});
   if (known.in) {
     if (CameFrom(known.cluster)) return;  // it will follow the summons
-    if (!std::exchange(known.told, true)) {
+    if (!std::exchange(known.warned, true)) {
       out_.log.push_back(
           absl::StrCat(from.ToString(), " belongs to another cluster, ", known.cluster.ToString()));
     }
@@ -248,7 +248,7 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
         " as lost, and this one not at all until it has caught up and taken its place");
   }
   if (!can_follow) reason = needed();
-  if (!std::exchange(known.told, true)) {
+  if (!std::exchange(known.warned, true)) {
     out_.log.push_back(absl::StrCat(from.ToString(), " is not counted: ", reason));
   }
   Send(from, NotAMember{std::move(reason)});
@@ -366,7 +366,7 @@ void Bootstrap::MaybeComplete() {
 
 // ---- Accepting (rules 4, 6 and 7)
 
-std::string Bootstrap::WhatIsWrong(const BootstrapPropose& propose) {
+std::string Bootstrap::CheckProposal(const BootstrapPropose& propose) {
   const raft::Entry& first = propose.first;
   if (propose.invitation && !propose.proposal.empty() && first.index == 0) return "";
   if (propose.proposal.empty() || first.index != 1 || first.term != 1 || first.stamp_ns != 0 ||
@@ -393,7 +393,7 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster,
   if (state_ != State::kFree) return;  // a member that is in a cluster stays in it
   if (propose.invitation ? cluster != propose.proposal : Summoned()) return;
   if (std::find(own_.begin(), own_.end(), propose.proposal) != own_.end()) return;
-  if (std::string wrong = WhatIsWrong(propose); !wrong.empty()) {
+  if (std::string wrong = CheckProposal(propose); !wrong.empty()) {
     wrong = absl::StrCat(from.name, "'s proposal ", wrong);
     if (refused_ != wrong) out_.log.push_back(wrong);
     refused_ = std::move(wrong);
@@ -447,13 +447,13 @@ std::string Bootstrap::Trouble(Instant now) const {
       troubles.push_back(absl::StrCat(
           summoned_->from.name, " says that ", options_.self.name, " is a member of cluster ",
           summoned_->cluster.ToString(), ", which has to let it in",
-          Lately(summoned_->at, now)
+          IsRecent(summoned_->at, now)
               ? ""
               : absl::StrCat(". It does not answer now: start ", summoned_->from.name,
                              ". If that cluster is gone for good, restart ", options_.self.name)));
     }
     if (!not_a_member_.empty()) {
-      troubles.push_back(last_told_);
+      troubles.push_back(last_not_a_member_);
     } else if (!missing.empty()) {
       // If no other member answers, this member may be a new one that an operator has yet to add.
       const bool nobody = missing.size() + 1 == options_.members.size();

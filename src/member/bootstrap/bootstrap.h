@@ -94,25 +94,26 @@ class Bootstrap {
     std::vector<raft::Server> moved;
     std::vector<Peer> hints;     // members' addresses, learned second-hand
     std::vector<MemberId> lost;  // attested by a younger incarnation (rule 8)
-    std::string told_to_stop;    // why this incarnation must stop: removed, or lost
+    std::string stop_reason;     // why this incarnation must stop: removed, or lost
     // The name of a member that reported this member's removal. The report may be stale, so the
     // caller confirms it with a numbered question (Greet).
-    std::string in_doubt;
+    std::string unconfirmed_removal;
     bool introduced = false;  // introduced() has changed
-    struct Another {
+    struct OtherCluster {
       ClusterId cluster;
       MemberId from;
       std::shared_ptr<const raft::Configuration> configuration;
-      bool counts_on_this = false;  // this member is in that cluster, not just about to be added
+      bool includes_this_member =
+          false;  // this member is in that cluster, not just about to be added
     };
     // A cluster to follow: it was recovered from this member's cluster, or it summons this member
     // while this member has no configuration yet.
-    std::optional<Another> heir;
+    std::optional<OtherCluster> successor;
     // Any other cluster that summons this member. That cluster has a leader, and the sender is in
     // this member's static list.
-    std::optional<Another> beside;
+    std::optional<OtherCluster> foreign_cluster;
     // The name of a member whose recovery takes precedence over this member's own.
-    std::string gives_way_to;
+    std::string yields_to;
     Instant deadline = Instant::InfiniteFuture();
   };
 
@@ -142,7 +143,7 @@ class Bootstrap {
   void SetConfiguration(std::shared_ptr<const raft::Configuration> configuration);
 
   // Switches to a new, random cluster id for a recovery from this member's data. Returns the id.
-  ClusterId BeginAnew();
+  ClusterId StartRecoveredCluster();
 
   // Switches to a cluster that was recovered from this member's cluster.
   void Follow(ClusterId cluster);
@@ -225,7 +226,7 @@ class Bootstrap {
     ClusterId answered_cluster;
     Hello agreement;  // its answer to AskToAgree
     ClusterId agreement_cluster;
-    bool told = false;  // a warning about this member was logged
+    bool warned = false;  // a warning about this member was logged
   };
   struct Accepted {
     ClusterId proposal;
@@ -247,16 +248,16 @@ class Bootstrap {
   void On(const MemberId& from, const ClusterId& cluster, const BootstrapStart& start);
   void On(const MemberId& from, const ClusterId& cluster, const LostQuery& query);
   void On(const MemberId& from, const ClusterId& cluster, const Lost& lost);
-  void On(const MemberId& from, const ClusterId& cluster, const NotAMember& told);
+  void On(const MemberId& from, const ClusterId& cluster, const NotAMember& notice);
   // RestartCheck handles these.
   void On(const MemberId&, const ClusterId&, const AttestationQuery&) {}
   void On(const MemberId&, const ClusterId&, const Attestation&) {}
 
   // Handles a summons: an invitation with a configuration and no log entry. False for all else.
-  bool TakeSummons(const ClusterId& cluster, const MemberId& from, const Handshake& body);
+  bool HandleSummons(const ClusterId& cluster, const MemberId& from, const Handshake& body);
   // Whether a summons from an unlisted member keeps this member from forming a cluster (rule 7).
   bool Summoned() const { return summoned_.has_value(); }
-  void NoteCaller(const MemberId& from);
+  void NoteSummoner(const MemberId& from);
   bool Listed(const std::string& name) const;
   // Whether the configuration names this incarnation, at the address that its own list gives it.
   bool IsAdmitted() const;
@@ -269,16 +270,16 @@ class Bootstrap {
   void MaybeComplete();
   void Enter(ClusterId cluster, raft::Entry first, bool invited);
   // Why a free member must refuse the proposal. Empty if it may accept.
-  std::string WhatIsWrong(const BootstrapPropose& propose);
+  std::string CheckProposal(const BootstrapPropose& propose);
   bool Known(const std::string& name) const;
   void AskForLoss(const MemberId& from);
   void Summon(const Peer& who);
   void SayHello();
   void Ask(std::uint64_t number);
-  bool Lately(Instant then, Instant now) const;
+  bool IsRecent(Instant then, Instant now) const;
   bool Fresh(const Heard& known, Instant now) const;
   void SendHello(MemberId to, bool answer_wanted, std::uint64_t number = 0, bool recovers = false);
-  void TakeAnswer(Heard& known, Instant asked, const Hello& hello);
+  void HandleAnswer(Heard& known, Instant asked, const Hello& hello);
   void Agree(const MemberId& from, const Hello& question);
   // Whether `cluster` is an ancestor of this member's cluster, through recoveries.
   bool CameFrom(const ClusterId& cluster) const;
@@ -316,8 +317,8 @@ class Bootstrap {
   std::vector<Peer> introduced_;     // kept until this member has a configuration
   // The reason in each member's last NotAMember, by the sender's name.
   std::map<std::string, std::string> not_a_member_;
-  std::string last_told_;  // the latest of these reasons
-  std::string refused_;    // why a proposal failed or was refused; logged once
+  std::string last_not_a_member_;  // the latest of these reasons
+  std::string refused_;            // why a proposal failed or was refused; logged once
 
   // Entering and in.
   ClusterId cluster_;

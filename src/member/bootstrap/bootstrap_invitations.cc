@@ -56,17 +56,19 @@ void Bootstrap::Summon(const Peer& who) {
        BootstrapPropose{cluster_, std::move(others), /*invitation=*/true, log_end_.led});
 }
 
-bool Bootstrap::TakeSummons(const ClusterId& cluster, const MemberId& from, const Handshake& body) {
+bool Bootstrap::HandleSummons(const ClusterId& cluster, const MemberId& from,
+                              const Handshake& body) {
   const auto* summons = std::get_if<BootstrapPropose>(&body);
   if (summons == nullptr || summons->first.index != 0 || summons->first.configuration == nullptr)
     return false;
-  const bool untold =
+  const bool has_no_configuration =
       state_ == State::kIn && (configuration_ == nullptr || configuration_->voters.empty());
   const bool another = state_ == State::kIn && cluster != cluster_;
   if (cluster != summons->proposal || cluster.empty() || state_ == State::kEntering) return true;
-  // A name alone may mean another cluster's member. So `meant`, below, also compares the address.
+  // A name alone may mean another cluster's member. So `addressed`, below, also compares the
+  // address.
   const raft::Configuration& others = *summons->first.configuration;
-  if (state_ == State::kIn && !another && !untold) {
+  if (state_ == State::kIn && !another && !has_no_configuration) {
     for (const auto* servers : {&others.voters, &others.learners}) {
       for (const raft::Server& server : *servers) {
         if (server.id.name != options_.self.name)
@@ -76,7 +78,7 @@ bool Bootstrap::TakeSummons(const ClusterId& cluster, const MemberId& from, cons
     return true;
   }
   std::vector<Peer> introduced;  // members that this member did not know yet
-  bool meant = false;
+  bool addressed = false;
   bool counted = false;  // this member is in that cluster, not just about to be added
   bool led = false;      // the sender is in the static list and knows a leader
   for (const auto* servers : {&others.voters, &others.voters_outgoing, &others.learners}) {
@@ -88,22 +90,24 @@ bool Bootstrap::TakeSummons(const ClusterId& cluster, const MemberId& from, cons
       const bool listed = has(options_.members);
       led |= summons->led && listed && server.id == from;
       if (peer.name == options_.self.name) {
-        meant |= listed;
+        addressed |= listed;
         counted |= listed && server.id.incarnation != 0;
       } else if (!listed && !has(introduced_) && !has(introduced)) {
         introduced.push_back(peer);
       }
     }
   }
-  if (!meant || others.Find(from) == nullptr) return true;
+  if (!addressed || others.Find(from) == nullptr) return true;
   if (another) {
-    const bool heir = std::any_of(others.line.begin(), others.line.end(),
-                                  [this](const auto& each) { return each.cluster == cluster_; });
+    const bool successor =
+        std::any_of(others.line.begin(), others.line.end(),
+                    [this](const auto& each) { return each.cluster == cluster_; });
     // A member without a configuration loses nothing by changing clusters.
-    if (heir || untold) {
-      out_.heir = Output::Another{cluster, from, summons->first.configuration};
+    if (successor || has_no_configuration) {
+      out_.successor = Output::OtherCluster{cluster, from, summons->first.configuration};
     } else if (led) {
-      out_.beside = Output::Another{cluster, from, summons->first.configuration, counted};
+      out_.foreign_cluster =
+          Output::OtherCluster{cluster, from, summons->first.configuration, counted};
     }
     return true;
   }
@@ -122,11 +126,11 @@ bool Bootstrap::TakeSummons(const ClusterId& cluster, const MemberId& from, cons
   return true;
 }
 
-void Bootstrap::NoteCaller(const MemberId& from) {
+void Bootstrap::NoteSummoner(const MemberId& from) {
   if (!summoned_.has_value() || summoned_->from.name != from.name) return;
   if (!summoned_->hello_since.has_value()) {
     summoned_->hello_since = now_;
-  } else if (!Lately(*summoned_->hello_since, now_)) {
+  } else if (!IsRecent(*summoned_->hello_since, now_)) {
     summoned_.reset();
   }
 }
@@ -149,21 +153,21 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Lost& l
   if (lost.who.name == from.name && lost.who != from) out_.lost.push_back(lost.who);
 }
 
-void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const NotAMember& told) {
+void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const NotAMember& notice) {
   if (state_ == State::kEntering || (state_ == State::kIn && cluster != cluster_)) return;
-  if (state_ == State::kIn && told.removed && !questions_.contains(told.number)) {
-    out_.in_doubt = from.name;
+  if (state_ == State::kIn && notice.removed && !questions_.contains(notice.number)) {
+    out_.unconfirmed_removal = from.name;
     return;
   }
-  if (state_ == State::kIn && (told.lost || told.removed)) {
-    out_.told_to_stop = told.reason;
+  if (state_ == State::kIn && (notice.lost || notice.removed)) {
+    out_.stop_reason = notice.reason;
     return;
   }
-  std::string& said = not_a_member_[from.name];
-  last_told_ = told.reason;
-  if (said == told.reason) return;
-  said = told.reason;
-  out_.log.push_back(absl::StrCat(from.name, " says: ", told.reason));
+  std::string& reason = not_a_member_[from.name];
+  last_not_a_member_ = notice.reason;
+  if (reason == notice.reason) return;
+  reason = notice.reason;
+  out_.log.push_back(absl::StrCat(from.name, " says: ", notice.reason));
 }
 
 }  // namespace tenure::member

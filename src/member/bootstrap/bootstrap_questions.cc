@@ -18,10 +18,10 @@ constexpr int kFreshSteps = 40;
 
 }  // namespace
 
-bool Bootstrap::Lately(Instant then, Instant now) const {
+bool Bootstrap::IsRecent(Instant then, Instant now) const {
   return now.HolderElapsedNs(then) <= kFreshSteps * step_ns_;
 }
-bool Bootstrap::Fresh(const Heard& known, Instant now) const { return Lately(known.heard, now); }
+bool Bootstrap::Fresh(const Heard& known, Instant now) const { return IsRecent(known.heard, now); }
 
 void Bootstrap::SendHello(MemberId to, bool answer_wanted, std::uint64_t number, bool recovers) {
   Hello hello;
@@ -51,7 +51,7 @@ Bootstrap::Output Bootstrap::Greet(Instant now, const std::string& name, std::ui
 }
 
 void Bootstrap::Ask(std::uint64_t number) {
-  std::erase_if(questions_, [this](const auto& each) { return !Lately(each.second, now_); });
+  std::erase_if(questions_, [this](const auto& each) { return !IsRecent(each.second, now_); });
   if (number != 0) questions_.try_emplace(number, now_);
 }
 
@@ -75,7 +75,7 @@ bool Bootstrap::NobodyHolds(What what, std::uint64_t number,
   });
 }
 
-void Bootstrap::TakeAnswer(Heard& known, Instant asked, const Hello& hello) {
+void Bootstrap::HandleAnswer(Heard& known, Instant asked, const Hello& hello) {
   if (hello.number == agreement_) {
     known.agreement = hello;
     known.agreement_cluster = known.cluster;
@@ -92,7 +92,7 @@ std::optional<Bootstrap::Answer> Bootstrap::AnswerOf(const std::string& name, In
   const auto it = known_.find(name);
   if (it == known_.end()) return std::nullopt;
   const Heard& known = it->second;
-  if (known.answered == 0 || known.answered < since || !Lately(known.asked, now))
+  if (known.answered == 0 || known.answered < since || !IsRecent(known.asked, now))
     return std::nullopt;
   return Answer{{name, known.incarnation}, known.answered_cluster, known.answer};
 }
@@ -127,7 +127,7 @@ void Bootstrap::Agree(const MemberId& from, const Hello& question) {
   const auto ours = std::tie(log_end_.term, log_end_.index);
   if (theirs < ours || (theirs == ours && options_.self.name < from.name)) return;
   recovers_ = false;
-  out_.gives_way_to = from.name;
+  out_.yields_to = from.name;
 }
 
 // ---- What the other members last reported

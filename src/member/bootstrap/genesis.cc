@@ -12,8 +12,8 @@
 namespace tenure::member {
 namespace {
 
-constexpr std::int64_t k2020 = 1'577'836'800;     // 2020-01-01, in Unix seconds
-constexpr std::int64_t kWritten = 1'767'225'600;  // 2026-01-01: this code is not older
+constexpr std::int64_t k2020 = 1'577'836'800;               // 2020-01-01, in Unix seconds
+constexpr std::int64_t kEarliestWallClock = 1'767'225'600;  // 2026-01-01: this code is not older
 constexpr std::int64_t kTokensEnd = k2020 + (std::int64_t{1} << 31);  // revisions stay below 2^53
 
 }  // namespace
@@ -36,7 +36,7 @@ std::int64_t HoldBackNs(absl::Duration ttl_max, double clock_drift_max) {
 
 absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl::Time wall_clock) {
   const std::int64_t now = absl::ToUnixSeconds(wall_clock);
-  if (now < kWritten || now >= kTokensEnd) {
+  if (now < kEarliestWallClock || now >= kTokensEnd) {
     return absl::FailedPreconditionError(absl::StrCat(
         "this machine's wall clock says ", absl::FormatTime(wall_clock, absl::UTCTimeZone()),
         ", which cannot be: a new cluster's fencing tokens would not rise above an earlier one's; "

@@ -6,20 +6,20 @@
 namespace tenure::member {
 
 AddressBook::AddressBook(absl::Span<const Peer> listed) {
-  for (const Peer& peer : listed) Told(peer.name, peer.address);
+  for (const Peer& peer : listed) AddFirst(peer.name, peer.address);
 }
 
-void AddressBook::Logged(const std::string& name, const std::string& address) {
+void AddressBook::AddFromLog(const std::string& name, const std::string& address) {
   const std::string before = std::exchange(entries_[name].logged, address);
   if (before == address) return;
   if (before.empty()) {
-    Hinted(name, address);
+    AddLast(name, address);
   } else {
-    Told(name, address);
+    AddFirst(name, address);
   }
 }
 
-bool AddressBook::Told(const std::string& name, const std::string& address) {
+bool AddressBook::AddFirst(const std::string& name, const std::string& address) {
   std::vector<std::string>& addresses = entries_[name].addresses;
   if (!addresses.empty() && addresses.front() == address) return false;
   std::erase(addresses, address);
@@ -28,7 +28,7 @@ bool AddressBook::Told(const std::string& name, const std::string& address) {
   return true;
 }
 
-bool AddressBook::Hinted(const std::string& name, const std::string& address) {
+bool AddressBook::AddLast(const std::string& name, const std::string& address) {
   std::vector<std::string>& addresses = entries_[name].addresses;
   if (Knows(name, address)) return false;
   if (addresses.size() == kKept) addresses.pop_back();

@@ -22,11 +22,11 @@ class AddressBook {
 
   // Records the address in the newest configuration. The first address logged for a name ranks
   // below the static list's. A later change ranks first.
-  void Logged(const std::string& name, const std::string& address);
+  void AddFromLog(const std::string& name, const std::string& address);
   // Puts an address from the member itself or an operator first. False if it was first already.
-  bool Told(const std::string& name, const std::string& address);
+  bool AddFirst(const std::string& name, const std::string& address);
   // Puts an address that was learned second-hand last. False if it is known already.
-  bool Hinted(const std::string& name, const std::string& address);
+  bool AddLast(const std::string& name, const std::string& address);
 
   bool Knows(const std::string& name, const std::string& address) const;
   // The result has no address if the name is unknown.

@@ -9,40 +9,41 @@
 namespace tenure::member {
 namespace {
 
-bool TakeTerm(raft::Attested& record, Term term) {
+bool RecordTerm(raft::Attested& record, Term term) {
   if (term <= record.term) return false;
   // In a new term, entries that the member acknowledged but did not apply may be overwritten.
   record = {.who = std::move(record.who), .term = term, .applied = record.applied};
   return true;
 }
 
-bool TakeVote(raft::Attested& record, Term term, const MemberId& vote) {
-  const bool newer = TakeTerm(record, term);
+bool RecordVote(raft::Attested& record, Term term, const MemberId& vote) {
+  const bool newer = RecordTerm(record, term);
   if (term != record.term || record.vote == vote) return newer;
   record.vote = vote;
   return true;
 }
 
-bool TakeAnswer(raft::Attested& record, const raft::AppendResponse& answer, TermOf term_of) {
-  bool news = false;
+bool RecordAppendResponse(raft::Attested& record, const raft::AppendResponse& answer,
+                          TermOf term_of) {
+  bool changed = false;
   if (answer.applied > record.applied) {
     // No new write is needed if the recorded match_index already covers the applied index.
-    news = answer.applied > record.match_index;
+    changed = answer.applied > record.match_index;
     record.applied = answer.applied;
   }
-  if (!answer.accepted) return news;
-  news |= TakeTerm(record, answer.term);
-  if (answer.term != record.term || answer.match_index <= record.match_index) return news;
+  if (!answer.accepted) return changed;
+  changed |= RecordTerm(record, answer.term);
+  if (answer.term != record.term || answer.match_index <= record.match_index) return changed;
   const Term term = term_of(answer.term, answer.match_index);
-  if (term == 0) return news;
+  if (term == 0) return changed;
   record.match_index = answer.match_index;
   record.match_term = term;
   return true;
 }
 
 // A leader never overwrites its own log.
-bool TakeLeader(raft::Attested& record, const raft::AppendRequest& request) {
-  const bool newer = TakeTerm(record, request.term);
+bool RecordAppendRequest(raft::Attested& record, const raft::AppendRequest& request) {
+  const bool newer = RecordTerm(record, request.term);
   if (request.term != record.term || request.durable <= record.match_index) return newer;
   record.match_index = request.durable;
   record.match_term = 0;
@@ -51,21 +52,22 @@ bool TakeLeader(raft::Attested& record, const raft::AppendRequest& request) {
 
 }  // namespace
 
-bool Witness(raft::Attested& record, const raft::Message& message, const MemberId& receiver,
-             TermOf term_of) {
+bool Record(raft::Attested& record, const raft::Message& message, const MemberId& receiver,
+            TermOf term_of) {
   if (const auto* answer = std::get_if<raft::AppendResponse>(&message))
-    return TakeAnswer(record, *answer, term_of);
+    return RecordAppendResponse(record, *answer, term_of);
   if (const auto* request = std::get_if<raft::AppendRequest>(&message))
-    return TakeLeader(record, *request);
+    return RecordAppendRequest(record, *request);
   if (const auto* ask = std::get_if<raft::VoteRequest>(&message))
-    return !ask->pre_vote && TakeVote(record, ask->term, record.who);
+    return !ask->pre_vote && RecordVote(record, ask->term, record.who);
   if (const auto* vote = std::get_if<raft::VoteResponse>(&message))
-    return vote->granted && !vote->pre_vote && TakeVote(record, vote->request_term, receiver);
-  if (const auto* now = std::get_if<raft::TimeoutNow>(&message)) return TakeTerm(record, now->term);
+    return vote->granted && !vote->pre_vote && RecordVote(record, vote->request_term, receiver);
+  if (const auto* now = std::get_if<raft::TimeoutNow>(&message))
+    return RecordTerm(record, now->term);
   if (const auto* chunk = std::get_if<raft::SnapshotRequest>(&message))
-    return TakeTerm(record, chunk->term);
+    return RecordTerm(record, chunk->term);
   if (const auto* wants = std::get_if<raft::SnapshotResponse>(&message))
-    return TakeTerm(record, wants->term);
+    return RecordTerm(record, wants->term);
   return false;
 }
 
@@ -74,11 +76,11 @@ void Attestations::Heard(const MemberId& from, const raft::Message& message,
   auto record = std::find_if(records_.begin(), records_.end(),
                              [&](const raft::Attested& each) { return each.who == from; });
   if (record != records_.end()) {
-    changed_ |= Witness(*record, message, receiver, term_of);
+    changed_ |= Record(*record, message, receiver, term_of);
     return;
   }
   raft::Attested first{.who = from};
-  if (!Witness(first, message, receiver, term_of)) return;
+  if (!Record(first, message, receiver, term_of)) return;
   records_.push_back(std::move(first));
   changed_ = true;
 }
@@ -96,12 +98,12 @@ void Attestations::Keep(const raft::Configuration& configuration) {
               }) > 0;
 }
 
-std::optional<std::vector<raft::Attested>> Attestations::TakeChanged() {
+std::optional<std::vector<raft::Attested>> Attestations::PopChanged() {
   if (!std::exchange(changed_, false)) return std::nullopt;
   return records_;
 }
 
-Recollection::Recollection(const Recovered& recovered)
+StoredState::StoredState(const Recovered& recovered)
     : hard_state_(recovered.hard_state),
       trimmed_through_(recovered.trimmed_through),
       last_index_(recovered.trimmed_through + recovered.entries.size()) {
@@ -112,7 +114,7 @@ Recollection::Recollection(const Recovered& recovered)
 }
 
 // Trimmed entries were committed, so they match.
-bool Recollection::Holds(Index index, Term term) const {
+bool StoredState::Holds(Index index, Term term) const {
   if (index <= trimmed_through_) return true;
   if (index > last_index_) return false;
   const auto after = std::upper_bound(runs_.begin(), runs_.end(), index,
@@ -120,7 +122,7 @@ bool Recollection::Holds(Index index, Term term) const {
   return term == 0 || (after != runs_.begin() && std::prev(after)->term == term);
 }
 
-std::string Recollection::Missing(const raft::Attested& attested) const {
+std::string StoredState::Missing(const raft::Attested& attested) const {
   if (attested.term > hard_state_.term) {
     return absl::StrCat("term ", attested.term, ", where it holds ", hard_state_.term);
   }

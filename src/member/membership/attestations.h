@@ -23,8 +23,8 @@ using TermOf = absl::FunctionRef<Term(Term term, Index index)>;
 
 // Updates `record` from `message`, which record.who sent to `receiver`. True if the record has to
 // be written again.
-bool Witness(raft::Attested& record, const raft::Message& message, const MemberId& receiver,
-             TermOf term_of);
+bool Record(raft::Attested& record, const raft::Message& message, const MemberId& receiver,
+            TermOf term_of);
 
 // One record for each member that has sent anything. Not thread-safe.
 class Attestations {
@@ -40,7 +40,7 @@ class Attestations {
   void Keep(const raft::Configuration& configuration);
 
   // All records, if one has changed since the last call.
-  std::optional<std::vector<raft::Attested>> TakeChanged();
+  std::optional<std::vector<raft::Attested>> PopChanged();
   bool changed() const { return changed_; }
 
  private:
@@ -49,9 +49,9 @@ class Attestations {
 };
 
 // The term, vote and log that a member found in its storage at the start.
-class Recollection {
+class StoredState {
  public:
-  explicit Recollection(const Recovered& recovered);
+  explicit StoredState(const Recovered& recovered);
 
   // Describes the part of `attested` that the storage lacks. Empty if nothing is missing. This
   // member has sent no Raft message to the recording member since its start. So everything reported

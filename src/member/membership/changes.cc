@@ -32,7 +32,7 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
     Fail(pending, "this member does not know such a change; upgrade it");
     return;
   }
-  if (leaves && WhoLeaves(pending).empty()) {
+  if (leaves && LeavingMember(pending).empty()) {
     Fail(pending, "only a member itself says that it leaves; remove it instead");
     return;
   }
@@ -82,7 +82,7 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
 
 void Changes::Add(PendingChange change) {
   changes_.push_back(std::move(change));
-  GoOn();
+  Advance();
 }
 
 std::vector<Peer> Changes::ToBeAdded() const {
@@ -94,7 +94,7 @@ std::vector<Peer> Changes::ToBeAdded() const {
   return added;
 }
 
-void Changes::GoOn() {
+void Changes::Advance() {
   if (changes_.empty() || !leading() || host_.failed()) return;
   std::deque<PendingChange> waiting = std::exchange(changes_, {});
   while (!waiting.empty()) {
@@ -103,7 +103,7 @@ void Changes::GoOn() {
     if (!responder_.Waits(change.asked)) continue;
     if (!leading()) {
       responder_.Refuse(change.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
-    } else if (!GoOn(change)) {
+    } else if (!Advance(change)) {
       changes_.push_back(std::move(change));
     }
   }
@@ -122,7 +122,7 @@ bool Changes::Fail(const PendingChange& change, std::string why, ReplyCode code)
   return true;
 }
 
-bool Changes::GoOn(const PendingChange& change) {
+bool Changes::Advance(const PendingChange& change) {
   if (Now().HolderElapsedNs(change.since) > absl::ToInt64Nanoseconds(kChangeLimit)) {
     return Fail(change,
                 absl::StrCat("gave up after ", absl::FormatDuration(kChangeLimit), ": ",
@@ -132,22 +132,22 @@ bool Changes::GoOn(const PendingChange& change) {
   switch (change.change.action) {
     case MemberAction::kAdd:
     case MemberAction::kPromote:
-      return GoOnAdding(change);
+      return AdvanceAdd(change);
     case MemberAction::kRemove:
-      return GoOnRemoving(change);
+      return AdvanceRemove(change);
     case MemberAction::kTransfer:
-      return GoOnTransferring(change);
+      return AdvanceTransfer(change);
     case MemberAction::kRecover:
       return members_.MayConfigure() && Done(change);
     case MemberAction::kLeave:
-      return GoOnLeaving(change);
+      return AdvanceLeave(change);
     case MemberAction::kPause:
-      return GoOnPausing(change);
+      return AdvancePause(change);
   }
   return Fail(change, "this member does not know such a change");
 }
 
-bool Changes::GoOnAdding(const PendingChange& change) {
+bool Changes::AdvanceAdd(const PendingChange& change) {
   if (!members_.MayConfigure()) return false;
   const std::string& name = change.change.name;
   const std::string& replaced = change.change.replaced;
@@ -177,7 +177,7 @@ bool Changes::GoOnAdding(const PendingChange& change) {
     }
     return false;  // waits for the new member's Hello: see OnStranger
   }
-  // TendLearners promotes a learner that has caught up. If the learner replaces another member,
+  // PromoteLearners promotes a learner that has caught up. If the learner replaces another member,
   // promotion and removal happen here, in one change. A leader that is the only voter first needs
   // the learner as a second voter, to hand over to.
   if (replaced.empty() || replaces_self || !members_.CaughtUp(learner->id)) return false;
@@ -187,7 +187,7 @@ bool Changes::GoOnAdding(const PendingChange& change) {
   return LeaveOut(change, replaced, std::move(next));
 }
 
-bool Changes::GoOnRemoving(const PendingChange& change) {
+bool Changes::AdvanceRemove(const PendingChange& change) {
   if (!members_.MayConfigure()) return false;
   const std::string& name = change.change.name;
   const raft::Configuration& now = core().configuration();
@@ -204,9 +204,9 @@ bool Changes::LeaveOut(const PendingChange& change, const std::string& name,
   if (next.voters.empty()) return Fail(change, "a cluster needs a voter: this is the last");
   if (name == self().name) return HandOverToBeLeftOut(change);
   if (!members_.MajorityAnswers(next.voters)) {
-    const std::int64_t patience_ns =
+    const std::int64_t timeout_ns =
         2 * absl::ToInt64Nanoseconds(host_.options().election_timeout_max);
-    if (Now().HolderElapsedNs(change.since) < patience_ns) return false;
+    if (Now().HolderElapsedNs(change.since) < timeout_ns) return false;
     return Fail(
         change,
         absl::StrCat("without ", name,
@@ -226,7 +226,7 @@ bool Changes::HandOverToBeLeftOut(const PendingChange& change) {
          Fail(change, absl::StrCat("cannot hand over before it is removed: ", status.message()));
 }
 
-bool Changes::GoOnTransferring(const PendingChange& change) {
+bool Changes::AdvanceTransfer(const PendingChange& change) {
   if (core().transferring()) return false;
   const std::string& name = change.change.name;
   const std::string& from = change.change.replaced;
@@ -245,22 +245,22 @@ bool Changes::GoOnTransferring(const PendingChange& change) {
   return false;
 }
 
-void Changes::OnTransferEnded(bool leads_on) {
+void Changes::OnTransferEnded(bool still_leads) {
   for (auto& done : std::exchange(handovers_, {})) {
-    std::move(done)(leads_on ? absl::UnavailableError("nobody took leadership in time")
-                             : absl::OkStatus());
+    std::move(done)(still_leads ? absl::UnavailableError("nobody took leadership in time")
+                                : absl::OkStatus());
   }
   std::deque<PendingChange> changes = std::exchange(changes_, {});
   for (PendingChange& change : changes) {
     const bool transfer = change.change.action == MemberAction::kTransfer;
-    const bool whoever_leads = transfer || change.change.action == MemberAction::kRecover;
-    if (transfer && leads_on) {
+    const bool survives_leader_change = transfer || change.change.action == MemberAction::kRecover;
+    if (transfer && still_leads) {
       Fail(change,
            "leadership was not taken in time: the target does not answer, lags, or has started "
            "only now; try again",
            ReplyCode::kLimit);
-    } else if (leads_on || whoever_leads) {
-      changes_.push_back(std::move(change));  // GoOn() or OnLeader() completes it
+    } else if (still_leads || survives_leader_change) {
+      changes_.push_back(std::move(change));  // Advance() or OnLeader() completes it
     } else {
       responder_.Refuse(change.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
     }

@@ -32,7 +32,7 @@ class Changes final : private Part {
   // Queues a change without Admit()'s checks. A recovery waits here until there is a leader.
   void Add(PendingChange change);
   // Advances the pending changes. Called once a heartbeat, and when a change is added.
-  void GoOn();
+  void Advance();
   std::vector<Peer> ToBeAdded() const;
 
   // Done() answers with the cluster's status, Fail() with an error. Both return true, which means
@@ -42,7 +42,7 @@ class Changes final : private Part {
 
   // `done` runs once this member no longer leads, or the hand-over has failed.
   void HandOver(absl::AnyInvocable<void(absl::Status) &&> done);
-  void OnTransferEnded(bool leads_on);
+  void OnTransferEnded(bool still_leads);
   void OnLeader();  // another member leads now
 
   // Whether that member told this leader that it is about to stop.
@@ -56,21 +56,21 @@ class Changes final : private Part {
 
  private:
   // True if the change is over: answered or refused.
-  bool GoOn(const PendingChange& change);
-  bool GoOnAdding(const PendingChange& change);
-  bool GoOnRemoving(const PendingChange& change);
+  bool Advance(const PendingChange& change);
+  bool AdvanceAdd(const PendingChange& change);
+  bool AdvanceRemove(const PendingChange& change);
   // Proposes `next` without the member of that name. True if the change is over.
   bool LeaveOut(const PendingChange& change, const std::string& name, raft::Configuration next);
   bool HandOverToBeLeftOut(const PendingChange& change);
-  bool GoOnTransferring(const PendingChange& change);
+  bool AdvanceTransfer(const PendingChange& change);
 
   // ---- changes_leave.cc
   // The leaving member, if it sent the request itself. Otherwise empty.
-  MemberId WhoLeaves(const PendingChange& change);
-  bool GoOnLeaving(const PendingChange& change);
-  bool GoOnPausing(const PendingChange& change);
+  MemberId LeavingMember(const PendingChange& change);
+  bool AdvanceLeave(const PendingChange& change);
+  bool AdvancePause(const PendingChange& change);
   // Whether a member with another name is running, even one that has not caught up.
-  bool AnotherIsThere(const MemberId& than) const;
+  bool AnotherIsRunning(const MemberId& than) const;
 
   Members& members_;
   Responder& responder_;

@@ -14,19 +14,19 @@ namespace {
 
 // For how many heartbeat intervals a leaving member waits for absent members. In that time a
 // restarted member says hello and catches up, unless it needs a lot of data.
-constexpr int kPatience = 30;
+constexpr int kLeaveWaitHeartbeats = 30;
 
 }  // namespace
 
 // Returns the sender's id with its incarnation, because an earlier incarnation's request may arrive
 // late.
-MemberId Changes::WhoLeaves(const PendingChange& change) {
+MemberId Changes::LeavingMember(const PendingChange& change) {
   const MemberId who = responder_.MemberBehind(change.asked.requester);
   return who.name == change.change.name ? who : MemberId();
 }
 
-bool Changes::GoOnLeaving(const PendingChange& change) {
-  const MemberId who = WhoLeaves(change);
+bool Changes::AdvanceLeave(const PendingChange& change) {
+  const MemberId who = LeavingMember(change);
   if (members_.InConfiguration(who)) leaving_.try_emplace(who, Now());
   if (!members_.MayConfigure()) return false;
   const raft::Configuration& now = core().configuration();
@@ -52,11 +52,11 @@ bool Changes::GoOnLeaving(const PendingChange& change) {
     (stays ? next.voters : next.learners).push_back(server);
   }
   if (!now.learners.empty() || next.voters.size() + 1 < now.voters.size()) {
-    const absl::Duration patience = kPatience * heartbeat();
+    const absl::Duration timeout = kLeaveWaitHeartbeats * heartbeat();
     // Counts from the first request, because the leaving member retries when it gets no answer.
-    if (!Now().Reached(leaving_.at(who) + patience)) return false;
+    if (!Now().Reached(leaving_.at(who) + timeout)) return false;
     if (next.voters.empty()) {
-      if (AnotherIsThere(who)) return false;
+      if (AnotherIsRunning(who)) return false;
       leaving_.erase(who);  // if the member stays, a later request starts a new wait
       return Fail(change, "no other member is there", ReplyCode::kLimit);
     }
@@ -72,7 +72,7 @@ bool Changes::GoOnLeaving(const PendingChange& change) {
 
 // A member with a disk may stop when the other voters are a ready majority. With two voters it
 // waits for the other voter, so that the cluster serves clients between their restarts.
-bool Changes::GoOnPausing(const PendingChange& change) {
+bool Changes::AdvancePause(const PendingChange& change) {
   if (!members_.MayConfigure()) return false;
   const std::vector<raft::Server>& voters = core().configuration().voters;
   // Needs an answer from after the request, because a voter that has just died still looks active.
@@ -86,7 +86,7 @@ bool Changes::GoOnPausing(const PendingChange& change) {
   return static_cast<std::size_t>(others) >= needed && Done(change);
 }
 
-bool Changes::AnotherIsThere(const MemberId& than) const {
+bool Changes::AnotherIsRunning(const MemberId& than) const {
   const raft::Configuration& now = core().configuration();
   const auto is_there = [this, &than](const raft::Server& server) {
     const auto progress = core().progress(server.id);

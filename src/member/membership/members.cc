@@ -19,7 +19,7 @@ namespace {
 // A learner has caught up when it is within this many entries of the log's end one heartbeat ago.
 // It then keeps pace, and lags only by disk and network latency (Ongaro's dissertation, section
 // 4.2.1).
-constexpr Index kClose = 64;
+constexpr Index kCaughtUpEntries = 64;
 
 }  // namespace
 
@@ -54,7 +54,7 @@ bool Members::MayConfigure() const {
 bool Members::CaughtUp(const MemberId& id) const {
   const auto progress = core().progress(id);
   return progress.has_value() && progress->active && !progress->snapshot &&
-         progress->match_index + kClose >= ended_before_ &&
+         progress->match_index + kCaughtUpEntries >= ended_before_ &&
          progress->match_index >= core().configuration_index();  // it has the configuration
 }
 
@@ -78,10 +78,10 @@ bool Members::MajorityAnswers(const std::vector<raft::Server>& voters) const {
 bool Members::Configure(raft::Configuration configuration) {
   const bool same_voters = configuration.voters == core().configuration().voters;
   if (!same_voters && !MajorityAnswers(configuration.voters)) return false;
-  const Host::Taken taken = host_.Step(
+  const Host::StepResult result = host_.Step(
       raft::Configure{std::move(configuration.voters), std::move(configuration.learners)});
-  if (!taken.refused.ok()) Log(absl::StrCat("no change of members: ", taken.refused.message()));
-  return taken.proposed.has_value();
+  if (!result.refused.ok()) Log(absl::StrCat("no change of members: ", result.refused.message()));
+  return result.proposed.has_value();
 }
 
 bool Members::Promote(const raft::Server& learner) {
@@ -92,7 +92,7 @@ bool Members::Promote(const raft::Server& learner) {
   return Configure(std::move(next));
 }
 
-void Members::TendLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
+void Members::PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
   if (!MayConfigure()) return;
   const raft::Configuration& now = core().configuration();
   // A learner replaces the voter of its name in one joint change, once that voter is reported lost.
@@ -123,7 +123,7 @@ void Members::TendLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
 void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
   if (!leading() || core().commit_index() < core().term_start_index()) return;
   // A lost incarnation's Hello may arrive very late.
-  if (core().lost(stranger.id)) return TellLost(stranger.id);
+  if (core().lost(stranger.id)) return SendLost(stranger.id);
   const raft::Configuration& now = core().configuration();
   const raft::Server* earlier = nullptr;
   for (const auto* servers : {&now.learners, &now.voters_outgoing, &now.voters}) {
@@ -134,23 +134,23 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
   // duplicate process.
   if (earlier != nullptr && MayMove(address, stranger.address) && !Answers(earlier->id)) {
     address = stranger.address;
-    if (book_.Told(stranger.id.name, address)) UpdatePeers();
+    if (book_.AddFirst(stranger.id.name, address)) UpdatePeers();
   }
   for (const Peer& added : host_.ToBeAdded()) {
     if (added.name != stranger.id.name) continue;
     address = added.address;
     // The new member's static list may give it a second address that works too.
-    if (MayMove(address, stranger.address) && book_.Hinted(stranger.id.name, stranger.address)) {
+    if (MayMove(address, stranger.address) && book_.AddLast(stranger.id.name, stranger.address)) {
       UpdatePeers();
     }
   }
   if (address.empty()) {
     if (stranger.in && stranger.has_log) {
-      TellRemoved(stranger.id, stranger.number);
+      SendRemoved(stranger.id, stranger.number);
     }
     return;
   }
-  if (!stranger.in) return host_.Do(host_.bootstrap().Invite(Now(), stranger.id));
+  if (!stranger.in) return host_.ExecuteBootstrap(host_.bootstrap().Invite(Now(), stranger.id));
   if (!MayConfigure()) return;  // the stranger will say hello again
   raft::Configuration next = now;
   EraseName(next.learners, stranger.id.name);
@@ -166,12 +166,12 @@ void Members::OnMoved(const raft::Server& member) {
   if (known == nullptr) {
     // The member restarted as a new incarnation. Followers answer it too, so they need its address.
     if (MayMove(book_.Of(member.id.name).address, member.address) &&
-        book_.Hinted(member.id.name, member.address))
+        book_.AddLast(member.id.name, member.address))
       UpdatePeers();
     return;
   }
   if (core().lost(member.id) || !MayMove(known->address, member.address)) return;
-  if (book_.Told(member.id.name, member.address)) UpdatePeers();
+  if (book_.AddFirst(member.id.name, member.address)) UpdatePeers();
   // The member will repeat its Hello. While it is being added, the operator's address applies.
   if (!MayConfigure() || IsToBeAdded(member.id.name)) return;
   Log(absl::StrCat(member.id.name, " is at ", member.address, " now, no longer at ",
@@ -186,7 +186,7 @@ void Members::OnMoved(const raft::Server& member) {
 }
 
 void Members::OnHint(const Peer& peer) {
-  if (MayMove(book_.Of(peer.name).address, peer.address) && book_.Hinted(peer.name, peer.address))
+  if (MayMove(book_.Of(peer.name).address, peer.address) && book_.AddLast(peer.name, peer.address))
     UpdatePeers();
 }
 
@@ -215,7 +215,7 @@ void Members::AskForLosses() {
     for (const raft::Server& server : *servers) {
       const auto progress = core().progress(server.id);
       if (server.id.name == self().name || (progress.has_value() && progress->active)) continue;
-      host_.Do(host_.bootstrap().Summon(Now(), {server.id.name, server.address}));
+      host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), {server.id.name, server.address}));
       if (core().lost(server.id)) continue;
       host_.Send({server.id.name, 0}, Handshake(LostQuery{server.id}));
     }
@@ -228,16 +228,17 @@ bool Members::IsToBeAdded(const std::string& name) const {
                      [&name](const Peer& peer) { return peer.name == name; });
 }
 
-bool Members::ForgottenLearner() const {
+bool Members::IsLeaderlessLearner() const {
   return has_core() && !host_.failed() && leader().empty() &&
          FindName(core().configuration().learners, self().name) != nullptr;
 }
 
 void Members::AskWhetherRemoved() {
-  if (!ForgottenLearner()) return;
+  if (!IsLeaderlessLearner()) return;
   std::vector<std::string> names;
   for (const raft::Server& voter : core().configuration().voters) names.push_back(voter.id.name);
-  for (const std::string& name : names) host_.Do(host_.bootstrap().Greet(Now(), name));
+  for (const std::string& name : names)
+    host_.ExecuteBootstrap(host_.bootstrap().Greet(Now(), name));
 }
 
 // Contacts the members that operators are adding. Such a member may stay silent: if its own log
@@ -248,8 +249,8 @@ void Members::GreetTheAdded() {
     const raft::Configuration& now = core().configuration();
     if (FindName(now.voters, peer.name) != nullptr || FindName(now.learners, peer.name) != nullptr)
       continue;
-    host_.Do(host_.bootstrap().Summon(Now(), peer));
-    host_.Do(host_.bootstrap().Greet(Now(), peer.name));
+    host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), peer));
+    host_.ExecuteBootstrap(host_.bootstrap().Greet(Now(), peer.name));
   }
 }
 
@@ -276,7 +277,7 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
         if (departed_.size() == kMembersMax) departed_.erase(departed_.begin());
         departed_.push_back({server.id.name, server.address});  // a later leader may notify it
         UpdatePeers();
-        if (leading()) TellRemoved(server.id);
+        if (leading()) SendRemoved(server.id);
       }
     }
   }
@@ -288,13 +289,13 @@ void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
   named_once_ = removed_ = false;
 }
 
-void Members::TellLost(const MemberId& id) {
+void Members::SendLost(const MemberId& id) {
   host_.Send(id, Handshake(NotAMember{.reason = "a younger incarnation attested that this one "
                                                 "is lost: start it without its data",
                                       .lost = true}));
 }
 
-void Members::TellRemoved(const MemberId& id, std::uint64_t number) {
+void Members::SendRemoved(const MemberId& id, std::uint64_t number) {
   host_.bootstrap().Welcome(id.name);  // the removed member will ask for confirmation
   host_.Send(id, Handshake(NotAMember{.reason = kRemoved, .removed = true, .number = number}));
 }
@@ -303,7 +304,7 @@ void Members::UpdatePeers() {
   std::set<std::string> names;
   const auto hint = [&](const std::string& name, const std::string& address) {
     names.insert(name);
-    book_.Hinted(name, address);
+    book_.AddLast(name, address);
   };
   if (has_core()) {
     peers_since_ = core().configuration_index();
@@ -311,7 +312,7 @@ void Members::UpdatePeers() {
     // A learner is younger than the voter of its name, which it replaces.
     for (const auto* servers : {&now.learners, &now.voters, &now.voters_outgoing}) {
       for (const raft::Server& server : *servers) {
-        if (names.insert(server.id.name).second) book_.Logged(server.id.name, server.address);
+        if (names.insert(server.id.name).second) book_.AddFromLog(server.id.name, server.address);
       }
     }
   }
@@ -328,7 +329,7 @@ void Members::UpdatePeers() {
   }
   for (const Peer& added : host_.ToBeAdded()) {
     names.insert(added.name);
-    book_.Told(added.name, added.address);
+    book_.AddFirst(added.name, added.address);
   }
   names.erase(self().name);
   std::vector<Peer> peers;

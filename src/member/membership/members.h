@@ -53,7 +53,7 @@ class Members final : private Part {
   void NoteLogEnd() { ended_before_ = std::exchange(ended_, core().last_index()); }
   void BeginLog() { ended_ = ended_before_ = core().last_index(); }
   // Promotes a learner that has caught up, unless `leaves` says that it is about to stop.
-  void TendLearners(absl::FunctionRef<bool(const MemberId&)> leaves);
+  void PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves);
 
   void OnStranger(const Bootstrap::Output::Stranger& stranger);
   void OnLost(const MemberId& who);
@@ -81,12 +81,12 @@ class Members final : private Part {
   void GreetTheAdded();
   // True for a learner without a leader. A learner does not campaign, so it has to ask whether it
   // was removed.
-  bool ForgottenLearner() const;
+  bool IsLeaderlessLearner() const;
   void AskWhetherRemoved();
   bool IsToBeAdded(const std::string& name) const;
-  void TellLost(const MemberId& id);
+  void SendLost(const MemberId& id);
   // `number`: the question from `id` that this answers, or 0.
-  void TellRemoved(const MemberId& id, std::uint64_t number = 0);
+  void SendRemoved(const MemberId& id, std::uint64_t number = 0);
 
   // Gives the transport the peers' names and addresses.
   void UpdatePeers();

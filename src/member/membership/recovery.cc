@@ -20,8 +20,8 @@ namespace tenure::member {
 namespace {
 
 // For this long after a recovery, another request to recover may be just a retry.
-constexpr absl::Duration kRepeated = absl::Minutes(2);
-constexpr int kLeaderPatience = 30;  // in heartbeat intervals
+constexpr absl::Duration kRetryWindow = absl::Minutes(2);
+constexpr int kLeaderWaitHeartbeats = 30;  // in heartbeat intervals
 constexpr std::size_t kRecoveriesMax = 64;
 
 }  // namespace
@@ -80,16 +80,16 @@ std::string Recovery::WhyNotRecover(const ChangeMembers& change) const {
 
 // An operator, or a client that got no answer, may repeat the request.
 bool Recovery::AlreadyRecovered() const {
-  if (!began_anew_.has_value()) return false;
+  if (!recovered_at_.has_value()) return false;
   const raft::Configuration& now = core().configuration();
   return !leader().empty() || (now.voters.size() == 1 && !now.joint());
 }
 
 // Soon after a recovery, a retry may arrive during an election. But the majority may also be lost
-// again. So Admit() waits kLeaderPatience for a leader before it recovers again.
-bool Recovery::RecoveredLately() const {
-  return began_anew_.has_value() &&
-         Now().HolderElapsedNs(*began_anew_) < absl::ToInt64Nanoseconds(kRepeated);
+// again. So Admit() waits kLeaderWaitHeartbeats for a leader before it recovers again.
+bool Recovery::RecoveredRecently() const {
+  return recovered_at_.has_value() &&
+         Now().HolderElapsedNs(*recovered_at_) < absl::ToInt64Nanoseconds(kRetryWindow);
 }
 
 void Recovery::Admit(const RequestRef& request, ChangeMembers change) {
@@ -115,8 +115,8 @@ void Recovery::Admit(const RequestRef& request, ChangeMembers change) {
   asking_.emplace();
   asking_->changes.push_back(std::move(pending));
   asking_->since = asking_->ask_at =
-      Now() + (RecoveredLately() ? kLeaderPatience : 0) * heartbeat();
-  GoOn();
+      Now() + (RecoveredRecently() ? kLeaderWaitHeartbeats : 0) * heartbeat();
+  Advance();
 }
 
 void Recovery::AnswerRecovered(PendingChange change) {
@@ -127,7 +127,7 @@ void Recovery::AnswerRecovered(PendingChange change) {
   changes_.Add(std::move(change));
 }
 
-absl::Status Recovery::Recover(std::vector<raft::Ancestor> line, bool assert_new) {
+absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool assert_new) {
   // The machine adds its own limits and revision when it applies this entry. A member that has just
   // started has not applied its log yet.
   absl::StatusOr<machine::Genesis> genesis =
@@ -137,19 +137,19 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> line, bool assert_new
   if (!genesis.ok()) return genesis.status();
 
   raft::Recover recover;
-  recover.line = std::move(line);
-  recover.cluster = host_.bootstrap().BeginAnew();
+  recover.line = std::move(ancestors);
+  recover.cluster = host_.bootstrap().StartRecoveredCluster();
   recover.payload = std::make_shared<const std::string>(machine::EncodeGenesis(*genesis));
   const raft::Server* const known = core().configuration().Find(self());
   recover.address = known != nullptr ? known->address : host_.address();
   Log(absl::StrCat("an operator says that too few others are left of cluster ",
                    host_.cluster().ToString(), ": what this member kept begins cluster ",
                    recover.cluster.ToString()));
-  began_anew_ = Now();
+  recovered_at_ = Now();
   host_.ChangeCluster(recover.cluster, /*begins=*/true);
   members_.LeaveCluster();
   left_.clear();
-  outlived_.clear();
+  why_not_following_.clear();
   host_.Step(std::move(recover));
   // Sets the configuration before its commit, because summoned members learn the ancestors from it.
   host_.bootstrap().SetConfiguration(

@@ -27,31 +27,31 @@ class Recovery final : private Part {
 
   // Accepts an operator's request to recover from this member's state, and asks the other members.
   void Admit(const RequestRef& request, ChangeMembers change);
-  void GoOn();
+  void Advance();
   Instant ask_at() const {
     return asking_.has_value() ? asking_->ask_at : Instant::InfiniteFuture();
   }
   // Another member is being recovered, and this one agreed.
-  void GiveWayTo(const std::string& name);
+  void YieldTo(const std::string& name);
 
   // Another cluster has summoned this member: see `successor` and `foreign_cluster` in
   // Bootstrap::Output.
-  void OnHeir(const Bootstrap::Output::Another& heir);
-  void OnBeside(const Bootstrap::Output::Another& another);
+  void OnSuccessor(const Bootstrap::Output::OtherCluster& successor);
+  void OnForeignCluster(const Bootstrap::Output::OtherCluster& another);
 
   // Updates the state that this member's Hellos report.
-  void TellBootstrap();
+  void UpdateBootstrap();
   // These abandon a cluster that lost its majority while it was empty, and start over.
   void AskWhoHolds();
-  void MaybeStartAnew();
+  void MaybeStartOver();
 
   // ---- Advice for operators; empty if all is well
   // Advice for the operator if too many voters are lost for any quorum.
   std::string MajorityLost() const;
   // Why this member does not join the cluster that was recovered from its own.
-  const std::string& outlived() const { return outlived_; }
+  const std::string& why_not_following() const { return why_not_following_; }
   // Describes a recently noticed conflict with another cluster.
-  std::string Beside(Instant now) const;
+  std::string Conflict(Instant now) const;
 
  private:
   // Empty if this member may recover.
@@ -59,11 +59,11 @@ class Recovery final : private Part {
   // The other voters, if they could still be a majority without `lost` and the voters known to be
   // lost.
   std::vector<std::string> MayStillDecide(const std::vector<std::string>& lost) const;
-  absl::Status Recover(std::vector<raft::Ancestor> line, bool assert_new);
+  absl::Status Recover(std::vector<raft::Ancestor> ancestors, bool assert_new);
   // Whether a request repeats a finished recovery: certainly (AlreadyRecovered) or possibly
-  // (RecoveredLately).
+  // (RecoveredRecently).
   bool AlreadyRecovered() const;
-  bool RecoveredLately() const;
+  bool RecoveredRecently() const;
   void AnswerRecovered(PendingChange change);
 
   // ---- recovery_agreement.cc
@@ -76,14 +76,14 @@ class Recovery final : private Part {
   // Why the answer forbids this recovery. Empty if it does not.
   std::string WhyNotAgreed(const Bootstrap::Answer& answer) const;
   bool CameFrom(const ClusterId& cluster) const;
-  std::vector<raft::Ancestor> NextLine() const;
-  raft::Ancestor TakenOver(const std::vector<raft::Ancestor>& line) const;
-  void SayBeside(std::string what);
+  std::vector<raft::Ancestor> NextAncestors() const;
+  raft::Ancestor InheritedAncestor(const std::vector<raft::Ancestor>& ancestors) const;
+  void ReportConflict(std::string what);
   // Tells the operator which member to recover. All members choose by the same rule.
-  std::string WhoGoesOn() const;
+  std::string RecoveryAdvice() const;
 
   // ---- recovery_start_anew.cc
-  bool MayStartAnew() const;
+  bool MayStartOver() const;
 
   Members& members_;
   Changes& changes_;
@@ -101,11 +101,11 @@ class Recovery final : private Part {
     Bootstrap::LogEnd end;
   };
   std::optional<Asking> asking_;
-  std::optional<Instant> began_anew_;  // when this member was last recovered
-  std::vector<ClusterId> left_;        // clusters left by OnHeir(), which the log may not list yet
-  std::string outlived_;
-  std::string beside_;
-  Instant beside_at_;
+  std::optional<Instant> recovered_at_;  // when this member was last recovered
+  std::vector<ClusterId> left_;  // clusters left by OnSuccessor(), which the log may not list yet
+  std::string why_not_following_;
+  std::string conflict_;
+  Instant conflict_at_;
   std::uint64_t who_holds_ = 0;  // AskWhoHolds()'s question number; 0: none is valid
 };
 

@@ -17,13 +17,14 @@
 namespace tenure::member {
 namespace {
 
-// In heartbeat intervals. kAnswerPatience: the wait for a member named in --lost, and for the
-// agreement of a member, which may have restarted. kRecoveryPatience: the overall timeout.
-constexpr int kAnswerPatience = 10;
-constexpr int kRecoveryPatience = 50;
-constexpr std::size_t kLineMax = 16;
+// In heartbeat intervals. kAnswerTimeoutHeartbeats: the wait for a member named in --lost, and for
+// the agreement of a member, which may have restarted. kRecoveryTimeoutHeartbeats: the overall
+// timeout.
+constexpr int kAnswerTimeoutHeartbeats = 10;
+constexpr int kRecoveryTimeoutHeartbeats = 50;
+constexpr std::size_t kAncestorsMax = 16;
 // For how many heartbeat intervals the status shows a conflict with another cluster.
-constexpr std::int64_t kSaidFor = 40;
+constexpr std::int64_t kConflictShownHeartbeats = 40;
 
 }  // namespace
 
@@ -32,16 +33,16 @@ Bootstrap::LogEnd Recovery::LogEnd() const {
   return {core().TermAt(core().last_index()), core().last_index(), !leader().empty()};
 }
 
-void Recovery::TellBootstrap() {
+void Recovery::UpdateBootstrap() {
   host_.bootstrap().SetHoldsCommands(host_.HoldsCommands());
   host_.bootstrap().SetLogEnd(LogEnd());
   host_.bootstrap().SetRecovers(asking_.has_value());
 }
 
 bool Recovery::CameFrom(const ClusterId& cluster) const {
-  const std::vector<raft::Ancestor>& line = core().configuration().line;
+  const std::vector<raft::Ancestor>& ancestors = core().configuration().line;
   return std::find(left_.begin(), left_.end(), cluster) != left_.end() ||
-         std::any_of(line.begin(), line.end(),
+         std::any_of(ancestors.begin(), ancestors.end(),
                      [&](const raft::Ancestor& each) { return each.cluster == cluster; });
 }
 
@@ -77,7 +78,7 @@ std::vector<std::string> Recovery::NotHeardYet() const {
     return silent;
   }
   const std::vector<std::string>& lost = asking_->changes.front().change.lost;
-  const bool waited = Now().Reached(asking_->since + kAnswerPatience * heartbeat());
+  const bool waited = Now().Reached(asking_->since + kAnswerTimeoutHeartbeats * heartbeat());
   for (const std::string& name : members_.NamesInLog()) {
     const bool named = std::find(lost.begin(), lost.end(), name) != lost.end();
     if (name == self().name || (named && waited)) continue;
@@ -128,7 +129,7 @@ std::string Recovery::WhySilent(const std::vector<std::string>& silent) const {
                       absl::StrJoin(silent, ","), ")");
 }
 
-void Recovery::GoOn() {
+void Recovery::Advance() {
   if (!asking_.has_value() || host_.failed()) return;
   Asking& asking = *asking_;
   if (AlreadyRecovered()) {
@@ -151,9 +152,9 @@ void Recovery::GoOn() {
     const Bootstrap::LogEnd end = LogEnd();
     const bool same = end.term == asking.end.term && end.index == asking.end.index;
     if (silent.empty() && same) {
-      std::vector<raft::Ancestor> line = NextLine();
+      std::vector<raft::Ancestor> ancestors = NextAncestors();
       std::vector<PendingChange> changes = std::exchange(asking_, std::nullopt)->changes;
-      const absl::Status begun = Recover(std::move(line), changes.front().change.assert_new);
+      const absl::Status begun = Recover(std::move(ancestors), changes.front().change.assert_new);
       for (PendingChange& change : changes) {
         if (begun.ok()) {
           AnswerRecovered(std::move(change));
@@ -163,16 +164,18 @@ void Recovery::GoOn() {
       }
       return;
     }
-    if (!same || Now().Reached(asking.asked_since + kAnswerPatience * heartbeat())) AskWhoRuns();
+    if (!same || Now().Reached(asking.asked_since + kAnswerTimeoutHeartbeats * heartbeat()))
+      AskWhoRuns();
   }
-  if (!silent.empty() && Now().Reached(asking.since + kRecoveryPatience * heartbeat()))
+  if (!silent.empty() && Now().Reached(asking.since + kRecoveryTimeoutHeartbeats * heartbeat()))
     return EndRecovery(WhySilent(silent));
   if (!Now().Reached(asking.ask_at)) return;
   asking.ask_at = Now() + heartbeat();
-  TellBootstrap();
-  host_.Do(asking.all.has_value()
-               ? host_.bootstrap().AskToAgree(Now(), asking.question, *asking.all)
-               : host_.bootstrap().AskWhoHolds(Now(), asking.question, members_.NamesInLog()));
+  UpdateBootstrap();
+  host_.ExecuteBootstrap(
+      asking.all.has_value()
+          ? host_.bootstrap().AskToAgree(Now(), asking.question, *asking.all)
+          : host_.bootstrap().AskWhoHolds(Now(), asking.question, members_.NamesInLog()));
 }
 
 // ---- The other members
@@ -181,8 +184,8 @@ void Recovery::GoOn() {
 // position is this member's log end, also for a cluster that it follows but has no entry of yet.
 // The position is unlimited if all members answered and can commit nothing without this member. Any
 // further entry of an old leader then stays uncommitted.
-std::vector<raft::Ancestor> Recovery::NextLine() const {
-  std::vector<raft::Ancestor> line = core().configuration().line;
+std::vector<raft::Ancestor> Recovery::NextAncestors() const {
+  std::vector<raft::Ancestor> ancestors = core().configuration().line;
   Bootstrap::LogEnd end = LogEnd();
   const std::set<std::string> names = members_.NamesInLog();
   const std::size_t others = names.size() - names.count(self().name);
@@ -192,95 +195,96 @@ std::vector<raft::Ancestor> Recovery::NextLine() const {
   }
   std::vector<ClusterId> clusters = core().awaits_cluster() ? left_ : std::vector<ClusterId>();
   clusters.push_back(host_.cluster());
-  for (const ClusterId& cluster : clusters) line.push_back({cluster, end.term, end.index});
-  if (line.size() > kLineMax)
-    line.erase(line.begin(), line.end() - static_cast<std::ptrdiff_t>(kLineMax));
-  return line;
+  for (const ClusterId& cluster : clusters) ancestors.push_back({cluster, end.term, end.index});
+  if (ancestors.size() > kAncestorsMax)
+    ancestors.erase(ancestors.begin(),
+                    ancestors.end() - static_cast<std::ptrdiff_t>(kAncestorsMax));
+  return ancestors;
 }
 
 // Finds in `ancestors` the cluster that wrote this member's last entry. That may not be its current
 // cluster: the member may have followed a recovery and crashed before it had the first entry.
-raft::Ancestor Recovery::TakenOver(const std::vector<raft::Ancestor>& line) const {
-  const auto find = [&line](const ClusterId& cluster) {
-    return std::find_if(line.begin(), line.end(),
+raft::Ancestor Recovery::InheritedAncestor(const std::vector<raft::Ancestor>& ancestors) const {
+  const auto find = [&ancestors](const ClusterId& cluster) {
+    return std::find_if(ancestors.begin(), ancestors.end(),
                         [&](const raft::Ancestor& each) { return each.cluster == cluster; });
   };
   const std::vector<raft::Ancestor>& own = core().configuration().line;
-  auto at = own.empty() ? line.end() : find(own.back().cluster);
-  at = at == line.end() ? find(host_.cluster()) : std::next(at);
-  return at == line.end() ? raft::Ancestor() : *at;
+  auto at = own.empty() ? ancestors.end() : find(own.back().cluster);
+  at = at == ancestors.end() ? find(host_.cluster()) : std::next(at);
+  return at == ancestors.end() ? raft::Ancestor() : *at;
 }
 
 // A log that is at least as up-to-date as this member's has all its committed entries (Ongaro's
 // dissertation, section 3.6.1). So the member can follow a cluster recovered from such a log.
-void Recovery::OnHeir(const Bootstrap::Output::Another& heir) {
+void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
   if (!has_core() || host_.failed()) return;
   if (!leader().empty()) {
-    return SayBeside(absl::StrCat(
-        "cluster ", heir.cluster.ToString(), ", of ", heir.from.name, ", went on from cluster ",
-        host_.cluster().ToString(),
+    return ReportConflict(absl::StrCat(
+        "cluster ", successor.cluster.ToString(), ", of ", successor.from.name,
+        ", went on from cluster ", host_.cluster().ToString(),
         ", which still has a leader: each grants what the other one does. "
         "Stop the members of one of them, and start them without their data: then they join the "
         "other"));
   }
   const Bootstrap::LogEnd end = LogEnd();
-  const raft::Ancestor from = TakenOver(heir.configuration->line);
+  const raft::Ancestor from = InheritedAncestor(successor.configuration->line);
   if (std::tie(end.term, end.index) > std::tie(from.term, from.index)) {
     std::string why = absl::StrCat(
-        "cluster ", heir.cluster.ToString(), " went on from cluster ", host_.cluster().ToString(),
-        " without what ", self().name, " still holds: ", self().name,
+        "cluster ", successor.cluster.ToString(), " went on from cluster ",
+        host_.cluster().ToString(), " without what ", self().name, " still holds: ", self().name,
         " does not join. Start it without its data, or, to keep that, stop the members of the "
         "other cluster first");
-    if (outlived_ != why) Log(why);
-    outlived_ = std::move(why);
+    if (why_not_following_ != why) Log(why);
+    why_not_following_ = std::move(why);
     return;
   }
-  Log(absl::StrCat("cluster ", heir.cluster.ToString(), " went on from cluster ",
+  Log(absl::StrCat("cluster ", successor.cluster.ToString(), " went on from cluster ",
                    host_.cluster().ToString(), ": follows it"));
   if (asking_.has_value())
     EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
   if (!core().awaits_cluster()) left_.clear();
   left_.push_back(host_.cluster());
-  if (left_.size() > kLineMax) left_.erase(left_.begin());
-  host_.ChangeCluster(heir.cluster, /*begins=*/false);
-  outlived_.clear();
-  members_.Follow(heir.configuration);
+  if (left_.size() > kAncestorsMax) left_.erase(left_.begin());
+  host_.ChangeCluster(successor.cluster, /*begins=*/false);
+  why_not_following_.clear();
+  members_.Follow(successor.configuration);
   host_.bootstrap().Follow(host_.cluster());
-  host_.bootstrap().SetConfiguration(heir.configuration);
-  host_.Step(raft::Follow{host_.cluster(), heir.configuration->line});
+  host_.bootstrap().SetConfiguration(successor.configuration);
+  host_.Step(raft::Follow{host_.cluster(), successor.configuration->line});
   members_.UpdatePeers();
-  host_.Do(host_.bootstrap().Timer(Now()));
+  host_.ExecuteBootstrap(host_.bootstrap().Timer(Now()));
 }
 
-void Recovery::GiveWayTo(const std::string& name) {
+void Recovery::YieldTo(const std::string& name) {
   if (!asking_.has_value()) return;
   EndRecovery(absl::StrCat(name, " is being recovered at this moment: ", self().name,
                            " joins it by itself"));
 }
 
-std::string Recovery::Beside(Instant now) const {
-  const std::int64_t said = kSaidFor * absl::ToInt64Nanoseconds(heartbeat());
-  return now.HolderElapsedNs(beside_at_) < said ? beside_ : "";
+std::string Recovery::Conflict(Instant now) const {
+  const std::int64_t shown_ns = kConflictShownHeartbeats * absl::ToInt64Nanoseconds(heartbeat());
+  return now.HolderElapsedNs(conflict_at_) < shown_ns ? conflict_ : "";
 }
 
-void Recovery::SayBeside(std::string what) {
-  if (beside_ != what) Log(what);
-  beside_ = std::move(what);
-  beside_at_ = Now();
+void Recovery::ReportConflict(std::string what) {
+  if (conflict_ != what) Log(what);
+  conflict_ = std::move(what);
+  conflict_at_ = Now();
 }
 
 // Either two clusters share an ancestor, because an operator wrongly declared members lost, or this
 // member was started on another cluster's data. In the second case this member trusts the members
 // of its static list, and may have to stop. It keeps running if it has a leader of its own.
-void Recovery::OnBeside(const Bootstrap::Output::Another& another) {
+void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) {
   if (!has_core() || host_.failed()) return;
-  const std::vector<raft::Ancestor>& line = another.configuration->line;
+  const std::vector<raft::Ancestor>& ancestors = another.configuration->line;
   const std::string theirs =
       absl::StrCat("cluster ", another.cluster.ToString(), ", which ", another.from.name, " leads");
   if (CameFrom(another.cluster) ||
-      std::any_of(line.begin(), line.end(),
+      std::any_of(ancestors.begin(), ancestors.end(),
                   [this](const raft::Ancestor& each) { return CameFrom(each.cluster); })) {
-    return SayBeside(absl::StrCat(
+    return ReportConflict(absl::StrCat(
         theirs, ", lives beside cluster ", host_.cluster().ToString(),
         ", and both come from one: each grants what the other one does. Stop the members of one of "
         "them, and start them without their data: then they join the other"));
@@ -289,12 +293,12 @@ void Recovery::OnBeside(const Bootstrap::Output::Another& another) {
       absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),
                    ": the members of its list belong to ", theirs,
                    ". Give it its own data, or start it without any");
-  if (!leader().empty() || !host_.durable() || !another.counts_on_this)
-    return SayBeside(std::move(what));
-  host_.FailForGood(absl::AlreadyExistsError(what));
+  if (!leader().empty() || !host_.durable() || !another.includes_this_member)
+    return ReportConflict(std::move(what));
+  host_.FailAndStop(absl::AlreadyExistsError(what));
 }
 
-std::string Recovery::WhoGoesOn() const {
+std::string Recovery::RecoveryAdvice() const {
   Bootstrap::LogEnd most = LogEnd();
   std::string best = self().name;
   std::vector<std::string> silent;

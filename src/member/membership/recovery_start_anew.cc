@@ -18,14 +18,15 @@ std::string Recovery::MajorityLost() const {
         half->begin(), half->end(), [this](const raft::Server& s) { return !core().lost(s.id); }));
     if (all == 0 || left >= all - (all / 2 + 1) + 1) continue;
     return absl::StrCat("only ", left, " of ", all, " voters kept what they held, as far as ",
-                        self().name, " knows, so what was acknowledged may be gone: ", WhoGoesOn());
+                        self().name,
+                        " knows, so what was acknowledged may be gone: ", RecoveryAdvice());
   }
   return "";
 }
 
 // This member may start over if it holds no client's command and knows no leader. Also, its cluster
 // must be unable to elect a leader, or must never have sent it a configuration.
-bool Recovery::MayStartAnew() const {
+bool Recovery::MayStartOver() const {
   return leader().empty() && (core().configuration().voters.empty() || !MajorityLost().empty()) &&
          !host_.HoldsCommands();
 }
@@ -35,8 +36,8 @@ void Recovery::AskWhoHolds() {
   who_holds_ = 0;
   if (!leader().empty() || asking_.has_value()) return;  // a recovery asks its own questions
   const std::uint64_t question = host_.NewQuestion();
-  host_.Do(host_.bootstrap().AskWhoHolds(Now(), question, members_.NamesInLog()));
-  if (MayStartAnew()) who_holds_ = question;
+  host_.ExecuteBootstrap(host_.bootstrap().AskWhoHolds(Now(), question, members_.NamesInLog()));
+  if (MayStartOver()) who_holds_ = question;
 }
 
 // If a cluster lost its majority before it held a client's command, its members start over by
@@ -44,22 +45,24 @@ void Recovery::AskWhoHolds() {
 // replaced long ago. So it asks all members that it knows of. If none of them holds a client's
 // command, starting over is safe. A command that was committed earlier is already gone everywhere.
 // A command that is committed later has a quorum without this member.
-void Recovery::MaybeStartAnew() {
+void Recovery::MaybeStartOver() {
   using What = Bootstrap::What;
-  if (who_holds_ == 0 || !MayStartAnew()) return;
-  const bool untold = core().configuration().voters.empty();
+  if (who_holds_ == 0 || !MayStartOver()) return;
+  const bool has_no_configuration = core().configuration().voters.empty();
   const auto nobody_holds = [this](What what) {
     return host_.bootstrap().NobodyHolds(what, who_holds_, members_.NamesInLog());
   };
   if (!nobody_holds(What::kCommands)) return;
-  if (untold && !nobody_holds(What::kALog)) return;  // a member that has a log may still lead
+  if (has_no_configuration && !nobody_holds(What::kALog))
+    return;  // a member that has a log may still lead
   const absl::string_view why =
-      untold ? "the cluster that let it in is gone, and had told it nothing yet: it must start "
-               "anew, as a free member"
-             : "a majority lost its memory before the cluster held anything: it must start anew, "
-               "as a free member";
-  if (host_.durable()) return host_.ForgetAll(why);
-  host_.FailForGood(absl::AbortedError(why));
+      has_no_configuration
+          ? "the cluster that let it in is gone, and had told it nothing yet: it must start "
+            "anew, as a free member"
+          : "a majority lost its memory before the cluster held anything: it must start anew, "
+            "as a free member";
+  if (host_.durable()) return host_.EraseAndStop(why);
+  host_.FailAndStop(absl::AbortedError(why));
 }
 
 }  // namespace tenure::member

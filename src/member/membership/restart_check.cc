@@ -14,12 +14,12 @@ namespace {
 
 // A member that does not answer is asked every heartbeat at first, so that its answer arrives
 // before this member may vote. Later it is asked less often.
-constexpr int kAskOften = 20;
-constexpr int kAskSeldom = 10;  // heartbeats
+constexpr int kFrequentQueries = 20;
+constexpr int kRareQueryHeartbeats = 10;  // heartbeats
 
 }  // namespace
 
-void RestartCheck::Witness(const MemberId& from, const raft::Message& message) {
+void RestartCheck::Record(const MemberId& from, const raft::Message& message) {
   if (core().configuration().Find(from) == nullptr) return;
   records_.Heard(from, message, self(), [this](Term term, Index index) {
     return leading() && core().term() == term ? core().TermAt(index) : 0;
@@ -56,7 +56,7 @@ std::vector<std::string> RestartCheck::NotYetAnswered() const {
   return missing;
 }
 
-void RestartCheck::GoOn() {
+void RestartCheck::Advance() {
   if (!asking_.has_value() || !Now().Reached(asking_->ask_at)) return;
   const std::vector<std::string> missing = NotYetAnswered();
   if (missing.empty()) {
@@ -65,20 +65,21 @@ void RestartCheck::GoOn() {
     host_.Step(raft::AllowVotes{});
     return;
   }
-  if (host_.options().strict_restart && asking_->asked == kAskOften) {
+  if (host_.options().strict_restart && asking_->asked == kFrequentQueries) {
     Log(absl::StrCat("does not vote until ", absl::StrJoin(missing, ", "),
                      " said what it attested: --strict-restart"));
   }
-  const bool often = ++asking_->asked <= kAskOften;
-  asking_->ask_at = Now() + (often ? 1 : kAskSeldom) * heartbeat();
+  const bool often = ++asking_->asked <= kFrequentQueries;
+  asking_->ask_at = Now() + (often ? 1 : kRareQueryHeartbeats) * heartbeat();
   const std::uint64_t question = host_.NewQuestion();
   for (const std::string& name : missing) {
     host_.Send({name, 0}, Handshake(AttestationQuery{process_}));
-    host_.Do(host_.bootstrap().Greet(Now(), name, question));  // is it free, or in another cluster?
+    host_.ExecuteBootstrap(
+        host_.bootstrap().Greet(Now(), name, question));  // is it free, or in another cluster?
   }
 }
 
-bool RestartCheck::Take(const Envelope& envelope, const Handshake& handshake) {
+bool RestartCheck::Handle(const Envelope& envelope, const Handshake& handshake) {
   const bool asks = std::holds_alternative<AttestationQuery>(handshake);
   const auto* answer = std::get_if<Attestation>(&handshake);
   if (!asks && answer == nullptr) return false;
@@ -103,10 +104,10 @@ void RestartCheck::OnAnswer(const MemberId& from, const Attestation& attestation
   if (asking_->answered.contains(from.name)) return;  // its record has newer messages by now
   const std::string missing = asking_->found.Missing(attestation.what);
   if (!missing.empty()) {
-    return host_.ForgetAll(absl::StrCat("its storage went back: ", from.name, " heard it attest ",
-                                        missing,
-                                        ". It starts anew, without memory, and is replaced: "
-                                        "never restore an older copy of a member's data"));
+    return host_.EraseAndStop(absl::StrCat("its storage went back: ", from.name,
+                                           " heard it attest ", missing,
+                                           ". It starts anew, without memory, and is replaced: "
+                                           "never restore an older copy of a member's data"));
   }
   asking_->answered.insert(from.name);
   if (NotYetAnswered().empty()) asking_->ask_at = Now();

@@ -23,13 +23,13 @@ class RestartCheck final : private Part {
   RestartCheck(Host* host, std::uint64_t process) : Part(host), process_(process) {}
 
   // Records what a peer's message says of the peer's own term, vote and log.
-  void Witness(const MemberId& from, const raft::Message& message);
+  void Record(const MemberId& from, const raft::Message& message);
   // The records of the peers. The actor writes them with other data, or at the next heartbeat.
   Attestations& records() { return records_; }
 
   // Begins the check after a start from disk.
   void Begin(const Recovered& recovered);
-  void GoOn();
+  void Advance();
   Instant ask_at() const {
     return asking_.has_value() ? asking_->ask_at : Instant::InfiniteFuture();
   }
@@ -38,7 +38,7 @@ class RestartCheck final : private Part {
   // False until `to` has returned its record of this member. Repeats the query in that case.
   bool MaySpeakTo(const MemberId& to);
   // Handles an AttestationQuery or an Attestation. False for other handshakes.
-  bool Take(const Envelope& envelope, const Handshake& handshake);
+  bool Handle(const Envelope& envelope, const Handshake& handshake);
 
  private:
   void OnAnswer(const MemberId& from, const Attestation& attestation);
@@ -50,7 +50,7 @@ class RestartCheck final : private Part {
   std::map<std::string, std::uint64_t> asked_by_;  // by name: the process that asked last
   struct Asking {
     explicit Asking(const Recovered& recovered) : found(recovered) {}
-    Recollection found;
+    StoredState found;
     std::set<std::string> answered;  // names, whatever their incarnation
     Instant ask_at;
     int asked = 0;

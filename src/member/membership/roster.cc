@@ -17,8 +17,8 @@ namespace tenure::member {
 namespace {
 
 // In heartbeat intervals.
-constexpr int kVouchedFor = 40;
-constexpr int kListedCountAfter = 30;
+constexpr int kVouchHeartbeats = 40;
+constexpr int kTrustListedAfterHeartbeats = 30;
 constexpr int kAskWhoLeadsEvery = 2;
 // The first report is delayed, because a new member is a stranger until a member has vouched for
 // it.
@@ -48,7 +48,7 @@ bool IsHarmless(const Envelope& envelope) {
 
 }  // namespace
 
-std::string LeadsNot(const std::string& leader, const std::string& follower) {
+std::string NotLeaderText(const std::string& leader, const std::string& follower) {
   return absl::StrCat(leader, " leads, not ", follower);
 }
 
@@ -57,22 +57,22 @@ Roster::Roster(Host* host, const Members* members, Gate* gate, bool names_proved
   for (const Peer& peer : members_.listed()) only_listed_.insert(peer.name);
 }
 
-bool Roster::Believes(const std::string& name) const {
+bool Roster::Trusts(const std::string& name) const {
   if (name == leader().name || members_.HasName(name) || members_.IsToBeAdded(name)) return true;
   if (!leader().empty()) return false;
   if (!names_proved_) return true;
   if (const auto it = vouched_.find(name); it != vouched_.end() && !Now().Reached(it->second))
     return true;
-  return only_listed_.contains(name) && (!HasConfiguration() || Now().Reached(listed_count_from_));
+  return only_listed_.contains(name) && (!HasConfiguration() || Now().Reached(trust_listed_from_));
 }
 
 bool Roster::Admit(Envelope& envelope) {
   const MemberId& from = envelope.from;
   BootstrapPropose* const summons = SummonsIn(envelope);
-  if (Believes(from.name)) {
+  if (Trusts(from.name)) {
     const auto* const answer = std::get_if<ForwardedReplies>(std::get_if<Forward>(&envelope.body));
     if (answer != nullptr && answer->origin == kWhoLeadsOrigin) {
-      TakeAnswer(from, *answer);
+      HandleAnswer(from, *answer);
       return false;
     }
     if (summons == nullptr) return true;
@@ -103,7 +103,7 @@ bool Roster::Admit(Envelope& envelope) {
 void Roster::Vouch(const std::string& name) {
   if (!names_proved_ || !leader().empty()) return;
   std::erase_if(vouched_, [this](const auto& each) { return Now().Reached(each.second); });
-  vouched_[name] = Now() + kVouchedFor * heartbeat();
+  vouched_[name] = Now() + kVouchHeartbeats * heartbeat();
 }
 
 void Roster::AskWhoLeads() {
@@ -127,14 +127,14 @@ void Roster::AskWhoLeads() {
   }
 }
 
-void Roster::TakeAnswer(const MemberId& from, const ForwardedReplies& answer) {
+void Roster::HandleAnswer(const MemberId& from, const ForwardedReplies& answer) {
   for (const ClientReply& reply : answer.message.replies) {
     absl::string_view name = reply.message;
-    const bool follows =
-        reply.refusal == Refusal::kNotLeader && absl::ConsumeSuffix(&name, LeadsNot("", from.name));
+    const bool follows = reply.refusal == Refusal::kNotLeader &&
+                         absl::ConsumeSuffix(&name, NotLeaderText("", from.name));
     if (follows) Vouch(std::string(name));
     if (follows || reply.refusal == Refusal::kNone)
-      listed_count_from_ = Now() + kListedCountAfter * heartbeat();
+      trust_listed_from_ = Now() + kTrustListedAfterHeartbeats * heartbeat();
   }
 }
 
@@ -160,16 +160,16 @@ void Roster::NoteStranger(const std::string& name) {
   }
 }
 
-void Roster::GoOn() {
-  if (!leader().empty() || listed_count_from_ == Instant::InfiniteFuture())
-    listed_count_from_ = Now() + kListedCountAfter * heartbeat();
+void Roster::Advance() {
+  if (!leader().empty() || trust_listed_from_ == Instant::InfiniteFuture())
+    trust_listed_from_ = Now() + kTrustListedAfterHeartbeats * heartbeat();
   NoteConfiguration();
   for (auto at = strangers_.begin(); at != strangers_.end();) {
     auto& [name, stranger] = *at;
     const bool due = Now().Reached(stranger.report_at);
     const bool gone =
         stranger.reported && Now().Reached(stranger.heard + kReportEvery * heartbeat());
-    if (Believes(name) || (due && gone)) {
+    if (Trusts(name) || (due && gone)) {
       at = strangers_.erase(at);
       continue;
     }

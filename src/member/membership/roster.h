@@ -37,7 +37,7 @@ class Roster final : private Part {
   // harmless part.
   bool Admit(Envelope& envelope);
   // Call once a turn. Reports strangers: senders that are not trusted as members.
-  void GoOn();
+  void Advance();
   // What an operator should know. Empty if no stranger was reported lately.
   std::string Advice(Instant now) const;
 
@@ -48,11 +48,11 @@ class Roster final : private Part {
     bool reported = false;
   };
 
-  bool Believes(const std::string& name) const;
+  bool Trusts(const std::string& name) const;
   bool HasConfiguration() const { return has_core() && !core().configuration().voters.empty(); }
   void Vouch(const std::string& name);
   void AskWhoLeads();
-  void TakeAnswer(const MemberId& from, const ForwardedReplies& answer);
+  void HandleAnswer(const MemberId& from, const ForwardedReplies& answer);
   void NoteStranger(const std::string& name);
   void NoteConfiguration();
   void Report(const std::string& who);
@@ -64,7 +64,7 @@ class Roster final : private Part {
   std::set<std::string>
       only_listed_;  // listed names that this process never saw in a configuration
   Index noted_ = 0;  // the configuration that `only_listed_` reflects
-  Instant listed_count_from_ = Instant::InfiniteFuture();  // rule 3
+  Instant trust_listed_from_ = Instant::InfiniteFuture();  // rule 3
   std::map<std::string, Stranger> strangers_;
   Instant ask_at_;
   Instant report_others_at_;  // for strangers that `strangers_` has no room for
@@ -72,7 +72,7 @@ class Roster final : private Part {
 
 // A follower's answer to a request that is meant for the leader. Other members parse the leader's
 // name from this text, so it must not change.
-std::string LeadsNot(const std::string& leader, const std::string& follower);
+std::string NotLeaderText(const std::string& leader, const std::string& follower);
 
 }  // namespace tenure::member
 

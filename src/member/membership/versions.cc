@@ -47,7 +47,8 @@ void Versions::Ask() {
     if (id != self()) names.push_back(id.name);
   });
   const std::uint64_t question = host_.NewQuestion();
-  for (const std::string& name : names) host_.Do(host_.bootstrap().Greet(Now(), name, question));
+  for (const std::string& name : names)
+    host_.ExecuteBootstrap(host_.bootstrap().Greet(Now(), name, question));
 }
 
 std::vector<std::string> Versions::WithOtherPermissions() const {

@@ -109,7 +109,7 @@ class Requesters {
     }
     return requester.out;
   }
-  std::vector<RequesterRef> TakeDirty() { return std::exchange(dirty_, {}); }
+  std::vector<RequesterRef> DrainDirty() { return std::exchange(dirty_, {}); }
 
   void ForEach(absl::FunctionRef<void(RequesterRef, Requester&)> visit);
 

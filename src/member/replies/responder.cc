@@ -177,7 +177,7 @@ void Responder::DropListeners(const std::string& why) {
 }
 
 void Responder::Flush() {
-  for (const RequesterRef ref : requesters_.TakeDirty()) {
+  for (const RequesterRef ref : requesters_.DrainDirty()) {
     Requester* const requester = requesters_.Find(ref);
     if (requester == nullptr) continue;
     requester->dirty = false;

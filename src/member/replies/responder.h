@@ -72,18 +72,18 @@ class Responder {
 
   // Forwards the request to the leader with the next Flush(). False: the caller must redirect
   // instead.
-  bool PassOn(RequesterRef ref, ClientRequest& request);
+  bool ForwardToLeader(RequesterRef ref, ClientRequest& request);
   // Call once a turn. Fails the forwarded requests that have timed out.
-  void GiveUpLost();
+  void FailTimedOut();
   // Fails all forwarded requests, because the leader has changed or is unknown.
   void OnLeaderChanged();
   void OnLeadershipLost() { requesters_.RemoveAllForwarded(); }
   // Handles requests that another member forwards. Returns their requester. Absent if they are
   // refused.
-  std::optional<RequesterRef> TakeRequests(const MemberId& from, const ForwardedRequests& forward,
-                                           bool leading);
-  void TakeReplies(const MemberId& from, ForwardedReplies& forward);
-  void TakeClosed(const MemberId& from, const ForwardClosed& closed) {
+  std::optional<RequesterRef> HandleRequests(const MemberId& from, const ForwardedRequests& forward,
+                                             bool leading);
+  void HandleReplies(const MemberId& from, ForwardedReplies& forward);
+  void HandleClosed(const MemberId& from, const ForwardClosed& closed) {
     requesters_.RemoveForwarded(from, closed.origin);
   }
 
@@ -103,8 +103,8 @@ class Responder {
   Requesters requesters_;
   Listeners listeners_;
   codec::Buffers buffers_;
-  Instant look_for_lost_;  // the next search for unanswered forwarded requests
-  Instant look_for_idle_;  // the earliest next search for idle ports of other members
+  Instant lost_check_at_;  // the next search for unanswered forwarded requests
+  Instant idle_check_at_;  // the earliest next search for idle ports of other members
 };
 
 }  // namespace tenure::member

@@ -20,20 +20,20 @@ constexpr std::size_t kForwardBytes = 512 << 10;
 constexpr std::size_t kForwardedMax = 16384;
 // After this time a forwarded request counts as lost, because messages between members can be lost.
 // A leader answers `kListen` at once. A change of members takes long, and is forwarded as a read.
-absl::Duration PatienceWith(RequestKind kind) {
+absl::Duration ForwardTimeout(RequestKind kind) {
   if (kind == RequestKind::kListen) return absl::Seconds(2);
   return kind == RequestKind::kRead ? absl::Seconds(20) : absl::Seconds(10);
 }
-constexpr absl::Duration kLookForLost = absl::Seconds(1);
+constexpr absl::Duration kLostCheckInterval = absl::Seconds(1);
 // At kForwardedMax, a leader drops ports that were idle for this long and listen to no session. The
 // leader may have missed their closing. A port that is still open returns with its next request.
 constexpr absl::Duration kIdle = absl::Minutes(1);
-constexpr absl::Duration kLookForIdle = absl::Seconds(10);
+constexpr absl::Duration kIdleCheckInterval = absl::Seconds(10);
 
 }  // namespace
 
 // A client that does not ask for forwarding is redirected to the leader, which saves a hop.
-bool Responder::PassOn(RequesterRef ref, ClientRequest& request) {
+bool Responder::ForwardToLeader(RequesterRef ref, ClientRequest& request) {
   Requester& requester = *requesters_.Find(ref);
   const bool wanted = requester.kind == Requester::Kind::kPort ||
                       (requester.kind == Requester::Kind::kConnection && request.forward);
@@ -98,15 +98,15 @@ void Responder::EndForwards(const Requester& requester) {
 bool Responder::MayServe(const MemberId& from, std::uint64_t origin) {
   if (requesters_.forwarded_count() < kForwardedMax || requesters_.HasForwarded(from, origin))
     return true;
-  if (!host_.Now().Reached(look_for_idle_)) return false;
-  look_for_idle_ = host_.Now() + kLookForIdle;
+  if (!host_.Now().Reached(idle_check_at_)) return false;
+  idle_check_at_ = host_.Now() + kIdleCheckInterval;
   requesters_.RemoveIdleForwarded(listeners_.LatestSlots(), host_.Now(), kIdle);
   return requesters_.forwarded_count() < kForwardedMax;
 }
 
-std::optional<RequesterRef> Responder::TakeRequests(const MemberId& from,
-                                                    const ForwardedRequests& forward,
-                                                    bool leading) {
+std::optional<RequesterRef> Responder::HandleRequests(const MemberId& from,
+                                                      const ForwardedRequests& forward,
+                                                      bool leading) {
   const bool full = leading && !MayServe(from, forward.origin);
   if (!leading || full) {
     ServerMessage message;
@@ -128,7 +128,7 @@ std::optional<RequesterRef> Responder::TakeRequests(const MemberId& from,
   return ref;
 }
 
-void Responder::TakeReplies(const MemberId& from, ForwardedReplies& forward) {
+void Responder::HandleReplies(const MemberId& from, ForwardedReplies& forward) {
   RequesterRef ref;
   Requester* const port = requesters_.Port(forward.origin, &ref);
   if (port == nullptr) {  // the port is closed, and the leader does not know yet
@@ -152,14 +152,14 @@ void Responder::TakeReplies(const MemberId& from, ForwardedReplies& forward) {
     requesters_.Out(ref, *port).events.push_back(std::move(event));
 }
 
-void Responder::GiveUpLost() {
-  if (!host_.Now().Reached(look_for_lost_)) return;
-  look_for_lost_ = host_.Now() + kLookForLost;
+void Responder::FailTimedOut() {
+  if (!host_.Now().Reached(lost_check_at_)) return;
+  lost_check_at_ = host_.Now() + kLostCheckInterval;
   requesters_.ForEach([this](RequesterRef ref, Requester& requester) {
     if (requester.origin == 0) return;
     std::vector<std::uint64_t> lost;
     for (const auto& [id, forwarded] : requester.forwarded) {
-      if (host_.Now().Reached(forwarded.since + PatienceWith(forwarded.kind))) lost.push_back(id);
+      if (host_.Now().Reached(forwarded.since + ForwardTimeout(forwarded.kind))) lost.push_back(id);
     }
     std::sort(lost.begin(), lost.end());
     for (const std::uint64_t id : lost) {

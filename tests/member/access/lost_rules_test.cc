@@ -47,7 +47,7 @@ class LostRulesTest : public ::testing::Test {
             .sequence = ++session.last,
             .operation = std::move(operation)};
   }
-  static Reply Do(Caller& caller, Session& session, Operation operation) {
+  static Reply Execute(Caller& caller, Session& session, Operation operation) {
     return caller.AwaitReply(caller.Write(Next(session, std::move(operation))));
   }
   std::uint64_t Waiting(const std::string& lock) {
@@ -67,7 +67,9 @@ class LostRulesTest : public ::testing::Test {
 TEST_F(LostRulesTest, SessionWithoutRulesCanRenewAndReleaseWhatItHolds) {
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
-  const auto run = [&](Operation operation) { return Do(*client, session, std::move(operation)); };
+  const auto run = [&](Operation operation) {
+    return Execute(*client, session, std::move(operation));
+  };
   const Revision lock = std::get<LockGranted>(run(AcquireLock{.name = "l"}).result).token;
   const Revision term = std::get<LockGranted>(run(Campaign{.name = "e"}).result).token;
   const Revision attempt = std::get<AttemptStarted>(run(Begin{.key = "k"}).result).token;
@@ -83,7 +85,7 @@ TEST_F(LostRulesTest, SessionWithoutRulesCanRenewAndReleaseWhatItHolds) {
                               FinishAttempt{"", "k", attempt}, CancelWait{99}}) {
     EXPECT_EQ(run(operation).code, ReplyCode::kOk) << operation.index();
   }
-  EXPECT_TRUE(As<LockGranted>(Do(*own_, other_, AcquireLock{.name = "l"})));
+  EXPECT_TRUE(As<LockGranted>(Execute(*own_, other_, AcquireLock{.name = "l"})));
   EXPECT_EQ(client->AwaitReply(client->Write(session.Close())).code, ReplyCode::kOk);
 }
 
@@ -91,7 +93,7 @@ TEST_F(LostRulesTest, SessionWithoutRulesCannotAcquireReadOrTouchOtherHolds) {
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
   const Revision theirs =
-      std::get<LockGranted>(Do(*own_, other_, AcquireLock{.name = "l"}).result).token;
+      std::get<LockGranted>(Execute(*own_, other_, AcquireLock{.name = "l"}).result).token;
   ChangeRules("certificate somebody use *");
 
   const auto refusal = [&](const Command& command) {
@@ -103,7 +105,7 @@ TEST_F(LostRulesTest, SessionWithoutRulesCannotAcquireReadOrTouchOtherHolds) {
                               Proclaim{.name = "e"}, GetLock{"l"}, GetStatus{}, OpenSession{1}}) {
     EXPECT_EQ(refusal(Next(session, operation)), Refusal::kDenied) << operation.index();
   }
-  EXPECT_EQ(Do(*client, session, ReleaseLock{"l", theirs}).code, ReplyCode::kNotHeld);
+  EXPECT_EQ(Execute(*client, session, ReleaseLock{"l", theirs}).code, ReplyCode::kNotHeld);
   // Without the session's key, a command is refused before it reaches the log.
   for (const SessionId id : {other_.id, SessionId{1}, ~SessionId{0}}) {
     Session guessed{.id = id, .key = session.key};
@@ -115,13 +117,13 @@ TEST_F(LostRulesTest, SessionWithoutRulesCannotAcquireReadOrTouchOtherHolds) {
 TEST_F(LostRulesTest, DeniedWaitIsFoundAmongThousandsOfHolds) {
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
-  Do(*own_, other_, AcquireLock{.name = "l"});
+  Execute(*own_, other_, AcquireLock{.name = "l"});
   for (int i = 0; i < 40; ++i) {
     AcquireAll all;
     for (int k = 0; k < 60; ++k) all.locks.push_back({absl::StrCat("mine/", i, "/", k)});
-    Do(*client, session, all);
+    Execute(*client, session, all);
   }
-  Do(*client, session, AcquireAll{.locks = {{"mine/free"}, {"l"}}, .wait_ns = kWaitForever});
+  Execute(*client, session, AcquireAll{.locks = {{"mine/free"}, {"l"}}, .wait_ns = kWaitForever});
   ASSERT_EQ(Waiting("l"), 1u);
   ChangeRules("certificate client use mine/");
   EXPECT_EQ(Waiting("l"), 0u);
@@ -129,10 +131,10 @@ TEST_F(LostRulesTest, DeniedWaitIsFoundAmongThousandsOfHolds) {
 }
 
 TEST_F(LostRulesTest, DeniedWaitEndsAlsoIfItBeganAtAnotherMember) {
-  Do(*own_, other_, AcquireLock{.name = "l"});
+  Execute(*own_, other_, AcquireLock{.name = "l"});
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
-  Do(*client, session, Begin{.key = "k", .wait_ns = kWaitForever, .lock = "l"});
+  Execute(*client, session, Begin{.key = "k", .wait_ns = kWaitForever, .lock = "l"});
   client.reset();
   ChangeRules("certificate client use l");  // no rule covers the key "k" now
   ASSERT_EQ(Waiting("l"), 1u);
@@ -166,7 +168,7 @@ class LostRulesCallerTest : public LostRulesTest, public ::testing::WithParamInt
     ASSERT_TRUE(world_.RunUntil([&] { return opened; }, absl::Seconds(20)));
   }
   // A callback that appends its call's status to `ends_`.
-  auto Note() {
+  auto RecordStatus() {
     return [ends = ends_](auto result) { ends->push_back(result.status().code()); };
   }
 
@@ -180,17 +182,17 @@ TEST_P(LostRulesCallerTest, EachWaitWithoutARuleEndsWithPermissionDenied) {
   for (const Operation& operation :
        std::vector<Operation>{AcquireLock{.name = "l"}, AcquireLock{.name = "stays"},
                               Campaign{.name = "e"}, Begin{.scope = "s", .key = "k"}}) {
-    Do(*own_, other_, operation);
+    Execute(*own_, other_, operation);
   }
   ASSERT_NO_FATAL_FAILURE(Connect());
   Observer observer = session_.election("e").Observe();
   observer.Next(absl::InfiniteDuration(), [](const absl::StatusOr<News>& /*initial*/) {});
   world_.RunFor(absl::Seconds(1));
-  observer.Next(absl::InfiniteDuration(), Note());
-  session_.idempotency("s").Wait("k", {}, Note());
-  session_.mutex("l").Lock({}, Note());
-  session_.mutex("stays").Lock({}, Note());
-  session_.election("e").Campaign(CampaignOptions{}, Note());
+  observer.Next(absl::InfiniteDuration(), RecordStatus());
+  session_.idempotency("s").Wait("k", {}, RecordStatus());
+  session_.mutex("l").Lock({}, RecordStatus());
+  session_.mutex("stays").Lock({}, RecordStatus());
+  session_.election("e").Campaign(CampaignOptions{}, RecordStatus());
   world_.RunFor(absl::Seconds(3));
   ASSERT_EQ(ends_->size(), 0u);
 

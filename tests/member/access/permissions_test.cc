@@ -55,7 +55,7 @@ std::string WithLineEnds(const std::string& text, const std::string& end) {
   return out;
 }
 
-std::string Mistake(const std::string& file) {
+std::string ParseError(const std::string& file) {
   const auto parsed = Permissions::Parse(file);
   return parsed.ok() ? "" : std::string(parsed.status().message());
 }
@@ -77,16 +77,17 @@ TEST(Permissions, EncodingLineEndsAndOrderDoNotChangeTheDigest) {
 
 TEST(Permissions, ParseErrorNamesItsLine) {
   const std::string good = "certificate a use *\r\n";
-  EXPECT_THAT(Mistake(good + "user b use *"),
+  EXPECT_THAT(ParseError(good + "user b use *"),
               AllOf(StartsWith("line 2: "), HasSubstr("neither `certificate` nor `token`")));
-  EXPECT_THAT(Mistake(good + "\r\ncertificate b use"), StartsWith("line 3: it has 3 words"));
-  EXPECT_THAT(Mistake(good + "certificate b admin *"), HasSubstr("'admin' is no role"));
-  EXPECT_THAT(Mistake(good + "certificate b operate x/"), HasSubstr("write * in place of 'x/'"));
-  EXPECT_THAT(Mistake(good + "certificate b use auftr\xe4ge/"), StartsWith("line 2: this is no"));
+  EXPECT_THAT(ParseError(good + "\r\ncertificate b use"), StartsWith("line 3: it has 3 words"));
+  EXPECT_THAT(ParseError(good + "certificate b admin *"), HasSubstr("'admin' is no role"));
+  EXPECT_THAT(ParseError(good + "certificate b operate x/"), HasSubstr("write * in place of 'x/'"));
+  EXPECT_THAT(ParseError(good + "certificate b use auftr\xe4ge/"),
+              StartsWith("line 2: this is no"));
   // UTF-16 without a byte-order mark.
-  EXPECT_THAT(Mistake(Utf16(good, false).substr(2)), HasSubstr("save the file as UTF-8"));
+  EXPECT_THAT(ParseError(Utf16(good, false).substr(2)), HasSubstr("save the file as UTF-8"));
   for (const char* const empty : {"", "\n", "# certificate a use *\n"}) {
-    EXPECT_THAT(Mistake(empty), HasSubstr("no rule")) << empty;
+    EXPECT_THAT(ParseError(empty), HasSubstr("no rule")) << empty;
   }
 }
 
@@ -109,14 +110,15 @@ TEST(Permissions, TokenRuleMatchesByDigestAndErrorsNeverQuoteTheToken) {
   EXPECT_FALSE(rules->KnowsToken(""));
 
   for (const char* const rule : {"token s3cret use *", "token s3cret", "s3cret use *"}) {
-    EXPECT_THAT(Mistake(rule), AllOf(StartsWith("line 1: "), Not(HasSubstr("s3cret"))));
+    EXPECT_THAT(ParseError(rule), AllOf(StartsWith("line 1: "), Not(HasSubstr("s3cret"))));
   }
 }
 
 TEST(Permissions, ADigestHas64HexadecimalDigits) {
   for (const std::string& word :
        {std::string(63, 'a'), std::string(65, 'a'), std::string(64, 'g')}) {
-    EXPECT_THAT(Mistake(absl::StrCat("token ", word, " use *")), HasSubstr("its SHA-256")) << word;
+    EXPECT_THAT(ParseError(absl::StrCat("token ", word, " use *")), HasSubstr("its SHA-256"))
+        << word;
   }
 }
 
@@ -207,22 +209,22 @@ class LoneGateTest : public ::testing::Test {
 TEST_F(LoneGateTest, RulesAreEnforcedWithoutAnAuditLog) {
   Gate unaudited(&host_, nullptr);
   ASSERT_TRUE(unaudited.Open().ok());
-  const Gate::Verdict verdict = unaudited.Judge(1, status_);
+  const Gate::Verdict verdict = unaudited.Check(1, status_);
   EXPECT_EQ(verdict.refusal, Refusal::kDenied);
   EXPECT_THAT(verdict.message, StartsWith("GetStatus needs the role observe"));
 }
 
 TEST_F(LoneGateTest, UnlistenNeedsNoRule) {
-  EXPECT_EQ(gate_.Judge(1, {.kind = RequestKind::kUnlisten, .session = 5}).refusal, Refusal::kNone);
+  EXPECT_EQ(gate_.Check(1, {.kind = RequestKind::kUnlisten, .session = 5}).refusal, Refusal::kNone);
 }
 
 TEST_F(LoneGateTest, TheFileIsReadOnceASecondAndAChangeIsLogged) {
-  gate_.LookAgain();
+  gate_.Refresh();
   Write("certificate billing observe *");
   for (const Refusal expected : {Refusal::kDenied, Refusal::kNone}) {
     host_.Pass(absl::Milliseconds(500));
-    gate_.LookAgain();
-    EXPECT_EQ(gate_.Judge(1, status_).refusal, expected);
+    gate_.Refresh();
+    EXPECT_EQ(gate_.Check(1, status_).refusal, expected);
   }
   EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("has changed, and its rules are in force")));
 }
@@ -231,7 +233,7 @@ TEST_F(LoneGateTest, OnlyClientsWhoseTokenWasRemovedAreDisconnected) {
   gate_.OnClientOpened(2, {.token_digest = kDigest});
   gate_.OnClientOpened(3, {.token_digest = std::string(64, '7')});
   Write(absl::StrCat("token ", kDigest, " use *"));
-  EXPECT_THAT(gate_.LookAgain(), ElementsAre(3));
+  EXPECT_THAT(gate_.Refresh(), ElementsAre(3));
 }
 
 TEST_F(LoneGateTest, AuditLogRecordsRefusedAndUnfinishedConnections) {

@@ -32,7 +32,7 @@ class RatesTest : public ::testing::Test {
   int Passed(const Operation& operation) {
     const Command command = CommandOf(operation);
     int count = 0;
-    while (count < 1000 && rates_.Take(machine_, "orders", command, now_).empty()) ++count;
+    while (count < 1000 && rates_.Charge(machine_, "orders", command, now_).empty()) ++count;
     return count;
   }
 

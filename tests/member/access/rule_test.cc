@@ -49,7 +49,7 @@ TEST(TypedRules, UnambiguousLineGrantsExactlyWhatItMeans) {
     SCOPED_TRACE(line);
     const auto rules = Permissions::Parse(line);
     ASSERT_TRUE(rules.ok()) << rules.status();
-    EXPECT_THAT(rules->doubts(), IsEmpty());
+    EXPECT_THAT(rules->warnings(), IsEmpty());
     EXPECT_TRUE(MayUse(*rules, "a.example", "orders/1"));
     EXPECT_TRUE(MayUse(*rules, "A.EXAMPLE", "orders/1"));
     EXPECT_FALSE(MayUse(*rules, "b.example", "orders/1"));
@@ -76,7 +76,7 @@ TEST(TypedRules, AmbiguousLineGetsAWarningAndIsReadLiterally) {
     SCOPED_TRACE(file);
     const auto rules = Permissions::Parse(file);
     ASSERT_TRUE(rules.ok()) << rules.status();
-    EXPECT_THAT(rules->doubts(), ElementsAre(StartsWith("line 2 ")));
+    EXPECT_THAT(rules->warnings(), ElementsAre(StartsWith("line 2 ")));
     EXPECT_TRUE(MayUse(*rules, client, prefix + "1"));
     EXPECT_FALSE(MayUse(*rules, "a.example", "orders/1"));
   }
@@ -86,7 +86,7 @@ TEST(TypedRules, QuotesAndBackslashMakeAWordLiteral) {
   const auto rules = Permissions::Parse(
       "certificate \\*.example use \"cn=a,dc=b\"\ncertificate \"Jane Doe\" use o'neil/");
   ASSERT_TRUE(rules.ok()) << rules.status();
-  EXPECT_THAT(rules->doubts(), IsEmpty());
+  EXPECT_THAT(rules->warnings(), IsEmpty());
   EXPECT_TRUE(MayUse(*rules, "*.example", "cn=a,dc=b"));
   EXPECT_FALSE(MayUse(*rules, "*.example", "cn=a"));
   EXPECT_FALSE(MayUse(*rules, "a.example", "cn=a,dc=b"));
@@ -121,9 +121,9 @@ class RuleFileTest : public ::testing::Test {
     ASSERT_TRUE(file_.Open().ok());
   }
   void Write(const std::string& rules) const { std::ofstream(path_) << rules; }
-  bool LookLater() {
+  bool RefreshLater() {
     host_.Pass(absl::Seconds(1));
-    return file_.LookAgain();
+    return file_.Refresh();
   }
 
   const testing::ScratchDirectory directory_;
@@ -134,12 +134,12 @@ class RuleFileTest : public ::testing::Test {
 
 TEST_F(RuleFileTest, WarningIsLoggedOnceAndShownUntilTheLineIsFixed) {
   Open("certificate a use *\ncertificate *.example use *");
-  LookLater();
-  LookLater();
+  RefreshLater();
+  RefreshLater();
   EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("line 2 ")));
   EXPECT_THAT(file_.Trouble(), HasSubstr("line 2 "));
   Write("certificate a use *");
-  EXPECT_TRUE(LookLater());
+  EXPECT_TRUE(RefreshLater());
   EXPECT_EQ(file_.Trouble(), "");
 }
 
@@ -147,7 +147,7 @@ TEST_F(RuleFileTest, WarningsBeyondTheLimitAreOnlyCounted) {
   std::string rules;
   for (int i = 0; i < 100; ++i) absl::StrAppend(&rules, "certificate * use ", i, "\n");
   Open(rules);
-  LookLater();
+  RefreshLater();
   ASSERT_EQ(host_.logged.size(), 21u);
   EXPECT_THAT(host_.logged.back(), HasSubstr("80 more lines"));
   EXPECT_THAT(file_.Trouble(), HasSubstr("97 more"));
@@ -157,8 +157,8 @@ TEST_F(RuleFileTest, ReloadDoesNotBlockOnAFifo) {
   Open("certificate a use *");
   std::filesystem::remove(path_);
   ASSERT_EQ(mkfifo(path_.c_str(), 0600), 0);
-  EXPECT_FALSE(LookLater());
-  EXPECT_FALSE(LookLater());
+  EXPECT_FALSE(RefreshLater());
+  EXPECT_FALSE(RefreshLater());
   EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("no regular file")));
   EXPECT_TRUE(MayUse(*file_.permissions(), "a", "x"));
 }
@@ -166,10 +166,10 @@ TEST_F(RuleFileTest, ReloadDoesNotBlockOnAFifo) {
 TEST_F(RuleFileTest, ReloadSkipsAHugeFile) {
   Open("certificate a use *");
   std::filesystem::resize_file(path_, 64 << 20);
-  EXPECT_FALSE(LookLater());
+  EXPECT_FALSE(RefreshLater());
   EXPECT_THAT(file_.Trouble(), HasSubstr("more than 4 MiB"));
   Write("certificate a use *");
-  LookLater();
+  RefreshLater();
   EXPECT_EQ(file_.Trouble(), "");
 }
 
@@ -178,11 +178,11 @@ TEST_F(RuleFileTest, LongFileIsParsedOverSeveralTurnsAndAppliedAtomically) {
   std::string rules;
   for (int i = 0; i < 1200; ++i) absl::StrAppend(&rules, "certificate c", i, " use *\n");
   Write(rules);
-  ASSERT_FALSE(LookLater());
+  ASSERT_FALSE(RefreshLater());
   do {
     ASSERT_TRUE(file_.parsing());
     EXPECT_FALSE(MayUse(*file_.permissions(), "c0", "x"));
-  } while (!file_.LookAgain());
+  } while (!file_.Refresh());
   EXPECT_TRUE(MayUse(*file_.permissions(), "c0", "x"));
   EXPECT_TRUE(MayUse(*file_.permissions(), "c1199", "x"));
 }

@@ -15,7 +15,7 @@ namespace {
 
 using testing::World;
 
-void Pour(Caller& caller, Session& session, int commands, const std::string& prefix) {
+void SendAcquires(Caller& caller, Session& session, int commands, const std::string& prefix) {
   std::vector<ClientRequest> requests;
   for (int i = 0; i < commands; ++i) {
     Command command = session.Acquire(prefix + std::to_string(session.last), absl::ZeroDuration());
@@ -36,7 +36,7 @@ bool CatchesUp(World& world, Cluster& cluster, int leader, int lost) {
   Session t = OpenSessionOn(*more, absl::Seconds(59), 2);
   int refused = 0;
   for (int i = 0; i < 150; ++i) {  // 24 MB
-    Pour(*more, t, 40, "t");
+    SendAcquires(*more, t, 40, "t");
     world.RunFor(absl::Milliseconds(100));
   }
   for (const auto& [id, reply] : more->replies) {
@@ -50,7 +50,7 @@ bool CatchesUp(World& world, Cluster& cluster, int leader, int lost) {
 }
 
 // Below 0: the seed did not reach the scenario. 1: success. 2: the lost member never caught up.
-int Once(std::uint64_t seed) {
+int RunScenario(std::uint64_t seed) {
   World world(seed);
   int leader = -1, slow = -1, away = -1;
   int chunks = 0;
@@ -77,20 +77,20 @@ int Once(std::uint64_t seed) {
   auto caller = Caller::Port(cluster, a);
   Session s = OpenSessionOn(*caller, absl::Seconds(59), 1);
   for (int i = 0; i < 60; ++i) {
-    Pour(*caller, s, 40, "k");
+    SendAcquires(*caller, s, 40, "k");
     world.RunFor(absl::Milliseconds(50));
   }
   // One follower's disk is slow, so its own snapshot takes a while.
   cluster.machine(slow).disk().SetLatency(absl::Milliseconds(40), absl::Milliseconds(50));
   const int before = static_cast<int>(world.RandomBelow(40));
   for (int i = 0; i < before; ++i) {
-    Pour(*caller, s, 20, "k");
+    SendAcquires(*caller, s, 20, "k");
     world.RunFor(absl::Milliseconds(30));
   }
   cluster.Isolate(away, true);
   const int during = 11 + static_cast<int>(world.RandomBelow(14));
   for (int i = 0; i < during; ++i) {
-    Pour(*caller, s, 20, "k");
+    SendAcquires(*caller, s, 20, "k");
     world.RunFor(absl::Milliseconds(30));
   }
   leader = a;
@@ -121,7 +121,7 @@ TEST(AbandonedSnapshotTest, MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCat
   if (testing::kSanitized) GTEST_SKIP() << "takes two minutes under a sanitizer";
   int reached = 0;
   for (std::uint64_t seed = 1; seed <= 200 && reached < 1; ++seed) {
-    const int outcome = Once(seed);
+    const int outcome = RunScenario(seed);
     if (outcome <= 0) continue;
     ++reached;
     EXPECT_EQ(outcome, 1) << "seed " << seed;

@@ -16,26 +16,26 @@ namespace {
 using ::tenure::testing::World;
 
 // Makes the first `damaged` snapshots that are read unreadable, counted over all members.
-struct Rot {
+struct SnapshotDamage {
   int damaged = 1;
   Index last = 0;
 };
 
-class RottenStorage final : public PassingStorage {
+class DamagingStorage final : public PassingStorage {
  public:
-  RottenStorage(Rot& rot, std::unique_ptr<Storage> below)
-      : PassingStorage(std::move(below)), rot_(rot) {}
+  DamagingStorage(SnapshotDamage& damage, std::unique_ptr<Storage> below)
+      : PassingStorage(std::move(below)), damage_(damage) {}
   absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) override {
-    if (index > rot_.last && rot_.damaged > 0) {
-      rot_.last = index;
-      --rot_.damaged;
+    if (index > damage_.last && damage_.damaged > 0) {
+      damage_.last = index;
+      --damage_.damaged;
     }
-    if (index <= rot_.last) return absl::DataLossError("a page does not match its digest");
+    if (index <= damage_.last) return absl::DataLossError("a page does not match its digest");
     return PassingStorage::ReadSnapshot(index, offset);
   }
 
  private:
-  Rot& rot_;
+  SnapshotDamage& damage_;
 };
 
 // The leader's state in memory is intact, so it takes a new snapshot.
@@ -43,11 +43,11 @@ TEST(DamagedSnapshot, LaggingMemberGetsANewSnapshot) {
   for (const bool idle : {false, true}) {
     SCOPED_TRACE(idle);
     World world(31);
-    Rot rot{.damaged = idle ? 2 : 1};
+    SnapshotDamage damage{.damaged = idle ? 2 : 1};
     Cluster cluster(world, {.size = 3, .durable = true});
     cluster.options().change = [](MemberOptions& options) { options.snapshot_log_bytes = 20'000; };
-    cluster.options().storage = [&rot](int, std::unique_ptr<Storage> below) {
-      return std::make_unique<RottenStorage>(rot, std::move(below));
+    cluster.options().storage = [&damage](int, std::unique_ptr<Storage> below) {
+      return std::make_unique<DamagingStorage>(damage, std::move(below));
     };
     cluster.StartAll();
     ASSERT_TRUE(cluster.AwaitConverged());
@@ -70,7 +70,7 @@ TEST(DamagedSnapshot, LaggingMemberGetsANewSnapshot) {
     cluster.Start(away);
     EXPECT_TRUE(cluster.AwaitConverged(absl::Seconds(5)));
     EXPECT_TRUE(cluster.Logged(away, "installed the leader's snapshot"));
-    EXPECT_EQ(rot.damaged, 0);
+    EXPECT_EQ(damage.damaged, 0);
     EXPECT_TRUE(cluster.Logged(leader, "a page does not match its digest"));
     cluster.CheckHashes();
   }

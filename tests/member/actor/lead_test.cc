@@ -127,15 +127,15 @@ TEST_F(LeadTest, T13HandOverEndsLeadershipBeforeTheSuccessorLeads) {
   for (int round = 0; round < 5; ++round) {
     ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
     const int leader = WhoLeads();
-    bool told = false;
+    bool notified = false;
     const std::stop_callback on_lost(boards_[static_cast<std::size_t>(leader)]->lost(), [&] {
-      told = true;
+      notified = true;
       EXPECT_EQ(Leads(leader), 0u);
       EXPECT_EQ(WhoLeads(), -1) << "there is a successor already";
     });
     cluster_.node(leader).HandOver([](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
     ASSERT_TRUE(AwaitOther(leader));
-    EXPECT_TRUE(told);
+    EXPECT_TRUE(notified);
   }
 }
 

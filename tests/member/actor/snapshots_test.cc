@@ -88,7 +88,7 @@ TEST_F(SoloSnapshot, NextSnapshotWaitsUntilTheLastPieceIsDurable) {
   Append({.stamp_ns = kStampNs});
   Snapshots snapshots(&disk_, {.log_bytes_max = kPlenty, .snapshot_log_bytes = 0});
   ASSERT_TRUE(snapshots.Next(*core_, state_, kThrough + 1, /*durable=*/6).value().last);
-  snapshots.Took(*core_, /*write=*/7);
+  snapshots.OnPieceWritten(*core_, /*write=*/7);
   EXPECT_FALSE(snapshots.Next(*core_, state_, kThrough + 1, 6).has_value());
   EXPECT_TRUE(snapshots.Next(*core_, state_, kThrough + 1, 7).has_value());
 }

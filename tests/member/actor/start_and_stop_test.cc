@@ -147,11 +147,12 @@ TEST_F(SoloRecovery, AnAcknowledgementForTheEarlierClusterDoesNotReachTheNextOne
   disk_.stalled = true;
   Append({});
   Pass(1000);
-  const ClusterId heir{8, 8};
+  const ClusterId successor{8, 8};
   const auto members = Voters({1, 2});
   members->line = {{kOurs, 2, 3}};
-  Hear(Id(2), BootstrapPropose{heir, {.configuration = members}, /*invitation=*/true}, heir);
-  ASSERT_EQ(Status().cluster, heir);
+  Hear(Id(2), BootstrapPropose{successor, {.configuration = members}, /*invitation=*/true},
+       successor);
+  ASSERT_EQ(Status().cluster, successor);
   wire_.sent.clear();
   disk_.Resume();
   Pass(1);

@@ -25,12 +25,12 @@ std::uint64_t AnyNumber(raft::Prng& prng) {
   return kind == 0 ? power - 1 : kind == 1 ? power : kind == 2 ? 0 - power : prng.Next() % power;
 }
 
-struct Taken {
+struct RandomGenesis {
   bool valid = false;
   absl::StatusOr<machine::Genesis> genesis;
 };
 
-Taken MakeAny(raft::Prng& prng, MemberOptions& options) {
+RandomGenesis MakeAny(raft::Prng& prng, MemberOptions& options) {
   options.id = "n1";
   options.cluster = "n1=h:1";
   options.revision_floor = AnyNumber(prng);
@@ -49,7 +49,7 @@ TEST(GenesisTest, ValidOptionsAlwaysGiveAGenesisThatAMachineCanApply) {
   int started = 0;
   for (int i = 0; i < 20'000; ++i) {
     MemberOptions options;
-    const Taken first = MakeAny(prng, options);
+    const RandomGenesis first = MakeAny(prng, options);
     if (!first.valid) continue;
     ASSERT_TRUE(first.genesis.ok()) << first.genesis.status();
     ++started;
@@ -60,11 +60,11 @@ TEST(GenesisTest, ValidOptionsAlwaysGiveAGenesisThatAMachineCanApply) {
     ASSERT_GT(machine.revision(), options.revision_floor);
     MemberOptions later;
     for (int recoveries = 0; recoveries < 3; ++recoveries) {
-      const Taken next = MakeAny(prng, later);
+      const RandomGenesis next = MakeAny(prng, later);
       if (!next.valid) continue;
       const Revision before = machine.revision();
-      const auto anew = machine.BeginAnew(*next.genesis, 0);
-      ASSERT_TRUE(anew.ok()) << before << ' ' << anew.status();
+      const auto recovered = machine.BeginAnew(*next.genesis, 0);
+      ASSERT_TRUE(recovered.ok()) << before << ' ' << recovered.status();
       ASSERT_GT(machine.revision(), before);
       ASSERT_LT(machine.revision(), kTokensEnd);
     }

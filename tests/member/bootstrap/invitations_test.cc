@@ -50,7 +50,7 @@ TEST_F(InvitationsTest, EntryOneIsSentOnlyToItsVotersAndNotAfterARecovery) {
   StartIn(with_unlisted_, EntryOne(three_));
   EXPECT_TRUE(GetsEntryOne(n2_));
   EXPECT_FALSE(GetsEntryOne(unlisted_));
-  boot_->BeginAnew();
+  boot_->StartRecoveredCluster();
   EXPECT_FALSE(GetsEntryOne(n2_));
 }
 
@@ -133,8 +133,8 @@ TEST_F(InvitationsTest, LossReportNeedsThisClusterAndAnotherIncarnationOfTheName
 TEST_F(InvitationsTest, OnlyItsOwnClusterCanTellAMemberToStop) {
   StartIn(three_);
   const NotAMember replaced{.reason = "replaced", .lost = true};
-  EXPECT_EQ(Hear(n2_, replaced, kForeign).told_to_stop, "");
-  EXPECT_EQ(Hear(n2_, replaced, kOurs).told_to_stop, "replaced");
+  EXPECT_EQ(Hear(n2_, replaced, kForeign).stop_reason, "");
+  EXPECT_EQ(Hear(n2_, replaced, kOurs).stop_reason, "replaced");
 }
 
 TEST_F(InvitationsTest, ARefusalIsLoggedOnceBeforeAMemberEntersAndOnceAfter) {
@@ -175,22 +175,22 @@ TEST_F(InvitationsTest, UnlistedMembersAreIntroducedOnceAndGreetedWithinAStep) {
 
 TEST_F(InvitationsTest, OnlyAMemberWithoutAConfigurationFollowsAnUnrelatedCluster) {
   StartIn({});
-  EXPECT_TRUE(Summoned(n2_, three_).heir.has_value());
+  EXPECT_TRUE(Summoned(n2_, three_).successor.has_value());
   StartIn(three_);
-  EXPECT_FALSE(Summoned(n2_, three_).heir.has_value());
+  EXPECT_FALSE(Summoned(n2_, three_).successor.has_value());
 }
 
 TEST_F(InvitationsTest, AnotherClusterIsReportedOnlyIfAListedMemberLeadsIt) {
   StartIn(three_);
-  EXPECT_FALSE(Summoned(unlisted_, with_unlisted_).beside.has_value());
-  EXPECT_TRUE(Summoned(n2_, with_unlisted_).beside.has_value());
+  EXPECT_FALSE(Summoned(unlisted_, with_unlisted_).foreign_cluster.has_value());
+  EXPECT_TRUE(Summoned(n2_, with_unlisted_).foreign_cluster.has_value());
 }
 
 TEST_F(InvitationsTest, PlannedAdditionDoesNotCountAsMembership) {
   StartIn(three_);
-  EXPECT_TRUE(Summoned(n2_, three_).beside.value().counts_on_this);
+  EXPECT_TRUE(Summoned(n2_, three_).foreign_cluster.value().includes_this_member);
   const raft::Configuration plans{.voters = {{n2_, "h:2"}}, .learners = {{{"n1", 0}, "h:1"}}};
-  EXPECT_FALSE(Summoned(n2_, plans).beside.value().counts_on_this);
+  EXPECT_FALSE(Summoned(n2_, plans).foreign_cluster.value().includes_this_member);
 }
 
 TEST_F(InvitationsTest, ASummonsFromAnUnlistedMemberVoidsTheOwnProposal) {

@@ -35,9 +35,9 @@ struct Mail {
 };
 
 // Each sent message waits in `mail` until the test delivers it.
-class Village {
+class BootstrapGroup {
  public:
-  explicit Village(int size) : size_(size) {
+  explicit BootstrapGroup(int size) : size_(size) {
     for (int i = 0; i < size; ++i) peers_.push_back({Name(i), absl::StrCat("h:", i)});
     members_.resize(static_cast<std::size_t>(size));
   }
@@ -62,10 +62,10 @@ class Village {
     };
     options.check_genesis = [](absl::string_view) { return absl::OkStatus(); };
     member.bootstrap = std::make_unique<Bootstrap>(std::move(options), Now());
-    Take(i, member.bootstrap->Timer(Now()));
+    HandleOutput(i, member.bootstrap->Timer(Now()));
   }
 
-  void Take(int i, Bootstrap::Output output) {
+  void HandleOutput(int i, Bootstrap::Output output) {
     Free& member = members_[i];
     member.deadline = output.deadline;
     for (std::string& line : output.log) member.log.push_back(std::move(line));
@@ -78,7 +78,7 @@ class Village {
     member.invited = output.entering->invited;
     member.entering = std::move(output.entering);
     configurations[member.in] = *member.entering->first.configuration;
-    Take(i, member.bootstrap->Entered(Now()));
+    HandleOutput(i, member.bootstrap->Entered(Now()));
   }
 
   void Deliver(const Mail& m) {
@@ -86,7 +86,7 @@ class Village {
       Free& member = members_[i];
       if (member.bootstrap == nullptr || member.id.name != m.to.name) continue;
       if (m.to.incarnation != 0 && m.to.incarnation != member.id.incarnation) continue;
-      Take(i, member.bootstrap->Received(Now(), m.cluster, m.from, m.body));
+      HandleOutput(i, member.bootstrap->Received(Now(), m.cluster, m.from, m.body));
     }
   }
   // Delivers all messages, including the messages that they cause.
@@ -110,7 +110,7 @@ class Village {
     return picked;
   }
   void Tick(int i) {
-    if (members_[i].bootstrap != nullptr) Take(i, members_[i].bootstrap->Timer(Now()));
+    if (members_[i].bootstrap != nullptr) HandleOutput(i, members_[i].bootstrap->Timer(Now()));
   }
   // Delivers only the Hellos, so that all members know each other. Other messages stay in `mail`.
   void Greet() {

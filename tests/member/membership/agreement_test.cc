@@ -92,7 +92,7 @@ class AgreementTest : public OneBootstrap, public Host {
       other.says.number = question->number;
       Hear(other.id, other.says, other.cluster);
     }
-    recovery_->GoOn();
+    recovery_->Advance();
     responder_.Flush();
   }
   // Runs until the request is decided. Returns "recovered", or why it was refused.
@@ -116,12 +116,12 @@ class AgreementTest : public OneBootstrap, public Host {
     return recovery_->MajorityLost();
   }
   // A cluster of n9 that inherited the log of n1's cluster up to `index`.
-  Output::Another Heir(ClusterId cluster, Index index = 5) const {
+  Output::OtherCluster Successor(ClusterId cluster, Index index = 5) const {
     return {cluster, unlisted_,
             Shared({.voters = {{unlisted_, "h:9"}}, .line = {{cluster_, 2, index}}})};
   }
-  Output::Another LedByN2(ClusterId cluster, bool counts_on_this = true) const {
-    return {cluster, n2_, Shared({.voters = three_.voters}), counts_on_this};
+  Output::OtherCluster LedByN2(ClusterId cluster, bool includes_this_member = true) const {
+    return {cluster, n2_, Shared({.voters = three_.voters}), includes_this_member};
   }
 
   Instant Now() const override { return now_; }
@@ -141,16 +141,16 @@ class AgreementTest : public OneBootstrap, public Host {
   bool durable() const override { return durable_; }
   bool HoldsCommands() const override { return false; }
   absl::Time WallClock() override { return absl::FromUnixSeconds(1'790'000'000); }
-  void Log(absl::string_view line) const override { log_.emplace_back(line); }
+  void Log(absl::string_view ancestors) const override { log_.emplace_back(ancestors); }
   void Schedule() override {}
   void ScheduleNext() override {}
   void Send(const MemberId&, PeerBody) override {}
-  Host::Taken Step(raft::Event event) override {
+  Host::StepResult Step(raft::Event event) override {
     return {.refused = core_->Step(now_, std::move(event)).refused};
   }
   Bootstrap& bootstrap() override { return *boot_; }
   const Bootstrap& bootstrap() const override { return *boot_; }
-  void Do(Output output) override {
+  void ExecuteBootstrap(Output output) override {
     for (Bootstrap::Message& each : output.messages) sent_.messages.push_back(std::move(each));
   }
   std::vector<Peer> ToBeAdded() const override { return {}; }
@@ -160,8 +160,8 @@ class AgreementTest : public OneBootstrap, public Host {
     recovered_ = begins;
   }
   absl::Status BeginTransfer(const MemberId&) override { return absl::OkStatus(); }
-  void FailForGood(absl::Status why) override { failure_ = std::move(why); }
-  void ForgetAll(absl::string_view why) override { failure_ = absl::AbortedError(why); }
+  void FailAndStop(absl::Status why) override { failure_ = std::move(why); }
+  void EraseAndStop(absl::string_view why) override { failure_ = absl::AbortedError(why); }
   ClusterStatus Status() const override { return {}; }
 
   MemberOptions options_;
@@ -273,7 +273,7 @@ TEST_F(AgreementTest, RecoveryYieldsToARecoveryFromANewerLog) {
   AskToRecover();
   Hello question = Holds(6);
   question.answer_wanted = question.recovers = true;
-  recovery_->GiveWayTo(Hear(young_n2_, question, kOurs).gives_way_to);
+  recovery_->YieldTo(Hear(young_n2_, question, kOurs).yields_to);
   EXPECT_THAT(Decision(), StartsWith("n2 is being recovered"));
 }
 
@@ -293,7 +293,7 @@ TEST_F(AgreementTest, InheritedLogPositionIsUnlimitedOnlyIfAllAnswered) {
 // ---- Other clusters
 
 TEST_F(AgreementTest, MemberThatFollowsASuccessorGreetsItsMembers) {
-  recovery_->OnHeir(Heir(kForeign));
+  recovery_->OnSuccessor(Successor(kForeign));
   EXPECT_EQ(cluster_, kForeign);
   EXPECT_THAT(wire_.peers, ElementsAre("n2", "n3", "n9"));
   ASSERT_EQ(Sent<Hello>(sent_).size(), 3u);
@@ -303,51 +303,51 @@ TEST_F(AgreementTest, MemberThatFollowsASuccessorGreetsItsMembers) {
 
 TEST_F(AgreementTest, MemberWithANewerLogRefusesASuccessorAndReportsIt) {
   for (int i = 0; i < 2; ++i) {
-    recovery_->OnHeir(Heir(kForeign, 4));
+    recovery_->OnSuccessor(Successor(kForeign, 4));
     EXPECT_THAT(log_, ElementsAre(HasSubstr("n1 does not join")));
   }
-  EXPECT_THAT(recovery_->outlived(), HasSubstr("n1 does not join"));
+  EXPECT_THAT(recovery_->why_not_following(), HasSubstr("n1 does not join"));
   EXPECT_EQ(cluster_, kOurs);
-  recovery_->OnHeir(Heir({4, 4}));
-  EXPECT_EQ(recovery_->outlived(), "");
+  recovery_->OnSuccessor(Successor({4, 4}));
+  EXPECT_EQ(recovery_->why_not_following(), "");
 }
 
 TEST_F(AgreementTest, AncestorsIncludeClustersFollowedWithoutGettingAnEntry) {
   const ClusterId second{4, 4};
-  recovery_->OnHeir(Heir(kForeign));
-  recovery_->OnHeir(Heir(second));
+  recovery_->OnSuccessor(Successor(kForeign));
+  recovery_->OnSuccessor(Successor(second));
   AskToRecover();
   ASSERT_EQ(Decision(), "recovered");
-  std::vector<ClusterId> line;
-  for (const raft::Ancestor& each : core_->configuration().line) line.push_back(each.cluster);
-  EXPECT_THAT(line, ElementsAre(kAncestor, kOurs, kForeign, second));
+  std::vector<ClusterId> ancestors;
+  for (const raft::Ancestor& each : core_->configuration().line) ancestors.push_back(each.cluster);
+  EXPECT_THAT(ancestors, ElementsAre(kAncestor, kOurs, kForeign, second));
 }
 
 TEST_F(AgreementTest, AMemberRecognizesTheLastSixteenClustersThatItLeft) {
-  for (std::uint64_t i = 1; i <= 16; ++i) recovery_->OnHeir(Heir({4, i}));
-  recovery_->OnBeside(LedByN2(kOurs));
-  EXPECT_THAT(recovery_->Beside(now_), HasSubstr("both come from one"));
+  for (std::uint64_t i = 1; i <= 16; ++i) recovery_->OnSuccessor(Successor({4, i}));
+  recovery_->OnForeignCluster(LedByN2(kOurs));
+  EXPECT_THAT(recovery_->Conflict(now_), HasSubstr("both come from one"));
 }
 
 TEST_F(AgreementTest, AMemberThatHasFailedIgnoresOtherClusters) {
   failure_ = absl::DataLossError("damaged");
-  recovery_->OnHeir(Heir(kForeign));
-  recovery_->OnBeside(LedByN2(kAncestor));
+  recovery_->OnSuccessor(Successor(kForeign));
+  recovery_->OnForeignCluster(LedByN2(kAncestor));
   EXPECT_EQ(cluster_, kOurs);
   EXPECT_THAT(log_, IsEmpty());
 }
 
 TEST_F(AgreementTest, ForeignDataStopsOnlyADurableLeaderlessMemberOfTheOtherCluster) {
-  recovery_->OnBeside(LedByN2(kForeign, /*counts_on_this=*/false));
+  recovery_->OnForeignCluster(LedByN2(kForeign, /*includes_this_member=*/false));
   leader_ = n3_;
-  recovery_->OnBeside(LedByN2(kForeign));
+  recovery_->OnForeignCluster(LedByN2(kForeign));
   leader_ = {};
   durable_ = false;
-  recovery_->OnBeside(LedByN2(kForeign));
+  recovery_->OnForeignCluster(LedByN2(kForeign));
   EXPECT_TRUE(failure_.ok()) << failure_;
   EXPECT_THAT(log_, ElementsAre(HasSubstr("the data of another cluster")));
   durable_ = true;
-  recovery_->OnBeside(LedByN2(kForeign));
+  recovery_->OnForeignCluster(LedByN2(kForeign));
   EXPECT_TRUE(absl::IsAlreadyExists(failure_)) << failure_;
 }
 
@@ -378,11 +378,11 @@ TEST_F(AgreementTest, AnswersFromBeforeTheLastLeaderDoNotTriggerAStartOver) {
   recovery_->AskWhoHolds();
   EXPECT_THAT(sent_.messages, IsEmpty());
   leader_ = {};
-  recovery_->MaybeStartAnew();
+  recovery_->MaybeStartOver();
   EXPECT_TRUE(failure_.ok()) << failure_;
   recovery_->AskWhoHolds();
   RoundTrip();
-  recovery_->MaybeStartAnew();
+  recovery_->MaybeStartOver();
   EXPECT_TRUE(absl::IsAborted(failure_)) << failure_;
 }
 

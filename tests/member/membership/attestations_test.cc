@@ -80,13 +80,13 @@ TEST_F(AttestationsTest, LeadersDurableIndexIsRecorded) {
 
 TEST_F(AttestationsTest, ChangesAreReturnedOnceAndRemovedMembersAreDropped) {
   Hear(raft::AppendRequest{.term = 4});
-  const auto taken = heard_.TakeChanged();
-  ASSERT_TRUE(taken.has_value());
-  EXPECT_EQ(taken->size(), 1u);
-  EXPECT_FALSE(heard_.TakeChanged().has_value());
+  const auto changed = heard_.PopChanged();
+  ASSERT_TRUE(changed.has_value());
+  EXPECT_EQ(changed->size(), 1u);
+  EXPECT_FALSE(heard_.PopChanged().has_value());
   Hear(raft::AppendRequest{.term = 4});
-  EXPECT_FALSE(heard_.TakeChanged().has_value()) << "nothing was new";
-  EXPECT_EQ(Attestations(*taken).Of(kPeer).term, 4u) << "as a storage brings it back";
+  EXPECT_FALSE(heard_.PopChanged().has_value()) << "nothing was new";
+  EXPECT_EQ(Attestations(*changed).Of(kPeer).term, 4u) << "as a storage brings it back";
   raft::Configuration without;
   without.voters = {{kMe, "n1:1"}, {kThird, "n3:1"}};
   heard_.Keep(without);
@@ -111,7 +111,7 @@ TEST_F(AttestationsTest, AppliedIndexBeyondTheMatchIndexIsWrittenOnce) {
   raft::AppendResponse refused;
   refused.applied = 7;
   Hear(refused);
-  EXPECT_TRUE(heard_.TakeChanged().has_value());
+  EXPECT_TRUE(heard_.PopChanged().has_value());
   Hear(refused);
   EXPECT_FALSE(heard_.changed());
 }
@@ -123,7 +123,7 @@ TEST_F(AttestationsTest, ConfigurationThatRemovesNoMemberNeedsNoWrite) {
 }
 
 // A storage that holds entries of these terms, from index 1 on.
-Recollection Found(Term term, MemberId vote, const std::vector<Term>& log, Index trimmed = 0) {
+StoredState Found(Term term, MemberId vote, const std::vector<Term>& log, Index trimmed = 0) {
   Recovered recovered;
   recovered.hard_state = {term, std::move(vote)};
   recovered.trimmed_through = trimmed;
@@ -133,11 +133,11 @@ Recollection Found(Term term, MemberId vote, const std::vector<Term>& log, Index
     entry.term = each;
     recovered.entries.push_back(std::move(entry));
   }
-  return Recollection(recovered);
+  return StoredState(recovered);
 }
 
 TEST(RecollectionTest, IntactStorageLacksNothing) {
-  const Recollection found = Found(5, kThird, {1, 1, 3, 5});
+  const StoredState found = Found(5, kThird, {1, 1, 3, 5});
   EXPECT_THAT(found.Missing({.who = kMe}), IsEmpty());
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .vote = kThird}), IsEmpty());
   EXPECT_THAT(
@@ -151,12 +151,12 @@ TEST(RecollectionTest, IntactStorageLacksNothing) {
 }
 
 TEST(RecollectionTest, LastTrimmedEntryCountsAsPresent) {
-  const Recollection found = Found(5, {}, {}, /*trimmed=*/7);
+  const StoredState found = Found(5, {}, {}, /*trimmed=*/7);
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 7, .match_term = 5}), IsEmpty());
 }
 
 TEST(RecollectionTest, MissingTermVoteOrEntryIsDescribed) {
-  const Recollection found = Found(5, {}, {1, 1, 3, 3});
+  const StoredState found = Found(5, {}, {1, 1, 3, 3});
   EXPECT_THAT(found.Missing({.who = kMe, .term = 6}), HasSubstr("term 6, where it holds 5"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .vote = kThird}), HasSubstr("its vote for n3"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 5, .match_term = 5}),

@@ -36,9 +36,9 @@ class CarelessOperator {
     for (int step = 0; step < 60 && !::testing::Test::HasFailure(); ++step) {
       Next();
       world_.RunFor(world_.RandomDuration(absl::Milliseconds(10), absl::Seconds(2)));
-      Take(Any());
+      TryLock(Any());
     }
-    EndsAsOne();
+    ExpectOneClusterInTheEnd();
     if (::testing::Test::HasFailure()) ADD_FAILURE() << absl::StrJoin(story_, "\n");
   }
   int recoveries() const { return recoveries_; }
@@ -52,7 +52,7 @@ class CarelessOperator {
   };
 
   int Any() { return static_cast<int>(world_.RandomBelow(3)); }
-  void Tell(const std::string& what) {
+  void AddToStory(const std::string& what) {
     story_.push_back(absl::StrCat(absl::FormatDuration(world_.now()), " ", what));
   }
 
@@ -62,7 +62,7 @@ class CarelessOperator {
     switch (world_.RandomBelow(6)) {
       case 0:
         if (!cluster_.running(i)) return Start(i);
-        Tell(absl::StrCat(name, " is killed"));
+        AddToStory(absl::StrCat(name, " is killed"));
         return cluster_.Kill(i);
       case 1:
         for (const int each : {i, Any()}) {
@@ -72,7 +72,7 @@ class CarelessOperator {
         return;
       case 2:
         cut_[i] = !cut_[i];
-        Tell(absl::StrCat(name, cut_[i] ? " is cut off" : " is reached again"));
+        AddToStory(absl::StrCat(name, cut_[i] ? " is cut off" : " is reached again"));
         return cluster_.Isolate(i, cut_[i]);
       case 3:
         return Start(i);
@@ -84,7 +84,7 @@ class CarelessOperator {
   void Start(int i) {
     if (cluster_.running(i) && cluster_.stopped(i).ok()) return;
     if (cluster_.running(i)) cluster_.Kill(i);
-    Tell(absl::StrCat(cluster_.name(i), " starts"));
+    AddToStory(absl::StrCat(cluster_.name(i), " starts"));
     cluster_.options().wall_clock = began_ + world_.now();
     cluster_.Start(i);
   }
@@ -108,9 +108,9 @@ class CarelessOperator {
       const bool done =
           reply.refusal == Refusal::kNone && answer.ok() && answer->code == ReplyCode::kOk;
       recoveries_ += done ? 1 : 0;
-      Tell(absl::StrCat("recover: ", done          ? "done"
-                                     : answer.ok() ? answer->message
-                                                   : reply.message));
+      AddToStory(absl::StrCat("recover: ", done          ? "done"
+                                           : answer.ok() ? answer->message
+                                                         : reply.message));
     }
   }
 
@@ -124,7 +124,7 @@ class CarelessOperator {
   }
 
   // A client asks member `i` for the lock. It releases the lock, or keeps it until the lease ends.
-  void Take(int i) {
+  void TryLock(int i) {
     if (!cluster_.running(i)) return;
     const auto caller = Caller::Port(cluster_, i);
     Session session;
@@ -137,7 +137,7 @@ class CarelessOperator {
     const auto* granted = As<LockGranted>(reply);
     if (granted == nullptr) return;
     const ClusterId cluster = cluster_.Status(i).cluster;
-    Tell(absl::StrCat("cluster ", cluster.ToString(), " grants ", granted->token));
+    AddToStory(absl::StrCat("cluster ", cluster.ToString(), " grants ", granted->token));
     for (const Hold& hold : holds_) {
       EXPECT_GT(granted->token, hold.token) << "after that of cluster " << hold.cluster.ToString();
       EXPECT_LE(hold.until, world_.now())
@@ -150,18 +150,18 @@ class CarelessOperator {
   }
 
   // The operator follows the advice of `status` until all members are in one cluster.
-  void EndsAsOne() {
+  void ExpectOneClusterInTheEnd() {
     for (int i = 0; i < 3; ++i) {
       cluster_.Isolate(i, false);
       Start(i);
     }
-    Tell("all are there");
+    AddToStory("all are there");
     for (int tries = 0; tries < 20; ++tries) {
       if (cluster_.AwaitLeader(absl::Seconds(10)) && AwaitAll()) return cluster_.CheckHashes();
       for (int i = 0; i < 3; ++i) Start(i);
       for (int i = 0; i < 3; ++i) {
         const std::string message = cluster_.Status(i).message;
-        Tell(absl::StrCat(cluster_.name(i), " says: ", message));
+        AddToStory(absl::StrCat(cluster_.name(i), " says: ", message));
         const std::size_t at = message.find("member recover n");
         if (at == std::string::npos) continue;
         Recover({message[at + 16] - '1'});

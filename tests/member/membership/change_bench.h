@@ -27,14 +27,14 @@
 namespace tenure::member {
 
 // "n2" is a member at n2:1, and "n2'" is another incarnation of it.
-inline MemberId BenchId(absl::string_view word) {
-  return {std::string(word.substr(0, 2)), word.size() - 1};
+inline MemberId BenchId(absl::string_view name) {
+  return {std::string(name.substr(0, 2)), name.size() - 1};
 }
 
-inline std::vector<raft::Server> BenchServers(absl::string_view words) {
+inline std::vector<raft::Server> BenchServers(absl::string_view names) {
   std::vector<raft::Server> servers;
-  for (const absl::string_view word : absl::StrSplit(words, ' ', absl::SkipEmpty()))
-    servers.push_back({BenchId(word), BenchId(word).name + ":1"});
+  for (const absl::string_view name : absl::StrSplit(names, ' ', absl::SkipEmpty()))
+    servers.push_back({BenchId(name), BenchId(name).name + ":1"});
   return servers;
 }
 
@@ -69,8 +69,8 @@ class ChangeBench final : public Host, private Transport, private PortSink {
       }
       now_ = now_ + absl::Milliseconds(1);
       members.NoteLogEnd();
-      changes.GoOn();
-      recovery.GoOn();
+      changes.Advance();
+      recovery.Advance();
     }
   }
   void Lead() {
@@ -97,8 +97,9 @@ class ChangeBench final : public Host, private Transport, private PortSink {
 
   // The process of member `from` asks for a change. Returns the request's id.
   std::uint64_t Ask(ChangeMembers change, absl::string_view from = "n1") {
-    const RequestRef request{from == "n1" ? *responder_.Port(responder_.OpenPort(this))
-                                          : *responder_.TakeRequests(BenchId(from), {1, {}}, true),
+    const RequestRef request{from == "n1"
+                                 ? *responder_.Port(responder_.OpenPort(this))
+                                 : *responder_.HandleRequests(BenchId(from), {1, {}}, true),
                              ++last_number_};
     if (change.action == MemberAction::kRecover) {
       recovery.Admit(request, std::move(change));
@@ -127,7 +128,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   Instant Now() const override { return now_; }
   const ClusterId& cluster() const override { return cluster_; }
   const raft::Core* core() const override { return &core_; }
-  Taken Step(raft::Event event) override {
+  StepResult Step(raft::Event event) override {
     const raft::Output output = core_.Step(now_, std::move(event));
     if (output.write.has_value()) due_.emplace_back(raft::WriteDurable{output.write->id});
     for (const raft::Outgoing& outgoing : output.messages) Answer(outgoing);
@@ -190,7 +191,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   }
   Bootstrap& bootstrap() override { return bootstrap_; }
   const Bootstrap& bootstrap() const override { return bootstrap_; }
-  void Do(Bootstrap::Output output) override {
+  void ExecuteBootstrap(Bootstrap::Output output) override {
     for (Bootstrap::Message& message : output.messages) Send(message.to, std::move(message.body));
   }
   std::vector<Peer> ToBeAdded() const override { return changes.ToBeAdded(); }
@@ -199,8 +200,8 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   absl::Status BeginTransfer(const MemberId& target) override {
     return Step(raft::Transfer{target}).refused;
   }
-  void FailForGood(absl::Status why) override { ADD_FAILURE() << why; }
-  void ForgetAll(absl::string_view why) override { ADD_FAILURE() << why; }
+  void FailAndStop(absl::Status why) override { ADD_FAILURE() << why; }
+  void EraseAndStop(absl::string_view why) override { ADD_FAILURE() << why; }
   ClusterStatus Status() const override { return {}; }
 
   Loop& loop() override { std::abort(); }  // these parts use no Loop

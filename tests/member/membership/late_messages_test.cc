@@ -38,7 +38,7 @@ TEST(Node, LateMessagesOfALostIncarnationDoNotKeepItAMember) {
         ASSERT_TRUE(world.RunUntil(
             [&] {
               const int leader = cluster.Leader();
-              return leader >= 0 && leader != i && TookItsPlace(cluster, leader, i);
+              return leader >= 0 && leader != i && IsHealthyVoter(cluster, leader, i);
             },
             absl::Seconds(30)));
       }
@@ -60,9 +60,10 @@ TEST(Node, LateMessagesOfALostIncarnationDoNotKeepItAMember) {
 }
 
 // Imitates a late Hello from an earlier incarnation of a member.
-class Ghost final : public TransportSink {
+class OldIncarnation final : public TransportSink {
  public:
-  Ghost(World& world, const MemberId& id) : transport_(world.AddNode("ghost").NewTransport()) {
+  OldIncarnation(World& world, const MemberId& id)
+      : transport_(world.AddNode("ghost").NewTransport()) {
     EXPECT_TRUE(transport_->Start({.id = id, .address = "ghost:1"}, this).ok());
     id_ = id;
   }
@@ -100,7 +101,7 @@ TEST(Node, LeaderRemovesAnEarlierIncarnationOfItself) {
     cluster.machine(second).disk().Wipe();
     cluster.Start(second);
     ASSERT_TRUE(
-        world.RunUntil([&] { return TookItsPlace(cluster, first, second); }, absl::Seconds(30)));
+        world.RunUntil([&] { return IsHealthyVoter(cluster, first, second); }, absl::Seconds(30)));
     cluster.Restart(first);  // so that it forgets the loss
     ASSERT_TRUE(cluster.AwaitConverged());
     const auto transfer_to = [&](int i) {
@@ -110,8 +111,8 @@ TEST(Node, LeaderRemovesAnEarlierIncarnationOfItself) {
     };
     ASSERT_TRUE(transfer_to(first));
     ASSERT_TRUE(cluster.AwaitConverged());
-    Ghost ghost(world, earlier);
-    ghost.SayHello(cluster, first);
+    OldIncarnation old_incarnation(world, earlier);
+    old_incarnation.SayHello(cluster, first);
     world.RunFor(world.RandomDuration(absl::Milliseconds(1), absl::Milliseconds(60)));
     ASSERT_TRUE(transfer_to(second));
     const auto is_member = [&] {

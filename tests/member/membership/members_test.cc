@@ -33,7 +33,7 @@ TEST(Node, T11MemberRestartedWithoutDataReplacesItsOldIncarnation) {
   const Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
   cluster.Restart(lost);
   ASSERT_TRUE(
-      world.RunUntil([&] { return TookItsPlace(cluster, leader, lost); }, absl::Seconds(10)))
+      world.RunUntil([&] { return IsHealthyVoter(cluster, leader, lost); }, absl::Seconds(10)))
       << cluster.Status(leader).message;
   EXPECT_EQ(cluster.Leader(), leader);
   EXPECT_TRUE(cluster.Logged(lost, "restarted without its memory"));
@@ -101,13 +101,13 @@ TEST(Node, RestartedMemberBecomesAVoterUnderLoad) {
     for (; sent < 100'000 && !back; ++sent) {  // 5,000 a second, each answered within 50 ms
       port->Write(session.Renew(sent + 1));
       world.RunFor(absl::Microseconds(200));
-      if (sent % 1000 == 0) back = TookItsPlace(cluster, leader, lost);
+      if (sent % 1000 == 0) back = IsHealthyVoter(cluster, leader, lost);
     }
     EXPECT_TRUE(back) << "not within 20 s and " << cluster.Status(leader).commit - before
                       << " entries: " << cluster.Status(leader).message;
     EXPECT_EQ(cluster.Leader(), leader);
     EXPECT_TRUE(
-        world.RunUntil([&] { return TookItsPlace(cluster, leader, lost); }, absl::Seconds(5)))
+        world.RunUntil([&] { return IsHealthyVoter(cluster, leader, lost); }, absl::Seconds(5)))
         << "nor without load: " << cluster.Status(leader).message;
   }
 }
@@ -154,7 +154,8 @@ TEST(Node, C24ARestartedMemberGetsAWholeSnapshotUnderLoad) {
     }
   }
   EXPECT_TRUE(back) << "not within 12 s, in which " << refused << " writes were refused";
-  EXPECT_TRUE(world.RunUntil([&] { return TookItsPlace(cluster, leader, lost); }, absl::Seconds(5)))
+  EXPECT_TRUE(
+      world.RunUntil([&] { return IsHealthyVoter(cluster, leader, lost); }, absl::Seconds(5)))
       << "nor without load: " << cluster.Status(leader).message;
 }
 
@@ -180,7 +181,7 @@ TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
     }
     cluster.Restart(lost);
     ASSERT_TRUE(world.RunUntil(
-        [&] { return cluster.Leader() == left && TookItsPlace(cluster, left, lost); },
+        [&] { return cluster.Leader() == left && IsHealthyVoter(cluster, left, lost); },
         absl::Seconds(20)))
         << cluster.Status(left).message;
     EXPECT_TRUE(cluster.Logged(left, "is lost: a younger incarnation attests it"));
@@ -193,7 +194,7 @@ TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
     port.reset();
     cluster.Restart(left);
     ASSERT_TRUE(world.RunUntil(
-        [&] { return cluster.Leader() == lost && TookItsPlace(cluster, lost, left); },
+        [&] { return cluster.Leader() == lost && IsHealthyVoter(cluster, lost, left); },
         absl::Seconds(20)))
         << cluster.Status(lost).message;
     auto again = Caller::Port(cluster, lost);
@@ -224,7 +225,7 @@ TEST(Node, ARollingRestartOfMembersWithoutADiskLosesNothing) {
     for (int i = 0; i < 3; ++i) {
       cluster.Restart(i);
       ASSERT_TRUE(world.RunUntil(
-          [&] { return cluster.Leader() >= 0 && TookItsPlace(cluster, cluster.Leader(), i); },
+          [&] { return cluster.Leader() >= 0 && IsHealthyVoter(cluster, cluster.Leader(), i); },
           absl::Seconds(10)))
           << i << ": " << cluster.Status((i + 1) % 3).message;
       ASSERT_TRUE(cluster.AwaitConverged());
@@ -352,7 +353,7 @@ TEST(Node, AMemberIsAddedByOneRequestAndCanLead) {
   EXPECT_EQ(As<LockDescription>(held)->holder.token, token);
   // An original member restarts without its data and rejoins under the new leader.
   cluster.Restart(0);
-  ASSERT_TRUE(world.RunUntil([&] { return TookItsPlace(cluster, 3, 0); }, absl::Seconds(10)))
+  ASSERT_TRUE(world.RunUntil([&] { return IsHealthyVoter(cluster, 3, 0); }, absl::Seconds(10)))
       << cluster.Status(3).message;
 }
 
@@ -383,7 +384,7 @@ TEST(Node, IncarnationExchangeCompletesAfterItsLeaderCrashes) {
     ASSERT_TRUE(world.RunUntil(
         [&] {
           const int leads = cluster.Leader();
-          return leads >= 0 && TookItsPlace(cluster, leads, lost);
+          return leads >= 0 && IsHealthyVoter(cluster, leads, lost);
         },
         absl::Seconds(30)));
     ASSERT_TRUE(cluster.AwaitConverged());
@@ -479,7 +480,7 @@ TEST(Node, HandOverSkipsAFollowerThatMayNotCampaignYet) {
       const int restarted = leader == 0 ? 1 : 0;
       world.RunFor(absl::Seconds(1));
       cluster.Restart(restarted);
-      ASSERT_TRUE(world.RunUntil([&] { return TookItsPlace(cluster, leader, restarted); },
+      ASSERT_TRUE(world.RunUntil([&] { return IsHealthyVoter(cluster, leader, restarted); },
                                  absl::Seconds(10)));
       absl::Status handed = absl::UnknownError("not yet");
       cluster.machine(leader).loop().Post([&] {

@@ -179,14 +179,14 @@ TEST_F(Moved, MemberIsAddedUnderAnAddressThatDiffersFromItsList) {
 
 TEST(AddressBook, RanksNewAddressesBeforeTheListAndTheListBeforeTheLog) {
   AddressBook book(std::vector<Peer>{{"a", "new:1"}});
-  book.Logged("a", "old:1");
+  book.AddFromLog("a", "old:1");
   EXPECT_EQ(book.Of("a"), (Peer{"a", "new:1", {"old:1"}}));
-  book.Logged("a", "old:1");
+  book.AddFromLog("a", "old:1");
   EXPECT_EQ(book.Of("a").address, "new:1");
-  book.Logged("a", "newer:1");
+  book.AddFromLog("a", "newer:1");
   EXPECT_EQ(book.Of("a"), (Peer{"a", "newer:1", {"new:1", "old:1"}}));
-  EXPECT_TRUE(book.Told("a", "old:1"));
-  EXPECT_FALSE(book.Told("a", "old:1"));
+  EXPECT_TRUE(book.AddFirst("a", "old:1"));
+  EXPECT_FALSE(book.AddFirst("a", "old:1"));
   EXPECT_EQ(book.Of("a"), (Peer{"a", "old:1", {"newer:1", "new:1"}}));
   EXPECT_EQ(book.Of("b").address, "");
 }

@@ -93,23 +93,23 @@ TEST_F(RecoverRules, MembersRemovedByTheEarlierClusterAreDroppedAsPeers) {
 
 TEST_F(RecoverRules, RecoveryClearsTheAdviceAboutARefusedSuccessor) {
   ChangeBench n1("n1 n2 n3");
-  const auto heir = BenchMembers("n2", "n1 n3");
-  heir->line = {{n1.cluster(), 0, 0}};
-  n1.recovery.OnHeir({{2, 2}, BenchId("n2"), heir});
-  ASSERT_THAT(n1.recovery.outlived(), HasSubstr("n1 does not join"));
+  const auto successor = BenchMembers("n2", "n1 n3");
+  successor->line = {{n1.cluster(), 0, 0}};
+  n1.recovery.OnSuccessor({{2, 2}, BenchId("n2"), successor});
+  ASSERT_THAT(n1.recovery.why_not_following(), HasSubstr("n1 does not join"));
   BeginAlone(n1);
-  EXPECT_EQ(n1.recovery.outlived(), "");
+  EXPECT_EQ(n1.recovery.why_not_following(), "");
 }
 
 TEST_F(RecoverRules, ClusterThatSentNoConfigurationIsNotAnAncestor) {
   ChangeBench n1("");
   const ClusterId first = n1.cluster();
   const auto second = BenchMembers("n1 n2 n3");
-  n1.recovery.OnHeir({{2, 2}, BenchId("n2"), second});
+  n1.recovery.OnSuccessor({{2, 2}, BenchId("n2"), second});
   n1.HearLeader("n2", ChangeBench::LogWith(second).entries);
   BeginAlone(n1);
-  n1.recovery.OnBeside({first, BenchId("n4"), BenchMembers("n4")});
-  EXPECT_THAT(n1.recovery.Beside(n1.Now()), HasSubstr("holds the data of another cluster"));
+  n1.recovery.OnForeignCluster({first, BenchId("n4"), BenchMembers("n4")});
+  EXPECT_THAT(n1.recovery.Conflict(n1.Now()), HasSubstr("holds the data of another cluster"));
 }
 
 }  // namespace

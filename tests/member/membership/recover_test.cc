@@ -73,11 +73,12 @@ class Recover : public ::testing::Test {
   // Inspects sent handshakes. A summons lists the ancestors of its cluster.
   void Watch(const Envelope& sent) {
     const auto* handshake = std::get_if<Handshake>(&sent.body);
-    another_told_ |= handshake != nullptr && !sent.cluster.empty() && sent.cluster != first_;
+    other_cluster_announced_ |=
+        handshake != nullptr && !sent.cluster.empty() && sent.cluster != first_;
     const auto* call = handshake == nullptr ? nullptr : std::get_if<BootstrapPropose>(handshake);
     if (call == nullptr || call->first.configuration == nullptr) return;
-    const std::vector<raft::Ancestor>& line = call->first.configuration->line;
-    if (!line.empty()) taken_over_ = line.back().index;
+    const std::vector<raft::Ancestor>& ancestors = call->first.configuration->line;
+    if (!ancestors.empty()) inherited_index_ = ancestors.back().index;
   }
   // Asks member `i` to recover, and returns its reply.
   Reply Answer(int i, std::vector<std::string> lost = {}, bool assert_new = false) {
@@ -120,8 +121,8 @@ class Recover : public ::testing::Test {
   ClusterId first_;
   Session session_;
   Revision token_ = 0;
-  Index taken_over_ = 0;       // the inherited log index of the latest ancestor
-  bool another_told_ = false;  // a handshake named a cluster other than `first_`
+  Index inherited_index_ = 0;             // the inherited log index of the latest ancestor
+  bool other_cluster_announced_ = false;  // a handshake named a cluster other than `first_`
   int leader_ = -1;
   int survivor_ = -1;
   int third_ = -1;
@@ -399,16 +400,16 @@ TEST_F(Recover, NewClusterIsAnnouncedOnlyOnceItIsDurable) {
   cluster_->Start(third_);
   world_->RunFor(absl::Seconds(2));
   cluster_->machine(survivor_).disk().Stall();
-  another_told_ = false;
+  other_cluster_announced_ = false;
   const auto caller = Caller::Port(*cluster_, survivor_);
   AskToRecover(*caller, cluster_->name(survivor_), {cluster_->name(leader_)});
   ASSERT_TRUE(world_->RunUntil([&] { return cluster_->Status(survivor_).cluster != first_; },
                                absl::Seconds(10)));
   world_->RunFor(absl::Seconds(3));
-  EXPECT_FALSE(another_told_);
+  EXPECT_FALSE(other_cluster_announced_);
   cluster_->machine(survivor_).disk().Resume();
   EXPECT_TRUE(AwaitVoters(2)) << cluster_->Status(survivor_).message;
-  EXPECT_TRUE(another_told_);
+  EXPECT_TRUE(other_cluster_announced_);
 }
 
 // The two members named as lost had kept committing. Only they have those entries.
@@ -455,10 +456,10 @@ TEST_F(Recover, InheritedLogIndexIsUnlimitedOnlyIfAllMembersAgreed) {
     ASSERT_EQ(recovered.code, ReplyCode::kOk) << recovered.message;
     world_->RunFor(absl::Seconds(2));
     if (all) {
-      EXPECT_EQ(taken_over_, std::numeric_limits<Index>::max());
+      EXPECT_EQ(inherited_index_, std::numeric_limits<Index>::max());
     } else {
-      EXPECT_GT(taken_over_, 0u);
-      EXPECT_LT(taken_over_, 1000u);
+      EXPECT_GT(inherited_index_, 0u);
+      EXPECT_LT(inherited_index_, 1000u);
     }
   }
 }

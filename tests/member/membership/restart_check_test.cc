@@ -31,28 +31,28 @@ class RestartCheckTest : public ::testing::Test {
     cluster_->StartAll();
     ASSERT_TRUE(cluster_->AwaitConverged());
     leader_ = cluster_->Leader();
-    back_ = (leader_ + 1) % 3;
-    third_ = 3 - leader_ - back_;
+    rolled_back_ = (leader_ + 1) % 3;
+    third_ = 3 - leader_ - rolled_back_;
   }
   void OpenASession() {
     auto port = Caller::Port(*cluster_, cluster_->Leader());
     OpenSessionOn(*port, absl::Seconds(30), ++last_key_);
   }
   // Kills the member, and rolls its disk back to before its last acknowledgement.
-  void GoBack() {
-    cluster_->machine(back_).disk().Copy();
+  void RollBackDisk() {
+    cluster_->machine(rolled_back_).disk().Copy();
     OpenASession();
     ASSERT_TRUE(cluster_->AwaitConverged());
     world_->RunFor(absl::Milliseconds(10));  // it has acknowledged everything
-    cluster_->Kill(back_);
-    cluster_->machine(back_).disk().GoBack();
+    cluster_->Kill(rolled_back_);
+    cluster_->machine(rolled_back_).disk().GoBack();
   }
   bool Stopped(int i) const { return !cluster_->stopped(i).ok(); }
   bool RunUntilStopped(int i) {
     return world_->RunUntil([&] { return Stopped(i); }, absl::Seconds(10));
   }
   // Restarts a member that stopped with kAborted, as its process must.
-  void StartAnew(int i) {
+  void RestartAfterAbort(int i) {
     EXPECT_EQ(cluster_->stopped(i).code(), absl::StatusCode::kAborted) << cluster_->stopped(i);
     cluster_->Restart(i);
   }
@@ -89,30 +89,31 @@ class RestartCheckTest : public ::testing::Test {
   std::optional<Cluster> cluster_;
   std::uint64_t last_key_ = 0;
   int leader_ = -1;
-  int back_ = -1;
+  int rolled_back_ = -1;
   int third_ = -1;
 };
 
 TEST_F(RestartCheckTest, RolledBackStorageIsDetectedAndItsMemberReplaced) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
-  ASSERT_NO_FATAL_FAILURE(GoBack());
+  ASSERT_NO_FATAL_FAILURE(RollBackDisk());
   const MemberId before = [&] {
     for (const MemberStatus& member : cluster_->Status(leader_).members) {
-      if (member.id.name == cluster_->name(back_)) return member.id;
+      if (member.id.name == cluster_->name(rolled_back_)) return member.id;
     }
     return MemberId();
   }();
-  cluster_->Start(back_);
-  EXPECT_EQ(cluster_->node(back_).id(), before) << "its disk knows nothing of what it lost";
-  ASSERT_TRUE(RunUntilStopped(back_));
-  EXPECT_THAT(std::string(cluster_->stopped(back_).message()),
+  cluster_->Start(rolled_back_);
+  EXPECT_EQ(cluster_->node(rolled_back_).id(), before) << "its disk knows nothing of what it lost";
+  ASSERT_TRUE(RunUntilStopped(rolled_back_));
+  EXPECT_THAT(std::string(cluster_->stopped(rolled_back_).message()),
               HasSubstr("its storage went back: n"));
-  StartAnew(back_);
-  EXPECT_NE(cluster_->node(back_).id(), before);
+  RestartAfterAbort(rolled_back_);
+  EXPECT_NE(cluster_->node(rolled_back_).id(), before);
   ASSERT_TRUE(world_->RunUntil(
       [&] {
         for (const MemberStatus& member : cluster_->Status(leader_).members) {
-          if (member.id == cluster_->node(back_).id() && member.role == "follower") return true;
+          if (member.id == cluster_->node(rolled_back_).id() && member.role == "follower")
+            return true;
         }
         return false;
       },
@@ -125,25 +126,25 @@ TEST_F(RestartCheckTest, RolledBackStorageIsDetectedAndItsMemberReplaced) {
 // The leader counted its own disk towards commits, and its followers recorded how far.
 TEST_F(RestartCheckTest, LeadersRolledBackStorageIsDetected) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
-  back_ = leader_;
-  ASSERT_NO_FATAL_FAILURE(GoBack());
+  rolled_back_ = leader_;
+  ASSERT_NO_FATAL_FAILURE(RollBackDisk());
   ASSERT_TRUE(cluster_->AwaitLeader());
-  cluster_->Start(back_);
-  ASSERT_TRUE(RunUntilStopped(back_));
-  StartAnew(back_);
+  cluster_->Start(rolled_back_);
+  ASSERT_TRUE(RunUntilStopped(rolled_back_));
+  RestartAfterAbort(rolled_back_);
   ASSERT_TRUE(cluster_->AwaitConverged());
 }
 
 // The witness keeps its records on its own disk.
 TEST_F(RestartCheckTest, WitnessKeepsItsRecordsAcrossItsOwnRestart) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
-  ASSERT_NO_FATAL_FAILURE(GoBack());
+  ASSERT_NO_FATAL_FAILURE(RollBackDisk());
   world_->RunFor(absl::Seconds(1));  // the last record is written within a heartbeat
   cluster_->Restart(leader_);
   ASSERT_TRUE(cluster_->AwaitLeader());
-  cluster_->Start(back_);
-  ASSERT_TRUE(RunUntilStopped(back_));
-  EXPECT_THAT(std::string(cluster_->stopped(back_).message()),
+  cluster_->Start(rolled_back_);
+  ASSERT_TRUE(RunUntilStopped(rolled_back_));
+  EXPECT_THAT(std::string(cluster_->stopped(rolled_back_).message()),
               HasSubstr(cluster_->name(leader_) + " heard it attest"));
 }
 
@@ -154,17 +155,17 @@ TEST_F(RestartCheckTest, WitnessInAnIdleClusterKeepsItsRecordsToo) {
   {
     auto port = Caller::Port(*cluster_, leader_);
     const Session session = OpenSessionOn(*port, absl::Seconds(30), ++last_key_);
-    cluster_->machine(back_).disk().Copy();
+    cluster_->machine(rolled_back_).disk().Copy();
     ASSERT_EQ(port->AwaitReply(port->Write(session.Close())).code, ReplyCode::kOk);
   }
   ASSERT_TRUE(cluster_->AwaitConverged());
   world_->RunFor(absl::Seconds(1));
-  cluster_->Kill(back_);
-  cluster_->machine(back_).disk().GoBack();
+  cluster_->Kill(rolled_back_);
+  cluster_->machine(rolled_back_).disk().GoBack();
   cluster_->Restart(leader_);
   ASSERT_TRUE(cluster_->AwaitLeader());
-  cluster_->Start(back_);
-  EXPECT_TRUE(RunUntilStopped(back_));
+  cluster_->Start(rolled_back_);
+  EXPECT_TRUE(RunUntilStopped(rolled_back_));
 }
 
 TEST_F(RestartCheckTest, RestartWithIntactDiskReportsNoLoss) {
@@ -187,17 +188,17 @@ TEST_F(RestartCheckTest, RestartWithIntactDiskReportsNoLoss) {
 TEST_F(RestartCheckTest, StrictRestartWaitsForTheWitnessThatIsDown) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   cluster_->Kill(third_);  // so that only the other two get the next entry
-  ASSERT_NO_FATAL_FAILURE(GoBack());
+  ASSERT_NO_FATAL_FAILURE(RollBackDisk());
   world_->RunFor(absl::Seconds(1));  // the last record is written within a heartbeat
   cluster_->Kill(leader_);
   cluster_->Start(third_);
-  cluster_->Start(back_);
+  cluster_->Start(rolled_back_);
   world_->RunFor(absl::Seconds(20));
   EXPECT_EQ(cluster_->Leader(), -1) << "they elected one without what was acknowledged";
-  EXPECT_TRUE(cluster_->Logged(back_, "does not vote until"));
+  EXPECT_TRUE(cluster_->Logged(rolled_back_, "does not vote until"));
   cluster_->Start(leader_);
-  ASSERT_TRUE(RunUntilStopped(back_));
-  StartAnew(back_);
+  ASSERT_TRUE(RunUntilStopped(rolled_back_));
+  RestartAfterAbort(rolled_back_);
   ASSERT_TRUE(cluster_->AwaitLeader(absl::Seconds(30)));
   ASSERT_TRUE(cluster_->AwaitConverged());
   auto port = Caller::Port(*cluster_, cluster_->Leader());
@@ -220,23 +221,23 @@ TEST_F(RestartCheckTest, StrictRestartIgnoresAnAnswerToAnEarlierProcess) {
     replayed.duplication = 1;
     replayed.duplicate_delay = absl::Seconds(4);
     const std::string from = cluster_->address(leader_);
-    const std::string to = cluster_->address(back_);
+    const std::string to = cluster_->address(rolled_back_);
     world_->network().SetLinkOptions(from, to, replayed);
-    cluster_->Restart(back_);
+    cluster_->Restart(rolled_back_);
     const auto follows = [&] {
-      return cluster_->Status(back_).leader.name == cluster_->name(leader_) &&
-             cluster_->Status(back_).applied == cluster_->Status(leader_).applied;
+      return cluster_->Status(rolled_back_).leader.name == cluster_->name(leader_) &&
+             cluster_->Status(rolled_back_).applied == cluster_->Status(leader_).applied;
     };
     ASSERT_TRUE(world_->RunUntil(follows, absl::Seconds(5)));
     world_->network().SetLinkOptions(from, to, {});
-    cluster_->machine(back_).disk().Copy();
-    OpenASession();  // acknowledged by the leader and `back_`
+    cluster_->machine(rolled_back_).disk().Copy();
+    OpenASession();  // acknowledged by the leader and `rolled_back_`
     ASSERT_TRUE(world_->RunUntil(follows, absl::Seconds(5)));
-    cluster_->Kill(back_);
-    cluster_->machine(back_).disk().GoBack();
+    cluster_->Kill(rolled_back_);
+    cluster_->machine(rolled_back_).disk().GoBack();
     cluster_->Kill(leader_);
     cluster_->Isolate(third_, false);
-    cluster_->Start(back_);
+    cluster_->Start(rolled_back_);
     world_->RunFor(absl::Seconds(20));
     ASSERT_EQ(cluster_->Leader(), -1)
         << "they elected one without what was acknowledged, of which "
@@ -248,39 +249,41 @@ TEST_F(RestartCheckTest, StrictRestartIgnoresAnAnswerToAnEarlierProcess) {
 // record. A leader that counted it would never send that entry again.
 TEST_F(RestartCheckTest, AcknowledgementFromBeforeTheRestartIsIgnored) {
   const auto link = [this](const testing::LinkOptions& options) {
-    world_->network().SetLinkOptions(cluster_->address(back_), cluster_->address(leader_), options);
+    world_->network().SetLinkOptions(cluster_->address(rolled_back_), cluster_->address(leader_),
+                                     options);
   };
   for (int late = 10; late <= 120; late += 10) {
     SCOPED_TRACE(late);
     ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
-    cluster_->machine(back_).disk().Copy();
+    cluster_->machine(rolled_back_).disk().Copy();
     const absl::Duration latency = absl::Milliseconds(late);
     link({.latency_min = latency, .latency_max = latency});
     OpenASession();
-    cluster_->Kill(back_);
-    cluster_->machine(back_).disk().GoBack();
+    cluster_->Kill(rolled_back_);
+    cluster_->machine(rolled_back_).disk().GoBack();
     link({.reordering = 1});
-    cluster_->Start(back_);
-    EXPECT_TRUE(cluster_->AwaitConverged(absl::Seconds(5))) << cluster_->Status(back_).applied;
-    EXPECT_FALSE(Stopped(back_)) << cluster_->stopped(back_);
+    cluster_->Start(rolled_back_);
+    EXPECT_TRUE(cluster_->AwaitConverged(absl::Seconds(5)))
+        << cluster_->Status(rolled_back_).applied;
+    EXPECT_FALSE(Stopped(rolled_back_)) << cluster_->stopped(rolled_back_);
   }
 }
 
 // The witnesses replay a log whose first configuration lacks the member. They must keep its record.
 TEST_F(RestartCheckTest, WitnessesKeepTheRecordOfAMemberThatJoinedLater) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
-  ASSERT_NO_FATAL_FAILURE(Replace(back_));
+  ASSERT_NO_FATAL_FAILURE(Replace(rolled_back_));
   leader_ = cluster_->Leader();
-  third_ = 3 - leader_ - back_;
-  ASSERT_NE(leader_, back_);
-  ASSERT_NO_FATAL_FAILURE(GoBack());
+  third_ = 3 - leader_ - rolled_back_;
+  ASSERT_NE(leader_, rolled_back_);
+  ASSERT_NO_FATAL_FAILURE(RollBackDisk());
   world_->RunFor(absl::Seconds(1));
   for (const int i : {leader_, third_}) cluster_->Kill(i);
   for (const int i : {leader_, third_}) cluster_->Start(i);
   ASSERT_TRUE(cluster_->AwaitLeader());
   world_->RunFor(absl::Seconds(1));
-  cluster_->Start(back_);
-  EXPECT_TRUE(RunUntilStopped(back_));
+  cluster_->Start(rolled_back_);
+  EXPECT_TRUE(RunUntilStopped(rolled_back_));
 }
 
 // The member's newer messages must not hide the earlier loss.
@@ -290,15 +293,15 @@ TEST_F(RestartCheckTest, RollbackIsDetectedEvenAfterTheMemberWasElected) {
   for (std::uint64_t seed = 1; seed < 300 && tried < kTries; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false, seed));
     cluster_->Kill(third_);
-    ASSERT_NO_FATAL_FAILURE(GoBack());
+    ASSERT_NO_FATAL_FAILURE(RollBackDisk());
     world_->RunFor(absl::Seconds(1));
     cluster_->Kill(leader_);
-    for (const int i : {third_, back_}) cluster_->Start(i);
+    for (const int i : {third_, rolled_back_}) cluster_->Start(i);
     ASSERT_TRUE(cluster_->AwaitLeader(absl::Seconds(30)));
-    if (cluster_->Leader() != back_) continue;
+    if (cluster_->Leader() != rolled_back_) continue;
     ++tried;
     cluster_->Start(leader_);
-    EXPECT_TRUE(RunUntilStopped(back_)) << "seed " << seed;
+    EXPECT_TRUE(RunUntilStopped(rolled_back_)) << "seed " << seed;
   }
   EXPECT_EQ(tried, kTries);
 }
@@ -310,9 +313,9 @@ TEST_F(RestartCheckTest, StrictClusterRestartsAlthoughAMemberMissedAChange) {
   const int four = cluster_->AddMachine();
   cluster_->Start(four);
   Change(MemberAction::kAdd, four);
-  Change(MemberAction::kRemove, back_);
+  Change(MemberAction::kRemove, rolled_back_);
   world_->RunFor(absl::Seconds(2));
-  for (const int i : {leader_, back_, four}) cluster_->Kill(i);
+  for (const int i : {leader_, rolled_back_, four}) cluster_->Kill(i);
   for (const int i : {leader_, third_, four}) cluster_->Start(i);
   EXPECT_TRUE(cluster_->AwaitLeader(absl::Minutes(1))) << "all three members are up";
 }
@@ -335,20 +338,20 @@ void RestartCheckTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
   for (std::uint64_t seed = 1; seed < 30 && tried < 8; ++seed) {
     SCOPED_TRACE(seed);
     ASSERT_NO_FATAL_FAILURE(Begin(strict, seed));
-    cluster_->machine(back_).disk().Copy();
+    cluster_->machine(rolled_back_).disk().Copy();
     ASSERT_NO_FATAL_FAILURE(Replace(third_));
     ASSERT_NO_FATAL_FAILURE(Replace(leader_));
     const int leads = cluster_->Leader();
-    if (leads == back_) continue;
+    if (leads == rolled_back_) continue;
     ++tried;
-    cluster_->Kill(3 - back_ - leads);
-    OpenASession();  // only `leads` and `back_` get this entry
+    cluster_->Kill(3 - rolled_back_ - leads);
+    OpenASession();  // only `leads` and `rolled_back_` get this entry
     ASSERT_TRUE(cluster_->AwaitConverged());
     world_->RunFor(absl::Seconds(1));
-    for (const int i : {back_, leads}) cluster_->Kill(i);
-    cluster_->machine(back_).disk().GoBack();
+    for (const int i : {rolled_back_, leads}) cluster_->Kill(i);
+    cluster_->machine(rolled_back_).disk().GoBack();
     for (int i = 0; i < 3; ++i) cluster_->Start(i);
-    EXPECT_TRUE(RunUntilStopped(back_));
+    EXPECT_TRUE(RunUntilStopped(rolled_back_));
   }
   EXPECT_EQ(tried, 8);
 }

@@ -15,17 +15,17 @@ class RestartRules : public ::testing::Test {
  protected:
   static constexpr int kProcess = 7;
 
-  bool Take(const ClusterId& cluster, const Handshake& from_n2) {
-    return check_.Take({cluster, BenchId("n2"), BenchId("n1"), from_n2}, from_n2);
+  bool Handle(const ClusterId& cluster, const Handshake& from_n2) {
+    return check_.Handle({cluster, BenchId("n2"), BenchId("n1"), from_n2}, from_n2);
   }
-  bool TakeAnswerOfN2() { return Take(n1_.cluster(), Attestation{{BenchId("n1")}, kProcess}); }
+  bool HandleAnswerOfN2() { return Handle(n1_.cluster(), Attestation{{BenchId("n1")}, kProcess}); }
   // Lets `beats` heartbeat intervals pass. Returns in how many of them the member sent a query.
   int AskFor(int beats) {
     int asked = 0;
     for (int i = 0; i < beats; ++i) {
       n1_.sent.clear();
       n1_.Beat();
-      check_.GoOn();
+      check_.Advance();
       if (!n1_.Got<AttestationQuery>().empty()) ++asked;
     }
     return asked;
@@ -39,17 +39,17 @@ class RestartRules : public ::testing::Test {
 TEST_F(RestartRules, LateAcknowledgementOfAnEarlierTermIsNotRecorded) {
   n1_.Lead();
   const Term term = n1_.core()->term();
-  check_.Witness(BenchId("n2"),
-                 raft::AppendResponse{.term = term - 1, .accepted = true, .match_index = 2});
-  check_.Witness(BenchId("n3"),
-                 raft::AppendResponse{.term = term, .accepted = true, .match_index = 2});
+  check_.Record(BenchId("n2"),
+                raft::AppendResponse{.term = term - 1, .accepted = true, .match_index = 2});
+  check_.Record(BenchId("n3"),
+                raft::AppendResponse{.term = term, .accepted = true, .match_index = 2});
   EXPECT_EQ(check_.records().Of(BenchId("n2")).match_index, 0u);
   EXPECT_EQ(check_.records().Of(BenchId("n3")).match_index, 2u);
 }
 
 TEST_F(RestartRules, AMemberThatHasNotAnsweredGetsOnlyTheQuestion) {
   check_.Begin({});
-  EXPECT_TRUE(TakeAnswerOfN2());
+  EXPECT_TRUE(HandleAnswerOfN2());
   EXPECT_TRUE(check_.MaySpeakTo(BenchId("n2")));
   EXPECT_FALSE(check_.MaySpeakTo(BenchId("n3")));
   EXPECT_EQ(n1_.Got<AttestationQuery>(), "n3");
@@ -57,7 +57,7 @@ TEST_F(RestartRules, AMemberThatHasNotAnsweredGetsOnlyTheQuestion) {
 
 TEST_F(RestartRules, QueryIsRepeatedEachHeartbeatAtFirstAndThenRarely) {
   check_.Begin({});
-  check_.GoOn();
+  check_.Advance();
   EXPECT_EQ(n1_.Got<Hello>(), "n2 n3") << "they may be in another cluster, or in none";
   EXPECT_EQ(AskFor(20), 20);
   EXPECT_EQ(AskFor(30), 3);
@@ -67,7 +67,7 @@ TEST_F(RestartRules, QueryIsRepeatedEachHeartbeatAtFirstAndThenRarely) {
 TEST_F(RestartRules, SlowStrictRestartLogsTheMissingMembersOnce) {
   n1_.settings.strict_restart = true;
   check_.Begin({});
-  TakeAnswerOfN2();
+  HandleAnswerOfN2();
   AskFor(10);
   EXPECT_THAT(n1_.log, IsEmpty());
   AskFor(50);
@@ -75,9 +75,9 @@ TEST_F(RestartRules, SlowStrictRestartLogsTheMissingMembersOnce) {
 }
 
 TEST_F(RestartRules, OnlyAQuestionFromTheSameClusterIsAnswered) {
-  EXPECT_TRUE(Take({2, 2}, AttestationQuery{1}));
+  EXPECT_TRUE(Handle({2, 2}, AttestationQuery{1}));
   EXPECT_EQ(n1_.Got<Attestation>(), "");
-  EXPECT_TRUE(Take(n1_.cluster(), AttestationQuery{1}));
+  EXPECT_TRUE(Handle(n1_.cluster(), AttestationQuery{1}));
   EXPECT_EQ(n1_.Got<Attestation>(), "n2");
 }
 

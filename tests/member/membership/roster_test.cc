@@ -79,10 +79,10 @@ TEST_F(RosterTest, AStrangersHandshakesChangeNothing) {
   Resume(WithTls(kFour));
   Hear(Id(9), Attestation{{.who = Id(1), .term = 9}, LastTo<AttestationQuery>(3).process});
   Hear(Id(4), NotAMember{.reason = "stop", .lost = true});
-  auto heir = Voters({1, 9});
-  heir->line.push_back({kOurs, 9, 9});
+  auto successor = Voters({1, 9});
+  successor->line.push_back({kOurs, 9, 9});
   BootstrapPropose summons = Summons({}, {8, 8});
-  summons.first.configuration = heir;
+  summons.first.configuration = successor;
   Hear(Id(9), summons, {8, 8});
   EXPECT_TRUE(stopped_.ok()) << stopped_;
   EXPECT_EQ(Status().cluster, kOurs);

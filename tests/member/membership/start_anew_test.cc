@@ -23,14 +23,14 @@ bool HasRole(const Cluster& cluster, int asked, const MemberId& who, absl::strin
 }
 
 // Runs until the member has entered that cluster, but has no configuration yet.
-void AwaitLetIn(Cluster& cluster, int member, const ClusterId& into) {
+void AwaitEntered(Cluster& cluster, int member, const ClusterId& into) {
   ASSERT_TRUE(cluster.world().RunUntil([&] { return cluster.Status(member).cluster == into; },
                                        absl::Seconds(10)));
   ASSERT_TRUE(cluster.Status(member).members.empty());
 }
 
 // Runs until the member stops with kAborted, and then restarts it, as `tenure serve` does.
-void AwaitAnew(Cluster& cluster, int member) {
+void AwaitStartOver(Cluster& cluster, int member) {
   ASSERT_TRUE(cluster.world().RunUntil([&] { return absl::IsAborted(cluster.stopped(member)); },
                                        absl::Seconds(30)))
       << cluster.Status(member).message;
@@ -46,7 +46,7 @@ TEST(StartAnew, T17EmptyClusterThatLostItsMajorityStartsOver) {
   const ClusterId first = cluster.Status(0).cluster;
   cluster.Restart(0);
   cluster.Restart(1);
-  AwaitAnew(cluster, 2);
+  AwaitStartOver(cluster, 2);
   EXPECT_NE(cluster.Status(0).cluster, first);
 }
 
@@ -59,10 +59,10 @@ TEST(StartAnew, T17MemberInvitedByAVanishedClusterStartsOver) {
   ASSERT_TRUE(cluster.AwaitConverged());
   const ClusterId first = cluster.Status(0).cluster;
   cluster.Restart(2);
-  ASSERT_NO_FATAL_FAILURE(AwaitLetIn(cluster, 2, first));
+  ASSERT_NO_FATAL_FAILURE(AwaitEntered(cluster, 2, first));
   cluster.Restart(0);
   cluster.Restart(1);
-  AwaitAnew(cluster, 2);
+  AwaitStartOver(cluster, 2);
   EXPECT_NE(cluster.Status(2).cluster, first);
   EXPECT_EQ(cluster.Status(2).cluster, cluster.Status(0).cluster);
 }
@@ -82,7 +82,7 @@ TEST(StartAnew, InvitedMemberWaitsForTheMemberThatHasTheLog) {
     cluster.Kill(let_in);
     cluster.machine(let_in).disk().Wipe();
     cluster.Start(let_in);
-    ASSERT_NO_FATAL_FAILURE(AwaitLetIn(cluster, let_in, first));
+    ASSERT_NO_FATAL_FAILURE(AwaitEntered(cluster, let_in, first));
     cluster.Kill(leader);
     world.RunFor(absl::Seconds(2));
     cluster.Start(leader);
@@ -117,7 +117,7 @@ class TwoOfTwo : public ::testing::Test {
 
 TEST_F(TwoOfTwo, T17EmptyClusterStartsOverIfBothAreLostDuringAnExchange) {
   RestartBoth();
-  AwaitAnew(cluster_, back_);
+  AwaitStartOver(cluster_, back_);
 }
 
 TEST_F(TwoOfTwo, T17ClusterWithCommandsAsksForAnOperatorIfBothAreLost) {
@@ -151,7 +151,7 @@ class ADiskBesideMemory : public ::testing::Test {
 TEST_F(ADiskBesideMemory, T17EmptyClusterStartsOverWhenBothMemoryMembersRestart) {
   cluster_.Restart(0);
   cluster_.Restart(1);
-  AwaitAnew(cluster_, 2);
+  AwaitStartOver(cluster_, 2);
   EXPECT_NE(cluster_.Status(2).cluster, first_);
 }
 
@@ -159,10 +159,10 @@ TEST_F(ADiskBesideMemory, T17DiskMemberInvitedByAVanishedClusterStartsOver) {
   cluster_.Kill(2);
   cluster_.machine(2).disk().Wipe();
   cluster_.Start(2);
-  ASSERT_NO_FATAL_FAILURE(AwaitLetIn(cluster_, 2, first_));
+  ASSERT_NO_FATAL_FAILURE(AwaitEntered(cluster_, 2, first_));
   cluster_.Restart(0);
   cluster_.Restart(1);
-  AwaitAnew(cluster_, 2);
+  AwaitStartOver(cluster_, 2);
   EXPECT_NE(cluster_.Status(2).cluster, first_);
 }
 

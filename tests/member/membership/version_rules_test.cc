@@ -24,13 +24,13 @@ class VersionRules : public ::testing::Test {
     ASSERT_TRUE(n1_.state_machine.Start({.machine_version = version}, 0).ok());
     versions_.Publish();
   }
-  std::string WhomItAsks() {
+  std::string AskedMembers() {
     n1_.sent.clear();
     versions_.Ask();
     return n1_.Got<Hello>();
   }
   bool ProposesIfTheOthersHave(std::uint32_t version) {
-    EXPECT_EQ(WhomItAsks(), "n2 n3");
+    EXPECT_EQ(AskedMembers(), "n2 n3");
     for (const auto& [name, question] : n1_.sent)
       n1_.Hear(
           name,
@@ -80,9 +80,9 @@ TEST_F(VersionRules, AFollowerAnnouncesANewVersionOnceAndKeepsOlderProgramsOut) 
 TEST_F(VersionRules, AfterAnUpgradeTheLeaderAsksOnlyIfAMemberHasPermissions) {
   StartWith(2);
   n1_.Lead();
-  EXPECT_EQ(WhomItAsks(), "");
+  EXPECT_EQ(AskedMembers(), "");
   n1_.Hear("n2", {.in = true, .permissions_digest = 5});
-  EXPECT_EQ(WhomItAsks(), "n2 n3");
+  EXPECT_EQ(AskedMembers(), "n2 n3");
 }
 
 TEST_F(VersionRules, OnlyMembersThatSentAHelloAreComparedForPermissions) {

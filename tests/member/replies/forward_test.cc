@@ -325,11 +325,12 @@ TEST_F(ForwardTest, ListenerIsNotifiedWhenTheSameLeaderIsElectedAgain) {
   auto back = Caller::Port(*cluster, third);
   back->Change(MemberAction::kTransfer, cluster->name(leader));
   ASSERT_TRUE(world.RunUntil([&] { return cluster->Leader() == leader; }, absl::Seconds(1)));
-  const std::size_t told = near->notices.size();
+  const std::size_t notices_before = near->notices.size();
   cut(true);
   ASSERT_TRUE(
       world.RunUntil([&] { return cluster->Status(follower).term > before; }, absl::Seconds(5)));
-  ASSERT_TRUE(world.RunUntil([&] { return near->notices.size() > told; }, absl::Seconds(1)))
+  ASSERT_TRUE(
+      world.RunUntil([&] { return near->notices.size() > notices_before; }, absl::Seconds(1)))
       << "whoever listened is not told to listen anew";
 }
 

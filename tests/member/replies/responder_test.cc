@@ -39,16 +39,16 @@ class ResponderTest : public ::testing::Test, public PortSink {
   RequesterRef NewPort() { return *responder_.Port(responder_.OpenPort(this)); }
   // A port of n3 forwards a request to this member as its leader.
   std::optional<RequesterRef> Serve(std::uint64_t origin) {
-    return responder_.TakeRequests(third_, {origin, {}}, /*leading=*/true);
+    return responder_.HandleRequests(third_, {origin, {}}, /*leading=*/true);
   }
-  void PassOn(RequesterRef ref, ClientRequest request) {
+  void ForwardToLeader(RequesterRef ref, ClientRequest request) {
     request.forward = true;
-    EXPECT_TRUE(responder_.PassOn(ref, request));
+    EXPECT_TRUE(responder_.ForwardToLeader(ref, request));
   }
   void LeaderAnswers(std::uint64_t origin, Outcome outcome, std::uint64_t number) {
     ForwardedReplies replies{.origin = origin, .number = number};
     replies.message.replies.push_back({.id = outcome.first, .refusal = outcome.second});
-    responder_.TakeReplies(host_.leader(), replies);
+    responder_.HandleReplies(host_.leader(), replies);
   }
   void ChangeLeader(const MemberId& leader) {
     host_.leader_id = leader;
@@ -88,7 +88,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
     return sent;
   }
   // Delivers a new event of the session. Returns how many copies the client gets.
-  std::size_t TimesHeardBy(ConnectionId id) {
+  std::size_t EventCopiesFor(ConnectionId id) {
     MessagesTo(id);
     responder_.Deliver({EventOf(50)});
     const std::vector<ServerMessage> messages = MessagesTo(id);
@@ -106,8 +106,8 @@ class ResponderTest : public ::testing::Test, public PortSink {
 TEST_F(ResponderTest, PortsAndConnectionsAreForwardedWithRisingOrigins) {
   const PortId port = responder_.OpenPort(this);
   EXPECT_GE(port, kFirstPort);
-  PassOn(*responder_.Port(port), {.id = 1});
-  PassOn(Client(1), {.id = 1});
+  ForwardToLeader(*responder_.Port(port), {.id = 1});
+  ForwardToLeader(Client(1), {.id = 1});
   const auto sent = SentTo<ForwardedRequests>(second_);
   ASSERT_THAT(sent, SizeIs(2));
   EXPECT_EQ(sent[0].origin, port);
@@ -116,14 +116,14 @@ TEST_F(ResponderTest, PortsAndConnectionsAreForwardedWithRisingOrigins) {
 
 TEST_F(ResponderTest, ALateAnswerForAClosedConnectionReachesNoOtherClient) {
   const RequesterRef closed = Client(1);
-  PassOn(closed, {.id = 1});
+  ForwardToLeader(closed, {.id = 1});
   const std::uint64_t origin = SentTo<ForwardedRequests>(second_).at(0).origin;
   responder_.Answer({closed, 2}, "not sent yet");
   responder_.CloseConnection(1);
   EXPECT_FALSE(responder_.Waits({closed, 1}));
   EXPECT_THAT(SentTo<ForwardClosed>(second_), SizeIs(1));
 
-  PassOn(Client(2), {.id = 1});
+  ForwardToLeader(Client(2), {.id = 1});
   EXPECT_THAT(SentTo<ForwardedRequests>(second_), SizeIs(1));
   LeaderAnswers(origin, {1, Refusal::kNone}, 1);
   EXPECT_THAT(RepliesTo(2), IsEmpty());
@@ -148,7 +148,7 @@ TEST_F(ResponderTest, MemberBehindIsSetOnlyForOpenPorts) {
   EXPECT_EQ(responder_.MemberBehind(far), third_);
   EXPECT_EQ(responder_.MemberBehind(NewPort()), host_.self());
   EXPECT_TRUE(responder_.MemberBehind(Client(1)).empty());
-  responder_.TakeClosed(third_, {1});
+  responder_.HandleClosed(third_, {1});
   EXPECT_TRUE(responder_.MemberBehind(far).empty());
 }
 
@@ -175,17 +175,17 @@ TEST_F(ResponderTest, ListenerGetsNoNewEventUntilItHasAllMissedEvents) {
   const ServerMessage first = MessagesTo(1).at(0);
   EXPECT_EQ(first.events.size(), 2u);
   EXPECT_EQ(first.replies.at(0).refusal, Refusal::kUncertain);
-  EXPECT_EQ(TimesHeardBy(1), 0u);
+  EXPECT_EQ(EventCopiesFor(1), 0u);
   responder_.Listen({Client(1), 2}, kSession, {EventOf(50)});
-  EXPECT_EQ(TimesHeardBy(1), 1u);
+  EXPECT_EQ(EventCopiesFor(1), 1u);
 }
 
 TEST_F(ResponderTest, RepeatedListenDeliversEachEventOnceUntilUnlisten) {
   for (const ConnectionId id : {1, 1, 2}) Listen(id);
-  EXPECT_EQ(TimesHeardBy(1), 1u);
+  EXPECT_EQ(EventCopiesFor(1), 1u);
   responder_.Unlisten(Client(1), kSession);
-  EXPECT_EQ(TimesHeardBy(1), 0u);
-  EXPECT_EQ(TimesHeardBy(2), 1u);
+  EXPECT_EQ(EventCopiesFor(1), 0u);
+  EXPECT_EQ(EventCopiesFor(2), 1u);
 }
 
 TEST_F(ResponderTest, ClosedListenersDoNotDisplaceAnOpenOne) {
@@ -193,7 +193,7 @@ TEST_F(ResponderTest, ClosedListenersDoNotDisplaceAnOpenOne) {
   for (ConnectionId id = 2; id < 10; ++id) {
     Listen(id);
     responder_.CloseConnection(id);
-    EXPECT_EQ(TimesHeardBy(1), 1u) << id;
+    EXPECT_EQ(EventCopiesFor(1), 1u) << id;
   }
 }
 
@@ -205,16 +205,17 @@ TEST_F(ResponderTest, DroppedListenersAreNotifiedOnceAndGetNoMoreEvents) {
   responder_.DropListeners("second");
   EXPECT_THAT(RepliesTo(1), IsEmpty());
   EXPECT_THAT(RepliesTo(2), ElementsAre(kNotice));
-  EXPECT_EQ(TimesHeardBy(2), 0u);
+  EXPECT_EQ(EventCopiesFor(2), 0u);
 }
 
 // ---- A follower forwards requests
 
 TEST_F(ResponderTest, ReservedRequestsMayExceedTheForwardLimitByATenth) {
-  for (std::uint64_t id = 1; id <= kPendingMax; ++id) PassOn(Client(1), {.id = id});
-  PassOn(Client(1), {.id = 21});
-  for (const std::uint64_t id : {22, 23, 24}) PassOn(Client(1), {.id = id, .reserved = true});
-  PassOn(Client(1), {.id = 25, .kind = RequestKind::kUnlisten});  // never gets an answer
+  for (std::uint64_t id = 1; id <= kPendingMax; ++id) ForwardToLeader(Client(1), {.id = id});
+  ForwardToLeader(Client(1), {.id = 21});
+  for (const std::uint64_t id : {22, 23, 24})
+    ForwardToLeader(Client(1), {.id = id, .reserved = true});
+  ForwardToLeader(Client(1), {.id = 25, .kind = RequestKind::kUnlisten});  // never gets an answer
   EXPECT_THAT(RepliesTo(1),
               ElementsAre(Outcome(21, Refusal::kOverloaded), Outcome(24, Refusal::kOverloaded)));
   EXPECT_THAT(SentTo<ForwardedRequests>(second_).at(0).requests, SizeIs(22));
@@ -222,7 +223,7 @@ TEST_F(ResponderTest, ReservedRequestsMayExceedTheForwardLimitByATenth) {
 
 TEST_F(ResponderTest, LongRequestsAreForwardedInParts) {
   for (const std::uint64_t id : {1, 2, 3}) {
-    PassOn(Client(1), {.id = id, .command = std::string(300'000, 'x')});
+    ForwardToLeader(Client(1), {.id = id, .command = std::string(300'000, 'x')});
   }
   EXPECT_THAT(SentTo<ForwardedRequests>(second_), SizeIs(2)) << "0.9 MB, cut near 512 KiB";
 }
@@ -230,13 +231,13 @@ TEST_F(ResponderTest, LongRequestsAreForwardedInParts) {
 // A read may be a change of members, which takes long.
 TEST_F(ResponderTest, ForwardedListenTimesOutFirstAndReadLast) {
   // Each id is the second in which the request counts as lost.
-  PassOn(Client(1), {.id = 2, .kind = RequestKind::kListen});
-  PassOn(Client(1), {.id = 10, .kind = RequestKind::kWrite});
-  PassOn(Client(1), {.id = 20, .kind = RequestKind::kRead});
+  ForwardToLeader(Client(1), {.id = 2, .kind = RequestKind::kListen});
+  ForwardToLeader(Client(1), {.id = 10, .kind = RequestKind::kWrite});
+  ForwardToLeader(Client(1), {.id = 20, .kind = RequestKind::kRead});
   int given_up = 0;
   for (std::uint64_t second = 1; second <= 30; ++second) {
     host_.Pass(absl::Seconds(1));
-    responder_.GiveUpLost();
+    responder_.FailTimedOut();
     for (const Outcome& outcome : RepliesTo(1)) {
       EXPECT_EQ(outcome, Outcome(second, Refusal::kUncertain));
       ++given_up;
@@ -249,7 +250,7 @@ TEST_F(ResponderTest, LeaderIsToldOfAClosedPortOnlyIfThePortForwarded) {
   enum Stage { kSilent, kAsked, kAnswered };
   for (const Stage stage : {kSilent, kAsked, kAnswered}) {
     const PortId port = responder_.OpenPort(this);
-    if (stage != kSilent) PassOn(*responder_.Port(port), {.id = 1});
+    if (stage != kSilent) ForwardToLeader(*responder_.Port(port), {.id = 1});
     responder_.Flush();
     if (stage == kAnswered) LeaderAnswers(port, {1, Refusal::kNone}, 1);
     responder_.ClosePort(port);
@@ -262,7 +263,7 @@ TEST_F(ResponderTest, LeaderIsToldOfAClosedPortOnlyIfThePortForwarded) {
 TEST_F(ResponderTest, PortIsNotifiedOnceThatItsSubscriptionEnded) {
   for (const bool leader_says_so : {true, false}) {
     const PortId port = responder_.OpenPort(this);
-    PassOn(*responder_.Port(port), {.id = 1, .kind = RequestKind::kListen});
+    ForwardToLeader(*responder_.Port(port), {.id = 1, .kind = RequestKind::kListen});
     LeaderAnswers(port, {1, Refusal::kNone}, 1);
     if (leader_says_so) LeaderAnswers(port, kNotice, 2);
     ChangeLeader({});
@@ -273,7 +274,7 @@ TEST_F(ResponderTest, PortIsNotifiedOnceThatItsSubscriptionEnded) {
 }
 
 TEST_F(ResponderTest, ConnectionIsRedirectedUnlessThisMemberIsTheNewLeader) {
-  PassOn(Client(1), {.id = 1});
+  ForwardToLeader(Client(1), {.id = 1});
   ChangeLeader(third_);
   EXPECT_THAT(RepliesTo(1), ElementsAre(Outcome(1, Refusal::kUncertain), kNotice));
   ChangeLeader(host_.self());
@@ -281,7 +282,7 @@ TEST_F(ResponderTest, ConnectionIsRedirectedUnlessThisMemberIsTheNewLeader) {
 }
 
 TEST_F(ResponderTest, ARefusedRequestDoesNotGoToTheNextLeader) {
-  PassOn(NewPort(), {.id = 1, .kind = RequestKind::kRead});
+  ForwardToLeader(NewPort(), {.id = 1, .kind = RequestKind::kRead});
   ChangeLeader(third_);
   EXPECT_THAT(RepliesTo(kPorts), ElementsAre(Outcome(1, Refusal::kNotLeader)));
   EXPECT_THAT(SentTo<ForwardedRequests>(third_), IsEmpty());
@@ -291,7 +292,7 @@ TEST_F(ResponderTest, ReplyNumbersRestartAtOneWithEachLeader) {
   const PortId port = responder_.OpenPort(this);
   for (const std::uint64_t id : {1, 2}) {
     ChangeLeader(id == 1 ? second_ : third_);
-    PassOn(*responder_.Port(port), {.id = id});
+    ForwardToLeader(*responder_.Port(port), {.id = id});
     LeaderAnswers(port, {id, Refusal::kNone}, 1);
     EXPECT_THAT(RepliesTo(kPorts), ElementsAre(Outcome(id, Refusal::kNone)));
   }
@@ -300,7 +301,7 @@ TEST_F(ResponderTest, ReplyNumbersRestartAtOneWithEachLeader) {
 // ---- Another member forwards requests to this member
 
 TEST_F(ResponderTest, FollowerRedirectsAnotherMemberToTheLeader) {
-  EXPECT_FALSE(responder_.TakeRequests(third_, {1, {{.id = 5}}}, /*leading=*/false).has_value());
+  EXPECT_FALSE(responder_.HandleRequests(third_, {1, {{.id = 5}}}, /*leading=*/false).has_value());
   const ClientReply reply = SentTo<ForwardedReplies>(third_).at(0).message.replies.at(0);
   EXPECT_EQ(reply.refusal, Refusal::kNotLeader);
   EXPECT_EQ(reply.leader_address, "n2:1");
@@ -325,7 +326,7 @@ TEST_F(ResponderTest, FullLeaderRefusesNewPortsUntilOneCloses) {
   for (std::uint64_t origin = 1; origin <= kServedMax; ++origin) Serve(origin);
   EXPECT_FALSE(Serve(kServedMax + 1).has_value());
   EXPECT_FALSE(Serve(kServedMax + 2).has_value());
-  responder_.TakeClosed(third_, {1});
+  responder_.HandleClosed(third_, {1});
   EXPECT_TRUE(Serve(kServedMax + 1).has_value());
 }
 
