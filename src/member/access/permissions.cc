@@ -177,8 +177,8 @@ bool Permissions::Parser::Step(std::size_t rules) {
           .push_back({rule.role, std::move(rule.prefix)});
     }
     if (!line->warning.empty() && ++permissions_.warning_count_ <= kWarningsMax) {
-      permissions_.warnings_.push_back(absl::StrCat(
-          "line ", number_, " counts only letter for letter, because ", line->warning));
+      permissions_.warnings_.push_back(
+          absl::StrCat("line ", number_, " is read literally, because ", line->warning));
     }
   }
   return false;
@@ -189,7 +189,7 @@ absl::StatusOr<Permissions> Permissions::Parser::Finish() && {
   Require(at_ >= text_.size(), "all lines are parsed");
   if (lines_.empty()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("it has no rule, so nobody could do anything: ", FormOfRules()));
+        absl::StrCat("it has no rule, so every request would be denied: ", FormOfRules()));
   }
   Digest digest;
   for (const std::string& line : lines_) digest.Add(line);

@@ -69,7 +69,7 @@ absl::StatusOr<std::string> AsDisplayed(absl::string_view line) {
   while (!line.empty()) {
     const absl::string_view character = line.substr(0, CharacterBytes(line));
     if (character.empty() || character[0] == '\0') {
-      return ParseError("this is no text in UTF-8: save the file as UTF-8");
+      return ParseError("this is not valid UTF-8: save the file as UTF-8");
     }
     line.remove_prefix(character.size());
     const auto among = [character](const auto& list) {
@@ -129,7 +129,7 @@ absl::StatusOr<std::string> LenientName(const Item& item) {
   } else if (absl::StrContains(name, '*')) {
     // The `*` could mean many clients, or the one certificate whose name is this wildcard.
     return Ambiguous(
-        "a * in a client's name is no wildcard: write one rule for each client, or \\* for a "
+        "a * in a client's name is not a wildcard: write one rule for each client, or \\* for a "
         "certificate whose name begins with *");
   }
   if (name.empty()) return Ambiguous("a client's name is empty");
@@ -157,7 +157,7 @@ absl::StatusOr<std::string> LenientPrefix(const Item& item) {
   const bool starred = prefix.size() < item.text.size();
   const bool expression = starred && (prefix == "." || absl::EndsWith(prefix, "/."));
   if (expression || absl::StrContains(prefix, '*')) {
-    return Ambiguous("a prefix is no pattern: write the text with which the names begin");
+    return Ambiguous("a prefix is not a pattern: write the text with which the names begin");
   }
   if (item.quoted) {
     if (absl::StrContains(prefix, "/,"))
@@ -166,7 +166,7 @@ absl::StatusOr<std::string> LenientPrefix(const Item& item) {
   }
   if (prefix.find_first_of("?;|^$<[") != std::string::npos || prefix.back() == '%') {
     return Ambiguous(
-        "a prefix is no pattern: quote it if the names begin with these very characters");
+        "a prefix is not a pattern: quote it if the names begin with exactly these characters");
   }
   // The comma of `cn=a,dc=b` may be part of the names. Then `cn=a` would cover more than was meant.
   if (item.listed && !starred && prefix.back() != '/') {
@@ -187,7 +187,7 @@ absl::StatusOr<std::string> TokenDigest(const Item& item) {
   std::string digest = absl::AsciiStrToLower(item.text);
   if (IsSha256(digest)) return digest;
   return ParseError(
-      "after `token` belongs its SHA-256, as `sha256sum` prints it, and never the token");
+      "after `token`, write its SHA-256 as `sha256sum` prints it, never the token itself");
 }
 
 // ---- From four words to rules
@@ -213,7 +213,7 @@ absl::StatusOr<std::vector<Rule>> RulesOf(const std::vector<Word>& words, ReadIt
       const auto* const found =
           std::find(std::begin(kRoles), std::end(kRoles), absl::AsciiStrToLower(what.text));
       if (found == std::end(kRoles)) {
-        return ParseError("'", Shown(what.text), "' is no role; the roles are ",
+        return ParseError("'", Shown(what.text), "' is not a role; the roles are ",
                           absl::StrJoin(kRoles, ", "));
       }
       const auto role = static_cast<machine::Role>(found - std::begin(kRoles));

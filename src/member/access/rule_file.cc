@@ -32,7 +32,8 @@ absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
   struct stat facts = {};
   if (stat(path.c_str(), &facts) != 0) return unreadable;
   if (!S_ISREG(facts.st_mode)) {
-    return absl::FailedPreconditionError("it is no regular file, so it is read only at the start");
+    return absl::FailedPreconditionError(
+        "it is not a regular file, so it is read only at the start");
   }
   const auto size = static_cast<std::size_t>(facts.st_size);
   if (size > kFileBytesMax) {
@@ -113,7 +114,7 @@ void RuleFile::KeepEarlierRules(const absl::Status& why) {
 void RuleFile::LogWarnings() const {
   for (const std::string& warning : permissions_->warnings()) Log(About(warning));
   if (const std::size_t more = permissions_->warning_count() - permissions_->warnings().size()) {
-    Log(About(absl::StrCat(more, " more lines count only letter for letter")));
+    Log(About(absl::StrCat(more, " more lines are read literally")));
   }
 }
 

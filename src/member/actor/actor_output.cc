@@ -246,8 +246,9 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   leader_term_ = change.term;
   if (leadership_ended) {
     if (leader_.empty()) {
-      Log(absl::StrCat("leads no more: another member asks to lead, or too few answer, in term ",
-                       change.term));
+      Log(absl::StrCat(
+          "no longer leads: another member campaigns, or too few members answer, in term ",
+          change.term));
     }
     OnLeadershipLost();
   }
@@ -295,9 +296,8 @@ void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
 
 void Actor::OnShortHanded() {
   short_handed_ = ShortHanded();
-  if (!short_handed_) return Log("an ordinary majority holds again: answers clients");
-  Log("too few members are left for an ordinary majority: clients wait until the lost are "
-      "replaced");
+  if (!short_handed_) return Log("has a majority again, and answers clients");
+  Log("too few members are left for a majority: clients wait until the lost members are replaced");
   responder_.DropListeners("a lost member is being replaced");
 }
 

@@ -246,8 +246,7 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
   if (member.role == "lost") {
     return absl::StrCat(name, " restarted without its memory: its incarnation ",
                         absl::Hex(member.id.incarnation, absl::kZeroPad16),
-                        " is lost, and the new one is not counted before it has caught up and "
-                        "taken its place");
+                        " is lost, and the new one votes once it has caught up and replaced it");
   }
   // A broken link between two followers stops nothing until the leader fails.
   if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
@@ -258,8 +257,9 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
                         ": start it, or replace it if it is gone for good");
   }
   if (HeardAnother(member.id) && host_.bootstrap().Present(name, loop_.Now())) {
-    return absl::StrCat("another process says that it is ", name,
-                        ", which answers: it counts for nothing, and is to be stopped if it stays");
+    return absl::StrCat(
+        "another process says that it is ", name,
+        ", which still answers: the other process is ignored; stop it if it keeps running");
   }
   return LongOutOfReach(name);
 }

@@ -96,7 +96,7 @@ void Requests::AdmitForMember(RequesterRef ref, const ClientRequest& request) {
   absl::StatusOr<Command> command = machine::DecodeCommand(request.command, newest_version_);
   if (!command.ok() || !IsForMember(command->operation)) {
     return Refuse({ref, request.id}, Refusal::kInvalid,
-                  command.ok() ? "this is not for one member to do"
+                  command.ok() ? "this command is for the cluster, not for a single member"
                                : std::string(command.status().message()));
   }
   recovery_.Admit({ref, request.id}, std::get<ChangeMembers>(std::move(command->operation)));
@@ -168,7 +168,7 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   PendingRead read;
   read.asked = asked;
   if (request.kind == RequestKind::kListen) {
-    if (request.session == 0) return Refuse(asked, Refusal::kInvalid, "session 0 is none");
+    if (request.session == 0) return Refuse(asked, Refusal::kInvalid, "0 is not a valid session");
     // A session needs its events, so a subscription counts like a renewal for quotas.
     if (!WithinRate(ref, request,
                     {.session = request.session, .key = request.key, .operation = RenewSession()}))
@@ -254,7 +254,7 @@ std::vector<RequestRef> Requests::PopWaitingFor(const raft::Entry& entry) {
   in_flight_ -= asked.size();
   if (core().short_handed()) {
     for (const RequestRef& request : std::exchange(asked, {})) {
-      Refuse(request, Refusal::kUncertain, "too few members are left to be sure of it");
+      Refuse(request, Refusal::kUncertain, "too few members are left to confirm the command");
     }
   }
   return asked;

@@ -239,13 +239,13 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
   if (can_follow) out_.strangers.push_back({from, false, false, 0, hello.address});
   AskForLoss(from);
   if (configuration_->voters.empty()) return;  // this member has no configuration yet
-  std::string reason = absl::StrCat(from.name, " is no member of cluster ", cluster_.ToString(),
-                                    ": `tenure member add` makes it one");
+  std::string reason = absl::StrCat(from.name, " is not a member of cluster ", cluster_.ToString(),
+                                    ": add it with `tenure member add`");
   if (earlier != nullptr) {
     reason = absl::StrCat(
         from.name, " restarted without its memory: cluster ", cluster_.ToString(),
         " counts its incarnation ", absl::Hex(earlier->id.incarnation, absl::kZeroPad16),
-        " as lost, and this one not at all until it has caught up and taken its place");
+        " as lost; the new incarnation votes once it has caught up and replaced it");
   }
   if (!can_follow) reason = needed();
   if (!std::exchange(known.warned, true)) {

@@ -75,7 +75,7 @@ absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text) {
     if (!IsName(pair.first)) {
       return absl::InvalidArgumentError(absl::StrCat(
           "\"", pair.first,
-          "\" is no name for a member: use 1 to 64 letters, digits, '-', '_' or '.'; ", kShape));
+          "\" is not a valid member name: use 1 to 64 letters, digits, '-', '_' or '.'; ", kShape));
     }
     if (!IsAddress(pair.second)) {
       return absl::InvalidArgumentError(

@@ -39,8 +39,8 @@ absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl
   if (now < kEarliestWallClock || now >= kTokensEnd) {
     return absl::FailedPreconditionError(absl::StrCat(
         "this machine's wall clock says ", absl::FormatTime(wall_clock, absl::UTCTimeZone()),
-        ", which cannot be: a new cluster's fencing tokens would not rise above an earlier one's; "
-        "set the clock"));
+        ", which is implausible: a new cluster's fencing tokens would not rise above an earlier "
+        "one's; set the clock"));
   }
   if (absl::Status status = CheckRevisionFloor(options.revision_floor); !status.ok()) return status;
   machine::Genesis genesis;

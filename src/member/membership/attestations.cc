@@ -124,7 +124,7 @@ bool StoredState::Holds(Index index, Term term) const {
 
 std::string StoredState::Missing(const raft::Attested& attested) const {
   if (attested.term > hard_state_.term) {
-    return absl::StrCat("term ", attested.term, ", where it holds ", hard_state_.term);
+    return absl::StrCat("term ", attested.term, ", but its storage has term ", hard_state_.term);
   }
   if (attested.term == hard_state_.term) {
     if (!attested.vote.empty() && hard_state_.vote != attested.vote) {
@@ -132,12 +132,12 @@ std::string StoredState::Missing(const raft::Attested& attested) const {
     }
     if (attested.match_index != 0 && !Holds(attested.match_index, attested.match_term)) {
       return absl::StrCat("entry ", attested.match_index, " in term ", attested.term,
-                          ", where its log ends at ", last_index_);
+                          ", but its log ends at ", last_index_);
     }
   }
   if (last_index_ < attested.applied) {
-    return absl::StrCat("entry ", attested.applied,
-                        ", which it had applied, where its log ends at ", last_index_);
+    return absl::StrCat("entry ", attested.applied, ", which it had applied, but its log ends at ",
+                        last_index_);
   }
   return "";
 }

@@ -33,7 +33,7 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
     return;
   }
   if (leaves && LeavingMember(pending).empty()) {
-    Fail(pending, "only a member itself says that it leaves; remove it instead");
+    Fail(pending, "only the member itself can ask to leave; remove it instead");
     return;
   }
   if (name.empty() && pending.change.action != MemberAction::kTransfer) {
@@ -247,8 +247,9 @@ bool Changes::AdvanceTransfer(const PendingChange& change) {
 
 void Changes::OnTransferEnded(bool still_leads) {
   for (auto& done : std::exchange(handovers_, {})) {
-    std::move(done)(still_leads ? absl::UnavailableError("nobody took leadership in time")
-                                : absl::OkStatus());
+    std::move(done)(still_leads
+                        ? absl::UnavailableError("no other member took over leadership in time")
+                        : absl::OkStatus());
   }
   std::deque<PendingChange> changes = std::exchange(changes_, {});
   for (PendingChange& change : changes) {

@@ -65,7 +65,7 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
     (void)host_.BeginTransfer({});
     return false;
   }
-  Log(absl::StrCat(who.ToString(), " is about to stop: it votes no more"));
+  Log(absl::StrCat(who.ToString(), " is about to stop, and becomes a learner"));
   members_.Configure(std::move(next));
   return false;
 }

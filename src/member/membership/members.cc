@@ -100,7 +100,7 @@ void Members::PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
   for (const raft::Server& learner : now.learners) {
     const raft::Server* voter = FindName(now.voters, learner.id.name);
     if (voter != nullptr && (core().lost(learner.id) || voter->id == self())) {
-      Log(absl::StrCat(learner.id.ToString(), ", a learner, is lost, and no member any more"));
+      Log(absl::StrCat(learner.id.ToString(), ", a learner, is lost and is removed"));
       raft::Configuration next = now;
       std::erase(next.learners, learner);
       Configure(std::move(next));
@@ -192,7 +192,7 @@ void Members::OnHint(const Peer& peer) {
 
 void Members::OnLost(const MemberId& who) {
   if (!InConfiguration(who) || core().lost(who)) return;
-  Log(absl::StrCat(who.ToString(), " is lost: a younger incarnation attests it"));
+  Log(absl::StrCat(who.ToString(), " is lost: a younger incarnation reports it"));
   host_.Step(raft::AttestLost{who});
 }
 
@@ -290,9 +290,12 @@ void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
 }
 
 void Members::SendLost(const MemberId& id) {
-  host_.Send(id, Handshake(NotAMember{.reason = "a younger incarnation attested that this one "
-                                                "is lost: start it without its data",
-                                      .lost = true}));
+  host_.Send(
+      id,
+      Handshake(NotAMember{
+          .reason =
+              "a younger incarnation reported this incarnation as lost: start it without its data",
+          .lost = true}));
 }
 
 void Members::SendRemoved(const MemberId& id, std::uint64_t number) {

@@ -67,12 +67,12 @@ std::string Recovery::WhyNotRecover(const ChangeMembers& change) const {
                         "--replace` takes another one for a member that is gone");
   }
   if (std::find(change.lost.begin(), change.lost.end(), self().name) != change.lost.end()) {
-    return absl::StrCat(self().name, " is the one that goes on, and not lost");
+    return absl::StrCat(self().name,
+                        " is the member to recover from, so it cannot be named in --lost");
   }
   if (const std::vector<std::string> others = MayStillDecide(change.lost); !others.empty()) {
     return absl::StrCat("a majority may still be there: start ", absl::StrJoin(others, " and "),
-                        " again; those that will never come back with what they held are to be "
-                        "named (--lost=",
+                        " again, or name the members whose data is gone for good (--lost=",
                         absl::StrJoin(others, ","), ")");
   }
   return "";
@@ -103,7 +103,8 @@ void Recovery::Admit(const RequestRef& request, ChangeMembers change) {
     if (asking_->changes.size() < kRecoveriesMax) {
       asking_->changes.push_back(std::move(pending));
     } else {
-      responder_.Refuse(pending.asked, Refusal::kOverloaded, "too many ask for it at once");
+      responder_.Refuse(pending.asked, Refusal::kOverloaded,
+                        "too many requests to recover at once");
     }
     return;
   }
@@ -142,9 +143,8 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool asser
   recover.payload = std::make_shared<const std::string>(machine::EncodeGenesis(*genesis));
   const raft::Server* const known = core().configuration().Find(self());
   recover.address = known != nullptr ? known->address : host_.address();
-  Log(absl::StrCat("an operator says that too few others are left of cluster ",
-                   host_.cluster().ToString(), ": what this member kept begins cluster ",
-                   recover.cluster.ToString()));
+  Log(absl::StrCat("an operator recovers cluster ", host_.cluster().ToString(),
+                   ": this member's data begins cluster ", recover.cluster.ToString()));
   recovered_at_ = Now();
   host_.ChangeCluster(recover.cluster, /*begins=*/true);
   members_.LeaveCluster();

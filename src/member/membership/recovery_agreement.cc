@@ -95,9 +95,10 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
   const bool ours = answer.cluster == host_.cluster();
   if (ours && says.led) return "";  // its leader may have just died: ask again
   if (says.led || (!ours && !CameFrom(answer.cluster))) {
-    return absl::StrCat(name, " belongs to cluster ", answer.cluster.ToString(),
-                        says.led ? ", which has a leader: " : ": if that went on from this one, ",
-                        self().name, " joins it by itself, and is not to be recovered");
+    return absl::StrCat(
+        name, " belongs to cluster ", answer.cluster.ToString(),
+        says.led ? ", which has a leader: " : ": if that cluster was recovered from this one, ",
+        self().name, " joins it by itself; do not recover it");
   }
   if (says.recovers) {
     return absl::StrCat(name, " is being recovered at this moment: ", self().name,
@@ -106,7 +107,7 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
   const Bootstrap::LogEnd end = LogEnd();
   if (ours && std::tie(says.last_term, says.last_index) > std::tie(end.term, end.index)) {
     return absl::StrCat(name, " holds more than ", self().name,
-                        ": recover that (tenure member recover ", name, ")");
+                        ": recover that member (tenure member recover ", name, ")");
   }
   return "";
 }
@@ -124,8 +125,8 @@ std::string Recovery::WhySilent(const std::vector<std::string>& silent) const {
                         self().name, " does not: nothing has to be recovered");
   }
   return absl::StrCat(absl::StrJoin(silent, " and "), silent.size() == 1 ? " does" : " do",
-                      " not answer, and may hold more: start what can be started; what is gone for "
-                      "good is to be named (--lost=",
+                      " not answer, and may hold more: start every member that you can, and name "
+                      "those that are gone for good (--lost=",
                       absl::StrJoin(silent, ","), ")");
 }
 
@@ -222,8 +223,8 @@ void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
   if (!leader().empty()) {
     return ReportConflict(absl::StrCat(
         "cluster ", successor.cluster.ToString(), ", of ", successor.from.name,
-        ", went on from cluster ", host_.cluster().ToString(),
-        ", which still has a leader: each grants what the other one does. "
+        ", was recovered from cluster ", host_.cluster().ToString(),
+        ", which still has a leader: both may grant the same locks. "
         "Stop the members of one of them, and start them without their data: then they join the "
         "other"));
   }
@@ -231,7 +232,7 @@ void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
   const raft::Ancestor from = InheritedAncestor(successor.configuration->line);
   if (std::tie(end.term, end.index) > std::tie(from.term, from.index)) {
     std::string why = absl::StrCat(
-        "cluster ", successor.cluster.ToString(), " went on from cluster ",
+        "cluster ", successor.cluster.ToString(), " was recovered from cluster ",
         host_.cluster().ToString(), " without what ", self().name, " still holds: ", self().name,
         " does not join. Start it without its data, or, to keep that, stop the members of the "
         "other cluster first");
@@ -239,7 +240,7 @@ void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
     why_not_following_ = std::move(why);
     return;
   }
-  Log(absl::StrCat("cluster ", successor.cluster.ToString(), " went on from cluster ",
+  Log(absl::StrCat("cluster ", successor.cluster.ToString(), " was recovered from cluster ",
                    host_.cluster().ToString(), ": follows it"));
   if (asking_.has_value())
     EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
@@ -285,9 +286,9 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
       std::any_of(ancestors.begin(), ancestors.end(),
                   [this](const raft::Ancestor& each) { return CameFrom(each.cluster); })) {
     return ReportConflict(absl::StrCat(
-        theirs, ", lives beside cluster ", host_.cluster().ToString(),
-        ", and both come from one: each grants what the other one does. Stop the members of one of "
-        "them, and start them without their data: then they join the other"));
+        theirs, ", runs at the same time as cluster ", host_.cluster().ToString(),
+        ", and both have the same origin: both may grant the same locks. Stop the members of one "
+        "of them, and start them without their data: then they join the other"));
   }
   std::string what =
       absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),
@@ -314,7 +315,8 @@ std::string Recovery::RecoveryAdvice() const {
     if (answer->cluster != host_.cluster()) {
       if (CameFrom(answer->cluster)) continue;
       return absl::StrCat(name, " belongs to cluster ", answer->cluster.ToString(),
-                          ": if that went on from this one, ", self().name, " joins it by itself");
+                          ": if that cluster was recovered from this one, ", self().name,
+                          " joins it by itself");
     }
     const auto theirs = std::tie(says.last_term, says.last_index);
     const auto greatest = std::tie(most.term, most.index);
@@ -332,8 +334,8 @@ std::string Recovery::RecoveryAdvice() const {
       silent.empty()
           ? std::string()
           : absl::StrCat("; ", absl::StrJoin(silent, " and "), silent.size() == 1 ? " does" : " do",
-                         " not answer: start what can be started first; what is gone "
-                         "for good is to be named (--lost=",
+                         " not answer: first start every member that you can, and name those that "
+                         "are gone for good (--lost=",
                          absl::StrJoin(silent, ","), ")"));
 }
 

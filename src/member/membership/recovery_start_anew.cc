@@ -57,10 +57,9 @@ void Recovery::MaybeStartOver() {
     return;  // a member that has a log may still lead
   const absl::string_view why =
       has_no_configuration
-          ? "the cluster that let it in is gone, and had told it nothing yet: it must start "
-            "anew, as a free member"
-          : "a majority lost its memory before the cluster held anything: it must start anew, "
-            "as a free member";
+          ? "the cluster that it joined disappeared before it sent any data: start this member "
+            "again"
+          : "a majority lost its data while the cluster was still empty: start this member again";
   if (host_.durable()) return host_.EraseAndStop(why);
   host_.FailAndStop(absl::AbortedError(why));
 }

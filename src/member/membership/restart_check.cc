@@ -61,13 +61,13 @@ void RestartCheck::Advance() {
   const std::vector<std::string> missing = NotYetAnswered();
   if (missing.empty()) {
     asking_.reset();
-    if (host_.options().strict_restart) Log("all others said what they had heard: it may vote");
+    if (host_.options().strict_restart) Log("all other members confirmed its data: it may vote");
     host_.Step(raft::AllowVotes{});
     return;
   }
   if (host_.options().strict_restart && asking_->asked == kFrequentQueries) {
     Log(absl::StrCat("does not vote until ", absl::StrJoin(missing, ", "),
-                     " said what it attested: --strict-restart"));
+                     " confirmed its data: --strict-restart"));
   }
   const bool often = ++asking_->asked <= kFrequentQueries;
   asking_->ask_at = Now() + (often ? 1 : kRareQueryHeartbeats) * heartbeat();

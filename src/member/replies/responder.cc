@@ -150,7 +150,7 @@ void Responder::Listen(const RequestRef& request, SessionId session,
   if (DeliverMissed(missed, request.requester)) return Answer(request, "");
   // The client asks again, from the last event that it got.
   listeners_.Remove(session, request.requester);
-  Refuse(request, Refusal::kUncertain, "more has happened than is told at once");
+  Refuse(request, Refusal::kUncertain, "too many missed events for one message");
 }
 
 // False if this message has no room for all the events.

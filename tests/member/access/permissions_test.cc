@@ -80,10 +80,10 @@ TEST(Permissions, ParseErrorNamesItsLine) {
   EXPECT_THAT(ParseError(good + "user b use *"),
               AllOf(StartsWith("line 2: "), HasSubstr("neither `certificate` nor `token`")));
   EXPECT_THAT(ParseError(good + "\r\ncertificate b use"), StartsWith("line 3: it has 3 words"));
-  EXPECT_THAT(ParseError(good + "certificate b admin *"), HasSubstr("'admin' is no role"));
+  EXPECT_THAT(ParseError(good + "certificate b admin *"), HasSubstr("'admin' is not a role"));
   EXPECT_THAT(ParseError(good + "certificate b operate x/"), HasSubstr("write * in place of 'x/'"));
   EXPECT_THAT(ParseError(good + "certificate b use auftr\xe4ge/"),
-              StartsWith("line 2: this is no"));
+              StartsWith("line 2: this is not"));
   // UTF-16 without a byte-order mark.
   EXPECT_THAT(ParseError(Utf16(good, false).substr(2)), HasSubstr("save the file as UTF-8"));
   for (const char* const empty : {"", "\n", "# certificate a use *\n"}) {
@@ -345,9 +345,9 @@ TEST_F(GateTest, RulesAreReloadedAndStatusShowsMembersWithOtherRules) {
   Write(self, "certificate billing see *\n");
   ASSERT_TRUE(world_.RunUntil([&] { return cluster_.Logged(leader_, "the earlier rules stay"); },
                               absl::Seconds(5)));
-  EXPECT_TRUE(cluster_.Logged(leader_, "line 1: 'see' is no role"));
+  EXPECT_TRUE(cluster_.Logged(leader_, "line 1: 'see' is not a role"));
   EXPECT_THAT(cluster_.Status(leader_).message,
-              AllOf(HasSubstr("line 1: 'see' is no role"), Not(HasSubstr("are not those of"))));
+              AllOf(HasSubstr("line 1: 'see' is not a role"), Not(HasSubstr("are not those of"))));
 
   Write(self, "certificate billing observe *\n");
   const std::string others = absl::StrCat("are not those of ", self);

@@ -159,7 +159,7 @@ TEST_F(RuleFileTest, ReloadDoesNotBlockOnAFifo) {
   ASSERT_EQ(mkfifo(path_.c_str(), 0600), 0);
   EXPECT_FALSE(RefreshLater());
   EXPECT_FALSE(RefreshLater());
-  EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("no regular file")));
+  EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("not a regular file")));
   EXPECT_TRUE(MayUse(*file_.permissions(), "a", "x"));
 }
 

@@ -160,7 +160,7 @@ TEST_F(SoloLog, HasOneLineForTheStartAndForEachChangeOfLeader) {
   EXPECT_THAT(log_,
               ElementsAre("n1: resumes as " + Id(1).ToString() + " in cluster " + kOurs.ToString(),
                           "n1: follows n2 in term 2", "n1: leads in term 3",
-                          StartsWith("n1: leads no more")));
+                          StartsWith("n1: no longer leads")));
 }
 
 TEST_F(SoloLog, FreeMemberLogsMissingMembersOnceAfterTwoSeconds) {

@@ -326,7 +326,7 @@ TEST_F(AgreementTest, AncestorsIncludeClustersFollowedWithoutGettingAnEntry) {
 TEST_F(AgreementTest, AMemberRecognizesTheLastSixteenClustersThatItLeft) {
   for (std::uint64_t i = 1; i <= 16; ++i) recovery_->OnSuccessor(Successor({4, i}));
   recovery_->OnForeignCluster(LedByN2(kOurs));
-  EXPECT_THAT(recovery_->Conflict(now_), HasSubstr("both come from one"));
+  EXPECT_THAT(recovery_->Conflict(now_), HasSubstr("both have the same origin"));
 }
 
 TEST_F(AgreementTest, AMemberThatHasFailedIgnoresOtherClusters) {

@@ -157,10 +157,11 @@ TEST(RecollectionTest, LastTrimmedEntryCountsAsPresent) {
 
 TEST(RecollectionTest, MissingTermVoteOrEntryIsDescribed) {
   const StoredState found = Found(5, {}, {1, 1, 3, 3});
-  EXPECT_THAT(found.Missing({.who = kMe, .term = 6}), HasSubstr("term 6, where it holds 5"));
+  EXPECT_THAT(found.Missing({.who = kMe, .term = 6}),
+              HasSubstr("term 6, but its storage has term 5"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .vote = kThird}), HasSubstr("its vote for n3"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 5, .match_term = 5}),
-              HasSubstr("entry 5 in term 5, where its log ends at 4"));
+              HasSubstr("entry 5 in term 5, but its log ends at 4"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 3, .applied = 5}), HasSubstr("entry 5"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 5}), HasSubstr("entry 5"));
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 4}), IsEmpty());

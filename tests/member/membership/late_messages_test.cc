@@ -49,7 +49,7 @@ TEST(Node, LateMessagesOfALostIncarnationDoNotKeepItAMember) {
       const ClusterStatus status = cluster.Status(cluster.Leader());
       EXPECT_EQ(status.members.size(), 3u);
       EXPECT_TRUE(status.may_stop_one) << status.message;
-      for (int i = 0; i < 3; ++i) came_back += cluster.Logged(i, "is lost, and no member") ? 1 : 0;
+      for (int i = 0; i < 3; ++i) came_back += cluster.Logged(i, "is lost and is removed") ? 1 : 0;
     }
     if (known) {
       EXPECT_EQ(came_back, 0);

@@ -184,8 +184,8 @@ TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
         [&] { return cluster.Leader() == left && IsHealthyVoter(cluster, left, lost); },
         absl::Seconds(20)))
         << cluster.Status(left).message;
-    EXPECT_TRUE(cluster.Logged(left, "is lost: a younger incarnation attests it"));
-    EXPECT_TRUE(cluster.Logged(left, "clients wait until the lost are replaced"));
+    EXPECT_TRUE(cluster.Logged(left, "is lost: a younger incarnation reports it"));
+    EXPECT_TRUE(cluster.Logged(left, "clients wait until the lost members are replaced"));
     auto port = Caller::Port(cluster, left);
     const Reply held = port->AwaitReply(port->Read(GetLock{"x"}));
     EXPECT_EQ(As<LockDescription>(held)->holder.token, token);

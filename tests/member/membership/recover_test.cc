@@ -308,7 +308,7 @@ TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
   for (int i = 0; i < 3; ++i) cluster_->Isolate(i, false);
   for (const int i : {survivor_, third_}) {
     EXPECT_TRUE(world_->RunUntil(
-        [&] { return absl::StrContains(cluster_->Status(i).message, "lives beside"); },
+        [&] { return absl::StrContains(cluster_->Status(i).message, "runs at the same time"); },
         absl::Seconds(10)))
         << cluster_->Status(i).message;
     EXPECT_FALSE(absl::StrContains(cluster_->Status(i).message, "; "))

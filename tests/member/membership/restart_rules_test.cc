@@ -71,7 +71,7 @@ TEST_F(RestartRules, SlowStrictRestartLogsTheMissingMembersOnce) {
   AskFor(10);
   EXPECT_THAT(n1_.log, IsEmpty());
   AskFor(50);
-  EXPECT_THAT(n1_.log, ElementsAre(HasSubstr("does not vote until n3 said")));
+  EXPECT_THAT(n1_.log, ElementsAre(HasSubstr("does not vote until n3 confirmed")));
 }
 
 TEST_F(RestartRules, OnlyAQuestionFromTheSameClusterIsAnswered) {
