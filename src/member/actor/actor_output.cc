@@ -254,7 +254,7 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   }
   if (leads && !clock_.leading()) {
     // A new leader continues from the stamp of its own first entry. Any other time could end a
-    // lease too early: see HearTime in raft/core.cc.
+    // lease too early: see OnLeaderTime in raft/core.cc.
     clock_.Lead(now_, core_->last_stamp_ns());
     last_entry_at_ = now_;
   }
