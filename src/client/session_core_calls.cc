@@ -129,7 +129,7 @@ bool SessionCore::HasRoomFor(const Call& call) const {
 void SessionCore::Remove(Sequence sequence) {
   mutex_.RequireHeld();
   sequences_.Finish(sequence);
-  calls_.Take(sequence);
+  calls_.Extract(sequence);
 }
 
 void SessionCore::Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock) {
@@ -178,7 +178,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
   if (!answer.ok()) sequences_.ResendAcks(call->command_.acknowledged);
   if (answer.ok() &&
       (answer->code == ReplyCode::kSessionEnded || answer->code == ReplyCode::kWrongKey)) {
-    const bool open = calls_.Take(call->sequence()) != nullptr;
+    const bool open = calls_.Extract(call->sequence()) != nullptr;
     const bool caller_notified = !call->ClaimCaller();
     lock.unlock();
     End(Cause::kEndedByCluster, RefusalStatus(*answer));

@@ -26,10 +26,10 @@ struct OpenEnum {
   using Enum = std::remove_const_t<T>;
   OpenEnum(T& field, Enum greatest, Enum unknown)
       : value(field), last(greatest), otherwise(unknown) {}
-  TENURE_INLINE void Put(auto& out, int number) const { out.Put(number, value); }
+  TENURE_INLINE void Write(auto& out, int number) const { out.Write(number, value); }
   void Clear() { value = {}; }
-  TENURE_INLINE void Take(auto& in, int number) {
-    in.TakeVarint(number, [this](std::uint64_t read) {
+  TENURE_INLINE void Read(auto& in, int number) {
+    in.ReadVarint(number, [this](std::uint64_t read) {
       value = read > static_cast<std::uint64_t>(last) ? otherwise : static_cast<Enum>(read);
     });
   }
@@ -41,19 +41,19 @@ struct OpenEnum {
 template <typename T>
 struct RefusalCode : OpenEnum<T> {
   explicit RefusalCode(T& field) : OpenEnum<T>(field, Refusal::kVersion, Refusal::kUncertain) {}
-  TENURE_INLINE void Put(auto& out, int number) const {
-    out.Put(number, this->value == Refusal::kDenied ? Refusal::kInvalid : this->value);
+  TENURE_INLINE void Write(auto& out, int number) const {
+    out.Write(number, this->value == Refusal::kDenied ? Refusal::kInvalid : this->value);
   }
 };
 template <typename T>
 struct IsDenied {
   explicit IsDenied(T& field) : value(field) {}
-  TENURE_INLINE void Put(auto& out, int number) const {
-    out.Put(number, value == Refusal::kDenied);
+  TENURE_INLINE void Write(auto& out, int number) const {
+    out.Write(number, value == Refusal::kDenied);
   }
   void Clear() {}
-  TENURE_INLINE void Take(auto& in, int number) {
-    in.TakeVarint(number, [this](std::uint64_t read) {
+  TENURE_INLINE void Read(auto& in, int number) {
+    in.ReadVarint(number, [this](std::uint64_t read) {
       if (read != 0) value = Refusal::kDenied;
     });
   }
@@ -66,18 +66,18 @@ struct SharedPart {
   static constexpr std::size_t kConfigurationBytesMax = 64 << 10;
 
   explicit SharedPart(T& field) : value(field) {}
-  void Put(auto& out, int number) const {
-    if (value != nullptr) out.Put(number, *value);
+  void Write(auto& out, int number) const {
+    if (value != nullptr) out.Write(number, *value);
   }
   void Clear() { value = nullptr; }
-  void Take(auto& in, int number) {
-    in.TakeBytes(number, [&](absl::string_view bytes) {
+  void Read(auto& in, int number) {
+    in.ReadBytes(number, [&](absl::string_view bytes) {
       if constexpr (std::is_same_v<T, raft::Payload>) {
         value = std::make_shared<const std::string>(bytes);
       } else {
         if (bytes.size() > kConfigurationBytesMax) return in.Fail();
         const auto part = std::make_shared<std::remove_const_t<typename T::element_type>>();
-        in.ReadNew(bytes, *part);
+        in.ClearAndRead(bytes, *part);
         value = part;
       }
     });
@@ -89,18 +89,18 @@ template <typename T>
 struct FrameHello {
   explicit FrameHello(T& field) : value(field) {}
   void Clear() { value.reset(); }
-  void Take(auto& in, int number) {
-    in.TakeBytes(number, [&](absl::string_view bytes) { in.ReadNew(bytes, value.emplace()); });
+  void Read(auto& in, int number) {
+    in.ReadBytes(number, [&](absl::string_view bytes) { in.ClearAndRead(bytes, value.emplace()); });
   }
   T& value;
 };
 // The envelopes of a frame. Envelopes whose body comes from a later version are skipped.
 struct KnownEnvelopes {
   void Clear() { value.clear(); }
-  void Take(auto& in, int number) {
-    in.TakeBytes(number, [&](absl::string_view bytes) {
+  void Read(auto& in, int number) {
+    in.ReadBytes(number, [&](absl::string_view bytes) {
       if (!in.CountElements(1)) return;
-      const int bodies = in.ReadNew(bytes, value.emplace_back());
+      const int bodies = in.ClearAndRead(bytes, value.emplace_back());
       if (bodies == 0) value.pop_back();
       if (bodies > 1) in.Fail();
     });
@@ -121,7 +121,7 @@ TENURE_FIELDS(ClientRequest, 0, r.id, OpenEnum(r.kind, kLastRequestKind, wire::k
               Fixed(r.key.low), r.client);
 TENURE_FIELDS(ClientReply, 0, r.id, RefusalCode(r.refusal), r.message, r.leader_address, r.reply,
               IsDenied(r.refusal), SharedPart(r.view));
-TENURE_FIELDS(ServerMessage, 0, Gone(), r.replies, r.events);  // a ServerFrame without a hello
+TENURE_FIELDS(ServerMessage, 0, Reserved(), r.replies, r.events);  // a ServerFrame without a hello
 
 // ---- Raft
 

@@ -22,7 +22,7 @@ template <typename Frame>
 absl::StatusOr<Frame> Parse(absl::string_view bytes, absl::string_view error,
                             codec::Buffers* buffers = nullptr) {
   absl::StatusOr<Frame> frame(absl::in_place);
-  if (!codec::Decode(bytes, *frame, kMaxElements, buffers).whole)
+  if (!codec::Decode(bytes, *frame, kMaxElements, buffers).well_formed)
     frame = absl::InvalidArgumentError(error);
   return frame;
 }

@@ -30,10 +30,10 @@ std::vector<std::string> FirstBytesSeeds() {
 }
 
 void ReadFirstBytes(absl::string_view bytes) {
-  using grpc_transport::Speaks;
-  const Speaks early = grpc_transport::WhatItSpeaks(bytes.substr(0, bytes.size() / 2));
-  const Speaks late = grpc_transport::WhatItSpeaks(bytes);
-  Require(early == Speaks::kUnknownYet || early == late, "more bytes change no verdict");
+  using grpc_transport::Protocol;
+  const Protocol early = grpc_transport::DetectProtocol(bytes.substr(0, bytes.size() / 2));
+  const Protocol late = grpc_transport::DetectProtocol(bytes);
+  Require(early == Protocol::kUnknownYet || early == late, "more bytes change no verdict");
 }
 
 std::vector<std::string> TlsFileSeeds() {

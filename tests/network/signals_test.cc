@@ -19,7 +19,7 @@ TEST_P(SignalsTest, ATimerFiresAlthoughEverySleepIsInterrupted) {
   struct sigaction nothing = {};
   nothing.sa_handler = [](int) {};
   ASSERT_EQ(sigaction(SIGUSR1, &nothing, nullptr), 0);
-  Happening fired;
+  OneShotEvent fired;
   const std::unique_ptr<Loop> loop =
       GetParam() ? grpc_transport::NewGrpcClientLoop() : NewThreadLoop();
   const pthread_t thread =

@@ -149,8 +149,8 @@ TEST_F(ThreadLimitTest, AClientAtItsLimitReconnectsByNameAndCloses) {
 
 TEST_F(ThreadLimitTest, LoopDroppedByItsOwnCallbackEndsOnceAThreadCanStart) {
   EXPECT_EQ(InChild([] {
-              Happening dropped;
-              Happening posted;
+              OneShotEvent dropped;
+              OneShotEvent posted;
               {
                 Coordinator coordinator = Open("memory:").value();
                 threads_max = 0;

@@ -200,7 +200,7 @@ TEST_F(TlsTest, ReplacingAllCertificatesLosesNoLock) {
   put("ca.pem", Text("next/ca.pem"));
   EXPECT_TRUE(Eventually([&] {
     return absl::StrContains(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,
-                             "does not count");
+                             "is rejected");
   }));
   // Forces the client to open a new connection.
   cluster.member(cluster.AwaitLeader()).Kill();

@@ -135,7 +135,7 @@ TEST_F(MemberCommandTest, ImpossibleChangesGiveOneLineError) {
   ExpectRefused({"add", "n4=127.0.0.1:1,n5=127.0.0.1:2"}, 64, "is not one host:port");
   ExpectRefused({"add", "n4=127.0.0.1:x"}, 64, "which is not host:port");
   ExpectRefused({"add", "n4=" + cluster.address(1)}, 64, "n2 is the member at");
-  ExpectRefused({"add", "n 4=127.0.0.1:1"}, 64, "no name for a member");
+  ExpectRefused({"add", "n 4=127.0.0.1:1"}, 64, "not a valid member name");
   ExpectRefused({"remove"}, 64, "");
   const Result absent = RunTenure({"member", "remove", "n9"}, endpoints_);
   EXPECT_EQ(absent.status, 0) << "removing an absent member succeeds";

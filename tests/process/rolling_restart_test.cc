@@ -47,10 +47,10 @@ TEST_F(RollingRestartTest, LastMemberWaitsUntilTimeoutOrSecondSignal) {
     bool second_signal;
     std::string message;
   };
-  for (const auto& [limit, second_signal, message] :
-       std::vector<Case>{{"20s", false, "n1 holds may be lost now: no other member is there"},
-                         {"1s", false, "n1 holds may be lost now: the others have not got it"},
-                         {"1h", true, "stops waiting for the other members"}}) {
+  for (const auto& [limit, second_signal, message] : std::vector<Case>{
+           {"20s", false, "n1 holds may be lost now: no other member is there"},
+           {"1s", false, "n1 holds may be lost now: the other members did not receive it"},
+           {"1h", true, "stops waiting for the other members"}}) {
     Cluster cluster({.members = 2, .flags = {"--leave-timeout=" + limit}});
     cluster.member(1).Signal(SIGTERM);
     EXPECT_EQ(cluster.member(1).Wait().status, 0);

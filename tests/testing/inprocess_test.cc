@@ -16,7 +16,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
 void RunOn(Loop& loop, absl::AnyInvocable<void() &&> work) {
-  Happening ran;
+  OneShotEvent ran;
   loop.Post([&] {
     std::move(work)();
     ran.Set();
@@ -66,8 +66,8 @@ class Endpoint final : public TransportSink {
   std::size_t expected = 1;
   bool on_loop = true;
   ConnectionId last_client = 0;
-  Happening arrived;
-  Happening client_closed;
+  OneShotEvent arrived;
+  OneShotEvent client_closed;
 };
 
 class InProcessTest : public ::testing::Test {
@@ -133,8 +133,8 @@ TEST_F(InProcessTest, CutLinkDropsOneDirectionUntilRestored) {
 }
 
 TEST_F(InProcessTest, FullQueueDropsMessagesAndRecovers) {
-  Happening release;
-  Happening held;
+  OneShotEvent release;
+  OneShotEvent held;
   b_.transport->loop().Post([&] {
     held.Set();
     EXPECT_TRUE(release.Await());
@@ -192,8 +192,8 @@ class ClientEnd final : public InProcessClientSink {
   bool connected = false;
   std::vector<std::uint64_t> replies;
   absl::Status why;
-  Happening answered;
-  Happening closed;
+  OneShotEvent answered;
+  OneShotEvent closed;
 };
 
 class InProcessClientTest : public InProcessTest {

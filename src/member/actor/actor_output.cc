@@ -182,7 +182,7 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
     if (absl::Status status = machine_.Start(*genesis, entry.stamp_ns); !status.ok()) return status;
   } else {
     absl::StatusOr<machine::Applied> begun =
-        machine_.BeginAnew(*genesis, entry.stamp_ns, PlaceOfSurvivor(*entry.configuration));
+        machine_.StartRecovered(*genesis, entry.stamp_ns, PlaceOfSurvivor(*entry.configuration));
     if (!begun.ok()) return begun.status();
     applied = *std::move(begun);
   }

@@ -214,7 +214,7 @@ void Actor::OnHeartbeat() {
 }
 
 std::int64_t Actor::AdvanceClusterTime() {
-  clock_.SetLimit(core_->patience_ns());
+  clock_.SetLimit(core_->base_timeout_ns());
   const bool settled = core_->commit_index() == core_->last_index() && machine_.HasDeadline();
   return clock_.Advance(now_, core_->committed_stamp_ns(), settled);
 }

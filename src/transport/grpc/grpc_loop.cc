@@ -236,7 +236,7 @@ void GrpcLoop::RunTurn(MayWait may_wait) {
   turns_.fetch_add(1, std::memory_order_relaxed);
   for (TurnBudget further(*this, kMaxEventsPerTurn - 1); event;) {
     static_cast<Tag*>(tag)->Fire(ok);
-    event = pacing_.ShouldPollForMore() && further.Take() && Poll(&tag, &ok);
+    event = pacing_.ShouldPollForMore() && further.TrySpend() && Poll(&tag, &ok);
   }
   work_.RunTurn();
   // Callers that this turn woke may have made new calls already. Then the next turn is likely to

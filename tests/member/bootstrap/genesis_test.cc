@@ -63,7 +63,7 @@ TEST(GenesisTest, ValidOptionsAlwaysGiveAGenesisThatAMachineCanApply) {
       const RandomGenesis next = MakeAny(prng, later);
       if (!next.valid) continue;
       const Revision before = machine.revision();
-      const auto recovered = machine.BeginAnew(*next.genesis, 0);
+      const auto recovered = machine.StartRecovered(*next.genesis, 0);
       ASSERT_TRUE(recovered.ok()) << before << ' ' << recovered.status();
       ASSERT_GT(machine.revision(), before);
       ASSERT_LT(machine.revision(), kTokensEnd);

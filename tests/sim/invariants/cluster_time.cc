@@ -21,7 +21,7 @@ class ClusterTime final : public Invariant {
 
   void OnStep(const Actor& actor, const ClusterId& cluster, const raft::Core& core,
               const raft::Output& output) override {
-    election_timeout_ns_ = std::max(election_timeout_ns_, core.patience_ns());
+    election_timeout_ns_ = std::max(election_timeout_ns_, core.base_timeout_ns());
     if (!output.write.has_value()) return;
     std::map<std::pair<Index, Term>, Made>& made = made_[cluster];
     std::optional<LogFact::Place> before;
