@@ -20,13 +20,6 @@ find_package(Threads REQUIRED)
 if(NOT TARGET absl::status)
   find_package(absl CONFIG REQUIRED)
 endif()
-if(NOT TARGET protobuf::libprotobuf)
-  # Since protobuf 22 only its own configuration names Abseil's libraries. CMake's module is for older ones.
-  find_package(Protobuf CONFIG QUIET)
-  if(NOT Protobuf_FOUND)
-    find_package(Protobuf MODULE REQUIRED)
-  endif()
-endif()
 if(NOT TARGET OpenSSL::Crypto OR NOT TARGET OpenSSL::SSL)
   find_package(OpenSSL REQUIRED)
 endif()
@@ -59,6 +52,13 @@ if(TENURE_BUILD_GRPC)
   include(src/cmake/nghttp2.cmake)
   if(NOT TARGET nghttp2::nghttp2)
     message(STATUS "Without nghttp2 (Debian: libnghttp2-dev) no child of a process that has used gRPC can use a cluster")
+  endif()
+endif()
+if((TENURE_BUILD_GRPC OR TENURE_BUILD_TESTS) AND NOT TARGET protobuf::libprotobuf)
+  # Since protobuf 22 only its own configuration names Abseil's libraries. CMake's module is for older ones.
+  find_package(Protobuf CONFIG QUIET)
+  if(NOT Protobuf_FOUND)
+    find_package(Protobuf MODULE REQUIRED)
   endif()
 endif()
 # Without it members keep their state in memory.
@@ -104,19 +104,9 @@ endif()
 # ---- The library -----------------------------------------------------------------------------------
 include(src/cmake/tenure.cmake)
 
-# The floors, from the ground up: docs/architecture.md. A floor that has not been built yet is
-# skipped, and a directory that the list does not know comes last.
-set(tenure_floor_dirs
-  proto base machine raft loop storage transport member client backends all testing)
-file(GLOB tenure_src_dirs CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/src
-  ${PROJECT_SOURCE_DIR}/src/*/CMakeLists.txt)
-list(TRANSFORM tenure_src_dirs REPLACE "/CMakeLists.txt$" "")
-set(tenure_other_dirs ${tenure_src_dirs})
-list(REMOVE_ITEM tenure_other_dirs ${tenure_floor_dirs} cli cmake)
-foreach(dir IN LISTS tenure_floor_dirs tenure_other_dirs)
-  if(dir IN_LIST tenure_src_dirs)
-    add_subdirectory(src/${dir})
-  endif()
+# The layers, from the bottom up: see docs/architecture.md.
+foreach(layer IN ITEMS base machine raft loop storage transport member client backends all testing)
+  add_subdirectory(src/${layer})
 endforeach()
 tenure_parts()
 
@@ -125,7 +115,7 @@ if(TENURE_BUILD_TESTS OR TENURE_BUILD_PROGRAM OR TENURE_BUILD_BENCH OR TENURE_BU
   find_package(CLI11 CONFIG QUIET)
   find_package(nlohmann_json CONFIG QUIET)
 endif()
-if(TENURE_BUILD_PROGRAM AND TENURE_BUILD_GRPC AND "cli" IN_LIST tenure_src_dirs)
+if(TENURE_BUILD_PROGRAM AND TENURE_BUILD_GRPC)
   add_subdirectory(src/cli)
 endif()
 if(TENURE_BUILD_EXAMPLES)
@@ -135,7 +125,7 @@ if(TENURE_BUILD_TESTS)
   enable_testing()
   add_subdirectory(tests)
 endif()
-if(TENURE_BUILD_BENCH AND EXISTS ${PROJECT_SOURCE_DIR}/bench/CMakeLists.txt)
+if(TENURE_BUILD_BENCH)
   # bench/run.sh builds it; whoever only wants the library or its tests does not wait for it.
   add_subdirectory(bench EXCLUDE_FROM_ALL)
 endif()

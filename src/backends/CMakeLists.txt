@@ -6,6 +6,6 @@ tenure_floor(backends
     absl::btree absl::flat_hash_map absl::status absl::statusor absl::strings absl::time
     Threads::Threads)
 
-if(TENURE_BUILD_GRPC AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/grpc/CMakeLists.txt)
+if(TENURE_BUILD_GRPC)
   add_subdirectory(grpc)
 endif()

@@ -190,6 +190,7 @@ class Decoder {
   struct Shared {
     std::size_t elements_left = 0;
     Buffers* buffers = nullptr;
+    bool limited = false;
     bool unknown = false;
     bool malformed = false;
   };
@@ -303,6 +304,8 @@ class Decoder {
     return E{};
   }
   void Fail() { in_.Fail(); }
+  // True if the caller limits the elements, as it does for a frame from the network.
+  bool limited() const { return shared_->limited; }
 
   int unpaired = 0;  // for two parallel repeated fields: elements that still lack a partner
 
@@ -419,7 +422,9 @@ Decoded Decode(absl::string_view bytes, R& record,
                std::size_t elements_max = std::numeric_limits<std::size_t>::max(),
                Buffers* buffers = nullptr) {
   WithFields(record, ClearFields());
-  Decoder::Shared shared{.elements_left = elements_max, .buffers = buffers};
+  Decoder::Shared shared{.elements_left = elements_max,
+                         .buffers = buffers,
+                         .limited = elements_max != std::numeric_limits<std::size_t>::max()};
   const int alternatives = Decoder::ReadMessage(bytes, record, shared);
   return {.well_formed = !shared.malformed,
           .unknown = shared.unknown,

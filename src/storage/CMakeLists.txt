@@ -5,5 +5,5 @@ tenure_floor(storage SOURCES log_image.cc memory_storage.cc
 tenure_floor(storage_sqlite PART sqlite
   SOURCES sqlite/connection.cc sqlite/database.cc sqlite/directory.cc sqlite/format.cc sqlite/database_load.cc
     sqlite/sqlite_storage.cc
-  DEPS tenure_storage tenure_base tenure_proto tenure_schema absl::any_invocable absl::span absl::status
+  DEPS tenure_storage tenure_base absl::any_invocable absl::span absl::status
     absl::statusor absl::strings OpenSSL::Crypto SQLite::SQLite3 Threads::Threads)

@@ -3,6 +3,6 @@ tenure_floor(transport
   DEPS tenure_base tenure_loop absl::any_invocable absl::span absl::status
     absl::statusor absl::strings Threads::Threads)
 
-if(TENURE_BUILD_GRPC AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/grpc/CMakeLists.txt)
+if(TENURE_BUILD_GRPC)
   add_subdirectory(grpc)
 endif()

@@ -12,6 +12,7 @@
 
 #include "absl/strings/string_view.h"
 #include "codec/fields.h"
+#include "codec/log_fields.h"
 #include "transport/wire.h"
 
 namespace tenure {
@@ -59,31 +60,6 @@ struct IsDenied {
   }
   T& value;
 };
-// A payload, a configuration or a view behind a std::shared_ptr. A null pointer is not encoded.
-template <typename T>
-struct SharedPart {
-  // A configuration or a view lists only a few servers, so a larger one is rejected as malformed.
-  static constexpr std::size_t kConfigurationBytesMax = 64 << 10;
-
-  explicit SharedPart(T& field) : value(field) {}
-  void Write(auto& out, int number) const {
-    if (value != nullptr) out.Write(number, *value);
-  }
-  void Clear() { value = nullptr; }
-  void Read(auto& in, int number) {
-    in.ReadBytes(number, [&](absl::string_view bytes) {
-      if constexpr (std::is_same_v<T, raft::Payload>) {
-        value = std::make_shared<const std::string>(bytes);
-      } else {
-        if (bytes.size() > kConfigurationBytesMax) return in.Fail();
-        const auto part = std::make_shared<std::remove_const_t<typename T::element_type>>();
-        in.ClearAndRead(bytes, *part);
-        value = part;
-      }
-    });
-  }
-  T& value;
-};
 // The std::optional hello of a frame. Frames are written element by element, so this only reads.
 template <typename T>
 struct FrameHello {
@@ -112,8 +88,6 @@ struct KnownEnvelopes {
 
 // ---- Clients
 
-TENURE_FIELDS(raft::Server, 0, r.id.name, Fixed(r.id.incarnation), r.address);
-TENURE_FIELDS(raft::Ancestor, 0, Fixed(r.cluster.high), Fixed(r.cluster.low), r.term, r.index);
 TENURE_FIELDS(ClusterView, 0, r.member, r.leader, r.leader_address, Fixed(r.cluster.high),
               Fixed(r.cluster.low), r.ancestors, r.members, r.members_index);
 TENURE_FIELDS(ClientRequest, 0, r.id, OpenEnum(r.kind, kLastRequestKind, wire::kUnknownKind),
@@ -124,14 +98,6 @@ TENURE_FIELDS(ClientReply, 0, r.id, RefusalCode(r.refusal), r.message, r.leader_
 TENURE_FIELDS(ServerMessage, 0, Reserved(), r.replies, r.events);  // a ServerFrame without a hello
 
 // ---- Raft
-
-TENURE_FIELDS(raft::Configuration, 0, r.voters, r.voters_outgoing, r.learners, r.line);
-TENURE_FIELDS(raft::Entry, 0, r.index, r.term, r.kind, r.stamp_ns, SharedPart(r.payload),
-              SharedPart(r.configuration));
-TENURE_FIELDS(raft::SnapshotInfo, 0, r.index, r.term, r.stamp_ns, SharedPart(r.configuration),
-              r.bytes);
-TENURE_FIELDS(raft::Attested, 0, r.who.name, Fixed(r.who.incarnation), r.term, r.vote.name,
-              Fixed(r.vote.incarnation), r.match_index, r.match_term, r.applied);
 
 TENURE_FIELDS(raft::VoteRequest, 16, r.term, r.pre_vote, r.last_index, r.last_term, r.transfer,
               r.sent_ns);

@@ -4,7 +4,7 @@ if(NOT TENURE_SANITIZE STREQUAL "address" OR NOT CMAKE_CXX_COMPILER_ID MATCHES "
   return()
 endif()
 # libFuzzer counts what its input reaches in these.
-set(parsers tenure_cli tenure_machine tenure_member tenure_schema tenure_storage_sqlite tenure_transport
+set(parsers tenure_cli tenure_machine tenure_member tenure_storage_sqlite tenure_transport
   tenure_transport_grpc)
 set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
 foreach(parser IN LISTS parsers)
@@ -20,7 +20,7 @@ set_target_properties(tenure_fuzz PROPERTIES CXX_EXTENSIONS OFF
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_include_directories(tenure_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_fuzz
-  PRIVATE tenure_build_flags ${parsers} tenure_published tenure_published_frames GTest::gtest OpenSSL::Crypto
+  PRIVATE tenure_build_flags ${parsers} tenure_schema GTest::gtest OpenSSL::Crypto
     protobuf::libprotobuf)
 tenure_test_code(tenure_fuzz)
 target_link_options(tenure_fuzz PRIVATE -fsanitize=fuzzer)

@@ -14,7 +14,6 @@
 #include "machine/fields.h"
 #include "machine/snapshot.h"
 #include "machine/state_hash.h"
-#include "proto/parse.h"
 #include "tenure/v1/command.pb.h"
 #include "tenure/v1/log.pb.h"
 #include "tenure/v1/snapshot.pb.h"
@@ -33,7 +32,7 @@ using machine::Machine;
 template <typename Schema, typename Record>
 void ExpectSameAsProtobuf(absl::string_view bytes) {
   Schema message;
-  const bool parsed = Parse(bytes, message);
+  const bool parsed = message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   Record record;
   const codec::Decoded decoded = codec::Decode(bytes, record);
   Require(parsed || !decoded.well_formed, "what protobuf refuses is refused");
@@ -153,7 +152,7 @@ std::string WithTrailer(v1::Snapshot snapshot) {
 void ReadSnapshot(absl::string_view bytes) {
   (void)Restore(bytes);
   v1::Snapshot snapshot;
-  if (!Parse(bytes, snapshot)) return;
+  if (!snapshot.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
   absl::StatusOr<Machine> machine = Restore(WithTrailer(std::move(snapshot)));
   if (!machine.ok()) return;
   const std::string again = Snapshot(*machine);

@@ -12,7 +12,7 @@ echo "what gRPC and Abseil declare"
 
 echo "how CMake finds protobuf"
 off=()
-for part in GRPC SQLITE TESTS BENCH EXAMPLES PROGRAM; do off+=("-DTENURE_BUILD_$part=OFF"); done
+for part in GRPC SQLITE BENCH EXAMPLES PROGRAM; do off+=("-DTENURE_BUILD_$part=OFF"); done
 cmake -S "$root" -B "$build" "${off[@]}" "-DProtobuf_DIR=$newer/protobuf" >"$build/log" ||
   { cat "$build/log"; exit 1; }
 grep "protobuf's own configuration was used" "$build/log"

@@ -16,10 +16,10 @@ fast_link=$(! command -v mold >/dev/null || echo -fuse-ld=mold)
 no_grpc() {
   # `grep -q` would end before readelf, which then fails.
   readelf -d "$1" | grep NEEDED >/dev/null || fail "$1: readelf finds no dynamic section"
-  if ldd "$1" | grep -iE 'libgrpc|libgpr|nghttp2|sqlite|libssl'; then
+  if ldd "$1" | grep -iE 'libgrpc|libgpr|protobuf|nghttp2|sqlite|libssl'; then
     fail "$1 links what tenure::tenure alone must not need"
   fi
-  if nm -C "$1" | grep -E '(^|[^a-z_:])(grpc|grpc_core|grpc_event_engine|sqlite3)(::|_)'; then
+  if nm -C "$1" | grep -E '(^|[^a-z_:])(google::protobuf|grpc|grpc_core|grpc_event_engine|sqlite3)(::|_)'; then
     fail "$1 uses what tenure::tenure alone must not need"
   fi
 }

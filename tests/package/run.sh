@@ -37,9 +37,9 @@ consume() {  # name, extra cmake arguments...
 }
 
 echo "find_package, tenure::tenure alone"
-# As on a machine that has neither gRPC nor SQLite.
+# As on a machine that has no gRPC, protobuf or SQLite.
 consume core -DCONSUMER_PART=tenure -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON \
-  -DCMAKE_DISABLE_FIND_PACKAGE_SQLite3=ON
+  -DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON -DCMAKE_DISABLE_FIND_PACKAGE_SQLite3=ON
 "$scratch/core/core"
 no_grpc "$scratch/core/core"
 

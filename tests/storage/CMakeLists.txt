@@ -15,6 +15,6 @@ if(TENURE_BUILD_SQLITE)
   set_target_properties(tenure_virtual_files PROPERTIES CXX_EXTENSIONS OFF
     ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
 
-  target_sources(storage_test PRIVATE sqlite/sqlite_test.cc sqlite/damage_test.cc sqlite/virtual_files_test.cc)
-  target_link_libraries(storage_test PRIVATE tenure_virtual_files)
+  target_sources(storage_test PRIVATE sqlite/format_test.cc sqlite/sqlite_test.cc sqlite/damage_test.cc sqlite/virtual_files_test.cc)
+  target_link_libraries(storage_test PRIVATE tenure_virtual_files tenure_schema)
 endif()

@@ -13,10 +13,42 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/keep_openssl.h"
-#include "proto/consensus.h"
-#include "proto/parse.h"
-#include "tenure/v1/log.pb.h"
-#include "tenure/v1/storage.pb.h"
+#include "codec/decoder.h"
+#include "codec/encoder.h"
+#include "codec/log_fields.h"
+
+namespace tenure {
+namespace {
+
+// The message StoredHead of storage.proto. Its digests are strings, so that a wrong length shows.
+struct StoredHead : sqlite::Head {
+  std::string trimmed_digest_bytes;
+  std::string last_digest_bytes;
+};
+
+// A record that the encoder omits while it is empty().
+template <typename T>
+struct UnlessEmpty {
+  explicit UnlessEmpty(T& field) : value(field) {}
+  void Write(auto& out, int number) const {
+    if (!value.empty()) out.Write(number, value);
+  }
+  void Clear() { value = {}; }
+  void Read(auto& in, int number) { in.Read(number, value); }
+  T& value;
+};
+
+}  // namespace
+
+TENURE_FIELDS(StoredHead, 0, Fixed(r.held.cluster.high), Fixed(r.held.cluster.low),
+              r.held.self.name, Fixed(r.held.self.incarnation), r.held.hard_state.term,
+              r.held.hard_state.vote.name, Fixed(r.held.hard_state.vote.incarnation),
+              r.held.trimmed_through, r.held.trimmed_term, r.held.trimmed_stamp_ns,
+              SharedPart(r.held.trimmed_configuration), r.trimmed_digest_bytes, r.last_index,
+              r.last_digest_bytes, UnlessEmpty(r.held.snapshot), r.first_piece, r.piece_count,
+              r.next_piece, r.held.attested);
+
+}  // namespace tenure
 
 namespace tenure::sqlite {
 namespace {
@@ -67,54 +99,6 @@ bool ToDigest(absl::string_view bytes, Digest* digest) {
   return true;
 }
 
-// ---- The schema
-
-void HeadToSchema(const Head& head, v1::StoredHead* to) {
-  const Recovered& held = head.held;
-  to->set_cluster_high(held.cluster.high);
-  to->set_cluster_low(held.cluster.low);
-  to->set_name(held.self.name);
-  to->set_incarnation(held.self.incarnation);
-  to->set_term(held.hard_state.term);
-  to->set_vote_name(held.hard_state.vote.name);
-  to->set_vote_incarnation(held.hard_state.vote.incarnation);
-  to->set_trimmed_through(held.trimmed_through);
-  to->set_trimmed_term(held.trimmed_term);
-  to->set_trimmed_stamp_ns(held.trimmed_stamp_ns);
-  if (held.trimmed_configuration != nullptr) {
-    ToSchema(*held.trimmed_configuration, to->mutable_trimmed_configuration());
-  }
-  to->set_trimmed_digest(head.trimmed_digest.data(), head.trimmed_digest.size());
-  to->set_last_index(head.last_index);
-  to->set_last_digest(head.last_digest.data(), head.last_digest.size());
-  if (!held.snapshot.empty()) ToSchema(held.snapshot, to->mutable_snapshot());
-  for (const raft::Attested& each : held.attested) ToSchema(each, to->add_attested());
-  to->set_first_piece(head.first_piece);
-  to->set_piece_count(head.piece_count);
-  to->set_next_piece(head.next_piece);
-}
-
-bool HeadFromSchema(const v1::StoredHead& from, Head* head) {
-  Recovered& held = head->held;
-  held.cluster = {from.cluster_high(), from.cluster_low()};
-  held.self = {from.name(), from.incarnation()};
-  held.hard_state = {from.term(), {from.vote_name(), from.vote_incarnation()}};
-  held.trimmed_through = from.trimmed_through();
-  held.trimmed_term = from.trimmed_term();
-  held.trimmed_stamp_ns = from.trimmed_stamp_ns();
-  if (from.has_trimmed_configuration()) {
-    held.trimmed_configuration = FromSchema(from.trimmed_configuration());
-  }
-  if (from.has_snapshot()) held.snapshot = FromSchema(from.snapshot());
-  for (const v1::Attested& each : from.attested()) held.attested.push_back(FromSchema(each));
-  head->last_index = from.last_index();
-  head->first_piece = from.first_piece();
-  head->piece_count = from.piece_count();
-  head->next_piece = from.next_piece();
-  return ToDigest(from.trimmed_digest(), &head->trimmed_digest) &&
-         ToDigest(from.last_digest(), &head->last_digest);
-}
-
 constexpr std::size_t kNonceBytes = sizeof(Nonce);
 constexpr std::size_t kDigestBytes = sizeof(Digest);
 
@@ -137,34 +121,14 @@ Digest PieceDigest(std::uint64_t number, std::uint64_t begin, absl::string_view 
   return DigestOf(What::kPiece, {Fixed64(number), Fixed64(begin), content});
 }
 
-std::string EncodeEntry(const raft::Entry& entry) {
-  v1::Entry to;
-  to.set_index(entry.index);
-  to.set_term(entry.term);
-  to.set_kind(static_cast<std::uint32_t>(entry.kind));
-  to.set_stamp_ns(entry.stamp_ns);
-  if (entry.payload != nullptr) to.set_payload(*entry.payload);
-  if (entry.configuration != nullptr) ToSchema(*entry.configuration, to.mutable_configuration());
-  return to.SerializeAsString();
-}
+std::string EncodeEntry(const raft::Entry& entry) { return codec::Encode(entry); }
 
 absl::StatusOr<raft::Entry> DecodeEntry(absl::string_view content) {
-  v1::Entry from;
-  if (!Parse(content, from)) {
-    return absl::DataLossError("it cannot be parsed");
-  }
-  if (from.kind() > static_cast<std::uint32_t>(raft::kLastEntryKind)) {
+  raft::Entry entry;
+  if (!codec::Decode(content, entry).well_formed) return absl::DataLossError("it cannot be parsed");
+  if (entry.kind > raft::kLastEntryKind) {
     return absl::DataLossError("it is of a kind that this version does not know");
   }
-  raft::Entry entry;
-  entry.index = from.index();
-  entry.term = from.term();
-  entry.kind = static_cast<raft::EntryKind>(from.kind());
-  entry.stamp_ns = from.stamp_ns();
-  if (!from.payload().empty()) {
-    entry.payload = std::make_shared<const std::string>(std::move(*from.mutable_payload()));
-  }
-  if (from.has_configuration()) entry.configuration = FromSchema(from.configuration());
   return entry;
 }
 
@@ -180,10 +144,9 @@ absl::StatusOr<Nonce> DrawNonce() {
 }
 
 std::string EncodeHead(const Head& head) {
-  v1::StoredHead content;
-  HeadToSchema(head, &content);
   const std::string seal = Seal(head.nonce, head.transaction);
-  const std::string bytes = content.SerializeAsString();
+  const std::string bytes = codec::Encode(StoredHead{head, std::string(View(head.trimmed_digest)),
+                                                     std::string(View(head.last_digest))});
   return absl::StrCat(seal, View(DigestOf(What::kHead, {seal, bytes})), bytes);
 }
 
@@ -195,14 +158,15 @@ absl::StatusOr<Head> DecodeHead(absl::string_view record) {
   if (View(DigestOf(What::kHead, {seal, bytes})) != digest) {
     return absl::DataLossError("its head does not match its digest");
   }
-  Head head;
+  StoredHead head;
   std::copy_n(seal.begin(), kNonceBytes, head.nonce.begin());
   head.transaction = ReadSeal(head.nonce, seal);
-  v1::StoredHead content;
-  if (head.transaction == 0 || !Parse(bytes, content) || !HeadFromSchema(content, &head)) {
+  if (head.transaction == 0 || !codec::Decode(bytes, head).well_formed ||
+      !ToDigest(head.trimmed_digest_bytes, &head.trimmed_digest) ||
+      !ToDigest(head.last_digest_bytes, &head.last_digest)) {
     return absl::DataLossError("its head cannot be parsed");
   }
-  return head;
+  return static_cast<Head&&>(head);
 }
 
 std::uint64_t ReadSeal(const Nonce& nonce, absl::string_view bytes) {
