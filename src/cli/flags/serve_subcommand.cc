@@ -8,16 +8,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/host_port.h"
 #include "cli/flags/subcommand.h"
 
 namespace tenure::cli {
 namespace {
-
-// The port in "host:port". Empty if there is none.
-absl::string_view PortOf(absl::string_view address) {
-  const size_t colon = address.rfind(':');
-  return colon == absl::string_view::npos ? absl::string_view() : address.substr(colon + 1);
-}
 
 Invocation CheckServe(ServeFlags flags) {
   if (flags.cluster.empty()) {
@@ -26,7 +21,7 @@ Invocation CheckServe(ServeFlags flags) {
     flags.assert_new = true;
     std::string address = kDefaultEndpoint;
     if (!flags.listen.empty()) {
-      const absl::string_view port = PortOf(flags.listen);
+      const absl::string_view port = HostPort(flags.listen).port;
       if (port.empty()) {
         return Usage("serve", absl::StrCat("--listen: '", flags.listen, "' is not host:port"));
       }

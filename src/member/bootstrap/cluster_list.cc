@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/digest.h"
+#include "base/host_port.h"
 #include "member/bootstrap/genesis.h"
 #include "tenure/member_options.h"
 
@@ -32,18 +33,17 @@ bool IsName(absl::string_view name) {
 }
 
 // A host name, an IPv4 address, or an IPv6 address in brackets.
-bool IsHost(absl::string_view host) {
-  const bool bracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
-  if (bracketed) host = host.substr(1, host.size() - 2);
-  return !host.empty() && std::all_of(host.begin(), host.end(), [bracketed](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' || c == '.' ||
-           (bracketed && (c == ':' || c == '%'));
-  });
+bool HasValidHost(const HostPort& address) {
+  return !address.host.empty() &&
+         std::all_of(address.host.begin(), address.host.end(), [&address](char c) {
+           return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' ||
+                  c == '.' || (address.bracketed && (c == ':' || c == '%'));
+         });
 }
 
 // Whether the host is a loopback or wildcard address.
 bool IsOwnMachine(absl::string_view address) {
-  const absl::string_view host = address.substr(0, address.rfind(':'));
+  const absl::string_view host = HostPort(address).host_as_written;
   return host == "localhost" || absl::StartsWith(host, "127.") || host == "[::1]" ||
          host == "0.0.0.0" || host == "[::]";
 }
@@ -51,10 +51,8 @@ bool IsOwnMachine(absl::string_view address) {
 }  // namespace
 
 bool IsAddress(absl::string_view address) {
-  const std::size_t colon = address.rfind(':');
-  int port = 0;
-  return colon != absl::string_view::npos && IsHost(address.substr(0, colon)) &&
-         absl::SimpleAtoi(address.substr(colon + 1), &port) && port >= 1 && port <= 65535;
+  const HostPort parts(address);
+  return HasValidHost(parts) && parts.PortNumber().value_or(0) != 0;
 }
 
 bool MayMove(absl::string_view from, absl::string_view to) {

@@ -20,6 +20,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
+#include "base/host_port.h"
 #include "base/start_thread.h"
 #include "tenure/loop.h"
 #include "transport/net/first_bytes.h"
@@ -57,20 +58,6 @@ absl::Status CannotListen(const std::string& address, int error) {
     what = "not permitted; choose a port from 1024 up";
   }
   return absl::UnavailableError(absl::StrCat("cannot listen on ", address, ": ", what));
-}
-
-// "host:port" or "[host]:port"; an empty host is any address.
-bool SplitAddress(const std::string& address, std::string* host, std::string* port) {
-  const std::size_t colon = address.rfind(':');
-  if (colon == std::string::npos || colon + 1 == address.size()) return false;
-  *host = address.substr(0, colon);
-  *port = address.substr(colon + 1);
-  if (host->size() >= 2 && host->front() == '[' && host->back() == ']') {
-    *host = host->substr(1, host->size() - 2);
-  } else if (host->find(':') != std::string::npos) {
-    return false;
-  }
-  return port->find_first_not_of("0123456789") == std::string::npos && port->size() <= 5;
 }
 
 int BindOne(const addrinfo& info) {
@@ -117,12 +104,13 @@ Acceptor::~Acceptor() {
 }
 
 absl::Status Acceptor::Bind(const std::string& address) {
-  std::string host;
-  std::string port;
-  if (!SplitAddress(address, &host, &port)) {
+  const HostPort parts(address);
+  if (!parts.PortNumber().has_value() || parts.LacksBrackets()) {
     return absl::InvalidArgumentError(
         absl::StrCat("'", address, "' is not an address to listen on; write host:port"));
   }
+  const std::string host(parts.host);  // empty: any address
+  const std::string port = absl::StrCat(*parts.PortNumber());
   addrinfo hints = {};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;
@@ -143,7 +131,7 @@ absl::Status Acceptor::Bind(const std::string& address) {
   wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   undetected_epoll_ = epoll_create1(EPOLL_CLOEXEC);
   if (wake_ < 0 || undetected_epoll_ < 0) return CannotListen(address, errno);
-  bound_address_ = absl::StrCat(address.substr(0, address.rfind(':')), ":", BoundPort(listening_));
+  bound_address_ = absl::StrCat(parts.host_as_written, ":", BoundPort(listening_));
   return absl::OkStatus();
 }
 

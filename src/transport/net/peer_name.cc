@@ -4,11 +4,10 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include <algorithm>
-
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/host_port.h"
 
 namespace tenure::grpc_transport {
 
@@ -24,11 +23,10 @@ std::string RemoteIn(absl::string_view name) {
   } else if (!absl::ConsumePrefix(&name, "ipv4:")) {
     return "";
   }
-  const std::size_t colon = name.rfind(':');
-  if (colon == absl::string_view::npos) return "";
+  const HostPort parts(name);
+  if (parts.port.empty()) return "";
   // An interface or the closing bracket may follow the address.
-  const std::size_t end = std::min(colon, name.find_first_of("%]"));
-  return absl::StrCat(name.substr(0, end), " ", name.substr(colon + 1));
+  return absl::StrCat(parts.host.substr(0, parts.host.find_first_of("%]")), " ", parts.port);
 }
 
 std::string RemoteOf(int socket) {

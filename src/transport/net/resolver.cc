@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/host_port.h"
 #include "base/require_thread.h"
 #include "base/start_thread.h"
 
@@ -30,13 +31,12 @@ constexpr absl::Duration kLookupTimeout = absl::Seconds(10);
 
 // True for a host name. False for IP addresses and gRPC's own forms ("unix:...", "dns:///...").
 bool IsName(const std::string& address) {
-  const std::size_t colon = address.rfind(':');
-  if (colon == std::string::npos || absl::StartsWith(address, "unix") ||
+  const HostPort parts(address);
+  if (parts.host.empty() || parts.host == address || absl::StartsWith(address, "unix") ||
       absl::StrContains(address, "/") || address.front() == '[') {
     return false;
   }
-  const std::string host = address.substr(0, colon);
-  return !host.empty() && !absl::StrContains(host, ":") && !IsIpAddress(host);
+  return !parts.LacksBrackets() && !IsIpAddress(std::string(parts.host));
 }
 
 std::string NumericAddress(const addrinfo& info) {
@@ -60,11 +60,7 @@ bool IsIpAddress(const std::string& host) {
          inet_pton(AF_INET6, host.c_str(), parsed) == 1;
 }
 
-std::string HostOf(const std::string& address) {
-  const std::string host = address.substr(0, address.rfind(':'));
-  const bool bracketed = host.size() >= 2 && host.front() == '[' && host.back() == ']';
-  return bracketed ? host.substr(1, host.size() - 2) : host;
-}
+std::string HostOf(const std::string& address) { return std::string(HostPort(address).host); }
 
 bool IsLoopback(const std::string& address) {
   const std::string host = HostOf(address);
@@ -80,7 +76,7 @@ Addresses LookUp(const std::string& address) {
   hints.ai_flags = AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* all = nullptr;
-  const std::string port = address.substr(address.rfind(':') + 1);
+  const std::string port(HostPort(address).port);
   const int error = getaddrinfo(HostOf(address).c_str(), port.c_str(), &hints, &all);
   if (error != 0) {
     return absl::NotFoundError(
@@ -106,7 +102,7 @@ std::string ListenAddress(const std::string& address, const std::string& host_na
   if (!found.ok() || !std::all_of(found->begin(), found->end(), IsLoopback)) return address;
   const bool own = !host_name.empty() && FirstLabel(host) == FirstLabel(host_name);
   const bool debian = absl::StartsWith(found->front(), "127.0.1.1:");
-  return own || debian ? absl::StrCat("0.0.0.0", address.substr(address.rfind(':'))) : address;
+  return own || debian ? absl::StrCat("0.0.0.0:", HostPort(address).port) : address;
 }
 
 struct Resolver::Anchor {

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/host_port.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::grpc_transport {
@@ -39,7 +40,7 @@ absl::StatusOr<std::unique_ptr<Socket>> Socket::Connect(const std::string& addre
   hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  const std::string port = address.substr(address.rfind(':') + 1);
+  const std::string port(HostPort(address).port);
   if (getaddrinfo(HostOf(address).c_str(), port.c_str(), &hints, &found) != 0) {
     return absl::UnavailableError(absl::StrCat("'", address, "' is not an IP address with a port"));
   }
