@@ -6,7 +6,7 @@
 
 #include <utility>
 
-namespace tenure::cli {
+namespace tenure {
 
 class Descriptor {
  public:
@@ -33,6 +33,6 @@ class Descriptor {
   int fd_ = -1;
 };
 
-}  // namespace tenure::cli
+}  // namespace tenure
 
 #endif  // BASE_DESCRIPTOR_H_

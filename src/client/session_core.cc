@@ -1,24 +1,17 @@
 // SessionCore: opening, closing and accessors.
 #include "client/session_core.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/default_label.h"
 #include "client/describe.h"
 #include "client/durations.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
 namespace {
-
-std::string DefaultLabel() {
-  char host[256] = {};
-  if (gethostname(host, sizeof(host) - 1) != 0) host[0] = '\0';
-  return absl::StrCat(host[0] == '\0' ? "host" : host, ":", getpid());
-}
 
 SessionOptions WithDefaults(SessionOptions options) {
   if (options.label.empty()) options.label = DefaultLabel();

@@ -53,13 +53,7 @@ void Actor::set_client(std::shared_ptr<const Client> client) {
   if (has_client()) own_names_ = client_->own_names;
 }
 
-// SplitMix64, whose state is cheap to copy into each callback.
-std::uint64_t Actor::Random() {
-  std::uint64_t z = random_ += 0x9e3779b97f4a7c15;
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
-  return z ^ (z >> 31);
-}
+std::uint64_t Actor::Random() { return random_.Next(); }
 
 std::string Actor::Name(const std::string& name) const {
   return (own_names_.empty() ? round_->prefix : own_names_) + name;

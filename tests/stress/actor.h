@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "raft/prng.h"
 #include "tests/stress/round.h"
 
 namespace tenure::stress {
@@ -137,7 +138,7 @@ class Actor {
   std::string name_;
   std::string own_names_;
   std::string detail_;
-  std::uint64_t random_;
+  raft::Prng random_;
   bool may_block_;
   bool blocks_only_ = false;
   Form form_;

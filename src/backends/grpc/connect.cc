@@ -1,8 +1,6 @@
 // The remote backend: the replicated one over gRPC streams.
 #include "tenure/grpc/connect.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <memory>
@@ -18,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "backends/replicated.h"
+#include "client/default_label.h"
 #include "member/bootstrap/cluster_list.h"
 #include "transport/grpc/client_link.h"
 #include "transport/grpc/fork.h"
@@ -52,12 +51,6 @@ absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
                    "' is not a cluster's id; give the 32 digits that `tenure status` shows"));
 }
 
-std::string DefaultLabel() {
-  char host[256] = "";
-  gethostname(host, sizeof host - 1);
-  return absl::StrCat(host, ":", getpid());
-}
-
 }  // namespace
 
 absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectOptions options) {
@@ -83,9 +76,10 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
     if (!token.ok()) return token.status();
   }
   const std::string& label = options.coordinator.session.label;
-  const grpc_transport::ClientLinkOptions link = {.label = label.empty() ? DefaultLabel() : label,
-                                                  .tls = *tls,
-                                                  .bearer_token_file = options.bearer_token_file};
+  const grpc_transport::ClientLinkOptions link = {
+      .label = label.empty() ? client_internal::DefaultLabel() : label,
+      .tls = *tls,
+      .bearer_token_file = options.bearer_token_file};
   std::shared_ptr<Loop> loop;
   backends::LinkFactory links;
   if (grpc_transport::MayUseGrpc()) {

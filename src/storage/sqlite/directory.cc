@@ -13,26 +13,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
+#include "base/descriptor.h"
 
 namespace tenure::sqlite {
 namespace {
-
-// Owns a file descriptor.
-class Descriptor {
- public:
-  explicit Descriptor(int descriptor) : descriptor_(descriptor) {}
-  Descriptor(Descriptor&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
-  Descriptor& operator=(Descriptor&&) = delete;
-  ~Descriptor() {
-    if (descriptor_ >= 0) close(descriptor_);
-  }
-
-  int get() const { return descriptor_; }
-  bool open() const { return descriptor_ >= 0; }
-
- private:
-  int descriptor_;
-};
 
 absl::Status Errno(absl::string_view what, const std::string& path) {
   const int error = errno;
