@@ -27,8 +27,6 @@ struct CallState {
   std::weak_ptr<const void> owner;
   Instant deadline = Instant::InfiniteFuture();
   Backend::Done done;
-  // The address of the caller's command. Only for prefetching, because the command may be gone.
-  std::uintptr_t command_address = 0;
 
   // The owner is gone, so the call is not sent again.
   bool abandoned() const { return has_owner && owner.expired(); }

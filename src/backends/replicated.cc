@@ -95,7 +95,6 @@ class ReplicatedBackend final : public Backend {
       call.deadline = loop_->Now() + options.timeout;
     }
     call.done = std::move(done);
-    call.command_address = reinterpret_cast<std::uintptr_t>(&command);
     // Only a renewal may overtake the earlier calls in the inbox.
     if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
     if (!inbox_->Add(std::move(pending), on_loop)) return;

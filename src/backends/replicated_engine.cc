@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/call.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
 
@@ -37,12 +36,10 @@ constexpr std::int64_t kBatchDelayMaxNs = 1'000'000;
 
 constexpr std::size_t kCacheLineBytes = 64;
 
-// An invalid address causes no fault (GCC manual, "Other Built-in Functions", __builtin_prefetch).
 template <std::size_t kBytes>
-void Prefetch(std::uintptr_t address) {
+void Prefetch(const void* address) {
   for (std::size_t offset = 0; offset < kBytes; offset += kCacheLineBytes) {
-    // NOLINTNEXTLINE(performance-no-int-to-ptr): the pointer is never read
-    __builtin_prefetch(reinterpret_cast<const void*>(address + offset));
+    __builtin_prefetch(static_cast<const char*>(address) + offset);
   }
 }
 
@@ -207,13 +204,10 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
 // Replies mostly come in order. So the next two calls load while the callback of `id` runs.
 void ReplicatedEngine::PrefetchAfter(std::uint64_t id) const {
   if (const PendingPtr& later = calls_.Find(id + 2)) {
-    Prefetch<sizeof(PendingCall)>(reinterpret_cast<std::uintptr_t>(later.get()));
+    Prefetch<sizeof(PendingCall)>(later.get());
   }
   if (const PendingPtr& next = calls_.Find(id + 1)) {
-    // A session's Call begins just before its command.
-    Prefetch<sizeof(client_internal::Call) + kCacheLineBytes>(next->command_address -
-                                                              kCacheLineBytes / 2);
-    Prefetch<1>(reinterpret_cast<std::uintptr_t>(next->request.command.data()));
+    Prefetch<1>(next->request.command.data());
   }
 }
 
