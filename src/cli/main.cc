@@ -6,17 +6,8 @@
 #include <variant>
 #include <vector>
 
-#include "cli/commands/break.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
-#include "cli/commands/elect.h"
-#include "cli/commands/inspect.h"
-#include "cli/commands/lock.h"
-#include "cli/commands/member.h"
-#include "cli/commands/once.h"
-#include "cli/commands/quota.h"
-#include "cli/commands/serve.h"
-#include "cli/commands/status.h"
-#include "cli/commands/watch.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/flags.h"
 #include "cli/io/standard_error.h"

@@ -1,5 +1,4 @@
-#include "cli/commands/break.h"
-
+// `tenure break` and `tenure forget`: for administrators.
 #include <pwd.h>
 #include <unistd.h>
 
@@ -10,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/json.h"
 #include "cli/flags/exit_status.h"

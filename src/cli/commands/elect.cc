@@ -1,5 +1,4 @@
-#include "cli/commands/elect.h"
-
+// tenure elect: runs COMMAND while it leads an election.
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -8,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/leased_run.h"
 #include "cli/flags/exit_status.h"
 #include "tenure/election.h"

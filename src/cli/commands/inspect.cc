@@ -1,5 +1,4 @@
-#include "cli/commands/inspect.h"
-
+// tenure inspect: locks, elections, sessions and keys.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -11,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/json.h"
 #include "cli/commands/table.h"

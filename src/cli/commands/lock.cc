@@ -1,5 +1,4 @@
-#include "cli/commands/lock.h"
-
+// tenure lock: run COMMAND while holding a lock.
 #include <unistd.h>
 
 #include <memory>
@@ -12,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/leased_run.h"
 #include "cli/commands/seats.h"
 #include "cli/flags/exit_status.h"

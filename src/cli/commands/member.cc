@@ -1,5 +1,4 @@
-#include "cli/commands/member.h"
-
+// tenure member: shows and changes the members.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -7,6 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/json.h"
 #include "cli/commands/status.h"

@@ -1,5 +1,4 @@
-#include "cli/commands/once.h"
-
+// `tenure once`: COMMAND completes at most once for its key.
 #include <algorithm>
 #include <csignal>
 #include <cstdint>
@@ -14,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/leased_run.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/print.h"

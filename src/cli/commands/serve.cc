@@ -1,5 +1,4 @@
-#include "cli/commands/serve.h"
-
+// tenure serve: runs a member.
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/commands/audit_file.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/line_queue.h"

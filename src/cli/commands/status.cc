@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/json.h"
 #include "cli/commands/table.h"

@@ -1,4 +1,4 @@
-// tenure status: shows the cluster.
+// The parts of `tenure status` that `tenure member` uses too.
 #ifndef CLI_COMMANDS_STATUS_H_
 #define CLI_COMMANDS_STATUS_H_
 
@@ -6,7 +6,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "cli/flags/flags.h"
 #include "tenure/command.h"
 
 namespace tenure::cli {
@@ -16,9 +15,6 @@ std::string MemberTable(const ClusterStatus& status);
 
 // Asks all members at `endpoints`, and returns the leader's answer if there is a leader.
 absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout);
-
-// Returns the exit status.
-int RunStatus(const StatusFlags& flags);
 
 }  // namespace tenure::cli
 

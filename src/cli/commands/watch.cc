@@ -1,5 +1,4 @@
-#include "cli/commands/watch.h"
-
+// tenure watch: prints each change of a lock or an election as a JSON object.
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/json.h"
 #include "cli/flags/exit_status.h"

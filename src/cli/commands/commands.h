@@ -1,0 +1,31 @@
+// The subcommands of the program. Each function is in the file of its name, and returns the exit
+// status.
+#ifndef CLI_COMMANDS_COMMANDS_H_
+#define CLI_COMMANDS_COMMANDS_H_
+
+#include "cli/flags/flags.h"
+
+namespace tenure::cli {
+
+// Runs a member until SIGINT or SIGTERM arrives, or the member stops by itself.
+int RunServe(const ServeFlags& flags);
+
+// These run COMMAND under a lease. They fork, so call them before the process has threads.
+int RunLock(const LockFlags& flags);
+int RunElect(const ElectFlags& flags);
+int RunOnce(const OnceFlags& flags);
+
+// These read the cluster's state.
+int RunStatus(const StatusFlags& flags);
+int RunInspect(const InspectFlags& flags);
+int RunWatch(const WatchFlags& flags);
+
+// These are for administrators. RunForget is in break.cc.
+int RunBreak(const BreakFlags& flags);
+int RunForget(const ForgetFlags& flags);
+int RunMember(const MemberFlags& flags);
+int RunQuota(const QuotaFlags& flags);
+
+}  // namespace tenure::cli
+
+#endif  // CLI_COMMANDS_COMMANDS_H_
