@@ -16,3 +16,6 @@ tenure_floor(transport_grpc PART grpc
     ../tls/tls_listener.cc ../tls/tls_watch.cc grpc_transport.cc transport_options.cc ../tls/trust.cc ${link_after_fork} ${link_after_fork}
   DEPS tenure_transport tenure_loop tenure_base gRPC::grpc++ absl::strings ${log} ${http2} OpenSSL::Crypto
     OpenSSL::SSL Threads::Threads)
+if(TENURE_PACING_SWITCHES)
+  target_compile_definitions(tenure_transport_grpc PRIVATE TENURE_PACING_SWITCHES)
+endif()

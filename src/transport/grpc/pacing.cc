@@ -10,8 +10,10 @@
 namespace tenure::grpc_transport {
 
 Pacing::Rules Pacing::Rules::WithoutThoseOff() const {
-  const char* const off = std::getenv("TENURE_PACING_OFF");
-  return off == nullptr ? *this : Without(off);
+#ifdef TENURE_PACING_SWITCHES
+  if (const char* const off = std::getenv("TENURE_PACING_OFF")) return Without(off);
+#endif
+  return *this;
 }
 
 Pacing::Rules Pacing::Rules::Without(absl::string_view names) const {

@@ -40,6 +40,7 @@ class Pacing {
     // poll, lend, read_late, work_first, write_early and batch.
     Rules Without(absl::string_view names) const;
     // Returns a copy without the rules that the environment variable TENURE_PACING_OFF lists.
+    // Only the preset `bench` reads that variable.
     Rules WithoutThoseOff() const;
   };
 
