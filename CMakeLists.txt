@@ -1,5 +1,9 @@
 cmake_minimum_required(VERSION 3.22...3.25)
-project(tenure VERSION 0.1.0 LANGUAGES CXX
+file(STRINGS include/tenure/version.h tenure_version REGEX "^#define TENURE_VERSION_(MAJOR|MINOR|PATCH) ")
+list(TRANSFORM tenure_version REPLACE ".* " "")
+list(JOIN tenure_version . tenure_version)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/tenure/version.h)
+project(tenure VERSION ${tenure_version} LANGUAGES CXX
   DESCRIPTION "Lease-based locks, leader election and idempotency, agreed by Raft"
   HOMEPAGE_URL "")
 

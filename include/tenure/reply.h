@@ -309,6 +309,10 @@ struct ClusterStatus {
   bool may_stop_one = false;  // one member may be stopped without losing the quorum
   std::string message;        // what an operator should know; empty when all is well
   std::vector<MemberStatus> members;
+  // The answering member's program: see version.h. Empty and 0 if that program is 0.1.0.
+  std::string version;
+  std::uint32_t wire_protocol = 0;
+  std::uint32_t data_format = 0;
 };
 
 enum class ReplyCode : std::uint8_t {

@@ -147,6 +147,9 @@ ClusterStatus LocalBackend::Status(const MutexLock& lock) const {
   status.state_hash = machine_.StateHash();
   status.machine_version = machine_.version();
   status.newest_machine_version = kMachineVersion;
+  status.version = TENURE_VERSION_STRING;
+  status.wire_protocol = kWireProtocolVersion;
+  status.data_format = kDataFormatVersion;
   MemberStatus& member = status.members.emplace_back();
   member.id = status.leader;
   member.address = "memory:";

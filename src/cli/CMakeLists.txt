@@ -10,7 +10,6 @@ add_library(tenure_cli STATIC
   io/print.cc supervisor/process_tree.cc supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc flags/subcommand.cc commands/table.cc
   io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
-target_compile_definitions(tenure_cli PRIVATE TENURE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags CLI11::CLI11 nlohmann_json::nlohmann_json
   PUBLIC tenure_base tenure_loop)

@@ -296,8 +296,9 @@ function(tenure_parts)
     ${PROJECT_BINARY_DIR}/package/tenureConfig.cmake
     INSTALL_DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/tenure
     NO_SET_AND_CHECK_MACRO)
+  # A project that asks for an earlier version gets this one: docs/compatibility.md.
   write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/tenureConfigVersion.cmake
-    COMPATIBILITY SameMinorVersion)
+    COMPATIBILITY SameMajorVersion)
   install(FILES ${PROJECT_BINARY_DIR}/package/tenureConfig.cmake
     ${PROJECT_BINARY_DIR}/package/tenureConfigVersion.cmake ${PROJECT_SOURCE_DIR}/src/cmake/nghttp2.cmake
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/tenure COMPONENT development)

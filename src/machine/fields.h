@@ -281,7 +281,8 @@ TENURE_FIELDS(ClusterStatus, 67, Fixed(r.cluster.high), Fixed(r.cluster.low), r.
               Fixed(r.answered_by.incarnation), r.leader.name, Fixed(r.leader.incarnation), r.term,
               r.revision, r.commit, r.applied, r.log_bytes, r.cluster_time_ns, r.held_back_ns,
               r.sessions, r.locks, Fixed(r.state_hash), r.may_stop_one, r.message, r.members,
-              r.machine_version, r.newest_machine_version);
+              r.machine_version, r.newest_machine_version, r.version, r.wire_protocol,
+              r.data_format);
 TENURE_FIELDS(ElectionDescription, 68, r.name, r.leader, r.waiting, r.candidates, r.changes, r.gap,
               IfRecorded(r.broken));
 TENURE_FIELDS(ElectionList, 69, r.elections, r.more);

@@ -20,16 +20,13 @@
 
 namespace tenure::wire {
 
-// The protocol version. Only version 1 exists so far, and a member refuses only version 0.
-inline constexpr std::uint32_t kProtocol = 1;
-
 // A frame with more elements is refused before they are allocated. Elements are envelopes,
 // requests, replies, events and entries, including nested ones.
 inline constexpr std::size_t kMaxElements = 65536;
 
-// The first frame of each kind of stream.
+// The first frame of each kind of stream. A member refuses only protocol 0.
 struct PeerHello {
-  std::uint32_t protocol = kProtocol;
+  std::uint32_t protocol = kWireProtocolVersion;
   std::string from_name;
   std::uint64_t from_incarnation = 0;
   std::string to_name;
@@ -37,14 +34,14 @@ struct PeerHello {
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct ClientHello {
-  std::uint32_t protocol = kProtocol;
+  std::uint32_t protocol = kWireProtocolVersion;
   std::string label;
   std::string bearer_token = {};  // a secret
 
   friend bool operator==(const ClientHello&, const ClientHello&) = default;
 };
 struct ServerHello {
-  std::uint32_t protocol = kProtocol;
+  std::uint32_t protocol = kWireProtocolVersion;
   std::string member_name;
   std::string leader_address;
 

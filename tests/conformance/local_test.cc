@@ -1,3 +1,4 @@
+#include <future>
 #include <memory>
 #include <utility>
 
@@ -45,6 +46,19 @@ TEST(LocalBackend, WorkDeferredByAnEventRunsRightAfterItsDelivery) {
   });
   ASSERT_TRUE(held->Unlock().ok());
   EXPECT_TRUE(deferred);
+}
+
+TEST(LocalBackend, StatusNamesTheVersionsOfThisLibrary) {
+  const std::shared_ptr<Backend> backend = backends::LocalBackend::New();
+  std::promise<absl::StatusOr<Reply>> answer;
+  backend->Call({.operation = GetStatus{}}, {},
+                [&answer](absl::StatusOr<Reply> reply) { answer.set_value(std::move(reply)); });
+  const absl::StatusOr<Reply> reply = answer.get_future().get();
+  ASSERT_TRUE(reply.ok()) << reply.status();
+  const auto& status = std::get<ClusterStatus>(reply->result);
+  EXPECT_EQ(status.version, TENURE_VERSION_STRING);
+  EXPECT_EQ(status.wire_protocol, kWireProtocolVersion);
+  EXPECT_EQ(status.data_format, kDataFormatVersion);
 }
 
 }  // namespace

@@ -93,6 +93,9 @@ ClusterStatus FullStatus() {
   status.state_hash = kBig;
   status.machine_version = 14;
   status.newest_machine_version = 15;
+  status.version = "1.2.3";
+  status.wire_protocol = 16;
+  status.data_format = 17;
   status.may_stop_one = true;
   status.message = "all is well";
   status.members = {{{"n1", 3}, "127.0.0.1:7401", "leader", true, 8}};

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "tenure/version.h"
 #include "tests/process/cluster.h"
 #include "tests/process/matchers.h"
 #include "tests/process/watch.h"
@@ -65,6 +66,9 @@ TEST_F(StatusTest, JsonIsCompleteWithAndWithoutLeader) {
   const Result text = RunTenure({"status"}, cluster.endpoints());
   EXPECT_THAT(text.out, HasSubstr(absl::StrCat("leader    ", Cluster::Name(leader), "\n")));
   EXPECT_THAT(text.out, HasSubstr("One member may be stopped."));
+  EXPECT_THAT(text.out, HasSubstr("version   " TENURE_VERSION_STRING
+                                  ", wire protocol 1, data format 1, machine version 3"));
+  EXPECT_EQ(cluster.Status()["version"], TENURE_VERSION_STRING);
 
   // A member that is cut off from the other two soon has no leader, but still answers.
   const int alone = leader;

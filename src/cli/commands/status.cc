@@ -171,6 +171,17 @@ int Judge(const StatusFlags& flags, const ClusterStatus& status) {
   return kExitOk;
 }
 
+// The program of the member that answered, and the machine version in force.
+std::string Versions(const ClusterStatus& status) {
+  std::string text = absl::StrCat("version   ", status.version, ", wire protocol ",
+                                  status.wire_protocol, ", data format ", status.data_format,
+                                  ", machine version ", status.newest_machine_version);
+  if (status.machine_version != 0 && status.machine_version != status.newest_machine_version) {
+    absl::StrAppend(&text, " (the cluster uses ", status.machine_version, ")");
+  }
+  return text + "\n";
+}
+
 std::string ForPeople(const ClusterStatus& status) {
   std::string text = absl::StrCat(
       "leader    ", status.leader.empty() ? "none" : status.leader.name, "\nterm      ",
@@ -178,7 +189,7 @@ std::string ForPeople(const ClusterStatus& status) {
       status.applied, "\nsessions  ", status.sessions, "\nlocks     ", status.locks, "\nlog       ",
       status.log_bytes, " bytes\ncluster   ",
       status.cluster.empty() ? "not begun" : status.cluster.ToString(), "\n");
-  absl::StrAppend(&text, WhetherToStopOne(status));
+  absl::StrAppend(&text, Versions(status), WhetherToStopOne(status));
   if (!status.message.empty()) absl::StrAppend(&text, status.message, "\n");
   return absl::StrCat(text, "\n", MemberTable(status), "as ", status.answered_by.name,
                       " sees it\n");
@@ -208,7 +219,13 @@ std::string MemberTable(const ClusterStatus& status) {
 }
 
 absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout) {
-  return Survey(endpoints, timeout).Result();
+  absl::StatusOr<ClusterStatus> status = Survey(endpoints, timeout).Result();
+  if (status.ok() && status->version.empty()) {  // only 0.1.0 does not report these
+    status->version = "0.1.0";
+    status->wire_protocol = 1;
+    status->data_format = 1;
+  }
+  return status;
 }
 
 int RunStatus(const StatusFlags& flags) {

@@ -19,6 +19,8 @@
 #include "absl/strings/strip.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/subcommand.h"
+#include "tenure/command.h"
+#include "tenure/version.h"
 
 namespace tenure::cli {
 namespace {
@@ -180,7 +182,10 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
       "lists all flags.",
       "tenure");
   app.require_subcommand(0, 1);
-  app.set_version_flag("--version", absl::StrCat("tenure ", TENURE_VERSION));
+  app.set_version_flag(
+      "--version", absl::StrCat("tenure " TENURE_VERSION_STRING "\nwire protocol ",
+                                kWireProtocolVersion, "\nmachine version ", kNewestMachineVersion,
+                                "\ndata format ", kDataFormatVersion));
   std::string endpoints;
 
   std::vector<std::unique_ptr<Subcommand>> subcommands;

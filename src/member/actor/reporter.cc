@@ -33,6 +33,9 @@ ClusterStatus Reporter::Status() const {
   status.cluster = host_.cluster();
   status.answered_by = self();
   status.newest_machine_version = versions_.newest();
+  status.version = TENURE_VERSION_STRING;
+  status.wire_protocol = kWireProtocolVersion;
+  status.data_format = kDataFormatVersion;
   if (!has_core()) {
     for (const Peer& peer : members_.listed()) {
       const bool own = peer.name == self().name;

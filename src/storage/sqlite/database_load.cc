@@ -80,12 +80,12 @@ absl::StatusOr<bool> Database::IsNew(std::uint64_t bytes) {
   const auto [application, version, tables] = numbers;
   if (application == 0 && version == 0 && tables == 0 && bytes <= kPageBytes) return true;
   if (application != kApplicationId) return Damage("it is not a Tenure database");
-  if (version > kFormatVersion) {
+  if (version > kDataFormatVersion) {
     return WithoutRestart(absl::FailedPreconditionError(absl::StrCat(
         directory_->database(), " was written by a newer version of Tenure, in format ", version,
-        " (this one reads up to ", kFormatVersion, "): start the member with that version")));
+        " (this one reads up to ", kDataFormatVersion, "): start the member with that version")));
   }
-  if (version != kFormatVersion) return Damage("its format version is invalid");
+  if (version != kDataFormatVersion) return Damage("its format version is invalid");
   return false;
 }
 
@@ -93,10 +93,11 @@ absl::Status Database::Create() {
   const absl::StatusOr<Nonce> nonce = directory_->NewNonce();
   if (!nonce.ok()) return nonce.status();
   nonce_ = *nonce;
-  const std::string begin = absl::StrCat("PRAGMA page_size=", kPageBytes,
-                                         ";PRAGMA journal_mode=WAL;PRAGMA synchronous=FULL;"
-                                         "BEGIN IMMEDIATE;PRAGMA application_id=",
-                                         kApplicationId, ";PRAGMA user_version=", kFormatVersion);
+  const std::string begin =
+      absl::StrCat("PRAGMA page_size=", kPageBytes,
+                   ";PRAGMA journal_mode=WAL;PRAGMA synchronous=FULL;"
+                   "BEGIN IMMEDIATE;PRAGMA application_id=",
+                   kApplicationId, ";PRAGMA user_version=", kDataFormatVersion);
   absl::Status done = writer_.Run(begin.c_str());
   for (const char* const table : kTables) {
     if (done.ok()) done = writer_.Run(table);

@@ -14,10 +14,8 @@
 
 namespace tenure::sqlite {
 
-// PRAGMA application_id: "Tnur". PRAGMA user_version is the format's number. Raise it when older
-// programs cannot read the file.
+// PRAGMA application_id: "Tnur". PRAGMA user_version is kDataFormatVersion.
 inline constexpr std::int64_t kApplicationId = 0x546e7572;
-inline constexpr std::int64_t kFormatVersion = 1;
 
 // The first half of a SHA-256. It protects against damage and misdirected writes, not against
 // attackers.

@@ -10,13 +10,13 @@
 #include "cli/flags/exit_status.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tenure/version.h"
 
 namespace tenure::cli {
 namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::MatchesRegex;
 using ::testing::Not;
 
 Invocation Parse(const std::vector<std::string>& arguments, const std::string& environment = "") {
@@ -278,7 +278,9 @@ TEST(Flags, HelpExitsWithZero) {
 TEST(Flags, VersionExitsWithZero) {
   const Ending ending = std::get<Ending>(Parse({"--version"}));
   EXPECT_EQ(ending.status, 0);
-  EXPECT_THAT(ending.text, MatchesRegex("tenure [0-9]+[.][0-9]+[.][0-9]+"));
+  EXPECT_EQ(ending.text, absl::StrCat("tenure ", TENURE_VERSION_MAJOR, ".", TENURE_VERSION_MINOR,
+                                      ".", TENURE_VERSION_PATCH,
+                                      "\nwire protocol 1\nmachine version 3\ndata format 1"));
 }
 
 TEST(Flags, LockParsesSharedAndPermits) {

@@ -1,0 +1,31 @@
+// The version of these headers, and of the formats that this version reads and writes.
+// docs/compatibility.md says which versions work together.
+#ifndef TENURE_VERSION_H_
+#define TENURE_VERSION_H_
+
+#include <cstdint>
+
+// The build reads the project's version from these three lines.
+#define TENURE_VERSION_MAJOR 0
+#define TENURE_VERSION_MINOR 2
+#define TENURE_VERSION_PATCH 0
+#define TENURE_VERSION_STRING "0.2.0"
+
+// One number for comparisons: 200 for 0.2.0, 10203 for 1.2.3. tenure.h and types.h include it.
+// The headers of 0.1.0 do not, so `#if TENURE_VERSION >= 200` is false with them.
+#define TENURE_VERSION \
+  (TENURE_VERSION_MAJOR * 10000 + TENURE_VERSION_MINOR * 100 + TENURE_VERSION_PATCH)
+
+namespace tenure {
+
+// The version of the messages between members, and between a client and a member.
+inline constexpr std::uint32_t kWireProtocolVersion = 1;
+
+// The version of the files in a data directory. It rises when older programs cannot read them.
+inline constexpr std::uint32_t kDataFormatVersion = 1;
+
+// The machine version is kNewestMachineVersion in command.h.
+
+}  // namespace tenure
+
+#endif  // TENURE_VERSION_H_
