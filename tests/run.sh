@@ -99,7 +99,7 @@ for _ in {1..100}; do
 done
 
 # Again at the end, where one looks first; ctest's own list drowns in that of the skipped ones.
-report=$(awk -f tests/house/report.awk "$junit")
+report=$(awk -f tests/repository/report.awk "$junit")
 sed '$d' <<<"$report"
 read -r passed failed skipped < <(tail -n 1 <<<"$report")
 if [ -n "$left" ]; then

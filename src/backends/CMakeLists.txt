@@ -1,5 +1,5 @@
 # Where commands run: each backend is one way to reach a state machine.
-tenure_floor(backends
+tenure_layer(backends
   SOURCES applied_options.cc cluster_link.cc known_cluster.cc local_backend.cc member.cc member_connection.cc
     replicated.cc replicated_engine.cc
   DEPS tenure_client tenure_base tenure_loop tenure_machine tenure_member absl::any_invocable

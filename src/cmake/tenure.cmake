@@ -1,9 +1,9 @@
 # How Tenure's own targets are made. Four functions:
 #
-#   tenure_floor(<name> [SOURCES ...] [DEPS ...] [PART <part>])
-#       One floor of the library, as target tenure_<name>. DEPS are other floors and outside libraries.
+#   tenure_layer(<name> [SOURCES ...] [DEPS ...] [PART <part>])
+#       One layer of the library, as target tenure_<name>. DEPS are other layers and outside libraries.
 #       PART names the installed library that carries it: tenure (default), grpc, sqlite, testing
-#       or all. A floor of a part that is not built is skipped.
+#       or all. A layer of a part that is not built is skipped.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
 #       An executable, bin/<name> in the build tree, as target <name>_program.
 #   tenure_test(<name> [SOURCES ...] [DEPS ...] [LABEL <label>] [TIMEOUT <seconds>] [RUN_SERIAL] [OPTIMISED]
@@ -15,10 +15,10 @@
 #       `tests/run.sh --all` builds and runs a binary with APART (label `unit_apart`), and runs the SLOW cases
 #       (GoogleTest patterns, label `unit_slow`). PLAIN cases count as SLOW in a build with a sanitizer.
 #   tenure_parts()
-#       Called once, after all floors: makes the libraries that are installed, and their install rules.
+#       Called once, after all layers: makes the libraries that are installed, and their install rules.
 #
-# A floor is a static library, so that a test can link one floor and what lies below it, and nothing
-# else. Floors are not installed: the parts are made from the floors' objects.
+# A layer is a static library, so that a test can link one layer and what lies below it, and nothing
+# else. Layers are not installed: the parts are made from the layers' objects.
 
 include(CMakePackageConfigHelpers)
 
@@ -69,28 +69,28 @@ function(tenure_test_code target)
   target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS})
 endfunction()
 
-function(tenure_floor name)
-  cmake_parse_arguments(PARSE_ARGV 1 FLOOR "" "PART" "SOURCES;DEPS")
-  if(FLOOR_UNPARSED_ARGUMENTS)
-    message(FATAL_ERROR "tenure_floor(${name}): what is '${FLOOR_UNPARSED_ARGUMENTS}'?")
+function(tenure_layer name)
+  cmake_parse_arguments(PARSE_ARGV 1 LAYER "" "PART" "SOURCES;DEPS")
+  if(LAYER_UNPARSED_ARGUMENTS)
+    message(FATAL_ERROR "tenure_layer(${name}): what is '${LAYER_UNPARSED_ARGUMENTS}'?")
   endif()
-  if(NOT FLOOR_PART)
-    set(FLOOR_PART tenure)
+  if(NOT LAYER_PART)
+    set(LAYER_PART tenure)
   endif()
-  if(NOT FLOOR_PART IN_LIST TENURE_PARTS)
-    message(FATAL_ERROR "tenure_floor(${name}): PART is one of ${TENURE_PARTS}")
+  if(NOT LAYER_PART IN_LIST TENURE_PARTS)
+    message(FATAL_ERROR "tenure_layer(${name}): PART is one of ${TENURE_PARTS}")
   endif()
-  _tenure_part_built(${FLOOR_PART} built)
+  _tenure_part_built(${LAYER_PART} built)
   if(NOT built)
     return()
   endif()
 
   set(target tenure_${name})
-  if(FLOOR_SOURCES)
-    add_library(${target} STATIC ${FLOOR_SOURCES})
-    # A floor may have the same name as a part, so the floors' archives have their own directory.
+  if(LAYER_SOURCES)
+    add_library(${target} STATIC ${LAYER_SOURCES})
+    # A layer may have the same name as a part, so the layers' archives have their own directory.
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF
-      ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
+      ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
     if(BUILD_SHARED_LIBS AND CMAKE_CXX_VISIBILITY_PRESET)
       # exported.map decides which symbols the shared libraries export.
       set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET default VISIBILITY_INLINES_HIDDEN OFF)
@@ -109,21 +109,21 @@ function(tenure_floor name)
   target_compile_features(${target} ${scope} cxx_std_20)
   target_include_directories(${target} ${scope} ${PROJECT_SOURCE_DIR}/include
     ${PROJECT_SOURCE_DIR}/src)
-  target_link_libraries(${target} ${scope} ${FLOOR_DEPS})
-  set_property(GLOBAL APPEND PROPERTY TENURE_FLOORS_OF_${FLOOR_PART} ${target})
+  target_link_libraries(${target} ${scope} ${LAYER_DEPS})
+  set_property(GLOBAL APPEND PROPERTY TENURE_LAYERS_OF_${LAYER_PART} ${target})
 endfunction()
 
-# Sets <sources> to the objects of a part's floors and <outside> to the libraries they need from outside.
+# Sets <sources> to the objects of a part's layers and <outside> to the libraries they need from outside.
 function(_tenure_collect part sources outside)
-  get_property(floors GLOBAL PROPERTY TENURE_FLOORS_OF_${part})
+  get_property(layers GLOBAL PROPERTY TENURE_LAYERS_OF_${part})
   set(objects)
   set(libraries)
-  foreach(floor IN LISTS floors)
-    get_target_property(type ${floor} TYPE)
-    get_target_property(deps ${floor} INTERFACE_LINK_LIBRARIES)
+  foreach(layer IN LISTS layers)
+    get_target_property(type ${layer} TYPE)
+    get_target_property(deps ${layer} INTERFACE_LINK_LIBRARIES)
     if(NOT type STREQUAL "INTERFACE_LIBRARY")
-      list(APPEND objects $<TARGET_OBJECTS:${floor}>)
-      get_target_property(deps ${floor} LINK_LIBRARIES)
+      list(APPEND objects $<TARGET_OBJECTS:${layer}>)
+      get_target_property(deps ${layer} LINK_LIBRARIES)
     endif()
     foreach(dep IN LISTS deps)
       if(dep AND NOT dep MATCHES "^tenure" AND NOT dep MATCHES "\\$<")
@@ -187,7 +187,7 @@ function(_tenure_part part)
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   add_library(tenure::${part} ALIAS ${target})
-  # The library's file name becomes an alias target, unless a floor or a program has that name.
+  # The library's file name becomes an alias target, unless a layer or a program has that name.
   if(NOT TARGET ${file})
     add_library(${file} ALIAS ${target})
   endif()

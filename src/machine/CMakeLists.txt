@@ -1,4 +1,4 @@
-tenure_floor(machine PART tenure
+tenure_layer(machine PART tenure
   SOURCES
     locks_attempts.cc codec.cc deadlocks.cc free_seats.cc locks_grants.cc locks_history.cc lock_command_keys.cc lock_command.cc lock_table.cc machine.cc
     quotas.cc reads.cc reply_hash.cc restore.cc sessions.cc lock_command_sets.cc snapshot_decoder.cc snapshot_encoder.cc sequence_window.cc

@@ -1,4 +1,4 @@
-tenure_floor(member
+tenure_layer(member
   SOURCES membership/address_book.cc membership/recovery_agreement.cc membership/attestations.cc access/audit_log.cc bootstrap/bootstrap.cc membership/changes.cc actor/cluster_clock.cc
     bootstrap/cluster_list.cc replies/responder_forward.cc access/gate.cc bootstrap/genesis.cc replies/greeter.cc bootstrap/bootstrap_invitations.cc membership/changes_leave.cc membership/members.cc actor/actor.cc actor/actor_output.cc
     access/permissions.cc bootstrap/bootstrap_questions.cc access/rates.cc membership/recovery.cc actor/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc

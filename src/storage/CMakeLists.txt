@@ -1,8 +1,8 @@
-tenure_floor(storage SOURCES log_image.cc memory_storage.cc
+tenure_layer(storage SOURCES log_image.cc memory_storage.cc
   DEPS tenure_base absl::any_invocable absl::status absl::statusor absl::strings)
 
 # On disk.
-tenure_floor(storage_sqlite PART sqlite
+tenure_layer(storage_sqlite PART sqlite
   SOURCES sqlite/connection.cc sqlite/database.cc sqlite/directory.cc sqlite/format.cc sqlite/database_load.cc
     sqlite/sqlite_storage.cc
   DEPS tenure_storage tenure_base absl::any_invocable absl::span absl::status

@@ -3,5 +3,5 @@ target_include_directories(tenure_checker PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_checker PRIVATE tenure_build_flags
   PUBLIC tenure_base absl::strings absl::time)
 set_target_properties(tenure_checker PROPERTIES CXX_EXTENSIONS OFF
-  ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
+  ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
 tenure_test(checker_test SOURCES checker_test.cc DEPS tenure_checker)

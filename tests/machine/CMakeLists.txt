@@ -14,5 +14,5 @@ tenure_test(machine_cost_test SOURCES cost_test.cc DEPS tenure_machine RUN_SERIA
 foreach(what IN ITEMS attribute command)
   add_test(NAME machine.growth_${what}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/growth/run.sh ${what} ${CMAKE_CXX_COMPILER})
-  set_tests_properties(machine.growth_${what} PROPERTIES LABELS "house;slow" TIMEOUT 600)
+  set_tests_properties(machine.growth_${what} PROPERTIES LABELS "repository;slow" TIMEOUT 600)
 endforeach()

@@ -17,7 +17,7 @@ if(TENURE_BUILD_SQLITE)
   target_link_libraries(tenure_sim_kit PRIVATE tenure_virtual_files)
 endif()
 set_target_properties(tenure_sim_kit PROPERTIES CXX_EXTENSIONS OFF
-  ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
+  ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
 # With a sanitizer few seeds run, so optimising would take longer than it saves.
 if(TENURE_SANITIZE)
   tenure_test_code(tenure_sim_kit)

@@ -13,7 +13,7 @@ if(TENURE_BUILD_SQLITE)
   target_link_libraries(tenure_virtual_files PUBLIC tenure_storage_sqlite tenure_raft tenure_testing
     PRIVATE tenure_build_flags)
   set_target_properties(tenure_virtual_files PROPERTIES CXX_EXTENSIONS OFF
-    ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/floors)
+    ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
 
   target_sources(storage_test PRIVATE sqlite/format_test.cc sqlite/sqlite_test.cc sqlite/damage_test.cc sqlite/virtual_files_test.cc)
   target_link_libraries(storage_test PRIVATE tenure_virtual_files tenure_schema)

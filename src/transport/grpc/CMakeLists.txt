@@ -9,7 +9,7 @@ else()
   set(link_after_fork forked/no_socket_link.cc)
   set(http2)
 endif()
-tenure_floor(transport_grpc PART grpc
+tenure_layer(transport_grpc PART grpc
   SOURCES ../net/acceptor.cc admission.cc ../tls/bearer_token.cc ../tls/certificate.cc client_link.cc client_stream.cc ../net/first_bytes.cc
     fork.cc frame_queue.cc grpc_threads.cc ../net/handshake_queue.cc grpc_loop.cc new_transport.cc pacing.cc peer_link.cc
     ../net/peer_name.cc ../tls/pem.cc process.cc ../net/resolver.cc server_stream.cc ../tls/tls.cc ../tls/tls13_only.cc ../tls/tls_dial.cc ../tls/tls_files.cc

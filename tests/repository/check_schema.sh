@@ -1,11 +1,11 @@
 #!/bin/bash
-# Data and messages of the first release stay readable: each of its fields keeps its number, type and name.
+# Data and messages of 0.1.0 stay readable: each of its fields keeps its number, type and name.
 # release_schema.txt has one line for each message of that release, with its fields.
 #
-#   tests/house/check_schema.sh [TREE]
+#   tests/repository/check_schema.sh [TREE]
 set -uo pipefail
-house=$(cd "$(dirname "$0")" && pwd)
-tree=$(cd "${1:-$house/../..}" && pwd) || exit 1
+here=$(cd "$(dirname "$0")" && pwd)
+tree=$(cd "${1:-$here/../..}" && pwd) || exit 1
 
 messages() {  # SCHEMA...: each message as "Name: type name = number; ..."
   sed 's|//.*||' "$@" | tr -s '\n ' ' ' | sed 's/[{;}] */&\n/g' | awk '
@@ -17,6 +17,6 @@ messages() {  # SCHEMA...: each message as "Name: type name = number; ..."
 }
 each_field() { awk -F': |; *' '{ for (i = 2; i < NF; ++i) print $1 ": " $i }' | sort; }
 
-changed=$(comm -23 <(each_field <"$house/release_schema.txt") \
+changed=$(comm -23 <(each_field <"$here/release_schema.txt") \
   <(messages "$tree"/src/proto/tenure/v1/*.proto | each_field))
-[ -z "$changed" ] || { printf 'The schema of the first release had these fields:\n%s\n' "$changed"; exit 1; }
+[ -z "$changed" ] || { printf 'The schema of 0.1.0 had these fields:\n%s\n' "$changed"; exit 1; }

@@ -2,7 +2,7 @@
 # The rules of the house: who may include whom, and what may not be touched where. Prints each breach as
 # file:line: why, and exits with 1 if there is any.
 #
-#   tests/house/check_floors.sh [ROOT]
+#   tests/repository/check_layers.sh [ROOT]
 #
 # Three rules have exceptions, each excused by a comment on its own line or the line above, with a reason:
 #   // wall-clock: <why>     reading the time of day in src/ or include/
@@ -48,13 +48,13 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 
 # ---- Who may include whom --------------------------------------------------------------------------
 all_dirs="machine raft loop storage transport member client backends all cli testing proto"
-only() {  # floor, its own and the allowed directories of src/...: every other directory is above it
-  local floor=$1 dir others=
+only() {  # layer, its own and the allowed directories of src/...: every other directory is above it
+  local layer=$1 dir others=
   shift
   for dir in $all_dirs; do
-    case " $floor $* " in *" $dir "*) ;; *) others="$others${others:+|}$dir/" ;; esac
+    case " $layer $* " in *" $dir "*) ;; *) others="$others${others:+|}$dir/" ;; esac
   done
-  files "src/$floor" | ban_include "src/$floor may not include this: it lies above, or beside" "$others"
+  files "src/$layer" | ban_include "src/$layer may not include this: it lies above, or beside" "$others"
 }
 only codec
 only raft
@@ -87,7 +87,7 @@ files include/tenure | ban_include "a public header includes nothing that is not
   "$(echo $all_dirs | sed 's/ /\/|/g')/|src/|tests/"
 files src include | ban_include "the library includes no test, benchmark or example" "tests/|bench/|examples/|gtest|gmock"
 
-# ---- What the pure floors may not touch ------------------------------------------------------------
+# ---- What the pure layers may not touch ------------------------------------------------------------
 pure() { files src/codec src/raft src/machine; }
 pure | ban_include "raft and machine have no threads, clocks or global randomness" \
   "thread>|mutex>|shared_mutex>|condition_variable>|future>|semaphore>|latch>|barrier>|atomic>|random>|chrono>|ctime>|time\.h>|sys/time|absl/time/clock|absl/random|absl/synchronization|unistd|sys/|fstream>|iostream>"
@@ -110,17 +110,17 @@ files src include tests | ban_include "use <mutex> and its neighbours: the threa
   "absl/synchronization" absl-mutex
 
 # ---- What newer versions have dropped ----------------------------------------------------------------
-files src include tests examples bench | grep -vE '^(src/transport/grpc/process\.cc|tests/house/)' |
+files src include tests examples bench | grep -vE '^(src/transport/grpc/process\.cc|tests/repository/)' |
   ban "gRPC 1.67 has no gpr_log, protobuf 30 no CreateMessage: use SilenceGrpc() and New(&arena)" - \
     "gpr_(set_log_function|log)\\(|Arena::CreateMessage"
 
 # ---- What tests may not do -------------------------------------------------------------------------
-{ files tests; find tests -type f -name '*.sh' 2>/dev/null; } | grep -v '^tests/house/' | sort |
+{ files tests; find tests -type f -name '*.sh' 2>/dev/null; } | grep -v '^tests/repository/' | sort |
   ban "tests wait for what they need, they do not sleep" sleep \
     "sleep_for|sleep_until|absl::SleepFor|(^|[^_A-Za-z0-9])(usleep|nanosleep|clock_nanosleep)\\(|(^|[^_A-Za-z0-9.>])sleep\\(|(^|[;&|({ \t])sleep [0-9\$\"]"
 
 if [ -s "$found" ]; then
   sort -u "$found"
-  echo "$(sort -u "$found" | wc -l) breaches of the house's rules; tests/house/check_floors.sh says what they are"
+  echo "$(sort -u "$found" | wc -l) breaches of the house's rules; tests/repository/check_layers.sh says what they are"
   exit 1
 fi

@@ -1,7 +1,7 @@
 #!/bin/bash
-# check_floors.sh catches what it is for: each line below must be found, or, with `ok`, let pass.
+# check_layers.sh catches what it is for: each line below must be found, or, with `ok`, let pass.
 set -uo pipefail
-check=$(cd "$(dirname "$0")" && pwd)/check_floors.sh
+check=$(cd "$(dirname "$0")" && pwd)/check_layers.sh
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 failures=0

@@ -2,7 +2,7 @@
 # gRPC and protobuf that are newer than the installed ones, as far as stand-ins (newer/) can show them.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-newer=$root/tests/house/newer
+newer=$root/tests/repository/newer
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Every planted bug of tests/mutants still applies to the code: what runs them takes a few at a time.
 #
-#   tests/house/check_mutants.sh [TREE]
+#   tests/repository/check_mutants.sh [TREE]
 set -uo pipefail
 tree=$(cd "${1:-$(dirname "$0")/../..}" && pwd) || exit 1
 failed=0

@@ -2,7 +2,7 @@
 # tests/pitfalls.md names the tests that there are: fails if one that it names does not exist, if one that
 # is named after a line is missing there, or if a line has neither a test nor a word on what will bring it.
 #
-#   tests/house/check_pitfalls.sh [--fix] [ROOT]      --fix writes the tests into the page
+#   tests/repository/check_pitfalls.sh [--fix] [ROOT]      --fix writes the tests into the page
 #
 # A test is named after the lines that its name begins with: L10_ARetry..., T9NoTwo..., L2T6ADead..., a
 # suite PitfallC14, a scenario c14_....txt.
@@ -97,6 +97,6 @@ status=$?
 if [ -n "$fix" ]; then
   cat "$scratch/page" >"$page"
 elif [ "$status" != 0 ]; then
-  echo "tests/house/check_pitfalls.sh --fix writes the tests into the page"
+  echo "tests/repository/check_pitfalls.sh --fix writes the tests into the page"
 fi
 exit "$status"

@@ -1,0 +1,14 @@
+# Rules that the compiler cannot check, and that the checks catch what they are for.
+foreach(check IN ITEMS check_layers check_mutants check_pitfalls check_schema)
+  add_test(NAME repository.${check}
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${check}.sh ${PROJECT_SOURCE_DIR})
+  add_test(NAME repository.${check}_catches
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${check}_test.sh)
+  set_tests_properties(repository.${check} PROPERTIES LABELS repository TIMEOUT 60)
+  set_tests_properties(repository.${check}_catches PROPERTIES LABELS "repository;slow" TIMEOUT 300)
+endforeach()
+add_test(NAME repository.report COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/report_test.sh)
+set_tests_properties(repository.report PROPERTIES LABELS repository TIMEOUT 60)
+add_test(NAME repository.newer COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/newer_test.sh)
+set_tests_properties(repository.newer PROPERTIES LABELS "repository;slow" TIMEOUT 60
+  ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
