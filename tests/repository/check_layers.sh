@@ -1,5 +1,5 @@
 #!/bin/bash
-# The rules of the house: who may include whom, and what may not be touched where. Prints each breach as
+# Checks which layer may include which, and what each part of the code may not use. Prints each breach as
 # file:line: why, and exits with 1 if there is any.
 #
 #   tests/repository/check_layers.sh [ROOT]
@@ -46,8 +46,8 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
   ban "$1" "${3:--}" "^[ \t]*#[ \t]*include[ \t]*[<\"]($2)"
 }
 
-# ---- Who may include whom --------------------------------------------------------------------------
-all_dirs="machine raft loop storage transport member client backends all cli testing proto"
+# ---- Includes between layers-----------------------------------------------------------------------
+all_dirs="machine raft loop storage transport member client backends all cli testing"
 only() {  # layer, its own and the allowed directories of src/...: every other directory is above it
   local layer=$1 dir others=
   shift
@@ -56,26 +56,40 @@ only() {  # layer, its own and the allowed directories of src/...: every other d
   done
   files "src/$layer" | ban_include "src/$layer may not include this: it lies above, or beside" "$others"
 }
+only base
 only codec
 only raft
-only machine proto
+only machine
 only loop
-only storage proto
+only storage
 only transport proto loop
-only member raft machine proto
+only member raft machine
 only client
-only backends machine raft loop storage transport member client proto
-only testing machine raft loop storage transport member client backends proto
-only all machine raft loop storage transport member client backends proto
+only backends machine raft loop storage transport member client
+only testing machine raft loop storage transport member client backends
+only all machine raft loop storage transport member client backends
+
+# Within a layer, a folder includes only the folders that are listed after it.
+top_down() {  # layer, its folders...
+  local layer=$1 folder above=
+  shift
+  for folder in "$@"; do
+    [ -z "$above" ] || files "src/$layer/$folder" | ban_include "src/$layer/$folder may not include this: it lies above" "$above"
+    above="$above${above:+|}$layer/$folder/"
+  done
+}
+top_down member actor membership access replies bootstrap
+top_down cli commands supervisor io flags
+top_down transport grpc tls net
 
 optional='tenure/(grpc|sqlite|etcd|testing)/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
   "$optional|$handles|$seams|grpc|hiredis|nghttp2|sqlite3"
-files src/raft | ban_include "raft sees bytes, not the schema" "tenure/v1/|google/protobuf"
+files src | ban_include "the library uses src/codec, not protobuf" "tenure/v1/|google/protobuf"
 files src/client | ban_include "client imports backend.h, loop.h and types.h, not what lies behind them" \
-  "$optional|tenure/(tenure|transport|storage|member)\.h|tenure/v1/|google/protobuf|grpc"
+  "$optional|tenure/(tenure|transport|storage|member)\.h|grpc"
 files src/member src/loop | ban_include "the actor knows the seams, not what implements them" "$optional|grpc"
 files include/tenure | grep -v '^include/tenure/grpc/' |
   ban_include "a public header speaks neither gRPC nor protobuf" "grpc|google/protobuf|tenure/v1/"
@@ -121,6 +135,6 @@ files src include tests examples bench | grep -vE '^(src/transport/grpc/process\
 
 if [ -s "$found" ]; then
   sort -u "$found"
-  echo "$(sort -u "$found" | wc -l) breaches of the house's rules; tests/repository/check_layers.sh says what they are"
+  echo "$(sort -u "$found" | wc -l) breaches; tests/repository/check_layers.sh has the rules"
   exit 1
 fi

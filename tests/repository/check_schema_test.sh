@@ -1,16 +1,16 @@
 #!/bin/bash
 # check_schema.sh notices a field that is no longer what it was, and lets new ones pass.
 set -uo pipefail
-house=$(cd "$(dirname "$0")" && pwd)
+here=$(cd "$(dirname "$0")" && pwd)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 failures=0
 want() {  # breach|ok, what sed does to the schema
   rm -rf "$scratch/src"
   mkdir -p "$scratch/src/proto"
-  cp -r "$house/../../src/proto/tenure" "$scratch/src/proto"
+  cp -r "$here/../../src/proto/tenure" "$scratch/src/proto"
   sed -i "$2" "$scratch"/src/proto/tenure/v1/*.proto
-  if "$house/check_schema.sh" "$scratch" >/dev/null; then verdict=ok; else verdict=breach; fi
+  if "$here/check_schema.sh" "$scratch" >/dev/null; then verdict=ok; else verdict=breach; fi
   [ "$verdict" = "$1" ] || { echo "want $1, got $verdict: $2"; failures=$((failures + 1)); }
 }
 want ok ''
