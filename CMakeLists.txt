@@ -12,6 +12,7 @@ option(TENURE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_BUILD_PROGRAM "Build the tenure program (needs gRPC)" ${PROJECT_IS_TOP_LEVEL})
+option(TENURE_BUILD_ALL_LIBRARIES "Also build the libraries that nothing links" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_WARNINGS_AS_ERRORS "Treat warnings as errors" OFF)
 option(TENURE_PACING_SWITCHES "For benchmarks: read the environment variable TENURE_PACING_OFF" OFF)
 set(TENURE_LIBRARY_OPTIONS "" CACHE STRING "Compiler options for the library, after all others")
@@ -104,6 +105,10 @@ if(PROJECT_IS_TOP_LEVEL)
   elseif(TENURE_LLD)
     add_link_options(-fuse-ld=lld)
   endif()
+elseif(NOT DEFINED CMAKE_UNITY_BUILD)
+  # Each layer is one translation unit, as in the presets. This holds for Tenure's directories only.
+  set(CMAKE_UNITY_BUILD ON)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 endif()
 
 # ---- The library -----------------------------------------------------------------------------------

@@ -88,6 +88,8 @@ function(tenure_layer name)
   set(target tenure_${name})
   if(LAYER_SOURCES)
     add_library(${target} STATIC ${LAYER_SOURCES})
+    # The part that carries it decides whether it is built.
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
     # A layer may have the same name as a part, so the layers' archives have their own directory.
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF
       ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
@@ -160,6 +162,9 @@ function(_tenure_part part)
     add_library(${target} ${type} ${sources})
     set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME ${file}
       VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+    if(NOT TENURE_BUILD_ALL_LIBRARIES)
+      set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+    endif()
     # Only Tenure's own names leave a shared object, whichever kind of library is in it. Otherwise two shared
     # objects with different versions of Tenure would call each other's functions
     # (https://sourceware.org/binutils/docs/ld/Options.html, --exclude-libs and --version-script).
@@ -257,6 +262,13 @@ function(_tenure_part part)
   file(RELATIVE_PATH TENURE_PC_PREFIX /p/${CMAKE_INSTALL_LIBDIR}/pkgconfig /p)
   configure_file(${PROJECT_SOURCE_DIR}/src/cmake/tenure.pc.in
     ${PROJECT_BINARY_DIR}/package/${package}.pc @ONLY)
+  # A library that nothing linked was not built, so its files are left out. With ALL_COMPONENTS, the code goes into the
+  # install script as it is, and encloses the rules below.
+  set(only_if TRUE)
+  if(sources AND NOT TENURE_BUILD_ALL_LIBRARIES)
+    set(only_if "EXISTS [[$<TARGET_FILE:${target}>]]")
+  endif()
+  install(CODE "if(${only_if})" ALL_COMPONENTS)
   install(FILES ${PROJECT_BINARY_DIR}/package/${package}.pc
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
   install(TARGETS ${target} EXPORT tenure-${part}
@@ -264,6 +276,7 @@ function(_tenure_part part)
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development)
   install(EXPORT tenure-${part} NAMESPACE tenure:: FILE tenure-${part}-targets.cmake
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/tenure COMPONENT development)
+  install(CODE "endif()" ALL_COMPONENTS)
 endfunction()
 
 function(tenure_parts)

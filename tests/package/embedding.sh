@@ -1,6 +1,5 @@
 #!/bin/bash
-# A project that has Tenure's sources within it, by add_subdirectory: what it gets and what not. Builds the
-# library there, and runs programs.
+# Checks what a project gets that fetches Tenure's sources with FetchContent. Builds the library there, and runs programs.
 #
 # By Clang where it is installed: that takes half as long, and GCC has compiled all this before.
 #
@@ -19,7 +18,7 @@ configure() {  # directory, its own settings...
   quietly cmake -S "$here/embedding" -B "$scratch/$1" -G Ninja "-DTENURE_SOURCE=$here/../.." \
     -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-g0 -DCMAKE_CXX_FLAGS=-Wconversion \
     "-DCMAKE_CXX_COMPILER=$compiler" "-DCMAKE_CXX_COMPILER_LAUNCHER=$launcher" \
-    "-DCMAKE_EXE_LINKER_FLAGS=$fast_link" -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 \
+    "-DCMAKE_EXE_LINKER_FLAGS=$fast_link" \
     "-DEMBEDDING_MAKES_GRPC=$grpc" -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON "${@:2}"
 }
 
@@ -37,15 +36,22 @@ fi
 if ninja -C "$scratch/build" -t commands core | grep -e -Werror; then
   fail "a project that embeds Tenure gets warnings as errors"
 fi
-quietly ninja -C "$scratch/build" core
+echo "Only what is linked is built, and each layer as one file"
+quietly ninja -C "$scratch/build"
 "$scratch/build/core"
 no_grpc "$scratch/build/core"
+if find "$scratch/build/_deps" -name '*.o' | grep -E 'testing|grpc|sqlite|\.cc\.o$'; then
+  fail "a project that links tenure::tenure alone compiles these"
+fi
+echo "Only what was built is installed"
+quietly cmake --install "$scratch/build" --prefix "$scratch/installed"
+installed=$(cd "$scratch/installed" && find . -name '*.a' -o -name '*.pc' -o -name '*-targets.cmake' | sed 's|.*/||' | sort | xargs)
+[ "$installed" = "libtenure.a tenure-tenure-targets.cmake tenure.pc" ] || fail "it installs: $installed"
 if [ "$grpc" = ON ]; then
   quietly ninja -C "$scratch/build" everything
   "$scratch/build/everything"
 fi
 echo "Two shared objects with Tenure in one process"
-quietly ninja -C "$scratch/build" one two loader
 "$scratch/build/loader" "$scratch/build/libone.so" _Z3onev "$scratch/build/libtwo.so" _Z3twov
 if nm -DC --defined-only "$scratch/build/libone.so" | grep ' tenure::client_internal::'; then
   fail "a shared object that contains Tenure exports its insides"

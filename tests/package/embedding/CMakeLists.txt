@@ -14,14 +14,15 @@ if(EMBEDDING_MAKES_GRPC)
   target_link_libraries(grpc++ INTERFACE PkgConfig::installed_grpc)
 endif()
 
-# As a project does that keeps what it embeds out of `make all`.
-add_subdirectory(${TENURE_SOURCE} tenure EXCLUDE_FROM_ALL)
+include(FetchContent)
+FetchContent_Declare(tenure SOURCE_DIR ${TENURE_SOURCE})
+FetchContent_MakeAvailable(tenure)
 
-# What a target of its own is called in the embedding project is that project's affair.
+# `all` has only programs that link tenure::tenure.
 add_executable(core ../consumer/core.cc)
 target_link_libraries(core PRIVATE tenure::tenure)
 if(TARGET tenure::grpc)
-  add_executable(everything ../consumer/all.cc)
+  add_executable(everything EXCLUDE_FROM_ALL ../consumer/all.cc)
   target_link_libraries(everything PRIVATE tenure::all)
 endif()
 
