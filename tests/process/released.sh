@@ -1,39 +1,53 @@
 #!/bin/bash
-# Builds the program of an earlier release, and runs its members and clients beside those of this tree. Also builds
-# programs that were written for that release with the library of this tree, and runs some.
+# Checks this tree against the released commits (docs/compatibility.md). For each commit, it builds the programs that
+# were written for that commit with today's library, and runs some. Then it runs that commit's members, clients and data
+# together with today's.
 #
-#   tests/process/released.sh [COMMIT]     the first release, unless another is named
+#   tests/process/released.sh [COMMIT...]     all released commits, unless others are named
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-case ${1:-} in --help|-h) sed -n '2,5s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
-commit=${1:-ff9c2bd}
+case ${1:-} in --help|-h) sed -n '2,6s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+[ $# -gt 0 ] || set -- ff9c2bd e97468a
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-git archive "$commit" | tar -x -C "$scratch" ||
-  { echo "released.sh: the history of this clone does not reach $commit" >&2; exit 1; }
+quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log"; echo "FAILED: $*"; exit 1; }; }
+
 tests/setup.sh
-# ccache: the next run finds what this one compiled, though its directory has another name.
-cmake -S "$scratch" -B "$scratch/build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O0 -DNDEBUG" \
-  -DTENURE_BUILD_TESTS=OFF -DTENURE_BUILD_BENCH=OFF -DTENURE_BUILD_EXAMPLES=OFF >"$scratch/log" &&
-  CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1 \
-    cmake --build "$scratch/build" --target tenure_program >>"$scratch/log" || { tail -n 40 "$scratch/log"; exit 1; }
 tests/build.sh release all
-cmake --install build/release --prefix "$scratch/today" >"$scratch/log"
+quietly cmake --install build/release --prefix "$scratch/today"
 PKG_CONFIG_PATH=$(dirname "$(find "$scratch/today" -name tenure-all.pc)")
 export PKG_CONFIG_PATH
-for source in examples/{consumer,replica,scheduler,shard_worker,twenty_lines}.cc tests/package/consumer/{core,disk,all}.cc; do
-  program=$scratch/$(basename "$source" .cc)
-  # shellcheck disable=SC2046
-  ccache g++ -std=c++20 -I"$scratch" -c "$scratch/$source" -o "$program.o" $(pkg-config --cflags tenure-all)
-  # shellcheck disable=SC2046
-  g++ -fuse-ld=mold "$program.o" -o "$program" $(pkg-config --libs tenure-all)
-  echo "$source compiles and links"
+# With these, ccache finds what an earlier run compiled in another directory.
+export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
+# Clang takes half as long.
+compiler=$(command -v clang++ || echo g++)
+
+for commit in "$@"; do
+  echo "== $commit"
+  tree=$scratch/$commit
+  mkdir "$tree"
+  git archive "$commit" | tar -x -C "$tree" ||
+    { echo "released.sh: the history of this clone does not reach $commit; run git fetch --unshallow" >&2; exit 1; }
+  quietly cmake -S "$tree" --preset release "-DCMAKE_CXX_COMPILER=$compiler" -DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-DNDEBUG \
+    -DTENURE_WARNINGS_AS_ERRORS=OFF -DTENURE_BUILD_TESTS=OFF -DTENURE_BUILD_BENCH=OFF -DTENURE_BUILD_EXAMPLES=OFF
+  quietly cmake --build "$tree/build/release" --target tenure_program
+
+  for source in "$tree"/examples/{consumer,replica,scheduler,shard_worker,twenty_lines}.cc \
+      "$tree"/tests/package/consumer/{core,disk,all}.cc; do
+    [ -e "$source" ] || continue  # only ff9c2bd has replica.cc
+    program=$tree/$(basename "$source" .cc)
+    # shellcheck disable=SC2046
+    (cd "$tree" && ccache "$compiler" -std=c++20 -I. -c "$source" -o "$program.o" $(pkg-config --cflags tenure-all))
+    # shellcheck disable=SC2046
+    g++ -fuse-ld=mold "$program.o" -o "$program" $(pkg-config --libs tenure-all)
+    echo "${source#"$tree"/} compiles and links"
+  done
+  "$tree/core"
+  "$tree/disk" "$tree/data"
+  "$tree/all"
+  "$tree/twenty_lines"
+  TENURE_RELEASED=$tree/build/release/bin/tenure build/release/bin/process_test --gtest_filter='ReleasedTest.*'
 done
-for run in core "disk $scratch/data" all twenty_lines; do
-  # shellcheck disable=SC2086
-  "$scratch/"$run
-done
-TENURE_RELEASED=$scratch/build/bin/tenure build/release/bin/process_test --gtest_filter='ReleasedTest.*'

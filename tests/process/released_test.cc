@@ -71,6 +71,7 @@ TEST_F(ReleasedTest, AnUpgradeMemberByMemberLosesNothing) {
              {.environment = {}, .input = "ready\n", .input_stays_open = true}, released_);
   ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
   const nlohmann::json held = cluster.Lock("held");
+  EXPECT_EQ(cluster.Status()["version"], "0.1.0");
 
   for (int i = 0; i < 3; ++i) {
     ASSERT_TRUE(Eventually([&] { return cluster.Status()["may_stop_one"] == true; }))
