@@ -1,32 +1,27 @@
 #!/bin/bash
-# Plants bugs, one at a time, and sees to it that the suite catches each: every patch here brings back
-# a line of "What others got wrong". Works on a copy of the tree, in build/mutants.
+# Plants known bugs, one at a time, and checks that the tests catch each. Works on a copy of the tree, in build/mutants.
 #
 #   tests/mutants/run.sh                 all of them
 #   tests/mutants/run.sh NAME...         these (a part of a name is enough)
-#   tests/mutants/run.sh --some N [--from K]   N of them, from the K-th on; K moves on by the hour
-#   tests/mutants/run.sh --list          their names
-#   ... --table FILE                     puts the result into FILE, between its two mutants marks;
-#                                        who did not run keeps the row that it has there
+#   tests/mutants/run.sh --some N        the N whose files were changed most recently
+#   tests/mutants/run.sh --list          their names; with the options above, only the chosen ones
 #
 # A patch begins with lines that say what it plants and what has to catch it:
 #   # C1: an entry of an older term is committed by counting copies
-#   # test: BINARY FILTER      a GoogleTest binary and a filter: has to fail (may be repeated)
+#   # test: BINARY FILTER      a GoogleTest binary and a filter, which has to fail (may be repeated)
 #   # seeds: N                 tenure_sim has to find a violation among its first N seeds
-# What fails without the patch, too, catches nothing. A patch that does not apply, does not build, or is
-# missed by anything that it names is a failure. The last line is "N passed, N failed, N skipped".
+# These must pass without the patch. A patch that does not apply, does not build, or is missed by anything that it names
+# is a failure. The last line is "N passed, N failed, N skipped".
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 root=$PWD
 
-some= from= table= chosen=()
+some= list= chosen=()
 while [ $# -gt 0 ]; do
   case $1 in
     --some) some=${2:?--some needs a number}; shift ;;
-    --from) from=${2:?--from needs a number}; shift ;;
-    --table) table=${2:?--table needs a file}; shift ;;
-    --list) for patch in tests/mutants/*.patch; do basename "$patch" .patch; done; exit 0 ;;
-    --help|-h) sed -n '2,18s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --list) list=1 ;;
+    --help|-h) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) echo "tests/mutants/run.sh: what is '$1'? See --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac
@@ -34,11 +29,23 @@ while [ $# -gt 0 ]; do
 done
 
 all=(tests/mutants/*.patch)
+# Prints all patches, first those whose files were changed most recently. A hash of the files breaks ties, so different
+# changes of one file get different patches, and the same commit always gets the same ones.
+most_affected() {
+  local age=0 file patch newest
+  local -A age_of
+  while read -r file; do
+    if [ "$file" = - ]; then age=$((age + 1)); elif [ -n "$file" ]; then : "${age_of[$file]:=$age}"; fi
+  done < <(git diff --name-only HEAD; git log --no-merges --topo-order --format=tformat:- --name-only -n 200)
+  for patch in "${all[@]}"; do
+    mapfile -t files < <(sed -n 's|^+++ b/||p' "$patch")
+    newest=$(for file in "${files[@]}"; do echo "${age_of[$file]:-999}"; done | sort -n | head -n 1)
+    echo "$newest $(cat "$patch" "${files[@]}" | cksum) $patch"
+  done | sort -k1,1n -k2,2n | sed 's/.* //'
+}
 patches=()
 if [ -n "$some" ]; then
-  from=${from:-$(($(date +%s) / 3600 * some % ${#all[@]}))}
-  echo "$some of ${#all[@]} mutants, --from $from"
-  for ((i = 0; i < some && i < ${#all[@]}; ++i)); do patches+=("${all[(from + i) % ${#all[@]}]}"); done
+  mapfile -t patches < <(most_affected | sed -n "1,${some}p")
 elif [ ${#chosen[@]} -gt 0 ]; then
   for name in "${chosen[@]}"; do
     for patch in "${all[@]}"; do [[ $patch != *"$name"* ]] || patches+=("$patch"); done
@@ -47,15 +54,16 @@ else
   patches=("${all[@]}")
 fi
 [ ${#patches[@]} -gt 0 ] || { echo "tests/mutants/run.sh: no such mutant; see --list" >&2; exit 64; }
+[ -z "$list" ] || { basename -s .patch "${patches[@]}"; exit 0; }
 
 work=$root/build/mutants
 tree=$work/tree
-# Where the release build lies in its own tree, and configured like it, so that ccache has seen most of it.
+# The path and the options are those of the release build, so ccache has most objects already.
 build=$tree/build/release
 log=$work/log
 mkdir -p "$tree" && find "$tree" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} + &&
   tar --exclude=./build --exclude=./.git -cf - . | tar -C "$tree" -xf - || exit 1
-# What an earlier run patched was rebuilt since, or not; its time tells nothing.
+# An earlier run may have left objects of patched files, so these files are compiled again.
 sed -n 's|^+++ b/||p' "${all[@]}" | sort -u | (cd "$tree" && xargs touch -c)
 export CCACHE_BASEDIR=$tree CCACHE_NOHASHDIR=1
 
@@ -78,11 +86,11 @@ measure() {
 (cd "$tree" && cmake --preset release) >"$log" 2>&1 ||
   { cat "$log"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
 
-# Without any patch: everything passes that has to fail with one.
+# Without any patch, the named tests must pass.
 targets=$(for patch in "${patches[@]}"; do targets_of "$patch"; done | sort -u)
 make $targets || { tail -n 40 "$log"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
 [ ! -x "$build/bin/tenure_sim" ] || cp "$build/bin/tenure_sim" "$work/sim_without"
-passed=0 failed=0 rows=()
+passed=0 failed=0
 while read -r binary filter; do
   [ -n "$binary" ] || continue
   measure "$build/bin/$binary" --gtest_filter="$filter"
@@ -94,7 +102,6 @@ done < <(for patch in "${patches[@]}"; do tests_of "$patch"; done | sort -u)
 
 for patch in "${patches[@]}"; do
   name=$(basename "$patch" .patch)
-  what=$(head_of "$patch" | head -n 1)
   by=() seeds= seconds= problem=
   if ! (cd "$tree" && patch -p1 --fuzz=0 --no-backup-if-mismatch -s <"$root/$patch") >"$log" 2>&1; then
     problem="does not apply"
@@ -115,7 +122,7 @@ for patch in "${patches[@]}"; do
     if [ -n "$budget" ]; then
       measure "$build/bin/tenure_sim" --first-seed=1 --count="$budget"
       seeds=$(sed -n 's/^seed [0-9]* violates after \([0-9]*\) seeds.*/\1/p' "$log")
-      # One that ended it, by a check of the code itself, is named in the last line.
+      # If an assertion ended the simulator, its last line names the seed.
       [ "$status" -le 128 ] || seeds=$(sed -n 's/.*--seed=\([0-9]*\)$/\1/p' "$log" | tail -n 1)
       seconds=$cpu
       if [ "$status" = 0 ] || [ "$status" = 124 ] || [ -z "$seeds" ]; then
@@ -126,36 +133,17 @@ for patch in "${patches[@]}"; do
       sed -n 's/^seed [0-9]* violates after [^:]*: /    /p' "$log" | cut -c1-160
     fi
   fi
-  # By the files themselves: with fuzz, the way back may end elsewhere.
+  # Copies the files back, because a reversed patch may match at another place.
   while read -r file; do cp "$root/$file" "$tree/$file"; done < <(sed -n 's|^+++ b/||p' "$patch")
   if [ -n "$problem" ]; then
     failed=$((failed + 1))
     echo "MISSED  $name: $problem"
     [ "$problem" != "does not apply" ] && [ "$problem" != "does not build" ] || tail -n 15 "$log"
-    by=("**$problem**")
   else
     passed=$((passed + 1))
     echo "caught  $name: ${by[*]}${seeds:+${by:+ and }in $seeds seeds, $seconds s}"
   fi
-  rows+=("| $what |" "| $what | ${by[*]:--} | ${seeds:--} | ${seconds:--} |")
 done
 
-# The row of a mutant: of this run, or the one that stands in the table.
-row_of() {
-  local i
-  for ((i = 0; i < ${#rows[@]}; i += 2)); do
-    [ "${rows[i]}" != "$1" ] || { echo "${rows[i + 1]}"; return; }
-  done
-  grep -F -m 1 -- "$1" "$table"
-}
-if [ -n "$table" ]; then
-  {
-    sed '/<!-- mutants: begin/q' "$table"
-    echo "| planted | caught by | seeds | CPU s |"
-    echo "|---|---|---|---|"
-    for patch in "${all[@]}"; do row_of "| $(head_of "$patch" | head -n 1) |"; done
-    sed -n '/<!-- mutants: end/,$p' "$table"
-  } >"$work/table" && cp "$work/table" "$table"
-fi
 echo "$passed passed, $failed failed, 0 skipped"
 [ "$failed" = 0 ]
