@@ -16,6 +16,7 @@ tenure_program(tenure_bench_floor
   SOURCES floor/client.cc floor/floor_main.cc floor/loop.cc floor/relay.cc floor/server.cc
     floor/wire.cc ${floor_generated}/bench/floor/floor.pb.cc
   DEPS gRPC::grpc++ protobuf::libprotobuf absl::synchronization Threads::Threads)
+set_source_files_properties(${floor_generated}/bench/floor/floor.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(tenure_bench_floor_program SYSTEM PRIVATE ${floor_generated})
 
 tenure_program(tenure_bench

@@ -8,7 +8,6 @@ endif()
 
 add_compile_options(${TENURE_TEST_OPTIONS})
 
-# README's code.
 tenure_program(twenty_lines SOURCES twenty_lines.cc DEPS tenure::all)
 tenure_program(scheduler SOURCES scheduler.cc DEPS tenure::all)
 tenure_program(consumer SOURCES consumer.cc DEPS tenure::all)

@@ -17,5 +17,7 @@ foreach(area IN LISTS areas)
   if(area IN_LIST areas_without_threads)
     set(TENURE_TESTS_WITHOUT_THREADS ON)
   endif()
+  add_custom_target(area_${area})
   add_subdirectory(${area})
+  set_property(DIRECTORY ${area} PROPERTY LABELS area:${area}:)  # for tests/run.sh --area
 endforeach()

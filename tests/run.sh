@@ -1,10 +1,11 @@
 #!/bin/bash
 # Builds Tenure and runs its tests. On a bare Debian 12 it first installs what is missing.
 #
-#   tests/run.sh [--preset NAME] [--all] [--unit] [-- ctest arguments...]
-#     --preset NAME   release (default), debug, asan or tsan
+#   tests/run.sh [--preset NAME] [--all | --unit | --area NAME...] [-- ctest arguments...]
+#     --preset NAME   release (default), quick, debug, asan or tsan
 #     --all           also those that take long, to run (labelled `..slow`) or to build (`..apart`)
 #     --unit          only build and run those labelled `unit`
+#     --area NAME     only build and run those of tests/NAME, without the slow ones (may be repeated)
 #
 # Its last line is "N passed, N failed, N skipped". The exit status is 0 if some passed and none failed.
 set -uo pipefail
@@ -15,7 +16,7 @@ cd "$(dirname "$0")/.." || exit 1
 root=$PWD
 
 preset=release
-targets=(all)
+targets=(all) areas=()
 chosen=(-LE '(slow|apart)$' -E '_NOT_BUILT$')
 # At once, on two cores: most tests wait. Those that are left to --all compute, and all do with a sanitizer.
 jobs=12
@@ -24,7 +25,13 @@ while [ $# -gt 0 ]; do
     --preset) preset=${2:?--preset needs a name}; shift ;;
     --all) targets=(all apart); chosen=(); jobs=8 ;;
     --unit) targets=(unit_tests); chosen=(-L '^unit' -LE 'slow$') ;;
-    --help|-h) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --area)
+      [ -e "tests/${2:?--area needs a name}/CMakeLists.txt" ] || { echo "tests/run.sh: tests/$2 has no tests" >&2; exit 64; }
+      areas+=("$2")
+      targets=("${areas[@]/#/area_}")
+      chosen=(-L "^area:($(IFS='|'; echo "${areas[*]}")):" -LE 'slow$')
+      shift ;;
+    --help|-h) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --) shift; break ;;
     *) echo "tests/run.sh: what is '$1'? What is meant for ctest comes after --; see --help" >&2; exit 64 ;;
   esac

@@ -374,6 +374,8 @@ function(tenure_test name)
     target_compile_definitions(${name} PRIVATE
       TENURE_SOURCE_DIR="${PROJECT_SOURCE_DIR}" TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
   endif()
+  cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME area)
+  add_dependencies(area_${area} ${name})
   if(TEST_LABEL STREQUAL "unit")
     add_dependencies(unit_tests ${name})
   endif()

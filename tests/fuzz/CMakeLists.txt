@@ -1,17 +1,19 @@
-# Random input for every parser, with the preset asan: see run.sh.
-if(NOT TENURE_SANITIZE STREQUAL "address" OR NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang"
+# Random input for every parser, with the preset asan: see run.sh. Other presets have the target for clang-tidy.
+if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang"
     OR NOT TARGET tenure_cli OR NOT TARGET tenure_storage_sqlite OR NOT TARGET nghttp2::nghttp2)
   return()
 endif()
 # libFuzzer counts what its input reaches in these.
 set(parsers tenure_cli tenure_machine tenure_member tenure_storage_sqlite tenure_transport
   tenure_transport_grpc)
-set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
-foreach(parser IN LISTS parsers)
-  target_compile_options(${parser} PRIVATE ${counts})
-endforeach()
 set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURCE_DIR}/src/client/stored_failure.cc)
-set_source_files_properties(${more_parsers} PROPERTIES COMPILE_OPTIONS "${counts}")
+if(TENURE_SANITIZE STREQUAL "address")
+  set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
+  foreach(parser IN LISTS parsers)
+    target_compile_options(${parser} PRIVATE ${counts})
+  endforeach()
+  set_source_files_properties(${more_parsers} PROPERTIES COMPILE_OPTIONS "${counts}")
+endif()
 
 add_executable(tenure_fuzz EXCLUDE_FROM_ALL
   machine.cc main.cc members.cc texts.cc ${more_parsers}

@@ -1,8 +1,5 @@
-# The installed package, used by a project of its own; and the sources, within another project.
+# The Debian packages, and the sources within another project. .ci/package runs run.sh on the preset `package`.
 if(TARGET tenure::tenure AND NOT TENURE_SANITIZE)
-  add_test(NAME package.consumer
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh ${PROJECT_BINARY_DIR})
-  set_tests_properties(package.consumer PROPERTIES LABELS "package;slow" TIMEOUT 300 COST 500)
   add_test(NAME package.debian
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(package.debian PROPERTIES LABELS "package;slow" TIMEOUT 300)

@@ -19,6 +19,7 @@ if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang"
 endif()
 set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
 add_dependencies(apart tenure_stress)
+add_dependencies(area_stress tenure_stress)
 add_dependencies(unit_tests tenure_stress)
 
 foreach(target IN ITEMS memory members processes)
