@@ -7,7 +7,7 @@ tenure_test(machine_test
   DEPS tenure_machine tenure_schema
   TIMEOUT 120 SHARDS 4 SLOW MoreSeeds/*
   # More of the logs that other cases make.
-  PLAIN Seeds/*/1 Seeds/*/2 RulesTest.TheSameLogsEndAsEver SnapshotCoverageTest.* QuotasTest.WhatIsCountedIsWhatIsThere)
+  PLAIN Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.* QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
 # Ratios of times mean something while nothing runs beside them.
 tenure_test(machine_cost_test SOURCES cost_test.cc DEPS tenure_machine RUN_SERIAL OPTIMISED)
 # Each compiles the machine once more.

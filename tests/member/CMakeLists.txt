@@ -16,4 +16,4 @@ tenure_test(member_test
   DEPS tenure_backends tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomRunsNeverSplitAndAlwaysEnd
-    AbandonedSnapshotTest.HoldsNobodyOut)
+    AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp)

@@ -22,11 +22,11 @@ tenure_test(process_test
     start_options_test.cc strangers_test.cc tls_test.cc
   DEPS process_harness tenure_checker tenure_transport_grpc tenure::all
   LABEL process TIMEOUT 120 USES_TREE
-  SLOW SlowLinkTest.* HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.TheLastMemberWaitsForAStatedTime LockTest.ADelayFollowsALossThatTheClusterHadNotFound
-    ClusterTest.L1_APausedLeaderComesBackAndRevokesNothing MemberCommandTest.WhatCannotBeIsRefusedInOneLine
-    RestartTest.T10_L22_ANewClusterWaitsForEarlierHolders StrangersTest.X2_GarbageAndEndlessFramesCostNothing
-    BadCertificateTest.* TlsTest.CertificatesAreReplacedWithoutALostLock TlsTest.UnusableFiles*
-    TlsTest.AtAFirstStart* OnceTest.OutputIsPrintedThough*)
+  SLOW SlowLinkTest.* HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.LastMemberWaitsUntilTimeoutOrSecondSignal LockTest.LockDelayFollowsLossThatClientDetectedFirst
+    ClusterTest.L1_PausedLeaderRevokesNoLockWhenItResumes MemberCommandTest.ImpossibleChangesGiveOneLineError
+    RestartTest.T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire StrangersTest.X2_GarbageAndEndlessFramesAreDroppedWithBoundedMemory
+    BadCertificateTest.* TlsTest.ReplacingAllCertificatesLosesNoLock TlsTest.UnusableFiles*
+    TlsTest.AtFirstStartBothMembersReportCertificateOfForeignCluster* OnceTest.OutputIsPrintedEvenIfClusterIsGone*)
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)

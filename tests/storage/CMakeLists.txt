@@ -1,6 +1,6 @@
 # What these do with files, they do in one thread.
 if(TENURE_SANITIZE STREQUAL "thread")
-  set(files SqliteDamageTest.* SqliteTest.ATornTailIsCut SqliteTest.TheFilesDoNotGrowForEver VirtualFile*)
+  set(files SqliteDamageTest.* SqliteTest.TornLastTransactionIsDropped SqliteTest.FileSizesStayBoundedWhileLogIsTrimmed VirtualFile*)
 endif()
 tenure_test(storage_test SOURCES contract_test.cc DEPS tenure_storage TIMEOUT 120 SHARDS 2 PLAIN ${files})
 if(TENURE_BUILD_SQLITE)
