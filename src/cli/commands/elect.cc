@@ -34,7 +34,7 @@ class ElectRun final : public LeasedRun {
     std::optional<absl::StatusOr<Leadership>> leadership = Await(elected);
     if (!leadership.has_value()) {
       cancel.request_stop();
-      elected.Take(1000);
+      elected.Pop(1000);
       return absl::CancelledError("interrupted");
     }
     if (!leadership->ok()) return leadership->status();

@@ -144,7 +144,7 @@ absl::Status LeasedRun::Close(absl::Duration timeout) {
   Outcome<absl::Status> closed;
   session_.Close(timeout, closed.callback());
   std::optional<absl::Status> status =
-      closed.Take(static_cast<int>(absl::ToInt64Milliseconds(timeout)));
+      closed.Pop(static_cast<int>(absl::ToInt64Milliseconds(timeout)));
   return status.has_value() ? *std::move(status) : absl::UnavailableError("no answer");
 }
 

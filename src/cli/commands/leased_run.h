@@ -69,7 +69,7 @@ class LeasedRun {
     while (!outcome.ready()) {
       if (!PollOnce(outcome.descriptor())) return std::nullopt;
     }
-    return outcome.Take(0);
+    return outcome.Pop(0);
   }
 
   // Closes the session, which releases all its locks and cancels its waits. Waits at most

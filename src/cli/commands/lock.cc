@@ -35,7 +35,7 @@ class LockRun final : public LeasedRun {
     std::optional<absl::StatusOr<LockGuard>> guard = Await(locked);
     if (!guard.has_value()) {
       cancel.request_stop();
-      locked.Take(1000);
+      locked.Pop(1000);
       return absl::CancelledError("interrupted");
     }
     if (!guard->ok()) return guard->status();

@@ -44,7 +44,7 @@ class OnceRun final : public LeasedRun {
     std::optional<absl::StatusOr<Begun>> answer = Await(begun);
     if (!answer.has_value()) {
       cancel.request_stop();
-      begun.Take(1000);
+      begun.Pop(1000);
       return absl::CancelledError("interrupted");
     }
     if (!answer->ok()) return answer->status();

@@ -87,7 +87,7 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
     leave();
   }
   AwaitEnd(signals, outputs, stopped.descriptor(), left.descriptor());
-  const std::optional<absl::Status> status = left.Take(0);
+  const std::optional<absl::Status> status = left.Pop(0);
   if (!status.has_value()) {
     WriteLogLine(absl::StrCat(member.id().name, ": stops waiting for the other members"));
   } else if (!status->ok()) {
@@ -155,7 +155,7 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
     LeaveAndStop(**member, signal, flags.leave_timeout, signals, outputs, stopped);
     return kExitOk;
   }
-  const absl::Status why = *stopped.Take(0);
+  const absl::Status why = *stopped.Pop(0);
   // The cluster was still empty, or this member's data was too old and was deleted.
   if (absl::IsAborted(why)) return std::nullopt;
   Complain("serve", absl::StrCat(flags.id, " has stopped: ", why.message()));

@@ -30,7 +30,7 @@ namespace tenure::cli {
 namespace {
 
 // How long to wait for more answers after the first answer from a non-leader.
-constexpr absl::Duration kOthersPatience = absl::Milliseconds(500);
+constexpr absl::Duration kOtherAnswersTimeout = absl::Milliseconds(500);
 
 // Asks several members at once and prefers the leader's answer, because only the leader knows which
 // members it reaches. The second choice is a member that knows a leader, the third a member that
@@ -46,25 +46,25 @@ class Survey {
     }
     const bool several = asked_.size() > 1;
     std::optional<ClusterStatus> best;
-    absl::Status trouble = absl::UnavailableError("no answer");
+    absl::Status last_error = absl::UnavailableError("no answer");
     while (std::optional<absl::StatusOr<Reply>> answer = Next()) {
       ClusterStatus* const status =
           answer->ok() ? std::get_if<ClusterStatus>(&(*answer)->result) : nullptr;
       if (status == nullptr) {
-        if (!answer->ok()) trouble = answer->status();
+        if (!answer->ok()) last_error = answer->status();
         continue;
       }
       if (status->leader == status->answered_by && !status->leader.empty()) return *status;
-      if (!best.has_value() || Worth(*best) < Worth(*status)) best = std::move(*status);
+      if (!best.has_value() || Rank(*best) < Rank(*status)) best = std::move(*status);
       if (!several) break;
       // The leader may not be among the endpoints.
-      until_ = Instant::Earlier(until_, ReadMonotonicClocks() + kOthersPatience);
+      until_ = Instant::Earlier(until_, ReadMonotonicClocks() + kOtherAnswersTimeout);
       for (const MemberStatus& member : best->members) {
         if (member.id == best->leader) Ask(member.address).IgnoreError();
       }
     }
-    if (!best.has_value()) return trouble;
-    if (several && best->leader.empty()) NameTheSilent(*best);
+    if (!best.has_value()) return last_error;
+    if (several && best->leader.empty()) AppendUnresponsiveVoters(*best);
     return *best;
   }
 
@@ -92,29 +92,30 @@ class Survey {
   }
 
   // Names the unresponsive voters in the message. Without a leader, no member tracks reachability.
-  void NameTheSilent(ClusterStatus& status) const {
-    std::vector<std::string> silent;
+  void AppendUnresponsiveVoters(ClusterStatus& status) const {
+    std::vector<std::string> unresponsive;
     std::size_t voters = 0;
     for (const MemberStatus& member : status.members) {
       if (member.role == "learner") continue;
       ++voters;
       for (const Asked& asked : asked_) {
-        if (asked.endpoint == member.address && !asked.answered) silent.push_back(member.id.name);
+        if (asked.endpoint == member.address && !asked.answered)
+          unresponsive.push_back(member.id.name);
       }
     }
-    if (silent.empty()) return;
+    if (unresponsive.empty()) return;
     const std::size_t quorum = voters / 2 + 1;
     absl::StrAppend(&status.message, status.message.empty() ? "" : "; ",
-                    absl::StrJoin(silent, " and "),
-                    silent.size() == 1 ? " does not answer" : " do not answer");
-    if (voters - silent.size() < quorum) {
+                    absl::StrJoin(unresponsive, " and "),
+                    unresponsive.size() == 1 ? " does not answer" : " do not answer");
+    if (voters - unresponsive.size() < quorum) {
       absl::StrAppend(&status.message, ", and a leader needs ", quorum, " of ", voters, " members");
     }
-    absl::StrAppend(&status.message, ": start ", silent.size() == 1 ? "it" : "them");
+    absl::StrAppend(&status.message, ": start ", unresponsive.size() == 1 ? "it" : "them");
   }
 
-  // Without a leader, a member that kept its data knows more than one that starts anew.
-  static int Worth(const ClusterStatus& status) {
+  // Without a leader, a member that kept its data knows more than one that starts without data.
+  static int Rank(const ClusterStatus& status) {
     if (!status.leader.empty()) return 2;
     for (const MemberStatus& member : status.members) {
       if (member.id == status.answered_by)
@@ -129,7 +130,7 @@ class Survey {
       std::vector<pollfd> ready;
       for (Asked& asked : asked_) {
         if (asked.heard) continue;
-        if (std::optional<absl::StatusOr<Reply>> answer = asked.answer.Take(0)) {
+        if (std::optional<absl::StatusOr<Reply>> answer = asked.answer.Pop(0)) {
           asked.heard = true;
           asked.answered = answer->ok();
           return answer;
@@ -152,12 +153,12 @@ class Survey {
   std::vector<Asked> asked_;
 };
 
-const char* WhetherToStopOne(const ClusterStatus& status) {
+const char* MayStopOneText(const ClusterStatus& status) {
   return status.may_stop_one ? "One member may be stopped.\n" : "No member may be stopped now.\n";
 }
 
 // The exit status for the probes --ready and --may-stop-one.
-int Judge(const StatusFlags& flags, const ClusterStatus& status) {
+int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
   if (status.leader.empty()) {
     Complain("status",
              absl::StrCat(status.answered_by.name, " takes no requests: ",
@@ -182,14 +183,14 @@ std::string Versions(const ClusterStatus& status) {
   return text + "\n";
 }
 
-std::string ForPeople(const ClusterStatus& status) {
+std::string StatusText(const ClusterStatus& status) {
   std::string text = absl::StrCat(
       "leader    ", status.leader.empty() ? "none" : status.leader.name, "\nterm      ",
       status.term, "\nrevision  ", status.revision, "\ncommit    ", status.commit, "\napplied   ",
       status.applied, "\nsessions  ", status.sessions, "\nlocks     ", status.locks, "\nlog       ",
       status.log_bytes, " bytes\ncluster   ",
       status.cluster.empty() ? "not begun" : status.cluster.ToString(), "\n");
-  absl::StrAppend(&text, Versions(status), WhetherToStopOne(status));
+  absl::StrAppend(&text, Versions(status), MayStopOneText(status));
   if (!status.message.empty()) absl::StrAppend(&text, status.message, "\n");
   return absl::StrCat(text, "\n", MemberTable(status), "as ", status.answered_by.name,
                       " sees it\n");
@@ -242,11 +243,11 @@ int RunStatus(const StatusFlags& flags) {
   }
   const bool probe = flags.ready || flags.may_stop_one;
   if (flags.json || !probe) {
-    const std::string text = flags.json ? StatusJson(*status) + "\n" : ForPeople(*status);
+    const std::string text = flags.json ? StatusJson(*status) + "\n" : StatusText(*status);
     const int printed = ExitStatusFor(Print("status", text));
     if (printed != kExitOk || !probe) return printed;
   }
-  return Judge(flags, *status);
+  return ProbeExitStatus(flags, *status);
 }
 
 }  // namespace tenure::cli

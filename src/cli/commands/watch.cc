@@ -55,7 +55,7 @@ class WatchRun {
     Outcome<absl::StatusOr<Session>> opened;
     coordinator_.OpenSession({.open_timeout = timeout_}, opened.callback());
     if (!Await(opened)) return absl::OkStatus();
-    absl::StatusOr<Session> session = *opened.Take(0);
+    absl::StatusOr<Session> session = *opened.Pop(0);
     if (!session.ok()) return session.status();
     session_ = *std::move(session);
     const bool election = flags_.what == WatchFlags::What::kElection;
@@ -66,7 +66,7 @@ class WatchRun {
       // With --after the first line is a change, which may take arbitrarily long.
       observer.Next(after_ == 0 ? timeout_ : absl::InfiniteDuration(), next.callback());
       if (!Await(next)) return absl::OkStatus();
-      const absl::StatusOr<News> news = *next.Take(0);
+      const absl::StatusOr<News> news = *next.Pop(0);
       if (!news.ok()) {
         lost_ = !session_.Valid();
         return news.status();
@@ -84,7 +84,7 @@ class WatchRun {
     if (session_.id() == 0) return;
     Outcome<absl::Status> closed;
     session_.Close(kCloseTimeout, closed.callback());
-    closed.Take(static_cast<int>(absl::ToInt64Milliseconds(kCloseTimeout)));
+    closed.Pop(static_cast<int>(absl::ToInt64Milliseconds(kCloseTimeout)));
   }
 
   // Returns false if a signal arrived, or if standard output has no reader any more.

@@ -44,7 +44,7 @@ class Outcome {
     poll(&event, 1, static_cast<int>(absl::ToInt64Milliseconds(timeout)));
   }
   // Returns the value, once. Empty if there is none within `timeout_ms`.
-  std::optional<T> Take(int timeout_ms) {
+  std::optional<T> Pop(int timeout_ms) {
     Await(absl::Milliseconds(timeout_ms));
     const std::lock_guard lock(state_->mutex);
     return std::exchange(state_->value, std::nullopt);

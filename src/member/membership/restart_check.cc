@@ -106,7 +106,7 @@ void RestartCheck::OnAnswer(const MemberId& from, const Attestation& attestation
   if (!missing.empty()) {
     return host_.EraseAndStop(absl::StrCat("its storage went back: ", from.name,
                                            " heard it attest ", missing,
-                                           ". It starts anew, without memory, and is replaced: "
+                                           ". It starts over without data, and is replaced: "
                                            "never restore an older copy of a member's data"));
   }
   asking_->answered.insert(from.name);
