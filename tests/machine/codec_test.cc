@@ -366,7 +366,7 @@ TEST(CodecTest, CommandAlternativesHaveNoNestedMessages) {
     EXPECT_EQ(command->field(i)->containing_oneof(), command->FindOneofByName("operation"));
     for (int j = 0; j < inner->field_count(); ++j) {
       EXPECT_EQ(inner->field(j)->message_type(), nullptr)
-          << inner->field(j)->full_name() << ": teach codec.cc to look inside";
+          << inner->field(j)->full_name() << ": this test must also put unknown fields into it";
     }
   }
 }

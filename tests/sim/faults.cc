@@ -45,9 +45,6 @@ int Faults::PickMember() {
 int Faults::PickClient() {
   return static_cast<int>(scene_.world.RandomBelow(static_cast<std::uint64_t>(clients_.size())));
 }
-std::string Faults::AddressOf(int node) const {
-  return node < members_.size() ? members_.address(node) : clients_.name(node - members_.size());
-}
 // A random duration: mostly short, sometimes up to `longest`.
 absl::Duration Faults::UpTo(absl::Duration longest) {
   const absl::Duration shorter = scene_.world.Chance(0.6) ? longest / 8 : longest;

@@ -61,7 +61,6 @@ class Faults {
   absl::Duration UpTo(absl::Duration longest);
   // Runs `mend` after `delay`, unless Heal has repaired everything before.
   void Later(absl::Duration delay, absl::AnyInvocable<void()> mend);
-  std::string AddressOf(int node) const;  // members first, then clients
 
   Scene& scene_;
   Members& members_;

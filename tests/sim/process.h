@@ -108,7 +108,7 @@ class Process {
   void Quiesce();
   void ReleaseKept();
   bool Idle() const {
-    if (!waits_.empty() || !holds_.empty() || unlocking_ > 0 || cancelling_ > 0) return false;
+    if (!waits_.empty() || !holds_.empty() || unlocking_ > 0) return false;
     if (!attempts_.empty() || finishing_ > 0) return false;
     return others_->Idle();
   }
@@ -143,7 +143,6 @@ class Process {
   struct Wait {
     std::stop_source stop;
     TimerHandle cancel_timer;
-    bool cancelled = false;
   };
   struct Held {
     Hold hold;
@@ -223,7 +222,6 @@ class Process {
   std::map<std::uint64_t, Working> attempts_;
   int finishing_ = 0;
   int unlocking_ = 0;
-  int cancelling_ = 0;
   bool progressed_ = false;
   TimerHandle next_;
 };

@@ -51,9 +51,9 @@ void Process::BeginOne(Slot& slot) {
         if (begun->state == Begun::State::kDone) {
           Revision token = 0;
           const absl::StatusOr<std::string>& result = begun->outcome.result;
-          if (!absl::SimpleAtoi(result.ok() ? *result : std::string(result.status().message()),
-                                &token)) {
-            return scene_.Violated("one outcome", absl::StrCat(key, " is done with ", *result));
+          const std::string text = result.ok() ? *result : std::string(result.status().message());
+          if (!absl::SimpleAtoi(text, &token)) {
+            return scene_.Violated("one outcome", absl::StrCat(key, " is done with ", text));
           }
           scene_.marks.Visit(result.ok() ? "operation done" : "operation failed");
           scene_.NotifyInvariants([&](Invariant& each) { each.OnOutcome(key, token, asked); });

@@ -202,7 +202,8 @@ TEST(WorldTest, CloggedLinkDeliversLaterOutOfOrder) {
   pair.world.network().SetClogged("a:1", "b:1", false);
   pair.world.RunFor(absl::Seconds(1));
   EXPECT_THAT(pair.b.sink.peers, SizeIs(20));
-  EXPECT_FALSE(std::is_sorted(pair.b.sink.terms().begin(), pair.b.sink.terms().end()));
+  const auto terms = pair.b.sink.terms();
+  EXPECT_FALSE(std::is_sorted(terms.begin(), terms.end()));
 }
 
 TEST(WorldTest, LinkDropsMessagesBeyondItsCapacity) {
