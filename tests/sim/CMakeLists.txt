@@ -29,7 +29,11 @@ if(TARGET CLI11::CLI11)
   if(TENURE_BUILD_TESTS)
     add_test(NAME tenure_sim.asks_which_seeds
       COMMAND sh -c "\"$1\" 2>/dev/null; test $? = 64" sh $<TARGET_FILE:tenure_sim>)
-    set_tests_properties(tenure_sim.asks_which_seeds PROPERTIES LABELS apart)
+    # sim_test repeats seeds within one process, where the process id and the addresses stay the same.
+    add_test(NAME tenure_sim.has_same_trace_in_another_process COMMAND sh -c [[
+      hashes() { for seed in 1 2 6 8; do "$1" --seed=$seed | grep '^trace hash' || exit; done; }
+      first=$(hashes "$1") && test "$first" = "$(hashes "$1")"]] sh $<TARGET_FILE:tenure_sim>)
+    set_tests_properties(tenure_sim.asks_which_seeds tenure_sim.has_same_trace_in_another_process PROPERTIES LABELS apart)
   endif()
   set_target_properties(tenure_sim PROPERTIES EXCLUDE_FROM_ALL ON)
   add_dependencies(apart tenure_sim)

@@ -74,8 +74,10 @@ class Process {
                                        DistantLinks(*loop_, all.slots_[number].set_up,
                                                     testing::VirtualLinks(scene_.world, machine_)),
                                        options);
+    // The default label has the process id, which would differ between two runs of a seed.
     coordinator_ =
-        Coordinator(std::move(backend), {.seed = 1 + scene_.world.RandomBelow(1ull << 62)});
+        Coordinator(std::move(backend), {.session = {.label = absl::StrCat("c", number_)},
+                                         .seed = 1 + scene_.world.RandomBelow(1ull << 62)});
     sessions_.resize(static_cast<std::size_t>(scene_.plan.sessions));
     others_ = std::make_unique<Others>(scene_, machine_, number_, all_.history_, all_.last_id_,
                                        [this] { return all_.Shares(); });
