@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/transport/grpc/fixture.h"
+#include "tests/transport/net/silent_port.h"
 
 namespace tenure::grpc_transport {
 namespace {
@@ -192,7 +193,8 @@ TEST_P(GrpcClient, LongRepliesToASlowClientBecomeUncertain) {
 TEST(GrpcClientLoop, StopsWhileStreamsAreOpenOrConnecting) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
-  { const Client never_used("240.0.0.1:1"); }
+  const SilentPort silent_port;
+  { const Client never_used(silent_port.address()); }
   { const Client open(n1.address()); }
   auto loop = NewGrpcClientLoop();
   struct Silent : backends::LinkSink {

@@ -8,6 +8,7 @@
 #include <numeric>
 
 #include "tests/transport/grpc/fixture.h"
+#include "tests/transport/net/silent_port.h"
 
 namespace tenure::grpc_transport {
 namespace {
@@ -239,8 +240,9 @@ TEST(GrpcTransport, StopIsPromptWithBlockedOrUnreachablePeers) {
     ASSERT_TRUE(n3.Start().ok());
     dead = n3.address();
   }
+  const SilentPort n4;
   // n2 is connected but blocked, n3 has stopped, and n4 never answers.
-  n1->SetPeers({{"n2", n2.address()}, {"n3", dead}, {"n4", "240.0.0.1:1"}});
+  n1->SetPeers({{"n2", n2.address()}, {"n3", dead}, {"n4", n4.address()}});
   SendUntilReceived(*n1, n2, kN1, kN2, 1);
   BlockedLoop held(n2.transport().loop());
   const auto payload = std::make_shared<const std::string>(std::string(1'000'000, 'x'));

@@ -15,33 +15,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/transport/grpc/fixture.h"
+#include "tests/transport/net/silent_port.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::grpc_transport {
 namespace {
 
 using ::testing::HasSubstr;
-
-// A port that accepts connections and never sends anything.
-class SilentPort {
- public:
-  SilentPort() {
-    sockaddr_in address = {};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof(address);
-    EXPECT_EQ(bind(socket_, reinterpret_cast<sockaddr*>(&address), size), 0);
-    EXPECT_EQ(listen(socket_, 16), 0);
-    EXPECT_EQ(getsockname(socket_, reinterpret_cast<sockaddr*>(&address), &size), 0);
-    port_ = ntohs(address.sin_port);
-  }
-  ~SilentPort() { close(socket_); }
-  std::string address() const { return absl::StrCat("127.0.0.1:", port_); }
-
- private:
-  const int socket_ = socket(AF_INET, SOCK_STREAM, 0);
-  int port_ = 0;
-};
 
 class Names : public ::testing::Test {
  protected:
