@@ -81,6 +81,7 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
     const std::string& without = argument.empty() ? option : argument;
     const bool needs_value = absl::StartsWith(without, "--endpoints") ||
                              absl::StartsWith(without, "--tls-") ||
+                             absl::StartsWith(without, "--cluster-id") ||
                              absl::StartsWith(without, "--bearer-") || subcommand == "serve";
     if ((empty || (argument.empty() && !option.empty())) && needs_value) {
       return Usage(subcommand,

@@ -228,6 +228,7 @@ TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({"serve", "--cluster=n1=a:1"}), HasSubstr("--id"));
   EXPECT_THAT(UsageError({"serve", "--data="}), HasSubstr("--data= has no value"));
   EXPECT_THAT(UsageError({"status", "--endpoints="}), HasSubstr("--endpoints= has no value"));
+  EXPECT_THAT(UsageError({"status", "--cluster-id="}), HasSubstr("--cluster-id= has no value"));
   EXPECT_THAT(UsageError({"serve", "--id=n1", "--id=n2"}),
               HasSubstr("--id is given more than once"));
   EXPECT_THAT(UsageError({"serve", "--new=maybe"}),
