@@ -13,7 +13,7 @@
 
 namespace tenure {
 
-// An absl::string_view that is also made of a std::string_view. In some builds of Abseil the two
+// An absl::string_view that also converts from std::string_view. In some builds of Abseil the two
 // are different types. It must not outlive the text.
 class TextArg : public absl::string_view {
  public:
@@ -28,8 +28,9 @@ class TextArg : public absl::string_view {
       : TextArg(std::string_view(text).data(), std::string_view(text).size()) {}
 };
 
-// An absl::Duration that is also made of any std::chrono::duration. What is too long for an
-// absl::Duration is infinite. NaN is -absl::InfiniteDuration(), so it never means "for ever".
+// An absl::Duration that also converts from any std::chrono::duration. A value that is too long for
+// absl::Duration becomes infinite. NaN becomes -absl::InfiniteDuration(), so it never means "for
+// ever".
 class DurationArg : public absl::Duration {
  public:
   constexpr DurationArg() = default;
@@ -41,7 +42,7 @@ class DurationArg : public absl::Duration {
   template <typename Count, typename Period>
   static absl::Duration From(std::chrono::duration<Count, Period> duration) {
     if constexpr (!std::signed_integral<Count>) {
-      // The exact way below holds 63 bits of the count.
+      // The exact conversion below works only for a count that fits into 63 bits.
       const auto count = static_cast<double>(duration.count());
       if (count >= 0x1p63) return absl::Seconds(count * Period::num / Period::den);
       if (!(count > -0x1p63)) return -absl::InfiniteDuration();

@@ -7,22 +7,22 @@
 //   absl::Status given_back = co_await tenure::co::Await<absl::Status>(
 //       [&](auto done) { guard->Unlock(absl::Seconds(5), std::move(done)); });
 //
-// This works in any coroutine type. It brings no coroutine type and no scheduler of its own.
+// This works in any coroutine type. The header defines no coroutine type and no scheduler.
 //
-// Threads: if the answer comes inside the call, the coroutine continues without a suspension.
-// Otherwise it continues on the thread that brings the answer: the backend's Loop, or the thread
-// that ended the wait (it stopped the `cancel` token, closed the session, or released a lock of a
-// local backend). So the coroutine must neither block there nor need a mutex that such a thread
-// holds. Via() moves it to an executor.
+// Threads: if the answer arrives inside the call, the coroutine continues without a suspension.
+// Otherwise it resumes on the backend's Loop, or on the thread that ended the wait. A thread ends a
+// wait when it stops the `cancel` token, closes the session, or releases a lock of `memory:`. So
+// the coroutine must not block there, or lock a mutex that such a thread holds. Use Via() to resume
+// on your own executor instead.
 //
-// Cancelling: stop the `cancel` token of the call's options, and the coroutine continues with
-// kCancelled. Destroying a coroutine while it waits cancels its wait too, and a lock that still
-// comes for it is given back. Do not destroy it while another thread may resume it: use Via(), and
-// destroy it on the executor's thread.
+// Cancelling: stop the `cancel` token in the call's options, and the coroutine resumes with
+// kCancelled. Destroying a waiting coroutine also cancels its wait. A lock that is granted
+// afterwards is released. Do not destroy a coroutine while another thread may resume it: use Via(),
+// and destroy the coroutine on the executor's thread.
 //
-// Options must be named variables, and functions for Await and Via may capture only by
-// reference. GCC 12 copies some temporaries of a co_await expression bit by bit and then destroys
-// them twice. Code that would meet this does not compile.
+// Options must be named variables. Functions for Await and Via may capture only by reference. The
+// reason is a bug in GCC 12, which copies some temporaries of a co_await expression bit by bit and
+// destroys them twice. Code that would trigger the bug does not compile.
 #ifndef TENURE_AWAITABLE_H_
 #define TENURE_AWAITABLE_H_
 
@@ -52,15 +52,15 @@
 
 namespace tenure::co {
 
-// One call. It starts when it is awaited, which can happen once. Move-only. T is what the callback
-// takes, an absl::Status or StatusOr.
+// One call, which starts when it is awaited. Await it at most once. Move-only. T is the call's
+// result: an absl::Status or an absl::StatusOr.
 template <typename T>
 class [[nodiscard]] Awaitable {
  public:
   using Done = absl::AnyInvocable<void(T) &&>;
   using Start = absl::AnyInvocable<void(Done) &&>;
   using StartWait = absl::AnyInvocable<void(std::stop_token, Done) &&>;
-  // Runs work on a thread of its choice, later or at once.
+  // Runs a function on a thread of the executor's choice, at once or later.
   using Executor = absl::AnyInvocable<void(absl::AnyInvocable<void() &&>) &&>;
 
   // `start` takes the callback and calls it once. The call cannot be cancelled.
@@ -69,8 +69,8 @@ class [[nodiscard]] Awaitable {
             [start = std::move(start)](const CancellationPtr& /*cancellation*/, Done done) mutable {
               std::move(start)(std::move(done));
             }) {}
-  // `start` also takes the token that must end its wait. The token fires with `cancel`, with a
-  // cancellation of Asio, and when the coroutine is destroyed.
+  // For a call that can be cancelled. `start` also gets a stop token, which must end its wait. That
+  // token fires when `cancel` fires, when Asio cancels, and when the coroutine is destroyed.
   Awaitable(std::stop_token cancel, StartWait start)
       : start_([cancel = std::move(cancel), start = std::move(start)](
                    const CancellationPtr& cancellation, Done done) mutable {
@@ -102,20 +102,22 @@ class [[nodiscard]] Awaitable {
     return std::move(*this);
   }
 
-  // Makes this call an asynchronous operation of Asio or Boost.Asio, whose coroutines wait for
-  // nothing else. The program includes Asio, and `token` is one of its completion tokens:
+  // Turns this call into an asynchronous operation of Asio or Boost.Asio, whose coroutines can
+  // await only such operations. Your program includes Asio. `token` is a completion token:
   //
   //   auto guard = co_await tenure::co::Lock(mutex, options).With(asio::use_awaitable);
   //
-  // - The handler runs on its executor, never inside the initiating call. Its allocator provides
-  //   the memory that holds it. While it waits, the context's run() does not return.
-  // - A signal of any type on its cancellation slot ends the wait with kCancelled, as the options'
-  //   `cancel` does. So `Lock(...).With(...) || timer.async_wait(...)` leaves the lock's queue. If
-  //   the lock came first, the handler still gets it. Await says which of its calls can be ended.
-  // - Destroying the context destroys the handler and cancels the wait. A lock that still comes is
-  //   given back.
-  // - Three tokens do not compile: use_future, detached, and cancel_after without a timer of the
-  //   program. Use the blocking call, a lambda and the option `wait` instead.
+  // - The handler runs on its associated executor, never inside the initiating call. It is stored
+  //   in memory from its associated allocator. While it waits, the context's run() does not return.
+  // - A signal of any type on the handler's cancellation slot ends the wait with kCancelled. So
+  //   `Lock(...).With(...) || timer.async_wait(...)` leaves the lock's queue when the timer fires.
+  //   If the lock was granted first, the handler still gets it. See Await for calls that cannot be
+  //   cancelled.
+  // - Destroying the context destroys the handler and cancels the wait. A lock that is granted
+  //   afterwards is released.
+  // - Three completion tokens do not compile. Instead of use_future, use the blocking call. Instead
+  //   of detached, use a lambda. Instead of cancel_after without your own timer, use the option
+  //   `wait`.
   template <typename Token>
   auto With(Token token) && {
     return async_initiate<Token, void(T)>(
@@ -129,7 +131,7 @@ class [[nodiscard]] Awaitable {
   bool await_ready() const noexcept { return false; }
   bool await_suspend(std::coroutine_handle<> waiting) {
     answer_ = std::make_shared<Answer>(waiting);
-    // Once this is suspended, another thread may destroy it with its coroutine at any moment.
+    // After the suspension, another thread may destroy the coroutine and this object at any moment.
     const std::shared_ptr<Answer> answer = answer_;
     std::move(start_)(answer->cancellation, [answer](T value) { answer->Set(std::move(value)); });
     return answer->Suspend();
@@ -141,7 +143,7 @@ class [[nodiscard]] Awaitable {
   // Makes the call. The callback keeps the Cancellation alive.
   using Launch = absl::AnyInvocable<void(const CancellationPtr&, Done) &&>;
 
-  // The callback shares this, so it outlives the coroutine.
+  // Shared with the callback, so that it can outlive the coroutine.
   struct Answer {
     enum class State : std::uint8_t { kStarted, kSuspended, kHere, kAbandoned };
 
@@ -174,11 +176,12 @@ class [[nodiscard]] Awaitable {
   std::shared_ptr<Answer> answer_;
 };
 
-// For any callback form: `start(done)` makes the call. Such a call cannot be cancelled, because it
-// may have taken effect. So it ignores Asio's cancellation, and ends with its answer or timeout.
+// Wraps any call that has a callback form. `start(done)` makes the call. Such a call cannot be
+// cancelled, because it may already have taken effect. So it ignores Asio's cancellation, and ends
+// with its answer or its timeout.
 //
-// For a wait, write `start(cancel, done)` and pass the std::stop_token on. Then the wait is
-// cancelled like that of Lock:
+// For a call that waits, write `start(cancel, done)`, and pass the std::stop_token on to the call.
+// The wait can then be cancelled like that of Lock:
 //
 //   co_await tenure::co::Await<absl::StatusOr<tenure::StoredOutcome>>(
 //       [&](auto cancel, auto done) { store.Wait(key, {.cancel = cancel}, std::move(done)); });
@@ -196,8 +199,8 @@ Awaitable<T> Await(StartCall start) {
   }
 }
 
-// For Mutex and other handles whose Lock takes the same options. `options` must be a named
-// variable, and is copied.
+// Calls handle.Lock(options), for a Mutex or a SharedMutex. `options` must be a named variable, and
+// is copied.
 template <typename Handle, typename Options>
 requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
     Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle, Options& options) {
@@ -229,8 +232,8 @@ inline Awaitable<absl::StatusOr<Leadership>> Campaign(Election election) {
   return Campaign(std::move(election), options);
 }
 
-// Begins an operation or returns its outcome. For Execute in a coroutine, use this, then carry out
-// the operation, then Await Attempt::Complete.
+// Begins an operation or returns its outcome. Execute has no coroutine form. Instead, await Begin,
+// carry out the operation, and then call Attempt::Complete through Await.
 template <typename Options>
 requires std::is_same_v<std::remove_const_t<Options>, BeginOptions> Awaitable<absl::StatusOr<Begun>>
 Begin(IdempotencyStore store, TextArg key, TextArg fingerprint, Options& options) {
@@ -265,7 +268,7 @@ inline Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator) {
   return OpenSession(std::move(coordinator), options);
 }
 
-// `observer` must live until the coroutine continues. Destroying it ends the wait with kCancelled.
+// `observer` must live until the coroutine resumes. Destroying it ends the wait with kCancelled.
 inline Awaitable<absl::StatusOr<News>> Next(Observer& observer, DurationArg wait,
                                             const std::stop_token& cancel) {
   return Awaitable<absl::StatusOr<News>>(

@@ -16,18 +16,19 @@
 namespace tenure {
 
 struct CallOptions {
-  // Counts from the call, on the backend's Loop. When it is over, the call ends with kUnavailable
-  // if nothing was sent (retry-safe), or with kDeadlineExceeded (uncertain). InfiniteDuration()
-  // waits for ever, and a negative timeout counts as zero.
+  // Counts from the call, by the clock of the backend's Loop. After the timeout, the call ends with
+  // kUnavailable if nothing was sent (retry-safe), and otherwise with kDeadlineExceeded
+  // (uncertain). InfiniteDuration() waits for ever. A negative timeout counts as zero.
   absl::Duration timeout = absl::Seconds(5);
-  // Whether the backend sends the command again until the timeout, after a lost connection or to
-  // another leader. Nothing else does. Safe for commands that take effect once: sequenced commands,
-  // OpenSession and reads. Not for RenewSession, whose answer must belong to one attempt.
+  // Whether the backend resends the command until the timeout, after a lost connection or a change
+  // of leader. No lower layer resends. Safe for commands with a sequence number, OpenSession and
+  // reads. Not safe for RenewSession, whose answer must belong to one particular attempt.
   bool retry = true;
-  // Whether it also asks an overloaded cluster again, and does not answer kResourceExhausted.
+  // Whether the backend also retries when the cluster is overloaded, instead of failing with
+  // kResourceExhausted.
   bool insist = false;
-  // Nobody wants the answer any more once this has expired: the command is not sent again. Without
-  // effect if it is empty at the call.
+  // Once this pointer has expired, the caller no longer wants the answer, and the backend stops
+  // resending. Ignored if it is empty at the call.
   std::weak_ptr<const void> wanted = {};
   // Whether Backend::Settle waits for the answer.
   bool settles = false;
@@ -40,11 +41,11 @@ class EventSink {
  public:
   virtual ~EventSink() = default;
   virtual void OnEvent(SessionEvent event) = 0;
-  // The key with which the session was opened. It proves to the cluster that the session is this
-  // client's. Without it, a cluster with permissions may refuse to tell the events.
+  // The key that opened the session. It proves that the session belongs to this client. Without the
+  // key, a cluster with permissions may refuse to send the events.
   virtual InstanceKey key() const { return {}; }
-  // No more events come, because of Backend::Shutdown. The session then ends its waits. Called
-  // once, on any thread, also for a sink that is given to Listen after the shutdown.
+  // Reports that Backend::Shutdown has stopped the events. The session then ends its waits. Called
+  // once, on any thread, even for a sink that is passed to Listen after the shutdown.
   virtual void OnShutdown() {}
 };
 
@@ -56,34 +57,37 @@ class Backend {
 
   virtual ~Backend() = default;
 
-  // `done` gets a Status only if the state machine did not answer. kUnavailable and
-  // kResourceExhausted are retry-safe, kInvalidArgument and kUnimplemented refused,
-  // kDeadlineExceeded and kUnknown uncertain. All answers of the state machine are Replies, also
-  // refusals.
+  // Runs a command. Every answer of the state machine reaches `done` as a Reply, even a refusal.
+  // `done` gets an error Status only if the state machine did not answer:
+  //   kUnavailable, kResourceExhausted  Nothing happened (retry-safe)
+  //   kInvalidArgument, kUnimplemented  Nothing happened (refused)
+  //   kDeadlineExceeded, kUnknown       The command may have taken effect (uncertain)
   virtual void Call(Command command, CallOptions options, Done done) = 0;
-  // The same for a command that the caller keeps. A backend overrides this if it needs no copy.
+  // Like Call, but the caller keeps `command`. A backend that needs no copy overrides this.
   virtual void CallByReference(const Command& command, CallOptions&& options, Done&& done) {
     Call(command, std::move(options), std::move(done));
   }
 
   // Delivers the events of `session` after revision `after`, until Unlisten. Each session has one
-  // sink; a second call replaces the first one. An event may arrive twice, so the sink must drop
-  // revisions that it has seen. After Unlisten returns on the Loop's thread, the sink is not called
-  // any more. From another thread, this is so a little later.
+  // sink, so a second call replaces the first sink. An event may arrive twice, so the sink must
+  // drop revisions that it has seen. On the Loop's thread, Unlisten stops the calls to the sink at
+  // once. On another thread, the sink may still be called shortly after Unlisten returns.
   virtual void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) = 0;
   virtual void Unlisten(SessionId session) = 0;
 
-  // Why the cluster does not answer, as far as is known. OK while it does. On the Loop only.
+  // The known reason why the cluster does not answer. OK while it answers. Call it on the Loop
+  // only.
   virtual absl::Status Trouble() { return absl::OkStatus(); }
 
   // Time and timers for the handles. Virtual in a simulation.
   virtual Loop& loop() = 0;
 
-  // Returns when the callbacks that run on the Loop's thread at this moment have returned and
-  // released what they held. Returns at once on the Loop itself. A caller that drops its last
-  // handle after a callback then ends the backend itself, and not on a thread that the end of the
-  // process may interrupt. First waits for the calls with CallOptions::settles. Gives up after a
-  // moment.
+  // Waits for the calls with CallOptions::settles. Then waits until the callbacks that are now
+  // running on the Loop have returned and released their handles. Gives up after a short time.
+  // Returns at once on the Loop itself.
+  //
+  // The purpose: a caller that destroys its last handle after a callback should destroy the backend
+  // on its own thread. The end of the process could interrupt any other thread.
   virtual void Settle() {}
 
   // Ends calls under way with kCancelled, or with kUnknown if they may have taken effect. New calls

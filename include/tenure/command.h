@@ -18,25 +18,25 @@
 
 namespace tenure {
 
-// The version of the machine's rules that a command needs by default. A leader refuses a command
-// that needs a newer version than the one in force.
+// The machine version that a command needs by default. The machine version names the rules of the
+// state machine. A leader refuses a command that needs a newer version than the one in force.
 inline constexpr std::uint32_t kMachineVersion = 1;
-// The newest version that this program has. Version 2 gives each permit of a semaphore a seat
-// (docs/fencing.md, Semaphores). Version 3 counts whole records for quotas of bytes, and ends waits
-// whose rule is gone (docs/changing.md, Machine versions).
+// The newest machine version that this program supports. docs/changing.md (Machine versions) lists
+// what each version adds.
 inline constexpr std::uint32_t kNewestMachineVersion = 3;
 
 // ---- Commands
 
 // Opens a session. A retry has the same instance key and gets the same session.
 struct OpenSession {
-  std::int64_t ttl_ns = 0;  // wanted; the reply has what was granted, within the cluster's limits
+  std::int64_t ttl_ns = 0;  // requested; the reply has the TTL that was granted
   std::string label;        // for people: "host:pid"
-  // Whose quota the session uses. The leader says it, whatever the sender does. Empty: nobody's.
+  // The client whose quota the session uses. The leader sets this field, and ignores the sender's
+  // value. Empty: no client's quota.
   std::string client = {};
 };
-// Renews the lease. Each attempt is a command of its own and is never answered from an earlier one.
-// The answer repeats the attempt's number.
+// Renews the lease. Each attempt is a separate command, and never gets the stored answer of an
+// earlier attempt. The answer repeats `attempt`.
 struct RenewSession {
   std::uint64_t attempt = 0;
 };
@@ -49,39 +49,38 @@ struct CloseSession {};
 // they came, in all modes. So a stream of readers cannot starve a writer.
 //
 // Refused with kConflict:
-// - a semaphore with another total, while anybody holds or waits for permits;
+// - a semaphore with another total, while any session holds or waits for permits;
 // - permits of a lock, or a lock on the name of a semaphore;
-// - the exclusive lock for a session and owner that shares it, because it would wait for itself.
+// - an exclusive lock for a session and owner that holds it shared, because that would deadlock.
 //
-// `reentrant`: a session and owner that hold the lock exclusively can take it again. The answer is
-// LockGranted with the same token and the count in `holds`. The first value and delay stay. Each
-// ReleaseLock of the token takes one hold back, and the last one frees the lock. A break or the
-// session's end frees all at once. Refused with kInvalid without an owner, and for permits. Refused
-// with kConflict if the owner asks to share what it holds exclusively (see Downgrade), or to share
-// again behind a waiter that waits for its first share.
+// `reentrant`: a session and owner that holds the lock exclusively can take it again. The answer is
+// LockGranted with the same token, and with the count in `holds`. The first value and delay stay in
+// force. Each ReleaseLock of the token removes one hold, and the last one frees the lock. A break
+// or the session's end removes all holds at once. A reentrant request is refused:
+// - with kInvalid if it has no owner, or asks for permits;
+// - with kConflict if the owner asks to share a lock that it holds exclusively (see Downgrade);
+// - with kConflict if the owner asks for a second share while a waiter waits for its first share.
 //
 // `detect_deadlock`: a wait that would complete a cycle of owners is refused with kDeadlock and the
-// cycle. Each owner in it waits for a lock that the next one holds, or for which the next one waits
-// earlier. An owner is one line of work that continues when it has everything it waits for. A
-// semaphore counts only if nobody outside the cycle could free enough permits. The search runs only
-// when a wait with this option begins. It misses cycles of more than kCycleMax owners, and those
-// that take thousands of steps to find. Refused with kInvalid without an owner.
+// cycle. In a cycle, each owner waits for a lock that the next owner holds, or for which the next
+// owner is ahead in the queue. LockOptions::detect_deadlock (mutex.h) has the limits of the search,
+// and AcquireOptions (semaphore.h) the rule for permits. Refused with kInvalid without an owner.
 struct AcquireLock {
   std::string name;
   std::int64_t wait_ns = 0;  // 0: try; kWaitForever: no deadline
   std::string value;         // text for people who inspect the lock
   LockMode mode = LockMode::kExclusive;
-  std::uint64_t permits = 0;  // of kPermits only: from 1 to `total`
+  std::uint64_t permits = 0;  // for kPermits only: from 1 to `total`
   std::uint64_t total = 0;
-  // How long nobody gets the lock after its holder's session expired or the lock was broken. So the
-  // lost holder's last writes can finish. For kExclusive only.
+  // How long the lock stays unavailable after this holder's session expired or the lock was broken.
+  // The delay lets the lost holder's last writes finish. For kExclusive only.
   std::int64_t delay_ns = 0;
-  std::string owner;  // tells users of one session apart; may be empty
+  std::string owner;  // names one user of a shared session; may be empty
   bool reentrant = false;
   bool detect_deadlock = false;
 };
 // What the machine remembers of a request, whichever command it came with. Each wait and each hold
-// contains it whole.
+// contains a full copy.
 struct LockRequest {
   LockRequest() = default;
   explicit LockRequest(const AcquireLock& asked, std::uint32_t priority_asked = 0)
@@ -99,17 +98,19 @@ struct LockRequest {
   LockMode mode = LockMode::kExclusive;
   std::uint8_t priority = 0;  // of a Campaign
 };
-// Takes several locks, all or none. The request enters all their queues at one revision. It is
-// granted when it is at the head of each queue and all the locks are free for it. Until then no
-// later request passes it in any of them. So requests for the same locks, in any order, cannot
-// deadlock. Answered, waited for and cancelled like an AcquireLock. `name` in LockQueued and
-// LockHeld is the first lock that is not free.
+// One lock of an AcquireAll.
+//
+// AcquireAll takes several locks, all or none. The request enters all their queues at one revision.
+// It is granted when it is at the head of each queue and all the locks are available to it. Until
+// then, no later request overtakes it in any of the queues. So requests for the same locks cannot
+// deadlock, whatever their order. Answers, waits and cancellation work as for AcquireLock. `name`
+// in LockQueued and LockHeld is the first lock that is not available.
 //
 // The token of all the locks is the revision of the grant. Each lock is released, broken or
 // downgraded by itself.
 //
-// Refused with kInvalid: no name, more than Limits::locks_at_once_max, a name twice, or permits.
-// Refused with kConflict like an AcquireLock of any of the names.
+// Refused with kInvalid: an empty list, more than 64 locks, a duplicate name, or permits. Refused
+// with kConflict if an AcquireLock of any of the names would be.
 struct LockInSet {
   std::string name;
   LockMode mode = LockMode::kExclusive;  // or kShared
@@ -117,30 +118,31 @@ struct LockInSet {
 struct AcquireAll {
   std::vector<LockInSet> locks;
   std::int64_t wait_ns = 0;  // 0: try; kWaitForever: no deadline
-  std::string value;         // as in AcquireLock, for each lock; so are the rest
+  std::string value;         // this and the rest: as in AcquireLock, for each lock
   std::string owner;
   bool detect_deadlock = false;
   std::int64_t delay_ns = 0;  // for each exclusive lock; kInvalid if there is none
 };
-// Turns an exclusive lock into a shared one with the same token: LockGranted, also if it is shared
-// already. The waiting readers up to the next writer get it too. kConflict while the owner holds it
-// more than once.
+// Turns an exclusive lock into a shared one with the same token. The answer is LockGranted, even if
+// the lock is already shared. The waiting readers up to the next writer get the lock too. kConflict
+// while the owner holds the lock more than once.
 struct Downgrade {
   std::string name;
   Revision token = 0;
 };
 // Ends the wait of this session's AcquireLock, AcquireAll, Campaign, Observe, Begin or
-// AwaitOperation with that sequence. The answer is WaitCancelled, or LockGranted or AttemptStarted
-// if the grant came first. If the other command has not arrived yet, it will be cancelled when it
-// does.
+// AwaitOperation whose sequence number is `acquire`. The answer is WaitCancelled. If the grant came
+// first, the answer is LockGranted or AttemptStarted. If the other command has not arrived yet, it
+// is cancelled when it arrives.
 struct CancelWait {
   Sequence acquire = 0;
-  // A member sets this for a wait that its rules no longer allow. The command then takes no
-  // sequence, and the session gets a WaitEndedEvent. If there is no such wait, nothing happens.
+  // A member sets this to end a wait that its rules no longer allow. The command then needs no
+  // sequence number, and the session gets a WaitEndedEvent. If there is no such wait, nothing
+  // happens.
   bool denied = false;
 };
-// Gives one grant back, or one hold of a reentrant one. It names the grant, so a repeat cannot free
-// a later one.
+// Releases one grant, or one hold of a reentrant grant. The token names the grant, so a repeated
+// command cannot free a later grant.
 struct ReleaseLock {
   std::string name;
   Revision token = 0;
@@ -150,33 +152,36 @@ struct ReleaseLock {
 
 inline constexpr std::uint32_t kPriorityMax = 255;
 
-// Leads the election, or becomes a candidate. Answered, waited for and cancelled like an
-// AcquireLock, with the term as the token. The candidate with the greatest priority is elected
-// first, then the one that came first. A priority never deposes a leader.
+// Wins the election, or becomes a candidate. Answers, waits and cancellation work as for
+// AcquireLock, with the term as the token. The candidate with the highest priority is elected
+// first, and among equals the earliest. A higher priority never deposes a current leader.
 struct Campaign {
   std::string name;
   std::int64_t wait_ns = kWaitForever;
   std::string value;  // what observers see of the leader, such as its address
   std::uint32_t priority = 0;
 };
-// Changes the leader's value: Proclaimed, or kNotHeld if the session does not lead with that term.
+// Changes the leader's value. The answer is Proclaimed, or kNotHeld if the session does not lead
+// with that term.
 struct Proclaim {
   std::string name;
   Revision term = 0;
   std::string value;
 };
-// Ends the term: LockReleased. It names the term, so a late command cannot end a later term.
+// Ends the term. The answer is LockReleased. The command names the term, so a delayed command
+// cannot end a later term.
 struct Resign {
   std::string name;
   Revision term = 0;
 };
-// Ends the term in favour of one candidate, whatever its place in the queue: LockReleased. The
-// candidate leads in the same entry. kAbsent if the candidate is gone; then nothing changes.
+// Ends the term in favour of one candidate, whatever its place in the queue. The candidate leads
+// from the same log entry on. The answer is LockReleased. If the candidate is gone, the answer is
+// kAbsent, and nothing changes.
 struct HandOver {
   std::string name;
   Revision term = 0;
   SessionId candidate = 0;
-  Sequence campaign = 0;  // the candidate's own; see ElectionDescription
+  Sequence campaign = 0;  // Candidate::campaign, from ElectionDescription
 };
 
 // ---- Watching
@@ -184,15 +189,15 @@ struct HandOver {
 // Asks for the changes of a lock or an election after the revision `after`. The answer is Observed
 // if there are any, or if `after` is 0. Otherwise it is Observing, and exactly one ChangedEvent
 // follows, unless a CancelWait or the session's end comes first. To miss nothing, an observer sets
-// `after` to the last revision that it got. The last Limits::changes_kept changes are kept; those
-// of locks only from when the lock was first observed.
+// `after` to the last revision that it got. The last 32 changes are kept. A lock's changes are
+// recorded only once it has been observed.
 struct Observe {
   ObjectKind kind = ObjectKind::kElection;
   std::string name;
   Revision after = 0;
 };
 
-// ---- Idempotent operations. Scope and key name one.
+// ---- Idempotent operations. A scope and a key identify an operation.
 
 // Begins an attempt at the operation. The answer is one of these:
 //   AttemptStarted     The attempt belongs to this session
@@ -200,20 +205,23 @@ struct Observe {
 //   OperationDone      The stored outcome
 //   kMismatch          The key was begun with another fingerprint
 //
-// An attempt ends when it finishes or its session ends. After its deadline another session may take
-// it over; until one does, its token can still finish it. With `wait_ns` and AttemptInProgress,
-// exactly one event follows, unless a CancelWait or the session's end comes first:
+// An attempt ends when it finishes or its session ends. After the attempt's deadline, another
+// session may take over. Until then, the attempt's token can still finish it.
+//
+// If `wait_ns` is not 0 and the answer is AttemptInProgress, exactly one event follows, unless a
+// CancelWait or the session's end comes first:
 //   AttemptStartedEvent  The session takes over, in the order of the Begins
 //   OperationEndedEvent  There is an outcome, which another Begin will return
 //   WaitEndedEvent       The wait is over
 //
-// With `lock`, the session takes the attempt and that lock, exclusively, as one. They share one
-// token, and everything that ends one ends the other in the same entry. So no session finishes an
-// attempt after it lost the lock. The command waits in the lock's queue, not in the key's. The
-// record is examined when the command arrives, and again when the lock is free for it. If there is
-// an outcome, another fingerprint or an attempt without that lock by then, the event is
-// OperationEndedEvent, and the next waiter gets the lock. Refused with kConflict while the key is
-// attempted without that lock.
+// With `lock`, the session takes the attempt and that exclusive lock together. They share one
+// token. Whatever ends one of them ends the other in the same log entry. So no session finishes an
+// attempt after it lost the lock. The command waits in the lock's queue, not in the key's. It is
+// refused with kConflict while an attempt without that lock is in progress.
+//
+// The machine checks the key's record when the command arrives, and again when the lock becomes
+// available. The second check may find an outcome, another fingerprint, or an attempt without that
+// lock. The event is then OperationEndedEvent, and the next waiter gets the lock.
 struct Begin {
   std::string scope;  // may be empty; without NUL
   std::string key;
@@ -225,16 +233,16 @@ struct Begin {
   std::string lock;   // empty: none
   std::string value;  // of the lock, as in AcquireLock
 };
-// Stores how far the attempt has come, for the session that may take over, and restarts its
-// deadline: AttemptExtended. kNotHeld if the token is not that of the current attempt. The same
-// holds for the commands below.
+// Stores the attempt's progress for a session that may take over, and restarts the attempt's
+// deadline. The answer is AttemptExtended. This command, Extend and FinishAttempt are refused with
+// kNotHeld if `token` is not the current attempt's.
 struct Checkpoint {
   std::string scope;
   std::string key;
   Revision token = 0;
   std::string point;
 };
-// Sets the attempt's deadline to `deadline_ns` from now: AttemptExtended.
+// Sets the attempt's deadline to `deadline_ns` from now. The answer is AttemptExtended.
 struct Extend {
   std::string scope;
   std::string key;
@@ -243,27 +251,28 @@ struct Extend {
 };
 enum class Outcome : std::uint8_t {
   kCompleted = 0,  // stored, and the answer to every later Begin
-  kFailed = 1,     // stored as a failure that no retry changes
+  kFailed = 1,     // stored as a permanent failure
   kAbandoned = 2,  // not stored; the next Begin is a new attempt
 };
-// Ends the attempt: AttemptFinished.
+// Ends the attempt. The answer is AttemptFinished.
 struct FinishAttempt {
   std::string scope;
   std::string key;
   Revision token = 0;
   Outcome outcome = Outcome::kCompleted;
-  std::string response;  // of the first two outcomes
+  std::string response;  // for kCompleted and kFailed
 };
-// Waits for an outcome and never starts the operation. The answer is OperationDone, kAbsent if
-// nobody has begun it, or AttemptInProgress. Then exactly one event follows, OperationEndedEvent or
-// WaitEndedEvent, unless a CancelWait or the session's end comes first.
+// Waits for an outcome, and never starts the operation. The answer is OperationDone,
+// AttemptInProgress, or kAbsent if no session has begun the key. After AttemptInProgress, exactly
+// one OperationEndedEvent or WaitEndedEvent follows, unless a CancelWait or the session's end comes
+// first.
 struct AwaitOperation {
   std::string scope;
   std::string key;
   std::int64_t wait_ns = kWaitForever;
 };
-// Deletes an outcome, or what an attempt without outcome left: OperationForgotten, also if there
-// was nothing. kConflict while an attempt is in progress or anybody waits.
+// Deletes a key's outcome or recovery point. The answer is OperationForgotten, even if there was no
+// record. kConflict while an attempt is in progress or a session waits.
 struct Forget {
   std::string scope;
   std::string key;
@@ -271,25 +280,25 @@ struct Forget {
 
 // ---- For administrators
 
-// Takes a lock, permits, a term or an attempt from the session that has it with that token:
-// LockBroken, or kAbsent if none has. The loser gets a LockLostEvent. Observe and the reads show
-// the break, with the label of the session that broke it and the reason. With
-// LockDescription::delay as the token, it ends that delay.
+// Takes a lock, permits, a term or an attempt from the session that holds it with `token`. The
+// answer is LockBroken, or kAbsent if no session has that token. The former holder gets a
+// LockLostEvent. Observe and the reads show the break, with the reason and the label of the session
+// that sent it. If `token` is a LockDescription::delay, the command ends that delay.
 struct BreakLock {
   ObjectKind kind = ObjectKind::kLock;
-  std::string scope;  // of operations only
+  std::string scope;  // for kOperation only
   std::string name;
   Revision token = 0;
   std::string reason;
 };
 
-// Sets a quota, or removes it if it has no limit: QuotaList. Clients keep what they have. kLimit if
-// there are too many.
+// Sets a quota, or removes it if it has no limit. The answer is QuotaList, or kLimit if there are
+// too many quotas. Clients keep what they already hold.
 struct SetQuota {
   Quota quota;
 };
 
-// Reads. They are never in the log. The machine answers them after ReadIndex.
+// Reads. They are not written to the log. The machine answers them after Raft's ReadIndex check.
 struct GetLock {
   std::string name;
 };
@@ -321,35 +330,35 @@ struct ListSessions {
 struct ListQuotas {};
 // Answered by the member that receives it, also without a leader.
 struct GetStatus {};
-// Changes the members. The leader answers with its status when the change is done. Safe to repeat.
-// Consensus handles these commands, so they are not in the log of the state machine.
+// What a ChangeMembers command does. The leader answers with its status when the change is done.
+// Each action is safe to repeat. The consensus layer handles these commands, not the state machine.
 enum class MemberAction : std::uint8_t {
-  kAdd = 0,       // `name` at `address`, started with a list that has it, becomes a voter
-  kRemove = 1,    // `name` is no member any more, and is told so
+  kAdd = 0,       // `name` at `address` joins, and becomes a voter when it has caught up
+  kRemove = 1,    // `name` is removed, and is notified
   kPromote = 2,   // the learner `name` becomes a voter, once it has caught up
   kTransfer = 3,  // leadership goes to `name`, or, if that is empty, to the voter that lags least
-  // For the receiving member itself, after a majority lost its data: `name` begins a new cluster
-  // with the data that it has (docs/recovering.md, A majority is lost).
+  // Sent to `name` itself, after a majority lost its data. That member starts a new cluster from
+  // its own data (docs/recovering.md, A majority is lost).
   kRecover = 4,
-  // For the sending member itself, which is about to stop and forget its state. It becomes a
-  // learner once the others hold everything that it does. So no majority needs it.
+  // Sent by a member in memory that is about to stop. The member becomes a learner once the others
+  // have all its data. So no majority depends on it.
   kLeave = 5,
-  // For the sending member itself, which is about to stop and keeps its state on disk. Answered
-  // once the others can elect a leader without it.
+  // Sent by a member with a disk that is about to stop. Answered once the others can elect a leader
+  // without that member.
   kPause = 6,
 };
 struct ChangeMembers {
   MemberAction action = MemberAction::kAdd;
   std::string name;
-  std::string address;            // of kAdd
-  std::string replaced;           // of kAdd: a member to remove in the same change; of kTransfer:
-                                  // the leader that hands over. Any other one has done so
-  std::vector<std::string> lost;  // of kRecover: voters that never come back with their data
-  bool assert_new = false;        // of kRecover: nobody holds a lock any more
+  std::string address;            // for kAdd
+  std::string replaced;           // for kAdd: a member to remove in the same change. For kTransfer:
+                                  // the leader that should hand over; done if another member leads
+  std::vector<std::string> lost;  // for kRecover: voters that never return with their data
+  bool assert_new = false;        // for kRecover: no earlier holder is still alive
 };
 
-// One of the above. It is a class of its own, like ReplyResult and EventBody, so that the code to
-// copy, move and destroy it is compiled only once.
+// Any one of the commands above. Like ReplyResult and EventBody, it is a class and not an alias, so
+// that the code to copy, move and destroy it is compiled only once.
 class Operation
     : public std::variant<OpenSession, RenewSession, CloseSession, AcquireLock, CancelWait,
                           ReleaseLock, Campaign, Proclaim, Resign, HandOver, Observe, Begin,
@@ -370,16 +379,16 @@ class Operation
 struct Command {
   std::uint32_t machine_version = kMachineVersion;
   SessionId session = 0;  // 0 for OpenSession and reads
-  InstanceKey key;        // the opener's; a command with another is refused
-  // Numbers the commands that must take effect once: all writes except those that open, renew and
-  // close sessions. 0 for all others.
+  InstanceKey key;        // must be the key that opened the session
+  // The sequence number, which makes the command take effect only once. All writes have one, except
+  // those that open, renew and close sessions. 0 for all other commands.
   Sequence sequence = 0;
-  // The replies that the client has received: all up to `acknowledged_through`, and those in
-  // `acknowledged`, which are above it. The machine forgets them, and never executes their
-  // sequences again.
+  // The sequence numbers whose replies the client has received: all up to `acknowledged_through`,
+  // and the higher ones in `acknowledged`. The machine forgets those replies, and never executes
+  // those sequence numbers again.
   Sequence acknowledged_through = 0;
   std::vector<Sequence> acknowledged;
-  Revision events_seen_through = 0;  // events of this session that the client has
+  Revision events_seen_through = 0;  // the client has the session's events up to this revision
   Operation operation;
 };
 
@@ -410,7 +419,7 @@ inline bool IsForMember(const Operation& operation) {
   const auto* change = std::get_if<ChangeMembers>(&operation);
   return change != nullptr && change->action == MemberAction::kRecover;
 }
-// True for commands that keep or free something. They have a reserved share of every queue.
+// True for commands that renew or free something. They may use the reserved share of every queue.
 inline bool IsReserved(const Operation& operation) {
   return std::holds_alternative<RenewSession>(operation) ||
          std::holds_alternative<ReleaseLock>(operation) ||

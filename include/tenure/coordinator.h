@@ -34,40 +34,40 @@ struct CoordinatorOptions {
   // Options of the implicit session. The coordinator opens it when it is first needed, and again
   // after a loss.
   SessionOptions session = {};
-  // The seed of the random keys of its sessions. 0 takes random numbers from the system. For
-  // simulation only, because two coordinators with one seed would share their sessions.
+  // The seed for the sessions' random keys. 0 takes random numbers from the system. Set it only in
+  // simulations: two coordinators with the same seed would share their sessions.
   std::uint64_t seed = 0;
 };
 
 struct RecoverOptions {
-  // Voters that never come back with their data, because their machines are lost or their data is
-  // deleted. Members that run again without their data need not be named.
+  // The voters that will never return with their data, because their machines or disks are gone.
+  // Members that already run again without their data need not be named.
   std::vector<std::string> lost = {};
-  // Asserts that no process still holds a lock, a lead or an attempt of the earlier cluster.
-  // Without it, the cluster grants nothing for the longest TTL.
+  // Asserts that no process still holds a lock, a leadership or an attempt of the earlier cluster.
+  // Without this assertion, the cluster grants nothing for the longest TTL.
   bool assert_new = false;
   absl::Duration timeout = absl::Seconds(30);
 };
 
 // Cheap to copy; all copies are one coordinator. Thread-safe.
 //
-// Handles can be destroyed in any order and on any thread, because each one keeps alive what it
-// needs. A session closes in the background when the last handle that uses it is gone and its
-// outcomes are stored. A wait whose handles are all gone ends with kFailedPrecondition or
-// kCancelled. The connection ends with the last session. Only the last destructors wait: less than
-// a second for the cluster, and 2 s at most for a callback that is running.
+// Handles can be destroyed in any order and on any thread, because each handle keeps alive what it
+// needs. A session closes in the background once its last handle is gone and its outcomes are
+// stored. A wait whose handles are all gone ends with kFailedPrecondition or kCancelled. The
+// connection closes with the last session. Only the destructors of the last handles block. They
+// wait less than a second for the cluster, and up to 2 s for a running callback.
 //
-// Callbacks run on the backend's Loop: on its own thread, or on a thread that waits in a blocking
-// call of the same connection. So a callback must not block. Do not hold a mutex during a blocking
-// call if a callback locks the same mutex. A callback that throws ends the process
-// (std::terminate), unless its call says otherwise. docs/callbacks.md has the rules.
+// Callbacks run on the backend's event loop (Loop). That is the Loop's own thread, or a thread that
+// waits in a blocking call of the same connection. So a callback must not block. Do not hold a
+// mutex during a blocking call if a callback locks the same mutex. A callback that throws ends the
+// process (std::terminate), unless the call's comment says otherwise. See docs/callbacks.md.
 //
-// A `timeout` or `limit` that is negative counts as zero, and the call returns without waiting for
-// its answer. A negative `wait` is refused. docs/durations.md has every duration.
+// A negative `timeout` or `limit` counts as zero: the call returns without waiting for its answer.
+// A negative `wait` is refused. See docs/durations.md.
 //
 // Reads (Status, Inspect, Describe, Get, the lists), Forget and the calls for administrators have
 // these errors, besides their own:
-//   kUnavailable, kResourceExhausted  No cluster took the call, and nothing happened (retry-safe)
+//   kUnavailable, kResourceExhausted  No cluster accepted the call; nothing happened (retry-safe)
 //   kDeadlineExceeded, kUnknown       No answer came, so a change may have happened
 //   kCancelled                        The coordinator was shut down, or its last handle is gone
 //   kFailedPrecondition               The session that the call used is over
@@ -76,18 +76,19 @@ struct RecoverOptions {
 // The child can open a coordinator of its own.
 class Coordinator {
  public:
-  Coordinator() = default;  // empty: every call answers kFailedPrecondition
-  // Takes a backend. Open, OpenLocal and Member::coordinator() call this.
+  Coordinator() = default;  // empty: every call returns kFailedPrecondition
+  // Wraps a backend. Open, OpenLocal and Member::coordinator() call this.
   explicit Coordinator(std::shared_ptr<Backend> backend, CoordinatorOptions options = {});
 
-  // A lock in the implicit session.
+  // A lock in the implicit session (CoordinatorOptions::session).
   Mutex mutex(TextArg name) const;
   // A lock that can be shared, and a semaphore with `total` permits, in the implicit session.
   SharedMutex shared_mutex(TextArg name) const;
   Semaphore semaphore(TextArg name, std::uint64_t total) const;
-  // Several locks in the implicit session, all or none, without deadlock (lock_set.h). One round
-  // trip if all are free. Errors are those of Mutex and SharedMutex, for any of the names. Also
-  // kInvalidArgument for no name, a name twice, LockMode::kPermits, or more than 64 names.
+  // Takes several locks in the implicit session, all or none, without deadlock (lock_set.h). Costs
+  // one round trip if all are free. Errors are those of Mutex and SharedMutex, for any of the
+  // names. Also kInvalidArgument for an empty list, a duplicate name, LockMode::kPermits, or more
+  // than 64 names.
   absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,
                                           AcquireAllOptions options = {});
   void AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options, LockSetCallback done);
@@ -102,35 +103,41 @@ class Coordinator {
   void OpenSession(SessionOptions options,
                    absl::AnyInvocable<void(absl::StatusOr<Session>) &&> done);
 
-  // Ends the use of this coordinator in good order, for a service that stops. All of its sessions
-  // end, also those of OpenSession. A member has Member::Shutdown, which does the same and more.
-  //   1. All waits and campaigns end with kCancelled, and so do new ones.
-  //   2. `finish` runs on the calling thread. What is held stays held, so this is the time to let
-  //      requests end (grpc::Server::Shutdown) and to join the threads that lead.
-  //   3. What is still held is given back: others get the locks, the next candidates lead. Guards
-  //      stop being Valid(), and their lost() fires.
-  // Returns at most `limit` after `finish` has returned, unless a callback blocks the Loop. OK if
-  // the cluster has confirmed the end of every session, also of those that were dropped or lost
-  // before. Otherwise others may wait until the leases end: kUnavailable, kDeadlineExceeded or
-  // kUnknown, or kCancelled if the backend was shut down. If `finish` throws, step 3 is left out.
-  // Can be called again. Not from a Loop.
+  // Shuts this coordinator down gracefully, for a service that stops. Ends all its sessions,
+  // including those from OpenSession. A service with a member calls Member::Shutdown instead.
+  //   1. All waits and campaigns end with kCancelled. New ones fail with kCancelled too.
+  //   2. `finish` runs on the calling thread, while all locks are still held. Use it to drain
+  //      requests (grpc::Server::Shutdown) and to join threads that lead elections.
+  //   3. All remaining locks, leaderships and attempts are released. Their guards stop being
+  //      Valid(), and lost() fires. This step is skipped if `finish` throws.
+  //
+  // Returns at most `limit` after `finish` has returned, unless a callback blocks the Loop. Returns
+  // OK if the cluster has confirmed the end of every session, including sessions that were dropped
+  // or lost earlier. After an error, other processes may have to wait until the leases end. The
+  // errors are kUnavailable, kDeadlineExceeded, kUnknown, and kCancelled if the backend was shut
+  // down.
+  //
+  // Safe to call again. Do not call it from a callback or elsewhere on a Loop.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(5), absl::FunctionRef<void()> finish = [] {});
 
   using StatusCallback = absl::AnyInvocable<void(absl::StatusOr<ClusterStatus>) &&>;
-  // The cluster's members and state, as the member that answers sees them. Works without a leader.
-  // `done` runs once, on the backend's Loop or inside the call, and must not block. The blocking
-  // forms fail on a Loop's thread, here and below.
+  // The cluster's members and state, as the answering member sees them. Works without a leader.
+  //
+  // For this call and all below: `done` runs once, on the backend's Loop or inside the call, and
+  // must not block. The blocking form fails on a Loop's thread.
   absl::StatusOr<ClusterStatus> Status(DurationArg timeout = absl::Seconds(5));
   void Status(DurationArg timeout, StatusCallback done);
-  // Change the members. Each call answers when the change is done, and is safe to repeat. Start a
-  // new member with a list that contains it before you add it. It votes when it has caught up. A
-  // member can be removed while it is down. kDeadlineExceeded: the change may still happen.
+  // The next calls change the members (docs/changing.md). Each returns when the change is done, and
+  // is safe to repeat. After kDeadlineExceeded the change may still happen.
+  //
+  // Adds a member, which votes when it has caught up. First start that member with a list that
+  // contains it.
   absl::StatusOr<ClusterStatus> AddMember(TextArg name, TextArg address,
                                           DurationArg timeout = absl::Seconds(30));
   void AddMember(TextArg name, TextArg address, DurationArg timeout, StatusCallback done);
   // Adds a member in place of `replaced`, which can be down. `replaced` stays a member until the
-  // new one has caught up.
+  // new member has caught up. RemoveMember also works for a member that is down.
   absl::StatusOr<ClusterStatus> ReplaceMember(TextArg replaced, TextArg name, TextArg address,
                                               DurationArg timeout = absl::Seconds(30));
   void ReplaceMember(TextArg replaced, TextArg name, TextArg address, DurationArg timeout,
@@ -140,30 +147,33 @@ class Coordinator {
   absl::StatusOr<ClusterStatus> PromoteMember(TextArg name,
                                               DurationArg timeout = absl::Seconds(30));
   void PromoteMember(TextArg name, DurationArg timeout, StatusCallback done);
-  // To the voter that lags least if `name` is empty.
+  // Makes `name` the leader. An empty `name` chooses the voter that lags least.
   absl::StatusOr<ClusterStatus> TransferLeadership(TextArg name = "",
                                                    DurationArg timeout = absl::Seconds(30));
   void TransferLeadership(TextArg name, DurationArg timeout, StatusCallback done);
   // The last resort after a majority of the voters lost its data (docs/recovering.md). The member
-  // `name` begins a new cluster with the data that it has, and the other members join it when they
-  // start. Outcomes of operations are kept, all sessions end. This coordinator must be connected to
-  // that member only. kInvalidArgument says why the member must not be recovered, for example
-  // because a majority may still be there. Safe to repeat.
+  // `name` starts a new cluster from its own data. The other members join that cluster when they
+  // start. Outcomes of operations are kept, and all sessions end. Safe to repeat.
+  //
+  // This coordinator's only endpoint must be that member. kInvalidArgument: the recovery is
+  // refused, for example because a majority may still exist. The message says why.
   absl::StatusOr<ClusterStatus> RecoverMember(TextArg name, RecoverOptions options = {});
   void RecoverMember(TextArg name, RecoverOptions options, StatusCallback done);
-  // For administrators: takes a lock or a semaphore's permits from the holder with that token (see
-  // Mutex::Inspect). The holder's guards stop being Valid() as soon as its client hears of it, and
-  // their status() says who broke the lock and why. Only a fencing gate stops what the holder
-  // writes until then. Observers and Inspect see the break. It counts as a loss, so a lock_delay
-  // follows. kNotFound: nobody holds the lock with that token.
+  // For administrators: takes a lock, or a semaphore's permits, from the holder with `token` (see
+  // Mutex::Inspect). kNotFound: no holder has that token.
   //
-  // With the token of a lock_delay (LockDescription::delay) this ends the delay. Do so only when
-  // you know that the lost holder writes nothing more.
+  // The holder's guards stop being Valid() as soon as its client hears of the break. Until then,
+  // only a fencing gate stops the holder's writes. The guards' status() says who broke the lock and
+  // why. Observers and Inspect show the break. A break counts as a loss, so the holder's lock_delay
+  // starts.
+  //
+  // With the token of a lock_delay (LockDescription::delay), this call ends the delay. Do that only
+  // when you know that the lost holder has stopped writing.
   absl::Status BreakLock(TextArg name, Revision token, TextArg reason,
                          DurationArg timeout = absl::Seconds(5));
   void BreakLock(TextArg name, Revision token, TextArg reason, DurationArg timeout,
                  absl::AnyInvocable<void(absl::Status) &&> done);
-  // The same for the lead of an election, by its term, and for an attempt at an operation.
+  // Like BreakLock, for the leader of an election (by its term) and for an attempt.
   absl::Status BreakLeadership(TextArg name, Revision term, TextArg reason,
                                DurationArg timeout = absl::Seconds(5));
   void BreakLeadership(TextArg name, Revision term, TextArg reason, DurationArg timeout,
@@ -172,34 +182,34 @@ class Coordinator {
                             DurationArg timeout = absl::Seconds(5));
   void BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason, DurationArg timeout,
                     absl::AnyInvocable<void(absl::Status) &&> done);
-  // Sets what a client or names may have (docs/permissions.md). Without a limit it removes the
-  // quota. Clients keep what they have. kUnimplemented: in `memory:`, and while members with an
-  // older program are in the cluster.
+  // Sets the quota of a client or of a prefix of names (docs/permissions.md). A quota without any
+  // limit removes that quota. Clients keep what they already hold. kUnimplemented: the coordinator
+  // is `memory:`, or the cluster is still at machine version 1.
   absl::Status SetQuota(Quota quota, DurationArg timeout = absl::Seconds(5));
   void SetQuota(Quota quota, DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // All quotas, and how much of them is used.
   absl::StatusOr<QuotaList> ListQuotas(DurationArg timeout = absl::Seconds(5));
   void ListQuotas(DurationArg timeout, absl::AnyInvocable<void(absl::StatusOr<QuotaList>) &&> done);
-  // All locks that are held or waited for, sorted by name, from after `after` on, one page at a
-  // time. Linearizable.
+  // Lists the locks that are held or waited for, sorted by name. Returns up to `limit` locks whose
+  // names follow `after`. For the next page, pass the last name as `after`. Linearizable.
   absl::StatusOr<LockList> ListLocks(TextArg after = "", std::uint32_t limit = 1000,
                                      DurationArg timeout = absl::Seconds(5));
   void ListLocks(TextArg after, std::uint32_t limit, DurationArg timeout,
                  absl::AnyInvocable<void(absl::StatusOr<LockList>) &&> done);
-  // The same for elections that have a leader or candidates.
+  // Like ListLocks, for elections that have a leader or candidates.
   absl::StatusOr<ElectionList> ListElections(TextArg after = "", std::uint32_t limit = 1000,
                                              DurationArg timeout = absl::Seconds(5));
   void ListElections(TextArg after, std::uint32_t limit, DurationArg timeout,
                      absl::AnyInvocable<void(absl::StatusOr<ElectionList>) &&> done);
-  // The same for sessions, sorted by id.
+  // Like ListLocks, for sessions, sorted by id.
   absl::StatusOr<SessionList> ListSessions(SessionId after = 0, std::uint32_t limit = 1000,
                                            DurationArg timeout = absl::Seconds(5));
   void ListSessions(SessionId after, std::uint32_t limit, DurationArg timeout,
                     absl::AnyInvocable<void(absl::StatusOr<SessionList>) &&> done);
 
-  // The interface below the handles, for commands that have no handle yet. Null if this is empty.
+  // The backend, to send commands that have no handle. Null if this coordinator is empty.
   std::shared_ptr<Backend> backend() const;
-  // For Member: the sessions that Shutdown ends. Null if this is empty.
+  // Internal, for Member: the sessions that Shutdown ends. Null if this coordinator is empty.
   std::shared_ptr<client_internal::SessionGroup> sessions() const;
 
  private:

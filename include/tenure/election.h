@@ -6,8 +6,8 @@
 //   while (leadership->Valid()) RunOneRound(leadership->term());
 //
 // The term is a fencing token. Send it with every write that only the leader may make, and with the
-// reads that those depend on. Let the receiver refuse lower ones (fencing.h). Then a leader that
-// was paused past its lease changes nothing that its successor has read or written.
+// reads that those writes depend on. Let the receiver reject lower terms (fencing.h). Then a leader
+// that was paused past its lease cannot change what its successor has read or written.
 //
 // A session can be a candidate in any number of elections, also several times in one. An election
 // and a lock of the same name are independent.
@@ -40,11 +40,11 @@ class HandleCore;  // src/client/handle_core.h
 class LeadState;   // src/client/election.cc
 }  // namespace client_internal
 
-// The lead of an election, from Campaign until Resign, loss or destruction. Move-only. Thread-safe
-// except for moves and destruction.
+// Represents the leadership of an election, from Campaign until Resign, loss or destruction.
+// Move-only. Thread-safe except for moves and destruction.
 class Leadership {
  public:
-  Leadership() noexcept;  // empty: calls answer kFailedPrecondition
+  Leadership() noexcept;  // empty: calls return kFailedPrecondition
   explicit Leadership(std::unique_ptr<client_internal::Grant> grant);
   Leadership(Leadership&&) noexcept;
   Leadership& operator=(Leadership&&) noexcept;
@@ -57,15 +57,15 @@ class Leadership {
   Revision term() const;
   // The value that observers see: that of the campaign, or of the last successful Proclaim.
   std::string value() const;
-  // True while this process certainly leads. It compares this machine's clocks with the lease and
-  // does not use the network. Once false it stays false, unless a HandOver changes nothing.
+  // True while this process certainly leads. Compares this machine's clocks with the lease, and
+  // does not use the network. Once false, it stays false, except after a HandOver that fails.
   bool Valid() const;
-  // Fires once when the lead is lost, because the session ended or an administrator took the lead.
-  // Does not fire after Resign, HandOver or Session::Close.
+  // Fires once when the leadership is lost, because the session ended or an administrator broke the
+  // leadership. Does not fire after Resign, HandOver or Session::Close.
   std::stop_token lost() const;
-  // OK while Valid() is true. Otherwise it says why not: kAborted if an administrator took the
-  // lead, with who and why; kFailedPrecondition if the session is over, the lead is handed over, or
-  // this is empty.
+  // OK while Valid() is true. Otherwise it says why not:
+  //   kAborted             An administrator broke the leadership. The message says who and why
+  //   kFailedPrecondition  The session has ended, HandOver was called, or this object is empty
   absl::Status status() const;
 
   // Changes the value that observers see. One round trip and one round of replication. kNotFound:
@@ -74,8 +74,8 @@ class Leadership {
   absl::Status Proclaim(TextArg value, DurationArg timeout = absl::Seconds(5));
   void Proclaim(TextArg value, DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
-  // Ends the term, and the next candidate leads at once. The command names the term, so a late one
-  // cannot end a later term. The Leadership is empty in any case.
+  // Ends the term, and the next candidate leads at once. The command names the term, so a delayed
+  // command cannot end a later term. The Leadership is empty afterwards, whatever the result.
   //   OK                 This process led until now
   //   kNotFound          This process did not lead any more
   //   kDeadlineExceeded  No answer within `timeout`. The client retries in the background
@@ -83,9 +83,9 @@ class Leadership {
   absl::Status Resign(DurationArg timeout = absl::Seconds(5));
   void Resign(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
-  // Resigns in favour of one candidate (see Election::Describe), which leads at once, whatever its
-  // place in the queue. From the call on this Leadership is not Valid(), because the candidate may
-  // lead before the answer arrives.
+  // Resigns in favour of one candidate (see Election::Describe). That candidate leads at once,
+  // whatever its place in the queue. Valid() is false from the start of the call, because the
+  // candidate may lead before the answer arrives.
   //   OK                   The candidate leads, and the Leadership is empty
   //   kNotFound            The candidate is gone, and this process still leads if Valid() is true.
   //                        Or this process did not lead any more
@@ -100,7 +100,7 @@ class Leadership {
  private:
   friend class Election;
 
-  // Null if this is empty.
+  // Null if this object is empty.
   client_internal::Grant* held() const;
 
   std::shared_ptr<client_internal::Grant> grant_;
@@ -110,11 +110,11 @@ class Leadership {
 struct CampaignOptions {
   // What observers see of the leader, such as its address. Up to 4 KiB.
   std::string value = {};
-  // How long to be a candidate, from the call on. Zero leads at once or fails. A negative wait is
-  // refused. A wait needs no thread and no polling.
+  // How long to stay a candidate, from the start of the call. With zero, the call wins at once or
+  // fails. A negative wait is refused. A wait needs no thread and no polling.
   absl::Duration wait = absl::InfiniteDuration();
-  // The candidate with the greatest priority is elected first, then the one that came first. Up to
-  // 255. A priority never deposes a leader.
+  // From 0 to 255. The candidate with the highest priority is elected first. Among equal
+  // priorities, the earliest candidate wins. A higher priority never deposes a current leader.
   std::uint32_t priority = 0;
   // Ends the campaign with kCancelled.
   std::stop_token cancel = {};
@@ -126,13 +126,13 @@ class Election {
  public:
   using CampaignCallback = absl::AnyInvocable<void(absl::StatusOr<Leadership>) &&>;
 
-  Election() = default;  // empty: every call answers kFailedPrecondition
+  Election() = default;  // empty: every call returns kFailedPrecondition
   explicit Election(std::shared_ptr<client_internal::HandleCore> core) : core_(std::move(core)) {}
 
   const std::string& name() const;
 
-  // Becomes a candidate and then the leader. One round trip and one round of replication if nobody
-  // leads.
+  // Becomes a candidate, and blocks until this process is elected. Costs one round trip and one
+  // round of replication if the election has no leader.
   absl::StatusOr<Leadership> Campaign(CampaignOptions options = {});
   void Campaign(CampaignOptions options, CampaignCallback done);
   // The same with a value and default options.
@@ -143,19 +143,23 @@ class Election {
   }
 
   // Campaigns, calls `lead` each time this process is elected, and campaigns again when `lead`
-  // returns. Continues until options.cancel is stopped, and then returns OK. `lead` runs on the
-  // calling thread. It should return when leadership.Valid() is false or lost() fires; returning
-  // resigns. Run tries again after errors that pass, such as a missing cluster or a lost implicit
-  // session. It returns other errors, also the end of options.wait. If `lead` throws, Run resigns,
-  // and the exception leaves this call.
+  // returns. Returns OK when options.cancel is stopped.
+  //
+  // `lead` runs on the calling thread. It should return when leadership.Valid() is false or lost()
+  // fires. Returning resigns. If `lead` throws, Run resigns and rethrows.
+  //
+  // Run retries after transient errors, such as an unreachable cluster or a lost implicit session.
+  // It returns all other errors, including the end of options.wait.
   absl::Status Run(const CampaignOptions& options, absl::FunctionRef<void(Leadership&)> lead);
 
-  // The same without blocking. `lead` is called each time this process is elected. Call `again`
-  // once the term is finished and resigned, from any thread; dropping `again` does the same. `done`
-  // is called once, when options.cancel was stopped and the last term is over, or with an error
-  // that does not pass. Neither callback may block. Until `done`, the call counts as a copy of this
-  // handle. If `lead` throws, Run campaigns no more: once `again` is called or dropped, `done` gets
-  // kUnknown with the exception's text.
+  // The same without blocking. Neither callback may block. Until `done` runs, the call keeps the
+  // election and its session alive, like a copy of this handle.
+  // - `lead` runs each time this process is elected. When the term is finished and resigned, call
+  //   or destroy `again`, from any thread. Run then campaigns again.
+  // - `done` runs once: when options.cancel is stopped and the last term is over, or with a
+  //   permanent error.
+  // - If `lead` throws, Run stops campaigning. `done` gets kUnknown with the exception's text, once
+  //   `again` is called or destroyed.
   using Again = absl::AnyInvocable<void() &&>;
   void Run(CampaignOptions options, absl::AnyInvocable<void(Leadership, Again again)> lead,
            absl::AnyInvocable<void(absl::Status) &&> done);
@@ -166,8 +170,8 @@ class Election {
   void Describe(DurationArg timeout,
                 absl::AnyInvocable<void(absl::StatusOr<ElectionDescription>) &&> done);
 
-  // The current leader, and then every change. With a revision: every change after that one. Costs
-  // nothing until the first Next.
+  // Reports the current leader, and then every change. If `after` is not 0, reports every change
+  // after that revision instead. Costs nothing until the first Next.
   Observer Observe(Revision after = 0);
 
  private:

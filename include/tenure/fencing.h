@@ -1,4 +1,4 @@
-// The receiver's half of fencing tokens: a gate that refuses stale holders.
+// The receiver's side of fencing tokens: a gate that rejects stale holders.
 //
 // A lock cannot stop a holder that pauses past its lease and then writes (Kleppmann, "How to do
 // distributed locking", 2016). A gate can. It remembers the highest token that it has seen, and
@@ -14,7 +14,7 @@
 //   UPDATE accounts SET fence = :token WHERE id = :id AND fence <= :token RETURNING balance;
 //   UPDATE accounts SET balance = :balance, fence = :token WHERE id = :id AND fence <= :token;
 //
-// If no row changed, a later holder was there or the row is missing: stop (docs/fencing.md).
+// If no row changed, stop: a later holder has used the row, or it is missing (docs/fencing.md).
 #ifndef TENURE_FENCING_H_
 #define TENURE_FENCING_H_
 
@@ -42,8 +42,8 @@ class FencingGate {
   FencingGate(const FencingGate&) = delete;
   FencingGate& operator=(const FencingGate&) = delete;
 
-  // OK if no higher token was admitted before. The same token is admitted as often as its holder
-  // asks. Otherwise kFailedPrecondition, also for token 0, which no grant has.
+  // Returns OK unless a higher token was admitted before. So a holder can use its token any number
+  // of times. Returns kFailedPrecondition for a stale token, and for token 0, which no grant has.
   absl::Status Admit(Revision token) {
     if (token == 0)
       return absl::FailedPreconditionError("token 0 fences nothing: pass a guard's token()");
@@ -67,16 +67,17 @@ class FencingGate {
 };
 
 // One gate for each seat of a semaphore. Current holders have different seats, so their gates do
-// not conflict. A new holder of a seat shuts out the earlier one. Thread-safe. Use it like a
-// FencingGate: for reads too, and under the mutex of what the seats stand for.
+// not conflict. A new holder of a seat shuts out the earlier holder of that seat. Thread-safe. Use
+// it like a FencingGate: check reads too, and hold the mutex of the resource that the seat stands
+// for.
 class SeatGates {
  public:
-  // `total` is that of the semaphore.
+  // `total` is the semaphore's number of permits.
   explicit SeatGates(std::uint64_t total) : gates_(static_cast<std::size_t>(total)) {}
 
-  // Takes the guard's seats() and fence(), and admits them as FencingGate::Admit does.
-  // kInvalidArgument if there are no seats, or if one is not below the total. One comparison for
-  // each permit.
+  // Pass the guard's seats() and fence(). Checks the fence at each seat's gate, as
+  // FencingGate::Admit does. kInvalidArgument if `seats` is empty, or a seat is not below the
+  // total. Costs one comparison for each permit.
   absl::Status Admit(const std::vector<SeatRange>& seats, Revision fence) {
     if (seats.empty()) return absl::InvalidArgumentError("no seats: pass those of a guard");
     for (const SeatRange& range : seats) {

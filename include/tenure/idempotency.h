@@ -10,10 +10,10 @@
 // over, with a higher token and the last recovery point. A stored outcome answers every later Begin
 // until its retention is over.
 //
-// `fn` itself can still run twice, because its process can die after its write and before the
-// outcome is stored. So record attempt.key() in the same transaction as the write, and write
-// nothing if the key is there already (docs/idempotency.md). Give another service the key as its
-// own idempotency key. Neither the token nor a recovery point prevents a second write.
+// Your function can still run twice, because its process can die after its write and before the
+// outcome is stored. So record attempt.key() in the same transaction as the write, and skip the
+// write if the key is already there (docs/idempotency.md). If you call another service, pass it the
+// key as its own idempotency key. Neither the token nor a recovery point prevents a second write.
 #ifndef TENURE_IDEMPOTENCY_H_
 #define TENURE_IDEMPOTENCY_H_
 
@@ -45,17 +45,18 @@ class HandleCore;   // src/client/handle_core.h
 
 // True for failures that a retry would repeat, which are therefore worth storing: kInvalidArgument,
 // kNotFound, kAlreadyExists, kPermissionDenied, kFailedPrecondition, kOutOfRange, kUnimplemented.
-// False for failures that pass, such as kUnavailable, kAborted and kUnauthenticated.
+// False for transient failures, such as kUnavailable, kAborted and kUnauthenticated.
 //
-// A Tenure call within the operation can return kFailedPrecondition because its session is over.
-// That says nothing about the operation, so return another error, or set ExecuteOptions::stores.
+// A Tenure call inside your operation can return kFailedPrecondition because its session has ended.
+// That failure must not become the operation's outcome. So return another error, or set
+// ExecuteOptions::stores.
 bool IsLastingFailure(const absl::Status& failure);
 
 // The outcome of an operation.
 struct StoredOutcome {
   // The response that Complete stored, or the Status that Fail stored.
   absl::StatusOr<std::string> result = absl::UnknownError("none yet");
-  // How long the cluster still keeps it, in cluster time.
+  // How much longer the cluster keeps the outcome, in cluster time.
   absl::Duration expires_in;
 };
 
@@ -66,16 +67,16 @@ struct StoredOutcome {
 // Complete, Fail and Abandon end the attempt. Each of them, and each Checkpoint and Extend, takes
 // one round trip to the leader and one round of replication. They return
 //   OK                 Stored, or abandoned
-//   kAborted           Refused, and nothing was stored: another process took over, an administrator
-//                      broke the attempt, or it is finished
-//   kInvalidArgument   The response is longer than 64 KiB. Nothing was stored, and the attempt goes
-//                      on
-//   kDeadlineExceeded  No answer within `timeout`, so it may be stored. The client retries in the
-//                      background until the lease is over, even if all handles are destroyed
-//   kUnknown           The lease was over before an answer came, so it may be stored
+//   kAborted           Nothing was stored: another process took over, an administrator broke the
+//                      attempt, or the attempt is already finished
+//   kInvalidArgument   The response is longer than 64 KiB. Nothing was stored, and the attempt
+//                      continues
+//   kDeadlineExceeded  No answer within `timeout`, so the result may be stored. The client retries
+//                      in the background until the lease ends, even if all handles are destroyed
+//   kUnknown           The lease ended before an answer arrived, so the result may be stored
 class Attempt {
  public:
-  Attempt() noexcept;  // empty: calls answer kFailedPrecondition
+  Attempt() noexcept;  // empty: calls return kFailedPrecondition
   explicit Attempt(std::shared_ptr<client_internal::AttemptCore> core);
   Attempt(Attempt&&) noexcept;
   Attempt& operator=(Attempt&&) noexcept;
@@ -83,33 +84,34 @@ class Attempt {
 
   const std::string& scope() const;
   const std::string& key() const;
-  // The fencing token of the attempt. It is higher than that of all earlier attempts. A receiver
-  // that has seen it can refuse their late writes (fencing.h). It does not recognise a repeat: for
-  // that, send key().
+  // The attempt's fencing token, which is higher than the tokens of all earlier attempts. A
+  // receiver that has seen it can reject their late writes (fencing.h). The token does not let the
+  // receiver detect a repeated operation: send key() for that.
   Revision token() const;
   // 1 for the first attempt at this key, 2 for the second, and so on.
   std::uint64_t number() const;
-  // What an earlier attempt last gave to Checkpoint. Empty if there is none.
+  // The last value that an earlier attempt passed to Checkpoint. Empty if there is none.
   const std::string& recovery_point() const;
-  // True while the session certainly lives and the client knows of no other process that took over.
-  // Only the cluster judges the attempt's own deadline. So after the deadline another process may
-  // have taken over before Valid() turns false.
+  // True while the session is certainly alive and the client has not heard of a takeover. Only the
+  // cluster checks the attempt's own deadline. So after that deadline, another process may take
+  // over before Valid() turns false.
   //
-  // False from the call of Complete, Fail or Abandon on, because the next attempt may start before
-  // the answer arrives. True again if the answer says that the attempt goes on.
+  // False from the start of Complete, Fail or Abandon, because the next attempt may start before
+  // the answer arrives. True again if the answer says that the attempt continues.
   bool Valid() const;
-  // Fires when the attempt is lost: its session ended, or it was taken away. Does not fire after
-  // Session::Close, or once the cluster has answered Complete, Fail or Abandon with OK.
+  // Fires when the attempt is lost: its session ended, it was broken, or another process took over.
+  // Does not fire after Session::Close, or after Complete, Fail or Abandon has succeeded.
   std::stop_token lost() const;
   // OK while Valid() is true. Otherwise it says why not. kAborted if the attempt is finished, an
   // administrator broke it or its lock, or another process took over after the deadline; the
   // message says who. kFailedPrecondition if the session is over.
   absl::Status status() const;
 
-  // Stores how far the attempt has come, for the process that may take over (up to 4 KiB). Restarts
-  // the attempt's deadline. kAborted: another process took over, so stop. kUnavailable: an earlier
-  // Checkpoint or Extend is still under way. A step runs again if its process dies before the
-  // step's checkpoint is stored.
+  // Stores the attempt's progress, up to 4 KiB, for a process that may take over. Restarts the
+  // attempt's deadline. A step runs again if its process dies before the step's checkpoint is
+  // stored.
+  //   kAborted      Another process took over, so stop
+  //   kUnavailable  An earlier Checkpoint or Extend is still pending
   absl::Status Checkpoint(TextArg point, DurationArg timeout = absl::Seconds(5));
   void Checkpoint(TextArg point, DurationArg timeout,
                   absl::AnyInvocable<void(absl::Status) &&> done);
@@ -118,15 +120,16 @@ class Attempt {
   void Extend(DurationArg deadline, DurationArg timeout,
               absl::AnyInvocable<void(absl::Status) &&> done);
 
-  // Stores `response`, which answers every later Begin.
+  // Stores `response` as the outcome. Every later Begin returns it.
   absl::Status Complete(TextArg response, DurationArg timeout = absl::Seconds(5));
   void Complete(TextArg response, DurationArg timeout,
                 absl::AnyInvocable<void(absl::Status) &&> done);
-  // Stores a failure that no retry changes. It must not be OK.
+  // Stores a permanent failure as the outcome. `failure` must not be OK.
   absl::Status Fail(const absl::Status& failure, DurationArg timeout = absl::Seconds(5));
   void Fail(const absl::Status& failure, DurationArg timeout,
             absl::AnyInvocable<void(absl::Status) &&> done);
-  // Stores nothing: the next caller may start. The recovery point stays.
+  // Ends the attempt without an outcome, so that the next caller may start. The recovery point is
+  // kept.
   absl::Status Abandon(DurationArg timeout = absl::Seconds(5));
   void Abandon(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
@@ -141,25 +144,26 @@ class Attempt {
 struct BeginOptions {
   // How long to wait for another process's attempt. Zero does not wait.
   absl::Duration wait = absl::ZeroDuration();
-  // Ends the wait with kCancelled. As with LockOptions, a call whose wait is over has left the
-  // queue.
+  // Ends the wait with kCancelled. As with LockOptions, the call leaves the queue before it
+  // returns.
   std::stop_token cancel = {};
-  // After this time another process may take over, although the first one is alive. It counts from
-  // the start of the attempt, in cluster time. Until another process takes over, the first one can
-  // still complete the operation. There is no deadline by default: the session's lease finds a dead
+  // After this time another process may take over, even if this process is alive. Counts from the
+  // start of the attempt, in cluster time. Until another process takes over, this one can still
+  // complete the operation. There is no deadline by default: the session's lease detects a dead
   // process, and only you know how long a live one may take.
   absl::Duration deadline = absl::InfiniteDuration();
-  // How long the cluster keeps the outcome, or a recovery point without outcome. At most 100 years,
-  // and 30 days until all members have machine version 2 (docs/changing.md, Upgrade).
-  // The caller that attempts the operation sets it. A caller that waits can only lengthen it.
+  // How long the cluster keeps the outcome, or a recovery point without an outcome. At most 100
+  // years, or 30 days at machine version 1 (docs/changing.md, Upgrade). The caller that runs the
+  // attempt sets the retention. A caller that waits can only lengthen it.
   absl::Duration retention = absl::Hours(24);
-  // The name of a lock to take together with the attempt, in one command. Both share one token and
-  // end at the same moment. So a process that lost the lock cannot complete the operation, and the
-  // next holder finds the outcome or may start. The call waits in the lock's queue. All callers of
-  // a key must name the same lock: kFailedPrecondition while the key is attempted without it.
-  // Empty: no lock.
+  // The name of a lock to take together with the attempt, in one command. Empty: no lock.
+  //
+  // The lock and the attempt share one token, and end at the same moment. So a process that lost
+  // the lock cannot complete the operation. The next holder either finds the outcome or may start.
+  // The call waits in the lock's queue. All callers of a key must name the same lock. Begin fails
+  // with kFailedPrecondition while an attempt without that lock is in progress.
   std::string lock = {};
-  std::string value = {};  // of the lock, as LockOptions::value
+  std::string value = {};  // the lock's value, as in LockOptions
 };
 
 struct WaitOptions {
@@ -175,17 +179,17 @@ struct ExecuteOptions {
   absl::Duration retention = absl::Hours(24);
   std::string lock = {};
   std::string value = {};
-  // Which failures of `fn` are stored: IsLastingFailure if empty. Other failures abandon the
-  // attempt.
+  // Decides which failures of `fn` are stored as the outcome. Empty: IsLastingFailure. Other
+  // failures abandon the attempt.
   std::function<bool(const absl::Status&)> stores = {};
 };
 
 // The result of Begin.
 struct Begun {
   enum class State {
-    kStarted,     // `attempt` is yours
-    kInProgress,  // another process attempts it; see `progress`
-    kDone,        // `outcome` is there
+    kStarted,     // `attempt` is set: carry out the operation
+    kInProgress,  // another process runs the operation; see `progress`
+    kDone,        // `outcome` is set
   };
   State state = State::kInProgress;
   Attempt attempt;
@@ -204,7 +208,7 @@ struct Begun {
 //                        scope contains a NUL
 class IdempotencyStore {
  public:
-  IdempotencyStore() = default;  // empty: every call answers kFailedPrecondition
+  IdempotencyStore() = default;  // empty: every call returns kFailedPrecondition
   explicit IdempotencyStore(std::shared_ptr<client_internal::HandleCore> core)
       : core_(std::move(core)) {}
 
@@ -217,24 +221,24 @@ class IdempotencyStore {
              absl::AnyInvocable<void(absl::StatusOr<Begun>) &&> done);
 
   // Begins the operation and carries it out, or waits for its outcome. Returns what `fn` returned,
-  // here or in another process. `fn` runs on the calling thread, at most once in one call. If it or
-  // `stores` throws, the attempt is abandoned, and the exception leaves this call.
+  // here or in another process. `fn` runs on the calling thread, at most once in one call. If `fn`
+  // or `stores` throws, Execute abandons the attempt and rethrows.
   //
-  //   kAborted                     Another process still attempts the operation, and the wait is
-  //                                over
-  //   kDeadlineExceeded, kUnknown  `fn` ran, but its result was not stored, or that is not known:
-  //                                another process took over, no answer came, or the result is
-  //                                longer than 64 KiB. Call again for the outcome. Instead of a
-  //                                longer result return a reference, because otherwise the next
-  //                                call runs `fn` again
+  //   kAborted                     The wait is over, and another process still runs the operation
+  //   kDeadlineExceeded, kUnknown  `fn` ran, but its result may not be stored: another process took
+  //                                over, no answer arrived, or the result is longer than 64 KiB.
+  //                                Call again to get the outcome
   //   what `fn` returned           A failure is stored if IsLastingFailure or `stores` says so,
   //                                with its code and message but without payloads
+  //
+  // A result above 64 KiB is never stored, so the next call runs `fn` again. Return a reference to
+  // such a result instead, such as its id in your database.
   absl::StatusOr<std::string> Execute(TextArg key, TextArg fingerprint,
                                       absl::FunctionRef<absl::StatusOr<std::string>(Attempt&)> fn,
                                       ExecuteOptions options = {});
 
-  // Takes the result of an operation, once, from any thread. Dropping it abandons the attempt, and
-  // the call fails with kUnknown.
+  // Receives the result of an operation. Call it once, from any thread. Destroying `finish` without
+  // a call abandons the attempt, and Execute fails with kUnknown.
   using ResultCallback = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
   // The same without blocking. `fn` starts the operation and passes its result to `finish`. `fn`
   // runs at most once and `done` exactly once, on the backend's Loop, inside this call or inside
@@ -244,8 +248,8 @@ class IdempotencyStore {
                absl::AnyInvocable<void(Attempt&, ResultCallback finish) &&> fn,
                ExecuteOptions options, ResultCallback done);
 
-  // Waits for the outcome and never starts the operation. kNotFound: nobody has begun it. kAborted:
-  // there is no outcome yet, and the wait is over.
+  // Waits for the outcome, and never starts the operation. kNotFound: no caller has begun the key.
+  // kAborted: the wait is over, and there is no outcome yet.
   absl::StatusOr<StoredOutcome> Wait(TextArg key, WaitOptions options = {});
   void Wait(TextArg key, WaitOptions options,
             absl::AnyInvocable<void(absl::StatusOr<StoredOutcome>) &&> done);
@@ -255,13 +259,13 @@ class IdempotencyStore {
   void Get(TextArg key, DurationArg timeout,
            absl::AnyInvocable<void(absl::StatusOr<OperationDescription>) &&> done);
 
-  // Deletes the record, so that the next Begin is the first. Also OK if there was none.
-  // kFailedPrecondition while anybody attempts the operation or waits for it.
+  // Deletes the record, so that the next Begin starts the operation again. Also OK if there is no
+  // record. kFailedPrecondition while a caller runs the operation or waits for it.
   absl::Status Forget(TextArg key, DurationArg timeout = absl::Seconds(5));
   void Forget(TextArg key, DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
-  // The records of the scope, sorted by key, from after `after` on, one page at a time.
-  // Linearizable.
+  // Lists up to `limit` records of the scope whose keys follow `after`, sorted by key. For the next
+  // page, pass the last key as `after`. Linearizable.
   absl::StatusOr<OperationList> List(TextArg after = "", std::uint32_t limit = 1000,
                                      DurationArg timeout = absl::Seconds(5));
   void List(TextArg after, std::uint32_t limit, DurationArg timeout,
@@ -277,9 +281,9 @@ class IdempotencyStore {
 // The outcome in `description`, or kNotFound if there is none.
 absl::StatusOr<std::string> OutcomeOf(const OperationDescription& description);
 
-// The SHA-256 of `bytes`, as 64 hexadecimal digits. Use it as the fingerprint of requests that are
-// longer than a fingerprint may be. The bytes must be the same whenever the request is the same,
-// which a serialised protobuf does not ensure.
+// The SHA-256 of `bytes`, as 64 hexadecimal digits. Use it to fingerprint a request that is longer
+// than the limit of 512 bytes. Equal requests must have equal bytes. Protobuf's default
+// serialisation does not guarantee that.
 std::string Fingerprint(TextArg bytes);
 
 }  // namespace tenure

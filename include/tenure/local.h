@@ -7,9 +7,9 @@
 
 namespace tenure {
 
-// What "memory:" opens: a coordinator that shares nothing with others. Starts one thread, for
-// timers. Commands run on their caller's thread. Leases expire by this machine's clock, as in a
-// cluster. kResourceExhausted if the system refuses the thread.
+// Opens a coordinator with its own state in this process, as Open("memory:") does. Commands run on
+// the calling thread. Leases expire by this machine's clock, as in a cluster. Starts one thread,
+// for timers. kResourceExhausted if that thread cannot be started.
 absl::StatusOr<Coordinator> OpenLocal(CoordinatorOptions options = {});
 
 }  // namespace tenure

@@ -31,10 +31,9 @@ namespace tenure {
 // while the request waits for one lock, later requests for its other locks wait too, even if those
 // are free.
 //
-// There is no LockOptions::reentrant here. All locks of a set have the same token, but a lock that
-// the owner already holds has an older one. So ask only for locks that the owner does not hold yet.
-// Otherwise the request waits for itself until its wait is over, or fails at once with
-// `detect_deadlock`.
+// There is no LockOptions::reentrant here, because all locks of a set share one new token. So ask
+// only for locks that the owner does not hold yet. Otherwise the request waits for its own owner
+// until `wait` is over. With `detect_deadlock`, it fails at once.
 struct AcquireAllOptions {
   // As in LockOptions, for all locks together.
   absl::Duration wait = absl::InfiniteDuration();
@@ -47,25 +46,25 @@ struct AcquireAllOptions {
 };
 
 // Holds several locks, with one token for all. Move-only. Thread-safe except for moves, destruction
-// and changes to the single guards.
+// and changes to the individual guards.
 class LockSetGuard {
  public:
-  LockSetGuard() noexcept;  // empty: holds nothing, and calls answer kFailedPrecondition
-  // In the order of the request.
+  LockSetGuard() noexcept;  // empty: holds nothing, and calls return kFailedPrecondition
+  // Internal. `grants` are in the order of the request.
   explicit LockSetGuard(std::vector<std::unique_ptr<client_internal::Grant>> grants);
   LockSetGuard(LockSetGuard&&) noexcept;
   LockSetGuard& operator=(LockSetGuard&&) noexcept;
-  // Gives all locks back in the background, as LockGuard does.
+  // Releases all locks in the background, as LockGuard does.
   ~LockSetGuard();
 
   std::size_t size() const;
-  // The guard of one lock, in the order of the request. It can be given back, downgraded or fenced
-  // by itself. `i` must be below size().
+  // The guard of one lock, in the order of the request. You can release, downgrade or fence that
+  // lock by itself. `i` must be below size().
   LockGuard& operator[](std::size_t i);
   const LockGuard& operator[](std::size_t i) const;
-  // The token of all the locks. 0 if this is empty.
+  // The token of all the locks. 0 if this guard is empty.
   Revision token() const;
-  // True while all locks are certainly held. False after one of them was given back, moved away or
+  // True while all locks are certainly held. False after any of them was released, moved out or
   // broken, although the others may still be held.
   bool Valid() const;
   // Fires when any of the locks is lost.
@@ -73,18 +72,18 @@ class LockSetGuard {
   // OK while Valid() is true. Otherwise the status of the first guard that is not valid.
   absl::Status status() const;
 
-  // Gives back all locks that are still held. OK if all were held until now, otherwise the first
-  // other status: see LockGuard::Unlock. The guard is empty in any case.
+  // Releases all locks that are still held. Returns OK if all were held until now, and otherwise
+  // the first error (see LockGuard::Unlock). The guard is empty afterwards, whatever the result.
   absl::Status Unlock(DurationArg timeout = absl::Seconds(5));
   void Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
  private:
   struct State;
 
-  // Null if this is empty.
+  // Null if this guard is empty.
   State* held() const;
 
-  std::unique_ptr<State> state_;  // stays after Unlock(): another thread may look at it
+  std::unique_ptr<State> state_;  // outlives Unlock(): another thread may still read it
 };
 
 using LockSetCallback = absl::AnyInvocable<void(absl::StatusOr<LockSetGuard>) &&>;

@@ -35,12 +35,12 @@ class LockError : public std::runtime_error {
   absl::Status status_;
 };
 
-// Meets the standard's Lockable requirements. Belongs to one holder at a time, like the lock
-// itself. So it is not thread-safe except for lost(): give each thread its own. It cannot be copied
-// or moved, like std::mutex.
+// Meets the standard's Lockable requirements. An object stores the guard of one holder. So it is
+// not thread-safe, except for lost(): give each thread its own object. It cannot be copied or
+// moved, like std::mutex.
 class StdLockable {
  public:
-  // `options` apply to each lock(), and all but `wait` to each try_lock().
+  // `options` apply to each lock(). All of them except `wait` also apply to try_lock().
   explicit StdLockable(Mutex mutex, LockOptions options = {})
       : mutex_(std::move(mutex)), options_(std::move(options)) {}
   StdLockable(const StdLockable&) = delete;
@@ -50,7 +50,8 @@ class StdLockable {
   void lock() {
     if (absl::Status status = Take(options_); !status.ok()) throw LockError(std::move(status));
   }
-  // False if another holder has the lock or waits for it. Throws a LockError for any other reason.
+  // Returns false if another owner holds the lock or waits for it. Throws a LockError for any other
+  // failure.
   bool try_lock() {
     LockOptions once = options_;
     once.wait = absl::ZeroDuration();
@@ -59,10 +60,10 @@ class StdLockable {
     if (status.code() == absl::StatusCode::kAborted) return false;
     throw LockError(std::move(status));
   }
-  // Gives the lock back in the background. Returns at once and does not fail.
+  // Releases the lock in the background. Returns at once and does not fail.
   void unlock() noexcept { guard_ = LockGuard(); }
 
-  // Those of the guard that lock() took. 0, false and an empty token while there is none.
+  // As in LockGuard. While the lock is not held, they return 0, false and an empty stop token.
   Revision token() const { return guard_.token(); }
   bool Valid() const { return guard_.Valid(); }
   std::stop_token lost() const { return guard_.lost(); }

@@ -15,9 +15,9 @@
 
 namespace tenure {
 
-// Owns a pending timer. If it is destroyed or cancelled on the Loop's thread, the timer does not
-// fire any more. On another thread, the timer may already be running. Must not outlive its Loop.
-// Move-only. Can be empty.
+// Owns a pending timer. Destroying or cancelling the handle on the Loop's thread guarantees that
+// the timer does not fire. On another thread, the timer may already be running. The handle must not
+// outlive its Loop. Move-only. Can be empty.
 class TimerHandle {
  public:
   TimerHandle() = default;
@@ -45,12 +45,13 @@ class TimerHandle {
 //   2. It runs the work posted meanwhile.
 //   3. It runs the work deferred to the end of the turn.
 //   4. It waits.
-// In steps 1 and 2 each kind of work has a limit, and the rest waits for the next turn. So neither
-// a flood nor a chain of work keeps a timer from running. An actor can post its own processing when
-// the first message of a turn arrives. Then it sees all of the turn's messages at once.
+// In steps 1 and 2, each kind of work has a limit, and the rest waits for the next turn. So neither
+// a flood nor a chain of work starves a timer. To handle all messages of a turn as one batch, post
+// the handling when the first message arrives.
 //
-// Work must not block. Work that throws ends the process, also on a lent thread. All methods may be
-// called from any thread. When a Loop stops, it destroys posted work without running it.
+// Work must not block. Work that throws ends the process, even on a thread inside Drive. All
+// methods except Defer may be called from any thread. When a Loop stops, it destroys posted work
+// without running it.
 class Loop {
  public:
   virtual ~Loop() = default;
@@ -61,43 +62,46 @@ class Loop {
   // Runs `wake` once either clock reaches `when` (Instant::Reached), not before.
   [[nodiscard]] virtual TimerHandle At(Instant when, absl::AnyInvocable<void() &&> wake) = 0;
 
-  // Runs `work` on the Loop's thread. Work from one thread runs in its order. From the Loop's own
-  // thread this is cheap, and the work runs in the same turn unless that is over its limit.
+  // Runs `work` on the Loop's thread. Work from one thread runs in the order of its posts. A post
+  // from the Loop's own thread is cheap, and runs in the same turn unless that turn has reached its
+  // limit.
   virtual void Post(absl::AnyInvocable<void() &&> work) = 0;
 
   // Runs `work` at the end of this turn, after its posted work. From the Loop's thread only.
   // Transports send here what they have collected in the turn.
   virtual void Defer(absl::AnyInvocable<void() &&> work) = 0;
 
-  // True on the Loop's thread, and on a thread that Drive lends to the Loop.
+  // True on the Loop's thread, and on a thread that runs the Loop's turns inside Drive.
   virtual bool OnLoop() const = 0;
 
-  // For threads that wait for an answer of this Loop:
+  // The next two methods are for threads that block until this Loop has an answer.
 
-  // Lends the calling thread to the Loop. Runs `begin` as if it were posted, and then turns of the
-  // Loop on this thread until `done` returns true. So the answer does not have to wake another
-  // thread. Timers that are due run also if `done` is true at once. Returns false, and runs
-  // nothing, if the Loop does not accept the thread. The caller then waits for the Loop's own
-  // thread, between NoteWaiter(true) and NoteWaiter(false). Not from the Loop itself.
+  // Lets the calling thread run the Loop, which saves waking another thread. Runs `begin` as if it
+  // were posted. Then runs turns on this thread until `done` returns true. Due timers run even if
+  // `done` is true at once. Do not call it on the Loop.
+  //
+  // Returns false, and runs nothing, if the Loop declines the thread. The caller must then wait for
+  // the Loop's own thread, between NoteWaiter(true) and NoteWaiter(false).
   virtual bool Drive(absl::FunctionRef<void()> /*begin*/, absl::FunctionRef<bool()> /*done*/) {
     return false;
   }
-  // Called with true before a thread waits, and with false by the thread that answers it. The Loop
-  // uses this to decide whether to accept lent threads. That is best for a few callers; one thread
-  // for all is best for many.
+  // A thread calls this with true before it blocks. The thread that wakes it calls this with false.
+  // The Loop uses the count to decide whether Drive accepts threads. Drive is faster with few
+  // callers, and the Loop's own thread is faster with many.
   virtual void NoteWaiter(bool /*waits*/) {}
 
-  // kResourceExhausted if the system refused the Loop's thread. Such a Loop is stopped from the
-  // start, and runs nothing.
+  // kResourceExhausted if the Loop's thread could not be started. Such a Loop runs nothing.
   virtual absl::Status status() const { return absl::OkStatus(); }
 };
 
-// Reads both monotonic clocks of this machine (CLOCK_BOOTTIME, CLOCK_MONOTONIC_RAW). Nothing else
-// in the library reads a clock.
+// Reads both monotonic clocks of this machine (CLOCK_BOOTTIME, CLOCK_MONOTONIC_RAW). Leases and
+// timers use only these clocks. The library reads the wall clock for three other purposes: a new or
+// recovered cluster's first token, the audit log, and the dates in certificates. TimeLeft
+// (request.h) reads it for gRPC's deadlines.
 Instant ReadMonotonicClocks();
 
-// A Loop with its own thread. The destructor stops and joins the thread, so do not destroy the Loop
-// on it. Check status(): a limit on threads may have kept it from starting.
+// A Loop with its own thread. The destructor stops and joins that thread, so destroy the Loop on
+// another thread. Check status(), because the thread may have failed to start.
 std::unique_ptr<Loop> NewThreadLoop();
 
 }  // namespace tenure

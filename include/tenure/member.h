@@ -25,57 +25,59 @@ namespace tenure {
 
 class LeadBoard;  // src/member/lead_board.h
 
-// Tells whether this process leads the cluster's members. It is Raft's own leadership, for services
-// that need one leader among their members and nothing else. It needs no session and no round trip.
-// Cheap to copy, thread-safe. It outlives the Member, and is then always false.
+// Tells whether this member is the cluster's Raft leader. Use it if your service needs just one
+// leader among its members. It needs no session and no round trip. Cheap to copy, thread-safe. It
+// may outlive the Member; IsLeader() is then always false.
 //
-// IsLeader() compares the leader's lease with this machine's clocks. So no two members are leaders
-// at the same time, as long as clock speeds keep to MemberOptions::clock_drift_max. The clocks of a
-// paused virtual machine do not (docs/guarantees.md). A write that leaves while IsLeader() is true
-// may arrive later. So send term() with each read and write, and let the receiver refuse lower ones
-// (fencing.h). Terms cannot be compared with the tokens of locks.
+// IsLeader() compares the leader's lease with this machine's clocks. So no two members lead at the
+// same time, provided that clock speeds stay within MemberOptions::clock_drift_max. The clocks of a
+// paused virtual machine may not (docs/guarantees.md).
+//
+// A write that is sent while IsLeader() is true may arrive later. So send term() with each read and
+// write, and let the receiver reject lower terms (fencing.h). Do not compare terms with the tokens
+// of locks.
 class GroupLeadership {
  public:
-  GroupLeadership() = default;  // leads nothing
+  GroupLeadership() = default;  // never leads
   GroupLeadership(std::shared_ptr<LeadBoard> board, std::shared_ptr<void> keeps)
       : keeps_(std::move(keeps)), board_(std::move(board)) {}
 
   // Costs two clock readings. False at the beginning of a term, until the leader has its lease, and
   // from the moment at which it starts to hand leadership over.
   bool IsLeader() const { return term() != 0; }
-  // Raft's term while this member leads, otherwise 0. It is higher than that of every earlier
+  // The Raft term while this member leads, otherwise 0. It is higher than the term of every earlier
   // leader.
   Term term() const;
-  // Fires on the member's Loop when the present lead has ended for good, so its callbacks must not
-  // block. Has fired already if this member does not lead. While the followers are silent,
-  // IsLeader() can be false for a time although the lead has not ended.
+  // Fires when the current leadership has ended permanently. Has already fired if this member does
+  // not lead. Its callbacks run on the member's Loop, so they must not block. While the followers
+  // are silent, IsLeader() can be false for a time although lost() has not fired.
   std::stop_token lost() const;
 
  private:
-  std::shared_ptr<void> keeps_;  // keeps the clock that the board reads
+  std::shared_ptr<void> keeps_;  // keeps alive the clock that `board_` reads
   std::shared_ptr<LeadBoard> board_;
 };
 
 // A member runs on its transport's Loop. Thread-safe.
 //
-// A child of fork() has no member: all calls fail there with kFailedPrecondition, nothing leads,
-// and Stop and the destructor do nothing. The child also keeps neither the member's port nor its
-// data directory in use.
+// A child of fork() cannot use its parent's member. In the child, all calls fail with
+// kFailedPrecondition, IsLeader() is false, and Stop and the destructor do nothing. The child does
+// not keep the member's port or data directory in use.
 class Member {
  public:
-  // Starts the member and returns without waiting for the others. kInvalidArgument: wrong options,
-  // or `tls_*` or `require_tls` that the transport does not apply.
-  // kUnavailable: the address cannot be bound. Other errors come from the storage.
+  // Starts the member, and returns without waiting for the other members.
+  //   kInvalidArgument  An option is wrong, or the transport lacks a TLS option that is set
+  //   kUnavailable      The address cannot be bound
+  // Other errors come from Storage::Open.
   static absl::StatusOr<std::unique_ptr<Member>> Start(MemberOptions options,
                                                        std::unique_ptr<Transport> transport,
                                                        std::unique_ptr<Storage> storage);
-  // Stops the member, without waiting for the network. Like Stop, it waits for a callback that is
-  // running. exit() may destroy the member from a callback.
+  // Stops the member, without waiting for the network. Like Stop, it waits for a running callback.
+  // A callback may call exit(), even if that destroys the member.
   virtual ~Member() = default;
 
-  // A coordinator that uses this member. Commands run in this process if the member leads, and go
-  // through it to the leader otherwise. The coordinator is useless once the member has stopped: see
-  // Stop.
+  // A coordinator that uses this member. If the member leads, commands run in this process.
+  // Otherwise the member forwards them to the leader. After Stop, the coordinator's calls fail.
   virtual Coordinator coordinator(CoordinatorOptions options = {}) = 0;
 
   // Whether this member leads.
@@ -84,32 +86,36 @@ class Member {
   virtual MemberId id() const = 0;
   // The address that was bound.
   virtual std::string address() const = 0;
-  // What this member knows. `done` runs on its Loop, and must not block or throw.
+  // This member's view of the cluster. `done` runs on the member's Loop, and must not block or
+  // throw.
   virtual void GetStatus(absl::AnyInvocable<void(ClusterStatus) &&> done) = 0;
   // Hands leadership over, if this member leads. Call it before Stop, so that clients barely
-  // notice. Waits for one minimum election timeout at most. kUnavailable: no member could take
-  // over. Not from the Loop.
+  // notice. Blocks for at most election_timeout_min. kUnavailable: no member could take over. Do
+  // not call it on the Loop.
   virtual absl::Status HandOver() = 0;
-  // Prepares the end of this process: call it before Stop. So members can be restarted one after
-  // another without an interruption. A member with a disk waits until the others can serve without
-  // it, for 30 heartbeat intervals at most, and hands leadership over. A member in memory waits
-  // until the others hold everything that it does, and gives up its vote. kUnavailable: `limit` is
-  // over, and stopping may lose what this member holds. Not from the Loop.
+  // Prepares the cluster for this member's stop, so that a rolling restart interrupts nothing. Call
+  // it before Stop, and not on the Loop.
+  // - A member with a disk waits until the others can serve without it, for at most 30 heartbeat
+  //   intervals. Then it hands leadership over.
+  // - A member in memory waits until the others have all its data. Then it gives up its vote.
+  // kUnavailable: `limit` has passed, and stopping now may lose data that only this member has.
   virtual absl::Status Leave(absl::Duration /*limit*/) { return HandOver(); }
   template <typename Count, typename Period>
   absl::Status Leave(std::chrono::duration<Count, Period> limit) {
     return Leave(absl::Duration(DurationArg(limit)));
   }
-  // Ends this member and all use of it in good order. This is what a service calls on SIGTERM:
+  // Shuts this member and its coordinators down gracefully. A service calls this on SIGTERM:
   //
   //   member->Shutdown(absl::Seconds(10), [&] { server->Shutdown(); });
   //
-  // Does what Coordinator::Shutdown does for all of its coordinators, also for those that `finish`
-  // takes or drops, then Leave and Stop. So handlers that wait for a lock do not delay `finish`,
-  // and nobody waits for the locks and leads of this process. Returns at most `limit` after
-  // `finish` has returned. A member with a disk may take as long as HandOver beyond that. Not OK:
-  // others may have to wait until leases end, or what Leave says. The member has stopped
-  // in any case, so a second call cannot do better. Not from the Loop.
+  // First does what Coordinator::Shutdown does, for all coordinators of this member. That includes
+  // coordinators that `finish` creates or destroys. Then calls Leave and Stop. So handlers that
+  // wait for a lock do not delay `finish`, and other processes get this process's locks at once.
+  //
+  // Returns at most `limit` after `finish` has returned. A member with a disk may add the time of
+  // HandOver. An error means that other processes may have to wait until leases end, or that Leave
+  // failed. The member has stopped in any case, so a second call does not help. Do not call it on
+  // the Loop.
   virtual absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) {
     finish();
     absl::Status left = Leave(limit);
@@ -119,9 +125,10 @@ class Member {
   absl::Status Shutdown(DurationArg limit) {
     return Shutdown(limit, [] {});
   }
-  // Stops the member. Waits and calls under way end at once with kCancelled, or with kUnknown if
-  // they may have taken effect. New calls fail with kCancelled. The sessions of its coordinators
-  // end with their leases. Can be called again. Not from the Loop.
+  // Stops the member. Pending waits and calls end at once with kCancelled, or with kUnknown if they
+  // may have taken effect. New calls fail with kCancelled. The sessions of the member's
+  // coordinators are not closed, so their locks stay held until the leases end. Safe to call again.
+  // Do not call it on the Loop.
   virtual void Stop() = 0;
 };
 

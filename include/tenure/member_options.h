@@ -27,75 +27,81 @@ struct MemberOptions {
   // The directory for this member's data (docs/storage.md). Each member needs its own. Empty keeps
   // the data in memory. Used by StartMember only, because Member::Start takes a Storage.
   std::string data = {};
-  // Asserts that no process still holds a lock of an earlier cluster. Unless every member has it, a
-  // new cluster grants nothing for the maximum TTL.
+  // Asserts that no process still holds a lock of an earlier cluster. Unless every member sets this
+  // option, a new cluster grants nothing for `ttl_max`. Set it at the first start only.
   bool assert_new = false;
 
-  // The highest token that anybody remembers. Set it, on every member, only if all data of an
-  // earlier cluster is lost and the wall clock may have gone back. The tokens of the new cluster
-  // start far above it. 0 trusts the wall clock.
+  // The highest fencing token that an earlier cluster is known to have granted. The new cluster's
+  // tokens start far above it. Set it only if all data of that cluster is lost and the wall clock
+  // may be behind, and then on every member. 0 relies on the wall clock (docs/recovering.md,
+  // Clocks).
   Revision revision_floor = 0;
 
-  // For members with a disk. After a start from its data, the member does not vote until every
-  // other voter that kept its data has said what this member had reported. So the member finds out
-  // that its data is too old before it does harm, but it may wait for a voter that is down. Without
-  // this option it waits for one maximum election timeout. docs/storage.md has the remaining risks.
+  // For members with a disk. After a restart, a member asks the other voters what it had reported
+  // to them, to detect that its data is outdated. With this option, the member does not vote until
+  // every voter that kept its data has answered. So it may wait for a voter that is down. Without
+  // this option, it waits for one election_timeout_max (docs/storage.md, How older data is found).
   bool strict_restart = false;
 
-  // A follower misses the leader after a random time between the minimum and the maximum. With the
-  // defaults, a new leader is there in about half a second.
+  // The leader sends a heartbeat at this interval. A follower that hears no leader starts an
+  // election after a random time between the two timeouts. With the defaults, a new leader is
+  // elected in about half a second.
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
   absl::Duration election_timeout_min = absl::Milliseconds(300);
   absl::Duration election_timeout_max = absl::Milliseconds(600);
 
   // The longest lease that the cluster grants. Fixed at the cluster's first start.
   absl::Duration ttl_max = absl::Seconds(60);
-  // The largest error of every member's clock speed.
+  // The largest relative error of any member's clock speed: 0.01 is 1 %. From 0 to 0.2.
   double clock_drift_max = 0.01;
 
-  // The member takes a snapshot, and drops the log before it, when the log has grown by this much
-  // since the last snapshot. It does so earlier if the state is small: at four times the size of
-  // the last snapshot, but not below 8 MiB.
+  // The member takes a snapshot, and drops the log before it, when the log has grown by this many
+  // bytes. With a small state it does so earlier: when the log has grown by four times the last
+  // snapshot's size, but at least by 8 MiB.
   std::size_t snapshot_log_bytes = std::size_t{64} << 20;
-  // The longest log. Beyond it new commands fail with kResourceExhausted.
+  // The largest size of the log. Beyond it, new commands fail with kResourceExhausted.
   std::size_t log_bytes_max = std::size_t{512} << 20;
-  // The most commands without an answer. Beyond it new commands fail with kResourceExhausted. The
-  // last tenth is for renewals and for commands that free something.
+  // The largest number of unanswered commands. Beyond it, new commands fail with
+  // kResourceExhausted. The last tenth is reserved for renewals and for commands that free
+  // something.
   std::size_t commands_pending_max = 65536;
 
-  // Files for mutual TLS (docs/security.md): this process's certificate and those between it and
-  // its authority, its key, and the trusted authorities. They are read again when they change. All
-  // empty: plain text. Member::Start takes a Transport, and refuses TLS settings that it lacks.
+  // Paths of the files for mutual TLS (docs/security.md). The files are read again when they
+  // change. If all three are empty, the process uses plain text.
+  //   tls_cert  This process's certificate, and any intermediate certificates
+  //   tls_key   The private key of that certificate
+  //   tls_ca    The certificate authorities (CAs) to trust
+  // Member::Start fails if its Transport lacks a TLS option that is set here.
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
-  // Refuses members and clients that speak plain text.
+  // Rejects members and clients that use plain text. Leave it off while a cluster moves to TLS.
   bool require_tls = false;
 
-  // The file that says which clients may do what (docs/permissions.md, Rules). Everything else
-  // is refused with kPermissionDenied. It is read again when it changes, and has to be the same on
-  // every member. Empty: every client may do everything. This process itself always may.
-  // Needs `require_tls`, unless the transport is within this process.
+  // The path of the file that says what each client may do (docs/permissions.md, Rules). Other
+  // requests fail with kPermissionDenied. The file is read again when it changes, and must be the
+  // same on every member. Empty: every client may do everything. The rules do not apply to this
+  // member's own coordinators. Needs `require_tls`, unless the transport is in-process.
   std::string permissions = {};
 
-  // Leadership goes to the voter with the greatest priority that has caught up.
+  // Leadership moves to the voter with the highest priority, once that voter has caught up.
   std::uint32_t priority = 0;
-  // Lets the leader answer reads by its lease, without asking the followers. This is as safe as the
-  // locks themselves, because both rely on `clock_drift_max`.
+  // Lets the leader answer reads under its lease, without asking the followers. This is as safe as
+  // the locks themselves, because both rely on `clock_drift_max`.
   bool lease_reads = false;
 
-  // The seed of all random numbers except the incarnation. 0 draws one. For simulation.
+  // For simulations: the seed of all random numbers except the incarnation. 0 picks a random seed.
   std::uint64_t seed = 0;
-  // The incarnation, if the storage holds none. 0 draws one. For simulation.
+  // For simulations: the incarnation to use if the storage has none. 0 picks a random one.
   std::uint64_t incarnation = 0;
 
   // Called on the member's Loop with each line for the log, without a newline. The member prints
   // nothing itself.
   //
-  // `log`, `audit` and `on_stopped` must not block: the member sends no heartbeat and answers
-  // nobody until they return. A write to standard error or to a file can block. So put the line
-  // into a bounded queue, and let another thread write it. gRPC writes its own errors to standard
-  // error, also on the Loop, unless you call SilenceGrpc (grpc/process.h).
+  // `log`, `audit` and `on_stopped` must not block: until they return, the member sends no
+  // heartbeat and answers no request. A write to standard error or to a file can block. So put the
+  // line into a bounded queue, and let another thread write it. gRPC writes its own errors to
+  // standard error, even on the Loop, unless you call SilenceGrpc (grpc/process.h).
   absl::AnyInvocable<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
   // (docs/permissions.md, Audit log). It must not block.
@@ -103,21 +109,22 @@ struct MemberOptions {
   // Called once, on the Loop, if the member stops by itself. RestartHelps (errors.h) tells whether
   // to start it again, and the code says what to do:
   //   kAborted           Start the member again, as a new incarnation. The cluster lost its
-  //                      majority before it held anything, or this member's data was too old and
-  //                      was deleted
+  //                      majority before it stored anything, or this member's data was outdated
+  //                      and was deleted
   //   kPermissionDenied  The cluster removed this member, or another process has its name. A
   //                      restart changes nothing
   //   kDataLoss          The data is damaged. A restart changes nothing, and the message says what
   //                      to do
-  //   kAlreadyExists     The data belongs to another cluster: give the member its own
+  //   kAlreadyExists     The data belongs to another cluster: correct `data`
   //   any other          The storage failed, or the program cannot continue. The process should
   //                      exit
   absl::AnyInvocable<void(absl::Status why)> on_stopped = {};
 
-  // A file with the authorities of members' certificates. Then `tls_ca` counts for clients only.
-  // Empty: `tls_ca` counts for both.
+  // The path of a file with the CAs for members' certificates. `tls_ca` then applies to clients
+  // only. Empty: `tls_ca` applies to both.
   std::string tls_member_ca = {};
-  // A file with revocation lists. A certificate in one of them is refused, and its connections end.
+  // The path of a file with certificate revocation lists. A revoked certificate is rejected, and
+  // its open connections are closed.
   std::string tls_crl = {};
 };
 

@@ -28,17 +28,17 @@ class HandleCore;  // src/client/handle_core.h
 }  // namespace client_internal
 
 // Holds a lock from Lock() until Unlock() or destruction. Move-only. Thread-safe except for moves
-// and destruction: one thread can call Unlock() while another one asks Valid().
+// and destruction: one thread can call Unlock() while another thread calls Valid().
 //
-// A guard cannot stop a process that checks it, pauses past the lease, and then writes. So send
-// token() with every read and write, and let the receiver refuse lower tokens (fencing.h).
+// A process can check its guard, pause until the lease is over, and then write. So send token()
+// with every read and write, and let the receiver reject lower tokens (fencing.h).
 class LockGuard {
  public:
-  LockGuard() noexcept;  // empty: holds nothing, and calls answer kFailedPrecondition
+  LockGuard() noexcept;  // empty: holds nothing, and calls return kFailedPrecondition
   explicit LockGuard(std::unique_ptr<client_internal::Grant> grant);
   LockGuard(LockGuard&&) noexcept;
   LockGuard& operator=(LockGuard&&) noexcept;
-  // Gives the lock back in the background, and returns at once. Does not wait for a callback on
+  // Releases the lock in the background, and returns at once. Does not wait for a callback on
   // lost() that runs on another thread.
   ~LockGuard();
 
@@ -46,11 +46,11 @@ class LockGuard {
   // The fencing token. It is higher than that of every earlier grant in the cluster, and below
   // 2^53.
   Revision token() const;
-  // The number that a FencingGate compares. It is the token, except for a shared lock: there all
-  // current readers have the token of the first of them, so the gate admits them all.
+  // The number to pass to a FencingGate. For an exclusive lock it equals token(). For a shared lock
+  // it is the token of the first of the current readers, so that the gate admits all of them.
   Revision fence() const;
   // The seats of a semaphore's permits. Each permit has its own seat, a number below the total.
-  // Keep one FencingGate for each seat (SeatGates). {{0, 1}} for a lock.
+  // Keep one FencingGate for each seat (SeatGates). A lock has the single seat 0.
   std::vector<SeatRange> seats() const;
   // True while the lock is certainly held; see Session::Valid. Once false, it stays false.
   bool Valid() const;
@@ -63,58 +63,61 @@ class LockGuard {
   //   kFailedPrecondition  The session is over, or the guard is empty
   absl::Status status() const;
 
-  // Gives the lock back. One round trip to the leader and one round of replication. The guard is
-  // empty in any case.
+  // Releases the lock. Costs one round trip to the leader and one round of replication. The guard
+  // is empty afterwards, whatever the result.
   //   OK                 The lock was held until now
-  //   kNotFound          The lock had been lost before
+  //   kNotFound          The lock had already been lost
   //   kDeadlineExceeded  No answer within `timeout`. The client retries in the background until the
-  //                      lease is over
-  //   kUnknown           The lease was over before an answer came
+  //                      lease ends
+  //   kUnknown           The lease ended before an answer arrived
   absl::Status Unlock(DurationArg timeout = absl::Seconds(5));
   void Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
  private:
   friend class SharedMutex;
 
-  // Null if this is empty.
+  // Null if this guard is empty.
   client_internal::Grant* held() const;
 
-  // Stays after Unlock(), because another thread may look at it.
+  // Outlives Unlock(), because another thread may still read it.
   std::unique_ptr<client_internal::Grant> grant_;
 };
 
 struct LockOptions {
-  // How long to wait for the lock, from the call on. Zero tries once, and fails with kUnavailable
-  // if no cluster answers for 5 s. A negative wait is refused. Waiters are served in the order in
-  // which they came. A wait needs no thread and no polling.
+  // How long to wait for the lock, from the start of the call. The default is for ever, whereas
+  // `tenure lock` gives up after 30 s. Zero tries once, and fails with kUnavailable if no cluster
+  // answers for 5 s. A negative wait is refused. Waiters are served first come, first served. A
+  // wait needs no thread and no polling.
   //
-  // A call that ends without the lock has left the queue, so it is in nobody's way. That takes one
-  // round trip more, or two if the lock came at the last moment. If the cluster does not answer,
-  // the call returns after 2 s at most, and leaves the queue as soon as the cluster answers.
+  // A call that fails leaves the lock's queue before it returns, so it blocks no other waiter. That
+  // takes one more round trip, or two if the lock was granted at the last moment. If the cluster
+  // does not answer, the call returns after 2 s, and the client leaves the queue in the background.
   //
-  // Both limits, 5 s and 2 s, grow by twice the time that the session's last renewal took.
+  // Both limits, 5 s and 2 s, grow by twice the duration of the session's last renewal.
   absl::Duration wait = absl::InfiniteDuration();
   // Text for people who inspect the lock, up to 4 KiB.
   std::string value = {};
-  // Ends the wait with kCancelled, as `wait` does.
+  // A stop request on this token ends the wait with kCancelled. The call leaves the queue as above.
   std::stop_token cancel = {};
-  // After the holder was lost, or an administrator broke the lock, nobody gets the lock for this
-  // long. So the lost holder's last writes can finish where the receiver checks no token. Does not
-  // apply after an unlock. For exclusive locks only, an hour at most. An administrator can end the
-  // delay early (Coordinator::BreakLock).
+  // How long the lock stays unavailable after this holder's session expired, or after an
+  // administrator broke the lock. The delay lets the lost holder's last writes finish, for
+  // receivers that check no token. A normal unlock has no delay. For exclusive locks only, and at
+  // most an hour. An administrator can end the delay early (Coordinator::BreakLock).
   absl::Duration lock_delay = absl::ZeroDuration();
-  // Tells users of one session apart, up to 256 bytes. Two owners count like two sessions.
+  // Names one user of a shared session, such as a transaction. Two owners contend like two
+  // sessions. Up to 256 bytes.
   std::string owner = {};
-  // The owner can take its exclusive lock again at once. It gets another guard with the same token,
-  // and the last of these guards frees the lock. A break ends them all. Needs an owner. Off by
-  // default, because it hides that a function runs under a lock which its caller holds, too.
+  // Lets `owner` take its exclusive lock again at once. The owner gets another guard with the same
+  // token. The lock is free when the last of these guards is released. A break ends all of them.
+  // Needs an `owner`. Off by default, because it hides that a function runs under a lock that its
+  // caller also holds.
   bool reentrant = false;
   // Refuses a wait at once, with kAborted, if it would complete a cycle of owners that wait for
   // each other. DeadlockOf() lists the cycle. Needs an owner. Off by default, because owners must
   // be named with care.
   //
-  // An owner must be one line of work, such as a transaction, that continues only when it has
-  // everything it waits for. A process whose threads continue independently is not one.
+  // An owner must be one unit of work, such as a transaction, that continues only when it has
+  // everything that it waits for. A process whose threads run independently is not a valid owner.
   //
   // The search runs once, when the wait begins. It misses cycles of more than 16 owners, cycles
   // that take thousands of steps to find, and cycles completed by a wait without this option. So
@@ -125,31 +128,32 @@ struct LockOptions {
 // A handle for the lock of one name. Cheap to copy, thread-safe. Calls on one handle contend like
 // those of different processes, unless LockOptions::reentrant is set.
 //
-// Errors of Lock and TryLock. None of them leaves a lock behind: a grant that comes too late is
-// returned by itself.
-//   kAborted             Another session holds the lock, and the wait is over. The message says who
-//                        holds it, since when, and how many wait. Or the wait would never end: see
+// Errors of Lock and TryLock. After an error the caller holds no lock: the client releases a grant
+// that arrives too late.
+//   kAborted             The wait is over, and another session holds the lock. The message says who
+//                        holds it, since when, and how many wait. Or the wait would deadlock: see
 //                        LockOptions::detect_deadlock
 //   kCancelled           `cancel` was stopped, or the backend was shut down
 //   kUnavailable         No cluster answered within the wait (retry-safe)
 //   kResourceExhausted   The cluster is overloaded or full (retry-safe)
-//   kFailedPrecondition  The session is over: open a new one
+//   kFailedPrecondition  The session has ended: open a new one
 //   kInvalidArgument     The name is empty, or the name or value is too long
+//   kPermissionDenied    The cluster rejects this client, or no rule allows the call
 class Mutex {
  public:
   using LockCallback = absl::AnyInvocable<void(absl::StatusOr<LockGuard>) &&>;
 
-  Mutex() = default;  // empty: every call answers kFailedPrecondition
+  Mutex() = default;  // empty: every call returns kFailedPrecondition
   explicit Mutex(std::shared_ptr<client_internal::HandleCore> core) : core_(std::move(core)) {}
 
   const std::string& name() const;
 
-  // Blocks the calling thread. One round trip if the lock is free. Fails with kFailedPrecondition
-  // on a Loop's thread, which runs the callbacks, because it would wait for itself there.
+  // Blocks the calling thread. Costs one round trip if the lock is free. Fails with
+  // kFailedPrecondition in a callback or elsewhere on a Loop's thread, where it would deadlock.
   absl::StatusOr<LockGuard> Lock(LockOptions options = {});
   // The same without blocking. `done` runs once and must not block. It runs on the backend's Loop,
-  // inside this call, or inside the call that ended the wait (a cancel or a Close; with the local
-  // backend an Unlock).
+  // inside this call, or inside the call that ended the wait. That call can be a stop request,
+  // Session::Close or, with `memory:`, an Unlock.
   void Lock(LockOptions options, LockCallback done);
 
   // Lock without waiting.
@@ -161,8 +165,9 @@ class Mutex {
   void Inspect(DurationArg timeout,
                absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done);
 
-  // The current holder, and then every change. With a revision: every change after that one.
-  // Changes from before the lock was first observed are not known, and count as a gap.
+  // Reports the current holder, and then every change. If `after` is not 0, reports every change
+  // after that revision instead. The cluster records changes only once the lock has been observed,
+  // so earlier changes count as a gap.
   Observer Observe(Revision after = 0);
 
  private:
@@ -172,16 +177,16 @@ class Mutex {
 // A lock for one holder, or for many that share it. Cheap to copy, thread-safe. A Mutex of the same
 // name is the same lock.
 //
-// Waiters are served in the order in which they came, in both modes. So a stream of readers cannot
-// starve a writer. Errors are those of Mutex, and
-//   kFailedPrecondition  The same session and owner shares the lock and asks for it exclusively:
-//                        this would wait for itself. Give the share back first. Threads of one
-//                        process that contend need an owner each (LockOptions)
+// Waiters of both modes are served first come, first served. So a stream of readers cannot starve a
+// writer. Errors are those of Mutex, and
+//   kFailedPrecondition  The same session and owner holds the lock shared, and asks for it
+//                        exclusively. That would deadlock, so release the share first. Threads
+//                        that contend in one session each need their own LockOptions::owner
 class SharedMutex {
  public:
   using LockCallback = Mutex::LockCallback;
 
-  SharedMutex() = default;  // empty: every call answers kFailedPrecondition
+  SharedMutex() = default;  // empty: every call returns kFailedPrecondition
   explicit SharedMutex(std::shared_ptr<client_internal::HandleCore> core)
       : core_(std::move(core)) {}
 
@@ -198,14 +203,13 @@ class SharedMutex {
   absl::StatusOr<LockGuard> TryLockShared();
   void TryLockShared(LockCallback done);
 
-  // Turns an exclusive guard of this lock into a shared one with the same token. Nobody else gets
-  // the lock exclusively in between, and waiting readers get in. Also OK if the guard is shared
-  // already, so the call is safe to repeat.
-  //   kNotFound                    The lock is not held with that token any more. The guard stays
-  //                                as it is
-  //   kFailedPrecondition          The owner holds the lock more than once. The guard stays as it
-  //                                is
-  //   kDeadlineExceeded, kUnknown  The guard may be shared
+  // Turns an exclusive guard of this lock into a shared guard with the same token. No writer gets
+  // the lock in between, and waiting readers are admitted. Also OK if the guard is already shared,
+  // so the call is safe to repeat.
+  //   kNotFound                    The lock is no longer held with that token
+  //   kFailedPrecondition          The owner holds the lock more than once (reentrant)
+  //   kDeadlineExceeded, kUnknown  The guard may now be shared
+  // After the first two errors, the guard is unchanged.
   absl::Status Downgrade(LockGuard& guard, DurationArg timeout = absl::Seconds(5));
   void Downgrade(LockGuard& guard, DurationArg timeout,
                  absl::AnyInvocable<void(absl::Status) &&> done);

@@ -21,35 +21,37 @@ class ObserverCore;  // src/client/observer_core.h
 }
 
 struct News {
-  // True for the first news, which reports the current state. `change` then has only its revision.
+  // True for the first result of Next, which reports the current state. In `change`, only
+  // `revision` is set then.
   bool initial = false;
-  // Earlier changes are missing, because the cluster keeps only the last 32.
+  // True if changes before this one were missed. The cluster keeps only the last 32.
   bool gap = false;
   Change change;
-  // The holder or leader after this change. Session 0 means nobody. If several share the lock, it
-  // is the first of them. `held_ns` is set only if `initial` is true.
+  // The holder or leader after this change. Session 0 means that there is none. For a shared lock,
+  // this is the first holder. `held_ns` is set only if `initial` is true.
   LockHolder holder;
 };
 
-// Reports each change once and in order, also after a change of the cluster's leader or the loss of
-// a session. If changes are missing, it says so (News::gap). Move-only. Destroying it ends a Next
-// that is under way with kCancelled. The cluster keeps nothing for an Observer between two calls of
-// Next, so an Observer that asks seldom may find a gap.
+// Reports each change once and in order, even after a change of the cluster's leader or the loss of
+// a session. The cluster keeps no queue for an Observer between two calls of Next. So an Observer
+// that calls Next rarely may miss changes, which News::gap reports. Move-only. Destroying the
+// Observer ends a pending Next with kCancelled.
 class Observer {
  public:
-  Observer() noexcept;  // empty: Next answers kFailedPrecondition
+  Observer() noexcept;  // empty: Next returns kFailedPrecondition
   explicit Observer(std::shared_ptr<client_internal::ObserverCore> core);
   Observer(Observer&&) noexcept;
   Observer& operator=(Observer&&) noexcept;
   ~Observer();
 
-  // Waits for the next news. The first call returns at once. One round trip and one round of
-  // replication, then a push. Only one call at a time.
+  // Waits for the next change. The first call returns the current state without waiting. Costs one
+  // round trip and one round of replication; the cluster then pushes the change. Only one call may
+  // be pending at a time.
   //   kAborted             Nothing happened within `wait`
-  //   kCancelled           `cancel` was stopped, and the next call continues from there. Or the
-  //                        Observer was destroyed, or the backend shut down
-  //   kFailedPrecondition  The session is over (never for a coordinator's own session, which opens
-  //                        again). Or another Next is under way
+  //   kCancelled           `cancel` was stopped; the next call continues at the same revision. Or
+  //                        the Observer was destroyed, or the backend was shut down
+  //   kFailedPrecondition  Another Next is pending, or the session has ended. The implicit session
+  //                        reopens instead
   //   kInvalidArgument     The name is empty or too long, or the wait is negative
   //   kUnavailable         No cluster answered within `wait` (retry-safe)
   absl::StatusOr<News> Next(DurationArg wait = absl::InfiniteDuration(),
@@ -58,7 +60,7 @@ class Observer {
   void Next(DurationArg wait, const std::stop_token& cancel,
             absl::AnyInvocable<void(absl::StatusOr<News>) &&> done);
 
-  // The revision of the last news. Another observer can continue after it.
+  // The revision of the last result. Pass it to Observe to continue with another Observer.
   Revision revision() const;
 
  private:

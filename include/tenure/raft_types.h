@@ -19,13 +19,13 @@ namespace tenure::raft {
 // One server of a configuration, by incarnation.
 struct Server {
   MemberId id;
-  std::string address;  // host:port, where it serves peers and clients alike
+  std::string address;  // host:port, for both members and clients
 
   friend bool operator==(const Server&, const Server&) = default;
 };
 
-// An earlier cluster whose log this one continues, and the last entry that it took over. The
-// greatest term and index: it took over all that counts.
+// An earlier cluster from which this cluster was recovered. `term` and `index` name the last log
+// entry that was inherited. If both have their maximum values, every committed entry was inherited.
 struct Ancestor {
   ClusterId cluster;
   Term term = 0;
@@ -40,8 +40,8 @@ struct Ancestor {
 struct Configuration {
   std::vector<Server> voters;           // sorted by id
   std::vector<Server> voters_outgoing;  // sorted by id; empty unless joint
-  std::vector<Server> learners;         // sorted by id; they get the log but do not count
-  std::vector<Ancestor> line;           // the clusters that this one came from, oldest first
+  std::vector<Server> learners;         // sorted by id; they get the log but do not vote
+  std::vector<Ancestor> line;  // the clusters that this one was recovered from, oldest first
 
   bool joint() const { return !voters_outgoing.empty(); }
   // The server with that incarnation, voter or learner. Null if there is none.
@@ -57,11 +57,10 @@ struct Configuration {
 };
 
 enum class EntryKind : std::uint8_t {
-  kNoOp = 0,      // the first entry of a new leader (section 6.4)
-  kCommands = 1,  // commands for the state machine; consensus sees only bytes
-  kConfiguration =
-      2,         // a configuration; with the machine's first state as payload it begins a cluster
-  kVersion = 3,  // raises the version of the machine's rules to that in the payload
+  kNoOp = 0,           // the first entry of a new leader (section 6.4)
+  kCommands = 1,       // commands for the state machine; consensus sees only bytes
+  kConfiguration = 2,  // a configuration; if it has a payload (the genesis), it begins a cluster
+  kVersion = 3,        // raises the machine version to the one in the payload
 };
 inline constexpr EntryKind kLastEntryKind = EntryKind::kVersion;
 
@@ -73,18 +72,19 @@ struct Entry {
   Index index = 0;
   Term term = 0;
   EntryKind kind = EntryKind::kNoOp;
-  // Cluster time in nanoseconds (docs/architecture.md, Time). Never falls along a log. Consensus
-  // itself stamps the no-op, with the newest time that the new leader knows of.
+  // Cluster time in nanoseconds (docs/architecture.md, Time). It never decreases along a log. The
+  // Raft core itself stamps a no-op, with the newest time that the new leader knows of.
   std::int64_t stamp_ns = 0;
   Payload payload;
-  std::shared_ptr<const Configuration> configuration;  // for kConfiguration alone
+  std::shared_ptr<const Configuration> configuration;  // for kConfiguration only
 
   std::size_t payload_bytes() const { return payload == nullptr ? 0 : payload->size(); }
   // Entry 1, or the entry by which a recovered member begins a new cluster.
   bool BeginsCluster() const { return kind == EntryKind::kConfiguration && payload_bytes() > 0; }
 };
 
-// A member's term and vote. It must never forget them between messages (section 3.8).
+// A member's term and vote. They must be durable before the member sends a message that depends on
+// them (section 3.8).
 struct HardState {
   Term term = 0;
   MemberId vote;  // empty: none in this term
@@ -92,18 +92,19 @@ struct HardState {
   friend bool operator==(const HardState&, const HardState&) = default;
 };
 
-// The latest state that another member reported. A member may report only what is durable (section
-// 3.8). So its storage must still hold this when it starts again. If it does not, the storage is an
-// older copy or lost writes.
+// The latest state that the member `who` has reported to this member. A member reports only what is
+// durable (section 3.8). So after a restart, its storage must still hold this state. If it does
+// not, the storage is an older copy or has lost writes.
 struct Attested {
   MemberId who;
-  Term term = 0;  // the newest that it reported
+  Term term = 0;  // the newest term that the member reported
   MemberId vote;  // in that term; empty: none seen
-  // What the member acknowledged in that term: its log was durable up to this entry, which has this
-  // term. 0: nothing. A term of 0: it led, so the log is its own.
+  // The member's log was durable up to the entry with this index and term, as acknowledged during
+  // `term`. `match_index` 0: no acknowledgement. `match_term` 0: the member was the leader, and
+  // reported its own log.
   Index match_index = 0;
   Term match_term = 0;
-  Index applied = 0;  // committed, and in its log or snapshot
+  Index applied = 0;  // the last entry that it applied, so its log or snapshot has it
 
   friend bool operator==(const Attested&, const Attested&) = default;
 };
@@ -120,22 +121,23 @@ struct VoteRequest {
   bool pre_vote = false;
   Index last_index = 0;
   Term last_term = 0;
-  // The leader asked for this election (TimeoutNow), so its followers may vote at once.
+  // The leader asked for this election (TimeoutNow), so its followers may vote without waiting for
+  // a timeout.
   bool transfer = false;
   // The sender's CLOCK_BOOTTIME. The answer repeats it, which shows the time of a round trip.
   std::int64_t sent_ns = 0;
 };
 
-// `term` is the responder's own. `request_term` repeats the request's, so that the answer to an
-// earlier request does not count.
+// `term` is the responder's own term. `request_term` repeats the request's term, so that the
+// candidate can ignore answers to earlier requests.
 struct VoteResponse {
   Term term = 0;
   Term request_term = 0;
   bool pre_vote = false;
   bool granted = false;
   std::int64_t sent_ns = 0;  // repeats the request's
-  // The newest cluster time that the responder has heard of, and the term of the leader that
-  // counted it; 0: none.
+  // The newest cluster time that the responder has heard of (`time_ns`), and the term of the leader
+  // that reported that time (`time_term`). 0: none.
   Term time_term = 0;
   std::int64_t time_ns = 0;
 };
@@ -147,19 +149,20 @@ struct AppendRequest {
   Term prev_term = 0;
   std::vector<Entry> entries;  // contiguous from prev_index + 1
   Index commit = 0;
-  // The number of the leader's broadcast within its term, from 1. The answer repeats it. So the
-  // leader knows which reads, check-quorum interval and lease an answer confirms (section 6.4).
+  // Numbers the leader's broadcasts within its term, from 1. The answer repeats it. So the leader
+  // knows which reads, check-quorum interval and lease an answer confirms (section 6.4).
   std::uint64_t round = 0;
-  // Every member has applied the log up to here, so it may be dropped.
+  // Every member has applied the log up to this index, so the receiver may drop those entries.
   Index trim_through = 0;
-  // The number of the leader's last hand-over or withdrawal, from 1. The receiver ignores a
-  // TimeoutNow with an earlier number.
+  // Counts the leadership transfers that the leader has started or withdrawn, from 1. The receiver
+  // ignores a TimeoutNow with a lower number.
   std::uint64_t transfer = 0;
-  // The leader's own log is durable up to here, and it may have counted that: see Attested.
+  // The leader's own log is durable up to this index. The leader may have counted that towards a
+  // commit, so followers record it (Attested).
   Index durable = 0;
-  // The shortest election timeout that the followers should use. 0: their own.
+  // The minimum election timeout that the followers should use. 0: each follower's own setting.
   std::int64_t patience_ns = 0;
-  // Of a heartbeat: the cluster time that the leader has counted; 0: it does not say.
+  // In a heartbeat: the leader's current cluster time. 0: not reported.
   std::int64_t time_ns = 0;
 };
 
@@ -170,24 +173,24 @@ struct AppendResponse {
   // If refused: the last index that may agree, from which the leader continues.
   Index match_index = 0;
   Term hint_term = 0;          // refused: the term at match_index in the responder's log
-  Index rejected_prev = 0;     // refused: the prev_index that was refused, to tell late answers
+  Index rejected_prev = 0;     // refused: the request's prev_index, to detect stale answers
   Index applied = 0;           // the last index that the responder's state machine has applied
   std::uint64_t round = 0;     // repeats the request's
-  std::uint64_t transfer = 0;  // the greatest number of a hand-over heard in this term
-  std::uint32_t priority = 0;  // the responder's: among those that can lead, the greatest should
-  // A number of the responder's process, which the leader repeats in a TimeoutNow. 0: the responder
-  // cannot vote or be a candidate at the moment.
+  std::uint64_t transfer = 0;  // the highest AppendRequest::transfer seen in this term
+  std::uint32_t priority = 0;  // the responder's MemberOptions::priority
+  // Identifies the responder's current process. The leader repeats it in a TimeoutNow. 0: the
+  // responder cannot vote or campaign at the moment.
   std::uint64_t candidacy = 0;
-  // How long after the request's arrival the responder elects nobody else. 0: the shortest election
-  // timeout of its options.
+  // The responder promises to vote for no other candidate for this long after the request arrived.
+  // 0: its configured election_timeout_min.
   std::int64_t promise_ns = 0;
 };
 
 // The leader asks a follower to campaign at once (section 3.10).
 struct TimeoutNow {
   Term term = 0;
-  std::uint64_t transfer = 0;   // obeyed only if it is the newest number that the receiver heard...
-  std::uint64_t candidacy = 0;  // ...and this is its process, as it said last
+  std::uint64_t transfer = 0;   // must be the highest number that the receiver has seen
+  std::uint64_t candidacy = 0;  // must be the receiver's last AppendResponse::candidacy
 };
 
 // Describes a snapshot: the state machine's state after the committed entry `index`. Two snapshots
@@ -207,16 +210,16 @@ struct SnapshotRequest {
   Term term = 0;
   SnapshotInfo snapshot;
   std::uint64_t offset = 0;
-  Payload data;  // the core leaves it empty, and the member reads it from the storage
+  Payload data;  // left empty by the Raft core; the member reads it from the storage
   std::uint64_t round = 0;
 };
 
-// What the follower needs next. When the snapshot is installed, the follower answers with an
-// AppendResponse.
+// Tells the leader which part of the snapshot to send next. Once the snapshot is installed, the
+// follower answers with an AppendResponse instead.
 struct SnapshotResponse {
   Term term = 0;
   Index index = 0;           // repeats the snapshot's
-  std::uint64_t offset = 0;  // everything before is durable at the responder
+  std::uint64_t offset = 0;  // all bytes before this offset are durable at the responder
   std::uint64_t round = 0;   // repeats the request's
 };
 
@@ -228,16 +231,16 @@ using Message = std::variant<VoteRequest, VoteResponse, AppendRequest, AppendRes
 // The number of a write. It rises by one with each batch of one incarnation.
 using WriteId = std::uint64_t;
 
-// A part of a new snapshot. The parts follow each other from offset 0. A part with offset 0 drops
-// an unfinished snapshot.
+// A part of a new snapshot. The parts arrive in order, from offset 0. A part with offset 0 discards
+// any unfinished snapshot.
 struct SnapshotChunk {
   Index index = 0;
   std::uint64_t offset = 0;
   Payload data;
 };
 
-// Becomes durable as a whole or not at all. Batches become durable in their order. The hard state
-// is in the same batch as the first entries of its term, or in an earlier one.
+// One atomic write to the Storage. Batches become durable in order. A term's hard state is in the
+// same batch as that term's first entries, or in an earlier batch.
 struct WriteBatch {
   WriteId id = 0;
   std::optional<HardState> hard_state;
@@ -245,16 +248,17 @@ struct WriteBatch {
   std::vector<Entry> entries;  // contiguous
   Index trim_through = 0;      // entries up to here may be dropped; 0: none
   std::optional<SnapshotChunk> chunk;
-  // Completes a snapshot: the chunks written so far, also in this batch, replace any earlier one.
-  // If the log does not contain the snapshot's entry, the snapshot replaces the log first.
+  // Completes a snapshot. The chunks written so far, including this batch's, replace any earlier
+  // snapshot. If the log does not contain the snapshot's last entry, the whole log is dropped
+  // first.
   std::optional<SnapshotInfo> snapshot;
-  // The cluster that the member joins. A member of one cluster can join another only with the entry
-  // that begins it, or with a snapshot.
+  // The cluster that the member joins. A member that is already in a cluster can join another only
+  // together with that cluster's first entry, or with a snapshot.
   std::optional<ClusterId> entered;
-  // All that is known of the other members. It replaces what was written before, and has a few
+  // What the other members have reported. Replaces the list that was written before. It has a few
   // hundred bytes.
   std::optional<std::vector<Attested>> attested;
-  // Deletes everything, also the member's identity. Alone in its batch.
+  // Deletes all data, including the member's identity. The batch must contain nothing else.
   bool forget = false;
 };
 

@@ -16,14 +16,14 @@ inline constexpr std::int64_t kWaitForever = std::numeric_limits<std::int64_t>::
 
 enum class LockMode : std::uint8_t {
   kExclusive = 0,
-  kShared = 1,   // others can share it too
+  kShared = 1,   // other readers can hold the lock too
   kPermits = 2,  // `permits` of the semaphore's `total`
 };
 
 enum class ObjectKind : std::uint8_t {
   kLock = 0,
   kElection = 1,
-  kOperation = 2,  // not to be observed: see AwaitOperation
+  kOperation = 2,  // cannot be observed: use AwaitOperation
 };
 
 // ---- Replies
@@ -33,7 +33,7 @@ struct LockHolder {
   SessionId session = 0;
   Revision token = 0;
   std::string label;          // the session's
-  std::string value;          // the holder's own
+  std::string value;          // LockOptions::value
   std::int64_t held_ns = 0;   // cluster time since the grant
   std::string owner;          // as in AcquireLock
   std::uint64_t permits = 0;  // of a semaphore
@@ -52,51 +52,52 @@ struct SessionRenewed {
 struct SessionClosed {};
 struct LockGranted {
   Revision token = 0;
-  // The number that a gate compares, if it is not the token. All current readers of a shared lock
-  // have the token of the first of them, so that the gate admits them all.
+  // The number that a FencingGate compares, if it differs from the token. All current readers of a
+  // shared lock have the token of the first of them, so that the gate admits them all.
   Revision fence = 0;
   // The first seat of a semaphore's permits. Each permit has its own seat, a number below `total`.
   std::uint64_t seat = 0;
-  std::uint64_t holds = 1;  // how often it is held: above 1 only of what was asked for reentrantly
+  std::uint64_t holds = 1;  // the number of holds; above 1 only for a reentrant lock
   // The fences of an AcquireAll with several names, in its order. 0 means the token.
   std::vector<Revision> fences = {};
-  std::vector<SeatRange> seats = {};  // all of them, if there are several
+  std::vector<SeatRange> seats = {};  // all seats, if there are several
 };
 struct LockQueued {
-  std::uint64_t ahead = 0;  // waiters before this one
-  LockHolder holder;        // session 0: nobody (it is held back)
-  // How long nobody gets it, in cluster time from now. 0: no delay.
+  std::uint64_t ahead = 0;  // the number of waiters ahead of this one
+  LockHolder holder;        // session 0: none, because the lock is held back
+  // How much longer the lock stays unavailable, in cluster time. 0: no delay.
   std::int64_t held_back_ns = 0;
-  std::string name = {};  // of an AcquireAll: the lock that this is about
-  // The token of the delay, as in LockDescription::delay. 0: the cluster is new.
+  std::string name = {};  // for an AcquireAll: the lock that blocks the request
+  // The token of the delay, as in LockDescription::delay. 0 if the lock is held back because the
+  // cluster is new.
   Revision delay = 0;
 };
-struct LockHeld {  // the answer to a try
+struct LockHeld {  // the answer to a request without a wait
   LockHolder holder;
   std::uint64_t waiting = 0;
-  std::int64_t held_back_ns = 0;  // as in LockQueued; so are the rest
+  std::int64_t held_back_ns = 0;  // this and the rest: as in LockQueued
   std::string name = {};
   Revision delay = 0;
 };
 struct LockReleased {
-  std::uint64_t holds = 0;  // how often it is still held; 0: it is free
+  std::uint64_t holds = 0;  // the number of remaining holds; 0: the grant is released
 };
 struct WaitCancelled {};
 
 // The longest cycle of owners that the search finds.
 inline constexpr std::size_t kCycleMax = 16;
 struct Deadlock {
-  std::vector<WaitingOwner> cycle;  // the one that was refused comes first
+  std::vector<WaitingOwner> cycle;  // begins with the owner whose wait was refused
 };
 
 struct Proclaimed {};
 
 enum class ChangeKind : std::uint8_t {
-  kGranted = 0,     // `session` holds it, or leads, with `token`
-  kValue = 1,       // the same, with another value
-  kReleased = 2,    // given back, or resigned
+  kGranted = 0,     // `session` got the lock or the leadership, with `token`
+  kValue = 1,       // the holder changed its value
+  kReleased = 2,    // released, or resigned
   kHandedOver = 3,  // resigned in favour of a candidate
-  kLost = 4,        // the session had ended, or its attempt was late and taken over
+  kLost = 4,        // the session ended, or its overdue attempt was taken over
   kBroken = 5,      // by an administrator; `value` says by whom and why
 };
 // One change of a lock or an election.
@@ -106,31 +107,32 @@ struct Change {
   Revision token = 0;  // of the grant that began, changed or ended; or of a delay
   SessionId session = 0;
   std::string label;       // the session's
-  std::string value;       // the holder's, while it holds
+  std::string value;       // the holder's value, while it holds the lock
   std::int64_t at_ns = 0;  // cluster time
-  // After this change, the first of those that share the lock, if it is another holder.
+  // The first holder of a shared lock after this change, if that is not this change's holder.
+  // Otherwise empty.
   std::vector<LockHolder> shared_by = {};
 
   friend bool operator==(const Change&, const Change&) = default;
 };
 struct Observing {};
 struct Observed {
-  LockHolder holder;  // as it is now; session 0: nobody
+  LockHolder holder;  // the current holder; session 0: none
   std::vector<Change> changes;
-  bool gap = false;  // there were others before these, which are no longer kept
+  bool gap = false;  // earlier changes are missing, because they are no longer kept
 };
 
 struct AttemptStarted {
   Revision token = 0;
   std::string point;           // the last Checkpoint of an earlier attempt; empty: none
-  std::uint64_t attempts = 1;  // this is the nth since the key was begun
+  std::uint64_t attempts = 1;  // the number of this attempt at the key, from 1
 };
 struct AttemptInProgress {
-  LockHolder holder;  // of the attempt; session 0: nobody (a new cluster starts none yet)
+  LockHolder holder;  // of the attempt; session 0: none, because a new cluster holds grants back
   // How long until another session may take over. kWaitForever if there is no deadline.
   std::int64_t ends_in_ns = kWaitForever;
-  std::uint64_t ahead = 0;  // waiters before this one
-  // As in LockQueued, for the lock that the attempt asked for with the key.
+  std::uint64_t ahead = 0;  // the number of waiters ahead of this one
+  // As in LockQueued, for the lock in Begin::lock.
   std::int64_t held_back_ns = 0;
   Revision delay = 0;
 };
@@ -146,12 +148,12 @@ struct AttemptFinished {};
 struct OperationForgotten {};
 struct LockBroken {};
 
-// The last time that an administrator took it from its holder. Kept as long as any other change:
-// see Observe.
+// The last time that an administrator broke a lock, leadership or attempt. Kept as long as any
+// other change: see Observe.
 struct BreakRecord {
-  Revision revision = 0;  // 0: none is on record
+  Revision revision = 0;  // 0: no break is on record
   Revision token = 0;     // of the grant that it ended
-  SessionId session = 0;  // whose that was; 0: nobody's, the token is that of a delay
+  SessionId session = 0;  // the former holder; 0: the break ended a delay
   std::string label;      // that session's
   std::string by;         // who broke it, and why
   std::int64_t ago_ns = 0;
@@ -173,15 +175,15 @@ struct LockDescription {
   LockHolder holder;  // session 0: free
   std::uint64_t waiting = 0;
   std::vector<LockWaiter> waiters;  // the first 100, in their order; only from GetLock
-  // How many share it or have permits. `holder` is then the first of them.
+  // The number of holders of a shared lock or of permits. `holder` is then the first of them.
   std::uint64_t shares = 0;
   std::vector<LockHolder> sharers;  // the first 100, by their tokens; only from GetLock
-  std::uint64_t permits = 0;        // taken, of
-  std::uint64_t total = 0;          // these; 0: it is no semaphore
-  std::uint64_t holds = 0;          // of one who holds it exclusively, and may more than once
+  std::uint64_t permits = 0;        // the number of permits that are taken
+  std::uint64_t total = 0;          // the semaphore's total; 0: this is not a semaphore
+  std::uint64_t holds = 0;          // the number of holds of a reentrant exclusive holder
   BreakRecord broken;               // only from GetLock
-  // How long nobody gets it, because its holder was lost (AcquireLock::delay_ns) or the cluster is
-  // new.
+  // How much longer the lock stays unavailable, because its holder was lost (AcquireLock::delay_ns)
+  // or the cluster is new.
   std::int64_t delay_left_ns = 0;
   // The token of the delay after a loss, for BreakLock. 0: no delay.
   Revision delay = 0;
@@ -189,7 +191,7 @@ struct LockDescription {
   friend bool operator==(const LockDescription&, const LockDescription&) = default;
 };
 struct LockList {
-  std::vector<LockDescription> locks;  // by name; held ones and waited-for ones
+  std::vector<LockDescription> locks;  // those that are held or waited for, by name
   bool more = false;
 };
 struct Candidate {
@@ -204,7 +206,7 @@ struct Candidate {
 };
 struct ElectionDescription {
   std::string name;
-  LockHolder leader;  // session 0: nobody
+  LockHolder leader;  // session 0: none
   std::uint64_t waiting = 0;
   // The rest is filled in by GetElection only.
   std::vector<Candidate> candidates;  // the first 100, in their order
@@ -215,7 +217,7 @@ struct ElectionDescription {
   friend bool operator==(const ElectionDescription&, const ElectionDescription&) = default;
 };
 struct ElectionList {
-  std::vector<ElectionDescription> elections;  // by name; led ones and campaigned-for ones
+  std::vector<ElectionDescription> elections;  // those with a leader or candidates, by name
   bool more = false;
 };
 enum class OperationState : std::uint8_t {
@@ -231,13 +233,13 @@ struct OperationDescription {
   OperationState state = OperationState::kAbsent;
   LockHolder holder;  // of the current attempt; session 0: none
   std::uint64_t attempts = 0;
-  std::int64_t ends_in_ns = kWaitForever;     // the attempt
-  std::int64_t expires_in_ns = kWaitForever;  // the record, once no attempt is in progress
+  std::int64_t ends_in_ns = kWaitForever;     // until the attempt's deadline
+  std::int64_t expires_in_ns = kWaitForever;  // until the record is deleted; not during an attempt
   std::uint64_t waiting = 0;
   std::string fingerprint;  // this and the next two only from GetOperation
   std::string point;
   std::string response;
-  std::string lock;    // that is held with the attempt; empty: none
+  std::string lock;    // the lock that is held with the attempt; empty: none
   BreakRecord broken;  // only from GetOperation
 
   friend bool operator==(const OperationDescription&, const OperationDescription&) = default;
@@ -259,14 +261,16 @@ struct SessionList {
   bool more = false;
 };
 
-// What clients may have, and 0 where there is no limit. Those who have more keep it.
+// Limits for a client or for a prefix of names. 0 means no limit. A client that already exceeds a
+// new limit keeps what it holds.
 struct Quota {
-  // True: for all clients together, on names that begin with `whose`. False: for a client.
+  // True: the quota limits all clients together, on names that begin with `whose`. False: it limits
+  // the client `whose`.
   bool of_names = false;
   // The client's name (docs/permissions.md, Rules), or "*" for each client without a quota of
   // its own.
   std::string whose;
-  std::uint64_t sessions = 0;  // of a client only
+  std::uint64_t sessions = 0;  // only in the quota of a client
   std::uint64_t locks = 0;  // locks, elections and attempts that are held, waited for or observed
   std::uint64_t bytes = 0;  // of idempotency keys and their data, for the client that began them
   std::uint64_t commands_per_second = 0;
@@ -275,7 +279,7 @@ struct Quota {
 };
 struct QuotaUse {
   Quota quota;
-  Quota used;  // the first three amounts; of each client: the most that one has
+  Quota used;  // sessions, locks and bytes in use; for "*": the most that one client uses
 };
 struct QuotaList {
   std::vector<QuotaUse> quotas;
@@ -289,21 +293,20 @@ struct MemberStatus {
   Index applied = 0;
 };
 struct ClusterStatus {
-  ClusterId cluster;  // empty: not bootstrapped
+  ClusterId cluster;  // empty: the member is in no cluster yet
   MemberId answered_by;
-  MemberId leader;  // empty: none known, and `answered_by` takes no requests
+  MemberId leader;  // empty: no leader is known, so `answered_by` serves no requests
   Term term = 0;
   Revision revision = 0;
   Index commit = 0;
   Index applied = 0;
   std::uint64_t log_bytes = 0;
   std::int64_t cluster_time_ns = 0;
-  std::int64_t held_back_ns = 0;  // how long a new cluster grants nothing yet
+  std::int64_t held_back_ns = 0;  // how much longer a new cluster grants nothing
   std::uint64_t sessions = 0;
   std::uint64_t locks = 0;       // held or waited for
   std::uint64_t state_hash = 0;  // at `applied`
-  // The version of the machine's rules that is in force, and the newest one that the answering
-  // member's program has.
+  // The machine version in force, and the newest one that the answering member's program supports.
   std::uint32_t machine_version = 0;
   std::uint32_t newest_machine_version = 0;
   bool may_stop_one = false;  // one member may be stopped without losing the quorum
@@ -317,17 +320,17 @@ struct ClusterStatus {
 
 enum class ReplyCode : std::uint8_t {
   kOk = 0,            // `result` has the answer
-  kSessionEnded = 1,  // the session is unknown or has ended; for a sequenced command: uncertain
-  kWrongKey = 2,      // the session belongs to another instance
+  kSessionEnded = 1,  // the session is unknown or has ended; an earlier send may have taken effect
+  kWrongKey = 2,      // the command's InstanceKey is not the session's
   kInvalid = 3,       // malformed, or beyond a limit that no retry changes
-  kLimit = 4,         // a table is full: retry-safe later
+  kLimit = 4,         // a limit or quota is reached: safe to retry later
   kNotHeld = 5,       // the token is not (or no longer) the holder's
-  kForgotten = 6,     // this sequence was acknowledged before, or is outside the window
-  kVersion = 7,       // the command needs a newer machine
-  kAbsent = 8,        // what the command names is not there
+  kForgotten = 6,     // the sequence number was already acknowledged, or is too far ahead
+  kVersion = 7,       // the command needs a newer machine version
+  kAbsent = 8,        // the object that the command names does not exist
   kMismatch = 9,      // the key was begun with another fingerprint
-  kConflict = 10,     // what the command names is in use in a way that forbids it
-  kDeadlock = 11,     // the wait would never end; `result` has the Deadlock
+  kConflict = 10,     // the object's current use forbids the command
+  kDeadlock = 11,     // the wait would deadlock; `result` has the Deadlock
 };
 
 // The result of a command with kOk, or the cycle of a deadlock.
@@ -357,7 +360,8 @@ struct Reply {
 
 // ---- Events
 
-// For an AcquireLock, a Campaign or an AcquireAll. Of an AcquireAll, `name` is the first name.
+// Ends the wait of an AcquireLock, a Campaign or an AcquireAll with a grant. For an AcquireAll,
+// `name` is the first name.
 struct LockGrantedEvent {
   Sequence acquire = 0;
   std::string name;
@@ -367,34 +371,34 @@ struct LockGrantedEvent {
   std::vector<Revision> fences = {};  // as in LockGranted
   std::vector<SeatRange> seats = {};
 };
-// An administrator broke what was granted, or another session took over an attempt after its
-// deadline. Only the loser gets this event, once.
+// An administrator broke a grant, or another session took over an attempt after its deadline. Only
+// the former holder gets this event, once.
 struct LockLostEvent {
-  Sequence acquire = 0;  // that of the AcquireLock, AcquireAll, Campaign or Begin
+  Sequence acquire = 0;  // the sequence of the AcquireLock, AcquireAll, Campaign or Begin
   std::string name;
   Revision token = 0;
-  std::string by = {};  // what happened to it, and by whom, as in BreakRecord; empty: the cluster
-                        // is older, and does not say
+  std::string by = {};  // who took the grant and why, as in BreakRecord; empty if the member
+                        // does not report that
 };
 enum class WaitEnd : std::uint8_t {
   kDeadline = 0,
-  kDenied = 1,  // no rule allows the wait any more; older clients take it for kDeadline
+  kDenied = 1,  // no rule allows the wait any more; clients of 0.1.0 read kDeadline
 };
-// For every wait that ends without what it waited for.
+// Ends a wait of any kind without a grant or an outcome.
 struct WaitEndedEvent {
-  Sequence acquire = 0;  // its sequence
+  Sequence acquire = 0;  // the sequence of the command that waited
   std::string name;
   WaitEnd reason = WaitEnd::kDeadline;
 };
-// A change that an Observe waits for. If `change` has revision 0, the change is long and has many
-// observers: repeat the Observe to get it.
+// The change that an Observe waits for. If `change.revision` is 0, the change was too large to send
+// to its many observers. Repeat the Observe to get it.
 struct ChangedEvent {
   Sequence observe = 0;
   std::string name;
-  bool gap = false;  // there were others before this one, which are no longer kept
+  bool gap = false;  // earlier changes are missing, because they are no longer kept
   Change change;
 };
-// For a Begin.
+// Ends the wait of a Begin: this session now has the attempt.
 struct AttemptStartedEvent {
   Sequence begin = 0;
   std::string scope;
@@ -403,14 +407,16 @@ struct AttemptStartedEvent {
   std::string point;
   std::uint64_t attempts = 1;
 };
-// For a Begin or an AwaitOperation: there is an outcome. Ask for it with another command.
+// Ends the wait of a Begin or an AwaitOperation, because there is an outcome. Send the command
+// again to get the outcome.
 struct OperationEndedEvent {
   Sequence begin = 0;
   std::string scope;
   std::string key;
 };
 enum class SessionEnd : std::uint8_t { kExpired = 0, kClosed = 1, kUnknown = 2 };
-// The last event of a session. It is sent only after an applied entry or ReadIndex.
+// The last event of a session. A member sends it only after an applied entry or a ReadIndex check
+// has confirmed the end.
 struct SessionEndedEvent {
   SessionEnd reason = SessionEnd::kExpired;
 };
@@ -428,9 +434,9 @@ class EventBody
   ~EventBody();
 };
 
-// An event of a session. The machine keeps it, and sends it again after a change of leader, until a
-// command of the session acknowledges it. Only SessionEndedEvent is not kept. Listening to a
-// session that has ended returns it again.
+// An event of a session. The machine keeps the event until a command of the session acknowledges
+// it, and a new leader sends it again. SessionEndedEvent is not kept. Instead, every Listen for an
+// ended session gets a new one.
 struct SessionEvent {
   SessionId session = 0;
   Revision revision = 0;  // strictly rising within a session

@@ -1,4 +1,5 @@
-// Ends the waits of a handler with its request, so that nothing waits for a client that has gone.
+// Ends a handler's waits when its request ends, so that no wait continues for a client that is
+// gone.
 //
 //   grpc::Status Print(grpc::ServerContext* context, const Page* page, Receipt* receipt) override {
 //     const tenure::RequestEnd end(*context, coordinator_);
@@ -6,7 +7,7 @@
 //         {.wait = tenure::TimeLeft(*context), .cancel = end.token()});
 //     ...
 //
-// This header needs none of gRPC's. No other header of the core includes it.
+// This header does not need gRPC's headers. tenure.h does not include it.
 #ifndef TENURE_REQUEST_H_
 #define TENURE_REQUEST_H_
 
@@ -25,8 +26,8 @@
 
 namespace tenure {
 
-// Until the deadline of a request. `context` has gRPC's deadline(), like grpc::ServerContext.
-// Infinite if it has none, never negative. Thread-safe.
+// The time left until a request's deadline. Infinite if the request has none, and never negative.
+// `context` needs a deadline() like grpc::ServerContext's. Thread-safe.
 template <typename Context>
 absl::Duration TimeLeft(const Context& context) {
   // wall-clock: gRPC's deadlines are times of the system clock
@@ -37,14 +38,14 @@ absl::Duration TimeLeft(const Context& context) {
   return std::max(absl::FromChrono(deadline - Clock::now()), absl::ZeroDuration());
 }
 
-// Follows one request. Create it in the handler, and destroy it before the handler returns.
-// Thread-safe except for destruction.
+// Watches one request for its end. Create this object in the handler, and destroy it before the
+// handler returns. Thread-safe except for destruction.
 class RequestEnd {
  public:
-  // `context` has gRPC's deadline() and IsCancelled(), like grpc::ServerContext and
-  // grpc::CallbackServerContext, and must outlive this. gRPC tells a blocking handler of a
-  // cancellation only when it asks, so the Loop of `handle` (a Coordinator or IdempotencyStore)
-  // asks ten times a second. `also`: ends the waits, too.
+  // `context` needs deadline() and IsCancelled(), like grpc::ServerContext and
+  // grpc::CallbackServerContext. It must outlive this object. `handle` is a Coordinator or an
+  // IdempotencyStore. Its Loop polls IsCancelled() ten times a second, because gRPC does not notify
+  // a blocking handler. A stop request on `also` fires token() too.
   template <typename Context, typename Handle>
   RequestEnd(const Context& context, const Handle& handle, std::stop_token also = {})
       : state_(std::make_shared<State>()) {
@@ -53,7 +54,7 @@ class RequestEnd {
     // (grpcpp/server_context.h)
     state_->is_over = [&context] { return context.IsCancelled(); };
     if (also.stop_possible()) {
-      // While this callback runs it owns the state. So the destructor does not wait for it.
+      // The callback owns the state while it runs. So ~RequestEnd does not wait for the callback.
       state_->also.emplace(std::move(also), [weak = std::weak_ptr<State>(state_)] {
         if (const std::shared_ptr<State> state = weak.lock()) state->stop.request_stop();
       });
@@ -68,7 +69,7 @@ class RequestEnd {
     state_->timer.Cancel();
   }
 
-  // Fires within 0.1 s after the client has cancelled or gone, or the deadline is over.
+  // Fires within 0.1 s after the client cancels or disconnects, or the deadline passes.
   std::stop_token token() const { return state_->stop.get_token(); }
 
  private:
@@ -78,7 +79,7 @@ class RequestEnd {
     std::stop_source stop;
     std::shared_ptr<Backend> backend;
     std::optional<std::stop_callback<std::function<void()>>> also;
-    std::mutex mutex;  // of the rest
+    std::mutex mutex;  // guards the fields below
     std::function<bool()> is_over;
     TimerHandle timer;
   };
@@ -98,7 +99,7 @@ class RequestEnd {
       over = state->is_over != nullptr && state->is_over();
     }
     if (!over) return LookLater(state);
-    state->stop.request_stop();  // which may end the handler, and destroy what made this
+    state->stop.request_stop();  // may end the handler, which destroys the RequestEnd
   }
 
   const std::shared_ptr<State> state_;

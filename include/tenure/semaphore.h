@@ -20,35 +20,35 @@
 namespace tenure {
 
 struct AcquireOptions {
-  // How many permits to take at once, from 1 to the total. Small requests cannot overtake a large
-  // one.
+  // How many permits to take at once, from 1 to the total. Requests are served in order, so a small
+  // request cannot overtake a large one.
   std::uint64_t permits = 1;
   // As in LockOptions.
   absl::Duration wait = absl::InfiniteDuration();
   std::string value = {};
   std::stop_token cancel = {};
   std::string owner = {};
-  // See LockOptions. A semaphore counts only if nobody outside the cycle could return enough
-  // permits.
+  // See LockOptions. A wait for permits is part of a deadlock only if the holders outside the cycle
+  // could not release enough permits.
   bool detect_deadlock = false;
 };
 
 // A handle for the semaphore of one name. Cheap to copy, thread-safe. Semaphores and locks share
-// their names. The total is fixed while anybody holds or waits for permits.
+// one namespace. The total cannot change while any session holds or waits for permits.
 //
-// A guard gives all its permits back at once. Errors are those of Mutex, and
+// A guard releases all its permits at once. Errors are those of Mutex, and
 //   kFailedPrecondition  The name is in use with another total, or as a lock
 //   kInvalidArgument     No permits, more permits than the total, or a total above 1,000,000
 class Semaphore {
  public:
-  Semaphore() = default;  // empty: every call answers kFailedPrecondition
+  Semaphore() = default;  // empty: every call returns kFailedPrecondition
   Semaphore(std::shared_ptr<client_internal::HandleCore> core, std::uint64_t total)
       : core_(std::move(core)), total_(total) {}
 
   const std::string& name() const;
   std::uint64_t total() const { return total_; }
 
-  // One round trip if enough permits are free.
+  // Blocks like Mutex::Lock. Costs one round trip if enough permits are free.
   absl::StatusOr<LockGuard> Acquire(AcquireOptions options = {});
   void Acquire(AcquireOptions options, Mutex::LockCallback done);
   // The same without waiting.

@@ -1,9 +1,9 @@
-// A session is a lease. All locks, leads and attempts of a client belong to one.
+// A session is a lease. Every lock, leadership and attempt belongs to a session.
 //
 // The cluster ends a session when its renewals stop for the TTL. The client's own deadline is
-// earlier, so the holder knows first. That deadline counts from the moment at which the client
-// *sent* the last acknowledged renewal. It lasts TTL*(1-r)/(1+r), where r is the largest error of a
-// clock's speed (docs/sessions.md, Two deadlines).
+// earlier, so the holder learns of the loss first. That deadline counts from the moment when the
+// client *sent* the last acknowledged renewal. It lasts TTL*(1-r)/(1+r), where r is
+// SessionOptions::clock_drift_max (docs/sessions.md, Two deadlines).
 #ifndef TENURE_SESSION_H_
 #define TENURE_SESSION_H_
 
@@ -38,43 +38,46 @@ class SessionCore;  // src/client/session_core.h
 
 enum class SessionState {
   kSafe,      // the cluster answers renewals
-  kJeopardy,  // renewals fail, but the deadline has not passed: all is still held
+  kJeopardy,  // renewals fail, but the deadline has not passed: locks are still held
   kExpired,   // the deadline passed, or the cluster ended the session. Final.
   kClosed,    // closed by its owner. Final.
 };
 
 struct SessionOptions {
-  // How long others wait for the locks of a process that vanished. The default is longer than a
-  // change of leader (about 1 s) and than most pauses of a process. The cluster grants from 1 s to
-  // its maximum, which is 60 s by default, and corrects values outside.
+  // The length of the lease: how long others wait for the locks of a dead process. The default is
+  // longer than a change of leader (about 1 s), and longer than most pauses of a process. The
+  // cluster clamps the value to between 1 s and MemberOptions::ttl_max, which is 60 s by default.
   absl::Duration ttl = absl::Seconds(10);
-  // Text for people who inspect a lock. "host:pid" if empty.
+  // Identifies this process to people who inspect a lock. Up to 256 bytes. Empty: "host:pid".
   std::string label = {};
-  // The largest error of this machine's clock speed. The members must keep to it as well. 1 % is a
-  // hundred times the error of a usual quartz.
+  // The largest relative error of a clock's speed, on this machine and on the members. The default
+  // of 1 % is a hundred times the error of an ordinary quartz.
   double clock_drift_max = 0.01;
-  // How long opening may take.
+  // How long to wait for the cluster to open the session.
   absl::Duration open_timeout = absl::Seconds(10);
-  // For OpenSession only: ends the opening with kCancelled. If the cluster has opened the session
-  // by then, the client closes it as soon as the answer comes. Has no effect later.
+  // For OpenSession only: ends the call with kCancelled. If the cluster has already opened the
+  // session, the client closes it as soon as the answer arrives. Has no effect once the call has
+  // returned.
   std::stop_token cancel = {};
 };
 
-// A handle. All copies are one session. Cheap to copy, thread-safe. The session ends with Close, or
-// when the last handle, mutex and guard that uses it is destroyed.
+// A handle. All copies are the same session. Cheap to copy, thread-safe. The session ends with
+// Close, or when the last handle, mutex or guard that uses it is destroyed.
 class Session {
  public:
-  Session() = default;  // empty: every call answers kFailedPrecondition
+  Session() = default;  // empty: every call returns kFailedPrecondition
   explicit Session(std::shared_ptr<client_internal::SessionCore> core) : core_(std::move(core)) {}
 
   // The cluster's number for this session. 0 if the handle is empty.
   SessionId id() const;
   SessionState state() const;
-  // True while the session certainly holds what it acquired. Reads this machine's clocks, not the
-  // network, so the answer is right even after a pause of the process. Costs two clock readings.
-  // One exception: the clocks of a virtual machine can stand still while its hypervisor pauses it.
-  // After such a pause Valid() can be wrong until the next message from the cluster arrives
-  // (docs/guarantees.md).
+  // True while the session certainly holds what it acquired. Reads this machine's clocks and does
+  // not use the network, so the answer is right even after a pause of the process. Costs two clock
+  // readings.
+  //
+  // One exception: the clocks of a virtual machine can stop while its hypervisor pauses it. After
+  // such a pause, Valid() can be wrong until the next message from the cluster arrives
+  // (docs/guarantees.md, Paused virtual machines).
   bool Valid() const;
   // OK while Valid() is true. Otherwise kFailedPrecondition, with a message that says why the
   // session is over.
@@ -84,11 +87,11 @@ class Session {
   // The TTL that the cluster granted. It can be less than the client asked for. Zero if the handle
   // is empty.
   absl::Duration ttl() const;
-  // Fires once when the session is lost, on the thread that notices the loss, or when Shutdown ends
-  // it. Does not fire after Close.
+  // Fires once, when the session is lost or Shutdown ends it. Its callbacks run on the thread that
+  // notices the loss. Does not fire after Close.
   std::stop_token lost() const;
   // Calls `watcher` on each change of state, on the backend's Loop. `watcher` must not block or
-  // throw. It is destroyed after the final state, or at once if the session is over already.
+  // throw. It is destroyed after the final state, or at once if the session has already ended.
   void Watch(absl::AnyInvocable<void(SessionState)> watcher);
 
   // Locks that belong to this session.
@@ -104,11 +107,12 @@ class Session {
   // Operations whose attempts belong to this session.
   IdempotencyStore idempotency(TextArg scope) const;
 
-  // Closes the session and gives back everything that it holds, in one step. Its guards stop being
-  // Valid(), and its waits end with kFailedPrecondition. Waits for the cluster's answer for at most
-  // `timeout`. kNotFound means that the session was lost before. kUnavailable, kDeadlineExceeded,
-  // kUnknown and kCancelled mean that no answer came. In any case the session is over for this
-  // process. A second call returns OK once the cluster has confirmed the end.
+  // Closes the session and releases everything that it holds, in one step. Its guards stop being
+  // Valid(), and its waits end with kFailedPrecondition. Waits up to `timeout` for the cluster's
+  // answer. Whatever the result, this process cannot use the session any more.
+  //   kNotFound                                              The session had already been lost
+  //   kUnavailable, kDeadlineExceeded, kUnknown, kCancelled  No answer arrived
+  // A second call returns OK once the cluster has confirmed the end.
   absl::Status Close(DurationArg timeout = absl::Seconds(5));
   void Close(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 

@@ -1,5 +1,5 @@
-// The Storage interface: what a member must never forget. tests/storage/contract_test.cc tests its
-// rules. Add your own storage to its Kinds().
+// The Storage interface: it keeps a member's log, vote and snapshot. tests/storage/contract_test.cc
+// tests the rules below. To test your own storage, add it to Kinds() there.
 #ifndef TENURE_STORAGE_H_
 #define TENURE_STORAGE_H_
 
@@ -32,13 +32,13 @@ struct Recovered {
   std::vector<raft::Entry> entries;
   // The snapshot, if there is one. The state machine is restored from it and the log after it.
   raft::SnapshotInfo snapshot;
-  // As last written.
+  // The last value of raft::WriteBatch::attested.
   std::vector<raft::Attested> attested;
 };
 
-// Batches become durable as a whole and in their order. An error is final: all later writes fail
-// too, and the member stops. One caller at a time. The destructor returns when no `done` can run
-// any more.
+// Each batch becomes durable atomically, and batches become durable in order. An error is final:
+// all later writes fail too, and the member stops. Not thread-safe: one caller at a time. The
+// destructor returns only when no `done` can run any more.
 class Storage {
  public:
   virtual ~Storage() = default;
@@ -49,14 +49,14 @@ class Storage {
 
   virtual void Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 
-  // Entries `first` to `last`, as many from the front as fit into `max_bytes`, but at least one.
-  // Also returns entries that are not durable yet.
+  // Returns the entries from `first` to `last`, inclusive. Stops early at `max_bytes`, but returns
+  // at least one entry. Also returns entries that are not durable yet.
   virtual absl::StatusOr<std::vector<raft::Entry>> Read(Index first, Index last,
                                                         std::size_t max_bytes) = 0;
 
-  // A part of the snapshot with that index, from `offset` on. It has at least one byte, and may end
-  // where a written part ended. kNotFound: the storage holds another snapshot by now. kOutOfRange:
-  // `offset` is at the end.
+  // Returns a part of the snapshot with that index, starting at `offset`. The part has at least one
+  // byte. It may end where a written chunk ended. kNotFound: another snapshot has replaced this
+  // one. kOutOfRange: `offset` is at the end.
   virtual absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) = 0;
 
   // True if the data survives the process. Otherwise the member starts as a new incarnation each
@@ -64,8 +64,8 @@ class Storage {
   virtual bool durable() const = 0;
 };
 
-// Keeps everything in this object. A second member that starts on the same object finds the first
-// one's data, which only tests want.
+// A storage that keeps everything in memory. A second member that starts on the same object finds
+// the first member's data. Only tests should do that.
 std::unique_ptr<Storage> NewMemoryStorage();
 
 }  // namespace tenure

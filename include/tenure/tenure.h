@@ -1,5 +1,5 @@
-// Tenure: locks, leader election and idempotent operations for the copies of a service, without a
-// server beside them.
+// Tenure: locks, leader election and idempotent operations for the replicas of a service, without a
+// separate server. docs/headers.md lists all headers.
 //
 // Start here. A Coordinator comes from one of three places:
 //
@@ -7,14 +7,17 @@
 //   tenure::Open("tenure://h1:7400,...")    a cluster: `tenure serve`, or services with members
 //   tenure::StartMember({...})              this process is a member: (*member)->coordinator()
 //
-// It gives locks (mutex.h, semaphore.h), elections (election.h) and operations that take effect
-// once (idempotency.h). They belong to sessions (session.h). The receivers of writes should check
-// fencing tokens (fencing.h). Errors are absl::Status of three kinds (errors.h). Nothing here
-// throws, prints or installs a signal handler. The library registers handlers for fork(), and turns
-// off OpenSSL's clean-up at exit(), so that destructors of static objects can still make calls.
+// A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that
+// take effect once (idempotency.h). They all belong to sessions (session.h). The receivers of
+// writes should check fencing tokens (fencing.h). Errors are absl::Status values of three kinds
+// (errors.h).
 //
-// Two headers are not included: awaitable.h for coroutines, and lockable.h for std::scoped_lock,
-// which throws.
+// The library does not throw, print or install signal handlers. It has two effects on the whole
+// process: it registers handlers for fork(), and it turns off OpenSSL's clean-up at exit(). The
+// latter lets destructors of static objects still make calls.
+//
+// Include the adapters separately: awaitable.h for coroutines, request.h for RPC handlers, and
+// lockable.h for std::scoped_lock. Only lockable.h throws.
 #ifndef TENURE_TENURE_H_
 #define TENURE_TENURE_H_
 
@@ -37,17 +40,26 @@
 
 namespace tenure {
 
-// Opens a coordinator by URI, as above.
-// "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" speaks TLS (docs/security.md).
-// Returns at once, without waiting for a cluster. Starts one thread. kInvalidArgument if the URI is
-// malformed, kUnimplemented if the part that it needs was not built, kResourceExhausted at a
-// limit on threads. Link tenure::all.
+// Opens a coordinator by URI, as above. Returns at once, without waiting for a cluster. Starts one
+// thread; a client of a cluster also starts gRPC's threads. Link tenure::all.
+//
+// "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS (docs/security.md).
+// The URI also takes tls_crl, require_tls, bearer_token_file and cluster_id (grpc/connect.h).
+//   kInvalidArgument    The URI is malformed
+//   kUnimplemented      This build lacks the library that the URI needs
+//   kResourceExhausted  The process is at its limit of threads
 absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options = {});
 
-// Starts a member that uses gRPC. It keeps its state in memory, or on disk if MemberOptions::data
-// is set (for the errors see sqlite/storage.h). Starts one thread, and one more with a disk.
-// kUnimplemented if the part that it needs was not built, kResourceExhausted at a limit on threads.
-// grpc/start_member.h also takes the options of transport and storage. Link tenure::all.
+// Starts a member that uses gRPC. The member keeps its state in memory, or on disk if
+// MemberOptions::data is set. grpc/start_member.h adds options for the transport and the storage.
+// Link tenure::all.
+//
+// Starts two threads, besides gRPC's own: one for the member and one that accepts connections. A
+// disk adds one thread, and TLS adds one.
+//
+// Errors are those of Member::Start and of sqlite/storage.h, and:
+//   kUnimplemented      This build lacks gRPC, or lacks SQLite although `data` is set
+//   kResourceExhausted  The process is at its limit of threads
 absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options);
 
 }  // namespace tenure

@@ -23,40 +23,42 @@
 
 namespace tenure {
 
-// ---- Messages between members besides Raft's, mostly for the first start
+// ---- Messages between members that are not part of Raft. Most serve the first start
 // (src/member/bootstrap/bootstrap.h)
 
 struct Hello {
-  bool in = false;           // in a cluster (the envelope says which), or free
+  bool in = false;           // the sender is in a cluster, which the Envelope names
   bool asserts_new = false;  // started with --new
   bool answer_wanted = false;
-  // The newest proposal that a member without a cluster accepted. For people and tests.
+  // The number of the newest proposal that the sender accepted while it had no cluster. For
+  // diagnostics and tests.
   std::uint64_t accepted_number = 0;
-  std::uint64_t config_digest = 0;  // of the static cluster list: members must agree on it
-  bool has_log = false;             // in a cluster, and has a log that names members
+  std::uint64_t config_digest = 0;  // of the sender's --cluster list; must be equal on all
+  bool has_log = false;             // in a cluster, and its log names members
   // The newest machine version that the sender's program has. 0: unknown.
   std::uint32_t machine_version = 0;
   // The number of a question. An answer repeats it. 0: none.
   std::uint64_t number = 0;
   bool holds_commands = false;  // its log or snapshot contains commands of clients
-  bool led = false;             // it hears a leader, or leads
+  bool led = false;             // the sender is the leader, or hears one
   // The last entry of the sender's log. 0: none, or unknown.
   Term last_term = 0;
   Index last_index = 0;
-  // In a question: the sender wants to begin a new cluster with its data, and asks whether the
-  // receiver agrees. In an answer: the sender does so itself, so it does not agree.
+  // In a question: the sender wants to recover, and asks whether the receiver agrees. In an answer:
+  // the sender wants to recover itself, so it does not agree.
   bool recovers = false;
-  std::string address;  // the sender's, by its own list; empty: unknown
-  // Of the sender's rules (MemberOptions::permissions). 0: it has none.
+  std::string address;  // the sender's address in its own list; empty: unknown
+  // A digest of the sender's rules (MemberOptions::permissions). 0: the sender has none.
   std::uint64_t permissions_digest = 0;
 };
-// Proposes a cluster to the receiver. Entry 1 names every voter's incarnation. `proposal` is the
-// cluster's id. An invitation as a learner has no entry, because the leader will send everything.
+// Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
+// cluster's id. In a proposal, `first` is log entry 1, which names every voter's incarnation. An
+// invitation as a learner needs no entry, because the leader will send the log.
 struct BootstrapPropose {
   ClusterId proposal;
-  raft::Entry first;        // without an index: the members of the sender's cluster
-  bool invitation = false;  // the sender is in this cluster already
-  bool led = false;         // which the sender leads
+  raft::Entry first;        // with index 0: only lists the members of the sender's cluster
+  bool invitation = false;  // the sender is already in this cluster
+  bool led = false;         // the sender leads this cluster
 };
 struct BootstrapAccept {
   ClusterId proposal;
@@ -66,17 +68,18 @@ struct BootstrapStart {
   ClusterId proposal;
   std::uint64_t number = 0;
 };
-// Asks the newer incarnation of `who.name` whether the earlier one is lost, and the answer.
+// LostQuery asks the current process named `who.name` whether the incarnation `who` has lost its
+// data. Lost confirms that.
 struct LostQuery {
   MemberId who;
 };
 struct Lost {
   MemberId who;
 };
-// A member that starts from its data asks another one what it had reported before, and the answer
-// (docs/storage.md, How older data is found).
+// After a restart from disk, a member sends AttestationQuery to ask what it had reported before.
+// Attestation is the answer (docs/storage.md, How older data is found).
 struct AttestationQuery {
-  std::uint64_t process = 0;  // the one that asks, among those of its incarnation
+  std::uint64_t process = 0;  // identifies the asking process within its incarnation
 };
 struct Attestation {
   raft::Attested what;        // `who` is the member that asked
@@ -87,8 +90,8 @@ struct NotAMember {
   std::string reason;
   // The cluster has replaced this incarnation, so it must stop.
   bool lost = false;
-  // The member was removed. It stops if this answers its own question; otherwise it may have been
-  // added again since.
+  // The member was removed. It stops only if this message answers its own Hello. An unsolicited
+  // message may be outdated, because the member may have been added again.
   bool removed = false;
   std::uint64_t number = 0;  // of the Hello that this answers
 };
@@ -105,7 +108,7 @@ enum class RequestKind : std::uint8_t {
   kUnlisten = 4,  // no answer
   kMember = 5,    // for the receiving member itself, also without a leader
   // Answered at once with ClientReply::view. The member answers again, with the same id, whenever
-  // the members change. Earlier releases refuse it with kInvalid.
+  // the members change. Members of 0.1.0 refuse it with kInvalid.
   kGreet = 6,
 };
 inline constexpr RequestKind kLastRequestKind = RequestKind::kGreet;
@@ -113,37 +116,39 @@ inline constexpr RequestKind kLastRequestKind = RequestKind::kGreet;
 struct ClientRequest {
   std::uint64_t id = 0;  // chosen by the client, unique on its connection
   RequestKind kind = RequestKind::kWrite;
-  bool reserved = false;  // keeps or frees something: may use the reserved share of a queue
-  std::string command;    // an encoded tenure.v1.Command, but for the next two
+  bool reserved = false;  // renews or frees something: may use a queue's reserve
+  std::string command;    // an encoded tenure.v1.Command; not for kListen and kUnlisten
   SessionId session = 0;  // for kListen and kUnlisten
   Revision after = 0;     // for kListen
-  // The client cannot reach the leader, so a follower should pass this on.
+  // The client cannot reach the leader, so a follower should forward this request.
   bool forward = false;
-  // For kListen: proves that the session is the client's own. Older clients do not send it.
+  // For kListen: proves that the session belongs to the client. Clients of 0.1.0 with machine
+  // version 1 do not send it.
   InstanceKey key = {};
-  // The client that asks, if another member passes this on. A client's own word does not count.
+  // The client's name, set by a member that forwards the request. Ignored if a client sets it.
   std::string client = {};
 };
 
-// Why the state machine did not answer a request. The first two mean that nothing happened.
+// Why the state machine did not answer a request. After kNotLeader and kOverloaded, nothing has
+// happened.
 enum class Refusal : std::uint8_t {
   kNone = 0,
   kNotLeader = 1,   // retry elsewhere: `leader_address`, if known
   kOverloaded = 2,  // retry later
   kInvalid = 3,     // the request is malformed; do not retry
-  // The command may have taken effect. The member lost its leadership, or the answer found no room
-  // in the queue to the client. If the client sends the command again, it gets the stored answer.
+  // The command may have taken effect. The member lost its leadership, or the queue to the client
+  // had no room for the answer. If the client resends the command, it gets the stored answer.
   kUncertain = 4,
-  kVersion = 5,  // needs a newer machine
-  kDenied = 6,   // no rule allows it; older clients take it for kInvalid
+  kVersion = 5,  // the command needs a newer machine version
+  kDenied = 6,   // no rule allows it; 0.1.0 with machine version 1 reads kInvalid
 };
 
 // Replies of at least this length may be dropped (Refusal::kUncertain) if too much waits to be
 // sent.
 inline constexpr std::size_t kLongReplyBytes = 4 << 10;
 
-// What a member tells a client about its cluster. A member's own process gets only `member` and
-// `leader`, because it has no other member to choose.
+// What a member tells a client about its cluster. A client in the member's own process gets only
+// `member` and `leader`, because it cannot choose another member.
 struct ClusterView {
   std::string member = {};  // the name of the member that answers
   std::string leader = {};  // the leader's name; empty: none is known
@@ -151,7 +156,7 @@ struct ClusterView {
   ClusterId cluster = {};                      // empty: the member is in no cluster yet
   std::vector<raft::Ancestor> ancestors = {};  // the clusters from which this one was recovered
   std::vector<raft::Server> members = {};      // voters and learners
-  Index members_index = 0;                     // of the log entry that names them
+  Index members_index = 0;                     // the index of the log entry that lists `members`
 
   bool leads() const { return !leader.empty() && leader == member; }
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
@@ -163,9 +168,9 @@ struct ClientReply {
   std::string message;         // for refusals
   std::string leader_address;  // for kNotLeader; empty: unknown
   std::string reply;           // an encoded tenure.v1.Reply when not refused; empty for kListen
-  // In place of these bytes, for a client in the same process.
+  // Replaces `reply` for a client in the same process, which saves the encoding.
   std::shared_ptr<Reply> answer = nullptr;
-  // For kGreet. Null if this connection has got the same view already.
+  // For kGreet. Null if this connection has already received the same view.
   std::shared_ptr<const ClusterView> view = nullptr;
 };
 
@@ -176,8 +181,9 @@ struct ServerMessage {
   bool empty() const { return replies.empty() && events.empty(); }
 };
 
-// Requests that a follower passes on to the leader, for its own process or for clients that ask for
-// it, and the answers. `origin` identifies the requester to the follower only.
+// Requests that a follower forwards to the leader, and the leader's answers. The follower forwards
+// for its own process, and for clients that set ClientRequest::forward. `origin` identifies the
+// requester; only the follower interprets it.
 struct ForwardedRequests {
   std::uint64_t origin = 0;
   std::vector<ClientRequest> requests;
@@ -185,11 +191,11 @@ struct ForwardedRequests {
 struct ForwardedReplies {
   std::uint64_t origin = 0;
   ServerMessage message;
-  // Counts what this leader sends to that port, from 1, so that the follower notices a loss. 0: not
-  // counted.
+  // Numbers the messages that this leader sends to this `origin`, from 1, so that the follower
+  // notices a lost message. 0: not numbered.
   std::uint64_t number = 0;
 };
-struct ForwardClosed {  // the requester is gone: forget its listeners
+struct ForwardClosed {  // the requester is gone: stop sending its events
   std::uint64_t origin = 0;
 };
 using Forward = std::variant<ForwardedRequests, ForwardedReplies, ForwardClosed>;
@@ -201,14 +207,14 @@ using PeerBody = std::variant<raft::Message, Handshake, Forward>;
 // A message between members. The receiver compares the cluster and both incarnations of every
 // message.
 struct Envelope {
-  ClusterId cluster;  // the sender's; empty while it is free
+  ClusterId cluster;  // the sender's; empty while the sender has no cluster
   MemberId from;
   MemberId to;  // incarnation 0: whichever incarnation has that name (handshakes only)
   PeerBody body;
 };
 
-// A member's name and address. `address` is that in the cluster's list. `listen` is the address to
-// bind, if it differs.
+// A member's name and addresses. `address` is the one in the cluster's list. `listen` is the
+// address to bind, if it differs.
 struct Identity {
   MemberId id;
   std::string address;
@@ -218,8 +224,8 @@ struct Identity {
 struct Peer {
   std::string name;
   std::string address;
-  // Earlier addresses, newest first. The transport tries them while nobody of that name answers at
-  // `address`.
+  // Earlier addresses, newest first. The transport tries them while no member of that name answers
+  // at `address`.
   std::vector<std::string> earlier = {};
 
   friend bool operator==(const Peer&, const Peer&) = default;
@@ -228,11 +234,11 @@ struct Peer {
 // The connection of a client to this member. Numbers are never reused.
 using ConnectionId = std::uint64_t;
 
-// Who a client has proved to be, and where it is.
+// The identity that a client has proved, and its address.
 struct ClientIdentity {
-  std::vector<std::string> names = {};  // in its certificate; over plain text none
+  std::vector<std::string> names = {};  // from its certificate; empty over plain text
   std::string token_digest = {};  // the SHA-256 of its bearer token in hex; empty: it has none
-  std::string address = {};       // of its end of the connection, for people
+  std::string address = {};       // the client's end of the connection, for logs
 };
 
 // How a transport protects its connections. The `tls` fields are those of MemberOptions.
@@ -254,12 +260,13 @@ class TransportSink {
   virtual void OnPeer(Envelope envelope) = 0;
   // Whether a client with that bearer token may connect without a certificate.
   virtual bool KnowsToken(absl::string_view /*digest*/) { return false; }
-  // Comes before the connection's first requests. Without this call the client has proved nothing.
+  // Called before the connection's first requests. Without this call, the client is
+  // unauthenticated.
   virtual void OnClientOpened(ConnectionId /*connection*/, ClientIdentity /*who*/) {}  // NOLINT
   virtual void OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) = 0;
   virtual void OnClientClosed(ConnectionId connection) = 0;
-  // Somebody at that address may not speak to this member, as a client or as another member.
-  // kUnavailable: or has not got so far over TLS.
+  // The transport has rejected a client or member at `address`. If `why` is kUnavailable, the TLS
+  // connection ended before the other side identified itself.
   virtual void OnRefused(std::string /*address*/, absl::Status /*why*/) {}  // NOLINT
   // A line for the member's log, for operators.
   virtual void OnNotice(std::string /*line*/) {}  // NOLINT(performance-unnecessary-value-param)
@@ -283,18 +290,19 @@ class Transport {
   virtual void SetPeers(absl::Span<const Peer> peers) = 0;
 
   // Queues a message for `envelope.to.name`. Each peer has a bounded queue, and the transport drops
-  // what does not fit. An answer (a response, an Attestation, ForwardedReplies) reaches the sender
-  // of the question even if SetPeers did not name it.
+  // what does not fit. An answer (a Raft response, an Attestation or ForwardedReplies) must reach
+  // the member that asked, even if SetPeers did not name that member.
   virtual void Send(Envelope envelope) = 0;
 
-  // Why the last attempt to reach that peer failed, for people. kUnavailable: nobody answers. Other
-  // errors need an operator: the name has no address, or another process answers there.
+  // Why the last attempt to reach `peer` failed, for logs and the status. kUnavailable: the peer
+  // does not answer. Other errors need an operator: the host name does not resolve, or another
+  // process answers at the address.
   virtual absl::Status Trouble(absl::string_view /*peer*/) const { return absl::OkStatus(); }
-  // What operators should know of this transport's settings, such as "speaks plain text". The
-  // member's status shows it behind the member's name. Empty: nothing.
+  // A warning for operators about this transport's settings, such as "speaks plain text". The
+  // member's status shows it after the member's name. Empty: no warning.
   virtual std::string Warning() const { return ""; }
-  // The settings that the transport applies. Member::Start calls this before Start, on its caller's
-  // thread, and refuses MemberOptions that ask for others. Empty: unknown, so nothing is refused.
+  // The security settings that the transport applies. Member::Start calls this on its caller's
+  // thread, before Start, and rejects MemberOptions that differ. std::nullopt skips that check.
   virtual std::optional<TransportSecurity> security() const { return std::nullopt; }
 
   // Queues a message for a client. If too much waits already, the connection is closed.
@@ -312,7 +320,7 @@ class InProcessNetwork {
   virtual ~InProcessNetwork() = default;
   // A transport with a Loop and a thread of its own.
   virtual std::unique_ptr<Transport> NewTransport() = 0;
-  // Breaks or mends the link from one address to another, in this direction only. For tests.
+  // Cuts or restores the link from one address to another, in this direction only. For tests.
   virtual void SetLink(absl::string_view from_address, absl::string_view to_address, bool up) = 0;
 };
 std::unique_ptr<InProcessNetwork> NewInProcessNetwork();

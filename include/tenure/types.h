@@ -24,12 +24,13 @@ using Index = std::uint64_t;
 // A Raft term (Ongaro's dissertation, section 3.3). 0 means "no term yet".
 using Term = std::uint64_t;
 
-// The number of a change of the state machine. The revision of a grant is its fencing token.
-// Revisions strictly increase over all locks of a cluster. They are below 2^53, so JSON carries
-// them without loss.
+// The number of a change in the state machine. The revision of a grant is its fencing token.
+// Revisions strictly increase across all locks of a cluster, but are not consecutive. They are
+// below 2^53, so JSON carries them exactly.
 using Revision = std::uint64_t;
 
-// Consecutive seats of a semaphore.
+// The `count` consecutive seats of a semaphore that begin at `first`. A seat is the number of one
+// permit.
 struct SeatRange {
   std::uint64_t first = 0;
   std::uint64_t count = 1;
@@ -49,7 +50,7 @@ struct WaitingOwner {
   friend bool operator==(const WaitingOwner&, const WaitingOwner&) = default;
 };
 
-// Numbers the commands of one session, from 1, chosen by the client. A retry reuses its number.
+// The number of a command within its session. The client counts from 1. A retry reuses the number.
 using Sequence = std::uint64_t;
 
 // A cluster's identity: random, and new at each attempt to form a cluster.
@@ -68,9 +69,10 @@ struct ClusterId {
   }
 };
 
-// A member is a name *and* an incarnation: a random number, new each time that the member starts
-// without its memory. Two incarnations of one name are two members. So an acknowledgement by the
-// earlier one never counts for the later one. Incarnation 0 means "not known yet" and never votes.
+// Identifies a member by its name *and* its incarnation. The incarnation is a random number that
+// changes whenever the member starts without its data. Two incarnations of one name are two
+// members. So an acknowledgement by the earlier incarnation never counts for the later one.
+// Incarnation 0 means "not known yet", and never votes.
 struct MemberId {
   std::string name;
   std::uint64_t incarnation = 0;
@@ -88,8 +90,8 @@ struct MemberId {
   }
 };
 
-// A random number that a client chooses when it opens sessions. A caller needs it to command the
-// session. A forked child must choose another one.
+// A random secret that a client chooses when it opens sessions. Every command for such a session
+// must carry it. A forked child must choose a new key.
 struct InstanceKey {
   std::uint64_t high = 0;
   std::uint64_t low = 0;
@@ -101,13 +103,13 @@ struct InstanceKey {
   }
 };
 
-// A moment on this machine's monotonic time line, as two clocks show it. CLOCK_BOOTTIME counts
-// while the machine is suspended, but time daemons change its speed. CLOCK_MONOTONIC_RAW always has
-// its own speed, but stands still while the machine is suspended. This type cannot be mixed up with
-// wall-clock time.
+// A moment on this machine's monotonic time line, as two clocks show it. It is a separate type, so
+// that it cannot be mixed up with wall-clock time.
+// - CLOCK_BOOTTIME counts while the machine is suspended, but time daemons change its speed.
+// - CLOCK_MONOTONIC_RAW has a constant speed, but stops while the machine is suspended.
 //
-// The holder of a lease must believe the larger of the two elapsed times, and the leader that ends
-// leases the smaller (docs/architecture.md, Time).
+// The holder of a lease must use the larger of the two elapsed times. The leader that ends leases
+// must use the smaller (docs/architecture.md, Time).
 class Instant {
  public:
   constexpr Instant() = default;
@@ -123,12 +125,12 @@ class Instant {
   constexpr std::int64_t boottime_ns() const { return boottime_ns_; }
   constexpr std::int64_t monotonic_raw_ns() const { return monotonic_raw_ns_; }
 
-  // Nanoseconds from `since` to this moment, the larger of the two clocks' answers: for holders.
+  // Nanoseconds from `since` to this moment, by the clock that advanced more. For lease holders.
   constexpr std::int64_t HolderElapsedNs(Instant since) const {
     return std::max(boottime_ns_ - since.boottime_ns_, monotonic_raw_ns_ - since.monotonic_raw_ns_);
   }
-  // Nanoseconds from `since` to this moment, the smaller of the two clocks' answers: for leaders,
-  // and for members that promised not to vote for a time.
+  // Nanoseconds from `since` to this moment, by the clock that advanced less. For leaders, and for
+  // members that promised not to vote for a time.
   constexpr std::int64_t LeaderElapsedNs(Instant since) const {
     return std::min(boottime_ns_ - since.boottime_ns_, monotonic_raw_ns_ - since.monotonic_raw_ns_);
   }
@@ -139,7 +141,7 @@ class Instant {
   }
 
   // The moment `ns` nanoseconds later, or InfiniteFuture() if that is beyond 292 years. A negative
-  // time counts as zero, so a limit that is over already is reached now.
+  // `ns` counts as zero.
   constexpr Instant PlusNs(std::int64_t ns) const {
     return Instant(SaturatingAdd(boottime_ns_, ns), SaturatingAdd(monotonic_raw_ns_, ns));
   }

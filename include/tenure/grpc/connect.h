@@ -15,40 +15,40 @@ namespace tenure::over_grpc {
 
 struct ConnectOptions {
   CoordinatorOptions coordinator = {};
-  // The longest time to poll before sleeping, after operations that follow each other closely.
-  // After other operations it is 50 us. An idle connection does not poll. Polling saves the time to
-  // wake a processor, but costs CPU time. Zero turns it off. 10 ms at most.
+  // How long to poll before sleeping, as in TransportOptions::spin (grpc/transport.h).
   absl::Duration spin = absl::Microseconds(300);
 
-  // Files for mutual TLS (docs/security.md): this process's certificate, with those between
-  // it and its authority, its key, and the authorities that it trusts. They are read again when
-  // they change. All empty: plain text.
+  // Paths of the files for mutual TLS, as in MemberOptions (member_options.h). The client reads
+  // them again for each connection.
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
-  // Refuses to connect without them.
+  // Makes Connect fail if the TLS files are not set.
   bool require_tls = false;
-  // A file with a secret by which the cluster's rules know this process (docs/permissions.md). Such
-  // a client needs no certificate, only `tls_ca`. Read again for each connection.
+  // The path of a file with a secret that identifies this client to the cluster's rules
+  // (docs/permissions.md, Bearer tokens). Such a client needs no certificate, only `tls_ca`. The
+  // file is read again for each connection.
   std::string bearer_token_file = {};
-  // A file with revocation lists. A member whose certificate is in one of them is refused, and the
-  // connection to it ends.
+  // The path of a file with certificate revocation lists. The client rejects a member whose
+  // certificate is revoked, and closes an open connection to it.
   std::string tls_crl = {};
 
-  // The cluster's id, as `tenure status` shows it: 32 hexadecimal digits. The client then uses only
-  // that cluster and those that are recovered from it. Calls fail with kPermissionDenied if the
-  // endpoints lead to another one. Empty: the first cluster that answers is the client's own
-  // (docs/clients.md).
+  // Pins the cluster. The id has 32 hexadecimal digits, as `tenure status` shows it. The client
+  // then uses only that cluster, and clusters that are recovered from it. Calls fail with
+  // kPermissionDenied if the endpoints lead to another cluster. Empty: the client keeps to the
+  // first cluster that answers (docs/clients.md).
   std::string cluster_id = {};
 };
 
-// What "tenure://h1:p1,h2:p2,..." opens. Finds the leader through `endpoints`, follows each change
-// of leader, and uses one stream for all sessions. Returns at once. Starts one thread.
-// kInvalidArgument: no endpoint, one that is not host:port, a malformed `cluster_id`, or files for
-// TLS or a token that cannot be used.
+// Connects to a cluster, as Open("tenure://h1:p1,h2:p2,...") does. The client finds the leader
+// through `endpoints`, follows each change of leader, and uses one stream for all sessions. Returns
+// at once. Starts one thread, besides gRPC's own.
+//   kInvalidArgument    `endpoints` is empty, an endpoint is not host:port, `cluster_id` is
+//                       malformed, or a TLS or token file cannot be used
+//   kResourceExhausted  The process is at its limit of threads
 //
-// gRPC does not work in a child of fork() whose parent had used it. There the coordinator does the
-// same without gRPC, and starts two threads.
+// gRPC does not work in a child of fork() whose parent has used it. In such a child, the client
+// uses nghttp2 instead, and starts two threads.
 absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints,
                                     ConnectOptions options = {});
 

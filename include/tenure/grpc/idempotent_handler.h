@@ -1,5 +1,5 @@
-// Makes a gRPC unary handler idempotent by the `idempotency-key` metadata of its calls. This header
-// needs those of gRPC and Protobuf.
+// Makes a unary gRPC handler idempotent, keyed by the `idempotency-key` metadata of its calls. This
+// header needs the headers of gRPC and protobuf.
 //
 //   grpc::Status Transfer(grpc::ServerContext* context, const TransferRequest* request,
 //                         TransferReply* reply) override {
@@ -49,27 +49,27 @@
 
 namespace tenure::over_grpc {
 
-inline constexpr char kIdempotencyKey[] = "idempotency-key";  // of the call
-// Trailing metadata of a stored answer: "true".
+inline constexpr char kIdempotencyKey[] = "idempotency-key";  // the metadata that a client sends
+// Trailing metadata that marks a replayed answer. Its value is "true".
 inline constexpr char kIdempotencyReplayed[] = "idempotency-replayed";
-// Trailing metadata of a call that should be made again, in milliseconds. gRPC clients with a retry
-// policy obey it.
+// Trailing metadata that tells the client after how many milliseconds to retry. gRPC clients with a
+// retry policy obey it.
 inline constexpr char kRetryPushback[] = "grpc-retry-pushback-ms";
 
 struct IdempotentOptions {
-  // Refuses calls without a key with INVALID_ARGUMENT. Otherwise the handler runs for each such
-  // call.
+  // If true, a call without a key fails with INVALID_ARGUMENT. If false, the handler runs for every
+  // such call, with an empty Attempt.
   bool required = false;
-  // How long a call waits while another call with its key is under way, but never longer than its
-  // client does. The blocking form holds a thread of the server meanwhile. Zero answers ABORTED at
-  // once.
+  // How long a call waits while another call with the same key is in progress. The call's own
+  // deadline also ends the wait. The blocking form occupies a server thread meanwhile. Zero returns
+  // ABORTED at once.
   absl::Duration wait = absl::ZeroDuration();
-  // How long an ABORTED call tells its client to wait.
+  // How long the client of an ABORTED call should wait before it retries (kRetryPushback).
   absl::Duration retry_after = absl::Milliseconds(200);
   // As in BeginOptions.
   absl::Duration deadline = absl::InfiniteDuration();
   absl::Duration retention = absl::Hours(24);
-  // Which failures of the handler are stored: IsLastingFailure if empty.
+  // Decides which failures of the handler are stored. Empty: IsLastingFailure.
   std::function<bool(const absl::Status&)> stores = {};
   // Ends the wait with UNAVAILABLE, so that the client asks another replica. Coordinator::Shutdown
   // does the same for all waits.
@@ -87,8 +87,8 @@ inline absl::Status ToAbsl(const ::grpc::Status& status) {
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
 }
 
-// For a Begin that got no answer, was cancelled, or whose session is over. The handler did not run,
-// so the client must not get an uncertain or a lasting failure.
+// Translates a failed Begin. The handler did not run. So a timeout, a cancellation or an ended
+// session becomes UNAVAILABLE, which tells the client that a retry is safe.
 inline ::grpc::Status NotBegun(const absl::Status& why) {
   if (KindOf(why) == ErrorKind::kUncertain || why.code() == absl::StatusCode::kCancelled ||
       why.code() == absl::StatusCode::kFailedPrecondition) {
@@ -98,9 +98,9 @@ inline ::grpc::Status NotBegun(const absl::Status& why) {
   return ToGrpc(why);
 }
 
-// The same bytes for the same message, also with maps, within one build of the service. Builds with
-// different fields of the message may produce different bytes. Then a repeat is refused as a
-// mismatch.
+// Serialises equal messages to equal bytes, even if they contain maps. That holds within one build
+// of the service. Builds in which the message has different fields may produce different bytes. A
+// retry on such a build is then refused as a mismatch.
 inline std::string DeterministicBytes(const google::protobuf::MessageLite& message) {
   std::string bytes;
   {
@@ -112,20 +112,20 @@ inline std::string DeterministicBytes(const google::protobuf::MessageLite& messa
   return bytes;
 }
 
-// What both forms do before and after the handler.
+// The steps before and after the handler that the blocking form and the callback form share.
 template <typename Context, typename Response>
 class IdempotentCall {
  public:
   IdempotentCall(Context* context, Response* response, IdempotentOptions options)
       : context_(context), response_(response), options_(std::move(options)) {}
 
-  // The call's key. Empty: it has none.
+  // The call's idempotency key. Empty if the call has none.
   std::string Key() const {
     const auto found = context_->client_metadata().find(kIdempotencyKey);
     if (found == context_->client_metadata().end()) return "";
     return std::string(found->second.data(), found->second.size());
   }
-  // What a call without a key is answered, unless the handler runs for it.
+  // The error for a call without a key, or std::nullopt if the handler should run for it.
   std::optional<::grpc::Status> RefuseWithoutKey() const {
     if (!options_.required) return std::nullopt;
     return ::grpc::Status(::grpc::StatusCode::INVALID_ARGUMENT,
@@ -133,7 +133,7 @@ class IdempotentCall {
                                        ": a value that is its own, and the same when it is "
                                        "repeated"));
   }
-  // `time_left`: how long the client still waits.
+  // `time_left` is the time until the call's deadline.
   BeginOptions HowToBegin(absl::Duration time_left, std::stop_token cancel) const {
     return {.wait = std::min(options_.wait, time_left),
             .cancel = std::move(cancel),
@@ -141,7 +141,7 @@ class IdempotentCall {
             .retention = options_.retention};
   }
 
-  // The answer, unless the handler has to find it.
+  // The call's answer, or std::nullopt if this call has the attempt and must run the handler.
   std::optional<::grpc::Status> AnswerWithoutHandler(const absl::StatusOr<Begun>& begun) {
     if (!begun.ok()) {
       if (begun.status().code() != absl::StatusCode::kAlreadyExists)
@@ -161,17 +161,17 @@ class IdempotentCall {
     return Replay(begun->outcome.result);
   }
 
-  // Whether what the handler returned is stored. Otherwise the attempt is abandoned.
+  // Whether to store the handler's status. If not, the caller abandons the attempt.
   bool Stores(const ::grpc::Status& status) const {
     if (status.ok()) return true;
     const absl::Status failure = ToAbsl(status);
     return options_.stores ? options_.stores(failure) : IsLastingFailure(failure);
   }
-  // Stores what the handler answered. `done` is the callback of the callback form.
+  // Stores the handler's answer. Blocks, unless the callback form passes `done`.
   template <typename... Done>
   auto Store(Attempt& attempt, const ::grpc::Status& status, Done... done) {
     Trailers trailers{.metadata = AddedSince(metadata_before_, TrailingMetadataOf(*context_))};
-    // A slow cluster gets as long as the client waits. Without any answer, the lease ends the call.
+    // Waits until the call's deadline, but at least 5 s. The end of the lease also ends the wait.
     const absl::Duration timeout = std::max(TimeLeft(*context_), absl::Seconds(5));
     if (status.ok()) {
       return attempt.Complete(WithTrailers(response_->SerializeAsString(), trailers), timeout,
@@ -180,7 +180,7 @@ class IdempotentCall {
     trailers.details = status.error_details();
     return attempt.Fail(WithTrailers(ToAbsl(status), trailers), timeout, std::move(done)...);
   }
-  // The answer, once it is known whether it is stored.
+  // The answer for the client, given the handler's `status` and the result of Store.
   ::grpc::Status AnswerOf(const ::grpc::Status& status, const absl::Status& stored) {
     if (stored.ok()) return status;
     if (stored.code() == absl::StatusCode::kAborted)
@@ -219,9 +219,9 @@ class IdempotentCall {
 
 }  // namespace internal
 
-// Runs `handler(attempt)`, which fills in `response` and returns a grpc::Status. For a repeat it
-// returns the stored reply or failure. Blocks the calling thread. Give each method its own scope,
-// and each tenant too if tenants choose their keys.
+// Runs `handler(attempt)`, which fills in `response` and returns a grpc::Status. A retry with the
+// same key gets the stored reply or failure instead. Blocks the calling thread. Give each method
+// its own scope. If tenants choose their keys, give each tenant its own scope too.
 //
 //   ABORTED                     Another call with this key is under way, and kRetryPushback says
 //                               when to ask again. Or another process took this attempt over
@@ -231,15 +231,15 @@ class IdempotentCall {
 //   DEADLINE_EXCEEDED, UNKNOWN  `handler` ran, but its result may not be stored: ask again
 //   what `handler` returned     Stored if it is OK or a lasting failure
 //
-// A repeat gets the reply, or the failure's code, message and details. It also gets the trailing
+// A retry gets the reply, or the failure's code, message and details. It also gets the trailing
 // metadata that `handler` added to `context`, but not the initial metadata. Details and metadata
 // are left out if the record has no room for them (docs/idempotency.md). A reply longer than 64 KiB
 // is not stored, and the call ends with INTERNAL.
 //
-// The call waits for its result to be stored as long as its client waits, and 5 s at least. If the
-// cluster is gone, the end of the session's lease ends that wait.
+// The call waits for its result to be stored until the call's deadline, but at least 5 s. If the
+// cluster is unreachable, the end of the session's lease ends that wait.
 //
-// If `handler` or `stores` throws, the attempt is abandoned, and the exception leaves this call.
+// If `handler` or `stores` throws, RunIdempotent abandons the attempt and rethrows.
 template <typename Request, typename Response, typename Handler>
 ::grpc::Status RunIdempotent(::grpc::ServerContext* context, IdempotencyStore store,
                              const Request& request, Response* response, Handler&& handler,
@@ -267,12 +267,12 @@ template <typename Request, typename Response, typename Handler>
   return call.AnswerOf(status, call.Store(attempt, status));
 }
 
-// Takes the result of a handler, once, from any thread.
+// Receives the result of a handler. Call it once, from any thread.
 using FinishCall = absl::AnyInvocable<void(::grpc::Status) &&>;
 
 namespace internal {
 
-// False if `code` threw. Programs may be compiled without exceptions.
+// Runs `code`, and returns false if it threw. Also compiles in programs without exceptions.
 template <typename Code>
 bool RunsWithoutThrow(Code code) {
 #ifdef __cpp_exceptions
@@ -287,8 +287,8 @@ bool RunsWithoutThrow(Code code) {
   return true;
 }
 
-// Owns itself until OnDone. gRPC may call that on another thread while the handler or its `finish`
-// still runs, so these are owners too.
+// Owns itself until OnDone. gRPC may call OnDone on another thread while RunHandler or OnResult
+// still runs. So those two functions hold their own references.
 template <typename Response>
 class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
  public:
@@ -301,7 +301,7 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
         key_(call_.Key()),
         handler_(std::move(handler)) {}
 
-  // `self` owns this.
+  // `self` is the pointer that owns this object.
   void Start(std::shared_ptr<IdempotentReactor> self, IdempotencyStore& store,
              const std::string& fingerprint, absl::Duration time_left) {
     self_ = std::move(self);
@@ -319,7 +319,8 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
   }
 
  private:
-  // The handler's `finish`. A handler that drops it has no result.
+  // The `finish` that the handler gets. Destroying it without a call reports that there is no
+  // result.
   class Finisher {
    public:
     explicit Finisher(IdempotentReactor* reactor) : reactor_(reactor) {}
@@ -338,7 +339,9 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
   void RunHandler() {
     const std::shared_ptr<IdempotentReactor> alive = self_;
     if (RunsWithoutThrow([this] { std::move(handler_)(attempt_, Finisher(this)); })) return;
-    // Whoever has `finish` may still use the request and the response, so the call ends with that.
+    // The handler threw. Abandon the attempt, unless `finish` has already run. Do not end the RPC
+    // here: the handler may have passed `finish` to code that still uses the request and the
+    // response. OnResult ends the RPC when `finish` is called or destroyed.
     if (!decided_.exchange(true)) Abandon();
   }
 
@@ -353,13 +356,13 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
       return Finish(*status);
     }
     call_.Store(attempt_, *status, [this, answer = *status](const absl::Status& stored) {
-      // The reply is too long. The key must be free before the client can ask again.
+      // The reply is too long to store. Abandon the attempt before the client can retry.
       if (stored.code() == absl::StatusCode::kInvalidArgument) Abandon();
       Finish(call_.AnswerOf(answer, stored));
     });
   }
 
-  // An exception's text may be secret, so the client does not get it.
+  // The message omits the text of any exception, because that text may be confidential.
   void FinishWithoutResult() {
     Abandon();
     Finish({::grpc::StatusCode::UNKNOWN, "the handler ended without a result"});
@@ -379,20 +382,24 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
   const std::string key_;
   Handler handler_;
   Attempt attempt_;
-  // Set by what comes first: `finish` is called or dropped, or the handler throws.
+  // Set by the first of these events: `finish` is called, `finish` is destroyed, or the handler
+  // throws.
   std::atomic<bool> decided_{false};
 };
 
 }  // namespace internal
 
-// The same for gRPC's callback API. Return what this returns. Holds no thread, and the wait ends at
-// once when the client cancels or goes. `handler(attempt, finish)` starts the operation, and passes
-// its grpc::Status to `finish` when `response` is filled in. It must not block. `attempt`, the
-// request and `response` live until then.
+// RunIdempotent for gRPC's callback API. Return its result from your method. It occupies no thread,
+// and its wait ends at once when the client cancels or disconnects.
 //
-// If `handler` drops `finish` or throws before it has called it, or `stores` throws, the attempt is
-// abandoned. The client gets UNKNOWN, without the exception's text, once `finish` is called or
-// dropped. An exception after the call of `finish` changes nothing.
+// `handler(attempt, finish)` starts the operation, and must not block. When `response` is filled
+// in, pass the grpc::Status to `finish`. `attempt`, the request and `response` stay alive until
+// then.
+//
+// The attempt is abandoned if `handler` destroys `finish` without calling it, if `handler` throws
+// before calling `finish`, or if `stores` throws. The client then gets UNKNOWN, without the
+// exception's text, once `finish` is called or destroyed. An exception after the call of `finish`
+// changes nothing.
 //
 //   grpc::ServerUnaryReactor* Transfer(grpc::CallbackServerContext* context,
 //                                      const TransferRequest* request,

@@ -1,5 +1,5 @@
-// Makes tenure::grpc another name of gRPC's own namespace, which gets the names of this part. So
-// `grpc::Status` means one thing in a program that is `using namespace tenure`.
+// Makes tenure::grpc an alias of gRPC's namespace ::grpc, and makes Tenure's gRPC functions and
+// types visible there. So `grpc::Status` stays unambiguous after `using namespace tenure`.
 #ifndef TENURE_GRPC_NAMESPACE_H_
 #define TENURE_GRPC_NAMESPACE_H_
 

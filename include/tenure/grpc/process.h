@@ -6,14 +6,14 @@
 
 namespace tenure::over_grpc {
 
-// Stops gRPC from writing to standard error. From gRPC 1.65 on, gRPC writes to Abseil's log. Then
-// this silences everything that the process writes there, except fatal errors. Call it before
-// anything else.
+// Stops gRPC from writing to standard error. Call it first in main(). From version 1.65 on, gRPC
+// writes to Abseil's log. With those versions, this call silences Abseil's log for the whole
+// process, except for fatal errors.
 void SilenceGrpc();
 
-// Raises the soft limit of open files to the hard one. A member needs two files for each client,
-// and the usual soft limit is 1,024. Child processes inherit the limit, which breaks those that use
-// select().
+// Raises the soft limit of open files to the hard limit. A member needs two files for each client,
+// and the usual soft limit is 1,024. Child processes inherit the raised limit, which can break
+// programs that use select().
 void RaiseFileLimit();
 
 }  // namespace tenure::over_grpc

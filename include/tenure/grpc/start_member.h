@@ -12,14 +12,15 @@
 namespace tenure {
 
 namespace sqlite {
-struct StorageOptions;  // tenure/sqlite/storage.h, which is installed only with that part
+struct StorageOptions;  // in tenure/sqlite/storage.h, installed only with tenure::sqlite
 }
 
-// Like StartMember in tenure.h, with its errors:
+// Like StartMember in tenure.h, and with the same errors:
 //
 //   tenure::StartMember(std::move(options), {.max_connections = 20'000});
 //
-// The TLS settings and the directory may stand in either argument. kInvalidArgument if two differ.
+// The TLS options and the data directory can be set in `options` or in the other arguments.
+// kInvalidArgument if a setting has different values in two places.
 absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
                                                     const over_grpc::TransportOptions& transport);
 absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,

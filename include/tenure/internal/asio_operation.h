@@ -1,8 +1,8 @@
 // Part of awaitable.h. Programs do not include it.
 //
 // Follows "Requirements on asynchronous operations", "Service requirements" and "Per-Operation
-// Cancellation" of Asio's manual (think-async.com/Asio). The compiler finds Asio's functions in the
-// namespaces of their arguments. So one text serves Asio and Boost.Asio, and needs neither.
+// Cancellation" of Asio's manual (think-async.com/Asio). Argument-dependent lookup finds Asio's
+// functions. So the same code serves Asio and Boost.Asio, and normally includes neither.
 #ifndef TENURE_INTERNAL_ASIO_OPERATION_H_
 #define TENURE_INTERNAL_ASIO_OPERATION_H_
 
@@ -15,7 +15,8 @@
 
 #include "tenure/internal/cancellation.h"
 
-// These macros remove context() from executors. The property that replaces it must be named.
+// These macros remove context() from executors. The replacement is a property, which needs Asio's
+// headers.
 #if defined(ASIO_NO_TS_EXECUTORS) && __has_include(<asio/execution/context.hpp>)
 #include <asio/execution/context.hpp>
 #include <asio/query.hpp>
@@ -44,7 +45,7 @@ auto AsioContextOf(const Executor& executor) {
   }
 }
 
-// An address that stands for the type of `executor`, or of the executor that it wraps.
+// A unique address for the type of `executor`, or for the type of the executor that it wraps.
 template <typename Executor>
 const void* AsioTypeOf(const Executor& executor) {
   if constexpr (requires { &executor.target_type(); }) {
@@ -63,7 +64,8 @@ class AsioOperations {
   class Operation {
    public:
     virtual ~Operation() = default;
-    // Cancels the call and destroys the handler. Afterwards the operation leaves the context alone.
+    // Cancels the call and destroys the handler. The operation does not touch the context
+    // afterwards.
     virtual void Abandon() = 0;
   };
 
@@ -97,7 +99,8 @@ class AsioOperations {
   std::unordered_set<const void*> executor_types_;
 };
 
-// Learns of the end of an execution context. `Context` is Asio's execution_context.
+// Abandons the pending operations when their execution context shuts down. `Context` is Asio's
+// execution_context.
 template <typename Context>
 class AsioService final : public Context::service {
  public:
@@ -105,7 +108,7 @@ class AsioService final : public Context::service {
   static inline typename Context::id id;  // Asio's key in programs without typeid
 
   explicit AsioService(Context& context) : Context::service(context) {}
-  // A service that was made during the shutdown gets no shutdown().
+  // Asio does not call shutdown() on a service that was created during the shutdown.
   ~AsioService() override { operations_.AbandonAll(); }
 
   AsioOperations& operations() { return operations_; }
@@ -116,16 +119,17 @@ class AsioService final : public Context::service {
   AsioOperations operations_;
 };
 
-// A context shuts its services down from the newest to the oldest. No thread may post to an
-// executor whose own service, such as that of strands, is shutting down. So each new type of
-// executor gets one of these, which is newer than that service and abandons the operations first.
+// Abandons the operations before an executor's own service, such as the strand service, shuts down.
+// No thread may post to the executor from then on. A context shuts its services down from the
+// newest to the oldest. So each new type of executor gets a new sentinel, which is newer than that
+// executor's service.
 template <typename Context, int kNumber = 0>
 class AsioSentinel final : public Context::service {
  public:
   using key_type = AsioSentinel;
   static inline typename Context::id id;
 
-  // A context has one service of each class, so this takes the first number that is free.
+  // A context has at most one service of each class. So this uses the first unused kNumber.
   static void AddTo(Context& context) {
     constexpr int kSentinelsMax = 8;
     if (!has_service<AsioSentinel>(context)) {
@@ -183,7 +187,7 @@ class AsioOperation final : public AsioOperations::Operation,
   using HandlerAllocator =
       std::decay_t<decltype(get_associated_allocator(std::declval<Handler&>()))>;
 
-  // The work keeps run() from returning, and ends after the handler.
+  // `work` keeps run() from returning. It is destroyed after the handler.
   struct Waiting {
     Waiting(Work its_work, Handler its_handler)
         : work(std::move(its_work)), handler(std::move(its_handler)) {}
@@ -193,7 +197,7 @@ class AsioOperation final : public AsioOperations::Operation,
   using Memory = typename std::allocator_traits<HandlerAllocator>::template rebind_traits<Waiting>;
   using Allocator = typename Memory::allocator_type;
 
-  // Runs on the handler's executor. Without a result it only destroys the handler there.
+  // Runs on the handler's executor. If there is no result, it only destroys the handler there.
   struct Completion {
     using allocator_type = HandlerAllocator;
     allocator_type get_allocator() const noexcept { return get_associated_allocator(handler); }
@@ -204,7 +208,8 @@ class AsioOperation final : public AsioOperations::Operation,
     std::optional<T> result;
   };
 
-  // The call's callback. If it is dropped, the operation ends without a result.
+  // The callback for Tenure's call. Destroying it without a call ends the operation without a
+  // result.
   class Done {
    public:
     explicit Done(std::shared_ptr<AsioOperation> operation) : operation_(std::move(operation)) {}
@@ -253,7 +258,7 @@ class AsioOperation final : public AsioOperations::Operation,
     }
   }
 
-  // Gives the memory back to the handler's allocator, which Asio asks for before the handler runs.
+  // Moves the handler out and frees its memory. Asio requires that before the handler runs.
   Waiting Take() {
     Waiting waiting(std::move(*waiting_));
     Allocator allocator(get_associated_allocator(waiting.handler));
@@ -262,11 +267,11 @@ class AsioOperation final : public AsioOperations::Operation,
     return waiting;
   }
 
-  // The mutex keeps the context from ending while this thread uses it. post() never runs the
+  // The mutex keeps the context from shutting down while this thread uses it. post() never runs the
   // handler inside the call, so the context's destructor does not wait for the handler.
   void Complete(std::optional<T> result) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (waiting_ == nullptr) return;  // abandoned: destroying the result gives a lock back
+    if (waiting_ == nullptr) return;  // abandoned: destroying the result releases any lock
     {
       Waiting waiting = Take();
       post(waiting.work.get_executor(), Completion{std::move(waiting.handler), std::move(result)});

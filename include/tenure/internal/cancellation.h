@@ -10,28 +10,30 @@
 
 namespace tenure::client_internal {
 
-// Ends one wait, for its adapter or for the caller's own token. A shared_ptr owns it until the wait
-// is over. Thread-safe.
+// Cancels one wait, on behalf of either the adapter or the caller's own stop token. A shared_ptr
+// must own this object until the wait is over. Thread-safe.
 class Cancellation : public std::enable_shared_from_this<Cancellation> {
  public:
-  // The token for the wait. It fires with Cancel, and with `also`. Call this once.
+  // Returns the token to pass to the wait. It fires on Cancel, and when `also` fires. Call this
+  // once.
   std::stop_token Join(std::stop_token also) {
     if (also.stop_possible()) also_.emplace(std::move(also), CancelIfAlive{weak_from_this()});
     return stop_.get_token();
   }
 
-  // The end of the wait may destroy this object, so a copy of the source is stopped.
+  // Stops a copy of the source, because the end of the wait may destroy this object.
   void Cancel() { std::stop_source(stop_).request_stop(); }
 
-  // Cancels, because nobody wants the result any more.
+  // Cancels the wait, and records that its result is no longer wanted.
   void Abandon() {
     abandoned_.store(true, std::memory_order_release);
     Cancel();
   }
   bool abandoned() const { return abandoned_.load(std::memory_order_acquire); }
 
-  // A stop_callback's destructor waits while its callback runs, and the end of a wait runs users'
-  // code. So this callback owns the Cancellation meanwhile, and the destructor comes after it.
+  // The callback for `also_`. It owns the Cancellation while it runs. Otherwise another thread
+  // could enter ~stop_callback, which blocks until this callback, and the user code that it runs,
+  // returns.
   struct CancelIfAlive {
     void operator()() const {
       if (const std::shared_ptr<Cancellation> alive = cancellation.lock()) alive->Cancel();

@@ -16,13 +16,13 @@ inline constexpr std::size_t kOutcomeBytesMax = 64 << 10;
 // The only payload that is stored with a failure. grpc/idempotent_handler.h sets it.
 inline constexpr char kStoredPayloadUrl[] = "tenure/stored-with-failure";
 
-// "<code><payload> <message>", with the number of the absl (and gRPC) status code. The payload is
-// written as white space, four characters for a byte. Earlier releases read the code with
-// absl::SimpleAtoi, which skips white space (absl/strings/numbers.h), so they still get the same
-// code and message. The payload is left out if the result would be too long to store.
+// Returns "<code><payload> <message>", where <code> is the number of the absl (and gRPC) status
+// code. The payload is encoded as white space, four characters for a byte. Version 0.1.0 reads the
+// code with absl::SimpleAtoi, which skips white space (absl/strings/numbers.h). So 0.1.0 still gets
+// the same code and message. The payload is left out if the result would be too long to store.
 std::string EncodeFailure(const absl::Status& failure);
 
-// Never OK. Other bytes than those of EncodeFailure give kUnknown.
+// The reverse of EncodeFailure. Never returns OK. Returns kUnknown if `stored` has another format.
 absl::Status DecodeFailure(absl::string_view stored);
 
 }  // namespace tenure::client_internal

@@ -12,20 +12,20 @@
 namespace tenure::sqlite {
 
 struct StorageOptions {
-  // The directory of the files, on a local disk. Each member needs its own. Open creates it for its
-  // owner only. The parent directory must exist.
+  // The directory for the files, on a local disk. Each member needs its own. Open creates the
+  // directory, accessible to its owner only. The parent directory must exist.
   std::string directory = {};
-  // The most bytes that may wait for the disk. Beyond it the storage fails and the member stops,
-  // because Write must not block the Loop. Keep it above MemberOptions::log_bytes_max, so that a
-  // disk which only stalls does not reach it.
+  // The most bytes that may wait for the disk. Beyond this limit, the storage fails and the member
+  // stops, because Write must not block the Loop. Keep it above MemberOptions::log_bytes_max, so
+  // that a temporary stall of the disk does not reach it.
   std::size_t queue_bytes_max = std::size_t{1} << 30;
 };
 
-// A durable storage. Touches nothing before Open.
+// Creates a durable storage. It touches no file before Open.
 //
 // Open creates or reads the files and checks all data. Its errors, beyond those of Storage:
-//   kFailedPrecondition  Another process uses the directory, it cannot be written, or a newer
-//                        version of Tenure wrote it
+//   kFailedPrecondition  Another process uses the directory, the directory is not writable, or
+//                        its data has a newer format
 //   kUnavailable         The disk fails or is full
 //   kDataLoss            The message says which file is damaged, where, and what to do. Nothing is
 //                        changed
@@ -37,7 +37,8 @@ struct StorageOptions {
 // Read returns entries from memory. ReadSnapshot reads the disk, and returns kDataLoss if a part is
 // damaged.
 //
-// One caller at a time, on any thread. The destructor first writes what still waits.
+// Not thread-safe: one caller at a time, on any thread. The destructor first writes all pending
+// batches.
 std::unique_ptr<Storage> NewStorage(StorageOptions options);
 
 }  // namespace tenure::sqlite

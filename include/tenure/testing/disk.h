@@ -19,20 +19,20 @@ class DiskMedium;
 struct DiskOptions {
   // True if the data survives the process. Otherwise it is lost when the node is killed.
   bool durable = false;
-  // The time from a write to the call of its `done`. Zero calls it before Write returns, like
-  // memory.
+  // The range of the time from a Write to the call of its `done`. With zero, `done` runs before
+  // Write returns, as it does in memory.
   absl::Duration latency_min = absl::ZeroDuration();
   absl::Duration latency_max = absl::ZeroDuration();
 };
 
-// Each node has one. Writes complete in their order, and several that are due complete together.
-// `done` runs on the node's loop, or within Write if there is no latency. The disk of a paused node
-// continues, and the process gets the results when it resumes.
+// Each node has one disk. Writes complete in order, and writes that are due together complete
+// together. `done` runs on the node's loop, or inside Write if there is no latency. The disk of a
+// paused node keeps working, and the process gets the results when it resumes.
 class VirtualDisk {
  public:
-  explicit VirtualDisk(DiskImpl& impl) : impl_(impl) {}  // VirtualNode does
+  explicit VirtualDisk(DiskImpl& impl) : impl_(impl) {}  // called by VirtualNode
 
-  // For the writes from now on.
+  // Sets the latency of future writes.
   void SetLatency(DurationArg min, DurationArg max);
 
   // Completes no write until Resume.
@@ -43,14 +43,13 @@ class VirtualDisk {
 
   // The number of writes that are not durable yet.
   std::size_t pending_writes() const;
-  // Keeps this many of the pending writes, from the oldest, when the node is killed next. Applies
-  // once. The default is 0.
+  // At the node's next Kill, the oldest `writes` pending writes survive. Applies once. By default,
+  // none survives.
   void KeepAtNextCrash(std::size_t writes);
   // Empties the disk, like that of a replaced machine. No storage may be open on it.
   void Wipe();
-  // Copy keeps what is durable now and replaces an earlier copy. The other call puts the copy back,
-  // like an operator who restores a backup. No storage may be open on the disk then. Without a copy
-  // nothing happens.
+  // Copy takes a backup of the durable data, and replaces any earlier backup. GoBack restores that
+  // backup, and does nothing if there is none. No storage may be open on the disk during GoBack.
   void Copy();
   void GoBack();
 

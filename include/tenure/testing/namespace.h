@@ -1,5 +1,5 @@
-// Makes tenure::testing another name of GoogleTest's own namespace, which gets the names of this
-// part. So `testing::Test` means one thing in a test that is `using namespace tenure`.
+// Makes tenure::testing an alias of GoogleTest's namespace ::testing, and makes the test kit's
+// names visible there. So `testing::Test` stays unambiguous after `using namespace tenure`.
 #ifndef TENURE_TESTING_NAMESPACE_H_
 #define TENURE_TESTING_NAMESPACE_H_
 

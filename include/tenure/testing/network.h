@@ -21,8 +21,8 @@ namespace tenure::for_testing {
 class NetworkImpl;
 class VirtualNode;
 
-// How a one-way link treats messages between members. Client connections are streams, so only the
-// latency applies to them.
+// How a one-way link treats messages between members. `loss`, `duplication` and `reordering` are
+// probabilities from 0 to 1. Client connections are streams, so only the latency applies to them.
 struct LinkOptions {
   absl::Duration latency_min = absl::Microseconds(50);
   absl::Duration latency_max = absl::Microseconds(500);
@@ -32,7 +32,7 @@ struct LinkOptions {
   absl::Duration duplicate_delay = absl::Milliseconds(10);
   // The chance that later messages may overtake a message.
   double reordering = 0;
-  // The most messages under way or waiting at the receiver. The link drops what does not fit.
+  // The most messages in flight or waiting at the receiver. The link drops further messages.
   std::size_t capacity = 4096;
 };
 
@@ -42,7 +42,7 @@ class ClientStreamSink {
   virtual ~ClientStreamSink() = default;
   virtual void OnConnected() = 0;
   virtual void OnMessage(ServerMessage message) = 0;
-  // The last call. Requests without an answer may have arrived or not.
+  // The last call. Unanswered requests may or may not have reached the member.
   virtual void OnClosed(absl::Status why) = 0;
 };
 
@@ -55,28 +55,30 @@ class ClientStream {
   virtual void Send(std::vector<ClientRequest> requests) = 0;
 };
 
-// Addresses are names without further meaning. Members reach each other by the address that their
-// Transport::Start got. A client's address is the name of its node.
+// An address is any string. A member's address is the one that was passed to Transport::Start. A
+// client's address is the name of its node.
 //
-// A message reaches the process that has the address when it arrives, also a later incarnation, so
-// receivers have to check. The transport refuses only messages for another name.
+// A message reaches the process that has the address at the time of arrival. That can be a later
+// incarnation, so receivers must check the incarnation. The transport drops only messages for
+// another member name.
 class VirtualNetwork {
  public:
-  explicit VirtualNetwork(NetworkImpl& impl) : impl_(impl) {}  // World does
+  explicit VirtualNetwork(NetworkImpl& impl) : impl_(impl) {}  // called by World
 
   // For all links without options of their own.
   void SetDefaults(const LinkOptions& options);
   // For one link, from now on.
   void SetLinkOptions(TextArg from, TextArg to, const LinkOptions& options);
 
-  // Breaks or mends one direction. Messages under way are lost. A client connection stalls if
-  // either direction is broken. It closes at both ends after stream_timeout.
+  // Cuts or restores one direction. A cut loses the messages in flight. A client connection stalls
+  // if either direction is cut, and closes at both ends after the time of set_stream_timeout.
   void SetLink(TextArg from, TextArg to, bool up);
-  // Both directions.
+  // Like SetLink, for both directions.
   void SetLinks(TextArg a, TextArg b, bool up);
-  // Mends all broken and clogged links.
+  // Restores all cut and clogged links.
   void MendAll();
-  // Holds back the messages in one direction. When released, they arrive at once in random order.
+  // Holds back the messages in one direction. When the link is unclogged, they all arrive at once,
+  // in random order.
   void SetClogged(TextArg from, TextArg to, bool clogged);
   void set_stream_timeout(DurationArg timeout);
 

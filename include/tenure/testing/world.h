@@ -15,11 +15,13 @@
 // docs/testing.md shows the test of a service.
 //
 // Virtual time passes in Step, RunFor and RunUntil, and in blocking calls. The seed decides the
-// order of events, so a run can be repeated, and trace_hash() shows that it was. For this, code in
-// the world must take time from its Loop and random numbers from its seed.
+// order of events, so a run can be repeated. Equal values of trace_hash() confirm that two runs
+// were the same. For that, code in the world must take its time from its Loop, and its random
+// numbers from the seed.
 //
-// The test is not on any Loop: OnLoop() is false, and Post and At work. A blocking call runs the
-// world until its answer is there. After two hours without an answer it ends the test.
+// The test's own code does not run on a Loop: OnLoop() is false there, but Post and At work. A
+// blocking call runs the world until its answer arrives. After two virtual hours without an answer,
+// it aborts the test.
 //
 // Destroy everything that lives in a world (members, handles, timers) before the world. Resume or
 // kill a paused process before you destroy its objects.
@@ -56,11 +58,12 @@ class WorldImpl;
 enum class Clock : std::uint8_t { kBoottime, kMonotonicRaw };
 
 struct NodeOptions {
-  // What the clocks show when the node is added. Drawn from the seed if not set, for each machine
-  // by itself.
+  // What the clocks show when the node is added. If not set, each node gets its own random values
+  // from the seed.
   std::optional<Instant> clocks = {};
-  // How long each turn of the loop takes. What arrives meanwhile belongs to the next turn.
-  // Even with zero, a process that never pauses lets a millisecond pass after 4,096 pieces of work.
+  // The virtual time that each turn of the loop takes. Work that arrives meanwhile belongs to the
+  // next turn. Even with zero, a process that is never idle uses a millisecond for every 4,096
+  // pieces of work.
   absl::Duration turn_cost = absl::ZeroDuration();
   DiskOptions disk = {};
 };
@@ -81,33 +84,34 @@ class VirtualNode {
   // tenure::Open in this process, for "memory:" and "tenure://n1:1,n2:1".
   absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options = {});
 
-  // Runs `main` on a thread of this process, so that blocking code of several processes runs in one
-  // test. Only one thread of a world runs at a time, so a seed replays them, too. A thread gives
-  // way, and time passes, only in blocking calls of Tenure and in SleepFor. It must not wait for
-  // other threads in any other way. After Kill the thread stops where it waits, and its objects are
-  // never destroyed.
+  // Runs `main` on a thread of this process, so that one test can run the blocking code of several
+  // processes. Only one thread of a world runs at a time, so the seed also decides their order. A
+  // thread yields, and time passes, only in Tenure's blocking calls and in SleepFor. The thread
+  // must not wait for other threads in any other way. After Kill, the thread never resumes, and its
+  // objects are never destroyed.
   void Run(absl::AnyInvocable<void() &&> main);
   // Returns when this process's clocks have advanced by `duration`. Use it where the service
   // sleeps.
   void SleepFor(DurationArg duration);
 
-  // After Kill this stays valid, but the loop does nothing.
+  // The process's loop. The reference stays valid after Kill, but the loop then runs nothing.
   Loop& loop();
-  // A transport on this loop. One at a time. Its Stop first runs the work that was posted to the
-  // loop before, so that a member can post its last work and then stop.
+  // A transport on this node's loop. Only one may exist at a time. Its Stop first runs the work
+  // that is already posted to the loop, so that a member can post its last work and then stop.
   std::unique_ptr<Transport> NewTransport();
-  // A storage on this node's disk. One at a time.
+  // A storage on this node's disk. Only one may exist at a time.
   std::unique_ptr<Storage> NewStorage();
 
-  // Stops the process until Resume. Time passes, and timers and messages wait.
+  // Pauses the process until Resume, like SIGSTOP. Its clocks keep running. Timers and messages
+  // wait.
   void Pause();
   void Resume();
-  // Stops the machine until Resume. CLOCK_MONOTONIC_RAW stands still, too.
+  // Suspends the machine until Resume. Like Pause, but CLOCK_MONOTONIC_RAW stops too.
   void Suspend();
   bool paused() const;
 
-  // Ends the process at once. Posted work is destroyed, connections break, and writes that are not
-  // durable are lost. Destroy the process's objects next; they do nothing meanwhile.
+  // Ends the process at once, like SIGKILL. Posted work is destroyed, connections break, and writes
+  // that are not durable are lost. Destroy the process's objects next. Until then they do nothing.
   void Kill();
   // Starts a new process after Kill.
   void Restart();
@@ -115,9 +119,9 @@ class VirtualNode {
 
   // ---- The machine ----
   VirtualDisk& disk();
-  // How much faster than real time a clock runs: 0.01 is 1 % fast, -1 stands still.
+  // Sets how much faster than the world's time a clock runs: 0.01 is 1 % fast, and -1 stops it.
   void SetClockDrift(Clock clock, double drift);
-  // Moves a clock forward or back. Real clocks never do the latter.
+  // Moves a clock forward or back. Real monotonic clocks never move back.
   void JumpClock(Clock clock, DurationArg by);
   void SetTurnCost(DurationArg cost);
 
@@ -136,13 +140,14 @@ class World {
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
-  // The name is the address of the node's clients. The node lives as long as the world.
+  // Adds a machine. `name` is also the address of the clients on it. The node lives as long as the
+  // world.
   VirtualNode& AddNode(TextArg name, const NodeOptions& options = {});
   VirtualNetwork& network();
 
-  // Real time since the world began.
+  // The virtual time since the world began, without any node's drift.
   absl::Duration now() const;
-  // Runs `event` after `delay`, on no loop. For faults in a test.
+  // Runs `event` after `delay`, outside of all loops. Use it to inject faults.
   void After(DurationArg delay, absl::AnyInvocable<void()> event);
 
   // Runs the next event: a turn of a loop, an arrival, or the completion of a write. False if there
@@ -150,11 +155,12 @@ class World {
   bool Step();
   // Runs all events within `duration`. Time passes even if nothing happens.
   void RunFor(DurationArg duration);
-  // Runs events until `done` returns true, which is checked before the first event and after each
-  // one. False if it does not within `limit`.
+  // Runs events until `done` returns true. Checks `done` before the first event and after each
+  // event. Returns false if `limit` passes first.
   bool RunUntil(absl::FunctionRef<bool()> done, DurationArg limit);
 
-  // A random number for the test, from the seed. It does not change the world's random numbers.
+  // Random numbers for the test, from the seed. Drawing them does not change the world's own random
+  // numbers.
   std::uint64_t RandomBelow(std::uint64_t bound);
   bool Chance(double probability);
   absl::Duration RandomDuration(DurationArg min, DurationArg max);

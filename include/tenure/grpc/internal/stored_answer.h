@@ -23,7 +23,7 @@ namespace tenure::over_grpc::internal {
 
 using Metadata = std::multimap<std::string, std::string>;
 
-// What a call's end carries besides code and message.
+// What gRPC sends at the end of a call, besides the status code and message.
 struct Trailers {
   std::string details = {};
   Metadata metadata = {};
@@ -48,8 +48,8 @@ inline void AppendField(std::uint32_t number, const std::string& bytes, std::str
   coded.WriteString(bytes);
 }
 
-// Removes the first field of `from` and returns its number. Returns 0 if `from` does not begin with
-// a whole field that has a length.
+// Removes the first field from `from`, stores its content in `bytes`, and returns its number.
+// Returns 0 if `from` does not begin with a complete length-delimited field.
 inline std::uint32_t TakeField(absl::string_view* from, std::string* bytes) {
   google::protobuf::io::CodedInputStream coded(reinterpret_cast<const std::uint8_t*>(from->data()),
                                                static_cast<int>(from->size()));
@@ -63,8 +63,8 @@ inline std::uint32_t TakeField(absl::string_view* from, std::string* bytes) {
   return tag >> 3;
 }
 
-// gRPC ends the process that sends other metadata. The grammar is that of
-// ServerContext::AddTrailingMetadata (grpcpp/server_context.h).
+// Whether gRPC accepts this metadata. gRPC aborts the process on illegal metadata. The grammar is
+// that of ServerContext::AddTrailingMetadata (grpcpp/server_context.h).
 inline bool IsLegalMetadata(absl::string_view key, absl::string_view value) {
   if (key.empty() ||
       key.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz_-.") != absl::string_view::npos) {
@@ -85,7 +85,7 @@ inline std::string EncodeTrailers(const Trailers& trailers) {
   return encoded;
 }
 
-// Returns what can be read and sent, so that a damaged record still answers.
+// Skips whatever is damaged or illegal, so that a damaged record still gives an answer.
 inline Trailers DecodeTrailers(absl::string_view encoded) {
   Trailers trailers;
   std::string key;
@@ -107,10 +107,12 @@ inline absl::string_view SplitResponse(absl::string_view stored, Trailers* trail
   return rest;
 }
 
-// What to store for a serialised response. It is still a message of the response's type, so earlier
-// releases replay it. The trailers are left out if they make it too long.
+// The bytes to store for a serialised response. They are still a valid message of the response's
+// type, so version 0.1.0 can replay them. The trailers are left out if the result would be too
+// long.
 inline std::string WithTrailers(const std::string& response, const Trailers& trailers) {
-  // A response that was passed on from an earlier release's replay can begin with the field.
+  // A response can already begin with kTrailersField, if it came from a replay by version 0.1.0.
+  // Then even empty trailers are written, so that SplitResponse removes the right field.
   Trailers foreign;
   const bool ambiguous = SplitResponse(response, &foreign).size() != response.size();
   if (trailers.empty() && !ambiguous) return response;
@@ -120,7 +122,7 @@ inline std::string WithTrailers(const std::string& response, const Trailers& tra
   return stored + response;
 }
 
-// What to give to Attempt::Fail.
+// Attaches the trailers to a failure, for Attempt::Fail.
 inline absl::Status WithTrailers(absl::Status failure, const Trailers& trailers) {
   failure.SetPayload(client_internal::kStoredPayloadUrl, absl::Cord(EncodeTrailers(trailers)));
   return failure;

@@ -13,9 +13,9 @@ struct TrailingMetadataAccess;
 
 namespace grpc {
 
-// gRPC has no function that returns this metadata, except one for tests of blocking handlers. But
-// every ServerReader is a friend of the context (grpcpp/server_context.h), also one for a type of
-// ours. If gRPC renames the member, this fails to compile.
+// gRPC has no accessor for a context's trailing metadata, except one for tests of blocking
+// handlers. But every ServerReader is a friend of the context (grpcpp/server_context.h), including
+// this specialisation. If gRPC renames the member, this code fails to compile.
 template <>
 class ServerReader<::tenure::over_grpc::internal::TrailingMetadataAccess> {
  public:
@@ -32,7 +32,8 @@ inline const Metadata& TrailingMetadataOf(const ::grpc::ServerContextBase& conte
   return ::grpc::ServerReader<TrailingMetadataAccess>::Of(context);
 }
 
-// Metadata only grows, and a multimap puts a new value after the others of its key.
+// Returns the entries that `now` has in addition to `before`. Metadata is never removed, and a
+// multimap inserts a new value after the existing values of its key.
 inline Metadata AddedSince(const Metadata& before, Metadata now) {
   for (const auto& entry : before) now.erase(now.lower_bound(entry.first));
   return now;
