@@ -24,8 +24,8 @@ namespace tenure::process {
 namespace {
 
 // Returns a socket bound to that loopback port. The descriptor is closed if the port is taken.
-cli::Descriptor Bind(int port) {
-  cli::Descriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+Descriptor Bind(int port) {
+  Descriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);

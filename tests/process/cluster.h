@@ -34,7 +34,7 @@ class Listener {
   const std::string& address() const { return address_; }
 
  private:
-  cli::Descriptor socket_;
+  Descriptor socket_;
   std::string address_;
 };
 

@@ -29,7 +29,7 @@ class FullPipe {
  public:
   explicit FullPipe(const std::string& path) {
     EXPECT_EQ(mkfifo(path.c_str(), 0600), 0);
-    pipe_ = cli::Descriptor(open(path.c_str(), O_RDWR | O_NONBLOCK | O_CLOEXEC));
+    pipe_ = Descriptor(open(path.c_str(), O_RDWR | O_NONBLOCK | O_CLOEXEC));
     const std::string page(4096, '\n');
     while (write(pipe_.get(), page.data(), page.size()) > 0) {
     }
@@ -47,7 +47,7 @@ class FullPipe {
   const std::string& text() const { return read_; }
 
  private:
-  cli::Descriptor pipe_;
+  Descriptor pipe_;
   std::string read_;
 };
 

@@ -20,9 +20,9 @@
 namespace tenure::process {
 namespace {
 
-cli::Descriptor MemoryFile() { return cli::Descriptor(memfd_create("output", MFD_CLOEXEC)); }
+Descriptor MemoryFile() { return Descriptor(memfd_create("output", MFD_CLOEXEC)); }
 
-std::string ContentOf(const cli::Descriptor& file) {
+std::string ContentOf(const Descriptor& file) {
   std::string content;
   char buffer[4096];
   while (true) {
@@ -63,8 +63,8 @@ Process::Process(const std::vector<std::string>& command, const ProcessOptions& 
     : out_(MemoryFile()), err_(MemoryFile()) {
   int pipe_ends[2];
   EXPECT_EQ(pipe2(pipe_ends, O_CLOEXEC), 0);
-  cli::Descriptor in(pipe_ends[0]);
-  input_ = cli::Descriptor(pipe_ends[1]);
+  Descriptor in(pipe_ends[0]);
+  input_ = Descriptor(pipe_ends[1]);
   const std::vector<std::string> environment = Environment(options.environment);
   const std::vector<char*> words = Pointers(command);
   const std::vector<char*> variables = Pointers(environment);
@@ -86,7 +86,7 @@ Process::Process(const std::vector<std::string>& command, const ProcessOptions& 
   EXPECT_EQ(write(input_.get(), options.input.data(), options.input.size()),
             static_cast<ssize_t>(options.input.size()));
   if (!options.input_stays_open) input_.Close();
-  handle_ = cli::Descriptor(static_cast<int>(syscall(SYS_pidfd_open, pid_, 0)));
+  handle_ = Descriptor(static_cast<int>(syscall(SYS_pidfd_open, pid_, 0)));
   EXPECT_TRUE(handle_.open());
 }
 

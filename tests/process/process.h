@@ -59,10 +59,10 @@ class Process {
 
   pid_t pid_ = 0;
   int status_ = -1;  // -1 until the process is reaped
-  cli::Descriptor handle_;
-  cli::Descriptor input_;
-  cli::Descriptor out_;
-  cli::Descriptor err_;
+  Descriptor handle_;
+  Descriptor input_;
+  Descriptor out_;
+  Descriptor err_;
 };
 
 }  // namespace tenure::process

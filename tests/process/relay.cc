@@ -63,8 +63,8 @@ class Direction {
 };
 
 struct Relayed {
-  cli::Descriptor client;
-  cli::Descriptor server;
+  Descriptor client;
+  Descriptor server;
   Direction up;
   Direction down;
 };
@@ -93,10 +93,10 @@ void Relay::Run() {
   while (!ending_) {
     pollfd waiting = {listening_.get(), POLLIN, 0};
     poll(&waiting, 1, 2);
-    cli::Descriptor client(accept4(listening_.get(), nullptr, nullptr, SOCK_CLOEXEC));
+    Descriptor client(accept4(listening_.get(), nullptr, nullptr, SOCK_CLOEXEC));
     if (client.open()) {
       const sockaddr_in target = Loopback(options_.port);
-      cli::Descriptor server(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+      Descriptor server(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
       const int on = 1;
       for (const int each : {client.get(), server.get()}) {
         setsockopt(each, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));

@@ -30,7 +30,7 @@ class Relay {
   void Run();
 
   const RelayOptions options_;
-  cli::Descriptor listening_;
+  Descriptor listening_;
   std::string address_;
   std::atomic<bool> ending_ = false;
   std::thread thread_;

@@ -178,7 +178,7 @@ TEST_F(TlsTest, PlainTextBeyondLoopbackGivesWarningInLogAndStatus) {
   // The namespace applies to this thread and the processes that it starts (unshare(2)).
   std::thread([&] {
     if (unshare(CLONE_NEWNET) != 0) return;
-    const cli::Descriptor control(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    const Descriptor control(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     ifreq loopback = {.ifr_ifrn = {"lo"}};
     loopback.ifr_flags = IFF_UP;
     has_network = ioctl(control.get(), SIOCSIFFLAGS, &loopback) == 0;
