@@ -22,7 +22,8 @@ struct CallOptions {
   absl::Duration timeout = absl::Seconds(5);
   // Whether the backend resends the command until the timeout, after a lost connection or a change
   // of leader. No lower layer resends. Safe for commands with a sequence number, OpenSession and
-  // reads. Not safe for RenewSession, whose answer must belong to one particular attempt.
+  // reads. Not safe for RenewSession: the client must know which send an answer belongs to, because
+  // its lease counts from that send.
   bool retry = true;
   // Whether the backend also retries when the cluster is overloaded, instead of failing with
   // kResourceExhausted.

@@ -35,8 +35,8 @@ struct OpenSession {
   // value. Empty: no client's quota.
   std::string client = {};
 };
-// Renews the lease. Each attempt is a separate command, and never gets the stored answer of an
-// earlier attempt. The answer repeats `attempt`.
+// Renews the lease. The client numbers its renewals in `attempt`, and the answer repeats that
+// number. Each renewal is a separate command, and never gets the stored answer of an earlier one.
 struct RenewSession {
   std::uint64_t attempt = 0;
 };
@@ -136,9 +136,9 @@ struct Downgrade {
 // is cancelled when it arrives.
 struct CancelWait {
   Sequence acquire = 0;
-  // A member sets this to end a wait that its rules no longer allow. The command then needs no
-  // sequence number, and the session gets a WaitEndedEvent. If there is no such wait, nothing
-  // happens.
+  // A member sets this to end a wait that the permission rules no longer allow. The command then
+  // needs no sequence number, and the session gets a WaitEndedEvent. If there is no such wait,
+  // nothing happens.
   bool denied = false;
 };
 // Releases one grant, or one hold of a reentrant grant. The token names the grant, so a repeated
@@ -148,7 +148,8 @@ struct ReleaseLock {
   Revision token = 0;
 };
 
-// ---- Elections. They work like locks, but have names of their own. A term is a token.
+// ---- Elections. They work like locks, but have names of their own. An election's term is the
+// token of one leadership, and is unrelated to Raft's terms.
 
 inline constexpr std::uint32_t kPriorityMax = 255;
 

@@ -202,10 +202,10 @@ struct Begun {
 //                        operation
 //   kCancelled           `cancel` was stopped, or the backend was shut down
 //   kUnavailable         No cluster answered within the wait, or within 5 s (retry-safe)
-//   kResourceExhausted   The cluster is overloaded, or has too many keys (retry-safe)
+//   kResourceExhausted   The cluster is overloaded, or a limit or quota is reached (retry-safe)
 //   kFailedPrecondition  The session is over: open a new one
-//   kInvalidArgument     A key, scope or fingerprint is empty or longer than 512 bytes, or the
-//                        scope contains a NUL
+//   kInvalidArgument     The key is empty, the scope contains a NUL, or the key, scope or
+//                        fingerprint is longer than 512 bytes
 class IdempotencyStore {
  public:
   IdempotencyStore() = default;  // empty: every call returns kFailedPrecondition

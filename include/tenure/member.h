@@ -31,7 +31,7 @@ class LeadBoard;  // src/member/lead_board.h
 //
 // IsLeader() compares the leader's lease with this machine's clocks. So no two members lead at the
 // same time, provided that clock speeds stay within MemberOptions::clock_drift_max. The clocks of a
-// paused virtual machine may not (docs/guarantees.md).
+// paused virtual machine can stop, which breaks that assumption (docs/guarantees.md).
 //
 // A write that is sent while IsLeader() is true may arrive later. So send term() with each read and
 // write, and let the receiver reject lower terms (fencing.h). Do not compare terms with the tokens

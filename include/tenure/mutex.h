@@ -135,7 +135,7 @@ struct LockOptions {
 //                        LockOptions::detect_deadlock
 //   kCancelled           `cancel` was stopped, or the backend was shut down
 //   kUnavailable         No cluster answered within the wait (retry-safe)
-//   kResourceExhausted   The cluster is overloaded or full (retry-safe)
+//   kResourceExhausted   The cluster is overloaded, or a limit or quota is reached (retry-safe)
 //   kFailedPrecondition  The session has ended: open a new one
 //   kInvalidArgument     The name is empty, or the name or value is too long
 //   kPermissionDenied    The cluster rejects this client, or no rule allows the call

@@ -79,7 +79,7 @@ struct Entry {
   std::shared_ptr<const Configuration> configuration;  // for kConfiguration only
 
   std::size_t payload_bytes() const { return payload == nullptr ? 0 : payload->size(); }
-  // Entry 1, or the entry by which a recovered member begins a new cluster.
+  // True for entry 1, and for the entry that begins a new cluster in a disaster recovery.
   bool BeginsCluster() const { return kind == EntryKind::kConfiguration && payload_bytes() > 0; }
 };
 

@@ -52,8 +52,8 @@ struct SessionRenewed {
 struct SessionClosed {};
 struct LockGranted {
   Revision token = 0;
-  // The number that a FencingGate compares, if it differs from the token. All current readers of a
-  // shared lock have the token of the first of them, so that the gate admits them all.
+  // The number that a FencingGate compares, or 0 if that is the token. For all current readers of a
+  // shared lock it is the token of the first of them, so that the gate admits them all.
   Revision fence = 0;
   // The first seat of a semaphore's permits. Each permit has its own seat, a number below `total`.
   std::uint64_t seat = 0;
@@ -325,7 +325,7 @@ enum class ReplyCode : std::uint8_t {
   kInvalid = 3,       // malformed, or beyond a limit that no retry changes
   kLimit = 4,         // a limit or quota is reached: safe to retry later
   kNotHeld = 5,       // the token is not (or no longer) the holder's
-  kForgotten = 6,     // the sequence number was already acknowledged, or is too far ahead
+  kForgotten = 6,     // the sequence number was already acknowledged
   kVersion = 7,       // the command needs a newer machine version
   kAbsent = 8,        // the object that the command names does not exist
   kMismatch = 9,      // the key was begun with another fingerprint

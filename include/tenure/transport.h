@@ -37,15 +37,15 @@ struct Hello {
   bool has_log = false;             // in a cluster, and its log names members
   // The newest machine version that the sender's program has. 0: unknown.
   std::uint32_t machine_version = 0;
-  // The number of a question. An answer repeats it. 0: none.
+  // Numbers a Hello that asks for an answer. The Hello that answers repeats the number. 0: none.
   std::uint64_t number = 0;
   bool holds_commands = false;  // its log or snapshot contains commands of clients
-  bool led = false;             // the sender is the leader, or hears one
+  bool led = false;             // the sender is the leader, or hears from one
   // The last entry of the sender's log. 0: none, or unknown.
   Term last_term = 0;
   Index last_index = 0;
-  // In a question: the sender wants to recover, and asks whether the receiver agrees. In an answer:
-  // the sender wants to recover itself, so it does not agree.
+  // In a question: the sender wants to start a disaster recovery, and asks whether the receiver
+  // agrees. In an answer: the sender wants to start one itself, so it does not agree.
   bool recovers = false;
   std::string address;  // the sender's address in its own list; empty: unknown
   // A digest of the sender's rules (MemberOptions::permissions). 0: the sender has none.
@@ -174,7 +174,7 @@ struct ClientReply {
   std::shared_ptr<const ClusterView> view = nullptr;
 };
 
-// What a member sends to a client at once, as one frame.
+// The replies and events that a member sends to a client in one message.
 struct ServerMessage {
   std::vector<ClientReply> replies;
   std::vector<std::string> events;  // encoded tenure.v1.SessionEvent, for listened-to sessions

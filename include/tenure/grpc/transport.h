@@ -28,7 +28,8 @@ struct TransportOptions {
   // to wake a processor, but costs CPU time. Zero turns polling off. At most 10 ms.
   absl::Duration spin = absl::Microseconds(300);
 
-  // The largest frame. The transport closes a connection that sends a larger frame.
+  // The largest frame, which is one gRPC message of this transport and not an HTTP/2 frame. The
+  // transport closes a connection that sends a larger one.
   std::size_t max_frame_bytes = 4 << 20;
 
   // The limits of the queue of messages to each peer. The transport drops messages beyond them. It

@@ -51,7 +51,7 @@ class ClientStreamSink {
 class ClientStream {
  public:
   virtual ~ClientStream() = default;
-  // May be called before OnConnected. Requests of one turn arrive as one frame.
+  // May be called before OnConnected. All requests sent in one turn of the loop arrive together.
   virtual void Send(std::vector<ClientRequest> requests) = 0;
 };
 
