@@ -131,7 +131,7 @@ absl::Status DiskImpl::Commit(absl::Span<const raft::WriteBatch* const> batches)
   return options.durable && !batches.empty() ? medium_->Commit(batches) : absl::OkStatus();
 }
 
-// Completes all writes that are due together.
+// Completes all writes that are due by now, with one commit for all of them.
 void DiskImpl::Flush() {
   std::vector<Pending> due;
   while (!stalled && !pending_.empty() && pending_.front().due_ns <= events_.now_ns()) {

@@ -69,7 +69,8 @@ class DiskImpl : public std::enable_shared_from_this<DiskImpl> {
   std::deque<Pending> pending_;
   std::uint64_t generation_ = 0;  // counts crashes, to ignore flushes scheduled before one
   std::int64_t last_due_ns_ = 0;
-  // The first error of any write, and the first error of a delayed commit. Crash resets both.
+  // `failed_` is the first error of any write. `committed_` is the first error of a delayed commit
+  // to the medium. Crash resets both.
   absl::Status failed_;
   absl::Status committed_;
 };

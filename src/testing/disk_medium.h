@@ -37,7 +37,8 @@ class DiskMedium {
   virtual void GoBack() = 0;
 };
 
-// Replaces the image in memory. Call it before anything is written, and only for a durable disk.
+// Replaces the disk's default medium. Call it before anything is written, and only for a durable
+// disk.
 void SetMedium(VirtualDisk& disk, std::unique_ptr<DiskMedium> medium);
 
 }  // namespace tenure::for_testing

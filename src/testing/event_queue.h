@@ -54,7 +54,8 @@ class EventQueue {
     heap_.Remove(item.slot);
     now_ns_ = item.when;
     ++events_;
-    // Moved out first, because an event may add others and so move the slots.
+    // The function is moved out of its slot first, because it may add events, which can reallocate
+    // `slots_`.
     Run run = std::move(slots_[item.slot].run);
     run();
     if (slots_[item.slot].alarm) {

@@ -12,7 +12,7 @@ namespace tenure::for_testing {
 
 namespace {
 
-// A digest that is enough to tell two runs apart.
+// A cheap digest of a message for the trace hash. It only needs to tell two different runs apart.
 std::uint64_t Digest(const PeerBody& body) {
   std::uint64_t digest = body.index();
   if (const auto* message = std::get_if<raft::Message>(&body)) {

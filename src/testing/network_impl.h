@@ -35,7 +35,7 @@ struct Endpoint {
   std::map<std::string, ReplyRoute> reply_routes;  // reply addresses, by the sender's name
 };
 
-// The action to run when a frame reaches the other end of a stream.
+// A simulated message on a client's stream: the action to run when it reaches the other end.
 using Frame = absl::AnyInvocable<void() &&>;
 struct Stream;
 
@@ -133,7 +133,7 @@ class NetworkImpl {
   std::map<std::string, Address, std::less<>> addresses_;
   std::vector<const std::string*> texts_;               // by address: the keys of addresses_
   std::vector<std::shared_ptr<Endpoint>> listeners_;    // by address
-  std::unordered_map<std::uint64_t, Link> links_;       // never iterated: unordered
+  std::unordered_map<std::uint64_t, Link> links_;       // unordered, so never iterate over it
   std::vector<std::pair<Address, Address>> disturbed_;  // cut or clogged since the last MendAll
 
   std::map<ConnectionId, std::shared_ptr<Stream>> streams_;

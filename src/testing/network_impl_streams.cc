@@ -8,7 +8,7 @@
 
 namespace tenure::for_testing {
 
-// The member closes the connection if a client has more unread frames than this.
+// The member closes a client's connection if this many messages to the client are unread.
 constexpr std::size_t kFramesToClientMax = 4096;
 
 // A stream, shared by both ends and the network. Each end is notified once of the close.

@@ -1,4 +1,4 @@
-// The two monotonic clocks of a machine, as functions of real time.
+// The two monotonic clocks of a machine, as functions of the world's true time (`true_ns`).
 #ifndef TENURE_TESTING_VIRTUAL_CLOCKS_H_
 #define TENURE_TESTING_VIRTUAL_CLOCKS_H_
 
@@ -17,12 +17,12 @@ class VirtualClock {
     since_ns_ = true_ns;
     reading_ns_ = reading_ns;
   }
-  // How many nanoseconds a second the clock gains on real time.
+  // Sets how many nanoseconds the clock gains in each second of true time.
   void SetDrift(std::int64_t true_ns, std::int64_t ns_per_second) {
     Start(true_ns, At(true_ns));
     drift_ = std::max(ns_per_second, kStandstill);
   }
-  // The reading is clamped to the range of virtual time, in both directions.
+  // Moves the clock by `by_ns`. The new reading is clamped to plus or minus EventQueue::kEndNs.
   void Jump(std::int64_t true_ns, std::int64_t by_ns) {
     const __int128 reading = static_cast<__int128>(At(true_ns)) + by_ns;
     Start(true_ns, static_cast<std::int64_t>(
@@ -34,7 +34,7 @@ class VirtualClock {
     const std::int64_t elapsed = true_ns - since_ns_;
     return reading_ns_ + Scaled(elapsed, kSecond + drift_, kSecond);
   }
-  // The earliest real time from `since_ns_` on at which the clock shows at least `reading_ns`, or
+  // The earliest true time from `since_ns_` on at which the clock shows at least `reading_ns`, or
   // kNever.
   std::int64_t WhenAtLeast(std::int64_t reading_ns) const {
     if (reading_ns <= reading_ns_) return since_ns_;
@@ -52,9 +52,8 @@ class VirtualClock {
  private:
   static constexpr std::int64_t kSecond = 1'000'000'000;
 
-  // value * by / per, rounded down after adding `round` to the product. Avoids a product of 128
-  // bits for clocks below four times the real speed, because it would cost more than the rest of a
-  // loop's turn.
+  // Returns (value * by + round) / per. Uses 128-bit arithmetic only for clocks that run more than
+  // four times too fast, because it would cost more than the rest of a loop's turn.
   static std::int64_t Scaled(std::int64_t value, std::int64_t by, std::int64_t per,
                              std::int64_t round = 0) {
     const std::int64_t left = value % per;
@@ -76,7 +75,7 @@ struct VirtualClocks {
   Instant At(std::int64_t true_ns) const {
     return Instant::FromReadings(boottime.At(true_ns), monotonic_raw.At(true_ns));
   }
-  // When either clock reaches `deadline`, in real time.
+  // The true time at which the first of the two clocks reaches `deadline`.
   std::int64_t WhenReached(Instant deadline) const {
     if (deadline == Instant::InfiniteFuture()) return VirtualClock::kNever;
     return std::min(boottime.WhenAtLeast(deadline.boottime_ns()),

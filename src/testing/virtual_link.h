@@ -21,7 +21,7 @@ class VirtualLink final : public backends::Link, private ClientStreamSink {
   void Send(std::vector<ClientRequest> requests) override { stream_->Send(std::move(requests)); }
 
  private:
-  // A member names the leader only when it refuses a request.
+  // Passes no leader address: on this network, a client learns that only from a refused request.
   void OnConnected() override { sink_->OnConnected(/*leader_address=*/""); }
   void OnMessage(ServerMessage message) override { sink_->OnMessage(std::move(message)); }
   void OnClosed(absl::Status why) override { sink_->OnClosed(std::move(why)); }
@@ -30,7 +30,8 @@ class VirtualLink final : public backends::Link, private ClientStreamSink {
   const std::unique_ptr<ClientStream> stream_;
 };
 
-// Links from the process on `node` to any address. For a backend on node.loop().
+// Returns a factory of links from the process on `node` to any address. The backend that uses it
+// must run on node.loop().
 inline backends::LinkFactory VirtualLinks(VirtualNetwork& network, VirtualNode& node) {
   return [&network, &node](const std::string& address, backends::LinkSink* sink) {
     return std::make_unique<VirtualLink>(network, node, address, sink);

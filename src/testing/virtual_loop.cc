@@ -94,9 +94,9 @@ void VirtualLoop::OnAlarm() {
   Reschedule();
 }
 
-// Work takes no virtual time. So endless work would stop the clocks, and no timer would become due.
-// Therefore time passes after a turn that used up its budget, and after kPiecesMax turns at the
-// same instant.
+// Returns the virtual time that the last turn took. By default that is zero, so endless work would
+// stop the clocks, and no timer would become due. Therefore a turn takes at least kFullTurnNs if it
+// used up its budget of work, or if kPiecesMax turns ran at the same instant.
 std::int64_t VirtualLoop::CostOfTurnNs() {
   const bool time_stood = turn_cost_ns_ == 0 && events_.now_ns() == busy_until_ns_;
   turns_without_time_ = time_stood ? turns_without_time_ + 1 : 0;

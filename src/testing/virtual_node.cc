@@ -55,7 +55,7 @@ absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions op
   backend.endpoints = absl::StrSplit(members, ',');
   backend.seed = 0;
   FillSeed(&backend.seed, world.random);
-  // The node owns the loop.
+  // A shared_ptr that does not own the loop, because the node does.
   const std::shared_ptr<Loop> loop(std::shared_ptr<void>(), &this->loop());
   return Coordinator(
       backends::NewReplicatedBackend(loop, VirtualLinks(world.network_handle, *this), backend),

@@ -180,7 +180,8 @@ class VirtualClientStream final : public ClientStream {
   }
 
  private:
-  // The flush at the end of a turn may outlive the stream.
+  // Shared with the flush that is deferred to the end of the turn, which may run after the stream
+  // was destroyed.
   struct State {
     NetworkImpl& network;
     VirtualLoop& loop;

@@ -19,7 +19,8 @@ using sqlite::Change;
 using sqlite::Database;
 using sqlite::HeadOf;
 
-// A transaction takes about 30 sector writes and a sync. A start takes up to a few hundred.
+// Upper bounds for the number of sector writes before a simulated power failure. A transaction
+// takes about 30 sector writes and a sync. Opening the database takes up to a few hundred.
 constexpr std::uint64_t kSectorsOfAWrite = 40;
 constexpr std::uint64_t kSectorsOfAStart = 150;
 
@@ -130,7 +131,8 @@ absl::StatusOr<LogImage> SqliteDisk::Open(const MemberId& self) {
       marks_.Visit(absl::StrCat("no start: ", files_.last_fault()));
       return done;
     }
-    // A flipped bit in the format number makes the data look like a newer format.
+    // Damage counts as reported if Open fails with kDataLoss or complains of a "newer" format. A
+    // flipped bit in the format number causes the latter.
     reported_ = damaged_ && (absl::IsDataLoss(done) || absl::StrContains(done.message(), "newer"));
     if (reported_) return done;
     return absl::InternalError(absl::StrCat("without cause: ", done.message()));
@@ -219,7 +221,9 @@ void SqliteDisk::ClearDamage() {
 }
 
 std::string SqliteDisk::Damage() {
-  // The loss of the last transaction looks like an interrupted write, so that state is allowed.
+  // Damage that destroys only the last transaction looks like an interrupted write, and the storage
+  // cannot detect it. So this records the data without that transaction, which the next Open may
+  // find.
   sqlite::VirtualFiles cut(random_.Next());
   cut.PutBack(files_.CopyWithoutLast());
   LogImage before;

@@ -11,9 +11,9 @@
 
 namespace tenure::sim {
 
-// Checks the data that Open finds. After a crash, Open must find all durable data, and may also
-// find the interrupted write. After damage, the last transaction may be missing, once. Any other
-// data makes Open fail with kInternal, which is a violation.
+// Also checks the data that Open finds. After a crash, Open must find all durable data, and may
+// also find the interrupted write. The first Open after Damage may lack the last transaction. Any
+// other data makes Open fail with kInternal, which the simulator reports as a violation.
 class ByteDisk : public testing::DiskMedium {
  public:
   virtual void FailNextWrite() = 0;

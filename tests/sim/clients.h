@@ -36,8 +36,9 @@ class Clients {
   // Sets the client's round-trip time to all members. Its next process needs `set_up_trips` round
   // trips to open each connection.
   void SetDistance(int i, absl::Duration round_trip, int set_up_trips);
-  // Makes the client record its sessions' deadlines. Call it before changing the client's clocks: a
-  // deadline recorded before the last renewal does not show how a jump affects the current one.
+  // Makes the client record its sessions' current deadlines. Call it before changing the client's
+  // clocks. The invariant "truthful loss" computes the remaining lease from the last record, and an
+  // outdated record would give a wrong result after a clock jump.
   void RecordDeadlines(int i);
 
   // Clients stop starting new work, cancel their waits, and release all grants, including the
@@ -66,7 +67,8 @@ class Clients {
 
   // The unreleased guards of exclusive locks in all running processes.
   std::vector<const Hold*> Holds() const;
-  // All their other grants.
+  // All other grants of running processes: shared locks, permits, sets of locks, leaderships and
+  // attempts.
   std::vector<const Share*> Shares() const;
 
  private:

@@ -13,7 +13,8 @@
 
 namespace tenure::sim {
 
-// Queues requests for `delay`. Then connects a link from `near`, which takes the last round trip.
+// Simulates the set-up: queues all requests for `delay`, and then sends them over an ordinary link
+// from `near`. That link's own connect is the last round trip of the set-up.
 class DistantLink final : public backends::Link {
  public:
   DistantLink(Loop& loop, absl::Duration delay, const backends::LinkFactory& near,

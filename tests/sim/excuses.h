@@ -1,5 +1,5 @@
-// The guarantees that a recovery weakens (docs/recovering.md). The invariants make no other
-// exceptions for recoveries.
+// The guarantees that a disaster recovery weakens (docs/recovering.md). The invariants make no
+// other exceptions for recoveries.
 //
 // If the operator named only lost members as lost, one cluster serves at a time. The new cluster
 // has the surviving member's data. All sessions end, and entries that this member lacked are lost.
@@ -19,7 +19,8 @@
 
 namespace tenure::sim::excuses {
 
-// Whether two descendants of one cluster may be serving at once, now or earlier in the run.
+// Whether a split brain has happened in this run, so that two clusters recovered from the same one
+// may serve at once.
 inline bool TwoMayServe(const Facts& facts) { return facts.split_brain; }
 
 inline bool MayBothHold(const Facts& facts, SessionId one, SessionId other) {
@@ -29,7 +30,8 @@ inline bool MayBothHold(const Facts& facts, SessionId one, SessionId other) {
   return a != facts.opened.end() && b != facts.opened.end() && a->second != b->second;
 }
 
-// A recovery ends the earlier cluster's sessions, perhaps unnoticed by their holders. The new
+// True for the entry that begins a cluster. After a disaster recovery, that entry ends the earlier
+// cluster's sessions, although their holders may still be Valid(). That is safe, because the new
 // cluster grants nothing until their leases have run out.
 inline bool EndsLivingSessions(const raft::Entry& entry) { return entry.BeginsCluster(); }
 
@@ -53,8 +55,8 @@ inline bool GetsPreRecoveryAnswer(const Facts& facts, const ClusterId& cluster,
   });
 }
 
-// Whether the recovered cluster `next` lacks the entry `stored`, which stored an outcome or a
-// recovery point.
+// Whether the recovered cluster `next` lacks the log entry with index `stored`. That entry stored
+// an operation's outcome or recovery point.
 inline bool IsLost(const ClusterFacts& next, Index stored) { return stored > next.inherited; }
 
 }  // namespace tenure::sim::excuses

@@ -87,15 +87,16 @@ struct IncarnationFacts {
   absl::Duration started;  // real time
   Instant started_by_own_clock;
   bool recovered = false;     // it had data when it started
-  bool kept = false;          // its id is on disk, so it survives a restart
+  bool kept = false;          // its id is on disk, so the incarnation survives a restart
   std::uint32_t program = 0;  // the newest machine version its program supports
-  // By machine version: when the last process with such a program ended.
+  // For each machine version: when the last process whose program supported at most that version
+  // ended.
   std::map<std::uint32_t, absl::Duration> had_program_until;
   // Set if the disk was rolled back to an older copy: the durable log before the rollback.
   std::optional<LogFact> before_rollback;
   bool rolled_back() const { return before_rollback.has_value(); }
-  // The disk was rolled back at least once. The member's last messages before that may have reached
-  // the others only after it asked them for its attested state.
+  // The disk was rolled back at least once. This stays true after the check at the restart:
+  // messages from before the rollback may arrive later, and reveal the loss only then.
   bool ever_rolled_back = false;
 };
 
@@ -109,14 +110,14 @@ struct AppliedFact {
   Revision revision = 0;
 };
 
-// One cluster id. A wipe with a new bootstrap creates another cluster, and so does a recovery.
-// operator recovered.
+// The facts of one cluster id. Wiping all members creates a new cluster, and so does a disaster
+// recovery.
 struct ClusterFacts {
   ClusterId from;                        // the cluster it was recovered from; empty: none
   Index began = 1;                       // the index of its first own entry
   Index inherited = 0;                   // how many committed entries it inherited
   std::vector<CommittedFact> committed;  // of index 1, 2, ...
-  std::vector<AppliedFact> applied;      // same indexes; from the first member to apply
+  std::vector<AppliedFact> applied;      // by index too; from the first member that applied it
   // The committed configurations, in log order.
   std::vector<std::pair<Index, std::shared_ptr<const raft::Configuration>>> configurations;
   std::map<Term, MemberId> leaders;
@@ -144,14 +145,14 @@ struct Facts {
   absl::Duration last_commit_at;
   std::uint64_t leader_changes = 0;
 
-  // An operator has named running members as lost. Since then two descendants of one cluster may
-  // both serve (see excuses.h).
+  // True once an operator has declared running members lost in a disaster recovery. From then on
+  // two clusters may serve at once (see excuses.h).
   bool split_brain = false;
   std::map<SessionId, ClusterId> opened;  // each session's cluster, if the plan has split brain
 
   bool Lost(const MemberId& id) const;
-  // Records that a recovery starts cluster `next` from the written log of `kept`. Returns false if
-  // `next` is known already.
+  // Records that a disaster recovery starts cluster `next` from the written log of the surviving
+  // member `kept`. Returns false if `next` is known already.
   bool RecordRecovery(const IncarnationFacts& kept, const ClusterId& next);
   // The first revision of the cluster that issued revision `given`, or of its oldest ancestor if it
   // was recovered. 0 if no cluster issued it.

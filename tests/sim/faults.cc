@@ -191,7 +191,8 @@ void Faults::ReviveMembers() {
     const std::uint32_t newer = members_.needed_program(i);
     // After the faults, the operator replaces a damaged disk without waiting for a restart.
     const bool replace = !scene_.faulty && members_.bytes_rotten(i) && members_.MayKill(i);
-    // Without a leader, no member can tell this one to stop. So the operator reads `status`.
+    // A member on another cluster's data stops itself only when a leader tells it to. Without a
+    // leader, the operator finds the mistake in the output of `status`.
     const bool wrong_data = !scene_.faulty && members_.FindsForeignData(i);
     const bool healthy = members_.running(i) && members_.stopped(i).ok() && !replace &&
                          !wrong_data && !members_.outdated(i);
@@ -215,15 +216,16 @@ void Faults::ReviveMembers() {
   }
 }
 
-// If a majority has no disks, killing all members ends the cluster. The operator then empties the
-// remaining disks. A new cluster begins, which does not overlap the old one.
+// Kills all members at once. If a majority has no disks, that destroys the cluster. The operator
+// then wipes the remaining disks, and a new cluster begins after the old one has ended.
 bool Faults::KillAll() {
   if (members_.rollback_pending()) return false;
   const bool wipes = !members_.MayKillAll();
   if (wipes && (wiped_ || scene_.world.Chance(0.5))) return false;
   const int client = PickClient();
   if (wipes && clients_.running(client) && scene_.world.Chance(0.5)) {
-    // A new cluster takes time to form. A long lease that was just granted may outlast that time.
+    // Lets a client take a lock with the longest TTL just before the kill. Its lease may then still
+    // be valid when the new cluster has formed.
     clients_.AcquireAndKeep(client, "lock-0", scene_.plan.ttl_max,
                             [this, era = era_, client](Revision token) {
                               if (token == 0) return;
@@ -262,7 +264,8 @@ bool Faults::KillAll(int unaware) {
   return true;
 }
 
-// Upgrades or downgrades a member, as an operator would. Sometimes the downgrade comes too late.
+// Upgrades or downgrades a member, as an operator would. Sometimes the cluster has already
+// activated the newer machine version, so that the downgrade comes too late.
 bool Faults::ChangeProgram(int i) {
   const auto program =
       kMachineVersion +
@@ -348,7 +351,7 @@ bool Faults::TryMember(Fault fault, int i) {
       if (fault == Fault::kClockDrift) {
         ChangeClock(whose, suspension);
       } else if (scene_.plan.On(suspension) && !scene_.plan.wild_clocks) {
-        return false;  // see ChangeClock
+        return false;  // a jump and a suspend would make both clocks wrong (see ChangeClock)
       } else {
         JumpClock(whose);
       }
@@ -415,8 +418,9 @@ bool Faults::TryDisk(Fault fault, int i) {
   }
 }
 
-// Copies the disk now and rolls it back later. The rollback must be survivable: every member that
-// saw the lost state has been running since the copy.
+// Copies the disk now and rolls it back later. Skips the rollback if any process has ended since
+// the copy, or if this member has led. The other members might then be unable to detect the lost
+// data.
 bool Faults::RollBackLater(int i) {
   const auto may = [this, i] {
     return scene_.plan.HasDisk(i) && !members_.rollback_pending() && members_.AllVotersUp(i);
@@ -451,7 +455,8 @@ bool Faults::MixUpDirectories(int i) {
   return true;
 }
 
-// A ByteDisk can be damaged in any way. On other disks only a running member's snapshot is damaged.
+// Damages a disk. Prefers a ByteDisk, on which any byte can be damaged. On other disks, only the
+// snapshot of a running member is damaged.
 bool Faults::Damage(int i) {
   const bool bytes = scene_.plan.CountDisks(Disk::kBytes) > 0;
   while (bytes && scene_.plan.disks[i] != Disk::kBytes) i = (i + 1) % members_.size();
@@ -506,10 +511,11 @@ bool Faults::TryClient(Fault fault, int i) {
 
 // ---- Clocks
 
-// CLOCK_MONOTONIC_RAW stays within the drift bound. A time daemon may slew CLOCK_BOOTTIME by more
-// (chrony's highest rate is 8.3 %). Holders trust the faster clock, and leaders the slower one.
-// Holders and GroupLeadership cannot tolerate both faults at once: one clock stands still in
-// suspend while the other is slow. `suspension` is the fault that suspends this kind of machine.
+// Gives both clocks of `machine` new random rates. Unless the plan has `wild_clocks`,
+// CLOCK_MONOTONIC_RAW stays within the drift bound. CLOCK_BOOTTIME sometimes exceeds it, as if a
+// time daemon slewed it (chrony's highest rate is 8.3 %). That is safe while one clock is right.
+// But a suspend stops CLOCK_MONOTONIC_RAW, so both would be wrong. Therefore there is no slewing if
+// the plan has the fault `suspension`, which suspends this kind of machine.
 void Faults::ChangeClock(VirtualNode& machine, Fault suspension) {
   const Plan& plan = scene_.plan;
   // Often picks the largest allowed drift, which exposes a missing safety margin.

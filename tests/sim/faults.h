@@ -32,8 +32,8 @@ class Faults {
   void Heal();
   // Restarts the members that are down or have stopped themselves.
   void ReviveMembers();
-  // The largest distance by which jumps left any CLOCK_BOOTTIME behind its highest offset. A
-  // member's promises and a client's timers may last that much longer.
+  // The largest amount by which jumps have set any machine's CLOCK_BOOTTIME back from its furthest
+  // advance. A member's promise not to vote and a client's timers may last that much longer.
   absl::Duration MaxClockSetback() const;
 
  private:
@@ -50,7 +50,8 @@ class Faults {
   void Partition();
   bool KillOne(Fault fault, int i);  // at once, or at its next write
   bool KillAll();
-  // Cuts off client `unaware` first, so that it keeps trusting its lease. -1: no client.
+  // Kills all members. First cuts off the client with the number `unaware`, so that it keeps
+  // trusting its lease. -1: no client.
   bool KillAll(int unaware);
   void ChangeClock(testing::VirtualNode& machine, Fault suspension);
   void JumpClock(testing::VirtualNode& machine);

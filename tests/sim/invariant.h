@@ -39,19 +39,21 @@ struct Hold {
   LockGuard guard;  // empty after the release
 };
 
-// Names of the objects other than plain exclusive locks. Administrators break only kBreakable.
+// Names of the objects other than plain exclusive locks. Simulated administrators break only the
+// lock and the election named kBreakable.
 inline constexpr char kSharedPrefix[] = "shared-";
 inline constexpr int kSharedCount = 4;
 // Shared locks whose calls and answers are all recorded for the linearizability check.
 inline constexpr char kJournaledPrefix[] = "shared-journaled-";
 inline constexpr int kJournaledCount = 2;
-// The shared lock that attempts at operations also take.
+// The shared lock that some attempts at idempotent operations also take, exclusively.
 inline constexpr char kSharedWithAttempts[] = "shared-3";
 inline constexpr char kSemaphore[] = "permits";
 inline constexpr std::uint64_t kPermits = 4;
 inline constexpr char kBreakable[] = "breakable";
 
-// Any other grant that a client holds: a SharedMutex in either mode, permits, or a leadership.
+// A grant other than that of a plain Mutex: a SharedMutex in either mode, permits, a leadership, or
+// the lock of an attempt.
 struct Share {
   std::string name;  // an election's name has a prefix
   Revision token = 0;
@@ -110,7 +112,8 @@ class Invariant {
   virtual void OnLost(SessionId, absl::Duration /*left*/) {}
   // A client's session has expired, for whatever reason.
   virtual void OnExpired(SessionId, absl::Duration /*ttl*/) {}
-  // From now on, no session with at least this TTL may expire. An infinite TTL ends the promise.
+  // From now on, the expiry of a session with at least `safe_ttl` is a violation. An infinite
+  // `safe_ttl` turns that check off.
   virtual void OnPromise(absl::Duration /*safe_ttl*/) {}
   // A foreign cluster (see Stranger) applied a command.
   virtual void OnAppliedByStranger(const Command&) {}

@@ -103,13 +103,15 @@ struct Total {
   }
 };
 
-// The command that repeats the current seed. It is also printed last after a crash.
+// The command line that repeats the current seed. It is printed after a violation, and after a
+// crash.
 std::string replay;
 void SetReplayCommand(const std::string& program, std::uint64_t seed) {
   replay = absl::StrFormat("%s --seed=%d\n", program, seed);
 }
 void PrintReplay(const char* failure) {
-  if (failure != nullptr) return;  // that text goes to standard error anyway
+  if (failure != nullptr)
+    return;  // Abseil prints the crash report itself, and passes null at its end
   std::fflush(stdout);
   if (write(STDOUT_FILENO, replay.data(), replay.size()) < 0) return;
 }

@@ -128,7 +128,8 @@ class Member::ObservedStorage final : public Storage {
     return under_->Read(first, last, max_bytes);
   }
   absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) override {
-    // Not if this process is about to end: the member that receives the snapshot may be lost too.
+    // Injects the planned damage, unless this process is about to end. Then both this member and
+    // the receiver of its snapshot could lose their data.
     if (member_.rots_when_read_ && !member_.kill_pending_ && !member_.full_) {
       member_.rots_when_read_ = false;
       member_.unreadable_ = index;
@@ -155,7 +156,7 @@ void Member::OnOpened(const MemberId& self, const Recovered& recovered) {
   facts_ = &facts;
   emptied_ = bytes_rot_ = last_may_rot_ = rots_when_read_ = upgrade_required_ = false;
   unreadable_ = 0;
-  rollback_unchecked_ &= had;  // a disk that was rolled back to empty gives a new incarnation
+  rollback_unchecked_ &= had;  // rolled back to an empty disk: a new incarnation needs no check
   scene_.facts.latest[id.name] = id;
   if (had) {
     NotifyInvariants([&](Invariant& each, const Actor& who) { each.OnRecovered(who, recovered); });
@@ -412,7 +413,7 @@ absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
 void Member::OnLog(absl::string_view text) {
   if (absl::EndsWith(text, "it may vote")) {
     rollback_unchecked_ = false;
-    facts_->before_rollback.reset();  // the rollback lost no attested state
+    facts_->before_rollback.reset();  // the check found no loss that matters
   }
   upgrade_required_ |= absl::StrContains(text, "needs machine version");
   scene_.timeline.Log(text);
@@ -431,7 +432,8 @@ void Member::OnStopped(absl::Status why) {
 
 std::uint32_t Member::needed_program() const {
   if (!upgrade_required_) return 0;
-  // The version of its own cluster, which may be newly formed, or of the cluster that refuses it.
+  // The needed version is that of the member's own cluster or that of the newest cluster, whichever
+  // is higher. The two differ if a newer cluster refuses the member.
   std::uint32_t needed = scene_.facts.clusters[facts_->cluster].machine_version;
   if (const ClusterFacts* const newest = scene_.facts.Newest())
     needed = std::max(needed, newest->machine_version);

@@ -68,7 +68,7 @@ class Member final : public member::NodeObserver {
   bool out_ = false;
   int port_ = 1;      // of its address, from the next start on
   std::string list_;  // the member list that this process was started with
-  // How many members its list names.
+  // How many members this member's `--cluster` list names.
   int listed() const;
   bool another_first_ = false;     // the next start first opens the disk under another name
   bool has_foreign_copy_ = false;  // the disk's saved copy holds another cluster's data

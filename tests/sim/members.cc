@@ -50,8 +50,8 @@ void Members::KillAtWrite(int i, int writes_max) {
   member.kill_at_write_ = 1 + static_cast<int>(scene_.world.RandomBelow(writes_max));
   member.kill_once_durable_ = scene_.world.Chance(0.4);
   const std::uint64_t keep = scene_.world.RandomBelow(4);
-  // A ByteDisk tears the first write that is not kept. Keeping fewer makes that mostly the current
-  // one.
+  // On a ByteDisk, the crash leaves the first lost write half written. A smaller `keep` makes it
+  // more likely that a pending write is lost, and so torn.
   member.keep_ = member.bytes() == nullptr ? keep : keep / 2;
   member.kill_pending_ = true;
 }
@@ -98,7 +98,7 @@ void Members::Move(int i) {
   scene_.marks.Visit("member moved");
 }
 bool Members::MayRunAlone(int i) const {
-  if (!running(i)) return true;  // unknown, so assume that it can
+  if (!running(i)) return true;  // its configuration is unknown, so assume that it may
   const std::vector<MemberStatus> all = Status(i).members;
   return std::count_if(all.begin(), all.end(), [](const MemberStatus& member) {
            return member.role != "learner" && member.role != "lost";
@@ -135,7 +135,8 @@ std::string Members::list(int count) const {
 bool Members::outdated(int i) const {
   if (!scene_.plan.On(Fault::kMove) || !running(i)) return false;
   if (members_[i]->list_ == list(members_[i]->listed()) || !Status(i).cluster.empty()) return false;
-  // The others may already count it as a member, although it does not know that yet.
+  // If a cluster exists, its members may already count this one as a voter. So it may be restarted
+  // with the new list only if that is safe.
   for (int other = 0; other < size(); ++other) {
     if (running(other) && !Status(other).cluster.empty()) return MayKill(i);
   }
@@ -227,10 +228,11 @@ bool Members::AllIn() const {
   return true;
 }
 
-// A member that loses its data counts as lost until its replacement by the next incarnation is
-// committed. So in each half of the committed configuration, the remaining voters must intersect
-// every majority. In a half of even size they can be fewer than a majority. Then no other
-// membership change may be in progress, because it could need one of the lost voters.
+// Whether the cluster survives if the members in `ending` are killed together. A member that loses
+// its data counts as lost until its next incarnation has replaced it in a committed configuration.
+// The voters that remain must intersect every majority of each half of the configuration. With an
+// even number of voters, exactly half is enough. But then no other membership change may be in
+// progress, because it could need one of the lost voters.
 bool Members::MayKillTogether(absl::Span<const int> ending) const {
   if (rollback_pending()) return false;
   std::set<MemberId> forgotten;
@@ -344,9 +346,9 @@ bool Members::IsUp(const MemberId& voter) const {
   return false;
 }
 
-// Whether the voter's log has the newest configuration. If both its list and its log lack an added
-// member, it may discard its log without asking that member (docs/changing.md, Add and remove
-// members).
+// Whether the voter's log has the newest configuration. If not, the voter may not know a member
+// that was added later. It could then discard its log without asking that member, so it counts as
+// lost (docs/changing.md, Add and remove members).
 bool Members::KnowsAllMembers(const MemberId& voter) const {
   const ClusterFacts* const newest = scene_.facts.Newest();
   if (scene_.plan.initial_members == scene_.plan.members || newest == nullptr) return true;

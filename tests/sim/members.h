@@ -74,15 +74,15 @@ class Members {
   // fault that would end them or destroy their data.
   bool AllVotersUp(int i) const;
 
-  // Restarts the member from the saved copy of its disk. It stops itself if it has lost attested
-  // state. Until that is decided no other member may be killed, because only they know what it
-  // lost.
+  // Restarts the member from the saved copy of its disk. The member stops itself if the others tell
+  // it that it has lost acknowledged data. Until that check is over, no other member may be killed,
+  // because only they know what it had acknowledged.
   void RollBackDisk(int i);
   bool rollback_pending() const;
   // Saves the copy for RollBackDisk.
   void CopyDisk(int i);
-  // The member has not led since the copy. A leader counts its own disk for a commit, and the
-  // others may not have learned of its last write.
+  // True if the member has not led since CopyDisk. The rollback of a leader could go undetected: it
+  // counts its own disk for a commit, and the others may not have learned of its last write.
   bool FollowedSinceCopy(int i) const;
   // The machine version that its program supports. SetProgram takes effect at the next start.
   std::uint32_t program(int i) const;
@@ -115,8 +115,8 @@ class Members {
   void KeepForeignData(int i);
   // The member runs on foreign data, and its `status` reports another cluster's data.
   bool FindsForeignData(int i) const;
-  // Whether, by its own log, it may need no other member. Such a member might never learn that its
-  // data belongs to another cluster.
+  // Whether the member's configuration may have fewer than three voters. Such a member might
+  // continue alone, and never learn that its data belongs to another cluster.
   bool MayRunAlone(int i) const;
   // Starts the member after checking that another member cannot start on its data.
   void StartAfterAnother(int i);
@@ -136,9 +136,9 @@ class Members {
   // Sends `change` directly to the member. `done` gets the reason of a refusal, or an empty string.
   // It is not called if the process ends.
   void Ask(int i, ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done);
-  // While a majority is lost, no further member may lose its data.
+  // Set this while a majority is lost, so that faults destroy no further member's data.
   void set_recovering(bool value) { recovering_ = value; }
-  // While an operator changes the membership, no member may lose its data.
+  // Set this while an operator changes the membership, so that faults destroy no member's data.
   void set_changing(bool value) { changing_ = value; }
 
   // Sets MemberOptions::assert_new for the next starts.

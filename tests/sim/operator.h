@@ -25,8 +25,8 @@ class Operator {
   bool Replace(int member, absl::Duration after);
   // Adds a removed member again now.
   void PutIn();
-  // From now on adds each removed member again at once. Done also adds any missing member, because
-  // an abandoned removal may still take effect.
+  // From now on, adds each removed member again at once. Call Done afterwards: a removal that timed
+  // out earlier may still take effect, and Done adds such a member again.
   void Finish();
   // No member is out, being removed or being added.
   bool idle() const { return state_ == State::kIdle; }

@@ -97,7 +97,8 @@ void Others::LockOne(Session& session) {
   }
 }
 
-// Only recorded calls use these locks, so their history is complete.
+// Takes a lock whose calls and answers are recorded for the linearizability check. No other action
+// locks these names, so their history is complete.
 void Others::LockJournaled(Session& session) {
   const std::uint64_t id = ++last_id_;
   const std::string name = absl::StrCat(kJournaledPrefix, Below(kJournaledCount));
@@ -337,7 +338,7 @@ void Others::ActOnGrant(std::uint64_t id) {
 void Others::DowngradeLock(std::uint64_t id) {
   Kept& kept = kept_.at(id);
   kept.under_way = true;
-  kept.shares[0].shared = true;  // readers may be granted from the call on
+  kept.shares[0].shared = true;  // readers may be granted as soon as the call is sent
   checker::LockHistory::Id downgrade = 0;
   if (kept.journaled) {
     RecordPossibleExpiry(kept);

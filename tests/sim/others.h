@@ -61,9 +61,9 @@ class Others {
     Election election;  // of `lead`
     SharedMutex mutex;  // of `guard`, if it can be downgraded
     std::vector<Share> shares;
-    bool journaled = false;            // in the history: leaderships, kJournaledPrefix locks
+    bool journaled = false;            // recorded for the linearizability check
     absl::Duration last_valid;         // when a journaled grant was last seen valid
-    bool invariants_notified = false;  // the invariants were notified
+    bool invariants_notified = false;  // OnShared was called for it
     bool under_way = false;            // a call about it is in progress
     bool over = false;                 // its session ended meanwhile
     TimerHandle timer;

@@ -17,8 +17,8 @@ using testing::DrawNs;
 
 namespace {
 
-// The share of seeds with disk latency that get ByteDisks, and the most members that get one. A run
-// takes twice as long if all members have one.
+// kByteDisks is the probability that a seed with disk latency uses ByteDisks. At most kByteDisksMax
+// members get one, because a run takes twice as long if all do.
 constexpr double kByteDisks = 0.3;
 constexpr int kByteDisksMax = 3;
 
@@ -64,7 +64,8 @@ void DrawSlowness(raft::Prng& random, Plan& plan) {
     slow.set_up_trips = 1 + static_cast<int>(random.Below(4));
   }
   slow.restarts_leader = disks && plan.CountDisks(Disk::kNone) == 0 && DrawChance(random, 0.4);
-  // Gives many sessions a long enough TTL. The slow phase replaces a part of the fault phase.
+  // Raises the TTLs, so that many sessions have one that must survive the slow phase. Shortens the
+  // fault phase to make up for the slow phase's time.
   const absl::Duration ttl =
       std::min(absl::Trunc(1.5 * plan.SafeTtl(), absl::Milliseconds(1)), absl::Seconds(30));
   plan.ttl_max = std::max(plan.ttl_max, ttl);
@@ -201,11 +202,13 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.rough_start = chance(0.4);
   plan.priorities = chance(0.3);
   plan.lease_reads = chance(0.3) && !plan.wild_clocks;
-  // A stale holder needs a client that cannot renew while its clock is wrong.
+  // Wild clocks are meant to produce a stale holder. That needs a client that is cut off while its
+  // clock is wrong, so these faults are enabled too.
   for (const Fault fault : {Fault::kCutClient, Fault::kClockDrift, Fault::kClockJump}) {
     plan.enabled[static_cast<int>(fault)] |= plan.wild_clocks;
   }
-  // With fewer members, all on the short list could be lost at once and form a second cluster.
+  // Sometimes the last member joins later, and the others' lists do not name it. That needs at
+  // least three others: two could both lose their data at once, and then form a second cluster.
   const bool one_later = plan.On(Fault::kMembers) && plan.members >= 4 && chance(0.5);
   plan.initial_members = plan.members - (one_later ? 1 : 0);
 
@@ -214,7 +217,8 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.enabled[static_cast<int>(Fault::kDirectory)] = on_disk > 0 && chance(density);
   plan.enabled[static_cast<int>(Fault::kMove)] = plan.members > 1 && chance(density);
   plan.rolling = (plan.members > 1 || on_disk > 0) && chance(0.2);
-  // With machine version 1, both sides of a split brain may issue the same token.
+  // A split brain needs the newest machine version, because with version 1 both sides may issue the
+  // same token.
   plan.split_brain = plan.members > 1 && plan.program >= kNewestMachineVersion && chance(0.15);
   plan.stranger = plan.members >= 3 && chance(0.2);
   if (chance(0.2)) DrawSlowness(random, plan);
@@ -222,7 +226,8 @@ Plan DrawPlan(std::uint64_t seed) {
 }
 
 absl::Duration Plan::SafeTtl() const {
-  // A leader with a slow disk hands over to a member without a disk.
+  // The slow phase can have a leader change after a restart, because of priorities, or because a
+  // leader with a slow disk hands over to a member without a disk.
   const bool uneven = slowness.sync > absl::ZeroDuration() && CountDisks(Disk::kNone) > 0;
   return slowness.restarts_leader || uneven || priorities
              ? slowness.SafeTtlAcrossElection(election_max, members)

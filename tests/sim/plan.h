@@ -20,7 +20,7 @@ namespace tenure::sim {
 enum class Fault : std::uint8_t {
   kPartition,    // two sides; or one member from all others
   kOneWay,       // one direction of one link, or of all links of one member
-  kBrokenLink,   // both directions of one link: not transitive
+  kBrokenLink,   // both directions of one link; other members still reach both ends
   kClog,         // one direction held back, then released in random order
   kCutClient,    // cuts a client off from one or all members
   kNoise,        // new rates of loss, duplication, reordering, late replays and latency
@@ -29,7 +29,7 @@ enum class Fault : std::uint8_t {
   kKillAll,      // all members at once
   kPause,        // a member, sometimes for longer than every timeout
   kSuspend,      // a member's machine: CLOCK_MONOTONIC_RAW stands still, too
-  kSlow,         // turns take long
+  kSlow,         // each turn of a member's loop takes up to 60 ms
   kDiskSlow,
   kDiskStall,
   kDiskFail,     // a write fails: the member stops itself, and is started again
@@ -39,13 +39,13 @@ enum class Fault : std::uint8_t {
   kSuspendClient,
   kKillClient,
   kClockDrift,  // new clock rates, within the plan's bound or beyond it
-  kClockJump,   // CLOCK_BOOTTIME alone; both clocks if the plan's clocks are wild
+  kClockJump,   // CLOCK_BOOTTIME alone; both clocks with Plan::wild_clocks
   kMembers,     // an operator removes a member, and adds it again with an empty disk
   kUpgrade,     // a member is killed, and started with another machine version
   kDiskSync,    // a sync fails: the member stops itself, and is started again
   kDiskFull,    // all writes fail, also after a restart, until there is space again
   kDiskRot,     // a disk is damaged, while its member runs or after it was killed
-  kRecovery,    // a majority loses its data; an operator recovers hastily or needlessly
+  kRecovery,    // a majority loses its data, or an operator runs `recover` needlessly
   kDirectory,   // a member is started on the data of another cluster or another member
   kMove,        // members restart at other addresses
   kCount,
@@ -53,7 +53,8 @@ enum class Fault : std::uint8_t {
 inline constexpr int kFaults = static_cast<int>(Fault::kCount);
 const char* NameOf(Fault fault);
 
-// The newest machine version of a simulated program: one above the real newest.
+// The newest machine version that a simulated program can support. It is one above the real newest,
+// so that upgrades can be tested.
 inline constexpr std::uint32_t kNewestProgram = kNewestMachineVersion + 1;
 
 // Where a member stores its data.
@@ -73,7 +74,7 @@ struct Plan {
   absl::Duration election_min = absl::Milliseconds(300);
   absl::Duration election_max = absl::Milliseconds(600);
   absl::Duration ttl_max = absl::Seconds(10);
-  double drift_max = 0.01;      // the bound configured in members and clients
+  double drift_max = 0.01;      // clock_drift_max of members and clients
   bool assert_new = true;       // at the first start; never after
   bool strict_restart = false;  // for members with disks, if disks may be rolled back
   bool rough_start = false;     // members start and restart at random times during the bootstrap

@@ -155,7 +155,8 @@ void Process::RequestLock(const Session& session, const std::string& lock, LockO
       const auto it = waits_.find(id);
       if (it == waits_.end()) return;
       scene_.marks.Visit("wait cancelled");
-      // A copy, because the stop runs the callback that erases the wait.
+      // Uses a copy of the stop source, because request_stop runs the callback that erases the
+      // wait.
       std::stop_source stop = it->second.stop;
       stop.request_stop();
     });
@@ -286,9 +287,9 @@ void Process::Transfer() {
                                }));
 }
 
-// Sends a command that needs `machine_version`. Whether it is accepted depends on the active
-// version, so a member with the wrong version reaches a different state. The command opens an
-// unused session.
+// Sends a command that needs `machine_version`. Each member accepts or refuses it by its active
+// version, so a member with the wrong version would reach a different state hash. The command is an
+// OpenSession, whose session is never used.
 void Process::SendVersionedCommand(std::uint32_t machine_version,
                                    absl::AnyInvocable<void(std::optional<bool> taken)> done) {
   Command command;

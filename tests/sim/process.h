@@ -19,9 +19,9 @@
 
 namespace tenure::sim {
 
-// Wraps a process's loop. After the process is killed, Drain runs the posted work. That frees the
-// reference cycle of a pending call, its session and its backend. A real process leaves this to the
-// operating system.
+// Wraps a process's loop. After Die, it collects posted work, which Drain runs. That lets a killed
+// client break the reference cycles between its pending calls, sessions and backend, and so leak no
+// memory.
 class MortalLoop final : public Loop {
  public:
   explicit MortalLoop(Loop& under) : under_(under) {}
@@ -95,7 +95,8 @@ class Process {
     loop_->Die();
     coordinator_.backend()->Shutdown();
     loop_->Drain();
-    // A pending call keeps its session alive, and no timer runs here that would end the call.
+    // Closes the sessions explicitly. A pending call keeps its session alive, and its timeout can
+    // no longer fire.
     for (Slot& slot : sessions_) slot.session.Close(absl::ZeroDuration(), [](absl::Status) {});
     extra_.Close(absl::ZeroDuration(), [](absl::Status) {});
     holds_.clear();
@@ -177,8 +178,9 @@ class Process {
     return machine_.loop().At(machine_.loop().Now() + delay, IfAlive(std::move(work)));
   }
 
-  // The earliest time at which the cluster may have ended the grant. With wild clocks, that is the
-  // time of the request.
+  // The last time at which the guard was seen valid, and so the earliest at which the cluster may
+  // have ended the grant. With Plan::wild_clocks, Valid() proves nothing, so this stays the time of
+  // the request.
   absl::Duration LastValid(Held& held) {
     if (!scene_.plan.wild_clocks && held.hold.guard.Valid()) held.last_valid = now();
     return held.last_valid;

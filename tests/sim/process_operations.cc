@@ -14,8 +14,8 @@ void Process::BeginOne(Slot& slot) {
   const std::uint64_t number = all_.newest_key_ < back ? 0 : all_.newest_key_ - back;
   const std::string key = absl::StrCat("op-", number);
   BeginOptions options;
-  // All callers use the same lock for a key, and several keys share a lock. So a caller also waits
-  // for other keys. Other actions take kSharedWithAttempts too, shared or in a set.
+  // Every second key comes with a lock, the same for all callers. Several keys share a lock, so a
+  // caller may also wait for attempts at other keys. Other actions take kSharedWithAttempts too.
   if (number % 4 == 0) options.lock = "with";
   if (number % 4 == 2) options.lock = kSharedWithAttempts;
   switch (scene_.world.RandomBelow(3)) {
@@ -61,8 +61,8 @@ void Process::BeginOne(Slot& slot) {
         } else if (begun->state == Begun::State::kStarted) {
           if (!lock.empty()) scene_.marks.Visit("attempt one with a lock");
           Share share{.name = lock, .token = begun->attempt.token(), .session = session};
-          // Only the cluster enforces an attempt's deadline, so its Valid() can be late and is not
-          // checked.
+          // Exempts an attempt with a deadline from the check for conflicting holders. Only the
+          // cluster enforces the deadline, so Valid() can stay true after a takeover.
           if (bounded) share.name.clear();
           OnBegun(*std::move(begun), std::move(share), asked);
         }

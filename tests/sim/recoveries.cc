@@ -59,7 +59,7 @@ bool Recoveries::LoseMajority() {
   }
   for (std::size_t i = order.size(); i > 1; --i)
     std::swap(order[i - 1], order[scene_.world.RandomBelow(i)]);
-  // The survivors must be too few to intersect every quorum.
+  // At most this many members survive. With more, they could continue without a disaster recovery.
   const std::size_t most = order.size() - (order.size() / 2 + 1);
   if (most == 0) return false;
   order.erase(order.begin(),
@@ -87,8 +87,9 @@ void Recoveries::ScheduleAct(absl::Duration longest) {
                      });
 }
 
-// Whether all members of the leader's configuration run. The survivors may be enough without a
-// recovery if one member had not been added yet.
+// Whether the current incarnations of all members in the leader's configuration run. Then the
+// cluster has replaced the lost members without a recovery, which can happen if one member had not
+// been added yet.
 bool Recoveries::AllReplaced(int leader) const {
   const std::vector<MemberStatus> all = members_.Status(leader).members;
   return std::all_of(all.begin(), all.end(), [this](const MemberStatus& member) {

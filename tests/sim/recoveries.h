@@ -1,5 +1,6 @@
-// An operator that recovers clusters and makes mistakes. It recovers too early, twice, the wrong
-// member, while the others only restart, and on both sides of a partition.
+// An operator that runs disaster recoveries (`member recover`) and makes mistakes. It recovers too
+// early, twice, on the wrong member, while the others only restart, and on both sides of a
+// partition.
 #ifndef TENURE_TESTS_SIM_RECOVERIES_H_
 #define TENURE_TESTS_SIM_RECOVERIES_H_
 
@@ -20,12 +21,14 @@ class Recoveries {
   Recoveries(const Recoveries&) = delete;
   Recoveries& operator=(const Recoveries&) = delete;
 
-  // Asks a random member to recover. Names only members as lost that really are.
+  // Asks a random member to start a disaster recovery. The request names only members as lost that
+  // really have lost their data.
   void RecoverAny();
-  // Destroys the data of a majority, and recovers until a cluster serves. False if that is not
-  // possible now.
+  // Destroys the data of a majority, and then keeps asking for recoveries until a cluster serves.
+  // False if that is not possible now.
   bool LoseMajority();
-  // Partitions the members into two sides, and recovers each side without a leader, until Join.
+  // Partitions the members into two sides. Until Join, FollowStatusAdvice runs a recovery on each
+  // side that has no leader.
   void SplitBrain();
   bool split_brain() const { return !sides_.empty(); }
   void Join();

@@ -56,8 +56,8 @@ class Run {
                                                     ": ", what, " (", Describe(), ")"));
         return false;
       }
-      // Members can still stop after the faults: a write from before the repair may fail, and a
-      // majority that lost its data during the bootstrap starts over.
+      // Restarts stopped members, even after the faults have ended. A write from before the repair
+      // may still fail, and members stop if a majority lost its data during the bootstrap.
       faults_.ReviveMembers();
       if (scene_.plan.split_brain || scene_.plan.On(Fault::kRecovery))
         recoveries_.FollowStatusAdvice();
@@ -131,7 +131,8 @@ bool Run::Begin() {
   } else {
     members_.StartAll();
   }
-  // Noise can delay the last member for long. So only a rough start waits for all members.
+  // Message loss can delay the last member's joining for long. So this waits for all members only
+  // after a rough start, whose end also turns the loss off.
   const bool all = scene_.plan.rough_start;
   if (!Await([&] { return members_.Converged() && (!all || members_.AllIn()); }, absl::Seconds(120),
              "a first leader")) {
@@ -199,7 +200,9 @@ bool Run::Upgrade() {
     return oldest;
   };
   scene_.marks.Visit(all ? "upgrade done" : "upgrade given up halfway");
-  // A version raise may still be in the log, and stop a member that was downgraded too late.
+  // The active version can change during this check: a pending raise may commit and stop a
+  // downgraded member, which then restarts with a newer program. So the check repeats until the
+  // active version and the oldest program stayed the same throughout.
   for (bool judged = false; !judged;) {
     if (!Await([&] { return members_.Active(oldest_program()); }, limit,
                "the version that all members' programs have is active"))
@@ -281,15 +284,17 @@ bool Run::SplitBrain() {
 
 // Checks that every client can acquire and release a lock again.
 bool Run::AwaitProgress() {
-  // The locks of dead clients become free after one TTL. A new cluster first waits the maximum TTL.
+  // The time limit allows for dead clients' locks, which become free after one TTL, and for a new
+  // cluster, which grants nothing for the maximum TTL.
   clients_.BeginRound();
   return Await([&] { return clients_.AllMadeProgress(); },
                3 * scene_.plan.ttl_max + absl::Seconds(20) + faults_.MaxClockSetback(),
                "every client has taken a lock");
 }
 
-// A member moves, mostly the leader, and a foreign cluster gets its address. All clients have been
-// served before, so they know their own cluster.
+// A member, mostly the leader, moves to a new address, and a foreign cluster starts at the old one.
+// All clients have been served before, so they know their own cluster's id and must ignore the
+// foreign one.
 bool Run::MeetStranger() {
   if (!scene_.plan.stranger) return true;
   if (!AwaitAll()) return false;
@@ -305,12 +310,13 @@ bool Run::MeetStranger() {
   return RunFor(absl::Seconds(3)) && AwaitAll() && AwaitProgress();
 }
 
-// Pauses each leader until the session of a dead holder has ended. Returns how many it paused.
+// Pauses each Raft leader after it has led for a third of `ttl`, until the dead holder's session
+// has ended. Reports a violation if that takes too long. Returns the number of pauses.
 int Run::PauseLeadersUntilEnded(SessionId session, absl::Duration ttl,
                                 absl::FunctionRef<void()> ask) {
   const absl::Duration dead = scene_.world.now();
-  // The bound excludes the time without a leader. For each leader change it also allows one
-  // heartbeat, and the time that a client needs to find the new leader.
+  // The session must end within its TTL, plus the time without a leader. Each leader change adds
+  // one heartbeat and some network and disk latency.
   absl::Duration leaderless = absl::ZeroDuration();
   absl::Duration led_since = dead;
   int paused = 0;
@@ -427,7 +433,8 @@ bool Run::SlowPhase() {
   return AwaitAll();
 }
 
-// Client 0 started in the slow phase. Its timeouts may have to grow before it can connect.
+// Waits until client 0 gets a lock. It was restarted in the slow phase, so its connect timeout may
+// have to grow before it can connect.
 bool Run::AwaitNewcomer() {
   struct Asking {
     bool under_way = false;

@@ -26,7 +26,8 @@ class LeadBoard;
 
 namespace tenure::sim {
 
-// A log of lines with time stamps. It keeps the last lines, and can print all lines at once.
+// The run's log, with time stamps. It keeps the last 60 lines. With `print`, it also prints each
+// line as it is logged.
 class TimeLine {
  public:
   TimeLine(const testing::World* world, bool print) : world_(world), print_(print) {}
@@ -67,9 +68,9 @@ struct Scene {
 
   // The holder's own view of a session, for as long as its process lives.
   std::map<SessionId, Session> sessions;
-  // Called when a recovery starts a new cluster from a member's data.
+  // Called when a disaster recovery starts a new cluster from a member's data.
   std::function<void()> on_recovery = [] {};
-  // By member name: whether it reports that it leads, by its own clocks.
+  // Each member's own view of whether it is the Raft leader, by member name.
   std::map<std::string, std::shared_ptr<LeadBoard>> leads;
   bool partitioned = false;  // a partition separates some members from the others
   // True during the fault phase. Guarantees that hold only without faults are not checked then.

@@ -52,7 +52,8 @@ TEST(SimTest, DifferentSeedsGiveDifferentTraces) {
   EXPECT_EQ(hashes.size(), 5u);
 }
 
-// Runs the `nth` plan for which `has` is true, without its fault phase.
+// Finds the `nth` seed (from 0) whose plan satisfies `has`. Runs that plan without its injected
+// faults, and expects no violation.
 Outcome RunWithoutFaults(int nth, bool (*has)(const Plan&)) {
   for (std::uint64_t seed = 1;; ++seed) {
     Plan plan = DrawPlan(seed);
@@ -67,47 +68,48 @@ Outcome RunWithoutFaults(int nth, bool (*has)(const Plan&)) {
   }
 }
 
-class CalmSeedTest : public ::testing::TestWithParam<int> {};
+class SeedWithoutFaultsTest : public ::testing::TestWithParam<int> {};
 
-TEST_P(CalmSeedTest, SlowDisksExpireNoSessionWithLongEnoughTtl) {
+TEST_P(SeedWithoutFaultsTest, SessionsWithLongEnoughTtlSurviveSlowDiskSyncs) {
   RunWithoutFaults(GetParam(), [](const Plan& plan) {
     return plan.slowness.sync > absl::Seconds(1) && plan.SafeTtl() < plan.ttl_max;
   });
 }
 
-TEST_P(CalmSeedTest, DistantClientsGetLocksAndKeepThem) {
+TEST_P(SeedWithoutFaultsTest, ClientsWithHighLatencyAcquireLocksAndKeepTheirLeases) {
   RunWithoutFaults(GetParam(), [](const Plan& plan) {
     return plan.slowness.set_up_trips * plan.slowness.round_trip > absl::Seconds(1);
   });
 }
 
-TEST_P(CalmSeedTest, ForeignClusterAtMembersOldAddressGetsNoCommands) {
+TEST_P(SeedWithoutFaultsTest, ClientsSendNoCommandsToForeignClusterAtAMovedMembersAddress) {
   const Outcome outcome = RunWithoutFaults(
       GetParam(), [](const Plan& plan) { return plan.stranger && !plan.slowness.any(); });
   EXPECT_TRUE(outcome.marks.visits().contains("stranger at a member's address"));
 }
 
-INSTANTIATE_TEST_SUITE_P(Sim, CalmSeedTest, ::testing::Range(0, testing::kSanitized ? 1 : 4));
+INSTANTIATE_TEST_SUITE_P(Sim, SeedWithoutFaultsTest,
+                         ::testing::Range(0, testing::kSanitized ? 1 : 4));
 
 class SeedTest : public ::testing::TestWithParam<std::uint64_t> {};
 
-// Also checks that the run did real work: in the end every client has acquired a lock, whatever the
-// faults were. tenure_sim prints the full counts.
-TEST_P(SeedTest, FindsNoViolation) {
+// Also checks that the run did real work: it has reads, and at least as many grants as clients.
+TEST_P(SeedTest, RunWithRandomFaultsViolatesNoInvariant) {
   const Outcome outcome = RunSeed(GetParam());
   EXPECT_TRUE(outcome.violations.empty()) << absl::StrJoin(outcome.violations, "\n")
                                           << "\nbuild/release/bin/tenure_sim --seed=" << GetParam();
   EXPECT_GE(outcome.counts.grants, static_cast<std::uint64_t>(DrawPlan(GetParam()).clients));
   EXPECT_GT(outcome.counts.reads, 0u);
-  // A recovery may lose acknowledged changes, so the history may be unchecked then.
+  // A run with a disaster recovery may have had a split brain. Its history is then not checked for
+  // linearizability.
   if (!outcome.marks.visits().contains("cluster recovered")) {
     EXPECT_GT(outcome.checked_calls, outcome.counts.grants);
   }
 }
 
 INSTANTIATE_TEST_SUITE_P(Sim, SeedTest,
-                         // Only the shortest seed under a sanitizer, where the others take a
-                         // minute.
+                         // Under a sanitizer only the shortest seed runs, because each other seed
+                         // takes a minute.
                          ::testing::Range(std::uint64_t{testing::kSanitized ? 106 : 100},
                                           std::uint64_t{testing::kSanitized ? 107 : 112}),
                          [](const auto& param) { return absl::StrCat("Seed", param.param); });

@@ -17,13 +17,15 @@ struct Slowness {
   // The longest time from a renewal to its answer. A write may wait for the sync before its own.
   absl::Duration Renewal() const { return round_trip + 2 * sync + absl::Milliseconds(500); }
 
-  // The shortest TTL that must survive under a stable leader. The first renewal is sent after a
-  // third of the TTL, and clock drift uses up a little more.
+  // The shortest TTL that must survive under a stable leader. A renewal is sent after a third of
+  // the TTL, and clock drift uses up a little more. So its answer must arrive within 60 % of the
+  // TTL.
   absl::Duration SafeTtl() const { return Renewal() / 0.6; }
 
-  // The shortest TTL that must survive a leader change. The candidate, its voters and the new
-  // leader each sync once. The client may try all members and then the leader. It renews an eighth
-  // of the TTL later.
+  // The shortest TTL that must survive a leader change. The election takes three syncs: of the
+  // candidate, its voters and the new leader. The client may then try all members before it finds
+  // the leader. It retries a failed renewal after an eighth of the TTL, which reduces the 60 %
+  // above.
   absl::Duration SafeTtlAcrossElection(absl::Duration election_max, int members) const {
     const absl::Duration election = 3 * election_max + 3 * sync;
     const absl::Duration search = (members + 1) * (set_up_trips + 1) * round_trip;

@@ -1,4 +1,5 @@
-// A foreign cluster of one member, at the old address of a member under test.
+// A foreign cluster of one member. It listens at the address that a member under test has moved
+// away from.
 #ifndef TENURE_TESTS_SIM_STRANGER_H_
 #define TENURE_TESTS_SIM_STRANGER_H_
 

@@ -11,7 +11,8 @@ namespace tenure::stress {
 class Actor;
 
 struct Action {
-  // A run fails if too few successes are counted under this name, by Ask() or Actor::Succeeded().
+  // The run fails if this action succeeds too rarely. Ask() and Actor::Succeeded() count its
+  // successes under this name.
   std::string name;
   // How often it is chosen, relative to the others.
   int weight = 1;

@@ -7,8 +7,8 @@ namespace tenure::stress {
 
 namespace {
 
-// Marks a quiet name, which is rarely contended. It is held for long, so that other actions find
-// the handle.
+// The part of a name that marks it as rarely contended. Locks with such names are held for long, so
+// that other actions have time to pick their handles.
 constexpr char kQuiet[] = "/quiet";
 
 }  // namespace
@@ -33,7 +33,7 @@ Actor Actor::ForCallback() {
   Actor fork(round_, Random(), /*may_block=*/false);
   fork.name_ = name_;
   fork.own_names_ = own_names_;
-  if (may_block_) fork.detail_ = detail_;  // in a chain of callbacks the details would pile up
+  if (may_block_) fork.detail_ = detail_;  // only once: a chain of callbacks would pile them up
   if (callback_keeps_client_) fork.client_ = client_;
   return fork;
 }
@@ -86,7 +86,8 @@ WaitLimits Actor::Wait() {
   limits.wait = OneIn(20) ? absl::Milliseconds(-1)
                           : OneOf({absl::ZeroDuration(), absl::Microseconds(50), Within(2),
                                    Within(16), absl::Hours(3'000'000), absl::InfiniteDuration()});
-  // A plain callback that owns no handle needs no cancellation: its wait ends with the last handle.
+  // A wait that might never end gets a stop token. Sometimes a callback that owns no handle goes
+  // without one, because destroying the last handle must end its wait.
   const bool ends = limits.wait < absl::Seconds(1) ||
                     (form_ == Form::kCallback && !callback_keeps_client_ && OneIn(4));
   if (!ends || OneIn(4)) limits.cancel = Cancel();
@@ -118,7 +119,7 @@ void Actor::Keep(std::shared_ptr<void> handle, const std::string& name) {
 }
 
 void Actor::Interfere() {
-  // Rare enough that chains of callbacks die out.
+  // The chances are low, so that a chain of callbacks that start further actions ends soon.
   if (OneIn(8)) round_->agenda.RunNext();
   if (OneIn(6)) round_->Act(*this);
 }

@@ -34,8 +34,8 @@ class Actor {
 
   // An actor for the action `name`, with random numbers of its own and the same client.
   Actor Fork(std::string name);
-  // Like Fork, but for a callback, so the new actor must not block. It only sometimes has the
-  // client. Then the callback owns a handle, perhaps the last one.
+  // Like Fork, but for a callback, so the new actor must not block. It keeps the client only
+  // sometimes. In that case the callback owns a handle of the client, and may destroy the last one.
   Actor ForCallback();
 
   Round& round() const { return *round_; }
@@ -83,7 +83,8 @@ class Actor {
 
   // Runs `task` soon, on another thread or inside some callback.
   void Later(std::function<void()> task);
-  // Destroys `handle` at once or soon. For a quiet `name`, that may take longer than a lease.
+  // Destroys `handle` at once or after a short delay. If `name` is a QuietName, the delay can be up
+  // to 2 s, which is longer than a lease.
   void Keep(std::shared_ptr<void> handle, const std::string& name = "");
   // Like Keep, but other actions can find the handle on `shelf` meanwhile.
   template <typename Handle>

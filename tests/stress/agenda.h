@@ -29,7 +29,7 @@ class Agenda {
 
  private:
   void Work();
-  // Unlocks `lock`.
+  // Runs the earliest task. Releases `lock` before that, and does not take it again.
   void RunFirst(std::unique_lock<std::mutex>& lock);
 
   Calls& calls_;

@@ -20,7 +20,7 @@ namespace tenure::stress {
 
 using Code = absl::StatusCode;
 
-// mutex.h, "Errors of Lock and TryLock".
+// The error codes that mutex.h documents for Lock and TryLock.
 inline constexpr Codes kLockCodes = {
     Code::kAborted,           Code::kCancelled,          Code::kUnavailable,
     Code::kResourceExhausted, Code::kFailedPrecondition, Code::kInvalidArgument};
@@ -30,7 +30,7 @@ inline constexpr Codes kEmptyCode = {Code::kFailedPrecondition};
 // Session::Close and Shutdown, if the cluster has not confirmed the end.
 inline constexpr Codes kUnconfirmedCodes = {Code::kUnavailable, Code::kDeadlineExceeded,
                                             Code::kUnknown};
-// coordinator.h, "Reads ..., Forget and the calls for administrators".
+// The error codes that coordinator.h documents for reads, Forget and the calls for administrators.
 inline constexpr Codes kRequestCodes = {Code::kUnavailable,      Code::kResourceExhausted,
                                         Code::kDeadlineExceeded, Code::kUnknown,
                                         Code::kCancelled,        Code::kFailedPrecondition};
@@ -82,8 +82,8 @@ std::function<void(T)> Answer(Actor& actor, Codes codes, std::type_identity_t<Th
   };
 }
 
-// `call` appends its arguments to those of the API function. Without an argument it blocks, and
-// with one it takes a callback:
+// Makes a call and checks its answer. `call` must forward its arguments to the API function. It
+// gets none for the blocking form, and the callback for the other forms:
 //
 //   Ask(actor, kLockCodes, [&](auto... done) { return mutex.TryLock(std::move(done)...); }, then);
 //

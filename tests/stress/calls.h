@@ -41,7 +41,8 @@ class Codes {
 // The calls in progress. Thread-safe. Must outlive them.
 class Calls {
  public:
-  // Counts as in progress until it is destroyed.
+  // Registers a call or other work as in progress until this object is destroyed. The watchdog
+  // reports a Span that lives too long.
   class Span {
    public:
     Span(Calls& calls, std::string what);

@@ -45,13 +45,13 @@ TEST_F(StressChecksTest, DetectsWriterGrantedWhileReadersAreValid) {
   EXPECT_FALSE(verdict_.passed());
 }
 
-TEST_F(StressChecksTest, DetectsValidWriterReportedAfterItsSuccessor) {
+TEST_F(StressChecksTest, DetectsWriterThatIsStillValidAfterAReaderGotAHigherToken) {
   Grant({.token = 2, .shared = true});
   Grant({.token = 1});
   EXPECT_THAT(found_, ElementsAre(HasSubstr("two conflicting holders")));
 }
 
-TEST_F(StressChecksTest, PermitsConflictOnlyIfTheyShareASeat) {
+TEST_F(StressChecksTest, DetectsConflictOfSemaphoreHoldersOnlyIfTheirSeatsOverlap) {
   Grant({.token = 1, .seats = {{0, 2}}});
   Grant({.token = 2, .seats = {{2, 1}}});
   EXPECT_THAT(found_, IsEmpty());
@@ -99,7 +99,7 @@ TEST_F(StressChecksTest, ReportsHangingCallByName) {
   EXPECT_THAT(found_, ElementsAre(HasSubstr("the slow one")));
 }
 
-TEST_F(StressChecksTest, DetectsChangedOrUnknownOutcomeAndAttemptAfterOutcome) {
+TEST_F(StressChecksTest, DetectsChangedOrMalformedOutcomeAndAttemptAfterStoredOutcome) {
   outcomes_.Stored("k", "2");
   outcomes_.Started("k", 1);
   outcomes_.Stored("k", "2");
@@ -110,7 +110,7 @@ TEST_F(StressChecksTest, DetectsChangedOrUnknownOutcomeAndAttemptAfterOutcome) {
   EXPECT_THAT(found_, ElementsAre(HasSubstr("changed"), HasSubstr("follows"), HasSubstr("nobody")));
 }
 
-TEST_F(StressChecksTest, ActionIsReportedMissingUntilItSucceeds) {
+TEST_F(StressChecksTest, RequiredActionIsListedAsMissingUntilOneOfItsCallsSucceeds) {
   verdict_.Demand("A", 1);
   Calls::Call(calls_, "A", "", {absl::StatusCode::kAborted}).Answer(absl::AbortedError(""));
   EXPECT_THAT(verdict_.Missing(), ElementsAre("A"));

@@ -17,7 +17,8 @@ void Reconnect(Actor& actor) {
   actor.Succeeded();
 }
 
-// The watcher must be destroyed by the end of the round. It owns `owned`.
+// Adds a watcher to `session`. The round fails if the watcher is never destroyed. The watcher keeps
+// the handle `owned`, which may be empty or its own session.
 void Watch(Actor& actor, Session session, const Session& owned) {
   Actor after = actor.ForCallback();
   after.set_client(nullptr);
@@ -58,7 +59,8 @@ void OpenSession(Actor& actor, std::function<void(Actor&, std::shared_ptr<const 
       [&] { return co::OpenSession(coordinator, options); });
 }
 
-// The new session replaces a client. So the old client is dropped inside a callback.
+// Opens a session, and replaces a random short-lived client with one that uses it. That may destroy
+// the old client inside a callback.
 void OpenAndUseSession(Actor& actor) {
   OpenSession(actor, [](Actor& after, std::shared_ptr<const Client> client) {
     after.round().Replace(after, nullptr, std::move(client));
@@ -88,7 +90,7 @@ void Close(Actor& actor) {
   actor.Expect(
       !session.Valid() && !session.status().ok() && session.remaining() == absl::ZeroDuration(),
       "Valid() after Close");
-  // The implicit session takes over.
+  // Replaces the client with one that uses the coordinator's implicit session.
   auto rest = std::make_shared<Client>(actor.client());
   rest->session = Session();
   actor.round().Replace(actor, &actor.client(), std::move(rest));

@@ -128,7 +128,7 @@ void HandOverTo(Actor& actor, Leadership& leadership, const Candidate& candidate
 
 void HandOver(Actor& actor) {
   const auto held = actor.Pick(actor.round().leads);
-  // The leadership may belong to another backend.
+  // Skips a leadership whose name has another prefix, because it belongs to another backend.
   if (held == nullptr || !held->name.starts_with(actor.Name(""))) return;
   Actor candidate = actor.Fork("Election::Campaign").ForCallback();
   CampaignIn(candidate, ElectionOf(actor, held->name), {.value = "here", .wait = absl::Seconds(1)});

@@ -38,7 +38,8 @@ void Holders::Follow(const std::shared_ptr<const Claim>& claim) {
 }
 
 void Holders::Check(const Claim& claim) {
-  // The order matters: the successor must have been granted before Valid() is called.
+  // Looks for a later grant first, and calls Valid() afterwards. In the other order, a correct
+  // hand-over between the two steps would look like a violation.
   const Revision successor = Successor(claim);
   if (successor == 0 || !claim.valid()) return;
   verdict_.Violated("two conflicting holders",

@@ -27,8 +27,9 @@ struct Claim {
   std::vector<SeatRange> seats = {{0, 1}};
 };
 
-// Two holders cannot be queried at the same instant. So this checks an order: once a seat has been
-// granted, Valid() must be false for each conflicting holder with a lower token. Thread-safe.
+// Two holders cannot be queried at the same instant. So this checks an order: once a lock or a
+// semaphore's seat has been granted, Valid() must be false for each conflicting holder with a lower
+// token. Thread-safe.
 class Holders {
  public:
   explicit Holders(Verdict& verdict) : verdict_(verdict) {}
@@ -42,7 +43,7 @@ class Holders {
   // Exempts a holder from the check. Call this before a break, or before an attempt gets a
   // deadline, because the holder then learns of its loss late (docs/guarantees.md).
   void Excuse(Revision token);
-  // Call this before a downgrade.
+  // Treats the holder as a reader from now on. Call this before a downgrade.
   void Share(Revision token);
 
  private:

@@ -174,14 +174,16 @@ void UseStdLockable(Actor& actor) {
   }
 }
 
-// A lock granted to a destroyed coroutine must be released. The end of the round checks that.
+// Destroys a coroutine while it waits for a lock. If the lock is granted anyway, the client must
+// release it. The end of the round checks that.
 void DestroyWaitingCoroutine(Actor& actor) {
   enum State { kWaits, kResumed, kBeingDestroyed, kDestroyed };
   const auto state = std::make_shared<std::atomic<State>>(kWaits);
   const LockOptions options{.wait = absl::Milliseconds(30)};
   const auto span = std::make_shared<Calls::Span>(actor.round().stage.calls, actor.name());
   Actor later = actor.ForCallback();
-  // awaitable.h: "Do not destroy it while another thread resumes it."
+  // The executor uses `state` to keep the resumption and the destruction apart. awaitable.h forbids
+  // destroying a coroutine while another thread may resume it.
   co::Awaitable<Guard>::Executor executor = [state, span,
                                              later](absl::AnyInvocable<void() &&> work) mutable {
     const auto shared = std::make_shared<absl::AnyInvocable<void() &&>>(std::move(work));

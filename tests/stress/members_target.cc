@@ -61,7 +61,7 @@ class MembersTarget final : public Target {
         {"Member::HandOver", 1, [this](Actor& actor) { HandOver(actor); }},
     };
   }
-  // See Stop in member.h.
+  // Any call may get these codes when its member stops (see Member::Stop).
   Codes codes() const override { return {Code::kCancelled, Code::kUnknown}; }
 
  private:
@@ -81,7 +81,7 @@ class MembersTarget final : public Target {
   void Start(std::size_t i, bool is_new) {
     const std::string id = absl::StrCat("n", i + 1);
     absl::StatusOr<std::unique_ptr<Member>> member;
-    // An outgoing connection may have the port for a moment.
+    // Retries, because the system may have given the port to an outgoing connection for a moment.
     const bool started = process::Eventually([&] {
       member = StartMember({.id = id,
                             .cluster = list_,
@@ -97,7 +97,8 @@ class MembersTarget final : public Target {
     places_[i] = {std::move(member).value(), absl::StrCat("start", ++starts_, "/")};
   }
 
-  // Waits until all members are voters. Only then may the next member lose its data.
+  // Waits until all members are voters again. Only then is it safe to restart another member, which
+  // may lose its data.
   void AwaitAllVote() {
     std::string message;
     const auto votes = [&](const Place& place) {

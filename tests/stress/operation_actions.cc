@@ -38,12 +38,14 @@ std::string KeyOf(const Actor& actor, std::uint64_t number) {
   return actor.Name(absl::StrCat("key", number));
 }
 
-// Any key of the round, so also one from before a disturbance.
+// A random key among those that this round has used so far, including keys from before a
+// disturbance.
 std::string EarlierKey(Actor& actor) {
   return KeyOf(actor, actor.Below(1 + actor.round().operations / 4));
 }
 
-// A few keys are contended at each moment, and new ones follow.
+// Picks one of the three newest keys, so that callers contend for them. A new key follows after
+// every four calls.
 Operation AnyOperation(Actor& actor) {
   const std::uint64_t number = actor.round().operations++ / 4 + actor.Below(3);
   return {actor.From([](const auto& from) { return from.idempotency(kScope); }),
@@ -60,7 +62,8 @@ void NoteResult(Actor& actor, const std::string& key, const Result& result) {
     actor.round().outcomes.Stored(key, result.status().message());
 }
 
-// Returns the names that the attempt holds.
+// Reports a started attempt to the checks. Returns the names that it holds: its key, and its lock
+// if it has one.
 std::vector<std::string> NoteStart(Actor& actor, const Operation& operation, Revision token) {
   if (operation.deadline != absl::InfiniteDuration()) actor.round().holders.Excuse(token);
   actor.round().outcomes.Started(operation.key, token);
@@ -68,7 +71,8 @@ std::vector<std::string> NoteStart(Actor& actor, const Operation& operation, Rev
   return {operation.key, operation.lock};
 }
 
-// For callbacks, which must own a handle only if Actor::ForCallback chose so.
+// Returns `operation` without its store, so that a callback that captures it does not keep the
+// client alive. Only Actor::ForCallback decides that.
 Operation WithoutHandle(Operation operation) {
   operation.store = {};
   return operation;

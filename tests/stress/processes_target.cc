@@ -66,7 +66,7 @@ class ProcessesTarget final : public Target {
   void Pause(Actor& actor) {
     const std::vector<int> victims = OneOrAll(actor);
     for (const int i : victims) cluster_.member(i).Pause();
-    // sleep: the pause is the disturbance
+    // sleep: keeps the members paused for a random time of up to 1.5 s
     std::this_thread::sleep_for(std::chrono::milliseconds(actor.Below(1500)));
     for (const int i : victims) cluster_.member(i).Resume();
     actor.Succeeded();
@@ -86,7 +86,8 @@ class ProcessesTarget final : public Target {
     if (inspector_.TransferLeadership("", absl::Seconds(5)).ok()) actor.Succeeded();
   }
 
-  // A failed assertion or a sanitizer ends a member.
+  // Reports a violation if a member's process has died, as it does after a failed assertion or a
+  // sanitizer report.
   void ExpectRunning(Actor& actor) {
     for (const int i : cluster_.AllBut(-1)) {
       if (cluster_.member(i).running()) continue;

@@ -39,7 +39,7 @@ void StallLoop(Actor& actor) {
   actor.Follow(held, {.name = held->name});
   const std::stop_token lost = held->handle.lost();
   client->coordinator.backend()->loop().Post([over] {
-    // sleep: the stall is the disturbance
+    // sleep: blocks the Loop for longer than the lease of 1 s, so that the session is lost
     std::this_thread::sleep_for(std::chrono::milliseconds(1200));
     *over = true;
   });
@@ -176,7 +176,8 @@ void Round::End() {
   };
   ending_ = true;
   agenda.Hurry();
-  // The sessions are still open, so an expiry cannot hide a missing release.
+  // Checks for leaked locks while the sessions are still open. Closing them would free the locks,
+  // and hide a missing release.
   AwaitNone("something stays held without a guard", [&] { return sessions(true); });
 
   {
@@ -186,7 +187,7 @@ void Round::End() {
     clients_gone_ = true;
     last.swap(clients_);
   }
-  // The watchdog reports the calls that never end.
+  // Waits without a limit, because the watchdog reports calls that never end.
   while (!process::Eventually([&] { return stage.calls.under_way() == 0; })) {
   }
   agenda.Join();
@@ -249,7 +250,7 @@ void Round::Replace(Actor& actor, const Client* former, std::shared_ptr<const Cl
 
 void Round::OnStop(const std::stop_token& token, std::function<void()> callback) {
   decltype(on_stop_) added;
-  added.emplace_back(token, std::move(callback));  // may run it
+  added.emplace_back(token, std::move(callback));  // runs `callback` now if already stopped
   const std::lock_guard lock(mutex_);
   on_stop_.splice(on_stop_.end(), added);
 }

@@ -59,10 +59,12 @@ class Round : public std::enable_shared_from_this<Round> {
   // Runs a random action. Does nothing once the round is ending.
   void Act(Actor& actor);
 
-  // How long a command takes. Cancellations and drops are timed by it, to hit calls in every phase.
+  // The measured duration of a command. Random delays before cancels and destructors are scaled by
+  // it, so that they hit calls in every phase.
   absl::Duration pace() const { return absl::Nanoseconds(pace_ns_.load()); }
 
-  // Only disturbances end the long-lived clients. Actions close, shut down and replace the others.
+  // The round has long-lived and short-lived clients. Only disturbances replace the long-lived
+  // ones. Ordinary actions close, shut down and replace the short-lived ones.
   std::shared_ptr<const Client> AnyClient(Actor& actor);
   std::shared_ptr<const Client> ShortLivedClient(Actor& actor);
   std::shared_ptr<const Client> NewClient(Actor& actor, absl::Duration ttl = absl::Seconds(1));
@@ -113,7 +115,8 @@ class Round : public std::enable_shared_from_this<Round> {
   std::array<std::shared_ptr<const Client>, kLongLived + kShortLived> clients_;
   bool clients_gone_ = false;
   std::vector<std::weak_ptr<Backend>> backends_;
-  // Kept until the end. Their destructors block, so two callbacks could wait for each other.
+  // Kept until the end of the round. A stop_callback's destructor waits for its running callback,
+  // so two callbacks that destroyed each other would deadlock.
   std::list<std::stop_callback<std::function<void()>>> on_stop_;
 };
 

@@ -21,11 +21,12 @@ struct Client {
   std::string label = {};
   // The prefix of its names if the client has a backend of its own. Otherwise empty.
   std::string own_names = {};
-  // Whether it may ask for a lock_delay. Shutdown lets such sessions expire if they are lost.
+  // Whether this client sometimes asks for a lock_delay.
   bool delays = false;
 };
 
-// A target never loses its state, because two holders of one lock would then be legitimate.
+// A target must never lose all its data. Otherwise a lock could legitimately have two holders,
+// which the checks would report.
 class Target {
  public:
   virtual ~Target() = default;

@@ -63,7 +63,7 @@ TEST_F(VirtualDiskTest, WritesCompleteAsynchronouslyAndInOrder) {
   EXPECT_THAT(done_, ElementsAre(1, 2, 3));
 }
 
-TEST_F(VirtualDiskTest, CrashLosesUnsyncedWrites) {
+TEST_F(VirtualDiskTest, CrashLosesUnsyncedWritesExceptThoseSetToSurvive) {
   Open();
   Write(1);
   world_.RunFor(absl::Milliseconds(2));
@@ -107,7 +107,7 @@ TEST_F(VirtualDiskTest, FailedWriteFailsAllLaterWritesUntilRestart) {
   EXPECT_THAT(done_, ElementsAre(1, 2));
 }
 
-TEST_F(VirtualDiskTest, DestroyedStorageGetsNoCallbacks) {
+TEST_F(VirtualDiskTest, PendingWriteGetsNoCallbackAfterItsStorageIsDestroyed) {
   Open();
   Write(1);
   storage_ = nullptr;
@@ -115,7 +115,7 @@ TEST_F(VirtualDiskTest, DestroyedStorageGetsNoCallbacks) {
   EXPECT_THAT(done_, IsEmpty());
 }
 
-// ---- The disk's medium
+// ---- The DiskMedium, which holds a disk's durable data
 
 // Records its calls, and fails all commits after the first `commits_left`.
 class BrokenMedium final : public DiskMedium {
@@ -147,7 +147,7 @@ class BrokenMedium final : public DiskMedium {
   Calls& calls_;
 };
 
-TEST_F(VirtualDiskTest, MediumErrorFailsAllLaterWrites) {
+TEST_F(VirtualDiskTest, FailedCommitOfDiskMediumFailsThatWriteAndAllLaterOnes) {
   BrokenMedium::Calls calls;
   SetMedium(node_.disk(), std::make_unique<BrokenMedium>(calls));
   Open();
@@ -169,7 +169,7 @@ TEST_F(VirtualDiskTest, MediumErrorFailsAllLaterWrites) {
   EXPECT_THAT(calls.torn, ElementsAre(0));
 }
 
-TEST_F(VirtualDiskTest, CrashPassesInterruptedWriteToMedium) {
+TEST_F(VirtualDiskTest, CrashTellsDiskMediumWhichWriteItInterrupted) {
   BrokenMedium::Calls calls{.commits_left = 10};
   SetMedium(node_.disk(), std::make_unique<BrokenMedium>(calls));
   Open();
@@ -180,7 +180,7 @@ TEST_F(VirtualDiskTest, CrashPassesInterruptedWriteToMedium) {
   EXPECT_THAT(calls.torn, ElementsAre(2));
 }
 
-TEST(VirtualMemoryTest, WriteCompletesSynchronouslyAndKillLosesTheData) {
+TEST(VirtualNonDurableDiskTest, NonDurableDiskCompletesWriteAtOnceAndLosesItOnKill) {
   World world(1);
   VirtualNode& node = world.AddNode("a");
   std::unique_ptr<Storage> storage = node.NewStorage();

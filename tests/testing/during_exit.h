@@ -12,8 +12,9 @@
 
 namespace tenure::for_testing {
 
-// A global that is constructed before main(). So its destructor runs after those of this thread's
-// thread_locals, and after later statics and atexit handlers.
+// A global that is constructed before main(). So its destructor runs late in exit(): after the
+// destructors of thread_locals and of statics that were constructed later, and after atexit
+// handlers.
 struct LastGlobal {
   ~LastGlobal() {
     if (work) _exit(work());

@@ -24,7 +24,8 @@ void RunOn(Loop& loop, absl::AnyInvocable<void() &&> work) {
   ASSERT_TRUE(ran.Await());
 }
 
-// Written and read on the transport's loop.
+// A transport with a sink that records what arrives. Access the records only on the transport's
+// loop.
 class Endpoint final : public TransportSink {
  public:
   Endpoint(InProcessNetwork& network, const std::string& name)
@@ -70,9 +71,9 @@ class Endpoint final : public TransportSink {
   OneShotEvent client_closed;
 };
 
-class InProcessTest : public ::testing::Test {
+class InProcessTransportTest : public ::testing::Test {
  protected:
-  InProcessTest() {
+  InProcessTransportTest() {
     EXPECT_TRUE(a_.Start().ok());
     EXPECT_TRUE(b_.Start().ok());
     OnA([this] { a_.transport->SetPeers({{.name = "b", .address = "b:1"}}); });
@@ -85,7 +86,7 @@ class InProcessTest : public ::testing::Test {
   Endpoint b_{*network_, "b"};
 };
 
-TEST_F(InProcessTest, DeliversInOrderUnderTheSendersName) {
+TEST_F(InProcessTransportTest, MessagesArriveInOrderWithTheTrueSenderInsteadOfTheClaimedOne) {
   b_.expected = 3;
   OnA([&] {
     for (std::uint64_t term = 1; term <= 3; ++term) a_.SendTo("b", term);
@@ -98,8 +99,9 @@ TEST_F(InProcessTest, DeliversInOrderUnderTheSendersName) {
   });
 }
 
-// b has no peers. So its request is dropped, and only its response is delivered.
-TEST_F(InProcessTest, ResponseReachesSenderThatIsNotAPeer) {
+// b has not listed a in SetPeers. So b's request to a is dropped, and only its response is
+// delivered.
+TEST_F(InProcessTransportTest, OnlyResponsesReachAMemberThatSetPeersDidNotList) {
   OnA([&] { a_.SendTo("b", 1); });
   ASSERT_TRUE(b_.arrived.Await());
   OnB([&] {
@@ -114,7 +116,7 @@ TEST_F(InProcessTest, ResponseReachesSenderThatIsNotAPeer) {
   });
 }
 
-TEST_F(InProcessTest, DropsMessageAddressedToAnotherName) {
+TEST_F(InProcessTransportTest, MessageIsDroppedIfMemberAtItsAddressHasAnotherName) {
   OnA([&] {
     a_.transport->SetPeers({{.name = "c", .address = "b:1"}});
     a_.SendTo("c", 1);
@@ -122,7 +124,7 @@ TEST_F(InProcessTest, DropsMessageAddressedToAnotherName) {
   OnB([&] { EXPECT_THAT(b_.peers, IsEmpty()); });
 }
 
-TEST_F(InProcessTest, CutLinkDropsOneDirectionUntilRestored) {
+TEST_F(InProcessTransportTest, CutLinkDropsOneDirectionUntilRestored) {
   network_->SetLink("a:1", "b:1", false);
   OnA([&] { a_.SendTo("b", 1); });
   network_->SetLink("b:1", "a:1", false);
@@ -132,7 +134,7 @@ TEST_F(InProcessTest, CutLinkDropsOneDirectionUntilRestored) {
   OnB([&] { EXPECT_THAT(b_.terms(), ElementsAre(2)); });
 }
 
-TEST_F(InProcessTest, FullQueueDropsMessagesAndRecovers) {
+TEST_F(InProcessTransportTest, BlockedReceiversFullQueueDropsMessagesUntilItDrains) {
   OneShotEvent release;
   OneShotEvent held;
   b_.transport->loop().Post([&] {
@@ -154,7 +156,7 @@ TEST_F(InProcessTest, FullQueueDropsMessagesAndRecovers) {
   OnB([&] { EXPECT_THAT(b_.terms(), ElementsAre(7)); });
 }
 
-TEST_F(InProcessTest, AddressInUseIsRefusedUntilItsOwnerStops) {
+TEST_F(InProcessTransportTest, StartOnAddressInUseFailsUntilTheOtherTransportStops) {
   Endpoint other(*network_, "b");
   const absl::Status taken = other.Start();
   EXPECT_EQ(taken.code(), absl::StatusCode::kUnavailable);
@@ -167,7 +169,7 @@ TEST_F(InProcessTest, AddressInUseIsRefusedUntilItsOwnerStops) {
   OnB([&] { EXPECT_THAT(b_.peers, IsEmpty()); });
 }
 
-TEST_F(InProcessTest, StopRunsWorkPostedEarlier) {
+TEST_F(InProcessTransportTest, StopRunsWorkThatWasPostedToTheLoopBeforeIt) {
   bool ran = false;
   b_.transport->loop().Post([&] { ran = true; });
   b_.transport->Stop();
@@ -196,7 +198,7 @@ class ClientEnd final : public InProcessClientSink {
   OneShotEvent closed;
 };
 
-class InProcessClientTest : public InProcessTest {
+class InProcessClientTest : public InProcessTransportTest {
  protected:
   ~InProcessClientTest() override {
     RunOn(*loop_, [this] { client_ = nullptr; });
@@ -213,7 +215,7 @@ class InProcessClientTest : public InProcessTest {
   std::unique_ptr<InProcessClient> client_;
 };
 
-TEST_F(InProcessClientTest, ClientGetsRepliesAndMemberSeesItsClose) {
+TEST_F(InProcessClientTest, ClientGetsRepliesAndMemberIsNotifiedWhenClientDisconnects) {
   Connect("a:1");
   Ask();
   ASSERT_TRUE(end_.answered.Await());
@@ -229,7 +231,7 @@ TEST_F(InProcessClientTest, ConnectingToUnusedAddressFailsWithUnavailable) {
   EXPECT_EQ(end_.why.code(), absl::StatusCode::kUnavailable);
 }
 
-TEST_F(InProcessClientTest, StoppingMemberClosesClientWithUnavailable) {
+TEST_F(InProcessClientTest, ClientConnectionClosesWithUnavailableWhenMemberStops) {
   Connect("a:1");
   Ask();
   ASSERT_TRUE(end_.answered.Await());

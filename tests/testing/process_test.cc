@@ -38,7 +38,7 @@ class Members {
   std::vector<std::unique_ptr<tenure::Member>> members;
 };
 
-TEST(ProcessTest, MemberStartWorksWithVirtualTransportAndStorage) {
+TEST(SimulatedProcessTest, MemberStartWorksWithVirtualTransportAndStorage) {
   World world(1);
   VirtualNode& node = world.AddNode("n1");
   absl::StatusOr<std::unique_ptr<tenure::Member>> member =
@@ -52,9 +52,9 @@ TEST(ProcessTest, MemberStartWorksWithVirtualTransportAndStorage) {
   EXPECT_TRUE((*member)->HandOver().ok());
 }
 
-// Each transfer happens once, however often the client resends the request. The client keeps
-// acquiring locks meanwhile.
-TEST(ProcessTest, ClientKeepsLockingWhileItTransfersLeadership) {
+// The client asks 20 times for a transfer of Raft leadership, and keeps acquiring a lock meanwhile.
+// Each request must leave another member as the leader, even if the client had to resend it.
+TEST(SimulatedProcessTest, ClientKeepsGettingLocksDuringRepeatedRaftLeadershipTransfers) {
   World world(3);
   Members cluster(world);
   VirtualNode& node = world.AddNode("a");
@@ -72,7 +72,7 @@ TEST(ProcessTest, ClientKeepsLockingWhileItTransfersLeadership) {
   });
   ASSERT_TRUE(world.RunUntil([&] { return cycles > 0; }, absl::Seconds(10)));
   for (int i = 0; i < 20; ++i) {
-    world.RunFor(absl::Milliseconds(500));  // until the others may lead
+    world.RunFor(absl::Milliseconds(500));  // until the other members may campaign
     const std::size_t before = cluster.Leader();
     const absl::StatusOr<ClusterStatus> status = coordinator->TransferLeadership();
     ASSERT_TRUE(status.ok()) << status.status();
@@ -84,7 +84,7 @@ TEST(ProcessTest, ClientKeepsLockingWhileItTransfersLeadership) {
   world.RunFor(absl::Seconds(1));
 }
 
-TEST(ProcessTest, BlockingCallsAndLocksSurviveLeaderCrash) {
+TEST(SimulatedProcessTest, HeldLockStaysValidAndInspectSucceedsAfterRaftLeaderCrash) {
   World world(2);
   Members cluster(world);
   absl::StatusOr<Coordinator> coordinator = world.AddNode("a").Open(Members::kUri);
@@ -116,7 +116,7 @@ void Lead(VirtualNode& node, std::vector<std::string>* events, const std::stop_t
   events->push_back(absl::StrCat(node.name(), ": ", status.ToString()));
 }
 
-TEST(ProcessTest, BlockingCodeOfSeveralProcessesRunsInOneTest) {
+TEST(SimulatedProcessTest, BlockingElectionRunsOfTwoProcessesTakeOverAfterPauseAndKill) {
   World world(3);
   const Members cluster(world);
   VirtualNode& a = world.AddNode("a");
@@ -143,7 +143,7 @@ TEST(ProcessTest, BlockingCodeOfSeveralProcessesRunsInOneTest) {
               ::testing::ElementsAre("a leads", "b leads", "a ends", "a leads", "a ends", "a: OK"));
 }
 
-TEST(ProcessTest, CallsOfAKilledProcessFail) {
+TEST(SimulatedProcessTest, KilledProcessGetsCancelledAndItsLockIsFreedWhenLeaseExpires) {
   World world(4);
   const Members cluster(world);
   VirtualNode& a = world.AddNode("a");
@@ -166,7 +166,7 @@ TEST(ProcessTest, CallsOfAKilledProcessFail) {
   EXPECT_GT(world.now() - killed, absl::Seconds(5));
 }
 
-TEST(ProcessTest, CleanProcessExitReleasesLocksAtOnce) {
+TEST(SimulatedProcessTest, DestroyingGuardAndCoordinatorFreesTheLockAtOnce) {
   World world(5);
   const Members cluster(world);
   absl::StatusOr<Coordinator> of_b = world.AddNode("b").Open(Members::kUri);
@@ -181,8 +181,9 @@ TEST(ProcessTest, CleanProcessExitReleasesLocksAtOnce) {
   EXPECT_LT(world.now() - ended, absl::Milliseconds(100));
 }
 
-// A service calls Member::Shutdown on SIGTERM.
-TEST(ProcessTest, MemberShutdownCancelsWaitsAndReleasesLocksInTime) {
+// A service calls Member::Shutdown on SIGTERM. If the other members do not answer, Shutdown must
+// still return within its limit, with an error.
+TEST(SimulatedProcessTest, MemberShutdownCancelsWaitsThenReleasesLocksWithinItsLimit) {
   for (const bool others_answer : {true, false}) {
     SCOPED_TRACE(others_answer);
     World world(6);
@@ -197,13 +198,13 @@ TEST(ProcessTest, MemberShutdownCancelsWaitsAndReleasesLocksInTime) {
     absl::Status waited;
     service.Run([&] { waited = own.mutex("busy").Lock().status(); });
     world.RunFor(absl::Seconds(1));
-    ASSERT_TRUE(waited.ok()) << "it does not wait: " << waited;
+    ASSERT_TRUE(waited.ok()) << "Lock returned instead of waiting: " << waited;
 
     absl::Duration finished;
     const absl::Status status = cluster.members[0]->Shutdown(std::chrono::seconds(10), [&] {
       service.SleepFor(absl::Seconds(1));
       EXPECT_EQ(waited.code(), absl::StatusCode::kCancelled);
-      EXPECT_TRUE(held->Valid()) << "what runs under the lock may end first";
+      EXPECT_TRUE(held->Valid()) << "the lock must stay held while `finish` runs";
       if (!others_answer) {
         for (const std::size_t i : {1, 2}) cluster.nodes[i]->Pause();
       }
@@ -214,11 +215,12 @@ TEST(ProcessTest, MemberShutdownCancelsWaitsAndReleasesLocksInTime) {
     EXPECT_FALSE(held->Valid());
     if (!others_answer) continue;
     EXPECT_TRUE(other->mutex("held").Lock().ok());
-    EXPECT_LT(world.now() - finished, absl::Seconds(2)) << "the lease had to run out";
+    EXPECT_LT(world.now() - finished, absl::Seconds(2))
+        << "the lock was freed only by lease expiry";
   }
 }
 
-TEST(ProcessTest, InMemoryCoordinatorRunsOnVirtualTime) {
+TEST(SimulatedProcessTest, HourLongLockWaitOnMemoryCoordinatorTimesOutInVirtualTime) {
   World world(6);
   VirtualNode& node = world.AddNode("a");
   absl::StatusOr<Coordinator> one = node.Open("memory:");
@@ -250,7 +252,7 @@ std::pair<std::uint64_t, Revision> PlayMembers(std::uint64_t seed) {
   return {world.trace_hash(), token};
 }
 
-TEST(ProcessTest, SameSeedRepeatsTheRun) {
+TEST(SimulatedProcessTest, SameSeedGivesSameTraceAndTokenAndOtherSeedDiffers) {
   const auto run = PlayMembers(7);
   EXPECT_GT(run.second, 0u);
   EXPECT_EQ(PlayMembers(7), run);

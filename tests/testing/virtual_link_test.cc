@@ -10,7 +10,7 @@
 namespace tenure::for_testing {
 namespace {
 
-// Answers each request. Closes the connection on request number 13.
+// Answers each request, but closes the connection if a request has the id 13.
 class Echo final : public TransportSink {
  public:
   explicit Echo(VirtualNode& node) : transport_(node.NewTransport()) {

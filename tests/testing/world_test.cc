@@ -90,7 +90,7 @@ class Client final : public ClientStreamSink {
   absl::Status why;
 };
 
-TEST(WorldTest, TimeAdvancesOnlyWhileTheWorldRuns) {
+TEST(WorldTest, EventsRunInTimeOrderAndTimeAdvancesOnlyWhileTheWorldRuns) {
   World world(1);
   std::vector<int> seen;
   world.After(absl::Seconds(2), [&] { seen.push_back(2); });
@@ -107,7 +107,7 @@ TEST(WorldTest, TimeAdvancesOnlyWhileTheWorldRuns) {
   EXPECT_FALSE(world.Step());
 }
 
-TEST(WorldTest, AttributesMessagesToTheSendersIdentity) {
+TEST(WorldTest, MessageArrivesWithTheTrueSenderInsteadOfTheClaimedOne) {
   Pair pair(1);
   pair.a.SendTo("b", 7);
   ASSERT_TRUE(pair.world.RunUntil([&] { return !pair.b.sink.peers.empty(); }, absl::Seconds(1)));
@@ -115,7 +115,7 @@ TEST(WorldTest, AttributesMessagesToTheSendersIdentity) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(7));
 }
 
-TEST(WorldTest, ResponseReachesSenderThatIsNotAPeer) {
+TEST(WorldTest, OnlyResponsesReachAMemberThatSetPeersDidNotList) {
   Pair pair(1);
   pair.b.transport->SetPeers({});
   pair.a.SendTo("b", 1);
@@ -128,7 +128,7 @@ TEST(WorldTest, ResponseReachesSenderThatIsNotAPeer) {
   EXPECT_TRUE(std::holds_alternative<raft::VoteResponse>(message));
 }
 
-TEST(WorldTest, DropsMessageAddressedToAnotherName) {
+TEST(WorldTest, MessageIsDroppedIfMemberAtItsAddressHasAnotherName) {
   Pair pair(1);
   pair.a.transport->SetPeers({{.name = "c", .address = "b:1"}});
   pair.a.SendTo("c", 7);
@@ -193,7 +193,7 @@ TEST(WorldTest, CutLinkDropsOneDirectionIncludingMessagesInFlight) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(4));
 }
 
-TEST(WorldTest, CloggedLinkDeliversLaterOutOfOrder) {
+TEST(WorldTest, CloggedLinkHoldsMessagesAndDeliversThemShuffledWhenUnclogged) {
   Pair pair(3);
   pair.world.network().SetClogged("a:1", "b:1", true);
   for (std::uint64_t i = 0; i < 20; ++i) pair.a.SendTo("b", i);
@@ -260,7 +260,7 @@ TEST(WorldTest, KillDropsPendingWorkAndRestartCreatesNewLoop) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(2));
 }
 
-TEST(WorldTest, StopRunsPostedWorkAndEndsDelivery) {
+TEST(WorldTest, TransportStopRunsPostedWorkAndDeliversNoMoreMessages) {
   Pair pair(3);
   bool ran = false;
   pair.b.node.loop().Post([&] { ran = true; });
@@ -274,7 +274,7 @@ TEST(WorldTest, StopRunsPostedWorkAndEndsDelivery) {
 
 // ---- Clocks
 
-TEST(WorldClockTest, ClocksDriftJumpAndSuspendIndependently) {
+TEST(WorldClockTest, DriftJumpAndSuspendEachAffectOnlyOneOfTheTwoClocks) {
   World world(1);
   VirtualNode& node = world.AddNode("a", {.clocks = Instant::FromReadings(1000, 500)});
   EXPECT_EQ(node.loop().Now(), Instant::FromReadings(1000, 500));
@@ -317,7 +317,7 @@ TEST(WorldClockTest, TimerFiresWhenEitherClockReachesItsDeadline) {
   EXPECT_EQ(fired, absl::Seconds(41));
 }
 
-TEST(WorldClockTest, TurnCostDelaysTheNextTurn) {
+TEST(WorldClockTest, TurnCostKeepsLoopBusySoThatLaterWorkWaits) {
   World world(1);
   VirtualNode& node = world.AddNode("a", {.turn_cost = absl::Milliseconds(10)});
   std::vector<absl::Duration> turns;
@@ -330,7 +330,7 @@ TEST(WorldClockTest, TurnCostDelaysTheNextTurn) {
 
 // ---- Clients
 
-TEST(WorldClientTest, BatchedRequestsGetRepliesAndMemberSeesTheClose) {
+TEST(WorldClientTest, RequestsOfOneTurnArriveAsOneBatchAndMemberSeesClientDisconnect) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   pair.a.sink.echo_to = pair.a.transport.get();
@@ -352,7 +352,7 @@ TEST(WorldClientTest, BatchedRequestsGetRepliesAndMemberSeesTheClose) {
   EXPECT_TRUE(client.why.ok());
 }
 
-TEST(WorldClientTest, UnusedAddressOrKilledMemberClosesWithUnavailable) {
+TEST(WorldClientTest, ConnectionToUnusedAddressOrKilledMemberClosesWithUnavailable) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   Client refused;
@@ -368,7 +368,7 @@ TEST(WorldClientTest, UnusedAddressOrKilledMemberClosesWithUnavailable) {
   EXPECT_EQ(killed.why.code(), absl::StatusCode::kUnavailable);
 }
 
-TEST(WorldClientTest, ShortCutDelaysStreamAndLongCutClosesIt) {
+TEST(WorldClientTest, BriefLinkOutageDelaysRepliesAndLongOutageClosesTheConnection) {
   Pair pair(3);
   VirtualNode& node = pair.world.AddNode("c");
   pair.a.sink.echo_to = pair.a.transport.get();

@@ -27,9 +27,10 @@ class ClusterTime final : public Invariant {
     std::optional<LogFact::Place> before;
     for (const raft::Entry& entry : output.write->entries) {
       if (!before.has_value()) before = actor.facts->written.PlaceAt(entry.index - 1);
-      // Finds the real time that the stamp stands for. A configuration or a version raise repeats
-      // the previous stamp, and the leader's time continues from that earlier moment. A no-op also
-      // repeats the stamp, but a new leader's time starts with it.
+      // Finds the real time that the entry's stamp corresponds to. Usually that is now. But a
+      // configuration or a version raise repeats the previous entry's stamp, so it corresponds to
+      // that entry's time. A no-op also repeats the stamp, but a new leader counts cluster time
+      // from it, so it corresponds to now.
       Made now{scene_.world.now(), scene_.world.now()};
       const bool repeats =
           entry.kind == raft::EntryKind::kConfiguration || entry.kind == raft::EntryKind::kVersion;
@@ -58,7 +59,8 @@ class ClusterTime final : public Invariant {
         const auto at = made->second.find({place.index, place.term});
         if (at != made->second.end()) return &at->second;
       }
-      // An earlier cluster may have another entry of that index and term.
+      // Stops at the cluster that created this index. An ancestor may have a different entry with
+      // the same index and term.
       if (place.index >= scene_.facts.clusters.at(cluster).began) return nullptr;
     }
     return nullptr;
@@ -79,7 +81,8 @@ class ClusterTime final : public Invariant {
     const std::vector<CommittedFact>& committed = scene_.facts.clusters[cluster].committed;
     if (committed.empty() || core.role() != raft::Role::kLeader) return;
     const EntryFact& last = committed.back().entry;
-    // A deposed leader may have another entry at that index, and does not know the pending entries.
+    // Skips a deposed leader whose log lacks the last committed entry. It does not know which
+    // entries wait to be committed.
     const std::optional<LogFact::Place> own = actor.facts->written.PlaceAt(last.index);
     if (!own.has_value() || own->term != last.term) return;
     const std::optional<LogFact::Place> waits = actor.facts->written.PlaceAt(last.index + 1);

@@ -29,8 +29,9 @@ class CommittedStays final : public Invariant {
     for (Index i = from; i <= log.last_index() && i <= facts.last_committed(); ++i) {
       const EntryFact* entry = log.At(i);
       if (entry == nullptr || *entry != facts.committed[i - 1].entry) continue;
-      // A lagging member may follow an old leader that lacks the entry and whose term precedes the
-      // commit. This member's copy did not count for that commit.
+      // Allowed if this member's term precedes the commit: it may follow an old leader that lacks
+      // the entry. The commit cannot have counted this member's copy, or the member would know the
+      // later term.
       if (core.term() < facts.committed[i - 1].by_term) continue;
       return Fail(absl::StrCat(actor.facts->id.ToString(), " truncates entry ", i, " of term ",
                                entry->term, ", which is committed"));
@@ -50,7 +51,8 @@ class CommittedStays final : public Invariant {
     for (Index i = before.first_index(); i <= before.last_index(); ++i) {
       const EntryFact* entry = now.At(i);
       if (now.Trimmed(i) || (entry != nullptr && *entry == *before.At(i))) continue;
-      // A later write truncated the entry, and may have reached the disk before the process ended.
+      // Not a loss if a pending write had truncated the entry. That write may have reached the disk
+      // before the process ended.
       const EntryFact* written = actor.facts->written.At(i);
       if (written == nullptr || *written != *before.At(i)) continue;
       return Fail(absl::StrCat(actor.facts->id.ToString(), " lost its entry ", i));

@@ -50,14 +50,16 @@ class DurableBeforeSpoken final : public Invariant {
             absl::StrCat("\"I have snapshot ", wants->index, " up to byte ", wants->offset, "\""),
             wants->term);
     } else if (const auto* answer = std::get_if<raft::AppendResponse>(message)) {
-      // Applied entries are committed, so a later term cannot have truncated them.
+      // Checked in any term: applied entries are committed, so a later leader cannot have truncated
+      // them.
       if (facts.durable.last_index() < answer->applied)
         return sent_too_early(absl::StrCat("\"I have applied ", answer->applied, "\""),
                               answer->term);
       if (!answer->accepted) return;
       if (durable.term < answer->term) return sent_too_early("\"accepted\"", answer->term);
-      // A later term may have truncated the entries since. That is harmless: an acknowledgement
-      // that waited for its write is like one that the network delayed.
+      // Checked only while the term is unchanged, because a later leader may have truncated the
+      // entries since. Such an outdated acknowledgement is as harmless as one that the network
+      // delayed.
       if (durable.term == answer->term && facts.durable.last_index() < answer->match_index)
         sent_too_early(absl::StrCat("\"I have all up to ", answer->match_index, "\""),
                        answer->term);

@@ -24,7 +24,8 @@ class ExactlyOnce final : public Invariant {
     if (!applied.first) return;
     state_ = &states_[applied.cluster];
     if (scene_.timeline.detailed()) LogEntry(applied);
-    // Handles the ends first, then the grants. Revisions give the real order.
+    // Handles this entry's releases and ended waits and sessions first, then its grants in the
+    // order of their tokens.
     for (const SessionEvent& event : applied.applied.events) End(event);
     for (std::size_t i = 0; i < applied.commands.size(); ++i)
       End(applied.commands[i], applied.applied.replies[i]);
@@ -116,7 +117,8 @@ class ExactlyOnce final : public Invariant {
   }
   void EndWait(const Claim& claim, Revision when) {
     state_->over.try_emplace(claim, when);
-    // A cancel that arrives after the grant was released by its token reports no grant.
+    // A wait that was granted must not end without a grant. One exception: a cancel that arrives
+    // after the grant was released reports no grant.
     const auto granted = state_->grants.find(claim);
     if (granted != state_->grants.end() && !state_->released.contains(granted->second))
       Fail(absl::StrCat("the wait ", claim.second, " of session ", claim.first,

@@ -93,7 +93,7 @@ class Fencing final : public Invariant {
       grant.lock = acquire->name;
       if (std::holds_alternative<LockQueued>(reply.result)) waits_[grant.claim] = acquire->name;
     } else if (const auto* cancel = std::get_if<CancelWait>(&command.operation)) {
-      grant.claim.second = cancel->acquire;  // the grant came before the cancel
+      grant.claim.second = cancel->acquire;  // the cancel came too late, and returns the grant
     } else if (std::holds_alternative<Downgrade>(command.operation)) {
       return;  // a downgrade keeps its token
     }
@@ -107,7 +107,8 @@ class Fencing final : public Invariant {
   }
   void CollectGrants(const SessionEvent& event, std::multimap<Revision, Grant>* grants) {
     if (const auto* granted = std::get_if<LockGrantedEvent>(&event.body)) {
-      // The event does not say whether it grants a lock, a leadership, or the first lock of a set.
+      // The event does not say whether it grants a lock, a leadership or a set. So the lock's name
+      // comes from `waits_`, which has only waits for single locks.
       const Claim claim{event.session, granted->acquire};
       const auto wait = waits_.find(claim);
       grants->emplace(granted->token,
@@ -153,7 +154,7 @@ class Fencing final : public Invariant {
   Revision newest_ = 0;  // the highest revision applied anywhere
   std::map<ClusterId, Revision> newest_of_;
   std::map<Revision, Claim> given_;     // by token
-  std::map<Claim, std::string> waits_;  // for single locks
+  std::map<Claim, std::string> waits_;  // the lock of each queued AcquireLock
   std::set<Revision> held_;             // tokens of guards that clients got
   std::map<std::string, Revision> fences_;
   std::map<std::string, std::unique_ptr<FencingGate>> gates_;

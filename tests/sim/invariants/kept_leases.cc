@@ -33,7 +33,7 @@ class KeptLeases final : public Invariant {
 
  private:
   absl::Duration safe_ttl_ = absl::InfiniteDuration();
-  std::set<SessionId> overdue_;  // an earlier fault had delayed their renewals
+  std::set<SessionId> overdue_;  // exempt: their renewals were already late when the check began
 };
 
 }  // namespace

@@ -18,8 +18,8 @@ class LinearizableReads final : public Invariant {
   void OnStep(const Actor& actor, const ClusterId&, const raft::Core& core,
               const raft::Output& output) override {
     LeaderTerm& leader_term = leader_terms_[actor.facts->id];
-    // The step that confirms a read may also commit the leader's removal, which ends its
-    // leadership.
+    // Remembers the term and its first index while the member leads. The step that confirms a read
+    // may also commit the leader's removal, so that it no longer leads here.
     if (core.role() == raft::Role::kLeader) leader_term = {core.term(), core.term_start_index()};
     for (const raft::ReadReady& ready : output.reads_ready) {
       if (leader_term.term == core.term() && leader_term.start != 0 &&

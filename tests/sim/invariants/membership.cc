@@ -57,7 +57,8 @@ class Membership final : public Invariant {
       if (own != nullptr && own->kind == raft::EntryKind::kConfiguration)
         return wrong(absl::StrCat("while that of entry ", i, " is not committed"));
     }
-    // This same step may commit the previous configuration, and then leave the joint state.
+    // Finds the previous committed configuration. It may have been committed in this same step,
+    // which the facts do not show yet.
     std::shared_ptr<const raft::Configuration> before = facts.ConfigurationAt(core.commit_index());
     for (const raft::Entry& committed : output.committed) {
       if (committed.configuration != nullptr) before = committed.configuration;

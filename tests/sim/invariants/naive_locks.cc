@@ -25,7 +25,8 @@
 namespace tenure::sim {
 namespace {
 
-// How many entries a grant may be late. The machine limits its grants and its clean-up per entry.
+// For how many log entries a waiter may stay unserved although it could be granted. Some delay is
+// normal, because the machine limits its grants and its clean-up per entry.
 constexpr int kGrantDelayMaxEntries = 40;
 
 class NaiveLocks final : public Invariant {
@@ -205,8 +206,8 @@ class NaiveLocks final : public Invariant {
   // An attempt starts, with or without a lock. Overdue attempts at the same key lose their locks.
   void Attempt(Wait wait, Revision token) {
     DropOverdueHolders([&](const Holder& holder) { return holder.key == wait.key; });
-    // Of two attempts in one entry, keeps the later. Replies are handled before events, so the
-    // order of the calls does not show which that is.
+    // If one entry starts two attempts at a key, keeps the higher token. The order of these calls
+    // does not show which came later, because all replies are handled before the events.
     Revision& latest = attempted_[wait.key];
     latest = std::max(latest, token);
     if (!wait.parts.empty()) AddHolders(std::move(wait), token, 0, 0, {});

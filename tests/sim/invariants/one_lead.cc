@@ -1,5 +1,6 @@
-// No two members report at the same time that they lead, even if processes are paused, as long as
-// clocks stay within their drift bound. GroupLeadership promises this (include/tenure/member.h).
+// No two members report at the same time that they are the Raft leader, even if processes are
+// paused, as long as clocks stay within their drift bound. GroupLeadership promises this
+// (include/tenure/member.h).
 #include <string>
 
 #include "absl/strings/str_cat.h"

@@ -21,7 +21,8 @@ class OneOutcome final : public Invariant {
  public:
   explicit OneOutcome(Scene& scene) : Invariant(scene, "one outcome") {}
 
-  // In runs with recoveries: tracks each operation's last stored entry, and what a recovery lost.
+  // Only in runs with disaster recoveries: tracks the last log entry that changed each operation.
+  // Resets the expectations for an operation if a recovery lost that entry.
   void OnApplied(const Actor&, const AppliedEntry& applied) override {
     if (!scene_.plan.On(Fault::kRecovery)) return;
     const Index index = applied.entry.index;

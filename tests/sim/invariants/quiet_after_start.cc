@@ -1,5 +1,6 @@
 // A member that restarts with its data neither votes nor asks for votes within one maximum election
-// timeout, measured by its slower clock. It may have promised that to a leader before the restart.
+// timeout, measured by its slower clock. Before the restart, it may have promised a leader not to
+// vote for that long.
 #include <variant>
 
 #include "absl/strings/str_cat.h"

@@ -14,7 +14,8 @@ class TruthfulLoss final : public Invariant {
 
   void OnLost(SessionId session, absl::Duration left) override {
     ++scene_.counts.losses;
-    // Wild clocks may have jumped since the client last recorded its deadline.
+    // `left` is unreliable if clocks may exceed their drift bound, because they may have jumped
+    // since the client recorded its deadline.
     if (left <= absl::ZeroDuration() || scene_.plan.wild_clocks) return;
     scene_.marks.Visit("loss told before the deadline");
     if (scene_.facts.ended.contains(session) || excuses::TwoMayServe(scene_.facts)) return;

@@ -11,7 +11,8 @@
 namespace tenure::sim {
 namespace {
 
-// How many heartbeats a member's version report stays valid, plus one for the leader's own work.
+// For how many heartbeat intervals a leader relies on a member's report of its machine version: 40,
+// plus one as a margin.
 constexpr int kReportLifetimeHeartbeats = 41;
 
 class Versions final : public Invariant {
