@@ -22,7 +22,7 @@ class Answers {
   void Add(absl::Status status) {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
-      Require(missing_ > 0, "no more answers come than calls were made");
+      Require(missing_ > 0, "there are at most `count` answers");
       if (first_.ok()) first_ = std::move(status);
       if (--missing_ > 0) return;
     }

@@ -84,7 +84,7 @@ absl::Duration Call::PrepareToWait(absl::Duration try_timeout) {
 
 void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool caller_notified) {
   SessionPtr kept =
-      caller_notified ? nullptr : std::move(kept_session_);  // else the PendingCancel takes it
+      caller_notified ? nullptr : std::move(kept_session_);  // else a PendingCancel may own it
   if (keeps_ == Keeps::kUntilAnswered) {
     kept = session_.lock();
     keeping_timer_.Cancel();
@@ -140,7 +140,7 @@ absl::StatusOr<Reply> Call::ReplyFromEvent(EventBody& event) const {
           "the wait for ", NameOf(operation()), " has ended, because no rule allows it any more"));
     }
     return ResultAtTimeout(/*silent=*/false, absl::OkStatus());
-  }  // An OperationEndedEvent yields an empty reply.
+  }  // An OperationEndedEvent matches no branch, and yields an empty reply.
   return reply;
 }
 

@@ -72,7 +72,7 @@ class Call {
   // notified, or there is no caller.
   void End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool caller_notified);
   void End(const SessionPtr& session, absl::Status why, bool caller_notified);
-  // Ends `call` with an error. Uses `callbacks` if the caller still has to be notified.
+  // Ends `call` with an error. If the caller still has to be notified, does so through `callbacks`.
   static void Fail(CallbackRunner& callbacks, CallPtr call, SessionPtr session, absl::Status why,
                    bool caller_notified);
 
@@ -87,27 +87,29 @@ class Call {
   friend class PendingCancel;
   friend class SessionCore;
 
-  // How long a call keeps its session alive. Closing the session makes some changes redundant, such
-  // as a release.
+  // How long a call keeps its session alive. A "redundant" change is one that closing the session
+  // makes unnecessary, such as a release.
   enum class Keeps : std::uint8_t {
-    kNever,          // a wait, or such a change without a caller
-    kUntilNotified,  // such a change with a caller, whose guard may be the last handle
+    kNever,          // a wait, or a redundant change without a caller
+    kUntilNotified,  // a redundant change with a caller, whose guard may be the last handle
     kUntilAnswered,  // every other change, also past its timeout
   };
   static Keeps KeepsFor(const Operation& operation, bool has_caller);
 
   Sequence sequence() const { return command_.sequence; }
-  // Claims the right to notify the caller, and cancels the timer. Returns false if the right was
-  // claimed before. Requires the session's mutex. So no timer outlives the session, which keeps the
-  // Loop alive.
+  // Claims the right to notify the caller. Returns false if that right was claimed before. Requires
+  // the session's mutex.
+  // Also cancels the call's timer. A call can outlive its session, but its timer must not: the
+  // timer needs the Loop, which only the session keeps alive.
   bool ClaimCaller();
   // Sets the operation's wait_ns. Returns the caller's timeout, which is `try_timeout` for a try.
   absl::Duration PrepareToWait(absl::Duration try_timeout);
   // Whether `reply` says that the answer follows as an event.
   bool IsQueuedReply(const Reply& reply) const;
-  // True if the caller must wait for the cluster to confirm the cancel, because this wait may block
-  // other requests. False for an Observe, and for a try or a wait of kCancelTimeout or more that
-  // timed out without any reply.
+  // Whether the caller of an abandoned wait must wait until the cluster confirms the cancel,
+  // because the wait may block other requests until then. False for an Observe, which blocks
+  // nothing. Also false if the call timed out without any reply, and was a try or had a timeout of
+  // at least kCancelTimeout: the cluster is then unlikely to answer the cancel either.
   bool MayBlockOthers(bool cancelled) const;
   // Converts `event` into the equivalent reply to the command.
   absl::StatusOr<Reply> ReplyFromEvent(EventBody& event) const;

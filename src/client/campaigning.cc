@@ -24,8 +24,8 @@ void Campaigning::Start(std::shared_ptr<HandleCore> core, CampaignOptions option
   const std::shared_ptr<Campaigning> self(
       new Campaigning(std::move(core), std::move(options), std::move(lead), std::move(done)));
   self->on_stop_ = StopHook(self->stop_.token(), [weak = self->weak_from_this()] {
-    // This ends the pause between campaigns. A running campaign ends by itself, and the caller's
-    // code ends a term.
+    // A stop request only has to end the pause between campaigns. A running campaign watches the
+    // stop itself, and the caller's code ends a leadership.
     const std::shared_ptr<Campaigning> stopped = weak.lock();
     if (stopped != nullptr && stopped->core_->Refusal().ok())
       stopped->core_->loop().Post([stopped] { stopped->EndPause(); });

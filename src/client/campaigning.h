@@ -1,4 +1,4 @@
-// The callback form of Election::Run: campaigns again after each term, without a thread.
+// The callback form of Election::Run: campaigns again after each leadership, without a thread.
 #ifndef TENURE_CLIENT_CAMPAIGNING_H_
 #define TENURE_CLIENT_CAMPAIGNING_H_
 
@@ -31,7 +31,7 @@ class CampaignBackoff {
   absl::Duration pause_;
 };
 
-// Kept alive by the running campaign, the current term or the backoff timer. Thread-safe.
+// Kept alive by the running campaign, the current leadership or the backoff timer. Thread-safe.
 class Campaigning : public std::enable_shared_from_this<Campaigning> {
  public:
   using Lead = absl::AnyInvocable<void(Leadership, Election::Again)>;
@@ -43,7 +43,8 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
   Campaigning(std::shared_ptr<HandleCore> core, CampaignOptions options, Lead lead,
               StatusDone done);
 
-  // Posts the next campaign to the Loop, so that terms that end at once do not grow the stack.
+  // Posts the next campaign to the Loop, so that a series of leaderships that end at once does not
+  // grow the stack.
   void PostCampaign();
   void Campaign();
   void OnAnswer(absl::StatusOr<Leadership> answer);

@@ -19,31 +19,34 @@ std::string NameOf(const Operation& operation);
 absl::Status RefusalStatus(const Reply& reply);
 // The same, for the reply to `operation`. Adds details about the lock or attempt.
 absl::Status RefusalStatus(const Operation& operation, const Reply& reply);
-// The command had no effect, because its session had ended. `why` says how the session ended.
+// The status for a command that had no effect, because its session had ended. `why` says how the
+// session ended.
 absl::Status NotDoneStatus(const Operation& operation, const absl::Status& why);
-// The session or the connection ended before the command was answered.
+// The status for a command whose session or connection ended before the answer arrived.
 absl::Status UncertainStatus(const Operation& operation, const absl::Status& why);
-// The caller timed out, but the command continues. `trouble`: the cause, or OK if unknown.
+// The status for a caller that timed out while its command continues. `trouble`: the cause, or OK
+// if unknown.
 absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
                             const absl::Status& trouble);
 
-// "invoices/42 is held by host-3 (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of
-// you". `is_election`: `name` names an election.
+// The status for a refused try, such as "invoices/42 is held by host-3 (session 7340041, token
+// 1841) for 12.4 s; 3 waiters ahead of you". `is_election`: `name` names an election.
 absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held);
 // Like HeldStatus, for a wait that timed out. Describes the lock as it was when the wait began.
 absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::Duration wait,
                                 const LockQueued& queued);
-// The cluster never answered the wait. `last` is the last failure, or OK.
+// The status for a wait that the cluster never answered. `last` is the last failure, or OK.
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last);
 
-// "it is being run by host-3 (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of you".
+// Says what blocks an idempotency key, such as "it is being run by host-3 (session 7340041, token
+// 1841) for 12.4 s; 3 waiters ahead of you".
 std::string DescribeAttempt(const AttemptInProgress& progress);
 
 // A grant was revoked: "invoices/42 was broken by root@ops (session 7340041): it is stuck".
 // `by`: as in BreakRecord.
 absl::Status BrokenStatus(absl::string_view what, absl::string_view name, absl::string_view by);
 
-// Coordinator::Shutdown was called.
+// The status of calls after Coordinator::Shutdown.
 absl::Status ShutDownStatus();
 absl::Status ForkedStatus();
 absl::Status EmptyStatus();

@@ -73,7 +73,8 @@ class Grant {
 inline SessionPtr SessionOf(const Grant* grant) {
   return grant == nullptr ? nullptr : grant->core();
 }
-// For HandleRefusal() and Refuses().
+// The group of the grant's session, or null for an empty handle. HandleRefusal() and Refuses() take
+// it.
 inline const SessionGroup* GroupOf(const Grant* grant) {
   return grant == nullptr ? nullptr : grant->core()->group();
 }

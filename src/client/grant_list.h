@@ -34,15 +34,16 @@ class GrantList {
   static bool Matches(const LockLostEvent& lost, const Grant& grant);
   static void MarkBroken(const LockLostEvent& lost, Grant& grant);
 
-  // A break is remembered, because it may arrive before the reply that brings the grant. With the
-  // local backend, the breaking thread may deliver it first. Otherwise the reply may be lost and
-  // requested again. One break may match several guards of one owner.
+  // A break is remembered, because its event may arrive before the reply that brings the grant.
+  // With the local backend, the breaking thread may deliver the event first. With other backends,
+  // the reply may be lost and requested again. One break may match several guards of one owner.
   struct Broken {
     Revision revision = 0;
     LockLostEvent lost;
     Sequence sent_through = 0;  // the break is kept until all commands up to here are answered
   };
-  // This many breaks are always kept: a thread may have its reply but not have called Add() yet.
+  // The latest breaks are kept even if all commands are answered, because a thread may have its
+  // reply but not have called Add() yet.
   static constexpr std::size_t kBreaksMin = 64;
 
   Grant* first_ = nullptr;

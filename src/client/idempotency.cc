@@ -337,7 +337,8 @@ bool Stores(const ExecuteOptions& options, const absl::Status& failure) {
   return options.stores ? options.stores(failure) : IsLastingFailure(failure);
 }
 
-// The operation has run. So a refusal to store its result must not read as "nothing happened".
+// Converts a failure to store the result into an uncertain status. The operation has run, so the
+// caller must not conclude that nothing happened.
 absl::Status RanAndNotStored(const absl::Status& why) {
   if (why.ok() || KindOf(why) == ErrorKind::kUncertain) return why;
   return absl::UnknownError(absl::StrCat(
@@ -374,7 +375,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   }
 
  private:
-  // True for the first caller, which decides the result.
+  // Returns true only the first time. The code that gets true decides the result of Execute().
   bool Claim() { return !claimed_.exchange(true, std::memory_order_acq_rel); }
 
   void Store(absl::StatusOr<std::string> result) {

@@ -15,7 +15,6 @@ namespace tenure::client_internal {
 // clock is slow and the leader's is fast. Of the host's two clocks, the faster one counts.
 // The first renewal is sent after TTL/3, and another every TTL/8 until a renewal is answered. Each
 // is a separate attempt, and an answer counts only for its own attempt.
-// separate attempt, and an answer counts only for its own attempt.
 class Lease {
  public:
   explicit Lease(double drift_max) : factor_((1 - drift_max) / (1 + drift_max)) {}
@@ -23,11 +22,12 @@ class Lease {
   // The session was opened; `sent` is when the first attempt to open it left.
   void Begin(Instant sent, std::int64_t ttl_ns);
 
-  // Numbers a renewal attempt. Read `now` before sending it.
+  // Records that a renewal is about to be sent, and returns its number. Read `now` before sending.
   std::uint64_t NewAttempt(Instant now);
-  // The cluster acknowledged `attempt`. Do not call once Over(now), unless the session is opening.
+  // The cluster acknowledged renewal `attempt`. Do not call once Over(now), unless the session is
+  // opening.
   void Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now);
-  // `attempt` will get no answer. No effect if a later attempt was already answered.
+  // Renewal `attempt` will get no answer. No effect if a later renewal was already answered.
   void Failed(std::uint64_t attempt, Instant now);
 
   bool Over(Instant now) const { return now.HolderElapsedNs(basis_) >= length_ns_; }
@@ -37,7 +37,7 @@ class Lease {
   Instant next_attempt() const { return next_attempt_; }
   // Set when a renewal fails or is still unanswered when the next is due. Renewed() clears it.
   bool in_jeopardy() const { return in_jeopardy_; }
-  // When the last answered attempt was sent.
+  // The start of the lease: when the last acknowledged renewal, or the opening, was sent.
   Instant basis() const { return basis_; }
   std::int64_t ttl_ns() const { return ttl_ns_; }
 

@@ -90,7 +90,8 @@ std::stop_token LockSetGuard::lost() const {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     if (state_->lost.has_value()) return state_->lost->get_token();
     source = state_->lost.emplace();
-    // A guard that is already lost fires here, under the mutex. No user callback exists yet.
+    // A guard that is already lost stops `source` here, under the mutex. That runs no user
+    // callback, because the token has not been handed out yet.
     for (const LockGuard& guard : state_->guards) {
       state_->on_guard_lost.push_back(client_internal::StopHook::Forward(guard.lost(), source));
     }

@@ -145,7 +145,7 @@ void ObserverCore::Enqueue(const std::unique_lock<std::mutex>& lock, Revision re
     news.change = std::move(change);
     fetched_.push_back(std::move(news));
   }
-  if (observed.gap) {  // no change was kept, so report the current state
+  if (observed.gap) {  // the reply has none of the missed changes, so report the current state
     fetched_.push_back(current_state());
     fetched_.back().gap = true;
   }

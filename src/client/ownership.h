@@ -11,11 +11,14 @@ namespace tenure::client_internal {
 class Ownership {
  public:
   bool owned() const { return state_.load(std::memory_order_acquire) == State::kOwned; }
-  // Call before sending a command that may end the grant. False if the grant is lent or gone.
+  // Passes ownership to a command that may end the grant. Call it before sending the command.
+  // Returns false if the grant is already lent or gone.
   bool Lend() { return Move(State::kOwned, State::kLent); }
-  // Call if the command had no effect. False if the handle is gone: the caller must then release.
+  // Returns ownership to the handle after a command that had no effect. Returns false if the handle
+  // is gone. The caller must then release the grant.
   bool TakeBack() { return Move(State::kLent, State::kOwned); }
-  // Call when the grant or the handle ends. True if the grant was owned: the caller must release.
+  // Call it when the grant or the handle ends. Returns true if the handle still owned the grant,
+  // which the caller must then release.
   bool GiveUp() {
     return state_.exchange(State::kGone, std::memory_order_acq_rel) == State::kOwned;
   }

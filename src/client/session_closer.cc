@@ -74,7 +74,8 @@ void SessionCloser::AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::D
          if (!absl::IsUnavailable(status) || left <= kPause) {
            return std::move(done)(std::move(status));
          }
-         // The timer's callback owns the timer's handle.
+         // The timer's callback owns the timer's handle and the backend, so both live until the
+         // timer fires.
          struct Pause {
            std::shared_ptr<Backend> backend;
            TimerHandle timer;

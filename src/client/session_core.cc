@@ -169,8 +169,9 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   const bool lost = cause == Cause::kExpired || cause == Cause::kEndedByCluster;
   std::vector<Ended> calls;
   std::vector<std::stop_source> holders;
-  std::vector<std::shared_ptr<Watcher>>
-      watchers;  // this copy keeps a stopped Loop from destroying them under the mutex
+  // SetState() posts the watchers to the Loop, and a stopped Loop destroys posted work at once.
+  // This copy keeps their destructors from running under the mutex.
+  std::vector<std::shared_ptr<Watcher>> watchers;
   bool close = false;
   {
     const std::lock_guard lock(mutex_);
@@ -191,12 +192,14 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
     calls = DrainCalls();
     if (cause != Cause::kClosed) holders = grants_.LoseAll();
   }
-  // lost() fires first, so holders learn before their locks are freed.
+  // lost() fires before the close is sent, so that holders learn of the loss before others get
+  // their locks.
   if (cause != Cause::kClosed) lost_.request_stop();
   for (std::stop_source& holder : holders) holder.request_stop();
   if (id() != 0) backend_->Unlisten(id());
   if (close) {
-    // Outcomes and releases go first, so that they are stored and observers see no loss.
+    // The backend resends pending outcomes and releases before the close. So the outcomes are
+    // stored, and observers see a release instead of a lost session.
     std::vector<CallPtr> earlier;
     for (const auto& [call, caller_notified] : calls) {
       if (call->is_reserved_ && !lost) earlier.push_back(call);

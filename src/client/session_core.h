@@ -186,7 +186,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Revision events_seen_ = 0;
   // Calls that were sent and await their final answer, or the answer to their CancelWait.
   NumberedTable<CallPtr> calls_;
-  Sequence timed_through_ = 0;  // later calls may still share deadlines_timer_
+  Sequence timed_through_ =
+      0;  // calls up to here have their own timers; later ones share deadlines_timer_
   Instant earliest_deadline_ = Instant::InfiniteFuture();  // among those later calls
   TimerHandle deadlines_timer_;
   // Calls that wait for room in the window: [0] ordinary, [1] reserved (Call::is_reserved_).

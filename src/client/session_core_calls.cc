@@ -39,7 +39,8 @@ void SessionCore::FillHeader(Command& command) {
 }
 
 void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
-  // Calls from the destructors of handles have not passed this check yet.
+  // Checks for a forked child, because calls from the destructors of handles skip the handle's
+  // check.
   if (absl::Status refusal = HandleRefusal(group()); !refusal.ok()) {
     return call->End(nullptr, std::move(refusal), call->caller_notified_);
   }

@@ -52,7 +52,8 @@ void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
   const Instant now = loop().Now();
   const std::uint64_t attempt = lease_.NewAttempt(now);
   if (lease_.in_jeopardy()) SetState(SessionState::kJeopardy);
-  // The answer can extend the lease for a whole TTL from now, if earlier ones keep it until then.
+  // The timeout is a whole TTL: even an answer that late extends the lease, if earlier renewals
+  // have kept the session alive until then.
   CallOptions options{
       .timeout = absl::Nanoseconds(lease_.ttl_ns()), .retry = false, .wanted = renewing_};
   Command command{.operation = RenewSession{attempt}};
@@ -60,8 +61,8 @@ void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
   std::vector<Sequence> sent_acks = command.acknowledged;
   ArmTimer();
   lock.unlock();
-  // Each attempt is a new command and is sent once. So a late answer cannot count for a later
-  // attempt.
+  // Each renewal is a new command and is never resent. So a late answer cannot be mistaken for the
+  // answer to a later renewal.
   backend_->Call(std::move(command), std::move(options),
                  [weak = weak_from_this(), attempt,
                   sent_acks = std::move(sent_acks)](absl::StatusOr<Reply> answer) mutable {
@@ -110,7 +111,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
 
 void SessionCore::SetState(SessionState state) {
   mutex_.RequireHeld();
-  Require(usable(), "a session that is over stays so");
+  Require(usable(), "the state of an ended session never changes");
   if (state_.load(std::memory_order_relaxed) == state) return;
   state_.store(state, std::memory_order_release);
   if (watchers_.empty()) return;

@@ -85,7 +85,7 @@ TEST(ErrorsTest, StatusCarriesADeadlockCycle) {
   EXPECT_TRUE(DeadlockOf(status).empty());
 }
 
-TEST(FencingTest, RefusesLowerTokensAndZero) {
+TEST(FencingTest, GateRefusesZeroAndTokensBelowTheHighestSeen) {
   FencingGate gate(10);
   EXPECT_FALSE(gate.Admit(9).ok());
   EXPECT_TRUE(gate.Admit(10).ok());
@@ -95,7 +95,7 @@ TEST(FencingTest, RefusesLowerTokensAndZero) {
   EXPECT_EQ(gate.seen(), 11u);
 }
 
-TEST(FencingTest, EachSeatHasAGateOfItsOwn) {
+TEST(FencingTest, SeatGatesCompareTokensPerSemaphoreSeatAndRefuseInvalidRanges) {
   SeatGates gates(2);
   EXPECT_TRUE(gates.Admit({{0, 1}}, 20).ok());
   EXPECT_TRUE(gates.Admit({{1, 1}}, 10).ok()) << "a lower token is valid on another seat";

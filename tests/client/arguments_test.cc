@@ -45,7 +45,7 @@ TEST(ArgumentsTest, DurationArgAcceptsAbseilAndChronoDurations) {
   EXPECT_EQ(Time(std::chrono::hours::max()), absl::InfiniteDuration());
 }
 
-TEST(ArgumentsTest, ExtremeDurationsKeepTheirSignAndNanIsNegative) {
+TEST(ArgumentsTest, OverflowingDurationsBecomeInfiniteAndNanBecomesNegativeInfinite) {
   using Seconds = std::chrono::duration<double>;
   using Limits = std::numeric_limits<double>;
   EXPECT_EQ(Time(std::chrono::hours::min()), -absl::InfiniteDuration());
@@ -58,7 +58,7 @@ TEST(ArgumentsTest, ExtremeDurationsKeepTheirSignAndNanIsNegative) {
   EXPECT_EQ(Time(std::chrono::duration<double, std::pico>(1e19)), absl::Seconds(10'000'000));
 }
 
-TEST(ArgumentsTest, CallsAcceptStandardLibraryTypes) {
+TEST(ArgumentsTest, CallsAcceptStdStringViewAndChronoDurations) {
   Coordinator coordinator = *OpenLocal();
   const std::string_view name = "a";
   absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = absl::FromChrono(1s)});

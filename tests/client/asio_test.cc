@@ -135,7 +135,8 @@ class ShutdownProbe final : public asio::execution_context::service {
   void shutdown() override { at_shutdown(); }
 };
 
-// The probe stands in for Asio's strand service, which no thread may use while it shuts down.
+// Asio's strand service must not be used while it shuts down, so pending handlers must be gone by
+// then. The probe is a service that records whether they are.
 TEST_F(AsioOperationTest, HandlersAreDestroyedBeforeTheirExecutorsServicesShutDown) {
   const client_internal::Guard held = Lock(rival_, "a");
   const auto wait_on = [this](const asio::any_io_executor& executor) {
@@ -213,7 +214,7 @@ TEST_F(AsioOperationTest, EveryWaitIsCancelledByItsSlotOrItsStopToken) {
   });
 }
 
-TEST_F(AsioOperationTest, AwaitIsCancelledOnlyIfItTakesTheToken) {
+TEST_F(AsioOperationTest, SlotCancelsAwaitOnlyIfItsFunctionTakesAStopToken) {
   client_internal::Guard held = Lock(rival_, "a");
   co::Await<client_internal::Guard>([this](const std::stop_token& cancel, auto done) {
     client_.mutex("a").Lock({.cancel = cancel}, std::move(done));
@@ -274,7 +275,7 @@ TEST_F(AsioOperationTest, HandlerUsesItsAllocatorAndRunsOnItsStrand) {
   EXPECT_EQ(blocks, 1);
   held = LockGuard();
   world_.RunFor(absl::Milliseconds(100));
-  EXPECT_GT(blocks, 0) << "the posted handler";
+  EXPECT_GT(blocks, 0) << "the posted handler must use the allocator";
   EXPECT_EQ(Settle(), absl::StatusCode::kOk);
   EXPECT_EQ(blocks, 0);
 }
@@ -302,7 +303,7 @@ TEST(AsioTest, ContextCanBeDestroyedWhileAnotherThreadGrantsOrCancels) {
 }
 
 #ifndef ASIO_HAS_CO_AWAIT
-TEST(AsioTest, ACoroutineWaitsForALockAndContinuesOnItsExecutor) {
+TEST(AsioTest, CoroutineWaitsForALockAndResumesOnItsExecutor) {
   GTEST_SKIP() << "Asio has no coroutines with this compiler";
 }
 #else
@@ -331,7 +332,7 @@ TEST_F(AsioOperationTest, TimerThatFiresBeforeTheGrantCancelsTheLockWait) {
 asio::awaitable<void> HoldOneAndWaitForAnother(Coordinator coordinator) {
   const auto one = co_await co::Lock(coordinator.mutex("b")).With(asio::use_awaitable);
   const auto another = co_await co::Lock(coordinator.mutex("a")).With(asio::use_awaitable);
-  ADD_FAILURE() << "it was resumed";
+  ADD_FAILURE() << "the coroutine must not resume";
 }
 
 TEST_F(AsioOperationTest, DestroyingTheContextUnwindsAWaitingCoroutine) {
@@ -363,7 +364,7 @@ asio::awaitable<void> LockAndUnlock(Mutex mutex, Revision* token,
   EXPECT_TRUE(given_back.ok()) << given_back;
 }
 
-TEST(AsioTest, ACoroutineWaitsForALockAndContinuesOnItsExecutor) {
+TEST(AsioTest, CoroutineWaitsForALockAndResumesOnItsExecutor) {
   Coordinator coordinator = *OpenLocal();
   LockGuard held = *coordinator.mutex("a").Lock();
   const Revision first = held.token();

@@ -20,7 +20,7 @@ class AttemptEndTest : public ClientTest {
   const std::string too_long_ = std::string(64 * 1024 + 1, 'x');
 };
 
-TEST_F(AttemptEndTest, EachOutcomeEndsTheAttempt) {
+TEST_F(AttemptEndTest, CompleteFailAndAbandonEachMakeLaterCallsReturnAborted) {
   const auto expect_over = [](Attempt& attempt) {
     EXPECT_FALSE(attempt.Valid());
     EXPECT_EQ(attempt.status().code(), StatusCode::kAborted);
@@ -48,7 +48,7 @@ TEST_F(AttemptEndTest, AttemptIsInvalidWhileItsCompletionIsInFlight) {
   net_->Release();
 }
 
-TEST_F(AttemptEndTest, RefusedOutcomeMakesTheAttemptValidAgain) {
+TEST_F(AttemptEndTest, AttemptStaysValidAfterAnOversizedOutcomeIsRefused) {
   Attempt attempt = Start("k");
   EXPECT_EQ(attempt.Complete(too_long_).code(), StatusCode::kInvalidArgument);
   EXPECT_TRUE(attempt.Valid());
@@ -64,7 +64,7 @@ TEST_F(AttemptEndTest, SessionLossAfterTheOutcomeDoesNotFireLost) {
   EXPECT_FALSE(lost.stop_requested());
 }
 
-TEST_F(AttemptEndTest, OversizedResultFreesTheKeyWhileTheFinishCallbackExists) {
+TEST_F(AttemptEndTest, ExecuteFreesTheKeyAfterAnOversizedResultEvenIfFinishIsStillOwned) {
   IdempotencyStore::ResultCallback kept;
   Captured<absl::StatusOr<std::string>> result;
   client_.idempotency("s").Execute(

@@ -29,7 +29,7 @@ class LendingLoop final : public Loop {
   std::binary_semaphore posted_{0};
 };
 
-TEST(BlockTest, AnAnswerFromAnotherThreadWakesACallerThatDrivesTheLoop) {
+TEST(BlockingCallTest, AnswerFromAnotherThreadWakesACallerThatDrivesTheLoop) {
   LendingLoop loop;
   std::jthread other;
   const absl::Status answer = Block<absl::Status>(loop, [&](auto done) {

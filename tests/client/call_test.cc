@@ -17,7 +17,7 @@ class CallEndTest : public ClientTest {
   Captured<Guard> wait_;
 };
 
-TEST_F(CallEndTest, ShortUnansweredWaitReturnsOnlyAfterItsGrantIsReleased) {
+TEST_F(CallEndTest, ShortWaitWhoseGrantReplyIsLateFailsOnlyAfterReleasingTheLock) {
   net_->fate = [](const Command& command) {
     return Is<AcquireLock>(command) ? Fate::kHoldReply : Fate::kSlow;
   };
@@ -27,7 +27,7 @@ TEST_F(CallEndTest, ShortUnansweredWaitReturnsOnlyAfterItsGrantIsReleased) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(CallEndTest, WaitThatTimesOutInTheClusterFirstNamesTheHolder) {
+TEST_F(CallEndTest, WaitThatTheClusterTimesOutBeforeTheClientReturnsAbortedWithTheHolder) {
   const Guard held = Lock(rival_, "a");
   node_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.2);
   node_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.2);
@@ -36,7 +36,7 @@ TEST_F(CallEndTest, WaitThatTimesOutInTheClusterFirstNamesTheHolder) {
   EXPECT_THAT(status.ToString(), ::testing::HasSubstr("a was held by"));
 }
 
-TEST_F(CallEndTest, WaitFailedByTheConnectionLeavesTheLockFree) {
+TEST_F(CallEndTest, ConnectionErrorAfterTheGrantReturnsUnavailableAndFreesTheLock) {
   SetFate<AcquireLock>(Fate::kHoldReply);
   session_.mutex("a").Lock({.wait = absl::Seconds(1)}, wait_.Callback());
   net_->AnswerHeld(absl::UnknownError("reset"));
@@ -46,7 +46,7 @@ TEST_F(CallEndTest, WaitFailedByTheConnectionLeavesTheLockFree) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(CallEndTest, ChangeFailedByTheConnectionSaysWhetherItMayHaveHappened) {
+TEST_F(CallEndTest, ForgetReturnsUnavailableIfNeverSentAndUnknownIfSentButUnanswered) {
   SetFate<Forget>(Fate::kScript);
   net_->script = absl::UnavailableError("not sent");
   EXPECT_EQ(session_.idempotency("s").Forget("k").code(), absl::StatusCode::kUnavailable);
@@ -60,7 +60,7 @@ TEST_F(CallEndTest, UnlockReturnsUnknownIfTheLeaseEndsBeforeTheAnswer) {
   EXPECT_EQ(held->Unlock(absl::Minutes(1)).code(), absl::StatusCode::kUnknown);
 }
 
-TEST_F(CallEndTest, ACancelledWaitIsNotSentAgain) {
+TEST_F(CallEndTest, CancelledLockRequestIsNotResent) {
   SetFate<AcquireLock>(Fate::kLoseRequest);
   session_.mutex("a").Lock({.cancel = stop_.get_token()}, wait_.Callback());
   stop_.request_stop();
@@ -68,7 +68,7 @@ TEST_F(CallEndTest, ACancelledWaitIsNotSentAgain) {
   EXPECT_EQ(net_->Count<AcquireLock>(), 1u);
 }
 
-TEST_F(CallEndTest, CallbackIsDestroyedAfterItRunsWhileItsCallContinues) {
+TEST_F(CallEndTest, TimedOutCallDestroysItsCallbackWhileItsCommandIsStillUnanswered) {
   Guard held = Lock(session_, "a");
   CutOff(Fate::kHold);
   const auto captured = std::make_shared<int>(0);
@@ -79,7 +79,7 @@ TEST_F(CallEndTest, CallbackIsDestroyedAfterItRunsWhileItsCallContinues) {
   EXPECT_EQ(captured.use_count(), 1);
 }
 
-TEST_F(CallEndTest, CloseMayEndAWaitWhoseCallbackOwnsTheLastHandle) {
+TEST_F(CallEndTest, CloseSucceedsWhenAPendingCallbackOwnsTheLastSessionHandle) {
   const Guard held = Lock(rival_, "a");
   auto owner = std::make_shared<Session>(std::exchange(session_, {}));
   Session& session = *owner;
@@ -90,7 +90,7 @@ TEST_F(CallEndTest, CloseMayEndAWaitWhoseCallbackOwnsTheLastHandle) {
   EXPECT_EQ(*closed, absl::OkStatus());
 }
 
-TEST_F(CallEndTest, ShutdownMayEndAWaitWhoseCallbackOwnsTheCoordinator) {
+TEST_F(CallEndTest, ShutdownSucceedsWhenAPendingCallbackOwnsTheCoordinator) {
   const Guard held = Lock(rival_, "a");
   auto owner = std::make_shared<Coordinator>(std::exchange(client_, {}));
   Coordinator& coordinator = *owner;
@@ -99,7 +99,7 @@ TEST_F(CallEndTest, ShutdownMayEndAWaitWhoseCallbackOwnsTheCoordinator) {
 }
 
 // The session's first command is queued for a lock, but the "queued" reply is held back. So the
-// session's window cannot advance.
+// session's window (its range of unacknowledged commands) cannot advance.
 class StuckCallTest : public CallEndTest {
  protected:
   StuckCallTest() {
@@ -140,7 +140,7 @@ TEST_F(StuckCallTest, CancellingTheStuckCallMakesRoomInTheWindow) {
   EXPECT_TRUE(next.ready());
 }
 
-TEST_F(StuckCallTest, AcknowledgementsOfAFailedCallAreResent) {
+TEST_F(StuckCallTest, AcknowledgementsCarriedByARefusedCallAreResentWithTheNextCall) {
   ASSERT_TRUE(store_.Forget("k").ok());
   SetFateOfFirst<Forget>(1, Fate::kRefuse);
   ASSERT_FALSE(store_.Forget("k").ok());
@@ -148,7 +148,7 @@ TEST_F(StuckCallTest, AcknowledgementsOfAFailedCallAreResent) {
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::UnorderedElementsAre(2, 3));
 }
 
-TEST_F(StuckCallTest, AcknowledgementsOfAFailedRenewalAreResent) {
+TEST_F(StuckCallTest, AcknowledgementsCarriedByALostRenewalAreResentWithTheNextRenewal) {
   ASSERT_TRUE(store_.Forget("k").ok());
   SetFateOfFirst<RenewSession>(1, Fate::kLoseRequest);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->Count<RenewSession>() == 2; }, absl::Seconds(9)));

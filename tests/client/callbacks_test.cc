@@ -21,7 +21,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST_F(ClientTest, GrantEventMayArriveBeforeTheQueuedReply) {
+TEST_F(ClientTest, LockIsGrantedIfTheGrantEventArrivesBeforeTheQueuedReply) {
   Guard held = Lock(rival_, "a");
   Session session = Open();
   SetFateOfFirst<AcquireLock>(1, Fate::kHoldReply);
@@ -36,7 +36,7 @@ TEST_F(ClientTest, GrantEventMayArriveBeforeTheQueuedReply) {
 }
 
 // Destroying a handle inside a callback is safe, even if it is the session's last handle.
-TEST_F(ClientTest, HandlesMayBeDestroyedInTheirOwnCallbacks) {
+TEST_F(ClientTest, SessionMayBeDestroyedInTheCallbackOfItsOwnLock) {
   auto session = std::make_unique<Session>(Open());
   Guard held = Lock(rival_, "a");
   bool called = false;
@@ -94,7 +94,7 @@ TEST_F(ClientTest, GuardMayBeDestroyedInItsLostCallback) {
   EXPECT_EQ(calls, 1);
 }
 
-TEST_F(ClientTest, RepliesAndEventsAreAcknowledged) {
+TEST_F(ClientTest, IdleSessionAcknowledgesRepliesAndEventsInItsNextRenewal) {
   Session session = Open();
   for (int i = 0; i < 10; ++i) {
     Guard held = Lock(rival_, "a");
@@ -114,7 +114,7 @@ TEST_F(ClientTest, RepliesAndEventsAreAcknowledged) {
 
 // A stuck command keeps acknowledged_through from advancing, so later replies are acknowledged
 // individually. If the command that carries those acknowledgements is lost, they are sent again.
-TEST_F(ClientTest, AcknowledgementsAreRepeatedAfterAFailure) {
+TEST_F(ClientTest, OutOfOrderAcknowledgementsAreResentIfTheirCommandIsLost) {
   bool stuck = true;
   bool lose = true;
   Session session = Open();
@@ -140,7 +140,7 @@ TEST_F(ClientTest, AcknowledgementsAreRepeatedAfterAFailure) {
   EXPECT_TRUE(first.ready());
 }
 
-TEST_F(ClientTest, BlockingFormsAreRefusedOnTheLoop) {
+TEST_F(ClientTest, BlockingCallsAreRefusedOnTheLoopThreadAndInCallbacks) {
   Session session = Open();
   absl::Status refused;
   node_.loop().Post([&] { refused = session.mutex("a").Lock().status(); });
@@ -182,7 +182,7 @@ TEST_F(ClientTest, GuardWhoseReplyArrivesAfterTheBreakIsInvalid) {
 }
 
 // The client remembers the break, although 100 other breaks arrive before the reply.
-TEST_F(ClientTest, BreakBeforeTheReplyIsRememberedAcrossManyOtherBreaks) {
+TEST_F(ClientTest, LateGrantReplyGivesAnInvalidGuardEvenAfterManyOtherBreaks) {
   constexpr int kOthers = 100;
   Session session = Open();
   std::vector<Guard> others;
@@ -207,7 +207,7 @@ TEST_F(ClientTest, BreakBeforeTheReplyIsRememberedAcrossManyOtherBreaks) {
 }
 
 // A try fails with kUnavailable after 5 s without an answer (include/tenure/mutex.h).
-TEST_F(ClientTest, ThousandsOfUnansweredTriesAllTimeOut) {
+TEST_F(ClientTest, ThousandsOfUnansweredTryLocksAllReturnUnavailable) {
   Session session = Open({.ttl = absl::Seconds(60)});
   CutOff(Fate::kTimeOut);
   std::vector<Captured<Guard>> tries(5000);

@@ -41,7 +41,7 @@ class CampaigningTest : public ClientTest {
   }
 };
 
-TEST_F(CampaigningTest, BackoffGrowsToOneSecondAndResetsAfterATerm) {
+TEST_F(CampaigningTest, BackoffGrowsToOneSecondAndResetsAfterAWonCampaign) {
   net_->script = Reply{.code = ReplyCode::kLimit};
   for (const bool blocking : {true, false}) {
     SCOPED_TRACE(blocking);
@@ -78,8 +78,9 @@ TEST_F(CampaigningTest, StopEndsTheBackoffAndClosesTheSession) {
   EXPECT_TRUE(rival_.ListSessions()->sessions.empty());
 }
 
-// The result does not depend on when the timer fires.
-TEST_F(CampaigningTest, BlockingRunOnARealThreadPausesUntilStopped) {
+// The timer requests the stop during the one-hour pause. The test passes however late the timer
+// fires.
+TEST_F(CampaigningTest, BlockingRunOnARealThreadEndsItsBackoffWhenStopped) {
   const std::shared_ptr<Backend> machine = backends::LocalBackend::New();
   Loop& loop = machine->loop();
   const auto net = std::make_shared<FaultyBackend>(&loop, machine);

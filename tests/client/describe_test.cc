@@ -48,7 +48,7 @@ TEST(DescribeTest, ReleaseInAnEndedSessionReturnsNotFound) {
   EXPECT_EQ(code(ReplyCode::kWrongKey), absl::StatusCode::kPermissionDenied);
 }
 
-TEST(DescribeTest, NameOfASetListsAtMostThreeLocks) {
+TEST(DescribeTest, NameOfALockSetListsAtMostThreeLocks) {
   EXPECT_EQ(NameOf(AcquireAll{{{"a"}, {"b"}, {"c"}}}), "a + b + c");
   EXPECT_EQ(NameOf(AcquireAll{{{"a"}, {"b"}, {"c"}, {"d"}, {"e"}}}), "a + b + c + 2 more");
 }

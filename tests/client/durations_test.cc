@@ -40,7 +40,7 @@ enum Effect {
   kRefused,    // kInvalidArgument at once, also while the cluster is silent
   kAccepted,   // OK. The row checks which value the cluster applied
   kNoWait,     // returns without waiting for the cluster
-  kOpens,      // the same, but first waits up to 5 s for the coordinator's session
+  kOpens,      // like kNoWait, but first waits up to 5 s if the implicit session is not open
   kTry,        // kAborted, or kUnavailable after the 5 s of a try
   kShortWait,  // kAborted or kUnavailable, within the 2 s that a cancel may take
   kEndless,    // waits as long as it takes, and then succeeds
@@ -86,7 +86,8 @@ Status Answered(const Status& answer) {
 }
 Status Answered(const absl::StatusOr<ClusterStatus>& answer) { return Answered(answer.status()); }
 
-// Expects that the attempt at "k" lasts about as long as `deadline`, or longer.
+// Expects that the attempt at "k" ends no earlier than `deadline`. The tolerance of one year is for
+// the huge values.
 Status Lasts(Scene& s, Duration deadline) {
   const absl::StatusOr<OperationDescription> key = s.store().Get("k");
   if (!key.ok()) return key.status();
@@ -292,7 +293,7 @@ void Check(const Row& row, Setting setting, Duration value, Effect effect) {
   const bool returned = status.has_value();
   const Duration took = scene.took();
   if (!returned) status = scene.Unblock();
-  ASSERT_TRUE(status.has_value()) << "it never returns";
+  ASSERT_TRUE(status.has_value()) << "the call never returns";
   SCOPED_TRACE(status->ToString());
   const absl::StatusCode code = status->code();
   using enum absl::StatusCode;
@@ -348,7 +349,7 @@ INSTANTIATE_TEST_SUITE_P(, DurationTableTest,
 using DurationTest = client_internal::ClientTest;
 using client_internal::Fate;
 
-TEST_F(DurationTest, ChangeWithANegativeTimeoutContinuesInTheBackground) {
+TEST_F(DurationTest, UnlockWithANegativeTimeoutReturnsAtOnceAndFinishesInTheBackground) {
   LockGuard guard = *Lock(client_, "a");
   CutOff();
   EXPECT_EQ(guard.Unlock(kLate).code(), absl::StatusCode::kDeadlineExceeded);
@@ -356,7 +357,7 @@ TEST_F(DurationTest, ChangeWithANegativeTimeoutContinuesInTheBackground) {
   EXPECT_TRUE(Lock(rival_, "a", {.wait = absl::Seconds(1)}).ok());
 }
 
-TEST_F(DurationTest, ANegativeWaitIsRefusedWithAdvice) {
+TEST_F(DurationTest, NegativeWaitIsRefusedWithAdviceToPassZero) {
   EXPECT_THAT(std::string(Lock(client_, "a", {.wait = kLate}).status().message()),
               HasSubstr("zero tries once"));
 }
@@ -365,7 +366,7 @@ TEST_F(DurationTest, LockDelayOfExactlyOneHourIsAccepted) {
   EXPECT_TRUE(Lock(client_, "a", {.lock_delay = absl::Hours(1)}).ok());
 }
 
-TEST_F(DurationTest, BothStepsOfATransferToAnyMemberShareOneTimeout) {
+TEST_F(DurationTest, TransferLeadershipWithoutATargetUsesOneTimeoutForBothRequests) {
   net_->latency = absl::Seconds(3);
   net_->fate = [](const Command& command) {
     return client_internal::Is<GetStatus>(command) ? Fate::kSlow : Fate::kLoseRequest;
@@ -393,7 +394,7 @@ TEST_F(DurationTest, RetryAfterIsZeroIfNegativeAndInfiniteBeyond292Years) {
   for (const Duration after : {Years(300), kInfinite}) EXPECT_EQ(hint(after), kInfinite);
 }
 
-TEST_F(DurationTest, RunCampaignsAgainAfterAnInfiniteRetryAfter) {
+TEST_F(DurationTest, ElectionRunRetriesWithinMinutesDespiteAnInfiniteRetryAfter) {
   net_->script = WithRetryAfter(absl::ResourceExhaustedError("full"), kInfinite);
   SetFateOfFirst<Campaign>(1, Fate::kScript);
   std::stop_source stop;
@@ -520,12 +521,13 @@ constexpr KitRow kKitRows[] = {
 };
 // clang-format on
 
-TEST(KitDurationTest, NegativeDurationsActAsShortAndHugeOnesAsLong) {
+TEST(TestKitDurationTest, NegativeDurationsActAsShortAndHugeOnesAsLong) {
   for (const KitRow& row : kKitRows) {
     for (const auto& [value, effect] : Cells(kTimeout)) {
       World world(1);
       VirtualNode& node = world.AddNode("a");
-      world.RunFor(absl::Seconds(1));  // at time zero, adding a duration could not overflow
+      world.RunFor(absl::Seconds(
+          1));  // makes the clock non-zero, so that adding a huge duration can overflow
       EXPECT_EQ(row.is_short(world, node, value), effect == kNoWait) << row.names << " " << value;
     }
   }
@@ -558,7 +560,7 @@ TEST(DurationListTest, EveryDurationOfThePublicHeadersHasARow) {
   for (const std::string& name : PublicDurations(TENURE_SOURCE_DIR "/include/tenure")) {
     EXPECT_EQ(rows.erase(name), 1u) << name << " needs a row here and in docs/durations.md";
   }
-  EXPECT_THAT(rows, ::testing::IsEmpty()) << "no header has these";
+  EXPECT_THAT(rows, ::testing::IsEmpty()) << "these rows name durations that no public header has";
 }
 
 }  // namespace

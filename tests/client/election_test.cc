@@ -32,7 +32,7 @@ class ElectionTest : public ClientTest {
 
 // A leader is paused past its lease, and its successor proclaims the same value. The old leader
 // detects the loss by its own clocks, without any event.
-TEST_F(ElectionTest, E1LeadershipIsJudgedByTimeNotByNames) {
+TEST_F(ElectionTest, E1PausedLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameValue) {
   Session session = Open();
   const Lead paused = Campaign(session, {.value = "same name"});
   ASSERT_TRUE(paused.ok());
@@ -66,7 +66,7 @@ TEST_F(ElectionTest, E3HangingRenewalDoesNotExtendTheLease) {
   EXPECT_FALSE(leader->Valid());
 }
 
-TEST_F(ElectionTest, E4DelayedGrantEventStartsExactlyOneTerm) {
+TEST_F(ElectionTest, E4DelayedGrantEventRunsTheCampaignCallbackExactlyOnce) {
   Lead first = Campaign(rival_);
   Session session = Open();
   int called = 0;
@@ -97,11 +97,11 @@ TEST_F(ElectionTest, E5CandidateWhoseSessionIsLostGetsAnErrorAndNoLeadership) {
   CutOff();
   ASSERT_TRUE(world_.RunUntil([&] { return candidate.ready(); }, absl::Minutes(1)));
   EXPECT_EQ(candidate->status().code(), absl::StatusCode::kFailedPrecondition)
-      << "the campaign fails with its session";
+      << "the campaign fails when its session is lost";
   EXPECT_TRUE(leader->Valid());
 }
 
-TEST_F(ElectionTest, ProclamationsNeverOvertakeOneAnother) {
+TEST_F(ElectionTest, ProclaimIsRefusedWhileAnEarlierOneIsUnresolved) {
   Session session = Open();
   Lead leader = Campaign(session, {.value = "zero"});
   SetFate<Proclaim>(Fate::kTimeOut);
@@ -154,7 +154,7 @@ TEST_F(ElectionTest, E5SessionLossAfterAHandOverDoesNotFireLost) {
   Captured<absl::Status> handed;
   leader->HandOver(Describe().candidates.at(0), absl::Seconds(5), handed.Callback());
   EXPECT_TRUE(handed->ok()) << *handed;
-  EXPECT_EQ(leader->term(), 0u) << "it is empty";
+  EXPECT_EQ(leader->term(), 0u) << "a released handle is empty";
   CutOff();
   world_.RunFor(absl::Seconds(10));
   EXPECT_EQ(session.state(), SessionState::kExpired);
@@ -169,7 +169,7 @@ TEST_F(ElectionTest, LeadershipStatusIsOkUntilResign) {
 }
 
 // The leader becomes valid again only after the cluster has refused the hand-over.
-TEST_F(ElectionTest, TimedOutHandOverKeepsTheLeaderInvalidUntilRefused) {
+TEST_F(ElectionTest, TimedOutHandOverKeepsTheLeaderInvalidUntilTheClusterRefusesIt) {
   Session session = Open();
   Lead leader = Campaign(session);
   Captured<Lead> next;
@@ -212,7 +212,7 @@ TEST_F(ElectionTest, RefusedHandOverResignsIfTheLeadershipWasDestroyed) {
   EXPECT_EQ(Describe().leader.session, 0u);
 }
 
-TEST_F(ElectionTest, AHandOverThatTheBackendRefusesChangesNothing) {
+TEST_F(ElectionTest, HandOverRefusedByTheBackendKeepsTheLeaderValid) {
   Session session = Open();
   Lead leader = Campaign(session);
   SetFate<HandOver>(Fate::kRefuse);
@@ -239,7 +239,7 @@ TEST_F(ElectionTest, ValueReturnsTheLastProclaimedValue) {
 
 // E4: two replies to the campaign are lost, as in two quick reconnects, and the grant event is
 // delayed.
-TEST_F(ElectionTest, E4TwoQuickReconnectsMakeOneLeader) {
+TEST_F(ElectionTest, E4CampaignResentAfterTwoLostRepliesWinsExactlyOnce) {
   Lead first = Campaign(rival_);
   Session session = Open();
   SetFateOfFirst<tenure::Campaign>(2, Fate::kLoseReply);
@@ -260,8 +260,8 @@ TEST_F(ElectionTest, E4TwoQuickReconnectsMakeOneLeader) {
   EXPECT_EQ(Describe().waiting, 0u) << "no duplicate campaign is queued";
 }
 
-// E2: the resignation is resent after the same session has won the next term.
-TEST_F(ElectionTest, E2ResentResignationDoesNotEndALaterTerm) {
+// E2: the resignation is resent after the same session has won the election again.
+TEST_F(ElectionTest, E2ResentResignationDoesNotEndALaterLeadership) {
   Session session = Open();
   Lead first = Campaign(session);
   SetFateOfFirst<Resign>(1, Fate::kLoseReply);
@@ -297,7 +297,7 @@ TEST_F(ElectionTest, ElectionWonAfterTheTimeoutIsResigned) {
 }
 
 // An observer on the implicit session continues on the next implicit session.
-TEST_F(ElectionTest, ObserverSurvivesOnlyTheLossOfAnImplicitSession) {
+TEST_F(ElectionTest, ObserverSurvivesTheLossOfAnImplicitSessionButNotOfAnExplicitOne) {
   Observer observer = client_.election("e").Observe();
   const absl::StatusOr<News> first = Next(observer);
   ASSERT_TRUE(first.ok()) << first.status();
@@ -325,7 +325,7 @@ TEST_F(ElectionTest, ObserverSurvivesOnlyTheLossOfAnImplicitSession) {
   EXPECT_EQ(ended->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ElectionTest, TheCallbackOfARefusedNextMayUseItsObserver) {
+TEST_F(ElectionTest, CallbackOfARefusedConcurrentNextMayCallNextAgain) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   Captured<absl::StatusOr<News>> waiting, third;
@@ -351,7 +351,7 @@ TEST_F(ElectionTest, NextTimesOutOnTimeAndMissesNoLaterChange) {
 }
 
 // The cluster has ended the implicit session, and the client has not noticed yet.
-TEST_F(ElectionTest, NextWithZeroWaitIsAnsweredAfterTheSessionWasLost) {
+TEST_F(ElectionTest, NextWithZeroWaitStillWorksAfterTheImplicitSessionExpired) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   net_->hold_events = true;
@@ -369,7 +369,7 @@ TEST_F(ElectionTest, NextWithZeroWaitIsAnsweredAfterTheSessionWasLost) {
 }
 
 // Run() retries after transient errors, including the loss of the implicit session.
-TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndEachTerm) {
+TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndAfterResigning) {
   Lead rival = Campaign(rival_);
   ASSERT_TRUE(rival.ok());
   std::stop_source stop;
@@ -396,11 +396,12 @@ TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndEachTerm) {
   const std::size_t campaigns = net_->Count<tenure::Campaign>();
   EXPECT_GT(campaigns, 1u);
   world_.RunFor(absl::Minutes(1));
-  EXPECT_EQ(net_->Count<tenure::Campaign>(), campaigns) << "its term lasts";
+  EXPECT_EQ(net_->Count<tenure::Campaign>(), campaigns)
+      << "no new campaign starts while the leadership lasts";
   terms[0] = Leadership();
   again.clear();
   ASSERT_TRUE(world_.RunUntil([&] { return terms.size() == 2; }, absl::Seconds(20)));
-  // After a stop request, Run() ends only when the current term ends.
+  // After a stop request, Run() ends only when the current leadership ends.
   stop.request_stop();
   world_.RunFor(absl::Seconds(5));
   EXPECT_FALSE(ran.ready());
@@ -444,7 +445,7 @@ TEST_F(ElectionTest, CallbackRunEndsOnStopOrOnAPermanentError) {
   EXPECT_EQ(over->code(), absl::StatusCode::kFailedPrecondition) << *over;
 }
 
-TEST_F(ElectionTest, NextKeepsItsDeadlineAcrossALostSession) {
+TEST_F(ElectionTest, NextTimesOutAtItsOriginalDeadlineAfterASessionLoss) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   Captured<absl::StatusOr<News>> waiting;
@@ -458,14 +459,14 @@ TEST_F(ElectionTest, NextKeepsItsDeadlineAcrossALostSession) {
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kAborted);
 }
 
-TEST_F(ElectionTest, ABlockingRunCampaignsAgainAfterAPause) {
+TEST_F(ElectionTest, BlockingRunRetriesItsCampaignUntilAnOutageEnds) {
   CutOff();
   world_.After(absl::Seconds(3), [&] { Heal(); });
   std::stop_source stop;
   EXPECT_EQ(client_.election("e").Run({.wait = absl::Seconds(1), .cancel = stop.get_token()},
                                       [&](Leadership&) { stop.request_stop(); }),
             absl::OkStatus());
-  EXPECT_TRUE(stop.stop_requested()) << "it has led";
+  EXPECT_TRUE(stop.stop_requested()) << "the leader function must have run";
 }
 
 TEST_F(ElectionTest, HandOverOfABrokenLeadershipLeavesItInvalid) {

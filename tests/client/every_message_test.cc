@@ -23,7 +23,7 @@ constexpr Fate kFates[] = {Fate::kLoseRequest, Fate::kLoseReply, Fate::kTimeOut,
 // More messages than any scenario sends.
 constexpr std::size_t kMessages = 12;
 
-class EveryMessageTest : public ClientTest {
+class FaultAtEachMessageTest : public ClientTest {
  protected:
   using Set = absl::StatusOr<LockSetGuard>;
 
@@ -75,7 +75,7 @@ class EveryMessageTest : public ClientTest {
   TimerHandle late_;
 };
 
-TEST_F(EveryMessageTest, FreeLockSetIsAcquiredAndReleased) {
+TEST_F(FaultAtEachMessageTest, FreeLockSetIsAcquiredAndReleased) {
   ForEach([this](Session& session, const std::string& run) {
     const std::vector<LockInSet> wanted = {
         {run + "a"}, {run + "b", LockMode::kShared}, {run + "c"}};
@@ -94,7 +94,7 @@ TEST_F(EveryMessageTest, FreeLockSetIsAcquiredAndReleased) {
   });
 }
 
-TEST_F(EveryMessageTest, ContendedLockSetIsAcquiredAfterWaiting) {
+TEST_F(FaultAtEachMessageTest, ContendedLockSetIsAcquiredAfterWaiting) {
   ForEach([this](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");
     ASSERT_TRUE(first.ok());
@@ -113,7 +113,7 @@ TEST_F(EveryMessageTest, ContendedLockSetIsAcquiredAfterWaiting) {
 }
 
 // The cancel races with the release of the lock that the set waits for.
-TEST_F(EveryMessageTest, CancelledLockSetIsEitherGrantedOrLeavesNothing) {
+TEST_F(FaultAtEachMessageTest, CancelledLockSetIsEitherGrantedOrLeavesNothing) {
   int won = 0;
   ForEach([&](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");
@@ -139,7 +139,7 @@ TEST_F(EveryMessageTest, CancelledLockSetIsEitherGrantedOrLeavesNothing) {
   EXPECT_GT(won, 0);
 }
 
-TEST_F(EveryMessageTest, ReentrantLockIsHeldUntilTheLastUnlock) {
+TEST_F(FaultAtEachMessageTest, ReentrantLockIsHeldUntilTheLastUnlock) {
   ForEach([this](Session& session, const std::string& run) {
     const std::string name = run + "a";
     const LockOptions again = {.wait = absl::Seconds(10), .owner = "o", .reentrant = true};
@@ -162,7 +162,7 @@ TEST_F(EveryMessageTest, ReentrantLockIsHeldUntilTheLastUnlock) {
   });
 }
 
-TEST_F(EveryMessageTest, DowngradeAdmitsAReader) {
+TEST_F(FaultAtEachMessageTest, DowngradeAdmitsAReader) {
   ForEach([this](Session& session, const std::string& run) {
     SharedMutex mutex = session.shared_mutex(run + "a");
     Captured<Guard> locked;
@@ -183,7 +183,7 @@ TEST_F(EveryMessageTest, DowngradeAdmitsAReader) {
   });
 }
 
-TEST_F(EveryMessageTest, LeaderProclaimsAndHandsOver) {
+TEST_F(FaultAtEachMessageTest, LeaderProclaimsAndHandsOver) {
   ForEach([this](Session& session, const std::string& run) {
     Election election = session.election(run + "e");
     Captured<absl::StatusOr<Leadership>> won;
@@ -213,7 +213,7 @@ TEST_F(EveryMessageTest, LeaderProclaimsAndHandsOver) {
   });
 }
 
-TEST_F(EveryMessageTest, AttemptCheckpointsAndCompletesOnce) {
+TEST_F(FaultAtEachMessageTest, AttemptCheckpointsAndCompletesOnce) {
   ForEach([this](Session& session, const std::string& run) {
     IdempotencyStore store = session.idempotency("s");
     Captured<absl::StatusOr<Begun>> begun;

@@ -99,7 +99,7 @@ class SlowToOpen final : public ForwardingBackend {
   std::vector<Done> kept_;
 };
 
-TEST(ForkTest, StopInAChildRunsNoCallbackOfAPendingOpening) {
+TEST(ForkTest, StopRequestInAChildDoesNotCancelTheParentsSessionOpening) {
   const auto backend = std::make_shared<SlowToOpen>(OpenLocal()->backend());
   Coordinator coordinator(backend);
   std::stop_source stop;
@@ -117,7 +117,7 @@ TEST(ForkTest, StopInAChildRunsNoCallbackOfAPendingOpening) {
   EXPECT_EQ(calls, 2);
 }
 
-TEST(ForkTest, AStopInAChildEndsNoneOfTheParentsWaits) {
+TEST(ForkTest, StopRequestInAChildDoesNotCancelTheParentsLockWait) {
   Coordinator coordinator = *OpenLocal();
   const LockGuard held = *coordinator.mutex("a").Lock();
   std::stop_source stop;
@@ -210,7 +210,7 @@ TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
   asks.join();
 }
 
-TEST(ForkTest, ChildCanDropASetWhoseLostCallbackWasRunningAtTheFork) {
+TEST(ForkTest, ChildCanDropALockSetWhoseLostCallbackWasRunningAtTheFork) {
   Coordinator coordinator = *OpenLocal();
   LockSetGuard set = *coordinator.AcquireAll({{"a"}, {"b"}});
   std::atomic<int> stage = 0;

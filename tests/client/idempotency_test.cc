@@ -28,7 +28,7 @@ class AttemptTest : public ClientTest {
   }
 };
 
-TEST_F(AttemptTest, RetriedBeginGetsItsOwnAttempt) {
+TEST_F(AttemptTest, BeginResentAfterLostRepliesStartsOnlyOneAttempt) {
   Session session = Open();
   SetFateOfFirst<tenure::Begin>(2, Fate::kLoseReply);
   const auto begun = Begin(session, {.wait = absl::Minutes(1)});
@@ -38,7 +38,7 @@ TEST_F(AttemptTest, RetriedBeginGetsItsOwnAttempt) {
   EXPECT_EQ(net_->Count<tenure::Begin>(), 3u);
 }
 
-TEST_F(AttemptTest, ACompletionWhoseAnswerIsLostIsStoredOnce) {
+TEST_F(AttemptTest, CompletionResentAfterLostRepliesSucceedsAndIsStored) {
   Session session = Open();
   auto begun = Begin(session);
   SetFateOfFirst<FinishAttempt>(3, Fate::kLoseReply);
@@ -50,7 +50,7 @@ TEST_F(AttemptTest, ACompletionWhoseAnswerIsLostIsStoredOnce) {
 }
 
 // I1: the executor's session has expired, and another executor has taken over the key.
-TEST_F(AttemptTest, I1AnExecutorThatWasPausedPastItsLeaseIsRefused) {
+TEST_F(AttemptTest, I1ExecutorPausedPastItsLeaseCannotStoreItsResult) {
   Session session = Open();
   auto paused = Begin(session);
   EXPECT_TRUE(paused->attempt.Valid());
@@ -72,7 +72,7 @@ TEST_F(AttemptTest, I1AnExecutorThatWasPausedPastItsLeaseIsRefused) {
 }
 
 // I2: an executor that crashes holds the key only for its session's TTL.
-TEST_F(AttemptTest, I2AnExecutorThatDiedHoldsTheKeyForItsLease) {
+TEST_F(AttemptTest, I2KeyOfACrashedExecutorStaysInProgressUntilItsTtlEnds) {
   Session session = Open({.ttl = absl::Seconds(5)});
   const auto begun = Begin(session);
   CutOff();
@@ -103,7 +103,7 @@ TEST_F(AttemptTest, AttemptStartedAfterTheTimeoutIsAbandoned) {
   Heal();
   net_->ReleaseEvents();
   EXPECT_EQ(net_->Count<FinishAttempt>(), 1u);
-  EXPECT_EQ(State(), OperationState::kClaimable) << "at once, though the cancel has no answer yet";
+  EXPECT_EQ(State(), OperationState::kClaimable) << "released before the cancel is answered";
   ASSERT_EQ(net_->held(), 1u);
   net_->Release();
   ASSERT_TRUE(late.ready());
@@ -145,7 +145,7 @@ TEST_F(AttemptTest, WaiterGetsTheOutcomeDespiteLostRequests) {
 }
 
 // The Begin that fetches the outcome gets only the rest of the caller's timeout.
-TEST_F(AttemptTest, FetchingTheOutcomeDoesNotExtendTheWait) {
+TEST_F(AttemptTest, WaitingBeginTimesOutOnTimeIfFetchingTheOutcomeFails) {
   Captured<absl::StatusOr<Begun>> other;
   rival_.idempotency("s").Begin("k", "f", {}, other.Callback());
   Session session = Open();
@@ -163,7 +163,7 @@ TEST_F(AttemptTest, FetchingTheOutcomeDoesNotExtendTheWait) {
 }
 
 // A delayed checkpoint must not overwrite a newer checkpoint.
-TEST_F(AttemptTest, CheckpointsNeverOvertakeOneAnother) {
+TEST_F(AttemptTest, CheckpointIsRefusedWhileAnEarlierOneIsUnresolved) {
   Session session = Open();
   auto begun = Begin(session);
   SetFate<tenure::Checkpoint>(Fate::kTimeOut);
@@ -182,7 +182,7 @@ TEST_F(AttemptTest, CheckpointsNeverOvertakeOneAnother) {
   EXPECT_EQ(rival_.idempotency("s").Get("k")->point, "three");
 }
 
-TEST_F(AttemptTest, DestructorDoesNotAbandonACompletionInFlight) {
+TEST_F(AttemptTest, TimedOutCompletionIsStoredEvenAfterTheAttemptIsDestroyed) {
   Session session = Open();
   SetFate<FinishAttempt>(Fate::kLoseRequest);
   {
@@ -197,7 +197,7 @@ TEST_F(AttemptTest, DestructorDoesNotAbandonACompletionInFlight) {
   EXPECT_EQ(State(), OperationState::kDone);
 }
 
-// Otherwise the key would stay in progress until the session ends.
+// Without the abandon, the key would stay in progress until the session ends.
 TEST_F(AttemptTest, RefusedCompletionAbandonsADestroyedAttempt) {
   Session session = Open();
   SetFateOfFirst<FinishAttempt>(1, Fate::kHold);
@@ -277,7 +277,7 @@ TEST(FingerprintTest, IsSha256) {
   EXPECT_NE(Fingerprint(""), Fingerprint(absl::string_view("\0", 1)));
 }
 
-TEST(OutcomeOfTest, AFailureKeepsItsCodeAndOtherTextIsUnknown) {
+TEST(OutcomeOfTest, StoredFailureKeepsItsCodeAndMalformedTextBecomesUnknown) {
   const auto failure = [](const char* stored) {
     return OutcomeOf({.state = OperationState::kFailed, .response = stored}).status();
   };
@@ -290,20 +290,20 @@ TEST(OutcomeOfTest, AFailureKeepsItsCodeAndOtherTextIsUnknown) {
             absl::StatusCode::kNotFound);
 }
 
-TEST_F(AttemptTest, AfterAbandonTheNextCallerStarts) {
+TEST_F(AttemptTest, BeginAfterAbandonStartsANewAttempt) {
   Session session = Open();
   auto begun = Begin(session);
   EXPECT_EQ(begun->attempt.Abandon(), absl::OkStatus());
   EXPECT_EQ(Begin(session)->state, Begun::State::kStarted);
 }
 
-TEST_F(AttemptTest, AResultThatMayStillBeStoredIsDeadlineExceeded) {
+TEST_F(AttemptTest, ExecuteReturnsDeadlineExceededIfStoringTheResultIsUnanswered) {
   SetFate<FinishAttempt>(Fate::kHold);
   const auto result = client_.idempotency("s").Execute("k", "f", [](Attempt&) { return "paid"; });
   EXPECT_EQ(result.status().code(), absl::StatusCode::kDeadlineExceeded);
 }
 
-TEST_F(AttemptTest, ASlowOutcomeIsStoredThoughItsCallerHasNoHandle) {
+TEST_F(AttemptTest, TimedOutExecuteStillStoresItsResultAfterAllHandlesAreGone) {
   SetFate<FinishAttempt>(Fate::kLoseRequest);
   Captured<absl::StatusOr<std::string>> result;
   Open({.ttl = absl::Seconds(60)})

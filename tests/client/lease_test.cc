@@ -20,7 +20,7 @@ Instant At(double seconds) {
 
 TEST(LeaseTest, T5LeaseIsTheTtlShortenedForTheDriftOfBothClocks) {
   Lease lease(0.01);
-  EXPECT_TRUE(lease.Over(At(0))) << "not begun";
+  EXPECT_TRUE(lease.Over(At(0))) << "a lease is over until Begin()";
   lease.Begin(At(100), 10 * kSecond);
   EXPECT_FALSE(lease.Over(At(100 + 10 * 0.99 / 1.01 - 0.001)));
   EXPECT_TRUE(lease.Over(At(100 + 10 * 0.99 / 1.01 + 0.001)));
@@ -48,11 +48,11 @@ TEST(LeaseTest, OutOfOrderAnswerDoesNotShortenTheLease) {
   EXPECT_EQ(lease.RemainingNs(At(5)), 10 * kSecond);
 }
 
-TEST_F(ClientTest, L5HolderCountsTimeInSuspend) {
+TEST_F(ClientTest, L5SuspendLongerThanTheTtlExpiresTheSession) {
   const Session session = Open();
   ASSERT_TRUE(session.Valid());
   node_.JumpClock(tenure::testing::Clock::kBoottime, absl::Seconds(11));
-  EXPECT_FALSE(session.Valid()) << "CLOCK_MONOTONIC_RAW alone stood still";
+  EXPECT_FALSE(session.Valid()) << "the suspend counts although only CLOCK_BOOTTIME advanced";
   EXPECT_EQ(session.state(), SessionState::kExpired);
 }
 
@@ -124,7 +124,7 @@ TEST_F(ClientTest, HolderIsInvalidBeforeTheNextHolderIsGranted) {
   EXPECT_TRUE(held->lost().stop_requested());
 }
 
-TEST_F(ClientTest, NoLateAnswerRevivesASession) {
+TEST_F(ClientTest, RenewalAnswerAfterTheLeaseEndedDoesNotReviveTheSession) {
   const Session session = Open();
   SetFate<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() >= 2; }, absl::Seconds(9)));
@@ -140,11 +140,11 @@ TEST_F(ClientTest, NoLateAnswerRevivesASession) {
   EXPECT_FALSE(session.Valid());
 }
 
-TEST_F(ClientTest, T3ALateAnswerCountsForItsOwnAttempt) {
+TEST_F(ClientTest, T3LateRenewalAnswerExtendsTheLeaseOnlyFromItsOwnSendTime) {
   const Session session = Open();
   SetFate<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() == 2; }, absl::Seconds(9)));
-  // Two attempts, 1.25 s apart; only the first is answered.
+  // Two renewals were sent 1.25 s apart. Only the first is answered.
   const absl::Duration before = session.remaining();
   net_->Release();
   const absl::Duration gained = session.remaining() - before;
@@ -152,7 +152,7 @@ TEST_F(ClientTest, T3ALateAnswerCountsForItsOwnAttempt) {
   EXPECT_LT(session.remaining(), absl::Seconds(10 * 0.99 / 1.01 - 1.24));
 }
 
-TEST_F(ClientTest, T3ARetriedOpenCountsFromItsFirstAttempt) {
+TEST_F(ClientTest, T3LeaseOfAResentOpenSessionCountsFromTheFirstSend) {
   int times = 3;
   InstanceKey key;
   net_->fate = [&](const Command& command) {
@@ -194,7 +194,7 @@ TEST_F(ClientTest, OpeningWithAnExpiredLeaseAwaitsItsRenewalWithoutSpinning) {
   net_->Release();  // the lease is nearly over, so a renewal follows, and hangs
   const std::uint64_t before = world_.events();
   world_.RunUntil([&] { return world_.events() > before + 10'000; }, absl::Seconds(30));
-  EXPECT_LT(world_.events() - before, 2000u) << "it spins";
+  EXPECT_LT(world_.events() - before, 2000u) << "the session's timer fires in a busy loop";
   EXPECT_FALSE(opened.ready());
 }
 
@@ -212,7 +212,7 @@ TEST_F(ClientTest, OpeningFailsIfTheClusterHasAlreadyEndedTheSession) {
   EXPECT_EQ(opened->status().code(), absl::StatusCode::kUnavailable);
 }
 
-TEST_F(ClientTest, OpeningEndsAtItsTimeout) {
+TEST_F(ClientTest, OpenSessionReturnsUnavailableAtItsTimeoutIfTheClusterIsUnreachable) {
   CutOff();
   Captured<absl::StatusOr<Session>> opened;
   client_.OpenSession({.open_timeout = absl::Seconds(3)}, opened.Callback());
@@ -230,7 +230,7 @@ class CancelledOpening : public ClientTest {
     world_.RunFor(absl::Seconds(1));
     EXPECT_FALSE(opened_.ready());
     stop_.request_stop();
-    ASSERT_TRUE(opened_.ready()) << "at once";
+    ASSERT_TRUE(opened_.ready()) << "the cancel must run the callback at once";
     EXPECT_EQ(opened_->status().code(), absl::StatusCode::kCancelled) << opened_->status();
   }
   std::size_t Sessions() { return rival_.ListSessions()->sessions.size(); }
@@ -242,7 +242,7 @@ class CancelledOpening : public ClientTest {
 TEST_F(CancelledOpening, SessionIsClosedWhenTheLateReplyArrives) {
   SetFateOfFirst<OpenSession>(1, Fate::kHoldReply);
   OpenAndCancel();
-  EXPECT_EQ(Sessions(), 1u) << "the cluster has it";
+  EXPECT_EQ(Sessions(), 1u) << "the cluster has opened the session";
   net_->Release();
   EXPECT_EQ(Sessions(), 0u);
   EXPECT_EQ(net_->Count<OpenSession>(), 1u);
@@ -269,7 +269,7 @@ TEST_F(CancelledOpening, RequestIsNotResent) {
 }
 
 // The lease is nearly over when the reply arrives, so the opening waits for a renewal.
-TEST_F(CancelledOpening, SessionIsClosedDuringItsFirstRenewal) {
+TEST_F(CancelledOpening, CancelDuringTheFirstRenewalClosesTheSession) {
   SetFate<OpenSession>(Fate::kHoldReply);
   client_.OpenSession({.ttl = absl::Seconds(10), .cancel = stop_.get_token()}, opened_.Callback());
   world_.RunFor(absl::Seconds(8));
@@ -279,7 +279,7 @@ TEST_F(CancelledOpening, SessionIsClosedDuringItsFirstRenewal) {
   stop_.request_stop();
   ASSERT_TRUE(opened_.ready());
   EXPECT_EQ(opened_->status().code(), absl::StatusCode::kCancelled) << opened_->status();
-  EXPECT_EQ(Sessions(), 0u) << "it is known, and closed at once";
+  EXPECT_EQ(Sessions(), 0u) << "the client knows the session's id, so it closes it at once";
   net_->Release();
   EXPECT_EQ(net_->Count<CloseSession>(), 1u);
 }
@@ -331,7 +331,7 @@ TEST_F(ClientTest, ClientClosesASessionThatExpiredByItsOwnClock) {
 }
 
 // Handles may be destroyed in any order, even in a callback that runs inline.
-TEST_F(ClientTest, InlineCallbackMayDropTheLastHandle) {
+TEST_F(ClientTest, InlineCallbackOfARefusedCallMayDestroyTheLastHandle) {
   std::stop_source stop;
   std::optional<Coordinator> last(std::in_place, machine_);
   bool called = false;
@@ -373,7 +373,7 @@ TEST_F(ClientTest, ExpiredSessionWithALockDelayIsNotClosed) {
     EXPECT_EQ(session.state(), SessionState::kExpired);
     EXPECT_EQ(net_->Count<CloseSession>(), 0u);
     world_.RunFor(absl::Seconds(30));
-    EXPECT_FALSE(IsFree(rival_, name)) << "its holder was lost";
+    EXPECT_FALSE(IsFree(rival_, name)) << "the lock_delay applies, because the holder was lost";
   }
 }
 
@@ -397,11 +397,11 @@ TEST_F(ClientTest, LockDelayAppliesIfAnExpiredHolderReleasesBeforeItsTimerFires)
     session = Session();
     EXPECT_FALSE(IsFree(rival_, name));
     world_.RunFor(absl::Seconds(30));
-    EXPECT_FALSE(IsFree(rival_, name)) << "its holder was lost";
+    EXPECT_FALSE(IsFree(rival_, name)) << "the lock_delay applies, because the holder was lost";
   }
 }
 
-TEST_F(ClientTest, L16RenewalStopsWithTheSession) {
+TEST_F(ClientTest, L16ClosedOrDestroyedSessionSendsNoMoreRenewals) {
   Session session = Open();
   world_.RunFor(absl::Seconds(30));
   Captured<absl::Status> closed;
@@ -480,7 +480,7 @@ TEST_F(ClientTest, TtlReturnsTheGrantedTtl) {
   EXPECT_EQ(Open({.ttl = absl::Hours(1)}).ttl(), absl::Minutes(1));
 }
 
-TEST(LeaseTest, FailedAttemptDoesNotCountAsUnanswered) {
+TEST(LeaseTest, FailedRenewalDoesNotCauseJeopardyAgainAfterAnEarlierOneSucceeds) {
   Lease lease(0.01);
   lease.Begin(At(0), 10 * kSecond);
   const std::uint64_t slow = lease.NewAttempt(At(3));
@@ -491,7 +491,7 @@ TEST(LeaseTest, FailedAttemptDoesNotCountAsUnanswered) {
   EXPECT_FALSE(lease.in_jeopardy());
 }
 
-TEST(LeaseTest, FailureCausesJeopardyAndFasterRenewalsUntilAnAnswer) {
+TEST(LeaseTest, FailedRenewalCausesJeopardyAndFasterRenewalsUntilOneSucceeds) {
   Lease lease(0);
   lease.Begin(At(0), 24 * kSecond);
   lease.Failed(lease.NewAttempt(At(8)), At(9));

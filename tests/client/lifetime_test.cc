@@ -60,7 +60,7 @@ TEST_F(LifetimeTest, NoTimerOutlivesTheBackendWhenACancelDropsTheLastHandle) {
   EXPECT_EQ(loop.late_cancels, 0);
 }
 
-TEST_F(LifetimeTest, AnOutcomeIsStoredAfterItsTimeoutThoughTheHandlesAreGone) {
+TEST_F(LifetimeTest, TimedOutCompletionIsStoredAfterAllHandlesAreGone) {
   {
     absl::StatusOr<Begun> begun = Open().idempotency("s").Begin("k", "f");
     ASSERT_TRUE(begun.ok()) << begun.status();
@@ -76,7 +76,7 @@ TEST_F(LifetimeTest, AnOutcomeIsStoredAfterItsTimeoutThoughTheHandlesAreGone) {
   EXPECT_EQ(rival_.Status()->sessions, 0U) << "the session closes after its outcome";
 }
 
-TEST_F(LifetimeTest, ABlockingExecuteThatTimesOutDoesNotRunTwice) {
+TEST_F(LifetimeTest, OperationRunsOnceEvenIfExecuteTimesOutWhileStoringItsResult) {
   int runs = 0;
   const auto charge = [&](Attempt&) -> absl::StatusOr<std::string> {
     if (++runs == 1) CutOff();
@@ -90,7 +90,7 @@ TEST_F(LifetimeTest, ABlockingExecuteThatTimesOutDoesNotRunTwice) {
   EXPECT_EQ(runs, 1);
 }
 
-TEST_F(LifetimeTest, ABreakTakesEffectAfterItsTimeoutThoughTheHandlesAreGone) {
+TEST_F(LifetimeTest, TimedOutBreakLockTakesEffectAfterAllHandlesAreGone) {
   const Guard held = Lock(rival_, "a");
   SetFate<BreakLock>(Fate::kLoseRequest);
   EXPECT_EQ(client_.BreakLock("a", held->token(), "stuck", absl::Seconds(1)).code(),
@@ -101,7 +101,7 @@ TEST_F(LifetimeTest, ABreakTakesEffectAfterItsTimeoutThoughTheHandlesAreGone) {
   EXPECT_EQ(held->status().code(), StatusCode::kAborted);
 }
 
-TEST_F(LifetimeTest, AnOutcomeKeepsItsSessionNoLongerThanTheLease) {
+TEST_F(LifetimeTest, UnansweredCompletionKeepsItsSessionAliveOnlyUntilTheLeaseEnds) {
   std::stop_token lost;
   {
     const Session session = Open();
@@ -116,7 +116,7 @@ TEST_F(LifetimeTest, AnOutcomeKeepsItsSessionNoLongerThanTheLease) {
   EXPECT_EQ(net_.use_count(), 1);
 }
 
-TEST_F(LifetimeTest, AReleaseInTheBackgroundDoesNotDelayTheClose) {
+TEST_F(LifetimeTest, DroppingTheLastGuardSendsCloseWithoutWaitingForTheRelease) {
   Guard held = Open().mutex("a").Lock();
   CutOff();
   *held = LockGuard();
@@ -124,7 +124,7 @@ TEST_F(LifetimeTest, AReleaseInTheBackgroundDoesNotDelayTheClose) {
   world_.RunFor(absl::Seconds(20));
 }
 
-TEST_F(LifetimeTest, AWatcherThatOwnsItsSessionIsDestroyedAfterTheEnd) {
+TEST_F(LifetimeTest, WatcherThatOwnsItsSessionIsDestroyedOnceTheSessionIsClosed) {
   const auto owned = std::make_shared<int>();
   Session session = Open();
   session.Watch([session, owned](SessionState) {});
@@ -134,7 +134,7 @@ TEST_F(LifetimeTest, AWatcherThatOwnsItsSessionIsDestroyedAfterTheEnd) {
   EXPECT_EQ(owned.use_count(), 1);
 }
 
-TEST_F(LifetimeTest, ASecondCloseIsNotOkBeforeTheClusterConfirms) {
+TEST_F(LifetimeTest, RepeatedCloseFailsUntilTheClusterConfirms) {
   Session session = Open();
   CutOff();
   EXPECT_FALSE(session.Close(absl::Seconds(1)).ok());
@@ -165,7 +165,7 @@ TEST_F(LifetimeTest, ShutdownFailsWhileADroppedOrLostSessionMayHoldLocks) {
   EXPECT_EQ(client_.Shutdown(absl::Seconds(2)), absl::OkStatus());
 }
 
-TEST_F(LifetimeTest, ShutdownRemembersALostSessionAfterManyFailedOpenings) {
+TEST_F(LifetimeTest, ShutdownStillFailsForALostSessionAfterManyFailedOpenings) {
   const Guard lost = client_.mutex("a").Lock();
   CutOff();
   for (int i = 0; i < 200; ++i) {
@@ -176,7 +176,7 @@ TEST_F(LifetimeTest, ShutdownRemembersALostSessionAfterManyFailedOpenings) {
   world_.RunFor(absl::Seconds(1));
 }
 
-TEST_F(LifetimeTest, AnOutcomeDoesNotKeepItsSessionBeyondTheLoop) {
+TEST_F(LifetimeTest, KillingTheLoopFreesTheBackendDespiteAnUnansweredCompletion) {
   {
     absl::StatusOr<Begun> begun = Open().idempotency("s").Begin("k", "f");
     CutOff(Fate::kHold);
@@ -187,7 +187,7 @@ TEST_F(LifetimeTest, AnOutcomeDoesNotKeepItsSessionBeyondTheLoop) {
   EXPECT_EQ(net_.use_count(), 1);
 }
 
-TEST_F(LifetimeTest, AWatcherMayOwnAGuardWhenTheLoopHasStopped) {
+TEST_F(LifetimeTest, CloseAfterTheLoopStoppedDoesNotDeadlockOnAWatcherThatOwnsAGuard) {
   Session session = Open();
   session.Watch([guard = Lock(session, "a")](SessionState) {});
   node_.Kill();
@@ -195,7 +195,7 @@ TEST_F(LifetimeTest, AWatcherMayOwnAGuardWhenTheLoopHasStopped) {
   EXPECT_EQ(session.state(), SessionState::kClosed);
 }
 
-TEST_F(LifetimeTest, ShutdownIsNotOkBeforeALostSessionWithADelayHasExpired) {
+TEST_F(LifetimeTest, ShutdownFailsUntilTheClusterExpiresALostSessionWithALockDelay) {
   const Guard held = client_.mutex("a").Lock({.lock_delay = absl::Minutes(1)});
   CutOff();
   ASSERT_TRUE(world_.RunUntil([&] { return !held->Valid(); }, absl::Minutes(1)));
@@ -227,7 +227,7 @@ TEST_F(LifetimeTest, ShutdownEndsThePauseBetweenCampaignsAtOnce) {
   EXPECT_EQ(ran->code(), StatusCode::kCancelled);
 }
 
-TEST_F(LifetimeTest, AShutdownOfTheBackendCancelsQueuedWaits) {
+TEST_F(LifetimeTest, BackendShutdownCancelsQueuedWaits) {
   const Guard held = Lock(rival_, "a");
   Captured<Guard> waiting;
   rival_.mutex("a").Lock({}, waiting.Callback());
@@ -236,7 +236,7 @@ TEST_F(LifetimeTest, AShutdownOfTheBackendCancelsQueuedWaits) {
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 
-TEST_F(LifetimeTest, AShutdownOfTheBackendEndsAnOpeningThatAwaitsItsFirstRenewal) {
+TEST_F(LifetimeTest, BackendShutdownCancelsAnOpeningThatAwaitsItsFirstRenewal) {
   CutOff(Fate::kHold);
   Captured<Guard> waiting;
   client_.mutex("a").Lock({}, waiting.Callback());
@@ -249,7 +249,7 @@ TEST_F(LifetimeTest, AShutdownOfTheBackendEndsAnOpeningThatAwaitsItsFirstRenewal
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 
-TEST_F(LifetimeTest, ObserverReturnsAFailedPreconditionThatIsNotASessionLoss) {
+TEST_F(LifetimeTest, ObserverDoesNotRetryAFailedPreconditionFromOpenSession) {
   net_->script = absl::FailedPreconditionError("another cluster");
   SetFateOfFirst<OpenSession>(100, Fate::kScript);
   EXPECT_EQ(client_.mutex("a").Observe().Next().status(), net_->script.status());
@@ -308,7 +308,7 @@ TEST_F(MemberLifetimeTest, ShutdownFreesLocksThatADroppedCoordinatorFailedToRele
   EXPECT_TRUE(rival_.mutex("a").TryLock().ok());
 }
 
-TEST_F(MemberLifetimeTest, InheritedMembersCoordinatorRefusesCallsInAForkedChild) {
+TEST_F(MemberLifetimeTest, CoordinatorOfAnInheritedMemberRefusesCallsInAForkedChild) {
   const auto child = [this] {
     alarm(20);
     Coordinator coordinator = member().coordinator();
@@ -341,7 +341,7 @@ TEST(ExitDeathTest, BlockingCallsWorkInTheDestructorsOfStatics) {
     alarm(60);
     static Service service;
     for (int i = 0; i < 100; ++i) HandOverBetweenThreads(service.coordinator);
-    std::exit(0);  // NOLINT(concurrency-mt-unsafe): it is what the test is about
+    std::exit(0);  // NOLINT(concurrency-mt-unsafe): the test needs exit() to destroy the statics
   };
   EXPECT_EXIT(process(), ::testing::ExitedWithCode(0), "");
 }

@@ -20,7 +20,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST_F(ClientTest, L9TheGateRefusesAHolderThatWasPausedPastItsLease) {
+TEST_F(ClientTest, L9FencingGateRefusesAHolderThatWasPausedPastItsLease) {
   Session session = Open();
   const Guard paused = Lock(session, "a");
   ASSERT_TRUE(paused.ok());
@@ -37,7 +37,7 @@ TEST_F(ClientTest, L9TheGateRefusesAHolderThatWasPausedPastItsLease) {
 
 // The state machine keeps replies for a limited window of unacknowledged commands. The client
 // queues further calls in order. Releases bypass that queue.
-TEST_F(ClientTest, BurstBeyondTheWindowIsQueuedAndSentInOrder) {
+TEST_F(ClientTest, BurstBeyondTheUnacknowledgedCommandLimitIsQueuedAndSentInOrder) {
   constexpr std::size_t kBurst = 20'000;
   Session session = Open();
   Guard held = Lock(session, "held");
@@ -124,7 +124,7 @@ TEST_F(ClientTest, UnlockQueuedBehindAFullWindowTimesOutOnTime) {
   EXPECT_TRUE(IsFree(rival_, absl::StrCat(kGuards - 1)));
 }
 
-TEST_F(ClientTest, L10ARetriedUnlockFreesNoLaterGrant) {
+TEST_F(ClientTest, L10ResentUnlockDoesNotReleaseALaterGrant) {
   Session session = Open();
   Guard held = Lock(session, "a");
   SetFateOfFirst<ReleaseLock>(1, Fate::kLoseReply);
@@ -138,7 +138,7 @@ TEST_F(ClientTest, L10ARetriedUnlockFreesNoLaterGrant) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L11AWaitEndsWithItsSession) {
+TEST_F(ClientTest, L11LockWaitFailsWhenItsSessionExpires) {
   const Guard held = Lock(rival_, "a");
   Session session = Open();
   Captured<Guard> waiting;
@@ -148,7 +148,7 @@ TEST_F(ClientTest, L11AWaitEndsWithItsSession) {
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ClientTest, L12RetriedAcquireGetsItsOwnGrant) {
+TEST_F(ClientTest, L12AcquireResentAfterLostRepliesIsGrantedOnceAndNotQueued) {
   Session session = Open();
   SetFateOfFirst<AcquireLock>(2, Fate::kLoseReply);
   {
@@ -161,7 +161,7 @@ TEST_F(ClientTest, L12RetriedAcquireGetsItsOwnGrant) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L12RetriedTryGetsItsOwnGrant) {
+TEST_F(ClientTest, L12TryLockResentAfterALostReplySucceeds) {
   Session session = Open();
   SetFateOfFirst<AcquireLock>(1, Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
@@ -169,7 +169,7 @@ TEST_F(ClientTest, L12RetriedTryGetsItsOwnGrant) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L12TryWhoseRepliesAreAllLostReleasesItsGrant) {
+TEST_F(ClientTest, L12TryLockWhoseRepliesAreAllLostReleasesItsGrant) {
   Session session = Open();
   SetFate<AcquireLock>(Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
@@ -184,7 +184,7 @@ TEST_F(ClientTest, L13NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   CutOff();
   ASSERT_TRUE(world_.RunUntil([&] { return old->lost().stop_requested(); }, absl::Seconds(10)));
   Heal();
-  EXPECT_FALSE(IsFree(client_, "a")) << "the old session still has it in the cluster";
+  EXPECT_FALSE(IsFree(client_, "a")) << "the old session still holds the lock in the cluster";
   EXPECT_FALSE(old->Valid());
   const Guard next = Lock(client_, "a");
   ASSERT_TRUE(next.ok());
@@ -206,8 +206,8 @@ TEST_F(ClientTest, L14GrantAfterTheDeadlineIsReleased) {
   EXPECT_FALSE(IsFree(rival_, "a"));
   Heal();
   net_->ReleaseEvents();
-  EXPECT_EQ(net_->Count<ReleaseLock>(), 1u) << "the grant did not come, or was kept";
-  EXPECT_TRUE(IsFree(rival_, "a")) << "at once, though the cancel has no answer yet";
+  EXPECT_EQ(net_->Count<ReleaseLock>(), 1u) << "the late grant must be released";
+  EXPECT_TRUE(IsFree(rival_, "a")) << "released before the cancel is answered";
   EXPECT_FALSE(late.ready());
   ASSERT_EQ(net_->held(), 1u);
   net_->Release();
@@ -260,7 +260,7 @@ TEST_F(ClientTest, TimedOutOrCancelledWaitReturnsOnlyAfterItIsUndone) {
       if (granted) *held = LockGuard();
       if (cancelled) stop.request_stop();
       world_.RunFor(absl::Milliseconds(1));
-      EXPECT_FALSE(waiting.ready()) << "it still waits in the queue";
+      EXPECT_FALSE(waiting.ready()) << "the call must not return before its cancel is answered";
       net_->Release();  // the cancel
       if (granted) {
         EXPECT_FALSE(waiting.ready()) << "the release is still pending";
@@ -384,7 +384,7 @@ TEST_F(ClientTest, TimedOutDowngradeCanBeRepeated) {
   EXPECT_TRUE(held->Valid());
 }
 
-TEST_F(ClientTest, AnUnlockThatIsRefusedAfterItWasSentIsUncertain) {
+TEST_F(ClientTest, RefusedUnlockIsUncertainOnlyIfAnEarlierSendMayHaveApplied) {
   Session session = Open();
   for (const bool sent_before : {false, true}) {
     Guard held = Lock(session, sent_before ? "a" : "b");
@@ -414,7 +414,7 @@ TEST_F(ClientTest, L15DestroyedGuardReleasesItsLockDespiteFailures) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, AWaitEndsOnTimeWhenNothingAnswers) {
+TEST_F(ClientTest, LockReturnsUnavailableOnTimeIfTheClusterNeverAnswers) {
   CutOff();
   const absl::Duration start = world_.now();
   const Guard implicit = Lock(client_, "a", {.wait = absl::Seconds(2)});
@@ -461,8 +461,8 @@ TEST_F(ClientTest, ImplicitSessionStopsOpeningWhenItsLastWaiterTimesOut) {
   EXPECT_TRUE(Lock(client_, "a", {.wait = absl::Seconds(2)}).ok());
 }
 
-// A caller without a timeout must never get kUnavailable.
-TEST_F(ClientTest, WaitContinuesIfTheImplicitSessionExpiresWhileOpening) {
+// A caller without a timeout must never get kUnavailable. So the client opens another session.
+TEST_F(ClientTest, LockSucceedsOnANewSessionIfTheImplicitOneExpiresWhileOpening) {
   SetFate<OpenSession>(Fate::kHoldReply);
   Captured<Guard> got;
   client_.mutex("a").Lock({}, got.Callback());
@@ -530,7 +530,7 @@ TEST_F(ClientTest, WaitWithAnUncertainResultRunsItsCallbackOnlyOnce) {
   EXPECT_EQ(answers, 1);
 }
 
-TEST_F(ClientTest, InspectShowsTheValuesOfSetsAndSemaphores) {
+TEST_F(ClientTest, InspectShowsTheHolderValueOfLockSetsAndSemaphores) {
   const LockSetGuard set = client_.AcquireAll({{"a"}, {"b"}}, {.value = "set"}).value();
   const LockGuard permit = client_.semaphore("s", 2).Acquire({.value = "permit"}).value();
   EXPECT_EQ(rival_.mutex("b").Inspect()->holder.value, "set");
@@ -552,7 +552,7 @@ TEST_F(ClientTest, CallbackFormOfTryLockSharedJoinsAnotherReader) {
   EXPECT_EQ(shared->status(), absl::OkStatus());
 }
 
-TEST_F(ClientTest, AssigningASetKeepsTheNewLocksAndReleasesTheOld) {
+TEST_F(ClientTest, AssigningALockSetKeepsTheNewLocksAndReleasesTheOld) {
   LockSetGuard set;
   EXPECT_FALSE(set.lost().stop_possible());
   set = client_.AcquireAll({{"a"}}).value();
@@ -561,7 +561,7 @@ TEST_F(ClientTest, AssigningASetKeepsTheNewLocksAndReleasesTheOld) {
   EXPECT_FALSE(IsFree(rival_, "b"));
 }
 
-TEST_F(ClientTest, DestroyedSetDoesNotFireLost) {
+TEST_F(ClientTest, DestroyedLockSetDoesNotFireLostWhenAMovedOutLockIsBroken) {
   LockSetGuard set = client_.AcquireAll({{"a"}, {"b"}}).value();
   const std::stop_token lost = set.lost();
   const LockGuard kept = std::move(set[0]);

@@ -23,14 +23,14 @@ TEST_F(ObserverNewsTest, ChangeEventNamesTheNewHolderWithoutAnotherRequest) {
   EXPECT_EQ(net_->Count<Observe>(), asked);
 }
 
-TEST_F(ObserverNewsTest, SecondObserverResumesFromTheInitialRevision) {
+TEST_F(ObserverNewsTest, ObserverResumingFromAnotherObserversRevisionSeesTheNextChange) {
   const Guard held = Lock(rival_, "a");
   const News news = client_.mutex("a").Observe(initial_.change.revision).Next().value();
   EXPECT_FALSE(news.initial || news.gap);
   EXPECT_EQ(news.change.token, held->token());
 }
 
-TEST_F(ObserverNewsTest, ChangesBeforeALockWasFirstObservedAreOneGap) {
+TEST_F(ObserverNewsTest, ResumingFromBeforeALockWasFirstObservedReportsOneGap) {
   const Guard held = Lock(rival_, "b");
   Observer late = client_.mutex("b").Observe(initial_.change.revision);
   const News news = late.Next(absl::Seconds(1)).value();
@@ -39,7 +39,7 @@ TEST_F(ObserverNewsTest, ChangesBeforeALockWasFirstObservedAreOneGap) {
   EXPECT_EQ(late.Next(absl::Seconds(1)).status().code(), absl::StatusCode::kAborted);
 }
 
-TEST_F(ObserverNewsTest, ACallbackMayAskForTheNextNews) {
+TEST_F(ObserverNewsTest, CallbackOfNextMayCallNextAgain) {
   observer_.Next(absl::Minutes(1), [this](const absl::StatusOr<News>& news) {
     if (news.ok()) observer_.Next(absl::Minutes(1), next_.Callback());
   });
@@ -48,7 +48,7 @@ TEST_F(ObserverNewsTest, ACallbackMayAskForTheNextNews) {
   EXPECT_EQ(next_->value().change.kind, ChangeKind::kReleased);
 }
 
-TEST_F(ObserverNewsTest, ACancelDoesNotWaitForTheCluster) {
+TEST_F(ObserverNewsTest, CancelledNextReturnsWithoutWaitingForTheCluster) {
   std::stop_source stop;
   observer_.Next(absl::Minutes(1), stop.get_token(), next_.Callback());
   CutOff(Fate::kHold);

@@ -30,7 +30,7 @@ class SessionLifeTest : public ClientTest {
   }
 };
 
-TEST_F(SessionLifeTest, TheDefaultLabelIsHostAndProcess) {
+TEST_F(SessionLifeTest, DefaultLabelIsHostNameAndProcessId) {
   const Session session = Open();
   utsname host{};
   ASSERT_EQ(uname(&host), 0);
@@ -43,7 +43,7 @@ TEST_F(SessionLifeTest, ExtremeClockDriftsGiveALeaseBetweenZeroAndTheTtl) {
   EXPECT_TRUE(Open({.clock_drift_max = 1}).Valid());
 }
 
-TEST_F(SessionLifeTest, ATtlMustBePositiveAndFinite) {
+TEST_F(SessionLifeTest, NonPositiveOrInfiniteTtlIsRefused) {
   CutOff();
   for (const absl::Duration ttl :
        {absl::Seconds(-1), absl::ZeroDuration(), absl::InfiniteDuration()}) {
@@ -69,7 +69,7 @@ TEST_F(SessionLifeTest, OpenSessionReturnsRetryAfterIfTheOverloadPersists) {
   EXPECT_EQ(RetryAfter(status), absl::Seconds(1));
 }
 
-TEST_F(SessionLifeTest, ImplicitSessionKeepsOpeningWhileItsCallerWaits) {
+TEST_F(SessionLifeTest, ImplicitSessionRetriesOpeningThroughOverload) {
   CutOff(Fate::kOverload);
   world_.After(absl::Seconds(30), [this] { Heal(); });
   EXPECT_EQ(Lock(client_, "a").status(), absl::OkStatus());
@@ -123,7 +123,7 @@ TEST_F(SessionLifeTest, SlowOpeningNeverReturnsAnExpiredSession) {
   EXPECT_TRUE(opened->value().Valid());
 }
 
-TEST_F(SessionLifeTest, ASlowOpeningEndsAtItsTimeout) {
+TEST_F(SessionLifeTest, OpeningWhoseFirstRenewalHangsEndsAtTheOpenTimeout) {
   net_->latency = absl::Minutes(1);
   SetFate<RenewSession>(Fate::kSlow);
   auto opened = OpenSlowly({.open_timeout = absl::Seconds(5)});
@@ -153,7 +153,7 @@ TEST_F(SessionLifeTest, SessionSurvivesSlowRenewals) {
   EXPECT_TRUE(session.Valid());
 }
 
-TEST_F(SessionLifeTest, RefusedRenewalCausesJeopardyUntilTheDeadline) {
+TEST_F(SessionLifeTest, RefusedRenewalCausesJeopardyAndTheSessionExpiresAtItsDeadline) {
   const Session session = Open();
   SetFate<RenewSession>(Fate::kHold);
   ASSERT_TRUE(RunUntilHeld(1));
@@ -163,7 +163,7 @@ TEST_F(SessionLifeTest, RefusedRenewalCausesJeopardyUntilTheDeadline) {
   EXPECT_EQ(session.state(), SessionState::kExpired);
 }
 
-TEST_F(SessionLifeTest, ARenewalFollowsAFailureWithinAnEighthOfTheTtl) {
+TEST_F(SessionLifeTest, FailedRenewalIsRetriedWithinAnEighthOfTheTtl) {
   const Session session = Open({.ttl = absl::Seconds(8)});
   SetFate<RenewSession>(Fate::kHold);
   ASSERT_TRUE(RunUntilHeld(2));
@@ -172,7 +172,7 @@ TEST_F(SessionLifeTest, ARenewalFollowsAFailureWithinAnEighthOfTheTtl) {
   EXPECT_TRUE(RunUntilHeld(1, absl::Milliseconds(1001)));
 }
 
-TEST_F(SessionLifeTest, AShorterTtlCountsFromTheRenewalThatGrantsIt) {
+TEST_F(SessionLifeTest, RenewalThatGrantsAShorterTtlShortensTheLease) {
   const Session session = Open({.ttl = absl::Seconds(24)});
   SetFate<RenewSession>(Fate::kHold);
   ASSERT_TRUE(RunUntilHeld(1));

@@ -41,7 +41,7 @@ TEST_F(ShutdownTest, EndWaitsCancelsWaitsAndKeepsHeldLocks) {
   EXPECT_FALSE(held->lost().stop_requested());
 }
 
-TEST_F(ShutdownTest, CloseFreesLocksAndLeadershipsAtOnce) {
+TEST_F(ShutdownTest, ClosingAllSessionsFreesLocksAndLeadershipsAndFiresLost) {
   const Guard held = Lock(client_, "held");
   auto session = std::make_unique<Session>(Open());
   const Guard own = Lock(*session, "own");
@@ -95,13 +95,13 @@ TEST_F(ShutdownTest, EndWaitsCancelsCallersThatWaitForASession) {
   EXPECT_EQ(opening->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ShutdownTest, FinishFunctionMayStillMakeChanges) {
+TEST_F(ShutdownTest, FinishFunctionMayStillSendCommands) {
   const Guard held = Lock(client_, "held");
   const auto finish = [this] { EXPECT_EQ(client_.idempotency("s").Forget("k"), absl::OkStatus()); };
   EXPECT_EQ(client_.Shutdown(absl::Seconds(5), finish), absl::OkStatus());
 }
 
-TEST_F(ShutdownTest, ASessionThatIsNotOpenYetDelaysNothing) {
+TEST_F(ShutdownTest, CloseDoesNotWaitForASessionThatIsStillOpening) {
   CutOff(Fate::kHold);
   client_.OpenSession({}, [](const absl::StatusOr<Session>&) {});
   Captured<absl::Status> closed;
@@ -129,8 +129,8 @@ TEST(Shutdown, WaitsEndBeforeFinishAndLocksAreReleasedAfterIt) {
   EXPECT_FALSE(held->Valid());
 }
 
-// Lets the thread sanitizer check these accesses.
-TEST(Guards, OneThreadMayReleaseWhileOthersRead) {
+// Gives the thread sanitizer concurrent reads and releases of the same guards to check.
+TEST(GuardThreadSafetyTest, OneThreadMayReleaseWhileOthersRead) {
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
   ASSERT_TRUE(coordinator.ok());
   for (int round = 0; round < 50; ++round) {
@@ -162,11 +162,11 @@ TEST(Guards, OneThreadMayReleaseWhileOthersRead) {
     EXPECT_TRUE(lead->Resign().ok());
     others.clear();
     EXPECT_EQ(guard->token() + set->token() + lead->term(), 0u);
-    EXPECT_FALSE(guard->Unlock().ok()) << "it is empty";
+    EXPECT_FALSE(guard->Unlock().ok()) << "a released handle is empty";
   }
 }
 
-TEST(Guards, CallRacingWithTheReleaseNeverSendsAnInvalidCommand) {
+TEST(GuardThreadSafetyTest, DowngradeOrProclaimRacingWithTheReleaseNeverGetsInvalidArgument) {
   Coordinator coordinator = *OpenLocal();
   SharedMutex mutex = coordinator.shared_mutex("a");
   for (int round = 0; round < 300; ++round) {

@@ -33,12 +33,12 @@ TEST_F(SlowClusterTest, SessionSurvivesRenewalsThatTakeMostOfTheTtl) {
   }
 }
 
-TEST_F(SlowClusterTest, TryTimeoutGrowsWithTheRoundTripTime) {
+TEST_F(SlowClusterTest, TryLockSucceedsPastItsUsualTimeoutIfRoundTripsAreSlow) {
   Session session = OpenSlowed(absl::Seconds(6));
   EXPECT_TRUE(IsFree(session, "a"));
 }
 
-TEST_F(SlowClusterTest, ACancelledWaitEndsOnceItHasLeftTheQueue) {
+TEST_F(SlowClusterTest, CancelledWaitAllowsExtraTimeForTheClusterToConfirmTheCancel) {
   Session other = OpenAt(rival_);
   const Guard held = Lock(other, "a");
   Session session = OpenSlowed(absl::Seconds(3));
@@ -56,7 +56,7 @@ TEST_F(SlowClusterTest, ACancelledWaitEndsOnceItHasLeftTheQueue) {
   EXPECT_TRUE(waited.ready());
 }
 
-TEST_F(SlowClusterTest, ExecuteWaitsUntilItsOutcomeIsStored) {
+TEST_F(SlowClusterTest, ExecuteAllowsExtraTimeToStoreItsResult) {
   Session session = OpenSlowed(absl::Seconds(6));
   Captured<absl::StatusOr<std::string>> result;
   session.idempotency("pay").Execute(

@@ -54,23 +54,23 @@ class DestructorTest : public ::testing::Test {
   const std::function<void()> shut_down_ = [this] { EXPECT_TRUE(coordinator_.Shutdown().ok()); };
 };
 
-TEST_F(DestructorTest, AGuardDoesNotWaitForItsLostCallback) {
+TEST_F(DestructorTest, GuardDoesNotWaitForItsRunningLostCallback) {
   DropWhileLostRuns(*coordinator_.mutex("a").Lock(), shut_down_);
 }
-TEST_F(DestructorTest, ALeadershipDoesNotWaitForItsLostCallback) {
+TEST_F(DestructorTest, LeadershipDoesNotWaitForItsRunningLostCallback) {
   DropWhileLostRuns(*coordinator_.election("e").Campaign(), shut_down_);
 }
-TEST_F(DestructorTest, AnAttemptDoesNotWaitForItsLostCallback) {
+TEST_F(DestructorTest, AttemptDoesNotWaitForItsRunningLostCallback) {
   DropWhileLostRuns(std::move(coordinator_.idempotency("s").Begin("k", "f")->attempt), shut_down_);
 }
-TEST_F(DestructorTest, ASetDoesNotWaitForItsLostCallback) {
+TEST_F(DestructorTest, LockSetDoesNotWaitForItsRunningLostCallback) {
   LockSetGuard set = *coordinator_.AcquireAll({{"a"}, {"b"}});
   const Revision token = set.token();
   DropWhileLostRuns(std::move(set),
                     [&] { EXPECT_TRUE(coordinator_.BreakLock("a", token, "stuck").ok()); });
 }
 
-TEST_F(DestructorTest, LastHandleDoesNotWaitForeverForAWatcher) {
+TEST_F(DestructorTest, LastHandleDoesNotWaitForeverForABlockedWatcher) {
   const auto stuck = std::make_shared<StuckCallback>();
   const std::weak_ptr<Backend> backend = coordinator_.backend();
   Session session = *coordinator_.OpenSession();
@@ -82,7 +82,7 @@ TEST_F(DestructorTest, LastHandleDoesNotWaitForeverForAWatcher) {
   stuck->released.count_down();
 }
 
-TEST_F(UserCodeTest, AnOperationThatThrowsAbandonsItsAttempt) {
+TEST_F(UserCodeTest, OperationThatThrowsAbandonsItsAttempt) {
   absl::StatusOr<Begun> first = rival_.idempotency("s").Begin("k", "f");
   Captured<Result> result;
   IdempotencyStore::ResultCallback kept;
@@ -101,7 +101,7 @@ TEST_F(UserCodeTest, AnOperationThatThrowsAbandonsItsAttempt) {
   EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
 }
 
-TEST_F(UserCodeTest, AnOperationThatThrowsAfterItsResultKeepsTheResult) {
+TEST_F(UserCodeTest, ResultIsStoredIfTheOperationThrowsAfterCallingFinish) {
   Captured<Result> result;
   client_.idempotency("s").Execute(
       "k", "f",
@@ -114,7 +114,7 @@ TEST_F(UserCodeTest, AnOperationThatThrowsAfterItsResultKeepsTheResult) {
   EXPECT_EQ(OutcomeOf(*rival_.idempotency("s").Get("k")).value_or("lost"), "paid");
 }
 
-TEST_F(UserCodeTest, AStoresFunctionThatThrowsAbandonsTheAttempt) {
+TEST_F(UserCodeTest, ThrowingStoresPredicateAbandonsTheAttempt) {
   Captured<Result> result;
   IdempotencyStore::ResultCallback kept;
   client_.idempotency("s").Execute(
@@ -125,7 +125,7 @@ TEST_F(UserCodeTest, AStoresFunctionThatThrowsAbandonsTheAttempt) {
   EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
 }
 
-TEST_F(UserCodeTest, ALeaderThatThrowsResignsAndEndsTheRun) {
+TEST_F(UserCodeTest, LeaderFunctionThatThrowsResignsAndEndsRunWithUnknown) {
   Captured<absl::Status> ran;
   int terms = 0;
   client_.election("e").Run(
@@ -181,11 +181,11 @@ TEST_F(UserCodeTest, RetryingARefusalFromItsCallbackDoesNotRecurse) {
 }
 
 // Each callback advances the client's clocks by 5 ms. Together they take longer than the lease.
-class BurstTest : public ::testing::Test {
+class CallbackBurstTest : public ::testing::Test {
  protected:
   static constexpr int kWaiters = 600;
 
-  BurstTest() {
+  CallbackBurstTest() {
     client_ = node_.Open("tenure://n1:1", {.session = {.ttl = absl::Seconds(2)}}).value();
     held_ = client_.mutex("important").Lock().value();
     busy_ = member_->coordinator().mutex("busy").Lock().value();
@@ -219,20 +219,20 @@ class BurstTest : public ::testing::Test {
   int answered_ = 0;
 };
 
-TEST_F(BurstTest, LeaseSurvivesABurstOfSlowGrantCallbacks) {
+TEST_F(CallbackBurstTest, LeaseSurvivesABurstOfSlowGrantCallbacks) {
   Wait({});
   busy_ = LockGuard();
   ExpectTheLeaseToLast();
 }
 
-TEST_F(BurstTest, LeaseSurvivesABurstOfSlowTimeoutCallbacks) {
+TEST_F(CallbackBurstTest, LeaseSurvivesABurstOfSlowTimeoutCallbacks) {
   Wait({.wait = absl::Seconds(1)});
   ExpectTheLeaseToLast();
 }
 
 using UserCodeDeathTest = ClientTest;
 
-TEST_F(UserCodeDeathTest, ACallbackThatThrowsEndsTheProcess) {
+TEST_F(UserCodeDeathTest, CallbackThatThrowsAbortsTheProcess) {
   const auto done = [](const auto&) { throw std::runtime_error("from done"); };
   const absl::Duration time = absl::Seconds(1);
   const std::function<void()> calls[] = {

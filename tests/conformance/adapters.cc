@@ -43,7 +43,7 @@ Detached LockAndLead(Coordinator coordinator, Awaited<absl::Status>* result, Rev
       co_await co::Await<absl::Status>([&](auto done) { guard->Unlock(kLong, std::move(done)); }));
 }
 
-TEST_P(Conformance, CoroutinesWaitForEachCallInTurn) {
+TEST_P(Conformance, CoroutineLocksCampaignsObservesAndReleasesInSequence) {
   absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
   Awaited<absl::Status> result;
@@ -93,7 +93,7 @@ Detached WaitForLock(Mutex mutex, std::stop_token cancel, Awaited<absl::Status>*
   notify(guard.status());
 }
 
-TEST_P(Conformance, AStopTokenCancelsACoroutinesWait) {
+TEST_P(Conformance, StopTokenCancelsALockWaitInACoroutine) {
   absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
   std::stop_source stop;
@@ -147,7 +147,7 @@ TEST_P(Conformance, StdLockableWorksWithUniqueLockAndThrowsOnErrors) {
   StdLockable others(two().mutex("std"), {.cancel = stop.get_token()});
   try {
     const std::unique_lock<StdLockable> never(others);
-    ADD_FAILURE() << "it is held";
+    ADD_FAILURE() << "locking with a stopped token must throw";
   } catch (const LockError& error) {
     EXPECT_EQ(error.status().code(), absl::StatusCode::kCancelled) << error.what();
   }

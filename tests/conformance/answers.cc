@@ -39,7 +39,7 @@ struct Holder {
   Guard held = absl::UnavailableError("there is no session");
 };
 
-TEST_P(Conformance, L1DeposedLeaderThatRejoinsExpiresNoSession) {
+TEST_P(Conformance, L1DeposedRaftLeaderThatRejoinsExpiresNoSession) {
   NEEDS(Capability::kLeaderCut);
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
@@ -83,7 +83,7 @@ TEST_P(Conformance, L7SessionSurvivesOneFailedRenewal) {
   EXPECT_FALSE(holder.held->lost().stop_requested());
 }
 
-TEST_P(Conformance, L8ARenewalWhoseAnswerIsLostKeepsTheLease) {
+TEST_P(Conformance, L8RenewalWhoseAnswerIsLostKeepsTheLease) {
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
   holder.network.LoseFirst<RenewSession>(2, Fate::kLoseReply);
@@ -92,7 +92,7 @@ TEST_P(Conformance, L8ARenewalWhoseAnswerIsLostKeepsTheLease) {
   EXPECT_EQ(holder.session->state(), SessionState::kSafe);
 }
 
-TEST_P(Conformance, L11AWaitEndsWithItsSessionAndIsNeverGranted) {
+TEST_P(Conformance, L11WaitFailsWhenItsSessionIsClosedAndIsNeverGranted) {
   constexpr std::uint64_t kSeed = 11;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
@@ -110,7 +110,7 @@ TEST_P(Conformance, L11AWaitEndsWithItsSessionAndIsNeverGranted) {
       << "the lock went to the closed session";
 }
 
-TEST_P(Conformance, L15AReleaseThatFailedCanBeRetried) {
+TEST_P(Conformance, L15UnlockIsResentAfterLostMessagesEvenPastItsTimeout) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   Guard held = client.mutex("a").Lock();
@@ -129,7 +129,7 @@ TEST_P(Conformance, L15AReleaseThatFailedCanBeRetried) {
     EXPECT_FALSE(held->Valid());
     network.SetPolicy(nullptr);
     const Guard free = client.mutex("a").Lock({.wait = kLong});
-    EXPECT_TRUE(free.ok()) << free.status() << ": it deadlocked with itself";
+    EXPECT_TRUE(free.ok()) << free.status() << ": the timed-out release never took effect";
   }
 }
 
@@ -155,7 +155,7 @@ TEST_P(Conformance, L16ClosedSessionSendsNoMoreRenewals) {
 }
 
 // The old leader receives no event, and its successor proclaims the same value.
-TEST_P(Conformance, E1LeadershipIsJudgedByTimeNotByNames) {
+TEST_P(Conformance, E1ExpiredLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameValue) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());

@@ -38,7 +38,7 @@ void Await(const std::stop_token& lost) {
   fired.Get();
 }
 
-TEST_P(Conformance, ABrokenLocksHolderLearnsByWhomAndWhy) {
+TEST_P(Conformance, HolderOfABrokenLockLearnsWhoBrokeItAndWhy) {
   Coordinator admin = Admin(fixture());
   auto held = one().mutex("a").Lock({.wait = kLong});
   auto other = one().mutex("b").Lock({.wait = kLong});
@@ -48,7 +48,7 @@ TEST_P(Conformance, ABrokenLocksHolderLearnsByWhomAndWhy) {
   ASSERT_TRUE(admin.BreakLock("a", held->token(), kReason, kLong).ok());
   Await(held->lost());
   ExpectBroken(held->status(), "a");
-  EXPECT_TRUE(other->status().ok()) << "its session lives";
+  EXPECT_TRUE(other->status().ok()) << "other locks of the session stay valid";
   // The guard keeps the reason when it is moved.
   const LockGuard moved = *std::move(held);
   ExpectBroken(moved.status(), "a");
@@ -99,7 +99,7 @@ TEST_P(Conformance, BreakOfOneLockShowsInItsGuardAndInTheSet) {
   ExpectBroken((*set)[1].status(), "b");
 }
 
-TEST_P(Conformance, LeaderLearnsByWhomItsLeadershipWasBrokenAndWhy) {
+TEST_P(Conformance, ElectionLeaderLearnsWhoBrokeItsLeadershipAndWhy) {
   Coordinator admin = Admin(fixture());
   const auto lead = one().election("e").Campaign({.wait = kLong});
   ASSERT_TRUE(lead.ok()) << lead.status();
@@ -109,7 +109,7 @@ TEST_P(Conformance, LeaderLearnsByWhomItsLeadershipWasBrokenAndWhy) {
   ExpectBroken(lead->status(), "the lead of e");
 }
 
-TEST_P(Conformance, AnAttemptLearnsByWhomItWasBrokenAndWhy) {
+TEST_P(Conformance, BrokenAttemptReportsWhoBrokeItAndWhy) {
   Coordinator admin = Admin(fixture());
   IdempotencyStore store = one().idempotency("s");
   const auto alone = store.Begin("k", "f", {.wait = kLong});
@@ -127,7 +127,7 @@ TEST_P(Conformance, AnAttemptLearnsByWhomItWasBrokenAndWhy) {
 
 // After the attempt's deadline, another session takes its key or its lock. The status names that
 // session.
-TEST_P(Conformance, AnAttemptLearnsByWhomItWasTakenOver) {
+TEST_P(Conformance, OverdueAttemptReportsWhichSessionTookItOver) {
   constexpr absl::Duration kSoon = absl::Milliseconds(50);
   Coordinator next = fixture().Connect({.session = {.label = "next@host"}});
   IdempotencyStore store = one().idempotency("s");

@@ -9,7 +9,7 @@ namespace {
 
 constexpr absl::Duration kHeartbeat = absl::Milliseconds(50);
 constexpr absl::Duration kQuickElectionTimeout = absl::Milliseconds(150);
-// Longer than a turn with a thousand commands takes, under a sanitizer on a busy host.
+// Longer than a Loop turn with a thousand commands takes, under a sanitizer on a busy host.
 constexpr absl::Duration kSlowElectionTimeout = absl::Seconds(2);
 
 }  // namespace

@@ -85,7 +85,7 @@ class BackendFixture {
   // Needs kRestart. Replaces the cluster with a new, empty cluster at the same addresses. Returns
   // true if existing clients reconnect to the new cluster.
   virtual bool Restart() {
-    ADD_FAILURE() << "there is nothing to start again";
+    ADD_FAILURE() << "there is no cluster to restart";
     return false;
   }
   // How many background threads may start or end while a test counts threads.

@@ -168,7 +168,7 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   EXPECT_EQ(again->change.value, "c");
 }
 
-TEST_P(Conformance, SlowObserverReportsAGap) {
+TEST_P(Conformance, ObserverThatFallsFarBehindReportsAGapAndCatchesUp) {
   Observer observer = two().election("e").Observe();
   ASSERT_TRUE(observer.Next(kLong).ok());
   Leadership leader = Win(one(), "0");
@@ -213,8 +213,8 @@ TEST_P(Conformance, CancelledNextMissesNoChange) {
   EXPECT_EQ(reported->change.value, "b");
 }
 
-// E2: a late Resign or Proclaim of an earlier leader must not affect the successor's term.
-TEST_P(Conformance, E2ALateResignLeavesTheSuccessorAlone) {
+// E2: a late Resign or Proclaim of an earlier leader must not affect the successor's leadership.
+TEST_P(Conformance, E2LateResignOrProclaimDoesNotAffectTheSuccessor) {
   RawClient late(one(), {1, 1});
   const SessionId session = late.Get<SessionOpened>(OpenSession{kTtlNs, "late"}).session;
   const Revision term = late.Get<LockGranted>(Campaign{"e", 0, "", 0}, session, 1).token;
@@ -229,8 +229,8 @@ TEST_P(Conformance, E2ALateResignLeavesTheSuccessorAlone) {
   EXPECT_EQ(seen->leader.value, "next");
 }
 
-// E4: a resent campaign gets the same term, even over another connection.
-TEST_P(Conformance, E4ARepeatedCampaignMakesOneLeader) {
+// E4: a resent campaign gets the same election term, even over another connection.
+TEST_P(Conformance, E4ResentCampaignGetsTheSameElectionTermAndIsNotQueued) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "twice"}).session;
   const Campaign campaign{"e", kWaitForever, "", 0};
@@ -244,7 +244,7 @@ TEST_P(Conformance, E4ARepeatedCampaignMakesOneLeader) {
 }
 
 // E5: lost() fires once for a leader. A candidate only gets an error.
-TEST_P(Conformance, E5LostFiresOnceAndOnlyForALeader) {
+TEST_P(Conformance, E5SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate) {
   constexpr std::uint64_t kSeed = 5;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
@@ -290,7 +290,7 @@ TEST_P(Conformance, RunLeadsAgainUntilItIsStopped) {
             absl::StatusCode::kInvalidArgument);
 }
 
-// E4, E5: lost() fires once, for the term that was lost. Then Run() wins the next term.
+// E4, E5: lost() fires once, for the leadership that was lost. Then Run() wins the election again.
 TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
   constexpr std::uint64_t kSeed = 45;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
@@ -329,8 +329,8 @@ TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
   EXPECT_EQ(losses, 1);
 }
 
-// Three terms: the callback drops the first, hands the second to the test's thread, and stops Run()
-// in the third.
+// Run() wins three times. The callback drops the first leadership, hands the second to the test's
+// thread, and stops Run() during the third.
 TEST_P(Conformance, CallbackRunLeadsAgainUntilItIsStopped) {
   std::stop_source stop;
   std::vector<Revision> terms;
@@ -354,7 +354,8 @@ TEST_P(Conformance, CallbackRunLeadsAgainUntilItIsStopped) {
       ran.Callback());
   Leadership kept = second.Get();
   Lead other = two().election("e").Campaign({.wait = absl::ZeroDuration()});
-  EXPECT_EQ(other.status().code(), absl::StatusCode::kAborted) << "the second term lasts";
+  EXPECT_EQ(other.status().code(), absl::StatusCode::kAborted)
+      << "the second leadership is still held";
   EXPECT_TRUE(kept.Resign(kLong).ok());
   std::move(after_second)();
   EXPECT_TRUE(ran.Get().ok());
@@ -402,7 +403,7 @@ TEST_P(Conformance, EachElectionCallHasACallbackForm) {
   EXPECT_EQ(news->holder.session, 0u);
 }
 
-TEST_P(Conformance, ElectionsAreListed) {
+TEST_P(Conformance, ListElectionsReturnsPagesInNameOrder) {
   std::vector<Lead> leads;
   for (const char* name : {"b", "a", "c"}) {
     leads.push_back(one().election(name).Campaign({.value = name, .wait = kLong}));
@@ -488,7 +489,7 @@ TEST_P(Conformance, E3LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   EXPECT_FALSE(leader->Valid());
 }
 
-TEST_P(Conformance, ALeaderKeepsItsTermWhenTheClustersLeaderDies) {
+TEST_P(Conformance, ElectionLeaderKeepsItsLeadershipWhenTheRaftLeaderDies) {
   NEEDS(Capability::kLeaderKill);
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();

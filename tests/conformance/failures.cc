@@ -104,7 +104,7 @@ TEST_P(Conformance, LockStaysExclusiveWhileTheLeaderDies) {
 }
 
 // The new leader repeats the original replies to commands that were applied before the fail-over.
-TEST_P(Conformance, RetriesOverAFailOverTakeEffectOnce) {
+TEST_P(Conformance, CommandsResentAfterAFailOverGetTheirOriginalReplies) {
   NEEDS(Capability::kLeaderKill);
   RawClient client(one(), {5, 6});
   const OpenSession open{30'000'000'000, "raw"};
@@ -128,7 +128,7 @@ TEST_P(Conformance, RetriesOverAFailOverTakeEffectOnce) {
 }
 
 // The holder crashes, and then the leader that granted its lock dies.
-TEST_P(Conformance, L2NextLeaderExpiresACrashedHolder) {
+TEST_P(Conformance, L2NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
   NEEDS(Capability::kLeaderKill);
   RawClient dead(two(), {7, 8});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
@@ -142,7 +142,7 @@ TEST_P(Conformance, L2NextLeaderExpiresACrashedHolder) {
 // ---- The whole cluster is down
 
 // The session goes from safe to jeopardy to expired, by the holder's own clock alone.
-TEST_P(Conformance, AnOutageEndsASessionByItsOwnDeadline) {
+TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
   NEEDS(Capability::kOutage);
   // Long enough for a leader to die meanwhile on a slow machine.
   absl::StatusOr<Session> session = one().OpenSession({.ttl = absl::Seconds(3)});
@@ -217,7 +217,7 @@ TEST_P(Conformance, CallsTimeOutWithUnavailableDuringAnOutage) {
   fixture().TakeDown();
   const absl::Duration limit = absl::Milliseconds(300);
   EXPECT_EQ(one().mutex("a").Lock({.wait = limit}).status().code(), absl::StatusCode::kUnavailable)
-      << "by the implicit session, which cannot be opened";
+      << "the implicit session cannot be opened";
   EXPECT_EQ(session->mutex("a").Lock({.wait = limit}).status().code(),
             absl::StatusCode::kUnavailable);
   EXPECT_EQ(one().OpenSession({.open_timeout = limit}).status().code(),

@@ -99,7 +99,7 @@ TEST_P(Conformance, EmptyHandlesRefuseAllCalls) {
 
 // ---- Limits
 
-TEST_P(Conformance, NamesValuesAndLabelsHaveLimits) {
+TEST_P(Conformance, OversizedNamesValuesAndLabelsAreRefused) {
   const auto with_name = [this](std::size_t bytes) {
     return one().mutex(std::string(bytes, 'n')).Lock({.wait = kLong}).status().code();
   };
@@ -141,7 +141,7 @@ TEST_P(Conformance, InvalidWaitsAndTtlsAreRefused) {
   EXPECT_EQ(code(absl::InfiniteDuration()), absl::StatusCode::kInvalidArgument);
 }
 
-TEST_P(Conformance, TtlsAreClamped) {
+TEST_P(Conformance, GrantedTtlIsClampedToTheClustersMinimumAndMaximum) {
   RawClient client(one(), {3, 4});
   EXPECT_EQ(client.Get<SessionOpened>(OpenSession{1'000'000, "short"}).ttl_ns, 1'000'000'000);
   const absl::StatusOr<Session> longest = one().OpenSession({.ttl = absl::Hours(10)});
@@ -154,7 +154,7 @@ TEST_P(Conformance, TtlsAreClamped) {
 
 // A child has neither the parent's threads nor its sessions. Its calls fail, and its destructors
 // leave the parent's lock held.
-TEST_P(Conformance, AForkedChildIsRefused) {
+TEST_P(Conformance, ForkedChildCannotUseOrReleaseTheParentsLock) {
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();

@@ -50,7 +50,7 @@ TEST_P(Conformance, OperationRunsOnceAndAllCallersGetItsResult) {
   EXPECT_EQ(*OutcomeOf(*seen), "receipt 1");
 }
 
-TEST_P(Conformance, ScopesKeepKeysApart) {
+TEST_P(Conformance, SameKeyInDifferentScopesIsIndependent) {
   EXPECT_EQ(*one().idempotency("s").Execute("k", "f", [](Attempt&) -> Text { return "in s"; }),
             "in s");
   EXPECT_EQ(*one().idempotency("t").Execute("k", "g", [](Attempt&) -> Text { return "in t"; }),
@@ -87,7 +87,7 @@ TEST_P(Conformance, ConcurrentCallersRunTheOperationOnce) {
 }
 
 // I1: an executor whose attempt was taken over can store nothing.
-TEST_P(Conformance, I1ALateExecutorIsRefused) {
+TEST_P(Conformance, I1ExecutorWhoseAttemptWasTakenOverCannotStoreAnything) {
   // This deadline expires almost at once, so the next Begin takes over.
   Begun late = Start(one(), "k", {.deadline = absl::Milliseconds(1)});
   const Begun next = Start(two(), "k");
@@ -101,7 +101,7 @@ TEST_P(Conformance, I1ALateExecutorIsRefused) {
 }
 
 // I2: the key of a crashed executor becomes free only when its session ends.
-TEST_P(Conformance, I2ADeadExecutorsKeyIsTakenOver) {
+TEST_P(Conformance, I2KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
   RawClient dead(one(), {1, 1});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{kTtlNs, "dead"}).session;
   tenure::Begin begin;
@@ -124,7 +124,7 @@ TEST_P(Conformance, I2ADeadExecutorsKeyIsTakenOver) {
   EXPECT_EQ(next->attempt.number(), 2u);
 }
 
-TEST_P(Conformance, I3AnotherFingerprintIsRefused) {
+TEST_P(Conformance, I3SameKeyWithADifferentFingerprintIsRefused) {
   const auto run = [](Attempt&) -> Text { return "done"; };
   EXPECT_TRUE(one().idempotency("s").Execute("k", Fingerprint("10 EUR"), run).ok());
   const Text other = two().idempotency("s").Execute("k", Fingerprint("20 EUR"), run);
@@ -133,7 +133,7 @@ TEST_P(Conformance, I3AnotherFingerprintIsRefused) {
 }
 
 // I5: a transient failure is retried. A permanent failure is stored and returned to all callers.
-TEST_P(Conformance, I5OnlyLastingFailuresAreStored) {
+TEST_P(Conformance, I5PermanentFailuresAreStoredAndTransientOnesRunAgain) {
   int runs = 0;
   const auto busy = [&runs](Attempt&) -> Text {
     ++runs;
@@ -161,7 +161,7 @@ TEST_P(Conformance, I5OnlyLastingFailuresAreStored) {
 }
 
 // I4: the retention is measured in cluster time.
-TEST_P(Conformance, I4AnOutcomeIsForgottenAfterItsRetention) {
+TEST_P(Conformance, I4OutcomeIsForgottenAfterItsRetention) {
   const auto run = [](Attempt&) -> Text { return "done"; };
   const auto short_lived = [&](const std::string& key, absl::Duration retention) {
     EXPECT_EQ(*one().idempotency("s").Execute(key, "f", run, {.retention = retention}), "done");
@@ -225,11 +225,13 @@ TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
                 .code(),
             absl::StatusCode::kUnknown);
   EXPECT_EQ(answered("j", with(broke)).status(), broke);
-  EXPECT_EQ(two().idempotency("s").Get("j")->attempts, 4u) << "each was abandoned but the last";
+  EXPECT_EQ(two().idempotency("s").Get("j")->attempts, 4u)
+      << "all attempts but the last were abandoned";
   EXPECT_EQ(answered("j", never).status(), broke);
 }
 
-// A caller that gets "refused" assumes that nothing happened, and might charge a card twice.
+// A caller that gets "refused" assumes that nothing happened, and might charge a card twice. So a
+// result that could not be stored must be reported as uncertain.
 TEST_P(Conformance, OperationThatRanButWasNotStoredReportsUncertain) {
   const Text late = one().idempotency("s").Execute("k", "f", [&](Attempt& attempt) -> Text {
     EXPECT_TRUE(two().BreakAttempt("s", "k", attempt.token(), "stuck", kLong).ok());
@@ -256,7 +258,7 @@ TEST_P(Conformance, I6NextAttemptGetsTheLastCheckpoint) {
   EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kLong})->result, "done");
 }
 
-TEST_P(Conformance, AnAttemptHasOneOutcome) {
+TEST_P(Conformance, CompletedAttemptRefusesASecondOutcome) {
   Begun begun = Start(one(), "k");
   EXPECT_TRUE(begun.attempt.Complete("done", kLong).ok());
   EXPECT_EQ(begun.attempt.Complete("again", kLong).code(), absl::StatusCode::kAborted);
@@ -269,7 +271,7 @@ TEST_P(Conformance, OversizedResponseIsRefusedAndTheAttemptStaysOpen) {
   Begun begun = Start(one(), "k");
   EXPECT_EQ(begun.attempt.Complete(std::string(70'000, 'x'), kLong).code(),
             absl::StatusCode::kInvalidArgument);
-  // X2: a response too large for a frame between members must not block later commands.
+  // X2: a response too large for one message between members must not block later commands.
   EXPECT_EQ(begun.attempt.Complete(std::string(5 << 20, 'x'), kLong).code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(begun.attempt.Checkpoint(std::string(5'000, 'x'), kLong).code(),
@@ -278,7 +280,7 @@ TEST_P(Conformance, OversizedResponseIsRefusedAndTheAttemptStaysOpen) {
   EXPECT_TRUE(begun.attempt.Complete(std::string(60'000, 'x'), kLong).ok());
 }
 
-TEST_P(Conformance, BadKeysAreRefused) {
+TEST_P(Conformance, BeginRefusesInvalidKeysFingerprintsScopesAndDurations) {
   IdempotencyStore store = one().idempotency("s");
   for (const absl::Status& status :
        {store.Begin("", "f", {.wait = kLong}).status(),
@@ -309,8 +311,8 @@ TEST_P(Conformance, WaitReturnsTheOutcomeWithoutStartingAnAttempt) {
   EXPECT_EQ(outcome->result.status(), absl::NotFoundError("no such account"));
 }
 
-// Every waiter gets its own copy at the same moment. Together the copies exceed a frame and a send
-// queue.
+// Every waiter gets its own copy at the same moment. Together the copies exceed the size limits of
+// a message and of a send queue.
 TEST_P(Conformance, LargeOutcomeReachesAllWaiters) {
   // Under a sanitizer, 400 waiters would take as long as a lease.
   constexpr std::size_t kWaiting = testing::kSanitized ? 100 : 400;
@@ -340,12 +342,13 @@ TEST_P(Conformance, WaitingBeginEndsOnTimeoutOrCancel) {
                                waiting.Callback());
   stop.request_stop();
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
-  const Text never = two().idempotency("s").Execute("k", "f",
-                                                    [](Attempt&) -> Text {
-                                                      ADD_FAILURE() << "it is in progress";
-                                                      return "";
-                                                    },
-                                                    {.wait = absl::Milliseconds(1)});
+  const Text never = two().idempotency("s").Execute(
+      "k", "f",
+      [](Attempt&) -> Text {
+        ADD_FAILURE() << "the operation must not run while another attempt is in progress";
+        return "";
+      },
+      {.wait = absl::Milliseconds(1)});
   EXPECT_FALSE(never.ok());
 }
 
@@ -362,7 +365,7 @@ TEST_P(Conformance, ForgottenKeyCanBeUsedAgain) {
       "second");
 }
 
-TEST_P(Conformance, AnAttemptEndsWithItsSession) {
+TEST_P(Conformance, ClosingTheSessionInvalidatesItsAttemptAndFreesTheKey) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
   absl::StatusOr<Begun> begun = session->idempotency("s").Begin("k", "f", {.wait = kLong});
@@ -385,7 +388,7 @@ TEST_P(Conformance, AttemptCanHoldALockUnderTheSameToken) {
   EXPECT_EQ(two().idempotency("s").Get("k", kLong)->lock, "x");
   const auto other = two().idempotency("s").Begin("l", "f", {.lock = "x"});
   ASSERT_TRUE(other.ok()) << other.status();
-  EXPECT_EQ(other->state, Begun::State::kInProgress) << "another key, the same lock";
+  EXPECT_EQ(other->state, Begun::State::kInProgress) << "a different key waits for the same lock";
   EXPECT_EQ(two().idempotency("s").Begin("k", "f").status().code(), absl::StatusCode::kOk);
   EXPECT_EQ(two().idempotency("s").Begin("k", "f", {.lock = "y"}).status().code(),
             absl::StatusCode::kFailedPrecondition)
@@ -426,7 +429,7 @@ TEST_P(Conformance, AttemptCanHoldALockUnderTheSameToken) {
   EXPECT_TRUE(two().mutex("x").TryLock().ok());
 }
 
-TEST_P(Conformance, AnAttemptAndItsLockOutliveTheLeader) {
+TEST_P(Conformance, AttemptAndItsLockSurviveTheRaftLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   Begun begun = Start(one(), "k", {.lock = "x"});
   Awaited<absl::StatusOr<Begun>> waiting;
@@ -444,7 +447,7 @@ TEST_P(Conformance, AnAttemptAndItsLockOutliveTheLeader) {
   EXPECT_GT(waited->attempt.token(), begun.attempt.token());
 }
 
-TEST_P(Conformance, AnOutcomeOutlivesTheLeader) {
+TEST_P(Conformance, StoredOutcomeAndRunningAttemptSurviveTheRaftLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   int runs = 0;
   const auto run = [&runs](Attempt&) -> Text { return "run " + std::to_string(++runs); };

@@ -48,7 +48,7 @@ TEST(LocalBackend, WorkDeferredByAnEventRunsRightAfterItsDelivery) {
   EXPECT_TRUE(deferred);
 }
 
-TEST(LocalBackend, StatusNamesTheVersionsOfThisLibrary) {
+TEST(LocalBackend, StatusReportsTheLibraryProtocolAndDataFormatVersions) {
   const std::shared_ptr<Backend> backend = backends::LocalBackend::New();
   std::promise<absl::StatusOr<Reply>> answer;
   backend->Call({.operation = GetStatus{}}, {},

@@ -21,7 +21,7 @@ namespace {
 using ::testing::HasSubstr;
 using Guard = absl::StatusOr<LockGuard>;
 
-TEST_P(Conformance, LockAndUnlock) {
+TEST_P(Conformance, GuardIsValidAfterLockAndEmptyAfterUnlock) {
   Guard guard = one().mutex("a").Lock();
   ASSERT_TRUE(guard.ok()) << guard.status();
   EXPECT_EQ(guard->name(), "a");
@@ -48,7 +48,7 @@ TEST_P(Conformance, L21TokensIncreaseAcrossAllLocks) {
   }
 }
 
-TEST_P(Conformance, RefusedTryNamesTheHolder) {
+TEST_P(Conformance, RefusedTryLockNamesTheHolder) {
   absl::StatusOr<Session> session = one().OpenSession({.label = "host-3"});
   ASSERT_TRUE(session.ok()) << session.status();
   Guard held = session->mutex("invoices/42").Lock();
@@ -60,13 +60,13 @@ TEST_P(Conformance, RefusedTryNamesTheHolder) {
   EXPECT_THAT(refused.status().message(), HasSubstr(absl::StrCat("token ", held->token())));
 }
 
-TEST_P(Conformance, OneSessionContendsWithItself) {
+TEST_P(Conformance, TryLockIsRefusedIfTheSameSessionHoldsTheLock) {
   const Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   EXPECT_EQ(one().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
 }
 
-TEST_P(Conformance, WaitEndsWithTheGrant) {
+TEST_P(Conformance, WaiterIsGrantedTheLockWhenTheHolderUnlocks) {
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   const Revision first = held->token();
@@ -86,9 +86,9 @@ TEST_P(Conformance, DestroyedGuardReleasesTheLock) {
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
 }
 
-// An unanswered wait ends with a different error. So the wait is long enough for a busy host to
-// answer.
-TEST_P(SteadyConformance, WaitEndsAtItsDeadline) {
+// A wait that the cluster never answers returns kUnavailable instead of kAborted. So this wait is
+// long enough for a busy host to answer.
+TEST_P(SteadyConformance, WaitForAHeldLockReturnsAbortedAtItsDeadline) {
   const Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   const Guard late = two().mutex("a").Lock({.wait = absl::Seconds(2)});
@@ -122,7 +122,7 @@ TEST_P(Conformance, CancelEndsTheWait) {
 }
 
 // L20: each release grants the lock to one waiter, and wakes no other.
-TEST_P(Conformance, L20HandOverIsFirstInFirstOutAndWakesOne) {
+TEST_P(Conformance, L20EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   constexpr std::size_t kWaiters = 20;
@@ -260,7 +260,7 @@ TEST_P(Conformance, InspectShowsHolderAndQueue) {
   EXPECT_FALSE(waited.Get().ok());
 }
 
-TEST_P(Conformance, ListsArePaged) {
+TEST_P(Conformance, ListLocksReturnsAllLocksInPagesOfTheGivenSize) {
   std::vector<LockGuard> guards;
   for (int i = 0; i < 7; ++i) {
     Guard guard = one().mutex(absl::StrCat("list/", i)).Lock();

@@ -129,7 +129,8 @@ TEST(MemberLeadership, KilledLeaderLosesLeadershipAndAnotherMemberLeads) {
   EXPECT_FALSE(lost.stop_requested());
   cluster.Kill(first);
   EXPECT_TRUE(lost.stop_requested());
-  EXPECT_FALSE(leads[static_cast<std::size_t>(first)].IsLeader()) << "it outlives its member";
+  EXPECT_FALSE(leads[static_cast<std::size_t>(first)].IsLeader())
+      << "the handle stays usable after its member is destroyed";
   while (leader() == -1) std::this_thread::yield();
   EXPECT_GT(leads[static_cast<std::size_t>(leader())].term(), term);
   EXPECT_FALSE(GroupLeadership().IsLeader());

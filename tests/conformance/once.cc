@@ -23,7 +23,7 @@ TEST_P(Conformance, OpenSessionIsIdempotent) {
 }
 
 // L13: a client with another instance key is refused, even if it has the same label.
-TEST_P(Conformance, L13ASessionBelongsToItsOpenersKey) {
+TEST_P(Conformance, L13CommandsWithAnotherInstanceKeyAreRefusedDespiteTheSameLabel) {
   const SessionId session =
       RawClient(one(), {1, 1}).Get<SessionOpened>(OpenSession{kTtlNs, "same"}).session;
   RawClient other(two(), {1, 2});
@@ -34,7 +34,7 @@ TEST_P(Conformance, L13ASessionBelongsToItsOpenersKey) {
 }
 
 // L10: the first unlock took effect, and another client holds the lock now.
-TEST_P(Conformance, L10ARepeatedUnlockFreesNoLaterGrant) {
+TEST_P(Conformance, L10RepeatedUnlockDoesNotReleaseALaterGrant) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   const Revision token = client.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
@@ -50,7 +50,7 @@ TEST_P(Conformance, L10ARepeatedUnlockFreesNoLaterGrant) {
 }
 
 // L12: a resent acquire must not queue behind its own grant.
-TEST_P(Conformance, L12RepeatedAcquireGetsItsOwnGrant) {
+TEST_P(Conformance, L12ResentAcquireGetsTheSameTokenAndIsNotQueued) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   const AcquireLock acquire{"a", kWaitForever, ""};
@@ -72,7 +72,7 @@ TEST_P(Conformance, T14CancelBeforeItsAcquireLeavesTheLockFree) {
 }
 
 // L9: a gate that has seen the successor's token refuses the stale holder.
-TEST_P(Conformance, L9TheGateRefusesTheEarlierHolder) {
+TEST_P(Conformance, L9FencingGateRefusesAHolderWhoseSessionEnded) {
   constexpr std::uint64_t kSeed = 9;
   FencingGate gate;
   Coordinator third = fixture().Connect({.seed = kSeed});
@@ -81,7 +81,7 @@ TEST_P(Conformance, L9TheGateRefusesTheEarlierHolder) {
   const Guard late = session->mutex("a").Lock({.wait = absl::Seconds(20)});
   ASSERT_TRUE(late.ok()) << late.status();
   EXPECT_TRUE(gate.Admit(late->token()).ok());
-  EXPECT_TRUE(gate.Admit(late->token()).ok()) << "as often as it likes";
+  EXPECT_TRUE(gate.Admit(late->token()).ok()) << "the same token may be admitted repeatedly";
   // The cluster ends the holder's session, and the holder writes without checking Valid().
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
   const Guard next = two().mutex("a").Lock({.wait = absl::Seconds(20)});

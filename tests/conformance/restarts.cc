@@ -43,8 +43,9 @@ std::vector<Revision> AcquireOneOfEach(Coordinator& client) {
   return tokens;
 }
 
-// So a resource that outlives the cluster refuses the holders from before the restart.
-TEST_P(Conformance, L22TokensKeepIncreasingAfterAFullRestart) {
+// Tokens must keep increasing, so that a resource that outlives the cluster refuses the holders
+// from before the restart.
+TEST_P(Conformance, L22TokensKeepIncreasingAfterTheClusterRestartsWithoutItsData) {
   NEEDS(Capability::kRestart);
   std::vector<Revision> last = AcquireOneOfEach(one());
   for (int restarts = 0; restarts < 2; ++restarts) {
@@ -61,7 +62,7 @@ TEST_P(Conformance, L22TokensKeepIncreasingAfterAFullRestart) {
 }
 
 // The old holder learns of its loss, and its unlock leaves the new holder's lock intact.
-TEST_P(Conformance, HoldersLoseTheirLocksAfterAFullRestart) {
+TEST_P(Conformance, HoldersLoseTheirLocksAfterTheClusterRestartsWithoutItsData) {
   NEEDS(Capability::kRestart);
   Coordinator old = fixture().Connect();
   absl::StatusOr<Session> session = old.OpenSession({.ttl = absl::Seconds(2)});

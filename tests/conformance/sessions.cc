@@ -65,8 +65,9 @@ void CancelLate(Coordinator& coordinator, const Ask& open) {
   network.AwaitHeld();
   EXPECT_FALSE(opened.IsReady());
   stop.request_stop();
-  EXPECT_EQ(opened.Get().status().code(), absl::StatusCode::kCancelled) << "without the answer";
-  EXPECT_FALSE(closed.IsReady()) << "it is not known to be open yet";
+  EXPECT_EQ(opened.Get().status().code(), absl::StatusCode::kCancelled)
+      << "the cancel does not wait for the reply";
+  EXPECT_FALSE(closed.IsReady()) << "no close is sent before the reply names the session";
   network.Release();
   const SessionId session = closed.Get();
   EXPECT_NE(session, 0u);
@@ -78,14 +79,14 @@ void CancelLate(Coordinator& coordinator, const Ask& open) {
   }
 }
 
-TEST_P(SteadyConformance, ACancelledOpeningLeavesNoSession) {
+TEST_P(SteadyConformance, CancellingCallbackOpenSessionClosesTheSessionOpenedMeanwhile) {
   NEEDS(Capability::kSessions);
   CancelLate(one(), [](Coordinator& client, SessionOptions options, auto done) {
     client.OpenSession(std::move(options), std::move(done));
   });
 }
 
-TEST_P(SteadyConformance, ACancelledBlockingOpeningLeavesNoSession) {
+TEST_P(SteadyConformance, CancellingBlockingOpenSessionClosesTheSessionOpenedMeanwhile) {
   NEEDS(Capability::kSessions);
   std::thread blocked;
   CancelLate(one(), [&](Coordinator& client, SessionOptions options, auto done) {
@@ -101,7 +102,7 @@ Detached OpenInACoroutine(Coordinator client, SessionOptions options,
   done(co_await co::OpenSession(std::move(client), options));
 }
 
-TEST_P(SteadyConformance, ACoroutinesCancelledOpeningLeavesNoSession) {
+TEST_P(SteadyConformance, CancellingCoroutineOpenSessionClosesTheSessionOpenedMeanwhile) {
   NEEDS(Capability::kSessions);
   CancelLate(one(), [](Coordinator& client, SessionOptions options, auto done) {
     OpenInACoroutine(client, std::move(options), std::move(done));
@@ -138,26 +139,26 @@ TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   EXPECT_EQ(session->state(), SessionState::kClosed);
   EXPECT_FALSE(session->Valid());
   EXPECT_FALSE(a->Valid());
-  EXPECT_FALSE(session->lost().stop_requested()) << "its owner closed it: that is no loss";
+  EXPECT_FALSE(session->lost().stop_requested()) << "Close() does not fire lost()";
   EXPECT_EQ(session->mutex("a").Lock().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(a->Unlock().code(), absl::StatusCode::kNotFound);
-  EXPECT_TRUE(session->Close().ok()) << "harmless to repeat";
+  EXPECT_TRUE(session->Close().ok()) << "a second Close() succeeds";
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
   EXPECT_TRUE(two().mutex("b").Lock({.wait = absl::Seconds(20)}).ok());
 }
 
-TEST_P(Conformance, LastHandleClosesTheSession) {
+TEST_P(Conformance, GuardKeepsItsSessionOpenUntilTheGuardIsDestroyed) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok());
   Guard held = session->mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   *session = Session();
-  EXPECT_TRUE(held->Valid()) << "the guard keeps it";
+  EXPECT_TRUE(held->Valid()) << "the guard keeps the session open";
   *held = LockGuard();
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
 }
 
-TEST_P(Conformance, HandlesOutliveTheCoordinator) {
+TEST_P(Conformance, MutexAndGuardStillWorkAfterTheirCoordinatorIsDestroyed) {
   Coordinator third = fixture().Connect();
   Mutex mutex = third.mutex("a");
   third = Coordinator();
@@ -169,7 +170,7 @@ TEST_P(Conformance, HandlesOutliveTheCoordinator) {
 }
 
 // A crashed client's lock goes to the next waiter only when its lease has expired.
-TEST_P(Conformance, SilentSessionExpires) {
+TEST_P(Conformance, UnrenewedSessionExpiresAndItsLockGoesToTheWaiter) {
   RawClient dead(two(), {1, 2});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
@@ -181,7 +182,7 @@ TEST_P(Conformance, SilentSessionExpires) {
 }
 
 // Needs a steady leader, because a fail-over may take longer than this lease.
-TEST_P(SteadyConformance, RenewalKeepsAShortSession) {
+TEST_P(SteadyConformance, RenewalsKeepALockHeldBeyondAShortTtl) {
   absl::StatusOr<Session> session = one().OpenSession({.ttl = absl::Seconds(1)});
   ASSERT_TRUE(session.ok());
   const Guard held = session->mutex("a").Lock();
@@ -274,7 +275,7 @@ TEST_P(Conformance, LockIsExclusiveAmongThreads) {
   EXPECT_EQ(counter.load(), 300);
 }
 
-TEST_P(Conformance, L18AThousandWaitsCostNoThread) {
+TEST_P(Conformance, L18ThousandPendingWaitsStartNoExtraThreads) {
   constexpr int kWaits = 1000;
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());

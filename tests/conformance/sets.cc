@@ -29,13 +29,13 @@ void AwaitWaiters(Coordinator& coordinator, const std::string& name, std::size_t
   }
 }
 
-TEST_P(Conformance, SeveralLocksAreTakenAllOrNone) {
+TEST_P(Conformance, AcquireAllTakesAllLocksOrNone) {
   Guard b = two().mutex("b").Lock({.wait = kLong});
   ASSERT_TRUE(b.ok()) << b.status();
   const Set none = one().AcquireAll({{"a"}, {"b"}}, {.wait = absl::ZeroDuration()});
   EXPECT_EQ(none.status().code(), absl::StatusCode::kAborted) << none.status();
   EXPECT_THAT(none.status().message(), HasSubstr("b is held by"));
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok()) << "nothing was taken";
+  EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok()) << "the refused set holds no lock";
   Awaited<Set> waiting;
   one().AcquireAll({{"a"}, {"b", LockMode::kShared}}, {}, waiting.Callback());
   AwaitWaiters(two(), "b", 1);
@@ -59,7 +59,7 @@ TEST_P(Conformance, SeveralLocksAreTakenAllOrNone) {
   EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
 }
 
-TEST_P(Conformance, SetsInOppositeOrdersDoNotDeadlock) {
+TEST_P(Conformance, LockSetsInOppositeOrdersDoNotDeadlock) {
   constexpr std::size_t kRounds = 5;
   std::vector<Awaited<Revision>> all(2 * kRounds);
   // Each set is released as soon as it is granted. A deadlock would make Get() time out.
@@ -78,7 +78,7 @@ TEST_P(Conformance, SetsInOppositeOrdersDoNotDeadlock) {
   EXPECT_EQ(tokens.size(), all.size());
 }
 
-TEST_P(Conformance, L14CancelledSetLeavesAllItsLocksFree) {
+TEST_P(Conformance, L14CancelledLockSetLeavesAllItsLocksFree) {
   Guard b = two().mutex("b").Lock({.wait = kLong});
   ASSERT_TRUE(b.ok()) << b.status();
   std::stop_source stop;
@@ -117,8 +117,8 @@ TEST_P(Conformance, LockDelayOfASetAppliesOnlyToLostExclusiveLocks) {
   ASSERT_TRUE(two().BreakLock("a", set->token(), "", kLong).ok());
   ASSERT_TRUE(two().BreakLock("c", set->token(), "", kLong).ok());
   EXPECT_TRUE((*set)[1].Unlock(kLong).ok());
-  EXPECT_TRUE(two().mutex("b").Lock({.wait = kLong}).ok()) << "it was given back";
-  EXPECT_TRUE(two().mutex("c").Lock({.wait = kLong}).ok()) << "it was shared";
+  EXPECT_TRUE(two().mutex("b").Lock({.wait = kLong}).ok()) << "a released lock has no delay";
+  EXPECT_TRUE(two().mutex("c").Lock({.wait = kLong}).ok()) << "a shared lock has no delay";
   EXPECT_EQ(two().mutex("a").Lock({.wait = absl::ZeroDuration()}).status().code(),
             absl::StatusCode::kAborted);
   const auto code = [this](std::vector<LockInSet> locks, absl::Duration delay) {
@@ -128,7 +128,7 @@ TEST_P(Conformance, LockDelayOfASetAppliesOnlyToLostExclusiveLocks) {
   EXPECT_EQ(code({{"d", LockMode::kShared}}, kLong), absl::StatusCode::kInvalidArgument);
 }
 
-TEST_P(Conformance, InvalidSetsAreRefused) {
+TEST_P(Conformance, InvalidLockSetsAreRefused) {
   const auto code = [this](std::vector<LockInSet> locks) {
     return one().AcquireAll(std::move(locks), {.wait = kLong}).status().code();
   };
@@ -143,7 +143,7 @@ TEST_P(Conformance, InvalidSetsAreRefused) {
             absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_P(Conformance, SeveralLocksOutliveTheLeader) {
+TEST_P(Conformance, HeldAndWaitingLockSetsSurviveTheRaftLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
@@ -184,7 +184,7 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
             absl::StatusCode::kAborted);
   EXPECT_EQ(mutex.Lock({.wait = kLong, .reentrant = true}).status().code(),
             absl::StatusCode::kInvalidArgument)
-      << "without an owner";
+      << "this option requires an owner";
   // A break revokes all holds of the owner.
   const Guard inner = mutex.Lock(again);
   ASSERT_TRUE(inner.ok()) << inner.status();
@@ -196,7 +196,7 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
   EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
 }
 
-TEST_P(Conformance, OwnersThatWouldWaitForEachOtherAreRefused) {
+TEST_P(Conformance, DeadlockDetectionRefusesTheRequestThatWouldCloseACycle) {
   absl::StatusOr<Session> first = one().OpenSession(), second = two().OpenSession();
   ASSERT_TRUE(first.ok()) << first.status();
   ASSERT_TRUE(second.ok()) << second.status();
@@ -222,11 +222,11 @@ TEST_P(Conformance, OwnersThatWouldWaitForEachOtherAreRefused) {
           second->AcquireAll({{"z"}, {"x"}}, {.wait = kLong, .owner = "b", .detect_deadlock = true})
               .status()),
       cycle);
-  EXPECT_TRUE(second->mutex("z").TryLock().ok()) << "nothing was left behind";
+  EXPECT_TRUE(second->mutex("z").TryLock().ok()) << "the refused set holds no lock";
   EXPECT_EQ(DeadlockOf(second->mutex("x").TryLock().status()).size(), 0u);
   EXPECT_EQ(second->mutex("x").Lock({.wait = kLong, .detect_deadlock = true}).status().code(),
             absl::StatusCode::kInvalidArgument)
-      << "without an owner";
+      << "this option requires an owner";
 
   EXPECT_TRUE(y->Unlock(kLong).ok());
   EXPECT_TRUE(waiting.Get().ok()) << "the first waiter gets the released lock";

@@ -32,11 +32,11 @@ TEST_P(Conformance, ReadersShareALockAndExcludeAWriter) {
   Guard second = two().shared_mutex("a").LockShared({.wait = kLong});
   ASSERT_TRUE(second.ok()) << second.status();
   EXPECT_GT(second->token(), first->token());
-  EXPECT_EQ(second->fence(), first->fence()) << "the gate must refuse neither";
+  EXPECT_EQ(second->fence(), first->fence()) << "readers share a fence, so a gate admits both";
   FencingGate gate;
   EXPECT_TRUE(gate.Admit(second->fence()).ok());
   EXPECT_TRUE(gate.Admit(first->fence()).ok());
-  EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a Mutex of that name contends with it";
+  EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a Mutex of the same name is the same lock";
   const auto seen = one().shared_mutex("a").Inspect(kLong);
   ASSERT_TRUE(seen.ok()) << seen.status();
   EXPECT_EQ(seen->shares, 2u);
@@ -51,7 +51,7 @@ TEST_P(Conformance, ReadersShareALockAndExcludeAWriter) {
   EXPECT_FALSE(gate.Admit(second->fence()).ok());
 }
 
-TEST_P(Conformance, AStreamOfReadersStarvesNoWriter) {
+TEST_P(Conformance, LaterReaderDoesNotOvertakeAWaitingWriter) {
   Guard reader = one().shared_mutex("a").LockShared({.wait = kLong});
   ASSERT_TRUE(reader.ok()) << reader.status();
   Awaited<Guard> writer;
@@ -60,7 +60,7 @@ TEST_P(Conformance, AStreamOfReadersStarvesNoWriter) {
   Awaited<Guard> late;
   one().shared_mutex("a").LockShared({}, late.Callback());
   AwaitWaiters(one(), 2);
-  EXPECT_FALSE(late.IsReady()) << "it would pass the writer";
+  EXPECT_FALSE(late.IsReady()) << "a later reader must not overtake the writer";
   EXPECT_TRUE(reader->Unlock(kLong).ok());
   Guard wrote = writer.Get();
   ASSERT_TRUE(wrote.ok()) << wrote.status();
@@ -179,7 +179,7 @@ TEST_P(Conformance, PermitsGetDistinctSeatsAndAreGrantedInOrder) {
   EXPECT_TRUE(few.Get().ok());
 }
 
-TEST_P(Conformance, ASemaphoresTotalIsFixedWhileItIsUsed) {
+TEST_P(Conformance, SemaphoreInUseRefusesAnotherTotalAndInvalidPermitCounts) {
   {
     const Guard held = one().semaphore("a", 3).Acquire({.wait = kLong});
     ASSERT_TRUE(held.ok()) << held.status();
@@ -215,7 +215,7 @@ TEST_P(Conformance, BrokenLockIsLostAndGoesToTheNextWaiter) {
   EXPECT_EQ(two().BreakLock("a", held->token(), "stuck", kLong).code(), absl::StatusCode::kOk);
   lost.Get();
   EXPECT_FALSE(held->Valid());
-  EXPECT_TRUE(other->Valid()) << "its session lives";
+  EXPECT_TRUE(other->Valid()) << "other locks of the session stay valid";
   EXPECT_FALSE(other->lost().stop_requested());
   const Guard next = waiting.Get();
   ASSERT_TRUE(next.ok()) << next.status();

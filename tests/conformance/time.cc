@@ -49,7 +49,7 @@ TEST_P(Conformance, L4WallClockJumpsNeitherEndNorExtendALease) {
   EXPECT_GT(next->token(), token);
   EXPECT_GT(two().backend()->loop().Now().HolderElapsedNs(opened),
             absl::ToInt64Nanoseconds(kTtl) * 98 / 100)
-      << "the dead one's lease was cut short";
+      << "the crashed client's lease ended early";
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(waited.IsReady());
   const auto seen = one().mutex("a").Inspect(kLong);

@@ -165,7 +165,7 @@ void Unreliable::AwaitHeld() const {
   std::unique_lock<std::mutex> lock(backend_->mutex_);
   if (!backend_->changed_.wait_for(lock, std::chrono::seconds(30),
                                    [&] { return !backend_->held_.empty(); })) {
-    ADD_FAILURE() << "no answer came for 30 s that could be held";
+    ADD_FAILURE() << "no answer was held within 30 s";
   }
 }
 
