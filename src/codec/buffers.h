@@ -1,5 +1,6 @@
-// A pool of string buffers. Requests and replies are allocated by the hundred, which is more than
-// malloc caches (glibc keeps seven blocks of a size: glibc.malloc.tcache_count).
+// A pool of string buffers. Requests and replies are allocated in batches of hundreds. That is too
+// many for malloc's fast per-thread cache: glibc keeps seven blocks of each size
+// (glibc.malloc.tcache_count).
 #ifndef TENURE_CODEC_BUFFERS_H_
 #define TENURE_CODEC_BUFFERS_H_
 
@@ -25,7 +26,7 @@ class Buffers {
   // Empties `bytes`, and gives it a buffer from the pool if one is available.
   [[gnu::flatten]] void Supply(std::string& bytes) {
     if (!kept_.empty()) {
-      std::destroy_at(&bytes);  // half the cost of an assignment
+      std::destroy_at(&bytes);  // with construct_at(), half the cost of a move assignment
       std::construct_at(&bytes, std::move(kept_.back()));
       kept_.pop_back();
     }

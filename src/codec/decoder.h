@@ -178,7 +178,7 @@ template <typename E>
 inline constexpr E kUnknown = static_cast<E>(255);
 
 struct Decoded {
-  bool well_formed = false;  // the message is well-formed
+  bool well_formed = false;  // the bytes are valid protobuf, and within the element limit
   bool unknown = false;      // the message has a field or a value that this version does not know
   bool has_alternative = false;  // the record's oneof is set
 };
@@ -304,7 +304,7 @@ class Decoder {
     return E{};
   }
   void Fail() { in_.Fail(); }
-  // True if the caller limits the elements, as it does for a frame from the network.
+  // True if the caller of Decode() passed `elements_max`, as it does for a frame from the network.
   bool limited() const { return shared_->limited; }
 
   int unpaired = 0;  // for two parallel repeated fields: elements that still lack a partner

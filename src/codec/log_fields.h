@@ -17,7 +17,8 @@ namespace codec {
 // A payload, a configuration or a view behind a std::shared_ptr. The encoder omits a null pointer.
 template <typename T>
 struct SharedPart {
-  // A configuration or a view lists only a few servers. In a frame, a larger one is malformed.
+  // A configuration or a view lists only a few servers. A larger one is rejected if it comes in a
+  // frame from the network.
   static constexpr std::size_t kConfigurationBytesMax = 64 << 10;
 
   explicit SharedPart(T& field) : value(field) {}

@@ -13,7 +13,8 @@
 namespace tenure::machine {
 namespace {
 
-// For a newer record, reports the version rather than unknown fields. `version` 0 means malformed.
+// Returns the error for a record that was rejected. If the record is of a newer version, the error
+// says that rather than "unknown field". `version` 0 means malformed.
 [[gnu::cold]] absl::Status Undecodable(absl::string_view what, std::uint32_t version,
                                        std::uint32_t newest) {
   if (version == 0) return absl::InvalidArgumentError(absl::StrCat("the ", what, " is malformed"));
@@ -40,7 +41,7 @@ template <typename R>
 absl::StatusOr<R> Decode(absl::string_view what, absl::string_view bytes, std::uint32_t newest) {
   absl::StatusOr<R> record(absl::in_place);
   if (absl::Status status = Decode(what, bytes, newest, *record); !status.ok()) record = status;
-  return record;  // the only return, so that nothing is moved
+  return record;  // a single return statement lets the compiler elide the move
 }
 
 // Constructs a Reply in place. `Reply()` would first fill all its bytes with zeros.
@@ -67,7 +68,8 @@ std::string EncodeVersionRaise(std::uint32_t version) {
 
 absl::Status DecodeCommand(absl::string_view bytes, std::uint32_t newest, Command* command) {
   absl::Status status = Decode("command", bytes, newest, *command);
-  // If such a command entered the log, a member with an older program would stop there.
+  // Rejects a command that declares too low a version. In the log, it would pass the version check,
+  // and a member with an older program would stop at it.
   if (status.ok() && command->machine_version < VersionFor(command->operation)) {
     status =
         absl::InvalidArgumentError("the command needs a newer machine version than it declares");

@@ -47,9 +47,10 @@ inline constexpr std::uint32_t kPageMax = 1000;
 inline constexpr std::size_t kPageBytesMax = 1 << 20;
 
 // From this version on, a cluster issues only revisions of its own *lane*: each new revision
-// satisfies `revision % kLanes == Core::seat`. A recovered cluster takes a different lane than its
-// predecessor. So the two never issue the same token, even if both keep running. The field is named
-// `seat` as in snapshot.proto, and is unrelated to the seats of a semaphore.
+// satisfies `revision % kLanes == Core::seat`. After disaster recovery, the new cluster takes a
+// different lane than its predecessor. So the two never issue the same token, even if both keep
+// running. The field is named `seat` as in snapshot.proto, and is unrelated to the seats of a
+// semaphore.
 inline constexpr std::uint32_t kLanesVersion = 2;
 inline constexpr Revision kLanes = 8;
 
@@ -58,7 +59,7 @@ inline constexpr Revision kLanes = 8;
 inline constexpr std::uint32_t kLongRetentionVersion = 2;
 inline constexpr std::int64_t kRetentionMaxNs = 36'525 * std::int64_t{86'400'000'000'000};
 
-// Adds a duration `b`, which must not be negative.
+// Returns a + b, or the maximum value if that would overflow. `b` must not be negative.
 inline std::int64_t SaturatingAdd(std::int64_t a, std::int64_t b) {
   constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
   return a > kMax - b ? kMax : a + b;
@@ -67,7 +68,7 @@ inline std::int64_t SaturatingAdd(std::int64_t a, std::int64_t b) {
 struct Core {
   Limits limits;
   std::uint32_t version = 0;  // the machine's active version; 0: not started
-  std::int64_t now_ns = 0;    // cluster time: the last stamp
+  std::int64_t now_ns = 0;    // cluster time: the timestamp of the last entry
   // The current time during Query(), used for the durations in the reply. On the leader it is ahead
   // of the last stamp. It is not replicated, and is 0 while an entry is applied.
   std::int64_t read_ns = 0;

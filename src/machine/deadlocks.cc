@@ -189,7 +189,8 @@ class DeadlockSearch {
     node.stuck = false;
     if (node.named) --owners_[node.owner].stuck;
   }
-  // Owner 0 has only the new wait here. The search ends once that wait is found not to be stuck.
+  // Owner 0 owns the new wait, which is assumed to be stuck. FindStuck() gives up as soon as that
+  // assumption fails.
   bool OwnerStuck(std::size_t owner) const { return owner == 0 || owners_[owner].stuck > 0; }
   // True if the stuck owners leave too few permits for `part`.
   bool LacksPermits(const Blocked& part) const {

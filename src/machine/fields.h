@@ -169,7 +169,7 @@ struct StoredWantedKey {
 struct StoredWait {
   Wait& wait;
   SessionId session = 0;
-  ObjectKind kind = ObjectKind::kLock;  // the lock's
+  ObjectKind kind = ObjectKind::kLock;  // the kind of `lock`
   std::string lock = {};
   std::uint32_t parts = 0;  // the number of locks of a waiting AcquireAll; otherwise 0
 };

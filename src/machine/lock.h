@@ -107,10 +107,10 @@ struct Shares {
 // The recent changes and the observers of an election, a key or a watched lock.
 struct History {
   std::deque<Change> changes;
-  Revision dropped_through = 0;                      // changes up to this revision are not kept
-  Waits observers;                                   // in order of arrival
-  std::uint64_t idle = 0;                            // position in LockTable::idle_; 0: in use
-  std::uint64_t untold = 0;                          // position in Locks::to_notify_; 0: not queued
+  Revision dropped_through = 0;  // changes up to this revision are missing from `changes`
+  Waits observers;               // in order of arrival
+  std::uint64_t idle = 0;        // position in LockTable::idle_; 0: in use
+  std::uint64_t untold = 0;      // position in Locks::to_notify_; 0: not queued
   std::map<std::uint8_t, std::uint64_t> candidates;  // priority -> number of candidates
   std::unique_ptr<KeyRecord> key;
 
@@ -132,7 +132,7 @@ struct Lock {
   std::unique_ptr<Shares> shares;
   std::uint64_t pending = 0;  // position in Locks::pending_; 0: not queued
 
-  // Only for keys.
+  // The scope of an idempotency key. Must not be called for a lock or an election.
   absl::string_view scope() const { return absl::string_view(name).substr(0, name.find('\0')); }
   // The name that permission rules and quotas match.
   std::string full_name() const {

@@ -10,7 +10,8 @@
 namespace tenure::machine {
 namespace {
 
-// One hour, so that a delay requested by mistake ends. Part of the rules of machine version 1.
+// The longest lock delay is one hour, so that a mistaken value cannot block a lock for ever. Part
+// of the rules of machine version 1.
 constexpr std::int64_t kDelayMaxNs = 3'600'000'000'000;
 
 }  // namespace
@@ -182,7 +183,8 @@ void LockCommand::Run(const Downgrade& downgrade) {
   Claim* const hold = FindHold(name, downgrade.token);
   if (hold == nullptr) return;
   Lock& lock = *hold->lock;
-  // Downgrading a share succeeds, because a client that got no reply asks again.
+  // Downgrading a hold that is already shared succeeds, because a client that got no reply asks
+  // again.
   if (hold->mode == LockMode::kShared) {
     reply_.result = locks_.GrantOf(*hold);
     return;
@@ -261,7 +263,7 @@ void LockCommand::Run(const Observe& observe) {
   // A plain lock has no history until it is first observed or broken.
   core_->Touch(*lock);
   lock->StartHistory(core_->revision);
-  // The observer cannot have seen a future revision.
+  // Clamps `after`, because the observer cannot have seen a future revision.
   const Revision after = std::min(observe.after, core_->revision);
   if (after == 0 || lock->history->last_change() > after) {
     Observed& observed = reply_.result.emplace<Observed>();
@@ -283,7 +285,7 @@ bool LockCommand::Check(absl::string_view name, absl::string_view value) const {
       !CheckLength("the holder's value", value, core_->limits.value_bytes_max, reply_)) {
     return false;
   }
-  // Checked also for a wait, because its grant comes without a check.
+  // Waits count towards this limit too, because a wait later becomes a hold without another check.
   return session_.claims.size() < core_->limits.locks_per_session_max ||
          Fail(ReplyCode::kLimit, "this session holds or waits for ", session_.claims.size(),
               " locks, its limit; release some, or use another session");

@@ -74,7 +74,7 @@ class LockCommand {
   // Whether the request fits the lock's type and the session's existing holds on the lock.
   bool CheckFits(const Lock& lock, const AcquireLock& asked) const;
   bool HasRoom(const Lock* lock, ObjectKind kind) const;
-  // Whether quotas allow another claim of each name.
+  // Whether the quotas allow one more hold or wait for each name.
   bool WithinQuota(absl::Span<const absl::string_view> names) const;
   bool WithinQuota(const Begin& begin, bool is_new) const;
   bool HasRoomForWaits(std::uint64_t more) const;

@@ -41,14 +41,14 @@ bool Shares::Add(std::unique_ptr<Wait> share) {
 
 std::unique_ptr<Wait> Shares::Remove(Revision token) {
   const auto place = holders.find(token);
-  Require(place != holders.end(), "a share that ends is held");
+  Require(place != holders.end(), "a removed share is among the holders");
   std::unique_ptr<Wait> share = std::move(place->second);
   holders.erase(place);
   if (share->mode == LockMode::kShared) {
     const auto owner = owners.find({share->session->id, share->owner});
     if (--owner->second == 0) owners.erase(owner);
   } else {
-    Require(taken >= share->permits, "permits that are given back were taken");
+    Require(taken >= share->permits, "released permits were counted as taken");
     taken -= share->permits;
     for (const SeatRange& seats : share->seats) free_seats.Release(seats);
   }
@@ -90,7 +90,8 @@ Lock* LockTable::Find(const Name& name) const {
 
 [[gnu::noinline]] void LockTable::Sort() const {
   for (auto it = recent_.empty() ? recent_.end() : recent_.begin(); it != recent_.end();) {
-    Require(sorted_.insert(std::move(recent_.extract(it++).value())).second, "a name has one lock");
+    Require(sorted_.insert(std::move(recent_.extract(it++).value())).second,
+            "no two locks have the same kind and name");
   }
 }
 
@@ -109,7 +110,8 @@ Lock* LockTable::Find(const Name& name) const {
   lock->name_hash = name.hash;
   lock->epoch = core_->epoch;
   ++counts_[static_cast<std::size_t>(name.kind)];
-  // An evicted history may have belonged to an election of this name.
+  // An earlier election or key of this name may have been evicted with its history. So changes up
+  // to `forgotten_through` count as dropped.
   if (name.kind != ObjectKind::kLock) lock->StartHistory(core_->forgotten_through);
   return recent_.insert(std::move(lock)).first->get();
 }
@@ -125,7 +127,7 @@ void LockTable::Use(Lock& lock) {
 void LockTable::Retire(Lock& lock) {
   if (!lock.counted()) return;
   std::uint64_t& count = counts_[static_cast<std::size_t>(lock.kind)];
-  Require(count > 0, "a lock that is retired was counted");
+  Require(count > 0, "a retired lock was included in the count");
   --count;
   if (lock.history == nullptr || lock.kind == ObjectKind::kOperation) {
     Erase(lock);

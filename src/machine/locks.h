@@ -44,9 +44,9 @@ class Locks {
   // the budget. True when nothing is left.
   bool CleanUp(Session& dead);
 
-  // Counts a claim for the quotas of its client and its name.
+  // Adds `change` to the lock usage in the quotas of the claim's client and name.
   void Count(const Claim& claim, std::int64_t change);
-  // Counts a key's record for the quotas of its client and its name. `sign` is 1 or -1.
+  // Adds (`sign` 1) or subtracts (-1) a key's bytes in the quotas of its client and its name.
   void CountKey(const Lock& key, std::int64_t sign);
   // Ends the session's wait with that sequence, if there is one, and sends a kDenied event.
   void DenyWait(Session& session, Sequence sequence);
@@ -87,7 +87,8 @@ class Locks {
   void EndWaits(Wait* wait, std::uint64_t& steps);
   void AddClaim(Claim& claim);
   void DropClaim(Claim& claim);
-  // Replaces the key's recovery point or response, and counts the change of size.
+  // Replaces the key's recovery point or response, and updates the byte counts for limits and
+  // quotas.
   void Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes);
   // True if the wait's deadline has passed, though its timer has not run yet.
   bool IsLate(const Wait& wait) const {
@@ -105,9 +106,11 @@ class Locks {
   void MakeShareHolder(std::unique_ptr<Wait> wait, Revision token);
   // Calls MakeHolder() for all parts of a set, with one token.
   void MakeHolders(std::vector<std::unique_ptr<Wait>> parts);
-  // Ends a hold. An attempt and its lock end together: the partner is added to `changed_`.
+  // Ends a hold. An attempt and its lock end together, so ending one also ends the other and adds
+  // it to `changed_`.
   void End(Claim& hold, ChangeKind why, absl::string_view by = "");
-  // Ends the overdue attempt that holds the lock, if any. The event to its session names `by`.
+  // Ends the overdue attempt that holds the lock, if any. Its session gets a LockLostEvent that
+  // names the session `by`.
   void EndOverdueAttempt(Lock& lock, const Session& by, absl::string_view what = "taken over");
   // Ends the holds of dead sessions, and grants a free lock to its first live waiters. False if the
   // steps ran out and the rest was deferred.
@@ -115,7 +118,8 @@ class Locks {
   // Like GrantNext(), but leaves other affected locks in `changed_`.
   bool GrantNextOfOne(Lock& lock, std::uint64_t& steps);
   // Grants the locks in `changed_` to their waiters. A caller that has freed a lock in order to
-  // take or remove it must do so first. Otherwise a waiter may get that lock.
+  // take or remove it must take or remove it before this call. Otherwise a waiter may get that
+  // lock.
   void GrantNextOfChanged(std::uint64_t& steps);
   // A wait has left the queue, perhaps from its head: the waits behind it may be granted.
   void GrantAfterLeaving(Lock& lock, std::uint64_t& steps);
@@ -151,7 +155,8 @@ class Locks {
   void MarkOverdue(Lock& key);
   void SetExpiry(Lock& key);
   void ClearExpiry(Lock& key);
-  // A session that waits for the key may want its outcome to be kept for longer.
+  // Raises the key's retention to `retention_ns` if that is longer. A session that waits for the
+  // key may want the outcome kept for longer.
   void ExtendRetention(Lock& key, std::int64_t retention_ns);
   void Expire(Lock& key, std::uint64_t& steps);
   void RemoveKey(Lock& key);
@@ -177,11 +182,11 @@ class Locks {
   Sessions* sessions_;
   LockTable table_;
   Reads reads_;
-  Timers<Timed> timers_;  // waits by their ids; attempts by their tokens; expiries and delays
+  Timers<Timed> timers_;  // wait deadlines, attempt deadlines, key expiries and lock delays
   NamedWaits named_;
-  std::uint64_t key_bytes_ = 0;                      // all recovery points and responses
-  absl::btree_map<std::uint64_t, Lock*> pending_;    // locks with deferred grants, oldest first
-  std::vector<Lock*> changed_;                       // empty between commands and timers
+  std::uint64_t key_bytes_ = 0;  // the total size of all recovery points and responses
+  absl::btree_map<std::uint64_t, Lock*> pending_;  // locks with deferred grants, oldest first
+  std::vector<Lock*> changed_;  // locks whose waiters may now be granted; empty between commands
   absl::btree_map<std::uint64_t, Lock*> to_notify_;  // locks with observers to notify, oldest first
 };
 

@@ -73,7 +73,8 @@ std::unique_ptr<Wait> Locks::Unlink(Wait* wait) {
   Lock& lock = *wait->lock;
   Waits& queue = wait->observes ? lock.history->observers : lock.queue;
   const auto place = queue.find(wait);
-  Require(place != queue.end() && wait->session->waits > 0, "a wait is in its queue, and counted");
+  Require(place != queue.end() && wait->session->waits > 0,
+          "an unlinked wait was queued and counted");
   if (lock.kind == ObjectKind::kElection && !wait->observes) {
     const auto candidates = lock.history->candidates.find(wait->priority);
     if (--candidates->second == 0) lock.history->candidates.erase(candidates);
@@ -139,7 +140,7 @@ void Locks::SetTotal(Lock& lock, std::uint64_t total) {
 
 void Locks::Hold(Lock& lock, Session& session, Sequence acquire, std::uint32_t part,
                  LockRequest&& request, Revision token) {
-  Require(lock.held.session == nullptr, "a lock that is granted is free");
+  Require(lock.held.session == nullptr, "a lock has no holder when it is granted");
   Require(token == core_->revision, "a new token is the latest revision");
   core_->Touch(lock);
   table_.Use(lock);
@@ -177,10 +178,11 @@ void Locks::MakeShareHolder(std::unique_ptr<Wait> wait, Revision token) {
   wait->token = token;
   wait->granted_ns = core_->now_ns;
   wait->deadline_ns = kWaitForever;
-  // If all other readers are dead, this token becomes the shared fence and fences them off.
+  // If no other reader is alive, this token becomes the readers' shared fence. Receivers that see
+  // it then reject any dead readers.
   if (wait->mode == LockMode::kShared && !HasLiveReader(lock)) shares.first = token;
   const Wait& share = *wait;
-  Require(shares.Add(std::move(wait)), "a share that is granted is free");
+  Require(shares.Add(std::move(wait)), "the lock has room for a granted share");
   core_->hash.Add(token);
   core_->hash.Add(share.session->id);
   AddSeats(share.seats, core_->hash);
@@ -225,7 +227,8 @@ void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
 void Locks::EndOverdueAttempt(Lock& lock, const Session& by, absl::string_view what) {
   if (lock.held.session == nullptr) return;
   const Session& late = *lock.held.session;
-  // Bounds the events of a session that never acknowledges. Its late outcome is refused anyway.
+  // Skips the event if the session has too many unacknowledged events. That is safe, because the
+  // overdue attempt's FinishAttempt is refused anyway.
   if (!late.dead && late.events.size() < core_->limits.waits_per_session_max) {
     NotifyLost(lock.held,
                absl::StrCat(what, " by ", by.label, " (session ", by.id, ") after its deadline"));
@@ -323,7 +326,8 @@ bool Locks::GrantNextOfOne(Lock& lock, std::uint64_t& steps) {
 }
 
 bool Locks::Grant(Wait* wait) {
-  // Checks all parts first. An overdue attempt may still finish, so only a certain grant ends it.
+  // Checks all parts before it changes anything. An overdue attempt may still finish, so it is
+  // ended only once the whole grant is certain.
   const WaitSet parts = wait->set == nullptr ? WaitSet{wait} : *wait->set;
   for (const Wait* part : parts) {
     if (part == nullptr || !CanGrant(part->lock, part->mode, part->permits, part)) return false;
@@ -359,7 +363,8 @@ void Locks::MakeHolders(std::vector<std::unique_ptr<Wait>> parts) {
 }
 
 void Locks::GrantAfterLeaving(Lock& lock, std::uint64_t& steps) {
-  // A holder that is not overdue blocks all waits. GrantPending() will handle a pending lock.
+  // An exclusive holder that is not overdue still blocks all waits. A lock in `pending_` is left to
+  // GrantPending().
   if ((lock.held.session == nullptr || lock.overdue()) && !lock.queue.empty() &&
       lock.pending == 0) {
     GrantNext(lock, steps);

@@ -15,12 +15,12 @@
 namespace tenure::machine {
 namespace {
 
-// Recovery skips this many changes, more than a cluster makes in months. That covers the revisions
-// that the lost majority may have issued since this machine's last entry.
+// Disaster recovery skips the revisions of this many changes, more than a cluster makes in months.
+// That covers the revisions that the lost majority may have issued since this machine's last entry.
 constexpr Revision kUnseenChanges = Revision{1} << 32;
-// Recovery uses the revision derived from the wall clock only if it is this far ahead. That
-// revision rises faster than any cluster's. It gains this lead in 1/64 s, or in 16 s for machine
-// version 1 (kWallClockLeadMinV1).
+// Disaster recovery uses the revision derived from the wall clock only if it is this far ahead of
+// the machine's. The wall clock's revision rises faster than any cluster's. It gains this lead in
+// 1/64 s, or in 16 s for machine version 1 (kWallClockLeadMinV1).
 constexpr Revision kWallClockLeadMin = Revision{1} << 16;
 constexpr Revision kWallClockLeadMinV1 = Revision{1} << 26;
 
@@ -143,7 +143,7 @@ void Machine::Impl::RunOnce(Session& session, const Command& command, Reply& rep
   session.window.Keep(sequence, reply);
 }
 
-// A command without a handler does not compile.
+// Dispatches the command to its handler. A new command type without a handler does not compile.
 void Machine::Impl::Execute(Session& session, const Command& command, Reply& reply) {
   std::visit(
       [&]<typename T>(const T& operation) {
@@ -183,7 +183,8 @@ void Machine::Impl::Run(Session& session, Sequence sequence, const CancelWait& c
         return;
       }
       LockCommand(locks, session, sequence, reply).Cancel(cancel);
-      // A late retry of the acquire must not be told that it is queued.
+      // A late retry of the acquire must not be told that it is queued. So if the kept reply says
+      // so and the wait was cancelled, the code after the switch replaces that reply.
       if (!std::holds_alternative<LockQueued>(kept.result) &&
           !std::holds_alternative<Observing>(kept.result) &&
           !std::holds_alternative<AttemptInProgress>(kept.result)) {
@@ -240,7 +241,8 @@ void Machine::Impl::RecountUsage() {
   });
 }
 
-// A retry in an ended session gets its kept reply. Without one, the outcome stays unknown.
+// A retry in an ended session gets its kept reply. Without one it gets kSessionEnded, and the
+// client cannot tell whether the command ran.
 void Machine::Impl::AnswerForDead(const Session& session, const Command& command,
                                   Reply& reply) const {
   if (std::holds_alternative<CloseSession>(command.operation) &&
@@ -318,7 +320,8 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
   if (genesis.first_revision >= kRevisionMax)
     return absl::InvalidArgumentError("genesis: the first revision is not below 2^53");
   const bool has_lanes = core.version >= kLanesVersion;
-  // The entry is already in the log and must succeed. So the leap shrinks to stay below 2^53.
+  // The recovery entry is already in the log and must succeed. So near the limit of 2^53, `leap`
+  // shrinks to half of the revisions that are left.
   const Revision left = core.revision < kRevisionMax ? kRevisionMax - core.revision : 0;
   const Revision leap = std::min(kUnseenChanges * (has_lanes ? kLanes : 1), left / 2);
   // Prefers the revision derived from the wall clock, if it is ahead. A later cluster without data
@@ -333,7 +336,8 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
     core.hash.Add(core.seat);
   }
   if (genesis.grants_from_ns > 0) {
-    // The extra TTL is doubled to allow for clock drift, which is far below 50%.
+    // This machine may have granted longer leases than `genesis` allows, so the pause grows by the
+    // difference. That is doubled to allow for clock drift, which is far below 50%.
     const std::int64_t longer =
         std::max<std::int64_t>(core.limits.ttl_max_ns - genesis.limits.ttl_max_ns, 0);
     core.grants_from_ns = SaturatingAdd(
@@ -353,7 +357,7 @@ void Machine::RaiseVersion(std::uint32_t version) {
   core.version = version;
   core.hash.Add(version);
   if (version >= kCanonicalNamesVersion) core.quotas.MakeNamesCanonical();
-  impl_->RecountUsage();  // each version counts by its own rules
+  impl_->RecountUsage();  // machine versions count quota usage differently
 }
 
 void Machine::BeginEntry(std::int64_t stamp_ns) { impl_->PassTime(stamp_ns); }
@@ -422,7 +426,7 @@ Machine::WaitPage Machine::WaitsOf(SessionId session, Sequence after, std::uint6
   for (auto it = found->claims.lower_bound(ClaimOrder::Key{after + 1}); it != found->claims.end();
        ++it) {
     const Claim& claim = **it;
-    // A page never ends between the parts of one command.
+    // The page ends only between commands, so the parts of one AcquireAll stay together.
     if (steps == 0 && claim.acquire != after) {
       page.more_after = after;
       break;

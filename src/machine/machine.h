@@ -25,7 +25,7 @@ struct Limits {
   std::int64_t ttl_min_ns = 1'000'000'000;
   std::int64_t ttl_max_ns = 60'000'000'000;
   std::uint64_t sessions_max = 200'000;
-  std::uint64_t locks_max = 4'000'000;  // held or waited for
+  std::uint64_t locks_max = 4'000'000;  // the most locks that are held or waited for
   std::uint64_t waiters_per_lock_max = 100'000;
   std::uint64_t waits_per_session_max = 100'000;
   std::uint64_t locks_per_session_max = 4'000'000;
@@ -34,16 +34,16 @@ struct Limits {
   std::uint64_t value_bytes_max = 4096;
   std::uint64_t label_bytes_max = 256;
   std::uint64_t cleanup_per_entry = 1000;  // the most hand-overs and removals in one entry
-  std::uint64_t elections_max = 100'000;   // led or campaigned for
+  std::uint64_t elections_max = 100'000;   // the most elections with a leader or candidate
   std::uint64_t observers_per_name_max = 100'000;
-  std::uint64_t changes_kept = 32;  // per election, for observers
+  std::uint64_t changes_kept = 32;  // the length of each election's or lock's history
   std::uint64_t keys_max = 1'000'000;
   // Limits the total size of recovery points and responses. At the limit new keys are refused, but
   // existing keys may still finish.
   std::uint64_t key_bytes_max = 512 << 20;
   std::uint64_t response_bytes_max = 64 << 10;
   std::int64_t retention_max_ns = 30 * std::int64_t{86'400'000'000'000};
-  std::uint64_t permits_max = 1'000'000;  // of one semaphore
+  std::uint64_t permits_max = 1'000'000;  // the largest total of a semaphore
   std::uint64_t locks_at_once_max = 64;   // locks in one AcquireAll
 
   friend bool operator==(const Limits&, const Limits&) = default;
@@ -113,7 +113,7 @@ class Machine {
   // The session's unacknowledged events later than `after`. For an ended or unknown session,
   // returns one SessionEndedEvent with revision max(after + 1, revision()).
   std::vector<SessionEvent> EventsAfter(SessionId session, Revision after) const;
-  // Whether the session exists and was opened with another key.
+  // Whether the session exists and was opened with a different instance key than `key`.
   bool HasAnotherKey(SessionId session, const InstanceKey& key) const;
   // The client that opened a live or recently ended session. Valid until the next entry.
   struct Opener {
@@ -126,7 +126,7 @@ class Machine {
   struct WaitPage {
     struct Name {
       Sequence sequence = 0;
-      std::string name;  // as rules and quotas match it
+      std::string name;  // the name that permission rules and quotas match
       bool observes = false;
     };
     std::vector<Name> waits;
@@ -137,7 +137,7 @@ class Machine {
   // How many holds and waits the session has. Absent unless it is alive and was opened with `key`.
   std::optional<std::uint64_t> ClaimsOf(SessionId session, const InstanceKey& key) const;
 
-  std::int64_t now_ns() const;  // the last stamp
+  std::int64_t now_ns() const;  // cluster time: the timestamp of the last entry
   Revision revision() const;
   std::uint64_t session_count() const;
   std::uint64_t lock_count() const;      // held, waited for, watched or delayed
@@ -146,7 +146,7 @@ class Machine {
   std::int64_t grants_from_ns() const;
   const Limits& limits() const;
   const std::vector<Quota>& quotas() const;
-  std::uint32_t version() const;  // active; 0: not started
+  std::uint32_t version() const;  // the active machine version; 0: not started
 
   // The earliest cluster time at which an empty entry has an effect; kWaitForever: never. Such an
   // entry ends a session, wait, attempt, delay or record, continues clean-up, or lets a new cluster

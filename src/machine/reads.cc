@@ -15,7 +15,8 @@ namespace {
 
 constexpr std::size_t kWaitersShown = 100;
 constexpr std::size_t kWaitersVisited = 1000;
-// Bounds how many free locks or expired keys one page skips. Further ones are listed.
+// Bounds how many free locks or expired keys a list command skips for one page. Further ones are
+// listed, so that the caller has a name to continue from.
 constexpr std::size_t kSkippedMax = 10'000;
 
 // Appends `describe(wait)` for the first live waiters.

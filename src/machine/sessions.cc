@@ -47,7 +47,8 @@ void Sessions::Open(const Command& command, const OpenSession& open, Reply& repl
   }
   if (!CheckLength("the session's label", open.label, limits.label_bytes_max, reply)) return;
   if (const auto it = by_key_.find(command.key); it != by_key_.end()) {
-    // A retry does not extend the lease. Client and cluster both count from the first attempt.
+    // This is a retry, and it does not extend the lease. Client and cluster both count the lease
+    // from the first OpenSession.
     reply.result = SessionOpened{it->second->id, it->second->ttl_ns};
     return;
   }
@@ -119,7 +120,7 @@ void Sessions::EndDue() {
     Session* const session = due->what;
     if (session->due_ns > session->timer_ns) {
       core_->Touch<SessionState>(*session);
-      SetTimer(*session);  // renewed meanwhile; if still due, this loop ends it in due order
+      SetTimer(*session);  // renewed since the timer was set; if due again, the loop ends it later
     } else {
       End(*session, SessionEnd::kExpired);
     }

@@ -106,7 +106,8 @@ class Sessions {
   std::int64_t next_due_ns() const { return timers_.next_due_ns(); }
   // Ends all sessions, in id order.
   void EndAll();
-  // Drops all kept replies, so that late retries cannot get them.
+  // Drops every session's kept replies, so that late retries cannot get them. For disaster
+  // recovery.
   void ForgetReplies();
   // The session that ended first among those not yet buried. Null if there is none.
   Session* FirstDead() const { return dead_.empty() ? nullptr : dead_.begin()->second; }

@@ -39,7 +39,7 @@ class SnapshotEncoder {
 // final: kDataLoss for damaged or truncated data, kUnimplemented for data of a newer version.
 class SnapshotDecoder {
  public:
-  // `newest`: see DecodeCommand.
+  // `newest` is the newest machine version that the program supports. Only tests set it.
   explicit SnapshotDecoder(std::uint32_t newest = kNewestMachineVersion);
   ~SnapshotDecoder();
   SnapshotDecoder(SnapshotDecoder&&) noexcept;

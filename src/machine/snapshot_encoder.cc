@@ -80,7 +80,8 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
   // False after the last session.
   bool StepSession() {
     if (!sessions_) return false;
-    // Null at the start, or if the session was deleted since the last step, which saved its events.
+    // Null at the start, or if the session was deleted since the last step. Its events were then
+    // copied to `saved_` before they were deleted.
     if (Session* const session = machine_->sessions.Find(session_)) {
       const auto event = session->events.upper_bound(event_);
       if (event != session->events.end()) {

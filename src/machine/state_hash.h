@@ -23,7 +23,7 @@ class StateHash {
     state_ ^= state_ >> 32;
   }
   void AddSigned(std::int64_t value) { Add(static_cast<std::uint64_t>(value)); }
-  // Adds the length and the bytes, so that "ab","c" and "a","bc" differ.
+  // Adds the length before the bytes, so that "ab","c" and "a","bc" give different hashes.
   void AddBytes(absl::string_view bytes) {
     Add(bytes.size());
     std::size_t i = 0;

@@ -282,12 +282,13 @@ TEST(CheckerTest, AcceptsLongSharedHistoriesAndFindsPlantedViolations) {
 // ---- Downgrades in a LockHistory
 
 // Session 1 holds the lock exclusively and downgrades it. Session 2 waits for a share.
-class DowngradeTest : public testing::Test {
+class DowngradeHistoryTest : public testing::Test {
  protected:
   using Id = LockHistory::Id;
 
   static absl::Duration At(int ms) { return absl::Milliseconds(ms); }
-  // The times of the downgrade's start, its answer, and session 2's grant. 0: never.
+  // Records the scenario. The arguments are the times in ms at which the downgrade starts, the
+  // downgrade is answered, and session 2 gets its share. 0 means never.
   void Play(int asked_at, int answered_at, int shared_at) {
     const Id first = history_.Asked("a", 1, At(0));
     history_.Granted(first, 5, At(1));
@@ -314,7 +315,7 @@ class DowngradeTest : public testing::Test {
   LockHistory history_;
 };
 
-TEST_F(DowngradeTest, AdmitsReadersAndKeepsToken) {
+TEST_F(DowngradeHistoryTest, ValidDowngradeFollowedByReadersIsLinearizable) {
   Play(10, 12, 13);
   ReadAlone(5, 1, 5, 6);
   Read({{5, 1}, {6, 2}}, 14, 15);
@@ -326,18 +327,18 @@ TEST_F(DowngradeTest, AdmitsReadersAndKeepsToken) {
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(DowngradeTest, UnansweredDowngradeMayHaveTakenEffect) {
+TEST_F(DowngradeHistoryTest, ShareGrantedAfterUnansweredDowngradeIsLinearizable) {
   Play(10, 0, 13);
   Unlock(5, 20, 21);
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(DowngradeTest, ShareGrantedBeforeDowngradeIsViolation) {
+TEST_F(DowngradeHistoryTest, ShareGrantedBeforeDowngradeIsViolation) {
   Play(10, 12, 8);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, ExclusiveGrantAfterDowngradeIsViolation) {
+TEST_F(DowngradeHistoryTest, ExclusiveGrantWhileDowngradedHolderStillSharesIsViolation) {
   Play(10, 12, 13);
   history_.Granted(history_.Asked("a", 3, At(4)), 9, At(15));
   Unlock(5, 20, 21);
@@ -345,27 +346,27 @@ TEST_F(DowngradeTest, ExclusiveGrantAfterDowngradeIsViolation) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, ExclusiveReadAfterAnsweredDowngradeIsViolation) {
+TEST_F(DowngradeHistoryTest, ReadShowingExclusiveHolderAfterAnsweredDowngradeIsViolation) {
   Play(10, 12, 0);
   ReadAlone(5, 1, 13, 14);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, ReadThatOmitsDowngradedHolderIsViolation) {
+TEST_F(DowngradeHistoryTest, ReadThatOmitsDowngradedHolderIsViolation) {
   Play(10, 12, 13);
   Read({{6, 2}}, 14, 15);
   Unlock(5, 20, 21);
   EXPECT_NE(Check(), "") << "the read omits the downgraded holder";
 }
 
-TEST_F(DowngradeTest, RefusedDowngradeOfHeldLockIsViolation) {
+TEST_F(DowngradeHistoryTest, RefusedDowngradeOfHeldLockIsViolation) {
   Play(10, 0, 0);
   history_.Downgraded(history_.Downgrading("a", 5, At(11)), false, At(12));
   ReadAlone(5, 1, 13, 14);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, ShareWithoutRequestIsViolation) {
+TEST_F(DowngradeHistoryTest, ReadShowingShareThatWasNeverRequestedIsViolation) {
   Play(10, 12, 0);
   Read({{5, 1}, {6, 2}}, 14, 15);
   EXPECT_EQ(Check(), "") << "session 2 may not have seen its grant yet";
@@ -373,7 +374,7 @@ TEST_F(DowngradeTest, ShareWithoutRequestIsViolation) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(DowngradeTest, ReadMustListExactlyTheCurrentReaders) {
+TEST_F(DowngradeHistoryTest, ReadListingEndedReaderInsteadOfCurrentOneIsViolation) {
   Play(10, 12, 13);
   history_.GrantedShare(history_.Asked("a", 3, At(3), /*to_share=*/true), 7, At(13));
   history_.MayEnd("a", 6, At(14));
@@ -385,15 +386,15 @@ TEST_F(DowngradeTest, ReadMustListExactlyTheCurrentReaders) {
 
 // ---- Grants that no client saw
 
-class UntoldTest : public DowngradeTest {
+class UnreportedGrantTest : public DowngradeHistoryTest {
  protected:
-  UntoldTest() {
+  UnreportedGrantTest() {
     history_.Granted(history_.Asked("a", 1, At(0)), 5, At(1));
     Unlock(5, 2, 3);
   }
 };
 
-TEST_F(UntoldTest, EachUnansweredWaitExplainsOneToken) {
+TEST_F(UnreportedGrantTest, EachUnreportedTokenInReadsNeedsItsOwnUnansweredAcquire) {
   history_.Asked("a", 2, At(4));
   ReadAlone(7, 2, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -403,7 +404,7 @@ TEST_F(UntoldTest, EachUnansweredWaitExplainsOneToken) {
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(UntoldTest, WaitDoesNotExplainTokenSeenBeforeItBegan) {
+TEST_F(UnreportedGrantTest, TokenReadBeforeItsAcquireBeganIsViolation) {
   history_.Asked("a", 2, At(4));
   ReadAlone(7, 2, 10, 11);
   ReadAlone(9, 2, 12, 13);
@@ -411,7 +412,7 @@ TEST_F(UntoldTest, WaitDoesNotExplainTokenSeenBeforeItBegan) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UntoldTest, SharedWaitDoesNotExplainExclusiveHold) {
+TEST_F(UnreportedGrantTest, ExclusiveHoldReadAfterOnlySharedAcquireIsViolation) {
   history_.Asked("a", 2, At(4), /*to_share=*/true);
   Read({{7, 2}}, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -420,13 +421,13 @@ TEST_F(UntoldTest, SharedWaitDoesNotExplainExclusiveHold) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UntoldTest, ExclusiveWaitDoesNotExplainShare) {
+TEST_F(UnreportedGrantTest, SharedHoldReadAfterOnlyExclusiveAcquireIsViolation) {
   history_.Asked("a", 2, At(4));
   Read({{7, 2}}, 10, 11);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UntoldTest, TokenSeenWithAnotherSessionIsViolation) {
+TEST_F(UnreportedGrantTest, TokenSeenWithAnotherSessionIsViolation) {
   history_.Granted(history_.Asked("a", 2, At(4)), 7, At(5));
   ReadAlone(7, 2, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -434,7 +435,7 @@ TEST_F(UntoldTest, TokenSeenWithAnotherSessionIsViolation) {
   EXPECT_NE(Check(), "");
 }
 
-TEST(CheckerTest, AGrantWithALowerTokenAfterAHigherOneIsAViolation) {
+TEST(CheckerTest, GrantWithLowerTokenAfterHigherTokenIsViolation) {
   std::vector<Call<LockOperation>> calls = {
       {.operation = {LockOperation::Kind::kAcquire, 5}, .start = 0, .end = 1},
       {.operation = {LockOperation::Kind::kEnd, 5}, .start = 2, .end = 3},
@@ -444,19 +445,20 @@ TEST(CheckerTest, AGrantWithALowerTokenAfterAHigherOneIsAViolation) {
   EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable);
 }
 
-TEST(CheckerTest, UnknownOutcomesMayHaveHappenedOrNot) {
+TEST(CheckerTest, CallWithUnknownOutcomeMayTakeEffectLateButNotBeforeItStarted) {
   std::vector<Call<LockOperation>> calls = {
       {.operation = {LockOperation::Kind::kAcquire, 1}, .start = 0, .end = 1},
       {.operation = {LockOperation::Kind::kEnd, 1}, .start = 2, .optional = true},
       {.operation = {LockOperation::Kind::kRead, 1}, .start = 10, .end = 11},
       {.operation = {LockOperation::Kind::kRead, 0}, .start = 12, .end = 13}};
-  EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable) << "the end may come late";
+  EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable)
+      << "the release may take effect late";
   calls[1].start = 14;
   EXPECT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kViolated)
-      << "the end cannot precede its call";
+      << "the release cannot take effect before it was called";
 }
 
-TEST(CheckerTest, ExhaustedBudgetGivesUnknownVerdict) {
+TEST(CheckerTest, ExhaustedSearchBudgetGivesUnknownVerdict) {
   // Many concurrent writes and a read of a value that was never written: the search tries every
   // order.
   std::vector<Call<RegisterOperation>> calls;

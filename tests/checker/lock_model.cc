@@ -40,7 +40,7 @@ class Witness {
             if (!call.optional || Needed(operation.token))
               order.push_back({{operation.token, 2, 0}, &call});
           } else if (!call.optional) {
-            return false;  // a second certain end: the search decides
+            return false;  // released twice: leave it to the full search
           }
           break;
         case Kind::kRead:
@@ -55,7 +55,7 @@ class Witness {
           break;
         case Kind::kShare:
         case Kind::kDowngrade:
-          return false;  // shares can end in any order
+          return false;  // shares can end in any order, so only the full search can decide
       }
     }
     std::stable_sort(order.begin(), order.end(),

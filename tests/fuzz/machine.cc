@@ -35,11 +35,12 @@ void ExpectSameAsProtobuf(absl::string_view bytes) {
   const bool parsed = message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   Record record;
   const codec::Decoded decoded = codec::Decode(bytes, record);
-  Require(parsed || !decoded.well_formed, "what protobuf refuses is refused");
+  Require(parsed || !decoded.well_formed, "the codec rejects all bytes that protobuf rejects");
   if (!decoded.well_formed || decoded.unknown) return;
   Record same;
   codec::Decode(message.SerializeAsString(), same);
-  Require(codec::Encode(same) == codec::Encode(record), "protobuf reads the same");
+  Require(codec::Encode(same) == codec::Encode(record),
+          "the codec and protobuf decode the same message");
 }
 
 std::vector<std::string> CommandSeeds() {
@@ -92,7 +93,7 @@ void ReadEntry(absl::string_view bytes) {
   if (const auto genesis = machine::DecodeGenesis(bytes); genesis.ok()) {
     Machine machine;
     Require(machine.Start(*genesis, 0).ok() == machine::CheckGenesis(*genesis).ok(),
-            "a genesis that was checked starts a machine");
+            "Start() and CheckGenesis() accept the same genesis");
   }
   const auto commands = machine::DecodePayload(bytes);
   if (!commands.ok()) return;
@@ -157,7 +158,8 @@ void ReadSnapshot(absl::string_view bytes) {
   if (!machine.ok()) return;
   const std::string again = Snapshot(*machine);
   absl::StatusOr<Machine> restored = Restore(again);
-  Require(restored.ok() && Snapshot(*restored) == again, "what is restored can be restored again");
+  Require(restored.ok() && Snapshot(*restored) == again,
+          "the snapshot of a restored machine round-trips");
   machine->Apply(machine->now_ns(), {});
 }
 

@@ -33,7 +33,8 @@ void ReadFirstBytes(absl::string_view bytes) {
   using grpc_transport::Protocol;
   const Protocol early = grpc_transport::DetectProtocol(bytes.substr(0, bytes.size() / 2));
   const Protocol late = grpc_transport::DetectProtocol(bytes);
-  Require(early == Protocol::kUnknownYet || early == late, "more bytes change no verdict");
+  Require(early == Protocol::kUnknownYet || early == late,
+          "more bytes do not change a detected protocol");
 }
 
 std::vector<std::string> TlsFileSeeds() {
@@ -49,7 +50,7 @@ void ReadTlsFile(absl::string_view bytes) {
           "a file without certificates is an error");
   for (const auto& certificate : certificates.intact) {
     Require(grpc_transport::Describe(certificate.get()).find('\n') == std::string::npos,
-            "a name is one line");
+            "a certificate's description is one line");
   }
   (void)grpc_transport::TooWeak(certificates.intact);
   (void)grpc_transport::RevocationListsIn(bytes);
@@ -84,7 +85,7 @@ std::string Encode(const wire::ServerFrame& frame) {
   return bytes;
 }
 
-// A frame that parses must survive another round trip.
+// A Tenure frame that parses must encode to bytes that parse and encode the same again.
 template <typename Parser>
 void ExpectRoundTrip(Parser parse, absl::string_view bytes) {
   const auto frame = parse(bytes);
@@ -133,7 +134,7 @@ void ReadCall(absl::string_view bytes) {
     said += Http2Frame(1, 5, 1, Header("grpc-status", "7") + Header("grpc-message", text));
     return absl::StrCat(call.Receive(said).ToString(), heard);
   };
-  Require(hear(1) == hear(bytes.size() + 1), "the split into frames does not matter");
+  Require(hear(1) == hear(bytes.size() + 1), "the split into HTTP/2 frames does not matter");
 }
 
 std::vector<std::string> RowSeeds() {

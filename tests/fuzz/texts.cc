@@ -30,7 +30,7 @@ void ReadClusterList(absl::string_view text) {
   });
   const auto back = member::ParseClusterList(again);
   Require(back.ok() && member::ClusterListDigest(*back) == member::ClusterListDigest(*members),
-          "a list round-trips");
+          "a member list round-trips");
   (void)member::MayMove(members->front().address, members->back().address);
 }
 
@@ -68,7 +68,7 @@ void ReadRules(absl::string_view file) {
   Require(has_star || !rules->Check({.names = {"orders"}}, ListLocks{}).ok(),
           "only a * covers all names");
   Require(rules->digest() != 0, "rules have a digest");
-  Require(!rules->Check({}, GetStatus{}).ok(), "no rule is for a client without a name");
+  Require(!rules->Check({}, GetStatus{}).ok(), "no rule admits an unauthenticated client");
   (void)rules->Check({.names = {"orders"}}, AcquireLock{.name = "orders/1"});
 }
 

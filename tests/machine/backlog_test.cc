@@ -8,7 +8,7 @@
 namespace tenure::machine {
 namespace {
 
-class BacklogTest : public MachineTest {
+class CleanupBacklogTest : public MachineTest {
  protected:
   void SetUp() override { StartSlow(); }
   void StartSlow(std::int64_t grants_from_ns = 0) {
@@ -17,7 +17,7 @@ class BacklogTest : public MachineTest {
     b_ = Open(60);
     doomed_ = Open(1);
   }
-  // Leaves a key without an attempt, which expires after a second.
+  // Begins an attempt on `key` and abandons it. The key then expires after one second.
   void Abandon(const std::string& key) {
     const Revision token = Attempt(Execute(a_.Next(Begin{.key = key, .retention_ns = kSecond})));
     Execute(a_.Next(FinishAttempt{"", key, token, Outcome::kAbandoned}));
@@ -31,7 +31,7 @@ class BacklogTest : public MachineTest {
   Client a_, b_, doomed_;
 };
 
-TEST_F(BacklogTest, ExpiringKeyKeepsDeadWaitsWhenBudgetIsUsedUp) {
+TEST_F(CleanupBacklogTest, ExpiringKeyStillCountsDeadWaitersWhenCleanupBudgetIsUsedUp) {
   Abandon("k");
   for (int i = 0; i < 3; ++i) Execute(doomed_.Next(AwaitOperation{"", "k"}));
   Advance(1);
@@ -39,7 +39,7 @@ TEST_F(BacklogTest, ExpiringKeyKeepsDeadWaitsWhenBudgetIsUsedUp) {
             3u);
 }
 
-TEST_F(BacklogTest, CommandOnExpiredKeyWithWaiterResetsExpiryTimer) {
+TEST_F(CleanupBacklogTest, CommandOnExpiredKeyWithWaiterKeepsKeyForAnotherRetention) {
   Close(doomed_);
   Abandon("first");
   Abandon("k");
@@ -49,7 +49,7 @@ TEST_F(BacklogTest, CommandOnExpiredKeyWithWaiterResetsExpiryTimer) {
   EXPECT_EQ(machine.NextDeadline(), now + kSecond);
 }
 
-TEST_F(BacklogTest, AcquireChecksOnlyFirstHoldersForDeadSessions) {
+TEST_F(CleanupBacklogTest, AcquireFreesPermitOfDeadSessionOnlyAmongFirst32Holders) {
   for (const std::uint64_t total : {kStepsPerCommand, kStepsPerCommand + 1}) {
     StartSlow();
     const AcquireLock permit{"s", 0, "", LockMode::kPermits, 1, total};
@@ -61,7 +61,7 @@ TEST_F(BacklogTest, AcquireChecksOnlyFirstHoldersForDeadSessions) {
   }
 }
 
-TEST_F(BacklogTest, DelayedLockDoesNotBlockOtherPendingGrants) {
+TEST_F(CleanupBacklogTest, LockDelayDoesNotBlockDeferredGrantsOfOtherLocks) {
   StartSlow(kSecond);
   for (const char* name : {"first", "second", "delayed", "last"}) {
     Execute(a_.Next(AcquireLock{.name = name, .wait_ns = kWaitForever, .delay_ns = kSecond}));
@@ -75,7 +75,7 @@ TEST_F(BacklogTest, DelayedLockDoesNotBlockOtherPendingGrants) {
   EXPECT_EQ(GetLockState("last").holder.session, a_.session);
 }
 
-TEST_F(BacklogTest, BeginChecksFingerprintOfAttemptThatItsArrivalStarts) {
+TEST_F(CleanupBacklogTest, BeginGetsMismatchIfItsArrivalGrantsKeyToWaiterWithOtherFingerprint) {
   StartSlow(kSecond);
   Acquire(a_, "first", kWaitForever);
   Execute(a_.Next(Begin{.key = "k", .fingerprint = "one", .wait_ns = kWaitForever, .lock = "x"}));
@@ -85,7 +85,7 @@ TEST_F(BacklogTest, BeginChecksFingerprintOfAttemptThatItsArrivalStarts) {
   EXPECT_NE(StartedEvent(a_).token, 0u);
 }
 
-TEST_F(BacklogTest, TakingLockOfOverdueAttemptGrantsKeyToNextWaiter) {
+TEST_F(CleanupBacklogTest, TakingLockOfOverdueAttemptGrantsKeyToNextWaiter) {
   for (const Operation& take :
        {Operation(AcquireLock{"x"}), Operation(Begin{.key = "other", .lock = "x"})}) {
     StartSlow();
@@ -100,7 +100,7 @@ TEST_F(BacklogTest, TakingLockOfOverdueAttemptGrantsKeyToNextWaiter) {
   }
 }
 
-TEST_F(BacklogTest, FailedAcquireAllRemovesLockFreedFromDeadSession) {
+TEST_F(CleanupBacklogTest, FailedAcquireAllRemovesLockFreedFromDeadSession) {
   Acquire(a_, "x");
   Acquire(doomed_, "first");
   Acquire(doomed_, "y");
@@ -109,7 +109,7 @@ TEST_F(BacklogTest, FailedAcquireAllRemovesLockFreedFromDeadSession) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(BacklogTest, ObserverIsNotNotifiedOfChangeItHasSeen) {
+TEST_F(CleanupBacklogTest, NewObserverGetsNoEventForSeenChangeWhileOlderObserversAreNotified) {
   Watch(a_, kStepsPerCommand + 5);
   const Revision token = Token(Acquire(a_, "x"));
   EXPECT_TRUE(Is<Observing>(Execute(b_.Next(Observe{ObjectKind::kLock, "x", token}))));
@@ -119,7 +119,7 @@ TEST_F(BacklogTest, ObserverIsNotNotifiedOfChangeItHasSeen) {
   EXPECT_EQ(EventsFor<ChangedEvent>(b_).size(), 1u);
 }
 
-TEST_F(BacklogTest, ObservedLockIsRemovedInLaterEntryIfBudgetIsUsedUp) {
+TEST_F(CleanupBacklogTest, FreeLockIsRemovedOneEntryLaterIfNotifyingObserversUsesUpBudget) {
   const Revision token = Token(Acquire(a_, "x"));
   Watch(b_, kStepsPerCommand);
   Watch(doomed_, 1);
@@ -131,7 +131,7 @@ TEST_F(BacklogTest, ObservedLockIsRemovedInLaterEntryIfBudgetIsUsedUp) {
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
-TEST_F(BacklogTest, ReadListsLiveWaitersAmongFirstThousandOnly) {
+TEST_F(CleanupBacklogTest, GetLockListsOnlyLiveWaitersAmongFirstThousandInQueue) {
   Acquire(a_, "x");
   Acquire(doomed_, "first");
   for (int i = 0; i < 999; ++i) Acquire(doomed_, "x", kWaitForever);

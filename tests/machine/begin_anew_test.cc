@@ -1,5 +1,5 @@
-// Recovery: a machine's state continues in a new cluster after the earlier cluster lost its
-// majority.
+// Disaster recovery (Machine::StartRecovered()): a machine's state continues in a new cluster after
+// the earlier cluster lost its majority.
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -26,7 +26,7 @@ class BeginAnew : public MachineTest {
   }
 };
 
-TEST_F(BeginAnew, KeepsOutcomesEndsSessionsAndPausesGrants) {
+TEST_F(BeginAnew, DisasterRecoveryKeepsOutcomesEndsSessionsAndPausesGrants) {
   Client a = Open(30), b = Open(30);
   const Revision token = Token(Acquire(a, "door"));
   EXPECT_TRUE(Is<LockQueued>(Acquire(b, "door", kWaitForever)));
@@ -60,7 +60,7 @@ TEST_F(BeginAnew, KeepsOutcomesEndsSessionsAndPausesGrants) {
   EXPECT_NE(StartedEvent(c).token, 0u);
 }
 
-TEST_F(BeginAnew, TokensExceedBothGenesisAndPreviousRevision) {
+TEST_F(BeginAnew, TokensAfterDisasterRecoveryExceedGenesisAndPreviousRevision) {
   Open();
   Genesis genesis;
   genesis.first_revision = Revision{1} << 50;
@@ -75,9 +75,10 @@ TEST_F(BeginAnew, TokensExceedBothGenesisAndPreviousRevision) {
   EXPECT_FALSE(machine.StartRecovered(genesis, now).ok());
 }
 
-// A cluster without data takes its first revision from the wall clock. So a cluster that was
-// recovered just before must not be ahead of the wall clock.
-TEST_F(BeginAnew, L22_UsesWallClockRevisionIfItIsAhead) {
+// A cluster without data takes its first revision from the wall clock. Its tokens must exceed those
+// of a cluster that was recovered just before. So recovery must not skip past the wall clock's
+// revision, which the genesis carries.
+TEST_F(BeginAnew, L22_DisasterRecoveryContinuesFromWallClockRevisionIfThatIsAhead) {
   Open();
   Genesis genesis;
   genesis.first_revision = machine.revision() + (Revision{60} << 22);  // a minute later
@@ -87,8 +88,8 @@ TEST_F(BeginAnew, L22_UsesWallClockRevisionIfItIsAhead) {
 }
 
 // The earlier cluster may never have committed the grant, and may have granted the lock to another
-// session.
-TEST_F(BeginAnew, RetryDoesNotGetGrantFromBeforeRecovery) {
+// session. So the retry must not get the kept reply.
+TEST_F(BeginAnew, RetriedAcquireGetsSessionEndedAfterDisasterRecovery) {
   Genesis first;
   first.machine_version = kLanesVersion;
   Start(first);
@@ -99,13 +100,14 @@ TEST_F(BeginAnew, RetryDoesNotGetGrantFromBeforeRecovery) {
   EXPECT_EQ(Execute(acquire).code, ReplyCode::kSessionEnded);
 }
 
-// Holds for recoveries that come soon after the start, and for repeated recoveries.
-TEST_F(BeginAnew, L22_RecoveredYoungClusterStaysAtWallClockRevision) {
+// Recovers the cluster repeatedly, from 1/32 s to 4 s after its start. The revision must stay close
+// to the wall clock's revision each time.
+TEST_F(BeginAnew, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWallClockRevision) {
   Genesis first;
   first.machine_version = kLanesVersion;
   first.first_revision = Revision{1} << 40;
   Start(first);
-  for (int age = 1; age < 200; age *= 2) {  // in 32nds of a second
+  for (int age = 1; age < 200; age *= 2) {  // the cluster's age, in 32nds of a second
     Open();
     Genesis next;
     next.first_revision = first.first_revision + (Revision{1} << 17) * age;
@@ -150,7 +152,7 @@ TEST_F(BeginAnew, ClustersRecoveredFromSameStateIssueDistinctTokens) {
 }
 
 // A wall clock that was decades ahead leaves few tokens below 2^53. The data must stay usable.
-TEST_F(BeginAnew, SucceedsWhenFewTokensAreLeft) {
+TEST_F(BeginAnew, DisasterRecoveryNearTokenLimitKeepsTokensBelow2To53) {
   for (const std::uint32_t version : {1, 2}) {
     Genesis first;
     first.machine_version = version;
@@ -166,7 +168,7 @@ TEST_F(BeginAnew, SucceedsWhenFewTokensAreLeft) {
   }
 }
 
-TEST_F(BeginAnew, MachineVersion1RaisesRevisionByOne) {
+TEST_F(BeginAnew, RevisionStillRisesInStepsOfOneAfterDisasterRecoveryInMachineVersion1) {
   Genesis first;
   first.machine_version = 1;
   Start(first);
@@ -176,13 +178,13 @@ TEST_F(BeginAnew, MachineVersion1RaisesRevisionByOne) {
   EXPECT_EQ(machine.revision(), before + 1);
 }
 
-TEST_F(BeginAnew, FailsOnMachineThatWasNotStarted) {
+TEST_F(BeginAnew, DisasterRecoveryFailsOnMachineThatWasNotStarted) {
   machine = Machine();
   EXPECT_EQ(machine.StartRecovered(Next(), 0).status().code(),
             absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(BeginAnew, GrantsAtOnceIfGenesisHasNoPause) {
+TEST_F(BeginAnew, GrantsAtOnceAfterDisasterRecoveryIfGenesisHasNoPause) {
   Genesis genesis = Next();
   genesis.grants_from_ns = 0;
   Recover(genesis);
@@ -190,7 +192,7 @@ TEST_F(BeginAnew, GrantsAtOnceIfGenesisHasNoPause) {
   EXPECT_TRUE(Is<LockGranted>(Acquire(a, "door")));
 }
 
-TEST_F(BeginAnew, UsesGenesisRevisionOnlyIfFarEnoughAhead) {
+TEST_F(BeginAnew, DisasterRecoveryUsesGenesisRevisionOnlyIfFarEnoughAhead) {
   for (const std::uint32_t version : {1u, 2u}) {
     const Revision lead = Revision{1} << (version == 1 ? 26 : 16);
     Start({.machine_version = version});

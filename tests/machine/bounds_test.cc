@@ -38,7 +38,7 @@ class BoundsTest : public MachineTest {
   bool Remembered(const Client& client) { return Is<SessionClosed>(Close(client)); }
 };
 
-TEST_F(BoundsTest, RequestAtLimitIsAcceptedAndOneBeyondChangesNothing) {
+TEST_F(BoundsTest, RequestAtLimitIsAcceptedAndOneBeyondIsRefusedWithoutEffect) {
   const Limits limits;
   const std::string name(limits.name_bytes_max, 'n'), owner(limits.label_bytes_max, 'o');
   Client a = Open();
@@ -67,7 +67,7 @@ TEST_F(BoundsTest, GenesisAllowsEqualTtlBoundsButNotZeroRetention) {
   EXPECT_FALSE(CheckGenesis({.limits = {.retention_max_ns = 0}}).ok());
 }
 
-TEST_F(BoundsTest, TheLastSequenceOfTheWindowCanBeAcknowledged) {
+TEST_F(BoundsTest, HighestSequenceNumberInWindowCanBeAcknowledged) {
   const Client a = Open();
   Command command = a.Make(AcquireLock{"x"}, machine.limits().window);
   Token(Execute(command));
@@ -75,7 +75,7 @@ TEST_F(BoundsTest, TheLastSequenceOfTheWindowCanBeAcknowledged) {
   EXPECT_EQ(Execute(command).code, ReplyCode::kForgotten);
 }
 
-TEST_F(BoundsTest, TheLast1024IdleElectionsKeepTheirChanges) {
+TEST_F(BoundsTest, OnlyLast1024IdleElectionsKeepTheirChangeHistory) {
   Client a = Open();
   LeadAndResign(a, "led again");
   const Revision term = Token(Execute(a.Next(Campaign{"led again"})));
@@ -91,14 +91,14 @@ TEST_F(BoundsTest, TheLast1024IdleElectionsKeepTheirChanges) {
   EXPECT_EQ(Election("led again").leader.token, term);
 }
 
-TEST_F(BoundsTest, TheLast1024EndedSessionsAnswerRetries) {
+TEST_F(BoundsTest, OnlyLast1024EndedSessionsAnswerRetries) {
   const Client first = CloseWithReplies(0), second = CloseWithReplies(0);
   for (int i = 1; i < 1024; ++i) CloseWithReplies(0);
   EXPECT_FALSE(Remembered(first));
   EXPECT_TRUE(Remembered(second));
 }
 
-TEST_F(BoundsTest, EndedSessionsKeep16384RepliesAlsoAfterARecovery) {
+TEST_F(BoundsTest, EndedSessionsKeepAtMost16384RepliesAlsoAfterDisasterRecovery) {
   Start({.machine_version = kLanesVersion});
   CloseWithReplies(1);
   ASSERT_TRUE(machine.StartRecovered({}, now).ok());
@@ -117,7 +117,7 @@ TEST_F(BoundsTest, UnacknowledgedChangeEventsCarryAtMostOneMebibyte) {
       Execute(observer.Next(Observe{ObjectKind::kElection, "e", machine.revision()}));
     }
     events.clear();
-    // The change has 4096 bytes with the name and the label.
+    // The change has 4096 bytes: 4094 of the value, and one each of the name and the label.
     Execute(leader.Next(Proclaim{"e", term, std::string(4094, 'v')}));
     Advance(0);
     EXPECT_EQ(events.size(), static_cast<std::size_t>(observers));

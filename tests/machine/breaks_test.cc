@@ -7,7 +7,7 @@
 namespace tenure::machine {
 namespace {
 
-TEST_F(SharesTest, ExpiredHolderDelaysNextGrant) {
+TEST_F(SharesTest, LockDelayPostponesNextGrantAfterHolderExpires) {
   Client a = Open(5), b = Open(60), c = Open(60);
   Token(Delayed(a, 10 * kSecond));
   Lock(b);
@@ -24,7 +24,7 @@ TEST_F(SharesTest, ExpiredHolderDelaysNextGrant) {
   EXPECT_NE(Granted(b), 0u);
 }
 
-TEST_F(SharesTest, ReleaseAndCloseStartNoDelay) {
+TEST_F(SharesTest, ReleaseAndSessionCloseStartNoLockDelay) {
   Client a = Open(5), b = Open(60), c = Open(60);
   const Revision token = Token(Delayed(a, 10 * kSecond));
   Delayed(b, 10 * kSecond);
@@ -35,7 +35,7 @@ TEST_F(SharesTest, ReleaseAndCloseStartNoDelay) {
   EXPECT_NE(Granted(c), 0u);
 }
 
-TEST_F(SharesTest, DelayAppliesToQueuedGrantAndEndsWithoutWaiters) {
+TEST_F(SharesTest, LockDelayAppliesToQueuedGrantEndsWithoutWaitersAndIsValidated) {
   Client a = Open(60), b = Open(5), c = Open(60);
   const Revision token = Token(Lock(a));
   Delayed(b, 10 * kSecond);
@@ -56,7 +56,7 @@ TEST_F(SharesTest, DelayAppliesToQueuedGrantAndEndsWithoutWaiters) {
   EXPECT_EQ(Execute(c.Next(bad)).code, ReplyCode::kInvalid) << "a delay lasts an hour at most";
 }
 
-TEST_F(SharesTest, AdministratorEndsDelayAndBreakIsRecorded) {
+TEST_F(SharesTest, AdministratorEndsLockDelayAndBreakIsRecorded) {
   Client a = Open(5, "a"), b = Open(60), admin = Open(60, "root@ops");
   EXPECT_EQ(Break(admin, 0).code, ReplyCode::kAbsent);
   const Revision token = Token(Delayed(a, 100 * kSecond));
@@ -83,12 +83,13 @@ TEST_F(SharesTest, AdministratorEndsDelayAndBreakIsRecorded) {
   Advance(100);
 }
 
-// Ending a delay removes its timer, so that timer cannot cut the next delay short.
-TEST_F(SharesTest, DelayAfterEndedDelayLastsItsFullTime) {
+// The administrator ends the first delay early. That must remove its timer, or the timer would cut
+// the next delay short.
+TEST_F(SharesTest, LockDelayLastsFullTimeAfterAdministratorEndedPreviousDelay) {
   Client a = Open(60), b = Open(60), admin = Open(60);
   EXPECT_TRUE(Is<LockBroken>(Break(admin, Token(Delayed(a, 10 * kSecond)))));
   EXPECT_TRUE(Is<LockBroken>(Break(admin, GetLockState("x").delay)));
-  EXPECT_EQ(machine.lock_count(), 0u) << "the lock has no waiters";
+  EXPECT_EQ(machine.lock_count(), 0u) << "a lock without holder, delay or waiters is not counted";
   EXPECT_EQ(GetLockState("x").broken.session, 0u) << "the break is still recorded";
   EXPECT_NE(GetLockState("x").broken.revision, 0u);
   Advance(5);
@@ -134,7 +135,7 @@ TEST_F(SharesTest, BreakingOneShareKeepsTheOthers) {
   EXPECT_EQ(GetLockState("x").shares, 1u);
 }
 
-TEST_F(SharesTest, TermsAndAttemptsCanBeBrokenToo) {
+TEST_F(SharesTest, BreakAlsoEndsElectionLeadershipAndIdempotencyKeyAttempt) {
   Client a = Open(60), b = Open(60), admin = Open(60);
   const Revision term = Token(Execute(a.Next(Campaign{"x", kWaitForever, "", 0})));
   Execute(b.Next(Campaign{"x", kWaitForever, "", 0}));

@@ -25,7 +25,7 @@ class CleanupTest : public MachineTest {
   }
 };
 
-TEST_F(CleanupTest, T15_EndingASessionWithManyLocksIsBoundedPerEntry) {
+TEST_F(CleanupTest, T15_LocksOfExpiredSessionAreHandedOverInOrderOverSeveralEntries) {
   Client doomed = Open(10), waiter = Open(60);
   AcquireMany(doomed, 105, 0);
   AcquireMany(waiter, 105, kWaitForever);
@@ -47,7 +47,7 @@ TEST_F(CleanupTest, T15_EndingASessionWithManyLocksIsBoundedPerEntry) {
   EXPECT_EQ(machine.session_count(), 1u);
 }
 
-TEST_F(CleanupTest, T15_ExpiredSessionsLocksAreFreeBeforeCleanup) {
+TEST_F(CleanupTest, T15_LocksOfExpiredSessionCanBeAcquiredBeforeCleanup) {
   Client doomed = Open(10), other = Open(60);
   AcquireMany(doomed, 1000, 0);
   Advance(10);
@@ -63,7 +63,7 @@ TEST_F(CleanupTest, T15_ExpiredSessionsLocksAreFreeBeforeCleanup) {
   EXPECT_EQ(GetLockState("lock999").holder.session, other.session);
 }
 
-TEST_F(CleanupTest, T15_ClosingSessionWithManyLocksIsBoundedPerEntry) {
+TEST_F(CleanupTest, T15_LocksOfClosedSessionAreFreedOverSeveralEntries) {
   Client doomed = Open(10), waiter = Open(60);
   AcquireMany(doomed, 100, 0);
   AcquireMany(waiter, 1, kWaitForever);
@@ -97,7 +97,7 @@ TEST_F(CleanupTest, T15_DeadWaitersAreSkippedOverSeveralEntries) {
 }
 
 // Waits end in deadline order. An expired wait is not granted while its timer is still queued.
-TEST_F(CleanupTest, T15_WaitsWithSameDeadlineEndOverSeveralEntries) {
+TEST_F(CleanupTest, T15_WaitsWithSameDeadlineTimeOutOverSeveralEntries) {
   Client holder = Open(60), late = Open(60), next = Open(60);
   const Revision token = Token(Acquire(holder, "x"));
   AcquireMany(holder, 50, 0);
@@ -121,7 +121,7 @@ TEST_F(CleanupTest, T15_WaitsWithSameDeadlineEndOverSeveralEntries) {
   EXPECT_EQ(std::get<WaitEndedEvent>(received.back().body).acquire, last);
 }
 
-TEST_F(CleanupTest, L11_DeadSessionGetsNoEventsDuringCleanup) {
+TEST_F(CleanupTest, L11_DeadSessionGetsNoGrantOrTimeoutEventsDuringCleanup) {
   Client a = Open(10), b = Open(10), c = Open(60);
   AcquireMany(a, 50, 0);
   AcquireMany(b, 50, kWaitForever);
@@ -155,7 +155,7 @@ TEST_F(CleanupTest, ExpiredWaitsOfDeadSessionAreRemovedWithoutEvents) {
   EXPECT_FALSE(machine.HasDeadline());
 }
 
-TEST_F(CleanupTest, EventsOfDeadSessionAreRemovedWithinBudget) {
+TEST_F(CleanupTest, EventsOfDeadSessionAreRemovedOverSeveralEntries) {
   Client holder = Open(60), doomed = Open(10);
   AcquireMany(holder, 1, 0);
   std::vector<Command> commands;
@@ -173,7 +173,7 @@ TEST_F(CleanupTest, EventsOfDeadSessionAreRemovedWithinBudget) {
   EXPECT_GE(entries, 10);
 }
 
-TEST_F(CleanupTest, ThousandsOfSessionsDueAtOnceEndInOneEntry) {
+TEST_F(CleanupTest, ThousandsOfSessionsExpiringTogetherEndInOneEntry) {
   for (int i = 0; i < 3000; ++i) {
     Client client = Open(10);
     Acquire(client, "lock" + std::to_string(i));

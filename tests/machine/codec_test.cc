@@ -1,4 +1,5 @@
-// The machine's codec: round trips of every alternative, unknown fields, and garbage input.
+// The machine's codec: round trips of every type of command, reply and event, unknown fields, and
+// garbage input.
 #include "machine/codec.h"
 
 #include <limits>
@@ -264,7 +265,7 @@ TEST(CodecTest, EventsRoundTrip) {
   }
 }
 
-TEST(CodecTest, GenesisRoundTrips) {
+TEST(CodecTest, GenesisRoundTripsAndInvalidGenesisIsRejected) {
   Genesis genesis;
   genesis.first_revision = 1ull << 50;
   genesis.grants_from_ns = 61;
@@ -301,7 +302,7 @@ TEST(CodecTest, LimitsMissingFromOlderGenesisGetDefaults) {
   EXPECT_EQ(DecodeGenesis(old.SerializeAsString())->limits, Limits{});
 }
 
-TEST(CodecTest, PayloadKeepsCommandBytesUnchanged) {
+TEST(CodecTest, EntryPayloadKeepsCommandBytesUnchanged) {
   std::vector<std::string> encoded;
   for (const Command& command : AllCommands()) {
     if (IsWrite(command.operation)) encoded.push_back(EncodeCommand(command));
@@ -322,7 +323,7 @@ TEST(CodecTest, PayloadKeepsCommandBytesUnchanged) {
   EXPECT_TRUE(DecodePayload("")->empty());
 }
 
-TEST(CodecTest, AReadInTheLogIsAnError) {
+TEST(CodecTest, ReadCommandInEntryPayloadIsRejected) {
   for (const Command& command : AllCommands()) {
     const std::string bytes = EncodeCommand(command);
     EXPECT_EQ(DecodePayload(EncodePayload({bytes})).ok(), IsWrite(command.operation));
@@ -356,9 +357,9 @@ TEST(CodecTest, T9_UnknownFieldsInACommandAreRefused) {
   EXPECT_FALSE(DecodeCommand(message.SerializeAsString()).ok());
 }
 
-// A command's alternatives have no nested messages. So the test above covers every place where an
+// No operation of a command has a nested message. So the test above covers every place where an
 // unknown field can occur.
-TEST(CodecTest, CommandAlternativesHaveNoNestedMessages) {
+TEST(CodecTest, NoOperationInCommandSchemaHasNestedMessage) {
   const google::protobuf::Descriptor* command = v1::Command::descriptor();
   for (int i = 0; i < command->field_count(); ++i) {
     const google::protobuf::Descriptor* inner = command->field(i)->message_type();
@@ -400,7 +401,7 @@ TEST(CodecTest, X2_LengthBeyondPayloadIsRejected) {
   EXPECT_FALSE(DecodePayload(std::string("\x12\x00", 2)).ok());
 }
 
-TEST(CodecTest, GarbageNeverCrashes) {
+TEST(CodecTest, DecodingTruncatedOrMutatedBytesNeverCrashes) {
   std::vector<std::string> corpus;
   std::vector<absl::string_view> views;
   for (const Command& command : AllCommands()) corpus.push_back(EncodeCommand(command));
@@ -450,7 +451,7 @@ TEST(CodecTest, GarbageNeverCrashes) {
   EXPECT_GT(understood, 1000) << "the mutations are too coarse to test anything";
 }
 
-TEST(CodecTest, ACommandMustNameTheVersionThatItNeeds) {
+TEST(CodecTest, CommandDeclaringTooLowMachineVersionIsRejected) {
   Command command{.machine_version = 1, .operation = SetQuota{}};
   EXPECT_EQ(DecodeCommand(EncodeCommand(command)).status().code(),
             absl::StatusCode::kInvalidArgument);
@@ -458,7 +459,7 @@ TEST(CodecTest, ACommandMustNameTheVersionThatItNeeds) {
   EXPECT_TRUE(DecodeCommand(EncodeCommand(command)).ok());
 }
 
-TEST(CodecTest, AnErrorSaysWhichCommandOfTheEntryIsWrong) {
+TEST(CodecTest, DecodingErrorNamesPositionOfBadCommandInEntry) {
   const std::string write = EncodeCommand({.operation = CloseSession{}});
   const std::string read = EncodeCommand({.operation = GetLock{"x"}});
   EXPECT_EQ(DecodePayload(EncodePayload({write, read, write})).status().message(),

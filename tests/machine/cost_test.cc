@@ -31,7 +31,7 @@ class CostTest : public MachineTest {
   }
 };
 
-TEST_F(CostTest, AHeldLockTakesAtMost300Bytes) {
+TEST_F(CostTest, MillionLocksTakeAtMost300BytesEachAndListingAndCleanupStayBounded) {
   constexpr int kSessions = 100;
   constexpr int kLocks = 1'000'000;
   std::vector<Client> clients;
@@ -72,7 +72,7 @@ TEST_F(CostTest, AHeldLockTakesAtMost300Bytes) {
   EXPECT_LE(most, 1000u);
 }
 
-TEST_F(CostTest, AcquireAndReleaseCostIsCloseToMutexGuardedMap) {
+TEST_F(CostTest, AcquireAndReleaseCostLessThan40TimesMutexGuardedMap) {
   constexpr int kPairs = 100'000;
   Client client = Open(60);
   std::vector<std::string> names;
@@ -117,7 +117,7 @@ TEST_F(CostTest, AcquireAndReleaseCostIsCloseToMutexGuardedMap) {
   EXPECT_LT(ours, theirs * 40);
 }
 
-TEST_F(CostTest, HandOverCostIsIndependentOfQueueLength) {
+TEST_F(CostTest, CancelAndHandOverCostIsIndependentOfQueueLength) {
   // Cancels half of the waits and lets the holder expire. The other waits are granted in order.
   const auto measure = [this](int waiters) {
     Start();

@@ -19,7 +19,7 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
 
   std::uint64_t Below(std::uint64_t n) { return random_() % n; }
 
-  // "a" and "b" are locks, "c" is a semaphore.
+  // Returns a random request for `name`. "a" and "b" are locks, "c" is a semaphore.
   Operation Draw(const std::string& name) {
     const std::int64_t wait_ns =
         Below(3) == 0 ? static_cast<std::int64_t>(Below(9)) * kSecond : kWaitForever;
@@ -79,7 +79,7 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
   Client watcher_;
 };
 
-TEST_P(CrowdTest, ChangesStayOrderedWaitersAreServedAndNothingLeaks) {
+TEST_P(CrowdTest, RandomCleanupOfBusySessionsKeepsChangeOrderServesWaitersAndLeaksNothing) {
   const std::vector<std::string> names = {"a", "b", "c"};
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1 + Below(6);

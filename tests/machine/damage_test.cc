@@ -9,7 +9,7 @@
 namespace tenure::machine {
 namespace {
 
-class DamageTest : public MachineTest {
+class DamagedSnapshotTest : public MachineTest {
  protected:
   void SetUp() override {
     Start({.limits = {.locks_at_once_max = 3}});
@@ -51,7 +51,7 @@ class DamageTest : public MachineTest {
     };
     return *Find(matches).mutable_wait();
   }
-  // Also undoes the edits.
+  // Expects that restoring the edited snapshot fails with kDataLoss. Then undoes the edits.
   void ExpectRefused(const char* what) {
     EXPECT_EQ(Restore(WithTrailer(edited_)).status().code(), absl::StatusCode::kDataLoss) << what;
     edited_ = whole_;
@@ -60,30 +60,30 @@ class DamageTest : public MachineTest {
   v1::Snapshot whole_, edited_;
 };
 
-TEST_F(DamageTest, NumbersMustBeInRange) {
+TEST_F(DamagedSnapshotTest, OutOfRangeLaneSessionIdOrTokenIsRefused) {
   const Revision future = machine.revision() + 1;
   edited_.mutable_records(0)->mutable_header()->set_seat(kLanes);
-  ExpectRefused("the cluster's seat");
+  ExpectRefused("a revision lane out of range");
   SessionOf("idle").set_session(0);
   ExpectRefused("session 0");
   SessionOf("idle").set_session(future);
   ExpectRefused("a future session");
   SessionOf("closed").set_ended(future);
-  ExpectRefused("a future end");
+  ExpectRefused("a session that ends in the future");
   LockOf("e").set_token(future);
   ExpectRefused("a future token");
   LockOf("e").set_token(0);
   ExpectRefused("a holder without a token");
 }
 
-TEST_F(DamageTest, SessionsWithSameKeyOrEndRevisionAreRefused) {
+TEST_F(DamagedSnapshotTest, SessionsWithSameInstanceKeyOrEndRevisionAreRefused) {
   SessionOf("idle").set_key_low(SessionOf("a").key_low());
-  ExpectRefused("one key");
+  ExpectRefused("two sessions with the same instance key");
   SessionOf("closed too").set_ended(SessionOf("closed").ended());
-  ExpectRefused("one end");
+  ExpectRefused("two sessions with the same end revision");
 }
 
-TEST_F(DamageTest, SeatsThatDoNotMatchPermitsAreRefused) {
+TEST_F(DamagedSnapshotTest, SemaphoreSeatsThatDoNotMatchPermitsAreRefused) {
   LockOf("s").mutable_shares()->set_total(1);
   ExpectRefused("more permits than the total");
   WaitOf("seat 1").set_seats(0, 0);
@@ -96,46 +96,47 @@ TEST_F(DamageTest, SeatsThatDoNotMatchPermitsAreRefused) {
   ExpectRefused("no seat");
 }
 
-TEST_F(DamageTest, AttemptThatDoesNotMatchItsLockIsRefused) {
+TEST_F(DamagedSnapshotTest, AttemptThatDoesNotMatchItsLockIsRefused) {
   Key().set_holder(SessionOf("idle").session());
-  ExpectRefused("two holders");
+  ExpectRefused("key and lock have different holders");
   Key().set_token(Key().token() + 1);
-  ExpectRefused("two tokens");
+  ExpectRefused("key and lock have different tokens");
   v1::SnapshotLock second = Key();
   second.mutable_name()->append("2");
   second.set_part(2);
   *edited_.add_records()->mutable_lock() = second;
-  ExpectRefused("two attempts");
+  ExpectRefused("two attempts hold one lock");
 }
 
-TEST_F(DamageTest, InconsistentPartsOfAcquireAllAreRefused) {
+TEST_F(DamagedSnapshotTest, InconsistentPartsOfAcquireAllAreRefused) {
   WaitOf("pair", 1).set_parts(1);
   ExpectRefused("a part beyond its own count");
   WaitOf("pair", 1).set_parts(3);
   WaitOf("pair", 1).set_part(2);
-  ExpectRefused("a part beyond the count of the other");
+  ExpectRefused("two parts disagree on the count");
   WaitOf("largest set").set_parts(4);
   ExpectRefused("more parts than the limit");
 }
 
-TEST_F(DamageTest, BeginMustWaitForSingleExclusiveLock) {
+TEST_F(DamagedSnapshotTest, BeginWaitingForAnythingButOneExclusiveLockIsRefused) {
   *WaitOf("candidate").mutable_begin() = WaitOf("begin").begin();
-  ExpectRefused("an election");
+  ExpectRefused("a Begin that waits for an election");
   WaitOf("begin").set_mode(static_cast<std::uint32_t>(LockMode::kShared));
-  ExpectRefused("a share");
+  ExpectRefused("a Begin that waits for a share");
   WaitOf("begin").set_parts(1);
-  ExpectRefused("a set");
+  ExpectRefused("a Begin that is part of an AcquireAll");
 }
 
-TEST_F(DamageTest, DamagedRecordAndNewerRecordGetDifferentErrors) {
+TEST_F(DamagedSnapshotTest, DamagedRecordAndNewerRecordGetDifferentErrors) {
   const auto code = [](const std::string& bytes) { return SnapshotDecoder().Add(bytes).code(); };
-  // 0x4a begins field 9, which no record has.
+  // 0x0a starts a record, and its length follows. 0x4a is the tag of field 9, which is unknown. In
+  // the second case that field is truncated. The third record is empty.
   EXPECT_EQ(code({0x0a, 3, 0x4a, 1, 'x'}), absl::StatusCode::kUnimplemented);
   EXPECT_EQ(code({0x0a, 3, 0x4a, 2, 'x'}), absl::StatusCode::kDataLoss);
   EXPECT_EQ(code({0x0a, 0}), absl::StatusCode::kDataLoss);
 }
 
-TEST_F(DamageTest, RecordLengthIsLimitedToFiveBytesAnd64MiB) {
+TEST_F(DamagedSnapshotTest, RecordOver64MiBOrWithLengthPrefixOverFiveBytesIsRefused) {
   EXPECT_TRUE(SnapshotDecoder().Add("\x0a\x80\x80\x80\x20").ok());
   EXPECT_FALSE(SnapshotDecoder().Add("\x0a\x81\x80\x80\x20").ok());
   EXPECT_TRUE(SnapshotDecoder().Add({"\x0a\x81\x80\x80\x80\x00", 6}).ok());

@@ -68,7 +68,8 @@ TEST_F(DeadlocksTest, OppositeLockOrderIsRefusedAsDeadlock) {
             (std::vector<WaitingOwner>{{b.session, "b", "x"}, {a.session, "a", "y"}}));
   EXPECT_NE(refused.message.find("'b' of session"), std::string::npos) << refused.message;
   EXPECT_EQ(GetLockState("x").waiting, 0u) << "the refused wait is not queued";
-  EXPECT_EQ(Cycle(Execute(b.Make(Wanted("x", "b"), b.last))), Cycle(refused)) << "a retry";
+  EXPECT_EQ(Cycle(Execute(b.Make(Wanted("x", "b"), b.last))), Cycle(refused))
+      << "a retry reports the same cycle";
   // The refused owner resolves the conflict by releasing its lock.
   Release(b, "y", GetLockState("y").holder.token);
   EXPECT_NE(Granted(a), 0u);
@@ -121,7 +122,8 @@ TEST_F(DeadlocksTest, CycleThroughEarlierWaiterIsFound) {
   Token(Lock(b, "b", "y"));
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "x")));
   EXPECT_TRUE(Is<LockQueued>(Lock(b, "b", "x")));
-  // b gets x only after a. Owner a would keep x until b releases y.
+  // b is behind a in the queue of x. If a also waited for y, a would keep x until b releases y,
+  // while b keeps y until it gets x.
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
   // The cycle may also pass through an unnamed writer, behind which a reader waits.
   Start();
@@ -147,7 +149,7 @@ TEST_F(DeadlocksTest, CycleThroughEarlierWaiterIsFound) {
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
 }
 
-TEST_F(DeadlocksTest, ReadersDoNotBlockEachOther) {
+TEST_F(DeadlocksTest, ReadersOfSameLockAreNotReportedAsDeadlock) {
   Client a = Open(60), b = Open(60), c = Open(60);
   Token(Lock(a, "a", "x", LockMode::kShared));
   Token(Lock(b, "b", "y"));
@@ -181,7 +183,7 @@ TEST_F(DeadlocksTest, SemaphoreClosesCycleOnlyIfTooFewPermitsRemain) {
     Token(Lock(b, "b", "y"));
     EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "y")));
     if (!enough) {
-      // a2 holds one permit, and also waits for b.
+      // The owner a2 holds one permit, and also waits for b's lock y.
       EXPECT_TRUE(Is<LockQueued>(Lock(outside, "a2", "y")));
     }
     EXPECT_EQ(Cycle(AcquirePermits(b, "b", 3, 3)).size(), 2u) << "b needs a's permit";
@@ -198,7 +200,7 @@ TEST_F(DeadlocksTest, CycleThroughAnyQueueOfAcquireAllIsFound) {
   Client a = Open(60), b = Open(60), c = Open(60);
   Token(Lock(a, "a", "x"));
   EXPECT_TRUE(Is<LockQueued>(All(b, "b", {{"x"}, {"y"}})));
-  // y is free, but b is first in its queue.
+  // y is free, but b is first in its queue, and b waits for a's lock x.
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
   EXPECT_EQ(Shown(All(a, "a", {{"z"}, {"y"}})), "a:y b:x ");
   EXPECT_TRUE(Is<LockGranted>(Lock(a, "a", "z")));
@@ -221,7 +223,7 @@ TEST_F(DeadlocksTest, DeadSessionsAndCancelledWaitsFormNoCycle) {
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "z")));
 }
 
-TEST_F(DeadlocksTest, LongCyclesAreFoundUpToABound) {
+TEST_F(DeadlocksTest, CycleOfMaximumLengthIsRefusedButLongerCycleIsQueued) {
   for (const std::size_t owners : {kCycleMax, kCycleMax + 1}) {
     Start();
     std::vector<Client> clients;
@@ -278,9 +280,10 @@ TEST_F(DeadlocksTest, CycleIsFoundAfterRestoringSnapshot) {
 
 // ---- Comparison with a brute-force check
 
-// Random owners acquire and release random locks. The machine judges each wait when it begins. The
-// test then replays the game in a copy, where every owner that does not wait releases its locks. If
-// waits remain, the new wait closed a cycle, because there was none before.
+// Random owners acquire and release random locks. The machine checks each new wait for a deadlock.
+// To verify that verdict, the test replays the commands in a second machine with detection off.
+// There, every owner that does not wait releases its locks. If waits remain, the new wait closed a
+// cycle, because there was none before.
 class Game {
  public:
   struct Step {
@@ -323,8 +326,8 @@ class Game {
     owners_[{client, owner}].holds.erase({name, token});
     EXPECT_EQ(Execute(clients_[client].Next(ReleaseLock{name, token})).code, ReplyCode::kOk);
   }
-  // Lets unnamed owners and owners without waits release their locks, repeatedly. True if that ends
-  // all waits.
+  // Releases the locks of unnamed owners and of owners without waits, and repeats that while new
+  // grants follow. True if no wait is left.
   bool AllWaitsEnd() {
     for (bool more = true; more;) {
       more = false;
@@ -409,7 +412,7 @@ Operation AnyAcquire(std::uint32_t what, const std::string& owner,
   return acquire;
 }
 
-TEST(DeadlockGame, RefusesExactlyTheWaitsThatWouldNeverEnd) {
+TEST(RandomDeadlockTest, RefusesExactlyTheWaitsThatWouldNeverEnd) {
   constexpr std::size_t kClients = 4;
   std::uint64_t refused = 0, queued = 0, by_permits = 0, by_sets = 0;
   constexpr std::uint32_t kGames = testing::kSanitized ? 40 : 400;
@@ -427,7 +430,8 @@ TEST(DeadlockGame, RefusesExactlyTheWaitsThatWouldNeverEnd) {
       const std::string owner = below(8) == 0 ? "" : absl::StrCat("o", below(2));
       const auto known = game.owners().find({client, owner});
       const bool waits = known != game.owners().end() && !known->second.waits.empty();
-      // An unnamed owner releases its locks before it waits, because its cycles are not detected.
+      // An unnamed owner releases its locks before it waits, because the machine does not detect
+      // its cycles.
       const bool holds = known != game.owners().end() && !known->second.holds.empty();
       if (holds && (owner.empty() || (!waits && below(4) == 0))) {
         steps.emplace_back([client, owner, hold = *known->second.holds.begin()](Game& any) {
@@ -451,7 +455,7 @@ TEST(DeadlockGame, RefusesExactlyTheWaitsThatWouldNeverEnd) {
         replay(copy);
         copy.Ask(client, operation);
         ASSERT_FALSE(copy.AllWaitsEnd()) << "seed " << seed << ": " << reply.message;
-        // The copy is discarded, because its extra wait used a revision and the refusal did not.
+        // Only the copy got this wait. It is not added to `steps`, because the original refused it.
         const auto& cycle = std::get<Deadlock>(reply.result).cycle;
         ASSERT_FALSE(cycle.empty());
         ASSERT_EQ(cycle[0].owner, owner);
@@ -485,12 +489,13 @@ TEST_F(DeadlocksTest, ShorterOfTwoCyclesIsReported) {
   EXPECT_EQ(Shown(Lock(c, "me", "x")), "me:x b:y ");
 }
 
-// The search gives up at the same point in every program, because members must agree.
+// The deadlock search must give up after the same number of steps in every release, because all
+// members must reach the same verdict.
 class DeadlockBoundsTest : public DeadlocksTest {
  protected:
-  // Each holder of the semaphore has one permit. `chain` holders wait, each for the previous
-  // holder. `idle` holders do not wait. The owner "last" waits for the owner "me", which then asks
-  // for all but `spare` permits.
+  // Each holder of the semaphore has one permit. `chain` holders each wait for a lock of the
+  // previous holder. `idle` holders do not wait. The holder "last" waits for a lock of the owner
+  // "me". Returns the reply when "me" then asks for all but `spare` permits.
   Reply AskBehindAChain(std::uint64_t chain, std::uint64_t idle, std::uint64_t spare) {
     Start();
     Client c = Open();
@@ -517,13 +522,13 @@ TEST_F(DeadlockBoundsTest, WaitIsQueuedIfChainOfWaitersWillFreeEnoughPermits) {
   }
 }
 
-TEST_F(DeadlockBoundsTest, FindingStuckWaitsTakesAtMost65536Steps) {
+TEST_F(DeadlockBoundsTest, CycleIsMissedIfFindingStuckWaitsTakesOver65536Steps) {
   // The search takes (chain + 1) * (2 * chain + idle + 4) steps.
   EXPECT_EQ(Shown(AskBehindAChain(127, 254, 0)), "me:s last:x ");
   EXPECT_TRUE(Is<LockQueued>(AskBehindAChain(127, 255, 0)));
 }
 
-TEST_F(DeadlockBoundsTest, BuildingWaitGraphTakesAtMost8192Steps) {
+TEST_F(DeadlockBoundsTest, CycleIsMissedIfBuildingWaitGraphTakesOver8192Steps) {
   Client crowd = Open(), c = Open();
   // The search takes one step for each share, and two for the other owner's wait.
   Revision share = 0;
@@ -544,7 +549,7 @@ TEST_F(DeadlockBoundsTest, BuildingWaitGraphTakesAtMost8192Steps) {
   EXPECT_TRUE(found(writer, reader));
 }
 
-TEST_F(DeadlockBoundsTest, CycleIsFoundEvenIfOtherWaitsAreUnexplored) {
+TEST_F(DeadlockBoundsTest, CycleIsFoundEvenIfStepLimitLeavesOtherWaitsUnexplored) {
   Client c = Open();
   Token(Lock(c, "other", "x"));
   // These AcquireAll waits make the search for stuck waits use more than half of its steps.

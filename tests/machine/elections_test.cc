@@ -57,7 +57,7 @@ TEST_F(ElectionsTest, ElectionAndLockWithSameNameAreIndependent) {
   EXPECT_EQ(std::get<ElectionList>(machine.Query(ListElections{}).result).elections.size(), 1u);
 }
 
-// A list shows only locks that are held or waited for.
+// ListLocks shows only locks that are in use. An observer alone does not count as use.
 TEST_F(ElectionsTest, LockThatIsOnlyObservedIsNotListed) {
   Client a = Open(60), b = Open(60);
   Observe watch{ObjectKind::kLock, "e", 0};
@@ -91,7 +91,7 @@ TEST_F(ElectionsTest, HigherPriorityWinsOverEarlierArrival) {
   EXPECT_EQ(Run(low, "", kPriorityMax + 1).code, ReplyCode::kInvalid);
 }
 
-TEST_F(ElectionsTest, ProclaimNeedsTheTerm) {
+TEST_F(ElectionsTest, ProclaimIsRefusedWithWrongTokenWrongSessionOrOversizedValue) {
   Client a = Open(60), b = Open(60);
   const Revision term = Token(Run(a, "old"));
   EXPECT_TRUE(Is<Proclaimed>(Execute(a.Next(Proclaim{"e", term, "new"}))));
@@ -102,14 +102,14 @@ TEST_F(ElectionsTest, ProclaimNeedsTheTerm) {
   EXPECT_EQ(Describe().leader.value, "new");
 }
 
-TEST_F(ElectionsTest, E2_ALateResignLeavesTheSuccessorAlone) {
+TEST_F(ElectionsTest, E2_RepeatedResignIsRefusedAndDoesNotDeposeLaterLeader) {
   Client a = Open(60), b = Open(60);
   const Revision first = Token(Run(a));
   Run(b);
   Execute(a.Next(Resign{"e", first}));
   const Revision second = Granted(b);
   EXPECT_EQ(Execute(a.Next(Resign{"e", first})).code, ReplyCode::kNotHeld);
-  // A resign with an earlier term also leaves the same session's later term alone.
+  // A Resign with an earlier token also cannot end a later leadership of the same session.
   Run(a);
   Execute(b.Next(Resign{"e", second}));
   const Revision third = Granted(a);
@@ -117,7 +117,7 @@ TEST_F(ElectionsTest, E2_ALateResignLeavesTheSuccessorAlone) {
   EXPECT_EQ(Describe().leader.token, third);
 }
 
-TEST_F(ElectionsTest, E4_ACampaignThatIsSentTwiceMakesOneLeader) {
+TEST_F(ElectionsTest, E4_RetriedCampaignReturnsSameLeadershipWithoutQueueingAgain) {
   Client a = Open(60);
   const Command campaign = a.Next(Campaign{"e", kWaitForever, "v", 0});
   const Revision term = Token(Execute(campaign));
@@ -171,7 +171,7 @@ TEST_F(ElectionsTest, HandOverMakesChosenCandidateLeader) {
   EXPECT_EQ(Describe().candidates.at(0).session, b.session);
 }
 
-TEST_F(ElectionsTest, ADeadCandidateCannotBeChosen) {
+TEST_F(ElectionsTest, HandOverToCandidateWithClosedSessionIsRefused) {
   Client a = Open(60), b = Open(60);
   const Revision term = Token(Run(a));
   Run(b);
@@ -179,7 +179,7 @@ TEST_F(ElectionsTest, ADeadCandidateCannotBeChosen) {
   EXPECT_EQ(Execute(a.Next(HandOver{"e", term, b.session, 1})).code, ReplyCode::kAbsent);
 }
 
-TEST_F(ElectionsTest, AnObserverFollowsEveryChange) {
+TEST_F(ElectionsTest, ObserverReceivesEveryChangeInOrder) {
   Client leader = Open(60, "leader"), next = Open(5, "next"), observer = Open(60);
   const Reply first = Watch(observer, 0);
   ASSERT_TRUE(Is<Observed>(first));
@@ -228,7 +228,7 @@ TEST_F(ElectionsTest, AnObserverFollowsEveryChange) {
   EXPECT_EQ(heard[4].label, "next");
 }
 
-TEST_F(ElectionsTest, ObserverBehindKeptHistoryGetsGap) {
+TEST_F(ElectionsTest, ObserverIsToldOfGapIfChangesWereDroppedFromHistory) {
   Genesis genesis;
   genesis.limits.changes_kept = 4;
   Start(genesis);
@@ -246,7 +246,7 @@ TEST_F(ElectionsTest, ObserverBehindKeptHistoryGetsGap) {
   EXPECT_TRUE(Describe(1).gap);
 }
 
-TEST_F(ElectionsTest, ObserverOfEvictedIdleElectionGetsGap) {
+TEST_F(ElectionsTest, ObserverIsToldOfGapAfterIdleElectionWasEvicted) {
   Client leader = Open(60), observer = Open(60);
   const Revision term = Token(Run(leader));
   Execute(leader.Next(Resign{"e", term}));
@@ -268,7 +268,7 @@ TEST_F(ElectionsTest, ObserverOfEvictedIdleElectionGetsGap) {
   EXPECT_TRUE(Is<Observing>(Watch(observer, reply.revision)));
 }
 
-TEST_F(ElectionsTest, LockHistoryStartsWithFirstObserver) {
+TEST_F(ElectionsTest, ObserverOfPlainLockReceivesItsGrantsAndReleases) {
   Client holder = Open(60), waiter = Open(60), observer = Open(60);
   Reply reply = Watch(observer, 0, ObjectKind::kLock, "x");
   ASSERT_TRUE(Is<Observed>(reply));
@@ -327,7 +327,7 @@ TEST_F(ElectionsTest, T15_ManyObserversAreNotifiedOverSeveralEntries) {
 
 // Two cases: a thousand observers of one long value, and one observer of a thousand elections.
 // Above the size limit an event is empty, and the observer has to ask for the change.
-TEST_F(ElectionsTest, ChangeEventsAreEmptyAboveSizeLimit) {
+TEST_F(ElectionsTest, ChangeEventsOmitTheirContentAboveOneMebibyteInTotal) {
   constexpr int kMany = 1000;
   constexpr std::uint64_t kLittle = 1 << 20;
   const std::string value(4000, 'v');
@@ -374,7 +374,7 @@ TEST_F(ElectionsTest, ChangeEventsAreEmptyAboveSizeLimit) {
   EXPECT_GT(bare, 0);
 }
 
-TEST_F(ElectionsTest, TablesAreBounded) {
+TEST_F(ElectionsTest, LimitsOnElectionsCandidatesAndObserversAreEnforced) {
   Genesis genesis;
   genesis.limits.elections_max = 2;
   genesis.limits.observers_per_name_max = 1;
@@ -391,7 +391,8 @@ TEST_F(ElectionsTest, TablesAreBounded) {
   EXPECT_TRUE(Is<Observing>(Watch(b, machine.revision(), ObjectKind::kElection, "e2")));
   EXPECT_EQ(Watch(b, machine.revision(), ObjectKind::kElection, "e2").code, ReplyCode::kLimit);
   Execute(a.Next(Resign{"e1", term}));
-  EXPECT_EQ(Run(a, "", 0, 0, "e3").code, ReplyCode::kLimit) << "e1 has another leader";
+  EXPECT_EQ(Run(a, "", 0, 0, "e3").code, ReplyCode::kLimit)
+      << "e1 still counts, because b now leads it";
 }
 
 TEST_F(ElectionsTest, HandOverToObserverOrUnknownSessionIsRefused) {

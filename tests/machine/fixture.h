@@ -17,7 +17,8 @@ namespace tenure::machine {
 
 inline constexpr std::int64_t kSecond = 1'000'000'000;
 
-// The client side of a session. It numbers commands. Tests set the acknowledgements by hand.
+// The client side of a session. It gives each command a sequence number. Tests set the
+// acknowledgements by hand.
 struct Client {
   SessionId session = 0;
   InstanceKey key;

@@ -63,7 +63,7 @@ class LockModel {
     bool done = false, failed = false;
     std::uint64_t attempts = 0;
     std::int64_t retention = 0;
-    std::int64_t expires = kWaitForever;  // unset during an attempt
+    std::int64_t expires = kWaitForever;  // kWaitForever during an attempt
     std::optional<Attempt> attempt;
     std::list<KeyWait> queue, awaiting;
   };

@@ -118,14 +118,15 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     const auto expected = std::find_if(
         model_.granted.begin(), model_.granted.end(),
         [&](const auto& each) { return each.client == client && each.sequence == sequence; });
-    ASSERT_NE(expected, model_.granted.end()) << client << " is granted " << sequence;
+    ASSERT_NE(expected, model_.granted.end())
+        << "unexpected grant: client " << client << ", sequence " << sequence;
     RecordToken(client, sequence, grant.token);
     for (std::size_t i = 0; i < expected->shared.size(); ++i) {
       const std::string& name = expected->shared[i];
       if (!name.empty()) model_.first.emplace(name, grant.token);
       const Revision fence = name.empty() ? 0 : model_.first.at(name);
       const std::vector<Revision>& fences = grant.fences;
-      ASSERT_EQ(fences.empty() ? grant.fence : fences.at(i), fence) << "of " << name;
+      ASSERT_EQ(fences.empty() ? grant.fence : fences.at(i), fence) << "the fence of " << name;
     }
     std::set<std::uint64_t> seats;
     for (const SeatRange& range : grant.seats) {
@@ -160,7 +161,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
       if (HasFatalFailure()) return;
     }
     ASSERT_EQ(event_texts, model_.event_texts);
-    ASSERT_TRUE(model_.granted.empty()) << "the model granted more";
+    ASSERT_TRUE(model_.granted.empty()) << "the machine missed a grant that the model made";
     model_.event_texts.clear();
     for (const std::string& name : Names()) {
       const auto seen = std::get<LockDescription>(machine_.Query(GetLock{name}).result);
@@ -311,7 +312,8 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     Compare(client, reply, expected, /*acquires=*/true);
   }
   void ReleaseOrChangeHold(std::size_t client) {
-    // Picks a hold of this client, or rarely of another client, whose release is refused.
+    // Picks a hold of this client. Rarely it picks another client's hold, so that a release or
+    // downgrade is refused.
     std::vector<std::pair<std::string, Revision>> held;
     for (const LockModel::Request& request : model_.requests) {
       for (const LockModel::Part& part : request.parts) {
@@ -340,7 +342,8 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     if (Chance(60)) begin.deadline_ns = Soon(1500);
     begin.retention_ns = Soon(5000);
     if (!Chance(40)) begin.wait_ns = Chance(50) ? kWaitForever : Soon(3000);
-    // All attempts on a key should name the same lock. Most of these do.
+    // All attempts on a key should name the same lock. Usually picks that lock, but sometimes
+    // another or none.
     if (!Chance(25)) begin.lock = Names()[Chance(80) ? key : Below(5)];
     const Reply reply = Execute(client, begin);
     const std::string expected = model_.Ask(client, clients_[client].last, begin);
@@ -420,7 +423,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
   std::map<std::string, int> reply_counts_;
 };
 
-TEST_P(LockModelTest, AgreesWithTheNaiveModel) {
+TEST_P(LockModelTest, RandomLockAndKeyCommandsGiveSameResultsAsReferenceModel) {
   for (int turn = 0; turn < 5'000; ++turn) {
     const std::size_t client = Below(clients_.size());
     const std::uint64_t what = Below(100);

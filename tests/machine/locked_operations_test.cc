@@ -13,7 +13,7 @@ namespace {
 
 using ::testing::StartsWith;
 
-class LockedOperationsTest : public MachineTest {
+class AttemptWithLockTest : public MachineTest {
  protected:
   static Begin Ask(const std::string& key = "k", std::int64_t wait_ns = kWaitForever,
                    std::int64_t deadline_ns = kWaitForever) {
@@ -40,11 +40,11 @@ class LockedOperationsTest : public MachineTest {
     EXPECT_EQ(GetLockState("x").waiting, 0u);
     EXPECT_EQ(Describe().holder.session, 0u);
     EXPECT_EQ(Describe().lock, "");
-    EXPECT_EQ(machine.lock_count(), 0u) << "nothing is left of the lock";
+    EXPECT_EQ(machine.lock_count(), 0u) << "the unused lock must be removed";
   }
 };
 
-TEST_F(LockedOperationsTest, AnUnusedSemaphoreBecomesALock) {
+TEST_F(AttemptWithLockTest, BeginCanUseNameOfUnusedSemaphoreAsLock) {
   Client a = Open(60), b = Open(60);
   Execute(b.Next(Observe{ObjectKind::kLock, "x", Revision{1} << 50}));  // keeps "x" in the table
   AcquireLock permit{"x", 0, ""};
@@ -55,14 +55,14 @@ TEST_F(LockedOperationsTest, AnUnusedSemaphoreBecomesALock) {
   EXPECT_TRUE(Is<LockHeld>(Acquire(b, "x"))) << "x is no longer a semaphore";
 }
 
-TEST_F(LockedOperationsTest, DescriptionHasScopeEvenIfKeyIsAbsent) {
+TEST_F(AttemptWithLockTest, GetOperationReportsScopeEvenIfKeyIsAbsent) {
   Client a = Open();
   EXPECT_EQ(Describe().scope, "pay");
   Attempt(Try(a));
   EXPECT_EQ(Describe().scope, "pay");
 }
 
-TEST_F(LockedOperationsTest, WaiterWithSameRetentionDoesNotPostponeExpiry) {
+TEST_F(AttemptWithLockTest, WaiterWithSameRetentionDoesNotPostponeExpiry) {
   Client a = Open(), b = Open();
   Finish(a, Attempt(Try(a)), Outcome::kAbandoned);
   Token(Acquire(a, "x"));
@@ -71,11 +71,11 @@ TEST_F(LockedOperationsTest, WaiterWithSameRetentionDoesNotPostponeExpiry) {
   EXPECT_EQ(Describe().expires_in_ns, 99 * kSecond);
 }
 
-TEST_F(LockedOperationsTest, KeyAndLockAreGrantedAndReleasedTogether) {
+TEST_F(AttemptWithLockTest, KeyAndLockAreGrantedAndReleasedTogether) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   EXPECT_EQ(GetLockState("x").holder.session, a.session);
-  EXPECT_EQ(GetLockState("x").holder.token, token) << "one token for both";
+  EXPECT_EQ(GetLockState("x").holder.token, token) << "the key and the lock share one token";
   EXPECT_EQ(GetLockState("x").holder.value, "me");
   EXPECT_EQ(Describe().holder.token, token);
   EXPECT_EQ(Describe().lock, "x");
@@ -90,7 +90,7 @@ TEST_F(LockedOperationsTest, KeyAndLockAreGrantedAndReleasedTogether) {
   ExpectBothFree();
 }
 
-TEST_F(LockedOperationsTest, AttemptCannotFinishAfterLosingItsLock) {
+TEST_F(AttemptWithLockTest, AttemptCannotFinishAfterLosingItsLock) {
   for (const int how : {0, 1, 2, 3}) {
     Start();
     Client a = Open(5), b = Open(60);
@@ -119,7 +119,7 @@ TEST_F(LockedOperationsTest, AttemptCannotFinishAfterLosingItsLock) {
   }
 }
 
-TEST_F(LockedOperationsTest, KeyIsCreatedOnlyWhenLockIsGranted) {
+TEST_F(AttemptWithLockTest, KeyIsCreatedOnlyWhenLockIsGranted) {
   Client holder = Open(60), a = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(a)));
@@ -131,7 +131,7 @@ TEST_F(LockedOperationsTest, KeyIsCreatedOnlyWhenLockIsGranted) {
   EXPECT_EQ(machine.key_count(), 1u);
 }
 
-TEST_F(LockedOperationsTest, KeyIsCheckedAgainWhenLockBecomesFree) {
+TEST_F(AttemptWithLockTest, WaitingBeginIsNotGrantedIfKeyWasFinishedOrGotAnotherFingerprint) {
   Client a = Open(60), b = Open(60), c = Open(60), other = Open(60);
   const Revision first = Attempt(Try(a));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(b)));
@@ -162,7 +162,7 @@ TEST_F(LockedOperationsTest, KeyIsCheckedAgainWhenLockBecomesFree) {
 
 // A waiting Begin's key is checked only once the lock is available. Another session's try for the
 // lock does not trigger that check.
-TEST_F(LockedOperationsTest, KeyIsNotCheckedWhileLockIsShared) {
+TEST_F(AttemptWithLockTest, WaitingBeginStaysQueuedBehindReaderWhileAnotherAttemptUsesItsKey) {
   Client sharer = Open(60), waiter = Open(60), other = Open(60);
   AcquireLock share{"x", 0, ""};
   share.mode = LockMode::kShared;
@@ -177,7 +177,7 @@ TEST_F(LockedOperationsTest, KeyIsNotCheckedWhileLockIsShared) {
   EXPECT_GT(StartedEvent(waiter).token, token);
 }
 
-TEST_F(LockedOperationsTest, KeyOfDeadSessionIsGrantedBeforeCleanup) {
+TEST_F(AttemptWithLockTest, WaitingBeginGetsKeyOfDeadSessionBeforeCleanup) {
   Client dead = Open(4), waiter = Open(60);
   Token(Acquire(dead, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(waiter)));
@@ -190,9 +190,9 @@ TEST_F(LockedOperationsTest, KeyOfDeadSessionIsGrantedBeforeCleanup) {
   EXPECT_EQ(Describe().attempts, 2u);
 }
 
-// A waiter may extend the retention of another attempt's outcome. A takeover must not shorten it
-// again.
-TEST_F(LockedOperationsTest, WaiterCanExtendRetentionOfOutcome) {
+// A waiter may extend the retention of another attempt's outcome. The extension must also hold if a
+// waiter with a shorter retention takes over.
+TEST_F(AttemptWithLockTest, WaiterCanExtendRetentionOfOutcome) {
   for (const bool taken_over : {false, true}) {
     Start();
     Client a = Open(60), b = Open(60), c = Open(60);
@@ -209,7 +209,7 @@ TEST_F(LockedOperationsTest, WaiterCanExtendRetentionOfOutcome) {
   }
 }
 
-TEST_F(LockedOperationsTest, BeginWithDifferentLockThanRunningAttemptConflicts) {
+TEST_F(AttemptWithLockTest, BeginWithDifferentLockThanRunningAttemptConflicts) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(BeginWithoutLock(a));
   EXPECT_EQ(Try(b).code, ReplyCode::kConflict);
@@ -228,7 +228,7 @@ TEST_F(LockedOperationsTest, BeginWithDifferentLockThanRunningAttemptConflicts) 
   EXPECT_EQ(GetLockState("y").holder.session, 0u);
 }
 
-TEST_F(LockedOperationsTest, AnyRequestTakesOverLockOfOverdueAttempt) {
+TEST_F(AttemptWithLockTest, AnyRequestTakesOverLockOfOverdueAttempt) {
   Client slow = Open(60), next = Open(60);
   // Until another session takes over, the overdue attempt can still finish.
   Revision token = Attempt(Execute(slow.Next(Ask("k", 0, 5 * kSecond))));
@@ -273,7 +273,7 @@ TEST_F(LockedOperationsTest, AnyRequestTakesOverLockOfOverdueAttempt) {
   }
 }
 
-TEST_F(LockedOperationsTest, BeginAndAcquireShareOneFifoQueue) {
+TEST_F(AttemptWithLockTest, BeginAndAcquireShareOneFifoQueue) {
   Client holder = Open(60), a = Open(60), b = Open(60), c = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<LockQueued>(Acquire(a, "x", kWaitForever)));
@@ -289,7 +289,7 @@ TEST_F(LockedOperationsTest, BeginAndAcquireShareOneFifoQueue) {
   EXPECT_EQ(Describe().state, OperationState::kFailed);
 }
 
-TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo) {
+TEST_F(AttemptWithLockTest, T14_CancelEndsQueuedBeginOrReportsAttemptThatAlreadyStarted) {
   Client holder = Open(60), a = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   Wait(a);
@@ -305,7 +305,7 @@ TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo)
   EXPECT_EQ(std::get<AttemptStarted>(late.result).token, token);
   EXPECT_TRUE(Is<AttemptFinished>(Finish(a, token, Outcome::kAbandoned)));
   ExpectBothFree();
-  // A wait that times out also leaves both free.
+  // A wait that times out also leaves the key and the lock free.
   Token(Acquire(holder, "x"));
   Execute(a.Next(Ask("k", kSecond)));
   Advance(2);
@@ -314,7 +314,7 @@ TEST_F(LockedOperationsTest, T14_CancelRacesTheGrantAndEndsInExactlyOneOfTheTwo)
   ExpectBothFree();
 }
 
-TEST_F(LockedOperationsTest, T10_NewClusterGrantsNeitherKeyNorLockDuringPause) {
+TEST_F(AttemptWithLockTest, T10_NewClusterGrantsNeitherKeyNorLockDuringPause) {
   Start({.grants_from_ns = 20 * kSecond});
   Client a = Open(60);
   const Reply tried = Try(a);
@@ -327,7 +327,7 @@ TEST_F(LockedOperationsTest, T10_NewClusterGrantsNeitherKeyNorLockDuringPause) {
   EXPECT_NE(StartedEvent(a).token, 0u);
 }
 
-TEST_F(LockedOperationsTest, RefusedBeginTakesNeitherKeyNorLock) {
+TEST_F(AttemptWithLockTest, RefusedBeginTakesNeitherKeyNorLock) {
   Genesis genesis;
   genesis.limits.locks_per_session_max = 2;
   Start(genesis);
@@ -356,7 +356,7 @@ TEST_F(LockedOperationsTest, RefusedBeginTakesNeitherKeyNorLock) {
 }
 
 // After the attempt's deadline any request may take its lock, including an AcquireAll.
-TEST_F(LockedOperationsTest, AcquireAllTakesOverLockOfOverdueAttempt) {
+TEST_F(AttemptWithLockTest, AcquireAllTakesOverLockOfOverdueAttempt) {
   AcquireAll both;
   both.locks = {{"x", LockMode::kShared}, {"y", LockMode::kExclusive}};
   for (const std::int64_t wait_ns : {std::int64_t{0}, kWaitForever}) {
@@ -373,7 +373,7 @@ TEST_F(LockedOperationsTest, AcquireAllTakesOverLockOfOverdueAttempt) {
 }
 
 // The overdue attempt can still finish until the AcquireAll gets all its locks.
-TEST_F(LockedOperationsTest, BlockedAcquireAllDoesNotEndOverdueAttempt) {
+TEST_F(AttemptWithLockTest, BlockedAcquireAllDoesNotEndOverdueAttempt) {
   for (const bool finishes : {true, false}) {
     Start();
     Client a = Open(60), b = Open(60), c = Open(60);
@@ -395,7 +395,7 @@ TEST_F(LockedOperationsTest, BlockedAcquireAllDoesNotEndOverdueAttempt) {
   }
 }
 
-TEST_F(LockedOperationsTest, SnapshotKeepsAttemptWithItsLockAndWaiters) {
+TEST_F(AttemptWithLockTest, SnapshotKeepsAttemptWithItsLockAndWaiters) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   Wait(b);
@@ -425,7 +425,7 @@ TEST_F(LockedOperationsTest, SnapshotKeepsAttemptWithItsLockAndWaiters) {
 // An AcquireAll's wait for "a" and "x" times out in the entry in which the holder of "k" and "x"
 // expires. The next waiter for "a" takes over "k". That frees and deletes "x", while the AcquireAll
 // is still leaving its queues.
-TEST_F(LockedOperationsTest, AcquireAllTimesOutAsAttemptHoldingOneOfItsLocksExpires) {
+TEST_F(AttemptWithLockTest, WaiterTakesOverKeyWhenItsHolderExpiresAndAcquireAllTimesOutInOneEntry) {
   Client holder = Open(60), dying = Open(10), set = Open(60), next = Open(60);
   const Revision held = Token(Acquire(holder, "x"));
   EXPECT_TRUE(Is<AttemptInProgress>(Wait(dying)));
@@ -445,10 +445,10 @@ TEST_F(LockedOperationsTest, AcquireAllTimesOutAsAttemptHoldingOneOfItsLocksExpi
 
 // An overdue attempt holds "x". An AcquireAll that is blocked on "y" waits for "x", and another
 // request waits behind the AcquireAll.
-class OverdueBehindASetTest : public LockedOperationsTest {
+class AcquireAllBehindOverdueAttemptTest : public AttemptWithLockTest {
  protected:
   void SetUp() override {
-    LockedOperationsTest::SetUp();
+    AttemptWithLockTest::SetUp();
     for (Client* client : {&late_, &elsewhere_, &all_, &next_, &other_}) *client = Open(60);
   }
   void Wait(Operation wanted) {
@@ -465,13 +465,14 @@ class OverdueBehindASetTest : public LockedOperationsTest {
   Client late_, elsewhere_, all_, next_, other_;
 };
 
-TEST_F(OverdueBehindASetTest, NextWaiterGetsLockWhenAcquireAllIsCancelled) {
+TEST_F(AcquireAllBehindOverdueAttemptTest, NextWaiterGetsLockWhenAcquireAllIsCancelled) {
   Wait(AcquireLock{"x", kWaitForever, ""});
   EXPECT_EQ(GetLockState("x").holder.session, next_.session);
   EXPECT_EQ(GetLockState("x").waiting, 0u);
 }
 
-TEST_F(OverdueBehindASetTest, NextBeginKeepsKeyDespiteLaterBeginWithoutLock) {
+TEST_F(AcquireAllBehindOverdueAttemptTest,
+       QueuedBeginThatTookOverKeepsKeyDespiteLaterBeginWithoutLock) {
   Wait(Ask());
   BeginWithoutLock(other_);
   EXPECT_EQ(GetLockState("x").holder.session, next_.session);
@@ -479,16 +480,17 @@ TEST_F(OverdueBehindASetTest, NextBeginKeepsKeyDespiteLaterBeginWithoutLock) {
   EXPECT_TRUE(Is<AttemptFinished>(Finish(next_, Describe().holder.token)));
 }
 
-TEST_F(OverdueBehindASetTest, ForgetIsRefusedAfterNextBeginTakesOver) {
+TEST_F(AcquireAllBehindOverdueAttemptTest, ForgetIsRefusedAfterQueuedBeginTookOver) {
   Wait(Ask());
   EXPECT_EQ(Execute(other_.Next(Forget{"pay", "k"})).code, ReplyCode::kConflict);
   EXPECT_TRUE(Is<LockQueued>(Acquire(other_, "x", kWaitForever)));
   EXPECT_EQ(Describe().holder.token, GetLockState("x").holder.token);
 }
 
-// Dead waiters use up the entry's clean-up budget. So the next command has to make the grant that
-// they held up.
-class CleanUpBehindTest : public LockedOperationsTest {
+// An overdue attempt holds "x". Ten waits of a dead session and then a live Begin are queued for
+// "x". The dead waits use up the entry's clean-up budget, so the Begin's takeover is still pending
+// when the test's command arrives.
+class DeferredTakeoverTest : public AttemptWithLockTest {
  protected:
   void SetUp() override {
     Genesis genesis;
@@ -505,13 +507,13 @@ class CleanUpBehindTest : public LockedOperationsTest {
   Client waiter_, other_;
 };
 
-TEST_F(CleanUpBehindTest, ExactlyOneOfTwoBeginsStartsAttempt) {
+TEST_F(DeferredTakeoverTest, ExactlyOneOfQueuedBeginAndNewBeginStartsAttempt) {
   const int started =
       Is<AttemptStarted>(BeginWithoutLock(other_)) + (StartedEvent(waiter_).token != 0);
   EXPECT_EQ(started, 1);
 }
 
-TEST_F(CleanUpBehindTest, WaiterGetsKeyAndLockTogetherAfterForget) {
+TEST_F(DeferredTakeoverTest, QueuedBeginGetsKeyAndLockTogetherDespiteConcurrentForget) {
   Execute(other_.Next(Forget{"pay", "k"}));
   Advance(1);
   EXPECT_EQ(GetLockState("x").holder.session, waiter_.session);

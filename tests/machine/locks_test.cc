@@ -25,7 +25,7 @@ TEST_F(LocksTest, GrantsReleasesAndGrantsAgain) {
   EXPECT_EQ(GetLockState("a").holder.value, "");
 }
 
-TEST_F(LocksTest, TriesAreAnsweredWithTheHolder) {
+TEST_F(LocksTest, TryOnHeldLockReportsHolderAndQueueLength) {
   Client holder = Open(), other = Open();
   const Revision token = Token(Acquire(holder, "a", 0, "busy"));
   Acquire(other, "a", kWaitForever);
@@ -70,7 +70,7 @@ TEST_F(LocksTest, TryDoesNotOvertakeQueue) {
   EXPECT_NE(Granted(waiter), 0u);
 }
 
-TEST_F(LocksTest, TheSameSessionQueuesBehindItself) {
+TEST_F(LocksTest, HolderThatAcquiresAgainWaitsForItsOwnRelease) {
   Client client = Open();
   const Revision token = Token(Acquire(client, "a"));
   EXPECT_TRUE(Is<LockHeld>(Acquire(client, "a")));
@@ -79,7 +79,7 @@ TEST_F(LocksTest, TheSameSessionQueuesBehindItself) {
   EXPECT_GT(Granted(client), token);
 }
 
-TEST_F(LocksTest, L10_ARepeatedReleaseFreesNoLaterGrant) {
+TEST_F(LocksTest, L10_RepeatedReleaseDoesNotFreeLaterGrant) {
   Client a = Open(), b = Open();
   const Revision first = Token(Acquire(a, "x"));
   Release(a, "x", first);
@@ -91,7 +91,7 @@ TEST_F(LocksTest, L10_ARepeatedReleaseFreesNoLaterGrant) {
   EXPECT_EQ(GetLockState("x").holder.token, second);
 }
 
-TEST_F(LocksTest, L11_AWaiterWhoseSessionDiedIsNeverGranted) {
+TEST_F(LocksTest, L11_WaiterWhoseSessionExpiredIsSkipped) {
   Client holder = Open(60), doomed = Open(10), next = Open(60);
   const Revision token = Token(Acquire(holder, "a"));
   Acquire(doomed, "a", kWaitForever);
@@ -117,7 +117,7 @@ TEST_F(LocksTest, L13_NewSessionWithSameLabelDoesNotInheritLock) {
   EXPECT_EQ(GetLockState("a").holder.session, renewed.session);
 }
 
-TEST_F(LocksTest, L14_AWaitThatEndedIsNeverGranted) {
+TEST_F(LocksTest, L14_WaitThatTimedOutIsNeverGranted) {
   Client holder = Open(60), waiter = Open(60);
   const Revision token = Token(Acquire(holder, "a"));
   Acquire(waiter, "a", 5 * kSecond);
@@ -148,7 +148,7 @@ TEST_F(LocksTest, WaitsTimeOutByDeadlineThenArrival) {
   EXPECT_EQ(GetLockState("a").waiting, 1u);
 }
 
-TEST_F(LocksTest, CancelEndsAWait) {
+TEST_F(LocksTest, CancelledWaitIsNeitherGrantedNorTimedOut) {
   Client holder = Open(), a = Open(), b = Open();
   const Revision token = Token(Acquire(holder, "x"));
   const Command wait = a.Next(AcquireLock{"x", 5 * kSecond, ""});
@@ -165,7 +165,7 @@ TEST_F(LocksTest, CancelEndsAWait) {
   EXPECT_TRUE(EventsFor<WaitEndedEvent>(a).empty());
 }
 
-TEST_F(LocksTest, CancelRacingAGrantEndsInExactlyOneOfTheTwo) {
+TEST_F(LocksTest, CancelThatArrivesAfterGrantReportsTheGrant) {
   Client holder = Open(), waiter = Open();
   const Revision token = Token(Acquire(holder, "x"));
   Acquire(waiter, "x", kWaitForever);
@@ -198,7 +198,7 @@ TEST_F(LocksTest, T14_CancelThatOvertakesItsAcquirePreventsGrant) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(LocksTest, CancelWithInvalidSequenceIsRefused) {
+TEST_F(LocksTest, CancelNamingInvalidSequenceNumberIsRefused) {
   Client client = Open();
   EXPECT_EQ(Execute(client.Make(CancelWait{0}, 1)).code, ReplyCode::kInvalid);
   EXPECT_EQ(Execute(client.Make(CancelWait{2}, 2)).code, ReplyCode::kInvalid);
@@ -210,7 +210,7 @@ TEST_F(LocksTest, CancelWithInvalidSequenceIsRefused) {
   EXPECT_EQ(Execute(attempt).code, ReplyCode::kInvalid);
 }
 
-TEST_F(LocksTest, L20_AReleaseWakesExactlyOneWaiter) {
+TEST_F(LocksTest, L20_ReleaseWakesExactlyOneWaiter) {
   Client holder = Open();
   const Revision token = Token(Acquire(holder, "a"));
   std::vector<Client> waiters(100);
@@ -238,7 +238,7 @@ TEST_F(LocksTest, L21_TokensRiseOverAllLocksAndAcrossDeletion) {
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
-TEST_F(LocksTest, T10_ANewClusterHoldsGrantsBack) {
+TEST_F(LocksTest, T10_NewClusterGrantsNothingUntilItsPauseEnds) {
   Genesis genesis;
   genesis.grants_from_ns = 30 * kSecond;
   Start(genesis);
@@ -275,7 +275,7 @@ TEST_F(LocksTest, T10_ANewClusterHoldsGrantsBack) {
   EXPECT_TRUE(Is<LockGranted>(Acquire(a, "free")));
 }
 
-TEST_F(LocksTest, T10_GrantsAfterPauseAreBoundedButTouchedLockIsGrantedAtOnce) {
+TEST_F(LocksTest, T10_GrantsAfterPauseSpanSeveralEntriesButTryTriggersGrantOfItsLock) {
   Genesis genesis;
   genesis.grants_from_ns = 30 * kSecond;
   genesis.limits.cleanup_per_entry = 2;
@@ -285,7 +285,7 @@ TEST_F(LocksTest, T10_GrantsAfterPauseAreBoundedButTouchedLockIsGrantedAtOnce) {
   Advance(30);
   EXPECT_EQ(EventsFor<LockGrantedEvent>(waiter).size(), 2u);
   EXPECT_TRUE(machine.HasBacklog());
-  const Reply reply = Acquire(other, "l6");  // also hands over l2 and l3, as every entry does
+  const Reply reply = Acquire(other, "l6");  // this entry's clean-up also grants l2 and l3
   ASSERT_TRUE(Is<LockHeld>(reply));
   EXPECT_EQ(std::get<LockHeld>(reply.result).holder.session, waiter.session);
   EXPECT_EQ(EventsFor<LockGrantedEvent>(waiter).size(), 3u);
@@ -294,7 +294,7 @@ TEST_F(LocksTest, T10_GrantsAfterPauseAreBoundedButTouchedLockIsGrantedAtOnce) {
   EXPECT_EQ(machine.EventsAfter(waiter.session, 0).size(), 7u);
 }
 
-TEST_F(LocksTest, NamesWaitsAndValuesAreChecked) {
+TEST_F(LocksTest, AcquireRefusesInvalidNameNegativeWaitOrOversizedValue) {
   Client client = Open();
   EXPECT_EQ(Acquire(client, "").code, ReplyCode::kInvalid);
   EXPECT_EQ(Acquire(client, std::string(513, 'n')).code, ReplyCode::kInvalid);
@@ -306,7 +306,7 @@ TEST_F(LocksTest, NamesWaitsAndValuesAreChecked) {
       Is<LockGranted>(Acquire(client, std::string("\0\xff", 2), 0, std::string(4096, 'v'))));
 }
 
-TEST_F(LocksTest, X4_EveryTableHasALimitAndAMessage) {
+TEST_F(LocksTest, X4_ExceedingLimitOnLocksOrWaitsIsRefusedWithMessage) {
   Genesis genesis;
   genesis.limits.locks_max = 4;
   genesis.limits.locks_per_session_max = 3;
@@ -334,7 +334,7 @@ TEST_F(LocksTest, X4_EveryTableHasALimitAndAMessage) {
   EXPECT_EQ(machine.lock_count(), 4u);
 }
 
-TEST_F(LocksTest, ListsByNameInPages) {
+TEST_F(LocksTest, ListLocksReturnsPagesSortedByName) {
   Client client = Open();
   for (const char* name : {"b", "aa", "c", "a", "\xff"}) {
     Acquire(client, name);
@@ -358,7 +358,7 @@ TEST_F(LocksTest, ListsByNameInPages) {
 }
 
 // Uses more locks than LockTable's hash table holds, so some are in its B-tree and some are not.
-TEST_F(LocksTest, ListIncludesOldAndRecentLocks) {
+TEST_F(LocksTest, ListLocksIsCompleteAndSortedAfterThousandsOfAcquiresAndReleases) {
   Client client = Open();
   std::map<std::string, Revision> held;
   for (int i = 0; i < 6000; ++i) {
@@ -377,13 +377,13 @@ TEST_F(LocksTest, ListIncludesOldAndRecentLocks) {
   EXPECT_TRUE(std::get<LockList>(machine.Query(ListLocks{after, 1}).result).locks.empty());
 }
 
-TEST_F(LocksTest, GetRefusesEmptyAndOverlongNames) {
+TEST_F(LocksTest, GetLockRefusesEmptyAndOverlongNames) {
   EXPECT_EQ(machine.Query(GetLock{""}).code, ReplyCode::kInvalid);
   EXPECT_EQ(machine.Query(GetLock{std::string(513, 'n')}).code, ReplyCode::kInvalid);
   EXPECT_EQ(machine.Query(GetLock{std::string(512, 'n')}).code, ReplyCode::kOk);
 }
 
-TEST_F(LocksTest, GetShowsTheFirstHundredWaiters) {
+TEST_F(LocksTest, GetLockListsOnlyFirstHundredWaiters) {
   Client holder = Open();
   Acquire(holder, "a");
   std::vector<Client> waiters;
@@ -396,7 +396,7 @@ TEST_F(LocksTest, GetShowsTheFirstHundredWaiters) {
   EXPECT_EQ(lock.waiters[99], (LockWaiter{waiters[99].session, "host:1", kSecond}));
 }
 
-TEST_F(LocksTest, ReadUsesItsOwnTimeWithoutChangingState) {
+TEST_F(LocksTest, ReadReportsHoldDurationAtCallerTimeWithoutAdvancingClusterTime) {
   Client a = Open(), b = Open();
   Acquire(a, "x");
   const Reply read = machine.Query(GetLock{"x"}, 5 * kSecond);
@@ -405,7 +405,7 @@ TEST_F(LocksTest, ReadUsesItsOwnTimeWithoutChangingState) {
   EXPECT_EQ(std::get<LockHeld>(Acquire(b, "x").result).holder.held_ns, kSecond);
 }
 
-TEST_F(LocksTest, APageEndsAtAMebibyte) {
+TEST_F(LocksTest, ListLocksPageEndsAtOneMebibyte) {
   Client a = Open(60, "host");
   // Each lock counts as 4096 bytes: its value, its name, the label, and 128 for the rest.
   const std::string value(4096 - 4 - 4 - 128, 'v');
@@ -415,8 +415,9 @@ TEST_F(LocksTest, APageEndsAtAMebibyte) {
   EXPECT_TRUE(page.more);
 }
 
-// The page lists that free lock, because the caller needs a name to continue from.
-TEST_F(LocksTest, ListStopsSkippingAtTenThousandthFreeLock) {
+// Observed locks are free, so ListLocks skips them. It lists the 10,000th anyway, because the
+// caller needs a name to continue from.
+TEST_F(LocksTest, ListLocksSkipsAtMost9999FreeLocksAndListsTheNext) {
   Client a = Open();
   for (int i = 1; i <= 10'001; ++i) {
     a.acknowledged_through = a.last;
@@ -429,7 +430,7 @@ TEST_F(LocksTest, ListStopsSkippingAtTenThousandthFreeLock) {
   EXPECT_TRUE(page.more);
 }
 
-TEST_F(LocksTest, AConflictSaysWhetherTheNameIsALockOrASemaphore) {
+TEST_F(LocksTest, ConflictMessageSaysWhetherNameIsLockOrSemaphore) {
   Client a = Open();
   Token(Acquire(a, "x"));
   Token(Execute(a.Next(AcquireLock{"s", 0, "", LockMode::kPermits, 1, 3})));
@@ -438,7 +439,7 @@ TEST_F(LocksTest, AConflictSaysWhetherTheNameIsALockOrASemaphore) {
             "'x' is a lock, no semaphore");
 }
 
-TEST_F(LocksTest, DenyingEndsWaitWithOneEventButKeepsHold) {
+TEST_F(LocksTest, CancelWithDeniedFlagEndsWaitWithOneEventButDoesNotAffectHolder) {
   Start({.machine_version = kNewestMachineVersion});
   Client holder = Open();
   Client waiter = Open();

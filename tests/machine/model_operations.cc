@@ -40,7 +40,7 @@ std::string Model::Operate(const Command& command) {
                                      0});
     }
     std::string progress = Progress(&it->second);
-    return progress.substr(0, progress.rfind(' ')) + " 0";  // no pause for an AwaitOperation
+    return progress.substr(0, progress.rfind(' ')) + " 0";  // its held_back_ns is always 0
   }
   return Remove(std::get<Forget>(command.operation).key);
 }

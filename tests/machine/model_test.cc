@@ -28,7 +28,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
   // Records a grant. Each token must be unique, and greater than all earlier tokens.
   void Grant(Model& model, Workload& workload, Revision token, Model::GrantId who,
              const std::string& name) {
-    EXPECT_TRUE(model.grants.emplace(token, who).second) << "one token, two grants";
+    EXPECT_TRUE(model.grants.emplace(token, who).second) << "two grants got the same token";
     EXPECT_GT(token, last_token_);
     last_token_ = token;
     workload.names_[token] = name;
@@ -52,7 +52,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
       const auto whole = std::get<LockDescription>(machine.Query(GetLock{lock.name}).result);
       auto waiter = it->second.queue.begin();
       for (const LockWaiter& shown : whole.waiters) {
-        EXPECT_EQ(shown.session, (waiter++)->who.first) << "not FIFO";
+        EXPECT_EQ(shown.session, (waiter++)->who.first) << "the waiters are not in arrival order";
       }
       ++it;
     }
@@ -78,7 +78,8 @@ class ModelTest : public ::testing::TestWithParam<int> {
     }
   }
 
-  // Also copies the revisions of the changes into the model.
+  // Compares each election's leader, candidates and changes. Also copies the revisions of the
+  // changes into the model.
   static void ExpectSameElections(const Machine& machine, Model& model) {
     for (auto& [name, election] : model.locks) {
       if (!election.election) continue;
@@ -158,7 +159,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
   std::map<std::string, int> reply_counts_;
 };
 
-TEST_P(ModelTest, AgreesWithTheNaiveModel) {
+TEST_P(ModelTest, RandomCommandsGiveSameResultsAsReferenceModel) {
   const Genesis genesis = MakeGenesis(GetParam());
   Machine machine;
   ASSERT_TRUE(machine.Start(genesis, 0).ok());
@@ -221,7 +222,7 @@ TEST_P(ModelTest, EventsStayOrderedAndCleanupFinishesOnTightBudget) {
   EXPECT_FALSE(machine.HasDeadline());
 }
 
-TEST_P(ModelTest, T9_EqualLogsMakeEqualMachinesAtEachIndex) {
+TEST_P(ModelTest, T9_ReplayingSameLogGivesSameHashAndRepliesAfterEachEntry) {
   std::vector<Applied> applied;
   std::vector<std::uint64_t> hashes;
   const std::vector<Entry> log = RandomLog(GetParam(), TightGenesis(3), 2000, &applied, &hashes);
@@ -243,7 +244,7 @@ TEST_P(ModelTest, T9_EqualLogsMakeEqualMachinesAtEachIndex) {
 INSTANTIATE_TEST_SUITE_P(Seeds, ModelTest, ::testing::Range(1, 4));
 INSTANTIATE_TEST_SUITE_P(MoreSeeds, ModelTest, ::testing::Range(4, 11));
 
-TEST(StateHashTest, T9_HashDependsOnOrderStampAndValues) {
+TEST(StateHashTest, T9_HashDependsOnCommandOrderTimestampAndArguments) {
   const auto hash = [](auto change) {
     Machine machine;
     EXPECT_TRUE(machine.Start({}, 0).ok());

@@ -9,7 +9,7 @@
 namespace tenure::machine {
 namespace {
 
-class OperationsTest : public MachineTest {
+class IdempotencyKeysTest : public MachineTest {
  protected:
   static Begin Ask(const std::string& key, std::int64_t wait_ns = 0,
                    std::int64_t deadline_ns = kWaitForever) {
@@ -34,7 +34,7 @@ class OperationsTest : public MachineTest {
   }
 };
 
-TEST_F(OperationsTest, AllClientsGetSameStoredOutcome) {
+TEST_F(IdempotencyKeysTest, AllClientsGetSameStoredOutcome) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   const Reply other = Try(b);
@@ -52,7 +52,7 @@ TEST_F(OperationsTest, AllClientsGetSameStoredOutcome) {
   EXPECT_EQ(Describe().response, "receipt");
 }
 
-TEST_F(OperationsTest, WaitersAreNotifiedOfOutcome) {
+TEST_F(IdempotencyKeysTest, WaitersAreNotifiedOfOutcome) {
   Client a = Open(60), b = Open(60), c = Open(60), late = Open(60);
   const Revision token = Attempt(Try(a));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b, kWaitForever)));
@@ -71,7 +71,7 @@ TEST_F(OperationsTest, WaitersAreNotifiedOfOutcome) {
   EXPECT_EQ(Execute(c.Next(AwaitOperation{"pay", "nobody's", 0})).code, ReplyCode::kAbsent);
 }
 
-TEST_F(OperationsTest, I1_AnAttemptThatWasTakenOverCompletesNothing) {
+TEST_F(IdempotencyKeysTest, I1_AttemptThatWasTakenOverCannotFinishCheckpointOrExtend) {
   Client slow = Open(60), next = Open(60);
   const Revision first = Attempt(Try(slow, 0, 5 * kSecond));
   EXPECT_TRUE(Is<AttemptInProgress>(Try(next, kWaitForever)));
@@ -88,7 +88,7 @@ TEST_F(OperationsTest, I1_AnAttemptThatWasTakenOverCompletesNothing) {
 }
 
 // A waiter can extend the retention of another attempt's outcome, but cannot shorten it.
-TEST_F(OperationsTest, WaiterCannotShortenRetention) {
+TEST_F(IdempotencyKeysTest, WaiterCannotShortenRetention) {
   for (const std::int64_t waiters_s : {1, 1000}) {
     Start();
     Client a = Open(60), b = Open(60);
@@ -105,7 +105,7 @@ TEST_F(OperationsTest, WaiterCannotShortenRetention) {
   }
 }
 
-TEST_F(OperationsTest, OverdueAttemptCanFinishUntilTakenOver) {
+TEST_F(IdempotencyKeysTest, OverdueAttemptCanFinishUntilTakenOver) {
   Client slow = Open(60), late = Open(60);
   const Revision token = Attempt(Try(slow, 0, 5 * kSecond));
   Advance(20);
@@ -114,7 +114,7 @@ TEST_F(OperationsTest, OverdueAttemptCanFinishUntilTakenOver) {
   EXPECT_TRUE(Is<OperationDone>(Try(late)));
 }
 
-TEST_F(OperationsTest, NextBeginTakesOverOverdueAttempt) {
+TEST_F(IdempotencyKeysTest, NextBeginTakesOverOverdueAttempt) {
   Client slow = Open(60), next = Open(60);
   const Revision first = Attempt(Try(slow, 0, 5 * kSecond));
   Execute(slow.Next(Checkpoint{"pay", "k", first, "charged"}));
@@ -127,7 +127,7 @@ TEST_F(OperationsTest, NextBeginTakesOverOverdueAttempt) {
   EXPECT_EQ(Finish(slow, first, "stale").code, ReplyCode::kNotHeld);
 }
 
-TEST_F(OperationsTest, CheckpointAndExtendPostponeDeadline) {
+TEST_F(IdempotencyKeysTest, CheckpointAndExtendPostponeDeadline) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a, 0, 5 * kSecond));
   Advance(4);
@@ -143,7 +143,7 @@ TEST_F(OperationsTest, CheckpointAndExtendPostponeDeadline) {
   EXPECT_TRUE(Is<AttemptInProgress>(Try(b)));
 }
 
-TEST_F(OperationsTest, I2_CrashFreesKeyAndZeroDeadlineIsRefused) {
+TEST_F(IdempotencyKeysTest, I2_SessionExpiryFreesKeyAndZeroDeadlineIsRefused) {
   Client crashed = Open(10), waiter = Open(60), late = Open(60);
   EXPECT_EQ(Try(crashed, 0, 0).code, ReplyCode::kInvalid);
   EXPECT_EQ(Try(crashed, 0, -1).code, ReplyCode::kInvalid);
@@ -159,7 +159,7 @@ TEST_F(OperationsTest, I2_CrashFreesKeyAndZeroDeadlineIsRefused) {
   EXPECT_GT(StartedEvent(waiter).token, first) << "the session's expiry frees the key";
 }
 
-TEST_F(OperationsTest, I3_TheSameKeyWithAnotherFingerprintIsAMismatch) {
+TEST_F(IdempotencyKeysTest, I3_BeginWithSameKeyButAnotherFingerprintGetsMismatch) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   Begin other = Ask("k", kWaitForever);
@@ -171,7 +171,7 @@ TEST_F(OperationsTest, I3_TheSameKeyWithAnotherFingerprintIsAMismatch) {
   EXPECT_TRUE(Is<AttemptStarted>(Execute(b.Next(other)))) << "another scope is another key";
 }
 
-TEST_F(OperationsTest, I4_RetentionRunsOnClusterTime) {
+TEST_F(IdempotencyKeysTest, I4_OutcomeExpiresWhenClusterTimePassesRetention) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   Finish(a, token, "receipt");
@@ -194,7 +194,7 @@ TEST_F(OperationsTest, I4_RetentionRunsOnClusterTime) {
 }
 
 // Machine version 1 limits the retention to 30 days. A cluster keeps that limit until its upgrade.
-TEST_F(OperationsTest, I4_OutcomeCanBeKeptForAYearFromMachineVersion2) {
+TEST_F(IdempotencyKeysTest, I4_OutcomeCanBeKeptForAYearFromMachineVersion2) {
   constexpr std::int64_t kDay = 86'400 * kSecond;
   for (const std::uint32_t version : {1u, 2u}) {
     Genesis genesis;
@@ -218,7 +218,7 @@ TEST_F(OperationsTest, I4_OutcomeCanBeKeptForAYearFromMachineVersion2) {
   }
 }
 
-TEST_F(OperationsTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
+TEST_F(IdempotencyKeysTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
   Client a = Open(60), b = Open(60), waiter = Open(60);
   const Revision first = Attempt(Try(a));
   Try(waiter, kWaitForever);
@@ -232,7 +232,7 @@ TEST_F(OperationsTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
   EXPECT_EQ(std::get<OperationDone>(failed.result).response, "card declined");
 }
 
-TEST_F(OperationsTest, I6_NextAttemptGetsLastRecoveryPoint) {
+TEST_F(IdempotencyKeysTest, I6_NextAttemptGetsLastRecoveryPoint) {
   Client dead = Open(5), next = Open(60), third = Open(60);
   const Revision first = Attempt(Try(dead));
   EXPECT_TRUE(std::get<AttemptStarted>(Execute(dead.Make(Ask("k"), 1)).result).point.empty());
@@ -251,7 +251,7 @@ TEST_F(OperationsTest, I6_NextAttemptGetsLastRecoveryPoint) {
   EXPECT_EQ(std::get<AttemptStarted>(late.result).attempts, 3u);
 }
 
-TEST_F(OperationsTest, ARetryOfBeginIsTheSameAttempt) {
+TEST_F(IdempotencyKeysTest, RetriedBeginReturnsSameAttemptToken) {
   Client a = Open(60);
   const Command begin = a.Next(Ask("k"));
   const Revision token = Attempt(Execute(begin));
@@ -262,8 +262,9 @@ TEST_F(OperationsTest, ARetryOfBeginIsTheSameAttempt) {
   EXPECT_EQ(Attempt(Execute(begin)), token) << "a retry gets the kept reply";
 }
 
-// Outcomes can be large, so the sequence window keeps no copy of them.
-TEST_F(OperationsTest, RetryThatFoundOutcomeIsExecutedAgain) {
+// Outcomes can be large, so a reply with an outcome is not kept for retries. The retry runs again,
+// and here finds the key forgotten.
+TEST_F(IdempotencyKeysTest, RetriedBeginIsExecutedAgainIfItsFirstReplyWasStoredOutcome) {
   Client a = Open(60);
   Finish(a, Attempt(Try(a)), "r");
   const Command begin = a.Next(Ask("k"));
@@ -272,7 +273,7 @@ TEST_F(OperationsTest, RetryThatFoundOutcomeIsExecutedAgain) {
   EXPECT_TRUE(Is<AttemptStarted>(Execute(begin)));
 }
 
-TEST_F(OperationsTest, CancelRacesAStartAndEndsInExactlyOneOfTheTwo) {
+TEST_F(IdempotencyKeysTest, CancelEndsQueuedBeginOrReportsAttemptThatAlreadyStarted) {
   Client a = Open(60), b = Open(60);
   const Revision token = Attempt(Try(a));
   Try(b, kWaitForever);
@@ -285,7 +286,7 @@ TEST_F(OperationsTest, CancelRacesAStartAndEndsInExactlyOneOfTheTwo) {
   EXPECT_EQ(std::get<AttemptStarted>(late.result).token, Describe().holder.token);
 }
 
-TEST_F(OperationsTest, ForgetRefusesKeyWithRunningAttempt) {
+TEST_F(IdempotencyKeysTest, ForgetRefusesKeyWithRunningAttempt) {
   Client a = Open(60), b = Open(60);
   const auto forget = [&](Client& client) { return Execute(client.Next(Forget{"pay", "k"})); };
   EXPECT_TRUE(Is<OperationForgotten>(forget(b))) << "forgetting an absent key succeeds";
@@ -298,7 +299,7 @@ TEST_F(OperationsTest, ForgetRefusesKeyWithRunningAttempt) {
   EXPECT_GT(Attempt(Try(b)), token);
 }
 
-TEST_F(OperationsTest, TablesAndSizesAreBounded) {
+TEST_F(IdempotencyKeysTest, LimitsOnKeyCountResponseSizeAndRetentionAreEnforced) {
   Genesis genesis;
   genesis.limits.keys_max = 2;
   genesis.limits.key_bytes_max = 100;
@@ -324,9 +325,9 @@ TEST_F(OperationsTest, TablesAndSizesAreBounded) {
   EXPECT_EQ(Execute(a.Next(bad)).code, ReplyCode::kInvalid);
 }
 
-// Other sessions cause the loss events of an overdue session. So the number of these events must be
-// bounded.
-TEST_F(OperationsTest, X4_LossEventsAreBoundedIfSessionNeverAcknowledges) {
+// A session gets a LockLostEvent whenever another session ends its overdue attempt. The machine
+// keeps events until they are acknowledged, so their number needs a limit.
+TEST_F(IdempotencyKeysTest, X4_LossEventsAreBoundedIfSessionNeverAcknowledges) {
   Genesis genesis;
   genesis.limits.waits_per_session_max = 10;
   Start(genesis);
@@ -344,7 +345,7 @@ TEST_F(OperationsTest, X4_LossEventsAreBoundedIfSessionNeverAcknowledges) {
   EXPECT_EQ(machine.EventsAfter(late.session, 0).size(), 10u);
 }
 
-TEST_F(OperationsTest, T15_ManyRecordsExpireStepByStep) {
+TEST_F(IdempotencyKeysTest, T15_ManyExpiredKeysAreRemovedOverSeveralEntries) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 10;
   Start(genesis);
@@ -373,7 +374,7 @@ TEST_F(OperationsTest, T15_ManyRecordsExpireStepByStep) {
   EXPECT_EQ(machine.key_count(), 1u);
 }
 
-TEST_F(OperationsTest, T10_NewClusterStartsNoAttemptDuringPause) {
+TEST_F(IdempotencyKeysTest, T10_NewClusterStartsNoAttemptDuringPause) {
   Genesis genesis;
   genesis.grants_from_ns = 5 * kSecond;
   Start(genesis);
@@ -389,7 +390,7 @@ TEST_F(OperationsTest, T10_NewClusterStartsNoAttemptDuringPause) {
   EXPECT_EQ(StartedEvent(b).token, 0u);
 }
 
-TEST_F(OperationsTest, ListsAreByKeyWithinAScope) {
+TEST_F(IdempotencyKeysTest, ListOperationsReturnsKeysOfOneScopeInSortedPages) {
   Client a = Open(60);
   for (const char* key : {"b", "a", "c"}) Execute(a.Next(Ask(key)));
   Begin other = Ask("aa");

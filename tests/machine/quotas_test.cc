@@ -49,7 +49,7 @@ class QuotasTest : public MachineTest {
 };
 
 // Members compare their state hashes, so the hash must cover the quotas.
-TEST_F(QuotasTest, DifferentQuotaGivesDifferentHash) {
+TEST_F(QuotasTest, DifferentQuotaGivesDifferentStateHash) {
   const auto hash = [this](const Quota& quota) {
     keys = 0;
     QuotasTest::SetUp();
@@ -88,7 +88,7 @@ TEST_F(QuotasTest, X4_ClientUsesItsOwnQuotaOrElseTheDefault) {
   EXPECT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
 }
 
-TEST_F(QuotasTest, X4_LocksAreCountedByClientAndByName) {
+TEST_F(QuotasTest, X4_LocksBeyondClientQuotaOrPrefixQuotaAreRefused) {
   Client orders;
   ASSERT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
   const Revision first = Token(Acquire(orders, "a/1"));
@@ -160,7 +160,7 @@ TEST_F(QuotasTest, X4_OutcomesCountAgainstClientAfterItsSessionEnds) {
   EXPECT_EQ(store("more"), ReplyCode::kOk);
 }
 
-TEST_F(QuotasTest, KeysWithEmptyOutcomesUseUpAQuotaOfBytes) {
+TEST_F(QuotasTest, KeysWithEmptyOutcomesCountAgainstBytesQuotaFromMachineVersion3) {
   machine.RaiseVersion(kWholeRecordsVersion);
   Set({.of_names = true, .whose = "pay/", .bytes = 1000});
   int stored = 0;
@@ -177,7 +177,7 @@ TEST_F(QuotasTest, KeysWithEmptyOutcomesUseUpAQuotaOfBytes) {
   EXPECT_EQ(List()[0].used.bytes, 0u);
 }
 
-TEST_F(QuotasTest, UpgradeAndRestoreRecountKeysByActiveVersion) {
+TEST_F(QuotasTest, BytesUsageIsRecountedOnVersionUpgradeAndSnapshotRestore) {
   Set({.whose = "*", .bytes = 1000});
   Client orders;
   OpenAs("orders", &orders);
@@ -195,7 +195,7 @@ TEST_F(QuotasTest, UpgradeAndRestoreRecountKeysByActiveVersion) {
   expect_bytes(0);
 }
 
-TEST_F(QuotasTest, AfterTheUpgradeTheCaseOfADnsNameDoesNotMatter) {
+TEST_F(QuotasTest, QuotaIgnoresCaseOfClientDnsNameFromMachineVersion3) {
   Set({.whose = "Orders.Example", .sessions = 2});
   Client client;
   for (const char* name : {"ORDERS.example", "orders.example", "orders.example"}) {
@@ -208,7 +208,7 @@ TEST_F(QuotasTest, AfterTheUpgradeTheCaseOfADnsNameDoesNotMatter) {
   EXPECT_TRUE(List().empty());
 }
 
-TEST_F(QuotasTest, UpgradeKeepsQuotaWhoseNameIsAlreadyCanonical) {
+TEST_F(QuotasTest, UpgradeMergesQuotasOfEquivalentDnsNamesKeepingTheCanonicalOne) {
   Set({.whose = "A.x", .locks = 1});
   Set({.whose = "a.x", .locks = 2});
   Set({.whose = "a.x.", .locks = 3});
@@ -249,7 +249,7 @@ TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
     if (i != 0) return;
     Client admin{.key = {5, 5}};
     entry.commands = {admin.Unsequenced(OpenSession{kSecond, "admin"})};
-    admin.session = kLanes;  // the first revision of a machine
+    admin.session = kLanes;  // the admin's session id is the machine's first revision
     for (const Quota& quota :
          {Quota{.whose = "c0", .sessions = 2, .locks = 5}, Quota{.whose = "*", .locks = kMany},
           Quota{.of_names = true, .whose = "", .locks = kMany, .bytes = kMany},
@@ -291,7 +291,7 @@ TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
   }
 }
 
-TEST_F(QuotasTest, QuotaOfIgnoresPrefixQuotasAndUnnamedClients) {
+TEST_F(QuotasTest, LookupOfClientQuotaIgnoresPrefixQuotasAndUnnamedClients) {
   EXPECT_EQ(QuotaOf({Quota{.of_names = true, .whose = "a", .locks = 1}}, "a"), nullptr);
   EXPECT_EQ(QuotaOf({Quota{.whose = "*", .locks = 1}}, ""), nullptr);
 }

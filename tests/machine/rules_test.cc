@@ -20,8 +20,8 @@ namespace {
 struct Traces {
   std::uint64_t state = 0;      // StateHash() after each entry
   std::uint64_t replies = 0;    // replies and events
-  std::uint64_t snapshots = 0;  // snapshots
-  std::uint64_t reads = 0;      // reads
+  std::uint64_t snapshots = 0;  // the bytes of snapshots
+  std::uint64_t reads = 0;      // the replies to reads
 
   friend bool operator==(const Traces&, const Traces&) = default;
   friend void PrintTo(const Traces& outcome, std::ostream* out) {
@@ -115,8 +115,8 @@ TEST(RulesTest, RandomLogsMatchRecordedHashes) {
   for (const auto& [seed, outcome] : expected) EXPECT_EQ(OutcomeOf(seed), outcome) << seed;
 }
 
-// Covers what the random logs lack: recovery, raising the version, and quotas.
-TEST(RulesTest, RecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
+// Covers what the random logs lack: disaster recovery, raising the version, and quotas.
+TEST(RulesTest, DisasterRecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   Machine machine;
   ASSERT_TRUE(machine.Start({.machine_version = 1}, 0).ok());
   const Genesis next{.grants_from_ns = kMillisecond};
@@ -134,7 +134,7 @@ TEST(RulesTest, RecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   EXPECT_EQ(machine.StateHash(), 0xf2336278f7b49a8u);
 }
 
-TEST(RulesTest, TimeBeginsAtTheFirstStamp) {
+TEST(RulesTest, ClusterTimeStartsAtTimestampOfFirstEntry) {
   Machine machine;
   ASSERT_TRUE(machine.Start({}, 5).ok());
   EXPECT_EQ(machine.now_ns(), 5);

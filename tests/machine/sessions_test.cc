@@ -9,7 +9,7 @@ namespace {
 
 class SessionsTest : public MachineTest {};
 
-TEST_F(SessionsTest, OpenGrantsATtlWithinTheLimits) {
+TEST_F(SessionsTest, OpenClampsTtlToClusterLimits) {
   Client client;
   client.key = {1, 1};
   const auto granted = [&](std::int64_t ttl_ns) {
@@ -34,7 +34,7 @@ TEST_F(SessionsTest, OpenRefusesInvalidArguments) {
   EXPECT_EQ(machine.session_count(), 0u);
 }
 
-TEST_F(SessionsTest, OpenIsIdempotentByKeyAndARetryExtendsNothing) {
+TEST_F(SessionsTest, RetriedOpenReturnsSameSessionWithoutExtendingLease) {
   const Client client = Open(10);
   now += 6 * kSecond;
   EXPECT_EQ(Session(Execute(Client{0, client.key}.Unsequenced(OpenSession{20 * kSecond, ""}))),
@@ -56,7 +56,7 @@ TEST_F(SessionsTest, CommandWithWrongInstanceKeyIsRefused) {
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
-TEST_F(SessionsTest, T3_RenewalEchoesTheAttemptAndIsNeverDeduplicated) {
+TEST_F(SessionsTest, T3_RenewalEchoesItsNumberAndIsNeverDeduplicated) {
   const Client client = Open(10);
   for (int i = 0; i < 5; ++i) {
     now += 9 * kSecond;
@@ -76,7 +76,7 @@ TEST_F(SessionsTest, T4_RenewalAppliedAfterExpiryIsRefused) {
   EXPECT_EQ(EventsFor<SessionEndedEvent>(client)[0].reason, SessionEnd::kExpired);
 }
 
-TEST_F(SessionsTest, L1_ExpiryFollowsLogStampsAndTimeNeverGoesBack) {
+TEST_F(SessionsTest, L1_SessionExpiresByEntryTimestampsAndOlderTimestampIsIgnored) {
   const Client client = Open(10);
   now += 9 * kSecond;
   Renew(client);
@@ -90,7 +90,7 @@ TEST_F(SessionsTest, L1_ExpiryFollowsLogStampsAndTimeNeverGoesBack) {
   EXPECT_EQ(machine.session_count(), 0u);
 }
 
-TEST_F(SessionsTest, L2_OnlyRenewalExtendsLease) {
+TEST_F(SessionsTest, L2_NoOpEntriesAndOtherCommandsDoNotExtendLease) {
   // Leader changes reach the machine as no-ops. They must not extend the holder's lease.
   Client holder = Open(10);
   Client next = Open(60);
@@ -108,7 +108,7 @@ TEST_F(SessionsTest, L2_OnlyRenewalExtendsLease) {
   EXPECT_NE(Granted(next), 0u);
 }
 
-TEST_F(SessionsTest, L3_NoOpEntriesKeepHeldLocks) {
+TEST_F(SessionsTest, L3_RenewingHolderKeepsLockThroughNoOpEntries) {
   Client holder = Open(10);
   const Revision token = Token(Acquire(holder, "a", 0, "v"));
   for (int i = 0; i < 100; ++i) {
@@ -131,7 +131,7 @@ TEST_F(SessionsTest, SessionsExpireByDueTimeThenId) {
   }
 }
 
-TEST_F(SessionsTest, CloseEndsAtOnceAndItsRetryIsAnsweredTheSame) {
+TEST_F(SessionsTest, CloseEndsSessionAtOnceAndRetriedCloseSucceeds) {
   Client client = Open();
   EXPECT_TRUE(Is<SessionClosed>(Close(client)));
   ASSERT_EQ(EventsFor<SessionEndedEvent>(client).size(), 1u);
@@ -144,7 +144,7 @@ TEST_F(SessionsTest, CloseEndsAtOnceAndItsRetryIsAnsweredTheSame) {
   EXPECT_TRUE(last_events.empty());
 }
 
-TEST_F(SessionsTest, L8_ARenewalAfterALostReplyFindsTheLeaseAlive) {
+TEST_F(SessionsTest, L8_RenewalWhoseReplyWasLostStillExtendsLease) {
   const Client client = Open(10);
   now += 5 * kSecond;
   Renew(client, 1);  // applied; suppose that the reply is lost
@@ -152,7 +152,7 @@ TEST_F(SessionsTest, L8_ARenewalAfterALostReplyFindsTheLeaseAlive) {
   EXPECT_TRUE(Is<SessionRenewed>(Renew(client, 2)));
 }
 
-TEST_F(SessionsTest, L12_ARetryIsAnsweredByTheKeptReplyAndChangesNothing) {
+TEST_F(SessionsTest, L12_RetriedAcquireGetsOriginalReplyAndChangesNothing) {
   Client client = Open();
   const Command acquire = client.Next(AcquireLock{"a", kWaitForever, ""});
   const Revision token = Token(Execute(acquire));
@@ -168,7 +168,7 @@ TEST_F(SessionsTest, L12_ARetryIsAnsweredByTheKeptReplyAndChangesNothing) {
   EXPECT_EQ(GetLockState("a").waiting, 1u);
 }
 
-TEST_F(SessionsTest, L15_AReleaseWhoseReplyWasLostCanBeRetried) {
+TEST_F(SessionsTest, L15_RetriedReleaseSucceedsAgain) {
   Client client = Open();
   const Revision token = Token(Acquire(client, "a"));
   const Command release = client.Next(ReleaseLock{"a", token});
@@ -177,13 +177,13 @@ TEST_F(SessionsTest, L15_AReleaseWhoseReplyWasLostCanBeRetried) {
   EXPECT_NE(Token(Acquire(client, "a")), token);
 }
 
-TEST_F(SessionsTest, RetryOfFailedTryGetsKeptReply) {
+TEST_F(SessionsTest, RetryOfFailedTryGetsOriginalReplyEvenIfLockIsNowFree) {
   Client holder = Open(), client = Open();
   const Revision token = Token(Acquire(holder, "a"));
   const Command attempt = client.Next(AcquireLock{"a", 0, ""});
   EXPECT_TRUE(Is<LockHeld>(Execute(attempt)));
   Release(holder, "a", token);
-  EXPECT_TRUE(Is<LockHeld>(Execute(attempt))) << "executed twice";
+  EXPECT_TRUE(Is<LockHeld>(Execute(attempt))) << "the retry was executed again";
 }
 
 TEST_F(SessionsTest, AcknowledgedCommandIsNeverExecutedAgain) {
@@ -195,8 +195,8 @@ TEST_F(SessionsTest, AcknowledgedCommandIsNeverExecutedAgain) {
   EXPECT_EQ(Execute(first).code, ReplyCode::kForgotten);
   EXPECT_EQ(machine.lock_count(), 0u);
 
-  // Sequences above the floor can be acknowledged singly, in any order. The floor rises once the
-  // gap is closed.
+  // The floor is the sequence up to which everything is acknowledged. Sequences above it can be
+  // acknowledged singly, in any order. The floor rises once the gap is closed.
   Command renew = client.Unsequenced(RenewSession{1});
   renew.acknowledged = {5, 4};
   Execute(renew);
@@ -211,7 +211,7 @@ TEST_F(SessionsTest, AcknowledgedCommandIsNeverExecutedAgain) {
   EXPECT_TRUE(Is<LockGranted>(Execute(client.Make(AcquireLock{"c", 0, ""}, 6))));
 }
 
-TEST_F(SessionsTest, X4_TheWindowIsBounded) {
+TEST_F(SessionsTest, X4_SequenceNumberTooFarAheadOfAcknowledgementsIsRefused) {
   Genesis genesis;
   genesis.limits.window = 4;
   Start(genesis);
@@ -230,7 +230,7 @@ TEST_F(SessionsTest, X4_TheWindowIsBounded) {
   EXPECT_EQ(attempt(6).code, ReplyCode::kForgotten);
 }
 
-TEST_F(SessionsTest, X4_TheTableOfSessionsIsBounded) {
+TEST_F(SessionsTest, X4_OpenBeyondSessionLimitIsRefusedUntilOneCloses) {
   Genesis genesis;
   genesis.limits.sessions_max = 2;
   Start(genesis);
@@ -243,21 +243,21 @@ TEST_F(SessionsTest, X4_TheTableOfSessionsIsBounded) {
   EXPECT_TRUE(Is<SessionOpened>(Execute(Client{0, {9, 9}}.Unsequenced(OpenSession{kSecond, ""}))));
 }
 
-TEST_F(SessionsTest, ARetryForAnEndedSessionIsAnsweredByItsKeptReply) {
+TEST_F(SessionsTest, RetryAfterSessionExpiredGetsOriginalReplyWithoutExecutingAgain) {
   Client client = Open(10);
   const Command acquire = client.Next(AcquireLock{"a", 0, ""});
   const Revision token = Token(Execute(acquire));
   Advance(10);
   EXPECT_EQ(machine.lock_count(), 0u);
   EXPECT_EQ(Token(Execute(acquire)), token);
-  EXPECT_EQ(machine.lock_count(), 0u) << "executed again";
+  EXPECT_EQ(machine.lock_count(), 0u) << "the retry was executed again";
   EXPECT_EQ(Acquire(client, "a").code, ReplyCode::kSessionEnded);
   // The number of ended sessions that are kept is limited.
   for (int i = 0; i < 2000; ++i) Close(Open());
   EXPECT_EQ(Execute(acquire).code, ReplyCode::kSessionEnded);
 }
 
-TEST_F(SessionsTest, KeptRepliesOfEndedSessionsAreBounded) {
+TEST_F(SessionsTest, OldestEndedSessionIsForgottenWhenTooManyRepliesAreStored) {
   const auto end_with_replies = [this](int count) {
     Client client = Open(60);
     for (int i = 0; i < count; ++i) Release(client, "x", 1);
@@ -271,7 +271,7 @@ TEST_F(SessionsTest, KeptRepliesOfEndedSessionsAreBounded) {
   EXPECT_TRUE(Is<SessionClosed>(Close(second)));
 }
 
-TEST_F(SessionsTest, WrongSequenceVersionOrCommandKindIsRefused) {
+TEST_F(SessionsTest, CommandWithWrongSequenceNumberMachineVersionOrTypeIsRefused) {
   Client client = Open();
   EXPECT_EQ(Execute(client.Unsequenced(AcquireLock{"a", 0, ""})).code, ReplyCode::kInvalid);
   EXPECT_EQ(Execute(client.Unsequenced(ReleaseLock{"a", 1})).code, ReplyCode::kInvalid);
@@ -318,7 +318,7 @@ TEST_F(SessionsTest, EventsAreKeptUntilTheyAreAcknowledged) {
   EXPECT_EQ(std::get<SessionEndedEvent>(all[0].body).reason, SessionEnd::kUnknown);
 }
 
-TEST_F(SessionsTest, ListsByIdInPages) {
+TEST_F(SessionsTest, ListSessionsReturnsLiveSessionsInPagesSortedById) {
   std::vector<Client> clients;
   for (int i = 0; i < 5; ++i) clients.push_back(Open(10 + i, "host:" + std::to_string(i)));
   Acquire(clients[1], "a");
@@ -369,7 +369,7 @@ TEST_F(SessionsTest, StartRefusesInvalidOrSecondGenesis) {
   EXPECT_EQ(machine.Start({}, 0).code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(SessionsTest, HasDeadlineWhileASessionLives) {
+TEST_F(SessionsTest, MachineHasTimerPendingOnlyWhileSessionIsOpen) {
   EXPECT_FALSE(machine.HasDeadline());
   const Client client = Open();
   EXPECT_TRUE(machine.HasDeadline());

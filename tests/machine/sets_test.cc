@@ -11,7 +11,7 @@
 namespace tenure::machine {
 namespace {
 
-class SetsTest : public MachineTest {
+class AcquireAllTest : public MachineTest {
  protected:
   static LockInSet Shared(std::string name) { return {std::move(name), LockMode::kShared}; }
   Reply All(Client& client, std::vector<LockInSet> locks, std::int64_t wait_ns = kWaitForever,
@@ -44,7 +44,7 @@ class SetsTest : public MachineTest {
   }
 };
 
-TEST_F(SetsTest, LocksShareOneTokenAndAreReleasedSeparately) {
+TEST_F(AcquireAllTest, LocksShareOneTokenAndAreReleasedSeparately) {
   Client a = Open(60), b = Open(60);
   const LockGranted all = GrantOf(All(a, {{"x"}, {"y"}, Shared("z")}));
   EXPECT_EQ(all.fences, (std::vector<Revision>{0, 0, all.token}));
@@ -63,7 +63,7 @@ TEST_F(SetsTest, LocksShareOneTokenAndAreReleasedSeparately) {
   EXPECT_TRUE(Is<LockReleased>(Release(a, "z", all.token)));
 }
 
-TEST_F(SetsTest, GrantsAllOrNoneAndNamesBlockingLock) {
+TEST_F(AcquireAllTest, GrantsAllOrNoneAndNamesBlockingLock) {
   Client a = Open(60), b = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   const Reply tried = All(b, {{"x"}, {"y"}}, 0);
@@ -76,7 +76,7 @@ TEST_F(SetsTest, GrantsAllOrNoneAndNamesBlockingLock) {
   EXPECT_TRUE(Is<LockHeld>(Acquire(a, "x"))) << "b's wait also blocks the free lock";
   Release(a, "y", token);
   const auto received = EventsFor<LockGrantedEvent>(b);
-  ASSERT_EQ(received.size(), 1u) << "one grant, one event";
+  ASSERT_EQ(received.size(), 1u) << "one event covers all locks";
   EXPECT_EQ(received[0].name, "x");
   EXPECT_EQ(received[0].acquire, b.last);
   EXPECT_EQ(received[0].fences, (std::vector<Revision>{0, 0}));
@@ -84,7 +84,7 @@ TEST_F(SetsTest, GrantsAllOrNoneAndNamesBlockingLock) {
   EXPECT_EQ(GetLockState("y").holder.token, received[0].token);
 }
 
-TEST_F(SetsTest, MalformedRequestsAreRefused) {
+TEST_F(AcquireAllTest, MalformedRequestsAreRefused) {
   Client a = Open(60);
   EXPECT_EQ(All(a, {}).code, ReplyCode::kInvalid);
   EXPECT_EQ(All(a, {{"x"}, {"y"}, {"x"}}).code, ReplyCode::kInvalid);
@@ -106,14 +106,14 @@ TEST_F(SetsTest, MalformedRequestsAreRefused) {
   EXPECT_EQ(GetLockState("free").waiting, 0u);
 }
 
-TEST_F(SetsTest, L19_UpgradeOfOwnSharedLockIsRefused) {
+TEST_F(AcquireAllTest, L19_UpgradeOfOwnSharedLockIsRefused) {
   Client a = Open(60);
   Share(a, "y");
   EXPECT_EQ(All(a, {{"x"}, {"y"}}).code, ReplyCode::kConflict);
   EXPECT_TRUE(Is<LockQueued>(All(a, {{"x"}, {"y"}}, kWaitForever, "other")));
 }
 
-TEST_F(SetsTest, OppositeOrdersNeverWaitForEachOther) {
+TEST_F(AcquireAllTest, RequestsForSameLocksInOppositeOrderDoNotDeadlock) {
   Client a = Open(60), b = Open(60), c = Open(60);
   const Revision x = Token(Acquire(c, "x")), y = Token(Acquire(c, "y"));
   All(a, {{"x"}, {"y"}});
@@ -130,7 +130,7 @@ TEST_F(SetsTest, OppositeOrdersNeverWaitForEachOther) {
   EXPECT_NE(Granted(b), 0u);
 }
 
-TEST_F(SetsTest, GrantAlsoAdmitsReadersQueuedOnItsSharedLocks) {
+TEST_F(AcquireAllTest, GrantAlsoAdmitsReadersQueuedOnItsSharedLocks) {
   Client a = Open(60), b = Open(60), r = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(b, {Shared("x"), {"y"}});
@@ -142,7 +142,7 @@ TEST_F(SetsTest, GrantAlsoAdmitsReadersQueuedOnItsSharedLocks) {
   EXPECT_EQ(GetLockState("x").shares, 2u);
 }
 
-TEST_F(SetsTest, L14_AWaitThatEndsLeavesAllQueuesAtOnce) {
+TEST_F(AcquireAllTest, L14_TimedOutOrCancelledWaitLeavesAllQueuesAtOnce) {
   Client a = Open(60), b = Open(60), c = Open(60), d = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(b, {{"x"}, {"y"}}, 2 * kSecond);
@@ -159,7 +159,7 @@ TEST_F(SetsTest, L14_AWaitThatEndsLeavesAllQueuesAtOnce) {
   EXPECT_EQ(GetLockState("y").holder.session, 0u) << "a wait that had ended was granted";
 }
 
-TEST_F(SetsTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
+TEST_F(AcquireAllTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
   Client a = Open(60), b = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(b, {Shared("x"), {"y"}});
@@ -173,7 +173,7 @@ TEST_F(SetsTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
   EXPECT_EQ(GetLockState("p").holder.session, 0u);
 }
 
-TEST_F(SetsTest, L11_DeadWaiterIsNotGrantedAndBlocksNoOtherWaiter) {
+TEST_F(AcquireAllTest, L11_DeadWaiterIsNotGrantedAndBlocksNoOtherWaiter) {
   Client a = Open(60), dead = Open(5), c = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(dead, {{"x"}, {"y"}});
@@ -185,7 +185,7 @@ TEST_F(SetsTest, L11_DeadWaiterIsNotGrantedAndBlocksNoOtherWaiter) {
   EXPECT_TRUE(EventsFor<LockGrantedEvent>(dead).empty());
 }
 
-TEST_F(SetsTest, BreakFreesOneLockAndExpiryFreesTheRest) {
+TEST_F(AcquireAllTest, BreakFreesOneLockAndExpiryFreesTheRest) {
   Client a = Open(5), b = Open(60), c = Open(60), admin = Open(60);
   const Revision token = GrantOf(All(a, {{"x"}, {"y"}, Shared("z")})).token;
   Acquire(b, "x", kWaitForever);
@@ -194,12 +194,12 @@ TEST_F(SetsTest, BreakFreesOneLockAndExpiryFreesTheRest) {
   EXPECT_EQ(EventsFor<LockLostEvent>(a).at(0).name, "x");
   EXPECT_NE(Granted(b), 0u);
   All(c, {{"z"}, {"y"}});
-  EXPECT_EQ(GetLockState("y").holder.token, token) << "the others are kept";
+  EXPECT_EQ(GetLockState("y").holder.token, token) << "a still holds its other locks";
   Advance(5);
   EXPECT_NE(Granted(c), 0u);
 }
 
-TEST_F(SetsTest, LossEventKeepsBreakReasonAfterSnapshot) {
+TEST_F(AcquireAllTest, LossEventKeepsBreakReasonAfterSnapshot) {
   Client a = Open(60), admin = Open(60);
   const Revision token = GrantOf(All(a, {{"x"}, {"y"}})).token;
   Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "why"}));
@@ -212,7 +212,7 @@ TEST_F(SetsTest, LossEventKeepsBreakReasonAfterSnapshot) {
 
 // ---- Delays
 
-TEST_F(SetsTest, DelayAppliesToEachLostExclusiveLock) {
+TEST_F(AcquireAllTest, LockDelayAppliesToEachExclusiveLockOfExpiredHolder) {
   Client a = Open(5), c = Open(60);
   AcquireAll all{{{"x"}, {"y"}, Shared("z")}, kWaitForever, "v"};
   all.delay_ns = 10 * kSecond;
@@ -227,7 +227,7 @@ TEST_F(SetsTest, DelayAppliesToEachLostExclusiveLock) {
   EXPECT_EQ(EventsFor<LockGrantedEvent>(c).size(), 2u);
 }
 
-TEST_F(SetsTest, DelaySurvivesWaitingAndSnapshot) {
+TEST_F(AcquireAllTest, LockDelayOfQueuedRequestSurvivesSnapshotsAndAppliesAfterBreak) {
   Client a = Open(60), b = Open(60), c = Open(60), admin = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   AcquireAll all{{{"x"}, {"y"}}, kWaitForever, "v"};
@@ -248,7 +248,7 @@ TEST_F(SetsTest, DelaySurvivesWaitingAndSnapshot) {
 
 // One lock is held and another is delayed. The reply's delay must belong to the lock that the reply
 // names.
-TEST_F(SetsTest, ReplyReportsDelayOfTheLockItNames) {
+TEST_F(AcquireAllTest, FailedTryReportsLockDelayOnlyOfTheBlockingLockItNames) {
   Client a = Open(60), b = Open(60), admin = Open(60);
   const Revision token = Token(Acquire(a, "x"));
   AcquireAll all{{{"y"}}, 0, "v"};
@@ -268,7 +268,7 @@ TEST_F(SetsTest, ReplyReportsDelayOfTheLockItNames) {
   EXPECT_EQ(std::get<LockHeld>(delayed.result).held_back_ns, 10 * kSecond);
 }
 
-TEST_F(SetsTest, DelayNeedsExclusiveLockAndValidDuration) {
+TEST_F(AcquireAllTest, LockDelayIsRefusedWithoutExclusiveLockOrOutOfRange) {
   Client a = Open(60);
   AcquireAll all{{Shared("x"), Shared("y")}, 0, "v"};
   all.delay_ns = 1;
@@ -282,7 +282,7 @@ TEST_F(SetsTest, DelayNeedsExclusiveLockAndValidDuration) {
   }
 }
 
-TEST_F(SetsTest, T15_DeadWaiterIsRemovedOverSeveralEntriesOnTightBudget) {
+TEST_F(AcquireAllTest, T15_DeadWaiterIsRemovedOverSeveralEntriesOnTightBudget) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -304,7 +304,7 @@ TEST_F(SetsTest, T15_DeadWaiterIsRemovedOverSeveralEntriesOnTightBudget) {
 
 // When a lock becomes idle, the oldest idle lock may be evicted. Here that happens during an
 // AcquireAll, and the evicted lock is in its set.
-TEST_F(SetsTest, SurvivesEvictionOfRequestedIdleLock) {
+TEST_F(AcquireAllTest, TryNamesBlockingLockEvenIfAnotherRequestedLockIsEvictedMeanwhile) {
   constexpr int kIdle = 1024;  // the number of idle locks that are kept
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
@@ -326,7 +326,7 @@ TEST_F(SetsTest, SurvivesEvictionOfRequestedIdleLock) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(SetsTest, L10_RetryReturnsSameGrant) {
+TEST_F(AcquireAllTest, L10_RetryReturnsSameGrant) {
   Client a = Open(60);
   const AcquireAll all{{{"x"}, {"y"}}, 0, "", ""};
   const LockGranted once = GrantOf(Execute(a.Next(all)));
@@ -335,7 +335,7 @@ TEST_F(SetsTest, L10_RetryReturnsSameGrant) {
   EXPECT_EQ(again.fences, once.fences);
 }
 
-TEST_F(SetsTest, NewClusterGrantsNoSetDuringPause) {
+TEST_F(AcquireAllTest, NewClusterQueuesRequestsUntilItsPauseEnds) {
   Genesis genesis;
   genesis.grants_from_ns = 5 * kSecond;
   Start(genesis);
@@ -381,11 +381,13 @@ void NoteGrant(std::vector<Asked>& asked, std::size_t client, Sequence sequence,
   ASSERT_FALSE(it->over) << "a wait that had ended was granted";
   for (auto before = asked.begin(); before != it; ++before) {
     if (before->over) continue;
-    ASSERT_FALSE(before->token != 0 && Conflict(*before, *it)) << "held by two";
+    ASSERT_FALSE(before->token != 0 && Conflict(*before, *it))
+        << "two conflicting requests hold a lock";
     ASSERT_FALSE(before->token == 0 && Overlap(*before, *it)) << "an earlier request was overtaken";
   }
   for (auto after = it + 1; after != asked.end(); ++after) {
-    ASSERT_FALSE(after->token != 0 && Conflict(*after, *it)) << "held by two";
+    ASSERT_FALSE(after->token != 0 && Conflict(*after, *it))
+        << "two conflicting requests hold a lock";
   }
   it->token = token;
 }
@@ -397,7 +399,7 @@ void CheckWaitsHaveReasons(const std::vector<Asked>& asked) {
       if (one.token != 0) return Conflict(one, asked[i]);
       return &one < &asked[i] && Overlap(one, asked[i]);
     });
-    ASSERT_TRUE(kept_out || asked[i].token != 0) << "a request waits without an obstacle";
+    ASSERT_TRUE(kept_out || asked[i].token != 0) << "a request waits although nothing blocks it";
   }
 }
 
@@ -405,7 +407,7 @@ void CheckWaitsHaveReasons(const std::vector<Asked>& asked) {
 // - Conflicting requests never hold a lock at the same time.
 // - Each request is granted at most once, with all its locks.
 // - Requests with a common lock are granted in arrival order.
-TEST_F(SetsTest, ALongRandomWorkloadKeepsOrderAndAtomicity) {
+TEST_F(AcquireAllTest, RandomWorkloadGrantsAtomicallyAndInArrivalOrder) {
   std::mt19937 random(7);
   const auto below = [&random](std::uint64_t n) { return random() % n; };
   std::vector<Client> clients;

@@ -8,7 +8,7 @@
 namespace tenure::machine {
 namespace {
 
-TEST_F(SharesTest, DescriptionShowsModeAndOwnerOfWaiters) {
+TEST_F(SharesTest, GetLockShowsModeAndOwnerOfWaiters) {
   Client holder = Open(60), writer = Open(60), reader = Open(60);
   Lock(holder, kWaitForever, "me");
   Lock(writer, kWaitForever, "you");
@@ -22,7 +22,7 @@ TEST_F(SharesTest, DescriptionShowsModeAndOwnerOfWaiters) {
   EXPECT_EQ(lock.broken, BreakRecord{});
 }
 
-TEST_F(SharesTest, DescriptionShowsPermitsOfHoldersAndWaiters) {
+TEST_F(SharesTest, GetLockShowsPermitsOfHoldersAndWaiters) {
   Client a = Open(60), b = Open(60);
   AcquirePermits(a, 2, 3);
   AcquirePermits(b, 2, 3);
@@ -34,7 +34,7 @@ TEST_F(SharesTest, DescriptionShowsPermitsOfHoldersAndWaiters) {
   EXPECT_EQ(lock.waiters[0].permits, 2u);
 }
 
-TEST_F(SharesTest, DescriptionShowsAuthorTimeAndReasonOfLastBreak) {
+TEST_F(SharesTest, GetLockShowsAuthorTimeAndReasonOfLastBreak) {
   Client holder = Open(60), admin = Open(60);
   const Revision token = Token(Lock(holder));
   Break(admin, token);
@@ -61,7 +61,7 @@ TEST_F(SharesTest, ReadersShareOneFenceAndExcludeWriter) {
   const LockGranted first = GrantOf(Share(a)), second = GrantOf(Share(b));
   EXPECT_LT(first.token, second.token) << "each grant has its own token";
   EXPECT_EQ(first.fence, first.token);
-  EXPECT_EQ(second.fence, first.token) << "a gate must admit both";
+  EXPECT_EQ(second.fence, first.token) << "concurrent readers have one fence";
   EXPECT_TRUE(Is<LockHeld>(Lock(writer, 0)));
   EXPECT_TRUE(Is<LockQueued>(Lock(writer)));
   EXPECT_EQ(GetLockState("x").shares, 2u);
@@ -73,11 +73,11 @@ TEST_F(SharesTest, ReadersShareOneFenceAndExcludeWriter) {
   EXPECT_EQ(GetLockState("x").shares, 0u);
 }
 
-TEST_F(SharesTest, AStreamOfReadersStarvesNoWriter) {
+TEST_F(SharesTest, NewReaderQueuesBehindWaitingWriter) {
   Client reader = Open(60), writer = Open(60), late = Open(60);
   const Revision token = GrantOf(Share(reader)).token;
   EXPECT_TRUE(Is<LockQueued>(Lock(writer)));
-  EXPECT_TRUE(Is<LockQueued>(Share(late))) << "it came after the writer";
+  EXPECT_TRUE(Is<LockQueued>(Share(late))) << "the reader must queue behind the writer";
   EXPECT_TRUE(Is<LockHeld>(Share(late, 0)));
   Release(reader, "x", token);
   const Revision written = Granted(writer);
@@ -102,7 +102,7 @@ TEST_F(SharesTest, L20_ReleaseWakesOnlyWaitersThatAreGranted) {
   EXPECT_EQ(last_events.size(), 1u);
   const Revision first = Granted(w1);
   Release(w1, "x", first);
-  EXPECT_EQ(last_events.size(), 2u) << "the readers at the head, and no other";
+  EXPECT_EQ(last_events.size(), 2u) << "only the two readers at the head are granted";
   const Revision one = Granted(r1), two = Granted(r2);
   EXPECT_NE(one * two, 0u);
   Release(r1, "x", one);
@@ -112,7 +112,7 @@ TEST_F(SharesTest, L20_ReleaseWakesOnlyWaitersThatAreGranted) {
   EXPECT_NE(Granted(w2), 0u);
 }
 
-TEST_F(SharesTest, L19_UpgradeIsRefusedInsteadOfHanging) {
+TEST_F(SharesTest, L19_UpgradeFromSharedToExclusiveIsRefusedInsteadOfHanging) {
   Client a = Open(60);
   const Revision token = GrantOf(Share(a)).token;
   const Reply refused = Lock(a);
@@ -125,7 +125,7 @@ TEST_F(SharesTest, L19_UpgradeIsRefusedInsteadOfHanging) {
   EXPECT_NE(Granted(a), 0u);
 }
 
-TEST_F(SharesTest, ADowngradeKeepsItsTokenAndLetsReadersIn) {
+TEST_F(SharesTest, DowngradeKeepsTokenAndAdmitsReadersAtHeadOfQueue) {
   Client a = Open(60), r1 = Open(60), w = Open(60), r2 = Open(60);
   const Revision token = Token(Lock(a));
   Share(r1);
@@ -184,7 +184,7 @@ TEST_F(SharesTest, T15_DeadReaderDoesNotBlockWriterBeforeCleanup) {
   EXPECT_TRUE(Is<LockGranted>(Lock(next, 0)));
 }
 
-TEST_F(SharesTest, T15_DescriptionSkipsDeadReaderBeforeCleanup) {
+TEST_F(SharesTest, T15_GetLockSkipsDeadReaderBeforeCleanup) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -215,7 +215,7 @@ TEST_F(SharesTest, T15_ManyLiveReadersDoNotStallCleanup) {
 }
 
 // An acquire may end many shares of dead sessions. Each end is a change with its own revision.
-TEST_F(SharesTest, ChangesStayOrderedWhenAcquireEndsDeadShares) {
+TEST_F(SharesTest, ChangeHistoryStaysInRevisionOrderWhenAcquireEndsSharesOfDeadSession) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   genesis.limits.changes_kept = 1000;
@@ -236,7 +236,8 @@ TEST_F(SharesTest, ChangesStayOrderedWhenAcquireEndsDeadShares) {
   EXPECT_THAT(received, ::testing::Contains(token));
 }
 
-// All earlier readers are dead, so the fence must rise for a gate to refuse them.
+// All earlier readers are dead. The readers' shared fence must rise above their tokens, so that a
+// receiver that checks fences rejects them.
 TEST_F(SharesTest, FenceRisesIfAllOtherReadersAreDead) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
@@ -317,7 +318,7 @@ TEST_F(ReentrancyTest, ReentryNeedsSameSessionSameOwnerAndFlag) {
   const Revision token = GrantOf(Enter(a)).token;
   EXPECT_TRUE(Is<LockHeld>(Enter(a, "p")));
   EXPECT_TRUE(Is<LockHeld>(Enter(b)));
-  EXPECT_TRUE(Is<LockHeld>(Lock(a, 0, "o"))) << "without opting in nothing changes";
+  EXPECT_TRUE(Is<LockHeld>(Lock(a, 0, "o"))) << "a request without `reentrant` does not re-enter";
   EXPECT_EQ(Enter(a, "").code, ReplyCode::kInvalid);
   EXPECT_TRUE(Is<LockReleased>(Release(a, "x", token)));
   // Re-entry also works after a grant by event, and while other sessions wait.
@@ -330,7 +331,7 @@ TEST_F(ReentrancyTest, ReentryNeedsSameSessionSameOwnerAndFlag) {
   EXPECT_EQ(GrantOf(Enter(a)).token, granted);
 }
 
-TEST_F(ReentrancyTest, L19_MixingWithSharesIsRefusedInsteadOfHanging) {
+TEST_F(ReentrancyTest, L19_ReentrantRequestThatWouldWaitForItsOwnOwnerIsRefused) {
   Client a = Open(60), b = Open(60);
   const Revision token = GrantOf(Enter(a)).token;
   EXPECT_EQ(Enter(a, "o", kWaitForever, LockMode::kShared).code, ReplyCode::kConflict);
@@ -349,7 +350,7 @@ TEST_F(ReentrancyTest, L19_MixingWithSharesIsRefusedInsteadOfHanging) {
   EXPECT_EQ(Execute(a.Next(permits)).code, ReplyCode::kInvalid);
 }
 
-TEST_F(ReentrancyTest, ABreakOrTheSessionsEndFreesAllHolds) {
+TEST_F(ReentrancyTest, BreakOrSessionExpiryFreesAllNestedHolds) {
   Client a = Open(5), b = Open(60), admin = Open(60);
   const Revision token = GrantOf(Enter(a)).token;
   Enter(a);
@@ -366,7 +367,8 @@ TEST_F(ReentrancyTest, ABreakOrTheSessionsEndFreesAllHolds) {
 
 // ---- Semaphores
 
-// A broken semaphore stays in the table for its history. Its name can still be used as a lock.
+// After the break, the semaphore stays in the table for its history. Its name can still be used as
+// a lock.
 TEST_F(SharesTest, UnusedNameCanSwitchBetweenLockAndSemaphore) {
   Client a = Open(60), b = Open(60), c = Open(60);
   const LockGranted permit = GrantOf(AcquirePermits(a, 1, 3));
@@ -381,7 +383,7 @@ TEST_F(SharesTest, UnusedNameCanSwitchBetweenLockAndSemaphore) {
   EXPECT_EQ(GetLockState("x").total, 2u);
 }
 
-TEST_F(SharesTest, PermitsAreNeverOverdrawnAndServedInOrder) {
+TEST_F(SharesTest, SemaphoreGrantsInArrivalOrderAndNeverExceedsTotal) {
   Client a = Open(60), b = Open(60), c = Open(60), d = Open(60);
   const LockGranted two = GrantOf(AcquirePermits(a, 2, 3));
   EXPECT_TRUE(Is<LockQueued>(AcquirePermits(b, 2, 3)));
@@ -395,7 +397,7 @@ TEST_F(SharesTest, PermitsAreNeverOverdrawnAndServedInOrder) {
   EXPECT_EQ(GetLockState("x").permits, 3u);
 }
 
-TEST_F(SharesTest, EachHolderHasASeatOfItsOwn) {
+TEST_F(SharesTest, SemaphoreHoldersGetDistinctSeatsAndFreedSeatIsReused) {
   Client a = Open(60), b = Open(60), c = Open(60);
   const LockGranted one = GrantOf(AcquirePermits(a, 1, 3)), two = GrantOf(AcquirePermits(b, 1, 3)),
                     three = GrantOf(AcquirePermits(c, 1, 3));
@@ -404,11 +406,11 @@ TEST_F(SharesTest, EachHolderHasASeatOfItsOwn) {
   Release(b, "x", two.token);
   const LockGranted next = GrantOf(AcquirePermits(a, 1, 3));
   EXPECT_EQ(next.seat, two.seat);
-  EXPECT_GT(next.token, two.token) << "the seat's gate refuses the earlier holder";
+  EXPECT_GT(next.token, two.token) << "the higher token fences off the seat's earlier holder";
 }
 
 // A holder of several permits gets one seat for each. The seats need not be adjacent.
-TEST_F(SharesTest, EachPermitHasASeatOfItsOwn) {
+TEST_F(SharesTest, HolderOfSeveralPermitsGetsOneSeatPerPermit) {
   Client a = Open(60), b = Open(60), c = Open(60);
   const LockGranted first = GrantOf(AcquirePermits(a, 2, 6)),
                     second = GrantOf(AcquirePermits(b, 1, 6));
@@ -431,7 +433,7 @@ TEST_F(SharesTest, EachPermitHasASeatOfItsOwn) {
   EXPECT_EQ(EventsFor<LockGrantedEvent>(a)[0].seats, (std::vector<SeatRange>{{0, 6}}));
 }
 
-TEST_F(SharesTest, ConflictingOrInvalidTotalIsRefused) {
+TEST_F(SharesTest, ConflictingOrInvalidSemaphoreTotalIsRefused) {
   Client a = Open(60), b = Open(60);
   const Revision token = GrantOf(AcquirePermits(a, 1, 3)).token;
   EXPECT_EQ(AcquirePermits(b, 1, 4).code, ReplyCode::kConflict);
@@ -456,8 +458,9 @@ TEST_F(SharesTest, ConflictingOrInvalidTotalIsRefused) {
 
 // ---- Free seats
 
-// A damaged snapshot may name any seats.
-TEST(FreeSeatsTest, ARangeIsTakenOnlyIfAllOfItIsFree) {
+// Restoring a snapshot allocates the seats that it names. If the snapshot is damaged, those may be
+// taken or out of range.
+TEST(FreeSeatsTest, AllocatingSeatRangeSucceedsOnlyIfAllItsSeatsAreFree) {
   const std::string seats = "xx..x.";  // x: taken
   for (std::uint64_t first = 0; first <= seats.size(); ++first) {
     for (std::uint64_t count = 0; count <= 3; ++count) {

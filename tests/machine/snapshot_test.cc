@@ -156,7 +156,7 @@ TEST_F(SnapshotTest, UnstartedMachineIsRestoredAsUnstarted) {
   EXPECT_TRUE(restored->Start({}, 0).ok());
 }
 
-TEST_F(SnapshotTest, OnlyOneEncoderRunsAtATimeAndMayBeDropped) {
+TEST_F(SnapshotTest, SecondSnapshotIsRefusedUntilFirstIsFinishedOrDropped) {
   Fill();
   std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
   EXPECT_EQ(machine.Freeze(), nullptr);
@@ -181,7 +181,7 @@ TEST_F(SnapshotTest, EncoderReportsAbortedAfterMachineIsDestroyed) {
   std::string chunk;
   ASSERT_TRUE(reader->Next(10, &chunk));
   Machine moved = std::move(machine);
-  EXPECT_TRUE(reader->Next(10, &chunk)) << "a machine may move";
+  EXPECT_TRUE(reader->Next(10, &chunk)) << "the encoder survives a move of its machine";
   moved = Machine();
   EXPECT_FALSE(reader->Next(10, &chunk));
   EXPECT_TRUE(chunk.empty());
@@ -246,7 +246,7 @@ TEST_F(SnapshotTest, InconsistentRecordsAreRefused) {
   EXPECT_EQ(restore(unknown).code(), absl::StatusCode::kUnimplemented);
 }
 
-TEST_F(SnapshotTest, RaisedVersionIsHashedAndRestored) {
+TEST_F(SnapshotTest, RaisedMachineVersionChangesHashAndOnlyNewerDecoderRestoresIt) {
   Client client = Open();
   Command acquire = client.Next(AcquireLock{"a", 0, ""});
   acquire.machine_version = kNewestMachineVersion + 1;
@@ -269,7 +269,7 @@ TEST_F(SnapshotTest, RaisedVersionIsHashedAndRestored) {
   EXPECT_EQ(restored->StateHash(), machine.StateHash());
 }
 
-TEST_F(SnapshotTest, NoCommandChangesASnapshotThatHasBegun) {
+TEST_F(SnapshotTest, CommandsExecutedAfterSnapshotBeganAreNotInSnapshot) {
   Client a = Open(60), b = Open(60);
   AcquireLock again{"x", 0, ""};
   again.owner = "me";
@@ -317,7 +317,7 @@ TEST_F(SnapshotTest, X2_HugeLengthFieldAllocatesLittleMemory) {
   }
 }
 
-TEST_F(SnapshotTest, GarbageNeverCrashes) {
+TEST_F(SnapshotTest, RandomlyMutatedSnapshotIsRefusedWithoutCrash) {
   Fill();
   const std::string whole = Snapshot(machine);
   std::mt19937 random(7);
@@ -337,7 +337,7 @@ TEST_F(SnapshotTest, GarbageNeverCrashes) {
 
 // Counts allocations as a measure of work, because copying or encoding an object allocates.
 TEST_F(SnapshotTest, FreezeAndChunkCostsAreIndependentOfStateSize) {
-  if (testing::kSanitized) GTEST_SKIP() << "costs are judged without sanitizers";
+  if (testing::kSanitized) GTEST_SKIP() << "costs are measured only without sanitizers";
   struct Cost {
     std::uint64_t freeze, next, apply;
   };
@@ -372,7 +372,7 @@ TEST_F(SnapshotTest, FreezeAndChunkCostsAreIndependentOfStateSize) {
   RecordProperty("allocations_to_freeze", static_cast<int>(large.freeze));
 }
 
-TEST_F(SnapshotTest, DroppingAnEarlierEncoderDoesNotDisturbThePresentOne) {
+TEST_F(SnapshotTest, DestroyingEarlierEncoderDoesNotEndSnapshotInProgress) {
   for (const bool finished : {true, false}) {
     auto frozen = std::make_unique<Machine>();
     auto earlier = frozen->Freeze();
@@ -389,14 +389,14 @@ TEST_F(SnapshotTest, DroppingAnEarlierEncoderDoesNotDisturbThePresentOne) {
   }
 }
 
-TEST_F(SnapshotTest, ADecoderYieldsItsMachineOnce) {
+TEST_F(SnapshotTest, SecondFinishOfDecoderFails) {
   SnapshotDecoder decoder;
   ASSERT_TRUE(decoder.Add(Snapshot(machine)).ok());
   EXPECT_TRUE(decoder.Finish().ok());
   EXPECT_EQ(decoder.Finish().status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(SnapshotTest, ARestoredOutcomeExpiresInTime) {
+TEST_F(SnapshotTest, OutcomeRestoredFromSnapshotExpiresOnTime) {
   Client a = Open(60);
   const Revision token = Attempt(Execute(a.Next(Begin{.key = "k", .retention_ns = 2 * kSecond})));
   Execute(a.Next(FinishAttempt{"", "k", token}));
@@ -407,7 +407,7 @@ TEST_F(SnapshotTest, ARestoredOutcomeExpiresInTime) {
   EXPECT_EQ(machine.key_count(), 0u);
 }
 
-TEST_F(SnapshotTest, LockDeletedDuringEncodingKeepsWaitsOfNextLock) {
+TEST_F(SnapshotTest, DeletingLockDuringEncodingDoesNotDropWaitsOfNextLockFromSnapshot) {
   Client a = Open(), b = Open();
   for (int i = 0; i < 2; ++i) Acquire(a, "y", kWaitForever);
   for (int i = 0; i < 2; ++i) Acquire(b, "x", kWaitForever);
@@ -451,7 +451,7 @@ class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std:
   int entries_ = 0;
 };
 
-TEST_P(FrozenTest, LaterChangesToKeyAreNotInSnapshot) {
+TEST_P(FrozenTest, ChangesToIdempotencyKeyDuringEncodingAreNotInSnapshot) {
   Client a = Open(60), b = Open(60);
   Begin begin{"", "k", "f", kSecond, 2 * kSecond, kWaitForever, "x"};
   Revision token = Attempt(ExecuteFrozen(a.Next(begin)));
@@ -472,7 +472,7 @@ TEST_P(FrozenTest, LaterChangesToKeyAreNotInSnapshot) {
   EXPECT_EQ(machine.key_count(), 0u);
 }
 
-TEST_P(FrozenTest, LaterChangesToObservedLockAreNotInSnapshot) {
+TEST_P(FrozenTest, ChangesToObservedLockDuringEncodingAreNotInSnapshot) {
   Client a = Open(60), b = Open(60);
   for (const AcquireLock& acquire : {AcquireLock{"x"}, AcquireLock{"x", 0, "", LockMode::kShared},
                                      AcquireLock{"x", 0, "", LockMode::kPermits, 1, 2}}) {
@@ -491,7 +491,7 @@ TEST_P(FrozenTest, LaterChangesToObservedLockAreNotInSnapshot) {
   ApplyFrozen({});
 }
 
-TEST_P(FrozenTest, LaterSessionsAndWaitsAreNotInTheSnapshot) {
+TEST_P(FrozenTest, SessionsAndWaitsCreatedDuringEncodingAreNotInSnapshot) {
   Start({.grants_from_ns = kSecond});
   Client a = Open(60), b{.key = {1, 1}};
   b.session = Session(ExecuteFrozen(b.Unsequenced(OpenSession{60 * kSecond})));

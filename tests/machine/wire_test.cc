@@ -179,10 +179,14 @@ void AllAlternatives(Variant R::*one_of) {
   ExpectAll<Schema>(seen);
 }
 
-TEST(Wire, CommandsAreWhatProtobufWrites) { AllAlternatives<v1::Command>(&Command::operation); }
-TEST(Wire, RepliesAreWhatProtobufWrites) { AllAlternatives<v1::Reply>(&Reply::result); }
-TEST(Wire, EventsAreWhatProtobufWrites) { AllAlternatives<v1::SessionEvent>(&SessionEvent::body); }
-TEST(Wire, PayloadsAreWhatProtobufWrites) {
+TEST(Wire, CommandsEncodeToSameBytesAsProtobuf) {
+  AllAlternatives<v1::Command>(&Command::operation);
+}
+TEST(Wire, RepliesEncodeToSameBytesAsProtobuf) { AllAlternatives<v1::Reply>(&Reply::result); }
+TEST(Wire, EventsEncodeToSameBytesAsProtobuf) {
+  AllAlternatives<v1::SessionEvent>(&SessionEvent::body);
+}
+TEST(Wire, GenesisAndVersionRaiseEncodeToSameBytesAsProtobuf) {
   std::set<std::string> seen;
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     Genesis genesis;
@@ -239,7 +243,7 @@ void ExpectStoredMatchesSchema() {
   }
   ExpectAll<Schema>(seen);
 }
-TEST(Wire, SnapshotsAreWhatProtobufWrites) {
+TEST(Wire, SnapshotRecordsEncodeToSameBytesAsProtobuf) {
   ExpectStoredMatchesSchema<v1::SnapshotHeader, AHeader>();
   ExpectStoredMatchesSchema<v1::SnapshotSession, ASession>();
   ExpectStoredMatchesSchema<v1::SnapshotWindow, AWindow>();
