@@ -45,9 +45,9 @@ class Load {
 
 class RestartsTest : public ProcessTest {
  protected:
-  // Whether every member applies the current commit index and reports no missing peer. A follower
-  // reports `may_stop_one` only after the leader has answered on the stream that the follower
-  // opened.
+  // Waits until every member has applied the current commit index and reports no missing peer.
+  // False on a timeout. `may_stop_one` proves a follower's connection: a follower reports it only
+  // after the leader has answered on the stream that the follower opened.
   static bool AllAreConnected(const Cluster& cluster) {
     const std::uint64_t goal = cluster.Status().value("commit", std::uint64_t{0});
     const std::vector<int> all = cluster.AllBut(-1);
@@ -61,7 +61,7 @@ class RestartsTest : public ProcessTest {
   }
 };
 
-TEST_F(RestartsTest, AllMembersReconnectAfterEachRestart) {
+TEST_F(RestartsTest, AllMembersReconnectAfterEachGracefulRestartUnderLoad) {
   const char* const wanted = std::getenv("TENURE_RESTARTS");
   const int restarts = wanted == nullptr ? 4 : std::stoi(wanted);
   Cluster cluster({.data = Path(".")});
@@ -70,7 +70,8 @@ TEST_F(RestartsTest, AllMembersReconnectAfterEachRestart) {
     const int leader = cluster.AwaitLeader();
     ASSERT_GE(leader, 0);
     const int next = restart % 4 == 3 ? leader : cluster.AllBut(leader)[restart % 2];
-    // After a pause, the leader sees a follower's last answers and the end of its stream together.
+    // While a follower stops, the leader is paused repeatedly. So the leader receives the
+    // follower's last answers and the end of its stream together.
     cluster.member(next).Signal(SIGTERM);
     if (next != leader) {
       for (int pause = 0; pause < 20 && cluster.member(next).running(); ++pause) {

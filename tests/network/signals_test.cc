@@ -15,7 +15,7 @@ namespace {
 
 class SignalsTest : public ::testing::TestWithParam<bool> {};
 
-TEST_P(SignalsTest, ATimerFiresAlthoughEverySleepIsInterrupted) {
+TEST_P(SignalsTest, TimerFiresAlthoughSignalsKeepInterruptingTheLoopsSleep) {
   struct sigaction nothing = {};
   nothing.sa_handler = [](int) {};
   ASSERT_EQ(sigaction(SIGUSR1, &nothing, nullptr), 0);

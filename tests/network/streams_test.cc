@@ -1,4 +1,4 @@
-// Every state of a stream has a deadline, but a stream on a slow link stays open.
+// Streams time out on a peer or a name server that hangs, but stay open on a slow link.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -27,7 +27,8 @@ bool HasTrouble(Member& member, const std::string& peer, const std::string& part
       [&] { return TroubleOf(member, peer).find(part) != std::string::npos; });
 }
 
-// Reading is paused, so a Write is the first operation to fail.
+// The client pauses reading, so it notices the close when a keep-alive Write fails. gRPC reveals
+// the reason only after the unread frame has been read.
 TEST(ClientStreamTest, ReportsCloseReasonDespiteUnreadFrames) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
@@ -51,13 +52,13 @@ TEST(ClientStreamTest, ReportsCloseReasonDespiteUnreadFrames) {
   });
   ASSERT_TRUE(log.Await([&] { return answered; }));
   n1.OnLoop([&] { n1.transport().SendToClient(1, {.events = {"unread"}}); });
-  n1.OnLoop([] {});  // the frame has been written
+  n1.OnLoop([] {});  // lets the loop finish the turn that writes the frame
   n1.OnLoop([&] { n1.transport().CloseClient(1, absl::AbortedError("the reason")); });
   ASSERT_TRUE(log.Await([&] { return !closed.ok(); }));
   EXPECT_THAT(std::string(closed.message()), ::testing::HasSubstr("the reason"));
 }
 
-TEST(PeerLinkTest, GivesUpOnAPeerThatNeverAnswersTheHello) {
+TEST(PeerLinkTest, ReportsTroubleIfPeerAcceptsTheConnectionButNeverAnswersTheHello) {
   // This server accepts connections, and answers pings while `polls` polls its queue.
   ::grpc::AsyncGenericService service;
   ::grpc::ServerBuilder builder;
@@ -76,7 +77,7 @@ TEST(PeerLinkTest, GivesUpOnAPeerThatNeverAnswersTheHello) {
   server->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
 }
 
-TEST(PeerLinkTest, ReportsAHangingLookupAndStartsAnother) {
+TEST(PeerLinkTest, HangingNameLookupIsReportedAndASecondLookupReachesThePeer) {
   Member n1(kN1, {.connect_timeout = absl::Milliseconds(100)});
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -95,7 +96,7 @@ TEST(PeerLinkTest, ReportsAHangingLookupAndStartsAnother) {
   SendUntilReceived(n1, n2, kN1, kN2, 7);
 }
 
-TEST(PeerLinkTest, ReachesAPeerThatIsSlowerThanTheFirstConnectTimeout) {
+TEST(PeerLinkTest, ReachesPeerWhoseConnectionTakesLongerThanTheInitialConnectTimeout) {
   Member n1(kN1, {.connect_timeout = absl::Milliseconds(400)});
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -105,7 +106,7 @@ TEST(PeerLinkTest, ReachesAPeerThatIsSlowerThanTheFirstConnectTimeout) {
   SendUntilReceived(n1, n2, kN1, kN2, 7);
 }
 
-TEST(PeerLinkTest, ReportsAPeerThatAnswersButDoesNotConnectBack) {
+TEST(PeerLinkTest, ReportsTroubleWhilePeerAnswersButOpensNoConnectionBack) {
   Member n1(kN1);
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -117,7 +118,7 @@ TEST(PeerLinkTest, ReportsAPeerThatAnswersButDoesNotConnectBack) {
 }
 
 // Each direction takes 10 s, which exceeds the member's silence_timeout and the timeout of a ping.
-TEST(SlowLinkTest, ALongFrameArrivesInBothDirections) {
+TEST(SlowLinkTest, LargeRequestAndReplyArriveAlthoughEachTakesLongerThanTheTimeouts) {
   Member n1(kN1, {.silence_timeout = absl::Seconds(6)});
   ASSERT_TRUE(n1.Start().ok());
   const SlowProxy proxy(n1.address(), {.bytes_per_second = 40'000});

@@ -85,7 +85,7 @@ class ThreadLimitTest : public ProcessTest {
       if (status == 0 && limit > 0) return;
       ASSERT_EQ(status, kRefused) << "with " << limit << " threads";
     }
-    FAIL() << "it never works";
+    FAIL() << "the work fails at every thread limit";
   }
 
   static absl::Status OpenAndLock(const std::string& uri) {
@@ -94,16 +94,16 @@ class ThreadLimitTest : public ProcessTest {
   }
 };
 
-TEST_F(ThreadLimitTest, OpenLocalReturnsAnError) {
+TEST_F(ThreadLimitTest, OpeningInMemoryBackendReturnsAnErrorUntilEnoughThreadsAreAllowed) {
   ExpectRefusedUntilItWorks([] { return OpenAndLock("memory:"); });
 }
 
-TEST_F(ThreadLimitTest, OpenReturnsAnErrorAtEveryLimit) {
+TEST_F(ThreadLimitTest, OpeningRemoteClientReturnsAnErrorUntilEnoughThreadsAreAllowed) {
   const Cluster cluster({.members = 1});
   ExpectRefusedUntilItWorks([&] { return OpenAndLock("tenure://" + cluster.endpoints()); });
 }
 
-TEST_F(ThreadLimitTest, StartMemberReturnsAnErrorAtEveryLimit) {
+TEST_F(ThreadLimitTest, StartMemberReturnsAnErrorUntilEnoughThreadsAreAllowed) {
   const std::string list = absl::StrCat("n1=127.0.0.1:", FreePorts(1)[0]);
   ExpectRefusedUntilItWorks([&] {
     const auto member =
@@ -112,13 +112,13 @@ TEST_F(ThreadLimitTest, StartMemberReturnsAnErrorAtEveryLimit) {
   });
 }
 
-TEST_F(ThreadLimitTest, AForkedClientGetsAnErrorForItsConnection) {
+TEST_F(ThreadLimitTest, CallInForkedClientReturnsAnErrorIfItsConnectionThreadCannotStart) {
   const Cluster cluster({.members = 1});
   const std::string uri = "tenure://" + cluster.endpoints();
   EXPECT_EQ(InChild([&] {
               const absl::StatusOr<Coordinator> parent = Open(uri);
               EXPECT_EQ(InChild([&] {
-                          threads_max = 1;  // for the Loop
+                          threads_max = 1;  // enough for the Loop, but not for the connection
                           return Open(uri).value().Status().status();
                         }),
                         kRefused);
@@ -127,7 +127,7 @@ TEST_F(ThreadLimitTest, AForkedClientGetsAnErrorForItsConnection) {
             0);
 }
 
-TEST_F(ThreadLimitTest, AClientAtItsLimitReconnectsByNameAndCloses) {
+TEST_F(ThreadLimitTest, ClientThatCannotStartThreadsReconnectsByHostNameAfterMemberRestart) {
   Cluster cluster({.members = 1, .data = Path(".")});
   const std::string uri =
       "tenure://" + absl::StrReplaceAll(cluster.endpoints(), {{"127.0.0.1", "localhost"}});
@@ -147,7 +147,7 @@ TEST_F(ThreadLimitTest, AClientAtItsLimitReconnectsByNameAndCloses) {
             0);
 }
 
-TEST_F(ThreadLimitTest, LoopDroppedByItsOwnCallbackEndsOnceAThreadCanStart) {
+TEST_F(ThreadLimitTest, LoopReleasedInItsOwnCallbackAtTheThreadLimitEndsOnceTheLimitIsLifted) {
   EXPECT_EQ(InChild([] {
               OneShotEvent dropped;
               OneShotEvent posted;

@@ -131,8 +131,8 @@ TEST(Wire, EveryKindOfEnvelopeRoundTrips) {
   }
 }
 
-// The code that protoc generates must produce the same bytes.
-TEST(Wire, AgreesWithTheSchema) {
+// Parsing and serializing with the code that protoc generates must give the same bytes.
+TEST(Wire, EnvelopeBytesMatchThoseOfTheGeneratedProtobufCode) {
   for (const PeerBody& body : AllBodies()) {
     const std::string bytes = Encode(body);
     v1::PeerFrame frame;
@@ -143,7 +143,7 @@ TEST(Wire, AgreesWithTheSchema) {
   }
 }
 
-TEST(Wire, EntriesKeepPayloadStampAndConfiguration) {
+TEST(Wire, LogEntriesRoundTripWithPayloadTimestampAndConfiguration) {
   const auto frame = ParsePeerFrame(Encode(AllBodies()[2]));
   ASSERT_TRUE(frame.ok());
   const auto& append =
@@ -215,7 +215,7 @@ TEST(Wire, ServerFramesRoundTrip) {
 }
 
 // Older clients do not know kDenied. They read kInvalid, so they do not retry.
-TEST(Wire, DenialIsEncodedAsInvalidForOlderClients) {
+TEST(Wire, DeniedRefusalReadsAsInvalidForOlderClientsAndAsDeniedForNewOnes) {
   std::string bytes;
   AppendReply({.id = 9, .refusal = Refusal::kDenied}, &bytes);
   v1::ServerFrame schema;
@@ -242,14 +242,14 @@ TEST(Wire, ElementsFromALaterVersionAreSkippedOrMarkedUnknown) {
   EXPECT_THAT(ParsePeerFrame(peer.SerializeAsString())->envelopes, SizeIs(0));
 }
 
-TEST(Wire, AConfigurationEntryWithoutConfigurationIsRefused) {
+TEST(Wire, ConfigurationEntryWithoutConfigurationFailsToParse) {
   v1::PeerFrame frame;
   frame.add_envelopes()->mutable_append_request()->add_entries()->set_kind(2);
   EXPECT_FALSE(ParsePeerFrame(frame.SerializeAsString()).ok());
 }
 
 // X2: an empty request has two bytes in a frame, but about a hundred bytes in memory.
-TEST(Wire, X2_TooManyElementsAreRefusedBeforeAllocation) {
+TEST(Wire, X2_FrameWithTooManyElementsOrAnOversizedLengthFailsToParse) {
   std::string bytes;
   for (std::size_t i = 0; i <= kMaxElements; ++i) bytes.append("\x12\x00", 2);
   EXPECT_FALSE(ParseClientFrame(bytes).ok());
@@ -260,7 +260,7 @@ TEST(Wire, X2_TooManyElementsAreRefusedBeforeAllocation) {
 }
 
 // X2: the limit also applies to elements that are spread over nested messages.
-TEST(Wire, X2_NestedElementsCountForTheWholeFrame) {
+TEST(Wire, X2_ElementLimitCountsAllNestedMessagesOfAFrameTogether) {
   const std::size_t half = kMaxElements / 2 + 1;
   std::string elements;
   for (std::size_t i = 0; i < half; ++i) elements.append("\x12\x00", 2);
@@ -281,7 +281,7 @@ TEST(Wire, X2_NestedElementsCountForTheWholeFrame) {
   for (std::size_t i = 0; i < half; ++i) entries.append("\x22\x00", 2);
   EXPECT_TRUE(nested(v1::Envelope::kAppendRequestFieldNumber, entries, 1));
   EXPECT_FALSE(nested(v1::Envelope::kAppendRequestFieldNumber, entries, 2));
-  // The servers of a snapshot's configuration.
+  // The limit also covers the list of servers in a snapshot's configuration.
   std::string servers;
   for (std::size_t i = 0; i < (64 << 10); ++i) servers.append("\x0a\x00", 2);
   std::string info, snapshot;
@@ -290,7 +290,7 @@ TEST(Wire, X2_NestedElementsCountForTheWholeFrame) {
   EXPECT_FALSE(nested(v1::Envelope::kSnapshotRequestFieldNumber, snapshot, 1));
 }
 
-TEST(Wire, TruncatedFramesNeverCrash) {
+TEST(Wire, TruncatedFramesNeverCrashTheParser) {
   for (const PeerBody& body : AllBodies()) {
     const std::string bytes = Encode(body);
     for (std::size_t size = 0; size < bytes.size(); ++size) {
@@ -301,7 +301,7 @@ TEST(Wire, TruncatedFramesNeverCrash) {
   }
 }
 
-TEST(Wire, MutatedFramesNeverCrash) {
+TEST(Wire, RandomlyCorruptedFramesNeverCrashTheParser) {
   std::mt19937 random(20);
   const auto upto = [&](std::size_t n) { return random() % n; };
   const std::vector<PeerBody> bodies = AllBodies();

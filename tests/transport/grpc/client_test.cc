@@ -18,7 +18,7 @@ class GrpcClient : public ::testing::TestWithParam<Carrier> {};
 INSTANTIATE_TEST_SUITE_P(, GrpcClient, ::testing::Values(Carrier::kGrpc, Carrier::kSocket),
                          [](const auto& test) { return NameOf(test.param); });
 
-TEST_P(GrpcClient, RequestsOfOneTurnShareAFrameAndAreAnswered) {
+TEST_P(GrpcClient, RequestsSentInOneLoopTurnArriveAsOneBatchAndAreAnswered) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
@@ -35,7 +35,7 @@ TEST_P(GrpcClient, RequestsOfOneTurnShareAFrameAndAreAnswered) {
   EXPECT_THAT(client.replies, Each(Field(&ClientReply::reply, "c")));
 }
 
-TEST_P(GrpcClient, MessagesOfOneTurnAfterTheFirstShareAFrame) {
+TEST_P(GrpcClient, HundredEventsSentInOneLoopTurnReachTheClientInAtMostTwoMessages) {
   Member n1(kN1);
   n1.answer = [&](ConnectionId connection, const std::vector<ClientRequest>&) {
     for (int i = 0; i < 100; ++i) {
@@ -48,7 +48,8 @@ TEST_P(GrpcClient, MessagesOfOneTurnAfterTheFirstShareAFrame) {
   Client client(n1.address(), GetParam());
   client.SendEach(1);
   ASSERT_TRUE(client.log.Await([&] { return client.events.size() == 100; }));
-  EXPECT_LE(client.messages, 2u);  // with one operation under way, the first is sent at once
+  EXPECT_LE(client.messages,
+            2u);  // the first event is written at once, and the other 99 share a frame
 }
 
 TEST_P(GrpcClient, ClientConnectsByHostName) {
@@ -59,7 +60,7 @@ TEST_P(GrpcClient, ClientConnectsByHostName) {
   EXPECT_TRUE(client.log.Await([&] { return client.connected; }));
 }
 
-TEST_P(GrpcClient, LargeMessagesArrive) {
+TEST_P(GrpcClient, RequestAndReplyOfTwoMegabytesArrive) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
@@ -69,7 +70,7 @@ TEST_P(GrpcClient, LargeMessagesArrive) {
   EXPECT_EQ(client.replies[0].reply, large);
 }
 
-TEST_P(GrpcClient, OversizedAndUnknownRequestsAreRefused) {
+TEST_P(GrpcClient, OversizedRequestAndUnknownRequestKindAreRefusedAsInvalid) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
@@ -80,7 +81,7 @@ TEST_P(GrpcClient, OversizedAndUnknownRequestsAreRefused) {
   EXPECT_THAT(n1.Get(&Member::requests), IsEmpty());
 }
 
-TEST_P(GrpcClient, TooManyUnansweredRequestsAreRefused) {
+TEST_P(GrpcClient, RequestsBeyondTheLimitOfUnansweredRequestsAreRefusedAsOverloaded) {
   Member n1(kN1, {.client_requests = 10});
   n1.answer = nullptr;
   ASSERT_TRUE(n1.Start().ok());
@@ -102,7 +103,7 @@ TEST_P(GrpcClient, MemberIsNotifiedWhenClientCloses) {
   EXPECT_THAT(client.closed, IsEmpty());  // the side that closes gets no OnClosed
 }
 
-TEST_P(GrpcClient, ClientGetsTheReasonWhenMemberClosesIt) {
+TEST_P(GrpcClient, ClientGetsTheErrorCodeWithWhichTheMemberClosesItsConnection) {
   for (const std::uint64_t replies :
        {1, 1000}) {  // 1000 replies are still being written at the close
     Member n1(kN1);
@@ -121,7 +122,7 @@ TEST_P(GrpcClient, ClientGetsTheReasonWhenMemberClosesIt) {
   }
 }
 
-TEST_P(GrpcClient, ClientIsNotifiedWhenMemberStops) {
+TEST_P(GrpcClient, ConnectedAndNewClientsGetOnClosedWhenMemberStops) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), GetParam());
@@ -134,7 +135,7 @@ TEST_P(GrpcClient, ClientIsNotifiedWhenMemberStops) {
   EXPECT_FALSE(late.connected);
 }
 
-TEST_P(GrpcClient, ClientThatDoesNotReadIsClosedWhenItsQueueIsFull) {
+TEST_P(GrpcClient, ClientThatDoesNotReadIsDisconnectedWhenTheSendQueueIsFull) {
   Member n1(kN1, {.client_queue_bytes = 1 << 20});
   ConnectionId connection = 0;
   n1.answer = [&](ConnectionId c, const std::vector<ClientRequest>&) { connection = c; };
@@ -159,7 +160,7 @@ TEST_P(GrpcClient, ClientThatDoesNotReadIsClosedWhenItsQueueIsFull) {
   ASSERT_TRUE(client.log.Await([&] { return client.closed.size() == 1; }));
 }
 
-TEST_P(GrpcClient, LongRepliesToASlowClientBecomeUncertain) {
+TEST_P(GrpcClient, LargeRepliesToClientThatDoesNotReadAreReplacedByUncertainRefusals) {
   Member n1(kN1, {.client_queue_bytes = 1 << 20});
   ConnectionId connection = 0;
   n1.answer = [&](ConnectionId c, const std::vector<ClientRequest>&) { connection = c; };
@@ -185,7 +186,7 @@ TEST_P(GrpcClient, LongRepliesToASlowClientBecomeUncertain) {
     EXPECT_EQ(reply.reply.size(), reply.refusal == Refusal::kNone ? 100'000u : 0u);
     EXPECT_TRUE(reply.refusal == Refusal::kNone || reply.refusal == Refusal::kUncertain);
   }
-  EXPECT_GT(whole, 4u) << "until half of its queue is full";
+  EXPECT_GT(whole, 4u) << "replies must arrive whole until the send queue is half full";
   EXPECT_LT(whole, kAsked);
   EXPECT_TRUE(client.closed.empty()) << "the connection must stay open";
 }

@@ -14,7 +14,7 @@ using Options = grpc::TransportOptions;
 
 constexpr absl::Duration kTooShort[] = {-absl::InfiniteDuration(), absl::Milliseconds(-1),
                                         absl::ZeroDuration(), absl::Nanoseconds(1)};
-// The first value becomes 1 ms if it is truncated to 32 bits.
+// The first value would become 1 ms if code truncated its milliseconds to 32 bits.
 constexpr absl::Duration kHuge[] = {absl::Milliseconds((std::int64_t{1} << 32) + 1),
                                     absl::Hours(std::int64_t{300} * 365 * 24),
                                     absl::InfiniteDuration()};
@@ -26,7 +26,8 @@ Options WithTimeouts(absl::Duration time) {
           .connect_timeout = time};
 }
 
-// n2 restarts, so n1 has to retry until n2 listens again.
+// Checks that n1 reaches n2 before and after a restart of n2. n1 has to retry until n2 listens
+// again.
 void ExpectReachesALatePeer(const Options& options) {
   Member n1(kN1, options);
   ASSERT_TRUE(n1.Start().ok());
@@ -43,7 +44,7 @@ void ExpectReachesALatePeer(const Options& options) {
   SendUntilReceived(n1, n2, kN1, kN2, 2);
 }
 
-TEST(GrpcDurations, ATimeoutBelowAMillisecondIsRefused) {
+TEST(GrpcDurations, StartRefusesTimeoutsBelowOneMillisecond) {
   for (const auto field : {&Options::hello_timeout, &Options::silence_timeout,
                            &Options::stall_timeout, &Options::connect_timeout}) {
     for (const absl::Duration time : kTooShort) {
@@ -58,7 +59,7 @@ TEST(GrpcDurations, PeersWithHugeTimeoutsReachEachOther) {
   for (const absl::Duration time : kHuge) ExpectReachesALatePeer(WithTimeouts(time));
 }
 
-TEST(GrpcDurations, PeersWithAnyPauseBetweenRetriesReachEachOther) {
+TEST(GrpcDurations, MemberReconnectsToRestartedPeerWithNegativeTinyOrHugeRetryDelays) {
   for (const absl::Duration time : kTooShort) {
     ExpectReachesALatePeer({.first_retry = time, .last_retry = time});
   }
@@ -68,7 +69,7 @@ TEST(GrpcDurations, PeersWithAnyPauseBetweenRetriesReachEachOther) {
   }
 }
 
-TEST(GrpcDurations, AMemberWithoutTimeoutsKeepsAnIdleClientAlive) {
+TEST(GrpcDurations, IdleClientStaysConnectedToMemberWithInfiniteTimeouts) {
   Member n1(kN1, WithTimeouts(absl::InfiniteDuration()));
   ASSERT_TRUE(n1.Start().ok());
   Client client(n1.address(), Carrier::kSocket, {.dead_after = absl::Seconds(4)});
@@ -79,14 +80,15 @@ TEST(GrpcDurations, AMemberWithoutTimeoutsKeepsAnIdleClientAlive) {
   client.log.Change([&] { EXPECT_THAT(client.closed, ::testing::IsEmpty()); });
 }
 
-// Clients cap their `spin` with the same function, Pacing::PollFor.
-TEST(GrpcDurations, ALoopWithAnySpinRunsItsTimersAndStops) {
+// Tests a member's loop only. Clients limit their `spin` (the busy-polling time) with the same
+// function, Pacing::PollFor.
+TEST(GrpcDurations, LoopWithPlusOrMinusInfiniteBusyPollTimeRunsItsTimerAndStops) {
   for (const absl::Duration spin : {-absl::InfiniteDuration(), absl::InfiniteDuration()}) {
     GrpcTransport transport({.spin = spin});
     GrpcLoop* const loop = &transport.grpc_loop();
     std::promise<void> fired;
     TimerHandle timer;
-    int turns = 20;  // a burst, after which the loop polls for the whole time
+    int turns = 20;  // enough active turns for Pacing to allow the longest busy-polling
     std::function<void()> turn = [&] {
       loop->pacing().MarkActive();
       if (--turns > 0) return loop->Defer(turn);

@@ -35,7 +35,8 @@ class Log {
     change();
     changed_.notify_all();
   }
-  // False after a timeout that is far longer than a healthy run needs.
+  // Waits until `condition` holds. False after a timeout that is far longer than a healthy run
+  // needs.
   [[nodiscard]] bool Await(const std::function<bool()>& condition) {
     std::unique_lock<std::mutex> lock(mutex_);
     return changed_.wait_for(lock, std::chrono::seconds(30), condition);
@@ -83,7 +84,7 @@ class Member : public TransportSink {
     return value;
   }
 
-  // The numbers that SendNumber delivered from exactly that incarnation.
+  // The numbers that this member has received from SendNumber of exactly the incarnation `from`.
   std::vector<std::uint64_t> NumbersFrom(const MemberId& from) const {
     std::vector<std::uint64_t> numbers;
     for (const Envelope& envelope : received) {
@@ -99,7 +100,7 @@ class Member : public TransportSink {
   std::vector<ConnectionId> closed;
   std::vector<std::string> notices;
   std::vector<ClientIdentity> opened;
-  std::vector<std::string> refused;  // the reasons
+  std::vector<std::string> refused;  // the reason for each refused connection
   std::string known_token;           // the digest of the only accepted token
   std::size_t request_batches = 0;
   std::function<void(ConnectionId, const std::vector<ClientRequest>&)> answer =

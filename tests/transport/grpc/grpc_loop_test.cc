@@ -43,7 +43,7 @@ class GrpcLoopTest : public ::testing::Test {
   std::unique_ptr<GrpcLoop> loop_ = NewGrpcClientLoop();
 };
 
-TEST_F(GrpcLoopTest, PostsOfManyThreadsRunInEachThreadsOrder) {
+TEST_F(GrpcLoopTest, WorkPostedByManyThreadsRunsOnTheLoopInOrderPerThread) {
   constexpr int kThreads = 8;
   constexpr int kPosts = 5'000;
   std::vector<int> last(kThreads, -1);
@@ -90,16 +90,16 @@ TEST_F(GrpcLoopTest, TimersFireInOrderAndNotTooEarly) {
   EXPECT_FALSE(early);
 }
 
-TEST_F(GrpcLoopTest, WorkDeferredBrieflyRunsBeforeTheLoopSleeps) {
+TEST_F(GrpcLoopTest, WorkDeferredBrieflyRunsOnAnOtherwiseIdleLoop) {
   std::promise<void> done;
   loop_->Post([&] { loop_->DeferBriefly([&] { done.set_value(); }); });
   done.get_future().wait();
 }
 
-TEST_F(GrpcLoopTest, WorkDeferredBrieflyDoesNotWaitForTheEndOfPolling) {
+TEST_F(GrpcLoopTest, WorkDeferredBrieflyRunsWhileTheLoopBusyPolls) {
   loop_ = NewGrpcClientLoop(/*poll=*/absl::Hours(1));
   std::promise<void> done;
-  int turns = 20;  // a burst, after which the loop polls for the whole time
+  int turns = 20;  // enough active turns for Pacing to allow the longest busy-polling
   std::function<void()> turn = [&] {
     loop_->pacing().MarkActive();
     if (--turns > 0) return loop_->Defer(turn);
@@ -110,7 +110,7 @@ TEST_F(GrpcLoopTest, WorkDeferredBrieflyDoesNotWaitForTheEndOfPolling) {
   loop_->Stop();
 }
 
-TEST_F(GrpcLoopTest, WorkDeferredForLongWakesASleepingLoop) {
+TEST_F(GrpcLoopTest, WorkDeferredForLongRunsOnAnOtherwiseIdleLoop) {
   std::promise<void> done;
   loop_->Post([&] { loop_->DeferForLong([&] { done.set_value(); }); });
   done.get_future().wait();
@@ -129,7 +129,7 @@ TEST_F(GrpcLoopTest, WorkDeferredForLongWaitsForItsWholeDelay) {
 
 // An idle loop polls for a moment after a turn, and then sleeps. That also holds while an operation
 // is in flight for a long time.
-TEST_F(GrpcLoopTest, AnIdleLoopDoesNotSpin) {
+TEST_F(GrpcLoopTest, IdleLoopRunsFewTurnsAlthoughARequestIsUnanswered) {
   OnLoop([&] { loop_->pacing().AddInFlight(1); });
   std::promise<void> later;
   const TimerHandle timer = loop_->At(In(200), [&] { later.set_value(); });
@@ -138,7 +138,7 @@ TEST_F(GrpcLoopTest, AnIdleLoopDoesNotSpin) {
   EXPECT_LE(loop_->turns() - before, 20u);
 }
 
-class GrpcLoopLoanTest : public GrpcLoopTest {
+class GrpcLoopDriveTest : public GrpcLoopTest {
  protected:
   // Waits for an answer as a blocking call does. Returns true if this thread drove the loop.
   bool Call(absl::AnyInvocable<void()> on_loop = [] {}) {
@@ -160,15 +160,16 @@ class GrpcLoopLoanTest : public GrpcLoopTest {
     answered.get_future().wait();
     return false;
   }
-  // Repeats Call until this thread drives the loop, which the loop allows to a lone repeating
-  // caller.
+  // Repeats Call until this thread drives the loop. The loop allows that once it has answered this
+  // thread and no other thread waits. False if that never happens.
   [[nodiscard]] bool CallUntilItDrives(absl::AnyInvocable<void()> on_loop = [] {}) {
     for (int i = 0; i < 10'000; ++i) {
       if (Call([&] { on_loop(); })) return true;
     }
     return false;
   }
-  // Drives the loop for one call that ends at once, as a call with a bad argument does.
+  // Drives the loop once with `begin`, for a call that is complete at once, like a call with a bad
+  // argument. False if this thread never gets to drive.
   [[nodiscard]] bool DriveOnce(absl::FunctionRef<void()> begin) {
     for (int i = 0; i < 10'000; ++i) {
       Call();
@@ -178,7 +179,7 @@ class GrpcLoopLoanTest : public GrpcLoopTest {
   }
 };
 
-TEST_F(GrpcLoopLoanTest, LoneCallerDrivesTheLoopItself) {
+TEST_F(GrpcLoopDriveTest, LoneBlockingCallerRunsTheLoopsWorkOnItsOwnThread) {
   const std::thread::id self = std::this_thread::get_id();
   std::thread::id ran_on;
   bool on_loop = false;
@@ -191,7 +192,7 @@ TEST_F(GrpcLoopLoanTest, LoneCallerDrivesTheLoopItself) {
   EXPECT_FALSE(loop_->OnLoop());
 }
 
-TEST_F(GrpcLoopLoanTest, PostsAndTimersRunDuringAndAfterDrive) {
+TEST_F(GrpcLoopDriveTest, PostedWorkRunsDuringAndAfterDriveAndTimersFireAfterIt) {
   ASSERT_TRUE(CallUntilItDrives());
   std::promise<void> after, timer;
   loop_->Post([&] { after.set_value(); });  // wakes the loop's paused thread
@@ -213,8 +214,9 @@ TEST_F(GrpcLoopLoanTest, PostsAndTimersRunDuringAndAfterDrive) {
   other.join();
 }
 
-// The loop's own thread stays paused while such calls follow each other.
-TEST_F(GrpcLoopLoanTest, ACallThatEndsAtOnceRunsDueTimersAndEvents) {
+// The loop's own thread stays paused while calls of Drive follow each other. So even a call that is
+// complete at once must run what is due.
+TEST_F(GrpcLoopDriveTest, DriveThatIsDoneAtOnceStillRunsDueTimersAndEventsOnTheCallersThread) {
   std::promise<std::thread::id> timer_ran_on;
   std::promise<std::thread::id> event_ran_on;
   TimerHandle timer;
@@ -229,7 +231,7 @@ TEST_F(GrpcLoopLoanTest, ACallThatEndsAtOnceRunsDueTimersAndEvents) {
   loop_->Stop();
 }
 
-TEST_F(GrpcLoopLoanTest, DriveReturnsBeforeAnotherCallersChainOfPostsEnds) {
+TEST_F(GrpcLoopDriveTest, DriveReturnsWithoutFinishingALongChainOfPostedWork) {
   int links = 0;
   int links_on_this_thread = 0;
   std::promise<void> ended;
@@ -244,34 +246,34 @@ TEST_F(GrpcLoopLoanTest, DriveReturnsBeforeAnotherCallersChainOfPostsEnds) {
   EXPECT_LT(links_on_this_thread, links);
 }
 
-TEST_F(GrpcLoopLoanTest, ExceptionDuringDriveEndsTheProcess) {
+TEST_F(GrpcLoopDriveTest, ExceptionDuringDriveEndsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto throws = [] { throw std::runtime_error("thrown by work"); };
   EXPECT_DEATH((void)DriveOnce([&] { loop_->Post(throws); }), "terminate");
   EXPECT_DEATH((void)DriveOnce(throws), "terminate");
 }
 
-TEST_F(GrpcLoopTest, UseOffTheLoopOrNegativeCounterEndsTheProcess) {
+TEST_F(GrpcLoopTest, CallFromWrongThreadOrDecrementBelowZeroAbortsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(loop_->pacing().MarkActive(), "the caller is on the Loop");
   EXPECT_DEATH(OnLoop([&] { loop_->pacing().AddInFlight(-1); }), "no more requests are answered");
   EXPECT_DEATH(loop_->NoteWaiter(false), "only a thread that waits");
 }
 
-TEST_F(GrpcLoopTest, AnyThreadMayUseTheStateOfAStoppedLoop) {
+TEST_F(GrpcLoopTest, PacingMayBeUsedFromAnotherThreadAfterStop) {
   OnLoop([&] { loop_->pacing().AddInFlight(1); });
   loop_->Stop();
   loop_->pacing().AddInFlight(-1);
   EXPECT_FALSE(loop_->pacing().HasInFlight());
 }
 
-TEST_F(GrpcLoopLoanTest, StopWorksWhileOwnThreadIsPaused) {
+TEST_F(GrpcLoopDriveTest, StopRightAfterDriveReturnsAndLaterDriveIsRefused) {
   ASSERT_TRUE(CallUntilItDrives());
   loop_->Stop();
   EXPECT_FALSE(loop_->Drive([] { ADD_FAILURE(); }, [] { return true; }));
 }
 
-TEST_F(GrpcLoopLoanTest, ManyCallersAreAllAnswered) {
+TEST_F(GrpcLoopDriveTest, EightConcurrentBlockingCallersAreAllAnswered) {
   std::vector<std::thread> callers;
   std::atomic<int> answered{0};
   for (int t = 0; t < 8; ++t) {

@@ -19,7 +19,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-TEST(GrpcTransport, EnvelopesGoBothWaysInOrder) {
+TEST(GrpcTransport, MessagesBetweenTwoMembersArriveInOrderAndInBothDirections) {
   Member n1(kN1);
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -39,7 +39,7 @@ TEST(GrpcTransport, EnvelopesGoBothWaysInOrder) {
   EXPECT_EQ(n1.received[0].to, (MemberId{"n1", 0}));
 }
 
-TEST(GrpcTransport, PostedWorkRunsBeforeStart) {
+TEST(GrpcTransport, LoopRunsPostedWorkEvenIfTheTransportIsNotStarted) {
   GrpcTransport transport({});
   std::promise<void> ran;
   transport.loop().Post([&] { ran.set_value(); });
@@ -47,7 +47,7 @@ TEST(GrpcTransport, PostedWorkRunsBeforeStart) {
 }
 
 // T11: a message from an earlier incarnation is never attributed to a later incarnation.
-TEST(GrpcTransport, T11_RestartedPeerIsANewIncarnation) {
+TEST(GrpcTransport, T11_MessagesOfRestartedPeerAreAttributedToItsNewIncarnation) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const MemberId again{"n2", 23};
@@ -72,7 +72,7 @@ TEST(GrpcTransport, T11_RestartedPeerIsANewIncarnation) {
   EXPECT_THAT(n1.NumbersFrom(kN2), ::testing::Not(Contains(4u)));
 }
 
-TEST(GrpcTransport, SendDropsEnvelopeFromAnotherIncarnation) {
+TEST(GrpcTransport, SendDropsMessageWhoseSenderIsNotThisMembersIncarnation) {
   Member n1(kN1);
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -147,8 +147,9 @@ TEST(GrpcTransport, HelloWithWrongOrMissingNameIsRefusedWithReason) {
   EXPECT_EQ(no_sender.code(), absl::StatusCode::kInvalidArgument);
 }
 
-// A member that lags behind must be able to answer a member that its own configuration lacks.
-TEST(GrpcTransport, OnlyAnswersReachASenderThatIsNotAKnownPeer) {
+// n2 does not list n1 as a peer, like a member whose log is behind. n2 must still be able to answer
+// n1.
+TEST(GrpcTransport, AnswersToAnUnlistedPeerAreDeliveredButOtherMessagesAreDropped) {
   Member n1(kN1);
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -167,7 +168,7 @@ TEST(GrpcTransport, OnlyAnswersReachASenderThatIsNotAKnownPeer) {
   EXPECT_TRUE(std::holds_alternative<raft::Message>(n1.Get(&Member::received).front().body));
 }
 
-TEST(GrpcTransport, QueueForAbsentPeerIsBounded) {
+TEST(GrpcTransport, MessagesForAStoppedPeerAreDroppedSoThatItsQueueStaysSmall) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   std::string address;
@@ -191,7 +192,7 @@ TEST(GrpcTransport, QueueForAbsentPeerIsBounded) {
   });
 }
 
-TEST(GrpcTransport, MessagesForAPeerThatDoesNotReadAreDropped) {
+TEST(GrpcTransport, MessagesForAPeerThatDoesNotReadAreDroppedOnceItsQueueIsFull) {
   // n2's loop is blocked, so n2 reads nothing.
   Member n1(kN1, {.peer_queue_bytes = 1 << 20});
   Member n2(kN2);

@@ -27,7 +27,7 @@ const std::vector<ClientReply> kServed = {{.refusal = Refusal::kOverloaded}, {}}
   return false;
 }
 
-TEST(PacingTest, PollsAfterOperationsOnly) {
+TEST(PacingTest, BusyPollsAfterActiveTurnsButNotWhenIdleOrSwitchedOff) {
   Pacing pacing({.poll = absl::Hours(1)});
   pacing.EndTurn();
   EXPECT_FALSE(pacing.ShouldBusyPoll());
@@ -40,12 +40,12 @@ TEST(PacingTest, PollsAfterOperationsOnly) {
   EXPECT_FALSE(off.ShouldBusyPoll());
 }
 
-TEST(PacingTest, BatchingHasItsOwnSwitch) {
+TEST(PacingTest, BatchRuleIsSwitchedOffOnlyIfItsNameIsListed) {
   EXPECT_TRUE(kAll.Without("poll,write_early").batch);
   EXPECT_FALSE(kAll.Without("poll,batch").batch);
 }
 
-TEST(PacingTest, ReadsLateOnlyInBurstWithoutExpectedAnswer) {
+TEST(PacingTest, ReadIsDelayedLongestAfterSmallMessageInBurstWithNoAnswerExpected) {
   Pacing pacing(kAll);
   EXPECT_EQ(pacing.ReadAfter(10, /*answer_expected=*/false), NextRead::kBeforeSleep) << "no burst";
   ASSERT_TRUE(ReachesBurst(pacing));
@@ -54,7 +54,7 @@ TEST(PacingTest, ReadsLateOnlyInBurstWithoutExpectedAnswer) {
   EXPECT_EQ(Pacing(kAll.Without("read_late")).ReadAfter(10, false), NextRead::kAtOnce);
 }
 
-TEST(PacingTest, PollsForMoreEventsOnlyWithSeveralRequestsInFlight) {
+TEST(PacingTest, PollsForMoreEventsOnlyWithSeveralRequestsInFlightOrTheRuleOff) {
   Pacing pacing(kAll);
   EXPECT_FALSE(pacing.ShouldPollForMore());
   pacing.AddInFlight(2);
@@ -62,7 +62,7 @@ TEST(PacingTest, PollsForMoreEventsOnlyWithSeveralRequestsInFlight) {
   EXPECT_TRUE(Pacing(kAll.Without("work_first")).ShouldPollForMore());
 }
 
-TEST(PacingTest, WritesLongFramesAndLoneOperationsEarly) {
+TEST(PacingTest, WritesAtOnceIfManyMessagesAreQueuedOrOnlyOneRequestIsInFlight) {
   Pacing pacing(kAll);
   pacing.AddInFlight(1);
   EXPECT_TRUE(pacing.ShouldWriteNow(1));
@@ -72,7 +72,7 @@ TEST(PacingTest, WritesLongFramesAndLoneOperationsEarly) {
   EXPECT_FALSE(Pacing(kAll.Without("write_early")).ShouldWriteNow(1'000'000));
 }
 
-TEST(PacingTest, OwnThreadPausesOnlyAfterAnsweringALoneCaller) {
+TEST(PacingTest, LoopThreadPausesOnlyAfterAnsweringTheOnlyWaitingCaller) {
   const auto after = [](const Pacing::Rules& rules, int callers, int answered) {
     Pacing pacing(rules);
     for (int i = 0; i < callers; ++i) pacing.NoteWaiter(true);
@@ -92,7 +92,7 @@ TEST(PacingTest, OwnThreadPausesOnlyAfterAnsweringALoneCaller) {
   EXPECT_FALSE(pacing.ShouldPause()) << "an answer is awaited";
 }
 
-TEST(SlowClients, AreReadRoundRobinUntilARequestIsServed) {
+TEST(SlowClients, RepeatedlyRefusedClientsAreReadRoundRobinUntilARequestSucceeds) {
   SlowClients slow;
   for (const ConnectionId client : {1, 2}) {
     for (int i = 0; i < 10; ++i) EXPECT_FALSE(slow.MustWait(client, kRefused));
@@ -108,7 +108,7 @@ TEST(SlowClients, AreReadRoundRobinUntilARequestIsServed) {
 }
 
 // A client reconnects after a second of silence, so each client must be read sooner than that.
-TEST(SlowClients, ThousandsAreReadInSmallGroupsWithinHalfASecond) {
+TEST(SlowClients, ThousandsOfThrottledClientsAreAllReadInSmallGroupsWithinHalfASecond) {
   SlowClients slow;
   for (ConnectionId client = 1; client <= 4096; ++client) {
     for (int i = 0; i < 11; ++i) slow.MustWait(client, kRefused);

@@ -23,7 +23,8 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// The limit for the memory that incomplete frames may use. A sanitizer adds its shadow memory.
+// How much the resident memory may grow while an oversized message arrives. The limit is higher
+// with a sanitizer, which adds shadow memory.
 constexpr std::int64_t kResidentBytesMax = (testing::kSanitized ? 96 : 48) << 20;
 
 // Resident memory of this process, in bytes.
@@ -35,10 +36,10 @@ std::int64_t ResidentBytes() {
   return resident * sysconf(_SC_PAGESIZE);
 }
 
-class GrpcExposure : public ::testing::Test {
+class ExposedPortTest : public ::testing::Test {
  protected:
   // The timeouts are short to keep the tests fast. The tests only check that each timeout exists.
-  GrpcExposure()
+  ExposedPortTest()
       : member_(kN1, {.hello_timeout = absl::Milliseconds(300),
                       .silence_timeout = absl::Milliseconds(1500)}) {
     EXPECT_TRUE(member_.Start().ok());
@@ -53,12 +54,12 @@ class GrpcExposure : public ::testing::Test {
   Member member_;
 };
 
-TEST_F(GrpcExposure, X1_SilentConnectionIsClosed) {
+TEST_F(ExposedPortTest, X1_SilentConnectionIsClosed) {
   Stranger stranger(member_.address());
   EXPECT_TRUE(stranger.Closed());
 }
 
-TEST_F(GrpcExposure, X1_ConnectionWithoutHelloIsClosed) {
+TEST_F(ExposedPortTest, X1_ConnectionWithoutHelloIsClosed) {
   Stranger silent(member_.address());
   silent.Write(Http2Preface());
   Stranger without_hello(member_.address());
@@ -71,7 +72,7 @@ TEST_F(GrpcExposure, X1_ConnectionWithoutHelloIsClosed) {
   EXPECT_TRUE(elsewhere.Closed());
 }
 
-TEST_F(GrpcExposure, ConnectionThatSendsGarbageIsClosed) {
+TEST_F(ExposedPortTest, ConnectionThatSendsGarbageIsClosedAndOtherClientsAreServed) {
   for (const std::string& garbage :
        {std::string(1000, 'x'), std::string("GET / HTTP/1.1\r\n\r\n"), std::string(100, '\xff'),
         "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string(1000, '\xff'),
@@ -84,12 +85,13 @@ TEST_F(GrpcExposure, ConnectionThatSendsGarbageIsClosed) {
   ExpectOthersServed();
 }
 
-// X2: a length field of 1 GiB allocates no memory, and the connection is closed.
-TEST_F(GrpcExposure, X2_ALengthOf1GiBIsNotAllocated) {
+// X2: a huge length field allocates no memory, and the connection is closed.
+TEST_F(ExposedPortTest, X2_HugeDeclaredLengthClosesTheConnectionWithoutAllocatingMemory) {
   ExpectOthersServed();
   const std::int64_t before = ResidentBytes();
-  // A huge length is sent in an HTTP/2 frame header, and in gRPC's prefix: before and after the
-  // hello, and for both methods.
+  // The first connection declares 16 MiB in an HTTP/2 frame header. The others declare 1 GiB in
+  // gRPC's message prefix: as a client before its hello, as a peer, and as a client after its
+  // hello.
   Stranger http2(member_.address());
   http2.Write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + std::string("\xff\xff\xff\x00\x00", 5) +
               std::string(4, '\0'));
@@ -107,8 +109,9 @@ TEST_F(GrpcExposure, X2_ALengthOf1GiBIsNotAllocated) {
   ExpectOthersServed();
 }
 
-// X2: this sender really sends the data, as fast as flow control allows.
-TEST_F(GrpcExposure, X2_FrameOfManyMegabytesIsNotBuffered) {
+// X2: unlike the previous test, this client does not just declare a length. It sends 128 MiB, as
+// fast as flow control allows.
+TEST_F(ExposedPortTest, X2_OversizedMessageClosesTheStreamWithoutBeingBuffered) {
   ExpectOthersServed();
   const auto loop = NewGrpcClientLoop();
   const std::string huge(128 << 20, 'x');
@@ -150,7 +153,7 @@ TEST_F(GrpcExposure, X2_FrameOfManyMegabytesIsNotBuffered) {
   ExpectOthersServed();
 }
 
-TEST_F(GrpcExposure, ConnectionThatTricklesAFrameIsClosed) {
+TEST_F(ExposedPortTest, ConnectionThatSendsAMessageOneByteAtATimeIsClosed) {
   Stranger stranger(member_.address());
   stranger.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1'000'000)));
   bool closed = false;
@@ -162,7 +165,7 @@ TEST_F(GrpcExposure, ConnectionThatTricklesAFrameIsClosed) {
   ASSERT_TRUE(member_.log.Await([&] { return !member_.closed.empty(); }));
 }
 
-TEST_F(GrpcExposure, AnOversizedFrameIsRefused) {
+TEST_F(ExposedPortTest, RequestAboveMaxFrameBytesClosesTheStreamWithResourceExhausted) {
   Member small(kN1, {.max_frame_bytes = 100'000});
   ASSERT_TRUE(small.Start().ok());
   Client client(small.address());
@@ -173,7 +176,7 @@ TEST_F(GrpcExposure, AnOversizedFrameIsRefused) {
 }
 
 // Connections that never send a hello cannot lock out clients.
-TEST_F(GrpcExposure, FullMemberEvictsOldestConnectionWithoutHello) {
+TEST_F(ExposedPortTest, MemberAtItsConnectionLimitEvictsOldestConnectionWithoutHello) {
   Member full(kN1, {.max_connections = 3, .hello_timeout = absl::Hours(1)});
   ASSERT_TRUE(full.Start().ok());
   Client client(full.address());
@@ -190,8 +193,9 @@ TEST_F(GrpcExposure, FullMemberEvictsOldestConnectionWithoutHello) {
   EXPECT_TRUE(client.log.Await([&] { return client.replies.size() == 1; }));
 }
 
-// Such connections must not push a client into the reserve, where it is refused without a session.
-TEST_F(GrpcExposure, ConnectionsWithoutHelloDoNotPushAClientIntoTheReserve) {
+// The last eighth of the connection slots is reserved, and a client without a session is refused
+// there. Connections without a hello must be evicted instead of forcing a client into those slots.
+TEST_F(ExposedPortTest, NewClientIsServedAlthoughSilentConnectionsFillTheUnreservedSlots) {
   Member full(kN1, {.max_connections = 16, .hello_timeout = absl::Hours(1)});
   ASSERT_TRUE(full.Start().ok());
   std::vector<std::unique_ptr<Stranger>> strangers;
@@ -203,7 +207,7 @@ TEST_F(GrpcExposure, ConnectionsWithoutHelloDoNotPushAClientIntoTheReserve) {
 }
 
 // The last eighth of the connections is reserved for members, and for clients that have a session.
-TEST_F(GrpcExposure, FullMemberStillAcceptsMembersAndClientsWithASession) {
+TEST_F(ExposedPortTest, ReservedConnectionSlotsRefuseNewWritersButAdmitPeersSessionsAndStatus) {
   Member full(kN1, {.max_connections = 32});
   ASSERT_TRUE(full.Start().ok());
   std::vector<std::unique_ptr<Client>> clients;
@@ -238,7 +242,7 @@ TEST_F(GrpcExposure, FullMemberStillAcceptsMembersAndClientsWithASession) {
 }
 
 // Refused clients that stay connected must not lock out a client with a session.
-TEST_F(GrpcExposure, ARefusedClientFreesItsPlaceInTheReserve) {
+TEST_F(ExposedPortTest, ClientRefusedForLackOfRoomFreesItsSlotForAClientWithASession) {
   Member full(kN1, {.max_connections = 8, .hello_timeout = absl::Hours(1)});
   ASSERT_TRUE(full.Start().ok());
   std::vector<std::unique_ptr<Client>> crowd;
@@ -262,7 +266,7 @@ TEST_F(GrpcExposure, ARefusedClientFreesItsPlaceInTheReserve) {
 }
 
 // A client that is refused repeatedly is read less often, but each request is still answered.
-TEST_F(GrpcExposure, ThrottledClientGetsEveryAnswerAndIsServedLater) {
+TEST_F(ExposedPortTest, RepeatedlyRefusedClientGetsEveryAnswerAndStaysConnected) {
   Member member(kN1);
   member.answer = [&member](ConnectionId connection, const std::vector<ClientRequest>& asked) {
     const bool refused = asked.front().id <= 20;
@@ -280,7 +284,7 @@ TEST_F(GrpcExposure, ThrottledClientGetsEveryAnswerAndIsServedLater) {
   EXPECT_TRUE(client.closed.empty());
 }
 
-TEST_F(GrpcExposure, IdleClientStaysConnected) {
+TEST_F(ExposedPortTest, IdleClientStaysConnectedForSevenSeconds) {
   Member member(kN1);
   ASSERT_TRUE(member.Start().ok());
   Client client(member.address());

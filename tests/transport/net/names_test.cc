@@ -23,9 +23,9 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class Names : public ::testing::Test {
+class PeerAddressTest : public ::testing::Test {
  protected:
-  Names() {
+  PeerAddressTest() {
     EXPECT_TRUE(n1_.Start().ok());
     EXPECT_TRUE(n2_.Start().ok());
   }
@@ -43,7 +43,7 @@ class Names : public ::testing::Test {
   Member n2_{kN2};
 };
 
-TEST_F(Names, LookupMayTakeLongerThanTheConnectTimeout) {
+TEST_F(PeerAddressTest, PeerIsReachedAlthoughItsNameLookupOutlastsTheConnectTimeout) {
   std::promise<void> slow;
   SetLookup([&, answer = slow.get_future().share()](const std::string&) -> Addresses {
     answer.wait();
@@ -56,7 +56,7 @@ TEST_F(Names, LookupMayTakeLongerThanTheConnectTimeout) {
   ExpectReached();
 }
 
-TEST_F(Names, EachAddressOfANameIsTried) {
+TEST_F(PeerAddressTest, PeerIsReachedAtItsSecondIpAddressIfTheFirstIsSilent) {
   const SilentPort silent;
   SetLookup([&](const std::string&) -> Addresses {
     return std::vector<std::string>{silent.address(), n2_.address()};
@@ -65,7 +65,7 @@ TEST_F(Names, EachAddressOfANameIsTried) {
   ExpectReached();
 }
 
-TEST_F(Names, FailedLookupIsReportedAndRetried) {
+TEST_F(PeerAddressTest, FailedLookupIsReportedAndRetried) {
   std::atomic<int> lookups = 0;
   std::promise<void> known;
   SetLookup([&, answer = known.get_future().share()](const std::string& address) -> Addresses {
@@ -81,7 +81,7 @@ TEST_F(Names, FailedLookupIsReportedAndRetried) {
   ExpectReached();
 }
 
-TEST_F(Names, PeerIsReachedAtAnEarlierAddress) {
+TEST_F(PeerAddressTest, PeerIsReachedAtAnEarlierAddressIfItsNewestIsSilent) {
   const SilentPort silent;
   Member n3({"n3", 33});
   ASSERT_TRUE(n3.Start().ok());
@@ -89,7 +89,7 @@ TEST_F(Names, PeerIsReachedAtAnEarlierAddress) {
   ExpectReached();
 }
 
-TEST_F(Names, TroubleOfUnreachablePeerNamesItsNewestAddress) {
+TEST_F(PeerAddressTest, ErrorForUnreachablePeerNamesItsNewestAddress) {
   std::atomic<int> lookups = 0;
   std::promise<void> over;
   SetLookup([&, answer = over.get_future().share()](const std::string& address) -> Addresses {
@@ -102,7 +102,7 @@ TEST_F(Names, TroubleOfUnreachablePeerNamesItsNewestAddress) {
   over.set_value();
 }
 
-TEST(ResolverTest, CallersShareOneLookupAndItsResultIsCached) {
+TEST(ResolverTest, ConcurrentRequestsShareOneCachedLookupAndSkipRotatesItsAddresses) {
   const auto loop = NewGrpcClientLoop();
   std::promise<void> slow;
   std::atomic<int> lookups = 0;

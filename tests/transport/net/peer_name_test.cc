@@ -1,5 +1,5 @@
-// A stream finds its socket by gRPC's name for the connection. These tests cover each format of
-// that name.
+// The acceptor finds a stream's socket by gRPC's name for the connection (ServerContext::peer()).
+// These tests cover each format of that name.
 #include "transport/net/peer_name.h"
 
 #include <arpa/inet.h>
@@ -46,7 +46,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(GrpcPeerName, ParsesTheFormatsOfAllGrpcVersions) {
+TEST(GrpcPeerName, SocketNumberOrRemoteAddressIsParsedFromEachFormat) {
   EXPECT_EQ(SocketIn("fd:12"), 12);
   EXPECT_EQ(SocketIn("fd:"), std::nullopt);
   EXPECT_EQ(SocketIn("ipv4:10.0.0.1:5000"), std::nullopt);
@@ -85,7 +85,7 @@ std::string RemoteOfLoopbackConnection(int family, const sockaddr* address, sock
   return remote;
 }
 
-TEST(GrpcPeerName, RemoteOfASocketHasTheSameFormatAsRemoteIn) {
+TEST(GrpcPeerName, RemoteAddressOfIpv4AndDualStackSocketIsFormattedAsIpv4AndPort) {
   std::string expected;
   sockaddr_in here = {};
   here.sin_family = AF_INET;
@@ -108,12 +108,12 @@ TEST(GrpcPeerName, RemoteOfASocketHasTheSameFormatAsRemoteIn) {
 }
 
 // Simulates a gRPC version that names connections differently from the installed version.
-class GrpcRenamed : public ::testing::Test {
+class GrpcPeerNameFormatTest : public ::testing::Test {
  protected:
-  ~GrpcRenamed() override { rename_peer = nullptr; }
+  ~GrpcPeerNameFormatTest() override { rename_peer = nullptr; }
 };
 
-TEST_F(GrpcRenamed, ConnectionsAreFoundByRemoteAddress) {
+TEST_F(GrpcPeerNameFormatTest, ClientsAndPeersAreServedIfGrpcNamesConnectionsByRemoteAddress) {
   rename_peer = [](const char* name) -> std::string {
     const std::optional<int> socket = SocketIn(name);
     if (!socket.has_value()) return name;
@@ -136,7 +136,7 @@ TEST_F(GrpcRenamed, ConnectionsAreFoundByRemoteAddress) {
   EXPECT_TRUE(a.closed.empty());
 }
 
-TEST_F(GrpcRenamed, UnknownNameFormatIsReportedToTheClient) {
+TEST_F(GrpcPeerNameFormatTest, UnknownFormatClosesTheClientsStreamWithAnErrorThatQuotesTheName) {
   rename_peer = [](const char*) -> std::string { return "socket/12"; };
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());

@@ -77,11 +77,11 @@ class Stranger {
   Stranger& operator=(const Stranger&) = delete;
   ~Stranger() { close(fd_); }
 
-  // False once the other side has closed.
+  // Sends `bytes`. False once the other side has closed the connection.
   bool Write(const std::string& bytes) {
     return send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) >= 0;
   }
-  // Makes the destructor reset the connection instead of closing it in order.
+  // Makes the destructor end the connection with a TCP reset instead of a normal close.
   void ResetAtEnd() {
     const linger at_once = {.l_onoff = 1, .l_linger = 0};
     setsockopt(fd_, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));

@@ -29,7 +29,7 @@ void SetName(X509_NAME* to, const std::string& name) {
 }
 
 std::shared_ptr<EVP_PKEY> NewKey(int rsa_bits = 0) {
-  KeepOpenSsl();  // this is the first use of OpenSSL in a test
+  KeepOpenSsl();  // must come before the test's first use of OpenSSL
   return {rsa_bits == 0 ? EVP_EC_gen("P-256") : EVP_RSA_gen(rsa_bits), EVP_PKEY_free};
 }
 

@@ -23,7 +23,7 @@ struct Profile {
   int begin_seconds = -7200;
   int end_seconds = 3600;
   std::vector<std::string> common_names = {"somebody"};
-  const char* use = nullptr;  // "clientAuth"; null: any
+  const char* use = nullptr;  // the extended key usage, such as "clientAuth"; null: any
   const char* digest = "SHA256";
   int rsa_bits = 0;  // 0: a key on P-256
 };

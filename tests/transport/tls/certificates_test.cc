@@ -59,7 +59,7 @@ std::string InUtf16(const std::string& ascii, bool big_endian = false) {
 
 // ---- Files
 
-TEST_P(GrpcTlsClient, FilesWorkInDerInUtf16AndWithAByteOrderMark) {
+TEST_P(GrpcTlsClient, ConnectsWithTlsFilesInDerInUtf16OrWithAByteOrderMark) {
   const auto der = [](const std::string& pem) {
     return BytesFrom([&](BIO* out) {
       if (const auto key = KeyIn(pem); key.ok()) i2d_PrivateKey_bio(out, key->get());
@@ -79,7 +79,7 @@ TEST_P(GrpcTlsClient, FilesWorkInDerInUtf16AndWithAByteOrderMark) {
   }
 }
 
-TEST_F(GrpcTls, ErrorSaysThatAKeyIsEncryptedOrPkcs12) {
+TEST_F(GrpcTls, EncryptedOrPkcs12KeyIsRefusedWithAnErrorThatSaysSo) {
   const Certificate own = authority_.Issue(kOfN1);
   const std::shared_ptr<EVP_PKEY> key = *KeyIn(own.key);
   const auto fault = [&](const std::function<void(BIO*)>& write) {
@@ -106,7 +106,7 @@ TEST_F(GrpcTls, ErrorSaysThatAKeyIsEncryptedOrPkcs12) {
               HasSubstr("n1.key' is PKCS#12"));
 }
 
-TEST_P(GrpcTlsClient, ChainWorksRootFirstAndWithAnIntermediateAsAuthority) {
+TEST_P(GrpcTlsClient, ChainFileMayListTheRootFirstAndTheTrustedCaMayBeAnIntermediate) {
   const Authority middle("middle", &authority_);
   const Certificate own = middle.Issue(kOfN1);
   for (const std::string& ca : {authority_.pem(), middle.pem()}) {
@@ -119,7 +119,7 @@ TEST_P(GrpcTlsClient, ChainWorksRootFirstAndWithAnIntermediateAsAuthority) {
   }
 }
 
-TEST_F(GrpcTls, BundleKeepsIntactBlocksAndReportsLineOfDamagedBlock) {
+TEST_F(GrpcTls, CaFileWithADamagedCertificateStillWorksAndTheLineIsReported) {
   const std::string& pem = authority_.pem();
   const Decoded<X509> glued =
       CertificatesIn(absl::StrCat(absl::StripTrailingAsciiWhitespace(pem), pem, "# ", pem));
@@ -135,7 +135,7 @@ TEST_F(GrpcTls, BundleKeepsIntactBlocksAndReportsLineOfDamagedBlock) {
   EXPECT_THAT(WarningOf(n1), HasSubstr("damaged certificate at line 2"));
 }
 
-TEST_P(GrpcTlsClient, TokenIsAcceptedWithAndWithoutByteOrderMark) {
+TEST_P(GrpcTlsClient, BearerTokenIsAcceptedIfItsFileHasAByteOrderMarkOrIsUtf16) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   const std::string marked = "\xef\xbb\xbfs3cret";
   const std::pair<std::string, std::string> rules_and_files[] = {
@@ -149,7 +149,7 @@ TEST_P(GrpcTlsClient, TokenIsAcceptedWithAndWithoutByteOrderMark) {
   }
 }
 
-// The pipe has no writer, so a blocking read would never end.
+// The CA file becomes a named pipe without a writer, so a blocking read of it would never end.
 TEST_P(GrpcTlsClient, MemberStillServesAfterTlsFileBecomesAPipe) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   Member n1(kN1, Options(files));
@@ -162,7 +162,7 @@ TEST_P(GrpcTlsClient, MemberStillServesAfterTlsFileBecomesAPipe) {
 
 // ---- Contents of a certificate
 
-TEST_P(GrpcTlsClient, ClientIsNamedByItsLastCommonName) {
+TEST_P(GrpcTlsClient, ClientCertificateWithoutDnsNameOrUriIsNamedByItsLastCommonName) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   const Certificate alice = authority_.IssueWith("email:a@b", {.common_names = {"Users", "alice"}});
@@ -170,7 +170,7 @@ TEST_P(GrpcTlsClient, ClientIsNamedByItsLastCommonName) {
   EXPECT_THAT(n1.Get(&Member::opened).back().names, ElementsAre("alice"));
 }
 
-TEST_F(GrpcTls, WeakCertificatesAreRefusedOnLoadAndOnVerify) {
+TEST_F(GrpcTls, Sha1AndRsa1024CertificatesAreRefusedOnLoadAndOnVerify) {
   Trust trust;
   trust.SetAuthorities(CertificatesIn(authority_.pem()).intact);
   for (const testing::Profile& weak :
@@ -182,7 +182,7 @@ TEST_F(GrpcTls, WeakCertificatesAreRefusedOnLoadAndOnVerify) {
   }
 }
 
-TEST_P(GrpcTlsClient, OnlyTheMemberAuthorityCanCertifyMembers) {
+TEST_P(GrpcTlsClient, SeparateMemberCaCertifiesOnlyMembersAndTheOtherCaOnlyClients) {
   const Authority of_members("members");
   TlsFiles files = Files("n1", of_members.Issue(kOfN1));
   files.member_ca = Write("members.pem", of_members.pem());
@@ -197,7 +197,7 @@ TEST_P(GrpcTlsClient, OnlyTheMemberAuthorityCanCertifyMembers) {
   EXPECT_EQ(WarningOf(n1), "");
 }
 
-TEST_F(GrpcTls, MembersOfDifferentDomainsBothReportTheMismatch) {
+TEST_F(GrpcTls, MembersCertifiedForDifferentDomainsBothReportTheMismatch) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   Member n2(kN2, Options(Files("n2", authority_.Issue("DNS:n2.staging"))));
   ASSERT_TRUE(n1.Start().ok());
@@ -219,7 +219,7 @@ TEST_F(GrpcTls, MembersOfDifferentDomainsBothReportTheMismatch) {
 
 // ---- Renewal, expiry and revocation
 
-TEST_F(GrpcTls, UnusableRenewalIsRefusedWithItsCause) {
+TEST_F(GrpcTls, UnusableNewCertificateIsReportedWithItsCauseAndTheOldOneStaysInUse) {
   const Certificate good = authority_.Issue(kOfN1);
   const Certificate revoked = authority_.Issue(kOfN1);
   TlsFiles files = Files("n1", good);
@@ -249,7 +249,7 @@ TEST_F(GrpcTls, UnusableRenewalIsRefusedWithItsCause) {
   EXPECT_THAT(checked.content()->own.pem, Not(HasSubstr(good.cert)));
 }
 
-TEST_F(GrpcTls, RunningMemberIgnoresBadRenewalAndReportsWhy) {
+TEST_F(GrpcTls, RunningMemberKeepsItsCertificateAndWarnsIfTheNewOneIsUntrusted) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   Files("n1", Authority("foreign").Issue(kOfN1));
@@ -272,15 +272,15 @@ TEST_F(GrpcTls, MemberWarnsOfExpiringCertificateAndOverdueRevocationList) {
   expect(3600, -60, "needs a new tls_crl");
 }
 
-TEST_P(GrpcTlsClient, RevokedCertificatesAreRefusedOnBothSides) {
+TEST_P(GrpcTlsClient, MemberAndClientEachRefuseARevokedCertificateOfTheOther) {
   const Authority middle("middle", &authority_);
   const Certificate of_n1 = authority_.Issue(kOfN1);
   const Certificate of_n2 = authority_.Issue(kOfN2);
   const Certificate fine = authority_.Issue("DNS:billing");
   const Certificate below = middle.Issue("DNS:orders");
   TlsFiles files = Files("n1", of_n1);
-  // An overdue list still applies. A list from another authority revokes none of these
-  // certificates.
+  // The foreign authority's list names `fine`, but has no effect on it. The trusted authority's
+  // list is overdue, and still applies.
   files.crl = Write("crl", Authority("foreign").Revoke({fine.cert}) +
                                authority_.Revoke({of_n2.cert, middle.pem()}, -60));
   Member n1(kN1, Options(files));
@@ -297,7 +297,7 @@ TEST_P(GrpcTlsClient, RevokedCertificatesAreRefusedOnBothSides) {
   EXPECT_THAT(Connect(n1.address(), client).ToString(), HasSubstr("damaged revocation list"));
 }
 
-TEST_P(GrpcTlsClient, RevokedIntermediateIsRefusedAlthoughItsChildIsInTheBundle) {
+TEST_P(GrpcTlsClient, ClientBelowARevokedIntermediateIsRefusedAlthoughItsIssuerIsInTheCaFile) {
   const Authority middle("middle", &authority_);
   const Authority low("low", &middle);
   const std::string bundle = low.pem() + middle.pem() + authority_.pem();
@@ -313,7 +313,7 @@ TEST_P(GrpcTlsClient, RevokedIntermediateIsRefusedAlthoughItsChildIsInTheBundle)
   }
 }
 
-TEST_F(GrpcTls, VerifiedChainFailsOnceItsAuthorityIsRemoved) {
+TEST_F(GrpcTls, VerifiedChainFailsTheRecheckOnceItsAuthorityIsNoLongerTrusted) {
   const Authority next("next");
   Trust trust;
   trust.SetAuthorities(CertificatesIn(authority_.pem() + next.pem()).intact);

@@ -93,7 +93,8 @@ class GrpcTlsClient : public GrpcTls, public ::testing::WithParamInterface<Carri
     return client.connected ? absl::OkStatus() : client.closed.front();
   }
 
-  const Carrier carrier_ = GetParam();  // GoogleTest frees its own copy during exit()
+  const Carrier carrier_ =
+      GetParam();  // a copy, because GoogleTest frees the parameter during exit()
 };
 
 }  // namespace tenure::grpc_transport

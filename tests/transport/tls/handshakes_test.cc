@@ -43,7 +43,8 @@ class Handshakes {
     client.Write(first_bytes);
     return client;
   }
-  // Returns when the acceptor has seen the first bytes of all earlier clients.
+  // Returns when the acceptor has seen the first bytes of all earlier clients. To find out, it
+  // waits until the acceptor has refused one more client, which offers only TLS 1.2.
   void Settle() { EXPECT_TRUE(Open(testing::ClientHello(TLS1_2_VERSION)).Closed()); }
   // Waits until the acceptor has passed on socket number `index`, and returns that socket.
   int Await(std::size_t index) {
@@ -76,7 +77,7 @@ class Handshakes {
 constexpr std::size_t kWholeAnswerBytes = 1000;
 constexpr std::size_t kHelloRetryBytes = 99;
 
-TEST(GrpcHandshakes, BurstIsPacedAndALateClientIsServedEarly) {
+TEST(GrpcHandshakes, BurstOfHandshakesIsPassedOnTwoAtATimeAndTheNewestOvertakesTheQueue) {
   Handshakes handshakes;
   constexpr std::size_t kBurst = 40;
   const std::string hello = testing::ClientHello(TLS1_3_VERSION);
@@ -85,7 +86,8 @@ TEST(GrpcHandshakes, BurstIsPacedAndALateClientIsServedEarly) {
   const std::string late = testing::ClientHello(TLS1_3_VERSION);
   handshakes.Open(late);
   handshakes.Settle();
-  // No client continues its handshake, as if all were far away.
+  // Plays gRPC's part and answers each hello. No client replies, so the queue must advance without
+  // waiting for clients.
   for (std::size_t i = 0; i <= kBurst; ++i) {
     EXPECT_LE(handshakes.count(), i + HandshakeQueue::kUnreadMax);
     if (handshakes.Answer(i, kWholeAnswerBytes) == late) {
@@ -94,7 +96,7 @@ TEST(GrpcHandshakes, BurstIsPacedAndALateClientIsServedEarly) {
   }
 }
 
-TEST(GrpcHandshakes, HandshakesWithTwoHellosAreLimitedAndDoNotBlockOthers) {
+TEST(GrpcHandshakes, HandshakesThatNeedASecondClientHelloAreLimitedAndDoNotBlockOthers) {
   Handshakes handshakes;
   constexpr std::size_t kMax = HandshakeQueue::kUnsignedMax;
   const std::string first_of_two = testing::ClientHello(TLS1_3_VERSION, "X25519:P-256");
@@ -110,7 +112,7 @@ TEST(GrpcHandshakes, HandshakesWithTwoHellosAreLimitedAndDoNotBlockOthers) {
   EXPECT_EQ(handshakes.count(), kMax + 2);
 }
 
-TEST(GrpcHandshakes, ProgressingHandshakeOutlastsTheTimeoutButIsClosedLater) {
+TEST(GrpcHandshakes, TricklingHandshakeGetsExtraTimeButIsClosedInTheEnd) {
   constexpr absl::Duration kTimeout = absl::Milliseconds(500);
   Handshakes handshakes(kTimeout);
   const Instant begun = ReadMonotonicClocks();
@@ -122,7 +124,7 @@ TEST(GrpcHandshakes, ProgressingHandshakeOutlastsTheTimeoutButIsClosedLater) {
   EXPECT_LT(bytes, 3000);
 }
 
-TEST_F(GrpcTls, AThreadThatCannotStartIsAnError) {
+TEST_F(GrpcTls, AcceptorAndTlsWatchReturnResourceExhaustedIfTheirThreadCannotStart) {
   const auto acceptor = Acceptor::Listen("127.0.0.1:0", {}, nullptr, nullptr);
   const auto tls = Tls::Load(Files("n1", authority_.Issue(kOfN1)));
   ASSERT_TRUE(acceptor.ok());
@@ -142,14 +144,14 @@ TEST_F(GrpcTls, AThreadThatCannotStartIsAnError) {
   EXPECT_TRUE(absl::IsResourceExhausted(watching)) << watching;
 }
 
-TEST_P(GrpcTlsClient, ServerWithoutTlsIsRefused) {
+TEST_P(GrpcTlsClient, TlsClientRefusesAPlainTextServer) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   EXPECT_THAT(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing"))).ToString(),
               AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("speaks plain text, not TLS")));
 }
 
-TEST_P(GrpcTlsClient, AServerWithOnlyTls12IsRefused) {
+TEST_P(GrpcTlsClient, ClientRefusesAServerThatOffersOnlyTls12) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   const Owned<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(TLS_server_method()));
   SSL_CTX_set_max_proto_version(context.get(), TLS1_2_VERSION);

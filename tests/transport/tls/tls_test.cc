@@ -33,7 +33,7 @@ using ::testing::IsEmpty;
 INSTANTIATE_TEST_SUITE_P(, GrpcTlsClient, ::testing::Values(Carrier::kGrpc, Carrier::kSocket),
                          [](const auto& test) { return NameOf(test.param); });
 
-TEST_P(GrpcTlsClient, ConnectsDuringExit) {
+TEST_P(GrpcTlsClient, ClientCanConnectOverTlsWhileTheProcessExits) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto connect_during_exit = [this] {
     const TlsFiles client = Files("client", authority_.Issue("DNS:client.prod"));
@@ -48,7 +48,7 @@ TEST_P(GrpcTlsClient, ConnectsDuringExit) {
   EXPECT_EXIT(connect_during_exit(), ::testing::ExitedWithCode(0), "");
 }
 
-TEST_P(GrpcTlsClient, MembersAndClientsReachEachOther) {
+TEST_P(GrpcTlsClient, PeersAndClientWithValidCertificatesConnectWithoutWarnings) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   Member n2(kN2, Options(Files("n2", authority_.Issue(kOfN2))));
   ASSERT_TRUE(n1.Start().ok());
@@ -62,7 +62,7 @@ TEST_P(GrpcTlsClient, MembersAndClientsReachEachOther) {
 }
 
 // Each wrong certificate is refused with its reason, and the member logs a refusal.
-TEST_F(GrpcTls, X5_OnlyCertificateOfN2IsAcceptedForN2) {
+TEST_F(GrpcTls, X5_PeerIsRefusedUnlessItsCertificateIsValidForItsMemberName) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   ASSERT_TRUE(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))).ok());
@@ -89,7 +89,7 @@ TEST_F(GrpcTls, X5_OnlyCertificateOfN2IsAcceptedForN2) {
   EXPECT_THAT(n1.Get(&Member::received), IsEmpty());
 }
 
-TEST_F(GrpcTls, X5_SharedShortNameDoesNotAdmitAnotherCluster) {
+TEST_F(GrpcTls, X5_PeerOfAnotherClusterIsRefusedAlthoughItsShortDnsNamesMatch) {
   const auto of = [&](const std::string& name, const char* cluster) {
     return Files(name, authority_.Issue(absl::StrCat(
                            "DNS:", name, ",DNS:", name, ".tenure,DNS:", name, ".tenure.", cluster,
@@ -109,7 +109,7 @@ TEST_F(GrpcTls, ControlCharactersInACertificateNameAreEscapedInTheLog) {
   EXPECT_THAT(n1.Get(&Member::notices), ElementsAre(HasSubstr("a\\x1b[2K")));
 }
 
-TEST(TlsListener, GrpcVersionThatCanAbortIsRefusedWithWorkaround) {
+TEST(TlsListener, GrpcVersionThatCanAbortIsRefusedUnlessTheWorkaroundIsSet) {
   EXPECT_TRUE(CheckExternalAcceptor(51, "").ok());
   EXPECT_TRUE(CheckExternalAcceptor(62, "other,-event_engine_listener").ok());
   for (const char* experiments : {"", "event_engine_listener"}) {
@@ -118,7 +118,7 @@ TEST(TlsListener, GrpcVersionThatCanAbortIsRefusedWithWorkaround) {
   }
 }
 
-TEST(FirstBytes, ProtocolIsDetectedOnceTheHelloIsComplete) {
+TEST(FirstBytes, Tls13OlderTlsAndPlainTextAreDetectedButAPartialClientHelloIsUndecided) {
   const std::string hello = testing::ClientHello(TLS1_3_VERSION);
   for (std::size_t size = 0; size < hello.size(); ++size) {
     ASSERT_EQ(DetectProtocol(hello.substr(0, size)), Protocol::kUnknownYet) << size;
@@ -143,7 +143,7 @@ TEST_P(GrpcTlsClient, ClientWithExpiredCertificateOrPlainTextIsRefused) {
   EXPECT_THAT(std::string(plain.message()), HasSubstr("tls_cert"));
 }
 
-TEST_P(GrpcTlsClient, KnownBearerTokenReplacesAClientCertificate) {
+TEST_P(GrpcTlsClient, ClientWithoutCertificateIsAcceptedOnlyWithAKnownBearerToken) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   Member n1(kN1, Options(files));
   const std::string digest = DigestOf("s3cret");
@@ -161,13 +161,14 @@ TEST_P(GrpcTlsClient, KnownBearerTokenReplacesAClientCertificate) {
               HasSubstr("no rule has the token whose SHA-256 begins with " +
                         DigestOf("s3crets").substr(0, 8)));
   EXPECT_THAT(std::string(Connect(n1.address(), client).message()), HasSubstr("no certificate"));
-  // A token does not make up for a bad certificate, and cannot authenticate a member.
+  // A known token does not make up for an expired certificate. A peer without a certificate is
+  // refused too.
   const TlsFiles expired = Files("expired", authority_.Issue("DNS:billing", -60));
   EXPECT_FALSE(Connect(n1.address(), expired, "s3cret").ok());
   EXPECT_FALSE(ConnectAsN2(n1.address(), client).ok());
 }
 
-TEST_F(GrpcTls, TokenIsReadFromFileAndNeedsTlsExceptOnLoopback) {
+TEST_F(GrpcTls, BearerTokenIsReadFromItsFileAndNeedsTlsExceptOnLoopback) {
   const std::string file = Write("token", "s3cret\n");
   for (const char* end : {"", "\n", "\r\n", " \n\n"}) {
     const std::string saved = Write("saved", absl::StrCat("s3cret", end));
@@ -189,7 +190,7 @@ TEST_F(GrpcTls, TokenIsReadFromFileAndNeedsTlsExceptOnLoopback) {
   }
 }
 
-TEST_P(GrpcTlsClient, AMemberLearnsTheNamesInAClientsCertificate) {
+TEST_P(GrpcTlsClient, ClientNamesAreTheCertificatesDnsNamesAndUrisOrElseItsCommonName) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1)), /*required=*/false));
   ASSERT_TRUE(n1.Start().ok());
   const auto names = [&](const TlsFiles& files) {
@@ -205,7 +206,7 @@ TEST_P(GrpcTlsClient, AMemberLearnsTheNamesInAClientsCertificate) {
 }
 
 // The first connection sends nothing. The others send an incomplete TLS record.
-TEST_P(GrpcTlsClient, X1_AHandshakeThatNeverEndsIsClosed) {
+TEST_P(GrpcTlsClient, X1_ConnectionWithUnfinishedTlsHandshakeIsClosedAndOthersAreServed) {
   grpc::TransportOptions options = Options(Files("n1", authority_.Issue(kOfN1)));
   options.hello_timeout = absl::Milliseconds(300);
   Member n1(kN1, options);
@@ -237,8 +238,8 @@ TEST_P(GrpcTlsClient, X5_ClientRefusesMemberWithWrongCertificate) {
   }
 }
 
-// gRPC closes such connections silently, so the acceptor has to report them.
-TEST_P(GrpcTlsClient, AHandshakeThatFailsIsReported) {
+// gRPC closes a connection silently if its TLS handshake fails, so the acceptor has to report it.
+TEST_P(GrpcTlsClient, MemberReportsFailedTlsHandshakesAsRefusedConnections) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   const auto reported = [&](std::size_t times) {
@@ -255,7 +256,7 @@ TEST_P(GrpcTlsClient, AHandshakeThatFailsIsReported) {
 }
 
 // In a rollout, members get their certificates one after the other.
-TEST_P(GrpcTlsClient, PlainTextIsAcceptedUntilTlsIsRequired) {
+TEST_P(GrpcTlsClient, MemberWithOptionalTlsStillTalksToPlainTextPeersAndClients) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1)), /*required=*/false));
   Member n2(kN2);
   ASSERT_TRUE(n1.Start().ok());
@@ -268,7 +269,7 @@ TEST_P(GrpcTlsClient, PlainTextIsAcceptedUntilTlsIsRequired) {
   EXPECT_TRUE(Connect(n1.address(), {}).ok());
 }
 
-TEST_P(GrpcTlsClient, RunningMemberReloadsItsFiles) {
+TEST_P(GrpcTlsClient, RunningMemberPicksUpANewCertificateAndCaFromItsFiles) {
   const Authority next("next");
   const std::string both = authority_.pem() + next.pem();
   const TlsFiles client = Files("client", next.Issue("DNS:billing"), next.pem());
@@ -283,7 +284,7 @@ TEST_P(GrpcTlsClient, RunningMemberReloadsItsFiles) {
   EXPECT_TRUE(served);
 }
 
-TEST_P(GrpcTlsClient, AClientKeepsItsLastUsableFiles) {
+TEST_P(GrpcTlsClient, ClientConnectsWithItsEarlierKeyIfTheKeyFileNoLongerMatches) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
   const auto tls = Tls::Load(Files("client", authority_.Issue("DNS:billing")));
@@ -295,7 +296,7 @@ TEST_P(GrpcTlsClient, AClientKeepsItsLastUsableFiles) {
   EXPECT_TRUE(client.connected);
 }
 
-TEST_F(GrpcTls, StartReportsMissingOrUnusableFiles) {
+TEST_F(GrpcTls, StartFailsAndNamesTheCauseIfTlsFilesAreMissingOrUnusable) {
   const TlsFiles good = Files("n1", authority_.Issue(kOfN1));
   const auto start = [](const TlsFiles& files) {
     return std::string(Member(kN1, Options(files)).Start().message());

@@ -18,7 +18,7 @@ absl::StatusCode InChild() {
   return static_cast<absl::StatusCode>(WEXITSTATUS(status));
 }
 
-TEST(GrpcForkTest, ForkedChildMayNotUseGrpc) {
+TEST(GrpcForkTest, CheckForkFailsInChildOfAProcessThatUsesGrpc) {
   EXPECT_TRUE(CheckFork().ok());
   EXPECT_EQ(InChild(), absl::StatusCode::kFailedPrecondition);
   setenv("GRPC_POLL_STRATEGY", "poll", 1);

@@ -50,27 +50,27 @@ class Http2CallTest : public ::testing::Test {
                   [this](absl::string_view text) { received_.emplace_back(text); }};
 };
 
-TEST_F(Http2CallTest, MessagesMayArriveInPieces) {
+TEST_F(Http2CallTest, MessagesReceivedOneByteAtATimeAreReassembled) {
   const std::string three = Message("one") + Message("") + Message("three");
   const std::string bytes = kBegin + Data(three.substr(0, 6)) + Data(three.substr(6));
   for (const char byte : bytes) ASSERT_TRUE(call_.Receive(std::string(1, byte)).ok());
   EXPECT_THAT(received_, ElementsAre("one", "", "three"));
 }
 
-TEST_F(Http2CallTest, MessagesWaitForFlowControlWindows) {
+TEST_F(Http2CallTest, SendingWaitsForBothTheStreamAndTheConnectionFlowControlWindow) {
   call_.Written(call_.outgoing().size());
   call_.Send(std::string(65'530, 'x'));
   EXPECT_EQ(DataWritten(), 65'535u);
   call_.Send(std::string(100, 'x'));
   ASSERT_TRUE(call_.Receive(kSettings + WindowUpdate(1)).ok());
-  EXPECT_EQ(DataWritten(), 0u) << "the connection has no room yet";
+  EXPECT_EQ(DataWritten(), 0u) << "the connection's window is still exhausted";
   ASSERT_TRUE(call_.Receive(WindowUpdate(0)).ok());
   EXPECT_EQ(DataWritten(), 105u);
   call_.Send("x");
   EXPECT_EQ(DataWritten(), 6u);
 }
 
-TEST_F(Http2CallTest, EndOfCallGivesStatusAndMessage) {
+TEST_F(Http2CallTest, TrailersAndStreamResetAreConvertedToAnErrorStatus) {
   EXPECT_EQ(End(Header("grpc-status", "7") + Header("grpc-message", "100%25 no%")),
             absl::PermissionDeniedError("100% no%"));
   EXPECT_EQ(End(Header("grpc-status", "0")), absl::UnavailableError("closed the connection"));
@@ -79,7 +79,7 @@ TEST_F(Http2CallTest, EndOfCallGivesStatusAndMessage) {
   EXPECT_EQ(call_.Receive(kBegin + reset), absl::UnavailableError("closed the connection"));
 }
 
-TEST_F(Http2CallTest, BytesThatAreNotGrpcAreRefused) {
+TEST_F(Http2CallTest, Http1ResponseAndCompressedOrOversizedMessageGiveAnInternalError) {
   EXPECT_EQ(call_.Receive("HTTP/1.1 400 Bad Request\r\n\r\n").code(), absl::StatusCode::kInternal);
   for (const std::string& no_message : {"\1" + Message("packed").substr(1), Prefix(~0u)}) {
     Http2Call call("/a.B/C", "h:1", /*tls=*/false, [](auto) {});
