@@ -65,7 +65,8 @@ void DirectClient::Call(std::string_view payload) {
   operation->set_id(operation->id() + 1);
   operation->set_payload(payload.data(), payload.size());
   answered_ = false;
-  // The reply can only follow the frame's arrival, but gRPC may report it before the Write.
+  // The previous reply has arrived, but gRPC may not have reported the end of the previous Write
+  // yet. Only one Write may be under way.
   while (connection_.duplex().writing()) connection_.loop().Turn();
   connection_.duplex().Write(Serialize(frame_));
   connection_.duplex().Read();
@@ -154,8 +155,8 @@ void SharedClient::Run() {
     WriteNext();
     {
       std::lock_guard lock(mutex_);
-      // An operation that was added after WriteNext() has not set the alarm, so no event would
-      // follow.
+      // If an operation was added since WriteNext(), writes it before waiting. Its caller has not
+      // set the alarm, so no event would wake this thread.
       if (in_flight_ == nullptr && !next_->callbacks.empty() && !connection_.duplex().writing())
         continue;
       const bool nothing_to_do = in_flight_ == nullptr && next_->callbacks.empty();

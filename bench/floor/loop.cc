@@ -17,7 +17,8 @@ Next Poll(grpc::CompletionQueue* queue, void** tag, bool* ok) {
 }  // namespace
 
 bool Loop::Wait(void** tag, bool* ok) {
-  // Wait is called right after an event, so polling follows only activity. An idle process blocks.
+  // Busy-polls for `spin_` and then blocks. Wait is called right after an event, so an idle process
+  // does not poll.
   const auto deadline = Clock::now() + spin_;
   do {
     const Next status = Poll(queue_, tag, ok);

@@ -25,8 +25,9 @@ class Tag {
 
 class Loop {
  public:
-  // Much longer than a round trip. With a value only a little longer, one slow round trip would
-  // make all processes block. Waking them would then make the next round trip too long as well.
+  // How long to busy-poll before blocking: much longer than a round trip. With a value only a
+  // little longer, one slow round trip would make all processes block. Waking them would then make
+  // the next round trip too long as well.
   static constexpr std::chrono::microseconds kDefaultSpin{200};
 
   Loop(grpc::CompletionQueue* queue, std::chrono::microseconds spin) : queue_(queue), spin_(spin) {}

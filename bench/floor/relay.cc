@@ -138,7 +138,7 @@ class Leader {
   struct Client {
     Frame frame;
     ReplyFrame replies;
-    uint64_t sequence = 0;  // of the append that carries the frame; 0: none
+    uint64_t sequence = 0;  // the append that carries `frame` to the followers; 0: none
   };
 
   void OnOpen(ServerStream* client) {

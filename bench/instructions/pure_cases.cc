@@ -15,8 +15,9 @@
 namespace tenure::bench {
 namespace {
 
-// Three Raft cores. Messages arrive and writes are durable at once. A member's incarnation is its
-// index plus one.
+// A cluster of three Raft cores without network or disk: messages arrive at once, and writes are
+// durable at once. Member i has incarnation i + 1, which Send uses to find the receiver in
+// `cores_`.
 class ThreeCores {
  public:
   ThreeCores() {

@@ -10,9 +10,9 @@ namespace tenure::bench {
 // Ends the process on an error.
 void Require(const absl::Status& status);
 
-// Encodes and decodes both commands and their replies.
+// Encodes and decodes an acquire, a release, and their replies.
 void Codec(int cycles);
-// Applies both commands, each in an entry of its own.
+// Applies an acquire and a release to the state machine, each in a log entry of its own.
 void StateMachine(int cycles);
 // Commits two entries among three consensus cores.
 void Consensus(int cycles);

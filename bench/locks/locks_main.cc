@@ -118,7 +118,7 @@ class Chain {
 
   Mutex mutex_;
   const Window window_;
-  Histogram* const histogram_;  // callbacks run on one thread
+  Histogram* const histogram_;  // needs no mutex, because all callbacks run on one thread
   std::atomic<int>* const running_;
   LockGuard guard_;
   Clock::time_point start_;

@@ -59,7 +59,7 @@ int Main(int argc, char** argv) {
     running.emplace_back([&, i] {
       const std::unique_ptr<Locker> locker =
           new_locker(i, contended ? "bench/one" : "bench/" + std::to_string(i));
-      locker->Lock();  // the servers may have just been started
+      locker->Lock();  // an unmeasured cycle, which waits until the servers are ready
       locker->Unlock();
       ready.arrive_and_wait();
       std::uint64_t cycles = 0;

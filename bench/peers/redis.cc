@@ -24,7 +24,7 @@ class RedisLocker final : public Locker {
     const std::string host = address.substr(0, colon);
     const int port = std::stoi(address.substr(colon + 1));
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-    // The server may have just been started.
+    // Retries the connection, because the server may still be starting.
     while (true) {
       connection_.reset(redisConnect(host.c_str(), port));
       if (connection_ != nullptr && connection_->err == 0) break;

@@ -49,7 +49,7 @@ std::string Line(double x1, double y1, double x2, double y2) {
          "\" y2=\"" + Number(y2) + "\" stroke=\"#ccc\"/>\n";
 }
 
-// "100 µs" or "10 ms".
+// The label for 10^`power` microseconds, such as "100 µs" or "10 ms".
 std::string Latency(int power) {
   return power < 3 ? std::to_string(static_cast<int>(std::pow(10, power))) + " µs"
                    : std::to_string(static_cast<int>(std::pow(10, power - 3))) + " ms";

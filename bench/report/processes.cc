@@ -111,7 +111,7 @@ std::string Server::ReadLine() {
   return line;
 }
 
-// The fields of /proc/PID/stat: proc(5).
+// Adds the fields 14 and 15 of /proc/PID/stat, utime and stime (proc(5)).
 double Server::CpuSeconds() const {
   std::ifstream stat("/proc/" + std::to_string(pid_) + "/stat");
   std::string text((std::istreambuf_iterator<char>(stat)), {});

@@ -13,8 +13,8 @@ namespace tenure::bench {
 // A program that runs until this object is destroyed (SIGTERM, then SIGKILL) or this process dies.
 class Server {
  public:
-  // ReadLine reads its standard output. Ends this process with a line on standard error if the
-  // program cannot be started.
+  // Starts `command`. ReadLine reads its standard output. Ends this process with a line on standard
+  // error if the pipe or the child process cannot be created.
   explicit Server(const std::vector<std::string>& command);
   Server(Server&&) noexcept;
   Server& operator=(Server&& other) noexcept;

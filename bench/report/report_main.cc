@@ -151,7 +151,7 @@ void CountInstructions(const Options& options) {
       Run({"/usr/bin/vgdb", "--pid=" + std::to_string(member.pid()), command}, Limit(0));
     }
   };
-  MeasureRun(cluster, "one", 0.1);  // ends when there is a leader
+  MeasureRun(cluster, "one", 0.1);  // a short run that only waits until the cluster has a leader
   std::vector<std::string> client = callgrind("client");
   client.emplace_back("--zero-before=main");
   for (const std::string& word : ClientOf(cluster)) client.push_back(word);

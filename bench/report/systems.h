@@ -64,7 +64,7 @@ class Cluster final : public System {
   }
 
   const std::string bin_;
-  std::vector<std::vector<std::string>> commands_;  // for all starts but the first
+  std::vector<std::vector<std::string>> commands_;  // for restarts: without --new
 };
 
 // One server without replicas, in memory.

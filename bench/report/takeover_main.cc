@@ -39,10 +39,10 @@ class Caller {
             Note(Clock::now());
           }
         }) {
-    AwaitCycles(1);  // the cluster may have just been started
+    AwaitCycles(1);  // waits until the newly started cluster answers
   }
 
-  // The longest time without an answer, from before `event` until a few answers after it.
+  // Runs `event`, and returns the longest lock cycle from then until three cycles after it.
   double LongestWaitMs(const std::function<void()>& event) {
     longest_ns_ = 0;
     event();

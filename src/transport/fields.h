@@ -38,7 +38,7 @@ struct OpenEnum {
   Enum last, otherwise;
 };
 // An unknown refusal is read as kUncertain, which is always safe. Older clients do not know
-// kDenied, so it is sent as kInvalid plus the field IsDenied, which they skip.
+// kDenied. So kDenied is sent as kInvalid plus the flag IsDenied, and older clients skip that flag.
 template <typename T>
 struct RefusalCode : OpenEnum<T> {
   explicit RefusalCode(T& field) : OpenEnum<T>(field, Refusal::kVersion, Refusal::kUncertain) {}
@@ -60,7 +60,8 @@ struct IsDenied {
   }
   T& value;
 };
-// The std::optional hello of a frame. Frames are written element by element, so this only reads.
+// Reads the std::optional hello of a frame. There is no Write, because wire::AppendHello writes
+// hellos.
 template <typename T>
 struct FrameHello {
   explicit FrameHello(T& field) : value(field) {}

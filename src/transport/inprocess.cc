@@ -336,7 +336,8 @@ class Client final : public InProcessClient {
     if (stream_->closed) return;
     auto deliver = [stream = stream_,
                     requests = std::move(requests)](const EndpointPtr& endpoint) mutable {
-      // Another transport may have taken the address since.
+      // Drops the requests if the member has stopped, or another transport listens at its address
+      // now.
       if (endpoint->sink == nullptr || !endpoint->streams.contains(stream->id)) return;
       endpoint->sink->OnClientRequests(stream->id, std::move(requests));
     };

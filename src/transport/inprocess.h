@@ -18,7 +18,7 @@ class InProcessClientSink {
   virtual ~InProcessClientSink() = default;
   virtual void OnConnected() = 0;
   virtual void OnMessage(ServerMessage message) = 0;
-  // The last call. The member may or may not have received the unanswered requests.
+  // The last call to the sink. The member may or may not have received the unanswered requests.
   virtual void OnClosed(absl::Status why) = 0;
 };
 

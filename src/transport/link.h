@@ -25,7 +25,7 @@ class LinkSink {
   // The member answered. `leader_address` is empty unless the member's hello names the leader.
   virtual void OnConnected(std::string leader_address) = 0;
   virtual void OnMessage(ServerMessage message) = 0;
-  // The last call. The member may or may not have received the unanswered requests.
+  // The last call to the sink. The member may or may not have received the unanswered requests.
   virtual void OnClosed(absl::Status why) = 0;
   // A pool of buffers to reuse when parsing messages. May be null.
   virtual codec::Buffers* buffers() { return nullptr; }
@@ -39,9 +39,10 @@ class LinkSink {
 class Link {
  public:
   virtual ~Link() = default;
-  // Requests of one turn share frames.
+  // Requests that are sent in the same turn of the Loop share frames.
   virtual void Send(std::vector<ClientRequest> requests) = 0;
-  // Like Send, one request at a time. An override can encode each request straight into a frame.
+  // Add for each request, followed by SendAdded, is the same as Send. An override can encode each
+  // request straight into a frame.
   virtual void Add(const ClientRequest& request) { added_.push_back(request); }
   virtual void SendAdded() { Send(std::exchange(added_, {})); }
   // The number of bytes received, including those of an incomplete message. 0 if it is not known.

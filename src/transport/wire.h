@@ -2,8 +2,8 @@
 // Every transport that leaves the process uses this encoding.
 //
 // A frame is a message with repeated fields, so it can be built by appending one element after
-// another. Parsing is safe for untrusted input: it allocates at most a small multiple of the
-// input's size.
+// another. Parsing is safe for untrusted input: the input's size and kMaxElements bound the memory
+// that it allocates.
 #ifndef TENURE_TRANSPORT_WIRE_H_
 #define TENURE_TRANSPORT_WIRE_H_
 
@@ -24,7 +24,8 @@ namespace tenure::wire {
 // requests, replies, events and entries, including nested ones.
 inline constexpr std::size_t kMaxElements = 65536;
 
-// The first frame of each kind of stream. A member refuses only protocol 0.
+// The first frame of each stream has one of these hellos. A member accepts every `protocol` version
+// except 0.
 struct PeerHello {
   std::uint32_t protocol = kWireProtocolVersion;
   std::string from_name;

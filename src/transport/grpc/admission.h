@@ -29,8 +29,9 @@ class Admission {
   // Call when a stream has ended.
   void Forget(ServerStream* stream) { certified_.erase(stream); }
 
-  // Closes the streams whose certificates have expired or were revoked. The streams end with
-  // kUnavailable, because the other side may have a new certificate for its next connection.
+  // Closes the streams whose certificates have expired, were revoked, or lost their trusted
+  // authority. The streams end with kUnavailable, because the other side may have a new certificate
+  // for its next connection.
   void CloseExpiredOrRevoked();
 
  private:

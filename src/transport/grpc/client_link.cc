@@ -10,7 +10,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A member accepts frames of 4 MiB by default. No command is nearly as long.
+// Stays below a member's default frame limit of 4 MiB. Valid commands are far shorter.
 constexpr std::size_t kMaxRequestBytes = 3 << 20;
 
 // Members are trusted more than clients, so their frames have a higher limit.

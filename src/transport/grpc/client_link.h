@@ -44,7 +44,8 @@ backends::LinkFactory GrpcLinkFactory(GrpcLoop* loop, ClientLinkOptions options 
 absl::StatusOr<std::string> EncodeHello(const std::string& address,
                                         const ClientLinkOptions& options);
 
-// Detects a request that is too large for any member, and builds the refusal locally.
+// IsTooLarge detects a request that is too large to send. AnswerTooLarge builds the refusal that
+// the client gives itself for such a request.
 bool IsTooLarge(const ClientRequest& request);
 ServerMessage AnswerTooLarge(std::uint64_t id);
 

@@ -31,8 +31,8 @@ int ArgumentMs(absl::Duration time) {
   arguments.SetInt("grpc.http2.bdp_probe", 0);
   arguments.SetInt("grpc.http2.lookahead_bytes", 4 << 20);
   arguments.SetInt(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, Pacing::kReadBufferBytes);
-  // No filters for deadlines, compression, message sizes or retries, because frames are checked
-  // here.
+  // No gRPC filters for deadlines, compression, message sizes or retries. Tenure checks sizes and
+  // timeouts itself.
   arguments.SetInt("grpc.minimal_stack", 1);
   arguments.SetInt("grpc.enable_retries", 0);
   arguments.SetInt("grpc.enable_http_proxy", 0);
@@ -40,10 +40,10 @@ int ArgumentMs(absl::Duration time) {
   arguments.SetInt("grpc.min_reconnect_backoff_ms", connect_ms);  // the limit for one attempt
   arguments.SetInt("grpc.initial_reconnect_backoff_ms", connect_ms);
   arguments.SetInt("grpc.max_reconnect_backoff_ms", connect_ms);
-  // Detects a host that has vanished. gRPC also derives TCP_USER_TIMEOUT from these values. A ping
-  // waits behind all unsent data, so it would time out on a slow link. But gRPC pings only after
-  // `keepalive_time_ms` in which no byte arrived (read_action_locked in chttp2_transport.cc), and
-  // members send more often than that.
+  // Pings detect a host that has vanished. gRPC also derives TCP_USER_TIMEOUT from these values. On
+  // a slow link a ping would wait behind all unsent data and time out. That does not happen with a
+  // live member: gRPC pings only after `keepalive_time_ms` without a received byte
+  // (read_action_locked in chttp2_transport.cc), and members send more often than that.
   arguments.SetInt("grpc.keepalive_time_ms", dead_ms / 10 * 7);
   arguments.SetInt("grpc.keepalive_timeout_ms", dead_ms);
   arguments.SetInt("grpc.http2.max_pings_without_data", 0);
@@ -90,7 +90,8 @@ ClientStream::ClientStream(GrpcLoop* loop, const std::string& address, const cha
 void ClientStream::Start() {
   self_ = std::static_pointer_cast<ClientStream>(shared_from_this());
   loop()->Add(this);
-  // The resolver caches a late answer for the next stream.
+  // If the lookup ends after this timeout, the resolver still caches its answer for the next
+  // stream.
   watch_ = loop()->At(loop()->Now() + options_.connect_timeout,
                       [this] { TimeOut("no answer from the name server"); });
   loop()->resolver().Resolve(address_,
@@ -156,8 +157,9 @@ void ClientStream::Watch() {
   }
   const bool wrote = std::exchange(frames_written_seen_, frames_written()) != frames_written();
   const bool read = std::exchange(frames_read_seen_, frames_read()) != frames_read();
-  // A long frame on a slow link may take any time. A member that sends frames meanwhile is alive,
-  // and it ends the stream itself if no bytes reach it (ServerStream::Watch).
+  // Writing a long frame on a slow link may take any time. So a write counts as stalled only while
+  // no frames arrive either. A member that still sends frames is alive, and ends the stream itself
+  // if no bytes reach it (ServerStream::Watch).
   stalled_for_ = writing() && !wrote && !read ? stalled_for_ + interval : absl::ZeroDuration();
   if (stalled_for_ > options_.dead_after) return TimeOut("does not read the data sent to it");
   quiet_for_ = wrote ? absl::ZeroDuration() : quiet_for_ + interval;
@@ -199,7 +201,8 @@ void ClientStream::Fail(absl::Status why) {
   AwaitEnd();
   Break();
   if (context_ != nullptr) context_->TryCancel();
-  // The next attempt should start with another address if this one is slow.
+  // The stream failed while it was still connecting, so the next stream tries another IP address
+  // first.
   if (starting_) loop()->resolver().Skip(address_);
   if (!starting_ && idle()) {
     loop()->Post([self = self_] { self->OnBroken(); });
@@ -222,8 +225,8 @@ void ClientStream::Drain() { rpc_->Read(&dropped_, &drained_); }
 
 void ClientStream::OnFinished() {
   watch_.Cancel();
-  // Recognizes gRPC's timeouts for an attempt and for a ping, and the kernel's for unacknowledged
-  // data.
+  // Recognizes timeouts by their error text: gRPC's for connecting and for a ping, and the kernel's
+  // for unacknowledged data.
   for (const char* const words : {"Timeout", "timeout", "timed out"})
     timed_out_ |= absl::StrContains(status_.error_message(), words);
   if (!opened_ && !closing_) {

@@ -45,7 +45,8 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   struct Handlers {
     std::function<void()> on_open;  // connected, as far as gRPC can tell
     std::function<void(const ReceivedFrame&)> on_frame;
-    // The last call. Close suppresses it. kPermissionDenied: one side has refused the other.
+    // The last handler call; not made after Close. kPermissionDenied: one side has refused the
+    // other.
     std::function<void(absl::Status)> on_closed;
   };
 
@@ -93,7 +94,7 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> rpc_;
   ::grpc::Status status_;
   std::shared_ptr<TlsDial> dial_;  // per attempt; null: plain text
-  absl::Status refusal_;           // an attempt's TLS refusal; more useful than a later timeout
+  absl::Status refusal_;           // the first TLS refusal; reported instead of a later timeout
   const std::string address_;
   const char* const method_;
   absl::Status why_;

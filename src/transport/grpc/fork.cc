@@ -7,14 +7,16 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Whether gRPC was initialized at the last fork. A child records that in `inherited`.
+// `in_use_at_fork`: gRPC was initialized at this process's last fork. `inherited`: gRPC was
+// initialized at a fork that created this process or one of its ancestors.
 bool in_use_at_fork = false;
 bool inherited = false;
 
 const int kAtForkError = pthread_atfork([] { in_use_at_fork = grpc_is_initialized() != 0; },
                                         nullptr, [] { inherited = inherited || in_use_at_fork; });
 
-// False in the children of a process that called this, even if that process has shut gRPC down.
+// True in the first process that calls this function, and false in processes forked from it later.
+// Unlike `inherited`, this also detects a parent that used gRPC and shut it down before the fork.
 bool IsFirstProcess() {
   static const pid_t first = getpid();
   return getpid() == first;

@@ -12,7 +12,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Shorter frames are copied into a slice, which is cheaper than a new string for the next frame.
+// Frames below this size are copied for gRPC, so that their string can be reused. That is cheaper
+// than giving the string to gRPC and allocating a new one.
 constexpr std::size_t kCopyBelow = 2 << 10;
 
 // A string whose bytes gRPC reads. The last gRPC thread to use the bytes frees the string. gRPC's
@@ -37,7 +38,7 @@ void FrameQueue::BeginFrame() {
 }
 
 void FrameQueue::Split(std::size_t at) {
-  Require(!frames_.empty() && frames_.back().elements > 0, "a frame is split before an element");
+  Require(!frames_.empty() && frames_.back().elements > 0, "the frame to split has an element");
   Frame& last = frames_.back();
   Frame next{last.bytes.substr(at), 1};
   last.bytes = last.bytes.substr(0, at);  // also frees the memory
@@ -48,7 +49,7 @@ void FrameQueue::Split(std::size_t at) {
 void FrameQueue::RemoveLast(std::size_t size) {
   Require(!frames_.empty() && frames_.back().elements > 0 && frames_.back().bytes.size() >= size &&
               bytes_ >= size && elements_ > 0,
-          "only an appended element is taken back");
+          "RemoveLast removes an element that was appended");
   Frame& last = frames_.back();
   last.bytes.resize(last.bytes.size() - size);
   bytes_ -= size;
@@ -63,7 +64,7 @@ void FrameQueue::AppendAll(FrameQueue other) {
 }
 
 ::grpc::ByteBuffer FrameQueue::PopFrame() {
-  Require(!frames_.empty(), "a frame waits to be taken");
+  Require(!frames_.empty(), "PopFrame is called only on a non-empty queue");
   Frame frame = std::move(frames_.front());
   frames_.pop_front();
   Require(bytes_ >= frame.bytes.size() && elements_ >= frame.elements,

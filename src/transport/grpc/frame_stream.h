@@ -38,8 +38,8 @@ class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameS
   std::uint64_t frames_written() const { return frames_written_; }
   std::uint64_t frames_read() const { return frames_read_; }
 
-  // Whether the other side may still have to answer. In a burst, a stream that expects no answer
-  // can postpone its next Read until the next Write.
+  // Whether the other side may still owe an answer. If not, a busy stream can postpone its next
+  // Read until the next Write (Pacing::ReadAfter).
   enum class AnswerExpected : bool { kNo, kMaybe };
   void set_answer_expected(AnswerExpected expected) { answer_expected_ = expected; }
 

@@ -19,16 +19,17 @@ namespace {
 // that became due during a suspend runs soon afterwards.
 constexpr std::int64_t kLongestSleepNs = 1'000'000'000;
 
-// Each backstop alarm wakes one of gRPC's threads, so short sleeps share an alarm. Signals delay a
-// timer by twice this time at most.
+// The shortest delay of the backstop alarm, which ends a sleep that signals prolong (SetBackstop).
+// Each alarm wakes one of gRPC's threads, so several short sleeps share one alarm. Signals can
+// therefore delay a timer, by twice this time at most.
 constexpr std::int64_t kShortestBackstopNs = 10'000'000;
 
-// How long the loop's own thread waits for a caller to drive the loop again. Other events wait for
-// this time at most.
+// How long the loop's own thread pauses, in case a caller wants to drive the loop again. Events
+// that arrive during the pause wait for this time at most.
 constexpr std::chrono::milliseconds kPauseMax(1);
 
-// A turn handles at most this many events, within its time budget. An event may be a slow
-// handshake.
+// A turn handles at most this many gRPC events. It also has a time limit (TurnBudget), because one
+// event may be a slow TLS handshake.
 constexpr int kMaxEventsPerTurn = 256;
 
 }  // namespace
@@ -126,7 +127,7 @@ bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> 
   }
   const GrpcLoop* const outer = std::exchange(current_, this);
   begin();
-  work_.RunPosted();  // the request leaves before the sockets are polled
+  work_.RunPosted();  // sends the caller's request before the sockets are polled
   // The loop's own thread stays paused while calls of Drive follow each other. So each call must
   // run at least one turn.
   if (done()) RunTurn(MayWait::kNo);
@@ -141,7 +142,8 @@ void GrpcLoop::GiveBack() {
   const MutexLock lock = work_.Lock();
   driver_ = Driver::kNone;
   if (work_left) reclaim_ = true;
-  // Saves a wake-up where possible: the loop's own thread normally checks at intervals.
+  // Wakes the loop's own thread only if it is needed now or sleeps without a timeout. Otherwise
+  // that thread resumes by itself after its pause.
   if (reclaim_ || awaits_return_) resume_.notify_one();
 }
 
@@ -239,8 +241,8 @@ void GrpcLoop::RunTurn(MayWait may_wait) {
     event = pacing_.ShouldPollForMore() && further.TrySpend() && Poll(&tag, &ok);
   }
   work_.RunTurn();
-  // Callers that this turn woke may have made new calls already. Then the next turn is likely to
-  // write, so reads are postponed by one turn.
+  // Postpones the delayed Reads by one turn if other threads have posted work. That work is likely
+  // to Write, and a Write before the Read saves a window update.
   reads_postponed_ = !reads_postponed_ && !brief_.empty() && work_.has_inbox();
   if (!reads_postponed_) RunDelayed(&brief_, /*all=*/false);
   RunDelayed(&long_, /*all=*/false);
@@ -252,7 +254,7 @@ bool GrpcLoop::Poll(void** tag, bool* ok) {
   return queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT;
 }
 
-// True for an event. False if other work is due.
+// Waits for a gRPC event, and returns true if one arrived. False if other work or a timer is due.
 bool GrpcLoop::Wait(void** tag, bool* ok) {
   if (Poll(tag, ok)) return true;
   if (HasWork()) return false;
@@ -310,7 +312,8 @@ void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
   const Instant now = ReadMonotonicClocks();
   if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_))
     return;  // the alarm is due soon enough
-  // The event of a cancelled alarm ends this sleep at once, and the next sleep sets the alarm.
+  // The pending alarm is too late, and must be cancelled before it can be set again. The
+  // cancellation's event ends this sleep at once, and the next sleep sets the alarm.
   if (backstop_at_ != Instant::InfiniteFuture()) return backstop_.Cancel();
   backstop_at_ = now.PlusNs(after_ns);
   backstop_.Set(queue_.get(), gpr_time_from_nanos(after_ns, GPR_TIMESPAN), &backstop_over_);

@@ -42,7 +42,8 @@ class Tag {
 // operation has returned.
 class QueueUser {
  public:
-  // Cancels the pending operations soon, and silently. May be called more than once.
+  // Cancels the pending operations soon, because the loop is stopping. May be called more than
+  // once.
   virtual void Abandon() = 0;
 
  protected:
@@ -174,7 +175,7 @@ class GrpcLoop final : public Loop {
   // Ends a sleep that signals keep prolonging (see SetBackstop). The alarm must live until its
   // event has returned: gRPC 1.51 has a use-after-free if an alarm is destroyed while it fires.
   ::grpc::Alarm backstop_;
-  Instant backstop_at_ = Instant::InfiniteFuture();  // while `backstop_` is pending
+  Instant backstop_at_ = Instant::InfiniteFuture();  // when `backstop_` fires, if it is set
   Tag backstop_over_{[this](bool) { backstop_at_ = Instant::InfiniteFuture(); }};
 
   Resolver resolver_{this};

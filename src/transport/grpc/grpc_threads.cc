@@ -12,8 +12,8 @@
 namespace tenure::grpc_transport {
 
 absl::Status StartGrpcThreads() {
-  // Threads outside the pool: two executors, two for timers, two for the event engine's timers, and
-  // two to spare.
+  // The threads that gRPC starts besides its pool: two executors, two for timers, and two for the
+  // event engine's timers. Two more are a safety margin.
   constexpr int kThreadsBesidesPool = 8;
   static std::mutex mutex;
   static const std::shared_ptr<::grpc::Channel>* kept = nullptr;
@@ -21,7 +21,8 @@ absl::Status StartGrpcThreads() {
   if (kept != nullptr) return absl::OkStatus();
   const int pool = std::clamp(static_cast<int>(gpr_cpu_num_cores()), 2, 32);
   if (absl::Status room = CheckRoomForThreads(pool + kThreadsBesidesPool); !room.ok()) return room;
-  // Without credentials gRPC makes a "lame" channel, which never connects.
+  // A channel that is never destroyed keeps gRPC's threads running. Without credentials it is a
+  // "lame" channel, which never connects.
   kept = new std::shared_ptr<::grpc::Channel>(::grpc::CreateChannel("", nullptr));
   return absl::OkStatus();
 }

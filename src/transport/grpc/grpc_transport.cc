@@ -242,8 +242,8 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
 // Closes streams that sent no hello in time, or have been silent for too long. Sends keep-alives on
 // the other streams.
 void GrpcTransport::WatchStreams() {
-  // The other side ends a silent stream after its own timeout, however long this member's timeouts
-  // are.
+  // The other side closes a stream that is silent for this time by default. So keep-alives must be
+  // sent more often, however long this member's own timeouts are.
   constexpr absl::Duration kRemoteTimeout = absl::Seconds(5);
   const absl::Duration interval = std::min({options_.hello_timeout, options_.silence_timeout,
                                             options_.stall_timeout, kRemoteTimeout}) /
@@ -402,7 +402,7 @@ bool GrpcTransport::SendBack(const Envelope& envelope) {
   const std::size_t size =
       queue.Append([&](std::string* frame) { wire::AppendEnvelope(envelope, frame); });
   if (size > link_options_.max_message_bytes)
-    queue.RemoveLast(size);  // the peer would close the connection
+    queue.RemoveLast(size);  // drops it: the peer would close the stream on an oversized frame
   stream.FlushSoon();
   return true;
 }
@@ -413,7 +413,8 @@ absl::Status GrpcTransport::Trouble(absl::string_view peer) const {
   if (link == peers_.end()) return absl::OkStatus();
   absl::Status trouble = link->second->Trouble();
   if (!trouble.ok() || !link->second->answered() || return_paths_.contains(peer)) return trouble;
-  // Such a peer can follow this member, but cannot forward requests to it or ask for its vote.
+  // The peer answers on this member's stream, but has opened no stream of its own. It can follow
+  // this member, but cannot forward requests to it or ask for its vote.
   return absl::UnavailableError(
       absl::StrCat("it answers, but does not connect to ", self_.address, " itself"));
 }
@@ -460,7 +461,8 @@ absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFram
     loop_->pacing().AddInFlight(1);
   }
   loop_->pacing().MarkActive();
-  // The next answer will carry the window update, so reading can wait for it.
+  // While requests are unanswered, the next Read can wait for the next reply. That write also
+  // carries the HTTP/2 window update, which saves a packet.
   incoming.stream->set_answer_expected(client.in_flight > 0 ? ServerStream::AnswerExpected::kNo
                                                             : ServerStream::AnswerExpected::kMaybe);
   sink_->OnClientRequests(incoming.client, std::move(frame->requests));
@@ -468,7 +470,8 @@ absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFram
 }
 
 // A client with a session is recognized by kListen, which it sends on connecting, or by `reserved`
-// requests (renew, release, close). Read-only clients are tolerated, because they soon disconnect.
+// requests (renew, release, close). A client that does not write may also use a reserved
+// connection, because it soon disconnects.
 absl::Status GrpcTransport::CheckRoom(Client& client, const std::vector<ClientRequest>& requests) {
   if (client.has_session || !client.stream->from_reserve()) return absl::OkStatus();
   bool writes = false;
@@ -478,7 +481,8 @@ absl::Status GrpcTransport::CheckRoom(Client& client, const std::vector<ClientRe
   }
   if (client.has_session || !writes) return absl::OkStatus();
   ++refused_clients_;
-  // Only this case ends a client's stream with this code, so the client knows that no write ran.
+  // A member ends a client's stream with kFailedPrecondition only here. So the client knows that
+  // none of its writes ran.
   return absl::FailedPreconditionError(NoRoomMessage(options_.max_connections));
 }
 

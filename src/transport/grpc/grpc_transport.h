@@ -57,7 +57,7 @@ class GrpcTransport final : public Transport {
   struct Client {
     std::shared_ptr<ServerStream> stream;
     std::size_t in_flight = 0;  // requests without an answer
-    bool has_session = false;   // known only for clients that use the reserve
+    bool has_session = false;   // tracked only for clients on a reserved connection
   };
   enum class StreamKind : std::uint8_t { kPeer, kClient };
   // An accepted stream of either kind.
@@ -76,7 +76,8 @@ class GrpcTransport final : public Transport {
   void OnClosed(ServerStream* stream);
   absl::Status OnPeerFrame(Incoming& incoming, const ReceivedFrame& frame);
   void DeliverEnvelopes(const MemberId& from, std::vector<Envelope> envelopes);
-  // Sends on the stream that the peer opened. False if that stream is missing, closed or full.
+  // Sends on the stream that the receiver's incarnation opened. False if that stream is missing,
+  // closed or full.
   bool SendBack(const Envelope& envelope);
   absl::Status OnPeerHello(Incoming& incoming, const wire::PeerHello& hello);
   absl::Status OnClientFrame(Incoming& incoming, const ReceivedFrame& frame);

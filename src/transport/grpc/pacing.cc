@@ -76,7 +76,8 @@ void Pacing::NoteWaiter(bool waits) {
 
 Pacing::NextRead Pacing::ReadAfter(std::size_t bytes, bool answer_expected) const {
   if (!rules_.read_late) return NextRead::kAtOnce;
-  // More data is likely to follow a long frame, so a separate window update pays off.
+  // More data is likely to follow a long frame. So reading soon is worth a separate HTTP/2 window
+  // update.
   if (bytes >= kLongFrameBytes) return NextRead::kAfterTurn;
   return answer_expected || !InBurst() ? NextRead::kBeforeSleep : NextRead::kLater;
 }

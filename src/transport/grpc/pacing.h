@@ -21,11 +21,12 @@ class Pacing {
     // The longest busy-polling after a turn that carried operations. Polling keeps the thread awake
     // for an answer that is microseconds away. An idle loop never polls. Zero: no polling.
     absl::Duration poll = absl::Microseconds(300);
-    // Let a lone blocking caller run the loop, which saves two wake-ups. Sockets may then be polled
-    // up to a millisecond late, so use this only if nothing else depends on them.
+    // Let a lone blocking caller run the loop on its own thread, which saves two wake-ups. Between
+    // its calls, sockets may be polled up to a millisecond late. That suits a client, but not a
+    // member.
     bool lend = false;
-    // Start the next read with the next write, which carries the window update. That saves a
-    // packet.
+    // Delay a stream's next read until its next write. The write then carries the HTTP/2 window
+    // update, which saves a packet.
     bool read_late = true;
     // While at most one operation is under way, handle an event before polling for the next event.
     bool work_first = true;
@@ -52,7 +53,7 @@ class Pacing {
   // polls.
   static absl::Duration PollFor(absl::Duration spin);
 
-  // Follows rules.WithoutThoseOff().
+  // Applies `rules`, except for those that TENURE_PACING_OFF switches off (WithoutThoseOff).
   explicit Pacing(const Rules& rules);
 
   // ---- From the loop's thread only
@@ -102,8 +103,9 @@ class Pacing {
   static constexpr std::size_t kManyElements = 256;
   // The polling limit outside a burst. Only back-to-back operations get the full Rules::poll.
   static constexpr std::int64_t kFirstPollNs = 50'000;
-  // The longest gap between two active turns of a burst. It exceeds the longest poll, so that a
-  // burst is also detected where slow wake-ups spread operations apart. Polling closes such gaps.
+  // The longest gap between two active turns of a burst. It exceeds the default Rules::poll, so
+  // that a burst is also detected on a machine where slow wake-ups spread operations apart. The
+  // longer polling of a burst then avoids those wake-ups.
   static constexpr std::int64_t kBurstGapMaxNs = 1'000'000;
   static constexpr int kBurstTurns = 8;
 

@@ -9,8 +9,9 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Longer attempts would delay reconnecting after a partition, because TCP retransmits its SYN with
-// exponential back-off.
+// Repeated timeouts lengthen the stream's timeouts up to this factor. Longer attempts to connect
+// would delay reconnecting after a partition, because TCP retransmits its SYN with exponential
+// back-off.
 constexpr int kTimeoutFactorMax = 4;
 
 }  // namespace
@@ -61,7 +62,7 @@ void PeerLink::Connect() {
             .from_name = self_.name, .from_incarnation = self_.incarnation, .to_name = peer_.name},
         frame);
   });
-  stream_->outgoing().EndFrame();  // on a slow link, long messages would make the hello late
+  stream_->outgoing().EndFrame();  // the hello gets its own frame, so long messages cannot delay it
   if (!disconnected_queue_.empty()) stream_->outgoing().AppendAll(std::move(disconnected_queue_));
   disconnected_queue_.Clear();
 }
@@ -110,10 +111,11 @@ std::string PeerLink::NextAddress() const {
 }
 
 void PeerLink::OnClosed(const absl::Status& why) {
-  // Keeps only errors from the newest address. Earlier addresses fail because the peer has moved.
+  // Reports only errors from the peer's newest address. Errors from earlier addresses are expected,
+  // because the peer has moved.
   if (address_ == peer_.address) trouble_ = why;
-  // The fallback to plain text lasts for one connection, because the peer may get a certificate
-  // during a rollout.
+  // If the peer has no TLS, the next connection uses plain text. The connection after that tries
+  // TLS again, because the peer may get a certificate during a rollout.
   plain_text_ = SpeaksPlainText(why) && !options_.require_tls;
   if (remote_id_.empty()) address_ = NextAddress();  // no peer of that name answered
   failures_ = remote_id_.empty() ? failures_ + 1 : 0;
@@ -161,8 +163,8 @@ bool PeerLink::MakeRoom() {
   if (connected_) {
     return queue.elements() < options_.queue_messages && queue.bytes() < options_.queue_bytes;
   }
-  // During an attempt the queue begins with the hello, which must stay. So the new message is
-  // dropped.
+  // Between attempts to connect, a full queue is emptied to make room. During an attempt the queue
+  // begins with the hello, which must stay, so the new message is dropped instead.
   const bool full =
       queue.elements() >= kDisconnectedQueueMessages || queue.bytes() >= kDisconnectedQueueBytes;
   if (full && stream_ == nullptr) {

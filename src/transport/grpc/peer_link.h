@@ -52,7 +52,8 @@ class PeerLink {
 
   bool connected() const { return connected_; }
   bool answered() const { return !remote_id_.empty(); }  // the peer has said hello on this stream
-  // Why the last attempt failed. OK while the peer is connected, and during the first attempt.
+  // Why the last connection to the peer's newest address failed or ended. OK before the first
+  // failure, and while the peer's hello has arrived on the current stream.
   absl::Status Trouble() const { return remote_id_.empty() ? trouble_ : absl::OkStatus(); }
   std::uint64_t dropped() const { return dropped_; }
   std::size_t queued_bytes() { return stream_ == nullptr ? 0 : stream_->outgoing().bytes(); }

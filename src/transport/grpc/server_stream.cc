@@ -8,8 +8,9 @@ namespace {
 // How long the last Write and the status may take. After that the call is cancelled, and the other
 // side does not learn the reason.
 constexpr absl::Duration kLastWriteTimeout = absl::Seconds(1);
-// The lowest rate at which an incomplete frame keeps a stream open. Slower traffic only delays the
-// silence timeout. That includes the pings that gRPC sends even for a hung process.
+// Every this many bytes of an incomplete frame extend the silence timeout by a second. So slower
+// traffic cannot keep a stream open. An example is the pings that gRPC sends even for a hung
+// process.
 constexpr std::int64_t kBytesPerSecondMin = 4000;
 // A stream that has written nothing for this time sends an empty frame.
 constexpr absl::Duration kKeepAliveAfter = absl::Seconds(1);

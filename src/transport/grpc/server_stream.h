@@ -20,7 +20,7 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
     // A stream was opened. Answer with Begin or Close. Accept may be called again now.
     std::function<void(const std::shared_ptr<ServerStream>&)> on_accepted;
     std::function<void(ServerStream*, const ReceivedFrame&)> on_frame;
-    // The last call. It also follows Close, but is never made from inside Close.
+    // The last handler call. It also follows Close, but is never made from inside Close.
     std::function<void(ServerStream*)> on_closed;
   };
 
@@ -51,7 +51,8 @@ class ServerStream final : public FrameStream<::grpc::GenericServerAsyncReaderWr
 
   bool closing() const { return closing_; }
   const absl::Status& why() const { return why_; }
-  // When the last frame arrived, plus a credit for the bytes of the next frame that have arrived.
+  // When the last frame arrived, moved forward for the bytes of the next frame that have arrived
+  // since. So a long frame on a slow link does not count as silence.
   Instant last_heard() const { return last_heard_; }
   // Call at intervals after NoteHello. Updates last_heard(), and sends a keep-alive if one is due.
   void Watch(Instant now);

@@ -16,8 +16,9 @@
 
 namespace tenure::grpc_transport {
 
-// All calls come from the loop's thread. A busy loop skips the turns that it misses. So any other
-// message waits at most for the few throttled clients of one turn.
+// All calls come from the loop's thread. In each turn, kBetweenTurns apart, a few throttled clients
+// are read. A busy loop does not catch up on missed turns. So other messages wait at most for the
+// clients of one turn.
 class SlowClients {
  public:
   static constexpr absl::Duration kBetweenTurns = absl::Milliseconds(1);
@@ -52,7 +53,8 @@ class SlowClients {
 
  private:
   static constexpr std::uint64_t kRefusedAtFullSpeed = 10;
-  // Each client is read within this many turns, as clients reconnect after a second of silence.
+  // Each throttled client is read within this many turns (half a second), because a client
+  // reconnects after a second of silence.
   static constexpr std::size_t kTurnsForAll = 500;
 
   struct Refused {

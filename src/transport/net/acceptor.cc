@@ -32,8 +32,8 @@ namespace {
 constexpr int kBacklog = 1024;
 constexpr unsigned kDeadAfterMs = 10'000;
 constexpr std::uint64_t kHurryBytes = 256 << 10;
-// Limits peeks, because each peek parses all bytes again. Even the longest ClientHello arrives in
-// fewer TCP segments.
+// How often a connection's first bytes may be peeked at before it is closed. Each peek parses all
+// bytes again. Even the longest ClientHello arrives in fewer TCP segments.
 constexpr int kPeeksMax = 64;
 // How many times Limits::handshake_timeout a TLS handshake may take while it makes progress.
 constexpr int kHandshakeStepsMax = 4;
@@ -167,8 +167,8 @@ std::shared_ptr<Connection> Acceptor::Find(absl::string_view name) {
     const auto found = connections_.find(*socket);
     return found == connections_.end() ? nullptr : found->second;
   }
-  // Connections to two addresses of this host may have the same remote address. The right
-  // connection has just opened its first stream, so it has no hello yet.
+  // Two connections to different addresses of this host may have the same remote address. The
+  // caller's connection has just opened its first stream, so a match without a hello is preferred.
   std::shared_ptr<Connection> found;
   for (const auto& [fd, connection] : connections_) {
     if (remote.empty() || connection->remote_ != remote) continue;
@@ -244,8 +244,9 @@ void Acceptor::Accepted(int fd) {
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kDeadAfterMs, sizeof(kDeadAfterMs));
   auto connection = std::make_shared<Connection>();
   Room room = RoomFor(fd);
-  // Evicts up to two connections, so that the count falls. The limit is needed because gRPC frees
-  // their descriptors only later.
+  // If room is short, evicts connections without a hello: two for each new connection, so that
+  // their number falls. The loop needs this bound, because gRPC closes an evicted socket only
+  // later, and RoomFor may not improve until then.
   for (int ended = 0; ended < 2 && room != Room::kForAll && EvictStranger(); ++ended) {
     room = RoomFor(fd);
   }
@@ -263,7 +264,8 @@ void Acceptor::Accepted(int fd) {
   {
     std::lock_guard<std::mutex> lock(mutex_);
     std::shared_ptr<Connection>& slot = connections_[fd];
-    // gRPC has closed the earlier socket with this number.
+    // If the map still has a connection with this descriptor, gRPC has closed that connection's
+    // socket.
     if (slot != nullptr) Drop(*slot);
     slot = connection;
   }
@@ -292,7 +294,8 @@ void Acceptor::PeekFirstBytes(int fd) {
     case Protocol::kUnknownYet:
       return;
     case Protocol::kOlderTls:
-      // Unread bytes would make the close a reset, which may overtake the alert.
+      // Reads the hello first. Closing a socket with unread bytes sends a TCP reset, and the client
+      // might then lose the alert.
       recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
       send(fd, kVersionAlert.data(), kVersionAlert.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
       on_refused_(connection->remote_, absl::PermissionDeniedError("it does not offer TLS 1.3"));
@@ -321,15 +324,15 @@ void Acceptor::BeginHandshakes() {
     Connection& connection = *connections_.at(*fd);
     connection.queued_ = false;
     connection.no_hello_since_ =
-        ReadMonotonicClocks();  // the time in the queue is not held against it
+        ReadMonotonicClocks();  // the timeout starts again after the wait in the queue
     on_accepted_(*fd, /*tls=*/true);
   }
 }
 
-// The time between two scans of the connections. It bounds how much data can arrive unchecked,
-// because only one thread receives. The interval is shorter while a connection has much unfinished
-// data. It is longer with many connections, and also if all belong to peers, so that an idle
-// cluster rarely wakes.
+// The time between two scans of the connections. Only the loop's thread receives, at a limited
+// rate, so this time bounds how much data arrives between two checks of the size limits. The
+// interval is shorter while a connection has much data of an incomplete frame. It is longer with
+// many connections, and also if all belong to peers, so that an idle cluster rarely wakes.
 absl::Duration Acceptor::Interval() const {
   if (hurry_) return absl::Milliseconds(5);
   return std::max(absl::Milliseconds(peers_only_ ? 50 : 20),

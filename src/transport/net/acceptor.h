@@ -27,7 +27,8 @@
 
 namespace tenure::grpc_transport {
 
-// An accepted connection. Its streams report here from the loop's thread.
+// An accepted connection. Its streams report their frames and hellos to this object, from the
+// loop's thread.
 class Connection {
  public:
   // A whole frame has arrived.
@@ -95,8 +96,8 @@ class Acceptor {
   };
   // Takes ownership of each new socket. Runs on the acceptor's thread.
   using OnAccepted = std::function<void(int fd, bool tls)>;
-  // Reports a TLS connection that ended before its first whole frame. Runs on the acceptor's
-  // thread, and must not call the acceptor.
+  // Reports a TLS connection that ended before its first whole frame, or that does not offer TLS
+  // 1.3. Runs on the acceptor's thread, and must not call the acceptor.
   using OnRefused = std::function<void(const std::string& remote, const absl::Status& why)>;
 
   // Binds the address.
@@ -158,7 +159,7 @@ class Acceptor {
   // Only the acceptor's thread changes `connections_`, so that thread reads without the mutex.
   std::mutex mutex_;
   std::unordered_map<int, std::shared_ptr<Connection>> connections_;  // by gRPC's socket
-  bool hurry_ = false;       // a connection has much unfinished data
+  bool hurry_ = false;       // a connection has much data of an incomplete frame
   bool peers_only_ = false;  // all connections belong to peers
   std::thread::id runner_;   // the thread in Run()
   std::thread thread_;

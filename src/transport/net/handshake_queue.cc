@@ -12,7 +12,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A HelloRetryRequest has about 100 bytes. The answer with a certificate has far more.
+// Tells the server's two possible answers apart by size. A request for a second hello
+// (HelloRetryRequest) has about 100 bytes. The signed answer with a certificate has far more.
 constexpr std::uint64_t kSignedAnswerBytesMin = 256;
 
 // From the kernel's include/net/tcp_states.h.
@@ -69,7 +70,8 @@ std::optional<int> HandshakeQueue::Next() {
 std::size_t HandshakeQueue::CountUnread() {
   std::erase_if(unsigned_, [](int socket) {
     const tcp_info info = TcpInfoOf(socket);
-    // gRPC also signs for a client that has closed its side.
+    // CLOSE_WAIT counts as open, because gRPC still computes the signature for a client that has
+    // closed its side.
     const bool open = info.tcpi_state == kTcpEstablished || info.tcpi_state == kTcpCloseWait;
     return !open || info.tcpi_bytes_acked + QueuedBytes(socket, SIOCOUTQ) >= kSignedAnswerBytesMin;
   });

@@ -25,7 +25,8 @@ namespace tenure::grpc_transport {
 // Owns no socket. Used on one thread.
 class HandshakeQueue {
  public:
-  // Limits for the sockets that gRPC has but has not read, and for open handshakes with two hellos.
+  // kUnreadMax: how many sockets gRPC may have whose ClientHello it has not read yet. kUnsignedMax:
+  // a handshake with two hellos begins only while fewer handshakes await the server's signature.
   static constexpr std::size_t kUnreadMax = 2;
   static constexpr std::size_t kUnsignedMax = 16;
 
@@ -46,20 +47,20 @@ class HandshakeQueue {
   bool empty() const { return queues_.empty(); }
 
  private:
-  using Key = std::pair<bool, std::string>;  // two hellos, and the host
+  using Key = std::pair<bool, std::string>;  // whether the client needs two hellos, and its host
   struct HostQueue {
     std::deque<Sockets> waiting;
     bool newest_next = false;
   };
 
-  // Removes handshakes from `unsigned_` that gRPC has signed. Returns how many of the rest are
-  // unread.
+  // Removes signed handshakes and closed connections from `unsigned_`. Returns how many of the
+  // remaining sockets have bytes that gRPC has not read.
   std::size_t CountUnread();
 
   std::map<Key, HostQueue> queues_;
   std::unordered_map<int, Key> keys_;  // of all queued connections, by duplicate
   Key served_;                         // the queue that was served last
-  std::vector<int> unsigned_;          // duplicates of sockets that gRPC has yet to sign for
+  std::vector<int> unsigned_;  // duplicates of the sockets whose handshake gRPC has yet to sign
 };
 
 }  // namespace tenure::grpc_transport

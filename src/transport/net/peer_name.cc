@@ -25,7 +25,8 @@ std::string RemoteIn(absl::string_view name) {
   }
   const HostPort parts(name);
   if (parts.port.empty()) return "";
-  // An interface or the closing bracket may follow the address.
+  // Cuts off the IPv6 interface ("%25...") and the closing bracket ("]" or "%5D") after the
+  // address.
   return absl::StrCat(parts.host.substr(0, parts.host.find_first_of("%]")), " ", parts.port);
 }
 

@@ -15,7 +15,7 @@
 
 namespace tenure::grpc_transport {
 
-// An IPv4 or IPv6 address, without a port and without brackets.
+// True if `host` is an IPv4 or IPv6 address, without a port and without brackets.
 bool IsIpAddress(const std::string& host);
 
 // The host of an address, without its port and without the brackets of IPv6.
@@ -60,7 +60,7 @@ class Resolver {
 
  private:
   struct Name {
-    int lookups = 0;   // under way
+    int lookups = 0;   // how many lookups are under way
     Instant retry_at;  // from then on, Resolve starts another lookup in parallel
     std::vector<Done> waiting;
     Addresses found = std::vector<std::string>();

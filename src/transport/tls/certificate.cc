@@ -96,7 +96,8 @@ std::string OutOfDate(const Chain& chain, absl::Time now) {
   return "";
 }
 
-// Tools for automatic renewal act before this warning: at half or two thirds of the lifetime.
+// Tools for automatic renewal replace a certificate after half or two thirds of its lifetime. So
+// this warning appears only if such a renewal has failed.
 std::string ExpiresSoon(const Chain& chain, absl::Time now) {
   for (const auto& certificate : chain) {
     const ASN1_TIME* const end = X509_get0_notAfter(certificate.get());

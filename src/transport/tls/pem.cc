@@ -86,7 +86,8 @@ Decoded<T> Decode(absl::string_view bytes, absl::string_view label, absl::string
 
 bool HasEncryptedKey(absl::string_view bytes) {
   for (const PemBlock& block : BlocksIn(bytes, "PRIVATE KEY")) {
-    // In the label (RFC 7468, 11), or in the header Proc-Type (RFC 1421, 4.6.1.1).
+    // An encrypted key has the word in its label (RFC 7468, 11), or in its Proc-Type header (RFC
+    // 1421, 4.6.1.1).
     if (absl::StrContains(block.text, "ENCRYPTED")) return true;
   }
   const Owned<X509_SIG, X509_SIG_free> der(d2i_PKCS8_bio(ReaderOf(bytes).get(), nullptr));

@@ -29,7 +29,7 @@ Decoded<X509> CertificatesIn(absl::string_view bytes);
 Decoded<X509_CRL> RevocationListsIn(absl::string_view bytes);
 absl::StatusOr<std::shared_ptr<EVP_PKEY>> KeyIn(absl::string_view bytes);
 
-// The key, if there is one, and then the certificates.
+// Encodes the key, unless it is null, and then the certificates as one PEM text.
 std::string ToPem(const Chain& chain, EVP_PKEY* key = nullptr);
 
 // Removes byte-order marks. For UTF-16 with such a mark, keeps only the low byte of each unit,

@@ -49,8 +49,8 @@ absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
 
 absl::Status Tls::BeginAs(const std::string& member) {
   const Chain own = checked_.content()->own.chain;
-  // Certificates often list n1, n1.tenure and n1.tenure.prod.svc. Only the longest name tells
-  // clusters apart.
+  // Finds this member's longest DNS name. Certificates often list n1, n1.tenure and
+  // n1.tenure.prod.svc, and only the longest name tells clusters apart.
   std::string full = member;
   bool found = false;
   for (const std::string& name :
@@ -95,8 +95,9 @@ std::shared_ptr<::grpc::ServerCredentials> Tls::ForServer() const {
       std::make_shared<::grpc::experimental::FileWatcherCertificateProvider>(
           copy.empty() ? files_.key : copy, copy.empty() ? files_.cert : copy, kRefreshSeconds));
   options.watch_identity_key_cert_pairs();
-  // CheckClient and CheckMember verify the certificate later, to tell the other side the reason.
-  // TLS still proves possession of the key.
+  // gRPC accepts any certificate. CheckClient and CheckMember verify it after the handshake, so
+  // that the other side can be told the reason for a refusal. TLS still proves possession of the
+  // key.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
   // The verifier keeps this object alive, and so keeps the file `copy` open while gRPC reads it.
   options.set_certificate_verifier(

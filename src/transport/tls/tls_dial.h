@@ -21,14 +21,14 @@ namespace tenure::grpc_transport {
 // Must be held by a shared_ptr. Thread-safe.
 class TlsDial : public std::enable_shared_from_this<TlsDial> {
  public:
-  // Accepts only a server that is certified as `member`, or as `host` if `member` is empty. A
-  // client reads its files again here.
+  // Accepts only a server that is certified as `member`, or as `host` if `member` is empty. In a
+  // client, the constructor also reads the TLS files again.
   TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const std::string& member = "");
 
-  // For gRPC.
+  // The credentials for a gRPC channel.
   std::shared_ptr<::grpc::ChannelCredentials> Credentials();
-  // For a socket. This object must outlive the result. Null if OpenSSL refuses this process's
-  // certificate.
+  // The OpenSSL state for a connection without gRPC. This object must outlive the result. Null if
+  // OpenSSL refuses this process's certificate.
   Owned<SSL, SSL_free> NewSsl();
 
   // After a failure that OpenSSL or gRPC describes as `error`: kPermissionDenied with the cause if
@@ -36,8 +36,8 @@ class TlsDial : public std::enable_shared_from_this<TlsDial> {
   absl::Status Refusal(absl::string_view error) const;
 
   // Call regularly while the connection is open. Checks at most once a second. kUnavailable: the
-  // server's certificate has expired or was revoked, so connect again. A client with revocation
-  // lists reads its files again here.
+  // server's certificate has expired, was revoked, or lost its trusted authority, so connect again.
+  // A client with revocation lists reads its files again here.
   absl::Status Recheck(Instant now);
 
  private:

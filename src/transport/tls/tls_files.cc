@@ -26,7 +26,8 @@ absl::Status InFile(const char* option, const std::string& file, const absl::Sta
   return absl::InvalidArgumentError(absl::StrCat(option, ": '", file, "' ", fault.message()));
 }
 
-// Only the `first` read waits for a pipe, such as that of `--tls-key=<(COMMAND)`.
+// Only the `first` read blocks if the file is a pipe, as with `--tls-key=<(COMMAND)`. Later reads
+// would block forever, because the pipe's writer is gone.
 absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& file, bool first) {
   if (file.empty()) {
     return absl::InvalidArgumentError(
@@ -100,7 +101,7 @@ absl::Status CheckedFiles::Refresh() {
     note("tls_crl", fault);
     unusable.Update(fault);  // a damaged list would let revoked certificates in
   }
-  note("tls_cert", LoadOwn(refreshing, next.get()));  // last, because its check uses the others
+  note("tls_cert", LoadOwn(refreshing, next.get()));  // last: checked against the other files
   if (first_ && !unusable.ok()) return unusable;
   next->fault =
       faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
@@ -148,8 +149,8 @@ absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next
     if (pair.ok()) pending_ = *std::move(pair);
   }
   if (!pending_.has_value()) return seen.fault;
-  // Checked on each refresh: the certificate's start date may arrive, or its authority may be
-  // added.
+  // A rejected new certificate is checked again on each refresh, because its start date may arrive,
+  // or its authority may be added.
   if (const absl::Status good = CheckRenewal(*next, pending_->chain); !good.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_cert: in '", files_.cert, "' ", good.message()));
@@ -182,8 +183,8 @@ absl::StatusOr<KeyPair> CheckedFiles::Pair(Chain chain, const std::string& key_b
   return KeyPair{std::move(chain), *std::move(key), std::move(pem)};
 }
 
-// Refuses a new certificate only for a check that the current certificate passes. So the process
-// can always replace a certificate that its peers reject.
+// Refuses a new certificate only if it fails a check that the current certificate passes. So a
+// current certificate that peers already reject never blocks its own replacement.
 absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const Chain& renewed) const {
   const Chain& earlier = content.own.chain;
   if (earlier.empty()) return absl::OkStatus();

@@ -53,7 +53,8 @@ struct TlsContent {
   absl::Status fault;
 };
 
-// Thread-safe. Only Refresh reads files, and only PathOfOwn can block on a running Refresh.
+// Thread-safe. Only Refresh reads files. While Refresh runs, PathOfOwn and another Refresh wait for
+// it; the other methods do not.
 class CheckedFiles {
  public:
   explicit CheckedFiles(TlsFiles files) : files_(std::move(files)) {}
@@ -68,11 +69,12 @@ class CheckedFiles {
 
   // From now on, a new certificate of this process must be valid for `member`, such as "n1.DOMAIN".
   void RenewAs(std::string member);
-  // Whether other members with this `trust` accept `own`. Returns the verified chain.
+  // Verifies this process's chain `own` as another member with this `trust` would, and returns the
+  // verified chain. In a client (no RenewAs), returns `own` unchecked.
   absl::StatusOr<Chain> VerifyOwn(const Trust& trust, const Chain& own) const;
 
-  // The path of an in-memory file that always holds KeyPair::pem. Empty if this process has no
-  // /proc.
+  // The path of an in-memory file that always holds the current KeyPair::pem. Empty if that file
+  // cannot be created, or cannot be read through /proc.
   std::string PathOfOwn();
 
  private:

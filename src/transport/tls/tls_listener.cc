@@ -34,7 +34,8 @@ TlsListener::TlsListener(::grpc::ServerBuilder& builder,
 
 absl::Status TlsListener::CheckGrpc() { return absl::OkStatus(); }
 
-// After any other failure gRPC owns the socket already (AcceptConnectedFd in chttp2_server.cc).
+// Closes the socket only for kUnimplemented. After any other failure gRPC owns the socket already
+// (AcceptConnectedFd in chttp2_server.cc).
 void TlsListener::Accept(int socket) {
   if (absl::IsUnimplemented(listener_->AcceptConnectedFd(socket))) close(socket);
 }

@@ -99,7 +99,8 @@ void Trust::SetRevocationLists(const std::vector<std::shared_ptr<X509_CRL>>& lis
     void* const signer =
         X509_CRL_get_ext_d2i(list.get(), NID_authority_key_identifier, nullptr, nullptr);
     revocations_.push_back({list, {static_cast<AUTHORITY_KEYID*>(signer), AUTHORITY_KEYID_free}});
-    // Otherwise the first look-up would sort the list, on a Loop.
+    // Sorts the list now. Otherwise OpenSSL would sort it in the first look-up, which would block a
+    // Loop.
     sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(list.get()));
   }
 }
@@ -158,12 +159,14 @@ absl::Status Trust::CheckAuthority(const Chain& verified) const {
 bool Trust::IsRevoked(X509* certificate) const {
   const ASN1_OCTET_STRING* const issuer_key = X509_get0_authority_key_id(certificate);
   return std::any_of(revocations_.begin(), revocations_.end(), [&](const RevocationList& each) {
-    // An authority and its successor often have the same name.
+    // Skips a list that another key has signed. The issuer's name is not enough, because an
+    // authority and its successor often have the same name.
     if (issuer_key != nullptr && each.signer != nullptr && each.signer->keyid != nullptr &&
         ASN1_OCTET_STRING_cmp(issuer_key, each.signer->keyid) != 0) {
       return false;
     }
-    // Compares the issuer's name and the serial number. 2 means "removed from the list".
+    // Looks the certificate up by its issuer's name and serial number. 1 means revoked; 2 means
+    // that the revocation was withdrawn.
     X509_REVOKED* entry = nullptr;
     return X509_CRL_get0_by_cert(each.list.get(), &entry, certificate) == 1;
   });

@@ -41,7 +41,7 @@ class Socket {
   // Both return the number of bytes transferred, or 0 if the call would block.
   absl::StatusOr<std::size_t> Write(absl::string_view bytes);
   absl::StatusOr<std::size_t> Read(char* bytes, std::size_t size);
-  // Call regularly. Fails once the other side's certificate has expired or was revoked.
+  // Call regularly. Fails once the server's certificate is no longer valid (TlsDial::Recheck).
   absl::Status Recheck(Instant now) {
     return dial_ == nullptr ? absl::OkStatus() : dial_->Recheck(now);
   }

@@ -125,7 +125,7 @@ absl::StatusOr<bool> SocketCall::Exchange(Socket& socket, Http2Call& call) {
   const absl::StatusOr<std::size_t> written = socket.Write(call.outgoing());
   if (written.ok()) call.Written(*written);
   if (absl::IsPermissionDenied(written.status()))
-    return written.status();  // a read would add nothing
+    return written.status();  // a TLS refusal already gives the reason
   const absl::StatusOr<std::size_t> read = MayRead() ? Read(socket, call) : 0;
   if (!read.ok()) return read.status();
   // After a failed write, keeps reading: the server's final status explains more than the errno.

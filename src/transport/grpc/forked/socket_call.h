@@ -28,7 +28,7 @@ class SocketCall {
     std::string address;  // used as :authority, for the TLS host check, and in errors
     std::string method;
     std::string hello;                             // the first frame
-    absl::Duration connect_timeout;                // to each IP address
+    absl::Duration connect_timeout;                // for each IP address
     absl::Duration dead_after;                     // how long the server may stay unresponsive
     absl::Duration keep_alive = absl::Seconds(3);  // the longest time without a frame to the server
     std::shared_ptr<const Tls> tls;
@@ -37,7 +37,7 @@ class SocketCall {
   // on_closed.
   struct Handlers {
     std::function<void(absl::string_view frame)> on_frame;  // call Handled() for each frame
-    std::function<void(absl::Status why)> on_closed;        // the last call
+    std::function<void(absl::Status why)> on_closed;        // the last handler call
   };
 
   // Connects to the first of these IP addresses that answers.
@@ -81,7 +81,7 @@ class SocketCall {
   bool answered_ = false;
   std::size_t unhandled_bytes_ = 0;  // bytes of received frames that await Handled()
 
-  std::thread thread_;  // last: it uses all of the above
+  std::thread thread_;  // declared last, because it uses the other fields
 };
 
 }  // namespace tenure::grpc_transport

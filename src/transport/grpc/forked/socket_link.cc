@@ -49,7 +49,7 @@ class SocketLink final : public backends::Link {
   std::vector<std::string> early_;  // frames that were sent before `call_` existed
   std::string frame_;
   Resolver resolver_{loop_};
-  std::optional<SocketCall> call_;  // last: its thread uses all of the above
+  std::optional<SocketCall> call_;  // declared last, because its thread uses the other fields
 };
 
 SocketLink::SocketLink(Loop* loop, const std::string& address, backends::LinkSink* sink,
