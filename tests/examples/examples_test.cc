@@ -47,14 +47,14 @@ bool Has(const std::vector<std::string>& code, const std::vector<std::string>& p
   return std::search(code.begin(), code.end(), part.begin(), part.end()) != code.end();
 }
 
-TEST(Readme, EveryCodeBlockIsQuotedFromAnExample) {
+TEST(Readme, EveryCppCodeBlockIsQuotedFromAnExample) {
   std::vector<std::vector<std::string>> examples;
   for (const auto& entry : std::filesystem::directory_iterator(TENURE_SOURCE_DIR "/examples")) {
     if (entry.path().extension() == ".cc") examples.push_back(Lines(Read(entry.path())));
   }
   const std::vector<std::string> parts =
       absl::StrSplit(Read(TENURE_SOURCE_DIR "/README.md"), "```cpp\n");
-  ASSERT_GE(parts.size(), 3) << "README has lost its code";
+  ASSERT_GE(parts.size(), 3) << "README has too few C++ code blocks";
   for (size_t i = 1; i < parts.size(); ++i) {
     std::vector<std::string> code = Lines(parts[i].substr(0, parts[i].find("```")));
     // The includes are matched separately, because an example has other code between them and the
@@ -77,7 +77,7 @@ class ExamplesTest : public ProcessTest {
   static std::string Program(const std::string& name) { return TENURE_BIN_DIR "/" + name; }
 };
 
-TEST_F(ExamplesTest, TwentyLinesRunsInMemoryAndOnClusterAndChargesOnce) {
+TEST_F(ExamplesTest, TwentyLinesExampleRunsInMemoryAndOnClusterWhereRerunDoesNotChargeAgain) {
   const std::string rounds =
       "scheduled round 1 of 3\nscheduled round 2 of 3\nscheduled round 3 of 3\n";
   const std::string all =
@@ -97,7 +97,8 @@ TEST_F(ExamplesTest, TwentyLinesRunsInMemoryAndOnClusterAndChargesOnce) {
 }
 
 // The leading scheduler is paused past its lease. Then a member is killed, and then the next
-// scheduler. Each term has one scheduler, and no round is skipped or repeated.
+// scheduler. The ledger must show one scheduler for each leadership of the election, and no round
+// is skipped or repeated.
 TEST_F(ExamplesTest, SchedulerRunsEachRoundOnceDespitePausesAndKills) {
   Cluster cluster;
   const auto start = [&](const std::string& who) {
@@ -146,7 +147,7 @@ TEST_F(ExamplesTest, SchedulerRunsEachRoundOnceDespitePausesAndKills) {
     EXPECT_EQ(round, ++count);
     EXPECT_GE(of_term, term);
     if (of_term == term) {
-      EXPECT_EQ(who, before) << "one leader a term";
+      EXPECT_EQ(who, before) << "two schedulers wrote with the same token";
     }
     term = of_term;
     before = who;
@@ -164,7 +165,7 @@ class LocalClusterTest : public ExamplesTest {
   }
 };
 
-TEST_F(LocalClusterTest, ReportsThatLockHeld) {
+TEST_F(LocalClusterTest, ScriptReportsExactCounterAndNoOverlappingHolders) {
   const Result result = Start().Wait(absl::Seconds(150));
   EXPECT_EQ(result.status, 0) << result.out << result.err;
   EXPECT_THAT(result.out, AllOf(HasSubstr("increments: exact"), HasSubstr("no two holders"),
@@ -174,7 +175,7 @@ TEST_F(LocalClusterTest, ReportsThatLockHeld) {
   EXPECT_TRUE(NothingLeft());
 }
 
-TEST_F(LocalClusterTest, ReportsViolationsWithoutLock) {
+TEST_F(LocalClusterTest, ScriptReportsViolationsAndFailsIfClientsSkipTheLock) {
   const Result result = Start({"--without-lock"}).Wait();
   EXPECT_EQ(result.status, 1);
   EXPECT_THAT(result.out, AllOf(HasSubstr("counter   WRONG"), HasSubstr("overlap   WRONG"),
@@ -183,7 +184,7 @@ TEST_F(LocalClusterTest, ReportsViolationsWithoutLock) {
   EXPECT_TRUE(NothingLeft());
 }
 
-TEST_F(LocalClusterTest, LeavesNoProcessesWhenInterrupted) {
+TEST_F(LocalClusterTest, ScriptLeavesNoProcessesAfterSigintSigtermOrSighup) {
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
     Process script = Start();
     ASSERT_TRUE(script.AwaitOut("Eight client processes")) << script.err();
@@ -195,14 +196,14 @@ TEST_F(LocalClusterTest, LeavesNoProcessesWhenInterrupted) {
 
 // A child of the script gets its parent-death signal shortly after it starts. So the test waits
 // until all children run before it kills the script.
-TEST_F(LocalClusterTest, LeavesNoProcessesWhenKilled) {
+TEST_F(LocalClusterTest, ScriptLeavesNoProcessesAfterSigkill) {
   Process script = Start();
   ASSERT_TRUE(script.AwaitOut("with SIGKILL")) << script.err();
   script.Kill();
   EXPECT_TRUE(NothingLeft());
 }
 
-TEST_F(LocalClusterTest, PrintsHelpAndRejectsBadFlags) {
+TEST_F(LocalClusterTest, ScriptPrintsHelpAndRejectsBadFlags) {
   EXPECT_THAT(Start({"--help"}).Wait().out, HasSubstr("--seconds=S"));
   for (const char* flag : {"--seconds=5", "--seconds=x", "--fast", "--bin=/nowhere"}) {
     EXPECT_EQ(Start({flag}).Wait().status, 64) << flag;

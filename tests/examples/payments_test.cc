@@ -39,8 +39,9 @@ class SlowLedger final : public Ledger {
     return receipt;
   }
   absl::Status PayOut(tenure::Revision term, const std::string& replica) override {
-    // No time has passed since the replica checked that it leads.
-    EXPECT_TRUE(leaders_.Admit(term).ok()) << replica << " leads beside another one";
+    // No virtual time has passed since the replica checked that it leads. So no later leader can
+    // have paid out yet, and the gate must admit this one.
+    EXPECT_TRUE(leaders_.Admit(term).ok()) << replica << " pays out after a later leader did";
     node_.SleepFor(absl::Milliseconds(50));
     return shared_.PayOut(term, replica);
   }
@@ -56,7 +57,8 @@ struct Answer {
   std::string receipt;
 };
 
-// Calls the handler as gRPC does.
+// Calls the replica's Charge handler directly, with the idempotency key in the metadata as gRPC
+// would pass it.
 Answer Charge(Replica& replica, const std::string& key, std::int64_t cents) {
   grpc::ServerContext context;
   grpc::testing::ServerContextTestSpouse spouse(&context);
@@ -164,7 +166,7 @@ class FailingLedger final : public Ledger {
   bool fails_ = true;
 };
 
-TEST(PaymentReplicasTest, I5_TransientFailureIsRetriedAndPermanentFailureRepeats) {
+TEST(PaymentReplicasTest, I5_RepeatedChargeSucceedsAfterTransientErrorButNotAfterPermanentError) {
   FailingLedger ledger;
   Replica replica("n1", *tenure::Open("memory:"), ledger, nullptr);
   EXPECT_EQ(Charge(replica, "a", 100).status.error_code(), grpc::StatusCode::UNAVAILABLE);

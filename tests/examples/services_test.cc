@@ -74,7 +74,7 @@ class PaymentsTest : public ProcessTest {
   std::string Ledger(const std::string& sql) const {
     return *payments::Ledger(Path("ledger")).Run(sql);
   }
-  // The replica that pays out.
+  // Waits for a payout, and returns the index of the replica that made the latest one.
   int Payer() const {
     int payer = -1;
     EXPECT_TRUE(Eventually([&] {
@@ -93,7 +93,8 @@ class PaymentsTest : public ProcessTest {
   std::vector<Process> replicas_;
 
  private:
-  // False if a port was taken meanwhile.
+  // Starts the three replicas. Returns false if one does not become ready, for example because its
+  // port was taken meanwhile.
   bool StartAll() {
     const std::vector<int> ports = FreePorts(6);
     list_.clear();
@@ -120,7 +121,8 @@ class PaymentsTest : public ProcessTest {
   std::vector<std::string> addresses_;  // the replicas' gRPC service addresses
 };
 
-// Pitfalls I1, I3 and I5, seen from a service's clients.
+// A repeated call gets the stored receipt or the stored error. The same key with another amount is
+// refused. Covers I1, I3 and I5 of tests/pitfalls.md.
 TEST_F(PaymentsTest, I3_RepeatedCallGetsStoredAnswerAndIsChargedOnce) {
   const Result first = Charge("k1", 1000).Wait();
   EXPECT_EQ(first.out, "receipt 1\n") << first.err;
@@ -136,7 +138,7 @@ TEST_F(PaymentsTest, I3_RepeatedCallGetsStoredAnswerAndIsChargedOnce) {
 
 // Each charge is sent twice at once. Meanwhile the replica that pays out gets SIGTERM and is
 // restarted. Then the next replica that pays out is killed.
-TEST_F(PaymentsTest, ChargesOnceWhileReplicasStopAndDie) {
+TEST_F(PaymentsTest, DuplicateChargesAreBookedOnceWhileReplicasRestartAndDie) {
   constexpr int kCharges = 60;
   constexpr int kUnderWay = 4;
   std::deque<std::pair<Process, Process>> clients;
@@ -171,14 +173,14 @@ TEST_F(PaymentsTest, ChargesOnceWhileReplicasStopAndDie) {
 
   EXPECT_EQ(Ledger("SELECT count(*) FROM charges"), absl::StrCat(kCharges));
   EXPECT_EQ(Ledger(absl::StrCat("SELECT sum(calls - 1) <= ", kUnderWay, " FROM charges")), "1")
-      << "only what the killed replica had under way comes to the ledger again";
+      << "only charges in flight on the killed replica may reach the ledger twice";
   EXPECT_TRUE(Eventually([&] {
     return Ledger("SELECT total(cents) FROM payouts") == absl::StrCat(100 * kCharges, ".0");
   })) << "the last replica pays the rest";
   EXPECT_EQ(Ledger("SELECT count(DISTINCT term) >= 3 AND "
                    "count(DISTINCT term) = count(DISTINCT term || replica) FROM payouts"),
             "1")
-      << "one leader at a time: each term is one replica's";
+      << "expected three or more leaderships, each of a single replica";
 }
 
 class ConsumerTest : public ProcessTest {};
@@ -203,7 +205,7 @@ TEST_F(ConsumerTest, I6_EachMessageIsProcessedOnceAlthoughOneConsumerDies) {
     out += result.out;
     died += result.status == 0 ? 0 : 1;
   }
-  EXPECT_EQ(died, 1) << "it crashes once: the next consumer resumes from the recovery point";
+  EXPECT_EQ(died, 1) << "only one consumer crashes: the next resumes from the recovery point";
   EXPECT_THAT(LinesOf(out, " reserves for "), SizeIs(21));
   EXPECT_THAT(LinesOf(out, " ships "), SizeIs(21));
   for (int i = 0; i < 20; ++i) {
@@ -216,7 +218,7 @@ TEST_F(ConsumerTest, I6_EachMessageIsProcessedOnceAlthoughOneConsumerDies) {
 
 class ShardsTest : public ProcessTest {};
 
-TEST_F(ShardsTest, EachShardHasOneWorkerAndIsTakenOverWhenItDies) {
+TEST_F(ShardsTest, EachShardHasOneWorkerAndSpareWorkerTakesOverFromKilledOne) {
   Cluster cluster;
   const std::string where = "tenure://" + cluster.endpoints();
   const auto start = [&](const std::string& name) {
@@ -236,7 +238,7 @@ TEST_F(ShardsTest, EachShardHasOneWorkerAndIsTakenOverWhenItDies) {
   cluster.member(cluster.AwaitLeader()).Kill();
   b.Kill();
   ASSERT_TRUE(Eventually([&] { return works(c) == 2; })) << c.err();
-  EXPECT_EQ(works(a), 2u) << "it has as many as it wants, and has lost none";
+  EXPECT_EQ(works(a), 2u) << "worker a must keep its two shards and take no more";
   EXPECT_THAT(LinesOf(a.out(), "loses"), SizeIs(0));
   all = a.out() + c.out();
   for (int shard = 0; shard < 4; ++shard) {

@@ -22,7 +22,8 @@ struct Answer {
 class Connection {
  public:
   virtual ~Connection() = default;
-  // Runs one statement, and waits for other transactions. An error fails the test.
+  // Runs one statement. Blocks while another transaction holds a lock that the statement needs. An
+  // error fails the test.
   virtual Answer Run(const std::string& statement, const Values& values) = 0;
 };
 

@@ -24,7 +24,8 @@ constexpr char kFencingPage[] = "docs/fencing.md";
 
 class SqlFenceTest : public SqlTest {
  protected:
-  // Takes the lock from its holder, who does not notice. Returns the new holder's token.
+  // Breaks the lock if it is held, and acquires it as the next holder. Returns the new fencing
+  // token. Tests keep using the old token, as a paused holder would.
   Revision TakeOver() {
     if (guard_.Valid()) {
       EXPECT_TRUE(coordinator_.BreakLock("account", guard_.token(), "it is paused").ok());
@@ -36,7 +37,7 @@ class SqlFenceTest : public SqlTest {
   static Values ValuesOf(Revision token, int balance = 0, const std::string& id = "alice") {
     return {{":id", id}, {":token", absl::StrCat(token)}, {":balance", absl::StrCat(balance)}};
   }
-  // Empty if the read is refused.
+  // Reads the balance with the manual's SQL. Empty if the token is refused or the row is missing.
   std::optional<int> Read(Revision token, const char* recipe = kRead,
                           const std::string& id = "alice") {
     const Answer answer = Execute(SqlAfter(kFencingPage, recipe), ValuesOf(token, 0, id));
@@ -65,11 +66,11 @@ TEST_P(SqlFenceTest, L9StaleHolderIsRefusedAfterNextHolderHasRead) {
     EXPECT_TRUE(Write(next, balance + 5));
     EXPECT_FALSE(Write(paused, balance + 10));
     EXPECT_EQ(Read(paused, recipe), std::nullopt);
-    EXPECT_EQ(Read(next, recipe), balance + 5) << "a holder reads as often as it likes";
+    EXPECT_EQ(Read(next, recipe), balance + 5) << "the current holder may read repeatedly";
   }
 }
 
-TEST_P(SqlFenceTest, StaleWriteBeforeNextHoldersReadIsSeenByThatRead) {
+TEST_P(SqlFenceTest, StaleHolderCanStillWriteBeforeNextHolderReadsAndThatReadSeesIt) {
   const Revision paused = TakeOver();
   EXPECT_EQ(Read(paused), 100);
   const Revision next = TakeOver();
@@ -77,7 +78,7 @@ TEST_P(SqlFenceTest, StaleWriteBeforeNextHoldersReadIsSeenByThatRead) {
   EXPECT_EQ(Read(next), 110);
 }
 
-TEST_P(SqlFenceTest, NextHoldersReadWaitsForUncommittedWrite) {
+TEST_P(SqlFenceTest, ReadByNextHolderWaitsForUncommittedWriteOfStaleHolder) {
   const Revision paused = TakeOver();
   EXPECT_EQ(Read(paused), 100);
   const std::unique_ptr<Connection> connection = database_->Connect();
@@ -91,14 +92,14 @@ TEST_P(SqlFenceTest, NextHoldersReadWaitsForUncommittedWrite) {
   EXPECT_EQ(read.get(), 110);
 }
 
-TEST_P(SqlFenceTest, WriteWithoutReadAlsoFencesEarlierHolders) {
+TEST_P(SqlFenceTest, StaleHolderIsRefusedAfterNextHolderHasWrittenWithoutReading) {
   const Revision paused = TakeOver();
   EXPECT_TRUE(Write(TakeOver(), 105));
   EXPECT_FALSE(Write(paused, 110));
   EXPECT_EQ(Balance(), "105");
 }
 
-TEST_P(SqlFenceTest, MissingRowIsCreatedWithItsFence) {
+TEST_P(SqlFenceTest, ReadOrCreateInsertsMissingRowThatRefusesStaleHolder) {
   const Revision paused = TakeOver();
   const Revision next = TakeOver();
   EXPECT_EQ(Read(next, kRead, "bob"), std::nullopt);
@@ -109,7 +110,7 @@ TEST_P(SqlFenceTest, MissingRowIsCreatedWithItsFence) {
   EXPECT_EQ(Balance("bob"), "5");
 }
 
-TEST_P(SqlFenceTest, FenceColumnDistinguishesTheHighestTokens) {
+TEST_P(SqlFenceTest, SecondHighestPossibleTokenIsRefusedAfterReadWithHighest) {
   constexpr Revision kHighest = (Revision{1} << 53) - 1;
   EXPECT_EQ(Read(kHighest), 100);
   EXPECT_FALSE(Write(kHighest - 1, 110));
@@ -117,14 +118,14 @@ TEST_P(SqlFenceTest, FenceColumnDistinguishesTheHighestTokens) {
 
 INSTANTIATE_TEST_SUITE_P(Each, SqlFenceTest, ::testing::ValuesIn(kSystems), SystemName);
 
-TEST(FencingPageTest, HeaderQuotesSameSqlAsManual) {
+TEST(FencingManualTest, FencingHeaderQuotesSameSqlAsManual) {
   for (const char* words : {"Store the token beside the row", "**Read**", "**Write**"}) {
     EXPECT_THAT(TextOf("include/tenure/fencing.h"),
                 ::testing::HasSubstr(SqlAfter(kFencingPage, words).at(0)));
   }
 }
 
-TEST(FencingPageTest, InMemoryAccountRefusesStaleHolderAfterNextHolderHasRead) {
+TEST(FencingManualTest, InMemoryAccountRefusesStaleHolderAfterNextHolderHasRead) {
   Account account;
   EXPECT_TRUE(account.Write(7, 100).ok());
   EXPECT_EQ(account.Read(8).value_or(-1), 100);

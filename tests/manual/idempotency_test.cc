@@ -78,7 +78,7 @@ class SqlKeyTest : public SqlTest {
   std::vector<std::string> recipe_;
 };
 
-TEST_P(SqlKeyTest, ExecutorKilledAtAnyStepPaysOnce) {
+TEST_P(SqlKeyTest, PaymentIsBookedOnceIfFirstExecutorIsKilledAtAnySqlStatement) {
   for (std::size_t steps = 0; steps <= recipe_.size(); ++steps) {
     const std::string key = absl::StrCat("killed after ", steps);
     const Attempt first = Begin(key);
@@ -89,7 +89,7 @@ TEST_P(SqlKeyTest, ExecutorKilledAtAnyStepPaysOnce) {
   }
 }
 
-TEST_P(SqlKeyTest, ExecutorPausedAtAnyStepPaysOnce) {
+TEST_P(SqlKeyTest, PaymentIsBookedOnceIfFirstExecutorIsPausedAtAnySqlStatement) {
   for (std::size_t steps = 0; steps <= recipe_.size(); ++steps) {
     const std::string key = absl::StrCat("paused after ", steps);
     const Attempt first = Begin(key);
@@ -103,7 +103,8 @@ TEST_P(SqlKeyTest, ExecutorPausedAtAnyStepPaysOnce) {
              (steps > 1 && database_->HasBlockedStatement());
     }));
     while (step < recipe_.size()) connection->Run(recipe_[step++], PaymentOf(first));
-    // The first statement only begins the transaction.
+    // The first executor's receipt wins once it has run more than one statement, because the first
+    // statement only begins the transaction.
     EXPECT_EQ(second.get(), steps > 1 ? "receipt of attempt 1" : "receipt of attempt 2") << key;
     EXPECT_EQ(Balance(), absl::StrCat(100 + 1000 * (steps + 1))) << key;
   }
@@ -119,8 +120,9 @@ TEST_P(SqlKeyTest, ExecutorThatRepeatsItsTransactionPaysOnce) {
   EXPECT_EQ(Balance(), "1100");
 }
 
-// docs/idempotency.md warns that a fencing token does not replace the key.
-TEST_P(SqlKeyTest, FencingTokenWithoutKeyPaysTwice) {
+// docs/idempotency.md warns that a fencing token alone does not prevent a second payment: the retry
+// has a higher token, so the database accepts it too.
+TEST_P(SqlKeyTest, RetryWithFencingTokenButNoIdempotencyKeyInDatabasePaysTwice) {
   for (int run = 0; run < 2; ++run) {
     const Attempt attempt = Begin("order");
     Values values = {{":id", "alice"}, {":token", absl::StrCat(attempt.token())}};

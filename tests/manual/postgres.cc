@@ -26,7 +26,8 @@
 namespace tenure::manual {
 namespace {
 
-// A server in a temporary directory. It has a socket there, and no TCP port.
+// A PostgreSQL server in a temporary directory. It listens on a Unix socket there, and on no TCP
+// port.
 class PostgresServer {
  public:
   PostgresServer() : status_(Start()) {}
@@ -58,7 +59,7 @@ class PostgresServer {
     return "";
   }
 
-  // Variables such as PGHOSTADDR and PGSERVICE would lead to another server
+  // Variables such as PGHOSTADDR and PGSERVICE would make libpq connect to another server
   // (https://www.postgresql.org/docs/15/libpq-envars.html).
   static void UnsetPgVariables() {
     std::vector<std::string> names;

@@ -32,7 +32,7 @@ struct BadCertificate {
 
 class BadCertificateTest : public TlsTest, public ::testing::WithParamInterface<BadCertificate> {};
 
-TEST_P(BadCertificateTest, X5_IsNotLoadedAndLogSaysWhy) {
+TEST_P(BadCertificateTest, X5_RunningMemberRejectsBadReplacementCertificateAndLogsWhy) {
   const std::string make = absl::StrCat("cd \"$1\" && cp -r certificates bad && ", GetParam().make);
   const Result made = Process({"/bin/sh", "-c", make, kScript, Path("")}).Wait();
   ASSERT_EQ(made.status, 0) << made.err;
@@ -62,7 +62,7 @@ INSTANTIATE_TEST_SUITE_P(
         BadCertificate{"OfAnotherCluster", "\"$0\" bad --domain=staging n2", kNotN2Error}),
     ::testing::PrintToStringParamName());
 
-TEST_F(TlsTest, AtFirstStartBothMembersReportCertificateOfForeignCluster) {
+TEST_F(TlsTest, NewMembersWithCertificatesOfDifferentDomainsBothReportMismatch) {
   ASSERT_EQ(Process({kScript, Path("certificates"), "--domain=staging", "n2"}).Wait().status, 0);
   const std::vector<int> ports = FreePorts(2);
   const auto address = [&](int member) { return absl::StrCat("127.0.0.1:", ports[member]); };
@@ -80,7 +80,7 @@ TEST_F(TlsTest, AtFirstStartBothMembersReportCertificateOfForeignCluster) {
   }
 }
 
-TEST_F(TlsTest, X5_ClientCertificateCannotBeUsedToServe) {
+TEST_F(TlsTest, X5_ClientCertificateIsRejectedAsServerCertificate) {
   const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   const Result own = Tenure({"serve", "--id=client", "--cluster=client=" + address}).Wait();
   EXPECT_EQ(own.status, 64);
@@ -94,7 +94,7 @@ TEST_F(TlsTest, X5_ClientCertificateCannotBeUsedToServe) {
   EXPECT_THAT(asked.err, HasSubstr("certificate purpose"));
 }
 
-TEST_F(TlsTest, OnlyTls13IsAccepted) {
+TEST_F(TlsTest, MemberAcceptsTls13AndRefusesTls12) {
   ClusterOptions options = Options();
   options.members = 1;
   options.flags.push_back("--audit-log=" + Path("audit"));
@@ -105,7 +105,8 @@ TEST_F(TlsTest, OnlyTls13IsAccepted) {
       Eventually([&] { return absl::StrContains(Text("audit"), "does not offer TLS 1.3"); }));
 }
 
-// The member hands gRPC sockets that the peer has already reset.
+// Peers send their first bytes and reset their connections while the member is paused. So the
+// member passes sockets to gRPC that are already dead, and must still close them.
 TEST_F(TlsTest, ConnectionsResetAfterFirstBytesLeakNoDescriptors) {
   ClusterOptions options = Options();
   options.members = 1;
@@ -129,7 +130,7 @@ TEST_F(TlsTest, ConnectionsResetAfterFirstBytesLeakNoDescriptors) {
   EXPECT_EQ(RunTenure({"status"}, cluster.endpoints()).status, 0);
 }
 
-TEST_F(TlsTest, DirectoryInPlaceOfFileIsUsageError) {
+TEST_F(TlsTest, DirectoryGivenAsTlsTokenOrPermissionsFileIsUsageError) {
   const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   for (const char* flag : {"--tls-ca=", "--tls-cert=", "--tls-key=", "--bearer-token-file="}) {
     const Result result = RunTenure({"status", flag + Path("certificates")}, address);
@@ -145,7 +146,7 @@ TEST_F(TlsTest, DirectoryInPlaceOfFileIsUsageError) {
   EXPECT_THAT(member.err, HasSubstr("permissions"));
 }
 
-TEST_F(TlsTest, UnusableFilesAreLoggedAndPreviousOnesStayInUse) {
+TEST_F(TlsTest, UnusableFilesAreLoggedAndPreviousCertificateStaysInUse) {
   Cluster cluster(Options());
   std::filesystem::copy(Path("certificates"), Path("earlier"));
   const auto survives = [&](const std::string& file, const std::string& text, const char* reason) {
@@ -164,7 +165,7 @@ TEST_F(TlsTest, UnusableFilesAreLoggedAndPreviousOnesStayInUse) {
 }
 
 // Replaces the certificates and their authority under load, without a restart.
-TEST_F(TlsTest, ReplacingAllCertificatesLosesNoLock) {
+TEST_F(TlsTest, LockStaysHeldWhileCertificatesAndAuthorityAreReplacedUnderLoad) {
   Cluster cluster(Options());
   absl::StatusOr<Coordinator> coordinator = OpenAs("certificates/client", cluster);
   ASSERT_TRUE(coordinator.ok()) << coordinator.status();
@@ -202,7 +203,7 @@ TEST_F(TlsTest, ReplacingAllCertificatesLosesNoLock) {
     return absl::StrContains(RunAs("certificates/ops", {"status", "--timeout=2s"}, cluster).err,
                              "is rejected");
   }));
-  // Forces the client to open a new connection.
+  // Killing the leader forces the client to open a new connection, with the new certificates.
   cluster.member(cluster.AwaitLeader()).Kill();
   const int before = cycles;
   EXPECT_TRUE(Eventually([&] { return cycles > before + 100; }));

@@ -1,5 +1,5 @@
-// Tests clients on a real network: high latency, low bandwidth, other clusters and rejected
-// certificates.
+// Tests client processes over loopback TCP with high latency, low bandwidth, other clusters and
+// rejected certificates.
 #include <string>
 #include <vector>
 
@@ -37,7 +37,7 @@ TEST_F(SlowLinkTest, ClientAcquiresLockWithOneSecondRoundTrip) {
   EXPECT_EQ(locked.status, 0) << locked.err;
 }
 
-TEST_F(SlowLinkTest, LargeOutcomeIsStoredAndReplayedAtLowBandwidth) {
+TEST_F(SlowLinkTest, OnceStoresAndReplaysLargeOutputAtLowBandwidth) {
   const Relay relay({.port = port_, .bytes_per_second = 20'000});
   const Process member = ServeBehind(relay);
   const Result first = RunTenure(
@@ -51,7 +51,7 @@ TEST_F(SlowLinkTest, LargeOutcomeIsStoredAndReplayedAtLowBandwidth) {
 
 using ClientIdentityTest = ProcessTest;
 
-TEST_F(ClientIdentityTest, ClientWithClusterIdUsesOnlyThatCluster) {
+TEST_F(ClientIdentityTest, ClientWithClusterIdSkipsOrRefusesEndpointsOfAnotherCluster) {
   const Cluster own({.members = 1});
   const Cluster other({.members = 1});
   const std::string pin = "--cluster-id=" + own.Status()["cluster"].get<std::string>();
@@ -67,7 +67,7 @@ TEST_F(ClientIdentityTest, ClientWithClusterIdUsesOnlyThatCluster) {
   EXPECT_THAT(mistyped.err, HasSubstr("32 digits"));
 }
 
-TEST_F(TlsTest, RejectedCertificateEndsUnlimitedWaitWithStatus64) {
+TEST_F(TlsTest, ElectWithRejectedCertificateExitsWith64InsteadOfWaitingForever) {
   const Cluster cluster(Options());
   Issue("foreign");
   const Result refused = RunAs("foreign/client", {"elect", "x", "--", "true"}, cluster);

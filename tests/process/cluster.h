@@ -52,7 +52,7 @@ class Cluster {
   explicit Cluster(ClusterOptions options = {});
 
   int size() const { return static_cast<int>(members_.size()); }
-  // "n1" is member 0.
+  // Converts between a member's index and its name: member 0 is "n1".
   static std::string Name(int member);
   int Number(const std::string& name) const;
   std::vector<int> AllBut(int member) const;
@@ -75,7 +75,7 @@ class Cluster {
   // number. On a timeout, fails the test.
   int AwaitLeader(const std::vector<int>& asked, int not_member = -1) const;
   int AwaitLeader() const { return AwaitLeader(AllBut(-1)); }
-  // `tenure inspect lock NAME --json`.
+  // Returns the parsed output of `tenure inspect lock NAME --json`.
   nlohmann::json Lock(const std::string& name) const;
 
  private:
@@ -104,11 +104,12 @@ class ProcessTest : public ::testing::Test {
   std::string Path(const std::string& name) const { return directory_ / name; }
   // A file's content, empty if there is none.
   std::string Text(const std::string& name) const;
-  // Waits until the file has a whole line, and returns its number. Test scripts report their pids
-  // this way.
+  // Waits until the file has a whole line, and returns the integer written in it. Test scripts
+  // report their pids this way.
   int AwaitNumber(const std::string& name) const;
   // Waits until this process has no children left. Returns false on a timeout. Call it only after
-  // every Process has exited, because it reaps.
+  // every Process has exited, because it reaps any child, and so would take a Process's exit
+  // status.
   static bool NothingLeft();
 
  private:

@@ -19,7 +19,7 @@ using ::testing::HasSubstr;
 
 class ClusterTest : public ProcessTest {
  protected:
-  // Counts in the file "counter" under the lock "counter" until SIGTERM.
+  // Starts a client that increments the file "counter" under the lock "counter" until SIGTERM.
   Process Client(const Cluster& cluster, int number, std::vector<std::string> flags = {}) {
     std::vector<std::string> command = {
         TENURE_BIN_DIR "/count_under_lock", "--at=tenure://" + cluster.endpoints(),
@@ -39,7 +39,7 @@ void ExpectNoFaults(const std::vector<examples::Section>& sections, std::int64_t
 }
 
 // L3 with real processes: a lock's holder and waiters survive the death of the leader.
-TEST_F(ClusterTest, L3_T9_KillingLeaderLosesNoIncrementAndKeepsTokenOrder) {
+TEST_F(ClusterTest, L3_T9_CounterUnderLockStaysExactAndTokensRiseWhenRaftLeaderIsKilled) {
   Cluster cluster;
   constexpr int kClients = 5;
   std::vector<Process> clients;
@@ -80,8 +80,9 @@ TEST_F(ClusterTest, L3_T9_KillingLeaderLosesNoIncrementAndKeepsTokenOrder) {
   EXPECT_EQ(one["state_hash"], other["state_hash"]);
 }
 
-// L1: a leader that was paused for longer than the lease must not expire it when it resumes.
-TEST_F(ClusterTest, L1_PausedLeaderRevokesNoLockWhenItResumes) {
+// L1: a Raft leader that was paused for longer than a client's lease must not expire that lease
+// when it resumes.
+TEST_F(ClusterTest, L1_RaftLeaderPausedLongerThanLeaseRevokesNoLockWhenItResumes) {
   Cluster cluster;
   // The holder exits with 76 if its lease is lost. The lease is long enough for a client to find
   // the new leader.

@@ -88,9 +88,9 @@ double LeaseLeft(const Cluster& cluster) {
   return all["sessions"][0]["expires_in_seconds"];
 }
 
-class CrowdTest : public ProcessTest {};
+class OpenFileLimitTest : public ProcessTest {};
 
-TEST_F(CrowdTest, HolderKeepsLockThroughFailoverWhileMembersAreFull) {
+TEST_F(OpenFileLimitTest, HolderKeepsLockThroughFailoverWhileMembersRefuseNewClients) {
   Cluster cluster;
   const rlimit few = {192, 192};
   for (int i = 0; i < cluster.size(); ++i) {
@@ -109,21 +109,22 @@ TEST_F(CrowdTest, HolderKeepsLockThroughFailoverWhileMembersAreFull) {
   // of 5 s is long enough for that.
   cluster.member(leader).Kill();
   cluster.AwaitLeader(cluster.AllBut(leader), leader);
-  // A new leader extends each lease once. So a second extension proves that the holder renewed.
+  // A new leader extends each lease once by itself. So if the remaining lease grows twice, the
+  // holder has renewed it.
   double left = LeaseLeft(cluster);
   int renewals = 0;
   EXPECT_TRUE(Eventually([&] {
     const double before = std::exchange(left, LeaseLeft(cluster));
     renewals += left > before ? 1 : 0;
     return renewals == 2;
-  })) << "it has lost its lock: "
+  })) << "the holder did not renew its lease: "
       << holder.err();
   EXPECT_EQ(cluster.Lock("a")["held"], true);
   holder.CloseInput();
   EXPECT_EQ(holder.Wait().status, 0);
 }
 
-TEST_F(CrowdTest, MemberRaisesItsSoftLimitOfOpenFiles) {
+TEST_F(OpenFileLimitTest, MemberRaisesItsSoftLimitOfOpenFilesToHardLimit) {
   rlimit own = {};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &own), 0);
   const rlimit low = {std::min<rlim_t>(256, own.rlim_max / 2), own.rlim_max};

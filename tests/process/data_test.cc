@@ -20,7 +20,7 @@ namespace {
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 
-class DataTest : public ProcessTest {
+class DataDirectoryTest : public ProcessTest {
  protected:
   static std::string Incarnation(const Cluster& cluster, int member) {
     const nlohmann::json status = cluster.Status(member);
@@ -36,7 +36,7 @@ class DataTest : public ProcessTest {
 };
 
 // All members are killed at once. A lock's holder keeps running and keeps its lock.
-TEST_F(DataTest, AcknowledgedChangesSurviveKillingAllMembers) {
+TEST_F(DataDirectoryTest, AcknowledgedChangesSurviveKillingAllMembers) {
   Cluster cluster(OnDisk(3));
   const Result first =
       RunTenure({"once", "k", "--", "sh", "-c", "echo charged; exit 7"}, cluster.endpoints());
@@ -69,7 +69,7 @@ TEST_F(DataTest, AcknowledgedChangesSurviveKillingAllMembers) {
   EXPECT_EQ(holder.Wait().status, 0);
 }
 
-TEST_F(DataTest, ClusterKeepsDataWhenAllAddressesChange) {
+TEST_F(DataDirectoryTest, ClusterKeepsDataWhenAllAddressesChange) {
   Cluster cluster(OnDisk(3));
   EXPECT_EQ(RunTenure({"once", "k", "--", "echo", "kept"}, cluster.endpoints()).status, 0);
   const std::string before = cluster.endpoints();
@@ -78,8 +78,9 @@ TEST_F(DataTest, ClusterKeepsDataWhenAllAddressesChange) {
   EXPECT_EQ(RunTenure({"once", "k", "--", "echo", "other"}, cluster.endpoints()).out, "kept\n");
 }
 
-// Restarts the members one by one. Each rejoins at once, without being replaced.
-TEST_F(DataTest, RestartedMemberKeepsItsIncarnation) {
+// Restarts the members one by one. Each resumes from its disk with the same incarnation, so the
+// cluster need not replace it.
+TEST_F(DataDirectoryTest, RestartedMemberKeepsItsIncarnation) {
   Cluster cluster(OnDisk(3));
   for (int i = 0; i < 3; ++i) {
     const std::string incarnation = Incarnation(cluster, i);
@@ -92,7 +93,7 @@ TEST_F(DataTest, RestartedMemberKeepsItsIncarnation) {
 }
 
 // The test follows the error message's advice and moves the damaged files away.
-TEST_F(DataTest, DamagedMemberGivesAdviceAndRejoinsWithEmptyDirectory) {
+TEST_F(DataDirectoryTest, MemberWithDamagedDatabaseExitsWithAdviceAndRejoinsWithEmptyDirectory) {
   Cluster cluster(OnDisk(3));
   const int damaged = cluster.AllBut(cluster.AwaitLeader())[0];
   const std::string incarnation = Incarnation(cluster, damaged);
@@ -122,7 +123,7 @@ TEST_F(DataTest, DamagedMemberGivesAdviceAndRejoinsWithEmptyDirectory) {
   }));
 }
 
-TEST_F(DataTest, RemovedMemberExitsWithoutPrintingServesOn) {
+TEST_F(DataDirectoryTest, MemberRemovedWhileDownExitsOnRestartWithoutAnnouncingThatItServes) {
   Cluster cluster(OnDisk(3));
   const int removed = cluster.AllBut(cluster.AwaitLeader())[0];
   const std::string name = Cluster::Name(removed);
@@ -142,8 +143,9 @@ TEST_F(DataTest, RemovedMemberExitsWithoutPrintingServesOn) {
   EXPECT_EQ(RunTenure(serve).status, 65);
 }
 
-// This happens if the wrong disk is mounted. A restart cannot help.
-TEST_F(DataTest, MemberWithAnotherMembersDataExitsWithFinalStatus) {
+// This happens if the wrong disk is mounted. A restart cannot help, so the member exits with the
+// status of --final-status.
+TEST_F(DataDirectoryTest, MemberStartedOnDataOfAnotherMemberExitsWith69OrFinalStatusFlag) {
   Cluster cluster(OnDisk(1));
   cluster.AwaitLeader();
   cluster.member(0).Kill();
@@ -157,7 +159,7 @@ TEST_F(DataTest, MemberWithAnotherMembersDataExitsWithFinalStatus) {
 }
 
 // An operator restores a backup. The other members remember a later state of that member.
-TEST_F(DataTest, MemberRestoredFromOldBackupIsDetectedAndReplaced) {
+TEST_F(DataDirectoryTest, MemberRestoredFromOldBackupIsDetectedAndRejoinsAsNewIncarnation) {
   ClusterOptions options = OnDisk(3);
   options.flags = {"--strict-restart"};
   Cluster cluster(options);
@@ -170,7 +172,8 @@ TEST_F(DataTest, MemberRestoredFromOldBackupIsDetectedAndReplaced) {
     TokenOf(cluster, "a");
     return cluster.Status(restored)["applied"] == cluster.Status(cluster.AwaitLeader())["applied"];
   }));
-  EXPECT_EQ(Incarnation(cluster, restored), incarnation) << "a restart with intact data keeps it";
+  EXPECT_EQ(Incarnation(cluster, restored), incarnation)
+      << "an intact restart keeps the incarnation";
   const std::int64_t token = TokenOf(cluster, "a");
   cluster.member(restored).Kill();
   std::filesystem::remove_all(cluster.data(restored));
@@ -185,7 +188,8 @@ TEST_F(DataTest, MemberRestoredFromOldBackupIsDetectedAndReplaced) {
   EXPECT_GT(TokenOf(cluster, "a"), token);
 }
 
-TEST_F(DataTest, SingleMemberKeepsDataAndUnusableDirectoriesAreRejected) {
+TEST_F(DataDirectoryTest,
+       SingleMemberRestartsWithItsDataAndBusyForeignOrUncreatableDirectoryIsRejected) {
   Cluster cluster(
       {.members = 1, .assert_new = false, .data = Path("."), .flags = {"--ttl-max=1s"}});
   const std::int64_t token = TokenOf(cluster, "a");
@@ -209,7 +213,7 @@ TEST_F(DataTest, SingleMemberKeepsDataAndUnusableDirectoriesAreRejected) {
 }
 
 // The member reports the failure and exits. The other members keep serving.
-TEST_F(DataTest, DiskFailureStopsOnlyThatMember) {
+TEST_F(DataDirectoryTest, FollowerWithFullDiskExitsWhileOtherMembersKeepServing) {
   Cluster cluster(OnDisk(3));
   const int leader = cluster.AwaitLeader();
   const int failing = cluster.AllBut(leader)[0];

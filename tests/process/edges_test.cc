@@ -13,10 +13,10 @@
 namespace tenure::process {
 namespace {
 
-class EdgesTest : public ProcessTest {};
+class ShellEdgeCasesTest : public ProcessTest {};
 
 // Like flock(1), `tenure lock` respects nohup and a shell's `trap '' INT`.
-TEST_F(EdgesTest, WaiterKeepsIgnoringSignalsThatItsCallerIgnored) {
+TEST_F(ShellEdgeCasesTest, LockWaiterSurvivesSighupThatItsParentShellIgnored) {
   Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -32,8 +32,9 @@ TEST_F(EdgesTest, WaiterKeepsIgnoringSignalsThatItsCallerIgnored) {
   EXPECT_EQ(result.out, "got\n");
 }
 
-// ^Z sends SIGTSTP. No shell could continue a session leader, for example in a container.
-TEST_F(EdgesTest, SigtstpDoesNotFreezeWaiterThatLeadsSession) {
+// ^Z sends SIGTSTP. If `tenure` is a session leader, as in a container, no shell could continue it.
+// So it must not stop.
+TEST_F(ShellEdgeCasesTest, SigtstpDoesNotSuspendLockWaiterThatIsUnixSessionLeader) {
   Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -49,7 +50,7 @@ TEST_F(EdgesTest, SigtstpDoesNotFreezeWaiterThatLeadsSession) {
 }
 
 // The cluster stops answering while the client is queued for the lock.
-TEST_F(EdgesTest, WaiterExitsWith75IfClusterStopsAnswering) {
+TEST_F(ShellEdgeCasesTest, QueuedLockWaiterTimesOutWith75IfClusterStopsAnswering) {
   Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -61,7 +62,7 @@ TEST_F(EdgesTest, WaiterExitsWith75IfClusterStopsAnswering) {
   cluster.member(0).Resume();
 }
 
-TEST_F(EdgesTest, OnceKeepsCommandsExitStatusIfOutputPipeIsClosed) {
+TEST_F(ShellEdgeCasesTest, OnceReturnsExitStatusOfCommandEvenIfOutputPipeIsClosed) {
   Cluster cluster({.members = 1});
   // COMMAND writes only after the reader has closed its end. The reader signals that through a
   // named pipe.
@@ -75,7 +76,7 @@ TEST_F(EdgesTest, OnceKeepsCommandsExitStatusIfOutputPipeIsClosed) {
 }
 
 // Standard output is on a full disk, or the caller closed it. Incomplete output is an error.
-TEST_F(EdgesTest, UnwritableStandardOutputExitsWith74) {
+TEST_F(ShellEdgeCasesTest, SubcommandsExitWith74IfStandardOutputIsUnwritable) {
   Cluster cluster({.members = 1});
   const auto run = [&](const std::string& words, const std::string& where) {
     return Process({"/bin/sh", "-c", "exec " TENURE_BIN_DIR "/tenure " + words + " " + where},
@@ -90,11 +91,12 @@ TEST_F(EdgesTest, UnwritableStandardOutputExitsWith74) {
       EXPECT_THAT(result.err, ::testing::HasSubstr("cannot write to standard output"));
     }
   }
-  EXPECT_EQ(run("once k -- echo other", "").out, "hi\n") << "it is stored all the same";
+  EXPECT_EQ(run("once k -- echo other", "").out, "hi\n") << "the unprinted output must be stored";
 }
 
-// Otherwise each run would leave a zombie where process 1 does not reap, as in many containers.
-TEST_F(EdgesTest, LockReapsCommandBeforeItExits) {
+// COMMAND must be reaped before `tenure lock` exits. Otherwise each run would leave a zombie where
+// process 1 does not reap orphans, as in many containers.
+TEST_F(ShellEdgeCasesTest, LockSubcommandLeavesNoZombieOfCommand) {
   Cluster cluster({.members = 1});
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(RunTenure({"lock", "a", "--", "sh", "-c", "exit 3"}, cluster.endpoints()).status, 3);

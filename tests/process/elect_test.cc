@@ -23,7 +23,8 @@ using ::testing::HasSubstr;
 
 class ElectTest : public ProcessTest {
  protected:
-  // Starts a candidate. Once elected, it prints "leads e TERM" and leads until its input is closed.
+  // Starts a candidate. Once elected, it prints "leads e TERM", where TERM is its fencing token,
+  // and leads until its input is closed.
   static Process Lead(const Cluster& cluster, const std::string& value,
                       std::vector<std::string> flags = {}) {
     std::vector<std::string> arguments = {"elect", "e", absl::StrCat("--value=", value)};
@@ -68,7 +69,7 @@ class ElectTest : public ProcessTest {
   }
 };
 
-TEST_F(ElectTest, NextCandidateLeadsWhenFirstCommandExits) {
+TEST_F(ElectTest, NextCandidateLeadsWhenCommandOfFirstLeaderExits) {
   const Cluster cluster({.members = 1});
   Process first = Lead(cluster, "one");
   ASSERT_TRUE(first.AwaitOut("leads e ")) << first.err();
@@ -95,7 +96,7 @@ TEST_F(ElectTest, NextCandidateLeadsWhenFirstCommandExits) {
   EXPECT_EQ(cluster.Status()["sessions"], 0);
 }
 
-TEST_F(ElectTest, ExitStatusReflectsCommandOutageOrInterrupt) {
+TEST_F(ElectTest, ElectExitsWithStatusOfCommandOr69WithoutClusterOr130OnSigint) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(RunTenure({"elect", "e", "--", "sh", "-c", "exit 7"}, cluster.endpoints()).status, 7);
   EXPECT_EQ(RunTenure({"elect", "e", "--", "/nowhere/none"}, cluster.endpoints()).status, 127);
@@ -112,8 +113,8 @@ TEST_F(ElectTest, ExitStatusReflectsCommandOutageOrInterrupt) {
   EXPECT_EQ(Election(cluster)["waiting"], 0);
 }
 
-// E1: the leader's lease runs out while the cluster does not answer.
-TEST_F(ElectTest, E1_LeaderThatCannotRenewExitsWith76) {
+// E1: the lease of the election's leader runs out while the cluster does not answer.
+TEST_F(ElectTest, E1_ElectionLeaderThatCannotRenewItsLeaseExitsWith76) {
   Cluster cluster({.members = 1});
   Process leader = Lead(cluster, "one", {"--ttl=1s"});
   ASSERT_TRUE(leader.AwaitOut("leads e ")) << leader.err();
@@ -174,7 +175,7 @@ TEST_F(ElectTest, KillingRaftLeaderKeepsElectionLeaderAndWatchSeesAllChanges) {
   EXPECT_EQ(Lines(later.Wait().out), std::vector<json>(lines.begin() + 2, lines.end()));
 }
 
-TEST_F(ElectTest, WatchOfLockReportsGrantAndBreak) {
+TEST_F(ElectTest, WatchOfLockPrintsGrantedAndBrokenEvents) {
   const Cluster cluster({.members = 1});
   Process watch = Watch(cluster, {"lock", "a"});
   ASSERT_TRUE(AwaitLines(watch, 1)) << watch.err();
@@ -200,7 +201,7 @@ TEST_F(ElectTest, WatchOfLockReportsGrantAndBreak) {
   EXPECT_TRUE(lines[2]["holder"].is_null());
 }
 
-TEST_F(ElectTest, BreakElectsNextCandidateAndIsRecorded) {
+TEST_F(ElectTest, BreakingElectionEndsLeaderElectsNextCandidateAndShowsInInspect) {
   const Cluster cluster({.members = 1});
   Process first = Lead(cluster, "one");
   ASSERT_TRUE(first.AwaitOut("leads")) << first.err();
@@ -227,9 +228,10 @@ TEST_F(ElectTest, BreakElectsNextCandidateAndIsRecorded) {
   EXPECT_THAT(no_leader.err, IsOneLine());
 }
 
-TEST_F(ElectTest, WatchReportsGapAndExitsWhenItsReaderDoes) {
+TEST_F(ElectTest, WatchFromOldRevisionReportsGapAndWatchExitsWhenItsPipeIsClosed) {
   const Cluster cluster({.members = 1});
-  // The cluster keeps only the last 32 changes, and this loop makes 40.
+  // The cluster keeps only the last 32 changes of an election. This loop makes 40: 20 grants and 20
+  // releases.
   for (int i = 0; i < 20; ++i) {
     ASSERT_EQ(RunTenure({"elect", "e", "--", "true"}, cluster.endpoints()).status, 0);
   }

@@ -39,7 +39,8 @@ using grpc_transport::Tls;
 constexpr int kAskedAtOnce = 8;
 // Limits the concurrent TLS handshakes, so that each finishes quickly.
 constexpr std::size_t kOpeningAtOnce = 1024;
-// Limits the rate of silent connects, so that reconnecting does not become a separate load.
+// Silent connections are opened in batches of this size, with a pause between batches. So the flood
+// occupies connections, without also loading the members with rapid reconnects.
 constexpr std::size_t kSilentAtOnce = 16;
 constexpr std::chrono::milliseconds kBetweenSilent(10);
 
@@ -50,7 +51,7 @@ std::string GetEnv(const char* variable) {
 
 class Flood {
  public:
-  // Without `tls` the connections are silent.
+  // Without `tls` the connections send nothing. With it they send requests.
   Flood(int count, std::vector<std::string> addresses, std::shared_ptr<const Tls> tls)
       : addresses_(std::move(addresses)), tls_(std::move(tls)), connections_(count) {
     for (std::size_t i = 0; i < connections_.size(); ++i) closed_.push_back(i);
@@ -168,7 +169,7 @@ class Flood {
   const int epoll_ = epoll_create1(EPOLL_CLOEXEC);
   std::vector<Connection> connections_;
   std::deque<std::size_t> closed_;
-  absl::flat_hash_set<std::size_t> ready_;  // may have more to write or to read
+  absl::flat_hash_set<std::size_t> ready_;  // connections that may have more to write or to read
   std::size_t opening_ = 0;
   std::chrono::steady_clock::time_point next_silent_;
   std::size_t settled_ = 0;

@@ -20,10 +20,11 @@
 namespace tenure::process {
 namespace {
 
-// The number of silent connections. Most of them exceed the members' limit.
+// The number of connections that never send a byte. Most of them exceed the members' connection
+// limit.
 constexpr int kSilentConnections = 10'000;
-// The number of asking connections. Each costs the members a handshake, and then sends requests as
-// fast as it can. Set TENURE_FLOOD=10000 for a longer test.
+// The number of connections that send requests. Each costs the members a handshake, and then sends
+// requests as fast as it can. Set TENURE_FLOOD=10000 for a longer test.
 int AskingConnections() {
   const char* const count = std::getenv("TENURE_FLOOD");
   return count == nullptr ? 500 : std::atoi(count);
@@ -104,7 +105,7 @@ class FloodTest : public TlsTest {
   }
 };
 
-TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringFlood) {
+TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringConnectionAndRequestFlood) {
   Cluster cluster = StartClusterWithQuotas();
   std::vector<Process> holders;
   for (int i = 0; i < 8; ++i) {
@@ -118,7 +119,8 @@ TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringFlood) {
   const int term = cluster.Status()["term"];
   const Process silent = Flood("silent", kSilentConnections, cluster);
   const Process asking = Flood("asking", AskingConnections(), cluster);
-  // Members keep a silent connection open for about as long as a holder's lease lasts.
+  // Members close a silent connection after about one TTL of the holders. So the holders have to
+  // renew their leases during these waits.
   EXPECT_TRUE(AwaitSettled(silent)) << silent.err();
   EXPECT_TRUE(AwaitSettled(asking)) << asking.err();
 

@@ -88,7 +88,7 @@ bool IsRefusedAtOnce(std::unique_ptr<Member> member, Coordinator client, GroupLe
   return refused;
 }
 
-TEST_F(ForkTest, ForkedWorkerNeitherDisturbsMemberNorBlocksItsRestart) {
+TEST_F(ForkTest, ForkedWorkerCannotUseInheritedHandlesAndDoesNotBlockRestartOfMember) {
   const pid_t service = Fork([this] {
     std::unique_ptr<Member> member = StartServiceMember();
     if (member == nullptr) return false;
@@ -170,7 +170,7 @@ TEST_F(ForkTest, ForkedWorkersLockThroughTheirOwnCoordinators) {
   EXPECT_EQ(Wait(service), 0);
 }
 
-TEST_F(ForkTest, ChildOfDirectGrpcUserCanLockButCannotStartMember) {
+TEST_F(ForkTest, ForkedChildOfProcessThatUsesGrpcCanLockButCannotStartMember) {
   const pid_t service = Fork([this] {
     const std::unique_ptr<Member> member = StartServiceMember();
     return member != nullptr && Eventually([this] { return IsFlagSet("done"); });
@@ -197,7 +197,7 @@ TEST_F(ForkTest, ChildOfDirectGrpcUserCanLockButCannotStartMember) {
   EXPECT_EQ(Wait(service), 0);
 }
 
-// Imitates a server that daemonizes first.
+// Imitates a server that forks to become a daemon before it uses gRPC.
 TEST_F(ForkTest, ProcessThatFirstUsesGrpcAfterForkCanStartMember) {
   const pid_t service = Fork([this] {
     const ::grpc::CompletionQueue queue;
@@ -207,7 +207,7 @@ TEST_F(ForkTest, ProcessThatFirstUsesGrpcAfterForkCanStartMember) {
   EXPECT_EQ(Wait(service), 0);
 }
 
-TEST_F(ForkTest, ChildOfMemberWithExplicitTransportCannotStartMember) {
+TEST_F(ForkTest, ForkedChildCannotStartMemberIfParentRunsOneWithExplicitGrpcTransport) {
   const pid_t service = Fork([this] {
     const absl::StatusOr<std::unique_ptr<Member>> member = StartWithExplicitTransport(address_);
     if (!member.ok()) return false;

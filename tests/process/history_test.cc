@@ -69,8 +69,8 @@ class HistoryTest : public ProcessTest {
   std::vector<Process> clients_;
 
  private:
-  // Adds one client's journal to `history`. The locks of a killed client may end at any time after
-  // `killed_ns`.
+  // Adds one client's journal to `history`. The cluster may release the locks of a killed client at
+  // any time after `killed_ns`.
   static void AddJournal(const std::string& path, std::int64_t killed_ns,
                          checker::LockHistory* history) {
     using Id = checker::LockHistory::Id;
@@ -97,7 +97,7 @@ class HistoryTest : public ProcessTest {
       } else if (line.what == "read") {
         history->Read(reading.at(line.lock), line.first, line.second, at);
       } else {
-        ADD_FAILURE() << "what is " << line.what << "?";
+        ADD_FAILURE() << "unknown journal event: " << line.what;
       }
     }
     for (const auto& [lock, token] : held)
@@ -107,7 +107,7 @@ class HistoryTest : public ProcessTest {
   std::vector<std::int64_t> killed_ns_;  // per client; 0: not killed
 };
 
-TEST_F(HistoryTest, LocksOfProcessesAreLinearizableUnderFaults) {
+TEST_F(HistoryTest, LockCallsAreLinearizableWhileClientsAndLeadersArePausedAndKilled) {
   Cluster cluster;
   for (int i = 0; i < 5; ++i) StartClient(cluster);
   AwaitGrants(300);

@@ -14,8 +14,9 @@ namespace tenure::process {
 
 // One event. The meaning of `first` and `second` depends on `what`.
 struct JournalLine {
-  // "asked" (session), "granted" (token), "unlocking" (token), "unlocked" (1: it was held),
-  // "may-end" (token; from at_ns on), "reading", "read" (token, session of the holder)
+  // The event, with the meaning of `first` and `second` in parentheses: "asked" (session),
+  // "granted" (token), "unlocking" (token), "unlocked" (1: it was held), "may-end" (token; from
+  // at_ns on), "reading", "read" (token, session of the holder)
   std::string what;
   std::string lock;
   std::int64_t at_ns = 0;
@@ -32,7 +33,8 @@ inline void Write(std::ostream& journal, const JournalLine& line) {
           << line.second << std::endl;  // flushes
 }
 
-// False at the end, or at a line that its writer did not finish.
+// Reads the next line. Returns false at the end of the journal, or at a line that its writer did
+// not finish.
 inline bool Read(std::istream& journal, JournalLine* line) {
   std::string text;
   if (!std::getline(journal, text) || journal.eof()) return false;

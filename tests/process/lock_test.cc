@@ -58,7 +58,7 @@ class LockTest : public ProcessTest {
   Cluster cluster_{{.members = 1}};
 };
 
-TEST_F(LockTest, LockDelayAfterBreakIsShownAndCanBeEnded) {
+TEST_F(LockTest, LockDelayAfterBreakIsShownAndIsEndedByBreakWithDelayFlag) {
   const auto tenure = [this](std::vector<std::string> arguments) {
     return RunTenure(std::move(arguments), cluster_.endpoints());
   };
@@ -95,7 +95,7 @@ TEST_F(LockTest, LockDelayAfterBreakIsShownAndCanBeEnded) {
   EXPECT_EQ(tenure({"lock", "a", "--try", "--", "true"}).status, 0);
 }
 
-TEST_F(LockTest, TtlAboveMaximumPrintsNoteAndKeepsExitStatus) {
+TEST_F(LockTest, TtlAboveMaximumPrintsNoteAndCommandStillRuns) {
   const Result longer = Run("exit 3", {"--ttl=10m"});
   EXPECT_EQ(longer.status, 3);
   EXPECT_THAT(longer.err, AllOf(IsOneLine(), HasSubstr("leases of 1m at most")));
@@ -130,7 +130,7 @@ TEST_F(LockTest, CommandGetsLockNameAndRisingToken) {
   EXPECT_GT(std::atoll(second.out.substr(14).c_str()), std::atoll(first.out.substr(14).c_str()));
 }
 
-TEST_F(LockTest, HeldLockGives75OrIsAcquiredAfterRelease) {
+TEST_F(LockTest, TryOrShortWaitOnHeldLockExitsWith75AndLongerWaitAcquiresAfterRelease) {
   Process holder = Hold();
   for (const char* flag : {"--try", "--wait=1s"}) {
     const Result refused = Run("echo ran", {flag});
@@ -147,7 +147,7 @@ TEST_F(LockTest, HeldLockGives75OrIsAcquiredAfterRelease) {
   ExpectNothingLeft();
 }
 
-TEST_F(LockTest, UnresponsiveClusterGives69) {
+TEST_F(LockTest, LockExitsWith69WithoutRunningCommandIfNoMemberAnswers) {
   // Three endpoints: a closed port, a listener that never answers, and a paused member.
   const Listener silent;
   cluster_.member(0).Pause();
@@ -167,7 +167,7 @@ TEST_F(LockTest, UnresponsiveClusterGives69) {
   }
 }
 
-TEST_F(LockTest, SignalsAreForwardedAndLockIsReleased) {
+TEST_F(LockTest, SigtermAndSigintAreForwardedToCommandAndLockIsReleased) {
   Process handles_signal =
       Start("trap 'exit 9' TERM; echo ready; while :; do read up _ </proc/uptime; done");
   ASSERT_TRUE(handles_signal.AwaitOut("ready"));
@@ -198,9 +198,9 @@ TEST_F(LockTest, InterruptedWaiterLeavesQueue) {
   ExpectNothingLeft();
 }
 
-// COMMAND starts a daemon in a new session. The daemon becomes the watchdog's child only after
-// COMMAND has exited.
-TEST_F(LockTest, BreakAlsoEndsProcessesOutsideCommandsGroup) {
+// COMMAND starts a daemon with setsid, outside its process group. The daemon becomes the watchdog's
+// child only after COMMAND has exited.
+TEST_F(LockTest, BreakingLockAlsoEndsDaemonThatLeftProcessGroupOfCommand) {
   Process holder =
       Start(absl::StrCat("trap '' TERM; setsid sh -c 'trap \"\" TERM; echo $$ >", Path("daemon"),
                          "; while :; do read up _ </proc/uptime; done' & wait"));
@@ -211,7 +211,7 @@ TEST_F(LockTest, BreakAlsoEndsProcessesOutsideCommandsGroup) {
 }
 
 // Imitates sudo: COMMAND runs as root, so the unprivileged `tenure` cannot signal it.
-TEST_F(LockTest, BreakGives77IfCommandRunsAsAnotherUser) {
+TEST_F(LockTest, HolderOfBrokenLockExitsWith77IfItCannotKillCommandOfAnotherUser) {
   struct statvfs disk = {};
   ASSERT_EQ(statvfs(Path(".").c_str(), &disk), 0);
   if (geteuid() != 0 || (disk.f_flag & ST_NOSUID) != 0) {
@@ -247,7 +247,7 @@ TEST_F(LockTest, UntilIdleHoldsLockUntilBackgroundProcessesExit) {
 }
 
 // The only member is paused for longer than the lease.
-TEST_F(LockTest, LostLeaseEndsCommandAndItsGroup) {
+TEST_F(LockTest, LeaseLostToPausedClusterEndsCommandAndItsChildWithStatus76) {
   Process holder = Start(absl::StrCat("trap '' TERM; sh -c 'echo $$ >", Path("inner"),
                                       "; trap \"\" TERM; while :; do read up _ </proc/uptime; "
                                       "done' & echo $TENURE_FENCING_TOKEN; wait"),
@@ -266,9 +266,10 @@ TEST_F(LockTest, LostLeaseEndsCommandAndItsGroup) {
   EXPECT_GT(std::atoll(next.out.c_str()), std::atoll(lost.out.c_str()));
 }
 
-// COMMAND is ended shortly before its lease expires. The cluster answers again within that time,
-// and the lock delay must still follow.
-TEST_F(LockTest, LockDelayFollowsLossThatClientDetectedFirst) {
+// The cluster is paused, so `tenure` ends COMMAND shortly before the lease expires. The cluster
+// then answers again, in time for an orderly release. That must still count as a loss, and start
+// the lock delay.
+TEST_F(LockTest, LockDelayAppliesAlthoughHolderGaveUpBeforeClusterExpiredItsLease) {
   Process holder = Tenure({"lock", "a", "--lock-delay=1h", "--ttl=6s", "--", "cat"},
                           cluster_.endpoints(), {.input = "ready\n", .input_stays_open = true});
   ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
@@ -290,8 +291,9 @@ TEST_F(LockTest, PrintsNoteOnlyIfGrantedTtlIsShorterThanRequested) {
 }
 
 // T16: `tenure` is killed, or stopped for longer than its lease. COMMAND must end before the next
-// holder's COMMAND begins. Both read /proc/uptime.
-TEST_F(LockTest, T16_CommandEndsBeforeNextHolderStarts) {
+// holder's COMMAND begins. Both COMMANDs print the time from /proc/uptime, so the test can compare
+// them.
+TEST_F(LockTest, T16_CommandOfKilledOrPausedHolderEndsBeforeNextHolderStarts) {
   for (const int signal : {SIGKILL, SIGSTOP}) {
     const std::string beats = Path(absl::StrCat("beats.", signal));
     Process holder = Start(
@@ -312,9 +314,10 @@ TEST_F(LockTest, T16_CommandEndsBeforeNextHolderStarts) {
   }
 }
 
-// The watchdog's socket must not get the number of a closed standard stream. The watchdog would
-// then receive error messages, and could mistake them for a start message.
-TEST_F(LockTest, ClosedStandardStreamsNeverRunCommandWithoutLock) {
+// The socket to the watchdog must not get the descriptor number of a closed standard stream. The
+// watchdog would then receive error messages, and could mistake them for the order to start
+// COMMAND.
+TEST_F(LockTest, CommandDoesNotRunWithoutLockIfStandardStreamsAreClosed) {
   Process holder = Hold();
   for (const char* closed : {"2>&-", "<&- 2>&-", ">&- 2>&-", "<&- >&- 2>&-"}) {
     for (const char* what :

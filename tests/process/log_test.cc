@@ -110,7 +110,7 @@ TEST_F(LogTest, MemberServesAndExitsWhileAuditPipeIsFull) {
   EXPECT_THAT(member.err(), HasSubstr("--audit-log: dropped the last"));
 }
 
-TEST_F(LogTest, AuditLogReportsNumberOfDroppedLines) {
+TEST_F(LogTest, AuditLogOnFullPipeDropsLinesAndReportsTheirNumber) {
   FullPipe pipe(Path("pipe"));
   const std::unique_ptr<cli::AuditFile> audit = *cli::AuditFile::Open(Path("pipe"), "n1");
   // The writing thread holds at most one line, and the queue has room for three.
@@ -132,7 +132,7 @@ TEST_F(LogTest, AuditPipeDeliversEarlierLinesToLateReader) {
   EXPECT_TRUE(reader.AwaitOut("alice"));
 }
 
-TEST_F(LogTest, AuditLogFollowsItsPathAfterRenameOrRemoval) {
+TEST_F(LogTest, AuditLogContinuesInNewFileAfterRenameOrRemoval) {
   const Process member = StartServing("--audit-log=audit");
   Audit("alice");
   ASSERT_TRUE(AwaitText("audit", "alice"));
@@ -146,7 +146,7 @@ TEST_F(LogTest, AuditLogFollowsItsPathAfterRenameOrRemoval) {
   EXPECT_TRUE(AwaitText("audit", "carol"));
 }
 
-TEST_F(LogTest, NoAuditLineIsLostWhileFileCannotBeOpened) {
+TEST_F(LogTest, AuditLinesGoToOldFileOrStderrWhileLogPathCannotBeOpened) {
   std::filesystem::create_directory(Path("logs"));
   Process member = StartServing("--audit-log=logs/audit");
   std::filesystem::rename(Path("logs"), Path("moved"));
@@ -180,7 +180,7 @@ TEST_F(LogTest, SighupIsHarmlessWithoutAuditLog) {
   EXPECT_EQ(TerminateAndWait(member), 0);
 }
 
-TEST_F(LogTest, UnwritableAuditLogGivesOneLineError) {
+TEST_F(LogTest, ServeExitsWithOneLineErrorIfAuditLogCannotBeOpened) {
   const Result result =
       InShell(absl::StrCat("serve --audit-log=none/audit --listen=127.0.0.1:", FreePorts(1)[0]))
           .Wait();
@@ -188,7 +188,8 @@ TEST_F(LogTest, UnwritableAuditLogGivesOneLineError) {
   EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr("'none/audit': No such file")));
 }
 
-// A thread's stack has the size of `ulimit -s`, which here exceeds the memory that is allowed.
+// Starting a thread fails here, because its stack (`ulimit -s`) exceeds the memory limit (`ulimit
+// -v`).
 TEST_F(LogTest, FailureToStartThreadGivesOneLineError) {
   endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   for (const std::string& words : {"serve --listen=" + endpoints_, std::string("lock a -- true")}) {
@@ -200,7 +201,7 @@ TEST_F(LogTest, FailureToStartThreadGivesOneLineError) {
   }
 }
 
-TEST_F(LogTest, HolderWithFullStderrPipeStillEndsCommandAndReleasesLock) {
+TEST_F(LogTest, HolderWithFullStderrPipeEndsCommandAndReleasesLockWhenWatchdogDies) {
   const FullPipe pipe(Path("pipe"));
   const Process member = StartServing("");
   Process holder = InShell(
@@ -208,18 +209,20 @@ TEST_F(LogTest, HolderWithFullStderrPipeStillEndsCommandAndReleasesLock) {
   const int worker = AwaitNumber("worker");
   const int watchdog = AwaitNumber("watchdog");
   ASSERT_GT(watchdog, 1);
-  // Only `tenure` is left to end the worker.
+  // With the watchdog killed, `tenure` itself must end the worker, although its standard error is
+  // full.
   kill(watchdog, SIGKILL);
   EXPECT_EQ(holder.Wait(absl::Seconds(30)).status, 76);
   EXPECT_FALSE(Alive(worker));
   EXPECT_EQ(InShell("lock a --try -- true").Wait().status, 0);
 }
 
-TEST_F(LogTest, SigtermEndsWatchWhoseOutputPipeIsFull) {
+TEST_F(LogTest, SigtermEndsWatchSubcommandThatIsBlockedOnFullOutputPipe) {
   const FullPipe pipe(Path("pipe"));
   const Process member = StartServing("");
   Process watch = InShell("watch lock a >pipe");
-  // After these round trips of other clients, the watch is blocked on its first line.
+  // Waits until the watch has a session, and then runs another client. That gives the watch time to
+  // block on writing its first line.
   ASSERT_TRUE(Eventually([&] {
     return absl::StrContains(InShell("inspect sessions").Wait().out,
                              absl::StrCat(":", watch.pid()));
@@ -228,7 +231,7 @@ TEST_F(LogTest, SigtermEndsWatchWhoseOutputPipeIsFull) {
   EXPECT_EQ(TerminateAndWait(watch), 0);
 }
 
-TEST_F(LogTest, SigtermEndsOnceWhoseOutputPipeIsFull) {
+TEST_F(LogTest, SigtermEndsOnceSubcommandThatIsBlockedOnFullOutputPipe) {
   const FullPipe pipe(Path("pipe"));
   const Process member = StartServing("");
   ASSERT_EQ(InShell("once a -- echo done").Wait().out, "done\n");

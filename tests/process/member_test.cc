@@ -54,7 +54,7 @@ class MemberCommandTest : public ProcessTest {
   std::string endpoints_;
 };
 
-TEST_F(MemberCommandTest, AddTransferAndRemoveKeepLockHeld) {
+TEST_F(MemberCommandTest, LockStaysHeldWhileMembersAreAddedAndRemovedAndLeadershipMoves) {
   Cluster cluster;
   const int first = cluster.AwaitLeader();
   const std::string fourth = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
@@ -72,7 +72,7 @@ TEST_F(MemberCommandTest, AddTransferAndRemoveKeepLockHeld) {
   Process added = Tenure({"serve", "--id=n4", list});
   ASSERT_TRUE(added.AwaitOut("serves on")) << added.err();
   EXPECT_THAT(Names(Change({"add", "n4=" + fourth})), UnorderedElementsAre("n1", "n2", "n3", "n4"));
-  EXPECT_EQ(Names(Change({"add", "n4=" + fourth})).size(), 4u) << "again";
+  EXPECT_EQ(Names(Change({"add", "n4=" + fourth})).size(), 4u) << "a repeated add changes nothing";
   // A learner becomes a voter automatically when it has caught up. `promote` waits for that.
   EXPECT_EQ(Names(Change({"promote", "n4"}), "learner").size(), 0u);
   ExpectServes();
@@ -93,7 +93,8 @@ TEST_F(MemberCommandTest, AddTransferAndRemoveKeepLockHeld) {
   const Result gone = cluster.member(first).Wait();
   EXPECT_EQ(gone.status, 69);
   EXPECT_THAT(gone.err, HasSubstr("it was removed from the cluster"));
-  EXPECT_EQ(Names(Change({"remove", Cluster::Name(first)})).size(), 3u) << "again";
+  EXPECT_EQ(Names(Change({"remove", Cluster::Name(first)})).size(), 3u)
+      << "a repeated remove changes nothing";
   ExpectServes();
   // A dead member can be removed too, as long as the others form a quorum.
   const int other = cluster.AllBut(first)[0];
@@ -102,12 +103,12 @@ TEST_F(MemberCommandTest, AddTransferAndRemoveKeepLockHeld) {
   ExpectServes();
 
   const Result taken = RunTenure({"lock", "held", "--try", "--", "true"}, endpoints_);
-  EXPECT_EQ(taken.status, 75) << "it was held through all of it";
+  EXPECT_EQ(taken.status, 75) << "the lock must still be held after all changes";
   holder.CloseInput();
   holder.Wait();
 }
 
-TEST_F(MemberCommandTest, AddWithReplaceSwapsOutDeadMember) {
+TEST_F(MemberCommandTest, AddWithReplaceFlagSwapsDeadMemberForNewOne) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const int gone = cluster.AllBut(leader)[0];
@@ -124,7 +125,7 @@ TEST_F(MemberCommandTest, AddWithReplaceSwapsOutDeadMember) {
   ExpectServes();
 }
 
-TEST_F(MemberCommandTest, ImpossibleChangesGiveOneLineError) {
+TEST_F(MemberCommandTest, InvalidOrTimedOutMembershipChangesGiveOneLineError) {
   Cluster cluster;
   cluster.AwaitLeader();
   endpoints_ = cluster.endpoints();

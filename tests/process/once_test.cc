@@ -66,7 +66,7 @@ TEST_F(OnceTest, RepeatedCallReplaysFirstOutputAndExitStatus) {
   EXPECT_EQ(cluster.Status()["sessions"], 0);
 }
 
-TEST_F(OnceTest, I3_AnotherFingerprintIsRefused) {
+TEST_F(OnceTest, I3_SameKeyWithAnotherFingerprintIsRefusedWith73) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(Run(cluster, "echo ten", {"--fingerprint=10"}).out, "ten\n");
   for (const std::vector<std::string>& other :
@@ -80,7 +80,7 @@ TEST_F(OnceTest, I3_AnotherFingerprintIsRefused) {
 }
 
 // A COMMAND that could not start, or that a signal ended, is run again by the next caller.
-TEST_F(OnceTest, I5_UnfinishedCommandIsNotStored) {
+TEST_F(OnceTest, I5_NoOutcomeIsStoredIfCommandCannotStartOrDiesOfSignal) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(RunTenure({"once", "k", "--", "/nowhere/none"}, cluster.endpoints()).status, 127);
   EXPECT_EQ(RunTenure({"once", "k", "--", "/etc/passwd"}, cluster.endpoints()).status, 126);
@@ -97,8 +97,9 @@ TEST_F(OnceTest, I5_UnfinishedCommandIsNotStored) {
   EXPECT_EQ(Run(cluster, "echo other").out, "ran\n");
 }
 
-// COMMAND may have stopped halfway, even if it exits with 0.
-TEST_F(OnceTest, OutcomeAfterSigtermIsNotStored) {
+// After SIGTERM, COMMAND may have stopped halfway even if it exits with 0. So its outcome must not
+// be stored.
+TEST_F(OnceTest, NoOutcomeIsStoredIfCommandExitsWithZeroAfterSigterm) {
   const Cluster cluster({.members = 1});
   ASSERT_EQ(mkfifo(Path("never").c_str(), 0600), 0);
   Process interrupted =
@@ -113,7 +114,7 @@ TEST_F(OnceTest, OutcomeAfterSigtermIsNotStored) {
   EXPECT_EQ(Run(cluster, "echo whole").out, "whole\n");
 }
 
-TEST_F(OnceTest, OnlyExitStatusesListedInOutcomesAreStored) {
+TEST_F(OnceTest, OnlyExitStatusesListedInOutcomesFlagAreStored) {
   const Cluster cluster({.members = 1});
   const std::vector<std::string> flags = {"--outcomes=0,3"};
   const Result failed = Run(cluster, "echo tried; exit 1", flags);
@@ -123,7 +124,7 @@ TEST_F(OnceTest, OnlyExitStatusesListedInOutcomesAreStored) {
   EXPECT_EQ(Run(cluster, "echo other", flags).status, 3);
 }
 
-TEST_F(OnceTest, ForgottenKeyRunsAgain) {
+TEST_F(OnceTest, CommandRunsAgainAfterForgetSubcommandRemovesItsKey) {
   const Cluster cluster({.members = 1});
   EXPECT_EQ(Run(cluster, "echo first").out, "first\n");
   EXPECT_EQ(RunTenure({"forget", "key", "k"}, cluster.endpoints()).status, 0);
@@ -131,7 +132,7 @@ TEST_F(OnceTest, ForgottenKeyRunsAgain) {
   EXPECT_EQ(RunTenure({"forget", "key", "none"}, cluster.endpoints()).status, 0);
 }
 
-TEST_F(OnceTest, WaitTimeoutGives75IfKeyIsBusyAnd69WithoutCluster) {
+TEST_F(OnceTest, WaitTimeoutExitsWith75IfAnotherCallerRunsKeyAnd69WithoutCluster) {
   const Cluster cluster({.members = 1});
   Process running =
       Start(cluster, absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null"));
@@ -148,7 +149,8 @@ TEST_F(OnceTest, WaitTimeoutGives75IfKeyIsBusyAnd69WithoutCluster) {
   EXPECT_THAT(no_cluster.err, IsOneLine());
 }
 
-// The second output exceeds the buffer (kUnprintedOutputMax).
+// Both outputs exceed the size that is stored. The second also exceeds the buffer for unprinted
+// output (kUnprintedOutputMax).
 TEST_F(OnceTest, LargeOutputIsPrintedInFullAndStoredTruncated) {
   const Cluster cluster({.members = 1});
   for (const int lines : {30'000, 2'500'000}) {
@@ -181,7 +183,7 @@ TEST_F(OnceTest, LargeOutputToClosedPipeOrFullDiskDoesNotBlockCommand) {
   EXPECT_EQ(status("b", ">/dev/full"), 74);
 }
 
-TEST_F(OnceTest, OutputIsPrintedEvenIfClusterIsGone) {
+TEST_F(OnceTest, OutputIsPrintedAndStatusIs76IfClusterDiesWhileCommandRuns) {
   Cluster cluster({.members = 1});
   ASSERT_EQ(mkfifo(Path("go").c_str(), 0600), 0);
   Process once = Start(
@@ -197,7 +199,7 @@ TEST_F(OnceTest, OutputIsPrintedEvenIfClusterIsGone) {
 }
 
 // Ten callers start at once. The leader is killed while one of them runs COMMAND.
-TEST_F(OnceTest, TenCallersRunCommandOnceAlthoughLeaderDies) {
+TEST_F(OnceTest, TenCallersOfOneKeyShareOneRunOfCommandAlthoughRaftLeaderDies) {
   Cluster cluster;
   const std::string script = absl::StrCat("echo $TENURE_ATTEMPT >>", Path("ran"), "; read go <",
                                           Path("go"), "; echo receipt $TENURE_ATTEMPT $$; exit 5");
@@ -220,7 +222,7 @@ TEST_F(OnceTest, TenCallersRunCommandOnceAlthoughLeaderDies) {
 
 // I2, I6: the caller that runs COMMAND is killed. COMMAND ends too, and a waiting caller runs it
 // again.
-TEST_F(OnceTest, I2_WaiterTakesOverFromKilledCaller) {
+TEST_F(OnceTest, I2_OneWaitingCallerRerunsCommandAfterRunningCallerIsKilled) {
   Cluster cluster;
   const std::string script = absl::StrCat("echo $TENURE_ATTEMPT >>", Path("ran"), "; echo $$ >",
                                           Path("pid"), "; read go <", Path("go"), "; echo done");
@@ -232,7 +234,7 @@ TEST_F(OnceTest, I2_WaiterTakesOverFromKilledCaller) {
   ASSERT_TRUE(Eventually([&] { return Key(cluster)["waiting"] == 9; }));
   first.Kill();
   ASSERT_TRUE(Eventually([&] { return Lines("ran").size() == 2; }));
-  EXPECT_FALSE(Alive(command)) << "the first COMMAND runs on beside the second";
+  EXPECT_FALSE(Alive(command)) << "the first COMMAND still runs while the second does";
   std::ofstream(Path("go")) << "go\n";
   for (Process& other : others) {
     const Result result = other.Wait();
@@ -254,7 +256,7 @@ TEST_F(OnceTest, I1_CallerPausedPastItsLeaseStoresNothing) {
   paused.Pause();
   const Result second = Run(cluster, "echo second", {"--wait=60s"});
   EXPECT_EQ(second.status, 0) << second.err;
-  EXPECT_FALSE(Alive(command)) << "its watchdog has ended it before";
+  EXPECT_FALSE(Alive(command)) << "the watchdog must have ended the paused caller's COMMAND";
   paused.Resume();
   const Result late = paused.Wait();
   EXPECT_EQ(late.status, 76) << late.err;
@@ -262,7 +264,7 @@ TEST_F(OnceTest, I1_CallerPausedPastItsLeaseStoresNothing) {
   EXPECT_EQ(Run(cluster, "echo third").out, "second\n");
 }
 
-TEST_F(OnceTest, BreakingLockEndsItsCommand) {
+TEST_F(OnceTest, BreakingLockEndsCommandOfHolderWithStatus76AndRecordsReason) {
   const Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "sh", "-c",
                            absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null")},
@@ -287,7 +289,7 @@ TEST_F(OnceTest, BreakingLockEndsItsCommand) {
   EXPECT_EQ(RunTenure({"break", "lock", "a"}, cluster.endpoints()).status, 75);
 }
 
-TEST_F(OnceTest, BrokenAttemptStoresNothingAndNextCallerRunsCommand) {
+TEST_F(OnceTest, BreakingKeyEndsCommandStoresNothingAndLetsNextCallerRunIt) {
   const Cluster cluster({.members = 1});
   Process stuck =
       Start(cluster, absl::StrCat("echo half; echo $$ >", Path("pid"), "; exec tail -f /dev/null"));
@@ -309,7 +311,7 @@ TEST_F(OnceTest, BrokenAttemptStoresNothingAndNextCallerRunsCommand) {
   EXPECT_EQ(RunTenure({"break", "key", "k"}, cluster.endpoints()).status, 75);
 }
 
-TEST_F(OnceTest, SharedLocksAndPermitsAllowConcurrentHolders) {
+TEST_F(OnceTest, SharedLockAndSemaphoreAdmitCompatibleHoldersAndRefuseOthers) {
   const Cluster cluster({.members = 1});
   const auto hold = [&](const std::string& name, const std::string& flag) {
     return Tenure({"lock", name, flag, "--", "cat"}, cluster.endpoints(),
@@ -335,7 +337,7 @@ TEST_F(OnceTest, SharedLocksAndPermitsAllowConcurrentHolders) {
       {"lock", "s", "--permits=1/3", "--", "sh", "-c", "echo $TENURE_SEATS"}, cluster.endpoints());
   EXPECT_EQ(third.out, "2\n") << third.err;
   EXPECT_EQ(once("s", {"--permits=2/3"}), 75);
-  EXPECT_EQ(once("s", {"--permits=1/4"}), 64) << "another total";
+  EXPECT_EQ(once("s", {"--permits=1/4"}), 64) << "a different total of permits is a usage error";
   const nlohmann::json seen = cluster.Lock("s");
   EXPECT_EQ(seen["permits"], 2);
   EXPECT_EQ(seen["total"], 3);

@@ -30,7 +30,8 @@ class Direction {
  public:
   Direction(const RelayOptions& options, Instant open) : options_(options), free_(open) {}
 
-  // Forwards the packets that are due. Returns false once the end of the stream has passed through.
+  // Forwards the packets that are due. Returns false when the end of the stream is due, or if
+  // sending fails.
   bool Move(int from, int to) {
     const Instant now = ReadMonotonicClocks();
     while (packets_.empty() || !packets_.back().bytes.empty()) {
@@ -58,7 +59,7 @@ class Direction {
     std::string bytes;  // empty: end of stream
   };
   const RelayOptions& options_;
-  Instant free_;  // when the link has carried all packets
+  Instant free_;  // when the simulated link has finished sending all queued packets
   std::deque<Packet> packets_;
 };
 

@@ -18,7 +18,7 @@ struct RelayOptions {
   std::size_t bytes_per_second = 0;  // per connection and direction; 0: no limit
 };
 
-// Runs a thread until it is destroyed.
+// Forwards connections on its own thread, until the Relay is destroyed.
 class Relay {
  public:
   explicit Relay(RelayOptions options);

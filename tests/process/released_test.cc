@@ -1,5 +1,6 @@
-// Members and clients of an earlier release beside those of this build. TENURE_RELEASED is the
-// path of its `tenure`; tests/process/released.sh builds that and runs these tests.
+// Tests members and clients of an earlier release together with those of this build.
+// TENURE_RELEASED is the path of the earlier `tenure` program. tests/process/released.sh builds
+// that program and runs these tests.
 #include <signal.h>
 
 #include <cstdint>
@@ -34,7 +35,7 @@ class ReleasedTest : public ProcessTest {
   std::string released_;
 };
 
-TEST_F(ReleasedTest, MembersAndClientsOfBothWorkTogetherWhoeverLeads) {
+TEST_F(ReleasedTest, MembersAndClientsOfOldReleaseAndThisBuildWorkTogetherUnderEachLeader) {
   for (const std::string& second : {released_, std::string(kProgram)}) {
     SCOPED_TRACE(second);
     const Cluster cluster(
@@ -59,7 +60,7 @@ TEST_F(ReleasedTest, MembersAndClientsOfBothWorkTogetherWhoeverLeads) {
   }
 }
 
-TEST_F(ReleasedTest, AnUpgradeMemberByMemberLosesNothing) {
+TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachineVersion) {
   Cluster cluster({.members = 3,
                    .data = Path("."),
                    .flags = {},

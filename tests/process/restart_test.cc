@@ -59,7 +59,7 @@ TEST_F(RestartTest, T11_MemberRestartedWithoutStateReplacesItsOldIncarnation) {
 
 // C10: a new incarnation has no vote until it has replaced the old one. So with one other member
 // paused, there is no leader and no grant.
-TEST_F(RestartTest, C10_NewIncarnationDoesNotCountTowardsQuorum) {
+TEST_F(RestartTest, C10_MemberRestartedWithoutStateDoesNotCountTowardsQuorum) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const int restarted = cluster.AllBut(leader)[0];
@@ -81,13 +81,13 @@ TEST_F(RestartTest, C10_NewIncarnationDoesNotCountTowardsQuorum) {
     return asked.status == 0 &&
            nlohmann::json::parse(asked.out)["answered_by"] == Cluster::Name(leader);
   }));
-  // With the third voter there is a quorum again.
+  // The resumed member and the former leader form a quorum again.
   cluster.member(other).Resume();
   EXPECT_EQ(RunTenure({"lock", "a", "--", "true"}, cluster.endpoints()).status, 0);
 }
 
 // A second process is started by mistake with a member's id, at another address.
-TEST_F(RestartTest, SecondProcessWithMembersIdIsReportedAndIgnored) {
+TEST_F(RestartTest, SecondProcessWithIdOfRunningMemberIsReportedAndIgnored) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const int real = cluster.AllBut(leader)[0];
@@ -113,7 +113,7 @@ TEST_F(RestartTest, SecondProcessWithMembersIdIsReportedAndIgnored) {
 
 // T10: a cluster that restarts without its state delays grants while an earlier holder may still
 // run, and reports for how long. Its tokens are still higher than the earlier ones.
-TEST_F(RestartTest, T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire) {
+TEST_F(RestartTest, T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHigherTokens) {
   Cluster cluster({.members = 1, .assert_new = false, .flags = {"--ttl-max=4s"}});
   const auto token = [](const Result& result) {
     EXPECT_EQ(result.status, 0) << result.err;
@@ -133,7 +133,7 @@ TEST_F(RestartTest, T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire) {
   EXPECT_EQ(refused.status, 75);
   EXPECT_THAT(refused.err, AllOf(HasSubstr("this cluster is new"), Not(HasSubstr("is held by")),
                                  Not(HasSubstr("lock_delay"))));
-  EXPECT_GT(cluster.Lock("a")["held_back_seconds"], 0.0) << "though nobody has it";
+  EXPECT_GT(cluster.Lock("a")["held_back_seconds"], 0.0) << "a free lock is delayed too";
   EXPECT_THAT(RunTenure({"inspect", "lock", "a"}, cluster.endpoints()).out,
               HasSubstr("as this cluster is new"));
   const Result not_begun = RunTenure({"once", "k", "--wait=0s", "--", "true"}, cluster.endpoints());
@@ -144,7 +144,7 @@ TEST_F(RestartTest, T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire) {
 
 // Two of three members lose their state at once. `member recover` continues with the third member's
 // data.
-TEST_F(RestartTest, RecoverStartsNewClusterFromSurvivorsData) {
+TEST_F(RestartTest, MemberRecoverStartsNewClusterFromSurvivorAfterMajorityLostItsState) {
   Cluster cluster;
   const int survivor = cluster.AwaitLeader();
   const std::string name = Cluster::Name(survivor);

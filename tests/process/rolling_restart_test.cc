@@ -17,7 +17,7 @@ class RollingRestartTest : public ProcessTest {};
 
 class StopWaitStartAndGoOn : public ProcessTest, public ::testing::WithParamInterface<bool> {};
 
-TEST_P(StopWaitStartAndGoOn, RestartingEachMemberTwiceKeepsLockHeld) {
+TEST_P(StopWaitStartAndGoOn, LockStaysHeldWhileEachMemberInTurnGetsSigtermAndRestarts) {
   Cluster cluster({.data = GetParam() ? Path(".") : ""});
   Process holder = Tenure({"lock", "held", "--ttl=30s", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -41,7 +41,7 @@ INSTANTIATE_TEST_SUITE_P(, StopWaitStartAndGoOn, ::testing::Bool(),
 
 // The last member has the only copy of the state, so it waits for another member before it exits.
 // The wait is limited, and a second SIGTERM ends it.
-TEST_F(RollingRestartTest, LastMemberWaitsUntilTimeoutOrSecondSignal) {
+TEST_F(RollingRestartTest, LastInMemoryMemberDelaysExitAfterSigtermUntilTimeoutOrSecondSigterm) {
   struct Case {
     std::string limit;
     bool second_signal;

@@ -101,7 +101,7 @@ TEST_F(ServeTest, ExitsWithZeroOnSigtermAndSigint) {
 }
 
 // Without --cluster, `tenure serve` runs a single member for development and prints a note.
-class DevelopmentTest : public ServeTest {
+class DevelopmentModeTest : public ServeTest {
  protected:
   static void ExpectServes(Process& member, const std::string& endpoints) {
     EXPECT_THAT(member.err(), HasSubstr("for development"));
@@ -113,7 +113,7 @@ class DevelopmentTest : public ServeTest {
   }
 };
 
-TEST_F(DevelopmentTest, ServesOnListenAddress) {
+TEST_F(DevelopmentModeTest, ServeWithoutClusterFlagGrantsLocksAtOnceOnListenAddress) {
   for (int attempt = 0; attempt < 20; ++attempt) {
     const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
     Process member = Tenure({"serve", "--listen=" + address});
@@ -123,11 +123,11 @@ TEST_F(DevelopmentTest, ServesOnListenAddress) {
   FAIL() << "no port was free";
 }
 
-TEST_F(DevelopmentTest, ServesOnClientsDefaultEndpoint) {
+TEST_F(DevelopmentModeTest, ServeWithoutFlagsListensOnDefaultEndpointOfClients) {
   Process member = Tenure({"serve"});
   if (!member.AwaitOut("serves on 127.0.0.1:7400")) {
     EXPECT_THAT(member.Wait().err, HasSubstr("the port is taken"));
-    GTEST_SKIP() << "somebody else serves on 127.0.0.1:7400";
+    GTEST_SKIP() << "another process listens on 127.0.0.1:7400";
   }
   ExpectServes(member, "");
 }

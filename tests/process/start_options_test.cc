@@ -1,4 +1,4 @@
-// Every option of a member takes effect, or is refused.
+// Tests that a member's options either take effect or are rejected, and are not silently ignored.
 #include <filesystem>
 #include <list>
 #include <memory>
@@ -41,7 +41,7 @@ class StartOptionsTest : public TlsTest {
   }
 };
 
-TEST_F(StartOptionsTest, StartRejectsOptionsThatTransportWouldIgnore) {
+TEST_F(StartOptionsTest, MemberStartRejectsTlsOptionsThatGivenTransportWouldIgnore) {
   const grpc::TransportOptions tls = WithTls(grpc::TransportOptions());
   EXPECT_EQ(Start(WithTls(Plain()), grpc::NewTransport(tls)), "OK");
   EXPECT_EQ(Start(Plain(), grpc::NewTransport(tls)), "OK");
@@ -64,7 +64,7 @@ TEST_F(StartOptionsTest, StartRejectsOptionsThatTransportWouldIgnore) {
   }
 }
 
-TEST_F(StartOptionsTest, StartMemberMergesMemberTransportAndStorageOptions) {
+TEST_F(StartOptionsTest, StartMemberMergesMemberTransportAndStorageOptionsAndRejectsConflicts) {
   const auto member =
       StartMember(WithTls(Plain()), {.spin = absl::ZeroDuration()}, {.directory = Path("data")});
   ASSERT_TRUE(member.ok()) << member.status();
@@ -79,7 +79,7 @@ TEST_F(StartOptionsTest, StartMemberMergesMemberTransportAndStorageOptions) {
               HasSubstr("give only one"));
 }
 
-TEST_F(StartOptionsTest, ServeEnforcesMaxConnections) {
+TEST_F(StartOptionsTest, ServeLogsRefusalOfConnectionsBeyondMaxConnectionsFlag) {
   ClusterOptions options = Options();
   options.members = 1;
   options.flags.insert(options.flags.end(), {"--max-connections=16", "--spin=0"});

@@ -39,7 +39,7 @@ class StatusTest : public ProcessTest {
   }
 };
 
-TEST_F(StatusTest, JsonIsCompleteWithAndWithoutLeader) {
+TEST_F(StatusTest, StatusJsonHasAllFieldsWithAndWithoutLeader) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   // `status` shows the leader's answer, whichever endpoint comes first.
@@ -90,7 +90,7 @@ TEST_F(StatusTest, JsonIsCompleteWithAndWithoutLeader) {
 }
 
 // An orchestrator probes each member separately, leader and followers alike.
-TEST_F(StatusTest, ReadyAndMayStopOneProbesWorkOnEveryMember) {
+TEST_F(StatusTest, ReadyAndMayStopOneProbesPassOnEveryMemberAndFailAsMembersArePaused) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   for (int i = 0; i < cluster.size(); ++i) {
@@ -118,7 +118,7 @@ TEST_F(StatusTest, ReadyAndMayStopOneProbesWorkOnEveryMember) {
   EXPECT_THAT(alone.err, HasSubstr("no leader is known"));
 }
 
-TEST_F(StatusTest, InspectShowsHolderAndWaiters) {
+TEST_F(StatusTest, InspectShowsHolderWaiterAndSessionsOfLock) {
   Cluster cluster({.members = 1});
   Process holder = Tenure(
       {"lock", "a", "--value=invoice 42", "--", "sh", "-c", "echo $TENURE_FENCING_TOKEN; cat"},
@@ -158,7 +158,7 @@ TEST_F(StatusTest, InspectShowsHolderAndWaiters) {
   EXPECT_EQ(cluster.Lock("a")["held"], false);
 }
 
-TEST_F(StatusTest, InspectCountsSharersAndPermits) {
+TEST_F(StatusTest, InspectLocksCountsSharedHoldersAndSemaphorePermits) {
   Cluster cluster({.members = 1});
   std::vector<Process> holders;
   for (const std::vector<std::string>& how : {std::vector<std::string>{"shared", "--shared"},
@@ -180,7 +180,7 @@ TEST_F(StatusTest, InspectCountsSharersAndPermits) {
 }
 
 // A follower knows only its own state and which member leads. It shows "-" for the rest.
-TEST_F(StatusTest, FollowerShowsDashesForOtherFollower) {
+TEST_F(StatusTest, StatusTableFromFollowerShowsDashesForStateOfOtherFollower) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const std::vector<int> others = cluster.AllBut(leader);

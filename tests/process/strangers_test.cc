@@ -22,7 +22,7 @@ using grpc_transport::Opening;
 using grpc_transport::Prefix;
 using grpc_transport::Stranger;
 
-// A line of /proc/PID/status, in KiB.
+// Returns the value of a memory field of /proc/PID/status, in KiB.
 std::int64_t MemoryKib(pid_t pid, const std::string& field) {
   std::ifstream status(absl::StrCat("/proc/", pid, "/status"));
   for (std::string name; status >> name;) {
@@ -33,7 +33,7 @@ std::int64_t MemoryKib(pid_t pid, const std::string& field) {
   return 0;
 }
 
-class StrangersTest : public ProcessTest {
+class MalformedInputTest : public ProcessTest {
  protected:
   void ExpectServes() {
     const Result held = RunTenure({"lock", "a", "--", "true"}, cluster_.endpoints());
@@ -43,7 +43,7 @@ class StrangersTest : public ProcessTest {
   Cluster cluster_;
 };
 
-TEST_F(StrangersTest, X2_GarbageAndEndlessFramesAreDroppedWithBoundedMemory) {
+TEST_F(MalformedInputTest, X2_GarbageAndOversizedMessagesCloseTheConnectionAndUseLittleMemory) {
   const int leader = cluster_.AwaitLeader();
   ExpectServes();
   const pid_t pid = cluster_.member(leader).pid();
@@ -56,14 +56,14 @@ TEST_F(StrangersTest, X2_GarbageAndEndlessFramesAreDroppedWithBoundedMemory) {
         Http2Preface() + std::string(1000, '\xff'),
         Opening(kClientMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff"),
         Opening(kPeerMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff"),
-        // These announce a frame of 1 GiB, before and after the hello.
+        // These announce a gRPC message of 1 GiB, before and after the hello.
         Opening(kClientMethod) + Data(Prefix(1 << 30) + "x"),
         Opening(kPeerMethod) + Data(Prefix(1 << 30) + "x"),
         Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1 << 30) + "x")}) {
     strangers.push_back(std::make_unique<Stranger>(cluster_.address(leader)));
     strangers.back()->Write(bytes);
   }
-  // This connection sends one byte at a time and never finishes its frame.
+  // This connection sends one byte at a time and never finishes its gRPC message.
   Stranger slow(cluster_.address(leader));
   slow.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1'000'000)));
   ExpectServes();

@@ -1,4 +1,5 @@
-// Tests of clusters that speak TLS only, with the certificates that examples/certificates.sh makes.
+// The fixture for tests of clusters that require TLS, with the certificates that
+// examples/certificates.sh makes.
 #ifndef TENURE_TESTS_PROCESS_TLS_FIXTURE_H_
 #define TENURE_TESTS_PROCESS_TLS_FIXTURE_H_
 
@@ -41,7 +42,8 @@ class TlsTest : public ProcessTest {
             .Wait();
     ASSERT_EQ(issued.status, 0) << issued.err;
   }
-  // Starts the program with another certificate than the client's.
+  // Starts `tenure` with `certificate` (a path without .pem or .key) instead of the default client
+  // certificate.
   Process StartAs(const std::string& certificate, const std::vector<std::string>& arguments,
                   const Cluster& cluster) const {
     return Tenure(arguments, cluster.endpoints(),

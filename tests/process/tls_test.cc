@@ -1,4 +1,4 @@
-// A cluster that speaks TLS only, with the certificates that examples/certificates.sh makes.
+// Tests clusters that require TLS, with the certificates that examples/certificates.sh makes.
 #include <net/if.h>
 #include <sched.h>
 #include <sys/ioctl.h>
@@ -26,7 +26,7 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-TEST_F(TlsTest, ClientWithoutCertificateGetsErrorThatNamesTlsCert) {
+TEST_F(TlsTest, PlainTextClientOfTlsClusterGetsErrorThatNamesTlsCertOption) {
   const Cluster cluster(Options());
   const std::vector<std::string> status = {"status", "--timeout=2s"};
   EXPECT_EQ(RunTenure(status, cluster.endpoints()).status, 0);
@@ -38,7 +38,7 @@ TEST_F(TlsTest, ClientWithoutCertificateGetsErrorThatNamesTlsCert) {
   EXPECT_THAT(plain.err, AllOf(IsOneLine(), HasSubstr("tls_cert")));
 }
 
-TEST_F(TlsTest, X6_RulesAreEnforcedAndAuditLogHasNoSecrets) {
+TEST_F(TlsTest, X6_PermissionRulesAreEnforcedAndAuditLogOmitsValuesAndOutcomes) {
   std::ofstream(Path("rules")) << "certificate client.tenure.internal use orders/\n"
                                   "certificate ops.tenure.internal break *\n";
   ClusterOptions options = Options();
@@ -98,7 +98,8 @@ TEST_F(TlsTest, X6_BearerTokenAuthenticatesClientAndCanBeRotated) {
     std::ofstream(Path(name + ".new")) << text;
     std::filesystem::rename(Path(name + ".new"), Path(name));
   };
-  // Builds a rule with sha256sum, as an operator would.
+  // Builds the permission rule for the token in `file`. Hashes the token with sha256sum, as an
+  // operator would.
   const auto rule = [&](const std::string& file) {
     const Result digest = Process({"/usr/bin/sha256sum", Path(file)}).Wait();
     return "token " + digest.out.substr(0, 64) + " use orders/\n" +
@@ -146,7 +147,7 @@ TEST_F(TlsTest, X6_BearerTokenAuthenticatesClientAndCanBeRotated) {
   EXPECT_THAT(logs, AllOf(HasSubstr("\"who\":\"token "), Not(HasSubstr("hunter"))));
 }
 
-TEST_F(TlsTest, X4_QuotaLimitsLocksOfEachClient) {
+TEST_F(TlsTest, X4_LockBeyondQuotaIsRefusedWhileAnotherClientCanStillLock) {
   const Cluster cluster(Options());
   const Result set = RunAs("certificates/ops", {"quota", "client", "*", "--locks=1"}, cluster);
   EXPECT_EQ(set.status, 0) << set.err;
@@ -164,7 +165,7 @@ TEST_F(TlsTest, X4_QuotaLimitsLocksOfEachClient) {
   EXPECT_EQ(RunTenure({"lock", "b", "--", "true"}, cluster.endpoints()).status, 0);
 }
 
-TEST_F(TlsTest, X6_ErrorForMistypedUriOmitsSecret) {
+TEST_F(TlsTest, X6_ErrorForMistypedUriDoesNotQuoteSecretInItsQuery) {
   for (const char* const uri :
        {"tenure://127.0.0.1:1?bearer_token=hunter2", "tenur://127.0.0.1:1?t=hunter2"}) {
     EXPECT_THAT(Open(uri).status().ToString(),
@@ -173,7 +174,7 @@ TEST_F(TlsTest, X6_ErrorForMistypedUriOmitsSecret) {
 }
 
 // The member listens on 0.0.0.0, inside a network namespace that has only loopback.
-TEST_F(TlsTest, PlainTextBeyondLoopbackGivesWarningInLogAndStatus) {
+TEST_F(TlsTest, MemberThatAcceptsPlainTextBeyondLoopbackWarnsInLogAndStatus) {
   bool has_network = false;
   // The namespace applies to this thread and the processes that it starts (unshare(2)).
   std::thread([&] {
@@ -196,10 +197,10 @@ TEST_F(TlsTest, PlainTextBeyondLoopbackGivesWarningInLogAndStatus) {
                           HasSubstr("give it --require-tls")));
     expect("--require-tls", Not(HasSubstr("plain text")));
   }).join();
-  if (!has_network) GTEST_SKIP() << "this process may not make a network of its own";
+  if (!has_network) GTEST_SKIP() << "this process may not create a network namespace";
 }
 
-TEST_F(TlsTest, PermissionsRequireTls) {
+TEST_F(TlsTest, ServeRejectsPermissionsFlagWithoutRequireTlsFlag) {
   std::ofstream(Path("rules")) << "certificate a use *\n";
   const Result started = RunTenure({"serve", "--permissions=" + Path("rules")});
   EXPECT_EQ(started.status, 64);

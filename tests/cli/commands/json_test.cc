@@ -14,7 +14,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-TEST(Json, StatusWithoutLeaderHasAllFields) {
+TEST(Json, StatusWithoutLeaderStillHasLeaderCountersAndMembers) {
   const Json json = Json::parse(StatusJson(ClusterStatus()));
   EXPECT_EQ(json.at("leader"), "");
   for (const char* name :
@@ -41,7 +41,7 @@ TEST(Json, StatusShowsMemberNameAsId) {
   EXPECT_EQ(member.at("applied"), 9);
 }
 
-TEST(Json, FreeLockHasNullHolderAndShowsItsDelay) {
+TEST(Json, FreeLockHasNullHolderAndShowsRemainingLockDelay) {
   LockDescription lock;
   lock.name = "a\xff";  // invalid UTF-8 must not throw
   const Json json = Json::parse(LockJson(lock));
@@ -51,14 +51,15 @@ TEST(Json, FreeLockHasNullHolderAndShowsItsDelay) {
   EXPECT_EQ(json.at("held_back_seconds"), 0.0);
   lock.delay_left_ns = 2'500'000'000;
   EXPECT_EQ(Json::parse(LockJson(lock)).at("held_back_seconds"), 2.5);
-  EXPECT_EQ(Json::parse(LockJson(lock)).at("delay_token"), 0) << "a new cluster";
+  EXPECT_EQ(Json::parse(LockJson(lock)).at("delay_token"), 0)
+      << "the delay of a new cluster has no token";
   lock.delay = 7;
   EXPECT_EQ(Json::parse(LockJson(lock)).at("delay_token"), 7);
   EXPECT_EQ(Json::parse(LocksJson({lock})).at("locks").size(), 1u);
   EXPECT_EQ(Json::parse(SessionsJson({})).at("sessions").size(), 0u);
 }
 
-TEST(Json, SingleLockShowsSharersWaitersAndLastBreak) {
+TEST(Json, LockDetailsShowSharersWaitersAndBreakButLockListOmitsWaiters) {
   LockDescription lock;
   lock.name = "a";
   lock.waiters = {{.session = 4, .mode = LockMode::kPermits, .permits = 2, .owner = "o"}};
@@ -78,7 +79,7 @@ TEST(Json, SingleLockShowsSharersWaitersAndLastBreak) {
   EXPECT_FALSE(listed.contains("waiters")) << "an empty list would say that nobody waits";
 }
 
-TEST(Json, KeyShowsExitStatusAndOutputOfCommand) {
+TEST(Json, IdempotencyKeyShowsExitStatusAndOutputStoredByOnce) {
   OperationDescription key;
   key.key = "k";
   key.response = "a response";
@@ -105,7 +106,7 @@ TEST(Json, BreakResultShowsRemainingLockDelay) {
   EXPECT_TRUE(Json::parse(BreakJson("a", 7, "host:1", nullptr)).at("delay_token").is_null());
 }
 
-TEST(Json, ElectionShowsLeaderOrNull) {
+TEST(Json, ElectionListShowsEachLeaderOrNullIfThereIsNone) {
   ElectionDescription led;
   led.name = "a";
   led.leader = {.session = 4, .token = 9, .label = "h:1", .value = "v", .held_ns = 500'000'000};
@@ -130,7 +131,7 @@ std::vector<Json> Lines(const News& news) {
   return lines;
 }
 
-TEST(Json, WatchLineHasAllFields) {
+TEST(Json, WatchPrintsChangeAsOneLineWithAllFields) {
   News news;
   news.change = {.revision = 12,
                  .kind = ChangeKind::kHandedOver,
@@ -153,7 +154,7 @@ TEST(Json, WatchLineHasAllFields) {
                             {"holder", nullptr}}));
 }
 
-TEST(Json, GapGetsSeparateWatchLineWithSameFields) {
+TEST(Json, WatchPrintsExtraGapLineWithSameFieldsAfterMissedChanges) {
   News news;
   news.gap = true;
   news.change = {.revision = 12, .kind = ChangeKind::kValue, .token = 9, .session = 4};
@@ -164,7 +165,7 @@ TEST(Json, GapGetsSeparateWatchLineWithSameFields) {
   EXPECT_EQ(lines[1].at("event"), "value");
   EXPECT_EQ(lines[1].at("holder").at("value"), "v");
   for (const auto& [field, value] : lines[1].items()) EXPECT_TRUE(lines[0].contains(field));
-  // After this gap only the current state is known, without a change.
+  // After this gap no change is left to report, so the second line shows only the current state.
   news.change = {.revision = 15};
   lines = Lines(news);
   ASSERT_EQ(lines.size(), 2u);

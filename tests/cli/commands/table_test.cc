@@ -9,7 +9,7 @@
 namespace tenure::cli {
 namespace {
 
-TEST(TableTest, AlignsItsColumns) {
+TEST(TableTest, ColumnsArePaddedToTheirWidestCell) {
   EXPECT_EQ(Table({{"LOCK", "HOLDER"}, {"printer/3", "a"}}),
             "LOCK       HOLDER\n"
             "printer/3  a\n");
@@ -20,15 +20,17 @@ TEST(TableTest, EscapesAsciiControlCharacters) {
   EXPECT_EQ(table, "VALUE\n\\x1b[2J\\x0atwo\\x09three\\x7f\\x00\n");
 }
 
-// U+009B starts a terminal command, like ESC [.
-TEST(TableTest, EscapesTwoByteControlCharacters) {
+// The bytes C2 9B are U+009B, which starts a terminal's escape sequence, like ESC [.
+TEST(TableTest, EscapesTwoByteUtf8ControlCharacters) {
   EXPECT_EQ(Table({{"VALUE"},
                    {"a\xc2\x9b"
                     "2J\xc2\xa0z"}}),
             "VALUE\na\\xc2\\x9b2J\xc2\xa0z\n");
 }
 
-TEST(TableTest, KeepsNonLatinText) { EXPECT_EQ(Table({{"NAME"}, {"прин́тер"}}), "NAME\nприн́тер\n"); }
+TEST(TableTest, NonLatinTextIsPrintedUnescaped) {
+  EXPECT_EQ(Table({{"NAME"}, {"прин́тер"}}), "NAME\nприн́тер\n");
+}
 
 }  // namespace
 }  // namespace tenure::cli

@@ -33,7 +33,7 @@ std::string UsageError(const std::vector<std::string>& arguments) {
   return ending->text;
 }
 
-TEST(Flags, LockKeepsArgumentsAfterDashesUnchanged) {
+TEST(Flags, LockParsesFlagsAndPassesArgumentsAfterDoubleDashUnchanged) {
   const Invocation invocation = Parse({"lock", "a,b", "--wait=500ms", "--ttl=1m", "--value=[x]",
                                        "--", "sh", "-c", "[a,b]", "--", "--wait=1s", ""});
   const LockFlags& flags = std::get<LockFlags>(invocation);
@@ -46,12 +46,12 @@ TEST(Flags, LockKeepsArgumentsAfterDashesUnchanged) {
   EXPECT_THAT(flags.command, ElementsAre("sh", "-c", "[a,b]", "--", "--wait=1s", ""));
 }
 
-TEST(Flags, LockNamesMayLookLikeLists) {
+TEST(Flags, LockNameWithBracketsAndCommaIsNotSplitIntoList) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "[a,b]", "--", "true"})).name, "[a,b]");
 }
 
 // One in 64 random base64url names begins with a dash.
-TEST(Flags, NamesMayBeginWithADash) {
+TEST(Flags, NameWithLeadingDashNeedsNoEscaping) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "-x", "--ttl", "5s", "--", "true"})).name, "-x");
   EXPECT_EQ(std::get<OnceFlags>(Parse({"once", "-hQ3xY", "--", "true"})).name, "-hQ3xY");
   EXPECT_EQ(std::get<ElectFlags>(Parse({"elect", "-1", "--", "true"})).name, "-1");
@@ -79,7 +79,7 @@ TEST(Flags, NamesMayBeginWithADash) {
   EXPECT_EQ(std::get<Ending>(Parse({"once", "-h"})).status, kExitOk);
 }
 
-TEST(Flags, LockElectAndOnceAcceptUntilIdle) {
+TEST(Flags, LockElectAndOnceAcceptUntilIdleFlagBeforeDoubleDash) {
   const char* const flag = "--until-idle";
   EXPECT_TRUE(std::get<LockFlags>(Parse({"lock", "x", flag, "--", "true"})).until_idle);
   EXPECT_TRUE(std::get<ElectFlags>(Parse({"elect", "x", flag, "--", "true"})).until_idle);
@@ -107,7 +107,7 @@ TEST(Flags, NegativeQuotaIsRejected) {
   EXPECT_THAT(UsageError({"quota", "client", "a", "--locks=-1"}), HasSubstr("--locks"));
 }
 
-TEST(Flags, DurationsMayHaveDays) {
+TEST(Flags, DurationWithDaysIsParsedAndMalformedDaysAreRejected) {
   const auto retention = [](const std::string& text) {
     return std::get<OnceFlags>(Parse({"once", "k", "--retention=" + text, "--", "true"})).retention;
   };
@@ -120,9 +120,10 @@ TEST(Flags, DurationsMayHaveDays) {
   }
 }
 
-// The member and the client reject further values; see tests/client/durations_test.cc. In each row,
-// + means that the value at that position is accepted.
-TEST(Flags, ExtremeDurationsAreAcceptedOrRejectedPerFlag) {
+// Each row gives a flag and one character for each entry of `values`: + if the parser accepts that
+// value, - if not. The member and the client reject further values; see
+// tests/client/durations_test.cc.
+TEST(Flags, NegativeZeroTinyAndInfiniteDurationsAreCheckedPerFlag) {
   const std::vector<std::string> values = {"-inf", "-1ms",   "nan",           "0",
                                            "1ns",  "73000d", "365000000000d", "inf"};
   const std::pair<std::vector<std::string>, std::string> rows[] = {
@@ -156,7 +157,7 @@ TEST(Flags, OmittedFlagsGetTheirDefaults) {
   EXPECT_TRUE(serve.development);
 }
 
-TEST(Flags, ServeWithClusterDoesNotImplyNew) {
+TEST(Flags, ServeWithClusterFlagImpliesNeitherNewFlagNorDevelopmentMode) {
   const ServeFlags flags = std::get<ServeFlags>(
       Parse({"serve", "--id=n2", "--cluster=n1=a:1,n2=b:2", "--listen=0.0.0.0:2"}));
   EXPECT_FALSE(flags.assert_new);
@@ -165,7 +166,7 @@ TEST(Flags, ServeWithClusterDoesNotImplyNew) {
   EXPECT_EQ(flags.listen, "0.0.0.0:2");
 }
 
-TEST(Flags, StrictRestartRequiresData) {
+TEST(Flags, StrictRestartFlagIsRejectedWithoutDataFlag) {
   const ServeFlags flags =
       std::get<ServeFlags>(Parse({"serve", "--data=/var/lib/t", "--strict-restart"}));
   EXPECT_EQ(flags.data, "/var/lib/t");
@@ -173,7 +174,7 @@ TEST(Flags, StrictRestartRequiresData) {
   EXPECT_THAT(UsageError({"serve", "--strict-restart"}), HasSubstr("members with --data"));
 }
 
-TEST(Flags, EndpointsComeFromTheFlagThenTheEnvironment) {
+TEST(Flags, EndpointsFlagOverridesEnvironmentAndListIsNormalized) {
   EXPECT_EQ(std::get<StatusFlags>(Parse({"status"}, "e:1,e:2")).endpoints, "e:1,e:2");
   EXPECT_EQ(std::get<StatusFlags>(Parse({"status", "--endpoints=f:1"}, "e:1")).endpoints, "f:1");
   EXPECT_EQ(std::get<StatusFlags>(Parse({"status"}, "tenure://e:1")).endpoints, "e:1");
@@ -263,7 +264,7 @@ TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({"once", "k", "--help=x", "--", "true"}), HasSubstr("--help"));
 }
 
-TEST(Flags, HelpExitsWithZero) {
+TEST(Flags, HelpFlagAndHelpSubcommandGiveUsageTextAndStatusZero) {
   for (const std::vector<std::string>& arguments :
        {std::vector<std::string>{"--help"}, {"lock", "--help"}, {"inspect", "lock", "--help"}}) {
     const Ending ending = std::get<Ending>(Parse(arguments));
@@ -276,7 +277,7 @@ TEST(Flags, HelpExitsWithZero) {
   EXPECT_EQ(std::get<Ending>(Parse({"help"})).text, std::get<Ending>(Parse({"--help"})).text);
 }
 
-TEST(Flags, VersionExitsWithZero) {
+TEST(Flags, VersionFlagGivesReleaseAndFormatVersionsAndStatusZero) {
   const Ending ending = std::get<Ending>(Parse({"--version"}));
   EXPECT_EQ(ending.status, 0);
   EXPECT_EQ(ending.text, absl::StrCat("tenure ", TENURE_VERSION_MAJOR, ".", TENURE_VERSION_MINOR,
@@ -334,7 +335,7 @@ TEST(Flags, BreakLockParsesTokenAndReason) {
 }
 
 // An unset shell variable gives `--value=`. The next argument must not become the value.
-TEST(Flags, EmptyValueDoesNotConsumeNextArgument) {
+TEST(Flags, OptionWithNothingAfterEqualsSignDoesNotConsumeNextArgument) {
   const auto lock = std::get<LockFlags>(Parse({"lock", "x", "--value=", "--shared", "--", "true"}));
   EXPECT_EQ(lock.value, "");
   EXPECT_TRUE(lock.shared);
@@ -389,7 +390,7 @@ TEST(Flags, ElectParsesFlagsAndWaitsForeverByDefault) {
   EXPECT_THAT(UsageError({"elect", "e", "--priority=-1", "--", "x"}), HasSubstr("--priority"));
 }
 
-TEST(Flags, WatchParsesKindAndName) {
+TEST(Flags, WatchParsesLockOrElectionWithNameAndAfterFlag) {
   const auto lock = std::get<WatchFlags>(Parse({"watch", "lock", "a", "--after=7"}));
   EXPECT_EQ(lock.what, WatchFlags::What::kLock);
   EXPECT_EQ(lock.name, "a");

@@ -25,7 +25,7 @@ struct Reader {
 
 class LineQueueTest : public ::testing::Test {
  protected:
-  // Has room for two lines of 400 bytes.
+  // Starts a queue that has room for two lines of 400 bytes.
   std::unique_ptr<LineQueue> StartQueue(absl::Duration flush_timeout = absl::Seconds(30)) {
     const std::shared_ptr<Reader> reader(reader_.get(),
                                          [kept = reader_](Reader*) { kept->released.set_value(); });
@@ -62,7 +62,7 @@ TEST_F(LineQueueTest, DestructorWritesAllLinesInOrder) {
   EXPECT_THAT(reader_->lines, ElementsAre("a", "b", "c"));
 }
 
-TEST_F(LineQueueTest, FullQueueReportsDroppedLinesAtEachGap) {
+TEST_F(LineQueueTest, FullQueueDropsLinesAndReportsTheirCountWhereTheyAreMissing) {
   const std::unique_ptr<LineQueue> queue = StartQueue();
   Stall(*queue);
   for (const char* word : {"a", "b", "c", "d", "e"}) queue->Add(Long(word));
@@ -85,7 +85,7 @@ TEST_F(LineQueueTest, OversizedLineIsAcceptedOnlyIfQueueIsEmpty) {
   EXPECT_THAT(reader_->lines, ElementsAre("stall", "a", "1 dropped"));
 }
 
-TEST_F(LineQueueTest, FlushAndDestructorReturnDespiteStalledWrite) {
+TEST_F(LineQueueTest, FlushTimesOutAndDestructorDropsQueuedLinesIfWriteIsStalled) {
   std::unique_ptr<LineQueue> queue = StartQueue(absl::Milliseconds(10));
   Stall(*queue);
   for (const char* word : {"a", "b", "c"}) queue->Add(Long(word));

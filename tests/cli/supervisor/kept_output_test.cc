@@ -14,7 +14,7 @@
 namespace tenure::cli {
 namespace {
 
-TEST(KeptOutputTest, OutcomeSurvivesEncodingAndDecoding) {
+TEST(CapturedOutputTest, ExitStatusAndOutputSurviveEncodingAndDecoding) {
   for (const std::string& output : {std::string(), std::string("one\ntwo\n"),
                                     std::string("\0bytes\xff", 7), std::string(60'000, 'x')}) {
     for (const int status : {0, 1, 255}) {
@@ -25,11 +25,11 @@ TEST(KeptOutputTest, OutcomeSurvivesEncodingAndDecoding) {
     }
   }
   const CommandOutcome cut{7, 1'000'000, std::string(kKeptOutputMax, 'x')};
-  EXPECT_LE(EncodeOutcome(cut).size(), std::size_t{64 << 10}) << "what a record holds";
+  EXPECT_LE(EncodeOutcome(cut).size(), std::size_t{64 << 10}) << "the size limit of an outcome";
   EXPECT_EQ(*DecodeOutcome(EncodeOutcome(cut)), cut);
 }
 
-TEST(KeptOutputTest, DecodeRejectsTruncatedOrForeignData) {
+TEST(CapturedOutputTest, DecodeRejectsTruncatedOrMalformedOutcome) {
   const std::string good = EncodeOutcome({3, 4, "four"});
   for (std::size_t size = 0; size < good.size(); ++size) {
     EXPECT_FALSE(DecodeOutcome(good.substr(0, size)).ok()) << good.substr(0, size);
@@ -63,7 +63,7 @@ bool Put(absl::string_view text, int fd = STDOUT_FILENO) {
   return write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
 }
 
-TEST(KeptOutputTest, CapturesOutputOfChildAndGrandchildInOrder) {
+TEST(CapturedOutputTest, CapturesOutputOfChildAndGrandchildInOrder) {
   const CommandOutcome outcome = OutputOf([] {
     const bool wrote = Put("one ");
     const pid_t grandchild = fork();
@@ -76,7 +76,7 @@ TEST(KeptOutputTest, CapturesOutputOfChildAndGrandchildInOrder) {
 }
 
 // A shell reopens standard output for `>/dev/stdout`. That would truncate a regular file.
-TEST(KeptOutputTest, ReopeningStandardOutputKeepsEarlierOutput) {
+TEST(CapturedOutputTest, ChildThatReopensDevStdoutDoesNotTruncateCapturedOutput) {
   const CommandOutcome outcome = OutputOf([] {
     const bool wrote = Put("one ");
     const int again = open("/dev/stdout", O_WRONLY | O_CREAT | O_TRUNC, 0666);
@@ -85,7 +85,7 @@ TEST(KeptOutputTest, ReopeningStandardOutputKeepsEarlierOutput) {
   EXPECT_EQ(outcome, (CommandOutcome{0, 13, "one two three"}));
 }
 
-TEST(KeptOutputTest, OutputBeyondLimitIsCountedButNotStored) {
+TEST(CapturedOutputTest, OutputBeyondLimitIsCountedButNotStored) {
   constexpr std::uint64_t kMegabytes = 10;
   const std::string first(kKeptOutputMax, 'a');
   const CommandOutcome outcome = OutputOf([&first] {

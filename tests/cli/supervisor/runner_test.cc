@@ -64,7 +64,7 @@ class RunnerTest : public RunnerFixture {
   }
 };
 
-TEST_F(RunnerTest, PassesTheExitStatusThrough) {
+TEST_F(RunnerTest, ReturnsExitStatusOfCommandOr128PlusItsSignal) {
   EXPECT_EQ(Wait(Start("exit 0")), 0);
   EXPECT_EQ(Wait(Start("exit 7")), 7);
   EXPECT_EQ(Wait(Start("kill -KILL $$")), 128 + SIGKILL);
@@ -76,7 +76,7 @@ TEST_F(RunnerTest, CommandGetsEnvironmentVariables) {
 }
 
 // A semaphore has up to 1,000,000 seats, so a holder's seats can form many ranges.
-TEST_F(RunnerTest, SeatsVariableIsPassedWholeOrEmptyIfTooLong) {
+TEST_F(RunnerTest, SemaphoreSeatsVariableReachesCommandWholeOrEmptyIfTooLong) {
   for (const auto& [pieces, bytes] : {std::pair(3, 5), {10'000, 54'444}, {500'000, 0}}) {
     std::vector<SeatRange> seats;
     for (int i = 0; i < pieces; ++i) seats.push_back({static_cast<std::uint64_t>(2 * i), 1});
@@ -88,7 +88,7 @@ TEST_F(RunnerTest, SeatsVariableIsPassedWholeOrEmptyIfTooLong) {
   }
 }
 
-TEST_F(RunnerTest, MissingCommandGives127AndUnrunnableCommand126) {
+TEST_F(RunnerTest, MissingCommandExitsWith127AndNonExecutableCommandWith126) {
   EXPECT_EQ(Wait(Start("exec ./none 2>/dev/null")), 127);
   for (const auto& [program, expected] : std::vector<std::pair<std::string, int>>{
            {"/nowhere/none", 127}, {"/etc/passwd", 126}, {"", 127}}) {
@@ -104,7 +104,7 @@ TEST_F(RunnerTest, MissingCommandGives127AndUnrunnableCommand126) {
   }
 }
 
-TEST_F(RunnerTest, ForwardsSignalsToWholeGroup) {
+TEST_F(RunnerTest, SignalsAreForwardedToWholeProcessGroupOfCommand) {
   for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
     std::filesystem::remove(Path("pid"));
     const pid_t pid = Start("sh -c 'echo $$ >pid; exec tail -f /dev/null'; exit 3");
@@ -115,14 +115,14 @@ TEST_F(RunnerTest, ForwardsSignalsToWholeGroup) {
   }
 }
 
-TEST_F(RunnerTest, CommandThatHandlesSignalKeepsItsExitStatus) {
+TEST_F(RunnerTest, CommandThatTrapsForwardedSigtermDecidesExitStatus) {
   const pid_t pid = Start("trap 'exit 9' TERM; echo $$ >pid; while :; do :; done");
   Pid("pid");
   kill(pid, SIGTERM);
   EXPECT_EQ(Wait(pid), 9);
 }
 
-TEST_F(RunnerTest, LostLeaseEndsGroupBeforeDeadline) {
+TEST_F(RunnerTest, ExpiringLeaseSendsSigtermThenKillsProcessGroupThatIgnoresIt) {
   const Instant before = ReadMonotonicClocks();
   // COMMAND and its child both survive SIGTERM.
   const pid_t pid = Start(
@@ -136,7 +136,7 @@ TEST_F(RunnerTest, LostLeaseEndsGroupBeforeDeadline) {
   EXPECT_EQ(Text("out"), "term\n");
 }
 
-TEST_F(RunnerTest, LostLeaseEndsProcessesOutsideGroup) {
+TEST_F(RunnerTest, LostLeaseEndsDescendantThatLeftTheProcessGroup) {
   const pid_t pid = Start("setsid sh -c 'echo $$ >pid; exec tail -f /dev/null' & wait",
                           absl::Seconds(3), /*renewed=*/false);
   const pid_t inner = Pid("pid");
@@ -144,13 +144,13 @@ TEST_F(RunnerTest, LostLeaseEndsProcessesOutsideGroup) {
   EXPECT_FALSE(Alive(inner));
 }
 
-TEST_F(RunnerTest, CleanExitOnSigtermAfterLostLeaseReportsLoss) {
+TEST_F(RunnerTest, LostLeaseIsReportedEvenIfCommandExitsWithZeroOnSigterm) {
   EXPECT_EQ(Wait(Start("trap 'exit 0' TERM; while :; do :; done", absl::Seconds(1), false)),
             kExitLost);
 }
 
 // T16: if `tenure` is killed, COMMAND must not keep running alongside the next holder.
-TEST_F(RunnerTest, T16_KillingTenureEndsCommand) {
+TEST_F(RunnerTest, T16_WatchdogEndsCommandSoonAfterTenureProcessIsKilled) {
   const pid_t pid = Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'");
   const pid_t inner = Pid("pid");
   const pid_t watchdog = Pid("watchdog");
@@ -158,12 +158,14 @@ TEST_F(RunnerTest, T16_KillingTenureEndsCommand) {
   kill(pid, SIGKILL);
   EXPECT_EQ(Wait(pid), 1000 + SIGKILL);
   EXPECT_TRUE(Eventually([&] { return !Alive(inner) && !Alive(watchdog); }));
-  // COMMAND ends after a quarter of the TTL, although the lease would last an hour.
+  // The watchdog kills COMMAND a quarter of the TTL after `tenure` died. It does not wait for the
+  // lease, which would last an hour.
   EXPECT_LT(ReadMonotonicClocks().HolderElapsedNs(before), 5e9);
 }
 
-// T16: `tenure` is stopped, so the watchdog gets no new deadlines.
-TEST_F(RunnerTest, T16_StoppingTenureEndsCommandAtDeadline) {
+// T16: `tenure` is paused by SIGSTOP, so the watchdog gets no new deadlines and ends COMMAND at the
+// last one.
+TEST_F(RunnerTest, T16_WatchdogEndsCommandAtLeaseDeadlineWhileTenureIsPaused) {
   const pid_t pid =
       Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'", absl::Seconds(3));
   const pid_t inner = Pid("pid");
@@ -181,8 +183,9 @@ TEST_F(RunnerTest, KillingWatchdogEndsCommandAndItsDescendants) {
   EXPECT_FALSE(Alive(inner));
 }
 
-// With both processes dead, the kernel ends COMMAND (PR_SET_PDEATHSIG), but not its descendants.
-TEST_F(RunnerTest, T16_KillingTenureAndWatchdogEndsCommand) {
+// With `tenure` and the watchdog both dead, the kernel ends COMMAND (PR_SET_PDEATHSIG), but not its
+// descendants.
+TEST_F(RunnerTest, T16_KernelEndsCommandIfTenureAndWatchdogAreBothKilled) {
   const pid_t pid = Start("echo $$ >pid; exec tail -f /dev/null");
   const pid_t command = Pid("pid");
   const pid_t watchdog = Pid("watchdog");
@@ -193,7 +196,7 @@ TEST_F(RunnerTest, T16_KillingTenureAndWatchdogEndsCommand) {
   EXPECT_TRUE(Eventually([&] { return !Alive(command); }));
 }
 
-TEST_F(RunnerTest, WatchdogHasItsOwnProcessName) {
+TEST_F(RunnerTest, WatchdogProcessIsNamedLeaseWatchdog) {
   const pid_t pid = Start("exec tail -f /dev/null");
   const pid_t watchdog = Pid("watchdog");
   for (const char* const file : {"comm", "cmdline"}) {
@@ -208,7 +211,7 @@ TEST_F(RunnerTest, WatchdogHasItsOwnProcessName) {
   Wait(pid);
 }
 
-TEST_F(RunnerTest, TenureKillsCommandIfWatchdogIsStopped) {
+TEST_F(RunnerTest, TenureKillsCommandOnLostLeaseIfWatchdogIsPaused) {
   const pid_t pid =
       Start("trap '' TERM; echo $$ >pid; while :; do :; done", absl::Seconds(3), false);
   const pid_t inner = Pid("pid");
@@ -217,15 +220,15 @@ TEST_F(RunnerTest, TenureKillsCommandIfWatchdogIsStopped) {
   EXPECT_FALSE(Alive(inner));
 }
 
-TEST_F(RunnerTest, LostLeaseEndsStoppedCommand) {
+TEST_F(RunnerTest, LostLeaseEndsCommandThatIsPausedBySigstop) {
   const pid_t pid = Start("echo $$ >pid; kill -STOP $$; exit 0", absl::Seconds(2), false);
   Pid("pid");
   EXPECT_EQ(Wait(pid), kExitLost);
 }
 
 // The reader of a pipe must see end of file when COMMAND exits, even if the watchdog lives a little
-// longer. COMMAND inherits the caller's descriptors, and none that `tenure` opened.
-TEST_F(RunnerTest, CallersDescriptorsGoToCommandButNotToWatchdog) {
+// longer. So the watchdog closes the caller's descriptors, and only COMMAND keeps them.
+TEST_F(RunnerTest, InheritedFileDescriptorsStayOpenInCommandButNotInWatchdog) {
   int pipe_ends[2];
   ASSERT_EQ(pipe(pipe_ends), 0);
   const int callers = open("/dev/null", O_RDONLY);
@@ -259,7 +262,7 @@ TEST_F(RunnerTest, CallersDescriptorsGoToCommandButNotToWatchdog) {
   close(callers);
 }
 
-TEST_F(RunnerTest, OnlyFirstValidStartMessageRunsCommand) {
+TEST_F(RunnerTest, WatchdogIgnoresStartMessageWithWrongMagicAndSecondStartMessage) {
   std::unique_ptr<Watchdog> watchdog =
       *Watchdog::Fork({"sh", "-c", "cd " + directory_.path() + "; echo $WHO >who"});
   // Imitates a stray write to the watchdog's socket: a start message without the magic number.
@@ -280,7 +283,7 @@ TEST_F(RunnerTest, OnlyFirstValidStartMessageRunsCommand) {
   EXPECT_EQ(Text("who"), "first\n");
 }
 
-TEST_F(RunnerTest, UntilIdleWaitsForTheLastProcess) {
+TEST_F(RunnerTest, UntilIdleWaitsForLastOfChainOfBackgroundProcesses) {
   // Each process except the last exits as soon as it has started the next one.
   EXPECT_EQ(Wait(StartUntilIdle("go_on() { if [ $1 = 0 ]; then echo done >out; else go_on $(($1 - "
                                 "1)) & fi; }; go_on 300; exit 5")),
@@ -296,10 +299,10 @@ TEST_F(RunnerTest, UntilIdleEndsDescendantsWhenLeaseIsLost) {
   const pid_t daemon = Pid("pid");
   EXPECT_EQ(Wait(pid), kExitLost);
   EXPECT_FALSE(Alive(daemon));
-  EXPECT_EQ(Text("out"), "term\n") << "it was not asked to end";
+  EXPECT_EQ(Text("out"), "term\n") << "the daemon got no SIGTERM";
 }
 
-TEST_F(RunnerTest, UntilIdleForwardsSignalsAfterCommandExits) {
+TEST_F(RunnerTest, UntilIdleForwardsSigtermToDaemonAfterCommandExits) {
   const pid_t pid = StartUntilIdle(
       "echo $$ >command; setsid sh -c 'trap \"echo term >out; exit\" TERM; echo $$ >pid; while :; "
       "do "
@@ -317,10 +320,10 @@ constexpr char kDrainingWorker[] =
     "sh -c 'drain() { echo >draining; until [ -s drained ]; do :; done; echo >done; exit; }; "
     "trap drain HUP INT QUIT TERM; echo $$ >pid; while :; do :; done'";
 
-class DrainTest : public RunnerTest {
+class GracefulTerminationTest : public RunnerTest {
  protected:
-  // Lets the worker finish once COMMAND has exited, and the watchdog has had time to report it.
-  // Returns the exit status of `tenure`.
+  // Checks that `tenure` still runs after COMMAND has exited, while the worker cleans up. Then lets
+  // the worker finish, and returns the exit status of `tenure`.
   int ExpectWaitsForWorker(pid_t tenure) {
     if (Line("draining").empty()) return -1;
     const pid_t command = Pid("command");
@@ -333,7 +336,7 @@ class DrainTest : public RunnerTest {
   }
 };
 
-TEST_F(DrainTest, TerminationSignalWaitsForWholeGroup) {
+TEST_F(GracefulTerminationTest, TenureWaitsForWholeProcessGroupAfterForwardingSighupOrSigterm) {
   for (const int signal : {SIGHUP, SIGTERM}) {
     for (const char* file : {"pid", "draining", "drained", "done"}) unlink(Path(file).c_str());
     const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
@@ -343,7 +346,7 @@ TEST_F(DrainTest, TerminationSignalWaitsForWholeGroup) {
   }
 }
 
-TEST_F(DrainTest, WaitsForGroupIfCommandHandlesSignal) {
+TEST_F(GracefulTerminationTest, TenureWaitsForWorkerAlthoughCommandTrapsSigtermAndExits) {
   const pid_t pid =
       Start(absl::StrCat("echo $$ >command; trap 'exit 9' TERM; ", kDrainingWorker, " & wait"));
   Pid("pid");
@@ -351,7 +354,7 @@ TEST_F(DrainTest, WaitsForGroupIfCommandHandlesSignal) {
   EXPECT_EQ(ExpectWaitsForWorker(pid), 9);
 }
 
-TEST_F(DrainTest, StoppedWorkerIsContinuedSoThatItCanExit) {
+TEST_F(GracefulTerminationTest, PausedWorkerGetsSigcontWithSigtermSoThatItCanExit) {
   const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
   const pid_t worker = Pid("pid");
   kill(worker, SIGSTOP);
@@ -360,15 +363,16 @@ TEST_F(DrainTest, StoppedWorkerIsContinuedSoThatItCanExit) {
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-// ^C bypasses `tenure` like this while COMMAND has the terminal.
-TEST_F(DrainTest, WaitsForGroupIfSignalBypassesTenure) {
+// The signal goes directly to COMMAND's process group and not through `tenure`, as ^C does while
+// COMMAND has the terminal.
+TEST_F(GracefulTerminationTest, TenureWaitsForWorkerIfSigtermIsSentDirectlyToProcessGroup) {
   const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
   Pid("pid");
   kill(-Pid("command"), SIGTERM);
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-TEST_F(DrainTest, WaitsForWorkerWhoseParentLeftGroupAndNeverReapsIt) {
+TEST_F(GracefulTerminationTest, TenureWaitsForWorkerButNotForItsParentThatLeftProcessGroup) {
   const pid_t pid =
       Start(absl::StrCat("echo $$ >command; (", kDrainingWorker,
                          " & exec setsid sh -c 'echo $$ >parent; exec tail -f /dev/null') & wait"));
@@ -379,7 +383,7 @@ TEST_F(DrainTest, WaitsForWorkerWhoseParentLeftGroupAndNeverReapsIt) {
   EXPECT_TRUE(Alive(parent)) << "other groups are neither signalled nor awaited";
 }
 
-TEST_F(DrainTest, LostLeaseEndsDrainingWorker) {
+TEST_F(GracefulTerminationTest, LostLeaseKillsWorkerThatIsStillCleaningUpAfterSigterm) {
   const pid_t pid =
       Start(absl::StrCat(kDrainingWorker, "; exit 3"), absl::Seconds(3), /*renewed=*/false);
   const pid_t worker = Pid("pid");
@@ -388,8 +392,9 @@ TEST_F(DrainTest, LostLeaseEndsDrainingWorker) {
   EXPECT_FALSE(Alive(worker));
 }
 
-// The worker and its parent each have a session of their own. The parent survives the signal.
-TEST_F(DrainTest, UntilIdleForwardsSignalToEveryDescendant) {
+// The worker and its parent each have their own Unix session (setsid), so both are outside
+// COMMAND's process group. The parent survives the signal.
+TEST_F(GracefulTerminationTest, UntilIdleForwardsSigtermToDescendantsOutsideProcessGroup) {
   std::ofstream(Path("parent")) << "trap : TERM; setsid " << kDrainingWorker << "; exit 0";
   const pid_t pid = StartUntilIdle("echo $$ >command; setsid sh parent & wait");
   Pid("pid");
@@ -397,7 +402,7 @@ TEST_F(DrainTest, UntilIdleForwardsSignalToEveryDescendant) {
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-TEST_F(DrainTest, LostLeaseSendsSigtermToEveryDescendant) {
+TEST_F(GracefulTerminationTest, LostLeaseSendsSigtermToDescendantOutsideProcessGroup) {
   const pid_t pid = Start(absl::StrCat("trap : TERM; setsid ", kDrainingWorker, "; exit 3"),
                           absl::Seconds(3), /*renewed=*/false);
   EXPECT_EQ(Wait(pid), kExitLost);

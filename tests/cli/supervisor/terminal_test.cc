@@ -65,7 +65,7 @@ class TerminalTest : public RunnerFixture {
   const Descriptor keyboard_;
 };
 
-TEST_F(TerminalTest, CommandAndPagerInTenuresGroupBothReadTerminal) {
+TEST_F(TerminalTest, CommandAndPagerOfSameShellJobTakeTurnsReadingTerminal) {
   const pid_t shell = LeadSession([this] {
     const pid_t job = StartJob([this] {
       if (fork() == 0) {
@@ -94,7 +94,7 @@ TEST_F(TerminalTest, CommandAndPagerInTenuresGroupBothReadTerminal) {
   EXPECT_EQ(Wait(shell), 3);
 }
 
-TEST_F(TerminalTest, WorkerDrainingAfterSigtermStillGetsTerminal) {
+TEST_F(TerminalTest, ChildOfCommandCanStillReadTerminalWhileCleaningUpAfterSigterm) {
   std::ofstream(Path("worker"))
       << "drain() { while grep -q '^State:.[^Z]' /proc/$1/status; do :; done; echo >draining; "
          "read -r key </dev/tty; echo $key >last; exit; }; trap \"drain $PPID\" TERM; "
@@ -118,7 +118,7 @@ constexpr char kRecordsSigcont[] =
     "trap 'echo >>continued' CONT; echo >ready; until [ -s go ]; do read up _ </proc/uptime; done; "
     "exit 3";
 
-TEST_F(TerminalTest, CtrlZDoesNotFreezeTenureAsSessionLeader) {
+TEST_F(TerminalTest, CtrlZDoesNotSuspendTenureThatLeadsTheTerminalSession) {
   for (const char* const wants_terminal : {"", "stty -F /dev/tty echo; "}) {
     for (const char* const file : {"ready", "continued", "go"}) unlink(Path(file).c_str());
     const pid_t tenure =
@@ -131,11 +131,11 @@ TEST_F(TerminalTest, CtrlZDoesNotFreezeTenureAsSessionLeader) {
   }
 }
 
-TEST_F(TerminalTest, CtrlZDoesNotFreezeTenureAsProcess1) {
+TEST_F(TerminalTest, CtrlZDoesNotSuspendTenureThatIsPid1OfContainer) {
   const pid_t outside = fork();
   if (outside == 0) {
     if (unshare(CLONE_NEWPID) != 0 && unshare(CLONE_NEWUSER | CLONE_NEWPID) != 0) _exit(98);
-    // The next child is process 1.
+    // The next child gets pid 1 in the new PID namespace, as in a container.
     _exit(Wait(LeadSession([this] { return Run(kRecordsSigcont, {}); })));
   }
   ASSERT_TRUE(Eventually([&] { return !Text("ready").empty() || !process::Alive(outside); }));
