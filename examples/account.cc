@@ -3,7 +3,7 @@
 //
 //   account COUNTER KILLED_AT JOURNAL...
 //
-// KILLED_AT is the time at which the leader was killed, in seconds by /proc/uptime.
+// KILLED_AT is the time at which the leader was killed, in seconds as /proc/uptime shows them.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>

@@ -5,7 +5,7 @@
 //
 // A message is a line with its id, a blank and its body. If a consumer dies, the next delivery of
 // its message continues from the recovery point. For the tests, the body "crash" ends the process
-// there, once.
+// right after the recovery point, in the first attempt only.
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -17,9 +17,9 @@
 
 namespace {
 
-// There are two steps. The recovery point after the first one lets the next attempt skip it. A step
-// still runs twice if the process dies right after it. So a real warehouse has to recognise the
-// message's id in each step (docs/idempotency.md).
+// Processes a message in two steps: reserve, then ship. The recovery point after the first one lets
+// the next attempt skip it. A step still runs twice if the process dies right after it. So a real
+// warehouse has to recognise the message's id in each step (docs/idempotency.md).
 absl::StatusOr<std::string> Work(const std::string& name, const std::string& id,
                                  const std::string& body, tenure::Attempt& attempt) {
   if (attempt.recovery_point().empty()) {

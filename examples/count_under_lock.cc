@@ -128,8 +128,7 @@ int main(int argc, char** argv) {
                "Count without the lock, to show lost increments");
   app.add_flag("--verbose", options.verbose, "Print a line each time the lock is acquired");
   CLI11_PARSE(app, argc, argv);
-  // gRPC prints messages, and Debian's Abseil checks mutexes for deadlocks. A program may turn both
-  // off.
+  // Optional: turns off gRPC's own log messages, and the deadlock detection of Debian's Abseil.
   tenure::grpc::SilenceGrpc();
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   return Run(options);

@@ -19,14 +19,14 @@ struct Section {
   std::int64_t count = 0;     // the counter's new value; 0: the lock was lost first
 };
 
-// The clock of /proc/uptime.
+// Returns the time since boot. Scripts read the same clock from /proc/uptime.
 inline std::int64_t NowUs() {
   timespec now;
   clock_gettime(CLOCK_BOOTTIME, &now);
   return now.tv_sec * std::int64_t{1'000'000} + now.tv_nsec / 1000;
 }
 
-// Each process has its own journal file.
+// Appends one line. Needs no locking, because each process has its own journal file.
 inline void Append(const std::string& journal, const Section& section) {
   std::ofstream(journal, std::ios::app) << section.begin_us << ' ' << section.end_us << ' '
                                         << section.token << ' ' << section.count << std::endl;

@@ -81,8 +81,8 @@ absl::Status Serve(const std::string& id, const std::string& cluster, const std:
 
 int Charge(const std::string& replicas, const std::string& key,
            const payments::ChargeRequest& request) {
-  // gRPC retries the call with the same key, on any replica. A replica that stops cancels its
-  // calls.
+  // gRPC retries the call with the same key, on any replica. CANCELLED is retried too, because a
+  // replica that shuts down cancels its calls.
   grpc::ChannelArguments arguments;
   arguments.SetLoadBalancingPolicyName("round_robin");
   arguments.SetServiceConfigJSON(R"({"methodConfig": [{"name": [{}], "retryPolicy": {
@@ -93,7 +93,7 @@ int Charge(const std::string& replicas, const std::string& key,
   grpc::ClientContext context;
   context.AddMetadata(tenure::grpc::kIdempotencyKey, key);
   context.set_wait_for_ready(true);
-  // wall-clock: as above
+  // wall-clock: gRPC's deadlines are times of the system clock
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::minutes(1));
   payments::ChargeReply reply;
   const grpc::Status status = service->Charge(&context, request, &reply);

@@ -77,7 +77,7 @@ absl::Status Schedule(const tenure::Coordinator& coordinator, const std::string&
   const auto lead = [&](tenure::Leadership& leadership) {
     std::printf("%s leads in term %" PRIu64 "\n", who.c_str(), leadership.term());
     std::fflush(stdout);
-    // Ends the pause between two rounds.
+    // Interrupts the pause between two rounds if leadership is lost or a stop is requested.
     std::stop_source over;
     const auto end = [&over] { over.request_stop(); };
     const std::stop_callback on_lost(leadership.lost(), end);

@@ -34,7 +34,8 @@ std::string CannotWrite(const std::string& path) {
                       "': ", std::generic_category().message(why));
 }
 
-// Only the queue's thread uses this class.
+// Appends lines to the audit file, and reopens it after a rotation. Only the queue's thread uses
+// this class.
 class Appender {
  public:
   Appender(std::string path, Descriptor file) : path_(std::move(path)), file_(std::move(file)) {}

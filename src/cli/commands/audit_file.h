@@ -23,9 +23,10 @@ class AuditFile {
   // Waits five seconds at most for the queued lines.
   ~AuditFile();
 
-  // `line` has no newline.
+  // Queues `line`, which has no newline. Drops and counts the line if the queue is full.
   void Append(absl::string_view line);
-  // Reopens the file now instead of at the next line.
+  // Makes the thread reopen the file after the queued lines. Without this call, a rotation is
+  // noticed only at the next line.
   void Reopen();
 
  private:

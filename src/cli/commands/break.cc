@@ -32,7 +32,8 @@ std::string UserAtHost() {
 
 int Fail(const absl::Status& status) {
   Complain("break", status.message());
-  // kNotFound has its own exit status, because scripts test for that case.
+  // kNotFound means that there is nothing to break. It has its own exit status, because scripts
+  // test for that case.
   return status.code() == absl::StatusCode::kNotFound ? kExitNotAcquired : ExitStatusFor(status);
 }
 
@@ -41,13 +42,14 @@ class Breaker {
   Breaker(Coordinator coordinator, const BreakFlags& flags)
       : coordinator_(std::move(coordinator)), flags_(flags) {}
 
-  // Returns the text to print.
+  // Breaks the grant or ends the lock delay, and returns the text to print.
   absl::StatusOr<std::string> Run() {
     if (flags_.delay) return EndDelay();
     const absl::StatusOr<LockHolder> holder = Find();
     if (!holder.ok()) return holder.status();
     if (absl::Status broken = Break(holder->token); !broken.ok()) return broken;
-    // Only locks have a delay.
+    // A break may start a lock delay, which the output shows. Elections and keys have no such
+    // delay.
     const bool lock = flags_.what == BreakFlags::What::kLock;
     const absl::StatusOr<LockDescription> after = lock ? Inspect() : LockDescription();
     if (flags_.json) {
@@ -116,7 +118,8 @@ class Breaker {
 
   absl::StatusOr<LockHolder> Check(LockHolder holder, absl::string_view verb) const {
     if (flags_.token != 0 && holder.token != flags_.token) {
-      // The holder may have changed, so the cluster decides.
+      // --token differs from the holder that was just read. That answer may be outdated, so the
+      // break is sent anyway, and the cluster checks the token.
       holder = LockHolder();
       holder.label = "its holder";
       holder.token = flags_.token;

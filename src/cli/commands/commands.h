@@ -1,5 +1,5 @@
-// The subcommands of the program. Each function is in the file of its name, and returns the exit
-// status.
+// The subcommands of the program. Each function is in the file of its subcommand (RunLock in
+// lock.cc), and returns the exit status.
 #ifndef CLI_COMMANDS_COMMANDS_H_
 #define CLI_COMMANDS_COMMANDS_H_
 

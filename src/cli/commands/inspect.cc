@@ -58,7 +58,8 @@ std::string WantedBy(const LockWaiter& waiter) {
   return waiter.mode == LockMode::kShared ? "a share" : "all of it";
 }
 
-// Empty if there was no break.
+// Describes the last break, or the last lock delay that an operator ended. Empty if there was
+// neither.
 std::string BreakText(const BreakRecord& broken) {
   if (broken.revision == 0) return "";
   if (broken.session == 0) {
@@ -70,7 +71,8 @@ std::string BreakText(const BreakRecord& broken) {
                       " ago: ", absl::Utf8SafeCEscape(broken.by), "\n");
 }
 
-// Empty if there is no delay.
+// Says for how long and why the lock is not granted: a lock delay, or the initial delay of a new
+// cluster. Empty if there is no delay.
 std::string DelayText(const LockDescription& lock) {
   if (lock.delay_left_ns == 0) return "";
   const std::string text =
@@ -249,7 +251,8 @@ class Inspection {
   }
 
  private:
-  // Returns the rest of --timeout, which covers all pages of a list together.
+  // Returns the rest of --timeout. A long list needs several requests, and the timeout covers them
+  // all together.
   absl::Duration TimeLeft() const {
     const absl::Duration elapsed =
         absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));

@@ -13,7 +13,7 @@
 
 namespace tenure::cli {
 
-// Each returns one object on one line.
+// Each of these functions returns one JSON object on one line.
 std::string StatusJson(const ClusterStatus& status);
 std::string LocksJson(const std::vector<LockDescription>& locks);
 std::string LockJson(const LockDescription& lock);

@@ -14,7 +14,8 @@ namespace {
 
 // How long --try waits for the cluster to answer.
 constexpr absl::Duration kTryTimeout = absl::Seconds(5);
-// The timeout for closing the session if nothing was acquired. The lease expires anyway.
+// The timeout for closing the session after a failure to acquire. It is short, because the session
+// expires by itself anyway.
 constexpr absl::Duration kCloseAfterFailureTimeout = absl::Milliseconds(300);
 
 // The reason for a loss. Escaped, because the message can quote text from other clients.
@@ -69,7 +70,8 @@ RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
       {.environment = std::move(environment),
        .ttl = ttl_,
        .grace = flags_.grace,
-       // `tenure break` can take the lock away while the session is still valid.
+       // `tenure break` can take the lock away while the session is still valid. So the remaining
+       // time is zero once `held` fails.
        .remaining = [this,
                      &held] { return held().ok() ? session_.remaining() : absl::ZeroDuration(); },
        .why_lost = [&held] { return EscapedMessage(held()); },
@@ -90,7 +92,7 @@ absl::Duration LeasedRun::TimeLeft() const {
   const absl::Duration limit = flags_.wait > absl::ZeroDuration() ? flags_.wait : kTryTimeout;
   if (limit == absl::InfiniteDuration()) return limit;
   const absl::Duration elapsed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
-  // Rounded up, because error messages show this duration.
+  // Rounded up to 10 ms, so that error messages show a round duration.
   return absl::Ceil(std::max(limit - elapsed, absl::ZeroDuration()), absl::Milliseconds(10));
 }
 

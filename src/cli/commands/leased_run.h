@@ -39,9 +39,9 @@ class LeasedRun {
   int Run();
 
  protected:
-  // Acquires under session(), waiting at most TimeLeft(). Returns kCancelled if Await was
-  // interrupted. After kFailedPrecondition or kUnknown with a lost session, Run retries with a new
-  // session.
+  // Acquires the lock, leadership or idempotency key under session(), waiting at most TimeLeft().
+  // Returns kCancelled if Await was interrupted. After kFailedPrecondition or kUnknown with a lost
+  // session, Run retries with a new session.
   virtual absl::Status Acquire() = 0;
   // Called after Acquire succeeded. Returns the exit status.
   virtual int Hold() = 0;
@@ -63,7 +63,8 @@ class LeasedRun {
     return try_only() ? absl::ZeroDuration() : std::max(TimeLeft(), absl::Milliseconds(1));
   }
 
-  // Waits for the outcome. Returns nothing if a signal asks `tenure` to exit first.
+  // Waits for the outcome. Returns nothing if a signal asks `tenure` to exit first, or if the
+  // watchdog dies.
   template <typename T>
   std::optional<T> Await(Outcome<T>& outcome) {
     while (!outcome.ready()) {
@@ -86,7 +87,8 @@ class LeasedRun {
 
  private:
   absl::Status OpenAndAcquire();
-  // Polls once. Returns false if a signal asks `tenure` to exit, or if the watchdog is gone.
+  // Waits until `descriptor` is readable, a signal arrives or the watchdog exits. Returns false if
+  // a signal asks `tenure` to exit, or if the watchdog is gone.
   bool PollOnce(int descriptor);
   int Fail(const absl::Status& status);
 

@@ -33,7 +33,8 @@ void NoteIfAbsent(const MemberFlags& flags) {
                                   absl::StrJoin(names, ", ")));
 }
 
-// The request must go to the recovering member itself, which may be missing from --endpoints.
+// Runs `member recover`. The request must go to the named member itself, which may be missing from
+// --endpoints. So this first looks up its address in the cluster's status.
 absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
   std::string address;
   const absl::StatusOr<ClusterStatus> status =

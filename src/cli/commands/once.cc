@@ -52,7 +52,8 @@ class OnceRun final : public LeasedRun {
     if (begun_.state != Begun::State::kInProgress) return absl::OkStatus();
     const std::string within = absl::FormatDuration(flags_.wait);
     // A new cluster's initial delay can also cause kInProgress, without any other attempt. The
-    // reply has the delay as of the call, so the elapsed time is subtracted.
+    // reply has the delay that was left when the call began, so the time spent waiting is
+    // subtracted.
     const std::int64_t held_back_ns =
         begun_.progress.held_back_ns - ReadMonotonicClocks().HolderElapsedNs(asked);
     if (held_back_ns > 0) {
@@ -164,8 +165,9 @@ class OnceRun final : public LeasedRun {
     return StatusAfter(printed, outcome, "it is stored, and the same call prints it again");
   }
 
-  // Returns the exit status. If the output is not printed, `next` tells the user what repeating the
-  // call will do.
+  // Returns COMMAND's exit status if its output was printed or the reader closed the pipe.
+  // Otherwise returns kExitNotPrinted, and prints `next`, which says what repeating the call will
+  // do.
   int StatusAfter(Printed printed, const CommandOutcome& outcome, absl::string_view next) {
     if (printed == Printed::kAll || printed == Printed::kPipeClosed) return outcome.exit_status;
     PrintError(absl::StrCat("COMMAND is done, with status ", outcome.exit_status,
@@ -181,7 +183,8 @@ class OnceRun final : public LeasedRun {
 }  // namespace
 
 int RunOnce(const OnceFlags& flags) {
-  // COMMAND is forked while standard output is the pipe.
+  // COMMAND's process is forked while standard output is redirected to a pipe, so that `tenure` can
+  // capture its output.
   absl::StatusOr<KeptOutput> output = KeptOutput::Redirect();
   absl::Status ready = output.status();
   std::unique_ptr<Watchdog> watchdog;

@@ -41,7 +41,7 @@ std::string QuotaTable(const QuotaList& list) {
 // `*` is removed. It stays if a quota with that exact name exists, so that this quota can still be
 // changed and removed.
 absl::StatusOr<Quota> NormalizeName(Quota quota, Coordinator& coordinator, absl::Duration timeout) {
-  // Permission rules accept the prefix "DNS:" too.
+  // Strips "DNS:" from a client's name, because permission rules accept that spelling too.
   if (!quota.of_names && absl::StartsWith(quota.whose, "DNS:")) quota.whose.erase(0, 4);
   if (!quota.of_names || !absl::EndsWith(quota.whose, "*")) return quota;
   const absl::StatusOr<QuotaList> list = coordinator.ListQuotas(timeout);

@@ -9,7 +9,8 @@ namespace tenure::cli {
 namespace {
 
 constexpr char kName[] = "TENURE_SEATS=";
-// The limit includes the name and the final zero (execve(2), MAX_ARG_STRLEN with 4 KiB pages).
+// The kernel's limit for one environment variable. It includes the name and the final zero
+// (execve(2), MAX_ARG_STRLEN with 4 KiB pages).
 constexpr std::size_t kVariableBytesMax = 128 * 1024;
 
 }  // namespace

@@ -71,13 +71,15 @@ int ExitStatusOfMember(const absl::Status& why, int final_status) {
   return RestartHelps(why) ? kExitUnavailable : final_status;
 }
 
-// Returns early after a second signal, or if the member ends by itself.
+// Leaves the cluster after SIGTERM, or only hands over leadership after SIGINT, and then stops the
+// member. A second signal ends the wait early, and so does a member that stops by itself.
 void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& signals,
                   Outputs& outputs, const Outcome<absl::Status>& stopped) {
   Outcome<absl::Status> left;
   const auto leave = [&member, signal, limit, done = left.callback()] {
-    // SIGTERM usually comes from a service manager that restarts members, and SIGINT from a person
-    // at a terminal.
+    // SIGTERM usually comes from a service manager that restarts members one by one, so Leave waits
+    // until the others can do without this member. SIGINT usually comes from a person at a
+    // terminal, so the member only hands over leadership.
     done(signal == SIGTERM ? member.Leave(limit) : member.HandOver());
   };
   absl::StatusOr<std::thread> leaving = StartThreadFor("leaving the cluster", leave);
@@ -156,7 +158,8 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
     return kExitOk;
   }
   const absl::Status why = *stopped.Pop(0);
-  // The cluster was still empty, or this member's data was too old and was deleted.
+  // kAborted asks for a restart within this process: the cluster was still empty, or this member's
+  // data was too old and was deleted.
   if (absl::IsAborted(why)) return std::nullopt;
   Complain("serve", absl::StrCat(flags.id, " has stopped: ", why.message()));
   return ExitStatusOfMember(why, flags.final_status);
@@ -180,8 +183,8 @@ int RunServe(const ServeFlags& flags) {
   ServeFlags now = flags;
   while (true) {
     if (const std::optional<int> status = ServeOnce(now, signals, *outputs)) return *status;
-    // After its data was deleted, this is not the cluster's first start. Locks from before may
-    // still be held.
+    // A member on disk restarts without --new. Its data was just deleted, but clients may still
+    // hold locks that were granted before.
     if (!now.data.empty()) now.assert_new = false;
   }
 }

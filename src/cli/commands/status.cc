@@ -57,7 +57,8 @@ class Survey {
       if (status->leader == status->answered_by && !status->leader.empty()) return *status;
       if (!best.has_value() || Rank(*best) < Rank(*status)) best = std::move(*status);
       if (!several) break;
-      // The leader may not be among the endpoints.
+      // Waits only briefly for better answers. Also asks the leader that this answer names, because
+      // it may be missing from the endpoints.
       until_ = Instant::Earlier(until_, ReadMonotonicClocks() + kOtherAnswersTimeout);
       for (const MemberStatus& member : best->members) {
         if (member.id == best->leader) Ask(member.address).IgnoreError();
@@ -114,7 +115,8 @@ class Survey {
     absl::StrAppend(&status.message, ": start ", unresponsive.size() == 1 ? "it" : "them");
   }
 
-  // Without a leader, a member that kept its data knows more than one that starts without data.
+  // Ranks an answer; higher is better. 2: the member knows a leader. 1: it knows none, but kept its
+  // data. 0: any other member, such as one that restarted without data.
   static int Rank(const ClusterStatus& status) {
     if (!status.leader.empty()) return 2;
     for (const MemberStatus& member : status.members) {
@@ -172,7 +174,8 @@ int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
   return kExitOk;
 }
 
-// The program of the member that answered, and the machine version in force.
+// Formats the versions of the answering member's program. Adds the cluster's state machine version
+// if that differs.
 std::string Versions(const ClusterStatus& status) {
   std::string text = absl::StrCat("version   ", status.version, ", wire protocol ",
                                   status.wire_protocol, ", data format ", status.data_format,
@@ -207,7 +210,8 @@ std::string MemberTable(const ClusterStatus& status) {
     // which peers are reachable.
     const bool known = member.role != "unknown";
     const bool seen = known || status.cluster.empty();
-    // The leader knows nothing about a member that it has never heard.
+    // The applied index is known for the answering member. A leader also knows it for each member
+    // that it has heard from.
     const bool counted =
         (leads && (member.reachable || member.applied > 0)) || member.id == status.answered_by;
     rows.push_back({member.id.name, member.address, known ? member.role : "-",
@@ -221,7 +225,7 @@ std::string MemberTable(const ClusterStatus& status) {
 
 absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout) {
   absl::StatusOr<ClusterStatus> status = Survey(endpoints, timeout).Result();
-  if (status.ok() && status->version.empty()) {  // only 0.1.0 does not report these
+  if (status.ok() && status->version.empty()) {  // release 0.1.0 reports no versions
     status->version = "0.1.0";
     status->wire_protocol = 1;
     status->data_format = 1;

@@ -13,7 +13,8 @@ namespace tenure::cli {
 // A heading and one line for each member.
 std::string MemberTable(const ClusterStatus& status);
 
-// Asks all members at `endpoints`, and returns the leader's answer if there is a leader.
+// Asks all members at `endpoints`, and returns the leader's answer if it arrives, or else the
+// best-informed answer. With a single endpoint, returns that member's answer.
 absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout);
 
 }  // namespace tenure::cli

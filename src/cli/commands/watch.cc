@@ -63,7 +63,8 @@ class WatchRun {
                                  : session_.mutex(flags_.name).Observe(after_);
     while (true) {
       Outcome<absl::StatusOr<News>> next;
-      // With --after the first line is a change, which may take arbitrarily long.
+      // Only the initial read of the current state has a timeout. After a known revision, the next
+      // line is a change, which may take arbitrarily long.
       observer.Next(after_ == 0 ? timeout_ : absl::InfiniteDuration(), next.callback());
       if (!Await(next)) return absl::OkStatus();
       const absl::StatusOr<News> news = *next.Pop(0);

@@ -41,7 +41,8 @@ std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app
   } else if (absl::StartsWith(wrong, "Could not convert: ")) {
     wrong = absl::StrCat(wrong.substr(wrong.find(": ") + 2), " is not a valid value");
   }
-  // Shows the positional form, which users normally type. --name is only for unusual names.
+  // CLI11 calls a missing name "--name". The message uses the positional form instead, which users
+  // normally type. --name is only for unusual names.
   const char* const name = app.got_subcommand("member") ? "ID is required" : "NAME is required";
   return absl::StrReplaceAll(
       wrong, {{"--name is required", name}, {"--key is required", "KEY is required"}});
@@ -124,7 +125,8 @@ std::string NormalizeEndpoints(absl::string_view text) {
   return absl::StrJoin(endpoints, ",");
 }
 
-// Returns nothing if the arguments name a subcommand to run.
+// Runs CLI11's parser. Returns the help, the version or a usage error, or nothing if the arguments
+// name a subcommand to run.
 std::optional<Ending> Parse(CLI::App& app,
                             const std::vector<std::unique_ptr<Subcommand>>& subcommands,
                             std::vector<std::string> own, bool has_command) {

@@ -17,7 +17,7 @@ namespace tenure::cli {
 
 inline constexpr char kDefaultEndpoint[] = "127.0.0.1:7400";
 
-// File paths. If all are empty, TLS is off.
+// The TLS settings. The strings are file paths, except `cluster_id`.
 struct TlsFlags {
   std::string cert;
   std::string key;
@@ -83,7 +83,7 @@ struct BreakFlags {
   What what = What::kLock;
   std::string name;         // for kKey, the key
   std::string scope;        // only for kKey
-  std::uint64_t token = 0;  // 0: the only holder
+  std::uint64_t token = 0;  // 0: break the only holder, whatever its token
   bool delay = false;       // only for kLock: end a lock_delay
   std::string reason;
   bool json = false;
@@ -152,8 +152,9 @@ struct MemberFlags {
   absl::Duration timeout = absl::Seconds(30);
 };
 
-// The program only prints `text` and exits with `status`. The text goes to standard output if
-// `status` is 0, and otherwise to standard error.
+// The result of parsing --help, --version or invalid arguments. The program only prints `text` and
+// exits with `status`. The text goes to standard output if `status` is 0, and otherwise to standard
+// error.
 struct Ending {
   int status = 0;
   std::string text;

@@ -31,7 +31,8 @@ class Subcommand {
 
  protected:
   Subcommand(CLI::App& program, const std::string& name, const std::string& description);
-  // The nested subcommand that was given. There must be one.
+  // The nested subcommand that was given, such as `lock` in `tenure break lock`. Call it only if
+  // there is one.
   CLI::App* Chosen() const;
 
  private:
@@ -39,7 +40,8 @@ class Subcommand {
   TlsFlags tls_;
 };
 
-// `endpoints` receives --endpoints.
+// Each function adds one subcommand to `program`. The parser stores the value of --endpoints in
+// `endpoints`.
 std::unique_ptr<Subcommand> MakeServe(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeLock(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeOnce(CLI::App& program, std::string* endpoints);

@@ -23,8 +23,8 @@ class Signals {
     sigset_t set;
     sigemptyset(&set);
     for (const int signal : signals) {
-      // Signals that the caller ignores (nohup, or `trap ''` in a shell) stay ignored. If they were
-      // blocked, they would be queued.
+      // Signals that the caller ignores (nohup, or `trap ''` in a shell) stay ignored. So they are
+      // not blocked: the kernel queues a blocked signal even if it is ignored.
       struct sigaction action = {};
       const bool ignored = sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
       if (signal == SIGCHLD || !ignored) sigaddset(&set, signal);

@@ -29,7 +29,7 @@ std::string WithLocalTime(absl::string_view line) {
 }  // namespace
 
 absl::Status QueueStandardError() {
-  Require(error_queue == nullptr, "standard error gets one queue");
+  Require(error_queue == nullptr, "QueueStandardError must be called only once");
   absl::StatusOr<std::unique_ptr<LineQueue>> queue = LineQueue::Start(
       {.name = "standard error", .write = WriteErrorNow, .on_dropped = [](std::uint64_t lines) {
          WriteErrorNow(WithLocalTime(

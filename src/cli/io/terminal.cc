@@ -34,7 +34,8 @@ bool StopBy(int signal, bool whole_group) {
   sigemptyset(&one);
   sigaddset(&one, signal);
   pthread_sigmask(SIG_BLOCK, &one, &before);
-  // This also discards a SIGCONT that came earlier (signal(7)).
+  // Sending a stop signal also discards a pending SIGCONT (signal(7)). So a SIGCONT that is pending
+  // below proves that the process was stopped and continued.
   kill(whole_group ? 0 : getpid(), signal);
   pthread_sigmask(SIG_UNBLOCK, &one, nullptr);
   pthread_sigmask(SIG_SETMASK, &before, nullptr);

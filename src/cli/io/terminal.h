@@ -23,7 +23,8 @@ class Terminal {
   // Makes COMMAND's group the foreground group. Returns false if this process has no terminal or is
   // in the background itself.
   bool Lend();
-  // Also continues the processes in the group of `tenure` that were stopped for using the terminal.
+  // Makes the group of `tenure` the foreground group again. Also continues the processes in the
+  // group of `tenure` that were stopped for using the terminal.
   void TakeBack();
   bool lent() const { return lent_; }
 

@@ -24,7 +24,8 @@
 namespace tenure::cli {
 namespace {
 
-// Moves `control` and `go` to 3 and 4, and closes everything else.
+// Moves `control` and `go` to the descriptors 3 and 4, points the standard streams at /dev/null,
+// and closes all other descriptors.
 void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
   // Duplicates them to higher numbers first, because 3 and 4 may be in use.
   Descriptor high_control(fcntl(control.get(), F_DUPFD_CLOEXEC, 10));
@@ -40,7 +41,7 @@ void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
   control = Descriptor(3);
   go = Descriptor(4);
   close_range(5, ~0U, 0);
-  // close_range closed both. A second close could hit a reused descriptor number.
+  // close_range has closed both duplicates. A second close could hit a reused descriptor number.
   static_cast<void>(high_control.Release());
   static_cast<void>(high_go.Release());
 }

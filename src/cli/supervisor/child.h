@@ -1,4 +1,4 @@
-// The code of the two forked processes.
+// The entry points of the two forked processes: the watchdog, and its child that becomes COMMAND.
 #ifndef CLI_SUPERVISOR_CHILD_H_
 #define CLI_SUPERVISOR_CHILD_H_
 

@@ -23,7 +23,8 @@ constexpr absl::string_view kHead = "tenure once 1 ";
 
 }  // namespace
 
-// One line for people who inspect the key, followed by the output.
+// The encoding is one readable line with the exit status and the output's size, followed by the
+// output.
 std::string EncodeOutcome(const CommandOutcome& outcome) {
   return absl::StrCat(kHead, "status=", outcome.exit_status, " bytes=", outcome.written, "\n",
                       outcome.output);

@@ -18,7 +18,8 @@
 
 namespace tenure::cli {
 
-// How much of COMMAND's output is stored: the size of a record, less the space for its first line.
+// How much of COMMAND's output is stored: the size limit of a stored outcome, less the space for
+// the header line of EncodeOutcome.
 inline constexpr std::size_t kKeptOutputMax = 64 * 1024 - 128;
 // The most output that is buffered until COMMAND exits. Beyond that, the oldest output is printed
 // early.
@@ -36,15 +37,17 @@ std::string EncodeOutcome(const CommandOutcome& outcome);
 // Returns kDataLoss if `tenure once` did not write `stored`.
 absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored);
 
-// Replaces standard output with a pipe, which processes inherit that are forked before Restore.
-// When the pipe is full, they block until Proceed reads. So output of any size is complete.
+// Captures the standard output of the processes that are forked between Redirect and Restore,
+// through a pipe. When the pipe is full, they block until Proceed reads. So no output is lost,
+// whatever its size.
 class KeptOutput {
  public:
   // From now until Restore, standard output is the pipe.
   static absl::StatusOr<KeptOutput> Redirect();
   absl::Status Restore();
 
-  // What to poll for before Proceed.
+  // What to poll for before calling Proceed: input on the pipe, or room on standard output if the
+  // buffer is full.
   pollfd awaited() const;
   // Reads some output from the pipe. If the buffer is full, prints some output instead.
   void Proceed();

@@ -20,7 +20,8 @@ namespace tenure::cli {
 template <typename T>
 class Outcome {
  public:
-  // The callback to pass on. It may outlive the Outcome.
+  // Returns the callback for an asynchronous call. The callback stores its argument here. It may
+  // outlive the Outcome.
   auto callback() {
     return [state = state_](T value) {
       {

@@ -68,14 +68,15 @@ bool HasExited(pid_t child, siginfo_t* how) {
 }
 
 bool AnyRunsInGroup(pid_t group) {
-  // Without WEXITED this fails unless a living child is in the group (Linux, wait_consider_task()
-  // in kernel/exit.c). Unlike a walk, it misses no child.
+  // Without WEXITED, waitid succeeds only if a living child of this process is in the group (Linux,
+  // wait_consider_task() in kernel/exit.c). Unlike a walk through /proc, it misses no child.
   const auto any_child = [group] {
     siginfo_t ignored;
     return waitid(P_PGID, group, &ignored, WSTOPPED | WNOHANG | WNOWAIT) == 0;
   };
   if (any_child()) return true;
-  // The parent of a process may have left the group.
+  // waitid sees only direct children. A deeper descendant may still be in the group although its
+  // parent has left it.
   for (const pid_t process : Descendants(getpid())) {
     if (getpgid(process) == group && StillRuns(process)) return true;
   }
@@ -89,8 +90,9 @@ std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group) {
     const pid_t its_group = getpgid(process);
     const pid_t its_session = getsid(process);
     if (its_group <= 0 || its_session < 0 || its_group == group) continue;
-    // In the caller's session, a process can join a group of unrelated processes, which must not be
-    // signalled. Group 1 is excluded because kill(2) takes -1 for all processes.
+    // A whole group is signalled only if it holds just descendants: it is in another Unix session,
+    // or a descendant leads it. In the session of `root`, a descendant may have joined a group of
+    // unrelated processes. Group 1 is excluded because kill(2) takes -1 for all processes.
     const bool whole_group =
         its_group != 1 && (its_session != getsid(root) || descendants.contains(its_group));
     targets.insert(whole_group ? -its_group : process);

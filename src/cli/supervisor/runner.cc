@@ -24,8 +24,8 @@ absl::Duration KillMargin(absl::Duration ttl) {
   return std::clamp(ttl / 20, absl::Milliseconds(50), absl::Milliseconds(250));
 }
 
-// How often the watchdog gets a new deadline. The period is well below the SIGTERM window (up to a
-// quarter of the TTL), but long enough to cost little CPU time.
+// How often the watchdog gets a new deadline. The period is well below the time between SIGTERM and
+// the deadline (up to a quarter of the TTL), but long enough to cost little CPU time.
 absl::Duration FeedPeriod(absl::Duration ttl) {
   return std::clamp(ttl / 40, absl::Milliseconds(20), absl::Milliseconds(250));
 }
@@ -70,7 +70,8 @@ class Run {
   }
 
  private:
-  // Reads the clocks before the remaining time. So the deadline is early rather than late.
+  // Returns when the lease ends. Reads the clocks first and the remaining time second, so a delay
+  // between the two makes the deadline early rather than late.
   Instant Deadline() {
     const Instant now = ReadMonotonicClocks();
     const Instant deadline = now + std::max(options_.remaining(), absl::ZeroDuration());
@@ -99,7 +100,8 @@ class Run {
       }
       case Report::Kind::kEnded:
         terminal_.TakeBack();
-        // COMMAND may have ended by itself at the same moment.
+        // A lease that is over counts as lost, even if COMMAND exited by itself before the watchdog
+        // acted.
         const bool lost = report.lost || options_.remaining() <= absl::ZeroDuration();
         return RunResult{.exit_status = report.outlived ? kExitOutlived
                                         : lost          ? kExitLost
@@ -124,14 +126,15 @@ class Run {
       // After COMMAND has exited, its group may be empty. The watchdog then reports no stop, so
       // this process stops itself here.
       if (command_exited_ && IsJobStopSignal(signal)) StopBy(signal);
-      // A stopped process would never act on the signal.
+      // Also sends SIGCONT, because a stopped process would never act on the forwarded signal.
       if (command_exited_ || IsTerminationSignal(signal)) watchdog_.ForwardSignal(SIGCONT);
     }
   }
 
-  // Stops this process together with COMMAND, until the shell continues both.
+  // Handles a job-control stop of COMMAND. If COMMAND needs the terminal, lends it. Otherwise, or
+  // if that fails, stops this process too, until the shell continues both.
   void OnStopped(int signal) {
-    if (!IsJobStopSignal(signal)) return;  // only COMMAND was stopped, not the whole job
+    if (!IsJobStopSignal(signal)) return;  // SIGSTOP stops only COMMAND, not the whole job
     const bool wants_terminal = signal != SIGTSTP;
     if (command_exited_ && !wants_terminal && !terminal_.lent())
       return;  // ForwardSignals handled this stop

@@ -47,9 +47,9 @@ struct RunResult {
 Signals CommandSignals();
 
 // Runs the command for which `watchdog` was forked, until it exits. Forwards signals, and lends
-// COMMAND the terminal when COMMAND reads from it. ^Z stops both processes if a shell can continue
-// them. The lease is then not renewed and ends at its deadline. After a termination signal, waits
-// for COMMAND's whole process group. Call QueueStandardError first, or a full pipe blocks this
+// COMMAND the terminal when COMMAND needs it. ^Z stops both processes if a shell can continue them.
+// The lease is then not renewed and ends at its deadline. After a termination signal, waits for
+// COMMAND's whole process group. Call QueueStandardError first, or a full pipe blocks this
 // function.
 RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options);
 

@@ -134,7 +134,8 @@ absl::Status Watchdog::Feed(Instant deadline) {
 }
 
 void Watchdog::ForwardSignal(int signal) {
-  // Sent before the signal, so that the watchdog has the message when COMMAND exits.
+  // Tells the watchdog to wait for COMMAND's whole group. The message is sent before the signal, so
+  // that it has arrived when COMMAND exits.
   if (IsTerminationSignal(signal)) {
     const FeedMessage message = {.await_group = true};
     send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);

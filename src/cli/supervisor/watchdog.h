@@ -83,7 +83,7 @@ class Watchdog {
   bool exec_failed() const { return *exec_failed_ != 0; }
   // COMMAND's process group.
   pid_t group() const { return group_; }
-  // For tests.
+  // The watchdog's process id, for tests.
   pid_t process() const { return process_; }
 
  private:

@@ -83,8 +83,9 @@ void WatchdogProcess::SetTimer() {
                                                   : Instant::InfiniteFuture();
   itimerspec when = {};
   if (!(next == Instant::InfiniteFuture())) {
-    // The timer follows one of the two clocks, and the other may run a few per cent faster. So the
-    // timer fires early, and the loop checks again.
+    // The deadline is reached when CLOCK_BOOTTIME or CLOCK_MONOTONIC_RAW reaches it. The timer
+    // follows only the first, and the second may run a few per cent faster. So the timer is set to
+    // fire early, and the loop checks again.
     const Instant now = ReadMonotonicClocks();
     const std::int64_t left = std::min(next.boottime_ns() - now.boottime_ns(),
                                        next.monotonic_raw_ns() - now.monotonic_raw_ns());
@@ -201,7 +202,8 @@ void WatchdogProcess::Watch() {
   switch (phase_) {
     case Phase::kWaiting:
     case Phase::kRunning:
-      // The processes that COMMAND started must also end with the lease, even if COMMAND has ended.
+      // Reports a normal end only if COMMAND has exited in time and no descendants are awaited.
+      // Awaited descendants are ended with the lease, like COMMAND.
       if (leader_exited && !now.Reached(kill_at_) && !waits) {
         phase_ = Phase::kEnded;
         SendReport({Report::Kind::kEnded, status, false});

@@ -29,10 +29,10 @@ struct FeedMessage {
   std::int64_t window_ns = 0;  // with `start` only
   std::int64_t margin_ns = 0;
   bool until_idle = false;
-  bool await_group = false;  // COMMAND's group gets a termination signal; carries no deadline
+  bool await_group = false;  // wait for COMMAND's whole group; such a message has no deadline
 };
-// More than COMMAND's longest variable, and less than a socket's default limit of 212,960 bytes
-// (unix(7), SO_SNDBUF).
+// The size limit of a message to the watchdog. It is more than COMMAND's longest variable, and less
+// than a socket's default limit of 212,960 bytes (unix(7), SO_SNDBUF).
 inline constexpr size_t kMessageBytesMax = 160 * 1024;
 
 class WatchdogProcess {
