@@ -53,11 +53,11 @@ bool TimerInterruptsLockingChain(const Coordinator& coordinator) {
   return interrupted;
 }
 
-TEST(ChainTest, CallbackChainOnLocalBackendLetsTimerRun) {
+TEST(CallbackChainTest, LockUnlockCallbackChainOnLocalBackendDoesNotStarveTimer) {
   EXPECT_TRUE(TimerInterruptsLockingChain(Coordinator(LocalBackend::New())));
 }
 
-TEST(ChainTest, CallbackChainOnSingleMemberLetsTimerRun) {
+TEST(CallbackChainTest, LockUnlockCallbackChainOnSingleMemberDoesNotStarveTimer) {
   const std::unique_ptr<InProcessNetwork> network = NewInProcessNetwork();
   const absl::StatusOr<std::unique_ptr<Member>> member =
       Member::Start({.id = "n1", .cluster = "n1=n1:1", .assert_new = true}, network->NewTransport(),
@@ -66,10 +66,10 @@ TEST(ChainTest, CallbackChainOnSingleMemberLetsTimerRun) {
   EXPECT_TRUE(TimerInterruptsLockingChain((*member)->coordinator()));
 }
 
-class LocalChainTest : public ::testing::Test {
+class LocalBackendCallbackTest : public ::testing::Test {
  protected:
-  // Calls in a loop, like a coroutine, while the answers arrive within the call. Returns the number
-  // of such answers.
+  // Makes calls one after another, as a coroutine does, as long as each callback runs inline
+  // (within its call). Returns the number of inline answers.
   int CallWhileAnsweredAtOnce(const Operation& operation = GetStatus{}) {
     for (int calls = 0; calls < kCallsMax; ++calls) {
       const auto here = std::make_shared<std::atomic<bool>>(false);
@@ -88,12 +88,13 @@ class LocalChainTest : public ::testing::Test {
   Coordinator two_{backend_};
 };
 
-TEST_F(LocalChainTest, ChainsPassingALockMoveOffTheStartingThread) {
+TEST_F(LocalBackendCallbackTest, CallbacksThatPassALockBackAndForthMoveOffTheCallersThread) {
   constexpr int kGrants = 5000;
   int grants = 0;
   int grants_on_this_thread = 0;
   OneShotEvent ended;
-  // Each holder makes the other coordinator queue for the lock, and then releases it.
+  // Each holder makes the other coordinator queue for the lock, and then releases the lock by
+  // dropping its guard.
   std::function<void(bool)> queue = [&, self = std::this_thread::get_id()](bool first) {
     (first ? one_ : two_).mutex("a").Lock({}, [&, self, first](absl::StatusOr<LockGuard> guard) {
       ASSERT_TRUE(guard.ok()) << guard.status();
@@ -111,11 +112,11 @@ TEST_F(LocalChainTest, ChainsPassingALockMoveOffTheStartingThread) {
   EXPECT_LT(grants_on_this_thread, kGrants);
 }
 
-TEST_F(LocalChainTest, ThreadOutsideTheLoopGetsEveryAnswerAtOnce) {
+TEST_F(LocalBackendCallbackTest, CallsFromOutsideTheLoopAreAllAnsweredInline) {
   EXPECT_EQ(CallWhileAnsweredAtOnce(), kCallsMax);
 }
 
-TEST_F(LocalChainTest, AnswersInARowOnTheLoopAreLimitedExceptRenewals) {
+TEST_F(LocalBackendCallbackTest, ConsecutiveInlineAnswersOnTheLoopAreLimitedExceptForRenewals) {
   backend_->loop().Post([this] {
     EXPECT_LT(CallWhileAnsweredAtOnce(), kCallsMax);
     EXPECT_EQ(CallWhileAnsweredAtOnce(RenewSession{}), kCallsMax);
@@ -123,7 +124,7 @@ TEST_F(LocalChainTest, AnswersInARowOnTheLoopAreLimitedExceptRenewals) {
   AwaitLoop(backend_->loop());
 }
 
-TEST_F(LocalChainTest, AnswersInARowInAnEventCallbackAreLimited) {
+TEST_F(LocalBackendCallbackTest, ConsecutiveInlineAnswersInsideGrantCallbackAreLimited) {
   absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();
   ASSERT_TRUE(held.ok()) << held.status();
   int answers = 0;
@@ -137,7 +138,7 @@ TEST_F(LocalChainTest, AnswersInARowInAnEventCallbackAreLimited) {
   EXPECT_LT(answers, kCallsMax);
 }
 
-TEST_F(LocalChainTest, RetriesAfterShutdownDoNotNestWithoutLimit) {
+TEST_F(LocalBackendCallbackTest, CallbackThatRetriesAfterShutdownDoesNotRecurseWithoutLimit) {
   backend_->Shutdown();
   std::atomic<int> calls = 0;
   int calls_on_this_stack = 0;
@@ -153,7 +154,7 @@ TEST_F(LocalChainTest, RetriesAfterShutdownDoNotNestWithoutLimit) {
   EXPECT_LT(calls_on_this_stack, kCallsMax);
 }
 
-TEST_F(LocalChainTest, ThrowingCallbackTerminatesInsteadOfReachingUnlocker) {
+TEST_F(LocalBackendCallbackTest, ExceptionInGrantCallbackTerminatesProcessInsteadOfLeavingUnlock) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto unlock = [this] {
     absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();
@@ -164,7 +165,7 @@ TEST_F(LocalChainTest, ThrowingCallbackTerminatesInsteadOfReachingUnlocker) {
   EXPECT_DEATH(unlock(), "terminate");
 }
 
-TEST_F(LocalChainTest, DeferFromOutsideEndsTheProcess) {
+TEST_F(LocalBackendCallbackTest, DeferFromAnotherThreadAbortsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(backend_->loop().Defer([] {}), "the caller is on the Loop");
 }

@@ -28,7 +28,8 @@ class ClusterLinkTest : public ReplicatedTest {
     Greet(link, ViewOf(member, leader));
     return link;
   }
-  // Sends a renewal to the leader a. The renewal fails if the client drops that connection.
+  // Sends a renewal to the leader, member a. The renewal is never resent, so it fails if the client
+  // drops that connection.
   FakeLink* Renew() {
     Call(RenewSession{.attempt = 1}, &outcome_, {.timeout = absl::Minutes(10), .retry = false});
     return GreetAs("a:1", "a", "a");
@@ -47,17 +48,17 @@ class ClusterLinkTest : public ReplicatedTest {
   Outcome outcome_;
 };
 
-TEST_F(ClusterLinkTest, SlowConnectionAttemptIsKeptUntilItSucceeds) {
+TEST_F(ClusterLinkTest, SlowConnectionAttemptStaysOpenAndIsUsedWhenItAnswers) {
   Acquire(&outcome_);
   FakeLink* const first = AwaitLink("a:1");
   world_.RunFor(absl::Seconds(4));
   ASSERT_EQ(links_.front(), first);
   Greet(first, ViewOf("a", "a"));
-  EXPECT_EQ(links_.size(), 1u) << "the other attempts end";
+  EXPECT_EQ(links_.size(), 1u) << "the other connection attempts are closed";
   ExpectServedOn(first);
 }
 
-TEST_F(ClusterLinkTest, TimeoutsGrowAndAttemptsStayFewWhileNoneAnswers) {
+TEST_F(ClusterLinkTest, ConnectTimeoutsGrowAndOpenAttemptsStayFewWhileNoMemberAnswers) {
   Acquire(&outcome_);
   EXPECT_EQ(AwaitLink("a:1")->sink->timeout_factor(), 1);
   world_.RunFor(absl::Minutes(3));
@@ -65,8 +66,8 @@ TEST_F(ClusterLinkTest, TimeoutsGrowAndAttemptsStayFewWhileNoneAnswers) {
   EXPECT_LE(links_.size(), 12u);
 }
 
-// Found by tenure_sim: the client mistook that endpoint for a load balancer, and never tried the
-// other members again.
+// Found by tenure_sim: the client mistook the address of a member that was not added yet for a load
+// balancer, and never tried the other members again.
 TEST_F(ClusterLinkTest, ClientMovesOnFromEndpointThatIsNotAMemberYet) {
   MakeBackend({.endpoints = {"a:1", "d:1"}});
   Acquire(&outcome_);
@@ -79,7 +80,7 @@ TEST_F(ClusterLinkTest, ClientMovesOnFromEndpointThatIsNotAMemberYet) {
   EXPECT_NE(links_.front()->address, "d:1");
 }
 
-TEST_F(ClusterLinkTest, ASlowLeaderThatAnswersPingsIsKept) {
+TEST_F(ClusterLinkTest, ClientStaysConnectedToSlowLeaderThatAnswersPings) {
   FakeLink* const link = Renew();
   for (std::size_t answered = 1; answered < 20; ++answered) {
     ASSERT_TRUE(
@@ -90,7 +91,7 @@ TEST_F(ClusterLinkTest, ASlowLeaderThatAnswersPingsIsKept) {
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, AMemberWhoseLongAnswerIsArrivingIsKept) {
+TEST_F(ClusterLinkTest, ClientStaysConnectedWhileLongAnswerArrivesSlowly) {
   FakeLink* const link = Renew();
   for (int part = 0; part < 50; ++part) {
     link->bytes += 1500;
@@ -100,19 +101,19 @@ TEST_F(ClusterLinkTest, AMemberWhoseLongAnswerIsArrivingIsKept) {
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, ASilentMemberIsKeptWhileNoOtherAnswers) {
+TEST_F(ClusterLinkTest, ClientStaysConnectedToSilentMemberWhileNoOtherAnswers) {
   FakeLink* const link = Renew();
   world_.RunFor(absl::Seconds(20));
   ExpectServedOn(link);
   EXPECT_EQ(links_.size(), 1u);
 }
 
-TEST_F(ClusterLinkTest, TheSilenceLimitGrowsButANewLeaderIsFollowedAtOnce) {
+TEST_F(ClusterLinkTest, ReconnectsToSilentLeaderSlowDownButNewLeaderIsUsedAtOnce) {
   MakeBackend({.endpoints = {"a:1"}});
   Acquire(&outcome_);
   FakeLink* link = GreetAs("a:1", "a", "a");
-  // Each new connection finds the same leader, whose answer never arrives. Returns how many
-  // connections were opened until the client switched to one.
+  // Each new connection finds the same leader, which never answers the request. Returns how many
+  // connections the client opened before it switched to one of them.
   const auto replace = [&] {
     int attempts = 0;
     do {
@@ -135,10 +136,10 @@ TEST_F(ClusterLinkTest, TheSilenceLimitGrowsButANewLeaderIsFollowedAtOnce) {
   ExpectServedOn(next);
 }
 
-TEST_F(ClusterLinkTest, LeaderlessMemberDoesNotReplaceConnectionWithinLimit) {
+TEST_F(ClusterLinkTest, SlowConnectionIsNotReplacedByMemberThatKnowsNoLeader) {
   FakeLink* const link = Renew();
   world_.RunFor(absl::Seconds(4));
-  Send(link, {.events = {Event(1, 1)}});  // the limit is 8 s now
+  Send(link, {.events = {Event(1, 1)}});  // after 4 s of silence, the client tolerates 8 s
   ASSERT_TRUE(world_.RunUntil([&] { return links_.size() > 1; }, absl::Seconds(2)));
   Greet(links_.back(), {.member = "not added yet"});
   ASSERT_EQ(links_.front(), link);
@@ -146,7 +147,7 @@ TEST_F(ClusterLinkTest, LeaderlessMemberDoesNotReplaceConnectionWithinLimit) {
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, AFollowerForwardsWhileTheLeaderIsOutOfReach) {
+TEST_F(ClusterLinkTest, ClientAsksFollowerToForwardWhileLeaderIsUnreachable) {
   Acquire(&outcome_);
   // Every follower that the client tries answers the greeting, until one gets the request.
   FakeLink* link = nullptr;
@@ -161,7 +162,7 @@ TEST_F(ClusterLinkTest, AFollowerForwardsWhileTheLeaderIsOutOfReach) {
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, ForwardingViaBalancerContinuesUntilALeaderIsReached) {
+TEST_F(ClusterLinkTest, ClientForwardsViaLoadBalancerUntilItReachesLeaderDirectly) {
   MakeBackend({.endpoints = {"balancer:1"}});
   Acquire(&outcome_);
   FakeLink* link = GreetAs("balancer:1", "a", "c");
@@ -185,7 +186,7 @@ TEST_F(ClusterLinkTest, MemberOfForeignClusterGetsNoRequest) {
   ExpectServedOn(GreetAs("c:1", "c", "c"));
 }
 
-TEST_F(ClusterLinkTest, ClusterOfMemberWithoutGreetingIsReadFromItsStatus) {
+TEST_F(ClusterLinkTest, ClientChecksClusterIdByStatusIfOldMemberRefusesGreeting) {
   Acquire(&outcome_);
   Close(GreetAs("a:1", "a", "a"), absl::UnavailableError("gone"));
   const auto answer_as_of = [&](FakeLink* link, const ClusterId& cluster) {
@@ -204,7 +205,7 @@ TEST_F(ClusterLinkTest, ClusterOfMemberWithoutGreetingIsReadFromItsStatus) {
   ExpectServedOn(own);
 }
 
-TEST_F(ClusterLinkTest, MembersThatWereAnnouncedAreTried) {
+TEST_F(ClusterLinkTest, ClientReconnectsToMemberThatItLearnedFromMemberList) {
   MakeBackend({.endpoints = {"a:1"}});
   Acquire(&outcome_);
   FakeLink* const link = GreetAs("a:1", "a", "a");
@@ -228,7 +229,7 @@ TEST_F(ClusterLinkTest, StatusRequestIsSentOnlyToTheGivenEndpoint) {
   ExpectServedOn(GreetAs("a:1", "a", "b"));
 }
 
-TEST_F(ClusterLinkTest, ARefusedCertificateFailsNewCallsButNoRelease) {
+TEST_F(ClusterLinkTest, RefusedClientCertificateFailsAcquireButReleaseKeepsRetrying) {
   Outcome release;
   Call(ReleaseLock{.name = "x"}, &release, {.timeout = absl::Minutes(1)});
   Acquire(&outcome_);

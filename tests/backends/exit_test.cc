@@ -118,7 +118,7 @@ TEST_F(ExitTest, ExitInCallbackOfLocalCoordinatorEndsCleanly) {
 }
 
 #ifdef TENURE_WITH_SQLITE
-TEST_F(ExitTest, MembersOnDiskAndClientsWorkStopAndStartDuringExit) {
+TEST_F(ExitTest, ClientAndMemberOnDiskKeepWorkingAndRestartDuringProcessExit) {
   const auto use_during_exit = [] {
     const testing::ScratchDirectory directory;
     const auto start = [&] { return *StartAlone(sqlite::NewStorage({directory.path()})); };

@@ -81,7 +81,7 @@ Coordinator ConnectToFakeMember(const std::shared_ptr<Loop>& loop, std::atomic<i
 
 // The last handles are dropped while a callback still runs and holds the session. The session must
 // be closed before the coordinator's destructor returns, because the process may exit right after.
-TEST(Farewell, SessionIsClosedOnDestructionDespiteRunningCallback) {
+TEST(CoordinatorDestructionTest, SessionIsClosedOnDestructionDespiteRunningCallback) {
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
   Coordinator coordinator = ConnectToFakeMember(loop, &closes);
@@ -101,7 +101,7 @@ TEST(Farewell, SessionIsClosedOnDestructionDespiteRunningCallback) {
   gone.Set();
 }
 
-TEST(Farewell, LastCoordinatorAwaitsPendingChangeThenClosesSession) {
+TEST(CoordinatorDestructionTest, DestructorWaitsForPendingForgetAndClosesSession) {
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
   Coordinator coordinator = ConnectToFakeMember(loop, &closes);

@@ -111,7 +111,8 @@ TEST_F(IdempotentHandlerTest, CallWithoutKeyAlwaysRunsUnlessKeyIsRequired) {
   EXPECT_EQ(runs_, 2);
 }
 
-// The replica's lost session is not a failure of the request. Another replica can run it.
+// A server replica that has lost its session answers UNAVAILABLE, so that the client can retry on
+// another replica.
 TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler) {
   absl::StatusOr<Session> session = coordinator_.OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
@@ -158,14 +159,14 @@ TEST_F(IdempotentHandlerTest, UnparsableStoredResponseIsInternalError) {
   EXPECT_EQ(Invoke("k", "a").status.error_code(), ::grpc::StatusCode::INTERNAL);
 }
 
-TEST_F(IdempotentHandlerTest, ExceptionPropagatesAndAbandonsTheAttempt) {
+TEST_F(IdempotentHandlerTest, HandlerExceptionPropagatesAndLeavesKeyClaimable) {
   in_handler_ = [] { throw std::runtime_error("no"); };
   EXPECT_THROW(Invoke("k", "a"), std::runtime_error);
   EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
 }
 
 // Earlier releases stored a response unchanged, and a failure as "<code> <message>".
-TEST_F(IdempotentHandlerTest, ARecordWithoutTrailersHasTheBytesOfEarlierReleases) {
+TEST_F(IdempotentHandlerTest, RecordWithoutTrailersIsStoredInFormatOfEarlierReleases) {
   Invoke("k", "a");
   EXPECT_EQ(store_.Get("k")->response, Text("did a").SerializeAsString());
   Invoke("j", "a", {::grpc::StatusCode::NOT_FOUND, "\tno such\n"});
@@ -174,7 +175,7 @@ TEST_F(IdempotentHandlerTest, ARecordWithoutTrailersHasTheBytesOfEarlierReleases
 }
 
 // The test parses the records as earlier releases do.
-TEST_F(IdempotentHandlerTest, ARecordWithTrailersIsReadByEarlierReleases) {
+TEST_F(IdempotentHandlerTest, RecordWithTrailersCanBeParsedByEarlierReleases) {
   handler_trailers_ = {{"x-receipt", "17"}};
   Invoke("k", "a");
   ASSERT_EQ(Invoke("k", "a").trailing["x-receipt"], "17");

@@ -69,7 +69,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
     ::grpc::Status status;
     std::string response;
     bool replayed = false;
-    std::multimap<std::string, std::string> trailing;  // those that begin with "x-"
+    std::multimap<std::string, std::string> trailing;  // trailers whose keys begin with "x-"
   };
 
   IdempotentServerTest() {
@@ -81,8 +81,8 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   ~IdempotentServerTest() override { server_->Shutdown(); }
 
   Call Invoke(const std::string& request, ::grpc::ClientContext& context) {
-    // Each handler increments calls_ first. This access shows the thread sanitizer, which cannot
-    // see through gRPC, that handlers run after the test's earlier steps.
+    // ThreadSanitizer cannot see gRPC's synchronization. Each handler increments the atomic calls_
+    // first, so touching calls_ here orders the test's earlier steps before the handler.
     calls_ += 0;
     context.AddMetadata(kIdempotencyKey, "k");
     StringValue message;
@@ -154,7 +154,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   std::shared_ptr<::grpc::Channel> channel_;
 };
 
-TEST_P(IdempotentServerTest, ARepeatIsAnsweredAsBefore) {
+TEST_P(IdempotentServerTest, RepeatedCallGetsStoredResponseOrFailureWithoutRunningHandler) {
   for (const bool again : {false, true}) {
     const Call call = Invoke("a");
     EXPECT_TRUE(call.status.ok()) << call.status.error_message();
@@ -173,7 +173,7 @@ TEST_P(IdempotentServerTest, ARepeatIsAnsweredAsBefore) {
 }
 
 // Metadata that the method adds before RunIdempotent belongs to that call, and is not stored.
-TEST_P(IdempotentServerTest, ARepeatGetsTheDetailsAndTheHandlersTrailingMetadata) {
+TEST_P(IdempotentServerTest, RepeatedCallGetsStoredErrorDetailsAndHandlersTrailers) {
   for (const std::string request : {"a", ""}) {
     for (const bool again : {false, true}) {
       const Call call = Invoke(request);
@@ -187,8 +187,9 @@ TEST_P(IdempotentServerTest, ARepeatGetsTheDetailsAndTheHandlersTrailingMetadata
   }
 }
 
-// gRPC catches the exception of a blocking handler.
-TEST_P(IdempotentServerTest, AThrowAbandonsTheAttemptAndIsUnknownToTheClient) {
+// The handler throws for the request "throws". For the empty request, `stores` throws. With the
+// blocking API, gRPC catches the exception.
+TEST_P(IdempotentServerTest, ExceptionGivesStatusUnknownWithoutItsTextAndLeavesKeyClaimable) {
   options_.stores = [](const absl::Status& failure) {
     if (failure.code() == absl::StatusCode::kInvalidArgument) throw std::runtime_error("a secret");
     return true;
@@ -227,13 +228,13 @@ class SlowToStore final : public Backend {
   TimerHandle timer_;
 };
 
-TEST_P(IdempotentServerTest, SlowStoreSucceedsWhileTheClientStillWaits) {
+TEST_P(IdempotentServerTest, CallSucceedsEvenIfStoringTheResponseTakesOverFiveSeconds) {
   store_ = Coordinator(std::make_shared<SlowToStore>(coordinator_.backend())).idempotency("Method");
   const Call call = Invoke("a");
   EXPECT_TRUE(call.status.ok()) << call.status.error_message();
 }
 
-TEST_P(IdempotentServerTest, WaitEndsWhenClientCancelsOrServiceStops) {
+TEST_P(IdempotentServerTest, WaitForRunningDuplicateEndsWhenClientCancelsOrServiceStops) {
   StringValue request;
   request.set_value("a");
   const absl::StatusOr<Begun> other =
@@ -251,7 +252,7 @@ TEST_P(IdempotentServerTest, WaitEndsWhenClientCancelsOrServiceStops) {
 
   std::thread living([&] {
     EXPECT_EQ(Invoke("a").status.error_code(), ::grpc::StatusCode::UNAVAILABLE)
-        << "it may ask another replica";
+        << "UNAVAILABLE lets the client try another replica";
   });
   while (Waiting() == 0) std::this_thread::yield();
   service_stops_.request_stop();
@@ -268,7 +269,7 @@ INSTANTIATE_TEST_SUITE_P(Apis, IdempotentServerTest, ::testing::Values(kBlocking
 class CallbackServerTest : public IdempotentServerTest {};
 INSTANTIATE_TEST_SUITE_P(Api, CallbackServerTest, ::testing::Values(kCallback));
 
-TEST_P(CallbackServerTest, DroppedFinishCallGivesUnknownAndAbandonsAttempt) {
+TEST_P(CallbackServerTest, HandlerThatDropsItsFinishCallbackGivesUnknownAndFreesTheKey) {
   EXPECT_EQ(Invoke("dropped").status.error_code(), ::grpc::StatusCode::UNKNOWN);
   ASSERT_TRUE(store_.Forget("k").ok()) << "the attempt is abandoned";
   EXPECT_EQ(Invoke("a").response, "did a");
@@ -292,7 +293,7 @@ TEST_P(CallbackServerTest, HandlerThatThrowsBeforeFinishingStoresNothing) {
   EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
 }
 
-TEST_P(CallbackServerTest, AThrowAfterFinishChangesNothing) {
+TEST_P(CallbackServerTest, HandlerThatThrowsAfterFinishingStillSucceedsAndIsReplayed) {
   handler_override_ = [](FinishCall finish) {
     std::move(finish)(::grpc::Status::OK);
     throw std::runtime_error("after the end");

@@ -47,17 +47,20 @@ TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) 
   EXPECT_TRUE(Admits("c:1", ViewOf("c", "c")));
 }
 
-TEST_F(KnownClusterTest, RestartedClusterIsAcceptedAtMajorityOnceAllWereTried) {
+TEST_F(KnownClusterTest, ClusterWithNewIdIsAcceptedAtMajorityOfAddressesOnceAllWereTried) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
-  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster))) << "c may be of the own cluster";
+  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster)))
+      << "c may still be in the old cluster";
   Fail("c:1");
   EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
   EXPECT_FALSE(Admits("c:1", ViewOf("c", "c"))) << "the earlier cluster is the foreign one now";
 }
 
-// Found by tenure_sim.
-TEST_F(KnownClusterTest, RestartedClusterIsAcceptedAtOtherEndpoints) {
+// The members restarted without their data, at other addresses among the endpoints. Found by
+// tenure_sim.
+TEST_F(KnownClusterTest,
+       ClusterWithNewIdAtOtherEndpointsIsAcceptedOnceMajorityAnswersForFiveSeconds) {
   KnownCluster cluster({"a:1", "b:1", "c:1", "a:2", "b:2"}, {});
   const auto admits = [&](const std::string& name) {
     return cluster.Admit(name + ":2", ViewOf(name, "a", kOtherCluster), now_).ok();
@@ -74,7 +77,7 @@ TEST_F(KnownClusterTest, RestartedClusterIsAcceptedAtOtherEndpoints) {
   EXPECT_TRUE(admits("b"));
 }
 
-TEST_F(KnownClusterTest, OwnMemberWithLeaderResetsEvidenceOfARestart) {
+TEST_F(KnownClusterTest, ClusterWithNewIdStaysRefusedIfOldClusterStillNamesALeader) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
   EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster)));
@@ -82,14 +85,14 @@ TEST_F(KnownClusterTest, OwnMemberWithLeaderResetsEvidenceOfARestart) {
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
 }
 
-TEST_F(KnownClusterTest, ClusterWithOtherNamesIsRefusedEvenAtAllAddresses) {
+TEST_F(KnownClusterTest, ClusterWithOtherMemberNamesIsRefusedEvenAtAllAddresses) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   ClusterView other = ViewOf("x", "x", kOtherCluster);
   other.members = {{{"x", 1}, "a:1"}, {{"y", 1}, "b:1"}, {{"c", 1}, "c:1"}};
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) EXPECT_FALSE(Admits(address, other));
 }
 
-TEST_F(KnownClusterTest, RecoveredClusterIsAcceptedAtOnceEvenIfPinned) {
+TEST_F(KnownClusterTest, SuccessorAfterDisasterRecoveryIsAcceptedAtOnceEvenIfIdIsPinned) {
   ClusterView recovered = ViewOf("b", "b", kOtherCluster);
   recovered.ancestors = {{.cluster = kOwnCluster}};
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
@@ -98,7 +101,7 @@ TEST_F(KnownClusterTest, RecoveredClusterIsAcceptedAtOnceEvenIfPinned) {
   EXPECT_TRUE(pinned.Admit("b:1", recovered, now_).ok());
 }
 
-TEST_F(KnownClusterTest, PinnedClientRefusesRestartedCluster) {
+TEST_F(KnownClusterTest, ClientWithPinnedClusterIdRefusesClusterWithNewId) {
   KnownCluster pinned({"a:1", "b:1", "c:1"}, kOwnCluster);
   ASSERT_TRUE(pinned.Admit("a:1", ViewOf("a", "a"), now_).ok());
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) {
@@ -108,7 +111,7 @@ TEST_F(KnownClusterTest, PinnedClientRefusesRestartedCluster) {
   EXPECT_EQ(pinned.PopMajorityRefusal().code(), absl::StatusCode::kPermissionDenied);
 }
 
-TEST_F(KnownClusterTest, RestartedClusterBehindBalancerMustAnswerForAWhile) {
+TEST_F(KnownClusterTest, ClusterWithNewIdBehindBalancerIsAcceptedOnlyAfterFiveSecondsAlone) {
   KnownCluster cluster({"balancer:1"}, {});
   const auto admits = [&](const ClusterId& id) {
     for (const char* address : {"a:1", "b:1", "c:1"}) {
@@ -141,7 +144,7 @@ TEST_F(KnownClusterTest, ForeignClusterAtAddressThatNeverWorkedIsRefused) {
   EXPECT_FALSE(cluster.Admit("a:1", view, now_ + absl::Hours(1)).ok());
 }
 
-TEST_F(KnownClusterTest, RefusalsAtAddressesThatNeverWorkedAreIgnored) {
+TEST_F(KnownClusterTest, CertificateRefusalsAtAddressesThatNeverWorkedAreIgnored) {
   KnownCluster cluster({"alias:1"}, {});
   ASSERT_TRUE(cluster.Admit("alias:1", ViewOf("a", ""), now_).ok());
   for (int round = 0; round < 9; ++round) {
@@ -152,7 +155,7 @@ TEST_F(KnownClusterTest, RefusalsAtAddressesThatNeverWorkedAreIgnored) {
   EXPECT_TRUE(cluster.PopMajorityRefusal().ok());
 }
 
-TEST_F(KnownClusterTest, SixRefusalsBehindABalancerCountAsMajority) {
+TEST_F(KnownClusterTest, CertificateRefusalBehindBalancerIsReportedAfterSixInARow) {
   KnownCluster cluster({"balancer:1"}, {});
   int refusals = 0;
   while (refusals < 99 && cluster.PopMajorityRefusal().ok()) {
@@ -162,7 +165,7 @@ TEST_F(KnownClusterTest, SixRefusalsBehindABalancerCountAsMajority) {
   EXPECT_EQ(refusals, 6);
 }
 
-TEST_F(KnownClusterTest, MemberAddressesAlternateWithOutdatedEndpoints) {
+TEST_F(KnownClusterTest, NextAddressAlternatesMembersAndEndpointsAndIgnoresStaleMemberList) {
   ClusterView view = ViewOf("x", "x");
   view.members = {{{"x", 1}, "x:1"}, {{"y", 1}, "y:1"}};
   view.members_index = 9;
@@ -171,12 +174,12 @@ TEST_F(KnownClusterTest, MemberAddressesAlternateWithOutdatedEndpoints) {
   EXPECT_THAT(Next(cluster_, 4), ::testing::ElementsAre("x:1", "a:1", "y:1", "b:1"));
 
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "x")));
-  EXPECT_TRUE(cluster_.IsMemberAddress("y:1")) << "a follower that lags changes nothing";
+  EXPECT_TRUE(cluster_.IsMemberAddress("y:1")) << "a follower's older member list is ignored";
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
-  EXPECT_FALSE(cluster_.IsMemberAddress("y:1")) << "a leader is believed";
+  EXPECT_FALSE(cluster_.IsMemberAddress("y:1")) << "a leader's member list always counts";
 }
 
-TEST_F(KnownClusterTest, RefusalsCountWhenTheyAreTheMajorityAndAllAddressesWereTried) {
+TEST_F(KnownClusterTest, CertificateRefusalIsReportedOnceMajorityRefusesAndAllWereTried) {
   const absl::Status expired = absl::PermissionDeniedError("expired");
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   cluster_.NoteFailure("a:1", expired);

@@ -10,17 +10,17 @@
 namespace tenure::backends {
 namespace {
 
-class OvertakingTest : public ReplicatedTest {
+class CallQueueTest : public ReplicatedTest {
  protected:
   static constexpr std::size_t kInFlightMax = 8192;
   static constexpr std::size_t kCalls = kInFlightMax + 100;
 
-  OvertakingTest() {
+  CallQueueTest() {
     Start(GetStatus{}, /*sequence=*/0);
     link_ = AwaitConnected("a:1");
     AnswerAll();
   }
-  ~OvertakingTest() override {
+  ~CallQueueTest() override {
     backend_ = nullptr;
     Settle();
   }
@@ -29,7 +29,8 @@ class OvertakingTest : public ReplicatedTest {
     backend_->Call({.sequence = sequence, .operation = std::move(operation)}, {.timeout = timeout},
                    [this](const absl::StatusOr<Reply>& answer) { last_ = answer.status(); });
   }
-  // Ends with a release. Releases are reserved like renewals, but must not overtake.
+  // Starts 100 calls more than may be in flight. The last is a release, which is exempt from
+  // overload limits like a renewal, but must not overtake.
   void StartMany() {
     for (Sequence sequence = 1; sequence < kCalls; ++sequence) Start(AcquireLock{"x"}, sequence);
     Start(ReleaseLock{"x"}, kCalls);
@@ -58,7 +59,7 @@ class OvertakingTest : public ReplicatedTest {
   absl::Status last_;
 };
 
-TEST_F(OvertakingTest, RenewalOvertakesCallsInTheInbox) {
+TEST_F(CallQueueTest, RenewalIsSentBeforeEarlierCallsThatStillWaitForTheLoop) {
   const TimerHandle timer = node_.loop().At(node_.loop().Now(), [this] { Renew(); });
   for (Sequence sequence = 1; sequence <= 1000; ++sequence) Start(AcquireLock{"x"}, sequence);
   Settle();
@@ -69,9 +70,9 @@ TEST_F(OvertakingTest, RenewalOvertakesCallsInTheInbox) {
   }
 }
 
-TEST_F(OvertakingTest, RenewalOvertakesCallsQueuedByTheInFlightLimit) {
+TEST_F(CallQueueTest, RenewalOvertakesCallsQueuedByTheInFlightLimit) {
   StartMany();
-  world_.RunFor(absl::Milliseconds(50));  // the engine's ticks must keep the limit too
+  world_.RunFor(absl::Milliseconds(50));  // periodic ticks must not send queued calls either
   Renew();
   Settle();
   ASSERT_EQ(link_->sent.size(), kInFlightMax + 1);
@@ -80,7 +81,7 @@ TEST_F(OvertakingTest, RenewalOvertakesCallsQueuedByTheInFlightLimit) {
   ExpectTheRestInOrder();
 }
 
-TEST_F(OvertakingTest, ANewConnectionHasTheSameLimitAndOrder) {
+TEST_F(CallQueueTest, ReconnectResendsUpToInFlightLimitPlusRenewalAndKeepsOrder) {
   StartMany();
   Renew();
   Settle();
@@ -92,7 +93,7 @@ TEST_F(OvertakingTest, ANewConnectionHasTheSameLimitAndOrder) {
   ExpectTheRestInOrder();
 }
 
-TEST_F(OvertakingTest, LargeCallsReachTheInFlightByteLimit) {
+TEST_F(CallQueueTest, LargeCallsQueueAtInFlightByteLimitAndRenewalOvertakesThem) {
   const AcquireLock megabyte{std::string(1 << 20, 'x')};
   for (Sequence sequence = 1; sequence <= 6; ++sequence) Start(megabyte, sequence);
   Renew();
@@ -103,7 +104,7 @@ TEST_F(OvertakingTest, LargeCallsReachTheInFlightByteLimit) {
   EXPECT_EQ(link_->sent.size(), 2u);
 }
 
-TEST_F(OvertakingTest, CallThatTimesOutInTheQueueIsRetrySafeAndNeverSent) {
+TEST_F(CallQueueTest, CallThatTimesOutInTheQueueIsRetrySafeAndNeverSent) {
   Start(AcquireLock{std::string(4 << 20, 'x')}, 1);
   Start(AcquireLock{"y"}, 2, absl::Milliseconds(10));
   world_.RunFor(absl::Milliseconds(50));
@@ -112,7 +113,7 @@ TEST_F(OvertakingTest, CallThatTimesOutInTheQueueIsRetrySafeAndNeverSent) {
   EXPECT_TRUE(link_->sent.empty());
 }
 
-TEST_F(OvertakingTest, ErrorQueryFromOutsideTheLoopAborts) {
+TEST_F(CallQueueTest, CallingTroubleFromOutsideTheLoopAborts) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(backend_->Trouble().IgnoreError(), "the caller is on the Loop");
 }

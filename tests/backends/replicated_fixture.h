@@ -25,7 +25,7 @@ namespace tenure::backends {
 inline constexpr ClusterId kOwnCluster = {1, 1};
 inline constexpr ClusterId kOtherCluster = {2, 2};
 
-// The view of `member` in a cluster of a, b and c, at a:1, b:1 and c:1.
+// What `member` reports about itself and `leader`, in a cluster of a, b and c at a:1, b:1 and c:1.
 inline ClusterView ViewOf(const std::string& member, const std::string& leader,
                           const ClusterId& cluster = kOwnCluster) {
   return {.member = member,
@@ -55,7 +55,7 @@ struct FakeLink final : Link {
   LinkSink* const sink;
   std::vector<FakeLink*>* const links;
   std::vector<ClientRequest> sent;
-  std::vector<RequestKind> greetings;  // the connection's own requests, which are not in `sent`
+  std::vector<RequestKind> greetings;  // greetings and pings, which are not in `sent`
   std::size_t sends = 0;               // the number of Send() calls, without greetings
 };
 
@@ -104,7 +104,7 @@ class ReplicatedTest : public ::testing::Test {
   }
   FakeLink* AwaitLink(const std::string& address) {
     EXPECT_TRUE(world_.RunUntil([&] { return LinkTo(address) != nullptr; }, absl::Seconds(5)))
-        << "nobody connects to " << address;
+        << "the client did not connect to " << address;
     return LinkTo(address);
   }
   // Waits for a link to `address`, and answers its greeting as a member of no known cluster.

@@ -10,7 +10,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST_F(ReplicatedTest, FollowsTheHintToTheLeader) {
+TEST_F(ReplicatedTest, CallIsResentToLeaderNamedInFollowersRefusal) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   FakeLink* const follower = AwaitConnected("a:1");
@@ -38,7 +38,7 @@ TEST_F(ReplicatedTest, KeepsTryingMembersWhileThereIsNoLeader) {
   EXPECT_TRUE(outcome->ok());
 }
 
-TEST_F(ReplicatedTest, FollowsHintWithoutBackoffEvenAfterLongSearch) {
+TEST_F(ReplicatedTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearch) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   for (const char* address : {"a:1", "b:1", "c:1", "a:1", "b:1", "c:1", "a:1"}) {
@@ -61,7 +61,7 @@ TEST_F(ReplicatedTest, FollowsHintWithoutBackoffEvenAfterLongSearch) {
 }
 
 // The error contains the last member's message, and its address exactly once.
-TEST_F(ReplicatedTest, TimeoutErrorContainsLastMembersMessage) {
+TEST_F(ReplicatedTest, TimeoutErrorContainsAddressAndMessageOfLastMemberTried) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(GetLock{.name = "x"}, &outcome, {.timeout = absl::Milliseconds(100)});
   FakeLink* const link = AwaitConnected("a:1");
@@ -79,11 +79,11 @@ TEST_F(ReplicatedTest, TimeoutErrorContainsLastMembersMessage) {
 }
 
 // Refused clients must not flood a member that is at its client limit.
-TEST_F(ReplicatedTest, ClientRejectedByFullLeaderBacksOffAndGetsReason) {
+TEST_F(ReplicatedTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason) {
   std::optional<absl::StatusOr<Reply>> outcome;
   bool full = true;
   int refused = 0;
-  // Calls a:1, which leads, until there is an outcome.
+  // Starts an acquire and plays the members until it ends. a:1 leads, and the others point to it.
   const auto call = [&] {
     outcome.reset();
     Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(60)});
@@ -135,7 +135,7 @@ TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
   EXPECT_TRUE(acquire->ok());
 }
 
-class BatchTest : public ReplicatedTest {
+class RequestBatchingTest : public ReplicatedTest {
  protected:
   // Returns a link with no request in flight.
   FakeLink* Connect() {
@@ -158,7 +158,7 @@ class BatchTest : public ReplicatedTest {
   }
 };
 
-TEST_F(BatchTest, WithoutBatchingRequestIsSentAtOnce) {
+TEST_F(RequestBatchingTest, WithoutBatchingRequestIsSentAtOnce) {
   MakeBackend({.batch = false});
   const FakeLink* const link = Connect();
   StartCalls(9);
@@ -166,15 +166,15 @@ TEST_F(BatchTest, WithoutBatchingRequestIsSentAtOnce) {
   EXPECT_EQ(link->sent.size(), 10u);
 }
 
-// Callers share frames, even if they do not call at the same moment.
-TEST_F(BatchTest, RequestsAreHeldUntilHalfOfUnansweredOrOneMillisecond) {
+// The client holds requests back, so that calls from different turns share one network message.
+TEST_F(RequestBatchingTest, BatchIsSentOnceItHoldsHalfOfUnansweredRequestsOrAfterOneMillisecond) {
   FakeLink* const link = Connect();
   StartCalls(9);
-  EXPECT_EQ(link->sent.size(), 9u) << "nothing else was under way";
+  EXPECT_EQ(link->sent.size(), 9u) << "no other request was in flight";
   StartCalls(1);
   EXPECT_EQ(link->sent.size(), 9u);
   StartCalls(8);
-  EXPECT_EQ(link->sent.size(), 18u) << "half of all";
+  EXPECT_EQ(link->sent.size(), 18u) << "the batch holds half of the unanswered requests";
 
   StartCalls(1);
   EXPECT_EQ(link->sent.size(), 18u);
@@ -184,7 +184,7 @@ TEST_F(BatchTest, RequestsAreHeldUntilHalfOfUnansweredOrOneMillisecond) {
   }
   node_.loop().Post([&] { link->sink->OnMessage(std::move(answers)); });
   world_.RunFor(absl::Microseconds(10));
-  EXPECT_EQ(link->sent.size(), 19u) << "few are under way now";
+  EXPECT_EQ(link->sent.size(), 19u) << "answers have made the batch large enough";
 
   StartCalls(9);
   StartCalls(1);
@@ -193,7 +193,7 @@ TEST_F(BatchTest, RequestsAreHeldUntilHalfOfUnansweredOrOneMillisecond) {
   EXPECT_EQ(link->sent.size(), 29u) << "the batch delay has passed";
 }
 
-// So the member can work on the first requests while the client's turn produces more.
+// Several batches let the member work on the first requests while the client still produces more.
 TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
   constexpr std::size_t kCalls = 1000;
   std::optional<absl::StatusOr<Reply>> first;
@@ -212,7 +212,7 @@ TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
   });
   ASSERT_EQ(link->sent.size(), kCalls);
   EXPECT_GE(link->sends, 3u);
-  EXPECT_LE(link->sends, 8u) << "parts, not single requests";
+  EXPECT_LE(link->sends, 8u) << "requests are still batched";
   for (std::size_t i = 0; i < kCalls; ++i) {
     const absl::StatusOr<Command> command = machine::DecodeCommand(link->sent[i].command);
     ASSERT_TRUE(command.ok()) << command.status();
@@ -220,8 +220,9 @@ TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
   }
 }
 
-// A lock's queue must keep the order of the calls, also across a change of leader. The earlier
-// calls end out of order, so that the order cannot come from reused memory.
+// A lock's queue must keep the order of the calls, also across a change of leader. Some earlier
+// calls are answered out of order first. This would reveal a backend that resends in the order of
+// reused slots.
 TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
   std::vector<std::optional<absl::StatusOr<Reply>>> earlier(5);
   for (auto& outcome : earlier) Call(AcquireLock{.name = "x"}, &outcome);
@@ -247,7 +248,7 @@ TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
   FakeLink* const second = AwaitConnected("b:1");
   std::vector<std::string> again = commands(second);
   ASSERT_EQ(again.size(), asked.size() + 1);
-  again.erase(again.begin());  // the unanswered one of the earlier calls
+  again.erase(again.begin());  // skips the one earlier call that was not answered
   EXPECT_EQ(again, asked);
   // The order is also kept after kUncertain refusals that arrive in reverse order.
   const std::vector<ClientRequest> sent = std::exchange(second->sent, {});
@@ -265,7 +266,7 @@ TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
   Settle();
 }
 
-TEST_F(ReplicatedTest, TimeOutIsRetrySafeIfNothingWasSentAndUncertainOtherwise) {
+TEST_F(ReplicatedTest, TimeoutIsRetrySafeIfNoChangeWasSentAndUncertainOtherwise) {
   std::optional<absl::StatusOr<Reply>> unsent;
   Call(AcquireLock{.name = "x"}, &unsent, {.timeout = absl::Milliseconds(100)});
   ASSERT_TRUE(world_.RunUntil([&] { return unsent.has_value(); }, absl::Seconds(1)));
@@ -278,8 +279,8 @@ TEST_F(ReplicatedTest, TimeOutIsRetrySafeIfNothingWasSentAndUncertainOtherwise) 
   EXPECT_EQ(sent->status().code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(KindOf(sent->status()), ErrorKind::kUncertain);
 
-  // A read changes nothing, so it is retry-safe. A change of members is uncertain, although it is
-  // not sent as a write.
+  // A read changes nothing, so its timeout is retry-safe. The timeout of a change of members is
+  // uncertain, although that request is not of kind kWrite.
   std::optional<absl::StatusOr<Reply>> read, change;
   Call(GetLock{"x"}, &read, {.timeout = absl::Milliseconds(100)});
   Call(ChangeMembers{MemberAction::kRemove, "n2", ""}, &change,
@@ -290,7 +291,7 @@ TEST_F(ReplicatedTest, TimeOutIsRetrySafeIfNothingWasSentAndUncertainOtherwise) 
   EXPECT_THAT(std::string(change->status().message()), HasSubstr("a:1: it does not answer"));
 }
 
-TEST_F(ReplicatedTest, LateAnswerIsNotGivenToALaterCall) {
+TEST_F(ReplicatedTest, LateAnswerToTimedOutCallIsNotGivenToALaterCall) {
   std::optional<absl::StatusOr<Reply>> first, second;
   Call(AcquireLock{.name = "x"}, &first, {.timeout = absl::Milliseconds(50)});
   FakeLink* const link = AwaitConnected("a:1");
@@ -315,9 +316,9 @@ TEST_F(ReplicatedTest, SwitchesAwayFromASilentLeader) {
   EXPECT_TRUE(outcome->ok());
 }
 
-// A hint has led to `b`, which is also next in the list. Trying it again would double the delay,
-// and a holder could lose its lease.
-TEST_F(ReplicatedTest, DoesNotReturnToASilentLeaderBeforeTheOthers) {
+// A leader hint has led to b, which is also next in the endpoint list. Trying the silent b again
+// would double the fail-over time, and a lock's holder could lose its lease.
+TEST_F(ReplicatedTest, ClientTriesOtherMembersBeforeItRetriesSilentLeader) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(10)});
   AwaitConnected("a:1", "b:1");
@@ -355,11 +356,11 @@ TEST_F(ReplicatedTest, ListenerResumesAfterLastEventOnFailOver) {
   EXPECT_THAT(sink->revisions, ElementsAre(11, 13, 15));
 }
 
-TEST_F(ReplicatedTest, StatusRequestIsSentToAFollower) {
+TEST_F(ReplicatedTest, StatusRequestStaysOnFollowerDespiteLeaderHint) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(GetStatus{}, &outcome);
   FakeLink* const link = AwaitConnected("a:1", "leader:9");
-  ASSERT_EQ(link->sent.size(), 1u) << "it need not be the leader";
+  ASSERT_EQ(link->sent.size(), 1u) << "a follower can answer a status request";
   EXPECT_EQ(link->sent[0].kind, RequestKind::kStatus);
   Answer(link, link->sent[0], 2);
   ASSERT_TRUE(outcome.has_value());
@@ -374,7 +375,8 @@ TEST_F(ReplicatedTest, ShutdownFailsPendingAndLaterCalls) {
   backend_->Shutdown();
   Settle();
   ASSERT_TRUE(sent.has_value());
-  EXPECT_EQ(sent->status().code(), absl::StatusCode::kUnknown) << "it may have happened";
+  EXPECT_EQ(sent->status().code(), absl::StatusCode::kUnknown)
+      << "the acquire may have taken effect";
   ASSERT_TRUE(read.has_value());
   EXPECT_EQ(read->status().code(), absl::StatusCode::kCancelled);
   EXPECT_TRUE(links_.empty());
@@ -392,7 +394,7 @@ TEST_F(ReplicatedTest, ShutdownCancelsCallThatWasNeverSent) {
   EXPECT_EQ(unsent->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ReplicatedTest, ACallbackMayDropTheLastReference) {
+TEST_F(ReplicatedTest, CallbackMayDropTheLastReferenceToTheBackend) {
   std::optional<absl::StatusOr<Reply>> other;
   Command command;
   command.operation = AcquireLock{.name = "x"};

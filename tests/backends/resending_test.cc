@@ -10,7 +10,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST_F(ReplicatedTest, CallsBeyondTheLimitAreRefusedExceptReleases) {
+TEST_F(ReplicatedTest, CallsBeyondPendingLimitAreRefusedExceptReleases) {
   MakeBackend({.calls_max = 10});
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(14);
   for (int i = 0; i < 11; ++i) Call(AcquireLock{.name = "x"}, &outcomes[i]);
@@ -28,7 +28,7 @@ TEST_F(ReplicatedTest, CallsBeyondTheLimitAreRefusedExceptReleases) {
 
 // A new leader's refusal says nothing about the request that was sent to the earlier leader.
 // "Nothing happened" would be wrong: that acquire may still be granted, without its caller knowing.
-TEST_F(ReplicatedTest, RefusalOfResendLeavesEarlierSendUncertain) {
+TEST_F(ReplicatedTest, RefusedResendIsRetriedOrUncertainBecauseFirstSendMayHaveRun) {
   std::optional<absl::StatusOr<Reply>> insists, version, once;
   Call(AcquireLock{.name = "x"}, &insists, {.timeout = absl::Seconds(10)});
   Call(AcquireLock{.name = "y"}, &version, {.timeout = absl::Seconds(10)});
@@ -71,7 +71,7 @@ TEST_F(ReplicatedTest, ReleaseIsResentWhenLeaderIsOverloaded) {
   EXPECT_TRUE(release->ok());
 }
 
-TEST_F(ReplicatedTest, CallWithInsistIsResentOnOverloadUntilItsDeadline) {
+TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
   std::optional<absl::StatusOr<Reply>> late, insists;
   Call(AcquireLock{.name = "x"}, &insists, {.timeout = absl::Seconds(60), .insist = true});
   Call(AcquireLock{.name = "y"}, &late, {.timeout = absl::Seconds(1), .insist = true});
@@ -92,8 +92,9 @@ TEST_F(ReplicatedTest, CallWithInsistIsResentOnOverloadUntilItsDeadline) {
   EXPECT_TRUE(insists->ok()) << insists->status();
 }
 
-// A call's owner is gone if its session has ended, or if opening the session was abandoned.
-TEST_F(ReplicatedTest, CallWhoseOwnerIsGoneIsNotResent) {
+// The owner is the object that CallOptions::wanted points to. It is destroyed when the call's
+// session ends, or when opening the session is abandoned.
+TEST_F(ReplicatedTest, CallThatIsNoLongerWantedIsCancelledInsteadOfResent) {
   std::optional<absl::StatusOr<Reply>> left, kept;
   auto owner = std::make_shared<int>();
   Call(AcquireLock{.name = "x"}, &left, {.timeout = absl::InfiniteDuration(), .wanted = owner});
@@ -138,12 +139,12 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
   ASSERT_TRUE(outcomes[0].has_value());
   ASSERT_TRUE(outcomes[1].has_value());
   EXPECT_EQ(KindOf(outcomes[0]->status()), ErrorKind::kUncertain);
-  ASSERT_TRUE(outcomes[1]->ok()) << "sent once";
+  ASSERT_TRUE(outcomes[1]->ok()) << "a release that was sent once has a definite answer";
   EXPECT_EQ((*outcomes[1])->code, ReplyCode::kSessionEnded);
 }
 
 // The result is certain, because anything that the first send obtained ended with the session.
-TEST_F(ReplicatedTest, SessionEndedAnswerToResentWaitIsDefinite) {
+TEST_F(ReplicatedTest, SessionEndedAnswerToResentCampaignIsReturnedAsDefinite) {
   Command command;
   command.sequence = 1;
   command.operation = Campaign{.name = "x"};
@@ -161,7 +162,7 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentWaitIsDefinite) {
   EXPECT_EQ((*outcome)->code, ReplyCode::kSessionEnded);
 }
 
-TEST_F(ReplicatedTest, UncertainRefusalCausesResend) {
+TEST_F(ReplicatedTest, CallIsResentWhenMemberAnswersThatItsOutcomeIsUncertain) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   FakeLink* const link = AwaitConnected("a:1");

@@ -20,7 +20,7 @@ namespace {
 using Number = std::uint64_t;
 using Table = NumberedTable<std::shared_ptr<Number>>;
 
-TEST(NumberedTable, AgreesWithAMap) {
+TEST(NumberedTable, RandomAddsAndExtractsAgreeWithStdMap) {
   std::mt19937_64 random(1);
   Table table;
   std::map<Number, std::shared_ptr<Number>> map;

@@ -49,8 +49,8 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
     for (int i = 0; i < 3; ++i) under_test_->RunTurn([] {});
   }
 
-  // Runs `link` up to kMany times, and schedules each further run with `next`. True as soon as
-  // `link` returns true.
+  // Runs `link` again and again, up to kMany times. Each run schedules the next one with `next`
+  // (Post or Defer). Stops and returns true as soon as `link` returns true.
   bool Chain(void (Loop::*next)(LoopUnderTest::Work), const std::function<bool()>& link) {
     OneShotEvent ended;
     bool reached = false;
@@ -65,7 +65,7 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
     AwaitNextTurns();
     return reached;
   }
-  // Whether a chain is interrupted by a timer that becomes due after the chain has begun.
+  // True if a timer that is set during a chain of work fires before the chain ends.
   bool TimerInterruptsChain(void (Loop::*next)(LoopUnderTest::Work)) {
     bool set = false;
     bool fired = false;
@@ -80,7 +80,7 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
     std::thread([&] { loop().Post(std::move(work)); }).join();
   }
 
-  static constexpr int kMany = 10'000;  // more pieces of work than a turn takes
+  static constexpr int kMany = 10'000;  // more pieces of work than one turn runs
   std::unique_ptr<LoopUnderTest> under_test_ = GetParam()();
   std::vector<std::string> seen_;  // written on the loop
   LoopUnderTest::Work Record(const std::string& what) {
@@ -125,7 +125,7 @@ TEST_P(LoopContract, RunsPostsInOrderOnTheLoop) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(seen_[static_cast<std::size_t>(i)], std::to_string(i));
 }
 
-TEST_P(LoopContract, TurnRunsOutsideWorkThenOwnPostsThenDeferredWork) {
+TEST_P(LoopContract, TurnRunsOtherThreadsPostsThenOwnPostsThenDeferredWork) {
   std::vector<LoopUnderTest::Work> works;
   works.push_back([this] {
     seen_.push_back("first");
@@ -144,7 +144,7 @@ TEST_P(LoopContract, TurnRunsOutsideWorkThenOwnPostsThenDeferredWork) {
                                             "posted by posted", "deferred", "deferred later"));
 }
 
-TEST_P(LoopContract, WorkPostedInATurnRunsAfterAllOutsideWorkOfThatTurn) {
+TEST_P(LoopContract, PostFromTheLoopRunsAfterOtherThreadsPostsOfTheSameTurn) {
   int inbox = 0;
   std::vector<int> processed;
   std::vector<LoopUnderTest::Work> works;
@@ -181,7 +181,7 @@ TEST_P(LoopContract, TimerFiresOnTheLoopAndNotBeforeItsDeadline) {
   EXPECT_TRUE(on_loop);
 }
 
-TEST_P(LoopContract, ATimerFiresByEitherClock) {
+TEST_P(LoopContract, TimerFiresWhenEitherOfTheTwoClocksReachesItsDeadline) {
   const Instant now = loop().Now();
   const Instant never = Instant::InfiniteFuture();
   OneShotEvent by_boottime;
@@ -196,7 +196,7 @@ TEST_P(LoopContract, ATimerFiresByEitherClock) {
   EXPECT_TRUE(under_test_->Await(by_raw));
 }
 
-TEST_P(LoopContract, TimersFireByDeadlineThenByAge) {
+TEST_P(LoopContract, TimersFireByDeadlineThenInOrderOfCreation) {
   OneShotEvent done;
   std::vector<TimerHandle> timers;
   under_test_->RunTurn([&] {
@@ -221,7 +221,7 @@ TEST_P(LoopContract, NewEarlierTimerWakesSleepingLoop) {
   EXPECT_THAT(seen_, ::testing::IsEmpty());
 }
 
-TEST_P(LoopContract, ACancelledTimerDoesNotFire) {
+TEST_P(LoopContract, CancelledTimerDoesNotFire) {
   OneShotEvent done;
   auto token = std::make_shared<int>();
   TimerHandle first;
@@ -242,10 +242,10 @@ TEST_P(LoopContract, ACancelledTimerDoesNotFire) {
   });
   EXPECT_TRUE(under_test_->Await(done));
   EXPECT_THAT(seen_, ::testing::ElementsAre("first"));
-  first.Cancel();  // has no effect, because it has fired
+  first.Cancel();  // has no effect, because this timer has fired
 }
 
-TEST_P(LoopContract, ATimerCanBeSetAgainFromItself) {
+TEST_P(LoopContract, TimerCanBeSetAgainFromItsOwnCallback) {
   OneShotEvent done;
   TimerHandle timer;
   int fired = 0;
@@ -268,11 +268,11 @@ TEST_P(LoopContract, TimerIsCancelledByAssigningToItsHandleNotByAMove) {
   EXPECT_EQ(token.use_count(), 1);
 }
 
-TEST_P(LoopContract, AChainOfPostedWorkLetsATimerRun) {
+TEST_P(LoopContract, ChainOfPostedWorkDoesNotStarveTimer) {
   EXPECT_TRUE(TimerInterruptsChain(&Loop::Post));
 }
 
-TEST_P(LoopContract, AChainOfDeferredWorkLetsATimerRun) {
+TEST_P(LoopContract, ChainOfDeferredWorkDoesNotStarveTimer) {
   EXPECT_TRUE(TimerInterruptsChain(&Loop::Defer));
 }
 
@@ -287,9 +287,9 @@ TEST_P(LoopContract, PostChainDoesNotStarveDeferredWorkOrOtherThreads) {
   }));
 }
 
-// A renewal takes these steps: a timer starts it, posted work flushes it, and deferred work writes
-// it.
-TEST_P(LoopContract, FloodFromOutsideKeepsOrderAndDoesNotStarveTimers) {
+// The timer posts work, which defers further work, as a session's renewal does. All three steps
+// must run before the flood ends.
+TEST_P(LoopContract, FloodOfPostsFromOtherThreadKeepsOrderAndDoesNotStarveTimers) {
   int ran = 0;
   int ran_before_the_timers_work = kMany;
   TimerHandle timer;
@@ -326,9 +326,9 @@ TEST_P(LoopContract, FloodOfTimersKeepsOrderAndDoesNotStarvePostedWork) {
   EXPECT_LT(fired_before_the_post, kMany);
 }
 
-// Code that shuts a backend down waits for one piece of work. It then assumes that the work which
-// that piece posted runs before any later work.
-TEST_P(LoopContract, PostponedWorkRunsBeforeLaterWorkOfOtherThreads) {
+// A backend's shutdown relies on this order: work that the Loop has posted to itself runs before
+// work that another thread posts later, even if it takes several turns.
+TEST_P(LoopContract, OwnPostsLeftForNextTurnRunBeforeLaterPostsOfOtherThreads) {
   int ran = 0;
   int ran_before_the_other = 0;
   OneShotEvent done;
@@ -350,7 +350,7 @@ TEST_P(LoopContract, WorkThatThrowsEndsTheProcess) {
                "terminate");
 }
 
-TEST_P(LoopContract, DeferFromOutsideEndsTheProcess) {
+TEST_P(LoopContract, DeferFromAnotherThreadAbortsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(loop().Defer([] {}), "the caller is on the Loop");
 }

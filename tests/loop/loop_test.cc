@@ -43,7 +43,7 @@ INSTANTIATE_TEST_SUITE_P(Virtual, LoopContract, ::testing::Values(LoopMaker([] {
                            return std::make_unique<VirtualLoopUnderTest>();
                          })));
 
-TEST(TurnBudgetTest, SlowPiecesExhaustBudgetByTime) {
+TEST(TurnBudgetTest, SlowWorkExhaustsBudgetByTime) {
   testing::World world(1);
   TurnBudget budget(world.AddNode("a").loop());
   int pieces = 0;
@@ -51,7 +51,7 @@ TEST(TurnBudgetTest, SlowPiecesExhaustBudgetByTime) {
   EXPECT_EQ(pieces, 8);
 }
 
-TEST(TurnBudgetTest, QuickPiecesExhaustBudgetByCount) {
+TEST(TurnBudgetTest, QuickWorkExhaustsBudgetByCount) {
   testing::World world(1);
   TurnBudget budget(world.AddNode("a").loop(), /*pieces_max=*/100);
   int pieces = 0;
@@ -59,7 +59,7 @@ TEST(TurnBudgetTest, QuickPiecesExhaustBudgetByCount) {
   EXPECT_EQ(pieces, 100);
 }
 
-TEST(VirtualLoopTest, TimeAdvancesEvenIfEveryDriveEndsAtOnce) {
+TEST(VirtualLoopTest, TimerFiresEvenIfEveryDriveCallReturnsAtOnce) {
   testing::World world(1);
   Loop& loop = world.AddNode("a").loop();
   bool fired = false;
@@ -116,7 +116,7 @@ TEST(ThreadLoopTest, RunsAllPostsWhileManyThreadsSetAndCancelTimers) {
   for (std::thread& thread : threads) thread.join();
 }
 
-TEST(ThreadLoopTest, LoopsPostToEachOther) {
+TEST(ThreadLoopTest, TwoLoopsPostBackAndForthWithoutDeadlock) {
   const std::unique_ptr<Loop> a = NewThreadLoop();
   const std::unique_ptr<Loop> b = NewThreadLoop();
   OneShotEvent done;

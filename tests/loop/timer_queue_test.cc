@@ -13,7 +13,7 @@ namespace {
 Instant At(std::int64_t ns) { return Instant::FromReadings(ns, ns); }
 
 // Compares the queue with a map, while timers are added, cancelled and fired in random order.
-TEST(TimerQueueTest, AgreesWithAModel) {
+TEST(TimerQueueTest, RandomAddsCancelsAndFiringsAgreeWithSortedMap) {
   TimerQueue queue;
   std::map<std::pair<std::int64_t, int>, TimerQueue::Key> model;
   std::vector<int> fired;
@@ -54,7 +54,7 @@ TEST(TimerQueueTest, AgreesWithAModel) {
   EXPECT_EQ(queue.Earliest(), Instant::InfiniteFuture());
 }
 
-TEST(TimerQueueTest, ADueTimerCanBeCancelledUntilItIsTaken) {
+TEST(TimerQueueTest, DueTimerCanBeExtractedOnlyOnceAndItsKeyIsNotReused) {
   TimerQueue queue;
   const TimerQueue::Key key = queue.Add(At(1), [] {});
   std::vector<TimerQueue::Key> due;

@@ -14,7 +14,7 @@
 namespace tenure::raft {
 namespace {
 
-constexpr std::size_t kChunk = 12;  // small, so that a snapshot takes several
+constexpr std::size_t kChunk = 12;  // small, so that a snapshot takes several chunks
 
 }  // namespace
 
@@ -57,7 +57,7 @@ void DiskLog::Apply(const WriteBatch& batch) {
     while (last_index() >= batch.truncate_from) entries.pop_back();
   }
   for (const Entry& entry : batch.entries) {
-    EXPECT_EQ(entry.index, last_index() + 1) << "a write that is not contiguous";
+    EXPECT_EQ(entry.index, last_index() + 1) << "the write leaves a gap in the log";
     entries.push_back(entry);
   }
   while (trimmed_through < batch.trim_through) {
@@ -131,7 +131,8 @@ Output Cluster::Step(Node& node, const Event& event) {
     node.incoming += *out.install->data;
     if (out.install->last) {
       const Index index = out.install->snapshot.index;
-      EXPECT_EQ(node.incoming, states_[index]) << node.id().name << " installs another state";
+      EXPECT_EQ(node.incoming, states_[index])
+          << node.id().name << " installs a snapshot with the wrong state";
       node.committed = node.applied = index;
     }
   }
@@ -198,7 +199,7 @@ void Cluster::Deliver(Flight flight) {
 void Cluster::Release(Node& node, Outgoing outgoing) {
   Flight flight{node.id(), std::move(outgoing.to), std::move(outgoing.message)};
   if (auto* request = std::get_if<SnapshotRequest>(&flight.message)) {
-    if (node.memory.snapshot.index != request->snapshot.index) return;  // replaced meanwhile
+    if (node.memory.snapshot.index != request->snapshot.index) return;  // a newer one replaced it
     EXPECT_LT(request->offset, node.memory.snapshot_bytes.size());
     request->data = std::make_shared<const std::string>(
         node.memory.snapshot_bytes.substr(request->offset, kChunk));

@@ -44,15 +44,15 @@ class Cluster {
     bool spare = false;  // belongs to no configuration at first
     std::uint64_t starts = 0;
     Index applied_at_start = 0;
-    HardState hard_state;             // durable
-    DiskLog disk;                     // durable
+    HardState hard_state;             // as stored on disk
+    DiskLog disk;                     // the durable part of the log
     DiskLog memory;                   // `disk` with all pending writes applied
     std::deque<WriteBatch> writes;    // not durable yet
     std::deque<GatedOutgoing> gated;  // messages that wait for those writes
-    std::optional<Core> core;         // absent while crashed
+    std::optional<Core> core;         // absent while the node is down
     Instant deadline = Instant::InfiniteFuture();
-    Index committed = 0;   // last entry of Output::committed
-    Index applied = 0;     // last index reported by Applied
+    Index committed = 0;   // last index seen in Output::committed
+    Index applied = 0;     // last index given in an Applied event
     std::string incoming;  // the received bytes of a snapshot
 
     const MemberId& id() const { return options.self; }
@@ -104,7 +104,7 @@ class Cluster {
   std::map<Index, std::string> states_;
 };
 
-// Make a configuration with these voters, and log entry 1 with a configuration.
+// Voters() makes a configuration with these voters. FirstEntry() puts one in log entry 1.
 std::shared_ptr<const Configuration> Voters(const std::vector<MemberId>& ids);
 Entry FirstEntry(std::shared_ptr<const Configuration> configuration);
 

@@ -1,5 +1,5 @@
-// Tests that the scenario files cannot express: stamps, clocks that disagree, configurations and
-// determinism.
+// Tests that the scenario files cannot express: the timestamps (stamps) of entries, clocks that
+// disagree, configurations and determinism.
 #include "raft/core.h"
 
 #include <gmock/gmock.h>
@@ -55,7 +55,7 @@ TEST(PitfallC26, ElectionTimeoutsLieStrictlyBetweenMinAndMax) {
   EXPECT_GT(most, 598 * kMs);
 }
 
-TEST(PitfallC26, ElectionTimeoutExceedsMinEvenIfMaxEqualsMin) {
+TEST(PitfallC26, RandomElectionTimeoutExceedsMinimumEvenIfMaximumEqualsMinimum) {
   Options options;
   options.self = kA;
   options.election_timeout_max = options.election_timeout_min;
@@ -63,14 +63,15 @@ TEST(PitfallC26, ElectionTimeoutExceedsMinEvenIfMaxEqualsMin) {
   EXPECT_GT(core.Step(At(0), Timer{}).deadline.boottime_ns(), 300 * kMs);
 }
 
-TEST(CoreTest, PreVoteFromShorterLogShortensElectionTimeout) {
+TEST(CoreTest, PreVoteRequestFromMemberWithShorterLogShortensOwnElectionTimeout) {
   std::int64_t most = 0;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     Core core = Make(kA, seed);
     const Instant own =
         core.Step(At(0), Received{kB, Append(1, 1, 1, {Command(2, 1, 0)})}).deadline;
     const VoteRequest shorter{.term = 2, .pre_vote = true, .last_index = 1, .last_term = 1};
-    // The request has no effect while the promise to the leader lasts.
+    // For 300 ms after the leader's append, the follower ignores the request and keeps its
+    // deadline.
     EXPECT_EQ(core.Step(At(299), Received{kC, shorter}).deadline, own);
     const Instant late = At(301);
     const Instant deadline = core.Step(late, Received{kC, shorter}).deadline;
@@ -89,18 +90,18 @@ TEST(CoreTest, SameSeedGivesSameElectionTimeout) {
   EXPECT_NE(Make(kA, 42).Step(At(0), Timer{}).deadline, Make(kA, 43).Step(At(0), Timer{}).deadline);
 }
 
-TEST(CoreTest, StickinessIsMeasuredByTheSlowerClock) {
+TEST(CoreTest, FollowerRefusesVoteUntilSlowerClockShowsThatLeaderWasSilent) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {})});
-  // An hour of suspend by one clock, 200 ms by the other.
+  // One clock has advanced by an hour (a suspend), the other by only 200 ms.
   const Instant now = At(3'600'000, 1200);
   Output out = core.Step(now, Received{kC, VoteRequest{3, false, 9, 2}});
-  ASSERT_THAT(out.after_write, SizeIs(1));  // its term 2 is not durable yet
+  ASSERT_THAT(out.after_write, SizeIs(1));  // the answer waits until term 2 is durable
   EXPECT_FALSE(std::get<VoteResponse>(out.after_write[0].outgoing.message).granted);
   EXPECT_EQ(core.term(), 2u);
 }
 
-TEST(CoreTest, TheElectionTimerDoesNotSpinWhereClocksDisagree) {
+TEST(CoreTest, FollowerNeitherCampaignsNorSpinsWhenOnlyOneClockJumpsAhead) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {})});
   const Instant now = At(3'600'000, 1200);
@@ -109,7 +110,7 @@ TEST(CoreTest, TheElectionTimerDoesNotSpinWhereClocksDisagree) {
   EXPECT_FALSE(now.Reached(out.deadline));
 }
 
-TEST(PitfallT12, RestartedMemberDoesNotCampaignBeforeItMayVote) {
+TEST(PitfallT12, RestartedMemberDoesNotCampaignUntilBothClocksEndItsVotingDelay) {
   Options options;
   options.self = kA;
   Initial initial = Fresh(Voters({kA, kB, kC}));
@@ -118,7 +119,7 @@ TEST(PitfallT12, RestartedMemberDoesNotCampaignBeforeItMayVote) {
   Output out = core.Step(At(1599), Timer{});
   EXPECT_EQ(core.role(), Role::kFollower);
   EXPECT_EQ(out.deadline, At(1600));
-  // The slower clock must have reached that time too.
+  // The faster clock is past may_vote_from, but the slower clock must reach it too.
   out = core.Step(At(9000, 1599), Timer{});
   EXPECT_EQ(core.role(), Role::kFollower);
   EXPECT_THAT(out.messages, IsEmpty());
@@ -127,7 +128,7 @@ TEST(PitfallT12, RestartedMemberDoesNotCampaignBeforeItMayVote) {
 }
 
 // Votes are withheld while the member's storage may have lost recent writes.
-TEST(CoreTest, MemberWithWithheldVotesNeitherVotesNorCampaigns) {
+TEST(CoreTest, MemberThatWithholdsVotesNeitherVotesNorCampaignsUntilAllowed) {
   Options options;
   options.self = kA;
   Initial initial = Fresh(Voters({kA, kB, kC}));
@@ -155,7 +156,7 @@ TEST(CoreTest, MemberWithWithheldVotesNeitherVotesNorCampaigns) {
   EXPECT_EQ(core.role(), Role::kPreCandidate);
 }
 
-TEST(PitfallT12, SoleVoterAlsoWaitsBeforeItCampaigns) {
+TEST(PitfallT12, RestartedSoleVoterDoesNotCampaignUntilItsVotingDelayEnds) {
   Options options;
   options.self = kA;
   Initial initial = Fresh(Voters({kA}));
@@ -166,7 +167,7 @@ TEST(PitfallT12, SoleVoterAlsoWaitsBeforeItCampaigns) {
   EXPECT_EQ(core.role(), Role::kCandidate);
 }
 
-TEST(CoreTest, CheckQuorumIsMeasuredByTheFasterClock) {
+TEST(CoreTest, LeaderStepsDownOnceFasterClockShowsThatQuorumWasSilent) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   ASSERT_EQ(core.role(), Role::kLeader);
@@ -174,9 +175,9 @@ TEST(CoreTest, CheckQuorumIsMeasuredByTheFasterClock) {
   EXPECT_EQ(core.role(), Role::kFollower);
 }
 
-// ---- Stamps ----
+// ---- Timestamps of entries, and cluster time ----
 
-TEST(PitfallT1, ANewLeaderRepeatsTheLastStampOfItsOwnLog) {
+TEST(PitfallT1, NewLeaderStampsItsFirstEntryWithLastTimestampOfItsLog) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {Command(2, 2, 500), Command(3, 2, 700)}, 3)});
   EXPECT_EQ(core.last_stamp_ns(), 700);
@@ -190,7 +191,7 @@ TEST(PitfallT1, ANewLeaderRepeatsTheLastStampOfItsOwnLog) {
   EXPECT_EQ(core.term_start_index(), 4u);
 }
 
-// A follower with two entries of term 2, the last stamped 700, that has then received `heard`.
+// A follower with two entries of term 2, the last with timestamp 700. It then receives `heard`.
 Core FollowerAfter(AppendRequest heard) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {Command(2, 2, 500), Command(3, 2, 700)}, 3)});
@@ -210,14 +211,16 @@ TEST(PitfallT6, NewLeaderContinuesFromClusterTimeInHeartbeats) {
   EXPECT_EQ(Elect(core, kB, At(5000)).write->entries[0].stamp_ns, 5000);
 }
 
-// The log ends with an entry of term 2. The cluster time of the leader of term 3 may be far ahead
-// of the stamps that another leader has written since.
-TEST(PitfallT1, ClusterTimeIsIgnoredIfLogLacksEntriesOfItsLeader) {
+// The log ends with an entry of term 2, but the heartbeat is from the leader of term 3. That
+// leader's cluster time may be far ahead of this log's timestamps, so adopting it could end leases
+// early.
+TEST(PitfallT1, NewLeaderIgnoresClusterTimeFromLeaderWithNoEntryInItsLog) {
   Core core = FollowerAfter(Heartbeat(3, 5000));
   EXPECT_EQ(Elect(core, kB, At(5000)).write->entries[0].stamp_ns, 700);
 }
 
-// The old leader's cluster time has reached a quorum, but not the candidate.
+// A voter has heard the old leader's cluster time, but the candidate has not. The candidate adopts
+// that time only if it is from the term of its last entry (2).
 TEST(PitfallT6, VoteCarriesClusterTimeToNewLeader) {
   for (const auto& [time_term, stamp] : {std::pair<Term, std::int64_t>{2, 5000}, {3, 700}}) {
     Core core = FollowerAfter(Heartbeat(2, 0));
@@ -245,13 +248,13 @@ TEST(PitfallT6, HeartbeatsCarryClusterTime) {
   EXPECT_EQ(std::get<AppendRequest>(out.messages[0].message).time_ns, 5000);
 }
 
-TEST(CoreTest, StampsNeverFallAlongTheLog) {
+TEST(CoreTest, LeaderRaisesFallingTimestampAndFollowerDropsAppendWithOne) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   core.Step(At(1000), Propose{Bytes("x"), 900});
   const Output out = core.Step(At(1000), Propose{Bytes("y"), 800});
   EXPECT_EQ(out.write->entries[0].stamp_ns, 900);
-  // A follower drops an append whose stamps fall.
+  // A follower drops an append whose timestamps decrease.
   Core follower = Make(kB);
   follower.Step(At(0), Received{kA, Append(2, 1, 1, {Command(2, 2, 900), Command(3, 2, 800)})});
   EXPECT_EQ(follower.last_index(), 1u);
@@ -270,7 +273,7 @@ TEST(CoreTest, ProposeReturnsIndexAndTermOfTheEntry) {
   EXPECT_THAT(out.committed, IsEmpty());
 }
 
-TEST(CoreTest, PayloadsAreSharedNotCopied) {
+TEST(CoreTest, ProposedPayloadIsSharedWithWriteAndAppendWithoutCopy) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   const Payload payload = Bytes("x");
@@ -281,7 +284,7 @@ TEST(CoreTest, PayloadsAreSharedNotCopied) {
   EXPECT_EQ(std::get<AppendRequest>(out.messages[0].message).entries[0].payload, payload);
 }
 
-TEST(PitfallC14, LeadersOwnCopyCountsOnlyWhenDurable) {
+TEST(PitfallC14, EntryIsNotCommittedUntilLeadersOwnCopyIsDurable) {
   Core core = Make(kA);
   const Output elected = Elect(core, kB, At(1000));
   // One follower has stored the entry, but the leader's own write is pending.
@@ -289,7 +292,7 @@ TEST(PitfallC14, LeadersOwnCopyCountsOnlyWhenDurable) {
   EXPECT_THAT(core.Step(At(1000), WriteDurable{elected.write->id}).committed, SizeIs(2));
 }
 
-TEST(PitfallC13, NoticeOfUnknownWriteDoesNotCoverLaterWrites) {
+TEST(PitfallC13, DurableNoticeWithTooHighWriteIdDoesNotCommitLaterEntries) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   core.Step(At(1000), Received{kB, Accept(2, 2, 1)});
@@ -311,8 +314,9 @@ TEST(CoreTest, AcknowledgementBeyondTheLogIsIgnored) {
   EXPECT_EQ(core.progress(kB)->match_index, 0u);
 }
 
-// The restarted peer's storage may have lost what these messages confirm. The peer cannot detect
-// that, because they arrive after it asked for its last reported state.
+// The restarted peer's storage may have lost what its earlier process acknowledged or voted for.
+// The peer's restart check cannot detect that loss if those messages arrive after the check. So
+// they must not count.
 TEST(CoreTest, LateAckOrVoteFromBeforePeerRestartIsIgnored) {
   Core core = Make(kA);
   const Output elected = Elect(core, kB, At(1000));
@@ -321,7 +325,7 @@ TEST(CoreTest, LateAckOrVoteFromBeforePeerRestartIsIgnored) {
   core.Step(At(1001), Received{kB, Accept(2, 2, 1)});
   EXPECT_EQ(core.commit_index(), 0u);
   EXPECT_EQ(core.progress(kB)->match_index, 0u);
-  core.Step(At(1100), Timer{});  // another round
+  core.Step(At(1100), Timer{});  // a heartbeat starts round 2, whose answers count
   core.Step(At(1101), Received{kB, Accept(2, 2, 2)});
   EXPECT_EQ(core.commit_index(), 2u);
 
@@ -362,7 +366,7 @@ TEST(CoreTest, NewIncarnationOfAVoterDoesNotCampaign) {
   EXPECT_EQ(core.role(), Role::kFollower);
 }
 
-TEST(CoreTest, AJointConfigurationNeedsBothHalves) {
+TEST(CoreTest, JointConfigurationNeedsOldAndNewMajorityToElectAndCommit) {
   const MemberId d{"d", 44};
   const MemberId e{"e", 55};
   auto joint = std::make_shared<Configuration>(*Voters({kA, kB, kC}));
@@ -418,9 +422,9 @@ TEST(CoreTest, MemberVotesForCandidateOutsideItsConfiguration) {
   EXPECT_TRUE(std::get<VoteResponse>(out.after_write[0].outgoing.message).granted);
 }
 
-// ---- Recovery ----
+// ---- Restart, trimming, failed writes and hand-over ----
 
-TEST(CoreTest, StartsFromATrimmedLog) {
+TEST(CoreTest, CoreStartedFromTrimmedLogRestoresStateAndSkipsTrimmedEntries) {
   Options options;
   options.self = kA;
   Initial initial;
@@ -436,7 +440,7 @@ TEST(CoreTest, StartsFromATrimmedLog) {
   EXPECT_EQ(core.committed_stamp_ns(), 1234);
   EXPECT_EQ(core.last_stamp_ns(), 1234);
   EXPECT_EQ(core.term(), 7u);
-  // The entries of an append that are trimmed here already are skipped.
+  // Entries 9 and 10 of this append are trimmed here already, so only entry 11 is committed.
   Output out = core.Step(
       At(0), Received{kB, Append(7, 8, 5,
                                  {Command(9, 5, 1), Command(10, 5, 2), Command(11, 7, 2000)}, 11)});
@@ -445,7 +449,7 @@ TEST(CoreTest, StartsFromATrimmedLog) {
   EXPECT_EQ(core.committed_stamp_ns(), 2000);
 }
 
-TEST(CoreTest, LogBytesFollowAppendsAndTruncation) {
+TEST(CoreTest, LogSizeGrowsWithAppendsAndShrinksWithTruncation) {
   Core core = Make(kA);
   const std::size_t before = core.log_bytes();
   core.Step(At(0), Received{kB, Append(2, 1, 1, {Command(2, 2, 0), Command(3, 2, 0)})});
@@ -471,7 +475,7 @@ TEST(PitfallC22, FailedWriteStopsCoreAndRefusesReads) {
   EXPECT_EQ(out.deadline, Instant::InfiniteFuture());
 }
 
-TEST(CoreTest, AMemberThatFollowsAnotherClusterForgetsItsLeader) {
+TEST(CoreTest, MemberForgetsItsLeaderWhenToldToFollowRecoveredCluster) {
   Core core = Make(kA);
   core.Step(At(0), Received{kB, Append(2, 1, 1, {})});
   ASSERT_EQ(core.leader(), kB);
@@ -491,7 +495,7 @@ TEST(CoreTest, HandOverSkipsLearnerEvenIfItLagsLeast) {
   EXPECT_EQ(core.Step(At(1002), Transfer{}).refused, absl::OkStatus());
 }
 
-TEST(CoreTest, LeaderWithSlowestDiskTrimsOnceItsWriteIsDurable) {
+TEST(CoreTest, LeaderTrimsEntryAppliedEverywhereOnlyOnceItsOwnWriteIsDurable) {
   Options options{.self = kA};
   options.trim_without_snapshot = true;
   Core core(options, Fresh(Voters({kA, kB, kC})), At(0));

@@ -21,7 +21,7 @@ TEST_F(VotingTest, PreVoteForCurrentTermIsGrantedUnlessVotedForAnother) {
   }
 }
 
-TEST_F(VotingTest, PreVoteGrantIsIgnoredForOtherTermOrByFollower) {
+TEST_F(VotingTest, GrantedPreVoteIsIgnoredIfForOtherTermOrIfReceiverIsFollower) {
   From(kB, Append(2, 1, 1, {}));
   TimeOut();
   From(kC, VoteResponse{1, 2, true, true});
@@ -48,9 +48,9 @@ TEST_F(VotingDeathTest, WinningATermThatIsAlreadyInTheLogAborts) {
   EXPECT_DEATH(Win(), "a term has one leader");
 }
 
-using PatienceTest = OneCoreTest;
+using AdaptiveTimeoutTest = OneCoreTest;
 
-TEST_F(PatienceTest, TimeoutIsThreeRoundTripsOfTheFastestQuorum) {
+TEST_F(AdaptiveTimeoutTest, ElectionTimeoutIsThreeRoundTripsOfTheFastestQuorum) {
   Win();
   Pass(200);
   From(kB, Ack());
@@ -61,7 +61,7 @@ TEST_F(PatienceTest, TimeoutIsThreeRoundTripsOfTheFastestQuorum) {
   EXPECT_EQ(core_->base_timeout_ns(), 300 * kMs);
 }
 
-TEST_F(PatienceTest, RoundTripOfZeroOrOverTenTimeoutsIsIgnored) {
+TEST_F(AdaptiveTimeoutTest, RoundTripOfZeroOrOverTenTimeoutsLeavesElectionTimeoutUnchanged) {
   Win();
   Pass(200);
   From(kB, Ack());
@@ -73,7 +73,7 @@ TEST_F(PatienceTest, RoundTripOfZeroOrOverTenTimeoutsIsIgnored) {
   }
 }
 
-TEST_F(PatienceTest, ShorterPromiseKeepsEarlierOneOnBothClocks) {
+TEST_F(AdaptiveTimeoutTest, FollowerRefusesVotesForLongerTimeoutAfterLeaderAnnouncesShorterOne) {
   for (const Instant later : {At(400, 700), At(700, 400)}) {
     now_ = At(0);
     Start();
@@ -88,16 +88,17 @@ TEST_F(PatienceTest, ShorterPromiseKeepsEarlierOneOnBothClocks) {
   }
 }
 
-TEST_F(PatienceTest, AnswerWithoutPromiseGivesLeaseOfMinimumTimeout) {
+TEST_F(AdaptiveTimeoutTest, AckWithoutPromiseDurationGivesLeaderLeaseOfMinimumElectionTimeout) {
   Lead();
   EXPECT_TRUE(core_->HasLease(now_.PlusNs(290 * kMs)));
   EXPECT_FALSE(core_->HasLease(now_.PlusNs(300 * kMs)));
 }
 
-// The leader of term 2 has stamped an entry with 700. Its heartbeat reported cluster time 5000.
-class HeardTimeTest : public OneCoreTest {
+// The core follows b, the leader of term 2. Its last entry has timestamp 700, and b's heartbeat
+// reported cluster time 5000.
+class ClusterTimeTest : public OneCoreTest {
  protected:
-  HeardTimeTest() {
+  ClusterTimeTest() {
     From(kB, Append(2, 1, 1, {Command(2, 2, 700)}));
     Hear(kB, 2, 5000);
   }
@@ -108,23 +109,23 @@ class HeardTimeTest : public OneCoreTest {
   }
 };
 
-TEST_F(HeardTimeTest, LateHeartbeatDoesNotLowerClusterTime) {
+TEST_F(ClusterTimeTest, ReorderedHeartbeatDoesNotLowerTimeFromWhichNextLeaderContinues) {
   Hear(kB, 2, 4000);
   EXPECT_EQ(Win().stamp_ns, 5000);
 }
 
-TEST_F(HeardTimeTest, TimeFromLeaderWithoutEntriesInTheLogIsIgnored) {
+TEST_F(ClusterTimeTest, TimeFromLeaderWithNoEntryInThisLogIsIgnored) {
   Hear(kC, 3, 9000);
   EXPECT_EQ(Win().stamp_ns, 5000);
 }
 
-TEST_F(HeardTimeTest, NewLeaderDoesNotSendOldLeadersTimeInHeartbeats) {
+TEST_F(ClusterTimeTest, NewLeaderDoesNotSendOldLeadersTimeInHeartbeats) {
   Lead();
   Beat();
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).time_ns, 0);
 }
 
-TEST_F(HeardTimeTest, RecoveredMemberSendsNoOldClusterTimeInVotes) {
+TEST_F(ClusterTimeTest, VoteAfterDisasterRecoveryCarriesNoTimeOfTheOldCluster) {
   Step(Recover{{7, 7}, "a:7400", Bytes("anew")});
   Pass(600);
   From(kC, VoteRequest{9, false, 9, 8});
@@ -132,7 +133,7 @@ TEST_F(HeardTimeTest, RecoveredMemberSendsNoOldClusterTimeInVotes) {
   EXPECT_EQ(Sent<VoteResponse>(kC).at(0).time_ns, 0);
 }
 
-TEST_F(HeardTimeTest, TimeIsNotCarriedIntoSameTermOfAnotherCluster) {
+TEST_F(ClusterTimeTest, TimeHeardInOldClusterIsNotUsedInSameTermOfRecoveredCluster) {
   Step(Follow{{7, 7}, {}});
   Entry first = Change(3, 2, Voters({kA, kB, kC}));
   first.payload = Bytes("anew");

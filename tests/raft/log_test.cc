@@ -31,7 +31,7 @@ Log Filled(const std::vector<Term>& terms) {
   return log;
 }
 
-TEST(LogTest, AnEmptyLogEndsAtItsBase) {
+TEST(LogTest, EmptyLogReportsIndexTermAndStampOfLastTrimmedEntry) {
   Log log({7, 3, 70, nullptr}, {});
   EXPECT_EQ(log.last_index(), 7u);
   EXPECT_EQ(log.last_term(), 3u);
@@ -70,7 +70,7 @@ TEST(LogTest, TruncateDropsSuffix) {
   EXPECT_EQ(log.TermAt(3), 5u);
 }
 
-TEST(LogTest, LastNotAfterFindsLastEntryWithAtMostTheTerm) {
+TEST(LogTest, LastNotAfterFindsLastEntryWhoseTermIsNotAboveTheGivenOne) {
   Log log = Filled({1, 1, 2, 2, 4, 4});
   EXPECT_EQ(log.LastNotAfter(6, 9), 6u);
   EXPECT_EQ(log.LastNotAfter(6, 3), 4u);
@@ -82,7 +82,7 @@ TEST(LogTest, LastNotAfterFindsLastEntryWithAtMostTheTerm) {
   EXPECT_EQ(log.LastNotAfter(1, 9), 3u);
 }
 
-TEST(LogTest, SliceKeepsLimitsButHasAtLeastOneEntry) {
+TEST(LogTest, SliceObeysCountAndByteLimitsButReturnsAtLeastOneEntry) {
   Log log({}, {});
   for (Index i = 1; i <= 4; ++i) log.Append(Make(i, 1, 100));
   EXPECT_EQ(log.Slice(2, 2, 1 << 20).size(), 2u);
@@ -113,7 +113,7 @@ TEST(PitfallC9, ConfigurationIsUndoneByTruncationButSurvivesTrim) {
   EXPECT_EQ(log.configuration()->voters[0].id.name, "second");
 }
 
-TEST(PitfallC9, TruncatingOnlyConfigurationEntryRestoresTheBase) {
+TEST(PitfallC9, TruncatingTheOnlyConfigurationEntryRestoresTrimmedConfiguration) {
   Log log({5, 1, 0, Named("base")}, {});
   Entry change = Make(6, 2);
   change.configuration = Named("sixth");
@@ -142,7 +142,7 @@ TEST(LogDeathTest, GapOrFallingTermOrTrimPastTheEndAborts) {
   Log log = Filled({1, 2});
   EXPECT_DEATH(log.Append(Make(4, 2)), "an entry follows the last one");
   EXPECT_DEATH(log.Append(Make(3, 1)), "terms never fall along a log");
-  EXPECT_DEATH(log.TrimThrough(3), "a log is trimmed within itself");
+  EXPECT_DEATH(log.TrimThrough(3), "a trim ends within the log");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Changes of members, lost voters, and recovery into a new cluster.
+// Changes of members, lost voters, and disaster recovery into a new cluster.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -22,7 +22,7 @@ TEST_F(MembershipTest, ConfigureSortsMembersAndReturnsIndexAndTerm) {
   EXPECT_EQ(core_->configuration().learners, Servers({kC, kD}));
 }
 
-TEST_F(MembershipTest, AMemberNeedsANameAnIncarnationAndAnAddress) {
+TEST_F(MembershipTest, ConfigureRefusesMemberWithoutNameIncarnationOrAddress) {
   Lead();
   for (const Server& server : {Server{{"", 44}, "d:1"}, Server{{"d", 0}, "d:1"}, Server{kD, ""}}) {
     const Output out = Step(Configure{Servers({kA, kB, kC}), {server}});
@@ -31,7 +31,7 @@ TEST_F(MembershipTest, AMemberNeedsANameAnIncarnationAndAnAddress) {
   }
 }
 
-TEST_F(MembershipTest, AJointConfigurationIsLeftOnlyWhenItsOwnEntryIsCommitted) {
+TEST_F(MembershipTest, JointConfigurationEndsOnlyOnceItsEntryIsCommitted) {
   Lead();
   Step(Propose{Bytes("x")});
   Step(Configure{Servers({kA, kB})});
@@ -46,13 +46,13 @@ TEST_F(MembershipTest, RemovedLeaderWithoutSuccessorSendsCommitAndStepsDown) {
   Lead();
   Step(Configure{Servers({kB, kC}), Servers({kD})});
   BothAck();
-  Pass(301);  // the answers are now too old to choose a successor
+  Pass(301);  // b and c then count as silent, so neither is chosen as successor
   BothAck();
   for (const MemberId& id : {kB, kC, kD}) EXPECT_EQ(Sent<AppendRequest>(id).at(0).commit, 4u);
   EXPECT_EQ(core_->role(), Role::kFollower);
 }
 
-TEST_F(MembershipTest, LeaderIsShortHandedAfterChangeThatNeedsLostVoter) {
+TEST_F(MembershipTest, LeaderReportsTooFewVotersOnceNewMajorityNeedsLostVoter) {
   Lead();
   Step(AttestLost{kC});
   EXPECT_FALSE(core_->short_handed());
@@ -62,7 +62,7 @@ TEST_F(MembershipTest, LeaderIsShortHandedAfterChangeThatNeedsLostVoter) {
   EXPECT_FALSE(core_->short_handed());
 }
 
-TEST_F(MembershipTest, CommitAndReadCompleteOnceMissingVotersAreLost) {
+TEST_F(MembershipTest, CommitAndReadCompleteOnceTwoOfFourVotersAreReportedLost) {
   Start(Fresh(Voters({kA, kB, kC, kD})));
   Lead();
   Step(Propose{Bytes("x")});
@@ -74,9 +74,9 @@ TEST_F(MembershipTest, CommitAndReadCompleteOnceMissingVotersAreLost) {
   EXPECT_EQ(out.reads_ready.size(), 1u);
 }
 
-class AnotherClusterTest : public OneCoreTest {
+class DisasterRecoveryTest : public OneCoreTest {
  protected:
-  // The first entry of a cluster that b has recovered.
+  // The first entry of the new cluster after a disaster recovery on b.
   static Entry RecoveryEntry(Index index, const std::vector<Ancestor>& line) {
     Entry entry = Change(index, 2,
                          std::make_shared<const Configuration>(
@@ -89,7 +89,7 @@ class AnotherClusterTest : public OneCoreTest {
   const Recover recover_{{8, 8}, "a:7400", Bytes("anew")};
 };
 
-TEST_F(AnotherClusterTest, MemberEntersNewClusterAtItsFirstEntryNotAnAncestors) {
+TEST_F(DisasterRecoveryTest, FollowerJoinsNewClusterOnlyAtItsFirstEntryNotAtEarlierRecovery) {
   Step(follow_);
   Output out = From(kB, Append(2, 1, 1, {RecoveryEntry(2, {follow_.line[0]})}));
   EXPECT_FALSE(out.write.value().entered.has_value());
@@ -99,14 +99,14 @@ TEST_F(AnotherClusterTest, MemberEntersNewClusterAtItsFirstEntryNotAnAncestors) 
   EXPECT_FALSE(core_->awaits_cluster());
 }
 
-TEST_F(AnotherClusterTest, LeaderRefusesFollowAndRecover) {
+TEST_F(DisasterRecoveryTest, LeaderRefusesToRecoverOrToFollowRecoveredCluster) {
   Lead();
   EXPECT_EQ(Step(follow_).refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(Step(recover_).refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(core_->role(), Role::kLeader);
 }
 
-TEST_F(AnotherClusterTest, RecoveredMemberLeadsDespiteWithheldVotesAndFollow) {
+TEST_F(DisasterRecoveryTest, RecoverMakesMemberLeaderDespiteWithheldVotesAndPendingFollow) {
   Initial initial = WithLearnerD();
   initial.votes_withheld = true;
   Start(initial);
@@ -117,7 +117,7 @@ TEST_F(AnotherClusterTest, RecoveredMemberLeadsDespiteWithheldVotesAndFollow) {
   EXPECT_EQ(core_->configuration().learners, Servers({kB, kC, kD}));
 }
 
-TEST_F(AnotherClusterTest, FollowAndRecoverDropPartlyReceivedSnapshot) {
+TEST_F(DisasterRecoveryTest, FollowAndRecoverDropPartlyReceivedSnapshot) {
   for (const Event& event : {Event(follow_), Event(recover_)}) {
     Start();
     From(kB, Append(2, 1, 1, {}, 1));
@@ -128,7 +128,7 @@ TEST_F(AnotherClusterTest, FollowAndRecoverDropPartlyReceivedSnapshot) {
   }
 }
 
-TEST_F(OneCoreTest, AMemberThatIsRecoveredSendsNoAppendBeforeItLeads) {
+TEST_F(OneCoreTest, DisasterRecoveryOnFormerLeaderSendsNoMessageBeforeElection) {
   Lead();
   TimeOut();
   ASSERT_TRUE(Step(Recover{.cluster = {1, 2}}).write.has_value());

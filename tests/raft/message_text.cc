@@ -22,7 +22,7 @@ std::uint64_t Number(absl::string_view text) {
   return number;
 }
 
-// "7/2": index and term.
+// Parses "7/2" into index 7 and term 2.
 std::pair<Index, Term> Place(absl::string_view text) {
   const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(text, '/');
   return {Number(parts.first), Number(parts.second)};
@@ -34,7 +34,7 @@ std::vector<Entry> EntriesFromText(absl::string_view text) {
     const std::pair<absl::string_view, absl::string_view> halves = absl::StrSplit(part, ':');
     Entry& entry = entries.emplace_back();
     std::tie(entry.index, entry.term) = Place(halves.first);
-    if (halves.second == "config") {  // the entry gets no Configuration object
+    if (halves.second == "config") {  // deliberately malformed: it has no Configuration
       entry.kind = EntryKind::kConfiguration;
     } else if (halves.second != "noop") {
       entry.kind = EntryKind::kCommands;

@@ -1,4 +1,4 @@
-// One core, for which a test plays the other members, the disk and the clock.
+// A fixture with a single Raft core. The test simulates the other members, the disk and the clock.
 #ifndef TENURE_TESTS_RAFT_ONE_CORE_H_
 #define TENURE_TESTS_RAFT_ONE_CORE_H_
 
@@ -101,12 +101,12 @@ class OneCoreTest : public ::testing::Test {
   Output From(const MemberId& from, Message message) {
     return Step(Received{from, std::move(message)});
   }
-  // One heartbeat interval passes.
+  // Advances the clock by one heartbeat interval, and fires the timer.
   Output Beat() {
     Pass(100);
     return Step(Timer{});
   }
-  // The election timeout passes.
+  // Advances the clock by the longest election timeout, and fires the timer.
   Output TimeOut() {
     Pass(600);
     return Step(Timer{});
@@ -121,7 +121,7 @@ class OneCoreTest : public ::testing::Test {
         if (core_->role() == Role::kLeader) return out.write->entries.at(0);
       }
     }
-    ADD_FAILURE() << "it was not elected";
+    ADD_FAILURE() << "the core was not elected";
     return {};
   }
   // The answer to the newest round by a follower that has the whole log and may lead.
@@ -148,7 +148,8 @@ class OneCoreTest : public ::testing::Test {
     Win();
     BothAck();
   }
-  // Applies what is committed. True if the core takes a snapshot of that.
+  // Applies the committed entries, and offers the core a snapshot of them. True if the core writes
+  // it.
   bool TakesSnapshot() {
     Step(Applied{core_->commit_index()});
     return Step(SnapshotPiece{core_->commit_index(), 0, Bytes("state"), true}).write.has_value();
@@ -170,7 +171,7 @@ class OneCoreTest : public ::testing::Test {
   Instant now_ = At(10'000);
   std::optional<Core> core_;
   bool disk_stalls_ = false;
-  std::uint64_t round_ = 0;  // of the last append that the core sent
+  std::uint64_t round_ = 0;  // the round number of the last append that the core sent
 
  private:
   void Record(const Output& out) {

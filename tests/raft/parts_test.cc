@@ -30,7 +30,7 @@ std::uint64_t Reached(std::vector<std::uint64_t> in, std::vector<std::uint64_t> 
                      : std::min(reached, HalfValue(absl::MakeSpan(out), absl::MakeSpan(out)));
 }
 
-TEST(QuorumTest, ValueIsTheGreatestThatAMajorityReached) {
+TEST(QuorumTest, QuorumValueIsTheGreatestThatAMajorityReached) {
   EXPECT_EQ(Reached({}), 0u);
   EXPECT_EQ(Reached({7}), 7u);
   EXPECT_EQ(Reached({7, 3}), 3u);
@@ -39,7 +39,7 @@ TEST(QuorumTest, ValueIsTheGreatestThatAMajorityReached) {
   EXPECT_EQ(Reached({9, 1, 5, 7, 0}), 5u);
 }
 
-TEST(QuorumTest, JointValueIsTheLowerOfBothHalves) {
+TEST(QuorumTest, JointQuorumValueIsTheLowerOfOldAndNewVotersValues) {
   EXPECT_EQ(Reached({9, 8, 7}, {1, 2, 3}), 2u);
   EXPECT_EQ(Reached({1, 2, 3}, {9}), 2u);
   EXPECT_EQ(Reached({}, {9}), 0u);
@@ -47,7 +47,7 @@ TEST(QuorumTest, JointValueIsTheLowerOfBothHalves) {
 
 VoteResult Votes(const std::vector<Ballot>& all) { return CountVotes(all, all); }
 
-TEST(QuorumTest, CountsVotes) {
+TEST(QuorumTest, VoteIsWonLostOrPendingByMajorityAlsoInJointConfiguration) {
   const Ballot y = Ballot::kYes;
   const Ballot n = Ballot::kNo;
   const Ballot o = Ballot::kNone;
@@ -62,9 +62,9 @@ TEST(QuorumTest, CountsVotes) {
   EXPECT_EQ(Both(Votes({y, y, o}), Votes({y, y})), VoteResult::kWon);
 }
 
-// For every cluster size, the remaining voters are a quorum only if every majority contains one of
-// them.
-TEST(PitfallT17, RemainingVotersAreQuorumOnlyIfTheyMeetEveryMajority) {
+// After voters are lost, a remaining minority may act as a quorum only if it overlaps every
+// possible majority. Checks clusters of up to seven voters.
+TEST(PitfallT17, VotersLeftAfterLossAreQuorumOnlyIfTheyOverlapEveryMajority) {
   int found = 0;
   for (std::size_t n = 0; n <= 7; ++n) {
     for (std::size_t left = 0; left <= n; ++left) {
@@ -77,7 +77,7 @@ TEST(PitfallT17, RemainingVotersAreQuorumOnlyIfTheyMeetEveryMajority) {
   EXPECT_EQ(found, 3);  // one of two, two of four, three of six
 }
 
-TEST(PitfallT17, RemainingVotersMustBeUnanimous) {
+TEST(PitfallT17, HalfOfVotersLeftAfterLossDecideOnlyUnanimously) {
   const Ballot y = Ballot::kYes;
   const Ballot n = Ballot::kNo;
   const Ballot o = Ballot::kNone;
@@ -97,7 +97,7 @@ TEST(PitfallT17, RemainingVotersMustBeUnanimous) {
   EXPECT_EQ(HalfValue(absl::MakeSpan(three), absl::MakeSpan(one)), 0u);
 }
 
-TEST(DurableTest, FollowsWritesInOrder) {
+TEST(DurableIndexTest, DurableIndexAdvancesWithCompletedWritesAndNeverFalls) {
   Durable durable(3);
   durable.Written(1, 5);
   durable.Written(2, 5);
@@ -114,7 +114,7 @@ TEST(DurableTest, FollowsWritesInOrder) {
   EXPECT_EQ(durable.index(), 9u);
 }
 
-TEST(PitfallC13, LateNoticeCoversOnlyEntriesThatWereNotTruncated) {
+TEST(PitfallC13, WriteThatCompletesAfterTruncationMakesOnlyRemainingEntriesDurable) {
   Durable durable(3);
   durable.Written(1, 8);
   durable.Truncated(6);
@@ -128,7 +128,7 @@ TEST(PitfallC13, LateNoticeCoversOnlyEntriesThatWereNotTruncated) {
   EXPECT_EQ(durable.index(), 6u);
 }
 
-TEST(RoundsTest, StartTimesAreKeptWithinTheWindow) {
+TEST(HeartbeatRoundsTest, StartTimeOfRoundIsForgottenOnceOlderThanTheWindow) {
   Rounds rounds(300 * kMs);
   EXPECT_EQ(rounds.BeganAt(1), std::nullopt);
   EXPECT_EQ(rounds.Start(At(10)), 1u);
@@ -140,7 +140,7 @@ TEST(RoundsTest, StartTimesAreKeptWithinTheWindow) {
   EXPECT_EQ(rounds.BeganAt(2), At(20));
 }
 
-TEST(RoundsTest, RoundsWithinAMillisecondShareTheEarliestStart) {
+TEST(HeartbeatRoundsTest, RoundsWithinAMillisecondShareTheEarliestStart) {
   Rounds rounds(300 * kMs);
   for (int i = 0; i < 1000; ++i) rounds.Start(Instant::FromReadings(i * 1000, i * 1000));
   EXPECT_EQ(rounds.BeganAt(1000), Instant::FromReadings(0, 0));
@@ -148,7 +148,7 @@ TEST(RoundsTest, RoundsWithinAMillisecondShareTheEarliestStart) {
   EXPECT_EQ(rounds.BeganAt(1001), At(1));
 }
 
-TEST(ReadsTest, AreServedByTheRoundThatTheyJoined) {
+TEST(ReadsTest, ReadIsServedOnceItsRoundIsConfirmedAndPendingOnesCanBeRefused) {
   Reads reads;
   std::vector<ReadReady> ready;
   reads.Add(1);
@@ -186,7 +186,7 @@ TEST(ProgressTest, AppendsInFlightAreLimitedByCountAndBytes) {
   EXPECT_TRUE(progress.HasRoom(1, 1));
 }
 
-TEST(ProgressTest, StartsSlowlyAfterARefusal) {
+TEST(ProgressTest, WindowOfAppendsShrinksToOneAfterRefusalAndThenDoubles) {
   Progress progress(5, At(0));
   progress.BecomeReplicate();
   EXPECT_TRUE(progress.HasRoom(1, 1));
@@ -201,7 +201,7 @@ TEST(ProgressTest, StartsSlowlyAfterARefusal) {
   EXPECT_FALSE(progress.HasRoom(9, 9));
 }
 
-TEST(ProgressTest, OlderAnswersAreIgnored) {
+TEST(ProgressTest, OlderAnswerDoesNotLowerRoundContactTimeOrAppliedIndex) {
   Progress progress(5, At(0));
   progress.Answered(3, At(30), 300 * kMs);
   progress.Answered(2, At(20), 600 * kMs);
@@ -213,7 +213,7 @@ TEST(ProgressTest, OlderAnswersAreIgnored) {
   EXPECT_EQ(progress.applied(), 7u);
 }
 
-TEST(ProgressTest, ARepeatedAnswerIsNotNew) {
+TEST(ProgressTest, RepeatedAnswerIsReportedAsNoProgress) {
   Progress progress(5, At(0));
   for (const bool first : {true, false}) {
     EXPECT_EQ(progress.Answered(3, At(30), 300 * kMs), first);
@@ -236,7 +236,7 @@ TEST(ProgressTest, StateChangeClearsAppendsInFlight) {
   EXPECT_EQ(progress.state(), Progress::State::kProbe);
 }
 
-TEST(ProgressTest, AnotherSnapshotIsSentFromTheBeginning) {
+TEST(ProgressTest, SwitchToNewerSnapshotRestartsSendingAtOffsetZero) {
   Progress progress(5, At(0));
   progress.BecomeSnapshot(20);
   progress.WantsChunk(100, 3);
@@ -245,7 +245,7 @@ TEST(ProgressTest, AnotherSnapshotIsSentFromTheBeginning) {
   EXPECT_EQ(progress.chunk_round(), 0u);
 }
 
-TEST(PeersTest, ConfigurationMembersAreFoundByNameAndIncarnation) {
+TEST(PeersTest, PeersAreFoundByNameAndIncarnationAndKeepProgressAcrossChanges) {
   Peers peers({"b", 2});
   auto joint = std::make_shared<Configuration>(*Voters({{"a", 1}, {"b", 2}}));
   joint->voters_outgoing = Voters({{"a", 9}, {"b", 2}})->voters;
@@ -257,7 +257,7 @@ TEST(PeersTest, ConfigurationMembersAreFoundByNameAndIncarnation) {
   EXPECT_TRUE(peers.SelfVotes());
   EXPECT_FALSE(peers.SelfAlone());
   EXPECT_FALSE(peers.Find({"c", 3})->voter());
-  // A member that stays keeps its progress.
+  // A member that is in both configurations keeps its progress.
   peers.Find({"a", 1})->progress.Matched(3);
   peers.Follow(Voters({{"a", 1}, {"d", 4}}), Progress(9, At(0)));
   EXPECT_EQ(peers.Find({"a", 1})->progress.match(), 3u);
@@ -265,7 +265,7 @@ TEST(PeersTest, ConfigurationMembersAreFoundByNameAndIncarnation) {
   EXPECT_FALSE(peers.SelfVotes());
 }
 
-TEST(PeersTest, RoundTripSurvivesConfigurationChangeButNotElection) {
+TEST(PeersTest, MeasuredRoundTripSurvivesConfigurationChangeButNotElection) {
   Peers peers(kA);
   peers.Follow(Voters({kA, kB}), {});
   peers.Find(kB)->round_trip_ns = kMs;
@@ -275,7 +275,7 @@ TEST(PeersTest, RoundTripSurvivesConfigurationChangeButNotElection) {
   EXPECT_EQ(peers.Find(kB)->round_trip_ns, 0);
 }
 
-TEST(PeersTest, ReportOfOwnLossIsIgnored) {
+TEST(PeersTest, ReportThatThisMemberIsLostIsIgnored) {
   Peers peers(kA);
   peers.AttestLost(kA);
   EXPECT_FALSE(peers.Lost(kA));
@@ -288,7 +288,7 @@ TEST(PrngTest, MatchesPublishedSplitMix64Values) {
   EXPECT_EQ(prng.Below(0), 0u);
 }
 
-TEST(PitfallC16, MisplacedConfigurationOrIndexOverflowIsMalformed) {
+TEST(PitfallC16, AppendWithMisplacedConfigurationOrIndexOverflowIsMalformed) {
   AppendRequest request;
   request.term = 2;
   request.prev_index = 1;
@@ -311,7 +311,7 @@ TEST(PitfallC16, MisplacedConfigurationOrIndexOverflowIsMalformed) {
 }
 
 // Two of four voters are lost, after both had voted no.
-TEST(VotesOfTheRest, DecideDespiteRefusalsOfLostVoters) {
+TEST(LostVotersTest, TwoRemainingVotersWinElectionAlthoughTwoLostOnesVotedNo) {
   using enum Ballot;
   EXPECT_EQ(CountVotes({kYes, kNone, kNo, kNo}, {kYes, kNone}), VoteResult::kPending);
   EXPECT_EQ(CountVotes({kYes, kYes, kNo, kNo}, {kYes, kYes}), VoteResult::kWon);

@@ -57,7 +57,8 @@ class Invariants {
       }
     } else if (const auto* r = std::get_if<AppendResponse>(&message)) {
       ASSERT_LE(r->term, durable);
-      // Checked only for the current term, because a later leader may have truncated the log.
+      // Checked only for the current term, because a later leader may have truncated the entries
+      // that an older answer acknowledges.
       if (r->accepted && r->term == durable) {
         ASSERT_LE(r->match_index, node.disk.last_index());
       }
@@ -99,7 +100,8 @@ class Invariants {
 
   void OnWrite(Cluster::Node& node, const WriteBatch& batch) {
     for (const Entry& entry : batch.entries) {
-      // Log matching, by induction: what precedes an entry is fixed by its index and term.
+      // Log matching, by induction: entries with equal index and term have the same payload and
+      // follow an entry of the same term.
       const Term before = node.memory.TermAt(entry.index - 1);
       auto [it, first] =
           entries_.try_emplace({entry.index, entry.term}, std::pair(before, entry.payload));
@@ -118,11 +120,12 @@ class Invariants {
     }
     trims += batch.trim_through != 0;
     if (batch.trim_through == 0 || batch.trim_through <= node.memory.snapshot.index) return;
-    ASSERT_TRUE(node.options.trim_without_snapshot) << "trimmed what a restart needs";
-    if (node.core->role() != Role::kLeader) return;  // a follower trims as its leader says
+    ASSERT_TRUE(node.options.trim_without_snapshot) << "trimmed entries that a restart needs";
+    if (node.core->role() != Role::kLeader) return;  // the leader chose what a follower trims
     for (auto& other : cluster_->nodes()) {
       if (!Names(node.core->configuration(), other->id())) continue;
-      ASSERT_LE(batch.trim_through, other->disk.last_index()) << "trimmed what another may need";
+      ASSERT_LE(batch.trim_through, other->disk.last_index())
+          << "trimmed entries that another member lacks";
     }
   }
 
@@ -203,7 +206,8 @@ class RandomRun {
       options.append_entries_max = 1 + prng_.Below(8);
       options.append_bytes_max = 20000;
       if (seed % 4 >= 2) options.spare_delay = absl::Milliseconds(30);
-      // Half the runs keep the default limit, so that a storm of retransmissions would show.
+      // Half the runs keep the large default limit, because a small one would hide a storm of
+      // retransmissions.
       if (seed % 2 == 0) options.inflight_appends_max = 1 + prng_.Below(6);
       Cluster::Node& node = cluster_.Add(options);
       node.hard_state.term = 1;
@@ -406,7 +410,7 @@ class RandomRun {
     ASSERT_EQ(leaders, 1u) << Describe();
     ASSERT_FALSE(members->joint());
     for (auto& node : cluster_.nodes()) {
-      if (!Invariants::Names(*members, node->id())) continue;  // it may never hear of its removal
+      if (!Invariants::Names(*members, node->id())) continue;  // skips removed members
       ASSERT_EQ(node->core->commit_index(), invariants_.committed()) << node->id().name;
       ASSERT_EQ(node->core->last_index(), invariants_.committed()) << node->id().name;
     }
@@ -424,7 +428,7 @@ class RandomRun {
   std::uint64_t repeat_ = 0;
   std::int64_t delay_ns_ = 0;
   std::uint64_t write_percent_ = 0;
-  std::uint64_t turns_per_fault_ = 1;  // turns between two disturbances, on average
+  std::uint64_t turns_per_fault_ = 1;  // turns between two faults, on average
   bool clients_ = true;
   std::set<std::pair<std::string, std::string>> cut_;
   ReadId last_read_ = 0;
@@ -435,7 +439,7 @@ constexpr int kSeedsPerCase = tenure::testing::kSanitized ? 5 : 20;
 
 class RandomCluster : public ::testing::TestWithParam<int> {};
 
-TEST_P(RandomCluster, KeepsEveryInvariant) {
+TEST_P(RandomCluster, RaftSafetyInvariantsHoldUnderRandomFaults) {
   Index committed = 0;
   int reads = 0;
   int leaders = 0;

@@ -12,7 +12,7 @@ namespace {
 
 using AppendingTest = OneCoreTest;
 
-TEST_F(AppendingTest, AnAppendThatContradictsTheLastCommittedEntryIsDropped) {
+TEST_F(AppendingTest, FollowerDropsAppendThatContradictsItsLastCommittedEntry) {
   From(kB, Append(2, 1, 1, {Command(2, 2, 0)}, 2));
   for (const AppendRequest& wrong : {Append(3, 2, 3, {Command(3, 3, 0)}),
                                      Append(3, 1, 1, {Command(2, 3, 0), Command(3, 3, 0)})}) {
@@ -21,7 +21,7 @@ TEST_F(AppendingTest, AnAppendThatContradictsTheLastCommittedEntryIsDropped) {
   }
 }
 
-TEST_F(AppendingTest, HeartbeatThatTrimsIsAnsweredAtOnceWithDurableIndex) {
+TEST_F(AppendingTest, FollowerWithStalledDiskAnswersTrimmingHeartbeatAtOnceWithDurableIndex) {
   Entry large = Command(2, 2, 0);
   large.payload = Bytes(std::string(100'000, 'x'));
   From(kB, Append(2, 1, 1, {large}, 2));
@@ -36,7 +36,7 @@ TEST_F(AppendingTest, HeartbeatThatTrimsIsAnsweredAtOnceWithDurableIndex) {
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).match_index, 2u);
 }
 
-TEST_F(AppendingTest, EntryWithoutPayloadDoesNotCountAsCommands) {
+TEST_F(AppendingTest, HoldsCommandsIsFalseForEntryWithoutPayload) {
   Lead();
   Step(Propose{nullptr, 5});
   EXPECT_FALSE(core_->HoldsCommands());
@@ -44,7 +44,7 @@ TEST_F(AppendingTest, EntryWithoutPayloadDoesNotCountAsCommands) {
   EXPECT_TRUE(core_->HoldsCommands());
 }
 
-TEST_F(AppendingTest, LeaderThatAppliesLastTrimsWhenItApplies) {
+TEST_F(AppendingTest, LeaderTrimsLogWhenItIsTheLastMemberToApply) {
   Lead();
   Step(Propose{Bytes(std::string(100'000, 'x'))});
   AppendResponse applied = Ack();
@@ -61,7 +61,7 @@ TEST_F(AppendingTest, LateRefusalOfAcknowledgedEntryCausesNoResend) {
 }
 
 // Member a leads terms 2 and 3. Each term numbers its rounds from 1.
-TEST_F(AppendingTest, TheRefusalOfAnEarlierTermsAppendConfirmsNoReadAndNoLease) {
+TEST_F(AppendingTest, RefusalOfEarlierTermsAppendConfirmsNoReadAndNoLease) {
   Lead();
   Beat();
   const AppendRequest late = Sent<AppendRequest>(kB).at(0);
@@ -72,7 +72,7 @@ TEST_F(AppendingTest, TheRefusalOfAnEarlierTermsAppendConfirmsNoReadAndNoLease) 
   Core b({.self = kB}, initial, now_);
   b.Step(now_, Received{kA, Append(3, 1, 1, {})});
   const Message refusal = b.Step(now_, Received{kA, late}).messages.at(0).message;
-  // The other members could elect another leader in this time.
+  // A second passes, in which the other members could have elected another leader.
   Pass(1000);
   Step(Read{7});
   EXPECT_TRUE(From(kB, refusal).reads_ready.empty());
@@ -81,7 +81,7 @@ TEST_F(AppendingTest, TheRefusalOfAnEarlierTermsAppendConfirmsNoReadAndNoLease) 
 
 // Version 0.1.0 with machine version 1 sends no promise_ns. Its refusal could be the answer to an
 // earlier term's append.
-TEST_F(AppendingTest, FollowerWithoutPromiseConfirmsReadOnlyByAccepting) {
+TEST_F(AppendingTest, OldVersionFollowerConfirmsReadByAcceptingButNotByRefusing) {
   Lead();
   Step(Read{7});
   AppendResponse refusal = Refusal(1, 1);
@@ -103,14 +103,14 @@ class ProbingTest : public OneCoreTest {
   }
 };
 
-TEST_F(ProbingTest, AnswersToOtherAppendsThanTheProbeAreIgnored) {
+TEST_F(ProbingTest, ProbingLeaderSendsNothingOnAnswersToOtherAppends) {
   From(kB, Refusal(11, 10));
   EXPECT_TRUE(SentNothing());
   From(kB, Accept(2, 10, round_));
   EXPECT_TRUE(SentNothing());
 }
 
-TEST_F(ProbingTest, EachRefusalMovesTheProbeBack) {
+TEST_F(ProbingTest, RefusalMovesProbeBackEvenIfItsHintDoesNot) {
   From(kB, Refusal(12, 12));
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).prev_index, 11u);
 }
@@ -120,7 +120,7 @@ TEST_F(ProbingTest, FollowerEndingAtTheTrimPointNeedsNoSnapshot) {
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).prev_index, 10u);
 }
 
-TEST_F(ProbingTest, FollowersAppliedIndexOverridesLowerHint) {
+TEST_F(ProbingTest, ProbeResumesAtFollowersAppliedIndexIfItsHintIsLower) {
   AppendResponse refusal = Refusal(12, 5);
   refusal.applied = 10;
   From(kB, refusal);
@@ -135,7 +135,8 @@ class SpareVotersTest : public OneCoreTest {
     Start();
     Win();
   }
-  // Both followers answer, b first. The next heartbeat chooses the spare voter.
+  // b answers after `b_ms`, c after `c_ms`. The next heartbeat chooses the spare voter: the one
+  // that the majority does not need, and whose entries are therefore delayed.
   void AnswerAfter(int b_ms, int c_ms) {
     Pass(b_ms);
     From(kB, Ack());
@@ -152,36 +153,36 @@ class SpareVotersTest : public OneCoreTest {
   }
 };
 
-TEST_F(SpareVotersTest, EntriesAreDelayedOnlyBelow32KiB) {
+TEST_F(SpareVotersTest, SlowerVoterGetsDelayedEntriesAtOnceWhenTheyReach32KiB) {
   AnswerAfter(1, 4);
   EXPECT_EQ(Receivers(31 << 10), "b");
   EXPECT_EQ(Receivers(1 << 10), "bc");
 }
 
-TEST_F(SpareVotersTest, LastByNameOfEquallyFastVotersIsSpare) {
+TEST_F(SpareVotersTest, OfTwoEquallyFastVotersOnlyFirstByNameGetsEntriesAtOnce) {
   AnswerAfter(1, 1);
   EXPECT_EQ(Receivers(), "b");
 }
 
-TEST_F(SpareVotersTest, NoVoterIsSpareBeforeARoundTripIsMeasured) {
+TEST_F(SpareVotersTest, AllVotersGetEntriesAtOnceBeforeRoundTripsAreMeasured) {
   AnswerAfter(0, 0);
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, NoVoterIsSpareOnceRoundTripsExceedTheDelay) {
+TEST_F(SpareVotersTest, AllVotersGetEntriesAtOnceIfRoundTripsExceedTheSpareDelay) {
   AnswerAfter(1, 4);
   AnswerAfter(6, 20);
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, NoVoterIsSpareAtTheStartOfATerm) {
+TEST_F(SpareVotersTest, AllVotersGetEntriesAtOnceAtTheStartOfANewTerm) {
   AnswerAfter(1, 4);
   TimeOut();
   Lead();
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, NoVoterIsSpareInAJointConfiguration) {
+TEST_F(SpareVotersTest, AllVotersGetEntriesAtOnceInJointConfiguration) {
   AnswerAfter(1, 4);
   Step(Configure{Servers({kA, kB, kC, kD})});
   From(kD, Accept(2, 3, round_));
@@ -189,7 +190,7 @@ TEST_F(SpareVotersTest, NoVoterIsSpareInAJointConfiguration) {
   EXPECT_EQ(Receivers(), "bcd");
 }
 
-TEST_F(SpareVotersTest, NoVoterIsSpareIfTheLeaderIsNotAVoter) {
+TEST_F(SpareVotersTest, AllVotersGetEntriesAtOnceIfLeaderIsNoLongerAVoter) {
   AnswerAfter(1, 4);
   Step(Configure{Servers({kB, kC})});
   BothAck();
@@ -198,7 +199,7 @@ TEST_F(SpareVotersTest, NoVoterIsSpareIfTheLeaderIsNotAVoter) {
   EXPECT_EQ(Receivers(), "bc");
 }
 
-TEST_F(SpareVotersTest, SlowVoterIsNotSpareWhileFastVoterRefusesEntries) {
+TEST_F(SpareVotersTest, SlowVoterGetsEntriesAtOnceWhileFastVoterRefusesThem) {
   Pass(1);
   From(kB, Refusal(1, 0));
   Pass(3);
@@ -207,7 +208,7 @@ TEST_F(SpareVotersTest, SlowVoterIsNotSpareWhileFastVoterRefusesEntries) {
   EXPECT_EQ(Receivers(), "c");
 }
 
-TEST_F(SpareVotersTest, LaggingVoterOfGreaterPriorityIsNotSpare) {
+TEST_F(SpareVotersTest, SlowVoterGetsEntriesAtOnceAfterItReportsGreaterPriority) {
   AnswerAfter(1, 4);
   const AppendResponse lagging = Ack(/*priority=*/5);
   EXPECT_EQ(Receivers(), "b");

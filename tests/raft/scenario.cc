@@ -338,7 +338,7 @@ void Scenario::Settle(const Cluster::Node* until_it_leads) {
     cluster_.flights().pop_front();
     Deliver(std::move(flight));
   }
-  ADD_FAILURE() << "it never settles";
+  ADD_FAILURE() << "messages or writes never stop";
 }
 
 void Scenario::Move(const std::string& link, bool deliver) {

@@ -29,7 +29,7 @@ std::vector<std::string> ScenarioNames() {
 
 class ScenarioFile : public ::testing::TestWithParam<std::string> {};
 
-TEST_P(ScenarioFile, OutputMatchesFile) {
+TEST_P(ScenarioFile, CommandsProduceTheRecordedOutput) {
   const std::string path = TENURE_SOURCE_DIR "/tests/raft/scenarios/" + GetParam() + ".txt";
   std::ostringstream expected;
   expected << std::ifstream(path).rdbuf();
@@ -50,9 +50,11 @@ std::string TestName(const ::testing::TestParamInfo<std::string>& info) {
 
 INSTANTIATE_TEST_SUITE_P(Raft, ScenarioFile, ::testing::ValuesIn(ScenarioNames()), TestName);
 
-// A scenario that is lost or loses its .txt would otherwise just not run. Update the number when
-// you add or remove one.
-TEST(ScenarioFiles, NoneIsMissing) { EXPECT_EQ(ScenarioNames().size(), 87u); }
+// Without this count, a deleted or misnamed scenario file would silently not run. Update the number
+// when you add or remove a file.
+TEST(ScenarioFiles, DirectoryHasExpectedNumberOfScenarios) {
+  EXPECT_EQ(ScenarioNames().size(), 87u);
+}
 
 }  // namespace
 }  // namespace tenure::raft

@@ -87,9 +87,9 @@ Initial WithSnapshot() {
   return initial;
 }
 
-// c is down and needs the snapshot. The rounds for reads, which b answers, must not each send c the
-// same chunk.
-TEST(SnapshotChunksTest, ReadRoundsDoNotResendChunkToSilentFollower) {
+// c is down and needs the snapshot. Each read starts a round of heartbeats, which b answers. These
+// rounds must not resend the snapshot chunk to c.
+TEST(SnapshotChunksTest, HeartbeatsForReadsDoNotResendChunkToSilentFollower) {
   Options options;
   options.self = kA;
   Core core(options, WithSnapshot(), At(0));
@@ -152,7 +152,7 @@ class FollowerSnapshotTest : public OneCoreTest {
   }
 };
 
-TEST_F(FollowerSnapshotTest, OnlyTheNextPartOfItsOwnSnapshotIsWritten) {
+TEST_F(FollowerSnapshotTest, PartsOfOwnSnapshotAreWrittenOnlyInOrder) {
   disk_stalls_ = true;
   EXPECT_TRUE(Writes(3, 0));
   EXPECT_FALSE(Writes(2, 4));
@@ -161,7 +161,7 @@ TEST_F(FollowerSnapshotTest, OnlyTheNextPartOfItsOwnSnapshotIsWritten) {
   EXPECT_FALSE(Writes(3, 8));
 }
 
-TEST_F(FollowerSnapshotTest, AFirstPartDropsAnUnfinishedSnapshot) {
+TEST_F(FollowerSnapshotTest, FirstPartOfNewOwnSnapshotDiscardsUnfinishedOne) {
   Writes(2, 0);
   Writes(3, 0, /*last=*/true);
   EXPECT_EQ(core_->snapshot().index, 3u);
@@ -184,13 +184,13 @@ TEST_F(FollowerSnapshotTest, LeadersSnapshotReplacesOwnSnapshotThatIsNotDurable)
   EXPECT_EQ(core_->snapshot().index, 10u);
 }
 
-TEST_F(FollowerSnapshotTest, OwnSnapshotIsAllowedOnceLogCoversTheIncomingOne) {
+TEST_F(FollowerSnapshotTest, OwnSnapshotIsAllowedOnceCommitIndexReachesPartlyReceivedOne) {
   From(kB, Chunk(5, 0));
   From(kC, Append(3, 5, 2, {}, 5));
   EXPECT_TRUE(TakesSnapshot());
 }
 
-TEST_F(FollowerSnapshotTest, OwnSnapshotIsAllowedOnceNextLeaderSendsObsoleteOne) {
+TEST_F(FollowerSnapshotTest, ObsoleteSnapshotFromNextLeaderDropsPartlyReceivedOneAndAllowsOwn) {
   From(kB, Chunk(10, 0));
   SnapshotRequest needless = Chunk(3, 0);
   needless.term = 3;
@@ -235,13 +235,13 @@ TEST_F(FollowerSnapshotTest, MalformedChunksAreDropped) {
   }
 }
 
-TEST_F(FollowerSnapshotTest, ChunksOfTwoSnapshotsAreNotCombined) {
+TEST_F(FollowerSnapshotTest, ChunkOfAnotherSnapshotIsNotAppendedAndFollowerAsksForOffsetZero) {
   From(kB, Chunk(10, 0));
   EXPECT_FALSE(From(kB, Chunk(11, 4)).install.has_value());
   EXPECT_EQ(Sent<SnapshotResponse>(kB).at(0).offset, 0u);
 }
 
-TEST_F(FollowerSnapshotTest, ASnapshotWithinTheLogDropsOnlyTheEntriesThatItCovers) {
+TEST_F(FollowerSnapshotTest, InstallingSnapshotOfALogPrefixKeepsTheLaterEntries) {
   From(kB, Chunk(4, 0));
   EXPECT_EQ(From(kB, Chunk(4, 4)).write.value().trim_through, 4u);
   EXPECT_EQ(core_->TermAt(3), 0u);
@@ -270,7 +270,7 @@ class LeaderSnapshotTest : public OneCoreTest {
   SnapshotResponse Wants(std::uint64_t offset) const { return {2, 100, offset, round_}; }
 };
 
-TEST_F(LeaderSnapshotTest, ASnapshotIsWantedUntilItIsBegunAndSentWhenItIsComplete) {
+TEST_F(LeaderSnapshotTest, LeaderAsksForSnapshotForEmptyFollowerAndSendsItOnceComplete) {
   Initial initial = WithSnapshot();
   initial.snapshot = {};
   LeadEmptyC(initial);
@@ -283,7 +283,7 @@ TEST_F(LeaderSnapshotTest, ASnapshotIsWantedUntilItIsBegunAndSentWhenItIsComplet
   EXPECT_TRUE(core_->sending_snapshot());
 }
 
-TEST_F(LeaderSnapshotTest, SnapshotToSilentMemberDoesNotCountAsBeingSent) {
+TEST_F(LeaderSnapshotTest, SendingSnapshotIsFalseIfReceiverHasNeverAnswered) {
   Win();
   Step(Propose{Bytes(std::string(2 << 20, 'x'))});
   From(kB, Ack());
@@ -315,14 +315,14 @@ TEST_F(LeaderSnapshotTest, AnswerWithWrongTermRoundIndexOrOffsetGetsNoChunk) {
   }
 }
 
-TEST_F(LeaderSnapshotTest, ALateAnswerGetsNoChunkAfterTheSnapshotIsInstalled) {
+TEST_F(LeaderSnapshotTest, LateChunkRequestIsIgnoredAfterFollowerHasCaughtUp) {
   LeadEmptyC();
   From(kC, Ack());
   From(kC, Wants(4));
   EXPECT_TRUE(SentNothing());
 }
 
-TEST_F(LeaderSnapshotTest, OnlyAnAnswerToALaterRoundGetsAnEarlierChunk) {
+TEST_F(LeaderSnapshotTest, RequestForEarlierChunkIsServedOnlyIfFromALaterRound) {
   LeadEmptyC();
   From(kC, Wants(8));
   From(kC, Wants(4));
@@ -332,7 +332,7 @@ TEST_F(LeaderSnapshotTest, OnlyAnAnswerToALaterRoundGetsAnEarlierChunk) {
   EXPECT_EQ(Sent<SnapshotRequest>(kC).at(0).offset, 0u);
 }
 
-TEST_F(LeaderSnapshotTest, AnAnswerToAChunkConfirmsAReadToo) {
+TEST_F(LeaderSnapshotTest, AnswerToSnapshotChunkCountsTowardsReadQuorum) {
   LeadEmptyC();
   Step(Read{7});
   Beat();

@@ -43,7 +43,7 @@ class HandOverTest : public OneCoreTest {
   }
 };
 
-TEST_F(HandOverTest, OnlyALeaderHandsOverAndOnlyToAVoter) {
+TEST_F(HandOverTest, HandOverIsRefusedOnFollowerAndForLostLearnerOrUnknownTarget) {
   EXPECT_EQ(Step(Transfer{kB}).refused.code(), absl::StatusCode::kUnavailable);
   Lead();
   Step(AttestLost{kC});
@@ -53,14 +53,14 @@ TEST_F(HandOverTest, OnlyALeaderHandsOverAndOnlyToAVoter) {
   }
 }
 
-TEST_F(HandOverTest, TheLeaderItselfIsAValidTarget) {
+TEST_F(HandOverTest, HandOverToTheLeaderItselfSucceedsAndStartsNothing) {
   Lead();
   EXPECT_TRUE(core_->progress(kA)->may_lead);
   EXPECT_TRUE(Step(Transfer{kA}).refused.ok());
   EXPECT_FALSE(core_->transferring());
 }
 
-TEST_F(HandOverTest, ASecondRequestIsRefusedOnlyIfItNamesAnotherVoter) {
+TEST_F(HandOverTest, SecondHandOverRequestIsRefusedOnlyIfItNamesAnotherVoter) {
   Lead();
   Step(Transfer{kB});
   EXPECT_TRUE(Step(Transfer{kB}).refused.ok());
@@ -85,7 +85,7 @@ TEST_F(HandOverTest, NewTermEndsHandOverAndRestartsItsNumbering) {
   }
 }
 
-TEST_F(HandOverTest, TimedOutHandOverIsCancelledAtAllMembers) {
+TEST_F(HandOverTest, TimedOutHandOverFailsAndLeaderSendsCancellationToAllMembers) {
   Lead();
   Pass(50);
   Step(Transfer{kB});
@@ -98,7 +98,7 @@ TEST_F(HandOverTest, TimedOutHandOverIsCancelledAtAllMembers) {
   for (const MemberId& id : {kB, kC, kD}) EXPECT_EQ(Sent<AppendRequest>(id).at(0).transfer, 2u);
 }
 
-TEST_F(HandOverTest, AFollowerObeysOnlyItsLeaderInThePresentTerm) {
+TEST_F(HandOverTest, FollowerObeysTimeoutNowOnlyFromItsLeaderInTheCurrentTerm) {
   From(kB, Announcement(3, 1));
   From(kB, TimeoutNow{2, 1, 1});
   From(kC, TimeoutNow{3, 1, 1});
@@ -107,7 +107,7 @@ TEST_F(HandOverTest, AFollowerObeysOnlyItsLeaderInThePresentTerm) {
   EXPECT_EQ(core_->role(), Role::kCandidate);
 }
 
-TEST_F(HandOverTest, ACandidateThatLostObeysTheWinnersFirstHandOver) {
+TEST_F(HandOverTest, DefeatedCandidateObeysWinnersTimeoutNowDespiteLowerHandOverNumber) {
   From(kB, Announcement(2, 5));
   From(kB, TimeoutNow{2, 5, 1});
   From(kC, Announcement(3, 1));
@@ -115,7 +115,7 @@ TEST_F(HandOverTest, ACandidateThatLostObeysTheWinnersFirstHandOver) {
   EXPECT_EQ(core_->term(), 4u);
 }
 
-TEST_F(HandOverTest, RefusalEchoesHandOverNumberOnlyToCurrentLeader) {
+TEST_F(HandOverTest, AppendRefusalEchoesHandOverNumberOnlyToCurrentLeader) {
   From(kB, Announcement(3, 5));
   From(kB, Append(3, 9, 3, {}));
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).transfer, 5u);
@@ -123,7 +123,7 @@ TEST_F(HandOverTest, RefusalEchoesHandOverNumberOnlyToCurrentLeader) {
   EXPECT_EQ(Sent<AppendResponse>(kC).at(0).transfer, 0u);
 }
 
-TEST_F(HandOverTest, ADiskThatIsAlwaysOneWriteBehindDoesNotStall) {
+TEST_F(HandOverTest, LeaderWhoseDiskIsAlwaysOneWriteBehindDoesNotHandOver) {
   Lead();
   disk_stalls_ = true;
   for (int i = 0; i < 10; ++i) {
@@ -143,14 +143,14 @@ TEST_F(HandOverTest, LeaderWithStalledDiskStepsDownIfHandOverFails) {
   EXPECT_EQ(core_->role(), Role::kFollower);
 }
 
-TEST_F(HandOverTest, TheWaitForAPreferredVoterDoublesWithEachFailure) {
+TEST_F(HandOverTest, RetryDelayOfHandOverToHigherPriorityVoterDoublesWithEachFailure) {
   Lead();
   EXPECT_EQ(UntilOffer(), 100);
   EXPECT_EQ(UntilOffer(), 6000);
   EXPECT_EQ(UntilOffer(), 12'000);
 }
 
-TEST_F(HandOverTest, TheWaitDoesNotDoubleIfThePreferredVoterHasLed) {
+TEST_F(HandOverTest, RetryDelayOfHandOverDoesNotDoubleIfHigherPriorityVoterLedMeanwhile) {
   Lead();
   UntilOffer();
   From(kB, Append(3, 2, 2, {}));
@@ -159,7 +159,7 @@ TEST_F(HandOverTest, TheWaitDoesNotDoubleIfThePreferredVoterHasLed) {
   EXPECT_EQ(UntilOffer(), 6000);
 }
 
-TEST_F(HandOverTest, APriorityDoesNotChangeANamedTarget) {
+TEST_F(HandOverTest, HandOverToNamedVoterIsNotRedirectedToHigherPriorityVoter) {
   Lead();
   Step(Transfer{kC});
   From(kB, Ack(/*priority=*/5));
@@ -170,13 +170,13 @@ TEST_F(HandOverTest, APriorityDoesNotChangeANamedTarget) {
   EXPECT_EQ(Sent<TimeoutNow>(kC).size(), 1u);
 }
 
-TEST_F(HandOverTest, APriorityDoesNotCountInAJointConfiguration) {
+TEST_F(HandOverTest, LeaderDoesNotHandOverByPriorityInJointConfiguration) {
   Lead();
   Step(Configure{Servers({kA, kB, kC, kD})});
   EXPECT_FALSE(OffersAfter(kB, Ack(/*priority=*/5)));
 }
 
-TEST_F(HandOverTest, APriorityCountsOnlyForAVoterThatHasCaughtUp) {
+TEST_F(HandOverTest, LeaderHandsOverByPriorityOnlyToCaughtUpVoterThatIsNotLost) {
   Lead();
   const AppendResponse lagging = Ack(/*priority=*/5);
   Step(Propose{Bytes("x")});

@@ -73,7 +73,7 @@ TEST_P(StorageTest, ReopenReturnsStoredIncarnationAndState) {
   EXPECT_EQ(recovered->trimmed_through, 0u);
 }
 
-TEST_P(StorageTest, RefusesAnotherMember) {
+TEST_P(StorageTest, OpenWithAnotherMembersNameIsRefused) {
   Enter(1);
   const absl::Status status = storage_->Open({"n2", 1}).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
@@ -93,7 +93,7 @@ TEST_P(StorageTest, OpenDropsDataOfMemberThatNeverJoined) {
   EXPECT_THAT(recovered->entries, IsEmpty());
 }
 
-TEST_P(StorageTest, KeepsTheLastWrittenAttestations) {
+TEST_P(StorageTest, ReopenReturnsLastWrittenAttestationsOfPeers) {
   Enter(1);
   const raft::Attested first{.who = {"n2", 5}, .term = 3, .vote = {"n1", 7}};
   const raft::Attested second{
@@ -109,7 +109,7 @@ TEST_P(StorageTest, KeepsTheLastWrittenAttestations) {
   }
 }
 
-TEST_P(StorageTest, ForgetBatchErasesAllData) {
+TEST_P(StorageTest, BatchWithForgetFlagErasesAllDataAndStorageCanBeReused) {
   Enter(5);
   ASSERT_TRUE(Write(LastPiece(4, 1, 0, "abcd")).ok());
   raft::WriteBatch batch;
@@ -135,7 +135,7 @@ TEST_P(StorageTest, ForgetBatchErasesAllData) {
   EXPECT_EQ(ReadWholeSnapshot(*storage_, 2), "xy");
 }
 
-TEST_P(StorageTest, TruncatesBeforeItAppends) {
+TEST_P(StorageTest, BatchWithTruncationAndEntriesReplacesTheTailOfTheLog) {
   Enter(5);
   raft::WriteBatch batch;
   batch.truncate_from = 3;
@@ -146,7 +146,7 @@ TEST_P(StorageTest, TruncatesBeforeItAppends) {
   EXPECT_EQ(recovered->entries[2].term, 2u);
 }
 
-TEST_P(StorageTest, TrimKeepsLastTermStampAndConfiguration) {
+TEST_P(StorageTest, TrimKeepsTermStampAndConfigurationOfLastTrimmedEntry) {
   Enter(2);
   const auto configuration = ConfigurationOf("n1");
   raft::WriteBatch batch;
@@ -165,7 +165,7 @@ TEST_P(StorageTest, TrimKeepsLastTermStampAndConfiguration) {
   EXPECT_THAT(Indexes(*storage_->Read(5, 5, 100)), ElementsAre(5));
 }
 
-TEST_P(StorageTest, ReadKeepsByteLimitButReturnsAtLeastOneEntry) {
+TEST_P(StorageTest, ReadObeysByteLimitButReturnsAtLeastOneEntry) {
   Enter(4);
   EXPECT_THAT(Indexes(*storage_->Read(1, 4, 1000)), ElementsAre(1, 2, 3, 4));
   EXPECT_THAT(Indexes(*storage_->Read(2, 4, 5)), ElementsAre(2, 3));
@@ -173,7 +173,7 @@ TEST_P(StorageTest, ReadKeepsByteLimitButReturnsAtLeastOneEntry) {
   EXPECT_EQ(storage_->Read(2, 5, 1000).status().code(), absl::StatusCode::kOutOfRange);
 }
 
-TEST_P(StorageTest, PayloadsAreSharedNotCopied) {
+TEST_P(StorageTest, ReadReturnsWrittenPayloadWithoutCopy) {
   raft::WriteBatch batch;
   batch.entries.push_back(EntryAt(1, 1));
   const raft::Payload payload = batch.entries[0].payload;
@@ -223,7 +223,7 @@ TEST_P(StorageTest, SnapshotIsReadableOnlyOnceComplete) {
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(4, 5));
 }
 
-TEST_P(StorageTest, EarlierSnapshotStaysUntilNextIsComplete) {
+TEST_P(StorageTest, UnfinishedSnapshotLeavesEarlierOneReadableAndIsDroppedOnReopen) {
   Enter(5);
   ASSERT_TRUE(Write(LastPiece(2, 1, 0, "two")).ok());
   ASSERT_TRUE(Write(Piece(4, 0, "fo")).ok());
@@ -248,7 +248,7 @@ TEST_P(StorageTest, SnapshotBeyondTheLogReplacesTheLog) {
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(10));
 }
 
-TEST_P(StorageTest, RefusesSnapshotsWithGaps) {
+TEST_P(StorageTest, SnapshotWithGapBetweenChunksIsRefused) {
   Enter(5);
   ASSERT_TRUE(Write(Piece(3, 0, "abc")).ok());
   raft::WriteBatch gap = Piece(3, 4, "e");
@@ -257,7 +257,7 @@ TEST_P(StorageTest, RefusesSnapshotsWithGaps) {
   EXPECT_TRUE(absl::IsNotFound(storage_->ReadSnapshot(3, 0).status()));
 }
 
-TEST_P(StorageTest, KeepsEveryFieldOfAnEntry) {
+TEST_P(StorageTest, ReopenReturnsEveryFieldOfAnEntry) {
   raft::WriteBatch batch = Entering(0);
   raft::Entry first;
   first.index = 1;
@@ -289,7 +289,7 @@ TEST_P(StorageTest, KeepsEveryFieldOfAnEntry) {
   EXPECT_EQ(two.configuration, nullptr);
 }
 
-TEST_P(StorageTest, CallsDoneInTheOrderOfTheWrites) {
+TEST_P(StorageTest, CompletionCallbacksRunInTheOrderOfTheWrites) {
   Enter(0);
   std::vector<Index> done;
   for (Index index = 1; index <= 300; ++index) {
@@ -305,7 +305,7 @@ TEST_P(StorageTest, CallsDoneInTheOrderOfTheWrites) {
   EXPECT_TRUE(std::is_sorted(done.begin(), done.end()));
 }
 
-TEST_P(StorageTest, ASnapshotCanBeReadAsSoonAsItIsWritten) {
+TEST_P(StorageTest, SnapshotIsReadableBeforeItsWritesAreDurable) {
   Enter(5);
   std::vector<std::future<absl::Status>> done;
   const auto write = [&](raft::WriteBatch batch) {

@@ -82,14 +82,14 @@ TEST_F(SqliteDamageTest, C23_CorruptCommittedEntryIsReportedNotTruncated) {
     PutBytes(directory_ + kDatabase, bytes);
     for (int again = 0; again < 2; ++again)
       ExpectLoss(absl::StrCat("entry ", index, " of its log"));
-    EXPECT_EQ(BytesOf(directory_ + kDatabase), bytes) << "it was changed";
+    EXPECT_EQ(BytesOf(directory_ + kDatabase), bytes) << "opening changed the damaged file";
   }
   PutBytes(directory_ + kDatabase, intact);
   EXPECT_THAT(Indexes(Reopened()->entries), ElementsAre(1, 2, 3, 4, 5));
 }
 
 // C23: SQLite treats everything after a bad frame of its write-ahead log as an interrupted write.
-TEST_F(SqliteDamageTest, C23_CorruptWriteAheadLogIsNotMistakenForTornWrite) {
+TEST_F(SqliteDamageTest, C23_CorruptionInsideWriteAheadLogIsDataLossNotATornWrite) {
   std::vector<std::size_t> ends;
   {
     const std::unique_ptr<Storage> storage = Opened();
@@ -101,7 +101,8 @@ TEST_F(SqliteDamageTest, C23_CorruptWriteAheadLogIsNotMistakenForTornWrite) {
   }
   const std::string intact = BytesOf(directory_ + kLog);
   for (std::size_t i = 0; i < 5; ++i) {
-    // Corrupts a frame's header, its page, a transaction's last frame, and a whole transaction.
+    // Corrupts, in turn: the header of a write-ahead log frame, the frame's page, a transaction's
+    // last frame, and a whole transaction.
     for (const auto& [at, count] :
          std::vector<std::pair<std::size_t, std::size_t>>{{ends[i], 1},
                                                           {ends[i] + 9, 1},
@@ -113,7 +114,7 @@ TEST_F(SqliteDamageTest, C23_CorruptWriteAheadLogIsNotMistakenForTornWrite) {
       for (std::size_t j = at; j < at + count; ++j) bytes[j] ^= 0x55;
       PutBytes(directory_ + kLog, bytes);
       ExpectLoss("some of which were acknowledged");
-      ASSERT_EQ(BytesOf(directory_ + kLog), bytes) << "it was changed";
+      ASSERT_EQ(BytesOf(directory_ + kLog), bytes) << "opening changed the damaged file";
     }
   }
   // With a corrupted file header, SQLite would treat the write-ahead log as empty.
@@ -125,7 +126,7 @@ TEST_F(SqliteDamageTest, C23_CorruptWriteAheadLogIsNotMistakenForTornWrite) {
   EXPECT_EQ(Reopened()->entries.size(), 6u);
 }
 
-TEST_F(SqliteDamageTest, MissingDatabaseWithWriteAheadLogIsDataLoss) {
+TEST_F(SqliteDamageTest, MissingDatabaseFileBesideWriteAheadLogIsDataLoss) {
   Fill();
   const std::string log = BytesOf(directory_ + kLog);
   ASSERT_GT(log.size(), kPage);
@@ -137,7 +138,7 @@ TEST_F(SqliteDamageTest, MissingDatabaseWithWriteAheadLogIsDataLoss) {
   }
 }
 
-TEST_F(SqliteDamageTest, MissingOrMovedRowsAreDataLoss) {
+TEST_F(SqliteDamageTest, DeletedOrAlteredRowsAndTablesAreReportedAsDataLoss) {
   Fill();
   Settle();
   CopyDirectory(directory_, scratch_ / "intact");
@@ -165,8 +166,9 @@ TEST_F(SqliteDamageTest, MissingOrMovedRowsAreDataLoss) {
   }
 }
 
-// Simulates a disk that lost the last write to the page of the head row.
-TEST_F(SqliteDamageTest, OutdatedHeadRowIsDataLoss) {
+// Restores an old copy of the head row, which records where the log ends. This simulates a disk
+// that lost the last write to that row.
+TEST_F(SqliteDamageTest, OutdatedMetadataRowIsReportedAsDataLoss) {
   Fill();
   Settle();
   std::string record;
@@ -196,7 +198,7 @@ TEST_F(SqliteDamageTest, ReadingCorruptSnapshotPieceFails) {
   EXPECT_EQ(**storage->ReadSnapshot(5, 5001), "nd");
 }
 
-// ---- Every byte
+// ---- Flipped bits throughout a file
 
 struct Outcome {
   std::size_t harmless = 0;
@@ -204,15 +206,16 @@ struct Outcome {
   std::size_t reported = 0;
 };
 
-// Flips bytes of `file`, one at a time, and opens the database. It must report an error or contain
-// `held`. If the byte is in the last transaction, which starts at `last_begin`, it may contain
-// `before` instead.
+// Flips bits of `file`, one at a time, and opens the database after each flip. Opening must fail,
+// or give the content `held`. A flip in the last transaction, which starts at offset `last_begin`,
+// may also give the previous content, `before`.
 Outcome FlipBytes(const std::string& directory, const std::string& file, std::size_t stride,
                   const std::string& held, const std::string& before, std::size_t last_begin) {
   Outcome outcome;
   const std::string intact = BytesOf(file);
   std::string bytes = intact;
-  // Flips every byte of the file's header, and every fifth byte at the start of each page.
+  // Covers each of the file's first 128 bytes, every fifth of each page's first 128, and one in
+  // `stride` elsewhere.
   const auto step = [&](std::size_t at) { return at < 128 ? 1 : at % kPage < 128 ? 5 : stride; };
   for (std::size_t at = 0; at < bytes.size(); at += step(at)) {
     for (const char flip : {'\x01', '\x80'}) {
@@ -238,7 +241,7 @@ Outcome FlipBytes(const std::string& directory, const std::string& file, std::si
   return outcome;
 }
 
-// Only one byte in this many is flipped, because each flip costs a whole start.
+// Only one byte in this many is flipped, because each flip opens and checks the whole database.
 constexpr std::size_t kStride = testing::kSanitized ? 487 : 61;
 
 TEST_F(SqliteDamageTest, FlippedDatabaseByteIsHarmlessOrReported) {
@@ -251,7 +254,7 @@ TEST_F(SqliteDamageTest, FlippedDatabaseByteIsHarmlessOrReported) {
   EXPECT_EQ(*ReadContent(directory_), held);
 }
 
-TEST_F(SqliteDamageTest, FlippedLogByteIsReportedOrLosesOnlyLastTransaction) {
+TEST_F(SqliteDamageTest, FlippedWriteAheadLogByteIsReportedOrLosesAtMostLastTransaction) {
   Fill();
   Settle();
   const std::unique_ptr<Storage> storage = Opened();

@@ -52,7 +52,7 @@ void ExpectHeadBytes(const Head& head, const std::string& text) {
   EXPECT_EQ(EncodeHead(*decoded), record);
 }
 
-TEST(SqliteFormatTest, EntryHasProtobufsBytes) {
+TEST(SqliteFormatTest, EncodedEntryEqualsProtobufSerialization) {
   raft::Entry entry;
   entry.kind = {};
   ExpectEntryBytes(entry, "");
@@ -67,7 +67,7 @@ TEST(SqliteFormatTest, EntryHasProtobufsBytes) {
                                        "' configuration ", kConfigurationText));
 }
 
-TEST(SqliteFormatTest, HeadHasProtobufsBytes) {
+TEST(SqliteFormatTest, EncodedHeadRowEqualsProtobufSerialization) {
   Head head;
   head.transaction = 1;
   head.trimmed_digest.fill('t');
@@ -110,7 +110,7 @@ TEST(SqliteFormatTest, HeadHasProtobufsBytes) {
                          kConfigurationText, "}"));
 }
 
-TEST(SqliteFormatTest, ConfigurationTooLargeForAFrameIsStillReadFromDisk) {
+TEST(SqliteFormatTest, ConfigurationTooLargeForNetworkMessageIsStillDecoded) {
   const std::string address(100'000, 'a');
   raft::Entry entry;
   entry.configuration =

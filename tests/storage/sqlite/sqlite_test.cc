@@ -28,7 +28,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
-TEST_F(SqliteTest, NewStorageObjectRecoversAllWrites) {
+TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction) {
   {
     const std::unique_ptr<Storage> storage = Opened();
     EXPECT_TRUE(storage->durable());
@@ -114,7 +114,7 @@ TEST_F(SqliteTest, ErrorNamesDirectoryThatCannotBeCreated) {
   EXPECT_TRUE(absl::IsInvalidArgument(Reopened("").status()));
 }
 
-TEST_F(SqliteTest, ANewerFormatIsRefused) {
+TEST_F(SqliteTest, DatabaseInNewerFormatIsRefused) {
   ASSERT_TRUE(WriteTo(*Opened(), Entering(1)).ok());
   {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
@@ -125,7 +125,7 @@ TEST_F(SqliteTest, ANewerFormatIsRefused) {
   EXPECT_THAT(std::string(status.message()), HasSubstr("start the member with that version"));
 }
 
-TEST_F(SqliteTest, AnotherProgramsDatabaseIsLeftAlone) {
+TEST_F(SqliteTest, DatabaseOfAnotherProgramIsRefusedAndLeftUnchanged) {
   ASSERT_EQ(mkdir(directory_.c_str(), 0700), 0);
   {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, true);
@@ -159,8 +159,8 @@ class FileLimit {
   sighandler_t former_handler_;
 };
 
-// C22: all later writes fail too, even if the disk would accept them.
-TEST_F(SqliteTest, C22_AFailedWriteIsFinal) {
+// C22: after one failed write all later writes fail too, even if the disk would accept them.
+TEST_F(SqliteTest, C22_FailedWriteMakesAllLaterWritesFailUntilReopen) {
   {
     const std::unique_ptr<Storage> storage = Opened();
     ASSERT_TRUE(WriteTo(*storage, Entering(1)).ok());
@@ -180,7 +180,7 @@ TEST_F(SqliteTest, C22_AFailedWriteIsFinal) {
   EXPECT_TRUE(WriteTo(*storage, Append({EntryAt(2, 1)})).ok());
 }
 
-TEST_F(SqliteTest, AFullDiskIsNoticedBeforeAMemberServes) {
+TEST_F(SqliteTest, OpenFailsOnFullDiskAndLosesNothing) {
   ASSERT_TRUE(WriteTo(*Opened(), Entering(1)).ok());
   {
     const FileLimit limit(1);
@@ -260,7 +260,8 @@ TEST_F(SqliteTest, SigkillLosesNothingThatWasAcknowledged) {
   }
 }
 
-// Copies the files between two transactions, while further writes are queued.
+// Copies the files in each write's callback, so between two transactions, while further writes are
+// queued.
 TEST_F(SqliteTest, CopyTakenDuringWritesHasAllAcknowledgedEntries) {
   constexpr Index kEntries = 40;
   {
@@ -280,8 +281,8 @@ TEST_F(SqliteTest, CopyTakenDuringWritesHasAllAcknowledgedEntries) {
   }
 }
 
-// The write-ahead log ends at many places within its last transaction. That transaction is dropped,
-// and the earlier ones are intact.
+// Cuts the write-ahead log at many offsets within a transaction. That transaction must be dropped,
+// and the earlier ones must be intact.
 TEST_F(SqliteTest, TornLastTransactionIsDropped) {
   std::vector<std::size_t> ends;
   std::vector<std::string> held;
@@ -299,7 +300,7 @@ TEST_F(SqliteTest, TornLastTransactionIsDropped) {
     for (std::size_t end = ends[i]; end < ends[i + 1]; end += 397) {
       PutBytes(scratch_ / "copy" + kLog, log.substr(0, end));
       ASSERT_EQ(*ReadContent(scratch_ / "copy"), held[i]) << end;
-      // An unwritten sector, followed by written ones.
+      // Simulates a sector that never reached the disk, although later sectors did.
       std::string hole = log.substr(0, ends[i + 1]);
       for (std::size_t at = end; at < std::min(end + 512, hole.size()); ++at) hole[at] = 0;
       PutBytes(scratch_ / "copy" + kLog, hole);

@@ -15,7 +15,7 @@
 
 namespace tenure::sqlite {
 
-struct Vfs;  // the interface to SQLite
+struct Vfs;  // the disk as SQLite sees it, see virtual_vfs.h
 
 // Deterministic, even if the process uses SQLite for other things. Not thread-safe.
 class VirtualFiles {
@@ -28,7 +28,7 @@ class VirtualFiles {
   // The directory for Database::Open. It must not outlive this object.
   std::unique_ptr<Directory> Hold();
 
-  // ---- While a process runs
+  // ---- Faults to inject while a database is open
   void FailNextWrite() { fail_write_ = true; }
   void FailNextSync() { fail_sync_ = true; }
   void FailNothing() { fail_write_ = fail_sync_ = false; }

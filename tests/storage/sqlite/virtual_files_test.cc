@@ -63,7 +63,7 @@ TEST(VirtualFileTest, UnsyncedSectorIsOldOrNewAfterPowerLoss) {
   EXPECT_TRUE(torn);
 }
 
-TEST(VirtualFileTest, DataOfFailedSyncIsReadableUntilPowerLoss) {
+TEST(VirtualFileTest, DataOfFailedSyncIsReadableButPartlyGoneAfterPowerLoss) {
   raft::Prng random(1);
   VirtualFile file;
   WriteAll(file, 0, Sectors('a', 20));
@@ -140,7 +140,7 @@ class VirtualFilesTest : public ::testing::Test {
   std::unique_ptr<Database> database_;
 };
 
-TEST_F(VirtualFilesTest, APowerLossLosesNothingThatWasSynced) {
+TEST_F(VirtualFilesTest, PowerLossLosesNothingThatWasSynced) {
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Fill(seed, 5));
     const std::string held = Text(image_);
@@ -175,7 +175,7 @@ TEST_F(VirtualFilesTest, TransactionIsAtomicAtEveryPointOfPowerLoss) {
 }
 
 // Covers both the first start and a start that checkpoints a write-ahead log.
-TEST_F(VirtualFilesTest, PowerLossAtEveryPointOfAStartIsHarmless) {
+TEST_F(VirtualFilesTest, PowerLossAtEveryPointOfOpeningLosesNothing) {
   for (const bool used : {false, true}) {
     bool whole = false;
     for (std::uint64_t steps = 0; !whole; ++steps) {
@@ -199,7 +199,7 @@ TEST_F(VirtualFilesTest, PowerLossAtEveryPointOfAStartIsHarmless) {
   }
 }
 
-TEST_F(VirtualFilesTest, CorruptionIsReportedHarmlessOrLosesLastTransaction) {
+TEST_F(VirtualFilesTest, RandomCorruptionIsReportedOrLosesAtMostLastTransaction) {
   int reported = 0;
   int harmless = 0;
   int last_lost = 0;
@@ -229,7 +229,7 @@ TEST_F(VirtualFilesTest, CorruptionIsReportedHarmlessOrLosesLastTransaction) {
   EXPECT_GT(last_lost, 5);
 }
 
-TEST_F(VirtualFilesTest, AFullDiskIsAnErrorUntilThereIsRoom) {
+TEST_F(VirtualFilesTest, FullDiskFailsWriteAndOpenUntilThereIsRoom) {
   ASSERT_NO_FATAL_FAILURE(Fill(1, 5));
   const std::string held = Text(image_);
   files_->set_full(true);
@@ -248,8 +248,8 @@ TEST_F(VirtualFilesTest, AFullDiskIsAnErrorUntilThereIsRoom) {
   EXPECT_TRUE(Write(Append({EntryAt(6, 1)})).ok());
 }
 
-// C22: after a failed sync, the data is only in the system's memory. The next process reads it and
-// builds on it. Then the power fails.
+// C22: after a failed sync, the data may be only in the page cache. The next process reads that
+// data and appends to it. Both entries must survive a later power loss.
 TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Fill(seed, 5));
@@ -260,7 +260,7 @@ TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
     Kill(false);
     ASSERT_TRUE(Open().ok());
     const std::string found = Text(image_);
-    ASSERT_EQ(Indexes(*image_.Read(6, 6, 100)).size(), 1u) << "it is all in memory";
+    ASSERT_EQ(Indexes(*image_.Read(6, 6, 100)).size(), 1u) << "the page cache still has entry 6";
     ASSERT_TRUE(Write(Append({EntryAt(7, 2)})).ok());
     const std::string next = Text(image_);
     Kill(true);
@@ -269,7 +269,7 @@ TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
   }
 }
 
-TEST_F(VirtualFilesTest, RestoredCopyHasTheOlderContent) {
+TEST_F(VirtualFilesTest, RestoringCopyOfSimulatedDiskBringsBackOlderContent) {
   ASSERT_NO_FATAL_FAILURE(Fill(1, 5));
   const std::string held = Text(image_);
   const VirtualFiles::Copied copied = files_->Copy();

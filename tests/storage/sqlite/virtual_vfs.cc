@@ -194,7 +194,7 @@ struct Vfs::Calls {
   static int FileControl(sqlite3_file* /*file*/, int /*what*/, void* /*value*/) {
     return SQLITE_NOTFOUND;
   }
-  // As on Unix.
+  // The same values that SQLite's Unix VFS reports.
   static int SectorSize(sqlite3_file* /*file*/) { return 4096; }
   static int Characteristics(sqlite3_file* /*file*/) { return SQLITE_IOCAP_POWERSAFE_OVERWRITE; }
   static int Randomness(sqlite3_vfs* /*vfs*/, int count, char* to) {
