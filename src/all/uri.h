@@ -13,7 +13,7 @@ namespace tenure {
 
 struct ClusterUri {
   std::vector<std::string> endpoints;  // not checked yet
-  grpc::ConnectOptions options;        // only the TLS and token options are set
+  grpc::ConnectOptions options;        // only the URI's settings: TLS, token file and cluster id
 };
 
 // Parses the text after "tenure://": "h1:p1,h2:p2?tls_cert=FILE&...".

@@ -13,7 +13,8 @@ namespace {
 // The time between parallel attempts: the Connection Attempt Delay of RFC 8305, section 5.
 constexpr absl::Duration kAttemptDelay = absl::Milliseconds(250);
 constexpr int kAttemptsPerAddressMax = 4;
-// An attempt that fails after this time may have run into a time limit.
+// A connection attempt that fails after this long may have timed out, so later attempts get longer
+// timeouts.
 constexpr absl::Duration kSlowAttempt = absl::Seconds(1);
 constexpr int kTimeoutFactorMax = 16;
 
@@ -101,7 +102,8 @@ void ClusterLink::Search(std::string address) {
   if (address.empty() && IsDue(address_, now)) address = address_;
   if (!address.empty()) StartAttempt(address);
   if (!client_limit_error_.ok()) return SearchAfter(kClientLimitBackoffMax);
-  // Members' own addresses are unlikely to answer a client that forwards. They must not delay it.
+  // A client that forwards probably cannot reach the members' own addresses. So after an attempt to
+  // one of them, the next attempt starts sooner.
   const bool unlikely = forward_ && cluster_.IsMemberAddress(address);
   SearchAfter(unlikely ? options_.backoff_min : kAttemptDelay);
 }
@@ -252,7 +254,7 @@ void ClusterLink::Reconnect(const absl::Status& why) {
 void ClusterLink::Disconnect(bool none_ran) {
   current_.reset();
   silent_ = false;
-  search_scheduled_ = true;  // keeps calls from callbacks from starting a search; the caller does
+  search_scheduled_ = true;  // callbacks must not start a search; the caller will
   user_.OnDisconnected(none_ran);
 }
 
@@ -338,7 +340,8 @@ void ClusterLink::SetLeader(const std::string& address) {
   probe_at_ = loop_->Now();
 }
 
-// The leader may be one of the endpoints, under a different address than the members use for it.
+// True if enough attempts have gone to other addresses than the leader's. Forwarding waits for
+// this, because an endpoint may reach the leader under another address.
 bool ClusterLink::AllEndpointsTried() const {
   const std::vector<std::string>& endpoints = cluster_.endpoints();
   const auto others = std::count_if(endpoints.begin(), endpoints.end(),

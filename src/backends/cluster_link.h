@@ -107,7 +107,7 @@ class ClusterLink final : private MemberConnection::Owner {
   // ---- The connection in use
   MemberConnection& current() {
     RequireOnLoop(*loop_);
-    Require(connected(), "a request is sent on a connection");
+    Require(connected(), "a connection exists when a request is sent");
     return *current_;
   }
   void Use(ConnectionPtr connection);
@@ -141,12 +141,12 @@ class ClusterLink final : private MemberConnection::Owner {
   bool tries_members_ = false;
 
   ConnectionPtr current_;
-  bool silent_ = false;           // an answer on current_ is overdue by silence_max
-  absl::Duration silence_limit_;  // then current_ is replaced even if the leader is the same
+  bool silent_ = false;           // current_ has been silent for silence_max
+  absl::Duration silence_limit_;  // after this much silence, any new connection replaces it
   Instant silence_limit_set_;
 
   std::string leader_;                               // the leader's address, as members name it
-  std::optional<Instant> leader_unreachable_since_;  // since when the leader has been unreachable
+  std::optional<Instant> leader_unreachable_since_;  // empty while no problem is known
   std::size_t tried_ = 0;                            // attempts to other addresses since then
   bool follows_hint_ = false;                        // the last hint was followed without backoff
   bool forward_ = false;

@@ -12,8 +12,8 @@
 namespace tenure::backends {
 namespace {
 
-// One server behind a load balancer may belong to a foreign cluster. Within this time, one of the
-// client's many attempts reaches another server.
+// How long a new cluster id must persist at a possible load balancer. One server behind it may
+// belong to a foreign cluster, but within this time some attempt reaches another server.
 constexpr absl::Duration kIndirectConfirmTime = absl::Seconds(5);
 // One server behind a load balancer may refuse the client. This many refusals in a row show that
 // the others do too.
@@ -110,9 +110,9 @@ bool KnownCluster::Continues(const ClusterView& view) const {
                      [&](const raft::Ancestor& ancestor) { return is_own(ancestor.cluster); });
 }
 
-// True if the foreign cluster in `view` is the client's own, started again after it lost all data.
-// Such a cluster cannot prove its past. But it has the earlier members' names, and it answers at
-// their addresses.
+// True if the foreign cluster in `view` seems to be the client's own, started again after it lost
+// all data. Its id is new then. So the evidence is that it has most of the earlier members' names,
+// and answers at their addresses.
 bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) const {
   const std::set<std::string> names = NamesOf(members_);
   const std::set<std::string> new_names = NamesOf(view.members);
@@ -157,8 +157,8 @@ void KnownCluster::Learn(const ClusterView& view) {
   if (view.cluster.empty() || view.members.empty()) return;
   const bool same_cluster = view.cluster == id_;
   if (!same_cluster || !view.leader.empty()) answers_.clear();
-  // Ignores an older member list from a follower, which may lag. A leader's list always counts,
-  // because the leader may have overwritten the entry with the newer one.
+  // Ignores an older member list from a follower, which may lag. A leader's list counts even if it
+  // is older, because the newer one may have been uncommitted and overwritten.
   if (same_cluster && !view.leads() && view.members_index < members_index_) return;
   id_ = view.cluster;
   members_ = view.members;

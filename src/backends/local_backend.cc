@@ -18,8 +18,8 @@ constexpr absl::string_view kName = "local";
 // A callback often starts the next call, so callbacks nest. At this depth the next callback is
 // posted to the Loop, which bounds the stack.
 constexpr int kNestedMax = 32;
-// A coroutine continues after an answer without nesting. So the Loop's thread, and a thread that
-// delivers events, also count their answers in a row. They post the answers beyond this number.
+// A coroutine can make endless calls without nesting. So the Loop's thread, and a thread that
+// delivers events, run at most this many answers in a row inline. The next answer is posted.
 constexpr int kAnswersInARowMax = 32;
 
 absl::Status ShutDown() { return absl::CancelledError("this backend was shut down"); }

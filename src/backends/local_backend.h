@@ -27,8 +27,8 @@ namespace tenure::backends {
 // Cluster time follows docs/architecture.md, with a single writer that commits at once. Each entry
 // advances it by the elapsed time (the smaller of the host's two clocks), but by at most
 // kTurnMaxNs. While a deadline is pending, an empty entry follows every kTickNs, so a running
-// process loses no time. If the process or host is suspended for an hour, leases hardly age. So the
-// state machine expires no session at once, and renewals come first.
+// process loses no time. If the process or host is suspended for an hour, cluster time advances by
+// only kTurnMaxNs. So sessions can renew afterwards instead of all expiring.
 //
 // Answers and events run users' callbacks, which may start further calls endlessly. To keep such a
 // chain from occupying a thread, the backend posts the next answer or event to the Loop after a
@@ -88,7 +88,7 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
   ClusterStatus Status(const MutexLock& lock) const;
 
   void OnTick();
-  // Calls `done` now, or posts that call. `result` is a Reply or a Status. `lock` is released.
+  // Calls `done` now, or posts that call. `result` is a Reply or a Status. `lock` must be unlocked.
   template <typename Result>
   void Answer(const MutexLock& lock, Done&& done, Result&& result) noexcept;
   // Hands queued events to their sinks, in order, one thread at a time. Releases `lock`.

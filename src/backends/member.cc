@@ -199,7 +199,7 @@ class MemberImpl final : public Member {
     }
     const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
     if (reply.ok() && reply->code == ReplyCode::kOk) return absl::OkStatus();
-    if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();  // an older leader
+    if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();  // leader lacks kLeave
     const std::string late =
         absl::StrCat("the other members did not receive it within ",
                      absl::FormatDuration(std::max(limit, absl::ZeroDuration())));
@@ -247,7 +247,7 @@ class MemberImpl final : public Member {
 
   Loop& loop() const { return shared_->transport->loop(); }
   bool InForkedChild() const { return shared_->InForkedChild(); }
-  // Not OK in a forked child, and on the Loop's thread.
+  // Returns an error in a forked child or on the Loop's thread, where a call must not block.
   absl::Status CheckMayBlock() const {
     absl::Status refusal = client_internal::HandleRefusal(shared_->sessions.get());
     return refusal.ok() && HasThread(loop()) ? client_internal::MayBlock(loop()) : refusal;

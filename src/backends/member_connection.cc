@@ -12,7 +12,8 @@ namespace tenure::backends {
 namespace {
 
 constexpr absl::Duration kGreetingTimeout = absl::Seconds(5);
-// Fewer bytes than this may be keep-alive frames, which a stuck member's libraries still send.
+// Only this many received bytes count as a sign of life. Fewer may be HTTP/2 keep-alive frames,
+// which even a stuck member sends.
 constexpr std::uint64_t kSignOfLifeBytes = 1024;
 
 // Null if the member refused the status request.

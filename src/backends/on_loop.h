@@ -49,7 +49,7 @@ T Await(Loop& loop, T otherwise, Start start) {
 // Runs and destroys `work` on a short-lived thread. Call it on `loop`, which `work` must keep
 // alive. While the system refuses the thread, the Loop keeps running and tries again.
 inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
-  Require(loop.OnLoop(), "work is moved off the Loop on the Loop");
+  Require(loop.OnLoop(), "RunOffLoop is called on the Loop");
   constexpr absl::Duration kBetweenTries = absl::Milliseconds(100);
   struct Task {
     absl::AnyInvocable<void() &&> work;

@@ -17,7 +17,7 @@ struct CallState {
   bool outlives_session = false;  // the command's effect remains after its session ends
   bool renews = false;            // a renewal, which overtakes queued calls
   bool retry = true;
-  bool settles = false;     // see CallOptions
+  bool settles = false;     // Backend::Settle() waits for this call
   bool insist = false;      // resent even if the cluster reports overload
   bool queued = false;      // waits because too many calls are in flight
   bool in_flight = false;   // sent on the present link, not answered

@@ -26,9 +26,9 @@ constexpr std::size_t kBatchRequestsMax = 256;
 constexpr std::size_t kInFlightMax = 8192;
 constexpr std::size_t kInFlightBytesMax = 4 << 20;
 
-// A client sends its batch once it holds half of all unanswered requests. Batching pays because a
-// frame costs each process the same, whatever its size. With two frames in flight, no request waits
-// for a whole round trip.
+// A client sends its batch once the batch holds half of all unanswered requests. Batching pays
+// because a network message costs about the same, whatever its size. With two messages in flight,
+// no request is held back for a whole round trip.
 constexpr std::size_t kFramesUnderWay = 2;
 
 // The longest delay of a batch: far above a local round trip, and small against a distant one.
@@ -62,7 +62,7 @@ absl::StatusOr<Reply> AnswerTo(const PendingCall& call, const ClientReply& reply
       answer->code == ReplyCode::kSessionEnded) {
     answer = absl::UnknownError(answer->message);
   }
-  return answer;  // the only return, so that nothing is moved
+  return answer;  // a single return statement lets the compiler elide the move
 }
 
 }  // namespace
@@ -77,7 +77,8 @@ void ReplicatedEngine::Start(PendingPtr call) {
   if (stopped_ || draining_) {
     refused = ClosedStatus(*call);
   } else if (calls_.size() >= options_.calls_max && !call->request.reserved) {
-    // Reserved calls, such as releases, are exempt: earlier grants bound their number.
+    // Reserved calls, such as releases, are exempt from the limit: earlier grants bound their
+    // number.
     refused = WithRetryAfter(absl::ResourceExhaustedError(absl::StrCat(
                                  options_.calls_max, " calls are under way; try again later")),
                              kOverloadRetryAfter);
@@ -139,7 +140,8 @@ bool ReplicatedEngine::HasUnrepeatableRequest() {
   return found;
 }
 
-// Listens go first, because a member at its client limit admits clients by their sessions.
+// Sends the listen requests first. They name the client's sessions, and a member at its client
+// limit still admits clients that have sessions.
 void ReplicatedEngine::OnConnected() {
   for (auto& [session, listener] : listeners_) SendListen(session, &listener);
   ForEachCall([this](PendingCall& call) {
@@ -301,7 +303,7 @@ void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
 
 void ReplicatedEngine::OnFinished(PendingPtr call) {
   if (call->settles) {
-    Require(settling_ > 0, "each call that settles is counted");
+    Require(settling_ > 0, "each call that Settle() waits for is counted");
     if (--settling_ == 0 && !settled_.empty()) {
       for (auto& settled : std::exchange(settled_, {})) callbacks_.Add(*loop_, std::move(settled));
     }
@@ -343,7 +345,8 @@ void ReplicatedEngine::Stop() {
   listen_requests_.clear();
   unsent_ = 0;
   callbacks_.RunAll();
-  // Before the calls end, so that a wait that is in flight ends with kCancelled too.
+  // Notifies the listeners before it fails the calls. Otherwise a wait for a lock whose request is
+  // in flight would end with kUnknown instead of kCancelled.
   for (const auto& [session, listener] : std::exchange(listeners_, {})) listener.sink->OnShutdown();
   ForEachCall([this](const PendingCall& call) { Finish(call, ClosedStatus(call)); });
   if (drained_) std::exchange(drained_, nullptr)();
@@ -446,7 +449,7 @@ void ReplicatedEngine::ClearInFlight(PendingCall& call) {
 }
 
 void ReplicatedEngine::SendCall(PendingCall& call) {
-  Require(!call.in_flight && !call.queued, "a call is under way once at a time");
+  Require(!call.in_flight && !call.queued, "a call to send is neither in flight nor queued");
   if (!AwaitsAnswer()) cluster_.StartWaiting();
   call.in_flight = true;
   ++in_flight_;

@@ -31,8 +31,8 @@ constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;  // in ids o
 // shared_ptr, because a callback may destroy the owning backend.
 //
 // Calls are sent in order, and only a limited number are in flight. The others are queued here,
-// where a renewal can overtake them. That is safe: a renewal has no sequence, and acknowledges only
-// commands that are answered or will not be sent again.
+// where a renewal can overtake them. That is safe: a renewal has no sequence number, and
+// acknowledges only commands that are answered or will not be sent again.
 class ReplicatedEngine final : private ClusterLink::User,
                                public std::enable_shared_from_this<ReplicatedEngine> {
  public:

@@ -8,7 +8,8 @@
 namespace tenure {
 
 // Like `object = {}`, but needs no temporary and frees the memory of strings. All members of T need
-// initialisers. `object` must not be a base-class subobject.
+// default initialisers, because T is not zero-initialised. `object` must not be a base-class
+// subobject.
 template <typename T>
 void Renew(T& object) noexcept {
   std::destroy_at(&object);

@@ -11,7 +11,7 @@ namespace tenure {
 // the Loop may destroy the Loop's owner.
 class ThreadlessLoop : public Loop {};
 
-// Costs some nanoseconds.
+// False for a ThreadlessLoop. The check is a dynamic_cast, which costs some nanoseconds.
 inline bool HasThread(const Loop& loop) {
   return dynamic_cast<const ThreadlessLoop*>(&loop) == nullptr;
 }

@@ -32,7 +32,7 @@ class TurnBudget {
   }
 
  private:
-  // Most steps have fewer pieces than this, and so read no clock.
+  // The clock is read once per this many pieces. Most steps have fewer, and so never read it.
   static constexpr int kPiecesPerClockRead = 4;
 
   Loop& loop_;

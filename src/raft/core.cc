@@ -14,7 +14,7 @@
 namespace tenure::raft {
 namespace {
 
-// Trimming needs a write, so fewer entries than this are not worth it.
+// Trimming needs a write, so it waits until it frees this many entries or this many bytes.
 constexpr Index kTrimEntries = 256;
 constexpr std::size_t kTrimBytes = 64 << 10;
 
@@ -142,10 +142,10 @@ void Core::Impl::On(const Timer& timer) {
   }
 }
 
-// Accepts a leader's cluster time only if this log ends with an entry of that leader. The log is
-// then a prefix of the leader's, so the leader's time continues from this log's stamps. Another
-// leader's time may include an hour that passed before an entry of this log was written. It would
-// end a lease that this entry granted too early.
+// Accepts a leader's cluster time only if this log ends with an entry of that leader's term. The
+// log is then a prefix of that leader's log, so the time continues from this log's stamps. Any
+// other leader's cluster time may be far ahead of these stamps. Adopting it would end the leases
+// that this log's entries granted too early.
 void Core::Impl::OnLeaderTime(Term term, std::int64_t time_ns) {
   if (time_ns == 0 || term != log_.last_term()) return;
   time_ns_ = time_term_ == term ? std::max(time_ns_, time_ns) : time_ns;
@@ -205,7 +205,7 @@ void Core::Impl::CommitThrough(Index index) {
 void Core::Impl::TrimLog(Index through) {
   through = std::min({through, applied_, commit_});
   if (!options_.trim_without_snapshot) through = std::min(through, snapshot_.index);
-  // The log must continue where the snapshot ends.
+  // Keeps the entries after the snapshot that is being written, so that no gap follows it.
   if (making_.index != 0) through = std::min(through, making_.index);
   if (through <= log_.trimmed_through()) return;
   if (through - log_.trimmed_through() < kTrimEntries && log_.BytesThrough(through) < kTrimBytes) {

@@ -23,13 +23,14 @@ namespace tenure::raft {
 
 struct Options {
   MemberId self;
-  std::uint64_t seed = 0;  // of the core's only randomness: election timeouts
-  // The number of this process among all processes of this incarnation. Never 0.
+  std::uint64_t seed = 0;  // for the random election timeouts
+  // Distinguishes this run of the member from its earlier runs with the same incarnation. Never 0.
   std::uint64_t process = 1;
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
-  // Each election timeout is a new random value from [min, max). Leader stickiness and check-quorum
-  // last exactly the minimum (section 6.2). So no random value may equal the minimum (etcd#10483).
+  // Each election timeout is a new random value between min and max. Leader stickiness and
+  // check-quorum last exactly the minimum (section 6.2). A timeout equal to the minimum would race
+  // with them, so it is always greater (etcd#10483).
   absl::Duration election_timeout_min = absl::Milliseconds(300);
   absl::Duration election_timeout_max = absl::Milliseconds(600);
 
@@ -42,7 +43,7 @@ struct Options {
   std::size_t append_bytes_max = 1 << 20;
   std::size_t inflight_appends_max = 64;
   std::size_t inflight_bytes_max = 8 << 20;
-  // Reads that wait for a round of acknowledgements. More are refused.
+  // The limit on reads that wait for a round of acknowledgements. Further reads are refused.
   std::size_t pending_reads_max = 65536;
 
   // Whether the log may be trimmed without a snapshot, up to what every member has applied. True if
@@ -60,16 +61,16 @@ struct Options {
 // The state that a member starts with: loaded from its storage, or that of a first start.
 struct Initial {
   HardState hard_state;
-  Index trimmed_through = 0;  // entries up to here are gone from the log...
-  Term trimmed_term = 0;      // ...the last of which had this term and stamp
+  Index trimmed_through = 0;  // the last entry that was trimmed from the log
+  Term trimmed_term = 0;      // its term; the next field is its stamp
   std::int64_t trimmed_stamp_ns = 0;
   std::shared_ptr<const Configuration> trimmed_configuration;  // in force at trimmed_through
   std::vector<Entry> entries;  // contiguous from trimmed_through + 1
   Index applied = 0;           // the last entry in the state machine; 0: none
   SnapshotInfo snapshot;       // the stored snapshot, durable and complete
   // The first moment at which this member may vote or pre-vote. It is one maximum election timeout
-  // after the start. Before the restart, the member may have promised a leader to elect no other.
-  // Instant{} in the first election of a cluster.
+  // after a restart, because the member may have promised a leader to elect no other for that long.
+  // Instant{} (no delay) in the first election of a cluster.
   Instant may_vote_from;
   // Do not vote or campaign until AllowVotes, because the storage may have lost recent writes.
   bool votes_withheld = false;
@@ -109,7 +110,8 @@ struct Applied {
   Index through = 0;
 };
 // Output::deadline has come. Harmless at any other time. `time_ns` is the leader's cluster time,
-// which heartbeats carry so that the next leader continues from there. 0: no deadline is pending.
+// which heartbeats carry so that the next leader continues from there. It is 0 if the state machine
+// has no deadline, such as a lease's end.
 struct Timer {
   std::int64_t time_ns = 0;
 };
@@ -125,9 +127,9 @@ struct Configure {
 struct AttestLost {
   MemberId who;
 };
-// `who` restarted from its storage and asks for its last reported state
+// `who` has restarted from its storage, and asks this member what it acknowledged before
 // (member/membership/attestations.h). Late votes and acknowledgements of its earlier process are
-// ignored, because the storage may have lost what they confirm.
+// ignored from now on, because the storage may have lost what they confirm.
 struct PeerRestarted {
   MemberId who;
 };
@@ -216,7 +218,7 @@ struct Output {
   std::optional<InstallPiece> install;     // before `committed`
   std::vector<Entry> committed;            // contiguous, each exactly once: apply in order
   std::vector<ReadReady> reads_ready;
-  std::vector<ReadId> reads_refused;      // retry-safe: this member does not (or no longer) lead
+  std::vector<ReadId> reads_refused;      // retry-safe: not the leader, or too many reads
   std::optional<RoleChange> role_change;  // whenever role, term or known leader changed
   // For Propose and Configure: the index and term of the entry. Absent if this member does not lead
   // or is handing over. The entry is committed only if `committed` later contains this index *with
@@ -253,7 +255,7 @@ class Core {
   std::int64_t last_stamp_ns() const;  // of the last entry in this member's log
   Term TermAt(Index index) const;      // of that entry; 0: not in the log
   Index commit_index() const;
-  std::int64_t committed_stamp_ns() const;  // of the last committed entry (its value when trimmed)
+  std::int64_t committed_stamp_ns() const;  // of the last committed entry, even if trimmed
   // The first index of this leader's own term; reads wait for it. 0 unless leader.
   Index term_start_index() const;
   const Configuration& configuration() const;
@@ -264,7 +266,7 @@ class Core {
   bool short_handed() const;
   // True from a Follow until the new cluster's first entry or a snapshot has arrived.
   bool awaits_cluster() const;
-  // True if a newer incarnation reported this one as lost.
+  // True if a newer incarnation has reported `id` as lost.
   bool lost(const MemberId& id) const;
   // True while this leader hands over. It refuses proposals then.
   bool transferring() const;
@@ -305,7 +307,7 @@ class Core {
     Index applied = 0;
     bool active = false;
     std::uint32_t priority = 0;
-    bool snapshot = false;  // it receives a snapshot
+    bool snapshot = false;  // it is being sent a snapshot
     Instant contact;
     bool may_lead = false;  // its last answer said that it may campaign
   };

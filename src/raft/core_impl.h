@@ -79,8 +79,9 @@ class Core::Impl {
   void CommitThrough(Index index);
   // Drops the log up to `through`, if that is worth a write.
   void TrimLog(Index through);
-  // Sends when term and vote are durable, and the write `after` too if it is not 0. A member must
-  // not mention a term that it could forget (Ongaro's dissertation, section 3.8).
+  // Sends the message once term and vote are durable, and also the write `after` unless that is 0.
+  // A member must not mention a term that a crash could make it forget (Ongaro's dissertation,
+  // section 3.8).
   void Send(const MemberId& to, Message message, WriteId after = 0);
   void BecomeFollower(Term term, MemberId leader);
   void Finish();
@@ -114,7 +115,7 @@ class Core::Impl {
 
   // ---- timeouts.cc
 
-  // Records the time of a round trip to that peer.
+  // Records a round trip to that peer, and adapts the timeouts to it.
   void Measure(Peer& peer, std::int64_t round_trip_ns);
   std::int64_t BaseTimeoutMaxNs() const;
   // The shortest election timeout that suits such round trips.
@@ -254,11 +255,11 @@ class Core::Impl {
     Instant since;
   };
   std::optional<TimedEntry> timed_;
-  std::int64_t peer_write_ns_ = 0;  // until the fastest other voter has an entry on its disk
+  std::int64_t peer_write_ns_ = 0;  // time for an entry to reach the fastest other voter's disk
 
   SnapshotInfo making_;         // this member's own snapshot, while it is written
   WriteId snapshot_write_ = 0;  // the write that completes it; 0: none yet
-  SnapshotInfo incoming_;       // from the leader
+  SnapshotInfo incoming_;       // the snapshot being received from the leader
   std::uint64_t incoming_bytes_ = 0;
   Term incoming_term_ = 0;  // the term of the leader that sends incoming_
 
@@ -282,7 +283,7 @@ class Core::Impl {
     bool named = false;  // true if the caller chose the target
   };
   std::optional<Handover> transfer_;
-  std::uint64_t transfer_number_ = 0;  // of this term
+  std::uint64_t transfer_number_ = 0;  // the newest hand-over number of this term
   // TimeoutNow messages of this term that may still be obeyed.
   struct SentTimeoutNow {
     MemberId target;
@@ -290,7 +291,8 @@ class Core::Impl {
   };
   std::vector<SentTimeoutNow> open_timeout_nows_;
   // Back-off for hand-overs by priority: when this member last began one or was handed leadership,
-  // the last target, and how often that target failed. Kept across terms, as each attempt ends one.
+  // the last target, and how often that target failed. These fields outlast a term, because a
+  // failed hand-over may end the term.
   std::optional<Instant> preferred_at_;
   MemberId preferred_;
   int preferred_failures_ = 0;

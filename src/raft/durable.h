@@ -66,7 +66,7 @@ class Durable {
   };
   Index index_;
   WriteId write_ = 0;
-  std::deque<Write> under_way_;  // `last` never falls along it
+  std::deque<Write> under_way_;  // oldest first; `last` never decreases
 };
 
 }  // namespace tenure::raft

@@ -43,8 +43,8 @@ std::optional<std::int64_t> Core::Impl::UntilElection() const {
   return std::max<std::int64_t>({timeout, start, promise, 0});
 }
 
-// A member that the newest configuration leaves out can campaign until that configuration is
-// committed. It may be the only one with a log that the new voters accept (section 4.2.2).
+// A member that the newest configuration removes may campaign until that configuration is
+// committed. It may be the only member whose log is new enough to win the election (section 4.2.2).
 bool Core::Impl::MayCampaign() const {
   return !votes_withheld_ && !pending_follow_.has_value() &&
          (peers_.SelfVotes() || log_.NamesVoterSince(commit_, options_.self));
@@ -105,7 +105,7 @@ void Core::Impl::On(const MemberId& from, const VoteResponse& response) {
   const bool current = response.pre_vote
                            ? role_ == Role::kPreCandidate && response.request_term == term_ + 1
                            : role_ == Role::kCandidate && response.request_term == term_;
-  // A member may grant a pre-vote for the term that it is in already.
+  // A granted pre-vote counts even if the voter has already reached the requested term.
   const bool granted = response.granted && response.term <= response.request_term;
   if (response.term > term_ && !(granted && current)) {
     BecomeFollower(response.term, {});
@@ -115,7 +115,8 @@ void Core::Impl::On(const MemberId& from, const VoteResponse& response) {
   if (response.sent_ns > 0 && response.sent_ns < now_.boottime_ns()) {
     Measure(*peer, now_.boottime_ns() - response.sent_ns);
   }
-  // A leader's newest time reached a quorum, so one of the voters knows it.
+  // Adopts the previous leader's cluster time from the voter. If that time reached a quorum, at
+  // least one of the voters that elect this member knows it.
   OnLeaderTime(response.time_term, response.time_ns);
   peer->ballot = granted ? Ballot::kYes : Ballot::kNo;
   CountVotes();

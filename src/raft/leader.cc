@@ -22,10 +22,10 @@ void Core::Impl::BecomeLeader() {
   transfer_number_ = 0;
   open_timeout_nows_.clear();
   timed_.reset();
-  // A leader receives no snapshot.
+  // Drops a partly received snapshot, because a leader will never get the rest.
   incoming_ = {};
-  // The previous leader had a reason to hand over. So leadership is not handed back at once,
-  // whatever the priorities.
+  // If the previous leader handed over to this member, it had a reason. So this starts the back-off
+  // that delays a hand-over by priority.
   if (asked_to_lead_) preferred_at_ = now_;
   short_handed_ = peers_.ShortHanded();
   for (Peer& peer : peers_) {
@@ -79,7 +79,8 @@ Core::Lease Core::Impl::lease(Instant now) const {
   const auto shifted = [](Instant at, std::int64_t ns) {
     return Instant::FromReadings(at.boottime_ns() + ns, at.monotonic_raw_ns() + ns);
   };
-  // Promises differ in length. Each start is shifted so that the promise ends lease_ns_ later.
+  // The followers' promises differ in length. To compare them, each start is shifted to lease_ns_
+  // before the end of its promise.
   const Instant since = QuorumInstant([&](const Peer& p) {
     if (p.self) return now;
     if (p.progress.answered_round() == 0) return shifted(now, -2 * timeout_min_ns_);
@@ -102,7 +103,8 @@ void Core::Impl::SendHeartbeat(Peer& peer, bool repeat_chunk) {
   if (peer.progress.state() == raft::Progress::State::kSnapshot) {
     // Heartbeats repeat the chunk, in case it or its answer was lost. Rounds for reads do not.
     if (peer.progress.snapshot() != 0 && repeat_chunk) return SendChunk(peer);
-    // There is no snapshot to send yet. Every member agrees with an empty append after index 0.
+    // In a round for reads, or before a snapshot exists, sends an empty append after index 0, which
+    // every member accepts.
     return SendAppendAfter(peer, 0, {});
   }
   if (BehindLog(peer.progress.next())) return BeginSnapshot(peer);
@@ -170,7 +172,7 @@ void Core::Impl::Answered(Peer& peer, std::uint64_t round, std::int64_t promise_
 
 void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   Peer* peer = peers_.Find(from);
-  // An acknowledgement by an earlier incarnation does not count for the present one.
+  // Ignores answers from outside the configuration, such as from a peer's earlier incarnation.
   if (peer == nullptr || peer->self) return;
   if (response.term > term_) {
     BecomeFollower(response.term, {});
@@ -195,7 +197,7 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   });
   if (response.round <= progress.log_known_after()) return ServeReads();
   progress.Applied(response.applied);
-  progress.Matched(response.applied);  // applied entries are committed and durable there
+  progress.Matched(response.applied);  // applied entries are committed, so they match this log
   if (response.accepted) {
     progress.Matched(response.match_index);
     MeasureWrite(*peer);
@@ -272,8 +274,8 @@ Index Core::Impl::SnapshotTrim() const {
   Index through = snapshot_.index;
   for (const Peer& peer : peers_) {
     if (peer.self || now_.HolderElapsedNs(peer.progress.contact()) >= peer_timeout_ns_) continue;
-    // A member that answers and follows closely should not have to start over because of a few
-    // entries.
+    // Keeps the entries that an active, slightly lagging member still needs (up to one append's
+    // worth), so that it needs no snapshot.
     const Index match = peer.progress.match();
     if (match < through &&
         log_.BytesThrough(through) - log_.BytesThrough(match) <= options_.append_bytes_max) {

@@ -29,7 +29,7 @@ std::optional<std::int64_t> Log::StampAt(Index index) const {
 Index Log::LastNotAfter(Index from, Term term) const {
   if (from <= base_.index) return base_.index;
   const Index held = std::min(from, last_index()) - base_.index;
-  // Terms never fall along a log, so a binary search will do.
+  // Terms never decrease along a log, so a binary search works.
   auto end = slots_.begin() + static_cast<std::ptrdiff_t>(held);
   auto above = std::upper_bound(slots_.begin(), end, term,
                                 [](Term t, const Slot& slot) { return t < slot.entry.term; });
@@ -72,7 +72,7 @@ void Log::TruncateFrom(Index index) {
 
 void Log::TrimThrough(Index index) {
   if (index <= base_.index) return;
-  Require(index <= last_index(), "a log is trimmed within itself");
+  Require(index <= last_index(), "a trim ends within the log");
   const Slot& last = slots_[index - base_.index - 1];
   const std::size_t total = last.total;
   auto in_force = std::upper_bound(configurations_.begin(), configurations_.end(), index,

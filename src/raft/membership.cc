@@ -58,7 +58,7 @@ void Core::Impl::On(Recover& recover) {
   }
   // The lost members may have committed any entry of this log, so all entries are kept.
   BecomeFollower(term_ + 1, {});
-  votes_withheld_ = false;  // no other voter is left to ask
+  votes_withheld_ = false;  // withholding them would block the only voter
   pending_follow_.reset();
   incoming_ = {};
   time_ns_ = 0;
@@ -89,7 +89,7 @@ void Core::Impl::On(Follow& follow) {
   }
   BecomeFollower(term_, {});
   incoming_ = {};
-  time_ns_ = 0;  // the same term has another leader in the new cluster
+  time_ns_ = 0;  // the new cluster may reuse the term that this time belongs to
   pending_follow_ = std::move(follow);
 }
 
@@ -117,7 +117,8 @@ void Core::Impl::AppendConfiguration(Configuration configuration, Payload payloa
 }
 
 void Core::Impl::OnCommitted() {
-  // A leader completes an earlier leader's change once an entry of its own term follows it.
+  // Continues a change of members only once its entry and an entry of this leader's term are
+  // committed. The change may be an earlier leader's.
   if (commit_ < term_start_ || log_.configuration_index() > commit_) return;
   if (log_.configuration()->joint()) {
     Configuration next = *log_.configuration();

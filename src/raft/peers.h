@@ -20,13 +20,13 @@ namespace tenure::raft {
 struct Peer {
   MemberId id;
   bool self = false;
-  bool incoming = false;  // a voter of the configuration, or of its newer half
-  bool outgoing = false;  // a voter of its older half, if it is joint
+  bool incoming = false;  // a voter; in a joint configuration, a voter of C_new
+  bool outgoing = false;  // a voter of C_old in a joint configuration
   bool lost = false;      // a newer incarnation reported it as lost
   Ballot ballot = Ballot::kNone;
-  Term votes_after = 0;            // its votes count only in later terms, see PeerRestarted
+  Term votes_after = 0;            // its votes count only in terms above this, see PeerRestarted
   std::int64_t round_trip_ns = 0;  // as this member measured it; 0: not yet
-  bool spare = false;              // the leader's majority is complete without it, see spares.cc
+  bool spare = false;              // not needed for a majority, so its appends are delayed
   Progress progress;               // only a leader uses it
 
   bool voter() const { return incoming || outgoing; }
@@ -47,7 +47,7 @@ class Peers {
   Peer* Find(const MemberId& id);
   const Peer* Find(const MemberId& id) const;
   Peer* self() { return Find(self_); }
-  // Whether this member votes, and whether it does so alone.
+  // SelfVotes: this member is a voter. SelfAlone: it is the only voter.
   bool SelfVotes() const;
   bool SelfAlone() const;
 
@@ -56,7 +56,8 @@ class Peers {
   // majority, RestIsQuorum applies.
   void AttestLost(const MemberId& id);
   bool Lost(const MemberId& id) const;
-  // True if a half of the configuration has fewer voters left than its ordinary quorum.
+  // True if fewer than a majority of the voters are left after losses. In a joint configuration,
+  // true if that holds for C_old or for C_new.
   bool ShortHanded() const;
 
   std::vector<Peer>::iterator begin() { return peers_.begin(); }

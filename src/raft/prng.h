@@ -19,7 +19,8 @@ class Prng {
     z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
     return z ^ (z >> 31);
   }
-  // In [0, bound); 0 if `bound` is 0. The bias of the remainder is below 2^-30 for any timeout.
+  // A number in [0, bound), or 0 if `bound` is 0. The modulo bias is below 2^-30 for bounds as
+  // small as a timeout.
   std::uint64_t Below(std::uint64_t bound) { return bound == 0 ? 0 : Next() % bound; }
 
  private:

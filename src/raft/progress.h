@@ -20,7 +20,7 @@ class Progress {
   enum class State : std::uint8_t { kProbe, kReplicate, kSnapshot };
 
   Progress() = default;
-  // At the start of a term. The leader knows nothing yet, and leads since `now`.
+  // The state at the start of a term, which began at `now`: nothing is known of the member's log.
   Progress(Index next, Instant now) : next_(next), contact_(now) {}
 
   State state() const { return state_; }
@@ -74,7 +74,7 @@ class Progress {
   }
   // The round in which the member asked for this chunk.
   std::uint64_t chunk_round() const { return chunk_round_; }
-  // Probes from `next`, but never below what is known to agree.
+  // Switches to probing at index `next`, or at match() + 1 if that is greater.
   void BecomeProbe(Index next);
 
  private:
@@ -101,8 +101,8 @@ class Progress {
   std::uint64_t candidacy_ = 0;
   std::deque<Append> under_way_;
   std::size_t bytes_under_way_ = 0;
-  // The number of appends that may be without an answer. It is one after a refusal, and doubles
-  // with each success. Otherwise a network that reorders messages would cause endless repetitions.
+  // The limit on unanswered appends. It is one after a refusal, and doubles with each success.
+  // Without this slow start, a network that reorders messages would cause endless resends.
   std::size_t window_ = kWindowMax;
 };
 

@@ -1,5 +1,5 @@
 // Counts votes and acknowledgements, as pure functions. A joint configuration needs a quorum of
-// each half (Ongaro's dissertation, section 4.3).
+// each of its halves, C_old and C_new (Ongaro's dissertation, section 4.3).
 #ifndef TENURE_RAFT_QUORUM_H_
 #define TENURE_RAFT_QUORUM_H_
 
@@ -30,15 +30,16 @@ T QuorumValue(absl::Span<T> values) {
   return greatest;
 }
 
-// True if the `left` voters that remain of `n` may decide although they are no majority. They may
-// if they all agree and every majority of the `n` contains one of them. This is so for one of two,
-// two of four, and three of six.
+// True if the `left` voters that remain after the others of `n` were lost may decide, although they
+// are no majority. They may if every majority of the `n` contains one of them, and they must then
+// all agree. This holds for one of two, two of four, and three of six.
 constexpr bool RestIsQuorum(std::size_t n, std::size_t left) {
   return left > 0 && left < QuorumSize(n) && left >= n - QuorumSize(n) + 1;
 }
 
-// The value that one half of a configuration has reached. That is the quorum value of `all` its
-// voters. If RestIsQuorum applies, it is at least the lowest value of the voters that are `left`.
+// The value that one set of voters (C_old or C_new) has reached: the quorum value of `all` of them.
+// If RestIsQuorum applies, it is at least the lowest value of the voters that are not lost
+// (`left`).
 template <typename T>
 T HalfValue(absl::Span<T> all, absl::Span<T> left) {
   const T ordinary = QuorumValue(all);
@@ -49,9 +50,10 @@ T HalfValue(absl::Span<T> all, absl::Span<T> left) {
 enum class Ballot : std::uint8_t { kNone, kYes, kNo };
 enum class VoteResult : std::uint8_t { kPending, kWon, kLost };
 
-// The result in one half. `left` are the ballots of the voters that are not lost.
+// The result in one set of voters (C_old or C_new). `left` has the ballots of those that are not
+// lost.
 VoteResult CountVotes(absl::Span<const Ballot> ballots, absl::Span<const Ballot> left);
-// The result of both halves: each must be won.
+// The result of a joint configuration: the vote must be won in both C_old and C_new.
 VoteResult Both(VoteResult a, VoteResult b);
 
 }  // namespace tenure::raft

@@ -30,7 +30,7 @@ class Reads {
     if (waiting_.empty()) return;
     under_way_.push_back({round, commit, std::exchange(waiting_, {})});
   }
-  // A quorum has answered `round` or a later one.
+  // Moves the reads of rounds up to `round` to `ready`, because a quorum has answered that round.
   void Confirm(std::uint64_t round, std::vector<ReadReady>& ready) {
     while (!under_way_.empty() && under_way_.front().round <= round) {
       for (ReadId id : under_way_.front().ids) ready.push_back({id, under_way_.front().index});

@@ -12,9 +12,10 @@ namespace tenure::raft {
 void Core::Impl::On(SnapshotPiece& piece) {
   if (piece.data == nullptr) return;
   if (piece.offset == 0) {
-    // Applied entries are committed, and so is the configuration in force there
-    // (canonical/raft#250). A partly received snapshot is dropped if another leader has sent its
-    // entries meanwhile. Otherwise it would block this member's own snapshots.
+    // A snapshot covers only applied entries, so its configuration is committed
+    // (canonical/raft#250).
+    // A partly received snapshot is dropped if another leader has sent its entries meanwhile.
+    // Otherwise it would block this member's own snapshots.
     if (incoming_.index <= commit_) incoming_ = {};
     const bool useful = piece.through > snapshot_.index && piece.through <= applied_ &&
                         piece.through >= log_.trimmed_through() && incoming_.empty();
@@ -124,7 +125,7 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
     if (role_ == Role::kLeader || (!leader_.empty() && leader_ != from)) return;
   }
   OnLeaderContact(request.term, from, base_timeout_ns_);
-  if (snapshot.index <= commit_) {  // the log has caught up already
+  if (snapshot.index <= commit_) {  // this member has committed all that the snapshot covers
     incoming_ = {};
     AppendResponse response = Answer(request.round);
     response.accepted = true;
@@ -132,7 +133,8 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
     Send(from, std::move(response));
     return;
   }
-  // Two leaders may write the same state in different ways, so parts of both must not be combined.
+  // Starts over unless this chunk continues the same snapshot in the same term. Two leaders may
+  // encode the same state differently, so their chunks must not be combined.
   const bool same = incoming_.index == snapshot.index && incoming_.bytes == snapshot.bytes &&
                     incoming_term_ == term_;
   if (!same) {

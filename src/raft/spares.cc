@@ -16,7 +16,8 @@ namespace tenure::raft {
 bool Core::Impl::MayWait(const Peer& peer) {
   const Index next = peer.progress.next();
   if (!peer.spare || next <= due_through_) return false;
-  // A longer message saves nothing more, and keeps the follower busy for long.
+  // Delays at most this many bytes. A larger batch saves little more, and keeps the follower busy
+  // for longer.
   constexpr std::size_t kDelayedBytesMax = 32 << 10;
   if (log_.bytes() - log_.BytesThrough(next - 1) >= kDelayedBytesMax) return false;
   if (next <= log_.last_index() && delayed_due_ == Instant::InfiniteFuture()) {
@@ -33,7 +34,8 @@ void Core::Impl::SendAtOnce() {
 
 void Core::Impl::ChooseSpares() {
   const std::int64_t delay_ns = absl::ToInt64Nanoseconds(options_.spare_delay);
-  // If a round trip exceeds the delay, the delayed entries would leave before any answer arrives.
+  // A voter is fast if it answers within spare_delay. With slower voters the delay is useless: the
+  // delayed entries would be sent before the entry is committed anyway.
   const auto is_fast = [&](const Peer* peer) {
     const bool answers = now_.HolderElapsedNs(peer->progress.contact()) < peer_timeout_ns_;
     return answers && peer->round_trip_ns > 0 && peer->round_trip_ns < delay_ns;

@@ -9,10 +9,10 @@
 namespace tenure::raft {
 namespace {
 
-// An election takes two round trips. An answer can be one heartbeat interval older than its round
-// trip.
+// The election timeout covers this many round trips. An election takes two. The third is a margin,
+// because an answer can be one heartbeat interval older than its round trip.
 constexpr std::int64_t kRoundTrips = 3;
-// The waits grow to this multiple of those in the options at most.
+// Timeouts grow to at most this multiple of the configured ones.
 constexpr std::int64_t kTimeoutFactorMax = 10;
 // A leader's disk may take this many times as long as the fastest other voter's.
 constexpr std::int64_t kSlowDiskFactor = 3;
@@ -20,8 +20,8 @@ constexpr std::int64_t kSlowDiskFactor = 3;
 // which may have stalled.
 constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
 
-// Rises at once and falls slowly, because a wait that is too long costs less than a failed
-// election.
+// Smooths a measured duration. The estimate rises at once and falls slowly, because a timeout that
+// is too long costs less than a failed election.
 std::int64_t Smoothed(std::int64_t before_ns, std::int64_t sample_ns) {
   return std::max(sample_ns, before_ns - (before_ns - sample_ns) / 8);
 }
@@ -61,15 +61,17 @@ void Core::Impl::MeasureWrite(const Peer& peer) {
   if (peer.progress.match() < log_.last_index()) TimeLastEntry();
 }
 
-// Where all disks are slow, another leader would be no faster, and its election takes three syncs.
+// The limit grows with the other voters' write times. If all disks are slow, another leader would
+// be no faster, and its election would cost three syncs.
 std::int64_t Core::Impl::DiskTimeoutNs() const {
   const std::int64_t under_way_ns = timed_.has_value() ? now_.LeaderElapsedNs(timed_->since) : 0;
   return std::max(absl::ToInt64Nanoseconds(options_.election_timeout_max),
                   kSlowDiskFactor * std::max(peer_write_ns_, under_way_ns));
 }
 
-// A candidate's requests are sent now. Its voters' disks may be as slow as its own, and each may
-// have to finish another sync first.
+// A candidate's vote requests leave only now, so its timeout starts now. It is extended by twice
+// the duration of its own sync: a voter's disk may be as slow, and may have to finish another sync
+// first.
 void Core::Impl::OnVoteDurable() {
   election_since_ = now_;
   if (role_ != Role::kCandidate) return;
@@ -84,8 +86,8 @@ std::int64_t Core::Impl::LeaseNs(std::int64_t promise_ns) const {
 
 void Core::Impl::Promise(std::int64_t base_timeout_ns) {
   base_timeout_ns_ = std::clamp(base_timeout_ns, timeout_min_ns_, BaseTimeoutMaxNs());
-  // A restarted member forgets its promise, but does not vote for the longest election timeout of
-  // the options. So no promise may be longer.
+  // A promise is capped at election_timeout_max. A restarted member forgets its promise, and
+  // refuses to vote for only that long.
   promise_ns_ = std::min(base_timeout_ns_, absl::ToInt64Nanoseconds(options_.election_timeout_max));
   const Instant until = now_.PlusNs(promise_ns_);
   // A shorter promise does not shorten an earlier one.

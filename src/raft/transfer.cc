@@ -25,7 +25,7 @@ void Core::Impl::On(const Transfer& transfer) {
     return;
   }
   if (transfer_.has_value() && (transfer.target.empty() || transfer_->target == transfer.target)) {
-    return;  // it is under way already
+    return;  // this hand-over is already under way
   }
   if (transfer_.has_value()) {
     out_.refused = absl::FailedPreconditionError(
@@ -111,7 +111,7 @@ bool Core::Impl::DiskStalls() const {
 
 void Core::Impl::MaybeTransfer() {
   if (transfer_.has_value() || commit_ < term_start_) return;
-  if (DiskStalls()) {  // its heartbeats would prevent an election (hashicorp/raft#503)
+  if (DiskStalls()) {  // this leader's heartbeats would prevent an election (hashicorp/raft#503)
     if (const Peer* successor = BestSuccessor()) BeginTransfer(successor->id);
     return;
   }

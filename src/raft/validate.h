@@ -1,4 +1,4 @@
-// Finds messages that no correct leader sends.
+// Checks append requests and configurations for validity.
 #ifndef TENURE_RAFT_VALIDATE_H_
 #define TENURE_RAFT_VALIDATE_H_
 
@@ -11,8 +11,8 @@ namespace tenure::raft {
 // they are of a later term than the message, or if a configuration is missing or out of place.
 bool WellFormed(const AppendRequest& request);
 
-// An error if the configuration could not be in force: it has no voter, a name votes twice in one
-// half, or an incarnation is unknown.
+// An error if the configuration has no voter, has a name twice among its voters or among its
+// learners, has a member that is both voter and learner, or lacks a name, incarnation or address.
 absl::Status CheckConfiguration(const Configuration& configuration);
 
 }  // namespace tenure::raft

@@ -25,7 +25,7 @@ class LogImage {
   struct Piece {
     std::uint64_t number = 0;
     std::uint64_t begin = 0;  // its offset in the snapshot
-    raft::Payload data;       // null once it was released
+    raft::Payload data;       // null after Release(): the bytes are only on disk
   };
   // The effects of a batch that depend on the image's earlier state.
   struct Effect {
@@ -40,22 +40,22 @@ class LogImage {
   LogImage(Recovered held, std::uint64_t first_piece, const std::vector<std::uint64_t>& begins,
            std::uint64_t next_piece);
 
-  // Storage::Open. Discards the content if the member never joined a cluster.
+  // Implements Storage::Open. Discards the content if the member never joined a cluster.
   absl::StatusOr<Recovered> Open(const MemberId& self);
 
   // Applies the whole batch, or nothing if the batch does not fit the content.
   absl::Status Apply(const raft::WriteBatch& batch, Effect* effect = nullptr);
 
-  // Storage::Read.
+  // Implements Storage::Read.
   absl::StatusOr<std::vector<raft::Entry>> Read(Index first, Index last,
                                                 std::size_t max_bytes) const;
 
-  // Storage::ReadSnapshot.
+  // Implements Storage::ReadSnapshot.
   absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) const;
 
-  // The part that contains that byte. Errors as Storage::ReadSnapshot.
+  // The part of snapshot `index` that contains byte `offset`. Fails like Storage::ReadSnapshot.
   absl::StatusOr<Piece> FindPiece(Index index, std::uint64_t offset) const;
-  // Frees the bytes of this part, because they are stored elsewhere.
+  // Frees the memory of this part, once its bytes are on disk.
   void Release(std::uint64_t number, std::uint64_t begin);
 
   Index last_index() const { return trimmed_through_ + entries_.size(); }

@@ -68,8 +68,8 @@ absl::StatusOr<Connection> Connection::Open(const std::string& file, bool create
   connection.connection_.reset(opened);
   if (code != SQLITE_OK) return connection.Error(code);
   sqlite3_busy_timeout(opened, kBusyTimeoutMs);
-  // Closing would otherwise copy the write-ahead log into the database and delete it. But a damaged
-  // log may be the only trace of what was lost.
+  // Turns off the checkpoint on close, which would delete the write-ahead log. A damaged
+  // write-ahead log may be the only evidence that data was lost.
   sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
   // Replaces SQLite's automatic checkpoint, which reports no error if a sync fails.
   sqlite3_wal_hook(opened, NotePages, connection.log_pages_.get());

@@ -52,7 +52,7 @@ class Connection {
   absl::StatusOr<Statement> Prepare(const char* sql);
   // The first column of the first row, as text.
   absl::StatusOr<std::string> QueryText(const char* sql);
-  // Runs a step that returns no row.
+  // Runs a statement that returns no row, and resets it.
   absl::Status Finish(Statement& statement);
   // Converts `code`, the result of the last SQLite call, to a status.
   absl::Status Error(int code) const;

@@ -30,7 +30,7 @@ absl::Status Database::Commit(absl::Span<const Change* const> changes, Head afte
   return writer_.QueryText("PRAGMA wal_checkpoint(PASSIVE)").status();
 }
 
-// In the same order as LogImage::Apply.
+// Writes one batch to the tables, with its steps in the same order as LogImage::Apply.
 absl::Status Database::Apply(const Change& change) {
   const raft::WriteBatch& batch = change.batch;
   if (batch.forget) return DropAll();

@@ -26,7 +26,7 @@ struct Change {
   LogImage::Effect effect;
 };
 
-// The fields of the head that come from the image. The database fills in the rest.
+// The fields of the head row (format.h) that come from the image. The database fills in the rest.
 Head HeadOf(const LogImage& image);
 
 class Database {
@@ -43,7 +43,7 @@ class Database {
   // of them. After an error the database cannot be used any more.
   absl::Status Commit(absl::Span<const Change* const> changes, Head after);
 
-  // Reads a committed part. May run on another thread than Commit.
+  // Reads a committed part of a snapshot. May run on another thread than Commit.
   absl::StatusOr<raft::Payload> ReadPiece(std::uint64_t number, std::uint64_t begin);
 
  private:
@@ -81,9 +81,8 @@ class Database {
   Statement read_piece_;
 
   Nonce nonce_ = {};
-  std::uint64_t transaction_ = 0;  // the last one's number
-  // Both ends of the log, and the digests between them. The first digest is that of
-  // trimmed_through_ + 1.
+  std::uint64_t transaction_ = 0;  // the number of the last transaction
+  // The last trimmed entry, its digest, and the digests of all entries after it.
   Index trimmed_through_ = 0;
   Digest trimmed_digest_ = {};
   std::deque<Digest> digests_;

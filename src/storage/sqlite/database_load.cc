@@ -110,7 +110,7 @@ absl::Status Database::Create() {
   return done.ok() ? directory_->Sync() : done;
 }
 
-// Checks the structure, as far as SQLite can, and the tables.
+// Runs SQLite's own integrity check, and compares the tables with the expected schema.
 absl::Status Database::CheckStructure() {
   const absl::StatusOr<std::string> check = writer_.QueryText("PRAGMA quick_check(1)");
   if (!check.ok()) return check.status();
@@ -135,8 +135,9 @@ absl::StatusOr<Head> Database::LoadHead() {
   nonce_ = head->nonce;
   transaction_ = head->transaction;
 
-  // SQLite drops everything after the first damaged frame of its write-ahead log. One missing
-  // transaction can be an interrupted write that was not acknowledged. But a transaction starts
+  // SQLite silently drops everything after the first damaged frame of its write-ahead log. So this
+  // searches the raw file for traces (seals) of dropped transactions. One dropped transaction can
+  // be an interrupted write that was never acknowledged. But a transaction starts
   // only after the previous one is synced. So traces of two mean that acknowledged data is lost.
   const absl::StatusOr<std::uint64_t> last = LastSealed(*directory_, nonce_);
   if (!last.ok()) return last.status();

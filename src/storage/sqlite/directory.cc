@@ -21,7 +21,8 @@ namespace {
 absl::Status Errno(absl::string_view what, const std::string& path) {
   const int error = errno;
   const std::string message = absl::StrCat("cannot ", what, " ", path, ": ", std::strerror(error));
-  // These errors come from the disk. The owner of the directory can correct all others.
+  // Disk errors are kUnavailable. All others are kFailedPrecondition, because the user must correct
+  // the path or its permissions.
   if (error == EIO || error == ENOSPC || error == EDQUOT) return absl::UnavailableError(message);
   return absl::FailedPreconditionError(message);
 }
@@ -116,7 +117,7 @@ absl::StatusOr<std::uint64_t> LastSealed(const Directory& directory, const Nonce
     for (std::size_t at = all.find(mark); at != all.npos; at = all.find(mark, at + 1)) {
       greatest = std::max(greatest, ReadSeal(nonce, all.substr(at)));
     }
-    // Keeps the end, because a seal may continue in the next part.
+    // Keeps the last bytes, because a seal may span two parts of the file.
     bytes.erase(0, bytes.size() - std::min(bytes.size(), kSealBytes - 1));
   });
   if (!scanned.ok()) return scanned;

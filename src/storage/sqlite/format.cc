@@ -20,7 +20,8 @@
 namespace tenure {
 namespace {
 
-// The message StoredHead of storage.proto. Its digests are strings, so that a wrong length shows.
+// The message StoredHead of storage.proto. Its digests are strings, so that decoding can detect a
+// wrong length.
 struct StoredHead : sqlite::Head {
   std::string trimmed_digest_bytes;
   std::string last_digest_bytes;
@@ -71,7 +72,7 @@ std::uint64_t FromFixed64(absl::string_view bytes) {
   return number;
 }
 
-// Part of each digest, so that different kinds of data never have the same one.
+// A tag that is hashed first, so that different kinds of data never have the same digest.
 enum class What : char { kEntry = 'e', kPiece = 'p', kSeal = 's', kHead = 'h' };
 
 // `what` fixes the lengths of all parts but the last, so the concatenation is unambiguous.

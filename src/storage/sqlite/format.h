@@ -37,7 +37,8 @@ absl::StatusOr<raft::Entry> DecodeEntry(absl::string_view content);
 using Nonce = std::array<char, 16>;
 absl::StatusOr<Nonce> DrawNonce();
 
-// The row that every transaction writes.
+// The single metadata row, which every transaction rewrites. It records what the other tables must
+// contain.
 struct Head {
   Nonce nonce = {};
   // Rises by one with each transaction.

@@ -150,7 +150,7 @@ void SqliteStorage::StopWriting() {
   writer_.join();
 }
 
-// On the writer's thread.
+// The writer thread's main function. Commits all waiting writes in one transaction, and repeats.
 void SqliteStorage::WriteAll() {
   absl::Status committed;
   while (true) {
