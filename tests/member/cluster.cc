@@ -268,7 +268,8 @@ void Caller::OnMessage(ServerMessage message) {
     }
     const std::uint64_t id = reply.id;
     if (reply.answer != nullptr) reply.reply = machine::EncodeReply(*reply.answer);
-    if (reply.view != nullptr) replies.erase(id);  // a greeting is answered at each change
+    if (reply.view != nullptr)
+      replies.erase(id);  // a greeting gets a new reply whenever the members change
     EXPECT_TRUE(replies.emplace(id, std::move(reply)).second) << "answered twice";
   }
   for (const std::string& bytes : message.events) {

@@ -23,14 +23,14 @@ namespace {
 
 using testing::World;
 
-class CutOffClient : public ::testing::Test {
+class ClientCutOffFromLeader : public ::testing::Test {
  protected:
-  CutOffClient() {
+  ClientCutOffFromLeader() {
     cluster_.StartAll();
     EXPECT_TRUE(cluster_.AwaitConverged());
     Coordinate(client_, &coordinator_);
   }
-  ~CutOffClient() override {
+  ~ClientCutOffFromLeader() override {
     guard_.reset();
     session_ = tenure::Session();
     coordinator_ = Coordinator();
@@ -76,7 +76,7 @@ class CutOffClient : public ::testing::Test {
   std::optional<absl::StatusOr<LockGuard>> guard_;
 };
 
-TEST_F(CutOffClient, KeepsItsLockAndAcquiresAnotherThroughAFollower) {
+TEST_F(ClientCutOffFromLeader, KeepsItsLockAndAcquiresAnotherThroughAFollower) {
   Lock();
   const int leader = cluster_.Leader();
   SetLinks(leader, false);
@@ -90,16 +90,16 @@ TEST_F(CutOffClient, KeepsItsLockAndAcquiresAnotherThroughAFollower) {
 }
 
 // `tenure lock` stops its COMMAND when a quarter of the lease is left.
-TEST_F(CutOffClient, RenewsAShortLeaseThroughAFollowerBeforeItsLastQuarter) {
+TEST_F(ClientCutOffFromLeader, RenewsAShortLeaseThroughAFollowerBeforeItsLastQuarter) {
   Lock(absl::Seconds(5));
   SetLinks(cluster_.Leader(), false);
   EXPECT_FALSE(world_.RunUntil([&] { return session_.remaining() < absl::Milliseconds(1250); },
                                absl::Seconds(20)));
 }
 
-TEST_F(CutOffClient, ReturnsToTheLeaderOnceItIsReachable) {
+TEST_F(ClientCutOffFromLeader, ReturnsToTheLeaderOnceItIsReachable) {
   Lock();
-  EXPECT_EQ(forwarded_, 0) << "it reaches the leader itself";
+  EXPECT_EQ(forwarded_, 0) << "the client should talk to the leader directly";
   const int leader = cluster_.Leader();
   SetLinks(leader, false);
   world_.RunFor(absl::Seconds(30));
@@ -113,7 +113,7 @@ TEST_F(CutOffClient, ReturnsToTheLeaderOnceItIsReachable) {
 }
 
 // Only a member's own process may announce that the member is about to stop.
-TEST_F(CutOffClient, LeaveRequestOnBehalfOfTheFollowerIsRejected) {
+TEST_F(ClientCutOffFromLeader, LeaveRequestOnBehalfOfTheFollowerIsRejected) {
   const int follower = Other(cluster_, cluster_.Leader());
   auto caller = Caller::Connect(cluster_, client_, follower);
   Command leave;
@@ -127,7 +127,7 @@ TEST_F(CutOffClient, LeaveRequestOnBehalfOfTheFollowerIsRejected) {
 }
 
 // The members restart one after another, so the forwarding follower and the leader both die once.
-TEST_F(CutOffClient, KeepsItsLockThroughARestartOfEachMember) {
+TEST_F(ClientCutOffFromLeader, KeepsItsLockThroughARestartOfEachMember) {
   Lock();
   const int leader = cluster_.Leader();
   SetLinks(leader, false);

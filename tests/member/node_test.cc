@@ -82,8 +82,8 @@ TEST(Node, BootstrapsUnderLossDuplicationReorderingAndRestarts) {
       cluster.Start(i);
       world.RunFor(world.RandomDuration(absl::ZeroDuration(), absl::Milliseconds(50)));
     }
-    // Skips clusters of two, which could not go on without a member that the other has already
-    // counted.
+    // Restarts one member, but only before n1 and n2 have entered a cluster. Clusters of one or two
+    // are left alone, because they may be unable to continue without that member.
     if (size > 2 && seed % 3 == 0 && cluster.Status(0).cluster.empty() &&
         cluster.Status(1).cluster.empty()) {
       cluster.Restart(static_cast<int>(seed % static_cast<std::uint64_t>(size)));
@@ -92,7 +92,7 @@ TEST(Node, BootstrapsUnderLossDuplicationReorderingAndRestarts) {
   }
 }
 
-TEST(Node, FreeMemberReportsWhichMembersItWaitsFor) {
+TEST(Node, MemberWithoutAClusterReportsWhichMembersItWaitsFor) {
   World world(1);
   Cluster cluster(world);
   cluster.Start(0);
@@ -261,8 +261,8 @@ TEST(Node, L2T6DeadHoldersSessionEndsDespiteFrequentLeaderChanges) {
   }
   EXPECT_GE(changes, 3);
   EXPECT_EQ(cluster.Status(cluster.Leader()).sessions, 0u);
-  // The bound adds up TTL/(1-rho), where rho is the clock drift, the time without a committing
-  // leader, 400 ms for each change, and the granularity of the loop above.
+  // The bound is the sum of four parts: the TTL stretched by the clock drift, the time without a
+  // committing leader, 400 ms for each change of leader, and one round of the loop above.
   EXPECT_LE(world.now() - begin, absl::Seconds(5.1) + leaderless +
                                      changes * absl::Milliseconds(400) + absl::Seconds(1.5));
 }
@@ -312,7 +312,7 @@ TEST(Node, L4WallClockJumpsDoNotAffectLeases) {
 }
 
 // After an idle hour, a change of leader must not add that hour at once.
-TEST(Node, T1IdleHourIsNotAddedAfterALeaderChange) {
+TEST(Node, T1IdleHourIsNotAddedToClusterTimeAfterALeaderChange) {
   World world(12);
   Cluster cluster(world);
   cluster.StartAll();
@@ -354,7 +354,7 @@ struct PauseWithinTurn final : NodeObserver {
   std::int64_t stamp_ns = 0;  // of the next entry
 };
 
-TEST(Node, T2StampIsReadAfterTheLastCommandIsAdmitted) {
+TEST(Node, T2EntryStampIncludesAPauseWithinTheTurnThatAdmitsItsCommand) {
   World world(13);
   PauseWithinTurn pause;
   Cluster cluster(world, {.observer = &pause});
@@ -377,7 +377,7 @@ TEST(Node, T2StampIsReadAfterTheLastCommandIsAdmitted) {
   EXPECT_GE(pause.stamp_ns - before, absl::ToInt64Nanoseconds(absl::Milliseconds(200)));
 }
 
-TEST(Node, T3AnswersToRenewalsEchoTheirAttempt) {
+TEST(Node, T3ReplyToARenewalEchoesTheRenewalsNumber) {
   World world(14);
   Cluster cluster(world);
   cluster.StartAll();
@@ -405,7 +405,7 @@ TEST(Node, T4RenewalAppliedAfterExpiryReportsSessionEnded) {
   const Session session = OpenSessionOn(*port, absl::Seconds(1), 1);
   world.RunFor(absl::Milliseconds(950));
   const std::uint64_t renewal = port->Write(session.Renew(1));
-  cluster.machine(0).Pause();  // so the renewal's entry is stamped after the lease
+  cluster.machine(0).Pause();  // so the renewal's entry is stamped after the lease's end
   world.RunFor(absl::Milliseconds(200));
   cluster.machine(0).Resume();
   EXPECT_EQ(port->AwaitReply(renewal).code, ReplyCode::kSessionEnded);

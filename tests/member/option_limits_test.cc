@@ -19,7 +19,7 @@ class OptionLimitsTest : public ::testing::Test {
   }
 };
 
-TEST_F(OptionLimitsTest, NamesAndPortsAreAcceptedUpToTheirLimits) {
+TEST_F(OptionLimitsTest, MemberNamesUpTo64BytesAndTcpPortsUpTo65535AreAccepted) {
   EXPECT_TRUE(ParseClusterList("a-b_c.1=h:65535").ok());
   EXPECT_FALSE(ParseClusterList("a=h:65536").ok());
   EXPECT_TRUE(ParseClusterList(std::string(64, 'n') + "=h:1").ok());

@@ -50,7 +50,7 @@ TEST(MemberOptionsTest, IdMissingFromTheListIsNamedInTheError) {
 }
 
 // Without any data from an earlier cluster, the wall clock ensures that tokens still rise.
-TEST(Genesis, TheFirstRevisionRisesWithTheWallClockAndStaysBelow2To53) {
+TEST(Genesis, FirstRevisionRisesWithTheWallClockAndStaysBelow2To53) {
   const auto first = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'000));
   const auto later = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'001));
   ASSERT_TRUE(first.ok());

@@ -61,7 +61,8 @@ TEST(PausedMachine, HolderLearnsOfItsLostLockFromTheCluster) {
       machine.SetClockDrift(clock, 0);
     }
     machine.Resume();
-    EXPECT_TRUE((*guard)->Valid()) << "something else than the cluster tells: say so in the docs";
+    EXPECT_TRUE((*guard)->Valid())
+        << "the guard noticed the loss without the cluster: update docs/guarantees.md";
     const absl::Duration soon =
         connection_breaks ? absl::Milliseconds(500) : absl::Milliseconds(10);
     EXPECT_TRUE(world.RunUntil([&] { return !(*guard)->Valid(); }, soon));

@@ -58,7 +58,7 @@ class SlowDisks : public ::testing::TestWithParam<std::tuple<int, int>> {
   Coordinator coordinator_;
 };
 
-TEST_P(SlowDisks, LeaderKeepsItsTerm) {
+TEST_P(SlowDisks, LeaderKeepsItsRaftTermWhenSyncsExceedTheElectionTimeout) {
   auto port = Caller::Port(cluster_, cluster_.Leader());
   const Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
   const Term term = TermNow();

@@ -33,7 +33,7 @@ class SlowLinks : public ::testing::TestWithParam<std::tuple<int, bool>> {
                    {.durable = std::get<1>(GetParam()), .disk_latency_max = absl::Milliseconds(5)}};
 };
 
-TEST_P(SlowLinks, LeaderIsElectedGrantsLocksAndKeepsItsTerm) {
+TEST_P(SlowLinks, LeaderIsElectedGrantsLocksAndKeepsItsRaftTerm) {
   ASSERT_TRUE(cluster_.AwaitConverged(absl::Seconds(10)));
   const Term term = TermNow();
   EXPECT_LE(term, 6u);
@@ -44,10 +44,10 @@ TEST_P(SlowLinks, LeaderIsElectedGrantsLocksAndKeepsItsTerm) {
   EXPECT_NE(std::get_if<LockGranted>(&reply.result), nullptr);
   EXPECT_LE(world_.now() - asked, 1.2 * Trip() + absl::Milliseconds(10));
   world_.RunFor(absl::Minutes(1));
-  EXPECT_EQ(TermNow(), term) << "nothing happened that could end its term";
+  EXPECT_EQ(TermNow(), term) << "the term changed without any fault";
 }
 
-// The time to detect a dead leader and elect another depends only on the round trip.
+// The bound on the time to detect a dead leader and elect another grows with the round trip.
 TEST_P(SlowLinks, DeadLeaderIsReplacedInBoundedTime) {
   ASSERT_TRUE(cluster_.AwaitConverged(absl::Seconds(10)));
   for (int round = 0; round < 5; ++round) {

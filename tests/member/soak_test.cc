@@ -336,9 +336,9 @@ class Soak {
     std::map<std::string, int> holders;
     for (const auto& client : clients_) {
       if (!client->Holds()) continue;
-      ASSERT_EQ(++holders[client->lock()], 1) << "two hold " << client->lock();
+      ASSERT_EQ(++holders[client->lock()], 1) << "two clients hold " << client->lock();
       Revision& last = tokens_[client->lock()];
-      ASSERT_GE(client->token(), last) << "tokens fell";
+      ASSERT_GE(client->token(), last) << "a later holder has a smaller token";
       last = client->token();
     }
   }

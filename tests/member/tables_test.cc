@@ -8,7 +8,7 @@
 namespace tenure::member {
 namespace {
 
-TEST(AddressBookTest, KeepsFourAddressesWithHintsLast) {
+TEST(AddressBookTest, KeepsAtMostFourAddressesPerMemberWithHintsLast) {
   AddressBook book({{"n1", "a"}});
   EXPECT_FALSE(book.AddFirst("n1", "a"));
   EXPECT_FALSE(book.AddLast("n1", "a"));

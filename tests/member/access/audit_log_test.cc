@@ -1,4 +1,4 @@
-// The audit log writes some refusals, and counts all others.
+// The audit log writes a line for a limited number of refusals, and only counts the rest.
 #include "member/access/audit_log.h"
 
 #include <gmock/gmock.h>
@@ -36,14 +36,14 @@ class AuditLogTest : public ::testing::Test {
   AuditLog log_{&host_, [this](absl::string_view line) { lines_.emplace_back(line); }};
 };
 
-TEST_F(AuditLogTest, FloodsFromSomeClientsDoNotHideAnotherClient) {
+TEST_F(AuditLogTest, RefusalOfAQuietClientIsWrittenDespiteFloodsFromOthers) {
   for (int i = 0; i < 50; ++i) Deny(absl::StrCat("loud", i), 150);
   EXPECT_EQ(lines_.size(), 1050u);
   Deny("quiet", 1);
   EXPECT_THAT(lines_.back(), HasSubstr(R"("who":"quiet")"));
 }
 
-TEST_F(AuditLogTest, UnnamedClientIsLimitedPerHostAndReason) {
+TEST_F(AuditLogTest, RefusalLinesOfUnnamedClientsAreLimitedPerHostAndReason) {
   const auto refuse = [this](const std::string& from, const char* why) {
     log_.WriteRefusal({"refused", "unknown", from, "connect", why}, false);
   };
@@ -56,7 +56,7 @@ TEST_F(AuditLogTest, UnnamedClientIsLimitedPerHostAndReason) {
   EXPECT_EQ(Accounted(), 152);
 }
 
-TEST_F(AuditLogTest, ClientsBeyondTheLimitAreCountedTogether) {
+TEST_F(AuditLogTest, RefusalsOfTooManyDistinctClientsAreCountedTogetherAsOthers) {
   for (int i = 0; i < 1500; ++i) Deny(absl::StrCat("c", i), 3);
   host_.now = log_.due();
   log_.WriteCountsIfDue();

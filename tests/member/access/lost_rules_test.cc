@@ -114,7 +114,7 @@ TEST_F(LostRulesTest, SessionWithoutRulesCannotAcquireReadOrTouchOtherHolds) {
   EXPECT_EQ(client->Await(client->Listen(session.id)).refusal, Refusal::kDenied);
 }
 
-TEST_F(LostRulesTest, DeniedWaitIsFoundAmongThousandsOfHolds) {
+TEST_F(LostRulesTest, WaitThatLosesItsRuleIsCancelledInASessionWithThousandsOfHolds) {
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);
   Execute(*own_, other_, AcquireLock{.name = "l"});
@@ -130,7 +130,7 @@ TEST_F(LostRulesTest, DeniedWaitIsFoundAmongThousandsOfHolds) {
   EXPECT_EQ(Waiting("mine/free"), 0u);
 }
 
-TEST_F(LostRulesTest, DeniedWaitEndsAlsoIfItBeganAtAnotherMember) {
+TEST_F(LostRulesTest, WaitThatLostItsRuleIsCancelledWhenItsClientReturnsViaAFollower) {
   Execute(*own_, other_, AcquireLock{.name = "l"});
   auto client = Caller::Connect(cluster_, machine_, leader_);
   Session session = OpenSessionOn(*client, absl::Seconds(30), 1);

@@ -114,7 +114,7 @@ TEST(Permissions, TokenRuleMatchesByDigestAndErrorsNeverQuoteTheToken) {
   }
 }
 
-TEST(Permissions, ADigestHas64HexadecimalDigits) {
+TEST(Permissions, TokenDigestThatIsNot64HexadecimalDigitsIsAParseError) {
   for (const std::string& word :
        {std::string(63, 'a'), std::string(65, 'a'), std::string(64, 'g')}) {
     EXPECT_THAT(ParseError(absl::StrCat("token ", word, " use *")), HasSubstr("its SHA-256"))
@@ -183,13 +183,13 @@ TEST(Permissions, PrefixMustCoverEveryNameOfACommand) {
   EXPECT_FALSE(may(ListOperations{.scope = "order"}));
   EXPECT_FALSE(may(ListLocks{}));
   EXPECT_TRUE(may(BreakLock{.kind = ObjectKind::kOperation, .scope = "orders", .name = "1"}));
-  // A lock has no scope, whatever the client sends.
+  // The scope is ignored for a lock, so it cannot bring the name "1" under the prefix "orders/".
   EXPECT_FALSE(may(BreakLock{.kind = ObjectKind::kLock, .scope = "orders", .name = "1"}));
 }
 
 // ---- A gate without a cluster
 
-class LoneGateTest : public ::testing::Test {
+class GateWithoutClusterTest : public ::testing::Test {
  protected:
   void SetUp() override {
     host_.settings.permissions = directory_ / "rules";
@@ -206,7 +206,7 @@ class LoneGateTest : public ::testing::Test {
   Gate gate_{&host_, [this](absl::string_view line) { audit_.emplace_back(line); }};
 };
 
-TEST_F(LoneGateTest, RulesAreEnforcedWithoutAnAuditLog) {
+TEST_F(GateWithoutClusterTest, RulesAreEnforcedWithoutAnAuditLog) {
   Gate unaudited(&host_, nullptr);
   ASSERT_TRUE(unaudited.Open().ok());
   const Gate::Verdict verdict = unaudited.Check(1, status_);
@@ -214,11 +214,11 @@ TEST_F(LoneGateTest, RulesAreEnforcedWithoutAnAuditLog) {
   EXPECT_THAT(verdict.message, StartsWith("GetStatus needs the role observe"));
 }
 
-TEST_F(LoneGateTest, UnlistenNeedsNoRule) {
+TEST_F(GateWithoutClusterTest, UnlistenNeedsNoRule) {
   EXPECT_EQ(gate_.Check(1, {.kind = RequestKind::kUnlisten, .session = 5}).refusal, Refusal::kNone);
 }
 
-TEST_F(LoneGateTest, TheFileIsReadOnceASecondAndAChangeIsLogged) {
+TEST_F(GateWithoutClusterTest, RuleFileIsRereadOnceASecondAndAChangeIsLogged) {
   gate_.Refresh();
   Write("certificate billing observe *");
   for (const Refusal expected : {Refusal::kDenied, Refusal::kNone}) {
@@ -229,14 +229,14 @@ TEST_F(LoneGateTest, TheFileIsReadOnceASecondAndAChangeIsLogged) {
   EXPECT_THAT(host_.logged, ElementsAre(HasSubstr("has changed, and its rules are in force")));
 }
 
-TEST_F(LoneGateTest, OnlyClientsWhoseTokenWasRemovedAreDisconnected) {
+TEST_F(GateWithoutClusterTest, OnlyClientsWhoseTokenWasRemovedAreDisconnected) {
   gate_.OnClientOpened(2, {.token_digest = kDigest});
   gate_.OnClientOpened(3, {.token_digest = std::string(64, '7')});
   Write(absl::StrCat("token ", kDigest, " use *"));
   EXPECT_THAT(gate_.Refresh(), ElementsAre(3));
 }
 
-TEST_F(LoneGateTest, AuditLogRecordsRefusedAndUnfinishedConnections) {
+TEST_F(GateWithoutClusterTest, AuditLogRecordsRefusedAndUnfinishedConnections) {
   gate_.OnRefused("a:1", absl::PermissionDeniedError("expired"));
   gate_.OnRefused("b:2", absl::UnavailableError("closed"));
   EXPECT_THAT(audit_,
@@ -244,7 +244,7 @@ TEST_F(LoneGateTest, AuditLogRecordsRefusedAndUnfinishedConnections) {
                           HasSubstr(R"("event":"unfinished","who":"unknown","from":"b:2")")));
 }
 
-TEST_F(LoneGateTest, AuditLogShortensOnlyFieldsOverTheLimit) {
+TEST_F(GateWithoutClusterTest, AuditLogShortensOnlyFieldsOverTheLimit) {
   const std::string half(1024, 'x');
   gate_.OnRefused("a:1", absl::PermissionDeniedError(half + half));
   gate_.OnRefused("a:1", absl::PermissionDeniedError(half + "y" + half));
@@ -285,7 +285,7 @@ class GateTest : public ::testing::Test {
   int leader_ = -1;
 };
 
-TEST_F(GateTest, X3_LeaderAndFollowerBothCheckTheirOwnClients) {
+TEST_F(GateTest, X3_LeaderAndFollowerBothDenyRequestsThatNoRuleAllows) {
   Begin();
   testing::VirtualNode& orders = world_.AddNode("orders");
   testing::VirtualNode& billing = world_.AddNode("billing");
@@ -405,7 +405,7 @@ TEST_F(GateTest, AuditLogRecordsBreaksDenialsAndOperatorChanges) {
 
 // The audit log must not change any answer. A newer leader may understand a command that this
 // member cannot decode.
-TEST_F(GateTest, WithoutRulesTheAuditLogRefusesNothing) {
+TEST_F(GateTest, AuditLogWithoutRuleFileRecordsButCausesNoRefusal) {
   cluster_.options().change = [this](MemberOptions& options) {
     options.audit = [this](absl::string_view line) { audit_.emplace_back(line); };
   };

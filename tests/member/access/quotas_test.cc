@@ -1,5 +1,5 @@
-// The cluster decides which quota a client uses, at whichever member the client asks. A flood is
-// refused before it reaches the log.
+// Quotas in a whole cluster. A client's authenticated name selects its quota, at every member.
+// Requests over the rate are refused before they reach the log.
 #include "machine/quotas.h"
 
 #include <gmock/gmock.h>
@@ -167,7 +167,7 @@ TEST_F(QuotasTest, X4_FloodOfStatusRequestsIsRefused) {
   }
 }
 
-TEST_F(QuotasTest, OpenSessionWithAClientNameIsLoggedWithTheQuotasVersion) {
+TEST_F(QuotasTest, OpenSessionEntryCarriesTheClientNameAndTheQuotasMachineVersion) {
   const auto logged = std::make_shared<Command>();
   cluster_.options().on_send = [logged](int, const Envelope& envelope) {
     const auto* append =
@@ -186,7 +186,7 @@ TEST_F(QuotasTest, OpenSessionWithAClientNameIsLoggedWithTheQuotasVersion) {
 }
 
 // A member with an older program would stop at a session that names its client.
-TEST_F(QuotasTest, ClientNamesStayOutOfTheLogUnderAnOlderMachineVersion) {
+TEST_F(QuotasTest, OpenSessionWithClientNameIsRefusedUnderAnOlderMachineVersion) {
   cluster_.options().machine_versions = {{2, 1}};
   Begin();
   const auto client = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);

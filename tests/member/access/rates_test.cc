@@ -50,7 +50,7 @@ TEST_F(RatesTest, RateOfANamePrefixResetsEachSecond) {
   }
 }
 
-TEST_F(RatesTest, EachLockAllowsTwoMoreReleasesAndOneMoreCheckpointPerSecond) {
+TEST_F(RatesTest, EachHeldOrRequestedLockAllowsTwoMoreReleasesAndOneCheckpointPerSecond) {
   Limit({.whose = "orders", .commands_per_second = 2});
   Apply(CommandOf(AcquireLock{.name = "held"}));
   for (int second = 0; second < 2; ++second) {
@@ -62,7 +62,7 @@ TEST_F(RatesTest, EachLockAllowsTwoMoreReleasesAndOneMoreCheckpointPerSecond) {
   }
 }
 
-TEST_F(RatesTest, OversizedLockSetGetsOnlyTheAllowanceOfTheLargestSet) {
+TEST_F(RatesTest, OversizedLockSetRaisesTheReleaseAllowanceOnlyBy64Locks) {
   Limit({.whose = "orders", .commands_per_second = 1});
   EXPECT_EQ(Passed(AcquireAll{.locks = std::vector<LockInSet>(200)}), 1);
   EXPECT_EQ(Passed(ReleaseLock{}), 16 + 2 * 64);

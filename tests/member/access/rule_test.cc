@@ -29,7 +29,7 @@ bool MayUse(const Permissions& rules, const std::string& client, const std::stri
   return rules.Check({.names = {client}}, AcquireLock{.name = name}).ok();
 }
 
-TEST(TypedRules, UnambiguousLineGrantsExactlyWhatItMeans) {
+TEST(RuleSyntax, WildcardsQuotesListsAndOddSpacesGrantTheIntendedPrefixWithoutWarning) {
   for (const char* const line : {
            "certificate a.example use orders/*",
            "certificate a.example use orders/**",
@@ -59,7 +59,7 @@ TEST(TypedRules, UnambiguousLineGrantsExactlyWhatItMeans) {
   }
 }
 
-TEST(TypedRules, AmbiguousLineGetsAWarningAndIsReadLiterally) {
+TEST(RuleSyntax, AmbiguousLineGetsAWarningAndIsReadLiterally) {
   const std::vector<std::pair<std::string, std::string>> lines = {
       {"*.example", "orders/"},    {"*", "orders/"},
       {"CN=a,O=b", "orders/"},     {"\"a.example", "orders/"},
@@ -82,7 +82,7 @@ TEST(TypedRules, AmbiguousLineGetsAWarningAndIsReadLiterally) {
   }
 }
 
-TEST(TypedRules, QuotesAndBackslashMakeAWordLiteral) {
+TEST(RuleSyntax, QuotesAndBackslashMakeAWordLiteral) {
   const auto rules = Permissions::Parse(
       "certificate \\*.example use \"cn=a,dc=b\"\ncertificate \"Jane Doe\" use o'neil/");
   ASSERT_TRUE(rules.ok()) << rules.status();
@@ -93,7 +93,7 @@ TEST(TypedRules, QuotesAndBackslashMakeAWordLiteral) {
   EXPECT_TRUE(MayUse(*rules, "Jane Doe", "o'neil/1"));
 }
 
-TEST(TypedRules, OnlyDnsNamesAndDigestsIgnoreCase) {
+TEST(RuleSyntax, OnlyDnsNamesAndDigestsIgnoreCase) {
   const std::string digest(64, 'a');
   const auto rules = Permissions::Parse(
       absl::StrCat("certificate spiffe://a.example/Orders use *\ncertificate Alice use *\ntoken ",
@@ -106,7 +106,7 @@ TEST(TypedRules, OnlyDnsNamesAndDigestsIgnoreCase) {
 }
 
 // Members of earlier releases compare this digest with their own.
-TEST(TypedRules, DigestCoversTheWordsAsTyped) {
+TEST(RuleSyntax, RuleFileDigestHashesWordsAsTypedButNotBlanksOrComments) {
   Digest typed;
   typed.Add("certificate A.Example use \"a/*\"\u00a0");
   EXPECT_EQ(Permissions::Parse(" certificate\tA.Example  use \"a/*\"\u00a0 # why\n")->digest(),
@@ -163,7 +163,7 @@ TEST_F(RuleFileTest, ReloadDoesNotBlockOnAFifo) {
   EXPECT_TRUE(MayUse(*file_.permissions(), "a", "x"));
 }
 
-TEST_F(RuleFileTest, ReloadSkipsAHugeFile) {
+TEST_F(RuleFileTest, ReloadSkipsAndReportsAFileOverFourMebibytes) {
   Open("certificate a use *");
   std::filesystem::resize_file(path_, 64 << 20);
   EXPECT_FALSE(RefreshLater());
@@ -173,7 +173,7 @@ TEST_F(RuleFileTest, ReloadSkipsAHugeFile) {
   EXPECT_EQ(file_.Trouble(), "");
 }
 
-TEST_F(RuleFileTest, LongFileIsParsedOverSeveralTurnsAndAppliedAtomically) {
+TEST_F(RuleFileTest, LongFileIsParsedOverSeveralRefreshesAndAppliedAtomically) {
   Open("certificate a use *");
   std::string rules;
   for (int i = 0; i < 1200; ++i) absl::StrAppend(&rules, "certificate c", i, " use *\n");

@@ -35,8 +35,9 @@ TEST(Text, Utf16IsDecodedInBothByteOrders) {
       "a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80";  // characters of one to four bytes
   EXPECT_EQ(FromUtf16("a\0\xe9\0\xac \x3d\xd8\0\xde"s, /*big_endian=*/false), all);
   EXPECT_EQ(FromUtf16("\0a\0\xe9 \xac\xd8\x3d\xde\0"s, /*big_endian=*/true), all);
-  EXPECT_EQ(FromUtf16("\x00\xd8z\0"s, /*big_endian=*/false), "\xef\xbf\xbdz") << "half a pair";
-  EXPECT_EQ(FromUtf16("z\0?"s, /*big_endian=*/false), "z\xef\xbf\xbd") << "half a unit";
+  EXPECT_EQ(FromUtf16("\x00\xd8z\0"s, /*big_endian=*/false), "\xef\xbf\xbdz")
+      << "an unpaired surrogate";
+  EXPECT_EQ(FromUtf16("z\0?"s, /*big_endian=*/false), "z\xef\xbf\xbd") << "an odd number of bytes";
 }
 
 // The first character of each UTF-8 length, and the bounds of the surrogates (RFC 2781, 2.2).

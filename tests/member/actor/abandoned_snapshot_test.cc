@@ -107,7 +107,7 @@ int RunScenario(std::uint64_t seed) {
   cluster.Restart(a);
   if (!cluster.AwaitConverged()) return -6;
   world.RunFor(absl::Seconds(3));
-  // `away` becomes the leader. Then another member loses its data and restarts.
+  // `away` becomes the leader. Then `slow` is killed and restarts without its data.
   auto operator_ = Caller::Port(cluster, cluster.Leader());
   if (cluster.Leader() != away) {
     operator_->Change(MemberAction::kTransfer, cluster.name(away));
@@ -126,7 +126,7 @@ TEST(AbandonedSnapshotTest, MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCat
     ++reached;
     EXPECT_EQ(outcome, 1) << "seed " << seed;
   }
-  EXPECT_EQ(reached, 1) << "no seed came to the point";
+  EXPECT_EQ(reached, 1) << "no seed produced a partly received snapshot";
 }
 
 }  // namespace

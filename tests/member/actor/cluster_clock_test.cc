@@ -13,7 +13,7 @@ constexpr std::int64_t kLimit = 300 * kMs;
 // An instant whose two clocks have different origins.
 Instant Apart(std::int64_t ms) { return Instant::FromReadings(ms * kMs + 7, ms * kMs + 1'000'003); }
 
-TEST(ClusterClock, RunsWithTheLeadersClock) {
+TEST(ClusterClock, AdvancesByTheTimeElapsedOnTheLeadersClock) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(1000), 50 * kMs);
   EXPECT_EQ(clock.Advance(Apart(1010), 50 * kMs, false), 60 * kMs);
@@ -28,7 +28,7 @@ TEST(ClusterClock, CountsTheSmallerElapsedTimeOfTheTwoClocks) {
   EXPECT_EQ(clock.Advance(Instant::FromReadings(25 * kMs, 40 * kMs), 0, false), 15 * kMs);
 }
 
-TEST(ClusterClock, NeverGoesBack) {
+TEST(ClusterClock, DoesNotGoBackWhenTheLocalClockDoes) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(1000), 0);
   EXPECT_EQ(clock.Advance(Apart(1100), 0, false), 100 * kMs);
@@ -47,7 +47,7 @@ TEST(ClusterClock, L1PauseCountsAsOneElectionTimeoutAtMost) {
 }
 
 // A new leader starts from the stamp of the last entry in its own log.
-TEST(ClusterClock, T1NewLeadershipStartsFromTheLogNotFromAnEarlierTerm) {
+TEST(ClusterClock, T1NewLeaderContinuesFromTheLastLogStampNotFromItsEarlierRaftTerm) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   EXPECT_EQ(clock.Advance(Apart(200), 0, false), 200 * kMs);
@@ -68,7 +68,7 @@ TEST(ClusterClock, T7TimeStaysWithinOneElectionTimeoutOfTheLastCommittedStamp) {
 }
 
 // Time runs while no entry waits. The next entry then has a full election timeout to be committed.
-TEST(ClusterClock, TimeAdvancesWhileNoEntryWaits) {
+TEST(ClusterClock, TimePassesTheCommittedStampFreelyWhileNoEntryAwaitsCommit) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   for (int turn = 1; turn <= 20; ++turn)

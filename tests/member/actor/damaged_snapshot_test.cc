@@ -39,7 +39,7 @@ class DamagingStorage final : public PassingStorage {
 };
 
 // The leader's state in memory is intact, so it takes a new snapshot.
-TEST(DamagedSnapshot, LaggingMemberGetsANewSnapshot) {
+TEST(DamagedSnapshot, LeaderWithUnreadableSnapshotTakesANewOneForALaggingMember) {
   for (const bool idle : {false, true}) {
     SCOPED_TRACE(idle);
     World world(31);

@@ -30,7 +30,7 @@ class CountingStorage final : public PassingStorage {
   int& writes_;
 };
 
-TEST(DiskWear, AHeldLockCostsFewWrites) {
+TEST(DiskWear, HoldingAndRenewingOneLockCostsAboutOneDiskWritePerSecond) {
   World world(61);
   std::map<int, int> writes;
   Cluster cluster(world, {.durable = true, .disk_latency_max = absl::Milliseconds(5)});
@@ -77,7 +77,7 @@ TEST(DiskWear, T6DeadHoldersSessionEndsDespiteRestartsOfAllMembers) {
 }
 
 // An older program ignores the time in heartbeats.
-TEST(DiskWear, T6LeaderLogsTheTimeEachHeartbeatUnderMachineVersion1) {
+TEST(DiskWear, T6LeaderAppendsATimeEntryEachHeartbeatUnderMachineVersion1) {
   World world(63);
   Cluster cluster(world, {.durable = true});
   cluster.options().machine_versions = {{0, 1}};
@@ -110,7 +110,7 @@ class PieceCounter final : public PassingStorage {
   int writing_ = 0;
 };
 
-// This way an entry never waits behind a whole snapshot.
+// Pieces never queue up at the disk, so a log entry waits behind one piece at most.
 TEST(SnapshotWrites, OnePieceIsWrittenAtATime) {
   testing::World world(1);
   std::vector<int> seen;

@@ -36,7 +36,7 @@ TEST(Node, C14SingleMemberAnswersOnlyAfterItsDiskSyncs) {
   EXPECT_NE(As<LockGranted>(port->AwaitReply(acquire)), nullptr);
 }
 
-TEST(Node, ADurableClusterResumesAfterAllWereKilled) {
+TEST(Node, DurableClusterKeepsItsLockAfterAllMembersAreKilledAndRestarted) {
   World world(21);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -107,7 +107,7 @@ TEST(Node, C24LogStaysBoundedWhileAMemberIsDownAndTheMemberCatchesUp) {
   EXPECT_TRUE(cluster.Logged(away, "installed the leader's snapshot"));
   world.RunFor(absl::Seconds(1));
   cluster.CheckHashes();
-  // The member's new state is enough for the cluster to survive the leader.
+  // With the installed snapshot, the member still knows the locks after the leader dies.
   cluster.Kill(leader);
   ASSERT_TRUE(cluster.AwaitConverged());
   auto again = Caller::Port(cluster, away);
@@ -165,7 +165,7 @@ TEST(Node, EntriesThatAllMembersAppliedAreTrimmed) {
 }
 
 // The log is also kept in memory. A state of one lock must not keep 64 MiB of log.
-TEST(Node, WithADiskTheLogOfASmallStateStaysShort) {
+TEST(Node, DurableMembersTrimTheLogToUnder9MiBWhileTheStateIsSmall) {
   World world(28);
   Cluster cluster(world, {.durable = true});
   cluster.StartAll();

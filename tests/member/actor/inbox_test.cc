@@ -16,7 +16,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Pair;
 
-class SoloInbox : public SoloTest {
+class MemberInboxTest : public SoloTest {
  protected:
   bool Answers(const MemberId& from, const MemberId& to, const PeerBody& body) {
     wire_.sent.clear();
@@ -33,7 +33,7 @@ class SoloInbox : public SoloTest {
   const Hello hello_{.in = true, .answer_wanted = true, .machine_version = kNewestMachineVersion};
 };
 
-TEST_F(SoloInbox, OnlyHandshakesMayOmitTheReceiversIncarnation) {
+TEST_F(MemberInboxTest, OnlyHandshakesMayOmitTheReceiversIncarnation) {
   Follow();
   EXPECT_TRUE(Answers(Id(3), Id(1), vote_));
   EXPECT_FALSE(Answers(Id(3), Id(1, 0), vote_));
@@ -42,13 +42,13 @@ TEST_F(SoloInbox, OnlyHandshakesMayOmitTheReceiversIncarnation) {
   EXPECT_FALSE(Answers(Id(3), Id(1, 2), hello_));
 }
 
-TEST_F(SoloInbox, SenderWithoutIncarnationOrWithTheOwnNameIsIgnored) {
+TEST_F(MemberInboxTest, MessageWithoutSenderIncarnationOrFromTheMembersOwnNameIsIgnored) {
   Follow();
   EXPECT_FALSE(Answers(Id(3, 0), Id(1), vote_));
   EXPECT_FALSE(Answers(Id(1, 2), Id(1), vote_));
 }
 
-TEST_F(SoloInbox, PeerMessagesBeyondTheInboxLimitAreDropped) {
+TEST_F(MemberInboxTest, PeerMessagesBeyondTheInboxLimitAreDropped) {
   constexpr int kBound = 65536;
   Follow();
   const Envelope ignored{ClusterId(), Id(2), Id(1), vote_};
@@ -60,7 +60,7 @@ TEST_F(SoloInbox, PeerMessagesBeyondTheInboxLimitAreDropped) {
   EXPECT_TRUE(Answers(Id(3), Id(1), vote_));
 }
 
-TEST_F(SoloInbox, OnlyTheLeaderTellsAnUnknownCandidateThatItWasRemoved) {
+TEST_F(MemberInboxTest, OnlyTheLeaderTellsAnUnknownCandidateThatItWasRemoved) {
   Follow();
   EXPECT_FALSE(Answers(Id(4), Id(1), vote_));
   Elect();
@@ -69,7 +69,7 @@ TEST_F(SoloInbox, OnlyTheLeaderTellsAnUnknownCandidateThatItWasRemoved) {
   EXPECT_FALSE(Answers(Id(4), Id(1), raft::AppendResponse{}));
 }
 
-TEST_F(SoloInbox, ACandidateThatIsJoiningIsNotToldThatItWasRemoved) {
+TEST_F(MemberInboxTest, VoteRequestOfAJoiningMemberGetsNoRemovalNotice) {
   Lead();
   Ask({.operation = ChangeMembers{MemberAction::kAdd, "n4", "n4:1"}});
   EXPECT_FALSE(SaysRemoved(4));
@@ -77,7 +77,7 @@ TEST_F(SoloInbox, ACandidateThatIsJoiningIsNotToldThatItWasRemoved) {
   EXPECT_FALSE(SaysRemoved(3, 2));
 }
 
-TEST_F(SoloInbox, AClosedConnectionGetsNoAnswer) {
+TEST_F(MemberInboxTest, RequestOfAClosedConnectionIsAppliedButNotAnswered) {
   Lead();
   Ask(Opening());
   wire_.sink->OnClientClosed(kConnection);
@@ -86,7 +86,7 @@ TEST_F(SoloInbox, AClosedConnectionGetsNoAnswer) {
   EXPECT_THAT(wire_.replies, IsEmpty());
 }
 
-TEST_F(SoloInbox, OpenConnectionsAreClosedWhenTheirTokenLeavesTheRules) {
+TEST_F(MemberInboxTest, OpenConnectionsAreClosedWhenTheirTokenLeavesTheRules) {
   const testing::ScratchDirectory directory;
   const std::string file = directory.path() + "/rules";
   const std::string kept(64, 'a');
@@ -102,7 +102,7 @@ TEST_F(SoloInbox, OpenConnectionsAreClosedWhenTheirTokenLeavesTheRules) {
   EXPECT_THAT(wire_.closed, ElementsAre(Pair(2u, absl::StatusCode::kPermissionDenied)));
 }
 
-TEST_F(SoloInbox, TransportNoticesAreLoggedAndRefusalsAudited) {
+TEST_F(MemberInboxTest, TransportNoticesAreLoggedAndRefusedConnectionsAudited) {
   Start();
   wire_.sink->OnNotice("the certificate has changed");
   EXPECT_EQ(Logged("n1: the certificate has changed"), 1);
@@ -110,7 +110,7 @@ TEST_F(SoloInbox, TransportNoticesAreLoggedAndRefusalsAudited) {
   EXPECT_THAT(audit_, ElementsAre(HasSubstr("no certificate")));
 }
 
-TEST_F(SoloInbox, PortIgnoresRequestsAfterCloseOrStop) {
+TEST_F(MemberInboxTest, PortIgnoresRequestsAfterCloseOrStop) {
   struct Unused final : PortSink {
     void OnMessage(ServerMessage) override { ADD_FAILURE(); }
   } sink;

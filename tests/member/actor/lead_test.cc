@@ -84,7 +84,7 @@ TEST_F(LeadTest, E1PausedLeaderLeadsNoLongerThanItsLease) {
   ASSERT_TRUE(AwaitOther(paused));
   EXPECT_EQ(Leads(paused), 0u);
   EXPECT_GT(Leads(WhoLeads()), term);
-  EXPECT_FALSE(lost.stop_requested()) << "nobody there could tell it";
+  EXPECT_FALSE(lost.stop_requested()) << "the paused member's thread fired lost()";
   cluster_.machine(paused).Resume();
   ASSERT_TRUE(Await([&] { return lost.stop_requested(); }));
   EXPECT_EQ(Leads(paused), 0u);
@@ -131,7 +131,7 @@ TEST_F(LeadTest, T13HandOverEndsLeadershipBeforeTheSuccessorLeads) {
     const std::stop_callback on_lost(boards_[static_cast<std::size_t>(leader)]->lost(), [&] {
       notified = true;
       EXPECT_EQ(Leads(leader), 0u);
-      EXPECT_EQ(WhoLeads(), -1) << "there is a successor already";
+      EXPECT_EQ(WhoLeads(), -1) << "the successor leads before lost() has fired";
     });
     cluster_.node(leader).HandOver([](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
     ASSERT_TRUE(AwaitOther(leader));
@@ -174,13 +174,13 @@ TEST(Lead, T13LeaderPublishesLeadershipAgainAfterHandOverTargetDies) {
   world.RunFor(absl::Minutes(10));
   ASSERT_EQ(cluster.Leader(), leader);
   ASSERT_TRUE(cluster.Status(leader).may_stop_one) << cluster.Status(leader).message;
-  EXPECT_NE(lead->Leads(), 0u) << "all is well for ten minutes, and nobody is the leader";
+  EXPECT_NE(lead->Leads(), 0u) << "the healthy leader has not published its leadership again";
 }
 
 // A member that has just started ignores TimeoutNow. So the leader withdraws the hand-over, and the
 // target acknowledges that. Then the target restarts again, and gets only late duplicates of the
 // leader's old messages.
-TEST(Lead, T13WithdrawnHandOverStaysWithdrawnWhenItsTargetRestarts) {
+TEST(Lead, T13WithdrawnHandOverGivesNoSecondLeaderDespiteTargetRestartAndDuplicates) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);

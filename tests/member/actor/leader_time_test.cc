@@ -14,7 +14,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-class SoloReign : public SoloTest {
+class LeaderTimingTest : public SoloTest {
  protected:
   void Listen() {
     const Session session = Open();
@@ -40,14 +40,14 @@ class SoloReign : public SoloTest {
 
 // ---- Options
 
-TEST_F(SoloReign, HeartbeatsUseTheConfiguredInterval) {
+TEST_F(LeaderTimingTest, HeartbeatsUseTheConfiguredInterval) {
   Lead({.heartbeat_interval = absl::Milliseconds(20)});
   wire_.sent.clear();
   Pass(200);
   EXPECT_EQ(SentTo<raft::AppendRequest>(2).size(), 10u);
 }
 
-TEST_F(SoloReign, ElectionTimeoutsSpreadOverTheConfiguredRange) {
+TEST_F(LeaderTimingTest, ElectionTimeoutsSpreadOverTheConfiguredRange) {
   Follow({.election_timeout_min = absl::Seconds(2), .election_timeout_max = absl::Seconds(4)});
   int long_ones = 0;
   for (int i = 0; i < 20; ++i) {
@@ -61,8 +61,8 @@ TEST_F(SoloReign, ElectionTimeoutsSpreadOverTheConfiguredRange) {
   EXPECT_GE(long_ones, 4);
 }
 
-TEST_F(SoloReign, LeaseIsShortenedByTheConfiguredDrift) {
-  Lead({.clock_drift_max = 0.2});  // 300 ms * 0.8 / 1.2 = 200 ms
+TEST_F(LeaderTimingTest, LeaseIsShortenedByTheConfiguredDrift) {
+  Lead({.clock_drift_max = 0.2});  // lease = 300 ms * (1 - 0.2) / (1 + 0.2) = 200 ms
   node_->WatchLead();
   Hang(190);
   EXPECT_EQ(node_->lead()->Leads(), 2u);
@@ -70,7 +70,7 @@ TEST_F(SoloReign, LeaseIsShortenedByTheConfiguredDrift) {
   EXPECT_EQ(node_->lead()->Leads(), 0u);
 }
 
-TEST_F(SoloReign, WithLeaseReadsTheLeaderAnswersWithoutARoundTrip) {
+TEST_F(LeaderTimingTest, WithLeaseReadsTheLeaderAnswersWithoutARoundTrip) {
   Lead({.lease_reads = true});
   Ask({.operation = GetLock{"x"}});
   ASSERT_EQ(wire_.replies.size(), 1u);
@@ -79,7 +79,7 @@ TEST_F(SoloReign, WithLeaseReadsTheLeaderAnswersWithoutARoundTrip) {
 
 // ---- Time
 
-TEST_F(SoloReign, SoleVoterStillLeadsAfterAPause) {
+TEST_F(LeaderTimingTest, SoleVoterStillLeadsAfterAPause) {
   voters_ = {1};
   Lead();
   Hang(1000);
@@ -87,7 +87,7 @@ TEST_F(SoloReign, SoleVoterStillLeadsAfterAPause) {
   EXPECT_EQ(node_->lead()->Leads(), 2u);
 }
 
-TEST_F(SoloReign, HeartbeatsCarryTheTimeOnlyIfADeadlineIsPending) {
+TEST_F(LeaderTimingTest, HeartbeatsCarryClusterTimeOnlyIfADeadlineIsPending) {
   Lead();
   Pass(200);
   EXPECT_EQ(LastTo<raft::AppendRequest>(2).time_ns, 0);
@@ -96,7 +96,7 @@ TEST_F(SoloReign, HeartbeatsCarryTheTimeOnlyIfADeadlineIsPending) {
   EXPECT_GT(LastTo<raft::AppendRequest>(2).time_ns, 0);
 }
 
-TEST_F(SoloReign, ANewLeaderWritesTheTimeTwoSecondsAfterItsFirstEntry) {
+TEST_F(LeaderTimingTest, NewLeaderAppendsATimeEntryTwoSecondsAfterItsFirstEntry) {
   Follow();
   Append(EntryOf(Opening()));
   Elect();
@@ -106,7 +106,7 @@ TEST_F(SoloReign, ANewLeaderWritesTheTimeTwoSecondsAfterItsFirstEntry) {
   EXPECT_EQ(Status().commit, core_->term_start_index() + 1);
 }
 
-TEST_F(SoloReign, TimeKeepsItsSpeedWhenCommitsExceedTheElectionTimeout) {
+TEST_F(LeaderTimingTest, ClusterTimeKeepsFullSpeedWhenCommitsTakeOverAnElectionTimeout) {
   Lead();
   const Session session = Open();
   for (const int milliseconds : {150, 300, 500}) {
@@ -122,7 +122,7 @@ TEST_F(SoloReign, TimeKeepsItsSpeedWhenCommitsExceedTheElectionTimeout) {
 
 // ---- Handing over
 
-TEST_F(SoloReign, HandOverLogsTheTimeOnlyIfADeadlineIsPendingAndTimeAdvanced) {
+TEST_F(LeaderTimingTest, HandOverAppendsATimeEntryOnlyIfADeadlineIsPendingAndTimeAdvanced) {
   Lead();
   Pass(50);
   EXPECT_EQ(HandOver(), 0u);
@@ -135,7 +135,7 @@ TEST_F(SoloReign, HandOverLogsTheTimeOnlyIfADeadlineIsPendingAndTimeAdvanced) {
   EXPECT_EQ(HandOver(), 0u);
 }
 
-TEST_F(SoloReign, HandOverTimesOutOneElectionTimeoutAfterTheCall) {
+TEST_F(LeaderTimingTest, HandOverTimesOutOneElectionTimeoutAfterTheCall) {
   Lead();
   Pass(50);
   HandOver();
@@ -145,7 +145,7 @@ TEST_F(SoloReign, HandOverTimesOutOneElectionTimeoutAfterTheCall) {
   EXPECT_EQ(handed_over_, absl::StatusCode::kUnavailable);
 }
 
-TEST_F(SoloReign, LeadershipIsWithdrawnWhenAHandOverBegins) {
+TEST_F(LeaderTimingTest, LeadBoardShowsNoLeadershipOnceAHandOverBegins) {
   Lead();
   node_->WatchLead();
   ASSERT_EQ(node_->lead()->Leads(), 2u);
@@ -155,14 +155,14 @@ TEST_F(SoloReign, LeadershipIsWithdrawnWhenAHandOverBegins) {
 
 // ---- The end of leadership
 
-TEST_F(SoloReign, DeposedLeaderRedirectsItsListeners) {
+TEST_F(LeaderTimingTest, DeposedLeaderRedirectsItsListeners) {
   Lead();
   Listen();
   Append({}, /*term=*/3);
   EXPECT_THAT(wire_.notices, ElementsAre("n2 leads, not n1"));
 }
 
-TEST_F(SoloReign, DeposedLeaderAnswersForwardsAndRenumbersRepliesNextTerm) {
+TEST_F(LeaderTimingTest, DeposedLeaderAnswersForwardedRequestsAndNumbersFromOneIfReelected) {
   Lead();
   Hear(Id(3), ForwardedRequests{5, {RequestFor(Opening())}});
   Append({}, /*term=*/3);
@@ -174,7 +174,7 @@ TEST_F(SoloReign, DeposedLeaderAnswersForwardsAndRenumbersRepliesNextTerm) {
   EXPECT_EQ(LastTo<ForwardedReplies>(3).number, 1u);
 }
 
-TEST_F(SoloReign, FollowersClientIsNotifiedOnceThatTheLeaderIsGone) {
+TEST_F(LeaderTimingTest, FollowersClientIsNotifiedOnceThatTheLeaderIsGone) {
   Follow();
   Ask(Opening());
   Pass(700);
@@ -184,7 +184,7 @@ TEST_F(SoloReign, FollowersClientIsNotifiedOnceThatTheLeaderIsGone) {
   EXPECT_THAT(wire_.notices, ElementsAre("no leader is known"));
 }
 
-TEST_F(SoloReign, LeaderWithoutAMajorityWithdrawsNotifiesListenersAndLogs) {
+TEST_F(LeaderTimingTest, LeaderWhoseOnlyPeerIsLostClearsItsLeadBoardAndNotifiesListeners) {
   voters_ = {1, 2};
   Lead();
   node_->WatchLead();
@@ -196,7 +196,7 @@ TEST_F(SoloReign, LeaderWithoutAMajorityWithdrawsNotifiesListenersAndLogs) {
   EXPECT_EQ(Logged("too few members are left"), 1);
 }
 
-TEST_F(SoloReign, MemberThatLeftIsPromotedAfterItIsRemovedAndAddedAgain) {
+TEST_F(LeaderTimingTest, MemberThatLeftIsPromotedAfterItIsRemovedAndAddedAgain) {
   Lead();
   ClientRequest leave = RequestFor({.operation = ChangeMembers{MemberAction::kLeave, "n3"}});
   leave.forward = false;

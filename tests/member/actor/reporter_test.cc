@@ -20,7 +20,7 @@ using ::testing::IsEmpty;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-class SoloStatus : public SoloTest {
+class MemberStatusTest : public SoloTest {
  protected:
   void TearDown() override { node_.reset(); }  // the node's stop still appends to `answers_`
   void AskStatus() {
@@ -38,7 +38,7 @@ class SoloStatus : public SoloTest {
   std::vector<ClusterStatus> answers_;
 };
 
-TEST_F(SoloStatus, ShowsClusterTimeGrantDelayAndStateHash) {
+TEST_F(MemberStatusTest, ShowsClusterTimeGrantDelayAndStateHash) {
   genesis_.grants_from_ns = 5000;
   Follow();
   const std::uint64_t hash = Status().state_hash;
@@ -50,7 +50,7 @@ TEST_F(SoloStatus, ShowsClusterTimeGrantDelayAndStateHash) {
   EXPECT_NE(Status().state_hash, hash);
 }
 
-TEST_F(SoloStatus, ShowsWhatAFollowerACandidateAndALeaderKnowOfEachMember) {
+TEST_F(MemberStatusTest, ShowsWhatAFollowerACandidateAndALeaderKnowOfEachMember) {
   Follow();
   EXPECT_THAT(Rows(), ElementsAre("follower up 2", "leader up 0", "unknown down 0"));
   Pass(700);
@@ -62,7 +62,7 @@ TEST_F(SoloStatus, ShowsWhatAFollowerACandidateAndALeaderKnowOfEachMember) {
   EXPECT_THAT(Rows(), ElementsAre("leader up 3", "follower up 3", "follower down 0"));
 }
 
-TEST_F(SoloStatus, AMemberIsLostIfOnlyAnotherIncarnationAnswers) {
+TEST_F(MemberStatusTest, MemberIsShownAsLostOnceOnlyAnotherIncarnationOfItAnswers) {
   Lead();
   Hear(Id(3, 2), Hello{}, ClusterId());
   EXPECT_EQ(Status().members.at(2).role, "follower");
@@ -73,7 +73,7 @@ TEST_F(SoloStatus, AMemberIsLostIfOnlyAnotherIncarnationAnswers) {
   EXPECT_THAT(Status().message, StartsWith("n3 restarted without its memory"));
 }
 
-TEST_F(SoloStatus, WarnsUntilAChangeOfMembersIsCommitted) {
+TEST_F(MemberStatusTest, WarnsUntilAChangeOfMembersIsCommitted) {
   Lead();
   Ask({.operation = ChangeMembers{MemberAction::kAdd, "n4", "n4:1"}});
   Hear(Id(4), Hello{.in = true, .machine_version = kNewestMachineVersion});
@@ -82,7 +82,7 @@ TEST_F(SoloStatus, WarnsUntilAChangeOfMembersIsCommitted) {
   EXPECT_EQ(Status().message, "");
 }
 
-TEST_F(SoloStatus, WarnsWhenOnlyTheLastTenthOfTheLogIsLeft) {
+TEST_F(MemberStatusTest, WarnsWhenOnlyTheLastTenthOfTheLogIsLeft) {
   Follow();
   Append(LongEntry());
   const std::size_t used = Status().log_bytes;
@@ -94,7 +94,7 @@ TEST_F(SoloStatus, WarnsWhenOnlyTheLastTenthOfTheLogIsLeft) {
   EXPECT_THAT(Status().message, HasSubstr("nearly full"));
 }
 
-TEST_F(SoloStatus, MayStopOneIsFalseWhileAVoterLagsFarBehind) {
+TEST_F(MemberStatusTest, MayStopOneIsFalseWhileAVoterLagsFarBehind) {
   Lead();
   EXPECT_TRUE(Status().may_stop_one);
   stores_only_["n3"] = 2;
@@ -104,7 +104,7 @@ TEST_F(SoloStatus, MayStopOneIsFalseWhileAVoterLagsFarBehind) {
   EXPECT_FALSE(Status().may_stop_one);
 }
 
-TEST_F(SoloStatus, IsAnsweredAtOnceWithoutALeaderAndAfterAStop) {
+TEST_F(MemberStatusTest, StatusRequestIsAnsweredAtOnceWithoutALeaderAndAfterAStop) {
   Resume();
   AskStatus();
   EXPECT_EQ(answers_.size(), 1u);
@@ -114,7 +114,7 @@ TEST_F(SoloStatus, IsAnsweredAtOnceWithoutALeaderAndAfterAStop) {
   EXPECT_EQ(answers_.size(), 2u);
 }
 
-TEST_F(SoloStatus, IsAnsweredAtOnceIfTooManyRequestsWait) {
+TEST_F(MemberStatusTest, StatusRequestIsAnsweredAtOnceIf1024AlreadyWait) {
   Lead();
   for (int i = 0; i < 1024; ++i) AskStatus();
   EXPECT_THAT(answers_, IsEmpty());
@@ -122,7 +122,7 @@ TEST_F(SoloStatus, IsAnsweredAtOnceIfTooManyRequestsWait) {
   EXPECT_EQ(answers_.size(), 1u);
 }
 
-TEST_F(SoloStatus, TheLeaderWaitsOneElectionTimeoutForAMemberThatHasJustStopped) {
+TEST_F(MemberStatusTest, LeaderReportsASilentMemberAsUnreachableWithinAnElectionTimeout) {
   Lead();
   silent_ = {"n3"};
   AskStatus();
@@ -131,7 +131,7 @@ TEST_F(SoloStatus, TheLeaderWaitsOneElectionTimeoutForAMemberThatHasJustStopped)
   EXPECT_FALSE(answers_[0].members.at(2).reachable);
 }
 
-TEST_F(SoloStatus, FollowerDoesNotReuseTheLeadersEarlierMayStopOne) {
+TEST_F(MemberStatusTest, FollowerReportsMayStopOneFalseWhenTheLeaderStopsAnsweringItsQuery) {
   Follow();
   AskStatus();
   Pass(0);
@@ -140,7 +140,7 @@ TEST_F(SoloStatus, FollowerDoesNotReuseTheLeadersEarlierMayStopOne) {
       .id = asked.requests.at(0).id,
       .reply = machine::EncodeReply({.result = ClusterStatus{.may_stop_one = true}})};
   Hear(Id(2), ForwardedReplies{asked.origin, {.replies = {yes}}});
-  AskStatus();  // this question is lost
+  AskStatus();  // the leader never answers this forwarded request
   for (int i = 0; i < 6; ++i) {
     Pass(100);
     Append({});
@@ -150,9 +150,9 @@ TEST_F(SoloStatus, FollowerDoesNotReuseTheLeadersEarlierMayStopOne) {
   EXPECT_FALSE(answers_[1].may_stop_one);
 }
 
-using SoloLog = SoloTest;
+using MemberLogLinesTest = SoloTest;
 
-TEST_F(SoloLog, HasOneLineForTheStartAndForEachChangeOfLeader) {
+TEST_F(MemberLogLinesTest, HasOneLineForTheStartAndForEachChangeOfLeader) {
   Follow();
   Elect();
   silent_ = {"n2", "n3"};
@@ -163,7 +163,7 @@ TEST_F(SoloLog, HasOneLineForTheStartAndForEachChangeOfLeader) {
                           StartsWith("n1: no longer leads")));
 }
 
-TEST_F(SoloLog, FreeMemberLogsMissingMembersOnceAfterTwoSeconds) {
+TEST_F(MemberLogLinesTest, MemberWithoutAClusterLogsMissingMembersOnceAfterTwoSeconds) {
   Start();
   Pass(1999);
   EXPECT_THAT(log_, ElementsAre("n1: starts as a new incarnation, " + Id(1).ToString()));
@@ -171,7 +171,7 @@ TEST_F(SoloLog, FreeMemberLogsMissingMembersOnceAfterTwoSeconds) {
   EXPECT_EQ(Logged("waiting for n2, n3 to start"), 1);
 }
 
-TEST_F(SoloLog, ChangedReasonToWaitIsLoggedAfterTwoSeconds) {
+TEST_F(MemberLogLinesTest, ChangedListOfMissingMembersIsLoggedAfterTwoSeconds) {
   Start();
   Await([this] { return Logged("waiting for") == 1; });
   Hear(Id(2), Hello{.config_digest = LastTo<Hello>(2).config_digest}, ClusterId());
@@ -181,7 +181,7 @@ TEST_F(SoloLog, ChangedReasonToWaitIsLoggedAfterTwoSeconds) {
   EXPECT_EQ(Logged("waiting for n3"), 1);
 }
 
-TEST_F(SoloLog, NamesAnUnreachableMemberOncePerLongOutage) {
+TEST_F(MemberLogLinesTest, NamesAnUnreachableMemberOncePerLongOutage) {
   Lead();
   const auto lines_after_outage = [this](int milliseconds) {
     wire_.trouble_of_n3 = absl::UnavailableError("connection refused");
@@ -195,7 +195,7 @@ TEST_F(SoloLog, NamesAnUnreachableMemberOncePerLongOutage) {
   EXPECT_EQ(lines_after_outage(3500), 2);
 }
 
-TEST_F(SoloLog, FreeMemberLogsOnlyConnectionErrorsThatNeedAnOperator) {
+TEST_F(MemberLogLinesTest, MemberWithoutAClusterLogsAnUnknownHostButNotARefusedConnection) {
   wire_.trouble_of_n3 = absl::UnavailableError("connection refused");
   Start();
   Pass(6000);

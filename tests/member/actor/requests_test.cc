@@ -31,7 +31,7 @@ TEST(Node, FollowerRedirectsAConnectionToTheLeader) {
   EXPECT_EQ(reply.leader_address, cluster.address(leader));
 }
 
-TEST(Node, FollowerForwardsThePortsRequestsAndEvents) {
+TEST(Node, FollowerForwardsInProcessRequestsAndRelaysTheirEvents) {
   World world(4);
   Cluster cluster(world);
   cluster.StartAll();
@@ -51,7 +51,7 @@ TEST(Node, FollowerForwardsThePortsRequestsAndEvents) {
   EXPECT_NE(std::get_if<LockGrantedEvent>(&near->events[0].body), nullptr);
 }
 
-TEST(Node, AForwardedRequestIsUncertainWhenTheLeaderIsGone) {
+TEST(Node, ForwardedWriteEndsUncertainAndReadAsNotLeaderWhenTheLeaderIsPaused) {
   World world(5);
   Cluster cluster(world);
   cluster.StartAll();
@@ -119,7 +119,7 @@ TEST(Node, LastTenthOfThePendingLimitIsForRenewalsAndReleases) {
   for (const std::uint64_t id : renewals)
     refused += port->Has(id) && port->replies[id].refusal == Refusal::kOverloaded;
   EXPECT_EQ(refused, 2);
-  // The client's own `reserved` flag does not help.
+  // A client that sets `reserved` on an acquire is still refused.
   const std::uint64_t liar =
       port->Send({.reserved = true,
                   .command = machine::EncodeCommand(session.Acquire("y", absl::ZeroDuration()))});
@@ -154,7 +154,7 @@ TEST(Node, FullLogRefusesNewCommands) {
   EXPECT_LT(cluster.Status(leader).log_bytes, 120'000u);
 }
 
-TEST(Node, CommandsOfOneTurnAreOneEntryAndOneMessage) {
+TEST(Node, CommandsOfOneLoopTurnShareOneLogEntryAndOneReplyMessage) {
   World world(28);
   Cluster cluster(world, {.size = 1});
   cluster.StartAll();
@@ -227,7 +227,7 @@ std::vector<ClientRequest> Reads(Caller& caller, std::size_t count, const Operat
   return requests;
 }
 
-TEST(Node, LongRepliesOverTheLimitAreRefusedButShortOnesAreSent) {
+TEST(Node, LongRepliesBeyondTwoMebibytesPerTurnEndUncertainButShortOnesAreSent) {
   World world(41);
   Cluster cluster(world, {.size = 1});
   cluster.StartAll();
@@ -250,7 +250,8 @@ TEST(Node, LongRepliesOverTheLimitAreRefusedButShortOnesAreSent) {
     put_off += reply.refusal == Refusal::kUncertain ? 1 : 0;
     short_ones += reply.refusal == Refusal::kNone && reply.reply.size() < kLong ? 1 : 0;
   }
-  EXPECT_EQ(whole, (2u << 20) / (kLong + 100)) << "two mebibytes";
+  EXPECT_EQ(whole, (2u << 20) / (kLong + 100))
+      << "the long replies of one turn should fill two mebibytes";
   EXPECT_EQ(put_off, 100 - whole);
   EXPECT_EQ(short_ones, 5u);
   // A repeated read succeeds.
@@ -291,14 +292,14 @@ TEST(Node, ManyMissedEventsAreDeliveredInParts) {
     EXPECT_LE((port->events.size() - before) * name.size(), 2u << 20);
     after = port->events.back().revision;
   }
-  EXPECT_EQ(port->events.size(), kWaits) << "each of them once";
+  EXPECT_EQ(port->events.size(), kWaits) << "each event should arrive once";
   EXPECT_GT(parts, 1u);
   // After the last part, the client is subscribed.
   port->Write(session.Acquire(name, absl::Seconds(1)));
   EXPECT_TRUE(world.RunUntil([&] { return port->events.size() > kWaits; }, absl::Seconds(3)));
 }
 
-TEST(Node, ForwardedRepliesAreSplitToFitIntoFrames) {
+TEST(Node, ForwardedRepliesAreSplitIntoMessagesOfAtMost512KiB) {
   World world(42);
   std::size_t longest = 0;
   std::size_t messages = 0;
@@ -355,14 +356,14 @@ class RequestRefusalTest : public ::testing::Test {
   int follower_ = -1;
 };
 
-TEST_F(RequestRefusalTest, ReadsLeaveTheLastTenthOfTheLimitFree) {
+TEST_F(RequestRefusalTest, ReadIsRefusedAsOverloadedAtNineTenthsOfThePendingLimit) {
   port_->SendMany(Reads(*port_, 91, GetLock{"x"}));
   EXPECT_EQ(port_->AwaitReply(90).code, ReplyCode::kOk);
   EXPECT_EQ(port_->Await(91).refusal, Refusal::kOverloaded);
 }
 
-TEST_F(RequestRefusalTest, RequestsBeyondOneTurnPlusTheQueueLimitAreRefused) {
-  // A turn admits 8192 requests, and 100 may wait. These leave room for one more.
+TEST_F(RequestRefusalTest, RequestsBeyondOneTurnsBatchPlusTheQueueLimitAreRefusedAsOverloaded) {
+  // One turn admits 8192 requests, and 100 more may queue. So only the first of the two reads fits.
   std::vector<ClientRequest> requests(8192 + 99, {.kind = RequestKind::kUnlisten});
   for (ClientRequest& read : Reads(*port_, 2, GetLock{"x"})) requests.push_back(std::move(read));
   port_->SendMany(std::move(requests));
@@ -379,7 +380,7 @@ TEST_F(RequestRefusalTest, CommandSizeIsLimitedToThreeMebibytes) {
   EXPECT_EQ(send((3 << 20) + 1), Refusal::kInvalid);
 }
 
-TEST_F(RequestRefusalTest, MemberRequestWithAClusterCommandIsInvalid) {
+TEST_F(RequestRefusalTest, RequestOfKindMemberWithAnyOtherCommandIsRefusedAsInvalid) {
   for (const std::string& command :
        {machine::EncodeCommand({.operation = GetLock{"x"}}),
         machine::EncodeCommand({.operation = ChangeMembers{MemberAction::kRemove, "n2"}}),
@@ -389,7 +390,7 @@ TEST_F(RequestRefusalTest, MemberRequestWithAClusterCommandIsInvalid) {
   }
 }
 
-TEST_F(RequestRefusalTest, AWriteThatIsCommittedWithoutAMajorityIsUncertain) {
+TEST_F(RequestRefusalTest, PendingWriteEndsUncertainWhenTheOnlyFollowerRestartsWithoutData) {
   const std::uint64_t write = WriteAlone();
   cluster_.Start(follower_);  // without its data
   const ClientReply reply = port_->Await(write);
@@ -398,7 +399,7 @@ TEST_F(RequestRefusalTest, AWriteThatIsCommittedWithoutAMajorityIsUncertain) {
 }
 
 // One message deposes the leader, overwrites its entry, and commits the new entry.
-TEST(Node, AnOverwrittenWriteDoesNotGetTheReplyToAnotherCommand) {
+TEST(Node, WriteWhoseEntryIsOverwrittenByANewLeaderIsRefusedAsNotLeader) {
   World world(45);
   ClusterId cluster_id;
   Cluster cluster(world,

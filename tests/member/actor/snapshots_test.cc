@@ -19,13 +19,13 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-class SoloSnapshot : public SoloTest {
+class MemberSnapshotTest : public SoloTest {
  protected:
   static constexpr Index kThrough = 10;
   static constexpr std::int64_t kStampNs = 5000;
   static constexpr std::size_t kPlenty = 1 << 30;
 
-  SoloSnapshot() { EXPECT_TRUE(state_.Start(genesis_, 0).ok()); }
+  MemberSnapshotTest() { EXPECT_TRUE(state_.Start(genesis_, 0).ok()); }
 
   // The member starts, and gets a snapshot from n2 before it has applied anything.
   void Install() {
@@ -83,7 +83,7 @@ class SoloSnapshot : public SoloTest {
 
 // ---- Taking
 
-TEST_F(SoloSnapshot, NextSnapshotWaitsUntilTheLastPieceIsDurable) {
+TEST_F(MemberSnapshotTest, NextSnapshotWaitsUntilTheLastPieceIsDurable) {
   Install();
   Append({.stamp_ns = kStampNs});
   Snapshots snapshots(&disk_, {.log_bytes_max = kPlenty, .snapshot_log_bytes = 0});
@@ -93,7 +93,7 @@ TEST_F(SoloSnapshot, NextSnapshotWaitsUntilTheLastPieceIsDurable) {
   EXPECT_TRUE(snapshots.Next(*core_, state_, kThrough + 1, 7).has_value());
 }
 
-TEST_F(SoloSnapshot, IsDueWhenTheLogHasGrownEnoughAndSomethingNewIsApplied) {
+TEST_F(MemberSnapshotTest, SnapshotIsDueWhenTheLogHasGrownEnoughAndSomethingNewIsApplied) {
   Install();
   EXPECT_FALSE(IsDue({.log_bytes_max = kPlenty, .snapshot_log_bytes = 0}));
   Append({.stamp_ns = kStampNs});
@@ -102,7 +102,7 @@ TEST_F(SoloSnapshot, IsDueWhenTheLogHasGrownEnoughAndSomethingNewIsApplied) {
   EXPECT_TRUE(IsDue({.log_bytes_max = kPlenty, .snapshot_log_bytes = grown}));
 }
 
-TEST_F(SoloSnapshot, WaitsForAHalfFullLogWhileTheLastOneIsBeingSent) {
+TEST_F(MemberSnapshotTest, NextSnapshotWaitsForAHalfFullLogWhileTheLastOneIsBeingSent) {
   Install();
   LeadOneThatLags();
   const std::size_t grown = Status().log_bytes;
@@ -110,14 +110,14 @@ TEST_F(SoloSnapshot, WaitsForAHalfFullLogWhileTheLastOneIsBeingSent) {
   EXPECT_TRUE(IsDue({.log_bytes_max = 2 * grown, .snapshot_log_bytes = 1}));
 }
 
-TEST_F(SoloSnapshot, HasNextIsFalseAfterTheLastPiece) {
+TEST_F(MemberSnapshotTest, HasNextIsFalseAfterTheLastPiece) {
   Follow();
   Snapshots snapshots(&disk_, {.log_bytes_max = kPlenty, .snapshot_log_bytes = 1});
   EXPECT_TRUE(snapshots.Next(*core_, state_, Status().applied, 0).value().last);
   EXPECT_FALSE(snapshots.HasNext(0));
 }
 
-TEST_F(SoloSnapshot, SlowDiskDoesNotCauseASecondSnapshot) {
+TEST_F(MemberSnapshotTest, SlowDiskDoesNotCauseASecondSnapshot) {
   Follow({.snapshot_log_bytes = 50'000});
   disk_.stalled = true;
   Append(LongEntry());
@@ -128,7 +128,7 @@ TEST_F(SoloSnapshot, SlowDiskDoesNotCauseASecondSnapshot) {
 }
 
 // The Loop serves its sockets between two pieces.
-TEST_F(SoloSnapshot, EachTurnOfTheLoopWritesOnePiece) {
+TEST_F(MemberSnapshotTest, EachTurnOfTheLoopWritesOnePiece) {
   QueueALargeState();
   for (int turn = 1; turn <= 4; ++turn) {
     wire_.sink->OnClientRequests(kConnection, {RequestFor({.operation = GetLock{"x"}})});
@@ -137,7 +137,7 @@ TEST_F(SoloSnapshot, EachTurnOfTheLoopWritesOnePiece) {
   }
 }
 
-TEST_F(SoloSnapshot, LargeSnapshotIsWrittenWithoutDelayAndFullyRestored) {
+TEST_F(MemberSnapshotTest, LargeSnapshotIsWrittenWithoutDelayAndFullyRestored) {
   QueueALargeState();
   Pass(0);
   const ClusterStatus before = Status();
@@ -149,7 +149,7 @@ TEST_F(SoloSnapshot, LargeSnapshotIsWrittenWithoutDelayAndFullyRestored) {
 
 // ---- Sending
 
-TEST_F(SoloSnapshot, MessageJoinsPiecesUpToOneMebibyte) {
+TEST_F(MemberSnapshotTest, SnapshotRequestIsFilledWithStoredPiecesUpToOneMebibyte) {
   QueueALargeState();
   Pass(0);
   raft::SnapshotRequest request{.snapshot = core_->snapshot()};
@@ -157,7 +157,7 @@ TEST_F(SoloSnapshot, MessageJoinsPiecesUpToOneMebibyte) {
   EXPECT_EQ(request.data->size(), 1u << 20);
 }
 
-TEST_F(SoloSnapshot, DamageIsLoggedOnceAndAReplacedSnapshotIsNotLogged) {
+TEST_F(MemberSnapshotTest, ReadErrorIsLoggedOnceForADamagedSnapshotButNotForAReplacedOne) {
   Install();
   disk_.read_status = absl::NotFoundError("replaced");
   LeadOneThatLags();
@@ -171,7 +171,7 @@ TEST_F(SoloSnapshot, DamageIsLoggedOnceAndAReplacedSnapshotIsNotLogged) {
 
 // ---- Restoring
 
-TEST_F(SoloSnapshot, RestartedMemberUsesTheSnapshotsTermAndTimeAndSendsIt) {
+TEST_F(MemberSnapshotTest, RestartedMemberTakesRaftTermAndTimeFromItsSnapshotAndCanSendIt) {
   Install();
   Start();
   LeadOneThatLags();
@@ -180,25 +180,25 @@ TEST_F(SoloSnapshot, RestartedMemberUsesTheSnapshotsTermAndTimeAndSendsIt) {
   EXPECT_EQ(LastTo<raft::SnapshotRequest>(3).snapshot.index, kThrough);
 }
 
-TEST_F(SoloSnapshot, MemberNamedOnlyInTheLeadersSnapshotNoticesItsRemoval) {
+TEST_F(MemberSnapshotTest, MemberThatInstalledASnapshotStopsWhenItIsRemoved) {
   Install();
   ExpectToStopWhenRemoved();
 }
 
-TEST_F(SoloSnapshot, MemberNamedOnlyInItsStoredSnapshotNoticesItsRemoval) {
+TEST_F(MemberSnapshotTest, MemberThatRestartedFromASnapshotStopsWhenItIsRemoved) {
   Install();
   Start();
   ExpectToStopWhenRemoved();
 }
 
-TEST_F(SoloSnapshot, MachineVersionFromASnapshotKeepsOlderProgramsOut) {
+TEST_F(MemberSnapshotTest, MachineVersionFromASnapshotKeepsOlderProgramsOut) {
   Install();
   Hear(Id(3, 2), Hello{.machine_version = 1}, ClusterId());
   EXPECT_THAT(LastTo<NotAMember>(3).reason, HasSubstr("needs machine version"));
 }
 
 // Otherwise the other members could start over, and the commands would be lost.
-TEST_F(SoloSnapshot, MemberReportsCommandsThatAreOnlyInItsSnapshot) {
+TEST_F(MemberSnapshotTest, HelloSaysHoldsCommandsEvenIfTheyAreOnlyInTheSnapshot) {
   Follow({.snapshot_log_bytes = 50'000});
   EXPECT_FALSE(SaysItHoldsCommands());
   Append(LongEntry());

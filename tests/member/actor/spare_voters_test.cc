@@ -30,7 +30,7 @@ class SpareVoters : public ::testing::TestWithParam<bool> {  // whether members 
   std::uint64_t last_key_ = 0;
 };
 
-TEST_P(SpareVoters, AFollowerThatStallsDelaysACommandByMilliseconds) {
+TEST_P(SpareVoters, PausedFollowerDelaysACommandByLessThan8Ms) {
   const int leader = cluster_.Leader();
   for (int i = 0; i < cluster_.size(); ++i) {
     if (i == leader) continue;
@@ -43,13 +43,13 @@ TEST_P(SpareVoters, AFollowerThatStallsDelaysACommandByMilliseconds) {
   EXPECT_EQ(cluster_.Leader(), leader);
 }
 
-TEST_P(SpareVoters, SpareVoterAppliesACommandAsSoonAsItArrives) {
+TEST_P(SpareVoters, OneFollowerAppliesACommandLongBeforeTheNextHeartbeat) {
   TimeCommand();
   const Index applied = cluster_.Status(cluster_.Leader()).applied;
   world_.RunFor(absl::Milliseconds(8));  // long before the next heartbeat
   int have_it = 0;
   for (int i = 0; i < cluster_.size(); ++i) have_it += cluster_.Status(i).applied == applied;
-  EXPECT_EQ(have_it, 2) << "the leader, and the follower that got it when it was committed";
+  EXPECT_EQ(have_it, 2) << "the leader and one follower should have applied the command";
 }
 
 INSTANTIATE_TEST_SUITE_P(Member, SpareVoters, ::testing::Bool(),

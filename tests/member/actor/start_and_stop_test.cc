@@ -1,4 +1,4 @@
-// What a member does when it starts, enters a cluster, is recovered and stops.
+// What a member does when it starts, enters a cluster, begins a disaster recovery, and stops.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -15,9 +15,9 @@ namespace {
 
 using ::testing::IsEmpty;
 
-using SoloStart = SoloTest;
+using MemberStartTest = SoloTest;
 
-TEST_F(SoloStart, FreeMemberSendsHellosAtItsHeartbeatInterval) {
+TEST_F(MemberStartTest, MemberWithoutAClusterSendsHellosAtItsHeartbeatInterval) {
   Start({.heartbeat_interval = absl::Seconds(1),
          .election_timeout_min = absl::Seconds(3),
          .election_timeout_max = absl::Seconds(6)});
@@ -27,7 +27,7 @@ TEST_F(SoloStart, FreeMemberSendsHellosAtItsHeartbeatInterval) {
   EXPECT_EQ(SentTo<Hello>(2).size(), 2u);
 }
 
-TEST_F(SoloStart, InvitedMemberKeepsItsTermAndSaysHelloAfterARestart) {
+TEST_F(MemberStartTest, InvitedMemberKeepsItsRaftTermAndSendsHellosAfterARestart) {
   Start();
   Invite();
   ASSERT_EQ(Status().term, 1u);
@@ -37,7 +37,7 @@ TEST_F(SoloStart, InvitedMemberKeepsItsTermAndSaysHelloAfterARestart) {
   EXPECT_GE(SentTo<Hello>(2).size(), 5u);
 }
 
-TEST_F(SoloStart, InvitedMemberWithholdsItsVoteForATimeoutAfterEntering) {
+TEST_F(MemberStartTest, InvitedMemberRefusesVotesForAnElectionTimeoutAfterJoining) {
   Start();
   disk_.stalled = true;
   Invite();
@@ -51,20 +51,20 @@ TEST_F(SoloStart, InvitedMemberWithholdsItsVoteForATimeoutAfterEntering) {
   EXPECT_TRUE(LastTo<raft::VoteResponse>(3).granted);
 }
 
-TEST_F(SoloStart, ARestartedMemberGivesTheFirstEntryToAVoterThatMissedIt) {
+TEST_F(MemberStartTest, RestartedMemberSendsLogEntryOneToAVoterThatMissedTheBootstrap) {
   Resume();
   Hear(Id(3), Hello{}, ClusterId());
   EXPECT_EQ(LastTo<BootstrapPropose>(3).first.index, 1u);
 }
 
-TEST_F(SoloStart, TheTransportKnowsTheMembersOfTheLogBeforeTheFirstMessage) {
+TEST_F(MemberStartTest, TransportGetsPeerAddressesFromTheLogBeforeTheFirstMessageIsSent) {
   voters_ = {1, 2, 4};  // the member's list lacks n4
   Resume();
   EXPECT_FALSE(SentTo<AttestationQuery>(4).empty());
   EXPECT_EQ(wire_.sent_without_address, 0);
 }
 
-TEST_F(SoloStart, MemberIgnoresAHandOverToItsEarlierProcess) {
+TEST_F(MemberStartTest, RestartedMemberIgnoresATimeoutNowMeantForItsEarlierProcess) {
   const auto offer = [this] {
     Pass(601);
     Hear(Id(2), raft::AppendRequest{.term = 2, .round = 1, .transfer = 1});
@@ -80,14 +80,14 @@ TEST_F(SoloStart, MemberIgnoresAHandOverToItsEarlierProcess) {
   EXPECT_EQ(Status().term, 3u);
 }
 
-TEST_F(SoloStart, ASoleVoterAppliesItsLogInTheTurnOfItsElection) {
+TEST_F(MemberStartTest, SoleVoterHasAppliedItsLogAsSoonAsItIsElected) {
   voters_ = {1};
   Resume();
   Await([this] { return !Status().leader.empty(); });
   EXPECT_EQ(Status().applied, 2u);
 }
 
-class SoloRecovery : public SoloTest {
+class DisasterRecoveryTest : public SoloTest {
  protected:
   void AskForRecovery() {
     silent_ = {"n2", "n3"};
@@ -96,7 +96,7 @@ class SoloRecovery : public SoloTest {
   }
 };
 
-TEST_F(SoloRecovery, TheSurvivorAsksTheOthersOnceAHeartbeat) {
+TEST_F(DisasterRecoveryTest, SurvivorRepeatsItsHelloToSilentMembersOncePerHeartbeat) {
   Resume();
   AskForRecovery();
   wire_.sent.clear();
@@ -104,7 +104,7 @@ TEST_F(SoloRecovery, TheSurvivorAsksTheOthersOnceAHeartbeat) {
   EXPECT_EQ(SentTo<Hello>(2).size(), 9u);
 }
 
-TEST_F(SoloRecovery, TheSurvivorSummonsTheOthersAsSoonAsItLeads) {
+TEST_F(DisasterRecoveryTest, SurvivorSummonsTheOthersToTheNewClusterAsSoonAsItLeads) {
   Resume();
   AskForRecovery();
   Await([this] { return Status().leader == Id(1); });
@@ -113,7 +113,7 @@ TEST_F(SoloRecovery, TheSurvivorSummonsTheOthersAsSoonAsItLeads) {
   EXPECT_TRUE(LastTo<BootstrapPropose>(2).led);
 }
 
-TEST_F(SoloRecovery, ObserverSeesSessionsEndAtARecovery) {
+TEST_F(DisasterRecoveryTest, NodeObserverSeesTheOldClustersSessionEnd) {
   Follow();
   Append(EntryOf(Opening()));
   Pass(1000);
@@ -124,7 +124,7 @@ TEST_F(SoloRecovery, ObserverSeesSessionsEndAtARecovery) {
 }
 
 // The operator has chosen this data, however old it is.
-TEST_F(SoloRecovery, SurvivorKeepsItsDataDespiteANewerAttestation) {
+TEST_F(DisasterRecoveryTest, SurvivorKeepsRunningWhenAPeerAttestsThatItsStorageWasRolledBack) {
   silent_ = {"n2", "n3"};
   Resume();
   AskForRecovery();
@@ -134,7 +134,7 @@ TEST_F(SoloRecovery, SurvivorKeepsItsDataDespiteANewerAttestation) {
   EXPECT_EQ(stopped_, absl::OkStatus());
 }
 
-TEST_F(SoloRecovery, LeftOutOfAClustersFirstEntryIsNotARemoval) {
+TEST_F(DisasterRecoveryTest, MemberMissingFromARecoveredClustersFirstEntryDoesNotStopAsRemoved) {
   Follow();
   Append(FirstEntry({2}));
   ASSERT_EQ(Status().applied, 3u);
@@ -142,7 +142,7 @@ TEST_F(SoloRecovery, LeftOutOfAClustersFirstEntryIsNotARemoval) {
   EXPECT_EQ(stopped_, absl::OkStatus());
 }
 
-TEST_F(SoloRecovery, AnAcknowledgementForTheEarlierClusterDoesNotReachTheNextOne) {
+TEST_F(DisasterRecoveryTest, PendingAppendResponseIsDroppedWhenTheMemberJoinsASuccessorCluster) {
   Follow();
   disk_.stalled = true;
   Append({});
@@ -159,9 +159,9 @@ TEST_F(SoloRecovery, AnAcknowledgementForTheEarlierClusterDoesNotReachTheNextOne
   EXPECT_THAT(SentTo<raft::AppendResponse>(2), IsEmpty());
 }
 
-using SoloStop = SoloTest;
+using MemberStopTest = SoloTest;
 
-TEST_F(SoloStop, AWaitingStatusIsAnsweredOnTheLoop) {
+TEST_F(MemberStopTest, StopAnswersAPendingStatusRequestOnTheLoop) {
   Follow();
   std::optional<bool> on_loop;
   node_->AskStatus([&](const ClusterStatus&) { on_loop = wire_.loop().OnLoop(); });
@@ -171,7 +171,7 @@ TEST_F(SoloStop, AWaitingStatusIsAnsweredOnTheLoop) {
   EXPECT_EQ(on_loop, true);
 }
 
-TEST_F(SoloStop, LeadershipEndsBeforeTheTransportStops) {
+TEST_F(MemberStopTest, LeadershipEndsBeforeTheTransportStops) {
   Lead();
   node_->WatchLead();
   ASSERT_EQ(node_->lead()->Leads(), 2u);
@@ -181,7 +181,7 @@ TEST_F(SoloStop, LeadershipEndsBeforeTheTransportStops) {
 }
 
 // Member::HandOver returns when its callback is destroyed.
-TEST_F(SoloStop, StopDestroysTheCallbackOfAPendingHandOver) {
+TEST_F(MemberStopTest, StopDestroysTheCallbackOfAPendingHandOver) {
   Lead();
   const auto held = std::make_shared<int>();
   node_->HandOver([held](absl::Status) {});
@@ -190,7 +190,7 @@ TEST_F(SoloStop, StopDestroysTheCallbackOfAPendingHandOver) {
   EXPECT_EQ(held.use_count(), 1);
 }
 
-TEST_F(SoloStop, TimersAndLateWritesPostNothingAfterStop) {
+TEST_F(MemberStopTest, TimersAndLateWritesPostNothingAfterStop) {
   Follow();
   disk_.stalled = true;
   Append({});
@@ -199,7 +199,7 @@ TEST_F(SoloStop, TimersAndLateWritesPostNothingAfterStop) {
   EXPECT_FALSE(world_.Step());
 }
 
-TEST_F(SoloStop, WorkPostedBeforeStopIsIgnored) {
+TEST_F(MemberStopTest, WorkPostedBeforeStopIsIgnored) {
   Start();
   disk_.stalled = true;
   Invite();
@@ -209,7 +209,7 @@ TEST_F(SoloStop, WorkPostedBeforeStopIsIgnored) {
   EXPECT_TRUE(Status().cluster.empty());
 }
 
-TEST_F(SoloStop, AMemberThatWasStoppedReportsNoFailure) {
+TEST_F(MemberStopTest, DiskFailureIsNotReportedIfACallbackHasAlreadyStoppedTheMember) {
   Lead();
   node_->HandOver([this](absl::Status) { node_->Stop(); });
   disk_.write_status = absl::DataLossError("sector 7");
@@ -217,7 +217,7 @@ TEST_F(SoloStop, AMemberThatWasStoppedReportsNoFailure) {
   EXPECT_EQ(stopped_, absl::OkStatus());
 }
 
-TEST_F(SoloStop, CommandArrivingWithADiskFailureIsRefusedAsNotLeader) {
+TEST_F(MemberStopTest, CommandArrivingWithADiskFailureIsRefusedAsNotLeader) {
   Lead();
   disk_.stalled = true;
   Open();
@@ -227,7 +227,7 @@ TEST_F(SoloStop, CommandArrivingWithADiskFailureIsRefusedAsNotLeader) {
   EXPECT_EQ(wire_.replies.at(1).refusal, Refusal::kNotLeader);
 }
 
-TEST_F(SoloStop, WriteIdsDoNotDecreaseWhenTheMemberErasesItsData) {
+TEST_F(MemberStopTest, WriteIdsDoNotDecreaseWhenTheMemberErasesItsData) {
   silent_ = {"n3"};
   Follow();
   Hear(Id(3), Attestation{{.who = Id(1), .term = 9}, LastTo<AttestationQuery>(3).process});

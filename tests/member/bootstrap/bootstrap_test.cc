@@ -21,7 +21,7 @@
 namespace tenure::member {
 namespace {
 
-TEST(Bootstrap, SmallestNameProposesAndAllMembersEnter) {
+TEST(Bootstrap, MemberWithTheSmallestNameProposesAndAllEnterTheSameCluster) {
   for (int size : {1, 2, 3, 5, 7}) {
     BootstrapGroup group(size);
     for (int i = size - 1; i >= 0; --i) group.Start(i);
@@ -52,13 +52,13 @@ TEST(Bootstrap, GenesisIsNewOnlyIfEveryVoterAssertsNew) {
 }
 
 // Another process with the same name may run another program.
-TEST(Bootstrap, MachineVersionIsKnownPerIncarnationAndExpires) {
+TEST(Bootstrap, PeersReportedMachineVersionIsKnownPerIncarnationAndExpires) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.DeliverAll();
   Bootstrap& first = *group.at(0).bootstrap;
   const MemberId second = group.at(1).id;
-  EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 0u) << "it was not asked";
+  EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 0u) << "the member has not been asked yet";
   group.HandleOutput(0, first.Greet(group.Now(), second.name, 12));
   group.DeliverAll();
   EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 7u);
@@ -66,10 +66,10 @@ TEST(Bootstrap, MachineVersionIsKnownPerIncarnationAndExpires) {
   EXPECT_EQ(first.MachineVersionOf({"n9", 1}, group.Now()), 0u);
   const MemberId again = second;
   group.Pass(60'000);
-  EXPECT_EQ(first.MachineVersionOf(again, group.Now()), 0u) << "it may have another by now";
+  EXPECT_EQ(first.MachineVersionOf(again, group.Now()), 0u) << "an old answer should expire";
 }
 
-TEST(Bootstrap, MemberWithADifferentListIsNamed) {
+TEST(Bootstrap, MemberWithADifferentListPreventsTheClusterAndIsReported) {
   BootstrapGroup group(3);
   group.Start(0);
   group.Start(1, false, /*digest=*/2);
@@ -130,7 +130,7 @@ TEST(Bootstrap, T17MembersAcceptANewProposalAfterTheProposerRestarts) {
 }
 
 // T17, the bug: acceptances have no numbers, so a member obeys the late Start of a dead proposer.
-TEST(Bootstrap, T17ALateStartOfADeadProposerIsIgnored) {
+TEST(Bootstrap, T17LateStartFromADeadProposerIsIgnored) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -164,7 +164,7 @@ TEST(Bootstrap, T17ALateStartOfADeadProposerIsIgnored) {
 }
 
 // A Start with an older number is ignored even for the same proposal.
-TEST(Bootstrap, T17OnlyAStartWithTheNewestNumberIsObeyed) {
+TEST(Bootstrap, T17StartIsObeyedOnlyIfItEchoesTheNewestAcceptanceNumber) {
   BootstrapGroup group(2);
   for (int i = 0; i < 2; ++i) group.Start(i);
   group.Greet();
@@ -189,7 +189,7 @@ TEST(Bootstrap, T17OnlyAStartWithTheNewestNumberIsObeyed) {
 }
 
 // T17, the bug: any member may conclude that all members have accepted.
-TEST(Bootstrap, T17OnlyTheProposerCountsAcceptances) {
+TEST(Bootstrap, T17AcceptancesDeliveredToNonProposersStartNoCluster) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -207,7 +207,7 @@ TEST(Bootstrap, T17OnlyTheProposerCountsAcceptances) {
 }
 
 // T17, the bug: a proposer completes a proposal that it abandoned.
-TEST(Bootstrap, T17AnAbandonedProposalIsNeverCompleted) {
+TEST(Bootstrap, T17ProposalAbandonedForAnotherStartsNoClusterWhenAcceptedLate) {
   BootstrapGroup group(2);
   group.Start(0);
   group.Start(1);
@@ -253,8 +253,9 @@ TEST(Bootstrap, T17MemberInAClusterIgnoresOtherProposals) {
   EXPECT_EQ(group.at(1).in, cluster);
 }
 
-// The operator may still correct the mistake, because the right data may be on another disk.
-TEST(Bootstrap, MemberOnAnotherClustersDataReportsNoLoss) {
+// The member runs on the wrong disk. The right disk may still exist, so the member must not report
+// its earlier incarnation as lost.
+TEST(Bootstrap, MemberOnAnotherClustersDataDoesNotReportItsPredecessorAsLost) {
   BootstrapGroup group(2);
   group.Start(0);
   group.Start(1);
@@ -319,9 +320,9 @@ TEST(Bootstrap, NobodyHoldsNeedsEveryMembersAnswerToTheSameQuestion) {
   group.DeliverAll();
   EXPECT_TRUE(nobody_holds(1, {}));
   EXPECT_FALSE(n1.NobodyHolds(Bootstrap::What::kALog, 1, {}))
-      << "the others are in, and were told who is";
-  EXPECT_FALSE(nobody_holds(2, {})) << "another question";
-  EXPECT_FALSE(nobody_holds(1, {"n4"})) << "who was not asked";
+      << "the other members have entered the cluster, so they have a log";
+  EXPECT_FALSE(nobody_holds(2, {})) << "question 2 has not been asked";
+  EXPECT_FALSE(nobody_holds(1, {"n4"})) << "n4 has not been asked";
   // n3 holds a command by now. Its late answer to the older question must not hide that.
   ask(2);
   std::vector<Mail> late;
@@ -389,8 +390,8 @@ TEST(Bootstrap, MemberThatMissedItsStartIsInvitedByANonProposer) {
                                 "restarted without its memory"));
 }
 
-// The member does not know the configuration yet.
-TEST(Bootstrap, MemberWithoutAConfigurationSendsNoNotAMember) {
+// n2 is in a cluster, but has no configuration yet. So it cannot tell whether n1 is a member.
+TEST(Bootstrap, MemberWithoutAConfigurationSendsNoRejectionInReplyToAHello) {
   BootstrapGroup group(3);
   group.Start(0);
   group.Start(1);
@@ -401,7 +402,7 @@ TEST(Bootstrap, MemberWithoutAConfigurationSendsNoNotAMember) {
 }
 
 // Messages are lost, duplicated and reordered, and members restart at any step.
-TEST(Bootstrap, RandomRunsNeverSplitAndAlwaysEnd) {
+TEST(Bootstrap, RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms) {
   std::uint64_t entered = 0;
   constexpr std::uint64_t kRuns = testing::kSanitized ? 30 : 300;
   for (std::uint64_t seed = 1; seed <= kRuns; ++seed) {
@@ -469,7 +470,7 @@ TEST(Bootstrap, RandomRunsNeverSplitAndAlwaysEnd) {
 }
 
 // Otherwise a new cluster would form in addition to the recovered cluster.
-TEST(Bootstrap, AProposerThatAgreesToARecoveryDropsItsProposal) {
+TEST(Bootstrap, ProposerThatAgreesToADisasterRecoveryDropsItsProposal) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -484,7 +485,7 @@ TEST(Bootstrap, AProposerThatAgreesToARecoveryDropsItsProposal) {
   EXPECT_FALSE(group.In(0));
 }
 
-TEST(Bootstrap, SummonedMemberProposesNoNewCluster) {
+TEST(Bootstrap, MemberSummonedByAnExistingClusterProposesNoNewOne) {
   for (const bool summoned : {false, true}) {
     BootstrapGroup group(1);
     group.Start(0, /*asserts_new=*/false);

@@ -1,5 +1,5 @@
-// All valid options give a genesis from which a machine can start, and with which it can be
-// recovered.
+// Any valid options give a genesis from which a state machine can start, at the first start and in
+// a disaster recovery.
 #include "member/bootstrap/genesis.h"
 
 #include <cstdint>
@@ -72,7 +72,7 @@ TEST(GenesisTest, ValidOptionsAlwaysGiveAGenesisThatAMachineCanApply) {
   EXPECT_GT(started, 1'000);
 }
 
-TEST(GenesisTest, AFloorThatLeavesTooFewTokensIsRefused) {
+TEST(GenesisTest, RevisionFloorThatLeavesTooFewTokensIsRefused) {
   MemberOptions options;
   options.id = "n1";
   options.cluster = "n1=h:1";
@@ -84,7 +84,7 @@ TEST(GenesisTest, AFloorThatLeavesTooFewTokensIsRefused) {
   EXPECT_TRUE(ValidateMemberOptions(options).ok());
 }
 
-TEST(GenesisTest, WallClockMustLieBetween2026AndTokenExhaustion) {
+TEST(GenesisTest, WallClockBefore2026OrSoLateThatTokensPass2To53IsRefused) {
   const absl::Time first = absl::FromCivil(absl::CivilYear(2026), absl::UTCTimeZone());
   const absl::Time end =
       absl::FromCivil(absl::CivilYear(2020), absl::UTCTimeZone()) + absl::Seconds(kTokensEnd >> 22);
@@ -100,7 +100,7 @@ TEST(GenesisTest, MaximumTtlBecomesALimitOfTheCluster) {
   EXPECT_EQ(genesis.value().limits.ttl_max_ns, 7'000'000'000);
 }
 
-TEST(GenesisTest, GrantDelayDoesNotOverflow) {
+TEST(GenesisTest, GrantDelayForAnInfiniteTtlSaturatesInsteadOfOverflowing) {
   for (const double drift : {0.0, 0.2})
     EXPECT_EQ(HoldBackNs(absl::InfiniteDuration(), drift),
               std::numeric_limits<std::int64_t>::max());

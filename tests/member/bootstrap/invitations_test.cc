@@ -37,7 +37,7 @@ class InvitationsTest : public OneBootstrap {
       .voters = {{n1_, "h:1"}, {n2_, "h:2"}, {unlisted_, "h:9"}}};
 };
 
-TEST_F(InvitationsTest, AnswersOnlyKnownOtherNamesWithAnIncarnation) {
+TEST_F(InvitationsTest, HelloIsAnsweredOnlyIfFromAnotherKnownMemberWithAnIncarnation) {
   StartIn(with_unlisted_);
   const Hello hello{.answer_wanted = true};
   for (const MemberId& from : {MemberId{"n8", 8}, MemberId{"n1", 11}, MemberId{"n2", 0}})
@@ -46,7 +46,7 @@ TEST_F(InvitationsTest, AnswersOnlyKnownOtherNamesWithAnIncarnation) {
     EXPECT_EQ(Sent<Hello>(Hear(from, hello)).size(), 1u) << from.ToString();
 }
 
-TEST_F(InvitationsTest, EntryOneIsSentOnlyToItsVotersAndNotAfterARecovery) {
+TEST_F(InvitationsTest, InvitationHasLogEntryOneOnlyForFoundingVotersAndNotAfterARecovery) {
   StartIn(with_unlisted_, EntryOne(three_));
   EXPECT_TRUE(GetsEntryOne(n2_));
   EXPECT_FALSE(GetsEntryOne(unlisted_));
@@ -64,7 +64,7 @@ TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfANameGetsAStart) {
   EXPECT_TRUE(IsStarted(young_n3_, kOurs));
 }
 
-TEST_F(InvitationsTest, InvitationIsValidOnlyForItsCluster) {
+TEST_F(InvitationsTest, AcceptanceGetsNoStartForAClusterOtherThanTheInvitingOne) {
   StartIn(three_);
   boot_->Invite(now_, young_n2_);
   EXPECT_FALSE(IsStarted(young_n2_, kForeign));
@@ -72,7 +72,7 @@ TEST_F(InvitationsTest, InvitationIsValidOnlyForItsCluster) {
   EXPECT_FALSE(IsStarted(young_n2_, kForeign));
 }
 
-TEST_F(InvitationsTest, AFreeMemberLearnsWhereTheOthersAre) {
+TEST_F(InvitationsTest, MemberWithoutAClusterLearnsANewAddressFromAHello) {
   EXPECT_THAT(Hear(n2_, Hello{.address = "g:2"}).moved, ElementsAre(raft::Server{n2_, "g:2"}));
 }
 
@@ -94,7 +94,7 @@ TEST_F(InvitationsTest, MemberOfAnotherClusterIsRejectedAndLoggedOnce) {
   EXPECT_EQ(boot_->OtherClusterOf("n2", now_), kForeign);
 }
 
-TEST_F(InvitationsTest, AMemberOfAnEarlierClusterIsSummoned) {
+TEST_F(InvitationsTest, MemberOfAnAncestorClusterIsSummonedInsteadOfRejected) {
   three_.line = {{kAncestor}};
   StartIn(three_);
   const Output out = Hear(n2_, Hello{.in = true}, kAncestor);
@@ -106,7 +106,7 @@ TEST_F(InvitationsTest, AMemberOfAnEarlierClusterIsSummoned) {
   EXPECT_TRUE(boot_->OtherClusterOf("n2", now_).empty());
 }
 
-TEST_F(InvitationsTest, ANewIncarnationIsAskedAboutItsPredecessorAndLoggedOnce) {
+TEST_F(InvitationsTest, NewIncarnationIsAskedWhetherItsPredecessorIsLostAndIsLoggedOnce) {
   StartIn(three_);
   const Output out = Hear(young_n2_, Hello{});
   EXPECT_FALSE(out.strangers.at(0).in || out.strangers.at(0).has_log);
@@ -116,7 +116,7 @@ TEST_F(InvitationsTest, ANewIncarnationIsAskedAboutItsPredecessorAndLoggedOnce) 
   EXPECT_THAT(Hear(young_n2_, Hello{}).log, IsEmpty());
 }
 
-TEST_F(InvitationsTest, AMemberAttestsOnlyTheLossOfAnIncarnationOfItsOwnName) {
+TEST_F(InvitationsTest, LostQueryIsConfirmedOnlyForAnotherIncarnationOfTheMembersOwnName) {
   EXPECT_TRUE(Ignored(Hear(n2_, LostQuery{n3_}, kOurs)));
   EXPECT_TRUE(Ignored(Hear(n2_, LostQuery{{"n1", 0}}, kOurs)));
   EXPECT_EQ(Sent<Lost>(Hear(n2_, LostQuery{{"n1", 11}}, kOurs)).size(), 1u);
@@ -130,14 +130,14 @@ TEST_F(InvitationsTest, LossReportNeedsThisClusterAndAnotherIncarnationOfTheName
   EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kOurs).lost, ElementsAre(n2_));
 }
 
-TEST_F(InvitationsTest, OnlyItsOwnClusterCanTellAMemberToStop) {
+TEST_F(InvitationsTest, OrderToStopIsIgnoredIfItComesFromAnotherCluster) {
   StartIn(three_);
   const NotAMember replaced{.reason = "replaced", .lost = true};
   EXPECT_EQ(Hear(n2_, replaced, kForeign).stop_reason, "");
   EXPECT_EQ(Hear(n2_, replaced, kOurs).stop_reason, "replaced");
 }
 
-TEST_F(InvitationsTest, ARefusalIsLoggedOnceBeforeAMemberEntersAndOnceAfter) {
+TEST_F(InvitationsTest, RepeatedRejectionIsLoggedOnceBeforeJoiningAndOnceAfter) {
   const NotAMember refusal{.reason = "too old"};
   EXPECT_THAT(Hear(n2_, refusal, kOurs).log, ElementsAre("n2 says: too old"));
   EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsEmpty());
@@ -148,7 +148,7 @@ TEST_F(InvitationsTest, ARefusalIsLoggedOnceBeforeAMemberEntersAndOnceAfter) {
 
 // ---- Summonses
 
-TEST_F(InvitationsTest, ASummonsMustNameItsClusterItsSenderAndThisMembersAddress) {
+TEST_F(InvitationsTest, SummonsIsIgnoredUnlessItNamesItsClusterItsSenderAndTheReceiversAddress) {
   EXPECT_TRUE(Ignored(Hear(n2_, Summons(kOurs, with_unlisted_), kForeign)));
   EXPECT_TRUE(Ignored(Hear(n2_, Summons({}, with_unlisted_))));
   EXPECT_TRUE(Ignored(Summoned(n3_, with_unlisted_)));
@@ -158,13 +158,13 @@ TEST_F(InvitationsTest, ASummonsMustNameItsClusterItsSenderAndThisMembersAddress
   EXPECT_FALSE(Ignored(Summoned(n2_, with_unlisted_)));
 }
 
-TEST_F(InvitationsTest, AMemberThatIsEnteringNeitherSummonsNorIsSummoned) {
+TEST_F(InvitationsTest, MemberThatIsEnteringAClusterIgnoresSummonsesAndSendsNone) {
   Hear(n2_, Invited(EntryOne(three_)), kOurs);
   EXPECT_TRUE(Ignored(Summoned(n2_, with_unlisted_)));
   EXPECT_THAT(boot_->Summon(now_, list_[2]).messages, IsEmpty());
 }
 
-TEST_F(InvitationsTest, UnlistedMembersAreIntroducedOnceAndGreetedWithinAStep) {
+TEST_F(InvitationsTest, UnlistedMemberNamedInASummonsBecomesAPeerOnceAndGetsAHelloSoon) {
   boot_->Timer(now_);
   EXPECT_TRUE(Summoned(n2_, with_unlisted_).introduced);
   EXPECT_FALSE(Summoned(n2_, with_unlisted_).introduced);
@@ -180,20 +180,20 @@ TEST_F(InvitationsTest, OnlyAMemberWithoutAConfigurationFollowsAnUnrelatedCluste
   EXPECT_FALSE(Summoned(n2_, three_).successor.has_value());
 }
 
-TEST_F(InvitationsTest, AnotherClusterIsReportedOnlyIfAListedMemberLeadsIt) {
+TEST_F(InvitationsTest, ForeignClusterIsReportedOnlyIfAListedMemberSendsItsSummons) {
   StartIn(three_);
   EXPECT_FALSE(Summoned(unlisted_, with_unlisted_).foreign_cluster.has_value());
   EXPECT_TRUE(Summoned(n2_, with_unlisted_).foreign_cluster.has_value());
 }
 
-TEST_F(InvitationsTest, PlannedAdditionDoesNotCountAsMembership) {
+TEST_F(InvitationsTest, ForeignClusterThatOnlyPlansToAddThisMemberDoesNotCountAsIncludingIt) {
   StartIn(three_);
   EXPECT_TRUE(Summoned(n2_, three_).foreign_cluster.value().includes_this_member);
   const raft::Configuration plans{.voters = {{n2_, "h:2"}}, .learners = {{{"n1", 0}, "h:1"}}};
   EXPECT_FALSE(Summoned(n2_, plans).foreign_cluster.value().includes_this_member);
 }
 
-TEST_F(InvitationsTest, ASummonsFromAnUnlistedMemberVoidsTheOwnProposal) {
+TEST_F(InvitationsTest, SummonsFromAnUnlistedMemberCancelsTheReceiversOwnProposal) {
   StartFree(/*assert_new=*/false);
   Pass(5000);
   const BootstrapAccept accept{Sent<BootstrapPropose>(HearAllFree()).at(0).proposal, 1};
@@ -203,14 +203,14 @@ TEST_F(InvitationsTest, ASummonsFromAnUnlistedMemberVoidsTheOwnProposal) {
   EXPECT_FALSE(Hear(n3_, accept).entering.has_value());
 }
 
-TEST_F(InvitationsTest, ASummonsDoesNotVoidAnAcceptedInvitation) {
+TEST_F(InvitationsTest, SummonsDoesNotCancelAnAcceptedInvitation) {
   StartFree(/*assert_new=*/false);
   const BootstrapStart start = Invited();
   Hear(unlisted_, Summons(kOurs, with_unlisted_), kOurs);
   EXPECT_TRUE(Hear(n2_, start, kOurs).entering.has_value());
 }
 
-TEST_F(InvitationsTest, SummonsBindsUntilItsSenderSaysHelloAndStopsSummoning) {
+TEST_F(InvitationsTest, SummonedMemberProposesOnlyAfterTheSummonerSaysHelloWithoutSummoning) {
   StartFree(/*assert_new=*/false);
   Summoned(unlisted_, with_unlisted_);
   for (const MemberId& from : {n2_, n2_, unlisted_}) {

@@ -23,7 +23,7 @@ class ProposalsTest : public OneBootstrap {
     now_ = boot_->Timer(now_).deadline;
     return boot_->Timer(now_);
   }
-  // Counts the Hellos up to the first gap of more than two steps.
+  // Counts the rounds of Hellos until 200 ms pass without one.
   int QuickHellos() {
     int hellos = 0;
     for (Output out = boot_->Timer(now_); !Sent<Hello>(out).empty(); out = boot_->Timer(now_)) {
@@ -34,7 +34,7 @@ class ProposalsTest : public OneBootstrap {
   }
 };
 
-TEST_F(ProposalsTest, HellosAreQuickAfterTheStartAndAgainAfterAnInvitation) {
+TEST_F(ProposalsTest, TwentyQuickHellosFollowTheStartAndAnotherTwentyFollowJoining) {
   EXPECT_EQ(QuickHellos(), 20);
   Hear(n2_, Invited(), kOurs);
   Pass(10);
@@ -42,7 +42,7 @@ TEST_F(ProposalsTest, HellosAreQuickAfterTheStartAndAgainAfterAnInvitation) {
   EXPECT_EQ(QuickHellos(), 20);
 }
 
-TEST_F(ProposalsTest, AMemberOfAClusterSaysHelloUntilTheConfigurationNamesIt) {
+TEST_F(ProposalsTest, JoinedMemberSendsHellosUntilTheConfigurationNamesIt) {
   StartIn({});
   EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).size(), 2u);
   EXPECT_THAT(boot_->Timer(now_).messages, IsEmpty());
@@ -51,7 +51,7 @@ TEST_F(ProposalsTest, AMemberOfAClusterSaysHelloUntilTheConfigurationNamesIt) {
   EXPECT_THAT(boot_->Timer(now_).messages, IsEmpty());
 }
 
-TEST_F(ProposalsTest, AProposalIsSentSixTimesAndAFreshOneFollowsAfterAPause) {
+TEST_F(ProposalsTest, UnansweredProposalIsSentSixTimesAndReplacedAfterAPause) {
   const ClusterId first = OwnProposal().proposal;
   int sendings = 1;
   for (int i = 0; i < 100 && boot_->accepted_number() != 0; ++i) {
@@ -65,14 +65,14 @@ TEST_F(ProposalsTest, AProposalIsSentSixTimesAndAFreshOneFollowsAfterAPause) {
   EXPECT_NE(OwnProposal().proposal, first);
 }
 
-TEST_F(ProposalsTest, AProposalIsNotRepeatedOnceAMemberIsInACluster) {
+TEST_F(ProposalsTest, ProposalIsNotResentOnceAnotherMemberIsInACluster) {
   OwnProposal();
   Hear(n3_, Hello{.in = true}, kForeign);
   Pass(500);
   EXPECT_THAT(Sent<BootstrapPropose>(boot_->Timer(now_)), IsEmpty());
 }
 
-TEST_F(ProposalsTest, NothingIsSentBeforeTheDeadline) {
+TEST_F(ProposalsTest, TimerSendsNothingBeforeTheDeadlineThatItReturned) {
   for (int i = 0; i < 60; ++i) {
     HearAllFree();
     const Instant deadline = boot_->Timer(now_).deadline;
@@ -82,13 +82,14 @@ TEST_F(ProposalsTest, NothingIsSentBeforeTheDeadline) {
   }
 }
 
-TEST_F(ProposalsTest, AMemberThatCannotProposeSaysWhyOnceAndTriesAgainLater) {
+TEST_F(ProposalsTest, FailureToMakeAGenesisIsLoggedOnceAndProposingIsRetriedLater) {
   genesis_ = absl::FailedPreconditionError("set the clock");
   EXPECT_THAT(HearAllFree().log, ElementsAre("set the clock"));
   Pass(3000);
   EXPECT_THAT(HearAllFree().log, IsEmpty());
   EXPECT_EQ(boot_->Trouble(now_), "set the clock");
-  EXPECT_FALSE(now_.Reached(boot_->Timer(now_).deadline)) << "it must not spin";
+  EXPECT_FALSE(now_.Reached(boot_->Timer(now_).deadline))
+      << "a deadline in the past would cause a busy loop";
   genesis_ = "genesis";
   Pass(3000);
   EXPECT_EQ(Sent<BootstrapPropose>(HearAllFree()).size(), 2u);
@@ -101,7 +102,7 @@ TEST_F(ProposalsTest, DifferentMemberListIsLoggedOnce) {
   EXPECT_THAT(Hear(n2_, Hello{.config_digest = 5}).log, IsEmpty());
 }
 
-TEST_F(ProposalsTest, AProposerAcceptsItsOwnProposalUnderANewNumber) {
+TEST_F(ProposalsTest, ProposerAcceptsItsOwnProposalUnderAHigherAcceptanceNumber) {
   const std::uint64_t earlier = Invited().number;
   Pass(3000);
   OwnProposal();
@@ -109,14 +110,14 @@ TEST_F(ProposalsTest, AProposerAcceptsItsOwnProposalUnderANewNumber) {
   EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).at(0).accepted_number, boot_->accepted_number());
 }
 
-TEST_F(ProposalsTest, OwnProposalOrItsStartFromAnotherMemberIsIgnored) {
+TEST_F(ProposalsTest, ProposerIgnoresItsOwnProposalOrItsStartSentBackByAnotherMember) {
   const BootstrapPropose own = OwnProposal();
   EXPECT_THAT(Hear(n2_, own).messages, IsEmpty());
   Hear(n2_, BootstrapStart{own.proposal, boot_->accepted_number()}, own.proposal);
   EXPECT_EQ(boot_->state(), Bootstrap::State::kFree);
 }
 
-TEST_F(ProposalsTest, StartsAreSentOnlyAfterEntryOneIsDurable) {
+TEST_F(ProposalsTest, StartMessagesAreSentOnlyAfterLogEntryOneIsDurable) {
   const BootstrapAccept accept{OwnProposal().proposal, 1};
   Hear(n2_, accept);
   EXPECT_TRUE(Hear(n3_, accept).entering.has_value());
@@ -126,7 +127,7 @@ TEST_F(ProposalsTest, StartsAreSentOnlyAfterEntryOneIsDurable) {
   EXPECT_EQ(Sent<BootstrapStart>(boot_->Entered(now_)).size(), 2u);
 }
 
-TEST_F(ProposalsTest, AMalformedProposalIsRefusedAndLoggedOnce) {
+TEST_F(ProposalsTest, MalformedProposalIsRefusedAndLoggedOnce) {
   std::vector<BootstrapPropose> bad(9, {kOurs, EntryOne(three_)});
   bad[0].proposal = {};
   bad[1].first.index = 2;
@@ -146,7 +147,7 @@ TEST_F(ProposalsTest, AMalformedProposalIsRefusedAndLoggedOnce) {
   }
 }
 
-TEST_F(ProposalsTest, AProposalMustNameEachListedMemberAtItsAddress) {
+TEST_F(ProposalsTest, ProposalWithAWrongNameAddressOrNoIncarnationIsRefused) {
   for (const raft::Server& third :
        {raft::Server{unlisted_, "h:3"}, raft::Server{n3_, "h:9"}, raft::Server{{"n3", 0}, "h:3"}}) {
     StartFree();
@@ -157,20 +158,20 @@ TEST_F(ProposalsTest, AProposalMustNameEachListedMemberAtItsAddress) {
   }
 }
 
-TEST_F(ProposalsTest, StartMustBeForTheAcceptedCluster) {
+TEST_F(ProposalsTest, StartMessageForAnotherClusterThanTheAcceptedOneIsIgnored) {
   const BootstrapStart start = Invited();
   EXPECT_FALSE(Hear(n2_, start, kForeign).entering.has_value());
   EXPECT_FALSE(Hear(n2_, BootstrapStart{kForeign, start.number}, kForeign).entering.has_value());
   EXPECT_TRUE(Hear(n2_, start, kOurs).entering.has_value());
 }
 
-TEST_F(ProposalsTest, AgreeingToARecoveryVoidsAStartInFlight) {
+TEST_F(ProposalsTest, StartMessageIsIgnoredAfterAgreeingToADisasterRecovery) {
   const BootstrapStart start = Invited();
   Hear(n3_, Hello{.in = true, .answer_wanted = true, .number = 4, .recovers = true}, kOurs);
   EXPECT_FALSE(Hear(n2_, start, kOurs).entering.has_value());
 }
 
-TEST_F(ProposalsTest, ConfigurationComesFromEntryOneUntilItIsReplaced) {
+TEST_F(ProposalsTest, ConfigurationComesFromLogEntryOneUntilANewerOneIsSet) {
   Hear(n2_, Invited(EntryOne(three_)), kOurs);
   EXPECT_TRUE(boot_->Named(n3_));
   three_.voters.pop_back();

@@ -54,7 +54,7 @@ TEST_F(QuestionsTest, IsElsewhereUsesTheLastAnswerToARepeatedQuestion) {
   }
 }
 
-TEST_F(QuestionsTest, OnlyTheIncarnationThatWasAskedCanAgree) {
+TEST_F(QuestionsTest, RecoveryAgreementFromAnotherIncarnationThanTheAskedOneIsIgnored) {
   boot_->AskToAgree(now_, 1, {n2_, n3_});
   Hear(young_n2_, Hello{.number = 1});
   Hear(n3_, Hello{.number = 1});

@@ -28,7 +28,7 @@ using ::testing::StartsWith;
 
 // The fixture is the host of n1's Recovery. The log of n1 ends at entry 5 of term 2. The voters n2
 // and n3 are lost. Their next incarnations are learners, and answer as `others_` says.
-class AgreementTest : public OneBootstrap, public Host {
+class RecoveryAgreementTest : public OneBootstrap, public Host {
  protected:
   struct Script {
     MemberId id;
@@ -55,7 +55,7 @@ class AgreementTest : public OneBootstrap, public Host {
     std::string refusal;
   };
 
-  AgreementTest() {
+  RecoveryAgreementTest() {
     three_.learners = {{young_n2_, "h:2"}, {young_n3_, "h:3"}};
     three_.line = {{kAncestor, 1, 1}};
     Reset();
@@ -184,7 +184,7 @@ class AgreementTest : public OneBootstrap, public Host {
 
 // ---- The member that an operator chose
 
-TEST_F(AgreementTest, RecoveryTakesTwoRoundTripsAndReportsTheLogEnd) {
+TEST_F(RecoveryAgreementTest, RecoveryTakesTwoRoundTripsAndItsQuestionCarriesTheSurvivorsLogEnd) {
   AskToRecover();
   RoundTrip();
   const Hello question = Sent<Hello>(sent_).at(0);
@@ -195,20 +195,20 @@ TEST_F(AgreementTest, RecoveryTakesTwoRoundTripsAndReportsTheLogEnd) {
   EXPECT_TRUE(recovered_);
 }
 
-TEST_F(AgreementTest, MemberAgreesIfItsLogIsNotNewerAbsentOrOfAnAncestor) {
+TEST_F(RecoveryAgreementTest, RecoverySucceedsIfThePeersLogIsNotNewerIsAbsentOrIsOfAnAncestor) {
   EXPECT_EQ(DecisionIfN2Says(kOurs, Holds(5)), "recovered");
   EXPECT_EQ(DecisionIfN2Says(kForeign, {.in = true}), "recovered");
   EXPECT_EQ(DecisionIfN2Says(kAncestor, Holds(9)), "recovered");
 }
 
-TEST_F(AgreementTest, MemberObjectsWithANewerLogAnotherClusterOrALeader) {
+TEST_F(RecoveryAgreementTest, RecoveryIsRefusedIfAPeerHasANewerLogAnotherClusterOrALeader) {
   EXPECT_THAT(DecisionIfN2Says(kOurs, Holds(6)), StartsWith("n2 holds more than n1"));
   EXPECT_THAT(DecisionIfN2Says(kForeign, Holds(1)), StartsWith("n2 belongs to cluster"));
   EXPECT_THAT(DecisionIfN2Says(kAncestor, Holds(1, /*led=*/true)), HasSubstr("has a leader"));
   EXPECT_THAT(DecisionIfN2Says(kOurs, Holds(1, /*led=*/true)), StartsWith("n2 hears a leader"));
 }
 
-TEST_F(AgreementTest, SilentMembersMustBeNamedAsLost) {
+TEST_F(RecoveryAgreementTest, RecoveryIsRefusedIfASilentMemberIsNotNamedAsLost) {
   others_.clear();
   AskToRecover();
   EXPECT_THAT(Decision(), StartsWith("n2 and n3 do not answer"));
@@ -217,7 +217,7 @@ TEST_F(AgreementTest, SilentMembersMustBeNamedAsLost) {
   EXPECT_THAT(Decision(), StartsWith("n3 does not answer"));
 }
 
-TEST_F(AgreementTest, AMemberThatIsNamedAsLostButAnswersMustAgreeLikeTheOthers) {
+TEST_F(RecoveryAgreementTest, NewerLogOfAMemberNamedAsLostStillPreventsRecoveryIfItAnswers) {
   for (const Index index : {5, 6}) {
     Reset();
     others_["n2"] = {young_n2_, kOurs, Holds(index)};
@@ -226,7 +226,7 @@ TEST_F(AgreementTest, AMemberThatIsNamedAsLostButAnswersMustAgreeLikeTheOthers) 
   }
 }
 
-TEST_F(AgreementTest, MemberThatGoesSilentBeforeAgreeingIsNamedInTheError) {
+TEST_F(RecoveryAgreementTest, MemberThatGoesSilentBeforeAgreeingIsNamedInTheError) {
   const Script n2 = others_.extract("n2").mapped();
   AskToRecover();
   Pass(4500);
@@ -237,7 +237,7 @@ TEST_F(AgreementTest, MemberThatGoesSilentBeforeAgreeingIsNamedInTheError) {
   EXPECT_THAT(Decision(), StartsWith("n2 does not answer"));
 }
 
-TEST_F(AgreementTest, RepeatedAnswerToTheFirstQuestionIsNotAnAgreement) {
+TEST_F(RecoveryAgreementTest, DuplicateAnswerToTheFirstRoundDoesNotCompleteARecovery) {
   AskToRecover();
   const Output first = sent_;
   RoundTrip();
@@ -246,7 +246,7 @@ TEST_F(AgreementTest, RepeatedAnswerToTheFirstQuestionIsNotAnAgreement) {
   EXPECT_FALSE(recovered_);
 }
 
-TEST_F(AgreementTest, AMemberThatRestartsBeforeItAgreesIsAskedAgain) {
+TEST_F(RecoveryAgreementTest, MemberThatRestartsBeforeAgreeingToARecoveryIsAskedAgain) {
   AskToRecover();
   RoundTrip();
   others_["n2"].id.incarnation = 22;
@@ -255,7 +255,7 @@ TEST_F(AgreementTest, AMemberThatRestartsBeforeItAgreesIsAskedAgain) {
   EXPECT_EQ(Decision(), "recovered");
 }
 
-TEST_F(AgreementTest, AllAreAskedAgainAtOnceIfTheLogGrowsMeanwhile) {
+TEST_F(RecoveryAgreementTest, RecoveryAsksAllMembersAgainIfTheSurvivorsLogGrowsMeanwhile) {
   AskToRecover();
   RoundTrip();
   const raft::AppendRequest late{
@@ -269,7 +269,7 @@ TEST_F(AgreementTest, AllAreAskedAgainAtOnceIfTheLogGrowsMeanwhile) {
   EXPECT_TRUE(recovered_);
 }
 
-TEST_F(AgreementTest, RecoveryYieldsToARecoveryFromANewerLog) {
+TEST_F(RecoveryAgreementTest, RecoveryIsRefusedIfAnotherMemberIsRecoveringFromANewerLog) {
   AskToRecover();
   Hello question = Holds(6);
   question.answer_wanted = question.recovers = true;
@@ -277,7 +277,7 @@ TEST_F(AgreementTest, RecoveryYieldsToARecoveryFromANewerLog) {
   EXPECT_THAT(Decision(), StartsWith("n2 is being recovered"));
 }
 
-TEST_F(AgreementTest, InheritedLogPositionIsUnlimitedOnlyIfAllAnswered) {
+TEST_F(RecoveryAgreementTest, RecoveryRecordsTheOldLogsEndAsALimitUnlessAllMembersAnswered) {
   AskToRecover();
   ASSERT_EQ(Decision(), "recovered");
   EXPECT_EQ(
@@ -292,7 +292,7 @@ TEST_F(AgreementTest, InheritedLogPositionIsUnlimitedOnlyIfAllAnswered) {
 
 // ---- Other clusters
 
-TEST_F(AgreementTest, MemberThatFollowsASuccessorGreetsItsMembers) {
+TEST_F(RecoveryAgreementTest, MemberThatJoinsASuccessorClusterSendsHellosToItsMembers) {
   recovery_->OnSuccessor(Successor(kForeign));
   EXPECT_EQ(cluster_, kForeign);
   EXPECT_THAT(wire_.peers, ElementsAre("n2", "n3", "n9"));
@@ -301,7 +301,7 @@ TEST_F(AgreementTest, MemberThatFollowsASuccessorGreetsItsMembers) {
   EXPECT_EQ(sent_.messages.back().cluster, kForeign);
 }
 
-TEST_F(AgreementTest, MemberWithANewerLogRefusesASuccessorAndReportsIt) {
+TEST_F(RecoveryAgreementTest, MemberWithANewerLogDoesNotJoinASuccessorClusterAndLogsItOnce) {
   for (int i = 0; i < 2; ++i) {
     recovery_->OnSuccessor(Successor(kForeign, 4));
     EXPECT_THAT(log_, ElementsAre(HasSubstr("n1 does not join")));
@@ -312,7 +312,8 @@ TEST_F(AgreementTest, MemberWithANewerLogRefusesASuccessorAndReportsIt) {
   EXPECT_EQ(recovery_->why_not_following(), "");
 }
 
-TEST_F(AgreementTest, AncestorsIncludeClustersFollowedWithoutGettingAnEntry) {
+TEST_F(RecoveryAgreementTest,
+       RecoveredClustersAncestorsIncludeClustersJoinedWithoutGettingAnEntry) {
   const ClusterId second{4, 4};
   recovery_->OnSuccessor(Successor(kForeign));
   recovery_->OnSuccessor(Successor(second));
@@ -323,13 +324,13 @@ TEST_F(AgreementTest, AncestorsIncludeClustersFollowedWithoutGettingAnEntry) {
   EXPECT_THAT(ancestors, ElementsAre(kAncestor, kOurs, kForeign, second));
 }
 
-TEST_F(AgreementTest, AMemberRecognizesTheLastSixteenClustersThatItLeft) {
+TEST_F(RecoveryAgreementTest, ClusterLeftSixteenRecoveriesAgoIsStillReportedAsHavingTheSameOrigin) {
   for (std::uint64_t i = 1; i <= 16; ++i) recovery_->OnSuccessor(Successor({4, i}));
   recovery_->OnForeignCluster(LedByN2(kOurs));
   EXPECT_THAT(recovery_->Conflict(now_), HasSubstr("both have the same origin"));
 }
 
-TEST_F(AgreementTest, AMemberThatHasFailedIgnoresOtherClusters) {
+TEST_F(RecoveryAgreementTest, FailedMemberIgnoresSuccessorAndForeignClusters) {
   failure_ = absl::DataLossError("damaged");
   recovery_->OnSuccessor(Successor(kForeign));
   recovery_->OnForeignCluster(LedByN2(kAncestor));
@@ -337,7 +338,8 @@ TEST_F(AgreementTest, AMemberThatHasFailedIgnoresOtherClusters) {
   EXPECT_THAT(log_, IsEmpty());
 }
 
-TEST_F(AgreementTest, ForeignDataStopsOnlyADurableLeaderlessMemberOfTheOtherCluster) {
+TEST_F(RecoveryAgreementTest,
+       ForeignClusterStopsAMemberOnlyIfItNamesItAndItIsDurableAndLeaderless) {
   recovery_->OnForeignCluster(LedByN2(kForeign, /*includes_this_member=*/false));
   leader_ = n3_;
   recovery_->OnForeignCluster(LedByN2(kForeign));
@@ -353,7 +355,7 @@ TEST_F(AgreementTest, ForeignDataStopsOnlyADurableLeaderlessMemberOfTheOtherClus
 
 // ---- Without an operator's request
 
-TEST_F(AgreementTest, AdviceNamesTheMemberWithTheNewestLog) {
+TEST_F(RecoveryAgreementTest, RecoveryAdviceNamesTheMemberWithTheNewestLog) {
   others_["n2"] = {young_n2_, kForeign, {.in = true}};
   EXPECT_THAT(Advice(), HasSubstr("tenure member recover n1"));
   others_["n2"] = {young_n2_, kOurs, Holds(9)};
@@ -363,7 +365,7 @@ TEST_F(AgreementTest, AdviceNamesTheMemberWithTheNewestLog) {
   EXPECT_THAT(Advice(), EndsWith("n2 holds most, and may still hear a leader: wait a moment"));
 }
 
-TEST_F(AgreementTest, TheAdviceNamesTheMembersThatDoNotAnswer) {
+TEST_F(RecoveryAgreementTest, RecoveryAdviceNamesTheMembersThatDoNotAnswer) {
   EXPECT_THAT(Advice(), Not(HasSubstr("--lost")));
   others_.erase("n3");
   EXPECT_THAT(Advice(), HasSubstr("; n3 does not answer"));
@@ -371,7 +373,7 @@ TEST_F(AgreementTest, TheAdviceNamesTheMembersThatDoNotAnswer) {
   EXPECT_THAT(Advice(), EndsWith("(--lost=n2,n3)"));
 }
 
-TEST_F(AgreementTest, AnswersFromBeforeTheLastLeaderDoNotTriggerAStartOver) {
+TEST_F(RecoveryAgreementTest, EmptyClusterStartsOverOnlyOnAnswersGivenSinceItsLastLeader) {
   recovery_->AskWhoHolds();
   RoundTrip();
   leader_ = n1_;

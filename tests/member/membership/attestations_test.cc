@@ -67,7 +67,7 @@ TEST_F(AttestationsTest, MatchIndexOnlyRisesWithinATerm) {
   Hear(raft::AppendRequest{.term = 4});
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 4, .applied = 6}));
   Hear(Accepted(3, 11));
-  EXPECT_EQ(heard().match_index, 0u) << "of a term that is over";
+  EXPECT_EQ(heard().match_index, 0u) << "an acknowledgement of an earlier term should be ignored";
 }
 
 // Only the leader knows how much of its own disk it counted towards a commit.
@@ -78,15 +78,15 @@ TEST_F(AttestationsTest, LeadersDurableIndexIsRecorded) {
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 4, .match_index = 20}));
 }
 
-TEST_F(AttestationsTest, ChangesAreReturnedOnceAndRemovedMembersAreDropped) {
+TEST_F(AttestationsTest, PopChangedReportsEachChangeOnceAndRemovedMembersAreDropped) {
   Hear(raft::AppendRequest{.term = 4});
   const auto changed = heard_.PopChanged();
   ASSERT_TRUE(changed.has_value());
   EXPECT_EQ(changed->size(), 1u);
   EXPECT_FALSE(heard_.PopChanged().has_value());
   Hear(raft::AppendRequest{.term = 4});
-  EXPECT_FALSE(heard_.PopChanged().has_value()) << "nothing was new";
-  EXPECT_EQ(Attestations(*changed).Of(kPeer).term, 4u) << "as a storage brings it back";
+  EXPECT_FALSE(heard_.PopChanged().has_value()) << "a repeated message is no change";
+  EXPECT_EQ(Attestations(*changed).Of(kPeer).term, 4u) << "the record should survive a reload";
   raft::Configuration without;
   without.voters = {{kMe, "n1:1"}, {kThird, "n3:1"}};
   heard_.Keep(without);
@@ -101,13 +101,13 @@ TEST_F(AttestationsTest, LeadersDurableIndexClearsTheMatchTerm) {
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 4, .match_index = 20}));
 }
 
-TEST_F(AttestationsTest, ALateVoteDoesNotReplaceThatOfANewerTerm) {
+TEST_F(AttestationsTest, LateVoteDoesNotReplaceTheRecordedVoteOfANewerRaftTerm) {
   Hear(raft::VoteRequest{.term = 5});
   Hear(raft::VoteResponse{.term = 4, .request_term = 4, .granted = true});
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 5, .vote = kPeer}));
 }
 
-TEST_F(AttestationsTest, AppliedIndexBeyondTheMatchIndexIsWrittenOnce) {
+TEST_F(AttestationsTest, AppliedIndexOfARejectionChangesTheRecordOnlyOnce) {
   raft::AppendResponse refused;
   refused.applied = 7;
   Hear(refused);
@@ -136,7 +136,7 @@ StoredState Found(Term term, MemberId vote, const std::vector<Term>& log, Index 
   return StoredState(recovered);
 }
 
-TEST(RecollectionTest, IntactStorageLacksNothing) {
+TEST(StoredStateTest, IntactStorageIsMissingNothingThatPeersAttest) {
   const StoredState found = Found(5, kThird, {1, 1, 3, 5});
   EXPECT_THAT(found.Missing({.who = kMe}), IsEmpty());
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .vote = kThird}), IsEmpty());
@@ -150,12 +150,12 @@ TEST(RecollectionTest, IntactStorageLacksNothing) {
               IsEmpty());
 }
 
-TEST(RecollectionTest, LastTrimmedEntryCountsAsPresent) {
+TEST(StoredStateTest, LastTrimmedEntryCountsAsPresent) {
   const StoredState found = Found(5, {}, {}, /*trimmed=*/7);
   EXPECT_THAT(found.Missing({.who = kMe, .term = 5, .match_index = 7, .match_term = 5}), IsEmpty());
 }
 
-TEST(RecollectionTest, MissingTermVoteOrEntryIsDescribed) {
+TEST(StoredStateTest, MissingTermVoteOrEntryIsDescribed) {
   const StoredState found = Found(5, {}, {1, 1, 3, 3});
   EXPECT_THAT(found.Missing({.who = kMe, .term = 6}),
               HasSubstr("term 6, but its storage has term 5"));

@@ -168,7 +168,7 @@ class CarelessOperator {
         break;
       }
     }
-    ADD_FAILURE() << "they are not one cluster in the end";
+    ADD_FAILURE() << "the members did not end up in one cluster";
   }
   bool AwaitAll() {
     return world_.RunUntil(
@@ -198,7 +198,7 @@ class CarelessOperator {
 // The parameter selects a block of seeds.
 class CarelessOperatorTest : public ::testing::TestWithParam<int> {};
 
-TEST_P(CarelessOperatorTest, NeverCausesTwoClustersToGrantAtOnce) {
+TEST_P(CarelessOperatorTest, RandomRecoveriesUnderFaultsNeverLetTwoClustersGrantALockAtOnce) {
   constexpr int kSeeds = testing::kSanitized ? 10 : 50;
   int recoveries = 0;
   int grants = 0;

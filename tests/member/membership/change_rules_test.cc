@@ -25,7 +25,7 @@ TEST(ChangeRules, MalformedChangeGetsASpecificError) {
     EXPECT_THAT(n1.Outcome(n1.Ask(change)), HasSubstr(mistake));
 }
 
-TEST(ChangeRules, AtMost64ChangesWait) {
+TEST(ChangeRules, ChangeIsRefusedWhile64OthersAreWaiting) {
   ChangeBench n1("n1");
   n1.Lead();
   const ChangeMembers add{MemberAction::kAdd, "n2", "n2:1"};
@@ -33,7 +33,7 @@ TEST(ChangeRules, AtMost64ChangesWait) {
   EXPECT_THAT(n1.Outcome(n1.Ask(add)), HasSubstr("too many changes"));
 }
 
-TEST(ChangeRules, AnEighthMemberCanOnlyReplaceAnother) {
+TEST(ChangeRules, EighthMemberIsRefusedUnlessItReplacesAnother) {
   ChangeBench n1("n1 n2 n3 n4 n5 n6", "n7");
   n1.Lead();
   EXPECT_EQ(n1.Outcome(n1.Ask({MemberAction::kAdd, "n8", "n8:1"})),
@@ -41,7 +41,7 @@ TEST(ChangeRules, AnEighthMemberCanOnlyReplaceAnother) {
   EXPECT_EQ(n1.Outcome(n1.Ask({MemberAction::kAdd, "n8", "n8:1", "n2"})), "waits");
 }
 
-TEST(ChangeRules, ChangesWaitForTheChangeInProgress) {
+TEST(ChangeRules, ConcurrentChangesWaitForTheOneInProgressAndThenAllComplete) {
   ChangeBench n1("n1 n2 n3 n4");
   n1.Lead();
   const auto remove = n1.Ask({MemberAction::kRemove, "n4"});
@@ -68,7 +68,7 @@ TEST(ChangeRules, ReplacementWaitsUntilTheNewMemberHasCaughtUp) {
   EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n4"));
 }
 
-TEST(ChangeRules, ALearnerThatIsAboutToStopIsNotPromoted) {
+TEST(ChangeRules, LearnerThatIsAboutToStopIsNotPromoted) {
   ChangeBench n1("n1 n2", "n3");
   n1.Lead();
   ASSERT_EQ(n1.Outcome(n1.Ask({MemberAction::kLeave, "n3"}, "n3")), "done");
@@ -77,7 +77,7 @@ TEST(ChangeRules, ALearnerThatIsAboutToStopIsNotPromoted) {
   EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2", "n3"));
 }
 
-TEST(ChangeRules, ATransferThatHasHappenedIsNotRepeated) {
+TEST(ChangeRules, TransferToTheLeaderOrAwayFromAFollowerSucceedsWithoutATransfer) {
   ChangeBench n1("n1 n2 n3");
   n1.Lead();
   EXPECT_EQ(n1.Outcome(n1.Ask({MemberAction::kTransfer, "n1"})), "done");
@@ -85,7 +85,7 @@ TEST(ChangeRules, ATransferThatHasHappenedIsNotRepeated) {
   EXPECT_FALSE(n1.core()->transferring());
 }
 
-TEST(ChangeRules, LastVotersLeaveWaitsWhileALearnerAnswers) {
+TEST(ChangeRules, LastVotersLeaveWaitsWhileALearnerAnswersAndFailsOnceItIsSilent) {
   ChangeBench n1("n1", "n2");
   n1.stuck_at["n2"] = 0;
   n1.Lead();
@@ -97,7 +97,7 @@ TEST(ChangeRules, LastVotersLeaveWaitsWhileALearnerAnswers) {
   EXPECT_EQ(n1.Outcome(asked), "no other member is there");
 }
 
-TEST(ChangeRules, APauseWaitsUntilTheOthersAreAMajority) {
+TEST(ChangeRules, PauseRequestWaitsUntilTheOtherRespondingMembersAreAMajority) {
   ChangeBench n1("n1 n2 n3");
   n1.silent = {"n3"};
   n1.Lead();

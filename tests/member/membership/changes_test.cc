@@ -23,7 +23,7 @@ std::uint64_t Replace(Caller& caller, const Cluster& cluster, int replaced, int 
 }
 
 // The replacement is one change, so the cluster never has two or four voters.
-TEST(Changes, MemberIsReplacedInOneChange) {
+TEST(Changes, ReplacingAMemberKeepsThreeVotersThroughout) {
   for (const bool lives : {true, false}) {
     SCOPED_TRACE(lives);
     World world(51);
@@ -53,7 +53,7 @@ TEST(Changes, MemberIsReplacedInOneChange) {
               0u);
     if (lives) {
       EXPECT_TRUE(world.RunUntil([&] { return !cluster.stopped(replaced).ok(); }, absl::Seconds(5)))
-          << "it was not told";
+          << "the replaced member was not told to stop";
     }
     // A repeated request succeeds, because the change is done.
     EXPECT_EQ(port->AwaitReply(Replace(*port, cluster, replaced, added)).code, ReplyCode::kOk);
@@ -61,7 +61,7 @@ TEST(Changes, MemberIsReplacedInOneChange) {
 }
 
 // The number of voters stays the same throughout, unless the leader is the only voter.
-TEST(Changes, TheLeaderCanBeReplaced) {
+TEST(Changes, ReplacingTheLeaderSucceedsOnRetryAtTheNextLeader) {
   for (const int size : {1, 3}) {
     SCOPED_TRACE(size);
     World world(52);
@@ -94,7 +94,7 @@ TEST(Changes, TheLeaderCanBeReplaced) {
     EXPECT_NE(cluster.Leader(), replaced);
     EXPECT_EQ(VotersOf(cluster, cluster.Leader()).size(), static_cast<std::size_t>(size));
     EXPECT_TRUE(size == 1 || sizes == std::set<std::size_t>{3})
-        << "it had " << *sizes.rbegin() << " voters for a moment";
+        << "the cluster had " << *sizes.rbegin() << " voters for a moment";
   }
 }
 

@@ -53,7 +53,7 @@ class ForeignData : public ::testing::TestWithParam<bool> {
   ClusterId second_;
 };
 
-TEST_P(ForeignData, MemberStopsAndNamesBothClusters) {
+TEST_P(ForeignData, MemberStartedOnAnotherClustersDiskStopsAndNamesBothClusters) {
   StartOnForeignData(0);
   ASSERT_TRUE(world_.RunUntil([&] { return Stopped(0); }, absl::Seconds(10)))
       << cluster_->Status(0).message;
@@ -69,7 +69,7 @@ TEST_P(ForeignData, MemberStopsAndNamesBothClusters) {
 }
 
 // The cluster with the majority of the members continues.
-TEST_P(ForeignData, MajorityOnTheOldDataStopsTheThirdMember) {
+TEST_P(ForeignData, TwoMembersStartedOnAnOldClustersDisksMakeTheThirdStop) {
   for (const int i : {0, 1}) cluster_->Kill(i);
   for (const int i : {0, 1}) StartOnForeignData(i);
   ASSERT_TRUE(world_.RunUntil([&] { return Stopped(2); }, absl::Seconds(20)));
@@ -115,7 +115,8 @@ TEST(ForeignMemory, MemberToBeAddedReportsItsForeignDataAndKeepsRunning) {
       },
       absl::Seconds(10)))
       << cluster.Status(fourth).message;
-  EXPECT_TRUE(cluster.stopped(fourth).ok()) << "it may hold what that cluster needs";
+  EXPECT_TRUE(cluster.stopped(fourth).ok())
+      << "the member should keep running, because its cluster may need its data";
   cluster.options().change = nullptr;
   cluster.Restart(fourth);
   EXPECT_EQ(port->AwaitReply(asked, absl::Seconds(20)).code, ReplyCode::kOk);

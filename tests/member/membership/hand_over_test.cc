@@ -58,7 +58,7 @@ TEST(Node, HandOverBeforeAStopGivesANewLeaderWithin50Ms) {
   EXPECT_GE(cluster.Leader(), 0);
 }
 
-TEST(Node, HandOverOfAnIsolatedLeaderEnds) {
+TEST(Node, HandOverOfAnIsolatedLeaderCallsBackWithinASecond) {
   World world(36);
   Cluster cluster(world);
   cluster.StartAll();
@@ -72,7 +72,7 @@ TEST(Node, HandOverOfAnIsolatedLeaderEnds) {
 }
 
 // The leader's disk stalls while its heartbeats continue.
-TEST(Node, C21ALeaderWhoseDiskStallsHandsOver) {
+TEST(Node, C21LeaderWhoseDiskStallsHandsOver) {
   World world(37);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -93,7 +93,7 @@ TEST(Node, C21ALeaderWhoseDiskStallsHandsOver) {
 
 // With --strict-restart, restarted members do not vote while another member is down. The leader
 // must not step down for a higher priority then, because no other member could be elected.
-TEST(Node, LeaderDoesNotYieldToAPriorityThatCannotBeElected) {
+TEST(Node, LeaderDoesNotYieldToAHigherPriorityMemberThatCannotBeElected) {
   for (const std::uint32_t priority : {0, 5}) {
     SCOPED_TRACE(priority);
     World world(39);
@@ -124,13 +124,14 @@ TEST(Node, LeaderDoesNotYieldToAPriorityThatCannotBeElected) {
     ASSERT_EQ(cluster.Leader(), leader);
     cluster.Isolate(first, false);
     world.RunFor(absl::Minutes(5));
-    EXPECT_GE(cluster.Leader(), 0) << "four of five are there: " << cluster.Status(leader).message;
+    EXPECT_GE(cluster.Leader(), 0)
+        << "no leader, although four of five members run: " << cluster.Status(leader).message;
   }
 }
 
 // All members can reach only one member, the hub. So only the hub can lead, whatever the
 // priorities, and it has to stay the leader.
-TEST(Node, C18APriorityDoesNotMakeLeadershipBounceForEver) {
+TEST(Node, C18OnlyWellConnectedMemberKeepsLeadingDespiteAnothersHigherPriority) {
   for (const std::uint32_t priority : {0, 5}) {
     SCOPED_TRACE(priority);
     World world(40);
@@ -154,7 +155,7 @@ TEST(Node, C18APriorityDoesNotMakeLeadershipBounceForEver) {
       world.RunFor(absl::Milliseconds(10));
       led += cluster.Leader() == hub;
     }
-    EXPECT_GE(led, 5900) << "of 6000 times that were looked, in a minute";
+    EXPECT_GE(led, 5900) << "the hub led in too few of the 6000 samples";
     EXPECT_LE(cluster.Status(hub).term, before + 2);
   }
 }

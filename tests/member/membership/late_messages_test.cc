@@ -54,7 +54,7 @@ TEST(Node, LateMessagesOfALostIncarnationDoNotKeepItAMember) {
     if (known) {
       EXPECT_EQ(came_back, 0);
     } else if (!testing::kSanitized) {
-      EXPECT_GT(came_back, 0) << "it did not come to that";
+      EXPECT_GT(came_back, 0) << "no seed brought a lost incarnation back";
     }
   }
 }
@@ -123,7 +123,8 @@ TEST(Node, LeaderRemovesAnEarlierIncarnationOfItself) {
     led_with_it += is_member() ? 1 : 0;
     EXPECT_TRUE(world.RunUntil([&] { return !is_member(); }, absl::Seconds(10)));
   }
-  EXPECT_GT(led_with_it, 0) << "it did not come to that";
+  EXPECT_GT(led_with_it, 0)
+      << "no seed let the member lead while its earlier incarnation was a learner";
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ namespace {
 
 using testing::World;
 
-class Leaving : public ::testing::Test {
+class MemberLeaveTest : public ::testing::Test {
  protected:
   void Begin(ClusterOptions options = {}) {
     cluster_.emplace(world_, std::move(options));
@@ -64,7 +64,7 @@ class Leaving : public ::testing::Test {
 };
 
 // Stops a member, starts it again, and moves to the next member 0.2 s later.
-TEST_F(Leaving, ARollingRestartByAPlatformLosesNothing) {
+TEST_F(MemberLeaveTest, QuickRollingRestartWithoutDisksKeepsTheLockIfEachMemberLeavesFirst) {
   for (const int size : {3, 2}) {
     SCOPED_TRACE(size);
     Begin({.size = size});
@@ -79,13 +79,14 @@ TEST_F(Leaving, ARollingRestartByAPlatformLosesNothing) {
     }
     cluster_->CheckHashes();
     for (int i = 0; i < size; ++i) {
-      EXPECT_FALSE(cluster_->Logged(i, "tenure member add")) << "it joins by itself";
+      EXPECT_FALSE(cluster_->Logged(i, "tenure member add"))
+          << "the member should rejoin without an operator";
     }
   }
 }
 
 // With disks no data is lost. But a member that has just started does not vote at once.
-TEST_F(Leaving, WithDisksTheClusterServesBetweenAnyTwoRestarts) {
+TEST_F(MemberLeaveTest, RollingRestartWithDisksKeepsServingIfEachMemberAsksToPauseFirst) {
   for (const int size : {3, 2, 1}) {
     SCOPED_TRACE(size);
     Begin({.size = size, .durable = true});
@@ -104,7 +105,7 @@ TEST_F(Leaving, WithDisksTheClusterServesBetweenAnyTwoRestarts) {
 }
 
 // Two of three members stop for good, one after the other. The remaining members serve throughout.
-TEST_F(Leaving, TheLastMemberServesAlone) {
+TEST_F(MemberLeaveTest, LastMemberServesAloneAfterTwoLeaveAndMayLeaveOnlyOnceOneReturns) {
   Begin();
   const int last = cluster_->Leader();
   for (const int gone : {Other(*cluster_, last), 3 - last - Other(*cluster_, last)}) {
@@ -113,7 +114,7 @@ TEST_F(Leaving, TheLastMemberServesAlone) {
     ASSERT_NO_FATAL_FAILURE(ExpectHeld());
   }
   EXPECT_EQ(VotersOf(*cluster_, last).size(), 1u);
-  EXPECT_FALSE(Leave(last)) << "all would be lost";
+  EXPECT_FALSE(Leave(last)) << "the last member's leave would lose all data";
   // The last member may leave once another member has returned.
   cluster_->Start(Other(*cluster_, last));
   EXPECT_TRUE(Leave(last));
@@ -122,7 +123,7 @@ TEST_F(Leaving, TheLastMemberServesAlone) {
 }
 
 // The cluster is idle, and the member retries after each second without an answer.
-TEST_F(Leaving, LastMembersLeaveFailsBecauseNoOtherMemberRuns) {
+TEST_F(MemberLeaveTest, LastMembersLeaveFailsBecauseNoOtherMemberRuns) {
   cluster_.emplace(world_, ClusterOptions{.size = 2});
   cluster_->StartAll();
   ASSERT_TRUE(cluster_->AwaitConverged());
@@ -139,7 +140,7 @@ TEST_F(Leaving, LastMembersLeaveFailsBecauseNoOtherMemberRuns) {
 }
 
 // The dead member is left out of the remaining voters.
-TEST_F(Leaving, LeaveDoesNotWaitForEverForADeadMember) {
+TEST_F(MemberLeaveTest, LeadersLeaveSucceedsWhileAnotherMemberIsDead) {
   Begin();
   cluster_->Kill(Other(*cluster_, cluster_->Leader()));
   const int leader = cluster_->Leader();
@@ -149,7 +150,7 @@ TEST_F(Leaving, LeaveDoesNotWaitForEverForADeadMember) {
 }
 
 // A member that has just died still looks active.
-TEST_F(Leaving, LeaveDoesNotKeepAJustKilledMemberAsAVoter) {
+TEST_F(MemberLeaveTest, LeaveDoesNotKeepAJustKilledMemberAsAVoter) {
   Begin();
   const int leader = cluster_->Leader();
   const int dead = Other(*cluster_, leader);
@@ -160,8 +161,8 @@ TEST_F(Leaving, LeaveDoesNotKeepAJustKilledMemberAsAVoter) {
   ExpectHeld();
 }
 
-// When the whole cluster stops, no member could keep the data, so none has to wait.
-TEST_F(Leaving, AllMayStopAtOnce) {
+// When all members stop, no member remains to take over the data. So no leave has to wait.
+TEST_F(MemberLeaveTest, SimultaneousLeavesOfAllMembersAreAnsweredWithinASecond) {
   Begin();
   struct Asking {
     std::unique_ptr<Caller> port;
@@ -193,7 +194,7 @@ TEST_F(Leaving, AllMayStopAtOnce) {
   EXPECT_EQ(running, 0);
 }
 
-TEST_F(Leaving, LeaveForAnotherMemberIsRejected) {
+TEST_F(MemberLeaveTest, LeaveRequestOnBehalfOfAnotherMemberIsRejected) {
   Begin();
   const int leader = cluster_->Leader();
   auto client = Caller::Connect(*cluster_, world_.AddNode("client"), leader);
@@ -208,7 +209,7 @@ TEST_F(Leaving, LeaveForAnotherMemberIsRejected) {
 
 // Once the status allows a stop, the operator may stop the leader too. Another member must then
 // take over at once.
-TEST_F(Leaving, MayStopOneImpliesThatAHandOverSucceeds) {
+TEST_F(MemberLeaveTest, MayStopOneImpliesThatAHandOverSucceeds) {
   Begin({.durable = true});
   const int leader = cluster_->Leader();
   auto port = Caller::Port(*cluster_, leader);

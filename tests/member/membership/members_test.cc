@@ -108,13 +108,13 @@ TEST(Node, RestartedMemberBecomesAVoterUnderLoad) {
     EXPECT_EQ(cluster.Leader(), leader);
     EXPECT_TRUE(
         world.RunUntil([&] { return IsHealthyVoter(cluster, leader, lost); }, absl::Seconds(5)))
-        << "nor without load: " << cluster.Status(leader).message;
+        << "not a voter even after the load ended: " << cluster.Status(leader).message;
   }
 }
 
 // A member that lags behind the log gets a snapshot although the log grows meanwhile, by 10 MB a
 // second. The log may have 5 MB, and the state has 8 MB. Each round trip takes 20 ms.
-TEST(Node, C24ARestartedMemberGetsAWholeSnapshotUnderLoad) {
+TEST(Node, C24RestartedMemberInstallsASnapshotWhileTheLogGrowsUnderLoad) {
   World world(18);
   testing::LinkOptions far;
   far.latency_min = far.latency_max = absl::Milliseconds(10);
@@ -156,12 +156,12 @@ TEST(Node, C24ARestartedMemberGetsAWholeSnapshotUnderLoad) {
   EXPECT_TRUE(back) << "not within 12 s, in which " << refused << " writes were refused";
   EXPECT_TRUE(
       world.RunUntil([&] { return IsHealthyVoter(cluster, leader, lost); }, absl::Seconds(5)))
-      << "nor without load: " << cluster.Status(leader).message;
+      << "not a voter even after the load ended: " << cluster.Status(leader).message;
 }
 
-// Two members survive the restart of one. The other member commits alone, and answers no client
+// One of two in-memory members restarts. The other member commits alone, and answers no client
 // until the new incarnation is a voter.
-TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
+TEST(Node, T17TwoMemberClusterKeepsItsLockWhenOneRestartsWithoutData) {
   for (const bool the_leader : {false, true}) {
     World world(19);
     Cluster cluster(world, {.size = 2});
@@ -203,7 +203,7 @@ TEST(Node, T17TwoMembersSurviveTheRestartOfOne) {
   }
 }
 
-TEST(Node, ARollingRestartOfMembersWithoutADiskLosesNothing) {
+TEST(Node, RollingRestartOfMembersWithoutADiskKeepsAllLocks) {
   World world(20);
   Cluster cluster(world);
   cluster.options().change = [](MemberOptions& options) { options.snapshot_log_bytes = 20'000; };
@@ -309,7 +309,7 @@ TEST(Node, StatusReportsALostMajority) {
 
 // ---- Operators' changes
 
-TEST(Node, AMemberIsAddedByOneRequestAndCanLead) {
+TEST(Node, MemberAddedByOneRequestCatchesUpVotesAndCanLead) {
   World world(31);
   Cluster cluster(world);
   cluster.StartAll();
@@ -443,14 +443,14 @@ class InterruptedAddition : public ::testing::Test {
   std::unique_ptr<Caller> asker_;
 };
 
-TEST_F(InterruptedAddition, MemberThatRestartsBeforeAConfigurationNamesItIsAdded) {
+TEST_F(InterruptedAddition, NextLeaderAddsAMemberThatRestartedBeforeAnyConfigurationNamedIt) {
   ExpectAddedByTheNextLeader();
-  EXPECT_GT(hellos_unasked_, 0) << "it says that it is there";
+  EXPECT_GT(hellos_unasked_, 0) << "the restarted member should send Hellos unasked";
 }
 
 // The change that names the new member reaches no other follower, and the next leader undoes it.
 // The new member's own log names it, so it sends no Hello by itself.
-TEST_F(InterruptedAddition, MemberNamedOnlyInItsOwnLogIsAdded) {
+TEST_F(InterruptedAddition, NextLeaderAddsAMemberThatOnlyItsOwnLogNames) {
   for (int i = 0; i < 3; ++i) {
     if (i != first_)
       world_.network().SetLinks(cluster_->address(first_), cluster_->address(i), false);

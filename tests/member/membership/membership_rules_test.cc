@@ -12,7 +12,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-TEST(MembershipRules, ALearnerHasCaughtUpWithin64Entries) {
+TEST(MembershipRules, LearnerCountsAsCaughtUpIfItLagsByAtMost64Entries) {
   ChangeBench n1("n1", "n2 n3");
   n1.Lead();
   n1.stuck_at = {{"n2", 6}, {"n3", 5}};
@@ -22,7 +22,7 @@ TEST(MembershipRules, ALearnerHasCaughtUpWithin64Entries) {
   EXPECT_FALSE(n1.members.CaughtUp(BenchId("n3")));
 }
 
-TEST(MembershipRules, AChangeNeedsAMajorityThatAnswersAndNoOtherChange) {
+TEST(MembershipRules, ConfigureIsRefusedWithoutARespondingMajorityOrDuringAnotherChange) {
   ChangeBench n1("n1 n2 n3");
   n1.silent = {"n3"};
   n1.Lead();
@@ -55,7 +55,7 @@ TEST(MembershipRules, OperatorsAddressForANewMemberRanksBeforeItsOwn) {
   EXPECT_EQ(n1.peers, "n2:1|n2:2");
 }
 
-TEST(MembershipRules, AddressIsNotChangedWhileTheMemberIsBeingAdded) {
+TEST(MembershipRules, NewAddressIsIgnoredWhileTheMemberIsBeingAdded) {
   ChangeBench n1("n1 n2", "n3");
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n3", "n3:1"});
@@ -75,7 +75,7 @@ TEST(MembershipRules, MoveToLocalhostOrByALostMemberIsIgnored) {
   EXPECT_EQ(n1.peers, "n2:1 n3:1");
 }
 
-TEST(MembershipRules, ThePeersAreCurrentUntilTheConfigurationChanges) {
+TEST(MembershipRules, PeersAreCurrentTurnsFalseWhenTheConfigurationChanges) {
   ChangeBench n1("n1");
   n1.Lead();
   EXPECT_TRUE(n1.members.PeersAreCurrent());
@@ -101,7 +101,7 @@ TEST(MembershipRules, LostIncarnationThatSaysHelloIsToldToStop) {
   EXPECT_TRUE(std::get<NotAMember>(n1.sent.back().second).lost);
 }
 
-TEST(MembershipRules, AMemberKnowsThatTheIncarnationWhichItReplacesIsLost) {
+TEST(MembershipRules, MemberMarksTheEarlierIncarnationThatItReplacesAsLost) {
   for (const bool replaces : {true, false}) {
     ChangeBench n1(replaces ? "n1 n2 n3" : "n1' n2", "", "n1' n2 n3");
     n1.members.AskForLosses();
@@ -138,7 +138,7 @@ TEST(MembershipRules, OnlyALearnerWithoutALeaderAsksWhetherItWasRemoved) {
   }
 }
 
-TEST(MembershipRules, OnlyAStrangerWithALogIsToldThatItWasRemoved) {
+TEST(MembershipRules, NonMemberIsToldThatItWasRemovedOnlyIfItHasALog) {
   ChangeBench n1("n1");
   n1.Lead();
   n1.members.OnStranger({.id = BenchId("n2"), .in = true, .has_log = false});
@@ -163,8 +163,8 @@ TEST(MembershipRules, LeaderNotifiesOnlyTheMemberThatItRemoved) {
   EXPECT_EQ(n1.Got<NotAMember>(), "n3");
 }
 
-// This member may lead later, and then has to notify them.
-TEST(MembershipRules, RemovedMembersStayPeers) {
+// n1 may become the leader later, and must then tell the removed members of their removal.
+TEST(MembershipRules, RemovedMembersStayInTheTransportsPeerList) {
   ChangeBench n1("n1 n2");
   for (const char* learners : {"n3 n4", "n4", ""})
     n1.members.OnConfiguration(BenchMembers("n1 n2", learners));

@@ -15,7 +15,7 @@ namespace {
 
 using testing::World;
 
-class Moved : public ::testing::Test {
+class MovedMemberTest : public ::testing::Test {
  protected:
   void Start(ClusterOptions options) {
     cluster_.emplace(world_, std::move(options));
@@ -74,7 +74,7 @@ class Moved : public ::testing::Test {
   std::optional<Cluster> cluster_;
 };
 
-TEST_F(Moved, FollowerIsFoundByMembersWithOldLists) {
+TEST_F(MovedMemberTest, MovedFollowerIsFoundByMembersWithOldLists) {
   StartDurable();
   const int follower = Other(*cluster_, cluster_->Leader());
   Move({follower});
@@ -84,7 +84,7 @@ TEST_F(Moved, FollowerIsFoundByMembersWithOldLists) {
 
 // The member that stayed no longer leads. It must still answer the member that returned without
 // data.
-TEST_F(Moved, MemberWithoutDataRejoinsALeaderlessCluster) {
+TEST_F(MovedMemberTest, MovedMemberWithoutDataRejoinsALeaderlessCluster) {
   Start({.size = 2});
   const int moved = cluster_->Leader();
   cluster_->Kill(moved);
@@ -96,19 +96,19 @@ TEST_F(Moved, MemberWithoutDataRejoinsALeaderlessCluster) {
       << cluster_->Status(moved).message;
 }
 
-TEST_F(Moved, LeaderIsFoundByMembersWithOldLists) {
+TEST_F(MovedMemberTest, MovedLeaderIsFoundByMembersWithOldLists) {
   StartDurable();
   Move({cluster_->Leader()});
   ExpectRecorded();
 }
 
-TEST_F(Moved, MovedMajorityFindsTheMemberThatStayed) {
+TEST_F(MovedMemberTest, MovedMajorityFindsTheMemberThatStayed) {
   StartDurable();
   Move({0, 1});
   ExpectRecorded();
 }
 
-TEST_F(Moved, AllMembersMoveAndFindEachOther) {
+TEST_F(MovedMemberTest, AllMembersMoveAndFindEachOther) {
   StartDurable();
   Move({0, 1, 2});
   ExpectRecorded();
@@ -117,7 +117,7 @@ TEST_F(Moved, AllMembersMoveAndFindEachOther) {
 }
 
 // Each list is current only for its own member. The log has the other addresses.
-TEST_F(Moved, AddressesFromTheLogAreUsedDespiteOldLists) {
+TEST_F(MovedMemberTest, AddressesFromTheLogAreUsedDespiteOldLists) {
   StartDurable();
   Move({0, 1, 2});
   ExpectRecorded();
@@ -129,7 +129,7 @@ TEST_F(Moved, AddressesFromTheLogAreUsedDespiteOldLists) {
 
 // Each of the two moved members votes only after it has heard from the other. Only the third member
 // knows both addresses.
-TEST_F(Moved, ThirdMemberIntroducesTwoMovedMembers) {
+TEST_F(MovedMemberTest, TwoMovedMembersLearnEachOthersAddressFromTheThird) {
   StartDurable();
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
   GiveOwnLists(/*strict_restart=*/true);
@@ -138,14 +138,14 @@ TEST_F(Moved, ThirdMemberIntroducesTwoMovedMembers) {
   ExpectRecorded();
 }
 
-TEST_F(Moved, MemberWithoutADiskRejoinsFromItsNewAddress) {
+TEST_F(MovedMemberTest, MemberWithoutADiskRejoinsFromItsNewAddress) {
   Start({});
   Move({Other(*cluster_, cluster_->Leader())});
   ExpectRecorded();
 }
 
 // The member's list has the leader's old address. The other members tell it the new one.
-TEST_F(Moved, MemberWithoutADiskFindsALeaderThatMovedEarlier) {
+TEST_F(MovedMemberTest, MemberWithoutADiskFindsALeaderThatMovedEarlier) {
   Start({});
   const int first = Other(*cluster_, cluster_->Leader());
   Move({first});
@@ -163,7 +163,7 @@ TEST_F(Moved, MemberWithoutADiskFindsALeaderThatMovedEarlier) {
   ExpectRecorded();
 }
 
-TEST_F(Moved, MemberIsAddedUnderAnAddressThatDiffersFromItsList) {
+TEST_F(MovedMemberTest, MemberIsAddedUnderAnAddressThatDiffersFromItsList) {
   StartDurable();
   const int added = cluster_->AddMachine();
   cluster_->Start(added);

@@ -12,7 +12,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class RecoverRules : public ::testing::Test {
+class DisasterRecoveryRules : public ::testing::Test {
  protected:
   static std::uint64_t AskWithoutTheOthers(ChangeBench& n1) {
     return n1.Ask({.action = MemberAction::kRecover, .name = "n1", .lost = {"n2", "n3"}});
@@ -30,7 +30,7 @@ class RecoverRules : public ::testing::Test {
   }
 };
 
-TEST_F(RecoverRules, IsRefusedWhileTheOthersMayStillBeAMajority) {
+TEST_F(DisasterRecoveryRules, IsRefusedWhileTheOthersMayStillBeAMajority) {
   const struct {
     const char* voters;
     const char* attested;            // reported lost by younger incarnations
@@ -56,13 +56,13 @@ TEST_F(RecoverRules, IsRefusedWhileTheOthersMayStillBeAMajority) {
   }
 }
 
-TEST_F(RecoverRules, MembersNamedAsLostAreStillAskedAtOnce) {
+TEST_F(DisasterRecoveryRules, RecoveryImmediatelyAsksEvenTheMembersNamedAsLost) {
   ChangeBench n1("n1 n2 n3");
   AskWithoutTheOthers(n1);
   EXPECT_EQ(n1.Got<Hello>(), "n2 n3");
 }
 
-TEST_F(RecoverRules, SucceedsAlsoIfAnotherMemberLeadsTheNewCluster) {
+TEST_F(DisasterRecoveryRules, SucceedsAlsoIfAnotherMemberLeadsTheNewCluster) {
   ChangeBench n1("n1 n2 n3");
   const auto asked = BeginAlone(n1);
   ASSERT_EQ(n1.Outcome(asked), "waits");
@@ -72,7 +72,7 @@ TEST_F(RecoverRules, SucceedsAlsoIfAnotherMemberLeadsTheNewCluster) {
   EXPECT_EQ(n1.Outcome(AskWithoutTheOthers(n1)), "done");
 }
 
-TEST_F(RecoverRules, MemberKeepsItsLoggedAddressOrUsesItsListedOne) {
+TEST_F(DisasterRecoveryRules, SurvivorKeepsItsAddressFromTheLogOrElseUsesItsListedOne) {
   for (const bool recorded : {true, false}) {
     ChangeBench n1(recorded ? "n1 n2 n3" : "n2 n3");
     n1.listed_address = "localhost:1";
@@ -81,7 +81,7 @@ TEST_F(RecoverRules, MemberKeepsItsLoggedAddressOrUsesItsListedOne) {
   }
 }
 
-TEST_F(RecoverRules, MembersRemovedByTheEarlierClusterAreDroppedAsPeers) {
+TEST_F(DisasterRecoveryRules, MembersRemovedByTheEarlierClusterAreDroppedAsPeers) {
   ChangeBench n1("n1 n2 n3", "n4");
   n1.Lead();
   n1.Ask({MemberAction::kRemove, "n4"});
@@ -91,7 +91,7 @@ TEST_F(RecoverRules, MembersRemovedByTheEarlierClusterAreDroppedAsPeers) {
   EXPECT_EQ(n1.peers, "n2:1 n3:1");
 }
 
-TEST_F(RecoverRules, RecoveryClearsTheAdviceAboutARefusedSuccessor) {
+TEST_F(DisasterRecoveryRules, RecoveryClearsTheMessageAboutNotJoiningASuccessorCluster) {
   ChangeBench n1("n1 n2 n3");
   const auto successor = BenchMembers("n2", "n1 n3");
   successor->line = {{n1.cluster(), 0, 0}};
@@ -101,7 +101,7 @@ TEST_F(RecoverRules, RecoveryClearsTheAdviceAboutARefusedSuccessor) {
   EXPECT_EQ(n1.recovery.why_not_following(), "");
 }
 
-TEST_F(RecoverRules, ClusterThatSentNoConfigurationIsNotAnAncestor) {
+TEST_F(DisasterRecoveryRules, ClusterLeftBeforeItSentAConfigurationIsLaterReportedAsForeign) {
   ChangeBench n1("");
   const ClusterId first = n1.cluster();
   const auto second = BenchMembers("n1 n2 n3");

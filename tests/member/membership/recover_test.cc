@@ -175,7 +175,7 @@ TEST_F(Recover, SurvivorsDataBeginsANewClusterThatTheOthersJoin) {
 
 // The leader invited the restarted members before it stepped down. So they have a copy of the
 // earlier cluster's log.
-TEST_F(Recover, MembersThatRejoinedTheOldClusterFollowTheRecovery) {
+TEST_F(Recover, MembersThatRejoinedTheOldClusterJoinTheRecoveredOne) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   std::swap(survivor_, leader_);
   cluster_->Restart(leader_);
@@ -275,7 +275,7 @@ TEST_F(Recover, OtherMembersRejoinWithoutAnOperator) {
 }
 
 // The operators wrongly declared members lost. So two clusters run, and grant the same lock.
-TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
+TEST_F(Recover, ClustersRecoveredOnBothSidesOfAPartitionIssueDistinctTokensAndWarn) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   std::set<Revision> tokens;
   std::set<ClusterId> clusters;
@@ -302,7 +302,8 @@ TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
   }
   EXPECT_EQ(clusters.size(), 2u);
   EXPECT_EQ(tokens.size(), 100u);
-  EXPECT_LT(*tokens.rbegin() - *tokens.begin(), Revision{60} << 22) << "they were not side by side";
+  EXPECT_LT(*tokens.rbegin() - *tokens.begin(), Revision{60} << 22)
+      << "the two clusters' tokens are too far apart to test for collisions";
 
   // Once the partition heals, both clusters report the conflict, and both keep running.
   for (int i = 0; i < 3; ++i) cluster_->Isolate(i, false);
@@ -312,7 +313,7 @@ TEST_F(Recover, BothSidesOfAPartitionGiveDifferentTokens) {
         absl::Seconds(10)))
         << cluster_->Status(i).message;
     EXPECT_FALSE(absl::StrContains(cluster_->Status(i).message, "; "))
-        << "there is one thing to do";
+        << "the status should report only this problem";
   }
   EXPECT_NE(cluster_->Status(survivor_).cluster, cluster_->Status(third_).cluster);
   // The operator abandons one of the clusters.
@@ -371,7 +372,7 @@ TEST_F(Recover, IsRefusedWhileAMajorityMayExist) {
 
 // All members go down, and only the operator knows that two disks are gone. The third member
 // restarts, and does not even know how much of its log was committed.
-TEST_F(Recover, LastRemainingDiskKeepsAllThatItAcknowledged) {
+TEST_F(Recover, RecoveryFromTheLastRemainingDiskKeepsAcknowledgedOutcomes) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/true));
   ASSERT_TRUE(cluster_->AwaitConverged());
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
@@ -391,7 +392,8 @@ TEST_F(Recover, LastRemainingDiskKeepsAllThatItAcknowledged) {
   EXPECT_EQ(OutcomeAt(survivor_), "receipt 7");
 }
 
-// If a restart lost that write, followers would wait for a log that no member has.
+// If a restart lost the new cluster's first entry, followers would wait for a log that no member
+// has.
 TEST_F(Recover, NewClusterIsAnnouncedOnlyOnceItIsDurable) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/true));
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
@@ -443,7 +445,7 @@ TEST_F(Recover, MemberWithANewerLogThanTheRecoveryDoesNotJoin) {
 
 // A member that agreed may still be elected, by a vote that the recovered member sent earlier. The
 // entries that it appends then can never commit, and must not keep it from joining.
-TEST_F(Recover, InheritedLogIndexIsUnlimitedOnlyIfAllMembersAgreed) {
+TEST_F(Recover, NewClusterRecordsTheOldLogsEndAsALimitUnlessAllMembersAgreed) {
   for (const bool all : {true, false}) {
     SCOPED_TRACE(all);
     ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));

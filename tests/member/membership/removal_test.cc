@@ -13,7 +13,7 @@ namespace {
 
 using testing::World;
 
-TEST(Node, C27ARemovedMemberIsToldAndStops) {
+TEST(Node, C27RemovedMemberIsNotifiedAndStops) {
   for (const bool away : {false, true}) {
     World world(32);
     Cluster cluster(world, {.size = 3, .durable = true});
@@ -48,7 +48,7 @@ TEST(Node, C27ARemovedMemberIsToldAndStops) {
 }
 
 // The member's log says that it was removed. It has yet to receive the entries that add it again.
-TEST(Node, ARemovedMemberCanBeAddedAgainWithItsData) {
+TEST(Node, RemovedMemberCanBeAddedAgainWithItsData) {
   for (const bool heard : {true, false}) {
     SCOPED_TRACE(heard);
     World world(34);
@@ -122,7 +122,7 @@ TEST(Node, LateRemovalNoticeDoesNotStopAMemberThatWasAddedAgain) {
   }
 }
 
-TEST(Node, ALeaderThatIsToBeRemovedHandsOverFirst) {
+TEST(Node, LeaderAskedToRemoveItselfHandsOverAndTheNextLeaderRemovesIt) {
   World world(33);
   Cluster cluster(world);
   cluster.StartAll();
@@ -168,7 +168,7 @@ TEST(Node, C27AddedMemberIsAlsoNotifiedOfItsRemoval) {
 
 // The next leader keeps leadership until the removal is done, although the removed member has a
 // greater priority.
-TEST(Node, TheLeaderOfTheGreatestPriorityCanBeRemoved) {
+TEST(Node, LeaderWithTheGreatestPriorityIsRemovedWithOneHandOver) {
   for (const int size : {2, 3, 5}) {
     SCOPED_TRACE(size);
     World world(1);
@@ -202,7 +202,7 @@ TEST(Node, TheLeaderOfTheGreatestPriorityCanBeRemoved) {
 
 // Two of three members are healthy. A removal of one of them could never be committed while the
 // third is down, and would block all later entries.
-TEST(Node, RemovalThatNeedsADeadMemberDoesNotBlockTheCluster) {
+TEST(Node, RemovingAHealthyMemberWhileAnotherIsDeadDoesNotBlockTheCluster) {
   for (const bool durable : {false, true}) {
     SCOPED_TRACE(durable);
     World world(41);
@@ -286,7 +286,8 @@ TEST_F(RemovedLearner, C27_IsNotifiedByALeaderThatStartedFromASnapshot) {
   world_.RunFor(absl::Seconds(2));
   cluster_.Isolate(learner_, false);
   Remove();
-  EXPECT_TRUE(AwaitStop(absl::Milliseconds(200))) << "it has to ask";
+  EXPECT_TRUE(AwaitStop(absl::Milliseconds(200)))
+      << "the leader did not notify the learner unasked";
 }
 
 }  // namespace

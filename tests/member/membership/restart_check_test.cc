@@ -103,7 +103,8 @@ TEST_F(RestartCheckTest, RolledBackStorageIsDetectedAndItsMemberReplaced) {
     return MemberId();
   }();
   cluster_->Start(rolled_back_);
-  EXPECT_EQ(cluster_->node(rolled_back_).id(), before) << "its disk knows nothing of what it lost";
+  EXPECT_EQ(cluster_->node(rolled_back_).id(), before)
+      << "the member should start as the same incarnation";
   ASSERT_TRUE(RunUntilStopped(rolled_back_));
   EXPECT_THAT(std::string(cluster_->stopped(rolled_back_).message()),
               HasSubstr("its storage went back: n"));
@@ -136,7 +137,7 @@ TEST_F(RestartCheckTest, LeadersRolledBackStorageIsDetected) {
 }
 
 // The witness keeps its records on its own disk.
-TEST_F(RestartCheckTest, WitnessKeepsItsRecordsAcrossItsOwnRestart) {
+TEST_F(RestartCheckTest, RollbackIsDetectedAlthoughItsWitnessRestarted) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(RollBackDisk());
   world_->RunFor(absl::Seconds(1));  // the last record is written within a heartbeat
@@ -150,7 +151,7 @@ TEST_F(RestartCheckTest, WitnessKeepsItsRecordsAcrossItsOwnRestart) {
 
 // The witness writes no entry after the last acknowledgement, because no session needs the time
 // logged.
-TEST_F(RestartCheckTest, WitnessInAnIdleClusterKeepsItsRecordsToo) {
+TEST_F(RestartCheckTest, RollbackIsDetectedAlthoughItsWitnessRestartedInAnIdleCluster) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   {
     auto port = Caller::Port(*cluster_, leader_);
@@ -185,7 +186,7 @@ TEST_F(RestartCheckTest, RestartWithIntactDiskReportsNoLoss) {
 
 // The leader that counted the lost acknowledgement is down. Only waiting for it preserves the
 // acknowledged command.
-TEST_F(RestartCheckTest, StrictRestartWaitsForTheWitnessThatIsDown) {
+TEST_F(RestartCheckTest, StrictRestartElectsNoLeaderUntilTheOnlyWitnessOfARollbackReturns) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   cluster_->Kill(third_);  // so that only the other two get the next entry
   ASSERT_NO_FATAL_FAILURE(RollBackDisk());
@@ -194,7 +195,7 @@ TEST_F(RestartCheckTest, StrictRestartWaitsForTheWitnessThatIsDown) {
   cluster_->Start(third_);
   cluster_->Start(rolled_back_);
   world_->RunFor(absl::Seconds(20));
-  EXPECT_EQ(cluster_->Leader(), -1) << "they elected one without what was acknowledged";
+  EXPECT_EQ(cluster_->Leader(), -1) << "a leader was elected without the acknowledged entry";
   EXPECT_TRUE(cluster_->Logged(rolled_back_, "does not vote until"));
   cluster_->Start(leader_);
   ASSERT_TRUE(RunUntilStopped(rolled_back_));
@@ -205,7 +206,7 @@ TEST_F(RestartCheckTest, StrictRestartWaitsForTheWitnessThatIsDown) {
   const Reply sessions = port->AwaitReply(port->Read(ListSessions{}));
   const auto* list = As<SessionList>(sessions);
   ASSERT_NE(list, nullptr);
-  EXPECT_EQ(list->sessions.size(), 1u) << "what was acknowledged is there";
+  EXPECT_EQ(list->sessions.size(), 1u) << "the acknowledged session should survive";
 }
 
 // The witness is down. The network repeats its answer to an earlier process of this member. That
@@ -240,14 +241,14 @@ TEST_F(RestartCheckTest, StrictRestartIgnoresAnAnswerToAnEarlierProcess) {
     cluster_->Start(rolled_back_);
     world_->RunFor(absl::Seconds(20));
     ASSERT_EQ(cluster_->Leader(), -1)
-        << "they elected one without what was acknowledged, of which "
+        << "a leader was elected without the acknowledged entry; "
         << cluster_->Status(cluster_->Leader()).sessions << " sessions are left";
   }
 }
 
 // An acknowledgement is still in flight when the storage is rolled back and the member asks for its
 // record. A leader that counted it would never send that entry again.
-TEST_F(RestartCheckTest, AcknowledgementFromBeforeTheRestartIsIgnored) {
+TEST_F(RestartCheckTest, AcknowledgementInFlightAcrossARollbackDoesNotPreventCatchingUp) {
   const auto link = [this](const testing::LinkOptions& options) {
     world_->network().SetLinkOptions(cluster_->address(rolled_back_), cluster_->address(leader_),
                                      options);
@@ -270,7 +271,7 @@ TEST_F(RestartCheckTest, AcknowledgementFromBeforeTheRestartIsIgnored) {
 }
 
 // The witnesses replay a log whose first configuration lacks the member. They must keep its record.
-TEST_F(RestartCheckTest, WitnessesKeepTheRecordOfAMemberThatJoinedLater) {
+TEST_F(RestartCheckTest, RollbackOfAMemberThatJoinedLaterIsDetectedAfterWitnessesRestart) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   ASSERT_NO_FATAL_FAILURE(Replace(rolled_back_));
   leader_ = cluster_->Leader();
@@ -307,7 +308,7 @@ TEST_F(RestartCheckTest, RollbackIsDetectedEvenAfterTheMemberWasElected) {
 }
 
 // A member must answer a query even from a member that its own log does not name.
-TEST_F(RestartCheckTest, StrictClusterRestartsAlthoughAMemberMissedAChange) {
+TEST_F(RestartCheckTest, StrictRestartElectsALeaderAlthoughAMemberMissedAChangeOfMembers) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   cluster_->Kill(third_);
   const int four = cluster_->AddMachine();
@@ -321,7 +322,7 @@ TEST_F(RestartCheckTest, StrictClusterRestartsAlthoughAMemberMissedAChange) {
 }
 
 // A member that lost its disk has no records, so the others must not wait for it.
-TEST_F(RestartCheckTest, StrictClusterRestartsAlthoughAMemberLostItsDisk) {
+TEST_F(RestartCheckTest, StrictRestartElectsALeaderAlthoughAMemberLostItsDisk) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   OpenASession();
   ASSERT_TRUE(cluster_->AwaitConverged());
@@ -355,10 +356,10 @@ void RestartCheckTest::TryACopyFromBeforeTheOthersWereExchanged(bool strict) {
   }
   EXPECT_EQ(tried, 8);
 }
-TEST_F(RestartCheckTest, CopyFromBeforeTheOthersWereReplacedIsDetected) {
+TEST_F(RestartCheckTest, DiskCopyFromBeforeTheOthersWereReplacedIsDetectedAsARollback) {
   TryACopyFromBeforeTheOthersWereExchanged(/*strict=*/false);
 }
-TEST_F(RestartCheckTest, StrictRestartDetectsACopyFromBeforeTheOthersWereReplaced) {
+TEST_F(RestartCheckTest, StrictRestartDetectsADiskCopyFromBeforeTheOthersWereReplaced) {
   TryACopyFromBeforeTheOthersWereExchanged(/*strict=*/true);
 }
 

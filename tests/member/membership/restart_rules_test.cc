@@ -36,7 +36,7 @@ class RestartRules : public ::testing::Test {
 };
 
 // The member may have acknowledged another entry at that index.
-TEST_F(RestartRules, LateAcknowledgementOfAnEarlierTermIsNotRecorded) {
+TEST_F(RestartRules, LateAcknowledgementOfAnEarlierRaftTermIsNotRecorded) {
   n1_.Lead();
   const Term term = n1_.core()->term();
   check_.Record(BenchId("n2"),
@@ -47,7 +47,7 @@ TEST_F(RestartRules, LateAcknowledgementOfAnEarlierTermIsNotRecorded) {
   EXPECT_EQ(check_.records().Of(BenchId("n3")).match_index, 2u);
 }
 
-TEST_F(RestartRules, AMemberThatHasNotAnsweredGetsOnlyTheQuestion) {
+TEST_F(RestartRules, PeerGetsOnlyTheAttestationQueryUntilItAnswersIt) {
   check_.Begin({});
   EXPECT_TRUE(HandleAnswerOfN2());
   EXPECT_TRUE(check_.MaySpeakTo(BenchId("n2")));
@@ -55,10 +55,10 @@ TEST_F(RestartRules, AMemberThatHasNotAnsweredGetsOnlyTheQuestion) {
   EXPECT_EQ(n1_.Got<AttestationQuery>(), "n3");
 }
 
-TEST_F(RestartRules, QueryIsRepeatedEachHeartbeatAtFirstAndThenRarely) {
+TEST_F(RestartRules, AttestationQueryIsRepeatedEachHeartbeatAtFirstAndThenRarely) {
   check_.Begin({});
   check_.Advance();
-  EXPECT_EQ(n1_.Got<Hello>(), "n2 n3") << "they may be in another cluster, or in none";
+  EXPECT_EQ(n1_.Got<Hello>(), "n2 n3") << "Hellos should reach peers outside this cluster too";
   EXPECT_EQ(AskFor(20), 20);
   EXPECT_EQ(AskFor(30), 3);
   EXPECT_THAT(n1_.log, IsEmpty());
@@ -74,7 +74,7 @@ TEST_F(RestartRules, SlowStrictRestartLogsTheMissingMembersOnce) {
   EXPECT_THAT(n1_.log, ElementsAre(HasSubstr("does not vote until n3 confirmed")));
 }
 
-TEST_F(RestartRules, OnlyAQuestionFromTheSameClusterIsAnswered) {
+TEST_F(RestartRules, AttestationQueryFromAnotherClusterIsNotAnswered) {
   EXPECT_TRUE(Handle({2, 2}, AttestationQuery{1}));
   EXPECT_EQ(n1_.Got<Attestation>(), "");
   EXPECT_TRUE(Handle(n1_.cluster(), AttestationQuery{1}));

@@ -44,7 +44,7 @@ class RosterTest : public SoloTest {
   }
 };
 
-TEST_F(RosterTest, AStrangerIsNotFollowedAndRaisesNoTerm) {
+TEST_F(RosterTest, RaftMessagesFromANonMemberChangeNeitherLeaderNorTerm) {
   for (const bool tls : {true, false}) {
     if (tls) {
       Follow(WithTls());
@@ -60,7 +60,7 @@ TEST_F(RosterTest, AStrangerIsNotFollowedAndRaisesNoTerm) {
   }
 }
 
-TEST_F(RosterTest, AMemberWithoutALeaderGivesAStrangerNoVote) {
+TEST_F(RosterTest, WithTlsALeaderlessMemberNeitherFollowsNorVotesForANonMember) {
   Resume(WithTls());
   Pass(5000);
   EXPECT_FALSE(Follows(9));
@@ -69,12 +69,12 @@ TEST_F(RosterTest, AMemberWithoutALeaderGivesAStrangerNoVote) {
   EXPECT_EQ(Status().term, 1);
 }
 
-TEST_F(RosterTest, InPlainTextAMemberWithoutALeaderFollowsAnyName) {
+TEST_F(RosterTest, WithoutTlsALeaderlessMemberFollowsAnUnknownLeader) {
   Resume();
   EXPECT_TRUE(Follows(9));
 }
 
-TEST_F(RosterTest, AStrangersHandshakesChangeNothing) {
+TEST_F(RosterTest, HandshakesFromNonMembersNeitherStopTheMemberNorChangeItsCluster) {
   silent_ = {"n3"};  // so that the restart check is still running
   Resume(WithTls(kFour));
   Hear(Id(9), Attestation{{.who = Id(1), .term = 9}, LastTo<AttestationQuery>(3).process});
@@ -88,7 +88,7 @@ TEST_F(RosterTest, AStrangersHandshakesChangeNothing) {
   EXPECT_EQ(Status().cluster, kOurs);
 }
 
-TEST_F(RosterTest, ARemovedMemberIsNotFollowedAlthoughItIsListed) {
+TEST_F(RosterTest, RemovedMemberIsNotFollowedAlthoughTheStaticListNamesIt) {
   Follow(WithTls());
   Append({.kind = raft::EntryKind::kConfiguration, .configuration = Voters({1, 2})});
   EXPECT_FALSE(Follows(3));
@@ -97,7 +97,7 @@ TEST_F(RosterTest, ARemovedMemberIsNotFollowedAlthoughItIsListed) {
   EXPECT_FALSE(Follows(3));
 }
 
-TEST_F(RosterTest, AFollowerVouchesForItsLeader) {
+TEST_F(RosterTest, UnknownLeaderIsFollowedOnceAKnownMemberNamesItAsLeader) {
   Resume(WithTls());
   EXPECT_FALSE(Follows(4));
   SayWhoLeads(9, "n4");
@@ -107,7 +107,7 @@ TEST_F(RosterTest, AFollowerVouchesForItsLeader) {
   EXPECT_TRUE(Follows(4));
 }
 
-TEST_F(RosterTest, SummonsFromAMemberVouchesForALimitedTime) {
+TEST_F(RosterTest, UnknownLeaderIsFollowedOnlySoonAfterAKnownMembersSummonsNamesIt) {
   Resume(WithTls());
   Hear(Id(4), Summons({1, 2, 3, 4}));
   EXPECT_FALSE(Follows(4));
@@ -118,7 +118,7 @@ TEST_F(RosterTest, SummonsFromAMemberVouchesForALimitedTime) {
   EXPECT_TRUE(Follows(4));
 }
 
-TEST_F(RosterTest, TheStaticListVouchesOnceNoMemberHasALeader) {
+TEST_F(RosterTest, LeaderNamedOnlyInTheStaticListIsFollowedOnceNoMemberReportsALeader) {
   Resume(WithTls(kFour));
   for (int second = 0; second < 5; ++second) {
     EXPECT_FALSE(Follows(4));
@@ -129,7 +129,7 @@ TEST_F(RosterTest, TheStaticListVouchesOnceNoMemberHasALeader) {
   EXPECT_TRUE(Follows(4));
 }
 
-TEST_F(RosterTest, AFreeMemberJoinsAnUnlistedLeaderOnlyIfAListedMemberVouches) {
+TEST_F(RosterTest, MemberWithoutAClusterJoinsAnUnlistedLeaderOnlyIfAListedMemberVouches) {
   Start(WithTls());
   Hear(Id(9), Summons({1, 8, 9}));
   Hear(Id(9), BootstrapPropose{.proposal = kOurs, .invitation = true});
@@ -140,7 +140,7 @@ TEST_F(RosterTest, AFreeMemberJoinsAnUnlistedLeaderOnlyIfAListedMemberVouches) {
   EXPECT_THAT(SentTo<BootstrapAccept>(9), ::testing::SizeIs(1));
 }
 
-TEST_F(RosterTest, ReportsOfStrangersAreLimited) {
+TEST_F(RosterTest, LogLinesAboutIgnoredNonMembersAreLimited) {
   Resume(WithTls());
   for (int round = 0; round < 50; ++round) {
     for (int i = 10; i < 110; ++i) Follows(i);
@@ -160,7 +160,7 @@ TEST_F(RosterTest, StatusNamesAMemberThatStaysUnreachable) {
   EXPECT_EQ(Status().message, "n3 cannot be reached: it does not connect");
 }
 
-TEST(RosterInCluster, AMemberThatLagsCatchesUpFromALeaderThatItDoesNotKnow) {
+TEST(RosterInCluster, LaggingMemberCatchesUpFromALeaderAddedWhileItWasDown) {
   testing::World world(3);
   ClusterOptions options{.durable = true};
   options.change = [](MemberOptions& member) {

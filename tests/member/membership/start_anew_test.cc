@@ -94,7 +94,7 @@ TEST(StartAnew, InvitedMemberWaitsForTheMemberThatHasTheLog) {
 
 // One of two members returns as a learner. The other member restarts before the learner is
 // promoted.
-class TwoOfTwo : public ::testing::Test {
+class BothOfTwoMembersRestart : public ::testing::Test {
  protected:
   void RestartBoth() {
     const int back = 1 - cluster_.Leader();
@@ -115,12 +115,13 @@ class TwoOfTwo : public ::testing::Test {
   int back_ = -1;
 };
 
-TEST_F(TwoOfTwo, T17EmptyClusterStartsOverIfBothAreLostDuringAnExchange) {
+TEST_F(BothOfTwoMembersRestart,
+       T17EmptyClusterStartsOverIfTheSecondRestartsBeforeTheFirstVotesAgain) {
   RestartBoth();
   AwaitStartOver(cluster_, back_);
 }
 
-TEST_F(TwoOfTwo, T17ClusterWithCommandsAsksForAnOperatorIfBothAreLost) {
+TEST_F(BothOfTwoMembersRestart, T17ClusterWithCommandsAsksForAnOperatorIfBothLoseTheirData) {
   {
     auto port = Caller::Port(cluster_, cluster_.Leader());
     OpenSessionOn(*port, absl::Seconds(30), 1);
@@ -134,7 +135,7 @@ TEST_F(TwoOfTwo, T17ClusterWithCommandsAsksForAnOperatorIfBothAreLost) {
 }
 
 // Two members without a disk and a third that has one.
-class ADiskBesideMemory : public ::testing::Test {
+class OneDiskAndTwoMemoryMembers : public ::testing::Test {
  protected:
   void SetUp() override {
     cluster_.options().durable = true;
@@ -148,14 +149,14 @@ class ADiskBesideMemory : public ::testing::Test {
   ClusterId first_;
 };
 
-TEST_F(ADiskBesideMemory, T17EmptyClusterStartsOverWhenBothMemoryMembersRestart) {
+TEST_F(OneDiskAndTwoMemoryMembers, T17EmptyClusterStartsOverWhenBothMemoryMembersRestart) {
   cluster_.Restart(0);
   cluster_.Restart(1);
   AwaitStartOver(cluster_, 2);
   EXPECT_NE(cluster_.Status(2).cluster, first_);
 }
 
-TEST_F(ADiskBesideMemory, T17DiskMemberInvitedByAVanishedClusterStartsOver) {
+TEST_F(OneDiskAndTwoMemoryMembers, T17DiskMemberInvitedByAVanishedClusterStartsOver) {
   cluster_.Kill(2);
   cluster_.machine(2).disk().Wipe();
   cluster_.Start(2);
@@ -166,7 +167,7 @@ TEST_F(ADiskBesideMemory, T17DiskMemberInvitedByAVanishedClusterStartsOver) {
   EXPECT_NE(cluster_.Status(2).cluster, first_);
 }
 
-TEST_F(ADiskBesideMemory, DiskMemberWithCommandsDoesNotStartOver) {
+TEST_F(OneDiskAndTwoMemoryMembers, DiskMemberWithCommandsDoesNotStartOver) {
   {
     auto port = Caller::Port(cluster_, cluster_.Leader());
     OpenSessionOn(*port, absl::Seconds(30), 1);
@@ -212,7 +213,7 @@ class Lagging : public ::testing::TestWithParam<std::uint64_t> {
   bool cut_ = false;
 };
 
-TEST_P(Lagging, T17MemberThatMissedAnExchangeDoesNotStartOver) {
+TEST_P(Lagging, T17MemberThatMissedAnIncarnationExchangeDoesNotStartOverAndLocksSurvive) {
   cluster_->StartAll();
   ASSERT_TRUE(cluster_->AwaitConverged());
   const int leader = cluster_->Leader();

@@ -53,13 +53,13 @@ TEST_F(VersionRules, NoVersionIsProposedBeforeTheFirstEntryIsApplied) {
   EXPECT_FALSE(ProposesIfTheOthersHave(2));
 }
 
-TEST_F(VersionRules, TheActiveVersionIsNotProposedAgain) {
+TEST_F(VersionRules, ActiveMachineVersionIsNotProposedAgain) {
   StartWith(1);
   n1_.Lead();
   EXPECT_FALSE(ProposesIfTheOthersHave(1));
 }
 
-TEST_F(VersionRules, AnOlderProgramStaysOutWhileTheLeaderProposesANewerVersion) {
+TEST_F(VersionRules, OlderProgramCannotJoinWhileTheLeaderProposesANewerMachineVersion) {
   StartWith(1);
   n1_.Lead();
   ASSERT_TRUE(ProposesIfTheOthersHave(2));
@@ -68,7 +68,7 @@ TEST_F(VersionRules, AnOlderProgramStaysOutWhileTheLeaderProposesANewerVersion) 
   EXPECT_TRUE(LetsTheOlderProgramIn());
 }
 
-TEST_F(VersionRules, AFollowerAnnouncesANewVersionOnceAndKeepsOlderProgramsOut) {
+TEST_F(VersionRules, FollowerLogsANewMachineVersionOnceAndKeepsOlderProgramsOut) {
   StartWith(1);
   const raft::Entry entry{.payload =
                               std::make_shared<const std::string>(machine::EncodeVersionRaise(2))};
@@ -77,7 +77,7 @@ TEST_F(VersionRules, AFollowerAnnouncesANewVersionOnceAndKeepsOlderProgramsOut) 
   EXPECT_FALSE(LetsTheOlderProgramIn());
 }
 
-TEST_F(VersionRules, AfterAnUpgradeTheLeaderAsksOnlyIfAMemberHasPermissions) {
+TEST_F(VersionRules, LeaderAtTheNewestVersionPollsMembersOnlyIfOneHasARuleFile) {
   StartWith(2);
   n1_.Lead();
   EXPECT_EQ(AskedMembers(), "");
@@ -85,7 +85,7 @@ TEST_F(VersionRules, AfterAnUpgradeTheLeaderAsksOnlyIfAMemberHasPermissions) {
   EXPECT_EQ(AskedMembers(), "n2 n3");
 }
 
-TEST_F(VersionRules, OnlyMembersThatSentAHelloAreComparedForPermissions) {
+TEST_F(VersionRules, DifferentRuleFileIsReportedOnlyForMembersThatSentAHello) {
   const testing::ScratchDirectory directory;
   n1_.settings.permissions = directory / "permissions";
   std::ofstream(n1_.settings.permissions) << "certificate ops.prod operate *\n";

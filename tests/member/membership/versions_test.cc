@@ -105,7 +105,8 @@ TEST_F(VersionsTest, LeaderRefusesNewerCommandsUntilItKnowsTheActiveVersion) {
     ASSERT_TRUE(world_->RunUntil([&] { return cluster_->Leader() >= 0; }, absl::Seconds(10)));
     if (Active(cluster_->Leader()) != 0 || cluster_->Leader() == 2) continue;
     ++asked;
-    EXPECT_EQ(TryNewer().refusal, Refusal::kOverloaded) << "it may be active";
+    EXPECT_EQ(TryNewer().refusal, Refusal::kOverloaded)
+        << "the refusal should be temporary, because the version may be active";
     ASSERT_TRUE(cluster_->AwaitConverged());
     EXPECT_TRUE(cluster_->stopped(2).ok()) << cluster_->stopped(2);
     EXPECT_EQ(TryNewer().refusal, Refusal::kVersion);
@@ -127,7 +128,8 @@ TEST_F(VersionsTest, LeaderThatDoesNotKnowTheVersionYetRefusesAsOverloaded) {
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
   cluster_->StartAll();
   ASSERT_TRUE(world_->RunUntil([&] { return cluster_->Leader() >= 0; }, absl::Seconds(10)));
-  ASSERT_EQ(Active(cluster_->Leader()), kOlder) << "it has its snapshot alone";
+  ASSERT_EQ(Active(cluster_->Leader()), kOlder)
+      << "the leader should have only the state of its snapshot";
   EXPECT_EQ(TryNewer().refusal, Refusal::kOverloaded);
   ASSERT_TRUE(AwaitActive(kNewer));
   EXPECT_EQ(TryNewer().refusal, Refusal::kNone);
@@ -142,13 +144,14 @@ TEST_F(VersionsTest, StatusNamesTheMemberThatDelaysTheUpgrade) {
   EXPECT_EQ(status.machine_version, kOlder);
   EXPECT_EQ(status.newest_machine_version, kNewer);
   EXPECT_THAT(status.message, HasSubstr("stays active until the programs of n2 have version"));
-  EXPECT_EQ(cluster_->Status(2 - cluster_->Leader()).message, "") << "a follower does not know";
+  EXPECT_EQ(cluster_->Status(2 - cluster_->Leader()).message, "")
+      << "only the leader knows the members' versions";
 }
 
 TEST_F(VersionsTest, NewClusterStartsWithTheVersionThatAllMembersHave) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kOlder, kNewer}, false));
   EXPECT_TRUE(AwaitActive(kOlder));
-  EXPECT_FALSE(cluster_->Logged(1, "cannot be followed")) << "n1 knew what n2 has";
+  EXPECT_FALSE(cluster_->Logged(1, "cannot be followed")) << "n1 proposed a version that n2 lacks";
   world_->RunFor(absl::Seconds(5));
   EXPECT_TRUE(AwaitActive(kOlder));
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer}, false));
@@ -190,7 +193,7 @@ TEST_F(VersionsTest, DowngradedMemberAnswersNoReadFromItsPartialState) {
   const std::uint64_t listen = port->Listen(session.id);
   EXPECT_EQ(port->Await(read).refusal, Refusal::kNotLeader);
   EXPECT_EQ(port->Await(listen).refusal, Refusal::kNotLeader);
-  EXPECT_TRUE(port->events.empty()) << "the session lives";
+  EXPECT_TRUE(port->events.empty()) << "a live session was reported as ended";
   EXPECT_FALSE(cluster_->stopped(0).ok());
   EXPECT_TRUE(cluster_->Status(0).leader.empty());
 }
@@ -227,7 +230,7 @@ TEST_F(VersionsTest, SnapshotCarriesTheActiveVersionToANewMember) {
 }
 
 // The version was raised after the member's removal. Its own data still says that it is a member.
-TEST_F(VersionsTest, AnOlderProgramIsNotAddedAgainWithItsData) {
+TEST_F(VersionsTest, RemovedMemberIsNotAddedAgainUntilItsProgramHasTheActiveVersion) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer, kOlder}, true));
   ASSERT_NE(cluster_->Leader(), 3);
   cluster_->Kill(3);
@@ -276,7 +279,7 @@ TEST_F(VersionsTest, OlderMemberInvitedBeforeTheUpgradeIsNotAddedAfterIt) {
 }
 
 // The member's earlier report says nothing about the program that it runs now.
-TEST_F(VersionsTest, DowngradedMembersOldVersionReportExpires) {
+TEST_F(VersionsTest, IsolatedDowngradedMembersOldReportDoesNotActivateTheNewerVersion) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer, kNewer, kOlder}, true));
   world_->RunFor(absl::Seconds(3));
   const int leader = cluster_->Leader();
@@ -299,7 +302,7 @@ TEST_F(VersionsTest, DowngradedMembersOldVersionReportExpires) {
 }
 
 // The network repeats the member's old report long after the downgrade.
-TEST_F(VersionsTest, DowngradedMembersLateVersionReportIsIgnored) {
+TEST_F(VersionsTest, DowngradedMembersLateDuplicateReportDoesNotActivateTheNewerVersion) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer, kNewer, kOlder}, true));
   const int leader = cluster_->Leader();
   ASSERT_NE(leader, 4);

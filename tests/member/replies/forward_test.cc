@@ -118,12 +118,12 @@ class ForwardTest : public ::testing::Test {
   }
   // Checks that the session holds the lock, and has been notified.
   void ExpectGranted(const std::string& name) {
-    ASSERT_EQ(cluster->Leader(), leader) << "no change of leaders has helped";
+    ASSERT_EQ(cluster->Leader(), leader) << "the leader changed, which would hide a lost message";
     const Reply now = there->AwaitReply(there->Read(GetLock{name}));
     const auto* lock = As<LockDescription>(now);
     ASSERT_NE(lock, nullptr);
     EXPECT_EQ(lock->holder.session, session.id());
-    EXPECT_TRUE(guard.has_value()) << "granted seconds ago, and nobody was told";
+    EXPECT_TRUE(guard.has_value()) << "the lock was granted, but the client was not notified";
   }
 
   World world{4};
@@ -140,7 +140,7 @@ class ForwardTest : public ::testing::Test {
 };
 
 // Forwarded requests are lost, and the leader stays the same.
-TEST_F(ForwardTest, LostForwardedRequestsDoNotBlockAPortForEver) {
+TEST_F(ForwardTest, InProcessRequestsSucceedAgainAfterManyForwardedOnesWereLost) {
   Start();
   auto near = Caller::Port(*cluster, follower);
   Session b = OpenSessionOn(*near, absl::Seconds(50), 2);
@@ -204,7 +204,7 @@ TEST_F(ForwardTest, MembersCoordinatorSurvivesShortOutagesOfOneLink) {
 }
 
 // One message from a follower to the leader is lost: the one that subscribes to a session's events.
-TEST_F(ForwardTest, AGrantArrivesAlthoughOneListenWasLost) {
+TEST_F(ForwardTest, GrantArrivesAlthoughTheForwardedListenWasLost) {
   Start([](const Envelope& envelope) {
     const auto* forward = std::get_if<Forward>(&envelope.body);
     const auto* requests = forward == nullptr ? nullptr : std::get_if<ForwardedRequests>(forward);
@@ -236,7 +236,7 @@ TEST_F(ForwardTest, AGrantArrivesAlthoughOneListenWasLost) {
 
 // One message from the leader to a follower is lost: the one with the grant. The only other traffic
 // is the session's renewals.
-TEST_F(ForwardTest, AGrantArrivesAlthoughOneEventWasLost) {
+TEST_F(ForwardTest, GrantArrivesAlthoughItsForwardedEventWasLost) {
   Start([](const Envelope& envelope) {
     const auto* forward = std::get_if<Forward>(&envelope.body);
     const auto* replies = forward == nullptr ? nullptr : std::get_if<ForwardedReplies>(forward);
@@ -255,7 +255,7 @@ TEST_F(ForwardTest, AGrantArrivesAlthoughOneEventWasLost) {
 }
 
 // The leader serves the maximum number of forwarded ports, and misses the messages that close them.
-TEST_F(ForwardTest, LeaderDropsIdlePortsWhoseCloseWasLost) {
+TEST_F(ForwardTest, FullLeaderAcceptsNewForwardedPortsOnceIdleOnesExpire) {
   Start();
   const auto read_on = [&](Caller& port) {
     return port.Await(port.Read(GetLock{"x"}), absl::Seconds(5)).refusal;
@@ -277,14 +277,15 @@ TEST_F(ForwardTest, LeaderDropsIdlePortsWhoseCloseWasLost) {
   world.RunFor(absl::Milliseconds(20));
   SetLink(follower, true);
   auto late = Caller::Port(*cluster, follower);
-  EXPECT_EQ(read_on(*late), Refusal::kOverloaded) << "there is a bound";
-  EXPECT_EQ(read_on(*listener), Refusal::kNone) << "who is served already, is served on";
+  EXPECT_EQ(read_on(*late), Refusal::kOverloaded) << "the leader should be at its limit of ports";
+  EXPECT_EQ(read_on(*listener), Refusal::kNone)
+      << "a port that the leader already knows should still be served";
   for (int i = 1; i <= 2; ++i) {  // the listener only renews its session
     world.RunFor(absl::Seconds(35));
     listener->AwaitReply(listener->Write(kept.Renew(i)));
   }
   EXPECT_EQ(read_on(*late), Refusal::kNone);
-  EXPECT_TRUE(listener->notices.empty()) << "one that is in use was forgotten";
+  EXPECT_TRUE(listener->notices.empty()) << "the leader dropped a port that is in use";
   ASSERT_EQ(cluster->Leader(), leader);
 }
 
@@ -331,7 +332,7 @@ TEST_F(ForwardTest, ListenerIsNotifiedWhenTheSameLeaderIsElectedAgain) {
       world.RunUntil([&] { return cluster->Status(follower).term > before; }, absl::Seconds(5)));
   ASSERT_TRUE(
       world.RunUntil([&] { return near->notices.size() > notices_before; }, absl::Seconds(1)))
-      << "whoever listened is not told to listen anew";
+      << "the listener was not told to subscribe again";
 }
 
 TEST_F(ForwardTest, LongRepliesAreReturnedInPartsOf512KiB) {
@@ -357,7 +358,7 @@ TEST_F(ForwardTest, LongRepliesAreReturnedInPartsOf512KiB) {
 }
 
 // The client asks again for the events after the last one that it got.
-TEST_F(ForwardTest, ALaterEventDoesNotHideOneThatWasLost) {
+TEST_F(ForwardTest, LostSessionEventIsFetchedAgainWhenALaterOneArrives) {
   Start();
   Occupy("y");
   OpenCoordinator();
@@ -370,7 +371,7 @@ TEST_F(ForwardTest, ALaterEventDoesNotHideOneThatWasLost) {
   command.operation = BreakLock{.name = "x", .token = broken->token()};
   ASSERT_EQ(there->AwaitReply(there->Write(command)).code, ReplyCode::kOk);
   Mend();
-  ASSERT_TRUE(broken->Valid()) << "the event of the break was not lost";
+  ASSERT_TRUE(broken->Valid()) << "the test failed to lose the event of the break";
   Release("y");
   world.RunFor(absl::Seconds(1));
   EXPECT_FALSE(broken->Valid());

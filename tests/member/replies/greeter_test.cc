@@ -64,7 +64,7 @@ class GreeterTest : public ::testing::Test {
   std::optional<absl::StatusOr<LockGuard>> guard_;
 };
 
-TEST_F(GreeterTest, ConnectionGetsEachViewOnceAndMemberChangesArePushed) {
+TEST_F(GreeterTest, RepeatedGreetingOmitsAnUnchangedMemberListAndChangesArePushed) {
   cluster_.StartAll();
   ASSERT_TRUE(cluster_.AwaitConverged());
   const int leader = cluster_.Leader();
@@ -85,7 +85,7 @@ TEST_F(GreeterTest, ConnectionGetsEachViewOnceAndMemberChangesArePushed) {
   EXPECT_EQ(caller->replies[ping].view->members.size(), 2u);
 }
 
-TEST_F(GreeterTest, AFloodOfGreetingsIsRefusedUntilTheNextSecond) {
+TEST_F(GreeterTest, FloodOfGreetingsIsRefusedUntilTheNextSecond) {
   cluster_.Start(0);
   const auto caller = Caller::Connect(cluster_, client_, 0);
   std::uint64_t last = 0;
@@ -95,7 +95,7 @@ TEST_F(GreeterTest, AFloodOfGreetingsIsRefusedUntilTheNextSecond) {
   EXPECT_EQ(caller->Await(caller->Send({.kind = RequestKind::kGreet})).refusal, Refusal::kNone);
 }
 
-TEST_F(GreeterTest, ACommandIsRefusedIfTheClusterHasChangedSinceTheGreeting) {
+TEST_F(GreeterTest, CommandIsRefusedIfTheMembersClusterChangedSinceTheGreeting) {
   cluster_.Start(0);
   const auto caller = Caller::Connect(cluster_, client_, 0);
   const ClientReply free = caller->Await(caller->Send({.kind = RequestKind::kGreet}));
@@ -109,7 +109,7 @@ TEST_F(GreeterTest, ACommandIsRefusedIfTheClusterHasChangedSinceTheGreeting) {
   EXPECT_EQ(refused.message, "its cluster has changed");
 }
 
-TEST_F(GreeterTest, AHolderKeepsItsLockWhenAllMembersAreReplacedAndTheLeaderRestarts) {
+TEST_F(GreeterTest, HolderKeepsItsLockWhenAllMembersAreReplacedAndTheNewLeaderDies) {
   cluster_.StartAll();
   ASSERT_TRUE(cluster_.AwaitConverged());
   Lock();
@@ -129,14 +129,14 @@ TEST_F(GreeterTest, AHolderKeepsItsLockWhenAllMembersAreReplacedAndTheLeaderRest
   EXPECT_TRUE((*guard_)->Valid());
 }
 
-TEST_F(GreeterTest, ClientContinuesWithANewClusterAtTheSameAddresses) {
+TEST_F(GreeterTest, ClientLosesItsLockAndLocksAgainInANewClusterAtTheSameAddresses) {
   cluster_.StartAll();
   ASSERT_TRUE(cluster_.AwaitConverged());
   Lock();
   for (int i = 0; i < 3; ++i) cluster_.Kill(i);
   cluster_.StartAll();
   ASSERT_TRUE(world_.RunUntil([&] { return !(*guard_)->Valid(); }, absl::Seconds(5)))
-      << "the new cluster says that it does not know the session";
+      << "the new cluster should report the session as ended";
   Lock();
 }
 

@@ -103,7 +103,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
 
 // ---- Requesters
 
-TEST_F(ResponderTest, PortsAndConnectionsAreForwardedWithRisingOrigins) {
+TEST_F(ResponderTest, ForwardedRequestsOfPortsAndConnectionsGetRisingOriginIds) {
   const PortId port = responder_.OpenPort(this);
   EXPECT_GE(port, kFirstPort);
   ForwardToLeader(*responder_.Port(port), {.id = 1});
@@ -114,7 +114,7 @@ TEST_F(ResponderTest, PortsAndConnectionsAreForwardedWithRisingOrigins) {
   EXPECT_GT(sent[1].origin, port);
 }
 
-TEST_F(ResponderTest, ALateAnswerForAClosedConnectionReachesNoOtherClient) {
+TEST_F(ResponderTest, LateAnswerForAClosedConnectionReachesNoOtherClient) {
   const RequesterRef closed = Client(1);
   ForwardToLeader(closed, {.id = 1});
   const std::uint64_t origin = SentTo<ForwardedRequests>(second_).at(0).origin;
@@ -127,7 +127,8 @@ TEST_F(ResponderTest, ALateAnswerForAClosedConnectionReachesNoOtherClient) {
   EXPECT_THAT(SentTo<ForwardedRequests>(second_), SizeIs(1));
   LeaderAnswers(origin, {1, Refusal::kNone}, 1);
   EXPECT_THAT(RepliesTo(2), IsEmpty());
-  EXPECT_THAT(SentTo<ForwardClosed>(second_), SizeIs(1)) << "the leader is told again";
+  EXPECT_THAT(SentTo<ForwardClosed>(second_), SizeIs(1))
+      << "the leader should be told again that the origin is closed";
 }
 
 TEST_F(ResponderTest, ClosingTwiceDoesNotCloseALaterRequester) {
@@ -143,7 +144,7 @@ TEST_F(ResponderTest, ClosingTwiceDoesNotCloseALaterRequester) {
   for (const RequesterRef ref : later) EXPECT_TRUE(responder_.Waits({ref, 1}));
 }
 
-TEST_F(ResponderTest, MemberBehindIsSetOnlyForOpenPorts) {
+TEST_F(ResponderTest, MemberBehindNamesTheMemberOfAnOpenPortAndIsEmptyOtherwise) {
   const RequesterRef far = *Serve(1);
   EXPECT_EQ(responder_.MemberBehind(far), third_);
   EXPECT_EQ(responder_.MemberBehind(NewPort()), host_.self());
@@ -154,12 +155,12 @@ TEST_F(ResponderTest, MemberBehindIsSetOnlyForOpenPorts) {
 
 // ---- Answers and events
 
-TEST_F(ResponderTest, AStatusReplyHasTheRevisionOfTheMachine) {
+TEST_F(ResponderTest, StatusReplyCarriesTheStateMachinesRevision) {
   responder_.AnswerStatus({Client(1), 1}, {.revision = 42});
   EXPECT_EQ(machine::DecodeReply(MessagesTo(1).at(0).replies.at(0).reply)->revision, 42u);
 }
 
-TEST_F(ResponderTest, ATurnHasRoomForTwoMebibytesOfLongReplies) {
+TEST_F(ResponderTest, LongRepliesBeyondTwoMebibytesPerTurnEndUncertain) {
   responder_.Answer({Client(1), 1}, std::string(1 << 20, 'x'));
   responder_.Answer({Client(1), 2}, std::string(1 << 20, 'x'));
   responder_.Answer({Client(1), 3}, std::string(kLongReplyBytes, 'x'));
@@ -188,7 +189,7 @@ TEST_F(ResponderTest, RepeatedListenDeliversEachEventOnceUntilUnlisten) {
   EXPECT_EQ(EventCopiesFor(2), 1u);
 }
 
-TEST_F(ResponderTest, ClosedListenersDoNotDisplaceAnOpenOne) {
+TEST_F(ResponderTest, OpenListenerKeepsGettingEventsWhileOthersListenAndClose) {
   Listen(1);
   for (ConnectionId id = 2; id < 10; ++id) {
     Listen(id);
@@ -228,8 +229,8 @@ TEST_F(ResponderTest, LongRequestsAreForwardedInParts) {
   EXPECT_THAT(SentTo<ForwardedRequests>(second_), SizeIs(2)) << "0.9 MB, cut near 512 KiB";
 }
 
-// A read may be a change of members, which takes long.
-TEST_F(ResponderTest, ForwardedListenTimesOutFirstAndReadLast) {
+// A read gets the longest timeout, because a change of members is sent as a read and takes long.
+TEST_F(ResponderTest, UnansweredForwardedListenWriteAndReadTimeOutAfter2And10And20Seconds) {
   // Each id is the second in which the request counts as lost.
   ForwardToLeader(Client(1), {.id = 2, .kind = RequestKind::kListen});
   ForwardToLeader(Client(1), {.id = 10, .kind = RequestKind::kWrite});
@@ -281,7 +282,7 @@ TEST_F(ResponderTest, ConnectionIsRedirectedUnlessThisMemberIsTheNewLeader) {
   EXPECT_THAT(RepliesTo(1), IsEmpty());
 }
 
-TEST_F(ResponderTest, ARefusedRequestDoesNotGoToTheNextLeader) {
+TEST_F(ResponderTest, ForwardedReadRefusedAtALeaderChangeIsNotSentToTheNextLeader) {
   ForwardToLeader(NewPort(), {.id = 1, .kind = RequestKind::kRead});
   ChangeLeader(third_);
   EXPECT_THAT(RepliesTo(kPorts), ElementsAre(Outcome(1, Refusal::kNotLeader)));
@@ -308,7 +309,7 @@ TEST_F(ResponderTest, FollowerRedirectsAnotherMemberToTheLeader) {
   EXPECT_EQ(reply.message, host_.NotLeaderMessage());
 }
 
-TEST_F(ResponderTest, ManyEventsAreReturnedInParts) {
+TEST_F(ResponderTest, ManyEventsForAnotherMembersPortAreSentInPartsOf512KiB) {
   responder_.Listen({*Serve(1), 1}, kSession, std::vector(12, EventOf(100'000)));
   EXPECT_THAT(SentTo<ForwardedReplies>(third_), SizeIs(3)) << "1.2 MB, in parts of 512 KiB";
 }
