@@ -11,11 +11,12 @@
 namespace tenure::member {
 namespace {
 
-// Limits for one event in one second. A client's first line does not count as a repeat.
+// Limits for one kind of event in one second. A repeat is any line after a client's first line.
 constexpr std::uint64_t kLinesPerClient = 100;
 constexpr std::uint64_t kRepeatsMax = 1000;
 constexpr std::size_t kClientsMax = 1000;
-// Several clients may share a host. So this many distinct reasons are exempt from a host's limit.
+// Unauthenticated clients on one host share that host's limit. So that one client cannot hide
+// another, the first line for each of this many distinct reasons is exempt from the limit.
 constexpr std::size_t kReasonsPerHost = 16;
 
 // Clients choose parts of these texts, so the middle of a long one is left out.
@@ -26,7 +27,8 @@ std::string Field(absl::string_view text) {
       absl::StrCat(text.substr(0, kHalfBytes), "...", text.substr(text.size() - kHalfBytes)));
 }
 
-// A transport writes "HOST PORT" or "HOST:PORT". Each connection has another port.
+// A transport writes "HOST PORT" or "HOST:PORT". The port is dropped, because it differs for each
+// connection.
 absl::string_view HostOf(absl::string_view address) {
   return address.substr(0, address.find_last_of(" :"));
 }

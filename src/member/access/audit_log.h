@@ -48,7 +48,7 @@ class AuditLog : private Part {
     std::uint64_t left_out = 0;
     std::vector<std::uint64_t> reasons;  // digests of the client's first distinct reasons
   };
-  // The refusals of one event in this second.
+  // The refusals of one kind of event, such as "denied", in this second.
   struct Event {
     std::map<std::pair<std::string, std::string>, Client> clients;  // by `who` and host
     std::uint64_t repeats = 0;  // lines written after each client's first line

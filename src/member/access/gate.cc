@@ -21,8 +21,9 @@ bool HasProvedName(const ClientIdentity& who) {
 absl::StatusOr<Command> CommandOf(const ClientRequest& request) {
   if (request.kind == RequestKind::kStatus) return Command{.operation = GetStatus{}};
   if (request.kind != RequestKind::kListen) return machine::DecodeCommand(request.command);
-  // The leader compares the key with the session's key. A request without a key may name any
-  // client's session.
+  // A Listen with a key needs the same permission as a renewal, because the leader verifies the
+  // key. A Listen without a key may name any client's session, so it needs the permission to list
+  // sessions.
   const bool has_key = request.key != InstanceKey();
   return Command{.session = request.session,
                  .key = request.key,
@@ -99,7 +100,7 @@ std::string Gate::ClientBehind(ConnectionId connection) const {
 
 Gate::Verdict Gate::Check(ConnectionId connection, const ClientRequest& request) {
   if (!checks_requests() || request.kind == RequestKind::kUnlisten) return {};
-  if (request.kind == RequestKind::kGreet) return {};  // a client without a rule must still renew
+  if (request.kind == RequestKind::kGreet) return {};  // so a client without rules can renew
   const absl::StatusOr<Command> command = CommandOf(request);
   if (!command.ok()) {
     if (permissions() == nullptr) return {};
@@ -121,8 +122,9 @@ Gate::Verdict Gate::Check(ConnectionId connection, const ClientRequest& request)
 Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Command& command) {
   const absl::Status allowed = permissions()->Check(who, command.operation);
   if (allowed.ok()) return {};
-  // The session's key takes the place of a rule. It is checked here, so that a client without
-  // rules and without a session cannot fill the log.
+  // No rule allows the command. But a client that has the session's key may still keep or release
+  // what the session holds. The key is checked here, so that a client without rules and without a
+  // session cannot fill the log.
   if (command.session != 0 && KeepsOrReleases(command.operation)) {
     const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
     if (opener.has_value() && opener->key == command.key) return {};

@@ -52,7 +52,7 @@ struct Names {
     return names.empty() ? List{""} : names;
   }
   List operator()(const BreakLock& broken) const {
-    // Only operations have a scope, whatever the client sends.
+    // The scope counts only for an idempotency key. For a lock or an election it is ignored.
     const bool key = broken.kind == ObjectKind::kOperation;
     return {key ? machine::NameOfKey(broken.scope, broken.name) : broken.name};
   }

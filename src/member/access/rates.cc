@@ -22,7 +22,7 @@ std::uint64_t& Rates::Allowance::For(const Operation& operation) {
 }
 
 void Rates::Allowance::AddClaims(std::uint64_t count) {
-  ends += 2 * count;  // cancel a wait, and release it if the grant came first
+  ends += 2 * count;  // a cancel of the wait, and a release if the grant came first
   others += count;
 }
 

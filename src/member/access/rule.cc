@@ -20,7 +20,8 @@ namespace tenure::member {
 namespace {
 
 constexpr absl::string_view kRoles[] = {"observe", "use", "break", "operate"};
-// A line gives a rule for each combination of its lists' items.
+// The most items in one comma-separated list. A line gives a rule for each combination of its
+// lists' items, so long lists multiply.
 constexpr std::size_t kItemsMax = 32;
 
 // Word processors and web pages put these in place of plain quotes and spaces.
@@ -46,7 +47,8 @@ template <typename... Parts>
 absl::Status ParseError(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
-// The literal reading may be right, but probably is not what the author wants.
+// The error for a line whose lenient reading is unclear. The caller then reads the line literally,
+// with a warning.
 absl::Status Ambiguous(absl::string_view why) { return absl::FailedPreconditionError(why); }
 
 // Whether `text` is a digest in the format of `sha256sum`.
@@ -168,7 +170,8 @@ absl::StatusOr<std::string> LenientPrefix(const Item& item) {
     return Ambiguous(
         "a prefix is not a pattern: quote it if the names begin with exactly these characters");
   }
-  // The comma of `cn=a,dc=b` may be part of the names. Then `cn=a` would cover more than was meant.
+  // In `cn=a,dc=b`, the comma may be part of one prefix. Read as a list, the item `cn=a` would
+  // cover more names than intended.
   if (item.listed && !starred && prefix.back() != '/') {
     return Ambiguous(
         "a comma separates only prefixes that end with /: write one rule for each, or quote a "

@@ -44,8 +44,8 @@ absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
   const int file = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY);
   if (file < 0) return unreadable;
   const absl::Cleanup closes = [file] { close(file); };
-  // The spare byte detects a file that has grown since stat(). A truncated rule would cover more
-  // names than intended.
+  // Reads one byte more than stat() reported, to detect a file that has grown since. A rule that is
+  // cut short would have a shorter prefix, and cover more names than intended.
   std::string content(size + 1, '\0');
   if (size == 0 || read(file, content.data(), content.size()) != facts.st_size) return unreadable;
   content.pop_back();

@@ -211,7 +211,7 @@ void Actor::EraseAndStop(absl::string_view why) {
   batch.forget = true;
   storage_->Write(std::move(batch), [anchor = anchor_](absl::Status status) {
     EnterFromAnywhere(anchor, [status = std::move(status)](Actor& actor) mutable {
-      if (!status.ok()) actor.failed_ = std::move(status);  // do not start again on this storage
+      if (!status.ok()) actor.failed_ = std::move(status);  // not kAborted, so no restart follows
       actor.NotifyStopped();
     });
   });
@@ -285,7 +285,7 @@ void Actor::OnClientClosed(ConnectionId connection) {
 void Actor::OnRefused(std::string address, absl::Status why) {
   if (closed_) return;
   gate_.OnRefused(address, why);
-  if (gate_.due() != Instant::InfiniteFuture()) Schedule();  // the turn sets the timer
+  if (gate_.due() != Instant::InfiniteFuture()) Schedule();  // to set the audit timer
 }
 
 void Actor::OnNotice(std::string line) {

@@ -139,7 +139,8 @@ class Actor final : public Node, public TransportSink, private Host {
   template <typename Work>
   static void EnterFromAnywhere(const std::shared_ptr<Anchor>& anchor, Work work);
   void Close();
-  // The two halves of FailAndStop.
+  // FailAndStop() calls both: Retire() ends the member's work, and NotifyStopped() calls
+  // MemberOptions::on_stopped.
   void Retire(absl::Status why);
   void NotifyStopped();
   // Creates the Raft core from the recovered or bootstrapped state.
@@ -186,7 +187,8 @@ class Actor final : public Node, public TransportSink, private Host {
   void OnRoleChange(const raft::RoleChange& change);
   void OnLeadershipLost();
   void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);
-  // A leader that commits without an ordinary majority answers no client.
+  // Whether this leader commits without an ordinary majority, because voters are lost. It answers
+  // no client then.
   bool ShortHanded() const { return core_->short_handed(); }
   void OnShortHanded();
   void Deliver(const std::vector<SessionEvent>& events);
@@ -218,7 +220,7 @@ class Actor final : public Node, public TransportSink, private Host {
   ClusterClock clock_;
   ClusterId cluster_;
 
-  // The turn.
+  // The scheduling of turns, and the current turn's time and input.
   Instant now_;
   bool scheduled_ = false;
   bool in_turn_ = false;

@@ -37,16 +37,16 @@ void Actor::Execute(raft::Output&& output) {
   if (environment_.observer != nullptr) environment_.observer->OnStep(cluster_, *core_, output);
   core_deadline_ = output.deadline;
   if (ShortHanded() != short_handed_) OnShortHanded();
-  // Readers must see the end of leadership before a TimeoutNow leaves or this member votes for
-  // another.
+  // Publishes before any message is sent. This process must see its leadership end before a
+  // TimeoutNow or a vote lets another member lead.
   if (lead_->watched()) PublishLead();
   // Followers write in parallel with the leader (Ongaro's dissertation, section 10.2.1).
   for (raft::Outgoing& outgoing : output.messages) SendRaft(std::move(outgoing));
   for (raft::GatedOutgoing& gated : output.after_write) gated_.push_back(std::move(gated));
   if (output.write.has_value()) Write(*std::move(output.write));
   if (output.install.has_value()) Install(*output.install);
-  // In-memory storage has finished the write already. A follower then acknowledges before it
-  // applies.
+  // Sends the messages whose writes are done. With in-memory storage that includes the write above,
+  // so a follower acknowledges entries before it applies them.
   while (!gated_.empty() && gated_.front().after <= written_) {
     SendRaft(std::move(gated_.front().outgoing));
     gated_.pop_front();
@@ -160,7 +160,7 @@ void Actor::BecomeMachine(machine::Machine machine, Index applied) {
 bool Actor::Apply(std::vector<raft::Entry>& entries) {
   for (const raft::Entry& entry : entries) {
     if (!failed_.ok()) return false;
-    Require(entry.index == applied_ + 1, "entries are applied in their order");
+    Require(entry.index == applied_ + 1, "entries are applied in log order");
     if (absl::Status status = ApplyEntry(entry); !status.ok()) {
       FailAndStop(absl::Status(
           status.code(),
@@ -223,7 +223,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
         });
     // On an error the member stops with the entry partly applied. Only its status shows that state.
     if (!status.ok()) return status;
-    Require(request == asked.end(), "each request has its reply");
+    Require(request == asked.end(), "each waiting request got a reply");
   }
   applied.events = machine_.EndEntry();
   if (entry.kind == raft::EntryKind::kVersion) {
@@ -258,7 +258,7 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
     clock_.Lead(now_, core_->last_stamp_ns());
     last_entry_at_ = now_;
   }
-  Require(clock_.leading() == leads, "the leader and nobody else sets the cluster's time");
+  Require(clock_.leading() == leads, "the cluster clock runs on the leader only");
   if (!moved) return;
   if (!leads && !leader_.empty()) changes_.OnLeader();
   responder_.OnLeaderChanged();
@@ -280,7 +280,8 @@ void Actor::OnLeadershipLost() {
 
 void Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {
   changes_.OnConfiguration(*configuration);
-  // Drops records only at the newest configuration. During log replay, older ones may lack members.
+  // Drops the attestation records of removed members, but only at the newest configuration. During
+  // log replay, an older configuration may lack current members.
   if (core_.has_value() && *configuration == core_->configuration())
     restart_check_.records().Keep(*configuration);
   members_.OnConfiguration(std::move(configuration));

@@ -26,7 +26,8 @@ constexpr absl::Duration kStampEvery = absl::Seconds(2);
 // Programs with an older machine version ignore the time in heartbeats.
 constexpr std::uint32_t kTimeInHeartbeatsSince = 2;
 
-// Long enough to collect several entries. If a fast voter stalls, a command waits this much longer.
+// How long the leader delays entries for the voters that a majority does not need. The delay lets
+// several entries share a message. If a needed voter stalls, a command waits this much longer.
 constexpr absl::Duration kSpareDelay = absl::Milliseconds(5);
 
 }  // namespace
@@ -123,7 +124,8 @@ void Actor::StartCore(raft::Initial initial) {
   options.lease_reads = options_.lease_reads;
   options.priority = options_.priority;
   options.spare_delay = kSpareDelay;
-  // With a disk, a restart needs the whole log after the snapshot.
+  // Only an in-memory member may trim entries that no snapshot covers. A member with a disk needs
+  // those entries to restart.
   options.trim_without_snapshot = !storage_->durable();
   core_.emplace(std::move(options), std::move(initial), now_);
   core_deadline_ = now_;
@@ -250,7 +252,7 @@ void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {
   raft::Propose propose;
   propose.stamp_ns = stamp_ns;
   std::string& payload = batch.payload;
-  // The log's size limit ignores unused capacity, so keep that small.
+  // The log's size limit does not count a payload's unused capacity, so this frees most of it.
   if (payload.capacity() > payload.size() + payload.size() / 8) payload.shrink_to_fit();
   if (!payload.empty()) propose.payload = std::make_shared<const std::string>(std::move(payload));
   raft::Output output = core_->Step(now_, std::move(propose));
@@ -281,7 +283,8 @@ void Actor::AdvanceSnapshot() {
 void Actor::ReportProgress() {
   while (!closed_) {
     if (ReportDurable()) continue;
-    // If a leader still sends to this member, the leader has added it again.
+    // A removed member stops only once it has no leader. A leader that still sends to this member
+    // has added it again.
     if (members_.removed() && failed_.ok() && leader_.empty()) {
       return FailAndStop(absl::PermissionDeniedError(kRemoved));
     }

@@ -115,7 +115,8 @@ void Reporter::OnMessage(ServerMessage message) {
   host_.ScheduleNext();
 }
 
-// The status stops waiting for a member that has been silent for an election timeout.
+// Whether each voter has answered since `since`. A voter that has been silent for an election
+// timeout is not waited for.
 bool Reporter::HeardOfAllSince(Instant since) const {
   const std::vector<raft::Server>& voters = core().configuration().voters;
   return std::all_of(voters.begin(), voters.end(), [&](const raft::Server& server) {
@@ -251,7 +252,8 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
                         absl::Hex(member.id.incarnation, absl::kZeroPad16),
                         " is lost, and the new one votes once it has caught up and replaced it");
   }
-  // A broken link between two followers stops nothing until the leader fails.
+  // A follower names a long outage of another member too. That outage is harmless now, but may
+  // prevent an election when the leader fails.
   if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
   if (!member.reachable) {
     const absl::Status trouble = transport_.Trouble(name);

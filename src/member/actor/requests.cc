@@ -16,8 +16,8 @@
 namespace tenure::member {
 namespace {
 
-// The longest command that a member accepts. An entry with one command must fit into a peer's frame
-// (4 MiB). Otherwise no follower could receive the entry, and the log would stall.
+// The longest command that a member accepts. An entry with one command must fit into a message
+// between members (4 MiB). Otherwise no follower could receive the entry, and the log would stall.
 constexpr std::size_t kCommandBytesMax = 3 << 20;
 
 // An entry's payload ends near this size, so that the entry fits into one append.
@@ -142,7 +142,7 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   }
   ++in_flight_;
   if (batches_.empty() || batches_.back().payload.size() >= kEntryBytes) {
-    // The rest of the queue is likely to follow, with commands of about this length.
+    // Reserves room as if all queued requests were commands of this length, to avoid reallocations.
     const std::size_t bytes = (queue_.size() + 1) * (request.command.size() + 6);
     batches_.emplace_back().payload.reserve(std::min(bytes, kEntryBytes));
   }

@@ -9,13 +9,15 @@
 namespace tenure::member {
 namespace {
 
-// The size of a snapshot piece: quick to encode in one turn, and small enough to share a frame.
+// The size of a snapshot piece: quick to encode in one turn, and far below the 4 MiB limit of a
+// message between members.
 constexpr std::size_t kChunkBytes = 256 << 10;
-// The approximate size of a snapshot message to another member. A frame holds 4 MiB.
+// The approximate size of a snapshot message to another member. The transport's limit is 4 MiB.
 constexpr std::size_t kSentBytes = 1 << 20;
 
 // A snapshot is due when the log is this many times the last snapshot's size, and at least
-// kLogAtLeast. Snapshots then add a quarter to the disk's writes.
+// kLogAtLeast. Snapshots then add a quarter to the disk's writes. The limits in Options can make a
+// snapshot due earlier.
 constexpr std::size_t kLogPerSnapshot = 4;
 constexpr std::size_t kLogAtLeast = 8 << 20;
 
@@ -79,7 +81,7 @@ absl::StatusOr<raft::Payload> Snapshots::ReadFrom(Index index, std::uint64_t off
   std::string all(**first);
   while (all.size() < kSentBytes) {
     const absl::StatusOr<raft::Payload> next = storage_->ReadSnapshot(index, offset + all.size());
-    if (!next.ok()) break;  // usually the end; the next request finds any damage
+    if (!next.ok()) break;  // usually the snapshot's end; the next request detects damage
     all += **next;
   }
   return std::make_shared<const std::string>(std::move(all));

@@ -18,11 +18,12 @@
 namespace tenure::member {
 namespace {
 
-// In steps of BootstrapOptions::step.
-constexpr int kQuickHellos = 20;      // sent 1 to 2 steps apart; later Hellos 5 to 10 steps
+// Limits of the retries. A step is BootstrapOptions::step.
+constexpr int kQuickHellos = 20;      // sent 1 to 2 steps apart; later ones 5 to 10 steps apart
 constexpr int kProposalSendings = 6;  // a new proposal follows after this many sends
-// How long a member without --new waits for an existing cluster to claim it, before it forms a new
-// cluster. In this time the existing cluster must notice that the member is missing, and reach it.
+// For how many steps a member without --new waits for an existing cluster to summon it, before it
+// proposes a new cluster. In this time the existing cluster must notice that the member is missing,
+// and reach it.
 constexpr int kListenSteps = 30;
 constexpr std::size_t kOwnKept = 64;
 

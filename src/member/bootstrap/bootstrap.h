@@ -174,7 +174,8 @@ class Bootstrap {
     bool led = false;
   };
   void SetLogEnd(const LogEnd& end) { log_end_ = end; }
-  // Sets whether this member is being recovered. If so, it refuses a recovery from an older log.
+  // Sets whether an operator has asked to recover from this member's data. If so, this member
+  // objects to another member's recovery from an older log.
   void SetRecovers(bool recovers) { recovers_ = recovers; }
   // The digest of this member's permissions, and the one in another member's last Hello. 0: none.
   void SetPermissionsDigest(std::uint64_t digest) { permissions_digest_ = digest; }
@@ -298,7 +299,7 @@ class Bootstrap {
   bool resumed_ = false;
   std::map<std::string, Heard> known_;  // by name, others only
 
-  // Free.
+  // Used while this member is free (in no cluster).
   std::uint64_t last_number_ = 0;
   std::optional<Accepted> accepted_;
   std::optional<Proposing> proposing_;
@@ -320,7 +321,7 @@ class Bootstrap {
   std::string last_not_a_member_;  // the latest of these reasons
   std::string refused_;            // why a proposal failed or was refused; logged once
 
-  // Entering and in.
+  // Used while this member is entering a cluster, or is in one.
   ClusterId cluster_;
   std::optional<raft::Entry> first_;
   std::shared_ptr<const raft::Configuration> configuration_;

@@ -37,7 +37,8 @@ Bootstrap::Output Bootstrap::Summon(Instant now, const Peer& who) {
 
 // A summons is an invitation that carries the cluster's configuration instead of a log entry.
 void Bootstrap::Summon(const Peer& who) {
-  // The list includes the receiver, with an unknown incarnation, because it may not be added yet.
+  // The copied configuration gets the receiver as an extra learner with incarnation 0, because the
+  // receiver may not be a member yet.
   auto all = std::make_shared<raft::Configuration>(*configuration_);
   // Sends the latest addresses. Two members that have both moved cannot find each other otherwise.
   for (auto* servers : {&all->voters, &all->voters_outgoing, &all->learners}) {
@@ -65,8 +66,8 @@ bool Bootstrap::HandleSummons(const ClusterId& cluster, const MemberId& from,
       state_ == State::kIn && (configuration_ == nullptr || configuration_->voters.empty());
   const bool another = state_ == State::kIn && cluster != cluster_;
   if (cluster != summons->proposal || cluster.empty() || state_ == State::kEntering) return true;
-  // A name alone may mean another cluster's member. So `addressed`, below, also compares the
-  // address.
+  // Another cluster may have a member with this member's name. So the summons counts as `addressed`
+  // to this member, below, only if the address matches too.
   const raft::Configuration& others = *summons->first.configuration;
   if (state_ == State::kIn && !another && !has_no_configuration) {
     for (const auto* servers : {&others.voters, &others.learners}) {
@@ -137,13 +138,14 @@ void Bootstrap::NoteSummoner(const MemberId& from) {
 
 void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const LostQuery& query) {
   // The sender knows of `query.who`, so that incarnation started before the query was sent. This
-  // incarnation is alive after that, so it is the younger.
+  // incarnation is still alive after that. So it is the younger one, and may report the other as
+  // lost.
   if (query.who.name != options_.self.name || query.who.incarnation == 0 ||
       query.who == options_.self || cluster.empty()) {
     return;
   }
   // A member that was started on another cluster's data does not answer. The right data may still
-  // exist.
+  // exist, so the earlier incarnation may not be lost.
   if (resumed_ && cluster != cluster_ && !CameFrom(cluster)) return;
   out_.messages.push_back({cluster, from, Lost{query.who}});
 }

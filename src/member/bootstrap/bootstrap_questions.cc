@@ -117,8 +117,10 @@ std::optional<Bootstrap::Answer> Bootstrap::AgreementOf(const MemberId& id,
   return Answer{id, known.agreement_cluster, known.agreement};
 }
 
-// If two members are being recovered, the one with the older log gives way, or else the later name.
-// A free member forgets the proposal that it accepted, which voids any Start still in flight.
+// Handles another member's request to agree to its recovery. A free member forgets the proposal
+// that it accepted, which voids any Start still in flight. If this member is being recovered too,
+// the member with the older log gives way. With equal logs, the member with the greater name gives
+// way.
 void Bootstrap::Agree(const MemberId& from, const Hello& question) {
   accepted_.reset();
   proposing_.reset();

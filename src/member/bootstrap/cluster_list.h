@@ -13,7 +13,7 @@
 
 namespace tenure::member {
 
-inline constexpr std::size_t kMembersMax = 7;  // of one cluster
+inline constexpr std::size_t kMembersMax = 7;  // the most members of one cluster
 
 // Whether `address` is host:port, with a host name, IPv4 or [IPv6], and a port from 1 to 65535.
 bool IsAddress(absl::string_view address);

@@ -13,7 +13,7 @@ namespace tenure::member {
 namespace {
 
 constexpr std::int64_t k2020 = 1'577'836'800;               // 2020-01-01, in Unix seconds
-constexpr std::int64_t kEarliestWallClock = 1'767'225'600;  // 2026-01-01: this code is not older
+constexpr std::int64_t kEarliestWallClock = 1'767'225'600;  // 2026-01-01; earlier is wrong
 constexpr std::int64_t kTokensEnd = k2020 + (std::int64_t{1} << 31);  // revisions stay below 2^53
 
 }  // namespace

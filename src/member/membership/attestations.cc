@@ -41,7 +41,8 @@ bool RecordAppendResponse(raft::Attested& record, const raft::AppendResponse& an
   return true;
 }
 
-// A leader never overwrites its own log.
+// Records how much of its own log a leader has made durable. No entry term is needed (match_term
+// 0), because a leader never overwrites its own log.
 bool RecordAppendRequest(raft::Attested& record, const raft::AppendRequest& request) {
   const bool newer = RecordTerm(record, request.term);
   if (request.term != record.term || request.durable <= record.match_index) return newer;
@@ -113,7 +114,8 @@ StoredState::StoredState(const Recovered& recovered)
   }
 }
 
-// Trimmed entries were committed, so they match.
+// Whether the log has an entry at `index` with `term` (0: any term). A trimmed entry counts as
+// present, because it was committed.
 bool StoredState::Holds(Index index, Term term) const {
   if (index <= trimmed_through_) return true;
   if (index > last_index_) return false;

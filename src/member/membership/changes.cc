@@ -219,7 +219,8 @@ bool Changes::LeaveOut(const PendingChange& change, const std::string& name,
   return false;
 }
 
-// The next leader removes this member.
+// A leader does not remove itself. It hands over, and the client repeats its request at the next
+// leader.
 bool Changes::HandOverToBeLeftOut(const PendingChange& change) {
   const absl::Status status = host_.BeginTransfer({});
   return !status.ok() &&

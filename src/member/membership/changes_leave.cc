@@ -18,8 +18,8 @@ constexpr int kLeaveWaitHeartbeats = 30;
 
 }  // namespace
 
-// Returns the sender's id with its incarnation, because an earlier incarnation's request may arrive
-// late.
+// Returns the sender's id, or an empty id if the request names another member. The id includes the
+// incarnation, because an earlier incarnation's request may arrive late.
 MemberId Changes::LeavingMember(const PendingChange& change) {
   const MemberId who = responder_.MemberBehind(change.asked.requester);
   return who.name == change.change.name ? who : MemberId();
@@ -61,7 +61,7 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
       return Fail(change, "no other member is there", ReplyCode::kLimit);
     }
   }
-  if (who == self()) {  // the next leader removes it
+  if (who == self()) {  // the leader hands over, and the next leader makes it a learner
     (void)host_.BeginTransfer({});
     return false;
   }

@@ -198,13 +198,14 @@ void Members::OnLost(const MemberId& who) {
 
 void Members::AskForLosses() {
   const raft::Configuration now = core().configuration();  // a loss may change it
-  // The incarnation that this member replaces is lost, because the leader began the exchange only
-  // after that was reported. This member may be the only one left that knows it.
+  // If a joint configuration replaces an earlier incarnation with this one, the earlier one is
+  // lost: the leader began the exchange only after that loss was reported. This member may be the
+  // only one left that knows of the loss.
   const raft::Server* const before = FindName(now.voters_outgoing, self().name);
   const raft::Server* const after = FindName(now.voters, self().name);
   if (before != nullptr && after != nullptr && before->id != self() && after->id == self())
     OnLost(MemberId(before->id));
-  // A learner is younger than a voter of the same name.
+  // If this member is a learner, any voter with its name is an earlier incarnation, and so is lost.
   const raft::Server* const learner = FindName(now.learners, self().name);
   if (learner != nullptr && learner->id == self()) {
     for (const raft::Server* earlier : {before, after}) {
@@ -312,7 +313,8 @@ void Members::UpdatePeers() {
   if (has_core()) {
     peers_since_ = core().configuration_index();
     const raft::Configuration& now = core().configuration();
-    // A learner is younger than the voter of its name, which it replaces.
+    // Learners come first. If a learner and a voter share a name, the learner is the newer
+    // incarnation, and its address applies.
     for (const auto* servers : {&now.learners, &now.voters, &now.voters_outgoing}) {
       for (const raft::Server& server : *servers) {
         if (names.insert(server.id.name).second) book_.AddFromLog(server.id.name, server.address);

@@ -68,7 +68,8 @@ class Members final : private Part {
     committed_ = nullptr;
     named_once_ = false;
   }
-  // LeaveCluster(): this member is recovered. Follow(): it joins another member's recovery.
+  // Both reset state of the old cluster in a disaster recovery. LeaveCluster(): this member's data
+  // begins the new cluster. Follow(): another member's data does.
   void LeaveCluster() { departed_.clear(); }
   void Follow(std::shared_ptr<const raft::Configuration> configuration);
   // Whether the last committed configuration has removed this incarnation.
@@ -104,8 +105,8 @@ class Members final : private Part {
   bool removed_ = false;
   std::vector<Peer> departed_;  // recently removed members, which may still need notice
   Index peers_since_ = 0;       // the configuration whose members the transport knows
-  Index ended_ = 0;             // the last log index at the latest heartbeat...
-  Index ended_before_ = 0;      // ...and at the one before
+  Index ended_ = 0;             // the last log index at the latest heartbeat
+  Index ended_before_ = 0;      // the last log index one heartbeat earlier
 };
 
 }  // namespace tenure::member

@@ -26,13 +26,13 @@ constexpr std::size_t kRecoveriesMax = 64;
 
 }  // namespace
 
-// Empty if the remaining voters are too few to decide. Otherwise the other voters that are not
-// known to be lost: they may still be a majority.
+// Returns the other voters that are not known to be lost, if the remaining voters may still be able
+// to commit. Returns nothing if too few remain for that.
 std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>& lost) const {
   const raft::Configuration& now = core().configuration();
   for (const auto* half : {&now.voters, &now.voters_outgoing}) {
-    std::size_t kept = 0;  // voters not reported lost by a newer incarnation...
-    std::size_t left = 0;  // ...nor named in --lost
+    std::size_t kept = 0;  // voters that no newer incarnation has reported lost
+    std::size_t left = 0;  // those of `kept` that --lost does not name
     bool here = false;
     for (const raft::Server& server : *half) {
       if (core().lost(server.id)) continue;
@@ -45,7 +45,7 @@ std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>
     // them.
     const bool together = !here && left == kept && kept >= half->size() - quorum + 1;
     if (half->empty() || left >= quorum || together) continue;
-    return {};  // each half of a joint configuration must agree
+    return {};  // too few remain; a joint configuration needs both its old and new voters
   }
   std::vector<std::string> others;
   for (const raft::Server& server : now.voters) {
@@ -78,7 +78,8 @@ std::string Recovery::WhyNotRecover(const ChangeMembers& change) const {
   return "";
 }
 
-// An operator, or a client that got no answer, may repeat the request.
+// Whether this member has finished a recovery already. An operator, or a client that got no answer,
+// may repeat the request.
 bool Recovery::AlreadyRecovered() const {
   if (!recovered_at_.has_value()) return false;
   const raft::Configuration& now = core().configuration();

@@ -31,7 +31,7 @@ class Recovery final : private Part {
   Instant ask_at() const {
     return asking_.has_value() ? asking_->ask_at : Instant::InfiniteFuture();
   }
-  // Another member is being recovered, and this one agreed.
+  // Abandons this member's own recovery, because it has agreed to a recovery from `name`'s data.
   void YieldTo(const std::string& name);
 
   // Another cluster has summoned this member: see `successor` and `foreign_cluster` in
@@ -101,7 +101,7 @@ class Recovery final : private Part {
     Bootstrap::LogEnd end;
   };
   std::optional<Asking> asking_;
-  std::optional<Instant> recovered_at_;  // when this member was last recovered
+  std::optional<Instant> recovered_at_;  // when this member's data last began a new cluster
   std::vector<ClusterId> left_;  // clusters left by OnSuccessor(), which the log may not list yet
   std::string why_not_following_;
   std::string conflict_;

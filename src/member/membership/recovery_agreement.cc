@@ -324,7 +324,8 @@ std::string Recovery::RecoveryAdvice() const {
     most = {says.last_term, says.last_index, says.led};
     best = name;
   }
-  // That member would refuse the recovery until it notices that the leader is gone.
+  // The best member still reports a leader. It would refuse the recovery until it notices that the
+  // leader is gone.
   if (best != self().name && most.led) {
     return absl::StrCat(best, " holds most, and may still hear a leader: wait a moment");
   }

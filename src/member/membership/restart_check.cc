@@ -15,7 +15,7 @@ namespace {
 // A member that does not answer is asked every heartbeat at first, so that its answer arrives
 // before this member may vote. Later it is asked less often.
 constexpr int kFrequentQueries = 20;
-constexpr int kRareQueryHeartbeats = 10;  // heartbeats
+constexpr int kRareQueryHeartbeats = 10;  // heartbeat intervals between the later queries
 
 }  // namespace
 

@@ -35,7 +35,8 @@ class RestartCheck final : private Part {
   }
   // Ends the check after a recovery, which leaves no other voter to ask.
   void End() { asking_.reset(); }
-  // False until `to` has returned its record of this member. Repeats the query in that case.
+  // Whether Raft messages may be sent to `to`. True if no check is running, or `to` has returned
+  // its record of this member. Otherwise repeats the query to `to`, and returns false.
   bool MaySpeakTo(const MemberId& to);
   // Handles an AttestationQuery or an Attestation. False for other handshakes.
   bool Handle(const Envelope& envelope, const Handshake& handshake);

@@ -20,14 +20,15 @@ namespace {
 constexpr int kVouchHeartbeats = 40;
 constexpr int kTrustListedAfterHeartbeats = 30;
 constexpr int kAskWhoLeadsEvery = 2;
-// The first report is delayed, because a new member is a stranger until a member has vouched for
-// it.
+// Heartbeat intervals before the first log line about an untrusted sender. The delay gives a member
+// time to vouch for a sender that is just a new member.
 constexpr int kReportAfter = 20;
 constexpr int kReportEvery = 100;
 
 constexpr std::size_t kStrangersMax = 16;
 constexpr std::size_t kNameBytesShown = 64;
-// Marks the request of AskWhoLeads(). The origins of ports count up from below 2^63.
+// The origin id of AskWhoLeads()'s request, by which its answer is recognized. No port has this id,
+// because ports count up from below 2^63.
 constexpr std::uint64_t kWhoLeadsOrigin = std::numeric_limits<std::uint64_t>::max();
 
 BootstrapPropose* SummonsIn(Envelope& envelope) {
@@ -37,8 +38,9 @@ BootstrapPropose* SummonsIn(Envelope& envelope) {
   return summons ? propose : nullptr;
 }
 
-// A Hello describes only its sender, and a LostQuery changes nothing here. The answers tell a
-// sender that it was removed or is not added yet. They also tell a lone member which of its peers
+// Whether a message may be handled even from an untrusted sender. A Hello describes only its
+// sender, unless it asks for agreement to a recovery. A LostQuery changes nothing here. The answers
+// tell a sender that it was removed or is not added yet, and tell a lone member which of its peers
 // are lost.
 bool IsHarmless(const Envelope& envelope) {
   const auto* const handshake = std::get_if<Handshake>(&envelope.body);
@@ -85,9 +87,9 @@ bool Roster::Admit(Envelope& envelope) {
   if (IsHarmless(envelope)) return true;
   NoteStranger(from.name);
   if (summons == nullptr || has_core()) return false;
-  // The stranger may be right. Then this member must not form a second cluster (rule 7 of
-  // bootstrap.h). But it does not join the stranger's cluster, and ignores the other members in the
-  // summons.
+  // An untrusted sender summons this free member, and may really be a member. Then this member must
+  // not form a second cluster (rule 7 of bootstrap.h). So the summons is admitted, but with only
+  // the sender and this member in it. This member does not join the sender's cluster.
   auto both = std::make_shared<raft::Configuration>(*summons->first.configuration);
   for (auto* servers : {&both->voters, &both->voters_outgoing, &both->learners}) {
     std::erase_if(*servers, [&](const raft::Server& server) {

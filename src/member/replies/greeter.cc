@@ -7,7 +7,8 @@ namespace tenure::member {
 
 namespace {
 
-// A client pings four times a second at most. No rule or quota limits greetings.
+// Greetings need their own limit, because no rule or quota covers them. A client uses them as
+// pings, four times a second at most.
 constexpr int kGreetingsPerSecond = 16;
 
 }  // namespace

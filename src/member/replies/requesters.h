@@ -34,7 +34,7 @@ struct Requester {
   bool listened = false;     // has subscribed to events, here or at the leader
   bool dirty = false;        // `out` waits to be sent
   ServerMessage out;
-  std::size_t last_replies = 0;  // in its last message; sizes the next message
+  std::size_t last_replies = 0;  // replies in its last message; the capacity of the next one
   std::size_t out_bytes = 0;     // of the long replies and missed events in `out`
   // The requests that were forwarded to the leader and are not answered yet.
   struct Forwarded {

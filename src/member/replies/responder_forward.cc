@@ -14,7 +14,8 @@
 namespace tenure::member {
 namespace {
 
-// Forwarded requests and answers are split into messages of about this size. A frame holds 4 MiB.
+// Forwarded requests and answers are split into messages of about this size. The transport's limit
+// is 4 MiB.
 constexpr std::size_t kForwardBytes = 512 << 10;
 // The most ports of other members that a leader serves.
 constexpr std::size_t kForwardedMax = 16384;
