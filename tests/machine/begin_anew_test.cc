@@ -10,7 +10,7 @@
 namespace tenure::machine {
 namespace {
 
-class BeginAnew : public MachineTest {
+class DisasterRecoveryTest : public MachineTest {
  protected:
   // A genesis that pauses grants for 60 s, and allows leases of up to 50 s.
   static Genesis Next() {
@@ -26,7 +26,7 @@ class BeginAnew : public MachineTest {
   }
 };
 
-TEST_F(BeginAnew, DisasterRecoveryKeepsOutcomesEndsSessionsAndPausesGrants) {
+TEST_F(DisasterRecoveryTest, DisasterRecoveryKeepsOutcomesEndsSessionsAndPausesGrants) {
   Client a = Open(30), b = Open(30);
   const Revision token = Token(Acquire(a, "door"));
   EXPECT_TRUE(Is<LockQueued>(Acquire(b, "door", kWaitForever)));
@@ -60,7 +60,7 @@ TEST_F(BeginAnew, DisasterRecoveryKeepsOutcomesEndsSessionsAndPausesGrants) {
   EXPECT_NE(StartedEvent(c).token, 0u);
 }
 
-TEST_F(BeginAnew, TokensAfterDisasterRecoveryExceedGenesisAndPreviousRevision) {
+TEST_F(DisasterRecoveryTest, TokensAfterDisasterRecoveryExceedGenesisAndPreviousRevision) {
   Open();
   Genesis genesis;
   genesis.first_revision = Revision{1} << 50;
@@ -78,7 +78,7 @@ TEST_F(BeginAnew, TokensAfterDisasterRecoveryExceedGenesisAndPreviousRevision) {
 // A cluster without data takes its first revision from the wall clock. Its tokens must exceed those
 // of a cluster that was recovered just before. So recovery must not skip past the wall clock's
 // revision, which the genesis carries.
-TEST_F(BeginAnew, L22_DisasterRecoveryContinuesFromWallClockRevisionIfThatIsAhead) {
+TEST_F(DisasterRecoveryTest, L22_DisasterRecoveryContinuesFromWallClockRevisionIfThatIsAhead) {
   Open();
   Genesis genesis;
   genesis.first_revision = machine.revision() + (Revision{60} << 22);  // a minute later
@@ -89,7 +89,7 @@ TEST_F(BeginAnew, L22_DisasterRecoveryContinuesFromWallClockRevisionIfThatIsAhea
 
 // The earlier cluster may never have committed the grant, and may have granted the lock to another
 // session. So the retry must not get the kept reply.
-TEST_F(BeginAnew, RetriedAcquireGetsSessionEndedAfterDisasterRecovery) {
+TEST_F(DisasterRecoveryTest, RetriedAcquireGetsSessionEndedAfterDisasterRecovery) {
   Genesis first;
   first.machine_version = kLanesVersion;
   Start(first);
@@ -102,7 +102,7 @@ TEST_F(BeginAnew, RetriedAcquireGetsSessionEndedAfterDisasterRecovery) {
 
 // Recovers the cluster repeatedly, from 1/32 s to 4 s after its start. The revision must stay close
 // to the wall clock's revision each time.
-TEST_F(BeginAnew, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWallClockRevision) {
+TEST_F(DisasterRecoveryTest, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWallClockRevision) {
   Genesis first;
   first.machine_version = kLanesVersion;
   first.first_revision = Revision{1} << 40;
@@ -118,7 +118,7 @@ TEST_F(BeginAnew, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWallClockRevi
 
 // Operators on different sides of a partition may each recover a cluster from one member's data,
 // while the original cluster keeps running on another side.
-TEST_F(BeginAnew, ClustersRecoveredFromSameStateIssueDistinctTokens) {
+TEST_F(DisasterRecoveryTest, ClustersRecoveredFromSameStateIssueDistinctTokens) {
   Genesis first;
   first.machine_version = kLanesVersion;
   first.first_revision = Revision{1} << 40;
@@ -152,7 +152,7 @@ TEST_F(BeginAnew, ClustersRecoveredFromSameStateIssueDistinctTokens) {
 }
 
 // A wall clock that was decades ahead leaves few tokens below 2^53. The data must stay usable.
-TEST_F(BeginAnew, DisasterRecoveryNearTokenLimitKeepsTokensBelow2To53) {
+TEST_F(DisasterRecoveryTest, DisasterRecoveryNearTokenLimitKeepsTokensBelow2To53) {
   for (const std::uint32_t version : {1, 2}) {
     Genesis first;
     first.machine_version = version;
@@ -168,7 +168,7 @@ TEST_F(BeginAnew, DisasterRecoveryNearTokenLimitKeepsTokensBelow2To53) {
   }
 }
 
-TEST_F(BeginAnew, RevisionStillRisesInStepsOfOneAfterDisasterRecoveryInMachineVersion1) {
+TEST_F(DisasterRecoveryTest, RevisionStillRisesInStepsOfOneAfterDisasterRecoveryInMachineVersion1) {
   Genesis first;
   first.machine_version = 1;
   Start(first);
@@ -178,13 +178,13 @@ TEST_F(BeginAnew, RevisionStillRisesInStepsOfOneAfterDisasterRecoveryInMachineVe
   EXPECT_EQ(machine.revision(), before + 1);
 }
 
-TEST_F(BeginAnew, DisasterRecoveryFailsOnMachineThatWasNotStarted) {
+TEST_F(DisasterRecoveryTest, DisasterRecoveryFailsOnMachineThatWasNotStarted) {
   machine = Machine();
   EXPECT_EQ(machine.StartRecovered(Next(), 0).status().code(),
             absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(BeginAnew, GrantsAtOnceAfterDisasterRecoveryIfGenesisHasNoPause) {
+TEST_F(DisasterRecoveryTest, GrantsAtOnceAfterDisasterRecoveryIfGenesisHasNoPause) {
   Genesis genesis = Next();
   genesis.grants_from_ns = 0;
   Recover(genesis);
@@ -192,7 +192,7 @@ TEST_F(BeginAnew, GrantsAtOnceAfterDisasterRecoveryIfGenesisHasNoPause) {
   EXPECT_TRUE(Is<LockGranted>(Acquire(a, "door")));
 }
 
-TEST_F(BeginAnew, DisasterRecoveryUsesGenesisRevisionOnlyIfFarEnoughAhead) {
+TEST_F(DisasterRecoveryTest, DisasterRecoveryUsesGenesisRevisionOnlyIfFarEnoughAhead) {
   for (const std::uint32_t version : {1u, 2u}) {
     const Revision lead = Revision{1} << (version == 1 ? 26 : 16);
     Start({.machine_version = version});

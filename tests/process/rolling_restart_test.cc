@@ -15,9 +15,10 @@ using ::testing::HasSubstr;
 
 class RollingRestartTest : public ProcessTest {};
 
-class StopWaitStartAndGoOn : public ProcessTest, public ::testing::WithParamInterface<bool> {};
+class RollingRestartOfAllMembersTest : public ProcessTest,
+                                       public ::testing::WithParamInterface<bool> {};
 
-TEST_P(StopWaitStartAndGoOn, LockStaysHeldWhileEachMemberInTurnGetsSigtermAndRestarts) {
+TEST_P(RollingRestartOfAllMembersTest, LockStaysHeldWhileEachMemberInTurnGetsSigtermAndRestarts) {
   Cluster cluster({.data = GetParam() ? Path(".") : ""});
   Process holder = Tenure({"lock", "held", "--ttl=30s", "--", "cat"}, cluster.endpoints(),
                           {.input = "ready\n", .input_stays_open = true});
@@ -36,7 +37,7 @@ TEST_P(StopWaitStartAndGoOn, LockStaysHeldWhileEachMemberInTurnGetsSigtermAndRes
   EXPECT_EQ(holder.Wait().status, 0);
 }
 
-INSTANTIATE_TEST_SUITE_P(, StopWaitStartAndGoOn, ::testing::Bool(),
+INSTANTIATE_TEST_SUITE_P(, RollingRestartOfAllMembersTest, ::testing::Bool(),
                          [](const auto& test) { return test.param ? "OnDisk" : "InMemory"; });
 
 // The last member has the only copy of the state, so it waits for another member before it exits.
