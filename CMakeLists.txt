@@ -16,12 +16,13 @@ option(TENURE_BUILD_ALL_LIBRARIES "Also build the libraries that nothing links" 
 option(TENURE_WARNINGS_AS_ERRORS "Treat warnings as errors" OFF)
 option(TENURE_PACING_SWITCHES "For benchmarks: read the environment variable TENURE_PACING_OFF" OFF)
 set(TENURE_LIBRARY_OPTIONS "" CACHE STRING "Compiler options for the library, after all others")
-set(TENURE_TEST_OPTIONS "" CACHE STRING "Compiler options for tests and for programs around the library, after all others")
+set(TENURE_TEST_OPTIONS "" CACHE STRING
+  "Compiler options for tests and for programs around the library, after all others")
 set(TENURE_SANITIZE "" CACHE STRING "Sanitizers: empty, address (with undefined) or thread")
 set_property(CACHE TENURE_SANITIZE PROPERTY STRINGS "" address thread)
 
 # ---- Dependencies ----------------------------------------------------------------------------------
-# What the embedding project has already, found or as a target of its own build, is used as it is.
+# If the embedding project already has a dependency's target, imported or built, Tenure uses that target.
 find_package(Threads REQUIRED)
 if(NOT TARGET absl::status)
   find_package(absl CONFIG REQUIRED)
@@ -29,13 +30,13 @@ endif()
 if(NOT TARGET OpenSSL::Crypto OR NOT TARGET OpenSSL::SSL)
   find_package(OpenSSL REQUIRED)
 endif()
-# A build of gRPC itself calls it so (its CMakeLists.txt); some versions have no other name for it there.
+# gRPC's own build names the target grpc++. Some versions define no gRPC::grpc++ alias there.
 if(TARGET grpc++ AND NOT TARGET gRPC::grpc++)
   add_library(gRPC::grpc++ ALIAS grpc++)
 endif()
 
-# A part that is optional: the default follows what the machine has; asking for it by name makes its
-# absence an error. The rest is for find_package.
+# Declares the option for an optional part. It defaults to ON if the dependency is found. If the user sets it to ON, a
+# missing dependency is an error. Further arguments go to find_package.
 macro(tenure_optional_part option help target package)
   if(TARGET ${target})
     set(${package}_FOUND TRUE)
@@ -51,28 +52,30 @@ macro(tenure_optional_part option help target package)
   endif()
   option(${option} "${help}" ${tenure_part_default})
 endmacro()
-# Without it the library is complete within one process.
+# Without gRPC, the library works only within one process.
 tenure_optional_part(TENURE_BUILD_GRPC "Build the gRPC transport and the remote backend"
   gRPC::grpc++ gRPC CONFIG)
 if(TENURE_BUILD_GRPC)
   include(src/cmake/nghttp2.cmake)
   if(NOT TARGET nghttp2::nghttp2)
-    message(STATUS "Without nghttp2 (Debian: libnghttp2-dev) no child of a process that has used gRPC can use a cluster")
+    message(STATUS "No nghttp2 (libnghttp2-dev): a child forked after gRPC was used cannot connect to a cluster")
   endif()
 endif()
 if((TENURE_BUILD_GRPC OR TENURE_BUILD_TESTS) AND NOT TARGET protobuf::libprotobuf)
-  # Since protobuf 22 only its own configuration names Abseil's libraries. CMake's module is for older ones.
+  # Since protobuf 22, only its own package configuration lists Abseil's libraries. CMake's module is for older
+  # versions.
   find_package(Protobuf CONFIG QUIET)
   if(NOT Protobuf_FOUND)
     find_package(Protobuf MODULE REQUIRED)
   endif()
 endif()
-# Without it members keep their state in memory.
+# Without SQLite, members keep their state in memory.
 tenure_optional_part(TENURE_BUILD_SQLITE "Build the storage on disk" SQLite::SQLite3 SQLite3)
 
-# An installed Tenure finds these as packages. So it cannot be installed with those that this build makes.
+# An installed Tenure finds its dependencies as packages. So installing is off if this build compiles one of them.
 set(tenure_install_default ON)
-foreach(target IN ITEMS absl::status protobuf::libprotobuf OpenSSL::Crypto gRPC::grpc++ nghttp2::nghttp2 SQLite::SQLite3)
+foreach(target IN ITEMS absl::status protobuf::libprotobuf OpenSSL::Crypto gRPC::grpc++ nghttp2::nghttp2
+  SQLite::SQLite3)
   if(TARGET ${target})
     get_target_property(imported ${target} IMPORTED)
     if(NOT imported)
@@ -98,8 +101,8 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(TENURE_LLD ld.lld)
   if(TENURE_MOLD)
     add_link_options(-fuse-ld=mold)
-    # Of the copies of an inline function, the linker keeps the first. With the libraries first, those of code
-    # with TENURE_TEST_OPTIONS do not replace the library's optimised ones. mold finds symbols in either order.
+    # The linker keeps the first copy of an inline function. The libraries come first, so that their optimised copies
+    # win over those compiled with TENURE_TEST_OPTIONS. mold resolves symbols in either order.
     set(CMAKE_CXX_LINK_EXECUTABLE
       "<CMAKE_CXX_COMPILER> <FLAGS> <CMAKE_CXX_LINK_FLAGS> <LINK_FLAGS> <LINK_LIBRARIES> <OBJECTS> -o <TARGET>")
   elseif(TENURE_LLD)
@@ -120,7 +123,7 @@ foreach(layer IN ITEMS base machine raft loop storage transport member client ba
 endforeach()
 tenure_parts()
 
-# ---- What is built with it -------------------------------------------------------------------------
+# ---- The program, examples, tests, benchmarks ------------------------------------------------------
 if(TENURE_BUILD_TESTS OR TENURE_BUILD_PROGRAM OR TENURE_BUILD_BENCH OR TENURE_BUILD_EXAMPLES)
   find_package(CLI11 CONFIG QUIET)
   find_package(nlohmann_json CONFIG QUIET)
@@ -136,7 +139,7 @@ if(TENURE_BUILD_TESTS)
   add_subdirectory(tests)
 endif()
 if(TENURE_BUILD_BENCH)
-  # bench/run.sh builds it; whoever only wants the library or its tests does not wait for it.
+  # Not part of the default target, to save build time. bench/run.sh builds the benchmarks.
   add_subdirectory(bench EXCLUDE_FROM_ALL)
 endif()
 if(TENURE_INSTALL AND PROJECT_IS_TOP_LEVEL)

@@ -1,13 +1,13 @@
-# Prints for each source file the number of the last set of headers that it reads anyway, and the file. The first input
-# has the sets, and the others are all our files. A file that begins with its own header must read the set with that one,
-# so that the header's includes are complete too.
+# For each source file, prints the number of the last header set that the file already includes, and the file's path.
+# The first input lists the sets. The other inputs are all files of the project. If a file begins with its own header,
+# that header must include the set. This way, a missing include in the header is still detected.
 FNR == NR { if (!/^#/) sets[count++] = $0; next }
-FNR == 1 { ours[FILENAME] = ""; conditions = FILENAME ~ /\.h$/ ? -1 : 0 }  # a header's guard is no condition
+FNR == 1 { ours[FILENAME] = ""; conditions = FILENAME ~ /\.h$/ ? -1 : 0 }  # skips a header's include guard
 /^#if/ { ++conditions }
 /^#endif/ { --conditions }
 $1 == "#include" && conditions <= 0 { gsub(/[<">]/, "", $2); ours[FILENAME] = ours[FILENAME] " " $2 }
 
-# The path of a header that `file` includes, or its name if it is not ours.
+# Returns the path of a header that `file` includes, or its name if it is not a header of the project.
 function path(name, file,    i) {
   sub(/[^\/]*$/, "", file)
   if ((file name) in ours) return file name

@@ -1,4 +1,4 @@
-# The benchmarks. The floor stands alone: nothing of the library slips into it.
+# The benchmarks. The floor, a bare gRPC relay that serves as the baseline, links nothing of the library.
 if(NOT TENURE_BUILD_GRPC)
   return()
 endif()
@@ -23,11 +23,11 @@ tenure_program(tenure_bench
   SOURCES report/report_main.cc report/processes.cc report/systems.cc
   DEPS Threads::Threads)
 
-# The preset `release` only checks that these build. The preset `bench` optimises them.
+# The preset `release` only checks that these programs build. The preset `bench` optimises them.
 tenure_test_code(tenure_bench_floor_program)
 tenure_test_code(tenure_bench_program)
 
-# What bench/run.sh needs.
+# The programs that bench/run.sh needs.
 add_custom_target(bench_programs)
 add_dependencies(bench_programs tenure_bench_floor_program tenure_bench_program)
 if(TARGET tenure::all AND TARGET tenure_program)
@@ -37,7 +37,7 @@ if(TARGET tenure::all AND TARGET tenure_program)
   tenure_test_code(tenure_bench_locks_program)
   add_dependencies(bench_programs tenure_bench_locks_program tenure_program)
 
-  # Beside what else people use for locks.
+  # The comparison with Redis and etcd.
   find_library(TENURE_HIREDIS hiredis)
   if(TENURE_HIREDIS)
     set(peers_generated ${CMAKE_CURRENT_BINARY_DIR}/generated)

@@ -1,14 +1,14 @@
 #!/bin/bash
 # Builds the preset `bench` and measures lock cycles. Prints tables; all figures are in build/release/bench.json.
 #
-#   bench/run.sh             against the floor, a bare gRPC relay: 2 s a run, 5 pairs of runs a case
+#   bench/run.sh             compares with the floor, a bare gRPC relay: 5 pairs of 2 s runs per case
 #   bench/run.sh --quick     the same in half a minute
-#   bench/run.sh --peers     beside Redis and etcd, which it installs, starts and stops, and then against the floor;
+#   bench/run.sh --peers     installs, starts and stops Redis and etcd, and compares with them, then with the floor;
 #                            also counts instructions, and writes bench.svg and floor.json
-#   bench/run.sh --tls       with TLS against plain text
-#   bench/run.sh --takeover  how long clients wait when a leader is killed or hands over: 200 times each, --times=N
+#   bench/run.sh --tls       compares TLS with plain text
+#   bench/run.sh --takeover  measures the clients' wait when a leader is killed or hands over (--times=N, default 200)
 #
-# --seconds=S and --rounds=N change how long it takes.
+# --seconds=S sets the length of a run, and --rounds=N the number of runs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

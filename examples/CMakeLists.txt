@@ -1,4 +1,4 @@
-# Programs that use Tenure as its users do.
+# Example programs. They use only Tenure's public API.
 if(NOT TARGET tenure::all OR NOT TENURE_BUILD_GRPC)
   return()
 endif()
@@ -13,7 +13,7 @@ tenure_program(scheduler SOURCES scheduler.cc DEPS tenure::all)
 tenure_program(consumer SOURCES consumer.cc DEPS tenure::all)
 tenure_program(shard_worker SOURCES shard_worker.cc DEPS tenure::all)
 
-# A service with a schema of its own.
+# The payments service has its own protobuf schema.
 set(payments_generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${payments_generated})
 add_custom_command(
@@ -28,14 +28,14 @@ add_library(payments_schema STATIC ${payments_generated}/examples/payments.pb.cc
   ${payments_generated}/examples/payments.grpc.pb.cc)
 target_include_directories(payments_schema SYSTEM PUBLIC ${payments_generated})
 target_compile_features(payments_schema PUBLIC cxx_std_20)
-# Not our code: its warnings are protoc's affair.
+# Generated code: ignore its warnings.
 target_compile_options(payments_schema PRIVATE -w)
 target_link_libraries(payments_schema PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 if(TENURE_BUILD_SQLITE)
   tenure_program(payments SOURCES payments.cc DEPS payments_schema tenure::all SQLite::SQLite3)
 endif()
 
-# What local_cluster.sh runs besides `tenure`.
+# The programs that local_cluster.sh runs besides `tenure`.
 tenure_program(count_under_lock
   SOURCES count_under_lock.cc
   DEPS tenure::all CLI11::CLI11 gRPC::grpc++ absl::synchronization)

@@ -1,15 +1,15 @@
-# Each directory here that has a CMakeLists.txt is one area of tests; there is no list to keep.
+# Each subdirectory with a CMakeLists.txt is one area of tests. Areas are found automatically.
 find_package(GTest CONFIG REQUIRED)
 include(GoogleTest)
 
-# What the sanitizer builds need, without what they do not run.
+# Builds only the tests that the sanitizer builds run.
 add_custom_target(unit_tests)
-# What takes long to build, and is left to `tests/run.sh --all`.
+# The targets that take long to build. `tests/run.sh --all` builds them.
 add_custom_target(apart)
 
 file(GLOB areas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
-# Pure code and virtual time: nothing there starts a thread, so the thread sanitizer, which would spend a
-# quarter of its build on it, has nothing to see. An area says itself which of its tests are exceptions.
+# These areas start no threads, so the thread sanitizer's run skips them. That saves a quarter of its build time. An
+# area can override this for single tests by setting TENURE_TESTS_WITHOUT_THREADS.
 set(areas_without_threads checker cli machine raft sim)
 foreach(area IN LISTS areas)
   get_filename_component(area ${area} DIRECTORY)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Configures a preset and builds a target of it. Tells how far it is; of a failure, also what was said.
+# Configures a preset and builds targets of it. Prints the progress, and the build's output if it fails.
 #
 #   tests/build.sh PRESET TARGET...
 set -uo pipefail
@@ -15,23 +15,23 @@ trap 'exit 143' TERM
 
 cmake --preset "$preset" >"$log" 2>&1 </dev/null || { cat "$log"; echo "Configuring failed"; exit 1; }
 
-# "[17/63] Building ...": on a terminal one line that changes, elsewhere a line for each tenth.
-tell() {
-  local line told=0 count total
+# Turns Ninja's "[17/63] Building ..." into progress: one updating line on a terminal, otherwise a line every 10 %.
+show_progress() {
+  local line shown=0 count total
   while IFS= read -r line; do
     [[ $line =~ ^\[([0-9]+)/([0-9]+)\] ]] || continue
     count=${BASH_REMATCH[1]} total=${BASH_REMATCH[2]}
     if [ -t 1 ]; then
       printf '\r  built %d of %d ' "$count" "$total"
-    elif [ $((count * 10 / total)) -gt "$told" ]; then
-      told=$((count * 10 / total))
+    elif [ $((count * 10 / total)) -gt "$shown" ]; then
+      shown=$((count * 10 / total))
       echo "  built $count of $total"
     fi
   done
   [ ! -t 1 ] || printf '\r\033[K'
 }
 echo "Building preset $preset"
-NINJA_STATUS='[%f/%t] ' cmake --build --preset "$preset" --target "$@" 2>&1 </dev/null | tee "$log" | tell
+NINJA_STATUS='[%f/%t] ' cmake --build --preset "$preset" --target "$@" 2>&1 </dev/null | tee "$log" | show_progress
 if [ "${PIPESTATUS[0]}" != 0 ]; then
   grep -v '^\[[0-9]*/[0-9]*\] \(Building\|Linking\|Generating\)' "$log"
   echo "The build failed"

@@ -3,13 +3,13 @@
 #
 #   tests/run.sh [--preset NAME] [--all | --unit | --area NAME...] [-- ctest arguments...]
 #     --preset NAME   release (default), quick, debug, asan or tsan
-#     --all           also those that take long, to run (labelled `..slow`) or to build (`..apart`)
-#     --unit          only build and run those labelled `unit`
-#     --area NAME     only build and run those of tests/NAME, without the slow ones (may be repeated)
+#     --all           include the tests that are slow to run (label `*slow`) or to build (label `*apart`)
+#     --unit          only build and run the tests labelled `unit`
+#     --area NAME     only build and run the tests in tests/NAME, without the slow ones (may be repeated)
 #
-# Its last line is "N passed, N failed, N skipped". The exit status is 0 if some passed and none failed.
+# The last line is "N passed, N failed, N skipped". The exit status is 0 if some tests passed and none failed.
 set -uo pipefail
-# ctest would take these for its own.
+# These variables would affect ctest.
 unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE
 
 cd "$(dirname "$0")/.." || exit 1
@@ -18,7 +18,8 @@ root=$PWD
 preset=release
 targets=(all) areas=()
 chosen=(-LE '(slow|apart)$' -E '_NOT_BUILT$')
-# At once, on two cores: most tests wait. Those that are left to --all compute, and all do with a sanitizer.
+# The number of parallel tests, chosen for two cores. Most tests mainly wait. Slow tests and sanitizer builds need more
+# processor time, so they get fewer jobs.
 jobs=12
 while [ $# -gt 0 ]; do
   case $1 in
@@ -33,13 +34,13 @@ while [ $# -gt 0 ]; do
       shift ;;
     --help|-h) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --) shift; break ;;
-    *) echo "tests/run.sh: what is '$1'? What is meant for ctest comes after --; see --help" >&2; exit 64 ;;
+    *) echo "tests/run.sh: unknown argument '$1'; put arguments for ctest after --, or see --help" >&2; exit 64 ;;
   esac
   shift
 done
 
 junit=$(mktemp)
-# Every process that the tests start carries this mark in its environment, so that none outlives them.
+# Every process that the tests start inherits this variable, so that leftover processes can be found and killed.
 mark="TENURE_TEST_RUN=$$-$RANDOM$RANDOM"
 leftovers() {
   local file pid
@@ -63,7 +64,7 @@ trap clean_up EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-fail() {  # before any test ran
+fail() {  # for failures before any test ran
   echo "tests/run.sh: $1"
   echo "0 passed, 1 failed, 0 skipped"
   exit 1
@@ -73,16 +74,16 @@ groups=()
 case $preset in asan|tsan) groups=(ci) ;; esac
 tests/setup.sh ${groups[@]+"${groups[@]}"} || fail "set-up failed"
 
-# In the background, here and below, so that a signal to this script is acted on at once. In a process group,
-# which ends as one.
+# The build and ctest run in the background, so that this script handles signals at once. The build gets its own process
+# group, so that all its processes can be killed together.
 set -m
 tests/build.sh "$preset" "${targets[@]}" </dev/null &
 build_pid=$!
 set +m
-wait "$build_pid" || { build_pid=; fail "there is nothing to test"; }
+wait "$build_pid" || { build_pid=; fail "the build failed, so no test ran"; }
 build_pid=
 
-# Clang 14's sanitizers cannot place their shadow memory where a recent kernel randomises much.
+# Turns address randomisation off. On recent kernels, it keeps Clang 14's sanitizers from mapping their shadow memory.
 launcher=()
 if [[ $preset = [at]san ]] && setarch "$(uname -m)" -R true 2>/dev/null; then
   launcher=(setarch "$(uname -m)" -R)
@@ -98,14 +99,14 @@ wait "$ctest_pid"
 status=$?
 ctest_pid=
 
-# What ends with the last test may need a moment for it.
+# The last test's processes may need a moment to exit.
 for _ in {1..100}; do
   left=$(leftovers)
   [ -n "$left" ] || break
-  sleep 0.1  # sleep: they are not children of this shell, so nobody tells of their end
+  sleep 0.1  # sleep: they are not children of this shell, so `wait` does not work
 done
 
-# Again at the end, where one looks first; ctest's own list drowns in that of the skipped ones.
+# Repeats the failures at the end, because ctest's own list is hard to find among the skipped tests.
 report=$(awk -f tests/repository/report.awk "$junit")
 sed '$d' <<<"$report"
 read -r passed failed skipped < <(tail -n 1 <<<"$report")

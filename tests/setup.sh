@@ -1,8 +1,8 @@
 #!/bin/sh
-# Installs what a bare Debian 12 lacks for building and running Tenure. Quiet and quick when there is
-# nothing to do; asks the network for nothing then.
+# Installs the packages that a bare Debian 12 needs to build and run Tenure. If none is missing, it prints nothing and
+# does not use the network.
 #
-#   tests/setup.sh [GROUP...]     what everyone needs, and these groups besides:
+#   tests/setup.sh [GROUP...]     installs the basic packages, and those of these groups:
 #     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, for the manual's SQL
 #     bench   Redis and etcd, which the benchmarks measure against
 set -eu
@@ -16,16 +16,16 @@ for group in "$@"; do
   case $group in
     ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind postgresql libpq-dev" ;;
     bench) packages="$packages redis-server etcd-server valgrind" ;;
-    *) echo "tests/setup.sh: there is no group '$group'; there are: ci bench" >&2; exit 64 ;;
+    *) echo "tests/setup.sh: unknown group '$group'; use ci or bench" >&2; exit 64 ;;
   esac
 done
 
 if ! command -v dpkg-query >/dev/null 2>&1; then
-  echo "tests/setup.sh: not a Debian; taking it that these are there:" $packages >&2
+  echo "tests/setup.sh: this is not Debian; assuming that these packages are installed:" $packages >&2
   exit 0
 fi
 
-# One question for all of them. A provided name (pkg-config is pkgconf's on newer Debians) counts.
+# Lists all installed packages with one query. Provided names count too: on newer Debians, pkgconf provides pkg-config.
 installed=$(dpkg-query -W -f '${db:Status-Status} ${Package}\n${db:Status-Status} ${Provides}\n' |
   sed -n 's/^installed //p' | tr -d ',' | tr ' ' '\n' | sort -u)
 missing=
@@ -37,7 +37,7 @@ done
 root=
 if [ "$(id -u)" != 0 ]; then
   if ! command -v sudo >/dev/null 2>&1; then
-    echo "tests/setup.sh: these are missing, and there is no sudo to install them:$missing" >&2
+    echo "tests/setup.sh: these packages are missing, and there is no sudo to install them:$missing" >&2
     exit 69
   fi
   root=sudo
@@ -46,7 +46,7 @@ fi
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 echo "Installing with apt-get:$missing"
-# Servers that come along are for tests to start, not for the machine to run.
+# RUNLEVEL=1 keeps the installed servers from starting. The tests start their own.
 for step in "update" "install -y --no-install-recommends $missing"; do
   # shellcheck disable=SC2086
   if ! $root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \

@@ -1,9 +1,9 @@
 #!/bin/bash
-# Counts the instructions of one lock cycle, an acquire and a release, and compares them with expected.txt. They are the
-# same on a busy machine. Fails if a figure grew, or fell, by more than 5 %.
+# Counts the instructions of one lock cycle (an acquire and a release), and compares them with expected.txt. The counts
+# do not depend on the machine's load. Fails if a count rose or fell by more than 5 %.
 #
-#   bench/instructions/run.sh            the comparison
-#   bench/instructions/run.sh --update   writes the new figures
+#   bench/instructions/run.sh            compares the counts
+#   bench/instructions/run.sh --update   writes the new counts to expected.txt
 #   bench/instructions/run.sh --growth   only shows how a cycle's cost grows with members, locks and sessions
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -13,7 +13,7 @@ case "${1:-}" in
   "") ;;
   --update) update=1 ;;
   --growth) growth=1 ;;
-  *) echo "bench/instructions/run.sh: what is '$1'? See the head of this file" >&2; exit 64 ;;
+  *) echo "bench/instructions/run.sh: unknown argument '$1'; use --update or --growth" >&2; exit 64 ;;
 esac
 tests/setup.sh ci
 tests/build.sh release tenure_instructions
@@ -25,7 +25,7 @@ callgrind() { valgrind --tool=callgrind --callgrind-out-file=/dev/null "$@" 2>&1
 if [ -n "$growth" ]; then
   printf '%7s %9s %9s %13s\n' members locks sessions instructions
   while read -r members locks sessions; do
-    # Counts from the first cycle on.
+    # Counting starts at the first cycle.
     count=$(callgrind --instr-atstart=no build/release/bin/tenure_instructions cluster64 5000 "$members" "$locks" "$sessions")
     printf '%7d %9d %9d %13d\n' "$members" "$locks" "$sessions" $((count / 5000))
   done <<<"3 0 0
@@ -39,7 +39,7 @@ if [ -n "$growth" ]; then
   exit
 fi
 
-# Twice as many cycles less the single ones: the start and the end of the process drop out.
+# Subtracts a run of N cycles from a run of 2N cycles. That removes the cost of process start and exit.
 count() {
   for times in 1 2; do
     echo "$times $(callgrind build/release/bin/tenure_instructions "$1" $(($2 * times)))"
@@ -67,4 +67,4 @@ if [ -n "$update" ]; then
   exit
 fi
 echo "$passed passed, $failed failed, 0 skipped"
-[ "$failed" = 0 ] || { echo "If the change is worth it: bench/instructions/run.sh --update"; exit 1; }
+[ "$failed" = 0 ] || { echo "If the change is intended, run bench/instructions/run.sh --update"; exit 1; }

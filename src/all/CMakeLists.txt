@@ -1,4 +1,4 @@
-# The front door: Open(uri) and StartMember(options), on whatever parts were built.
+# The entry points Open(uri) and StartMember(options). They use the optional parts that were built.
 set(parts)
 set(sources open.cc)
 if(TENURE_BUILD_GRPC)

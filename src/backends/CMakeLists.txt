@@ -1,4 +1,4 @@
-# Where commands run: each backend is one way to reach a state machine.
+# The backends. Each is one way to send commands to a state machine.
 tenure_layer(backends
   SOURCES applied_options.cc cluster_link.cc known_cluster.cc local_backend.cc member.cc member_connection.cc
     replicated.cc replicated_engine.cc

@@ -1,4 +1,4 @@
-# The `tenure` program. What it is made of is a library, so that tests reach its parts; it is not
+# The `tenure` program. Most of its helpers are in a library, so that tests can link them. That library is not
 # installed.
 if(NOT TARGET CLI11::CLI11 OR NOT TARGET nlohmann_json::nlohmann_json)
   message(FATAL_ERROR "The program needs CLI11 and nlohmann-json (libcli11-dev, "
@@ -6,9 +6,10 @@ if(NOT TARGET CLI11::CLI11 OR NOT TARGET nlohmann_json::nlohmann_json)
 endif()
 
 add_library(tenure_cli STATIC
-  commands/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc commands/json.cc supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc
-  io/print.cc supervisor/process_tree.cc supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc flags/subcommand.cc commands/table.cc
-  io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc)
+  commands/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc commands/json.cc
+  supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc io/print.cc supervisor/process_tree.cc
+  supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc
+  flags/subcommand.cc commands/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags CLI11::CLI11 nlohmann_json::nlohmann_json
@@ -20,8 +21,9 @@ if(NOT TARGET tenure_part_all)
   return()
 endif()
 tenure_program(tenure
-  SOURCES commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc commands/lock.cc main.cc commands/member.cc commands/once.cc
-    commands/quota.cc commands/serve.cc commands/status.cc commands/watch.cc
+  SOURCES commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
+    commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc commands/serve.cc commands/status.cc
+    commands/watch.cc
   DEPS tenure_cli tenure::all gRPC::grpc++
   INSTALL)
 tenure_test_code(tenure_program)

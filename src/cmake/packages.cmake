@@ -1,4 +1,4 @@
-# Debian packages, by `cpack -G DEB`: tenure has the program, libtenure-dev the libraries and headers.
+# Debian packages, by `cpack -G DEB`: `tenure` has the program, libtenure-dev the libraries and headers.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "The developers of Tenure")
 set(CPACK_PACKAGE_FILE_NAME tenure)

@@ -1,24 +1,28 @@
-# How Tenure's own targets are made. Four functions:
+# Four functions define Tenure's targets:
 #
 #   tenure_layer(<name> [SOURCES ...] [DEPS ...] [PART <part>])
 #       One layer of the library, as target tenure_<name>. DEPS are other layers and outside libraries.
-#       PART names the installed library that carries it: tenure (default), grpc, sqlite, testing
-#       or all. A layer of a part that is not built is skipped.
+#       PART names the installed library that contains the layer: tenure (default), grpc, sqlite, testing or all. The
+#       layer is skipped if its part is not built.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
 #       An executable, bin/<name> in the build tree, as target <name>_program.
 #   tenure_test(<name> [SOURCES ...] [DEPS ...] [LABEL <label>] [TIMEOUT <seconds>] [RUN_SERIAL] [OPTIMISED]
 #               [USES_TREE] [APART] [SHARDS <n>] [SLOW <case> ...] [PLAIN <case> ...])
-#       A GoogleTest binary, every case of it known to ctest. With SHARDS ctest knows n processes, which share the
-#       cases: to start one for each would take longer than many of them do. LABEL is `unit` (the default) or `process`.
-#       OPTIMISED: it measures, so a sanitizer build is without it. USES_TREE: it reads files or starts programs, by
-#       TENURE_SOURCE_DIR and TENURE_BIN_DIR; ccache shares the other tests' objects between clones. Only
-#       `tests/run.sh --all` builds and runs a binary with APART (label `unit_apart`), and runs the SLOW cases
-#       (GoogleTest patterns, label `unit_slow`). PLAIN cases count as SLOW in a build with a sanitizer.
+#       A GoogleTest binary. Each of its cases is registered with ctest.
+#       LABEL       `unit` (the default) or `process`.
+#       OPTIMISED   The test measures time. It is compiled like the library, and left out of sanitizer builds.
+#       USES_TREE   Defines TENURE_SOURCE_DIR and TENURE_BIN_DIR, to read files or start programs. Other tests lack
+#                   these paths, so that ccache can share their objects between clones.
+#       APART       The binary is left out of the default target and run (label `unit_apart` or `process_apart`).
+#                   `tests/run.sh --all` builds and runs it.
+#       SHARDS      Registers n processes that share the cases. Many cases take less time than starting a process.
+#       SLOW        GoogleTest patterns of cases that only `tests/run.sh --all` runs (label `<label>_slow`).
+#       PLAIN       Patterns of cases that count as SLOW only in a sanitizer build.
 #   tenure_parts()
-#       Called once, after all layers: makes the libraries that are installed, and their install rules.
+#       Called once, after all layers. Defines the installed libraries and their install rules.
 #
-# A layer is a static library, so that a test can link one layer and what lies below it, and nothing
-# else. Layers are not installed: the parts are made from the layers' objects.
+# A layer is a static library, so that a test can link only one layer and the layers below it. Layers are not installed:
+# the parts are made from the layers' objects.
 
 include(CMakePackageConfigHelpers)
 
@@ -39,13 +43,13 @@ add_library(tenure_build_flags INTERFACE)
 target_compile_features(tenure_build_flags INTERFACE cxx_std_20)
 target_compile_options(tenure_build_flags INTERFACE
   -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
-  # Designated initialisers that leave the rest at their defaults are how options are passed.
+  # Options are passed with designated initialisers, which leave the other fields at their defaults.
   -Wno-missing-field-initializers
   $<$<BOOL:${TENURE_WARNINGS_AS_ERRORS}>:-Werror>
-  # GCC 12 sees overlapping copies in std::string operator+ that are not there (its PR 105651).
+  # GCC 12 falsely reports overlapping copies in std::string's operator+ (GCC bug 105651).
   $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>
   $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
-# Newer versions of gRPC and Abseil deprecate what those of Debian 12 need.
+# Newer versions of gRPC and Abseil deprecate functions that Debian 12's versions require.
 if(absl_VERSION VERSION_GREATER 20220623 OR gRPC_VERSION VERSION_GREATER_EQUAL 1.52)
   target_compile_options(tenure_build_flags INTERFACE -Wno-error=deprecated-declarations)
 endif()
@@ -61,7 +65,7 @@ elseif(TENURE_SANITIZE STREQUAL "thread")
   target_link_options(tenure_build_flags INTERFACE -fsanitize=thread
     "LINKER:--version-script=${PROJECT_SOURCE_DIR}/tests/sanitizers.map")
 elseif(TENURE_SANITIZE)
-  message(FATAL_ERROR "TENURE_SANITIZE is '${TENURE_SANITIZE}'; use address, thread or nothing")
+  message(FATAL_ERROR "TENURE_SANITIZE is '${TENURE_SANITIZE}'; use address, thread or an empty value")
 endif()
 
 # For code whose speed does not matter, such as tests and tools. TENURE_TEST_OPTIONS overrides the preset's flags.
@@ -72,13 +76,13 @@ endfunction()
 function(tenure_layer name)
   cmake_parse_arguments(PARSE_ARGV 1 LAYER "" "PART" "SOURCES;DEPS")
   if(LAYER_UNPARSED_ARGUMENTS)
-    message(FATAL_ERROR "tenure_layer(${name}): what is '${LAYER_UNPARSED_ARGUMENTS}'?")
+    message(FATAL_ERROR "tenure_layer(${name}): unknown arguments '${LAYER_UNPARSED_ARGUMENTS}'")
   endif()
   if(NOT LAYER_PART)
     set(LAYER_PART tenure)
   endif()
   if(NOT LAYER_PART IN_LIST TENURE_PARTS)
-    message(FATAL_ERROR "tenure_layer(${name}): PART is one of ${TENURE_PARTS}")
+    message(FATAL_ERROR "tenure_layer(${name}): PART must be one of ${TENURE_PARTS}")
   endif()
   _tenure_part_built(${LAYER_PART} built)
   if(NOT built)
@@ -88,7 +92,7 @@ function(tenure_layer name)
   set(target tenure_${name})
   if(LAYER_SOURCES)
     add_library(${target} STATIC ${LAYER_SOURCES})
-    # The part that carries it decides whether it is built.
+    # A layer is built only when its part or another target needs it.
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
     # A layer may have the same name as a part, so the layers' archives have their own directory.
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF
@@ -165,8 +169,8 @@ function(_tenure_part part)
     if(NOT TENURE_BUILD_ALL_LIBRARIES)
       set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
     endif()
-    # Only Tenure's own names leave a shared object, whichever kind of library is in it. Otherwise two shared
-    # objects with different versions of Tenure would call each other's functions
+    # A shared Tenure library exports only Tenure's symbols. A shared object that links Tenure statically exports none
+    # of them. Otherwise two shared objects with different versions of Tenure would call each other's functions
     # (https://sourceware.org/binutils/docs/ld/Options.html, --exclude-libs and --version-script).
     if(BUILD_SHARED_LIBS)
       target_link_options(${target} PRIVATE
@@ -258,12 +262,12 @@ function(_tenure_part part)
   set(TENURE_PC_NAME ${package})
   set(TENURE_PC_DESCRIPTION "${PART_DESCRIPTION}")
   set(TENURE_PC_LIBS "${libs}")
-  # From <libdir>/pkgconfig back to the prefix, so that an installed tree can be moved.
+  # The relative path from <libdir>/pkgconfig to the prefix, so that an installed tree can be moved.
   file(RELATIVE_PATH TENURE_PC_PREFIX /p/${CMAKE_INSTALL_LIBDIR}/pkgconfig /p)
   configure_file(${PROJECT_SOURCE_DIR}/src/cmake/tenure.pc.in
     ${PROJECT_BINARY_DIR}/package/${package}.pc @ONLY)
-  # A library that nothing linked was not built, so its files are left out. With ALL_COMPONENTS, the code goes into the
-  # install script as it is, and encloses the rules below.
+  # If no target links a library, it is not built, and its files are not installed. With ALL_COMPONENTS, the `if` is
+  # copied into the install script unchanged, and encloses the rules below.
   set(only_if TRUE)
   if(sources AND NOT TENURE_BUILD_ALL_LIBRARIES)
     set(only_if "EXISTS [[$<TARGET_FILE:${target}>]]")
@@ -348,7 +352,8 @@ function(tenure_program name)
 endfunction()
 
 function(tenure_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 TEST "RUN_SERIAL;OPTIMISED;USES_TREE;APART" "TIMEOUT;LABEL;SHARDS" "SOURCES;DEPS;SLOW;PLAIN")
+  cmake_parse_arguments(PARSE_ARGV 1 TEST "RUN_SERIAL;OPTIMISED;USES_TREE;APART" "TIMEOUT;LABEL;SHARDS"
+    "SOURCES;DEPS;SLOW;PLAIN")
   if(NOT TENURE_BUILD_TESTS OR (TEST_OPTIMISED AND TENURE_SANITIZE))
     return()
   endif()

@@ -1,9 +1,12 @@
 tenure_layer(member
-  SOURCES membership/address_book.cc membership/recovery_agreement.cc membership/attestations.cc access/audit_log.cc bootstrap/bootstrap.cc membership/changes.cc actor/cluster_clock.cc
-    bootstrap/cluster_list.cc replies/responder_forward.cc access/gate.cc bootstrap/genesis.cc replies/greeter.cc bootstrap/bootstrap_invitations.cc membership/changes_leave.cc membership/members.cc actor/actor.cc actor/actor_output.cc
-    access/permissions.cc bootstrap/bootstrap_questions.cc access/rates.cc membership/recovery.cc actor/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc
-    membership/restart_check.cc membership/roster.cc access/rule.cc access/rule_file.cc actor/snapshots.cc membership/recovery_start_anew.cc access/text.cc actor/actor_turn.cc membership/versions.cc
-    access/wait_review.cc
+  SOURCES membership/address_book.cc membership/recovery_agreement.cc membership/attestations.cc access/audit_log.cc
+    bootstrap/bootstrap.cc membership/changes.cc actor/cluster_clock.cc bootstrap/cluster_list.cc
+    replies/responder_forward.cc access/gate.cc bootstrap/genesis.cc replies/greeter.cc
+    bootstrap/bootstrap_invitations.cc membership/changes_leave.cc membership/members.cc actor/actor.cc
+    actor/actor_output.cc access/permissions.cc bootstrap/bootstrap_questions.cc access/rates.cc membership/recovery.cc
+    actor/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc membership/restart_check.cc
+    membership/roster.cc access/rule.cc access/rule_file.cc actor/snapshots.cc membership/recovery_start_anew.cc
+    access/text.cc actor/actor_turn.cc membership/versions.cc access/wait_review.cc
   DEPS tenure_base tenure_machine tenure_raft absl::any_invocable absl::flat_hash_map
     absl::function_ref absl::inlined_vector absl::span absl::status absl::statusor absl::strings
     absl::time absl::btree absl::cleanup)

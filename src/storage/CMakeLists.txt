@@ -1,7 +1,7 @@
 tenure_layer(storage SOURCES log_image.cc memory_storage.cc
   DEPS tenure_base absl::any_invocable absl::status absl::statusor absl::strings)
 
-# On disk.
+# The storage on disk.
 tenure_layer(storage_sqlite PART sqlite
   SOURCES sqlite/connection.cc sqlite/database.cc sqlite/directory.cc sqlite/format.cc sqlite/database_load.cc
     sqlite/sqlite_storage.cc

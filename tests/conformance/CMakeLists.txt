@@ -1,12 +1,13 @@
-# The suite that every backend passes. Each instantiates it in a file of its own.
+# The suite that every backend must pass. Each backend instantiates it in its own file.
 tenure_test(conformance_test
   SOURCES adapters.cc answers.cc breaks.cc clocks.cc cluster.cc elections.cc failures.cc forms.cc
     idempotency.cc local_test.cc locks.cc member_test.cc once.cc restarts.cc sessions.cc sets.cc shares.cc
     time.cc unreliable.cc
   DEPS tenure_backends tenure_storage tenure_transport
   TIMEOUT 240 SHARDS 16
-  # The others run over a follower, and over a remote cluster whose leader dies.
-  SLOW *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies Remote/Conformance.*/remote)
+  # The default run still covers a client on a follower, and a remote cluster whose leader dies.
+  SLOW *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies
+    Remote/Conformance.*/remote)
 target_include_directories(conformance_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 if(TENURE_BUILD_GRPC)
   target_sources(conformance_test PRIVATE remote_test.cc)

@@ -1,9 +1,9 @@
-# Random input for every parser, with the preset asan: see run.sh. Other presets have the target for clang-tidy.
+# The fuzzer for all parsers. run.sh runs it with the preset asan. Other presets define the target for clang-tidy.
 if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang"
     OR NOT TARGET tenure_cli OR NOT TARGET tenure_storage_sqlite OR NOT TARGET nghttp2::nghttp2)
   return()
 endif()
-# libFuzzer counts what its input reaches in these.
+# libFuzzer measures coverage in these targets and files.
 set(parsers tenure_cli tenure_machine tenure_member tenure_storage_sqlite tenure_transport
   tenure_transport_grpc)
 set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURCE_DIR}/src/client/stored_failure.cc)

@@ -1,8 +1,8 @@
 #!/bin/bash
 # Feeds random input to every parser, under the address sanitizer.
 #
-#   tests/fuzz/run.sh                  the same input each time, for less than a minute
-#   tests/fuzz/run.sh --minutes=60     new input for this long, beginning with what earlier runs found useful
+#   tests/fuzz/run.sh                  uses a fixed seed; takes less than a minute
+#   tests/fuzz/run.sh --minutes=60     tries new input for this long, starting from the corpus of earlier runs
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 minutes=
@@ -14,7 +14,7 @@ esac
 
 tests/build.sh asan tenure_fuzz || exit 1
 fuzz=(build/asan/bin/tenure_fuzz)
-# Clang 14's sanitizers cannot place their shadow memory where a recent kernel randomises much.
+# Turns address randomisation off. On recent kernels, it keeps Clang 14's sanitizers from mapping their shadow memory.
 if setarch "$(uname -m)" -R true 2>/dev/null; then fuzz=(setarch "$(uname -m)" -R "${fuzz[@]}"); fi
 mapfile -t targets < <(env -u TENURE_FUZZ "${fuzz[@]}")
 [ ${#targets[@]} -gt 0 ] || exit 1
@@ -28,7 +28,7 @@ for target in "${targets[@]}"; do
     budget=(-max_total_time=$((minutes * 60 / ${#targets[@]})))
   else
     corpus=$scratch/$target
-    # Each takes a few seconds.
+    # With these counts, each target takes a few seconds.
     case $target in
       command_lines) runs=100 ;;
       snapshots) runs=400 ;;
@@ -44,7 +44,7 @@ for target in "${targets[@]}"; do
   else
     failed=1
     cat "$scratch/log"
-    echo "FAILED: $target; again: TENURE_FUZZ=$target ${fuzz[*]} FILE, with the FILE that is named above"
+    echo "FAILED: $target; to repeat: TENURE_FUZZ=$target ${fuzz[*]} FILE, with the FILE named above"
   fi
 done
 exit $failed

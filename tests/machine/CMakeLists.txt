@@ -6,11 +6,12 @@ tenure_test(machine_test
     snapshot_test.cc wire_test.cc
   DEPS tenure_machine tenure_schema
   TIMEOUT 120 SHARDS 4 SLOW MoreSeeds/*
-  # More of the logs that other cases make.
-  PLAIN Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.* QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
-# Ratios of times mean something while nothing runs beside them.
+  # These cases only add more random logs of the kind that other cases cover.
+  PLAIN Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.*
+    QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
+# This test compares running times, so it must run alone.
 tenure_test(machine_cost_test SOURCES cost_test.cc DEPS tenure_machine RUN_SERIAL OPTIMISED)
-# Each compiles the machine once more.
+# Each of these tests compiles the state machine again.
 foreach(what IN ITEMS attribute command)
   add_test(NAME machine.growth_${what}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/growth/run.sh ${what} ${CMAKE_CXX_COMPILER})

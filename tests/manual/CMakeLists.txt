@@ -1,10 +1,10 @@
-# The code of docs/fencing.md and docs/idempotency.md, taken from those pages.
+# Tests the code in docs/fencing.md and docs/idempotency.md. The code is extracted from those pages.
 if(NOT TARGET SQLite::SQLite3)
   message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
   return()
 endif()
 
-# The class under "In memory", as a header.
+# Writes the class under "In memory" into a header.
 set(page ${PROJECT_SOURCE_DIR}/docs/fencing.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
 file(READ ${page} text)
@@ -17,8 +17,8 @@ tenure_test(manual_test
   DEPS tenure_backends SQLite::SQLite3 LABEL process TIMEOUT 180 SHARDS 1 USES_TREE APART)
 target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
-# CMake searches again each time until it finds them, and tests/build.sh always configures. So they
-# may be installed later. The test looks for the server when it runs.
+# libpq may be installed later: CMake repeats the search until it succeeds, and tests/build.sh always configures. The
+# test looks for the PostgreSQL server at run time.
 find_path(libpq_headers libpq-fe.h PATH_SUFFIXES postgresql pgsql)
 find_library(libpq_library pq)
 if(libpq_headers AND libpq_library)

@@ -1,17 +1,17 @@
 #!/bin/bash
 # Plants known bugs, one at a time, and checks that the tests catch each. Works on a copy of the tree, in build/mutants.
 #
-#   tests/mutants/run.sh                 all of them
-#   tests/mutants/run.sh NAME...         these (a part of a name is enough)
-#   tests/mutants/run.sh --some N        the N whose files were changed most recently
-#   tests/mutants/run.sh --list          their names; with the options above, only the chosen ones
+#   tests/mutants/run.sh                 all mutants
+#   tests/mutants/run.sh NAME...         the mutants whose names contain NAME
+#   tests/mutants/run.sh --some N        the N mutants whose files were changed most recently
+#   tests/mutants/run.sh --list          only prints the names of the chosen mutants
 #
-# A patch begins with lines that say what it plants and what has to catch it:
+# A patch begins with lines that describe the bug and name the tests that must catch it:
 #   # C1: an entry of an older term is committed by counting copies
-#   # test: BINARY FILTER      a GoogleTest binary and a filter, which has to fail (may be repeated)
-#   # seeds: N                 tenure_sim has to find a violation among its first N seeds
-# These must pass without the patch. A patch that does not apply, does not build, or is missed by anything that it names
-# is a failure. The last line is "N passed, N failed, N skipped".
+#   # test: BINARY FILTER      a GoogleTest binary and a filter, which must fail (may be repeated)
+#   # seeds: N                 tenure_sim must find a violation among its first N seeds
+# These tests must pass without the patch. A patch fails if it does not apply, does not build, or is missed by one of
+# its tests. The last line is "N passed, N failed, N skipped".
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 root=$PWD
@@ -22,7 +22,7 @@ while [ $# -gt 0 ]; do
     --some) some=${2:?--some needs a number}; shift ;;
     --list) list=1 ;;
     --help|-h) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    -*) echo "tests/mutants/run.sh: what is '$1'? See --help" >&2; exit 64 ;;
+    -*) echo "tests/mutants/run.sh: unknown option '$1'; see --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac
   shift
@@ -76,7 +76,7 @@ targets_of() {
 }
 make() { cmake --build "$build" --target "$@" >"$log" 2>&1; }
 TIMEFORMAT='%U %S'
-# Runs a command in silence; leaves its status in $status and its CPU seconds in $cpu.
+# Runs a command with its output in $log. Sets $status to its exit status and $cpu to its CPU seconds.
 measure() {
   { time timeout 300 "$@" >"$log" 2>&1 </dev/null; } 2>"$work/time"
   status=$?
@@ -128,7 +128,7 @@ for patch in "${patches[@]}"; do
       if [ "$status" = 0 ] || [ "$status" = 124 ] || [ -z "$seeds" ]; then
         problem="${problem:+$problem; }missed by $budget seeds (status $status, $cpu s)"
       elif ! timeout 60 "$work/sim_without" --seed="$seeds" >/dev/null 2>&1; then
-        problem="${problem:+$problem; }seed $seeds violates without it, too"
+        problem="${problem:+$problem; }seed $seeds also fails without the patch"
       fi
       sed -n 's/^seed [0-9]* violates after [^:]*: /    /p' "$log" | cut -c1-160
     fi

@@ -1,4 +1,4 @@
-# The Debian packages, and the sources within another project. .ci/package runs run.sh on the preset `package`.
+# Tests the Debian packages, and embedding Tenure in another project. .ci/package runs run.sh on the preset `package`.
 if(TARGET tenure::tenure AND NOT TENURE_SANITIZE)
   add_test(NAME package.debian
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian.sh ${PROJECT_BINARY_DIR})

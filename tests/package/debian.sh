@@ -1,6 +1,6 @@
 #!/bin/bash
-# Makes the Debian packages of a build, unpacks them below an empty directory, and builds and runs a program that
-# knows nothing else of Tenure.
+# Makes the Debian packages of a build and unpacks them into an empty directory. Then builds and runs a program that
+# uses only those packages.
 #
 #   tests/package/debian.sh [BUILD_DIR]        default: build/release
 set -euo pipefail
@@ -10,7 +10,7 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 . "$here/common.sh"
 
-command -v dpkg-deb >/dev/null || { echo "not a Debian: no packages"; exit 0; }
+command -v dpkg-deb >/dev/null || { echo "skipped: dpkg-deb is not installed"; exit 0; }
 (cd "$scratch" && quietly cpack -G DEB --config "$build/CPackConfig.cmake" -B "$scratch/packages")
 for package in "$scratch"/packages/*.deb; do
   echo "$(dpkg-deb -W --showformat='${Package} ${Version}, needs ${Depends}' "$package")"

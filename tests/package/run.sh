@@ -1,7 +1,6 @@
 #!/bin/bash
-# Installs a build into an empty directory, and builds and runs programs that know nothing of Tenure but
-# what was installed: through find_package, once with tenure::tenure alone and once with all parts, and
-# through pkg-config. The program with tenure::tenure alone must not need gRPC.
+# Installs a build into an empty directory. Then builds and runs programs that use only the installed files, through
+# find_package and through pkg-config. A program that links only tenure::tenure must not need gRPC.
 #
 #   tests/package/run.sh [BUILD_DIR]        default: build/release
 set -euo pipefail
@@ -12,7 +11,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 . "$here/common.sh"
 
-# Installed, then moved: nothing in it may remember where it was built or first installed.
+# The installed tree is moved, to check that it depends on neither the build directory nor the install prefix.
 quietly cmake --install "$build" --prefix "$scratch/first"
 mkdir "$scratch/else where"
 mv "$scratch/first" "$scratch/else where/tenure"
@@ -37,7 +36,7 @@ consume() {  # name, extra cmake arguments...
 }
 
 echo "find_package, tenure::tenure alone"
-# As on a machine that has no gRPC, protobuf or SQLite.
+# Imitates a machine without gRPC, protobuf and SQLite.
 consume core -DCONSUMER_PART=tenure -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON \
   -DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON -DCMAKE_DISABLE_FIND_PACKAGE_SQLite3=ON
 "$scratch/core/core"
@@ -52,13 +51,14 @@ if [ "$sqlite" = ON ]; then
   fi
 fi
 
-echo "find_package, the test kit: the program in docs/testing.md finds its bug, and is mended as told"
+echo "find_package, the test kit: the program in docs/testing.md finds its bug, and passes with the fix shown there"
 mkdir "$scratch/page"
 code() { awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } /^```/ { on = 0 } on' "$here/../../docs/testing.md"; }
 code cpp >"$scratch/page/page.cc"
 consume testing -DCONSUMER_PART=testing "-DCONSUMER_PAGE=$scratch/page/page.cc"
 if "$scratch/testing/page" >"$scratch/log"; then fail "the bug in docs/testing.md is not found"; fi
-grep -q 'was charged 2 times' "$scratch/log" || { cat "$scratch/log"; fail "the page finds something else"; }
+grep -q 'was charged 2 times' "$scratch/log" ||
+  { cat "$scratch/log"; fail "the program in docs/testing.md fails for another reason"; }
 { printf -- '--- a\n+++ b\n@@ -1,3 +1,4 @@\n'; code diff; } >"$scratch/page/mend"
 quietly patch "$scratch/page/page.cc" "$scratch/page/mend"
 quietly cmake --build "$scratch/testing"
@@ -69,15 +69,16 @@ if [ "$grpc" = ON ]; then
   consume all -DCONSUMER_PART=all
   "$scratch/all/everything"
   if (no_grpc "$scratch/all/everything") >/dev/null; then
-    fail "the check for gRPC sees none in a program that has it"
+    fail "no_grpc accepts a program that links gRPC"
   fi
-  # Asked for by name, a part whose dependency is missing is refused, in words.
+  # Requesting a part whose dependency is missing must fail with a message that names the dependency.
   if cmake -S "$here/consumer" -B "$scratch/refused" -G Ninja "-DCMAKE_PREFIX_PATH=$prefix" \
       "-DCMAKE_CXX_COMPILER=$compiler" -DCONSUMER_PART=all -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON \
       >"$scratch/log" 2>&1; then
     fail "component all was found without gRPC"
   fi
-  grep -q "gRPC, not found" <(tr -s ' \n' '  ' <"$scratch/log") || { cat "$scratch/log"; fail "the refusal does not name gRPC"; }
+  grep -q "gRPC, not found" <(tr -s ' \n' '  ' <"$scratch/log") ||
+    { cat "$scratch/log"; fail "the error does not name gRPC"; }
 fi
 
 echo "pkg-config"

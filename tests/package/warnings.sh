@@ -1,6 +1,6 @@
 #!/bin/bash
-# Public headers, and calls as the documentation writes them, compile without a warning for those who turn on many:
-# with both compilers and both standards.
+# Checks that the public headers, and calls in the style of the documentation, compile under strict warning flags. Uses
+# GCC and Clang, each with C++20 and C++23.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 scratch=$(mktemp -d)
@@ -11,7 +11,7 @@ trap 'rm -rf "$scratch"' EXIT
 } >"$scratch/all.cc"
 failed=0
 for compiler in g++ clang++; do
-  command -v "$compiler" >/dev/null || { echo "no $compiler"; continue; }
+  command -v "$compiler" >/dev/null || { echo "skipped: $compiler is not installed"; continue; }
   for standard in c++20 c++2b; do
     "$compiler" -std=$standard -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -Iinclude \
       "$scratch/all.cc" || failed=1

@@ -1,4 +1,4 @@
-# Real clusters of real processes, seen from outside.
+# Black-box tests of clusters of real processes.
 if(NOT TARGET tenure_program OR NOT TARGET count_under_lock_program)
   return()
 endif()
@@ -17,28 +17,31 @@ tenure_program(journaling_client
   DEPS tenure::all gRPC::grpc++ absl::synchronization)
 
 tenure_test(process_test
-  SOURCES certificates_test.cc clients_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc history_test.cc lock_test.cc
-    member_test.cc once_test.cc released_test.cc restart_test.cc rolling_restart_test.cc serve_test.cc status_test.cc
-    start_options_test.cc strangers_test.cc tls_test.cc
+  SOURCES certificates_test.cc clients_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc
+    history_test.cc lock_test.cc member_test.cc once_test.cc released_test.cc restart_test.cc rolling_restart_test.cc
+    serve_test.cc status_test.cc start_options_test.cc strangers_test.cc tls_test.cc
   DEPS process_harness tenure_checker tenure_transport_grpc tenure::all
   LABEL process TIMEOUT 120 USES_TREE
-  SLOW SlowLinkTest.* HistoryTest.* ReleasedTest.* CrowdTest.* RollingRestartTest.LastMemberWaitsUntilTimeoutOrSecondSignal LockTest.LockDelayFollowsLossThatClientDetectedFirst
+  SLOW SlowLinkTest.* HistoryTest.* ReleasedTest.* CrowdTest.*
+    RollingRestartTest.LastMemberWaitsUntilTimeoutOrSecondSignal LockTest.LockDelayFollowsLossThatClientDetectedFirst
     ClusterTest.L1_PausedLeaderRevokesNoLockWhenItResumes MemberCommandTest.ImpossibleChangesGiveOneLineError
-    RestartTest.T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire StrangersTest.X2_GarbageAndEndlessFramesAreDroppedWithBoundedMemory
-    BadCertificateTest.* TlsTest.ReplacingAllCertificatesLosesNoLock TlsTest.UnusableFiles*
+    RestartTest.T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire
+    StrangersTest.X2_GarbageAndEndlessFramesAreDroppedWithBoundedMemory BadCertificateTest.*
+    TlsTest.ReplacingAllCertificatesLosesNoLock TlsTest.UnusableFiles*
     TlsTest.AtFirstStartBothMembersReportCertificateOfForeignCluster* OnceTest.OutputIsPrintedEvenIfClusterIsGone*)
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 
 if(TARGET nghttp2::nghttp2)
-  # Many connections on one thread.
+  # Opens many connections from one thread.
   tenure_program(flood SOURCES flood.cc DEPS tenure_transport_grpc tenure_machine)
-  # By itself, because it leaves little of the processors to others.
-  tenure_test(flood_test SOURCES flood_test.cc DEPS process_harness tenure::all LABEL process TIMEOUT 240 USES_TREE RUN_SERIAL
+  # Runs alone, because it uses nearly all processor time.
+  tenure_test(flood_test SOURCES flood_test.cc
+    DEPS process_harness tenure::all LABEL process TIMEOUT 240 USES_TREE RUN_SERIAL
     SLOW FloodTest.*)
   add_dependencies(flood_test flood_program)
 
-  # By itself, because its own process must not use gRPC.
+  # A separate binary, because the test process itself must not use gRPC.
   tenure_test(process_fork_test SOURCES fork_test.cc DEPS process_harness tenure::all gRPC::grpc++ LABEL process)
 endif()

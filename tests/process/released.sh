@@ -1,7 +1,7 @@
 #!/bin/bash
-# Checks this tree against the released commits (docs/compatibility.md). For each commit, it builds the programs that
-# were written for that commit with today's library, and runs some. Then it runs that commit's members, clients and data
-# together with today's.
+# Checks this tree against the released commits (docs/compatibility.md). For each commit, it builds that commit's
+# example programs with the current library, and runs some of them. Then it tests that commit's members, clients and
+# data together with the current ones.
 #
 #   tests/process/released.sh [COMMIT...]     all released commits, unless others are named
 set -euo pipefail
@@ -20,7 +20,7 @@ tests/build.sh release all
 quietly cmake --install build/release --prefix "$scratch/today"
 PKG_CONFIG_PATH=$(dirname "$(find "$scratch/today" -name tenure-all.pc)")
 export PKG_CONFIG_PATH
-# With these, ccache finds what an earlier run compiled in another directory.
+# These settings let ccache reuse objects that an earlier run compiled in another directory.
 export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
 # Clang takes half as long.
 compiler=$(command -v clang++ || echo g++)

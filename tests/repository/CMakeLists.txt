@@ -1,4 +1,4 @@
-# Rules that the compiler cannot check, and that the checks catch what they are for.
+# Checks of rules that the compiler cannot enforce, and tests of those checks.
 foreach(check IN ITEMS check_layers check_mutants check_pitfalls check_schema)
   add_test(NAME repository.${check}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${check}.sh ${PROJECT_SOURCE_DIR})

@@ -1,12 +1,12 @@
 #!/bin/bash
-# check_layers.sh catches what it is for: each line below must be found, or, with `ok`, let pass.
+# Tests check_layers.sh. It must report each `breach` line below, and accept each `ok` line.
 set -uo pipefail
 check=$(cd "$(dirname "$0")" && pwd)/check_layers.sh
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 failures=0
 
-# Each text stands in a file of its own, all in one tree.
+# Writes each text into its own file. All files are in one tree.
 wanted=() planted=() texts=()
 plant() {  # breach|ok, file, text
   local file=${2%.*}_${#planted[@]}.${2##*.}
@@ -62,7 +62,7 @@ plant breach tests/a/a.sh 'start; sleep 1'
 plant ok tests/a/a.sh 'start  # do not sleep 1'
 
 if "$check" "$scratch/tree" >"$scratch/out" 2>&1; then
-  echo "it ends with 0 although there are breaches"
+  echo "check_layers.sh exits with 0 despite violations"
   failures=1
 fi
 for i in "${!planted[@]}"; do

@@ -1,12 +1,12 @@
 #!/bin/bash
-# Every planted bug of tests/mutants still applies to the code: what runs them takes a few at a time.
+# Checks that every patch in tests/mutants still applies. CI runs only a few mutants at a time, so it would notice late.
 #
 #   tests/repository/check_mutants.sh [TREE]
 set -uo pipefail
 tree=$(cd "${1:-$(dirname "$0")/../..}" && pwd) || exit 1
 failed=0
 for patch in "$tree"/tests/mutants/*.patch; do
-  # As tests/mutants/run.sh does it, changing nothing.
+  # A dry run of the command in tests/mutants/run.sh.
   if ! said=$(cd "$tree" && patch -p1 --fuzz=0 --dry-run --force <"$patch" 2>&1); then
     echo "${patch#"$tree"/} does not apply:"
     sed 's/^/    /' <<<"$said"

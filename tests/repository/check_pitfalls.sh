@@ -1,11 +1,13 @@
 #!/bin/bash
-# tests/pitfalls.md names the tests that there are: fails if one that it names does not exist, if one that
-# is named after a line is missing there, or if a line has neither a test nor a word on what will bring it.
+# Checks the table in tests/pitfalls.md against the tests. Fails if:
+# - a row lists a test that does not exist,
+# - a test is named after a pitfall, but is missing from that pitfall's row, or
+# - a row has neither a test nor a note "not touched yet: <reason>".
 #
 #   tests/repository/check_pitfalls.sh [--fix] [ROOT]      --fix writes the tests into the page
 #
-# A test is named after the lines that its name begins with: L10_ARetry..., T9NoTwo..., L2T6ADead..., a
-# suite PitfallC14, a scenario c14_....txt.
+# A test is named after a pitfall if its name begins with the pitfall's id: L10_Retry..., T9Members..., L2T6Dead... (two
+# pitfalls), the suite PitfallC14, or the scenario c14_....txt.
 set -uo pipefail
 fix=
 [ "${1:-}" != --fix ] || { fix=1; shift; }
@@ -17,8 +19,7 @@ page=tests/pitfalls.md
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# Every test that there is: "Suite.Name" or "scenario.txt", one a line. A macro's names may be on the next
-# line.
+# Lists all tests, one per line, as "Suite.Name" or "scenario.txt". A TEST macro may span two lines.
 {
   find tests -name '*.cc' -print0 | sort -z | xargs -0 -r cat | tr '\n' ' ' |
     grep -oE '(^| )TEST(_F|_P|_SANITIZED)?\( *[A-Za-z0-9_]+, *[A-Za-z0-9_]+\)' |
@@ -26,7 +27,7 @@ trap 'rm -rf "$scratch"' EXIT
   find tests -path '*/scenarios/*.txt' | sed 's|.*/||'
 } | sort -u >"$scratch/tests"
 
-# "LINE test", for those that are named after a line.
+# Lists "PITFALL test" for each test that is named after a pitfall.
 awk '
   function of(prefix,   n, i, parts) {
     gsub(/_/, "", prefix)
@@ -52,10 +53,10 @@ awk -v fix="$fix" -v out="$scratch/page" '
     line = substr(cell[1], 3)
     tests = cell[columns]
     sub(/ \|$/, "", tests)
-    if (columns != 4) complain(line ": want four columns")
-    if (line in seen) complain(line " stands here twice")
+    if (columns != 4) complain(line ": expected four columns")
+    if (line in seen) complain(line " is listed twice")
     seen[line] = 1
-    # What is written there, and exists; then what the sources have besides.
+    # Keeps the listed tests that exist. Then appends the missing tests that are named after this pitfall.
     split("", listed)
     cells = ""
     rest = tests
@@ -77,26 +78,26 @@ awk -v fix="$fix" -v out="$scratch/page" '
       if (!fix) complain(line " does not name " names[i])
     }
     if (cells == "") {
-      if (tests !~ /^not touched yet: .../) complain(line " has no test, and nothing says what will bring one")
+      if (tests !~ /^not touched yet: .../) complain(line " has no test, and no note \"not touched yet: <reason>\"")
       cells = tests
     } else if (tests ~ /not touched yet/ && !fix) {
-      complain(line " is touched: it has tests")
+      complain(line " has tests; remove \"not touched yet\"")
     }
     print cell[1] " | " cell[2] " | " cell[3] " | " cells " |" >out
     next
   }
   { print >out }
   END {
-    for (line in wanted) if (!(line in seen)) { print "tests/pitfalls.md: has no line " line ", after which tests are named:" wanted[line]; bad = 1 }
+    for (line in wanted) if (!(line in seen)) { print "tests/pitfalls.md: has no row " line ", but these tests are named after it:" wanted[line]; bad = 1 }
     for (i = split("C27 L22 T17 E5 I6 X6", last, " "); i > 0; --i)
       for (n = substr(last[i], 2); n > 0; --n)
-        if (!((substr(last[i], 1, 1) n) in seen)) { print "tests/pitfalls.md: line " substr(last[i], 1, 1) n " is gone"; bad = 1 }
+        if (!((substr(last[i], 1, 1) n) in seen)) { print "tests/pitfalls.md: row " substr(last[i], 1, 1) n " is missing"; bad = 1 }
     exit bad
   }' "$scratch/tests" "$scratch/named" "$page"
 status=$?
 if [ -n "$fix" ]; then
   cat "$scratch/page" >"$page"
 elif [ "$status" != 0 ]; then
-  echo "tests/repository/check_pitfalls.sh --fix writes the tests into the page"
+  echo "Run tests/repository/check_pitfalls.sh --fix to update the lists of tests"
 fi
 exit "$status"

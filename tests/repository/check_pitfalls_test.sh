@@ -1,12 +1,12 @@
 #!/bin/bash
-# check_pitfalls.sh catches what it is for, and --fix mends what can be mended.
+# Tests that check_pitfalls.sh reports each kind of error, and that --fix repairs the lists of tests.
 set -uo pipefail
 check=$(cd "$(dirname "$0")" && pwd)/check_pitfalls.sh
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 failures=0
 
-# A page with all lines, in a tree with two tests and a scenario; the row of T9 and the tests may be others.
+# Creates a tree with a complete pitfalls.md, one scenario and one test file.
 tree() {  # tests of T9 on the page, text of a test file
   rm -rf "$scratch/tree"
   mkdir -p "$scratch/tree/tests/raft/scenarios"
@@ -21,7 +21,7 @@ tree() {  # tests of T9 on the page, text of a test file
   touch "$scratch/tree/tests/raft/scenarios/c1_counting.txt"
   printf '%b\n' "$2" >"$scratch/tree/tests/a_test.cc"
 }
-want() {  # breach|ok, of what
+want() {  # breach|ok, description
   if "$check" "$scratch/tree" >"$scratch/out" 2>&1; then verdict=ok; else verdict=breach; fi
   if [ "$verdict" != "$1" ]; then
     echo "want $1, got $verdict: $2"
@@ -29,7 +29,7 @@ want() {  # breach|ok, of what
     failures=$((failures + 1))
   fi
 }
-plant() { tree "$2" "$3"; want "$1" "$2: $3"; }  # breach|ok, as above
+plant() { tree "$2" "$3"; want "$1" "$2: $3"; }  # breach|ok, then the arguments of tree()
 
 plant ok '`S.T9_Agree`' 'TEST(S, T9_Agree) {'
 plant ok '`S.T9Agree`' 'TEST_F(S, T9Agree) {'
@@ -47,14 +47,14 @@ plant breach '`S.T9_Agree`, not touched yet: more' 'TEST(S, T9_Agree) {'
 plant breach '`S.T9_Agree`' 'TEST(S, T9_Agree) {\nTEST(S, T99_NoSuchLine) {'
 tree '`S.T9_Agree`' 'TEST(S, T9_Agree) {'
 rm "$scratch/tree/tests/raft/scenarios/c1_counting.txt"
-want breach "a scenario that is gone"
+want breach "a deleted scenario"
 tree '`S.T9_Agree`' 'TEST(S, T9_Agree) {'
 sed -i '/^| E3 /d' "$scratch/tree/tests/pitfalls.md"
-want breach "a line that is gone"
+want breach "a deleted row"
 
 tree '`S.T9_Gone`, `S.Other`' 'TEST(S, T9_Agree) {\nTEST(S, Other) {\nTEST(S, X2L1_Both) {'
 "$check" --fix "$scratch/tree"
-want ok "what --fix wrote"
+want ok "the page after --fix"
 for row in '| T9 | what | where | `S.Other`, `S.T9_Agree` |' '| L1 | what | where | `S.X2L1_Both` |'; do
   grep -qxF "$row" "$scratch/tree/tests/pitfalls.md" || {
     echo "--fix did not write: $row"

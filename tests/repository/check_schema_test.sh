@@ -1,11 +1,11 @@
 #!/bin/bash
-# check_schema.sh notices a field that is no longer what it was, and lets new ones pass.
+# Tests that check_schema.sh reports a changed or removed field, and accepts a new field.
 set -uo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 failures=0
-want() {  # breach|ok, what sed does to the schema
+want() {  # breach|ok, sed script that edits the schema
   rm -rf "$scratch/src"
   mkdir -p "$scratch/src/proto"
   cp -r "$here/../../src/proto/tenure" "$scratch/src/proto"

@@ -1,6 +1,6 @@
-# Reads ctest's JUnit report: names each test that failed, with its time, and quotes of its output what
-# tells why; the last lines of it, if nothing does. The last line has the numbers of those that passed,
-# failed and were skipped. A process that ran several of GoogleTest's cases counts for as many.
+# Summarises ctest's JUnit report. Prints each failed test with its time and the output lines that show the failure. If
+# there are no such lines, prints the last ten lines of the output. The last line has the numbers of passed, failed and
+# skipped tests. If a process ran several GoogleTest cases, each case is counted.
 /<testcase / {
   bad = /status="fail"/
   skips = /status="(notrun|disabled|skipped)"/

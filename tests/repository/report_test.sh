@@ -1,6 +1,6 @@
 #!/bin/bash
-# A failed test is named with what tells why, as ctest 3.25 reports it; one that passed is not. The cases of a
-# process that ran several are counted.
+# Tests report.awk on a report in the format of ctest 3.25. It must list only failed tests, with their failure output,
+# and count each case of a process that ran several.
 set -euo pipefail
 cd "$(dirname "$0")"
 report=$(mktemp)
@@ -57,5 +57,5 @@ expect '    says at its end'
 expect '    [  FAILED  ] Suite.Fails (0 ms)'
 [ "$(tail -n 1 <<<"$said")" = "21 4 3" ] || { echo "counted: $(tail -n 1 <<<"$said")"; exit 1; }
 for not in a.Passes a.cc noise; do
-  if grep -qF "$not" <<<"$said"; then echo "not wanted: $not"; echo "$said"; exit 1; fi
+  if grep -qF "$not" <<<"$said"; then echo "unexpected: $not"; echo "$said"; exit 1; fi
 done

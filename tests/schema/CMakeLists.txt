@@ -17,7 +17,7 @@ add_library(tenure_schema STATIC EXCLUDE_FROM_ALL ${sources})
 target_compile_features(tenure_schema PUBLIC cxx_std_20)
 target_compile_options(tenure_schema PRIVATE -w)
 tenure_test_code(tenure_schema)
-# Generated files share names, so each is compiled by itself.
+# The generated files define the same names, so they cannot be compiled as one unit.
 set_target_properties(tenure_schema PROPERTIES UNITY_BUILD OFF)
 target_include_directories(tenure_schema SYSTEM PUBLIC ${out})
 target_link_libraries(tenure_schema PUBLIC protobuf::libprotobuf Threads::Threads)

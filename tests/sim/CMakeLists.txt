@@ -1,14 +1,14 @@
-# The simulator of whole clusters: a library, the program tenure_sim, and a few seeds as tests. It takes long to build, so
-# `tests/run.sh` leaves it to --all.
+# The cluster simulator: a library, the program tenure_sim, and a few seeds as tests. It takes long to build, so
+# `tests/run.sh` builds it only with --all or --area sim.
 file(GLOB invariants CONFIGURE_DEPENDS invariants/*.cc)
-# A disk that is bytes needs SQLite. Without it no seed has one.
+# The byte-level disk needs SQLite. Without SQLite, no seed uses that disk.
 if(TENURE_BUILD_SQLITE)
   set(byte_disk byte_disk.cc)
 else()
   set(byte_disk no_byte_disk.cc)
 endif()
-add_library(tenure_sim_kit STATIC ${byte_disk} clients.cc facts.cc faults.cc member.cc members.cc operator.cc others.cc plan.cc
-  process.cc process_operations.cc recoveries.cc rough_start.cc run.cc scene.cc stranger.cc ${invariants})
+add_library(tenure_sim_kit STATIC ${byte_disk} clients.cc facts.cc faults.cc member.cc members.cc operator.cc others.cc
+  plan.cc process.cc process_operations.cc recoveries.cc rough_start.cc run.cc scene.cc stranger.cc ${invariants})
 target_include_directories(tenure_sim_kit PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_sim_kit
   PUBLIC tenure_backends tenure_machine tenure_member tenure_raft tenure_testing tenure_checker
@@ -18,7 +18,7 @@ if(TENURE_BUILD_SQLITE)
 endif()
 set_target_properties(tenure_sim_kit PROPERTIES CXX_EXTENSIONS OFF
   ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
-# With a sanitizer few seeds run, so optimising would take longer than it saves.
+# Sanitizer builds run few seeds, so optimising would cost more time than it saves.
 if(TENURE_SANITIZE)
   tenure_test_code(tenure_sim_kit)
 endif()
@@ -33,7 +33,8 @@ if(TARGET CLI11::CLI11)
     add_test(NAME tenure_sim.has_same_trace_in_another_process COMMAND sh -c [[
       hashes() { for seed in 1 2 6 8; do "$1" --seed=$seed | grep '^trace hash' || exit; done; }
       first=$(hashes "$1") && test "$first" = "$(hashes "$1")"]] sh $<TARGET_FILE:tenure_sim>)
-    set_tests_properties(tenure_sim.asks_which_seeds tenure_sim.has_same_trace_in_another_process PROPERTIES LABELS apart)
+    set_tests_properties(tenure_sim.asks_which_seeds tenure_sim.has_same_trace_in_another_process PROPERTIES
+      LABELS apart)
   endif()
   set_target_properties(tenure_sim PROPERTIES EXCLUDE_FROM_ALL ON)
   add_dependencies(apart tenure_sim)

@@ -1,5 +1,5 @@
-# The stress test of the public API: the program tenure_stress, and a brief run on each target. `tests/run.sh` leaves it
-# to --all and --unit.
+# The stress test of the public API: the program tenure_stress, and a short run on each target. `tests/run.sh` runs it
+# only with --all, --unit or --area stress.
 if(NOT TARGET process_harness OR NOT TENURE_BUILD_SQLITE)
   return()
 endif()
@@ -11,8 +11,9 @@ _tenure_executable(tenure_stress TEST
     members_target.cc memory_target.cc operation_actions.cc processes_target.cc round.cc
   DEPS process_harness tenure::all absl::failure_signal_handler absl::flags absl::flags_parse absl::symbolize)
 if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # With this check, Clang 14 cannot compile an inline coroutine: "Cannot represent a difference across sections".
-  # A library's options come after the target's own, and this one must follow -fsanitize.
+  # With -fsanitize=function, Clang 14 cannot compile an inline coroutine: "Cannot represent a difference across
+  # sections". The option below must follow -fsanitize. So it is set on a library, whose options come after the target's
+  # own.
   add_library(tenure_stress_options INTERFACE)
   target_compile_options(tenure_stress_options INTERFACE -fno-sanitize=function)
   target_link_libraries(tenure_stress PRIVATE tenure_stress_options)
@@ -24,6 +25,6 @@ add_dependencies(unit_tests tenure_stress)
 
 foreach(target IN ITEMS memory members processes)
   add_test(NAME tenure_stress.${target} COMMAND tenure_stress --target=${target} --seed=1 --seconds=3)
-  # Its threads would starve the tests beside it.
+  # Runs alone, because its threads would starve other tests.
   set_tests_properties(tenure_stress.${target} PROPERTIES LABELS unit_apart TIMEOUT 400 RUN_SERIAL ON)
 endforeach()

@@ -1,5 +1,6 @@
 tenure_test(transport_test SOURCES wire_test.cc DEPS tenure_transport tenure_schema
-  SLOW GrpcTlsClient.OpenConnections* GrpcHandshakes.ProgressingHandshakeOutlastsTheTimeoutButIsClosedLater* GrpcDurations.*Idle*)
+  SLOW GrpcTlsClient.OpenConnections* GrpcHandshakes.ProgressingHandshakeOutlastsTheTimeoutButIsClosedLater*
+    GrpcDurations.*Idle*)
 if(TENURE_BUILD_GRPC AND TARGET nghttp2::nghttp2)
   target_sources(transport_test PRIVATE tls/certificates.cc grpc/client_test.cc net/exposure_test.cc
     grpc/durations_test.cc grpc/forked/fork_test.cc grpc/grpc_loop_test.cc net/names_test.cc

@@ -1,5 +1,5 @@
 set(log)
-if(TARGET absl::log_globals)  # gRPC logs through it, from 1.65 on
+if(TARGET absl::log_globals)  # gRPC 1.65 and later log through Abseil
   set(log absl::log_globals)
 endif()
 if(TARGET nghttp2::nghttp2)
@@ -10,10 +10,11 @@ else()
   set(http2)
 endif()
 tenure_layer(transport_grpc PART grpc
-  SOURCES ../net/acceptor.cc admission.cc ../tls/bearer_token.cc ../tls/certificate.cc client_link.cc client_stream.cc ../net/first_bytes.cc
-    fork.cc frame_queue.cc grpc_threads.cc ../net/handshake_queue.cc grpc_loop.cc new_transport.cc pacing.cc peer_link.cc
-    ../net/peer_name.cc ../tls/pem.cc process.cc ../net/resolver.cc server_stream.cc ../tls/tls.cc ../tls/tls13_only.cc ../tls/tls_dial.cc ../tls/tls_files.cc
-    ../tls/tls_listener.cc ../tls/tls_watch.cc grpc_transport.cc transport_options.cc ../tls/trust.cc ${link_after_fork} ${link_after_fork}
+  SOURCES ../net/acceptor.cc admission.cc ../tls/bearer_token.cc ../tls/certificate.cc client_link.cc client_stream.cc
+    ../net/first_bytes.cc fork.cc frame_queue.cc grpc_threads.cc ../net/handshake_queue.cc grpc_loop.cc new_transport.cc
+    pacing.cc peer_link.cc ../net/peer_name.cc ../tls/pem.cc process.cc ../net/resolver.cc server_stream.cc
+    ../tls/tls.cc ../tls/tls13_only.cc ../tls/tls_dial.cc ../tls/tls_files.cc ../tls/tls_listener.cc ../tls/tls_watch.cc
+    grpc_transport.cc transport_options.cc ../tls/trust.cc ${link_after_fork}
   DEPS tenure_transport tenure_loop tenure_base gRPC::grpc++ absl::strings ${log} ${http2} OpenSSL::Crypto
     OpenSSL::SSL Threads::Threads)
 if(TENURE_PACING_SWITCHES)

@@ -1,6 +1,6 @@
 #!/bin/bash
-# A new attribute of a lock is named in three places, and a new command in four: adds one in a copy of the
-# sources, and sees that it works.
+# Checks that the state machine is easy to extend: a new lock attribute needs changes in at most three places, and a new
+# command in at most four. Applies such a change to a copy of the sources, and checks that it works.
 #
 #   tests/machine/growth/run.sh attribute|command [COMPILER]
 set -euo pipefail
@@ -15,12 +15,13 @@ cp -r "$root/include" "$copy"
 cp -r "$root/src/machine" "$root/src/base" "$root/src/codec" "$root/src/proto" "$copy/src"
 patch -d "$copy" -p1 --fuzz=3 --force --quiet <"$here/$what.patch"
 
-# A class and its functions are one place, and so are all published messages.
+# A header and its .cc file count as one place. So do all files in src/proto.
 places=$(sed -n 's|^+++ b/\([^.]*\).*|\1|p' "$here/$what.patch" | sed 's|^src/proto/.*|src/proto|' | sort -u)
 echo "$places"
-[ "$(wc -l <<<"$places")" -le "${most[$what]}" ] || { echo "these are too many places"; exit 1; }
+[ "$(wc -l <<<"$places")" -le "${most[$what]}" ] ||
+  { echo "the patch changes more than ${most[$what]} places"; exit 1; }
 
-# An attribute only has to come through the codec.
+# For an attribute, only the codec is compiled and checked.
 declare -A files=([attribute]=codec [command]='*')
 # shellcheck disable=SC2086  # a pattern
 printf '#include "%s"\n' "$copy"/src/machine/${files[$what]}.cc "$copy"/src/base/*.cc "$here/${what}_check.cc" \

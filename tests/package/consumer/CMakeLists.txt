@@ -1,4 +1,4 @@
-# A user's project: it knows the installed package and nothing else.
+# A user's project that uses only the installed package.
 cmake_minimum_required(VERSION 3.22)
 project(tenure_consumer LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 20)
@@ -21,7 +21,7 @@ elseif(CONSUMER_PART STREQUAL "testing")
 else()
   find_package(tenure 0.1 CONFIG REQUIRED COMPONENTS grpc all)
   if(NOT TARGET tenure::grpc)
-    message(FATAL_ERROR "component grpc was found and defined no target")
+    message(FATAL_ERROR "component grpc was found, but tenure::grpc is not defined")
   endif()
   add_executable(everything all.cc)
   target_link_libraries(everything PRIVATE tenure::all)

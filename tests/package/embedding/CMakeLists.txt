@@ -1,11 +1,11 @@
-# A user's project that has Tenure's sources within it.
+# A user's project that embeds Tenure's sources.
 cmake_minimum_required(VERSION 3.22)
 project(tenure_embedding LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(TENURE_SOURCE "" CACHE PATH "Where Tenure's sources are")
 
-# A gRPC that this build makes, as gRPC's sources do within another project: their target is grpc++.
+# Imitates a project that also embeds gRPC's sources. The target is then named grpc++.
 option(EMBEDDING_MAKES_GRPC "Define grpc++, from the installed libraries" OFF)
 if(EMBEDDING_MAKES_GRPC)
   find_package(PkgConfig REQUIRED)
@@ -18,7 +18,7 @@ include(FetchContent)
 FetchContent_Declare(tenure SOURCE_DIR ${TENURE_SOURCE})
 FetchContent_MakeAvailable(tenure)
 
-# `all` has only programs that link tenure::tenure.
+# The default target has only programs that link tenure::tenure.
 add_executable(core ../consumer/core.cc)
 target_link_libraries(core PRIVATE tenure::tenure)
 if(TARGET tenure::grpc)
