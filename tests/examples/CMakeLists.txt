@@ -4,8 +4,8 @@ if(NOT TARGET tenure_program OR NOT TARGET payments_program)
 endif()
 tenure_test(examples_test SOURCES examples_test.cc services_test.cc
   DEPS process_harness gRPC::grpc++ SQLite::SQLite3 LABEL process TIMEOUT 180 USES_TREE
-  SLOW LocalClusterTest.ReportsThatLockHeld* LocalClusterTest.ReportsViolationsWithoutLock*
-    ExamplesTest.SchedulerRunsEachRoundOnceDespitePausesAndKills PaymentsTest.ChargesOnceWhileReplicasStopAndDie)
+  SLOW LocalClusterTest.ScriptReportsExactCounterAndNoOverlappingHolders* LocalClusterTest.ScriptReportsViolationsAndFailsIfClientsSkipTheLock*
+    ExamplesTest.SchedulerRunsEachRoundOnceDespitePausesAndKills PaymentsTest.DuplicateChargesAreBookedOnceWhileReplicasRestartAndDie)
 add_dependencies(examples_test
   account_program consumer_program count_under_lock_program payments_program scheduler_program shard_worker_program
   tenure_program twenty_lines_program)

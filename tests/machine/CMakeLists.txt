@@ -1,5 +1,5 @@
 tenure_test(machine_test
-  SOURCES allocations.cc backlog_test.cc begin_anew_test.cc bounds_test.cc breaks_test.cc cleanup_test.cc
+  SOURCES allocations.cc backlog_test.cc disaster_recovery_test.cc bounds_test.cc breaks_test.cc cleanup_test.cc
     codec_test.cc crowd_test.cc damage_test.cc deadlocks_test.cc elections_test.cc lock_model.cc
     lock_model_operations.cc lock_model_test.cc locked_operations_test.cc locks_test.cc model.cc model_operations.cc
     model_test.cc operations_test.cc quotas_test.cc rules_test.cc sessions_test.cc sets_test.cc shares_test.cc

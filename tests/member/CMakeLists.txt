@@ -20,5 +20,5 @@ tenure_test(member_test
     membership/versions_test.cc
   DEPS tenure_backends tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4
-  SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomRunsNeverSplitAndAlwaysEnd
+  SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
     AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp)

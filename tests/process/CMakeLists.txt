@@ -22,13 +22,13 @@ tenure_test(process_test
     serve_test.cc status_test.cc start_options_test.cc strangers_test.cc tls_test.cc
   DEPS process_harness tenure_checker tenure_transport_grpc tenure::all
   LABEL process TIMEOUT 120 USES_TREE
-  SLOW SlowLinkTest.* HistoryTest.* ReleasedTest.* CrowdTest.*
-    RollingRestartTest.LastMemberWaitsUntilTimeoutOrSecondSignal LockTest.LockDelayFollowsLossThatClientDetectedFirst
-    ClusterTest.L1_PausedLeaderRevokesNoLockWhenItResumes MemberCommandTest.ImpossibleChangesGiveOneLineError
-    RestartTest.T10_L22_NewClusterDelaysGrantsUntilEarlierLeasesExpire
-    StrangersTest.X2_GarbageAndEndlessFramesAreDroppedWithBoundedMemory BadCertificateTest.*
-    TlsTest.ReplacingAllCertificatesLosesNoLock TlsTest.UnusableFiles*
-    TlsTest.AtFirstStartBothMembersReportCertificateOfForeignCluster* OnceTest.OutputIsPrintedEvenIfClusterIsGone*)
+  SLOW SlowLinkTest.* HistoryTest.* ReleasedTest.* OpenFileLimitTest.*
+    RollingRestartTest.LastInMemoryMemberDelaysExitAfterSigtermUntilTimeoutOrSecondSigterm LockTest.LockDelayAppliesAlthoughHolderGaveUpBeforeClusterExpiredItsLease
+    ClusterTest.L1_RaftLeaderPausedLongerThanLeaseRevokesNoLockWhenItResumes MemberCommandTest.InvalidOrTimedOutMembershipChangesGiveOneLineError
+    RestartTest.T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHigherTokens
+    MalformedInputTest.X2_GarbageAndOversizedMessagesCloseTheConnectionAndUseLittleMemory BadCertificateTest.*
+    TlsTest.LockStaysHeldWhileCertificatesAndAuthorityAreReplacedUnderLoad TlsTest.UnusableFiles*
+    TlsTest.NewMembersWithCertificatesOfDifferentDomainsBothReportMismatch* OnceTest.OutputIsPrintedAndStatusIs76IfClusterDiesWhileCommandRuns*)
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)

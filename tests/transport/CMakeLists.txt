@@ -1,5 +1,5 @@
 tenure_test(transport_test SOURCES wire_test.cc DEPS tenure_transport tenure_schema
-  SLOW GrpcTlsClient.OpenConnections* GrpcHandshakes.ProgressingHandshakeOutlastsTheTimeoutButIsClosedLater*
+  SLOW GrpcTlsClient.OpenConnections* GrpcHandshakes.TricklingHandshakeGetsExtraTimeButIsClosedInTheEnd*
     GrpcDurations.*Idle*)
 if(TENURE_BUILD_GRPC AND TARGET nghttp2::nghttp2)
   target_sources(transport_test PRIVATE tls/certificates.cc grpc/client_test.cc net/exposure_test.cc
