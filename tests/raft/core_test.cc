@@ -453,10 +453,11 @@ TEST(CoreTest, LogSizeGrowsWithAppendsAndShrinksWithTruncation) {
   Core core = Make(kA);
   const std::size_t before = core.log_bytes();
   core.Step(At(0), Received{kB, Append(2, 1, 1, {Command(2, 2, 0), Command(3, 2, 0)})});
-  EXPECT_GT(core.log_bytes(), before + 2);
+  const std::size_t with_two = core.log_bytes();
+  EXPECT_GT(with_two, before + 2);
   core.Step(At(0), Received{kC, Append(3, 1, 1, {})});
   core.Step(At(0), Received{kC, Append(3, 1, 1, {Command(2, 3, 0)})});
-  EXPECT_LT(core.log_bytes(), before + 2 * (core.log_bytes() - before));
+  EXPECT_EQ(core.log_bytes() - before, (with_two - before) / 2);
   EXPECT_EQ(core.last_index(), 2u);
 }
 
