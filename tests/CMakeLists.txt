@@ -19,5 +19,4 @@ foreach(area IN LISTS areas)
   endif()
   add_custom_target(area_${area})
   add_subdirectory(${area})
-  set_property(DIRECTORY ${area} PROPERTY LABELS area:${area}:)  # for tests/run.sh --area
 endforeach()

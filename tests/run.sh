@@ -30,7 +30,7 @@ while [ $# -gt 0 ]; do
       [ -e "tests/${2:?--area needs a name}/CMakeLists.txt" ] || { echo "tests/run.sh: tests/$2 has no tests" >&2; exit 64; }
       areas+=("$2")
       targets=("${areas[@]/#/area_}")
-      chosen=(-L "^area:($(IFS='|'; echo "${areas[*]}")):" -LE 'slow$')
+      chosen=(-LE 'slow$')
       shift ;;
     --help|-h) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --) shift; break ;;
@@ -89,9 +89,16 @@ if [[ $preset = [at]san ]] && setarch "$(uname -m)" -R true 2>/dev/null; then
   launcher=(setarch "$(uname -m)" -R)
 fi
 
+tests=$root/build/$preset
+if [ ${#areas[@]} -gt 0 ]; then
+  mkdir -p "$tests/chosen"
+  printf 'subdirs("../tests/%s")\n' "${areas[@]}" >"$tests/chosen/CTestTestfile.cmake"
+  tests=$tests/chosen
+fi
+
 : >"$junit"
 [[ $preset = [at]san ]] && jobs=4
-env "$mark" ${launcher[@]+"${launcher[@]}"} ctest --test-dir "$root/build/$preset" \
+env "$mark" ${launcher[@]+"${launcher[@]}"} ctest --test-dir "$tests" \
   --parallel "${TENURE_TEST_JOBS:-$jobs}" --timeout 120 --output-on-failure --progress \
   --no-tests=error --output-junit "$junit" --test-output-size-passed 1000000 ${chosen[@]+"${chosen[@]}"} "$@" </dev/null &
 ctest_pid=$!

@@ -84,7 +84,7 @@ top_down member actor membership access replies bootstrap
 top_down cli commands supervisor io flags
 top_down transport grpc tls net
 
-optional='tenure/(grpc|sqlite|etcd|testing)/'
+optional='tenure/(grpc|sqlite|testing)/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
@@ -97,7 +97,7 @@ files src/member src/loop |
 files include/tenure | grep -v '^include/tenure/grpc/' |
   ban_include "a public header must not include gRPC or protobuf" "grpc|google/protobuf|tenure/v1/"
 files include/tenure/grpc | ban_include "the schema is internal" "tenure/v1/"
-files include/tenure | grep -vE '^include/tenure/(grpc|sqlite|etcd|testing)/' |
+files include/tenure | grep -vE '^include/tenure/(grpc|sqlite|testing)/' |
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 files include/tenure | ban_include "a public header may include only installed headers" \
