@@ -1,5 +1,7 @@
 // tenure_bench_peers: measures threads that lock and unlock in Tenure, Redis or etcd. One cycle is
 // a Lock and an Unlock.
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <atomic>
 #include <barrier>
@@ -30,6 +32,7 @@ int Main(int argc, char** argv) {
   bool contended = false;
   double seconds = 1;
   double warmup = 0.5;
+  std::int64_t begin_ns = 0;
   app.add_option("--system", system, "The system to measure")
       ->required()
       ->check(CLI::IsMember(systems));
@@ -38,12 +41,15 @@ int Main(int argc, char** argv) {
   app.add_flag("--contended", contended, "All threads want the same lock");
   app.add_option("--seconds", seconds, "How long to measure");
   app.add_option("--warmup", warmup, "Seconds of warm-up before measuring");
+  app.add_option("--begin-ns", begin_ns,
+                 "Warm up until this time of the monotonic clock instead, as other processes do");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 64;
   }
 
+  const std::string prefix = "bench/" + std::to_string(getpid()) + "/";
   const LockerFactory new_locker = systems.at(system)(addresses);
   std::vector<floor::Histogram> histograms(static_cast<std::size_t>(threads));
   std::atomic<std::uint64_t> all = 0;  // cycles, including those outside the window
@@ -52,13 +58,17 @@ int Main(int argc, char** argv) {
   std::barrier ready(threads, [&]() noexcept {
     using std::chrono::duration;
     begin = Clock::now() + std::chrono::duration_cast<Clock::duration>(duration<double>(warmup));
+    if (begin_ns != 0) {
+      begin = Clock::time_point(std::chrono::nanoseconds(begin_ns));
+      if (begin < Clock::now()) Fail("it was not connected when the measurement began");
+    }
     end = begin + std::chrono::duration_cast<Clock::duration>(duration<double>(seconds));
   });
   std::vector<std::thread> running;
   for (int i = 0; i < threads; ++i) {
     running.emplace_back([&, i] {
       const std::unique_ptr<Locker> locker =
-          new_locker(i, contended ? "bench/one" : "bench/" + std::to_string(i));
+          new_locker(i, contended ? "bench/one" : prefix + std::to_string(i));
       locker->Lock();  // an unmeasured cycle, which waits until the servers are ready
       locker->Unlock();
       ready.arrive_and_wait();

@@ -41,12 +41,14 @@ struct Case {
   std::string title;
   int threads;
   bool contended;
+  int processes = 1;
 };
 
 const std::vector<Case> kCases = {{"1 thread", 1, false},
                                   {"16 threads, a lock each", 16, false},
                                   {"64 threads, a lock each", 64, false},
-                                  {"64 threads, one lock", 64, true}};
+                                  {"64 threads, one lock", 64, true},
+                                  {"32 processes, a lock each", 1, false, 32}};
 constexpr double kWarmup = 0.5;
 
 std::vector<Subject> Subjects(const std::string& bin) {
@@ -66,22 +68,6 @@ std::vector<Subject> Subjects(const std::string& bin) {
   };
 }
 
-Json Measure(const Options& options, const Subject& subject, const System& system,
-             const Case& each) {
-  std::vector<std::string> command = {options.bin + "/tenure_bench_peers",
-                                      "--system=" + subject.client,
-                                      "--addresses=" + system.addresses(),
-                                      "--threads=" + std::to_string(each.threads),
-                                      "--seconds=" + std::to_string(options.seconds),
-                                      "--warmup=" + std::to_string(kWarmup)};
-  if (each.contended) command.emplace_back("--contended");
-  double cpu_seconds = -system.CpuSeconds();
-  Json run = Json::parse(Run(command, std::chrono::seconds(120), &cpu_seconds));
-  cpu_seconds += system.CpuSeconds();
-  run["cpu_us_per_cycle"] = cpu_seconds * 1e6 / std::max(1.0, run["all_cycles"].get<double>());
-  return run;
-}
-
 // The median of each figure, computed separately.
 Json MedianOf(const Json& runs) {
   Json median;
@@ -91,6 +77,39 @@ Json MedianOf(const Json& runs) {
     median[figure] = Median(std::move(values));
   }
   return median;
+}
+
+Json Measure(const Options& options, const Subject& subject, const System& system,
+             const Case& each) {
+  std::vector<std::string> command = {options.bin + "/tenure_bench_peers",
+                                      "--system=" + subject.client,
+                                      "--addresses=" + system.addresses(),
+                                      "--threads=" + std::to_string(each.threads),
+                                      "--seconds=" + std::to_string(options.seconds),
+                                      "--warmup=" + std::to_string(kWarmup)};
+  if (each.contended) command.emplace_back("--contended");
+  if (each.processes > 1) {
+    // All processes measure the same interval, which begins when even the last one has connected.
+    const auto begin = std::chrono::steady_clock::now() + std::chrono::seconds(4);
+    command.push_back("--begin-ns=" +
+                      std::to_string(std::chrono::nanoseconds(begin.time_since_epoch()).count()));
+  }
+  double cpu_seconds = -system.CpuSeconds();
+  Json processes = Json::array();
+  for (const std::string& output :
+       RunCopies(each.processes, command, std::chrono::seconds(120), &cpu_seconds)) {
+    processes.push_back(Json::parse(output));
+  }
+  cpu_seconds += system.CpuSeconds();
+  // Latencies are the median of the processes, and cycles are their sum.
+  Json run = MedianOf(processes);
+  for (const char* figure : {"cycles_per_second", "all_cycles"}) {
+    double sum = 0;
+    for (const Json& process : processes) sum += process.at(figure).get<double>();
+    run[figure] = sum;
+  }
+  run["cpu_us_per_cycle"] = cpu_seconds * 1e6 / std::max(1.0, run["all_cycles"].get<double>());
+  return run;
 }
 
 // Indexed by subject, case and round.
@@ -174,7 +193,7 @@ int Main(int argc, char** argv) {
                   median["p99_us"].get<double>(), median["p999_us"].get<double>(),
                   median["cpu_us_per_cycle"].get<double>());
       curves[s].title = subjects[s].title;
-      if (!kCases[c].contended && median["cycles_per_second"] > 0) {
+      if (!kCases[c].contended && kCases[c].processes == 1 && median["cycles_per_second"] > 0) {
         curves[s].points.push_back(
             {std::to_string(kCases[c].threads), median["cycles_per_second"], median["p50_us"]});
       }

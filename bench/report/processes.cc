@@ -70,6 +70,38 @@ Child Spawn(const std::vector<std::string>& command, int log = -1) {
   return {pid, ends[0]};
 }
 
+// Returns the output of `child`, which runs `command`, when it has ended.
+std::string Collect(const Child& child, const std::vector<std::string>& command,
+                    std::chrono::seconds limit, double* cpu_seconds) {
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  std::string output;
+  while (true) {
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+    pollfd ready{.fd = child.output, .events = POLLIN, .revents = 0};
+    if (left.count() <= 0 || poll(&ready, 1, static_cast<int>(left.count())) == 0) {
+      kill(child.pid, SIGKILL);
+      waitpid(child.pid, nullptr, 0);
+      Fail(command[0] + " did not end within " + std::to_string(limit.count()) + " s");
+    }
+    char buffer[4096];
+    const ssize_t n = read(child.output, buffer, sizeof buffer);
+    if (n < 0 && errno == EINTR) continue;
+    if (n <= 0) break;
+    output.append(buffer, static_cast<std::size_t>(n));
+  }
+  close(child.output);
+  int status = 0;
+  rusage used{};
+  wait4(child.pid, &status, 0, &used);
+  if (cpu_seconds != nullptr) {
+    for (const timeval& time : {used.ru_utime, used.ru_stime})
+      *cpu_seconds += static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
+  }
+  if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) Fail(command[0] + " failed");
+  return output;
+}
+
 }  // namespace
 
 Server::Server(const std::vector<std::string>& command) {
@@ -126,34 +158,17 @@ double Server::CpuSeconds() const {
 
 std::string Run(const std::vector<std::string>& command, std::chrono::seconds limit,
                 double* cpu_seconds) {
-  const Child child = Spawn(command);
-  const auto deadline = std::chrono::steady_clock::now() + limit;
-  std::string output;
-  while (true) {
-    const auto left =
-        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-    pollfd ready{.fd = child.output, .events = POLLIN, .revents = 0};
-    if (left.count() <= 0 || poll(&ready, 1, static_cast<int>(left.count())) == 0) {
-      kill(child.pid, SIGKILL);
-      waitpid(child.pid, nullptr, 0);
-      Fail(command[0] + " did not end within " + std::to_string(limit.count()) + " s");
-    }
-    char buffer[4096];
-    const ssize_t n = read(child.output, buffer, sizeof buffer);
-    if (n < 0 && errno == EINTR) continue;
-    if (n <= 0) break;
-    output.append(buffer, static_cast<std::size_t>(n));
-  }
-  close(child.output);
-  int status = 0;
-  rusage used{};
-  wait4(child.pid, &status, 0, &used);
-  if (cpu_seconds != nullptr) {
-    for (const timeval& time : {used.ru_utime, used.ru_stime})
-      *cpu_seconds += static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
-  }
-  if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) Fail(command[0] + " failed");
-  return output;
+  return Collect(Spawn(command), command, limit, cpu_seconds);
+}
+
+std::vector<std::string> RunCopies(int copies, const std::vector<std::string>& command,
+                                   std::chrono::seconds limit, double* cpu_seconds) {
+  std::vector<Child> children;
+  for (int i = 0; i < copies; ++i) children.push_back(Spawn(command));
+  std::vector<std::string> outputs;
+  for (const Child& child : children)
+    outputs.push_back(Collect(child, command, limit, cpu_seconds));
+  return outputs;
 }
 
 int FreePort() {

@@ -38,6 +38,9 @@ class Server {
 // an error, and exits.
 std::string Run(const std::vector<std::string>& command, std::chrono::seconds limit,
                 double* cpu_seconds = nullptr);
+// The same for several copies of the program at once. Each output must fit into a pipe.
+std::vector<std::string> RunCopies(int copies, const std::vector<std::string>& command,
+                                   std::chrono::seconds limit, double* cpu_seconds);
 
 // A loopback port that was free a moment ago, below the range of ephemeral ports.
 int FreePort();
