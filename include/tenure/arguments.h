@@ -14,7 +14,7 @@
 namespace tenure {
 
 // An absl::string_view that also converts from std::string_view. In some builds of Abseil the two
-// are different types. It must not outlive the text.
+// are different types. A TextArg must not outlive the text.
 class TextArg : public absl::string_view {
  public:
   constexpr TextArg() = default;

@@ -140,10 +140,11 @@ class [[nodiscard]] Awaitable {
 
  private:
   using CancellationPtr = std::shared_ptr<client_internal::Cancellation>;
-  // Makes the call. The callback keeps the Cancellation alive.
+  // Starts the wrapped call. The callback of that call keeps the Cancellation alive.
   using Launch = absl::AnyInvocable<void(const CancellationPtr&, Done) &&>;
 
-  // Shared with the callback, so that it can outlive the coroutine.
+  // The call's result and the waiting coroutine. The Awaitable shares this object with the call's
+  // callback, which can run after the coroutine was destroyed.
   struct Answer {
     enum class State : std::uint8_t { kStarted, kSuspended, kHere, kAbandoned };
 
@@ -155,7 +156,8 @@ class [[nodiscard]] Awaitable {
         waiting.resume();
       }
     }
-    // False if the answer has already arrived.
+    // Marks the coroutine as suspended. Returns false if the answer has already arrived, so that
+    // the coroutine continues at once.
     bool Suspend() {
       State started = State::kStarted;
       return state.compare_exchange_strong(started, State::kSuspended, std::memory_order_acq_rel);

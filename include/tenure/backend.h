@@ -31,7 +31,7 @@ struct CallOptions {
   // Once this pointer has expired, the caller no longer wants the answer, and the backend stops
   // resending. Ignored if it is empty at the call.
   std::weak_ptr<const void> wanted = {};
-  // Whether Backend::Settle waits for the answer.
+  // If true, Backend::Settle waits until this call has been answered.
   bool settles = false;
 };
 
@@ -76,11 +76,11 @@ class Backend {
   virtual void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) = 0;
   virtual void Unlisten(SessionId session) = 0;
 
-  // The known reason why the cluster does not answer. OK while it answers. Call it on the Loop
-  // only.
+  // The reason why the cluster does not answer, if the backend knows one. OK while the cluster
+  // answers. Call this method on the Loop only.
   virtual absl::Status Trouble() { return absl::OkStatus(); }
 
-  // Time and timers for the handles. Virtual in a simulation.
+  // The Loop from which the handles get their time and timers. Its time is virtual in a simulation.
   virtual Loop& loop() = 0;
 
   // Waits for the calls with CallOptions::settles. Then waits until the callbacks that are now

@@ -30,7 +30,7 @@ inline constexpr std::uint32_t kNewestMachineVersion = 3;
 // Opens a session. A retry has the same instance key and gets the same session.
 struct OpenSession {
   std::int64_t ttl_ns = 0;  // requested; the reply has the TTL that was granted
-  std::string label;        // for people: "host:pid"
+  std::string label;        // shown to people who inspect the session, such as "host:pid"
   // The client whose quota the session uses. The leader sets this field, and ignores the sender's
   // value. Empty: no client's quota.
   std::string client = {};
@@ -96,7 +96,7 @@ struct LockRequest {
   std::int64_t delay_ns = 0;
   std::uint64_t permits = 0;
   LockMode mode = LockMode::kExclusive;
-  std::uint8_t priority = 0;  // of a Campaign
+  std::uint8_t priority = 0;  // the candidate's priority if the request is a Campaign
 };
 // One lock of an AcquireAll.
 //
@@ -118,10 +118,10 @@ struct LockInSet {
 struct AcquireAll {
   std::vector<LockInSet> locks;
   std::int64_t wait_ns = 0;  // 0: try; kWaitForever: no deadline
-  std::string value;         // this and the rest: as in AcquireLock, for each lock
+  std::string value;         // this and the next two: as in AcquireLock, for each lock
   std::string owner;
   bool detect_deadlock = false;
-  std::int64_t delay_ns = 0;  // for each exclusive lock; kInvalid if there is none
+  std::int64_t delay_ns = 0;  // for each exclusive lock; refused with kInvalid if all are shared
 };
 // Turns an exclusive lock into a shared one with the same token. The answer is LockGranted, even if
 // the lock is already shared. The waiting readers up to the next writer get the lock too. kConflict
@@ -226,12 +226,12 @@ struct Observe {
 struct Begin {
   std::string scope;  // may be empty; without NUL
   std::string key;
-  std::string fingerprint;                         // of the parameters; compared byte by byte
+  std::string fingerprint;  // identifies the operation's parameters; compared byte by byte
   std::int64_t deadline_ns = kWaitForever;         // of the attempt, from its start; never 0
   std::int64_t retention_ns = 86'400'000'000'000;  // of the outcome, or of the recovery point that
                                                    // is left when an attempt ends without one
   std::int64_t wait_ns = 0;
-  std::string lock;   // empty: none
+  std::string lock;   // the lock to take with the attempt; empty: none
   std::string value;  // of the lock, as in AcquireLock
 };
 // Stores the attempt's progress for a session that may take over, and restarts the attempt's
@@ -309,7 +309,7 @@ struct ListLocks {
 };
 struct GetElection {
   std::string name;
-  Revision after = 0;  // changes later than this
+  Revision after = 0;  // the answer lists the election's changes after this revision
 };
 struct ListElections {
   std::string after;
@@ -329,7 +329,7 @@ struct ListSessions {
   std::uint32_t limit = 1000;
 };
 struct ListQuotas {};
-// Answered by the member that receives it, also without a leader.
+// Asks for the cluster's status. The member that receives it answers, also without a leader.
 struct GetStatus {};
 // What a ChangeMembers command does. The leader answers with its status when the change is done.
 // Each action is safe to repeat. The consensus layer handles these commands, not the state machine.
@@ -406,7 +406,7 @@ inline bool IsWrite(const Operation& operation) {
          !std::holds_alternative<GetStatus>(operation) &&
          !std::holds_alternative<ChangeMembers>(operation);
 }
-// The machine version that a command needs at least.
+// The lowest machine version that can execute `operation`.
 inline std::uint32_t VersionFor(const Operation& operation) {
   if (const auto* const cancel = std::get_if<CancelWait>(&operation); cancel && cancel->denied)
     return 3;
@@ -420,7 +420,8 @@ inline bool IsForMember(const Operation& operation) {
   const auto* change = std::get_if<ChangeMembers>(&operation);
   return change != nullptr && change->action == MemberAction::kRecover;
 }
-// True for commands that renew or free something. They may use the reserved share of every queue.
+// True for commands that renew or free something. Queues keep part of their capacity for these
+// commands. So under overload a client can still keep its lease and release its locks.
 inline bool IsReserved(const Operation& operation) {
   return std::holds_alternative<RenewSession>(operation) ||
          std::holds_alternative<ReleaseLock>(operation) ||

@@ -76,11 +76,11 @@ struct RecoverOptions {
 // The child can open a coordinator of its own.
 class Coordinator {
  public:
-  Coordinator() = default;  // empty: every call returns kFailedPrecondition
+  Coordinator() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
   // Wraps a backend. Open, OpenLocal and Member::coordinator() call this.
   explicit Coordinator(std::shared_ptr<Backend> backend, CoordinatorOptions options = {});
 
-  // A lock in the implicit session (CoordinatorOptions::session).
+  // Returns a handle for the lock `name`, in the implicit session (CoordinatorOptions::session).
   Mutex mutex(TextArg name) const;
   // A lock that can be shared, and a semaphore with `total` permits, in the implicit session.
   SharedMutex shared_mutex(TextArg name) const;
@@ -94,7 +94,8 @@ class Coordinator {
   void AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options, LockSetCallback done);
   // An election whose campaigns belong to the implicit session.
   Election election(TextArg name) const;
-  // Operations of one scope that take effect once, in the implicit session.
+  // Returns the store of the idempotent operations in `scope`. Its attempts belong to the implicit
+  // session.
   IdempotencyStore idempotency(TextArg scope) const;
 
   // Opens another session. Blocks for one round trip. Errors: kUnavailable if no cluster answered

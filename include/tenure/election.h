@@ -44,7 +44,7 @@ class LeadState;   // src/client/election.cc
 // Move-only. Thread-safe except for moves and destruction.
 class Leadership {
  public:
-  Leadership() noexcept;  // empty: calls return kFailedPrecondition
+  Leadership() noexcept;  // creates an empty object, whose calls fail with kFailedPrecondition
   explicit Leadership(std::unique_ptr<client_internal::Grant> grant);
   Leadership(Leadership&&) noexcept;
   Leadership& operator=(Leadership&&) noexcept;
@@ -100,7 +100,7 @@ class Leadership {
  private:
   friend class Election;
 
-  // Null if this object is empty.
+  // The grant of this leadership, or null if this object is empty.
   client_internal::Grant* held() const;
 
   std::shared_ptr<client_internal::Grant> grant_;
@@ -116,7 +116,7 @@ struct CampaignOptions {
   // From 0 to 255. The candidate with the highest priority is elected first. Among equal
   // priorities, the earliest candidate wins. A higher priority never deposes a current leader.
   std::uint32_t priority = 0;
-  // Ends the campaign with kCancelled.
+  // A stop request on this token ends the campaign with kCancelled.
   std::stop_token cancel = {};
 };
 
@@ -126,7 +126,7 @@ class Election {
  public:
   using CampaignCallback = absl::AnyInvocable<void(absl::StatusOr<Leadership>) &&>;
 
-  Election() = default;  // empty: every call returns kFailedPrecondition
+  Election() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
   explicit Election(std::shared_ptr<client_internal::HandleCore> core) : core_(std::move(core)) {}
 
   const std::string& name() const;
@@ -135,7 +135,7 @@ class Election {
   // round of replication if the election has no leader.
   absl::StatusOr<Leadership> Campaign(CampaignOptions options = {});
   void Campaign(CampaignOptions options, CampaignCallback done);
-  // The same with a value and default options.
+  // Campaigns with `value` as CampaignOptions::value, and with default options otherwise.
   template <typename Text>
   requires std::convertible_to<const Text&, TextArg> absl::StatusOr<Leadership> Campaign(
       const Text& value) {
@@ -152,10 +152,11 @@ class Election {
   // It returns all other errors, including the end of options.wait.
   absl::Status Run(const CampaignOptions& options, absl::FunctionRef<void(Leadership&)> lead);
 
-  // The same without blocking. Neither callback may block. Until `done` runs, the call keeps the
-  // election and its session alive, like a copy of this handle.
-  // - `lead` runs each time this process is elected. When the term is finished and resigned, call
-  //   or destroy `again`, from any thread. Run then campaigns again.
+  // The form of Run that returns at once, and reports through two callbacks. Neither callback may
+  // block. Until `done` runs, the call keeps the election and its session alive, like a copy of
+  // this handle.
+  // - `lead` runs each time this process is elected. When your code has finished leading and has
+  //   resigned, it must call or destroy `again`, from any thread. Run then campaigns again.
   // - `done` runs once: when options.cancel is stopped and the last term is over, or with a
   //   permanent error.
   // - If `lead` throws, Run stops campaigning. `done` gets kUnknown with the exception's text, once

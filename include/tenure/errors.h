@@ -30,7 +30,7 @@ ErrorKind KindOf(const absl::Status& status);
 // How long an overloaded cluster asks the caller to wait before a retry. Zero if `status` has no
 // such hint.
 absl::Duration RetryAfter(const absl::Status& status);
-// `status` with that hint attached.
+// Returns `status` with the delay `after` attached, for RetryAfter to read.
 absl::Status WithRetryAfter(absl::Status status, absl::Duration after);
 
 // Whether a plain restart can help a member that stopped with `status`. If false, the status's
@@ -43,7 +43,7 @@ absl::Status WithoutRestart(absl::Status status);
 // the caller. Each owner is blocked by the next one, and the last owner by the first. Empty if
 // `status` is any other error.
 std::vector<WaitingOwner> DeadlockOf(const absl::Status& status);
-// `status` with that cycle attached.
+// Returns `status` with the deadlock's `cycle` attached, for DeadlockOf to read.
 absl::Status WithDeadlock(absl::Status status, const std::vector<WaitingOwner>& cycle);
 
 }  // namespace tenure

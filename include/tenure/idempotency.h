@@ -76,7 +76,7 @@ struct StoredOutcome {
 //   kUnknown           The lease ended before an answer arrived, so the result may be stored
 class Attempt {
  public:
-  Attempt() noexcept;  // empty: calls return kFailedPrecondition
+  Attempt() noexcept;  // creates an empty object, whose calls fail with kFailedPrecondition
   explicit Attempt(std::shared_ptr<client_internal::AttemptCore> core);
   Attempt(Attempt&&) noexcept;
   Attempt& operator=(Attempt&&) noexcept;
@@ -144,8 +144,8 @@ class Attempt {
 struct BeginOptions {
   // How long to wait for another process's attempt. Zero does not wait.
   absl::Duration wait = absl::ZeroDuration();
-  // Ends the wait with kCancelled. As with LockOptions, the call leaves the queue before it
-  // returns.
+  // A stop request on this token ends the wait with kCancelled. As with LockOptions, the call
+  // leaves the queue before it returns.
   std::stop_token cancel = {};
   // After this time another process may take over, even if this process is alive. Counts from the
   // start of the attempt, in cluster time. Until another process takes over, this one can still
@@ -172,7 +172,7 @@ struct WaitOptions {
 };
 
 struct ExecuteOptions {
-  // As in BeginOptions.
+  // These six fields mean the same as in BeginOptions.
   absl::Duration wait = absl::Seconds(30);
   std::stop_token cancel = {};
   absl::Duration deadline = absl::InfiniteDuration();
@@ -208,7 +208,8 @@ struct Begun {
 //                        fingerprint is longer than 512 bytes
 class IdempotencyStore {
  public:
-  IdempotencyStore() = default;  // empty: every call returns kFailedPrecondition
+  // Creates an empty handle, whose calls fail with kFailedPrecondition.
+  IdempotencyStore() = default;
   explicit IdempotencyStore(std::shared_ptr<client_internal::HandleCore> core)
       : core_(std::move(core)) {}
 
@@ -240,10 +241,10 @@ class IdempotencyStore {
   // Receives the result of an operation. Call it once, from any thread. Destroying `finish` without
   // a call abandons the attempt, and Execute fails with kUnknown.
   using ResultCallback = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
-  // The same without blocking. `fn` starts the operation and passes its result to `finish`. `fn`
-  // runs at most once and `done` exactly once, on the backend's Loop, inside this call or inside
-  // `finish`. They must not block. If `fn` throws before it has called `finish`, or `stores`
-  // throws, the attempt is abandoned, and `done` gets kUnknown with the exception's text.
+  // The form of Execute that does not block. `fn` starts the operation and passes its result to
+  // `finish`. `fn` runs at most once and `done` exactly once, on the backend's Loop, inside this
+  // call or inside `finish`. They must not block. If `fn` throws before it has called `finish`, or
+  // `stores` throws, the attempt is abandoned, and `done` gets kUnknown with the exception's text.
   void Execute(TextArg key, TextArg fingerprint,
                absl::AnyInvocable<void(Attempt&, ResultCallback finish) &&> fn,
                ExecuteOptions options, ResultCallback done);
@@ -271,7 +272,7 @@ class IdempotencyStore {
   void List(TextArg after, std::uint32_t limit, DurationArg timeout,
             absl::AnyInvocable<void(absl::StatusOr<OperationList>) &&> done);
 
-  // As Coordinator::backend.
+  // The backend that this store uses, as in Coordinator::backend.
   std::shared_ptr<Backend> backend() const;
 
  private:

@@ -1,4 +1,4 @@
-// Several locks at once: all or none.
+// Takes several locks with one command: the caller gets all of them or none.
 #ifndef TENURE_LOCK_SET_H_
 #define TENURE_LOCK_SET_H_
 
@@ -80,10 +80,10 @@ class LockSetGuard {
  private:
   struct State;
 
-  // Null if this guard is empty.
+  // The state of the held locks, or null if this guard is empty.
   State* held() const;
 
-  std::unique_ptr<State> state_;  // outlives Unlock(): another thread may still read it
+  std::unique_ptr<State> state_;  // kept after Unlock(), because another thread may still read it
 };
 
 using LockSetCallback = absl::AnyInvocable<void(absl::StatusOr<LockSetGuard>) &&>;

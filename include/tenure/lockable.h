@@ -24,7 +24,7 @@
 
 namespace tenure {
 
-// The error that Mutex::Lock returned.
+// The exception that StdLockable throws. It carries the error that Mutex::Lock returned.
 class LockError : public std::runtime_error {
  public:
   explicit LockError(absl::Status status)

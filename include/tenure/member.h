@@ -38,12 +38,12 @@ class LeadBoard;  // src/member/lead_board.h
 // of locks.
 class GroupLeadership {
  public:
-  GroupLeadership() = default;  // never leads
+  GroupLeadership() = default;  // creates an empty object, whose IsLeader() is always false
   GroupLeadership(std::shared_ptr<LeadBoard> board, std::shared_ptr<void> keeps)
       : keeps_(std::move(keeps)), board_(std::move(board)) {}
 
-  // Costs two clock readings. False at the beginning of a term, until the leader has its lease, and
-  // from the moment at which it starts to hand leadership over.
+  // Whether this member leads now. Costs two clock readings. False at the beginning of a term,
+  // until the leader has its lease, and from the moment at which it starts to hand leadership over.
   bool IsLeader() const { return term() != 0; }
   // The Raft term while this member leads, otherwise 0. It is higher than the term of every earlier
   // leader.
@@ -80,11 +80,11 @@ class Member {
   // Otherwise the member forwards them to the leader. After Stop, the coordinator's calls fail.
   virtual Coordinator coordinator(CoordinatorOptions options = {}) = 0;
 
-  // Whether this member leads.
+  // Returns a handle that tells whether this member is the Raft leader.
   virtual GroupLeadership leadership() = 0;
 
   virtual MemberId id() const = 0;
-  // The address that was bound.
+  // The address on which this member listens.
   virtual std::string address() const = 0;
   // This member's view of the cluster. `done` runs on the member's Loop, and must not block or
   // throw.

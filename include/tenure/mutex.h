@@ -34,7 +34,8 @@ class HandleCore;  // src/client/handle_core.h
 // with every read and write, and let the receiver reject lower tokens (fencing.h).
 class LockGuard {
  public:
-  LockGuard() noexcept;  // empty: holds nothing, and calls return kFailedPrecondition
+  // Creates an empty guard, which holds nothing; its calls fail with kFailedPrecondition.
+  LockGuard() noexcept;
   explicit LockGuard(std::unique_ptr<client_internal::Grant> grant);
   LockGuard(LockGuard&&) noexcept;
   LockGuard& operator=(LockGuard&&) noexcept;
@@ -76,10 +77,10 @@ class LockGuard {
  private:
   friend class SharedMutex;
 
-  // Null if this guard is empty.
+  // The grant of this lock, or null if this guard is empty.
   client_internal::Grant* held() const;
 
-  // Outlives Unlock(), because another thread may still read it.
+  // Kept after Unlock(), because another thread may still read the grant.
   std::unique_ptr<client_internal::Grant> grant_;
 };
 
@@ -143,20 +144,21 @@ class Mutex {
  public:
   using LockCallback = absl::AnyInvocable<void(absl::StatusOr<LockGuard>) &&>;
 
-  Mutex() = default;  // empty: every call returns kFailedPrecondition
+  Mutex() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
   explicit Mutex(std::shared_ptr<client_internal::HandleCore> core) : core_(std::move(core)) {}
 
   const std::string& name() const;
 
-  // Blocks the calling thread. Costs one round trip if the lock is free. Fails with
-  // kFailedPrecondition in a callback or elsewhere on a Loop's thread, where it would deadlock.
+  // Acquires the lock, and blocks the calling thread meanwhile. Costs one round trip if the lock is
+  // free. Fails with kFailedPrecondition in a callback or elsewhere on a Loop's thread, where it
+  // would deadlock.
   absl::StatusOr<LockGuard> Lock(LockOptions options = {});
   // The same without blocking. `done` runs once and must not block. It runs on the backend's Loop,
   // inside this call, or inside the call that ended the wait. That call can be a stop request,
   // Session::Close or, with `memory:`, an Unlock.
   void Lock(LockOptions options, LockCallback done);
 
-  // Lock without waiting.
+  // Like Lock with a wait of zero: fails with kAborted if the lock is not available.
   absl::StatusOr<LockGuard> TryLock();
   void TryLock(LockCallback done);
 
@@ -186,7 +188,7 @@ class SharedMutex {
  public:
   using LockCallback = Mutex::LockCallback;
 
-  SharedMutex() = default;  // empty: every call returns kFailedPrecondition
+  SharedMutex() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
   explicit SharedMutex(std::shared_ptr<client_internal::HandleCore> core)
       : core_(std::move(core)) {}
 
@@ -197,7 +199,8 @@ class SharedMutex {
   absl::StatusOr<LockGuard> LockShared(LockOptions options = {});
   void LockShared(LockOptions options, LockCallback done);
 
-  // The same without waiting.
+  // Like Lock and LockShared with a wait of zero: they fail with kAborted if the lock is not
+  // available.
   absl::StatusOr<LockGuard> TryLock();
   void TryLock(LockCallback done);
   absl::StatusOr<LockGuard> TryLockShared();
@@ -214,7 +217,7 @@ class SharedMutex {
   void Downgrade(LockGuard& guard, DurationArg timeout,
                  absl::AnyInvocable<void(absl::Status) &&> done);
 
-  // As for Mutex.
+  // Inspect and Observe work like those of Mutex.
   absl::StatusOr<LockDescription> Inspect(DurationArg timeout = absl::Seconds(5));
   void Inspect(DurationArg timeout,
                absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done);

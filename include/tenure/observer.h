@@ -38,7 +38,7 @@ struct News {
 // Observer ends a pending Next with kCancelled.
 class Observer {
  public:
-  Observer() noexcept;  // empty: Next returns kFailedPrecondition
+  Observer() noexcept;  // creates an empty Observer, whose Next fails with kFailedPrecondition
   explicit Observer(std::shared_ptr<client_internal::ObserverCore> core);
   Observer(Observer&&) noexcept;
   Observer& operator=(Observer&&) noexcept;

@@ -16,10 +16,11 @@
 
 namespace tenure::raft {
 
-// One server of a configuration, by incarnation.
+// One server of a configuration. `id` names one incarnation, so a member that lost its data is
+// another Server.
 struct Server {
   MemberId id;
-  std::string address;  // host:port, for both members and clients
+  std::string address;  // host:port; both members and clients connect to it
 
   friend bool operator==(const Server&, const Server&) = default;
 };
@@ -87,7 +88,7 @@ struct Entry {
 // them (section 3.8).
 struct HardState {
   Term term = 0;
-  MemberId vote;  // empty: none in this term
+  MemberId vote;  // the candidate that the member voted for in `term`; empty: none
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };
@@ -98,13 +99,14 @@ struct HardState {
 struct Attested {
   MemberId who;
   Term term = 0;  // the newest term that the member reported
-  MemberId vote;  // in that term; empty: none seen
+  MemberId vote;  // its vote in that term; empty: none seen
   // The member's log was durable up to the entry with this index and term, as acknowledged during
   // `term`. `match_index` 0: no acknowledgement. `match_term` 0: the member was the leader, and
   // reported its own log.
   Index match_index = 0;
   Term match_term = 0;
-  Index applied = 0;  // the last entry that it applied, so its log or snapshot has it
+  // The last entry that the member applied, so its log or snapshot has that entry.
+  Index applied = 0;
 
   friend bool operator==(const Attested&, const Attested&) = default;
 };
@@ -135,7 +137,7 @@ struct VoteResponse {
   Term request_term = 0;
   bool pre_vote = false;
   bool granted = false;
-  std::int64_t sent_ns = 0;  // repeats the request's
+  std::int64_t sent_ns = 0;  // repeats VoteRequest::sent_ns
   // The newest cluster time that the responder has heard of (`time_ns`), and the term of the leader
   // that reported that time (`time_term`). 0: none.
   Term time_term = 0;
@@ -175,7 +177,7 @@ struct AppendResponse {
   Term hint_term = 0;          // refused: the term at match_index in the responder's log
   Index rejected_prev = 0;     // refused: the request's prev_index, to detect stale answers
   Index applied = 0;           // the last index that the responder's state machine has applied
-  std::uint64_t round = 0;     // repeats the request's
+  std::uint64_t round = 0;     // repeats AppendRequest::round
   std::uint64_t transfer = 0;  // the highest AppendRequest::transfer seen in this term
   std::uint32_t priority = 0;  // the responder's MemberOptions::priority
   // Identifies the responder's current process. The leader repeats it in a TimeoutNow. 0: the
@@ -189,14 +191,16 @@ struct AppendResponse {
 // The leader asks a follower to campaign at once (section 3.10).
 struct TimeoutNow {
   Term term = 0;
-  std::uint64_t transfer = 0;   // must be the highest number that the receiver has seen
-  std::uint64_t candidacy = 0;  // must be the receiver's last AppendResponse::candidacy
+  // The receiver campaigns only if this is the highest AppendRequest::transfer that it has seen.
+  std::uint64_t transfer = 0;
+  // The receiver campaigns only if this equals its last AppendResponse::candidacy.
+  std::uint64_t candidacy = 0;
 };
 
 // Describes a snapshot: the state machine's state after the committed entry `index`. Two snapshots
 // with the same index differ only in `bytes` (section 5.1).
 struct SnapshotInfo {
-  Index index = 0;  // 0: none
+  Index index = 0;  // 0: there is no snapshot
   Term term = 0;
   std::int64_t stamp_ns = 0;
   std::shared_ptr<const Configuration> configuration;  // in force at `index`
@@ -218,9 +222,9 @@ struct SnapshotRequest {
 // follower answers with an AppendResponse instead.
 struct SnapshotResponse {
   Term term = 0;
-  Index index = 0;           // repeats the snapshot's
+  Index index = 0;           // repeats the snapshot's index
   std::uint64_t offset = 0;  // all bytes before this offset are durable at the responder
-  std::uint64_t round = 0;   // repeats the request's
+  std::uint64_t round = 0;   // repeats SnapshotRequest::round
 };
 
 using Message = std::variant<VoteRequest, VoteResponse, AppendRequest, AppendResponse, TimeoutNow,
@@ -245,7 +249,7 @@ struct WriteBatch {
   WriteId id = 0;
   std::optional<HardState> hard_state;
   Index truncate_from = 0;     // drop entries from this index on, before appending; 0: none
-  std::vector<Entry> entries;  // contiguous
+  std::vector<Entry> entries;  // to append; their indexes are consecutive
   Index trim_through = 0;      // entries up to here may be dropped; 0: none
   std::optional<SnapshotChunk> chunk;
   // Completes a snapshot. The chunks written so far, including this batch's, replace any earlier
@@ -255,8 +259,8 @@ struct WriteBatch {
   // The cluster that the member joins. A member that is already in a cluster can join another only
   // together with that cluster's first entry, or with a snapshot.
   std::optional<ClusterId> entered;
-  // What the other members have reported. Replaces the list that was written before. It has a few
-  // hundred bytes.
+  // The terms, votes and log positions that the other members have reported to this member.
+  // Replaces the list that was written before. The list has a few hundred bytes.
   std::optional<std::vector<Attested>> attested;
   // Deletes all data, including the member's identity. The batch must contain nothing else.
   bool forget = false;

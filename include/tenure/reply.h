@@ -32,11 +32,11 @@ enum class ObjectKind : std::uint8_t {
 struct LockHolder {
   SessionId session = 0;
   Revision token = 0;
-  std::string label;          // the session's
+  std::string label;          // the label of the holder's session
   std::string value;          // LockOptions::value
   std::int64_t held_ns = 0;   // cluster time since the grant
   std::string owner;          // as in AcquireLock
-  std::uint64_t permits = 0;  // of a semaphore
+  std::uint64_t permits = 0;  // the number of permits held; 0 for a lock
 
   friend bool operator==(const LockHolder&, const LockHolder&) = default;
 };
@@ -64,7 +64,8 @@ struct LockGranted {
 };
 struct LockQueued {
   std::uint64_t ahead = 0;  // the number of waiters ahead of this one
-  LockHolder holder;        // session 0: none, because the lock is held back
+  // The current holder; session 0 if there is none, because a delay keeps the lock unavailable.
+  LockHolder holder;
   // How much longer the lock stays unavailable, in cluster time. 0: no delay.
   std::int64_t held_back_ns = 0;
   std::string name = {};  // for an AcquireAll: the lock that blocks the request
@@ -72,7 +73,7 @@ struct LockQueued {
   // cluster is new.
   Revision delay = 0;
 };
-struct LockHeld {  // the answer to a request without a wait
+struct LockHeld {  // the lock is not available, and the request does not wait
   LockHolder holder;
   std::uint64_t waiting = 0;
   std::int64_t held_back_ns = 0;  // this and the rest: as in LockQueued
@@ -106,7 +107,7 @@ struct Change {
   ChangeKind kind = ChangeKind::kGranted;
   Revision token = 0;  // of the grant that began, changed or ended; or of a delay
   SessionId session = 0;
-  std::string label;       // the session's
+  std::string label;       // the label of `session`
   std::string value;       // the holder's value, while it holds the lock
   std::int64_t at_ns = 0;  // cluster time
   // The first holder of a shared lock after this change, if that is not this change's holder.
@@ -128,7 +129,9 @@ struct AttemptStarted {
   std::uint64_t attempts = 1;  // the number of this attempt at the key, from 1
 };
 struct AttemptInProgress {
-  LockHolder holder;  // of the attempt; session 0: none, because a new cluster holds grants back
+  // The holder of the attempt; session 0 if there is none, because a new cluster grants nothing
+  // yet.
+  LockHolder holder;
   // How long until another session may take over. kWaitForever if there is no deadline.
   std::int64_t ends_in_ns = kWaitForever;
   std::uint64_t ahead = 0;  // the number of waiters ahead of this one
@@ -154,7 +157,7 @@ struct BreakRecord {
   Revision revision = 0;  // 0: no break is on record
   Revision token = 0;     // of the grant that it ended
   SessionId session = 0;  // the former holder; 0: the break ended a delay
-  std::string label;      // that session's
+  std::string label;      // the label of `session`
   std::string by;         // who broke it, and why
   std::int64_t ago_ns = 0;
 
@@ -165,14 +168,14 @@ struct LockWaiter {
   std::string label;
   std::int64_t waited_ns = 0;
   LockMode mode = LockMode::kExclusive;
-  std::uint64_t permits = 0;  // of a semaphore
+  std::uint64_t permits = 0;  // the number of permits requested; 0 for a lock
   std::string owner;          // as in AcquireLock
 
   friend bool operator==(const LockWaiter&, const LockWaiter&) = default;
 };
 struct LockDescription {
   std::string name;
-  LockHolder holder;  // session 0: free
+  LockHolder holder;  // session 0: the lock has no holder
   std::uint64_t waiting = 0;
   std::vector<LockWaiter> waiters;  // the first 100, in their order; only from GetLock
   // The number of holders of a shared lock or of permits. `holder` is then the first of them.
@@ -181,7 +184,7 @@ struct LockDescription {
   std::uint64_t permits = 0;        // the number of permits that are taken
   std::uint64_t total = 0;          // the semaphore's total; 0: this is not a semaphore
   std::uint64_t holds = 0;          // the number of holds of a reentrant exclusive holder
-  BreakRecord broken;               // only from GetLock
+  BreakRecord broken;               // the last break; only from GetLock
   // How much longer the lock stays unavailable, because its holder was lost (AcquireLock::delay_ns)
   // or the cluster is new.
   std::int64_t delay_left_ns = 0;
@@ -191,7 +194,7 @@ struct LockDescription {
   friend bool operator==(const LockDescription&, const LockDescription&) = default;
 };
 struct LockList {
-  std::vector<LockDescription> locks;  // those that are held or waited for, by name
+  std::vector<LockDescription> locks;  // locks that are held or waited for, sorted by name
   bool more = false;
 };
 struct Candidate {
@@ -217,7 +220,7 @@ struct ElectionDescription {
   friend bool operator==(const ElectionDescription&, const ElectionDescription&) = default;
 };
 struct ElectionList {
-  std::vector<ElectionDescription> elections;  // those with a leader or candidates, by name
+  std::vector<ElectionDescription> elections;  // with a leader or candidates, sorted by name
   bool more = false;
 };
 enum class OperationState : std::uint8_t {
@@ -245,7 +248,7 @@ struct OperationDescription {
   friend bool operator==(const OperationDescription&, const OperationDescription&) = default;
 };
 struct OperationList {
-  std::vector<OperationDescription> operations;  // of one scope, by key
+  std::vector<OperationDescription> operations;  // of one scope, sorted by key
   bool more = false;
 };
 struct SessionDescription {
@@ -257,7 +260,7 @@ struct SessionDescription {
   std::uint64_t waits = 0;
 };
 struct SessionList {
-  std::vector<SessionDescription> sessions;  // by id
+  std::vector<SessionDescription> sessions;  // sorted by id
   bool more = false;
 };
 
@@ -267,8 +270,8 @@ struct Quota {
   // True: the quota limits all clients together, on names that begin with `whose`. False: it limits
   // the client `whose`.
   bool of_names = false;
-  // The client's name (docs/permissions.md, Rules), or "*" for each client without a quota of
-  // its own.
+  // The prefix if `of_names` is true. Otherwise the client's name (docs/permissions.md, Rules), or
+  // "*" for each client without a quota of its own.
   std::string whose;
   std::uint64_t sessions = 0;  // only in the quota of a client
   std::uint64_t locks = 0;  // locks, elections and attempts that are held, waited for or observed
@@ -304,8 +307,8 @@ struct ClusterStatus {
   std::int64_t cluster_time_ns = 0;
   std::int64_t held_back_ns = 0;  // how much longer a new cluster grants nothing
   std::uint64_t sessions = 0;
-  std::uint64_t locks = 0;       // held or waited for
-  std::uint64_t state_hash = 0;  // at `applied`
+  std::uint64_t locks = 0;       // the number of locks that are held or waited for
+  std::uint64_t state_hash = 0;  // of the state machine after the entry `applied`
   // The machine version in force, and the newest one that the answering member's program supports.
   std::uint32_t machine_version = 0;
   std::uint32_t newest_machine_version = 0;
@@ -354,7 +357,7 @@ class ReplyResult
 struct Reply {
   ReplyCode code = ReplyCode::kOk;
   std::string message;    // for codes other than kOk: what is wrong
-  Revision revision = 0;  // the machine's, after this command
+  Revision revision = 0;  // the state machine's revision after this command
   ReplyResult result;
 };
 

@@ -99,7 +99,7 @@ class RequestEnd {
       over = state->is_over != nullptr && state->is_over();
     }
     if (!over) return LookLater(state);
-    state->stop.request_stop();  // may end the handler, which destroys the RequestEnd
+    state->stop.request_stop();  // this may end the handler, which then destroys the RequestEnd
   }
 
   const std::shared_ptr<State> state_;

@@ -41,7 +41,7 @@ struct AcquireOptions {
 //   kInvalidArgument     No permits, more permits than the total, or a total above 1,000,000
 class Semaphore {
  public:
-  Semaphore() = default;  // empty: every call returns kFailedPrecondition
+  Semaphore() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
   Semaphore(std::shared_ptr<client_internal::HandleCore> core, std::uint64_t total)
       : core_(std::move(core)), total_(total) {}
 
@@ -51,7 +51,7 @@ class Semaphore {
   // Blocks like Mutex::Lock. Costs one round trip if enough permits are free.
   absl::StatusOr<LockGuard> Acquire(AcquireOptions options = {});
   void Acquire(AcquireOptions options, Mutex::LockCallback done);
-  // The same without waiting.
+  // Like Acquire with a wait of zero: fails with kAborted if the permits are not available.
   absl::StatusOr<LockGuard> TryAcquire(std::uint64_t permits = 1);
   void TryAcquire(std::uint64_t permits, Mutex::LockCallback done);
 

@@ -65,7 +65,7 @@ struct SessionOptions {
 // Close, or when the last handle, mutex or guard that uses it is destroyed.
 class Session {
  public:
-  Session() = default;  // empty: every call returns kFailedPrecondition
+  Session() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
   explicit Session(std::shared_ptr<client_internal::SessionCore> core) : core_(std::move(core)) {}
 
   // The cluster's number for this session. 0 if the handle is empty.

@@ -32,7 +32,7 @@ struct Recovered {
   std::vector<raft::Entry> entries;
   // The snapshot, if there is one. The state machine is restored from it and the log after it.
   raft::SnapshotInfo snapshot;
-  // The last value of raft::WriteBatch::attested.
+  // What the other members had reported to this member: the last raft::WriteBatch::attested.
   std::vector<raft::Attested> attested;
 };
 

@@ -28,18 +28,19 @@ namespace tenure {
 
 struct Hello {
   bool in = false;           // the sender is in a cluster, which the Envelope names
-  bool asserts_new = false;  // started with --new
+  bool asserts_new = false;  // the sender was started with --new (MemberOptions::assert_new)
   bool answer_wanted = false;
   // The number of the newest proposal that the sender accepted while it had no cluster. For
   // diagnostics and tests.
   std::uint64_t accepted_number = 0;
-  std::uint64_t config_digest = 0;  // of the sender's --cluster list; must be equal on all
-  bool has_log = false;             // in a cluster, and its log names members
+  // A digest of the sender's --cluster list, which must be the same on all members.
+  std::uint64_t config_digest = 0;
+  bool has_log = false;  // the sender is in a cluster, and its log names members
   // The newest machine version that the sender's program has. 0: unknown.
   std::uint32_t machine_version = 0;
   // Numbers a Hello that asks for an answer. The Hello that answers repeats the number. 0: none.
   std::uint64_t number = 0;
-  bool holds_commands = false;  // its log or snapshot contains commands of clients
+  bool holds_commands = false;  // the sender's log or snapshot contains commands of clients
   bool led = false;             // the sender is the leader, or hears from one
   // The last entry of the sender's log. 0: none, or unknown.
   Term last_term = 0;
@@ -56,7 +57,8 @@ struct Hello {
 // invitation as a learner needs no entry, because the leader will send the log.
 struct BootstrapPropose {
   ClusterId proposal;
-  raft::Entry first;        // with index 0: only lists the members of the sender's cluster
+  // An entry with index 0 is not appended: it only lists the members of the sender's cluster.
+  raft::Entry first;
   bool invitation = false;  // the sender is already in this cluster
   bool led = false;         // the sender leads this cluster
 };
@@ -82,8 +84,8 @@ struct AttestationQuery {
   std::uint64_t process = 0;  // identifies the asking process within its incarnation
 };
 struct Attestation {
-  raft::Attested what;        // `who` is the member that asked
-  std::uint64_t process = 0;  // repeats the question's
+  raft::Attested what;        // what the asking member, `what.who`, had reported
+  std::uint64_t process = 0;  // repeats AttestationQuery::process
 };
 // Tells a sender that the cluster does not know its incarnation, and why.
 struct NotAMember {
@@ -93,7 +95,7 @@ struct NotAMember {
   // The member was removed. It stops only if this message answers its own Hello. An unsolicited
   // message may be outdated, because the member may have been added again.
   bool removed = false;
-  std::uint64_t number = 0;  // of the Hello that this answers
+  std::uint64_t number = 0;  // the Hello::number of the Hello that this message answers
 };
 using Handshake = std::variant<Hello, BootstrapPropose, BootstrapAccept, BootstrapStart, LostQuery,
                                Lost, NotAMember, AttestationQuery, Attestation>;
@@ -116,7 +118,9 @@ inline constexpr RequestKind kLastRequestKind = RequestKind::kGreet;
 struct ClientRequest {
   std::uint64_t id = 0;  // chosen by the client, unique on its connection
   RequestKind kind = RequestKind::kWrite;
-  bool reserved = false;  // renews or frees something: may use a queue's reserve
+  // The command renews or frees something, so it may use the part of a queue that is reserved for
+  // such commands.
+  bool reserved = false;
   std::string command;    // an encoded tenure.v1.Command; not for kListen and kUnlisten
   SessionId session = 0;  // for kListen and kUnlisten
   Revision after = 0;     // for kListen
@@ -165,7 +169,7 @@ struct ClusterView {
 struct ClientReply {
   std::uint64_t id = 0;
   Refusal refusal = Refusal::kNone;
-  std::string message;         // for refusals
+  std::string message;         // for a refusal: the reason
   std::string leader_address;  // for kNotLeader; empty: unknown
   std::string reply;           // an encoded tenure.v1.Reply when not refused; empty for kListen
   // Replaces `reply` for a client in the same process, which saves the encoding.
@@ -252,11 +256,12 @@ struct TransportSecurity {
   bool require_tls = false;
 };
 
-// The Transport calls this on its Loop only.
+// Receives what arrives at a Transport. The Transport calls the sink on its Loop only.
 class TransportSink {
  public:
   virtual ~TransportSink() = default;
-  // `envelope.from` is the sender according to the connection's handshake.
+  // A message from another member has arrived. `envelope.from` is the sender according to the
+  // connection's handshake.
   virtual void OnPeer(Envelope envelope) = 0;
   // Whether a client with that bearer token may connect without a certificate.
   virtual bool KnowsToken(absl::string_view /*digest*/) { return false; }

@@ -59,7 +59,7 @@ struct ClusterId {
   std::uint64_t low = 0;
 
   bool empty() const { return high == 0 && low == 0; }
-  // 32 hexadecimal digits.
+  // Formats the id as 32 hexadecimal digits.
   std::string ToString() const { return absl::StrFormat("%016x%016x", high, low); }
 
   friend auto operator<=>(const ClusterId&, const ClusterId&) = default;
@@ -78,7 +78,7 @@ struct MemberId {
   std::uint64_t incarnation = 0;
 
   bool empty() const { return name.empty(); }
-  // "n1/00c0ffee00c0ffee".
+  // Formats the id as name/incarnation, such as "n1/00c0ffee00c0ffee".
   std::string ToString() const { return absl::StrFormat("%s/%016x", name, incarnation); }
 
   // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the comparison that is generated
@@ -147,7 +147,7 @@ class Instant {
   }
   Instant operator+(absl::Duration d) const { return PlusNs(absl::ToInt64Nanoseconds(d)); }
 
-  // The earlier of two moments, clock by clock.
+  // Takes the earlier reading of `a` and `b` for each of the two clocks separately.
   static constexpr Instant Earlier(Instant a, Instant b) {
     return Instant(std::min(a.boottime_ns_, b.boottime_ns_),
                    std::min(a.monotonic_raw_ns_, b.monotonic_raw_ns_));

@@ -33,13 +33,13 @@ class EventQueue {
   }
   std::int64_t In(std::int64_t delay_ns) const { return Later(now_ns_, delay_ns); }
 
-  // Runs once, at `at_ns` or now, whichever is later.
+  // Schedules `run` to run once, at `at_ns` or now, whichever is later.
   void Add(std::int64_t at_ns, Run run) {
     const Alarm slot = NewSlot(std::move(run), /*alarm=*/false);
     Set(slot, at_ns);
   }
 
-  // Alarms are never freed, because a world has few.
+  // Creates an alarm that is not set yet. Alarms are never freed, because a world has few.
   Alarm NewAlarm(Run run) { return NewSlot(std::move(run), /*alarm=*/true); }
   void Set(Alarm alarm, std::int64_t at_ns) {
     heap_.Remove(alarm);

@@ -32,7 +32,8 @@ struct Endpoint {
     MemberId peer;
     Address address = 0;
   };
-  std::map<std::string, ReplyRoute> reply_routes;  // reply addresses, by the sender's name
+  // Where to send responses, by the name of the member that asked.
+  std::map<std::string, ReplyRoute> reply_routes;
 };
 
 // A simulated message on a client's stream: the action to run when it reaches the other end.
@@ -62,7 +63,8 @@ class NetworkImpl {
   // Stops all delivery to the endpoint, and closes its streams.
   void Unlisten(Endpoint& endpoint);
   void Send(Address from, Address to, Envelope envelope);
-  // The first address at which a member of that name listens, otherwise the first address.
+  // Returns the first of `addresses` at which a member called `name` listens. If there is no such
+  // member, returns the first of `addresses`.
   Address ResolveAddress(const std::string& name, const std::vector<Address>& addresses) const;
 
   // ---- Streams of clients (network_impl_streams.cc) ----
@@ -113,7 +115,8 @@ class NetworkImpl {
   void Arrive(std::unique_ptr<Flight> flight);
   void Deliver(std::unique_ptr<Flight> flight);
 
-  // Streams are reliable and ordered. Runs `frame` at the other end, unless the stream was closed.
+  // Sends `frame` to the member if `up` is true, and otherwise to the client. The frame runs on
+  // arrival, unless the stream was closed. Streams are reliable and ordered.
   void Push(const std::shared_ptr<Stream>& stream, bool up, Frame frame);
   void Pump(const std::shared_ptr<Stream>& stream, bool up);
   void PumpAll(Address from, Address to);
@@ -131,10 +134,13 @@ class NetworkImpl {
   absl::Duration stream_timeout_ = absl::Seconds(2);
 
   std::map<std::string, Address, std::less<>> addresses_;
-  std::vector<const std::string*> texts_;               // by address: the keys of addresses_
-  std::vector<std::shared_ptr<Endpoint>> listeners_;    // by address
-  std::unordered_map<std::uint64_t, Link> links_;       // unordered, so never iterate over it
-  std::vector<std::pair<Address, Address>> disturbed_;  // cut or clogged since the last MendAll
+  std::vector<const std::string*> texts_;  // by address: the keys of addresses_
+  // The transport that listens at each address, or null.
+  std::vector<std::shared_ptr<Endpoint>> listeners_;
+  // Its order is not deterministic, so never iterate over it.
+  std::unordered_map<std::uint64_t, Link> links_;
+  // The links that were cut or clogged since the last MendAll.
+  std::vector<std::pair<Address, Address>> disturbed_;
 
   std::map<ConnectionId, std::shared_ptr<Stream>> streams_;
   ConnectionId last_connection_ = 0;

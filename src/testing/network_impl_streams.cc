@@ -17,7 +17,7 @@ struct Stream {
     Address from = 0;
     Address to = 0;
     std::int64_t last_arrival_ns = 0;
-    std::deque<Frame> arrived;  // held back by a broken or clogged link
+    std::deque<Frame> arrived;  // frames that a cut or clogged link holds back
   };
 
   ConnectionId id = 0;

@@ -18,7 +18,7 @@ inline bool DrawChance(raft::Prng& random, double probability) {
   return static_cast<double>(random.Next() >> 11) < probability * kTwo53;
 }
 
-// In [min, max].
+// A random duration from `min` to `max` inclusive, in nanoseconds.
 inline std::int64_t DrawNs(raft::Prng& random, absl::Duration min, absl::Duration max) {
   const std::int64_t from = absl::ToInt64Nanoseconds(min);
   const std::int64_t to = absl::ToInt64Nanoseconds(max);

@@ -43,7 +43,8 @@ struct Threads::Thread {
   }
 
   const VirtualLoop& process;
-  absl::AnyInvocable<bool()> ready = [] { return true; };  // null while it runs
+  // Says whether the thread's wait is over; null while the thread runs.
+  absl::AnyInvocable<bool()> ready = [] { return true; };
   bool over = false;
 
  private:

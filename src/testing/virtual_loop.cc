@@ -69,7 +69,7 @@ void VirtualLoop::Kill() {
   work_.Clear();
 }
 
-// Sets the alarm to the next turn. Cheap when that has not changed.
+// Sets the alarm to the time of the loop's next turn. Cheap if that time has not changed.
 void VirtualLoop::Reschedule() {
   if (running_) return;
   std::int64_t at = VirtualClock::kNever;

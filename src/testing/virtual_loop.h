@@ -39,10 +39,10 @@ class VirtualLoop final : public ThreadlessLoop {
   void Kill();
   bool dead() const { return work_.closed(); }
   bool stopped() const { return dead() || paused_; }
-  // The clocks were changed: timers may be due earlier or later now.
+  // Call this after the node's clocks were changed, because timers may now be due earlier or later.
   void ClocksChanged() { Reschedule(); }
   void set_turn_cost_ns(std::int64_t cost) { turn_cost_ns_ = cost; }
-  // Runs turns now, even if the loop is paused, so that all work posted before has run.
+  // Runs all work that was posted before this call, at once, even if the loop is paused.
   void RunPosted();
 
  private:
@@ -58,7 +58,7 @@ class VirtualLoop final : public ThreadlessLoop {
   const VirtualClocks& clocks_;
   const std::uint64_t node_;
   const EventQueue::Alarm alarm_;
-  std::int64_t alarm_at_;  // kNever: not set
+  std::int64_t alarm_at_;  // the world's time of the next turn; kNever: none is scheduled
 
   WorkQueue work_{this};
   bool running_ = false;

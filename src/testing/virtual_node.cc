@@ -20,7 +20,8 @@ namespace {
 // 2030-01-01 00:00:00 UTC.
 constexpr std::int64_t kWorldBeginsUnixSeconds = 1'893'456'000;
 
-// Replaces a seed of 0, which would be drawn from the system and break determinism.
+// Replaces a seed of 0 with one from `random`. With 0, the library would take a seed from the
+// system, and the run could not be repeated.
 void FillSeed(std::uint64_t* seed, raft::Prng& random) {
   if (*seed == 0) *seed = 1 + random.Below(std::uint64_t{1} << 62);
 }

@@ -29,7 +29,7 @@ class VirtualTransport final : public Transport {
  private:
   struct Route {
     std::string name;
-    std::vector<Address> addresses;  // newest first
+    std::vector<Address> addresses;  // the peer's current address, then its earlier ones
   };
   bool started() const { return endpoint_->sink != nullptr; }
 

@@ -11,9 +11,10 @@
 
 namespace tenure::sim {
 
-// Also checks the data that Open finds. After a crash, Open must find all durable data, and may
-// also find the interrupted write. The first Open after Damage may lack the last transaction. Any
-// other data makes Open fail with kInternal, which the simulator reports as a violation.
+// A DiskMedium on which faults can be injected into single writes, syncs and bytes. It also checks
+// the data that Open finds. After a crash, Open must find all durable data, and may also find the
+// interrupted write. The first Open after Damage may lack the last transaction. Any other data
+// makes Open fail with kInternal, which the simulator reports as a violation.
 class ByteDisk : public testing::DiskMedium {
  public:
   virtual void FailNextWrite() = 0;
@@ -22,7 +23,8 @@ class ByteDisk : public testing::DiskMedium {
   virtual void set_full(bool full) = 0;
   // Makes the power fail at a random point of the next Open. Open may finish before that point.
   virtual void InterruptNextOpen() = 0;
-  // Corrupts or misplaces some data, even while a process has the disk open. Describes the damage.
+  // Corrupts or misplaces some data, even while a process has the disk open. Returns a description
+  // of the damage.
   virtual std::string Damage() = 0;
 
   // About the last Open: the injected fault that made it fail (empty: none), whether it reported
@@ -32,7 +34,7 @@ class ByteDisk : public testing::DiskMedium {
   virtual bool lost_last() const = 0;
 };
 
-// False in a build without SQLite.
+// Whether NewByteDisk can be used. False in a build without SQLite.
 bool HaveByteDisks();
 std::unique_ptr<ByteDisk> NewByteDisk(std::uint64_t seed, Marks& marks);
 

@@ -77,14 +77,16 @@ class Clients {
     std::string name;
     testing::VirtualNode* machine = nullptr;
     std::unique_ptr<Process> process;
-    absl::Duration set_up;  // time to connect, without the last round trip
+    // The time that a connection's set-up takes, without its last round trip.
+    absl::Duration set_up;
   };
   Scene& scene_;
   Members& members_;
   checker::LockHistory& history_;
   std::vector<Slot> slots_;
   std::uint64_t last_id_ = 0;
-  std::uint64_t newest_key_ = 0;  // number of the first operation not known to be done
+  // The number in the key of the first operation not known to be done.
+  std::uint64_t newest_key_ = 0;
   bool quiescent_ = false;
 };
 

@@ -69,11 +69,13 @@ class LogFact {
   Place base_;
   std::deque<EntryFact> entries_;
   Index snapshot_index_ = 0;
-  std::map<Index, std::uint64_t> chunks_;  // most bytes written in this process, by snapshot
+  // By snapshot index: the most bytes of that snapshot that this process has written.
+  std::map<Index, std::uint64_t> chunks_;
   raft::HardState hard_state_;
 };
 
-// One incarnation. The record outlives it, because its acknowledgements still count for commits.
+// The facts of one incarnation. They are kept after the incarnation is lost, because its
+// acknowledgements still count for commits.
 struct IncarnationFacts {
   MemberId id;
   ClusterId cluster;  // empty: not in a cluster yet
@@ -84,9 +86,9 @@ struct IncarnationFacts {
   Index commit = 0;
   Index applied = 0;
   bool leads = false;
-  absl::Duration started;  // real time
+  absl::Duration started;  // when the process started, in the world's time
   Instant started_by_own_clock;
-  bool recovered = false;     // it had data when it started
+  bool recovered = false;     // the process found data on its disk when it started
   bool kept = false;          // its id is on disk, so the incarnation survives a restart
   std::uint32_t program = 0;  // the newest machine version its program supports
   // For each machine version: when the last process whose program supported at most that version
@@ -102,8 +104,8 @@ struct IncarnationFacts {
 
 struct CommittedFact {
   EntryFact entry;
-  Term by_term = 0;   // the term of the leader that committed it first
-  absl::Duration at;  // real time
+  Term by_term = 0;   // the term of the first leader that committed the entry
+  absl::Duration at;  // when it was first committed, in the world's time
 };
 struct AppliedFact {
   std::uint64_t state_hash = 0;
@@ -116,14 +118,16 @@ struct ClusterFacts {
   ClusterId from;                        // the cluster it was recovered from; empty: none
   Index began = 1;                       // the index of its first own entry
   Index inherited = 0;                   // how many committed entries it inherited
-  std::vector<CommittedFact> committed;  // of index 1, 2, ...
-  std::vector<AppliedFact> applied;      // by index too; from the first member that applied it
+  std::vector<CommittedFact> committed;  // the entry with index i is at position i - 1
+  // The state after each entry, from the first member that applied it; indexed like `committed`.
+  std::vector<AppliedFact> applied;
   // The committed configurations, in log order.
   std::vector<std::pair<Index, std::shared_ptr<const raft::Configuration>>> configurations;
   std::map<Term, MemberId> leaders;
-  Term last_term = 0;                                   // the highest term with a leader
-  std::uint32_t machine_version = 0;                    // committed; 0: no commit yet
-  std::vector<std::pair<Index, std::uint32_t>> raises;  // of machine_version, in log order
+  Term last_term = 0;                 // the highest term with a leader
+  std::uint32_t machine_version = 0;  // the last committed version; 0: nothing is committed yet
+  // The index and the new version of each raise of `machine_version`, in log order.
+  std::vector<std::pair<Index, std::uint32_t>> raises;
 
   Index last_committed() const { return committed.size(); }
   void Raise(Index index, std::uint32_t version);
@@ -139,7 +143,7 @@ struct Facts {
   // The clusters by their first revision. All revisions of a cluster, and so its sessions and
   // tokens, are below those of the next cluster.
   std::map<Revision, ClusterId> beginnings;
-  Revision revision = 0;                      // the highest revision that any machine reached
+  Revision revision = 0;  // the highest revision that any state machine has reached
   std::map<SessionId, absl::Duration> ended;  // when an applied entry first ended each session
   // Over all clusters: the real time of the latest new commit, and the number of elections won.
   absl::Duration last_commit_at;

@@ -48,7 +48,7 @@ class Faults {
   bool ChangeProgram(int i);
   bool TryClient(Fault fault, int i);
   void Partition();
-  bool KillOne(Fault fault, int i);  // at once, or at its next write
+  bool KillOne(Fault fault, int i);  // kills member `i` at once, or at one of its next writes
   bool KillAll();
   // Kills all members. First cuts off the client with the number `unaware`, so that it keeps
   // trusting its lease. -1: no client.
@@ -71,13 +71,14 @@ class Faults {
   checker::LockHistory& history_;
   std::vector<Fault> enabled_;
   std::uint64_t era_ = 0;  // incremented by Heal
-  bool begun_ = false;     // there was a first leader
+  bool begun_ = false;     // the cluster has elected its first leader
   bool wiped_ = false;
   struct Jumped {
-    absl::Duration by;    // the sum of all jumps
+    absl::Duration by;    // the sum of all jumps of the machine's CLOCK_BOOTTIME
     absl::Duration most;  // the highest value of `by` so far
   };
-  std::map<const testing::VirtualNode*, Jumped> jumped_;  // never iterated
+  // Never iterated, because the order of pointers differs between runs.
+  std::map<const testing::VirtualNode*, Jumped> jumped_;
 };
 
 }  // namespace tenure::sim

@@ -25,11 +25,11 @@ struct Scene;
 
 // The member that causes an event.
 struct Actor {
-  IncarnationFacts* facts = nullptr;  // before the event
-  Instant now;                        // by its own clocks
+  IncarnationFacts* facts = nullptr;  // the member's facts, as they were before the event
+  Instant now;                        // the time on the member's own clocks
 };
 
-// A guard that a client got.
+// A client's guard of a plain exclusive lock. Share describes all other grants.
 struct Hold {
   std::uint64_t id = 0;
   int client = 0;
@@ -55,13 +55,14 @@ inline constexpr char kBreakable[] = "breakable";
 // A grant other than that of a plain Mutex: a SharedMutex in either mode, permits, a leadership, or
 // the lock of an attempt.
 struct Share {
-  std::string name;  // an election's name has a prefix
+  std::string name;  // an election's name has a prefix, to keep it apart from lock names
   Revision token = 0;
   Revision fence = 0;
   bool shared = false;
   std::uint64_t permits = 0;  // 0: not a semaphore
-  bool breakable = false;     // by an administrator; the holder may learn of it late
-  std::uint64_t id = 0;       // equal for all locks of one set
+  // An administrator may break the grant, and the holder may learn of that late.
+  bool breakable = false;
+  std::uint64_t id = 0;  // equal for all locks of one set
   int client = 0;
   SessionId session = 0;
   std::function<bool()> valid = nullptr;
@@ -81,7 +82,8 @@ class Invariant {
   // A batch is handed to the disk.
   virtual void OnWrite(const Actor&, const raft::WriteBatch&) {}
   virtual void OnSend(const Actor&, const Envelope&) {}
-  // `first`: no other member has applied it before.
+  // A log entry that a member has applied, and its results. `first` is true if no other member has
+  // applied this entry before.
   struct AppliedEntry {
     const ClusterId& cluster;
     const raft::Entry& entry;

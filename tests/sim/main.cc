@@ -31,7 +31,7 @@ double CpuSeconds() {
 struct Total {
   std::uint64_t seeds = 0;
   absl::Duration simulated;
-  absl::Duration simulated_of_three;  // by clusters of three members
+  absl::Duration simulated_of_three;  // the virtual time of the runs with three members
   double cpu_of_three = 0;
   double cpu = 0;
   double slowest = 0;

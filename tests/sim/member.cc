@@ -112,7 +112,8 @@ class Member::ObservedStorage final : public Storage {
                                      done = std::move(done)](absl::Status status) mutable {
       if (!member.alive()) return;
       if (status.ok()) member.OnDurable(*written);
-      if (kill_then && member.kill_once_durable_) {  // unless the faults ended meanwhile
+      // Checks the flag again, because a later KillAtWrite may have changed it since the write.
+      if (kill_then && member.kill_once_durable_) {
         member.scene_.marks.Visit("killed once durable, before a word");
         return member.KillWithinTurn();
       }
@@ -128,8 +129,8 @@ class Member::ObservedStorage final : public Storage {
     return under_->Read(first, last, max_bytes);
   }
   absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) override {
-    // Injects the planned damage, unless this process is about to end. Then both this member and
-    // the receiver of its snapshot could lose their data.
+    // Injects the planned damage, unless this process is about to end. In that case damage could
+    // make both this member and the receiver of its snapshot lose their data.
     if (member_.rots_when_read_ && !member_.kill_pending_ && !member_.full_) {
       member_.rots_when_read_ = false;
       member_.unreadable_ = index;
@@ -375,7 +376,7 @@ int Member::listed() const {
 }
 
 absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
-  Destroy();  // the remains of a process that was killed within its turn
+  Destroy();  // destroys the objects of a process that KillWithinTurn has killed
   machine_->Restart();
   stopped_ = absl::OkStatus();
   kill_at_write_ = 0;

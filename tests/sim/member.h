@@ -62,28 +62,34 @@ class Member final : public member::NodeObserver {
   std::uint32_t needed_program() const;
 
   absl::Status stopped_;
-  int kill_at_write_ = 0;  // writes until the kill; 0: no kill is planned
+  // The member is killed after this many more writes; 0: no kill is planned.
+  int kill_at_write_ = 0;
   bool kill_once_durable_ = false;
   std::size_t keep_ = 0;
   bool out_ = false;
-  int port_ = 1;      // of its address, from the next start on
+  int port_ = 1;      // the port of the member's address, from its next start on
   std::string list_;  // the member list that this process was started with
   // How many members this member's `--cluster` list names.
   int listed() const;
   bool another_first_ = false;     // the next start first opens the disk under another name
   bool has_foreign_copy_ = false;  // the disk's saved copy holds another cluster's data
-  bool on_foreign_data_ = false;   // it was started on that copy
-  std::uint32_t program_;          // the machine version of its program, from the next start
+  bool on_foreign_data_ = false;   // this process was started on that foreign copy
+  // The newest machine version that the member's program supports, from its next start on.
+  std::uint32_t program_;
   bool led_since_copy_ = false;
-  bool rollback_unchecked_ = false;  // rolled back, and the others have not checked that yet
-  bool kill_pending_ = false;        // a fault will soon end this process
-  bool full_ = false;                // its disk is full
-  bool emptied_ = false;             // its disk was wiped since the last process
-  bool bytes_rot_ = false;           // see rotten()
-  Index unreadable_ = 0;             // index of its damaged snapshot; 0: none
-  bool rots_when_read_ = false;      // the next snapshot that it reads will be damaged
-  bool last_may_rot_ = false;        // no write has become durable since the damage
-  // At the last durable write: whether this member led, and how many processes had ended.
+  // The disk was rolled back, and the other members have not yet checked whether that lost
+  // acknowledged data.
+  bool rollback_unchecked_ = false;
+  bool kill_pending_ = false;    // a fault will soon end this process
+  bool full_ = false;            // its disk is full
+  bool emptied_ = false;         // its disk was wiped since the last process
+  bool bytes_rot_ = false;       // Rot has damaged the disk's bytes; see rotten()
+  Index unreadable_ = 0;         // index of its damaged snapshot; 0: none
+  bool rots_when_read_ = false;  // the next snapshot that it reads will be damaged
+  // No write has become durable since the damage, so the last transaction may be destroyed.
+  bool last_may_rot_ = false;
+  // The state when this member's last write became durable: whether it led, and how many member
+  // processes had ended (Members::ended).
   bool led_at_last_durable_ = false;
   std::uint64_t ended_at_last_durable_ = 0;
 
@@ -99,7 +105,8 @@ class Member final : public member::NodeObserver {
     const Actor self{facts_, machine_->loop().Now()};
     scene_.NotifyInvariants([&](Invariant& each) { notify(each, self); });
   }
-  // Kills the process within its turn. Its objects are destroyed after the turn.
+  // Kills the process in the middle of its loop's turn. The process's objects are destroyed after
+  // the turn.
   void KillWithinTurn();
   absl::StatusOr<std::unique_ptr<member::Node>> Run();
   // Repairs a failed start as an operator would. Reports a violation if no fault explains it.
@@ -107,7 +114,7 @@ class Member final : public member::NodeObserver {
   void Commit(ClusterFacts& cluster, const raft::Core& core, const raft::Output& output);
   void OnLog(absl::string_view text);
   void OnStopped(absl::Status why);
-  void OnEnd();  // the process ends
+  void OnEnd();  // called when the member's process ends
 
   Scene& scene_;
   Members& all_;

@@ -43,7 +43,7 @@ class Members {
   // Kills the member within its turn at one of its next `writes_max` writes: when it hands the
   // write to the disk, or when the write becomes durable.
   void KillAtWrite(int i, int writes_max);
-  void CancelKillAtWrite(int i);  // cancels KillAtWrite
+  void CancelKillAtWrite(int i);  // cancels the kill that KillAtWrite has planned
   // Makes the next write fail, so that the member stops itself. An OK status cancels that.
   void FailNextWrite(int i, absl::Status why);
   // FailNextSync makes the next sync fail. A full disk fails all writes, also after a restart,
@@ -65,10 +65,11 @@ class Members {
   // The current incarnation of every member that was not taken out is a voter in the leader's
   // configuration.
   bool AllIn() const;
-  // Whether the member may be killed. A member without a disk, or with a damaged one, loses its
-  // data then. So enough other members must remain for a quorum.
+  // Whether a fault may kill the member without destroying the cluster. A member without a disk, or
+  // with a damaged one, loses its data when it is killed. So enough other members must remain for a
+  // quorum.
   bool MayKill(int i) const;
-  // Whether all members may be killed at once.
+  // Whether the cluster survives if all members are killed at once.
   bool MayKillAll() const;
   // Member `i` runs, no membership change is in progress, and all voters run without a pending
   // fault that would end them or destroy their data.
@@ -84,16 +85,18 @@ class Members {
   // True if the member has not led since CopyDisk. The rollback of a leader could go undetected: it
   // counts its own disk for a commit, and the others may not have learned of its last write.
   bool FollowedSinceCopy(int i) const;
-  // The machine version that its program supports. SetProgram takes effect at the next start.
+  // The newest machine version that the member's program supports. SetProgram takes effect at the
+  // member's next start.
   std::uint32_t program(int i) const;
   void SetProgram(int i, std::uint32_t machine_version);
-  // The machine version that the cluster has told it to upgrade to. It takes no part until then. 0
-  // if its program is new enough.
+  // The machine version that the cluster has told the member to upgrade to. The member takes no
+  // part in the cluster until then. 0 if its program is new enough.
   std::uint32_t needed_program(int i) const;
   // Whether that version is active on all running members that belong to a cluster.
   bool Active(std::uint32_t machine_version) const;
-  // Whether the others would detect the loss of its last transaction: it wrote that as a follower,
-  // and no process has ended since.
+  // Whether Damage may be called, because the other members would detect the loss of this member's
+  // last transaction. That needs a transaction that it wrote as a follower, and no member process
+  // may have ended since.
   bool MayDamage(int i) const;
   // Kills the member, damages its disk, and restarts it. Lost data is handled as in RollBackDisk.
   void Damage(int i);
@@ -101,7 +104,8 @@ class Members {
   // start, and is then lost. Returns false if that is not possible now.
   bool Rot(int i);
   bool rotten(int i) const;
-  // The damage is in the disk's bytes, and not just in a snapshot that a newer one can replace.
+  // Whether the member's damage is in the disk's bytes, and not just in a snapshot that a newer
+  // snapshot can replace.
   bool bytes_rotten(int i) const;
   // Wipes the disk. The member must not be running.
   void Empty(int i);
@@ -118,12 +122,14 @@ class Members {
   // Whether the member's configuration may have fewer than three voters. Such a member might
   // continue alone, and never learn that its data belongs to another cluster.
   bool MayRunAlone(int i) const;
-  // Starts the member after checking that another member cannot start on its data.
+  // First tries to open the member's disk under another member's name, which must fail. Then starts
+  // the member normally.
   void StartAfterAnother(int i);
-  // The member belongs to no cluster yet, and its list has a member's old address.
+  // Whether the member needs a restart with the current member list: it belongs to no cluster yet,
+  // and its own list has the old address of a member that moved.
   bool outdated(int i) const;
   std::string list(int count) const;
-  // How many processes have ended so far.
+  // How many processes of members have ended so far in this run.
   std::uint64_t ended() const { return ended_; }
 
   // Kills a removed member and wipes its disk. It stays down until BringIn.
@@ -133,8 +139,9 @@ class Members {
   // The member is down and has lost all its data.
   bool gone(int i) const;
 
-  // Sends `change` directly to the member. `done` gets the reason of a refusal, or an empty string.
-  // It is not called if the process ends.
+  // Sends `change` directly to member `i`, without the network. `done` gets an empty string if the
+  // member accepts the change, and otherwise the reason of the refusal. `done` never runs if the
+  // member's process ends before it answers.
   void Ask(int i, ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done);
   // Set this while a majority is lost, so that faults destroy no further member's data.
   void set_recovering(bool value) { recovering_ = value; }
@@ -147,11 +154,11 @@ class Members {
  private:
   // The last committed configuration of the newest cluster, or null.
   const raft::Configuration* Committed() const;
-  // Whether these members may be killed at once.
+  // Whether the cluster survives if the members in `ending` are killed at once.
   bool MayKillTogether(absl::Span<const int> ending) const;
-  // That incarnation runs, and no pending fault will end it or destroy its data.
+  // Whether the incarnation `voter` runs, and no pending fault will end it or destroy its data.
   bool IsUp(const MemberId& voter) const;
-  // That incarnation runs without a pending fault, or its disk has all its data.
+  // Whether the incarnation `voter` runs without a pending fault, or its disk has all its data.
   bool HasItsData(const MemberId& voter) const;
   bool KnowsAllMembers(const MemberId& voter) const;
 

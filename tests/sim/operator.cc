@@ -9,7 +9,7 @@
 namespace tenure::sim {
 namespace {
 
-// Short, so that a lost request is repeated soon.
+// The timeout of the operator's requests is short, so that a lost request is repeated soon.
 constexpr absl::Duration kRequestTimeout = absl::Seconds(4);
 constexpr absl::Duration kRetryDelay = absl::Milliseconds(500);
 
@@ -98,7 +98,7 @@ void Operator::Enter(State state) {
 }
 
 void Operator::Ask() {
-  // Runs on the operator's loop, like the answers.
+  // Sends the request from the operator's loop, where its answer also arrives.
   machine_.loop().Post([this, alive = alive_, asked = entered_] {
     if (!*alive || asked != entered_) return;
     auto done = [this, alive, asked](const absl::StatusOr<ClusterStatus>& answer) {

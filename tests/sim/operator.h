@@ -23,7 +23,7 @@ class Operator {
 
   // Removes the member, and adds it again `after` the removal. False if that is not possible now.
   bool Replace(int member, absl::Duration after);
-  // Adds a removed member again now.
+  // Starts to add the removed member again, without waiting for the delay given to Replace.
   void PutIn();
   // From now on, adds each removed member again at once. Call Done afterwards: a removal that timed
   // out earlier may still take effect, and Done adds such a member again.

@@ -47,7 +47,7 @@ class Others {
   void Quiesce();
   void Resume() { quiescent_ = false; }  // ends Quiesce
   bool Idle() const { return waits_.empty() && kept_.empty() && under_way_ == 0; }
-  // The process was killed.
+  // Call this when the client's process is killed.
   void Die();
   void AddShares(std::vector<const Share*>* shares) const;
   std::string Describe() const;
@@ -58,14 +58,14 @@ class Others {
     LockGuard guard;  // only one of guard, set and lead is used
     LockSetGuard set;
     Leadership lead;
-    Election election;  // of `lead`
-    SharedMutex mutex;  // of `guard`, if it can be downgraded
+    Election election;  // the election that `lead` belongs to
+    SharedMutex mutex;  // the lock of `guard`; set only if the guard can be downgraded
     std::vector<Share> shares;
     bool journaled = false;            // recorded for the linearizability check
     absl::Duration last_valid;         // when a journaled grant was last seen valid
-    bool invariants_notified = false;  // OnShared was called for it
-    bool under_way = false;            // a call about it is in progress
-    bool over = false;                 // its session ended meanwhile
+    bool invariants_notified = false;  // the invariants' OnShared was called for this grant
+    bool under_way = false;            // a call on this grant is in progress
+    bool over = false;                 // the grant's session ended during that call
     TimerHandle timer;
   };
 

@@ -22,7 +22,7 @@ namespace {
 constexpr double kByteDisks = 0.3;
 constexpr int kByteDisksMax = 3;
 
-// All members have disks, or none has, or each is drawn separately.
+// Decides which members have disks: all of them, none of them, or a random subset.
 std::vector<Disk> DrawDisks(raft::Prng& random, int members) {
   const std::uint64_t dice = random.Below(100);
   std::vector<Disk> disks(static_cast<std::size_t>(members),
@@ -151,7 +151,8 @@ const char* NameOf(Fault fault) {
 }
 
 Plan DrawPlan(std::uint64_t seed) {
-  // A separate stream from the world's random numbers, which start from the same seed.
+  // The world's generator starts from the same seed. The constant gives the plan different random
+  // numbers.
   raft::Prng random(seed ^ 0x706c616e706c616eu);
   const auto chance = [&random](double p) { return DrawChance(random, p); };
   const auto between = [&random](absl::Duration min, absl::Duration max) {
@@ -189,7 +190,7 @@ Plan DrawPlan(std::uint64_t seed) {
   const double density = 0.15 + 0.1 * static_cast<double>(random.Below(6));
   for (int i = 0; i < static_cast<int>(Fault::kMembers); ++i) plan.enabled[i] = chance(density);
   plan.leader_churn = plan.members >= 3 && chance(0.25);
-  // A snapshot every few dozen to every thousand entries.
+  // Half of the plans take a snapshot every few dozen to every thousand entries.
   if (chance(0.5)) plan.snapshot_log_bytes = std::size_t{4096} << random.Below(7);
   plan.varied = chance(0.5);
   // The varied workload has more state. Very frequent snapshots would take most of the run's time.

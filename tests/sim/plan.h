@@ -18,28 +18,28 @@ namespace tenure::sim {
 
 // Kinds of faults. To add one, change this list, DrawPlan and Faults.
 enum class Fault : std::uint8_t {
-  kPartition,    // two sides; or one member from all others
-  kOneWay,       // one direction of one link, or of all links of one member
-  kBrokenLink,   // both directions of one link; other members still reach both ends
-  kClog,         // one direction held back, then released in random order
+  kPartition,    // splits the members into two sides, or isolates one member
+  kOneWay,       // cuts one direction of one link, or of all links of one member
+  kBrokenLink,   // cuts both directions of one link; other members still reach both ends
+  kClog,         // holds back one direction's messages, then delivers them in random order
   kCutClient,    // cuts a client off from one or all members
   kNoise,        // new rates of loss, duplication, reordering, late replays and latency
-  kKill,         // at a random moment; restarted later
-  kKillAtWrite,  // when a write was handed to the disk, or just became durable
-  kKillAll,      // all members at once
-  kPause,        // a member, sometimes for longer than every timeout
-  kSuspend,      // a member's machine: CLOCK_MONOTONIC_RAW stands still, too
+  kKill,         // kills a member at a random moment, and restarts it later
+  kKillAtWrite,  // kills a member when it hands a write to the disk, or that write is durable
+  kKillAll,      // kills all members at once
+  kPause,        // pauses a member, sometimes for longer than every timeout
+  kSuspend,      // suspends a member's machine, which also stops CLOCK_MONOTONIC_RAW
   kSlow,         // each turn of a member's loop takes up to 60 ms
   kDiskSlow,
   kDiskStall,
   kDiskFail,     // a write fails: the member stops itself, and is started again
   kDiskOlder,    // a member is killed, and started from an older copy of its disk
   kDiskEmpty,    // a member is killed, and started with nothing on its disk
-  kPauseClient,  // sometimes for longer than its lease
+  kPauseClient,  // pauses a client, sometimes for longer than its lease
   kSuspendClient,
   kKillClient,
   kClockDrift,  // new clock rates, within the plan's bound or beyond it
-  kClockJump,   // CLOCK_BOOTTIME alone; both clocks with Plan::wild_clocks
+  kClockJump,   // CLOCK_BOOTTIME jumps; with Plan::wild_clocks both clocks may jump
   kMembers,     // an operator removes a member, and adds it again with an empty disk
   kUpgrade,     // a member is killed, and started with another machine version
   kDiskSync,    // a sync fails: the member stops itself, and is started again
@@ -74,19 +74,21 @@ struct Plan {
   absl::Duration election_min = absl::Milliseconds(300);
   absl::Duration election_max = absl::Milliseconds(600);
   absl::Duration ttl_max = absl::Seconds(10);
-  double drift_max = 0.01;      // clock_drift_max of members and clients
-  bool assert_new = true;       // at the first start; never after
+  double drift_max = 0.01;  // clock_drift_max of members and clients
+  bool assert_new = true;   // MemberOptions::assert_new at the first start; false at later starts
   bool strict_restart = false;  // for members with disks, if disks may be rolled back
   bool rough_start = false;     // members start and restart at random times during the bootstrap
   // How many members form the cluster: all, or all but the last. An operator adds that one later,
   // and the others' lists never name it.
   int initial_members = 3;
   absl::Duration disk_latency_max;
-  std::size_t snapshot_log_bytes = std::size_t{64} << 20;  // far more than a run's log
-  std::uint32_t program = kMachineVersion;  // the machine version of the first programs
+  // The default is far above the size of a run's log, so that no snapshot is taken.
+  std::size_t snapshot_log_bytes = std::size_t{64} << 20;
+  // The newest machine version that the members support at their first start.
+  std::uint32_t program = kMachineVersion;
   absl::Duration member_turn_cost;
   bool priorities = false;   // members have priorities for leadership
-  bool lease_reads = false;  // never with wild clocks
+  bool lease_reads = false;  // MemberOptions::lease_reads; never set together with `wild_clocks`
   testing::LinkOptions link;
 
   // Clocks may exceed drift_max. Then holders may overlap, and the fencing gate must refuse the
@@ -95,9 +97,9 @@ struct Plan {
 
   // The workload.
   int clients = 3;
-  int sessions = 1;  // open at once in each client
+  int sessions = 1;  // how many sessions each client has open at once
   int locks = 3;
-  bool varied = true;  // all features, not only exclusive locks and operations
+  bool varied = true;  // clients use all features, not only exclusive locks and operations
   absl::Duration ttl_min = absl::Seconds(1);
   absl::Duration think_max = absl::Milliseconds(500);
 
@@ -105,12 +107,13 @@ struct Plan {
   absl::Duration chaos = absl::Seconds(30);
   absl::Duration fault_gap_max = absl::Seconds(2);
   bool enabled[kFaults] = {};
-  // After the faults: a holder dies while the leader keeps changing.
+  // If true, a phase after the faults kills a lock's holder while the Raft leader keeps changing.
   bool leader_churn = false;
   bool rolling = false;      // a rolling restart of all members
   bool split_brain = false;  // operators recover both sides of a partition
   bool stranger = false;     // a member moves, and another cluster gets its address
-  Slowness slowness;         // a slow phase without other faults
+  // Describes the slow phase, which has slow disks or clients but no other faults.
+  Slowness slowness;
 
   bool On(Fault fault) const { return enabled[static_cast<int>(fault)]; }
   bool HasDisk(int member) const { return disks[member] != Disk::kNone; }
@@ -120,7 +123,7 @@ struct Plan {
   absl::Duration DiskLatencyMax(int member) const {
     return HasDisk(member) ? disk_latency_max : absl::ZeroDuration();
   }
-  // The shortest TTL that must survive the slow phase.
+  // Sessions with at least this TTL must not expire in the slow phase.
   absl::Duration SafeTtl() const;
   std::string Describe() const;
 };

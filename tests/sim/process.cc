@@ -1,4 +1,4 @@
-// A client's sessions, locks and guards, and the requests that Run makes to it.
+// A simulated client's sessions, locks and guards, and the methods that the phases in run.cc call.
 #include "tests/sim/process.h"
 
 #include <utility>
@@ -198,7 +198,8 @@ void Process::OnGuard(LockGuard guard, SessionId session, checker::LockHistory::
   if (keep) {
     scene_.marks.Visit("guard kept");
   } else {
-    // Long holds only during the faults. Afterwards every client must get a lock in bounded time.
+    // Holds a lock for long only during the fault phase. Afterwards every client must get a lock in
+    // bounded time.
     const bool for_long = Chance(0.1) && scene_.faulty;
     const absl::Duration how_long = for_long ? scene_.plan.ttl_max : absl::Milliseconds(300);
     held.timer = In(Random(absl::Milliseconds(1), how_long), [this, id] { Release(id); });
@@ -321,7 +322,7 @@ void Process::List(absl::AnyInvocable<void(absl::StatusOr<LockList>)> done) {
       }));
 }
 
-// ---- Requests from Run
+// ---- Methods that the phases in run.cc call
 
 void Process::Quiesce() {
   machine_.loop().Post(IfAlive([this] {

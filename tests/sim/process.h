@@ -149,15 +149,15 @@ class Process {
   };
   struct Held {
     Hold hold;
-    TimerHandle timer;          // for the release
-    TimerHandle write_timer;    // for the next guarded write
-    bool keep = false;          // until the session ends
+    TimerHandle timer;          // fires when the lock is to be released
+    TimerHandle write_timer;    // fires for the next write to the protected resource
+    bool keep = false;          // hold the lock for long, without a release timer
     absl::Duration last_valid;  // when the guard was last seen valid
   };
 
   struct Working {
     Attempt attempt;
-    Share share;  // the attempt's lock; an empty name means that it is not checked
+    Share share;  // the attempt's lock; the invariants skip it if its name is empty
     TimerHandle timer;
     int point = 0;
   };

@@ -76,7 +76,8 @@ void Process::OnBegun(Begun begun, Share share, absl::Duration asked) {
   scene_.NotifyInvariants([&](Invariant& each) {
     each.OnAttempt(attempt.key(), attempt.token(), attempt.recovery_point(), asked);
   });
-  if (!scene_.sessions.contains(share.session)) return;  // abandons the attempt
+  // The session has ended; dropping the attempt abandons it.
+  if (!scene_.sessions.contains(share.session)) return;
   const std::uint64_t id = ++all_.last_id_;
   Working& working = attempts_[id];
   if (!absl::SimpleAtoi(attempt.recovery_point(), &working.point)) working.point = 0;

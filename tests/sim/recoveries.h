@@ -32,7 +32,8 @@ class Recoveries {
   void SplitBrain();
   bool split_brain() const { return !sides_.empty(); }
   void Join();
-  // Follows the advice of `status`, at most twice a second. Call it often.
+  // Runs the disaster recovery that the members' `status` advises, as an operator would. Acts at
+  // most twice a second, so it can be called often.
   void FollowStatusAdvice();
   // No recovery is pending.
   bool idle() const { return lost_.empty() && !joining_; }

@@ -20,7 +20,7 @@
 namespace tenure::sim {
 namespace {
 
-// How often the run checks its conditions.
+// The virtual time between two checks of a condition that the run waits for.
 constexpr absl::Duration kSlice = absl::Milliseconds(20);
 
 class Run {

@@ -16,14 +16,14 @@ namespace tenure::sim {
 struct Outcome {
   Plan plan;
   std::vector<std::string> violations;  // empty: the run passed
-  std::vector<std::string> last_lines;  // of the time line
+  std::vector<std::string> last_lines;  // the last lines of the run's log (TimeLine)
   std::uint64_t trace_hash = 0;
   std::uint64_t events = 0;
   absl::Duration simulated;
   std::uint64_t leader_changes = 0;
   std::uint64_t entries = 0;
-  std::uint64_t checked_calls = 0;  // by the linearizability checker
-  std::uint64_t searches = 0;       // lock histories that needed the full search
+  std::uint64_t checked_calls = 0;  // the calls that the linearizability checker has checked
+  std::uint64_t searches = 0;       // lock histories for which that checker needed its full search
   Scene::Counts counts;
   Marks marks;
 };

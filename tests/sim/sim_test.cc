@@ -27,7 +27,8 @@ TEST(SimTest, SameSeedRepeatsTheRun) {
   }
 }
 
-// These runs include the real SQLite code.
+// Only plans with ByteDisks and disk damage are run, so the real SQLite storage must be
+// deterministic too.
 TEST(SimTest, SameSeedRepeatsTheRunWithSqliteDisks) {
   if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
   if (!HaveByteDisks()) GTEST_SKIP() << "this build has no SQLite";

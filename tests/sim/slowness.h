@@ -7,9 +7,10 @@
 namespace tenure::sim {
 
 struct Slowness {
-  absl::Duration sync;        // the longest sync of any disk; zero: disks stay fast
-  absl::Duration round_trip;  // the longest of a distant client; zero: no distant clients
-  int set_up_trips = 1;       // round trips until a distant client's connection is open
+  absl::Duration sync;  // the longest sync of any disk; zero: disks stay fast
+  // The longest round trip of a distant client; zero: no distant clients.
+  absl::Duration round_trip;
+  int set_up_trips = 1;  // round trips until a distant client's connection is open
   bool restarts_leader = false;
 
   bool any() const { return sync + round_trip > absl::ZeroDuration(); }

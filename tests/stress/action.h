@@ -14,7 +14,7 @@ struct Action {
   // The run fails if this action succeeds too rarely. Ask() and Actor::Succeeded() count its
   // successes under this name.
   std::string name;
-  // How often it is chosen, relative to the others.
+  // How often this action is chosen, relative to the other actions.
   int weight = 1;
   std::function<void(Actor&)> run;
   // True if the action always blocks, so that a callback must not run it.
@@ -25,7 +25,7 @@ std::vector<Action> LockActions();         // lock_actions.cc
 std::vector<Action> ElectionActions();     // election_actions.cc
 std::vector<Action> OperationActions();    // operation_actions.cc
 std::vector<Action> CoordinatorActions();  // coordinator_actions.cc
-// For targets that have members.
+// Actions that only work on targets with a cluster of members.
 std::vector<Action> ClusterActions();  // coordinator_actions.cc
 
 }  // namespace tenure::stress

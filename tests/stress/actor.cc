@@ -33,7 +33,8 @@ Actor Actor::ForCallback() {
   Actor fork(round_, Random(), /*may_block=*/false);
   fork.name_ = name_;
   fork.own_names_ = own_names_;
-  if (may_block_) fork.detail_ = detail_;  // only once: a chain of callbacks would pile them up
+  // Only the first callback inherits the detail; in a chain of callbacks it would keep growing.
+  if (may_block_) fork.detail_ = detail_;
   if (callback_keeps_client_) fork.client_ = client_;
   return fork;
 }

@@ -27,7 +27,7 @@ struct WaitLimits {
   std::stop_token cancel;
 };
 
-// Belongs to one thread or one callback at a time.
+// The context of one action. Not thread-safe: it belongs to one thread or one callback at a time.
 class Actor {
  public:
   Actor(std::shared_ptr<Round> round, std::uint64_t seed, bool may_block);
@@ -63,11 +63,13 @@ class Actor {
   T OneOf(std::initializer_list<T> values) {
     return values.begin()[Below(values.size())];
   }
-  // Prefixes `name`, so that it is unique to this round and backend.
+  // Returns `name` with this round's prefix, or with the client's own prefix if the client has its
+  // own backend. So the checks never confuse locks of different rounds or backends.
   std::string Name(const std::string& name) const;
   // A rarely contended name that begins with `stem`.
   std::string QuietName(const std::string& stem);
-  // Mostly one of `count` names that begin with `stem`. Otherwise a QuietName.
+  // Returns one of `count` contended names that begin with `stem`. One time in three, returns a
+  // QuietName instead.
   std::string Name(const std::string& stem, int count);
   // A random duration, up to the time that `commands` commands take.
   absl::Duration Within(int commands);
@@ -101,7 +103,8 @@ class Actor {
       if (held == nullptr || held->handle.Valid() || OneIn(4)) return held;
     }
   }
-  // Called in callbacks. Sometimes runs a pending cancellation or destructor, or a whole action.
+  // Call this inside a callback, to test re-entry into the library. Sometimes runs a pending
+  // cancellation or destructor, or a whole action.
   void Interfere();
 
   // Wraps a handle that was just granted, and calls Interfere when the grant is lost.

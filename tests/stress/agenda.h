@@ -38,7 +38,8 @@ class Agenda {
   std::multimap<Clock::time_point, std::function<void()>> tasks_;
   bool hurries_ = false;
   bool ends_ = false;
-  std::array<std::thread, 3> threads_;  // several, because a client's last destructor blocks
+  // Several threads, because a task that destroys a client's last handle blocks.
+  std::array<std::thread, 3> threads_;
 };
 
 }  // namespace tenure::stress

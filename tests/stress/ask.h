@@ -27,7 +27,7 @@ inline constexpr Codes kLockCodes = {
 // The codes that all calls of guards, leaderships, attempts and sessions may return.
 inline constexpr Codes kHolderCodes = {Code::kDeadlineExceeded, Code::kUnknown};
 inline constexpr Codes kEmptyCode = {Code::kFailedPrecondition};
-// Session::Close and Shutdown, if the cluster has not confirmed the end.
+// The codes that Session::Close and Shutdown return if the cluster has not confirmed the end.
 inline constexpr Codes kUnconfirmedCodes = {Code::kUnavailable, Code::kDeadlineExceeded,
                                             Code::kUnknown};
 // The error codes that coordinator.h documents for reads, Forget and the calls for administrators.

@@ -38,7 +38,7 @@ class Codes {
   unsigned bits_ = 1;
 };
 
-// The calls in progress. Thread-safe. Must outlive them.
+// Tracks the calls in progress. Thread-safe. This object must outlive every Span and Call.
 class Calls {
  public:
   // Registers a call or other work as in progress until this object is destroyed. The watchdog
@@ -55,7 +55,8 @@ class Calls {
     std::uint64_t number_;
   };
 
-  // A span that needs exactly one answer before its destruction. A callback owns it.
+  // A Span that reports a violation unless Answer is called exactly once before its destruction.
+  // The call's callback owns it.
   class Call {
    public:
     // Successes are counted under `name`. `detail` appears in the report of a violation.

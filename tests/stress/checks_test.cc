@@ -59,7 +59,8 @@ TEST_F(StressChecksTest, DetectsConflictOfSemaphoreHoldersOnlyIfTheirSeatsOverla
   EXPECT_THAT(found_, ElementsAre(HasSubstr("two conflicting holders")));
 }
 
-TEST_F(StressChecksTest, AcceptsBreakDowngradeAndReentryButDetectsRepeatedToken) {
+TEST_F(StressChecksTest,
+       BrokenDowngradedAndReentrantHoldersDoNotConflictButTokenGrantedTwiceIsDetected) {
   Grant({.token = 1});
   holders_.Excuse(1);
   Grant({.token = 2, .reentrant = true});

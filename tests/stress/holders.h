@@ -61,7 +61,7 @@ class Holders {
   Revision Successor(const Claim& claim);
 
   Verdict& verdict_;
-  std::mutex mutex_;  // never held in Valid(), which may run callbacks
+  std::mutex mutex_;  // never held while calling a claim's `valid`, which may run callbacks
   std::map<std::string, Object> objects_;
   std::set<Revision> excused_;
   std::set<Revision> downgraded_;

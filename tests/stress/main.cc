@@ -66,7 +66,8 @@ int Main(const std::string& program) {
   if (const std::string served = absl::GetFlag(FLAGS_program); !served.empty()) {
     command += " --program=" + served;
   }
-  // Printed first, because a crash or a sanitizer report would not print it.
+  // Prints the command line that repeats this run now, because a crash or a sanitizer report would
+  // leave no chance to print it.
   std::fprintf(stderr, "%s\n", command.c_str());
 
   Verdict verdict([&](const std::string& text) {

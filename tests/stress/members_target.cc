@@ -192,7 +192,9 @@ class MembersTarget final : public Target {
   std::string list_;
   std::string uri_;
   int starts_ = 0;
-  std::mutex mutex_;  // only the main thread changes `places_`, so it reads them without this
+  // Guards `places_`; only the main thread changes `places_`, so that thread reads it without the
+  // mutex.
+  std::mutex mutex_;
   std::array<Place, kMembers> places_;
   Coordinator inspector_;
 };

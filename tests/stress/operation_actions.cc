@@ -232,7 +232,7 @@ void ExecuteWithCallbacks(Actor& actor) {
           Attempt& attempt, Finish finish) mutable {
         after.Expect(++runs == 1, "Execute runs its function twice");
         Result result = RunOperation(after, asked, attempt);
-        if (after.OneIn(8)) return;  // drops `finish`
+        if (after.OneIn(8)) return;  // destroys `finish` without calling it
         if (after.OneIn(2)) return std::move(finish)(std::move(result));
         after.Later([shared = std::make_shared<Finish>(std::move(finish)), result] {
           std::move (*shared)(result);

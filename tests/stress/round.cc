@@ -14,7 +14,8 @@ namespace {
 
 // How many actions run before and after each disturbance, however slow the machine is.
 constexpr std::uint64_t kCalmSteps = 600;
-// With more calls in progress, threads use only blocking calls, so they cannot outrun the target.
+// While more calls than this are in progress, threads use only blocking calls. So they cannot start
+// calls faster than the target answers them.
 constexpr std::size_t kUnderWayMax = 100;
 constexpr std::uint64_t kSuccessesMin = 3;
 

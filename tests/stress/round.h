@@ -1,4 +1,5 @@
-// A few seconds of actions and disturbances. Afterwards no lock, session or backend may remain.
+// One round of the stress test: a few seconds of actions and disturbances. Afterwards no lock,
+// session or backend may remain.
 #ifndef TENURE_TESTS_STRESS_ROUND_H_
 #define TENURE_TESTS_STRESS_ROUND_H_
 
@@ -47,7 +48,8 @@ struct Stage {
   Clock::duration calm;
 };
 
-// Thread-safe except for Play.
+// Runs one round, and holds the clients and checks that its actions share. Thread-safe except for
+// Play.
 class Round : public std::enable_shared_from_this<Round> {
  public:
   Round(const Stage& on, int number);
@@ -96,15 +98,18 @@ class Round : public std::enable_shared_from_this<Round> {
 
   void Work(std::uint64_t seed);
   void Disturb(Actor& actor);
-  // Waits for more actions, and measures pace() meanwhile. The watchdog reports stuck threads.
+  // Waits until kCalmSteps more actions have run and Stage::calm has passed, and measures pace()
+  // meanwhile. The watchdog reports stuck threads.
   void AwaitSteps();
   void Put(std::size_t place, std::shared_ptr<const Client> client);
   void End();
-  // `left` describes the leftovers. Reports a violation of `rule` unless it becomes empty in time.
+  // Calls `left`, which describes what has not been cleaned up, until it returns an empty string.
+  // Reports a violation of `rule` if that takes too long.
   void AwaitNone(const std::string& rule, const std::function<std::string()>& left);
 
   const std::vector<Action> actions_;
-  std::vector<const Action*> weighted_actions_;  // each action at least `weight` times
+  // To pick from at random: each action appears at least `weight` times.
+  std::vector<const Action*> weighted_actions_;
   std::atomic<bool> disturbed_{false};
   std::atomic<bool> ending_{false};
   std::atomic<int> connected_{0};

@@ -9,7 +9,7 @@
 
 namespace tenure::stress {
 
-// Holds only weak references. Thread-safe.
+// A list of weak references to handles, so it keeps none of them alive. Thread-safe.
 template <typename T>
 class Shelf {
  public:

@@ -19,7 +19,8 @@ struct Client {
   Session session = {};
   // The label of all sessions of the coordinator.
   std::string label = {};
-  // The prefix of its names if the client has a backend of its own. Otherwise empty.
+  // If the client has a backend of its own: the prefix of its lock, election and key names.
+  // Otherwise empty.
   std::string own_names = {};
   // Whether this client sometimes asks for a lock_delay.
   bool delays = false;
@@ -31,22 +32,25 @@ class Target {
  public:
   virtual ~Target() = default;
 
-  // A new coordinator whose label contains `label`. Thread-safe, but not for callbacks.
+  // Returns a client with a new coordinator, whose label contains `label`. Thread-safe, but
+  // callbacks must not call it.
   virtual Client Connect(Actor& actor, const std::string& label, absl::Duration ttl) = 0;
   // The coordinator that the checks use. No action closes it or shuts it down.
   virtual Coordinator inspector() = 0;
   // Actions that only this target has.
   virtual std::vector<Action> actions() { return {}; }
-  // Each round runs each disturbance once, on the main thread. Each repairs its own damage.
+  // Faults of this target, such as a member's restart. Each round runs each disturbance once, on
+  // the main thread. A disturbance repairs its own damage before it returns.
   virtual std::vector<Action> disturbances() { return {}; }
-  // Codes that every call may return here.
+  // Status codes that any call may return on this target, besides its documented ones.
   virtual Codes codes() const { return {}; }
 };
 
 std::unique_ptr<Target> NewMemoryTarget();
-// Three members in this process.
+// A target with three members in this process.
 std::unique_ptr<Target> NewMembersTarget(Verdict& verdict, bool on_disk);
-// Three processes of `program`, with disks. Empty: this build's program.
+// A target with three member processes that have disks. They run `program`, or this build's
+// `tenure` if `program` is empty.
 std::unique_ptr<Target> NewProcessesTarget(const std::string& program);
 
 }  // namespace tenure::stress

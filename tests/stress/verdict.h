@@ -12,7 +12,7 @@
 
 namespace tenure::stress {
 
-// Thread-safe.
+// Collects the results of all checks. Thread-safe.
 class Verdict {
  public:
   // Gets the first violation of each rule, on the thread that found it.
@@ -31,7 +31,7 @@ class Verdict {
     return violations_.empty();
   }
 
-  // The run is incomplete until `what` has succeeded that often.
+  // Requires the action `what` to succeed `times` times. Until then, Missing lists it.
   void Demand(const std::string& what, std::uint64_t times) {
     const std::lock_guard lock(mutex_);
     demands_[what] = times;

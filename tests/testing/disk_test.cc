@@ -63,7 +63,7 @@ TEST_F(VirtualDiskTest, WritesCompleteAsynchronouslyAndInOrder) {
   EXPECT_THAT(done_, ElementsAre(1, 2, 3));
 }
 
-TEST_F(VirtualDiskTest, CrashLosesUnsyncedWritesExceptThoseSetToSurvive) {
+TEST_F(VirtualDiskTest, CrashLosesUnsyncedWritesExceptThoseKeptByKeepAtNextCrash) {
   Open();
   Write(1);
   world_.RunFor(absl::Milliseconds(2));

@@ -101,7 +101,7 @@ TEST_F(InProcessTransportTest, MessagesArriveInOrderWithTheTrueSenderInsteadOfTh
 
 // b has not listed a in SetPeers. So b's request to a is dropped, and only its response is
 // delivered.
-TEST_F(InProcessTransportTest, OnlyResponsesReachAMemberThatSetPeersDidNotList) {
+TEST_F(InProcessTransportTest, MemberSendsResponsesButNoRequestsToPeerMissingFromItsPeerList) {
   OnA([&] { a_.SendTo("b", 1); });
   ASSERT_TRUE(b_.arrived.Await());
   OnB([&] {
@@ -134,7 +134,7 @@ TEST_F(InProcessTransportTest, CutLinkDropsOneDirectionUntilRestored) {
   OnB([&] { EXPECT_THAT(b_.terms(), ElementsAre(2)); });
 }
 
-TEST_F(InProcessTransportTest, BlockedReceiversFullQueueDropsMessagesUntilItDrains) {
+TEST_F(InProcessTransportTest, MessagesToBlockedReceiverAreDroppedWhileItsQueueIsFull) {
   OneShotEvent release;
   OneShotEvent held;
   b_.transport->loop().Post([&] {

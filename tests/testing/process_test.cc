@@ -38,7 +38,7 @@ class Members {
   std::vector<std::unique_ptr<tenure::Member>> members;
 };
 
-TEST(SimulatedProcessTest, MemberStartWorksWithVirtualTransportAndStorage) {
+TEST(SimulatedProcessTest, MemberStartedOnVirtualTransportAndStorageGrantsALock) {
   World world(1);
   VirtualNode& node = world.AddNode("n1");
   absl::StatusOr<std::unique_ptr<tenure::Member>> member =
@@ -72,7 +72,8 @@ TEST(SimulatedProcessTest, ClientKeepsGettingLocksDuringRepeatedRaftLeadershipTr
   });
   ASSERT_TRUE(world.RunUntil([&] { return cycles > 0; }, absl::Seconds(10)));
   for (int i = 0; i < 20; ++i) {
-    world.RunFor(absl::Milliseconds(500));  // until the other members may campaign
+    // Waits until the other members may campaign.
+    world.RunFor(absl::Milliseconds(500));
     const std::size_t before = cluster.Leader();
     const absl::StatusOr<ClusterStatus> status = coordinator->TransferLeadership();
     ASSERT_TRUE(status.ok()) << status.status();
@@ -116,7 +117,7 @@ void Lead(VirtualNode& node, std::vector<std::string>* events, const std::stop_t
   events->push_back(absl::StrCat(node.name(), ": ", status.ToString()));
 }
 
-TEST(SimulatedProcessTest, BlockingElectionRunsOfTwoProcessesTakeOverAfterPauseAndKill) {
+TEST(SimulatedProcessTest, OtherProcessInElectionRunBecomesLeaderWhenLeaderIsPausedOrKilled) {
   World world(3);
   const Members cluster(world);
   VirtualNode& a = world.AddNode("a");
@@ -143,7 +144,7 @@ TEST(SimulatedProcessTest, BlockingElectionRunsOfTwoProcessesTakeOverAfterPauseA
               ::testing::ElementsAre("a leads", "b leads", "a ends", "a leads", "a ends", "a: OK"));
 }
 
-TEST(SimulatedProcessTest, KilledProcessGetsCancelledAndItsLockIsFreedWhenLeaseExpires) {
+TEST(SimulatedProcessTest, CallsOfKilledProcessFailWithCancelledAndItsLockIsFreedAtLeaseExpiry) {
   World world(4);
   const Members cluster(world);
   VirtualNode& a = world.AddNode("a");

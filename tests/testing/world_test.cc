@@ -115,7 +115,7 @@ TEST(WorldTest, MessageArrivesWithTheTrueSenderInsteadOfTheClaimedOne) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(7));
 }
 
-TEST(WorldTest, OnlyResponsesReachAMemberThatSetPeersDidNotList) {
+TEST(WorldTest, MemberSendsResponsesButNoRequestsToPeerMissingFromItsPeerList) {
   Pair pair(1);
   pair.b.transport->SetPeers({});
   pair.a.SendTo("b", 1);
@@ -274,7 +274,7 @@ TEST(WorldTest, TransportStopRunsPostedWorkAndDeliversNoMoreMessages) {
 
 // ---- Clocks
 
-TEST(WorldClockTest, DriftJumpAndSuspendEachAffectOnlyOneOfTheTwoClocks) {
+TEST(WorldClockTest, DriftAndJumpChangeOnlyTheChosenClockAndSuspendStopsOnlyTheRawClock) {
   World world(1);
   VirtualNode& node = world.AddNode("a", {.clocks = Instant::FromReadings(1000, 500)});
   EXPECT_EQ(node.loop().Now(), Instant::FromReadings(1000, 500));

@@ -66,13 +66,13 @@ struct IdempotentOptions {
   absl::Duration wait = absl::ZeroDuration();
   // How long the client of an ABORTED call should wait before it retries (kRetryPushback).
   absl::Duration retry_after = absl::Milliseconds(200);
-  // As in BeginOptions.
+  // The attempt's deadline and the stored answer's retention, as in BeginOptions.
   absl::Duration deadline = absl::InfiniteDuration();
   absl::Duration retention = absl::Hours(24);
   // Decides which failures of the handler are stored. Empty: IsLastingFailure.
   std::function<bool(const absl::Status&)> stores = {};
-  // Ends the wait with UNAVAILABLE, so that the client asks another replica. Coordinator::Shutdown
-  // does the same for all waits.
+  // A stop request on this token ends the wait with UNAVAILABLE, so that the client asks another
+  // replica. Coordinator::Shutdown does the same for all waits.
   std::stop_token cancel = {};
 };
 
@@ -133,7 +133,8 @@ class IdempotentCall {
                                        ": a value that is its own, and the same when it is "
                                        "repeated"));
   }
-  // `time_left` is the time until the call's deadline.
+  // The options for IdempotencyStore::Begin. `time_left` is the time until the gRPC call's
+  // deadline.
   BeginOptions HowToBegin(absl::Duration time_left, std::stop_token cancel) const {
     return {.wait = std::min(options_.wait, time_left),
             .cancel = std::move(cancel),
@@ -301,7 +302,8 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
         key_(call_.Key()),
         handler_(std::move(handler)) {}
 
-  // `self` is the pointer that owns this object.
+  // Begins the operation, and runs the handler if this call gets the attempt. `self` is the pointer
+  // that owns this object.
   void Start(std::shared_ptr<IdempotentReactor> self, IdempotencyStore& store,
              const std::string& fingerprint, absl::Duration time_left) {
     self_ = std::move(self);
@@ -362,7 +364,8 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
     });
   }
 
-  // The message omits the text of any exception, because that text may be confidential.
+  // Abandons the attempt, and ends the RPC with UNKNOWN. The message omits the text of any
+  // exception, because that text may be confidential.
   void FinishWithoutResult() {
     Abandon();
     Finish({::grpc::StatusCode::UNKNOWN, "the handler ended without a result"});

@@ -54,8 +54,9 @@ struct TransportOptions {
   // The transport closes an incoming connection that has not sent its first message after this
   // time. A TLS handshake that makes progress may take four times as long.
   absl::Duration hello_timeout = absl::Seconds(5);
-  // The transport closes a connection that has sent no whole frame for this time, unless at least 4
-  // kB/s arrive. Each side sends an empty frame when it has been idle for about 3 s.
+  // The transport closes a connection that has sent no whole frame for this time, unless bytes
+  // still arrive at 4 kB/s or more. Each side sends an empty frame when it has been idle for about
+  // 3 s.
   absl::Duration silence_timeout = absl::Seconds(15);
   // The transport closes a stream to a peer that stays silent for this time while a frame, a ping
   // or the first message waits for it. This limit and `connect_timeout` double each time they

@@ -15,8 +15,8 @@
 
 #include "tenure/internal/cancellation.h"
 
-// These macros remove context() from executors. The replacement is a property, which needs Asio's
-// headers.
+// The macros ASIO_NO_TS_EXECUTORS and BOOST_ASIO_NO_TS_EXECUTORS remove context() from executors.
+// The replacement is a property, which needs Asio's headers.
 #if defined(ASIO_NO_TS_EXECUTORS) && __has_include(<asio/execution/context.hpp>)
 #include <asio/execution/context.hpp>
 #include <asio/query.hpp>
@@ -69,12 +69,12 @@ class AsioOperations {
     virtual void Abandon() = 0;
   };
 
-  // True the first time for each result of AsioTypeOf.
+  // Records `executor_type`, a result of AsioTypeOf. Returns true if it was not recorded before.
   bool IsNew(const void* executor_type) {
     const std::lock_guard<std::mutex> lock(mutex_);
     return executor_types_.insert(executor_type).second;
   }
-  // False after AbandonAll.
+  // Registers a waiting operation. After AbandonAll, registers nothing and returns false.
   bool Add(std::shared_ptr<Operation> operation) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!closed_) waiting_.insert(std::move(operation));
@@ -129,7 +129,8 @@ class AsioSentinel final : public Context::service {
   using key_type = AsioSentinel;
   static inline typename Context::id id;
 
-  // A context has at most one service of each class. So this uses the first unused kNumber.
+  // Adds a new sentinel to `context`. A context has at most one service of each class, so this
+  // function uses the first unused kNumber.
   static void AddTo(Context& context) {
     constexpr int kSentinelsMax = 8;
     if (!has_service<AsioSentinel>(context)) {
@@ -187,7 +188,8 @@ class AsioOperation final : public AsioOperations::Operation,
   using HandlerAllocator =
       std::decay_t<decltype(get_associated_allocator(std::declval<Handler&>()))>;
 
-  // `work` keeps run() from returning. It is destroyed after the handler.
+  // A handler that waits for its result. `work` keeps the context's run() from returning, and is
+  // destroyed after the handler.
   struct Waiting {
     Waiting(Work its_work, Handler its_handler)
         : work(std::move(its_work)), handler(std::move(its_handler)) {}
@@ -280,7 +282,8 @@ class AsioOperation final : public AsioOperations::Operation,
   }
 
   const std::shared_ptr<Cancellation> cancellation_;
-  AsioOperations* const others_;  // null if the executor has no context
+  // The waiting operations of the handler's context; null if the executor has no context.
+  AsioOperations* const others_;
   std::mutex mutex_;
   Waiting* waiting_ = nullptr;  // null once the handler is posted or destroyed
 };

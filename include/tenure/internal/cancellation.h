@@ -21,7 +21,7 @@ class Cancellation : public std::enable_shared_from_this<Cancellation> {
     return stop_.get_token();
   }
 
-  // Stops a copy of the source, because the end of the wait may destroy this object.
+  // Cancels the wait. Stops a copy of `stop_`, because the end of the wait may destroy this object.
   void Cancel() { std::stop_source(stop_).request_stop(); }
 
   // Cancels the wait, and records that its result is no longer wanted.

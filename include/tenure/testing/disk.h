@@ -38,7 +38,8 @@ class VirtualDisk {
   // Completes no write until Resume.
   void Stall();
   void Resume();
-  // The next Write fails, and so do all later ones until the process is restarted.
+  // Makes the next Write fail with `why`. All later writes fail too, until the process is
+  // restarted.
   void FailNextWrite(absl::Status why);
 
   // The number of writes that are not durable yet.

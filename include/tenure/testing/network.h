@@ -36,13 +36,15 @@ struct LinkOptions {
   std::size_t capacity = 4096;
 };
 
-// A ClientStream calls this on its node's loop, never from inside Connect or Send.
+// Receives the events of a ClientStream. The stream calls it on its node's loop, never from inside
+// Connect or Send.
 class ClientStreamSink {
  public:
   virtual ~ClientStreamSink() = default;
   virtual void OnConnected() = 0;
   virtual void OnMessage(ServerMessage message) = 0;
-  // The last call. Unanswered requests may or may not have reached the member.
+  // The stream has closed, and calls the sink no more. Unanswered requests may or may not have
+  // reached the member.
   virtual void OnClosed(absl::Status why) = 0;
 };
 
@@ -65,9 +67,9 @@ class VirtualNetwork {
  public:
   explicit VirtualNetwork(NetworkImpl& impl) : impl_(impl) {}  // called by World
 
-  // For all links without options of their own.
+  // Sets the options of all links that have no options of their own.
   void SetDefaults(const LinkOptions& options);
-  // For one link, from now on.
+  // Sets the options of the link from `from` to `to`, for future messages.
   void SetLinkOptions(TextArg from, TextArg to, const LinkOptions& options);
 
   // Cuts or restores one direction. A cut loses the messages in flight. A client connection stalls

@@ -48,7 +48,7 @@ class ClusterTime final : public Invariant {
  private:
   struct Made {
     absl::Duration at;
-    absl::Duration stamp_time;  // the moment that the stamp stands for
+    absl::Duration stamp_time;  // the world's time that the entry's stamp corresponds to
   };
 
   // When the cluster or one of its ancestors created the entry. Null if unknown.
@@ -103,7 +103,8 @@ class ClusterTime final : public Invariant {
   }
 
   std::map<ClusterId, std::map<std::pair<Index, Term>, Made>> made_;
-  std::int64_t election_timeout_ns_ = 0;  // the longest so far
+  // The longest election timeout that any leader has used so far.
+  std::int64_t election_timeout_ns_ = 0;
 };
 
 }  // namespace

@@ -24,7 +24,8 @@ class CommitRule final : public Invariant {
     if (output.committed.empty() || core.role() != raft::Role::kLeader) return;
     const ClusterFacts& facts = scene_.facts.clusters[cluster];
     const raft::Entry& last = output.committed.back();
-    if (last.index <= facts.last_committed()) return;  // committed earlier
+    // Another commit covered this entry, and was checked then.
+    if (last.index <= facts.last_committed()) return;
     if (last.term != core.term()) {
       return Fail(absl::StrCat(actor.facts->id.ToString(), " leads in term ", core.term(),
                                " and commits up to entry ", last.index, ", of term ", last.term));

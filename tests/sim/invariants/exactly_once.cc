@@ -53,7 +53,7 @@ class ExactlyOnce final : public Invariant {
     std::map<Claim, Revision> grants;
     std::map<Claim, Revision> over;         // waits that ended without a grant, and when
     std::map<SessionId, Revision> ended;    // sessions that ended, and when
-    std::set<Revision> released;            // tokens
+    std::set<Revision> released;            // the tokens of released grants
     std::map<std::string, Held> last_held;  // the last grant of each lock
   };
 
@@ -130,7 +130,7 @@ class ExactlyOnce final : public Invariant {
       if (known->second != token)
         Fail(absl::StrCat("the acquire ", claim.second, " of session ", claim.first,
                           " is granted twice: tokens ", known->second, " and ", token));
-      return;  // a retry
+      return;  // this grant is known, so the command was a retry
     }
     ++scene_.counts.grants;
     if (state_->over.contains(claim))
@@ -151,7 +151,7 @@ class ExactlyOnce final : public Invariant {
   }
 
   std::map<ClusterId, State> states_;  // each cluster has locks of its own
-  State* state_ = nullptr;             // of the entry's cluster
+  State* state_ = nullptr;             // the state of the cluster whose entry is being checked
 };
 
 }  // namespace

@@ -151,9 +151,10 @@ class Fencing final : public Invariant {
                       known == given_.end() ? ", which nobody gave" : ", which is another's"));
   }
 
-  Revision newest_ = 0;  // the highest revision applied anywhere
+  // The highest revision that any cluster has reached; new tokens must exceed it.
+  Revision newest_ = 0;
   std::map<ClusterId, Revision> newest_of_;
-  std::map<Revision, Claim> given_;     // by token
+  std::map<Revision, Claim> given_;     // by token: the request that got it
   std::map<Claim, std::string> waits_;  // the lock of each queued AcquireLock
   std::set<Revision> held_;             // tokens of guards that clients got
   std::map<std::string, Revision> fences_;

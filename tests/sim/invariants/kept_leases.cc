@@ -33,7 +33,8 @@ class KeptLeases final : public Invariant {
 
  private:
   absl::Duration safe_ttl_ = absl::InfiniteDuration();
-  std::set<SessionId> overdue_;  // exempt: their renewals were already late when the check began
+  // Sessions that may expire, because their renewals were already late when the check began.
+  std::set<SessionId> overdue_;
 };
 
 }  // namespace

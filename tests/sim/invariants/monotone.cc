@@ -8,7 +8,7 @@ namespace tenure::sim {
 namespace {
 
 bool HoldsCommands(const LogFact& log) {
-  if (log.snapshot_index() > 0) return true;  // assume that the snapshot has some
+  if (log.snapshot_index() > 0) return true;  // assume that the snapshot has commands
   for (Index i = log.first_index(); i <= log.last_index(); ++i) {
     if (log.At(i)->has_commands) return true;
   }

@@ -41,10 +41,10 @@ class NaiveLocks final : public Invariant {
     std::vector<Part> parts;
     std::uint64_t permits = 0, total = 0;
     std::int64_t delay_ns = 0;
-    std::uint32_t priority = 0;   // of candidates
-    std::string key;              // of the attempt that takes the lock
+    std::uint32_t priority = 0;   // for a candidate in an election
+    std::string key;              // the key of the attempt that takes the lock
     std::int64_t attempt_ns = 0;  // the time limit of that attempt
-    int served_late = 0;          // entries since the wait could be granted
+    int served_late = 0;          // the number of entries since the wait could have been granted
   };
   struct Holder {
     Claim claim;
@@ -57,9 +57,9 @@ class NaiveLocks final : public Invariant {
     std::uint64_t seat = 0;
     std::string key;
     std::int64_t attempt_ns = 0;
-    std::int64_t deadline_at_ns = kWaitForever;  // of the attempt
+    std::int64_t deadline_at_ns = kWaitForever;  // in cluster time, if the holder is an attempt
   };
-  struct Grant {  // of this entry
+  struct Grant {  // a grant made by the log entry that is being checked
     Wait wait;
     Revision token = 0;
   };
@@ -104,7 +104,8 @@ class NaiveLocks final : public Invariant {
   struct State {
     std::list<Wait> waits;  // in the order of arrival
     std::list<Holder> holders;
-    std::map<std::string, std::int64_t> delays;  // until when
+    // By lock name: the cluster time at which its lock delay ends.
+    std::map<std::string, std::int64_t> delays;
     std::set<Claim> seen;
     std::uint64_t order = 0;
     Revision began = 0;
@@ -116,7 +117,8 @@ class NaiveLocks final : public Invariant {
   static std::string KeyOf(const std::string& scope, const std::string& key) {
     return absl::StrCat(scope, "/", key);
   }
-  // Elections and locks have separate name spaces.
+  // The model's name for the election `name`. The prefix keeps it apart from a lock of the same
+  // name.
   static std::string Lead(const std::string& name) { return absl::StrCat("election ", name); }
   static std::string Show(const Claim& claim) {
     return absl::StrCat("session ", claim.first, " #", claim.second);
@@ -152,7 +154,7 @@ class NaiveLocks final : public Invariant {
         if (first) reentrant_grants_.emplace_back(std::move(wait), *granted);
         return;
       }
-      if (!first) return;  // a repeat, whose grant is known
+      if (!first) return;  // the command is a repeat, so the model already has its grant
       AddHolders(std::move(wait), granted->token, granted->fence, granted->seat, granted->fences);
     } else if (const auto* started = std::get_if<AttemptStarted>(&reply.result)) {
       if (first) Attempt(std::move(wait), started->token);
@@ -308,7 +310,8 @@ class NaiveLocks final : public Invariant {
       return !holder.key.empty() && holder.token == token;
     });
   }
-  // A release. `holds` is the number of reentrant holds that remain. A repeat has no effect.
+  // Applies a release to the model. `holds` is the number of reentrant holds that remain. A
+  // repeated release has no effect.
   void Drop(const std::string& name, Revision token, std::uint64_t holds) {
     const auto it = std::find_if(
         state_->holders.begin(), state_->holders.end(),
@@ -327,7 +330,8 @@ class NaiveLocks final : public Invariant {
       return true;
     });
   }
-  // If no holder has the token, the break ends the lock delay instead.
+  // Applies an administrator's break: removes the holder with `token`. If no holder has that token,
+  // the break ends the lock delay instead.
   void Break(const std::string& name, Revision token) {
     const std::size_t before = state_->holders.size();
     Lose([&](const Holder& holder) { return holder.token == token && holder.part.name == name; });
@@ -432,13 +436,14 @@ class NaiveLocks final : public Invariant {
   }
 
   std::map<ClusterId, State> states_;  // each cluster has locks of its own
-  State* state_ = nullptr;             // of the entry's cluster
+  State* state_ = nullptr;             // the state of the cluster whose entry is being checked
   std::int64_t now_ns_ = 0;
   std::uint64_t order_before_ = 0;                              // State::order before this entry
-  std::vector<Grant> granted_;                                  // in this entry
+  std::vector<Grant> granted_;                                  // the grants of this entry
   std::vector<std::pair<Wait, LockGranted>> reentrant_grants_;  // reentrant grants in this entry
-  std::map<std::string, Revision> attempted_;                   // last token by key, in this entry
-  std::set<std::string> handed_over_;                           // in this entry
+  // By key: the token of the last attempt that this entry started.
+  std::map<std::string, Revision> attempted_;
+  std::set<std::string> handed_over_;  // the elections handed over in this entry
 };
 
 }  // namespace

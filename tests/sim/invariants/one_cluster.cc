@@ -1,5 +1,5 @@
-// The listed members form one live cluster. Once a new cluster has begun, the earlier cluster
-// commits nothing.
+// At most one cluster of the listed members is live at a time: once a new cluster has begun, the
+// earlier cluster commits nothing.
 #include "absl/strings/str_cat.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/invariants/all.h"

@@ -97,12 +97,12 @@ class OneOutcome final : public Invariant {
 
  private:
   struct Key {
-    Revision outcome = 0;  // token of the attempt that stored it; 0: none known
+    Revision outcome = 0;  // the token of the attempt that stored the outcome; 0: none known
     absl::Duration outcome_at;
     Revision newest = 0;  // token of the newest attempt
     int point = 0;
     absl::Duration point_at;
-    Revision lost_below = 0;  // a recovery may have lost the data of attempts below this
+    Revision lost_below = 0;  // a recovery may have lost the data of attempts with lower tokens
   };
   bool IsVoid(const Key& known, Revision token) const {
     return token < known.lost_below || excuses::TwoMayServe(scene_.facts);

@@ -21,7 +21,8 @@ class Snapshots final : public Invariant {
       Check(actor, actor.facts->cluster, *batch.snapshot);
     }
     if (batch.trim_through > actor.facts->applied) {
-      // The snapshot in this same batch is not applied yet.
+      // Allowed if a snapshot in this same batch covers the trimmed entries. The member has not
+      // applied that snapshot yet.
       if (batch.snapshot.has_value() && batch.trim_through <= batch.snapshot->index) return;
       Fail(absl::StrCat(actor.facts->id.ToString(), " trims its log through ", batch.trim_through,
                         " and has applied ", actor.facts->applied));

@@ -32,10 +32,12 @@ struct Trailers {
   friend bool operator==(const Trailers&, const Trailers&) = default;
 };
 
-// The fields of encoded Trailers. Each value follows its key. Readers skip other fields.
+// The protobuf field numbers of encoded Trailers. Each metadata value follows its key.
+// DecodeTrailers skips other fields.
 inline constexpr std::uint32_t kDetailsField = 1, kKeyField = 2, kValueField = 3;
-// Holds the Trailers in front of a response. No message has this field, because protoc refuses the
-// numbers from 19,000 to 19,999 (protobuf.dev/programming-guides/proto3, Assigning Field Numbers).
+// The number of the field that holds the Trailers in front of a stored response. No message has
+// this field, because protoc refuses the numbers from 19,000 to 19,999
+// (protobuf.dev/programming-guides/proto3, Assigning Field Numbers).
 inline constexpr std::uint32_t kTrailersField = 19'840;
 // Protobuf's wire type of a field with a length (protobuf.dev/programming-guides/encoding).
 inline constexpr std::uint32_t kLengthDelimited = 2;
