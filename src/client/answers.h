@@ -12,7 +12,8 @@
 
 namespace tenure::client_internal {
 
-// After `count` statuses, calls `done` with the first error, or with OK. Thread-safe.
+// Collects statuses through Add(). When all `count` have arrived, calls `done` with the first error
+// among them, or with OK. Thread-safe.
 class Answers {
  public:
   // `count` must be above zero.

@@ -1,4 +1,5 @@
-// Implements the blocking form of each call. A caller's thread waits only here.
+// Turns the callback form of a client call into its blocking form: the caller's thread waits here
+// until the callback has run.
 #ifndef TENURE_CLIENT_BLOCKING_H_
 #define TENURE_CLIENT_BLOCKING_H_
 
@@ -20,20 +21,22 @@ class Answer {
  public:
   explicit Answer(Loop* loop) : loop_(loop) {}
 
-  // Notifies the Loop that a thread waits. Set() then reports the end of the wait.
+  // Tells the Loop that a thread is about to block on this answer. Set() tells it when that wait
+  // ends.
   void Announce() {
     announced_ = true;
     loop_->NoteWaiter(true);
   }
 
-  // The caller must keep the Loop alive.
+  // Stores the result and wakes the waiting thread. The caller must keep the Loop alive meanwhile.
   void Set(T value) {
     value_.emplace(std::move(value));
     if (announced_) loop_->NoteWaiter(false);
-    // Copied first: once the waiter sees kReady, it may destroy this object.
+    // Copy these members before storing kReady: the waiting thread may then destroy this object.
     Loop* const loop = loop_;
     const FutexSlot slot = slot_;
-    // A waiter that drives the Loop sleeps inside the Loop, so only posted work can wake it.
+    // An unannounced waiting thread runs the Loop itself (Loop::Drive) and sleeps inside it. So
+    // another thread must post work to wake it.
     const bool wakes_loop = !announced_ && !loop->OnLoop();
     if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, slot);
     if (wakes_loop) loop->Post([] {});
@@ -69,8 +72,9 @@ inline absl::Status MayBlock(const Loop& loop) {
       "callback form of the call");
 }
 
-// Block() for a Loop without a thread. The answer is on the heap, because it may still arrive after
-// the simulated process was killed and this function has returned.
+// The variant of Block() for a simulated Loop, which has no thread. The answer is on the heap,
+// because it may still arrive after the simulated process was killed and this function has
+// returned.
 template <typename T, typename Start>
 T BlockInSimulation(Loop& loop, Start& start) {
   const auto answer = std::make_shared<std::optional<T>>();

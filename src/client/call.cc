@@ -84,7 +84,7 @@ absl::Duration Call::PrepareToWait(absl::Duration try_timeout) {
 
 void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool caller_notified) {
   SessionPtr kept =
-      caller_notified ? nullptr : std::move(kept_session_);  // else a PendingCancel may own it
+      caller_notified ? nullptr : std::move(kept_session_);  // else a PendingCancel may need it
   if (keeps_ == Keeps::kUntilAnswered) {
     kept = session_.lock();
     keeping_timer_.Cancel();

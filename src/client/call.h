@@ -25,17 +25,19 @@ class Call;
 class PendingCancel;
 class SessionCore;
 
-// True for a "wait": an operation that the cluster may queue. Its effect ends with the session.
+// True for a "wait": an operation that the cluster may queue, such as AcquireLock or Observe.
+// Whatever a wait is granted ends with its session.
 bool IsWait(const Operation& operation);
 
 using CallPtr = std::shared_ptr<Call>;
 using SessionPtr = std::shared_ptr<SessionCore>;
 using StatusDone = absl::AnyInvocable<void(absl::Status) &&>;
 
-// How long a "try", such as TryLock(), waits for the cluster's answer. An open session adds its
-// round-trip time to this timeout and the next (SessionCore::PlusRoundTrips).
+// How long a "try", such as TryLock(), waits for the cluster's answer. An open session adds twice
+// its round-trip time to this and to kCancelTimeout (SessionCore::PlusRoundTrips).
 inline constexpr absl::Duration kTryTimeout = absl::Seconds(5);
-// How long a caller waits for the cluster to confirm a cancel. Longer than a fail-over takes.
+// After a wait timed out or was cancelled, its callback is delayed at most this long for the
+// cluster to confirm the CancelWait. Longer than a leader fail-over takes.
 inline constexpr absl::Duration kCancelTimeout = absl::Seconds(2);
 
 // The caller is "notified" (its callback runs) exactly once, with the answer or at its timeout.
@@ -52,7 +54,7 @@ class Call {
   // notified, and also if the caller has already timed out.
   using Outcome = absl::AnyInvocable<void(const SessionPtr&, const absl::StatusOr<Reply>&) &&>;
 
-  // `timeout`: how long the caller waits. A wait of zero is a try.
+  // `timeout`: how long the caller waits. An IsWait() operation with a timeout of zero is a "try".
   Call(Operation&& operation, absl::Duration timeout, Outcome&& outcome = nullptr,
        bool caller_notified = false);
   virtual ~Call() = default;
@@ -60,7 +62,8 @@ class Call {
   const Operation& operation() const { return command_.operation; }
   absl::Duration timeout() const { return timeout_; }
   bool is_try() const { return is_wait_ && timeout_ == absl::ZeroDuration(); }
-  // Sets the remaining time, if part of `timeout` was spent before the session got the call.
+  // Shortens the call's time limit to `left`. Used if part of `timeout` was spent before the
+  // session got the call, for example on opening the session.
   void set_time_left(absl::Duration left) { time_left_ = left; }
   // The time until the deadline. Valid only after SessionCore::Start().
   absl::Duration TimeLeft(Instant now) const;
@@ -68,11 +71,12 @@ class Call {
   // True if the call was started on a session, and that session has ended since.
   bool SessionIsOver() const;
 
-  // Ends the call. Call it without a mutex held. `caller_notified`: the caller was already
-  // notified, or there is no caller.
+  // Ends the call: runs its Outcome, then the caller's callback. Call it without a mutex held.
+  // `caller_notified` skips the caller's callback, because it has already run or there is none.
   void End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool caller_notified);
   void End(const SessionPtr& session, absl::Status why, bool caller_notified);
-  // Ends `call` with an error. If the caller still has to be notified, does so through `callbacks`.
+  // Ends `call` with the error `why`. If the caller's callback still has to run, `callbacks` runs
+  // it.
   static void Fail(CallbackRunner& callbacks, CallPtr call, SessionPtr session, absl::Status why,
                    bool caller_notified);
 
@@ -87,8 +91,8 @@ class Call {
   friend class PendingCancel;
   friend class SessionCore;
 
-  // How long a call keeps its session alive. A "redundant" change is one that closing the session
-  // makes unnecessary, such as a release.
+  // How long a call keeps its session alive. A "change" is any operation that is not a wait. It is
+  // "redundant" if closing the session would make it unnecessary, as for a release.
   enum class Keeps : std::uint8_t {
     kNever,          // a wait, or a redundant change without a caller
     kUntilNotified,  // a redundant change with a caller, whose guard may be the last handle
@@ -97,14 +101,16 @@ class Call {
   static Keeps KeepsFor(const Operation& operation, bool has_caller);
 
   Sequence sequence() const { return command_.sequence; }
-  // Claims the right to notify the caller. Returns false if that right was claimed before. Requires
-  // the session's mutex.
+  // Claims the right to run the caller's callback. Returns false if that right was claimed before.
+  // Requires the session's mutex.
   // Also cancels the call's timer. A call can outlive its session, but its timer must not: the
   // timer needs the Loop, which only the session keeps alive.
   bool ClaimCaller();
-  // Sets the operation's wait_ns. Returns the caller's timeout, which is `try_timeout` for a try.
+  // Writes the remaining time into the operation's wait_ns, if it has one. Returns how long the
+  // caller waits for an answer: `try_timeout` for a try, otherwise the remaining time.
   absl::Duration PrepareToWait(absl::Duration try_timeout);
-  // Whether `reply` says that the answer follows as an event.
+  // True if `reply` only says that the request is queued. The final answer then follows as an
+  // event.
   bool IsQueuedReply(const Reply& reply) const;
   // Whether the caller of an abandoned wait must wait until the cluster confirms the cancel,
   // because the wait may block other requests until then. False for an Observe, which blocks
@@ -113,10 +119,11 @@ class Call {
   bool MayBlockOthers(bool cancelled) const;
   // Converts `event` into the equivalent reply to the command.
   absl::StatusOr<Reply> ReplyFromEvent(EventBody& event) const;
-  // The caller's result at its timeout. `silent`: the session's renewals go unanswered. `trouble`:
-  // why the cluster does not answer, if known.
+  // The result that the caller gets when its timeout expires. `silent` is true if the session's
+  // renewals go unanswered. `trouble` is why the cluster does not answer, or OK if that is unknown.
   absl::StatusOr<Reply> ResultAtTimeout(bool silent, const absl::Status& trouble) const;
-  // The caller's status if the backend failed the call, or if the session ended.
+  // The status that the caller gets if the backend failed the call with `why`, or (second function)
+  // if the session ended with `why` before the answer.
   absl::Status StatusAfterFailure(const absl::Status& why) const;
   absl::Status StatusAfterSessionEnd(const absl::Status& why) const;
 
@@ -129,35 +136,38 @@ class Call {
   const bool is_reserved_;  // IsReserved(): may use the reserved share of the session's window
   const Keeps keeps_;
 
-  // SessionCore::Start() sets these three before it shares the call. They are constant afterwards.
+  // SessionCore::Start() sets the next three fields before other threads can see the call. They are
+  // constant afterwards.
   bool started_ = false;
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
-  // The session's mutex guards these four.
+  // The session's mutex guards the next four fields.
   bool caller_notified_;                         // also true if there is no caller
-  std::unique_ptr<const Reply> queued_;          // the reply that said "queued"
-  TimerHandle timer_;                            // runs until ClaimCaller()
+  std::unique_ptr<const Reply> queued_;          // the reply that said the request is queued
+  TimerHandle timer_;                            // the timeout; ClaimCaller() cancels it
   std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel
 
   std::atomic<bool> late_grant_released_{false};
-  SessionPtr kept_session_;    // Keeps::kUntilNotified
-  TimerHandle keeping_timer_;  // kUntilAnswered: never fires; its callback owns the session
+  SessionPtr kept_session_;    // keeps the session alive, for Keeps::kUntilNotified
+  TimerHandle keeping_timer_;  // for kUntilAnswered; never fires, but its callback owns the session
   Outcome outcome_;
-  StopHook on_stop_;  // only SessionCore::Start and the destructor touch it
+  StopHook on_stop_;  // watches the cancel token; only SessionCore::Start and ~Call touch it
 };
 
-// Delays the callback of a wait that timed out or was cancelled, until the wait is undone. The
-// CancelWait and the releases of a late grant share this object. The last answer destroys it, and
-// the destructor notifies the caller. So the old wait cannot block the caller's next request.
+// Delays the callback of a wait that timed out or was cancelled, until the cluster has undone the
+// wait. So the old wait cannot block the caller's next request. The CancelWait and the releases of
+// a late grant each hold a reference to this object. The answer to the last of them destroys it,
+// and the destructor runs the caller's callback.
 class PendingCancel {
  public:
   explicit PendingCancel(CallPtr call) : call_(std::move(call)) {}
   ~PendingCancel() { NotifyCaller(); }
 
-  // Call this before the object is shared.
+  // Sets the result that the caller will get. Call it before other threads can see this object.
   void set_answer(absl::StatusOr<Reply> answer) { answer_ = std::move(answer); }
-  // Notifies the caller after `limit` at the latest. Call once, before sharing the object.
+  // Runs the caller's callback after `limit`, even if the cluster has not confirmed the cancel by
+  // then. Call it once, before other threads can see the object.
   static void Limit(const std::shared_ptr<PendingCancel>& pending_cancel,
                     std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit);
 
@@ -171,8 +181,8 @@ class PendingCancel {
   TimerHandle timer_;
 };
 
-// Implements Call::NotifyCaller with `notify(session, call, answer)`. The calls of a lock and of an
-// unlock have the same size, so that each reuses the cached memory of the previous call.
+// A Call whose NotifyCaller() runs `notify(session, call, answer)`. The objects for a lock and for
+// an unlock have the same size, so that the allocator reuses the memory of one for the other.
 template <typename Notifier>
 class CallWith final : public Call {
  public:

@@ -1,4 +1,5 @@
-// Runs the callbacks that the client itself triggers: for refusals, timeouts and a session's end.
+// Runs users' callbacks for results that arise in the client, without a reply from the cluster:
+// refused calls, timeouts and the end of a session.
 #ifndef TENURE_CLIENT_CALLBACK_RUNNER_H_
 #define TENURE_CLIENT_CALLBACK_RUNNER_H_
 
@@ -12,9 +13,9 @@
 
 namespace tenure::client_internal {
 
-// Thousands of callbacks can be due at once, and each may start another call that is refused. So on
-// the Loop they alternate with its other work. Each coordinator has one runner. The runner and each
-// queued callback keep the backend alive. Thread-safe.
+// Thousands of callbacks can be due at once, and each may start another call that is refused. So
+// queued callbacks take turns with the Loop's other work, and cannot starve it. Each coordinator
+// has one runner. The runner and each queued callback keep the backend alive. Thread-safe.
 class CallbackRunner {
  public:
   explicit CallbackRunner(std::shared_ptr<Backend> backend) : backend_(std::move(backend)) {}
@@ -37,7 +38,7 @@ class CallbackRunner {
     inside = false;
   }
 
-  // Passes an error to a call's callback, as Run() does.
+  // Calls `done` with the error `why`: at once or later on the Loop, as Run() decides.
   template <typename Done>
   void Refuse(Done done, absl::Status why) {
     Run([done = std::move(done), why = std::move(why)]() mutable {

@@ -15,7 +15,7 @@ std::optional<absl::Duration> CampaignBackoff::PauseAfter(const absl::Status& wh
                     core_.Refusal().ok();
   if (KindOf(why) == ErrorKind::kRefused && !over) return std::nullopt;
   pause_ = std::clamp(2 * pause_, absl::Milliseconds(20), absl::Seconds(1));
-  // A backend's hint can be infinite.
+  // The backend's retry-after hint can be infinite, so cap the pause at one minute.
   return std::clamp(RetryAfter(why), pause_, absl::Minutes(1));
 }
 
@@ -24,8 +24,8 @@ void Campaigning::Start(std::shared_ptr<HandleCore> core, CampaignOptions option
   const std::shared_ptr<Campaigning> self(
       new Campaigning(std::move(core), std::move(options), std::move(lead), std::move(done)));
   self->on_stop_ = StopHook(self->stop_.token(), [weak = self->weak_from_this()] {
-    // A stop request only has to end the pause between campaigns. A running campaign watches the
-    // stop itself, and the caller's code ends a leadership.
+    // On a stop request, this hook only has to end the pause between campaigns. A running campaign
+    // watches the stop token itself, and the user's `lead` function ends a leadership.
     const std::shared_ptr<Campaigning> stopped = weak.lock();
     if (stopped != nullptr && stopped->core_->Refusal().ok())
       stopped->core_->loop().Post([stopped] { stopped->EndPause(); });
@@ -83,11 +83,11 @@ void Campaigning::PauseFor(absl::Duration pause) {
     paused_ = true;
     pause_ = loop.At(loop.Now() + pause, [self = shared_from_this()] { self->EndPause(); });
   }
-  // A stop request that came before paused_ was set has not ended this pause.
+  // If the stop request came before paused_ was set, its hook found no pause to end. End it here.
   if (stop_.token().stop_requested()) loop.Post([self = shared_from_this()] { self->EndPause(); });
 }
 
-// Runs when the timer fires, or earlier on a stop request.
+// Starts the next campaign. Runs when the backoff timer fires, or earlier on a stop request.
 void Campaigning::EndPause() {
   TimerHandle ended;
   {

@@ -1,4 +1,5 @@
-// The callback form of Election::Run: campaigns again after each leadership, without a thread.
+// The callback form of Election::Run, which campaigns again after each leadership without a thread
+// of its own. Also the backoff between failed campaigns, which both forms of Run use.
 #ifndef TENURE_CLIENT_CAMPAIGNING_H_
 #define TENURE_CLIENT_CAMPAIGNING_H_
 
@@ -31,7 +32,8 @@ class CampaignBackoff {
   absl::Duration pause_;
 };
 
-// Kept alive by the running campaign, the current leadership or the backoff timer. Thread-safe.
+// One run of the callback form of Election::Run. The pending campaign, the current leader's `again`
+// callback or the backoff timer keeps this object alive. Thread-safe.
 class Campaigning : public std::enable_shared_from_this<Campaigning> {
  public:
   using Lead = absl::AnyInvocable<void(Leadership, Election::Again)>;
@@ -56,11 +58,11 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
   CampaignBackoff backoff_;
   Lead lead_;
   StatusDone done_;
-  absl::Status thrown_;    // what `lead_` threw
-  const EitherStop stop_;  // the caller's token, or the coordinator's shutdown
+  absl::Status thrown_;    // the exception of `lead_` as a status; an error ends the run
+  const EitherStop stop_;  // stopped by options_.cancel, or by the coordinator's shutdown
   std::mutex mutex_;
   bool paused_ = false;
-  TimerHandle pause_;  // its callback keeps this object alive
+  TimerHandle pause_;  // the backoff timer; its callback keeps this object alive
   StopHook on_stop_;
 };
 

@@ -16,9 +16,10 @@ using client_internal::HandleCore;
 
 namespace {
 
-// Wraps `core` in a second reference count, for handles only. The last handle waits for running
-// callbacks, because a callback that has just woken this thread may still hold the core. If that
-// callback dropped the last reference, sessions would be closed on a thread that is never joined.
+// Wraps `core` in a second reference count, which counts only Coordinator handles. The destructor
+// of the last handle waits for running callbacks, because a callback that has just woken this
+// thread may still hold the core. If that callback dropped the last reference, sessions would be
+// closed on a thread that is never joined.
 std::shared_ptr<CoordinatorCore> WithHandleCount(std::shared_ptr<CoordinatorCore> core) {
   return {core.get(), [core](CoordinatorCore* /*same*/) mutable {
             if (!core->InForkedChild()) core->backend().Settle();
@@ -51,7 +52,7 @@ ChangeMembers ChangeOf(MemberAction action, absl::string_view name, absl::string
           .replaced = std::string(replaced)};
 }
 
-// Moves out of `options`.
+// Builds the command for RecoverMember(). Moves options.lost into it.
 ChangeMembers Recovery(absl::string_view name, RecoverOptions& options) {
   ChangeMembers change = ChangeOf(MemberAction::kRecover, name);
   change.lost = std::move(options.lost);
@@ -124,7 +125,7 @@ absl::Status Coordinator::Shutdown(DurationArg limit, absl::FunctionRef<void()> 
   const HandleCore handle("", core_);
   if (absl::Status refusal = handle.Refusal(); !refusal.ok()) return refusal;
   if (absl::Status status = client_internal::MayBlock(handle.loop()); !status.ok()) return status;
-  const auto sessions = core_->sessions();  // a callback that ends here may own this object
+  const auto sessions = core_->sessions();  // a copy: a callback below may destroy this object
   sessions->EndWaits();
   finish();
   return client_internal::Await<void>(
@@ -185,7 +186,8 @@ void Coordinator::TransferLeadership(TextArg name, DurationArg timeout, StatusCa
   const HandleCore handle("", core_);
   if (handle.Refuses(done)) return;
   const Instant start = handle.loop().Now();
-  // The request names the current leader, so that a retry does not depose its successor too.
+  // The request names the leader that must step down. So a resent request cannot also depose that
+  // leader's successor.
   Status(timeout, [core = std::weak_ptr(core_), start, timeout = absl::Duration(timeout),
                    done = std::move(done)](absl::StatusOr<ClusterStatus> status) mutable noexcept {
     const auto held = core.lock();

@@ -57,7 +57,7 @@ SessionPtr CoordinatorCore::UsableSession() const {
 
 SessionPtr CoordinatorCore::NewImplicitSession() {
   SessionOptions options = options_.session;
-  options.open_timeout = absl::InfiniteDuration();  // each waiter has its own timeout
+  options.open_timeout = absl::InfiniteDuration();  // each waiting caller has its own timeout
   return NewSession(std::move(options));
 }
 
@@ -95,7 +95,7 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
     lock.unlock();
     return std::move(done)(session);
   }
-  const SessionPtr lost = std::exchange(implicit_, nullptr);  // dropped outside of the lock
+  const SessionPtr lost = std::exchange(implicit_, nullptr);  // destroyed after mutex_ is released
   const bool first = next_implicit_ == nullptr;
   if (first) {
     next_implicit_ = openings_.emplace_back(std::make_shared<Opening>());
@@ -110,7 +110,7 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
 
 void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
   if (group_->is_ending()) return callbacks_->Refuse(std::move(done), ShutDownStatus());
-  std::stop_token cancel = std::exchange(options.cancel, {});  // the session must not retain it
+  std::stop_token cancel = std::exchange(options.cancel, {});  // it applies only to the opening
   if (cancel.stop_requested()) {
     return callbacks_->Refuse(std::move(done),
                               absl::CancelledError("cancelled before the session was requested"));
@@ -138,12 +138,13 @@ void CoordinatorCore::Open(const OpeningPtr& opening) {
 
 void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<SessionPtr> session) {
   std::vector<std::shared_ptr<Waiter>> waiters;
-  SessionPtr ended;  // dropped outside of the lock
+  SessionPtr ended;  // declared here, so that it is destroyed after mutex_ is released
   {
     const std::lock_guard lock(mutex_);
     const bool implicit = opening == next_implicit_;
     if (implicit && absl::IsUnavailable(session.status())) {
-      // The session ended while it was being opened. Retry: each waiter has its own timeout.
+      // The session ended while it was being opened, so open another. The waiting callers' own
+      // timeouts limit these retries.
       ended = std::exchange(opening->session, NewImplicitSession());
     } else {
       waiters.swap(opening->waiters);
@@ -180,7 +181,7 @@ void CoordinatorCore::FailWaiterOnStop(const OpeningPtr& opening,
 
 void CoordinatorCore::FailWaiter(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
                                  absl::Status why) {
-  OpeningPtr given_up;  // dropped outside of the lock
+  OpeningPtr given_up;  // declared here, so that it is destroyed after mutex_ is released
   {
     const std::lock_guard lock(mutex_);
     if (std::erase(opening->waiters, waiter) == 0) return;

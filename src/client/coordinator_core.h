@@ -21,13 +21,14 @@
 
 namespace tenure::client_internal {
 
-// Thread-safe. Callbacks run outside its mutex. Callers check HandleCore::Refusal() first.
+// Opens and tracks the sessions of a Coordinator. Thread-safe. Callbacks run outside its mutex.
+// Code that calls this class must first check that HandleCore::Refusal() is OK.
 class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
  public:
   using SessionDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
   CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options);
-  // Fails the pending openings with kCancelled.
+  // Callers that still wait for a session to open get kCancelled.
   ~CoordinatorCore();
 
   Backend& backend() const { return *backend_; }
@@ -49,18 +50,19 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   struct Waiter {
     SessionDone done;
     TimerHandle timer;
-    // Only FailWaiterOnStop and the destructor touch these two.
+    // Only FailWaiterOnStop() and ~Waiter touch these two hooks, so they need no mutex.
     StopHook on_stop;
     StopHook on_ending;
   };
-  // A session that is being opened. It is abandoned when its last waiter leaves.
+  // A session that is being opened, and the callers that wait for it. The session is dropped when
+  // the last of them times out or cancels.
   struct Opening {
     SessionPtr session;
     std::vector<std::shared_ptr<Waiter>> waiters;  // oldest first
   };
   using OpeningPtr = std::shared_ptr<Opening>;
 
-  // These four need mutex_.
+  // The caller of the next four functions must hold mutex_.
   InstanceKey NewKey();
   SessionPtr NewSession(SessionOptions options);
   SessionPtr NewImplicitSession();
@@ -83,7 +85,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   std::mt19937_64 random_;
   SessionPtr implicit_;
   OpeningPtr next_implicit_;
-  std::vector<OpeningPtr> openings_;  // includes next_implicit_
+  std::vector<OpeningPtr> openings_;  // all sessions being opened, including next_implicit_
 };
 
 }  // namespace tenure::client_internal

@@ -38,7 +38,7 @@ std::string DescribeHoldBack(absl::string_view name, std::int64_t held_back_ns, 
 template <typename T, typename... Others>
 constexpr bool kIsOneOf = (std::is_same_v<T, Others> || ...);
 
-// A command that names the grant that it ends or changes.
+// True for the commands that the holder of a lock or a leadership sends to end or change it.
 template <typename T>
 constexpr bool kIsHolderCommand = kIsOneOf<T, ReleaseLock, Resign, Downgrade, Proclaim, HandOver>;
 template <typename T>
@@ -230,7 +230,7 @@ std::string DescribeAttempt(const AttemptInProgress& progress) {
 }
 
 absl::Status BrokenStatus(absl::string_view what, absl::string_view name, absl::string_view by) {
-  by = absl::StripSuffix(by, ": ");  // left over if the break had no reason
+  by = absl::StripSuffix(by, ": ");  // `by` ends in ": " if the break had no reason
   return absl::AbortedError(
       absl::StrCat(what, name, " was ", by.empty() ? "broken by an administrator" : by));
 }

@@ -8,7 +8,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// Finds the fields by name, so it also covers any new command with such fields.
+// Checks delay_ns, deadline_ns and retention_ns in any command type that has a field of that name.
 template <typename T>
 absl::Status CheckFields(const T& command) {
   if constexpr (requires { command.delay_ns; }) {

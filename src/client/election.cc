@@ -76,7 +76,7 @@ Leadership::Leadership(std::unique_ptr<client_internal::Grant> grant)
 Leadership::Leadership(Leadership&&) noexcept = default;
 
 Leadership& Leadership::operator=(Leadership&& other) noexcept {
-  // `former` resigns the old leadership only after the new one is in place.
+  // The destructor of `former` resigns the old leadership, after this object has taken the new one.
   Leadership former(std::move(other));
   grant_.swap(former.grant_);
   state_.swap(former.state_);
@@ -84,7 +84,7 @@ Leadership& Leadership::operator=(Leadership&& other) noexcept {
 }
 
 Leadership::~Leadership() {
-  // GiveUp() is false during and after a hand-over.
+  // Do not resign during or after a hand-over. GiveUp() returns false then.
   if (grant_ != nullptr && state_->lead.GiveUp() && grant_->MarkReleased()) grant_->Release();
 }
 
@@ -218,7 +218,8 @@ absl::Status Election::Run(const CampaignOptions& options,
     if (leadership.status().code() == absl::StatusCode::kCancelled) {
       return options.cancel.stop_requested() ? absl::OkStatus() : leadership.status();
     }
-    // A blocking Campaign() always fails on the Loop's thread, so do not retry there.
+    // On the Loop's thread, every blocking Campaign() fails, so return the error instead of
+    // retrying.
     const std::optional<absl::Duration> pause = backoff.PauseAfter(leadership.status());
     if (!pause.has_value() || core->loop().OnLoop()) return leadership.status();
     const client_internal::EitherStop stop(options.cancel, core->group()->ending());

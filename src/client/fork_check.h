@@ -34,7 +34,8 @@ class ForkCheck {
   const pid_t pid_;
 };
 
-// Makes an object that a forked child never destroys. Its threads, timers and sockets belong to the
+// Like std::make_shared, but a forked child never destroys the object. Its threads, timers and
+// sockets belong to the parent, and a thread of the parent may have held its mutexes at the fork.
 // parent, and a thread of the parent may have held its mutexes at the fork.
 template <typename T, typename... Arguments>
 std::shared_ptr<T> MakeForThisProcess(Arguments&&... arguments) {

@@ -32,7 +32,8 @@ std::stop_token Grant::lost() {
   core_->WithGrants([&](const GrantList& grants) {
     if (!lost_.has_value()) {
       lost_.emplace();
-      // This runs no callback under the mutex, because no token has been handed out yet.
+      // request_stop() runs no user callback under the mutex here, because the token has not been
+      // handed out yet.
       if (broken_.load(std::memory_order_acquire) || (grants.all_lost() && !released())) {
         lost_->request_stop();
       }
@@ -97,7 +98,8 @@ void GrantList::Add(Grant* grant) {
   grant->next_ = first_;
   if (first_ != nullptr) first_->previous_ = grant;
   first_ = grant;
-  // Applies a break that arrived early. Only breaks with a revision above the token can match.
+  // The grant may have been revoked before its reply arrived, so check the remembered breaks. Only
+  // a break with a revision above the grant's token can match.
   for (auto it = breaks_.rbegin(); it != breaks_.rend() && it->revision > grant->token(); ++it) {
     if (Matches(it->lost, *grant)) return MarkBroken(it->lost, *grant);
   }

@@ -20,7 +20,8 @@ namespace tenure::client_internal {
 
 enum class GrantKind : std::uint8_t { kLock, kElection, kOperation };
 
-// Linked into its session's GrantList, which marks the grant if it is revoked. Not movable.
+// Each Grant is a node of its session's GrantList, which marks it as broken if the cluster revokes
+// it. So a Grant is not movable.
 class Grant {
  public:
   Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted);
@@ -35,7 +36,8 @@ class Grant {
   // returned true. `done` may be null.
   void Release(absl::Duration timeout = absl::InfiniteDuration(), StatusDone&& done = nullptr);
   Revision token() const { return granted_.token; }
-  // The number that the protected resource compares (docs/fencing.md).
+  // The fencing number, which the protected resource compares to reject former holders
+  // (docs/fencing.md). It equals the token unless the cluster sent a separate fence.
   Revision fence() const { return granted_.fence != 0 ? granted_.fence : granted_.token; }
   std::vector<SeatRange> seats() const {
     return granted_.seats.empty() ? std::vector<SeatRange>{{granted_.seat, 1}} : granted_.seats;
@@ -61,10 +63,10 @@ class Grant {
   const LockGranted granted_;
   std::atomic<bool> broken_{false};
   std::atomic<bool> released_{false};
-  // The session's mutex guards the fields below, except listed_. lost() creates lost_ on demand,
-  // because most holders never call lost().
+  // The session's mutex guards the fields below, except listed_. The first call of lost() creates
+  // lost_, because most holders never call lost().
   std::optional<std::stop_source> lost_;
-  std::unique_ptr<const std::string> broken_by_;  // a pointer saves space, as breaks are rare
+  std::unique_ptr<const std::string> broken_by_;  // who revoked it; a pointer, as that is rare
   bool listed_ = true;
   Grant* previous_ = nullptr;
   Grant* next_ = nullptr;
@@ -73,15 +75,16 @@ class Grant {
 inline SessionPtr SessionOf(const Grant* grant) {
   return grant == nullptr ? nullptr : grant->core();
 }
-// The group of the grant's session, or null for an empty handle. HandleRefusal() and Refuses() take
-// it.
+// The SessionGroup of the grant's session, or null if `grant` is null (an empty handle). Pass the
+// result to HandleRefusal() or Refuses().
 inline const SessionGroup* GroupOf(const Grant* grant) {
   return grant == nullptr ? nullptr : grant->core()->group();
 }
 
-// Returns OK if `answer` grants `call`, and otherwise the error for the caller.
+// Returns OK if `answer` to `call` is a LockGranted, and otherwise the error for the caller.
 absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer);
-// Build the Grant for a reply. MakeGrants builds one for each lock of an AcquireAll, in order.
+// MakeGrant builds the Grant for a LockGranted reply. MakeGrants builds a Grant for each lock of an
+// AcquireAll, in the order of the request.
 std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const Reply& granted);
 std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Call& call,
                                                const Reply& granted);

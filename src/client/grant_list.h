@@ -20,13 +20,15 @@ class GrantList {
  public:
   void Add(Grant* grant);
   void Remove(Grant* grant);
-  // Marks the grants that `lost` revokes, after an administrator's break or the takeover of an
-  // overdue attempt. Reentrant holds share a token, and all are lost. The locks of a set also share
-  // a token, but only the named lock is lost. `revision` is the event's, `sequences` the session's.
-  // Returns the stop sources that the caller must fire after it releases the mutex.
+  // Marks as broken the grants that the event `lost` revokes, after an administrator's break or the
+  // takeover of an overdue attempt. Reentrant holds share a token, and all are lost. The locks of a
+  // set also share a token, but only the named lock is lost. `revision` is the revision of the
+  // event. `sequences` shows which of the session's commands are unanswered. Returns the stop
+  // sources that the caller must fire after it releases the mutex.
   std::vector<std::stop_source> Break(Revision revision, const LockLostEvent& lost,
                                       const Sequences& sequences);
-  // Marks the session as lost. Returns the stop sources to fire, as Break() does.
+  // Records that the session, and so every grant, is lost. Returns the stop sources that the caller
+  // must fire after it releases the mutex.
   std::vector<std::stop_source> LoseAll();
   bool all_lost() const { return all_lost_; }
 
@@ -34,16 +36,17 @@ class GrantList {
   static bool Matches(const LockLostEvent& lost, const Grant& grant);
   static void MarkBroken(const LockLostEvent& lost, Grant& grant);
 
-  // A break is remembered, because its event may arrive before the reply that brings the grant.
-  // With the local backend, the breaking thread may deliver the event first. With other backends,
-  // the reply may be lost and requested again. One break may match several guards of one owner.
+  // A past revocation, which Add() applies to a grant that arrives later. The LockLostEvent may
+  // overtake the reply that brings the grant: with the local backend, the breaking thread may
+  // deliver the event first, and with other backends the reply may be lost and requested again. One
+  // revocation may match several guards of one owner.
   struct Broken {
     Revision revision = 0;
     LockLostEvent lost;
-    Sequence sent_through = 0;  // the break is kept until all commands up to here are answered
+    Sequence sent_through = 0;  // kept until the commands up to this sequence are all answered
   };
-  // The latest breaks are kept even if all commands are answered, because a thread may have its
-  // reply but not have called Add() yet.
+  // At least this many of the latest breaks are kept, even if all commands are answered: a thread
+  // may have received its grant but not have called Add() yet.
   static constexpr std::size_t kBreaksMin = 64;
 
   Grant* first_ = nullptr;

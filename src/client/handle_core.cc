@@ -22,7 +22,8 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));
   }
-  // A timeout of zero applies only to the command. Opening the session gets the timeout of a try.
+  // A try has a timeout of zero, in which no session can be opened. So allow kTryTimeout for
+  // opening.
   const absl::Duration limit =
       call->timeout() == absl::ZeroDuration() ? kTryTimeout : call->timeout();
   coordinator_->WithSession(

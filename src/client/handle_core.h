@@ -1,4 +1,5 @@
-// The state that all copies of a handle share: a name, and a session or a coordinator.
+// The state that all copies of a handle (Mutex, Election ...) share: a name, and a session or a
+// coordinator. Also the helpers for blocking calls (Await) and for calls without a session (Read).
 #ifndef TENURE_CLIENT_HANDLE_CORE_H_
 #define TENURE_CLIENT_HANDLE_CORE_H_
 
@@ -23,8 +24,8 @@
 
 namespace tenure::client_internal {
 
-// A handle uses an explicit session or its coordinator's implicit session. It refuses every call if
-// it has neither, or in a forked child.
+// A handle uses an explicit session or its coordinator's implicit session. The handle refuses every
+// call if it has neither a session nor a coordinator, and also in a forked child.
 class HandleCore {
  public:
   HandleCore() = default;
@@ -42,7 +43,8 @@ class HandleCore {
     if (session_ != nullptr) return session_->group();
     return coordinator_ == nullptr ? nullptr : coordinator_->sessions().get();
   }
-  // OK, or the reason why the handle refuses every call. The functions below require OK.
+  // OK, or the reason why the handle refuses every call. backend(), callbacks() and loop() may be
+  // used only if this is OK.
   absl::Status Refusal() const { return HandleRefusal(group()); }
   // If Refusal() is an error, passes it to `done` and returns true.
   template <typename Done>
@@ -61,13 +63,15 @@ class HandleCore {
     if (session_ != nullptr) return session_->shared_backend();
     return coordinator_ == nullptr ? nullptr : coordinator_->shared_backend();
   }
-  // False if the handle uses the coordinator's implicit session, which is reopened after a loss.
+  // True if the handle uses an explicit session. False if it uses the coordinator's implicit
+  // session, which is reopened after a loss.
   bool HasOwnSession() const { return session_ != nullptr; }
 
   // Starts the call. Opens the implicit session if necessary, within the call's timeout.
   void Start(const CallPtr& call, std::stop_token cancel = {}) const;
 
-  // Requests a grant, wraps it in a Guard, and passes that to `done`.
+  // Sends the request `wanted`, such as an AcquireLock. `done` gets the grant wrapped in a Guard,
+  // or an error.
   template <typename Guard>
   void Ask(Operation&& wanted, absl::Duration wait, const std::stop_token& cancel,
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
@@ -94,7 +98,7 @@ class HandleCore {
 template <typename T>
 using Result = std::conditional_t<std::is_void_v<T>, absl::Status, absl::StatusOr<T>>;
 
-// The blocking form of `start(done)`.
+// Calls `start(done)`, blocks until `done` is called, and returns the result that `done` got.
 template <typename T, typename Start>
 Result<T> Await(const HandleCore& core, Start&& start) {
   if (absl::Status refusal = core.Refusal(); !refusal.ok()) return refusal;
@@ -104,13 +108,15 @@ template <typename T, typename Start>
 Result<T> Await(const std::shared_ptr<HandleCore>& core, Start&& start) {
   return Await<T>(*HandleCore::Of(core), std::forward<Start>(start));
 }
-// Keeps `session` alive until the answer arrives. A null session means an empty handle.
+// Await() for a call on `session`, which stays alive until the answer arrives. A null session
+// stands for an empty handle, so the call is refused.
 template <typename T, typename Start>
 Result<T> Await(SessionPtr session, Start&& start) {  // NOLINT(performance-unnecessary-value-param)
   return Await<T>(HandleCore("", std::move(session)), std::forward<Start>(start));
 }
 
-// Runs an operation that needs no session. T is the expected type of Reply::result.
+// Sends an operation that needs no session: a read or a membership change. T is the expected type
+// of Reply::result.
 template <typename T>
 void Read(const HandleCore& core, Operation operation, absl::Duration timeout,
           absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {

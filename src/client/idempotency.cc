@@ -39,14 +39,15 @@ class client_internal::AttemptCore {
 
   // Shared with commands in flight, which may outlive the Attempt.
   struct Progress {
-    // Lent when an outcome is sent, and taken back if the outcome is refused.
+    // Passes to the FinishAttempt command when that is sent, and back to the Attempt if it is
+    // refused.
     Ownership attempt;
     // Only one Checkpoint or Extend may be in flight, so that a delayed command cannot undo a newer
     // command.
     std::atomic<bool> stepping{false};
   };
 
-  // How long Execute() waits until its outcome is stored.
+  // How long Execute() waits at most for the cluster to store the outcome.
   absl::Duration StoreTimeout() const { return grant.core()->PlusRoundTrips(absl::Seconds(5)); }
 
   // Abandons the attempt in the background. If an outcome is in flight, the attempt is abandoned
@@ -159,7 +160,7 @@ std::int64_t DeadlineNs(absl::Duration deadline) {
   return deadline == absl::InfiniteDuration() ? kWaitForever : absl::ToInt64Nanoseconds(deadline);
 }
 
-// The blocking form of `start(done)`.
+// Calls `start(done)`, blocks until `done` is called, and returns the status that `done` got.
 template <typename Start>
 absl::Status Block(const std::shared_ptr<client_internal::AttemptCore>& core, Start start) {
   return client_internal::Await<void>(core == nullptr ? nullptr : core->grant.core(), start);
@@ -241,7 +242,7 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
                   weak = std::weak_ptr(core_)](const client_internal::SessionPtr& session,
                                                const absl::StatusOr<Reply>& answer) {
     if (answer.ok() && answer->code == ReplyCode::kOk) {
-      if (const auto core = weak.lock()) core->grant.MarkReleased();  // disarms lost()
+      if (const auto core = weak.lock()) core->grant.MarkReleased();  // so lost() never fires
       return;
     }
     const bool refused = answer.ok() ? answer->code == ReplyCode::kInvalid
@@ -323,7 +324,7 @@ absl::Status StillAttempted(absl::string_view key, absl::Duration wait,
                                          client_internal::DescribeAttempt(progress)));
 }
 
-// Moves out of `options`.
+// Builds the options for the Begin of an Execute(). Moves cancel, lock and value out of `options`.
 BeginOptions BeginOptionsOf(ExecuteOptions& options) {
   return {.wait = options.wait,
           .cancel = std::move(options.cancel),
@@ -367,7 +368,8 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void Run(Function fn) {
     absl::Status thrown = client_internal::RunCatching("the operation", [&] {
       std::move(fn)(attempt_, [self = shared_from_this()](absl::StatusOr<std::string> result) {
-        // A copy, because `done_` may destroy this callback.
+        // Store() runs on a copy of `self`, because `done_` may destroy this callback and its
+        // captures.
         if (self->Claim()) std::shared_ptr(self)->Store(std::move(result));
       });
     });

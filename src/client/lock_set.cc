@@ -29,7 +29,8 @@ LockSetGuard::LockSetGuard() noexcept = default;
 LockSetGuard::LockSetGuard(LockSetGuard&&) noexcept = default;
 
 LockSetGuard& LockSetGuard::operator=(LockSetGuard&& other) noexcept {
-  // The old state goes through ~LockSetGuard, which is safe in a forked child.
+  // Swap, so that ~LockSetGuard disposes of the old state. Unlike ~State, it is safe in a forked
+  // child.
   LockSetGuard former(std::move(other));
   state_.swap(former.state_);
   return *this;
@@ -37,7 +38,8 @@ LockSetGuard& LockSetGuard::operator=(LockSetGuard&& other) noexcept {
 
 LockSetGuard::~LockSetGuard() {
   if (state_ == nullptr || state_->core == nullptr || !state_->core->InForkedChild()) return;
-  // Leaks the state: its hooks take locks that a parent's thread may have held.
+  // In a forked child, leak the state: the destructors of its stop hooks take mutexes that a thread
+  // of the parent may have held at the fork.
   (void)state_.release();
 }
 

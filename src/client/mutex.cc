@@ -42,7 +42,7 @@ LockGuard::LockGuard(std::unique_ptr<client_internal::Grant> grant) : grant_(std
 LockGuard::LockGuard(LockGuard&&) noexcept = default;
 
 LockGuard& LockGuard::operator=(LockGuard&& other) noexcept {
-  // `former` releases the old lock only after the new grant is in place.
+  // The destructor of `former` releases the old lock, after this guard has taken the new grant.
   const LockGuard former(std::exchange(grant_, std::exchange(other.grant_, nullptr)));
   return *this;
 }
@@ -141,7 +141,8 @@ absl::Status SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout) {
 void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
                             absl::AnyInvocable<void(absl::Status) &&> done) {
   if (HandleCore::Of(core_)->Refuses(done) || Refuses(GroupOf(guard.held()), done)) return;
-  // Reads the grant directly, because another thread may empty the guard meanwhile.
+  // Uses grant_ instead of held(), which would return null if another thread unlocked the guard
+  // meanwhile.
   const client_internal::Grant& grant = *guard.grant_;
   if (grant.name() != name()) {
     return RunCallback(done, absl::InvalidArgumentError(absl::StrCat(

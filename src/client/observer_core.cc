@@ -89,8 +89,9 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
       if (news.has_value()) busy_ = false;
       lock.unlock();
       if (news.has_value()) return std::move(request.done)(*std::move(news));
-      // The event omitted the change, because the change is large and has many observers. Ask
-      // again. The cluster answers at once, so this works even with no time left.
+      // The event announced a change but omitted it, as the cluster does for a large change with
+      // many observers. Fetch the change with another Observe. The cluster answers that at once, so
+      // this works even if no time is left.
       const absl::Duration left = TimeLeft(request);
       return Ask(left, std::move(request));
     }

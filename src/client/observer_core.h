@@ -1,4 +1,5 @@
-// The state of an Observer: its position, and the changes that Next() has not returned yet.
+// The state of an Observer: the revision up to which it has fetched changes, and the fetched
+// changes that Next() has not returned yet.
 #ifndef TENURE_CLIENT_OBSERVER_CORE_H_
 #define TENURE_CLIENT_OBSERVER_CORE_H_
 
@@ -31,21 +32,22 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
 
   const HandleCore& handle() const { return *handle_; }
   Revision revision() const;
-  // `cancel` ends only this call. The observer stays usable.
+  // Passes the next change to `done`. `cancel` ends only this call: the observer stays usable.
   void Next(absl::Duration wait, const std::stop_token& cancel, Done done);
   // Cancels a pending Next().
   void Stop() { stop_.request_stop(); }
 
  private:
   struct Request {
-    EitherStop ends;  // the caller's token and the observer's
+    EitherStop ends;  // stopped by the caller's cancel token, or by Stop()
     Instant deadline;
     Done done;
   };
   void Ask(absl::Duration wait, Request request);
   absl::Duration TimeLeft(const Request& request) const;
   void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Request request);
-  // `lock` holds mutex_. Pop() returns the oldest change that was fetched but not yet returned.
+  // Pop() removes and returns the oldest change in fetched_. Enqueue() appends the changes of a
+  // reply to fetched_. For both, `lock` must hold mutex_.
   std::optional<News> Pop(const std::unique_lock<std::mutex>& lock);
   void Enqueue(const std::unique_lock<std::mutex>& lock, Revision revision, Observed& observed);
 

@@ -1,4 +1,5 @@
-// Tracks whether a handle or its command in flight must release a grant (leadership or attempt).
+// Tracks what is responsible for releasing a leadership or an attempt: its handle, or a command in
+// flight (HandOver, FinishAttempt).
 #ifndef TENURE_CLIENT_OWNERSHIP_H_
 #define TENURE_CLIENT_OWNERSHIP_H_
 
@@ -7,7 +8,7 @@
 
 namespace tenure::client_internal {
 
-// Shared by the handle and its command, as either may end first. Thread-safe.
+// The handle and its command in flight share this object, as either may end first. Thread-safe.
 class Ownership {
  public:
   bool owned() const { return state_.load(std::memory_order_acquire) == State::kOwned; }
@@ -17,8 +18,8 @@ class Ownership {
   // Returns ownership to the handle after a command that had no effect. Returns false if the handle
   // is gone. The caller must then release the grant.
   bool TakeBack() { return Move(State::kLent, State::kOwned); }
-  // Call it when the grant or the handle ends. Returns true if the handle still owned the grant,
-  // which the caller must then release.
+  // Marks the grant as gone, when the grant ends or the handle is destroyed. Returns true if the
+  // handle still owned the grant, which the caller must then release.
   bool GiveUp() {
     return state_.exchange(State::kGone, std::memory_order_acq_rel) == State::kOwned;
   }

@@ -38,8 +38,9 @@ class Sequences {
     }
   }
 
-  // Writes acknowledgements into `command`. Every command repeats through(). Finished sequences
-  // above through() are sent only once, so pass them to ResendAcks() if the command gets no reply.
+  // Writes acknowledgements into `command`. Every command acknowledges all sequences up to
+  // through(). A finished sequence above through() goes into one command only, so pass
+  // command.acknowledged to ResendAcks() if that command gets no reply.
   void Acknowledge(Command& command) {
     command.acknowledged_through = through_;
     if (unsent_acks_.empty()) return;
@@ -58,7 +59,8 @@ class Sequences {
   Sequence through() const { return through_; }
   // The latest result of Next().
   Sequence last() const { return through_ + finished_.size(); }
-  // How many sequences above through() have been assigned.
+  // The number of assigned sequences above through(), finished or not. They fill the session's
+  // window.
   std::size_t ahead() const { return finished_.size(); }
 
  private:

@@ -44,8 +44,9 @@ void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::D
 
 void SessionCloser::Confirm(const std::shared_ptr<Backend>& fallback, absl::Duration timeout,
                             StatusDone done) {
-  // The SessionCore may be in its destructor on another thread. That destructor leaves kOpen before
-  // it does anything that can block, so this wait is short.
+  // Wait until the SessionCore has recorded how the session ends. Its destructor may be running on
+  // another thread. That destructor moves state_ out of kOpen before it does anything that can
+  // block, so this wait is short.
   state_.wait(State::kOpen, std::memory_order_acquire);
   if (state_.load(std::memory_order_acquire) == State::kEnded) {
     return RunCallback(done, absl::OkStatus());

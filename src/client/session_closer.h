@@ -15,18 +15,20 @@
 
 namespace tenure::client_internal {
 
-// Outlives its SessionCore. Keeps neither the SessionCore nor the backend alive. Thread-safe.
+// A closer may outlive its SessionCore, so that a close can finish in the background. It keeps
+// neither the SessionCore nor the backend alive. Thread-safe.
 class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
  public:
   SessionCloser(std::weak_ptr<Backend> backend, InstanceKey key)
       : backend_(std::move(backend)), key_(key) {}
 
-  // The SessionCore calls one of the next three functions when it ends, before it runs any
-  // callback.
+  // When the SessionCore ends, it calls exactly one of Begin(), LeaveToExpire() and Skip(), before
+  // it runs any callback.
   //
-  // A close must be sent to the cluster.
+  // Records that a CloseSession must be sent to the cluster. Send() sends it.
   void Begin(SessionId id, absl::Duration ttl);
-  // The session must expire in the cluster, because a close would skip a lock_delay.
+  // Records that no close may be sent. The session must expire in the cluster, because a close
+  // would free its locks without their lock_delay.
   void LeaveToExpire(SessionId id);
   // No close is needed: the cluster has ended the session, or never opened it.
   void Skip() { Enter(State::kEnded); }
@@ -43,7 +45,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // backend is gone.
   void Confirm(const std::shared_ptr<Backend>& fallback, absl::Duration timeout, StatusDone done);
 
-  // True once the cluster holds nothing for the session.
+  // True once the session is known to have ended in the cluster, or was never opened there.
   bool is_confirmed() const { return state_.load(std::memory_order_acquire) == State::kEnded; }
   // True if the session has ended in this client, and no close is in flight.
   bool is_idle() const { return state_.load(std::memory_order_acquire) >= State::kGivenUp; }
@@ -55,14 +57,15 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // Polls the cluster until the expiring session has ended, for `timeout` at most.
   void AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::Duration timeout,
                    StatusDone done);
-  // Sends one close, or asks whether an expiring session has ended. `done` gets the statuses that
-  // Send() lists.
+  // Sends one CloseSession. For a session that is left to expire, only asks whether it has ended.
+  // `done` gets OK, kNotFound if the session had already ended, kUnavailable if the expiring
+  // session still exists, or the backend's error.
   void Call(Backend& backend, absl::Duration timeout, StatusDone done);
 
   const std::weak_ptr<Backend> backend_;
   const InstanceKey key_;
   std::atomic<State> state_{State::kOpen};
-  // Constant once the state has left kOpen.
+  // id_ and ttl_ are constant once state_ has left kOpen, so they need no mutex.
   SessionId id_ = 0;
   absl::Duration ttl_;
 };

@@ -15,7 +15,7 @@ namespace {
 
 SessionOptions WithDefaults(SessionOptions options) {
   if (options.label.empty()) options.label = DefaultLabel();
-  // A drift above 0.5 would leave almost no lease. Such a clock is unusable.
+  // Cap the drift at 0.5, because a higher value would leave almost no lease.
   options.clock_drift_max = std::clamp(options.clock_drift_max, 0.0, 0.5);
   options.open_timeout = std::max(options.open_timeout, absl::Milliseconds(1));
   return options;
@@ -83,7 +83,8 @@ void SessionCore::Open(OpenDone done) {
                      return;
                    }
                    if (self != nullptr && self->OnOpened(*opened)) return;
-                   // The session's last waiter has left, so close the session.
+                   // The cluster opened the session, but the SessionCore has ended or is gone.
+                   // Close the session.
                    if (const std::shared_ptr<Backend> alive = backend.lock()) {
                      const auto closer = std::make_shared<SessionCloser>(alive, key);
                      closer->Begin(opened->session, absl::Nanoseconds(opened->ttl_ns));
@@ -139,13 +140,14 @@ void SessionCore::FinishOpening(absl::Status status) {
   std::move(done)(std::move(status));
 }
 
-// ---- The end
+// ---- Ending the session
 
 void SessionCore::Close(absl::Duration timeout, StatusDone done) {
-  const SessionPtr alive = shared_from_this();  // a callback that ends here may own the last handle
+  // A callback that End() runs may drop the session's last handle.
+  const SessionPtr alive = shared_from_this();
   if (Locked([this] {
         return MustExpireForLockDelay();
-      })) {  // the expiry timer may not have fired yet
+      })) {  // the lease is over, but the expiry timer may not have fired yet
     End(Cause::kExpired, status());
   }
   if (state_.load() == SessionState::kExpired) {
@@ -198,8 +200,8 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   for (std::stop_source& holder : holders) holder.request_stop();
   if (id() != 0) backend_->Unlisten(id());
   if (close) {
-    // The backend resends pending outcomes and releases before the close. So the outcomes are
-    // stored, and observers see a release instead of a lost session.
+    // Keep the unanswered outcomes and releases alive, so that the backend resends them before the
+    // close. The outcomes are then stored, and observers see a release instead of a lost session.
     std::vector<CallPtr> earlier;
     for (const auto& [call, caller_notified] : calls) {
       if (call->is_reserved_ && !lost) earlier.push_back(call);

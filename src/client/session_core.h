@@ -1,4 +1,5 @@
-// The state that all handles of a session share: the lease, the exactly-once window and the events.
+// The state that all handles of a session share: its lease, its calls in flight (each takes effect
+// exactly once), its grants, and the events that it has seen.
 #ifndef TENURE_CLIENT_SESSION_CORE_H_
 #define TENURE_CLIENT_SESSION_CORE_H_
 
@@ -33,7 +34,7 @@
 namespace tenure::client_internal {
 
 // Thread-safe. Callbacks run outside its mutex. Timers and backend callbacks hold weak references,
-// so the session closes with its last owner (docs/architecture.md, Lifetimes).
+// so the session closes when its last handle is destroyed (docs/architecture.md, Lifetimes).
 class SessionCore : public std::enable_shared_from_this<SessionCore> {
  public:
   using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
@@ -74,24 +75,28 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void Watch(absl::AnyInvocable<void(SessionState)> watcher);
 
   void Close(absl::Duration timeout, StatusDone done);
-  // Like Close(), but fires lost(). Also waits for the end of a session that was lost.
+  // Closes the session like Close(), but also fires lost(). If the session was already lost, `done`
+  // still waits until the cluster has ended it.
   void ShutDown(absl::Duration timeout, StatusDone done);
-  // Ends all waits with kCancelled. Call it once new waits are refused.
+  // Ends all pending waits (lock requests, campaigns ...) with kCancelled. Call it only after the
+  // SessionGroup has begun to refuse new waits.
   void EndWaits();
-  // Ends all waits and the opening with kCancelled. Grants stay valid until the lease ends.
+  // The backend was shut down: ends all pending waits, and a pending Open(), with kCancelled.
+  // Grants stay valid until the lease ends.
   void OnBackendShutdown();
 
   // ---- for the handles that use the session
 
-  // Numbers the call and sends it as soon as the session's window has room. Fails the call at once
-  // if the session has ended, or with kResourceExhausted if too many calls wait for room. `cancel`
-  // ends a wait with kCancelled.
+  // Gives the call a sequence number and sends it, as soon as the session's window of
+  // unacknowledged commands has room. Fails the call at once if the session has ended, or with
+  // kResourceExhausted if too many calls wait for room. `cancel` ends a wait with kCancelled.
   void Start(const CallPtr& call, std::stop_token cancel = {});
   // Handles a call's timeout or cancellation, and notifies the caller if that has not happened yet.
   // A wait is cancelled in the cluster. Any other command continues in the background.
   void StopWaiting(const CallPtr& call, bool cancelled);
   void OnEvent(SessionEvent event);
-  // Runs `function` under the mutex. Does nothing in a forked child.
+  // Runs `function` on the session's grants, under the session's mutex. Does nothing in a forked
+  // child.
   void WithGrants(absl::FunctionRef<void(GrantList&)> function);
 
  private:
@@ -100,9 +105,9 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   using Ended = std::pair<CallPtr, bool>;
   // Why a session ends.
   enum class Cause : std::uint8_t {
-    kClosed,    // by Close(), or with its last owner
-    kShutDown,  // with its SessionGroup
-    kExpired,   // by this host's clocks
+    kClosed,    // by Close(), or because its last handle was destroyed
+    kShutDown,  // by SessionGroup::Close(), when a coordinator or a member shuts down
+    kExpired,   // its lease ran out, as measured by this host's clocks
     kEndedByCluster,
   };
 
@@ -120,15 +125,17 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   bool OnOpened(const SessionOpened& opened);  // false if the session has already ended
   void FinishOpening(absl::Status status);
 
-  // ---- the end (session_core.cc)
-  // Ends the session, and passes the cluster's confirmation to `done`.
+  // ---- ending the session (session_core.cc)
+  // Ends the session unless it has already ended. In both cases, `done` runs when the cluster has
+  // confirmed the end, or after `timeout`.
   void EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone done);
-  // Every session ends here. Does nothing if the session has already ended. If End() sends a close,
+  // The only function that ends a session: stops renewals, fails the pending calls, and sends a
+  // close if one is needed. Does nothing if the session has already ended. If End() sends a close,
   // it moves `*done` out and passes it to SessionCloser::Send.
   void End(Cause cause, const absl::Status& why, absl::Duration timeout = {},
            StatusDone* done = nullptr);
-  // True if the lease has expired and the session asked for a lock_delay. The client then sends no
-  // release or close, because a clean end would skip the delay. Under mutex_.
+  // True if the lease has expired and some request of the session had a lock_delay. The client then
+  // sends no release or close, because either would free the lock without the delay. Under mutex_.
   bool MustExpireForLockDelay() const {
     mutex_.RequireHeld();
     return asked_for_delay_ && lease_.Over(loop().Now());
@@ -146,19 +153,21 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // ---- calls and events (session_core_calls.cc)
   void FillHeader(
       Command& command);  // adds the session's id, key and acknowledgements; under mutex_
-  // Whether the window has room for `call`. The machine keeps replies for a limited number of
-  // unacknowledged sequences, so further calls wait in held_back_.
+  // True if `call` may be sent now. The state machine keeps replies for a limited number of
+  // unacknowledged commands (the window), so further calls wait in held_back_.
   bool HasRoomFor(const Call& call) const;  // under mutex_
   void WatchDeadline(Instant deadline);     // under mutex_
   void SetTimer(const CallPtr& call);       // under mutex_
   void SetTimers();
   static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
-  // Numbers the call, releases `lock`, and sends the call.
+  // Gives the call the next sequence number, releases `lock`, and passes the call to the backend.
   void Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
   void SendHeldBack();
-  void Remove(Sequence sequence);  // acknowledges the call, and drops it; under mutex_
+  void Remove(Sequence sequence);  // finishes the sequence, and drops its call; under mutex_
   void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
-  // Sends a CancelWait for `abandoned`, and holds `pending_cancel` (may be null) until the answer.
+  // Sends a CancelWait for the wait `abandoned`, and releases a grant that came first. Keeps
+  // `pending_cancel` (may be null) alive until the CancelWait is answered, which delays the
+  // callback of `abandoned` until then.
   void Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel);
   // Releases a grant that arrived after the caller gave up the wait.
   void ReleaseLateGrant(Call& abandoned, const Reply& granted);
@@ -172,32 +181,34 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   const std::shared_ptr<SessionCloser> closer_;
   std::atomic<SessionId> id_{0};
   std::atomic<SessionState> state_{SessionState::kSafe};
-  std::atomic<std::int64_t> round_trip_ns_{0};  // see PlusRoundTrips()
+  std::atomic<std::int64_t> round_trip_ns_{0};  // of the last renewal or the opening
   std::stop_source lost_;
 
   mutable AdaptiveMutex mutex_;
   std::vector<std::shared_ptr<Watcher>> watchers_;
   Lease lease_;
   TimerHandle timer_;
-  // Reset when the session ends, so that the backend drops the renewals that it has not sent yet.
+  // The renewals' CallOptions::wanted refers to this object. It is reset when the session ends, so
+  // that the backend drops the renewals that it has not sent yet.
   std::shared_ptr<const void> renewing_ = std::make_shared<bool>();
   absl::Status end_status_;  // why the session ended
   Sequences sequences_;
   Revision events_seen_ = 0;
   // Calls that were sent and await their final answer, or the answer to their CancelWait.
   NumberedTable<CallPtr> calls_;
-  Sequence timed_through_ =
-      0;  // calls up to here have their own timers; later ones share deadlines_timer_
-  Instant earliest_deadline_ = Instant::InfiniteFuture();  // among those later calls
+  // Calls up to this sequence have their own timeout timers. Later calls share deadlines_timer_.
+  Sequence timed_through_ = 0;
+  Instant earliest_deadline_ = Instant::InfiniteFuture();  // of the calls above timed_through_
   TimerHandle deadlines_timer_;
-  // Calls that wait for room in the window: [0] ordinary, [1] reserved (Call::is_reserved_).
+  // Calls that are not sent yet, because the window of unacknowledged commands is full. [0] holds
+  // ordinary calls, [1] those that may use the reserved share (Call::is_reserved_).
   std::array<std::deque<CallPtr>, 2> held_back_;
   std::atomic<bool> holds_back_{false};
   bool sends_held_back_ = false;
   bool asked_for_delay_ = false;  // some request of this session had a lock_delay
   GrantList grants_;
 
-  // Used only while the session is being opened.
+  // The next three fields are used only while the session is being opened.
   OpenDone open_done_;
   Instant open_sent_;
   Instant open_deadline_;

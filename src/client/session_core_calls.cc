@@ -17,8 +17,8 @@ namespace {
 // calls may use half, so that reserved calls, such as releases, find room.
 constexpr std::size_t kWindow = 8192;
 constexpr std::size_t kOrdinaryWindow = kWindow / 2;
-// The limit on ordinary calls that wait for room in the window. Reserved calls need no limit: each
-// follows an earlier grant or command.
+// At most this many ordinary calls may wait for room in the window. Reserved calls, such as
+// releases and cancels, need no limit, because each belongs to an earlier grant or command.
 constexpr std::size_t kHeldBackMax = 100'000;
 
 bool AsksForDelay(const Operation& operation) {
@@ -39,8 +39,7 @@ void SessionCore::FillHeader(Command& command) {
 }
 
 void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
-  // Checks for a forked child, because calls from the destructors of handles skip the handle's
-  // check.
+  // Check for a forked child here too, because the destructors of handles call Start() directly.
   if (absl::Status refusal = HandleRefusal(group()); !refusal.ok()) {
     return call->End(nullptr, std::move(refusal), call->caller_notified_);
   }
@@ -69,8 +68,8 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   } else if (call->is_wait_ && group_->is_ending()) {
     refused = ShutDownStatus();
   } else if (!sends_held_back_ && before.empty() && HasRoomFor(*call)) {
-    // A call must not overtake held-back calls, even while they are being sent. Callers rely on the
-    // order.
+    // Send at once only if no held-back call is queued or being sent. Callers rely on calls being
+    // sent in the order in which they were made.
     WatchDeadline(call->deadline_);
     Send(call, lock);
   } else if (call->is_reserved_ || before.size() < kHeldBackMax) {
@@ -139,7 +138,7 @@ void SessionCore::Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& loc
   FillHeader(call->command_);
   asked_for_delay_ |= AsksForDelay(call->operation());
   lock.unlock();
-  // The backend has no timeout, because the session watches the call's deadline.
+  // Give the backend no timeout, because the session's own timers enforce the call's deadline.
   backend_->CallByReference(call->command_,
                             {.timeout = absl::InfiniteDuration(),
                              .insist = !call->is_try(),
@@ -156,7 +155,7 @@ void SessionCore::Send(const CallPtr& call, std::unique_lock<AdaptiveMutex>& loc
 void SessionCore::SendHeldBack() {
   if (!holds_back_.load(std::memory_order_relaxed)) return;
   std::unique_lock<AdaptiveMutex> lock(mutex_);
-  if (std::exchange(sends_held_back_, true)) return;  // the running loop rechecks the queues
+  if (std::exchange(sends_held_back_, true)) return;  // an active SendHeldBack() will send them
   while (true) {
     CallPtr next;
     for (std::deque<CallPtr>& queue : held_back_) {
@@ -165,7 +164,7 @@ void SessionCore::SendHeldBack() {
       queue.pop_front();
     }
     if (next == nullptr) break;
-    if (next->is_wait_ && next->caller_notified_) continue;  // timed out or cancelled
+    if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
     Send(next, lock);
     lock.lock();
   }
@@ -195,7 +194,8 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     SetTimer(call);
     lock.unlock();
     SendHeldBack();
-    // An event will answer the call. But an Observe with a wait of zero ends now.
+    // The call is queued, and an event will answer it. Only an Observe with a wait of zero is both
+    // queued and a try. It times out now.
     if (call->is_try()) StopWaiting(call, /*cancelled=*/false);
     return;
   }

@@ -10,7 +10,8 @@ namespace tenure::client_internal {
 
 void SessionCore::ArmTimer() {
   mutex_.RequireHeld();
-  // While the session is being opened, no caller has it, so its lease's end does not matter yet.
+  // The timer fires for the next renewal or at the lease's deadline. While the session is being
+  // opened, no caller relies on the lease yet, so the open timeout replaces that deadline.
   const Instant when =
       Instant::Earlier(lease_.next_attempt(), open_done_ ? open_deadline_ : lease_.deadline());
   timer_ = loop().At(when, [weak = weak_from_this()] {
@@ -18,7 +19,8 @@ void SessionCore::ArmTimer() {
   });
 }
 
-// A spurious call is harmless, because only the current time decides what happens.
+// Fails an overdue opening, ends an expired session, or sends a renewal that is due. An early or
+// repeated call is harmless, because only the current time decides which applies.
 void SessionCore::OnTimer() {
   std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (!usable()) return;
@@ -96,7 +98,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
     if (opened) FinishOpening(absl::OkStatus());
     return;
   }
-  // Only the state machine can say that a session is over. No other answer counts as a loss.
+  // The session ends only if the state machine says so. Any other failure puts it in jeopardy.
   if (answer.ok() &&
       (answer->code == ReplyCode::kSessionEnded || answer->code == ReplyCode::kWrongKey)) {
     lock.unlock();
@@ -115,7 +117,8 @@ void SessionCore::SetState(SessionState state) {
   if (state_.load(std::memory_order_relaxed) == state) return;
   state_.store(state, std::memory_order_release);
   if (watchers_.empty()) return;
-  // On the final state, move the watchers out, because a watcher may own this session.
+  // When the session ends, move the watchers out of watchers_. A watcher may own this session, and
+  // that cycle would leak both.
   loop().Post([watchers = usable() ? watchers_ : std::exchange(watchers_, {}), state]() noexcept {
     for (const std::shared_ptr<Watcher>& watcher : watchers) (*watcher)(state);
   });

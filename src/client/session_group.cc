@@ -21,8 +21,8 @@ void SessionGroup::Add(const SessionPtr& session) {
   entries_.push_back({session, session->closer()});
   if (entries_.size() < clean_at_) return;
   std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_confirmed(); });
-  // Only an outage leaves an end unconfirmed. Above this limit, drop the oldest such sessions,
-  // which have long expired.
+  // The cluster fails to confirm the end of a session only during an outage. Remember at most this
+  // many such sessions, and drop the oldest, which have long expired.
   constexpr std::ptrdiff_t kUnconfirmedMax = 4096;
   const auto is_idle = [](const Entry& entry) { return entry.closer->is_idle(); };
   std::ptrdiff_t excess =

@@ -1,4 +1,5 @@
-// All sessions of one coordinator, or of one member, so that they can end together.
+// Tracks all sessions of one coordinator, or of one member, so that a shutdown can end them
+// together. Also has the check that refuses calls on empty handles and in forked children.
 #ifndef TENURE_CLIENT_SESSION_GROUP_H_
 #define TENURE_CLIENT_SESSION_GROUP_H_
 
@@ -24,8 +25,9 @@ namespace tenure::client_internal {
 // references to the sessions. Lives as long as the coordinator or one of its sessions. Thread-safe.
 class SessionGroup {
  public:
-  // Makes this group a part of `parent`. Its sessions then end with those of `parent`, and it
-  // belongs to the process that created `parent`. Call it before this group is used.
+  // Makes this group a part of `parent`: shutting down `parent` then also ends this group's
+  // sessions, and InForkedChild() compares with the process that created `parent`. Call it before
+  // this group is used.
   void Join(const std::shared_ptr<SessionGroup>& parent);
 
   bool InForkedChild() const { return fork_check_->InChild(); }
@@ -50,17 +52,17 @@ class SessionGroup {
   std::vector<Entry> Entries();
 
   std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
-  std::shared_ptr<SessionGroup> parent_;  // may be null
+  std::shared_ptr<SessionGroup> parent_;  // null unless Join() was called
   std::stop_source ending_;
   StopHook on_parent_ending_;
 
   std::mutex mutex_;
   std::vector<Entry> entries_;
-  std::size_t clean_at_ = 64;  // the size at which Add() drops the sessions that have ended
+  std::size_t clean_at_ = 64;  // Add() drops ended sessions when entries_ reaches this size
 };
 
-// Every call of a handle passes this check first. Returns an error for an empty handle (`group` is
-// null), and in a forked child.
+// Returns an error if a handle must refuse calls: if it is empty (`group` is null), or in a forked
+// child. Every call of a handle makes this check first.
 inline absl::Status HandleRefusal(const SessionGroup* group) {
   if (group == nullptr) return EmptyStatus();
   return group->InForkedChild() ? ForkedStatus() : absl::OkStatus();

@@ -23,7 +23,8 @@ namespace tenure::client_internal {
 // has no such mask, and yields four times before it sleeps.
 static_assert(sizeof(std::atomic<std::uint32_t>) == sizeof(std::uint32_t));
 
-// One thread's bit in a futex word. Beyond 256 threads, bits are shared and cause spurious wakeups.
+// Identifies a thread for futex wakeups: one bit in one of eight futex words. With more than 256
+// threads, several threads share a bit and may wake spuriously.
 class FutexSlot {
  public:
   static FutexSlot OfThisThread() {
@@ -32,9 +33,11 @@ class FutexSlot {
     return FutexSlot(number / 32 % kWords, 1U << number % 32);
   }
 
-  // Read this counter before the last check of the awaited condition, and pass it to Sleep().
+  // The number of wakeups on this slot's futex word. Read it before the last check of the awaited
+  // condition, and pass it to Sleep().
   std::uint32_t wakeups() const { return Word(word_).load(std::memory_order_acquire); }
-  // Returns at once if wakeups() is no longer `seen`. May also return spuriously.
+  // Blocks until this slot is woken. Returns at once if wakeups() is no longer `seen`. May also
+  // return spuriously.
   void Sleep(std::uint32_t seen) const {
     syscall(SYS_futex, &Word(word_), FUTEX_WAIT_BITSET_PRIVATE, seen, nullptr, nullptr, bit_);
   }
@@ -65,10 +68,11 @@ class Wakeups {
     std::shared_ptr<Wakeups> wakeups = of_this_turn == nullptr ? nullptr : of_this_turn->lock();
     if (wakeups == nullptr && of_this_turn != nullptr && loop->OnLoop()) {
       *of_this_turn = wakeups = std::make_shared<Wakeups>(loop);
-      // The destructor does the waking, so it also happens if a stopping Loop drops this work.
+      // The deferred work only owns the batch. ~Wakeups wakes the threads, so they also wake if a
+      // stopping Loop drops the work without running it.
       loop->Defer([wakeups] {});
     } else if (wakeups == nullptr || wakeups->loop_ != loop) {
-      wakeups = std::make_shared<Wakeups>(loop);  // wakes at the end of this call
+      wakeups = std::make_shared<Wakeups>(loop);  // ~Wakeups wakes the thread when Add() returns
     }
     wakeups->bits_[slot.word_] |= slot.bit_;
   }
@@ -86,8 +90,9 @@ class Wakeups {
   }
 
  private:
-  // Returns this thread's batch, or null once the batch is destroyed. exit() destroys thread-local
-  // variables before static objects, whose destructors may still make calls ([basic.start.term]).
+  // Returns the thread-local pointer to the batch of the current Loop turn, or null once that
+  // thread-local is destroyed. exit() destroys thread-local variables before static objects, whose
+  // destructors may still make calls ([basic.start.term]).
   static std::weak_ptr<Wakeups>* OfThisTurn() {
     thread_local bool destroyed = false;
     struct Slot {

@@ -1,4 +1,5 @@
-// The client listens to stop tokens only through StopHook.
+// StopHook runs a function when a stop token is stopped; the client uses it instead of
+// std::stop_callback. EitherStop combines two stop tokens.
 #ifndef TENURE_CLIENT_STOP_HOOK_H_
 #define TENURE_CLIENT_STOP_HOOK_H_
 
@@ -34,8 +35,8 @@ class StopHook {
 
  private:
   struct State;
-  // Owns the state while it runs. If the hook is destroyed meanwhile, the running thread destroys
-  // the callback.
+  // The function of the std::stop_callback. It holds a reference to the State while on_stop runs.
+  // If the hook is destroyed meanwhile, the thread that runs on_stop destroys the State.
   struct Run {
     std::weak_ptr<State> state;
     void operator()() const {

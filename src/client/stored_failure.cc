@@ -11,7 +11,8 @@
 namespace tenure::client_internal {
 namespace {
 
-// Encodes bytes as whitespace. Each character stands for two bits, the most significant first.
+// ToBlanks() encodes bytes as these whitespace characters. Each stands for two bits, the most
+// significant first.
 constexpr absl::string_view kBlankDigits = "\t\n\v\f";
 constexpr std::size_t kBlanksPerByte = 4;
 

@@ -18,7 +18,7 @@ void RunCallback(Done& done, Result&& result) noexcept {
   std::move(done)(std::forward<Result>(result));
 }
 
-// Runs `function`, and converts an exception into kUnknown. `what` names it in the message.
+// Runs `function`. Returns OK, or kUnknown if it throws. `what` names the function in the message.
 inline absl::Status RunCatching(absl::string_view what, absl::FunctionRef<void()> function) {
   try {
     function();

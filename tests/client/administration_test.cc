@@ -36,7 +36,7 @@ TEST_F(AdministrationTest, CallbackFormOfBreakAttemptRevokesTheAttempt) {
   EXPECT_EQ(begun.attempt.status().code(), absl::StatusCode::kAborted);
 }
 
-TEST_F(AdministrationTest, GuardVariableReusedForManyLocksIsInvalidatedByEachBreak) {
+TEST_F(AdministrationTest, EachOf100SuccessiveBreakLockCallsInvalidatesTheCurrentGuard) {
   LockGuard guard;
   for (int i = 0; i < 100; ++i) {
     guard = Lock(client_, "a").value();

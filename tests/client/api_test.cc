@@ -1,4 +1,4 @@
-// Compiles and runs the snippets that users will copy.
+// Tests the snippets that users will copy, the helpers for error statuses, and the fencing gates.
 #include <gtest/gtest.h>
 
 #include <limits>
@@ -30,7 +30,7 @@ absl::Status Bill(Coordinator& coordinator, FencingGate& database) {
   return WriteInvoice(database, guard.token());
 }
 
-TEST(ApiTest, GateAdmitsTheTokensOfSuccessiveHolders) {
+TEST(ApiTest, FencingGateAdmitsTheTokensOfSuccessiveLockHolders) {
   Coordinator coordinator = *OpenLocal();
   FencingGate database;
   EXPECT_TRUE(Bill(coordinator, database).ok());
@@ -59,7 +59,7 @@ TEST(ErrorsTest, StatusCarriesRetryAfter) {
   EXPECT_EQ(RetryAfter(WithRetryAfter(plain, absl::Milliseconds(250))), absl::Milliseconds(250));
 }
 
-TEST(ErrorsTest, StatusCarriesWhetherARestartHelps) {
+TEST(ErrorsTest, RestartHelpsIsFalseForDataLossAndForStatusesMarkedWithoutRestart) {
   EXPECT_TRUE(RestartHelps(absl::UnavailableError("the disk is full")));
   EXPECT_FALSE(RestartHelps(absl::DataLossError("damaged")));
   const absl::Status plain = absl::FailedPreconditionError("in use");
@@ -108,8 +108,8 @@ TEST(FencingTest, SeatGatesCompareTokensPerSemaphoreSeatAndRefuseInvalidRanges) 
   }
 }
 
-// Three holders lose their permits, and one new holder takes all three.
-TEST(FencingTest, HolderOfAllPermitsFencesOutAllEarlierHolders) {
+// The permits of three holders are revoked, and one new holder takes all three.
+TEST(FencingTest, NewHolderOfAllPermitsFencesOutHoldersWhosePermitsWereRevoked) {
   Coordinator coordinator = *OpenLocal();
   Semaphore semaphore = coordinator.semaphore("a", 3);
   SeatGates gates(3);

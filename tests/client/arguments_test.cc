@@ -70,7 +70,8 @@ TEST(ArgumentsTest, CallsAcceptStdStringViewAndChronoDurations) {
   EXPECT_TRUE(coordinator.idempotency(name).Begin(name, name, {.wait = absl::FromChrono(1s)}).ok());
 }
 
-// Existing programs may rely on the exact type, as std::min does here.
+// Option fields must stay absl::Duration, because existing programs may rely on the exact type, as
+// std::min does here.
 TEST(ArgumentsTest, OptionFieldsAreOfTypeAbslDuration) {
   const LockOptions options{.wait = absl::Seconds(3)};
   EXPECT_EQ(std::min(options.wait, absl::Seconds(1)), absl::Seconds(1));

@@ -36,7 +36,8 @@ namespace {
 // The client runs on virtual time, and the test polls the io_context itself.
 class AsioOperationTest : public client_internal::ClientTest {
  protected:
-  // A completion token that records the result's code. Its handler holds a copy of `handlers_`.
+  // Returns an Asio completion token that stores the result's status code in `code_`. Its handler
+  // holds a copy of `handlers_`, so that HandlerExists() can tell whether the handler is alive.
   auto Token() {
     return asio::bind_cancellation_slot(
         signal_.slot(), asio::bind_executor(*context_, [this, share = handlers_](auto result) {
@@ -155,7 +156,8 @@ TEST_F(AsioOperationTest, HandlersAreDestroyedBeforeTheirExecutorsServicesShutDo
 TEST_F(AsioOperationTest, LockGrantedAfterTheContextIsDestroyedIsReleased) {
   const Mutex mutex = Open().mutex("a");
   SetFateOfFirst<AcquireLock>(1, client_internal::Fate::kHoldReply);
-  // This form cannot be cancelled, so the grant does arrive.
+  // This function takes no stop token, so destroying the context cannot cancel the request, and the
+  // grant does arrive.
   co::Await<client_internal::Guard>([&mutex](auto done) {
     Mutex(mutex).Lock({}, std::move(done));
   }).With(Token());
@@ -179,7 +181,7 @@ TEST_F(AsioOperationTest, EveryCancellationTypeCancelsTheWait) {
   }
 }
 
-TEST_F(AsioOperationTest, EveryWaitIsCancelledByItsSlotOrItsStopToken) {
+TEST_F(AsioOperationTest, EachKindOfWaitIsCancelledByItsCancellationSlotOrItsStopToken) {
   const client_internal::Guard held = Lock(rival_, "a");
   ExpectEndsWithSlotOrToken([this](const std::stop_token& cancel) {
     const LockOptions options{.cancel = cancel};
@@ -214,7 +216,7 @@ TEST_F(AsioOperationTest, EveryWaitIsCancelledByItsSlotOrItsStopToken) {
   });
 }
 
-TEST_F(AsioOperationTest, SlotCancelsAwaitOnlyIfItsFunctionTakesAStopToken) {
+TEST_F(AsioOperationTest, CancellationSlotCancelsCoAwaitOnlyIfItsFunctionTakesAStopToken) {
   client_internal::Guard held = Lock(rival_, "a");
   co::Await<client_internal::Guard>([this](const std::stop_token& cancel, auto done) {
     client_.mutex("a").Lock({.cancel = cancel}, std::move(done));
@@ -372,7 +374,7 @@ TEST(AsioTest, CoroutineWaitsForALockAndResumesOnItsExecutor) {
   std::vector<std::thread::id> threads;
   Revision token = 0;
   asio::co_spawn(context, LockAndUnlock(coordinator.mutex("a"), &token, &threads), asio::detached);
-  context.poll();                                       // begins to wait
+  context.poll();  // runs the coroutine until it waits for the lock
   std::thread([&held] { held = LockGuard(); }).join();  // so the answer comes on another thread
   context.run();
   EXPECT_GT(token, first);

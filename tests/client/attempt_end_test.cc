@@ -1,4 +1,5 @@
-// An attempt ends when it gets an outcome.
+// Tests when an idempotent Attempt stops being valid: after Complete, Fail or Abandon, but not
+// after an outcome that the cluster refuses.
 #include <gtest/gtest.h>
 
 #include <stop_token>
@@ -64,7 +65,7 @@ TEST_F(AttemptEndTest, SessionLossAfterTheOutcomeDoesNotFireLost) {
   EXPECT_FALSE(lost.stop_requested());
 }
 
-TEST_F(AttemptEndTest, ExecuteFreesTheKeyAfterAnOversizedResultEvenIfFinishIsStillOwned) {
+TEST_F(AttemptEndTest, ExecuteFreesTheKeyAfterAnOversizedResultEvenIfItsFinishCallbackIsKept) {
   IdempotencyStore::ResultCallback kept;
   Captured<absl::StatusOr<std::string>> result;
   client_.idempotency("s").Execute(

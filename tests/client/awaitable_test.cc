@@ -1,4 +1,5 @@
-// When and on which executor a coroutine resumes.
+// Tests co::Awaitable: when and on which executor a coroutine resumes, and what happens if a
+// waiting coroutine is destroyed.
 #include "tenure/awaitable.h"
 
 #include <coroutine>
@@ -74,7 +75,7 @@ TEST_F(AwaitableTest, GrantForADestroyedCoroutineIsReleased) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(AwaitableTest, DestroyedCoroutineCancelsItsWaitAndPostsNothing) {
+TEST_F(AwaitableTest, DestroyedCoroutineCancelsItsLockWaitAndPostsNothingToItsExecutor) {
   const Guard held = Lock(rival_, "a");
   Session session = Open();
   int posted = 0;
@@ -90,7 +91,8 @@ TEST_F(AwaitableTest, DestroyedCoroutineCancelsItsWaitAndPostsNothing) {
   EXPECT_EQ(posted, 0);
 }
 
-// Users' code runs inside request_stop, and may wait for the thread that destroys the coroutine.
+// A user's stop callback runs inside request_stop(), and may wait for the thread that destroys the
+// coroutine. If that destruction waited for request_stop(), the two threads would deadlock.
 TEST_F(AwaitableTest, DestroyingACoroutineDoesNotWaitForTheThreadThatCancelsIt) {
   std::stop_source cancel;
   std::latch cancelling(1);

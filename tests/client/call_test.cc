@@ -17,7 +17,7 @@ class CallEndTest : public ClientTest {
   Captured<Guard> wait_;
 };
 
-TEST_F(CallEndTest, ShortWaitWhoseGrantReplyIsLateFailsOnlyAfterReleasingTheLock) {
+TEST_F(CallEndTest, LockThatTimesOutBeforeItsGrantReplyReleasesTheLockBeforeReturning) {
   net_->fate = [](const Command& command) {
     return Is<AcquireLock>(command) ? Fate::kHoldReply : Fate::kSlow;
   };
@@ -27,7 +27,7 @@ TEST_F(CallEndTest, ShortWaitWhoseGrantReplyIsLateFailsOnlyAfterReleasingTheLock
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(CallEndTest, WaitThatTheClusterTimesOutBeforeTheClientReturnsAbortedWithTheHolder) {
+TEST_F(CallEndTest, LockWaitTimedOutByTheClusterReturnsAbortedAndNamesTheHolder) {
   const Guard held = Lock(rival_, "a");
   node_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.2);
   node_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.2);
@@ -106,7 +106,8 @@ class StuckCallTest : public CallEndTest {
     SetFate<AcquireLock>(Fate::kHoldReply);
     session_.mutex("a").Lock({.cancel = stop_.get_token()}, wait_.Callback());
   }
-  // Returns the first call that finds no room in the session's window.
+  // Makes calls until the session reaches its limit of unacknowledged commands. Returns the result
+  // of the first call that the session holds back, which is not ready yet.
   Captured<absl::Status> FillWindow() {
     SetFate<Forget>(Fate::kScript);
     net_->script = Reply{.result = OperationForgotten{}};
@@ -122,19 +123,19 @@ class StuckCallTest : public CallEndTest {
   IdempotencyStore store_ = session_.idempotency("s");
 };
 
-TEST_F(StuckCallTest, ReplyToTheStuckCallMakesRoomInTheWindow) {
+TEST_F(StuckCallTest, DelayedReplyArrivingUnblocksCallsHeldBackByTheUnacknowledgedLimit) {
   const auto next = FillWindow();
   net_->Release();
   EXPECT_TRUE(next.ready());
 }
 
-TEST_F(StuckCallTest, GrantToTheStuckCallMakesRoomInTheWindow) {
+TEST_F(StuckCallTest, GrantEventForUnansweredLockUnblocksCallsHeldBackByTheUnacknowledgedLimit) {
   const auto next = FillWindow();
   held_ = LockGuard();
   EXPECT_TRUE(next.ready());
 }
 
-TEST_F(StuckCallTest, CancellingTheStuckCallMakesRoomInTheWindow) {
+TEST_F(StuckCallTest, CancellingUnansweredLockUnblocksCallsHeldBackByTheUnacknowledgedLimit) {
   const auto next = FillWindow();
   stop_.request_stop();
   EXPECT_TRUE(next.ready());

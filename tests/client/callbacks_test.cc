@@ -112,8 +112,9 @@ TEST_F(ClientTest, IdleSessionAcknowledgesRepliesAndEventsInItsNextRenewal) {
   EXPECT_TRUE(machine_ != nullptr);
 }
 
-// A stuck command keeps acknowledged_through from advancing, so later replies are acknowledged
-// individually. If the command that carries those acknowledgements is lost, they are sent again.
+// An unanswered command keeps acknowledged_through from advancing, so later replies are
+// acknowledged individually. If the command that carries those acknowledgements is lost, they are
+// sent again.
 TEST_F(ClientTest, OutOfOrderAcknowledgementsAreResentIfTheirCommandIsLost) {
   bool stuck = true;
   bool lose = true;
@@ -155,8 +156,8 @@ TEST_F(ClientTest, BlockingCallsAreRefusedOnTheLoopThreadAndInCallbacks) {
 }
 
 // All reentrant guards of an owner share a token. The reply that creates another such guard may
-// arrive after the token was broken.
-TEST_F(ClientTest, GuardWhoseReplyArrivesAfterTheBreakIsInvalid) {
+// arrive after BreakLock has revoked the token.
+TEST_F(ClientTest, ReentrantGuardWhoseGrantReplyArrivesAfterBreakLockIsInvalid) {
   Session session = Open();
   const LockOptions again{.owner = "o", .reentrant = true};
   Captured<Guard> first;
@@ -181,8 +182,9 @@ TEST_F(ClientTest, GuardWhoseReplyArrivesAfterTheBreakIsInvalid) {
   }
 }
 
-// The client remembers the break, although 100 other breaks arrive before the reply.
-TEST_F(ClientTest, LateGrantReplyGivesAnInvalidGuardEvenAfterManyOtherBreaks) {
+// BreakLock revokes "a" while its grant reply is delayed. The client must remember that, although
+// 100 other locks are revoked before the reply arrives.
+TEST_F(ClientTest, LockRevokedBeforeItsGrantReplyIsInvalidEvenAfterManyOtherRevocations) {
   constexpr int kOthers = 100;
   Session session = Open();
   std::vector<Guard> others;

@@ -15,7 +15,8 @@ class CampaigningTest : public ClientTest {
   static absl::Status Overloaded(absl::Duration retry_after) {
     return WithRetryAfter(absl::ResourceExhaustedError("overloaded"), retry_after);
   }
-  // Returns the pauses between `count` campaigns. All campaigns fail, except number `won`.
+  // Runs Election::Run for `count` campaigns, and returns the times between them. Campaign number
+  // `won` (counted from 1) succeeds. The others get net_->script as their answer.
   std::vector<absl::Duration> Pauses(bool blocking, std::size_t count, std::size_t won = 0) {
     std::stop_source stop;
     std::vector<absl::Duration> times;
@@ -62,7 +63,7 @@ TEST_F(CampaigningTest, BackoffFollowsTheClustersRetryAfter) {
   }
 }
 
-TEST_F(CampaigningTest, StopEndsTheBackoffAndClosesTheSession) {
+TEST_F(CampaigningTest, StopRequestDuringTheBackoffEndsRunAtOnceAndLeavesNoSession) {
   net_->script = Overloaded(absl::Hours(1));
   SetFate<Campaign>(Fate::kScript);
   std::stop_source stop;
@@ -78,8 +79,8 @@ TEST_F(CampaigningTest, StopEndsTheBackoffAndClosesTheSession) {
   EXPECT_TRUE(rival_.ListSessions()->sessions.empty());
 }
 
-// The timer requests the stop during the one-hour pause. The test passes however late the timer
-// fires.
+// A real timer requests the stop 20 ms into the one-hour backoff. The test does not depend on how
+// punctually that timer fires.
 TEST_F(CampaigningTest, BlockingRunOnARealThreadEndsItsBackoffWhenStopped) {
   const std::shared_ptr<Backend> machine = backends::LocalBackend::New();
   Loop& loop = machine->loop();

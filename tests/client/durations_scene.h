@@ -1,4 +1,5 @@
-// The simulated world for one cell of the table in durations_test.cc.
+// The simulated cluster and client on which durations_test.cc makes one API call with one edge
+// value.
 #ifndef TENURE_TESTS_CLIENT_DURATIONS_SCENE_H_
 #define TENURE_TESTS_CLIENT_DURATIONS_SCENE_H_
 
@@ -14,8 +15,8 @@
 
 namespace tenure::durations_test {
 
-// The backend: local, a cluster that answers, or an unreachable ("silent") cluster. In kAnswering
-// and kSilent, the coordinator's implicit session is open before the call.
+// What the client talks to: the local backend, a cluster that answers, or an unreachable ("silent")
+// cluster. In kAnswering and kSilent, the coordinator's implicit session is open before the call.
 enum class Setting { kLocal, kAnswering, kSilent, kSilentWithoutSession };
 
 inline std::string NameOf(Setting setting) {
@@ -24,7 +25,7 @@ inline std::string NameOf(Setting setting) {
 }
 
 class Scene {
-  // Declared first, because it is destroyed last.
+  // Declared first, so that it is destroyed after the members and handles that run in it.
   tenure::testing::World world_{1};
 
  public:
@@ -43,7 +44,8 @@ class Scene {
 
   // ---- Used by the call under test
 
-  // Returns the edge value under test. Starts the stopwatch, and cuts the network if silent().
+  // Returns the edge value under test, and marks the start of the call for took(). If silent(),
+  // also cuts the client off from the cluster.
   absl::Duration Edge() {
     start_ = world_.now();
     if (silent()) {
@@ -67,7 +69,8 @@ class Scene {
     return c;
   }
 
-  // Starts a second cluster of three, and returns the member that runs in the client's process.
+  // Starts an additional cluster of three members, and returns the member that runs on the client's
+  // node.
   Member& OneOfThree() {
     const std::string list = "client=client:1,m2=m2:1,m3=m3:1";
     AddMember(world_.AddNode("m2"), list);
@@ -87,8 +90,8 @@ class Scene {
 
   // ---- Used by the test
 
-  // Runs `call` on a thread of the client. Returns nullopt if the call still runs `limit` after it
-  // called Edge().
+  // Runs `call` on a thread of the client, and returns its status. Returns nullopt if the call has
+  // not returned `limit` after it called Edge().
   std::optional<absl::Status> Run(absl::Status (*call)(Scene&), absl::Duration limit) {
     node_.Run([this, call] { status_ = call(*this); });
     world_.RunUntil([this] { return start_.has_value(); }, absl::Minutes(1));

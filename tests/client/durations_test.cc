@@ -1,5 +1,6 @@
-// Checks the table of docs/durations.md: calls every duration of the API with every edge value, on
-// virtual time. The last test fails if a public header has a duration that this file does not name.
+// Checks the table of docs/durations.md: passes each edge value (negative, zero, huge ...) to each
+// duration parameter of the API, on virtual time. The last test fails if a public header has a
+// duration that this file does not name.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -34,7 +35,7 @@ constexpr Duration kInfinite = absl::InfiniteDuration();
 constexpr Duration kNsMax = absl::Nanoseconds(std::numeric_limits<std::int64_t>::max());
 constexpr Duration Years(std::int64_t years) { return absl::Hours(years * 365 * 24); }
 
-// ---- The columns
+// ---- The table's columns: the edge values, and the effect that each must have
 
 enum Effect {
   kRefused,    // kInvalidArgument at once, also while the cluster is silent
@@ -71,7 +72,7 @@ std::vector<std::pair<Duration, Effect>> Cells(const Meaning& meaning) {
           {kInfinite, meaning.infinite}};
 }
 
-// ---- The rows
+// ---- The table's rows: one call for each duration parameter or field
 
 struct Row {
   const char* name;
@@ -86,8 +87,8 @@ Status Answered(const Status& answer) {
 }
 Status Answered(const absl::StatusOr<ClusterStatus>& answer) { return Answered(answer.status()); }
 
-// Expects that the attempt at "k" ends no earlier than `deadline`. The tolerance of one year is for
-// the huge values.
+// Expects that the cluster gives the attempt at "k" at least the duration `deadline`. The tolerance
+// of one year is for the huge values.
 Status Lasts(Scene& s, Duration deadline) {
   const absl::StatusOr<OperationDescription> key = s.store().Get("k");
   if (!key.ok()) return key.status();
@@ -107,7 +108,8 @@ Status Execute(Scene& s, ExecuteOptions options) {
   return s.store().Execute("k", "", work, std::move(options)).status();
 }
 
-// Each call takes its duration from s.Edge(), after it has prepared what it needs.
+// Each call first prepares what it needs, and only then calls s.Edge() for the duration, because
+// Edge() starts the timing and may cut the network.
 // clang-format off
 constexpr Row kRows[] = {
   {"Attempt::Abandon(timeout)", kTimeout, [](Scene& s) { return s.Begin().Abandon(s.Edge()); }},
@@ -287,7 +289,8 @@ void Check(const Row& row, Setting setting, Duration value, Effect effect) {
   SCOPED_TRACE(absl::StrCat(row.name, " = ", absl::FormatDuration(value), ", ", NameOf(setting)));
   Scene scene(setting, value);
   if (effect == kAccepted && scene.silent()) return;
-  // Longer than every built-in timeout of the client.
+  // How long the call is watched before it counts as blocked. Longer than every built-in timeout of
+  // the client.
   constexpr Duration kWatched = absl::Seconds(6);
   std::optional<Status> status = scene.Run(row.call, effect == kAccepted ? Years(1) : kWatched);
   const bool returned = status.has_value();
@@ -404,12 +407,12 @@ TEST_F(DurationTest, ElectionRunRetriesWithinMinutesDespiteAnInfiniteRetryAfter)
   EXPECT_EQ(net_->Count<Campaign>(), 2u);
 }
 
-// ---- The test kit
+// ---- Durations in the API of the simulator (tenure::testing)
 
 using tenure::testing::VirtualNode;
 using tenure::testing::World;
 
-// Whether `*happened` becomes true within a second.
+// Runs the simulation until `*happened` is true, for one second at most. Returns `*happened`.
 bool Soon(World& world, const bool* happened) {
   return world.RunUntil([happened] { return *happened; }, absl::Seconds(1));
 }
@@ -447,7 +450,7 @@ struct StreamEnd final : tenure::testing::ClientStreamSink {
 };
 
 struct KitRow {
-  const char* names;  // separated by spaces
+  const char* names;  // the parameters that this row covers, separated by spaces
   bool (*is_short)(World& world, VirtualNode& node, Duration d);
 };
 
@@ -521,7 +524,7 @@ constexpr KitRow kKitRows[] = {
 };
 // clang-format on
 
-TEST(TestKitDurationTest, NegativeDurationsActAsShortAndHugeOnesAsLong) {
+TEST(TestKitDurationTest, SimulatorTreatsNegativeDurationsAsShortAndHugeOnesAsLong) {
   for (const KitRow& row : kKitRows) {
     for (const auto& [value, effect] : Cells(kTimeout)) {
       World world(1);
@@ -536,12 +539,12 @@ TEST(TestKitDurationTest, NegativeDurationsActAsShortAndHugeOnesAsLong) {
 // ---- Every public duration is tested
 
 constexpr const char* kElsewhere[] = {
-    // Tested above
+    // Covered by a DurationTest above
     "WithRetryAfter(after)",
-    // Passed on to Observer::Next and BeginOptions
+    // Only passed on to Observer::Next and BeginOptions, which have rows above
     "Next(wait)", "IdempotentOptions::deadline", "IdempotentOptions::retention",
     "IdempotentOptions::wait",
-    // Sent unchanged to gRPC clients
+    // Only sent on to gRPC clients, as a hint
     "IdempotentOptions::retry_after",
     // In tests/transport/grpc/durations_test.cc, because they need sockets
     "ConnectOptions::spin", "TransportOptions::connect_timeout", "TransportOptions::first_retry",
@@ -551,7 +554,7 @@ constexpr const char* kElsewhere[] = {
     // Building blocks that the rows above use, and one output field
     "DurationArg::DurationArg(duration)", "Instant::operator+(d)", "StoredOutcome::expires_in"};
 
-TEST(DurationListTest, EveryDurationOfThePublicHeadersHasARow) {
+TEST(DurationListTest, EveryDurationInThePublicHeadersIsListedInTheEdgeValueTests) {
   std::set<std::string> rows(std::begin(kElsewhere), std::end(kElsewhere));
   for (const Row& row : kRows) rows.insert(row.name);
   for (const KitRow& row : kKitRows) {

@@ -276,7 +276,7 @@ TEST_F(ElectionTest, E2ResentResignationDoesNotEndALaterLeadership) {
   EXPECT_EQ(Describe().leader.token, second->term());
 }
 
-TEST_F(ElectionTest, ElectionWonAfterTheTimeoutIsResigned) {
+TEST_F(ElectionTest, LeadershipGrantedAfterTheCampaignTimedOutIsResignedAutomatically) {
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
   Lead leader = Campaign(rival_);
@@ -292,7 +292,7 @@ TEST_F(ElectionTest, ElectionWonAfterTheTimeoutIsResigned) {
   net_->ReleaseEvents();
   EXPECT_EQ(net_->Count<Resign>(), 1u);
   EXPECT_EQ(Describe().leader.session, 0u);
-  net_->Release();  // the cancel
+  net_->Release();  // delivers the held CancelWait
   EXPECT_FALSE(late->ok());
 }
 
@@ -325,7 +325,7 @@ TEST_F(ElectionTest, ObserverSurvivesTheLossOfAnImplicitSessionButNotOfAnExplici
   EXPECT_EQ(ended->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ElectionTest, CallbackOfARefusedConcurrentNextMayCallNextAgain) {
+TEST_F(ElectionTest, CallbackOfARefusedConcurrentObserverNextMayCallNextWithoutDeadlock) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   Captured<absl::StatusOr<News>> waiting, third;
@@ -337,7 +337,7 @@ TEST_F(ElectionTest, CallbackOfARefusedConcurrentNextMayCallNextAgain) {
   EXPECT_EQ(third->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ElectionTest, NextTimesOutOnTimeAndMissesNoLaterChange) {
+TEST_F(ElectionTest, ObserverNextTimesOutOnTimeAndMissesNoLaterChange) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   const Instant start = node_.loop().Now();
@@ -351,7 +351,7 @@ TEST_F(ElectionTest, NextTimesOutOnTimeAndMissesNoLaterChange) {
 }
 
 // The cluster has ended the implicit session, and the client has not noticed yet.
-TEST_F(ElectionTest, NextWithZeroWaitStillWorksAfterTheImplicitSessionExpired) {
+TEST_F(ElectionTest, ObserverNextWithZeroWaitStillWorksAfterTheImplicitSessionExpired) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   net_->hold_events = true;
@@ -411,7 +411,7 @@ TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndAfterResignin
   EXPECT_TRUE(ran->ok()) << *ran;
 }
 
-// A stop request ends Run() at any moment, also while the cluster does not answer.
+// A stop request ends Run() at any point of a campaign, also while the cluster does not answer.
 TEST_F(ElectionTest, CallbackRunEndsOnStopOrOnAPermanentError) {
   const Lead rival = Campaign(rival_);
   const auto nothing = [](const Leadership&, const Election::Again&) {};
@@ -445,7 +445,7 @@ TEST_F(ElectionTest, CallbackRunEndsOnStopOrOnAPermanentError) {
   EXPECT_EQ(over->code(), absl::StatusCode::kFailedPrecondition) << *over;
 }
 
-TEST_F(ElectionTest, NextTimesOutAtItsOriginalDeadlineAfterASessionLoss) {
+TEST_F(ElectionTest, ObserverNextTimesOutAtItsOriginalDeadlineAfterASessionLoss) {
   Observer observer = client_.election("e").Observe();
   ASSERT_TRUE(Next(observer).ok());
   Captured<absl::StatusOr<News>> waiting;
@@ -469,7 +469,7 @@ TEST_F(ElectionTest, BlockingRunRetriesItsCampaignUntilAnOutageEnds) {
   EXPECT_TRUE(stop.stop_requested()) << "the leader function must have run";
 }
 
-TEST_F(ElectionTest, HandOverOfABrokenLeadershipLeavesItInvalid) {
+TEST_F(ElectionTest, LeadershipRevokedDuringItsHandOverStaysInvalid) {
   Lead leader = Campaign(client_);
   Captured<Lead> next;
   rival_.election("e").Campaign({}, next.Callback());

@@ -20,15 +20,16 @@ namespace {
 
 constexpr Fate kFates[] = {Fate::kLoseRequest, Fate::kLoseReply, Fate::kTimeOut, Fate::kHold,
                            Fate::kHoldReply};
-// More messages than any scenario sends.
+// Faults are injected into messages 0 to kMessages - 1. No scenario sends that many.
 constexpr std::size_t kMessages = 12;
 
 class FaultAtEachMessageTest : public ClientTest {
  protected:
   using Set = absl::StatusOr<LockSetGuard>;
 
-  // Runs `scenario` in a new session for each message and fate. `run` is a unique prefix for the
-  // scenario's names. A held message is delivered after one second.
+  // Runs `scenario` once for each pair of a message number and a fault, each time in a new session.
+  // `run` is a unique prefix for the scenario's lock names. A held message is delivered after one
+  // second.
   void ForEach(const std::function<void(Session&, const std::string& run)>& scenario) {
     int faults_injected = 0;
     for (std::size_t message = 0; message < kMessages; ++message) {
@@ -113,7 +114,7 @@ TEST_F(FaultAtEachMessageTest, ContendedLockSetIsAcquiredAfterWaiting) {
 }
 
 // The cancel races with the release of the lock that the set waits for.
-TEST_F(FaultAtEachMessageTest, CancelledLockSetIsEitherGrantedOrLeavesNothing) {
+TEST_F(FaultAtEachMessageTest, CancelledAcquireAllEitherGetsAllLocksOrHoldsNone) {
   int won = 0;
   ForEach([&](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");

@@ -1,5 +1,5 @@
-// A real state machine behind a network whose faults a test controls. Resends lost commands, as a
-// real connection does.
+// A Backend that passes commands to a real state machine, but loses, delays or refuses them as a
+// test decides. It resends lost commands, as a real connection does.
 #ifndef TENURE_TESTS_CLIENT_FAULTY_BACKEND_H_
 #define TENURE_TESTS_CLIENT_FAULTY_BACKEND_H_
 
@@ -24,9 +24,9 @@ enum class Fate {
   kPass,         // applied and answered at once
   kHold,         // neither applied nor answered until Release()
   kHoldReply,    // applied at once; the answer waits for Release()
-  kLoseRequest,  // not applied, and resent; kUnavailable without retry, or at the timeout
-  kLoseReply,    // applied, and resent; kUnknown without retry
-  kTimeOut,      // not applied, and resent; kDeadlineExceeded (uncertain) without retry
+  kLoseRequest,  // not applied; resent until kUnavailable at the timeout (at once if no retry)
+  kLoseReply,    // applied, then resent; fails with kUnknown if options.retry is off
+  kTimeOut,      // not applied, and resent; kDeadlineExceeded if options.retry is off
   kRefuse,       // not applied; kUnimplemented, or kUnknown if an earlier send was uncertain
   kOverload,     // not applied; kResourceExhausted, at the timeout if options.insist is set
   kSlow,         // applied at once, and answered after `latency`; kDeadlineExceeded at its timeout
@@ -45,11 +45,12 @@ class FaultyBackend final : public Backend {
 
   // Decides the fate of each command. If null, all commands pass.
   std::function<Fate(const Command&)> fate;
-  // While true, events are held back until ReleaseEvents().
+  // While true, the cluster's events do not reach the client. ReleaseEvents() delivers them.
   bool hold_events = false;
   absl::Duration latency;
   absl::StatusOr<Reply> script;
-  // Runs once, at the next call of loop(). Simulates another thread that acts at that moment.
+  // If set, runs once, the next time that the client calls loop(). Simulates another thread that
+  // acts at that moment.
   std::function<void()> on_next_loop_access;
   std::vector<Command> sent;
   std::map<SessionId, std::shared_ptr<EventSink>> listeners;
@@ -61,7 +62,8 @@ class FaultyBackend final : public Backend {
     return count;
   }
   std::size_t held() const { return held_.size(); }
-  // Delivers the oldest held command or answer.
+  // Continues the oldest held call: delivers its answer (kHoldReply), or applies its command
+  // (kHold).
   void Release() {
     Held next = std::move(held_.front());
     held_.pop_front();
@@ -114,7 +116,7 @@ class FaultyBackend final : public Backend {
   };
   struct Held {
     Command command;
-    absl::StatusOr<Reply> reply;  // not OK: not applied yet
+    absl::StatusOr<Reply> reply;  // an error stands for "not applied yet" (kHold)
     Done done;
   };
   class Sink final : public EventSink {

@@ -67,7 +67,8 @@ class ClientTest : public ::testing::Test {
   bool IsFree(Handle& on, const std::string& name) {
     return Lock(on, name, {.wait = absl::ZeroDuration()}).ok();
   }
-  // Applies `fate` to all further commands of the client. SetFate() does so for commands of type T.
+  // From now on, every command of `client_` meets `fate`. SetFate<T>() applies `fate` only to
+  // commands of type T, and lets all others pass.
   void CutOff(Fate fate = Fate::kLoseRequest) {
     net_->fate = [fate](const Command&) { return fate; };
   }
@@ -75,7 +76,7 @@ class ClientTest : public ::testing::Test {
   void SetFate(Fate fate) {
     net_->fate = [fate](const Command& command) { return Is<T>(command) ? fate : Fate::kPass; };
   }
-  // Applies `fate` to the first `times` commands of type T.
+  // Applies `fate` to the next `times` commands of type T. All other commands pass.
   template <typename T>
   void SetFateOfFirst(int times, Fate fate) {
     net_->fate = [fate, times](const Command& command) mutable {
@@ -83,7 +84,8 @@ class ClientTest : public ::testing::Test {
     };
   }
   void Heal() { net_->fate = nullptr; }
-  // The cluster ends the session of the client's last command.
+  // Closes the session of the client's last command directly in the state machine. To the client,
+  // this looks as if the cluster had ended the session.
   void EndSessionAtCluster() {
     const Command& last = net_->sent.back();
     machine_->Call({.session = last.session, .key = last.key, .operation = CloseSession{}}, {},

@@ -26,7 +26,7 @@
 namespace tenure {
 namespace {
 
-// Runs `body` in a forked child, and returns its result.
+// Runs `body` in a forked child. Returns true if `body` returned true there within 20 s.
 template <typename Body>
 bool InChild(Body body) {
   const pid_t pid = fork();
@@ -39,7 +39,7 @@ bool InChild(Body body) {
   return WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
-TEST(ForkTest, ChildCallsAreRefusedAndTheParentKeepsItsLock) {
+TEST(ForkTest, CallsInAForkedChildAreRefusedAndTheParentKeepsItsLock) {
   auto coordinator = std::make_unique<Coordinator>(*OpenLocal());
   auto session = std::make_unique<Session>(*coordinator->OpenSession());
   auto mutex = std::make_unique<Mutex>(session->mutex("a"));
@@ -81,7 +81,7 @@ class ForwardingBackend : public Backend {
   const std::shared_ptr<Backend> below_;
 };
 
-// Never answers OpenSession.
+// A backend that never answers OpenSession, and forwards all other commands.
 class SlowToOpen final : public ForwardingBackend {
  public:
   using ForwardingBackend::ForwardingBackend;
@@ -193,7 +193,7 @@ TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
   Coordinator coordinator(backend);
   Session session = *coordinator.OpenSession();
   backend->loop_.BlockAt(BlockingLoop::Where::kNow);
-  std::thread looks([&] { EXPECT_TRUE(session.Valid()); });  // holds the session's mutex
+  std::thread looks([&] { EXPECT_TRUE(session.Valid()); });  // blocks with the session's mutex held
   backend->loop_.AwaitBlocked();
   EXPECT_TRUE(InChild(
       [&] { return session.ttl() == absl::ZeroDuration() && refused(session.mutex("a")); }));
@@ -201,7 +201,7 @@ TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
   looks.join();
 
   backend->loop_.BlockAt(BlockingLoop::Where::kAt);
-  std::thread asks([&] {  // sets a timer under the coordinator's mutex
+  std::thread asks([&] {  // blocks in At() with the coordinator's mutex held
     EXPECT_TRUE(coordinator.mutex("a").Lock({.wait = absl::Minutes(1)}).ok());
   });
   backend->loop_.AwaitBlocked();

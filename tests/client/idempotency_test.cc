@@ -85,7 +85,7 @@ TEST_F(AttemptTest, I2KeyOfACrashedExecutorStaysInProgressUntilItsTtlEnds) {
 
 // The attempt starts after its caller has timed out. The client abandons it as soon as the event
 // arrives, before the cancel is answered.
-TEST_F(AttemptTest, AttemptStartedAfterTheTimeoutIsAbandoned) {
+TEST_F(AttemptTest, AttemptGrantedAfterItsBeginTimedOutIsAbandonedAutomatically) {
   // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
@@ -197,8 +197,9 @@ TEST_F(AttemptTest, TimedOutCompletionIsStoredEvenAfterTheAttemptIsDestroyed) {
   EXPECT_EQ(State(), OperationState::kDone);
 }
 
-// Without the abandon, the key would stay in progress until the session ends.
-TEST_F(AttemptTest, RefusedCompletionAbandonsADestroyedAttempt) {
+// The cluster refuses the oversized result after the Attempt was destroyed. The client must then
+// abandon the attempt, or the key would stay in progress until the session ends.
+TEST_F(AttemptTest, AttemptDestroyedWhileCompletingIsAbandonedIfTheCompletionIsRefused) {
   Session session = Open();
   SetFateOfFirst<FinishAttempt>(1, Fate::kHold);
   {
@@ -211,7 +212,8 @@ TEST_F(AttemptTest, RefusedCompletionAbandonsADestroyedAttempt) {
   EXPECT_EQ(State(), OperationState::kClaimable);
 }
 
-// A backend that was shut down refuses everything, so retries would never end.
+// The client sends a refused abandon only once. A backend that was shut down refuses everything, so
+// retries would never end.
 TEST_F(AttemptTest, RefusedAbandonIsNotRetried) {
   Session session = Open();
   SetFate<FinishAttempt>(Fate::kRefuse);
@@ -238,7 +240,7 @@ TEST_F(AttemptTest, CompletionRefusedByTheBackendKeepsTheAttemptValid) {
   EXPECT_EQ(net_->Count<FinishAttempt>(), 3u);
 }
 
-TEST_F(AttemptTest, BreakInvalidatesTheAttemptAndFiresLostOnce) {
+TEST_F(AttemptTest, RevokedAttemptBecomesInvalidAndFiresLostOnce) {
   Session session = Open();
   auto begun = Begin(session);
   int calls = 0;
@@ -320,7 +322,7 @@ TEST_F(AttemptTest, TimedOutExecuteStillStoresItsResultAfterAllHandlesAreGone) {
   EXPECT_EQ(net_->Count<CloseSession>(), 1u);
 }
 
-TEST_F(AttemptTest, ExecuteCallbackCanBeginAgainIfNoOutcomeWasStored) {
+TEST_F(AttemptTest, KeyIsAlreadyFreeWhenExecuteReportsAFailureThatWasNotStored) {
   IdempotencyStore store = client_.idempotency("s");
   for (const bool dropped : {true, false}) {
     Captured<absl::StatusOr<Begun>> again;

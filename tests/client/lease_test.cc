@@ -56,7 +56,7 @@ TEST_F(ClientTest, L5SuspendLongerThanTheTtlExpiresTheSession) {
   EXPECT_EQ(session.state(), SessionState::kExpired);
 }
 
-TEST_F(ClientTest, LeaseExpiresByTheRawClockIfBoottimeIsSlow) {
+TEST_F(ClientTest, LeaseExpiresIfOnlyTheMonotonicRawClockPassesTheTtl) {
   const Session session = Open();
   node_.JumpClock(tenure::testing::Clock::kMonotonicRaw, absl::Seconds(11));
   EXPECT_FALSE(session.Valid());
@@ -169,7 +169,7 @@ TEST_F(ClientTest, T3LeaseOfAResentOpenSessionCountsFromTheFirstSend) {
   EXPECT_EQ(rival_.ListSessions()->sessions.size(), 1u);
 }
 
-TEST_F(ClientTest, SlowOpeningRenewsBeforeItReturnsTheSession) {
+TEST_F(ClientTest, SlowOpenSessionRenewsTheLeaseBeforeItReturnsTheSession) {
   CutOff();
   Captured<absl::StatusOr<Session>> opened;
   client_.OpenSession({.open_timeout = absl::Minutes(1)}, opened.Callback());
@@ -182,8 +182,9 @@ TEST_F(ClientTest, SlowOpeningRenewsBeforeItReturnsTheSession) {
   EXPECT_TRUE((*opened)->Valid());
 }
 
-// Found by tenure_sim: the session's timer fired endlessly at the deadline of the expired lease.
-TEST_F(ClientTest, OpeningWithAnExpiredLeaseAwaitsItsRenewalWithoutSpinning) {
+// Regression test for a bug that tenure_sim found: while the session was being opened, its timer
+// fired endlessly at the deadline of the expired lease.
+TEST_F(ClientTest, OpenSessionWhoseLeaseExpiresAwaitsItsRenewalWithoutBusyLooping) {
   SetFate<OpenSession>(Fate::kHoldReply);
   Captured<absl::StatusOr<Session>> opened;
   client_.OpenSession({.ttl = absl::Seconds(10), .open_timeout = absl::Minutes(2)},
@@ -198,7 +199,8 @@ TEST_F(ClientTest, OpeningWithAnExpiredLeaseAwaitsItsRenewalWithoutSpinning) {
   EXPECT_FALSE(opened.ready());
 }
 
-// Found by tenure_sim: the callback of OpenSession() never ran.
+// Regression test for a bug that tenure_sim found: in this case, the callback of OpenSession()
+// never ran.
 TEST_F(ClientTest, OpeningFailsIfTheClusterHasAlreadyEndedTheSession) {
   SetFate<OpenSession>(Fate::kHoldReply);
   Captured<absl::StatusOr<Session>> opened;
@@ -220,7 +222,7 @@ TEST_F(ClientTest, OpenSessionReturnsUnavailableAtItsTimeoutIfTheClusterIsUnreac
   EXPECT_EQ(opened->status().code(), absl::StatusCode::kUnavailable) << opened->status();
 }
 
-// ---- Cancelled openings, with each request or answer that can be late
+// ---- Cancelling OpenSession() while its request, its reply or its first renewal is delayed
 
 class CancelledOpening : public ClientTest {
  protected:
@@ -352,8 +354,9 @@ TEST_F(ClientTest, InlineCallbackOfARefusedCallMayDestroyTheLastHandle) {
   EXPECT_EQ(mutex, nullptr);
 }
 
-// A close would count as a clean release, and the cluster would skip the lock_delay.
-TEST_F(ClientTest, ExpiredSessionWithALockDelayIsNotClosed) {
+// The client must let the session expire in the cluster. A CloseSession would count as a clean
+// release, and the cluster would skip the lock_delay.
+TEST_F(ClientTest, ClientSendsNoCloseForAnExpiredSessionSoThatItsLockDelayApplies) {
   for (const bool several : {false, true}) {
     Session session = Open();
     const std::string name = several ? "s" : "m";
@@ -431,7 +434,7 @@ TEST_F(ClientTest, L17DestructorsDoNotWaitForTheCluster) {
   client_.mutex("c").Lock({}, unopened.Callback());
   Captured<absl::StatusOr<Session>> opening;
   client_.OpenSession({}, opening.Callback());
-  // No time passes from here on.
+  // No virtual time passes while the handles are destroyed, so the destructors cannot have waited.
   session = Session();
   *held = LockGuard();
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kFailedPrecondition);
@@ -448,7 +451,7 @@ TEST_F(ClientTest, L17DestructorsDoNotWaitForTheCluster) {
 }
 
 // The local backend does not count the hour for which its process was paused.
-TEST_F(ClientTest, LongPauseOfTheLocalBackendExpiresNoSession) {
+TEST_F(ClientTest, LocalBackendDoesNotCountItsOwnPauseTowardsSessionExpiry) {
   const Session session = Open();
   server_.Pause();
   node_.Pause();
@@ -480,7 +483,7 @@ TEST_F(ClientTest, TtlReturnsTheGrantedTtl) {
   EXPECT_EQ(Open({.ttl = absl::Hours(1)}).ttl(), absl::Minutes(1));
 }
 
-TEST(LeaseTest, FailedRenewalDoesNotCauseJeopardyAgainAfterAnEarlierOneSucceeds) {
+TEST(LeaseTest, FailedRenewalIsNotCountedAsUnansweredWhenTheNextRenewalIsSent) {
   Lease lease(0.01);
   lease.Begin(At(0), 10 * kSecond);
   const std::uint64_t slow = lease.NewAttempt(At(3));

@@ -20,7 +20,8 @@ namespace {
 using absl::StatusCode;
 using LifetimeTest = ClientTest;
 
-// Counts the timers that were cancelled after `backend` was destroyed.
+// A Loop that counts the timers cancelled after `backend` was destroyed. With a real backend, which
+// owns its Loop, such a cancel would be a use after free.
 class WatchedLoop final : public Loop {
  public:
   explicit WatchedLoop(Loop& below) : below_(below) {}
@@ -159,13 +160,13 @@ TEST_F(LifetimeTest, ShutdownFailsWhileADroppedOrLostSessionMayHoldLocks) {
   CutOff();
   *dropped = LockGuard();
   EXPECT_FALSE(client_.Shutdown(absl::Seconds(2)).ok());
-  world_.RunFor(absl::Minutes(1));  // the background closes give up
+  world_.RunFor(absl::Minutes(1));  // long enough for the background closes to give up
   EXPECT_FALSE(client_.Shutdown(absl::Seconds(2)).ok());
   Heal();
   EXPECT_EQ(client_.Shutdown(absl::Seconds(2)), absl::OkStatus());
 }
 
-TEST_F(LifetimeTest, ShutdownStillFailsForALostSessionAfterManyFailedOpenings) {
+TEST_F(LifetimeTest, ShutdownStillReportsAnUnclosedSessionAfterManyFailedSessionOpenings) {
   const Guard lost = client_.mutex("a").Lock();
   CutOff();
   for (int i = 0; i < 200; ++i) {
@@ -176,7 +177,7 @@ TEST_F(LifetimeTest, ShutdownStillFailsForALostSessionAfterManyFailedOpenings) {
   world_.RunFor(absl::Seconds(1));
 }
 
-TEST_F(LifetimeTest, KillingTheLoopFreesTheBackendDespiteAnUnansweredCompletion) {
+TEST_F(LifetimeTest, StoppedLoopDropsTheBackendReferenceOfAnUnansweredCompletion) {
   {
     absl::StatusOr<Begun> begun = Open().idempotency("s").Begin("k", "f");
     CutOff(Fate::kHold);
@@ -241,7 +242,7 @@ TEST_F(LifetimeTest, BackendShutdownCancelsAnOpeningThatAwaitsItsFirstRenewal) {
   Captured<Guard> waiting;
   client_.mutex("a").Lock({}, waiting.Callback());
   world_.RunFor(absl::Seconds(5));
-  net_->Release();  // so late that a renewal is due
+  net_->Release();  // answers OpenSession so late that the first renewal is due
   ASSERT_EQ(net_->Count<RenewSession>(), 1U);
   Heal();
   machine_->Shutdown();
@@ -277,7 +278,7 @@ class MemberLifetimeTest : public ::testing::Test {
   Coordinator rival_;
 };
 
-TEST_F(MemberLifetimeTest, StopCancelsAQueuedLockAtOnce) {
+TEST_F(MemberLifetimeTest, MemberStopCancelsAQueuedLockRequestAtOnce) {
   const Guard held = rival_.mutex("a").Lock();
   Mutex mutex = member().coordinator().mutex("a");
   Captured<Guard> waiting;
@@ -288,7 +289,7 @@ TEST_F(MemberLifetimeTest, StopCancelsAQueuedLockAtOnce) {
   EXPECT_EQ(waiting->status().code(), StatusCode::kCancelled);
 }
 
-TEST_F(MemberLifetimeTest, ShutdownCancelsLocksOfACoordinatorCreatedInFinish) {
+TEST_F(MemberLifetimeTest, LockRequestOfACoordinatorCreatedDuringMemberShutdownIsCancelled) {
   Guard late;
   const auto finish = [&] { late = member().coordinator().mutex("a").Lock(); };
   EXPECT_EQ(member().Shutdown(absl::Seconds(10), finish), absl::OkStatus());
@@ -300,7 +301,7 @@ TEST_F(MemberLifetimeTest, ShutdownFreesLocksThatADroppedCoordinatorFailedToRele
   {
     const Coordinator coordinator = member().coordinator();
     const Guard held = coordinator.mutex("a").Lock();
-    coordinator.backend()->Shutdown();  // the release and the close fail
+    coordinator.backend()->Shutdown();  // so the release and the close below fail
   }
   world_.RunFor(absl::Seconds(1));
   ASSERT_FALSE(rival_.mutex("a").TryLock().ok());

@@ -72,7 +72,7 @@ TEST_F(ClientTest, BurstBeyondTheUnacknowledgedCommandLimitIsQueuedAndSentInOrde
   EXPECT_TRUE(IsFree(rival_, "left"));
 }
 
-TEST_F(ClientTest, CallsBeyondTheQueueLimitGetResourceExhausted) {
+TEST_F(ClientTest, CallsBeyondTheSessionsLimitOfUnsentCallsGetResourceExhausted) {
   if (testing::kSanitized) GTEST_SKIP() << "takes a minute under a sanitizer";
   Session session = Open();
   SetFate<AcquireLock>(Fate::kHold);
@@ -97,8 +97,9 @@ TEST_F(ClientTest, CallsBeyondTheQueueLimitGetResourceExhausted) {
   EXPECT_EQ(granted, kAsked - refused);
 }
 
-// No unlock is answered, so the window fills and the last unlock stays queued.
-TEST_F(ClientTest, UnlockQueuedBehindAFullWindowTimesOutOnTime) {
+// No unlock is answered, so the session reaches its limit of unacknowledged commands, and the last
+// unlock is not even sent.
+TEST_F(ClientTest, UnlockHeldBackByTheUnacknowledgedCommandLimitTimesOutOnTime) {
   constexpr std::size_t kGuards = 9'000;
   Session session = Open();
   std::vector<LockGuard> guards;
@@ -130,7 +131,7 @@ TEST_F(ClientTest, L10ResentUnlockDoesNotReleaseALaterGrant) {
   SetFateOfFirst<ReleaseLock>(1, Fate::kLoseReply);
   Captured<absl::Status> unlocked;
   held->Unlock(absl::Seconds(5), unlocked.Callback());
-  const Guard next = Lock(session, "a");  // even in the same session
+  const Guard next = Lock(session, "a");  // the same session takes the lock again
   ASSERT_TRUE(next.ok());
   ASSERT_TRUE(world_.RunUntil([&] { return unlocked.ready(); }, absl::Seconds(5)));
   EXPECT_TRUE(unlocked->ok()) << *unlocked;
@@ -191,7 +192,7 @@ TEST_F(ClientTest, L13NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   EXPECT_GT(next->token(), token);
 }
 
-TEST_F(ClientTest, L14GrantAfterTheDeadlineIsReleased) {
+TEST_F(ClientTest, L14LockGrantedAfterTheCallerTimedOutIsReleased) {
   // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
@@ -241,8 +242,9 @@ TEST_F(ClientTest, EachUnansweredCallEndsAtItsOwnTimeout) {
   EXPECT_EQ(ended_ms, (std::vector<std::int64_t>{-1, 2100, 200, 1000, 3500}));
 }
 
-// When the call returns, the wait has left the queue, and any client can take the lock.
-TEST_F(ClientTest, TimedOutOrCancelledWaitReturnsOnlyAfterItIsUndone) {
+// When Lock() reports the timeout or the cancel, its request has left the queue, and a grant that
+// came first has been released.
+TEST_F(ClientTest, TimedOutOrCancelledLockReturnsOnlyAfterItsWaitOrGrantIsRemoved) {
   Session session = Open();
   for (const bool cancelled : {false, true}) {
     for (const bool granted : {false, true}) {
@@ -261,7 +263,7 @@ TEST_F(ClientTest, TimedOutOrCancelledWaitReturnsOnlyAfterItIsUndone) {
       if (cancelled) stop.request_stop();
       world_.RunFor(absl::Milliseconds(1));
       EXPECT_FALSE(waiting.ready()) << "the call must not return before its cancel is answered";
-      net_->Release();  // the cancel
+      net_->Release();  // delivers the held CancelWait
       if (granted) {
         EXPECT_FALSE(waiting.ready()) << "the release is still pending";
         net_->Release();
@@ -399,7 +401,7 @@ TEST_F(ClientTest, RefusedUnlockIsUncertainOnlyIfAnEarlierSendMayHaveApplied) {
         << *unlocked;
     const Sequence unlock = net_->sent.back().sequence;
     Heal();
-    // The unlock is never resent, so the session's window advances past it.
+    // The client never resends the refused unlock, so the next command acknowledges its sequence.
     ASSERT_TRUE(Lock(session, sent_before ? "c" : "d").ok());
     EXPECT_GE(net_->sent.back().acknowledged_through, unlock);
   }
@@ -474,7 +476,8 @@ TEST_F(ClientTest, LockSucceedsOnANewSessionIfTheImplicitOneExpiresWhileOpening)
   EXPECT_TRUE((*got)->Valid());
 }
 
-// The call comes before any timer has detected the loss.
+// The lease has expired during the pause, and Lock() is called before the session's timer has
+// noticed that.
 TEST_F(ClientTest, FirstCallAfterALongPauseReopensTheImplicitSession) {
   const Guard before = Lock(client_, "a");
   net_->hold_events = true;
@@ -561,7 +564,7 @@ TEST_F(ClientTest, AssigningALockSetKeepsTheNewLocksAndReleasesTheOld) {
   EXPECT_FALSE(IsFree(rival_, "b"));
 }
 
-TEST_F(ClientTest, DestroyedLockSetDoesNotFireLostWhenAMovedOutLockIsBroken) {
+TEST_F(ClientTest, DestroyedLockSetDoesNotFireLostWhenALockMovedOutOfItIsRevoked) {
   LockSetGuard set = client_.AcquireAll({{"a"}, {"b"}}).value();
   const std::stop_token lost = set.lost();
   const LockGuard kept = std::move(set[0]);

@@ -57,7 +57,7 @@ TEST_F(ObserverNewsTest, CancelledNextReturnsWithoutWaitingForTheCluster) {
   EXPECT_EQ(next_->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ObserverNewsTest, LastHandleClosesTheSessionWhileACancelIsUnanswered) {
+TEST_F(ObserverNewsTest, DestroyingTheLastHandleClosesTheSessionEvenIfACancelIsUnanswered) {
   observer_.Next(absl::Minutes(1), next_.Callback());
   CutOff(Fate::kHold);
   observer_ = {};

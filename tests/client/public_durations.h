@@ -1,4 +1,5 @@
-// Finds the durations in the public headers. Relies on the layout that clang-format gives them.
+// Lists the duration fields and parameters of the public headers by scanning their text. Relies on
+// the layout that clang-format gives them.
 #ifndef TENURE_TESTS_CLIENT_PUBLIC_DURATIONS_H_
 #define TENURE_TESTS_CLIENT_PUBLIC_DURATIONS_H_
 
@@ -23,7 +24,8 @@ inline void AddDurations(std::ifstream header, std::set<std::string>* found) {
   bool hidden = false;
   for (std::string line; std::getline(header, line);) {
     if (line.starts_with("namespace ")) internal = absl::StrContains(line, "internal");
-    // clang-format adds no closing comment to a namespace with a one-line body.
+    // A namespace with a one-line body ends in a bare "}", because clang-format adds no comment
+    // there.
     if (line.starts_with("}  // namespace") || (line == "}" && previous.starts_with("class "))) {
       internal = false;
     }

@@ -1,4 +1,5 @@
-// RequestEnd and TimeLeft tie a wait to the gRPC request that it serves.
+// Tests RequestEnd and TimeLeft, with which a gRPC handler ends its lock wait when the RPC is
+// cancelled or reaches its deadline.
 #include "tenure/request.h"
 
 #include <chrono>
@@ -18,7 +19,7 @@ struct Context {
   bool cancelled = false;
 };
 
-TEST_F(ClientTest, WaitIsCancelledWhenItsRequestOrItsServiceEnds) {
+TEST_F(ClientTest, RequestEndCancelsALockWaitWhenTheGrpcCallIsCancelledOrTheServiceStops) {
   const Guard held = Lock(rival_, "a");
   Context context;
   std::stop_source service;

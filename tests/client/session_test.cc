@@ -14,7 +14,8 @@ namespace {
 
 class SessionLifeTest : public ClientTest {
  protected:
-  // The cluster opens a session, and its answer takes more than a third of the TTL.
+  // Opens a session, but delays the reply by 40 % of the TTL. The first renewal is then already
+  // due, and OpenSession() waits for it.
   Captured<absl::StatusOr<Session>> OpenSlowly(const SessionOptions& options) {
     Captured<absl::StatusOr<Session>> opened;
     const auto fate = net_->fate;
@@ -75,7 +76,7 @@ TEST_F(SessionLifeTest, ImplicitSessionRetriesOpeningThroughOverload) {
   EXPECT_EQ(Lock(client_, "a").status(), absl::OkStatus());
 }
 
-TEST_F(SessionLifeTest, CallThatRacesWithTheOpeningMayLockAgainInItsCallback) {
+TEST_F(SessionLifeTest, LockThatRacesWithTheImplicitSessionsOpeningMayLockAgainInItsCallback) {
   SetFate<OpenSession>(Fate::kHold);
   Captured<Guard> first, third;
   client_.mutex("a").Lock({}, first.Callback());
@@ -88,7 +89,7 @@ TEST_F(SessionLifeTest, CallThatRacesWithTheOpeningMayLockAgainInItsCallback) {
 
 // While the coordinator's destructor runs the first callback, one wait is cancelled and another
 // times out.
-TEST_F(SessionLifeTest, DestroyedCoordinatorNotifiesEachCallerOnce) {
+TEST_F(SessionLifeTest, DestroyingTheCoordinatorRunsEachPendingCallbackExactlyOnce) {
   CutOff(Fate::kHold);
   std::stop_source stop;
   client_.mutex("a").Lock({}, [&](const Guard&) {
@@ -183,7 +184,7 @@ TEST_F(SessionLifeTest, RenewalThatGrantsAShorterTtlShortensTheLease) {
   EXPECT_TRUE(session.lost().stop_requested());
 }
 
-TEST_F(SessionLifeTest, ExpiredSessionWithoutALockDelayIsClosed) {
+TEST_F(SessionLifeTest, ClientClosesAnExpiredSessionThatHasNoLockDelayToFreeItsLocks) {
   Session session = Open();
   const LockSetGuard set = session.AcquireAll({{"a"}, {"b"}}, {}).value();
   const Leadership lead = session.election("e").Campaign().value();
@@ -202,7 +203,7 @@ TEST_F(SessionLifeTest, SessionEndedReplyToAnyCallInvalidatesTheGuards) {
   EXPECT_EQ(net_->Count<CloseSession>(), 0u);
 }
 
-TEST_F(SessionLifeTest, WaitsCancelledByTheSessionsLossAreNotifiedOnce) {
+TEST_F(SessionLifeTest, WaitsThatUseSessionLostAsCancelTokenRunTheirCallbacksOnce) {
   const Session session = Open();
   SetFate<AcquireLock>(Fate::kHold);
   Captured<Guard> answered, unanswered;

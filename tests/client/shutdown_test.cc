@@ -45,7 +45,7 @@ TEST_F(ShutdownTest, ClosingAllSessionsFreesLocksAndLeadershipsAndFiresLost) {
   const Guard held = Lock(client_, "held");
   auto session = std::make_unique<Session>(Open());
   const Guard own = Lock(*session, "own");
-  session = nullptr;  // the guard keeps the session
+  session = nullptr;  // the guard `own` keeps the session open
   Captured<absl::StatusOr<Leadership>> lead, next;
   client_.election("e").Campaign({}, lead.Callback());
   ASSERT_TRUE(world_.RunUntil([&] { return lead.ready(); }, absl::Seconds(1)));
@@ -95,7 +95,7 @@ TEST_F(ShutdownTest, EndWaitsCancelsCallersThatWaitForASession) {
   EXPECT_EQ(opening->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ShutdownTest, FinishFunctionMayStillSendCommands) {
+TEST_F(ShutdownTest, FinishFunctionPassedToShutdownMayStillSendCommands) {
   const Guard held = Lock(client_, "held");
   const auto finish = [this] { EXPECT_EQ(client_.idempotency("s").Forget("k"), absl::OkStatus()); };
   EXPECT_EQ(client_.Shutdown(absl::Seconds(5), finish), absl::OkStatus());
@@ -111,7 +111,7 @@ TEST_F(ShutdownTest, CloseDoesNotWaitForASessionThatIsStillOpening) {
 }
 
 // With real threads: Shutdown cancels a handler's wait, so `finish` can join the handler.
-TEST(Shutdown, WaitsEndBeforeFinishAndLocksAreReleasedAfterIt) {
+TEST(Shutdown, WaitsEndBeforeTheFinishFunctionRunsAndLocksAreReleasedAfterIt) {
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
   ASSERT_TRUE(coordinator.ok());
   absl::StatusOr<LockGuard> held = coordinator->mutex("a").Lock();

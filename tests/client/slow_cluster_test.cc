@@ -15,7 +15,8 @@ class SlowClusterTest : public ClientTest {
     net_->latency = latency;
     CutOff(Fate::kSlow);
   }
-  // Returns a session that has already measured a slow renewal.
+  // Opens a session, and makes all further answers take `latency`. Returns once the session's
+  // renewals have measured that round-trip time.
   Session OpenSlowed(absl::Duration latency) {
     Session session = Open({.ttl = absl::Seconds(30)});
     AnswerAfter(latency);

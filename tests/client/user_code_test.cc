@@ -54,7 +54,7 @@ class DestructorTest : public ::testing::Test {
   const std::function<void()> shut_down_ = [this] { EXPECT_TRUE(coordinator_.Shutdown().ok()); };
 };
 
-TEST_F(DestructorTest, GuardDoesNotWaitForItsRunningLostCallback) {
+TEST_F(DestructorTest, DestroyingAGuardDoesNotWaitForItsRunningLostCallback) {
   DropWhileLostRuns(*coordinator_.mutex("a").Lock(), shut_down_);
 }
 TEST_F(DestructorTest, LeadershipDoesNotWaitForItsRunningLostCallback) {
@@ -93,7 +93,7 @@ TEST_F(UserCodeTest, OperationThatThrowsAbandonsItsAttempt) {
         throw std::runtime_error("no database");
       },
       {}, result.Callback());
-  EXPECT_EQ(first->attempt.Abandon(), absl::OkStatus());  // the function runs inside this call
+  EXPECT_EQ(first->attempt.Abandon(), absl::OkStatus());  // the operation runs inside this call
   ASSERT_TRUE(result.ready());
   EXPECT_EQ(result->status().code(), StatusCode::kUnknown);
   EXPECT_THAT(std::string(result->status().message()), HasSubstr("no database"));
@@ -114,7 +114,7 @@ TEST_F(UserCodeTest, ResultIsStoredIfTheOperationThrowsAfterCallingFinish) {
   EXPECT_EQ(OutcomeOf(*rival_.idempotency("s").Get("k")).value_or("lost"), "paid");
 }
 
-TEST_F(UserCodeTest, ThrowingStoresPredicateAbandonsTheAttempt) {
+TEST_F(UserCodeTest, ExceptionFromExecuteOptionsStoresPredicateAbandonsTheAttempt) {
   Captured<Result> result;
   IdempotencyStore::ResultCallback kept;
   client_.idempotency("s").Execute(
@@ -180,7 +180,8 @@ TEST_F(UserCodeTest, RetryingARefusalFromItsCallbackDoesNotRecurse) {
   }
 }
 
-// Each callback advances the client's clocks by 5 ms. Together they take longer than the lease.
+// Each lock callback simulates 5 ms of work by advancing the client's clocks. Together the
+// callbacks take longer than the lease, so renewals must get a turn between them.
 class CallbackBurstTest : public ::testing::Test {
  protected:
   static constexpr int kWaiters = 600;

@@ -17,7 +17,8 @@ using Fate = Unreliable::Fate;
 using Guard = absl::StatusOr<LockGuard>;
 using Lead = absl::StatusOr<Leadership>;
 
-// Short, so that renewals come soon. Long enough for a fail-over if the backend can have one.
+// The session TTL for these tests. It is short, so that renewals come soon, but long enough to
+// survive a fail-over if the backend can have one.
 absl::Duration Ttl(const BackendCase& backend) {
   return backend.Has(Capability::kSteady) ? absl::Seconds(2) : absl::Seconds(3);
 }
@@ -44,7 +45,8 @@ TEST_P(Conformance, L1DeposedRaftLeaderThatRejoinsExpiresNoSession) {
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
   fixture().DeposeLeader();
-  // The old leader has rejoined, with stale lease deadlines.
+  // The deposed Raft leader has rejoined. Its old lease deadlines must not expire the session, so
+  // wait for three more renewals.
   holder.network.AwaitRenewals(holder.session->id(), 3);
   EXPECT_TRUE(holder.held->Valid());
   EXPECT_FALSE(holder.held->lost().stop_requested());

@@ -70,7 +70,7 @@ TEST_P(Conformance, BreakReasonReachesTheHolderUnchanged) {
   EXPECT_THAT(std::string(again->status().message()), ::testing::EndsWith(")"));
 }
 
-TEST_P(Conformance, BreakOfAShareOrPermitAffectsOnlyItsHolder) {
+TEST_P(Conformance, RevokingASharedLockOrPermitAffectsOnlyItsHolder) {
   Coordinator admin = Admin(fixture());
   auto share = one().shared_mutex("a").LockShared({.wait = kLong});
   auto other_reader = two().shared_mutex("a").LockShared({.wait = kLong});
@@ -87,7 +87,7 @@ TEST_P(Conformance, BreakOfAShareOrPermitAffectsOnlyItsHolder) {
   EXPECT_TRUE(other_reader->status().ok());
 }
 
-TEST_P(Conformance, BreakOfOneLockShowsInItsGuardAndInTheSet) {
+TEST_P(Conformance, RevokingOneLockOfASetShowsInTheStatusOfItsGuardAndOfTheSet) {
   Coordinator admin = Admin(fixture());
   const auto set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
   ASSERT_TRUE(set.ok()) << set.status();
@@ -152,7 +152,8 @@ TEST_P(Conformance, OverdueAttemptReportsWhichSessionTookItOver) {
   EXPECT_TRUE(lock->status().ok());
 }
 
-// The status of a closed session or an empty handle is kFailedPrecondition, unlike that of a break.
+// Handles that are empty, or whose session was closed, report kFailedPrecondition. Only a revoked
+// grant reports kAborted.
 TEST_P(Conformance, ClosedOrEmptyHandlesReportFailedPrecondition) {
   const auto over = absl::StatusCode::kFailedPrecondition;
   absl::StatusOr<Session> session = one().OpenSession();

@@ -1,4 +1,5 @@
-// Replaces the C library's clock_gettime() and syscall() for the whole process.
+// Replaces the C library's clock_gettime() and syscall() for the whole process, so that tests can
+// shift the wall clock and simulate a suspend (clocks.h).
 #include "conformance/clocks.h"
 
 #include <dlfcn.h>
@@ -18,8 +19,9 @@ constexpr std::int64_t kSecondNs = 1'000'000'000;
 std::atomic<std::int64_t> wall_off_ns{0};
 std::atomic<std::int64_t> slept_ns{0};
 
-// Returns the C library's function `name`, cached in `known`. A dynamically initialized local
-// static would recurse: a thread that waits for its initialization calls syscall().
+// Returns the C library's own function `name`, and caches it in `known`. A function-local static
+// with an initializer cannot be the cache: a thread that waits for its initialization calls
+// syscall(), which would recurse.
 template <typename Function>
 Function* Original(std::atomic<Function*>& known, const char* name) {
   Function* original = known;
@@ -70,8 +72,8 @@ extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
   return answer;
 }
 
-// gRPC's threads wait until a wall-clock time. Convert that from the shifted to the real clock,
-// which the kernel uses.
+// gRPC's threads wait on a futex until a time that they computed from the shifted wall clock. The
+// kernel uses the real clock, so undo the shift in such a deadline.
 extern "C" long syscall(long number, ...) noexcept {
   static constinit std::atomic<long (*)(long, ...)> known = nullptr;
   auto* const original = tenure::conformance::Original(known, __func__);

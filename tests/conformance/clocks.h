@@ -1,4 +1,5 @@
-// Lets a test shift the clocks of this process. Members and clients read the same clocks.
+// Lets a test shift the wall clock of this process, or simulate a suspend. Members and clients run
+// in this process, so both are affected.
 #ifndef TENURE_TESTS_CONFORMANCE_CLOCKS_H_
 #define TENURE_TESTS_CONFORMANCE_CLOCKS_H_
 
@@ -14,7 +15,7 @@ class WallClock {
   WallClock& operator=(const WallClock&) = delete;
   ~WallClock() { Set(absl::ZeroDuration()); }
 
-  // Sets the offset from the real wall clock.
+  // Makes the wall clock read the real time plus `off`.
   void Set(absl::Duration off);
 };
 

@@ -9,7 +9,8 @@ namespace {
 
 constexpr absl::Duration kHeartbeat = absl::Milliseconds(50);
 constexpr absl::Duration kQuickElectionTimeout = absl::Milliseconds(150);
-// Longer than a Loop turn with a thousand commands takes, under a sanitizer on a busy host.
+// Must exceed the time that a member needs to process a thousand commands in one Loop turn, under a
+// sanitizer on a busy host. Otherwise such a burst causes an election.
 constexpr absl::Duration kSlowElectionTimeout = absl::Seconds(2);
 
 }  // namespace

@@ -1,4 +1,5 @@
-// A cluster of three members in this process, for testing the member and remote backends.
+// A cluster of three members in this process, for testing the member and remote backends. Also
+// Tripwire, which runs an action, such as killing the leader, in the middle of a test.
 #ifndef TENURE_TESTS_CONFORMANCE_CLUSTER_H_
 #define TENURE_TESTS_CONFORMANCE_CLUSTER_H_
 
@@ -33,9 +34,10 @@ class Cluster {
   Member& member(int i) { return *members_[static_cast<std::size_t>(i)]; }
   bool running(int i) const { return members_[static_cast<std::size_t>(i)] != nullptr; }
 
-  // Waits for a serving leader that `can_lead` accepts, and returns its index.
+  // Waits for a Raft leader that serves reads, and returns its index. If `can_lead` is given,
+  // considers only the members for whose index it returns true.
   int AwaitLeader(const std::function<bool(int)>& can_lead = nullptr);
-  // Stops a running member abruptly, without a hand-over. Thread-safe.
+  // Stops member `i` abruptly, without a leadership transfer. Thread-safe.
   void Kill(int i);
   // Kills all members, and starts a new, empty cluster with the same names and addresses.
   absl::Status Restart();
@@ -63,7 +65,8 @@ class Tripwire {
   Tripwire(int at, std::function<void()> action);
   ~Tripwire();
 
-  // Returns a watched coordinator on the same backend. The coordinator may outlive this object.
+  // Returns a new coordinator on the backend of `coordinator`, whose commands count towards `at`.
+  // The new coordinator may outlive this object.
   Coordinator Watch(const Coordinator& coordinator, CoordinatorOptions options);
 
  private:

@@ -70,13 +70,15 @@ inline const char* NameOf(Capability capability) {
   return "?";
 }
 
-// A running, empty cluster, or a local backend. Must outlive the coordinators that it returns.
+// The backend under test: a running, empty cluster, or a local backend. The fixture must outlive
+// the coordinators that Connect() returns.
 class BackendFixture {
  public:
   virtual ~BackendFixture() = default;
   // Returns a new client, with its own connection if the backend uses connections.
   virtual Coordinator Connect(CoordinatorOptions options = {}) = 0;
-  // Needs kLeaderKill. Call at most once, because the cluster tolerates only one failure.
+  // Kills the Raft leader. Needs kLeaderKill. Call at most once, because the cluster tolerates only
+  // one failure.
   virtual void KillLeader() { ADD_FAILURE() << "there is no leader to kill"; }
   // Needs kLeaderCut. Partitions the leader until another member leads, then heals the partition.
   virtual void DeposeLeader() { ADD_FAILURE() << "there is no leader to depose"; }
@@ -88,11 +90,12 @@ class BackendFixture {
     ADD_FAILURE() << "there is no cluster to restart";
     return false;
   }
-  // How many background threads may start or end while a test counts threads.
+  // By how many threads the process may grow for reasons of the backend's own, while a test checks
+  // that waits start no threads.
   virtual int ThreadSlack() const { return 0; }
 };
 
-// The election timeout of the members, if the backend has members.
+// Chooses a short or a long Raft election timeout for the members, if the backend has members.
 enum class Elections {
   kQuick,  // fail-overs are fast, but a stall of the host can cause one
   kSlow,   // seconds, so that a burst of work on a slow host causes no fail-over
@@ -137,7 +140,8 @@ class Conformance : public testing::TestWithParam<BackendCase> {
   Coordinator two_;
 };
 
-// For tests that a change of leader would disturb. Only backends with kSteady instantiate it.
+// For tests that a change of the Raft leader would disturb, so its members have a long election
+// timeout. Only backends with kSteady instantiate it.
 class SteadyConformance : public Conformance {
  protected:
   SteadyConformance() : Conformance(Elections::kSlow) {}
@@ -147,7 +151,8 @@ class SteadyConformance : public Conformance {
 template <typename T>
 class Awaited {
  public:
-  // Returns a callback that stores the value. Call the callback once.
+  // Returns a callback that stores its argument for Get(). The callback must be called at most
+  // once.
   auto Callback() {
     return [state = state_](T value) {
       const std::lock_guard<std::mutex> lock(state->mutex);
@@ -190,14 +195,15 @@ struct Detached {
   };
 };
 
-// A client that sends single commands. It never renews by itself, so it can simulate a crash.
+// A client that sends hand-built commands directly to the backend. It never renews a session by
+// itself, so it can stand for a client that has crashed.
 class RawClient {
  public:
   RawClient(Coordinator coordinator, InstanceKey key)
       : coordinator_(std::move(coordinator)), key_(key) {}
 
-  // Returns the state machine's reply. The backend does not retry renewals, so this function
-  // resends a renewal that was lost in a fail-over.
+  // Sends `operation`, waits, and returns the state machine's reply. The backend does not retry
+  // renewals, so this function resends a renewal that was lost in a fail-over.
   Reply Execute(Operation operation, SessionId session = 0, Sequence sequence = 0) {
     Command command;
     command.session = session;
@@ -231,8 +237,8 @@ class RawClient {
   InstanceKey key_;
 };
 
-// The key of the first session of a coordinator with this seed. Lets a test close that session from
-// another client.
+// Predicts the InstanceKey (the session's secret) of the first session that a coordinator with this
+// seed opens. With it, a test can close that session from another client.
 inline InstanceKey FirstKey(std::uint64_t seed) {
   std::mt19937_64 random(seed);
   const std::uint64_t high = random();

@@ -196,7 +196,7 @@ TEST_P(Conformance, DestroyingAnObserverCancelsItsPendingNext) {
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_P(Conformance, CancelledNextMissesNoChange) {
+TEST_P(Conformance, ObserverMissesNoChangeAfterACancelledNext) {
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
   ASSERT_TRUE(observer.Next(kLong).ok());
@@ -273,7 +273,7 @@ TEST_P(Conformance, E5SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate) 
   EXPECT_EQ(losses, 1);
 }
 
-TEST_P(Conformance, RunLeadsAgainUntilItIsStopped) {
+TEST_P(Conformance, ElectionRunCampaignsAgainAfterEachLeadershipUntilStopped) {
   std::stop_source stop;
   int rounds = 0;
   Revision last = 0;
@@ -291,7 +291,7 @@ TEST_P(Conformance, RunLeadsAgainUntilItIsStopped) {
 }
 
 // E4, E5: lost() fires once, for the leadership that was lost. Then Run() wins the election again.
-TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
+TEST_P(Conformance, E5ElectionRunFiresLostOnceOnSessionLossAndThenWinsAgain) {
   constexpr std::uint64_t kSeed = 45;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   std::stop_source stop;
@@ -331,7 +331,7 @@ TEST_P(Conformance, E5RunLeadsAgainAfterLostFiresOnce) {
 
 // Run() wins three times. The callback drops the first leadership, hands the second to the test's
 // thread, and stops Run() during the third.
-TEST_P(Conformance, CallbackRunLeadsAgainUntilItIsStopped) {
+TEST_P(Conformance, CallbackElectionRunCampaignsAgainAfterEachLeadershipUntilStopped) {
   std::stop_source stop;
   std::vector<Revision> terms;
   Awaited<Leadership> second;
@@ -343,7 +343,7 @@ TEST_P(Conformance, CallbackRunLeadsAgainUntilItIsStopped) {
       [&](Leadership leadership, Election::Again again) {
         EXPECT_TRUE(leadership.Valid());
         terms.push_back(leadership.term());
-        if (terms.size() == 1) return;  // both are dropped
+        if (terms.size() == 1) return;  // destroys `leadership` and `again`: Run() goes on
         if (terms.size() == 3) {
           stop.request_stop();
           return std::move(again)();

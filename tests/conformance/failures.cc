@@ -37,17 +37,17 @@ void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
   EXPECT_GT(next->token(), token);
 }
 
-TEST_P(Conformance, L3LocksAndWaitsSurviveTheLeadersDeath) {
+TEST_P(Conformance, L3LocksAndWaitsSurviveTheRaftLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().KillLeader(); });
 }
 
-TEST_P(Conformance, L3LocksAndWaitsSurviveADeposedLeader) {
+TEST_P(Conformance, L3LocksAndWaitsSurviveAPartitionThatDeposesTheRaftLeader) {
   NEEDS(Capability::kLeaderCut);
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().DeposeLeader(); });
 }
 
-TEST_P(Conformance, WaitersKeepTheirPlacesWhenTheLeaderDies) {
+TEST_P(Conformance, LockWaitersKeepTheirQueueOrderWhenTheRaftLeaderDies) {
   NEEDS(Capability::kLeaderKill);
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
@@ -144,7 +144,8 @@ TEST_P(Conformance, L2NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
 // The session goes from safe to jeopardy to expired, by the holder's own clock alone.
 TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
   NEEDS(Capability::kOutage);
-  // Long enough for a leader to die meanwhile on a slow machine.
+  // The TTL is long enough to survive the fail-over of the "leader_dies" backends on a slow
+  // machine.
   absl::StatusOr<Session> session = one().OpenSession({.ttl = absl::Seconds(3)});
   ASSERT_TRUE(session.ok()) << session.status();
   Guard held = session->mutex("a").Lock();

@@ -1,4 +1,5 @@
-// The blocking and callback forms of the calls, and the arguments that they accept or refuse.
+// The callback forms of the calls, empty handles, limits on arguments, and handles in a forked
+// child.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,7 +18,7 @@ namespace {
 
 using Guard = absl::StatusOr<LockGuard>;
 
-// Other tests use the blocking forms of these calls.
+// Covers the callback forms. Other tests cover the blocking forms of these calls.
 TEST_P(Conformance, EachCallHasACallbackForm) {
   Awaited<absl::StatusOr<Session>> opened;
   one().OpenSession({.label = "forms"}, opened.Callback());

@@ -1,4 +1,4 @@
-// Operations that take effect once.
+// Idempotency keys: an operation runs once for each key, and all callers get its outcome.
 #include "tenure/idempotency.h"
 
 #include <atomic>
@@ -153,7 +153,7 @@ TEST_P(Conformance, I5PermanentFailuresAreStoredAndTransientOnesRunAgain) {
   EXPECT_EQ(again.status(), absl::FailedPreconditionError("no money"));
   EXPECT_EQ(runs, 3);
   EXPECT_EQ(two().idempotency("s").Get("k")->state, OperationState::kFailed);
-  // ExecuteOptions::stores overrides the default.
+  // With ExecuteOptions::stores, a transient failure is stored too, so it is not run again.
   const auto stores = [](const absl::Status&) { return true; };
   EXPECT_FALSE(one().idempotency("s").Execute("j", "f", busy, {.stores = stores}).ok());
   EXPECT_EQ(two().idempotency("s").Execute("j", "f", busy).status().message(), "the bank is down");
@@ -250,7 +250,7 @@ TEST_P(Conformance, I6NextAttemptGetsTheLastCheckpoint) {
     EXPECT_TRUE(first.attempt.Checkpoint("charged", kLong).ok());
     EXPECT_TRUE(first.attempt.Checkpoint("charged, mailed", kLong).ok());
     EXPECT_TRUE(first.attempt.Extend(absl::Minutes(1), kLong).ok());
-  }  // abandoned
+  }  // the Attempt's destructor abandons the attempt
   Begun second = Start(two(), "k");
   EXPECT_EQ(second.attempt.recovery_point(), "charged, mailed");
   EXPECT_EQ(second.attempt.number(), 2u);
@@ -352,7 +352,7 @@ TEST_P(Conformance, WaitingBeginEndsOnTimeoutOrCancel) {
   EXPECT_FALSE(never.ok());
 }
 
-TEST_P(Conformance, ForgottenKeyCanBeUsedAgain) {
+TEST_P(Conformance, ForgetDeletesAStoredOutcomeSoThatTheKeyCanBeUsedAgain) {
   IdempotencyStore store = one().idempotency("s");
   Begun begun = Start(one(), "k");
   EXPECT_EQ(store.Forget("k", kLong).code(), absl::StatusCode::kFailedPrecondition);
@@ -378,7 +378,7 @@ TEST_P(Conformance, ClosingTheSessionInvalidatesItsAttemptAndFreesTheKey) {
   EXPECT_EQ(Start(two(), "k").attempt.number(), 2u);
 }
 
-TEST_P(Conformance, AttemptCanHoldALockUnderTheSameToken) {
+TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
   const BeginOptions with_x = {.wait = kLong, .lock = "x", .value = "me"};
   Begun begun = Start(one(), "k", with_x);
   const auto seen = two().mutex("x").Inspect(kLong);

@@ -24,7 +24,8 @@ std::unique_ptr<BackendFixture> NewLocal(Elections) { return std::make_unique<Lo
 const auto kBackends = ::testing::Values(BackendCase{
     "local",
     &NewLocal,
-    // The state machine runs inside the clients' process, so it cannot fail without them.
+    // The capabilities that this backend lacks. Its state machine runs inside the clients' process,
+    // so it cannot fail without them.
     {Capability::kLeaderKill, Capability::kLeaderCut, Capability::kOutage, Capability::kRestart}});
 
 INSTANTIATE_TEST_SUITE_P(Local, Conformance, kBackends, BackendCase::Name);

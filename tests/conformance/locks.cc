@@ -289,7 +289,8 @@ TEST_P(Conformance, ListLocksReturnsAllLocksInPagesOfTheGivenSize) {
 TEST_P(Conformance, StatusCountsSessionsAndLocks) {
   const Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
-  // One member answers from its own state, which may lag briefly.
+  // Status() is not a linearizable read: one member answers from its own state, which may lag. So
+  // poll until that state includes the lock.
   absl::StatusOr<ClusterStatus> status;
   do {
     status = one().Status();

@@ -36,7 +36,7 @@ class MemberFixture : public BackendFixture {
   void TakeDown() override {
     for (int i = 0; i < Cluster::kSize; ++i) Cut(i, true);
   }
-  // Returns false, because existing clients belong to the old members.
+  // Returns false, because existing clients are embedded in the old members and cannot reconnect.
   bool Restart() override {
     const absl::Status restarted = cluster_->Restart();
     EXPECT_TRUE(restarted.ok()) << restarted;
@@ -106,7 +106,8 @@ INSTANTIATE_TEST_SUITE_P(Member, Conformance,
 INSTANTIATE_TEST_SUITE_P(Member, SteadyConformance, ::testing::Values(kOnLeader, kOnFollower),
                          BackendCase::Name);
 
-// Not part of the suite: only members offer GroupLeadership, which any thread may read.
+// Not a conformance test, because only a member has GroupLeadership: a handle through which any
+// thread can see whether that member is the Raft leader.
 TEST(MemberLeadership, KilledLeaderLosesLeadershipAndAnotherMemberLeads) {
   const std::unique_ptr<InProcessNetwork> network = NewInProcessNetwork();
   auto started = Cluster::Start({"a:1", "a:2", "a:3"}, Elections::kQuick,

@@ -17,7 +17,7 @@ TEST_P(Conformance, OpenSessionIsIdempotent) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   EXPECT_EQ(client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session, session);
-  // Also over another connection, as after a fail-over.
+  // The same key gets the same session over another connection too, as after a fail-over.
   EXPECT_EQ(RawClient(two(), {1, 1}).Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session, session);
   EXPECT_NE(RawClient(two(), {1, 2}).Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session, session);
 }

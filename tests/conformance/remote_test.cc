@@ -26,8 +26,9 @@
 namespace tenure::conformance {
 namespace {
 
-// Reserves ports while this object lives, even when their members are down. Each port has a bound
-// socket that does not listen, next to the member's listening socket.
+// Reserves three loopback ports while this object lives, so that no other process takes them while
+// their members are down. Each port is held by a bound socket that does not listen, next to the
+// member's listening socket.
 class Ports {
  public:
   Ports() {
@@ -122,7 +123,7 @@ class RemoteConformance : public SteadyConformance {};
 // The client stalls while all its observers are sent a long value. The total exceeds the leader's
 // send queue for one client, even after a reconnect.
 TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
-  // The values total a multiple of the send queue's limit.
+  // With this many observers, the copies of the value exceed the send queue's limit several times.
   constexpr std::size_t kObservers = testing::kSanitized ? 2000 : 8000;
   const std::string value(4096, 'v');
   std::vector<Observer> observers;
@@ -167,7 +168,7 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
 }
 
 // Lacks kLeaderCut, because this process cannot partition its own sockets. The tests in
-// tests/process stop processes instead.
+// tests/process cover that case by pausing the leader's process.
 const BackendCase kRemote{"remote", &NewRemote, {Capability::kLeaderCut}};
 const BackendCase kRemoteLeaderDies{
     "leader_dies",

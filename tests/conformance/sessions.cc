@@ -109,7 +109,7 @@ TEST_P(SteadyConformance, CancellingCoroutineOpenSessionClosesTheSessionOpenedMe
   });
 }
 
-TEST_P(Conformance, CancelBeforeOpeningFailsAndCancelAfterOpeningIsIgnored) {
+TEST_P(Conformance, OpenSessionFailsIfAlreadyCancelledAndIgnoresACancelAfterItReturns) {
   std::stop_source stop;
   stop.request_stop();
   EXPECT_EQ(one().OpenSession({.cancel = stop.get_token()}).status().code(),
@@ -236,7 +236,7 @@ TEST_P(Conformance, ImplicitSessionIsReopenedAfterItsLoss) {
   EXPECT_TRUE(again->Valid());
 }
 
-TEST_P(Conformance, ConcurrentFirstCallsShareOneSession) {
+TEST_P(Conformance, ConcurrentFirstCallsOfACoordinatorShareOneImplicitSession) {
   std::vector<std::thread> threads;
   for (int i = 0; i < 8; ++i) {
     threads.emplace_back([this, i] {

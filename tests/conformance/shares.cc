@@ -69,7 +69,7 @@ TEST_P(Conformance, LaterReaderDoesNotOvertakeAWaitingWriter) {
   EXPECT_TRUE(late.Get().ok());
 }
 
-TEST_P(Conformance, L19UpgradeIsRefusedInsteadOfDeadlocking) {
+TEST_P(Conformance, L19UpgradeFromSharedToExclusiveIsRefusedInsteadOfDeadlocking) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
   SharedMutex mutex = session->shared_mutex("a");
@@ -198,7 +198,7 @@ TEST_P(Conformance, SemaphoreInUseRefusesAnotherTotalAndInvalidPermitCounts) {
   EXPECT_EQ(SharedMutex().LockShared().status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_P(Conformance, BrokenLockIsLostAndGoesToTheNextWaiter) {
+TEST_P(Conformance, BreakLockInvalidatesTheHoldersGuardAndGrantsTheLockToTheNextWaiter) {
   Guard held = one().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(held.ok()) << held.status();
   Awaited<int> lost;
@@ -222,7 +222,7 @@ TEST_P(Conformance, BrokenLockIsLostAndGoesToTheNextWaiter) {
   EXPECT_GT(next->token(), held->token());
   EXPECT_EQ(held->Unlock(kLong).code(), absl::StatusCode::kNotFound);
   EXPECT_TRUE(next->Valid());
-  // The change records the administrator's session and the reason.
+  // The observed change names the session that broke the lock, and the reason.
   const auto news = observer.Next(kLong);
   ASSERT_TRUE(news.ok()) << news.status();
   EXPECT_EQ(news->change.kind, ChangeKind::kBroken);
@@ -231,7 +231,7 @@ TEST_P(Conformance, BrokenLockIsLostAndGoesToTheNextWaiter) {
   EXPECT_EQ(two().BreakLock("none", 1, "", kLong).code(), absl::StatusCode::kNotFound);
 }
 
-TEST_P(Conformance, LockDelayAppliesAfterABreakButNotAfterARelease) {
+TEST_P(Conformance, LockDelayAppliesAfterBreakLockButNotAfterUnlock) {
   constexpr std::uint64_t kSeed = 11;
   {  // a release causes no delay
     Guard held = one().mutex("a").Lock({.wait = kLong, .lock_delay = absl::Hours(1)});
@@ -245,7 +245,8 @@ TEST_P(Conformance, LockDelayAppliesAfterABreakButNotAfterARelease) {
   ASSERT_TRUE(two().BreakLock("a", held->token(), "", kLong).ok());
   const Guard next = two().mutex("a").Lock({.wait = absl::ZeroDuration()});
   EXPECT_EQ(next.status().code(), absl::StatusCode::kAborted) << next.status();
-  // An administrator can end the delay by its token. Repeating that break returns kNotFound.
+  // An administrator can end the delay early, with BreakLock and the delay's own token. Repeating
+  // that call returns kNotFound.
   const auto seen = two().mutex("a").Inspect(kLong);
   ASSERT_TRUE(seen.ok()) << seen.status();
   EXPECT_GT(seen->delay, held->token());

@@ -73,8 +73,8 @@ TEST_P(Conformance, L5HolderSuspendedPastItsLeaseLosesTheLock) {
   Awaited<int> lost;
   const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   lost.Get();
-  // The cluster does not count the suspend, and would keep the lock for another TTL. But the holder
-  // closes its session.
+  // The cluster does not count the suspend, and would keep the lock for another TTL. The lock
+  // becomes free sooner, because the holder's client closes its expired session.
   const Guard next = two().mutex("a").Lock({.wait = kLong});
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_GT(next->token(), held->token());

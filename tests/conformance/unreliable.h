@@ -29,7 +29,8 @@ class Unreliable {
     kLoseReply,    // applied, and the client cannot know: kUnknown
     kHoldReply,    // applied; the answer waits for Release()
   };
-  // Decides the fate of a command. Runs under a mutex, in the order of the calls.
+  // Decides whether a command passes, is lost or has its reply held. Runs under a mutex, once for
+  // each send, in the order of the sends.
   using FatePolicy = std::function<Fate(const Command&)>;
 
   explicit Unreliable(const Coordinator& coordinator);
@@ -43,14 +44,15 @@ class Unreliable {
   void Lose(Fate fate) {
     SetPolicy([fate](const Command& command) { return Is<T>(command) ? fate : Fate::kPass; });
   }
-  // Applies `fate` to the first `count` commands of type T.
+  // Applies `fate` to the next `count` commands of type T. All other commands pass.
   template <typename T>
   void LoseFirst(int count, Fate fate) {
     SetPolicy([fate, count](const Command& command) mutable {
       return Is<T>(command) && count-- > 0 ? fate : Fate::kPass;
     });
   }
-  // Drops all further events.
+  // From now on, the cluster's events (grants, losses, changes) do not reach the clients of
+  // Connect().
   void LoseEvents();
 
   struct Renewal {
@@ -61,9 +63,10 @@ class Unreliable {
   std::vector<Renewal> renewals() const;
   // Waits until `count` more renewals of the session have been answered.
   void AwaitRenewals(SessionId session, int count) const;
-  // Returns once an answer is held.
+  // Blocks until at least one reply is held back (Fate::kHoldReply).
   void AwaitHeld() const;
-  // Like AwaitHeld(). Returns when the first renewal was sent.
+  // Blocks like AwaitHeld(). Returns the time at which the first renewal through this object was
+  // sent.
   Instant AwaitHeldRenewal() const;
   // Delivers the held answers, and returns when the client has them.
   void Release();
