@@ -1,6 +1,6 @@
-// A pool of string buffers. Requests and replies are allocated in batches of hundreds. That is too
-// many for malloc's fast per-thread cache: glibc keeps seven blocks of each size
-// (glibc.malloc.tcache_count).
+// A pool that reuses the heap buffers of strings. Requests and replies are allocated in batches of
+// hundreds. That is too many for malloc's fast per-thread cache: glibc keeps seven blocks of each
+// size (glibc.malloc.tcache_count).
 #ifndef TENURE_CODEC_BUFFERS_H_
 #define TENURE_CODEC_BUFFERS_H_
 
@@ -12,11 +12,11 @@
 
 namespace tenure::codec {
 
-// Keeps about a megabyte at most. Not thread-safe.
+// The pool keeps at most kCountMax buffers, about a megabyte in total. Not thread-safe.
 class Buffers {
  public:
   static constexpr std::size_t kCountMax = 4096;
-  static constexpr std::size_t kBytesMax = 256;  // per buffer
+  static constexpr std::size_t kBytesMax = 256;  // a larger buffer is not kept
 
   // Moves the heap buffer of `used` into the pool, if the limits allow. The content is lost.
   [[gnu::flatten]] void Keep(std::string& used) {

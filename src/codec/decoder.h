@@ -33,7 +33,7 @@ class Input {
   bool empty() const { return at_ == end_; }
   std::size_t size() const { return static_cast<std::size_t>(end_ - at_); }
 
-  // Returns 0 at the end of the input.
+  // Reads the next field's tag. Returns 0 at the end of the input, or if the tag is malformed.
   TENURE_INLINE std::uint32_t NextTag() {
     if (empty()) return 0;
     // A one-byte tag is 8 to 127. As a signed char, a byte with the continuation bit is negative.
@@ -79,7 +79,8 @@ class Input {
   }
 
  private:
-  // Functions that are not inlined return this by value, so that an Input can stay in registers.
+  // A varint's value and end. Functions that are not inlined return this struct instead of changing
+  // the Input, so that the compiler can keep the Input in registers.
   struct ParsedVarint {
     std::uint64_t value = 0;
     const char* end = nullptr;  // null: the varint is malformed
@@ -136,7 +137,8 @@ class Input {
     if (ends == 0) return VarintByBytes(at + 8, end, word, 56);
     return {word, at + std::countr_zero(ends) / 8 + 1};
   }
-  // Reads the rest of a varint, of which `value` has the lowest `bits`.
+  // Reads the rest of a varint, byte by byte. `value` holds the `bits` lowest bits, which were read
+  // already.
   static ParsedVarint VarintByBytes(const char* at, const char* end, std::uint64_t value,
                                     int bits) {
     // Bits beyond the 64th are dropped, as in protobuf.
@@ -180,7 +182,7 @@ inline constexpr E kUnknown = static_cast<E>(255);
 struct Decoded {
   bool well_formed = false;  // the bytes are valid protobuf, and within the element limit
   bool unknown = false;      // the message has a field or a value that this version does not know
-  bool has_alternative = false;  // the record's oneof is set
+  bool has_alternative = false;  // the bytes contained an alternative of the record's oneof
 };
 
 // Reads one record. If the fields arrive in numeric order, one pass over the field list is enough.
@@ -270,7 +272,8 @@ class Decoder {
       if (values.malformed()) Fail();
     }
   }
-  // `make` returns true if it allocated the object behind `record`. A new object is cleared first.
+  // Reads an optional nested record. `make` allocates the object behind `record` if it is missing,
+  // and then returns true. A new object is cleared before the read.
   template <typename R, typename Make>
   void ReadRecord(int number, R& record, Make make) {
     for (; At(number, kBytes); Next()) {
@@ -284,7 +287,8 @@ class Decoder {
     WithFields(record, ClearFields());
     return ReadMessage(bytes, record, *shared_);
   }
-  // Call before allocating elements. Above the limit, marks the input malformed and returns false.
+  // Charges `count` elements of a repeated field to Decode()'s `elements_max`; call it before
+  // allocating them. Above that limit, marks the input malformed and returns false.
   bool CountElements(std::size_t count) {
     const bool room = count <= shared_->elements_left;
     if (room)
@@ -326,7 +330,8 @@ class Decoder {
                                             : read);
   }
 
-  // Runs `step`, which is not inlined, on a copy, so that this decoder can stay in registers.
+  // Runs `step`, which is not inlined, on a copy of this decoder, and copies the result back. So
+  // this decoder's address does not escape, and the compiler can keep it in registers.
   template <typename Step>
   TENURE_INLINE void OnCopy(Step step) {
     Decoder copy = *this;
@@ -374,7 +379,8 @@ class Decoder {
     ++alternatives_;
     Next();
   }
-  // False if no alternative has that number. An alternative may be a variant itself.
+  // Reads `bytes` into the alternative with field number `number`. Returns false if there is no
+  // such alternative. An alternative may be a variant itself.
   template <typename... Alternatives>
   static bool ReadOneOf(absl::string_view bytes, std::variant<Alternatives...>& field,
                         Shared& shared, std::uint32_t number, bool first) {
@@ -401,7 +407,8 @@ class Decoder {
     T& alternative = earlier != nullptr ? *earlier : field.template emplace<T>();
     if constexpr (IsOneOf<T>) return ReadOneOf(bytes, alternative, shared, number, first);
     if constexpr (IsRecord<T>) {
-      // Protobuf merges an alternative that comes twice in a row.
+      // If the same alternative comes twice in a row, the second is merged into the first, as in
+      // protobuf. Otherwise the alternative is cleared first.
       if (first || earlier == nullptr) WithFields(alternative, ClearFields());
       ReadMessage(bytes, alternative, shared);
     }

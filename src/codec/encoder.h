@@ -19,7 +19,8 @@
 
 namespace tenure::codec {
 
-// Collects fields. The first bytes stay inside the object, so a short record allocates nothing.
+// Encodes fields into a growing buffer. The first 256 bytes are stored inside the object, so a
+// short record allocates nothing.
 class Encoder {
  public:
   Encoder() {}  // not `= default`, which could zero `inline_`
@@ -67,7 +68,8 @@ class Encoder {
     to_ = content + bytes.size();
     if (!bytes.empty()) std::memcpy(content, bytes.data(), bytes.size());
   }
-  // `write` writes one element with WritePackedValue().
+  // Writes `values` as a packed repeated field. `write` must write one element with
+  // WritePackedValue().
   template <typename T, typename WriteElement>
   void WritePacked(int number, const std::vector<T>& values, WriteElement write) {
     if (values.empty()) return;
@@ -78,7 +80,7 @@ class Encoder {
   void WritePackedValue(std::uint64_t value) { to_ = Varint(EnsureRoom(0), value); }
 
  private:
-  static constexpr std::size_t kHeadBytesMax = 15;  // a tag plus a varint
+  static constexpr std::size_t kHeadBytesMax = 15;  // the longest tag (5) plus varint (10)
 
   template <typename R>
   [[gnu::noinline]] void WriteRecord(int number, const R& record) {
@@ -134,14 +136,16 @@ class Encoder {
   }
   std::size_t size() const { return static_cast<std::size_t>(to_ - begin_); }
 
-  // Needs room for ten bytes. Returns the varint's end.
+  // Writes `value` as a varint at `to`, which must have room for ten bytes. Returns the varint's
+  // end.
   TENURE_INLINE static char* Varint(char* to, std::uint64_t value) {
     if (value >= 0x80) return LongVarint(to, value);
     *to = static_cast<char>(value);
     return to + 1;
   }
-  // Sequence numbers have two or three bytes. Session ids, tokens and revisions have eight, which
-  // are encoded as one word.
+  // Writes a varint of more than one byte, with fast paths for the common sizes. Sequence numbers
+  // take two or three bytes. Session ids, tokens and revisions take eight, which are encoded as one
+  // 64-bit word.
   [[gnu::noinline]] static char* LongVarint(char* to, std::uint64_t value) {
     // Two or three bytes. Adding the upper bits to the value shifts them left by one, which makes
     // room for a continuation bit.

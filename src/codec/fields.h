@@ -28,7 +28,7 @@ constexpr FieldList<kNumber, List> MakeFieldList(const char* text, List list) {
 }
 
 template <typename T>
-inline constexpr int kFields = 0;  // not a record
+inline constexpr int kFields = 0;  // the default, for a type that has no field list
 
 // Calls `visit` once, with all fields of `record`.
 template <typename R, typename Visit>
@@ -47,7 +47,7 @@ void WithFields(R& record, Visit&& visit) {
       })
 
 // Yields the names in a FieldList's text, one for each field: "id.name" for `Fixed(r.id.name)`.
-// Only for lists in which each field names `r` once.
+// The parsing works only for lists in which each field mentions `r.` exactly once.
 class FieldNames {
  public:
   explicit FieldNames(absl::string_view text) : rest_(text) {}
@@ -107,7 +107,7 @@ struct Reserved {
   void Clear() {}
   void Read(auto& /*in*/, int /*number*/) {}
 };
-// Protobuf's fixed64, for random numbers.
+// Encodes the field as protobuf's fixed64, which is shorter than a varint for random numbers.
 template <typename T>
 struct Fixed {
   explicit Fixed(T& field) : value(field) {}
@@ -156,7 +156,7 @@ struct ClosedEnum {
   std::remove_const_t<T> max;
 };
 // An optional record behind a pointer. The encoder omits the field if the pointer is null.
-template <typename R>  // R::at is the std::unique_ptr
+template <typename R>  // R has a member `at`: the std::unique_ptr
 struct IfPresent {
   explicit IfPresent(R of) : record(of) {}
   TENURE_INLINE void Write(auto& out, int number) const {

@@ -14,11 +14,12 @@
 namespace tenure {
 namespace codec {
 
-// A payload, a configuration or a view behind a std::shared_ptr. The encoder omits a null pointer.
+// Wraps a field that is a std::shared_ptr to a payload, a configuration or a view. The encoder
+// omits the field if the pointer is null.
 template <typename T>
 struct SharedPart {
-  // A configuration or a view lists only a few servers. A larger one is rejected if it comes in a
-  // frame from the network.
+  // The decoder rejects a configuration or a view above this size if it comes in a frame from the
+  // network. A real one lists only a few servers, and is far smaller.
   static constexpr std::size_t kConfigurationBytesMax = 64 << 10;
 
   explicit SharedPart(T& field) : value(field) {}

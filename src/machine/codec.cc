@@ -13,8 +13,9 @@
 namespace tenure::machine {
 namespace {
 
-// Returns the error for a record that was rejected. If the record is of a newer version, the error
-// says that rather than "unknown field". `version` 0 means malformed.
+// Returns the error for a record that could not be decoded. `version` is the machine version that
+// the record declares, or 0 if the record is malformed. For a version above `newest`, the error
+// reports the version rather than "unknown field".
 [[gnu::cold]] absl::Status Undecodable(absl::string_view what, std::uint32_t version,
                                        std::uint32_t newest) {
   if (version == 0) return absl::InvalidArgumentError(absl::StrCat("the ", what, " is malformed"));
@@ -68,8 +69,9 @@ std::string EncodeVersionRaise(std::uint32_t version) {
 
 absl::Status DecodeCommand(absl::string_view bytes, std::uint32_t newest, Command* command) {
   absl::Status status = Decode("command", bytes, newest, *command);
-  // Rejects a command that declares too low a version. In the log, it would pass the version check,
-  // and a member with an older program would stop at it.
+  // Rejects a command that declares a lower machine version than its operation needs. Otherwise the
+  // command would pass the cluster's version check and enter the log, where a member with an older
+  // program could not decode it and would stop.
   if (status.ok() && command->machine_version < VersionFor(command->operation)) {
     status =
         absl::InvalidArgumentError("the command needs a newer machine version than it declares");

@@ -18,9 +18,10 @@ namespace tenure::machine {
 
 // The sending backend encodes a command once. The same bytes are replicated and applied.
 std::string EncodeCommand(const Command& command);
-// kInvalidArgument: the command is malformed or has an unknown field. kUnimplemented: it needs a
-// newer machine version. Here and below, `newest` is the newest version that the program supports.
-// Tests set it to imitate an older or a newer program.
+// Fails with kInvalidArgument if the command is malformed or has an unknown field, and with
+// kUnimplemented if it needs a machine version above `newest`. Here and below, `newest` is the
+// newest machine version that the program supports. Tests set it to imitate an older or a newer
+// program.
 absl::StatusOr<Command> DecodeCommand(absl::string_view bytes,
                                       std::uint32_t newest = kNewestMachineVersion);
 
@@ -45,7 +46,7 @@ std::string EncodeGenesis(const Genesis& genesis);
 absl::StatusOr<Genesis> DecodeGenesis(absl::string_view bytes,
                                       std::uint32_t newest = kNewestMachineVersion);
 
-// The payload of an entry that raises the machine's version.
+// Encodes the payload of a log entry that raises the cluster's machine version to `version`.
 std::string EncodeVersionRaise(std::uint32_t version);
 absl::StatusOr<std::uint32_t> DecodeVersionRaise(absl::string_view bytes,
                                                  std::uint32_t newest = kNewestMachineVersion);

@@ -1,5 +1,7 @@
-// State that all tables of the machine share: the limits, the time, the revision, the hash, and the
-// entry being applied. Each table has a pointer to the Core and owns the rest of its state.
+// State that the machine's tables (sessions and locks) share: the limits, the time, the revision,
+// the hash, the quotas, and the log entry being applied. Each table has a pointer to the Core and
+// owns the rest of its state. This file also has shared constants, and helpers that refuse a
+// command.
 #ifndef TENURE_MACHINE_CORE_H_
 #define TENURE_MACHINE_CORE_H_
 
@@ -31,18 +33,20 @@ class BeforeImages {
   virtual void Save(KeptEvent& event) = 0;
   virtual void Save(Lock& lock) = 0;
   virtual void Save(Wait& wait) = 0;
-  virtual void Abandon() = 0;  // the machine is being destroyed
+  virtual void Abandon() = 0;  // called when the machine is destroyed before the snapshot is done
 
  protected:
   ~BeforeImages() = default;
 };
 
-// How many dead waiters one command may skip, and how many observers it may notify. Clean-up in
-// later entries does the rest. Part of the rules of machine version 1.
+// The work budget of one command: how many waiters of ended sessions it may skip, and how many
+// observers it may notify. Clean-up in later log entries does the rest. Changing this value would
+// change the behaviour of machine version 1.
 inline constexpr std::uint64_t kStepsPerCommand = 32;
 
-inline constexpr Revision kRevisionMax = Revision{1} << 53;  // safe in JSON
-// Limits for one page of a list reply. The byte limit makes every page fit into a message.
+inline constexpr Revision kRevisionMax = Revision{1} << 53;  // larger is inexact in JSON
+// The most items, and roughly the most bytes, in one page of a list reply. The byte limit makes
+// every page fit into a network message.
 inline constexpr std::uint32_t kPageMax = 1000;
 inline constexpr std::size_t kPageBytesMax = 1 << 20;
 
@@ -54,8 +58,8 @@ inline constexpr std::size_t kPageBytesMax = 1 << 20;
 inline constexpr std::uint32_t kLanesVersion = 2;
 inline constexpr Revision kLanes = 8;
 
-// From this version on, an operation's record is kept as long as the caller asked, up to
-// kRetentionMaxNs. Earlier versions keep it for Limits::retention_max_ns at most.
+// From this machine version on, an idempotency key's record is kept as long as the caller asked, up
+// to kRetentionMaxNs (100 years). Earlier versions keep it for Limits::retention_max_ns at most.
 inline constexpr std::uint32_t kLongRetentionVersion = 2;
 inline constexpr std::int64_t kRetentionMaxNs = 36'525 * std::int64_t{86'400'000'000'000};
 
@@ -69,30 +73,31 @@ struct Core {
   Limits limits;
   std::uint32_t version = 0;  // the machine's active version; 0: not started
   std::int64_t now_ns = 0;    // cluster time: the timestamp of the last entry
-  // The current time during Query(), used for the durations in the reply. On the leader it is ahead
-  // of the last stamp. It is not replicated, and is 0 while an entry is applied.
+  // The current cluster time during Machine::Query(), used for the durations in the reply. On the
+  // leader it is ahead of `now_ns`. It is not replicated, and is 0 while a log entry is applied.
   std::int64_t read_ns = 0;
   std::int64_t ReadTimeNs() const { return std::max(now_ns, read_ns); }
   std::int64_t grants_from_ns = 0;
   Revision revision = 0;
-  Revision seat = 0;  // see kLanesVersion
+  Revision seat = 0;  // this cluster's lane of revisions: see kLanesVersion
   StateHash hash;
-  // The last positions assigned in the queues Locks::pending_, Locks::to_notify_ and
-  // LockTable::idle_.
+  // Counters that number the items of the queues Locks::pending_, Locks::to_notify_ and
+  // LockTable::idle_. Each is the position last given out in its queue.
   std::uint64_t last_pending = 0;
   std::uint64_t last_untold = 0;
   std::uint64_t last_idle = 0;
-  // The highest revision in the histories of all idle locks that were evicted.
+  // The highest revision in the histories that LockTable evicted together with their idle locks. An
+  // observer that last saw an earlier revision may have missed changes.
   Revision forgotten_through = 0;
   Quotas quotas;
 
-  // The events of the entry being applied.
+  // The session events that the log entry being applied has produced so far.
   std::vector<SessionEvent> events;
   std::uint64_t budget = 0;  // clean-up steps left for this entry
 
-  // Copy-on-write for snapshots. Each snapshot raises `epoch`. An object with the current epoch is
-  // either saved already or newer than the snapshot. A table must call Touch() before it changes or
-  // deletes an object, and must give a new object the current epoch.
+  // Copy-on-write for snapshots. Starting a snapshot raises `epoch`. An object with the current
+  // epoch is either saved already or newer than the snapshot. A table must call Touch() before it
+  // changes or deletes an object, and must give a new object the current epoch.
   BeforeImages* frozen = nullptr;  // null: no snapshot is in progress
   std::uint32_t epoch = 0;
   template <typename T>
@@ -106,8 +111,8 @@ struct Core {
   Revision Raise() {
     return revision += version < kLanesVersion ? 1 : kLanes - (revision - seat) % kLanes;
   }
-  // The time left until the cluster starts to grant. A new cluster waits, because a holder from an
-  // earlier cluster may still be running.
+  // The time left until the cluster starts to grant locks. A new cluster waits, because a lock
+  // holder from an earlier cluster may still be running.
   std::int64_t HeldBackNs() const { return std::max<std::int64_t>(0, grants_from_ns - now_ns); }
 };
 

@@ -34,8 +34,8 @@ class DeadlockSearch {
     }
     for (std::size_t i = 1; i < nodes_.size(); ++i) {
       if (steps_ > kStepsMax) {
-        // Unexplored waits count as not stuck, because they may well be granted. If that misses a
-        // deadlock, the new wait still ends at its deadline.
+        // The search budget is used up. Unexplored waits count as not stuck, because they may well
+        // be granted. If that misses a deadlock, the new wait still ends at its deadline.
         SetFree(nodes_[i]);
         continue;
       }
@@ -67,10 +67,10 @@ class DeadlockSearch {
     std::vector<std::size_t> before;  // the wait that has to be granted first, if any
     std::vector<std::size_t> owners;  // the owners that must release first
     std::uint64_t permits = 0;        // the permits wanted, for a semaphore
-    std::vector<std::pair<std::size_t, std::uint64_t>> takers;  // owners, and their permits
+    std::vector<std::pair<std::size_t, std::uint64_t>> takers;  // (owner, permits) held or ahead
   };
   struct WaitNode {
-    const Wait* wait = nullptr;  // any part of the wait; null for the new wait
+    const Wait* wait = nullptr;  // for an AcquireAll, any of its waits; null for the new wait
     std::size_t owner = 0;
     bool named = false;
     bool stuck = true;
@@ -83,7 +83,7 @@ class DeadlockSearch {
 
   // ---- Building the wait-for graph
 
-  // False once the step budget is used up.
+  // Counts one step of the search. Returns false once the step budget is used up.
   bool Step() { return ++steps_ <= kStepsMax; }
   // The nearest wait of a live session ahead of `wait` in the queue. A null `wait` means the end of
   // the queue. Returns null if there is none or the steps run out. Dead sessions cause no deadlock,
@@ -166,7 +166,8 @@ class DeadlockSearch {
     };
     const Lock& lock = *part.lock;
     const bool exclusive = part.mode == LockMode::kExclusive;
-    // The holder comes first, so that the shortest cycle names the holder and not the waiters.
+    // Adds the exclusive holder before the waiters, so that a reported cycle names the holder
+    // rather than a waiter.
     need(lock.held);
     if (exclusive && lock.shares != nullptr) {
       for (const auto& [token, holder] : lock.shares->holders) {
@@ -192,7 +193,7 @@ class DeadlockSearch {
   // Owner 0 owns the new wait, which is assumed to be stuck. FindStuck() gives up as soon as that
   // assumption fails.
   bool OwnerStuck(std::size_t owner) const { return owner == 0 || owners_[owner].stuck > 0; }
-  // True if the stuck owners leave too few permits for `part`.
+  // True if the stuck owners hold or wait ahead for so many permits that too few remain for `part`.
   bool LacksPermits(const Blocked& part) const {
     std::uint64_t gone = 0;
     for (const auto& [owner, permits] : part.takers) {
@@ -207,7 +208,8 @@ class DeadlockSearch {
     return std::any_of(part.before.begin(), part.before.end(), wait_stuck) ||
            std::any_of(part.owners.begin(), part.owners.end(), owner_stuck) || LacksPermits(part);
   }
-  // False if the steps run out, or the new wait is not stuck.
+  // Clears `stuck` on every wait that is not blocked by a stuck wait or owner, until nothing
+  // changes. Returns false if the steps run out, or if the new wait is not stuck.
   bool FindStuck() {
     bool changed = true;
     while (changed) {
@@ -227,7 +229,7 @@ class DeadlockSearch {
     return true;
   }
 
-  // ---- The cycle
+  // ---- Finding a shortest cycle through the new wait
 
   std::vector<WaitingOwner> FindCycle() {
     nodes_[0].length = 1;

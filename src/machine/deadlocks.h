@@ -16,7 +16,8 @@ struct Lock;
 struct Session;
 struct Wait;
 
-// The waits of named owners, keyed by session, owner and wait id.
+// The waits whose request names an owner, keyed by session, owner and wait id. Deadlock detection
+// follows these to find what else an owner waits for.
 using NamedWaits = std::map<std::tuple<SessionId, std::string, Revision>, const Wait*>;
 
 // One of the locks that a new wait asks for.

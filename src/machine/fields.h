@@ -23,7 +23,8 @@
 
 namespace tenure::codec {
 
-// A record that is left out while its revision is 0.
+// Wraps a field that is a record with a `revision`. The encoder omits the field if that revision is
+// 0.
 template <typename T>
 struct IfRecorded {
   explicit IfRecorded(T& field) : value(field) {}
@@ -54,8 +55,8 @@ struct Ranges {
   }
   T& value;
 };
-// The names of several locks. The next field has their modes. If the two counts differ, the decoder
-// sets Decoded::unknown.
+// Wraps a list of locks, and encodes only their names. The next field, wrapped in Modes, encodes
+// their modes. If the two counts differ, the decoder sets Decoded::unknown.
 template <typename T>
 struct Names {
   explicit Names(T& field) : value(field) {}
@@ -100,14 +101,15 @@ using codec::WithFields;
 // The permission that a client needs for the names in a command (docs/permissions.md).
 enum class Role : std::uint8_t { kObserve, kUse, kBreak, kOperate };
 
-// TENURE_COMMAND specialises this for each command.
+// A command's name and the Role that it needs. TENURE_COMMAND specialises this for each command.
 template <typename T>
 struct CommandTraits;
 
-// Commands from this number on never enter the log. They are reads, or the member handles them.
+// Commands with this field number or a higher one never enter the log as commands. They are reads,
+// or the member handles them outside the state machine.
 inline constexpr int kReadsFrom = 64;
 
-// The payload of an entry that raises the version.
+// The payload of a log entry that raises the cluster's machine version.
 struct VersionRaise {
   std::uint32_t machine_version = 0;
 };
@@ -115,7 +117,8 @@ struct VersionRaise {
 // The Stored* structs are the records of a snapshot. Their numbers and types match
 // src/proto/tenure/v1/snapshot.proto. A pointer is stored as the id or name of its target.
 
-// A snapshot is a list of records. Each starts with this tag and its length, and holds a oneof.
+// A snapshot is a list of records. Each record starts with this protobuf tag (field 1,
+// length-delimited) and the record's length, and holds one alternative of a oneof.
 inline constexpr char kRecordTag = 1 << 3 | 2;
 
 struct StoredHeader {
@@ -132,13 +135,13 @@ struct StoredSession {
 struct StoredWindow {
   struct Slot {
     Sequence sequence = 0;
-    std::string reply;  // empty: acknowledged
+    std::string reply;  // empty: the client has acknowledged this sequence
   };
   SessionId session = 0;
   std::vector<Slot> slots;
 };
 
-inline constexpr int kStoredEvent = 4;  // a SessionEvent that its session has not acknowledged
+inline constexpr int kStoredEvent = 4;  // field number of an unacknowledged SessionEvent's record
 
 struct StoredKey {
   std::unique_ptr<KeyRecord>& at;
@@ -165,7 +168,8 @@ struct StoredWantedKey {
   std::unique_ptr<WantedKey>& at;
 };
 
-// A wait, or a share of a lock.
+// The snapshot record of one Wait object: a waiter, an observer, or a holder of a share or of
+// permits.
 struct StoredWait {
   Wait& wait;
   SessionId session = 0;

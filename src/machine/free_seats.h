@@ -10,8 +10,8 @@
 
 namespace tenure::machine {
 
-// Costs O(log n) for each range allocated or released. n is at most the number of held ranges plus
-// one.
+// Stores the free seats as ranges. Allocating or releasing one range costs O(log n), where n is the
+// number of free ranges: at most the number of held ranges plus one.
 class FreeSeats {
  public:
   FreeSeats() = default;

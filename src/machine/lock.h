@@ -21,31 +21,34 @@ namespace tenure::machine {
 struct Lock;
 struct Wait;
 
-// A key's name in the table: scope, NUL, key. A scope never contains NUL.
+// The name under which LockTable stores an idempotency key: scope, NUL, key. A scope never contains
+// NUL.
 std::string KeyName(absl::string_view scope, absl::string_view key);
 
-// The waits of an AcquireAll, one for each lock, in the command's order. A null entry has left its
-// queue, and the other waits are about to leave theirs.
+// The waits of one AcquireAll, one for each lock, in the command's order. A null element stands for
+// a wait that has left its queue; the other waits are then about to leave theirs.
 using WaitSet = std::vector<Wait*>;
 
-// The key on which a Begin with a lock starts its attempt, once the lock is granted.
+// The idempotency key of a Begin command that also asks for a lock. The attempt on this key starts
+// when the lock is granted.
 struct WantedKey {
   std::string name;  // see KeyName()
   std::string fingerprint;
   std::int64_t retention_ns = 0;
 };
 
-// A claim that is queued for a lock, observes a lock, or holds a share or permits.
+// A claim that is queued for a lock or observes a lock. Despite the name, a granted shared hold or
+// hold of permits also remains a Wait.
 struct Wait : Claim {
   Revision id = 0;  // the revision at which the wait began; orders all waits
   std::int64_t queued_ns = 0;
   std::int64_t deadline_ns = kWaitForever;
   std::uint32_t epoch = 0;
-  bool observes = false;         // an Observe, or an AwaitOperation
+  bool observes = false;         // true for an Observe or AwaitOperation, which never gets the lock
   Revision after = 0;            // Observe: the last revision that the observer saw
   std::int64_t attempt_ns = 0;   // Begin: how long the attempt may run
   std::vector<SeatRange> seats;  // the seats held, for a semaphore
-  std::shared_ptr<WaitSet> set;  // AcquireAll: all parts, until the grant
+  std::shared_ptr<WaitSet> set;  // for an AcquireAll: the waits for all its locks, until the grant
   std::unique_ptr<WantedKey> key;
 };
 
@@ -64,13 +67,13 @@ struct WaitOrder {
 using Waits = absl::btree_set<std::unique_ptr<Wait>, WaitOrder>;
 
 // The state of an idempotency key, from its first Begin until it expires or is forgotten. The
-// running attempt holds the key's Lock, and sessions that would take over wait in its queue. A key
-// without an attempt is either done or claimable.
+// running attempt holds the key's Lock, and sessions that would take over wait in that Lock's
+// queue. A key without an attempt either has an outcome (`done`), or is free for the next Begin.
 struct KeyRecord {
   std::string fingerprint;
   std::string point;
   std::string response;
-  std::string client;  // the key's creator, whose quota counts this record; empty: none
+  std::string client;  // the client that created the key and is charged for it; empty: none
   bool done = false;
   bool failed = false;
   bool overdue = false;  // the attempt's deadline has passed: the next Begin takes over
@@ -80,21 +83,22 @@ struct KeyRecord {
   std::int64_t expires_ns = kWaitForever;   // when the record expires; unset during an attempt
   Revision expiry = 0;                      // the id of the expiry timer
   std::uint64_t attempts = 0;
-  Lock* with = nullptr;  // the lock that is held with the attempt
+  Lock* with = nullptr;  // the lock acquired together with the running attempt; null: none
 
   std::int64_t bytes() const { return static_cast<std::int64_t>(point.size() + response.size()); }
 };
 
-// Extra state, allocated once a lock is a semaphore, is shared, or has an owner, delay or attempt.
+// The less common state of a Lock. It is allocated only when the lock becomes a semaphore, is
+// shared, or has a named owner, a lock delay or an attempt of an idempotency key.
 struct Shares {
-  std::uint64_t total = 0;                            // permits; 0: not a semaphore
+  std::uint64_t total = 0;                            // number of permits; 0: not a semaphore
   std::uint64_t taken = 0;                            // permits held
-  std::map<Revision, std::unique_ptr<Wait>> holders;  // by their tokens
-  Revision first = 0;                                 // the fence: the first share's token
+  std::map<Revision, std::unique_ptr<Wait>> holders;  // of shares or permits, by token
+  Revision first = 0;                                 // readers' fence: the first share's token
   std::map<std::pair<SessionId, std::string>, std::uint32_t> owners;  // shares per owner
-  FreeSeats free_seats;                                               // while permits are held
+  FreeSeats free_seats;               // valid only while permits are held
   std::uint64_t more_holds = 0;       // reentrant exclusive holds beyond the first
-  std::int64_t delayed_until_ns = 0;  // end of the delay after a loss; 0: no delay
+  std::int64_t delayed_until_ns = 0;  // no grant before this time, after a lost hold; 0: no delay
   Revision delay = 0;                 // the id of the delay's timer
   Lock* attempt = nullptr;            // the key whose attempt holds this lock
 
@@ -109,7 +113,7 @@ struct History {
   std::deque<Change> changes;
   Revision dropped_through = 0;  // changes up to this revision are missing from `changes`
   Waits observers;               // in order of arrival
-  std::uint64_t idle = 0;        // position in LockTable::idle_; 0: in use
+  std::uint64_t idle = 0;        // position in LockTable::idle_; 0: not on that list
   std::uint64_t untold = 0;      // position in Locks::to_notify_; 0: not queued
   std::map<std::uint8_t, std::uint64_t> candidates;  // priority -> number of candidates
   std::unique_ptr<KeyRecord> key;
@@ -119,11 +123,12 @@ struct History {
   }
 };
 
-// A Lock exists while it is held, waited for or watched. With a history, it stays for a while
-// afterwards. An election is a lock with priorities.
+// A lock, semaphore, election or idempotency key. The object exists while it is held, waited for or
+// watched. If it has a history, LockTable keeps it for a while afterwards. An election is a lock
+// whose waiters have priorities.
 struct Lock {
   ObjectKind kind = ObjectKind::kLock;
-  std::uint32_t name_hash : 24 = 0;  // for LockTable; differs between processes
+  std::uint32_t name_hash : 24 = 0;  // hash of `name` for LockTable; differs between processes
   std::uint32_t epoch = 0;
   std::string name;
   Claim held;  // the exclusive hold; if its session is dead, the lock counts as free
@@ -144,18 +149,21 @@ struct Lock {
   }
   Wait* first() const { return queue.empty() ? nullptr : queue.begin()->get(); }
   KeyRecord* key() const { return history == nullptr ? nullptr : history->key.get(); }
-  // Returns `this` for a key. For a lock, returns the key whose attempt holds the lock, or null.
+  // Returns the idempotency key that belongs to this object: `this` for a key; for a lock, the key
+  // whose attempt holds the lock, or null.
   const Lock* attempted() const {
     if (kind == ObjectKind::kOperation) return this;
     return shares == nullptr ? nullptr : shares->attempt;
   }
-  // True if the next request may take over: the attempt's deadline has passed.
+  // True if the attempt that holds this key or lock has passed its deadline, so that the next
+  // request may take over.
   bool overdue() const { return attempted() != nullptr && attempted()->key()->overdue; }
   // True if no current holder conflicts with the request.
   bool Free(LockMode mode, std::uint64_t permits) const;
   // The hold with that token. Null if there is none.
   Claim* FindHold(Revision token);
-  // The token with which an administrator can end the delay after a loss; 0: no delay.
+  // The id of the running lock delay, which follows a lost hold; 0: no delay. An administrator ends
+  // the delay by passing this id as the token of a BreakLock.
   Revision delay() const { return shares == nullptr ? 0 : shares->delay; }
   bool shared_or_delayed() const {
     return shares != nullptr && (!shares->holders.empty() || shares->delayed_until_ns != 0);
@@ -167,9 +175,11 @@ struct Lock {
   }
   // True if a key has waiters, observers or a deferred grant. Such a key must not be removed.
   bool awaited() const { return !queue.empty() || pending != 0 || watched(); }
-  // True if only the lock's history is left.
+  // True if nothing but a history is left: no holder, waiter, observer, delay, deferred work or key
+  // record.
   bool idle() const { return !in_use() && pending == 0 && !watched() && key() == nullptr; }
-  // Whether the lock counts towards the limits. False while it is kept only for its history.
+  // Whether this object counts towards Limits::locks_max or elections_max. False while it is kept
+  // only for its history.
   bool counted() const { return history == nullptr || history->idle == 0; }
 
   void StartHistory(Revision dropped_through);

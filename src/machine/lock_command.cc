@@ -10,8 +10,8 @@
 namespace tenure::machine {
 namespace {
 
-// The longest lock delay is one hour, so that a mistaken value cannot block a lock for ever. Part
-// of the rules of machine version 1.
+// The longest lock delay is one hour, so that a mistaken value cannot block a lock for ever.
+// Changing this value would change the behaviour of machine version 1.
 constexpr std::int64_t kDelayMaxNs = 3'600'000'000'000;
 
 }  // namespace
@@ -215,7 +215,7 @@ void LockCommand::Run(const Downgrade& downgrade) {
   locks_.GrantNext(lock, steps);
 }
 
-// ---- Administrators
+// ---- Breaking a lock (an administrator's command)
 
 void LockCommand::Run(const BreakLock& broken) {
   if (!CheckLength("the reason", broken.reason, core_->limits.label_bytes_max, reply_)) return;
@@ -285,7 +285,8 @@ bool LockCommand::Check(absl::string_view name, absl::string_view value) const {
       !CheckLength("the holder's value", value, core_->limits.value_bytes_max, reply_)) {
     return false;
   }
-  // Waits count towards this limit too, because a wait later becomes a hold without another check.
+  // The session's waits count towards locks_per_session_max too, because a wait later becomes a
+  // hold without another check.
   return session_.claims.size() < core_->limits.locks_per_session_max ||
          Fail(ReplyCode::kLimit, "this session holds or waits for ", session_.claims.size(),
               " locks, its limit; release some, or use another session");
@@ -334,7 +335,8 @@ bool LockCommand::CheckFits(const Lock& lock, const AcquireLock& asked) const {
     return conflict("this owner shares the lock '", lock.name,
                     "', and somebody waits for that to end: release it first");
   }
-  // An upgrade would wait for its own share, for ever.
+  // The owner already shares the lock. An exclusive request is refused, because it would wait for
+  // ever for that share to end.
   return asked.mode != LockMode::kExclusive ||
          conflict("this session shares the lock '", lock.name,
                   "' and cannot wait for it to be free of itself: release it first");
@@ -357,7 +359,8 @@ bool LockCommand::WithinQuota(absl::Span<const absl::string_view> names) const {
 
 bool LockCommand::HasRoomForWaits(std::uint64_t more) const {
   const std::uint64_t max = core_->limits.waits_per_session_max;
-  // Events count as well, because they are kept until the client acknowledges them.
+  // Unacknowledged events count towards the limit on waits too, because the machine keeps them
+  // until the client acknowledges them.
   return session_.waits + session_.events.size() + more <= max ||
          Fail(ReplyCode::kLimit, "this session has ", session_.waits, " waits and ",
               session_.events.size(), " events not acknowledged; the limit is ", max);

@@ -42,7 +42,9 @@ class LockCommand {
   void Run(const FinishAttempt& finish);
   void Run(const AwaitOperation& await);
   void Run(const Forget& forget);
-  // Cancels a wait, or reports its grant. Machine calls this if no kept reply decides the result.
+  // Cancels a wait. If the wait was granted already, replies with the grant instead. Machine calls
+  // this only if the reply that it kept for the cancelled command does not already decide the
+  // result.
   void Cancel(const CancelWait& cancel);
 
  private:
@@ -56,8 +58,9 @@ class LockCommand {
   }
 
   void Acquire(ObjectKind kind, const AcquireLock& asked, std::uint32_t priority);
-  // Creates the waits of an AcquireAll without queueing them, and each lock that is null in
-  // `locks`. `free`: the caller will grant all waits at once.
+  // Creates the waits of an AcquireAll without queueing them. Also creates each lock that is null
+  // in `locks`. `free` is true if the caller will grant all waits immediately; overdue attempts on
+  // the locks are then ended.
   std::vector<std::unique_ptr<Wait>> NewWaits(const std::vector<AcquireLock>& requests,
                                               const std::vector<Lock*>& locks, bool free);
   void Release(const LockTable::Name& name, Revision token);
@@ -71,7 +74,8 @@ class LockCommand {
   bool CheckAll(const AcquireAll& all) const;
   bool CheckKey(absl::string_view scope, absl::string_view key) const;
   bool CheckFingerprint(const Begin& begin, const Lock* key) const;
-  // Whether the request fits the lock's type and the session's existing holds on the lock.
+  // Whether the request matches the lock's type (lock or semaphore, number of permits), and does
+  // not conflict with holds that this session already has on the lock.
   bool CheckFits(const Lock& lock, const AcquireLock& asked) const;
   bool HasRoom(const Lock* lock, ObjectKind kind) const;
   // Whether the quotas allow one more hold or wait for each name.
@@ -85,7 +89,8 @@ class LockCommand {
   void RefuseNotHeld(const LockTable::Name& name, Revision token) const;
   Claim* FindHold(const LockTable::Name& name, Revision token) const;
   Claim* FindAttempt(absl::string_view scope, absl::string_view key, Revision token) const;
-  // True, with a refusal in the reply, if waiting would deadlock the owner.
+  // Returns true, and writes a refusal into the reply, if waiting for `wanted` would deadlock
+  // `owner`.
   bool ClosesCycle(const std::string& owner, const std::vector<WantedLock>& wanted) const;
 
   Locks& locks_;

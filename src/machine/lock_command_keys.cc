@@ -14,7 +14,7 @@ namespace tenure::machine {
 void LockCommand::Run(const Begin& begin) {
   if (!CheckKey(begin.scope, begin.key)) return;
   if (begin.deadline_ns <= 0 || begin.retention_ns <= 0 || begin.wait_ns < 0) {
-    // With a deadline of zero, another process could take the key over at once.
+    // A deadline of zero is refused, because another process could then take the key over at once.
     return Refuse(ReplyCode::kInvalid,
                   "an attempt's deadline and retention must be above zero, its wait not below");
   }

@@ -78,7 +78,8 @@ void LockCommand::Run(const AcquireAll& all) {
     reply_.result = locks_.GrantOf(session_, sequence_);
     return locks_.GrantNextOfChanged(steps);
   }
-  // One timer is enough, because all parts end together.
+  // Only the first lock's wait gets a deadline and thus a timer, because all waits of an AcquireAll
+  // end together.
   parts[0]->deadline_ns = SaturatingAdd(core_->now_ns, all.wait_ns);
   core_->hash.AddSigned(parts[0]->deadline_ns);
   const auto set = std::make_shared<WaitSet>();

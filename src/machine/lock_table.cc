@@ -8,14 +8,15 @@
 namespace tenure::machine {
 namespace {
 
-// How many idle locks are kept for their histories. Part of the rules of machine version 1.
+// How many idle locks and elections are kept for their histories. Changing this value would change
+// the behaviour of machine version 1.
 constexpr std::size_t kIdleMax = 1024;
-// The maximum size of `recent_`, which bounds the cost of Sort(), and of `spare_`.
+// The most locks in `recent_`, which bounds the cost of Sort(). Also the most locks in `spare_`.
 constexpr std::size_t kRecentMax = 2048;
 
 }  // namespace
 
-// ---- One lock
+// ---- Methods of Shares and Lock
 
 bool Shares::Add(std::unique_ptr<Wait> share) {
   if (share->mode == LockMode::kShared) {

@@ -1,4 +1,5 @@
-// All locks, elections and keys by name. Recently idle entries are kept for their histories.
+// The table of all locks, elections and idempotency keys, by name. Locks and elections that
+// recently became idle stay in it, so that observers can still read their histories.
 #ifndef TENURE_MACHINE_LOCK_TABLE_H_
 #define TENURE_MACHINE_LOCK_TABLE_H_
 
@@ -47,14 +48,15 @@ class LockTable {
     const auto it = sorted_.upper_bound(name);
     return it == sorted_.end() ? nullptr : it->get();
   }
-  // Excludes idle locks that are kept only for their histories.
+  // The number of objects of that kind, without idle ones that are kept only for their histories.
   std::uint64_t count(ObjectKind kind) const { return counts_[static_cast<std::size_t>(kind)]; }
 
-  // The name must not be in the table yet.
+  // Adds a new lock, election or key. The name must not be in the table yet.
   Lock* Create(const Name& name);
-  // Takes the lock off the idle list, if it is there.
+  // Marks the lock as in use again: takes it off the idle list, if it is there, and counts it.
   void Use(Lock& lock);
-  // Deletes an idle lock or key. A lock with a history goes to the idle list instead.
+  // Deletes `lock` if it is idle. An idle lock or election with a history goes to the idle list
+  // instead. `lock` may be null.
   void RetireIfIdle(Lock* lock) {
     if (lock != nullptr && lock->idle()) Retire(*lock);
   }
@@ -76,7 +78,7 @@ class LockTable {
   };
   struct Hash {
     using is_transparent = void;
-    // Spreads the 24-bit hash over the word, because Abseil's tables use high and low bits.
+    // Spreads the 24-bit hash over all 64 bits, because Abseil's tables use high and low bits.
     std::size_t operator()(const auto& key) const {
       return NameOf(key).hash * 0x9e37'79b9'7f4a'7c15;
     }

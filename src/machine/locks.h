@@ -1,4 +1,5 @@
-// Holds, waits, observers and hand-overs of locks, elections and idempotency keys.
+// Holds, waits and observers of locks, elections and idempotency keys, and the hand-over of a freed
+// lock to its next waiter.
 #ifndef TENURE_MACHINE_LOCKS_H_
 #define TENURE_MACHINE_LOCKS_H_
 
@@ -21,9 +22,10 @@
 
 namespace tenure::machine {
 
-// A lock without a live holder goes to its first live waiter. That happens whenever a command
-// touches the lock. Other locks follow within each entry's budget, so that no single entry has to
-// free all locks of a session.
+// A lock without a live holder goes to its first live waiter (live: its session has not ended).
+// That happens whenever a command touches the lock. Locks that no command touches are handed over
+// within each log entry's clean-up budget, so that no single entry has to free all locks of a
+// session.
 //
 // A parameter `steps` is a work budget. Skipping a dead waiter costs one step, and so does each
 // grant after the first. When the steps run out, GrantPending() continues with the lock later.
@@ -32,21 +34,23 @@ class Locks {
   Locks(Core* core, Sessions* sessions)
       : core_(core), sessions_(sessions), table_(core), reads_(core, &table_) {}
 
-  // Runs due timers in (due, id) order, within the budget. Timers end waits and delays, mark
-  // attempts overdue and remove expired keys. The remaining timers run in a later entry. Even then,
-  // no wait is granted after its deadline.
+  // Runs due timers in (due, id) order, within Core::budget. Timers end waits and lock delays, mark
+  // attempts overdue and remove expired keys. Timers beyond the budget run in a later log entry. A
+  // wait whose timer is late is still never granted after its deadline.
   void RunTimers();
-  // Continues the grants that DeferGrant() deferred, oldest first, within the budget.
+  // Continues the grants that DeferGrant() deferred, oldest first, within Core::budget.
   void GrantPending();
   // Notifies observers of changes and outcomes. Each notification costs one step.
   void NotifyObservers(std::uint64_t& steps);
-  // Removes a dead session's holds and waits, in sequence order, and then its events. Stays within
-  // the budget. True when nothing is left.
+  // Removes an ended session's holds and waits, in sequence order, and then its unacknowledged
+  // events. Stays within Core::budget. Returns true when nothing is left.
   bool CleanUp(Session& dead);
 
-  // Adds `change` to the lock usage in the quotas of the claim's client and name.
+  // Quota accounting: adds `change` to the number of locks used by the claim's client, and used
+  // under the lock's name.
   void Count(const Claim& claim, std::int64_t change);
-  // Adds (`sign` 1) or subtracts (-1) a key's bytes in the quotas of its client and its name.
+  // Quota accounting: adds (`sign` 1) or subtracts (-1) an idempotency key's bytes, for the client
+  // that created the key and for the key's name.
   void CountKey(const Lock& key, std::int64_t sign);
   // Ends the session's wait with that sequence, if there is one, and sends a kDenied event.
   void DenyWait(Session& session, Sequence sequence);
@@ -83,7 +87,8 @@ class Locks {
   void Link(std::unique_ptr<Wait> wait);
   std::unique_ptr<Wait> Unlink(Wait* wait);
   void EndWait(Wait* wait);
-  // Ends the wait and all other parts of its set, then tries to grant the waits behind them.
+  // Ends the wait, and for an AcquireAll its waits for the other locks too. Then tries to grant the
+  // waits that were queued behind them.
   void EndWaits(Wait* wait, std::uint64_t& steps);
   void AddClaim(Claim& claim);
   void DropClaim(Claim& claim);
@@ -95,7 +100,8 @@ class Locks {
     const Wait* const timed = wait.set == nullptr ? &wait : wait.set->front();
     return timed != nullptr && timed->deadline_ns <= core_->now_ns;
   }
-  // The first request for an unused name makes it a semaphore of `total` permits, or a lock if 0.
+  // Makes an unused name a semaphore of `total` permits, or a plain lock if `total` is 0. So the
+  // first request for the name decides its type.
   void SetTotal(Lock& lock, std::uint64_t total);
 
   // Makes the session the exclusive holder. Here and below, `token` must be the latest revision.
@@ -104,31 +110,37 @@ class Locks {
   // Turns a wait that is in no queue into a hold.
   void MakeHolder(std::unique_ptr<Wait> wait, Revision token);
   void MakeShareHolder(std::unique_ptr<Wait> wait, Revision token);
-  // Calls MakeHolder() for all parts of a set, with one token.
+  // Calls MakeHolder() for all waits of one request (several for an AcquireAll), with one new
+  // token.
   void MakeHolders(std::vector<std::unique_ptr<Wait>> parts);
-  // Ends a hold. An attempt and its lock end together, so ending one also ends the other and adds
-  // it to `changed_`.
+  // Ends a hold. If an attempt holds both a key and a lock, ending either hold also ends the other,
+  // and adds the other key or lock to `changed_`.
   void End(Claim& hold, ChangeKind why, absl::string_view by = "");
-  // Ends the overdue attempt that holds the lock, if any. Its session gets a LockLostEvent that
-  // names the session `by`.
+  // Ends the overdue attempt that holds the lock, if any. The attempt's session gets a
+  // LockLostEvent that names the session `by` as the cause.
   void EndOverdueAttempt(Lock& lock, const Session& by, absl::string_view what = "taken over");
   // Ends the holds of dead sessions, and grants a free lock to its first live waiters. False if the
   // steps ran out and the rest was deferred.
   bool GrantNext(Lock& lock, std::uint64_t& steps);
-  // Like GrantNext(), but leaves other affected locks in `changed_`.
+  // Like GrantNext(), but for this lock only. Other locks that it affects stay in `changed_` for
+  // the caller.
   bool GrantNextOfOne(Lock& lock, std::uint64_t& steps);
   // Grants the locks in `changed_` to their waiters. A caller that has freed a lock in order to
   // take or remove it must take or remove it before this call. Otherwise a waiter may get that
   // lock.
   void GrantNextOfChanged(std::uint64_t& steps);
-  // A wait has left the queue, perhaps from its head: the waits behind it may be granted.
+  // Call after a wait has left the lock's queue. Grants the lock to the waits behind it, if they
+  // can have it now.
   void GrantAfterLeaving(Lock& lock, std::uint64_t& steps);
-  // Grants the first wait of a queue. False if its lock, or any lock of its set, is unavailable.
+  // Grants `wait`, which is first in its queue. Returns false and changes nothing if its lock, or
+  // another lock of its AcquireAll, is unavailable.
   bool Grant(Wait* wait);
-  // Queues the lock for GrantPending(). Always false, for the caller to return.
+  // Queues the lock for GrantPending(). Always returns false, so that a caller can write `return
+  // DeferGrant(lock)`.
   bool DeferGrant(Lock& lock);
   void EndSharesOfDead(Lock& lock, std::uint64_t& steps);
-  // True if a live session shares the lock, or if there are too many dead sessions to check.
+  // True if a live session holds a share of the lock. Also true, to bound the work, if the first
+  // kStepsPerCommand sessions checked are dead and more remain.
   bool HasLiveReader(const Lock& lock) const;
   void StartDelay(Lock& lock, std::int64_t delay_ns);
   void EndDelay(Lock& lock, std::uint64_t& steps);
@@ -146,7 +158,8 @@ class Locks {
   // Queues the lock for NotifyObservers(). The caller must have called Core::Touch() on the lock.
   void DeferNotification(Lock& lock);
 
-  // Null if there is no such key. An expired key is removed first, unless it has waiters.
+  // Looks up an idempotency key; null if there is none. If the key has expired, removes it and
+  // returns null, unless it has waiters.
   Lock* FindKey(const std::string& name);
   Lock* CreateKey(const WantedKey& wanted, const Session& by);
   void StartAttempt(Lock& key, std::int64_t attempt_ns);
@@ -160,8 +173,9 @@ class Locks {
   void ExtendRetention(Lock& key, std::int64_t retention_ns);
   void Expire(Lock& key, std::uint64_t& steps);
   void RemoveKey(Lock& key);
-  // Whether an attempt with `lock` could start now. `key` and `lock` are null if they do not exist.
-  // kConflict: the key has another fingerprint, or an attempt that does not hold `lock`.
+  // Whether the key allows an attempt together with `lock` to start now. `key` and `lock` are null
+  // if they do not exist. kDone: the key has an outcome. kConflict: the key has another
+  // fingerprint, or a running attempt that does not hold `lock`.
   enum class KeyState { kFree, kDone, kConflict };
   static KeyState KeyStateOf(const Lock* key, absl::string_view fingerprint, const Lock* lock);
   KeyState KeyStateOf(const WantedKey& wanted, const Lock& lock) const;
@@ -173,7 +187,7 @@ class Locks {
   void NotifyOutcome(Wait* wait);
 
   static AttemptStarted StartedOf(const Lock& key);
-  struct Timed {  // exactly one pointer is set
+  struct Timed {  // what a timer belongs to; exactly one pointer is set
     Wait* wait = nullptr;
     Lock* lock = nullptr;
   };

@@ -84,7 +84,7 @@ void Locks::MarkOverdue(Lock& key) {
   ClearDeadline(key);
   key.key()->overdue = true;
   GrantNext(key, core_->budget);
-  // The first waiter for the attempt's lock may take over, too.
+  // If the overdue attempt also holds a lock, that lock's first waiter may now take over, too.
   if (Lock* const with = key.key()->with) GrantNext(*with, core_->budget);
 }
 
@@ -97,7 +97,8 @@ void Locks::Expire(Lock& key, std::uint64_t& steps) {
     }
   }
   ClearExpiry(key);
-  // A key with waiters stays: they may still start an attempt, or must be told the outcome.
+  // A key with waiters gets a new expiry time instead of being removed: the waiters may still start
+  // an attempt, or must be told the outcome.
   key.awaited() ? SetExpiry(key) : RemoveKey(key);
 }
 
@@ -106,7 +107,7 @@ void Locks::CountKey(const Lock& key, std::int64_t sign) {
   const KeyRecord& record = *key.key();
   std::int64_t bytes = record.bytes();
   if (core_->version >= kWholeRecordsVersion) {
-    const std::size_t scope_and_key = key.name.size() - 1;  // see KeyName()
+    const std::size_t scope_and_key = key.name.size() - 1;  // without the separating NUL
     bytes += kRecordBytes + static_cast<std::int64_t>(scope_and_key + record.fingerprint.size());
   }
   core_->quotas.CountName(key.full_name(), &Quota::bytes, sign * bytes);
@@ -173,7 +174,8 @@ Lock& Locks::HoldBoth(Lock& lock, Session& session, Sequence begin, const std::s
 
 void Locks::GrantBoth(std::unique_ptr<Wait> wait) {
   DropClaim(*wait);
-  // Another waiter may have asked for a longer retention.
+  // Keeps the key's current retention if it is longer, because another waiter may have asked for
+  // it.
   if (const Lock* const key = FindKey(wait->key->name)) {
     wait->key->retention_ns = std::max(wait->key->retention_ns, key->key()->retention_ns);
   }

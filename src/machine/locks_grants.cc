@@ -45,7 +45,8 @@ Wait* Locks::Enqueue(Lock& lock, Session& session, Sequence sequence, const Acqu
 
 void Locks::HashRequest(const LockRequest& request) {
   core_->hash.AddBytes(request.value);
-  // The remaining fields are hashed only if one differs from its default.
+  // The mode, permits, delay and owner are hashed only if at least one of them differs from its
+  // default.
   if (request.mode == LockMode::kExclusive && request.delay_ns == 0 && request.owner.empty()) {
     return;
   }
@@ -178,8 +179,8 @@ void Locks::MakeShareHolder(std::unique_ptr<Wait> wait, Revision token) {
   wait->token = token;
   wait->granted_ns = core_->now_ns;
   wait->deadline_ns = kWaitForever;
-  // If no other reader is alive, this token becomes the readers' shared fence. Receivers that see
-  // it then reject any dead readers.
+  // If no other reader is alive, this token becomes the readers' shared fence. A resource that
+  // checks fences and has seen the new one then rejects the readers whose sessions have ended.
   if (wait->mode == LockMode::kShared && !HasLiveReader(lock)) shares.first = token;
   const Wait& share = *wait;
   Require(shares.Add(std::move(wait)), "the lock has room for a granted share");
@@ -227,8 +228,8 @@ void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
 void Locks::EndOverdueAttempt(Lock& lock, const Session& by, absl::string_view what) {
   if (lock.held.session == nullptr) return;
   const Session& late = *lock.held.session;
-  // Skips the event if the session has too many unacknowledged events. That is safe, because the
-  // overdue attempt's FinishAttempt is refused anyway.
+  // Sends no LockLostEvent if the session has too many unacknowledged events. That is safe, because
+  // the overdue attempt's FinishAttempt is refused anyway.
   if (!late.dead && late.events.size() < core_->limits.waits_per_session_max) {
     NotifyLost(lock.held,
                absl::StrCat(what, " by ", by.label, " (session ", by.id, ") after its deadline"));
@@ -251,8 +252,9 @@ bool Locks::HasLiveReader(const Lock& lock) const {
 void Locks::EndSharesOfDead(Lock& lock, std::uint64_t& steps) {
   if (lock.shares == nullptr || sessions_->FirstDead() == nullptr) return;
   auto& holders = lock.shares->holders;
-  // Checks only the first few holders. Live holders cost no step, or a thousand of them would use
-  // up every entry's budget. CleanUp() ends the remaining shares of dead sessions.
+  // Checks only the first kStepsPerCommand holders. Live holders cost no step, or a thousand of
+  // them would use up every log entry's budget. CleanUp() ends the remaining shares of dead
+  // sessions.
   std::uint64_t checks_left = kStepsPerCommand;
   for (auto it = holders.begin(); it != holders.end() && steps > 0 && checks_left > 0;
        --checks_left) {
@@ -265,7 +267,7 @@ void Locks::EndSharesOfDead(Lock& lock, std::uint64_t& steps) {
   }
 }
 
-// ---- Hand-overs
+// ---- Granting freed locks to their waiters
 
 bool Locks::CanGrant(const Lock* lock, LockMode mode, std::uint64_t permits,
                      const Wait* head) const {
@@ -304,9 +306,11 @@ bool Locks::GrantNextOfOne(Lock& lock, std::uint64_t& steps) {
   if (reads_.HeldBackNs(&lock) > 0 || (lock.key() != nullptr && lock.key()->done)) return true;
   while (Wait* const first = lock.first()) {
     const bool dead = first->session->dead;
-    // The late wait's timer will remove the wait and retry the grant.
+    // The first wait is past its deadline, so it gets no grant. Its timer will remove it, and will
+    // then try to grant the lock to the next wait.
     if (!dead && IsLate(*first)) return true;
-    // A waiting Begin has its key checked once the lock is available, not while readers hold it.
+    // For a Begin that waits for this lock, checks whether its idempotency key still allows an
+    // attempt. The check happens only once the lock could be granted, not while readers hold it.
     const bool key_unavailable = !dead && first->key != nullptr &&
                                  CanGrant(&lock, first->mode, first->permits, first) &&
                                  KeyStateOf(*first->key, lock) != KeyState::kFree;
@@ -318,7 +322,7 @@ bool Locks::GrantNextOfOne(Lock& lock, std::uint64_t& steps) {
     }
     const bool alone = first->mode == LockMode::kExclusive;
     if (!Grant(first) || alone) return true;
-    // More waiters may fit in after a grant that is not exclusive.
+    // The grant was shared or of permits, so the next waiters may be granted too.
     if (steps == 0) return lock.queue.empty() || DeferGrant(lock);
     --steps;
   }
@@ -326,8 +330,8 @@ bool Locks::GrantNextOfOne(Lock& lock, std::uint64_t& steps) {
 }
 
 bool Locks::Grant(Wait* wait) {
-  // Checks all parts before it changes anything. An overdue attempt may still finish, so it is
-  // ended only once the whole grant is certain.
+  // Checks every lock of the request before changing anything. An overdue attempt that holds one of
+  // them may still finish, so it is ended only once the whole grant is certain.
   const WaitSet parts = wait->set == nullptr ? WaitSet{wait} : *wait->set;
   for (const Wait* part : parts) {
     if (part == nullptr || !CanGrant(part->lock, part->mode, part->permits, part)) return false;
@@ -451,7 +455,7 @@ bool Locks::CleanUp(Session& dead) {
   return dead.claims.empty() && dead.events.empty();
 }
 
-// ---- Delays after a loss
+// ---- Lock delays, which block grants for a while after a hold expired or was broken
 
 void Locks::StartDelay(Lock& lock, std::int64_t delay_ns) {
   if (delay_ns == 0) return;

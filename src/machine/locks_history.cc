@@ -9,9 +9,9 @@ namespace tenure::machine {
 namespace {
 
 // Limits the bytes of one change sent to all its observers, and of all changes that one session has
-// not acknowledged. Above the limit, an event says only that something changed. Thousands of long
-// events would overflow a client's connection, again after every reconnect. Part of the rules of
-// machine version 1.
+// not acknowledged. Above the limit, an event says only that something changed. Without the limit,
+// thousands of long events would overflow a client's connection, again after every reconnect.
+// Changing this value would change the behaviour of machine version 1.
 constexpr std::uint64_t kChangeEventBytesMax = 1 << 20;
 
 }  // namespace

@@ -18,9 +18,10 @@ namespace {
 // Disaster recovery skips the revisions of this many changes, more than a cluster makes in months.
 // That covers the revisions that the lost majority may have issued since this machine's last entry.
 constexpr Revision kUnseenChanges = Revision{1} << 32;
-// Disaster recovery uses the revision derived from the wall clock only if it is this far ahead of
-// the machine's. The wall clock's revision rises faster than any cluster's. It gains this lead in
-// 1/64 s, or in 16 s for machine version 1 (kWallClockLeadMinV1).
+// Disaster recovery continues from a revision derived from the wall clock only if that revision is
+// at least this far ahead of the machine's own. The clock-derived revision rises faster than any
+// cluster's revision. It gains this lead in 1/64 s, or in 16 s for machine version 1
+// (kWallClockLeadMinV1).
 constexpr Revision kWallClockLeadMin = Revision{1} << 16;
 constexpr Revision kWallClockLeadMinV1 = Revision{1} << 26;
 
@@ -75,7 +76,7 @@ void Machine::Impl::Run(const Command& command, Reply& reply) {
   }
   std::uint64_t steps = kStepsPerCommand;
   if (locks.has_notifications()) locks.NotifyObservers(steps);
-  if (reply.revision == 0) reply.revision = core.revision;  // a kept reply has its own
+  if (reply.revision == 0) reply.revision = core.revision;  // a replayed reply has one already
   AddReply(reply, core.hash);
 }
 
@@ -138,7 +139,8 @@ void Machine::Impl::RunOnce(Session& session, const Command& command, Reply& rep
   }
   Execute(session, command, reply);
   reply.revision = core.revision;
-  // An outcome is not kept for retries: it may be large, and a retry can safely read it again.
+  // An OperationDone reply is not kept for retries: it may be large, and a retry can safely read
+  // the outcome from the key again.
   if (std::holds_alternative<OperationDone>(reply.result)) return;
   session.window.Keep(sequence, reply);
 }
@@ -172,7 +174,8 @@ void Machine::Impl::Run(Session& session, Sequence sequence, const CancelWait& c
       return Refuse(reply, ReplyCode::kLimit, "the wait's sequence ", cancel.acquire,
                     " is beyond the window; acknowledge replies first");
     case SequenceWindow::State::kNew:
-      // The cancellation overtook its acquire. The acquire will find this reply and will not wait.
+      // The CancelWait arrived before the acquire that it cancels. The code after the switch stores
+      // this reply under the acquire's sequence, so the acquire will get it and will not wait.
       reply.result = WaitCancelled{};
       break;
     case SequenceWindow::State::kKept: {
@@ -241,8 +244,9 @@ void Machine::Impl::RecountUsage() {
   });
 }
 
-// A retry in an ended session gets its kept reply. Without one it gets kSessionEnded, and the
-// client cannot tell whether the command ran.
+// Answers a command of a session that has ended. A retry gets its kept reply, and a repeated
+// CloseSession succeeds. Any other command gets kSessionEnded, and the client cannot tell whether
+// it ran earlier.
 void Machine::Impl::AnswerForDead(const Session& session, const Command& command,
                                   Reply& reply) const {
   if (std::holds_alternative<CloseSession>(command.operation) &&
@@ -336,8 +340,9 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
     core.hash.Add(core.seat);
   }
   if (genesis.grants_from_ns > 0) {
-    // This machine may have granted longer leases than `genesis` allows, so the pause grows by the
-    // difference. That is doubled to allow for clock drift, which is far below 50%.
+    // This machine may have granted longer leases than `genesis` allows, so the pause before grants
+    // grows by the difference of the two maximum TTLs. The difference is doubled to allow for clock
+    // drift, which is far below 50%.
     const std::int64_t longer =
         std::max<std::int64_t>(core.limits.ttl_max_ns - genesis.limits.ttl_max_ns, 0);
     core.grants_from_ns = SaturatingAdd(

@@ -29,17 +29,17 @@ struct Limits {
   std::uint64_t waiters_per_lock_max = 100'000;
   std::uint64_t waits_per_session_max = 100'000;
   std::uint64_t locks_per_session_max = 4'000'000;
-  std::uint64_t window = 8192;  // how far a sequence may be above SequenceWindow::floor()
+  std::uint64_t window = 8192;  // the most unacknowledged sequence numbers of one session
   std::uint64_t name_bytes_max = 512;
   std::uint64_t value_bytes_max = 4096;
   std::uint64_t label_bytes_max = 256;
-  std::uint64_t cleanup_per_entry = 1000;  // the most hand-overs and removals in one entry
+  std::uint64_t cleanup_per_entry = 1000;  // clean-up steps allowed in one log entry
   std::uint64_t elections_max = 100'000;   // the most elections with a leader or candidate
   std::uint64_t observers_per_name_max = 100'000;
-  std::uint64_t changes_kept = 32;  // the length of each election's or lock's history
+  std::uint64_t changes_kept = 32;  // recent changes kept for each election or watched lock
   std::uint64_t keys_max = 1'000'000;
-  // Limits the total size of recovery points and responses. At the limit new keys are refused, but
-  // existing keys may still finish.
+  // Limits the total size of the recovery points and responses of all idempotency keys. At the
+  // limit new keys are refused, but attempts on existing keys may still finish.
   std::uint64_t key_bytes_max = 512 << 20;
   std::uint64_t response_bytes_max = 64 << 10;
   std::int64_t retention_max_ns = 30 * std::int64_t{86'400'000'000'000};
@@ -49,10 +49,10 @@ struct Limits {
   friend bool operator==(const Limits&, const Limits&) = default;
 };
 
-// The machine's first state: the payload of entry 1.
+// The machine's initial state: the payload of the first log entry.
 struct Genesis {
   std::uint32_t machine_version = kMachineVersion;
-  Revision first_revision = 0;      // revisions start above it
+  Revision first_revision = 0;      // the first revision issued is above this value
   std::int64_t grants_from_ns = 0;  // cluster time before which nothing is granted (0: at once)
   Limits limits;
 };
@@ -81,18 +81,19 @@ class Machine {
   // Applies entry 1. Returns an error if the genesis is malformed; the member must then stop.
   absl::Status Start(const Genesis& genesis, std::int64_t stamp_ns);
 
-  // Starts a new cluster from this state, after the earlier cluster lost its majority and perhaps
-  // acknowledged writes. Every session ends in this entry, as after an outage longer than its
-  // lease. State that needs no session stays, such as the outcomes of operations. Revisions
-  // continue from `genesis.first_revision`, or if that is too low, from far above the last one. If
-  // `genesis.grants_from_ns` is above 0, grants pause for that long from now. The pause is longer
-  // if this machine's maximum TTL exceeds that of `genesis`. The rest of `genesis` is ignored.
-  // `lane_offset` is the surviving member's number in the earlier cluster. It selects the new
-  // cluster's lane of revisions: see kLanesVersion.
+  // Disaster recovery: starts a new cluster from this state, after the earlier cluster lost its
+  // majority, and with it perhaps writes that it had acknowledged. Every session ends in this
+  // entry, as after an outage longer than its lease. State that needs no session stays, such as the
+  // outcomes of operations. Revisions continue from `genesis.first_revision`, or if that is too
+  // low, from far above the last one. If `genesis.grants_from_ns` is above 0, grants pause for that
+  // long from now. The pause is longer if this machine's maximum TTL exceeds that of `genesis`. The
+  // rest of `genesis` is ignored. `lane_offset` is the surviving member's number in the earlier
+  // cluster. It selects the new cluster's lane of revisions: see kLanesVersion.
   absl::StatusOr<Applied> StartRecovered(const Genesis& genesis, std::int64_t stamp_ns,
                                          std::uint64_t lane_offset = 0);
 
-  // Accepts commands that need `version` from now on. The version never decreases.
+  // Raises the active machine version, so that commands that need `version` are accepted from now
+  // on. Does nothing if the active version is already that high.
   void RaiseVersion(std::uint32_t version);
 
   // Applies one entry. First sets the time to `stamp_ns`, which must not decrease, and ends every
@@ -115,14 +116,15 @@ class Machine {
   std::vector<SessionEvent> EventsAfter(SessionId session, Revision after) const;
   // Whether the session exists and was opened with a different instance key than `key`.
   bool HasAnotherKey(SessionId session, const InstanceKey& key) const;
-  // The client that opened a live or recently ended session. Valid until the next entry.
+  // Identifies the client that opened a live or recently ended session. `client` points into the
+  // machine, and is valid until the next log entry is applied.
   struct Opener {
     InstanceKey key;
     absl::string_view client;  // empty: the client is not authenticated
   };
   std::optional<Opener> OpenerOf(SessionId session) const;
-  // What a session waits for or watches, by sequence. A wait for several names appears once for
-  // each.
+  // One page of the names that a session waits for or watches, ordered by the commands' sequence
+  // numbers. A command that waits for several names appears once for each name.
   struct WaitPage {
     struct Name {
       Sequence sequence = 0;
@@ -130,9 +132,10 @@ class Machine {
       bool observes = false;
     };
     std::vector<Name> waits;
-    std::optional<Sequence> more_after;  // absent: this is the last page
+    std::optional<Sequence> more_after;  // the next page's `after`; absent on the last page
   };
-  // Lists the waits after the sequence `after`. Each visited hold or wait costs one of `steps`.
+  // Lists the session's waits with a sequence above `after`. Each hold or wait visited takes one
+  // from the work budget `steps`. The page ends when the budget is used up.
   WaitPage WaitsOf(SessionId session, Sequence after, std::uint64_t& steps) const;
   // How many holds and waits the session has. Absent unless it is alive and was opened with `key`.
   std::optional<std::uint64_t> ClaimsOf(SessionId session, const InstanceKey& key) const;
@@ -148,14 +151,16 @@ class Machine {
   const std::vector<Quota>& quotas() const;
   std::uint32_t version() const;  // the active machine version; 0: not started
 
-  // The earliest cluster time at which an empty entry has an effect; kWaitForever: never. Such an
-  // entry ends a session, wait, attempt, delay or record, continues clean-up, or lets a new cluster
-  // grant. The result may be too early, because a renewal does not move the session's timer.
+  // The earliest cluster time at which an empty log entry would have an effect; kWaitForever:
+  // never. Such an entry ends a session, wait or lock delay, makes an attempt overdue, removes an
+  // expired key, continues clean-up, or lets a new cluster grant. The result may be too early,
+  // because a renewal does not move the session's timer.
   std::int64_t NextDeadline() const;
   bool HasDeadline() const { return NextDeadline() != kWaitForever; }
 
-  // True while hand-overs or clean-up are left for the next entry. A waiter may already be entitled
-  // to its grant, so the leader need not wait for its heartbeat to append that entry.
+  // True while hand-overs or clean-up are left for the next log entry. The leader should then
+  // append that entry without waiting for its heartbeat, because a waiter may already be entitled
+  // to its grant.
   bool HasBacklog() const;
 
   // A hash of the whole state, equal on members that applied the same log. O(1), because it is a

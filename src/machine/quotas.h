@@ -18,13 +18,15 @@ namespace tenure::machine {
 
 // The first machine version that has quotas.
 inline constexpr std::uint32_t kQuotasVersion = 2;
-// From this version on, a quota of bytes counts a key's whole record: also its scope, name and
-// fingerprint, and kRecordBytes. Earlier versions count only outcomes and recovery points.
+// From this machine version on, a quota of bytes counts an idempotency key's whole record: its
+// outcome, recovery point, scope, name and fingerprint, plus the fixed overhead kRecordBytes.
+// Earlier versions count only outcomes and recovery points.
 inline constexpr std::uint32_t kWholeRecordsVersion = 3;
 inline constexpr std::int64_t kRecordBytes = 256;
 // From this version on, quotas identify a client by its CanonicalName().
 inline constexpr std::uint32_t kCanonicalNamesVersion = 3;
-// Small, because every acquire is checked against all quotas.
+// The most quotas that a cluster may have. Small, because every acquire is checked against all
+// quotas.
 inline constexpr std::size_t kQuotasMax = 64;
 
 // The name of an idempotency key as permission rules and quotas match it.
@@ -33,8 +35,9 @@ std::string NameOfKey(absl::string_view scope, absl::string_view key);
 // Whether a client's name is a DNS name: it has two or more labels of letters, digits, `-` and `_`.
 // The first label may be `*`, and a dot may follow the last one.
 bool IsDnsName(absl::string_view name);
-// A DNS name in lower case (RFC 4343) and without a final dot. Any other name stays as it is.
-// Both functions are part of the rules of kCanonicalNamesVersion.
+// Returns a DNS name in lower case (RFC 4343) and without a final dot. Returns any other name
+// unchanged. This function and IsDnsName() must not change, because replicated state depends on
+// them from kCanonicalNamesVersion on.
 std::string CanonicalName(absl::string_view name);
 // The name by which the quotas of that machine version identify the client.
 inline std::string QuotaName(absl::string_view client, std::uint32_t version) {
@@ -54,7 +57,8 @@ class Quotas {
   using Amount = std::uint64_t Quota::*;
 
   bool any() const { return !all.empty(); }
-  // Adds or replaces a quota, or removes it if all limits are 0. True if usage must be recounted.
+  // Adds or replaces a quota, or removes it if all its limits are 0. Returns true if a quota was
+  // added or removed; the caller must then recount usage.
   bool Set(const Quota& quota);
   bool Has(const Quota& quota) const;  // compares only `of_names` and `whose`
   std::vector<QuotaUse> List() const;
@@ -63,14 +67,15 @@ class Quotas {
   // quota whose name is already canonical, or else the first. Usage must be recounted.
   void MakeNamesCanonical();
 
-  // These track usage by client and by name prefix. ResetUsage() begins a count by the rules of
-  // that machine version.
+  // These track usage by client and by name prefix. ResetUsage() sets all usage to zero, and
+  // selects the machine version whose rules the new count follows.
   void ResetUsage(std::uint32_t version);
   void CountClient(const std::string& client, Amount what, std::int64_t change);
   void CountName(absl::string_view name, Amount what, std::int64_t change);
 
-  // These check for room for one more session, a claim on each name, or more bytes. They return the
-  // reason for a refusal, or an empty string if there is room.
+  // These check whether the quotas allow one more session, one more hold or wait on each name, or
+  // more stored bytes. They return the reason for a refusal, or an empty string if the quotas allow
+  // it.
   std::string NoRoomForSession(const std::string& client) const;
   std::string NoRoomForLocks(const std::string& client,
                              absl::Span<const absl::string_view> names) const;

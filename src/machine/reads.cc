@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::size_t kWaitersShown = 100;
 constexpr std::size_t kWaitersVisited = 1000;
-// Bounds how many free locks or expired keys a list command skips for one page. Further ones are
-// listed, so that the caller has a name to continue from.
+// The most free locks or expired keys that a list command skips for one page. Beyond that it lists
+// them although they are free or expired, so that the caller has a name to continue from.
 constexpr std::size_t kSkippedMax = 10'000;
 
 // Appends `describe(wait)` for the first live waiters.
@@ -58,7 +58,8 @@ bool IsFree(const Lock& lock) { return !lock.in_use(); }
 std::int64_t Reads::HeldBackNs(const Lock* lock) const {
   std::int64_t left_ns = core_->HeldBackNs();
   if (lock != nullptr && lock->shares != nullptr && lock->shares->delayed_until_ns != 0) {
-    // At least 1 ns, because the delay lasts until its timer has run.
+    // Reports at least 1 ns even if the delay's end has passed, because the delay lasts until its
+    // timer has run.
     left_ns = std::max({left_ns, lock->shares->delayed_until_ns - core_->now_ns, std::int64_t{1}});
   }
   if (left_ns == 0) return 0;

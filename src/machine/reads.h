@@ -23,7 +23,8 @@ class Reads {
   void Read(const GetOperation& get, Reply& reply) const;
   void Read(const ListOperations& list, Reply& reply) const;
 
-  // How much longer a delay or a new cluster's pause blocks grants. `lock` may be null.
+  // How much longer grants of `lock` are blocked, by its delay after a lost hold or by a new
+  // cluster's initial pause; 0: not blocked. `lock` may be null.
   std::int64_t HeldBackNs(const Lock* lock) const;
   bool Expired(const KeyRecord& record) const { return record.expires_ns <= core_->now_ns; }
   LockHolder DescribeHolder(const Lock& lock) const;
@@ -39,7 +40,8 @@ class Reads {
     answer.delay = lock == nullptr ? 0 : lock->delay();
     return answer;
   }
-  // Copies the changes later than `after`. True if there is a gap: some were already dropped.
+  // Copies the changes with a revision above `after`. Returns true if there is a gap: the history
+  // has already dropped some of those changes.
   static bool CopyChanges(const History& history, Revision after, std::vector<Change>& changes);
 
  private:

@@ -16,7 +16,8 @@ class Hasher {
   void operator()(const Fields&... fields) const {
     (Add(fields), ...);
   }
-  // For fields added by later versions. Skipping the default value keeps older hashes unchanged.
+  // Hashes `field` unless it equals `usual`, its default. Used for fields that later versions
+  // added, so that the hashes of older logs stay unchanged.
   template <typename T>
   void Unless(const T& usual, const T& field) const {
     if (field != usual) Add(field);
@@ -44,7 +45,8 @@ class Hasher {
   StateHash& hash_;
 };
 
-// The last overload ignores the other results. Reads, for example, bypass the log and the hash.
+// Hashes a reply's result. The last overload ignores the results that are not listed here, such as
+// those of reads, which bypass the log and the hash.
 struct ResultHasher {
   Hasher add;
 
@@ -87,7 +89,7 @@ struct BodyHasher {
     add(e.acquire, e.token, e.name, e.fences, e.seats);
   }
   void operator()(const WaitEndedEvent& e) const { add(e.acquire, e.reason, e.name); }
-  // Omits `by`. After a break, BreakLock has already hashed that text.
+  // Does not hash the event's `by` text. After a break, BreakLock has already hashed that text.
   void operator()(const LockLostEvent& e) const { add(e.acquire, e.token, e.name); }
   void operator()(const ChangedEvent& e) const { add(e.observe, e.gap, e.name, e.change); }
   void operator()(const AttemptStartedEvent& e) const { add(e.begin, e.token, e.key, e.point); }

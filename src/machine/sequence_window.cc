@@ -22,7 +22,8 @@ const SequenceWindow::Slot* SequenceWindow::Find(Sequence sequence) const {
 SequenceWindow::Slot& SequenceWindow::FindOrInsert(Sequence sequence) {
   if (slots_.empty() || slots_.back().sequence < sequence)
     return slots_.emplace_back(Slot{sequence});
-  // Inserting a late sequence shifts the higher slots, at most one window of them.
+  // The sequence arrived out of order. Inserting its slot shifts the higher slots, at most one
+  // window of them.
   const auto place = From(sequence);
   return place->sequence == sequence ? const_cast<Slot&>(*place)
                                      : *slots_.insert(place, {sequence});

@@ -21,7 +21,7 @@ class SequenceWindow {
     kNew,        // not seen yet
     kKept,       // executed, and its reply is kept
     kForgotten,  // acknowledged
-    kBeyond,     // more than `window` above the floor
+    kBeyond,     // too far ahead: more than `window` above the floor
   };
 
   State StateOf(Sequence sequence, std::uint64_t window) const;
@@ -44,7 +44,8 @@ class SequenceWindow {
   std::size_t size() const { return slots_.size() - dropped_; }
 
  private:
-  // The most common replies fit into the slot. Any other reply is kept in `whole`.
+  // How a slot stores its reply. The most common replies fit into the slot's own fields. Any other
+  // reply (kWhole) is kept in `whole`.
   enum class Kind : std::uint8_t { kAcknowledged, kGranted, kReleased, kCancelled, kWhole };
   struct Slot {
     Sequence sequence = 0;
@@ -58,10 +59,10 @@ class SequenceWindow {
     return slots_.begin() + static_cast<std::ptrdiff_t>(dropped_);
   }
   std::vector<Slot>::const_iterator From(Sequence sequence) const;  // like std::lower_bound
-  // Null if there is none.
+  // The slot of `sequence`. Null if there is none.
   const Slot* Find(Sequence sequence) const;
   Slot& FindOrInsert(Sequence sequence);
-  void Compact();  // erases the dropped slots
+  void Compact();  // erases the obsolete slots at the front of `slots_`
 
   Sequence floor_ = 0;
   // Sorted by sequence. The first `dropped_` slots are obsolete, and the rest are above the floor.

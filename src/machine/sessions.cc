@@ -9,8 +9,9 @@
 namespace tenure::machine {
 namespace {
 
-// How many ended sessions, and how many of their replies, are kept to answer late retries. Part of
-// the rules of machine version 1. Not an option, because all members must agree.
+// How many ended sessions, and how many of their replies, are kept to answer late retries. These
+// are not options, because all members must agree. Changing them would change the behaviour of
+// machine version 1.
 constexpr std::size_t kBuriedMax = 1024;
 constexpr std::size_t kBuriedRepliesMax = 16'384;
 
@@ -47,8 +48,8 @@ void Sessions::Open(const Command& command, const OpenSession& open, Reply& repl
   }
   if (!CheckLength("the session's label", open.label, limits.label_bytes_max, reply)) return;
   if (const auto it = by_key_.find(command.key); it != by_key_.end()) {
-    // This is a retry, and it does not extend the lease. Client and cluster both count the lease
-    // from the first OpenSession.
+    // A live session has this instance key, so this OpenSession is a retry. It does not extend the
+    // lease: client and cluster both count the lease from the first OpenSession.
     reply.result = SessionOpened{it->second->id, it->second->ttl_ns};
     return;
   }
@@ -120,7 +121,7 @@ void Sessions::EndDue() {
     Session* const session = due->what;
     if (session->due_ns > session->timer_ns) {
       core_->Touch<SessionState>(*session);
-      SetTimer(*session);  // renewed since the timer was set; if due again, the loop ends it later
+      SetTimer(*session);  // the session was renewed: move its timer to the new due time
     } else {
       End(*session, SessionEnd::kExpired);
     }

@@ -22,7 +22,8 @@ namespace tenure::machine {
 struct Lock;
 struct Session;
 
-// One command's claim on one lock: a wait while `token` is 0, otherwise a hold.
+// One command's claim on one lock. The claim is a wait while `token` is 0, and a hold once it has a
+// token.
 struct Claim : LockRequest {
   std::uint32_t part = 0;  // the lock's index in an AcquireAll
   Session* session = nullptr;
@@ -55,7 +56,7 @@ struct SessionState {
   InstanceKey key;
   std::int64_t ttl_ns = 0;
   std::int64_t due_ns = 0;
-  std::int64_t timer_ns = 0;  // when the session's timer fires; at most due_ns
+  std::int64_t timer_ns = 0;  // when the timer fires; before due_ns after a renewal
   std::string label;
   std::string client;  // the client whose quota the session uses; empty: none
   bool dead = false;
@@ -76,7 +77,7 @@ struct KeptEvent {
 struct Session : SessionState {
   absl::btree_map<Revision, KeptEvent> events;
   absl::btree_set<Claim*, ClaimOrder> claims;
-  std::uint64_t waits = 0;          // claims that are waits
+  std::uint64_t waits = 0;          // how many of `claims` are waits
   std::uint64_t changes_bytes = 0;  // the sum of ChangeBytes() over `events`
 };
 
@@ -92,10 +93,12 @@ class Sessions {
   std::uint64_t live_count() const { return by_key_.size(); }
 
   void Open(const Command& command, const OpenSession& open, Reply& reply);
-  // `session` must be alive. The caller must have called Core::Touch() on it.
+  // Restarts the session's lease. `session` must be alive, and the caller must have called
+  // Core::Touch() on it.
   void Renew(Session& session, const RenewSession& renew, Reply& reply);
   void AcknowledgeEvents(Session& session, Revision through);
-  // Emits the event and keeps it until it is acknowledged. Its revision must be new.
+  // Adds the event to the current log entry's output, and keeps it until the client acknowledges
+  // it. The event's revision must be new.
   void Notify(Session& session, SessionEvent event);
 
   // Marks the session dead, in O(log n). Clean-up removes its claims and events later.
@@ -111,7 +114,8 @@ class Sessions {
   void ForgetReplies();
   // The session that ended first among those not yet buried. Null if there is none.
   Session* FirstDead() const { return dead_.empty() ? nullptr : dead_.begin()->second; }
-  // Buries FirstDead(), which must have no claims or events left.
+  // Marks FirstDead() as fully cleaned up; it must have no claims or events left. Deletes the
+  // oldest buried sessions if too many are kept.
   void BuryFirstDead();
 
   std::vector<SessionEvent> EventsAfter(SessionId id, Revision after) const;
@@ -130,12 +134,13 @@ class Sessions {
 
   Core* core_;
   absl::btree_map<SessionId, std::unique_ptr<Session>> by_id_;
-  mutable Session* last_found_ = nullptr;  // a cache: commands of one session come in bursts
+  mutable Session* last_found_ = nullptr;  // Find()'s cache: a session's commands come in bursts
   absl::flat_hash_map<InstanceKey, Session*> by_key_;  // live sessions; never iterated
-  // A renewal changes only the session, not its timer. If a timer fires early, EndDue() resets it.
+  // One expiry timer for each live session. A renewal changes only the session's due_ns, not its
+  // timer. If a timer therefore fires early, EndDue() sets it again.
   Timers<Session*> timers_;
-  std::map<Revision, Session*> dead_;    // by the revision at which they ended
-  std::map<Revision, Session*> buried_;  // ordered like `dead_`
+  std::map<Revision, Session*> dead_;    // ended but not cleaned up, by the revision of their end
+  std::map<Revision, Session*> buried_;  // ended and cleaned up, ordered like `dead_`
   std::size_t buried_replies_ = 0;
 };
 

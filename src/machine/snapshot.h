@@ -1,5 +1,6 @@
-// Snapshots are taken while the machine runs, in chunks of any size. A restored machine behaves
-// exactly like the original: both have the same StateHash after any further log.
+// Encodes a machine's state as a snapshot, and restores a machine from it. A snapshot is taken
+// while the machine runs, in chunks of any size. A restored machine behaves exactly like the
+// original: both have the same StateHash after any further log.
 #ifndef TENURE_MACHINE_SNAPSHOT_H_
 #define TENURE_MACHINE_SNAPSHOT_H_
 
@@ -30,7 +31,8 @@ class SnapshotEncoder {
   // The cost depends on the chunk's size, not on the state's size.
   virtual bool Next(std::size_t bytes_max, std::string* chunk) = 0;
 
-  // kAborted if the machine was destroyed before the encoder had read it all. Discard the chunks.
+  // kAborted if the machine was destroyed before the encoder had read all its state. The caller
+  // must then discard the chunks. Otherwise OK.
   virtual absl::Status status() const = 0;
 };
 

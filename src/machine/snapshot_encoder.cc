@@ -15,9 +15,11 @@
 namespace tenure::machine {
 namespace {
 
-// Visits all objects by id or name, so the position stays valid while the machine changes. The walk
-// encodes each unchanged object. For each changed or new object, it writes one copy from `saved_`
-// instead. The remaining copies are written at the end.
+// The SnapshotEncoder. It walks over all sessions and locks by id or name, so its position stays
+// valid while the machine changes. It encodes each object that is unchanged since the snapshot
+// began. `saved_` holds copies of the others from before their first change. For each changed or
+// new object, the walk writes the oldest of those copies instead. It writes the remaining copies at
+// the end.
 class Walk final : public SnapshotEncoder, public BeforeImages {
  public:
   explicit Walk(Machine::Impl* machine) : machine_(machine) {
@@ -67,7 +69,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     machine_ = nullptr;
   }
 
-  // Encodes one object into the buffer, or skips one.
+  // Does one bounded piece of work: appends at most one record to the buffer.
   void Step() {
     if (writing_.has_value()) return WriteWindowSlots();
     if (machine_ != nullptr && (StepSession() || StepLock())) return;
@@ -77,11 +79,12 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     done_ = true;
   }
 
-  // False after the last session.
+  // Visits the next session, or the next event of the current session. Returns false after the last
+  // session.
   bool StepSession() {
     if (!sessions_) return false;
-    // Null at the start, or if the session was deleted since the last step. Its events were then
-    // copied to `saved_` before they were deleted.
+    // Find() returns null before the first session, or if the session was deleted since the last
+    // step. A deleted session's events were copied to `saved_` before they were deleted.
     if (Session* const session = machine_->sessions.Find(session_)) {
       const auto event = session->events.upper_bound(event_);
       if (event != session->events.end()) {
@@ -99,7 +102,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     return true;
   }
 
-  // False after the last lock.
+  // Visits the next lock, or the next Wait of the current lock. Returns false after the last lock.
   bool StepLock() {
     const LockTable& table = machine_->locks.table();
     if (Lock* const lock = table.Find({kind_, name_})) {
@@ -134,8 +137,8 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     return next->second.get();
   }
 
-  // Encodes `object`. If it is already saved or newer than the snapshot, writes a copy from
-  // `saved_` instead.
+  // Encodes `object`. If the object is already saved or is newer than the snapshot, writes the
+  // oldest copy in `saved_` instead, which may be of another object.
   template <typename T>
   void Visit(T& object) {
     if (object.epoch == machine_->core.epoch) return WriteNextSaved();

@@ -1,5 +1,6 @@
-// The checker against brute force on small random histories, and on histories with planted
-// violations.
+// Tests the linearizability checker: against brute force on small random histories, on long
+// histories with planted violations, and on hand-written histories with downgrades and with grants
+// that no client saw.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -72,7 +73,8 @@ class Agreement {
     fast_ += result.fast ? 1 : 0;
     return result.verdict == verdict;
   }
-  // Expects that both verdicts occurred often.
+  // Expects that at least a tenth of the histories were linearizable, and at least a tenth were
+  // not. Otherwise the comparison would prove little.
   void ExpectBoth() const {
     EXPECT_GT(linearizable_, histories_ / 10);
     EXPECT_LT(linearizable_, histories_ * 9 / 10);
@@ -200,7 +202,7 @@ TEST(CheckerTest, AcceptsLongHistoriesAndFindsPlantedViolations) {
     std::vector<Call<LockOperation>> calls = LongHistory(random, 60);
     ASSERT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable) << i;
 
-    // A stale read returns the first token long after later grants.
+    // Plants a violation: a stale read returns the first token long after later grants.
     std::vector<Call<LockOperation>> stale = calls;
     const std::int64_t late = calls.back().start + 1000;
     stale.push_back({.operation = {LockOperation::Kind::kRead, calls.front().operation.token},
@@ -210,7 +212,8 @@ TEST(CheckerTest, AcceptsLongHistoriesAndFindsPlantedViolations) {
       EXPECT_EQ(CheckLock(stale, kBudget).verdict, Verdict::kViolated) << i;
     }
 
-    // Two holders at once: the second grant comes while the first has not ended.
+    // Plants a violation with two holders at once: a second grant comes while the first has not
+    // ended.
     std::vector<Call<LockOperation>> two = calls;
     std::uint64_t highest = 0;
     for (const auto& call : calls) highest = std::max(highest, call.operation.token);
@@ -266,7 +269,8 @@ TEST(CheckerTest, AcceptsLongSharedHistoriesAndFindsPlantedViolations) {
   for (int i = 0; i < 200; ++i) {
     const std::vector<Call<LockOperation>> calls = LongSharedHistory(random, 60);
     ASSERT_EQ(CheckLock(calls, kBudget).verdict, Verdict::kLinearizable) << i;
-    // A read shows an exclusive holder long after that holder's downgrade was answered.
+    // Plants a violation: a read shows an exclusive holder long after that holder's downgrade was
+    // answered.
     std::vector<Call<LockOperation>> undone = calls;
     const auto downgrade = std::find_if(undone.rbegin(), undone.rend(), [](const auto& call) {
       return call.operation.kind == Kind::kDowngrade;
@@ -394,7 +398,7 @@ class UnreportedGrantTest : public DowngradeHistoryTest {
   }
 };
 
-TEST_F(UnreportedGrantTest, EachUnreportedTokenInReadsNeedsItsOwnUnansweredAcquire) {
+TEST_F(UnreportedGrantTest, EachTokenSeenOnlyByReadsNeedsItsOwnUnansweredAcquire) {
   history_.Asked("a", 2, At(4));
   ReadAlone(7, 2, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -404,7 +408,7 @@ TEST_F(UnreportedGrantTest, EachUnreportedTokenInReadsNeedsItsOwnUnansweredAcqui
   EXPECT_EQ(Check(), "");
 }
 
-TEST_F(UnreportedGrantTest, TokenReadBeforeItsAcquireBeganIsViolation) {
+TEST_F(UnreportedGrantTest, TokenSeenByReadBeforeItsAcquireBeganIsViolation) {
   history_.Asked("a", 2, At(4));
   ReadAlone(7, 2, 10, 11);
   ReadAlone(9, 2, 12, 13);
@@ -412,7 +416,7 @@ TEST_F(UnreportedGrantTest, TokenReadBeforeItsAcquireBeganIsViolation) {
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UnreportedGrantTest, ExclusiveHoldReadAfterOnlySharedAcquireIsViolation) {
+TEST_F(UnreportedGrantTest, ReadShowingExclusiveHolderThatOnlyAskedToShareIsViolation) {
   history_.Asked("a", 2, At(4), /*to_share=*/true);
   Read({{7, 2}}, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -421,13 +425,13 @@ TEST_F(UnreportedGrantTest, ExclusiveHoldReadAfterOnlySharedAcquireIsViolation) 
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UnreportedGrantTest, SharedHoldReadAfterOnlyExclusiveAcquireIsViolation) {
+TEST_F(UnreportedGrantTest, ReadShowingSharedHolderThatOnlyAskedForExclusiveLockIsViolation) {
   history_.Asked("a", 2, At(4));
   Read({{7, 2}}, 10, 11);
   EXPECT_NE(Check(), "");
 }
 
-TEST_F(UnreportedGrantTest, TokenSeenWithAnotherSessionIsViolation) {
+TEST_F(UnreportedGrantTest, ReadShowingTokenWithWrongSessionIsViolation) {
   history_.Granted(history_.Asked("a", 2, At(4)), 7, At(5));
   ReadAlone(7, 2, 10, 11);
   EXPECT_EQ(Check(), "");
@@ -459,8 +463,8 @@ TEST(CheckerTest, CallWithUnknownOutcomeMayTakeEffectLateButNotBeforeItStarted) 
 }
 
 TEST(CheckerTest, ExhaustedSearchBudgetGivesUnknownVerdict) {
-  // Many concurrent writes and a read of a value that was never written: the search tries every
-  // order.
+  // Many concurrent writes and a read of a value that was never written. No order fits, so the
+  // search has to try them all, which exceeds a small budget.
   std::vector<Call<RegisterOperation>> calls;
   for (std::int64_t i = 1; i <= 14; ++i) {
     calls.push_back({.operation = {RegisterOperation::Kind::kWrite, i}, .start = 0, .end = 100});

@@ -36,14 +36,14 @@ struct Call {
 enum class Verdict : std::uint8_t {
   kLinearizable,
   kViolated,
-  kUnknown,  // the budget is used up: counts as a failure
+  kUnknown,  // the search gave up at its budget; tests treat this as a failure
 };
 
 struct Result {
   Verdict verdict = Verdict::kUnknown;
-  std::uint64_t configurations = 0;  // the number of configurations visited
-  bool fast = false;                 // decided without a search
-  std::size_t stuck = 0;  // for a violation: the call that the longest order could not include
+  std::uint64_t configurations = 0;  // (set of calls, state) pairs that the search visited
+  bool fast = false;                 // CheckLock() decided without a search
+  std::size_t stuck = 0;  // for a violation: index of the call at which the search got stuck
 };
 
 // A Model is a value type that holds the object's state. It provides:
@@ -129,7 +129,8 @@ class Search {
     std::size_t before = 0;
     std::size_t after = 0;
   };
-  // The set of linearized calls and the resulting state. The order of the calls does not matter.
+  // A point of the search: the set of calls linearized so far, and the resulting state. Different
+  // orders of the same calls that reach the same state are one configuration.
   struct Configuration {
     std::vector<std::uint64_t> done;
     Model state;

@@ -11,8 +11,8 @@ namespace {
 
 using Kind = LockOperation::Kind;
 
-// The most configurations that one lock's search may visit. Beyond that, the check fails as
-// undecided.
+// The most configurations (see Search) that the linearizability search may visit for one lock.
+// Beyond that, the check fails as undecided.
 constexpr std::uint64_t kBudget = 200'000;
 
 std::int64_t Ns(absl::Duration time) { return absl::ToInt64Nanoseconds(time); }
@@ -78,8 +78,8 @@ void LockHistory::Unlocked(Id unlock, bool held, absl::Duration now) {
     call.end = Ns(now);
     call.optional = false;
   } else if (Ns(now) > open.start) {
-    // An answer that took no time came from the client itself, whose lease had expired. Such an
-    // answer says nothing about the cluster's state, so it is not recorded.
+    // Records a "not held" answer only if it took time. An instant answer came from the client
+    // library itself, whose lease had expired, and says nothing about the cluster's state.
     calls_of_[open.lock].push_back({{Kind::kNotHeld, open.token}, open.start, Ns(now), false});
   }
 }
@@ -114,8 +114,8 @@ void LockHistory::ReadShared(Id read, const std::vector<Sharer>& sharers, absl::
 
 // A read must show each token with the session that it was granted to. A read may also show a token
 // that no client received, because the client gave up its wait or died. Such a grant was never
-// downgraded, so the read shows its original mode. Each such token needs its own unanswered wait,
-// begun before the token was seen.
+// downgraded, so the read shows its original mode. For each such token, the session must have a
+// separate unanswered acquire that began before the token was seen.
 std::string LockHistory::AddUnreportedGrants(const std::string& lock, Calls* calls) const {
   std::map<Revision, SessionId> reported;
   std::map<Requester, std::vector<std::int64_t>> asked;  // start times of unanswered waits

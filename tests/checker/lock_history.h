@@ -14,13 +14,15 @@
 
 namespace tenure::checker {
 
-// All clients must use one clock: the simulator's true time, or the clock of their common host.
+// The times of all clients must come from one clock: the simulator's true time, or the clock of
+// their common host.
 class LockHistory {
  public:
   using Id = std::size_t;
 
-  // Records the start of an exclusive or shared acquire. If no grant is recorded, the lock may
-  // still have been granted and released.
+  // Records the start of an exclusive or shared acquire. If Granted() or GrantedShare() is never
+  // called for it, the checker assumes that the cluster may still have granted the lock, and that
+  // this grant may have ended.
   Id Asked(const std::string& lock, SessionId session, absl::Duration now, bool to_share = false);
   absl::Duration asked(Id wait) const { return absl::Nanoseconds(waits_[wait].asked); }
   void Granted(Id wait, Revision token, absl::Duration now) { Granted(wait, token, false, now); }
@@ -37,7 +39,8 @@ class LockHistory {
   // From `when` on, the grant `token` may have ended: its guard was dropped, its session was lost,
   // or its holder died.
   void MayEnd(const std::string& lock, Revision token, absl::Duration when);
-  // The cluster lost all its data, so any grant may have ended.
+  // Records that the cluster lost all its data at `now`, so every grant asked for earlier may have
+  // ended.
   void AllMayEnd(absl::Duration now);
 
   Id Reading(const std::string& lock, absl::Duration now);
@@ -50,8 +53,8 @@ class LockHistory {
   void ReadShared(Id read, const std::vector<Sharer>& sharers, absl::Duration now);
 
   // Returns an empty string if every lock's history is linearizable, or else describes a failure.
-  // Adds the number of calls to `operations`, and the number of locks that needed a search to
-  // `slow`.
+  // Adds the number of calls to `operations`, and to `slow` the number of locks for which
+  // CheckLock() needed the full search.
   std::string Check(std::uint64_t* operations, std::uint64_t* slow) const;
 
  private:
@@ -79,8 +82,9 @@ class LockHistory {
 
   void Granted(Id wait, Revision token, bool shared, absl::Duration now);
   Id BeginChange(const std::string& lock, const LockOperation& operation, absl::Duration now);
-  // Adds the grants and ends that no client saw. Returns an error text if a read shows a grant that
-  // no request explains.
+  // Adds to `calls` the grants that reads showed but no client received, and the ends of grants
+  // that no client saw. Returns an error text if a read shows a grant that no request explains;
+  // otherwise an empty string.
   std::string AddUnreportedGrants(const std::string& lock, Calls* calls) const;
 
   std::vector<Wait> waits_;

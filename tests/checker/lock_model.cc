@@ -10,15 +10,16 @@ namespace {
 using Kind = LockOperation::Kind;
 using LockCall = Call<LockOperation>;
 
-// What is known of one token.
+// What the history's calls say about the grant with one token.
 struct Grant {
   const LockCall* acquire = nullptr;
-  const LockCall* end = nullptr;      // a certain release, or else the earliest possible end
-  bool needed = false;                // a read or a certain release proves the grant
+  const LockCall* end = nullptr;      // an answered release, or else the earliest possible end
+  bool needed = false;                // a read or an answered release proves the grant happened
   std::int64_t seen_by = kNeverEnds;  // the earliest end of a call that saw the token
 };
 
-// The place of a call in the order that tokens suggest.
+// A call's sort key in the order that the tokens suggest: the token, the phase (0 grant, 1 read of
+// the holder, 2 end, 3 after the end), and the call's start time.
 using Place = std::tuple<std::uint64_t, int, std::int64_t>;
 
 class Witness {
@@ -100,7 +101,8 @@ class Witness {
                                      std::pair<std::int64_t, std::uint64_t>{call.start, 0});
     return it == by_time_.begin() ? 0 : std::prev(it)->second;
   }
-  // Checks the order by running each call at the earliest time that the order allows.
+  // True if `order` is a valid linearization. Runs each call on the model at the earliest time that
+  // the order allows, which must not be after the call's end.
   static bool Holds(const std::vector<std::pair<Place, const LockCall*>>& order) {
     LockModel model;
     std::int64_t moment = std::numeric_limits<std::int64_t>::min();

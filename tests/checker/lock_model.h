@@ -14,7 +14,7 @@ struct LockOperation {
   enum class Kind : std::uint8_t {
     kAcquire,    // exclusive grant: the lock was free, and `token` is the highest so far
     kEnd,        // the grant `token` ends: released, lost or expired
-    kRead,       // the lock was held by `token` exclusively, or by `shared`; neither: free
+    kRead,       // a read saw the holder `token`, or the readers `shared`, or a free lock
     kNotHeld,    // a release or downgrade failed, because `token` did not hold the lock
     kShare,      // shared grant with `token`: the lock had no exclusive holder
     kDowngrade,  // the exclusive grant `token` becomes a shared grant
@@ -70,9 +70,10 @@ struct LockModel {
   std::uint64_t last = 0;
 };
 
-// First tries the order that the tokens suggest: grants by token, each followed by the reads that
-// saw it and by its end. If that order is a valid linearization, the check is done. Otherwise the
-// full search decides.
+// Checks whether the calls on one lock are linearizable. First tries the order that the tokens
+// suggest: grants by token, each followed by the reads that saw it and by its end. If that order is
+// a valid linearization, the check is done. Otherwise the full search decides, within `budget`
+// configurations.
 Result CheckLock(const std::vector<Call<LockOperation>>& calls, std::uint64_t budget);
 
 }  // namespace tenure::checker

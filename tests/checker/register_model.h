@@ -10,7 +10,7 @@ struct RegisterOperation {
   enum class Kind : std::uint8_t { kWrite, kRead, kSwapped, kNotSwapped };
   Kind kind = Kind::kRead;
   std::int64_t value = 0;     // the value written or read
-  std::int64_t expected = 0;  // for a compare-and-swap
+  std::int64_t expected = 0;  // the old value that a compare-and-swap requires
 };
 
 struct RegisterModel {

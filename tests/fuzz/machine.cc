@@ -27,7 +27,8 @@ namespace {
 
 using machine::Machine;
 
-// The codec must decode any encoding as protobuf does. It may reject more, namely groups, which no
+// If the codec accepts the bytes, protobuf must accept them too and decode the same message. The
+// codec may reject bytes that protobuf accepts: those with protobuf's deprecated groups, which no
 // version of the schema has.
 template <typename Schema, typename Record>
 void ExpectSameAsProtobuf(absl::string_view bytes) {

@@ -1,5 +1,6 @@
-// Runs the fuzz target that TENURE_FUZZ names. If that variable is unset, prints all target names.
-// The last argument is libFuzzer's corpus directory, or a file to run once.
+// Runs the fuzz target that the environment variable TENURE_FUZZ names. If that variable is unset,
+// prints all target names. The last argument is a file to run once, or libFuzzer's corpus
+// directory, into which the target's seeds are written first.
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>

@@ -1,4 +1,5 @@
-// Fuzzes what members read from the network and from disk: frames, TLS files and database rows.
+// Fuzzes what members read from the network and from disk: a connection's first bytes, Tenure's
+// frames, gRPC responses, TLS files and database rows.
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -97,7 +98,8 @@ void ExpectRoundTrip(Parser parse, absl::string_view bytes) {
 
 void ReadFrame(absl::string_view bytes) {
   ExpectRoundTrip(wire::ParsePeerFrame, bytes);
-  // The second parse reuses pooled buffers, as members and clients do.
+  // Client and server frames are parsed with a pool of used buffers, as members and clients do.
+  // Stale bytes in those buffers must not change the result.
   codec::Buffers used;
   const auto with_used_memory = [&used](auto parse) {
     return [&used, parse](absl::string_view frame) {

@@ -1,4 +1,5 @@
-// The fuzz targets. Each has a parser and valid seed inputs.
+// Declares the fuzz targets. Each has a function that feeds one input to a parser, and a function
+// that returns valid seed inputs.
 #ifndef TENURE_TESTS_FUZZ_TARGET_H_
 #define TENURE_TESTS_FUZZ_TARGET_H_
 
@@ -14,7 +15,8 @@ namespace tenure::fuzz {
 struct Target {
   const char* name;
   std::vector<std::string> (*seeds)();
-  // Aborts the process if the parser misbehaves.
+  // Feeds one input to the parser. Aborts the process if the result violates one of the target's
+  // checks.
   void (*run)(absl::string_view input);
 };
 

@@ -72,7 +72,7 @@ void ReadRules(absl::string_view file) {
   (void)rules->Check({.names = {"orders"}}, AcquireLock{.name = "orders/1"});
 }
 
-// Arguments are separated by NUL bytes.
+// A fuzz input for this target is a whole command line, with NUL bytes between the arguments.
 std::vector<std::string> CommandLineSeeds() {
   std::vector<std::string> seeds;
   for (const char* const words :

@@ -31,7 +31,7 @@ class CleanupBacklogTest : public MachineTest {
   Client a_, b_, doomed_;
 };
 
-TEST_F(CleanupBacklogTest, ExpiringKeyStillCountsDeadWaitersWhenCleanupBudgetIsUsedUp) {
+TEST_F(CleanupBacklogTest, ExpiringKeyStillCountsWaitersOfEndedSessionWhenCleanupBudgetIsUsedUp) {
   Abandon("k");
   for (int i = 0; i < 3; ++i) Execute(doomed_.Next(AwaitOperation{"", "k"}));
   Advance(1);
@@ -67,7 +67,7 @@ TEST_F(CleanupBacklogTest, LockDelayDoesNotBlockDeferredGrantsOfOtherLocks) {
     Execute(a_.Next(AcquireLock{.name = name, .wait_ns = kWaitForever, .delay_ns = kSecond}));
   }
   now += kSecond;
-  Acquire(b_, "delayed");  // this try grants the lock to its waiter early
+  Acquire(b_, "delayed");  // this try makes the machine grant the lock to its waiter, a_
   Execute(b_.Next(BreakLock{.name = "delayed", .token = GetLockState("delayed").holder.token}));
   ASSERT_NE(GetLockState("delayed").delay, 0u);
   Advance(0);
@@ -75,7 +75,7 @@ TEST_F(CleanupBacklogTest, LockDelayDoesNotBlockDeferredGrantsOfOtherLocks) {
   EXPECT_EQ(GetLockState("last").holder.session, a_.session);
 }
 
-TEST_F(CleanupBacklogTest, BeginGetsMismatchIfItsArrivalGrantsKeyToWaiterWithOtherFingerprint) {
+TEST_F(CleanupBacklogTest, BeginGetsMismatchIfItTriggersDeferredGrantToWaiterWithOtherFingerprint) {
   StartSlow(kSecond);
   Acquire(a_, "first", kWaitForever);
   Execute(a_.Next(Begin{.key = "k", .fingerprint = "one", .wait_ns = kWaitForever, .lock = "x"}));
@@ -109,7 +109,7 @@ TEST_F(CleanupBacklogTest, FailedAcquireAllRemovesLockFreedFromDeadSession) {
   EXPECT_EQ(machine.lock_count(), 1u);
 }
 
-TEST_F(CleanupBacklogTest, NewObserverGetsNoEventForSeenChangeWhileOlderObserversAreNotified) {
+TEST_F(CleanupBacklogTest, NewObserverIsNotSentChangeItHasSeenWhileOlderObserversStillAwaitIt) {
   Watch(a_, kStepsPerCommand + 5);
   const Revision token = Token(Acquire(a_, "x"));
   EXPECT_TRUE(Is<Observing>(Execute(b_.Next(Observe{ObjectKind::kLock, "x", token}))));

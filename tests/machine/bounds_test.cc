@@ -1,5 +1,5 @@
-// The machine's behaviour exactly at each limit. Members with different program versions must agree
-// on it.
+// Tests the machine's behaviour exactly at its limits. That behaviour must never change, because
+// members with different program versions apply the same log.
 #include <algorithm>
 #include <cstddef>
 #include <string>
@@ -67,7 +67,7 @@ TEST_F(BoundsTest, GenesisAllowsEqualTtlBoundsButNotZeroRetention) {
   EXPECT_FALSE(CheckGenesis({.limits = {.retention_max_ns = 0}}).ok());
 }
 
-TEST_F(BoundsTest, HighestSequenceNumberInWindowCanBeAcknowledged) {
+TEST_F(BoundsTest, HighestAllowedSequenceNumberCanBeAcknowledged) {
   const Client a = Open();
   Command command = a.Make(AcquireLock{"x"}, machine.limits().window);
   Token(Execute(command));

@@ -1,4 +1,5 @@
-// Lock delays after a loss, and administrators breaking locks.
+// Tests lock delays, which block the next grant after a holder expired or was broken, and tests
+// administrators breaking locks.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -35,7 +36,7 @@ TEST_F(SharesTest, ReleaseAndSessionCloseStartNoLockDelay) {
   EXPECT_NE(Granted(c), 0u);
 }
 
-TEST_F(SharesTest, LockDelayAppliesToQueuedGrantEndsWithoutWaitersAndIsValidated) {
+TEST_F(SharesTest, LockDelayWorksForQueuedAcquireExpiresWithoutWaitersAndRejectsBadValues) {
   Client a = Open(60), b = Open(5), c = Open(60);
   const Revision token = Token(Lock(a));
   Delayed(b, 10 * kSecond);
@@ -101,7 +102,7 @@ TEST_F(SharesTest, LockDelayLastsFullTimeAfterAdministratorEndedPreviousDelay) {
   EXPECT_NE(Granted(a), 0u);
 }
 
-TEST_F(SharesTest, BreakNotifiesHolderAndIsRecorded) {
+TEST_F(SharesTest, BreakingLockNotifiesHolderAndIsRecordedInHistory) {
   Client a = Open(60, "a"), b = Open(60), admin = Open(60, "root@ops");
   const Revision token = Token(Lock(a));
   Lock(b);

@@ -1,4 +1,5 @@
-// A session with many holds and waits ends at once, but its clean-up is spread over entries.
+// A session with many holds and waits ends at once, but their removal (clean-up) is spread over
+// several log entries.
 #include <string>
 #include <vector>
 
@@ -96,7 +97,8 @@ TEST_F(CleanupTest, T15_DeadWaitersAreSkippedOverSeveralEntries) {
   EXPECT_GE(entries, 90);
 }
 
-// Waits end in deadline order. An expired wait is not granted while its timer is still queued.
+// Waits end in deadline order. A wait past its deadline is not granted, even if its timer has not
+// run yet for lack of clean-up budget.
 TEST_F(CleanupTest, T15_WaitsWithSameDeadlineTimeOutOverSeveralEntries) {
   Client holder = Open(60), late = Open(60), next = Open(60);
   const Revision token = Token(Acquire(holder, "x"));

@@ -357,8 +357,8 @@ TEST(CodecTest, T9_UnknownFieldsInACommandAreRefused) {
   EXPECT_FALSE(DecodeCommand(message.SerializeAsString()).ok());
 }
 
-// No operation of a command has a nested message. So the test above covers every place where an
-// unknown field can occur.
+// No operation of a command has a nested message. So T9_UnknownFieldsInACommandAreRefused, which
+// adds unknown fields to the command and to its operation, covers every place where one can occur.
 TEST(CodecTest, NoOperationInCommandSchemaHasNestedMessage) {
   const google::protobuf::Descriptor* command = v1::Command::descriptor();
   for (int i = 0; i < command->field_count(); ++i) {
@@ -372,7 +372,7 @@ TEST(CodecTest, NoOperationInCommandSchemaHasNestedMessage) {
   }
 }
 
-TEST(CodecTest, NewerCommandAndGarbageGetDifferentErrors) {
+TEST(CodecTest, CommandOfNewerVersionIsUnimplementedButGarbageIsInvalidArgument) {
   v1::Command message;
   message.set_machine_version(kNewestMachineVersion + 1);
   message.GetReflection()->MutableUnknownFields(&message)->AddLengthDelimited(22, "");
@@ -392,7 +392,7 @@ TEST(CodecTest, EmptyReplyEmptyEventAndUnknownCodeAreRejected) {
   EXPECT_FALSE(DecodeReply(reply.SerializeAsString()).ok());
 }
 
-TEST(CodecTest, X2_LengthBeyondPayloadIsRejected) {
+TEST(CodecTest, X2_LengthFieldPointingPastEndOfPayloadIsRejected) {
   EXPECT_FALSE(DecodePayload(std::string("\x0a\xff\xff\xff\xff\x03", 6)).ok());
   EXPECT_FALSE(DecodePayload(std::string("\x0a\xff\xff\xff\xff\xff\xff\xff\xff\x7f", 10)).ok());
   EXPECT_FALSE(DecodePayload(std::string("\x0a\x05", 2) + "abc").ok());

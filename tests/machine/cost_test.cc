@@ -1,4 +1,5 @@
-// Memory and time costs. The tests count where they can, and otherwise measure with wide margins.
+// Tests the machine's memory and time costs. The tests count bytes or operations where they can,
+// and otherwise compare timings with wide margins.
 #include <malloc.h>
 
 #include <algorithm>
@@ -112,8 +113,8 @@ TEST_F(CostTest, AcquireAndReleaseCostLessThan40TimesMutexGuardedMap) {
   });
   std::printf("acquire and release: %.0f ns; a mutex-guarded map: %.0f ns\n", ours / kPairs,
               theirs / kPairs);
-  // The goal is a factor of 5 in a release build on an idle machine. The margin lets the test pass
-  // on busy machines too.
+  // The goal is at most 5 times the map's cost, in a release build on an idle machine. The test
+  // allows 40 times, so that it passes on busy machines too.
   EXPECT_LT(ours, theirs * 40);
 }
 

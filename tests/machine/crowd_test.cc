@@ -1,4 +1,5 @@
-// A few sessions end with hundreds of holds and waits, more than one command or entry can clean up.
+// Random tests in which a few sessions end with hundreds of holds and waits, more than one command
+// or one log entry can clean up.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -51,7 +52,8 @@ class CrowdTest : public MachineTest, public ::testing::WithParamInterface<int> 
     }
   }
 
-  // After clean-up, the first waiter must be blocked by a holder or a delay.
+  // Once clean-up is finished, a lock may have a waiter only if a holder or a lock delay blocks the
+  // first waiter.
   void ExpectFirstWaiterIsBlocked(const std::string& name) {
     const LockDescription lock = GetLockState(name);
     if (lock.waiters.empty() || lock.delay != 0) return;
@@ -109,7 +111,7 @@ TEST_P(CrowdTest, RandomCleanupOfBusySessionsKeepsChangeOrderServesWaitersAndLea
   }
   Advance(100);
   FinishCleanUp();
-  for (int i = 0; i < 3; ++i) {  // keys stay until their retention ends
+  for (int i = 0; i < 3; ++i) {  // lets time pass until the idempotency keys have expired
     Advance(101);
     FinishCleanUp();
   }

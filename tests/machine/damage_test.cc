@@ -1,4 +1,5 @@
-// The decoder refuses a snapshot with impossible records, even if its trailer is valid.
+// The snapshot decoder refuses a snapshot with impossible records, even if the checksum in its
+// trailer is valid.
 #include <cstdint>
 #include <string>
 
@@ -60,7 +61,7 @@ class DamagedSnapshotTest : public MachineTest {
   v1::Snapshot whole_, edited_;
 };
 
-TEST_F(DamagedSnapshotTest, OutOfRangeLaneSessionIdOrTokenIsRefused) {
+TEST_F(DamagedSnapshotTest, OutOfRangeRevisionLaneSessionIdOrTokenIsRefused) {
   const Revision future = machine.revision() + 1;
   edited_.mutable_records(0)->mutable_header()->set_seat(kLanes);
   ExpectRefused("a revision lane out of range");
@@ -96,7 +97,7 @@ TEST_F(DamagedSnapshotTest, SemaphoreSeatsThatDoNotMatchPermitsAreRefused) {
   ExpectRefused("no seat");
 }
 
-TEST_F(DamagedSnapshotTest, AttemptThatDoesNotMatchItsLockIsRefused) {
+TEST_F(DamagedSnapshotTest, AttemptWhoseKeyAndLockHaveDifferentHoldersOrTokensIsRefused) {
   Key().set_holder(SessionOf("idle").session());
   ExpectRefused("key and lock have different holders");
   Key().set_token(Key().token() + 1);
@@ -127,7 +128,7 @@ TEST_F(DamagedSnapshotTest, BeginWaitingForAnythingButOneExclusiveLockIsRefused)
   ExpectRefused("a Begin that is part of an AcquireAll");
 }
 
-TEST_F(DamagedSnapshotTest, DamagedRecordAndNewerRecordGetDifferentErrors) {
+TEST_F(DamagedSnapshotTest, DamagedRecordIsDataLossButUnknownRecordTypeIsUnimplemented) {
   const auto code = [](const std::string& bytes) { return SnapshotDecoder().Add(bytes).code(); };
   // 0x0a starts a record, and its length follows. 0x4a is the tag of field 9, which is unknown. In
   // the second case that field is truncated. The third record is empty.

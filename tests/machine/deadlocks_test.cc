@@ -1,4 +1,5 @@
-// Deadlock detection: a wait that closes a cycle of owners is refused, and other waits are queued.
+// Tests deadlock detection: a wait that asks for detection and closes a cycle of owners is refused.
+// Other waits are queued.
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -223,7 +224,7 @@ TEST_F(DeadlocksTest, DeadSessionsAndCancelledWaitsFormNoCycle) {
   EXPECT_TRUE(Is<LockQueued>(Lock(a, "a", "z")));
 }
 
-TEST_F(DeadlocksTest, CycleOfMaximumLengthIsRefusedButLongerCycleIsQueued) {
+TEST_F(DeadlocksTest, CycleOfMaximumDetectableLengthIsRefusedButLongerCycleGoesUndetected) {
   for (const std::size_t owners : {kCycleMax, kCycleMax + 1}) {
     Start();
     std::vector<Client> clients;
@@ -420,7 +421,8 @@ TEST(RandomDeadlockTest, RefusesExactlyTheWaitsThatWouldNeverEnd) {
     std::mt19937 random(seed);
     const auto below = [&](std::uint32_t n) -> std::uint32_t { return random() % n; };
     Game game(kClients);
-    // The accepted steps, with detection off. A copy replays them to reach the same state.
+    // The steps that the machine accepted, with deadlock detection turned off. A second Game
+    // replays them to reach the same state.
     std::vector<std::function<void(Game&)>> steps;
     const auto replay = [&](Game& copy) {
       for (const auto& step : steps) step(copy);
@@ -430,8 +432,8 @@ TEST(RandomDeadlockTest, RefusesExactlyTheWaitsThatWouldNeverEnd) {
       const std::string owner = below(8) == 0 ? "" : absl::StrCat("o", below(2));
       const auto known = game.owners().find({client, owner});
       const bool waits = known != game.owners().end() && !known->second.waits.empty();
-      // An unnamed owner releases its locks before it waits, because the machine does not detect
-      // its cycles.
+      // The test makes an unnamed owner release its locks before it asks for more, because the
+      // machine does not detect cycles of unnamed owners.
       const bool holds = known != game.owners().end() && !known->second.holds.empty();
       if (holds && (owner.empty() || (!waits && below(4) == 0))) {
         steps.emplace_back([client, owner, hold = *known->second.holds.begin()](Game& any) {
@@ -523,7 +525,8 @@ TEST_F(DeadlockBoundsTest, WaitIsQueuedIfChainOfWaitersWillFreeEnoughPermits) {
 }
 
 TEST_F(DeadlockBoundsTest, CycleIsMissedIfFindingStuckWaitsTakesOver65536Steps) {
-  // The search takes (chain + 1) * (2 * chain + idle + 4) steps.
+  // Finding the stuck waits takes (chain + 1) * (2 * chain + idle + 4) steps: exactly 65,536 in the
+  // first call, and more in the second.
   EXPECT_EQ(Shown(AskBehindAChain(127, 254, 0)), "me:s last:x ");
   EXPECT_TRUE(Is<LockQueued>(AskBehindAChain(127, 255, 0)));
 }

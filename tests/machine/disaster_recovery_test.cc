@@ -50,7 +50,8 @@ TEST_F(DisasterRecoveryTest, DisasterRecoveryKeepsOutcomesEndsSessionsAndPausesG
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "door", kWaitForever)));
   EXPECT_TRUE(
       Is<AttemptInProgress>(Execute(c.Next(Begin{.key = "under way", .wait_ns = kWaitForever}))));
-  // This machine's maximum TTL is 10 s above that of the genesis, so the pause is 20 s longer.
+  // This machine's maximum TTL is 10 s above that of the genesis. Recovery adds twice that
+  // difference to the pause of 60 s, so grants resume after 80 s.
   Advance(59);
   Renew(c);
   Advance(20);
@@ -66,7 +67,7 @@ TEST_F(DisasterRecoveryTest, TokensAfterDisasterRecoveryExceedGenesisAndPrevious
   genesis.first_revision = Revision{1} << 50;
   Recover(genesis);
   Client b = Open();
-  EXPECT_GT(Token(Acquire(b, "door")), genesis.first_revision);  // granted without a pause
+  EXPECT_GT(Token(Acquire(b, "door")), genesis.first_revision);  // this genesis has no pause
   genesis.first_revision = 0;
   const Revision before = machine.revision();
   Recover(genesis);
@@ -100,8 +101,8 @@ TEST_F(DisasterRecoveryTest, RetriedAcquireGetsSessionEndedAfterDisasterRecovery
   EXPECT_EQ(Execute(acquire).code, ReplyCode::kSessionEnded);
 }
 
-// Recovers the cluster repeatedly, from 1/32 s to 4 s after its start. The revision must stay close
-// to the wall clock's revision each time.
+// Recovers the cluster repeatedly, from 1/32 s to 4 s after its start. Each time, the new revision
+// must stay close to the revision derived from the wall clock, instead of leaping far ahead.
 TEST_F(DisasterRecoveryTest, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWallClockRevision) {
   Genesis first;
   first.machine_version = kLanesVersion;
@@ -151,7 +152,8 @@ TEST_F(DisasterRecoveryTest, ClustersRecoveredFromSameStateIssueDistinctTokens) 
       << "the clusters' token ranges did not overlap";
 }
 
-// A wall clock that was decades ahead leaves few tokens below 2^53. The data must stay usable.
+// The first revision comes from the wall clock. If that clock was decades ahead, few tokens are
+// left below the limit of 2^53. Disaster recovery must still succeed.
 TEST_F(DisasterRecoveryTest, DisasterRecoveryNearTokenLimitKeepsTokensBelow2To53) {
   for (const std::uint32_t version : {1, 2}) {
     Genesis first;

@@ -117,7 +117,7 @@ TEST_F(ElectionsTest, E2_RepeatedResignIsRefusedAndDoesNotDeposeLaterLeader) {
   EXPECT_EQ(Describe().leader.token, third);
 }
 
-TEST_F(ElectionsTest, E4_RetriedCampaignReturnsSameLeadershipWithoutQueueingAgain) {
+TEST_F(ElectionsTest, E4_RetriedCampaignReturnsSameTokenWithoutQueueingAgain) {
   Client a = Open(60);
   const Command campaign = a.Next(Campaign{"e", kWaitForever, "v", 0});
   const Revision term = Token(Execute(campaign));
@@ -126,7 +126,8 @@ TEST_F(ElectionsTest, E4_RetriedCampaignReturnsSameLeadershipWithoutQueueingAgai
   EXPECT_EQ(Describe().changes.size(), 1u);
 }
 
-// A candidate that never led gets only the end of its wait or session, or no event at all.
+// A candidate that never led gets one event when its wait times out or its session ends, and no
+// event if it cancels. It is never told of a grant or a change of leader.
 TEST_F(ElectionsTest, E5_CandidateThatNeverLedGetsNoLossEvent) {
   Client leader = Open(60), late = Open(60), cancelled = Open(60), dead = Open(5);
   const Revision term = Token(Run(leader));
@@ -325,8 +326,9 @@ TEST_F(ElectionsTest, T15_ManyObserversAreNotifiedOverSeveralEntries) {
     EXPECT_LT(received[i - 1].observe, received[i].observe);
 }
 
-// Two cases: a thousand observers of one long value, and one observer of a thousand elections.
-// Above the size limit an event is empty, and the observer has to ask for the change.
+// Two cases: a thousand observers of one long value, and one observer of a thousand elections. Once
+// the events exceed the size limit, further events say only that something changed, and the
+// observer has to ask for the change.
 TEST_F(ElectionsTest, ChangeEventsOmitTheirContentAboveOneMebibyteInTotal) {
   constexpr int kMany = 1000;
   constexpr std::uint64_t kLittle = 1 << 20;

@@ -1,5 +1,5 @@
-// A test fixture with one machine. It applies one command per entry, takes times in seconds, and
-// collects the events.
+// A test fixture with one state machine. Most helpers apply one command per log entry, and the
+// fixture collects the events. Advance() and Open() take seconds; other times are in nanoseconds.
 #ifndef TENURE_TESTS_MACHINE_FIXTURE_H_
 #define TENURE_TESTS_MACHINE_FIXTURE_H_
 

@@ -68,7 +68,8 @@ LockModel::Part* LockModel::Held(std::optional<std::size_t> client, const std::s
 
 // ---- Grants
 
-// True if no holder or delay conflicts with the part. An overdue attempt does not conflict.
+// True if no holder or lock delay blocks this lock (`part`) of the request. A holder whose attempt
+// is overdue does not block it.
 bool LockModel::Free(const Request& request, const Part& part) {
   if (delays.count(part.name) != 0) return false;
   if (const Request* holder = Holder(part.name, LockMode::kExclusive)) {
@@ -140,7 +141,8 @@ void LockModel::Prune() {
   }
 }
 
-// True if the first waiter was granted, or its wait ended because its key is unavailable.
+// Tries to grant the lock to its first waiter. Returns true if that waiter was granted, or if it
+// was a Begin whose wait ended because its key is unavailable.
 bool LockModel::SettleLock(const std::string& name) {
   Prune();
   for (auto it = requests.begin(); it != requests.end(); ++it) {
@@ -154,7 +156,8 @@ bool LockModel::SettleLock(const std::string& name) {
     } else if (KeyStateOf(*request.begin) == KeyState::kFree) {
       Grant(*it);
       Begin begin = *request.begin;
-      // Another waiter may have asked for a longer retention.
+      // Keeps the key's current retention if it is longer, because another waiter may have asked
+      // for it.
       const auto record = records.find(begin.key);
       if (record != records.end()) {
         begin.retention_ns = std::max(begin.retention_ns, record->second.retention);
@@ -347,7 +350,8 @@ std::int64_t LockModel::NextDue() const {
   return due;
 }
 
-// The caller stops at every due time, and at most one timer is due at each.
+// The caller must call this for every time at which a timer is due, and at most one timer may be
+// due at each time.
 void LockModel::AdvanceTo(std::int64_t time) {
   now = time;
   const auto ends = std::find_if(dues.begin(), dues.end(),

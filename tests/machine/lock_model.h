@@ -1,6 +1,6 @@
-// A simple reference model of all lock modes, and of attempts with and without a lock. It keeps one
-// list of requests in arrival order, and answers every question by a linear search. It has no
-// clean-up budget.
+// A simple reference model of all lock modes, and of attempts on idempotency keys with and without
+// a lock. It keeps one list of requests in arrival order, and answers every question by a linear
+// search. Unlike the real machine, it does all clean-up at once.
 #ifndef TENURE_TESTS_MACHINE_LOCK_MODEL_H_
 #define TENURE_TESTS_MACHINE_LOCK_MODEL_H_
 
@@ -36,7 +36,7 @@ class LockModel {
     std::int64_t deadline;
     std::optional<Begin> begin = {};  // set for a Begin that wants an attempt with this lock
     bool waiting = true;
-    Revision token = 0;  // copied from the real machine
+    Revision token = 0;  // the real machine's token, set by SetToken()
   };
   struct Granted {
     std::size_t client;
@@ -49,9 +49,9 @@ class LockModel {
     Sequence sequence;
     std::string lock;  // the lock held with the attempt; empty: none
     std::int64_t lasts, deadline;
-    Revision token = 0;  // copied from the real machine
+    Revision token = 0;  // the real machine's token, set by SetToken()
   };
-  // A wait for a key without a lock: to start an attempt, or for the outcome.
+  // A wait on an idempotency key that involves no lock: a queued Begin, or an AwaitOperation.
   struct KeyWait {
     std::size_t client;
     Sequence sequence;
@@ -63,7 +63,7 @@ class LockModel {
     bool done = false, failed = false;
     std::uint64_t attempts = 0;
     std::int64_t retention = 0;
-    std::int64_t expires = kWaitForever;  // kWaitForever during an attempt
+    std::int64_t expires = kWaitForever;  // when the record expires; never during an attempt
     std::optional<Attempt> attempt;
     std::list<KeyWait> queue, awaiting;
   };
@@ -74,7 +74,8 @@ class LockModel {
   std::map<std::string, Revision> first;       // each shared lock's first token: its fence
   std::map<std::string, Record> records;       // by key; keys and locks have different names
   std::map<std::size_t, std::int64_t> dues;    // when each client's session expires
-  // The grants and other events of the last step.
+  // The grants and other events that the model expects from the last step. The test removes them as
+  // it compares them with the real machine's.
   std::vector<Granted> granted;
   std::set<std::string> event_texts;
 
@@ -116,7 +117,8 @@ class LockModel {
   bool Ready(const Request& request);
   bool IsOfAnotherKind(const Request& request, const Part& part);
   void Grant(Request& request);
-  // Ends the request's hold on `part`, and the attempt that is held with it.
+  // Ends the request's hold on `part`. If the request was a Begin with a lock, also ends its
+  // attempt. `uncleanly` (expired or broken) starts the lock delay.
   void Drop(Request& request, Part& part, bool uncleanly);
 
   // ---- Attempts
@@ -126,7 +128,7 @@ class LockModel {
   std::string Start(std::size_t client, Sequence sequence, const Begin& begin);
   std::string Start(const std::string& key, const KeyWait& wait);
   void StartAttempt(Record& record, Attempt attempt);
-  // Also releases the lock that is held with the attempt.
+  // Ends the record's running attempt, if any, and releases the lock that the attempt holds.
   void EndAttempt(Record& record);
   void EndOverdueAttempt(Record& record);
   Record* Attempted(std::size_t client, const std::string& key, Revision token);
@@ -138,7 +140,8 @@ class LockModel {
   }
 
   // ---- Locks and attempts
-  // Makes all possible grants, starting with the locks and keys in `names`.
+  // Grants locks and keys to waiters until no more grants are possible. Handles those in `names`
+  // first.
   void Settle(const std::vector<std::string>& names);
   bool SettleLock(const std::string& name);
   bool SettleKey(const std::string& key);

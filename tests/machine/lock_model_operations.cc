@@ -17,14 +17,15 @@ LockModel::KeyState LockModel::KeyStateOf(const Begin& begin) {
   if (record.fingerprint != begin.fingerprint) return KeyState::kMismatch;
   if (record.done) return KeyState::kDone;
   if (!record.attempt) return KeyState::kFree;
-  // If the running attempt holds the same lock, that lock already makes the new Begin wait.
+  // If the running attempt holds the same lock, the key is no obstacle: the new Begin waits for
+  // that lock.
   if (record.attempt->lock == begin.lock) return KeyState::kFree;
-  // An overdue attempt without a lock can be taken over with any lock.
+  // If the overdue attempt holds no lock, a Begin with any lock can take it over.
   if (record.attempt->lock.empty() && Overdue(record)) return KeyState::kFree;
   return KeyState::kConflict;
 }
 
-// ---- Steps
+// ---- Starting and ending attempts
 
 void LockModel::StartAttempt(Record& record, Attempt attempt) {
   EndOverdueAttempt(record);

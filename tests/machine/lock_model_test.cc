@@ -353,7 +353,8 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     }
     Compare(client, reply, expected);
   }
-  // Continues a recent attempt: usually this client's last, and rarely another client's.
+  // Sends a Checkpoint, Extend, BreakLock or FinishAttempt for a recent attempt: usually this
+  // client's last attempt, and rarely another client's.
   void ContinueAttempt(std::size_t client) {
     for (std::size_t i = attempts_.size(), past = 0; i-- > 0 && past < 20; ++past) {
       const auto& [key, token, whose] = attempts_[i];

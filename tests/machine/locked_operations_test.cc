@@ -1,4 +1,5 @@
-// Attempts that also hold a lock. The key and the lock are granted together and end together.
+// Tests attempts on an idempotency key that also hold a lock (Begin::lock). The key and the lock
+// are granted together and end together.
 #include <memory>
 #include <string>
 #include <vector>
@@ -62,7 +63,7 @@ TEST_F(AttemptWithLockTest, GetOperationReportsScopeEvenIfKeyIsAbsent) {
   EXPECT_EQ(Describe().scope, "pay");
 }
 
-TEST_F(AttemptWithLockTest, WaiterWithSameRetentionDoesNotPostponeExpiry) {
+TEST_F(AttemptWithLockTest, WaiterWithSameRetentionDoesNotPostponeKeyExpiry) {
   Client a = Open(), b = Open();
   Finish(a, Attempt(Try(a)), Outcome::kAbandoned);
   Token(Acquire(a, "x"));
@@ -160,8 +161,9 @@ TEST_F(AttemptWithLockTest, WaitingBeginIsNotGrantedIfKeyWasFinishedOrGotAnother
   EXPECT_EQ(Execute(b.Next(late)).code, ReplyCode::kMismatch);
 }
 
-// A waiting Begin's key is checked only once the lock is available. Another session's try for the
-// lock does not trigger that check.
+// A Begin waits for a lock that a reader holds. Meanwhile another attempt uses its key. That does
+// not end the wait, because the machine checks the key only once the lock is available. Another
+// session's try for the lock does not trigger that check either.
 TEST_F(AttemptWithLockTest, WaitingBeginStaysQueuedBehindReaderWhileAnotherAttemptUsesItsKey) {
   Client sharer = Open(60), waiter = Open(60), other = Open(60);
   AcquireLock share{"x", 0, ""};
@@ -196,7 +198,7 @@ TEST_F(AttemptWithLockTest, WaiterCanExtendRetentionOfOutcome) {
   for (const bool taken_over : {false, true}) {
     Start();
     Client a = Open(60), b = Open(60), c = Open(60);
-    const Revision token = Attempt(Try(a));  // kept for 100 s
+    const Revision token = Attempt(Try(a));  // asks for a retention of 100 s
     Begin waiter = Ask();
     waiter.retention_ns = kSecond;
     Execute(b.Next(waiter));
@@ -228,7 +230,7 @@ TEST_F(AttemptWithLockTest, BeginWithDifferentLockThanRunningAttemptConflicts) {
   EXPECT_EQ(GetLockState("y").holder.session, 0u);
 }
 
-TEST_F(AttemptWithLockTest, AnyRequestTakesOverLockOfOverdueAttempt) {
+TEST_F(AttemptWithLockTest, AcquireOrBeginTakesOverLockOfOverdueAttempt) {
   Client slow = Open(60), next = Open(60);
   // Until another session takes over, the overdue attempt can still finish.
   Revision token = Attempt(Execute(slow.Next(Ask("k", 0, 5 * kSecond))));
@@ -249,8 +251,8 @@ TEST_F(AttemptWithLockTest, AnyRequestTakesOverLockOfOverdueAttempt) {
   EXPECT_EQ(Finish(slow, token, Outcome::kCompleted, "l").code, ReplyCode::kNotHeld);
   EXPECT_EQ(Describe("l").state, OperationState::kClaimable);
   Release(next, "x", granted);
-  // A later try takes over too. It may ask for the lock, for the lock with the same or another key,
-  // or for the key alone.
+  // A try that arrives after the deadline takes over too. It may ask for the lock, for the lock
+  // with the same or another key, or for the key alone.
   for (const int how : {0, 1, 2, 3}) {
     const std::string key = absl::StrCat("m", how);
     token = Attempt(Execute(slow.Next(Ask(key, 0, 5 * kSecond))));
@@ -314,7 +316,7 @@ TEST_F(AttemptWithLockTest, T14_CancelEndsQueuedBeginOrReportsAttemptThatAlready
   ExpectBothFree();
 }
 
-TEST_F(AttemptWithLockTest, T10_NewClusterGrantsNeitherKeyNorLockDuringPause) {
+TEST_F(AttemptWithLockTest, T10_NewClusterGrantsNeitherKeyNorLockDuringInitialPause) {
   Start({.grants_from_ns = 20 * kSecond});
   Client a = Open(60);
   const Reply tried = Try(a);
@@ -402,7 +404,7 @@ TEST_F(AttemptWithLockTest, SnapshotKeepsAttemptWithItsLockAndWaiters) {
   std::string bytes, chunk;
   {
     const std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
-    // The snapshot has the state from before this release.
+    // The snapshot was started above, so it must have the state from before this release.
     machine.Apply(now, {a.Next(ReleaseLock{"x", token})});
     while (reader->Next(100, &chunk)) bytes += chunk;
   }

@@ -1,4 +1,5 @@
-// Exclusive locks: queues, tries, deadlines, cancels, releases, and a new cluster's pause.
+// Tests exclusive locks: queues, tries, deadlines, cancels, releases, limits, listing, and a new
+// cluster's initial pause before it grants.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -184,7 +185,7 @@ TEST_F(LocksTest, CancelThatArrivesAfterGrantReportsTheGrant) {
   EXPECT_EQ(GetLockState("y").holder.token, granted);
 }
 
-TEST_F(LocksTest, T14_CancelThatOvertakesItsAcquirePreventsGrant) {
+TEST_F(LocksTest, T14_CancelThatArrivesBeforeItsAcquirePreventsGrant) {
   Client client = Open(), other = Open();
   EXPECT_TRUE(Is<WaitCancelled>(Execute(client.Make(CancelWait{1}, 2))));
   EXPECT_TRUE(Is<WaitCancelled>(Execute(client.Make(AcquireLock{"a", kWaitForever, ""}, 1))));
@@ -223,7 +224,7 @@ TEST_F(LocksTest, L20_ReleaseWakesExactlyOneWaiter) {
   EXPECT_EQ(last_events[0].session, waiters[0].session);
 }
 
-TEST_F(LocksTest, L21_TokensRiseOverAllLocksAndAcrossDeletion) {
+TEST_F(LocksTest, L21_TokensRiseAcrossDifferentLocksAndAfterLockIsDeleted) {
   Client client = Open();
   std::set<Revision> tokens;
   Revision last = 0;
@@ -275,7 +276,7 @@ TEST_F(LocksTest, T10_NewClusterGrantsNothingUntilItsPauseEnds) {
   EXPECT_TRUE(Is<LockGranted>(Acquire(a, "free")));
 }
 
-TEST_F(LocksTest, T10_GrantsAfterPauseSpanSeveralEntriesButTryTriggersGrantOfItsLock) {
+TEST_F(LocksTest, T10_GrantsAfterInitialPauseSpanEntriesButTryMakesItsLockGoToWaiterAtOnce) {
   Genesis genesis;
   genesis.grants_from_ns = 30 * kSecond;
   genesis.limits.cleanup_per_entry = 2;
@@ -318,15 +319,16 @@ TEST_F(LocksTest, X4_ExceedingLimitOnLocksOrWaitsIsRefusedWithMessage) {
   };
   Client a = Open(), b = Open(), c = Open();
   for (const char* name : {"1", "2", "3"}) EXPECT_TRUE(Is<LockGranted>(Acquire(a, name)));
-  EXPECT_TRUE(full(Acquire(a, "4")));  // locks per session
+  EXPECT_TRUE(full(Acquire(a, "4")));  // exceeds locks_per_session_max
   EXPECT_TRUE(Is<LockGranted>(Acquire(b, "4")));
-  EXPECT_TRUE(full(Acquire(b, "5")));  // locks
+  EXPECT_TRUE(full(Acquire(b, "5")));  // exceeds locks_max
   EXPECT_TRUE(Is<LockQueued>(Acquire(b, "1", kWaitForever)));
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "1", kSecond)));
-  EXPECT_TRUE(full(Acquire(c, "1", kWaitForever)));  // waiters per lock
+  EXPECT_TRUE(full(Acquire(c, "1", kWaitForever)));  // exceeds waiters_per_lock_max
   EXPECT_TRUE(Is<LockQueued>(Acquire(c, "2", kSecond)));
-  EXPECT_TRUE(full(Acquire(c, "3", kWaitForever)));  // waits per session
-  // Unacknowledged events count too, so waits that time out repeatedly cannot pile up events.
+  EXPECT_TRUE(full(Acquire(c, "3", kWaitForever)));  // exceeds waits_per_session_max
+  // Unacknowledged events count towards waits_per_session_max too, so waits that time out
+  // repeatedly cannot pile up events.
   Advance(1);
   EXPECT_TRUE(full(Acquire(c, "3", kWaitForever)));
   c.events_seen_through = machine.revision();
@@ -396,7 +398,7 @@ TEST_F(LocksTest, GetLockListsOnlyFirstHundredWaiters) {
   EXPECT_EQ(lock.waiters[99], (LockWaiter{waiters[99].session, "host:1", kSecond}));
 }
 
-TEST_F(LocksTest, ReadReportsHoldDurationAtCallerTimeWithoutAdvancingClusterTime) {
+TEST_F(LocksTest, GetLockReportsHoldDurationAtGivenReadTimeWithoutAdvancingClusterTime) {
   Client a = Open(), b = Open();
   Acquire(a, "x");
   const Reply read = machine.Query(GetLock{"x"}, 5 * kSecond);
@@ -415,8 +417,8 @@ TEST_F(LocksTest, ListLocksPageEndsAtOneMebibyte) {
   EXPECT_TRUE(page.more);
 }
 
-// Observed locks are free, so ListLocks skips them. It lists the 10,000th anyway, because the
-// caller needs a name to continue from.
+// A lock that is only observed is free, so ListLocks skips it. ListLocks lists the 10,000th free
+// lock anyway, because the caller needs a name to continue from.
 TEST_F(LocksTest, ListLocksSkipsAtMost9999FreeLocksAndListsTheNext) {
   Client a = Open();
   for (int i = 1; i <= 10'001; ++i) {
@@ -439,7 +441,7 @@ TEST_F(LocksTest, ConflictMessageSaysWhetherNameIsLockOrSemaphore) {
             "'x' is a lock, no semaphore");
 }
 
-TEST_F(LocksTest, CancelWithDeniedFlagEndsWaitWithOneEventButDoesNotAffectHolder) {
+TEST_F(LocksTest, DenyingWaitEndsItWithOneEventButDenyingHolderDoesNothing) {
   Start({.machine_version = kNewestMachineVersion});
   Client holder = Open();
   Client waiter = Open();

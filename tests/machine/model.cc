@@ -69,7 +69,7 @@ bool Model::RunFirstTimer() {
     std::int64_t due;
     std::uint64_t order = ~std::uint64_t{0};
     std::string name = {};
-    int what = 0;  // 1: lock wait; 2, 3: key wait; 4: attempt deadline; 5: key expiry
+    int what = 0;  // 1: lock wait; 2: Begin; 3: AwaitOperation; 4: attempt deadline; 5: expiry
     GrantId who = {};
   } first{now_};
   const auto offer = [&first](std::int64_t due, std::uint64_t order, const std::string& name,

@@ -17,8 +17,8 @@ namespace tenure::machine {
 
 class Model {
  public:
-  // The model identifies a grant by its request. The real machine chooses the token, and the test
-  // records it in `grants`.
+  // The model identifies a grant by the session and sequence number of its request, not by its
+  // token. The real machine chooses the token, and the test records it in `grants`.
   using GrantId = std::pair<SessionId, Sequence>;
   struct Waiter {
     GrantId who;
@@ -80,7 +80,8 @@ class Model {
   static std::string Show(const Reply& reply);
   static std::string Show(const SessionEvent& event);
 
-  // The entry's events in order, in the format of Show(). The test clears the list.
+  // The events that the model expects from the current log entry, in order and in the format of
+  // Show(). The test clears the list.
   std::vector<std::string> event_texts;
   // All elections, and the locks that are held or waited for. Both share this table, so their names
   // must differ.
@@ -130,7 +131,7 @@ class Model {
   std::uint64_t window_;
   std::uint64_t order_ = 0;
   std::vector<std::string> to_notify_;  // elections and keys with waits to notify
-  std::vector<std::string> held_back_;  // locks waited for before grants began, oldest first
+  std::vector<std::string> held_back_;  // locks waited for during the initial pause, in order
 };
 
 }  // namespace tenure::machine

@@ -1,4 +1,4 @@
-// Model's idempotency keys.
+// The reference Model's commands on idempotency keys.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -40,7 +40,7 @@ std::string Model::Operate(const Command& command) {
                                      0});
     }
     std::string progress = Progress(&it->second);
-    return progress.substr(0, progress.rfind(' ')) + " 0";  // its held_back_ns is always 0
+    return progress.substr(0, progress.rfind(' ')) + " 0";  // held_back_ns is always 0 here
   }
   return Remove(std::get<Forget>(command.operation).key);
 }
@@ -60,7 +60,7 @@ std::string Model::Ask(const Command& command, const Begin& begin) {
     record = &operations[begin.key];
     record->fingerprint = begin.fingerprint;
   }
-  // A waiter can only extend the retention.
+  // A Begin that starts an attempt sets the retention. A Begin that waits can only extend it.
   if (claimable || begin.retention_ns > record->retention) record->retention = begin.retention_ns;
   if (claimable) {
     EndOverdueAttempt(begin.key, *record);

@@ -39,7 +39,8 @@ class ModelTest : public ::testing::TestWithParam<int> {
     const auto list = std::get<LockList>(machine.Query(ListLocks{}).result);
     std::vector<LockDescription> held;
     for (const LockDescription& lock : list.locks) {
-      // Ignores idle locks that are only in the queue of deferred grants.
+      // Ignores locks without a holder or waiter, which the machine keeps only because they are in
+      // its queue of deferred grants.
       if (lock.holder.session != 0 || lock.waiting != 0) held.push_back(lock);
     }
     auto it = model.locks.begin();
@@ -192,7 +193,7 @@ TEST_P(ModelTest, RandomCommandsGiveSameResultsAsReferenceModel) {
   EXPECT_FALSE(machine.HasDeadline());
 }
 
-TEST_P(ModelTest, EventsStayOrderedAndCleanupFinishesOnTightBudget) {
+TEST_P(ModelTest, EventsStayOrderedAndCleanupFinishesWithOneCleanupStepPerEntry) {
   std::vector<Applied> applied;
   std::vector<std::uint64_t> hashes;
   const std::vector<Entry> log = RandomLog(GetParam(), TightGenesis(1), 2000, &applied, &hashes);
@@ -228,8 +229,9 @@ TEST_P(ModelTest, T9_ReplayingSameLogGivesSameHashAndRepliesAfterEachEntry) {
   const std::vector<Entry> log = RandomLog(GetParam(), TightGenesis(3), 2000, &applied, &hashes);
   Machine machine;
   ASSERT_TRUE(machine.Start(TightGenesis(3), 0).ok());
-  // Reads between entries must change nothing. Abseil seeds each hash table differently, so a
-  // result that depends on iteration order would show here.
+  // The replay also runs a read after each entry, which must change nothing. Abseil seeds each hash
+  // table differently, so a result that depends on iteration order would differ between the two
+  // machines.
   for (std::size_t i = 0; i < log.size(); ++i) {
     const Applied again = machine.Apply(log[i].stamp, log[i].commands);
     machine.Query(ListLocks{});

@@ -1,4 +1,4 @@
-// Idempotency keys: operations that take effect once.
+// Tests idempotency keys, which make an operation take effect once.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -92,7 +92,7 @@ TEST_F(IdempotencyKeysTest, WaiterCannotShortenRetention) {
   for (const std::int64_t waiters_s : {1, 1000}) {
     Start();
     Client a = Open(60), b = Open(60);
-    const Revision token = Attempt(Try(a));  // kept for 100 s
+    const Revision token = Attempt(Try(a));  // asks for a retention of 100 s
     Begin waiter = Ask("k", kSecond);
     waiter.retention_ns = waiters_s * kSecond;
     EXPECT_TRUE(Is<AttemptInProgress>(Execute(b.Next(waiter))));
@@ -218,7 +218,7 @@ TEST_F(IdempotencyKeysTest, I4_OutcomeCanBeKeptForAYearFromMachineVersion2) {
   }
 }
 
-TEST_F(IdempotencyKeysTest, I5_FailedOutcomeIsStoredButAbandonedIsNot) {
+TEST_F(IdempotencyKeysTest, I5_FailedAttemptStoresItsOutcomeButAbandonedAttemptDoesNot) {
   Client a = Open(60), b = Open(60), waiter = Open(60);
   const Revision first = Attempt(Try(a));
   Try(waiter, kWaitForever);
@@ -262,8 +262,8 @@ TEST_F(IdempotencyKeysTest, RetriedBeginReturnsSameAttemptToken) {
   EXPECT_EQ(Attempt(Execute(begin)), token) << "a retry gets the kept reply";
 }
 
-// Outcomes can be large, so a reply with an outcome is not kept for retries. The retry runs again,
-// and here finds the key forgotten.
+// Outcomes can be large, so the machine does not keep a reply with an outcome for retries. The
+// retried Begin runs again. Here the key was forgotten meanwhile, so it starts a new attempt.
 TEST_F(IdempotencyKeysTest, RetriedBeginIsExecutedAgainIfItsFirstReplyWasStoredOutcome) {
   Client a = Open(60);
   Finish(a, Attempt(Try(a)), "r");
@@ -286,7 +286,7 @@ TEST_F(IdempotencyKeysTest, CancelEndsQueuedBeginOrReportsAttemptThatAlreadyStar
   EXPECT_EQ(std::get<AttemptStarted>(late.result).token, Describe().holder.token);
 }
 
-TEST_F(IdempotencyKeysTest, ForgetRefusesKeyWithRunningAttempt) {
+TEST_F(IdempotencyKeysTest, ForgetIsRefusedWhileKeyHasRunningAttempt) {
   Client a = Open(60), b = Open(60);
   const auto forget = [&](Client& client) { return Execute(client.Next(Forget{"pay", "k"})); };
   EXPECT_TRUE(Is<OperationForgotten>(forget(b))) << "forgetting an absent key succeeds";
@@ -327,7 +327,7 @@ TEST_F(IdempotencyKeysTest, LimitsOnKeyCountResponseSizeAndRetentionAreEnforced)
 
 // A session gets a LockLostEvent whenever another session ends its overdue attempt. The machine
 // keeps events until they are acknowledged, so their number needs a limit.
-TEST_F(IdempotencyKeysTest, X4_LossEventsAreBoundedIfSessionNeverAcknowledges) {
+TEST_F(IdempotencyKeysTest, X4_LockLostEventsAreBoundedIfSessionNeverAcknowledgesThem) {
   Genesis genesis;
   genesis.limits.waits_per_session_max = 10;
   Start(genesis);
@@ -374,7 +374,7 @@ TEST_F(IdempotencyKeysTest, T15_ManyExpiredKeysAreRemovedOverSeveralEntries) {
   EXPECT_EQ(machine.key_count(), 1u);
 }
 
-TEST_F(IdempotencyKeysTest, T10_NewClusterStartsNoAttemptDuringPause) {
+TEST_F(IdempotencyKeysTest, T10_NewClusterStartsNoAttemptDuringInitialPause) {
   Genesis genesis;
   genesis.grants_from_ns = 5 * kSecond;
   Start(genesis);

@@ -1,4 +1,5 @@
-// Quotas on clients and on name prefixes. A quota refuses only commands that would use more.
+// Tests quotas on clients and on name prefixes. A full quota refuses only commands that would
+// increase usage; renewals and releases still succeed.
 #include "machine/quotas.h"
 
 #include <gmock/gmock.h>
@@ -102,7 +103,8 @@ TEST_F(QuotasTest, X4_LocksBeyondClientQuotaOrPrefixQuotaAreRefused) {
   const Reply all = Execute(orders.Next(AcquireAll{.locks = {{"b/1"}, {"b/2"}}}));
   EXPECT_EQ(all.code, ReplyCode::kLimit);
   EXPECT_THAT(all.message, HasSubstr("the client orders is 3 locks"));
-  // A key in the scope "a" counts under the prefix "a/". A key with a lock counts as two locks.
+  // A key in the scope "a" counts under the prefix "a/". A Begin that takes a key and a lock counts
+  // as two locks.
   EXPECT_EQ(Execute(admin_.Next(Begin{.scope = "a", .key = "1"})).code, ReplyCode::kLimit);
   EXPECT_EQ(Execute(orders.Next(Begin{.scope = "b", .key = "1", .lock = "b/1"})).code,
             ReplyCode::kLimit);
@@ -138,7 +140,7 @@ TEST_F(QuotasTest, X4_FullBytesQuotaRefusesOnlyNewKeys) {
   EXPECT_TRUE(Is<AttemptStarted>(begin("3")));
 }
 
-TEST_F(QuotasTest, X4_OutcomesCountAgainstClientAfterItsSessionEnds) {
+TEST_F(QuotasTest, X4_StoredOutcomesCountAgainstClientQuotaAfterItsSessionEnds) {
   Client orders;
   ASSERT_EQ(OpenAs("orders", &orders).code, ReplyCode::kOk);
   const auto store = [&](const std::string& key) {
@@ -235,8 +237,8 @@ TEST_F(QuotasTest, MachineVersion1RefusesSetQuota) {
   EXPECT_EQ(Set({.whose = "*", .locks = 1}).code, ReplyCode::kVersion);
 }
 
-// The running machine updates its usage with each change. A restored machine recounts from scratch.
-// The two must agree.
+// The running machine updates its quota usage with each change. A machine restored from a snapshot
+// recounts the usage from scratch. The two must agree.
 TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
   constexpr std::uint64_t kMany = std::numeric_limits<std::int64_t>::max();
   const auto prepare = [](int i, Entry& entry) {

@@ -1,5 +1,5 @@
-// The rules of a machine version must never change, because members with different programs apply
-// the same log. These tests compare the results of fixed logs with recorded hashes.
+// The behaviour of a given machine version must never change, because members with different
+// programs apply the same log. These tests compare the results of fixed logs with recorded hashes.
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -96,7 +96,8 @@ Traces OutcomeOf(int seed) {
   return {state.value(), replies.value(), snapshots.value(), reads.value()};
 }
 
-// A change to these hashes needs a new machine version, unless only `reads` changes.
+// If a code change alters these hashes, it needs a new machine version; do not just update them.
+// Only the hash of reads, the last in each row, may change without one.
 TEST(RulesTest, RandomLogsMatchRecordedHashes) {
   const std::map<int, Traces> expected = {
       {0, {0x66d3a00b353f4f3d, 0x68a0af8cd519b06c, 0xb1d206c6c4b486ef, 0xd6d319937ff513c0}},
@@ -140,7 +141,7 @@ TEST(RulesTest, ClusterTimeStartsAtTimestampOfFirstEntry) {
   EXPECT_EQ(machine.now_ns(), 5);
 }
 
-TEST(RulesTest, RaiseToCurrentVersionChangesNothing) {
+TEST(RulesTest, RaisingMachineVersionToCurrentVersionChangesNothing) {
   Machine machine;
   ASSERT_TRUE(machine.Start({}, 0).ok());
   const std::uint64_t before = machine.StateHash();

@@ -56,7 +56,7 @@ TEST_F(SessionsTest, CommandWithWrongInstanceKeyIsRefused) {
   EXPECT_EQ(machine.lock_count(), 0u);
 }
 
-TEST_F(SessionsTest, T3_RenewalEchoesItsNumberAndIsNeverDeduplicated) {
+TEST_F(SessionsTest, T3_RenewalReplyEchoesAttemptNumberAndRepeatedRenewalExtendsLeaseAgain) {
   const Client client = Open(10);
   for (int i = 0; i < 5; ++i) {
     now += 9 * kSecond;
@@ -80,7 +80,7 @@ TEST_F(SessionsTest, L1_SessionExpiresByEntryTimestampsAndOlderTimestampIsIgnore
   const Client client = Open(10);
   now += 9 * kSecond;
   Renew(client);
-  // An old leader's stamp that is far behind does not move the time back.
+  // An entry with a much older timestamp, as from an old leader, does not move cluster time back.
   machine.Apply(kSecond, {});
   EXPECT_EQ(machine.now_ns(), 9 * kSecond);
   EXPECT_EQ(machine.session_count(), 1u);
@@ -91,7 +91,8 @@ TEST_F(SessionsTest, L1_SessionExpiresByEntryTimestampsAndOlderTimestampIsIgnore
 }
 
 TEST_F(SessionsTest, L2_NoOpEntriesAndOtherCommandsDoNotExtendLease) {
-  // Leader changes reach the machine as no-ops. They must not extend the holder's lease.
+  // A change of the Raft leader reaches the machine as a no-op entry. Such entries must not extend
+  // the holder's lease.
   Client holder = Open(10);
   Client next = Open(60);
   Token(Acquire(holder, "a"));
@@ -121,7 +122,7 @@ TEST_F(SessionsTest, L3_RenewingHolderKeepsLockThroughNoOpEntries) {
 TEST_F(SessionsTest, SessionsExpireByDueTimeThenId) {
   const Client a = Open(12), b = Open(10), c = Open(10), d = Open(11);
   now += 2 * kSecond;
-  Renew(b);  // b is now due at 12 s, like a
+  Renew(b);  // b's lease now ends at 12 s, like a's
   Advance(30);
   std::vector<SessionId> ended;
   for (const SessionEvent& event : last_events) ended.push_back(event.session);
@@ -140,7 +141,7 @@ TEST_F(SessionsTest, CloseEndsSessionAtOnceAndRetriedCloseSucceeds) {
   EXPECT_TRUE(last_events.empty());
   EXPECT_EQ(Renew(client).code, ReplyCode::kSessionEnded);
   EXPECT_EQ(Acquire(client, "a").code, ReplyCode::kSessionEnded);
-  Advance(100);  // the session's timer must be gone
+  Advance(100);  // the closed session must not also expire
   EXPECT_TRUE(last_events.empty());
 }
 
@@ -252,7 +253,8 @@ TEST_F(SessionsTest, RetryAfterSessionExpiredGetsOriginalReplyWithoutExecutingAg
   EXPECT_EQ(Token(Execute(acquire)), token);
   EXPECT_EQ(machine.lock_count(), 0u) << "the retry was executed again";
   EXPECT_EQ(Acquire(client, "a").code, ReplyCode::kSessionEnded);
-  // The number of ended sessions that are kept is limited.
+  // The machine keeps only a limited number of ended sessions. After 2000 more have ended, the
+  // retry no longer gets its reply.
   for (int i = 0; i < 2000; ++i) Close(Open());
   EXPECT_EQ(Execute(acquire).code, ReplyCode::kSessionEnded);
 }
@@ -369,7 +371,7 @@ TEST_F(SessionsTest, StartRefusesInvalidOrSecondGenesis) {
   EXPECT_EQ(machine.Start({}, 0).code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(SessionsTest, MachineHasTimerPendingOnlyWhileSessionIsOpen) {
+TEST_F(SessionsTest, MachineHasNextDeadlineOnlyWhileSessionIsOpen) {
   EXPECT_FALSE(machine.HasDeadline());
   const Client client = Open();
   EXPECT_TRUE(machine.HasDeadline());

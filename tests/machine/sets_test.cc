@@ -142,7 +142,7 @@ TEST_F(AcquireAllTest, GrantAlsoAdmitsReadersQueuedOnItsSharedLocks) {
   EXPECT_EQ(GetLockState("x").shares, 2u);
 }
 
-TEST_F(AcquireAllTest, L14_TimedOutOrCancelledWaitLeavesAllQueuesAtOnce) {
+TEST_F(AcquireAllTest, L14_TimedOutOrCancelledWaitLeavesQueuesOfAllItsLocksAtOnce) {
   Client a = Open(60), b = Open(60), c = Open(60), d = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(b, {{"x"}, {"y"}}, 2 * kSecond);
@@ -159,7 +159,7 @@ TEST_F(AcquireAllTest, L14_TimedOutOrCancelledWaitLeavesAllQueuesAtOnce) {
   EXPECT_EQ(GetLockState("y").holder.session, 0u) << "a wait that had ended was granted";
 }
 
-TEST_F(AcquireAllTest, T14_CancelReportsEarlierGrantOrPreventsLaterAcquire) {
+TEST_F(AcquireAllTest, T14_CancelAfterGrantReportsGrantAndCancelBeforeAcquirePreventsIt) {
   Client a = Open(60), b = Open(60);
   const Revision token = Token(Acquire(a, "y"));
   All(b, {Shared("x"), {"y"}});
@@ -185,7 +185,7 @@ TEST_F(AcquireAllTest, L11_DeadWaiterIsNotGrantedAndBlocksNoOtherWaiter) {
   EXPECT_TRUE(EventsFor<LockGrantedEvent>(dead).empty());
 }
 
-TEST_F(AcquireAllTest, BreakFreesOneLockAndExpiryFreesTheRest) {
+TEST_F(AcquireAllTest, BreakFreesOnlyNamedLockAndSessionExpiryFreesTheRest) {
   Client a = Open(5), b = Open(60), c = Open(60), admin = Open(60);
   const Revision token = GrantOf(All(a, {{"x"}, {"y"}, Shared("z")})).token;
   Acquire(b, "x", kWaitForever);
@@ -199,7 +199,7 @@ TEST_F(AcquireAllTest, BreakFreesOneLockAndExpiryFreesTheRest) {
   EXPECT_NE(Granted(c), 0u);
 }
 
-TEST_F(AcquireAllTest, LossEventKeepsBreakReasonAfterSnapshot) {
+TEST_F(AcquireAllTest, LockLostEventKeepsBreakReasonAfterSnapshotRestore) {
   Client a = Open(60), admin = Open(60);
   const Revision token = GrantOf(All(a, {{"x"}, {"y"}})).token;
   Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "why"}));
@@ -282,7 +282,8 @@ TEST_F(AcquireAllTest, LockDelayIsRefusedWithoutExclusiveLockOrOutOfRange) {
   }
 }
 
-TEST_F(AcquireAllTest, T15_DeadWaiterIsRemovedOverSeveralEntriesOnTightBudget) {
+TEST_F(AcquireAllTest,
+       T15_WaiterOfExpiredSessionIsRemovedOverSeveralEntriesWithSmallCleanupBudget) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -302,8 +303,8 @@ TEST_F(AcquireAllTest, T15_DeadWaiterIsRemovedOverSeveralEntriesOnTightBudget) {
   for (const LockInSet& lock : many) EXPECT_EQ(GetLockState(lock.name).holder.session, c.session);
 }
 
-// When a lock becomes idle, the oldest idle lock may be evicted. Here that happens during an
-// AcquireAll, and the evicted lock is in its set.
+// When a lock becomes idle, the table may evict the oldest idle lock. Here that happens while an
+// AcquireAll runs, and the evicted lock is one that the AcquireAll asks for.
 TEST_F(AcquireAllTest, TryNamesBlockingLockEvenIfAnotherRequestedLockIsEvictedMeanwhile) {
   constexpr int kIdle = 1024;  // the number of idle locks that are kept
   Genesis genesis;

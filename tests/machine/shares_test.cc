@@ -1,4 +1,4 @@
-// Shared locks, re-entrancy and semaphores.
+// Tests shared locks, re-entrant locks and semaphores, and what GetLock shows of them.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -54,9 +54,9 @@ TEST_F(SharesTest, GetLockShowsAuthorTimeAndReasonOfLastBreak) {
   EXPECT_EQ(GetLockState("y").broken, BreakRecord{});
 }
 
-// ---- Shared
+// ---- Shared locks
 
-TEST_F(SharesTest, ReadersShareOneFenceAndExcludeWriter) {
+TEST_F(SharesTest, ConcurrentReadersGetSameFencingValueAndExcludeWriter) {
   Client a = Open(60), b = Open(60), writer = Open(60);
   const LockGranted first = GrantOf(Share(a)), second = GrantOf(Share(b));
   EXPECT_LT(first.token, second.token) << "each grant has its own token";
@@ -236,9 +236,9 @@ TEST_F(SharesTest, ChangeHistoryStaysInRevisionOrderWhenAcquireEndsSharesOfDeadS
   EXPECT_THAT(received, ::testing::Contains(token));
 }
 
-// All earlier readers are dead. The readers' shared fence must rise above their tokens, so that a
-// receiver that checks fences rejects them.
-TEST_F(SharesTest, FenceRisesIfAllOtherReadersAreDead) {
+// The sessions of all earlier readers have expired. The new readers' shared fence must be above the
+// old readers' tokens, so that a resource that checks fences rejects the old readers.
+TEST_F(SharesTest, ReadersFencingValueRisesIfSessionsOfAllEarlierReadersExpired) {
   Genesis genesis;
   genesis.limits.cleanup_per_entry = 1;
   Start(genesis);
@@ -288,7 +288,7 @@ class ReentrancyTest : public SharesTest {
   }
 };
 
-TEST_F(ReentrancyTest, L10_OnlyTheLastReleaseFreesAndARetryTakesNoSecondHold) {
+TEST_F(ReentrancyTest, L10_OnlyLastReleaseFreesLockAndRetriedAcquireAddsNoHold) {
   Client a = Open(60), b = Open(60);
   const LockGranted first = GrantOf(Enter(a));
   EXPECT_EQ(first.holds, 1u);
@@ -313,7 +313,7 @@ TEST_F(ReentrancyTest, L10_OnlyTheLastReleaseFreesAndARetryTakesNoSecondHold) {
   EXPECT_EQ(Release(a, "x", first.token).code, ReplyCode::kNotHeld);
 }
 
-TEST_F(ReentrancyTest, ReentryNeedsSameSessionSameOwnerAndFlag) {
+TEST_F(ReentrancyTest, ReentryNeedsSameSessionSameOwnerAndReentrantFlag) {
   Client a = Open(60), b = Open(60);
   const Revision token = GrantOf(Enter(a)).token;
   EXPECT_TRUE(Is<LockHeld>(Enter(a, "p")));
@@ -367,8 +367,8 @@ TEST_F(ReentrancyTest, BreakOrSessionExpiryFreesAllNestedHolds) {
 
 // ---- Semaphores
 
-// After the break, the semaphore stays in the table for its history. Its name can still be used as
-// a lock.
+// After its permit is broken, the unused semaphore stays in the table for its history. Its name can
+// nevertheless be reused for a lock, and later for a semaphore again.
 TEST_F(SharesTest, UnusedNameCanSwitchBetweenLockAndSemaphore) {
   Client a = Open(60), b = Open(60), c = Open(60);
   const LockGranted permit = GrantOf(AcquirePermits(a, 1, 3));

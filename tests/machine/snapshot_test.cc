@@ -1,5 +1,5 @@
-// Snapshots can be taken at any time and encoded while the machine runs. They restore an equal
-// machine.
+// Tests that a snapshot can be taken at any time and encoded while the machine runs, that it
+// restores an equal machine, and that the decoder refuses damaged snapshots.
 #include "machine/snapshot.h"
 
 #include <algorithm>
@@ -116,7 +116,8 @@ TEST(SnapshotCoverageTest, RandomLogsCoverAllResultAndEventTypes) {
   EXPECT_TRUE(shared);
   EXPECT_TRUE(seated);
   EXPECT_EQ(event_types.size(), std::variant_size_v<EventBody::variant>);
-  // Checks the result types up to LockBroken, which include no results of reads.
+  // Every result type up to LockBroken must have occurred. That range includes no results of reads,
+  // which never enter the log.
   Reply broken;
   broken.result = LockBroken{};
   for (std::size_t kind = 0; kind <= broken.result.index(); ++kind) {
@@ -211,7 +212,8 @@ TEST_F(SnapshotTest, FlippedBitInAnyByteIsDetected) {
   }
 }
 
-// The trailer's hash cannot reveal this damage, because it was computed over the damaged records.
+// The test duplicates, removes or edits records, and then computes a valid trailer. So the decoder
+// must find the damage by its consistency checks, not by the trailer's hash.
 TEST_F(SnapshotTest, InconsistentRecordsAreRefused) {
   Fill();
   v1::Snapshot whole;
@@ -336,7 +338,7 @@ TEST_F(SnapshotTest, RandomlyMutatedSnapshotIsRefusedWithoutCrash) {
 }
 
 // Counts allocations as a measure of work, because copying or encoding an object allocates.
-TEST_F(SnapshotTest, FreezeAndChunkCostsAreIndependentOfStateSize) {
+TEST_F(SnapshotTest, StartingSnapshotAndEncodingChunkCostTheSameForAnyStateSize) {
   if (testing::kSanitized) GTEST_SKIP() << "costs are measured only without sanitizers";
   struct Cost {
     std::uint64_t freeze, next, apply;
@@ -423,7 +425,8 @@ TEST_F(SnapshotTest, DeletingLockDuringEncodingDoesNotDropWaitsOfNextLockFromSna
   }
 }
 
-// Applies each entry in the middle of a snapshot. The parameter is the percentage of the snapshot
+// ApplyFrozen() applies a log entry while a snapshot is being encoded, and checks that the snapshot
+// still has the state from before the entry. The test's parameter is the percentage of the snapshot
 // that is encoded before the entry.
 class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std::size_t> {
  protected:

@@ -200,7 +200,8 @@ TEST(Wire, GenesisAndVersionRaiseEncodeToSameBytesAsProtobuf) {
   ExpectAll<v1::VersionRaise>(seen);
 }
 
-// Each snapshot record, with the object that it refers to.
+// Each of these structs holds one snapshot record (`stored`), and the object that the record refers
+// to, if any.
 struct AHeader {
   Core core;
   StoredHeader stored{core};
@@ -269,8 +270,8 @@ TEST(Wire, NonCanonicalEncodingIsDecodedAsByProtobuf) {
   EXPECT_EQ(command.sequence, 5u);
 }
 
-// The codec rejects all bytes that protobuf rejects. If both accept the bytes, they decode the same
-// message.
+// The codec must reject all bytes that protobuf rejects. If both accept the bytes, they must decode
+// the same message.
 TEST(Wire, DamagedBytesAreDecodedOrRejectedAsByProtobuf) {
   std::mt19937_64 random(7);
   int well_formed = 0;
@@ -287,7 +288,8 @@ TEST(Wire, DamagedBytesAreDecodedOrRejectedAsByProtobuf) {
     const bool parsed = message.ParseFromString(bytes);
     Command back;
     const codec::Decoded decoded = codec::Decode(bytes, back);
-    // The codec also rejects protobuf's groups, which no version of the schema has.
+    // The two may disagree only by the codec rejecting more: it rejects protobuf's deprecated
+    // groups, which no version of the schema has.
     if (parsed != decoded.well_formed) {
       EXPECT_FALSE(decoded.well_formed) << i;
       continue;

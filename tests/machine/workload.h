@@ -24,10 +24,11 @@ struct Entry {
   std::vector<Command> commands;
 };
 
-// Draws commands as they arrive over a bad network: new, retried, and out of order.
+// Generates random commands as they arrive over a bad network: new, retried, and out of order.
 class Workload {
  public:
-  // `shares`: also draws commands that Model does not support, such as shared locks.
+  // If `shares` is true, the workload also has commands that Model does not support, such as shared
+  // locks.
   Workload(std::uint32_t seed, const std::map<Revision, Model::GrantId>* grants,
            bool shares = false)
       : random_(seed), grants_(grants), shares_(shares) {}
@@ -242,7 +243,7 @@ class Workload {
   }
 
  public:
-  std::map<Revision, std::string> names_;  // the name of each token's lock
+  std::map<Revision, std::string> names_;  // by token: the lock, election or key granted
 
  private:
   std::mt19937 random_;
@@ -254,7 +255,8 @@ class Workload {
   std::vector<Command> sent_;
 };
 
-// A genesis with a small window and the given clean-up budget, to reach more interleavings.
+// A genesis with a small sequence window and the given clean-up budget per entry. Both make random
+// logs reach rare cases more often.
 inline Genesis TightGenesis(std::uint64_t budget) {
   Genesis genesis;
   genesis.limits.window = 16;
@@ -296,7 +298,8 @@ inline std::vector<Entry> RandomLog(int seed, const Genesis& genesis, int entrie
         workload.names_[given.token] = given.name;
       }
     }
-    // Also records the tokens of delays, so that BreakLock can end a delay.
+    // Also records the id of each running lock delay as if it were a token, so that the workload's
+    // BreakLock commands can end a delay.
     for (const char* name : {"sh0", "sh1", "sh2"}) {
       const Reply seen = machine.Query(GetLock{name});
       const auto* lock = std::get_if<LockDescription>(&seen.result);
