@@ -27,7 +27,7 @@
 
 namespace tenure::bench::floor {
 
-// A stream to the leader, and its queue.
+// A stream to the relay's leader, with its own completion queue.
 class Connection {
  public:
   using Rpc = grpc::GenericClientAsyncReaderWriter;
@@ -50,7 +50,7 @@ class Connection {
   std::optional<Duplex<Rpc>> duplex_;
 };
 
-// One operation at a time. The caller polls the queue itself, without another thread.
+// A client with one operation at a time. The calling thread polls the completion queue itself.
 class DirectClient {
  public:
   DirectClient(const std::string& address, std::chrono::microseconds spin);
@@ -66,15 +66,15 @@ class DirectClient {
   Connection connection_;  // last, so that it is destroyed before the fields that its events use
 };
 
-// Many operations at a time. One thread does all input and output. One frame is in flight, and
-// operations that arrive meanwhile join the next one.
+// A client with many operations at a time. Its own thread does all input and output. One frame is
+// in flight, and operations that arrive meanwhile join the next frame.
 class SharedClient {
  public:
   class Callback {
    public:
     virtual ~Callback() = default;
-    // Runs on the client's thread, and may call Submit. All replies of a frame arrived at the same
-    // time.
+    // Runs on the client's thread, and may call Submit. `arrived` is when the reply's frame
+    // arrived, so it is the same for all replies of that frame.
     virtual void OnReply(const std::string& payload,
                          std::chrono::steady_clock::time_point arrived) = 0;
   };
@@ -102,14 +102,17 @@ class SharedClient {
   void Run();
   void OnFrame(grpc::ByteBuffer* buffer);
   void WriteNext();
-  // Adds an operation to the next batch. True if the thread must be woken.
+  // Adds an operation to the next batch; the caller holds mutex_. True if the caller must then call
+  // Wake(), because the client's thread sleeps.
   bool AddLocked(std::string_view payload, Callback* callback);
   void Wake();
   Batch* FreeBatch();
 
   std::mutex mutex_;
-  Batch* next_ = nullptr;       // guarded by mutex_
-  bool asleep_ = false;         // guarded by mutex_: nothing in flight, nothing to write
+  Batch* next_ = nullptr;  // guarded by mutex_
+  // Guarded by mutex_: the client's thread has nothing in flight and nothing to write, so a new
+  // operation must wake it.
+  bool asleep_ = false;
   bool alarm_pending_ = false;  // guarded by mutex_
   bool stopping_ = false;       // guarded by mutex_
   uint64_t next_id_ = 1;        // guarded by mutex_

@@ -38,7 +38,7 @@ struct Options {
   int spin_us = Loop::kDefaultSpin.count();
 };
 
-// The period in which operations are counted.
+// The period in which operations are counted. It begins after the warm-up.
 struct Window {
   Clock::time_point begin;
   Clock::time_point end;
@@ -163,7 +163,7 @@ int Main(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : 64;  // 0: help was asked for
+    return app.exit(error) == 0 ? 0 : 64;  // 0 for --help, 64 for a usage error
   }
   options.relay.spin = std::chrono::microseconds(options.spin_us);
   // Abseil's deadlock detection costs 6 to 12 % of an operation. The setting is process-wide, so

@@ -1,4 +1,4 @@
-// Latencies in buckets no wider than a 64th of their value.
+// A histogram of latencies. Each bucket is at most a 64th as wide as the values in it.
 #ifndef TENURE_BENCH_FLOOR_HISTOGRAM_H_
 #define TENURE_BENCH_FLOOR_HISTOGRAM_H_
 

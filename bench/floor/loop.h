@@ -32,10 +32,11 @@ class Loop {
 
   Loop(grpc::CompletionQueue* queue, std::chrono::microseconds spin) : queue_(queue), spin_(spin) {}
 
-  // Waits for an event and handles it. False when the queue is shut down and empty.
+  // Waits for one gRPC event and handles it. False when the queue is shut down and empty.
   //
-  // Handles one event a turn. Draining the queue first would cost each process of a round trip an
-  // empty poll. Operations that arrive during a Write join the next frame anyway.
+  // Handling all ready events in one turn would cost each process of a round trip an extra, empty
+  // poll. It would not improve batching, because operations that arrive during a Write join the
+  // next frame anyway.
   bool Turn();
 
   // Shuts the queue down and drops the remaining events.

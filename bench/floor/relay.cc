@@ -134,11 +134,14 @@ class Leader {
   Server& server() { return server_; }
 
  private:
-  // Each client has one frame under way. The next Read starts after the reply.
+  // A client of the leader. It has at most one frame under way: the leader reads the next frame
+  // only after it has replied.
   struct Client {
     Frame frame;
     ReplyFrame replies;
-    uint64_t sequence = 0;  // the append that carries `frame` to the followers; 0: none
+    // The sequence number of the Append that carries `frame` to the followers; 0: no frame awaits a
+    // reply.
+    uint64_t sequence = 0;
   };
 
   void OnOpen(ServerStream* client) {
@@ -177,7 +180,8 @@ class Leader {
   }
 
   void FlushAppend() {
-    // Further operations join the frame until all followers can be written to.
+    // Sends the next Append only when no follower has a Write under way. Until then, further
+    // operations join that Append.
     const bool writable = std::all_of(peers_.begin(), peers_.end(),
                                       [](const auto& peer) { return peer->CanWrite(); });
     if (append_.operations().empty() || !writable) return;

@@ -17,7 +17,8 @@ Server::Server(int port, std::chrono::microseconds spin, std::string method, Han
     : method_(std::move(method)), handlers_(std::move(handlers)) {
   grpc::ServerBuilder builder;
   builder.AddListeningPort("127.0.0.1:" + std::to_string(port), ServerCredentials(), &port_);
-  // Otherwise a second server could start on the same port without an error.
+  // Turns SO_REUSEPORT off. Otherwise a second server could start on the same port without an
+  // error.
   builder.AddChannelArgument("grpc.so_reuseport", 0);
   builder.AddChannelArgument("grpc.http2.bdp_probe", 0);
   builder.AddChannelArgument("grpc.http2.lookahead_bytes", 4 << 20);
@@ -59,7 +60,7 @@ int Server::Run() {
 
 void Server::Stop(int status) {
   status_ = status;
-  kill(getpid(), SIGTERM);  // also ends the thread that waits for the signal
+  kill(getpid(), SIGTERM);  // Run's signal thread receives this, stops the loop and ends
 }
 
 void Server::Accept() {

@@ -19,7 +19,7 @@
 
 namespace tenure::bench::floor {
 
-// A stream that a peer opened.
+// A stream that a client or the leader has opened to this server.
 class ServerStream {
  public:
   using Rpc = grpc::GenericServerAsyncReaderWriter;
@@ -42,10 +42,11 @@ class Server {
     std::function<void(ServerStream*)> on_open;  // typically starts the first Read
     std::function<void(ServerStream*, grpc::ByteBuffer*)> on_frame;
     std::function<void(ServerStream*)> on_closed;  // the stream is destroyed afterwards
-    std::function<void()> on_turn_end;             // the place to start writes
+    std::function<void()> on_turn_end;  // called after each event; writes should start here
   };
 
-  // Serves streams of one method on a loopback port (0: any free one). Check `port()`.
+  // Serves streams of one method on a loopback port (0: any free one). If listening fails, `port()`
+  // is 0.
   Server(int port, std::chrono::microseconds spin, std::string method, Handlers handlers);
   ~Server();
 

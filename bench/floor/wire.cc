@@ -26,7 +26,8 @@ bool Parse(grpc::ByteBuffer* buffer, google::protobuf::MessageLite* message) {
 
 grpc::ChannelArguments FastChannelArguments() {
   grpc::ChannelArguments arguments;
-  // No bandwidth probes, because they send pings. Large windows, because they need fewer updates.
+  // Turns off bandwidth probes, because they send pings. Uses a large HTTP/2 flow-control window,
+  // because it needs fewer window updates.
   arguments.SetInt("grpc.http2.bdp_probe", 0);
   arguments.SetInt("grpc.http2.lookahead_bytes", 4 << 20);
   // No filters for deadlines, compression, message sizes or retries.

@@ -14,7 +14,8 @@ inline constexpr char kFollowMethod[] = "/tenure.bench.floor.Relay/Follow";
 // Copies of the buffer share its bytes, so a message can be serialised once for several streams.
 grpc::ByteBuffer Serialize(const google::protobuf::MessageLite& message);
 
-// Replaces `message`. Reuse the same message: it keeps its memory, so parsing allocates nothing.
+// Parses `buffer` into `message`, replacing its content. Pass the same message each time: it keeps
+// its memory, so parsing allocates nothing.
 bool Parse(grpc::ByteBuffer* buffer, google::protobuf::MessageLite* message);
 
 // The arguments of outgoing channels.

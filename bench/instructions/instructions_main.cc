@@ -34,8 +34,8 @@
 namespace tenure::bench {
 namespace {
 
-// Runs `count` lock cycles on `in_flight` locks at once. Each lock starts its next cycle when the
-// previous one ends.
+// The constructor runs `count` lock cycles in total, on `in_flight` locks at once, with callgrind's
+// instrumentation on. Each lock starts its next cycle when the previous one ends.
 class Cycles {
  public:
   Cycles(testing::World& world, Coordinator coordinator, int in_flight, int count)
@@ -78,7 +78,7 @@ class Cycles {
   std::size_t done_ = 0;
 };
 
-// A client and the state machine in one process.
+// Runs lock cycles against the "memory:" backend: a client and the state machine in one process.
 void Client(int cycles) {
   testing::World world(1);
   auto coordinator = world.AddNode("client").Open("memory:");
@@ -110,11 +110,12 @@ std::vector<LockGuard> HoldLocks(testing::World& world, absl::string_view prefix
 // The size of the cluster, and its background load.
 struct Background {
   int members = 3;
-  int locks = 0;     // held by one session
-  int sessions = 0;  // each holds one lock
+  int locks = 0;     // how many other locks a single session holds during the measurement
+  int sessions = 0;  // how many further sessions each hold one lock during the measurement
 };
 
-// A client, a leader and its followers, in memory. The count includes the virtual network.
+// Runs lock cycles with a client, a leader and its followers, without disks. The instruction count
+// includes the simulated network.
 void Cluster(int in_flight, int cycles, const Background& background = {}) {
   testing::World world(1);
   std::vector<std::string> names;

@@ -34,7 +34,7 @@ struct Options {
   double warmup = 0.5;
 };
 
-// The period in which operations are counted.
+// The period in which operations are counted. It begins after the warm-up.
 struct Window {
   Clock::time_point begin;
   Clock::time_point end;

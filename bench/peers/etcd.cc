@@ -1,5 +1,5 @@
-// etcd's own lock service. Each thread has its own lease and connection. The threads are spread
-// over the members round-robin.
+// The benchmark's Locker for etcd, which uses etcd's own lock service. Each thread has its own
+// lease and connection. The threads are spread over the members round-robin.
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 
@@ -21,7 +21,8 @@ void Require(const ::grpc::Status& status) {
 class EtcdLocker final : public Locker {
  public:
   EtcdLocker(const std::string& address, const std::string& name) {
-    // So that threads do not share a connection.
+    // Gives this channel a TCP connection of its own, which gRPC would otherwise share among
+    // threads.
     ::grpc::ChannelArguments arguments;
     arguments.SetInt("grpc.use_local_subchannel_pool", 1);
     const auto channel =

@@ -1,5 +1,6 @@
-// One server without replicas: SET NX with a lifetime, and a script that deletes the key if it
-// still has this holder's value. Each thread has its own connection.
+// The benchmark's Locker for one Redis server without replicas. Lock is SET NX with a lifetime.
+// Unlock is a script that deletes the key if it still has this holder's value. Each thread has its
+// own connection.
 #include <hiredis/hiredis.h>
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// All threads of the process share one coordinator.
+// The benchmark's Locker for Tenure. All threads of the process share one coordinator.
 #include "tenure/tenure.h"
 
 #include <absl/synchronization/mutex.h>

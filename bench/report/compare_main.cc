@@ -32,9 +32,9 @@ struct Options {
 
 struct Subject {
   std::string title;
-  std::string client;  // --system
+  std::string client;  // the value of --system for tenure_bench_peers
   std::function<std::unique_ptr<System>(const std::string& data)> start;
-  bool queues;  // its lock has a queue of waiters
+  bool queues;  // true if this system's lock has a queue of waiters
 };
 
 struct Case {
@@ -112,7 +112,7 @@ Json Measure(const Options& options, const Subject& subject, const System& syste
   return run;
 }
 
-// Indexed by subject, case and round.
+// The figures of each run, indexed by subject (the measured system), case and round.
 using Runs = std::vector<std::vector<Json>>;
 
 // Each round runs all subjects, so that changes in the machine's speed affect them all.
@@ -133,12 +133,13 @@ Runs MeasureAll(const Options& options, const std::vector<Subject>& subjects) {
   return runs;
 }
 
-// Prints and returns Tenure's cycles a second divided by another system's in the same round.
+// Prints and returns the ratios of Tenure's lock cycles per second to those of Redis or etcd. Each
+// ratio is computed per round, and the result is their median.
 Json ReportRatios(const Runs& runs) {
   struct Comparison {
     const char* title;
     std::size_t in_case, tenure, peer;  // indexes into kCases and Subjects()
-    double ratio;                       // "target_ratio" in the JSON
+    double ratio;  // the target for this ratio; written to the JSON as "target_ratio"
   };
   Json results = Json::array();
   std::printf("\n%-46s %7s  %s\n", "cycles a second, 64 threads", "ratio", "(spread)");

@@ -28,7 +28,8 @@ namespace {
 
 constexpr int kStopMs = 5000;
 
-// The servers' messages. They are printed only if something fails.
+// An in-memory file that collects the servers' standard error. It is printed only if something
+// fails.
 int ServersLog() {
   static const int file = memfd_create("servers", MFD_CLOEXEC);
   return file;

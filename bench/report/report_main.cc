@@ -35,9 +35,11 @@ struct Options {
 struct Case {
   std::string mode;
   std::string title;
-  std::string figure;  // the figure of a run that is compared
-  double target;       // for the JSON: Tenure's ratio to the relay; 0: none
-  double tls_target;   // for the JSON: the ratio of TLS to plain text; 0: none
+  std::string figure;  // the JSON key of the figure to compare, such as "p50_us"
+  // The target for the ratio of Tenure's figure to the relay's, written to the JSON; 0: none.
+  double target;
+  // The target for the ratio of the figure with TLS to that without, written to the JSON; 0: none.
+  double tls_target;
 };
 
 const std::vector<Case>& Cases() {
@@ -76,8 +78,8 @@ Json MeasureRun(const auto& system, const std::string& mode, double seconds) {
   return run;
 }
 
-// Runs both sides in turn, so that changes in the machine's speed affect both. `floor` is the
-// baseline.
+// Measures the baseline `floor` and then `cluster` in each round, so that changes in the machine's
+// speed affect both.
 Json MeasureCase(const Case& each, const Options& options, const auto& floor, const auto& cluster) {
   Json runs = Json::array();
   std::vector<double> floors, tenures, ratios;
@@ -139,7 +141,7 @@ double InstructionsIn(const std::string& path) {
   std::_Exit(1);
 }
 
-// Runs all four processes under callgrind. The client's count begins at its main().
+// Runs the three members and the client under callgrind. The client's count begins at its main().
 void CountInstructions(const Options& options) {
   const auto callgrind = [&](const std::string& file) {
     return std::vector<std::string>{"/usr/bin/valgrind", "--quiet", "--tool=callgrind",

@@ -28,10 +28,11 @@ class System {
   std::string addresses_;
 };
 
-// The relay: a leader and two followers, without consensus.
+// The bare gRPC relay of bench/floor, as a baseline: a leader and two followers, without consensus.
 class Floor final : public System {
  public:
-  // `certificates`: a directory; empty: without TLS.
+  // `bin`: the directory of the programs. `certificates`: the directory of the TLS files; empty:
+  // plain text.
   explicit Floor(const std::string& bin, std::string certificates = "");
   // The command line for a relay process with these arguments.
   std::vector<std::string> Command(std::vector<std::string> arguments) const;
@@ -41,12 +42,12 @@ class Floor final : public System {
   const std::string certificates_;
 };
 
-// Three members with default settings.
+// A Tenure cluster of three members with default settings.
 class Cluster final : public System {
  public:
   struct Options {
-    std::string certificates = {};        // a directory; empty: without TLS
-    std::string data = {};                // a directory; empty: in memory
+    std::string certificates = {};        // the directory of the TLS files; empty: plain text
+    std::string data = {};                // the directory for the members' data; empty: in memory
     std::vector<std::string> under = {};  // a tool that runs each member, such as valgrind
   };
   Cluster(const std::string& bin, const Options& options);
@@ -64,16 +65,18 @@ class Cluster final : public System {
   }
 
   const std::string bin_;
-  std::vector<std::vector<std::string>> commands_;  // for restarts: without --new
+  // Each member's command line for a restart, without --new.
+  std::vector<std::vector<std::string>> commands_;
 };
 
-// One server without replicas, in memory.
+// One Redis server without replicas, in memory.
 class Redis final : public System {
  public:
   Redis();
 };
 
-// Three members with default settings. They sync each write in directories below `data`.
+// An etcd cluster of three members with default settings. They sync each write to disk, in
+// directories below `data`.
 class Etcd final : public System {
  public:
   explicit Etcd(const std::string& data);

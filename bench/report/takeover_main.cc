@@ -1,4 +1,5 @@
-// tenure_takeover: how long clients wait when the leader is killed, and when it hands over.
+// tenure_takeover: measures how long clients wait when the leader is killed, and when it transfers
+// its leadership.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>

@@ -8,9 +8,9 @@
 
 namespace tenure {
 
-// True for answers to a peer's message. Answers go back on the stream that the peer opened, even if
-// SetPeers did not name the peer. A member whose log is behind does not know all members of its
-// cluster, but must still exchange answers with them.
+// True if `body` is an answer to a peer's message. The transport sends an answer back on the stream
+// that the peer opened, even if SetPeers did not name that peer. A member whose log is behind does
+// not know all members of its cluster, but must still be able to answer them.
 inline bool IsAnswer(const PeerBody& body) {
   if (const auto* message = std::get_if<raft::Message>(&body)) {
     return std::holds_alternative<raft::AppendResponse>(*message) ||

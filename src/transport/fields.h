@@ -21,7 +21,8 @@ namespace tenure {
 
 namespace codec {
 
-// An enum whose values above `last` come from a later version. They are read as `otherwise`.
+// Encodes an enum field to which later versions of Tenure may add values. A received value above
+// `last` is read as `otherwise`.
 template <typename T>
 struct OpenEnum {
   using Enum = std::remove_const_t<T>;
@@ -37,8 +38,9 @@ struct OpenEnum {
   T& value;
   Enum last, otherwise;
 };
-// An unknown refusal is read as kUncertain, which is always safe. Older clients do not know
-// kDenied. So kDenied is sent as kInvalid plus the flag IsDenied, and older clients skip that flag.
+// Encodes ClientReply::refusal. An unknown refusal code is read as kUncertain, which is always
+// safe. Older clients do not know kDenied. So kDenied is sent as kInvalid plus the flag IsDenied,
+// and older clients skip that flag.
 template <typename T>
 struct RefusalCode : OpenEnum<T> {
   explicit RefusalCode(T& field) : OpenEnum<T>(field, Refusal::kVersion, Refusal::kUncertain) {}
@@ -71,7 +73,8 @@ struct FrameHello {
   }
   T& value;
 };
-// The envelopes of a frame. Envelopes whose body comes from a later version are skipped.
+// Reads the envelopes of a PeerFrame. Skips an envelope whose kind of body only a later version of
+// Tenure knows.
 struct KnownEnvelopes {
   void Clear() { value.clear(); }
   void Read(auto& in, int number) {
@@ -96,7 +99,8 @@ TENURE_FIELDS(ClientRequest, 0, r.id, OpenEnum(r.kind, kLastRequestKind, wire::k
               Fixed(r.key.low), r.client);
 TENURE_FIELDS(ClientReply, 0, r.id, RefusalCode(r.refusal), r.message, r.leader_address, r.reply,
               IsDenied(r.refusal), SharedPart(r.view));
-TENURE_FIELDS(ServerMessage, 0, Reserved(), r.replies, r.events);  // a ServerFrame without a hello
+// Encoded like a ServerFrame, with the hello's field number unused.
+TENURE_FIELDS(ServerMessage, 0, Reserved(), r.replies, r.events);
 
 // ---- Raft
 

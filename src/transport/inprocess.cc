@@ -1,5 +1,6 @@
-// Transports inside one process. Each has a thread of its own, and a message is work posted to the
-// receiver's thread.
+// The in-process network: transports for members inside one process, and clients' connections to
+// them. Each transport has a thread of its own, and a message is work posted to the receiver's
+// thread.
 #include "transport/inprocess.h"
 
 #include <atomic>
@@ -25,7 +26,7 @@ namespace {
 constexpr std::size_t kPeerQueueMax = 4096;
 constexpr std::size_t kClientQueueMax = 4096;
 
-// Counts a message while it is under way.
+// Travels with a message, and counts it in `counter` until the message is delivered or dropped.
 class InFlight {
  public:
   using Counter = std::shared_ptr<std::atomic<std::size_t>>;
@@ -43,7 +44,7 @@ class InFlight {
 struct Stream {
   ConnectionId id = 0;
   std::string client_address;
-  // Both are used on the client's loop only.
+  // Only the client's loop uses `sink` and `closed`.
   InProcessClientSink* sink = nullptr;
   bool closed = false;
 
@@ -71,7 +72,8 @@ struct Route {
   std::vector<std::string> earlier = {};
 };
 
-// The route for answers to a peer that has sent a message.
+// The address from which a peer last sent a message. Answers go there if SetPeers did not name that
+// peer.
 struct ReturnPath {
   MemberId peer;
   Route route;
@@ -81,13 +83,14 @@ constexpr std::size_t kReturnPathsMax = 64;
 // The part of a started transport that other transports and clients use.
 struct Endpoint {
   Identity self;
-  // Other threads use the loop only under the network's mutex and while the endpoint is registered.
-  // So the loop cannot be destroyed during such a use.
+  // The member's loop. Other threads use this pointer only while they hold the network's mutex and
+  // the endpoint is registered with the network. The transport unregisters before it destroys the
+  // loop, so the pointer is valid during such a use.
   Loop* loop = nullptr;
   // The following fields are used on the loop only.
   TransportSink* sink = nullptr;
   std::map<ConnectionId, std::shared_ptr<Stream>> streams;
-  std::map<std::string, ReturnPath> return_paths;  // by name
+  std::map<std::string, ReturnPath> return_paths;  // by the peer's member name
 
   void NoteReturnPath(const MemberId& peer, const std::string& address) {
     RequireOnLoop(*loop);
@@ -130,8 +133,8 @@ class Network final : public InProcessNetwork {
     if (found != endpoints_.end() && found->second == endpoint) endpoints_.erase(found);
   }
 
-  // Runs `work` on the loop of the transport with that address. False if there is none, or the link
-  // is broken.
+  // PostTo runs `work` on the loop of the transport with the address `to`. It returns false if
+  // there is no such transport, or the link from `from` to `to` is cut.
   using Work = absl::AnyInvocable<void(const EndpointPtr&) &&>;
   bool PostTo(const std::string& from, const std::string& to, Work work) {
     const MutexLock lock(mutex_);
@@ -192,15 +195,17 @@ class InProcessTransport final : public Transport {
 
   Network& network_;
   const EndpointPtr endpoint_ = std::make_shared<Endpoint>();
-  std::map<std::string, Route> routes_;  // by name
+  std::map<std::string, Route> routes_;  // the peers from SetPeers, by member name
   bool listening_ = false;
-  std::unique_ptr<Loop> loop_;  // last, because posted work uses the fields above
+  // Declared last and so destroyed first, because its posted work uses the fields above.
+  std::unique_ptr<Loop> loop_;
 };
 
 absl::Status InProcessTransport::Start(const Identity& self, TransportSink* sink) {
   endpoint_->self = self;
   endpoint_->loop = loop_.get();
-  endpoint_->sink = sink;  // the network's mutex makes it visible to the loop
+  // Safe on this thread: Listen takes the network's mutex before the loop can read the sink.
+  endpoint_->sink = sink;
   absl::Status status = network_.Listen(endpoint_);
   listening_ = status.ok();
   return status;
@@ -277,7 +282,7 @@ void InProcessTransport::Stop() {
   if (!std::exchange(listening_, false)) return;
   Require(!loop_->OnLoop(), "a Loop does not wait for itself");
   network_.Unlisten(endpoint_);
-  // Posted, so that earlier work on the loop runs first and can still send.
+  // The shutdown is posted to the loop, so that work posted earlier runs first and can still send.
   std::promise<void> stopped;
   loop_->Post([&] {
     endpoint_->sink = nullptr;

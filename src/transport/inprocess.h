@@ -12,7 +12,8 @@
 
 namespace tenure {
 
-// An InProcessClient calls this on its Loop only, never from inside ConnectInProcess or Send.
+// Receives the events of an InProcessClient. The client calls these methods on its Loop only, and
+// never from inside ConnectInProcess or Send.
 class InProcessClientSink {
  public:
   virtual ~InProcessClientSink() = default;
@@ -22,8 +23,8 @@ class InProcessClientSink {
   virtual void OnClosed(absl::Status why) = 0;
 };
 
-// Created, used and destroyed on its Loop. Destroying it closes the connection without a call to
-// the sink. The network must outlive it.
+// Created, used and destroyed on its Loop. Destroying the client closes the connection without a
+// call to the sink. The InProcessNetwork must outlive the client.
 class InProcessClient {
  public:
   virtual ~InProcessClient() = default;
@@ -31,8 +32,9 @@ class InProcessClient {
   virtual void Send(std::vector<ClientRequest> requests) = 0;
 };
 
-// Connects to the member with the address `to`. OnConnected or OnClosed follows. If SetLink breaks
-// the link between `from` and `to`, the connection closes at the next frame.
+// Connects a client with the address `from` to the member with the address `to`. OnConnected or
+// OnClosed follows. If SetLink cuts the link between them, the connection closes when the next
+// frame is sent in the cut direction.
 std::unique_ptr<InProcessClient> ConnectInProcess(InProcessNetwork& network, Loop& loop,
                                                   absl::string_view from, absl::string_view to,
                                                   InProcessClientSink* sink);

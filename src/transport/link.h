@@ -18,19 +18,21 @@
 
 namespace tenure::backends {
 
-// A Link calls this on its Loop only, never from inside Send or the Link's construction.
+// Receives the events of a Link. The Link calls these methods on its Loop only, and never from
+// inside Send or its constructor.
 class LinkSink {
  public:
   virtual ~LinkSink() = default;
-  // The member answered. `leader_address` is empty unless the member's hello names the leader.
+  // The member has answered the client's hello. `leader_address` is empty unless that answer names
+  // the leader.
   virtual void OnConnected(std::string leader_address) = 0;
   virtual void OnMessage(ServerMessage message) = 0;
   // The last call to the sink. The member may or may not have received the unanswered requests.
   virtual void OnClosed(absl::Status why) = 0;
   // A pool of buffers to reuse when parsing messages. May be null.
   virtual codec::Buffers* buffers() { return nullptr; }
-  // The link multiplies its timeouts by this factor, which grows while attempts to connect time
-  // out.
+  // A new link multiplies its timeouts for connecting and for an unresponsive member by this
+  // factor. The sink raises the factor while attempts to connect time out.
   virtual int timeout_factor() const { return 1; }
 };
 
@@ -41,8 +43,8 @@ class Link {
   virtual ~Link() = default;
   // Requests that are sent in the same turn of the Loop share frames.
   virtual void Send(std::vector<ClientRequest> requests) = 0;
-  // Add for each request, followed by SendAdded, is the same as Send. An override can encode each
-  // request straight into a frame.
+  // Calling Add for each request and then SendAdded has the same effect as Send. A link can
+  // override both to encode each request straight into a frame, without a copy.
   virtual void Add(const ClientRequest& request) { added_.push_back(request); }
   virtual void SendAdded() { Send(std::exchange(added_, {})); }
   // The number of bytes received, including those of an incomplete message. 0 if it is not known.
@@ -52,7 +54,7 @@ class Link {
   std::vector<ClientRequest> added_;
 };
 
-// Starts to connect. OnConnected or OnClosed follows.
+// Creates a Link that starts to connect to `address`. The sink then gets OnConnected or OnClosed.
 using LinkFactory =
     std::function<std::unique_ptr<Link>(const std::string& address, LinkSink* sink)>;
 

@@ -77,7 +77,8 @@ absl::StatusOr<PeerFrame> ParsePeerFrame(absl::string_view bytes) {
         return absl::InvalidArgumentError(kMalformed);
       }
     }
-    // An empty chunk has no field on the wire.
+    // An empty snapshot chunk has no `data` field on the wire, and is decoded as null. Replaces
+    // that with an empty string.
     auto* chunk = std::get_if<raft::SnapshotRequest>(std::get_if<raft::Message>(&envelope.body));
     if (chunk != nullptr && chunk->data == nullptr) chunk->data = std::make_shared<std::string>();
   }

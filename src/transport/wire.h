@@ -20,8 +20,8 @@
 
 namespace tenure::wire {
 
-// A frame with more elements is refused before they are allocated. Elements are envelopes,
-// requests, replies, events and entries, including nested ones.
+// The most elements that a frame may have; parsing fails before it allocates more. Elements are
+// envelopes, requests, replies, events and log entries, including nested ones.
 inline constexpr std::size_t kMaxElements = 65536;
 
 // The first frame of each stream has one of these hellos. A member accepts every `protocol` version
@@ -37,7 +37,7 @@ struct PeerHello {
 struct ClientHello {
   std::uint32_t protocol = kWireProtocolVersion;
   std::string label;
-  std::string bearer_token = {};  // a secret
+  std::string bearer_token = {};  // a secret, which must not be logged
 
   friend bool operator==(const ClientHello&, const ClientHello&) = default;
 };
@@ -51,8 +51,9 @@ struct ServerHello {
 
 struct PeerFrame {
   std::optional<PeerHello> hello;
-  // The member names in these envelopes are empty; the stream's hello has them. Messages that this
-  // version does not know are left out, as if they had been lost.
+  // The member names in these envelopes are empty, because only the stream's hello carries them.
+  // Parsing leaves out messages that this version of Tenure does not know, as if they had been
+  // lost.
   std::vector<Envelope> envelopes;
 };
 struct ClientFrame {
@@ -66,7 +67,7 @@ struct ServerFrame {
 
 inline constexpr auto kUnknownKind = static_cast<RequestKind>(255);
 
-// Append one element to a frame.
+// Each of these encodes its argument and appends it to `frame`.
 void AppendHello(const PeerHello& hello, std::string* frame);
 void AppendHello(const ClientHello& hello, std::string* frame);
 void AppendHello(const ServerHello& hello, std::string* frame);
@@ -75,8 +76,9 @@ void AppendRequest(const ClientRequest& request, std::string* frame);
 void AppendReply(const ClientReply& reply, std::string* frame);
 void AppendEvent(absl::string_view event, std::string* frame);
 
-// kInvalidArgument: the frame is malformed. Close the connection, because the sender is broken or
-// hostile. Strings take their memory from `buffers`, unless that is null.
+// Each of these decodes one frame. kInvalidArgument: the frame is malformed. The caller should then
+// close the connection, because the sender is broken or hostile. Decoded strings reuse memory from
+// `buffers`, unless that is null.
 absl::StatusOr<PeerFrame> ParsePeerFrame(absl::string_view bytes);
 absl::StatusOr<ClientFrame> ParseClientFrame(absl::string_view bytes,
                                              codec::Buffers* buffers = nullptr);

@@ -1,4 +1,5 @@
-// Members stop gracefully under load, and start again. TENURE_RESTARTS sets how often:
+// Members are stopped gracefully under load and started again, and must reconnect. The environment
+// variable TENURE_RESTARTS sets the number of restarts:
 //
 //   TENURE_RESTARTS=500 build/release/bin/network_test --gtest_filter='RestartsTest.*'
 #include <gmock/gmock.h>
@@ -70,8 +71,8 @@ TEST_F(RestartsTest, AllMembersReconnectAfterEachGracefulRestartUnderLoad) {
     const int leader = cluster.AwaitLeader();
     ASSERT_GE(leader, 0);
     const int next = restart % 4 == 3 ? leader : cluster.AllBut(leader)[restart % 2];
-    // While a follower stops, the leader is paused repeatedly. So the leader receives the
-    // follower's last answers and the end of its stream together.
+    // While a follower stops, the test pauses the leader's process repeatedly. So the leader
+    // receives the follower's last answers and the end of its stream together.
     cluster.member(next).Signal(SIGTERM);
     if (next != leader) {
       for (int pause = 0; pause < 20 && cluster.member(next).running(); ++pause) {

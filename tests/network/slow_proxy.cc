@@ -22,7 +22,8 @@ sockaddr_in Loopback(int port) {
   return address;
 }
 
-// A small buffer makes the sender wait, as a slow link does.
+// Creates a TCP socket with a small receive buffer, which makes the sender wait as a slow link
+// does.
 int NewSocket() {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const int bytes = 8 << 10;

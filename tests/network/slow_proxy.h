@@ -1,4 +1,4 @@
-// A slow link on loopback.
+// A TCP proxy on loopback that simulates a slow network link.
 #ifndef TENURE_TESTS_NETWORK_SLOW_PROXY_H_
 #define TENURE_TESTS_NETWORK_SLOW_PROXY_H_
 
@@ -16,7 +16,7 @@ class SlowProxy {
  public:
   struct Options {
     std::size_t bytes_per_second = 100 << 20;     // in each direction
-    absl::Duration delay = absl::ZeroDuration();  // before a connection's first bytes
+    absl::Duration delay = absl::ZeroDuration();  // a single delay at the start of each connection
   };
 
   SlowProxy(const std::string& target, Options options);

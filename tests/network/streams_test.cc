@@ -1,4 +1,5 @@
-// Streams time out on a peer or a name server that hangs, but stay open on a slow link.
+// Streams report why they closed, and time out on a peer or a name server that hangs. But they stay
+// open on a slow link.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -59,7 +60,8 @@ TEST(ClientStreamTest, ReportsCloseReasonDespiteUnreadFrames) {
 }
 
 TEST(PeerLinkTest, ReportsTroubleIfPeerAcceptsTheConnectionButNeverAnswersTheHello) {
-  // This server accepts connections, and answers pings while `polls` polls its queue.
+  // A gRPC server that accepts connections, but never serves a stream. It still answers pings,
+  // because the loop `polls` polls its completion queue.
   ::grpc::AsyncGenericService service;
   ::grpc::ServerBuilder builder;
   int port = 0;
@@ -117,7 +119,8 @@ TEST(PeerLinkTest, ReportsTroubleWhilePeerAnswersButOpensNoConnectionBack) {
   EXPECT_TRUE(process::Eventually([&] { return TroubleOf(n1, "n2").empty(); }));
 }
 
-// Each direction takes 10 s, which exceeds the member's silence_timeout and the timeout of a ping.
+// The 400 kB request and its reply each take 10 s on this link. That exceeds the member's
+// silence_timeout and the timeout of gRPC's keep-alive ping.
 TEST(SlowLinkTest, LargeRequestAndReplyArriveAlthoughEachTakesLongerThanTheTimeouts) {
   Member n1(kN1, {.silence_timeout = absl::Seconds(6)});
   ASSERT_TRUE(n1.Start().ok());

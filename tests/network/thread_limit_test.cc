@@ -1,5 +1,6 @@
-// Reaching a limit on threads gives an error. This file's pthread_create enforces the limit,
-// because RLIMIT_NPROC does not apply to root, and also counts the user's other processes.
+// When the process may start no more threads, Tenure returns an error and neither aborts nor hangs.
+// This file simulates the limit by overriding pthread_create. RLIMIT_NPROC is unsuitable, because
+// it does not apply to root, and also counts the user's other processes.
 #include <dlfcn.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -118,7 +119,8 @@ TEST_F(ThreadLimitTest, CallInForkedClientReturnsAnErrorIfItsConnectionThreadCan
   EXPECT_EQ(InChild([&] {
               const absl::StatusOr<Coordinator> parent = Open(uri);
               EXPECT_EQ(InChild([&] {
-                          threads_max = 1;  // enough for the Loop, but not for the connection
+                          // Enough for the Loop's thread, but not for the connection's.
+                          threads_max = 1;
                           return Open(uri).value().Status().status();
                         }),
                         kRefused);
@@ -147,7 +149,7 @@ TEST_F(ThreadLimitTest, ClientThatCannotStartThreadsReconnectsByHostNameAfterMem
             0);
 }
 
-TEST_F(ThreadLimitTest, LoopReleasedInItsOwnCallbackAtTheThreadLimitEndsOnceTheLimitIsLifted) {
+TEST_F(ThreadLimitTest, LoopDestroyedFromItsOwnThreadAtTheThreadLimitEndsOnceTheLimitIsLifted) {
   EXPECT_EQ(InChild([] {
               OneShotEvent dropped;
               OneShotEvent posted;

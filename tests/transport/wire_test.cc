@@ -53,7 +53,7 @@ raft::SnapshotRequest ChunkOfASnapshot() {
   return request;
 }
 
-// One body of each kind, with non-default values in its fields.
+// One message of each kind that members exchange, with non-default values in its fields.
 std::vector<PeerBody> AllBodies() {
   const ClusterId id{0x0123456789abcdef, 0xfedcba9876543210};
   const ClientRequest request{.id = 5,
@@ -131,7 +131,8 @@ TEST(Wire, EveryKindOfEnvelopeRoundTrips) {
   }
 }
 
-// Parsing and serializing with the code that protoc generates must give the same bytes.
+// Tenure's own codec writes the envelopes. Parsing and serializing them again with the code that
+// protoc generates must give the same bytes.
 TEST(Wire, EnvelopeBytesMatchThoseOfTheGeneratedProtobufCode) {
   for (const PeerBody& body : AllBodies()) {
     const std::string bytes = Encode(body);
@@ -248,7 +249,8 @@ TEST(Wire, ConfigurationEntryWithoutConfigurationFailsToParse) {
   EXPECT_FALSE(ParsePeerFrame(frame.SerializeAsString()).ok());
 }
 
-// X2: an empty request has two bytes in a frame, but about a hundred bytes in memory.
+// X2: the number of elements needs a limit of its own, because an empty request takes two bytes in
+// a frame, but about a hundred bytes in memory.
 TEST(Wire, X2_FrameWithTooManyElementsOrAnOversizedLengthFailsToParse) {
   std::string bytes;
   for (std::size_t i = 0; i <= kMaxElements; ++i) bytes.append("\x12\x00", 2);
@@ -259,7 +261,7 @@ TEST(Wire, X2_FrameWithTooManyElementsOrAnOversizedLengthFailsToParse) {
   EXPECT_FALSE(ParseClientFrame(std::string("\x12\xff\xff\xff\xff\x07", 6)).ok());
 }
 
-// X2: the limit also applies to elements that are spread over nested messages.
+// X2: the limit kMaxElements also applies to elements that are spread over nested messages.
 TEST(Wire, X2_ElementLimitCountsAllNestedMessagesOfAFrameTogether) {
   const std::size_t half = kMaxElements / 2 + 1;
   std::string elements;
@@ -313,7 +315,7 @@ TEST(Wire, RandomlyCorruptedFramesNeverCrashTheParser) {
       if (bytes.empty()) break;
     }
     const auto frame = ParsePeerFrame(bytes);
-    if (frame.ok()) {  // an accepted envelope can be encoded again
+    if (frame.ok()) {  // encoding a successfully parsed envelope must not crash either
       for (const Envelope& envelope : frame->envelopes) (void)Encode(envelope.body);
     }
     (void)ParseClientFrame(bytes);

@@ -40,8 +40,8 @@ absl::Status Admission::CheckClient(ServerStream& stream, ClientIdentity* client
     certified_[&stream] = *std::move(chain);
     return absl::OkStatus();
   }
-  // Without `require_tls`, a client needs neither a certificate nor a known token. Refusing it
-  // would be pointless, because it could connect in plain text.
+  // The client has no certificate. Without `require_tls` it needs no known token either: refusing
+  // the client would be pointless, because it could connect in plain text.
   if (!require_tls_ || sink_->KnowsToken(client->token_digest)) return absl::OkStatus();
   return absl::PermissionDeniedError(
       client->token_digest.empty()
@@ -57,9 +57,9 @@ absl::Status Admission::CheckPlainText() const {
       "--tls-ca)");
 }
 
-// The digest to look up in the permission rules. An editor may have added a byte-order mark to the
-// token's file, before or after the digest went into a rule. So if the exact token is unknown, the
-// digest without the mark is used.
+// Returns the token's digest, to look up in the permission rules. An editor may have added a
+// byte-order mark to the token's file, before or after the digest went into a rule. So if no rule
+// knows the exact token, this returns the digest of the token without the mark.
 std::string Admission::DigestFor(const std::string& bearer_token) const {
   if (bearer_token.empty()) return "";
   std::string digest = DigestOf(bearer_token);

@@ -17,16 +17,17 @@
 
 namespace tenure::grpc_transport {
 
-// Used on the transport's loop only. Refusals are kPermissionDenied.
+// Used on the transport's loop only. The Admit methods return kPermissionDenied if they refuse.
 class Admission {
  public:
-  // `tls` is null for plain text. `sink` gets the refusals, and knows the tokens.
+  // `tls` is null if this member has no TLS. Each refusal is reported to `sink`, which also tells
+  // whether a bearer token is known.
   Admission(std::shared_ptr<const Tls> tls, bool require_tls, TransportSink* sink)
       : tls_(std::move(tls)), require_tls_(require_tls), sink_(sink) {}
 
   absl::Status AdmitMember(ServerStream& stream, absl::string_view name);
   absl::StatusOr<ClientIdentity> AdmitClient(ServerStream& stream, const std::string& bearer_token);
-  // Call when a stream has ended.
+  // Call when a stream has ended, so that CloseExpiredOrRevoked no longer checks its certificate.
   void Forget(ServerStream* stream) { certified_.erase(stream); }
 
   // Closes the streams whose certificates have expired, were revoked, or lost their trusted
@@ -44,7 +45,7 @@ class Admission {
   const bool require_tls_;
   TransportSink* const sink_;
   std::unordered_map<ServerStream*, Chain> certified_;
-  Instant logged_at_;  // when a refusal was last logged
+  Instant logged_at_;  // when a refusal was last logged; limits the rate of such log lines
 };
 
 }  // namespace tenure::grpc_transport

@@ -10,10 +10,12 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Stays below a member's default frame limit of 4 MiB. Valid commands are far shorter.
+// The longest command that a client sends. It stays below a member's default frame limit of 4 MiB.
+// Valid commands are far shorter.
 constexpr std::size_t kMaxRequestBytes = 3 << 20;
 
-// Members are trusted more than clients, so their frames have a higher limit.
+// The longest frame that a client accepts from a member. Members are trusted more than clients, so
+// this limit is higher than the one for a client's frames.
 constexpr std::size_t kMaxServerFrameBytes = 64 << 20;
 
 class ClientLink final : public backends::Link {
@@ -29,7 +31,7 @@ class ClientLink final : public backends::Link {
  private:
   void OnFrame(const ReceivedFrame& frame);
   void OnAnswered(std::size_t replies);
-  // Answers a request that is too long for any member.
+  // Refuses request `id` locally, without sending it, because it exceeds kMaxRequestBytes.
   void RefuseTooLarge(std::uint64_t id);
 
   GrpcLoop* const loop_;

@@ -20,27 +20,29 @@ namespace tenure::grpc_transport {
 struct ClientLinkOptions {
   std::string label;  // identifies the client to operators: "host:pid"
   absl::Duration connect_timeout = absl::Seconds(2);
-  // The connection is closed if the member does not answer the hello, or the network accepts no
-  // data, for this time.
+  // The link closes its connection if the member does not answer the hello within this time, or if
+  // sending is stalled for this time.
   absl::Duration dead_after = absl::Seconds(5);
   std::shared_ptr<Tls> tls = nullptr;  // null: plain text
-  std::string bearer_token_file = {};  // read for each connection; empty: none
+  std::string bearer_token_file = {};  // read again for each connection; empty: no token
 };
 
-// A Loop for outgoing streams. Destroying the Loop ends its thread and its streams.
+// Creates a Loop for a client's gRPC streams. `poll` is its longest busy-polling time. Destroying
+// the Loop ends its thread and its streams.
 std::unique_ptr<GrpcLoop> NewGrpcClientLoop(absl::Duration poll = Pacing::Rules().poll);
 
-// Starts to connect to `address`. All calls must be on `loop`.
+// Starts to connect to the member at `address`. Call this function, and use the link, on `loop`.
 std::unique_ptr<backends::Link> ConnectClientLink(GrpcLoop* loop, const std::string& address,
                                                   backends::LinkSink* sink,
                                                   const ClientLinkOptions& options = {});
 
-// Wraps ConnectClientLink for the backend. `loop` must outlive the factory and its links.
+// Returns a factory that calls ConnectClientLink. `loop` must outlive the factory and its links.
 backends::LinkFactory GrpcLinkFactory(GrpcLoop* loop, ClientLinkOptions options = {});
 
 // ---- Shared with forked/socket_link.cc
 
-// Encodes the first frame for the member at `address`.
+// Encodes the client's hello, which is its first frame to the member at `address`. Fails if the
+// bearer token cannot be read, or must not be sent there (BearerTokenFor).
 absl::StatusOr<std::string> EncodeHello(const std::string& address,
                                         const ClientLinkOptions& options);
 
@@ -51,7 +53,8 @@ ServerMessage AnswerTooLarge(std::uint64_t id);
 
 absl::StatusOr<wire::ServerFrame> ParseFromMember(absl::string_view bytes,
                                                   codec::Buffers* buffers = nullptr);
-// The error for a first frame without a hello, or a later frame with one.
+// The error for a server that breaks Tenure's protocol: its first frame has no hello, or a later
+// frame has one.
 absl::Status NotAMember();
 
 }  // namespace tenure::grpc_transport

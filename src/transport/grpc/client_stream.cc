@@ -15,10 +15,12 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// How long a failing call may take to end. Ending a call does not depend on the network.
+// How long the stream waits for gRPC to end a failed call, before it calls on_closed anyway. This
+// can be short, because ending a call does not depend on the network.
 constexpr absl::Duration kEndTimeout = absl::Seconds(1);
 
-// A channel argument is an int, which holds at most 24 days in milliseconds.
+// Converts `time` to milliseconds for a gRPC channel argument. Caps it at 24 days, so that it fits
+// into an int.
 int ArgumentMs(absl::Duration time) {
   return static_cast<int>(absl::ToInt64Milliseconds(std::min(time, absl::Hours(24 * 24))));
 }
@@ -27,7 +29,8 @@ int ArgumentMs(absl::Duration time) {
   const int dead_ms = ArgumentMs(options.dead_after);
   const int connect_ms = ArgumentMs(options.connect_timeout);
   ::grpc::ChannelArguments arguments;
-  // No bandwidth probes, because they send pings. Large windows, because they need fewer updates.
+  // Turns off bandwidth probes, because they send pings. Uses a large HTTP/2 flow-control window,
+  // because it needs fewer window updates.
   arguments.SetInt("grpc.http2.bdp_probe", 0);
   arguments.SetInt("grpc.http2.lookahead_bytes", 4 << 20);
   arguments.SetInt(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, Pacing::kReadBufferBytes);
@@ -37,7 +40,8 @@ int ArgumentMs(absl::Duration time) {
   arguments.SetInt("grpc.enable_retries", 0);
   arguments.SetInt("grpc.enable_http_proxy", 0);
   arguments.SetInt("grpc.use_local_subchannel_pool", 1);
-  arguments.SetInt("grpc.min_reconnect_backoff_ms", connect_ms);  // the limit for one attempt
+  // Despite its name, this is gRPC's timeout for one attempt to connect.
+  arguments.SetInt("grpc.min_reconnect_backoff_ms", connect_ms);
   arguments.SetInt("grpc.initial_reconnect_backoff_ms", connect_ms);
   arguments.SetInt("grpc.max_reconnect_backoff_ms", connect_ms);
   // Pings detect a host that has vanished. gRPC also derives TCP_USER_TIMEOUT from these values. On
@@ -90,8 +94,8 @@ ClientStream::ClientStream(GrpcLoop* loop, const std::string& address, const cha
 void ClientStream::Start() {
   self_ = std::static_pointer_cast<ClientStream>(shared_from_this());
   loop()->Add(this);
-  // If the lookup ends after this timeout, the resolver still caches its answer for the next
-  // stream.
+  // Limits the wait for the DNS lookup. If the lookup finishes after this timeout, the resolver
+  // still caches its answer for the next stream.
   watch_ = loop()->At(loop()->Now() + options_.connect_timeout,
                       [this] { TimeOut("no answer from the name server"); });
   loop()->resolver().Resolve(address_,
@@ -144,9 +148,11 @@ void ClientStream::OnStarted(bool ok) {
   handlers_.on_open();
 }
 
-// Checks the stream at intervals while it is open.
+// Runs at intervals while the stream is open. Rechecks the server's certificate, ends a stream
+// whose write is stalled, and sends keep-alives.
 void ClientStream::Watch() {
-  // A Read or a Write has failed, and the other one has not returned yet.
+  // The stream is broken: a Read or a Write has failed, and the other operation has not returned
+  // yet.
   if (!open()) return AwaitEnd();
   const absl::Duration interval = std::min(options_.keep_alive, options_.dead_after) / 4;
   const Instant now = loop()->Now();
@@ -166,7 +172,8 @@ void ClientStream::Watch() {
   if (quiet_for_ >= options_.keep_alive) KeepAlive();
 }
 
-// The call is failing. If gRPC does not end the call soon, the owner is notified anyway.
+// Called when the gRPC call has failed or was cancelled. If gRPC does not end the call within
+// kEndTimeout, the stream calls on_closed anyway.
 void ClientStream::AwaitEnd() {
   watch_ = loop()->At(loop()->Now() + kEndTimeout, [this] {
     if (!std::exchange(closing_, true))
@@ -218,9 +225,9 @@ void ClientStream::OnBroken() {
   rpc_->Finish(&status_, &finished_);
 }
 
-// gRPC holds the status back until all messages before it are read
+// gRPC delivers a call's final status only after all messages before it were read
 // (grpc_chttp2_maybe_complete_recv_trailing_metadata in chttp2_transport.cc). Messages remain
-// unread if a Write was the first operation to fail.
+// unread if a Write was the first operation to fail, so this reads and drops them.
 void ClientStream::Drain() { rpc_->Read(&dropped_, &drained_); }
 
 void ClientStream::OnFinished() {
@@ -238,8 +245,8 @@ void ClientStream::OnFinished() {
   }
   const auto self = std::move(self_);
   loop()->Remove(this);
-  // Resetting all three destroys the channel. Otherwise the channel would reconnect by itself and
-  // waste one of the member's connections.
+  // Resetting the call, the context and the stub destroys the gRPC channel. Otherwise the channel
+  // would reconnect by itself and occupy one of the member's connection slots.
   rpc_.reset();
   context_.reset();
   stub_.reset();

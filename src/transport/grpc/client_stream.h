@@ -1,4 +1,4 @@
-// A stream from this process to an address, for a peer link or a client.
+// An outgoing gRPC stream to a member. Both a PeerLink and a client's link use it.
 #ifndef TENURE_TRANSPORT_GRPC_CLIENT_STREAM_H_
 #define TENURE_TRANSPORT_GRPC_CLIENT_STREAM_H_
 
@@ -23,19 +23,20 @@ namespace tenure::grpc_transport {
 inline constexpr char kPeerMethod[] = "/tenure.v1.Tenure/Peer";
 inline constexpr char kClientMethod[] = "/tenure.v1.Tenure/Client";
 
-// Connects once, to the first of the name's IP addresses that answers. Each stream has its own gRPC
-// channel, so that streams do not share a back-off.
+// Connects to the first of the host's IP addresses that answers, and never reconnects. Each stream
+// has its own gRPC channel, so that streams do not share gRPC's reconnect back-off.
 //
 // Every state has a deadline. Resolving and connecting have `connect_timeout`, and an open stream
-// has `dead_after`. A broken stream reports its end within a second, even if gRPC hangs.
+// has `dead_after`. A broken stream calls on_closed within a second, even if gRPC hangs.
 class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWriter> {
  public:
   struct Options {
-    absl::Duration connect_timeout = absl::Seconds(2);  // for the lookup, and for each IP address
-    // After this time without a write, the stream sends an empty frame.
+    // Applies separately to the DNS lookup and to the attempt at each IP address.
+    absl::Duration connect_timeout = absl::Seconds(2);
+    // After this time without a write, the stream sends an empty frame to show that it is alive.
     absl::Duration keep_alive = absl::Seconds(3);
-    // The stream ends if the network accepts no data, or the host does not answer a ping, for this
-    // time. The stream stays open while the other side sends frames.
+    // An open stream ends if a write is stalled for this time, or the host does not answer a ping
+    // within this time. Neither ends the stream while frames still arrive from the other side.
     absl::Duration dead_after = absl::Seconds(5);
     // Null: plain text. Otherwise the server's certificate must be valid for `member`, or for the
     // address's host if `member` is empty.
@@ -45,8 +46,8 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   struct Handlers {
     std::function<void()> on_open;  // connected, as far as gRPC can tell
     std::function<void(const ReceivedFrame&)> on_frame;
-    // The last handler call; not made after Close. kPermissionDenied: one side has refused the
-    // other.
+    // Reports why the stream ended. It is the last handler call, and is not made after Close.
+    // kPermissionDenied means that one side has refused the other.
     std::function<void(absl::Status)> on_closed;
   };
 
@@ -62,21 +63,22 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
   // Ends the stream. on_closed gets the reason.
   void Fail(absl::Status why);
   void Abandon() override { Close(); }
-  // Whether the stream ended because of a timeout. A longer timeout may help then.
+  // Whether the stream ended because of a timeout. If so, the caller may retry with longer
+  // timeouts.
   bool timed_out() const { return timed_out_; }
-  // Calls Fail after a timeout. The error message is the address followed by `what`.
+  // Like Fail, but also sets timed_out(). The error message is the address followed by `what`.
   void TimeOut(absl::string_view what);
 
  private:
   void Start();
   void OnResolved(const Addresses& found);
   void Attempt();
-  // Tries the next IP address. False if there is none.
+  // Starts an attempt to connect to the host's next IP address. False if all were tried.
   bool TryNext();
   void OnFrame(::grpc::ByteBuffer* frame) override;
   void OnBroken() override;
   void OnStarted(bool ok);
-  // Reads and drops what has arrived, and then asks for the call's status.
+  // Reads and drops the unread incoming frames, and then asks gRPC for the call's final status.
   void Drain();
   void OnFinished();
   void Watch();
@@ -85,27 +87,32 @@ class ClientStream final : public FrameStream<::grpc::GenericClientAsyncReaderWr
 
   const Options options_;
   const Handlers handlers_;
-  bool handlers_disabled_ = false;      // no handler is called any more
+  // Set by Close and by the call of on_closed; no handler is called afterwards.
+  bool handlers_disabled_ = false;
   std::shared_ptr<ClientStream> self_;  // keeps the stream alive during gRPC operations
-  std::vector<std::string> targets_;    // IP addresses, once they are known
+  std::vector<std::string> targets_;    // the host's IP addresses; empty until it is resolved
   std::size_t target_ = 0;
-  std::unique_ptr<::grpc::ClientContext> context_;  // per attempt, like `stub_` and `rpc_`
+  // Replaced for each attempt to connect, as are `stub_` and `rpc_`.
+  std::unique_ptr<::grpc::ClientContext> context_;
   std::unique_ptr<::grpc::GenericStub> stub_;
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> rpc_;
   ::grpc::Status status_;
-  std::shared_ptr<TlsDial> dial_;  // per attempt; null: plain text
-  absl::Status refusal_;           // the first TLS refusal; reported instead of a later timeout
+  std::shared_ptr<TlsDial> dial_;  // replaced for each attempt to connect; null: plain text
+  // The first TLS refusal at any of the IP addresses. If no attempt succeeds, on_closed gets this
+  // error instead of that of a later attempt.
+  absl::Status refusal_;
   const std::string address_;
   const char* const method_;
   absl::Status why_;
-  bool starting_ = false;   // an attempt is under way
-  bool timed_out_ = false;  // the attempt, or the open stream, timed out
+  bool starting_ = false;   // an attempt to connect is under way
+  bool timed_out_ = false;  // the attempt to connect, or the open stream, timed out
   bool opened_ = false;
   bool closing_ = false;
   bool finishing_ = false;
-  TimerHandle watch_;                      // the deadline of the present state
-  std::uint64_t frames_written_seen_ = 0;  // frames_written() at the last Watch
-  std::uint64_t frames_read_seen_ = 0;     // frames_read() at the last Watch
+  // The timeout for resolving, connecting or ending; while the stream is open, the next Watch.
+  TimerHandle watch_;
+  std::uint64_t frames_written_seen_ = 0;  // frames_written() at the previous call of Watch()
+  std::uint64_t frames_read_seen_ = 0;     // frames_read() at the previous call of Watch()
   ::grpc::ByteBuffer dropped_;
   absl::Duration stalled_for_;
   absl::Duration quiet_for_;

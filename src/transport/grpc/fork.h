@@ -13,10 +13,11 @@
 
 namespace tenure::grpc_transport {
 
-// Call before using gRPC. False if a parent process used gRPC, directly or through this library.
+// Call before using gRPC. False if this process was forked, without an exec, from a process that
+// had used gRPC, directly or through this library.
 bool MayUseGrpc();
 
-// For members, which need gRPC: kFailedPrecondition if MayUseGrpc() is false.
+// Call before starting a member, which needs gRPC. kFailedPrecondition if MayUseGrpc() is false.
 absl::Status CheckFork();
 
 }  // namespace tenure::grpc_transport

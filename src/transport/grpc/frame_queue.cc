@@ -16,9 +16,9 @@ namespace {
 // than giving the string to gRPC and allocating a new one.
 constexpr std::size_t kCopyBelow = 2 << 10;
 
-// A string whose bytes gRPC reads. The last gRPC thread to use the bytes frees the string. gRPC's
-// reference count synchronizes these threads. `lent` shows that ordering to the thread sanitizer,
-// which does not see into gRPC.
+// Holds a large frame while gRPC sends it without copying. The last gRPC thread to use the bytes
+// calls Delete. gRPC's reference count synchronizes these threads. The atomic `lent` only shows
+// that ordering to the thread sanitizer, which does not see into gRPC.
 struct LentBytes {
   std::string bytes;
   std::atomic<bool> lent = false;
@@ -41,7 +41,7 @@ void FrameQueue::Split(std::size_t at) {
   Require(!frames_.empty() && frames_.back().elements > 0, "the frame to split has an element");
   Frame& last = frames_.back();
   Frame next{last.bytes.substr(at), 1};
-  last.bytes = last.bytes.substr(0, at);  // also frees the memory
+  last.bytes = last.bytes.substr(0, at);  // unlike resize(), this also frees the excess memory
   --last.elements;
   frames_.push_back(std::move(next));
 }

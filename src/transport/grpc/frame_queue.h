@@ -1,5 +1,5 @@
-// The send queue of one stream. It packs elements (encoded messages) into as few frames as
-// possible.
+// FrameQueue is the send queue of one stream. It packs elements (encoded messages) into as few
+// frames as possible. ReceivedFrame gives access to the bytes of an incoming frame.
 #ifndef TENURE_TRANSPORT_GRPC_FRAME_QUEUE_H_
 #define TENURE_TRANSPORT_GRPC_FRAME_QUEUE_H_
 
@@ -60,20 +60,21 @@ class FrameQueue {
     bool ended = false;
   };
   void BeginFrame();
-  // Moves everything after `at` in the last frame to a new frame.
+  // Moves the last frame's newest element, which begins at byte offset `at`, to a new frame.
   void Split(std::size_t at);
 
   std::deque<Frame> frames_;
   std::size_t bytes_ = 0;
   std::size_t elements_ = 0;
-  std::size_t last_bytes_ = 0;  // the last frame's size, as an estimate for the next
-  std::string spare_;           // an empty buffer whose memory the next frame reuses
+  // The size of the frame that was popped last; used to reserve memory for the next frame.
+  std::size_t last_bytes_ = 0;
+  std::string spare_;  // an empty buffer whose memory the next frame reuses
 };
 
-// The bytes of a received message. Valid as long as this object exists.
+// The bytes of a received frame, in one piece. data() is valid as long as this object exists.
 class ReceivedFrame {
  public:
-  // Consumes `buffer`.
+  // Takes the bytes out of `buffer`, and leaves `buffer` empty.
   explicit ReceivedFrame(::grpc::ByteBuffer* buffer);
   bool ok() const { return ok_; }
   const char* data() const { return reinterpret_cast<const char*>(slice_.begin()); }

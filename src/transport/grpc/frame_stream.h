@@ -1,5 +1,6 @@
-// A stream of frames, for clients and servers. At most one Read and one Write are under way.
-// Elements that are sent meanwhile join the next frame. All calls come from the loop's thread.
+// The common base of ClientStream and ServerStream: reads and writes frames on a gRPC stream. At
+// most one Read and one Write are under way. Messages that are queued during a Write share the next
+// frame. All calls come from the loop's thread.
 #ifndef TENURE_TRANSPORT_GRPC_FRAME_STREAM_H_
 #define TENURE_TRANSPORT_GRPC_FRAME_STREAM_H_
 
@@ -17,9 +18,9 @@ namespace tenure::grpc_transport {
 // `Rpc` is one of gRPC's generic asynchronous reader-writers. A stream lives as long as it has gRPC
 // operations under way or another shared_ptr refers to it.
 //
-// Start a Write before the next Read. In the other order HTTP/2 sends a separate window update for
-// every message, which doubles the system calls. But start the next Read soon, because only a
-// pending Read detects a failure.
+// The stream tries to start a Write before its next Read. In the other order HTTP/2 sends a
+// separate window update for every message, which doubles the system calls. But the next Read must
+// not wait long, because only a pending Read detects a broken connection.
 template <typename Rpc>
 class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameStream<Rpc>> {
  public:
@@ -57,8 +58,8 @@ class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameS
     FlushSoon();
   }
 
-  // Writes a frame at the end of this turn, or at once if Pacing says so. An early write lets the
-  // receiver work on the frame while this turn continues.
+  // Writes the next queued frame at the end of this turn of the loop, or at once if Pacing says so.
+  // An early write lets the receiver work on the frame while this turn continues.
   void FlushSoon() {
     if (loop_->pacing().ShouldWriteNow(outgoing_.elements())) Flush();
     if (flush_pending_ || outgoing_.empty()) return;
@@ -70,11 +71,11 @@ class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameS
   }
 
  protected:
-  // The callee owns the frame.
+  // Called for each received frame. The override takes the bytes out of `frame`.
   virtual void OnFrame(::grpc::ByteBuffer* frame) = 0;
   // Called once when the stream has failed and neither Read nor Write is under way.
   virtual void OnBroken() = 0;
-  // Called when a Write that was under way during Break has ended.
+  // Called when a Write ends that was still under way when Break() was called.
   virtual void OnLastWritten() {}
 
   // Starts to read and write on `rpc`.
@@ -84,7 +85,8 @@ class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameS
     Read();
     FlushSoon();
   }
-  // Stops starting new operations. Pending operations end when the call is cancelled.
+  // Marks the stream as broken: drops the queued frames, and starts no further Read or Write. A
+  // pending Read or Write ends when the gRPC call is cancelled.
   void Break() {
     loop_->RequireOnLoop();
     broken_ = true;
@@ -114,12 +116,14 @@ class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameS
     if (!ok || broken_) return OnFailure();
     const std::size_t bytes = incoming_.Length();
     ++frames_read_;
-    read_pending_ = true;  // set first, so that a Write from OnFrame also starts the Read
+    // Set before OnFrame, so that a Write from inside OnFrame also starts the next Read.
+    read_pending_ = true;
     OnFrame(&incoming_);
     if (read_pending_ && open()) ReadSoon(bytes);
   }
 
-  // Starts the next Read with the next Write, or at the time that Pacing chooses if that is sooner.
+  // Schedules the next Read for the time that Pacing chooses after a frame of `bytes`. If a Write
+  // comes sooner, that Write starts the Read.
   void ReadSoon(std::size_t bytes) {
     switch (loop_->pacing().ReadAfter(bytes, answer_expected_ == AnswerExpected::kMaybe)) {
       case Pacing::NextRead::kAtOnce:
@@ -163,7 +167,7 @@ class FrameStream : public QueueUser, public std::enable_shared_from_this<FrameS
   bool broken_ = false;
   bool reading_ = false;
   bool writing_ = false;
-  bool read_pending_ = false;  // the next Read is due but not started
+  bool read_pending_ = false;  // a frame was received, and the next Read is postponed
   bool paused_ = false;
   std::uint64_t frames_read_ = 0;
   AnswerExpected answer_expected_ = AnswerExpected::kMaybe;

@@ -19,13 +19,13 @@ namespace {
 // that became due during a suspend runs soon afterwards.
 constexpr std::int64_t kLongestSleepNs = 1'000'000'000;
 
-// The shortest delay of the backstop alarm, which ends a sleep that signals prolong (SetBackstop).
-// Each alarm wakes one of gRPC's threads, so several short sleeps share one alarm. Signals can
-// therefore delay a timer, by twice this time at most.
+// The shortest delay of the backstop alarm, which wakes the loop if Unix signals prolong its sleep
+// (SetBackstop). Each alarm costs a wake-up of one of gRPC's threads, so several short sleeps share
+// one alarm. Signals can therefore delay a timer, by twice this time at most.
 constexpr std::int64_t kShortestBackstopNs = 10'000'000;
 
-// How long the loop's own thread pauses, in case a caller wants to drive the loop again. Events
-// that arrive during the pause wait for this time at most.
+// How long the loop's own thread pauses, in case a blocking caller wants to drive the loop again.
+// Network events that arrive during the pause wait for this time at most.
 constexpr std::chrono::milliseconds kPauseMax(1);
 
 // A turn handles at most this many gRPC events. It also has a time limit (TurnBudget), because one
@@ -75,8 +75,9 @@ void GrpcLoop::Post(Work work) {
   if (must_wake) WakeUp();
 }
 
-// Only the thread that set wake_pending_ gets here, and never while the alarm is pending. The queue
-// is not shut down before the alarm's event has returned.
+// Wakes the sleeping loop with an alarm that fires at once. This needs no lock: only the thread
+// that set wake_pending_ gets here, so the alarm is never set twice. The completion queue is not
+// shut down before the alarm's event has returned.
 void GrpcLoop::WakeUp() { alarm_.Set(queue_.get(), gpr_inf_past(GPR_CLOCK_MONOTONIC), &woken_); }
 
 void GrpcLoop::OnWoken() {
@@ -92,7 +93,8 @@ bool GrpcLoop::RunOnLoop(std::function<void()> work) {
     bool done = false;
     bool ran = false;
   };
-  // Signals when the work has run, and also when the loop stops and destroys it.
+  // Wakes the waiting caller when the posted work is destroyed: either after the work has run, or
+  // because the loop stopped without running it.
   struct Signal {
     explicit Signal(std::shared_ptr<Call> c) : call(std::move(c)) {}
     Signal(Signal&&) = default;
@@ -128,8 +130,8 @@ bool GrpcLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> 
   const GrpcLoop* const outer = std::exchange(current_, this);
   begin();
   work_.RunPosted();  // sends the caller's request before the sockets are polled
-  // The loop's own thread stays paused while calls of Drive follow each other. So each call must
-  // run at least one turn.
+  // The loop's own thread stays paused while calls of Drive follow each other. So even a call that
+  // is done at once must run one turn, or else timers and network events would starve.
   if (done()) RunTurn(MayWait::kNo);
   while (!done()) RunTurn(MayWait::kYes);
   current_ = outer;
@@ -157,9 +159,10 @@ void GrpcLoop::PauseOwnThread() {
     while (true) {
       if (reclaim_ && driver_ == Driver::kNone) break;
       if (resume_.wait_for(lock, kPauseMax) != std::cv_status::timeout) continue;
-      if (drives_ != std::exchange(seen, drives_)) continue;  // callers drove the loop meanwhile
-      if (driver_ == Driver::kNone) break;                    // no caller came
-      awaits_return_ = true;                                  // one caller is still driving
+      // Callers drove the loop during this wait: keep pausing.
+      if (drives_ != std::exchange(seen, drives_)) continue;
+      if (driver_ == Driver::kNone) break;  // no caller drove the loop during this wait: resume
+      awaits_return_ = true;  // one long Drive is still running: sleep until its GiveBack
       resume_.wait(lock);
       awaits_return_ = false;
     }
@@ -223,7 +226,8 @@ std::size_t GrpcLoop::users() const {
   return users_.size();
 }
 
-// True if the loop is stopping and no more events can arrive.
+// True if the loop is stopping and no more events can arrive, so that its thread can end. Once the
+// last QueueUser of a stopping loop is gone, this also closes the work queue.
 bool GrpcLoop::Drained() {
   if (!stopping_ || !users_.empty()) return false;
   const MutexLock lock = work_.Lock();
@@ -303,17 +307,18 @@ bool GrpcLoop::Block(void** tag, bool* ok) {
   return event;
 }
 
-// When a signal interrupts epoll_wait, gRPC calls it again with the whole timeout (do_epoll_wait in
-// src/core/lib/iomgr/ev_epoll1_linux.cc). Blocking signals is no help, because SIGSTOP and SIGCONT
-// interrupt the call too (signal(7)). So frequent signals can prolong a sleep forever. This alarm
-// ends the sleep, because gRPC's timer thread waits for an absolute time.
+// Sets an alarm that ends the coming sleep even if Unix signals keep interrupting it. After each
+// interruption, gRPC calls epoll_wait again with the whole timeout (do_epoll_wait in
+// src/core/lib/iomgr/ev_epoll1_linux.cc). So frequent signals can prolong a sleep forever. Blocking
+// signals is no help, because SIGSTOP and SIGCONT interrupt the call too (signal(7)). The alarm is
+// immune, because gRPC's timer thread waits for an absolute time.
 void GrpcLoop::SetBackstop(std::int64_t sleep_ns) {
   const std::int64_t after_ns = std::max(sleep_ns, kShortestBackstopNs);
   const Instant now = ReadMonotonicClocks();
   if (now.PlusNs(after_ns + kShortestBackstopNs).Reached(backstop_at_))
-    return;  // the alarm is due soon enough
-  // The pending alarm is too late, and must be cancelled before it can be set again. The
-  // cancellation's event ends this sleep at once, and the next sleep sets the alarm.
+    return;  // an alarm is already set, and fires soon enough
+  // If an alarm is already set, it fires too late, and must be cancelled before it can be set
+  // again. The cancellation's event ends this sleep at once, and the next sleep sets the alarm.
   if (backstop_at_ != Instant::InfiniteFuture()) return backstop_.Cancel();
   backstop_at_ = now.PlusNs(after_ns);
   backstop_.Set(queue_.get(), gpr_time_from_nanos(after_ns, GPR_TIMESPAN), &backstop_over_);

@@ -25,7 +25,8 @@
 
 namespace tenure::grpc_transport {
 
-// The tag of a gRPC operation. It must not move until its event has arrived.
+// The tag of an asynchronous gRPC operation: the loop calls `on_event` when the operation
+// completes. The Tag must stay at its address until then.
 class Tag {
  public:
   explicit Tag(std::function<void(bool ok)> on_event) : on_event_(std::move(on_event)) {}
@@ -38,8 +39,9 @@ class Tag {
   std::function<void(bool ok)> on_event_;
 };
 
-// An object with operations in the completion queue. It calls GrpcLoop::Remove when its last
-// operation has returned.
+// An object, such as a stream, that has operations in the loop's completion queue. The object calls
+// GrpcLoop::Add first, and GrpcLoop::Remove when its last operation has returned. A stopping loop
+// waits for that.
 class QueueUser {
  public:
   // Cancels the pending operations soon, because the loop is stopping. May be called more than
@@ -65,9 +67,10 @@ class GrpcLoop final : public Loop {
   bool OnLoop() const override { return current_ == this; }
   absl::Status status() const override { return status_; }
 
-  // When the loop's own thread has answered the only waiting thread, it pauses for a moment. Then
-  // that thread's next call drives the loop itself, which saves two wake-ups. With several waiting
-  // threads the loop's own thread does all the work, and their operations share frames.
+  // Lets a blocking caller run ("drive") the loop on the caller's thread, which saves two wake-ups.
+  // Returns false unless the loop's own thread is paused. That thread pauses for a moment after it
+  // has answered the only waiting caller, so that this caller's next call can drive. With several
+  // waiting callers the loop's own thread does all the work, and their operations share frames.
   bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept override;
   void NoteWaiter(bool waits) override { pacing_.NoteWaiter(waits); }
 
@@ -78,10 +81,10 @@ class GrpcLoop final : public Loop {
   // Asserts that the caller is on the loop's thread, or that the loop has stopped.
   void RequireOnLoop() const { work_.RequireOnLoopOrClosed(); }
 
-  // Both run `work` after a delay. Streams use them to start their next Read, unless a Write has
-  // started it first and so carried the window update. DeferBriefly runs the work after kBriefNs,
-  // or sooner if the loop begins to sleep or to poll for an answer. DeferForLong runs the work
-  // after kLongNs or soon after that, even if the loop sleeps until then.
+  // Both methods run `work` after a delay. Streams use them to postpone their next Read, so that a
+  // Write can come first and carry the HTTP/2 window update. DeferBriefly runs the work after
+  // kBriefNs, or sooner if the loop begins to sleep or to poll for an answer. DeferForLong waits
+  // for all of kLongNs, even if the loop is idle.
   static constexpr std::int64_t kBriefNs = 100'000;
   static constexpr std::int64_t kLongNs = 1'000'000;
   void DeferBriefly(Work work) { Delay(&brief_, kBriefNs, std::move(work)); }
@@ -109,17 +112,17 @@ class GrpcLoop final : public Loop {
   // twice.
   void Stop();
 
-  // The number of turns so far. An idle loop runs no turns.
+  // The number of turns (iterations of the loop) so far. An idle loop runs no turns.
   std::uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
 
  private:
   using Next = ::grpc::CompletionQueue::NextStatus;
 
-  // The thread that runs the turns. Only that thread uses the fields marked "The loop's thread
-  // only".
+  // Which thread currently runs the loop's turns. Only that thread uses the fields marked "The
+  // loop's thread only".
   enum class Driver : std::uint8_t {
     kOwn,     // the loop's own thread
-    kNone,    // no thread: the loop's own thread pauses for a moment
+    kNone,    // no thread: the loop's own thread is paused, and a caller may drive
     kCaller,  // a caller's thread, inside Drive
   };
 
@@ -146,11 +149,15 @@ class GrpcLoop final : public Loop {
 
   WorkQueue work_{this};
 
-  // Under the mutex of `work_`.
-  bool asleep_ = false;        // blocked in the queue, or about to be
-  bool wake_pending_ = false;  // the alarm is set and its event has not come back yet
+  // The mutex of `work_` guards the fields from here to `resume_`.
+  //
+  // The loop is blocked in the completion queue, or is about to be; new work must wake it.
+  bool asleep_ = false;
+  // `alarm_` is set to wake the loop, and its event has not arrived yet.
+  bool wake_pending_ = false;
   Driver driver_ = Driver::kOwn;
-  bool reclaim_ = false;            // the loop's own thread is needed
+  // Work is waiting, so the loop's own thread must end its pause; Drive is refused meanwhile.
+  bool reclaim_ = false;
   bool awaits_return_ = false;      // the loop's own thread sleeps until GiveBack wakes it
   std::uint64_t drives_ = 0;        // how often a caller has driven the loop
   std::condition_variable resume_;  // wakes the loop's own thread from a pause
@@ -160,7 +167,7 @@ class GrpcLoop final : public Loop {
   ::grpc::Alarm alarm_;
   Tag woken_{[this](bool) { OnWoken(); }};
 
-  // The loop's thread only.
+  // The loop's thread only: that thread alone uses the delayed work, `users_` and the backstop.
   struct DelayedWork {
     Instant due;
     Work work;
@@ -170,12 +177,16 @@ class GrpcLoop final : public Loop {
   static void RunDelayed(Delayed* delayed, bool all);
   Delayed brief_;
   Delayed long_;
-  bool reads_postponed_ = false;  // the previous turn postponed `brief_`
+  // The previous turn skipped the work in `brief_` (delayed Reads), so this turn must not skip it
+  // again.
+  bool reads_postponed_ = false;
   std::unordered_set<QueueUser*> users_;
-  // Ends a sleep that signals keep prolonging (see SetBackstop). The alarm must live until its
-  // event has returned: gRPC 1.51 has a use-after-free if an alarm is destroyed while it fires.
+  // An alarm that wakes the loop if Unix signals keep restarting the timeout of its sleep (see
+  // SetBackstop). The alarm must live until its event has returned: gRPC 1.51 has a use-after-free
+  // if an alarm is destroyed while it fires.
   ::grpc::Alarm backstop_;
-  Instant backstop_at_ = Instant::InfiniteFuture();  // when `backstop_` fires, if it is set
+  // When `backstop_` fires; infinite if it is not set.
+  Instant backstop_at_ = Instant::InfiniteFuture();
   Tag backstop_over_{[this](bool) { backstop_at_ = Instant::InfiniteFuture(); }};
 
   Resolver resolver_{this};

@@ -1,9 +1,10 @@
-// Keeps a limit on threads from hanging gRPC.
+// Starts gRPC's threads once and keeps them, so that gRPC does not hang when the process reaches
+// the system's limit on threads.
 //
 // gRPC 1.51 counts a thread as running even if the system refused to create it. gRPC's timers then
 // never fire, or its shutdown waits for that thread forever (src/core/lib/iomgr/timer_manager.cc,
 // src/core/lib/event_engine/thread_pool.cc). gRPC also starts a thread pool with its first channel
-// and ends the pool with its last channel. A client would repeat that at each reconnection.
+// and ends the pool with its last channel. So a client would need new threads at each reconnection.
 #ifndef TENURE_TRANSPORT_GRPC_GRPC_THREADS_H_
 #define TENURE_TRANSPORT_GRPC_GRPC_THREADS_H_
 

@@ -19,7 +19,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// True if a message carries operations, as opposed to a heartbeat or a handshake.
+// True for an AppendRequest with entries and for forwarded client traffic, as opposed to a
+// heartbeat or a handshake. Such messages make the loop busy-poll for the next one (Pacing).
 bool CarriesOperations(const PeerBody& body) {
   if (const auto* message = std::get_if<raft::Message>(&body)) {
     const auto* append = std::get_if<raft::AppendRequest>(message);
@@ -37,7 +38,7 @@ absl::string_view View(const ReceivedFrame& frame) { return {frame.data(), frame
 
 constexpr absl::Duration kBetweenReports = absl::Seconds(10);
 
-// The message for a client that is refused because the member is full.
+// The error message for a client that is refused because the member has too many connections.
 std::string NoRoomMessage(std::size_t max_connections) {
   rlimit files = {};
   getrlimit(RLIMIT_NOFILE, &files);
@@ -55,7 +56,8 @@ GrpcTransport::GrpcTransport(const grpc::TransportOptions& options)
       tls_(Tls::Load(TlsFilesOf(options))),
       link_options_(PeerLinkOptionsOf(options, tls_.ok() ? *tls_ : nullptr)) {
   ::grpc::ServerBuilder builder;
-  // The Acceptor checks sizes and deadlines, so gRPC's filters for them are not needed.
+  // The transport and its Acceptor check message sizes and timeouts, so gRPC's filters for them are
+  // not needed.
   builder.AddChannelArgument("grpc.minimal_stack", 1);
   builder.AddChannelArgument("grpc.http2.bdp_probe", 0);
   builder.AddChannelArgument("grpc.http2.lookahead_bytes", 4 << 20);
@@ -117,7 +119,8 @@ absl::Status GrpcTransport::Start(const Identity& self, TransportSink* sink) {
     sink_->OnNotice(warning_);
   });
   absl::Status started = acceptor_->Start();
-  if (!started.ok()) Stop();  // the caller may destroy the sink now
+  // Stops using the sink, because the caller may destroy it after a failed Start.
+  if (!started.ok()) Stop();
   return started;
 }
 
@@ -135,13 +138,15 @@ std::string GrpcTransport::bound_address() const {
 
 void GrpcTransport::Stop() {
   if (std::exchange(stopped_, true)) return;
-  std::unique_ptr<TlsWatch> tls_watch;  // destroyed here: the loop must not wait for its thread
+  // Destroyed on this thread and not on the loop, because its destructor waits for the TlsWatch's
+  // thread.
+  std::unique_ptr<TlsWatch> tls_watch;
   loop_->RunOnLoop([&] {
     StopOnLoop();
     tls_watch = std::move(tls_watch_);
   });
   if (acceptor_ != nullptr) acceptor_->Stop();
-  // Cancels the remaining calls. Their events arrive on the loop.
+  // Cancels the remaining gRPC calls at once. Their completion events arrive on the loop.
   if (server_ != nullptr) server_->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
 }
 
@@ -161,13 +166,13 @@ void GrpcTransport::StopOnLoop() {
 
 // ---- Incoming streams
 
-// On the acceptor's thread.
+// Passes an accepted socket to the gRPC server. Runs on the acceptor's thread.
 void GrpcTransport::HandOver(int socket, bool tls) {
   if (!tls) return ::grpc::AddInsecureChannelFromFd(server_.get(), socket);
   tls_listener_->Accept(socket);
 }
 
-// On the acceptor's thread.
+// Forwards a connection that the acceptor refused to the sink. Runs on the acceptor's thread.
 void GrpcTransport::OnRefused(const std::string& remote, const absl::Status& why) {
   loop_->Post([this, remote, why] {
     if (sink_ != nullptr) sink_->OnRefused(remote, why);
@@ -223,8 +228,8 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
     const auto back = return_paths_.find(incoming.peer.name);
     if (back != return_paths_.end() && back->second.stream == incoming.stream) {
       return_paths_.erase(back);
-      // The closed stream may be that of a second process with the peer's name. Fall back to any
-      // other stream with that name.
+      // The closed stream may have come from a second process that uses the same member name. So if
+      // another stream with that name is still open, answers go there from now on.
       for (const auto& [key, other] : incoming_) {
         if (other.peer.name == incoming.peer.name)
           return_paths_[other.peer.name] = {other.peer, other.stream};
@@ -239,11 +244,12 @@ void GrpcTransport::OnClosed(ServerStream* stream) {
   if (sink_ != nullptr) sink_->OnClientClosed(incoming.client);
 }
 
-// Closes streams that sent no hello in time, or have been silent for too long. Sends keep-alives on
-// the other streams.
+// Runs at intervals. Closes incoming streams that sent no hello in time, or have been silent for
+// too long. Sends keep-alives on streams that are past their hello, and logs refused connections.
 void GrpcTransport::WatchStreams() {
-  // The other side closes a stream that is silent for this time by default. So keep-alives must be
-  // sent more often, however long this member's own timeouts are.
+  // With default options, the other side gives up on a stream after this time. So this function
+  // must run, and send keep-alives, more often than that, however long this member's own timeouts
+  // are.
   constexpr absl::Duration kRemoteTimeout = absl::Seconds(5);
   const absl::Duration interval = std::min({options_.hello_timeout, options_.silence_timeout,
                                             options_.stall_timeout, kRemoteTimeout}) /
@@ -314,7 +320,7 @@ absl::Status GrpcTransport::OnPeerHello(Incoming& incoming, const wire::PeerHell
   });
   incoming.stream->FlushSoon();
   return_paths_[hello.from_name] = {incoming.peer, incoming.stream};
-  // A peer that connects again no longer uses its earlier stream.
+  // Closes earlier streams of the same peer incarnation, because the peer no longer uses them.
   for (auto& [stream, other] : incoming_) {
     if (stream != incoming.stream.get() && other.peer == incoming.peer) {
       stream->Close(absl::AbortedError("replaced by a newer stream"));
@@ -402,7 +408,8 @@ bool GrpcTransport::SendBack(const Envelope& envelope) {
   const std::size_t size =
       queue.Append([&](std::string* frame) { wire::AppendEnvelope(envelope, frame); });
   if (size > link_options_.max_message_bytes)
-    queue.RemoveLast(size);  // drops it: the peer would close the stream on an oversized frame
+    // Drops the oversized message, which would make the peer close the stream.
+    queue.RemoveLast(size);
   stream.FlushSoon();
   return true;
 }
@@ -413,8 +420,9 @@ absl::Status GrpcTransport::Trouble(absl::string_view peer) const {
   if (link == peers_.end()) return absl::OkStatus();
   absl::Status trouble = link->second->Trouble();
   if (!trouble.ok() || !link->second->answered() || return_paths_.contains(peer)) return trouble;
-  // The peer answers on this member's stream, but has opened no stream of its own. It can follow
-  // this member, but cannot forward requests to it or ask for its vote.
+  // The peer answers on the stream that this member opened, but has opened no stream of its own. So
+  // the peer can follow this member as leader, but cannot forward requests or send vote requests
+  // here.
   return absl::UnavailableError(
       absl::StrCat("it answers, but does not connect to ", self_.address, " itself"));
 }
@@ -470,8 +478,8 @@ absl::Status GrpcTransport::OnClientFrame(Incoming& incoming, const ReceivedFram
 }
 
 // A client with a session is recognized by kListen, which it sends on connecting, or by `reserved`
-// requests (renew, release, close). A client that does not write may also use a reserved
-// connection, because it soon disconnects.
+// requests (renew, release, close). A client that sends no writes may also use the reserved
+// capacity, because such a client soon disconnects.
 absl::Status GrpcTransport::CheckRoom(Client& client, const std::vector<ClientRequest>& requests) {
   if (client.has_session || !client.stream->from_reserve()) return absl::OkStatus();
   bool writes = false;
@@ -481,8 +489,8 @@ absl::Status GrpcTransport::CheckRoom(Client& client, const std::vector<ClientRe
   }
   if (client.has_session || !writes) return absl::OkStatus();
   ++refused_clients_;
-  // A member ends a client's stream with kFailedPrecondition only here. So the client knows that
-  // none of its writes ran.
+  // A member ends a client's stream with kFailedPrecondition only here. So that code tells the
+  // client that none of its writes on this stream ran.
   return absl::FailedPreconditionError(NoRoomMessage(options_.max_connections));
 }
 
@@ -521,8 +529,9 @@ void GrpcTransport::SendToClient(ConnectionId connection, ServerMessage message)
   Client& client = found->second;
   FrameQueue& queue = client.stream->outgoing();
   for (ClientReply& reply : message.replies) {
-    // Once a slow client's queue is half full, long replies become kUncertain, and the client has
-    // to ask again. CheckQueue disconnects the client only when the queue is full.
+    // Once more than half of the client's send queue is full, a long reply is replaced by a short
+    // kUncertain refusal, and the client has to ask again. CheckQueue disconnects the client only
+    // when the queue is full.
     if (reply.reply.size() >= kLongReplyBytes && queue.bytes() > options_.client_queue_bytes / 2) {
       reply = {.id = reply.id,
                .refusal = Refusal::kUncertain,
@@ -540,7 +549,8 @@ void GrpcTransport::SendToClient(ConnectionId connection, ServerMessage message)
   loop_->pacing().MarkActive();
   const bool takes_turns = slow_clients_.HasWaiting();
   if (slow_clients_.MustWait(connection, message.replies)) {
-    client.stream->PauseReading();  // before the write, which would start the next read
+    // Throttles the client; must precede FlushSoon, whose Write would start the next Read.
+    client.stream->PauseReading();
     if (!takes_turns) ReadSlowClientsSoon();
   }
   client.stream->FlushSoon();

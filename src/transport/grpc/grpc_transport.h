@@ -53,19 +53,21 @@ class GrpcTransport final : public Transport {
   std::size_t clients() const { return clients_.size(); }
 
  private:
-  // A client's stream, once its hello has arrived.
+  // The state of a connected client. It exists from the client's hello on.
   struct Client {
     std::shared_ptr<ServerStream> stream;
-    std::size_t in_flight = 0;  // requests without an answer
-    bool has_session = false;   // tracked only for clients on a reserved connection
+    std::size_t in_flight = 0;  // the client's requests that are not answered yet
+    // The client has shown that it has a session. Tracked only on a connection that uses the
+    // reserved capacity (CheckRoom).
+    bool has_session = false;
   };
   enum class StreamKind : std::uint8_t { kPeer, kClient };
-  // An accepted stream of either kind.
+  // A stream that a peer or a client has opened to this member.
   struct Incoming {
     StreamKind kind = StreamKind::kClient;
     std::shared_ptr<ServerStream> stream;
-    ConnectionId client = 0;  // after a client's hello
-    MemberId peer;            // after a peer's hello
+    ConnectionId client = 0;  // the key in `clients_`; 0 for a peer, and before the hello
+    MemberId peer;            // the peer's identity; empty for a client, and before the hello
     Instant opened;
   };
 
@@ -76,17 +78,18 @@ class GrpcTransport final : public Transport {
   void OnClosed(ServerStream* stream);
   absl::Status OnPeerFrame(Incoming& incoming, const ReceivedFrame& frame);
   void DeliverEnvelopes(const MemberId& from, std::vector<Envelope> envelopes);
-  // Sends on the stream that the receiver's incarnation opened. False if that stream is missing,
-  // closed or full.
+  // Sends `envelope` on the incoming stream that its addressee opened to this member. False if that
+  // incarnation has no such stream, or the stream is closed, or its send queue is full.
   bool SendBack(const Envelope& envelope);
   absl::Status OnPeerHello(Incoming& incoming, const wire::PeerHello& hello);
   absl::Status OnClientFrame(Incoming& incoming, const ReceivedFrame& frame);
   absl::Status OnClientHello(Incoming& incoming, const wire::ClientHello& hello);
-  // Refuses writes from a client that has no session and uses reserved capacity (net/acceptor.h).
+  // Returns an error, which closes the stream, if a client without a session sends a write on a
+  // connection that uses the reserved capacity (net/acceptor.h).
   absl::Status CheckRoom(Client& client, const std::vector<ClientRequest>& requests);
   void ReportRefusals(Instant now);
-  // Refuses requests of an unknown kind or over the client's limit, and removes them from
-  // `requests`.
+  // Refuses requests of an unknown kind, and those beyond the client's limit of unanswered
+  // requests. Sends the refusals, and removes these requests from `requests`.
   void RefuseUnknownAndExcess(Client& client, std::vector<ClientRequest>* requests);
   void Reply(Client& client, ClientReply reply);
   void CheckQueue(Client& client);
@@ -96,21 +99,22 @@ class GrpcTransport final : public Transport {
   void StopOnLoop();
 
   const grpc::TransportOptions options_;
-  const absl::StatusOr<std::shared_ptr<Tls>> tls_;  // null: plain text
+  // Null: plain text; an error if the TLS files cannot be loaded, which Start returns.
+  const absl::StatusOr<std::shared_ptr<Tls>> tls_;
   const PeerLink::Options link_options_;
   ::grpc::AsyncGenericService service_;
   std::unique_ptr<::grpc::Server> server_;
-  std::optional<TlsListener> tls_listener_;  // refers to the server
+  std::optional<TlsListener> tls_listener_;  // refers to server_, so it must be destroyed first
   std::unique_ptr<GrpcLoop> loop_;
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<TlsWatch> tls_watch_;  // null: plain text
   bool stopped_ = false;
 
-  // Used by the loop's thread only.
+  // Only the loop's thread uses the fields below.
   Identity self_;
   std::string warning_;
   TransportSink* sink_ = nullptr;       // null: not started, or stopped
-  std::optional<Admission> admission_;  // from Start on
+  std::optional<Admission> admission_;  // empty until Start
   std::map<std::string, std::unique_ptr<PeerLink>, std::less<>> peers_;
   std::unordered_map<ServerStream*, Incoming> incoming_;
   // The newest incoming stream of each peer, by name. Answers to the peer are sent on that stream.
@@ -128,7 +132,9 @@ class GrpcTransport final : public Transport {
   TimerHandle watch_;
   TimerHandle watch_certificates_;
   std::uint64_t refused_clients_ = 0;
-  std::uint64_t reported_refusals_ = 0;  // includes connections that the acceptor refused
+  // How many refusals for lack of room were logged so far. Counts both `refused_clients_` and the
+  // connections that the acceptor turned away.
+  std::uint64_t reported_refusals_ = 0;
   Instant reported_at_;
   const ServerStream::Handlers handlers_{
       .on_accepted = [this](const std::shared_ptr<ServerStream>& s) { OnAccepted(s); },

@@ -10,7 +10,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A transport whose Start fails: the process must not use gRPC, or cannot start gRPC's threads.
+// Stands in for the gRPC transport if the process must not use gRPC, or cannot start gRPC's
+// threads. Its Start returns that error.
 class RefusedTransport final : public Transport {
  public:
   explicit RefusedTransport(absl::Status why) : why_(std::move(why)) {}

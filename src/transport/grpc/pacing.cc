@@ -37,7 +37,8 @@ Pacing::Pacing(const Rules& rules)
     : rules_(rules.WithoutThoseOff()), poll_ns_(absl::ToInt64Nanoseconds(rules_.poll)) {}
 
 void Pacing::EndTurn() {
-  // Turns without operations extend the polling only while requests await an answer.
+  // Sets until when the loop busy-polls. A turn without operations extends that time only while
+  // requests await an answer.
   const bool active = std::exchange(active_, false);
   if (poll_ns_ <= 0 || (!active && in_flight_ <= 0)) return;
   const Instant now = ReadMonotonicClocks();

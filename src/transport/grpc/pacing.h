@@ -18,39 +18,44 @@ namespace tenure::grpc_transport {
 class Pacing {
  public:
   struct Rules {
-    // The longest busy-polling after a turn that carried operations. Polling keeps the thread awake
-    // for an answer that is microseconds away. An idle loop never polls. Zero: no polling.
+    // How long the loop busy-polls at most, instead of sleeping, after a turn that carried
+    // operations. Polling keeps the thread awake for an answer that is microseconds away. An idle
+    // loop never polls. Zero: no polling.
     absl::Duration poll = absl::Microseconds(300);
-    // Let a lone blocking caller run the loop on its own thread, which saves two wake-ups. Between
-    // its calls, sockets may be polled up to a millisecond late. That suits a client, but not a
-    // member.
+    // Let a lone blocking caller run the loop on the caller's thread, which saves two wake-ups.
+    // Between that caller's calls, sockets may be polled up to a millisecond late. That suits a
+    // client, but not a member.
     bool lend = false;
     // Delay a stream's next read until its next write. The write then carries the HTTP/2 window
     // update, which saves a packet.
     bool read_late = true;
-    // While at most one operation is under way, handle an event before polling for the next event.
+    // While at most one request is unanswered, run the work that follows from a gRPC event before
+    // polling for further events.
     bool work_first = true;
-    // Write a frame before the turn ends if it has many elements, so that the receiver starts
-    // sooner. Also do so with at most one operation under way, when there is nothing to batch.
+    // Write a frame before the loop's turn ends if the frame has many messages, so that the
+    // receiver starts sooner. Also do so with at most one unanswered request, when there is nothing
+    // to batch.
     bool write_early = true;
     // A client holds requests back for a moment while many others are unanswered, so that they
-    // share a frame. Its backend applies this rule: see ReplicatedOptions::batch.
+    // share a frame. The client's backend applies this rule, not Pacing: see
+    // ReplicatedOptions::batch.
     bool batch = true;
 
     // Returns a copy with the rules in `names` switched off. `names` is a comma-separated list of
     // poll, lend, read_late, work_first, write_early and batch.
     Rules Without(absl::string_view names) const;
-    // Returns a copy without the rules that the environment variable TENURE_PACING_OFF lists.
-    // Only the preset `bench` reads that variable.
+    // Returns a copy without the rules that the environment variable TENURE_PACING_OFF lists. Only
+    // a build with the CMake preset `bench` reads that variable; other builds get an unchanged
+    // copy.
     Rules WithoutThoseOff() const;
   };
 
-  // gRPC reads into buffers of at least this size (GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE). A frame that
-  // crosses the end of one costs a second read and a window update.
+  // gRPC reads into buffers of at least this size (GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE). They are
+  // large because a frame that crosses the end of a buffer costs a second read and a window update.
   static constexpr int kReadBufferBytes = 32 << 10;
 
-  // Converts a user's `spin` to Rules::poll. The result is capped, as timers wait while a loop
-  // polls.
+  // Converts the user's option `spin` to Rules::poll. Caps it at 10 ms, because timers have to wait
+  // while the loop busy-polls.
   static absl::Duration PollFor(absl::Duration spin);
 
   // Applies `rules`, except for those that TENURE_PACING_OFF switches off (WithoutThoseOff).
@@ -58,8 +63,8 @@ class Pacing {
 
   // ---- From the loop's thread only
 
-  // Records that this turn carried operations and not just heartbeats. More are likely to follow
-  // soon.
+  // Records that this turn of the loop carried client operations and not just heartbeats. More are
+  // likely to follow soon, so the loop busy-polls after such an "active" turn.
   void MarkActive() { active_ = true; }
   // Adjusts the number of requests that await an answer.
   void AddInFlight(std::int64_t change) {
@@ -72,20 +77,21 @@ class Pacing {
   // Whether to poll for more events before running timers and posted work. With one operation under
   // way no further event is expected, and polling costs a system call.
   bool ShouldPollForMore() const { return !rules_.work_first || in_flight_ > 1; }
-  // Whether to poll once more before the loop sleeps.
+  // Whether the loop should keep busy-polling instead of going to sleep.
   bool ShouldBusyPoll() const;
   void BeforeSleep();
 
   // Whether the loop's own thread should pause, so that the caller it just answered can drive the
   // next call. True if that caller was alone and no answer is pending. Called after each turn.
   bool ShouldPause();
-  // Whether requests or waiting threads remain. Then the loop's own thread must resume after Drive.
+  // True while requests are unanswered or threads wait for an answer. In that case the loop's own
+  // thread must resume as soon as a caller leaves GrpcLoop::Drive.
   bool AwaitsAnswers() const {
     return in_flight_ > 0 || waiters_.load(std::memory_order_relaxed) > 0;
   }
 
-  // When a stream starts its next Read after a frame of `bytes`. Only a pending Read detects a
-  // failure, so the delay is short while an answer is expected.
+  // Chooses when a stream starts its next Read after it has received a frame of `bytes`. Only a
+  // pending Read detects a broken connection, so the delay is short while an answer is expected.
   enum class NextRead : std::uint8_t { kAtOnce, kAfterTurn, kBeforeSleep, kLater };
   NextRead ReadAfter(std::size_t bytes, bool answer_expected) const;
 
@@ -95,13 +101,15 @@ class Pacing {
 
   // ---- From any thread
 
-  // A thread starts or stops waiting for an answer without running the loop.
+  // Records that a blocking caller starts (true) or stops (false) waiting for an answer without
+  // driving the loop.
   void NoteWaiter(bool waits);
 
  private:
   static constexpr std::size_t kLongFrameBytes = 8192;
   static constexpr std::size_t kManyElements = 256;
-  // The polling limit outside a burst. Only back-to-back operations get the full Rules::poll.
+  // How long the loop busy-polls at most after an isolated operation. Only a burst of back-to-back
+  // operations gets the full Rules::poll.
   static constexpr std::int64_t kFirstPollNs = 50'000;
   // The longest gap between two active turns of a burst. It exceeds the default Rules::poll, so
   // that a burst is also detected on a machine where slow wake-ups spread operations apart. The
@@ -109,8 +117,8 @@ class Pacing {
   static constexpr std::int64_t kBurstGapMaxNs = 1'000'000;
   static constexpr int kBurstTurns = 8;
 
-  // True after kBurstTurns active turns in quick succession, until a gap above kBurstGapMaxNs is
-  // seen.
+  // Whether operations arrive in a burst. A burst begins after kBurstTurns active turns in quick
+  // succession, and ends with a gap above kBurstGapMaxNs.
   bool InBurst() const { return burst_turns_ == kBurstTurns; }
 
   const Rules rules_;
@@ -123,7 +131,7 @@ class Pacing {
   Instant last_active_;
   Instant poll_until_;
 
-  std::atomic<int> waiters_{0};        // threads that wait for an answer, without driving
+  std::atomic<int> waiters_{0};        // threads that wait for an answer without driving the loop
   std::atomic<int> waiters_ended_{0};  // waiters answered since the last ShouldPause()
 };
 

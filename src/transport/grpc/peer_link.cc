@@ -9,9 +9,9 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Repeated timeouts lengthen the stream's timeouts up to this factor. Longer attempts to connect
-// would delay reconnecting after a partition, because TCP retransmits its SYN with exponential
-// back-off.
+// After repeated timeouts, the stream's connect_timeout and dead_after grow to at most this
+// multiple of the configured values. Longer attempts to connect would delay reconnecting after a
+// partition, because TCP retransmits its SYN with exponential back-off.
 constexpr int kTimeoutFactorMax = 4;
 
 }  // namespace
@@ -117,7 +117,8 @@ void PeerLink::OnClosed(const absl::Status& why) {
   // If the peer has no TLS, the next connection uses plain text. The connection after that tries
   // TLS again, because the peer may get a certificate during a rollout.
   plain_text_ = SpeaksPlainText(why) && !options_.require_tls;
-  if (remote_id_.empty()) address_ = NextAddress();  // no peer of that name answered
+  // The peer did not answer the hello at this address, so try its next address.
+  if (remote_id_.empty()) address_ = NextAddress();
   failures_ = remote_id_.empty() ? failures_ + 1 : 0;
   timeout_factor_ = stream_->timed_out() ? std::min(2 * timeout_factor_, kTimeoutFactorMax)
                                          : std::max(timeout_factor_ / 2, 1);
@@ -184,7 +185,8 @@ void PeerLink::Send(const Envelope& envelope) {
   FrameQueue& queue = stream_ == nullptr ? disconnected_queue_ : stream_->outgoing();
   const std::size_t size =
       queue.Append([&](std::string* frame) { wire::AppendEnvelope(envelope, frame); });
-  if (size > options_.max_message_bytes) {  // the peer would close the connection
+  // Drops an oversized message, which would make the peer close the stream.
+  if (size > options_.max_message_bytes) {
     queue.RemoveLast(size);
     ++dropped_;
     return;

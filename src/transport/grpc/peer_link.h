@@ -1,4 +1,5 @@
-// The connection to one peer: a send queue, and a stream that is reopened whenever it breaks.
+// This member's outgoing connection to one peer: a send queue, and a stream that is reopened
+// whenever it breaks.
 #ifndef TENURE_TRANSPORT_GRPC_PEER_LINK_H_
 #define TENURE_TRANSPORT_GRPC_PEER_LINK_H_
 
@@ -23,16 +24,17 @@ class PeerLink {
     ClientStream::Options stream;
     absl::Duration first_retry = absl::Milliseconds(50);
     absl::Duration last_retry = absl::Seconds(1);
-    // The queue's limits while the peer is connected. Further messages are dropped.
+    // The send queue's limits while the peer is connected. A full queue drops new messages.
     std::size_t queue_bytes = 16 << 20;
     std::size_t queue_messages = 16384;
     std::size_t max_message_bytes = 4 << 20;
     std::size_t max_frame_bytes = 4 << 20;
-    // Never fall back to plain text, even if the peer has no TLS.
+    // If true, the link never falls back to plain text, even if the peer has no TLS.
     bool require_tls = false;
   };
-  // The queue's limits while the peer is disconnected. Between attempts a full queue is emptied,
-  // because its messages are out of date. During an attempt a full queue drops new messages.
+  // The send queue's limits while the peer is disconnected. Between attempts to connect, a full
+  // queue is emptied, because its messages are out of date. During an attempt a full queue drops
+  // new messages.
   static constexpr std::size_t kDisconnectedQueueMessages = 64;
   static constexpr std::size_t kDisconnectedQueueBytes = 1 << 20;
 
@@ -47,27 +49,30 @@ class PeerLink {
   const Peer& peer() const { return peer_; }
   void SetEarlier(std::vector<std::string> addresses) { peer_.earlier = std::move(addresses); }
   void Send(const Envelope& envelope);
-  // Connects now instead of waiting for the retry timer. Call when the peer has just connected.
+  // Connects now if the link is waiting for its retry timer. Call when the peer has just opened a
+  // stream to this member, which shows that the peer is up.
   void ConnectNow();
 
   bool connected() const { return connected_; }
-  bool answered() const { return !remote_id_.empty(); }  // the peer has said hello on this stream
-  // Why the last connection to the peer's newest address failed or ended. OK before the first
-  // failure, and while the peer's hello has arrived on the current stream.
+  // True once the peer's hello has arrived on the current stream.
+  bool answered() const { return !remote_id_.empty(); }
+  // Why the last connection to the peer's newest address failed or ended. OK if there was no
+  // failure yet, or if the peer has answered the hello on the current stream.
   absl::Status Trouble() const { return remote_id_.empty() ? trouble_ : absl::OkStatus(); }
   std::uint64_t dropped() const { return dropped_; }
   std::size_t queued_bytes() { return stream_ == nullptr ? 0 : stream_->outgoing().bytes(); }
 
  private:
   void Connect();
-  // The peer's next address to try. After the oldest address comes the newest again.
+  // The address to try after `address_` has failed. Goes from the peer's newest address through its
+  // earlier ones, and then starts over.
   std::string NextAddress() const;
   void OnFrame(const ReceivedFrame& bytes);
   absl::Status HandleFrame(const ReceivedFrame& bytes);
   void OnClosed(const absl::Status& why);
   bool MakeRoom();
-  // Records whether the peer still has to answer on this stream. That decides how soon the stream
-  // is read again.
+  // These two track whether the peer still owes an answer on this stream. If it does not, the
+  // stream can postpone its next Read for longer.
   void NoteSent(const Envelope& envelope);
   void NoteAnswer(const Envelope& envelope);
 
@@ -82,12 +87,16 @@ class PeerLink {
   std::shared_ptr<ClientStream> stream_;  // null while waiting to try again
   FrameQueue disconnected_queue_;         // messages queued while `stream_` is null
   bool connected_ = false;
-  bool plain_text_ = false;       // the last attempt found that the peer has no TLS
-  std::uint64_t sent_index_ = 0;  // the last index of this stream's latest AppendRequest
+  // The last attempt found that the peer has no TLS, so the next attempt uses plain text.
+  bool plain_text_ = false;
+  std::uint64_t sent_index_ = 0;  // the last log index of the latest AppendRequest on this stream
   std::uint64_t sent_round_ = 0;
-  bool forwards_ = false;  // a Forward was sent, so replies and events may come at any time
+  // A Forward was sent on this stream, so replies and events may arrive at any time.
+  bool forwards_ = false;
   int failures_ = 0;
-  int timeout_factor_ = 1;  // multiplies the stream's timeouts; doubles after a timeout
+  // Multiplies the stream's connect_timeout and dead_after. Doubles when a stream ends by a
+  // timeout, up to kTimeoutFactorMax, and halves when a stream ends for another reason.
+  int timeout_factor_ = 1;
   std::uint64_t dropped_ = 0;
   TimerHandle retry_;
   TimerHandle hello_timeout_;

@@ -5,12 +5,12 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// How long the last Write and the status may take. After that the call is cancelled, and the other
-// side does not learn the reason.
+// How long a closing stream may take to send its pending frame and its final status. After that the
+// call is cancelled, and the other side does not learn why it was closed.
 constexpr absl::Duration kLastWriteTimeout = absl::Seconds(1);
-// Every this many bytes of an incomplete frame extend the silence timeout by a second. So slower
-// traffic cannot keep a stream open. An example is the pings that gRPC sends even for a hung
-// process.
+// The lowest data rate that keeps a stream open while no whole frame arrives: this many received
+// bytes postpone the silence timeout by a second. Slower traffic, such as the pings that gRPC sends
+// even for a hung process, cannot keep a stream open.
 constexpr std::int64_t kBytesPerSecondMin = 4000;
 // A stream that has written nothing for this time sends an empty frame.
 constexpr absl::Duration kKeepAliveAfter = absl::Seconds(1);
@@ -76,14 +76,16 @@ void ServerStream::Close(const absl::Status& why) {
   closing_ = true;
   why_ = why;
   Break();
-  // The final status follows the pending Write. If the client does not read, the call is cancelled.
+  // The final status can be sent only after the pending Write. If the other side does not read,
+  // AwaitEnd's timer cancels the call.
   AwaitEnd();
   if (!writing()) Finish();
   loop()->Post([self = self_] { self->NotifyClosed(); });
 }
 
 void ServerStream::Abandon() {
-  if (!accepted_ok_) return;  // the pending RequestCall completes when the server shuts down
+  // No call has arrived yet; gRPC ends the pending RequestCall when the server shuts down.
+  if (!accepted_ok_) return;
   if (!closing_) Close(absl::CancelledError("stopping"));
   context_.TryCancel();
 }

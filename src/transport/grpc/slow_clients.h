@@ -16,14 +16,16 @@
 
 namespace tenure::grpc_transport {
 
-// All calls come from the loop's thread. In each turn, kBetweenTurns apart, a few throttled clients
-// are read. A busy loop does not catch up on missed turns. So other messages wait at most for the
-// clients of one turn.
+// All calls come from the loop's thread. The member reads a few throttled clients in each "turn",
+// and turns are kBetweenTurns apart. A busy loop does not catch up on missed turns. So throttled
+// clients delay other messages by the work of one turn at most.
 class SlowClients {
  public:
   static constexpr absl::Duration kBetweenTurns = absl::Milliseconds(1);
 
-  // Records the answers to `client`. True if its stream must pause until NextTurn() returns it.
+  // Records one message of replies to `client`. True if the client is throttled, because more than
+  // kRefusedAtFullSpeed messages in a row held only refusals. The member must then stop reading the
+  // client's stream until NextTurn() returns the client.
   bool MustWait(ConnectionId client, const std::vector<ClientReply>& answers) {
     if (answers.empty()) return false;
     if (std::any_of(answers.begin(), answers.end(),
@@ -39,7 +41,8 @@ class SlowClients {
   void Forget(ConnectionId client) { refused_.erase(client); }
 
   bool HasWaiting() const { return !waiting_.empty(); }
-  // The clients to read now. Some may have disconnected.
+  // Removes and returns the throttled clients whose streams are to be read now. Some of them may
+  // have disconnected.
   std::vector<ConnectionId> NextTurn() {
     std::vector<ConnectionId> turn;
     const std::size_t most = 1 + std::max(refused_.size(), waiting_.size()) / kTurnsForAll;
@@ -58,7 +61,7 @@ class SlowClients {
   static constexpr std::size_t kTurnsForAll = 500;
 
   struct Refused {
-    std::uint64_t in_a_row = 0;  // consecutive messages that held only refusals
+    std::uint64_t in_a_row = 0;  // consecutive messages to this client that held only refusals
     bool waits = false;
   };
   std::unordered_map<ConnectionId, Refused> refused_;

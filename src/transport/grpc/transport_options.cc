@@ -9,7 +9,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Shorter times would keep the loop busy with its timers.
+// The minimum for timeouts and retry delays. Shorter ones would keep the loop busy with its timers.
 constexpr absl::Duration kShortestTime = absl::Milliseconds(1);
 
 }  // namespace

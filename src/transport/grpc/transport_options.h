@@ -13,7 +13,7 @@
 
 namespace tenure::grpc_transport {
 
-// kInvalidArgument if a timeout is below a millisecond.
+// kInvalidArgument if the hello, silence, stall or connect timeout is below a millisecond.
 absl::Status CheckTimeouts(const grpc::TransportOptions& options);
 
 // `tls` is null for plain text.

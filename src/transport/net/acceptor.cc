@@ -38,13 +38,15 @@ constexpr int kPeeksMax = 64;
 // How many times Limits::handshake_timeout a TLS handshake may take while it makes progress.
 constexpr int kHandshakeStepsMax = 4;
 
-// An eighth of all connections and descriptors is reserved for members and clients with a session.
+// An eighth of the limits on connections and on open files is reserved for members and for clients
+// with a session.
 constexpr std::size_t kReserveShare = 8;
-// The smallest reserve of file descriptors, and the part of it that is kept for the process's own
-// files.
+// At least kLeastReserve file descriptors are reserved. The last kLeastOwn of them are never used
+// for connections, so that the process can still open its own files.
 constexpr rlim_t kLeastReserve = 48;
 constexpr rlim_t kLeastOwn = 16;
-// How long a refused client may keep its connection in the reserve. The client only has to read the
+// How long a connection in the reserved capacity stays open once it has sent a frame but has no
+// admitted stream, as after a refusal. This is short, because the client only has to read the
 // reason.
 constexpr absl::Duration kRefusedTimeout = absl::Milliseconds(100);
 
@@ -109,7 +111,7 @@ absl::Status Acceptor::Bind(const std::string& address) {
     return absl::InvalidArgumentError(
         absl::StrCat("'", address, "' is not an address to listen on; write host:port"));
   }
-  const std::string host(parts.host);  // empty: any address
+  const std::string host(parts.host);  // empty: listen on all addresses of this machine
   const std::string port = absl::StrCat(*parts.PortNumber());
   addrinfo hints = {};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
@@ -153,9 +155,9 @@ void Acceptor::Stop() {
   if (!thread_.joinable()) return;
   const std::uint64_t one = 1;
   if (write(wake_, &one, sizeof(one)) < 0)
-    return;  // cannot happen: only Stop increments the eventfd
+    return;  // cannot happen: the write fails only if the eventfd's counter overflows
   thread_.join();
-  // Closed, so that clients do not connect to a listener that has stopped.
+  // Closes the listening socket, so that new clients are refused instead of waiting in its backlog.
   CloseCloseOnFork(std::exchange(listening_, -1));
 }
 
@@ -167,8 +169,9 @@ std::shared_ptr<Connection> Acceptor::Find(absl::string_view name) {
     const auto found = connections_.find(*socket);
     return found == connections_.end() ? nullptr : found->second;
   }
-  // Two connections to different addresses of this host may have the same remote address. The
-  // caller's connection has just opened its first stream, so a match without a hello is preferred.
+  // Finds the connection by its remote address. Two connections to different addresses of this host
+  // may share that remote address. The wanted connection has just opened its first stream, so a
+  // match that has not sent a hello yet is preferred.
   std::shared_ptr<Connection> found;
   for (const auto& [fd, connection] : connections_) {
     if (remote.empty() || connection->remote_ != remote) continue;
@@ -196,8 +199,8 @@ void Acceptor::Run() {
     if (polled[0].revents != 0) break;
     if (polled[2].revents != 0) OnFirstBytesReady();
     BeginHandshakes();
-    // Without a free file descriptor, accepting pauses for one poll. The counter makes the shortage
-    // appear in the member's log.
+    // If the process has no free file descriptor, the next poll leaves out the listening socket.
+    // Counting this in `turned_away_` makes the shortage appear in the member's log.
     full = polled[1].revents != 0 && !AcceptAll();
     if (full) turned_away_.fetch_add(1, std::memory_order_relaxed);
     // Watch scans all connections, so it runs once per interval and not after each accept.
@@ -209,7 +212,7 @@ void Acceptor::Run() {
   while (!connections_.empty()) End(connections_.begin()->second);
 }
 
-// False if there is no free file descriptor.
+// Accepts the waiting connections. False if accept fails, usually for lack of a file descriptor.
 bool Acceptor::AcceptAll() {
   for (int i = 0; i < kBacklog; ++i) {
     const int fd = accept4(listening_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -222,7 +225,9 @@ bool Acceptor::AcceptAll() {
   return true;
 }
 
-// The kernel always assigns the lowest free descriptor (open(2)), so all below `fd` are in use.
+// Whether the new connection `fd` fits into the normal capacity, only into the reserve, or not at
+// all. `fd` serves as the number of open files, because the kernel always assigns the lowest free
+// descriptor (open(2)).
 Acceptor::Room Acceptor::RoomFor(int fd) const {
   rlimit files = {};
   getrlimit(RLIMIT_NOFILE, &files);
@@ -244,9 +249,9 @@ void Acceptor::Accepted(int fd) {
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kDeadAfterMs, sizeof(kDeadAfterMs));
   auto connection = std::make_shared<Connection>();
   Room room = RoomFor(fd);
-  // If room is short, evicts connections without a hello: two for each new connection, so that
-  // their number falls. The loop needs this bound, because gRPC closes an evicted socket only
-  // later, and RoomFor may not improve until then.
+  // If the normal capacity is used up, evicts connections that have not sent a hello: up to two for
+  // each new connection, so that their number falls. The bound of two is needed because gRPC closes
+  // an evicted socket only later, and RoomFor may not improve until then.
   for (int ended = 0; ended < 2 && room != Room::kForAll && EvictStranger(); ++ended) {
     room = RoomFor(fd);
   }
@@ -264,14 +269,15 @@ void Acceptor::Accepted(int fd) {
   {
     std::lock_guard<std::mutex> lock(mutex_);
     std::shared_ptr<Connection>& slot = connections_[fd];
-    // If the map still has a connection with this descriptor, gRPC has closed that connection's
-    // socket.
+    // If the map still has an older connection with this descriptor number, gRPC has closed that
+    // socket and the kernel has reused the number. So the older connection is dropped.
     if (slot != nullptr) Drop(*slot);
     slot = connection;
   }
   strangers_.push_back(connection);
   if (!connection->undetected_) return on_accepted_(fd, /*tls=*/false);
-  // Edge-triggered, because the bytes stay in the socket for gRPC.
+  // Edge-triggered, because the acceptor only peeks at the first bytes. They stay in the socket for
+  // gRPC, so a level-triggered epoll would report them again and again.
   epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.fd = fd}};
   epoll_ctl(undetected_epoll_, EPOLL_CTL_ADD, fd, &event);
 }
@@ -294,8 +300,8 @@ void Acceptor::PeekFirstBytes(int fd) {
     case Protocol::kUnknownYet:
       return;
     case Protocol::kOlderTls:
-      // Reads the hello first. Closing a socket with unread bytes sends a TCP reset, and the client
-      // might then lose the alert.
+      // Reads the ClientHello before sending the alert and closing. Closing a socket with unread
+      // bytes sends a TCP reset, and the client might then lose the alert.
       recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
       send(fd, kVersionAlert.data(), kVersionAlert.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
       on_refused_(connection->remote_, absl::PermissionDeniedError("it does not offer TLS 1.3"));
@@ -317,22 +323,24 @@ void Acceptor::PeekFirstBytes(int fd) {
 }
 
 void Acceptor::BeginHandshakes() {
-  // Bounded, because a fast gRPC would otherwise keep this thread from accepting and watching.
+  // Passes only a few queued sockets to gRPC per call. Otherwise, if gRPC kept up, this loop could
+  // keep the thread from accepting and scanning connections.
   for (std::size_t begun = 0; begun < HandshakeQueue::kUnreadMax; ++begun) {
     const std::optional<int> fd = handshakes_.Next();
     if (!fd.has_value()) return;
     Connection& connection = *connections_.at(*fd);
     connection.queued_ = false;
     connection.no_hello_since_ =
-        ReadMonotonicClocks();  // the timeout starts again after the wait in the queue
+        ReadMonotonicClocks();  // the wait in the queue does not count toward the timeout
     on_accepted_(*fd, /*tls=*/true);
   }
 }
 
-// The time between two scans of the connections. Only the loop's thread receives, at a limited
-// rate, so this time bounds how much data arrives between two checks of the size limits. The
-// interval is shorter while a connection has much data of an incomplete frame. It is longer with
-// many connections, and also if all belong to peers, so that an idle cluster rarely wakes.
+// The time between two scans of the connections (Watch). Only the loop's thread reads the sockets,
+// at a limited rate, so this time bounds how much data arrives between two checks of the size
+// limits. The interval is shorter while a connection has much data of an incomplete frame. It is
+// longer with many connections, and also if all are from other members, so that an idle cluster
+// rarely wakes.
 absl::Duration Acceptor::Interval() const {
   if (hurry_) return absl::Milliseconds(5);
   return std::max(absl::Milliseconds(peers_only_ ? 50 : 20),
@@ -357,7 +365,8 @@ void Acceptor::Watch(Instant now) {
   while (!strangers_.empty() && !strangers_.front()->AwaitsHello()) strangers_.pop_front();
 }
 
-// False if the connection must be closed.
+// Updates the connection's counters from the kernel. False if the connection must be closed: TCP
+// has ended, the hello is overdue, or an incomplete frame is too large.
 bool Acceptor::Inspect(Connection& connection, Instant now) {
   tcp_info info = {};
   socklen_t size = sizeof(info);

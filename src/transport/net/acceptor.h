@@ -31,22 +31,24 @@ namespace tenure::grpc_transport {
 // loop's thread.
 class Connection {
  public:
-  // A whole frame has arrived.
+  // Records that a whole frame has arrived, which restarts the count of unfinished bytes.
   void NoteFrame() { frames_.fetch_add(1, std::memory_order_relaxed); }
   // A stream has sent a valid hello (+1), or such a stream has ended (-1).
   void AddStream(int change) {
     const int before = streams_.fetch_add(change, std::memory_order_relaxed);
     Require(before + change >= 0, "each stream of a connection is counted");
   }
-  // Marks the connection as another member's, after its hello.
+  // Records that the other side is a member, not a client. Call after its hello.
   void NotePeer() { peer_.store(true, std::memory_order_relaxed); }
-  // The bytes that the kernel has received, as of the acceptor's last scan.
+  // The total bytes that the kernel has received on this connection, as of the acceptor's last
+  // scan.
   std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
   // True if the other side speaks TLS.
   bool tls() const { return tls_.load(std::memory_order_relaxed); }
-  // The remote end as "ADDRESS PORT".
+  // The remote IP address and port, separated by a space.
   const std::string& remote() const { return remote_; }
-  // True if the connection uses the capacity reserved for members and clients with a session.
+  // True if the member was nearly full when it accepted this connection. The connection then uses
+  // the capacity that is reserved for members and for clients with a session.
   bool from_reserve() const { return from_reserve_; }
 
  private:
@@ -67,40 +69,44 @@ class Connection {
     return duplicate_ >= 0 && streams_.load(std::memory_order_relaxed) == 0;
   }
 
-  int socket_ = -1;          // gRPC owns it, unless `undetected_` or `queued_`
-  bool undetected_ = false;  // TLS is expected, and the protocol is not known yet
-  bool queued_ = false;      // the connection is in the HandshakeQueue
-  int peeks_ = 0;            // how often the first bytes were peeked at
-  int duplicate_ = -1;       // a duplicate of `socket_`; -1 once the connection is over
-  Instant no_hello_since_;   // since when no stream with a valid hello is open
+  int socket_ = -1;  // Owned by gRPC, but by the acceptor while `undetected_` or `queued_` is true.
+  // The member has TLS, and the first bytes have not shown yet whether the client uses it.
+  bool undetected_ = false;
+  bool queued_ = false;  // the connection is in the HandshakeQueue
+  int peeks_ = 0;        // how often the first bytes were peeked at
+  int duplicate_ = -1;   // the acceptor's duplicate of `socket_`; -1 once it is closed
+  // The start of the timeout for a hello; moves forward while a stream with a valid hello is open.
+  Instant no_hello_since_;
   bool had_hello_ = false;
   Instant moved_at_;               // when its TLS handshake last made progress
-  std::uint64_t bytes_moved_ = 0;  // bytes received or acknowledged by then
+  std::uint64_t bytes_moved_ = 0;  // total bytes received and acknowledged at `moved_at_`
   std::uint64_t frames_seen_ = 0;
   std::uint64_t bytes_seen_ = 0;  // total bytes received when frames_seen_ last changed
-  std::uint64_t unfinished_ = 0;  // bytes received since then
+  // Bytes received beyond `bytes_seen_`: an estimate of the size of the incomplete frame.
+  std::uint64_t unfinished_ = 0;
 };
 
 class Acceptor {
  public:
   struct Limits {
     std::size_t connections = 4096;
-    // A connection is closed if none of its streams has sent a valid hello within this time. A TLS
-    // handshake has this time for each step, and four times as much in total.
+    // A connection is closed after this time without a stream that has sent a valid hello. A TLS
+    // handshake gets up to four times as long, provided that it never stalls for this time.
     absl::Duration handshake_timeout = absl::Seconds(5);
-    // Limits for bytes that are not part of a complete frame yet: per connection, and in total.
+    // Limits for received bytes of incomplete frames: per connection, and for all connections
+    // together. If the total is exceeded, the connection with the most such bytes is closed.
     std::uint64_t unfinished_bytes = 10 << 20;
     std::uint64_t all_unfinished_bytes = 64 << 20;
     // If true, OnAccepted gets a socket only after its first bytes show whether it uses TLS.
     bool expects_tls = false;
   };
-  // Takes ownership of each new socket. Runs on the acceptor's thread.
+  // Gets each accepted socket, and takes ownership of it. Runs on the acceptor's thread.
   using OnAccepted = std::function<void(int fd, bool tls)>;
   // Reports a TLS connection that ended before its first whole frame, or that does not offer TLS
   // 1.3. Runs on the acceptor's thread, and must not call the acceptor.
   using OnRefused = std::function<void(const std::string& remote, const absl::Status& why)>;
 
-  // Binds the address.
+  // Binds `address` and listens there. Connections are accepted only after Start.
   static absl::StatusOr<std::unique_ptr<Acceptor>> Listen(const std::string& address, Limits limits,
                                                           OnAccepted on_accepted,
                                                           OnRefused on_refused);
@@ -108,13 +114,15 @@ class Acceptor {
 
   // True if the bound address is a loopback address.
   bool loopback() const;
-  // The address with the port that the system chose.
+  // The address that was bound. If its port was 0, this has the port that the system chose.
   const std::string& bound_address() const { return bound_address_; }
 
-  // The connection that gRPC calls `name` (peer_name.h). Null if it is closed.
+  // Finds a connection by the `name` that gRPC gives it (peer_name.h). Null if the connection is
+  // closed, or the name has an unknown format.
   std::shared_ptr<Connection> Find(absl::string_view name);
 
-  // How many connections were closed or kept waiting because there was no room.
+  // How often a connection was closed, or accepting was paused, because the limit on connections or
+  // on open files was reached.
   std::uint64_t turned_away() const { return turned_away_.load(std::memory_order_relaxed); }
 
   // Starts to accept. kResourceExhausted: the process may start no more threads.
@@ -138,7 +146,8 @@ class Acceptor {
   void EndLargest();
   bool EvictStranger();
   void End(const std::shared_ptr<Connection>& connection);
-  // Closes the acceptor's descriptors of the connection. Reports a TLS connection without frames.
+  // Closes the descriptors that the acceptor owns for this connection. Calls OnRefused if the
+  // connection began a TLS handshake but never delivered a frame.
   void Drop(Connection& connection);
   absl::Duration Interval() const;
   void RequireOwnThread() const;
@@ -152,16 +161,19 @@ class Acceptor {
   int undetected_epoll_ = -1;  // an epoll set of the sockets whose protocol is not known yet
   Instant watched_at_;
   HandshakeQueue handshakes_;
-  // The connections that may not have sent a valid hello yet, oldest first.
+  // Candidates for eviction, oldest first. Each new connection is added. It is removed only later,
+  // so some of these have sent their hello or are closed.
   std::deque<std::shared_ptr<Connection>> strangers_;
   std::atomic<std::uint64_t> turned_away_{0};
 
-  // Only the acceptor's thread changes `connections_`, so that thread reads without the mutex.
+  // Guards `connections_`. Only the acceptor's thread changes that map, so that thread may read it
+  // without the mutex.
   std::mutex mutex_;
-  std::unordered_map<int, std::shared_ptr<Connection>> connections_;  // by gRPC's socket
-  bool hurry_ = false;       // a connection has much data of an incomplete frame
-  bool peers_only_ = false;  // all connections belong to peers
-  std::thread::id runner_;   // the thread in Run()
+  std::unordered_map<int, std::shared_ptr<Connection>> connections_;  // by the descriptor `socket_`
+  // Some connection has more than kHurryBytes of an incomplete frame, so scan more often.
+  bool hurry_ = false;
+  bool peers_only_ = false;  // all connections are from other members, so scan less often
+  std::thread::id runner_;   // the id of the thread that executes Run(), for assertions
   std::thread thread_;
 };
 

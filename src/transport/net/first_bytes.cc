@@ -8,7 +8,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Reads the list of key shares: each is a group, a length and a key (RFC 8446, 4.2.8).
+// Whether the ClientHello has a key share for P-256. Each share in its list is a group, a length
+// and a key (RFC 8446, 4.2.8).
 bool HasKeyForP256(SSL* ssl) {
   constexpr int kP256 = 0x17;
   const unsigned char* shares = nullptr;
@@ -20,7 +21,8 @@ bool HasKeyForP256(SSL* ssl) {
   return false;
 }
 
-// Reads the list of versions (RFC 8446, 4.2.1), and ends the handshake before any key is computed.
+// OpenSSL's callback for a complete ClientHello. Derives the Protocol from the offered versions
+// (RFC 8446, 4.2.1) and key shares, and stops the handshake before any key is computed.
 int OnClientHello(SSL* ssl, int* /*alert*/, void* /*argument*/) {
   Protocol& protocol = *static_cast<Protocol*>(SSL_get_app_data(ssl));
   protocol = Protocol::kOlderTls;

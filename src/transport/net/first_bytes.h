@@ -22,13 +22,15 @@ enum class Protocol {
 
 // A ClientHello that is still incomplete after this many bytes is kInvalidTls.
 inline constexpr std::size_t kFirstBytesMax = 20 << 10;
-// The record that tells a client of kOlderTls why it is refused: the fatal alert protocol_version
-// (RFC 8446, 6).
+// The TLS record that the member sends to a client that does not offer TLS 1.3: the fatal alert
+// protocol_version (RFC 8446, 6).
 inline constexpr absl::string_view kVersionAlert("\x15\x03\x03\x00\x02\x02\x46", 7);
 
-// gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that. But gRPC chooses the newest
-// version that a client offers. So a member gives gRPC only the TLS connections that offer TLS 1.3.
-// Thread-safe.
+// Classifies a connection by the bytes received so far. Thread-safe.
+//
+// This also enforces TLS 1.3. gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that.
+// But gRPC chooses the newest version that a client offers. So a member gives gRPC only the TLS
+// connections that offer TLS 1.3.
 Protocol DetectProtocol(absl::string_view first_bytes);
 
 }  // namespace tenure::grpc_transport

@@ -12,8 +12,9 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// Tells the server's two possible answers apart by size. A request for a second hello
-// (HelloRetryRequest) has about 100 bytes. The signed answer with a certificate has far more.
+// Once the server has sent this many bytes on a connection, it has signed the handshake. Its other
+// possible answer, a request for a second hello (HelloRetryRequest), has about 100 bytes. The
+// signed answer with a certificate has far more.
 constexpr std::uint64_t kSignedAnswerBytesMin = 256;
 
 // From the kernel's include/net/tcp_states.h.
@@ -27,7 +28,8 @@ tcp_info TcpInfoOf(int socket) {
   return info;
 }
 
-// SIOCINQ: received and not read. SIOCOUTQ: written and not acknowledged (tcp(7)).
+// The bytes in one of the socket's kernel queues. `request` is SIOCINQ for bytes received and not
+// read, or SIOCOUTQ for bytes written and not acknowledged (tcp(7)).
 std::uint64_t QueuedBytes(int socket, unsigned request) {
   int bytes = 0;
   return ioctl(socket, request, &bytes) == 0 ? static_cast<std::uint64_t>(bytes) : 0;
@@ -56,7 +58,8 @@ std::optional<int> HandshakeQueue::Next() {
     return queue != queues_.end() && (!queue->first.first || unsigned_.size() < kUnsignedMax);
   };
   auto queue = queues_.upper_bound(served_);
-  if (!may_serve(queue)) queue = queues_.begin();  // queues with two hellos sort last
+  // Wraps around; the queues for two hellos sort last, so if one is blocked, so are all after it.
+  if (!may_serve(queue)) queue = queues_.begin();
   if (!may_serve(queue)) return std::nullopt;
   served_ = queue->first;
   auto& [waiting, newest_next] = queue->second;

@@ -22,24 +22,28 @@
 
 namespace tenure::grpc_transport {
 
-// Owns no socket. Used on one thread.
+// Holds descriptors, but never closes them. Not thread-safe.
 class HandshakeQueue {
  public:
   // kUnreadMax: how many sockets gRPC may have whose ClientHello it has not read yet. kUnsignedMax:
-  // a handshake with two hellos begins only while fewer handshakes await the server's signature.
+  // a handshake that needs two hellos begins only while fewer than this many handshakes await the
+  // server's signature.
   static constexpr std::size_t kUnreadMax = 2;
   static constexpr std::size_t kUnsignedMax = 16;
 
   struct Sockets {
     int for_grpc = -1;   // the socket for gRPC
-    int duplicate = -1;  // its duplicate
+    int duplicate = -1;  // the acceptor's duplicate of it, which identifies the connection here
   };
 
-  // Queues a connection from the IP address `host`. Its ClientHello is complete and unread.
+  // Queues a connection from the IP address `host`. Its ClientHello must be complete and unread.
+  // `two_hellos`: the server will have to ask this client for a second ClientHello.
   void Add(Sockets sockets, const std::string& host, bool two_hellos);
-  // Call before the duplicate is closed, even if the connection is not queued.
+  // Forgets a connection. Call before its duplicate is closed, even if Next() has already returned
+  // its socket.
   void Remove(int duplicate);
-  // The socket to give to gRPC now, if any. While not empty(), ask every millisecond.
+  // Removes and returns the socket to give to gRPC now. Nullopt if none is queued or gRPC is still
+  // busy. Call it every millisecond while the queue is not empty().
   //
   // Hosts are served round-robin. Within a host, the oldest and the newest connection alternate. So
   // a member that connects during a burst is served soon, and the burst still makes progress.
@@ -58,9 +62,12 @@ class HandshakeQueue {
   std::size_t CountUnread();
 
   std::map<Key, HostQueue> queues_;
-  std::unordered_map<int, Key> keys_;  // of all queued connections, by duplicate
-  Key served_;                         // the queue that was served last
-  std::vector<int> unsigned_;  // duplicates of the sockets whose handshake gRPC has yet to sign
+  // The key in `queues_` of each queued connection, by its duplicate descriptor.
+  std::unordered_map<int, Key> keys_;
+  Key served_;  // the queue that Next() served last, for the round-robin
+  // The duplicates of sockets that gRPC was given, and on which it has not yet sent its signed
+  // answer.
+  std::vector<int> unsigned_;
 };
 
 }  // namespace tenure::grpc_transport

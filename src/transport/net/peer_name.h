@@ -1,4 +1,4 @@
-// Finds the accepted socket to which gRPC refers.
+// Parses gRPC's name for a connection, so that the acceptor can find the socket of a stream.
 //
 // gRPC has no handle for a connection that it was given, but ServerContext::peer() names it:
 //   "fd:12"                                           the socket (before gRPC 1.72)
@@ -16,10 +16,11 @@
 
 namespace tenure::grpc_transport {
 
-// The socket in `name`, if there is one.
+// The descriptor number in a `name` of the form "fd:12". Nullopt for other forms.
 std::optional<int> SocketIn(absl::string_view name);
 
-// The remote address in `name` as "ADDRESS PORT", without an interface. Empty if `name` has none.
+// The remote IP address and port in `name`, such as "10.0.0.1 5000", without an IPv6 interface.
+// Empty if `name` has no address.
 std::string RemoteIn(absl::string_view name);
 
 // The socket's remote address as "ADDRESS PORT". Empty if the socket is not connected any more.

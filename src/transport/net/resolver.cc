@@ -22,7 +22,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// How long results are cached. A caller that timed out on a slow lookup gets the result on retry.
+// How long a successful and a failed lookup are cached. So a caller that timed out on a slow lookup
+// gets the result on its retry.
 constexpr absl::Duration kAnswerTtl = absl::Seconds(10);
 constexpr absl::Duration kErrorTtl = absl::Seconds(1);
 // A lookup that hangs must not block its name forever. After this time another lookup starts in
@@ -157,7 +158,8 @@ void Resolver::OnFound(const std::string& address, Addresses found) {
   name.skipped = 0;
   name.until = loop_->Now() + (found.ok() ? kAnswerTtl : kErrorTtl);
   name.found = std::move(found);
-  const Addresses answer = name.found;  // a callback may call Resolve again
+  // A copy, because a callback may call Resolve or Skip and change the entry.
+  const Addresses answer = name.found;
   for (Done& done : std::exchange(name.waiting, {})) std::move(done)(answer);
 }
 

@@ -1,4 +1,5 @@
-// Resolves host names. A name server may take seconds, so the loop never waits for it.
+// Resolves host names, and has helpers for addresses. A name server may take seconds, so Resolver
+// does its lookups on other threads and the loop never waits for them.
 #ifndef TENURE_TRANSPORT_NET_RESOLVER_H_
 #define TENURE_TRANSPORT_NET_RESOLVER_H_
 
@@ -21,7 +22,7 @@ bool IsIpAddress(const std::string& host);
 // The host of an address, without its port and without the brackets of IPv6.
 std::string HostOf(const std::string& address);
 
-// True for a loopback IP address and for `localhost`.
+// True if the host in `address` ("host:port") is a loopback IP address or `localhost`.
 bool IsLoopback(const std::string& address);
 
 // The IP addresses of a name, in the order in which to try them. Never empty. For example,
@@ -31,14 +32,16 @@ using Addresses = absl::StatusOr<std::vector<std::string>>;
 // Resolves `address` with getaddrinfo, which blocks.
 Addresses LookUp(const std::string& address);
 
-// The address to bind if others reach this machine at `address`. A machine often resolves its own
-// name, `host_name`, to a loopback address: Debian writes "127.0.1.1 NAME" into /etc/hosts. No
-// other machine could connect there, so this returns 0.0.0.0 with the port in that case.
+// The address to bind if others reach this machine at `address`. That is usually `address` itself.
+// But a machine often resolves its own name, `host_name`, to a loopback address: Debian writes
+// "127.0.1.1 NAME" into /etc/hosts. No other machine could connect there, so this returns 0.0.0.0
+// with the port in that case.
 std::string ListenAddress(const std::string& address, const std::string& host_name,
                           const std::function<Addresses(const std::string&)>& lookup);
 
-// Belongs to one loop, and is used and destroyed on it, or after it has stopped. Each name is
-// resolved on a thread of its own, which may outlive the resolver.
+// Resolves names asynchronously, and caches the answers. Use and destroy the resolver on its loop,
+// or after that loop has stopped. Each lookup runs on a thread of its own, which may outlive the
+// resolver.
 class Resolver {
  public:
   using Lookup = std::function<Addresses(const std::string& address)>;
@@ -53,19 +56,22 @@ class Resolver {
   // loop, unless the loop stops first. If no thread can start, the answer is the name's last known
   // addresses, or else kUnavailable.
   void Resolve(const std::string& address, Done done);
-  // Moves the first cached IP address of this name to the end, after a failure to connect.
+  // Call after a failure to connect. Moves the name's first cached IP address to the end of the
+  // list, so that the next connection tries another address first.
   void Skip(const std::string& address);
 
   void SetLookup(Lookup lookup) { lookup_ = std::move(lookup); }  // for tests
 
  private:
   struct Name {
-    int lookups = 0;   // how many lookups are under way
-    Instant retry_at;  // from then on, Resolve starts another lookup in parallel
+    int lookups = 0;  // how many lookups are under way
+    // If the lookups still hang at this time, Resolve starts another one in parallel.
+    Instant retry_at;
     std::vector<Done> waiting;
     Addresses found = std::vector<std::string>();
-    Instant until;            // when `found` expires
-    std::size_t skipped = 0;  // calls of Skip since the lookup
+    Instant until;  // when `found` expires
+    // Calls of Skip since the last lookup; the cache entry expires once every address was skipped.
+    std::size_t skipped = 0;
   };
   // Lets a lookup thread find out whether the resolver still exists.
   struct Anchor;

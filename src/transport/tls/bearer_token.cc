@@ -14,7 +14,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A longer file is assumed to be the wrong file.
+// The size limit of a token's file. A longer file is rejected, because it is probably the wrong
+// file.
 constexpr std::size_t kMaxBytes = 4096;
 
 }  // namespace

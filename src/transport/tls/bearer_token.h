@@ -9,9 +9,9 @@
 
 namespace tenure::grpc_transport {
 
-// Reads the token for `address` from `file`, without trailing white space. Empty if no file is
-// named. kInvalidArgument: the file holds no token, or the token would leave this machine without
-// TLS. Error messages never contain the token.
+// Reads from `file` the token to send to the member at `address`, without trailing white space.
+// Empty if `file` is empty. kInvalidArgument: the file holds no token, or `tls` is false and
+// `address` is not loopback. Error messages never contain the token.
 absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std::string& file,
                                            bool tls);
 

@@ -24,8 +24,8 @@ std::vector<std::string> AlternativeNames(X509* certificate, int type) {
   for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
     if (name->type != type) continue;
-    // Both are IA5 strings (RFC 5280, 4.2.1.6), which GENERAL_NAME keeps in one union. Embedded
-    // zeros stay, so that "orders\0.example.com" is not taken for "orders".
+    // DNS names and URIs are both IA5 strings (RFC 5280, 4.2.1.6), so `d.ia5` reads either from the
+    // union. Embedded zeros stay, so that "orders\0.example.com" is not taken for "orders".
     found.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.ia5)),
                        static_cast<std::size_t>(ASN1_STRING_length(name->d.ia5)));
   }

@@ -24,28 +24,32 @@ using Owned = std::unique_ptr<T, Deleter<T, kFree>>;
 using Chain = std::vector<std::shared_ptr<X509>>;
 
 std::vector<std::string> DnsNames(X509* certificate);
-// A client's names: its DNS names and URIs, or else its last common name.
+// The names by which permission rules know a client: the certificate's DNS names and URIs, or its
+// last common name if it has neither.
 std::vector<std::string> ClientNames(X509* certificate);
 
-// "the certificate of NAME", for messages.
+// Returns "the certificate of NAME", for use in error messages.
 std::string Describe(X509* certificate);
 // Escapes and truncates a name for the log, because an untrusted party chose it.
 std::string Printable(absl::string_view name);
 
 absl::Time TimeOf(const ASN1_TIME* time);
-// "2030-01-31 12:00:00 UTC".
+// Formats `time` like "2030-01-31 12:00:00 UTC".
 std::string DateOf(const ASN1_TIME* time);
 
-// These three describe a fault of a certificate in `chain`, and return "" if there is none.
+// The next three functions each describe one kind of fault of a certificate in `chain`. They return
+// "" if no certificate has that fault.
 //
-// A certificate has expired at `now`, or is not valid yet.
+// The fault: a certificate has expired at `now`, or is not valid yet.
 std::string OutOfDate(const Chain& chain, absl::Time now);
-// At `now`, a certificate has less than a fifth of its lifetime left, and less than 30 days.
+// The fault: at `now`, a certificate has less than a fifth of its lifetime left, and also less than
+// 30 days.
 std::string ExpiresSoon(const Chain& chain, absl::Time now);
-// A certificate's key or signature is below OpenSSL's security level kSecurityLevel.
+// The fault: a certificate's key or signature is below OpenSSL's security level kSecurityLevel.
 std::string TooWeak(const Chain& chain);
 
-// 112 bits: no MD5, no SHA-1, and RSA from 2048 bits on (SSL_CTX_set_security_level(3)).
+// The minimum strength of certificates. OpenSSL's level 2 means 112 bits of security: no MD5, no
+// SHA-1, and RSA keys of at least 2048 bits (SSL_CTX_set_security_level(3)).
 inline constexpr int kSecurityLevel = 2;
 
 }  // namespace tenure::grpc_transport

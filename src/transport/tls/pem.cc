@@ -18,12 +18,12 @@ namespace {
 constexpr absl::string_view kPemBegin = "-----BEGIN ";
 
 struct PemBlock {
-  std::string text;  // from its first line to the next block
+  std::string text;  // from the block's BEGIN line up to the next BEGIN
   std::ptrdiff_t line = 0;
 };
 
-// The blocks whose label ends with `label`. OpenSSL's own search stops at a damaged block, and
-// misses a block that follows another without a line end.
+// Returns the PEM blocks whose label ends with `label`. OpenSSL's own search is not used, because
+// it stops at a damaged block, and misses a block that follows another without a line end.
 std::vector<PemBlock> BlocksIn(absl::string_view bytes, absl::string_view label) {
   const std::string all = WithoutByteOrderMarks(bytes);
   const absl::string_view text = all;
@@ -37,7 +37,8 @@ std::vector<PemBlock> BlocksIn(absl::string_view bytes, absl::string_view label)
     at = text.find(kPemBegin, done + 1);
     const absl::string_view block = text.substr(done, at - done);
     const absl::string_view head = block.substr(0, block.find("-----", kPemBegin.size()));
-    // Other text before BEGIN on the same line comments the block out.
+    // A block is ignored, as commented out, if other text precedes BEGIN on its line. The exception
+    // is the END marker of the previous block.
     const bool begins = lead.empty() || absl::EndsWith(lead, "-----");
     if (begins && absl::EndsWith(head, label)) blocks.push_back({absl::StrCat(block, "\n"), line});
   }
@@ -86,8 +87,8 @@ Decoded<T> Decode(absl::string_view bytes, absl::string_view label, absl::string
 
 bool HasEncryptedKey(absl::string_view bytes) {
   for (const PemBlock& block : BlocksIn(bytes, "PRIVATE KEY")) {
-    // An encrypted key has the word in its label (RFC 7468, 11), or in its Proc-Type header (RFC
-    // 1421, 4.6.1.1).
+    // An encrypted PEM key has "ENCRYPTED" in its label (RFC 7468, 11), or in its Proc-Type header
+    // (RFC 1421, 4.6.1.1).
     if (absl::StrContains(block.text, "ENCRYPTED")) return true;
   }
   const Owned<X509_SIG, X509_SIG_free> der(d2i_PKCS8_bio(ReaderOf(bytes).get(), nullptr));

@@ -22,7 +22,9 @@ namespace tenure::grpc_transport {
 template <typename T>
 struct Decoded {
   std::vector<std::shared_ptr<T>> intact;
-  absl::Status fault;  // says that nothing was found, or where the first damaged block is
+  // Not OK if the file has no such object or a damaged one; then gives the first damaged block's
+  // line.
+  absl::Status fault;
 };
 
 Decoded<X509> CertificatesIn(absl::string_view bytes);

@@ -17,7 +17,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// How often gRPC checks whether the files have changed.
+// How often gRPC's file watcher checks for a new server certificate and key.
 constexpr unsigned kRefreshSeconds = 1;
 
 // The other side's certificate and chain, in PEM.
@@ -99,7 +99,8 @@ std::shared_ptr<::grpc::ServerCredentials> Tls::ForServer() const {
   // that the other side can be told the reason for a refusal. TLS still proves possession of the
   // key.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
-  // The verifier keeps this object alive, and so keeps the file `copy` open while gRPC reads it.
+  // This verifier accepts everything. It holds a reference to this Tls object, and so keeps the
+  // in-memory file `copy` open for as long as gRPC may read it.
   options.set_certificate_verifier(
       ::grpc::experimental::ExternalCertificateVerifier::Create<TlsVerifier>(
           [self = shared_from_this()](const std::string& /*pem*/) { return absl::OkStatus(); }));

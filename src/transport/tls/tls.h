@@ -30,19 +30,22 @@ namespace tenure::grpc_transport {
 // Thread-safe, except for BeginAs. Refusals are kPermissionDenied.
 class Tls : public std::enable_shared_from_this<Tls> {
  public:
-  // Null if no file is named. kInvalidArgument: TLS is required but no file is named, or a file is
-  // missing, unreadable, or does not match the others.
+  // Reads and checks the TLS files. Returns null, for plain text, if no file is named.
+  // kInvalidArgument: TLS is required but no file is named, or a file is missing, unreadable, or
+  // does not match the others.
   static absl::StatusOr<std::shared_ptr<Tls>> Load(const TlsFiles& files);
 
-  // Reads the files again, and may block. A member has to call this regularly (tls_watch.h). A
-  // client's connections call it themselves.
+  // Reads the TLS files again, and may block. In a member, TlsWatch calls this regularly. In a
+  // client, each new connection calls it (TlsDial).
   void Refresh() const { checked_.Refresh().IgnoreError(); }
   std::set<std::string> DrainReplaced() { return checked_.DrainReplaced(); }
-  // Says why a file's current content is not in use. OK if all files are in use.
+  // An error if one of the files is currently unusable, wholly or in part; it names the file and
+  // the cause. OK otherwise.
   absl::Status fault() const { return checked_.content()->fault; }
 
-  // Call before a member's first connection. Finds DOMAIN. kInvalidArgument: the certificate is not
-  // this member's.
+  // Call once in a member, before its first connection. Derives the cluster's DOMAIN from the DNS
+  // name "`member`.DOMAIN" in this process's certificate. kInvalidArgument: the certificate is not
+  // valid for this member.
   absl::Status BeginAs(const std::string& member);
   // What an operator must do about a member's certificate or its revocation lists, such as "needs a
   // new certificate: ...". Empty if all is well. Slow, because it verifies signatures.

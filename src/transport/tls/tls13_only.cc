@@ -18,7 +18,8 @@ bool HasRoot(SSL* ssl, const X509* marker) {
   STACK_OF(X509_OBJECT)* const roots = X509_STORE_get0_objects(store);
   const int count = sk_X509_OBJECT_num(roots);
   bool found = false;
-  for (int i = 0; count <= 2 && i < count; ++i) {  // Tenure's stores have at most two roots
+  // Skips larger stores: a Tenure channel has only one root and the marker.
+  for (int i = 0; count <= 2 && i < count; ++i) {
     const X509* const root = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(roots, i));
     found |= root != nullptr && X509_subject_name_cmp(root, marker) == 0;
   }

@@ -8,8 +8,9 @@
 
 namespace tenure::grpc_transport {
 
-// Returns a marker certificate in PEM, which the caller must add to the channel's single root
-// certificate. The channel must not use its roots to verify servers. Thread-safe.
+// Restricts the channel with these `options` to TLS 1.3. Returns a marker certificate in PEM, which
+// the caller must append to the channel's single root certificate. The channel must not use its
+// roots to verify servers. Thread-safe.
 //
 // gRPC 1.51 has no setting for the version, and gives no access to its SSL objects. But OpenSSL
 // calls a registered function for each new SSL object (CRYPTO_get_ex_new_index(3)). That function

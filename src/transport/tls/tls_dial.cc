@@ -24,8 +24,9 @@ constexpr absl::Duration kBetweenRechecks = absl::Seconds(1);
 constexpr char kSpeaksPlainText[] = "speaks plain text, not TLS";
 constexpr char kNoTls13[] = "does not offer TLS 1.3";
 
-// OpenSSL's reasons (crypto/err/openssl.txt), which gRPC repeats in its message. Members send no
-// alert about a certificate, but a proxy in front of them may.
+// Maps OpenSSL's error texts (crypto/err/openssl.txt), which gRPC repeats in its message, to
+// explanations for users. Members send no alert about a certificate, but a proxy in front of them
+// may.
 constexpr std::pair<const char*, const char*> kRefusals[] = {
     {"wrong version number", kSpeaksPlainText},
     {"alert protocol version", kNoTls13},
@@ -54,7 +55,8 @@ TlsDial::TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const 
 std::shared_ptr<::grpc::ChannelCredentials> TlsDial::Credentials() {
   const std::shared_ptr<const TlsContent> content = tls_->checked_.content();
   ::grpc::experimental::TlsChannelCredentialsOptions options;
-  // Each channel connects only once, so it need not watch the files for changes.
+  // Gives gRPC a fixed copy of the certificates. Each channel connects only once, so it need not
+  // watch the files for changes.
   std::vector<::grpc::experimental::IdentityKeyCertPair> identity;
   if (const std::string& own = content->own.pem; !own.empty()) identity.push_back({own, own});
   options.set_certificate_provider(
@@ -62,7 +64,8 @@ std::shared_ptr<::grpc::ChannelCredentials> TlsDial::Credentials() {
           content->first_authority + DemandTls13(options), identity));
   if (!identity.empty()) options.watch_identity_key_cert_pairs();
   options.watch_root_certs();
-  // Turns gRPC's checks off. Verify does them instead, and keeps the reason for a refusal.
+  // Turns off gRPC's checks of the server's certificate. TlsDial::Verify does them instead, and
+  // keeps the reason for a refusal.
   options.set_verify_server_certs(false);
   options.set_check_call_host(false);
   options.set_certificate_verifier(
@@ -81,7 +84,7 @@ Owned<SSL, SSL_free> TlsDial::NewSsl() {
   SSL_CTX_set1_groups_list(context.get(), "P-256:X25519:P-384");
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   const auto verify = [](X509_STORE_CTX* check, void* dial) {
-    Chain presented;  // OpenSSL owns them; the first is the server's own
+    Chain presented;  // the server's certificate, then its issuers; OpenSSL keeps owning them
     STACK_OF(X509)* const sent = X509_STORE_CTX_get0_untrusted(check);
     for (int i = 0; i < sk_X509_num(sent); ++i) {
       presented.emplace_back(sk_X509_value(sent, i), [](X509* /*borrowed*/) {});
@@ -110,7 +113,8 @@ absl::Status TlsDial::Verify(const Chain& presented) {
   verdict_ = verified.status();
   if (verified.ok()) {
     server_ = *std::move(verified);
-  } else if (!content->fault.ok()) {  // a client has no log, so the error names the faulty file
+    // A client has no log, so the error also names its own unusable TLS file.
+  } else if (!content->fault.ok()) {
     verdict_ = absl::PermissionDeniedError(
         absl::StrCat(verdict_.message(), "; ", content->fault.message()));
   }
@@ -120,7 +124,8 @@ absl::Status TlsDial::Verify(const Chain& presented) {
 absl::Status TlsDial::Refusal(absl::string_view error) const {
   const std::lock_guard lock(mutex_);
   if (!verdict_.ok()) return verdict_;
-  // BoringSSL writes WRONG_VERSION_NUMBER.
+  // Normalizes the text, because BoringSSL writes "WRONG_VERSION_NUMBER" where OpenSSL writes
+  // "wrong version number".
   std::string words = absl::AsciiStrToLower(error);
   std::replace(words.begin(), words.end(), '_', ' ');
   for (const auto& [reason, cause] : kRefusals) {

@@ -31,8 +31,9 @@ class TlsDial : public std::enable_shared_from_this<TlsDial> {
   // OpenSSL refuses this process's certificate.
   Owned<SSL, SSL_free> NewSsl();
 
-  // After a failure that OpenSSL or gRPC describes as `error`: kPermissionDenied with the cause if
-  // one side's TLS refused the other. Otherwise OK.
+  // Call after a connection has failed, with OpenSSL's or gRPC's message in `error`. Returns
+  // kPermissionDenied with the cause if one side's TLS refused the other, and OK for any other
+  // failure.
   absl::Status Refusal(absl::string_view error) const;
 
   // Call regularly while the connection is open. Checks at most once a second. kUnavailable: the
@@ -52,8 +53,8 @@ class TlsDial : public std::enable_shared_from_this<TlsDial> {
   Instant recheck_at_;
 };
 
-// True for an error from Refusal() that means "the server has no TLS". The message may have a
-// prefix.
+// True if `refusal` is the error by which Refusal() says that the server has no TLS. It is still
+// recognized after a caller has put text, such as the address, before its message.
 bool SpeaksPlainText(const absl::Status& refusal);
 
 }  // namespace tenure::grpc_transport

@@ -18,7 +18,7 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// A longer file is assumed to be the wrong file.
+// The size limit of a TLS file. A longer file is rejected, because it is probably the wrong file.
 constexpr std::size_t kTlsFileBytesMax = 16 << 20;
 
 absl::Status InFile(const char* option, const std::string& file, const absl::Status& fault) {
@@ -26,8 +26,8 @@ absl::Status InFile(const char* option, const std::string& file, const absl::Sta
   return absl::InvalidArgumentError(absl::StrCat(option, ": '", file, "' ", fault.message()));
 }
 
-// Only the `first` read blocks if the file is a pipe, as with `--tls-key=<(COMMAND)`. Later reads
-// would block forever, because the pipe's writer is gone.
+// Reads a whole file. If it is a pipe, as with `--tls-key=<(COMMAND)`, only the `first` read waits
+// for data. Later reads are non-blocking, because the pipe's writer is gone and they would hang.
 absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& file, bool first) {
   if (file.empty()) {
     return absl::InvalidArgumentError(
@@ -80,7 +80,8 @@ absl::Status CheckedFiles::Refresh() {
   auto next = std::make_shared<TlsContent>(*content());
   Trust& trust = next->trust;
   std::vector<std::string> faults;
-  absl::Status unusable;  // makes the first Refresh fail
+  // The first fault that is too serious to start with; only the first Refresh returns it.
+  absl::Status unusable;
   const auto note = [&](const char* option, const absl::Status& fault) {
     if (!fault.ok()) faults.emplace_back(fault.message());
     if (!accepted_.contains(option)) unusable.Update(fault);
@@ -99,9 +100,12 @@ absl::Status CheckedFiles::Refresh() {
     const absl::Status fault = Load(refreshing, "tls_crl", files_.crl, RevocationListsIn,
                                     [&](const auto& lists) { trust.SetRevocationLists(lists); });
     note("tls_crl", fault);
-    unusable.Update(fault);  // a damaged list would let revoked certificates in
+    // Even a partly damaged revocation file prevents the start, because it could let revoked
+    // certificates in.
+    unusable.Update(fault);
   }
-  note("tls_cert", LoadOwn(refreshing, next.get()));  // last: checked against the other files
+  // Loaded last, because a new certificate is checked against the authorities and revocations.
+  note("tls_cert", LoadOwn(refreshing, next.get()));
   if (first_ && !unusable.ok()) return unusable;
   next->fault =
       faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
@@ -199,7 +203,9 @@ absl::StatusOr<Chain> CheckedFiles::VerifyOwn(const Trust& trust, const Chain& o
   std::unique_lock lock(mutex_);
   const std::string member = member_;
   lock.unlock();
-  if (member.empty()) return own;  // a client need not trust its own authority
+  // A client skips the check: its tls_ca need not include the authority that issued its own
+  // certificate.
+  if (member.empty()) return own;
   if (absl::Status usable = CheckUseByMember(own.front().get()); !usable.ok()) return usable;
   return trust.Verify(own, {.member = member});
 }
@@ -211,8 +217,8 @@ std::string CheckedFiles::PathOfOwn() {
   return access(path.c_str(), R_OK) == 0 ? path : "";
 }
 
-// dup3 replaces the file behind a descriptor atomically (dup(2)), so readers always see a whole
-// file.
+// Writes `pem` to a new in-memory file, and makes `copy_` refer to it. dup3 does that atomically
+// (dup(2)), so readers always see a whole file.
 bool CheckedFiles::WriteCopy(const MutexLock& refreshing, const std::string& pem) {
   RequireHeld(refreshing, refresh_mutex_);
   const int file = memfd_create("tenure-tls", MFD_CLOEXEC);

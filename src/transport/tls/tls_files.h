@@ -1,4 +1,4 @@
-// The last valid content of the TLS files.
+// Reads and checks the TLS files, and keeps their last valid content if a file becomes unusable.
 //
 // gRPC gets only content that was checked here. An empty certificate makes gRPC abort the process
 // (ConvertToTsiPemKeyCertPair in tls_security_connector.cc). A mismatched key makes every handshake
@@ -32,9 +32,10 @@ struct TlsFiles {
   std::string key;   // the private key of this process's certificate
   std::string ca;    // the authorities that are trusted
   bool required = false;
-  bool by_token = false;       // the process has a bearer token, so it needs no certificate
-  std::string crl = {};        // revocation lists; optional
-  std::string member_ca = {};  // the authorities for members, instead of `ca`; optional
+  bool by_token = false;  // the process has a bearer token, so it needs no certificate
+  std::string crl = {};   // revocation lists; optional
+  // Optional: the authorities that certify members; `ca` then certifies only clients.
+  std::string member_ca = {};
 };
 
 // A process's own certificate with its key. Empty if the process has a bearer token instead.
@@ -49,7 +50,8 @@ struct TlsContent {
   Trust trust;
   std::string first_authority;  // in PEM
   KeyPair own;
-  // Says why a file's current content is not in use. OK if all files are in use.
+  // An error if one of the files is currently unusable, wholly or in part; it names the file and
+  // the cause. OK otherwise.
   absl::Status fault;
 };
 
@@ -64,27 +66,30 @@ class CheckedFiles {
   // file. kInvalidArgument if there is no earlier content. Must succeed once before any other call.
   absl::Status Refresh();
   std::shared_ptr<const TlsContent> content() const;
-  // The options (such as "tls_ca") whose files have new, usable content since the last call.
+  // Returns the options (such as "tls_ca") whose files have new, usable content since the previous
+  // call of this method.
   std::set<std::string> DrainReplaced();
 
-  // From now on, a new certificate of this process must be valid for `member`, such as "n1.DOMAIN".
+  // From now on, Refresh checks a replacement for this process's certificate against the name
+  // `member`, such as "n1.DOMAIN".
   void RenewAs(std::string member);
   // Verifies this process's chain `own` as another member with this `trust` would, and returns the
   // verified chain. In a client (no RenewAs), returns `own` unchecked.
   absl::StatusOr<Chain> VerifyOwn(const Trust& trust, const Chain& own) const;
 
-  // The path of an in-memory file that always holds the current KeyPair::pem. Empty if that file
-  // cannot be created, or cannot be read through /proc.
+  // The path of an in-memory file that always holds this process's checked key and chain
+  // (KeyPair::pem), for gRPC's file watcher. Empty if that file cannot be created, or cannot be
+  // read through /proc.
   std::string PathOfOwn();
 
  private:
-  // The bytes that were last read from a file, and the result of decoding them.
+  // The bytes that were last read from a file, and the error, if any, from decoding them.
   struct Seen {
     std::string bytes;
     absl::Status fault;
   };
 
-  // If the file has changed, passes its decoded objects to `apply`.
+  // Reads `file`. If its bytes have changed and are usable, passes the decoded objects to `apply`.
   template <typename Decoder, typename Apply>
   absl::Status Load(const MutexLock& refreshing, const char* option, const std::string& file,
                     Decoder decode, Apply apply);
@@ -97,8 +102,9 @@ class CheckedFiles {
 
   std::mutex refresh_mutex_;  // held during Refresh; guards the next five fields
   bool first_ = true;
-  std::map<std::string, Seen, std::less<>> seen_;  // by option
-  std::optional<KeyPair> pending_;                 // read from the files, but not in use yet
+  std::map<std::string, Seen, std::less<>> seen_;  // by option name, such as "tls_ca"
+  // A new certificate and key that were read from the files, but have not passed the checks yet.
+  std::optional<KeyPair> pending_;
   std::set<std::string> accepted_;  // the options whose new content this Refresh has accepted
   int copy_ = -1;
 

@@ -18,9 +18,10 @@ class TlsListener {
   TlsListener(::grpc::ServerBuilder& builder,
               std::shared_ptr<::grpc::ServerCredentials> credentials);
 
-  // kInvalidArgument, naming a workaround, if any remote party could make this gRPC version abort.
+  // kInvalidArgument if, with the gRPC version in use, a remote party could abort this process by
+  // resetting a TLS connection. The message names a workaround.
   static absl::Status CheckGrpc();
-  // Takes ownership of the socket.
+  // Passes the socket to gRPC, which does the TLS handshake. Takes ownership of the socket.
   void Accept(int socket);
 
  private:

@@ -26,7 +26,7 @@ class TlsWatch::State {
     changed_.notify_all();
   }
 
-  // False if Run has not returned in time.
+  // Asks Run to return, and waits for that. False if Run has not returned within a second.
   bool Stop() {
     std::unique_lock lock(mutex_);
     stopping_ = true;

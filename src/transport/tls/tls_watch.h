@@ -18,12 +18,13 @@ class TlsWatch {
  public:
   // Call after Tls::BeginAs. kResourceExhausted: the process may start no more threads.
   static absl::StatusOr<std::unique_ptr<TlsWatch>> Start(std::shared_ptr<Tls> tls);
-  // Waits at most a second for a read that hangs, and then detaches the thread.
+  // Stops the thread. If that hangs in a file read for more than a second, detaches it instead.
   ~TlsWatch();
 
-  // These two are thread-safe, and never block on a file.
+  // DrainNotices and Warning are thread-safe, and never block on a file.
   //
-  // New lines for the log. Call regularly, because only the newest 64 lines are kept.
+  // Removes and returns the new lines for the member's log. Call regularly, because only the newest
+  // 64 lines are kept.
   std::vector<std::string> DrainNotices();
   // The warning for the member's status. Empty if all is well.
   std::string Warning() const;

@@ -14,7 +14,8 @@
 
 namespace tenure::grpc_transport {
 
-// Requirements on a certificate, beyond a valid chain. For a client, both names are empty.
+// Requirements on a certificate, beyond a valid chain: the host or the member that it must be valid
+// for. Both names are empty when a client's certificate is verified.
 struct Requirements {
   std::string host = {};
   std::string member = {};  // with its domain: "n1.DOMAIN"
@@ -29,8 +30,8 @@ class Trust {
   void SetMemberAuthorities(const Chain& authorities);
   void SetRevocationLists(const std::vector<std::shared_ptr<X509_CRL>>& lists);
 
-  // Returns the chain from the first of `presented` to its authority. Verifies one signature for
-  // each certificate in it.
+  // Verifies the first certificate of `presented`, using the others as intermediates. Returns the
+  // chain from that certificate to a trusted authority. Costs one signature check per certificate.
   absl::StatusOr<Chain> Verify(const Chain& presented, const Requirements& required) const;
   // Fails if a chain from Verify has since expired or was revoked. Verifies no signature.
   absl::Status Recheck(const Chain& verified) const;
@@ -47,7 +48,9 @@ class Trust {
 
   struct Authorities {
     std::shared_ptr<X509_STORE> anchors = nullptr;
-    Chain intermediates = {};  // authorities whose issuers are in `all` too
+    // Authorities that another one in `all` has issued, and that are therefore not among the
+    // anchors.
+    Chain intermediates = {};
     Chain all = {};
   };
 
@@ -59,7 +62,7 @@ class Trust {
   std::vector<RevocationList> revocations_;
 };
 
-// kPermissionDenied if the certificate is for clients only.
+// kPermissionDenied if the certificate does not allow use by a TLS server, which a member needs.
 absl::Status CheckUseByMember(X509* certificate);
 
 }  // namespace tenure::grpc_transport

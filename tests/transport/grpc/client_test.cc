@@ -1,4 +1,5 @@
-// Clients of a member, over gRPC and over a plain socket.
+// Tests a client's connection to a member's transport. Most tests run twice: over gRPC, and over
+// the plain socket that forked processes use.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -29,7 +30,8 @@ TEST_P(GrpcClient, RequestsSentInOneLoopTurnArriveAsOneBatchAndAreAnswered) {
 
   client.SendEach(1000);
   ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == 1010; }));
-  // One frame in each direction, but a slow machine may split them.
+  // The 1000 requests normally share one frame, and so do their replies. But a slow machine may
+  // split them.
   EXPECT_LE(n1.Get(&Member::request_batches), 3u);
   EXPECT_LE(client.messages, 6u);
   EXPECT_THAT(client.replies, Each(Field(&ClientReply::reply, "c")));
@@ -105,7 +107,7 @@ TEST_P(GrpcClient, MemberIsNotifiedWhenClientCloses) {
 
 TEST_P(GrpcClient, ClientGetsTheErrorCodeWithWhichTheMemberClosesItsConnection) {
   for (const std::uint64_t replies :
-       {1, 1000}) {  // 1000 replies are still being written at the close
+       {1, 1000}) {  // with 1000 replies, the member is still writing when it closes
     Member n1(kN1);
     n1.answer = [&](ConnectionId connection, const std::vector<ClientRequest>&) {
       ServerMessage message;
@@ -171,7 +173,8 @@ TEST_P(GrpcClient, LargeRepliesToClientThatDoesNotReadAreReplacedByUncertainRefu
   ASSERT_TRUE(n1.log.Await([&] { return n1.requests.size() == kAsked; }));
 
   BlockedLoop held(client.loop());
-  for (std::size_t i = 0; i < kAsked; ++i) {  // 30 MB
+  // 30 MB of replies, far more than the send queue holds.
+  for (std::size_t i = 0; i < kAsked; ++i) {
     n1.OnLoop([&] {
       ServerMessage message;
       message.replies.push_back({.id = i + 1, .reply = std::string(100'000, 'r')});
@@ -191,7 +194,7 @@ TEST_P(GrpcClient, LargeRepliesToClientThatDoesNotReadAreReplacedByUncertainRefu
   EXPECT_TRUE(client.closed.empty()) << "the connection must stay open";
 }
 
-TEST(GrpcClientLoop, StopsWhileStreamsAreOpenOrConnecting) {
+TEST(GrpcClientLoop, ClientLoopCanBeStoppedWhileItsStreamsAreOpenOrConnecting) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const SilentPort silent_port;
@@ -205,7 +208,7 @@ TEST(GrpcClientLoop, StopsWhileStreamsAreOpenOrConnecting) {
   } silent;
   std::unique_ptr<backends::Link> link;
   loop->RunOnLoop([&] { link = ConnectClientLink(loop.get(), n1.address(), &silent); });
-  loop->Stop();  // the link still exists
+  loop->Stop();  // stops the loop while a link still uses it
   link.reset();
 }
 

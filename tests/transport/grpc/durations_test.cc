@@ -14,7 +14,7 @@ using Options = grpc::TransportOptions;
 
 constexpr absl::Duration kTooShort[] = {-absl::InfiniteDuration(), absl::Milliseconds(-1),
                                         absl::ZeroDuration(), absl::Nanoseconds(1)};
-// The first value would become 1 ms if code truncated its milliseconds to 32 bits.
+// Very long durations. The first would become 1 ms if code truncated its milliseconds to 32 bits.
 constexpr absl::Duration kHuge[] = {absl::Milliseconds((std::int64_t{1} << 32) + 1),
                                     absl::Hours(std::int64_t{300} * 365 * 24),
                                     absl::InfiniteDuration()};

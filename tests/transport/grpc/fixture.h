@@ -27,7 +27,7 @@ namespace tenure::grpc_transport {
 inline const MemberId kN1{"n1", 11};
 inline const MemberId kN2{"n2", 22};
 
-// Guards values that the loop's thread writes and the test awaits.
+// A mutex and a condition variable for values that the loop's thread records and the test awaits.
 class Log {
  public:
   void Change(const std::function<void()>& change) {
@@ -47,13 +47,13 @@ class Log {
   std::condition_variable changed_;
 };
 
-// A transport with a sink that records all it receives. By default, the reply to a request is its
-// own command. Set `answer` to change that.
+// A fake member: a real gRPC transport with a sink that records all it receives. By default, it
+// echoes each request's command as the reply. Set `answer` to change that.
 class Member : public TransportSink {
  public:
   explicit Member(MemberId id, const grpc::TransportOptions& options = {})
       : id_(std::move(id)), transport_(std::make_unique<GrpcTransport>(options)) {}
-  // The loop's thread uses transport_ until it is stopped.
+  // Stops the transport before the fields are destroyed, because its loop's thread uses them.
   ~Member() override { transport_->Stop(); }
 
   absl::Status Start(const std::string& listen = "127.0.0.1:0") {
@@ -84,7 +84,8 @@ class Member : public TransportSink {
     return value;
   }
 
-  // The numbers that this member has received from SendNumber of exactly the incarnation `from`.
+  // The numbers that this member has received from `from` (name and incarnation) through
+  // SendNumber.
   std::vector<std::uint64_t> NumbersFrom(const MemberId& from) const {
     std::vector<std::uint64_t> numbers;
     for (const Envelope& envelope : received) {
@@ -141,7 +142,8 @@ class Member : public TransportSink {
   std::unique_ptr<GrpcTransport> transport_;
 };
 
-// Sends `number` repeatedly, as members retransmit, until `to` has received it.
+// Sends `number` every 10 ms until `to` has received it. The transport may drop messages, so real
+// members retransmit too.
 inline void SendUntilReceived(Member& from, Member& to, const MemberId& from_id,
                               const MemberId& to_id, std::uint64_t number) {
   for (int tries = 0; tries < 3000; ++tries) {

@@ -80,8 +80,8 @@ TEST_F(GrpcLoopTest, TimersFireInOrderAndNotTooEarly) {
       if (number == 3) last.set_value();
     }));
   };
-  // The timers are set from another thread while the loop sleeps. An earlier deadline wakes the
-  // loop.
+  // This thread sets the timers while the loop sleeps. A timer that is earlier than the others must
+  // wake the loop, so that it shortens its sleep.
   at(In(60), 3);
   at(In(20), 1);
   at(In(40), 2);
@@ -127,8 +127,8 @@ TEST_F(GrpcLoopTest, WorkDeferredForLongWaitsForItsWholeDelay) {
   EXPECT_GE(ran.get_future().get().LeaderElapsedNs(asked), GrpcLoop::kLongNs);
 }
 
-// An idle loop polls for a moment after a turn, and then sleeps. That also holds while an operation
-// is in flight for a long time.
+// An idle loop busy-polls for a moment after a turn, and then sleeps. It must also sleep while a
+// request stays unanswered for a long time.
 TEST_F(GrpcLoopTest, IdleLoopRunsFewTurnsAlthoughARequestIsUnanswered) {
   OnLoop([&] { loop_->pacing().AddInFlight(1); });
   std::promise<void> later;
@@ -168,8 +168,8 @@ class GrpcLoopDriveTest : public GrpcLoopTest {
     }
     return false;
   }
-  // Drives the loop once with `begin`, for a call that is complete at once, like a call with a bad
-  // argument. False if this thread never gets to drive.
+  // Makes this thread drive the loop once, running `begin`. That simulates a blocking call that is
+  // complete at once, such as one with a bad argument. False if this thread never gets to drive.
   [[nodiscard]] bool DriveOnce(absl::FunctionRef<void()> begin) {
     for (int i = 0; i < 10'000; ++i) {
       Call();
@@ -214,8 +214,8 @@ TEST_F(GrpcLoopDriveTest, PostedWorkRunsDuringAndAfterDriveAndTimersFireAfterIt)
   other.join();
 }
 
-// The loop's own thread stays paused while calls of Drive follow each other. So even a call that is
-// complete at once must run what is due.
+// The loop's own thread stays paused while calls of Drive follow each other. So even a Drive that
+// is complete at once must run the due timers and gRPC events.
 TEST_F(GrpcLoopDriveTest, DriveThatIsDoneAtOnceStillRunsDueTimersAndEventsOnTheCallersThread) {
   std::promise<std::thread::id> timer_ran_on;
   std::promise<std::thread::id> event_ran_on;
@@ -253,7 +253,7 @@ TEST_F(GrpcLoopDriveTest, ExceptionDuringDriveEndsTheProcess) {
   EXPECT_DEATH((void)DriveOnce(throws), "terminate");
 }
 
-TEST_F(GrpcLoopTest, CallFromWrongThreadOrDecrementBelowZeroAbortsTheProcess) {
+TEST_F(GrpcLoopTest, UsingPacingOffTheLoopOrCountingMoreAnswersThanRequestsAborts) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(loop_->pacing().MarkActive(), "the caller is on the Loop");
   EXPECT_DEATH(OnLoop([&] { loop_->pacing().AddInFlight(-1); }), "no more requests are answered");
@@ -267,7 +267,7 @@ TEST_F(GrpcLoopTest, PacingMayBeUsedFromAnotherThreadAfterStop) {
   EXPECT_FALSE(loop_->pacing().HasInFlight());
 }
 
-TEST_F(GrpcLoopDriveTest, StopRightAfterDriveReturnsAndLaterDriveIsRefused) {
+TEST_F(GrpcLoopDriveTest, LoopStopsRightAfterACallerDroveItAndRefusesFurtherDriveCalls) {
   ASSERT_TRUE(CallUntilItDrives());
   loop_->Stop();
   EXPECT_FALSE(loop_->Drive([] { ADD_FAILURE(); }, [] { return true; }));

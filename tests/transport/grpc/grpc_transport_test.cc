@@ -1,4 +1,4 @@
-// Messages between members over gRPC.
+// Tests the gRPC transport between members: delivery, hellos, send queues, starting and stopping.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -88,7 +88,7 @@ TEST(GrpcTransport, SendDropsMessageWhoseSenderIsNotThisMembersIncarnation) {
   EXPECT_THAT(n1.Get(&Member::received), SizeIs(1));
 }
 
-TEST(GrpcTransport, StreamIsClosedIfMessageAndHelloDifferInIncarnation) {
+TEST(GrpcTransport, StreamIsClosedIfAMessageComesFromAnotherIncarnationThanItsHello) {
   Member n1(kN1);
   ASSERT_TRUE(n1.Start().ok());
   const auto loop = NewGrpcClientLoop();
@@ -157,7 +157,8 @@ TEST(GrpcTransport, AnswersToAnUnlistedPeerAreDeliveredButOtherMessagesAreDroppe
   n1.SetPeers({{"n2", n2.address()}});
   SendUntilReceived(n1, n2, kN1, kN2, 1);
   n2.OnLoop([&] {
-    n2.transport().Send({.from = kN2, .to = kN1, .body = Forward(ForwardClosed{1})});  // dropped
+    // Not an answer, so it is dropped.
+    n2.transport().Send({.from = kN2, .to = kN1, .body = Forward(ForwardClosed{1})});
     n2.transport().Send({.from = kN2,
                          .to = kN1,
                          .body = raft::Message(raft::VoteResponse{.term = 3, .granted = true})});

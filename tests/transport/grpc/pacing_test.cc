@@ -1,4 +1,5 @@
-// Each pacing rule works as pacing.h states, and can be switched off separately.
+// Each pacing rule works as pacing.h states, and can be switched off separately. Also tests how
+// SlowClients throttles clients whose requests are refused again and again.
 #include "transport/grpc/pacing.h"
 
 #include <gtest/gtest.h>
@@ -45,7 +46,7 @@ TEST(PacingTest, BatchRuleIsSwitchedOffOnlyIfItsNameIsListed) {
   EXPECT_FALSE(kAll.Without("poll,batch").batch);
 }
 
-TEST(PacingTest, ReadIsDelayedLongestAfterSmallMessageInBurstWithNoAnswerExpected) {
+TEST(PacingTest, NextStreamReadIsPostponedLongestInABurstOfSmallFramesWithNoAnswerDue) {
   Pacing pacing(kAll);
   EXPECT_EQ(pacing.ReadAfter(10, /*answer_expected=*/false), NextRead::kBeforeSleep) << "no burst";
   ASSERT_TRUE(ReachesBurst(pacing));
@@ -54,7 +55,7 @@ TEST(PacingTest, ReadIsDelayedLongestAfterSmallMessageInBurstWithNoAnswerExpecte
   EXPECT_EQ(Pacing(kAll.Without("read_late")).ReadAfter(10, false), NextRead::kAtOnce);
 }
 
-TEST(PacingTest, PollsForMoreEventsOnlyWithSeveralRequestsInFlightOrTheRuleOff) {
+TEST(PacingTest, PollsForMoreEventsBeforeWorkingOnlyIfSeveralRequestsAreOpenOrRuleIsOff) {
   Pacing pacing(kAll);
   EXPECT_FALSE(pacing.ShouldPollForMore());
   pacing.AddInFlight(2);

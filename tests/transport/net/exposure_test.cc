@@ -38,7 +38,8 @@ std::int64_t ResidentBytes() {
 
 class ExposedPortTest : public ::testing::Test {
  protected:
-  // The timeouts are short to keep the tests fast. The tests only check that each timeout exists.
+  // The member's timeouts are short to keep the tests fast. The tests only check that a connection
+  // is closed in the end, not when.
   ExposedPortTest()
       : member_(kN1, {.hello_timeout = absl::Milliseconds(300),
                       .silence_timeout = absl::Milliseconds(1500)}) {
@@ -153,7 +154,7 @@ TEST_F(ExposedPortTest, X2_OversizedMessageClosesTheStreamWithoutBeingBuffered) 
   ExpectOthersServed();
 }
 
-TEST_F(ExposedPortTest, ConnectionThatSendsAMessageOneByteAtATimeIsClosed) {
+TEST_F(ExposedPortTest, ConnectionThatTricklesAMessageByteByByteIsClosedAsTooSlow) {
   Stranger stranger(member_.address());
   stranger.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1'000'000)));
   bool closed = false;
@@ -195,7 +196,7 @@ TEST_F(ExposedPortTest, MemberAtItsConnectionLimitEvictsOldestConnectionWithoutH
 
 // The last eighth of the connection slots is reserved, and a client without a session is refused
 // there. Connections without a hello must be evicted instead of forcing a client into those slots.
-TEST_F(ExposedPortTest, NewClientIsServedAlthoughSilentConnectionsFillTheUnreservedSlots) {
+TEST_F(ExposedPortTest, SilentConnectionIsEvictedToServeNewClient) {
   Member full(kN1, {.max_connections = 16, .hello_timeout = absl::Hours(1)});
   ASSERT_TRUE(full.Start().ok());
   std::vector<std::unique_ptr<Stranger>> strangers;
@@ -207,7 +208,7 @@ TEST_F(ExposedPortTest, NewClientIsServedAlthoughSilentConnectionsFillTheUnreser
 }
 
 // The last eighth of the connections is reserved for members, and for clients that have a session.
-TEST_F(ExposedPortTest, ReservedConnectionSlotsRefuseNewWritersButAdmitPeersSessionsAndStatus) {
+TEST_F(ExposedPortTest, NearlyFullMemberRefusesNewWritersButAdmitsPeersSessionsAndStatusCalls) {
   Member full(kN1, {.max_connections = 32});
   ASSERT_TRUE(full.Start().ok());
   std::vector<std::unique_ptr<Client>> clients;
@@ -265,8 +266,9 @@ TEST_F(ExposedPortTest, ClientRefusedForLackOfRoomFreesItsSlotForAClientWithASes
   EXPECT_TRUE(served);
 }
 
-// A client that is refused repeatedly is read less often, but each request is still answered.
-TEST_F(ExposedPortTest, RepeatedlyRefusedClientGetsEveryAnswerAndStaysConnected) {
+// The member throttles a client after more than ten refusals in a row (SlowClients), by reading its
+// stream less often. Each request must still be answered.
+TEST_F(ExposedPortTest, ClientThrottledAfterRepeatedRefusalsGetsEveryAnswerAndStaysConnected) {
   Member member(kN1);
   member.answer = [&member](ConnectionId connection, const std::vector<ClientRequest>& asked) {
     const bool refused = asked.front().id <= 20;

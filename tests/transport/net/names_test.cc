@@ -1,4 +1,5 @@
-// Peers that are addressed by host name, and peers whose address has changed.
+// Tests the resolver, the choice of the listen address, and reaching peers that are addressed by
+// host name or whose address has changed.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>

@@ -23,7 +23,7 @@
 
 namespace {
 
-// If set, converts gRPC's name to the name that ServerContext::peer() returns.
+// If set, rewrites gRPC's real name for a connection before ServerContext::peer() returns it.
 std::atomic<std::string (*)(const char* name)> rename_peer = nullptr;
 
 }  // namespace
@@ -72,7 +72,8 @@ std::string RemoteOfLoopbackConnection(int family, const sockaddr* address, sock
   sockaddr_in to = {};
   to.sin_family = AF_INET;
   to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  to.sin_port = reinterpret_cast<const sockaddr_in&>(bound).sin_port;  // same offset in IPv6
+  // The port has the same offset in sockaddr_in6.
+  to.sin_port = reinterpret_cast<const sockaddr_in&>(bound).sin_port;
   const int here = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   EXPECT_EQ(connect(here, reinterpret_cast<sockaddr*>(&to), sizeof(to)), 0);
   const int accepted = accept(listening, nullptr, nullptr);

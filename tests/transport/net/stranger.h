@@ -86,7 +86,8 @@ class Stranger {
     const linger at_once = {.l_onoff = 1, .l_linger = 0};
     setsockopt(fd_, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
   }
-  // Reads and discards data for at most `ms`. True once the other side has closed.
+  // Reads and discards data for at most `ms` milliseconds. True if the other side closes the
+  // connection in that time.
   bool ClosedWithin(int ms) {
     const Instant until = ReadMonotonicClocks() + absl::Milliseconds(ms);
     char bytes[4096];

@@ -30,12 +30,12 @@ struct Profile {
 
 class Authority {
  public:
-  // A root, or an intermediate of `parent`.
+  // Creates a root authority, or an intermediate authority that `parent` has signed.
   explicit Authority(const std::string& name, const Authority* parent = nullptr);
 
   const std::string& pem() const { return own_.cert; }
-  // `names` is in OpenSSL's syntax: "DNS:n1.prod,IP:127.0.0.1". A negative lifetime gives an
-  // expired certificate.
+  // Issues a certificate for the subject alternative `names`, in OpenSSL's syntax:
+  // "DNS:n1.prod,IP:127.0.0.1". A negative lifetime gives an expired certificate.
   Certificate Issue(const std::string& names, int lifetime_seconds = 3600) const {
     return IssueWith(names, {.end_seconds = lifetime_seconds});
   }

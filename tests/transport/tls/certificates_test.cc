@@ -149,7 +149,8 @@ TEST_P(GrpcTlsClient, BearerTokenIsAcceptedIfItsFileHasAByteOrderMarkOrIsUtf16) 
   }
 }
 
-// The CA file becomes a named pipe without a writer, so a blocking read of it would never end.
+// The test replaces the CA file by a named pipe without a writer. A blocking read of that file
+// would never end.
 TEST_P(GrpcTlsClient, MemberStillServesAfterTlsFileBecomesAPipe) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   Member n1(kN1, Options(files));
@@ -279,8 +280,8 @@ TEST_P(GrpcTlsClient, MemberAndClientEachRefuseARevokedCertificateOfTheOther) {
   const Certificate fine = authority_.Issue("DNS:billing");
   const Certificate below = middle.Issue("DNS:orders");
   TlsFiles files = Files("n1", of_n1);
-  // The foreign authority's list names `fine`, but has no effect on it. The trusted authority's
-  // list is overdue, and still applies.
+  // The foreign authority's revocation list names the certificate `fine`, which that authority did
+  // not issue, so `fine` stays valid. The trusted authority's list is overdue, and still applies.
   files.crl = Write("crl", Authority("foreign").Revoke({fine.cert}) +
                                authority_.Revoke({of_n2.cert, middle.pem()}, -60));
   Member n1(kN1, Options(files));
@@ -297,7 +298,7 @@ TEST_P(GrpcTlsClient, MemberAndClientEachRefuseARevokedCertificateOfTheOther) {
   EXPECT_THAT(Connect(n1.address(), client).ToString(), HasSubstr("damaged revocation list"));
 }
 
-TEST_P(GrpcTlsClient, ClientBelowARevokedIntermediateIsRefusedAlthoughItsIssuerIsInTheCaFile) {
+TEST_P(GrpcTlsClient, RevokedIntermediateCaBlocksClientEvenIfTheClientsOwnIssuerIsInTheCaFile) {
   const Authority middle("middle", &authority_);
   const Authority low("low", &middle);
   const std::string bundle = low.pem() + middle.pem() + authority_.pem();

@@ -1,4 +1,4 @@
-// The first bytes of a TLS client.
+// Generates the first message of a TLS client, for tests of protocol detection and handshakes.
 #ifndef TENURE_TESTS_TRANSPORT_TLS_CLIENT_HELLO_H_
 #define TENURE_TESTS_TRANSPORT_TLS_CLIENT_HELLO_H_
 

@@ -23,7 +23,8 @@ namespace {
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 
-// An acceptor that passes its sockets to the test instead of gRPC.
+// An Acceptor that passes its sockets to the test instead of gRPC, and raw clients that connect to
+// it.
 class Handshakes {
  public:
   explicit Handshakes(absl::Duration timeout = absl::Seconds(60))
@@ -58,7 +59,8 @@ class Handshakes {
     log_.Change([&] { count = sockets_.size(); });
     return count;
   }
-  // Reads and returns the hello on socket number `index`, and answers with `bytes` bytes.
+  // Reads and returns the ClientHello on socket number `index`, and answers with `bytes` filler
+  // bytes. Their number tells the HandshakeQueue whether the handshake is signed.
   std::string Answer(std::size_t index, std::size_t bytes) {
     const int socket = Await(index);
     char hello[4096];
@@ -77,7 +79,7 @@ class Handshakes {
 constexpr std::size_t kWholeAnswerBytes = 1000;
 constexpr std::size_t kHelloRetryBytes = 99;
 
-TEST(GrpcHandshakes, BurstOfHandshakesIsPassedOnTwoAtATimeAndTheNewestOvertakesTheQueue) {
+TEST(GrpcHandshakes, QueuedTlsHandshakesReachGrpcTwoAtATimeAndTheNewestDoesNotWaitForAll) {
   Handshakes handshakes;
   constexpr std::size_t kBurst = 40;
   const std::string hello = testing::ClientHello(TLS1_3_VERSION);
@@ -130,7 +132,8 @@ TEST_F(GrpcTls, AcceptorAndTlsWatchReturnResourceExhaustedIfTheirThreadCannotSta
   ASSERT_TRUE(acceptor.ok());
   ASSERT_TRUE(tls.ok());
   pthread_attr_t usual;
-  pthread_attr_t huge;  // a stack that is larger than the address space
+  // Asks for a stack larger than the address space, so that no thread can start.
+  pthread_attr_t huge;
   pthread_getattr_default_np(&usual);
   pthread_attr_init(&huge);
   pthread_attr_setstacksize(&huge, std::size_t{1} << 60);
@@ -173,7 +176,7 @@ TEST_P(GrpcTlsClient, ClientRefusesAServerThatOffersOnlyTls12) {
   EXPECT_THAT(Connect((*server)->bound_address(), files).ToString(),
               AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("does not offer TLS 1.3")));
   EXPECT_FALSE(shook_hands);
-  // Other connections of the process may still use TLS 1.2.
+  // Tenure's restriction to TLS 1.3 must not affect other OpenSSL connections of the process.
   const Owned<SSL, SSL_free> other(SSL_new(context.get()));
   EXPECT_NE(SSL_get_min_proto_version(other.get()), TLS1_3_VERSION);
 }

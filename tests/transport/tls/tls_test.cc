@@ -109,7 +109,7 @@ TEST_F(GrpcTls, ControlCharactersInACertificateNameAreEscapedInTheLog) {
   EXPECT_THAT(n1.Get(&Member::notices), ElementsAre(HasSubstr("a\\x1b[2K")));
 }
 
-TEST(TlsListener, GrpcVersionThatCanAbortIsRefusedUnlessTheWorkaroundIsSet) {
+TEST(TlsListener, GrpcVersionThatAbortsOnConnectionResetIsRefusedWithoutTheWorkaround) {
   EXPECT_TRUE(CheckExternalAcceptor(51, "").ok());
   EXPECT_TRUE(CheckExternalAcceptor(62, "other,-event_engine_listener").ok());
   for (const char* experiments : {"", "event_engine_listener"}) {
@@ -205,7 +205,8 @@ TEST_P(GrpcTlsClient, ClientNamesAreTheCertificatesDnsNamesAndUrisOrElseItsCommo
   EXPECT_THAT(names({}), IsEmpty());
 }
 
-// The first connection sends nothing. The others send an incomplete TLS record.
+// Of the three unfinished handshakes, the first sends nothing, and the others send an incomplete
+// TLS record.
 TEST_P(GrpcTlsClient, X1_ConnectionWithUnfinishedTlsHandshakeIsClosedAndOthersAreServed) {
   grpc::TransportOptions options = Options(Files("n1", authority_.Issue(kOfN1)));
   options.hello_timeout = absl::Milliseconds(300);
@@ -238,7 +239,8 @@ TEST_P(GrpcTlsClient, X5_ClientRefusesMemberWithWrongCertificate) {
   }
 }
 
-// gRPC closes a connection silently if its TLS handshake fails, so the acceptor has to report it.
+// gRPC closes a connection silently if its TLS handshake fails, so the acceptor has to report the
+// failure.
 TEST_P(GrpcTlsClient, MemberReportsFailedTlsHandshakesAsRefusedConnections) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   ASSERT_TRUE(n1.Start().ok());
@@ -255,7 +257,7 @@ TEST_P(GrpcTlsClient, MemberReportsFailedTlsHandshakesAsRefusedConnections) {
   EXPECT_THAT(n1.Get(&Member::refused), Each(HasSubstr("before it said who it is")));
 }
 
-// In a rollout, members get their certificates one after the other.
+// While TLS is rolled out, some members already have certificates and others do not.
 TEST_P(GrpcTlsClient, MemberWithOptionalTlsStillTalksToPlainTextPeersAndClients) {
   Member n1(kN1, Options(Files("n1", authority_.Issue(kOfN1)), /*required=*/false));
   Member n2(kN2);

@@ -14,7 +14,8 @@ namespace {
 constexpr std::int32_t kStream = 1;  // the id of a client's first HTTP/2 stream
 constexpr std::int32_t kWindowBytes = 4 << 20;
 
-constexpr std::size_t kPrefixBytes = 5;  // of a gRPC message: compression flag and length
+// A gRPC message begins with a compression flag (1 byte) and its length (4 bytes).
+constexpr std::size_t kPrefixBytes = 5;
 constexpr std::size_t kMessageBytesMax = 64 << 20;
 
 std::uint32_t ParseBigEndian(absl::string_view text) {

@@ -1,5 +1,5 @@
-// The client side of one gRPC call over HTTP/2, without I/O: the caller moves the bytes. This is
-// for processes that cannot use gRPC's library.
+// The client side of one gRPC call over HTTP/2. The class does no I/O: the caller reads and writes
+// the socket. It is for forked processes, which cannot use gRPC's library.
 #ifndef TENURE_TRANSPORT_GRPC_FORKED_HTTP2_CALL_H_
 #define TENURE_TRANSPORT_GRPC_FORKED_HTTP2_CALL_H_
 
@@ -17,7 +17,7 @@ namespace tenure::grpc_transport {
 
 class Http2Call {
  public:
-  // `method`: "/package.Service/Method". `authority`: the host and port that were called.
+  // `method`: "/package.Service/Method". `authority`: the server's "host:port".
   Http2Call(absl::string_view method, absl::string_view authority, bool tls,
             std::function<void(absl::string_view message)> on_message);
   Http2Call(const Http2Call&) = delete;
@@ -26,11 +26,12 @@ class Http2Call {
   // Queues a message. Its bytes move to outgoing() as HTTP/2 flow control allows.
   void Send(absl::string_view message);
 
-  // The bytes to write to the socket. The caller reports its progress with Written.
+  // The bytes to write to the socket. Afterwards, pass the number of bytes written to Written().
   absl::string_view outgoing() const { return absl::string_view(outgoing_).substr(written_); }
   void Written(std::size_t bytes);
 
-  // Processes received bytes. An error says why the call has ended.
+  // Processes bytes from the socket, and calls on_message for each complete message. An error means
+  // that the call has ended, and says why.
   absl::Status Receive(absl::string_view bytes);
 
  private:
@@ -48,7 +49,7 @@ class Http2Call {
   std::string unsent_;  // messages that wait for HTTP/2 flow control
   std::size_t sent_ = 0;
   std::string message_;  // the incomplete message being received
-  int end_code_ = 0;     // grpc-status
+  int end_code_ = 0;     // the gRPC status code from the server's grpc-status header
   std::string end_message_;
   std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> session_;
 };

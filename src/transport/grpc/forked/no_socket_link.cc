@@ -1,4 +1,5 @@
-// Replaces socket_link.cc in a build without nghttp2.
+// Replaces socket_link.cc in a build without nghttp2. A client in a forked process then gets an
+// error instead of a connection.
 #include "transport/grpc/forked/socket_link.h"
 
 namespace tenure::grpc_transport {

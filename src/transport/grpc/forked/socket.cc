@@ -20,7 +20,8 @@
 namespace tenure::grpc_transport {
 namespace {
 
-// ALPN (RFC 7301): gRPC's servers require HTTP/2.
+// The application protocols that the TLS handshake offers (ALPN, RFC 7301): only HTTP/2, which
+// gRPC's servers require.
 constexpr unsigned char kProtocols[] = {2, 'h', '2'};
 
 absl::Status CannotConnect(int error) {
@@ -75,7 +76,7 @@ absl::Status Socket::Connected() const {
 
 // ---- TLS
 
-// The handshake takes place in the first calls of Write and Read.
+// Only sets TLS up. The handshake takes place in the first calls of Write and Read.
 absl::Status Socket::BeginTls(std::shared_ptr<const Tls> tls, const std::string& host) {
   dial_ = std::make_shared<TlsDial>(std::move(tls), host);
   ssl_ = dial_->NewSsl();

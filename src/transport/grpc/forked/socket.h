@@ -35,7 +35,7 @@ class Socket {
   void SetUserTimeout(absl::Duration time) const;
 
   int descriptor() const { return descriptor_; }
-  // The result of connecting. Call when poll(2) reports the socket as writable.
+  // Whether the TCP connection was established. Call when poll(2) reports the socket as writable.
   absl::Status Connected() const;
 
   // Both return the number of bytes transferred, or 0 if the call would block.
@@ -45,13 +45,15 @@ class Socket {
   absl::Status Recheck(Instant now) {
     return dial_ == nullptr ? absl::OkStatus() : dial_->Recheck(now);
   }
-  // True if the caller should wait for POLLOUT before the next Write or Read.
+  // True if the socket's send buffer was full. The caller should then wait for POLLOUT before the
+  // next Write or Read. (With TLS, a Read may have to write too.)
   bool full() const { return full_; }
 
  private:
   explicit Socket(int descriptor) : descriptor_(descriptor) {}
   absl::Status BeginTls(std::shared_ptr<const Tls> tls, const std::string& host);
-  // Converts the result of a system call or of OpenSSL to a byte count or an error.
+  // Converts the result of send, recv, SSL_write or SSL_read to a byte count or an error. Returns 0
+  // if the call would block.
   absl::StatusOr<std::size_t> Outcome(std::ptrdiff_t done) const;
 
   const int descriptor_;

@@ -75,7 +75,8 @@ void SocketCall::Run() {
     const absl::Status ended = Attempt(target);
     const std::lock_guard<std::mutex> lock(mutex_);
     if (ending_) return;
-    // A refusal at one address is a more useful error than a timeout at the next address.
+    // Keeps a kPermissionDenied from an earlier IP address, unless the server at this address has
+    // answered. The refusal is a more useful error than a later timeout.
     if (answered_ || !absl::IsPermissionDenied(why)) why = ended;
     if (answered_) break;
   }
@@ -108,7 +109,7 @@ absl::Status SocketCall::RunCall(Socket& socket) {
         last_sent + (answered_ ? options_.keep_alive : options_.dead_after);
     if (frames.empty() && now.Reached(silent_until)) {
       if (!answered_) return absl::UnavailableError("no answer");
-      frames.emplace_back();  // a keep-alive
+      frames.emplace_back();  // an empty frame, as a keep-alive
     }
     if (!frames.empty()) last_sent = now;
     for (const std::string& frame : std::exchange(frames, {})) call.Send(frame);
@@ -125,10 +126,12 @@ absl::StatusOr<bool> SocketCall::Exchange(Socket& socket, Http2Call& call) {
   const absl::StatusOr<std::size_t> written = socket.Write(call.outgoing());
   if (written.ok()) call.Written(*written);
   if (absl::IsPermissionDenied(written.status()))
-    return written.status();  // a TLS refusal already gives the reason
+    // A TLS refusal already gives the reason, so there is no need to read on.
+    return written.status();
   const absl::StatusOr<std::size_t> read = MayRead() ? Read(socket, call) : 0;
   if (!read.ok()) return read.status();
-  // After a failed write, keeps reading: the server's final status explains more than the errno.
+  // A failed write is reported only once nothing is left to read, because the server's final status
+  // explains more than the errno.
   if (!written.ok() && *read == 0) return written.status();
   return *read > 0 || *written > 0;
 }

@@ -27,20 +27,23 @@ class SocketCall {
   struct Options {
     std::string address;  // used as :authority, for the TLS host check, and in errors
     std::string method;
-    std::string hello;                             // the first frame
-    absl::Duration connect_timeout;                // for each IP address
-    absl::Duration dead_after;                     // how long the server may stay unresponsive
-    absl::Duration keep_alive = absl::Seconds(3);  // the longest time without a frame to the server
+    std::string hello;               // the first frame to send
+    absl::Duration connect_timeout;  // the TCP connect timeout at each IP address
+    // How long the server may take to answer the hello, or to acknowledge sent data.
+    absl::Duration dead_after;
+    // After this time without sending, the call sends an empty frame.
+    absl::Duration keep_alive = absl::Seconds(3);
     std::shared_ptr<const Tls> tls;
   };
-  // Both are called on the call's own thread. If that thread cannot start, the constructor calls
-  // on_closed.
+  // Both handlers run on the SocketCall's own thread. The exception: if that thread cannot start,
+  // the constructor calls on_closed.
   struct Handlers {
-    std::function<void(absl::string_view frame)> on_frame;  // call Handled() for each frame
-    std::function<void(absl::Status why)> on_closed;        // the last handler call
+    // The receiver must call Handled() for each frame once it has processed the frame.
+    std::function<void(absl::string_view frame)> on_frame;
+    std::function<void(absl::Status why)> on_closed;  // the last handler call
   };
 
-  // Connects to the first of these IP addresses that answers.
+  // Connects to the first of the IP addresses in `targets` that answers.
   SocketCall(std::vector<std::string> targets, Options options, Handlers handlers);
   // Ends the call. No handler is called any more.
   ~SocketCall();
@@ -49,7 +52,8 @@ class SocketCall {
 
   // Queues a frame. Frames are held back until the server has answered the hello.
   void Send(std::string frame);
-  // Reports a received frame as processed. Reading pauses while too many bytes are unprocessed.
+  // Reports that a received frame of this size was processed. The call stops reading from the
+  // socket while too many received bytes await this report.
   void Handled(std::size_t bytes);
   // The number of bytes read so far, including those of an incomplete frame.
   std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
@@ -62,7 +66,8 @@ class SocketCall {
   absl::StatusOr<bool> Exchange(Socket& socket, Http2Call& call);
   absl::StatusOr<std::size_t> Read(Socket& socket, Http2Call& call);
   void OnFrame(absl::string_view frame);
-  // Moves the queued frames to `frames`, once the server has answered. False if the call must end.
+  // Moves the frames that Send has queued to `frames`, but only once the server has answered the
+  // hello. False if the destructor has asked the thread to end.
   bool PopFrames(std::vector<std::string>* frames);
   bool MayRead();
   // Waits for `events` on the socket, or for Wake. False on a timeout.
@@ -72,7 +77,7 @@ class SocketCall {
   const std::vector<std::string> targets_;
   const Options options_;
   const Handlers handlers_;
-  const int wake_;  // an eventfd
+  const int wake_;  // an eventfd, which Wake() writes to interrupt Wait()
   std::atomic<std::uint64_t> bytes_received_{0};
 
   std::mutex mutex_;

@@ -46,7 +46,8 @@ class SocketLink final : public backends::Link {
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   bool connected_ = false;
   bool closed_ = false;
-  std::vector<std::string> early_;  // frames that were sent before `call_` existed
+  // Frames that wait until the address is resolved and `call_` exists.
+  std::vector<std::string> early_;
   std::string frame_;
   Resolver resolver_{loop_};
   std::optional<SocketCall> call_;  // declared last, because its thread uses the other fields

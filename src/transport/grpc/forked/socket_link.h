@@ -1,4 +1,5 @@
-// A client's connection to one member without gRPC, which a forked process cannot use (../fork.h).
+// A client's connection to one member over a plain socket. It is for forked processes, which cannot
+// use gRPC's library (../fork.h).
 #ifndef TENURE_TRANSPORT_GRPC_FORKED_SOCKET_LINK_H_
 #define TENURE_TRANSPORT_GRPC_FORKED_SOCKET_LINK_H_
 

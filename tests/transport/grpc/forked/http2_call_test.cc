@@ -1,4 +1,5 @@
-// Tests Http2Call byte by byte. ../client_test.cc tests it against a real transport.
+// Tests Http2Call with hand-made HTTP/2 frames. ../client_test.cc tests it against a real
+// transport.
 #include "transport/grpc/forked/http2_call.h"
 
 #include <gmock/gmock.h>
@@ -25,7 +26,7 @@ std::string WindowUpdate(int stream) {
 
 class Http2CallTest : public ::testing::Test {
  protected:
-  // The payload bytes of the DATA frames that the call has written since the last check.
+  // Consumes the call's outgoing bytes, and returns the payload size of the DATA frames among them.
   std::size_t DataWritten() {
     const std::string bytes(call_.outgoing());
     call_.Written(bytes.size());
