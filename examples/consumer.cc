@@ -51,7 +51,7 @@ int main(int argc, char** argv) {
         messages.Execute(id, tenure::Fingerprint(body),
                          [&](tenure::Attempt& attempt) { return Work(name, id, body, attempt); });
     if (!done.ok()) {
-      // Not acknowledged, so it will be delivered again.
+      // The message is not acknowledged, so the queue will deliver it again.
       std::fprintf(stderr, "%s: %s\n", id.c_str(), done.status().ToString().c_str());
       return 1;
     }

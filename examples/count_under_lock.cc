@@ -78,7 +78,7 @@ int CountUnderLock(const Options& options) {
   tenure::Mutex mutex = coordinator->mutex(options.lock);
   while (stop == 0) {
     absl::StatusOr<tenure::LockGuard> guard = mutex.Lock({.wait = absl::Seconds(10)});
-    if (!guard.ok()) {  // another holder has it, or no cluster answers: try again
+    if (!guard.ok()) {  // the wait timed out or no cluster answers: retry, unless permanent
       std::fprintf(stderr, "%s\n", guard.status().ToString().c_str());
       if (tenure::KindOf(guard.status()) == tenure::ErrorKind::kRetrySafe) continue;
       if (guard.status().code() == absl::StatusCode::kAborted) continue;
@@ -88,8 +88,8 @@ int CountUnderLock(const Options& options) {
       std::fprintf(stderr, "lost the lock, token %s\n", std::to_string(guard->token()).c_str());
       return 76;
     }
-    // If the cluster does not answer, the client retries in the background. At the latest, the end
-    // of the lease frees the lock.
+    // An error of Unlock can be ignored: if the cluster does not answer, the client retries in the
+    // background. At the latest, the end of the lease frees the lock.
     guard->Unlock().IgnoreError();
   }
   return 0;
@@ -107,7 +107,8 @@ int Run(const Options& options) {
     std::fprintf(stderr, "count_under_lock: no --at, and not run by `tenure lock`\n");
     return 64;
   }
-  // `tenure lock` ends this process before the lease is over.
+  // No validity check is needed here, because `tenure lock` ends this process before the lease is
+  // over.
   CountOnce(options, std::strtoull(token, nullptr, 10), [] { return true; });
   return 0;
 }

@@ -13,10 +13,10 @@
 namespace examples {
 
 struct Section {
-  std::int64_t begin_us = 0;  // by a clock that all processes of the machine share
+  std::int64_t begin_us = 0;  // when the hold began, on a clock that all processes share
   std::int64_t end_us = 0;    // the last moment at which the lock was certainly held
   std::uint64_t token = 0;    // the grant's fencing token
-  std::int64_t count = 0;     // the counter's new value; 0: the lock was lost first
+  std::int64_t count = 0;     // the counter value written; 0: the lock was lost before the write
 };
 
 // Returns the time since boot. Scripts read the same clock from /proc/uptime.
@@ -44,7 +44,7 @@ inline std::vector<Section> ReadJournals(const std::vector<std::string>& journal
   return sections;
 }
 
-// The number of violations. All are 0 if the lock works.
+// Counts of the lock violations that the journals show. All are 0 if the lock works.
 struct Faults {
   std::int64_t overlaps = 0;           // sections that began before an earlier one had ended
   std::int64_t token_regressions = 0;  // sections whose token was not above the previous one

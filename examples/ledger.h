@@ -22,7 +22,7 @@ class Ledger {
   explicit Ledger(const std::string& path) {
     sqlite3_open(path.c_str(), &database_);
     sqlite3_busy_timeout(database_, 5000);
-    // `calls` counts how often a key has reached the ledger.
+    // The column `calls` counts how often Charge was called with that idempotency key.
     Run("CREATE TABLE IF NOT EXISTS charges "
         "(key TEXT PRIMARY KEY, account TEXT, cents INTEGER, calls INTEGER)")
         .IgnoreError();
@@ -42,7 +42,8 @@ class Ledger {
         {key, account, absl::StrCat(cents)});
   }
 
-  // Pays out what was charged since the last payout. Does nothing if a later leader has paid out.
+  // Pays out what was charged since the last payout. `term` is a fencing token: the call does
+  // nothing if a leader with a higher term has paid out.
   virtual absl::Status PayOut(tenure::Revision term, const std::string& replica) {
     return Run("INSERT INTO payouts SELECT ?1, ?2, (SELECT total(cents) FROM charges) - "
                "(SELECT total(cents) FROM payouts) "

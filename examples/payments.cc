@@ -43,7 +43,7 @@ absl::Status Serve(const std::string& id, const std::string& cluster, const std:
   sigaddset(&ends, SIGTERM);
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
 
-  // In README from here:
+  // README.md quotes the code from here on:
   absl::StatusOr<std::unique_ptr<tenure::Member>> member = tenure::StartMember({
       .id = id,               // "n1"
       .cluster = cluster,     // "n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400"
@@ -51,7 +51,7 @@ absl::Status Serve(const std::string& id, const std::string& cluster, const std:
   });
   if (!member.ok()) return member.status();
   tenure::Coordinator coordinator = (*member)->coordinator();
-  // To here.
+  // End of the code that README.md quotes.
 
   payments::Ledger ledger(path);
   payments::Replica replica(id, coordinator, ledger, Pause);
@@ -75,7 +75,7 @@ absl::Status Serve(const std::string& id, const std::string& cluster, const std:
   return (*member)->Shutdown(absl::Seconds(10), [&] {
     // wall-clock: gRPC's deadlines are times of the system clock
     server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(5));
-    payout = {};  // stops and joins it
+    payout = {};  // stops and joins the payout thread
   });
 }
 

@@ -26,8 +26,9 @@ class Replica final : public Payments::Service {
         ledger_(ledger),
         pause_(std::move(pause)) {}
 
-  // `charge` runs once for each key, whichever replicas are called. If its replica dies, it runs
-  // again in another one, and the ledger recognises the key.
+  // The lambda `charge` runs once for each idempotency key, whichever replicas the client calls. If
+  // a replica dies while running it, it runs again in another replica, and the ledger recognises
+  // the key.
   grpc::Status Charge(grpc::ServerContext* context, const ChargeRequest* request,
                       ChargeReply* reply) override {
     const auto charge = [&](tenure::Attempt& attempt) -> grpc::Status {

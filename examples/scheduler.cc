@@ -30,7 +30,8 @@ class Ledger {
  public:
   explicit Ledger(std::string path) : path_(std::move(path)) {}
 
-  // Writes the next round, and returns its number.
+  // Appends the line of the next round, and returns the round's number. Fails if the last line has
+  // a higher term than `term`.
   absl::StatusOr<std::int64_t> NextRound(tenure::Revision term, const std::string& who) const {
     const int file = open(path_.c_str(), O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     if (file < 0 || flock(file, LOCK_EX) != 0) {  // closing the file unlocks it
@@ -92,7 +93,7 @@ absl::Status Schedule(const tenure::Coordinator& coordinator, const std::string&
     }
     std::printf("%s leads no more\n", who.c_str());
     std::fflush(stdout);
-  };  // returning resigns
+  };  // when `lead` returns, Run resigns the leadership
   return coordinator.election(election).Run({.value = who, .cancel = stop}, lead);
 }
 

@@ -33,8 +33,8 @@ class Worker {
         shards_(shards),
         at_most_(at_most) {}
 
-  // Runs until a stop is requested. Callbacks must not block, so they leave their work to this
-  // loop.
+  // Runs until a stop is requested. The callbacks for granted and lost locks must not block, so
+  // they only wake this loop, which does the work.
   void Run(const std::stop_token& end) {
     const std::stop_callback wake(end, [this] { Wake(); });
     while (!end.stop_requested()) {
@@ -60,7 +60,8 @@ class Worker {
       if (held_.size() >= at_most_) waits_.request_stop();
     }
     waits_.request_stop();
-    // Every wait calls back once, even if it is cancelled. This object must live until then.
+    // Each Lock call runs its callback exactly once, even if it is cancelled. The callbacks use
+    // this object, so Run waits for all of them.
     while (!waiting_.empty()) {
       Await();
       for (const auto& [shard, guard] : std::exchange(granted_, {})) waiting_.erase(shard);
@@ -68,7 +69,7 @@ class Worker {
   }
 
  private:
-  // A shard that this worker holds. Losing it wakes the worker.
+  // The lock of a shard that this worker holds. `callback` wakes the worker when the lock is lost.
   struct Held {
     template <typename OnLost>
     Held(tenure::LockGuard g, const std::stop_token& lost, OnLost on_lost)

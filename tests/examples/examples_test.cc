@@ -194,8 +194,8 @@ TEST_F(LocalClusterTest, ScriptLeavesNoProcessesAfterSigintSigtermOrSighup) {
   }
 }
 
-// A child of the script gets its parent-death signal shortly after it starts. So the test waits
-// until all children run before it kills the script.
+// The script's children die with it only after they have set their parent-death signal, shortly
+// after they start. So the test waits until all children run before it kills the script.
 TEST_F(LocalClusterTest, ScriptLeavesNoProcessesAfterSigkill) {
   Process script = Start();
   ASSERT_TRUE(script.AwaitOut("with SIGKILL")) << script.err();

@@ -138,7 +138,7 @@ void ChargeWhileReplicasFail(std::uint64_t seed) {
     });
   }
   ASSERT_TRUE(world.RunUntil([&] { return done == 2; }, absl::Minutes(10)));
-  world.RunFor(absl::Seconds(15));  // until another replica pays out
+  world.RunFor(absl::Seconds(15));  // time for a surviving replica to be elected and pay out
 
   EXPECT_EQ(receipts.size(), kCharges);
   for (const auto& [key, of_key] : receipts) EXPECT_EQ(of_key.size(), 1) << key;

@@ -1,4 +1,5 @@
-// Tests the example services: a request that a client or a queue repeats takes effect once.
+// Tests the examples payments, consumer and shard_worker as processes: a repeated request takes
+// effect once, and each shard has one worker.
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
 #include <signal.h>
@@ -69,7 +70,7 @@ class PaymentsTest : public ProcessTest {
                    [&](const ::grpc::Status& status) { ok.set_value(status.ok()); });
     ::grpc::Slice slice;
     return ok.get_future().get() && answer.DumpToSingleSlice(&slice).ok() &&
-           std::string(slice.begin(), slice.end()) == "\x08\x01";  // SERVING
+           std::string(slice.begin(), slice.end()) == "\x08\x01";  // the protobuf for SERVING
   }
   std::string Ledger(const std::string& sql) const {
     return *payments::Ledger(Path("ledger")).Run(sql);
@@ -89,7 +90,7 @@ class PaymentsTest : public ProcessTest {
     return result.out.substr(0, result.out.find_last_of("0123456789") + 1);
   }
 
-  std::string members_;  // the endpoints of the cluster
+  std::string members_;  // the addresses of the replicas' Tenure members, with commas
   std::vector<Process> replicas_;
 
  private:

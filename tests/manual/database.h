@@ -31,11 +31,12 @@ class Database {
  public:
   virtual ~Database() = default;
   virtual std::unique_ptr<Connection> Connect() = 0;
-  // True if a statement waits for another connection's transaction.
+  // True if a statement is waiting for a lock that another connection's transaction holds.
   virtual bool HasBlockedStatement() = 0;
 };
 
-// Each returns an empty database. kNotFound if that system is not installed.
+// NewSqlite and NewPostgres each return an empty database, or kNotFound if that system is not
+// installed.
 absl::StatusOr<std::unique_ptr<Database>> NewSqlite();
 // The first call starts a server, which ends with this process.
 absl::StatusOr<std::unique_ptr<Database>> NewPostgres();

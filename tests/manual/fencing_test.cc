@@ -1,4 +1,5 @@
-// The recipes of docs/fencing.md, with a holder that pauses and loses its lock.
+// Runs the SQL and C++ recipes of docs/fencing.md, with a lock holder that pauses and loses its
+// lock.
 #include "tenure/fencing.h"
 
 #include <cstdint>

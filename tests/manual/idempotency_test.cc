@@ -1,5 +1,5 @@
-// The recipe of docs/idempotency.md, with an executor that is killed or paused at each of its
-// steps.
+// Runs the SQL recipe of docs/idempotency.md. The executor, which is the client that runs an
+// attempt, is killed or paused after each SQL statement in turn.
 #include "tenure/idempotency.h"
 
 #include <signal.h>
@@ -103,14 +103,15 @@ TEST_P(SqlKeyTest, PaymentIsBookedOnceIfFirstExecutorIsPausedAtAnySqlStatement) 
              (steps > 1 && database_->HasBlockedStatement());
     }));
     while (step < recipe_.size()) connection->Run(recipe_[step++], PaymentOf(first));
-    // The first executor's receipt wins once it has run more than one statement, because the first
-    // statement only begins the transaction.
+    // The first executor's receipt wins if it ran more than one statement before its pause. The
+    // first statement only begins the transaction, and the second claims the key.
     EXPECT_EQ(second.get(), steps > 1 ? "receipt of attempt 1" : "receipt of attempt 2") << key;
     EXPECT_EQ(Balance(), absl::StrCat(100 + 1000 * (steps + 1))) << key;
   }
 }
 
-// An executor repeats its transaction if its commit got no answer.
+// A real executor repeats its transaction if its commit got no answer. The second run must not pay
+// again.
 TEST_P(SqlKeyTest, ExecutorThatRepeatsItsTransactionPaysOnce) {
   const Attempt attempt = Begin("order");
   for (int run = 0; run < 2; ++run) {

@@ -1,4 +1,5 @@
-// The SQL of a page of the manual, and a fixture that runs it on each database.
+// Extracts SQL blocks from the pages in docs/, and has a fixture that runs them on SQLite and
+// PostgreSQL.
 #ifndef TENURE_TESTS_MANUAL_PAGE_H_
 #define TENURE_TESTS_MANUAL_PAGE_H_
 
@@ -24,7 +25,7 @@ inline std::string SystemName(const ::testing::TestParamInfo<const char*>& syste
   return system.param;
 }
 
-// Begins with the table `accounts`, in which alice has a balance of 100.
+// Each test starts with a fresh database whose table `accounts` gives alice a balance of 100.
 class SqlTest : public ::testing::TestWithParam<const char*> {
  protected:
   void SetUp() override;

@@ -33,7 +33,9 @@ class PostgresServer {
   PostgresServer() : status_(Start()) {}
   ~PostgresServer() {
     if (server_ <= 0) return;
-    kill(server_, SIGQUIT);  // "Immediate Shutdown": it ends its children, and waits for them
+    // SIGQUIT is PostgreSQL's "Immediate Shutdown": the server ends its child processes and waits
+    // for them.
+    kill(server_, SIGQUIT);
     waitpid(server_, nullptr, 0);
   }
 
@@ -104,7 +106,9 @@ class PostgresServer {
         (setgroups(0, nullptr) != 0 || setgid(user_->pw_gid) != 0 || setuid(user_->pw_uid) != 0)) {
       _exit(126);
     }
-    prctl(PR_SET_PDEATHSIG, SIGQUIT);  // after setuid, which clears it
+    // Makes the child quit if the test process dies. This must come after setuid, which clears the
+    // parent-death signal.
+    prctl(PR_SET_PDEATHSIG, SIGQUIT);
     if (chdir(directory_.path().c_str()) != 0) _exit(126);
     const int log = open("log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     dup2(log, STDOUT_FILENO);
@@ -120,7 +124,7 @@ class PostgresServer {
   }
 
   const testing::ScratchDirectory directory_;
-  const passwd* user_ = nullptr;  // null: run as this process's user
+  const passwd* user_ = nullptr;  // the user that runs the server; null: this process's user
   pid_t server_ = 0;
   const absl::Status status_;
 };
@@ -136,7 +140,8 @@ class PostgresConnection final : public Connection {
   ~PostgresConnection() override { PQfinish(connection_); }
 
   Answer Run(const std::string& statement, const Values& values) override {
-    // libpq's parameters have numbers instead of names.
+    // Replaces named parameters such as :id by $1, $2 and so on, because libpq supports only
+    // numbered ones.
     std::string numbered = statement;
     std::vector<const char*> parameters;
     for (const auto& [name, value] : values) {

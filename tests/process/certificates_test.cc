@@ -1,5 +1,5 @@
-// Tests which certificates member processes reject, and that certificates can be replaced under
-// load.
+// Tests which certificates, TLS versions and TLS files real processes reject, that reset
+// connections leak no descriptors, and that certificates can be replaced under load.
 #include <atomic>
 #include <filesystem>
 #include <fstream>
@@ -25,7 +25,9 @@ using ::testing::HasSubstr;
 
 struct BadCertificate {
   const char* name;
-  const char* make;  // writes bad/n2.pem and bad/n2.key; $0 is certificates.sh
+  // A shell command that writes the bad certificate and its key to bad/n2.pem and bad/n2.key. In
+  // it, $0 is certificates.sh.
+  const char* make;
   const char* reason;
   friend void PrintTo(const BadCertificate& bad, std::ostream* out) { *out << bad.name; }
 };
@@ -120,7 +122,8 @@ TEST_F(TlsTest, ConnectionsResetAfterFirstBytesLeakNoDescriptors) {
   const auto before = open_files();
   std::list<grpc_transport::Stranger> strangers;
   for (int i = 0; i < 40; ++i) strangers.emplace_back(cluster.address(0)).ResetAtEnd();
-  ASSERT_TRUE(Eventually([&] { return open_files() > before + 75; }));  // two per connection
+  // The member opens two descriptors for each of the 40 connections.
+  ASSERT_TRUE(Eventually([&] { return open_files() > before + 75; }));
   cluster.member(0).Pause();
   for (bool tls = true; !strangers.empty(); strangers.pop_front(), tls = !tls) {
     strangers.front().Write(tls ? testing::ClientHello(TLS1_3_VERSION) : "PRI * HTTP/2.0");
@@ -130,7 +133,7 @@ TEST_F(TlsTest, ConnectionsResetAfterFirstBytesLeakNoDescriptors) {
   EXPECT_EQ(RunTenure({"status"}, cluster.endpoints()).status, 0);
 }
 
-TEST_F(TlsTest, DirectoryGivenAsTlsTokenOrPermissionsFileIsUsageError) {
+TEST_F(TlsTest, DirectoryGivenInPlaceOfCertificateKeyTokenOrRulesFileIsUsageError) {
   const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   for (const char* flag : {"--tls-ca=", "--tls-cert=", "--tls-key=", "--bearer-token-file="}) {
     const Result result = RunTenure({"status", flag + Path("certificates")}, address);
@@ -146,7 +149,7 @@ TEST_F(TlsTest, DirectoryGivenAsTlsTokenOrPermissionsFileIsUsageError) {
   EXPECT_THAT(member.err, HasSubstr("permissions"));
 }
 
-TEST_F(TlsTest, UnusableFilesAreLoggedAndPreviousCertificateStaysInUse) {
+TEST_F(TlsTest, UnusableTlsFilesAreLoggedAndPreviousCertificateStaysInUse) {
   Cluster cluster(Options());
   std::filesystem::copy(Path("certificates"), Path("earlier"));
   const auto survives = [&](const std::string& file, const std::string& text, const char* reason) {

@@ -15,7 +15,8 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// One member with TLS that clients reach only through a relay.
+// One member with TLS. Clients reach it only through a TCP relay that adds latency or limits
+// bandwidth.
 class SlowLinkTest : public TlsTest {
  protected:
   Process ServeBehind(const Relay& relay) const {
@@ -37,7 +38,7 @@ TEST_F(SlowLinkTest, ClientAcquiresLockWithOneSecondRoundTrip) {
   EXPECT_EQ(locked.status, 0) << locked.err;
 }
 
-TEST_F(SlowLinkTest, OnceStoresAndReplaysLargeOutputAtLowBandwidth) {
+TEST_F(SlowLinkTest, OnceSubcommandStoresAndReplaysLargeOutputAtLowBandwidth) {
   const Relay relay({.port = port_, .bytes_per_second = 20'000});
   const Process member = ServeBehind(relay);
   const Result first = RunTenure(
@@ -67,7 +68,7 @@ TEST_F(ClientIdentityTest, ClientWithClusterIdSkipsOrRefusesEndpointsOfAnotherCl
   EXPECT_THAT(mistyped.err, HasSubstr("32 digits"));
 }
 
-TEST_F(TlsTest, ElectWithRejectedCertificateExitsWith64InsteadOfWaitingForever) {
+TEST_F(TlsTest, ElectSubcommandWithRejectedCertificateExitsWith64InsteadOfWaitingForever) {
   const Cluster cluster(Options());
   Issue("foreign");
   const Result refused = RunAs("foreign/client", {"elect", "x", "--", "true"}, cluster);

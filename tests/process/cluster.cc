@@ -23,7 +23,8 @@
 namespace tenure::process {
 namespace {
 
-// Returns a socket bound to that loopback port. The descriptor is closed if the port is taken.
+// Returns a socket bound to that loopback port. If the port is taken, returns a descriptor that is
+// not open.
 Descriptor Bind(int port) {
   Descriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in address{};

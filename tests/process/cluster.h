@@ -14,7 +14,7 @@
 
 namespace tenure::process {
 
-// This build's `tenure`.
+// The path of the `tenure` program of this build.
 extern const char kProgram[];
 // Starts `tenure` with these arguments. Sets TENURE_ENDPOINTS to `endpoints` unless that is empty.
 Process Tenure(std::vector<std::string> arguments, const std::string& endpoints = "",
@@ -43,7 +43,7 @@ struct ClusterOptions {
   bool assert_new = true;
   std::string data;                // parent of the members' data directories; empty: in memory
   std::vector<std::string> flags;  // for each `tenure serve`; "{id}" becomes the member's name
-  std::vector<std::string> programs = {};  // one per member; empty: this build's
+  std::vector<std::string> programs = {};  // each member's `tenure` path; empty: kProgram
 };
 
 // Starts the members and waits for a leader. The destructor kills them.
@@ -60,9 +60,11 @@ class Cluster {
   // The addresses of all members, separated by commas.
   const std::string& endpoints() const { return endpoints_; }
   Process& member(int member) { return members_[member]; }
-  // Kills the member if it still runs, and starts it again. It loses all state that is not on disk.
+  // Kills the member if it still runs, and starts it again. The member loses all state that is not
+  // on disk.
   void Restart(int member);
-  // Sets the program that the member runs from its next start on.
+  // Sets the path of the `tenure` program that the member runs from its next start on, as for an
+  // upgrade.
   void SetProgram(int member, const std::string& program) { options_.programs[member] = program; }
   // Kills all members and restarts them on new ports, with a matching --cluster list.
   void Move();
@@ -94,7 +96,8 @@ class Cluster {
 std::int64_t TokenOf(const Cluster& cluster, const std::string& lock,
                      const std::string& program = kProgram);
 
-// Kills all processes that a test leaves behind, including the children of killed programs.
+// A fixture with a temporary directory. Its destructor kills all processes that a test leaves
+// behind, including the children of killed programs.
 class ProcessTest : public ::testing::Test {
  protected:
   ProcessTest();

@@ -84,8 +84,8 @@ TEST_F(ClusterTest, L3_T9_CounterUnderLockStaysExactAndTokensRiseWhenRaftLeaderI
 // when it resumes.
 TEST_F(ClusterTest, L1_RaftLeaderPausedLongerThanLeaseRevokesNoLockWhenItResumes) {
   Cluster cluster;
-  // The holder exits with 76 if its lease is lost. The lease is long enough for a client to find
-  // the new leader.
+  // The holder would exit with 76 if its lease were lost. The TTL of 5 s gives it enough time to
+  // find the new Raft leader and renew.
   Process holder =
       Tenure({"lock", "a", "--ttl=5s", "--", "sh", "-c", "echo $TENURE_FENCING_TOKEN; cat"},
              cluster.endpoints(), {.input_stays_open = true});

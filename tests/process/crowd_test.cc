@@ -109,8 +109,8 @@ TEST_F(OpenFileLimitTest, HolderKeepsLockThroughFailoverWhileMembersRefuseNewCli
   // of 5 s is long enough for that.
   cluster.member(leader).Kill();
   cluster.AwaitLeader(cluster.AllBut(leader), leader);
-  // A new leader extends each lease once by itself. So if the remaining lease grows twice, the
-  // holder has renewed it.
+  // A new leader extends each lease once when it takes over, without any renewal. So only a second
+  // increase of the remaining lease proves that the holder has renewed it.
   double left = LeaseLeft(cluster);
   int renewals = 0;
   EXPECT_TRUE(Eventually([&] {

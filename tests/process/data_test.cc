@@ -1,4 +1,5 @@
-// Tests members with a data directory: acknowledged changes survive the death of all members.
+// Tests member processes with a data directory: restarts, damaged, foreign or outdated data, and a
+// full disk.
 #include <sys/resource.h>
 
 #include <cstdint>
@@ -212,7 +213,8 @@ TEST_F(DataDirectoryTest,
   EXPECT_THAT(nowhere.err, AllOf(IsOneLine(), HasSubstr("cannot make the directory /nowhere/n1")));
 }
 
-// The member reports the failure and exits. The other members keep serving.
+// A follower's disk becomes full. It reports the failure and exits, and the other members keep
+// serving.
 TEST_F(DataDirectoryTest, FollowerWithFullDiskExitsWhileOtherMembersKeepServing) {
   Cluster cluster(OnDisk(3));
   const int leader = cluster.AwaitLeader();

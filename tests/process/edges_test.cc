@@ -32,8 +32,8 @@ TEST_F(ShellEdgeCasesTest, LockWaiterSurvivesSighupThatItsParentShellIgnored) {
   EXPECT_EQ(result.out, "got\n");
 }
 
-// ^Z sends SIGTSTP. If `tenure` is a session leader, as in a container, no shell could continue it.
-// So it must not stop.
+// ^Z sends SIGTSTP. If `tenure` leads its Unix session, as in a container, no shell could continue
+// it. So `tenure` must keep running on SIGTSTP.
 TEST_F(ShellEdgeCasesTest, SigtstpDoesNotSuspendLockWaiterThatIsUnixSessionLeader) {
   Cluster cluster({.members = 1});
   Process holder = Tenure({"lock", "a", "--", "cat"}, cluster.endpoints(),
@@ -62,7 +62,7 @@ TEST_F(ShellEdgeCasesTest, QueuedLockWaiterTimesOutWith75IfClusterStopsAnswering
   cluster.member(0).Resume();
 }
 
-TEST_F(ShellEdgeCasesTest, OnceReturnsExitStatusOfCommandEvenIfOutputPipeIsClosed) {
+TEST_F(ShellEdgeCasesTest, OnceSubcommandReturnsExitStatusOfCommandEvenIfOutputPipeIsClosed) {
   Cluster cluster({.members = 1});
   // COMMAND writes only after the reader has closed its end. The reader signals that through a
   // named pipe.
@@ -75,7 +75,8 @@ TEST_F(ShellEdgeCasesTest, OnceReturnsExitStatusOfCommandEvenIfOutputPipeIsClose
   EXPECT_EQ(once.Wait().status, 3);
 }
 
-// Standard output is on a full disk, or the caller closed it. Incomplete output is an error.
+// Standard output is on a full disk, or was closed before the start. Each subcommand must fail,
+// because its output would be incomplete.
 TEST_F(ShellEdgeCasesTest, SubcommandsExitWith74IfStandardOutputIsUnwritable) {
   Cluster cluster({.members = 1});
   const auto run = [&](const std::string& words, const std::string& where) {
@@ -102,7 +103,8 @@ TEST_F(ShellEdgeCasesTest, LockSubcommandLeavesNoZombieOfCommand) {
     EXPECT_EQ(RunTenure({"lock", "a", "--", "sh", "-c", "exit 3"}, cluster.endpoints()).status, 3);
   }
   cluster.member(0).Kill();
-  // This process inherits the orphans. All of them must exit, and COMMAND must not be among them.
+  // This process inherits whatever `tenure lock` left unreaped. COMMAND, recognised by its exit
+  // status 3, must not be among those processes.
   std::vector<std::string> orphans;
   ASSERT_TRUE(Eventually([&] {
     int status = 0;

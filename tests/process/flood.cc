@@ -37,7 +37,8 @@ using grpc_transport::Socket;
 using grpc_transport::Tls;
 
 constexpr int kAskedAtOnce = 8;
-// Limits the concurrent TLS handshakes, so that each finishes quickly.
+// The most TLS connections that may await their first answer at once. The limit lets each handshake
+// finish quickly.
 constexpr std::size_t kOpeningAtOnce = 1024;
 // Silent connections are opened in batches of this size, with a pause between batches. So the flood
 // occupies connections, without also loading the members with rapid reconnects.
@@ -75,7 +76,7 @@ class Flood {
   struct Connection {
     std::unique_ptr<Socket> socket;
     std::unique_ptr<Http2Call> call;
-    bool opening = false;  // with TLS, and not answered yet
+    bool opening = false;  // a TLS connection that has had no answer yet
     bool settled = false;
   };
 
@@ -92,7 +93,7 @@ class Flood {
     const std::string& address = addresses_[i % addresses_.size()];
     absl::StatusOr<std::unique_ptr<Socket>> socket =
         Socket::Connect(address, tls_, grpc_transport::HostOf(address));
-    if (!socket.ok()) return closed_.push_back(i);  // no port is free now
+    if (!socket.ok()) return closed_.push_back(i);  // for example no free local port; retried later
     connection.socket = *std::move(socket);
     if (tls_ != nullptr) {
       connection.opening = true;

@@ -54,7 +54,7 @@ class Probe {
       absl::StatusOr<LockGuard> guard = mutex_.Lock({.wait = absl::Seconds(30)});
       ASSERT_EQ(guard.ok() ? guard->Unlock() : guard.status(), absl::OkStatus());
       times_ns_.push_back(ReadMonotonicClocks().HolderElapsedNs(start));
-      std::this_thread::sleep_for(std::chrono::milliseconds(10));  // sleep: it sets the rate
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));  // sleep: stays within the quota
     }
   }
 
@@ -85,7 +85,8 @@ class FloodTest : public TlsTest {
     return StartAs("certificates/ops",
                    {"lock", lock, "--ttl=5s", "--", "sh", "-c", "echo held; cat"}, cluster);
   }
-  // Starts the flood program. The limit of open files may reduce the number of connections.
+  // Starts the program of flood.cc against all members. Opens fewer than `connections` if the limit
+  // of open files is too low.
   static Process Flood(const std::string& kind, int connections, const Cluster& cluster) {
     rlimit files = {};
     getrlimit(RLIMIT_NOFILE, &files);
@@ -119,8 +120,8 @@ TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringConnectionAndRequ
   const int term = cluster.Status()["term"];
   const Process silent = Flood("silent", kSilentConnections, cluster);
   const Process asking = Flood("asking", AskingConnections(), cluster);
-  // Members close a silent connection after about one TTL of the holders. So the holders have to
-  // renew their leases during these waits.
+  // Members close a silent connection only after about 5 s, which is also the holders' TTL. So
+  // these waits last long enough that the holders must renew their leases during the flood.
   EXPECT_TRUE(AwaitSettled(silent)) << silent.err();
   EXPECT_TRUE(AwaitSettled(asking)) << asking.err();
 

@@ -1,5 +1,5 @@
-// Tests a service that is a member and forks workers. The test process itself never uses gRPC,
-// because its children could then not start members.
+// Tests a service that embeds a member and forks worker processes. The test process itself never
+// uses gRPC, because its children could then not start members.
 #include <grpcpp/alarm.h>
 #include <grpcpp/completion_queue.h>
 #include <signal.h>
@@ -57,7 +57,8 @@ class ForkTest : public ProcessTest {
   const std::string address_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
 };
 
-// Starts a member with an explicit transport and storage.
+// Starts a member through Member::Start, passing a gRPC transport and a storage, instead of through
+// StartMember.
 absl::StatusOr<std::unique_ptr<Member>> StartWithExplicitTransport(const std::string& address) {
   return Member::Start({.id = "n1", .cluster = "n1=" + address, .assert_new = true},
                        grpc::NewTransport(), NewMemoryStorage());
@@ -109,7 +110,7 @@ TEST_F(ForkTest, ForkedWorkerCannotUseInheritedHandlesAndDoesNotBlockRestartOfMe
                           lead.IsLeader() && Locks(client, "a") &&
                           Locks(member->coordinator(), "b") &&
                           Eventually([this] { return IsFlagSet("crash"); });
-    _exit(unharmed ? 0 : 1);  // like a crash: nothing is closed
+    _exit(unharmed ? 0 : 1);  // exits like a crash, closing nothing
   });
   const auto waiting = [this] {
     return absl::StrContains(RunTenure({"inspect", "lock", "held", "--json"}, address_).out,
@@ -143,8 +144,8 @@ TEST_F(ForkTest, ForkedWorkersLockThroughTheirOwnCoordinators) {
     const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = absl::Seconds(20)});
     const GroupLeadership lead = member->leadership();
     if (!held.ok() || !Eventually([&] { return lead.IsLeader(); })) return false;
-    // A thread keeps gRPC busy during every fork. Not under a sanitizer: with the address
-    // sanitizer, a child may find the allocator locked by a thread of the parent.
+    // A thread keeps gRPC busy during every fork. Sanitized builds omit the thread: with the
+    // address sanitizer, a child may find the allocator locked by a thread of the parent.
     std::atomic<bool> busy = true;
     std::thread user;
     if (!for_testing::kSanitized) {
@@ -176,7 +177,7 @@ TEST_F(ForkTest, ForkedChildOfProcessThatUsesGrpcCanLockButCannotStartMember) {
     return member != nullptr && Eventually([this] { return IsFlagSet("done"); });
   });
   const pid_t parent = Fork([this] {
-    auto* const queue = new ::grpc::CompletionQueue;  // in use until this process ends
+    auto* const queue = new ::grpc::CompletionQueue;  // keeps gRPC in use until this process ends
     ::grpc::Alarm begun(queue, gpr_inf_past(GPR_CLOCK_MONOTONIC), nullptr);
     std::promise<void> in_use;
     std::thread([queue, &in_use] {

@@ -104,7 +104,7 @@ class HistoryTest : public ProcessTest {
       history->MayEnd(lock, token, absl::Nanoseconds(killed_ns));
   }
 
-  std::vector<std::int64_t> killed_ns_;  // per client; 0: not killed
+  std::vector<std::int64_t> killed_ns_;  // when each client was killed; 0: not killed
 };
 
 TEST_F(HistoryTest, LockCallsAreLinearizableWhileClientsAndLeadersArePausedAndKilled) {
@@ -142,7 +142,7 @@ TEST_F(HistoryTest, LockCallsAreLinearizableWhileClientsAndLeadersArePausedAndKi
 
   const checker::LockHistory history = History();
   EXPECT_EQ(Check(history), "") << "seed " << seed_;
-  // The checker must reject the same history with two overlapping holders added.
+  // Tests the checker itself: it must reject this history once two overlapping holders are added.
   checker::LockHistory doctored = history;
   const absl::Duration now = absl::Nanoseconds(JournalNow());
   const auto ms = [&](int n) { return now + absl::Milliseconds(n); };

@@ -49,7 +49,9 @@ class Client {
   }
 
   void Hold(const std::string& lock) {
-    std::int64_t valid_ns = JournalNow();  // a grant cannot have ended before this time
+    // The latest time at which the grant cannot have ended yet. It starts at the time of the
+    // request, and advances with each successful Valid().
+    std::int64_t valid_ns = JournalNow();
     Note("asked", lock, session_.id(), 0, valid_ns);
     const bool waits = random_() % 3 != 0;
     absl::StatusOr<LockGuard> guard =

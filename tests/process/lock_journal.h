@@ -15,8 +15,9 @@ namespace tenure::process {
 // One event. The meaning of `first` and `second` depends on `what`.
 struct JournalLine {
   // The event, with the meaning of `first` and `second` in parentheses: "asked" (session),
-  // "granted" (token), "unlocking" (token), "unlocked" (1: it was held), "may-end" (token; from
-  // at_ns on), "reading", "read" (token, session of the holder)
+  // "granted" (token), "unlocking" (token), "unlocked" (1 if the lock was still held), "may-end"
+  // (token of a grant that the cluster may end at any time from at_ns on), "reading" (an Inspect
+  // call begins), "read" (the holder's token and session).
   std::string what;
   std::string lock;
   std::int64_t at_ns = 0;
@@ -30,7 +31,7 @@ inline std::int64_t JournalNow() {
 
 inline void Write(std::ostream& journal, const JournalLine& line) {
   journal << line.what << ' ' << line.lock << ' ' << line.at_ns << ' ' << line.first << ' '
-          << line.second << std::endl;  // flushes
+          << line.second << std::endl;  // flushed, because the client may be killed
 }
 
 // Reads the next line. Returns false at the end of the journal, or at a line that its writer did

@@ -1,4 +1,5 @@
-// Tests `tenure lock` on a cluster. It should behave as users of flock(1) expect.
+// Tests `tenure lock` against a real member process. The subcommand should behave as users of
+// flock(1) expect.
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -40,8 +41,9 @@ class LockTest : public ProcessTest {
   Result Run(const std::string& script, std::vector<std::string> flags = {}) {
     return Start(script, std::move(flags)).Wait();
   }
-  // Holds the lock until its input is closed. Returns when COMMAND has echoed its input. COMMAND is
-  // `cat`, because a shell may miss a signal between two commands.
+  // Starts `tenure lock a -- cat`, and returns that process once it holds the lock. The process
+  // releases the lock when the test closes its input. COMMAND is `cat` rather than a shell script,
+  // because a shell may miss a signal between two commands.
   Process Hold() {
     Process holder = Tenure({"lock", "a", "--", "cat"}, cluster_.endpoints(),
                             {.input = "ready\n", .input_stays_open = true});
@@ -232,7 +234,7 @@ TEST_F(LockTest, HolderOfBrokenLockExitsWith77IfItCannotKillCommandOfAnotherUser
   EXPECT_EQ(holder.Wait().status, 77);
 }
 
-TEST_F(LockTest, UntilIdleHoldsLockUntilBackgroundProcessesExit) {
+TEST_F(LockTest, UntilIdleFlagHoldsLockUntilBackgroundProcessesExit) {
   const std::string end = Path("end");
   Process holder = Start(
       absl::StrCat("mkfifo ", end, "; cat ", end, " & echo $$ >", Path("command"), "; exit 3"),
@@ -259,7 +261,8 @@ TEST_F(LockTest, LeaseLostToPausedClusterEndsCommandAndItsChildWithStatus76) {
   EXPECT_EQ(lost.status, 76);
   EXPECT_FALSE(Alive(inner));
   EXPECT_THAT(lost.err, HasSubstr("lost a"));
-  // Cluster time did not advance during the pause, so the lock becomes free one TTL later.
+  // Cluster time did not advance while the member was paused. So the old lease still runs in the
+  // cluster, and the lock becomes free up to one TTL after the member resumes.
   cluster_.member(0).Resume();
   const Result next = Run("echo $TENURE_FENCING_TOKEN");
   EXPECT_EQ(next.status, 0);
@@ -267,8 +270,8 @@ TEST_F(LockTest, LeaseLostToPausedClusterEndsCommandAndItsChildWithStatus76) {
 }
 
 // The cluster is paused, so `tenure` ends COMMAND shortly before the lease expires. The cluster
-// then answers again, in time for an orderly release. That must still count as a loss, and start
-// the lock delay.
+// then answers again, early enough that `tenure` could release the lock normally. It must not:
+// COMMAND was interrupted, so the cluster has to see a loss and start the lock delay.
 TEST_F(LockTest, LockDelayAppliesAlthoughHolderGaveUpBeforeClusterExpiredItsLease) {
   Process holder = Tenure({"lock", "a", "--lock-delay=1h", "--ttl=6s", "--", "cat"},
                           cluster_.endpoints(), {.input = "ready\n", .input_stays_open = true});

@@ -1,4 +1,5 @@
-// Tests the program's output: pipes that are not read, and the rotation of the audit log.
+// Tests the program's output: pipes that are not read, the rotation of the audit log, and errors in
+// opening the log or starting its thread.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -60,7 +61,8 @@ class LogTest : public ProcessTest {
                    {.environment = {"TENURE_ENDPOINTS=" + endpoints_}});
   }
 
-  // Starts a member, and waits until a first client has finished.
+  // Starts `tenure serve` with the additional shell words `words`, and waits until a first `tenure
+  // lock` against it has exited.
   Process StartServing(const std::string& words) {
     for (int attempt = 0; attempt < 20; ++attempt) {
       endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
@@ -113,7 +115,8 @@ TEST_F(LogTest, MemberServesAndExitsWhileAuditPipeIsFull) {
 TEST_F(LogTest, AuditLogOnFullPipeDropsLinesAndReportsTheirNumber) {
   FullPipe pipe(Path("pipe"));
   const std::unique_ptr<cli::AuditFile> audit = *cli::AuditFile::Open(Path("pipe"), "n1");
-  // The writing thread holds at most one line, and the queue has room for three.
+  // Appends six lines of 1 MiB, so some must be dropped: the writing thread holds at most one, and
+  // the queue has room for three.
   for (int line = 0; line < 6; ++line) audit->Append(std::string(1 << 20, '.'));
   ASSERT_TRUE(pipe.ReadUntil("}\n"));
   const std::string read = pipe.text();
@@ -173,7 +176,7 @@ TEST_F(LogTest, SighupReopensTheAuditLog) {
   EXPECT_THAT(Text("audit"), HasSubstr("alice"));
 }
 
-TEST_F(LogTest, SighupIsHarmlessWithoutAuditLog) {
+TEST_F(LogTest, MemberWithoutAuditLogKeepsServingAfterSighup) {
   Process member = StartServing("");
   member.Signal(SIGHUP);
   EXPECT_EQ(InShell("lock a --wait=10s -- true").Wait().status, 0);

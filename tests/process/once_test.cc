@@ -1,4 +1,5 @@
-// Tests `tenure once`: COMMAND completes once for each key, however many clients call it.
+// Tests `tenure once`: COMMAND completes once for each key, however many clients call it. Also
+// tests `tenure forget`, `tenure break`, shared locks and semaphores.
 #include <signal.h>
 #include <sys/stat.h>
 

@@ -126,7 +126,7 @@ bool Process::running() {
 }
 
 void Process::Signal(int signal) const {
-  // After the process is reaped, its pid may belong to another process.
+  // Sends nothing once the process is reaped, because its pid may then belong to another process.
   if (pid_ > 0 && status_ < 0) kill(pid_, signal);
 }
 
@@ -164,7 +164,7 @@ Result Process::Wait(absl::Duration limit) {
       ADD_FAILURE() << "still running after " << absl::FormatDuration(limit) << "; it wrote:\n"
                     << out() << err();
     }
-    Kill();  // reaps it
+    Kill();  // the process has normally exited, so this only reaps it
   }
   return {status_, out(), err()};
 }

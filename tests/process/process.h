@@ -28,7 +28,7 @@ struct ProcessOptions {
 // it only on the thread that created it.
 class Process {
  public:
-  Process() = default;  // no process
+  Process() = default;  // an empty handle, without a child process
   explicit Process(const std::vector<std::string>& command, const ProcessOptions& options = {});
   Process(Process&& other) noexcept;
   Process& operator=(Process&& other) noexcept;
@@ -58,7 +58,7 @@ class Process {
   void Reap(int status);
 
   pid_t pid_ = 0;
-  int status_ = -1;  // -1 until the process is reaped
+  int status_ = -1;  // the exit status; -1 until the process is reaped
   Descriptor handle_;
   Descriptor input_;
   Descriptor out_;

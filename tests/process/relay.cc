@@ -102,7 +102,8 @@ void Relay::Run() {
       for (const int each : {client.get(), server.get()}) {
         setsockopt(each, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
       }
-      const Instant open = ReadMonotonicClocks() + options_.round_trip;  // TCP's own handshake
+      // Data flows only after one round trip, which imitates the TCP handshake.
+      const Instant open = ReadMonotonicClocks() + options_.round_trip;
       if (connect(server.get(), reinterpret_cast<const sockaddr*>(&target), sizeof(target)) == 0) {
         all.push_back({std::move(client), std::move(server), {options_, open}, {options_, open}});
       }

@@ -1,4 +1,5 @@
-// Tests restarts of members that have no disk, and of whole clusters that lost their state.
+// Tests restarts of members that have no disk and of whole clusters that lost their state, and a
+// second process that uses a member's id.
 #include <signal.h>
 
 #include <string>
@@ -144,7 +145,7 @@ TEST_F(RestartTest, T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHig
 
 // Two of three members lose their state at once. `member recover` continues with the third member's
 // data.
-TEST_F(RestartTest, MemberRecoverStartsNewClusterFromSurvivorAfterMajorityLostItsState) {
+TEST_F(RestartTest, RecoverSubcommandStartsNewClusterFromSurvivorAfterMajorityLostItsState) {
   Cluster cluster;
   const int survivor = cluster.AwaitLeader();
   const std::string name = Cluster::Name(survivor);
@@ -158,8 +159,8 @@ TEST_F(RestartTest, MemberRecoverStartsNewClusterFromSurvivorAfterMajorityLostIt
 
   for (const int i : cluster.AllBut(survivor)) cluster.member(i).Kill();
   for (const int i : cluster.AllBut(survivor)) cluster.Restart(i);
-  // The status recommends the survivor, or a member that received the survivor's log just before
-  // the last leader stepped down.
+  // The status message advises which member to recover from. That is the survivor, or a member that
+  // received the survivor's log just before the last leader stepped down.
   std::string advised;
   ASSERT_TRUE(Eventually([&] {
     const std::string message = cluster.Status(survivor)["message"];

@@ -1,4 +1,5 @@
-// Tests `tenure serve`. Each failure gives an exit status and one line that says what to do.
+// Tests how `tenure serve` starts and stops. Each failure must give an exit status and one line
+// that says what to do.
 #include <signal.h>
 
 #include <string>

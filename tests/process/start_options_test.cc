@@ -68,7 +68,8 @@ TEST_F(StartOptionsTest, StartMemberMergesMemberTransportAndStorageOptionsAndRej
   const auto member =
       StartMember(WithTls(Plain()), {.spin = absl::ZeroDuration()}, {.directory = Path("data")});
   ASSERT_TRUE(member.ok()) << member.status();
-  EXPECT_EQ(RunTenure({"status"}, (*member)->address()).status, 0);  // with TLS
+  EXPECT_EQ(RunTenure({"status"}, (*member)->address()).status,
+            0);  // connects with TLS
   EXPECT_TRUE(std::filesystem::exists(Path("data")));
 
   EXPECT_THAT(StartMember(WithTls(Plain()), {.tls_ca = Path("other.pem")}).status().ToString(),

@@ -1,4 +1,4 @@
-// `tenure status` and `tenure inspect`, for people and for scripts.
+// Tests `tenure status` and `tenure inspect`: their text tables, JSON and exit statuses.
 #include <string>
 #include <vector>
 

@@ -1,4 +1,5 @@
-// Sends malformed data to the port of a member process (pitfall X2 and similar cases).
+// Tests that a member process survives malformed data on its port (X2 in tests/pitfalls.md, and
+// similar cases).
 #include <fstream>
 #include <memory>
 #include <string>
@@ -56,7 +57,8 @@ TEST_F(MalformedInputTest, X2_GarbageAndOversizedMessagesCloseTheConnectionAndUs
         Http2Preface() + std::string(1000, '\xff'),
         Opening(kClientMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff"),
         Opening(kPeerMethod) + Data(Prefix(5) + "\xff\xff\xff\xff\xff"),
-        // These announce a gRPC message of 1 GiB, before and after the hello.
+        // These announce a gRPC message of 1 GiB: the first two as the first message, the third
+        // after Tenure's hello message.
         Opening(kClientMethod) + Data(Prefix(1 << 30) + "x"),
         Opening(kPeerMethod) + Data(Prefix(1 << 30) + "x"),
         Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1 << 30) + "x")}) {

@@ -1,4 +1,5 @@
-// Tests clusters that require TLS, with the certificates that examples/certificates.sh makes.
+// Tests clusters that require TLS, and their permission rules, bearer tokens, audit log and quotas.
+// The certificates come from examples/certificates.sh.
 #include <net/if.h>
 #include <sched.h>
 #include <sys/ioctl.h>

@@ -22,7 +22,8 @@ namespace {
 // An empty line in the queue asks the thread to reopen the file.
 constexpr absl::string_view kReopenMark;
 
-// Not world-readable, because the log contains the names of clients and locks.
+// Creates the file with mode 0640, not world-readable, because the audit log contains the names of
+// clients and locks.
 Descriptor OpenToAppend(const std::string& path, int flags = 0) {
   return Descriptor(
       open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | flags, 0640));
@@ -93,7 +94,8 @@ absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& pa
   Descriptor file = OpenToAppend(path, O_NONBLOCK);
   if (!file.open()) {
     const absl::Status failure = absl::InvalidArgumentError(CannotWrite(path));
-    // A named pipe without a reader cannot be opened yet (fifo(7)). The thread waits for a reader.
+    // A named pipe without a reader cannot be opened yet (fifo(7)). That is no error: the queue's
+    // thread opens it later, and blocks until it has a reader.
     struct stat named;
     const bool pipe = stat(path.c_str(), &named) == 0 && S_ISFIFO(named.st_mode);
     if (!pipe || access(path.c_str(), W_OK) != 0) return failure;
@@ -104,7 +106,7 @@ absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& pa
        .write = [appender](absl::string_view line) { appender->Write(line); },
        .on_dropped =
            [appender, member](std::uint64_t lines) {
-             const absl::Time now = absl::Now();  // wall-clock: like the other audit lines
+             const absl::Time now = absl::Now();  // wall-clock: audit lines show the time of day
              appender->Write(DroppedLinesJson(now, member, lines));
              WriteLogLine(absl::StrCat("--audit-log: dropped ", lines,
                                        " lines, because writing to the file was too slow"));

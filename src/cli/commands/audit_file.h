@@ -1,4 +1,4 @@
-// The file of `tenure serve --audit-log`.
+// Writes the audit log file that `tenure serve --audit-log` names.
 #ifndef CLI_COMMANDS_AUDIT_FILE_H_
 #define CLI_COMMANDS_AUDIT_FILE_H_
 
@@ -20,7 +20,7 @@ class AuditFile {
   // kInvalidArgument if `path` cannot be written, and kUnavailable if no thread can be started.
   static absl::StatusOr<std::unique_ptr<AuditFile>> Open(const std::string& path,
                                                          const std::string& member);
-  // Waits five seconds at most for the queued lines.
+  // Waits at most five seconds for the queued lines to be written. Lines that remain are dropped.
   ~AuditFile();
 
   // Queues `line`, which has no newline. Drops and counts the line if the queue is full.

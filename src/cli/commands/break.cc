@@ -1,4 +1,5 @@
-// `tenure break` and `tenure forget`: for administrators.
+// `tenure break` takes a lock, a leadership or an attempt from its holder. `tenure forget` deletes
+// the stored outcome of an idempotency key. Both are for administrators.
 #include <pwd.h>
 #include <unistd.h>
 
@@ -22,7 +23,8 @@
 namespace tenure::cli {
 namespace {
 
-// Returns "user@host" of the person who breaks a lock. A process id would be useless later.
+// Returns "user@host", which the cluster records as the author of a break. The default label has a
+// process id, which means nothing once this process has exited.
 std::string UserAtHost() {
   const passwd* const user = getpwuid(getuid());
   char host[256] = {};
@@ -32,8 +34,8 @@ std::string UserAtHost() {
 
 int Fail(const absl::Status& status) {
   Complain("break", status.message());
-  // kNotFound means that there is nothing to break. It has its own exit status, because scripts
-  // test for that case.
+  // kNotFound means that there is nothing to break. It gets exit status 75 instead of the general
+  // 69, so that scripts can tell it from an unreachable cluster.
   return status.code() == absl::StatusCode::kNotFound ? kExitNotAcquired : ExitStatusFor(status);
 }
 
@@ -48,8 +50,8 @@ class Breaker {
     const absl::StatusOr<LockHolder> holder = Find();
     if (!holder.ok()) return holder.status();
     if (absl::Status broken = Break(holder->token); !broken.ok()) return broken;
-    // A break may start a lock delay, which the output shows. Elections and keys have no such
-    // delay.
+    // Breaking a lock may start a lock delay, so the lock is inspected again to print that delay.
+    // Elections and idempotency keys have no such delay.
     const bool lock = flags_.what == BreakFlags::What::kLock;
     const absl::StatusOr<LockDescription> after = lock ? Inspect() : LockDescription();
     if (flags_.json) {
@@ -171,7 +173,7 @@ int RunForget(const ForgetFlags& flags) {
 
 int RunBreak(const BreakFlags& flags) {
   CoordinatorOptions options;
-  options.session.label = UserAtHost();  // the cluster stores it with the break
+  options.session.label = UserAtHost();  // the cluster records this as who did the break
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints, std::move(options));
   if (!coordinator.ok()) return Fail(coordinator.status());
   const absl::StatusOr<std::string> text = Breaker(*std::move(coordinator), flags).Run();

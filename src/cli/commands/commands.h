@@ -10,7 +10,8 @@ namespace tenure::cli {
 // Runs a member until SIGINT or SIGTERM arrives, or the member stops by itself.
 int RunServe(const ServeFlags& flags);
 
-// These run COMMAND under a lease. They fork, so call them before the process has threads.
+// These run COMMAND, the user's program after `--`, while they hold a lock, a leadership or an
+// idempotency key. They fork, so call them before the process has threads.
 int RunLock(const LockFlags& flags);
 int RunElect(const ElectFlags& flags);
 int RunOnce(const OnceFlags& flags);

@@ -1,4 +1,4 @@
-// tenure elect: runs COMMAND while it leads an election.
+// `tenure elect`: campaigns in an election, and runs COMMAND while this process is the leader.
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -50,8 +50,8 @@ class ElectRun final : public LeasedRun {
       PrintLoss(absl::StrCat("the lead of ", flags_.name, ", term ", leadership_.term()), result,
                 leadership_.status());
     }
-    // Resigns before the session closes, in the same round trip. So observers see a release instead
-    // of a loss.
+    // Sends the resignation before closing the session, without waiting for its answer. So
+    // observers of the election see "released" instead of "lost".
     if (!result.lost) leadership_.Resign(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {

@@ -1,4 +1,4 @@
-// tenure inspect: locks, elections, sessions and keys.
+// `tenure inspect`: prints locks, elections, sessions and idempotency keys as tables or JSON.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -144,7 +144,8 @@ std::string KeyText(const OperationDescription& key) {
   if (!key.point.empty()) {
     absl::StrAppend(&text, "\nRECOVERY POINT  ", absl::Utf8SafeCEscape(key.point), "\n");
   }
-  if (const auto command = DecodeOutcome(key.response); command.ok()) {  // `tenure once` wrote it
+  // Decoding succeeds only if `tenure once` stored this outcome.
+  if (const auto command = DecodeOutcome(key.response); command.ok()) {
     absl::StrAppend(&text, "\nEXIT STATUS     ", command->exit_status, "\nOUTPUT          ",
                     command->written, " bytes", command->output.empty() ? "" : ": ",
                     absl::Utf8SafeCEscape(command->output), "\n");

@@ -21,7 +21,8 @@ using cli::NameOf;
 
 double Seconds(std::int64_t ns) { return static_cast<double>(ns) / 1e9; }
 
-// Names and values can contain any bytes. Invalid UTF-8 becomes U+FFFD.
+// Serializes to one line. Names and values can contain any bytes, so invalid UTF-8 is replaced by
+// U+FFFD instead of throwing.
 std::string Text(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
@@ -91,7 +92,8 @@ void AddField(absl::string_view name, Json value, Json& object) {
   if (!shown.empty()) object[shown] = std::move(value);
 }
 
-// Converts a single field, or a record by its field list in machine/fields.h.
+// Converts a value to JSON. A struct becomes an object with the fields that machine/fields.h lists
+// for it.
 template <typename T>
 Json ToJson(const T& value) {
   if constexpr (std::is_same_v<T, LockHolder>) {
@@ -133,7 +135,8 @@ Json Object(const ElectionDescription& election) {
 }
 Json Object(const OperationDescription& key) { return ToJson(key); }
 
-// Omits the keys in `details`: the cluster fills them in only when asked for a single record.
+// Converts the records to a JSON array, without the JSON keys in `details`. The cluster fills in
+// those fields only when asked for a single record.
 template <typename R>
 Json List(const std::vector<R>& records, std::initializer_list<const char*> details) {
   Json list = Json::array();
@@ -208,7 +211,8 @@ std::string NewsJson(absl::string_view kind, absl::string_view name, const News&
               {"label", news.holder.label},
               {"value", news.holder.value}};
   }
-  // After a gap there may be no change to report, only the current state.
+  // Prints a "state" line instead of a change for the first answer, and after a gap that left no
+  // change to report.
   const bool state = news.initial || news.change.token == 0;
   return lines + line(state ? "state" : NameOf(news.change.kind), news.change, std::move(holder));
 }

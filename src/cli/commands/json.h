@@ -13,12 +13,14 @@
 
 namespace tenure::cli {
 
-// Each of these functions returns one JSON object on one line.
+// Each function whose name ends in Json returns one JSON object on one line. Only NewsJson may
+// return two lines.
 std::string StatusJson(const ClusterStatus& status);
 std::string LocksJson(const std::vector<LockDescription>& locks);
 std::string LockJson(const LockDescription& lock);
 std::string KeysJson(const std::vector<OperationDescription>& keys);
-// Includes the stored outcome. An outcome can be binary, so `response_base64` has the exact bytes.
+// Describes one idempotency key, with its stored outcome. An outcome can be binary, so the field
+// `response_base64` has the exact bytes.
 std::string KeyJson(const OperationDescription& key);
 // "absent", "in progress", "claimable", "done" or "failed".
 const char* NameOf(OperationState state);

@@ -18,7 +18,8 @@ constexpr absl::Duration kTryTimeout = absl::Seconds(5);
 // expires by itself anyway.
 constexpr absl::Duration kCloseAfterFailureTimeout = absl::Milliseconds(300);
 
-// The reason for a loss. Escaped, because the message can quote text from other clients.
+// Returns the status message with control characters escaped, because it can quote text from other
+// clients, such as the reason for a break.
 std::string EscapedMessage(const absl::Status& status) {
   return absl::Utf8SafeCEscape(status.message());
 }

@@ -1,4 +1,5 @@
-// Runs COMMAND under a lease. `lock`, `elect` and `once` derive from this.
+// The base class of `tenure lock`, `elect` and `once`. Runs COMMAND, the user's program, only while
+// the session's lease lasts.
 #ifndef CLI_COMMANDS_LEASED_RUN_H_
 #define CLI_COMMANDS_LEASED_RUN_H_
 
@@ -28,8 +29,9 @@
 
 namespace tenure::cli {
 
-// Connects, opens a session, lets the derived class acquire something and run COMMAND, and closes
-// the session. A signal ends the wait.
+// Connects, opens a session, lets the derived class acquire its lock, leadership or key and run
+// COMMAND, and closes the session. A signal such as SIGINT that arrives before the grant ends the
+// wait, and COMMAND is not run.
 class LeasedRun {
  public:
   LeasedRun(const char* subcommand, const LeaseFlags& flags, std::unique_ptr<Watchdog> watchdog);
@@ -43,18 +45,21 @@ class LeasedRun {
   // Returns kCancelled if Await was interrupted. After kFailedPrecondition or kUnknown with a lost
   // session, Run retries with a new session.
   virtual absl::Status Acquire() = 0;
-  // Called after Acquire succeeded. Returns the exit status.
+  // Called after Acquire succeeded. Normally runs COMMAND and then closes the session. Returns the
+  // program's exit status.
   virtual int Hold() = 0;
 
-  // Runs COMMAND with these variables and TENURE_NAME while `held` returns OK and the lease lasts.
-  // Prints a line on a loss. `output`, if not null, collects COMMAND's output.
+  // Runs COMMAND with `environment` and TENURE_NAME added to its environment. Ends COMMAND, and
+  // says so on standard error, if `held` returns an error or the lease runs out. `output`, if not
+  // null, collects COMMAND's standard output.
   RunResult RunUnderLease(std::vector<std::string> environment,
                           const std::function<absl::Status()>& held, KeptOutput* output = nullptr);
 
   // Reports that `what` was lost while COMMAND ran, what became of COMMAND, and why.
   void PrintLoss(absl::string_view what, const RunResult& result, const absl::Status& status) const;
 
-  // The time left of --wait. With --try, the time left for the cluster to answer.
+  // The part of --wait that has not elapsed yet. With --try, the time left for the cluster to
+  // answer.
   absl::Duration TimeLeft() const;
   bool try_only() const { return flags_.wait <= absl::ZeroDuration(); }
   // How long to wait for the grant. Zero with --try. Otherwise positive, even if opening the
@@ -63,8 +68,8 @@ class LeasedRun {
     return try_only() ? absl::ZeroDuration() : std::max(TimeLeft(), absl::Milliseconds(1));
   }
 
-  // Waits for the outcome. Returns nothing if a signal asks `tenure` to exit first, or if the
-  // watchdog dies.
+  // Waits for the result of an asynchronous call. Returns nullopt if a signal asks `tenure` to exit
+  // first, or if the watchdog process dies.
   template <typename T>
   std::optional<T> Await(Outcome<T>& outcome) {
     while (!outcome.ready()) {

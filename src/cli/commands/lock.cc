@@ -79,8 +79,8 @@ class LockRun final : public LeasedRun {
       FlushStandardError();
       _exit(result.exit_status);
     }
-    // Unlocks before the session closes, in the same round trip. So observers see a release instead
-    // of a loss.
+    // Sends the unlock before closing the session, without waiting for its answer. So observers of
+    // the lock see "released" instead of "lost".
     if (!result.lost) guard_.Unlock(ttl(), [](const absl::Status&) {});
     const absl::Status closed = Close();
     if (!closed.ok() && !result.lost) {

@@ -1,4 +1,5 @@
-// tenure member: shows and changes the members.
+// `tenure member`: lists, adds, removes, promotes and recovers members, and transfers Raft
+// leadership.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -57,7 +58,8 @@ absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
       flags.name, {.lost = flags.lost, .assert_new = flags.assert_new, .timeout = flags.timeout});
 }
 
-// Explains a failed add. The leader only reports a timeout, so this probes the new member.
+// Builds the error message for a failed `member add`. The leader reports only a timeout, so this
+// checks whether the new member answers at its address.
 std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
   const std::string start = "with a --cluster list that names it and the other members";
   if (absl::IsDeadlineExceeded(status) && !AskStatus(flags.address, kStatusTimeout).ok()) {

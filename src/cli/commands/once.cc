@@ -1,4 +1,5 @@
-// `tenure once`: COMMAND completes at most once for its key.
+// `tenure once`: runs COMMAND under an idempotency key, and stores its exit status and output.
+// Later calls with that key replay them instead of running COMMAND.
 #include <algorithm>
 #include <csignal>
 #include <cstdint>
@@ -68,8 +69,8 @@ class OnceRun final : public LeasedRun {
   }
 
   int Hold() override {
-    // Keeps COMMAND's exit status even if the output pipe has no reader. COMMAND's process is
-    // forked already, so it does not inherit the ignored SIGPIPE.
+    // Ignores SIGPIPE, so that `tenure` still exits with COMMAND's status if its output pipe has no
+    // reader. COMMAND's process is forked already, so it does not inherit this setting.
     std::signal(SIGPIPE, SIG_IGN);
     if (begun_.state == Begun::State::kDone) {
       Close().IgnoreError();
@@ -91,7 +92,8 @@ class OnceRun final : public LeasedRun {
       Close().IgnoreError();
       return result.exit_status;
     }
-    // A COMMAND that was asked to terminate may have stopped halfway, even if it exited with 0.
+    // Stores no outcome if COMMAND was signalled or asked to terminate, because it may have stopped
+    // halfway even if it exited with 0.
     const std::vector<int>& outcomes = flags_.outcomes;
     const bool ended = result.interrupted || result.signalled;
     if (!ended && (outcomes.empty() || std::find(outcomes.begin(), outcomes.end(),
@@ -109,13 +111,15 @@ class OnceRun final : public LeasedRun {
 
   int Complete(const CommandOutcome& outcome) {
     const std::string encoded = EncodeOutcome(outcome);
-    // Retries while the lease lasts. After that, another process may have taken over the key.
+    // Complete retries storing the outcome for as long as the lease lasts. After that, another
+    // process may have taken over the key.
     const absl::Status stored = begun_.attempt.Complete(encoded, session().remaining());
     if (stored.ok()) {
       Close().IgnoreError();
       return StatusAfterStored(PrintOwnOutput(), outcome);
     }
-    // Despite the error, the outcome may be stored. Or another process has stored its own.
+    // Reads the key back: despite the error, this outcome may have been stored, or another process
+    // may have stored its own.
     const absl::StatusOr<StoredOutcome> current =
         coordinator().idempotency(flags_.scope).Wait(flags_.name, {.wait = absl::Seconds(5)});
     if (current.ok() && current->result.ok() && *current->result == encoded) {
@@ -125,7 +129,8 @@ class OnceRun final : public LeasedRun {
     PrintError(absl::StrCat("COMMAND is done, but its outcome ", unknown ? "may not be" : "was not",
                             " stored: ", stored.message()));
     if (current.ok() && current->result.ok() && DecodeOutcome(*current->result).ok()) {
-      // Standard output is reserved for the stored outcome, which all callers get.
+      // All callers must print the same stored outcome on standard output. So the output of this
+      // run goes to standard error.
       PrintError("another caller's outcome was stored instead; here COMMAND wrote:");
       FlushStandardError();
       WriteErrorLine(absl::StripSuffix(output_.DrainRest(), "\n"));
@@ -136,7 +141,7 @@ class OnceRun final : public LeasedRun {
   }
 
   int Replay(const absl::StatusOr<std::string>& stored) {
-    if (!stored.ok()) {  // a failure that was stored through the library
+    if (!stored.ok()) {  // a library client stored an error as this key's outcome
       PrintError(stored.status().message());
       return kExitUnavailable;
     }
@@ -146,13 +151,13 @@ class OnceRun final : public LeasedRun {
       return kExitUsage;
     }
     PrintError(absl::StrCat(flags_.name, " was done before: replaying the stored outcome"));
-    FlushStandardError();  // keeps the order if both streams go to one file
+    FlushStandardError();  // the note must precede the output if both go to one file
     return StatusAfterStored(Print("once", outcome->output, &signals()), *outcome);
   }
 
-  // Prints all that COMMAND wrote in this process, whether it is stored or not.
+  // Prints the output of the COMMAND that this process ran, including any part that was not stored.
   Printed PrintOwnOutput() {
-    FlushStandardError();  // keeps the order if both streams go to one file
+    FlushStandardError();  // earlier messages must come first if both streams go to one file
     return output_.PrintRest(&signals());
   }
 

@@ -1,4 +1,4 @@
-// `tenure quota`.
+// `tenure quota`: lists the quotas, and sets the quota of a client or of a prefix of names.
 #include <cstdint>
 #include <string>
 #include <vector>

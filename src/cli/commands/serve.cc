@@ -28,7 +28,8 @@
 namespace tenure::cli {
 namespace {
 
-// A member's outputs besides standard error. Each has a thread, because a write can block.
+// The member's standard output and audit log. Each is written by its own thread, because a write
+// can block.
 struct Outputs {
   std::unique_ptr<LineQueue> standard;
   std::unique_ptr<AuditFile> audit;  // null without --audit-log
@@ -38,7 +39,8 @@ absl::StatusOr<Outputs> OpenOutputs(const ServeFlags& flags) {
   if (absl::Status queued = QueueStandardError(); !queued.ok()) return queued;
   absl::StatusOr<std::unique_ptr<LineQueue>> standard =
       LineQueue::Start({.name = "standard output", .write = [](absl::string_view line) {
-                          // Earlier log lines come first if both streams go to one reader.
+                          // Flushes standard error first, so that earlier log lines precede this
+                          // line if both streams go to one reader.
                           FlushStandardError();
                           WriteAll(STDOUT_FILENO, absl::StrCat(line, "\n"));
                         }});
@@ -84,7 +86,8 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
   };
   absl::StatusOr<std::thread> leaving = StartThreadFor("leaving the cluster", leave);
   if (!leaving.ok()) {
-    // The member still leaves cleanly, on this thread. A second signal cannot interrupt that.
+    // No thread could be started, so the member leaves on this thread. A second signal cannot
+    // interrupt that.
     WriteLogLine(absl::StrCat(member.id().name, ": ", leaving.status().message()));
     leave();
   }
@@ -119,7 +122,7 @@ MemberOptions OptionsOf(const ServeFlags& flags) {
   options.tls_crl = flags.tls.crl;
   options.require_tls = flags.tls.required;
   options.permissions = flags.permissions;
-  options.log = WriteLogLine;  // each line begins with the member's name
+  options.log = WriteLogLine;  // adds the time; the member's lines already have its name
   return options;
 }
 
@@ -168,11 +171,12 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
 }  // namespace
 
 int RunServe(const ServeFlags& flags) {
-  // A member must keep running when the reader of its log is gone.
+  // Ignores SIGPIPE, because a member must keep running when the reader of its log pipe is gone.
   signal(SIGPIPE, SIG_IGN);
-  // A write beyond the file size limit then fails as a storage error, and does not kill the member.
+  // With SIGXFSZ ignored, a write beyond the file size limit fails as a storage error, and does not
+  // kill the process.
   signal(SIGXFSZ, SIG_IGN);
-  // A member needs two file descriptors for each client.
+  // Raises the limit of open files, because a member needs two file descriptors for each client.
   grpc::RaiseFileLimit();
   Signals signals({SIGHUP, SIGINT, SIGTERM});
   absl::StatusOr<Outputs> outputs = OpenOutputs(flags);

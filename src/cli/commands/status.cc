@@ -75,7 +75,7 @@ class Survey {
     Coordinator coordinator;
     Outcome<absl::StatusOr<Reply>> answer;
     bool heard = false;
-    bool answered = false;  // the call succeeded; `heard` is also set by an error
+    bool answered = false;  // true after a reply; `heard` is true after a reply or an error
   };
 
   absl::Status Ask(const std::string& endpoint) {
@@ -92,7 +92,8 @@ class Survey {
     return absl::OkStatus();
   }
 
-  // Names the unresponsive voters in the message. Without a leader, no member tracks reachability.
+  // Adds the voters that did not answer this survey to `status.message`. Without a leader, no
+  // member can report which members are reachable.
   void AppendUnresponsiveVoters(ClusterStatus& status) const {
     std::vector<std::string> unresponsive;
     std::size_t voters = 0;
@@ -126,7 +127,8 @@ class Survey {
     return 0;
   }
 
-  // The next answer. Empty when all have answered or the time is over.
+  // Waits for the next member's answer or error. Returns nullopt when all asked members have
+  // answered or the deadline has passed.
   std::optional<absl::StatusOr<Reply>> Next() {
     while (true) {
       std::vector<pollfd> ready;
@@ -225,7 +227,7 @@ std::string MemberTable(const ClusterStatus& status) {
 
 absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout) {
   absl::StatusOr<ClusterStatus> status = Survey(endpoints, timeout).Result();
-  if (status.ok() && status->version.empty()) {  // release 0.1.0 reports no versions
+  if (status.ok() && status->version.empty()) {  // 0.1.0 sends no versions, so fill them in
     status->version = "0.1.0";
     status->wire_protocol = 1;
     status->data_format = 1;

@@ -10,11 +10,12 @@
 
 namespace tenure::cli {
 
-// A heading and one line for each member.
+// Formats the members as a text table: a heading, and one line for each member.
 std::string MemberTable(const ClusterStatus& status);
 
-// Asks all members at `endpoints`, and returns the leader's answer if it arrives, or else the
-// best-informed answer. With a single endpoint, returns that member's answer.
+// Asks all members at `endpoints` for the cluster's status, and returns the leader's answer if it
+// arrives. Otherwise prefers a member that knows a leader, and then one that kept its data. With a
+// single endpoint, returns that member's answer.
 absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout);
 
 }  // namespace tenure::cli

@@ -29,7 +29,8 @@ namespace {
 // How long closing the session may take.
 constexpr absl::Duration kCloseTimeout = absl::Seconds(2);
 
-// Runs `tenure watch`. Opens an explicit session, so that it can close the session on exit.
+// Runs `tenure watch`. Opens its own session instead of using the coordinator's default one, so
+// that it can close the session on exit.
 class WatchRun {
  public:
   explicit WatchRun(const WatchFlags& flags)
@@ -88,7 +89,8 @@ class WatchRun {
     closed.Pop(static_cast<int>(absl::ToInt64Milliseconds(kCloseTimeout)));
   }
 
-  // Returns false if a signal arrived, or if standard output has no reader any more.
+  // Waits until `next` has its result. Returns false if a signal arrives first, or if standard
+  // output no longer has a reader.
   template <typename T>
   bool Await(Outcome<T>& next) {
     while (!next.ready()) {

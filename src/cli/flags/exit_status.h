@@ -7,15 +7,17 @@ namespace tenure::cli {
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitUsage = 64;        // invalid flags, names or configuration
 inline constexpr int kExitUnavailable = 69;  // no cluster answered, or a member cannot run
-inline constexpr int kExitMismatch = 73;     // the key was begun with another fingerprint
+inline constexpr int kExitMismatch = 73;     // `once`: the key was used with another fingerprint
 inline constexpr int kExitNotPrinted = 74;   // standard output cannot be written
-inline constexpr int kExitNotAcquired = 75;  // not acquired in time, or refused for now
-inline constexpr int kExitLost = 76;         // lost while COMMAND ran, and COMMAND was ended
-inline constexpr int kExitOutlived = 77;     // like kExitLost, but descendants may survive
+inline constexpr int kExitNotAcquired = 75;  // not granted, refused for now, or nothing to break
+inline constexpr int kExitLost = 76;      // the lock, leadership or key was lost while COMMAND ran
+inline constexpr int kExitOutlived = 77;  // like kExitLost, but COMMAND's processes may still run
 inline constexpr int kExitForeignData = 78;  // a member's data belongs to another cluster
 inline constexpr int kExitCannotRun = 126;   // COMMAND cannot be run
 inline constexpr int kExitNotFound = 127;    // COMMAND was not found
-inline constexpr int kExitSignalBase = 128;  // plus the number of the signal that ended COMMAND
+// If signal n ends COMMAND, or interrupts `tenure` while it waits for the grant, the exit status is
+// kExitSignalBase + n, as in a shell.
+inline constexpr int kExitSignalBase = 128;
 
 }  // namespace tenure::cli
 

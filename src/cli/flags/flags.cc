@@ -28,7 +28,8 @@ namespace {
 constexpr char kSubcommands[] =
     "serve, lock, elect, once, watch, break, forget, status, inspect, member and quota";
 
-// Rewrites CLI11's error message.
+// Turns CLI11's parse error into a clearer one-line message. `misses_dashes` is true if the
+// subcommand needs a COMMAND and `--` was not given.
 std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app,
                                bool misses_dashes) {
   std::string wrong = OneLine(error.what());
@@ -72,13 +73,15 @@ struct KnownOptions {
 // Rewrites the arguments before `--` that CLI11 would misread. Returns a usage error, if any.
 std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string>* arguments) {
   std::vector<std::string> prepared;
-  std::string wants_value;  // the previous option, if this argument is its value
+  std::string wants_value;  // an option such as "--ttl" whose value is the next argument
   for (const std::string& argument : *arguments) {
     const std::string subcommand = prepared.empty() ? "" : prepared.front();
     const std::string option = std::exchange(wants_value, "");
     const bool empty = argument.size() > 3 && absl::StartsWith(argument, "--") &&
                        argument.find('=') + 1 == argument.size();
-    // Detects an empty shell variable, as in `--data="$DIR"`, `--data "$DIR"` or `--data=$DIR`.
+    // An option with an empty value usually comes from an unset shell variable, as in
+    // `--data="$DIR"`, `--data "$DIR"` or `--data=$DIR`. That is an error for the flags of `serve`
+    // and for connection flags.
     const std::string& without = argument.empty() ? option : argument;
     const bool needs_value = absl::StartsWith(without, "--endpoints") ||
                              absl::StartsWith(without, "--tls-") ||
@@ -99,10 +102,11 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
     }
     if (empty) {
       prepared.push_back(argument.substr(0, argument.size() - 1));
-      prepared.emplace_back();  // CLI11 would take the next argument for the value
+      prepared.emplace_back();  // an explicit empty value, or CLI11 would take the next argument
     } else if (option.empty() && argument.size() > 1 && argument[0] == '-' && argument[1] != '-' &&
                argument != "-h" && !subcommand.empty()) {
-      // -h is the only short option, so this is a name. Random names may begin with a dash.
+      // -h is the only short option, so any other argument with a single dash is the name of a
+      // lock, key or the like. Randomly generated names may begin with a dash.
       prepared.push_back("--name=" + argument);
     } else {
       prepared.push_back(argument);

@@ -1,5 +1,5 @@
-// The parsed command line, with defaults from the environment. Parsing uses no clock, no network
-// and no output.
+// The parsed command line: a struct of flags for each subcommand, and the parser. Some defaults
+// come from environment variables. The parser reads no clock, uses no network and prints nothing.
 #ifndef CLI_FLAGS_FLAGS_H_
 #define CLI_FLAGS_FLAGS_H_
 
@@ -23,42 +23,45 @@ struct TlsFlags {
   std::string key;
   std::string ca;
   bool required = false;
-  std::string bearer_token;  // clients only
-  std::string member_ca;     // members only
+  std::string bearer_token;  // for clients: the file that holds the bearer token
+  std::string member_ca;     // for members: the CAs that sign members' certificates
   std::string crl;
-  std::string cluster_id;  // clients only; not a file
+  std::string cluster_id;  // for clients: use only the cluster with this id
 };
 
 struct ServeFlags {
   std::string id;
   std::string cluster;
   std::string listen;
-  std::string data;  // a directory; empty: in memory
+  std::string data;  // the data directory; empty: keep the state in memory
   bool strict_restart = false;
   bool assert_new = false;
-  // True without --cluster: one member, for development.
+  // True if --cluster was not given. The member then forms a cluster by itself, for development.
   bool development = false;
   absl::Duration election_timeout =
-      absl::Milliseconds(300);  // the minimum; the maximum is twice that
+      absl::Milliseconds(300);  // random timeouts lie between this and twice this
   absl::Duration ttl_max = absl::Seconds(60);
   std::uint64_t revision_floor = 0;
   absl::Duration leave_timeout = absl::Seconds(20);
-  int final_status = kExitUnavailable;  // the exit status if a restart cannot help
-  std::string permissions;              // a file; empty: all clients may do everything
-  std::string audit_log;                // a file; empty: none
+  // The exit status if the member stops for a reason that a restart cannot fix, such as damaged
+  // data or its removal from the cluster.
+  int final_status = kExitUnavailable;
+  std::string permissions;  // the file of rules; empty: clients may do everything
+  std::string audit_log;    // the audit log's path; empty: no audit log
   TlsFlags tls;
   std::size_t max_connections = grpc::TransportOptions().max_connections;
   absl::Duration spin = grpc::TransportOptions().spin;
 };
 
-// For all subcommands that run COMMAND under a lease.
+// The flags that `tenure lock`, `elect` and `once` share. All three run COMMAND under a lease.
 struct LeaseFlags {
   std::string endpoints;
   std::string name;
-  absl::Duration wait = absl::Seconds(30);  // zero: try once
+  absl::Duration wait = absl::Seconds(30);  // for the grant; zero: do not queue
   absl::Duration ttl = absl::Seconds(10);
   absl::Duration grace = absl::Seconds(5);
-  bool until_idle = false;  // also wait for the processes that COMMAND started
+  // After COMMAND exits, keep the grant until all processes that COMMAND started have exited too.
+  bool until_idle = false;
   std::vector<std::string> command;
 };
 
@@ -67,13 +70,16 @@ struct LockFlags : LeaseFlags {
   bool shared = false;
   std::uint64_t permits = 0;  // how many of `total` to take; 0: not a semaphore
   std::uint64_t total = 0;
-  absl::Duration lock_delay;  // how long the lock stays blocked after a loss; exclusive only
+  // If this holder loses the lock instead of releasing it, the cluster grants it to no client for
+  // this long. Only for exclusive locks.
+  absl::Duration lock_delay;
 };
 
-struct OnceFlags : LeaseFlags {  // `name` is the key
+struct OnceFlags : LeaseFlags {  // `name` is the idempotency key
   std::string scope;
   std::string fingerprint;
-  // The exit statuses to store as the key's outcome. Empty: all.
+  // The exit statuses of COMMAND that are stored as the key's outcome. After any other status, the
+  // next caller runs COMMAND again. Empty: every status is stored.
   std::vector<int> outcomes;
   absl::Duration retention = absl::Hours(24);
 };
@@ -81,10 +87,10 @@ struct OnceFlags : LeaseFlags {  // `name` is the key
 struct BreakFlags {
   enum class What { kLock, kElection, kKey };
   What what = What::kLock;
-  std::string name;         // for kKey, the key
-  std::string scope;        // only for kKey
-  std::uint64_t token = 0;  // 0: break the only holder, whatever its token
-  bool delay = false;       // only for kLock: end a lock_delay
+  std::string name;         // the lock's or election's name, or the idempotency key
+  std::string scope;        // for kKey: the idempotency key's scope
+  std::uint64_t token = 0;  // the grant to break; 0: the only holder, whatever its token
+  bool delay = false;       // for kLock: end a running lock delay instead of a grant
   std::string reason;
   bool json = false;
   std::string endpoints;
@@ -99,7 +105,7 @@ struct ForgetFlags {
 };
 
 struct QuotaFlags {
-  bool list = true;  // false: set `quota` in the cluster first
+  bool list = true;  // true: only list the quotas; false: set `quota`, then list
   Quota quota;
   bool json = false;
   std::string endpoints;
@@ -116,9 +122,9 @@ struct WatchFlags {
   enum class What { kLock, kElection };
   What what = What::kLock;
   std::string name;
-  std::uint64_t after = 0;  // a revision; 0: begin with the current state
+  std::uint64_t after = 0;  // print changes after this revision; 0: begin with the current state
   std::string endpoints;
-  absl::Duration timeout = absl::Seconds(5);  // for the first answer only
+  absl::Duration timeout = absl::Seconds(5);  // for the first answer; later ones have no limit
 };
 
 struct StatusFlags {
@@ -132,8 +138,8 @@ struct StatusFlags {
 struct InspectFlags {
   enum class What { kLocks, kLock, kSessions, kKeys, kKey, kElections, kElection };
   What what = What::kLocks;
-  std::string name;   // for kLock and kElection; for kKey, the key
-  std::string scope;  // for kKeys and kKey
+  std::string name;   // the lock's or election's name, or the idempotency key
+  std::string scope;  // for kKeys and kKey: the scope of the idempotency keys
   std::string endpoints;
   bool json = false;
   absl::Duration timeout = absl::Seconds(5);
@@ -142,11 +148,13 @@ struct InspectFlags {
 struct MemberFlags {
   enum class What { kList, kAdd, kRemove, kPromote, kTransfer, kRecover };
   What what = What::kList;
-  std::string name;               // empty for kTransfer: the member that lags least
-  std::string address;            // for kAdd
-  std::string replaced;           // for kAdd: the member to remove, if any
-  std::vector<std::string> lost;  // for kRecover
-  bool assert_new = false;        // for kRecover
+  // The member to act on. For kTransfer it may be empty: leadership then goes to the member that
+  // lags least.
+  std::string name;
+  std::string address;            // for kAdd: the new member's host:port
+  std::string replaced;           // for kAdd: a member to remove in the same change, if any
+  std::vector<std::string> lost;  // for kRecover: voters whose data is gone for good
+  bool assert_new = false;        // for kRecover: no process still holds an earlier lock
   std::string endpoints;
   bool json = false;
   absl::Duration timeout = absl::Seconds(30);
@@ -165,7 +173,8 @@ using Invocation =
                  ForgetFlags, StatusFlags, InspectFlags, MemberFlags, QuotaFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
-// TENURE_ENDPOINTS. `tls` gets the files for TLS, which every subcommand takes.
+// TENURE_ENDPOINTS. If `tls` is not null, it receives the TLS flags, which every subcommand
+// accepts.
 Invocation ParseArguments(const std::vector<std::string>& arguments,
                           const std::string& environment_endpoints, TlsFlags* tls = nullptr);
 

@@ -14,7 +14,8 @@
 namespace tenure::cli {
 namespace {
 
-// The help footer. `done` is a word such as "acquired". `own` lists additional exit statuses.
+// Returns the list of exit statuses for the end of --help. `done` completes "75 not ... in time",
+// for example with "acquired". `own` lists the subcommand's additional exit statuses.
 std::string ExitStatuses(absl::string_view done, absl::string_view own = "") {
   return absl::StrCat(
       "Exit status: COMMAND's own (128+n if signal n ended it; 126, 127 if it cannot be run or "
@@ -23,7 +24,8 @@ std::string ExitStatuses(absl::string_view done, absl::string_view own = "") {
       " in time,\n76 lost while running, 77 lost, and a process that COMMAND started may run on.");
 }
 
-// Checks the flags that these subcommands share. Returns an error message, or "" if they are valid.
+// Checks the flags that lock, once and elect share, and moves `command` into `flags`. Returns an
+// error message, or "" if they are valid.
 std::string CheckLeaseFlags(LeaseFlags& flags, const char* subcommand, const char* what,
                             std::vector<std::string> command) {
   if (flags.ttl < absl::Seconds(1)) {

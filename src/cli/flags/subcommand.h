@@ -1,4 +1,5 @@
-// The base class for the flags of each subcommand. Used by ParseArguments in flags.h.
+// The base class that declares and checks the flags of one subcommand, the factories of all
+// subcommands, and their helpers. ParseArguments in flags.h uses them.
 #ifndef CLI_FLAGS_SUBCOMMAND_H_
 #define CLI_FLAGS_SUBCOMMAND_H_
 
@@ -25,7 +26,7 @@ class Subcommand {
 
   CLI::App* app() const { return app_; }
   const TlsFlags& tls() const { return tls_; }
-  // True if a COMMAND follows the flags.
+  // True if this subcommand takes a COMMAND to run after `--`, as lock, elect and once do.
   virtual bool RunsCommand() const { return false; }
   virtual Invocation Finish(const std::string& endpoints, std::vector<std::string> command) = 0;
 
@@ -60,7 +61,7 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration*
 void AddEndpoints(CLI::App* app, std::string* endpoints);
 
 std::string OneLine(absl::string_view text);
-// A usage error, with exit status kExitUsage.
+// Returns a one-line usage error, "tenure SUBCOMMAND: text", with the exit status kExitUsage.
 Ending Usage(absl::string_view subcommand, absl::string_view text);
 
 }  // namespace tenure::cli

@@ -43,7 +43,7 @@ struct LineQueue::State {
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<Entry> waiting;
-  std::size_t bytes = 0;   // total size of `waiting`
+  std::size_t bytes = 0;   // the memory that the entries in `waiting` use
   std::uint64_t left = 0;  // lines that were added, and neither written nor reported as dropped
   bool stalled = false;    // a Flush timed out, and no line was written since
   bool closed = false;

@@ -17,28 +17,31 @@
 namespace tenure::cli {
 
 struct LineQueueOptions {
-  // For error messages: "the log".
+  // Names the queue, for example "the audit log", in the error if its thread cannot start.
   std::string name;
   // Writes one line, and may block. It can outlive the queue, so it must own all that it uses.
   absl::AnyInvocable<void(absl::string_view line)> write;
-  // Reports the number of dropped lines. The thread calls it at the point where it would have
-  // written them. May be null. Like `write`, it can outlive the queue.
+  // Reports how many lines were dropped because the queue was full. The queue's thread calls it at
+  // the point where it would have written those lines. May be null. Like `write`, it can outlive
+  // the queue.
   absl::AnyInvocable<void(std::uint64_t lines)> on_dropped;
   // The memory limit for queued lines. An empty queue also accepts a line that is longer.
   std::size_t bytes_max = std::size_t{1} << 20;
-  // How long Flush and the destructor wait.
+  // How long Flush and the destructor wait at most for the queued lines to be written.
   absl::Duration flush_timeout = absl::Seconds(2);
 };
 
 // Thread-safe.
 class LineQueue {
  public:
-  // kUnavailable if no thread can be started.
+  // Creates the queue and starts its writing thread. Returns kUnavailable if the thread cannot
+  // start.
   static absl::StatusOr<std::unique_ptr<LineQueue>> Start(LineQueueOptions options);
   // Flushes. If the flush times out, drops the queued lines and detaches the thread.
   ~LineQueue();
 
-  // Never waits for `write`. Drops and counts the line if the queue is full.
+  // Queues `line` without waiting for the `write` callback. Drops and counts the line if the queue
+  // is full.
   void Add(std::string line);
   // Waits until all lines are written, for at most `flush_timeout`. Returns the number of unwritten
   // lines, including dropped ones. Returns at once while a write that made an earlier Flush time

@@ -11,15 +11,17 @@ namespace tenure::cli {
 enum class Printed {
   kAll,
   kPipeClosed,   // the reader closed the pipe; not a failure
-  kFailed,       // the reason is on standard error
+  kFailed,       // a write failed; Print has reported why on standard error
   kInterrupted,  // a termination signal arrived while the pipe was full
 };
 
-// Writes everything, and waits while a pipe is full. A subcommand that has blocked signals passes
-// them as `signals`, so that they can interrupt the wait.
+// Writes all of `text` to standard output, and waits while a pipe is full. A subcommand that has
+// blocked signals passes them as `signals`, so that a termination signal can interrupt the wait.
+// `subcommand` appears in the error message.
 Printed Print(absl::string_view subcommand, absl::string_view text, Signals* signals = nullptr);
 
-// The exit status of a subcommand whose last step is to print.
+// Returns the exit status of a subcommand whose last step was Print. Only a failed write is an
+// error.
 inline int ExitStatusFor(Printed printed) {
   return printed == Printed::kFailed ? kExitNotPrinted : kExitOk;
 }

@@ -1,5 +1,5 @@
-// Makes signals readable from a descriptor. Create it before the process has threads, because they
-// inherit the signal mask.
+// Blocks a set of signals, and makes them readable from a file descriptor (signalfd). Create a
+// Signals object before the process has threads, because threads inherit the signal mask.
 #ifndef CLI_IO_SIGNALS_H_
 #define CLI_IO_SIGNALS_H_
 
@@ -23,8 +23,9 @@ class Signals {
     sigset_t set;
     sigemptyset(&set);
     for (const int signal : signals) {
-      // Signals that the caller ignores (nohup, or `trap ''` in a shell) stay ignored. So they are
-      // not blocked: the kernel queues a blocked signal even if it is ignored.
+      // Signals that the parent process left ignored (nohup, or `trap ''` in a shell) must stay
+      // ignored. So they are not blocked, because the kernel queues a blocked signal even if it is
+      // ignored.
       struct sigaction action = {};
       const bool ignored = sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
       if (signal == SIGCHLD || !ignored) sigaddset(&set, signal);
@@ -34,7 +35,7 @@ class Signals {
   }
 
   int descriptor() const { return descriptor_.get(); }
-  // The next signal, or 0.
+  // Consumes a pending signal and returns its number, or 0 if none is pending. Does not block.
   int Next() {
     signalfd_siginfo info;
     return read(descriptor_.get(), &info, sizeof(info)) == sizeof(info)

@@ -8,8 +8,9 @@
 
 namespace tenure::cli {
 
-// From now on lines go through a LineQueue. Call it once, after the last fork and before other
-// threads start. kUnavailable if no thread can be started.
+// From now on, lines for standard error are queued, and a separate thread writes them. Call this
+// once, after the last fork and before other threads start. Returns kUnavailable if the thread
+// cannot start.
 absl::Status QueueStandardError();
 
 // Writes `line` and a newline. Thread-safe. Never blocks after QueueStandardError.
@@ -17,7 +18,7 @@ void WriteErrorLine(absl::string_view line);
 // Like WriteErrorLine, but prefixes the local time.
 void WriteLogLine(absl::string_view line);
 
-// Waits two seconds at most for the queued lines. Call it before the process ends.
+// Waits at most two seconds for the queued lines to be written. Call this before the process ends.
 void FlushStandardError();
 
 }  // namespace tenure::cli

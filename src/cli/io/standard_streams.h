@@ -1,4 +1,4 @@
-// Handles callers that have closed standard input, output or error.
+// Protects the program if it was started with standard input, output or error closed.
 #ifndef CLI_IO_STANDARD_STREAMS_H_
 #define CLI_IO_STANDARD_STREAMS_H_
 

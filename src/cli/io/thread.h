@@ -15,9 +15,9 @@
 
 namespace tenure::cli {
 
-// The thread blocks all signals, so that a Signals object receives them even if it is created
-// later. Returns kUnavailable if the system allows no more threads. `purpose`, such as "the log",
-// is part of that message.
+// The new thread blocks all signals. So signals go to a Signals object, even one that is created
+// later, and never to this thread. Returns kUnavailable if the system allows no more threads.
+// `purpose`, such as "the log", is part of that error's message.
 template <typename Body>
 absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose, Body body) {
   sigset_t all;

@@ -27,7 +27,8 @@ namespace {
 // Moves `control` and `go` to the descriptors 3 and 4, points the standard streams at /dev/null,
 // and closes all other descriptors.
 void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
-  // Duplicates them to higher numbers first, because 3 and 4 may be in use.
+  // First duplicates `control` and `go` to numbers from 10 on, because either may currently be 3 or
+  // 4.
   Descriptor high_control(fcntl(control.get(), F_DUPFD_CLOEXEC, 10));
   Descriptor high_go(fcntl(go.get(), F_DUPFD_CLOEXEC, 10));
   // Exiting closes `go`, so the child that waits to run COMMAND exits too.
@@ -46,8 +47,8 @@ void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
   static_cast<void>(high_go.Release());
 }
 
-// Changes the name and the arguments of this process. So the watchdog survives `killall tenure` and
-// `pkill`, and then ends COMMAND and its descendants.
+// Renames this process to "lease-watchdog", also in its command line. So the watchdog survives
+// `killall tenure` and `pkill tenure`, and can then end COMMAND and its descendants.
 void SetWatchdogProcessName() {
   constexpr absl::string_view kName = "lease-watchdog";
   prctl(PR_SET_NAME, kName.data());
@@ -73,8 +74,8 @@ void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
                     const sigset_t& caller_mask, volatile int* exec_failed) {
   setpgid(0, 0);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  // If the caller left SIGCHLD ignored, the kernel would reap COMMAND before the watchdog sees its
-  // status.
+  // If `tenure` was started with SIGCHLD ignored, the kernel would reap COMMAND before the watchdog
+  // sees its exit status.
   signal(SIGCHLD, SIG_DFL);
   int go[2];
   if (pipe2(go, O_CLOEXEC) != 0) _exit(1);
@@ -88,7 +89,7 @@ void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
     BecomeCommand(std::move(go_read), command, caller_mask, exec_failed);
   }
   go_read.Close();
-  setpgid(leader, leader);  // the child does this too, because either may run first
+  setpgid(leader, leader);  // also done by the child: either process may run first
   CloseInheritedDescriptors(control, go_write);
   if (chdir("/") != 0) _exit(1);
   SetWatchdogProcessName();
@@ -114,7 +115,8 @@ void BecomeCommand(Descriptor go, const std::vector<std::string>& command,
   }
   if (variables.empty()) _exit(0);  // the watchdog closed the pipe without starting COMMAND
   for (size_t at = 0; at < variables.size(); at += std::strlen(&variables[at]) + 1) {
-    // The environment keeps the pointer, and `variables` lives until exec.
+    // putenv keeps the pointer instead of copying. That is safe, because `variables` lives until
+    // exec.
     putenv(&variables[at]);
   }
   std::vector<char*> words;

@@ -12,7 +12,8 @@
 namespace tenure::cli {
 
 // Runs in the child of Watchdog::Fork, with all signals blocked. Forks the process that will run
-// COMMAND, closes the caller's descriptors, and watches. `caller_mask` is the caller's signal mask.
+// COMMAND, closes the descriptors inherited from `tenure`, and enforces the lease's deadline.
+// `caller_mask` is the original signal mask of `tenure`, which COMMAND gets.
 [[noreturn]] void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
                                  const sigset_t& caller_mask, volatile int* exec_failed);
 

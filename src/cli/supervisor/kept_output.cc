@@ -81,7 +81,8 @@ pollfd KeptOutput::awaited() const {
 
 void KeptOutput::Proceed() {
   if (full()) {
-    // If poll reports a pipe as writable, one part can be written without blocking (pipe(7)).
+    // The caller's poll found standard output writable. A part has at most PIPE_BUF bytes, so
+    // writing it to a pipe does not block (pipe(7)).
     PrintPart(nullptr);
   } else {
     ReadFromPipe();

@@ -21,20 +21,21 @@ namespace tenure::cli {
 // How much of COMMAND's output is stored: the size limit of a stored outcome, less the space for
 // the header line of EncodeOutcome.
 inline constexpr std::size_t kKeptOutputMax = 64 * 1024 - 128;
-// The most output that is buffered until COMMAND exits. Beyond that, the oldest output is printed
-// early.
+// `tenure once` holds back COMMAND's output until COMMAND exits, up to this many bytes. Beyond
+// that, it prints the oldest output while COMMAND still runs.
 inline constexpr std::size_t kUnprintedOutputMax = 16 << 20;
 
 struct CommandOutcome {
   int exit_status = 0;
-  std::uint64_t written = 0;  // bytes
-  std::string output;         // the first kKeptOutputMax bytes
+  std::uint64_t written = 0;  // the total size of COMMAND's output, in bytes
+  std::string output;         // that output, cut to its first kKeptOutputMax bytes
 
   friend bool operator==(const CommandOutcome&, const CommandOutcome&) = default;
 };
 
 std::string EncodeOutcome(const CommandOutcome& outcome);
-// Returns kDataLoss if `tenure once` did not write `stored`.
+// Parses the result of EncodeOutcome. Returns kDataLoss if `stored` has another format, as when a
+// program other than `tenure once` stored it.
 absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored);
 
 // Captures the standard output of the processes that are forked between Redirect and Restore,
@@ -42,7 +43,7 @@ absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored);
 // whatever its size.
 class KeptOutput {
  public:
-  // From now until Restore, standard output is the pipe.
+  // Points this process's standard output at the capturing pipe, until Restore is called.
   static absl::StatusOr<KeptOutput> Redirect();
   absl::Status Restore();
 
@@ -54,7 +55,7 @@ class KeptOutput {
 
   // Call this when COMMAND has exited. Returns the size of its output, and the first part of it.
   CommandOutcome Read(int exit_status);
-  // Call this after Read. Prints all that Proceed has not printed.
+  // Call this after Read. Prints the buffered output that Proceed has not printed yet.
   Printed PrintRest(Signals* signals);
   // Like PrintRest, but returns the output instead of printing it.
   std::string DrainRest();
@@ -66,12 +67,14 @@ class KeptOutput {
   void PrintPart(Signals* signals);
 
   Descriptor read_;
-  Descriptor write_;     // kept open, so that the reader never sees end of file
-  Descriptor standard_;  // the former standard output
+  Descriptor write_;     // kept open, so that `read_` never reaches end of file
+  Descriptor standard_;  // a copy of the original standard output, for Restore
   CommandOutcome outcome_;
-  std::deque<std::string> unprinted_;  // in parts of PIPE_BUF bytes at most
+  std::deque<std::string> unprinted_;  // buffered output, in parts of at most PIPE_BUF bytes
   std::size_t unprinted_bytes_ = 0;
-  Printed printed_ = Printed::kAll;  // after any other value, further output is dropped
+  // The result of the last write to standard output. Once it is not kAll, further output is no
+  // longer printed, but is still counted and stored.
+  Printed printed_ = Printed::kAll;
 };
 
 }  // namespace tenure::cli

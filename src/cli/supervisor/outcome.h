@@ -33,18 +33,19 @@ class Outcome {
     };
   }
 
-  // Readable when there is a value.
+  // Returns a descriptor for poll, which becomes readable when the callback has stored its value.
   int descriptor() const { return state_->event.get(); }
   bool ready() const {
     const std::lock_guard lock(state_->mutex);
     return state_->value.has_value();
   }
-  // Returns when there is a value, or after `timeout`.
+  // Blocks until the callback has stored its value, or until `timeout` has passed.
   void Await(absl::Duration timeout) const {
     pollfd event = {descriptor(), POLLIN, 0};
     poll(&event, 1, static_cast<int>(absl::ToInt64Milliseconds(timeout)));
   }
-  // Returns the value, once. Empty if there is none within `timeout_ms`.
+  // Waits at most `timeout_ms` for the value, and moves it out. Returns nullopt if there is none
+  // yet, or if an earlier Pop took it.
   std::optional<T> Pop(int timeout_ms) {
     Await(absl::Milliseconds(timeout_ms));
     const std::lock_guard lock(state_->mutex);

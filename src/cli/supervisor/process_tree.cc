@@ -18,7 +18,8 @@
 namespace tenure::cli {
 namespace {
 
-// Each thread has its own list of children (proc(5), /proc/pid/task/tid/children).
+// Appends the children of `parent`. Reads the list of each of its threads, because Linux keeps one
+// per thread (proc(5), /proc/pid/task/tid/children).
 void AddChildren(pid_t parent, std::vector<pid_t>& processes) {
   std::error_code error;
   for (std::filesystem::directory_iterator thread(absl::StrCat("/proc/", parent, "/task"), error);
@@ -44,7 +45,8 @@ std::set<pid_t> Descendants(pid_t root) {
   return found;
 }
 
-// The descriptor of a process is readable once the process has exited (pidfd_open(2)).
+// True if `process` exists and is no zombie. A pidfd becomes readable once its process has exited
+// (pidfd_open(2)).
 bool StillRuns(pid_t process) {
   const Descriptor handle(static_cast<int>(syscall(SYS_pidfd_open, process, 0)));
   pollfd exited = {handle.get(), POLLIN, 0};
@@ -54,7 +56,8 @@ bool StillRuns(pid_t process) {
 }  // namespace
 
 std::optional<std::vector<pid_t>> Children() {
-  // Orphaned processes become children of the main thread.
+  // Reads only the main thread's list, because orphaned processes become children of the main
+  // thread.
   std::ifstream file(absl::StrCat("/proc/self/task/", getpid(), "/children"));
   if (!file.is_open()) return std::nullopt;
   std::vector<pid_t> children;
@@ -90,9 +93,10 @@ std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group) {
     const pid_t its_group = getpgid(process);
     const pid_t its_session = getsid(process);
     if (its_group <= 0 || its_session < 0 || its_group == group) continue;
-    // A whole group is signalled only if it holds just descendants: it is in another Unix session,
-    // or a descendant leads it. In the session of `root`, a descendant may have joined a group of
-    // unrelated processes. Group 1 is excluded because kill(2) takes -1 for all processes.
+    // A whole process group is signalled only if it can hold nothing but descendants: it is in
+    // another Unix session than `root`, or a descendant leads it. Otherwise a descendant may have
+    // joined a group of unrelated processes, so only that descendant is signalled. Group 1 is
+    // excluded because kill(2) takes -1 for all processes.
     const bool whole_group =
         its_group != 1 && (its_session != getsid(root) || descendants.contains(its_group));
     targets.insert(whole_group ? -its_group : process);

@@ -14,8 +14,8 @@ namespace tenure::cli {
 // The children of this process, including zombies. Returns nothing if there is no /proc.
 std::optional<std::vector<pid_t>> Children();
 
-// Whether `child` has exited; does not reap it. By then the subreaper has inherited its children
-// (Linux, exit_notify() in kernel/exit.c).
+// True if `child` has exited. Fills in `how`, but does not reap the child. Once this is true, the
+// subreaper has inherited that child's own children (Linux, exit_notify() in kernel/exit.c).
 bool HasExited(pid_t child, siginfo_t* how);
 
 // True while a descendant of this process runs in `group`. Zombies are ignored. Without /proc, only

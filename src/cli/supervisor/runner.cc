@@ -19,7 +19,7 @@
 namespace tenure::cli {
 namespace {
 
-// SIGKILL is sent this long before the deadline, so that COMMAND has ended by then.
+// COMMAND gets SIGKILL this long before the lease ends, so that it is dead when the lease does end.
 absl::Duration KillMargin(absl::Duration ttl) {
   return std::clamp(ttl / 20, absl::Milliseconds(50), absl::Milliseconds(250));
 }
@@ -62,7 +62,8 @@ class Run {
         if (!report->has_value()) break;
         if (const std::optional<RunResult> result = OnReport(**report)) return *result;
       }
-      // Sends SIGKILL as a backup, because the watchdog itself may be stopped.
+      // The watchdog normally kills COMMAND. As a backup, this process sends SIGKILL slightly
+      // later, because the watchdog itself may be stopped.
       const Instant past_margin = ReadMonotonicClocks() + margin / 2;
       if (past_margin.Reached(deadline)) kill(-watchdog_.group(), SIGKILL);
       if (ReadMonotonicClocks().Reached(deadline + absl::Seconds(1))) return Abandon();
@@ -70,8 +71,8 @@ class Run {
   }
 
  private:
-  // Returns when the lease ends. Reads the clocks first and the remaining time second, so a delay
-  // between the two makes the deadline early rather than late.
+  // Returns the time at which the lease ends. Reads the clocks first and the remaining time second,
+  // so a delay between the two makes the deadline early rather than late.
   Instant Deadline() {
     const Instant now = ReadMonotonicClocks();
     const Instant deadline = now + std::max(options_.remaining(), absl::ZeroDuration());
@@ -100,8 +101,8 @@ class Run {
       }
       case Report::Kind::kEnded:
         terminal_.TakeBack();
-        // A lease that is over counts as lost, even if COMMAND exited by itself before the watchdog
-        // acted.
+        // If the lease has run out by now, the run is reported as lost, even if COMMAND exited by
+        // itself before the watchdog acted.
         const bool lost = report.lost || options_.remaining() <= absl::ZeroDuration();
         return RunResult{.exit_status = report.outlived ? kExitOutlived
                                         : lost          ? kExitLost
@@ -143,18 +144,21 @@ class Run {
       terminal_.TakeBack();
       const bool continued = StopBy(signal, /*whole_group=*/had_terminal);
       const bool lent = (wants_terminal || had_terminal) && terminal_.Lend();
-      // COMMAND would stop for the terminal again and again, so it gets SIGHUP. The kernel treats a
-      // stopped, orphaned process group the same way (setpgid(2)).
+      // If COMMAND cannot get the terminal and no shell manages this job, COMMAND would stop again
+      // and again. So it gets SIGHUP. The kernel treats a stopped, orphaned process group the same
+      // way (setpgid(2)).
       if (wants_terminal && !lent && !continued) kill(-watchdog_.group(), SIGHUP);
     }
     watchdog_.ForwardSignal(SIGCONT);
   }
 
-  // The watchdog is gone or does not react. COMMAND must not continue without it.
+  // Kills COMMAND and its descendants, and reports a loss. Called when the watchdog is gone or does
+  // not react, because COMMAND must not run unwatched.
   RunResult Abandon() {
     WriteErrorLine("tenure: the watchdog is gone; ending COMMAND");
     kill(-watchdog_.group(), SIGKILL);
-    // Also kills the watchdog. This process is the next subreaper, so it inherits the orphans.
+    // Kills all remaining descendants, including the watchdog. This process is the next subreaper,
+    // so it inherits the watchdog's orphans and can kill them too.
     const bool all = KillDescendants(0, absl::Seconds(2));
     terminal_.TakeBack();
     return {.exit_status = all ? kExitLost : kExitOutlived, .lost = true, .outlived = !all};

@@ -1,4 +1,5 @@
-// Runs COMMAND under a lease.
+// Runs COMMAND, the user's program, and ends it before the lease runs out. This is the part that
+// runs in the `tenure` process; watchdog.h describes the other.
 #ifndef CLI_SUPERVISOR_RUNNER_H_
 #define CLI_SUPERVISOR_RUNNER_H_
 
@@ -14,16 +15,18 @@
 namespace tenure::cli {
 
 struct RunOptions {
-  // Variables for COMMAND, "NAME=value".
+  // Environment variables to add for COMMAND, each as "NAME=value".
   std::vector<std::string> environment;
-  // The granted TTL, and the time between SIGTERM and SIGKILL that the user wants.
+  // `ttl` is the lease length that the cluster granted. `grace` is how long before the lease ends
+  // COMMAND gets SIGTERM; at most a quarter of `ttl` is used.
   absl::Duration ttl = absl::Seconds(10);
   absl::Duration grace = absl::Seconds(5);
   // How long the lease certainly lasts without another renewal. Uses the clock and not the network.
   std::function<absl::Duration()> remaining;
-  // Returns the reason for a loss other than the lease's expiry. May be null.
+  // Returns why the grant was lost, such as a break, for the message to the user. An empty result
+  // means that the lease is running out. May be null.
   std::function<std::string()> why_lost;
-  // Also waits for all descendants of COMMAND, as long as the lease lasts.
+  // If true, RunCommand also waits for all descendants of COMMAND, as long as the lease lasts.
   bool until_idle = false;
   // Collects COMMAND's output. Null if COMMAND writes to standard output itself.
   KeptOutput* output = nullptr;
@@ -31,9 +34,10 @@ struct RunOptions {
 
 struct RunResult {
   int exit_status = 0;
-  // True if the lease was being lost and COMMAND was ended.
+  // True if the grant was lost, or about to be, while COMMAND ran, or if the watchdog died. COMMAND
+  // has then been ended.
   bool lost = false;
-  // True if a descendant of COMMAND may still be running.
+  // True if, after a loss, a descendant of COMMAND could not be killed and may still be running.
   bool outlived = false;
   // True if a signal ended COMMAND.
   bool signalled = false;
@@ -43,14 +47,15 @@ struct RunResult {
   bool ran = true;
 };
 
-// The signals that RunCommand needs: those that it forwards, and those of job control.
+// Blocks and returns the signals that RunCommand handles: those that it forwards to COMMAND, and
+// those of job control.
 Signals CommandSignals();
 
-// Runs the command for which `watchdog` was forked, until it exits. Forwards signals, and lends
-// COMMAND the terminal when COMMAND needs it. ^Z stops both processes if a shell can continue them.
-// The lease is then not renewed and ends at its deadline. After a termination signal, waits for
-// COMMAND's whole process group. Call QueueStandardError first, or a full pipe blocks this
-// function.
+// Runs the COMMAND for which `watchdog` was forked, until COMMAND exits. Forwards signals, and
+// lends COMMAND the terminal when COMMAND needs it. ^Z stops both `tenure` and COMMAND if a shell
+// can continue them. The lease is then not renewed and ends at its deadline. After a termination
+// signal, waits for COMMAND's whole process group. Call QueueStandardError first, or a full
+// standard error pipe blocks this function.
 RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options);
 
 }  // namespace tenure::cli

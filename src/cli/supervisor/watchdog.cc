@@ -29,8 +29,9 @@ namespace tenure::cli {
 bool KillDescendants(pid_t keep, absl::Duration limit) {
   const Instant until = ReadMonotonicClocks() + limit;
   while (true) {
-    // A child's pid cannot be reused until it is reaped here. The children of a dead child become
-    // children of this process.
+    // Killing children by pid is safe, because a child's pid cannot be reused until it is reaped
+    // here. The children of a dead child become children of this process, and a later round kills
+    // them.
     siginfo_t how;
     bool any = keep != 0 && !HasExited(keep, &how);
     const std::optional<std::vector<pid_t>> children = Children();
@@ -93,7 +94,8 @@ Watchdog::~Watchdog() {
   control_.Close();
   if (exec_failed_ != nullptr) munmap(const_cast<int*>(exec_failed_), sizeof(int));
   if (process_ <= 0) return;
-  // The watchdog reaps COMMAND and exits. The wait is limited, as the watchdog may be stopped.
+  // Waits for the watchdog to reap COMMAND and exit, but for one second at most, because the
+  // watchdog may be stopped.
   const Descriptor handle(static_cast<int>(syscall(SYS_pidfd_open, process_, 0)));
   pollfd gone = {handle.get(), POLLIN, 0};
   if (handle.open()) poll(&gone, 1, 1000);
@@ -125,7 +127,8 @@ absl::Status Watchdog::Feed(Instant deadline) {
   const FeedMessage message = {.start = false,
                                .boottime_ns = deadline.boottime_ns(),
                                .monotonic_raw_ns = deadline.monotonic_raw_ns()};
-  // Does not block, because the watchdog may be stopped.
+  // Sends without blocking, because a stopped watchdog does not read its socket. If the socket is
+  // full, this deadline is dropped.
   if (send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT) < 0 &&
       errno != EAGAIN) {
     return SystemError("reach the watchdog");
@@ -140,8 +143,8 @@ void Watchdog::ForwardSignal(int signal) {
     const FeedMessage message = {.await_group = true};
     send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
-  // Lists the targets before sending the signal, so that it spares the cleanup processes that a
-  // signal handler starts.
+  // Lists the target processes before signalling any of them. So cleanup processes that their
+  // signal handlers start are not added to the list.
   std::set<pid_t> targets;
   if (until_idle_) targets = TargetsOutsideGroup(process_, group_);
   targets.insert(-group_);

@@ -2,10 +2,11 @@
 //
 //   tenure ── watchdog ── COMMAND
 //
-// Both are forked before `tenure` has threads or sockets, so they inherit none. The watchdog is
-// COMMAND's parent, in a process group of its own. It closes the caller's descriptors, so that a
-// pipeline ends when COMMAND does. COMMAND has another group, and the caller's descriptors. It
-// waits until Start().
+// The watchdog and COMMAND's process are forked before `tenure` has threads or sockets, so they
+// inherit none. The watchdog is COMMAND's parent, in a process group of its own. It closes the
+// descriptors that `tenure` was started with, so that a shell pipeline ends when COMMAND does.
+// COMMAND's process has another group and keeps those descriptors. It executes COMMAND only after
+// Start().
 //
 // `tenure` sends the watchdog each new deadline. Before the deadline, the watchdog sends SIGTERM to
 // COMMAND's group, and later SIGKILL. It also kills what COMMAND started outside the group, because
@@ -41,14 +42,14 @@ namespace tenure::cli {
 struct Report {
   enum class Kind : int {
     kStopped,  // COMMAND, or after its exit a process of its group, was stopped by signal `value`
-    kEnding,   // SIGTERM was sent because the deadline is near
+    kEnding,   // the watchdog sent SIGTERM to COMMAND: the lease is about to end
     kAwaitingDescendants,  // COMMAND has exited, and the watchdog waits for processes that it
                            // started
     kEnded,                // COMMAND has exited; `value` is its wait status
   };
   Kind kind = Kind::kEnded;
   int value = 0;
-  // For kEnded: COMMAND was ended because of its deadline.
+  // For kEnded: true if the watchdog ended COMMAND because the lease ran out.
   bool lost = false;
   // With `lost`: descendants may survive, because they changed their user or /proc is missing.
   bool outlived = false;
@@ -67,7 +68,8 @@ class Watchdog {
   // when all descendants of COMMAND have exited too; see CanListChildren.
   absl::Status Start(const std::vector<std::string>& environment, absl::Duration window,
                      absl::Duration margin, Instant deadline, bool until_idle = false);
-  // Sets a new deadline, which may also be earlier.
+  // Sends the watchdog the time at which the lease now ends. That may be earlier than the previous
+  // deadline.
   absl::Status Feed(Instant deadline);
   // Sends `signal` to COMMAND's group, and with `until_idle` also to descendants outside the group.
   // After a termination signal, kEnded is reported only when the whole group has exited. The same
@@ -76,10 +78,11 @@ class Watchdog {
 
   // Readable when there is a report, or when the watchdog is gone.
   int descriptor() const { return control_.get(); }
-  // The next report, if there is one. kDataLoss: the watchdog is gone.
+  // Returns the watchdog's next report, or nullopt if none is waiting. Does not block. Returns
+  // kDataLoss if the watchdog process is gone.
   absl::StatusOr<std::optional<Report>> Read();
 
-  // True if COMMAND could not be run. Known when it has ended.
+  // True if exec failed, so that COMMAND never ran. Valid after the kEnded report.
   bool exec_failed() const { return *exec_failed_ != 0; }
   // COMMAND's process group.
   pid_t group() const { return group_; }

@@ -50,8 +50,8 @@ void WatchdogProcess::Run() {
   sigemptyset(&child_signal);
   sigaddset(&child_signal, SIGCHLD);
   signals_ = Descriptor(signalfd(-1, &child_signal, SFD_CLOEXEC | SFD_NONBLOCK));
-  // This clock runs while the machine is suspended. So a deadline that passed meanwhile is noticed
-  // at once.
+  // CLOCK_BOOTTIME keeps running while the machine is suspended. So a deadline that passed during a
+  // suspend is noticed right after the machine resumes.
   timer_ = Descriptor(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
   while (!finished_) {
     SetTimer();
@@ -72,7 +72,8 @@ void WatchdogProcess::Run() {
     kill(-leader_, SIGKILL);
     KillDescendants(0, absl::Seconds(1));
   }
-  // Reaps orphans, because process 1 may be a service that does not.
+  // Reaps the dead children before exiting. Otherwise they pass to process 1, which in a container
+  // may never reap them.
   while (waitpid(-1, nullptr, WNOHANG) > 0) {
   }
 }
@@ -129,7 +130,8 @@ void WatchdogProcess::ReadControl() {
     const Instant term_at = Before(deadline_, window_ns_);
     const Instant kill_at = Before(deadline_, margin_ns_);
     term_at_ = term_at;
-    // After SIGTERM, the time of SIGKILL can only move earlier.
+    // Once COMMAND was sent SIGTERM, a later deadline no longer postpones SIGKILL. An earlier one
+    // still advances it.
     kill_at_ = phase_ == Phase::kEnding ? Instant::Earlier(kill_at_, kill_at) : kill_at;
   }
 }
@@ -147,7 +149,8 @@ void WatchdogProcess::OnHangUp() {
       finished_ = true;
       return;
     case Phase::kRunning:
-      // `tenure` is gone, so the lease is no longer renewed.
+      // `tenure` is gone, so the lease is no longer renewed. COMMAND gets SIGTERM now, and SIGKILL
+      // after the grace period at the latest.
       kill_at_ = Instant::Earlier(kill_at_, ReadMonotonicClocks().PlusNs(window_ns_));
       Terminate();
       return;
@@ -162,7 +165,8 @@ void WatchdogProcess::OnHangUp() {
 void WatchdogProcess::Terminate() {
   phase_ = Phase::kEnding;
   const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_);
-  for (const int signal : {SIGTERM, SIGCONT}) {  // a stopped process does not react to SIGTERM
+  // SIGCONT follows, because a stopped process does not react to SIGTERM.
+  for (const int signal : {SIGTERM, SIGCONT}) {
     kill(-leader_, signal);
     for (const pid_t target : others) kill(target, signal);
   }
@@ -170,7 +174,7 @@ void WatchdogProcess::Terminate() {
 }
 
 void WatchdogProcess::ReportStops(bool leader_exited) {
-  // One report for all processes that a signal has stopped together.
+  // Sends a single kStopped report, even if a signal has stopped several processes of the group.
   int signal = 0;
   siginfo_t info = {};
   while (waitid(leader_exited ? P_PGID : P_PID, leader_, &info, WSTOPPED | WNOHANG) == 0 &&
@@ -187,8 +191,8 @@ void WatchdogProcess::Watch() {
   const bool leader_exited = HasExited(leader_, &info);
   const int status = WaitStatusOf(info);
   if (leader_exited) {
-    // If `tenure` forwarded the signal that ended COMMAND, its await_group message has arrived by
-    // now.
+    // Reads pending messages first. If `tenure` forwarded the signal that ended COMMAND, it sent an
+    // await_group message before, which decides whether to wait for COMMAND's group.
     ReadControl();
     await_group_ |= WIFSIGNALED(status) && IsTerminationSignal(WTERMSIG(status));
   }
@@ -202,8 +206,9 @@ void WatchdogProcess::Watch() {
   switch (phase_) {
     case Phase::kWaiting:
     case Phase::kRunning:
-      // Reports a normal end only if COMMAND has exited in time and no descendants are awaited.
-      // Awaited descendants are ended with the lease, like COMMAND.
+      // Reports a normal end only if COMMAND has exited before its SIGKILL was due, and the
+      // watchdog waits for no descendants. Descendants that it waits for are terminated when the
+      // lease runs out, like COMMAND.
       if (leader_exited && !now.Reached(kill_at_) && !waits) {
         phase_ = Phase::kEnded;
         SendReport({Report::Kind::kEnded, status, false});

@@ -17,19 +17,25 @@
 
 namespace tenure::cli {
 
-// A message from `tenure` to the watchdog, over a socket that preserves message boundaries. With
-// `start`, COMMAND's variables follow, each with a terminating zero.
+// A message from `tenure` to the watchdog, over a socket that preserves message boundaries. It
+// normally carries the lease's deadline. If `start` is set, COMMAND's environment variables follow
+// the struct, each with a terminating zero.
 struct FeedMessage {
-  // Identifies these messages, because other processes may write to the socket.
+  // The watchdog ignores messages without this number, so that a stray write to the socket cannot
+  // start COMMAND or move the deadline.
   static constexpr std::uint64_t kMagic = 0x9e7a1c0d54656e75;
   std::uint64_t magic = kMagic;
   bool start = false;
-  std::int64_t boottime_ns = 0;  // the deadline
+  std::int64_t boottime_ns = 0;  // this and the next field: the lease's deadline on both clocks
   std::int64_t monotonic_raw_ns = 0;
-  std::int64_t window_ns = 0;  // with `start` only
+  // Only with `start`: COMMAND gets SIGTERM `window_ns` before the deadline, and SIGKILL
+  // `margin_ns` before it.
+  std::int64_t window_ns = 0;
   std::int64_t margin_ns = 0;
   bool until_idle = false;
-  bool await_group = false;  // wait for COMMAND's whole group; such a message has no deadline
+  // If true, the watchdog reports kEnded only when COMMAND's whole process group has exited. Such a
+  // message carries no deadline.
+  bool await_group = false;
 };
 // The size limit of a message to the watchdog. It is more than COMMAND's longest variable, and less
 // than a socket's default limit of 212,960 bytes (unix(7), SO_SNDBUF).
@@ -37,18 +43,20 @@ inline constexpr size_t kMessageBytesMax = 160 * 1024;
 
 class WatchdogProcess {
  public:
-  // The process `leader` waits at the other end of `go` for its variables.
+  // `leader` is the process that will execute COMMAND and leads its process group. It waits to read
+  // its environment variables from the pipe `go`.
   WatchdogProcess(Descriptor control, Descriptor go, pid_t leader)
       : control_(std::move(control)), go_(std::move(go)), leader_(leader) {}
 
-  // Returns when COMMAND has ended and `tenure` has closed the connection. All signals are blocked.
+  // Returns when COMMAND has ended and `tenure` has closed the connection. Call it with all signals
+  // blocked.
   void Run();
 
  private:
   enum class Phase {
-    kWaiting,  // for Start
+    kWaiting,  // `tenure` has not sent the start message yet
     kRunning,
-    kEnding,  // SIGTERM was sent
+    kEnding,  // COMMAND was sent SIGTERM, and SIGKILL follows
     kEnded,
   };
 
@@ -71,7 +79,7 @@ class WatchdogProcess {
   bool finished_ = false;
   bool until_idle_ = false;
   bool await_group_ = false;
-  bool command_exited_ = false;  // kAwaitingDescendants was reported
+  bool command_exited_ = false;  // COMMAND exited, and kAwaitingDescendants was sent
   Instant deadline_ = Instant::InfiniteFuture();
   Instant term_at_ = Instant::InfiniteFuture();
   Instant kill_at_ = Instant::InfiniteFuture();

@@ -24,7 +24,7 @@ TEST(Json, StatusWithoutLeaderStillHasLeaderCountersAndMembers) {
   EXPECT_TRUE(json.at("members").is_array());
 }
 
-TEST(Json, StatusShowsMemberNameAsId) {
+TEST(Json, StatusShowsLeaderRevisionAndMembersWithEachNameUnderKeyId) {
   ClusterStatus status;
   status.leader = {"n2", 7};
   status.revision = (Revision{1} << 53) - 1;
@@ -79,7 +79,7 @@ TEST(Json, LockDetailsShowSharersWaitersAndBreakButLockListOmitsWaiters) {
   EXPECT_FALSE(listed.contains("waiters")) << "an empty list would say that nobody waits";
 }
 
-TEST(Json, IdempotencyKeyShowsExitStatusAndOutputStoredByOnce) {
+TEST(Json, IdempotencyKeyShowsExitStatusAndOutputStoredByOnceSubcommand) {
   OperationDescription key;
   key.key = "k";
   key.response = "a response";

@@ -50,7 +50,7 @@ TEST(Flags, LockNameWithBracketsAndCommaIsNotSplitIntoList) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "[a,b]", "--", "true"})).name, "[a,b]");
 }
 
-// One in 64 random base64url names begins with a dash.
+// Such names do occur: one in 64 random base64url names begins with a dash.
 TEST(Flags, NameWithLeadingDashNeedsNoEscaping) {
   EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "-x", "--ttl", "5s", "--", "true"})).name, "-x");
   EXPECT_EQ(std::get<OnceFlags>(Parse({"once", "-hQ3xY", "--", "true"})).name, "-hQ3xY");
@@ -68,7 +68,7 @@ TEST(Flags, NameWithLeadingDashNeedsNoEscaping) {
   EXPECT_EQ(std::get<MemberFlags>(Parse({"member", "add", "-h1=a:1"})).name, "-h1");
   // Before the subcommand, an argument with a dash is an option and not a name.
   EXPECT_THAT(UsageError({"-h5", "lock", "x", "--", "true"}), HasSubstr("no option '-h5'"));
-  // --name= and --key= accept any text.
+  // A name that looks like an option can be passed with --name= or --key=, which accept any text.
   for (const char* const name : {"--help", "-h", "--wait=1s", "a b", "="}) {
     EXPECT_EQ(
         std::get<LockFlags>(Parse({"lock", std::string("--name=") + name, "--", "true"})).name,
@@ -121,9 +121,9 @@ TEST(Flags, DurationWithDaysIsParsedAndMalformedDaysAreRejected) {
 }
 
 // Each row gives a flag and one character for each entry of `values`: + if the parser accepts that
-// value, - if not. The member and the client reject further values; see
-// tests/client/durations_test.cc.
-TEST(Flags, NegativeZeroTinyAndInfiniteDurationsAreCheckedPerFlag) {
+// value, - if not. The member and the client reject some values that the parser accepts;
+// tests/client/durations_test.cc tests those.
+TEST(Flags, EachDurationFlagAcceptsOrRejectsNegativeZeroTinyHugeAndInfiniteValues) {
   const std::vector<std::string> values = {"-inf", "-1ms",   "nan",           "0",
                                            "1ns",  "73000d", "365000000000d", "inf"};
   const std::pair<std::vector<std::string>, std::string> rows[] = {

@@ -1,4 +1,4 @@
-// Tests the queue between a member and a log whose reader may stall.
+// Tests LineQueue, which keeps a stalled reader of the program's log from blocking the program.
 #include "cli/io/line_queue.h"
 
 #include <future>
@@ -19,7 +19,7 @@ using ::testing::ElementsAre;
 struct Reader {
   std::promise<void> stalled;
   std::promise<void> resume;
-  std::promise<void> released;  // set when the queue's thread drops its callbacks
+  std::promise<void> released;  // set when the queue's callbacks are destroyed
   std::vector<std::string> lines;
 };
 

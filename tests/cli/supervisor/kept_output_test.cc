@@ -75,7 +75,8 @@ TEST(CapturedOutputTest, CapturesOutputOfChildAndGrandchildInOrder) {
   EXPECT_EQ(outcome, (CommandOutcome{0, 13, "one two three"}));
 }
 
-// A shell reopens standard output for `>/dev/stdout`. That would truncate a regular file.
+// A shell reopens standard output with O_TRUNC for `>/dev/stdout`. If the output were captured in a
+// regular file instead of a pipe, that would erase the earlier output.
 TEST(CapturedOutputTest, ChildThatReopensDevStdoutDoesNotTruncateCapturedOutput) {
   const CommandOutcome outcome = OutputOf([] {
     const bool wrote = Put("one ");

@@ -75,7 +75,8 @@ TEST_F(RunnerTest, CommandGetsEnvironmentVariables) {
   EXPECT_EQ(Text("out"), "a b");
 }
 
-// A semaphore has up to 1,000,000 seats, so a holder's seats can form many ranges.
+// A semaphore has up to 1,000,000 seats, so the list in TENURE_SEATS can exceed the kernel's limit
+// for one environment variable.
 TEST_F(RunnerTest, SemaphoreSeatsVariableReachesCommandWholeOrEmptyIfTooLong) {
   for (const auto& [pieces, bytes] : {std::pair(3, 5), {10'000, 54'444}, {500'000, 0}}) {
     std::vector<SeatRange> seats;
@@ -163,8 +164,8 @@ TEST_F(RunnerTest, T16_WatchdogEndsCommandSoonAfterTenureProcessIsKilled) {
   EXPECT_LT(ReadMonotonicClocks().HolderElapsedNs(before), 5e9);
 }
 
-// T16: `tenure` is paused by SIGSTOP, so the watchdog gets no new deadlines and ends COMMAND at the
-// last one.
+// T16: `tenure` is paused by SIGSTOP, so the watchdog gets no new deadlines. It ends COMMAND by the
+// last deadline that it received.
 TEST_F(RunnerTest, T16_WatchdogEndsCommandAtLeaseDeadlineWhileTenureIsPaused) {
   const pid_t pid =
       Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'", absl::Seconds(3));
@@ -183,8 +184,8 @@ TEST_F(RunnerTest, KillingWatchdogEndsCommandAndItsDescendants) {
   EXPECT_FALSE(Alive(inner));
 }
 
-// With `tenure` and the watchdog both dead, the kernel ends COMMAND (PR_SET_PDEATHSIG), but not its
-// descendants.
+// With `tenure` and the watchdog both dead, the kernel still ends COMMAND (PR_SET_PDEATHSIG).
+// Descendants of COMMAND would survive.
 TEST_F(RunnerTest, T16_KernelEndsCommandIfTenureAndWatchdogAreBothKilled) {
   const pid_t pid = Start("echo $$ >pid; exec tail -f /dev/null");
   const pid_t command = Pid("pid");
@@ -283,7 +284,7 @@ TEST_F(RunnerTest, WatchdogIgnoresStartMessageWithWrongMagicAndSecondStartMessag
   EXPECT_EQ(Text("who"), "first\n");
 }
 
-TEST_F(RunnerTest, UntilIdleWaitsForLastOfChainOfBackgroundProcesses) {
+TEST_F(RunnerTest, UntilIdleFlagWaitsForLastOfChainOfBackgroundProcesses) {
   // Each process except the last exits as soon as it has started the next one.
   EXPECT_EQ(Wait(StartUntilIdle("go_on() { if [ $1 = 0 ]; then echo done >out; else go_on $(($1 - "
                                 "1)) & fi; }; go_on 300; exit 5")),
@@ -291,7 +292,7 @@ TEST_F(RunnerTest, UntilIdleWaitsForLastOfChainOfBackgroundProcesses) {
   EXPECT_EQ(Text("out"), "done\n");
 }
 
-TEST_F(RunnerTest, UntilIdleEndsDescendantsWhenLeaseIsLost) {
+TEST_F(RunnerTest, UntilIdleFlagEndsDaemonOfExitedCommandWhenLeaseIsLost) {
   const pid_t pid = Start(
       "setsid sh -c 'trap \"echo term >out; exit\" TERM; echo $$ >pid; while :; do :; done' & exit "
       "5",
@@ -302,7 +303,7 @@ TEST_F(RunnerTest, UntilIdleEndsDescendantsWhenLeaseIsLost) {
   EXPECT_EQ(Text("out"), "term\n") << "the daemon got no SIGTERM";
 }
 
-TEST_F(RunnerTest, UntilIdleForwardsSigtermToDaemonAfterCommandExits) {
+TEST_F(RunnerTest, UntilIdleFlagForwardsSigtermToDaemonAfterCommandExits) {
   const pid_t pid = StartUntilIdle(
       "echo $$ >command; setsid sh -c 'trap \"echo term >out; exit\" TERM; echo $$ >pid; while :; "
       "do "
@@ -315,7 +316,8 @@ TEST_F(RunnerTest, UntilIdleForwardsSigtermToDaemonAfterCommandExits) {
   EXPECT_EQ(Text("out"), "term\n");
 }
 
-// After a termination signal, this worker keeps running until the file `drained` has content.
+// A shell worker that imitates a slow cleanup. On a termination signal it writes the file
+// `draining`, and keeps running until the test writes the file `drained`.
 constexpr char kDrainingWorker[] =
     "sh -c 'drain() { echo >draining; until [ -s drained ]; do :; done; echo >done; exit; }; "
     "trap drain HUP INT QUIT TERM; echo $$ >pid; while :; do :; done'";
@@ -346,7 +348,7 @@ TEST_F(GracefulTerminationTest, TenureWaitsForWholeProcessGroupAfterForwardingSi
   }
 }
 
-TEST_F(GracefulTerminationTest, TenureWaitsForWorkerAlthoughCommandTrapsSigtermAndExits) {
+TEST_F(GracefulTerminationTest, TenureWaitsForChildOfCommandAlthoughCommandTrapsSigtermAndExits) {
   const pid_t pid =
       Start(absl::StrCat("echo $$ >command; trap 'exit 9' TERM; ", kDrainingWorker, " & wait"));
   Pid("pid");
@@ -354,7 +356,7 @@ TEST_F(GracefulTerminationTest, TenureWaitsForWorkerAlthoughCommandTrapsSigtermA
   EXPECT_EQ(ExpectWaitsForWorker(pid), 9);
 }
 
-TEST_F(GracefulTerminationTest, PausedWorkerGetsSigcontWithSigtermSoThatItCanExit) {
+TEST_F(GracefulTerminationTest, StoppedChildOfCommandGetsSigcontWithSigtermSoThatItCanExit) {
   const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
   const pid_t worker = Pid("pid");
   kill(worker, SIGSTOP);
@@ -365,14 +367,14 @@ TEST_F(GracefulTerminationTest, PausedWorkerGetsSigcontWithSigtermSoThatItCanExi
 
 // The signal goes directly to COMMAND's process group and not through `tenure`, as ^C does while
 // COMMAND has the terminal.
-TEST_F(GracefulTerminationTest, TenureWaitsForWorkerIfSigtermIsSentDirectlyToProcessGroup) {
+TEST_F(GracefulTerminationTest, TenureWaitsForChildOfCommandIfSigtermIsSentDirectlyToProcessGroup) {
   const pid_t pid = Start(absl::StrCat("echo $$ >command; ", kDrainingWorker, "; exit 3"));
   Pid("pid");
   kill(-Pid("command"), SIGTERM);
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-TEST_F(GracefulTerminationTest, TenureWaitsForWorkerButNotForItsParentThatLeftProcessGroup) {
+TEST_F(GracefulTerminationTest, TenureWaitsForGrandchildInProcessGroupButNotForChildThatLeftIt) {
   const pid_t pid =
       Start(absl::StrCat("echo $$ >command; (", kDrainingWorker,
                          " & exec setsid sh -c 'echo $$ >parent; exec tail -f /dev/null') & wait"));
@@ -383,7 +385,7 @@ TEST_F(GracefulTerminationTest, TenureWaitsForWorkerButNotForItsParentThatLeftPr
   EXPECT_TRUE(Alive(parent)) << "other groups are neither signalled nor awaited";
 }
 
-TEST_F(GracefulTerminationTest, LostLeaseKillsWorkerThatIsStillCleaningUpAfterSigterm) {
+TEST_F(GracefulTerminationTest, LostLeaseKillsChildOfCommandThatIsStillCleaningUpAfterSigterm) {
   const pid_t pid =
       Start(absl::StrCat(kDrainingWorker, "; exit 3"), absl::Seconds(3), /*renewed=*/false);
   const pid_t worker = Pid("pid");
@@ -394,7 +396,7 @@ TEST_F(GracefulTerminationTest, LostLeaseKillsWorkerThatIsStillCleaningUpAfterSi
 
 // The worker and its parent each have their own Unix session (setsid), so both are outside
 // COMMAND's process group. The parent survives the signal.
-TEST_F(GracefulTerminationTest, UntilIdleForwardsSigtermToDescendantsOutsideProcessGroup) {
+TEST_F(GracefulTerminationTest, UntilIdleFlagForwardsSigtermToDescendantsOutsideProcessGroup) {
   std::ofstream(Path("parent")) << "trap : TERM; setsid " << kDrainingWorker << "; exit 0";
   const pid_t pid = StartUntilIdle("echo $$ >command; setsid sh parent & wait");
   Pid("pid");

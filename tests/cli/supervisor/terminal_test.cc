@@ -39,7 +39,7 @@ class TerminalTest : public RunnerFixture {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     setsid();
     const Descriptor terminal(
-        open(ptsname(keyboard_.get()), O_RDWR));  // becomes the controlling tty
+        open(ptsname(keyboard_.get()), O_RDWR));  // becomes the new session's controlling terminal
     _exit(terminal.open() ? body() : 99);
   }
 
@@ -113,7 +113,8 @@ TEST_F(TerminalTest, ChildOfCommandCanStillReadTerminalWhileCleaningUpAfterSigte
   EXPECT_EQ(Wait(shell), 128 + SIGTERM);
 }
 
-// Appends to the file `continued` on each SIGCONT. Exits with 3 when the file `go` has content.
+// A shell script that appends to the file `continued` on each SIGCONT. It exits with 3 when the
+// file `go` has content.
 constexpr char kRecordsSigcont[] =
     "trap 'echo >>continued' CONT; echo >ready; until [ -s go ]; do read up _ </proc/uptime; done; "
     "exit 3";
