@@ -84,7 +84,8 @@ absl::StatusOr<std::unique_ptr<Member>> StartMember(
   if (!made.ok()) return made.status();
 #ifdef TENURE_WITH_GRPC
   if (absl::Status may = grpc_transport::CheckFork(); !may.ok()) return may;
-  // Member::Start refuses a setting that has different values in `options` and `transport`.
+  // Fills the transport's empty TLS settings from `options`. If both give a setting with different
+  // values, Member::Start returns an error.
   grpc::TransportOptions merged = transport;
   if (merged.tls_cert.empty()) merged.tls_cert = options.tls_cert;
   if (merged.tls_key.empty()) merged.tls_key = options.tls_key;

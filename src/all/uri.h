@@ -1,4 +1,4 @@
-// The address of a cluster, as tenure::Open takes it.
+// Parses the tenure:// URI of a cluster, which tenure::Open takes.
 #ifndef ALL_URI_H_
 #define ALL_URI_H_
 
@@ -12,7 +12,7 @@
 namespace tenure {
 
 struct ClusterUri {
-  std::vector<std::string> endpoints;  // not checked yet
+  std::vector<std::string> endpoints;  // as written in the URI; grpc::Connect validates them
   grpc::ConnectOptions options;        // only the URI's settings: TLS, token file and cluster id
 };
 

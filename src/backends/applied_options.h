@@ -8,8 +8,8 @@
 
 namespace tenure::backends {
 
-// Returns kInvalidArgument for an option that would have no effect. The message says where to set
-// it.
+// Returns kInvalidArgument if `options` has a TLS setting that `transport` does not use, or has
+// permissions although the transport allows plain text. The message says what to change.
 absl::Status CheckApplied(const MemberOptions& options, const Transport& transport);
 
 }  // namespace tenure::backends

@@ -49,8 +49,9 @@ class CallInbox {
 
   AdaptiveMutex mutex_;
   std::deque<std::vector<PendingPtr>> batches_;
-  std::size_t last_size_ = 0;      // the next batch is likely to have as many calls
-  std::atomic<bool> empty_{true};  // written under the mutex
+  std::size_t last_size_ = 0;  // the last popped batch's size, which is reserved for the next batch
+  // Whether batches_ is empty; written under the mutex, read without it.
+  std::atomic<bool> empty_{true};
 };
 
 }  // namespace tenure::backends

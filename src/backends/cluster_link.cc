@@ -23,12 +23,13 @@ constexpr int kTimeoutFactorMax = 16;
 constexpr absl::Duration kClientLimitBackoffMax = absl::Seconds(5);
 
 constexpr absl::Duration kSilenceLimitMax = absl::Minutes(2);
-// A raised silence limit halves after this time, unless a silence has reached half of the limit.
+// A raised silence_limit_ is halved after this time, unless the member was meanwhile silent for
+// half of the limit.
 constexpr absl::Duration kSilenceLimitLasts = absl::Seconds(30);
 
-// Members may still name a leader that has just died. After this time they would have elected
-// another. So if the named leader is still unreachable, it is alive but this client has no route to
-// it.
+// A client that cannot reach the named leader for this long asks a follower to forward its
+// requests. Members may still name a leader that has just died, but by then they would have elected
+// another. So the leader is alive, and this client has no route to it.
 constexpr absl::Duration kLeaderTimeout = absl::Seconds(1);
 // How often a client whose requests are forwarded tries to reach the leader directly.
 constexpr absl::Duration kProbeInterval = absl::Seconds(5);
@@ -60,13 +61,14 @@ void ClusterLink::Stop() {
 absl::Status ClusterLink::last_error() const {
   if (!stopped_) RequireOnLoop(*loop_);
   if (!client_limit_error_.ok()) return client_limit_error_;
-  // A refusal by one member explains more than the silence of another.
+  // While disconnected, reports a member's refusal of this client in preference to last_error_,
+  // because a refusal is more informative than a timeout.
   const absl::Status refusal = connected() ? absl::OkStatus() : cluster_.AnyRefusal();
   return refusal.ok() ? last_error_ : absl::UnavailableError(refusal.message());
 }
 
 void ClusterLink::NoteError(const std::string& address, const absl::Status& why) {
-  // Errors of real streams already start with the address. Those of test links do not.
+  // Adds the address unless the message starts with it already, as errors of gRPC streams do.
   const bool named = absl::StartsWith(why.message(), absl::StrCat(address, ": "));
   last_error_ = absl::UnavailableError(named ? std::string(why.message())
                                              : absl::StrCat(address, ": ", why.message()));
@@ -91,8 +93,8 @@ void ClusterLink::SearchAfter(absl::Duration wait, std::string address) {
 void ClusterLink::Search(std::string address) {
   const Instant now = loop_->Now();
   if (!tries_members_) tries_members_ = user_.needs() == User::Needs::kLeader;
-  // The address that has just failed is tried last. It may be next in the list if a leader hint led
-  // to it.
+  // Skips the member address that has just failed (address_), unless no other is due. It could be
+  // next in the list, if the client got there by a leader hint.
   if (address.empty()) {
     address = cluster_.NextAddress([&](const std::string& each) {
       if (!tries_members_ && !cluster_.IsEndpoint(each)) return false;
@@ -102,15 +104,15 @@ void ClusterLink::Search(std::string address) {
   if (address.empty() && IsDue(address_, now)) address = address_;
   if (!address.empty()) StartAttempt(address);
   if (!client_limit_error_.ok()) return SearchAfter(kClientLimitBackoffMax);
-  // A client that forwards probably cannot reach the members' own addresses. So after an attempt to
-  // one of them, the next attempt starts sooner.
+  // A client whose requests are forwarded probably cannot reach the members' own addresses. So
+  // after an attempt to one of them, the next attempt starts sooner.
   const bool unlikely = forward_ && cluster_.IsMemberAddress(address);
   SearchAfter(unlikely ? options_.backoff_min : kAttemptDelay);
 }
 
-// A second attempt to one address may reach another server behind a load balancer, or take another
-// route. For a member's own address the delay doubles with each attempt, because the member may
-// only be overloaded.
+// True if another attempt to `address` may start now. A parallel attempt to one address is useful,
+// because it may reach another server behind a load balancer, or take another route. For a member's
+// own address the delay doubles with each open attempt, because the member may only be overloaded.
 bool ClusterLink::IsDue(const std::string& address, Instant now) const {
   int under_way = 0;
   Instant newest;
@@ -198,7 +200,8 @@ void ClusterLink::OnAttemptFailed(const MemberConnection& attempt, const absl::S
   }
 }
 
-// The first retry has no delay, because another member is usually up.
+// The wait before the next connection attempt, which doubles each time and has jitter. The first
+// retry has no wait, because another member is usually up.
 absl::Duration ClusterLink::NextBackoff() {
   const absl::Duration longest =
       client_limit_error_.ok() ? options_.backoff_max : kClientLimitBackoffMax;
@@ -218,8 +221,9 @@ void ClusterLink::Use(ConnectionPtr connection) {
   search_timer_.Cancel();
   search_scheduled_ = false;
   const ClusterView* const view = current_->view();
-  // The address of a member that was removed, or not added yet, looks like a load balancer's. Such
-  // a member knows no leader, and its address must not become the preferred one.
+  // Remembers which kind of address worked (a member's own, or a load balancer's), but not if the
+  // member knows no leader. The address of a member that was removed, or not added yet, looks like
+  // a load balancer's, and must not make the client prefer that kind.
   if (view == nullptr || !view->leader.empty()) cluster_.NoteConnected(address_);
   const std::string hint = view != nullptr ? view->leader_address : "";
   if (!hint.empty()) SetLeader(hint);
@@ -244,7 +248,8 @@ void ClusterLink::Reconnect(const absl::Status& why) {
   RequireOnLoop(*loop_);
   if (!connected()) return;
   NoteError(address_, why);
-  // Only a member at its client limit ends a connection with this code, before any write ran.
+  // Only a member at its client limit ends a connection with kFailedPrecondition. It does so before
+  // it executes any write of that connection.
   const bool at_client_limit = absl::IsFailedPrecondition(why);
   if (at_client_limit) client_limit_error_ = last_error_;
   Disconnect(at_client_limit);
@@ -254,7 +259,8 @@ void ClusterLink::Reconnect(const absl::Status& why) {
 void ClusterLink::Disconnect(bool none_ran) {
   current_.reset();
   silent_ = false;
-  search_scheduled_ = true;  // callbacks must not start a search; the caller will
+  // Keeps callbacks from starting connection attempts; the caller of Disconnect starts them.
+  search_scheduled_ = true;
   user_.OnDisconnected(none_ran);
 }
 
@@ -313,7 +319,8 @@ void ClusterLink::ReplaceSilent(MemberConnection& attempt) {
   Use(std::move(found));
 }
 
-// Keeps the limit at twice the longest recent silence that ended with an answer.
+// Adapts silence_limit_, after which a silent connection is replaced, to twice the longest recent
+// silence that ended with an answer.
 void ClusterLink::AdjustSilenceLimit(absl::Duration silence) {
   if (silence_limit_ == options_.silence_max && 2 * silence <= silence_limit_) return;
   const Instant now = loop_->Now();
@@ -340,8 +347,9 @@ void ClusterLink::SetLeader(const std::string& address) {
   probe_at_ = loop_->Now();
 }
 
-// True if enough attempts have gone to other addresses than the leader's. Forwarding waits for
-// this, because an endpoint may reach the leader under another address.
+// True if, since the leader became unreachable, there were as many attempts elsewhere as there are
+// other endpoints. The client asks for forwarding only then, because an endpoint may reach the
+// leader under another address.
 bool ClusterLink::AllEndpointsTried() const {
   const std::vector<std::string>& endpoints = cluster_.endpoints();
   const auto others = std::count_if(endpoints.begin(), endpoints.end(),
@@ -380,7 +388,8 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
   }
   if (out_of_reach || hint == from) return SearchAfter(NextBackoff());
   if (attempt != nullptr) return SearchAfter(kAttemptDelay);
-  // Only every other hint skips the backoff, because two members may name each other as leader.
+  // Only every second leader hint is followed without a backoff. Otherwise two members that name
+  // each other as leader would cause a busy loop.
   follows_hint_ = !follows_hint_;
   SearchAfter(follows_hint_ ? absl::ZeroDuration() : NextBackoff(), hint);
 }
@@ -388,7 +397,8 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
 void ClusterLink::ProbeLeader(Instant now) {
   if (!silent_) {
     std::erase_if(attempts_, [this](const ConnectionPtr& attempt) {
-      return attempt->address() != leader_;  // a probe of an earlier leader
+      // Closes attempts to reach a member that no longer leads.
+      return attempt->address() != leader_;
     });
   }
   if (!forward_ || leader_.empty() || Leads(*current_)) return;

@@ -35,7 +35,7 @@ namespace tenure::backends {
 // Use it only on its Loop. Another thread may stop and destroy it once the Loop has stopped.
 class ClusterLink final : private MemberConnection::Owner {
  public:
-  // The sender of the requests.
+  // The object that sends requests over this link, and gets its answers and notifications.
   class User {
    public:
     enum class Needs : std::uint8_t { kNothing, kAnyMember, kLeader };
@@ -46,10 +46,11 @@ class ClusterLink final : private MemberConnection::Owner {
 
     virtual void OnConnected() = 0;
     virtual void OnMessage(ServerMessage message) = 0;
-    // The requests in flight will get no answer. `none_ran` is true if the member executed none.
+    // The connection has ended, so the requests in flight will get no answer. `none_ran` is true if
+    // the member is known to have executed none of them.
     virtual void OnDisconnected(bool none_ran) = 0;
-    // Most members refuse this client, for example because of its certificate. The search
-    // continues.
+    // A majority of the addresses refuse this client, for example because of its certificate. The
+    // link keeps trying to connect.
     virtual void OnRefused(const absl::Status& why) = 0;
 
    protected:
@@ -59,24 +60,28 @@ class ClusterLink final : private MemberConnection::Owner {
   ClusterLink(Loop* loop, LinkFactory factory, const ReplicatedOptions& options, User* user);
 
   bool connected() const { return current_ != nullptr; }
-  // These two require a connection. Call StartWaiting before a request if no other is unanswered.
+  // link() and StartWaiting() require connected(). StartWaiting() restarts the silence timer: call
+  // it before sending a request if no other is unanswered.
   Link& link() { return current().link(); }
   void StartWaiting() { current().StartWaiting(); }
-  // The value for ClientRequest::forward.
+  // True if requests should ask a follower to forward them to the leader (ClientRequest::forward).
   bool forwards() const { return forward_; }
   // The address of the connection in use, or of the last attempt.
   const std::string& address() const { return address_; }
   codec::Buffers& buffers() { return buffers_; }
 
-  // Starts a search, unless a connection is in use or a search is under way.
+  // Starts trying addresses, unless a connection is in use or attempts are already scheduled.
   void Connect();
-  // Call this several times a second while requests await their answers.
+  // Pings a silent member, and looks for another if it stays silent. Call this several times a
+  // second while requests await their answers.
   void Tick(Instant now);
-  // The member in use does not lead. `hint` is the leader's address, or empty if it knows none.
+  // Call this when the connected member answers that it does not lead. `hint` is the leader's
+  // address, or empty if that member knows none.
   void OnNotLeader(const std::string& hint);
   // Closes the connection in use, if there is one, and looks for another.
   void Reconnect(const absl::Status& why);
-  // A leader has answered a request.
+  // Call this when a leader has answered a request. It resets the backoff between connection
+  // attempts.
   void OnServed();
   // Closes all connections permanently, without calling the User.
   void Stop();
@@ -129,31 +134,38 @@ class ClusterLink final : private MemberConnection::Owner {
   codec::Buffers buffers_;
   bool stopped_ = false;
 
-  std::vector<ConnectionPtr> attempts_;  // oldest first; IsDue() bounds their number
+  // Connections that are not in use yet, oldest first; IsDue() bounds their number.
+  std::vector<ConnectionPtr> attempts_;
   std::string address_;
   bool search_scheduled_ = false;
   TimerHandle search_timer_;
   absl::Duration backoff_;
   raft::Prng jitter_;
   int timeout_factor_ = 1;
-  // A client that only asks members about themselves, such as for their status, uses only its
-  // endpoints. It also tries other members once it has needed a leader, or has met another cluster.
+  // Whether addresses from the cluster's member list are tried too. False while the client only
+  // asks members about themselves, such as for their status: it then uses only the given endpoints.
+  // True once it has needed a leader, or has met another cluster.
   bool tries_members_ = false;
 
   ConnectionPtr current_;
-  bool silent_ = false;           // current_ has been silent for silence_max
-  absl::Duration silence_limit_;  // after this much silence, any new connection replaces it
+  bool silent_ = false;  // current_ has been silent for silence_max
+  // After this much silence, current_ is replaced even by a connection that names the same leader.
+  absl::Duration silence_limit_;
   Instant silence_limit_set_;
 
-  std::string leader_;                               // the leader's address, as members name it
-  std::optional<Instant> leader_unreachable_since_;  // empty while no problem is known
-  std::size_t tried_ = 0;                            // attempts to other addresses since then
-  bool follows_hint_ = false;                        // the last hint was followed without backoff
+  std::string leader_;  // the leader's address, as members name it
+  // Since when the client has tried leader_ without an answer; empty while no problem is known.
+  std::optional<Instant> leader_unreachable_since_;
+  // Attempts to other addresses than leader_ since leader_unreachable_since_.
+  std::size_t tried_ = 0;
+  // The last leader hint was followed at once, so the next one waits for a backoff.
+  bool follows_hint_ = false;
   bool forward_ = false;
   Instant probe_at_;
 
   absl::Status last_error_;
-  absl::Status client_limit_error_;  // why a full member refused this client; OK once it is served
+  // The error from a member at its client limit; reset once a leader answers a request.
+  absl::Status client_limit_error_;
 };
 
 }  // namespace tenure::backends

@@ -12,11 +12,12 @@
 namespace tenure::backends {
 namespace {
 
-// How long a new cluster id must persist at a possible load balancer. One server behind it may
-// belong to a foreign cluster, but within this time some attempt reaches another server.
+// An endpoint that may be a load balancer must report a new cluster id for this long before the
+// client accepts that id. One server behind it may belong to a foreign cluster, but within this
+// time some attempt reaches another server.
 constexpr absl::Duration kIndirectConfirmTime = absl::Seconds(5);
-// One server behind a load balancer may refuse the client. This many refusals in a row show that
-// the others do too.
+// Behind a possible load balancer, the client reports a refusal (such as of its certificate) only
+// after this many in a row. Fewer could all come from one misconfigured server.
 constexpr int kIndirectRefusals = 6;
 
 bool IsMajority(std::ptrdiff_t count, std::size_t of) {
@@ -72,7 +73,8 @@ KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
 // ---- Identity
 
 absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& view, Instant now) {
-  // A member without a cluster is harmless: it refuses all commands and gives the reason.
+  // Also accepts a member that has no cluster yet. That is harmless: it refuses all commands and
+  // gives the reason.
   if (view.cluster.empty() || !identified() || Continues(view)) {
     if (Answer* const answer = AnswerAt(address)) *answer = {.own = !view.cluster.empty()};
     Learn(view);
@@ -139,8 +141,8 @@ bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) cons
       IsMajority(std::ssize(answering(witnesses, absl::ZeroDuration())), witnesses.size())) {
     return true;
   }
-  // An endpoint may be a load balancer. So the new cluster must answer for some time, and the old
-  // one must answer nowhere.
+  // Otherwise more evidence is needed, because an endpoint may be a load balancer. The new cluster
+  // must answer for kIndirectConfirmTime, and the old one must answer at no address.
   if (!AllTried(addresses_) || std::any_of(answers_.begin(), answers_.end(),
                                            [](const auto& each) { return each.second.own; })) {
     return false;
@@ -197,7 +199,8 @@ absl::Status KnownCluster::PopMajorityRefusal() {
     const auto found = answers_.find(each);
     return found != answers_.end() && !found->second.refusal.ok();
   });
-  // An address that was not tried yet may be the only correct one in the list.
+  // Reports a refusal only once every address was tried, because an untried one may be the only
+  // correct one in the list.
   if (!AllTried(addresses) || !IsMajority(refusals, addresses.size())) return absl::OkStatus();
   if (!direct() && refusals_ < kIndirectRefusals) return absl::OkStatus();
   refusals_ = 0;

@@ -25,7 +25,7 @@ class KnownCluster {
   // that are recovered from it. If it is empty, the first cluster that answers is the client's own.
   KnownCluster(std::vector<std::string> endpoints, ClusterId pinned);
 
-  // False until the cluster is pinned, or a member has named it.
+  // True if the cluster's id is known: the user pinned it, or a member has reported it.
   bool identified() const { return !id_.empty(); }
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   bool IsEndpoint(const std::string& address) const;
@@ -34,31 +34,37 @@ class KnownCluster {
   bool IsIndirect(const std::string& address) const;
 
   // Checks that the member at `address` belongs to the client's cluster, and updates the member
-  // list from its view. Returns kPermissionDenied for another cluster than the pinned one, and
-  // kUnavailable for another cluster if none is pinned.
+  // list from its view. A member of another cluster gives kPermissionDenied if an id is pinned.
+  // Otherwise it gives kUnavailable, unless that cluster seems to be the client's own, restarted
+  // with a new id.
   absl::Status Admit(const std::string& address, const ClusterView& view, Instant now);
   // A connection to `address` ended before a member answered.
   void NoteFailure(const std::string& address, const absl::Status& why);
   // The client now uses the member at `address`.
   void NoteConnected(const std::string& address);
 
-  // Why an address refused this client, for example because of its certificate. OK if none did.
+  // The error with which some address refused this client, for example because of its certificate.
+  // OK if none did.
   absl::Status AnyRefusal() const;
-  // Returns and forgets that refusal if most addresses have refused. Otherwise OK.
+  // If all addresses were tried and a majority refused this client, returns one such error and
+  // forgets all answers. Otherwise OK.
   absl::Status PopMajorityRefusal();
 
-  // The next address that `wanted` accepts. Empty if there is none. Alternates between members' own
-  // addresses and indirect ones, starting with the kind that worked last.
+  // The next address to try among those that `wanted` accepts. Empty if there is none. Alternates
+  // between members' own addresses and other endpoints (IsIndirect), starting with the kind that
+  // worked last.
   std::string NextAddress(absl::FunctionRef<bool(const std::string&)> wanted);
 
  private:
-  // What an address answered since a member of the client's cluster last named a leader.
+  // The latest result of connecting to one address. All results are cleared when a member of the
+  // client's cluster names a leader.
   struct Answer {
-    ClusterId foreign = {};  // the foreign cluster that answers there, if any
-    Instant since = {};      // when that cluster first answered
+    // The id of another cluster than the client's that answers at this address; else empty.
+    ClusterId foreign = {};
+    Instant since = {};  // when `foreign` first answered there
     absl::Status refusal = {};
-    std::string member = {};  // the name of the foreign cluster's member
-    bool own = false;         // a member of the client's cluster answers, without a leader
+    std::string member = {};  // the name of the member of `foreign` that answered
+    bool own = false;         // a member of the client's cluster answered there, but knew no leader
   };
 
   bool Continues(const ClusterView& view) const;
@@ -66,10 +72,11 @@ class KnownCluster {
   void Learn(const ClusterView& view);
   // Null for an address that is not one of `addresses_`.
   Answer* AnswerAt(const std::string& address);
-  // The addresses that are indirect, or those that are not.
+  // The known addresses for which IsIndirect() equals `indirect`.
   std::vector<std::string> Addresses(bool indirect) const;
   bool direct() const { return reaches_members_ && !served_indirectly_; }
-  // The addresses whose answers count as evidence about the client's cluster.
+  // The addresses whose answers decide whether the cluster was replaced or refuses this client: the
+  // members' own addresses if the client uses those, else the user's endpoints.
   std::vector<std::string> EvidenceAddresses() const;
   bool AllTried(const std::vector<std::string>& addresses) const;
 
@@ -81,7 +88,7 @@ class KnownCluster {
   std::vector<std::string> addresses_;  // the endpoints, then the other addresses of members
   std::map<std::string, Answer> answers_;
 
-  int refusals_ = 0;  // since a member was last admitted
+  int refusals_ = 0;  // refusals of this client since Admit() last accepted a member
   // True once a member has answered at its own address. Until then, such an address may lead to a
   // different machine from the client's network than from the members'.
   bool reaches_members_ = false;

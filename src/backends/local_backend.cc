@@ -19,7 +19,8 @@ constexpr absl::string_view kName = "local";
 // posted to the Loop, which bounds the stack.
 constexpr int kNestedMax = 32;
 // A coroutine can make endless calls without nesting. So the Loop's thread, and a thread that
-// delivers events, run at most this many answers in a row inline. The next answer is posted.
+// delivers events, run at most this many callbacks in a row inside their own calls. The next
+// callback is posted to the Loop.
 constexpr int kAnswersInARowMax = 32;
 
 absl::Status ShutDown() { return absl::CancelledError("this backend was shut down"); }
@@ -29,7 +30,8 @@ absl::Status ShutDown() { return absl::CancelledError("this backend was shut dow
 std::shared_ptr<LocalBackend> LocalBackend::New() {
   std::unique_ptr<Loop> loop = NewThreadLoop();
   Loop* const raw = loop.get();
-  // A callback may drop the last reference on the Loop's thread, which cannot join itself.
+  // The deleter destroys the backend off the Loop's thread. A callback may drop the last reference
+  // on that thread, which cannot join itself.
   return std::shared_ptr<LocalBackend>(
       new LocalBackend(std::move(loop), raw), [raw](LocalBackend* backend) {
         ReleaseOffLoop(*raw, std::unique_ptr<LocalBackend>(backend));
@@ -42,7 +44,8 @@ std::shared_ptr<LocalBackend> LocalBackend::New(Loop* loop) {
 
 LocalBackend::LocalBackend(std::unique_ptr<Loop> owned, Loop* loop)
     : owned_(std::move(owned)), loop_(loop), last_(loop_->Now()) {
-  // Start() cannot fail: the genesis is valid. No earlier holders exist, so grants start at once.
+  // Start() cannot fail, because these settings are valid. Unlike a restarted cluster, this backend
+  // has no earlier lock holders to wait for, so it grants locks at once.
   machine::Genesis genesis;
   genesis.limits.retention_max_ns = machine::kRetentionMaxNs;
   machine_.Start(genesis, /*stamp_ns=*/0).IgnoreError();
@@ -50,8 +53,8 @@ LocalBackend::LocalBackend(std::unique_ptr<Loop> owned, Loop* loop)
 
 Reply LocalBackend::Apply(const MutexLock& lock, const Command* command) {
   RequireHeld(lock, mutex_);
-  // The clock is read after the command has arrived. Otherwise a pause in between would give the
-  // command too early a time.
+  // The clock is read here, under the mutex, after the command has arrived. With an earlier
+  // reading, a pause of the thread would give the command too early a cluster time.
   const Instant now = loop_->Now();
   const std::int64_t passed = std::clamp<std::int64_t>(now.LeaderElapsedNs(last_), 0, kTurnMaxNs);
   last_ = now;
@@ -104,10 +107,12 @@ void LocalBackend::CallByReference(const Command& command, CallOptions&& /*optio
   } else if (!write) {
     reply = machine_.Query(command.operation);
   }
-  // An event's callback may drop every other reference.
+  // Keeps this backend alive during Deliver, because an event's callback may drop every other
+  // reference.
   const std::shared_ptr<LocalBackend> self = events_.empty() ? nullptr : shared_from_this();
   Deliver(lock);
-  // A renewal's answer is not posted, so that it does not wait behind other callers' callbacks.
+  // On the Loop, a renewal's callback always runs inline. If it were posted, it could wait behind
+  // other callers' callbacks.
   if (std::holds_alternative<RenewSession>(command.operation) && loop_->OnLoop()) {
     return std::move(done)(std::move(reply));
   }
@@ -193,7 +198,8 @@ void LocalBackend::Deliver() {
 
 void LocalBackend::Deliver(MutexLock& lock) noexcept {
   RequireHeld(lock, mutex_);
-  // A Deliver() that is already running, even up this stack, also delivers the new events in order.
+  // Returns if a Deliver() is posted or already running, on another thread or further up this
+  // stack. That one also delivers the new events, in order.
   if (events_.empty() || delivery_posted_ ||
       delivering_.load(std::memory_order_relaxed) != std::thread::id()) {
     return lock.unlock();

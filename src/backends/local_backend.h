@@ -22,7 +22,8 @@
 
 namespace tenure::backends {
 
-// Each command is an entry of its own, applied on its caller's thread under one mutex.
+// Each command is applied at once as one entry of the state machine, on its caller's thread under
+// one mutex.
 //
 // Cluster time follows docs/architecture.md, with a single writer that commits at once. Each entry
 // advances it by the elapsed time (the smaller of the host's two clocks), but by at most
@@ -38,7 +39,7 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
   static constexpr std::int64_t kTickNs = 100'000'000;
   static constexpr std::int64_t kTurnMaxNs = 300'000'000;
 
-  // Starts its own Loop thread for timers.
+  // Returns a backend with a Loop thread of its own, for timers and posted callbacks.
   static std::shared_ptr<LocalBackend> New();
   // `loop` must outlive the backend.
   static std::shared_ptr<LocalBackend> New(Loop* loop);
@@ -51,7 +52,8 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
   void CallByReference(const Command& command, CallOptions&& options, Done&& done) override;
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) override;
   void Unlisten(SessionId session) override;
-  // Returns a simulated Loop unwrapped, so that HasThread() is false for callers.
+  // Returns guarded_loop_, except that a simulated Loop is returned itself outside callbacks.
+  // Callers then see that HasThread() is false, and drive it instead of blocking.
   Loop& loop() override {
     return HasThread(*loop_) || guarded_loop_.OnLoop() ? guarded_loop_ : *loop_;
   }
@@ -82,13 +84,14 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
     LocalBackend* const backend_;
   };
 
-  // Applies one entry (empty if null) and queues its events.
+  // Advances cluster time, runs `command` unless it is null, and queues the resulting events.
   Reply Apply(const MutexLock& lock, const Command* command);
   void ArmTick(const MutexLock& lock);
   ClusterStatus Status(const MutexLock& lock) const;
 
   void OnTick();
-  // Calls `done` now, or posts that call. `result` is a Reply or a Status. `lock` must be unlocked.
+  // Calls `done` with `result`, a Reply or a Status. Posts that call to the Loop instead if too
+  // many callbacks are nested or have run in a row. `lock` must be unlocked.
   template <typename Result>
   void Answer(const MutexLock& lock, Done&& done, Result&& result) noexcept;
   // Hands queued events to their sinks, in order, one thread at a time. Releases `lock`.
@@ -104,7 +107,7 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
 
   std::mutex mutex_;
   machine::Machine machine_;
-  Instant last_;  // when the last stamp was read
+  Instant last_;  // when cluster time was last advanced
   std::uint64_t entries_ = 0;
   bool shut_down_ = false;
   bool tick_armed_ = false;
@@ -112,10 +115,11 @@ class LocalBackend final : public Backend, public std::enable_shared_from_this<L
   absl::flat_hash_map<SessionId, std::shared_ptr<EventSink>> sinks_;
   std::deque<std::pair<std::shared_ptr<EventSink>, SessionEvent>> events_;
   std::atomic<std::thread::id> delivering_{};  // the thread in Deliver; written under mutex_
-  bool delivery_posted_ = false;  // a delivery is posted, and callers leave the events to it
-  // Count the answers that ran inside their calls. The first is for the Loop's thread, since the
-  // last posted answer. The second is for another thread that delivers events, within the current
-  // event. Only that thread uses each counter.
+  // A Deliver() is posted to the Loop, so other calls of Deliver() do nothing.
+  bool delivery_posted_ = false;
+  // These count callbacks that ran inline, inside their own Call, to enforce kAnswersInARowMax. The
+  // first counts on the Loop's thread, since the last posted answer. The second counts on another
+  // thread that delivers events, within the current event. Only that thread uses each counter.
   int answered_on_loop_ = 0;
   int answered_in_event_ = 0;
   // Work deferred by a delivering thread other than the Loop's. Runs at the end of Deliver().

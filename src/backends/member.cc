@@ -1,4 +1,5 @@
-// tenure::Member: a node with its transport and storage, and in-process coordinators.
+// Implements tenure::Member, which owns a member::Node with its transport and storage, and gives
+// out coordinators in the same process. Also implements GroupLeadership.
 #include "backends/member.h"
 
 #include <algorithm>
@@ -31,8 +32,9 @@ namespace {
 using backends::Link;
 using backends::LinkSink;
 
-// State that a member shares with its coordinators, which keep the Loop alive after the member is
-// gone. `node` is null once the member has stopped. Access it only on the Loop.
+// State that a member shares with its coordinators. Through it they keep the transport and its Loop
+// alive after the member is gone. `node` is null once the member has stopped. Access `node` only on
+// the Loop.
 struct Shared {
   explicit Shared(std::unique_ptr<Transport> t) : transport(std::move(t)) {}
 
@@ -40,7 +42,7 @@ struct Shared {
   // belong to the parent.
   bool InForkedChild() const { return sessions->InForkedChild(); }
 
-  // The sessions of all coordinators.
+  // The sessions of all coordinators from Member::coordinator(), so that Shutdown() can close them.
   const std::shared_ptr<client_internal::SessionGroup> sessions =
       std::make_shared<client_internal::SessionGroup>();
   const std::unique_ptr<Transport> transport;
@@ -139,8 +141,8 @@ class MemberImpl final : public Member {
       Stop();
       return;
     }
-    // A callback on the Loop destroys the member, directly or through exit(). The Loop cannot wait
-    // for its own end, so another thread stops the member.
+    // This destructor runs on the Loop's thread: a callback destroyed the member, directly or
+    // through exit(). Stopping waits for the Loop, so another thread must stop the member.
     backends::RunOffLoop(loop(),
                          [shared = shared_, storage = std::move(storage_), node = std::move(node_),
                           backends = std::exchange(backends_, {})]() mutable {
@@ -180,7 +182,8 @@ class MemberImpl final : public Member {
   absl::Status HandOver() override {
     if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
     return backends::Await(loop(), absl::OkStatus(), [shared = shared_](auto done) {
-      // A node that is stopped meanwhile drops `done`.
+      // If the node has stopped or stops meanwhile, `done` is destroyed uncalled, and HandOver
+      // returns OK.
       if (shared->node != nullptr) shared->node->HandOver(std::move(done));
     });
   }
@@ -193,13 +196,15 @@ class MemberImpl final : public Member {
     });
     if (!has_cluster) return absl::OkStatus();
     if (storage_->durable()) {
-      // A member on disk loses nothing by stopping early, so it waits only briefly for the others.
+      // A member on disk loses no data by stopping before the others have answered. So it waits at
+      // most pause_timeout_, and ignores the result.
       (void)AskToLeave(MemberAction::kPause, std::min(limit, pause_timeout_));
       return HandOver();
     }
     const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
     if (reply.ok() && reply->code == ReplyCode::kOk) return absl::OkStatus();
-    if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();  // leader lacks kLeave
+    // kInvalid means that the leader's version does not know kLeave.
+    if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();
     const std::string late =
         absl::StrCat("the other members did not receive it within ",
                      absl::FormatDuration(std::max(limit, absl::ZeroDuration())));
@@ -240,7 +245,8 @@ class MemberImpl final : public Member {
     for (const auto& weak : backends) {
       if (const auto backend = weak.lock()) backend->Shutdown();
     }
-    // Posted after the shutdowns, so the links to the node are closed when this runs.
+    // This work is posted after the backends' shutdowns, so their links to the node are closed when
+    // it runs.
     RunOnLoop(shared.transport->loop(), [&shared] { shared.node = nullptr; });
     node.Stop();
   }
@@ -282,7 +288,8 @@ class MemberImpl final : public Member {
   const std::shared_ptr<Shared> shared_;
   std::unique_ptr<Storage> storage_;
   std::unique_ptr<member::Node> node_;
-  const absl::Duration pause_timeout_;  // how long a member on disk waits for others in Leave()
+  // How long Leave() of a member on disk waits for the answer to its kPause request.
+  const absl::Duration pause_timeout_;
   std::mutex mutex_;
   std::vector<std::weak_ptr<Backend>> backends_;
   bool stopped_ = false;
@@ -321,7 +328,8 @@ absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions opti
     return absl::InvalidArgumentError("a member needs a transport and a storage");
   }
   if (absl::Status applied = CheckApplied(options, *transport); !applied.ok()) return applied;
-  // The Loop lives in the transport, which coordinators keep alive.
+  // The transport owns the Loop, and a coordinator may drop the last reference to it on the Loop's
+  // own thread. So the deleter destroys it on another thread. A forked child never destroys it.
   const std::shared_ptr<Shared> shared(new Shared(std::move(transport)), [](Shared* last) {
     if (last->InForkedChild()) return;
     backends::ReleaseOffLoop(last->transport->loop(), std::unique_ptr<Shared>(last));

@@ -1,4 +1,5 @@
-// Member::Start, for a member whose environment is simulated.
+// Like Member::Start, but takes a NodeEnvironment, with which tests and the simulator replace the
+// real one.
 #ifndef TENURE_BACKENDS_MEMBER_H_
 #define TENURE_BACKENDS_MEMBER_H_
 

@@ -12,11 +12,12 @@ namespace tenure::backends {
 namespace {
 
 constexpr absl::Duration kGreetingTimeout = absl::Seconds(5);
-// Only this many received bytes count as a sign of life. Fewer may be HTTP/2 keep-alive frames,
-// which even a stuck member sends.
+// While a long message arrives, at least this many new bytes count as a sign of life. Fewer may be
+// HTTP/2 keep-alive frames, which even a stuck member sends.
 constexpr std::uint64_t kSignOfLifeBytes = 1024;
 
-// Null if the member refused the status request.
+// Builds a ClusterView from the status reply of a member that is too old to know greetings. Null if
+// the member refused the status request.
 std::shared_ptr<const ClusterView> ViewFromStatus(const ClientReply& reply) {
   if (reply.refusal != Refusal::kNone) return nullptr;
   const absl::StatusOr<Reply> answer = machine::DecodeReply(reply.reply);
@@ -111,7 +112,8 @@ void MemberConnection::OnFirstAnswer(const ClientReply& reply) {
   state_ = State::kGreeted;
   greeting_timeout_.Cancel();
   heard_ = loop_->Now();
-  // A member that was paused answers the greeting late, so the measured time is capped.
+  // The first estimate of the round trip is half the time for connecting and greeting. That time is
+  // capped at a second, because a member that was paused answers late.
   round_trip_ = std::min(absl::Nanoseconds(heard_.HolderElapsedNs(started_)), absl::Seconds(1)) / 2;
   owner_.OnGreeted(*this);
 }

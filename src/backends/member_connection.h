@@ -17,31 +17,35 @@
 
 namespace tenure::backends {
 
-// The id of a connection's own requests. The engine's ids never have this value.
+// The request id of the greetings and pings that a connection sends itself. ReplicatedEngine never
+// uses this id.
 inline constexpr std::uint64_t kGreetingId = std::uint64_t{1} << 62;
 
 // Use it only on its Loop. Another thread may destroy it once the Loop has stopped.
 class MemberConnection final : private LinkSink {
  public:
-  // Each of these calls may destroy the connection.
+  // Receives the connection's notifications. The Owner may destroy the connection inside any of
+  // them.
   class Owner {
    public:
     // The member has answered the greeting. Requests may be sent from now on.
     virtual void OnGreeted(MemberConnection& connection) = 0;
-    // `message` may be empty if view() has changed.
+    // `message` is empty if the member only answered a ping. `view_changed` is true if view() was
+    // updated.
     virtual void OnMessage(MemberConnection& connection, ServerMessage message,
                            bool view_changed) = 0;
-    // No other call follows this one.
+    // The connection has failed or ended. This is the last call to the Owner.
     virtual void OnClosed(MemberConnection& connection, absl::Status why) = 0;
 
    protected:
     ~Owner() = default;
   };
   struct Options {
-    // A member of an earlier release refuses the greeting. If this is set, the connection then asks
-    // for its status, and builds the view from that.
+    // A member of an earlier release refuses the greeting, which normally returns the ClusterView.
+    // If this is set, the connection then asks that member for its status, and builds the view from
+    // that.
     bool needs_view = false;
-    int timeout_factor = 1;  // stretches all time limits for connecting
+    int timeout_factor = 1;  // multiplies the time limits for connecting and for the greeting
     codec::Buffers* buffers = nullptr;
   };
 
@@ -51,7 +55,8 @@ class MemberConnection final : private LinkSink {
   const std::string& address() const { return address_; }
   Instant started() const { return started_; }
   bool greeted() const { return state_ == State::kGreeted; }
-  // Null if the member runs an earlier release and was not asked for its status, or refused it.
+  // What the member last reported about its cluster and leader. Null if the member runs an earlier
+  // release and was not asked for its status, or refused it.
   const ClusterView* view() const { return view_.get(); }
   Link& link() { return *link_; }
 
@@ -61,10 +66,12 @@ class MemberConnection final : private LinkSink {
   // messages, parts of a long message, and a leader's answers to Ping(). A follower's answers to
   // Ping() do not count, because the follower may be unable to reach the leader.
   absl::Duration Silence(Instant now);
-  Instant heard() const { return heard_; }  // when that silence began
+  // The last sign of life or StartWaiting(), from which Silence() counts.
+  Instant heard() const { return heard_; }
   // How long the member was silent before its last message.
   absl::Duration last_silence() const { return last_silence_; }
-  // Asks for a sign of life, unless such a request is under way.
+  // Sends the greeting again to see whether the member is alive, unless an earlier ping is
+  // unanswered.
   void Ping();
 
  private:

@@ -1,4 +1,5 @@
-// Helpers for threads that run work on a Loop and wait for it.
+// Helpers that run work on a Loop and wait for it, or that move work and destruction off a Loop's
+// thread.
 #ifndef TENURE_BACKENDS_ON_LOOP_H_
 #define TENURE_BACKENDS_ON_LOOP_H_
 
@@ -15,9 +16,9 @@
 
 namespace tenure::backends {
 
-// Runs `work(end)` on the Loop. Returns true when `end` is destroyed, also if a stopped Loop drops
-// the work, or false after `limit`. A Loop without a thread is driven by the caller, and ignores
-// `limit`.
+// Runs `work(end)` on the Loop, and waits until the promise `end` is destroyed, which signals
+// completion. Returns true then, also if a stopped Loop drops the work, or false after `limit`. For
+// a Loop without a thread, this call drives the Loop and ignores `limit`.
 template <typename Work>
 bool RunOn(Loop& loop, Work work, absl::Duration limit = absl::InfiniteDuration()) {
   std::promise<void> end;
@@ -36,7 +37,8 @@ bool RunOn(Loop& loop, Work work, absl::Duration limit = absl::InfiniteDuration(
   return is_over();
 }
 
-// Runs `start(done)` on the Loop. Returns the value given to `done`, or `otherwise` if none is.
+// Runs `start(done)` on the Loop, and waits until `done` is destroyed. Returns the value given to
+// `done`, or `otherwise` if `done` was never called.
 template <typename T, typename Start>
 T Await(Loop& loop, T otherwise, Start start) {
   const auto answer = std::make_shared<T>(std::move(otherwise));
@@ -46,8 +48,9 @@ T Await(Loop& loop, T otherwise, Start start) {
   return *std::move(answer);
 }
 
-// Runs and destroys `work` on a short-lived thread. Call it on `loop`, which `work` must keep
-// alive. While the system refuses the thread, the Loop keeps running and tries again.
+// Runs and destroys `work` on a new, short-lived thread. Call it on the thread of `loop`, which
+// `work` must keep alive. If the system refuses to start the thread, a timer on the Loop tries
+// again.
 inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
   Require(loop.OnLoop(), "RunOffLoop is called on the Loop");
   constexpr absl::Duration kBetweenTries = absl::Milliseconds(100);

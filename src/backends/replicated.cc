@@ -24,9 +24,10 @@ RequestKind KindOfOperation(const Operation& operation) {
   return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
 }
 
-// An engine and the Loop that it needs.
+// Owns an engine and its Loop, so that ReleaseOffLoop destroys them together, the engine first.
 struct EngineOnLoop {
-  // Stops the engine in case the Loop has stopped first. No other thread uses the engine then.
+  // Stops the engine here in case the Loop stopped before it ran the posted Stop(). No other thread
+  // uses the engine then.
   ~EngineOnLoop() { engine->Stop(); }
 
   std::shared_ptr<Loop> loop;
@@ -95,7 +96,8 @@ class ReplicatedBackend final : public Backend {
       call.deadline = loop_->Now() + options.timeout;
     }
     call.done = std::move(done);
-    // Only a renewal may overtake the earlier calls in the inbox.
+    // On the Loop, a call starts directly if no earlier call waits in the inbox. Only a renewal may
+    // overtake those calls.
     if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
     if (!inbox_->Add(std::move(pending), on_loop)) return;
     loop_->Post([engine = engine_, inbox = inbox_] {

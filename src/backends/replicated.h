@@ -19,9 +19,11 @@
 namespace tenure::backends {
 
 struct ReplicatedOptions {
-  // Members to try in turn. They name the leader and the other members.
+  // The addresses to try first, in turn. The client learns the leader and the other members from
+  // them.
   std::vector<std::string> endpoints;
-  // The only cluster to use, besides those recovered from it. Empty: the first one that answers.
+  // The id of the only cluster to accept, besides its successors after a disaster recovery. Empty:
+  // the client adopts the first cluster that answers.
   ClusterId cluster = {};
   // The client looks for another member if requests are in flight and its member gives no sign of
   // life for this long, as a paused leader does.
@@ -29,19 +31,21 @@ struct ReplicatedOptions {
   // The wait between attempts to find a leader doubles from min to max, with jitter.
   absl::Duration backoff_min = absl::Milliseconds(20);
   absl::Duration backoff_max = absl::Milliseconds(200);
-  // The limit on pending calls. Further ordinary calls fail with kResourceExhausted.
+  // The limit on pending calls. Further calls fail with kResourceExhausted, except those that renew
+  // or release something.
   std::size_t calls_max = 65536;
-  // How long destruction waits for answers to closes and unlocks that were sent already, if a
-  // member is connected. Zero on virtual time.
+  // How long the backend's destructor waits for answers to closes and unlocks that were sent
+  // already, if a member is connected. Tests on simulated time set it to zero.
   absl::Duration linger = absl::Milliseconds(300);
-  std::uint64_t seed = 1;  // of the jitter
-  // Batches requests: they are sent when they make up half of the unanswered ones, or after one
-  // millisecond. If false, the requests of each turn are sent at its end.
+  std::uint64_t seed = 1;  // seeds the random jitter of the backoff
+  // If true, requests are held back until they make up half of all unanswered requests, or for one
+  // millisecond, and then sent together. If false, the requests of each turn are sent at its end.
   bool batch = true;
 };
 
-// The engine runs on `loop`. The backend releases `loop` when it is destroyed: never on the Loop's
-// own thread, unless `linger` is zero. Objects that `factory` uses must live as long as `loop`.
+// The backend does its work on `loop`. When it is destroyed, it drops its reference to `loop`:
+// never on the Loop's own thread, unless `linger` is zero. Objects that `factory` uses must live as
+// long as `loop`.
 std::shared_ptr<Backend> NewReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
                                               const ReplicatedOptions& options);
 

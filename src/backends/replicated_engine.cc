@@ -17,12 +17,14 @@ constexpr std::int64_t kTickNs = 20'000'000;
 constexpr int kOverloadTicks = 5;
 constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks * kTickNs);
 
-// The largest batch: a quarter of the requests that fill a member's pipeline in bench/. With larger
-// batches, one process works while the others wait.
+// The most requests sent in one message: a quarter of what the benchmarks in bench/ need in flight
+// to keep a member busy. With larger batches, client and members would take turns instead of
+// working in parallel.
 constexpr std::size_t kBatchRequestsMax = 256;
 
-// The limits on calls in flight. They bound how long a renewal waits in the socket and at the
-// member. The count equals what a member handles in one turn, and the whole window of one session.
+// The limits on calls that are sent and not answered. They bound how long a renewal waits behind
+// other calls, in the socket and at the member. kInFlightMax equals the requests that a member
+// handles in one turn, and the commands that one session may have unanswered.
 constexpr std::size_t kInFlightMax = 8192;
 constexpr std::size_t kInFlightBytesMax = 4 << 20;
 
@@ -31,7 +33,8 @@ constexpr std::size_t kInFlightBytesMax = 4 << 20;
 // no request is held back for a whole round trip.
 constexpr std::size_t kFramesUnderWay = 2;
 
-// The longest delay of a batch: far above a local round trip, and small against a distant one.
+// The longest time for which requests are held back to form a batch: far above a round trip on a
+// local network, and small against one between regions.
 constexpr std::int64_t kBatchDelayMaxNs = 1'000'000;
 
 constexpr std::size_t kCacheLineBytes = 64;
@@ -57,7 +60,8 @@ absl::StatusOr<Reply> AnswerTo(const PendingCall& call, const ClientReply& reply
   absl::StatusOr<Reply> answer = reply.answer == nullptr
                                      ? machine::DecodeReply(reply.reply)
                                      : absl::StatusOr<Reply>(std::move(*reply.answer));
-  // The session has ended, but an earlier send of this command may have taken effect before that.
+  // Turns kSessionEnded into an unknown outcome for a resent command, because its earlier,
+  // unanswered send may have taken effect before the session ended.
   if (call.outlives_session && call.unresolved && answer.ok() &&
       answer->code == ReplyCode::kSessionEnded) {
     answer = absl::UnknownError(answer->message);
@@ -149,8 +153,8 @@ void ReplicatedEngine::OnConnected() {
   });
 }
 
-// Calls in flight may have taken effect. A resend on the next connection may reveal the outcome.
-// Calls that must not be retried fail with kUnknown.
+// Marks the calls in flight as possibly executed, unless `none_ran`. They are resent on the next
+// connection, which may reveal the outcome. Those that must not be retried fail with kUnknown.
 void ReplicatedEngine::OnDisconnected(bool none_ran) {
   unsent_ = 0;
   queued_.clear();
@@ -173,9 +177,9 @@ void ReplicatedEngine::OnDisconnected(bool none_ran) {
   });
 }
 
-// Fails the calls, except reserved ones (such as renewals and releases) and those with an unknown
-// outcome. Those keep trying, because the certificate or token may be replaced before their
-// deadline.
+// The cluster refuses this client's certificate or token. Fails the pending calls, except reserved
+// ones (such as renewals and releases) and those with an unknown outcome. Those keep trying,
+// because the certificate or token may be replaced before their deadline.
 void ReplicatedEngine::OnRefused(const absl::Status& why) {
   ForEachCall([&](const PendingCall& call) {
     if (!call.request.reserved && !call.may_have_happened()) Finish(call, why);
@@ -197,13 +201,14 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
     cluster_.buffers().Keep(reply.reply);
   }
   for (const std::string& bytes : message.events) OnEvent(bytes, budget);
-  FlushSoon();  // fewer requests are in flight, so a batch may be due
+  FlushSoon();  // with fewer requests in flight, the held-back ones may now be enough to send
   if (not_leader && cluster_.connected()) return cluster_.OnNotLeader(leader_address);
   SendQueued();
 }
 
-// With hundreds of calls in flight, a call has left the processor's cache when its reply comes.
-// Replies mostly come in order. So the next two calls load while the callback of `id` runs.
+// Prefetches the two calls after `id` into the processor's cache, while the callback of `id` runs.
+// With hundreds of calls in flight, a call has left the cache when its reply comes, and replies
+// mostly come in order.
 void ReplicatedEngine::PrefetchAfter(std::uint64_t id) const {
   if (const PendingPtr& later = calls_.Find(id + 2)) {
     Prefetch<sizeof(PendingCall)>(later.get());
@@ -216,7 +221,8 @@ void ReplicatedEngine::PrefetchAfter(std::uint64_t id) const {
 void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   if ((reply.id & kListenBit) != 0) return OnListenReply(reply);
   const PendingPtr& found = calls_.Find(reply.id);
-  if (found == nullptr || !found->in_flight) return;  // the client has given up on the call
+  // Ignores a late reply, such as to a call that has timed out.
+  if (found == nullptr || !found->in_flight) return;
   PendingCall& call = *found;
   ClearInFlight(call);
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
@@ -243,8 +249,9 @@ void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
     case Refusal::kNotLeader:  // OnMessage reconnects, which resends the call
       return;
     case Refusal::kOverloaded:
-      // A later tick resends a call that insists. It also resends a call whose earlier send may
-      // have taken effect, because this refusal does not reveal that outcome.
+      // A later tick resends the call if it has CallOptions::insist or is reserved. It also resends
+      // a call whose earlier send may have taken effect, because this refusal does not reveal that
+      // outcome.
       if (call.retry && (call.insist || call.may_have_happened())) {
         call.resend_in_ticks = kOverloadTicks;
         return;
@@ -276,7 +283,7 @@ void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
   Listener& listener = listeners_[it->second];
   listen_requests_.erase(it);
   listener.request = 0;
-  // OnTick() repeats the request of an unconfirmed listener.
+  // After any refusal but kDenied the listener stays unconfirmed, and OnTick() repeats its request.
   listener.confirmed = reply.refusal == Refusal::kNone || reply.refusal == Refusal::kDenied;
 }
 
@@ -364,8 +371,9 @@ void ReplicatedEngine::StopWithin(absl::Duration limit) {
   });
 }
 
-// Calls are short: a wait for a lock is answered at once and ends with an event. So one coarse tick
-// serves all their deadlines. It runs only while a request is pending.
+// Starts the periodic timer that checks the deadlines of all calls. One coarse timer is enough,
+// because calls are short: even a wait for a lock is answered at once, and ends later with an
+// event. The timer runs only while a request is pending.
 void ReplicatedEngine::ArmTick() {
   if (tick_armed_) return;
   tick_armed_ = true;
@@ -491,7 +499,8 @@ void ReplicatedEngine::FlushSoon() {
   });
 }
 
-// Nagle's algorithm (RFC 896) with a time limit. Each new answer or request rechecks the batch.
+// Holds the unsent requests back for at most kBatchDelayMaxNs, like Nagle's algorithm (RFC 896).
+// Each new answer or request calls FlushSoon(), which may send them earlier.
 void ReplicatedEngine::DelayBatch() {
   if (std::exchange(batch_delayed_, true)) return;
   batch_timer_ = loop_->At(loop_->Now().PlusNs(kBatchDelayMaxNs), [this] { Flush(); });

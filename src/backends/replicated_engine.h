@@ -25,7 +25,8 @@
 
 namespace tenure::backends {
 
-constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;  // in ids of kListen requests
+// Set in the ids of kListen requests, to tell their replies from those of calls.
+constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;
 
 // Use only on the Loop; another thread may call Stop() once the Loop has stopped. Held by
 // shared_ptr, because a callback may destroy the owning backend.
@@ -38,7 +39,8 @@ class ReplicatedEngine final : private ClusterLink::User,
  public:
   ReplicatedEngine(Loop* loop, LinkFactory factory, const ReplicatedOptions& options);
 
-  // Returns an empty call for Start(). Reuses the memory of the last finished call.
+  // Returns an empty call for Start(). Reuses the last finished call's object, to save an
+  // allocation.
   PendingPtr NewCall() {
     RequireOnLoop(*loop_);
     return spare_ != nullptr ? std::move(spare_) : std::make_unique<PendingCall>();
@@ -47,8 +49,8 @@ class ReplicatedEngine final : private ClusterLink::User,
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink);
   void Unlisten(SessionId session);
 
-  // Runs `settled` when no call with CallOptions::settles is left, and the callbacks have returned.
-  // Does not wait for a connection.
+  // Runs `settled` once all calls with CallOptions::settles have ended and their callbacks have
+  // returned. Without a connection, it does not wait for those calls.
   void Settle(absl::AnyInvocable<void() &&> settled);
   // Refuses new calls and fails pending ones like Stop(). Reserved calls, such as closes and
   // unlocks, continue if a member is connected. `drained` runs when they have ended, or at Stop().
@@ -66,7 +68,8 @@ class ReplicatedEngine final : private ClusterLink::User,
     Revision after = 0;
     std::shared_ptr<EventSink> sink;
     std::uint64_t request = 0;  // the kListen request under way; 0: none
-    bool confirmed = false;     // the connected member has answered the request
+    // The connected member has answered the kListen request, so it is not repeated.
+    bool confirmed = false;
   };
 
   Needs needs() override;
@@ -78,8 +81,9 @@ class ReplicatedEngine final : private ClusterLink::User,
   void OnRefused(const absl::Status& why) override;
 
   void PrefetchAfter(std::uint64_t id) const;
-  // One message can have thousands of answers and events. Their callbacks run at once while this is
-  // true. The rest run in order through callbacks_. The callback of a renewal always runs at once.
+  // True if the next callback may run at once: none is queued, and the turn has budget left. One
+  // message can have thousands of answers and events, and the remaining callbacks are queued in
+  // order in callbacks_. The callback of a renewal always runs at once.
   bool MayCallBack(TurnBudget& budget) const { return callbacks_.idle() && budget.TrySpend(); }
   void OnReply(const ClientReply& reply, TurnBudget& budget);
   void OnEvent(const std::string& bytes, TurnBudget& budget);
@@ -123,9 +127,10 @@ class ReplicatedEngine final : private ClusterLink::User,
   absl::btree_map<std::uint64_t, SessionId> listen_requests_;
 
   ClusterLink cluster_;
-  std::size_t in_flight_ = 0;  // calls sent on the present connection
+  std::size_t in_flight_ = 0;  // calls sent on the present connection and not answered yet
   std::size_t in_flight_bytes_ = 0;
-  std::deque<std::uint64_t> queued_;  // ids, oldest first; some of these calls may have ended
+  // The ids of calls that wait for room in flight, oldest first; some may have ended.
+  std::deque<std::uint64_t> queued_;
 
   std::size_t unsent_ = 0;  // requests added to the link and not flushed yet
   bool flush_deferred_ = false;
@@ -135,7 +140,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   TimerHandle tick_;
   bool tick_armed_ = false;
 
-  std::size_t settling_ = 0;  // the calls that Settle() waits for
+  std::size_t settling_ = 0;  // the number of pending calls with CallOptions::settles
   std::vector<absl::AnyInvocable<void() &&>> settled_;
 
   bool stopped_ = false;

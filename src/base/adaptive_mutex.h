@@ -20,7 +20,7 @@ class AdaptiveMutex {
   void unlock() {
     if (state_.exchange(kFree, std::memory_order_release) == kAwaited) WakeOne(&state_);
   }
-  // For functions that need the mutex. Checks that some thread holds it, not which one.
+  // Aborts if the mutex is free. It cannot tell whether the calling thread is the holder.
   void RequireHeld() const {
     Require(state_.load(std::memory_order_relaxed) != kFree, "the caller holds the mutex");
   }
@@ -33,7 +33,8 @@ class AdaptiveMutex {
     return state_.compare_exchange_strong(expected, kHeld, std::memory_order_acquire);
   }
   void Wait();
-  // Uses only the address, because the next holder may have destroyed the mutex already.
+  // Wakes one sleeping waiter. Static, and never dereferences `state`, because another thread may
+  // already have locked, unlocked and destroyed the mutex.
   static void WakeOne(const void* state);
 
   std::atomic<State> state_{kFree};

@@ -11,7 +11,8 @@ namespace {
 
 struct Registry {
   Registry() {
-    // Holds the mutex across fork(), so the child gets it in a known state (pthread_atfork(3)).
+    // Locks the mutex around fork(), so that the child gets a consistent list. The child closes all
+    // listed descriptors (pthread_atfork(3)).
     pthread_atfork([] { Of().mutex.lock(); }, [] { Of().mutex.unlock(); },
                    [] {
                      for (const int descriptor : Of().descriptors) close(descriptor);

@@ -11,8 +11,9 @@ namespace tenure {
 // Calls `open` and returns its result. Every child forked from now on closes that descriptor.
 // fork() blocks while `open` runs, so `open` must be brief and must not fork.
 int OpenCloseOnFork(absl::FunctionRef<int()> open);
-// Closes a descriptor from OpenCloseOnFork(). Does nothing for -1, or for a parent's descriptor in
-// a forked child, which may have reused the number.
+// Closes a descriptor from OpenCloseOnFork(). Does nothing for -1. In a forked child it also does
+// nothing for a descriptor of the parent: that was closed at the fork, and its number may be
+// reused.
 void CloseCloseOnFork(int descriptor);
 
 }  // namespace tenure

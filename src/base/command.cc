@@ -1,4 +1,5 @@
-// Defines the members of Operation, ReplyResult and EventBody, so that they are compiled once.
+// Defines the constructors, assignments and destructors of Operation, ReplyResult and EventBody out
+// of line, so that they are compiled only once.
 #include "tenure/command.h"
 
 namespace tenure {

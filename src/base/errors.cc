@@ -12,12 +12,13 @@
 namespace tenure {
 namespace {
 
-// Type URL of a status payload that holds nanoseconds in decimal.
+// The type URL of the status payload for RetryAfter(): nanoseconds, as a decimal number.
 constexpr absl::string_view kRetryAfterUrl = "tenure/retry-after-ns";
-constexpr absl::string_view kWithoutRestartUrl = "tenure/without-restart";  // with no content
-// This payload lists the owners of a cycle. Each entry starts with three decimal numbers, each
-// followed by a blank: the session, the owner's length and the lock name's length. The owner and
-// the lock name follow.
+// An empty payload, whose presence makes RestartHelps() false.
+constexpr absl::string_view kWithoutRestartUrl = "tenure/without-restart";
+// The type URL of the status payload that lists the owners in a deadlock. Each entry starts with
+// three decimal numbers, each followed by a blank: the session, the owner's length and the lock
+// name's length. The owner and the lock name follow.
 constexpr absl::string_view kDeadlockUrl = "tenure/deadlock";
 
 // Removes a number and its blank from the front. False if there is none.

@@ -56,7 +56,7 @@ class NumberedTable {
     Pointer object;  // null after Extract()
   };
 
-  // The first slot with that number or a greater one.
+  // The position in slots_ of the first slot whose number is at least `number`, or slots_.size().
   std::size_t From(std::uint64_t number) const {
     if (slots_.empty()) return 0;
     const std::size_t guess = slots_.size() - 1 - (slots_.back().number - number);

@@ -8,8 +8,8 @@ namespace tenure {
 // Ends the process (SIGABRT), with `what` on standard error.
 [[noreturn, gnu::cold]] void Broken(const char* what);
 
-// Ends the process unless `holds` is true. `what` names the invariant. Not for input, which is
-// refused with an error. Costs a branch.
+// Aborts the process unless `holds` is true, also in release builds. `what` names the invariant.
+// Use it only for bugs: bad input must be refused with an error instead. Costs one branch.
 inline void Require(bool holds, const char* what) {
   if (!holds) [[unlikely]] {
     Broken(what);

@@ -1,4 +1,4 @@
-// Assertions about the thread that runs a function.
+// Assertions that the calling thread is a Loop's thread, or that it holds a given mutex.
 #ifndef TENURE_BASE_REQUIRE_THREAD_H_
 #define TENURE_BASE_REQUIRE_THREAD_H_
 
@@ -9,8 +9,8 @@
 
 namespace tenure {
 
-// For functions that must run on the Loop's thread. Do not use it in functions that also destroy
-// the objects of a stopped Loop, because another thread does that.
+// Aborts unless the caller runs on the Loop's thread. Do not use it in code that also runs while
+// the objects of a stopped Loop are destroyed, because another thread does that.
 inline void RequireOnLoop(const Loop& loop) { Require(loop.OnLoop(), "the caller is on the Loop"); }
 
 // A std::mutex does not know which thread holds it. So a function that needs the mutex takes the

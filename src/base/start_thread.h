@@ -16,7 +16,8 @@ absl::Status StartThread(std::thread* thread, absl::AnyInvocable<void() &&> main
 // Like StartThread, but detaches the thread.
 absl::Status StartDetachedThread(absl::AnyInvocable<void() &&> main);
 
-// OK if the process can have `count` more threads now. Starts them, and waits for their end.
+// Tests whether the system allows `count` more threads now, by starting that many at once and
+// joining them again. kResourceExhausted if it does not.
 absl::Status CheckRoomForThreads(int count);
 
 }  // namespace tenure

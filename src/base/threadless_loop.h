@@ -6,9 +6,10 @@
 
 namespace tenure {
 
-// The simulator's Loop. It runs only on a caller's thread, so a caller must wait with Drive().
-// Drive() returns false only if the Loop's process was killed, before or during the call. A task on
-// the Loop may destroy the Loop's owner.
+// The base class of the simulator's Loops. Such a Loop runs only inside Drive(), on the caller's
+// thread, so a caller must wait with Drive() instead of blocking. Drive() returns false only if the
+// Loop's simulated process was killed, before or during the call. A task on the Loop may destroy
+// the Loop's owner.
 class ThreadlessLoop : public Loop {};
 
 // False for a ThreadlessLoop. The check is a dynamic_cast, which costs some nanoseconds.

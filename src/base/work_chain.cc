@@ -5,7 +5,8 @@
 
 namespace tenure {
 
-// The pieces of one burst.
+// The queued work of one burst. The burst is over when this queue runs empty, and the next Add
+// starts another.
 class WorkChain::Pieces {
  public:
   // Returns false and leaves `work` untouched if the burst is over.
@@ -46,7 +47,8 @@ class WorkChain::Pieces {
 };
 
 void WorkChain::Add(Loop& loop, Work work) {
-  std::shared_ptr<Pieces> current;  // dropped outside of the lock
+  // Declared before the lock, so that it is released after unlocking.
+  std::shared_ptr<Pieces> current;
   std::unique_lock lock(mutex_);
   current = pieces_.lock();
   if (current != nullptr && current->Push(work)) return;

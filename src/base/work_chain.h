@@ -18,7 +18,7 @@ class WorkChain {
  public:
   using Work = absl::AnyInvocable<void() &&>;
 
-  // All calls must name the same Loop.
+  // Queues `work` after the earlier pieces. Every call on one chain must pass the same Loop.
   void Add(Loop& loop, Work work);
   // False while a piece waits or runs.
   bool idle() const;

@@ -16,10 +16,10 @@ std::int64_t Read(clockid_t clock) {
 
 }  // namespace
 
-// Both clocks count while a process is stopped, and the first also while the machine is suspended.
-// A virtual machine that its hypervisor pauses is different. On KVM they count the pause with the
-// clock source tsc, but not with kvm-clock, which QEMU sets back afterwards (QEMU commit
-// 00f4d64ee76e). Nothing else shows such a pause to a program:
+// Both clocks count while a process is stopped, and CLOCK_BOOTTIME also while the machine is
+// suspended. But both may miss the time for which a hypervisor pauses a virtual machine. On KVM
+// they count the pause with the clock source tsc, but not with kvm-clock, which QEMU sets back
+// afterwards (QEMU commit 00f4d64ee76e). Nothing else shows such a pause to a program:
 // - Steal time counts only the time that a runnable virtual CPU had to wait
 //   (https://docs.kernel.org/virt/kvm/x86/msr.html).
 // - The VM generation ID changes only when a snapshot is started

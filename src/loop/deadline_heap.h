@@ -13,8 +13,8 @@ namespace tenure {
 
 class DeadlineHeap {
  public:
-  // Small numbers that the caller chooses, because they index an array. A slot is in the heap at
-  // most once.
+  // Identifies an item. The caller chooses the numbers, and should keep them small because they
+  // index an array. A slot is in the heap at most once.
   using Slot = std::uint32_t;
   struct Item {
     std::int64_t when = 0;
@@ -78,7 +78,7 @@ class DeadlineHeap {
   }
 
   std::vector<Item> items_;
-  std::vector<std::size_t> position_;  // by slot
+  std::vector<std::size_t> position_;  // by slot: its index in items_, or kNowhere
 };
 
 }  // namespace tenure

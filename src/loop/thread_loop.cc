@@ -41,7 +41,7 @@ class ThreadLoop final : public Loop {
 
   static thread_local const ThreadLoop* current_;
 
-  // The mutex of `work_` guards these two fields.
+  // The mutex of `work_` guards wake_ and asleep_.
   std::condition_variable wake_;
   bool asleep_ = false;  // the thread sleeps and has not been notified yet
   WorkQueue work_{this};
@@ -110,7 +110,8 @@ bool ThreadLoop::AwaitTurn() {
     if (until == Instant::InfiniteFuture()) {
       wake_.wait(lock);
     } else {
-      const std::int64_t left = until.LeaderElapsedNs(now);  // by the clock that gets there first
+      // The time until the first of the two clocks reaches `until`.
+      const std::int64_t left = until.LeaderElapsedNs(now);
       wake_.wait_for(lock, std::chrono::nanoseconds(std::min(left, kLongestSleepNs)));
     }
     asleep_ = false;

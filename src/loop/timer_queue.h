@@ -1,5 +1,5 @@
-// The timers of one Loop, ordered by both clocks. Every Loop can use it. It neither waits nor
-// locks.
+// The timers of one Loop, ordered by each of an Instant's two clocks. This is only the data
+// structure: the Loop does the waiting and the locking.
 #ifndef TENURE_LOOP_TIMER_QUEUE_H_
 #define TENURE_LOOP_TIMER_QUEUE_H_
 
@@ -21,7 +21,7 @@ class TimerQueue {
     std::uint64_t order = 0;
   };
 
-  // O(log n).
+  // Adds a timer that is due at `when`, in O(log n).
   Key Add(Instant when, Wake wake);
 
   // Appends to `due` the timers that either clock has reached, sorted by deadline and then by age.
@@ -29,13 +29,14 @@ class TimerQueue {
   // callback.
   void CollectDue(Instant now, std::vector<Key>* due);
 
-  // Takes a timer out to run or to cancel it. Empty if it is gone already. O(log n). The caller
-  // destroys a cancelled timer, outside its lock.
+  // Removes a timer and returns its callback, which the caller runs or, to cancel it, destroys
+  // outside its lock. Empty if the timer was extracted before. O(log n).
   [[nodiscard]] Wake Extract(Key key);
 
   [[nodiscard]] std::vector<Wake> ExtractAll();
 
-  // The earliest deadline of the waiting timers, clock by clock, or Instant::InfiniteFuture().
+  // The earliest deadline of the timers that are not collected yet, taken separately for each of
+  // the two clocks. Instant::InfiniteFuture() if there is none.
   Instant Earliest() const;
 
  private:

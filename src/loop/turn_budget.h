@@ -1,4 +1,4 @@
-// The limit on one step of a Loop's turn.
+// Limits how much work of one kind (timers, posted work, callbacks) runs in one turn of a Loop.
 #ifndef TENURE_LOOP_TURN_BUDGET_H_
 #define TENURE_LOOP_TURN_BUDGET_H_
 
@@ -32,7 +32,8 @@ class TurnBudget {
   }
 
  private:
-  // The clock is read once per this many pieces. Most steps have fewer, and so never read it.
+  // TrySpend reads the clock only once per this many pieces of work. Most budgets are used for
+  // fewer pieces, and so never read it.
   static constexpr int kPiecesPerClockRead = 4;
 
   Loop& loop_;

@@ -40,8 +40,8 @@ void WorkQueue::Close(const MutexLock& lock) {
 
 void WorkQueue::Clear() {
   Require(closed(), "a Loop has stopped before it drops its work");
-  // The destructors of this work may call the Loop. So the queues are empty before any of them
-  // runs.
+  // Destroying a piece of work may call the Loop again. So all queues are first moved into local
+  // variables, which are destroyed on return, without the lock.
   MutexLock lock = Lock();
   const std::vector<Work> timers = timers_.ExtractAll();
   const std::vector<Work> inbox = std::exchange(inbox_, {});
@@ -67,8 +67,9 @@ WorkQueue::Begun WorkQueue::BeginTurn() {
   return {.timers = due_.size(), .arrived = arrived_.size()};
 }
 
-// A thread may wait for work A and then post B. B must run after the work that A posted, even if a
-// budget has postponed that work. `older_` ensures this.
+// Moves other threads' work from inbox_ to arrived_. A thread may wait for work A and then post B.
+// B must run after the work that A posted, even if a TurnBudget has postponed that work. So
+// `older_` counts the postponed items, which run first.
 void WorkQueue::DrainInbox(const MutexLock& lock) {
   RequireLocked(lock);
   if (inbox_.empty() || !arrived_.empty()) return;

@@ -1,5 +1,5 @@
-// The timers and the posted and deferred work of a Loop, and the rule by which a turn runs them.
-// Every Loop has one, and adds only its way to wait.
+// The timers and the posted and deferred work of a Loop, and the order in which a turn runs them.
+// Each Loop implementation has a WorkQueue, and adds only how it sleeps and wakes.
 #ifndef TENURE_LOOP_WORK_QUEUE_H_
 #define TENURE_LOOP_WORK_QUEUE_H_
 
@@ -35,9 +35,11 @@ class WorkQueue {
   MutexLock Lock() { return MutexLock(mutex_); }
   void RequireLocked(const MutexLock& lock) const { RequireHeld(lock, mutex_); }
 
-  // Sets `*earliest` if the Loop must now wake sooner than before.
+  // Adds a timer. Sets `*earliest` to true if it is due before all others, so that a sleeping Loop
+  // must be woken.
   TimerHandle At(const MutexLock& lock, Instant when, Work&& wake, bool* earliest);
-  // False after Close(). The caller then still has `work`, and destroys it without the lock.
+  // Queues work from another thread. Returns false after Close(): `work` is then not moved from,
+  // and the caller must destroy it after releasing the lock.
   bool PostFromOutside(const MutexLock& lock, Work&& work);
   bool has_inbox() const { return has_inbox_.load(std::memory_order_relaxed); }
   // The earliest deadline of the timers that are not collected yet, or Instant::InfiniteFuture().
@@ -50,7 +52,8 @@ class WorkQueue {
   void Close(const MutexLock& lock);
   bool closed() const { return closed_.load(std::memory_order_relaxed); }
 
-  // Any thread may destroy the objects of a Loop that has stopped.
+  // Aborts unless called on the Loop's thread or after Close(). Once a Loop has stopped, any thread
+  // may destroy its objects.
   void RequireOnLoopOrClosed() const {
     if (!closed()) RequireOnLoop(loop_);
   }
@@ -63,9 +66,11 @@ class WorkQueue {
     deferred_.push_back(std::move(work));
   }
 
-  // True if the Loop must not wait before its next turn. Does not look at the clock.
+  // True if posted, deferred or left-over work is waiting, so that the Loop must not sleep. Ignores
+  // timers that no turn has collected yet.
   bool HasWork() const { return behind() || !posted_.empty() || !deferred_.empty() || has_inbox(); }
-  // True if a budget has left work for the next turn.
+  // True if the last turn used up a TurnBudget, and left due timers or posted work for the next
+  // turn.
   bool behind() const { return !due_.empty() || !arrived_.empty() || left_over_ > 0; }
 
   void RunTurn() {
@@ -81,14 +86,16 @@ class WorkQueue {
   };
   Begun BeginTurn();
   bool FinishTurn() noexcept;
-  // Runs only the second and third step of a turn.
+  // Runs only posted work, from other threads and from the Loop's own. Runs no timers and no
+  // deferred work.
   void RunPosted() noexcept;
 
   // Destroys all work without running it. Call it after Close(), when no other thread runs a turn.
   void Clear();
 
  private:
-  // A queue that is filled only while it is empty, by a swap. It keeps its memory.
+  // A queue that is refilled only when it is empty, by swapping a vector into `items`. Emptying it
+  // keeps the vector's capacity, to avoid allocations.
   template <typename T>
   struct Batch {
     bool empty() const { return items.empty(); }
@@ -116,19 +123,20 @@ class WorkQueue {
 
   std::mutex mutex_;
   TimerQueue timers_;
-  std::vector<Work> inbox_;             // posted by other threads
-  std::atomic<bool> has_inbox_{false};  // so that polling needs no lock
+  std::vector<Work> inbox_;  // posted by other threads
+  // True if inbox_ is not empty; can be read without the mutex.
+  std::atomic<bool> has_inbox_{false};
   std::atomic<bool> closed_{false};
   std::atomic<bool> halted_{false};
 
   // Only the thread that runs the turns uses the following fields.
   Batch<TimerQueue::Key> due_;
-  Batch<Work> arrived_;        // taken from `inbox_`
-  std::deque<Work> posted_;    // by the Loop's own thread
+  Batch<Work> arrived_;        // other threads' work, moved here from inbox_ to be run
+  std::deque<Work> posted_;    // work that the Loop's own thread posted
   std::size_t left_over_ = 0;  // number of `posted_` items that the last budget postponed
   std::size_t older_ = 0;      // number of `posted_` items that must run before `arrived_`
   std::vector<Work> deferred_;
-  Batch<Work> running_deferred_;  // taken from `deferred_`
+  Batch<Work> running_deferred_;  // moved here from deferred_, to run at the end of this turn
 };
 
 }  // namespace tenure

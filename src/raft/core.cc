@@ -14,7 +14,8 @@
 namespace tenure::raft {
 namespace {
 
-// Trimming needs a write, so it waits until it frees this many entries or this many bytes.
+// Trimming the log costs a disk write. So it is put off until it frees this many entries or this
+// many bytes.
 constexpr Index kTrimEntries = 256;
 constexpr std::size_t kTrimBytes = 64 << 10;
 
@@ -137,7 +138,7 @@ void Core::Impl::On(const Timer& timer) {
     if (MayCampaign()) {
       StartPreVote();
     } else {
-      leader_ = {};  // the leader was silent for too long
+      leader_ = {};  // forgets the leader, which was silent for a whole election timeout
     }
   }
 }
@@ -205,7 +206,8 @@ void Core::Impl::CommitThrough(Index index) {
 void Core::Impl::TrimLog(Index through) {
   through = std::min({through, applied_, commit_});
   if (!options_.trim_without_snapshot) through = std::min(through, snapshot_.index);
-  // Keeps the entries after the snapshot that is being written, so that no gap follows it.
+  // Keeps the entries after the snapshot that is being written. Otherwise entries would be missing
+  // between that snapshot and the log.
   if (making_.index != 0) through = std::min(through, making_.index);
   if (through <= log_.trimmed_through()) return;
   if (through - log_.trimmed_through() < kTrimEntries && log_.BytesThrough(through) < kTrimBytes) {
@@ -231,7 +233,7 @@ void Core::Impl::BecomeFollower(Term term, MemberId leader) {
     vote_ = {};
     SaveHardState();
     leader_transfer_number_ = 0;
-  }  // within a term the vote is kept, whatever the role was (redpanda#19)
+  }  // if the term is unchanged, the vote is kept, so the member cannot vote twice (redpanda#19)
   if (role_ == Role::kLeader) {
     reads_.RefuseAll(out_.reads_refused);
     transfer_.reset();

@@ -24,13 +24,15 @@ namespace tenure::raft {
 struct Options {
   MemberId self;
   std::uint64_t seed = 0;  // for the random election timeouts
-  // Distinguishes this run of the member from its earlier runs with the same incarnation. Never 0.
+  // Distinguishes this process of the member from earlier processes with the same incarnation, so
+  // that a TimeoutNow meant for an earlier one is ignored. Never 0.
   std::uint64_t process = 1;
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
-  // Each election timeout is a new random value between min and max. Leader stickiness and
-  // check-quorum last exactly the minimum (section 6.2). A timeout equal to the minimum would race
-  // with them, so it is always greater (etcd#10483).
+  // Each election timeout is a new random value between min and max. For exactly the minimum, a
+  // follower that has heard its leader refuses votes, and a leader waits for a quorum before it
+  // steps down (check-quorum, section 6.2). A timeout equal to the minimum would race with those
+  // two waits, so every timeout is greater (etcd#10483).
   absl::Duration election_timeout_min = absl::Milliseconds(300);
   absl::Duration election_timeout_max = absl::Milliseconds(600);
 
@@ -38,23 +40,27 @@ struct Options {
   // other (spare) voters get them in batches, at most this much later. Zero: no delay.
   absl::Duration spare_delay;
 
-  // Limits of one append message, and of the appends without an answer to one follower.
+  // append_*: the limits on one append message. inflight_*: the limits on all unanswered appends to
+  // one follower.
   std::size_t append_entries_max = 1024;
   std::size_t append_bytes_max = 1 << 20;
   std::size_t inflight_appends_max = 64;
   std::size_t inflight_bytes_max = 8 << 20;
-  // The limit on reads that wait for a round of acknowledgements. Further reads are refused.
+  // The most linearizable reads that may wait for a quorum to confirm this leader. Further reads
+  // are refused.
   std::size_t pending_reads_max = 65536;
 
-  // Whether the log may be trimmed without a snapshot, up to what every member has applied. True if
-  // no restart needs the log to restore the state.
+  // Whether the log may be trimmed without a snapshot, up to what every member has applied. Set it
+  // only if a restart never replays the log, as with a storage in memory.
   bool trim_without_snapshot = true;
 
-  // The largest error of every member's clock speed. The leader's lease allows for it.
+  // The largest error of any member's clock speed, as a fraction (0.01 is 1%). The leader shortens
+  // its lease to allow for it.
   double clock_drift_max = 0.01;
-  // Answers reads by the lease, without a round of acknowledgements.
+  // If true, a leader that holds its lease serves reads at once, without a round of heartbeats.
   bool lease_reads = false;
-  // A leader hands over to a voter of greater priority that has caught up.
+  // This member's priority for leadership. A leader hands over by itself to a voter that has a
+  // greater priority and has caught up.
   std::uint32_t priority = 0;
 };
 
@@ -62,7 +68,8 @@ struct Options {
 struct Initial {
   HardState hard_state;
   Index trimmed_through = 0;  // the last entry that was trimmed from the log
-  Term trimmed_term = 0;      // its term; the next field is its stamp
+  // The term of the last trimmed entry; trimmed_stamp_ns is its cluster time.
+  Term trimmed_term = 0;
   std::int64_t trimmed_stamp_ns = 0;
   std::shared_ptr<const Configuration> trimmed_configuration;  // in force at trimmed_through
   std::vector<Entry> entries;  // contiguous from trimmed_through + 1
@@ -94,7 +101,8 @@ struct WriteDurable {
 struct WriteFailed {
   WriteId id = 0;
 };
-// Appends one entry of commands if this member leads. `stamp_ns` must not be below last_stamp_ns().
+// Appends one entry of commands if this member leads and is not handing over. `stamp_ns` is the
+// entry's cluster time. A value below last_stamp_ns() is raised to that.
 struct Propose {
   Payload payload;
   std::int64_t stamp_ns = 0;
@@ -105,19 +113,19 @@ struct Propose {
 struct Read {
   ReadId id = 0;
 };
-// The state machine has applied up to here.
+// Reports that the state machine has applied all entries up to index `through`.
 struct Applied {
   Index through = 0;
 };
-// Output::deadline has come. Harmless at any other time. `time_ns` is the leader's cluster time,
-// which heartbeats carry so that the next leader continues from there. It is 0 if the state machine
-// has no deadline, such as a lease's end.
+// Reports that Output::deadline has come. Harmless at any other time. `time_ns` is the leader's
+// cluster time, which heartbeats carry so that the next leader continues from there. Pass 0 if the
+// state machine waits for no deadline (such as the end of a session's lease).
 struct Timer {
   std::int64_t time_ns = 0;
 };
 // Changes the members. A change of voters goes through a joint configuration (section 4.3), which
 // the leader leaves as soon as it is committed. A change of learners takes one step, because
-// learners do not count. Output::proposed or Output::refused has the answer.
+// learners are in no quorum. Output::proposed or Output::refused has the answer.
 struct Configure {
   std::vector<Server> voters;
   std::vector<Server> learners;
@@ -133,37 +141,38 @@ struct AttestLost {
 struct PeerRestarted {
   MemberId who;
 };
-// Ends Initial::votes_withheld.
+// Lets a member that started with Initial::votes_withheld vote and campaign again.
 struct AllowVotes {};
 // Hands leadership over to `target`, or to the voter that lags least if `target` is empty (section
-// 3.10). It ends within one minimum election timeout, with another leader or with
-// Output::transfer_failed. Output::refused has a refusal.
+// 3.10). The hand-over ends within one minimum election timeout (longer on slow links), with
+// another leader or with Output::transfer_failed. If it cannot start, Output::refused says why.
 struct Transfer {
   MemberId target;
 };
 
-// An operator decided that too few other members are left for any quorum. This member's whole log
-// then becomes the log of a new cluster. This member is its only voter, and the others are
-// learners. It leads as soon as its vote is durable. Output::refused has a refusal, for example
-// because it leads.
+// Disaster recovery: an operator decided that too few other members are left for any quorum. This
+// member's whole log then becomes the log of a new cluster. This member is its only voter, and the
+// others are learners. This member leads as soon as its vote is durable. If it leads already,
+// Output::refused has an error instead.
 struct Recover {
   ClusterId cluster;
   std::string address;         // this member's address
   Payload payload;             // for the state machine, in the new cluster's first entry
   std::vector<Ancestor> line;  // the new cluster's ancestors
 };
-// A recovery has continued this member's cluster as `cluster`, whose ancestors are `line`. The
-// member follows the new cluster. It keeps its log until that cluster's first entry, or a later
-// snapshot, replaces the entries that differ. Until then it neither votes nor campaigns. A leader
-// refuses, in Output::refused.
+// A disaster recovery on another member has continued this member's cluster as `cluster`, whose
+// ancestors are `line`. This member then follows the new cluster. It keeps its log until that
+// cluster's first entry, or a later snapshot, replaces the entries that differ. Until then it
+// neither votes nor campaigns. A leader refuses this event, in Output::refused.
 struct Follow {
   ClusterId cluster;
   std::vector<Ancestor> line;
 };
 
-// A part of a snapshot of this member's own state after `through` was applied, in order from offset
-// 0. When the last part is durable, the snapshot may be sent and the log before it dropped. The
-// core ignores parts of a snapshot that it does not need any more: see making_snapshot().
+// A part of a snapshot of this member's own state machine at log index `through`. The parts must
+// come in order from offset 0. When the last part is durable, the snapshot may be sent and the log
+// before it dropped. The core ignores parts of a snapshot that it does not need any more: see
+// making_snapshot().
 struct SnapshotPiece {
   Index through = 0;
   std::uint64_t offset = 0;
@@ -212,14 +221,15 @@ struct RoleChange {
 };
 
 struct Output {
-  std::vector<Outgoing> messages;          // to send now, during the write (section 10.2.1)
-  std::vector<GatedOutgoing> after_write;  // in order of their writes
-  std::optional<WriteBatch> write;         // at most one a step; hand it to Storage in order
-  std::optional<InstallPiece> install;     // before `committed`
+  // Send these at once, without waiting for `write` (section 10.2.1).
+  std::vector<Outgoing> messages;
+  std::vector<GatedOutgoing> after_write;  // send each once its write is durable; sorted by write
+  std::optional<WriteBatch> write;         // at most one a step; give these to Storage in order
+  std::optional<InstallPiece> install;     // handle it before applying `committed`
   std::vector<Entry> committed;            // contiguous, each exactly once: apply in order
   std::vector<ReadReady> reads_ready;
   std::vector<ReadId> reads_refused;      // retry-safe: not the leader, or too many reads
-  std::optional<RoleChange> role_change;  // whenever role, term or known leader changed
+  std::optional<RoleChange> role_change;  // set whenever role, term or known leader changed
   // For Propose and Configure: the index and term of the entry. Absent if this member does not lead
   // or is handing over. The entry is committed only if `committed` later contains this index *with
   // this term*.
@@ -228,11 +238,12 @@ struct Output {
     Term term = 0;
   };
   std::optional<Proposed> proposed;
-  // Why a Configure or Transfer was refused, for people. kUnavailable: this member does not lead.
-  // kFailedPrecondition: try again later. kInvalidArgument: never possible.
+  // Why a Configure, Transfer, Recover or Follow was refused, with a message for users.
+  // kUnavailable: this member does not lead. kFailedPrecondition: try again later.
+  // kInvalidArgument: the request can never succeed.
   absl::Status refused;
   bool transfer_failed = false;  // the hand-over failed, and this member still leads
-  Instant deadline = Instant::InfiniteFuture();  // send Timer then, at the latest
+  Instant deadline = Instant::InfiniteFuture();  // step a Timer event at this time, at the latest
 };
 
 // The consensus of one member. Not thread-safe. `now` must never go back on either clock between
@@ -252,33 +263,36 @@ class Core {
   Term term() const;
   const MemberId& leader() const;  // empty: unknown
   Index last_index() const;
-  std::int64_t last_stamp_ns() const;  // of the last entry in this member's log
-  Term TermAt(Index index) const;      // of that entry; 0: not in the log
+  std::int64_t last_stamp_ns() const;  // the cluster time of the last entry in this member's log
+  Term TermAt(Index index) const;      // the term of the entry at `index`; 0: not in the log
   Index commit_index() const;
-  std::int64_t committed_stamp_ns() const;  // of the last committed entry, even if trimmed
-  // The first index of this leader's own term; reads wait for it. 0 unless leader.
+  // The cluster time of the last committed entry, even if it was trimmed.
+  std::int64_t committed_stamp_ns() const;
+  // The index of the first entry of this leader's term. Reads wait until that entry is committed. 0
+  // unless this member leads.
   Index term_start_index() const;
   const Configuration& configuration() const;
-  // The index of the configuration in force. The configuration is committed if that entry is.
+  // The log index of the entry with the configuration in force. Compare it with commit_index() to
+  // see whether that configuration is committed.
   Index configuration_index() const;
-  // True if too few voters are left for an ordinary majority. Until the lost ones are replaced, the
-  // leader must not answer clients.
+  // True on a leader if so many voters were reported lost (AttestLost) that the rest are no
+  // majority. Until the lost ones are replaced, the leader must not answer clients.
   bool short_handed() const;
-  // True from a Follow until the new cluster's first entry or a snapshot has arrived.
+  // True from a Follow event until the recovered cluster's first entry or snapshot has arrived.
   bool awaits_cluster() const;
   // True if a newer incarnation has reported `id` as lost.
   bool lost(const MemberId& id) const;
-  // True while this leader hands over. It refuses proposals then.
+  // True while this leader hands leadership over. It refuses proposals then.
   bool transferring() const;
   // True while no other member can lead, according to a quorum's answers and the clocks' drift
   // (section 6.4.1). With each answer, a member promises to elect no other leader for some time.
   // False from when a TimeoutNow is sent until the end of the term, unless its receiver
   // acknowledges that the hand-over was cancelled.
   bool HasLease(Instant now) const;
-  // The shortest election timeout in force. Longer than in the options where round trips are long.
+  // The shortest election timeout in force: election_timeout_min, or more on slow links.
   std::int64_t base_timeout_ns() const;
-  // The start of the lease, and how long it lasts without another answer, by the clock that shows
-  // more time. `ns` is 0 without a lease.
+  // The leader's lease began at `since`, and lasts `ns` from then unless further answers renew it.
+  // Measure it by whichever of the two clocks advances more. `ns` is 0 without a lease.
   struct Lease {
     Instant since;
     std::int64_t ns = 0;
@@ -286,30 +300,33 @@ class Core {
   Lease lease(Instant now) const;
   // The snapshot in the storage, durable and complete.
   const SnapshotInfo& snapshot() const;
-  // The index of the snapshot that this member is writing. 0: none.
+  // The last log index covered by the snapshot of its own state that this member is writing. 0:
+  // none.
   Index making_snapshot() const;
-  // True if a member lags behind the log and needs a new snapshot.
+  // True if the caller should take a snapshot: a follower needs entries that this leader has
+  // trimmed, and no usable snapshot exists or is being written.
   bool snapshot_wanted() const;
-  // True while a member that answers receives the present snapshot. A new snapshot would make it
-  // start over.
+  // True while this leader sends its stored snapshot to a follower that still answers. A new
+  // snapshot would make that transfer start over.
   bool sending_snapshot() const;
-  // True if an entry in the log contains commands. O(entries).
+  // True if some entry of the log has a non-empty payload of commands. O(entries).
   bool HoldsCommands() const;
   // The size of the log: payloads, and a fixed charge for each entry.
   std::size_t log_bytes() const;
-  // The size of the log after the snapshot.
+  // The part of log_bytes() for the entries that the stored snapshot does not cover.
   std::size_t log_bytes_after_snapshot() const;
-  // What the leader knows of another member: its last acknowledged and applied indexes, whether it
-  // answered within one election timeout, and when the newest round that it answered began. Absent
-  // unless this member leads.
+  // What the leader knows of a member: its last acknowledged and applied indexes, whether it
+  // answered within one election timeout (`active`), and when the newest round of heartbeats that
+  // it answered began (`contact`). progress() is absent unless this member leads and `id` is in the
+  // configuration.
   struct Progress {
     Index match_index = 0;
     Index applied = 0;
     bool active = false;
     std::uint32_t priority = 0;
-    bool snapshot = false;  // it is being sent a snapshot
+    bool snapshot = false;  // the leader is sending the member a snapshot
     Instant contact;
-    bool may_lead = false;  // its last answer said that it may campaign
+    bool may_lead = false;  // the member's last answer said that it may campaign
   };
   std::optional<Progress> progress(const MemberId& id) const;
 

@@ -62,22 +62,25 @@ class Core::Impl {
   void On(const Applied& applied);
   void On(const Timer& timer);
 
-  // Records the cluster time that the leader of `term` had reached.
+  // Records the cluster time that the leader of `term` had reached, but only if this log ends with
+  // an entry of that term.
   void OnLeaderTime(Term term, std::int64_t time_ns);
-  // The latest cluster time from which this member may continue as leader.
+  // The cluster time at which this member starts if it becomes leader: the last entry's stamp, or a
+  // later time heard from the leader of that entry's term.
   std::int64_t KnownTime() const;
 
-  // The batch of this step. The first call creates it.
+  // The storage write that this step will output. The first call in a step creates it.
   WriteBatch& Batch();
   bool SavingHardState() const { return hard_state_write_ > durable_.write(); }
-  // Adds term and vote to this step's batch.
+  // Adds the current term and vote to this step's storage write.
   void SaveHardState();
-  // Appends to the log and to this step's batch.
+  // Appends to the log in memory and to this step's storage write.
   void AppendToLog(Entry entry);
   void TruncateLog(Index from);
   void FollowConfiguration();
   void CommitThrough(Index index);
-  // Drops the log up to `through`, if that is worth a write.
+  // Drops log entries up to `through`, but none that is unapplied or still needed for a restart.
+  // Does nothing if that would free too little to be worth a disk write.
   void TrimLog(Index through);
   // Sends the message once term and vote are durable, and also the write `after` unless that is 0.
   // A member must not mention a term that a crash could make it forget (Ongaro's dissertation,
@@ -90,14 +93,16 @@ class Core::Impl {
   // ---- election.cc
   void On(const MemberId& from, const VoteRequest& request);
   void On(const MemberId& from, const VoteResponse& response);
-  // A random wait below the spread of election timeouts (max - min), divided by `fraction`.
+  // A random duration below (max - min election timeout) / `fraction`. On slow links the range
+  // grows like the timeouts.
   std::int64_t RandomWaitNs(int fraction = 1);
   void ResetElectionTimer();
-  // Shortens the election timeout after a pre-vote request from a member whose log is behind ours.
-  // The remaining wait is random, because other voters may have got the same request.
+  // Makes this follower campaign soon, after a pre-vote request from a member whose log is behind
+  // this one's. The remaining wait is random, because other voters may have got the same request.
   void ShortenElectionTimeout();
-  // Nanoseconds until the election timeout. A member that cannot campaign forgets its silent leader
-  // then. Absent if the member has no leader, and cannot campaign or waits for its disk.
+  // Nanoseconds until the election timeout. At that time the member campaigns or, if it may not,
+  // only forgets its silent leader. Absent if the member knows no leader, and either may not
+  // campaign or is still writing its term and vote.
   std::optional<std::int64_t> UntilElection() const;
   bool MayCampaign() const;
   bool HeardFromLeader() const;
@@ -108,37 +113,43 @@ class Core::Impl {
   }
   bool UpToDate(Index last_index, Term last_term) const;
   void StartPreVote();
-  // `transfer` is true if the leader asked for the election.
+  // `transfer` is true if the leader asked for the election with a TimeoutNow.
   void StartElection(bool transfer = false);
   void AskForVotes(Term term, bool pre_vote, bool transfer = false);
   void CountVotes();
 
   // ---- timeouts.cc
 
-  // Records a round trip to that peer, and adapts the timeouts to it.
+  // Records a measured round trip to `peer`. Then recomputes the election timeout and how long a
+  // peer may be silent.
   void Measure(Peer& peer, std::int64_t round_trip_ns);
   std::int64_t BaseTimeoutMaxNs() const;
-  // The shortest election timeout that suits such round trips.
+  // The shortest election timeout for this round trip: three round trips, but between
+  // election_timeout_min and BaseTimeoutMaxNs().
   std::int64_t BaseTimeoutFor(std::int64_t round_trip_ns) const;
   // Starts to measure how long the log's last entry takes to reach another voter's disk. Does
   // nothing while an earlier measurement runs.
   void TimeLastEntry();
-  // Ends the measurement if the peer has stored the timed entry.
+  // Ends the measurement of TimeLastEntry() and updates peer_write_ns_, if `peer` is a voter that
+  // has stored the timed entry.
   void MeasureWrite(const Peer& peer);
   // How long a write of the leader may take before its disk counts as stalled.
   std::int64_t DiskTimeoutNs() const;
   // Restarts the election timeout, because term and vote have just become durable.
   void OnVoteDurable();
-  // Promises the leader to elect no other member for the given time.
+  // Promises the leader to vote for no other member during `base_timeout_ns`, but at most during
+  // election_timeout_max. Also adopts the leader's `base_timeout_ns` as the shortest election
+  // timeout.
   void Promise(std::int64_t base_timeout_ns);
-  // How long a leader may rely on such a promise, despite clock drift.
+  // How long a leader may rely on a follower's promise, of `promise_ns`, to elect no other leader.
+  // Shorter than the promise, to allow for clock drift.
   std::int64_t LeaseNs(std::int64_t promise_ns) const;
 
   // ---- follower.cc
   void On(const MemberId& from, AppendRequest& request);
   void OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns);
-  // True if the request has another term for an entry that is committed here. A correct leader
-  // never sends such a request.
+  // True if the request's term for some index differs from that of the entry committed here. A
+  // correct leader never sends such a request.
   bool ContradictsCommitted(const AppendRequest& request) const;
   // Appends the entries from position `first` on. The entries before `first` must agree with the
   // log. Replaces conflicting entries, which must be uncommitted.
@@ -153,10 +164,12 @@ class Core::Impl {
   void BecomeLeader();
   void OnHeartbeatTimer(const Timer& timer);
   void OnRefused(Peer& peer, const AppendResponse& response);
-  // Starts a round of empty appends, to the voters only or to all members.
+  // Starts a new numbered round of heartbeats (empty appends), to the voters only or to all
+  // members.
   void StartRound(bool with_learners);
   void SendHeartbeat(Peer& peer, bool repeat_chunk = true);
-  // Sends what the peer's state and the limits allow.
+  // Sends the peer the entries that it lacks, as far as its Progress state and the limits on
+  // unanswered appends allow. Starts a snapshot if those entries were trimmed.
   void SendEntries(Peer& peer);
   void SendToAll();
   void SendAppend(Peer& peer, std::vector<Entry> entries);
@@ -164,11 +177,13 @@ class Core::Impl {
   void MaybeCommit();
   void ServeReads();
   void MaybeTrim();
-  // The index through which the snapshot allows the log to be trimmed.
+  // The index through which the log may be trimmed: the snapshot's, or a lower one if that spares a
+  // slightly lagging follower the snapshot.
   Index SnapshotTrim() const;
-  // The start of the newest round that a quorum has answered.
+  // When the newest round of heartbeats that a quorum has answered began.
   Instant QuorumContact() const;
-  // The latest `contact(peer)` that a quorum has reached, computed for each clock separately.
+  // The latest instant t for which a quorum of the voters has `contact(peer)` >= t. Computed
+  // separately for each of an Instant's two clocks.
   template <typename F>
   Instant QuorumInstant(F contact) const {
     return Instant::FromReadings(
@@ -178,21 +193,25 @@ class Core::Impl {
 
   // ---- spares.cc
 
-  // True if sending the peer's missing entries may be delayed until delayed_due_.
+  // True if the peer is a spare voter (not needed for the majority) whose missing entries may be
+  // held back until delayed_due_. Sets delayed_due_ if necessary.
   bool MayWait(const Peer& peer);
-  // Sends all entries now, also to spare voters.
+  // Sends all followers their missing entries now, including those held back for spare voters.
   void SendAtOnce();
-  // Chooses the spare voters by their answers to the last heartbeats.
+  // Marks the slower voters, which the majority does not need, as spare. Appends to them are
+  // delayed.
   void ChooseSpares();
 
   // ---- snapshots.cc
   void On(SnapshotPiece& piece);
   void On(const MemberId& from, SnapshotRequest& request);
   void On(const MemberId& from, const SnapshotResponse& response);
-  // Uses the member's own snapshot once it is durable.
+  // Makes the snapshot that this member wrote the current one, once its last write is durable. Then
+  // trims the log.
   void MaybeAdoptSnapshot();
   void Install(const MemberId& from, const SnapshotRequest& request);
-  // True if an append to a peer at `next` needs entries that were trimmed.
+  // True if the entry at index `next` was trimmed, so that a peer that needs it must get a
+  // snapshot.
   bool BehindLog(Index next) const { return next <= log_.trimmed_through(); }
   void BeginSnapshot(Peer& peer);
   void SendChunk(Peer& peer);
@@ -205,7 +224,8 @@ class Core::Impl {
   absl::Status MayConfigure() const;
   void On(Recover& recover);
   void On(Follow& follow);
-  // Completes a Follow if this step's batch has the new cluster's first entry or snapshot.
+  // Completes a pending Follow event (joining a recovered cluster) if this step's storage write has
+  // the new cluster's first entry or snapshot.
   void MaybeEnterCluster();
   void AppendConfiguration(Configuration configuration, Payload payload = nullptr);
   // Called when the commit index advances. Once the configuration in force is committed, leaves a
@@ -215,20 +235,25 @@ class Core::Impl {
   // ---- transfer.cc
   void On(const Transfer& transfer);
   void On(const MemberId& from, const TimeoutNow& now);
-  // The voter that lags least among those that answer. Null if there is none.
+  // The best target for a hand-over among the voters that answered recently: preferably one that
+  // may campaign, then the one that lags least. Null if there is none.
   const Peer* BestSuccessor() const;
   void BeginTransfer(const MemberId& target, bool named = false);
-  // Sends TimeoutNow when the target has the whole log.
+  // Sends TimeoutNow once the hand-over's target has the whole log, knows the hand-over's number
+  // and may campaign.
   void AdvanceTransfer();
   void AbortTransfer();
   // True if this leader's write takes too long, and another voter has stored more of the log.
   bool DiskStalls() const;
-  // The priority that this member reports. 0 while it is not a voter or may not vote.
+  // The leadership priority that this member reports to its leader. 0 while it is not a voter or
+  // may not vote.
   std::uint32_t Priority() const { return peers_.SelfVotes() && MayVote() ? options_.priority : 0; }
   std::uint64_t Candidacy() const { return MayVote() ? options_.process : 0; }
-  // True if enough voters may vote to elect another leader.
+  // True if a quorum of the voters, counting this leader, answers and may vote. A hand-over needs
+  // that.
   bool AnotherCanBeElected() const;
-  // Hands over because the disk stalls or a voter with greater priority has caught up.
+  // Starts a hand-over if this leader's disk stalls, or if a voter with greater priority has caught
+  // up.
   void MaybeTransfer();
 
   const Options options_;
@@ -242,13 +267,13 @@ class Core::Impl {
   Term term_ = 0;
   MemberId vote_;
   MemberId leader_;
-  SnapshotInfo snapshot_;  // durable and complete
+  SnapshotInfo snapshot_;  // the stored snapshot, which is durable and complete
   Index commit_ = 0;
   Index applied_ = 0;
   WriteId last_write_ = 0;
-  WriteId hard_state_write_ = 0;  // the last write that contained the hard state
+  WriteId hard_state_write_ = 0;  // the last write that contained term and vote
 
-  Instant hard_state_since_;  // when that write began
+  Instant hard_state_since_;  // when the write hard_state_write_ began
   Instant disk_progress_at_;  // when a write last became durable, or the first pending one began
   struct TimedEntry {
     Index index = 0;
@@ -258,7 +283,7 @@ class Core::Impl {
   std::int64_t peer_write_ns_ = 0;  // time for an entry to reach the fastest other voter's disk
 
   SnapshotInfo making_;         // this member's own snapshot, while it is written
-  WriteId snapshot_write_ = 0;  // the write that completes it; 0: none yet
+  WriteId snapshot_write_ = 0;  // the write with the last part of making_; 0: none yet
   SnapshotInfo incoming_;       // the snapshot being received from the leader
   std::uint64_t incoming_bytes_ = 0;
   Term incoming_term_ = 0;  // the term of the leader that sends incoming_
@@ -266,7 +291,7 @@ class Core::Impl {
   const std::int64_t timeout_min_ns_;
   std::int64_t base_timeout_ns_;  // the shortest election timeout in force, see timeouts.cc
   std::int64_t peer_timeout_ns_;  // the leader treats a peer that is silent for longer as down
-  std::int64_t promise_ns_ = 0;   // the duration of the last promise to a leader
+  std::int64_t promise_ns_ = 0;   // how long this member last promised its leader to elect no other
   Instant promised_until_;
   const Instant may_vote_from_;
   bool votes_withheld_;
@@ -274,17 +299,21 @@ class Core::Impl {
   const std::int64_t lease_ns_;
   Instant election_since_;
   std::int64_t election_timeout_ns_ = 0;
-  std::uint64_t leader_transfer_number_ = 0;  // the newest hand-over number from this term's leader
+  // The highest hand-over number heard from this term's leader; only a TimeoutNow with it is
+  // obeyed.
+  std::uint64_t leader_transfer_number_ = 0;
 
   struct Handover {
     MemberId target;
     Instant since;
     bool sent = false;
-    bool named = false;  // true if the caller chose the target
+    bool named = false;  // the caller chose the target, so it is never exchanged for another voter
   };
   std::optional<Handover> transfer_;
-  std::uint64_t transfer_number_ = 0;  // the newest hand-over number of this term
-  // TimeoutNow messages of this term that may still be obeyed.
+  // As leader: rises with each hand-over begun or cancelled in this term.
+  std::uint64_t transfer_number_ = 0;
+  // The TimeoutNow messages that this leader sent and that their targets may still obey. The leader
+  // has no lease while there is one.
   struct SentTimeoutNow {
     MemberId target;
     std::uint64_t number = 0;
@@ -302,10 +331,10 @@ class Core::Impl {
   Rounds rounds_;
   Reads reads_;
   Instant heartbeat_due_;
-  Index due_through_ = 0;                            // entries up to here are not delayed
+  Index due_through_ = 0;  // entries up to this index are sent at once, even to spare voters
   Instant delayed_due_ = Instant::InfiniteFuture();  // when spare voters get the delayed entries
 
-  Term time_term_ = 0;  // the term of the leader that reported time_ns_
+  Term time_term_ = 0;  // time_ns_ is the latest cluster time heard from the leader of this term
   std::int64_t time_ns_ = 0;
 
   RoleChange reported_role_;

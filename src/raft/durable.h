@@ -10,21 +10,22 @@
 
 namespace tenure::raft {
 
-// Knows the writes under way and how far the *present* log is durable. After a truncation, an
-// earlier write counts only for the entries that are still there, because indexes are reused
-// (etcd#1690). Not thread-safe.
+// Tracks the pending disk writes, and the index up to which the log in memory is also on disk.
+// After a truncation, an earlier write counts only for the entries that are still in the log,
+// because new entries reuse the truncated indexes (etcd#1690). Not thread-safe.
 class Durable {
  public:
   explicit Durable(Index index) : index_(index) {}
 
   // The log is durable up to here.
   Index index() const { return index_; }
-  // All writes up to here are durable.
+  // The id of the newest durable write. All earlier writes are durable too.
   WriteId write() const { return write_; }
-  // Whether a write is under way.
+  // True while some write is not durable yet.
   bool waiting() const { return !under_way_.empty(); }
 
-  // Write `id`, the newest one, extends the log to `last`.
+  // Records that write `id`, the newest one, was started. Once it is durable, so is the log up to
+  // index `last`.
   void Written(WriteId id, Index last) {
     if (!under_way_.empty() && under_way_.back().id == id) {
       under_way_.back().last = last;
@@ -32,18 +33,19 @@ class Durable {
       under_way_.push_back({id, last});
     }
   }
-  // Write `id`, the newest one, replaces the log by one that begins after `base`.
+  // Records that write `id`, the newest one, replaces the whole log by a snapshot at index `base`.
   void Replaced(WriteId id, Index base) {
     index_ = 0;
     for (Write& write : under_way_) write.last = 0;
     Written(id, base);
   }
-  // The log now ends before `from`.
+  // Records that the entries from index `from` on were removed, so they no longer count as durable.
   void Truncated(Index from) {
     index_ = std::min(index_, from - 1);
     for (Write& write : under_way_) write.last = std::min(write.last, from - 1);
   }
-  // The disk reports that write `id` is durable. Ignores numbers that were never written.
+  // Marks all pending writes up to `id` as durable. Writes started later are not affected, even if
+  // `id` is too high.
   void OnDurable(WriteId id) {
     while (!under_way_.empty() && under_way_.front().id <= id) {
       index_ = std::max(index_, under_way_.front().last);

@@ -20,8 +20,8 @@ std::int64_t Core::Impl::RandomWaitNs(int fraction) {
 
 void Core::Impl::ResetElectionTimer() {
   election_since_ = now_;
-  // Strictly above the minimum. Check-quorum and the followers' promise to their leader last
-  // exactly the minimum, and an equal timeout would race with them (etcd#10483).
+  // The timeout is strictly above the minimum. Check-quorum and the followers' promise to elect no
+  // other leader last exactly the minimum, and an equal timeout would race with them (etcd#10483).
   election_timeout_ns_ = base_timeout_ns_ + 1 + RandomWaitNs();
 }
 
@@ -34,9 +34,11 @@ void Core::Impl::ShortenElectionTimeout() {
 std::optional<std::int64_t> Core::Impl::UntilElection() const {
   // A member that cannot campaign has no deadline, unless it must notice that its leader is silent.
   if (!MayCampaign() && leader_.empty()) return std::nullopt;
-  // Messages are held back until term and vote are durable, so the timeout has not begun yet.
+  // While term and vote are being written, this member's messages are held back. So its election
+  // timeout starts only after that write.
   if (SavingHardState() && leader_.empty()) return std::nullopt;
-  // The slower clock counts, because these waits keep a promise to a leader.
+  // These waits use whichever of the two clocks advanced less, so that a promise to elect no other
+  // leader never ends early.
   const std::int64_t timeout = election_timeout_ns_ - now_.LeaderElapsedNs(election_since_);
   const std::int64_t start = -now_.LeaderElapsedNs(may_vote_from_);
   const std::int64_t promise = -now_.LeaderElapsedNs(promised_until_);
@@ -55,7 +57,8 @@ void Core::Impl::On(const AllowVotes&) {
 }
 
 bool Core::Impl::HeardFromLeader() const {
-  if (role_ == Role::kLeader) return true;  // until check-quorum makes it step down
+  // A leader counts as hearing itself, until it loses its quorum and steps down.
+  if (role_ == Role::kLeader) return true;
   return now_.LeaderElapsedNs(promised_until_) < 0;
 }
 
@@ -115,8 +118,9 @@ void Core::Impl::On(const MemberId& from, const VoteResponse& response) {
   if (response.sent_ns > 0 && response.sent_ns < now_.boottime_ns()) {
     Measure(*peer, now_.boottime_ns() - response.sent_ns);
   }
-  // Adopts the previous leader's cluster time from the voter. If that time reached a quorum, at
-  // least one of the voters that elect this member knows it.
+  // Adopts the previous leader's cluster time from the vote, so that this member continues from
+  // there if it wins. If that time reached a quorum, at least one voter that elects this member
+  // knows it.
   OnLeaderTime(response.time_term, response.time_ns);
   peer->ballot = granted ? Ballot::kYes : Ballot::kNo;
   CountVotes();

@@ -14,7 +14,8 @@ namespace tenure::raft {
 void Core::Impl::On(const MemberId& from, AppendRequest& request) {
   if (!WellFormed(request)) return;
   if (request.term < term_) {
-    RefuseAppend(from, request);  // tells the sender of the newer term
+    // The refusal has this member's term, which makes the outdated leader step down.
+    RefuseAppend(from, request);
     return;
   }
   if (request.term == term_) {
@@ -25,8 +26,8 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
   OnLeaderContact(request.term, from, request.patience_ns);
   leader_transfer_number_ = std::max(leader_transfer_number_, request.transfer);
 
-  // Committed entries agree with any leader's log (section 3.6.3). So entries up to the commit
-  // index are skipped, and a committed entry is never truncated.
+  // Committed entries agree with any leader's log (section 3.6.3). So the request's entries up to
+  // this member's commit index are skipped, and a committed entry is never truncated.
   const Index last_sent = request.prev_index + request.entries.size();
   const Index agreed = std::max(request.prev_index, commit_);
   if (request.prev_index > commit_ && log_.TermAt(request.prev_index) != request.prev_term) {
@@ -43,7 +44,8 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
   AppendResponse response = Answer(request.round);
   response.accepted = true;
   const bool wrote = out_.write.has_value() && !out_.write->entries.empty();
-  // A heartbeat gets the durable index at once. New entries are acknowledged once they are durable.
+  // An append that wrote no entries, such as a heartbeat, is answered at once with what is durable
+  // already. New entries are acknowledged once they are durable.
   response.match_index = wrote ? match : std::min(match, durable_.index());
   const WriteId after = durable_.WriteFor(response.match_index);
   Send(from, std::move(response), after);
@@ -57,7 +59,7 @@ AppendResponse Core::Impl::Answer(std::uint64_t round) const {
   response.priority = Priority();
   response.candidacy = Candidacy();
   response.promise_ns = promise_ns_;
-  // Reports only what is durable, because a crash may lose the rest.
+  // Caps the applied index at the durable one, because a crash may lose the entries after that.
   response.applied = std::min(applied_, durable_.index());
   return response;
 }
@@ -85,7 +87,8 @@ void Core::Impl::AppendEntries(std::vector<Entry>& entries, std::size_t first) {
   for (std::size_t i = first; i < entries.size(); ++i) {
     Entry& entry = entries[i];
     if (entry.index <= log_.last_index()) {
-      if (log_.TermAt(entry.index) == entry.term) continue;  // a duplicate (section 3.5)
+      // Skips an entry that is in the log already (section 3.5).
+      if (log_.TermAt(entry.index) == entry.term) continue;
       TruncateLog(entry.index);
     }
     AppendToLog(std::move(entry));
@@ -95,8 +98,9 @@ void Core::Impl::AppendEntries(std::vector<Entry>& entries, std::size_t first) {
 void Core::Impl::RefuseAppend(const MemberId& from, const AppendRequest& request) {
   AppendResponse response = Answer(request.round);
   response.rejected_prev = request.prev_index;
-  // Rounds and hand-overs are numbered within a term. If the sender leads the present term too, it
-  // would mistake the old round for a current one, and base its lease on this answer.
+  // A refusal of an earlier term's append echoes no round or hand-over number, because those
+  // restart in each term. If the sender leads the present term too, it would mistake the old round
+  // for a current one, and base its lease on this answer.
   if (request.term != term_) response.round = response.transfer = 0;
   response.match_index = log_.LastNotAfter(request.prev_index, request.prev_term);
   response.hint_term = log_.TermAt(response.match_index).value_or(0);

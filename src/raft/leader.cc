@@ -24,8 +24,8 @@ void Core::Impl::BecomeLeader() {
   timed_.reset();
   // Drops a partly received snapshot, because a leader will never get the rest.
   incoming_ = {};
-  // If the previous leader handed over to this member, it had a reason. So this starts the back-off
-  // that delays a hand-over by priority.
+  // If the previous leader handed over to this member, it had a reason, such as a stalled disk. So
+  // this member waits before it hands leadership back to a voter of greater priority.
   if (asked_to_lead_) preferred_at_ = now_;
   short_handed_ = peers_.ShortHanded();
   for (Peer& peer : peers_) {
@@ -33,8 +33,8 @@ void Core::Impl::BecomeLeader() {
     peer.spare = false;
   }
 
-  // Committing this entry also commits those of earlier terms, which counting copies alone must not
-  // do (section 3.6.2).
+  // Appends an empty entry of the new term. Committing it also commits the entries of earlier
+  // terms, which a leader must not commit by counting their copies (section 3.6.2).
   Entry entry;
   entry.index = term_start_;
   entry.term = term_;
@@ -48,7 +48,8 @@ void Core::Impl::BecomeLeader() {
 }
 
 void Core::Impl::OnHeartbeatTimer(const Timer& timer) {
-  // No quorum answers any more, so the members may have another leader by now (section 6.2).
+  // Check-quorum: steps down if no quorum has answered in time, because the others may have elected
+  // another leader by now (section 6.2).
   if (!peers_.SelfAlone() && now_.Reached(QuorumContact().PlusNs(peer_timeout_ns_))) {
     BecomeFollower(term_, {});
     return;
@@ -79,8 +80,9 @@ Core::Lease Core::Impl::lease(Instant now) const {
   const auto shifted = [](Instant at, std::int64_t ns) {
     return Instant::FromReadings(at.boottime_ns() + ns, at.monotonic_raw_ns() + ns);
   };
-  // The followers' promises differ in length. To compare them, each start is shifted to lease_ns_
-  // before the end of its promise.
+  // The followers' promises differ in length, but the result has the fixed length lease_ns_. So
+  // each follower's start time is moved to lease_ns_ before the leader stops relying on its
+  // promise.
   const Instant since = QuorumInstant([&](const Peer& p) {
     if (p.self) return now;
     if (p.progress.answered_round() == 0) return shifted(now, -2 * timeout_min_ns_);
@@ -101,15 +103,16 @@ void Core::Impl::StartRound(bool with_learners) {
 
 void Core::Impl::SendHeartbeat(Peer& peer, bool repeat_chunk) {
   if (peer.progress.state() == raft::Progress::State::kSnapshot) {
-    // Heartbeats repeat the chunk, in case it or its answer was lost. Rounds for reads do not.
+    // Periodic heartbeats resend the current snapshot chunk, in case it or its answer was lost.
+    // Heartbeats that only confirm reads do not.
     if (peer.progress.snapshot() != 0 && repeat_chunk) return SendChunk(peer);
     // In a round for reads, or before a snapshot exists, sends an empty append after index 0, which
     // every member accepts.
     return SendAppendAfter(peer, 0, {});
   }
   if (BehindLog(peer.progress.next())) return BeginSnapshot(peer);
-  // The heartbeat's prev_index follows all appends sent so far. So a refusal reveals a lost append.
-  // The heartbeat also repeats a lost probe.
+  // The heartbeat's prev_index is the last index sent so far. So the follower refuses the heartbeat
+  // if an append was lost. If a probe was lost, the heartbeat takes its place.
   SendAppend(peer, {});
 }
 
@@ -178,7 +181,8 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
     BecomeFollower(response.term, {});
     return;
   }
-  // The answer belongs to another term, or to a round that this leader has not sent.
+  // Ignores the answer unless this member leads, and the answer is to a round that it sent in this
+  // term.
   if (role_ != Role::kLeader || response.term < term_ || response.round > rounds_.current()) return;
   const Index claimed = std::max(response.accepted ? response.match_index : 0, response.applied);
   if (claimed > log_.last_index()) return;
@@ -187,8 +191,9 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   if (response.promise_ns > 0) {
     Answered(*peer, response.round, std::min(response.promise_ns, BaseTimeoutMaxNs()));
   } else if (response.accepted) {
-    // Version 0.1.0 with machine version 1 sends no promise_ns. Its refusals may repeat a round of
-    // an earlier term, so only its acceptances count.
+    // A follower of version 0.1.0 with machine version 1 sends no promise_ns. Its refusals may echo
+    // a round of an earlier term, so only its acceptances confirm this leader for reads and the
+    // lease.
     Answered(*peer, response.round, timeout_min_ns_);
   }
   progress.OnReport(response.transfer, response.priority, response.candidacy);
@@ -201,11 +206,12 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
   if (response.accepted) {
     progress.Matched(response.match_index);
     MeasureWrite(*peer);
-    // True if the match reaches the probe's position. A late answer to an earlier append is lower.
+    // True if this answer shows that the logs agree at the probed index. A late answer to an
+    // earlier append has a lower match_index, and must not end the probing.
     const bool found = response.match_index + 1 >= progress.next();
     if (progress.state() == raft::Progress::State::kProbe && found) progress.BecomeReplicate();
-    // The follower has installed the snapshot or got the missing entries otherwise. The log can
-    // continue there.
+    // The follower has installed the snapshot, or got the trimmed entries from another leader. So
+    // ordinary appends can resume.
     if (progress.state() == raft::Progress::State::kSnapshot && !BehindLog(progress.match() + 1)) {
       progress.BecomeReplicate();
     }
@@ -228,7 +234,8 @@ void Core::Impl::OnRefused(Peer& peer, const AppendResponse& response) {
                          : response.rejected_prev <= progress.match();
   if (stale || response.rejected_prev == 0) return;
   if (progress.state() == raft::Progress::State::kSnapshot) return;
-  // The logs cannot agree after the follower's hint, nor from the rejected index on.
+  // The highest index at which the two logs may still agree: at most the follower's hint, and below
+  // the rejected index.
   const Index hint = std::min(response.match_index, response.rejected_prev - 1);
   if (hint < log_.trimmed_through() && BehindLog(progress.match() + 1)) return BeginSnapshot(peer);
   progress.BecomeProbe(log_.LastNotAfter(hint, response.hint_term) + 1);
@@ -253,8 +260,9 @@ void Core::Impl::ServeReads() {
                    out_.reads_ready);
   };
   confirm();
-  // Before an entry of its own term is committed, a leader's commit index may be lower than that of
-  // an earlier leader.
+  // Reads wait until an entry of this leader's term is committed, because until then its commit
+  // index may be lower than an earlier leader's. They also wait for an earlier round of reads to
+  // end.
   if (commit_ < term_start_ || !reads_.waiting() || reads_.under_way()) return;
   StartRound(/*with_learners=*/false);
   if (peers_.SelfAlone()) confirm();

@@ -18,7 +18,7 @@ namespace tenure::raft {
 // Not thread-safe. All lookups are O(1), except LastNotAfter with O(log n).
 class Log {
  public:
-  // The bytes charged for an entry besides its payload: its slot, and the pointers to it.
+  // The bytes that each entry adds to bytes() besides its payload: an estimate of its bookkeeping.
   static constexpr std::size_t kEntryCharge = 96;
 
   // What is known of the last trimmed entry. Empty if none was trimmed.
@@ -26,7 +26,8 @@ class Log {
     Index index = 0;
     Term term = 0;
     std::int64_t stamp_ns = 0;
-    std::shared_ptr<const Configuration> configuration;  // in force there; null: empty
+    // The configuration in force at `index`; null means no members.
+    std::shared_ptr<const Configuration> configuration;
   };
   Log(Base base, std::vector<Entry> entries);
 
@@ -40,8 +41,8 @@ class Log {
   bool Holds(Index index) const { return index > base_.index && index <= last_index(); }
   // The entry at `index`, which the log must hold.
   const Entry& At(Index index) const { return slots_[index - base_.index - 1].entry; }
-  // Term and stamp at `index`, also of the last trimmed entry. Absent for other entries outside the
-  // log.
+  // The term and the cluster time of the entry at `index`. They also work for the last trimmed
+  // entry, and are absent for all others outside the log.
   std::optional<Term> TermAt(Index index) const;
   std::optional<std::int64_t> StampAt(Index index) const;
 
@@ -50,7 +51,8 @@ class Log {
   // dissertation, section 3.5, last paragraph).
   Index LastNotAfter(Index from, Term term) const;
 
-  // Entries from `first` on, within both limits, but at least one if there is any.
+  // The entries from index `first` on, within both limits. The first entry is returned even if it
+  // exceeds them. Empty if the log does not hold `first`.
   std::vector<Entry> Slice(Index first, std::size_t max_entries, std::size_t max_bytes) const;
 
   // `entry.index` must be last_index() + 1.
@@ -83,7 +85,8 @@ class Log {
  private:
   struct Slot {
     Entry entry;
-    std::size_t total;  // charged bytes through this entry, including trimmed ones
+    // The sum of Charge() over all entries up to this one, including trimmed ones.
+    std::size_t total;
   };
   struct InForce {
     Index since;
@@ -95,7 +98,8 @@ class Log {
   Base base_;
   std::deque<Slot> slots_;
   std::size_t trimmed_bytes_ = 0;
-  std::vector<InForce> configurations_;  // by index; the first is the one at base_
+  // Sorted by log index; the first is the one in force at base_.
+  std::vector<InForce> configurations_;
 };
 
 }  // namespace tenure::raft

@@ -1,4 +1,5 @@
-// Changes of members: joint configurations (Ongaro's dissertation, section 4.3), and lost voters.
+// Changes of members: joint configurations (Ongaro's dissertation, section 4.3), voters that are
+// lost or have restarted, and disaster recovery into a new cluster.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -22,8 +23,9 @@ absl::Status Core::Impl::MayConfigure() const {
   if (role_ != Role::kLeader) return absl::UnavailableError("this member does not lead");
   if (transfer_.has_value())
     return absl::FailedPreconditionError("leadership is being handed over");
-  // Until an entry of its own term is committed, an earlier leader's change may still reach a
-  // majority that has no member in common with this leader's (Ongaro 2015).
+  // A leader may not change the members until an entry of its own term is committed. Before that,
+  // an earlier leader's uncommitted change may still win with a majority that has no member in
+  // common with this leader's (Ongaro 2015).
   if (commit_ < term_start_) {
     return absl::FailedPreconditionError("no entry of the leader's term is committed yet");
   }
@@ -58,7 +60,7 @@ void Core::Impl::On(Recover& recover) {
   }
   // The lost members may have committed any entry of this log, so all entries are kept.
   BecomeFollower(term_ + 1, {});
-  votes_withheld_ = false;  // withholding them would block the only voter
+  votes_withheld_ = false;  // the only voter must vote for itself, even if its storage lost writes
   pending_follow_.reset();
   incoming_ = {};
   time_ns_ = 0;
@@ -89,7 +91,8 @@ void Core::Impl::On(Follow& follow) {
   }
   BecomeFollower(term_, {});
   incoming_ = {};
-  time_ns_ = 0;  // the new cluster may reuse the term that this time belongs to
+  // Forgets the old cluster's time, because the new cluster may reuse that term's number.
+  time_ns_ = 0;
   pending_follow_ = std::move(follow);
 }
 
@@ -113,7 +116,7 @@ void Core::Impl::AppendConfiguration(Configuration configuration, Payload payloa
   entry.payload = std::move(payload);
   entry.configuration = std::make_shared<const Configuration>(std::move(configuration));
   AppendToLog(std::move(entry));
-  if (role_ == Role::kLeader) SendAtOnce();  // after Recover, the election is still to come
+  if (role_ == Role::kLeader) SendAtOnce();  // during a Recover event this member does not lead yet
 }
 
 void Core::Impl::OnCommitted() {
@@ -128,8 +131,8 @@ void Core::Impl::OnCommitted() {
   }
   if (!peers_.ShortHanded()) short_handed_ = false;
   if (peers_.SelfVotes() || transfer_.has_value()) return;
-  // The committed configuration has removed this leader from the voters. It had to lead until now
-  // (section 4.2.2).
+  // The committed configuration has removed this leader from the voters. It had to lead until that
+  // commit (section 4.2.2). Now it announces the commit, and hands over or steps down.
   StartRound(/*with_learners=*/true);
   if (const Peer* successor = BestSuccessor()) {
     BeginTransfer(successor->id);

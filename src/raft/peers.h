@@ -24,15 +24,18 @@ struct Peer {
   bool outgoing = false;  // a voter of C_old in a joint configuration
   bool lost = false;      // a newer incarnation reported it as lost
   Ballot ballot = Ballot::kNone;
-  Term votes_after = 0;            // its votes count only in terms above this, see PeerRestarted
-  std::int64_t round_trip_ns = 0;  // as this member measured it; 0: not yet
-  bool spare = false;              // not needed for a majority, so its appends are delayed
-  Progress progress;               // only a leader uses it
+  // The term in which the peer last restarted (PeerRestarted). Only its later votes count.
+  Term votes_after = 0;
+  // The smoothed round trip to the peer; 0: not measured yet.
+  std::int64_t round_trip_ns = 0;
+  bool spare = false;  // not needed for a majority, so its appends are delayed
+  Progress progress;   // the state of replication to the peer; used only while this member leads
 
   bool voter() const { return incoming || outgoing; }
 };
 
-// Sorted by id, so that every member processes them in the same order. Not thread-safe.
+// All members of the configuration, including this one. Sorted by id, so that every member
+// processes them in the same order. Not thread-safe.
 class Peers {
  public:
   explicit Peers(MemberId self) : self_(std::move(self)) {}
@@ -51,9 +54,9 @@ class Peers {
   bool SelfVotes() const;
   bool SelfAlone() const;
 
-  // Records that an incarnation is lost permanently. It stays a voter, because its last vote or
-  // acknowledgement is unknown and may have been counted. If too few others are left for a
-  // majority, RestIsQuorum applies.
+  // Records that an incarnation is lost permanently. It still counts in the size of the quorum,
+  // because its last vote or acknowledgement is unknown and may have been counted. If too few
+  // others are left for a majority, RestIsQuorum (quorum.h) says whether they may still decide.
   void AttestLost(const MemberId& id);
   bool Lost(const MemberId& id) const;
   // True if fewer than a majority of the voters are left after losses. In a joint configuration,
@@ -65,11 +68,13 @@ class Peers {
   std::vector<Peer>::const_iterator begin() const { return peers_.begin(); }
   std::vector<Peer>::const_iterator end() const { return peers_.end(); }
 
-  // Clears all ballots and measured round trips, which may be out of date.
+  // Prepares an election or pre-vote: clears all ballots, and the measured round trips, which may
+  // be out of date.
   void BeginVote();
   VoteResult Votes() const;
 
-  // The greatest value that a quorum of the voters has reached. `value` gives that of each voter.
+  // The greatest x for which a quorum of the voters has `value(peer)` >= x. A joint configuration
+  // needs a quorum of both its old and its new voters.
   template <typename F>
   auto QuorumOf(F value) const {
     const auto reached = HalfOf(&Peer::incoming, value);
@@ -98,7 +103,8 @@ class Peers {
   MemberId self_;
   std::shared_ptr<const Configuration> configuration_;
   std::vector<Peer> peers_;
-  std::vector<MemberId> lost_;  // short, so it is searched linearly
+  // The incarnations reported as lost; few, so they are searched linearly.
+  std::vector<MemberId> lost_;
 };
 
 }  // namespace tenure::raft

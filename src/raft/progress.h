@@ -28,15 +28,17 @@ class Progress {
   Index next() const { return next_; }
   Index applied() const { return applied_; }
   std::uint64_t answered_round() const { return answered_round_; }
-  // The start of the newest round that the member answered. At first, the start of the leader's
-  // term.
+  // When the newest round of heartbeats that the member answered began. Before its first answer,
+  // when the leader began to track it.
   Instant contact() const { return contact_; }
   std::int64_t promise_ns() const { return promise_ns_; }
   bool probe_sent() const { return probe_sent_; }
-  // The newest hand-over number that the member received, and its last reported priority.
+  // The highest hand-over number that the member has confirmed, and the leadership priority that it
+  // last reported.
   std::uint64_t transfer() const { return transfer_; }
   std::uint32_t priority() const { return priority_; }
-  // The member's process number (Options::process). 0: it may neither vote nor campaign.
+  // The process number (Options::process) in the member's last answer. 0 if it may neither vote nor
+  // campaign.
   std::uint64_t candidacy() const { return candidacy_; }
   bool HasRoom(std::size_t max_appends, std::size_t max_bytes) const {
     return under_way_.size() < std::min(max_appends, window_) && bytes_under_way_ < max_bytes;
@@ -54,25 +56,28 @@ class Progress {
     candidacy_ = candidacy;
   }
 
-  // The member restarted. Late answers to rounds up to `round` no longer prove what its log holds.
+  // Records that the member restarted during `round`. Late answers to rounds up to that one no
+  // longer prove what its log holds, because its disk may have lost writes.
   void Restarted(std::uint64_t round) { log_known_after_ = round; }
   std::uint64_t log_known_after() const { return log_known_after_; }
 
-  // A probe was sent. The next probe with entries waits for an answer.
+  // Records that a probe was sent. No further entries are sent until the member answers.
   void SentProbe() { probe_sent_ = true; }
   void SentAppend(Index last, std::size_t bytes);
 
   void BecomeReplicate();
-  // Sends the snapshot with that index from the beginning. 0: there is none yet.
+  // Switches to sending the snapshot at log index `index`, from offset 0. With index 0, the member
+  // waits until the leader has a snapshot.
   void BecomeSnapshot(Index index);
   Index snapshot() const { return snapshot_; }
   std::uint64_t snapshot_offset() const { return snapshot_offset_; }
-  // The member needs the chunk at `offset`.
+  // Records that the member asked for the snapshot chunk at `offset`, during the leader's `round`.
   void WantsChunk(std::uint64_t offset, std::uint64_t round) {
     snapshot_offset_ = offset;
     chunk_round_ = round;
   }
-  // The round in which the member asked for this chunk.
+  // The leader's round when the request for snapshot_offset() arrived. Used to recognise late
+  // requests.
   std::uint64_t chunk_round() const { return chunk_round_; }
   // Switches to probing at index `next`, or at match() + 1 if that is greater.
   void BecomeProbe(Index next);
@@ -101,8 +106,9 @@ class Progress {
   std::uint64_t candidacy_ = 0;
   std::deque<Append> under_way_;
   std::size_t bytes_under_way_ = 0;
-  // The limit on unanswered appends. It is one after a refusal, and doubles with each success.
-  // Without this slow start, a network that reorders messages would cause endless resends.
+  // An adaptive limit on the number of unanswered appends. It drops to one after a refusal, and
+  // doubles with each acknowledgement of new entries. Without this slow start, a network that
+  // reorders messages would cause endless resends.
   std::size_t window_ = kWindowMax;
 };
 

@@ -15,8 +15,8 @@ namespace tenure::raft {
 // The smallest majority of `n`.
 constexpr std::size_t QuorumSize(std::size_t n) { return n / 2 + 1; }
 
-// The greatest value that a quorum of the set has reached. `values` has one value for each voter.
-// An empty set has reached the lowest value.
+// The greatest x for which a majority of `values` (one for each voter) is at least x. With no
+// voters, the lowest value of T.
 template <typename T>
 T QuorumValue(absl::Span<T> values) {
   // For a handful of voters, counting is quicker than sorting.
@@ -30,16 +30,16 @@ T QuorumValue(absl::Span<T> values) {
   return greatest;
 }
 
-// True if the `left` voters that remain after the others of `n` were lost may decide, although they
+// True if `left` remaining voters of `n`, the others being lost, may act as a quorum although they
 // are no majority. They may if every majority of the `n` contains one of them, and they must then
-// all agree. This holds for one of two, two of four, and three of six.
+// all agree. This holds if exactly half are left: one of two, two of four, three of six.
 constexpr bool RestIsQuorum(std::size_t n, std::size_t left) {
   return left > 0 && left < QuorumSize(n) && left >= n - QuorumSize(n) + 1;
 }
 
-// The value that one set of voters (C_old or C_new) has reached: the quorum value of `all` of them.
-// If RestIsQuorum applies, it is at least the lowest value of the voters that are not lost
-// (`left`).
+// QuorumValue for one set of voters (C_old or C_new), allowing for lost voters. `all` has the
+// values of all voters, `left` of those that are not lost. If RestIsQuorum applies, the result is
+// at least the lowest value in `left`.
 template <typename T>
 T HalfValue(absl::Span<T> all, absl::Span<T> left) {
   const T ordinary = QuorumValue(all);
@@ -50,8 +50,8 @@ T HalfValue(absl::Span<T> all, absl::Span<T> left) {
 enum class Ballot : std::uint8_t { kNone, kYes, kNo };
 enum class VoteResult : std::uint8_t { kPending, kWon, kLost };
 
-// The result in one set of voters (C_old or C_new). `left` has the ballots of those that are not
-// lost.
+// The result of a vote in one set of voters (C_old or C_new). `ballots` has the ballots of all its
+// voters, `left` only of those that are not lost.
 VoteResult CountVotes(absl::Span<const Ballot> ballots, absl::Span<const Ballot> left);
 // The result of a joint configuration: the vote must be won in both C_old and C_new.
 VoteResult Both(VoteResult a, VoteResult b);

@@ -14,7 +14,8 @@
 
 namespace tenure::raft {
 
-// A read waits for a round that begins after it. All reads that came before a round share it.
+// A read waits until a quorum answers a round of heartbeats that began after the read arrived. All
+// reads that wait when a round begins share that round.
 class Reads {
  public:
   std::size_t size() const { return size_; }

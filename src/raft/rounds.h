@@ -1,6 +1,7 @@
-// The leader's broadcasts, numbered within its term, and when each began. An answer that repeats a
-// number proves that its sender followed this leader at some moment after the round began. Reads,
-// check-quorum and the lease rely on that (Ongaro's dissertation, sections 6.2 and 6.4).
+// The leader's rounds of heartbeats, numbered within its term, and when each began. An answer that
+// repeats a round's number proves that its sender followed this leader at some moment after the
+// round began. Reads, check-quorum and the lease rely on that (Ongaro's dissertation, sections 6.2
+// and 6.4).
 #ifndef TENURE_RAFT_ROUNDS_H_
 #define TENURE_RAFT_ROUNDS_H_
 
@@ -31,7 +32,7 @@ class Rounds {
     }
     return current_;
   }
-  // A moment not later than the beginning of `round`. Absent if that is too long ago.
+  // When `round` began, or up to a millisecond earlier. Absent if that is too long ago.
   std::optional<Instant> BeganAt(std::uint64_t round) const {
     for (auto it = begun_.rbegin(); it != begun_.rend(); ++it) {
       if (it->round <= round) return it->at;

@@ -14,8 +14,9 @@ void Core::Impl::On(SnapshotPiece& piece) {
   if (piece.offset == 0) {
     // A snapshot covers only applied entries, so its configuration is committed
     // (canonical/raft#250).
-    // A partly received snapshot is dropped if another leader has sent its entries meanwhile.
-    // Otherwise it would block this member's own snapshots.
+    //
+    // Drops a partly received snapshot if this member has meanwhile committed the entries that it
+    // covers. Otherwise it would block this member's own snapshots.
     if (incoming_.index <= commit_) incoming_ = {};
     const bool useful = piece.through > snapshot_.index && piece.through <= applied_ &&
                         piece.through >= log_.trimmed_through() && incoming_.empty();
@@ -67,7 +68,8 @@ bool Core::Impl::sending_snapshot() const {
 // ---- Sending
 
 void Core::Impl::BeginSnapshot(Peer& peer) {
-  // A snapshot that ends before the log begins would leave a gap.
+  // The stored snapshot is useless if entries after it were trimmed, because the follower could not
+  // continue from it with the log.
   const bool usable = !snapshot_.empty() && snapshot_.index >= log_.trimmed_through();
   peer.progress.BecomeSnapshot(usable ? snapshot_.index : 0);
   if (usable) SendChunk(peer);
@@ -97,8 +99,9 @@ void Core::Impl::On(const MemberId& from, const SnapshotResponse& response) {
       progress.snapshot() != response.index || response.offset >= snapshot_.bytes) {
     return;
   }
-  // A follower that lost its chunks asks for an earlier offset. A late answer looks the same, but
-  // has an old round and is ignored. A duplicate answer is ignored too.
+  // A follower that lost its chunks asks for an earlier offset, and the leader goes back to it. A
+  // delayed answer also has an earlier offset, but an old round, so it is ignored. A repeated
+  // request for the current offset is ignored too.
   const bool back = response.offset < progress.snapshot_offset();
   if (back && response.round <= progress.chunk_round()) return;
   if (response.offset == progress.snapshot_offset()) return;
@@ -133,8 +136,8 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
     Send(from, std::move(response));
     return;
   }
-  // Starts over unless this chunk continues the same snapshot in the same term. Two leaders may
-  // encode the same state differently, so their chunks must not be combined.
+  // Discards the chunks received so far, unless this chunk is of the same snapshot and the same
+  // term. Two leaders may encode the same state differently, so their chunks must not be combined.
   const bool same = incoming_.index == snapshot.index && incoming_.bytes == snapshot.bytes &&
                     incoming_term_ == term_;
   if (!same) {
@@ -160,11 +163,12 @@ void Core::Impl::Install(const MemberId& from, const SnapshotRequest& request) {
   incoming_bytes_ = 0;
   making_ = {};
   snapshot_write_ = 0;
-  snapshot_ = snapshot;  // becomes durable with this write, before any later write
+  snapshot_ = snapshot;  // not durable yet, but it will be before any later write
   WriteBatch& batch = Batch();
   batch.snapshot = snapshot;
   if (log_.TermAt(snapshot.index) == snapshot.term) {
-    // The entries after the snapshot stay: they agree with the leader's log as they did before.
+    // The log has the snapshot's last entry, so only the entries up to there are dropped. The later
+    // ones stay.
     batch.trim_through = snapshot.index;
     log_.TrimThrough(snapshot.index);
     durable_.Written(batch.id, log_.last_index());

@@ -16,8 +16,8 @@ namespace tenure::raft {
 bool Core::Impl::MayWait(const Peer& peer) {
   const Index next = peer.progress.next();
   if (!peer.spare || next <= due_through_) return false;
-  // Delays at most this many bytes. A larger batch saves little more, and keeps the follower busy
-  // for longer.
+  // A spare voter gets its held-back entries at once when they reach this size. A larger batch
+  // saves little more, and keeps the follower busy for longer.
   constexpr std::size_t kDelayedBytesMax = 32 << 10;
   if (log_.bytes() - log_.BytesThrough(next - 1) >= kDelayedBytesMax) return false;
   if (next <= log_.last_index() && delayed_due_ == Instant::InfiniteFuture()) {
@@ -34,8 +34,8 @@ void Core::Impl::SendAtOnce() {
 
 void Core::Impl::ChooseSpares() {
   const std::int64_t delay_ns = absl::ToInt64Nanoseconds(options_.spare_delay);
-  // A voter is fast if it answers within spare_delay. With slower voters the delay is useless: the
-  // delayed entries would be sent before the entry is committed anyway.
+  // A voter is fast if its round trip is below spare_delay. Entries are delayed only if fast voters
+  // make a majority. Otherwise the delay would end before the commit anyway.
   const auto is_fast = [&](const Peer* peer) {
     const bool answers = now_.HolderElapsedNs(peer->progress.contact()) < peer_timeout_ns_;
     return answers && peer->round_trip_ns > 0 && peer->round_trip_ns < delay_ns;
@@ -52,8 +52,9 @@ void Core::Impl::ChooseSpares() {
   if (log_.configuration()->joint() || transfer_.has_value() || !peers_.SelfVotes()) return;
   const std::size_t needed = QuorumSize(voters) - 1;
   const auto order = [&](const Peer* peer) {
-    // Fast voters come first, then those of greater priority, which need the whole log to lead.
-    // Round trips compare by powers of two, to ignore noise. Lag, from a slow disk, breaks ties.
+    // The voters that sort first get entries at once. Fast voters come first, then those of greater
+    // priority than this leader, which need the whole log to take over. Then the shorter round trip
+    // wins, compared by powers of two to ignore noise. Last, the smaller lag wins (a faster disk).
     return std::tuple(!is_fast(peer), peer->progress.priority() <= options_.priority,
                       std::bit_width(static_cast<std::uint64_t>(peer->round_trip_ns)),
                       log_.last_index() - peer->progress.match());

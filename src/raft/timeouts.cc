@@ -1,6 +1,7 @@
-// How long members wait for each other. The shortest election timeout of the options suits round
-// trips of up to a third of it. Where round trips take longer, all waits grow with them.
-// Waits for a disk grow with the time that writes take.
+// Adapts timeouts to slow links and disks, and computes a follower's promise to elect no other
+// leader. election_timeout_min suits round trips of up to a third of it. With longer round trips,
+// the election timeout and the wait for a silent peer grow. Waits for a disk grow with the time
+// that writes take.
 #include <algorithm>
 #include <cstdint>
 
@@ -12,12 +13,14 @@ namespace {
 // The election timeout covers this many round trips. An election takes two. The third is a margin,
 // because an answer can be one heartbeat interval older than its round trip.
 constexpr std::int64_t kRoundTrips = 3;
-// Timeouts grow to at most this multiple of the configured ones.
+// On slow links, the shortest election timeout and the wait for a silent peer grow to at most this
+// multiple of election_timeout_min.
 constexpr std::int64_t kTimeoutFactorMax = 10;
-// A leader's disk may take this many times as long as the fastest other voter's.
+// A leader's disk counts as stalled only if a write takes at least this many times as long as on
+// the fastest other voter.
 constexpr std::int64_t kSlowDiskFactor = 3;
-// The most that a candidate waits for its voters' disks. The estimate comes from its own write,
-// which may have stalled.
+// A candidate extends its election timeout by at most this, to let voters sync their votes. The cap
+// is needed because it estimates their sync time from its own write, which may have stalled.
 constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
 
 // Smooths a measured duration. The estimate rises at once and falls slowly, because a timeout that
@@ -36,15 +39,18 @@ std::int64_t Core::Impl::BaseTimeoutFor(std::int64_t round_trip_ns) const {
 }
 
 void Core::Impl::Measure(Peer& peer, std::int64_t round_trip_ns) {
-  if (round_trip_ns <= 0 || round_trip_ns > BaseTimeoutMaxNs()) return;  // unusable, or too old
+  // Ignores a sample that is not positive, or longer than any timeout.
+  if (round_trip_ns <= 0 || round_trip_ns > BaseTimeoutMaxNs()) return;
   peer.round_trip_ns = Smoothed(peer.round_trip_ns, round_trip_ns);
   std::int64_t slowest = 0;
   for (const Peer& p : peers_) {
     if (p.voter()) slowest = std::max(slowest, p.round_trip_ns);
   }
-  // The slowest voter may be the one that completes the next quorum, so the leader waits for it.
+  // The time after which a silent peer counts as down follows the slowest voter, because the next
+  // quorum may need that voter.
   peer_timeout_ns_ = BaseTimeoutFor(slowest);
-  // Elections use the time that a quorum takes, so one slow member does not delay them.
+  // The election timeout follows the round trip of the fastest quorum, so that one slow member does
+  // not delay elections.
   base_timeout_ns_ = BaseTimeoutFor(-peers_.QuorumOf([&](const Peer& p) {
     return p.self ? 0 : p.round_trip_ns == 0 ? -slowest : -p.round_trip_ns;
   }));
@@ -61,17 +67,18 @@ void Core::Impl::MeasureWrite(const Peer& peer) {
   if (peer.progress.match() < log_.last_index()) TimeLastEntry();
 }
 
-// The limit grows with the other voters' write times. If all disks are slow, another leader would
-// be no faster, and its election would cost three syncs.
+// The time after which the leader's disk counts as stalled grows with the other voters' write
+// times. If all disks are slow, another leader would be no faster, and its election would cost
+// three syncs.
 std::int64_t Core::Impl::DiskTimeoutNs() const {
   const std::int64_t under_way_ns = timed_.has_value() ? now_.LeaderElapsedNs(timed_->since) : 0;
   return std::max(absl::ToInt64Nanoseconds(options_.election_timeout_max),
                   kSlowDiskFactor * std::max(peer_write_ns_, under_way_ns));
 }
 
-// A candidate's vote requests leave only now, so its timeout starts now. It is extended by twice
-// the duration of its own sync: a voter's disk may be as slow, and may have to finish another sync
-// first.
+// A candidate's vote requests are sent only once its own vote is durable, so its election timeout
+// starts then. The timeout is extended by twice the duration of that sync: a voter's disk may be as
+// slow, and may have to finish another sync first.
 void Core::Impl::OnVoteDurable() {
   election_since_ = now_;
   if (role_ != Role::kCandidate) return;
@@ -86,8 +93,8 @@ std::int64_t Core::Impl::LeaseNs(std::int64_t promise_ns) const {
 
 void Core::Impl::Promise(std::int64_t base_timeout_ns) {
   base_timeout_ns_ = std::clamp(base_timeout_ns, timeout_min_ns_, BaseTimeoutMaxNs());
-  // A promise is capped at election_timeout_max. A restarted member forgets its promise, and
-  // refuses to vote for only that long.
+  // The promise to elect no other leader lasts at most election_timeout_max. After a restart a
+  // member has forgotten its promise, and refuses votes for only that long.
   promise_ns_ = std::min(base_timeout_ns_, absl::ToInt64Nanoseconds(options_.election_timeout_max));
   const Instant until = now_.PlusNs(promise_ns_);
   // A shorter promise does not shorten an earlier one.

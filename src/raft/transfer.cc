@@ -1,4 +1,5 @@
-// Hands leadership over, on request or by itself (Ongaro's dissertation, section 3.10).
+// Hands leadership over (Ongaro's dissertation, section 3.10): on request, when the leader's disk
+// stalls, or to a voter of greater priority. Also has the target's handling of TimeoutNow.
 #include <algorithm>
 #include <cstdint>
 #include <utility>
@@ -11,9 +12,9 @@ namespace tenure::raft {
 namespace {
 
 // How long a leader waits before it offers leadership again to a voter of greater priority that did
-// not take it, in longest election timeouts. The wait doubles with each failure, kDoublingsMax
-// times at most. Without it, a voter that reaches no other member would interrupt the leadership
-// again and again.
+// not take it, as a multiple of election_timeout_max. The wait doubles with each failure,
+// kDoublingsMax times at most. Without this wait, a voter that reaches no other member would
+// interrupt the leader again and again.
 constexpr std::int64_t kPreferredRetryTimeouts = 10;
 constexpr int kDoublingsMax = 10;
 
@@ -67,7 +68,8 @@ bool Core::Impl::AnotherCanBeElected() const {
 void Core::Impl::BeginTransfer(const MemberId& target, bool named) {
   transfer_ = Handover{target, transfer_.has_value() ? transfer_->since : now_, false, named};
   ++transfer_number_;
-  // The target must learn the new hand-over number first, so that it ignores an older TimeoutNow.
+  // Sends the new hand-over number with a heartbeat. The target obeys only a TimeoutNow with the
+  // newest number that it knows, so it then ignores those of cancelled hand-overs.
   if (Peer* peer = peers_.Find(target)) SendHeartbeat(*peer);
   SendAtOnce();
 }
@@ -85,15 +87,17 @@ void Core::Impl::AdvanceTransfer() {
     return;
   }
   transfer_->sent = true;
-  // The lease ends here, because the election that follows does not wait for it (etcd#12704).
+  // The leader gives up its lease here, because voters grant the target's election at once, despite
+  // their promises (etcd#12704).
   open_timeout_nows_.push_back({target->id, transfer_number_});
   Send(target->id, TimeoutNow{term_, transfer_number_, target->progress.candidacy()});
-  if (!peers_.SelfVotes()) BecomeFollower(term_, {});  // a non-voter led only to hand over
+  // A leader that was removed from the voters steps down at once.
+  if (!peers_.SelfVotes()) BecomeFollower(term_, {});
 }
 
 void Core::Impl::AbortTransfer() {
   transfer_.reset();
-  ++transfer_number_;  // invalidates earlier TimeoutNow messages
+  ++transfer_number_;  // followers that see the new number ignore the TimeoutNow already sent
   out_.transfer_failed = true;
   // A leader that is no longer a voter, or whose disk stalls, steps down.
   if (!peers_.SelfVotes() || DiskStalls()) return BecomeFollower(term_, {});
@@ -111,7 +115,9 @@ bool Core::Impl::DiskStalls() const {
 
 void Core::Impl::MaybeTransfer() {
   if (transfer_.has_value() || commit_ < term_start_) return;
-  if (DiskStalls()) {  // this leader's heartbeats would prevent an election (hashicorp/raft#503)
+  // Hands over, because this leader's heartbeats would keep the others from electing a working one
+  // (hashicorp/raft#503).
+  if (DiskStalls()) {
     if (const Peer* successor = BestSuccessor()) BeginTransfer(successor->id);
     return;
   }

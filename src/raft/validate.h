@@ -7,8 +7,9 @@
 
 namespace tenure::raft {
 
-// False if the entries are not contiguous from prev_index + 1, if their terms or stamps fall, if
-// they are of a later term than the message, or if a configuration is missing or out of place.
+// False if the entries are not contiguous from prev_index + 1, if their terms or timestamps
+// decrease, if one has a later term than the message, or if an entry has a configuration without
+// being of kind kConfiguration or the reverse.
 bool WellFormed(const AppendRequest& request);
 
 // An error if the configuration has no voter, has a name twice among its voters or among its

@@ -1,4 +1,6 @@
-// The content of a storage in memory: the log, the hard state, and the member that owns them.
+// The content of a storage, kept in memory: the log, the hard state, the snapshot, the
+// attestations, and the member and cluster that own them. Both the memory storage and the SQLite
+// storage use it.
 #ifndef TENURE_STORAGE_LOG_IMAGE_H_
 #define TENURE_STORAGE_LOG_IMAGE_H_
 
@@ -17,19 +19,21 @@
 
 namespace tenure {
 
-// A value: copies share the entries' payloads.
+// Copyable. Copies share the entries' payloads.
 class LogImage {
  public:
-  // A part of a snapshot. The numbers count all parts of all snapshots ever written, from 0. So the
-  // parts of one snapshot have consecutive numbers.
+  // A part of a snapshot. Parts are numbered from 0 across all snapshots that this storage has
+  // written. So the parts of one snapshot have consecutive numbers.
   struct Piece {
     std::uint64_t number = 0;
     std::uint64_t begin = 0;  // its offset in the snapshot
     raft::Payload data;       // null after Release(): the bytes are only on disk
   };
-  // The effects of a batch that depend on the image's earlier state.
+  // What Apply did with a batch, where the batch alone does not show it. The database needs this to
+  // make the same change.
   struct Effect {
-    bool replaced_log = false;  // a snapshot replaced the log, which lacked its entry
+    // The batch's snapshot replaced the whole log, which lacked the snapshot's last entry.
+    bool replaced_log = false;
     Index trimmed_through = 0;
     std::uint64_t piece = 0;  // the Piece::number of the batch's chunk
   };
@@ -43,7 +47,8 @@ class LogImage {
   // Implements Storage::Open. Discards the content if the member never joined a cluster.
   absl::StatusOr<Recovered> Open(const MemberId& self);
 
-  // Applies the whole batch, or nothing if the batch does not fit the content.
+  // Applies the whole batch. Returns kInternal and changes nothing if the batch is inconsistent
+  // with the content, such as by leaving a gap in the log.
   absl::Status Apply(const raft::WriteBatch& batch, Effect* effect = nullptr);
 
   // Implements Storage::Read.
@@ -55,13 +60,15 @@ class LogImage {
 
   // The part of snapshot `index` that contains byte `offset`. Fails like Storage::ReadSnapshot.
   absl::StatusOr<Piece> FindPiece(Index index, std::uint64_t offset) const;
-  // Frees the memory of this part, once its bytes are on disk.
+  // Frees the bytes of the snapshot part with this number and offset. Call it once they are on
+  // disk.
   void Release(std::uint64_t number, std::uint64_t begin);
 
   Index last_index() const { return trimmed_through_ + entries_.size(); }
   // Everything that Open returns, except the entries.
   Recovered Held() const;
-  std::uint64_t first_piece() const { return pieces_.first; }  // of the snapshot
+  // The Piece::number of the complete snapshot's first part.
+  std::uint64_t first_piece() const { return pieces_.first; }
   std::uint64_t piece_count() const { return pieces_.pieces.size(); }
   std::uint64_t next_piece() const { return next_piece_; }
 

@@ -1,4 +1,4 @@
-// A storage in this object's memory. `done` runs within Write.
+// A Storage that keeps its data only in memory. Write calls its `done` callback before it returns.
 #include <utility>
 
 #include "storage/log_image.h"

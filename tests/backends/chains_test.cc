@@ -1,6 +1,6 @@
-// Chains of callbacks that start further calls, on backends that answer without a network. Each
-// chain ends after more steps than any limit of a turn allows, so a broken limit fails the test
-// instead of hanging it.
+// Tests that chains of callbacks, each starting the next call, neither starve timers nor overflow
+// the stack on backends that answer without a network. Each chain is finite, but longer than any
+// limit of a turn. So a broken limit fails the test instead of hanging it.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -21,7 +21,7 @@
 namespace tenure::backends {
 namespace {
 
-// Waits until the Loop has finished its current callback.
+// Waits until the Loop has run all work posted so far.
 void AwaitLoop(Loop& loop) {
   OneShotEvent ran;
   loop.Post([&ran] { ran.Set(); });
@@ -154,7 +154,8 @@ TEST_F(LocalBackendCallbackTest, CallbackThatRetriesAfterShutdownDoesNotRecurseW
   EXPECT_LT(calls_on_this_stack, kCallsMax);
 }
 
-TEST_F(LocalBackendCallbackTest, ExceptionInGrantCallbackTerminatesProcessInsteadOfLeavingUnlock) {
+TEST_F(LocalBackendCallbackTest,
+       ExceptionInGrantCallbackTerminatesProcessInsteadOfPropagatingToUnlocker) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto unlock = [this] {
     absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();

@@ -21,7 +21,8 @@ class ClusterLinkTest : public ReplicatedTest {
   void Acquire(Outcome* outcome) {
     Call(AcquireLock{.name = "x"}, outcome, {.timeout = absl::Minutes(10)});
   }
-  // Answers the greeting at `address` as `member`, whose leader is `leader`.
+  // Waits until the client connects to `address`. Answers its greeting as `member`, and names
+  // `leader` as the leader.
   FakeLink* GreetAs(const std::string& address, const std::string& member,
                     const std::string& leader) {
     FakeLink* const link = AwaitLink(address);
@@ -108,7 +109,8 @@ TEST_F(ClusterLinkTest, ClientStaysConnectedToSilentMemberWhileNoOtherAnswers) {
   EXPECT_EQ(links_.size(), 1u);
 }
 
-TEST_F(ClusterLinkTest, ReconnectsToSilentLeaderSlowDownButNewLeaderIsUsedAtOnce) {
+TEST_F(ClusterLinkTest,
+       ClientReconnectsToSameSilentLeaderEverMoreSlowlyButSwitchesToNewLeaderAtOnce) {
   MakeBackend({.endpoints = {"a:1"}});
   Acquire(&outcome_);
   FakeLink* link = GreetAs("a:1", "a", "a");
@@ -139,7 +141,8 @@ TEST_F(ClusterLinkTest, ReconnectsToSilentLeaderSlowDownButNewLeaderIsUsedAtOnce
 TEST_F(ClusterLinkTest, SlowConnectionIsNotReplacedByMemberThatKnowsNoLeader) {
   FakeLink* const link = Renew();
   world_.RunFor(absl::Seconds(4));
-  Send(link, {.events = {Event(1, 1)}});  // after 4 s of silence, the client tolerates 8 s
+  // A message after 4 s of silence raises the client's silence limit to 8 s.
+  Send(link, {.events = {Event(1, 1)}});
   ASSERT_TRUE(world_.RunUntil([&] { return links_.size() > 1; }, absl::Seconds(2)));
   Greet(links_.back(), {.member = "not added yet"});
   ASSERT_EQ(links_.front(), link);
@@ -149,7 +152,8 @@ TEST_F(ClusterLinkTest, SlowConnectionIsNotReplacedByMemberThatKnowsNoLeader) {
 
 TEST_F(ClusterLinkTest, ClientAsksFollowerToForwardWhileLeaderIsUnreachable) {
   Acquire(&outcome_);
-  // Every follower that the client tries answers the greeting, until one gets the request.
+  // The leader c never answers. Each follower that the client tries answers the greeting and names
+  // c, until the client sends one of them the request to forward.
   FakeLink* link = nullptr;
   for (int tries = 0; tries < 20 && link == nullptr; ++tries) {
     ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty() && links_.back()->address != "c:1"; },
@@ -162,7 +166,7 @@ TEST_F(ClusterLinkTest, ClientAsksFollowerToForwardWhileLeaderIsUnreachable) {
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, ClientForwardsViaLoadBalancerUntilItReachesLeaderDirectly) {
+TEST_F(ClusterLinkTest, ClientAsksForForwardingBehindLoadBalancerUntilItReachesLeaderDirectly) {
   MakeBackend({.endpoints = {"balancer:1"}});
   Acquire(&outcome_);
   FakeLink* link = GreetAs("balancer:1", "a", "c");

@@ -118,7 +118,7 @@ TEST_F(ExitTest, ExitInCallbackOfLocalCoordinatorEndsCleanly) {
 }
 
 #ifdef TENURE_WITH_SQLITE
-TEST_F(ExitTest, ClientAndMemberOnDiskKeepWorkingAndRestartDuringProcessExit) {
+TEST_F(ExitTest, ClientAndMemberOnDiskStillWorkAndMemberCanRestartWhileProcessExits) {
   const auto use_during_exit = [] {
     const testing::ScratchDirectory directory;
     const auto start = [&] { return *StartAlone(sqlite::NewStorage({directory.path()})); };

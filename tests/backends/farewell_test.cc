@@ -1,4 +1,5 @@
-// A coordinator closes its sessions when it is destroyed. The Loop here has a thread of its own.
+// Tests that a coordinator closes its sessions before its destructor returns. Unlike in the other
+// tests of the replicated backend, the Loop has a real thread.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -101,7 +102,7 @@ TEST(CoordinatorDestructionTest, SessionIsClosedOnDestructionDespiteRunningCallb
   gone.Set();
 }
 
-TEST(CoordinatorDestructionTest, DestructorWaitsForPendingForgetAndClosesSession) {
+TEST(CoordinatorDestructionTest, DestructorWaitsForPendingForgetOfIdempotencyKeyAndClosesSession) {
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
   Coordinator coordinator = ConnectToFakeMember(loop, &closes);

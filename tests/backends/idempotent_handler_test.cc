@@ -165,7 +165,8 @@ TEST_F(IdempotentHandlerTest, HandlerExceptionPropagatesAndLeavesKeyClaimable) {
   EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
 }
 
-// Earlier releases stored a response unchanged, and a failure as "<code> <message>".
+// Earlier releases stored a response as its serialized bytes, and a failure as "<code> <message>".
+// A record without trailing metadata must keep exactly that format.
 TEST_F(IdempotentHandlerTest, RecordWithoutTrailersIsStoredInFormatOfEarlierReleases) {
   Invoke("k", "a");
   EXPECT_EQ(store_.Get("k")->response, Text("did a").SerializeAsString());
@@ -174,7 +175,8 @@ TEST_F(IdempotentHandlerTest, RecordWithoutTrailersIsStoredInFormatOfEarlierRele
   EXPECT_EQ(Invoke("j", "a").status.error_message(), "\tno such\n");
 }
 
-// The test parses the records as earlier releases do.
+// The test parses the stored records as earlier releases do, which know no trailing metadata. They
+// must still get the response, or the error's code and message.
 TEST_F(IdempotentHandlerTest, RecordWithTrailersCanBeParsedByEarlierReleases) {
   handler_trailers_ = {{"x-receipt", "17"}};
   Invoke("k", "a");

@@ -33,7 +33,8 @@ using google::protobuf::StringValue;
 using ::testing::Pair;
 using ::testing::UnorderedElementsAre;
 
-// What protoc would generate for a service with one method in both APIs.
+// A hand-written gRPC service in place of protoc's output. It has two methods: one uses the
+// blocking API, the other the callback API.
 constexpr char kBlocking[] = "/test.Service/Blocking";
 constexpr char kCallback[] = "/test.Service/Callback";
 const std::string kBinary("\0\xff \n1", 5);
@@ -187,8 +188,9 @@ TEST_P(IdempotentServerTest, RepeatedCallGetsStoredErrorDetailsAndHandlersTraile
   }
 }
 
-// The handler throws for the request "throws". For the empty request, `stores` throws. With the
-// blocking API, gRPC catches the exception.
+// Covers two exceptions: the handler throws for the request "throws", and the predicate
+// IdempotentOptions::stores throws for the empty request. With the blocking API, gRPC catches the
+// exception.
 TEST_P(IdempotentServerTest, ExceptionGivesStatusUnknownWithoutItsTextAndLeavesKeyClaimable) {
   options_.stores = [](const absl::Status& failure) {
     if (failure.code() == absl::StatusCode::kInvalidArgument) throw std::runtime_error("a secret");
@@ -275,7 +277,7 @@ TEST_P(CallbackServerTest, HandlerThatDropsItsFinishCallbackGivesUnknownAndFrees
   EXPECT_EQ(Invoke("a").response, "did a");
 }
 
-TEST_P(CallbackServerTest, HandlerThatThrowsBeforeFinishingStoresNothing) {
+TEST_P(CallbackServerTest, FinishCalledAfterHandlerThrewStoresNothing) {
   FinishCall kept;
   std::atomic<bool> has_finish{false};
   handler_override_ = [&](FinishCall finish) {

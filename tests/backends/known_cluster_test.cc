@@ -47,7 +47,7 @@ TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) 
   EXPECT_TRUE(Admits("c:1", ViewOf("c", "c")));
 }
 
-TEST_F(KnownClusterTest, ClusterWithNewIdIsAcceptedAtMajorityOfAddressesOnceAllWereTried) {
+TEST_F(KnownClusterTest, ClusterWithNewIdIsAcceptedOnceItAnswersAtMostAddressesAndAllWereTried) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
   EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster)))
@@ -111,7 +111,8 @@ TEST_F(KnownClusterTest, ClientWithPinnedClusterIdRefusesClusterWithNewId) {
   EXPECT_EQ(pinned.PopMajorityRefusal().code(), absl::StatusCode::kPermissionDenied);
 }
 
-TEST_F(KnownClusterTest, ClusterWithNewIdBehindBalancerIsAcceptedOnlyAfterFiveSecondsAlone) {
+TEST_F(KnownClusterTest,
+       ClusterWithNewIdBehindBalancerIsAcceptedOnlyAfterFiveSecondsWithoutOldCluster) {
   KnownCluster cluster({"balancer:1"}, {});
   const auto admits = [&](const ClusterId& id) {
     for (const char* address : {"a:1", "b:1", "c:1"}) {
@@ -133,7 +134,7 @@ TEST_F(KnownClusterTest, ClusterWithNewIdBehindBalancerIsAcceptedOnlyAfterFiveSe
 }
 
 // With a port mapping, the member's own address may lead to another cluster on the client's host.
-TEST_F(KnownClusterTest, ForeignClusterAtAddressThatNeverWorkedIsRefused) {
+TEST_F(KnownClusterTest, ForeignClusterIsRefusedAtMemberAddressWhereOwnClusterWasNeverReached) {
   KnownCluster cluster({"mapped:1"}, {});
   ClusterView view = ViewOf("a", "a");
   view.members.resize(1);
@@ -144,7 +145,7 @@ TEST_F(KnownClusterTest, ForeignClusterAtAddressThatNeverWorkedIsRefused) {
   EXPECT_FALSE(cluster.Admit("a:1", view, now_ + absl::Hours(1)).ok());
 }
 
-TEST_F(KnownClusterTest, CertificateRefusalsAtAddressesThatNeverWorkedAreIgnored) {
+TEST_F(KnownClusterTest, CertificateRefusalsAreIgnoredAtMemberAddressesThatClientNeverReached) {
   KnownCluster cluster({"alias:1"}, {});
   ASSERT_TRUE(cluster.Admit("alias:1", ViewOf("a", ""), now_).ok());
   for (int round = 0; round < 9; ++round) {

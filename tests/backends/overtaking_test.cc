@@ -113,7 +113,7 @@ TEST_F(CallQueueTest, CallThatTimesOutInTheQueueIsRetrySafeAndNeverSent) {
   EXPECT_TRUE(link_->sent.empty());
 }
 
-TEST_F(CallQueueTest, CallingTroubleFromOutsideTheLoopAborts) {
+TEST_F(CallQueueTest, ReadingBackendsLastErrorFromOutsideTheLoopAbortsProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(backend_->Trouble().IgnoreError(), "the caller is on the Loop");
 }

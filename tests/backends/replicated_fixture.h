@@ -1,4 +1,5 @@
-// The replicated backend on virtual time, with links that the test answers.
+// A fixture that runs the replicated backend on simulated time, over fake links. The test plays the
+// members.
 #ifndef TENURE_TESTS_BACKENDS_REPLICATED_FIXTURE_H_
 #define TENURE_TESTS_BACKENDS_REPLICATED_FIXTURE_H_
 
@@ -25,7 +26,8 @@ namespace tenure::backends {
 inline constexpr ClusterId kOwnCluster = {1, 1};
 inline constexpr ClusterId kOtherCluster = {2, 2};
 
-// What `member` reports about itself and `leader`, in a cluster of a, b and c at a:1, b:1 and c:1.
+// The ClusterView with which `member` answers a greeting: `leader` leads, and the members are a, b
+// and c at the addresses a:1, b:1 and c:1.
 inline ClusterView ViewOf(const std::string& member, const std::string& leader,
                           const ClusterId& cluster = kOwnCluster) {
   return {.member = member,
@@ -55,8 +57,9 @@ struct FakeLink final : Link {
   LinkSink* const sink;
   std::vector<FakeLink*>* const links;
   std::vector<ClientRequest> sent;
-  std::vector<RequestKind> greetings;  // greetings and pings, which are not in `sent`
-  std::size_t sends = 0;               // the number of Send() calls, without greetings
+  // The kinds of the greetings and pings sent on this link; they are not in `sent`.
+  std::vector<RequestKind> greetings;
+  std::size_t sends = 0;  // the number of Send() calls, without greetings
 };
 
 class ReplicatedTest : public ::testing::Test {
@@ -107,7 +110,8 @@ class ReplicatedTest : public ::testing::Test {
         << "the client did not connect to " << address;
     return LinkTo(address);
   }
-  // Waits for a link to `address`, and answers its greeting as a member of no known cluster.
+  // Waits until the client connects to `address`, and answers its greeting without a cluster id or
+  // member list. `leader` is the leader's address in that answer.
   FakeLink* AwaitConnected(const std::string& address, const std::string& leader = "") {
     FakeLink* const link = AwaitLink(address);
     Greet(link, {.member = address, .leader = leader, .leader_address = leader});

@@ -83,7 +83,8 @@ TEST_F(ReplicatedTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason)
   std::optional<absl::StatusOr<Reply>> outcome;
   bool full = true;
   int refused = 0;
-  // Starts an acquire and plays the members until it ends. a:1 leads, and the others point to it.
+  // Starts an acquire, and answers in place of the members until it ends. The member at a:1 leads,
+  // and the others name it as leader.
   const auto call = [&] {
     outcome.reset();
     Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(60)});
@@ -137,7 +138,8 @@ TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
 
 class RequestBatchingTest : public ReplicatedTest {
  protected:
-  // Returns a link with no request in flight.
+  // Connects the client by making and answering one call. Returns the link, with no request in
+  // flight.
   FakeLink* Connect() {
     StartCalls(1);
     FakeLink* const link = AwaitConnected("a:1");
@@ -145,7 +147,8 @@ class RequestBatchingTest : public ReplicatedTest {
     link->sent.clear();
     return link;
   }
-  // Starts the calls in one turn. Then advances time by much less than the longest batch delay.
+  // Starts `calls` acquires in one turn of the Loop. Then advances time by only 10 microseconds, so
+  // that the one-millisecond timer of a held-back batch does not fire.
   void StartCalls(int calls) {
     node_.loop().Post([this, calls] {
       for (int i = 0; i < calls; ++i) {
@@ -220,9 +223,9 @@ TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
   }
 }
 
-// A lock's queue must keep the order of the calls, also across a change of leader. Some earlier
-// calls are answered out of order first. This would reveal a backend that resends in the order of
-// reused slots.
+// Calls that are resent to a new leader must keep their order, so that they join a lock's queue in
+// that order. The test first answers some earlier calls out of order. That would expose a backend
+// that stores calls in reused slots and resends them in slot order.
 TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
   std::vector<std::optional<absl::StatusOr<Reply>>> earlier(5);
   for (auto& outcome : earlier) Call(AcquireLock{.name = "x"}, &outcome);
@@ -305,7 +308,7 @@ TEST_F(ReplicatedTest, LateAnswerToTimedOutCallIsNotGivenToALaterCall) {
   EXPECT_EQ((*second)->revision, 2u);
 }
 
-TEST_F(ReplicatedTest, SwitchesAwayFromASilentLeader) {
+TEST_F(ReplicatedTest, ClientSwitchesToAnotherMemberWhenItsMemberStaysSilent) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(10)});
   AwaitConnected("a:1");  // silent from now on, as if paused

@@ -92,8 +92,8 @@ TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
   EXPECT_TRUE(insists->ok()) << insists->status();
 }
 
-// The owner is the object that CallOptions::wanted points to. It is destroyed when the call's
-// session ends, or when opening the session is abandoned.
+// `owner` stands for the object that CallOptions::wanted points to. In real use, that object is
+// destroyed when the call's session ends, or when opening the session is abandoned.
 TEST_F(ReplicatedTest, CallThatIsNoLongerWantedIsCancelledInsteadOfResent) {
   std::optional<absl::StatusOr<Reply>> left, kept;
   auto owner = std::make_shared<int>();
@@ -114,7 +114,8 @@ TEST_F(ReplicatedTest, CallThatIsNoLongerWantedIsCancelledInsteadOfResent) {
   EXPECT_EQ(left->status().code(), absl::StatusCode::kCancelled);
 }
 
-// The first send may have taken effect before the session ended.
+// The release's first, unanswered send may have taken effect before the session ended. So the
+// caller must get an uncertain error instead of kSessionEnded.
 TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(2);
   Command command;
@@ -143,7 +144,8 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
   EXPECT_EQ((*outcomes[1])->code, ReplyCode::kSessionEnded);
 }
 
-// The result is certain, because anything that the first send obtained ended with the session.
+// Unlike for a release, kSessionEnded is a definite result here: any leadership that the first send
+// won ended with the session.
 TEST_F(ReplicatedTest, SessionEndedAnswerToResentCampaignIsReturnedAsDefinite) {
   Command command;
   command.sequence = 1;

@@ -1,4 +1,4 @@
-// Tests of small utilities on the hot path.
+// Tests of NumberedTable, AdaptiveMutex and codec::Buffers.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -62,7 +62,8 @@ TEST(AdaptiveMutex, GivesMutualExclusionAndWakesAllSleepers) {
       for (int i = 0; i < 2000; ++i) {
         const std::lock_guard lock(mutex);
         const int before = count;
-        if (i % 100 == 0) std::this_thread::yield();  // makes the others stop spinning and sleep
+        // Holds the mutex for longer, so that the other threads stop spinning and sleep.
+        if (i % 100 == 0) std::this_thread::yield();
         count = before + 1;
       }
     });
@@ -71,7 +72,7 @@ TEST(AdaptiveMutex, GivesMutualExclusionAndWakesAllSleepers) {
   EXPECT_EQ(count, 16'000);
 }
 
-TEST(Buffers, AreReusedEmptyUpToCountAndSizeLimits) {
+TEST(Buffers, ReturnedBuffersAreReusedClearedUpToCountAndSizeLimits) {
   const auto supplied = [](std::size_t bytes) {
     codec::Buffers buffers;
     std::vector<std::string> strings(codec::Buffers::kCountMax + 1, std::string(bytes, 'x'));

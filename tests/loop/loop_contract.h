@@ -34,8 +34,8 @@ class LoopUnderTest {
   void PostTogether(std::vector<Work> works);
   // Runs `work` on the loop and waits for the end of that turn.
   void RunTurn(Work work);
-  // Blocks the loop until `release` is set. A virtual loop runs only in Await, and needs no
-  // blocking.
+  // Occupies the loop with a task that waits until `release` is set, so that posts pile up. A
+  // simulated loop overrides this with nothing, because it runs only inside Await.
   virtual void Hold(OneShotEvent& release);
 };
 
@@ -49,8 +49,9 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
     for (int i = 0; i < 3; ++i) under_test_->RunTurn([] {});
   }
 
-  // Runs `link` again and again, up to kMany times. Each run schedules the next one with `next`
-  // (Post or Defer). Stops and returns true as soon as `link` returns true.
+  // Runs `link` on the loop again and again, up to kMany times. Each run schedules the next one
+  // with `next` (Post or Defer). Returns true as soon as `link` returns true, or false after kMany
+  // runs.
   bool Chain(void (Loop::*next)(LoopUnderTest::Work), const std::function<bool()>& link) {
     OneShotEvent ended;
     bool reached = false;
@@ -82,7 +83,8 @@ class LoopContract : public ::testing::TestWithParam<LoopMaker> {
 
   static constexpr int kMany = 10'000;  // more pieces of work than one turn runs
   std::unique_ptr<LoopUnderTest> under_test_ = GetParam()();
-  std::vector<std::string> seen_;  // written on the loop
+  // The labels of the work that has run, in order; written on the loop.
+  std::vector<std::string> seen_;
   LoopUnderTest::Work Record(const std::string& what) {
     return [this, what] { seen_.push_back(what); };
   }
@@ -159,7 +161,7 @@ TEST_P(LoopContract, PostFromTheLoopRunsAfterOtherThreadsPostsOfTheSameTurn) {
   EXPECT_THAT(processed, ::testing::ElementsAre(5));
 }
 
-TEST_P(LoopContract, WorkPostedByDeferredWorkRunsWithoutAWakeUp) {
+TEST_P(LoopContract, WorkPostedByDeferredWorkRunsWithoutAnotherThreadWakingTheLoop) {
   OneShotEvent done;
   loop().Post(
       [&] { loop().Defer([&] { loop().Post([&] { loop().Defer([&] { done.Set(); }); }); }); });
@@ -287,8 +289,9 @@ TEST_P(LoopContract, PostChainDoesNotStarveDeferredWorkOrOtherThreads) {
   }));
 }
 
-// The timer posts work, which defers further work, as a session's renewal does. All three steps
-// must run before the flood ends.
+// Another thread posts kMany tasks at once. Meanwhile a timer fires and posts work, which defers
+// further work, as a session's renewal does. All three steps must run before the last of those
+// tasks.
 TEST_P(LoopContract, FloodOfPostsFromOtherThreadKeepsOrderAndDoesNotStarveTimers) {
   int ran = 0;
   int ran_before_the_timers_work = kMany;

@@ -59,7 +59,7 @@ TEST(TurnBudgetTest, QuickWorkExhaustsBudgetByCount) {
   EXPECT_EQ(pieces, 100);
 }
 
-TEST(VirtualLoopTest, TimerFiresEvenIfEveryDriveCallReturnsAtOnce) {
+TEST(VirtualLoopTest, TimerFiresEvenIfLoopIsOnlyDrivenByWaitsThatEndAtOnce) {
   testing::World world(1);
   Loop& loop = world.AddNode("a").loop();
   bool fired = false;

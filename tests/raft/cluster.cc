@@ -14,7 +14,8 @@
 namespace tenure::raft {
 namespace {
 
-constexpr std::size_t kChunk = 12;  // small, so that a snapshot takes several chunks
+// Bytes per snapshot chunk; small, so that a snapshot takes several.
+constexpr std::size_t kChunk = 12;
 
 }  // namespace
 
@@ -199,7 +200,8 @@ void Cluster::Deliver(Flight flight) {
 void Cluster::Release(Node& node, Outgoing outgoing) {
   Flight flight{node.id(), std::move(outgoing.to), std::move(outgoing.message)};
   if (auto* request = std::get_if<SnapshotRequest>(&flight.message)) {
-    if (node.memory.snapshot.index != request->snapshot.index) return;  // a newer one replaced it
+    // Drops a chunk of a snapshot that a newer one has replaced.
+    if (node.memory.snapshot.index != request->snapshot.index) return;
     EXPECT_LT(request->offset, node.memory.snapshot_bytes.size());
     request->data = std::make_shared<const std::string>(
         node.memory.snapshot_bytes.substr(request->offset, kChunk));

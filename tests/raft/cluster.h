@@ -41,15 +41,16 @@ class Cluster {
  public:
   struct Node {
     Options options;
-    bool spare = false;  // belongs to no configuration at first
+    bool spare = false;  // not in the first configuration; a test can add this node later
     std::uint64_t starts = 0;
     Index applied_at_start = 0;
-    HardState hard_state;             // as stored on disk
-    DiskLog disk;                     // the durable part of the log
-    DiskLog memory;                   // `disk` with all pending writes applied
-    std::deque<WriteBatch> writes;    // not durable yet
-    std::deque<GatedOutgoing> gated;  // messages that wait for those writes
-    std::optional<Core> core;         // absent while the node is down
+    HardState hard_state;           // as stored on disk
+    DiskLog disk;                   // the durable part of the log
+    DiskLog memory;                 // `disk` with all pending writes applied
+    std::deque<WriteBatch> writes;  // not durable yet
+    // Outgoing messages that are held back until one of `writes` is durable.
+    std::deque<GatedOutgoing> gated;
+    std::optional<Core> core;  // absent while the node is down
     Instant deadline = Instant::InfiniteFuture();
     Index committed = 0;   // last index seen in Output::committed
     Index applied = 0;     // last index given in an Applied event
@@ -79,18 +80,20 @@ class Cluster {
   std::vector<std::unique_ptr<Node>>& nodes() { return nodes_; }
   std::deque<Flight>& flights() { return flights_; }
 
-  // Starts a core from what its disk holds.
+  // Starts the node's core from what the node's simulated disk holds.
   void Start(Node& node, Instant may_vote_from);
   // Destroys the core, its held-back messages and all writes that are not durable.
   void Crash(Node& node);
   Output Step(Node& node, const Event& event);
-  // Completes the oldest write under way, if there is one.
+  // Makes the node's oldest pending write durable, if there is one, and sends the messages that
+  // waited for it.
   void CompleteWrite(Node& node);
   // Tells the core that everything committed was applied.
   void ApplyAll(Node& node);
   // Takes a snapshot of what is applied, and gives it to the core piece by piece.
   void TakeSnapshot(Node& node);
-  // The state machine's state after the committed entry `index`. A snapshot there must equal it.
+  // The fake state machine's state after the committed entry `index`. Every snapshot at that index
+  // must have these bytes.
   const std::string& StateAt(Index index) { return states_[index]; }
   // Delivers a message, or drops it if the receiver is unknown or down.
   void Deliver(Flight flight);

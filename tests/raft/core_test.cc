@@ -1,5 +1,6 @@
-// Tests that the scenario files cannot express: the timestamps (stamps) of entries, clocks that
-// disagree, configurations and determinism.
+// Tests of the Raft core that the scenario files cannot express: election timeouts, clocks that
+// disagree, the timestamps (stamps) of entries, proposals, configurations, restarts and failed
+// writes.
 #include "raft/core.h"
 
 #include <gmock/gmock.h>
@@ -82,7 +83,7 @@ TEST(CoreTest, PreVoteRequestFromMemberWithShorterLogShortensOwnElectionTimeout)
   EXPECT_LT(most, 38 * kMs);
 }
 
-TEST(CoreTest, SameSeedGivesSameElectionTimeout) {
+TEST(CoreTest, SameSeedGivesSameElectionTimeoutAndAnotherSeedADifferentOne) {
   for (int i = 0; i < 2; ++i) {
     Core core = Make(kA, 42);
     EXPECT_EQ(core.Step(At(0), Timer{}).deadline, Make(kA, 42).Step(At(0), Timer{}).deadline);
@@ -90,7 +91,7 @@ TEST(CoreTest, SameSeedGivesSameElectionTimeout) {
   EXPECT_NE(Make(kA, 42).Step(At(0), Timer{}).deadline, Make(kA, 43).Step(At(0), Timer{}).deadline);
 }
 
-TEST(CoreTest, FollowerRefusesVoteUntilSlowerClockShowsThatLeaderWasSilent) {
+TEST(CoreTest, FollowerRefusesVoteUntilBothItsClocksShowThatLeaderWasSilent) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {})});
   // One clock has advanced by an hour (a suspend), the other by only 200 ms.
@@ -101,7 +102,7 @@ TEST(CoreTest, FollowerRefusesVoteUntilSlowerClockShowsThatLeaderWasSilent) {
   EXPECT_EQ(core.term(), 2u);
 }
 
-TEST(CoreTest, FollowerNeitherCampaignsNorSpinsWhenOnlyOneClockJumpsAhead) {
+TEST(CoreTest, FollowerDoesNotCampaignOrSetPastDeadlineWhenOnlyOneClockJumps) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {})});
   const Instant now = At(3'600'000, 1200);
@@ -167,7 +168,7 @@ TEST(PitfallT12, RestartedSoleVoterDoesNotCampaignUntilItsVotingDelayEnds) {
   EXPECT_EQ(core.role(), Role::kCandidate);
 }
 
-TEST(CoreTest, LeaderStepsDownOnceFasterClockShowsThatQuorumWasSilent) {
+TEST(CoreTest, LeaderStepsDownOnceEitherOfItsClocksShowsThatQuorumWasSilent) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   ASSERT_EQ(core.role(), Role::kLeader);
@@ -191,7 +192,8 @@ TEST(PitfallT1, NewLeaderStampsItsFirstEntryWithLastTimestampOfItsLog) {
   EXPECT_EQ(core.term_start_index(), 4u);
 }
 
-// A follower with two entries of term 2, the last with timestamp 700. It then receives `heard`.
+// A follower with two entries of term 2, the last with timestamp 700, that has then received the
+// heartbeat `heard`.
 Core FollowerAfter(AppendRequest heard) {
   Core core = Make(kA);
   core.Step(At(1000), Received{kB, Append(2, 1, 1, {Command(2, 2, 500), Command(3, 2, 700)}, 3)});
@@ -248,7 +250,7 @@ TEST(PitfallT6, HeartbeatsCarryClusterTime) {
   EXPECT_EQ(std::get<AppendRequest>(out.messages[0].message).time_ns, 5000);
 }
 
-TEST(CoreTest, LeaderRaisesFallingTimestampAndFollowerDropsAppendWithOne) {
+TEST(CoreTest, LeaderRaisesDecreasingTimestampAndFollowerDropsAppendWhoseTimestampsDecrease) {
   Core core = Make(kA);
   Elect(core, kB, At(1000));
   core.Step(At(1000), Propose{Bytes("x"), 900});
@@ -360,7 +362,7 @@ TEST(PitfallC27, MemberRemovedByCommittedConfigurationDoesNotCampaign) {
   EXPECT_EQ(core.role(), Role::kFollower);
 }
 
-TEST(CoreTest, NewIncarnationOfAVoterDoesNotCampaign) {
+TEST(CoreTest, NewIncarnationOfAVoterIsNotInTheConfigurationAndDoesNotCampaign) {
   Core core = Make({"a", 99});
   EXPECT_EQ(core.Step(At(9000), Timer{}).deadline, Instant::InfiniteFuture());
   EXPECT_EQ(core.role(), Role::kFollower);
@@ -440,7 +442,8 @@ TEST(CoreTest, CoreStartedFromTrimmedLogRestoresStateAndSkipsTrimmedEntries) {
   EXPECT_EQ(core.committed_stamp_ns(), 1234);
   EXPECT_EQ(core.last_stamp_ns(), 1234);
   EXPECT_EQ(core.term(), 7u);
-  // Entries 9 and 10 of this append are trimmed here already, so only entry 11 is committed.
+  // This append has entries 9 to 11. The core has trimmed 9 and 10 already, so it outputs only
+  // entry 11 as committed.
   Output out = core.Step(
       At(0), Received{kB, Append(7, 8, 5,
                                  {Command(9, 5, 1), Command(10, 5, 2), Command(11, 7, 2000)}, 11)});

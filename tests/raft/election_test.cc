@@ -31,7 +31,7 @@ TEST_F(VotingTest, GrantedPreVoteIsIgnoredIfForOtherTermOrIfReceiverIsFollower) 
   EXPECT_EQ(core_->role(), Role::kFollower);
 }
 
-TEST_F(VotingTest, ElectionGetsFullTimeoutAfterSlowPreVote) {
+TEST_F(VotingTest, CandidateStartsFreshElectionTimeoutAfterSlowPreVote) {
   TimeOut();
   Pass(300);
   const Output out = From(kB, VoteResponse{1, 2, true, true});
@@ -41,7 +41,7 @@ TEST_F(VotingTest, ElectionGetsFullTimeoutAfterSlowPreVote) {
 
 using VotingDeathTest = OneCoreTest;
 
-TEST_F(VotingDeathTest, WinningATermThatIsAlreadyInTheLogAborts) {
+TEST_F(VotingDeathTest, WinningElectionForTermThatAlreadyHasLogEntriesAbortsProcess) {
   Initial initial = Fresh(Voters({kA, kB, kC}));
   initial.entries.push_back(Command(2, 2, 0));
   Start(initial);
@@ -73,7 +73,7 @@ TEST_F(AdaptiveTimeoutTest, RoundTripOfZeroOrOverTenTimeoutsLeavesElectionTimeou
   }
 }
 
-TEST_F(AdaptiveTimeoutTest, FollowerRefusesVotesForLongerTimeoutAfterLeaderAnnouncesShorterOne) {
+TEST_F(AdaptiveTimeoutTest, ShorterTimeoutInLaterHeartbeatDoesNotShortenFollowersRefusalToVote) {
   for (const Instant later : {At(400, 700), At(700, 400)}) {
     now_ = At(0);
     Start();
@@ -119,7 +119,7 @@ TEST_F(ClusterTimeTest, TimeFromLeaderWithNoEntryInThisLogIsIgnored) {
   EXPECT_EQ(Win().stamp_ns, 5000);
 }
 
-TEST_F(ClusterTimeTest, NewLeaderDoesNotSendOldLeadersTimeInHeartbeats) {
+TEST_F(ClusterTimeTest, NewLeadersHeartbeatsDoNotRepeatClusterTimeHeardFromOldLeader) {
   Lead();
   Beat();
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).time_ns, 0);

@@ -70,7 +70,7 @@ TEST(LogTest, TruncateDropsSuffix) {
   EXPECT_EQ(log.TermAt(3), 5u);
 }
 
-TEST(LogTest, LastNotAfterFindsLastEntryWhoseTermIsNotAboveTheGivenOne) {
+TEST(LogTest, SearchForAgreementFindsLastEntryWhoseTermIsAtMostTheGivenOne) {
   Log log = Filled({1, 1, 2, 2, 4, 4});
   EXPECT_EQ(log.LastNotAfter(6, 9), 6u);
   EXPECT_EQ(log.LastNotAfter(6, 3), 4u);
@@ -138,7 +138,7 @@ TEST(LogTest, TrimOrTruncateAtTrimmedIndexChangesNothing) {
   EXPECT_EQ(restarted.TermAt(7), 3u);
 }
 
-TEST(LogDeathTest, GapOrFallingTermOrTrimPastTheEndAborts) {
+TEST(LogDeathTest, AppendWithIndexGapOrLowerTermAndTrimPastTheEndAbortProcess) {
   Log log = Filled({1, 2});
   EXPECT_DEATH(log.Append(Make(4, 2)), "an entry follows the last one");
   EXPECT_DEATH(log.Append(Make(3, 1)), "terms never fall along a log");

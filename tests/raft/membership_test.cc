@@ -42,7 +42,7 @@ TEST_F(MembershipTest, JointConfigurationEndsOnlyOnceItsEntryIsCommitted) {
   EXPECT_FALSE(core_->configuration().joint());
 }
 
-TEST_F(MembershipTest, RemovedLeaderWithoutSuccessorSendsCommitAndStepsDown) {
+TEST_F(MembershipTest, RemovedLeaderWithoutSuccessorAnnouncesCommitIndexAndStepsDown) {
   Lead();
   Step(Configure{Servers({kB, kC}), Servers({kD})});
   BothAck();
@@ -52,7 +52,7 @@ TEST_F(MembershipTest, RemovedLeaderWithoutSuccessorSendsCommitAndStepsDown) {
   EXPECT_EQ(core_->role(), Role::kFollower);
 }
 
-TEST_F(MembershipTest, LeaderReportsTooFewVotersOnceNewMajorityNeedsLostVoter) {
+TEST_F(MembershipTest, LeaderReportsTooFewVotersAfterChangeLeavesNoMajorityWithoutLostVoter) {
   Lead();
   Step(AttestLost{kC});
   EXPECT_FALSE(core_->short_handed());
@@ -62,7 +62,7 @@ TEST_F(MembershipTest, LeaderReportsTooFewVotersOnceNewMajorityNeedsLostVoter) {
   EXPECT_FALSE(core_->short_handed());
 }
 
-TEST_F(MembershipTest, CommitAndReadCompleteOnceTwoOfFourVotersAreReportedLost) {
+TEST_F(MembershipTest, RemainingTwoOfFourVotersCommitAndServeReadOnceOtherTwoAreReportedLost) {
   Start(Fresh(Voters({kA, kB, kC, kD})));
   Lead();
   Step(Propose{Bytes("x")});
@@ -89,7 +89,8 @@ class DisasterRecoveryTest : public OneCoreTest {
   const Recover recover_{{8, 8}, "a:7400", Bytes("anew")};
 };
 
-TEST_F(DisasterRecoveryTest, FollowerJoinsNewClusterOnlyAtItsFirstEntryNotAtEarlierRecovery) {
+TEST_F(DisasterRecoveryTest,
+       FollowerJoinsRecoveredClusterAtItsFirstEntryNotAtEntryOfEarlierRecovery) {
   Step(follow_);
   Output out = From(kB, Append(2, 1, 1, {RecoveryEntry(2, {follow_.line[0]})}));
   EXPECT_FALSE(out.write.value().entered.has_value());
@@ -106,7 +107,8 @@ TEST_F(DisasterRecoveryTest, LeaderRefusesToRecoverOrToFollowRecoveredCluster) {
   EXPECT_EQ(core_->role(), Role::kLeader);
 }
 
-TEST_F(DisasterRecoveryTest, RecoverMakesMemberLeaderDespiteWithheldVotesAndPendingFollow) {
+TEST_F(DisasterRecoveryTest,
+       RecoveryMakesMemberLeaderEvenIfItWithheldVotesAndWasJoiningAnotherRecovery) {
   Initial initial = WithLearnerD();
   initial.votes_withheld = true;
   Start(initial);
@@ -117,7 +119,7 @@ TEST_F(DisasterRecoveryTest, RecoverMakesMemberLeaderDespiteWithheldVotesAndPend
   EXPECT_EQ(core_->configuration().learners, Servers({kB, kC, kD}));
 }
 
-TEST_F(DisasterRecoveryTest, FollowAndRecoverDropPartlyReceivedSnapshot) {
+TEST_F(DisasterRecoveryTest, StartingOrFollowingARecoveryDropsPartlyReceivedSnapshot) {
   for (const Event& event : {Event(follow_), Event(recover_)}) {
     Start();
     From(kB, Append(2, 1, 1, {}, 1));

@@ -62,7 +62,8 @@ inline AppendResponse Accept(Term term, Index match, std::uint64_t round) {
   return response;
 }
 
-// The core is member a. It starts in term 1, with the voters a, b and c.
+// The core under test is the member named "a" (kA). It starts as a follower in term 1, with the
+// voters a, b and c.
 class OneCoreTest : public ::testing::Test {
  protected:
   OneCoreTest() { Start(); }
@@ -75,7 +76,8 @@ class OneCoreTest : public ::testing::Test {
     members.learners = Servers({kD});
     return Fresh(std::make_shared<const Configuration>(members));
   }
-  // Four of the eight bytes of a snapshot, from the leader of term 2.
+  // A four-byte chunk, at `offset`, of an eight-byte snapshot at log index `index`, from the leader
+  // of term 2.
   static SnapshotRequest Chunk(Index index, std::uint64_t offset) {
     return {2, {index, 2, 0, Voters({kA, kB, kC}), 8}, offset, Bytes("1234"), 1};
   }
@@ -88,7 +90,7 @@ class OneCoreTest : public ::testing::Test {
   // Advances the clock without firing a timer.
   void Pass(std::int64_t ms) { now_ = now_.PlusNs(ms * kMs); }
 
-  // Steps the core. Then completes all writes, unless disk_stalls_ is set.
+  // Gives the core one event. Then reports its writes as durable, unless disk_stalls_ is set.
   Output Step(Event event) {
     sent_.clear();
     Output out = core_->Step(now_, std::move(event));
@@ -111,7 +113,8 @@ class OneCoreTest : public ::testing::Test {
     Pass(600);
     return Step(Timer{});
   }
-  // Members b and c elect the core. Returns the first entry of its term.
+  // Times the core out, and grants it the pre-votes and votes of b and c. Returns the first entry
+  // that it appends as leader.
   Entry Win() {
     TimeOut();
     const Term term = core_->term() + 1;
@@ -124,14 +127,16 @@ class OneCoreTest : public ::testing::Test {
     ADD_FAILURE() << "the core was not elected";
     return {};
   }
-  // The answer to the newest round by a follower that has the whole log and may lead.
+  // Builds a follower's acknowledgement of the core's newest round. It says that the follower has
+  // the whole log and may campaign.
   AppendResponse Ack(std::uint32_t priority = 0) const {
     AppendResponse response = Accept(core_->term(), core_->last_index(), round_);
     response.priority = priority;
     response.candidacy = 1;
     return response;
   }
-  // A refusal of the append after `prev`. The logs may agree up to `hint`, which has term 1.
+  // Builds a follower's refusal of the append with prev_index `prev`. It says that the logs may
+  // agree up to index `hint`, which has term 1.
   AppendResponse Refusal(Index prev, Index hint) const {
     return {.term = core_->term(),
             .match_index = hint,
@@ -155,7 +160,7 @@ class OneCoreTest : public ::testing::Test {
     return Step(SnapshotPiece{core_->commit_index(), 0, Bytes("state"), true}).write.has_value();
   }
 
-  // What the last step sent to that member, at once or after a write.
+  // The messages of type M that the last Step() sent to `to`, at once or after a write.
   template <typename M>
   std::vector<M> Sent(const MemberId& to) const {
     std::vector<M> found;

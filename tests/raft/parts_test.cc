@@ -1,4 +1,5 @@
-// The core's small parts: quorums, durability, rounds, reads, progress, validation, randomness.
+// Tests of the Raft core's small parts: quorums, durability, rounds, reads, progress, peers,
+// validation and random numbers.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -77,7 +78,7 @@ TEST(PitfallT17, VotersLeftAfterLossAreQuorumOnlyIfTheyOverlapEveryMajority) {
   EXPECT_EQ(found, 3);  // one of two, two of four, three of six
 }
 
-TEST(PitfallT17, HalfOfVotersLeftAfterLossDecideOnlyUnanimously) {
+TEST(PitfallT17, IfHalfOfVotersAreLostTheRestDecideOnlyUnanimously) {
   const Ballot y = Ballot::kYes;
   const Ballot n = Ballot::kNo;
   const Ballot o = Ballot::kNone;
@@ -86,7 +87,7 @@ TEST(PitfallT17, HalfOfVotersLeftAfterLossDecideOnlyUnanimously) {
   EXPECT_EQ(CountVotes({y, y, o, o}, {y, y}), VoteResult::kWon);
   EXPECT_EQ(CountVotes({y, o, o, o}, {y, o}), VoteResult::kPending);
   EXPECT_EQ(CountVotes({y, n, o, o}, {y, n}),
-            VoteResult::kPending);                              // lost voters' votes may arrive
+            VoteResult::kPending);  // the lost voters' last votes may still arrive
   EXPECT_EQ(CountVotes({y, o, o}, {y}), VoteResult::kPending);  // one of three is never a quorum
   EXPECT_EQ(CountVotes({}, {}), VoteResult::kLost);
   std::vector<Index> all = {9, 4, 0, 0};
@@ -105,7 +106,7 @@ TEST(DurableIndexTest, DurableIndexAdvancesWithCompletedWritesAndNeverFalls) {
   EXPECT_EQ(durable.WriteFor(3), 0u);
   EXPECT_EQ(durable.WriteFor(4), 1u);
   EXPECT_EQ(durable.WriteFor(6), 3u);
-  durable.OnDurable(2);  // also covers write 1
+  durable.OnDurable(2);  // write 1 becomes durable too, because it is earlier
   EXPECT_EQ(durable.index(), 5u);
   EXPECT_EQ(durable.write(), 2u);
   durable.OnDurable(1);
@@ -186,7 +187,7 @@ TEST(ProgressTest, AppendsInFlightAreLimitedByCountAndBytes) {
   EXPECT_TRUE(progress.HasRoom(1, 1));
 }
 
-TEST(ProgressTest, WindowOfAppendsShrinksToOneAfterRefusalAndThenDoubles) {
+TEST(ProgressTest, LimitOnUnansweredAppendsDropsToOneAfterRefusalAndThenDoubles) {
   Progress progress(5, At(0));
   progress.BecomeReplicate();
   EXPECT_TRUE(progress.HasRoom(1, 1));
@@ -213,7 +214,7 @@ TEST(ProgressTest, OlderAnswerDoesNotLowerRoundContactTimeOrAppliedIndex) {
   EXPECT_EQ(progress.applied(), 7u);
 }
 
-TEST(ProgressTest, RepeatedAnswerIsReportedAsNoProgress) {
+TEST(ProgressTest, DuplicateAcknowledgementIsReportedAsNothingNew) {
   Progress progress(5, At(0));
   for (const bool first : {true, false}) {
     EXPECT_EQ(progress.Answered(3, At(30), 300 * kMs), first);

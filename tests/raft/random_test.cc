@@ -121,7 +121,8 @@ class Invariants {
     trims += batch.trim_through != 0;
     if (batch.trim_through == 0 || batch.trim_through <= node.memory.snapshot.index) return;
     ASSERT_TRUE(node.options.trim_without_snapshot) << "trimmed entries that a restart needs";
-    if (node.core->role() != Role::kLeader) return;  // the leader chose what a follower trims
+    // The check below is only for leaders, because followers trim where their leader tells them.
+    if (node.core->role() != Role::kLeader) return;
     for (auto& other : cluster_->nodes()) {
       if (!Names(node.core->configuration(), other->id())) continue;
       ASSERT_LE(batch.trim_through, other->disk.last_index())
@@ -177,7 +178,8 @@ class Invariants {
   std::map<Index, Known> committed_;
   std::map<Index, Term> commit_term_;
   std::map<ReadId, Index> read_index_min_;
-  std::map<std::string, Configuration> configuration_;  // by member, after its last step
+  // By member name: its configuration after its last step.
+  std::map<std::string, Configuration> configuration_;
 };
 
 class RandomRun {
@@ -206,8 +208,8 @@ class RandomRun {
       options.append_entries_max = 1 + prng_.Below(8);
       options.append_bytes_max = 20000;
       if (seed % 4 >= 2) options.spare_delay = absl::Milliseconds(30);
-      // Half the runs keep the large default limit, because a small one would hide a storm of
-      // retransmissions.
+      // Half the runs keep the large default limit on unanswered appends, because a small limit
+      // would hide a storm of retransmissions.
       if (seed % 2 == 0) options.inflight_appends_max = 1 + prng_.Below(6);
       Cluster::Node& node = cluster_.Add(options);
       node.hard_state.term = 1;
@@ -389,7 +391,8 @@ class RandomRun {
     cluster_.Start(node, cluster_.now() + node.options.election_timeout_max);
   }
 
-  // Ends all faults, and checks that all members agree within seconds.
+  // Ends all faults and runs for some seconds. Then checks that there is one leader, and that all
+  // members have committed the same log.
   void Heal() {
     cut_.clear();
     loss_ = repeat_ = 0;
@@ -467,8 +470,9 @@ TEST_P(RandomCluster, RaftSafetyInvariantsHoldUnderRandomFaults) {
   }
   RecordProperty("committed", static_cast<int>(committed));
   EXPECT_GT(committed, 0u);
-  if (tenure::testing::kSanitized) return;  // too few runs for the coverage checks
-  // The runs must have covered each kind of event.
+  // A sanitizer build runs too few seeds to reach the counts below.
+  if (tenure::testing::kSanitized) return;
+  // Checks that the random runs produced enough of each kind of event to be meaningful.
   EXPECT_GT(committed, 1000u);
   EXPECT_GT(reads, 500);
   EXPECT_GT(leaders, kSeedsPerCase);

@@ -1,4 +1,5 @@
-// Appends and their answers, and which voters get new entries later.
+// Tests of appends and their answers, of probing a follower's log, and of delayed appends to the
+// spare voters that a majority does not need.
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -36,7 +37,7 @@ TEST_F(AppendingTest, FollowerWithStalledDiskAnswersTrimmingHeartbeatAtOnceWithD
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).match_index, 2u);
 }
 
-TEST_F(AppendingTest, HoldsCommandsIsFalseForEntryWithoutPayload) {
+TEST_F(AppendingTest, LogWithOnlyEmptyEntriesHoldsNoCommands) {
   Lead();
   Step(Propose{nullptr, 5});
   EXPECT_FALSE(core_->HoldsCommands());
@@ -60,7 +61,9 @@ TEST_F(AppendingTest, LateRefusalOfAcknowledgedEntryCausesNoResend) {
   EXPECT_TRUE(SentNothing());
 }
 
-// Member a leads terms 2 and 3. Each term numbers its rounds from 1.
+// The core leads term 2 and then term 3, and numbers its rounds from 1 in each. A follower refuses
+// a delayed append of term 2. That refusal must not count as an answer to the round of the same
+// number in term 3.
 TEST_F(AppendingTest, RefusalOfEarlierTermsAppendConfirmsNoReadAndNoLease) {
   Lead();
   Beat();
@@ -79,8 +82,8 @@ TEST_F(AppendingTest, RefusalOfEarlierTermsAppendConfirmsNoReadAndNoLease) {
   EXPECT_FALSE(core_->HasLease(now_));
 }
 
-// Version 0.1.0 with machine version 1 sends no promise_ns. Its refusal could be the answer to an
-// earlier term's append.
+// A follower of version 0.1.0 with machine version 1 sends no promise_ns. Its refusal could be the
+// answer to an earlier term's append, so the refusal must not confirm a read.
 TEST_F(AppendingTest, OldVersionFollowerConfirmsReadByAcceptingButNotByRefusing) {
   Lead();
   Step(Read{7});
@@ -90,7 +93,8 @@ TEST_F(AppendingTest, OldVersionFollowerConfirmsReadByAcceptingButNotByRefusing)
   EXPECT_EQ(From(kB, Ack()).reads_ready.size(), 1u);
 }
 
-// The leader has trimmed its log through entry 10. It has sent entry 13 as a probe.
+// The core has just been elected, with its log trimmed through entry 10. It has sent entry 13 to
+// each follower as a probe, to find where their logs agree.
 class ProbingTest : public OneCoreTest {
  protected:
   ProbingTest() {
@@ -103,19 +107,19 @@ class ProbingTest : public OneCoreTest {
   }
 };
 
-TEST_F(ProbingTest, ProbingLeaderSendsNothingOnAnswersToOtherAppends) {
+TEST_F(ProbingTest, ProbingLeaderSendsNothingOnLateAnswersToEarlierAppends) {
   From(kB, Refusal(11, 10));
   EXPECT_TRUE(SentNothing());
   From(kB, Accept(2, 10, round_));
   EXPECT_TRUE(SentNothing());
 }
 
-TEST_F(ProbingTest, RefusalMovesProbeBackEvenIfItsHintDoesNot) {
+TEST_F(ProbingTest, RefusedProbeIsRepeatedOneEntryEarlierEvenIfFollowersHintIsNotLower) {
   From(kB, Refusal(12, 12));
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).prev_index, 11u);
 }
 
-TEST_F(ProbingTest, FollowerEndingAtTheTrimPointNeedsNoSnapshot) {
+TEST_F(ProbingTest, FollowerWhoseLogEndsAtLeadersLastTrimmedEntryGetsEntriesNotSnapshot) {
   From(kB, Refusal(12, 10));
   EXPECT_EQ(Sent<AppendRequest>(kB).at(0).prev_index, 10u);
 }
@@ -135,8 +139,9 @@ class SpareVotersTest : public OneCoreTest {
     Start();
     Win();
   }
-  // b answers after `b_ms`, c after `c_ms`. The next heartbeat chooses the spare voter: the one
-  // that the majority does not need, and whose entries are therefore delayed.
+  // Follower b acknowledges after `b_ms`, and c after `c_ms`. At the next heartbeat the leader
+  // chooses the spare voter: the one that the majority does not need, and whose entries are
+  // therefore delayed.
   void AnswerAfter(int b_ms, int c_ms) {
     Pass(b_ms);
     From(kB, Ack());

@@ -1,4 +1,5 @@
-// Runs a scenario: a text of commands, each followed by its output, indented by two blanks.
+// Runs a scenario on a cluster of Raft cores. A scenario is a text of commands, each followed by
+// its expected output. Output lines are indented by two blanks.
 //
 // Set-up, before the members start:
 //   cluster n1 n2 n3             the voters; each starts with entry 1, term 1, incarnation 1

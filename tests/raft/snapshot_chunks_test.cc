@@ -57,8 +57,8 @@ TEST(SnapshotChunksTest, AbandonedIncomingSnapshotDoesNotBlockOwnSnapshots) {
   ASSERT_EQ(core.commit_index(), 20u);
   core.Step(At(501), Applied{20});
 
-  // The member needs its own snapshot: to bound its log while b is down, and to send to b if it
-  // leads.
+  // The core must still be able to take its own snapshot: to bound its log while b is down, and to
+  // send it to b if the core becomes leader.
   Output piece = core.Step(At(502), SnapshotPiece{20, 0, Bytes("state"), true});
   EXPECT_TRUE(piece.write.has_value()) << "the snapshot was not taken";
   durable(At(502), piece);
@@ -146,7 +146,8 @@ class FollowerSnapshotTest : public OneCoreTest {
       From(kB, Append(2, i - 1, core_->TermAt(i - 1), {Command(i, 2, 0)}, 3));
     Step(Applied{3});
   }
-  // True if the core writes these four bytes of its own snapshot.
+  // Offers the core four bytes, at `offset`, of a snapshot of its own state at index `through`.
+  // True if the core accepts them and outputs a write.
   bool Writes(Index through, std::uint64_t offset, bool last = false) {
     return Step(SnapshotPiece{through, offset, Bytes("1234"), last}).write.has_value();
   }
@@ -168,7 +169,7 @@ TEST_F(FollowerSnapshotTest, FirstPartOfNewOwnSnapshotDiscardsUnfinishedOne) {
   EXPECT_EQ(core_->snapshot().bytes, 4u);
 }
 
-TEST_F(FollowerSnapshotTest, LeadersSnapshotCancelsUnfinishedOwnSnapshot) {
+TEST_F(FollowerSnapshotTest, ChunkFromLeaderCancelsFollowersUnfinishedOwnSnapshot) {
   Writes(3, 0);
   From(kB, Chunk(10, 0));
   EXPECT_EQ(core_->making_snapshot(), 0u);
@@ -184,13 +185,15 @@ TEST_F(FollowerSnapshotTest, LeadersSnapshotReplacesOwnSnapshotThatIsNotDurable)
   EXPECT_EQ(core_->snapshot().index, 10u);
 }
 
-TEST_F(FollowerSnapshotTest, OwnSnapshotIsAllowedOnceCommitIndexReachesPartlyReceivedOne) {
+TEST_F(FollowerSnapshotTest,
+       FollowerMayTakeOwnSnapshotOnceItHasCommittedWhatPartlyReceivedOneCovers) {
   From(kB, Chunk(5, 0));
   From(kC, Append(3, 5, 2, {}, 5));
   EXPECT_TRUE(TakesSnapshot());
 }
 
-TEST_F(FollowerSnapshotTest, ObsoleteSnapshotFromNextLeaderDropsPartlyReceivedOneAndAllowsOwn) {
+TEST_F(FollowerSnapshotTest,
+       AlreadyCommittedSnapshotFromNextLeaderDropsPartlyReceivedOneAndUnblocksOwn) {
   From(kB, Chunk(10, 0));
   SnapshotRequest needless = Chunk(3, 0);
   needless.term = 3;
@@ -198,7 +201,7 @@ TEST_F(FollowerSnapshotTest, ObsoleteSnapshotFromNextLeaderDropsPartlyReceivedOn
   EXPECT_TRUE(TakesSnapshot());
 }
 
-TEST_F(FollowerSnapshotTest, ObsoleteSnapshotIsAnsweredWithDurableCommitIndex) {
+TEST_F(FollowerSnapshotTest, SnapshotOfAlreadyCommittedEntriesIsAnsweredWithDurableCommitIndex) {
   From(kB, Chunk(2, 0));
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).match_index, 3u);
   disk_stalls_ = true;
@@ -260,7 +263,8 @@ TEST_F(FollowerSnapshotTest, FollowerCampaignsAmongVotersOfInstalledSnapshot) {
 
 class LeaderSnapshotTest : public OneCoreTest {
  protected:
-  // Makes the core the leader of term 2. Member c reports an empty log.
+  // Makes the core the leader of term 2. Follower c then reports an empty log, so it needs a
+  // snapshot.
   void LeadEmptyC(Initial initial = WithSnapshot()) {
     Start(std::move(initial));
     Win();
@@ -270,7 +274,7 @@ class LeaderSnapshotTest : public OneCoreTest {
   SnapshotResponse Wants(std::uint64_t offset) const { return {2, 100, offset, round_}; }
 };
 
-TEST_F(LeaderSnapshotTest, LeaderAsksForSnapshotForEmptyFollowerAndSendsItOnceComplete) {
+TEST_F(LeaderSnapshotTest, LeaderWantsSnapshotTakenForEmptyFollowerAndSendsItOnceComplete) {
   Initial initial = WithSnapshot();
   initial.snapshot = {};
   LeadEmptyC(initial);
@@ -283,7 +287,7 @@ TEST_F(LeaderSnapshotTest, LeaderAsksForSnapshotForEmptyFollowerAndSendsItOnceCo
   EXPECT_TRUE(core_->sending_snapshot());
 }
 
-TEST_F(LeaderSnapshotTest, SendingSnapshotIsFalseIfReceiverHasNeverAnswered) {
+TEST_F(LeaderSnapshotTest, SnapshotToFollowerThatNeverAnsweredDoesNotCountAsBeingSent) {
   Win();
   Step(Propose{Bytes(std::string(2 << 20, 'x'))});
   From(kB, Ack());

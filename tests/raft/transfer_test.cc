@@ -1,4 +1,5 @@
-// How a leader hands over: on request, for a stalled disk, and to a voter of greater priority.
+// Tests of leadership transfer (hand-over): on request, for a stalled disk, and to a voter of
+// greater priority.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -13,20 +14,23 @@ class HandOverTest : public OneCoreTest {
  protected:
   HandOverTest() { Start(WithLearnerD()); }
 
-  // A heartbeat that carries the number of a hand-over.
+  // A leader's heartbeat that announces hand-over number `transfer`. A follower obeys only a
+  // TimeoutNow with the newest announced number.
   static AppendRequest Announcement(Term term, std::uint64_t transfer) {
     AppendRequest heartbeat = Append(term, 1, 1, {});
     heartbeat.transfer = transfer;
     return heartbeat;
   }
-  // The followers answer each heartbeat, but never take over.
+  // Runs `count` heartbeat intervals. Followers b and c acknowledge each heartbeat, but never
+  // campaign.
   void Beats(int count) {
     for (int i = 0; i < count; ++i) {
       Beat();
       BothAck();
     }
   }
-  // The milliseconds until the next hand-over begins, while b reports a greater priority.
+  // Runs heartbeats while b reports a greater priority. Returns the milliseconds until the leader
+  // begins its next hand-over, or -1 after 30 s.
   int UntilOffer() {
     for (int ms = 100; ms < 30'000; ms += 100) {
       const bool before = core_->transferring();
@@ -43,7 +47,7 @@ class HandOverTest : public OneCoreTest {
   }
 };
 
-TEST_F(HandOverTest, HandOverIsRefusedOnFollowerAndForLostLearnerOrUnknownTarget) {
+TEST_F(HandOverTest, TransferIsRefusedOnFollowerAndIfTargetIsLostOrLearnerOrUnknown) {
   EXPECT_EQ(Step(Transfer{kB}).refused.code(), absl::StatusCode::kUnavailable);
   Lead();
   Step(AttestLost{kC});
@@ -53,14 +57,14 @@ TEST_F(HandOverTest, HandOverIsRefusedOnFollowerAndForLostLearnerOrUnknownTarget
   }
 }
 
-TEST_F(HandOverTest, HandOverToTheLeaderItselfSucceedsAndStartsNothing) {
+TEST_F(HandOverTest, TransferToTheLeaderItselfSucceedsAndStartsNothing) {
   Lead();
   EXPECT_TRUE(core_->progress(kA)->may_lead);
   EXPECT_TRUE(Step(Transfer{kA}).refused.ok());
   EXPECT_FALSE(core_->transferring());
 }
 
-TEST_F(HandOverTest, SecondHandOverRequestIsRefusedOnlyIfItNamesAnotherVoter) {
+TEST_F(HandOverTest, SecondTransferRequestIsRefusedOnlyIfItNamesAnotherVoter) {
   Lead();
   Step(Transfer{kB});
   EXPECT_TRUE(Step(Transfer{kB}).refused.ok());
@@ -68,14 +72,14 @@ TEST_F(HandOverTest, SecondHandOverRequestIsRefusedOnlyIfItNamesAnotherVoter) {
   EXPECT_EQ(Step(Transfer{kC}).refused.code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(HandOverTest, FailedWriteEndsHandOver) {
+TEST_F(HandOverTest, FailedDiskWriteEndsTransfer) {
   Lead();
   Step(Transfer{kB});
   Step(WriteFailed{});
   EXPECT_FALSE(core_->transferring());
 }
 
-TEST_F(HandOverTest, NewTermEndsHandOverAndRestartsItsNumbering) {
+TEST_F(HandOverTest, NewTermEndsTransferAndTransferNumbersRestartAtOne) {
   for (int i = 0; i < 2; ++i) {
     Lead();
     Step(Transfer{kB});
@@ -85,7 +89,7 @@ TEST_F(HandOverTest, NewTermEndsHandOverAndRestartsItsNumbering) {
   }
 }
 
-TEST_F(HandOverTest, TimedOutHandOverFailsAndLeaderSendsCancellationToAllMembers) {
+TEST_F(HandOverTest, TimedOutTransferFailsAndLeaderSendsCancellationToAllMembers) {
   Lead();
   Pass(50);
   Step(Transfer{kB});
@@ -107,7 +111,7 @@ TEST_F(HandOverTest, FollowerObeysTimeoutNowOnlyFromItsLeaderInTheCurrentTerm) {
   EXPECT_EQ(core_->role(), Role::kCandidate);
 }
 
-TEST_F(HandOverTest, DefeatedCandidateObeysWinnersTimeoutNowDespiteLowerHandOverNumber) {
+TEST_F(HandOverTest, DefeatedCandidateObeysWinnersTimeoutNowDespiteLowerTransferNumber) {
   From(kB, Announcement(2, 5));
   From(kB, TimeoutNow{2, 5, 1});
   From(kC, Announcement(3, 1));
@@ -115,7 +119,7 @@ TEST_F(HandOverTest, DefeatedCandidateObeysWinnersTimeoutNowDespiteLowerHandOver
   EXPECT_EQ(core_->term(), 4u);
 }
 
-TEST_F(HandOverTest, AppendRefusalEchoesHandOverNumberOnlyToCurrentLeader) {
+TEST_F(HandOverTest, AppendRefusalEchoesTransferNumberOnlyToCurrentLeader) {
   From(kB, Announcement(3, 5));
   From(kB, Append(3, 9, 3, {}));
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).transfer, 5u);
@@ -123,7 +127,7 @@ TEST_F(HandOverTest, AppendRefusalEchoesHandOverNumberOnlyToCurrentLeader) {
   EXPECT_EQ(Sent<AppendResponse>(kC).at(0).transfer, 0u);
 }
 
-TEST_F(HandOverTest, LeaderWhoseDiskIsAlwaysOneWriteBehindDoesNotHandOver) {
+TEST_F(HandOverTest, LeaderWhoseDiskLagsOneWriteButMakesProgressKeepsLeadership) {
   Lead();
   disk_stalls_ = true;
   for (int i = 0; i < 10; ++i) {
@@ -133,7 +137,7 @@ TEST_F(HandOverTest, LeaderWhoseDiskIsAlwaysOneWriteBehindDoesNotHandOver) {
   }
 }
 
-TEST_F(HandOverTest, LeaderWithStalledDiskStepsDownIfHandOverFails) {
+TEST_F(HandOverTest, LeaderWithStalledDiskStepsDownIfTransferFails) {
   Lead();
   disk_stalls_ = true;
   Step(Propose{Bytes("x")});
@@ -143,14 +147,14 @@ TEST_F(HandOverTest, LeaderWithStalledDiskStepsDownIfHandOverFails) {
   EXPECT_EQ(core_->role(), Role::kFollower);
 }
 
-TEST_F(HandOverTest, RetryDelayOfHandOverToHigherPriorityVoterDoublesWithEachFailure) {
+TEST_F(HandOverTest, RetryDelayOfTransferToHigherPriorityVoterDoublesWithEachFailure) {
   Lead();
   EXPECT_EQ(UntilOffer(), 100);
   EXPECT_EQ(UntilOffer(), 6000);
   EXPECT_EQ(UntilOffer(), 12'000);
 }
 
-TEST_F(HandOverTest, RetryDelayOfHandOverDoesNotDoubleIfHigherPriorityVoterLedMeanwhile) {
+TEST_F(HandOverTest, RetryDelayOfTransferDoesNotDoubleIfHigherPriorityVoterLedMeanwhile) {
   Lead();
   UntilOffer();
   From(kB, Append(3, 2, 2, {}));
@@ -159,7 +163,7 @@ TEST_F(HandOverTest, RetryDelayOfHandOverDoesNotDoubleIfHigherPriorityVoterLedMe
   EXPECT_EQ(UntilOffer(), 6000);
 }
 
-TEST_F(HandOverTest, HandOverToNamedVoterIsNotRedirectedToHigherPriorityVoter) {
+TEST_F(HandOverTest, TransferToNamedVoterIsNotRedirectedToHigherPriorityVoter) {
   Lead();
   Step(Transfer{kC});
   From(kB, Ack(/*priority=*/5));
@@ -170,13 +174,13 @@ TEST_F(HandOverTest, HandOverToNamedVoterIsNotRedirectedToHigherPriorityVoter) {
   EXPECT_EQ(Sent<TimeoutNow>(kC).size(), 1u);
 }
 
-TEST_F(HandOverTest, LeaderDoesNotHandOverByPriorityInJointConfiguration) {
+TEST_F(HandOverTest, LeaderDoesNotTransferToHigherPriorityVoterInJointConfiguration) {
   Lead();
   Step(Configure{Servers({kA, kB, kC, kD})});
   EXPECT_FALSE(OffersAfter(kB, Ack(/*priority=*/5)));
 }
 
-TEST_F(HandOverTest, LeaderHandsOverByPriorityOnlyToCaughtUpVoterThatIsNotLost) {
+TEST_F(HandOverTest, LeaderTransfersByPriorityOnlyToCaughtUpVoterThatIsNotLost) {
   Lead();
   const AppendResponse lagging = Ack(/*priority=*/5);
   Step(Propose{Bytes("x")});

@@ -80,7 +80,7 @@ TEST_P(StorageTest, OpenWithAnotherMembersNameIsRefused) {
   EXPECT_THAT(std::string(status.message()), HasSubstr("n1"));
 }
 
-TEST_P(StorageTest, OpenDropsDataOfMemberThatNeverJoined) {
+TEST_P(StorageTest, OpenDropsDataOfMemberThatNeverJoinedACluster) {
   raft::WriteBatch batch;
   batch.hard_state = raft::HardState{.term = 3};
   batch.entries.push_back(EntryAt(1, 1));
@@ -102,7 +102,8 @@ TEST_P(StorageTest, ReopenReturnsLastWrittenAttestationsOfPeers) {
     raft::WriteBatch batch;
     batch.attested = table;
     ASSERT_TRUE(Write(std::move(batch)).ok());
-    ASSERT_TRUE(Write(Append({})).ok());  // a batch without attestations keeps them
+    // A later batch without attestations leaves the stored ones unchanged.
+    ASSERT_TRUE(Write(Append({})).ok());
     const absl::StatusOr<Recovered> recovered = storage_->Open({"n1", 7});
     ASSERT_TRUE(recovered.ok()) << recovered.status();
     EXPECT_EQ(recovered->attested, table);

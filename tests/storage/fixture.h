@@ -56,7 +56,8 @@ inline raft::SnapshotInfo Info(Index index, Term term, std::uint64_t bytes) {
   return info;
 }
 
-// The batch with the last piece, which also completes the snapshot.
+// A batch that writes the last part of the snapshot at `index`, and marks that snapshot as
+// complete.
 inline raft::WriteBatch LastPiece(Index index, Term term, std::uint64_t offset,
                                   const std::string& bytes) {
   raft::WriteBatch batch = Piece(index, offset, bytes);

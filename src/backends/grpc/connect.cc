@@ -1,4 +1,4 @@
-// The remote backend: the replicated one over gRPC streams.
+// tenure::grpc::Connect: checks the options, and builds the replicated backend over gRPC streams.
 #include "tenure/grpc/connect.h"
 
 #include <algorithm>

@@ -8,7 +8,8 @@
 namespace tenure::sqlite {
 namespace {
 
-// The database can be busy only if an administrator has the file open.
+// How long SQLite waits for a locked database. Only another program that has the file open, such as
+// an administrator's shell, can lock it.
 constexpr int kBusyTimeoutMs = 10000;
 
 int NotePages(void* noted, sqlite3* /*connection*/, const char* /*database*/, int pages) {
@@ -71,7 +72,8 @@ absl::StatusOr<Connection> Connection::Open(const std::string& file, bool create
   // Turns off the checkpoint on close, which would delete the write-ahead log. A damaged
   // write-ahead log may be the only evidence that data was lost.
   sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
-  // Replaces SQLite's automatic checkpoint, which reports no error if a sync fails.
+  // This hook records the size of the write-ahead log, so that Database can run checkpoints itself.
+  // It turns off SQLite's automatic checkpoint, which reports no error if a sync fails.
   sqlite3_wal_hook(opened, NotePages, connection.log_pages_.get());
   return connection;
 }
@@ -117,7 +119,7 @@ absl::Status Connection::Error(int code) const {
   switch (code & 0xff) {
     case SQLITE_CORRUPT:
     case SQLITE_NOTADB:
-    case SQLITE_ERROR:  // a table is not as this program created it
+    case SQLITE_ERROR:  // the SQL is fixed, so this means that a table was altered
     case SQLITE_CONSTRAINT:
     case SQLITE_MISMATCH:
       return Damaged(file_, reason);

@@ -14,7 +14,8 @@
 
 namespace tenure::sqlite {
 
-// kDataLoss that says why `file` is damaged and what to do.
+// Returns a kDataLoss error whose message says why `file` is damaged and what the operator should
+// do.
 absl::Status Damaged(absl::string_view file, absl::string_view why);
 
 // A prepared statement. It must not outlive its connection.
@@ -23,13 +24,15 @@ class Statement {
   Statement() = default;
   explicit Statement(sqlite3_stmt* statement) : statement_(statement, sqlite3_finalize) {}
 
-  // The first parameter is 1. Bytes must live until Reset.
+  // Sets the parameter at position `at`, counted from 1. `bytes` is not copied, and must stay valid
+  // until Reset.
   Statement& Bind(int at, std::uint64_t number);
   Statement& Bind(int at, absl::string_view bytes);
-  // SQLite's code: SQLITE_ROW, SQLITE_DONE or an error.
+  // Runs the statement up to its next row. Returns SQLITE_ROW, SQLITE_DONE or SQLite's error code.
   int Step() { return sqlite3_step(statement_.get()); }
   void Reset();
-  // Columns of the current row, from 0. Bytes live until the next Step or Reset.
+  // Read a column of the current row, counted from 0. The result of Bytes is valid until the next
+  // Step or Reset.
   std::uint64_t Number(int column) const;
   absl::string_view Bytes(int column) const;
 
@@ -50,7 +53,7 @@ class Connection {
   // Runs statements without parameters and ignores their results.
   absl::Status Run(const char* sql);
   absl::StatusOr<Statement> Prepare(const char* sql);
-  // The first column of the first row, as text.
+  // Runs `sql`, and returns the first column of its first row as text. Empty if there is no row.
   absl::StatusOr<std::string> QueryText(const char* sql);
   // Runs a statement that returns no row, and resets it.
   absl::Status Finish(Statement& statement);
@@ -63,7 +66,8 @@ class Connection {
 
  private:
   std::string file_;
-  std::unique_ptr<int> log_pages_ = std::make_unique<int>(0);  // SQLite has a pointer to it
+  // On the heap, so that the pointer in SQLite's WAL hook survives a move.
+  std::unique_ptr<int> log_pages_ = std::make_unique<int>(0);
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> connection_{nullptr, sqlite3_close};
 };
 

@@ -9,8 +9,8 @@
 namespace tenure::sqlite {
 namespace {
 
-// Trimmed and replaced rows are deleted in several transactions, so that the next write need not
-// wait for all of them.
+// One transaction deletes at most this many trimmed entries and parts of replaced snapshots. Later
+// transactions delete the rest, so that no write waits for a large deletion.
 constexpr Index kDropEntries = 4096;
 constexpr std::uint64_t kDropPieces = 64;
 // The write-ahead log is copied into the database when it has this many pages: 16 MiB.

@@ -20,13 +20,14 @@
 
 namespace tenure::sqlite {
 
-// A batch, and its effect on the image.
+// A write batch, and what LogImage::Apply did with it.
 struct Change {
   raft::WriteBatch batch;
   LogImage::Effect effect;
 };
 
-// The fields of the head row (format.h) that come from the image. The database fills in the rest.
+// Builds the database's metadata row (Head, format.h) from the image. The database fills in the
+// nonce, the transaction number and the digests.
 Head HeadOf(const LogImage& image);
 
 class Database {
@@ -39,8 +40,8 @@ class Database {
   // Prepares for writing; call after LogImage::Open. Deletes the data that LogImage::Open dropped.
   absl::Status Begin(const LogImage& image);
 
-  // Writes all changes or nothing, in one synced transaction. `after` describes the image with all
-  // of them. After an error the database cannot be used any more.
+  // Writes all changes or nothing, in one synced transaction. `after` is HeadOf the image once all
+  // these changes are applied. After an error the database cannot be used any more.
   absl::Status Commit(absl::Span<const Change* const> changes, Head after);
 
   // Reads a committed part of a snapshot. May run on another thread than Commit.
@@ -66,8 +67,10 @@ class Database {
   absl::Status Apply(const Change& change);
   absl::Status Append(const raft::Entry& entry);
   absl::Status PutPiece(const raft::SnapshotChunk& chunk, std::uint64_t number);
-  absl::Status DropEntries(Index first, Index last);                   // both included
-  absl::Status DropPieces(std::uint64_t first, std::uint64_t beyond);  // without `beyond`
+  // Deletes the rows of entries `first` to `last`, both included.
+  absl::Status DropEntries(Index first, Index last);
+  // Deletes the snapshot parts numbered `first` to `beyond` - 1.
+  absl::Status DropPieces(std::uint64_t first, std::uint64_t beyond);
   absl::Status DropSome();
   absl::Status DropAll();
   absl::Status PutHead(Head* head);
@@ -76,7 +79,7 @@ class Database {
 
   const std::unique_ptr<Directory> directory_;
   Connection writer_;
-  Statements statements_;  // the writer's
+  Statements statements_;  // prepared on writer_
   Connection reader_;      // reads parts of snapshots without waiting for a transaction
   Statement read_piece_;
 
@@ -86,7 +89,8 @@ class Database {
   Index trimmed_through_ = 0;
   Digest trimmed_digest_ = {};
   std::deque<Digest> digests_;
-  // The first rows of trimmed entries and of replaced snapshots that may still await deletion.
+  // Rows of trimmed entries and of replaced snapshots are deleted a few at a time. These are the
+  // lowest entry index and part number that may not be deleted yet.
   Index stale_entry_ = 0;
   std::uint64_t stale_piece_ = 0;
   // The numbers of the first parts of the complete snapshot and of the unfinished one.

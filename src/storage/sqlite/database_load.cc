@@ -1,4 +1,5 @@
-// Opens a database, and checks that it contains everything that it acknowledged.
+// Opens or creates a database, checks that it still has every acknowledged write, and prepares it
+// for writing.
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -66,8 +67,8 @@ absl::Status Database::Load(LogImage* image) {
   return absl::OkStatus();
 }
 
-// True if the database was never initialized. Create is one transaction, and Begin checkpoints it
-// into the main file before any other transaction starts.
+// True if the database was never initialized. A used database cannot look like that: Create is one
+// transaction, and Begin checkpoints it into the main file before any other transaction starts.
 absl::StatusOr<bool> Database::IsNew(std::uint64_t bytes) {
   std::int64_t numbers[3] = {};
   const char* const questions[] = {"PRAGMA application_id", "PRAGMA user_version",
@@ -199,7 +200,8 @@ absl::Status Database::LoadPieces(const Head& head, std::vector<std::uint64_t>* 
   for (; code == SQLITE_ROW; code = rows->Step()) {
     const std::uint64_t number = rows->Number(0);
     if (number < first_piece_) stale_piece_ = std::min(stale_piece_, number);
-    if (number < first_piece_ || number >= making_piece_) continue;  // of another snapshot
+    // Skips parts of a replaced or unfinished snapshot.
+    if (number < first_piece_ || number >= making_piece_) continue;
     if (number != first_piece_ + begins->size()) break;
     if (View(PieceDigest(number, bytes, rows->Bytes(2))) != rows->Bytes(1)) {
       return Damage(absl::StrCat("its snapshot ", head.held.snapshot.index,
@@ -252,8 +254,8 @@ absl::Status Database::Prepare() {
 }
 
 absl::Status Database::Begin(const LogImage& image) {
-  // Syncs each transaction. Turns secure_delete off, because Debian's SQLite would overwrite all
-  // deleted data with zeros.
+  // Makes SQLite sync each transaction. Turns secure_delete off, because Debian's SQLite would
+  // otherwise spend writes on overwriting all deleted data with zeros.
   absl::Status done = writer_.Run(
       "PRAGMA journal_mode=WAL;PRAGMA synchronous=FULL;PRAGMA secure_delete=OFF;"
       "PRAGMA journal_size_limit=67108864");
@@ -268,8 +270,8 @@ absl::Status Database::Begin(const LogImage& image) {
   }
   if (done.ok()) done = Prepare();
   // An earlier process may have written data that it could not sync. That data looks intact, but
-  // may be only in the system's memory. So everything is written again and synced before anything
-  // follows it.
+  // may be only in the page cache. So a checkpoint rewrites the write-ahead log's content into the
+  // database file and syncs it, before any new write builds on it.
   const auto sync = [this] {
     const absl::StatusOr<std::string> busy = writer_.QueryText("PRAGMA wal_checkpoint(TRUNCATE)");
     if (!busy.ok()) return busy.status();

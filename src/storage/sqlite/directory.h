@@ -14,8 +14,8 @@
 
 namespace tenure::sqlite {
 
-// The directory stays locked while this object exists. Tests have implementations that simulate a
-// loss of power.
+// The data directory of a storage. It stays locked against other processes while this object
+// exists. Tests have implementations that simulate a loss of power.
 class Directory {
  public:
   virtual ~Directory() = default;
@@ -23,12 +23,12 @@ class Directory {
   // The database's name for SQLite, and the VFS to open it with; null is the system's.
   virtual std::string database() const = 0;
   virtual const char* vfs() const { return nullptr; }
-  // SQLite's write-ahead log: the latest writes.
+  // The name of SQLite's write-ahead log file (not the Raft log).
   std::string log() const { return database() + "-wal"; }
 
   // The size of a file in the directory. 0 if it does not exist.
   virtual absl::StatusOr<std::uint64_t> FileBytes(const std::string& file) const = 0;
-  // Reads the file from its beginning to its end, in parts.
+  // Passes the whole file to `consume`, in parts and in order. A missing file counts as empty.
   virtual absl::Status Scan(const std::string& file,
                             absl::FunctionRef<void(absl::string_view)> consume) const = 0;
   // Makes new files in the directory survive a loss of power.
@@ -41,8 +41,9 @@ class Directory {
 // and locks it against other processes.
 absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path);
 
-// The newest transaction whose seal (format.h) is anywhere in the write-ahead log. 0 if there is
-// none.
+// Searches the raw bytes of the write-ahead log for seals (transaction markers, see format.h).
+// Returns the highest transaction number found, even if SQLite cannot read that transaction. 0 if
+// there is none.
 absl::StatusOr<std::uint64_t> LastSealed(const Directory& directory, const Nonce& nonce);
 
 }  // namespace tenure::sqlite

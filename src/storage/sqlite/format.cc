@@ -27,7 +27,7 @@ struct StoredHead : sqlite::Head {
   std::string last_digest_bytes;
 };
 
-// A record that the encoder omits while it is empty().
+// Wraps a field of message type, so that the encoder omits it while its empty() is true.
 template <typename T>
 struct UnlessEmpty {
   explicit UnlessEmpty(T& field) : value(field) {}
@@ -56,7 +56,7 @@ namespace {
 
 // ---- Digests
 
-// Eight bytes, the lowest first, on every machine.
+// Encodes the number as eight little-endian bytes, whatever the machine's byte order.
 std::string Fixed64(std::uint64_t number) {
   std::string bytes(8, '\0');
   for (char& byte : bytes) {
@@ -75,7 +75,8 @@ std::uint64_t FromFixed64(absl::string_view bytes) {
 // A tag that is hashed first, so that different kinds of data never have the same digest.
 enum class What : char { kEntry = 'e', kPiece = 'p', kSeal = 's', kHead = 'h' };
 
-// `what` fixes the lengths of all parts but the last, so the concatenation is unambiguous.
+// The digest of the tag `what` and the concatenated `parts`. For each tag, all parts but the last
+// have fixed lengths, so the concatenation is unambiguous.
 Digest DigestOf(What what, std::initializer_list<absl::string_view> parts) {
   KeepOpenSsl();
   const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(),
@@ -87,7 +88,8 @@ Digest DigestOf(What what, std::initializer_list<absl::string_view> parts) {
   for (const absl::string_view part : parts) {
     done = done && EVP_DigestUpdate(context.get(), part.data(), part.size()) == 1;
   }
-  // This fails only if there is no memory. Without digests, damage would not be noticed.
+  // Hashing fails only if memory runs out. The process then aborts, because without digests it
+  // could not detect damaged data.
   if (!done || EVP_DigestFinal_ex(context.get(), whole.data(), nullptr) != 1) std::abort();
   Digest digest;
   std::copy_n(whole.begin(), digest.size(), digest.begin());

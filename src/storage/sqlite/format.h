@@ -14,7 +14,8 @@
 
 namespace tenure::sqlite {
 
-// PRAGMA application_id: "Tnur". PRAGMA user_version is kDataFormatVersion.
+// Marks the file as a Tenure database: the ASCII of "Tnur", stored in PRAGMA application_id. PRAGMA
+// user_version holds kDataFormatVersion.
 inline constexpr std::int64_t kApplicationId = 0x546e7572;
 
 // The first half of a SHA-256. It protects against damage and misdirected writes, not against
@@ -22,18 +23,19 @@ inline constexpr std::int64_t kApplicationId = 0x546e7572;
 using Digest = std::array<char, 16>;
 inline absl::string_view View(const Digest& digest) { return {digest.data(), digest.size()}; }
 
-// Covers the entry's index and, through `before`, all earlier entries. So a missing or misplaced
-// row is noticed.
+// The digest of an entry's content, its index, and the previous entry's digest `before`. This chain
+// reveals a missing or misplaced row.
 Digest EntryDigest(const Digest& before, Index index, absl::string_view content);
-// Covers the part's number and offset. Numbers are never reused, so a part of an earlier snapshot
-// has another digest.
+// The digest of a snapshot part's content, number and offset. Numbers are never reused, so a
+// leftover part of an earlier snapshot has another digest.
 Digest PieceDigest(std::uint64_t number, std::uint64_t begin, absl::string_view content);
 
 std::string EncodeEntry(const raft::Entry& entry);
 // Returns kDataLoss with the reason if the content is invalid.
 absl::StatusOr<raft::Entry> DecodeEntry(absl::string_view content);
 
-// A random number per database, unknown to clients. So no payload can imitate a seal (see below).
+// A random number per database, unknown to clients. So no client's data can be mistaken for a
+// transaction's marker in the file (a seal, see kSealBytes).
 using Nonce = std::array<char, 16>;
 absl::StatusOr<Nonce> DrawNonce();
 
@@ -43,7 +45,7 @@ struct Head {
   Nonce nonce = {};
   // Rises by one with each transaction.
   std::uint64_t transaction = 0;
-  Recovered held;  // without the entries
+  Recovered held;  // what Storage::Open returns, but with `entries` left empty
   Index last_index = 0;
   Digest trimmed_digest = {};
   Digest last_digest = {};

@@ -1,4 +1,5 @@
-// The storage on disk. An image in memory answers reads, and a thread makes writes durable.
+// The Storage on SQLite. A copy in memory (LogImage) answers reads, except for snapshot parts that
+// are already on disk. A writer thread makes writes durable.
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -67,7 +68,8 @@ class SqliteStorage final : public Storage {
   LogImage image_;       // includes the writes that are not durable yet
   absl::Status failed_;  // the first error; all later writes fail with it
   std::vector<Waiting> waiting_;
-  std::size_t waiting_bytes_ = 0;  // includes the batches being written
+  // The memory of all writes that are not durable: waiting_, and those being committed.
+  std::size_t waiting_bytes_ = 0;
   bool stopping_ = false;
 };
 
@@ -161,7 +163,8 @@ void SqliteStorage::WriteAll() {
       wake_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
       if (waiting_.empty()) return;
       group.swap(waiting_);
-      // At this moment the image contains the whole group and nothing later.
+      // Under the mutex, image_ contains exactly the writes up to the end of this group. So its
+      // metadata describes the database after this commit.
       after = HeadOf(image_);
     }
     if (committed.ok()) committed = Commit(group, std::move(after));
@@ -205,7 +208,8 @@ absl::StatusOr<raft::Payload> SqliteStorage::ReadSnapshot(Index index, std::uint
   }
   if (!piece.ok()) return piece.status();
   absl::StatusOr<raft::Payload> data = std::move(piece->data);
-  // The image frees a part only after its commit, so the database has the part.
+  // A part without bytes in memory is read from the database. The image frees a part only after its
+  // commit, so the database has it.
   if (*data == nullptr) data = database_->ReadPiece(piece->number, piece->begin);
   if (!data.ok() || piece->begin == offset) return data;
   return std::make_shared<const std::string>((*data)->substr(offset - piece->begin));

@@ -42,7 +42,7 @@ class SqliteDamageTest : public SqliteTest {
     ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
     ASSERT_TRUE(WriteTo(*storage, Piece(7, 0, std::string(2000, 'c'))).ok());
   }
-  // Moves the write-ahead log's content into the database file.
+  // Opens and closes the storage, which moves the write-ahead log's content into the database file.
   void Settle() const { ASSERT_TRUE(Reopened().ok()); }
 
   // Changes rows by SQL, without updating their digests.
@@ -189,7 +189,8 @@ TEST_F(SqliteDamageTest, ReadingCorruptSnapshotPieceFails) {
   std::string bytes = BytesOf(directory_ + kDatabase);
   const std::size_t at = bytes.find(std::string(1000, 'b'));
   ASSERT_NE(at, bytes.npos);
-  storage->Open({"n1", 7}).IgnoreError();  // empties SQLite's page cache
+  // Reopening empties SQLite's page cache, so the read below sees the damaged file.
+  storage->Open({"n1", 7}).IgnoreError();
   std::fstream(directory_ + kDatabase, std::ios::in | std::ios::out | std::ios::binary)
           .seekp(static_cast<std::streamoff>(at + 100))
       << '!';
@@ -214,8 +215,8 @@ Outcome FlipBytes(const std::string& directory, const std::string& file, std::si
   Outcome outcome;
   const std::string intact = BytesOf(file);
   std::string bytes = intact;
-  // Covers each of the file's first 128 bytes, every fifth of each page's first 128, and one in
-  // `stride` elsewhere.
+  // Chooses which bytes to flip: each of the file's first 128, every fifth of each page's first 128
+  // (the headers), and one in `stride` elsewhere.
   const auto step = [&](std::size_t at) { return at < 128 ? 1 : at % kPage < 128 ? 5 : stride; };
   for (std::size_t at = 0; at < bytes.size(); at += step(at)) {
     for (const char flip : {'\x01', '\x80'}) {

@@ -46,7 +46,8 @@ inline std::string Text(LogImage image) {
   return text;
 }
 
-// The content of a storage's directory, or the error from opening it. Changes no data.
+// Opens the database in `directory`, and returns its content as Text() does, or the error from
+// opening it. Changes no data.
 inline absl::StatusOr<std::string> ReadContent(const std::string& directory) {
   absl::StatusOr<std::unique_ptr<Directory>> held = LockDirectory(directory);
   if (!held.ok()) return held.status();

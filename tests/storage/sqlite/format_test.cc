@@ -1,5 +1,5 @@
-// The stored rows have the bytes that protobuf writes for log.proto and storage.proto. Data of
-// 0.1.0 was written by protobuf's generated code.
+// Tests that the hand-written encoder stores the same bytes as protobuf does for log.proto and
+// storage.proto. They must match, because 0.1.0 wrote its data with protobuf's generated code.
 #include "storage/sqlite/format.h"
 
 #include <gtest/gtest.h>
@@ -67,7 +67,7 @@ TEST(SqliteFormatTest, EncodedEntryEqualsProtobufSerialization) {
                                        "' configuration ", kConfigurationText));
 }
 
-TEST(SqliteFormatTest, EncodedHeadRowEqualsProtobufSerialization) {
+TEST(SqliteFormatTest, EncodedMetadataRowEqualsProtobufSerialization) {
   Head head;
   head.transaction = 1;
   head.trimmed_digest.fill('t');

@@ -55,7 +55,8 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
   EXPECT_EQ(ReadWholeSnapshot(*storage, 3), "state");
 }
 
-// This happens if a disk was copied from another member, or mounted on the wrong machine.
+// A member opens the data directory of another member. This happens if a disk was copied, or
+// mounted on the wrong machine.
 TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
   ASSERT_TRUE(WriteTo(*Opened(), Entering(1)).ok());
   const absl::Status status = New()->Open({"n2", 1}).status();
@@ -65,7 +66,7 @@ TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
   EXPECT_THAT(Indexes(Reopened()->entries), ElementsAre(1));
 }
 
-TEST_F(SqliteTest, DataOfMemberThatNeverJoinedIsDropped) {
+TEST_F(SqliteTest, DataOfMemberThatNeverJoinedAClusterIsDroppedOnOpen) {
   {
     const std::unique_ptr<Storage> storage = Opened();
     raft::WriteBatch batch = LastPiece(1, 1, 0, "state");
@@ -189,7 +190,7 @@ TEST_F(SqliteTest, OpenFailsOnFullDiskAndLosesNothing) {
   EXPECT_THAT(Indexes(Reopened()->entries), ElementsAre(1));
 }
 
-TEST_F(SqliteTest, QueueOverflowFailsLaterWritesButCompletesEarlierOnes) {
+TEST_F(SqliteTest, WriteBeyondQueueByteLimitFailsWithAllLaterOnesButEarlierOnesComplete) {
   const std::unique_ptr<Storage> storage =
       NewStorage({.directory = directory_, .queue_bytes_max = 100000});
   ASSERT_TRUE(storage->Open({"n1", 7}).ok());
@@ -260,8 +261,8 @@ TEST_F(SqliteTest, SigkillLosesNothingThatWasAcknowledged) {
   }
 }
 
-// Copies the files in each write's callback, so between two transactions, while further writes are
-// queued.
+// Copies the data directory inside each write's callback. The writer thread is then between two
+// transactions, with further writes queued.
 TEST_F(SqliteTest, CopyTakenDuringWritesHasAllAcknowledgedEntries) {
   constexpr Index kEntries = 40;
   {
@@ -309,7 +310,7 @@ TEST_F(SqliteTest, TornLastTransactionIsDropped) {
       ASSERT_TRUE(*found == held[i] || *found == held[i + 1]) << end;
     }
   }
-  // Writing continues after the dropped transaction.
+  // After the cut-off transaction is dropped, the storage must accept and keep new writes.
   PutBytes(scratch_ / "copy" + kLog, log.substr(0, ends[2] + 5000));
   {
     const std::unique_ptr<Storage> cut = Opened(scratch_ / "copy");

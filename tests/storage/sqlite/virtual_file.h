@@ -20,7 +20,8 @@ class VirtualFile {
  public:
   struct Sector {
     std::string before;
-    bool dropped = false;  // a failed sync dropped this write
+    // A failed sync discarded this write: reads see it, but it will not reach the disk.
+    bool dropped = false;
   };
 
   // The content that reads return.
@@ -39,21 +40,23 @@ class VirtualFile {
   std::string OnDisk() const;
   // Overwrites bytes directly, to simulate corruption.
   void Put(std::uint64_t at, absl::string_view data);
-  // Restores the sectors of the last sync to their earlier content: those in block number `block`,
-  // or all if `block_bytes` is 0. False if there were none.
+  // Simulates writes that the disk lost: restores the sectors that the last sync wrote to their
+  // earlier content. Restores only those in block number `block`, of `block_bytes` each, or all if
+  // `block_bytes` is 0. False if there were none.
   bool Undo(std::uint64_t block, std::uint64_t block_bytes);
   // The lowest offset that the last sync wrote.
   std::uint64_t synced_from() const { return synced_from_; }
-  // The sectors that the last sync wrote, by number.
+  // The sectors that the last sync wrote, by sector number, with their content before that write.
   const std::map<std::uint64_t, Sector>& overwritten() const { return overwritten_; }
 
  private:
   void Remember(std::uint64_t sector);
 
   std::string bytes_;
-  std::map<std::uint64_t, Sector> unsynced_;  // by number
+  // By sector number: the sectors written since the last sync.
+  std::map<std::uint64_t, Sector> unsynced_;
   std::map<std::uint64_t, Sector> overwritten_;
-  bool any_dropped_ = false;  // true if any unsynced sector was dropped
+  bool any_dropped_ = false;  // true if some sector in unsynced_ has `dropped` set
   std::uint64_t unsynced_from_ = 0;
   std::uint64_t synced_from_ = 0;
   // The content before an unsynced truncation to size 0. A power loss may bring it back.

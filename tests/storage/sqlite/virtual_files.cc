@@ -169,7 +169,7 @@ std::string VirtualFiles::Damage() {
     }
     default: {
       if (file->overwritten().empty()) return "";
-      // Undoes the last sync, for one page or for all.
+      // Simulates that the writes of the last sync never reached the disk, for one page or for all.
       const bool one = testing::DrawChance(random_, 0.5);
       auto sector = file->overwritten().begin();
       std::advance(sector, static_cast<std::ptrdiff_t>(random_.Below(file->overwritten().size())));

@@ -21,7 +21,7 @@ struct Vfs;  // the disk as SQLite sees it, see virtual_vfs.h
 class VirtualFiles {
  public:
   explicit VirtualFiles(std::uint64_t seed);
-  ~VirtualFiles();  // all databases must be closed by then
+  ~VirtualFiles();  // close all databases on this disk before destroying it
   VirtualFiles(const VirtualFiles&) = delete;
   VirtualFiles& operator=(const VirtualFiles&) = delete;
 
@@ -35,21 +35,23 @@ class VirtualFiles {
   // While the disk is full, writes that would extend a file fail.
   void set_full(bool full) { full_ = full; }
   bool full() const { return full_; }
-  // All operations fail after `steps` more sector writes, syncs or other changes.
+  // Simulates a crash: the disk allows `steps` more sector writes, syncs or other changes, and then
+  // fails every operation.
   void StopAfter(std::uint64_t steps) { steps_left_ = steps; }
   void DoNotStop() { steps_left_ = std::numeric_limits<std::uint64_t>::max(); }
-  // True if a fault is set up.
+  // True if the disk is full, or a failure or stop was requested and is still in effect.
   bool armed() const {
     return full_ || fail_write_ || fail_sync_ ||
            steps_left_ != std::numeric_limits<std::uint64_t>::max();
   }
   // The number of syncs of the database file. A checkpoint of the write-ahead log causes one.
   std::uint64_t database_syncs() const { return database_syncs_; }
-  // Describes the last fault. Empty if there was none since Restart.
+  // A few words on the last fault that made an operation fail. Empty if there was none since
+  // Restart.
   const std::string& last_fault() const { return last_fault_; }
 
-  // Call between two processes. Clears all faults except a full disk. If `power_lost`, a random
-  // part of the unsynced writes is lost.
+  // Simulates the time between a process's end and the next start. Clears all faults except a full
+  // disk. If `power_lost`, a random part of the unsynced writes is lost.
   void Restart(bool power_lost);
 
   // ---- While no database is open
@@ -57,8 +59,10 @@ class VirtualFiles {
   // sector, or undoes the last sync. Returns a description, or "" if it changed nothing.
   std::string Damage();
   using Copied = std::map<std::string, std::string>;
-  Copied Copy() const;  // the files after a power loss that loses all unsynced writes
-  // The files as a process reads them, but the write-ahead log ends before its last synced write.
+  // The files as they would be after a power loss that loses all unsynced writes.
+  Copied Copy() const;
+  // Copies the files as a process reads them, but cuts off what the last sync added to the
+  // write-ahead log, which is the last transaction.
   Copied CopyWithoutLast() const;
   void PutBack(const Copied& copied);
 
@@ -68,7 +72,7 @@ class VirtualFiles {
   using Names = std::map<std::string, std::shared_ptr<VirtualFile>>;
 
   bool running() const { return steps_left_ > 0; }
-  bool Step();  // counts an operation; false if the disk has stopped
+  bool Step();  // counts an operation against StopAfter(); false if the disk has stopped
   int Fail(int code, const char* what);
   int Write(VirtualFile& file, std::uint64_t at, absl::string_view data);
   int Sync(VirtualFile& file);
@@ -77,7 +81,9 @@ class VirtualFiles {
 
   raft::Prng random_;
   Names names_;
-  Names synced_names_;  // the files that are sure to survive a power loss
+  // The files as of the last sync of the directory; only their names are sure to survive a power
+  // loss.
+  Names synced_names_;
   std::uint64_t steps_left_ = std::numeric_limits<std::uint64_t>::max();
   bool full_ = false;
   bool fail_write_ = false;

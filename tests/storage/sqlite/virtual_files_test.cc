@@ -70,7 +70,7 @@ TEST(VirtualFileTest, DataOfFailedSyncIsReadableButPartlyGoneAfterPowerLoss) {
   file.Sync();
   WriteAll(file, 0, Sectors('A', 20));
   file.FailSync(random);
-  file.Sync();  // skips the dropped sectors
+  file.Sync();  // this later sync succeeds, but skips the sectors that the failed one dropped
   EXPECT_EQ(file.bytes(), Sectors('A', 20));
   WriteAll(file, 0, Sectors('A', 1));  // written again, so the next sync covers it
   file.Sync();
@@ -121,7 +121,7 @@ class VirtualFilesTest : public ::testing::Test {
     if (absl::Status fits = image_.Apply(change.batch, &change.effect); !fits.ok()) return fits;
     return database_->Commit({&change}, HeadOf(image_));
   }
-  // Ends the process, with or without a power loss.
+  // Simulates a crash of the process, with or without a power loss. Nothing is written on closing.
   void Kill(bool power_lost) {
     files_->StopAfter(0);
     database_ = nullptr;
@@ -174,7 +174,8 @@ TEST_F(VirtualFilesTest, TransactionIsAtomicAtEveryPointOfPowerLoss) {
   EXPECT_GT(after, 5);
 }
 
-// Covers both the first start and a start that checkpoints a write-ahead log.
+// Cuts the power after each possible number of disk operations during Open: at a first start, and
+// at a restart that checkpoints a write-ahead log.
 TEST_F(VirtualFilesTest, PowerLossAtEveryPointOfOpeningLosesNothing) {
   for (const bool used : {false, true}) {
     bool whole = false;

@@ -19,7 +19,7 @@ struct Vfs::Handle : sqlite3_file {
   std::string name;         // empty for a temporary file
   bool syncs_name = false;  // its first sync also syncs the directory, as SQLite does on Unix
   int lock = SQLITE_LOCK_NONE;
-  unsigned shared = 0;  // locks on the shared memory, one bit each
+  unsigned shared = 0;  // a bit for each shared-memory lock that this handle holds in shared mode
   unsigned exclusive = 0;
   bool maps = false;
 };

@@ -1,4 +1,5 @@
-// The simulated disk as SQLite sees it.
+// The SQLite VFS (file system interface) through which SQLite uses the simulated disk,
+// VirtualFiles.
 #ifndef TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_VFS_H_
 #define TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_VFS_H_
 
