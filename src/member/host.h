@@ -1,4 +1,5 @@
-// The interface through which a member's parts use its actor. Each part owns its own state.
+// The interface through which a member's parts (Gate, Members, Requests and others) use the Actor
+// that owns them. Each part owns its own state.
 #ifndef TENURE_MEMBER_HOST_H_
 #define TENURE_MEMBER_HOST_H_
 
@@ -25,13 +26,13 @@ class Host {
   virtual Instant Now() const = 0;  // the time of this turn
   virtual const MemberOptions& options() const = 0;
   virtual const MemberId& self() const = 0;
-  virtual const std::string& address() const = 0;  // from this member's static list
+  virtual const std::string& address() const = 0;  // this member's own, from its static list
   virtual const ClusterId& cluster() const = 0;    // empty: in no cluster yet
   // closed(): Stop() was called. failure(): why the member stopped by itself, or OK.
   virtual bool closed() const = 0;
   virtual const absl::Status& failure() const = 0;
   bool failed() const { return !failure().ok(); }
-  // Null until the member belongs to a cluster.
+  // The Raft core. Null until the member belongs to a cluster.
   virtual const raft::Core* core() const = 0;
   bool leading() const { return core() != nullptr && core()->role() == raft::Role::kLeader; }
   // The state machine, and the last entry that it has applied.
@@ -46,7 +47,7 @@ class Host {
   virtual bool durable() const = 0;  // whether the storage survives a restart
   // Whether the log or the state has a client's command.
   virtual bool HoldsCommands() const = 0;
-  // Used only for the first revision of a cluster, and for the audit log.
+  // The calendar time. Used only for the first revision of a cluster, and for the audit log.
   virtual absl::Time WallClock() = 0;
 
   virtual void Log(absl::string_view line) const = 0;
@@ -66,14 +67,17 @@ class Host {
   virtual void ExecuteBootstrap(Bootstrap::Output output) = 0;
   // The names and addresses of the members that operators are adding.
   virtual std::vector<Peer> ToBeAdded() const = 0;
-  // Returns a new question number, higher than all earlier ones.
+  // Returns a number for a question to other members, higher than all earlier ones of this process.
+  // An answer echoes the number, so stale answers can be recognized.
   virtual std::uint64_t NewQuestion() = 0;
-  // Switches to a recovered cluster. `begins`: the recovery uses this member's own data.
+  // Switches this member's cluster id in a disaster recovery. `begins`: the new cluster is made
+  // from this member's own data. Otherwise this member joins it.
   virtual void ChangeCluster(const ClusterId& cluster, bool begins) = 0;
   // Starts a leadership transfer to `target`. If `target` is empty, picks the voter that lags
   // least.
   virtual absl::Status BeginTransfer(const MemberId& target) = 0;
-  // Both stop the member permanently and report why. EraseAndStop() also erases its storage.
+  // Both stop the member permanently, and pass the reason to MemberOptions::on_stopped.
+  // EraseAndStop() also erases its storage.
   virtual void FailAndStop(absl::Status why) = 0;
   virtual void EraseAndStop(absl::string_view why) = 0;
   virtual ClusterStatus Status() const = 0;

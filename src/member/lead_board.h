@@ -1,4 +1,5 @@
-// Tells a member's own process whether the member leads. The actor writes, and any thread reads.
+// Lets the application that embeds a member check whether that member is the Raft leader. The actor
+// writes the leader's lease here, and any thread reads it.
 #ifndef TENURE_MEMBER_LEAD_BOARD_H_
 #define TENURE_MEMBER_LEAD_BOARD_H_
 
@@ -18,14 +19,14 @@ namespace tenure {
 // when the lease expires, even if the actor hangs.
 class LeadBoard {
  public:
-  // Only reads the clock of `loop`, which works even if the Loop's thread hangs.
+  // `loop` is used only to read the clock, which works even if the Loop's thread hangs.
   explicit LeadBoard(Loop* loop) : loop_(loop) {}
 
   // ---- the actor's side, on the Loop
 
   // False until a reader calls Watch(). Until then the actor need not publish.
   bool watched() const { return watched_.load(std::memory_order_relaxed); }
-  // The member leads in `term`, with a lease of `lease_ns` from `since`.
+  // Records that the member leads in `term`, with a lease of `lease_ns` from `since`.
   void Publish(Term term, Instant since, std::int64_t lease_ns) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (term_ != term) lost_ = std::stop_source();
@@ -33,7 +34,8 @@ class LeadBoard {
     since_ = since;
     lease_ns_ = lease_ns;
   }
-  // The member no longer leads, or is transferring leadership. Fires lost().
+  // Records that the member no longer leads, or is transferring leadership. Stops the token of
+  // lost().
   void Withdraw() {
     std::stop_source lost{std::nostopstate};
     {
@@ -55,7 +57,8 @@ class LeadBoard {
     if (term_ == 0 || loop_->Now().HolderElapsedNs(since_) >= lease_ns_) return 0;
     return term_;
   }
-  // Fires when the current leadership ends. Has fired already if the member does not lead.
+  // A token that is stopped when the current leadership is withdrawn. It is already stopped if the
+  // member does not lead.
   std::stop_token lost() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (term_ != 0) return lost_.get_token();

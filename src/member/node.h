@@ -33,7 +33,8 @@ class LeadBoard;  // member/lead_board.h
 
 namespace tenure::member {
 
-// Receives the answers and events of a port of this process. Called on the Loop only.
+// Receives the answers and events for one in-process port (see Node::OpenPort). Called on the Loop
+// only.
 class PortSink {
  public:
   virtual ~PortSink() = default;
@@ -49,7 +50,8 @@ class NodeObserver {
   // The core took a step. The member has not carried out its output yet.
   virtual void OnStep(const ClusterId& cluster, const raft::Core& core,
                       const raft::Output& output) = 0;
-  // The machine applied an entry. The replies are not sent yet. Entry 1 has no commands.
+  // The state machine applied an entry. The replies are not sent yet. `commands` is empty for an
+  // entry without clients' commands, such as entry 1.
   virtual void OnApplied(const ClusterId& cluster, const raft::Entry& entry,
                          absl::Span<const Command> commands, const machine::Applied& applied,
                          const machine::Machine& machine) = 0;
@@ -83,7 +85,7 @@ class Node {
   // After this call, the port's sink gets no more messages.
   virtual void ClosePort(PortId port) = 0;
 
-  // On the Loop only.
+  // The cluster's status as this member knows it now. Call it only on the Loop.
   virtual ClusterStatus Status() const = 0;
   using StatusCallback = absl::AnyInvocable<void(ClusterStatus) &&>;
   // Like Status(), but a leader first contacts the others, to notice a member that has just
@@ -91,8 +93,9 @@ class Node {
   // within one election timeout or when the node stops.
   virtual void AskStatus(StatusCallback done) = 0;
 
-  // Hands leadership over. `done` runs on the Loop, once this member no longer leads or no other
-  // member could take over. Stop() drops `done` without calling it. On the Loop only.
+  // Transfers leadership to another voter. `done` runs on the Loop, once this member no longer
+  // leads or no other member could take over. Stop() drops `done` without calling it. On the Loop
+  // only.
   virtual void HandOver(absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 
   virtual MemberId id() const = 0;
@@ -100,7 +103,8 @@ class Node {
   // Shows whether this member leads. The board outlives the node, and then reports that the member
   // does not lead. Callable from any thread.
   virtual const std::shared_ptr<LeadBoard>& lead() const = 0;
-  // Starts to keep lead() up to date. On the Loop only.
+  // Makes the member update the board that lead() returns from now on. Until this call, the board
+  // never shows leadership. On the Loop only.
   virtual void WatchLead() = 0;
 
   // Stops the member and its transport. Idempotent. Must not be called on the Loop, unless the Loop

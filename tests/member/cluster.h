@@ -52,8 +52,8 @@ class Cluster {
   MemberId id(int i) const { return members_[i].node->id(); }
   testing::VirtualNode& machine(int i) { return *members_[i].machine; }
   testing::World& world() { return world_; }
-  // Adds a machine. Its member starts with a list that includes it. Running members keep their
-  // lists.
+  // Adds a machine for one more member, and returns its number. The member is not started. Members
+  // that start from now on get a static list that includes it. Running members keep their lists.
   int AddMachine();
   int size() const { return static_cast<int>(members_.size()); }
   std::string name(int i) const;
@@ -67,7 +67,8 @@ class Cluster {
   ClusterOptions& options() { return options_; }
   ClusterStatus Status(int i) const { return members_[i].node->Status(); }
 
-  // The member that believes it leads, in the greatest term; -1: none.
+  // The number of the running, unpaused member that believes it leads. Among several, the one with
+  // the greatest term. -1: none.
   int Leader() const;
   // AwaitLeader() runs until a leader has applied an entry after entry 1. AwaitConverged() also
   // waits until all running members follow that leader and have nearly caught up. Both return false
@@ -77,7 +78,8 @@ class Cluster {
   void Isolate(int i, bool cut);
   // Fails the test if two members with the same applied index have different state hashes (T9).
   void CheckHashes();
-  // How often CheckHashes() compared two different members.
+  // How often CheckHashes() compared the hashes of two different members. Lets a test verify that
+  // the check was not vacuous.
   int hashes_compared() const { return hashes_compared_; }
 
  private:
@@ -127,7 +129,7 @@ class Caller : public PortSink, public testing::ClientStreamSink {
   bool Has(std::uint64_t id) const { return replies.contains(id); }
 
   std::map<std::uint64_t, ClientReply> replies;
-  std::vector<ClientReply> notices;  // replies with id 0
+  std::vector<ClientReply> notices;  // replies with id 0, which tell a client to reconnect
   std::vector<SessionEvent> events;
   bool connected = false;
   bool closed = false;

@@ -59,7 +59,7 @@ class ClientCutOffFromLeader : public ::testing::Test {
   }
 
   World world_{19};
-  int forwarded_ = 0;  // ForwardedRequests messages from followers
+  int forwarded_ = 0;  // counts the ForwardedRequests messages that followers send
   Cluster cluster_{
       world_, [this] {
         ClusterOptions options;
@@ -89,7 +89,8 @@ TEST_F(ClientCutOffFromLeader, KeepsItsLockAndAcquiresAnotherThroughAFollower) {
   EXPECT_TRUE(other->ok()) << other->status();
 }
 
-// `tenure lock` stops its COMMAND when a quarter of the lease is left.
+// The renewal must come before the lease's last quarter, because `tenure lock` stops its COMMAND
+// then.
 TEST_F(ClientCutOffFromLeader, RenewsAShortLeaseThroughAFollowerBeforeItsLastQuarter) {
   Lock(absl::Seconds(5));
   SetLinks(cluster_.Leader(), false);

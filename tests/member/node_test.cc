@@ -1,4 +1,5 @@
-// Whole clusters of real members in the virtual world.
+// Tests of whole clusters of real members, on a simulated network and clock: bootstrap, status,
+// leases and cluster time, and failover.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -155,7 +156,7 @@ TEST(Node, FollowerReportsWhetherAMemberMayBeStopped) {
   cluster.Kill(3 - leader - follower);
   world.RunFor(absl::Seconds(2));
   EXPECT_FALSE(may_stop_one());
-  // The follower also says no when the leader does not answer.
+  // The follower also reports that no member may be stopped when the leader does not answer.
   cluster.Kill(leader);
   EXPECT_FALSE(may_stop_one());
 }
@@ -186,7 +187,8 @@ TEST(Node, T8IsolatedLeaderNeverReportsASessionAsEnded) {
   EXPECT_NE(std::get_if<SessionEndedEvent>(&now->events[0].body), nullptr);
 }
 
-// A paused leader that resumes must not end the leases.
+// A leader that resumes after a long pause must not count the pause against the leases and end
+// them.
 TEST(Node, L1PausedLeaderThatResumesEndsNoSession) {
   World world(7);
   Cluster cluster(world);
@@ -210,7 +212,7 @@ TEST(Node, L1PausedLeaderThatResumesEndsNoSession) {
   cluster.CheckHashes();
 }
 
-// All members are paused for an hour, and the lease continues where it was.
+// All members are paused for an hour. That hour must not count against a lease of five seconds.
 TEST(Node, L1OutageOfTheWholeClusterEndsNoSession) {
   World world(8);
   Cluster cluster(world);
@@ -351,7 +353,7 @@ struct PauseWithinTurn final : NodeObserver {
 
   testing::VirtualNode* machine = nullptr;
   bool paused = false;
-  std::int64_t stamp_ns = 0;  // of the next entry
+  std::int64_t stamp_ns = 0;  // the stamp of the first entry proposed once `machine` is set
 };
 
 TEST(Node, T2EntryStampIncludesAPauseWithinTheTurnThatAdmitsItsCommand) {
@@ -540,7 +542,7 @@ TEST(Node, RetryAcrossAFailoverTakesEffectOnce) {
     const Command acquire = session.Acquire("x", absl::ZeroDuration());
     port->Write(acquire);
     world.RunFor(world.RandomDuration(absl::ZeroDuration(),
-                                      absl::Milliseconds(2)));  // applied by now, or not
+                                      absl::Milliseconds(2)));  // the acquire may be applied or not
     cluster.machine(old).Pause();
     ASSERT_TRUE(world.RunUntil([&] { return cluster.Leader() >= 0 && cluster.Leader() != old; },
                                absl::Seconds(5)));

@@ -35,7 +35,7 @@ TEST_F(OptionLimitsTest, ListDigestDependsOnTheNames) {
   EXPECT_NE(ClusterListDigest({{"a", "h:1"}}), ClusterListDigest({{"b", "h:1"}}));
 }
 
-TEST_F(OptionLimitsTest, ElectionTimeoutsLieBetweenTwoHeartbeatsAndTenMinutes) {
+TEST_F(OptionLimitsTest, ElectionTimeoutsOutsideTwoHeartbeatsToTenMinutesAreRejected) {
   EXPECT_FALSE(Valid({.heartbeat_interval = absl::ZeroDuration()}));
   EXPECT_FALSE(Valid({.election_timeout_min = absl::Milliseconds(199)}));
   EXPECT_TRUE(Valid({.election_timeout_min = absl::Milliseconds(200)}));
@@ -44,20 +44,20 @@ TEST_F(OptionLimitsTest, ElectionTimeoutsLieBetweenTwoHeartbeatsAndTenMinutes) {
   EXPECT_FALSE(Valid({.election_timeout_max = absl::Seconds(601)}));
 }
 
-TEST_F(OptionLimitsTest, MaximumTtlLiesBetweenASecondAndADay) {
+TEST_F(OptionLimitsTest, TtlMaxOutsideOneSecondToOneDayIsRejected) {
   EXPECT_FALSE(Valid({.ttl_max = absl::Milliseconds(999)}));
   EXPECT_TRUE(Valid({.ttl_max = absl::Seconds(1)}));
   EXPECT_TRUE(Valid({.ttl_max = absl::Hours(24)}));
   EXPECT_FALSE(Valid({.ttl_max = absl::Hours(24) + absl::Seconds(1)}));
 }
 
-TEST_F(OptionLimitsTest, ClockDriftLiesBetweenZeroAndAFifth) {
+TEST_F(OptionLimitsTest, ClockDriftMaxOutsideZeroTo20PercentIsRejected) {
   for (const double drift : {0.0, 0.2}) EXPECT_TRUE(Valid({.clock_drift_max = drift})) << drift;
   for (const double drift : {-0.01, 0.21, std::numeric_limits<double>::quiet_NaN()})
     EXPECT_FALSE(Valid({.clock_drift_max = drift})) << drift;
 }
 
-TEST_F(OptionLimitsTest, LogAndQueueHaveAMinimumSize) {
+TEST_F(OptionLimitsTest, LogBytesMaxBelow64KiBOrCommandsPendingMaxBelow10IsRejected) {
   EXPECT_TRUE(Valid({.log_bytes_max = 65536, .commands_pending_max = 10}));
   EXPECT_FALSE(Valid({.log_bytes_max = 65535}));
   EXPECT_FALSE(Valid({.commands_pending_max = 9}));

@@ -71,7 +71,7 @@ TEST(Genesis, L22TwoStartsWithinOneSecondDoNotShareTokens) {
   const auto second = MakeGenesis({}, wall + absl::Milliseconds(100));
   ASSERT_TRUE(first.ok());
   ASSERT_TRUE(second.ok());
-  // That is more revisions than any cluster can use in 100 ms.
+  // 400,000 is more revisions than any cluster can use in 100 ms.
   EXPECT_GT(second->first_revision, first->first_revision + 400'000);
 }
 

@@ -22,8 +22,8 @@ namespace {
 using testing::Clock;
 using testing::World;
 
-// The holder's own lease cannot detect the loss. The holder learns of it when the cluster's event
-// arrives.
+// The holder's clocks stood still, so its lease still looks valid after the pause. It learns of the
+// loss only when the cluster's event arrives.
 TEST(PausedMachine, HolderLearnsOfItsLostLockFromTheCluster) {
   for (const bool connection_breaks : {false, true}) {
     SCOPED_TRACE(connection_breaks);

@@ -24,7 +24,8 @@ using testing::World;
 
 constexpr absl::Duration kSoakTtl = absl::Seconds(3);
 constexpr int kRuns = testing::kSanitized ? 1 : 16;
-constexpr int kRounds = testing::kSanitized ? 12 : 40;  // one fault in each
+// The number of rounds in one run. Each round injects one random fault.
+constexpr int kRounds = testing::kSanitized ? 12 : 40;
 
 // Acquires and releases one lock in a loop, at the current leader. Retries every command until it
 // is answered.
@@ -40,7 +41,8 @@ class LockClient {
   const std::string& lock() const { return lock_; }
   SessionId session() const { return session_.id; }
 
-  // Judges by the client's own clock, counted from when it sent the last acknowledged renewal.
+  // Whether the client believes that it holds the lock. It measures the lease on its own clock,
+  // from when it sent the last acknowledged renewal.
   bool Holds() const {
     if (token_ == 0 || machine_.paused()) return false;
     const auto lease = static_cast<std::int64_t>(
@@ -61,7 +63,8 @@ class LockClient {
     if (machine_.paused()) return;
     HandleReplies();
     const Instant now = machine_.loop().Now();
-    if (token_ != 0 && !Holds()) return Lose();  // final, even if a renewal succeeds later
+    // A lease that has run out is lost for good, even if a renewal succeeds later.
+    if (token_ != 0 && !Holds()) return Lose();
     if (session_.id != 0 && now.Reached(renew_at_)) {
       renew_at_ = now + absl::Milliseconds(500);
       renewals_[++attempt_] = now;
@@ -301,7 +304,7 @@ class Soak {
   }
 
   // Restarts a member without its data, but only after the previous such member is a voter again.
-  // The cluster does not promise to survive more.
+  // The cluster does not promise to survive several such losses at once.
   void RestartWithoutData(int i) {
     const int leader = cluster_.Leader();
     if (leader < 0 || !cluster_.running(i)) return;

@@ -75,7 +75,8 @@ struct SoloTransport final : Transport {
   std::map<ConnectionId, absl::StatusCode> closed;
 };
 
-// Keeps its data when the member restarts.
+// Storage in memory that claims to be durable, and keeps its data when the member restarts. A test
+// can stall it or make it fail.
 struct SoloDisk final : PassingStorage {
   SoloDisk() : PassingStorage(NewMemoryStorage()) {}
   void Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::Status) &&> done) override {
@@ -270,8 +271,9 @@ class SoloTest : public ::testing::Test, private NodeObserver {
 
   std::vector<int> voters_ = {1, 2, 3};
   machine::Genesis genesis_{.machine_version = kNewestMachineVersion};
-  std::set<std::string> silent_;              // these members never answer
-  std::map<std::string, Index> stores_only_;  // the last index that each member acknowledges
+  std::set<std::string> silent_;  // these members never answer
+  // By member name: the highest log index that it acknowledges, to simulate a lagging member.
+  std::map<std::string, Index> stores_only_;
   absl::Duration round_trip_ = absl::Milliseconds(1);
   bool following_ = false;
   std::uint64_t last_id_ = 0;

@@ -1,4 +1,4 @@
-// Unit tests of a member's small lookup tables.
+// Unit tests of AddressBook and Requesters.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

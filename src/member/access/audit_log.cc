@@ -11,7 +11,8 @@
 namespace tenure::member {
 namespace {
 
-// Limits for one kind of event in one second. A repeat is any line after a client's first line.
+// The most refusal lines and distinct clients for one kind of event (such as "denied") in one
+// second. A repeat is any line after a client's first line.
 constexpr std::uint64_t kLinesPerClient = 100;
 constexpr std::uint64_t kRepeatsMax = 1000;
 constexpr std::size_t kClientsMax = 1000;
@@ -19,7 +20,8 @@ constexpr std::size_t kClientsMax = 1000;
 // another, the first line for each of this many distinct reasons is exempt from the limit.
 constexpr std::size_t kReasonsPerHost = 16;
 
-// Clients choose parts of these texts, so the middle of a long one is left out.
+// Returns `text` as a JSON string. Cuts out the middle of a long text, because a client can choose
+// parts of it, such as a lock's name.
 std::string Field(absl::string_view text) {
   constexpr std::size_t kHalfBytes = 1024;
   if (text.size() <= 2 * kHalfBytes) return JsonString(text);
@@ -27,8 +29,8 @@ std::string Field(absl::string_view text) {
       absl::StrCat(text.substr(0, kHalfBytes), "...", text.substr(text.size() - kHalfBytes)));
 }
 
-// A transport writes "HOST PORT" or "HOST:PORT". The port is dropped, because it differs for each
-// connection.
+// The host part of a client's address, which a transport gives as "HOST PORT" or "HOST:PORT". The
+// port is dropped, because it differs for each connection.
 absl::string_view HostOf(absl::string_view address) {
   return address.substr(0, address.find_last_of(" :"));
 }

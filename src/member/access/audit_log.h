@@ -15,10 +15,10 @@
 
 namespace tenure::member {
 
-// On the Loop only.
+// Use this class only on the Loop's thread.
 class AuditLog : private Part {
  public:
-  // `sink`: MemberOptions::audit. Without one, nothing is written.
+  // `sink` (MemberOptions::audit) receives each line as JSON. If it is null, nothing is written.
   AuditLog(Host* host, absl::AnyInvocable<void(absl::string_view)> sink)
       : Part(host), sink_(std::move(sink)) {}
 
@@ -32,27 +32,32 @@ class AuditLog : private Part {
     absl::string_view why;
   };
   void Write(const Line& line) { Write(line, 0); }
-  // Writes the line, or only counts it if its client has caused too many lines in this second. A
-  // client that has not `proved` its name is identified by its host.
+  // Writes the line, or only counts it if there were too many such refusals in this second. The
+  // limit is per client. `proved`: the client is authenticated. Unauthenticated clients on one host
+  // count as one client.
   void WriteRefusal(const Line& line, bool proved);
 
   // The time to call WriteCountsIfDue(). The infinite future if no line was left out.
   Instant due() const { return left_out_ ? until_ : Instant::InfiniteFuture(); }
   void WriteCountsIfDue();
-  // Writes how many lines of each client were left out, and resets the counts.
+  // For each client whose refusals were only counted, writes one line with their number. Then
+  // resets all counts.
   void WriteCounts();
 
  private:
   struct Client {
     std::uint64_t written = 0;
     std::uint64_t left_out = 0;
-    std::vector<std::uint64_t> reasons;  // digests of the client's first distinct reasons
+    // Digests of the first distinct `why` texts in this second. Only for unauthenticated clients.
+    std::vector<std::uint64_t> reasons;
   };
   // The refusals of one kind of event, such as "denied", in this second.
   struct Event {
-    std::map<std::pair<std::string, std::string>, Client> clients;  // by `who` and host
-    std::uint64_t repeats = 0;  // lines written after each client's first line
-    std::uint64_t others = 0;   // lines left out because `clients` was full
+    // Keyed by Line::who and the client's host. The host is empty for an authenticated client.
+    std::map<std::pair<std::string, std::string>, Client> clients;
+    // The lines written in this second, not counting each client's first line.
+    std::uint64_t repeats = 0;
+    std::uint64_t others = 0;  // refusals of clients that `clients` had no room for; only counted
   };
 
   bool Admit(Event& event, const Line& line, bool proved);

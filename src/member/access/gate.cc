@@ -17,7 +17,8 @@ bool HasProvedName(const ClientIdentity& who) {
   return !who.names.empty() || !who.token_digest.empty();
 }
 
-// Returns the request's command, or a stand-in command that needs the same permission.
+// Returns the request's command. A status request and a Listen carry none, so for them it returns a
+// stand-in command that needs the same permission.
 absl::StatusOr<Command> CommandOf(const ClientRequest& request) {
   if (request.kind == RequestKind::kStatus) return Command{.operation = GetStatus{}};
   if (request.kind != RequestKind::kListen) return machine::DecodeCommand(request.command);
@@ -59,7 +60,8 @@ void Gate::EndDeniedWaits(Node& node) {
   if (permissions() == nullptr) return;
   std::vector<ClientRequest> requests;
   const auto is_open = [this](ConnectionId connection) {
-    // A client whose token was removed is being disconnected, and may return with a new token.
+    // A connection whose token is no longer in the rules counts as closed. So its waits are not
+    // cancelled, because the client may reconnect with a new token.
     const auto found = clients_.find(connection);
     return found != clients_.end() &&
            (found->second.token_digest.empty() || KnowsToken(found->second.token_digest));
@@ -100,11 +102,13 @@ std::string Gate::ClientBehind(ConnectionId connection) const {
 
 Gate::Verdict Gate::Check(ConnectionId connection, const ClientRequest& request) {
   if (!checks_requests() || request.kind == RequestKind::kUnlisten) return {};
-  if (request.kind == RequestKind::kGreet) return {};  // so a client without rules can renew
+  // A greeting needs no rule. A client that lost its rules must still connect to renew its session.
+  if (request.kind == RequestKind::kGreet) return {};
   const absl::StatusOr<Command> command = CommandOf(request);
   if (!command.ok()) {
     if (permissions() == nullptr) return {};
-    // An undecodable command is refused, because a newer leader might run it unchecked.
+    // With a rule file, a command that this member cannot decode is refused. Otherwise a leader
+    // with a newer program might run it unchecked.
     return {absl::IsUnimplemented(command.status()) ? Refusal::kVersion : Refusal::kInvalid,
             std::string(command.status().message())};
   }
@@ -123,8 +127,8 @@ Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Co
   const absl::Status allowed = permissions()->Check(who, command.operation);
   if (allowed.ok()) return {};
   // No rule allows the command. But a client that has the session's key may still keep or release
-  // what the session holds. The key is checked here, so that a client without rules and without a
-  // session cannot fill the log.
+  // what the session holds. The key is checked here and not only by the state machine, so that a
+  // client without rules and without a session cannot fill the Raft log.
   if (command.session != 0 && KeepsOrReleases(command.operation)) {
     const std::optional<machine::Machine::Opener> opener = state().OpenerOf(command.session);
     if (opener.has_value() && opener->key == command.key) return {};

@@ -23,7 +23,7 @@
 
 namespace tenure::member {
 
-// On the Loop only, after Open().
+// Call Open() first, on any thread. Call all other methods only on the Loop's thread.
 class Gate final : private Part, private PortSink {
  public:
   // `audit`: MemberOptions::audit.
@@ -33,13 +33,15 @@ class Gate final : private Part, private PortSink {
   // Reads the file MemberOptions::permissions, if any. kInvalidArgument describes an error in the
   // file.
   absl::Status Open() { return rules_.Open(); }
-  // Call once a turn. Reloads a changed rule file, and writes the audit log's counts that are due.
-  // Returns the clients whose token is no longer in any rule.
+  // Call once a turn. Reloads a changed rule file, and writes the audit log's counts of omitted
+  // lines if they are due. After a reload, returns the connections whose token is no longer in any
+  // rule. The caller must close them.
   std::vector<ConnectionId> Refresh();
-  // Call once a turn. Asks the leader, through a port of `node`, to end the waits that the rules no
-  // longer allow.
+  // Call once a turn. Finds the waits and watches of this member's clients that the current rules
+  // no longer allow. Cancels each with a CancelWait command, sent through a port of `node`.
   void EndDeniedWaits(Node& node);
-  // due(): the latest time for the next Refresh(). busy(): whether Refresh() has more work now.
+  // due(): the latest time at which Refresh() must run again, to write the audit log's counts.
+  // busy(): whether Refresh() is in the middle of parsing a changed rule file.
   Instant due() const { return audit_.due(); }
   bool busy() const { return rules_.parsing(); }
   // Writes the audit log's counts of omitted lines. Call it when the member stops.
@@ -59,15 +61,17 @@ class Gate final : private Part, private PortSink {
     std::string message = {};
   };
   Verdict Check(ConnectionId connection, const ClientRequest& request);
-  // Audits a request of this process, which needs no permission.
+  // Writes a request of the member's own process to the audit log, if it needs the role `break` or
+  // `operate`. Such requests are never checked against the rules.
   void AuditOwn(const ClientRequest& request);
-  // Audits a client's request that the member `by` has forwarded, if the request uses another
-  // client's session. The forwarding member may not have known the session yet.
+  // Writes a client's request that the member `by` has forwarded to the audit log, if it uses a
+  // session without that session's key. `by` may have missed this, because it had not applied the
+  // session's opening yet.
   void AuditForwarded(const MemberId& by, const ClientRequest& request);
   // Audits a connection that the transport refused.
   void OnRefused(absl::string_view address, const absl::Status& why);
 
-  // The digest of the permissions. 0: there are none.
+  // A digest of the rules in force, by which members compare their rule files. 0: no rule file.
   std::uint64_t digest() const { return permissions() != nullptr ? permissions()->digest() : 0; }
   // The problems of the rule file, for the status. Empty if there are none.
   std::string Trouble() const { return rules_.Trouble(); }
@@ -78,13 +82,15 @@ class Gate final : private Part, private PortSink {
   const Permissions* permissions() const { return rules_.permissions(); }
   const ClientIdentity& IdentityOf(ConnectionId connection) const;
   Verdict Permit(const ClientIdentity& who, RequestKind kind, const Command& command);
-  // Audits the operation if it needs the role `break` or `operate`.
+  // Writes the operation to the audit log if it needs the role `break` or `operate`.
   void Audit(const std::string& who, absl::string_view address, const Operation& operation);
   void AuditRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
                     absl::string_view why);
-  // Audits the command if its session is another client's.
+  // Writes the command to the audit log if it names an existing session but lacks that session's
+  // key.
   void AuditForeignSession(const ClientIdentity& who, RequestKind kind, const Command& command);
-  // Ignores the answers to EndDeniedWaits(). The next round of the review repeats a failed command.
+  // Ignores the answers to the CancelWait commands of EndDeniedWaits(). If one failed, the next
+  // scan of `review_` finds the wait again.
   void OnMessage(ServerMessage /*message*/) override {}
 
   RuleFile rules_;
@@ -92,7 +98,8 @@ class Gate final : private Part, private PortSink {
   WaitReview review_;
   absl::flat_hash_map<ConnectionId, ClientIdentity> clients_;
   const ClientIdentity anonymous_;  // the identity of an unauthenticated connection
-  PortId port_ = 0;                 // for EndDeniedWaits(); 0: not opened yet
+  // The port on which EndDeniedWaits() sends its CancelWait commands. 0: not opened yet.
+  PortId port_ = 0;
   std::uint64_t last_request_ = 0;
 };
 

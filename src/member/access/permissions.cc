@@ -23,15 +23,16 @@ namespace {
 
 using machine::Role;
 
-// The most ambiguous lines that get a warning of their own.
+// Only this many ambiguous lines get a warning of their own. Further ones are only counted.
 constexpr std::size_t kWarningsMax = 20;
 
 constexpr char kCertificate[] = "certificate ";
 constexpr char kToken[] = "token ";
 
-// The names that a command concerns. A rule must cover each name. The empty name stands for all
-// names, so only the prefix `*` covers it. An empty list means that any rule suffices, because the
-// command concerns only the client's own session.
+// Lists the names (of locks, elections or idempotency keys) that a command concerns. The client
+// needs a rule that covers each of them. The empty name stands for all names, so only the prefix
+// `*` covers it. An empty list means that any prefix suffices, as for commands on the client's own
+// session.
 struct Names {
   using List = std::vector<std::string>;
   List operator()(const OpenSession&) const { return {}; }
@@ -52,7 +53,8 @@ struct Names {
     return names.empty() ? List{""} : names;
   }
   List operator()(const BreakLock& broken) const {
-    // The scope counts only for an idempotency key. For a lock or an election it is ignored.
+    // `scope` is part of the name only when an idempotency key is broken. For a lock or an election
+    // it is ignored.
     const bool key = broken.kind == ObjectKind::kOperation;
     return {key ? machine::NameOfKey(broken.scope, broken.name) : broken.name};
   }
@@ -199,7 +201,7 @@ absl::StatusOr<Permissions> Permissions::Parser::Finish() && {
 
 bool Permissions::Allows(const ClientIdentity& who, Role role, const std::string* name) const {
   const auto allows = [&](const Grant& grant) {
-    // Each role includes `observe`.
+    // A rule with any role also grants the role `observe`.
     return (grant.role == role || role == Role::kObserve) &&
            (name == nullptr || absl::StartsWith(*name, grant.prefix));
   };
@@ -230,7 +232,8 @@ absl::Status Permissions::Check(const ClientIdentity& who, const Operation& oper
       [&]<typename T>(const T& one) {
         using Traits = machine::CommandTraits<T>;
         const auto denied = [&](const std::string* name) {
-          if (Traits::kRole == Role::kOperate) name = nullptr;  // it concerns the whole cluster
+          // The role `operate` concerns the whole cluster, so its error message quotes no name.
+          if (Traits::kRole == Role::kOperate) name = nullptr;
           return Denied(Traits::kName, name, Traits::kRole, who);
         };
         const std::vector<std::string> names = Names()(one);

@@ -1,4 +1,5 @@
-// The permission rules (docs/permissions.md, Rules). This code reads no file and no clock.
+// Parses a file of permission rules, and decides whether they allow a client's operation
+// (docs/permissions.md, Rules). This code reads no file and no clock.
 #ifndef TENURE_MEMBER_ACCESS_PERMISSIONS_H_
 #define TENURE_MEMBER_ACCESS_PERMISSIONS_H_
 
@@ -23,29 +24,33 @@ namespace tenure::member {
 std::string NameOf(const ClientIdentity& who);
 // Describes an operation for messages, such as "AcquireLock of 'orders/42'".
 std::string Describe(const Operation& operation);
-// The names that the operation concerns. The empty name stands for all names.
+// The names of the locks, elections or idempotency keys that the operation concerns. The empty name
+// stands for all names.
 std::vector<std::string> NamesOf(const Operation& operation);
 machine::Role RoleFor(const Operation& operation);
 
 class Permissions {
  public:
   class Parser;
-  // Reads the bytes of a rule file. kInvalidArgument names the line and the cause.
+  // Parses the content of a rule file. An error is kInvalidArgument, with line number and cause.
   static absl::StatusOr<Permissions> Parse(absl::string_view file);
 
-  // kPermissionDenied names the client, the command, and the missing role.
+  // OK if the rules allow `who` the operation. Otherwise kPermissionDenied, with a message that
+  // names the client, the command, and the missing role.
   absl::Status Check(const ClientIdentity& who, const Operation& operation) const;
-  // Like Check(), for a wait or a watch that has already begun.
+  // Like Check(), for a wait on `name` that has already begun. A watch (`observes`) needs the role
+  // `observe`, and a wait for a grant needs the role `use`.
   absl::Status CheckWait(const ClientIdentity& who, const std::string& name, bool observes) const;
 
   // Whether a rule names the token with this digest.
   bool KnowsToken(absl::string_view digest) const;
 
-  // The same lines in any order give the same digest, also in earlier releases. Never 0.
+  // A digest of the rules, which members compare. It does not depend on the order of the lines, and
+  // earlier releases compute the same value. Never 0.
   std::uint64_t digest() const { return digest_; }
 
-  // Warnings about the first lines that may not do what their author wants, each with its line
-  // number and the cause. warning_count() counts all such lines.
+  // Warnings about ambiguous lines, which were read literally. Each gives the line number and the
+  // cause. Only the first 20 are kept, but warning_count() counts all.
   const std::vector<std::string>& warnings() const { return warnings_; }
   std::size_t warning_count() const { return warning_count_; }
 
@@ -64,19 +69,21 @@ class Permissions {
   std::size_t warning_count_ = 0;
 };
 
-// Permissions::Parse() in steps.
+// Does the work of Permissions::Parse() in several calls, so that a long file does not block the
+// Loop.
 class Permissions::Parser {
  public:
   explicit Parser(absl::string_view file);
 
-  // Parses about `rules` rules or blank lines. Returns true if more are left.
+  // Continues until about `rules` more rules are parsed. A blank line counts as one rule. Returns
+  // true if Step() must be called again.
   bool Step(std::size_t rules);
   // Call after Step() has returned false.
   absl::StatusOr<Permissions> Finish() &&;
 
  private:
   std::string text_;
-  std::size_t at_ = 0;      // where the next line begins
+  std::size_t at_ = 0;      // the offset in text_ of the next line to parse
   std::size_t number_ = 0;  // the number of the last parsed line
   std::set<std::string> lines_;
   Permissions permissions_;

@@ -22,7 +22,9 @@ std::uint64_t& Rates::Allowance::For(const Operation& operation) {
 }
 
 void Rates::Allowance::AddClaims(std::uint64_t count) {
-  ends += 2 * count;  // a cancel of the wait, and a release if the grant came first
+  // Each hold or wait may need two free commands: a CancelWait, and a release if the grant came
+  // first.
+  ends += 2 * count;
   others += count;
 }
 

@@ -18,7 +18,8 @@ namespace tenure::member {
 // the end of each hold or wait. Commands beyond the allowance count against the client's quota.
 class Rates {
  public:
-  // Counts a command of `client`. Returns why a quota refuses it, or an empty string.
+  // Counts one command of `client` against the rate quotas. Returns an empty string if the command
+  // may run, and otherwise a message that names the exceeded quota.
   std::string Charge(const machine::Machine& machine, const std::string& client,
                      const Command& command, Instant now);
 
@@ -27,18 +28,20 @@ class Rates {
   // is renewed eight times a second at most.
   struct Allowance {
     std::uint64_t renewals = 16;
-    std::uint64_t ends = 16;    // commands that end a hold, wait, attempt or session
-    std::uint64_t others = 16;  // such as checkpoints, which must not use up `ends`
+    std::uint64_t ends = 16;  // commands that end a hold, wait, attempt or session
+    // Other reserved commands, such as checkpoints. Separate, so that they cannot use up `ends`.
+    std::uint64_t others = 16;
 
     std::uint64_t& For(const Operation& operation);
     void AddClaims(std::uint64_t count);
   };
-  // Null unless the command's session exists and has the command's key.
+  // The allowance of the command's session. Null if the session does not exist or has another key.
   Allowance* AllowanceOf(const machine::Machine& machine, const Command& command);
 
-  Instant until_;  // the end of this second
+  Instant until_;  // when the current one-second window ends, and all counts are reset
   absl::flat_hash_map<std::string, std::uint64_t> clients_;
-  absl::flat_hash_map<std::string, std::uint64_t> names_;  // by the quota's name prefix
+  // The commands counted in this second against each quota on names, by the quota's prefix.
+  absl::flat_hash_map<std::string, std::uint64_t> names_;
   absl::flat_hash_map<SessionId, Allowance> sessions_;
 };
 

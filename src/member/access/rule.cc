@@ -39,7 +39,7 @@ constexpr absl::string_view kInvisible[] = {"\u00ad", "\u200b", "\u200e",
 struct Item {
   std::string text;
   bool quoted = false;
-  bool listed = false;  // its word has a comma
+  bool listed = false;  // the item is part of a comma-separated list
 };
 using Word = std::vector<Item>;
 
@@ -51,7 +51,7 @@ absl::Status ParseError(const Parts&... parts) {
 // with a warning.
 absl::Status Ambiguous(absl::string_view why) { return absl::FailedPreconditionError(why); }
 
-// Whether `text` is a digest in the format of `sha256sum`.
+// Whether `text` is a SHA-256 digest as `sha256sum` prints it: 64 lower-case hexadecimal digits.
 bool IsSha256(absl::string_view text) {
   return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == absl::string_view::npos;
 }
@@ -83,8 +83,8 @@ absl::StatusOr<std::string> AsDisplayed(absl::string_view line) {
   return seen;
 }
 
-// Removes an item from the start of `line` and returns it. Absent if quotes enclose only a part of
-// the item.
+// Removes the first item from `line` and returns it. Returns nullopt if a quote is unmatched, or if
+// quotes enclose only a part of the item.
 std::optional<Item> ParseItem(absl::string_view& line) {
   for (const auto& [open, close] : kQuotes) {
     if (!absl::ConsumePrefix(&line, open)) continue;
@@ -123,7 +123,7 @@ absl::StatusOr<std::vector<Word>> WordsOf(absl::string_view line) {
 
 absl::StatusOr<std::string> LenientName(const Item& item) {
   absl::string_view name = item.text;
-  // OpenSSL prints names with these labels.
+  // Strips the labels that OpenSSL prints before a name, because people paste them along.
   const bool labelled = absl::ConsumePrefix(&name, "DNS:") || absl::ConsumePrefix(&name, "URI:") ||
                         absl::ConsumePrefix(&name, "CN=") || absl::ConsumePrefix(&name, "/CN=");
   if (absl::StartsWith(name, "\\*")) {
@@ -185,7 +185,8 @@ absl::StatusOr<std::string> LiteralPrefix(const Item& item) {
   return item.text == "*" ? "" : item.text;
 }
 
-// The word may be the secret token itself, so the error does not quote it.
+// Parses the digest in a `token` rule. The error does not quote the word, because the user may have
+// written the secret token itself by mistake.
 absl::StatusOr<std::string> TokenDigest(const Item& item) {
   std::string digest = absl::AsciiStrToLower(item.text);
   if (IsSha256(digest)) return digest;

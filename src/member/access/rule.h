@@ -1,4 +1,5 @@
-// One line of a rule file, as people type it (docs/permissions.md, Rules).
+// Parses one line of a rule file. Accepts the variants that people tend to type, such as quotes and
+// lists (docs/permissions.md, Rules).
 #ifndef TENURE_MEMBER_ACCESS_RULE_H_
 #define TENURE_MEMBER_ACCESS_RULE_H_
 
@@ -29,11 +30,14 @@ struct Rule {
 // reading understands quotes, lists, a final `*` and invisible characters. The lenient reading
 // applies only if it is unambiguous.
 struct RuleLine {
-  std::vector<Rule> rules;  // of both readings; none for a blank line
-  // Why only the literal reading applies, and what to write instead. Never quotes the line.
+  // The rules of the literal and the lenient reading together. Empty for a blank or comment line.
+  std::vector<Rule> rules;
+  // Empty unless the line is ambiguous. Then says why it was read only literally, and what to write
+  // instead. Never quotes the line.
   std::string warning;
-  // The words without a comment, with one space between them. Members of all releases compare
-  // their rules by this text, so it must stay as it is.
+  // The line's words as typed, joined by single spaces, without its comment. The digest by which
+  // members of all releases compare their rules is made from this text, so its form must not
+  // change.
   std::string text;
 };
 

@@ -21,12 +21,14 @@ namespace tenure::member {
 namespace {
 
 constexpr absl::Duration kReadInterval = absl::Seconds(1);
-// The largest file that a running member reads. It has room for about 80,000 rules.
+// The largest rule file that a running member reloads, about 80,000 rules. A larger file is read
+// only at the start.
 constexpr std::size_t kFileBytesMax = 4 << 20;
 constexpr std::size_t kRulesPerTurn = 500;
 constexpr std::size_t kWarningsInStatus = 3;
 
-// Reads a file on the Loop. A FIFO would block in open() or read(), and a device may never end.
+// Reads the file only if it is a regular one, because this runs on the Loop. A FIFO would block in
+// open() or read(), and a device may never end.
 absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
   const absl::Status unreadable = absl::NotFoundError("it cannot be read, or is empty");
   struct stat facts = {};
@@ -44,8 +46,9 @@ absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
   const int file = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY);
   if (file < 0) return unreadable;
   const absl::Cleanup closes = [file] { close(file); };
-  // Reads one byte more than stat() reported, to detect a file that has grown since. A rule that is
-  // cut short would have a shorter prefix, and cover more names than intended.
+  // Asks for one byte more than stat() reported, so that a file that has grown since is rejected.
+  // Otherwise its last rule could be cut to a shorter prefix, which covers more names than
+  // intended.
   std::string content(size + 1, '\0');
   if (size == 0 || read(file, content.data(), content.size()) != facts.st_size) return unreadable;
   content.pop_back();

@@ -1,5 +1,5 @@
-// Keeps a member's permissions equal to its rule file. After the start, each call does a bounded
-// amount of work and waits for no other process.
+// Loads a member's permission rules from its rule file, and reloads them when the file changes.
+// Only Open() may block. Every other call does a bounded amount of work.
 #ifndef TENURE_MEMBER_ACCESS_RULE_FILE_H_
 #define TENURE_MEMBER_ACCESS_RULE_FILE_H_
 
@@ -12,7 +12,7 @@
 
 namespace tenure::member {
 
-// On the Loop only, after Open().
+// Call Open() first, on any thread. Call all other methods only on the Loop's thread.
 class RuleFile : private Part {
  public:
   explicit RuleFile(Host* host) : Part(host) {}
@@ -28,7 +28,8 @@ class RuleFile : private Part {
 
   // Null if there is no rule file. Then every request is allowed.
   const Permissions* permissions() const { return permissions_ ? &*permissions_ : nullptr; }
-  // For the status: why the file is not in force, or its first warnings. Empty if all is well.
+  // A message for the status: why the file's current content is not in force, or else its first
+  // warnings. Empty if all is well.
   std::string Trouble() const;
 
  private:
@@ -39,9 +40,11 @@ class RuleFile : private Part {
   void LogWarnings() const;
 
   std::optional<Permissions> permissions_;
-  std::string content_;  // as last read; empty if the read failed
+  std::string content_;  // the file's bytes as last read, to detect a change; empty after an error
   std::optional<Permissions::Parser> parser_;
-  std::string not_in_force_;  // the reason; empty if `permissions_` match the file
+  // Why the file's current content was rejected, so that the earlier rules still apply. Empty if
+  // `permissions_` match the file.
+  std::string not_in_force_;
   Instant read_at_;
   bool refreshed_ = false;
 };

@@ -9,7 +9,8 @@
 
 namespace tenure::member {
 
-// The length of the first UTF-8 character of `text` (RFC 3629, 4). 0 if it is invalid or missing.
+// The length in bytes of the first UTF-8 character of `text` (RFC 3629, 4). 0 if that character is
+// invalid or `text` is empty.
 std::size_t CharacterBytes(absl::string_view text);
 
 // Converts UTF-16 without a byte-order mark to UTF-8. Invalid sequences become U+FFFD.

@@ -9,7 +9,7 @@ namespace tenure::member {
 namespace {
 
 constexpr absl::Duration kBetweenRounds = absl::Seconds(1);
-// The number of sessions, holds and waits that one call examines.
+// One call of Next() examines at most this many sessions, holds and waits in total.
 constexpr std::uint64_t kStepsAtOnce = 2048;
 
 }  // namespace

@@ -1,8 +1,8 @@
 // Repeatedly scans the waits and watches of the sessions that this member's clients use. The gate
 // ends those that the rules no longer allow.
 //
-// The scan reads this member's own machine. So it also finds a wait that began at another member,
-// or whose command was still in flight when the rules changed.
+// The scan reads this member's copy of the replicated state machine. So it also finds a wait that
+// began at another member, or whose command was still in flight when the rules changed.
 #ifndef TENURE_MEMBER_ACCESS_WAIT_REVIEW_H_
 #define TENURE_MEMBER_ACCESS_WAIT_REVIEW_H_
 
@@ -16,15 +16,16 @@
 
 namespace tenure::member {
 
-// On the Loop only.
+// Use this class only on the Loop's thread.
 class WaitReview : private Part {
  public:
   explicit WaitReview(Host* host) : Part(host) {}
 
-  // Records that the client on `connection` used the session with `key`. The latest client replaces
-  // earlier ones.
+  // Adds the session to the scan, with the client on `connection` as its user. That client's
+  // permissions then apply to the session's waits. A later client replaces an earlier one. A call
+  // with a wrong `key` has no effect.
   void Track(SessionId session, const InstanceKey& key, ConnectionId connection);
-  // Begins the next round at once.
+  // Makes the next call of Next() scan from the first session again, without the usual pause.
   void Restart();
 
   struct Found {
@@ -33,9 +34,9 @@ class WaitReview : private Part {
     InstanceKey key;
     machine::Machine::WaitPage::Name wait;
   };
-  // Call once a turn. Returns the next few thousand waits, at most once a heartbeat interval. A
-  // full round begins at most once a second. Forgets sessions that have ended or lost their
-  // connection.
+  // Call once a turn. Continues the scan, and returns up to a few thousand waits, whether the rules
+  // allow them or not. Pauses for a heartbeat interval between such batches, and for a second after
+  // a complete scan. Forgets sessions that have ended or whose connection is closed.
   std::vector<Found> Next(absl::FunctionRef<bool(ConnectionId)> is_open);
 
  private:
@@ -48,7 +49,7 @@ class WaitReview : private Part {
 
   absl::btree_map<SessionId, User> sessions_;
   Instant next_at_;
-  // The position at which the round continues.
+  // Where the scan continues: in this session, after the wait with this sequence number.
   SessionId session_ = 0;
   Sequence after_ = 0;
 };

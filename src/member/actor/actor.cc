@@ -1,4 +1,4 @@
-// Starts and stops a member's actor, and takes input from its transport, storage and loop.
+// Starts and stops a member's actor, and takes input from its transport and its in-process ports.
 #include "member/actor/actor.h"
 
 #include <algorithm>
@@ -21,8 +21,8 @@
 namespace tenure::member {
 namespace {
 
-// Beyond this many, peer messages are dropped until the next turn. That is safe, because a
-// transport may lose messages too.
+// When this many messages from other members wait for the next turn, further ones are dropped. That
+// is safe, because a transport may lose messages too.
 constexpr std::size_t kPeerInboxMax = 65536;
 
 std::uint64_t DrawRandom() {
@@ -37,8 +37,9 @@ std::uint64_t MixSeed(std::uint64_t seed, const MemberId& self) {
   return mixed;
 }
 
-// The first question number of a process. A member that restarts under the same incarnation must
-// not mistake answers to its earlier process for answers to the current one.
+// A pseudo-random id for this process, from which it also counts its questions and ports. So a
+// member that restarts under the same incarnation does not mistake answers to its earlier process
+// for answers to the current one.
 std::uint64_t FirstNumber(std::uint64_t seed, Instant now) {
   return raft::Prng(seed ^ static_cast<std::uint64_t>(now.boottime_ns())).Next() >> 1;
 }
@@ -160,8 +161,9 @@ absl::Status Actor::Start() {
   return absl::OkStatus();
 }
 
-// Once the transport has stopped, posted work has either run or never will. So nothing enters the
-// actor after the second Close(). That call does nothing if the first Close() ran.
+// Close() should run on the Loop, so it is posted there first. But the transport's Stop() may drop
+// posted work, so Close() is called again afterwards, when no posted work can run any more. That
+// second call does nothing if the first one ran.
 void Actor::Stop() {
   if (std::exchange(stopped_, true)) return;
   if (loop_.OnLoop()) {
@@ -211,7 +213,9 @@ void Actor::EraseAndStop(absl::string_view why) {
   batch.forget = true;
   storage_->Write(std::move(batch), [anchor = anchor_](absl::Status status) {
     EnterFromAnywhere(anchor, [status = std::move(status)](Actor& actor) mutable {
-      if (!status.ok()) actor.failed_ = std::move(status);  // not kAborted, so no restart follows
+      // A failed erase replaces the status kAborted, which would tell the process to restart the
+      // member.
+      if (!status.ok()) actor.failed_ = std::move(status);
       actor.NotifyStopped();
     });
   });
@@ -248,7 +252,8 @@ void Actor::ScheduleNext() {
 
 void Actor::OnPeer(Envelope envelope) {
   if (closed_ || !failed_.ok() || peers_in_.size() >= kPeerInboxMax) return;
-  // A message is for one incarnation. Only a handshake may be for any incarnation of this name.
+  // Drops messages for another incarnation of this member. Only a handshake may be addressed to
+  // incarnation 0, which means any incarnation.
   const bool handshake = std::holds_alternative<Handshake>(envelope.body);
   if (envelope.to.name != self_.name) return;
   if (envelope.to.incarnation != self_.incarnation && !(handshake && envelope.to.incarnation == 0))
@@ -285,7 +290,8 @@ void Actor::OnClientClosed(ConnectionId connection) {
 void Actor::OnRefused(std::string address, absl::Status why) {
   if (closed_) return;
   gate_.OnRefused(address, why);
-  if (gate_.due() != Instant::InfiniteFuture()) Schedule();  // to set the audit timer
+  // A turn arms the timer for writing the audit log's counts of omitted lines.
+  if (gate_.due() != Instant::InfiniteFuture()) Schedule();
 }
 
 void Actor::OnNotice(std::string line) {

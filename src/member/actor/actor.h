@@ -1,6 +1,7 @@
-// The actor behind Node. It runs the turns (actor_turn.cc) and executes the Raft core's output
-// (actor_output.cc). It owns the core, the machine and the writes to storage. Its parts own the
-// rest of the state.
+// The implementation of Node. It works in turns: each turn handles all pending input
+// (actor_turn.cc) and executes the Raft core's output (actor_output.cc). The actor owns the core,
+// the state machine and the writes to storage. Its parts, such as Gate and Members, own the rest of
+// the state.
 #ifndef TENURE_MEMBER_ACTOR_ACTOR_H_
 #define TENURE_MEMBER_ACTOR_ACTOR_H_
 
@@ -43,11 +44,11 @@
 
 namespace tenure::member {
 
-// What a node starts with.
+// The arguments of an Actor's constructor, which Node::Start() prepares.
 struct StartState {
   MemberOptions options;
   NodeEnvironment environment;
-  std::vector<Peer> members;  // sorted by name
+  std::vector<Peer> members;  // the static list (--cluster), sorted by name
   MemberId self;
   std::string address;
   std::uint64_t seed = 0;
@@ -81,11 +82,13 @@ class Actor final : public Node, public TransportSink, private Host {
   void OnNotice(std::string line) override;
 
  private:
-  // Posted work holds the anchor instead of the actor, which may be gone when the work runs.
+  // Callbacks and work posted to the Loop hold a shared Anchor instead of a pointer to the actor,
+  // because the actor may be destroyed before they run.
   struct Anchor {
     Actor* actor = nullptr;  // used on the Loop only; null once the actor has closed
     std::mutex mutex;
-    Loop* loop = nullptr;  // for storage threads, under `mutex`; null once closed
+    // Lets storage threads post to the Loop. Guarded by `mutex`. Null once the actor has closed.
+    Loop* loop = nullptr;
   };
 
   // ---- Host, for the actor's parts
@@ -130,12 +133,13 @@ class Actor final : public Node, public TransportSink, private Host {
   void EraseAndStop(absl::string_view why) override;
 
   // ---- actor.cc
-  // Runs `work` with the actor, on the Loop. Does nothing if the actor is gone.
+  // Calls `work(actor)`, unless the actor has closed. The caller must be on the Loop.
   template <typename Work>
   static void Enter(const std::shared_ptr<Anchor>& anchor, Work work) {
     if (anchor->actor != nullptr) work(*anchor->actor);
   }
-  // Like Enter(), from any thread. Runs `work` at once on the Loop, and otherwise posts it there.
+  // Like Enter(), but callable from any thread. A caller on the Loop runs `work` at once. Any other
+  // caller posts it to the Loop.
   template <typename Work>
   static void EnterFromAnywhere(const std::shared_ptr<Anchor>& anchor, Work work);
   void Close();
@@ -151,27 +155,29 @@ class Actor final : public Node, public TransportSink, private Host {
   void Turn();
   void HandlePeerMessages();
   void HandlePeerMessage(Envelope& envelope);
-  // Whether a removed member is campaigning, because it has not learned of its removal.
+  // Whether this leader got a vote request from a member that was removed and does not know it yet.
   bool IsVoteRequestOfRemovedMember(const Envelope& envelope) const;
   void HandleTimers();
   // Advances this leader's cluster time, and returns it.
   std::int64_t AdvanceClusterTime();
-  // Whether an empty entry is needed to write this cluster time into the log.
+  // Whether the leader should append an empty entry now, mainly to record the cluster time
+  // `stamp_ns` in the log.
   bool EntryIsDue(std::int64_t stamp_ns) const;
   void ProposeTurn();
   void ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch);
   void ReportProgress();
   void Arm();
-  // Once a heartbeat: advances changes of members, and contacts members that do not answer.
+  // Runs at most once a heartbeat interval. Advances changes of members and of the machine version,
+  // contacts members that do not answer, and writes changed attestation records.
   void OnHeartbeat();
   void OnEntered(Bootstrap::Entering entering, absl::Status status);
-  // Begins a snapshot when it is due, and writes its next piece.
+  // Begins a snapshot if one is due, and writes one more piece of the snapshot in progress.
   void AdvanceSnapshot();
 
   // ---- actor_output.cc
   void Execute(raft::Output&& output);
-  // Tells this process whether the member leads. A loss of leadership is published before another
-  // member can lead.
+  // Updates the LeadBoard, from which the application's threads read whether this member leads. A
+  // loss of leadership is published before another member can lead.
   void PublishLead();
   void SendToPeer(Envelope envelope);
   void SendRaft(raft::Outgoing&& outgoing);
@@ -180,33 +186,37 @@ class Actor final : public Node, public TransportSink, private Host {
   bool ReportDurable();
   void Install(const raft::InstallPiece& piece);
   void BecomeMachine(machine::Machine machine, Index applied);
-  // False if the member has failed, for example because an entry could not be applied.
+  // Applies committed entries to the state machine. Returns false if the member has stopped with an
+  // error, for example because an entry could not be applied.
   bool Apply(std::vector<raft::Entry>& entries);
   absl::Status BeginCluster(const raft::Entry& entry);
   absl::Status ApplyEntry(const raft::Entry& entry);
   void OnRoleChange(const raft::RoleChange& change);
   void OnLeadershipLost();
   void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);
-  // Whether this leader commits without an ordinary majority, because voters are lost. It answers
-  // no client then.
+  // Whether so many voters have lost their data that this leader commits without an ordinary
+  // majority. It serves no client until they are replaced.
   bool ShortHanded() const { return core_->short_handed(); }
   void OnShortHanded();
   void Deliver(const std::vector<SessionEvent>& events);
 
   const std::shared_ptr<Anchor> anchor_;
-  mutable MemberOptions options_;  // mutable for `log`, which is called from const methods
+  // Mutable, because const methods call the callback `options_.log`.
+  mutable MemberOptions options_;
   NodeEnvironment environment_;
   const std::uint32_t newest_version_;  // the newest machine version of this program
   const MemberId self_;
   const std::string address_;
   const std::uint64_t seed_;
-  const std::uint64_t process_;  // distinguishes the processes of one incarnation
-  Recovered recovered_;          // used until the first turn
+  // An id of this process. It differs after a restart, even if the incarnation stays the same.
+  const std::uint64_t process_;
+  // What the storage held at the start. The first turn consumes it.
+  Recovered recovered_;
   Transport* const transport_;
   Storage* const storage_;
   Loop& loop_;
 
-  bool started_ = false;  // only Start() and Stop() use this and stopped_
+  bool started_ = false;  // only Start() and Stop() use started_ and stopped_
   bool stopped_ = false;
   bool begun_ = false;
   bool closed_ = false;
@@ -228,25 +238,27 @@ class Actor final : public Node, public TransportSink, private Host {
   Instant armed_ = Instant::InfiniteFuture();
   std::vector<Envelope> peers_in_;
 
-  // Writes, and the messages that wait for them.
+  // The ids of writes to storage, and the Raft messages that must wait until a write is durable.
   raft::WriteId last_write_ = 0;
   raft::WriteId written_ = 0;  // the last write that storage reported durable
   absl::Status write_status_;
   raft::WriteId durable_ = 0;  // the last durable write reported to the core
-  // The write that begins a recovered cluster. Peers get no message until it is durable. If a
-  // restart lost the write, followers would otherwise wait for a log that no member has.
+  // The write with the first entry of a cluster that is recovered from this member's data. No
+  // message is sent to peers until it is durable. Otherwise a restart could lose the write, and
+  // followers would wait for a log that no member has.
   raft::WriteId recovery_write_ = 0;
   std::deque<raft::GatedOutgoing> gated_;
 
-  bool short_handed_ = false;   // as OnShortHanded() last saw it
-  bool held_commands_ = false;  // a client's command was applied, or is in a snapshot
+  bool short_handed_ = false;  // the last value of ShortHanded(), to detect a change
+  // True once a client's command was applied, or a snapshot was loaded, which may contain one.
+  bool held_commands_ = false;
   std::uint64_t last_question_;
   Instant heartbeat_at_;
   Instant ask_at_;
 
   Index applied_ = 0;
-  Index applied_reported_ = 0;  // the last index reported to the core
-  Instant last_entry_at_;       // when this leader last proposed, or was elected
+  Index applied_reported_ = 0;  // the last applied index reported to the core
+  Instant last_entry_at_;       // when this leader last proposed an entry, or was elected
 
   const std::shared_ptr<LeadBoard> lead_;
 

@@ -1,5 +1,5 @@
 // Executes the output of the Raft core: starts writes, sends messages once their writes are
-// durable, and applies entries.
+// durable, installs snapshots, applies entries, and reacts to changes of leader and configuration.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -15,7 +15,8 @@
 namespace tenure::member {
 namespace {
 
-// The rank by name, from 1, of the recovered member (the only voter) among all members.
+// The position, from 1, of the recovered member's name among the sorted names of all members. In a
+// recovered cluster's first configuration, that member is the only voter.
 std::uint64_t PlaceOfSurvivor(const raft::Configuration& configuration) {
   if (configuration.voters.empty()) return 0;
   const std::string& name = configuration.voters.front().id.name;
@@ -37,10 +38,11 @@ void Actor::Execute(raft::Output&& output) {
   if (environment_.observer != nullptr) environment_.observer->OnStep(cluster_, *core_, output);
   core_deadline_ = output.deadline;
   if (ShortHanded() != short_handed_) OnShortHanded();
-  // Publishes before any message is sent. This process must see its leadership end before a
-  // TimeoutNow or a vote lets another member lead.
+  // Updates the LeadBoard before any message is sent. The application must see this member's
+  // leadership end before a TimeoutNow or a vote lets another member lead.
   if (lead_->watched()) PublishLead();
-  // Followers write in parallel with the leader (Ongaro's dissertation, section 10.2.1).
+  // These messages are sent before the leader's own write is durable, so that followers write in
+  // parallel with it (Ongaro's dissertation, section 10.2.1).
   for (raft::Outgoing& outgoing : output.messages) SendRaft(std::move(outgoing));
   for (raft::GatedOutgoing& gated : output.after_write) gated_.push_back(std::move(gated));
   if (output.write.has_value()) Write(*std::move(output.write));
@@ -51,7 +53,8 @@ void Actor::Execute(raft::Output&& output) {
     SendRaft(std::move(gated_.front().outgoing));
     gated_.pop_front();
   }
-  // Committed entries are applied before a change of role, because their outcome is known.
+  // Committed entries are applied before a change of role is handled. So their clients get the real
+  // outcome, and not the "uncertain" that a loss of leadership causes.
   if (!output.committed.empty() && !Apply(output.committed)) {
     // The member has stopped. Its state lacks committed entries, so it answers no reads.
     for (const raft::ReadReady& read : output.reads_ready) output.reads_refused.push_back(read.id);
@@ -95,7 +98,8 @@ void Actor::SendRaft(raft::Outgoing&& outgoing) {
 }
 
 void Actor::SendToPeer(Envelope envelope) {
-  if (written_ < recovery_write_) return;  // see recovery_write_; important messages are retried
+  // Drops the message while recovery_write_ is not durable. Important messages are sent again.
+  if (written_ < recovery_write_) return;
   transport_->Send(std::move(envelope));
 }
 
@@ -154,7 +158,9 @@ void Actor::BecomeMachine(machine::Machine machine, Index applied) {
   machine_ = std::move(machine);
   versions_.Publish();
   applied_ = applied_reported_ = applied;
-  held_commands_ = true;  // assumed, because a snapshot does not record it
+  // Assumes that the snapshot contains clients' commands, because it does not record whether it
+  // does.
+  held_commands_ = true;
 }
 
 bool Actor::Apply(std::vector<raft::Entry>& entries) {
@@ -172,7 +178,8 @@ bool Actor::Apply(std::vector<raft::Entry>& entries) {
   return true;
 }
 
-// Starts an empty machine, or restarts the machine with what it keeps from the earlier cluster.
+// Applies a cluster's first entry. Entry 1 starts an empty state machine. A later one begins a
+// recovered cluster, which keeps a part of the earlier cluster's state.
 absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   absl::StatusOr<machine::Genesis> genesis =
       machine::DecodeGenesis(*entry.payload, newest_version_);
@@ -187,7 +194,8 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
     applied = *std::move(begun);
   }
   versions_.Publish();
-  // Only a leader logs this. A follower that replays its log does not know the cluster time yet.
+  // Logs for how long the new cluster grants nothing. Only a leader does, because a follower that
+  // replays its log does not know the current cluster time yet.
   if (const std::string why = leading() ? reporter_.HeldBack() : ""; !why.empty()) Log(why);
   members_.BeginCluster();
   ask_at_ = now_;  // the next OnHeartbeat() summons the other members
@@ -207,7 +215,8 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
   const std::vector<RequestRef> asked = requests_.PopWaitingFor(entry);
 
   machine::Applied applied;
-  std::vector<Command> commands;  // collected only for an observer, like the replies
+  // Filled only if there is a NodeObserver. So is `applied.replies`.
+  std::vector<Command> commands;
   machine_.BeginEntry(entry.stamp_ns);
   if (entry.kind == raft::EntryKind::kCommands && entry.payload_bytes() > 0) {
     held_commands_ = true;
@@ -221,7 +230,8 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
           }
           if (request != asked.end()) responder_.Answer(*request++, std::move(reply));
         });
-    // On an error the member stops with the entry partly applied. Only its status shows that state.
+    // On an error the member stops with the entry partly applied. That is safe, because a stopped
+    // member answers only status requests.
     if (!status.ok()) return status;
     Require(request == asked.end(), "each waiting request got a reply");
   }
@@ -239,7 +249,8 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
 
 void Actor::OnRoleChange(const raft::RoleChange& change) {
   const bool leads = change.role == raft::Role::kLeader;
-  // A new term counts as a change too, because a re-elected leader has forgotten its clients.
+  // A new term with the same leader counts as a change of leader too, because a re-elected leader
+  // has forgotten its clients.
   const bool moved = leader_ != change.leader || leader_term_ != change.term;
   const bool leadership_ended = clock_.leading() && !leads;
   leader_ = change.leader;
@@ -271,7 +282,8 @@ void Actor::OnLeadershipLost() {
   clock_.Resign();
   versions_.OnLeadershipLost();
   requests_.OnLeadershipLost();
-  // Only a leader sends events, so listeners must look for the next one.
+  // Only a leader sends session events, so the listeners are dropped below. They must subscribe
+  // again at the next leader.
   changes_.OnTransferEnded(/*still_leads=*/false);
   responder_.DropListeners(NotLeaderMessage());
   responder_.Flush();

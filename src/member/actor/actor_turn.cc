@@ -1,5 +1,6 @@
-// One turn of the actor: handles all input, proposes one entry for all commands, and sends each
-// client its answers in one batch.
+// One turn of the actor: handles all input and timers, proposes the turn's commands together, and
+// sends each client its answers in one batch. Also starts the Raft core, from stored data or after
+// the bootstrap.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -16,18 +17,21 @@
 namespace tenure::member {
 namespace {
 
-// Heartbeat intervals between questions about members that do not answer.
+// Every this many heartbeat intervals, a leader or a member without a leader asks other members
+// whether they are lost, which version they run, and what data they hold.
 constexpr int kAskEveryHeartbeats = 5;
 
-// While a deadline is pending, the leader writes cluster time to the log at least this often. The
-// log's time is needed only if all members restart at once. Otherwise the next leader has the time
-// from heartbeats.
+// While a lease or a timed wait is running, the leader writes the cluster time to the log at least
+// this often. The log's time is needed only if all members restart at once. Otherwise the next
+// leader has the time from heartbeats.
 constexpr absl::Duration kStampEvery = absl::Seconds(2);
-// Programs with an older machine version ignore the time in heartbeats.
+// The first machine version in which followers keep the cluster time that heartbeats carry. Under
+// an older version, the leader appends an entry with the time at each heartbeat.
 constexpr std::uint32_t kTimeInHeartbeatsSince = 2;
 
-// How long the leader delays entries for the voters that a majority does not need. The delay lets
-// several entries share a message. If a needed voter stalls, a command waits this much longer.
+// The leader sends new entries to a majority at once, and to the remaining voters up to this much
+// later, so that several entries share a message. If a voter of that majority stalls, a command
+// waits this much longer.
 constexpr absl::Duration kSpareDelay = absl::Milliseconds(5);
 
 }  // namespace
@@ -45,7 +49,8 @@ void Actor::Turn() {
   if (!begun_) Begin();
   HandlePeerMessages();
   ReportDurable();
-  responder_.Flush();  // clients can proceed during the rest of the turn
+  // Sends the answers so far, so that clients can proceed during the rest of the turn.
+  responder_.Flush();
   if (closed_) return;
   HandleTimers();
   gate_.EndDeniedWaits(*this);
@@ -108,7 +113,8 @@ void Actor::Begin() {
   initial.votes_withheld = options_.strict_restart;
   recovered_ = {};
   StartCore(std::move(initial));
-  // A member that entered the cluster and stopped before a configuration named it says hello again.
+  // If the member entered the cluster but stopped before a configuration named it, this makes it
+  // send Hellos again.
   ExecuteBootstrap(bootstrap_.Timer(now_));
 }
 
@@ -204,8 +210,8 @@ void Actor::OnHeartbeat() {
     members_.AskWhetherRemoved();
     recovery_.AskWhoHolds();
   }
-  // Most attestation records are written together with other data. The rest are written here,
-  // because a killed member loses unwritten records.
+  // Attestation records are usually saved along with the next write of the log. If a change is
+  // still unsaved, this write saves it, because a killed member would lose it.
   if (restart_check_.records().changed() && storage_->durable()) Write({.id = last_write_});
   changes_.Advance();
   recovery_.MaybeStartOver();
@@ -234,8 +240,8 @@ bool Actor::EntryIsDue(std::int64_t stamp_ns) const {
 }
 
 void Actor::ProposeTurn() {
-  // Reads the clock after the last command was admitted. Otherwise a pause in between would stamp
-  // renewals too early.
+  // Reads the clock after the last command was admitted. With an earlier reading, a pause of the
+  // process could give a renewal a stamp from before its client sent it.
   now_ = loop_.Now();
   // Leadership may have ended in this very turn.
   if (!leading() || !failed_.ok()) return requests_.RefuseAdmitted();
@@ -261,8 +267,8 @@ void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {
 }
 
 absl::Status Actor::BeginTransfer(const MemberId& target) {
-  // Writes the current cluster time to the log first. Otherwise each change of leader would delay
-  // the end of a dead holder's lease.
+  // Writes the current cluster time to the log first. Otherwise the next leader would continue from
+  // an older time, and each transfer would prolong a dead holder's lease.
   if (!core_->transferring() && machine_.HasDeadline()) {
     const std::int64_t stamp = AdvanceClusterTime();
     if (stamp > core_->last_stamp_ns()) ProposeEntry(stamp, {});
@@ -295,8 +301,8 @@ void Actor::ReportProgress() {
   }
 }
 
-// One timer serves all deadlines. A timer that fires too early costs one turn, which is cheaper
-// than moving the timer at each message.
+// Sets one timer for the earliest of all deadlines. The timer is never moved to a later time:
+// firing too early costs one idle turn, which is cheaper than moving it at each message.
 void Actor::Arm() {
   Instant due = Instant::Earlier(core_deadline_, bootstrap_deadline_);
   // The earliest moment at which EntryIsDue() can be true.
@@ -345,8 +351,8 @@ void Actor::ExecuteBootstrap(Bootstrap::Output output) {
     return FailAndStop(absl::PermissionDeniedError(output.stop_reason));
   }
   if (!output.entering.has_value()) return;
-  // The member belongs to the cluster once this write is durable. It announces that only
-  // afterwards.
+  // The member enters the cluster only once this write is durable. OnEntered() then tells the other
+  // members.
   Bootstrap::Entering& entering = *output.entering;
   raft::WriteBatch batch;
   batch.hard_state = raft::HardState{1, {}};
@@ -368,8 +374,9 @@ void Actor::OnEntered(Bootstrap::Entering entering, absl::Status status) {
   raft::Initial initial;
   initial.hard_state = {1, {}};
   if (entering.first.index != 0) initial.entries = {std::move(entering.first)};
-  // In a new cluster's first election, no member can have promised a leader not to vote. An
-  // inviting cluster may have run for a while, so an invited member waits.
+  // An invited member does not vote for an election timeout, because the cluster is already running
+  // and its leader may hold a lease. A founding member may vote at once, because no leader has
+  // existed yet.
   if (entering.invited) initial.may_vote_from = now_ + options_.election_timeout_max;
   StartCore(std::move(initial));
   ExecuteBootstrap(bootstrap_.Entered(now_));

@@ -8,18 +8,20 @@
 
 namespace tenure::member {
 
-// Counts the time that passes for the leader, erring on the low side. So it never ends a lease that
-// the holder may still consider valid. Missed time is never added later. Does no I/O and reads no
-// clock.
+// Counts the time that passes for the leader, erring on the low side. So the cluster never ends a
+// lease that its holder may still consider valid. Time that the clock skips, as in a long pause, is
+// never added later. The caller passes in the time: this class reads no clock.
 class ClusterClock {
  public:
-  // `limit_ns`: the minimum election timeout. The clock advances by at most that much in one turn
-  // of the actor, and while an entry waits to be committed.
+  // `limit_ns`: the minimum election timeout. One call of Advance() adds at most that much. While
+  // entries wait to be committed, the time also stays within that much of the last committed time.
   explicit ClusterClock(std::int64_t limit_ns) : limit_ns_(limit_ns) {}
-  // The limit grows with the members' round trips, because a commit takes a round trip.
+  // Changes the limit. The caller raises it on slow links, so that the clock does not stall during
+  // an ordinary commit.
   void SetLimit(std::int64_t limit_ns) { limit_ns_ = limit_ns; }
 
-  // This member becomes the leader. Time continues from the stamp of the last entry in its own log.
+  // Call when this member becomes the leader. Time continues from the stamp of the last entry in
+  // its own log.
   void Lead(Instant now, std::int64_t last_stamp_ns) {
     leading_ = true;
     last_turn_ = now;
@@ -39,7 +41,9 @@ class ClusterClock {
   bool leading_ = false;
   Instant last_turn_;
   std::int64_t time_ns_ = 0;
-  std::int64_t committed_ns_ = 0;  // the latest cluster time at which commits were up to date
+  // The last committed stamp, or the later time at which no entry was waiting to be committed.
+  // `time_ns_` advances to at most `limit_ns_` beyond it.
+  std::int64_t committed_ns_ = 0;
 };
 
 }  // namespace tenure::member

@@ -21,9 +21,11 @@ namespace {
 // The most status requests that wait for other members' answers. Further requests are answered at
 // once, from what this member knows.
 constexpr std::size_t kStatusesMax = 1024;
-// Shorter outages are not logged, because every restart causes one.
+// An unreachable member is logged only after this long, because every restart causes a short
+// outage.
 constexpr absl::Duration kUnreachableLogDelay = absl::Seconds(2);
-// Members start at slightly different times. So missing members are logged only after this delay.
+// A member that is in no cluster yet logs the reason only after this delay, because members start
+// at slightly different times.
 constexpr absl::Duration kTroubleLogDelay = absl::Seconds(2);
 
 }  // namespace
@@ -75,8 +77,9 @@ ClusterStatus Reporter::Status() const {
     if (status.members.back().role != "lost") status.members.back().role = "learner";
   }
   const std::size_t quorum = configuration.voters.size() / 2 + 1;
-  // After any one voter stops, even the leader, a majority must be ready to elect a leader at once.
-  // The result is false during a change of members, because the old voters count as well.
+  // A member may be stopped if the remaining voters are a majority that can elect a leader at once,
+  // even if the stopped one is the leader. Never during a change of members, which also needs a
+  // majority of the old voters.
   status.may_stop_one = members_.MayConfigure() && ready > quorum;
   status.message = Advice(status);
   return status;
@@ -111,7 +114,7 @@ void Reporter::OnMessage(ServerMessage message) {
     const auto* theirs = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
     leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
   }
-  // This may run at the end of a turn, so AnswerDue() needs another turn.
+  // The answer may arrive after this turn's AnswerDue(), so another turn is requested.
   host_.ScheduleNext();
 }
 
@@ -252,8 +255,8 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
                         absl::Hex(member.id.incarnation, absl::kZeroPad16),
                         " is lost, and the new one votes once it has caught up and replaced it");
   }
-  // A follower names a long outage of another member too. That outage is harmless now, but may
-  // prevent an election when the leader fails.
+  // Even a follower reports another member that it has long been unable to reach. That outage is
+  // harmless now, but may prevent an election when the leader fails.
   if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
   if (!member.reachable) {
     const absl::Status trouble = transport_.Trouble(name);
@@ -294,7 +297,8 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
   }
   if (leader().empty() && !recovery_.why_not_following().empty())
     advice.push_back(recovery_.why_not_following());
-  // A conflict between two clusters explains the members' troubles, so it replaces that advice.
+  // A conflict with another cluster is the cause of the single members' problems. So it is reported
+  // instead of the advice on each member.
   if (std::string conflict = recovery_.Conflict(loop_.Now()); !conflict.empty()) {
     advice.push_back(std::move(conflict));
   } else {

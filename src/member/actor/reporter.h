@@ -35,40 +35,46 @@ class Reporter final : private Part, private PortSink {
 
   // The status, from what this member knows now.
   ClusterStatus Status() const;
-  // Like Status(), but first gives the other members time to answer.
+  // Like Status(), but fresher. A leader first waits for a round of heartbeats. A follower first
+  // asks the leader whether a member may be stopped.
   void Ask(Node::StatusCallback done);
-  // True once after Ask(), if the leader must start a heartbeat round to see which members answer.
+  // Whether an Ask() since the last call needs this leader to send a round of heartbeats, to see
+  // which members answer. Clears the flag.
   bool PopWantsRound() { return std::exchange(wants_round_, false); }
-  // Answers the calls of Ask() whose wait is over.
+  // Runs the callbacks of those Ask() calls that have their answers or have timed out.
   void AnswerDue();
 
   void OnFirstStart();
-  // Logs why this member cannot enter a cluster: after a while, and each time the reason changes.
+  // Logs why this member is not in a cluster yet: two seconds after its start, and again when the
+  // reason changes.
   void LogTrouble();
   // Logs each member that cannot be reached, once for each outage.
   void LogOutOfReach();
-  // Says why this cluster grants nothing yet. Empty if it may grant.
+  // A message that says for how much longer a new cluster delays all grants, and why. Empty once
+  // that delay is over.
   std::string HeldBack() const;
 
  private:
   struct PendingStatus {
     Instant since;
     Node::StatusCallback done;
-    std::uint64_t question = 0;  // the question sent to the leader; 0: this member led
+    // The id of the status request sent to the leader. 0: none was sent, because this member leads.
+    std::uint64_t question = 0;
   };
 
   bool IsOver(const PendingStatus& status) const;
   bool HeardOfAllSince(Instant since) const;
-  // Asks the leader for its status. Returns the question's number.
+  // Sends a status request to the leader. Returns the request's id.
   std::uint64_t AskTheLeader();
-  void OnMessage(ServerMessage message) override;  // the leader's answer
+  void OnMessage(ServerMessage message) override;  // receives the answer to AskTheLeader()
 
-  // Why that member is unreachable. Empty if it is reachable, or may not have started yet.
+  // Why the member `name` is unreachable. Empty if it is reachable. Also empty if this member is in
+  // no cluster yet and `name` may simply not have started.
   std::string OutOfReach(const std::string& name) const;
   // Like OutOfReach(), but empty until the outage has lasted long enough to be logged.
   std::string LongOutOfReach(const std::string& name) const;
-  // Whether the last message under that name came from another incarnation: a restarted member, or
-  // a second process started by mistake.
+  // Whether the last Hello with the name of `id` came from another incarnation than `id`: a
+  // restarted member, or a second process started by mistake.
   bool HeardAnother(const MemberId& id) const;
   MemberStatus StatusOf(const raft::Server& server) const;
   std::string Advice(const ClusterStatus& status) const;
@@ -93,7 +99,8 @@ class Reporter final : private Part, private PortSink {
 
   std::string trouble_logged_;
   Instant trouble_due_;
-  std::map<std::string, Instant> out_of_reach_;  // since when; infinite future: already logged
+  // By member name: when its outage began. The infinite future once that outage has been logged.
+  std::map<std::string, Instant> out_of_reach_;
   Instant reach_check_at_;
 };
 

@@ -1,5 +1,5 @@
-// The requests that have arrived and wait for a turn. They stay in the vectors in which they
-// arrived.
+// A first-in, first-out queue of the client requests that the actor has not handled yet. It keeps
+// each arriving vector of requests whole, to avoid moving them one by one.
 #ifndef TENURE_MEMBER_ACTOR_REQUEST_QUEUE_H_
 #define TENURE_MEMBER_ACTOR_REQUEST_QUEUE_H_
 

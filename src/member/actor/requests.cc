@@ -20,7 +20,8 @@ namespace {
 // between members (4 MiB). Otherwise no follower could receive the entry, and the log would stall.
 constexpr std::size_t kCommandBytesMax = 3 << 20;
 
-// An entry's payload ends near this size, so that the entry fits into one append.
+// Once an entry's payload has reached this size, further commands go into a new entry. So each
+// entry fits into one append message.
 constexpr std::size_t kEntryBytes = 512 << 10;
 
 constexpr std::uint32_t kFirstMachineVersion = 1;
@@ -35,7 +36,8 @@ void Requests::AdmitQueued() {
   for (std::size_t i = 0; i < kRequestsPerTurn && !queue_.empty(); ++i) {
     queue_.PopFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
   }
-  // Requests past this bound are refused at once, before they are decoded.
+  // If more than commands_pending_max requests are still queued, the newest are refused without
+  // being decoded.
   while (queue_.size() > host_.options().commands_pending_max) {
     const auto [requester, id] = queue_.DropLast();
     Refuse({requester, id}, Refusal::kOverloaded, "too many requests at once");
@@ -129,7 +131,8 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
                   absl::StrCat("needs machine version ", command->machine_version, "; active is ",
                                state().version()));
   }
-  // The decoded command decides whether it is reserved. The sender's flag is not trusted.
+  // The queue or the log is nearly full, so only reserved commands, such as renewals, are admitted.
+  // The decoded command decides that. The request's `reserved` flag is not trusted.
   if (crowded != nullptr && !IsReserved(command->operation)) {
     return Refuse(asked, Refusal::kOverloaded, crowded);
   }
@@ -169,7 +172,8 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   read.asked = asked;
   if (request.kind == RequestKind::kListen) {
     if (request.session == 0) return Refuse(asked, Refusal::kInvalid, "0 is not a valid session");
-    // A session needs its events, so a subscription counts like a renewal for quotas.
+    // For the rate quotas, a subscription counts as a renewal, because a session needs its events
+    // as much as its lease.
     if (!WithinRate(ref, request,
                     {.session = request.session, .key = request.key, .operation = RenewSession()}))
       return;
@@ -248,7 +252,8 @@ std::vector<RequestRef> Requests::PopWaitingFor(const raft::Entry& entry) {
     if (own.index == entry.index && own.term == entry.term) {
       asked = std::move(own.asked);
     } else {
-      RefuseWrites(own.asked);  // another leader's entry has overwritten it
+      // Another leader's entry has replaced this member's entry, so these writes never ran.
+      RefuseWrites(own.asked);
     }
   }
   in_flight_ -= asked.size();
@@ -261,7 +266,8 @@ std::vector<RequestRef> Requests::PopWaitingFor(const raft::Entry& entry) {
 }
 
 void Requests::OnLeadershipLost() {
-  // This member cannot know whether the next leader keeps these entries.
+  // The outcome of these writes is uncertain, because the next leader may commit or overwrite their
+  // entries.
   for (const PendingEntry& entry : std::exchange(pending_, {})) {
     for (const RequestRef& asked : entry.asked) {
       --in_flight_;

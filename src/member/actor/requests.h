@@ -1,5 +1,6 @@
-// Tracks clients' requests from arrival to answer. A request is queued, admitted in this turn, or
-// waiting for a majority.
+// Tracks clients' requests from arrival to answer. A request is first queued. A turn then refuses
+// it, forwards it to the leader, or admits it. An admitted write waits for its commit, and an
+// admitted read waits until leadership is confirmed.
 #ifndef TENURE_MEMBER_ACTOR_REQUESTS_H_
 #define TENURE_MEMBER_ACTOR_REQUESTS_H_
 
@@ -27,7 +28,8 @@ namespace tenure::member {
 
 class Requests final : private Part {
  public:
-  // The commands of one entry, and the request of each.
+  // The encoded commands for one log entry, and the requests that they came from, in the same
+  // order.
   struct Batch {
     std::string payload;
     std::vector<RequestRef> asked;
@@ -52,7 +54,8 @@ class Requests final : private Part {
   bool has_queued() const { return !queue_.empty(); }
   // Admits, refuses or forwards queued requests, up to the limit for one turn.
   void AdmitQueued();
-  // Refuses what this turn admitted, because this member does not lead.
+  // Refuses the reads and writes that this turn admitted, with kNotLeader. Call it if leadership
+  // ended before they were proposed.
   void RefuseAdmitted();
 
   // Removes and returns the writes that this turn admitted. Call OnProposed() for each batch.
@@ -65,7 +68,8 @@ class Requests final : private Part {
   void OnLeadershipLost();
 
   bool has_new_reads() const { return !new_reads_.empty(); }
-  // Makes the reads that this turn admitted wait until the core confirms the returned id.
+  // Groups the reads that this turn admitted under a new id, and returns it. The caller passes the
+  // id to the Raft core, and calls ServeReads() once the core has confirmed leadership for it.
   raft::ReadId StartReads();
   void ServeReads(absl::Span<const raft::ReadReady> ready);
   void RefuseReads(const std::vector<raft::ReadId>& ids);
@@ -92,13 +96,17 @@ class Requests final : private Part {
   void AdmitRead(RequesterRef ref, ClientRequest& request);
   // The client's name for quotas. Empty for a member or an unauthenticated client.
   std::string ClientBehind(RequesterRef ref, const ClientRequest& request);
-  // Refuses the request and returns false if it exceeds a quota of commands per second.
+  // Counts the request against the quotas of commands per second. If it exceeds one, refuses it and
+  // returns false.
   bool WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command);
-  // Why no further write fits, or null. The last tenth of each limit is for `reserved` commands.
+  // Null if another write fits within commands_pending_max and log_bytes_max. Otherwise the message
+  // for its refusal. Only `reserved` commands, such as renewals and releases, may use the last
+  // tenth of each limit.
   const char* NoRoom(bool reserved) const;
   void AnswerStatus(const RequestRef& asked);
   void ServeRead(PendingRead& read);
-  // Refuses admitted writes that are not in any log.
+  // Refuses admitted writes with kNotLeader. Only for writes that can never be committed, because
+  // they were not proposed or their entry was overwritten.
   void RefuseWrites(const std::vector<RequestRef>& asked);
   void Refuse(const RequestRef& request, Refusal refusal, std::string message) {
     responder_.Refuse(request, refusal, std::move(message));
@@ -115,7 +123,8 @@ class Requests final : private Part {
   RequestQueue queue_;
   Rates rates_;
   std::size_t in_flight_ = 0;  // commands and reads admitted and not answered
-  Command admitted_;           // the last admitted write; the next write reuses its memory
+  // The buffer into which each write is decoded. It is a field so that its memory is reused.
+  Command admitted_;
   std::vector<Batch> batches_;
   std::deque<PendingEntry> pending_;
   std::vector<PendingRead> new_reads_;

@@ -39,7 +39,8 @@ bool Snapshots::Due(const raft::Core& core, Index applied) const {
 std::optional<raft::SnapshotPiece> Snapshots::Next(const raft::Core& core,
                                                    machine::Machine& machine, Index applied,
                                                    raft::WriteId durable) {
-  // Waits for the previous piece. Until the final piece is durable, Due() would still be true.
+  // Waits until the previous piece is durable. That includes a snapshot's final piece: until then
+  // Due() is still true, and would begin a second snapshot.
   if (durable < written_by_) return std::nullopt;
   if (encoder_ == nullptr) {
     if (!Due(core, applied)) return std::nullopt;
@@ -81,7 +82,9 @@ absl::StatusOr<raft::Payload> Snapshots::ReadFrom(Index index, std::uint64_t off
   std::string all(**first);
   while (all.size() < kSentBytes) {
     const absl::StatusOr<raft::Payload> next = storage_->ReadSnapshot(index, offset + all.size());
-    if (!next.ok()) break;  // usually the snapshot's end; the next request detects damage
+    // An error usually just means that the snapshot ends here. If it is damage, the next request
+    // fails on its first piece.
+    if (!next.ok()) break;
     all += **next;
   }
   return std::make_shared<const std::string>(std::move(all));

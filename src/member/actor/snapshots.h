@@ -31,34 +31,38 @@ class Snapshots {
 
   // ---- Taking
 
-  // Returns the next piece for the core, if a snapshot is due and the previous piece is durable.
-  // `applied`: the machine's last applied index.
+  // Returns the next piece of the snapshot in progress, or begins a snapshot if one is due. Returns
+  // nothing until the previous piece is durable. `applied`: the machine's last applied index.
+  // `durable`: the id of the last durable write.
   std::optional<raft::SnapshotPiece> Next(const raft::Core& core, machine::Machine& machine,
                                           Index applied, raft::WriteId durable);
-  // Call after the core got a piece. `write` carries the piece. The core may have dropped the
-  // snapshot, for example because a leader's snapshot has arrived.
+  // Call after passing a piece from Next() to the core. `write`: the id of the write that stores
+  // it. Abandons the snapshot if the core has dropped it, for example because a leader's snapshot
+  // has arrived.
   void OnPieceWritten(const raft::Core& core, raft::WriteId write);
   bool HasNext(raft::WriteId durable) const {
     return encoder_ != nullptr && durable >= written_by_;
   }
-  // Whether the stored snapshot is unreadable. The member can take a new one from its machine.
+  // Whether Fill() has found the stored snapshot unreadable. A new snapshot from the state machine
+  // in memory is then due.
   bool Damaged(const raft::Core& core) const {
     return damaged_ != 0 && damaged_ == core.snapshot().index;
   }
 
   // ---- Sending
 
-  // Reads the request's chunk from storage. After an error, the next heartbeat tries again.
-  // kNotFound: a newer snapshot replaces the requested one. Any other error means damage.
+  // Fills `request.data` with the requested part of the stored snapshot. After an error, the next
+  // heartbeat tries again. kNotFound: a newer snapshot has replaced the requested one. Any other
+  // error marks the snapshot as damaged.
   absl::Status Fill(raft::SnapshotRequest& request);
 
   // ---- Restoring
 
-  // The machine that the stored snapshot holds.
+  // Reads the stored snapshot, and returns the state machine decoded from it.
   absl::StatusOr<machine::Machine> Restore(const raft::SnapshotInfo& snapshot) const;
   // Decodes a piece of the leader's snapshot. Returns the machine after the last piece.
   absl::StatusOr<std::optional<machine::Machine>> Install(const raft::InstallPiece& piece);
-  // The machine was replaced. Abandons any unfinished snapshot of the old one.
+  // Call when the state machine was replaced. Abandons any unfinished snapshot of the old one.
   void OnNewMachine() { encoder_.reset(); }
 
  private:
@@ -70,9 +74,11 @@ class Snapshots {
 
   std::unique_ptr<machine::SnapshotEncoder> encoder_;
   Index through_ = 0;             // the applied index of the state being encoded
-  std::uint64_t read_bytes_ = 0;  // the bytes that Next() has returned
-  std::string read_ahead_;        // the next piece, read early to recognize the last one
-  raft::WriteId written_by_ = 0;  // the write that carries the latest piece
+  std::uint64_t read_bytes_ = 0;  // the bytes of this snapshot that Next() has returned so far
+  // The next piece. It is encoded early, so that Next() knows whether the current piece is the
+  // last.
+  std::string read_ahead_;
+  raft::WriteId written_by_ = 0;  // the id of the write that stores the latest piece
   Index damaged_ = 0;             // the index of an unreadable snapshot; 0: none
   std::optional<machine::SnapshotDecoder> decoder_;
 };

@@ -19,8 +19,10 @@ namespace tenure::member {
 namespace {
 
 // Limits of the retries. A step is BootstrapOptions::step.
-constexpr int kQuickHellos = 20;      // sent 1 to 2 steps apart; later ones 5 to 10 steps apart
-constexpr int kProposalSendings = 6;  // a new proposal follows after this many sends
+// This many first Hellos are sent 1 to 2 steps apart, and later ones 5 to 10 steps apart.
+constexpr int kQuickHellos = 20;
+// A proposal that lacks acceptances after this many sends is abandoned, and a new one follows.
+constexpr int kProposalSendings = 6;
 // For how many steps a member without --new waits for an existing cluster to summon it, before it
 // proposes a new cluster. In this time the existing cluster must notice that the member is missing,
 // and reach it.
@@ -186,7 +188,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
   }
 }
 
-// Only members that form a cluster together need the same list.
+// Whether both members are free and have different static lists. Only members that form a cluster
+// together need the same list.
 bool Bootstrap::Disagrees(const Heard& heard) const {
   return state_ == State::kFree && !heard.in && !heard.same_list;
 }
@@ -218,13 +221,16 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
     return AskForLoss(from);
   }
   const raft::Server* earlier = FindName(configuration_->voters, from.name);
-  // A member that announced its stop was demoted to a learner (membership/changes_leave.cc).
+  // The sender's name may also be among the learners: a member that announced its stop was demoted
+  // to one (membership/changes_leave.cc).
   if (earlier == nullptr) earlier = FindName(configuration_->learners, from.name);
-  // The sender may not know the leader's present address, nor the leader the sender's.
+  // Sends a summons, which carries all members' addresses, because the sender may not know the
+  // leader's present address, nor the leader the sender's.
   if (earlier != nullptr && (!known.in || CameFrom(known.cluster)))
     Summon({from.name, hello.address});
   if (known.in) {
-    if (CameFrom(known.cluster)) return;  // it will follow the summons
+    // The sender is in an ancestor of this cluster, and will switch over when it gets a summons.
+    if (CameFrom(known.cluster)) return;
     if (!std::exchange(known.warned, true)) {
       out_.log.push_back(
           absl::StrCat(from.ToString(), " belongs to another cluster, ", known.cluster.ToString()));
@@ -357,7 +363,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId&, const BootstrapAccept
 }
 
 void Bootstrap::MaybeComplete() {
-  // Rule 5 holds while proposing_ is set, because accepting another proposal resets it.
+  // Rule 5 requires that the proposer's latest acceptance is for its own proposal. That holds while
+  // proposing_ is set, because accepting another proposal resets it.
   if (state_ != State::kFree || !proposing_.has_value()) return;
   if (proposing_->accepts.size() < options_.members.size()) return;
   starts_ = std::move(proposing_->accepts);
@@ -401,7 +408,7 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster,
     return;
   }
   if (propose.first.index != 0 && propose.first.configuration->Find(options_.self) == nullptr) {
-    return;  // meant for an earlier incarnation
+    return;  // the proposal names another incarnation of this member
   }
   proposing_.reset();
   accepted_ = Accepted{propose.proposal, propose.first, ++last_number_, propose.invitation};
@@ -412,7 +419,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster,
 void Bootstrap::On(const MemberId&, const ClusterId& cluster, const BootstrapStart& start) {
   if (state_ != State::kFree || !accepted_.has_value() || proposing_.has_value()) return;
   if (cluster != start.proposal || start.proposal != accepted_->proposal) return;
-  if (start.number != accepted_->number) return;  // that acceptance is void by now
+  // The Start echoes an older acceptance, which a newer one has voided (rule 6).
+  if (start.number != accepted_->number) return;
   Enter(accepted_->proposal, std::move(accepted_->first), accepted_->invitation);
 }
 

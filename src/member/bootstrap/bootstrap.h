@@ -1,5 +1,6 @@
-// First start: how free members (members in no cluster) form a cluster. A pure state machine.
-// Comments in bootstrap*.cc refer to these rules by number:
+// First start: how free members (members in no cluster) form or join a cluster. Also the Hellos and
+// numbered questions by which members later learn each other's state. This code does no I/O and
+// reads no clock. Comments in bootstrap*.cc refer to these rules by number:
 //
 // 1. A member that starts without a cluster's data is a new incarnation, and free.
 // 2. A Hello gives a member's name, its incarnation, and whether it is free or in a cluster. Once
@@ -50,7 +51,8 @@ struct BootstrapOptions {
   std::uint64_t config_digest = 0;
   bool assert_new = false;
   std::uint64_t seed = 0;
-  absl::Duration step = absl::Milliseconds(100);  // a few round trips
+  // The unit of all retry delays and timeouts here. It should cover a few round trips.
+  absl::Duration step = absl::Milliseconds(100);
   // The newest machine version of this program.
   std::uint32_t machine_version = 0;
   // Makes the payload of entry 1. `all_new`: every voter asserts (--new) that no lock holder of an
@@ -70,18 +72,20 @@ class Bootstrap {
     MemberId to;        // incarnation 0: any incarnation of that name
     Handshake body;
   };
-  // Make this durable, then call Entered().
+  // The cluster that this member is about to enter. The caller stores it durably, and then calls
+  // Entered().
   struct Entering {
     ClusterId cluster;
     raft::Entry first;
-    bool invited = false;  // the cluster may have run for a while already
+    bool invited = false;  // joins a running cluster by invitation, instead of founding one
   };
   struct Output {
     std::vector<Message> messages;
     std::optional<Entering> entering;
-    std::vector<std::string> log;  // log lines; rare
-    // An incarnation that the configuration does not name has said hello. The leader invites it if
-    // it is free (Invite), and adds it if it is in this cluster already.
+    std::vector<std::string> log;  // lines for the member's text log, not Raft entries
+    // The sender of a Hello that the configuration does not name. The leader invites it if it is
+    // free (Invite). If it has entered this cluster already (`in`), the leader adds it as a
+    // learner.
     struct Stranger {
       MemberId id;
       bool in = false;
@@ -90,15 +94,19 @@ class Bootstrap {
       std::string address;       // the address in its Hello; may be empty
     };
     std::vector<Stranger> strangers;
-    // Addresses from Hellos: of members that moved, and of incarnations outside the configuration.
+    // Senders of Hellos, with the address that each gave: members whose address has changed, and
+    // incarnations that the configuration does not name.
     std::vector<raft::Server> moved;
-    std::vector<Peer> hints;     // members' addresses, learned second-hand
-    std::vector<MemberId> lost;  // attested by a younger incarnation (rule 8)
-    std::string stop_reason;     // why this incarnation must stop: removed, or lost
+    std::vector<Peer> hints;  // other members' addresses, taken from a summons
+    // Incarnations that a younger incarnation of the same name has reported as lost (rule 8).
+    std::vector<MemberId> lost;
+    // If not empty, this member must stop, because it was removed or reported as lost. The text
+    // says which.
+    std::string stop_reason;
     // The name of a member that reported this member's removal. The report may be stale, so the
     // caller confirms it with a numbered question (Greet).
     std::string unconfirmed_removal;
-    bool introduced = false;  // introduced() has changed
+    bool introduced = false;  // introduced() has changed, so the caller must update its peers
     struct OtherCluster {
       ClusterId cluster;
       MemberId from;
@@ -109,10 +117,11 @@ class Bootstrap {
     // A cluster to follow: it was recovered from this member's cluster, or it summons this member
     // while this member has no configuration yet.
     std::optional<OtherCluster> successor;
-    // Any other cluster that summons this member. That cluster has a leader, and the sender is in
-    // this member's static list.
+    // A cluster other than a successor that summons this member. Set only if that cluster has a
+    // leader, and the sender is in this member's static list.
     std::optional<OtherCluster> foreign_cluster;
-    // The name of a member whose recovery takes precedence over this member's own.
+    // If not empty, this member must abandon its own disaster recovery, because the member of this
+    // name is being recovered and takes precedence.
     std::string yields_to;
     Instant deadline = Instant::InfiniteFuture();
   };
@@ -123,20 +132,23 @@ class Bootstrap {
   // 1, if the member still has it. Otherwise its invitations carry no entry.
   void Resume(ClusterId cluster, std::optional<raft::Entry> first);
 
-  // Call this first, and whenever the deadline has come. It is harmless at any other time.
+  // Call this once at the start, and then whenever Output::deadline is reached. Extra calls are
+  // harmless.
   Output Timer(Instant now);
   // `cluster` and `from` come from the envelope. The caller has checked that the envelope is for
   // this incarnation or this name.
   Output Received(Instant now, ClusterId cluster, const MemberId& from, const Handshake& body);
   // Call this when Output::entering is durable.
   Output Entered(Instant now);
-  // Asks that member for its incarnation and state. `number`: as in AskWhoHolds, or 0.
+  // Sends a Hello that asks the member `name` for its incarnation and state. A `number` above 0
+  // makes it a numbered question, whose answer AnswerOf() returns.
   Output Greet(Instant now, const std::string& name, std::uint64_t number = 0);
   // Invites a free incarnation as a learner (rule 7). Only a leader calls this.
   Output Invite(Instant now, const MemberId& id);
   // Tells `who` that it belongs to this cluster, and where the other members are (rule 7).
   Output Summon(Instant now, const Peer& who);
-  // Members named in a summons that the static list lacks, or has at another address.
+  // The members that this member learned of from a summons, and that its static list lacks or has
+  // at another address.
   const std::vector<Peer>& introduced() const { return introduced_; }
   // Accepts handshakes from this name even if it is not listed, as when an operator adds it.
   void Welcome(const std::string& name) { welcome_.insert(name); }
@@ -152,22 +164,26 @@ class Bootstrap {
   void RequireVersion(std::uint32_t machine_version) { required_version_ = machine_version; }
 
   State state() const { return state_; }
-  // Whether the configuration names that incarnation.
+  // Whether the configuration has `id`, with that exact incarnation, as a voter or learner.
   bool Named(const MemberId& id) const;
   const ClusterId& cluster() const { return cluster_; }
   // The newest number under which this member accepted a proposal; 0: none.
   std::uint64_t accepted_number() const { return accepted_.has_value() ? accepted_->number : 0; }
-  // What an operator should know; empty when all is well.
+  // Why this member is not in a cluster yet, as a message for operators. Empty if there is no known
+  // obstacle.
   std::string Trouble(Instant now) const;
   // Whether that member sent a Hello recently.
   bool Present(const std::string& name, Instant now) const;
-  // The cluster in that member's recent Hello. Empty if it is this cluster or an ancestor of it.
+  // The foreign cluster to which the member `name` belongs, by its recent Hello. Empty if there is
+  // no such Hello, or the member is free, in this cluster, or in an ancestor of it.
   ClusterId OtherClusterOf(const std::string& name, Instant now) const;
-  // Whether that member recently answered a numbered question as free or from another cluster.
+  // Whether the member `name` recently answered a numbered question, and said that it is in no
+  // cluster or in another one.
   bool IsElsewhere(const std::string& name, Instant now) const;
-  // Sets whether this member holds a client's command. Its Hellos report that.
+  // Sets whether this member's log or state contains any client's command. Its Hellos report that.
   void SetHoldsCommands(bool holds) { holds_commands_ = holds; }
-  // Where this member's log ends, and whether it knows a leader. Its Hellos report that too.
+  // The term and index of this member's last log entry, and whether it knows a leader (`led`). This
+  // member's Hellos report these values.
   struct LogEnd {
     Term term = 0;
     Index index = 0;
@@ -177,7 +193,8 @@ class Bootstrap {
   // Sets whether an operator has asked to recover from this member's data. If so, this member
   // objects to another member's recovery from an older log.
   void SetRecovers(bool recovers) { recovers_ = recovers; }
-  // The digest of this member's permissions, and the one in another member's last Hello. 0: none.
+  // Sets the digest of this member's permission rules, which its Hellos report.
+  // PermissionsDigestOf() returns the digest in another member's last Hello. 0: no rule file.
   void SetPermissionsDigest(std::uint64_t digest) { permissions_digest_ = digest; }
   std::uint64_t PermissionsDigestOf(const std::string& name) const;
 
@@ -200,13 +217,14 @@ class Bootstrap {
   // the latest incarnations of all these members answered that question, and none holds `what`.
   Output AskWhoHolds(Instant now, std::uint64_t number, const std::set<std::string>& names);
   enum class What : std::uint8_t {
-    kCommands,  // a client's command
+    kCommands,  // a client's command, in the log or the state machine
     kALog,      // a log with a cluster's configuration
   };
   bool NobodyHolds(What what, std::uint64_t number, const std::set<std::string>& names) const;
-  // The incarnation from which this member last heard under that name; 0: never.
+  // The incarnation that sent the last Hello under `name`. 0: no Hello has arrived.
   std::uint64_t HeardIncarnation(const std::string& name) const;
-  // The newest machine version that `id` supports, by a recent numbered answer. 0: no such answer.
+  // The newest machine version that the program of `id` supports, according to its recent answer to
+  // a numbered question. 0: there is no such answer.
   std::uint32_t MachineVersionOf(const MemberId& id, Instant now) const;
 
  private:
@@ -238,7 +256,8 @@ class Bootstrap {
   struct Proposing {
     ClusterId proposal;
     raft::Entry first;
-    std::map<std::string, std::uint64_t> accepts;  // by name: the greatest number
+    // By member name: the highest acceptance number that it has sent for this proposal.
+    std::map<std::string, std::uint64_t> accepts;
     Instant resend_at;
     int sendings = 0;
   };
@@ -254,13 +273,15 @@ class Bootstrap {
   void On(const MemberId&, const ClusterId&, const AttestationQuery&) {}
   void On(const MemberId&, const ClusterId&, const Attestation&) {}
 
-  // Handles a summons: an invitation with a configuration and no log entry. False for all else.
+  // Handles `body` if it is a summons: an invitation with a configuration and no log entry. Returns
+  // false if it is any other message.
   bool HandleSummons(const ClusterId& cluster, const MemberId& from, const Handshake& body);
   // Whether a summons from an unlisted member keeps this member from forming a cluster (rule 7).
   bool Summoned() const { return summoned_.has_value(); }
   void NoteSummoner(const MemberId& from);
   bool Listed(const std::string& name) const;
-  // Whether the configuration names this incarnation, at the address that its own list gives it.
+  // Whether the configuration names this incarnation, and needs no update to the address in this
+  // member's static list. Until then the member keeps sending Hellos.
   bool IsAdmitted() const;
   bool Disagrees(const Heard& heard) const;
   void HelloWhileIn(const MemberId& from, Heard& known, const Hello& hello);
@@ -282,7 +303,8 @@ class Bootstrap {
   void SendHello(MemberId to, bool answer_wanted, std::uint64_t number = 0, bool recovers = false);
   void HandleAnswer(Heard& known, Instant asked, const Hello& hello);
   void Agree(const MemberId& from, const Hello& question);
-  // Whether `cluster` is an ancestor of this member's cluster, through recoveries.
+  // Whether this member's cluster was recovered from `cluster`, directly or through several
+  // disaster recoveries.
   bool CameFrom(const ClusterId& cluster) const;
   // `names` plus the listed and introduced members, without this member.
   std::set<std::string> OthersAnd(std::set<std::string> names) const;
@@ -292,18 +314,19 @@ class Bootstrap {
   Output Finish();
 
   BootstrapOptions options_;
-  const std::string address_;  // this member's, by its list
+  const std::string address_;  // this member's own address in its static list
   const std::int64_t step_ns_;
   raft::Prng prng_;
   State state_ = State::kFree;
   bool resumed_ = false;
-  std::map<std::string, Heard> known_;  // by name, others only
+  // By member name: what each other member said in its last Hello, and its answers to questions.
+  std::map<std::string, Heard> known_;
 
   // Used while this member is free (in no cluster).
   std::uint64_t last_number_ = 0;
   std::optional<Accepted> accepted_;
   std::optional<Proposing> proposing_;
-  std::vector<ClusterId> own_;  // this member's proposals, newest last
+  std::vector<ClusterId> own_;  // the ids of this member's recent proposals, newest last
   Instant hello_at_;
   int hellos_ = 0;
   std::optional<Instant> propose_at_;
@@ -315,26 +338,30 @@ class Bootstrap {
     std::optional<Instant> hello_since;  // the sender's first Hello after the summons
   };
   std::optional<Summons> summoned_;  // the last summons
-  std::vector<Peer> introduced_;     // kept until this member has a configuration
+  std::vector<Peer> introduced_;     // see introduced(); cleared once there is a configuration
   // The reason in each member's last NotAMember, by the sender's name.
   std::map<std::string, std::string> not_a_member_;
-  std::string last_not_a_member_;  // the latest of these reasons
-  std::string refused_;            // why a proposal failed or was refused; logged once
+  std::string last_not_a_member_;  // the reason in the latest NotAMember from any member
+  // Why this member last failed to make a proposal, or refused another's. Kept for Trouble(), and
+  // so that the same reason is logged only once.
+  std::string refused_;
 
   // Used while this member is entering a cluster, or is in one.
   ClusterId cluster_;
   std::optional<raft::Entry> first_;
   std::shared_ptr<const raft::Configuration> configuration_;
-  std::map<std::string, std::uint64_t> starts_;  // acceptance numbers for Entered()'s Starts
-  std::set<MemberId> invited_;                   // invited as learners
+  // By member name: the acceptance number to echo in the Start that Entered() sends to it.
+  std::map<std::string, std::uint64_t> starts_;
+  std::set<MemberId> invited_;  // incarnations that this member has invited as learners
   std::set<std::string> welcome_;
-  std::map<std::uint64_t, Instant> questions_;  // recent numbers, and when each was first asked
+  // By question number: when this member first asked it. Old questions are dropped.
+  std::map<std::uint64_t, Instant> questions_;
   std::uint32_t required_version_ = 0;
   bool holds_commands_ = false;
   LogEnd log_end_;
   bool recovers_ = false;
   std::uint64_t permissions_digest_ = 0;
-  std::uint64_t agreement_ = 0;  // the number of the last AskToAgree
+  std::uint64_t agreement_ = 0;  // the question number of the last AskToAgree()
 
   Instant now_;
   Output out_;

@@ -1,5 +1,5 @@
-// How a cluster summons its missing members, and finds out which incarnations are lost (rules 7 and
-// 8 of member/bootstrap/bootstrap.h).
+// How a cluster invites and summons its missing members, finds out which incarnations are lost
+// (rules 7 and 8 of member/bootstrap/bootstrap.h), and how a member handles being rejected.
 #include <algorithm>
 #include <cstddef>
 #include <memory>
@@ -40,7 +40,8 @@ void Bootstrap::Summon(const Peer& who) {
   // The copied configuration gets the receiver as an extra learner with incarnation 0, because the
   // receiver may not be a member yet.
   auto all = std::make_shared<raft::Configuration>(*configuration_);
-  // Sends the latest addresses. Two members that have both moved cannot find each other otherwise.
+  // Puts in the address from each member's last Hello. Otherwise two members that have both moved
+  // could not find each other.
   for (auto* servers : {&all->voters, &all->voters_outgoing, &all->learners}) {
     for (raft::Server& server : *servers) {
       const auto known = known_.find(server.id.name);
@@ -78,7 +79,7 @@ bool Bootstrap::HandleSummons(const ClusterId& cluster, const MemberId& from,
     }
     return true;
   }
-  std::vector<Peer> introduced;  // members that this member did not know yet
+  std::vector<Peer> introduced;  // members that this member did not know at that address
   bool addressed = false;
   bool counted = false;  // this member is in that cluster, not just about to be added
   bool led = false;      // the sender is in the static list and knows a leader
@@ -103,7 +104,9 @@ bool Bootstrap::HandleSummons(const ClusterId& cluster, const MemberId& from,
     const bool successor =
         std::any_of(others.line.begin(), others.line.end(),
                     [this](const auto& each) { return each.cluster == cluster_; });
-    // A member without a configuration loses nothing by changing clusters.
+    // Follows the summoning cluster if it was recovered from this member's cluster. A member that
+    // has entered a cluster but received no configuration yet follows any summoning cluster,
+    // because it has no data to lose.
     if (successor || has_no_configuration) {
       out_.successor = Output::OtherCluster{cluster, from, summons->first.configuration};
     } else if (led) {
@@ -144,8 +147,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const LostQue
       query.who == options_.self || cluster.empty()) {
     return;
   }
-  // A member that was started on another cluster's data does not answer. The right data may still
-  // exist, so the earlier incarnation may not be lost.
+  // If this member was started on the data of an unrelated cluster, it does not answer. The data of
+  // the asking cluster may still exist elsewhere, so the earlier incarnation may not be lost.
   if (resumed_ && cluster != cluster_ && !CameFrom(cluster)) return;
   out_.messages.push_back({cluster, from, Lost{query.who}});
 }

@@ -13,7 +13,7 @@
 namespace tenure::member {
 namespace {
 
-// In steps of BootstrapOptions::step: how long a Hello proves presence.
+// A Hello, a question or an answer counts as recent for this many times BootstrapOptions::step.
 constexpr int kFreshSteps = 40;
 
 }  // namespace

@@ -22,11 +22,12 @@ bool IsAddress(absl::string_view address);
 // loopback or wildcard address, so `to` may be one only if `from` is too.
 bool MayMove(absl::string_view from, absl::string_view to);
 
-// Parses "n1=10.0.0.1:7400,n2=10.0.0.2:7400": one to seven members, sorted by name. Errors say what
-// to do.
+// Parses a list such as "n1=10.0.0.1:7400,n2=10.0.0.2:7400" with one to seven members. Returns them
+// sorted by name. An error message says how to correct the list.
 absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text);
 
-// The same list in any order gives the same digest. The digest is not cryptographic.
+// A digest of the names and addresses, by which members compare their lists. The list must be
+// sorted by name, as ParseClusterList() returns it. The digest is not cryptographic.
 std::uint64_t ClusterListDigest(absl::Span<const Peer> sorted);
 
 }  // namespace tenure::member

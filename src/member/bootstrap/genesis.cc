@@ -12,9 +12,11 @@
 namespace tenure::member {
 namespace {
 
-constexpr std::int64_t k2020 = 1'577'836'800;               // 2020-01-01, in Unix seconds
-constexpr std::int64_t kEarliestWallClock = 1'767'225'600;  // 2026-01-01; earlier is wrong
-constexpr std::int64_t kTokensEnd = k2020 + (std::int64_t{1} << 31);  // revisions stay below 2^53
+constexpr std::int64_t k2020 = 1'577'836'800;  // 2020-01-01, in Unix seconds
+// 2026-01-01. A wall clock that shows an earlier time must be wrong.
+constexpr std::int64_t kEarliestWallClock = 1'767'225'600;
+// The Unix time (in 2088) from which the first revision would reach 2^53.
+constexpr std::int64_t kTokensEnd = k2020 + (std::int64_t{1} << 31);
 
 }  // namespace
 
@@ -44,8 +46,8 @@ absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl
   }
   if (absl::Status status = CheckRevisionFloor(options.revision_floor); !status.ok()) return status;
   machine::Genesis genesis;
-  // 2^22 revisions a second. Fractions of a second count, so that a cluster that starts over within
-  // the same second still gets higher revisions.
+  // The first revision grows by 2^22 for each second since 2020. Fractions of a second count, so
+  // that a cluster that starts over within the same second still gets higher revisions.
   const absl::Duration age = wall_clock - absl::FromUnixSeconds(k2020);
   genesis.first_revision = static_cast<Revision>(
       (static_cast<__int128>(absl::ToInt64Nanoseconds(age)) << 22) / 1'000'000'000);

@@ -1,4 +1,5 @@
-// The machine's first state, as the member that proposes a new cluster writes it into entry 1.
+// Makes the genesis: the initial revision, limits and grant delay of a new cluster's state machine.
+// The member that proposes the cluster writes it into log entry 1.
 #ifndef TENURE_MEMBER_BOOTSTRAP_GENESIS_H_
 #define TENURE_MEMBER_BOOTSTRAP_GENESIS_H_
 
@@ -15,12 +16,13 @@ struct GenesisOptions {
   absl::Duration ttl_max = absl::Seconds(60);
   double clock_drift_max = 0.01;
   bool all_new = false;  // every voter was started with --new
-  // Revisions start above this value, which an earlier cluster may have reached. 0: no bound.
+  // The greatest revision (fencing token) that an earlier cluster may have reached. The new
+  // cluster's revisions start above it. 0: unknown.
   Revision revision_floor = 0;
 };
 
-// The greatest revision floor. It leaves the new cluster and its successors 2^51 tokens below 2^53,
-// which is 4 million a second for 17 years.
+// The greatest revision_floor that is accepted. It leaves the new cluster and its successors 2^51
+// fencing tokens below 2^53, which is 4 million a second for 17 years.
 inline constexpr Revision kRevisionFloorMax = Revision{3} << 51;
 
 absl::Status CheckRevisionFloor(Revision floor);
@@ -29,8 +31,9 @@ absl::Status CheckRevisionFloor(Revision floor);
 // for a holder with a slow clock and a leader with a fast clock.
 std::int64_t HoldBackNs(absl::Duration ttl_max, double clock_drift_max);
 
-// Every machine can start from the result. `wall_clock` decides only the first revision
-// (docs/guarantees.md, Fencing). A time before 2026 is refused, because tokens could decrease.
+// Returns only a genesis that the state machine accepts. `wall_clock` decides only the first
+// revision (docs/guarantees.md, Fencing). A time before 2026 is refused, because fencing tokens
+// could then fall below an earlier cluster's.
 absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl::Time wall_clock);
 
 }  // namespace tenure::member

@@ -1,5 +1,5 @@
-// The members' addresses. The static list, the log and the member itself may each give a different
-// address.
+// Remembers the addresses at which each other member may be reached. The static list, the
+// configuration in the log and that member's own Hello may each give a different one.
 #ifndef TENURE_MEMBER_MEMBERSHIP_ADDRESS_BOOK_H_
 #define TENURE_MEMBER_MEMBERSHIP_ADDRESS_BOOK_H_
 
@@ -20,20 +20,23 @@ class AddressBook {
   // `listed`: the static list of members (--cluster).
   explicit AddressBook(absl::Span<const Peer> listed);
 
-  // Records the address in the newest configuration. The first address logged for a name ranks
-  // below the static list's. A later change ranks first.
+  // Records the member's address from the log's newest configuration. The first address that the
+  // log gives for a name is tried after the static list's. When the log later changes it, the new
+  // one is tried first.
   void AddFromLog(const std::string& name, const std::string& address);
-  // Puts an address from the member itself or an operator first. False if it was first already.
+  // Makes `address` the first one to try. For an address that the member itself or an operator
+  // gave. Returns false if it was first already.
   bool AddFirst(const std::string& name, const std::string& address);
-  // Puts an address that was learned second-hand last. False if it is known already.
+  // Makes `address` the last one to try. For an address that a third member reported. Returns
+  // false, and changes nothing, if it is known already.
   bool AddLast(const std::string& name, const std::string& address);
 
   bool Knows(const std::string& name, const std::string& address) const;
-  // The result has no address if the name is unknown.
+  // The member's preferred address and its fallbacks. The address is empty if `name` is unknown.
   Peer Of(const std::string& name) const;
 
  private:
-  static constexpr std::size_t kKept = 4;  // addresses for each name
+  static constexpr std::size_t kKept = 4;  // the most addresses kept for one name
 
   struct Entry {
     std::vector<std::string> addresses;

@@ -18,15 +18,17 @@
 
 namespace tenure::member {
 
-// The term of the entry that was acknowledged at that index in that term; 0 if it is unknown.
+// Called with a leader's term and an index that a peer acknowledged in that term. Returns the term
+// of the entry at that index, or 0 if it is unknown.
 using TermOf = absl::FunctionRef<Term(Term term, Index index)>;
 
-// Updates `record` from `message`, which record.who sent to `receiver`. True if the record has to
-// be written again.
+// Updates `record` from `message`, which record.who sent to `receiver`. Returns true if the record
+// changed in a way that must be saved to storage.
 bool Record(raft::Attested& record, const raft::Message& message, const MemberId& receiver,
             TermOf term_of);
 
-// One record for each member that has sent anything. Not thread-safe.
+// This member's records of the other members: one for each member whose Raft messages have revealed
+// a term, a vote or a log position. Not thread-safe.
 class Attestations {
  public:
   Attestations() = default;
@@ -39,7 +41,8 @@ class Attestations {
   // Drops the records of members that the committed configuration no longer names.
   void Keep(const raft::Configuration& configuration);
 
-  // All records, if one has changed since the last call.
+  // Returns all records if any has changed since the last call, so that the caller saves them.
+  // Otherwise returns nullopt.
   std::optional<std::vector<raft::Attested>> PopChanged();
   bool changed() const { return changed_; }
 
@@ -53,10 +56,11 @@ class StoredState {
  public:
   explicit StoredState(const Recovered& recovered);
 
-  // Describes the part of `attested` that the storage lacks. Empty if nothing is missing. This
-  // member has sent no Raft message to the recording member since its start. So everything reported
-  // in the same or a later term must be present. Entries of earlier terms may have been
-  // overwritten.
+  // Compares the storage with `attested`, another member's record of this member. Describes what
+  // the storage lacks, or returns an empty string. This member has sent that member no Raft message
+  // since its start, so the record predates the restart. The recorded vote and log position are
+  // checked only if the storage is still in the recorded term, because a later term may have
+  // replaced them.
   std::string Missing(const raft::Attested& attested) const;
 
  private:

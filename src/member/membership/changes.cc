@@ -18,7 +18,7 @@ namespace tenure::member {
 namespace {
 
 constexpr std::size_t kChangesMax = 64;
-// The leader abandons a change after this time.
+// The leader fails an operator's change of members or leadership that is not done after this time.
 constexpr absl::Duration kChangeLimit = absl::Minutes(2);
 
 }  // namespace
@@ -155,8 +155,9 @@ bool Changes::AdvanceAdd(const PendingChange& change) {
   const raft::Configuration& now = core().configuration();
   const raft::Server* learner = FindName(now.learners, name);
   const bool replaces_self = replaced == self().name;
-  // This member hands over before the new member joins. Otherwise the next leader could promote the
-  // new member before it gets the request to replace this member.
+  // This leader is the member to be replaced. It transfers leadership before the new member joins.
+  // Otherwise the next leader could promote the new member before the client has repeated its
+  // request there.
   if (replaces_self && now.voters.size() > 1 && FindName(now.voters, name) == nullptr) {
     return HandOverToBeLeftOut(change);
   }
@@ -166,7 +167,8 @@ bool Changes::AdvanceAdd(const PendingChange& change) {
                                        ": to move it, start it with a --cluster list that gives "
                                        "its new address"));
     }
-    // If the new member was promoted automatically, the member that it replaces is still a voter.
+    // The new member is a voter already. If PromoteLearners() promoted it, the member that it
+    // replaces may still be a voter, and is removed now.
     if (replaced.empty() || FindName(now.voters, replaced) == nullptr) return Done(change);
     return LeaveOut(change, replaced, now);
   }

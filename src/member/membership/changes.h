@@ -29,7 +29,8 @@ class Changes final : private Part {
       : Part(host), members_(*members), responder_(*responder) {}
 
   void Admit(const RequestRef& request, ChangeMembers change);
-  // Queues a change without Admit()'s checks. A recovery waits here until there is a leader.
+  // Queues a change without Admit()'s checks. Used for a request to recover, which is answered once
+  // the recovered cluster has a leader.
   void Add(PendingChange change);
   // Advances the pending changes. Called once a heartbeat, and when a change is added.
   void Advance();
@@ -40,10 +41,11 @@ class Changes final : private Part {
   bool Done(const PendingChange& change);
   bool Fail(const PendingChange& change, std::string why, ReplyCode code = ReplyCode::kInvalid);
 
-  // `done` runs once this member no longer leads, or the hand-over has failed.
+  // Transfers leadership to another voter. `done` runs once this member no longer leads, or the
+  // transfer has failed.
   void HandOver(absl::AnyInvocable<void(absl::Status) &&> done);
   void OnTransferEnded(bool still_leads);
-  void OnLeader();  // another member leads now
+  void OnLeader();  // call when another member has become the leader
 
   // Whether that member told this leader that it is about to stop.
   bool Leaves(const MemberId& id) const { return leaving_.contains(id); }
@@ -51,31 +53,37 @@ class Changes final : private Part {
     std::erase_if(leaving_,
                   [&](const auto& each) { return committed.Find(each.first) == nullptr; });
   }
-  // Drops the callbacks of HandOver(), which wakes their callers (backends::Await).
+  // Destroys the pending callbacks of HandOver() without calling them. That wakes callers that
+  // block in backends::Await.
   void Close() { handovers_.clear(); }
 
  private:
-  // True if the change is over: answered or refused.
+  // Each takes the next step of one change. Returns true if the change is over, so that its
+  // requester has an answer.
   bool Advance(const PendingChange& change);
   bool AdvanceAdd(const PendingChange& change);
   bool AdvanceRemove(const PendingChange& change);
-  // Proposes `next` without the member of that name. True if the change is over.
+  // Removes the member `name` from `next`, and proposes that configuration. Returns true only if
+  // the change has failed. Success is noticed later, after the commit.
   bool LeaveOut(const PendingChange& change, const std::string& name, raft::Configuration next);
   bool HandOverToBeLeftOut(const PendingChange& change);
   bool AdvanceTransfer(const PendingChange& change);
 
   // ---- changes_leave.cc
-  // The leaving member, if it sent the request itself. Otherwise empty.
+  // The id of the member that asks to leave or pause. Empty unless that member's own process sent
+  // the request.
   MemberId LeavingMember(const PendingChange& change);
   bool AdvanceLeave(const PendingChange& change);
   bool AdvancePause(const PendingChange& change);
-  // Whether a member with another name is running, even one that has not caught up.
+  // Whether any member other than `than` is running, even one that has not caught up.
   bool AnotherIsRunning(const MemberId& than) const;
 
   Members& members_;
   Responder& responder_;
   std::deque<PendingChange> changes_;
-  std::map<MemberId, Instant> leaving_;  // since when; these members are not promoted again
+  // The members that have asked to leave, and when each first asked. They are not promoted to
+  // voters again.
+  std::map<MemberId, Instant> leaving_;
   std::vector<absl::AnyInvocable<void(absl::Status) &&>> handovers_;
 };
 

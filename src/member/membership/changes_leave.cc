@@ -1,5 +1,7 @@
-// Members that are about to stop. A member in memory becomes a learner first. Then no majority
-// needs its data, and its next incarnation joins like any other learner.
+// Handles the requests of members that are about to stop. A member without a disk asks to leave,
+// and becomes a learner first. Then no majority needs its data, and its next incarnation joins like
+// any other learner. A member with a disk asks to pause, and only waits until the others can do
+// without it.
 #include <algorithm>
 #include <cstddef>
 #include <string>
@@ -12,8 +14,9 @@
 namespace tenure::member {
 namespace {
 
-// For how many heartbeat intervals a leaving member waits for absent members. In that time a
-// restarted member says hello and catches up, unless it needs a lot of data.
+// A request to leave waits up to this many heartbeat intervals for learners and for voters that are
+// not ready. In that time a restarted member says hello and catches up, unless it needs a lot of
+// data.
 constexpr int kLeaveWaitHeartbeats = 30;
 
 }  // namespace
@@ -34,7 +37,8 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
   const bool votes = std::any_of(now.voters.begin(), now.voters.end(),
                                  [&who](const raft::Server& server) { return server.id == who; });
   const bool alone = now.voters.size() == 1;
-  // A learner may stop at once. So may a voter if no member would remain to keep the data.
+  // A learner may stop at once. So may a voter if it is the only member, or if all voters are
+  // leaving, because then no member would remain to keep the data.
   if (!votes ||
       (alone ? now.learners.empty() : std::all_of(now.voters.begin(), now.voters.end(), leaves))) {
     return Done(change);
@@ -43,8 +47,9 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
   next.voters.clear();
   for (const raft::Server& server : now.voters) {
     const bool stays = server.id != who && members_.MayTakeOver(server.id);
-    // Waits for an answer from after the request, because a voter that has just died still looks
-    // active. With a dead voter the change could not commit, and no leader could be elected.
+    // Waits until each remaining voter has answered since the request to leave, because a voter
+    // that has just died still looks active. With a dead voter the change could not commit, and no
+    // leader could be elected.
     if (stays && server.id != self() &&
         core().progress(server.id)->contact.LeaderElapsedNs(leaving_.at(who)) < 0) {
       return false;
@@ -75,7 +80,8 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
 bool Changes::AdvancePause(const PendingChange& change) {
   if (!members_.MayConfigure()) return false;
   const std::vector<raft::Server>& voters = core().configuration().voters;
-  // Needs an answer from after the request, because a voter that has just died still looks active.
+  // A voter is ready only if it has answered since the request to pause, because a voter that has
+  // just died still looks active.
   const auto ready = [&](const raft::Server& server) {
     return server.id.name != change.change.name && members_.MayTakeOver(server.id) &&
            (server.id == self() ||

@@ -55,7 +55,7 @@ bool Members::CaughtUp(const MemberId& id) const {
   const auto progress = core().progress(id);
   return progress.has_value() && progress->active && !progress->snapshot &&
          progress->match_index + kCaughtUpEntries >= ended_before_ &&
-         progress->match_index >= core().configuration_index();  // it has the configuration
+         progress->match_index >= core().configuration_index();  // its log has the configuration
 }
 
 bool Members::MayTakeOver(const MemberId& id) const {
@@ -122,7 +122,8 @@ void Members::PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
 
 void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
   if (!leading() || core().commit_index() < core().term_start_index()) return;
-  // A lost incarnation's Hello may arrive very late.
+  // The Hello may be a very late one from an incarnation that is lost. That one must not join
+  // again.
   if (core().lost(stranger.id)) return SendLost(stranger.id);
   const raft::Configuration& now = core().configuration();
   const raft::Server* earlier = nullptr;
@@ -130,8 +131,9 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
     if (const raft::Server* found = FindName(*servers, stranger.id.name)) earlier = found;
   }
   std::string address = earlier == nullptr ? "" : earlier->address;
-  // A restarted member may have moved. But if the old incarnation answers, the stranger is a
-  // duplicate process.
+  // A member that restarted as a new incarnation may have a new address, which is adopted here. But
+  // if the old incarnation still answers, the stranger is a duplicate process, and its address is
+  // ignored.
   if (earlier != nullptr && MayMove(address, stranger.address) && !Answers(earlier->id)) {
     address = stranger.address;
     if (book_.AddFirst(stranger.id.name, address)) UpdatePeers();
@@ -164,7 +166,8 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
 void Members::OnMoved(const raft::Server& member) {
   const raft::Server* const known = has_core() ? core().configuration().Find(member.id) : nullptr;
   if (known == nullptr) {
-    // The member restarted as a new incarnation. Followers answer it too, so they need its address.
+    // The configuration lacks this incarnation, for example because the member restarted without
+    // data. Followers answer its Hellos too, so they keep its address as a fallback.
     if (MayMove(book_.Of(member.id.name).address, member.address) &&
         book_.AddLast(member.id.name, member.address))
       UpdatePeers();
@@ -172,7 +175,8 @@ void Members::OnMoved(const raft::Server& member) {
   }
   if (core().lost(member.id) || !MayMove(known->address, member.address)) return;
   if (book_.AddFirst(member.id.name, member.address)) UpdatePeers();
-  // The member will repeat its Hello. While it is being added, the operator's address applies.
+  // Only a leader that may change the configuration records the move. Skipping it is safe, because
+  // the member repeats its Hello. While the member is being added, the operator's address applies.
   if (!MayConfigure() || IsToBeAdded(member.id.name)) return;
   Log(absl::StrCat(member.id.name, " is at ", member.address, " now, no longer at ",
                    known->address));
@@ -197,7 +201,8 @@ void Members::OnLost(const MemberId& who) {
 }
 
 void Members::AskForLosses() {
-  const raft::Configuration now = core().configuration();  // a loss may change it
+  // A copy, because OnLost() may change the core's configuration.
+  const raft::Configuration now = core().configuration();
   // If a joint configuration replaces an earlier incarnation with this one, the earlier one is
   // lost: the leader began the exchange only after that loss was reported. This member may be the
   // only one left that knows of the loss.
@@ -276,7 +281,8 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
           newest.Find(server.id) == nullptr) {
         std::erase_if(departed_, [&](const Peer& peer) { return peer.name == server.id.name; });
         if (departed_.size() == kMembersMax) departed_.erase(departed_.begin());
-        departed_.push_back({server.id.name, server.address});  // a later leader may notify it
+        // Stays a peer, because this member may lead later and must then report the removal.
+        departed_.push_back({server.id.name, server.address});
         UpdatePeers();
         if (leading()) SendRemoved(server.id);
       }
@@ -286,7 +292,8 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
 
 void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
   LeaveCluster();
-  committed_ = std::move(configuration);  // may lack this incarnation, which is no removal
+  // The new cluster's configuration may lack this incarnation. That does not count as a removal.
+  committed_ = std::move(configuration);
   named_once_ = removed_ = false;
 }
 
@@ -300,7 +307,8 @@ void Members::SendLost(const MemberId& id) {
 }
 
 void Members::SendRemoved(const MemberId& id, std::uint64_t number) {
-  host_.bootstrap().Welcome(id.name);  // the removed member will ask for confirmation
+  // The removed member will ask to confirm the notice, so its Hellos must still be answered.
+  host_.bootstrap().Welcome(id.name);
   host_.Send(id, Handshake(NotAMember{.reason = kRemoved, .removed = true, .number = number}));
 }
 

@@ -1,5 +1,6 @@
-// Tracks the cluster's membership. A leader replaces members that restarted without their data. A
-// member finds out here that the cluster has replaced or removed it.
+// Tracks the cluster's members and their addresses. A leader adds and promotes learners, and
+// replaces members that restarted without their data. A member finds out here that the cluster has
+// replaced or removed it.
 #ifndef TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
 #define TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
 
@@ -35,7 +36,8 @@ class Members final : private Part {
   // committed yet.
   bool HasName(const std::string& name) const;
   std::set<std::string> NamesInLog() const;
-  // Whether this member leads and may begin a change, because the previous change is over.
+  // Whether this member leads and may propose a new configuration: it has committed an entry of its
+  // term, and no change of members or leadership transfer is under way.
   bool MayConfigure() const;
   bool CaughtUp(const MemberId& id) const;
   // Whether that member could lead at once if this leader stopped.
@@ -47,7 +49,8 @@ class Members final : private Part {
 
   // ---- Changes
 
-  // Proposes the configuration. False if the core appends nothing, or too few new voters answer.
+  // Proposes the configuration. Returns false if the core refuses it, or if it changes the voters
+  // and no majority of the new voters answers.
   bool Configure(raft::Configuration configuration);
   // Samples the last log index for CaughtUp(). Called once a heartbeat.
   void NoteLogEnd() { ended_before_ = std::exchange(ended_, core().last_index()); }
@@ -57,13 +60,15 @@ class Members final : private Part {
 
   void OnStranger(const Bootstrap::Output::Stranger& stranger);
   void OnLost(const MemberId& who);
-  // A member reports its own address, which may differ from the configuration's.
+  // Call when a member's Hello gives its own address. A leader writes a changed address into the
+  // configuration.
   void OnMoved(const raft::Server& member);
-  // Another member reports the address of `peer`.
+  // Call when a third member reports the address of `peer`. It is kept as a fallback.
   void OnHint(const Peer& peer);
-  // A configuration is committed.
+  // Call when a configuration is committed.
   void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);
-  // A cluster's first entry is applied. Members that it leaves out do not count as removed.
+  // Call when a cluster's first entry is applied. Forgets the earlier configuration, so that
+  // members missing from a recovered cluster's first entry do not count as removed.
   void BeginCluster() {
     committed_ = nullptr;
     named_once_ = false;
@@ -94,19 +99,24 @@ class Members final : private Part {
   bool PeersAreCurrent() const { return core().configuration_index() == peers_since_; }
 
  private:
-  // Makes the learner a voter, in place of a voter of the same name if there is one.
+  // Proposes a configuration in which the learner is a voter, in place of a voter of the same name
+  // if there is one.
   bool Promote(const raft::Server& learner);
 
   Transport& transport_;
   const std::vector<Peer> listed_;
   AddressBook book_;
   std::shared_ptr<const raft::Configuration> committed_;  // the last committed configuration
-  bool named_once_ = false;                               // committed_ has named this incarnation
+  // Some committed configuration has named this incarnation. Only then can it count as removed.
+  bool named_once_ = false;
   bool removed_ = false;
-  std::vector<Peer> departed_;  // recently removed members, which may still need notice
-  Index peers_since_ = 0;       // the configuration whose members the transport knows
-  Index ended_ = 0;             // the last log index at the latest heartbeat
-  Index ended_before_ = 0;      // the last log index one heartbeat earlier
+  // Recently removed members. They stay peers of the transport, so that they can be told of their
+  // removal.
+  std::vector<Peer> departed_;
+  // The log index of the configuration that UpdatePeers() last gave to the transport.
+  Index peers_since_ = 0;
+  Index ended_ = 0;         // the last log index at the latest heartbeat
+  Index ended_before_ = 0;  // the last log index one heartbeat earlier
 };
 
 }  // namespace tenure::member

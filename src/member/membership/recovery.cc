@@ -21,7 +21,8 @@ namespace {
 
 // For this long after a recovery, another request to recover may be just a retry.
 constexpr absl::Duration kRetryWindow = absl::Minutes(2);
-constexpr int kLeaderWaitHeartbeats = 30;  // in heartbeat intervals
+// After a recent recovery, a new request waits this many heartbeat intervals for a leader first.
+constexpr int kLeaderWaitHeartbeats = 30;
 constexpr std::size_t kRecoveriesMax = 64;
 
 }  // namespace

@@ -39,9 +39,12 @@ class Recovery final : private Part {
   void OnSuccessor(const Bootstrap::Output::OtherCluster& successor);
   void OnForeignCluster(const Bootstrap::Output::OtherCluster& another);
 
-  // Updates the state that this member's Hellos report.
+  // Gives the Bootstrap the values that this member's Hellos report: its log end, whether it holds
+  // commands, and whether it is being recovered.
   void UpdateBootstrap();
-  // These abandon a cluster that lost its majority while it was empty, and start over.
+  // For a cluster that lost its majority before any client used it. AskWhoHolds() asks the other
+  // members whether they hold a client's command. If none does, MaybeStartOver() stops this member
+  // with kAborted, so that it restarts without data.
   void AskWhoHolds();
   void MaybeStartOver();
 
@@ -54,14 +57,15 @@ class Recovery final : private Part {
   std::string Conflict(Instant now) const;
 
  private:
-  // Empty if this member may recover.
+  // The reason to refuse a request to recover from this member's data. Empty if there is none.
   std::string WhyNotRecover(const ChangeMembers& change) const;
-  // The other voters, if they could still be a majority without `lost` and the voters known to be
-  // lost.
+  // The names of the other voters, if the cluster might still commit without the members in `lost`
+  // and those known to be lost. Empty if it cannot, so that a recovery is justified.
   std::vector<std::string> MayStillDecide(const std::vector<std::string>& lost) const;
   absl::Status Recover(std::vector<raft::Ancestor> ancestors, bool assert_new);
-  // Whether a request repeats a finished recovery: certainly (AlreadyRecovered) or possibly
-  // (RecoveredRecently).
+  // Detect a repeated request to recover. AlreadyRecovered(): this process has recovered, and the
+  // new cluster has a leader or only one voter. RecoveredRecently(): it recovered in the last two
+  // minutes, so the request may be a retry.
   bool AlreadyRecovered() const;
   bool RecoveredRecently() const;
   void AnswerRecovered(PendingChange change);
@@ -73,13 +77,15 @@ class Recovery final : private Part {
   void AskToAgree();
   std::vector<std::string> NotHeardYet() const;
   std::string WhySilent(const std::vector<std::string>& silent) const;
-  // Why the answer forbids this recovery. Empty if it does not.
+  // Why another member's answer forbids recovering from this member, such as a newer log there.
+  // Empty if it does not.
   std::string WhyNotAgreed(const Bootstrap::Answer& answer) const;
   bool CameFrom(const ClusterId& cluster) const;
   std::vector<raft::Ancestor> NextAncestors() const;
   raft::Ancestor InheritedAncestor(const std::vector<raft::Ancestor>& ancestors) const;
   void ReportConflict(std::string what);
-  // Tells the operator which member to recover. All members choose by the same rule.
+  // Advice that tells the operator which member to recover: the one with the newest log, and among
+  // equals the smallest name. So all members name the same one.
   std::string RecoveryAdvice() const;
 
   // ---- recovery_start_anew.cc
@@ -91,22 +97,28 @@ class Recovery final : private Part {
 
   struct Asking {
     Asking() {}  // NOLINT(*-use-equals-default): Clang 14 needs it for std::optional
-    std::vector<PendingChange> changes;  // concurrent requests; the first one's options apply
-    Instant since;                       // when asking begins; may be in the future
-    std::uint64_t question = 0;          // the current question's number; 0: none yet
-    Instant asked_since;                 // when that question was first asked
+    // The operators' pending requests to recover. The first one's options apply to all.
+    std::vector<PendingChange> changes;
+    // When this member starts to ask the others. In the future while it first waits for a leader.
+    Instant since;
+    std::uint64_t question = 0;  // the current question's number; 0: none yet
+    Instant asked_since;         // when that question was first asked
     Instant ask_at;
-    // The members asked to agree, and this log's end at that time. Absent until AskToAgree().
+    // The incarnations asked to agree to the recovery, and where this member's log ended at that
+    // time. `all` is absent until AskToAgree().
     std::optional<std::vector<MemberId>> all;
     Bootstrap::LogEnd end;
   };
   std::optional<Asking> asking_;
   std::optional<Instant> recovered_at_;  // when this member's data last began a new cluster
-  std::vector<ClusterId> left_;  // clusters left by OnSuccessor(), which the log may not list yet
+  // The clusters that this member left in OnSuccessor(). Its log may not list them as ancestors
+  // yet.
+  std::vector<ClusterId> left_;
   std::string why_not_following_;
   std::string conflict_;
   Instant conflict_at_;
-  std::uint64_t who_holds_ = 0;  // AskWhoHolds()'s question number; 0: none is valid
+  // The number of AskWhoHolds()'s last question. 0: its answers must not be used to start over.
+  std::uint64_t who_holds_ = 0;
 };
 
 }  // namespace tenure::member

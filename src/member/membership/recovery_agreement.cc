@@ -17,9 +17,9 @@
 namespace tenure::member {
 namespace {
 
-// In heartbeat intervals. kAnswerTimeoutHeartbeats: the wait for a member named in --lost, and for
-// the agreement of a member, which may have restarted. kRecoveryTimeoutHeartbeats: the overall
-// timeout.
+// kAnswerTimeoutHeartbeats: how many heartbeat intervals a recovery waits for a member named in
+// --lost, and for a member's agreement before it asks again which incarnations run.
+// kRecoveryTimeoutHeartbeats: after how many a recovery fails if a member stays silent.
 constexpr int kAnswerTimeoutHeartbeats = 10;
 constexpr int kRecoveryTimeoutHeartbeats = 50;
 constexpr std::size_t kAncestorsMax = 16;
@@ -93,7 +93,8 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
   const Hello& says = answer.says;
   if (!says.in || !says.has_log) return "";
   const bool ours = answer.cluster == host_.cluster();
-  if (ours && says.led) return "";  // its leader may have just died: ask again
+  // The member still reports a leader, which may have just died. So it is asked again.
+  if (ours && says.led) return "";
   if (says.led || (!ours && !CameFrom(answer.cluster))) {
     return absl::StrCat(
         name, " belongs to cluster ", answer.cluster.ToString(),
@@ -181,10 +182,11 @@ void Recovery::Advance() {
 
 // ---- The other members
 
-// The new cluster's ancestors, each with the log position up to which it is inherited. That
-// position is this member's log end, also for a cluster that it follows but has no entry of yet.
-// The position is unlimited if all members answered and can commit nothing without this member. Any
-// further entry of an old leader then stays uncommitted.
+// The ancestors of the cluster that a recovery would begin. Each has the log position up to which
+// the new cluster inherits it. A member with a longer log does not join. The position is this
+// member's log end, also for a cluster that it follows but has no entry of yet. It is unlimited if
+// all members answered and can commit nothing without this member, because further entries of an
+// old leader then stay uncommitted.
 std::vector<raft::Ancestor> Recovery::NextAncestors() const {
   std::vector<raft::Ancestor> ancestors = core().configuration().line;
   Bootstrap::LogEnd end = LogEnd();
@@ -324,8 +326,8 @@ std::string Recovery::RecoveryAdvice() const {
     most = {says.last_term, says.last_index, says.led};
     best = name;
   }
-  // The best member still reports a leader. It would refuse the recovery until it notices that the
-  // leader is gone.
+  // The member with the newest log still reports a leader. It would refuse the recovery until it
+  // notices that the leader is gone.
   if (best != self().name && most.led) {
     return absl::StrCat(best, " holds most, and may still hear a leader: wait a moment");
   }

@@ -1,4 +1,5 @@
-// Starts a member over when its cluster has lost a majority while still empty.
+// Detects that a majority has lost its data. If no member holds a client's command, stops this
+// member so that it restarts without data and forms a new cluster.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

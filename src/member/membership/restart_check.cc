@@ -12,8 +12,8 @@
 namespace tenure::member {
 namespace {
 
-// A member that does not answer is asked every heartbeat at first, so that its answer arrives
-// before this member may vote. Later it is asked less often.
+// The first this many queries to a silent member are sent one heartbeat interval apart, so that its
+// answer arrives before this member may vote. Later queries are rarer.
 constexpr int kFrequentQueries = 20;
 constexpr int kRareQueryHeartbeats = 10;  // heartbeat intervals between the later queries
 
@@ -45,9 +45,9 @@ std::vector<std::string> RestartCheck::NotYetAnswered() const {
   for (const auto* servers : {&now.voters, &now.voters_outgoing}) {
     for (const raft::Server& server : *servers) {
       if (server.id.name == self().name) continue;
-      // The question goes to the current incarnation of that name, which may know more than the
-      // incarnation that an old log names. A member that is free or in another cluster has no
-      // records.
+      // Members are asked by name, because the current incarnation may have records even if this
+      // member's old log names an earlier one. A member that is in no cluster or in another one has
+      // no records, and is not waited for.
       if (!asking_->answered.contains(server.id.name) &&
           !host_.bootstrap().IsElsewhere(server.id.name, Now()))
         missing.push_back(server.id.name);
@@ -75,7 +75,7 @@ void RestartCheck::Advance() {
   for (const std::string& name : missing) {
     host_.Send({name, 0}, Handshake(AttestationQuery{process_}));
     host_.ExecuteBootstrap(
-        host_.bootstrap().Greet(Now(), name, question));  // is it free, or in another cluster?
+        host_.bootstrap().Greet(Now(), name, question));  // finds out whether it left the cluster
   }
 }
 
@@ -85,10 +85,10 @@ bool RestartCheck::Handle(const Envelope& envelope, const Handshake& handshake) 
   if (!asks && answer == nullptr) return false;
   const MemberId& from = envelope.from;
   if (!has_core() || envelope.cluster != host_.cluster()) return true;
-  if (asks) {  // any member of this cluster may ask, because an old log does not name all
+  if (asks) {  // even a member that this log does not name gets an answer
     const std::uint64_t process = std::get<AttestationQuery>(handshake).process;
-    // Notifies the core once for each process. The peer repeats its question until all members have
-    // answered.
+    // Tells the core only once that the peer has restarted, although the peer's process may repeat
+    // its query.
     if (std::exchange(asked_by_[from.name], process) != process)
       host_.Step(raft::PeerRestarted{from});
     host_.Send(from, Handshake(Attestation{records_.Of(from), process}));
@@ -100,8 +100,10 @@ bool RestartCheck::Handle(const Envelope& envelope, const Handshake& handshake) 
 
 void RestartCheck::OnAnswer(const MemberId& from, const Attestation& attestation) {
   if (!asking_.has_value() || attestation.what.who != self()) return;
-  if (attestation.process != process_) return;        // an answer to an earlier process
-  if (asking_->answered.contains(from.name)) return;  // its record has newer messages by now
+  if (attestation.process != process_) return;  // an answer to an earlier process
+  // Ignores a second answer. This member has sent that peer Raft messages since the first, so the
+  // peer's record is newer than the state at the start.
+  if (asking_->answered.contains(from.name)) return;
   const std::string missing = asking_->found.Missing(attestation.what);
   if (!missing.empty()) {
     return host_.EraseAndStop(absl::StrCat("its storage went back: ", from.name,

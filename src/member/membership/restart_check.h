@@ -1,5 +1,7 @@
-// Detects storage that was rolled back. Every member records the last reported state of the others.
-// A member that starts from disk asks for these records and compares them with its own data.
+// Detects that this member's storage was rolled back, for example to a backup. Every member records
+// the term, vote and log position that the others last reported. A member that starts from disk
+// asks for the others' records of it, and compares them with its data. If data is missing, it
+// erases its storage and stops.
 #ifndef TENURE_MEMBER_MEMBERSHIP_RESTART_CHECK_H_
 #define TENURE_MEMBER_MEMBERSHIP_RESTART_CHECK_H_
 
@@ -19,12 +21,14 @@ namespace tenure::member {
 
 class RestartCheck final : private Part {
  public:
-  // `process`: distinguishes the processes of one incarnation.
+  // `process`: an id of this process, which differs after each restart. Answers echo it, so that
+  // answers to an earlier process are ignored.
   RestartCheck(Host* host, std::uint64_t process) : Part(host), process_(process) {}
 
   // Records what a peer's message says of the peer's own term, vote and log.
   void Record(const MemberId& from, const raft::Message& message);
-  // The records of the peers. The actor writes them with other data, or at the next heartbeat.
+  // This member's records of its peers. The actor saves them with its next write, or at the next
+  // heartbeat.
   Attestations& records() { return records_; }
 
   // Begins the check after a start from disk.
@@ -33,7 +37,8 @@ class RestartCheck final : private Part {
   Instant ask_at() const {
     return asking_.has_value() ? asking_->ask_at : Instant::InfiniteFuture();
   }
-  // Ends the check after a recovery, which leaves no other voter to ask.
+  // Abandons the check. Called when a disaster recovery begins from this member's data, because no
+  // other voter is left to ask.
   void End() { asking_.reset(); }
   // Whether Raft messages may be sent to `to`. True if no check is running, or `to` has returned
   // its record of this member. Otherwise repeats the query to `to`, and returns false.
@@ -48,11 +53,14 @@ class RestartCheck final : private Part {
 
   const std::uint64_t process_;
   Attestations records_;
-  std::map<std::string, std::uint64_t> asked_by_;  // by name: the process that asked last
+  // By member name: the id of its process that last sent an AttestationQuery. A new id means that
+  // the member has restarted.
+  std::map<std::string, std::uint64_t> asked_by_;
   struct Asking {
     explicit Asking(const Recovered& recovered) : found(recovered) {}
     StoredState found;
-    std::set<std::string> answered;  // names, whatever their incarnation
+    // The names of the members whose record of this member has arrived and matched the storage.
+    std::set<std::string> answered;
     Instant ask_at;
     int asked = 0;
   };

@@ -16,7 +16,8 @@
 namespace tenure::member {
 namespace {
 
-// In heartbeat intervals.
+// In heartbeat intervals: how long a vouched name is trusted, how long no leader must be known
+// before merely listed names are trusted, and the pause between questions about who leads.
 constexpr int kVouchHeartbeats = 40;
 constexpr int kTrustListedAfterHeartbeats = 30;
 constexpr int kAskWhoLeadsEvery = 2;

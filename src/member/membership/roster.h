@@ -36,9 +36,11 @@ class Roster final : private Part {
   // False if the member must ignore the message. May strip a stranger's message down to its
   // harmless part.
   bool Admit(Envelope& envelope);
-  // Call once a turn. Reports strangers: senders that are not trusted as members.
+  // Call once a turn. Logs and audits the senders that stay untrusted ("strangers"), and updates
+  // the state for rule 3.
   void Advance();
-  // What an operator should know. Empty if no stranger was reported lately.
+  // A message for the status that names the ignored senders. Empty if this member knows a leader,
+  // or no stranger was reported lately.
   std::string Advice(Instant now) const;
 
  private:
@@ -60,14 +62,18 @@ class Roster final : private Part {
   const Members& members_;
   Gate& gate_;
   const bool names_proved_;
-  std::map<std::string, Instant> vouched_;  // until when
+  // Names for which a trusted member has vouched (rule 1), and when each vouching expires.
+  std::map<std::string, Instant> vouched_;
   std::set<std::string>
       only_listed_;  // listed names that this process never saw in a configuration
-  Index noted_ = 0;  // the configuration that `only_listed_` reflects
-  Instant trust_listed_from_ = Instant::InfiniteFuture();  // rule 3
+  Index noted_ = 0;  // the log index of the configuration that `only_listed_` reflects
+  // From this time on, the names in `only_listed_` are trusted (rule 3). Any sign of a leader
+  // postpones it.
+  Instant trust_listed_from_ = Instant::InfiniteFuture();
   std::map<std::string, Stranger> strangers_;
   Instant ask_at_;
-  Instant report_others_at_;  // for strangers that `strangers_` has no room for
+  // The earliest time for the next log line about strangers that `strangers_` has no room for.
+  Instant report_others_at_;
 };
 
 // A follower's answer to a request that is meant for the leader. Other members parse the leader's

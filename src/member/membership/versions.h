@@ -1,5 +1,6 @@
-// Raises the machine version. During an upgrade, all members follow the rules of the older program.
-// When every program has the newer rules, the leader makes them active.
+// Raises the machine version, which selects the state machine's behaviour. During a rolling
+// upgrade, all members behave like the older program. When every member's program supports a newer
+// version, the leader activates it with a log entry. Also compares the members' permission rules.
 #ifndef TENURE_MEMBER_MEMBERSHIP_VERSIONS_H_
 #define TENURE_MEMBER_MEMBERSHIP_VERSIONS_H_
 
@@ -19,8 +20,10 @@ class Versions final : private Part {
   Versions(Host* host, const Gate* gate, std::uint32_t newest)
       : Part(host), gate_(*gate), newest_(newest) {}
 
-  std::uint32_t newest() const { return newest_; }            // of this program
-  std::uint32_t active() const { return state().version(); }  // 0: entry 1 is not applied yet
+  // The newest machine version that this program supports.
+  std::uint32_t newest() const { return newest_; }
+  // The machine version in force in the cluster. 0: entry 1 is not applied yet.
+  std::uint32_t active() const { return state().version(); }
 
   // The leader asks the others for their versions, and for the digests of their permissions.
   void Ask();
@@ -28,13 +31,15 @@ class Versions final : private Part {
   absl::Status Apply(const raft::Entry& entry, machine::Machine& machine);
   // Tells the bootstrap which version a joining member needs. Call it when the machine is replaced.
   void Publish();
-  // The next leader may overwrite a proposed version.
+  // Forgets a proposed version that is not committed, because the next leader may overwrite its
+  // entry.
   void OnLeadershipLost() {
     proposed_ = 0;
     Publish();
   }
 
-  // Names the members that delay a newer version. Empty if there are none.
+  // A message for the leader's status that names the members whose older programs prevent a newer
+  // machine version. Empty if there are none.
   std::string HeldBack() const;
   // The members whose permissions differ from this one's.
   std::vector<std::string> WithOtherPermissions() const;

@@ -7,8 +7,8 @@ namespace tenure::member {
 
 namespace {
 
-// Greetings need their own limit, because no rule or quota covers them. A client uses them as
-// pings, four times a second at most.
+// The most greetings a second from one requester. They need their own limit, because no rule or
+// quota covers them. A client uses them as pings, four times a second at most.
 constexpr int kGreetingsPerSecond = 16;
 
 }  // namespace

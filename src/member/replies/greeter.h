@@ -12,18 +12,20 @@
 
 namespace tenure::member {
 
-// On the Loop only.
+// Use this class only on the Loop's thread.
 class Greeter : private Part {
  public:
   Greeter(Host* host, Responder* responder) : Part(host), responder_(*responder) {}
 
-  // Answers with the view. The answer is empty if the requester has the view already. Refuses
-  // more than a few greetings a second.
+  // Answers a greeting with the ClusterView: the cluster's id, leader and members. The answer is
+  // empty if the requester already has the current view. Refuses more than 16 greetings a second
+  // from one requester.
   void Greet(const RequestRef& asked);
   // Call once a turn. If the members have changed, sends the view to all clients that have greeted.
   void AnnounceChanges();
-  // True if the requester greeted this member while it was in another cluster, or in none. Such a
-  // client has not checked the present cluster, so its commands must not run here.
+  // True if the client's first greeting on this connection was answered while this member was in
+  // another cluster, or in none. Such a client has not checked the present cluster, so its commands
+  // must not run here.
   bool ExpectsAnotherCluster(RequesterRef ref);
 
  private:

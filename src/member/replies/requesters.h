@@ -25,17 +25,20 @@ struct Requester {
 
   Kind kind = Kind::kNone;
   std::uint32_t generation = 0;
-  std::uint64_t id = 0;  // of the connection or port; kForwarded: the origin
+  // The id of the connection or port. For kForwarded, the `origin` that the other member assigned.
+  std::uint64_t id = 0;
   // Identifies this requester in requests that are forwarded to the leader. 0: not assigned yet.
   PortId origin = 0;
-  MemberId peer;             // kForwarded: the member that owns the port
-  bool client = false;       // kForwarded: a client of that member, not its own process
+  MemberId peer;  // kForwarded: the member that owns the port
+  // kForwarded: the requests come from a remote client of `peer`, not from `peer`'s own process.
+  bool client = false;
   PortSink* sink = nullptr;  // kPort
   bool listened = false;     // has subscribed to events, here or at the leader
-  bool dirty = false;        // `out` waits to be sent
+  bool dirty = false;        // `out` or `to_forward` waits for the next Flush()
   ServerMessage out;
-  std::size_t last_replies = 0;  // replies in its last message; the capacity of the next one
-  std::size_t out_bytes = 0;     // of the long replies and missed events in `out`
+  // The number of replies in the last message sent. The next message reserves room for as many.
+  std::size_t last_replies = 0;
+  std::size_t out_bytes = 0;  // bytes of the long replies and missed events in `out`
   // The requests that were forwarded to the leader and are not answered yet.
   struct Forwarded {
     RequestKind kind = RequestKind::kWrite;
@@ -43,14 +46,16 @@ struct Requester {
   };
   absl::flat_hash_map<std::uint64_t, Forwarded> forwarded;
   std::vector<ClientRequest> to_forward;  // collected in this turn
-  // Detects lost ForwardedReplies. kForwarded: the last number sent. Otherwise: the last received.
+  // The sequence number of ForwardedReplies messages, by which the follower detects a lost one. For
+  // kForwarded (on the leader): the last number sent. Otherwise: the last number received.
   std::uint64_t answers = 0;
   Instant asked_at;  // kForwarded: the time of its last request
-  // Set once the requester has greeted (greeter.h).
-  std::uint64_t view_number = 0;  // of the last view that it got; 0: none
-  std::uint64_t greeting = 0;     // the id of its last greeting
-  ClusterId greeted_cluster;      // this member's cluster at its first greeting
-  Instant greetings_until;        // the end of the second that `greetings` counts
+  // The remaining fields are set once the requester has sent a greeting (greeter.h).
+  std::uint64_t view_number = 0;  // the number of the last ClusterView that it got; 0: none
+  // The request id of its last greeting. A changed view is pushed under this id.
+  std::uint64_t greeting = 0;
+  ClusterId greeted_cluster;  // this member's cluster at its first greeting
+  Instant greetings_until;    // the end of the second that `greetings` counts
   int greetings = 0;
 };
 
@@ -72,9 +77,11 @@ class Requesters {
     return FindOrAdd(connections_, id, Requester::Kind::kConnection);
   }
   RequesterRef AddPort(PortSink* sink);
-  // Gives a connection whose requests are forwarded an origin, from the range of port numbers.
+  // Assigns the connection an `origin`, unless it has one: the id under which its requests are
+  // forwarded to the leader. Origins and port ids come from the same counter.
   void GiveOrigin(RequesterRef ref);
-  // A port, or a connection by its origin. Null once it is closed.
+  // Finds a port by its id, or a forwarding connection by its origin, and sets `*ref`. Null once it
+  // is closed.
   Requester* Port(PortId id, RequesterRef* ref);
   // Null if the connection has sent no request yet.
   const Requester* FindConnection(ConnectionId id) const {
@@ -101,7 +108,8 @@ class Requesters {
   }
   std::size_t forwarded_count() const { return forwarded_.size(); }
 
-  // The requester's next outgoing message. The reference is valid until the next call.
+  // Returns the message that is being collected for the requester, and schedules it for the next
+  // flush. The reference is valid only until the next call on this object.
   ServerMessage& Out(RequesterRef ref, Requester& requester) {
     if (!std::exchange(requester.dirty, true)) {
       dirty_.push_back(ref);
@@ -123,14 +131,15 @@ class Requesters {
   std::vector<Requester> slots_;
   std::vector<std::uint32_t> free_;
   absl::flat_hash_map<std::uint64_t, std::uint32_t> connections_;
-  absl::flat_hash_map<std::uint64_t, std::uint32_t> ports_;  // by origin
+  // Maps each port id, and each forwarding connection's origin, to its index in `slots_`.
+  absl::flat_hash_map<std::uint64_t, std::uint32_t> ports_;
   absl::flat_hash_map<std::pair<MemberId, std::uint64_t>, std::uint32_t> forwarded_;
   PortId last_port_;
   std::vector<RequesterRef> dirty_;
 };
 
-// The requesters that subscribe to each session's events. Only the latest few are kept, because
-// earlier ones are most likely connections that the client has abandoned.
+// The requesters that subscribe to each session's events. Only a session's latest four are kept,
+// because earlier ones are most likely connections that the client has abandoned.
 class Listeners {
  public:
   void Add(SessionId session, RequesterRef requester);
@@ -140,7 +149,7 @@ class Listeners {
   bool empty() const { return by_session_.empty(); }
 
   using Few = absl::InlinedVector<RequesterRef, 1>;
-  // The slot of each session's latest listener.
+  // For each session, the RequesterRef::slot of the listener that subscribed last.
   absl::flat_hash_set<std::uint32_t> LatestSlots() const;
   // Null if the session has no listener.
   const Few* Of(SessionId session) const {

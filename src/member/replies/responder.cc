@@ -18,7 +18,8 @@ namespace {
 // for the rest. Short replies are always sent.
 constexpr std::size_t kLongRepliesBytesMax = 2 << 20;
 
-// Turns the requester's newest reply into a refusal if it is past that limit.
+// Replaces the requester's newest reply with a kUncertain refusal if it is long and would exceed
+// kLongRepliesBytesMax.
 void LimitLongReplies(Requester& requester) {
   ClientReply& newest = requester.out.replies.back();
   const std::size_t bytes = newest.reply.size();
@@ -148,12 +149,13 @@ void Responder::Listen(const RequestRef& request, SessionId session,
   requester->listened = true;
   listeners_.Add(session, request.requester);
   if (DeliverMissed(missed, request.requester)) return Answer(request, "");
-  // The client asks again, from the last event that it got.
+  // Only some of the missed events fitted. The refusal makes the client subscribe again, from the
+  // last event that it got.
   listeners_.Remove(session, request.requester);
   Refuse(request, Refusal::kUncertain, "too many missed events for one message");
 }
 
-// False if this message has no room for all the events.
+// Adds the missed events to the requester's next message. Returns false if only some of them fit.
 bool Responder::DeliverMissed(const std::vector<SessionEvent>& events, RequesterRef ref) {
   Requester& requester = *requesters_.Find(ref);
   for (const SessionEvent& event : events) {

@@ -44,13 +44,14 @@ class Responder {
   // The client's connection to this member. Absent if the requester is another member or this
   // process.
   std::optional<ConnectionId> ConnectionOf(RequesterRef ref);
-  // The member whose own process is the requester. Empty for a remote client.
+  // If the requester is a member's own process (this member's or a forwarding member's), returns
+  // that member's id. Empty for a remote client.
   MemberId MemberBehind(RequesterRef ref);
 
   // ---- Answers and events
 
   void Answer(const RequestRef& request, std::string reply);
-  // Encodes the reply only if the requester is outside this process.
+  // Like the above, but a requester in this process gets the Reply object itself, without encoding.
   void Answer(const RequestRef& request, Reply&& reply);
   void AnswerStatus(const RequestRef& request, const ClusterStatus& status);
   void AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view);
@@ -63,23 +64,26 @@ class Responder {
   void Unlisten(RequesterRef ref, SessionId session) { listeners_.Remove(session, ref); }
   // Ends all subscriptions to events. The listeners must subscribe again.
   void DropListeners(const std::string& why);
-  // A later reply may use the memory of a command that is no longer needed.
+  // Takes over the memory of a command that is no longer needed, to reuse it for a later reply.
   void Recycle(std::string& command) { buffers_.Keep(command); }
   // Sends the queued answers, events and forwarded requests.
   void Flush();
 
   // ---- Forwarding (responder_forward.cc)
 
-  // Forwards the request to the leader with the next Flush(). False: the caller must redirect
-  // instead.
+  // Forwards the request to the leader with the next Flush(), or refuses it if too many are
+  // pending. Returns false if no other member leads or the client did not ask for forwarding. The
+  // caller must then redirect the client.
   bool ForwardToLeader(RequesterRef ref, ClientRequest& request);
   // Call once a turn. Fails the forwarded requests that have timed out.
   void FailTimedOut();
-  // Fails all forwarded requests, because the leader has changed or is unknown.
+  // Call when the leader has changed or become unknown. Fails all requests that were forwarded and
+  // are not answered yet.
   void OnLeaderChanged();
   void OnLeadershipLost() { requesters_.RemoveAllForwarded(); }
-  // Handles requests that another member forwards. Returns their requester. Absent if they are
-  // refused.
+  // Call for requests that another member forwards. Returns the requester under which the caller
+  // must queue them. If this member does not lead or serves too many ports, refuses them all and
+  // returns nullopt.
   std::optional<RequesterRef> HandleRequests(const MemberId& from, const ForwardedRequests& forward,
                                              bool leading);
   void HandleReplies(const MemberId& from, ForwardedReplies& forward);
@@ -103,8 +107,8 @@ class Responder {
   Requesters requesters_;
   Listeners listeners_;
   codec::Buffers buffers_;
-  Instant lost_check_at_;  // the next search for unanswered forwarded requests
-  Instant idle_check_at_;  // the earliest next search for idle ports of other members
+  Instant lost_check_at_;  // when FailTimedOut() next looks for timed-out requests
+  Instant idle_check_at_;  // when MayServe() may next drop idle ports of other members
 };
 
 }  // namespace tenure::member

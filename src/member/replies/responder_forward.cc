@@ -17,10 +17,11 @@ namespace {
 // Forwarded requests and answers are split into messages of about this size. The transport's limit
 // is 4 MiB.
 constexpr std::size_t kForwardBytes = 512 << 10;
-// The most ports of other members that a leader serves.
+// The most ports and forwarded client connections of other members that a leader serves at once.
 constexpr std::size_t kForwardedMax = 16384;
-// After this time a forwarded request counts as lost, because messages between members can be lost.
-// A leader answers `kListen` at once. A change of members takes long, and is forwarded as a read.
+// How long a follower waits for the leader's answer before a forwarded request counts as lost. A
+// leader answers `kListen` at once. Reads get the longest time, because a change of members is sent
+// as a read and takes long.
 absl::Duration ForwardTimeout(RequestKind kind) {
   if (kind == RequestKind::kListen) return absl::Seconds(2);
   return kind == RequestKind::kRead ? absl::Seconds(20) : absl::Seconds(10);
@@ -136,7 +137,8 @@ void Responder::HandleReplies(const MemberId& from, ForwardedReplies& forward) {
     return host_.Send(from, ForwardClosed{forward.origin});
   }
   for (ClientReply& reply : forward.message.replies) {
-    // Only a request that still waits gets an answer. Id 0 ends the subscription to events.
+    // Relays a reply only if its request is still pending. A reply with id 0 is the leader's notice
+    // that the subscription to events has ended.
     const bool notice = reply.id == 0 && std::exchange(port->listened, false);
     if (!notice && port->forwarded.erase(reply.id) == 0) continue;
     requesters_.Out(ref, *port).replies.push_back(std::move(reply));
@@ -187,7 +189,9 @@ void Responder::OnLeaderChanged() {
         Refuse({ref, id}, Refusal::kNotLeader, host_.NotLeaderMessage());
       }
     }
-    // Redirects clients, because they may be able to reach the next leader directly.
+    // Sends a notice (id 0) to each listener, which must subscribe again. Remote clients get it
+    // too, unless this member now leads, because they may be able to reach the next leader
+    // directly.
     if (std::exchange(requester.listened, false) ||
         (requester.kind == Requester::Kind::kConnection && host_.leader() != host_.self()))
       Refuse({ref, 0}, Refusal::kNotLeader, host_.NotLeaderMessage());

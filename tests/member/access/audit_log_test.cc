@@ -21,7 +21,8 @@ class AuditLogTest : public ::testing::Test {
   void Deny(const std::string& who, int times) {
     for (int i = 0; i < times; ++i) log_.WriteRefusal({"denied", who, "h 1", "", ""}, true);
   }
-  // The number of refusals that the lines show or count.
+  // The total number of refusals in the audit log: one for each ordinary line, plus each
+  // "refusals_left_out" count.
   int Accounted() const {
     int sum = 0;
     for (const std::string& line : lines_) {

@@ -60,7 +60,8 @@ class LostRulesTest : public ::testing::Test {
   const std::string file_ = directory_ / "rules";
   testing::VirtualNode& machine_ = world_.AddNode("client");
   int leader_ = -1;
-  std::unique_ptr<Caller> own_;  // the leader's own process, which needs no rule
+  // A port in the leader's own process. Its requests are not checked against the rules.
+  std::unique_ptr<Caller> own_;
   Session other_;
 };
 

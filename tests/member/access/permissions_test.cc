@@ -84,7 +84,7 @@ TEST(Permissions, ParseErrorNamesItsLine) {
   EXPECT_THAT(ParseError(good + "certificate b operate x/"), HasSubstr("write * in place of 'x/'"));
   EXPECT_THAT(ParseError(good + "certificate b use auftr\xe4ge/"),
               StartsWith("line 2: this is not"));
-  // UTF-16 without a byte-order mark.
+  // A file in UTF-16 without a byte-order mark is rejected with advice.
   EXPECT_THAT(ParseError(Utf16(good, false).substr(2)), HasSubstr("save the file as UTF-8"));
   for (const char* const empty : {"", "\n", "# certificate a use *\n"}) {
     EXPECT_THAT(ParseError(empty), HasSubstr("no rule")) << empty;
@@ -214,7 +214,7 @@ TEST_F(GateWithoutClusterTest, RulesAreEnforcedWithoutAnAuditLog) {
   EXPECT_THAT(verdict.message, StartsWith("GetStatus needs the role observe"));
 }
 
-TEST_F(GateWithoutClusterTest, UnlistenNeedsNoRule) {
+TEST_F(GateWithoutClusterTest, UnsubscribingFromSessionEventsNeedsNoRule) {
   EXPECT_EQ(gate_.Check(1, {.kind = RequestKind::kUnlisten, .session = 5}).refusal, Refusal::kNone);
 }
 
@@ -403,8 +403,8 @@ TEST_F(GateTest, AuditLogRecordsBreaksDenialsAndOperatorChanges) {
   EXPECT_THAT(audit_[2], HasSubstr(R"("what":"ChangeMembers: remove n9")"));
 }
 
-// The audit log must not change any answer. A newer leader may understand a command that this
-// member cannot decode.
+// Enabling only the audit log must not change any answer. So a follower redirects a command that it
+// cannot decode instead of rejecting it, because a newer leader may understand it.
 TEST_F(GateTest, AuditLogWithoutRuleFileRecordsButCausesNoRefusal) {
   cluster_.options().change = [this](MemberOptions& options) {
     options.audit = [this](absl::string_view line) { audit_.emplace_back(line); };
@@ -480,7 +480,8 @@ TEST_F(GateTest, UseOfAnotherClientsSessionIsAudited) {
   };
   EXPECT_THAT(audit_, ElementsAre(line("CloseSession"), line("Listen"), line("Listen")));
 
-  // A follower may lag, so the leader checks forwarded requests too.
+  // The leader also audits forwarded requests for use of another client's session, because a
+  // lagging follower may not know that session yet.
   const int follower = Other(cluster_, leader_);
   auto far = Caller::Connect(cluster_, world_.AddNode("c.x"), follower);
   far->Await(far->Send(Asks(guessed.Close())));

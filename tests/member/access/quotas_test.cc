@@ -92,7 +92,8 @@ TEST_F(QuotasTest, X4_FloodIsRefusedButRenewalsAndReleasesPass) {
   const Revision token = As<LockGranted>(held)->token;
   EXPECT_EQ(client->AwaitReply(client->Write(session.Release("orders/1", token))).code,
             ReplyCode::kOk);
-  // Another client has its own rate.
+  // Another client is not affected by the flood, because each client's commands are counted
+  // separately.
   const auto other = Caller::Connect(cluster_, world_.AddNode("billing"), leader_);
   OpenSessionOn(*other, absl::Seconds(30), 10);
   world_.RunFor(absl::Seconds(1));
@@ -151,7 +152,7 @@ TEST_F(QuotasTest, ReleasesPassWhenAcquiresHaveUsedUpTheRate) {
   EXPECT_EQ(client->Await(client->Read(GetLock{"a"})).refusal, Refusal::kOverloaded);
 }
 
-// Followers answer status requests too, so each member must limit them.
+// Followers answer status requests too, so each member must apply the rate quota to them.
 TEST_F(QuotasTest, X4_FloodOfStatusRequestsIsRefused) {
   Begin();
   ASSERT_EQ(Set({.whose = "*", .commands_per_second = 10}).code, ReplyCode::kOk);
@@ -185,7 +186,8 @@ TEST_F(QuotasTest, OpenSessionEntryCarriesTheClientNameAndTheQuotasMachineVersio
   EXPECT_EQ(logged->machine_version, machine::kQuotasVersion);
 }
 
-// A member with an older program would stop at a session that names its client.
+// A member with an older program could not apply an OpenSession that has a client name, and would
+// stop.
 TEST_F(QuotasTest, OpenSessionWithClientNameIsRefusedUnderAnOlderMachineVersion) {
   cluster_.options().machine_versions = {{2, 1}};
   Begin();

@@ -28,7 +28,8 @@ class RatesTest : public ::testing::Test {
             .sequence = ++session_.last,
             .operation = operation};
   }
-  // How many copies of the operation pass in this second.
+  // Sends the operation repeatedly, without advancing time. Returns how many pass before a quota
+  // refuses one.
   int Passed(const Operation& operation) {
     const Command command = CommandOf(operation);
     int count = 0;
@@ -42,7 +43,7 @@ class RatesTest : public ::testing::Test {
   Instant now_;
 };
 
-TEST_F(RatesTest, RateOfANamePrefixResetsEachSecond) {
+TEST_F(RatesTest, RateQuotaOnANamePrefixResetsEachSecond) {
   Limit({.of_names = true, .whose = "orders/", .commands_per_second = 5});
   for (const int expected : {5, 0, 5, 0}) {
     EXPECT_EQ(Passed(GetLock{"orders/1"}), expected);
@@ -62,7 +63,7 @@ TEST_F(RatesTest, EachHeldOrRequestedLockAllowsTwoMoreReleasesAndOneCheckpointPe
   }
 }
 
-TEST_F(RatesTest, OversizedLockSetRaisesTheReleaseAllowanceOnlyBy64Locks) {
+TEST_F(RatesTest, AcquireAllOf200LocksEarnsQuotaFreeReleasesForOnly64) {
   Limit({.whose = "orders", .commands_per_second = 1});
   EXPECT_EQ(Passed(AcquireAll{.locks = std::vector<LockInSet>(200)}), 1);
   EXPECT_EQ(Passed(ReleaseLock{}), 16 + 2 * 64);

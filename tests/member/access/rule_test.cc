@@ -1,4 +1,5 @@
-// Rules as people type them, and reloading of the rule file.
+// How lines of a permission rule file are parsed, with variants such as quotes and lists, and how
+// the file is reloaded.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
@@ -105,7 +106,8 @@ TEST(RuleSyntax, OnlyDnsNamesAndDigestsIgnoreCase) {
   EXPECT_TRUE(rules->KnowsToken(digest));
 }
 
-// Members of earlier releases compare this digest with their own.
+// The digest's definition must not change, because members of earlier releases compare it with
+// their own.
 TEST(RuleSyntax, RuleFileDigestHashesWordsAsTypedButNotBlanksOrComments) {
   Digest typed;
   typed.Add("certificate A.Example use \"a/*\"\u00a0");

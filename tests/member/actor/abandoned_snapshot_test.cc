@@ -35,7 +35,7 @@ bool CatchesUp(World& world, Cluster& cluster, int leader, int lost) {
   auto more = Caller::Port(cluster, leader);
   Session t = OpenSessionOn(*more, absl::Seconds(59), 2);
   int refused = 0;
-  for (int i = 0; i < 150; ++i) {  // 24 MB
+  for (int i = 0; i < 150; ++i) {  // writes 24 MB in all, more than log_bytes_max
     SendAcquires(*more, t, 40, "t");
     world.RunFor(absl::Milliseconds(100));
   }
@@ -49,7 +49,8 @@ bool CatchesUp(World& world, Cluster& cluster, int leader, int lost) {
   return back && refused == 0 && last.refusal == Refusal::kNone;
 }
 
-// Below 0: the seed did not reach the scenario. 1: success. 2: the lost member never caught up.
+// Returns a negative number if the seed did not produce a partly received snapshot. Otherwise
+// returns 1 if the last restarted member caught up and no command was refused, and 2 if not.
 int RunScenario(std::uint64_t seed) {
   World world(seed);
   int leader = -1, slow = -1, away = -1;

@@ -10,7 +10,8 @@ namespace {
 
 constexpr std::int64_t kLimit = 300 * kMs;
 
-// An instant whose two clocks have different origins.
+// The instant at `ms` milliseconds. Its two clock readings get different offsets, so that mixing
+// them up fails a test.
 Instant Apart(std::int64_t ms) { return Instant::FromReadings(ms * kMs + 7, ms * kMs + 1'000'003); }
 
 TEST(ClusterClock, AdvancesByTheTimeElapsedOnTheLeadersClock) {
@@ -67,7 +68,8 @@ TEST(ClusterClock, T7TimeStaysWithinOneElectionTimeoutOfTheLastCommittedStamp) {
             kLimit + 10 * kMs);  // the stalled time is never added
 }
 
-// Time runs while no entry waits. The next entry then has a full election timeout to be committed.
+// Cluster time is not capped while all entries are committed. Once an entry is pending, it runs for
+// one more election timeout and then stops.
 TEST(ClusterClock, TimePassesTheCommittedStampFreelyWhileNoEntryAwaitsCommit) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);

@@ -1,5 +1,5 @@
-// How often a nearly idle member writes, and how much cluster time survives a restart of all
-// members.
+// How often a nearly idle member writes, how much cluster time survives a restart of all members,
+// and that snapshots and a stalled disk do not pile up writes.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -76,7 +76,7 @@ TEST(DiskWear, T6DeadHoldersSessionEndsDespiteRestartsOfAllMembers) {
   EXPECT_GE(restarts, 1);
 }
 
-// An older program ignores the time in heartbeats.
+// An older program ignores the cluster time in heartbeats, so the leader must write it to the log.
 TEST(DiskWear, T6LeaderAppendsATimeEntryEachHeartbeatUnderMachineVersion1) {
   World world(63);
   Cluster cluster(world, {.durable = true});

@@ -164,7 +164,8 @@ TEST(Node, EntriesThatAllMembersAppliedAreTrimmed) {
   for (int i = 0; i < 3; ++i) EXPECT_LT(cluster.Status(i).log_bytes, 100'000u);
 }
 
-// The log is also kept in memory. A state of one lock must not keep 64 MiB of log.
+// Members with a disk also keep the log in memory. So with a state of only one lock, they must take
+// a snapshot long before the log reaches 64 MiB.
 TEST(Node, DurableMembersTrimTheLogToUnder9MiBWhileTheStateIsSmall) {
   World world(28);
   Cluster cluster(world, {.durable = true});

@@ -110,7 +110,7 @@ TEST_F(MemberInboxTest, TransportNoticesAreLoggedAndRefusedConnectionsAudited) {
   EXPECT_THAT(audit_, ElementsAre(HasSubstr("no certificate")));
 }
 
-TEST_F(MemberInboxTest, PortIgnoresRequestsAfterCloseOrStop) {
+TEST_F(MemberInboxTest, RequestsOnAClosedPortOrAStoppedMemberAreIgnored) {
   struct Unused final : PortSink {
     void OnMessage(ServerMessage) override { ADD_FAILURE(); }
   } sink;

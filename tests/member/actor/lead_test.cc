@@ -61,7 +61,7 @@ class LeadTest : public ::testing::Test {
   std::vector<std::shared_ptr<LeadBoard>> boards_;
 };
 
-TEST_F(LeadTest, OnlyTheLeadersBoardShowsLeadership) {
+TEST_F(LeadTest, OnlyTheRaftLeaderReportsLeadershipToItsOwnProcess) {
   ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
   const int leader = WhoLeads();
   EXPECT_EQ(leader, cluster_.Leader());

@@ -22,7 +22,7 @@ class LeaderTimingTest : public SoloTest {
         kConnection, {{.id = ++last_id_, .kind = RequestKind::kListen, .session = session.id}});
     Pass(10);
   }
-  // Returns how many entries the hand-over appends.
+  // Begins a leadership transfer. Returns how many log entries that call appends.
   Index HandOver() {
     const Index before = core_->last_index();
     node_->HandOver([this](absl::Status status) { handed_over_ = status.code(); });
@@ -87,7 +87,7 @@ TEST_F(LeaderTimingTest, SoleVoterStillLeadsAfterAPause) {
   EXPECT_EQ(node_->lead()->Leads(), 2u);
 }
 
-TEST_F(LeaderTimingTest, HeartbeatsCarryClusterTimeOnlyIfADeadlineIsPending) {
+TEST_F(LeaderTimingTest, HeartbeatsCarryClusterTimeOnlyWhileASessionCanExpire) {
   Lead();
   Pass(200);
   EXPECT_EQ(LastTo<raft::AppendRequest>(2).time_ns, 0);
@@ -96,7 +96,7 @@ TEST_F(LeaderTimingTest, HeartbeatsCarryClusterTimeOnlyIfADeadlineIsPending) {
   EXPECT_GT(LastTo<raft::AppendRequest>(2).time_ns, 0);
 }
 
-TEST_F(LeaderTimingTest, NewLeaderAppendsATimeEntryTwoSecondsAfterItsFirstEntry) {
+TEST_F(LeaderTimingTest, NewLeaderAppendsAnEmptyEntryAfterTwoSecondsToRecordClusterTime) {
   Follow();
   Append(EntryOf(Opening()));
   Elect();
@@ -122,7 +122,7 @@ TEST_F(LeaderTimingTest, ClusterTimeKeepsFullSpeedWhenCommitsTakeOverAnElectionT
 
 // ---- Handing over
 
-TEST_F(LeaderTimingTest, HandOverAppendsATimeEntryOnlyIfADeadlineIsPendingAndTimeAdvanced) {
+TEST_F(LeaderTimingTest, HandOverWritesClusterTimeToLogOnlyIfASessionIsOpenAndTimeAdvanced) {
   Lead();
   Pass(50);
   EXPECT_EQ(HandOver(), 0u);
@@ -145,7 +145,7 @@ TEST_F(LeaderTimingTest, HandOverTimesOutOneElectionTimeoutAfterTheCall) {
   EXPECT_EQ(handed_over_, absl::StatusCode::kUnavailable);
 }
 
-TEST_F(LeaderTimingTest, LeadBoardShowsNoLeadershipOnceAHandOverBegins) {
+TEST_F(LeaderTimingTest, LeaderStopsReportingLeadershipOnceAHandOverBegins) {
   Lead();
   node_->WatchLead();
   ASSERT_EQ(node_->lead()->Leads(), 2u);
@@ -162,7 +162,7 @@ TEST_F(LeaderTimingTest, DeposedLeaderRedirectsItsListeners) {
   EXPECT_THAT(wire_.notices, ElementsAre("n2 leads, not n1"));
 }
 
-TEST_F(LeaderTimingTest, DeposedLeaderAnswersForwardedRequestsAndNumbersFromOneIfReelected) {
+TEST_F(LeaderTimingTest, DeposedLeaderAnswersForwardedRequestsAndRestartsReplyNumbersIfReelected) {
   Lead();
   Hear(Id(3), ForwardedRequests{5, {RequestFor(Opening())}});
   Append({}, /*term=*/3);
@@ -184,7 +184,7 @@ TEST_F(LeaderTimingTest, FollowersClientIsNotifiedOnceThatTheLeaderIsGone) {
   EXPECT_THAT(wire_.notices, ElementsAre("no leader is known"));
 }
 
-TEST_F(LeaderTimingTest, LeaderWhoseOnlyPeerIsLostClearsItsLeadBoardAndNotifiesListeners) {
+TEST_F(LeaderTimingTest, LeaderWhoseOnlyPeerIsLostStopsReportingLeadershipAndDropsListeners) {
   voters_ = {1, 2};
   Lead();
   node_->WatchLead();

@@ -22,7 +22,8 @@ using ::testing::StartsWith;
 
 class MemberStatusTest : public SoloTest {
  protected:
-  void TearDown() override { node_.reset(); }  // the node's stop still appends to `answers_`
+  // Destroys the node before `answers_`, because stopping it runs pending status callbacks.
+  void TearDown() override { node_.reset(); }
   void AskStatus() {
     node_->AskStatus([this](ClusterStatus status) { answers_.push_back(std::move(status)); });
   }
@@ -94,7 +95,7 @@ TEST_F(MemberStatusTest, WarnsWhenOnlyTheLastTenthOfTheLogIsLeft) {
   EXPECT_THAT(Status().message, HasSubstr("nearly full"));
 }
 
-TEST_F(MemberStatusTest, MayStopOneIsFalseWhileAVoterLagsFarBehind) {
+TEST_F(MemberStatusTest, StatusAllowsNoMemberToStopWhileAVoterLagsFarBehind) {
   Lead();
   EXPECT_TRUE(Status().may_stop_one);
   stores_only_["n3"] = 2;
@@ -131,7 +132,7 @@ TEST_F(MemberStatusTest, LeaderReportsASilentMemberAsUnreachableWithinAnElection
   EXPECT_FALSE(answers_[0].members.at(2).reachable);
 }
 
-TEST_F(MemberStatusTest, FollowerReportsMayStopOneFalseWhenTheLeaderStopsAnsweringItsQuery) {
+TEST_F(MemberStatusTest, FollowersStatusAllowsNoMemberToStopOnceTheLeaderStopsAnswering) {
   Follow();
   AskStatus();
   Pass(0);

@@ -119,7 +119,8 @@ TEST(Node, LastTenthOfThePendingLimitIsForRenewalsAndReleases) {
   for (const std::uint64_t id : renewals)
     refused += port->Has(id) && port->replies[id].refusal == Refusal::kOverloaded;
   EXPECT_EQ(refused, 2);
-  // A client that sets `reserved` on an acquire is still refused.
+  // An acquire is refused even if its request sets the `reserved` flag, which is meant for renewals
+  // and releases.
   const std::uint64_t liar =
       port->Send({.reserved = true,
                   .command = machine::EncodeCommand(session.Acquire("y", absl::ZeroDuration()))});
@@ -254,7 +255,7 @@ TEST(Node, LongRepliesBeyondTwoMebibytesPerTurnEndUncertainButShortOnesAreSent) 
       << "the long replies of one turn should fill two mebibytes";
   EXPECT_EQ(put_off, 100 - whole);
   EXPECT_EQ(short_ones, 5u);
-  // A repeated read succeeds.
+  // A read that was refused because of the size limit succeeds when it is repeated.
   port->replies.clear();
   port->SendMany(Reads(*port, 1, GetOperation{.key = "k"}));
   ASSERT_TRUE(world.RunUntil([&] { return port->replies.size() == 1; }, absl::Seconds(5)));
@@ -341,7 +342,8 @@ class RequestRefusalTest : public ::testing::Test {
     follower_ = Other(cluster_, leader_);
     port_ = Caller::Port(cluster_, leader_);
   }
-  // The leader appends a write that its follower does not receive.
+  // Kills the follower and sends a write, which the leader appends but cannot commit. Returns the
+  // request's id.
   std::uint64_t WriteAlone() {
     cluster_.Kill(follower_);
     const std::uint64_t id = port_->Write(Session{.key = {1, 1}}.Open(absl::Seconds(10)));
@@ -380,7 +382,7 @@ TEST_F(RequestRefusalTest, CommandSizeIsLimitedToThreeMebibytes) {
   EXPECT_EQ(send((3 << 20) + 1), Refusal::kInvalid);
 }
 
-TEST_F(RequestRefusalTest, RequestOfKindMemberWithAnyOtherCommandIsRefusedAsInvalid) {
+TEST_F(RequestRefusalTest, RecoveryRequestCarryingAnyOtherCommandIsRefusedAsInvalid) {
   for (const std::string& command :
        {machine::EncodeCommand({.operation = GetLock{"x"}}),
         machine::EncodeCommand({.operation = ChangeMembers{MemberAction::kRemove, "n2"}}),

@@ -110,7 +110,7 @@ TEST_F(MemberSnapshotTest, NextSnapshotWaitsForAHalfFullLogWhileTheLastOneIsBein
   EXPECT_TRUE(IsDue({.log_bytes_max = 2 * grown, .snapshot_log_bytes = 1}));
 }
 
-TEST_F(MemberSnapshotTest, HasNextIsFalseAfterTheLastPiece) {
+TEST_F(MemberSnapshotTest, NoPieceIsPendingAfterTheLastPieceOfASnapshot) {
   Follow();
   Snapshots snapshots(&disk_, {.log_bytes_max = kPlenty, .snapshot_log_bytes = 1});
   EXPECT_TRUE(snapshots.Next(*core_, state_, Status().applied, 0).value().last);
@@ -197,8 +197,9 @@ TEST_F(MemberSnapshotTest, MachineVersionFromASnapshotKeepsOlderProgramsOut) {
   EXPECT_THAT(LastTo<NotAMember>(3).reason, HasSubstr("needs machine version"));
 }
 
-// Otherwise the other members could start over, and the commands would be lost.
-TEST_F(MemberSnapshotTest, HelloSaysHoldsCommandsEvenIfTheyAreOnlyInTheSnapshot) {
+// If the member denied holding commands, the other members could start a new, empty cluster, and
+// the commands would be lost.
+TEST_F(MemberSnapshotTest, MemberReportsHoldingCommandsEvenIfTheyAreOnlyInItsSnapshot) {
   Follow({.snapshot_log_bytes = 50'000});
   EXPECT_FALSE(SaysItHoldsCommands());
   Append(LongEntry());

@@ -9,7 +9,7 @@
 namespace tenure::member {
 namespace {
 
-class SpareVoters : public ::testing::TestWithParam<bool> {  // whether members have disks
+class SpareVoters : public ::testing::TestWithParam<bool> {  // parameter: members have disks
  protected:
   SpareVoters() {
     cluster_.StartAll();
@@ -17,7 +17,7 @@ class SpareVoters : public ::testing::TestWithParam<bool> {  // whether members 
     world_.RunFor(absl::Seconds(1));  // heartbeats show which voters are fast
   }
 
-  // How long the next command takes.
+  // Sends one command to the leader, and returns how long its answer takes.
   absl::Duration TimeCommand() {
     auto port = Caller::Port(cluster_, cluster_.Leader());
     const absl::Duration asked = world_.now();

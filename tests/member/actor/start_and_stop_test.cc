@@ -123,7 +123,8 @@ TEST_F(DisasterRecoveryTest, NodeObserverSeesTheOldClustersSessionEnd) {
   EXPECT_TRUE(std::holds_alternative<SessionEndedEvent>(observed_events_[0].body));
 }
 
-// The operator has chosen this data, however old it is.
+// The operator chose this member's data for the recovery, however old it is. So the member must not
+// erase it.
 TEST_F(DisasterRecoveryTest, SurvivorKeepsRunningWhenAPeerAttestsThatItsStorageWasRolledBack) {
   silent_ = {"n2", "n3"};
   Resume();
@@ -180,7 +181,8 @@ TEST_F(MemberStopTest, LeadershipEndsBeforeTheTransportStops) {
   Pass(0);
 }
 
-// Member::HandOver returns when its callback is destroyed.
+// The blocking Member::HandOver returns when this callback is destroyed. So Stop() must destroy it,
+// or the caller would hang.
 TEST_F(MemberStopTest, StopDestroysTheCallbackOfAPendingHandOver) {
   Lead();
   const auto held = std::make_shared<int>();

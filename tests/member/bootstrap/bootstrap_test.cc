@@ -1,5 +1,6 @@
-// The first-start protocol: a test against each looser variant of its rules (T17 in
-// tests/pitfalls.md), and random runs.
+// The protocol by which members form a new cluster. Each T17 test guards against one unsafe
+// simplification of its rules (tests/pitfalls.md). Others cover diagnostics, invitations and random
+// faults.
 #include "member/bootstrap/bootstrap.h"
 
 #include <gtest/gtest.h>
@@ -39,7 +40,7 @@ TEST(Bootstrap, MemberWithTheSmallestNameProposesAndAllEnterTheSameCluster) {
   }
 }
 
-TEST(Bootstrap, GenesisIsNewOnlyIfEveryVoterAssertsNew) {
+TEST(Bootstrap, ClusterCountsAsBrandNewOnlyIfEveryVoterWasStartedWithNewFlag) {
   BootstrapGroup some(3);
   for (int i = 0; i < 3; ++i) some.Start(i, /*asserts_new=*/i != 1);
   some.DeliverAll();
@@ -51,7 +52,8 @@ TEST(Bootstrap, GenesisIsNewOnlyIfEveryVoterAssertsNew) {
   EXPECT_EQ(*all.at(0).entering->first.payload, "new");
 }
 
-// Another process with the same name may run another program.
+// A reported version holds only for that incarnation and for a while, because a later process with
+// the same name may run another program.
 TEST(Bootstrap, PeersReportedMachineVersionIsKnownPerIncarnationAndExpires) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
@@ -81,7 +83,7 @@ TEST(Bootstrap, MemberWithADifferentListPreventsTheClusterAndIsReported) {
   EXPECT_FALSE(group.at(0).log.empty());
 }
 
-TEST(Bootstrap, TroubleNamesTheMissingMembers) {
+TEST(Bootstrap, MemberWithoutAClusterNamesTheMembersThatItWaitsFor) {
   BootstrapGroup group(3);
   group.Start(0);
   group.DeliverAll();
@@ -93,7 +95,7 @@ TEST(Bootstrap, TroubleNamesTheMissingMembers) {
   EXPECT_EQ(group.at(0).bootstrap->Trouble(group.Now()), "waiting for n2 to start");
 }
 
-// T17, the bug: a majority of acceptances starts the cluster.
+// Guards against this bug (T17): a majority of acceptances starts the cluster.
 TEST(Bootstrap, T17ClusterStartsOnlyAfterAllMembersAccept) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
@@ -111,7 +113,7 @@ TEST(Bootstrap, T17ClusterStartsOnlyAfterAllMembersAccept) {
   EXPECT_TRUE(group.In(2));
 }
 
-// T17, the bug: an acceptance binds a member for ever.
+// Guards against this bug (T17): an acceptance binds a member for ever.
 TEST(Bootstrap, T17MembersAcceptANewProposalAfterTheProposerRestarts) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
@@ -129,7 +131,8 @@ TEST(Bootstrap, T17MembersAcceptANewProposalAfterTheProposerRestarts) {
   EXPECT_TRUE(group.In(2));
 }
 
-// T17, the bug: acceptances have no numbers, so a member obeys the late Start of a dead proposer.
+// Guards against this bug (T17): acceptances have no numbers, so a member obeys the late Start of a
+// dead proposer.
 TEST(Bootstrap, T17LateStartFromADeadProposerIsIgnored) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
@@ -188,7 +191,8 @@ TEST(Bootstrap, T17StartIsObeyedOnlyIfItEchoesTheNewestAcceptanceNumber) {
   EXPECT_EQ(group.at(1).in, group.at(0).in);
 }
 
-// T17, the bug: any member may conclude that all members have accepted.
+// Guards against this bug (T17): a member other than the proposer concludes that all members have
+// accepted.
 TEST(Bootstrap, T17AcceptancesDeliveredToNonProposersStartNoCluster) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
@@ -206,7 +210,7 @@ TEST(Bootstrap, T17AcceptancesDeliveredToNonProposersStartNoCluster) {
   EXPECT_FALSE(group.In(1) || group.In(2));
 }
 
-// T17, the bug: a proposer completes a proposal that it abandoned.
+// Guards against this bug (T17): a proposer completes a proposal that it abandoned.
 TEST(Bootstrap, T17ProposalAbandonedForAnotherStartsNoClusterWhenAcceptedLate) {
   BootstrapGroup group(2);
   group.Start(0);
@@ -237,7 +241,7 @@ TEST(Bootstrap, T17ProposalAbandonedForAnotherStartsNoClusterWhenAcceptedLate) {
   EXPECT_FALSE(group.In(1));
 }
 
-// T17, the bug: a member is bound to its cluster only at its first vote or entry.
+// Guards against this bug (T17): a member is bound to its cluster only at its first vote or entry.
 TEST(Bootstrap, T17MemberInAClusterIgnoresOtherProposals) {
   BootstrapGroup group(2);
   group.Start(0);
@@ -272,8 +276,8 @@ TEST(Bootstrap, MemberOnAnotherClustersDataDoesNotReportItsPredecessorAsLost) {
   EXPECT_EQ(group.Pick<Lost>(1).size(), 1u);
 }
 
-// T17, the bug: a loss is reported by name alone. A late copy of that report would then hit the
-// younger incarnation that has taken the lost one's place.
+// Guards against this bug (T17): a loss is reported by name alone. A late copy of that report would
+// then hit the younger incarnation that has taken the lost one's place.
 TEST(Bootstrap, T17RepeatedLossReportAffectsOnlyTheIncarnationItNames) {
   BootstrapGroup group(2);
   group.Start(0);
@@ -303,7 +307,7 @@ TEST(Bootstrap, T17RepeatedLossReportAffectsOnlyTheIncarnationItNames) {
   EXPECT_TRUE(group.Pick<Lost>(1).empty());
 }
 
-TEST(Bootstrap, NobodyHoldsNeedsEveryMembersAnswerToTheSameQuestion) {
+TEST(Bootstrap, ClusterCountsAsEmptyOnlyIfAllMembersAnswerTheSameQuestionWithNo) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.DeliverAll();
@@ -360,7 +364,7 @@ TEST(Bootstrap, T11AcceptanceFromAnotherIncarnationIsIgnored) {
 }
 
 // Rule 7: any member of the cluster invites a member that missed its Start.
-TEST(Bootstrap, MemberThatMissedItsStartIsInvitedByANonProposer) {
+TEST(Bootstrap, MemberThatMissedTheStartMessageIsInvitedByANonProposer) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -466,10 +470,13 @@ TEST(Bootstrap, RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms) {
     }
     entered += group.CountIn(cluster) == size;
   }
-  EXPECT_GT(entered, kRuns * 2 / 5);  // most restarts happen before any member enters
+  // In many runs all members end in one cluster, because most restarts happen before any member has
+  // entered.
+  EXPECT_GT(entered, kRuns * 2 / 5);
 }
 
-// Otherwise a new cluster would form in addition to the recovered cluster.
+// If the proposer completed its proposal, a new cluster would form in addition to the recovered
+// cluster.
 TEST(Bootstrap, ProposerThatAgreesToADisasterRecoveryDropsItsProposal) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);

@@ -54,7 +54,7 @@ TEST_F(InvitationsTest, InvitationHasLogEntryOneOnlyForFoundingVotersAndNotAfter
   EXPECT_FALSE(GetsEntryOne(n2_));
 }
 
-TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfANameGetsAStart) {
+TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfAMemberIsLetIntoTheCluster) {
   StartIn(three_);
   EXPECT_FALSE(IsStarted(young_n2_, kOurs));
   const MemberId youngest{"n2", 22};
@@ -64,7 +64,7 @@ TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfANameGetsAStart) {
   EXPECT_TRUE(IsStarted(young_n3_, kOurs));
 }
 
-TEST_F(InvitationsTest, AcceptanceGetsNoStartForAClusterOtherThanTheInvitingOne) {
+TEST_F(InvitationsTest, AcceptanceIsIgnoredUnlessItIsForTheClusterThatInvited) {
   StartIn(three_);
   boot_->Invite(now_, young_n2_);
   EXPECT_FALSE(IsStarted(young_n2_, kForeign));
@@ -116,13 +116,13 @@ TEST_F(InvitationsTest, NewIncarnationIsAskedWhetherItsPredecessorIsLostAndIsLog
   EXPECT_THAT(Hear(young_n2_, Hello{}).log, IsEmpty());
 }
 
-TEST_F(InvitationsTest, LostQueryIsConfirmedOnlyForAnotherIncarnationOfTheMembersOwnName) {
+TEST_F(InvitationsTest, MemberReportsAsLostOnlyOtherIncarnationsOfItself) {
   EXPECT_TRUE(Ignored(Hear(n2_, LostQuery{n3_}, kOurs)));
   EXPECT_TRUE(Ignored(Hear(n2_, LostQuery{{"n1", 0}}, kOurs)));
   EXPECT_EQ(Sent<Lost>(Hear(n2_, LostQuery{{"n1", 11}}, kOurs)).size(), 1u);
 }
 
-TEST_F(InvitationsTest, LossReportNeedsThisClusterAndAnotherIncarnationOfTheName) {
+TEST_F(InvitationsTest, LossReportCountsOnlyFromAnotherIncarnationOfTheLostMemberInThisCluster) {
   StartIn(three_);
   EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kForeign).lost, IsEmpty());
   EXPECT_THAT(Hear(n3_, Lost{n2_}, kOurs).lost, IsEmpty());

@@ -1,4 +1,4 @@
-// The Bootstrap of member n1. The test simulates n2 and n3.
+// A test fixture with one real Bootstrap, that of member n1. The test plays n2 and n3.
 #ifndef TENURE_TESTS_MEMBER_BOOTSTRAP_ONE_BOOTSTRAP_H_
 #define TENURE_TESTS_MEMBER_BOOTSTRAP_ONE_BOOTSTRAP_H_
 

@@ -23,7 +23,7 @@ class ProposalsTest : public OneBootstrap {
     now_ = boot_->Timer(now_).deadline;
     return boot_->Timer(now_);
   }
-  // Counts the rounds of Hellos until 200 ms pass without one.
+  // Runs the timer every 200 ms until it sends no Hello. Returns how many runs sent Hellos.
   int QuickHellos() {
     int hellos = 0;
     for (Output out = boot_->Timer(now_); !Sent<Hello>(out).empty(); out = boot_->Timer(now_)) {
@@ -147,7 +147,7 @@ TEST_F(ProposalsTest, MalformedProposalIsRefusedAndLoggedOnce) {
   }
 }
 
-TEST_F(ProposalsTest, ProposalWithAWrongNameAddressOrNoIncarnationIsRefused) {
+TEST_F(ProposalsTest, ProposalListingAVoterWithWrongNameOrAddressOrNoIncarnationIsRefused) {
   for (const raft::Server& third :
        {raft::Server{unlisted_, "h:3"}, raft::Server{n3_, "h:9"}, raft::Server{{"n3", 0}, "h:3"}}) {
     StartFree();

@@ -46,7 +46,7 @@ TEST_F(QuestionsTest, AnswerCountsOnlyWhileItsQuestionIsRecent) {
   EXPECT_TRUE(boot_->Present("n2", now_));
 }
 
-TEST_F(QuestionsTest, IsElsewhereUsesTheLastAnswerToARepeatedQuestion) {
+TEST_F(QuestionsTest, PeersLastAnswerToARepeatedQuestionDecidesWhetherItIsInThisCluster) {
   for (const ClusterId cluster : {ClusterId{}, kOurs, kForeign}) {
     boot_->Greet(now_, "n2", 1);
     Hear(n2_, Hello{.in = !cluster.empty(), .number = 1}, cluster);

@@ -73,7 +73,7 @@ class BootstrapGroup {
       mail.push_back({m.cluster, member.id, std::move(m.to), std::move(m.body)});
     }
     if (!output.entering.has_value()) return;
-    // The write is durable at once.
+    // Simulates an instant disk: the member enters the cluster at once.
     member.in = output.entering->cluster;
     member.invited = output.entering->invited;
     member.entering = std::move(output.entering);

@@ -1,4 +1,5 @@
-// When the other members agree to a recovery from n1's data, and when n1 follows another cluster.
+// When the other members agree to a recovery from n1's data, when n1 follows another cluster, and
+// which member n1 advises an operator to recover.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -115,7 +116,8 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
     RoundTrip();
     return recovery_->MajorityLost();
   }
-  // A cluster of n9 that inherited the log of n1's cluster up to `index`.
+  // A cluster that was recovered from n1's cluster, with n9 as its only voter. It inherited n1's
+  // log up to `index`.
   Output::OtherCluster Successor(ClusterId cluster, Index index = 5) const {
     return {cluster, unlisted_,
             Shared({.voters = {{unlisted_, "h:9"}}, .line = {{cluster_, 2, index}}})};

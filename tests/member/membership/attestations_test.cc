@@ -70,7 +70,8 @@ TEST_F(AttestationsTest, MatchIndexOnlyRisesWithinATerm) {
   EXPECT_EQ(heard().match_index, 0u) << "an acknowledgement of an earlier term should be ignored";
 }
 
-// Only the leader knows how much of its own disk it counted towards a commit.
+// A leader counts its own durable entries towards a commit, but acknowledges them to no other
+// member. So its appends report its durable index, and followers record it.
 TEST_F(AttestationsTest, LeadersDurableIndexIsRecorded) {
   Hear(raft::AppendRequest{.term = 4, .durable = 20});
   Hear(raft::AppendRequest{.term = 4, .durable = 19});
@@ -78,7 +79,7 @@ TEST_F(AttestationsTest, LeadersDurableIndexIsRecorded) {
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 4, .match_index = 20}));
 }
 
-TEST_F(AttestationsTest, PopChangedReportsEachChangeOnceAndRemovedMembersAreDropped) {
+TEST_F(AttestationsTest, ChangedRecordsAreReturnedForSavingOnceAndRemovedMembersAreDropped) {
   Hear(raft::AppendRequest{.term = 4});
   const auto changed = heard_.PopChanged();
   ASSERT_TRUE(changed.has_value());
@@ -94,7 +95,7 @@ TEST_F(AttestationsTest, PopChangedReportsEachChangeOnceAndRemovedMembersAreDrop
   EXPECT_TRUE(heard_.changed());
 }
 
-TEST_F(AttestationsTest, LeadersDurableIndexClearsTheMatchTerm) {
+TEST_F(AttestationsTest, LeadersDurableIndexIsRecordedWithoutAnEntryTerm) {
   heard_ =
       Attestations({raft::Attested{.who = kPeer, .term = 4, .match_index = 3, .match_term = 2}});
   Hear(raft::AppendRequest{.term = 4, .durable = 20});
@@ -107,7 +108,7 @@ TEST_F(AttestationsTest, LateVoteDoesNotReplaceTheRecordedVoteOfANewerRaftTerm) 
   EXPECT_EQ(heard(), (raft::Attested{.who = kPeer, .term = 5, .vote = kPeer}));
 }
 
-TEST_F(AttestationsTest, AppliedIndexOfARejectionChangesTheRecordOnlyOnce) {
+TEST_F(AttestationsTest, AppliedIndexInARepeatedAppendRejectionChangesTheRecordOnlyOnce) {
   raft::AppendResponse refused;
   refused.applied = 7;
   Hear(refused);
@@ -143,7 +144,8 @@ TEST(StoredStateTest, IntactStorageIsMissingNothingThatPeersAttest) {
   EXPECT_THAT(
       found.Missing({.who = kMe, .term = 5, .match_index = 4, .match_term = 5, .applied = 4}),
       IsEmpty());
-  // The leader of a later term may have overwritten that entry.
+  // An entry acknowledged in term 4 may be absent, because the leader of term 5 may have
+  // overwritten it.
   EXPECT_THAT(found.Missing({.who = kMe, .term = 4, .match_index = 9, .match_term = 4}), IsEmpty());
   EXPECT_THAT(Found(5, {}, {5}, /*trimmed=*/7)
                   .Missing({.who = kMe, .term = 5, .match_index = 6, .match_term = 2}),

@@ -89,7 +89,7 @@ class CarelessOperator {
     cluster_.Start(i);
   }
 
-  // Asks all these members at the same time.
+  // Asks each of these members, at the same time, to recover the cluster from its own data.
   void Recover(const std::vector<int>& members) {
     cluster_.options().wall_clock = began_ + world_.now();
     std::vector<std::pair<std::unique_ptr<Caller>, std::uint64_t>> asked;
@@ -209,7 +209,7 @@ TEST_P(CarelessOperatorTest, RandomRecoveriesUnderFaultsNeverLetTwoClustersGrant
     recoveries += careless.recoveries();
     grants += careless.grants();
   }
-  // The runs really had recoveries and grants.
+  // Checks that the runs had enough recoveries and grants to be meaningful.
   EXPECT_GT(recoveries, kSeeds / 20);
   EXPECT_GT(grants, kSeeds * 4);
 }

@@ -26,7 +26,7 @@
 
 namespace tenure::member {
 
-// "n2" is a member at n2:1, and "n2'" is another incarnation of it.
+// Makes a member's id from a short name: "n2" is incarnation 1 of n2, and "n2'" is incarnation 2.
 inline MemberId BenchId(absl::string_view name) {
   return {std::string(name.substr(0, 2)), name.size() - 1};
 }
@@ -108,7 +108,8 @@ class ChangeBench final : public Host, private Transport, private PortSink {
     }
     return request.id;
   }
-  // "waits", "done", or the error message.
+  // The state of the request from Ask(): "waits" if it has no answer yet, "done", or its error
+  // message.
   std::string Outcome(std::uint64_t request) {
     responder_.Flush();
     return outcomes_.contains(request) ? outcomes_.at(request) : "waits";
@@ -233,12 +234,15 @@ class ChangeBench final : public Host, private Transport, private PortSink {
  public:
   MemberOptions settings;
   std::string listed_address = "n1:1";
-  std::set<std::string> silent;           // these members never answer
-  std::map<std::string, Index> stuck_at;  // the last index that each member acknowledges
+  std::set<std::string> silent;  // these members never answer
+  // By member name: the highest log index that it acknowledges, to simulate a lagging member.
+  std::map<std::string, Index> stuck_at;
 
   std::vector<std::pair<std::string, Handshake>> sent;
   mutable std::vector<std::string> log;
-  std::string peers;  // the addresses that the transport has, such as "n2:2|n2:1 n3:1"
+  // The addresses last given to the transport, such as "n2:2|n2:1 n3:1". A "|" precedes a member's
+  // fallback address.
+  std::string peers;
 
   machine::Machine state_machine;
   Members members{this, this, {{"n1", "n1:1"}}};

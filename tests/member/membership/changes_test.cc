@@ -98,7 +98,8 @@ TEST(Changes, ReplacingTheLeaderSucceedsOnRetryAtTheNextLeader) {
   }
 }
 
-// An operator may ask for this after the member has lost its disk.
+// An operator may ask to replace a member by itself after it has lost its disk. That must not
+// remove the member.
 TEST(Changes, RequestToReplaceAMemberByItselfLeavesItAVoter) {
   World world(54);
   Cluster cluster(world);

@@ -61,7 +61,8 @@ TEST_P(ForeignData, MemberStartedOnAnotherClustersDiskStopsAndNamesBothClusters)
   EXPECT_THAT(cluster_->Status(0).message,
               AllOf(HasSubstr("another cluster"), HasSubstr(first_.ToString()),
                     HasSubstr(second_.ToString())));
-  // The data is unchanged, because the other cluster may need it.
+  // The stopped member must not erase the foreign data, because its own cluster may need it. So a
+  // restart stops the same way.
   cluster_->Kill(0);
   cluster_->Start(0);
   ASSERT_TRUE(world_.RunUntil([&] { return Stopped(0); }, absl::Seconds(10)));

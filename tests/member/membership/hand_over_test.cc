@@ -117,7 +117,7 @@ TEST(Node, LeaderDoesNotYieldToAHigherPriorityMemberThatCannotBeElected) {
       if (i != leader && i != first) others.push_back(i);
     }
     cluster.Kill(others[2]);
-    for (const int i : {others[0], others[1]}) {  // too quick for the leader to notice
+    for (const int i : {others[0], others[1]}) {  // restarts too quick for the leader to notice
       cluster.Restart(i);
       world.RunFor(absl::Seconds(1));
     }
@@ -160,7 +160,7 @@ TEST(Node, C18OnlyWellConnectedMemberKeepsLeadingDespiteAnothersHigherPriority) 
   }
 }
 
-TEST(Node, LeadershipGoesToTheGreatestPriority) {
+TEST(Node, LeadershipGoesToTheMemberWithTheHighestPriority) {
   World world(38);
   Cluster cluster(world);
   cluster.options().change = [](MemberOptions& options) {

@@ -84,8 +84,8 @@ class OldIncarnation final : public TransportSink {
   MemberId id_;
 };
 
-// A late message brings an earlier incarnation back as a learner. Then its successor, the only
-// member that can report it lost, becomes the leader.
+// A late message brings an earlier incarnation back as a learner. Then the current incarnation of
+// that member, the only one that can report it lost, becomes the leader.
 TEST(Node, LeaderRemovesAnEarlierIncarnationOfItself) {
   int led_with_it = 0;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {

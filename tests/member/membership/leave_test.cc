@@ -1,4 +1,5 @@
-// Members stop one after another, as in a platform's rolling restart, which never checks `status`.
+// Members announce their stop (leave or pause) and then stop, one after another. That is how a
+// platform such as Kubernetes restarts them, without checking `tenure status`.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -85,7 +86,8 @@ TEST_F(MemberLeaveTest, QuickRollingRestartWithoutDisksKeepsTheLockIfEachMemberL
   }
 }
 
-// With disks no data is lost. But a member that has just started does not vote at once.
+// With disks a restart loses no data. But a member that has just started does not vote at once, so
+// stopping the next one too early would leave no majority.
 TEST_F(MemberLeaveTest, RollingRestartWithDisksKeepsServingIfEachMemberAsksToPauseFirst) {
   for (const int size : {3, 2, 1}) {
     SCOPED_TRACE(size);
@@ -139,7 +141,8 @@ TEST_F(MemberLeaveTest, LastMembersLeaveFailsBecauseNoOtherMemberRuns) {
   EXPECT_EQ(machine::DecodeReply(reply.reply)->message, "no other member is there");
 }
 
-// The dead member is left out of the remaining voters.
+// The leave must drop the dead member from the voters too, or the remaining voters would have no
+// majority.
 TEST_F(MemberLeaveTest, LeadersLeaveSucceedsWhileAnotherMemberIsDead) {
   Begin();
   cluster_->Kill(Other(*cluster_, cluster_->Leader()));
@@ -149,7 +152,8 @@ TEST_F(MemberLeaveTest, LeadersLeaveSucceedsWhileAnotherMemberIsDead) {
   ExpectHeld();
 }
 
-// A member that has just died still looks active.
+// A member that has just died still looks active to the leader. The leave must not rely on it as a
+// remaining voter.
 TEST_F(MemberLeaveTest, LeaveDoesNotKeepAJustKilledMemberAsAVoter) {
   Begin();
   const int leader = cluster_->Leader();
@@ -209,7 +213,7 @@ TEST_F(MemberLeaveTest, LeaveRequestOnBehalfOfAnotherMemberIsRejected) {
 
 // Once the status allows a stop, the operator may stop the leader too. Another member must then
 // take over at once.
-TEST_F(MemberLeaveTest, MayStopOneImpliesThatAHandOverSucceeds) {
+TEST_F(MemberLeaveTest, HandOverSucceedsOnceTheStatusAllowsAMemberToStop) {
   Begin({.durable = true});
   const int leader = cluster_->Leader();
   auto port = Caller::Port(*cluster_, leader);

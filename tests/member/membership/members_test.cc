@@ -270,7 +270,7 @@ TEST(Node, RollingRestartGuidedByTheStatusLosesNothing) {
   EXPECT_EQ(cluster.Status(cluster.Leader()).sessions, 1u);
 }
 
-// An earlier answer of the leader must not be reused.
+// The follower must not reuse the answer that the leader gave before the isolation.
 TEST(Node, IsolatedFollowerReportsThatNoMemberMayBeStopped) {
   World world(22);
   Cluster cluster(world);
@@ -370,7 +370,8 @@ TEST(Node, IncarnationExchangeCompletesAfterItsLeaderCrashes) {
     const int lost = 1 - leader;
     {
       auto port = Caller::Port(cluster, leader);
-      OpenSessionOn(*port, absl::Seconds(60), 1);  // so that the leader keeps logging the time
+      // An open session makes the leader keep appending entries with the cluster time.
+      OpenSessionOn(*port, absl::Seconds(60), 1);
     }
     cluster.Kill(lost);
     cluster.machine(lost).disk().Wipe();

@@ -22,7 +22,7 @@ TEST(MembershipRules, LearnerCountsAsCaughtUpIfItLagsByAtMost64Entries) {
   EXPECT_FALSE(n1.members.CaughtUp(BenchId("n3")));
 }
 
-TEST(MembershipRules, ConfigureIsRefusedWithoutARespondingMajorityOrDuringAnotherChange) {
+TEST(MembershipRules, NewConfigurationIsRefusedWithoutARespondingMajorityOrDuringAnotherChange) {
   ChangeBench n1("n1 n2 n3");
   n1.silent = {"n3"};
   n1.Lead();
@@ -44,7 +44,7 @@ TEST(MembershipRules, NewIncarnationJoinsAtItsNewAddress) {
   EXPECT_EQ(n1.peers, "n2:1 n3:2|n3:1");
 }
 
-TEST(MembershipRules, OperatorsAddressForANewMemberRanksBeforeItsOwn) {
+TEST(MembershipRules, AddressGivenByOperatorIsPreferredToTheOneANewMemberReports) {
   ChangeBench n1("n1");
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n2", "n2:1"});
@@ -75,7 +75,7 @@ TEST(MembershipRules, MoveToLocalhostOrByALostMemberIsIgnored) {
   EXPECT_EQ(n1.peers, "n2:1 n3:1");
 }
 
-TEST(MembershipRules, PeersAreCurrentTurnsFalseWhenTheConfigurationChanges) {
+TEST(MembershipRules, TransportsPeerListCountsAsOutdatedWhenTheConfigurationChanges) {
   ChangeBench n1("n1");
   n1.Lead();
   EXPECT_TRUE(n1.members.PeersAreCurrent());
@@ -109,7 +109,7 @@ TEST(MembershipRules, MemberMarksTheEarlierIncarnationThatItReplacesAsLost) {
   }
 }
 
-TEST(MembershipRules, LeaderSendsLostQueriesOnlyToSilentMembers) {
+TEST(MembershipRules, LeaderAsksOnlySilentMembersWhetherTheirIncarnationIsLost) {
   ChangeBench n1("n1 n2 n3");
   n1.silent = {"n3"};
   n1.Lead();
@@ -146,7 +146,7 @@ TEST(MembershipRules, NonMemberIsToldThatItWasRemovedOnlyIfItHasALog) {
   EXPECT_EQ(n1.Got<NotAMember>(), "n3");
 }
 
-TEST(MembershipRules, MemberCountsAsRemovedOnlyIfItWasNamedBefore) {
+TEST(MembershipRules, MemberCountsAsRemovedOnlyIfAnEarlierConfigurationIncludedIt) {
   ChangeBench n1("n2 n3");
   n1.members.OnConfiguration(BenchMembers("n2 n3"));
   EXPECT_FALSE(n1.members.removed());

@@ -116,7 +116,8 @@ TEST_F(MovedMemberTest, AllMembersMoveAndFindEachOther) {
   ExpectRecorded();
 }
 
-// Each list is current only for its own member. The log has the other addresses.
+// Each member's static list has the current address only of that member itself. So it must take the
+// others' addresses from its log.
 TEST_F(MovedMemberTest, AddressesFromTheLogAreUsedDespiteOldLists) {
   StartDurable();
   Move({0, 1, 2});

@@ -1,4 +1,5 @@
-// When a member may be recovered, and what it keeps of the earlier cluster.
+// When a disaster recovery may begin from a member's data, and what that member keeps of the
+// earlier cluster.
 #include <cstdint>
 #include <string>
 #include <vector>

@@ -39,7 +39,8 @@ Command InSession(Session& session, Operation operation) {
   return command;
 }
 
-// A recovery keeps the outcomes of finished operations, and ends all holds.
+// The fixture's cluster has one held lock and one finished idempotent operation. A recovery must
+// keep the operation's outcome, and end the hold.
 class Recover : public ::testing::Test {
  protected:
   void Begin(bool durable) {
@@ -70,7 +71,7 @@ class Recover : public ::testing::Test {
                                                         .response = "receipt 7"})));
     ASSERT_NE(As<AttemptFinished>(finished), nullptr) << finished.message;
   }
-  // Inspects sent handshakes. A summons lists the ancestors of its cluster.
+  // Sets `other_cluster_announced_` and `inherited_index_` from the handshakes that members send.
   void Watch(const Envelope& sent) {
     const auto* handshake = std::get_if<Handshake>(&sent.body);
     other_cluster_announced_ |=
@@ -121,7 +122,8 @@ class Recover : public ::testing::Test {
   ClusterId first_;
   Session session_;
   Revision token_ = 0;
-  Index inherited_index_ = 0;             // the inherited log index of the latest ancestor
+  // From the last summons: the log index up to which the recovered cluster inherits the old log.
+  Index inherited_index_ = 0;
   bool other_cluster_announced_ = false;  // a handshake named a cluster other than `first_`
   int leader_ = -1;
   int survivor_ = -1;
@@ -324,7 +326,7 @@ TEST_F(Recover, ClustersRecoveredOnBothSidesOfAPartitionIssueDistinctTokensAndWa
   EXPECT_TRUE(AwaitVoters(3)) << cluster_->Status(survivor_).message;
 }
 
-TEST_F(Recover, AssertNewSkipsTheGrantDelay) {
+TEST_F(Recover, RecoveryWithNewFlagGrantsLocksWithoutDelay) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/false));
   cluster_->Restart(leader_);
   cluster_->Restart(third_);
@@ -392,8 +394,8 @@ TEST_F(Recover, RecoveryFromTheLastRemainingDiskKeepsAcknowledgedOutcomes) {
   EXPECT_EQ(OutcomeAt(survivor_), "receipt 7");
 }
 
-// If a restart lost the new cluster's first entry, followers would wait for a log that no member
-// has.
+// If the member announced the cluster and then lost its first entry in a restart, followers would
+// wait for a log that no member has.
 TEST_F(Recover, NewClusterIsAnnouncedOnlyOnceItIsDurable) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*durable=*/true));
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
@@ -443,7 +445,8 @@ TEST_F(Recover, MemberWithANewerLogThanTheRecoveryDoesNotJoin) {
   cluster_->CheckHashes();
 }
 
-// A member that agreed may still be elected, by a vote that the recovered member sent earlier. The
+// If all members agreed, the new cluster inherits the old log without a limit. A member that agreed
+// may still be elected in the old cluster, by a vote that the recovered member sent earlier. The
 // entries that it appends then can never commit, and must not keep it from joining.
 TEST_F(Recover, NewClusterRecordsTheOldLogsEndAsALimitUnlessAllMembersAgreed) {
   for (const bool all : {true, false}) {
@@ -473,7 +476,8 @@ TEST_F(Recover, SameMemberCanBeRecoveredRepeatedly) {
   for (int times = 1; times <= 3; ++times) {
     SCOPED_TRACE(times);
     for (const int lost : {leader_, third_}) cluster_->Kill(lost);
-    world_->RunFor(absl::Seconds(1));  // or the survivor invites them while it still leads
+    // Lets the survivor step down first. While it leads, it would invite the restarted members.
+    world_->RunFor(absl::Seconds(1));
     for (const int lost : {leader_, third_}) cluster_->Start(lost);
     world_->RunFor(absl::Seconds(2));
     const Reply recovered = Answer(survivor_);

@@ -273,7 +273,8 @@ TEST_F(RemovedLearner, C27_StopsAlthoughTheFirstNoticeWasLost) {
   EXPECT_TRUE(AwaitStop());
 }
 
-// A member that starts from a snapshot takes the configuration from it.
+// The leader has restarted from a snapshot, so it knows the learner only from the snapshot's
+// configuration.
 TEST_F(RemovedLearner, C27_IsNotifiedByALeaderThatStartedFromASnapshot) {
   ASSERT_NO_FATAL_FAILURE(AddAndGiveUp());
   {

@@ -124,7 +124,8 @@ TEST_F(RestartCheckTest, RolledBackStorageIsDetectedAndItsMemberReplaced) {
   cluster_->CheckHashes();
 }
 
-// The leader counted its own disk towards commits, and its followers recorded how far.
+// A leader sends no acknowledgements. But its appends report its durable index, and the followers'
+// records of that reveal the rollback.
 TEST_F(RestartCheckTest, LeadersRolledBackStorageIsDetected) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   rolled_back_ = leader_;
@@ -149,8 +150,8 @@ TEST_F(RestartCheckTest, RollbackIsDetectedAlthoughItsWitnessRestarted) {
               HasSubstr(cluster_->name(leader_) + " heard it attest"));
 }
 
-// The witness writes no entry after the last acknowledgement, because no session needs the time
-// logged.
+// No session is open, so the witness appends no entry after the last acknowledgement. It must save
+// its record with a write of its own.
 TEST_F(RestartCheckTest, RollbackIsDetectedAlthoughItsWitnessRestartedInAnIdleCluster) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/false));
   {
@@ -287,7 +288,8 @@ TEST_F(RestartCheckTest, RollbackOfAMemberThatJoinedLaterIsDetectedAfterWitnesse
   EXPECT_TRUE(RunUntilStopped(rolled_back_));
 }
 
-// The member's newer messages must not hide the earlier loss.
+// The rolled-back member is elected while its witness is down. Its messages as leader must not
+// overwrite the witness's record before that is checked.
 TEST_F(RestartCheckTest, RollbackIsDetectedEvenAfterTheMemberWasElected) {
   constexpr int kTries = testing::kSanitized ? 5 : 40;
   int tried = 0;
@@ -307,7 +309,8 @@ TEST_F(RestartCheckTest, RollbackIsDetectedEvenAfterTheMemberWasElected) {
   EXPECT_EQ(tried, kTries);
 }
 
-// A member must answer a query even from a member that its own log does not name.
+// A member must answer an AttestationQuery even from a member that its own log does not name.
+// Otherwise that member could never vote.
 TEST_F(RestartCheckTest, StrictRestartElectsALeaderAlthoughAMemberMissedAChangeOfMembers) {
   ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
   cluster_->Kill(third_);

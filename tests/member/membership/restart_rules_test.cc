@@ -35,7 +35,8 @@ class RestartRules : public ::testing::Test {
   RestartCheck check_{&n1_, kProcess};
 };
 
-// The member may have acknowledged another entry at that index.
+// An acknowledgement from an earlier term may refer to another entry than the leader now has at
+// that index.
 TEST_F(RestartRules, LateAcknowledgementOfAnEarlierRaftTermIsNotRecorded) {
   n1_.Lead();
   const Term term = n1_.core()->term();
@@ -47,7 +48,7 @@ TEST_F(RestartRules, LateAcknowledgementOfAnEarlierRaftTermIsNotRecorded) {
   EXPECT_EQ(check_.records().Of(BenchId("n3")).match_index, 2u);
 }
 
-TEST_F(RestartRules, PeerGetsOnlyTheAttestationQueryUntilItAnswersIt) {
+TEST_F(RestartRules, RestartedMemberSendsAPeerNoRaftMessageUntilItAnswersTheRollbackCheck) {
   check_.Begin({});
   EXPECT_TRUE(HandleAnswerOfN2());
   EXPECT_TRUE(check_.MaySpeakTo(BenchId("n2")));
@@ -55,7 +56,7 @@ TEST_F(RestartRules, PeerGetsOnlyTheAttestationQueryUntilItAnswersIt) {
   EXPECT_EQ(n1_.Got<AttestationQuery>(), "n3");
 }
 
-TEST_F(RestartRules, AttestationQueryIsRepeatedEachHeartbeatAtFirstAndThenRarely) {
+TEST_F(RestartRules, RollbackCheckAsksSilentPeersEachHeartbeatAtFirstAndThenRarely) {
   check_.Begin({});
   check_.Advance();
   EXPECT_EQ(n1_.Got<Hello>(), "n2 n3") << "Hellos should reach peers outside this cluster too";
@@ -74,7 +75,7 @@ TEST_F(RestartRules, SlowStrictRestartLogsTheMissingMembersOnce) {
   EXPECT_THAT(n1_.log, ElementsAre(HasSubstr("does not vote until n3 confirmed")));
 }
 
-TEST_F(RestartRules, AttestationQueryFromAnotherClusterIsNotAnswered) {
+TEST_F(RestartRules, RollbackCheckFromAnotherClusterIsNotAnswered) {
   EXPECT_TRUE(Handle({2, 2}, AttestationQuery{1}));
   EXPECT_EQ(n1_.Got<Attestation>(), "");
   EXPECT_TRUE(Handle(n1_.cluster(), AttestationQuery{1}));

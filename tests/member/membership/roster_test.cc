@@ -29,7 +29,8 @@ class RosterTest : public SoloTest {
   void LoseLeader() {
     Await([this] { return Status().leader.empty(); });
   }
-  // Member `i` answers the last query for the leader, with the text that all releases use.
+  // Member `i` answers n1's last question about who leads, and names `leader`. It uses the text
+  // that all releases use.
   void SayWhoLeads(int i, const std::string& leader) {
     ServerMessage answer;
     answer.replies.push_back(

@@ -14,7 +14,8 @@ namespace {
 
 using testing::World;
 
-// Three members, and a fourth member that only its own list names.
+// Three members, and a fourth member that only its own list names. The parameter: whether the
+// members have disks.
 class ShortLists : public ::testing::TestWithParam<bool> {
  protected:
   void SetUp() override {

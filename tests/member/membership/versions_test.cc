@@ -1,4 +1,5 @@
-// Clusters that mix two versions of the program, and the machine version that is active in them.
+// Clusters whose members run an older and a newer program, and which machine version is active in
+// them.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -173,7 +174,8 @@ TEST_F(VersionsTest, DowngradedMemberStopsAndRejoinsWhenUpgradedAgain) {
   EXPECT_EQ(TryNewer().refusal, Refusal::kNone);
 }
 
-// The member's state lacks every entry from the first one that it cannot apply.
+// The downgraded member stops at the first entry that it cannot apply. Its state lacks all later
+// entries, so a read would be wrong.
 TEST_F(VersionsTest, DowngradedMemberAnswersNoReadFromItsPartialState) {
   ASSERT_NO_FATAL_FAILURE(Begin({kOlder}, true));
   RestartWith(0, kNewer);
@@ -198,7 +200,8 @@ TEST_F(VersionsTest, DowngradedMemberAnswersNoReadFromItsPartialState) {
   EXPECT_TRUE(cluster_->Status(0).leader.empty());
 }
 
-// The member would stop at entry 1, while the cluster counted it as a voter.
+// If the cluster admitted the member, it would stop at entry 1, which needs the newer version,
+// while counting as a voter.
 TEST_F(VersionsTest, MemberRestartedWithAnOlderProgramIsNotAdmitted) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer}, false));
   RestartWith(2, kOlder);
@@ -278,7 +281,8 @@ TEST_F(VersionsTest, OlderMemberInvitedBeforeTheUpgradeIsNotAddedAfterIt) {
     EXPECT_NE(member.id, cluster_->node(3).id()) << member.role;
 }
 
-// The member's earlier report says nothing about the program that it runs now.
+// The version that the member reported before its downgrade must expire, because it may run another
+// program by now.
 TEST_F(VersionsTest, IsolatedDowngradedMembersOldReportDoesNotActivateTheNewerVersion) {
   ASSERT_NO_FATAL_FAILURE(Begin({kNewer, kNewer, kNewer, kNewer, kOlder}, true));
   world_->RunFor(absl::Seconds(3));

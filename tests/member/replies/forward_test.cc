@@ -92,7 +92,7 @@ class ForwardTest : public ::testing::Test {
     world.RunFor(absl::Seconds(1));
   }
 
-  // Sets the link between leader and follower, in the direction away from `from`.
+  // Connects or cuts the link between leader and follower, only for the messages that `from` sends.
   void SetLink(int from, bool up) {
     const int to = from == leader ? follower : leader;
     world.network().SetLink(cluster->address(from), cluster->address(to), up);
@@ -289,8 +289,8 @@ TEST_F(ForwardTest, FullLeaderAcceptsNewForwardedPortsOnceIdleOnesExpire) {
   ASSERT_EQ(cluster->Leader(), leader);
 }
 
-// The leader forgets a port at once when it is closed after its answer. 20,000 ports would
-// otherwise exceed the leader's limit.
+// The leader must forget a follower's port as soon as it is closed. Otherwise these 20,000
+// short-lived ports would exceed its limit of 16,384.
 TEST_F(ForwardTest, ClosedPortsDoNotCountAgainstTheLeadersLimit) {
   Start();
   for (int i = 0; i < 40; ++i) {
@@ -357,7 +357,8 @@ TEST_F(ForwardTest, LongRepliesAreReturnedInPartsOf512KiB) {
   EXPECT_EQ(*parts, 3) << "1.2 MB, in parts of 512 KiB";
 }
 
-// The client asks again for the events after the last one that it got.
+// The follower detects the lost event by a gap in the leader's message numbers. The client then
+// asks again for the events after the last one that it got.
 TEST_F(ForwardTest, LostSessionEventIsFetchedAgainWhenALaterOneArrives) {
   Start();
   Occupy("y");

@@ -30,7 +30,7 @@ class ResponderTest : public ::testing::Test, public PortSink {
   static constexpr SessionId kSession = 7;
   static constexpr ConnectionId kPorts = 0;  // the key for messages to ports in `to_clients`
   using Outcome = std::pair<std::uint64_t, Refusal>;
-  // Tells a client to ask for its events again.
+  // The reply with id 0, which tells a client to reconnect and subscribe to its events again.
   static constexpr Outcome kNotice{0, Refusal::kNotLeader};
 
   void OnMessage(ServerMessage message) override { host_.SendToClient(kPorts, std::move(message)); }
@@ -63,7 +63,8 @@ class ResponderTest : public ::testing::Test, public PortSink {
     return named(2 * bytes - machine::EncodeEvent(named(bytes)).size());
   }
 
-  // These end the turn, and return and clear what was sent.
+  // MessagesTo(), RepliesTo() and SentTo() flush the responder, and then return and clear what it
+  // sent.
   std::vector<ServerMessage> MessagesTo(ConnectionId id) {
     responder_.Flush();
     return std::exchange(host_.to_clients[id], {});
@@ -144,7 +145,7 @@ TEST_F(ResponderTest, ClosingTwiceDoesNotCloseALaterRequester) {
   for (const RequesterRef ref : later) EXPECT_TRUE(responder_.Waits({ref, 1}));
 }
 
-TEST_F(ResponderTest, MemberBehindNamesTheMemberOfAnOpenPortAndIsEmptyOtherwise) {
+TEST_F(ResponderTest, RequesterIsAttributedToAMemberOnlyIfItIsThatMembersOpenPort) {
   const RequesterRef far = *Serve(1);
   EXPECT_EQ(responder_.MemberBehind(far), third_);
   EXPECT_EQ(responder_.MemberBehind(NewPort()), host_.self());
@@ -170,7 +171,8 @@ TEST_F(ResponderTest, LongRepliesBeyondTwoMebibytesPerTurnEndUncertain) {
                           Outcome(3, Refusal::kUncertain), Outcome(4, Refusal::kNone)));
 }
 
-// The client asks again from the last event that it got. A new event would hide the gap.
+// When only some missed events fit, the client asks again from the last event that it got.
+// Delivering a new event before that would make it skip the rest.
 TEST_F(ResponderTest, ListenerGetsNoNewEventUntilItHasAllMissedEvents) {
   responder_.Listen({Client(1), 1}, kSession, {EventOf(1 << 20), EventOf(1 << 20), EventOf(50)});
   const ServerMessage first = MessagesTo(1).at(0);
@@ -231,7 +233,7 @@ TEST_F(ResponderTest, LongRequestsAreForwardedInParts) {
 
 // A read gets the longest timeout, because a change of members is sent as a read and takes long.
 TEST_F(ResponderTest, UnansweredForwardedListenWriteAndReadTimeOutAfter2And10And20Seconds) {
-  // Each id is the second in which the request counts as lost.
+  // Each request's id is the number of seconds after which it should time out.
   ForwardToLeader(Client(1), {.id = 2, .kind = RequestKind::kListen});
   ForwardToLeader(Client(1), {.id = 10, .kind = RequestKind::kWrite});
   ForwardToLeader(Client(1), {.id = 20, .kind = RequestKind::kRead});
@@ -247,7 +249,7 @@ TEST_F(ResponderTest, UnansweredForwardedListenWriteAndReadTimeOutAfter2And10And
   EXPECT_EQ(given_up, 3);
 }
 
-TEST_F(ResponderTest, LeaderIsToldOfAClosedPortOnlyIfThePortForwarded) {
+TEST_F(ResponderTest, LeaderIsToldOfAClosedPortOnlyIfItsRequestsWereForwarded) {
   enum Stage { kSilent, kAsked, kAnswered };
   for (const Stage stage : {kSilent, kAsked, kAnswered}) {
     const PortId port = responder_.OpenPort(this);
@@ -322,7 +324,7 @@ TEST_F(ResponderTest, DeposedLeaderForgetsOnlyOtherMembersPorts) {
   EXPECT_TRUE(responder_.Waits({near, 1}));
 }
 
-TEST_F(ResponderTest, FullLeaderRefusesNewPortsUntilOneCloses) {
+TEST_F(ResponderTest, LeaderAtItsLimitOfForwardedPortsRefusesNewOnesUntilOneCloses) {
   constexpr std::uint64_t kServedMax = 16384;
   for (std::uint64_t origin = 1; origin <= kServedMax; ++origin) Serve(origin);
   EXPECT_FALSE(Serve(kServedMax + 1).has_value());
