@@ -6,7 +6,7 @@ tenure_test(cli_test SOURCES flags/flags_test.cc commands/json_test.cc superviso
   commands/table_test.cc
   DEPS tenure_cli nlohmann_json::nlohmann_json SHARDS 1)
 tenure_test(cli_runner_test SOURCES supervisor/runner_test.cc supervisor/terminal_test.cc DEPS tenure_cli LABEL process
-  SLOW GracefulTerminationTest.LostLeaseKillsWorkerThatIsStillCleaningUpAfterSigterm* GracefulTerminationTest.LostLeaseSendsSigtermToDescendantOutsideProcessGroup*)
+  SLOW GracefulTerminationTest.LostLeaseKillsChildOfCommandThatIsStillCleaningUpAfterSigterm* GracefulTerminationTest.LostLeaseSendsSigtermToDescendantOutsideProcessGroup*)
 
 # This test compiles line_queue.cc itself, so that the thread sanitizer's build can skip the rest of the program.
 set(TENURE_TESTS_WITHOUT_THREADS OFF)
