@@ -153,9 +153,9 @@ class Mutex {
   // free. Fails with kFailedPrecondition in a callback or elsewhere on a Loop's thread, where it
   // would deadlock.
   absl::StatusOr<LockGuard> Lock(LockOptions options = {});
-  // The same without blocking. `done` runs once and must not block. It runs on the backend's Loop,
-  // inside this call, or inside the call that ended the wait. That call can be a stop request,
-  // Session::Close or, with `memory:`, an Unlock.
+  // The same without blocking. `done` runs once and must not block. It runs in one of three places:
+  // on the backend's Loop; inside this call; or inside the call that ends the wait (request_stop(),
+  // Session::Close or, with `memory:`, an Unlock).
   void Lock(LockOptions options, LockCallback done);
 
   // Like Lock with a wait of zero: fails with kAborted if the lock is not available.

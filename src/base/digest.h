@@ -1,4 +1,4 @@
-// A hash of several strings. Members compare it to detect that their settings differ.
+// A hash of several strings. For example, members compare it to detect that their settings differ.
 #ifndef TENURE_BASE_DIGEST_H_
 #define TENURE_BASE_DIGEST_H_
 

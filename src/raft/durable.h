@@ -44,8 +44,8 @@ class Durable {
     index_ = std::min(index_, from - 1);
     for (Write& write : under_way_) write.last = std::min(write.last, from - 1);
   }
-  // Marks all pending writes up to `id` as durable. Writes started later are not affected, even if
-  // `id` is too high.
+  // Marks the pending writes up to `id` as durable. An `id` above that of the newest write does not
+  // cover writes that start later.
   void OnDurable(WriteId id) {
     while (!under_way_.empty() && under_way_.front().id <= id) {
       index_ = std::max(index_, under_way_.front().last);

@@ -124,7 +124,7 @@ TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler
   EXPECT_EQ(runs_, 0);
 }
 
-TEST_F(IdempotentHandlerTest, I5PermanentFailuresAreStoredAndTransientOnesAreNot) {
+TEST_F(IdempotentHandlerTest, I5_PermanentFailuresAreStoredAndTransientOnesAreNot) {
   const ::grpc::Status busy(::grpc::StatusCode::UNAVAILABLE, "busy");
   EXPECT_EQ(Invoke("k", "a", busy).status.error_message(), "busy");
   EXPECT_EQ(Invoke("k", "a", busy).status.error_message(), "busy");

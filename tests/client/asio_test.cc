@@ -216,7 +216,7 @@ TEST_F(AsioOperationTest, EachKindOfWaitIsCancelledByItsCancellationSlotOrItsSto
   });
 }
 
-TEST_F(AsioOperationTest, CancellationSlotCancelsCoAwaitOnlyIfItsFunctionTakesAStopToken) {
+TEST_F(AsioOperationTest, CallWrappedInAwaitIsCancelledOnlyIfItTakesAStopToken) {
   client_internal::Guard held = Lock(rival_, "a");
   co::Await<client_internal::Guard>([this](const std::stop_token& cancel, auto done) {
     client_.mutex("a").Lock({.cancel = cancel}, std::move(done));

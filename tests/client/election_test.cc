@@ -32,7 +32,7 @@ class ElectionTest : public ClientTest {
 
 // A leader is paused past its lease, and its successor proclaims the same value. The old leader
 // detects the loss by its own clocks, without any event.
-TEST_F(ElectionTest, E1PausedLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameValue) {
+TEST_F(ElectionTest, E1_PausedLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameValue) {
   Session session = Open();
   const Lead paused = Campaign(session, {.value = "same name"});
   ASSERT_TRUE(paused.ok());
@@ -47,7 +47,7 @@ TEST_F(ElectionTest, E1PausedLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameVa
 }
 
 // Every renewal hangs. The leader's lease must still end before the successor is elected.
-TEST_F(ElectionTest, E3HangingRenewalDoesNotExtendTheLease) {
+TEST_F(ElectionTest, E3_HangingRenewalDoesNotExtendTheLease) {
   Session session = Open();
   const Lead leader = Campaign(session);
   ASSERT_TRUE(leader.ok());
@@ -66,7 +66,7 @@ TEST_F(ElectionTest, E3HangingRenewalDoesNotExtendTheLease) {
   EXPECT_FALSE(leader->Valid());
 }
 
-TEST_F(ElectionTest, E4DelayedGrantEventRunsTheCampaignCallbackExactlyOnce) {
+TEST_F(ElectionTest, E4_DelayedGrantEventRunsTheCampaignCallbackExactlyOnce) {
   Lead first = Campaign(rival_);
   Session session = Open();
   int called = 0;
@@ -89,7 +89,7 @@ TEST_F(ElectionTest, E4DelayedGrantEventRunsTheCampaignCallbackExactlyOnce) {
   EXPECT_EQ(Describe().leader.token, term);
 }
 
-TEST_F(ElectionTest, E5CandidateWhoseSessionIsLostGetsAnErrorAndNoLeadership) {
+TEST_F(ElectionTest, E5_CandidateWhoseSessionIsLostGetsAnErrorAndNoLeadership) {
   const Lead leader = Campaign(rival_);
   Session session = Open();
   Captured<Lead> candidate;
@@ -124,7 +124,7 @@ TEST_F(ElectionTest, ProclaimIsRefusedWhileAnEarlierOneIsUnresolved) {
 }
 
 // The successor may lead before the answer arrives. Two leaders must never be valid at once.
-TEST_F(ElectionTest, E1HandOverInvalidatesTheLeaderBeforeTheAnswer) {
+TEST_F(ElectionTest, E1_HandOverInvalidatesTheLeaderBeforeTheAnswer) {
   Session session = Open();
   Lead leader = Campaign(session);
   Captured<Lead> next;
@@ -145,7 +145,7 @@ TEST_F(ElectionTest, E1HandOverInvalidatesTheLeaderBeforeTheAnswer) {
   EXPECT_TRUE((*next)->Valid());
 }
 
-TEST_F(ElectionTest, E5SessionLossAfterAHandOverDoesNotFireLost) {
+TEST_F(ElectionTest, E5_SessionLossAfterAHandOverDoesNotFireLost) {
   Session session = Open();
   Lead leader = Campaign(session);
   const std::stop_token lost = leader->lost();
@@ -239,7 +239,7 @@ TEST_F(ElectionTest, ValueReturnsTheLastProclaimedValue) {
 
 // E4: two replies to the campaign are lost, as in two quick reconnects, and the grant event is
 // delayed.
-TEST_F(ElectionTest, E4CampaignResentAfterTwoLostRepliesWinsExactlyOnce) {
+TEST_F(ElectionTest, E4_CampaignResentAfterTwoLostRepliesWinsExactlyOnce) {
   Lead first = Campaign(rival_);
   Session session = Open();
   SetFateOfFirst<tenure::Campaign>(2, Fate::kLoseReply);
@@ -261,7 +261,7 @@ TEST_F(ElectionTest, E4CampaignResentAfterTwoLostRepliesWinsExactlyOnce) {
 }
 
 // E2: the resignation is resent after the same session has won the election again.
-TEST_F(ElectionTest, E2ResentResignationDoesNotEndALaterLeadership) {
+TEST_F(ElectionTest, E2_ResentResignationDoesNotEndALaterLeadership) {
   Session session = Open();
   Lead first = Campaign(session);
   SetFateOfFirst<Resign>(1, Fate::kLoseReply);
@@ -369,7 +369,7 @@ TEST_F(ElectionTest, ObserverNextWithZeroWaitStillWorksAfterTheImplicitSessionEx
 }
 
 // Run() retries after transient errors, including the loss of the implicit session.
-TEST_F(ElectionTest, E4CallbackRunCampaignsAgainAfterSessionLossAndAfterResigning) {
+TEST_F(ElectionTest, E4_CallbackRunCampaignsAgainAfterSessionLossAndAfterResigning) {
   Lead rival = Campaign(rival_);
   ASSERT_TRUE(rival.ok());
   std::stop_source stop;

@@ -50,7 +50,7 @@ TEST_F(AttemptTest, CompletionResentAfterLostRepliesSucceedsAndIsStored) {
 }
 
 // I1: the executor's session has expired, and another executor has taken over the key.
-TEST_F(AttemptTest, I1ExecutorPausedPastItsLeaseCannotStoreItsResult) {
+TEST_F(AttemptTest, I1_ExecutorPausedPastItsLeaseCannotStoreItsResult) {
   Session session = Open();
   auto paused = Begin(session);
   EXPECT_TRUE(paused->attempt.Valid());
@@ -72,7 +72,7 @@ TEST_F(AttemptTest, I1ExecutorPausedPastItsLeaseCannotStoreItsResult) {
 }
 
 // I2: an executor that crashes holds the key only for its session's TTL.
-TEST_F(AttemptTest, I2KeyOfACrashedExecutorStaysInProgressUntilItsTtlEnds) {
+TEST_F(AttemptTest, I2_KeyOfACrashedExecutorStaysInProgressUntilItsTtlEnds) {
   Session session = Open({.ttl = absl::Seconds(5)});
   const auto begun = Begin(session);
   CutOff();

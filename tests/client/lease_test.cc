@@ -18,7 +18,7 @@ Instant At(double seconds) {
   return Instant::FromReadings(ns, ns);
 }
 
-TEST(LeaseTest, T5LeaseIsTheTtlShortenedForTheDriftOfBothClocks) {
+TEST(LeaseTest, T5_LeaseIsTheTtlShortenedForTheDriftOfBothClocks) {
   Lease lease(0.01);
   EXPECT_TRUE(lease.Over(At(0))) << "a lease is over until Begin()";
   lease.Begin(At(100), 10 * kSecond);
@@ -48,7 +48,7 @@ TEST(LeaseTest, OutOfOrderAnswerDoesNotShortenTheLease) {
   EXPECT_EQ(lease.RemainingNs(At(5)), 10 * kSecond);
 }
 
-TEST_F(ClientTest, L5SuspendLongerThanTheTtlExpiresTheSession) {
+TEST_F(ClientTest, L5_SuspendLongerThanTheTtlExpiresTheSession) {
   const Session session = Open();
   ASSERT_TRUE(session.Valid());
   node_.JumpClock(tenure::testing::Clock::kBoottime, absl::Seconds(11));
@@ -62,7 +62,7 @@ TEST_F(ClientTest, LeaseExpiresIfOnlyTheMonotonicRawClockPassesTheTtl) {
   EXPECT_FALSE(session.Valid());
 }
 
-TEST_F(ClientTest, L6LeaseCountsFromWhenTheRenewalWasSent) {
+TEST_F(ClientTest, L6_LeaseCountsFromWhenTheRenewalWasSent) {
   const Session session = Open();
   SetFate<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() == 1; }, absl::Seconds(5)));
@@ -73,7 +73,7 @@ TEST_F(ClientTest, L6LeaseCountsFromWhenTheRenewalWasSent) {
   EXPECT_GT(session.remaining(), absl::Seconds(8.7));
 }
 
-TEST_F(ClientTest, L7SessionSurvivesOneFailedRenewal) {
+TEST_F(ClientTest, L7_SessionSurvivesOneFailedRenewal) {
   const Session session = Open();
   Session handle = session;
   std::vector<SessionState> seen;
@@ -85,7 +85,7 @@ TEST_F(ClientTest, L7SessionSurvivesOneFailedRenewal) {
   EXPECT_EQ(seen, (std::vector<SessionState>{SessionState::kJeopardy, SessionState::kSafe}));
 }
 
-TEST_F(ClientTest, L8RenewalAppliedButAnswerLostKeepsTheLease) {
+TEST_F(ClientTest, L8_RenewalAppliedButAnswerLostKeepsTheLease) {
   const Session session = Open();
   SetFateOfFirst<RenewSession>(2, Fate::kLoseReply);
   world_.RunFor(absl::Seconds(60));
@@ -140,7 +140,7 @@ TEST_F(ClientTest, RenewalAnswerAfterTheLeaseEndedDoesNotReviveTheSession) {
   EXPECT_FALSE(session.Valid());
 }
 
-TEST_F(ClientTest, T3LateRenewalAnswerExtendsTheLeaseOnlyFromItsOwnSendTime) {
+TEST_F(ClientTest, T3_LateRenewalAnswerExtendsTheLeaseOnlyFromItsOwnSendTime) {
   const Session session = Open();
   SetFate<RenewSession>(Fate::kHoldReply);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->held() == 2; }, absl::Seconds(9)));
@@ -152,7 +152,7 @@ TEST_F(ClientTest, T3LateRenewalAnswerExtendsTheLeaseOnlyFromItsOwnSendTime) {
   EXPECT_LT(session.remaining(), absl::Seconds(10 * 0.99 / 1.01 - 1.24));
 }
 
-TEST_F(ClientTest, T3LeaseOfAResentOpenSessionCountsFromTheFirstSend) {
+TEST_F(ClientTest, T3_LeaseOfAResentOpenSessionCountsFromTheFirstSend) {
   int times = 3;
   InstanceKey key;
   net_->fate = [&](const Command& command) {
@@ -298,7 +298,7 @@ TEST_F(CancelledOpening, CancelAfterTheAnswerKeepsTheSession) {
 }
 
 // T4: only the state machine's reply or the holder's own deadline ends a session.
-TEST_F(ClientTest, T4FailedRenewalsDoNotEndTheSession) {
+TEST_F(ClientTest, T4_FailedRenewalsDoNotEndTheSession) {
   const Session session = Open();
   int renewals = 0;
   net_->fate = [&](const Command& command) {
@@ -312,7 +312,7 @@ TEST_F(ClientTest, T4FailedRenewalsDoNotEndTheSession) {
   EXPECT_TRUE(session.Valid());
 }
 
-TEST_F(ClientTest, T4RenewalAnsweredWithSessionEndedEndsTheSession) {
+TEST_F(ClientTest, T4_RenewalAnsweredWithSessionEndedEndsTheSession) {
   const Session session = Open();
   // The cluster's fast clock expires the session before the first renewal, and no event arrives.
   net_->hold_events = true;
@@ -404,7 +404,7 @@ TEST_F(ClientTest, LockDelayAppliesIfAnExpiredHolderReleasesBeforeItsTimerFires)
   }
 }
 
-TEST_F(ClientTest, L16ClosedOrDestroyedSessionSendsNoMoreRenewals) {
+TEST_F(ClientTest, L16_ClosedOrDestroyedSessionSendsNoMoreRenewals) {
   Session session = Open();
   world_.RunFor(absl::Seconds(30));
   Captured<absl::Status> closed;
@@ -422,7 +422,7 @@ TEST_F(ClientTest, L16ClosedOrDestroyedSessionSendsNoMoreRenewals) {
   EXPECT_EQ(net_->sent.size(), then);
 }
 
-TEST_F(ClientTest, L17DestructorsDoNotWaitForTheCluster) {
+TEST_F(ClientTest, L17_DestructorsDoNotWaitForTheCluster) {
   Session session = Open();
   Guard held = Lock(session, "a");
   Captured<Guard> waiting;

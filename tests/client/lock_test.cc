@@ -20,7 +20,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST_F(ClientTest, L9FencingGateRefusesAHolderThatWasPausedPastItsLease) {
+TEST_F(ClientTest, L9_FencingGateRefusesAHolderThatWasPausedPastItsLease) {
   Session session = Open();
   const Guard paused = Lock(session, "a");
   ASSERT_TRUE(paused.ok());
@@ -125,7 +125,7 @@ TEST_F(ClientTest, UnlockHeldBackByTheUnacknowledgedCommandLimitTimesOutOnTime) 
   EXPECT_TRUE(IsFree(rival_, absl::StrCat(kGuards - 1)));
 }
 
-TEST_F(ClientTest, L10ResentUnlockDoesNotReleaseALaterGrant) {
+TEST_F(ClientTest, L10_ResentUnlockDoesNotReleaseALaterGrant) {
   Session session = Open();
   Guard held = Lock(session, "a");
   SetFateOfFirst<ReleaseLock>(1, Fate::kLoseReply);
@@ -139,7 +139,7 @@ TEST_F(ClientTest, L10ResentUnlockDoesNotReleaseALaterGrant) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L11LockWaitFailsWhenItsSessionExpires) {
+TEST_F(ClientTest, L11_LockWaitFailsWhenItsSessionExpires) {
   const Guard held = Lock(rival_, "a");
   Session session = Open();
   Captured<Guard> waiting;
@@ -149,7 +149,7 @@ TEST_F(ClientTest, L11LockWaitFailsWhenItsSessionExpires) {
   EXPECT_EQ(waiting->status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ClientTest, L12AcquireResentAfterLostRepliesIsGrantedOnceAndNotQueued) {
+TEST_F(ClientTest, L12_AcquireResentAfterLostRepliesIsGrantedOnceAndNotQueued) {
   Session session = Open();
   SetFateOfFirst<AcquireLock>(2, Fate::kLoseReply);
   {
@@ -162,7 +162,7 @@ TEST_F(ClientTest, L12AcquireResentAfterLostRepliesIsGrantedOnceAndNotQueued) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L12TryLockResentAfterALostReplySucceeds) {
+TEST_F(ClientTest, L12_TryLockResentAfterALostReplySucceeds) {
   Session session = Open();
   SetFateOfFirst<AcquireLock>(1, Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
@@ -170,7 +170,7 @@ TEST_F(ClientTest, L12TryLockResentAfterALostReplySucceeds) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L12TryLockWhoseRepliesAreAllLostReleasesItsGrant) {
+TEST_F(ClientTest, L12_TryLockWhoseRepliesAreAllLostReleasesItsGrant) {
   Session session = Open();
   SetFate<AcquireLock>(Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
@@ -178,7 +178,7 @@ TEST_F(ClientTest, L12TryLockWhoseRepliesAreAllLostReleasesItsGrant) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L13NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
+TEST_F(ClientTest, L13_NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   Guard old = Lock(client_, "a");
   ASSERT_TRUE(old.ok());
   const Revision token = old->token();
@@ -192,7 +192,7 @@ TEST_F(ClientTest, L13NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   EXPECT_GT(next->token(), token);
 }
 
-TEST_F(ClientTest, L14LockGrantedAfterTheCallerTimedOutIsReleased) {
+TEST_F(ClientTest, L14_LockGrantedAfterTheCallerTimedOutIsReleased) {
   // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
@@ -295,7 +295,7 @@ TEST_F(ClientTest, CancelledWaitReturnsEvenIfTheClusterIsUnreachable) {
   EXPECT_EQ(world_.now() - start, kCancelTimeout);
 }
 
-TEST_F(ClientTest, L14CancelThatArrivesAfterTheGrantReleasesIt) {
+TEST_F(ClientTest, L14_CancelThatArrivesAfterTheGrantReleasesIt) {
   Session session = Open();
   SetFateOfFirst<AcquireLock>(1, Fate::kHoldReply);
   std::stop_source stop;
@@ -311,7 +311,7 @@ TEST_F(ClientTest, L14CancelThatArrivesAfterTheGrantReleasesIt) {
 
 // A caller cancels just as the lock is granted, and locks again as the same reentrant owner. The
 // event and the reply to the cancel both report the first grant. The client must release it once.
-TEST_F(ClientTest, L14CancelledGrantIsReleasedOnceAndKeepsTheOwnersOtherHold) {
+TEST_F(ClientTest, L14_CancelledGrantIsReleasedOnceAndKeepsTheOwnersOtherHold) {
   Session session = Open();
   const LockOptions again{.owner = "job", .reentrant = true};
   Guard held = Lock(rival_, "a");
@@ -335,7 +335,7 @@ TEST_F(ClientTest, L14CancelledGrantIsReleasedOnceAndKeepsTheOwnersOtherHold) {
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, T14CancelThatOvertakesItsAcquireLeavesTheLockFree) {
+TEST_F(ClientTest, T14_CancelThatOvertakesItsAcquireLeavesTheLockFree) {
   Session session = Open();
   SetFateOfFirst<AcquireLock>(1, Fate::kHold);
   std::stop_source stop;
@@ -348,7 +348,7 @@ TEST_F(ClientTest, T14CancelThatOvertakesItsAcquireLeavesTheLockFree) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(ClientTest, L15TimedOutUnlockContinuesInTheBackground) {
+TEST_F(ClientTest, L15_TimedOutUnlockContinuesInTheBackground) {
   Session session = Open();
   Guard held = Lock(session, "a");
   SetFate<ReleaseLock>(Fate::kLoseRequest);
@@ -407,7 +407,7 @@ TEST_F(ClientTest, RefusedUnlockIsUncertainOnlyIfAnEarlierSendMayHaveApplied) {
   }
 }
 
-TEST_F(ClientTest, L15DestroyedGuardReleasesItsLockDespiteFailures) {
+TEST_F(ClientTest, L15_DestroyedGuardReleasesItsLockDespiteFailures) {
   Session session = Open();
   SetFateOfFirst<ReleaseLock>(5, Fate::kTimeOut);
   { const Guard held = Lock(session, "a"); }

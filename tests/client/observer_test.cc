@@ -1,4 +1,4 @@
-// What an Observer reports, and when.
+// Tests the Observer of a lock: the changes that it reports, resuming, gaps and cancellation.
 #include <stop_token>
 
 #include "client/fixture.h"

@@ -40,7 +40,7 @@ struct Holder {
   Guard held = absl::UnavailableError("there is no session");
 };
 
-TEST_P(Conformance, L1DeposedRaftLeaderThatRejoinsExpiresNoSession) {
+TEST_P(Conformance, L1_DeposedRaftLeaderThatRejoinsExpiresNoSession) {
   NEEDS(Capability::kLeaderCut);
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
@@ -55,7 +55,7 @@ TEST_P(Conformance, L1DeposedRaftLeaderThatRejoinsExpiresNoSession) {
   EXPECT_EQ(seen->holder.token, holder.held->token());
 }
 
-TEST_P(Conformance, L6LeaseCountsFromWhenTheRenewalWasSent) {
+TEST_P(Conformance, L6_LeaseCountsFromWhenTheRenewalWasSent) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());
@@ -75,7 +75,7 @@ TEST_P(Conformance, L6LeaseCountsFromWhenTheRenewalWasSent) {
   EXPECT_LT(after, Ttl(GetParam()) - absl::Nanoseconds(answered.LeaderElapsedNs(sent)));
 }
 
-TEST_P(Conformance, L7SessionSurvivesOneFailedRenewal) {
+TEST_P(Conformance, L7_SessionSurvivesOneFailedRenewal) {
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
   holder.network.LoseFirst<RenewSession>(1, Fate::kLoseRequest);
@@ -85,7 +85,7 @@ TEST_P(Conformance, L7SessionSurvivesOneFailedRenewal) {
   EXPECT_FALSE(holder.held->lost().stop_requested());
 }
 
-TEST_P(Conformance, L8RenewalWhoseAnswerIsLostKeepsTheLease) {
+TEST_P(Conformance, L8_RenewalWhoseAnswerIsLostKeepsTheLease) {
   Holder holder(one(), GetParam());
   ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
   holder.network.LoseFirst<RenewSession>(2, Fate::kLoseReply);
@@ -94,7 +94,7 @@ TEST_P(Conformance, L8RenewalWhoseAnswerIsLostKeepsTheLease) {
   EXPECT_EQ(holder.session->state(), SessionState::kSafe);
 }
 
-TEST_P(Conformance, L11WaitFailsWhenItsSessionIsClosedAndIsNeverGranted) {
+TEST_P(Conformance, L11_WaitFailsWhenItsSessionIsClosedAndIsNeverGranted) {
   constexpr std::uint64_t kSeed = 11;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
@@ -112,7 +112,7 @@ TEST_P(Conformance, L11WaitFailsWhenItsSessionIsClosedAndIsNeverGranted) {
       << "the lock went to the closed session";
 }
 
-TEST_P(Conformance, L15UnlockIsResentAfterLostMessagesEvenPastItsTimeout) {
+TEST_P(Conformance, L15_UnlockIsResentAfterLostMessagesEvenPastItsTimeout) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   Guard held = client.mutex("a").Lock();
@@ -135,7 +135,7 @@ TEST_P(Conformance, L15UnlockIsResentAfterLostMessagesEvenPastItsTimeout) {
   }
 }
 
-TEST_P(Conformance, L16ClosedSessionSendsNoMoreRenewals) {
+TEST_P(Conformance, L16_ClosedSessionSendsNoMoreRenewals) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   absl::StatusOr<Session> ended = Open(client, GetParam());
@@ -157,7 +157,7 @@ TEST_P(Conformance, L16ClosedSessionSendsNoMoreRenewals) {
 }
 
 // The old leader receives no event, and its successor proclaims the same value.
-TEST_P(Conformance, E1ExpiredLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameValue) {
+TEST_P(Conformance, E1_ExpiredLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameValue) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());

@@ -214,7 +214,7 @@ TEST_P(Conformance, ObserverMissesNoChangeAfterACancelledNext) {
 }
 
 // E2: a late Resign or Proclaim of an earlier leader must not affect the successor's leadership.
-TEST_P(Conformance, E2LateResignOrProclaimDoesNotAffectTheSuccessor) {
+TEST_P(Conformance, E2_LateResignOrProclaimDoesNotAffectTheSuccessor) {
   RawClient late(one(), {1, 1});
   const SessionId session = late.Get<SessionOpened>(OpenSession{kTtlNs, "late"}).session;
   const Revision term = late.Get<LockGranted>(Campaign{"e", 0, "", 0}, session, 1).token;
@@ -230,7 +230,7 @@ TEST_P(Conformance, E2LateResignOrProclaimDoesNotAffectTheSuccessor) {
 }
 
 // E4: a resent campaign gets the same election term, even over another connection.
-TEST_P(Conformance, E4ResentCampaignGetsTheSameElectionTermAndIsNotQueued) {
+TEST_P(Conformance, E4_ResentCampaignGetsTheSameElectionTermAndIsNotQueued) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "twice"}).session;
   const Campaign campaign{"e", kWaitForever, "", 0};
@@ -244,7 +244,7 @@ TEST_P(Conformance, E4ResentCampaignGetsTheSameElectionTermAndIsNotQueued) {
 }
 
 // E5: lost() fires once for a leader. A candidate only gets an error.
-TEST_P(Conformance, E5SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate) {
+TEST_P(Conformance, E5_SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate) {
   constexpr std::uint64_t kSeed = 5;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
@@ -291,7 +291,7 @@ TEST_P(Conformance, ElectionRunCampaignsAgainAfterEachLeadershipUntilStopped) {
 }
 
 // E4, E5: lost() fires once, for the leadership that was lost. Then Run() wins the election again.
-TEST_P(Conformance, E5ElectionRunFiresLostOnceOnSessionLossAndThenWinsAgain) {
+TEST_P(Conformance, E5_ElectionRunFiresLostOnceOnSessionLossAndThenWinsAgain) {
   constexpr std::uint64_t kSeed = 45;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   std::stop_source stop;
@@ -475,7 +475,7 @@ TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
 }
 
 // E3: an unanswered renewal does not extend the lease.
-TEST_P(Conformance, E3LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
+TEST_P(Conformance, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   NEEDS(Capability::kOutage);
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession({.ttl = absl::Seconds(1)});

@@ -37,12 +37,12 @@ void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
   EXPECT_GT(next->token(), token);
 }
 
-TEST_P(Conformance, L3LocksAndWaitsSurviveTheRaftLeadersDeath) {
+TEST_P(Conformance, L3_LocksAndWaitsSurviveTheRaftLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().KillLeader(); });
 }
 
-TEST_P(Conformance, L3LocksAndWaitsSurviveAPartitionThatDeposesTheRaftLeader) {
+TEST_P(Conformance, L3_LocksAndWaitsSurviveAPartitionThatDeposesTheRaftLeader) {
   NEEDS(Capability::kLeaderCut);
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().DeposeLeader(); });
 }
@@ -128,7 +128,7 @@ TEST_P(Conformance, CommandsResentAfterAFailOverGetTheirOriginalReplies) {
 }
 
 // The holder crashes, and then the leader that granted its lock dies.
-TEST_P(Conformance, L2NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
+TEST_P(Conformance, L2_NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
   NEEDS(Capability::kLeaderKill);
   RawClient dead(two(), {7, 8});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
@@ -185,7 +185,7 @@ TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
 }
 
 // L17: destructors do not wait for the cluster, and all pending calls fail.
-TEST_P(Conformance, L17DestroyingHandlesDuringAnOutageEndsPendingCalls) {
+TEST_P(Conformance, L17_DestroyingHandlesDuringAnOutageEndsPendingCalls) {
   NEEDS(Capability::kOutage);
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession();

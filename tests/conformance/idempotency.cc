@@ -87,7 +87,7 @@ TEST_P(Conformance, ConcurrentCallersRunTheOperationOnce) {
 }
 
 // I1: an executor whose attempt was taken over can store nothing.
-TEST_P(Conformance, I1ExecutorWhoseAttemptWasTakenOverCannotStoreAnything) {
+TEST_P(Conformance, I1_ExecutorWhoseAttemptWasTakenOverCannotStoreAnything) {
   // This deadline expires almost at once, so the next Begin takes over.
   Begun late = Start(one(), "k", {.deadline = absl::Milliseconds(1)});
   const Begun next = Start(two(), "k");
@@ -101,7 +101,7 @@ TEST_P(Conformance, I1ExecutorWhoseAttemptWasTakenOverCannotStoreAnything) {
 }
 
 // I2: the key of a crashed executor becomes free only when its session ends.
-TEST_P(Conformance, I2KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
+TEST_P(Conformance, I2_KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
   RawClient dead(one(), {1, 1});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{kTtlNs, "dead"}).session;
   tenure::Begin begin;
@@ -124,7 +124,7 @@ TEST_P(Conformance, I2KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
   EXPECT_EQ(next->attempt.number(), 2u);
 }
 
-TEST_P(Conformance, I3SameKeyWithADifferentFingerprintIsRefused) {
+TEST_P(Conformance, I3_SameKeyWithADifferentFingerprintIsRefused) {
   const auto run = [](Attempt&) -> Text { return "done"; };
   EXPECT_TRUE(one().idempotency("s").Execute("k", Fingerprint("10 EUR"), run).ok());
   const Text other = two().idempotency("s").Execute("k", Fingerprint("20 EUR"), run);
@@ -133,7 +133,7 @@ TEST_P(Conformance, I3SameKeyWithADifferentFingerprintIsRefused) {
 }
 
 // I5: a transient failure is retried. A permanent failure is stored and returned to all callers.
-TEST_P(Conformance, I5PermanentFailuresAreStoredAndTransientOnesRunAgain) {
+TEST_P(Conformance, I5_PermanentFailuresAreStoredAndTransientOnesRunAgain) {
   int runs = 0;
   const auto busy = [&runs](Attempt&) -> Text {
     ++runs;
@@ -161,7 +161,7 @@ TEST_P(Conformance, I5PermanentFailuresAreStoredAndTransientOnesRunAgain) {
 }
 
 // I4: the retention is measured in cluster time.
-TEST_P(Conformance, I4OutcomeIsForgottenAfterItsRetention) {
+TEST_P(Conformance, I4_OutcomeIsForgottenAfterItsRetention) {
   const auto run = [](Attempt&) -> Text { return "done"; };
   const auto short_lived = [&](const std::string& key, absl::Duration retention) {
     EXPECT_EQ(*one().idempotency("s").Execute(key, "f", run, {.retention = retention}), "done");
@@ -243,7 +243,7 @@ TEST_P(Conformance, OperationThatRanButWasNotStoredReportsUncertain) {
   EXPECT_EQ(KindOf(long_one.status()), ErrorKind::kUncertain) << long_one.status();
 }
 
-TEST_P(Conformance, I6NextAttemptGetsTheLastCheckpoint) {
+TEST_P(Conformance, I6_NextAttemptGetsTheLastCheckpoint) {
   {
     Begun first = Start(one(), "k");
     EXPECT_EQ(first.attempt.recovery_point(), "");

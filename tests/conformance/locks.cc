@@ -35,7 +35,7 @@ TEST_P(Conformance, GuardIsValidAfterLockAndEmptyAfterUnlock) {
   EXPECT_EQ(guard->Unlock().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_P(Conformance, L21TokensIncreaseAcrossAllLocks) {
+TEST_P(Conformance, L21_TokensIncreaseAcrossAllLocks) {
   FencingGate gate;
   Revision last = 0;
   for (int i = 0; i < 10; ++i) {
@@ -97,7 +97,7 @@ TEST_P(SteadyConformance, WaitForAHeldLockReturnsAbortedAtItsDeadline) {
 }
 
 // L14: a caller that timed out is not granted the lock later.
-TEST_P(Conformance, L14TimedOutWaiterIsNotGrantedTheLock) {
+TEST_P(Conformance, L14_TimedOutWaiterIsNotGrantedTheLock) {
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   for (int i = 0; i < 3; ++i) {
@@ -122,7 +122,7 @@ TEST_P(Conformance, CancelEndsTheWait) {
 }
 
 // L20: each release grants the lock to one waiter, and wakes no other.
-TEST_P(Conformance, L20EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
+TEST_P(Conformance, L20_EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());
   constexpr std::size_t kWaiters = 20;
@@ -156,7 +156,7 @@ TEST_P(Conformance, L20EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
 // Half of the waiters cancel while the holder's session closes. The others are each granted once,
 // in order, and the lock ends up free. Needs a steady leader, because requests that are resent
 // after a fail-over may change their order.
-TEST_P(SteadyConformance, L14_L20TenThousandWaitersAreServedInOrderWhileHalfCancel) {
+TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCancel) {
   constexpr std::size_t kWaiters = testing::kSanitized ? 1'000 : 10'000;
   RawClient holder(two(), {1, 1});
   const SessionId session =

@@ -23,7 +23,7 @@ TEST_P(Conformance, OpenSessionIsIdempotent) {
 }
 
 // L13: a client with another instance key is refused, even if it has the same label.
-TEST_P(Conformance, L13CommandsWithAnotherInstanceKeyAreRefusedDespiteTheSameLabel) {
+TEST_P(Conformance, L13_CommandsWithAnotherInstanceKeyAreRefusedDespiteTheSameLabel) {
   const SessionId session =
       RawClient(one(), {1, 1}).Get<SessionOpened>(OpenSession{kTtlNs, "same"}).session;
   RawClient other(two(), {1, 2});
@@ -34,7 +34,7 @@ TEST_P(Conformance, L13CommandsWithAnotherInstanceKeyAreRefusedDespiteTheSameLab
 }
 
 // L10: the first unlock took effect, and another client holds the lock now.
-TEST_P(Conformance, L10RepeatedUnlockDoesNotReleaseALaterGrant) {
+TEST_P(Conformance, L10_RepeatedUnlockDoesNotReleaseALaterGrant) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   const Revision token = client.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
@@ -50,7 +50,7 @@ TEST_P(Conformance, L10RepeatedUnlockDoesNotReleaseALaterGrant) {
 }
 
 // L12: a resent acquire must not queue behind its own grant.
-TEST_P(Conformance, L12ResentAcquireGetsTheSameTokenAndIsNotQueued) {
+TEST_P(Conformance, L12_ResentAcquireGetsTheSameTokenAndIsNotQueued) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   const AcquireLock acquire{"a", kWaitForever, ""};
@@ -63,7 +63,7 @@ TEST_P(Conformance, L12ResentAcquireGetsTheSameTokenAndIsNotQueued) {
 }
 
 // T14: the cancel overtakes its acquire.
-TEST_P(Conformance, T14CancelBeforeItsAcquireLeavesTheLockFree) {
+TEST_P(Conformance, T14_CancelBeforeItsAcquireLeavesTheLockFree) {
   RawClient client(one(), {1, 1});
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   client.Get<WaitCancelled>(CancelWait{1}, session, 2);
@@ -72,7 +72,7 @@ TEST_P(Conformance, T14CancelBeforeItsAcquireLeavesTheLockFree) {
 }
 
 // L9: a gate that has seen the successor's token refuses the stale holder.
-TEST_P(Conformance, L9FencingGateRefusesAHolderWhoseSessionEnded) {
+TEST_P(Conformance, L9_FencingGateRefusesAHolderWhoseSessionEnded) {
   constexpr std::uint64_t kSeed = 9;
   FencingGate gate;
   Coordinator third = fixture().Connect({.seed = kSeed});

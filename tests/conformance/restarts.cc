@@ -45,7 +45,7 @@ std::vector<Revision> AcquireOneOfEach(Coordinator& client) {
 
 // Tokens must keep increasing, so that a resource that outlives the cluster refuses the holders
 // from before the restart.
-TEST_P(Conformance, L22TokensKeepIncreasingAfterTheClusterRestartsWithoutItsData) {
+TEST_P(Conformance, L22_TokensKeepIncreasingAfterTheClusterRestartsWithoutItsData) {
   NEEDS(Capability::kRestart);
   std::vector<Revision> last = AcquireOneOfEach(one());
   for (int restarts = 0; restarts < 2; ++restarts) {

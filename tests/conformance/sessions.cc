@@ -275,7 +275,7 @@ TEST_P(Conformance, LockIsExclusiveAmongThreads) {
   EXPECT_EQ(counter.load(), 300);
 }
 
-TEST_P(Conformance, L18ThousandPendingWaitsStartNoExtraThreads) {
+TEST_P(Conformance, L18_ThousandPendingWaitsStartNoExtraThreads) {
   constexpr int kWaits = 1000;
   Guard held = one().mutex("a").Lock();
   ASSERT_TRUE(held.ok());

@@ -78,7 +78,7 @@ TEST_P(Conformance, LockSetsInOppositeOrdersDoNotDeadlock) {
   EXPECT_EQ(tokens.size(), all.size());
 }
 
-TEST_P(Conformance, L14CancelledLockSetLeavesAllItsLocksFree) {
+TEST_P(Conformance, L14_CancelledLockSetLeavesAllItsLocksFree) {
   Guard b = two().mutex("b").Lock({.wait = kLong});
   ASSERT_TRUE(b.ok()) << b.status();
   std::stop_source stop;

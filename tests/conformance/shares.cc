@@ -69,7 +69,7 @@ TEST_P(Conformance, LaterReaderDoesNotOvertakeAWaitingWriter) {
   EXPECT_TRUE(late.Get().ok());
 }
 
-TEST_P(Conformance, L19UpgradeFromSharedToExclusiveIsRefusedInsteadOfDeadlocking) {
+TEST_P(Conformance, L19_UpgradeFromSharedToExclusiveIsRefusedInsteadOfDeadlocking) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_TRUE(session.ok()) << session.status();
   SharedMutex mutex = session->shared_mutex("a");

@@ -16,7 +16,7 @@ namespace {
 using Guard = absl::StatusOr<LockGuard>;
 
 // The wall clock jumps forward and back by more than any TTL.
-TEST_P(Conformance, L4WallClockJumpsNeitherEndNorExtendALease) {
+TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   constexpr absl::Duration kTtl = absl::Seconds(3);
   Unreliable network(one());
   Coordinator client = network.Connect();
@@ -59,7 +59,7 @@ TEST_P(Conformance, L4WallClockJumpsNeitherEndNorExtendALease) {
 }
 
 // A holder that wakes up after its lease detects the loss by its own clock, before any message.
-TEST_P(Conformance, L5HolderSuspendedPastItsLeaseLosesTheLock) {
+TEST_P(Conformance, L5_HolderSuspendedPastItsLeaseLosesTheLock) {
   const absl::Duration ttl = absl::Minutes(1);
   absl::StatusOr<Session> session = one().OpenSession({.ttl = ttl, .open_timeout = kLong});
   ASSERT_TRUE(session.ok()) << session.status();

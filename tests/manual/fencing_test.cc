@@ -56,7 +56,7 @@ class SqlFenceTest : public SqlTest {
   LockGuard guard_;
 };
 
-TEST_P(SqlFenceTest, L9StaleHolderIsRefusedAfterNextHolderHasRead) {
+TEST_P(SqlFenceTest, L9_StaleHolderIsRefusedAfterNextHolderHasRead) {
   for (const char* recipe : {kRead, kReadOrCreate}) {
     const int balance = std::stoi(Balance());
     const Revision paused = TakeOver();

@@ -162,7 +162,7 @@ TEST(Node, FollowerReportsWhetherAMemberMayBeStopped) {
 }
 
 // A leader that is cut off answers no read.
-TEST(Node, T8IsolatedLeaderNeverReportsASessionAsEnded) {
+TEST(Node, T8_IsolatedLeaderNeverReportsASessionAsEnded) {
   World world(6);
   Cluster cluster(world);
   cluster.StartAll();
@@ -189,7 +189,7 @@ TEST(Node, T8IsolatedLeaderNeverReportsASessionAsEnded) {
 
 // A leader that resumes after a long pause must not count the pause against the leases and end
 // them.
-TEST(Node, L1PausedLeaderThatResumesEndsNoSession) {
+TEST(Node, L1_PausedLeaderThatResumesEndsNoSession) {
   World world(7);
   Cluster cluster(world);
   cluster.StartAll();
@@ -213,7 +213,7 @@ TEST(Node, L1PausedLeaderThatResumesEndsNoSession) {
 }
 
 // All members are paused for an hour. That hour must not count against a lease of five seconds.
-TEST(Node, L1OutageOfTheWholeClusterEndsNoSession) {
+TEST(Node, L1_OutageOfTheWholeClusterEndsNoSession) {
   World world(8);
   Cluster cluster(world);
   cluster.StartAll();
@@ -230,7 +230,7 @@ TEST(Node, L1OutageOfTheWholeClusterEndsNoSession) {
 }
 
 // Changes of leader must neither renew a dead holder's lease nor delay its end without bound.
-TEST(Node, L2T6DeadHoldersSessionEndsDespiteFrequentLeaderChanges) {
+TEST(Node, L2_T6_DeadHoldersSessionEndsDespiteFrequentLeaderChanges) {
   World world(9);
   Cluster cluster(world, {.size = 3, .durable = true});
   cluster.StartAll();
@@ -270,7 +270,7 @@ TEST(Node, L2T6DeadHoldersSessionEndsDespiteFrequentLeaderChanges) {
 }
 
 // A change of leader must not drop locks that clients hold.
-TEST(Node, L3LeaderChangeKeepsLocks) {
+TEST(Node, L3_LeaderChangeKeepsLocks) {
   World world(10);
   Cluster cluster(world);
   cluster.StartAll();
@@ -295,7 +295,7 @@ TEST(Node, L3LeaderChangeKeepsLocks) {
 }
 
 // A wall clock that jumps by an hour must neither end leases nor keep them.
-TEST(Node, L4WallClockJumpsDoNotAffectLeases) {
+TEST(Node, L4_WallClockJumpsDoNotAffectLeases) {
   World world(11);
   Cluster cluster(world);
   cluster.StartAll();
@@ -314,7 +314,7 @@ TEST(Node, L4WallClockJumpsDoNotAffectLeases) {
 }
 
 // After an idle hour, a change of leader must not add that hour at once.
-TEST(Node, T1IdleHourIsNotAddedToClusterTimeAfterALeaderChange) {
+TEST(Node, T1_IdleHourIsNotAddedToClusterTimeAfterALeaderChange) {
   World world(12);
   Cluster cluster(world);
   cluster.StartAll();
@@ -356,7 +356,7 @@ struct PauseWithinTurn final : NodeObserver {
   std::int64_t stamp_ns = 0;  // the stamp of the first entry proposed once `machine` is set
 };
 
-TEST(Node, T2EntryStampIncludesAPauseWithinTheTurnThatAdmitsItsCommand) {
+TEST(Node, T2_EntryStampIncludesAPauseWithinTheTurnThatAdmitsItsCommand) {
   World world(13);
   PauseWithinTurn pause;
   Cluster cluster(world, {.observer = &pause});
@@ -379,7 +379,7 @@ TEST(Node, T2EntryStampIncludesAPauseWithinTheTurnThatAdmitsItsCommand) {
   EXPECT_GE(pause.stamp_ns - before, absl::ToInt64Nanoseconds(absl::Milliseconds(200)));
 }
 
-TEST(Node, T3ReplyToARenewalEchoesTheRenewalsNumber) {
+TEST(Node, T3_ReplyToARenewalEchoesTheRenewalsNumber) {
   World world(14);
   Cluster cluster(world);
   cluster.StartAll();
@@ -398,7 +398,7 @@ TEST(Node, T3ReplyToARenewalEchoesTheRenewalsNumber) {
 
 // An entry with a renewal can be committed after the session has expired. The reply must then
 // report the expiry.
-TEST(Node, T4RenewalAppliedAfterExpiryReportsSessionEnded) {
+TEST(Node, T4_RenewalAppliedAfterExpiryReportsSessionEnded) {
   World world(15);
   Cluster cluster(world, {.size = 1});
   cluster.StartAll();
@@ -414,7 +414,7 @@ TEST(Node, T4RenewalAppliedAfterExpiryReportsSessionEnded) {
 }
 
 // When the followers' disks stall, cluster time must stop while a renewal waits to be committed.
-TEST(Node, T7StalledFollowerDisksEndNoSession) {
+TEST(Node, T7_StalledFollowerDisksEndNoSession) {
   World world(16);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -435,7 +435,7 @@ TEST(Node, T7StalledFollowerDisksEndNoSession) {
 
 // A cluster that lost its data must not grant a lock whose earlier holder still believes in its
 // lease.
-TEST(Node, T10NewClusterDelaysGrantsForTheMaximumTtl) {
+TEST(Node, T10_NewClusterDelaysGrantsForTheMaximumTtl) {
   World world(17);
   Cluster cluster(world, {.size = 3, .assert_new = false});
   cluster.options().change = [](MemberOptions& options) { options.ttl_max = absl::Seconds(5); };
@@ -484,7 +484,7 @@ TEST(Node, RestartedMemberDoesNotLogAFinishedGrantDelay) {
 }
 
 // A restarted member may have promised its leader not to vote, and has to keep that promise.
-TEST(Node, T12RestartedMemberDoesNotVoteForAnElectionTimeout) {
+TEST(Node, T12_RestartedMemberDoesNotVoteForAnElectionTimeout) {
   World world(19);
   Cluster cluster(world, {.size = 3, .durable = true});
   cluster.StartAll();

@@ -65,7 +65,7 @@ TEST(Genesis, FirstRevisionRisesWithTheWallClockAndStaysBelow2To53) {
 
 // Regression test from tenure_sim: a cluster that was wiped and restarted within a second reused
 // its tokens.
-TEST(Genesis, L22TwoStartsWithinOneSecondDoNotShareTokens) {
+TEST(Genesis, L22_TwoStartsWithinOneSecondDoNotShareTokens) {
   const absl::Time wall = absl::FromUnixSeconds(1'790'000'000);
   const auto first = MakeGenesis({}, wall);
   const auto second = MakeGenesis({}, wall + absl::Milliseconds(100));
@@ -81,7 +81,7 @@ TEST(Genesis, ImplausibleWallClockIsRefused) {
 }
 
 // An earlier holder may have a slow clock, and the new leader a fast one.
-TEST(Genesis, T10GrantDelayIsTheMaximumTtlExtendedByDrift) {
+TEST(Genesis, T10_GrantDelayIsTheMaximumTtlExtendedByDrift) {
   const auto genesis = MakeGenesis({.ttl_max = absl::Seconds(60), .clock_drift_max = 0.01},
                                    absl::FromUnixSeconds(1'790'000'000));
   ASSERT_TRUE(genesis.ok());

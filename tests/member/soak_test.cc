@@ -397,7 +397,7 @@ class Soak {
 class SoakTest : public ::testing::TestWithParam<bool> {};
 
 // Under faults of all kinds, a lock has one holder and all members reach equal states.
-TEST_P(SoakTest, T9LocksStayExclusiveAndStatesEqualUnderRandomFaults) {
+TEST_P(SoakTest, T9_LocksStayExclusiveAndStatesEqualUnderRandomFaults) {
   int cycles = 0;
   int compared = 0;
   int wiped_restarts = 0;

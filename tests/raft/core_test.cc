@@ -499,7 +499,7 @@ TEST(CoreTest, HandOverSkipsLearnerEvenIfItLagsLeast) {
   EXPECT_EQ(core.Step(At(1002), Transfer{}).refused, absl::OkStatus());
 }
 
-TEST(CoreTest, LeaderTrimsEntryAppliedEverywhereOnlyOnceItsOwnWriteIsDurable) {
+TEST(CoreTest, LeaderTrimsAppliedEntryOnlyAfterItsOwnWriteIsDurable) {
   Options options{.self = kA};
   options.trim_without_snapshot = true;
   Core core(options, Fresh(Voters({kA, kB, kC})), At(0));

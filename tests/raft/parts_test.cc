@@ -65,7 +65,7 @@ TEST(QuorumTest, VoteIsWonLostOrPendingByMajorityAlsoInJointConfiguration) {
 
 // After voters are lost, a remaining minority may act as a quorum only if it overlaps every
 // possible majority. Checks clusters of up to seven voters.
-TEST(PitfallT17, VotersLeftAfterLossAreQuorumOnlyIfTheyOverlapEveryMajority) {
+TEST(PitfallT17, RemainingMinorityIsAQuorumOnlyIfItOverlapsEveryMajority) {
   int found = 0;
   for (std::size_t n = 0; n <= 7; ++n) {
     for (std::size_t left = 0; left <= n; ++left) {

@@ -1,4 +1,5 @@
-// The disk of a simulated machine. Its content outlives the processes.
+// The disk of a simulated machine. Its content survives a killed process only if
+// DiskOptions::durable is set.
 #ifndef TENURE_TESTING_DISK_H_
 #define TENURE_TESTING_DISK_H_
 

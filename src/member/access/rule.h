@@ -26,9 +26,9 @@ struct Rule {
   friend bool operator==(const Rule&, const Rule&) = default;
 };
 
-// A line is parsed in two ways. The literal reading takes four words byte for byte. The lenient
-// reading understands quotes, lists, a final `*` and invisible characters. The lenient reading
-// applies only if it is unambiguous.
+// A line has four words, such as `certificate NAME ROLE PREFIX`. It is read literally, byte for
+// byte, and also leniently: with quotes, lists, a final `*` and invisible characters. The rules of
+// both readings count. If the lenient reading is ambiguous, only the literal one counts.
 struct RuleLine {
   // The rules of the literal and the lenient reading together. Empty for a blank or comment line.
   std::vector<Rule> rules;

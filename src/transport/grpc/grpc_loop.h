@@ -68,8 +68,9 @@ class GrpcLoop final : public Loop {
   absl::Status status() const override { return status_; }
 
   // Lets a blocking caller run ("drive") the loop on the caller's thread, which saves two wake-ups.
-  // Returns false unless the loop's own thread is paused. That thread pauses for a moment after it
-  // has answered the only waiting caller, so that this caller's next call can drive. With several
+  // Calls `begin`, and then runs turns until `done()` is true. Returns false unless the loop's own
+  // thread is paused. With Pacing::Rules::lend, that thread pauses for a moment after it has
+  // answered the only waiting caller, so that this caller's next call can drive. With several
   // waiting callers the loop's own thread does all the work, and their operations share frames.
   bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept override;
   void NoteWaiter(bool waits) override { pacing_.NoteWaiter(waits); }

@@ -39,7 +39,7 @@ TEST(ClusterClock, DoesNotGoBackWhenTheLocalClockDoes) {
 }
 
 // A leader that was paused for an hour must not add that hour at once.
-TEST(ClusterClock, L1PauseCountsAsOneElectionTimeoutAtMost) {
+TEST(ClusterClock, L1_PauseCountsAsOneElectionTimeoutAtMost) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   EXPECT_EQ(clock.Advance(Apart(3'600'000), 0, false), kLimit);
@@ -48,7 +48,7 @@ TEST(ClusterClock, L1PauseCountsAsOneElectionTimeoutAtMost) {
 }
 
 // A new leader starts from the stamp of the last entry in its own log.
-TEST(ClusterClock, T1NewLeaderContinuesFromTheLastLogStampNotFromItsEarlierRaftTerm) {
+TEST(ClusterClock, T1_NewLeaderContinuesFromTheLastLogStampNotFromItsEarlierRaftTerm) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   EXPECT_EQ(clock.Advance(Apart(200), 0, false), 200 * kMs);
@@ -58,7 +58,7 @@ TEST(ClusterClock, T1NewLeaderContinuesFromTheLastLogStampNotFromItsEarlierRaftT
 }
 
 // Time must not run ahead while the followers' disks stall and nothing is committed.
-TEST(ClusterClock, T7TimeStaysWithinOneElectionTimeoutOfTheLastCommittedStamp) {
+TEST(ClusterClock, T7_TimeStaysWithinOneElectionTimeoutOfTheLastCommittedStamp) {
   ClusterClock clock(kLimit);
   clock.Lead(Apart(0), 0);
   for (int turn = 1; turn <= 100; ++turn)

@@ -52,7 +52,7 @@ TEST(DiskWear, HoldingAndRenewingOneLockCostsAboutOneDiskWritePerSecond) {
 }
 
 // Each restart of all members loses only the cluster time since the last entry.
-TEST(DiskWear, T6DeadHoldersSessionEndsDespiteRestartsOfAllMembers) {
+TEST(DiskWear, T6_DeadHoldersSessionEndsDespiteRestartsOfAllMembers) {
   World world(62);
   Cluster cluster(world, {.durable = true});
   cluster.StartAll();
@@ -77,7 +77,7 @@ TEST(DiskWear, T6DeadHoldersSessionEndsDespiteRestartsOfAllMembers) {
 }
 
 // An older program ignores the cluster time in heartbeats, so the leader must write it to the log.
-TEST(DiskWear, T6LeaderAppendsATimeEntryEachHeartbeatUnderMachineVersion1) {
+TEST(DiskWear, T6_LeaderAppendsATimeEntryEachHeartbeatUnderMachineVersion1) {
   World world(63);
   Cluster cluster(world, {.durable = true});
   cluster.options().machine_versions = {{0, 1}};

@@ -21,7 +21,7 @@ using testing::VirtualNode;
 using testing::World;
 
 // A cluster of one must not answer before its disk has synced.
-TEST(Node, C14SingleMemberAnswersOnlyAfterItsDiskSyncs) {
+TEST(Node, C14_SingleMemberAnswersOnlyAfterItsDiskSyncs) {
   World world(20);
   Cluster cluster(world, {.size = 1, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -64,7 +64,7 @@ TEST(Node, DurableClusterKeepsItsLockAfterAllMembersAreKilledAndRestarted) {
 }
 
 // After a failed sync, a member stops rather than guess what reached the disk.
-TEST(Node, C22FailedWriteStopsTheMemberAndAnotherLeads) {
+TEST(Node, C22_FailedWriteStopsTheMemberAndAnotherLeads) {
   World world(22);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -83,7 +83,7 @@ TEST(Node, C22FailedWriteStopsTheMemberAndAnotherLeads) {
 }
 
 // The log's size is bounded even while a member is down. That member gets a snapshot later.
-TEST(Node, C24LogStaysBoundedWhileAMemberIsDownAndTheMemberCatchesUp) {
+TEST(Node, C24_LogStaysBoundedWhileAMemberIsDownAndTheMemberCatchesUp) {
   World world(25);
   Cluster cluster(world, {.size = 3, .durable = true});
   cluster.options().change = [](MemberOptions& options) { options.log_bytes_max = 200'000; };
@@ -117,7 +117,7 @@ TEST(Node, C24LogStaysBoundedWhileAMemberIsDownAndTheMemberCatchesUp) {
 
 // A snapshot's index must match its state. Otherwise entries are applied twice or skipped after a
 // power loss of all members.
-TEST(Node, C25AllMembersResumeFromTheirSnapshotsAfterAPowerLoss) {
+TEST(Node, C25_AllMembersResumeFromTheirSnapshotsAfterAPowerLoss) {
   World world(27);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.options().change = [](MemberOptions& options) { options.snapshot_log_bytes = 50'000; };

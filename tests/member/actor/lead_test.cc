@@ -75,7 +75,7 @@ TEST_F(LeadTest, OnlyTheRaftLeaderReportsLeadershipToItsOwnProcess) {
 }
 
 // E1: the reader's clock ends the leadership, although the paused actor cannot publish anything.
-TEST_F(LeadTest, E1PausedLeaderLeadsNoLongerThanItsLease) {
+TEST_F(LeadTest, E1_PausedLeaderLeadsNoLongerThanItsLease) {
   ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
   const int paused = WhoLeads();
   const Term term = Leads(paused);
@@ -91,7 +91,7 @@ TEST_F(LeadTest, E1PausedLeaderLeadsNoLongerThanItsLease) {
 }
 
 // E3: heartbeats that the followers do not answer must not extend the lease.
-TEST_F(LeadTest, E3IsolatedLeaderLeadsNoLongerThanItsLease) {
+TEST_F(LeadTest, E3_IsolatedLeaderLeadsNoLongerThanItsLease) {
   for (int round = 0; round < 5; ++round) {
     ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
     const int cut = WhoLeads();
@@ -123,7 +123,7 @@ TEST_F(LeadTest, ClockDriftWithinTheBoundNeverGivesTwoLeaders) {
 
 // T13, C4: a leader that hands over gives up leadership, and fires lost(), before it tells the
 // target to campaign.
-TEST_F(LeadTest, T13HandOverEndsLeadershipBeforeTheSuccessorLeads) {
+TEST_F(LeadTest, T13_HandOverEndsLeadershipBeforeTheSuccessorLeads) {
   for (int round = 0; round < 5; ++round) {
     ASSERT_TRUE(Await([&] { return WhoLeads() != -1; }));
     const int leader = WhoLeads();
@@ -152,7 +152,7 @@ TEST_F(LeadTest, StoppedMemberLosesLeadership) {
 // The target dies before it can obey TimeoutNow, and a new incarnation replaces it. So no process
 // can obey that message any more. The leader must publish its leadership again in the same term,
 // because a next term may never come.
-TEST(Lead, T13LeaderPublishesLeadershipAgainAfterHandOverTargetDies) {
+TEST(Lead, T13_LeaderPublishesLeadershipAgainAfterHandOverTargetDies) {
   World world(8);
   bool asked = false;
   Cluster cluster(world, {.on_send = [&](int, const Envelope& envelope) {
@@ -180,7 +180,7 @@ TEST(Lead, T13LeaderPublishesLeadershipAgainAfterHandOverTargetDies) {
 // A member that has just started ignores TimeoutNow. So the leader withdraws the hand-over, and the
 // target acknowledges that. Then the target restarts again, and gets only late duplicates of the
 // leader's old messages.
-TEST(Lead, T13WithdrawnHandOverGivesNoSecondLeaderDespiteTargetRestartAndDuplicates) {
+TEST(Lead, T13_WithdrawnHandOverGivesNoSecondLeaderDespiteTargetRestartAndDuplicates) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);

@@ -255,7 +255,8 @@ TEST(Node, LongRepliesBeyondTwoMebibytesPerTurnEndUncertainButShortOnesAreSent) 
       << "the long replies of one turn should fill two mebibytes";
   EXPECT_EQ(put_off, 100 - whole);
   EXPECT_EQ(short_ones, 5u);
-  // A read that was refused because of the size limit succeeds when it is repeated.
+  // A read that was refused because the replies of its turn were too large succeeds in a later
+  // turn.
   port->replies.clear();
   port->SendMany(Reads(*port, 1, GetOperation{.key = "k"}));
   ASSERT_TRUE(world.RunUntil([&] { return port->replies.size() == 1; }, absl::Seconds(5)));

@@ -96,7 +96,7 @@ TEST(Bootstrap, MemberWithoutAClusterNamesTheMembersThatItWaitsFor) {
 }
 
 // Guards against this bug (T17): a majority of acceptances starts the cluster.
-TEST(Bootstrap, T17ClusterStartsOnlyAfterAllMembersAccept) {
+TEST(Bootstrap, T17_ClusterStartsOnlyAfterAllMembersAccept) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -114,7 +114,7 @@ TEST(Bootstrap, T17ClusterStartsOnlyAfterAllMembersAccept) {
 }
 
 // Guards against this bug (T17): an acceptance binds a member for ever.
-TEST(Bootstrap, T17MembersAcceptANewProposalAfterTheProposerRestarts) {
+TEST(Bootstrap, T17_MembersAcceptANewProposalAfterTheProposerRestarts) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -133,7 +133,7 @@ TEST(Bootstrap, T17MembersAcceptANewProposalAfterTheProposerRestarts) {
 
 // Guards against this bug (T17): acceptances have no numbers, so a member obeys the late Start of a
 // dead proposer.
-TEST(Bootstrap, T17LateStartFromADeadProposerIsIgnored) {
+TEST(Bootstrap, T17_LateStartFromADeadProposerIsIgnored) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -167,7 +167,7 @@ TEST(Bootstrap, T17LateStartFromADeadProposerIsIgnored) {
 }
 
 // A Start with an older number is ignored even for the same proposal.
-TEST(Bootstrap, T17StartIsObeyedOnlyIfItEchoesTheNewestAcceptanceNumber) {
+TEST(Bootstrap, T17_StartIsObeyedOnlyIfItEchoesTheNewestAcceptanceNumber) {
   BootstrapGroup group(2);
   for (int i = 0; i < 2; ++i) group.Start(i);
   group.Greet();
@@ -193,7 +193,7 @@ TEST(Bootstrap, T17StartIsObeyedOnlyIfItEchoesTheNewestAcceptanceNumber) {
 
 // Guards against this bug (T17): a member other than the proposer concludes that all members have
 // accepted.
-TEST(Bootstrap, T17AcceptancesDeliveredToNonProposersStartNoCluster) {
+TEST(Bootstrap, T17_AcceptancesDeliveredToNonProposersStartNoCluster) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.Greet();
@@ -211,7 +211,7 @@ TEST(Bootstrap, T17AcceptancesDeliveredToNonProposersStartNoCluster) {
 }
 
 // Guards against this bug (T17): a proposer completes a proposal that it abandoned.
-TEST(Bootstrap, T17ProposalAbandonedForAnotherStartsNoClusterWhenAcceptedLate) {
+TEST(Bootstrap, T17_ProposalAbandonedForAnotherStartsNoClusterWhenAcceptedLate) {
   BootstrapGroup group(2);
   group.Start(0);
   group.Start(1);
@@ -242,7 +242,7 @@ TEST(Bootstrap, T17ProposalAbandonedForAnotherStartsNoClusterWhenAcceptedLate) {
 }
 
 // Guards against this bug (T17): a member is bound to its cluster only at its first vote or entry.
-TEST(Bootstrap, T17MemberInAClusterIgnoresOtherProposals) {
+TEST(Bootstrap, T17_MemberInAClusterIgnoresOtherProposals) {
   BootstrapGroup group(2);
   group.Start(0);
   group.Start(1);
@@ -278,7 +278,7 @@ TEST(Bootstrap, MemberOnAnotherClustersDataDoesNotReportItsPredecessorAsLost) {
 
 // Guards against this bug (T17): a loss is reported by name alone. A late copy of that report would
 // then hit the younger incarnation that has taken the lost one's place.
-TEST(Bootstrap, T17RepeatedLossReportAffectsOnlyTheIncarnationItNames) {
+TEST(Bootstrap, T17_RepeatedLossReportAffectsOnlyTheIncarnationItNames) {
   BootstrapGroup group(2);
   group.Start(0);
   group.Start(1);
@@ -350,7 +350,7 @@ TEST(Bootstrap, ClusterCountsAsEmptyOnlyIfAllMembersAnswerTheSameQuestionWithNo)
   EXPECT_TRUE(nobody_holds(4, {}));
 }
 
-TEST(Bootstrap, T11AcceptanceFromAnotherIncarnationIsIgnored) {
+TEST(Bootstrap, T11_AcceptanceFromAnotherIncarnationIsIgnored) {
   BootstrapGroup group(2);
   group.Start(0);
   group.Start(1);

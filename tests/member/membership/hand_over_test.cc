@@ -19,7 +19,7 @@ namespace {
 
 using testing::World;
 
-TEST(Node, C5TransferToADeadMemberFailsAndTheLeaderKeepsServing) {
+TEST(Node, C5_TransferToADeadMemberFailsAndTheLeaderKeepsServing) {
   World world(34);
   Cluster cluster(world);
   cluster.StartAll();
@@ -72,7 +72,7 @@ TEST(Node, HandOverOfAnIsolatedLeaderCallsBackWithinASecond) {
 }
 
 // The leader's disk stalls while its heartbeats continue.
-TEST(Node, C21LeaderWhoseDiskStallsHandsOver) {
+TEST(Node, C21_LeaderWhoseDiskStallsHandsOver) {
   World world(37);
   Cluster cluster(world, {.size = 3, .durable = true, .disk_latency_max = absl::Milliseconds(2)});
   cluster.StartAll();
@@ -131,7 +131,7 @@ TEST(Node, LeaderDoesNotYieldToAHigherPriorityMemberThatCannotBeElected) {
 
 // All members can reach only one member, the hub. So only the hub can lead, whatever the
 // priorities, and it has to stay the leader.
-TEST(Node, C18OnlyWellConnectedMemberKeepsLeadingDespiteAnothersHigherPriority) {
+TEST(Node, C18_OnlyWellConnectedMemberKeepsLeadingDespiteAnothersHigherPriority) {
   for (const std::uint32_t priority : {0, 5}) {
     SCOPED_TRACE(priority);
     World world(40);

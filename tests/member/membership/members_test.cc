@@ -21,7 +21,7 @@ using testing::World;
 
 // A member that restarted without its data is a new incarnation. It does not count as the earlier
 // incarnation, but replaces it in one joint change, without an operator.
-TEST(Node, T11MemberRestartedWithoutDataReplacesItsOldIncarnation) {
+TEST(Node, T11_MemberRestartedWithoutDataReplacesItsOldIncarnation) {
   World world(18);
   Cluster cluster(world);
   cluster.StartAll();
@@ -53,7 +53,7 @@ TEST(Node, T11MemberRestartedWithoutDataReplacesItsOldIncarnation) {
 }
 
 // Until it has replaced the old incarnation, the new one must not count towards a majority.
-TEST(Node, C10NewIncarnationDoesNotCountTowardsTheOldOnesMajority) {
+TEST(Node, C10_NewIncarnationDoesNotCountTowardsTheOldOnesMajority) {
   World world(18);
   Cluster cluster(world);
   cluster.StartAll();
@@ -114,7 +114,7 @@ TEST(Node, RestartedMemberBecomesAVoterUnderLoad) {
 
 // A member that lags behind the log gets a snapshot although the log grows meanwhile, by 10 MB a
 // second. The log may have 5 MB, and the state has 8 MB. Each round trip takes 20 ms.
-TEST(Node, C24RestartedMemberInstallsASnapshotWhileTheLogGrowsUnderLoad) {
+TEST(Node, C24_RestartedMemberInstallsASnapshotWhileTheLogGrowsUnderLoad) {
   World world(18);
   testing::LinkOptions far;
   far.latency_min = far.latency_max = absl::Milliseconds(10);
@@ -161,7 +161,7 @@ TEST(Node, C24RestartedMemberInstallsASnapshotWhileTheLogGrowsUnderLoad) {
 
 // One of two in-memory members restarts. The other member commits alone, and answers no client
 // until the new incarnation is a voter.
-TEST(Node, T17TwoMemberClusterKeepsItsLockWhenOneRestartsWithoutData) {
+TEST(Node, T17_TwoMemberClusterKeepsItsLockWhenOneRestartsWithoutData) {
   for (const bool the_leader : {false, true}) {
     World world(19);
     Cluster cluster(world, {.size = 2});

@@ -13,7 +13,7 @@ namespace {
 
 using testing::World;
 
-TEST(Node, C27RemovedMemberIsNotifiedAndStops) {
+TEST(Node, C27_RemovedMemberIsNotifiedAndStops) {
   for (const bool away : {false, true}) {
     World world(32);
     Cluster cluster(world, {.size = 3, .durable = true});
@@ -150,7 +150,7 @@ TEST(Node, LeaderAskedToRemoveItselfHandsOverAndTheNextLeaderRemovesIt) {
 
 // The added member is only in the configuration. The other members' static lists lack it.
 
-TEST(Node, C27AddedMemberIsAlsoNotifiedOfItsRemoval) {
+TEST(Node, C27_AddedMemberIsAlsoNotifiedOfItsRemoval) {
   World world(39);
   Cluster cluster(world);
   cluster.StartAll();

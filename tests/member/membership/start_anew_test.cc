@@ -38,7 +38,7 @@ void AwaitStartOver(Cluster& cluster, int member) {
   ASSERT_TRUE(cluster.AwaitConverged());
 }
 
-TEST(StartAnew, T17EmptyClusterThatLostItsMajorityStartsOver) {
+TEST(StartAnew, T17_EmptyClusterThatLostItsMajorityStartsOver) {
   World world(22);
   Cluster cluster(world);
   cluster.StartAll();
@@ -52,7 +52,7 @@ TEST(StartAnew, T17EmptyClusterThatLostItsMajorityStartsOver) {
 
 // A cluster invites a learner and disappears before it sends a configuration. The learner knows of
 // no lost voter, and the free members cannot form a cluster without it.
-TEST(StartAnew, T17MemberInvitedByAVanishedClusterStartsOver) {
+TEST(StartAnew, T17_MemberInvitedByAVanishedClusterStartsOver) {
   World world(23);
   Cluster cluster(world);
   cluster.StartAll();
@@ -116,12 +116,12 @@ class BothOfTwoMembersRestart : public ::testing::Test {
 };
 
 TEST_F(BothOfTwoMembersRestart,
-       T17EmptyClusterStartsOverIfTheSecondRestartsBeforeTheFirstVotesAgain) {
+       T17_EmptyClusterStartsOverIfTheSecondRestartsBeforeTheFirstVotesAgain) {
   RestartBoth();
   AwaitStartOver(cluster_, back_);
 }
 
-TEST_F(BothOfTwoMembersRestart, T17ClusterWithCommandsAsksForAnOperatorIfBothLoseTheirData) {
+TEST_F(BothOfTwoMembersRestart, T17_ClusterWithCommandsAsksForAnOperatorIfBothLoseTheirData) {
   {
     auto port = Caller::Port(cluster_, cluster_.Leader());
     OpenSessionOn(*port, absl::Seconds(30), 1);
@@ -149,14 +149,14 @@ class OneDiskAndTwoMemoryMembers : public ::testing::Test {
   ClusterId first_;
 };
 
-TEST_F(OneDiskAndTwoMemoryMembers, T17EmptyClusterStartsOverWhenBothMemoryMembersRestart) {
+TEST_F(OneDiskAndTwoMemoryMembers, T17_EmptyClusterStartsOverWhenBothMemoryMembersRestart) {
   cluster_.Restart(0);
   cluster_.Restart(1);
   AwaitStartOver(cluster_, 2);
   EXPECT_NE(cluster_.Status(2).cluster, first_);
 }
 
-TEST_F(OneDiskAndTwoMemoryMembers, T17DiskMemberInvitedByAVanishedClusterStartsOver) {
+TEST_F(OneDiskAndTwoMemoryMembers, T17_DiskMemberInvitedByAVanishedClusterStartsOver) {
   cluster_.Kill(2);
   cluster_.machine(2).disk().Wipe();
   cluster_.Start(2);
@@ -213,7 +213,7 @@ class Lagging : public ::testing::TestWithParam<std::uint64_t> {
   bool cut_ = false;
 };
 
-TEST_P(Lagging, T17MemberThatMissedAnIncarnationExchangeDoesNotStartOverAndLocksSurvive) {
+TEST_P(Lagging, T17_MemberThatMissedAnIncarnationExchangeDoesNotStartOverAndLocksSurvive) {
   cluster_->StartAll();
   ASSERT_TRUE(cluster_->AwaitConverged());
   const int leader = cluster_->Leader();

@@ -242,7 +242,8 @@ Outcome FlipBytes(const std::string& directory, const std::string& file, std::si
   return outcome;
 }
 
-// Only one byte in this many is flipped, because each flip opens and checks the whole database.
+// Outside the headers of the file and its pages, only one byte in this many is flipped, because
+// each flip opens and checks the whole database.
 constexpr std::size_t kStride = testing::kSanitized ? 487 : 61;
 
 TEST_F(SqliteDamageTest, FlippedDatabaseByteIsHarmlessOrReported) {
