@@ -78,7 +78,7 @@ class ClusterLink final : private MemberConnection::Owner {
   // Call this when the connected member answers that it does not lead. `hint` is the leader's
   // address, or empty if that member knows none.
   void OnNotLeader(const std::string& hint);
-  // Closes the connection in use, if there is one, and looks for another.
+  // Closes the connection in use, and looks for another. Does nothing while there is no connection.
   void Reconnect(const absl::Status& why);
   // Call this when a leader has answered a request. It resets the backoff between connection
   // attempts.

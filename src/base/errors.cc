@@ -14,7 +14,7 @@ namespace {
 
 // The type URL of the status payload for RetryAfter(): nanoseconds, as a decimal number.
 constexpr absl::string_view kRetryAfterUrl = "tenure/retry-after-ns";
-// An empty payload, whose presence makes RestartHelps() false.
+// The type URL of an empty status payload, whose presence makes RestartHelps() false.
 constexpr absl::string_view kWithoutRestartUrl = "tenure/without-restart";
 // The type URL of the status payload that lists the owners in a deadlock. Each entry starts with
 // three decimal numbers, each followed by a blank: the session, the owner's length and the lock

@@ -422,6 +422,7 @@ function(_tenure_shards name filter label)
     add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_filter=${filter}
       WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(${name}.${shard} PROPERTIES LABELS ${label} TIMEOUT ${TEST_TIMEOUT}
+      COST 30  # ctest starts these long tests first
       ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${shard}")
   endforeach()
 endfunction()

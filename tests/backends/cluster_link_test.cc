@@ -138,7 +138,7 @@ TEST_F(ClusterLinkTest,
   ExpectServedOn(next);
 }
 
-TEST_F(ClusterLinkTest, SlowConnectionIsNotReplacedByMemberThatKnowsNoLeader) {
+TEST_F(ClusterLinkTest, MemberWithoutLeaderDoesNotReplaceSlowConnectionBeforeTheSilenceLimit) {
   FakeLink* const link = Renew();
   world_.RunFor(absl::Seconds(4));
   // A message after 4 s of silence raises the client's silence limit to 8 s.

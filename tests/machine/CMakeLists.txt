@@ -10,7 +10,7 @@ tenure_test(machine_test
   PLAIN Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.*
     QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
 # This test compares running times, so it must run alone.
-tenure_test(machine_cost_test SOURCES cost_test.cc DEPS tenure_machine RUN_SERIAL OPTIMISED)
+tenure_test(machine_cost_test SOURCES cost_test.cc DEPS tenure_machine RUN_SERIAL OPTIMISED APART)
 # Each of these tests compiles the state machine again.
 foreach(what IN ITEMS attribute command)
   add_test(NAME machine.growth_${what}

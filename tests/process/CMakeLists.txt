@@ -38,10 +38,11 @@ if(TARGET nghttp2::nghttp2)
   tenure_program(flood SOURCES flood.cc DEPS tenure_transport_grpc tenure_machine)
   # Runs alone, because it uses nearly all processor time.
   tenure_test(flood_test SOURCES flood_test.cc
-    DEPS process_harness tenure::all LABEL process TIMEOUT 240 USES_TREE RUN_SERIAL
-    SLOW FloodTest.*)
+    DEPS process_harness tenure::all LABEL process TIMEOUT 240 USES_TREE RUN_SERIAL APART)
+  set_target_properties(flood_program PROPERTIES EXCLUDE_FROM_ALL ON)
   add_dependencies(flood_test flood_program)
 
   # A separate binary, because the test process itself must not use gRPC.
-  tenure_test(process_fork_test SOURCES fork_test.cc DEPS process_harness tenure::all gRPC::grpc++ LABEL process)
+  tenure_test(process_fork_test SOURCES fork_test.cc DEPS process_harness tenure::all gRPC::grpc++ LABEL process
+    APART)
 endif()

@@ -33,7 +33,8 @@ ABSL_FLAG(std::string, program, "", "the `tenure` of the target processes, if no
 namespace tenure::stress {
 namespace {
 
-// The run fails if an action has not succeeded often enough after this many rounds.
+// If an action has not succeeded often enough when the time is over, the run goes on until it has
+// played this many rounds in all. It fails if successes are still missing then.
 constexpr int kRoundsForDemands = 20;
 
 std::unique_ptr<Target> NewTarget(const std::string& name, std::uint64_t seed, Verdict& verdict) {

@@ -1,3 +1,3 @@
 tenure_test(testing_test SOURCES disk_test.cc inprocess_test.cc process_test.cc virtual_link_test.cc
     world_test.cc
-  DEPS tenure_testing tenure_transport)
+  DEPS tenure_testing tenure_transport APART)

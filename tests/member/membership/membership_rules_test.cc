@@ -129,7 +129,7 @@ TEST(MembershipRules, LeaderSummonsAndGreetsANewMemberUntilItHasJoined) {
 
 // ---- Removed members
 
-TEST(MembershipRules, OnlyALearnerWithoutALeaderAsksWhetherItWasRemoved) {
+TEST(MembershipRules, LearnerAsksWhetherItWasRemovedOnlyWithoutALeader) {
   for (const bool led : {true, false}) {
     ChangeBench n1("n2 n3", "n1");
     if (led) n1.HearLeader("n2");
