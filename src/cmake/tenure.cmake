@@ -268,11 +268,13 @@ function(_tenure_part part)
     ${PROJECT_BINARY_DIR}/package/${package}.pc @ONLY)
   # If no target links a library, it is not built, and its files are not installed. With ALL_COMPONENTS, the `if` is
   # copied into the install script unchanged, and encloses the rules below.
-  set(only_if TRUE)
+  # The `if` must have no generator expression: a multi-config generator would wrap it in an `if` of its own.
+  set(needed ${PROJECT_BINARY_DIR}/package/${package}.pc)
   if(sources AND NOT TENURE_BUILD_ALL_LIBRARIES)
-    set(only_if "EXISTS [[$<TARGET_FILE:${target}>]]")
+    set(needed $<TARGET_FILE:${target}>)
   endif()
-  install(CODE "if(${only_if})" ALL_COMPONENTS)
+  install(CODE "set(tenure_needed [[${needed}]])" ALL_COMPONENTS)
+  install(CODE [[if(EXISTS "${tenure_needed}")]] ALL_COMPONENTS)
   install(FILES ${PROJECT_BINARY_DIR}/package/${package}.pc
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
   install(TARGETS ${target} EXPORT tenure-${part}
