@@ -295,7 +295,8 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
   std::string what =
       absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),
                    ": the members of its list belong to ", theirs,
-                   ". Give it its own data, or start it without any");
+                   ". Check the data directory of every member. If this member's is wrong, give it "
+                   "its own data, or start it without any");
   if (!leader().empty() || !host_.durable() || !another.includes_this_member)
     return ReportConflict(std::move(what));
   host_.FailAndStop(absl::AlreadyExistsError(what));
