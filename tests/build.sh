@@ -8,10 +8,6 @@ preset=${1:?a preset is missing}
 shift
 [ $# -gt 0 ] || { echo "tests/build.sh: a target is missing" >&2; exit 64; }
 
-# ccache then takes a file's headers from the compiler's output, and does not run the preprocessor a second time
-# (https://ccache.dev/manual/4.7.html#_the_depend_mode).
-export CCACHE_DEPEND=1
-
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 trap 'exit 130' INT

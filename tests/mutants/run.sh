@@ -65,7 +65,7 @@ mkdir -p "$tree" && find "$tree" -mindepth 1 -maxdepth 1 ! -name build -exec rm 
   tar --exclude=./build --exclude=./.git -cf - . | tar -C "$tree" -xf - || exit 1
 # An earlier run may have left objects of patched files, so these files are compiled again.
 sed -n 's|^+++ b/||p' "${all[@]}" | sort -u | (cd "$tree" && xargs touch -c)
-export CCACHE_BASEDIR=$tree CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+export CCACHE_BASEDIR=$tree CCACHE_NOHASHDIR=1
 
 head_of() { sed -n '/^diff /q;s/^# //p' "$1"; }
 tests_of() { head_of "$1" | sed -n 's/^test: //p'; }
