@@ -58,6 +58,11 @@ if nm -DC --defined-only "$scratch/build/libone.so" | grep ' tenure::client_inte
   fail "a shared object that contains Tenure exports Tenure's internal symbols"
 fi
 
+echo "The install script works with a generator for several configurations"
+quietly cmake -S "$here/embedding" -B "$scratch/multi" -G "Ninja Multi-Config" "-DTENURE_SOURCE=$here/../.." \
+  -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON
+quietly cmake --install "$scratch/multi" --config Release --prefix "$scratch/multi_prefix"
+
 echo "TENURE_INSTALL=OFF installs nothing"
 quietly cmake -DTENURE_INSTALL=OFF "$scratch/build"
 quietly cmake --install "$scratch/build" --prefix "$scratch/prefix"

@@ -49,5 +49,7 @@ for commit in "$@"; do
   "$tree/disk" "$tree/data"
   "$tree/all"
   "$tree/twenty_lines"
-  TENURE_RELEASED=$tree/build/release/bin/tenure build/release/bin/process_test --gtest_filter='ReleasedTest.*'
+  TENURE_RELEASED=$tree/build/release/bin/tenure build/release/bin/process_test --gtest_filter='ReleasedTest.*' |
+    tee "$scratch/log"
+  grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
 done
