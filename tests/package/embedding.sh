@@ -43,11 +43,6 @@ no_grpc "$scratch/build/core"
 if find "$scratch/build/_deps" -name '*.o' | grep -E 'testing|grpc|sqlite|\.cc\.o$'; then
   fail "a project that links tenure::tenure alone compiles these"
 fi
-echo "Only built libraries are installed"
-quietly cmake --install "$scratch/build" --prefix "$scratch/installed"
-installed=$(cd "$scratch/installed" && find . -name '*.a' -o -name '*.pc' -o -name '*-targets.cmake' | sed 's|.*/||' | sort | xargs)
-[ "$installed" = "libtenure.a tenure-tenure-targets.cmake tenure.pc" ] ||
-  fail "unexpected set of installed files: $installed"
 if [ "$grpc" = ON ]; then
   quietly ninja -C "$scratch/build" everything
   "$scratch/build/everything"
@@ -58,10 +53,15 @@ if nm -DC --defined-only "$scratch/build/libone.so" | grep ' tenure::client_inte
   fail "a shared object that contains Tenure exports Tenure's internal symbols"
 fi
 
-echo "The install script works with a generator for several configurations"
-quietly cmake -S "$here/embedding" -B "$scratch/multi" -G "Ninja Multi-Config" "-DTENURE_SOURCE=$here/../.." \
-  -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON
-quietly cmake --install "$scratch/multi" --config Release --prefix "$scratch/multi_prefix"
+echo "Only built libraries are installed, also with a generator for several configurations"
+quietly cmake -S "$here/embedding" -B "$scratch/multi" -G "Ninja Multi-Config" "-DTENURE_SOURCE=$here/../.."
+# The library from above stands in for a second build.
+mkdir -p "$scratch/multi/_deps/tenure-build/Release"
+cp "$scratch/build/_deps/tenure-build/libtenure.a" "$scratch/multi/_deps/tenure-build/Release"
+quietly cmake --install "$scratch/multi" --config Release --prefix "$scratch/installed"
+installed=$(find "$scratch/installed" -name '*.a' -printf '%f\n')
+[ "$installed" = libtenure.a ] || fail "these libraries were installed: $installed"
+quietly cmake -S "$here/consumer" -B "$scratch/consumer" -G Ninja "-DCMAKE_PREFIX_PATH=$scratch/installed"
 
 echo "TENURE_INSTALL=OFF installs nothing"
 quietly cmake -DTENURE_INSTALL=OFF "$scratch/build"
