@@ -66,12 +66,16 @@ if(TARGET tenure::all AND TARGET tenure_program)
     tenure_program(tenure_compare
       SOURCES report/compare_main.cc report/plot.cc report/processes.cc report/systems.cc
       DEPS Threads::Threads)
+    tenure_test_code(tenure_bench_etcd)
+    tenure_test_code(tenure_bench_peers_program)
+    tenure_test_code(tenure_compare_program)
     add_custom_target(compare_programs)
     add_dependencies(compare_programs tenure_bench_peers_program tenure_compare_program bench_programs)
   endif()
   tenure_program(tenure_takeover
     SOURCES report/takeover_main.cc report/processes.cc report/systems.cc
     DEPS tenure::all Threads::Threads)
+  tenure_test_code(tenure_takeover_program)
   tenure_program(tenure_instructions
     SOURCES instructions/instructions_main.cc instructions/pure_cases.cc
     DEPS tenure::all tenure_machine tenure_raft tenure_testing)
