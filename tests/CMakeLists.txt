@@ -1,6 +1,8 @@
 # Each subdirectory with a CMakeLists.txt is one area of tests. Areas are found automatically.
 find_package(GTest CONFIG REQUIRED)
 include(GoogleTest)
+# At -O3, GCC 12 takes the copy of an empty std::optional or of a variant for a read of uninitialised memory.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 # Builds only the tests that the sanitizer builds run.
 add_custom_target(unit_tests)
