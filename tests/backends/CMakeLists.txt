@@ -1,4 +1,4 @@
-tenure_test(backends_test SOURCES chains_test.cc cluster_link_test.cc farewell_test.cc known_cluster_test.cc
+tenure_test(backends_test APART SOURCES chains_test.cc cluster_link_test.cc farewell_test.cc known_cluster_test.cc
   overtaking_test.cc replicated_test.cc resending_test.cc DEPS tenure_backends tenure_testing tenure_transport SHARDS 1
   SLOW *IdempotentServerTest.CallSucceedsEvenIfStoringTheResponseTakesOverFiveSeconds*)
 if(TENURE_BUILD_GRPC)

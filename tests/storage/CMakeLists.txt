@@ -3,13 +3,13 @@ if(TENURE_SANITIZE STREQUAL "thread")
   set(files SqliteDamageTest.* SqliteTest.TornLastTransactionIsDropped SqliteTest.FileSizesStayBoundedWhileLogIsTrimmed
     VirtualFile*)
 endif()
-tenure_test(storage_test SOURCES contract_test.cc DEPS tenure_storage TIMEOUT 120 SHARDS 2 PLAIN ${files})
+tenure_test(storage_test APART SOURCES contract_test.cc DEPS tenure_storage TIMEOUT 120 SHARDS 2 PLAIN ${files})
 if(TENURE_BUILD_SQLITE)
   target_link_libraries(storage_test PRIVATE tenure_storage_sqlite)
   target_compile_definitions(storage_test PRIVATE TENURE_WITH_SQLITE=1)
 
   # An in-memory file system for the SQLite storage. The simulator uses it too.
-  add_library(tenure_virtual_files STATIC sqlite/virtual_file.cc sqlite/virtual_files.cc sqlite/virtual_vfs.cc)
+  add_library(tenure_virtual_files STATIC EXCLUDE_FROM_ALL sqlite/virtual_file.cc sqlite/virtual_files.cc sqlite/virtual_vfs.cc)
   target_include_directories(tenure_virtual_files PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(tenure_virtual_files PUBLIC tenure_storage_sqlite tenure_raft tenure_testing
     PRIVATE tenure_build_flags)

@@ -1,4 +1,4 @@
-tenure_test(transport_test SOURCES wire_test.cc DEPS tenure_transport tenure_schema
+tenure_test(transport_test APART SOURCES wire_test.cc DEPS tenure_transport tenure_schema
   SLOW GrpcTlsClient.OpenConnections* GrpcHandshakes.TricklingHandshakeGetsExtraTimeButIsClosedInTheEnd*
     GrpcDurations.*Idle*)
 if(TENURE_BUILD_GRPC AND TARGET nghttp2::nghttp2)
