@@ -79,4 +79,6 @@ if(TARGET tenure::all AND TARGET tenure_program)
   tenure_program(tenure_instructions
     SOURCES instructions/instructions_main.cc instructions/pure_cases.cc
     DEPS tenure::all tenure_machine tenure_raft tenure_testing)
+  # At -O3, GCC 12 takes the move of a string for a read of uninitialised memory.
+  target_compile_options(tenure_instructions_program PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
