@@ -38,8 +38,8 @@ constexpr bool RestIsQuorum(std::size_t n, std::size_t left) {
 }
 
 // QuorumValue for one set of voters (C_old or C_new), allowing for lost voters. `all` has the
-// values of all voters, `left` of those that are not lost. If RestIsQuorum applies, the result is
-// at least the lowest value in `left`.
+// values of all voters. `left` has the values of the remaining voters. If RestIsQuorum applies, the
+// result is at least the lowest value in `left`.
 template <typename T>
 T HalfValue(absl::Span<T> all, absl::Span<T> left) {
   const T ordinary = QuorumValue(all);
@@ -51,7 +51,7 @@ enum class Ballot : std::uint8_t { kNone, kYes, kNo };
 enum class VoteResult : std::uint8_t { kPending, kWon, kLost };
 
 // The result of a vote in one set of voters (C_old or C_new). `ballots` has the ballots of all its
-// voters, `left` only of those that are not lost.
+// voters. `left` has the ballots of the remaining voters.
 VoteResult CountVotes(absl::Span<const Ballot> ballots, absl::Span<const Ballot> left);
 // The result of a joint configuration: the vote must be won in both C_old and C_new.
 VoteResult Both(VoteResult a, VoteResult b);
