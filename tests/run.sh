@@ -71,7 +71,7 @@ fail() {  # for failures before any test ran
 }
 
 groups=()
-case $preset in asan|tsan) groups=(ci) ;; esac
+case $preset in quick|asan|tsan) groups=(ci) ;; esac
 tests/setup.sh ${groups[@]+"${groups[@]}"} || fail "set-up failed"
 
 # The build and ctest run in the background, so that this script handles signals at once. The build gets its own process
