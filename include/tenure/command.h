@@ -305,6 +305,10 @@ struct SetLimits {
   ClusterLimits limits;
 };
 
+// Ends a new cluster's wait for the holders of an earlier cluster (Coordinator::InitCluster). The
+// command needs no session. The result is ClusterInitialized.
+struct InitCluster {};
+
 // Reads. They are not written to the log. The machine answers them after Raft's ReadIndex check.
 struct GetLock {
   std::string name;
@@ -372,7 +376,7 @@ class Operation
                           Checkpoint, Extend, FinishAttempt, AwaitOperation, Forget, Downgrade,
                           BreakLock, GetLock, ListLocks, GetElection, ListElections, GetOperation,
                           ListOperations, ListSessions, GetStatus, ChangeMembers, AcquireAll,
-                          SetQuota, ListQuotas, SetLimits> {
+                          SetQuota, ListQuotas, SetLimits, InitCluster> {
  public:
   using variant::variant;
   Operation();
@@ -385,10 +389,10 @@ class Operation
 
 struct Command {
   std::uint32_t machine_version = kMachineVersion;
-  SessionId session = 0;  // 0 for OpenSession, SetLimits and reads
+  SessionId session = 0;  // 0 for OpenSession, SetLimits, InitCluster and reads
   InstanceKey key;        // must be the key that opened the session
   // The sequence number, which makes the command take effect only once. All writes have one, except
-  // SetLimits and those that open, renew and close sessions. 0 for all other commands.
+  // SetLimits, InitCluster and those that open, renew and close sessions. 0 for all other commands.
   Sequence sequence = 0;
   // The sequence numbers whose replies the client has received: all up to `acknowledged_through`,
   // and the higher ones in `acknowledged`. The machine forgets those replies, and never executes
@@ -416,7 +420,10 @@ inline bool IsWrite(const Operation& operation) {
 inline std::uint32_t VersionFor(const Operation& operation) {
   if (const auto* const cancel = std::get_if<CancelWait>(&operation); cancel && cancel->denied)
     return 3;
-  if (std::holds_alternative<SetLimits>(operation)) return 3;
+  if (std::holds_alternative<SetLimits>(operation) ||
+      std::holds_alternative<InitCluster>(operation)) {
+    return 3;
+  }
   const auto* const open = std::get_if<OpenSession>(&operation);
   const bool quotas =
       std::holds_alternative<SetQuota>(operation) || (open != nullptr && !open->client.empty());

@@ -129,6 +129,23 @@ class Coordinator {
   // must not block. The blocking form fails on a Loop's thread.
   absl::StatusOr<ClusterStatus> Status(DurationArg timeout = absl::Seconds(5));
   void Status(DurationArg timeout, StatusCallback done);
+  // OK if the cluster could grant a lock to this coordinator now. Otherwise kUnavailable, or
+  // another error of a read, and the message says why. Asks the leader, and so takes the whole
+  // `timeout` if there is none. Needs no session, and writes nothing. It does not look at limits
+  // and quotas.
+  absl::Status CheckReady(DurationArg timeout = absl::Seconds(5));
+  void CheckReady(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
+  // Asserts that no process still holds a lock of an earlier cluster. A new cluster then grants at
+  // once, and does not wait for the longest TTL. Waits up to `timeout` for the cluster to form.
+  // Changes nothing if the cluster already grants.
+  //
+  // Call it once, when you set the cluster up. Do not call it at each start of a process: members
+  // that lost all their data form a new cluster too, and then its wait protects the earlier
+  // holders.
+  //   kInvalidArgument  The cluster waits after a recovery, which has RecoverOptions::assert_new
+  //   kUnimplemented    A member still runs a program without machine version 3
+  absl::Status InitCluster(DurationArg timeout = absl::Seconds(30));
+  void InitCluster(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // The next calls change the members (docs/changing.md). Each returns when the change is done, and
   // is safe to repeat. After kDeadlineExceeded the change may still happen.
   //

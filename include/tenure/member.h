@@ -99,7 +99,8 @@ class Member {
   // - A member with a disk waits until the others can serve without it, for at most 30 heartbeat
   //   intervals. Then it hands leadership over.
   // - A member in memory waits until the others have all its data. Then it gives up its vote.
-  // kUnavailable: `limit` has passed, and stopping now may lose data that only this member has.
+  // kUnavailable: stopping now may lose data that only this member has, or takes the majority away
+  // from a cluster of three or more. The message says which.
   virtual absl::Status Leave(absl::Duration /*limit*/) { return HandOver(); }
   template <typename Count, typename Period>
   absl::Status Leave(std::chrono::duration<Count, Period> limit) {

@@ -38,6 +38,7 @@ struct MemberOptions {
   std::string data = {};
   // Asserts that no process still holds a lock of an earlier cluster. Unless every member sets this
   // option, a new cluster grants nothing for `ttl_max`. Set it at the first start only.
+  // Coordinator::InitCluster does the same for a running cluster, and needs no option.
   bool assert_new = false;
 
   // The highest fencing token that an earlier cluster is known to have granted. The new cluster's
@@ -146,6 +147,10 @@ struct MemberOptions {
   // The limits of a new cluster (docs/limits.md). They count at its first start only, and should be
   // the same on every member. Later, Coordinator::SetLimits changes them.
   ClusterLimits limits = {};
+
+  // A member that the cluster has removed keeps running, and does not call `on_stopped`. It serves
+  // nobody until an operator adds it again (docs/changing.md).
+  bool wait_if_removed = false;
 };
 
 // Checks `id`, `cluster` and `limits` without starting anything. kInvalidArgument says what to

@@ -289,6 +289,9 @@ struct QuotaList {
   std::vector<QuotaUse> quotas;
 };
 
+// The result of InitCluster.
+struct ClusterInitialized {};
+
 struct MemberStatus {
   MemberId id;
   std::string address;
@@ -299,7 +302,7 @@ struct MemberStatus {
 struct ClusterStatus {
   ClusterId cluster;  // empty: the member is in no cluster yet
   MemberId answered_by;
-  // Empty: `answered_by` is not ready, because it knows no leader or still loads its state.
+  // Empty: `answered_by` knows no leader, or still loads its state.
   MemberId leader;
   Term term = 0;
   Revision revision = 0;
@@ -323,7 +326,20 @@ struct ClusterStatus {
   std::uint32_t data_format = 0;
   // The cluster's limits and their use. Empty if the member has no state yet, or an older program.
   std::vector<LimitUse> limits = {};
+  // Why `answered_by` could not get a lock granted now. Empty if it could, or if its program is
+  // 0.1.0. WhyNotReady() covers both.
+  std::string not_ready = {};
+  // `answered_by` is not ready, and members that come after it in its list, sorted by name, do not
+  // run. All members before it run. So a platform that starts them in order must go on.
+  bool waits_for_start = false;
 };
+
+// Why the member that gave `status` could not get a lock granted then. Empty if it could.
+inline std::string WhyNotReady(const ClusterStatus& status) {
+  if (!status.not_ready.empty()) return status.not_ready;
+  if (!status.leader.empty() && status.held_back_ns == 0) return "";
+  return status.message.empty() ? "no leader is known" : status.message;
+}
 
 enum class ReplyCode : std::uint8_t {
   kOk = 0,            // `result` has the answer
@@ -342,12 +358,13 @@ enum class ReplyCode : std::uint8_t {
 
 // The result of a command with kOk, or the cycle of a deadlock.
 class ReplyResult
-    : public std::variant<
-          std::monostate, SessionOpened, SessionRenewed, SessionClosed, LockGranted, LockQueued,
-          LockHeld, LockReleased, WaitCancelled, Proclaimed, Observing, Observed, AttemptStarted,
-          AttemptInProgress, OperationDone, AttemptExtended, AttemptFinished, OperationForgotten,
-          LockBroken, Deadlock, OperationDescription, OperationList, LockDescription, LockList,
-          ElectionDescription, ElectionList, SessionList, ClusterStatus, QuotaList, LimitList> {
+    : public std::variant<std::monostate, SessionOpened, SessionRenewed, SessionClosed, LockGranted,
+                          LockQueued, LockHeld, LockReleased, WaitCancelled, Proclaimed, Observing,
+                          Observed, AttemptStarted, AttemptInProgress, OperationDone,
+                          AttemptExtended, AttemptFinished, OperationForgotten, LockBroken,
+                          Deadlock, OperationDescription, OperationList, LockDescription, LockList,
+                          ElectionDescription, ElectionList, SessionList, ClusterStatus, QuotaList,
+                          LimitList, ClusterInitialized> {
  public:
   using variant::variant;
   ReplyResult();

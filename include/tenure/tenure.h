@@ -1,8 +1,9 @@
 // Tenure: locks, leader election and idempotent operations for the replicas of a service, without a
 // separate server. docs/headers.md lists all headers.
 //
-// Start here. A Coordinator comes from one of three places:
+// Start here. A Coordinator comes from one of four places:
 //
+//   tenure::StartReplica()                  a copy of a service, set up by its environment
 //   tenure::Open("memory:")                 everything in this process: for tests and tools
 //   tenure::Open("tenure://h1:7400,...")    a cluster: `tenure serve`, or services with members
 //   tenure::StartMember({...})              this process is a member: (*member)->coordinator()
@@ -35,6 +36,7 @@
 #include "tenure/lock_set.h"
 #include "tenure/member.h"
 #include "tenure/mutex.h"
+#include "tenure/replica.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
 

@@ -353,6 +353,9 @@ class Transport {
   // does not answer. Other errors need an operator: the host name does not resolve, or another
   // process answers at the address.
   virtual absl::Status Trouble(absl::string_view /*peer*/) const { return absl::OkStatus(); }
+  // Whether a member of that name has accepted this transport's present connection to it. So it
+  // runs, even if it ignores this member. For logs and the status.
+  virtual bool Reaches(absl::string_view /*peer*/) const { return false; }
   // A warning for operators about this transport's settings, such as "speaks plain text". The
   // member's status shows it after the member's name. Empty: no warning.
   virtual std::string Warning() const { return ""; }

@@ -18,8 +18,9 @@
 namespace tenure::backends {
 namespace {
 
-RequestKind KindOfOperation(const Operation& operation) {
-  if (std::holds_alternative<GetStatus>(operation)) return RequestKind::kStatus;
+RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
+  if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
+    return RequestKind::kStatus;
   if (IsForMember(operation)) return RequestKind::kMember;
   return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
 }
@@ -79,7 +80,7 @@ class ReplicatedBackend final : public Backend {
     const bool on_loop = loop_->OnLoop();
     PendingPtr pending = on_loop ? engine_->NewCall() : std::make_unique<PendingCall>();
     PendingCall& call = *pending;
-    call.request.kind = KindOfOperation(command.operation);
+    call.request.kind = KindOfOperation(command.operation, options);
     // A membership change is not a kWrite request, but it changes the cluster too.
     call.changes = call.request.kind == RequestKind::kWrite ||
                    std::holds_alternative<ChangeMembers>(command.operation);

@@ -44,6 +44,28 @@ absl::StatusOr<T> BlockingRead(const std::shared_ptr<CoordinatorCore>& core, Ope
   });
 }
 
+// The error of a refusal, or of a status that says that the cluster is not ready.
+absl::Status VerdictOf(const Reply& reply) {
+  if (reply.code != ReplyCode::kOk) return client_internal::RefusalStatus(reply);
+  const auto* const status = std::get_if<ClusterStatus>(&reply.result);
+  const std::string why = status == nullptr ? "" : WhyNotReady(*status);
+  return why.empty() ? absl::OkStatus() : absl::UnavailableError(why);
+}
+
+// Sends an operation that needs no session, and whose answer is only a verdict.
+void Ask(const std::shared_ptr<CoordinatorCore>& core, Operation operation, CallOptions options,
+         client_internal::StatusDone done) {
+  const HandleCore handle("", core);
+  if (handle.Refuses(done)) return;
+  Command command;
+  command.machine_version = VersionFor(operation);
+  command.operation = std::move(operation);
+  handle.backend().Call(std::move(command), std::move(options),
+                        [done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
+                          std::move(done)(answer.ok() ? VerdictOf(*answer) : answer.status());
+                        });
+}
+
 ChangeMembers ChangeOf(MemberAction action, absl::string_view name, absl::string_view address = "",
                        absl::string_view replaced = "") {
   return {.action = action,
@@ -205,6 +227,22 @@ absl::StatusOr<ClusterStatus> Coordinator::RecoverMember(TextArg name, RecoverOp
 }
 void Coordinator::RecoverMember(TextArg name, RecoverOptions options, StatusCallback done) {
   Read<ClusterStatus>(core_, Recovery(name, options), options.timeout, std::move(done));
+}
+
+absl::Status Coordinator::CheckReady(DurationArg timeout) {
+  return client_internal::Await<void>(HandleCore("", core_),
+                                      [&](auto done) { CheckReady(timeout, std::move(done)); });
+}
+void Coordinator::CheckReady(DurationArg timeout, client_internal::StatusDone done) {
+  Ask(core_, GetStatus{}, {.timeout = timeout, .from_leader = true}, std::move(done));
+}
+
+absl::Status Coordinator::InitCluster(DurationArg timeout) {
+  return client_internal::Await<void>(HandleCore("", core_),
+                                      [&](auto done) { InitCluster(timeout, std::move(done)); });
+}
+void Coordinator::InitCluster(DurationArg timeout, client_internal::StatusDone done) {
+  Ask(core_, tenure::InitCluster{}, {.timeout = timeout, .insist = true}, std::move(done));
 }
 
 absl::Status Coordinator::BreakLock(TextArg name, Revision token, TextArg reason,

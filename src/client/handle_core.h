@@ -115,7 +115,7 @@ Result<T> Await(SessionPtr session, Start&& start) {  // NOLINT(performance-unne
   return Await<T>(HandleCore("", std::move(session)), std::forward<Start>(start));
 }
 
-// Sends an operation that needs no session: a read, a membership change or SetLimits. T is the
+// Sends an operation that needs no session: a read, or a change of the cluster itself. T is the
 // expected type of Reply::result.
 template <typename T>
 void Read(const HandleCore& core, Operation operation, absl::Duration timeout,

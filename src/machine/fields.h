@@ -219,6 +219,7 @@ TENURE_COMMAND(SetLimits, 25, kOperate, r.limits.key_memory_bytes, r.limits.keys
                r.limits.changes_kept, r.limits.name_bytes, r.limits.value_bytes,
                r.limits.label_bytes, r.limits.response_bytes, r.limits.ttl_min_ns,
                r.limits.ttl_max_ns);
+TENURE_COMMAND(InitCluster, 26, kOperate);
 TENURE_COMMAND(SetQuota, 40, kOperate, r.quota.of_names, r.quota.whose, r.quota.sessions,
                r.quota.locks, r.quota.bytes, r.quota.commands_per_second);
 TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);
@@ -295,7 +296,7 @@ TENURE_FIELDS(ClusterStatus, 67, Fixed(r.cluster.high), Fixed(r.cluster.low), r.
               r.revision, r.commit, r.applied, r.log_bytes, r.cluster_time_ns, r.held_back_ns,
               r.sessions, r.locks, Fixed(r.state_hash), r.may_stop_one, r.message, r.members,
               r.machine_version, r.newest_machine_version, r.version, r.wire_protocol,
-              r.data_format, r.limits);
+              r.data_format, r.limits, r.not_ready, r.waits_for_start);
 TENURE_FIELDS(ElectionDescription, 68, r.name, r.leader, r.waiting, r.candidates, r.changes, r.gap,
               IfRecorded(r.broken));
 TENURE_FIELDS(ElectionList, 69, r.elections, r.more);
@@ -307,6 +308,7 @@ TENURE_FIELDS(Quota, 0, r.of_names, r.whose, r.sessions, r.locks, r.bytes, r.com
 TENURE_FIELDS(QuotaUse, 0, r.quota, r.used);
 TENURE_FIELDS(QuotaList, 72, r.quotas);
 TENURE_FIELDS(LimitList, 73, r.limits);
+TENURE_FIELDS(ClusterInitialized, 74);
 TENURE_FIELDS(Reply, 0, r.code, r.message, r.revision, r.result);
 
 // ---- Events

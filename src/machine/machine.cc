@@ -71,6 +71,8 @@ void Machine::Impl::Run(const Command& command, Reply& reply) {
     sessions.Open(command, *open, reply);
   } else if (const auto* set = std::get_if<SetLimits>(&command.operation)) {
     Run(command, *set, reply);
+  } else if (const auto* init = std::get_if<InitCluster>(&command.operation)) {
+    Run(command, *init, reply);
   } else {
     RunInSession(command, reply);
   }
@@ -79,6 +81,17 @@ void Machine::Impl::Run(const Command& command, Reply& reply) {
   locks.PackKeys();
   if (reply.revision == 0) reply.revision = core.revision;  // a replayed reply has one already
   AddReply(reply, core.hash);
+}
+
+void Machine::Impl::Run(const Command& command, const InitCluster& /*init*/, Reply& reply) {
+  if (command.session != 0 || command.sequence != 0) {
+    return Refuse(reply, ReplyCode::kInvalid, "init takes neither a session nor a sequence");
+  }
+  reply.result = ClusterInitialized{};
+  if (core.HeldBackNs() == 0) return;
+  core.grants_from_ns = core.now_ns;
+  core.hash.AddSigned(core.grants_from_ns);
+  CleanUp();  // serves the requests that wait
 }
 
 void Machine::Impl::RunInSession(const Command& command, Reply& reply) {
@@ -151,7 +164,8 @@ void Machine::Impl::Execute(Session& session, const Command& command, Reply& rep
   std::visit(
       [&]<typename T>(const T& operation) {
         if constexpr (kFields<T>.kNumber <= kFields<CloseSession>.kNumber ||
-                      kFields<T>.kNumber >= kReadsFrom || std::is_same_v<T, SetLimits>) {
+                      kFields<T>.kNumber >= kReadsFrom || std::is_same_v<T, SetLimits> ||
+                      std::is_same_v<T, InitCluster>) {
           // Run() and RunInSession() have already handled these commands.
         } else if constexpr (std::is_same_v<T, CancelWait>) {
           Run(session, command.sequence, operation, reply);

@@ -44,6 +44,7 @@ class Machine::Impl {
   void Run(Session& session, Sequence sequence, const CancelWait& cancel, Reply& reply);
   void Run(const SetQuota& set, Reply& reply);
   void Run(const Command& command, const SetLimits& set, Reply& reply);
+  void Run(const Command& command, const InitCluster& init, Reply& reply);
   void AnswerForDead(const Session& session, const Command& command, Reply& reply) const;
   void CleanUp();
 };

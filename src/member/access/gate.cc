@@ -172,10 +172,11 @@ void Gate::Audit(const std::string& who, absl::string_view address, const Operat
     audit_.Write(
         {"break", who, address, Describe(operation), broken == nullptr ? "" : broken->reason});
   } else if (role == machine::Role::kOperate) {
-    const char* const event = std::holds_alternative<SetQuota>(operation)    ? "quota"
-                              : std::holds_alternative<SetLimits>(operation) ? "limits"
-                              : IsForMember(operation)                       ? "recovery"
-                                                                             : "members";
+    const char* const event = std::holds_alternative<SetQuota>(operation)      ? "quota"
+                              : std::holds_alternative<SetLimits>(operation)   ? "limits"
+                              : std::holds_alternative<InitCluster>(operation) ? "init"
+                              : IsForMember(operation)                         ? "recovery"
+                                                                               : "members";
     audit_.Write({event, who, address, Describe(operation), ""});
   }
 }

@@ -47,6 +47,7 @@ struct Names {
   List operator()(const ListQuotas&) const { return {""}; }
   List operator()(const SetQuota&) const { return {""}; }
   List operator()(const SetLimits&) const { return {""}; }
+  List operator()(const InitCluster&) const { return {""}; }
   List operator()(const ChangeMembers&) const { return {""}; }
   List operator()(const ListOperations& list) const { return {machine::NameOfKey(list.scope, "")}; }
   List operator()(const AcquireAll& all) const {

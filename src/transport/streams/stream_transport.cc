@@ -392,6 +392,12 @@ absl::Status StreamTransport::Trouble(absl::string_view peer) const {
       absl::StrCat("it answers, but does not connect to ", self_.address, " itself"));
 }
 
+bool StreamTransport::Reaches(absl::string_view peer) const {
+  loop_->RequireOnLoop();
+  const auto link = peers_.find(peer);
+  return link != peers_.end() && link->second->answered();
+}
+
 PeerLink* StreamTransport::peer_link(const std::string& name) {
   const auto link = peers_.find(name);
   return link == peers_.end() ? nullptr : link->second.get();

@@ -42,6 +42,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
   void SetPeers(absl::Span<const Peer> peers) override;
   void Send(Envelope envelope) override;
   absl::Status Trouble(absl::string_view peer) const override;
+  bool Reaches(absl::string_view peer) const override;
   std::string Warning() const override;
   std::optional<TransportSecurity> security() const override;
   void SendToClient(ConnectionId connection, ServerMessage message) override;

@@ -1,0 +1,113 @@
+// One copy of a service, where all copies have the same program and the same configuration
+// (docs/replicas.md). Link tenure::all.
+//
+//   absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
+//   if (!replica.ok()) return replica.status();
+//   tenure::Coordinator coordinator = replica->coordinator();
+#ifndef TENURE_REPLICA_H_
+#define TENURE_REPLICA_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "tenure/arguments.h"
+#include "tenure/coordinator.h"
+#include "tenure/member_options.h"
+#include "tenure/network_options.h"
+
+namespace tenure {
+
+struct ReplicaOptions {
+  // `member.id` (TENURE_ID) is this replica's name. By default that is the host's name, without its
+  // domain unless the list has the whole name.
+  //
+  // `member.cluster` (TENURE_CLUSTER) has no default, and is one of these:
+  //   "a=host:7400,b=..."       The members. A replica with one of these names runs that member
+  //   "tenure://host:7400,..."  A cluster that runs elsewhere, as for Open (tenure.h)
+  //   "memory:"                 No cluster: this process alone, for development
+  //
+  // The TLS options apply to every replica, and so does `log`. `log` may run on any thread, but on
+  // one at a time. The other options apply to members only. `wait_if_removed` is always on.
+  // `on_stopped` is not called for kAborted, because the replica then starts its member again.
+  MemberOptions member = {};
+  // For a member's transport.
+  TransportOptions transport = {};
+  // For the coordinator and its connection. Empty TLS options and kDefault stand for those of
+  // `member`.
+  ConnectOptions client = {};
+  // Whether environment variables, such as TENURE_CLUSTER, override the options above
+  // (docs/configuration.md). No other thread may change the environment during StartReplica.
+  bool read_environment = true;
+};
+
+struct Readiness {
+  // A lock could be granted to this replica now.
+  bool can_grant = false;
+  // The answer for a platform's readiness probe. It differs from `can_grant` in two cases:
+  // - True while this replica's member waits for members that the platform starts only after this
+  //   one is ready (ClusterStatus::waits_for_start).
+  // - False while this replica's member is catching up or has failed. So a rolling update does not
+  //   stop the next member too early.
+  bool passes_probe = false;
+  // What is missing, and what helps. Empty if both of the above are true.
+  std::string reason;
+};
+
+// Every replica is a client of the listed members. A replica whose name is in the list also runs
+// that member. So calls and permissions work alike in all replicas, and a replica keeps its locks
+// if its own member fails or is removed.
+//
+// Move-only. All other calls are thread-safe. They block, except name(), is_member() and
+// coordinator(), so do not make them in a callback. In a child of fork(), they fail, and the
+// destructor does nothing.
+class Replica {
+ public:
+  class Impl;  // src/all/replica.cc
+
+  Replica();  // creates an empty object, whose calls fail with kFailedPrecondition
+  explicit Replica(std::unique_ptr<Impl> impl);
+  Replica(Replica&&) noexcept;
+  Replica& operator=(Replica&&) noexcept;
+  // Stops the member without waiting for the others. Call Shutdown first for an orderly stop.
+  ~Replica();
+
+  std::string name() const;
+  // Whether name() is in the list of members.
+  bool is_member() const;
+  // Always the same coordinator.
+  Coordinator coordinator() const;
+
+  // Asks the cluster's leader, and this replica's member. Takes about `timeout` if no leader
+  // answers. Both answers are false from the beginning of Shutdown.
+  Readiness readiness(DurationArg timeout = absl::Seconds(1)) const;
+
+  // Stops this replica gracefully. A service calls this on SIGTERM:
+  //
+  //   replica->Shutdown(absl::Seconds(10), [&] { server->Shutdown(); });
+  //
+  // First does what Coordinator::Shutdown does, so other replicas get this one's locks at once.
+  // Then the member leaves (Member::Leave) and stops. Returns at most `limit` after `finish` has
+  // returned, plus one election timeout to hand leadership over.
+  //
+  // An error means that others may have to wait until leases end, or that this stop takes data or
+  // the majority away from the cluster. The replica has stopped in any case.
+  absl::Status Shutdown(
+      DurationArg limit = absl::Seconds(20), absl::FunctionRef<void()> finish = [] {});
+
+ private:
+  std::unique_ptr<Impl> impl_;
+};
+
+// Starts a replica, and returns without waiting for other replicas. Starts the threads of Open. A
+// member adds those of StartMember, and one more.
+//   kInvalidArgument  No cluster is set, or an option or environment variable is wrong
+// Other errors are those of Open and StartMember (tenure.h).
+absl::StatusOr<Replica> StartReplica(ReplicaOptions options = {});
+
+}  // namespace tenure
+
+#endif  // TENURE_REPLICA_H_
