@@ -34,13 +34,12 @@ struct CallOptions {
   bool insist = false;
   // Once this pointer has expired, the caller no longer wants the answer, and the backend stops
   // resending. Ignored if it is empty at the call.
-  std::weak_ptr<const void> wanted =
-      {  // For GetStatus: the leader must answer, and not just any member.
-          bool from_leader = false;
+  std::weak_ptr<const void> wanted = {};
+  // If true, Backend::Settle waits until this call has been answered.
+  bool settles = false;
+  // For GetStatus: the leader must answer, and not just any member.
+  bool from_leader = false;
 };
-// If true, Backend::Settle waits until this call has been answered.
-bool settles = false;
-};  // namespace tenure
 
 // Receives a session's events on the backend's Loop, one at a time, in the order of their
 // revisions. A local backend may deliver an event on the thread whose command caused it, even
