@@ -32,7 +32,8 @@ struct ReplicaOptions {
   //
   // The TLS options apply to every replica, and so does `log`. `log` may run on any thread, but on
   // one at a time. The other options apply to members only. `wait_if_removed` is always on.
-  // `on_stopped` is not called for kAborted, because the replica then starts its member again.
+  // `on_stopped` runs on a thread of the replica, after the member has stopped. It is not called
+  // for kAborted, because the replica then starts its member again.
   MemberOptions member = {};
   // For a member's transport.
   TransportOptions transport = {};
@@ -50,10 +51,11 @@ struct Readiness {
   // The answer for a platform's readiness probe. It differs from `can_grant` in two cases:
   // - True while this replica's member waits for members that the platform starts only after this
   //   one is ready (ClusterStatus::waits_for_start).
-  // - False while this replica's member is catching up or has failed. So a rolling update does not
-  //   stop the next member too early.
+  // - False while this replica's member belongs to the cluster, but is catching up or has failed.
+  // So
+  //   a rolling update does not stop the next member too early.
   bool passes_probe = false;
-  // What is missing, and what helps. Empty if both of the above are true.
+  // What is missing, and what helps. Empty if all is well.
   std::string reason;
 };
 
@@ -82,7 +84,7 @@ class Replica {
   Coordinator coordinator() const;
 
   // Asks the cluster's leader, and this replica's member. Takes about `timeout` if no leader
-  // answers. Both answers are false from the beginning of Shutdown.
+  // answers, and at most twice that. Both answers are false from the beginning of Shutdown.
   Readiness readiness(DurationArg timeout = absl::Seconds(1)) const;
 
   // Stops this replica gracefully. A service calls this on SIGTERM:

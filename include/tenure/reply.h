@@ -295,7 +295,8 @@ struct ClusterInitialized {};
 struct MemberStatus {
   MemberId id;
   std::string address;
-  std::string role;  // "leader", "follower", "candidate", "learner", "free", "lost", "unknown"
+  // "leader", "follower", "candidate", "learner", "free", "lost", "removed" or "unknown"
+  std::string role;
   bool reachable = false;
   Index applied = 0;
 };

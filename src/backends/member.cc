@@ -189,16 +189,15 @@ class MemberImpl final : public Member {
 
   absl::Status Leave(absl::Duration limit) override {
     if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
-    bool has_cluster = false;
-    RunOnLoop(loop(), [&] {
-      has_cluster = shared_->node != nullptr && !shared_->node->Status().cluster.empty();
-    });
-    if (!has_cluster) return absl::OkStatus();
+    const ClusterStatus status = StatusNow();
+    const auto removed = [](const MemberStatus& member) { return member.role == "removed"; };
+    if (status.cluster.empty() ||
+        std::any_of(status.members.begin(), status.members.end(), removed))
+      return absl::OkStatus();
     if (storage_->durable()) {
-      // A member on disk loses no data by stopping before the others have answered. So it waits at
-      // most pause_timeout_, and ignores the result.
-      (void)AskToLeave(MemberAction::kPause, std::min(limit, pause_timeout_));
-      return HandOver();
+      absl::Status paused = Pause(limit);
+      paused.Update(HandOver());
+      return paused;
     }
     const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
     if (reply.ok() && reply->code == ReplyCode::kOk) return absl::OkStatus();
@@ -273,6 +272,42 @@ class MemberImpl final : public Member {
       if (stopped_) backend->Shutdown();
     }
     return backend;
+  }
+
+  // Empty once the member has stopped.
+  ClusterStatus StatusNow() {
+    ClusterStatus status;
+    RunOnLoop(loop(), [&] {
+      if (shared_->node != nullptr) status = shared_->node->Status();
+    });
+    return status;
+  }
+
+  // Waits until the others can do without this member, which has a disk. It loses no data by
+  // stopping earlier, so it waits at most pause_timeout_.
+  absl::Status Pause(absl::Duration limit) {
+    const absl::StatusOr<Reply> reply =
+        AskToLeave(MemberAction::kPause, std::min(limit, pause_timeout_));
+    if (reply.ok() && reply->code == ReplyCode::kLimit)
+      return absl::UnavailableError(reply->message);
+    const ClusterStatus status = StatusNow();
+    // Without a leader there is no majority that this stop could take away.
+    if (status.leader.empty()) return absl::OkStatus();
+    const auto votes = [](const MemberStatus& member) { return member.role != "learner"; };
+    const auto voters = std::count_if(status.members.begin(), status.members.end(), votes);
+    if (voters == 2) {
+      RunOnLoop(loop(), [this] {
+        if (shared_->node == nullptr) return;
+        shared_->node->Log(
+            "a leader needs both of two voters: the cluster grants nothing while one is stopped");
+      });
+    }
+    if (reply.ok() || voters <= 2 || limit <= absl::ZeroDuration()) return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat("the stop of ", id().name,
+                     " may take the majority away: the leader did not confirm within ",
+                     absl::FormatDuration(std::min(limit, pause_timeout_)),
+                     " that enough other voters are ready. Check with `tenure status`"));
   }
 
   absl::StatusOr<Reply> AskToLeave(MemberAction how, absl::Duration limit) {

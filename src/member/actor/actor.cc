@@ -241,12 +241,13 @@ std::string Actor::LeaderAddress() const {
 std::string Actor::NotLeaderMessage() const {
   if (!failed_.ok()) return absl::StrCat(self_.name, " has stopped: ", failed_.message());
   if (!core_.has_value()) {
-    const std::string trouble = bootstrap_.Trouble(now_);
+    const std::string trouble = reporter_.WhyNoLeader();
     return trouble.empty() ? absl::StrCat(self_.name, " is not in a cluster yet") : trouble;
   }
   if (leader_.empty()) {
-    const std::string loading = Loading();
-    return absl::StrCat("no leader is known", loading.empty() ? "" : "; ", loading);
+    std::string why = Loading();
+    if (why.empty()) why = reporter_.WhyNoLeader();
+    return absl::StrCat("no leader is known", why.empty() ? "" : "; ", why);
   }
   return NotLeaderText(leader_.name, self_.name);
 }

@@ -301,12 +301,8 @@ absl::Status Actor::BeginTransfer(const MemberId& target) {
 void Actor::ReportProgress() {
   while (!closed_) {
     if (ReportDurable()) continue;
-    // A removed member stops only once it has no leader. A leader that still sends to this member
-    // has added it again. So may a committed entry that is not applied yet.
-    if (members_.removed() && failed_.ok() && leader_.empty() &&
-        !(core_.has_value() && applied_ < core_->commit_known_index())) {
+    if (members_.removed() && !options_.wait_if_removed && members_.IsOutside())
       return FailAndStop(absl::PermissionDeniedError(kRemoved));
-    }
     if (core_.has_value() && !members_.PeersAreCurrent()) members_.UpdatePeers();
     if (!core_.has_value() || !failed_.ok() || applied_reported_ >= applied_) return;
     applied_reported_ = applied_;
@@ -362,8 +358,10 @@ void Actor::ExecuteBootstrap(Bootstrap::Output output) {
   if (!output.yields_to.empty()) recovery_.YieldTo(output.yields_to);
   if (output.successor.has_value()) recovery_.OnSuccessor(*output.successor);
   if (output.foreign_cluster.has_value()) recovery_.OnForeignCluster(*output.foreign_cluster);
-  if (!output.stop_reason.empty()) {
-    return FailAndStop(absl::PermissionDeniedError(output.stop_reason));
+  if (output.removed && options_.wait_if_removed) {
+    members_.OnToldRemoved();
+  } else if (!output.stop_reason.empty()) {
+    return FailAndStop(absl::PermissionDeniedError(output.removed ? kRemoved : output.stop_reason));
   }
   if (!output.entering.has_value()) return;
   // The member enters the cluster only once this write is durable. OnEntered() then tells the other

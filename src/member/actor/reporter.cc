@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "machine/codec.h"
+#include "member/bootstrap/cluster_list.h"
 
 namespace tenure::member {
 namespace {
@@ -50,7 +51,7 @@ ClusterStatus Reporter::Status() const {
            .reachable = own || host_.bootstrap().Present(peer.name, loop_.Now()),
            .applied = 0});
     }
-    status.message = Advice(status);
+    Explain(status);
     return status;
   }
   // Naming a leader means that this member is ready. A rolling restart must wait until it can lead.
@@ -83,8 +84,34 @@ ClusterStatus Reporter::Status() const {
   // even if the stopped one is the leader. Never during a change of members, which also needs a
   // majority of the old voters.
   status.may_stop_one = members_.MayConfigure() && ready > quorum;
-  status.message = Advice(status);
+  if (members_.IsOutside()) {
+    std::erase_if(status.members, [this](const auto& each) { return each.id == self(); });
+    status.members.push_back({self(), host_.address(), "removed", true, host_.applied()});
+  }
+  Explain(status);
   return status;
+}
+
+void Reporter::Explain(ClusterStatus& status) const {
+  status.message = Advice(status);
+  if (!status.leader.empty()) {
+    status.not_ready = WhyNoGrants();
+  } else if (!status.message.empty()) {
+    status.not_ready = status.message;
+  } else {
+    status.not_ready = absl::StrCat(
+        self().name, has_core() ? " still applies its log" : " is not in a cluster yet");
+  }
+  const bool lacks_members = leader().empty() || (leading() && core().short_handed());
+  status.waits_for_start = lacks_members && !host_.failed() && attendance_.AwaitsLaterMember();
+}
+
+std::string Reporter::WhyNoGrants() const {
+  if (leading() && core().short_handed()) return "clients wait until a lost member is replaced";
+  const std::size_t log_bytes_max = host_.options().log_bytes_max;
+  if (core().log_bytes() >= log_bytes_max - log_bytes_max / 10)
+    return "the log is nearly full: new commands are refused";
+  return HeldBack();
 }
 
 void Reporter::Ask(Node::StatusCallback done) {
@@ -115,6 +142,7 @@ void Reporter::OnMessage(ServerMessage message) {
     const absl::StatusOr<Reply> reply = machine::DecodeReply(answer.reply);
     const auto* theirs = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
     leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
+    leader_not_ready_ = theirs != nullptr ? WhyNotReady(*theirs) : "";
   }
   // The answer may arrive after this turn's AnswerDue(), so another turn is requested.
   host_.ScheduleNext();
@@ -143,8 +171,10 @@ void Reporter::AnswerDue() {
     PendingStatus asked = std::move(statuses_.front());
     statuses_.pop_front();
     ClusterStatus status = Status();
-    if (!leading() && asked.question != 0 && asked.question <= leader_answered_)
+    if (!leading() && asked.question != 0 && asked.question <= leader_answered_) {
       status.may_stop_one = leader_lets_stop_one_;
+      if (status.not_ready.empty()) status.not_ready = leader_not_ready_;
+    }
     std::move(asked.done)(std::move(status));
   }
 }
@@ -163,9 +193,17 @@ std::string Reporter::LongOutOfReach(const std::string& name) const {
 
 void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroubleLogDelay; }
 
+std::string Reporter::WhyNoLeader() const {
+  if (!has_core()) return attendance_.WhyNoCluster();
+  if (!members_.IsOutside()) return attendance_.WhyNoMajority();
+  return absl::StrCat(self().name, " was removed from the cluster, and waits until `",
+                      AddCommand(self().name, host_.address()), "` lets it return");
+}
+
 void Reporter::LogTrouble() {
-  if (has_core() || !Now().Reached(trouble_due_)) return;
-  std::string trouble = host_.bootstrap().Trouble(Now());
+  if (!leader().empty()) return trouble_logged_.clear();
+  if (!Now().Reached(trouble_due_)) return;
+  std::string trouble = WhyNoLeader();
   if (trouble.empty() || trouble == trouble_logged_) return;
   Log(trouble);
   trouble_logged_ = std::move(trouble);
@@ -237,10 +275,12 @@ std::int64_t Reporter::HeldBackNs() const {
 std::string Reporter::HeldBack() const {
   const std::int64_t ns = HeldBackNs();
   if (ns == 0) return "";
-  return absl::StrCat("a new cluster grants nothing for another ",
-                      absl::FormatDuration(absl::Ceil(absl::Nanoseconds(ns), absl::Seconds(1))),
-                      ", because processes may still hold locks of an earlier one: --new was not "
-                      "given, or not to every member");
+  const bool recovered = !core().configuration().line.empty();
+  return absl::StrCat(
+      "a new cluster grants nothing for another ",
+      absl::FormatDuration(absl::Ceil(absl::Nanoseconds(ns), absl::Seconds(1))),
+      ", because processes may still hold locks of an earlier one",
+      recovered ? "" : ": if there was no earlier one, `tenure init` ends this wait");
 }
 
 std::string Reporter::AdviceOn(const MemberStatus& member) const {
@@ -262,9 +302,9 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
   if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
   if (!member.reachable) {
     const absl::Status trouble = transport_.Trouble(name);
-    return absl::StrCat(name, " does not answer",
-                        trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
-                        ": start it, or replace it if it is gone for good");
+    return absl::StrCat(
+        name, " does not answer", trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
+        ": start it, or replace it if it is gone for good (`tenure member remove ", name, "`)");
   }
   if (HeardAnother(member.id) && host_.bootstrap().Present(name, loop_.Now())) {
     return absl::StrCat(
@@ -278,8 +318,8 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
   std::vector<std::string> advice;
   if (host_.failed())
     advice.push_back(absl::StrCat(self().name, " has stopped: ", host_.failure().message()));
-  if (const std::string trouble = host_.bootstrap().Trouble(loop_.Now()); !trouble.empty())
-    advice.push_back(trouble);
+  if (members_.IsOutside()) return WhyNoLeader();
+  if (std::string why = attendance_.WhyNoCluster(); !why.empty()) advice.push_back(std::move(why));
   if (const std::string warning = transport_.Warning(); !warning.empty())
     advice.push_back(absl::StrCat(self().name, " ", warning));
   if (const std::string trouble = gate_.Trouble(); !trouble.empty())
@@ -294,6 +334,7 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
   if (std::string loading = host_.Loading(); !loading.empty()) advice.push_back(std::move(loading));
   if (leader().empty() && !host_.failed()) {
     advice.push_back("no leader is known");
+    if (std::string why = WhyNoLeader(); !why.empty()) advice.push_back(std::move(why));
     for (const std::string& name : members_.NamesInLog()) {
       if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
     }
@@ -316,17 +357,12 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
       (core().configuration().joint() || core().configuration_index() > core().commit_index())) {
     advice.push_back("a change of members is under way: stop none now");
   }
-  if (leading() && core().short_handed())
-    advice.push_back("clients wait until a lost member is replaced");
-  if (std::string why = HeldBack(); !why.empty()) advice.push_back(std::move(why));
+  if (std::string why = WhyNoGrants(); !why.empty()) advice.push_back(std::move(why));
   if (std::string why = versions_.HeldBack(); !why.empty()) advice.push_back(std::move(why));
   if (const auto others = versions_.WithOtherPermissions(); leading() && !others.empty()) {
     advice.push_back(absl::StrCat("the permissions of ", absl::StrJoin(others, " and "),
                                   " are not those of ", self().name,
                                   ": give every member the same file"));
-  }
-  if (status.log_bytes >= host_.options().log_bytes_max - host_.options().log_bytes_max / 10) {
-    advice.push_back("the log is nearly full: new commands are refused");
   }
   for (std::string& warning : limit_warnings_.Current()) advice.push_back(std::move(warning));
   return absl::StrJoin(advice, "; ");

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "member/access/gate.h"
+#include "member/actor/attendance.h"
 #include "member/actor/limit_warnings.h"
 #include "member/host.h"
 #include "member/membership/members.h"
@@ -33,12 +34,13 @@ class Reporter final : private Part, private PortSink {
         versions_(*versions),
         gate_(*gate),
         roster_(*roster),
+        attendance_(host, transport, members),
         limit_warnings_(host, memory_bytes) {}
 
   // The status, from what this member knows now.
   ClusterStatus Status() const;
   // Like Status(), but fresher. A leader first waits for a round of heartbeats. A follower first
-  // asks the leader whether a member may be stopped.
+  // asks the leader whether a member may be stopped, and whether it could grant a lock.
   void Ask(Node::StatusCallback done);
   // Whether an Ask() since the last call needs this leader to send a round of heartbeats, to see
   // which members answer. Clears the flag.
@@ -47,8 +49,10 @@ class Reporter final : private Part, private PortSink {
   void AnswerDue();
 
   void OnFirstStart();
-  // Logs why this member is not in a cluster yet: two seconds after its start, and again when the
-  // reason changes.
+  // Why this member is in no cluster, was removed, or finds no majority, and what helps. Empty if
+  // none of these is known to be the case.
+  std::string WhyNoLeader() const;
+  // Logs WhyNoLeader() when it changes, at most every two seconds.
   void LogTrouble();
   // Logs each member that cannot be reached, once for each outage.
   void LogOutOfReach();
@@ -83,6 +87,10 @@ class Reporter final : private Part, private PortSink {
   std::string Advice(const ClusterStatus& status) const;
   std::string AdviceOn(const MemberStatus& member) const;
   std::int64_t HeldBackNs() const;
+  // Why a cluster with a leader grants no lock now. Empty if it does.
+  std::string WhyNoGrants() const;
+  // Sets `message` and the fields on readiness, from the other fields.
+  void Explain(ClusterStatus& status) const;
 
   Node& node_;
   Transport& transport_;
@@ -92,6 +100,7 @@ class Reporter final : private Part, private PortSink {
   const Versions& versions_;
   const Gate& gate_;
   const Roster& roster_;
+  const Attendance attendance_;
   LimitWarnings limit_warnings_;
 
   std::deque<PendingStatus> statuses_;
@@ -100,6 +109,7 @@ class Reporter final : private Part, private PortSink {
   std::uint64_t leader_asked_ = 0;
   std::uint64_t leader_answered_ = 0;
   bool leader_lets_stop_one_ = false;
+  std::string leader_not_ready_;
 
   std::string trouble_logged_;
   Instant trouble_due_;

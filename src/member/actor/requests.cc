@@ -142,6 +142,7 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
     const absl::Status ttl = CheckTtlLimit(set->limits, host_.options().ttl_max);
     if (!ttl.ok()) return Refuse(asked, Refusal::kInvalid, std::string(ttl.message()));
   }
+  if (std::holds_alternative<InitCluster>(command->operation) && !AdmitInit(asked)) return;
   if (auto* const open = std::get_if<OpenSession>(&command->operation)) {
     const bool known = state().version() >= machine::kQuotasVersion;
     open->client = ClientBehind(ref, request);
@@ -161,6 +162,24 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   machine::AppendToPayload(request.command, &batches_.back().payload);
   batches_.back().asked.push_back(asked);
   responder_.Recycle(request.command);
+}
+
+// A recovered cluster certainly had a predecessor. So a job that repeats `tenure init` at each
+// deployment must not end its wait.
+bool Requests::AdmitInit(const RequestRef& asked) {
+  if (host_.applied() < core().term_start_index()) {
+    Refuse(asked, Refusal::kOverloaded, "it has not applied its whole log yet");
+    return false;
+  }
+  const std::string wait = reporter_.HeldBack();
+  if (wait.empty()) return true;
+  if (core().configuration().line.empty()) {
+    Log("init: grants begin without waiting for holders of an earlier cluster");
+    return true;
+  }
+  Refuse(asked, Refusal::kInvalid,
+         absl::StrCat("this cluster was recovered, so init does not end its wait: ", wait));
+  return false;
 }
 
 bool Requests::WithinRate(RequesterRef ref, const ClientRequest& request, const Command& command) {

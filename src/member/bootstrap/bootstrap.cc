@@ -247,7 +247,7 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
   AskForLoss(from);
   if (configuration_->voters.empty()) return;  // this member has no configuration yet
   std::string reason = absl::StrCat(from.name, " is not a member of cluster ", cluster_.ToString(),
-                                    ": add it with `tenure member add`");
+                                    ": add it with `", AddCommand(from.name, hello.address), "`");
   if (earlier != nullptr) {
     reason = absl::StrCat(
         from.name, " restarted without its memory: cluster ", cluster_.ToString(),
@@ -437,14 +437,17 @@ void Bootstrap::Enter(ClusterId cluster, raft::Entry first, bool invited) {
 
 // ---- Advice for operators
 
-std::string Bootstrap::Trouble(Instant now) const {
+std::string Bootstrap::Trouble(Instant now,
+                               absl::FunctionRef<bool(const std::string& name)> runs) const {
   std::vector<std::string> troubles;
   std::vector<std::string> missing;
+  std::vector<std::string> ignoring;  // a member ignores Hellos from names that it does not know
   for (const Peer& peer : options_.members) {
     if (peer.name == options_.self.name) continue;
     const auto it = known_.find(peer.name);
     const bool present = it != known_.end() && Fresh(it->second, now);
-    if (state_ == State::kFree && !present) missing.push_back(peer.name);
+    if (state_ == State::kFree && !present)
+      (runs(peer.name) ? ignoring : missing).push_back(peer.name);
     if (present && Disagrees(it->second)) {
       troubles.push_back(absl::StrCat(peer.name, " was started with another --cluster list than ",
                                       options_.self.name));
@@ -463,6 +466,12 @@ std::string Bootstrap::Trouble(Instant now) const {
     }
     if (!not_a_member_.empty()) {
       troubles.push_back(last_not_a_member_);
+    } else if (!ignoring.empty()) {
+      troubles.push_back(absl::StrCat(
+          absl::StrJoin(ignoring, ", "), ignoring.size() == 1 ? " runs, but does" : " run, but do",
+          " not know ", options_.self.name, ": to join a running cluster, run `",
+          AddCommand(options_.self.name, address_),
+          "`. To form a new one, give every member the same list"));
     } else if (!missing.empty()) {
       // If no other member answers, this member may be a new one that an operator has yet to add.
       const bool nobody = missing.size() + 1 == options_.members.size();

@@ -35,6 +35,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
@@ -100,9 +101,10 @@ class Bootstrap {
     std::vector<Peer> hints;  // other members' addresses, taken from a summons
     // Incarnations that a younger incarnation of the same name has reported as lost (rule 8).
     std::vector<MemberId> lost;
-    // If not empty, this member must stop, because it was removed or reported as lost. The text
-    // says which.
+    // If not empty, the cluster no longer counts this member, because it was removed (`removed`) or
+    // reported as lost.
     std::string stop_reason;
+    bool removed = false;
     // The name of a member that reported this member's removal. The report may be stale, so the
     // caller confirms it with a numbered question (Greet).
     std::string unconfirmed_removal;
@@ -170,8 +172,11 @@ class Bootstrap {
   // The newest number under which this member accepted a proposal; 0: none.
   std::uint64_t accepted_number() const { return accepted_.has_value() ? accepted_->number : 0; }
   // Why this member is not in a cluster yet, as a message for operators. Empty if there is no known
-  // obstacle.
-  std::string Trouble(Instant now) const;
+  // obstacle. `runs` tells whether a member is known to run although it has sent no Hello.
+  std::string Trouble(
+      Instant now, absl::FunctionRef<bool(const std::string& name)> runs = [](const std::string&) {
+        return false;
+      }) const;
   // Whether that member sent a Hello recently.
   bool Present(const std::string& name, Instant now) const;
   // The foreign cluster to which the member `name` belongs, by its recent Hello. Empty if there is

@@ -166,6 +166,7 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const NotAMem
   }
   if (state_ == State::kIn && (notice.lost || notice.removed)) {
     out_.stop_reason = notice.reason;
+    out_.removed = !notice.lost;
     return;
   }
   std::string& reason = not_a_member_[from.name];

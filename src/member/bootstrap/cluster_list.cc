@@ -106,6 +106,10 @@ absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text) {
   return members;
 }
 
+std::string AddCommand(absl::string_view name, absl::string_view address) {
+  return absl::StrCat("tenure member add ", name, "=", IsAddress(address) ? address : "ADDRESS");
+}
+
 std::uint64_t ClusterListDigest(absl::Span<const Peer> sorted) {
   Digest digest;
   for (const Peer& peer : sorted) {
@@ -122,9 +126,10 @@ absl::Status ValidateMemberOptions(const MemberOptions& options) {
   if (!members.ok()) return members.status();
   if (std::none_of(members->begin(), members->end(),
                    [&](const Peer& peer) { return peer.name == options.id; })) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("this member's id is \"", options.id, "\", which the cluster's list \"",
-                     options.cluster, "\" does not name: give it one of those, or name it there"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "this member's id is \"", options.id, "\", which the cluster's list \"", options.cluster,
+        "\" does not name: give it one of those. A further copy of a service can be a client: see "
+        "StartReplica. A further member needs a list that names it, and `tenure member add`"));
   }
   // With a shorter interval, the member would spend all its time on timers.
   if (options.heartbeat_interval < absl::Microseconds(100)) {

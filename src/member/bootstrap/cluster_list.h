@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -25,6 +26,10 @@ bool MayMove(absl::string_view from, absl::string_view to);
 // Parses a list such as "n1=10.0.0.1:7400,n2=10.0.0.2:7400" with one to seven members. Returns them
 // sorted by name. An error message says how to correct the list.
 absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text);
+
+// The command line that adds a member, for messages. It has a placeholder if `address` is not
+// valid.
+std::string AddCommand(absl::string_view name, absl::string_view address);
 
 // A digest of the names and addresses, by which members compare their lists. The list must be
 // sorted by name, as ParseClusterList() returns it. The digest is not cryptographic.

@@ -52,6 +52,7 @@ class Changes final : private Part {
   void OnConfiguration(const raft::Configuration& committed) {
     std::erase_if(leaving_,
                   [&](const auto& each) { return committed.Find(each.first) == nullptr; });
+    std::erase_if(paused_, [this](const auto& each) { return !members_.HasName(each.first); });
   }
   // Destroys the pending callbacks of HandOver() without calling them. That wakes callers that
   // block in backends::Await.
@@ -75,6 +76,8 @@ class Changes final : private Part {
   MemberId LeavingMember(const PendingChange& change);
   bool AdvanceLeave(const PendingChange& change);
   bool AdvancePause(const PendingChange& change);
+  // Whether that voter could serve after the member that asks in `pause` has stopped.
+  bool StaysReady(const raft::Server& voter, const PendingChange& pause) const;
   // Whether any member other than `than` is running, even one that has not caught up.
   bool AnotherIsRunning(const MemberId& than) const;
 
@@ -84,6 +87,8 @@ class Changes final : private Part {
   // The members that have asked to leave, and when each first asked. They are not promoted to
   // voters again.
   std::map<MemberId, Instant> leaving_;
+  // By name: when this leader last allowed a member with a disk to stop.
+  std::map<std::string, Instant> paused_;
   std::vector<absl::AnyInvocable<void(absl::Status) &&>> handovers_;
 };
 

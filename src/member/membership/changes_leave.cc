@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "member/bootstrap/servers.h"
 #include "member/membership/changes.h"
 
 namespace tenure::member {
@@ -18,6 +20,8 @@ namespace {
 // not ready. In that time a restarted member says hello and catches up, unless it needs a lot of
 // data.
 constexpr int kLeaveWaitHeartbeats = 30;
+// A request to pause fails after this many. Member::Leave waits for 30, and so gets the reason.
+constexpr int kPauseWaitHeartbeats = 25;
 
 }  // namespace
 
@@ -75,21 +79,45 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
   return false;
 }
 
+// The voter must have answered since the request to pause, because a voter that has just died still
+// looks active. A voter that was itself allowed to stop answers until it does. So it counts again
+// only if it answers an election timeout later. After a restart it cannot lead earlier anyway.
+bool Changes::StaysReady(const raft::Server& voter, const PendingChange& pause) const {
+  if (!members_.MayTakeOver(voter.id)) return false;
+  const Instant heard = voter.id == self() ? Now() : core().progress(voter.id)->contact;
+  const auto paused = paused_.find(voter.id.name);
+  return heard.LeaderElapsedNs(pause.since) >= 0 &&
+         (paused == paused_.end() ||
+          heard.Reached(paused->second + host_.options().election_timeout_max));
+}
+
 // A member with a disk may stop when the other voters are a ready majority. With two voters it
 // waits for the other voter, so that the cluster serves clients between their restarts.
 bool Changes::AdvancePause(const PendingChange& change) {
   if (!members_.MayConfigure()) return false;
+  const std::string& name = change.change.name;
   const std::vector<raft::Server>& voters = core().configuration().voters;
-  // A voter is ready only if it has answered since the request to pause, because a voter that has
-  // just died still looks active.
-  const auto ready = [&](const raft::Server& server) {
-    return server.id.name != change.change.name && members_.MayTakeOver(server.id) &&
-           (server.id == self() ||
-            core().progress(server.id)->contact.LeaderElapsedNs(change.since) >= 0);
-  };
-  const auto others = std::count_if(voters.begin(), voters.end(), ready);
-  const std::size_t needed = std::min(voters.size() / 2 + 1, voters.size() - 1);
-  return static_cast<std::size_t>(others) >= needed && Done(change);
+  if (FindName(voters, name) == nullptr) return Done(change);
+  std::vector<std::string> not_ready;
+  for (const raft::Server& voter : voters) {
+    if (voter.id.name != name && !StaysReady(voter, change)) not_ready.push_back(voter.id.name);
+  }
+  const std::size_t ready = voters.size() - 1 - not_ready.size();
+  const std::size_t majority = voters.size() / 2 + 1;
+  if (ready >= std::min(majority, voters.size() - 1)) {
+    paused_[name] = Now();
+    return Done(change);
+  }
+  if (!Now().Reached(change.since + kPauseWaitHeartbeats * heartbeat())) return false;
+  return Fail(
+      change,
+      absl::StrCat(
+          "the stop of ", name, " takes the majority away: a leader needs ", majority, " of ",
+          voters.size(), " voters, and ", absl::StrJoin(not_ready, ", "),
+          not_ready.size() == 1 ? " is" : " are",
+          " down or not ready. The cluster grants nothing until enough of them run "
+          "again. To shrink a cluster, run `tenure member remove` for each member before it stops"),
+      ReplyCode::kLimit);
 }
 
 bool Changes::AnotherIsRunning(const MemberId& than) const {

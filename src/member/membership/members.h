@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -21,7 +22,8 @@
 namespace tenure::member {
 
 inline constexpr char kRemoved[] =
-    "it was removed from the cluster: do not start it again before `tenure member add`";
+    "it was removed from the cluster. To let it return, start it with --wait-if-removed "
+    "(MemberOptions::wait_if_removed), and run `tenure member add`";
 
 class Members final : private Part {
  public:
@@ -79,6 +81,10 @@ class Members final : private Part {
   void Follow(std::shared_ptr<const raft::Configuration> configuration);
   // Whether the last committed configuration has removed this incarnation.
   bool removed() const { return removed_; }
+  // Call when a leader has confirmed this member's removal, which its own log may lack.
+  void OnToldRemoved();
+  // Whether this member was removed, and no leader has taken it back since.
+  bool IsOutside() const;
   bool has_committed() const { return committed_ != nullptr; }
 
   // ---- Contacting members that do not answer
@@ -110,6 +116,7 @@ class Members final : private Part {
   // Some committed configuration has named this incarnation. Only then can it count as removed.
   bool named_once_ = false;
   bool removed_ = false;
+  std::optional<Instant> told_removed_until_;  // see OnToldRemoved()
   // Recently removed members. They stay peers of the transport, so that they can be told of their
   // removal.
   std::vector<Peer> departed_;

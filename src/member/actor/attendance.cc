@@ -1,0 +1,61 @@
+#include "member/actor/attendance.h"
+
+#include <cstddef>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+
+namespace tenure::member {
+namespace {
+
+// No member counts as down this soon after the start. A new pod's network and names may come late.
+constexpr absl::Duration kFirstContactTime = absl::Seconds(2);
+
+}  // namespace
+
+bool Attendance::Runs(const std::string& name) const {
+  return transport_.Reaches(name) || host_.bootstrap().Present(name, loop_.Now());
+}
+
+bool Attendance::IsDown(const std::string& name) const {
+  if (name == self().name || Runs(name) || !loop_.Now().Reached(started_ + kFirstContactTime))
+    return false;
+  const absl::Status trouble = transport_.Trouble(name);
+  // A transport need not report trouble. Members of no cluster say hello, so silence is enough
+  // then.
+  return trouble.ok() ? !has_core() : absl::IsUnavailable(trouble) || absl::IsNotFound(trouble);
+}
+
+std::string Attendance::WhyNoCluster() const {
+  return host_.bootstrap().Trouble(
+      loop_.Now(), [this](const std::string& name) { return transport_.Reaches(name); });
+}
+
+std::string Attendance::WhyNoMajority() const {
+  if (!has_core() || !leader().empty()) return "";
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  std::vector<std::string> down;
+  for (const raft::Server& voter : voters) {
+    if (IsDown(voter.id.name)) down.push_back(voter.id.name);
+  }
+  const std::size_t majority = voters.size() / 2 + 1;
+  if (down.empty() || voters.size() - down.size() >= majority) return "";
+  return absl::StrCat(
+      "a leader needs ", majority, " of ", voters.size(), " voters, and ", self().name,
+      " cannot reach ", absl::StrJoin(down, ", "),
+      ": start them. To shrink the cluster, then run `tenure member remove` for each "
+      "before it stops. If they are gone for good, see `tenure member recover --help`");
+}
+
+bool Attendance::AwaitsLaterMember() const {
+  for (const Peer& peer : members_.listed()) {  // sorted by name
+    if (peer.name < self().name && !Runs(peer.name)) return false;
+    if (peer.name > self().name && IsDown(peer.name)) return true;
+  }
+  return false;
+}
+
+}  // namespace tenure::member
