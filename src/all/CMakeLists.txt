@@ -1,4 +1,4 @@
-# The entry points Open(uri) and StartMember(options). They use the optional parts that were built.
+# The entry points Open, StartMember and StartReplica. They use the optional parts that were built.
 set(parts)
 if(TENURE_BUILD_GRPC)
   list(APPEND parts tenure_remote)
@@ -9,7 +9,7 @@ endif()
 if(TENURE_BUILD_SQLITE)
   list(APPEND parts tenure_storage_sqlite)
 endif()
-tenure_layer(all PART all SOURCES open.cc uri.cc DEPS tenure_backends tenure_storage ${parts})
+tenure_layer(all PART all SOURCES kept_member.cc open.cc uri.cc DEPS tenure_backends tenure_storage ${parts})
 if(TENURE_BUILD_SQLITE)
   target_compile_definitions(tenure_all PRIVATE TENURE_WITH_SQLITE=1)
 endif()

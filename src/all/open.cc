@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "all/connect.h"
 #include "all/uri.h"
 #include "tenure/sqlite/storage.h"
 #include "tenure/start_member.h"
@@ -35,19 +36,6 @@ namespace {
                    http2 ? "TENURE_BUILD_HTTP2" : "TENURE_BUILD_GRPC", "=ON"));
 }
 
-absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
-#ifdef TENURE_WITH_GRPC
-  return grpc::Connect(std::move(cluster.endpoints), std::move(cluster.options));
-#else
-#ifdef TENURE_WITH_HTTP2
-  if (cluster.options.transport != TransportKind::kGrpc) {
-    return http2::Connect(std::move(cluster.endpoints), std::move(cluster.options));
-  }
-#endif
-  return NotBuilt(cluster.options.transport);
-#endif
-}
-
 absl::StatusOr<std::unique_ptr<Transport>> TransportFor(
     TransportKind kind, [[maybe_unused]] const TransportOptions& options) {
 #ifdef TENURE_WITH_GRPC
@@ -63,6 +51,19 @@ absl::StatusOr<std::unique_ptr<Transport>> TransportFor(
 }
 
 }  // namespace
+
+absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
+#ifdef TENURE_WITH_GRPC
+  return grpc::Connect(std::move(cluster.endpoints), std::move(cluster.options));
+#else
+#ifdef TENURE_WITH_HTTP2
+  if (cluster.options.transport != TransportKind::kGrpc) {
+    return http2::Connect(std::move(cluster.endpoints), std::move(cluster.options));
+  }
+#endif
+  return NotBuilt(cluster.options.transport);
+#endif
+}
 
 absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
   if (uri == "memory:") return OpenLocal(std::move(options));

@@ -9,8 +9,8 @@
 
 namespace tenure {
 
-absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest) {
-  ClusterUri uri;
+absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest, ConnectOptions defaults) {
+  ClusterUri uri = {.options = std::move(defaults)};
   ConnectOptions& options = uri.options;
   const std::pair<absl::string_view, absl::string_view> parts =
       absl::StrSplit(rest, absl::MaxSplits('?', 1));

@@ -13,11 +13,12 @@ namespace tenure {
 
 struct ClusterUri {
   std::vector<std::string> endpoints;  // as written in the URI; OpenRemote validates them
-  ConnectOptions options;  // only the URI's settings: TLS, token file, cluster id and transport
+  ConnectOptions options;              // a URI sets TLS, token file, cluster id and transport
 };
 
-// Parses the text after "tenure://": "h1:p1,h2:p2?tls_cert=FILE&...".
-absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest);
+// Parses the text after "tenure://": "h1:p1,h2:p2?tls_cert=FILE&...". Its settings override those
+// of `defaults`.
+absl::StatusOr<ClusterUri> ParseClusterUri(absl::string_view rest, ConnectOptions defaults = {});
 
 }  // namespace tenure
 

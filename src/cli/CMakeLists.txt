@@ -24,7 +24,7 @@ endif()
 tenure_program(tenure
   SOURCES commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc commands/serve.cc commands/status.cc
-    commands/watch.cc commands/limit.cc
+    commands/watch.cc commands/limit.cc commands/init.cc
   DEPS tenure_cli tenure::all gRPC::grpc++
   INSTALL)
 tenure_test_code(tenure_program)

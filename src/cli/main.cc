@@ -34,6 +34,7 @@ struct Dispatch {
   int operator()(const InspectFlags& flags) const { return RunInspect(flags); }
   int operator()(const MemberFlags& flags) const { return RunMember(flags); }
   int operator()(const QuotaFlags& flags) const { return RunQuota(flags); }
+  int operator()(const InitFlags& flags) const { return RunInit(flags); }
   int operator()(const LimitFlags& flags) const { return RunLimit(flags); }
 };
 

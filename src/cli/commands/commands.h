@@ -26,6 +26,7 @@ int RunBreak(const BreakFlags& flags);
 int RunForget(const ForgetFlags& flags);
 int RunMember(const MemberFlags& flags);
 int RunQuota(const QuotaFlags& flags);
+int RunInit(const InitFlags& flags);
 int RunLimit(const LimitFlags& flags);
 
 }  // namespace tenure::cli

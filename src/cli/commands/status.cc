@@ -162,13 +162,36 @@ const char* MayStopOneText(const ClusterStatus& status) {
   return status.may_stop_one ? "One member may be stopped.\n" : "No member may be stopped now.\n";
 }
 
-// The exit status for the probes --ready and --may-stop-one.
+// Whether the other members have a leader, and do not count the member that gave `status`: it was
+// removed, or is not added yet.
+bool OthersRunWithout(const ClusterStatus& status, absl::Duration timeout) {
+  std::vector<std::string> others;
+  for (const MemberStatus& member : status.members) {
+    if (member.id != status.answered_by) {
+      others.push_back(member.address);
+    } else if (member.role != "free") {
+      return member.role == "removed";
+    }
+  }
+  if (others.empty()) return false;
+  const absl::StatusOr<ClusterStatus> theirs = AskStatus(absl::StrJoin(others, ","), timeout);
+  const auto named = [&](const MemberStatus& each) {
+    return each.id.name == status.answered_by.name;
+  };
+  return theirs.ok() && !theirs->leader.empty() &&
+         std::none_of(theirs->members.begin(), theirs->members.end(), named);
+}
+
+// The exit status for --ready, --probe and --may-stop-one.
 int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
-  if (status.leader.empty()) {
-    Complain("status",
-             absl::StrCat(status.answered_by.name, " is not ready: ",
-                          status.message.empty() ? "no leader is known" : status.message));
-    return kExitUnavailable;
+  // A member may also be stopped while the cluster grants nothing.
+  const bool needs_grants = flags.ready || flags.probe || status.leader.empty();
+  if (const std::string why = WhyNotReady(status); needs_grants && !why.empty()) {
+    Complain("status", absl::StrCat(status.answered_by.name, " is not ready: ", why));
+    const bool excused = !flags.ready && !flags.may_stop_one &&
+                         (status.waits_for_start ||
+                          OthersRunWithout(status, std::min(flags.timeout, kOtherAnswersTimeout)));
+    return excused ? kExitOk : kExitUnavailable;
   }
   if (flags.may_stop_one && !status.may_stop_one) {
     Complain("status", "no member may be stopped now");
@@ -264,7 +287,7 @@ int RunStatus(const StatusFlags& flags) {
                           absl::FormatDuration(flags.timeout), ": ", status.status().message()));
     return kExitUnavailable;
   }
-  const bool probe = flags.ready || flags.may_stop_one;
+  const bool probe = flags.ready || flags.probe || flags.may_stop_one;
   if (flags.json || !probe) {
     const std::string text = flags.json ? StatusJson(*status) + "\n" : StatusText(*status);
     const int printed = ExitStatusFor(Print("status", text));

@@ -1,5 +1,5 @@
 // The flags of the subcommands that query or change the cluster: watch, break, forget, status,
-// inspect, quota, limit and member.
+// inspect, quota, limit, init and member.
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -145,8 +145,13 @@ class Status final : public Subcommand {
                    "Show the cluster: members, leader, term, revision, sessions, locks") {
     CLI::App* const status = app();
     status->add_flag("--json", flags_.json, "One JSON object");
-    status->add_flag("--ready", flags_.ready,
-                     "Print nothing; exit with 0 if requests are answered, 69 if not");
+    status->add_flag(
+        "--ready", flags_.ready,
+        "Print nothing; exit with 0 if a lock could be granted now, or with 69 and the reason");
+    status->add_flag(
+        "--probe", flags_.probe,
+        "Like --ready, for a platform's readiness probe of one member. Also exit with 0 "
+        "while the member only waits for later members to start, or the cluster runs without it");
     status->add_flag("--may-stop-one", flags_.may_stop_one,
                      "Like --ready, but exit with 75 if no member may be stopped now");
     AddDuration(status, "--timeout", &flags_.timeout, "How long to wait for an answer");
@@ -386,8 +391,33 @@ class Limit final : public Subcommand {
   std::vector<std::string> settings_;
 };
 
+class Init final : public Subcommand {
+ public:
+  Init(CLI::App& program, std::string* endpoints)
+      : Subcommand(program, "init",
+                   "Let a new cluster grant locks at once, as there was no earlier one") {
+    AddDuration(app(), "--timeout", &flags_.timeout, "How long to wait for the cluster to form");
+    AddEndpoints(app(), endpoints);
+    app()->footer(
+        "A new cluster waits for the longest TTL, because processes may still hold locks of an\n"
+        "earlier cluster. This command asserts that none does, and ends the wait. It erases "
+        "nothing.\n"
+        "Run it once, when you set the cluster up. Do not run it at each start of a member.");
+  }
+  Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
+    flags_.endpoints = endpoints;
+    return flags_;
+  }
+
+ private:
+  InitFlags flags_;
+};
+
 }  // namespace
 
+std::unique_ptr<Subcommand> MakeInit(CLI::App& program, std::string* endpoints) {
+  return std::make_unique<Init>(program, endpoints);
+}
 std::unique_ptr<Subcommand> MakeLimit(CLI::App& program, std::string* endpoints) {
   return std::make_unique<Limit>(program, endpoints);
 }

@@ -26,7 +26,8 @@ namespace tenure::cli {
 namespace {
 
 constexpr char kSubcommands[] =
-    "serve, lock, elect, once, watch, break, forget, status, inspect, member, quota and limit";
+    "serve, init, lock, elect, once, watch, break, forget, status, inspect, member, quota and "
+    "limit";
 
 // Turns CLI11's parse error into a clearer one-line message. `misses_dashes` is true if the
 // subcommand needs a COMMAND and `--` was not given.
@@ -196,7 +197,7 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   std::string endpoints;
 
   std::vector<std::unique_ptr<Subcommand>> subcommands;
-  for (const auto make : {MakeServe, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak,
+  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak,
                           MakeForget, MakeStatus, MakeInspect, MakeMembers, MakeQuota, MakeLimit}) {
     subcommands.push_back(make(app, &endpoints));
   }

@@ -143,8 +143,14 @@ struct StatusFlags {
   std::string endpoints;
   bool json = false;
   bool ready = false;
+  bool probe = false;
   bool may_stop_one = false;
   absl::Duration timeout = absl::Seconds(5);
+};
+
+struct InitFlags {
+  std::string endpoints;
+  absl::Duration timeout = absl::Minutes(2);
 };
 
 struct InspectFlags {
@@ -180,9 +186,9 @@ struct Ending {
   std::string text;
 };
 
-using Invocation =
-    std::variant<Ending, ServeFlags, LockFlags, OnceFlags, ElectFlags, WatchFlags, BreakFlags,
-                 ForgetFlags, StatusFlags, InspectFlags, MemberFlags, QuotaFlags, LimitFlags>;
+using Invocation = std::variant<Ending, ServeFlags, LockFlags, OnceFlags, ElectFlags, WatchFlags,
+                                BreakFlags, ForgetFlags, StatusFlags, InspectFlags, MemberFlags,
+                                QuotaFlags, LimitFlags, InitFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
 // TENURE_ENDPOINTS. If `tls` is not null, it receives the TLS flags, which every subcommand

@@ -56,6 +56,7 @@ std::unique_ptr<Subcommand> MakeInspect(CLI::App& program, std::string* endpoint
 std::unique_ptr<Subcommand> MakeMembers(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeQuota(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeLimit(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeInit(CLI::App& program, std::string* endpoints);
 
 // Like absl::ParseDuration, but also accepts leading days: 7d, 1d12h.
 bool ParseWithDays(absl::string_view text, absl::Duration* value);

@@ -1,0 +1,30 @@
+// `tenure init`: ends a new cluster's wait for the holders of an earlier one.
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/commands/commands.h"
+#include "cli/commands/connection.h"
+#include "cli/io/print.h"
+#include "tenure/coordinator.h"
+
+namespace tenure::cli {
+namespace {
+
+absl::Status Initialize(const InitFlags& flags) {
+  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
+  if (!coordinator.ok()) return coordinator.status();
+  absl::Status status = coordinator->InitCluster(flags.timeout);
+  // A cluster of older members lacks the command, but does not need it once it grants.
+  if (absl::IsUnimplemented(status) && coordinator->CheckReady().ok()) return absl::OkStatus();
+  return status;
+}
+
+}  // namespace
+
+int RunInit(const InitFlags& flags) {
+  const absl::Status status = Initialize(flags);
+  if (status.ok()) return ExitStatusFor(Print("init", "The cluster grants locks.\n"));
+  Complain("init", status.message());
+  return ExitStatusFor(status);
+}
+
+}  // namespace tenure::cli
