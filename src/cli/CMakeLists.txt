@@ -9,12 +9,11 @@ add_library(tenure_cli STATIC
   commands/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc commands/json.cc
   supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc io/print.cc supervisor/process_tree.cc
   supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc
-  flags/subcommand.cc commands/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
-  flags/limit_values.cc)
+  flags/subcommand.cc commands/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags CLI11::CLI11 nlohmann_json::nlohmann_json
-  PUBLIC tenure_base tenure_loop tenure_machine)
+  PUBLIC tenure_base tenure_config tenure_loop tenure_machine)
 
 tenure_test_code(tenure_cli)
 

@@ -6,7 +6,7 @@ tenure_layer(member
     actor/actor_output.cc access/permissions.cc bootstrap/bootstrap_questions.cc access/rates.cc membership/recovery.cc
     actor/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc membership/restart_check.cc
     membership/roster.cc access/rule.cc access/rule_file.cc actor/snapshots.cc membership/recovery_start_anew.cc
-    access/text.cc actor/actor_turn.cc actor/actor_snapshots.cc actor/shared_snapshot.cc actor/snapshot_loader.cc
+    actor/actor_turn.cc actor/actor_snapshots.cc actor/shared_snapshot.cc actor/snapshot_loader.cc
     membership/versions.cc access/wait_review.cc
     actor/limit_warnings.cc actor/attendance.cc
   DEPS tenure_base tenure_machine tenure_raft absl::any_invocable absl::flat_hash_map

@@ -10,8 +10,8 @@
 #include "all/uri.h"
 #include "backends/usable_memory.h"
 #include "cli/flags/flags.h"
-#include "cli/flags/limit_values.h"
 #include "cli/supervisor/kept_output.h"
+#include "config/limit_values.h"
 #include "machine/limits.h"
 #include "member/access/permissions.h"
 #include "member/bootstrap/cluster_list.h"
@@ -100,7 +100,8 @@ void ReadCommandLine(absl::string_view text) {
     for (const machine::LimitRule& rule : machine::LimitRules()) {
       const LimitUse use{std::string(rule.name), flags->limits.*rule.setting};
       if (use.limit == 0) continue;
-      const auto back = cli::ParseLimits({absl::StrCat(use.name, "=", cli::FormatLimit(use))});
+      const auto back =
+          config::ParseLimits({absl::StrCat(use.name, "=", config::FormatLimit(use))});
       Require(back.ok() && (*back).*rule.setting == use.limit, "a limit round-trips");
     }
   }

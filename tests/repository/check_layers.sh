@@ -48,7 +48,7 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 }
 
 # ---- Includes between layers ----------------------------------------------------------------------
-all_dirs="machine raft loop storage transport member client backends all cli testing"
+all_dirs="machine raft loop storage transport member client backends config all cli testing"
 only() {  # layer, then the other directories of src/ that it may include
   local layer=$1 dir others=
   shift
@@ -68,7 +68,8 @@ only member raft machine
 only client
 only backends machine raft loop storage transport member client
 only testing machine raft loop storage transport member client backends
-only all machine raft loop storage transport member client backends
+only config machine
+only all machine raft loop storage transport member client backends config
 
 # Within a layer, a folder includes only the folders that are listed after it.
 top_down() {  # layer, its folders...

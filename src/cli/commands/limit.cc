@@ -11,8 +11,8 @@
 #include "cli/commands/json.h"
 #include "cli/commands/status.h"
 #include "cli/commands/table.h"
-#include "cli/flags/limit_values.h"
 #include "cli/io/print.h"
+#include "config/limit_values.h"
 #include "tenure/coordinator.h"
 
 namespace tenure::cli {
@@ -21,7 +21,8 @@ namespace {
 std::string LimitTable(const LimitList& list) {
   std::vector<std::vector<std::string>> rows = {{"NAME", "LIMIT", "USED"}};
   for (const LimitUse& use : list.limits) {
-    rows.push_back({use.name, FormatLimit(use), use.counted ? FormatUsed(use) : "-"});
+    rows.push_back(
+        {use.name, config::FormatLimit(use), use.counted ? config::FormatUsed(use) : "-"});
   }
   return Table(rows);
 }

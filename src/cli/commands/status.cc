@@ -19,9 +19,9 @@
 #include "cli/commands/json.h"
 #include "cli/commands/table.h"
 #include "cli/flags/exit_status.h"
-#include "cli/flags/limit_values.h"
 #include "cli/io/print.h"
 #include "cli/supervisor/outcome.h"
+#include "config/limit_values.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/coordinator.h"
@@ -218,8 +218,8 @@ std::string LimitLines(const ClusterStatus& status) {
   std::string text;
   std::string line = "limits  ";
   for (const LimitUse& use : status.limits) {
-    std::string item = absl::StrCat("  ", use.name, "=", FormatLimit(use));
-    if (use.counted) absl::StrAppend(&item, " (", FormatUsed(use), " used)");
+    std::string item = absl::StrCat("  ", use.name, "=", config::FormatLimit(use));
+    if (use.counted) absl::StrAppend(&item, " (", config::FormatUsed(use), " used)");
     if (line.size() + item.size() > kColumns) {
       absl::StrAppend(&text, std::exchange(line, "        "), "\n");
     }

@@ -8,8 +8,8 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/strings/str_cat.h"
-#include "cli/flags/limit_values.h"
 #include "cli/flags/subcommand.h"
+#include "config/limit_values.h"
 
 namespace tenure::cli {
 namespace {
@@ -379,7 +379,7 @@ class Limit final : public Subcommand {
         "Sets all of the limits or none. Clients keep what they already hold.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
-    const absl::StatusOr<ClusterLimits> limits = ParseLimits(settings_);
+    const absl::StatusOr<ClusterLimits> limits = config::ParseLimits(settings_);
     if (!limits.ok()) return Usage("limit", limits.status().message());
     flags_.limits = *limits;
     flags_.endpoints = endpoints;

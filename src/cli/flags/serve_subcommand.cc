@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/host_port.h"
-#include "cli/flags/limit_values.h"
 #include "cli/flags/subcommand.h"
+#include "config/limit_values.h"
 
 namespace tenure::cli {
 namespace {
@@ -142,7 +142,7 @@ class Serve final : public Subcommand {
       return Usage("serve", absl::StrCat("--transport (TENURE_TRANSPORT): '", transport_,
                                          "' is neither grpc nor http2"));
     }
-    const absl::StatusOr<ClusterLimits> limits = ParseLimits(limits_);
+    const absl::StatusOr<ClusterLimits> limits = config::ParseLimits(limits_);
     if (!limits.ok()) return Usage("serve", absl::StrCat("--limits: ", limits.status().message()));
     flags_.limits = *limits;
     return CheckServe(std::move(flags_));

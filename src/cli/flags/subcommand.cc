@@ -1,33 +1,13 @@
 #include "cli/flags/subcommand.h"
 
 #include "CLI/CLI.hpp"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "cli/flags/exit_status.h"
-#include "cli/flags/limit_values.h"
+#include "config/units.h"
 
 namespace tenure::cli {
-namespace {
-
-constexpr char kDurationHint[] = "write a duration like 500ms, 30s, 1m, 1h or 7d, or inf";
-
-}  // namespace
-
-bool ParseWithDays(absl::string_view text, absl::Duration* value) {
-  const std::size_t end = text.find('d');
-  if (end == absl::string_view::npos) return absl::ParseDuration(text, value);
-  double days = 0;
-  if (text.substr(0, end).find_first_not_of("0123456789.") != absl::string_view::npos ||
-      !absl::SimpleAtod(text.substr(0, end), &days)) {
-    return false;
-  }
-  *value = absl::ZeroDuration();
-  if (end + 1 < text.size() && !absl::ParseDuration(text.substr(end + 1), value)) return false;
-  *value += days * absl::Hours(24);
-  return true;
-}
 
 Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::string& description)
     : app_(program.add_subcommand(name, description)) {
@@ -63,12 +43,11 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration*
       ->add_option_function<std::string>(
           flag,
           [flag, value](const std::string& text) {
-            absl::Duration parsed;
-            if (!ParseWithDays(text, &parsed) || parsed < absl::ZeroDuration()) {
-              throw CLI::ValidationError(
-                  flag, absl::StrCat("'", text, "' is not a duration: ", kDurationHint));
+            const absl::StatusOr<absl::Duration> parsed = config::ParseDuration(text);
+            if (!parsed.ok()) {
+              throw CLI::ValidationError(flag, std::string(parsed.status().message()));
             }
-            *value = parsed;
+            *value = *parsed;
           },
           help)
       ->type_name("DURATION")
@@ -79,15 +58,16 @@ void AddSize(CLI::App* app, const std::string& flag, std::size_t* bytes, const s
   app->add_option_function<std::string>(
          flag,
          [flag, bytes](const std::string& text) {
-           *bytes = ParseSize(text).value_or(0);
+           *bytes = config::ParseSize(text).value_or(0);
            if (*bytes == 0) {
              throw CLI::ValidationError(
-                 flag, absl::StrCat("'", text, "' is not a size above 0: write ", kSizeHint));
+                 flag,
+                 absl::StrCat("'", text, "' is not a size above 0: write ", config::kSizeHint));
            }
          },
          help)
       ->type_name("SIZE")
-      ->default_str(FormatSize(*bytes));
+      ->default_str(config::FormatSize(*bytes));
 }
 
 void AddEndpoints(CLI::App* app, std::string* endpoints) {

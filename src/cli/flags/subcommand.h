@@ -58,8 +58,6 @@ std::unique_ptr<Subcommand> MakeQuota(CLI::App& program, std::string* endpoints)
 std::unique_ptr<Subcommand> MakeLimit(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeInit(CLI::App& program, std::string* endpoints);
 
-// Like absl::ParseDuration, but also accepts leading days: 7d, 1d12h.
-bool ParseWithDays(absl::string_view text, absl::Duration* value);
 // Adds an option with a duration. The help shows its default in a readable form.
 CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration* value,
                          const std::string& help);

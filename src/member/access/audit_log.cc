@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/digest.h"
-#include "member/access/text.h"
+#include "base/text.h"
 
 namespace tenure::member {
 namespace {

@@ -10,14 +10,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "base/digest.h"
 #include "base/require.h"
+#include "base/text.h"
 #include "machine/limits.h"
 #include "machine/quotas.h"
 #include "member/access/rule.h"
-#include "member/access/text.h"
 
 namespace tenure::member {
 namespace {
@@ -107,20 +106,6 @@ std::string Describe(const SetLimits& set) {
   return text;
 }
 
-// Converts the file to UTF-8 without a byte-order mark, and all line ends to line feeds.
-std::string Normalized(absl::string_view file) {
-  std::string text;
-  if (absl::ConsumePrefix(&file, "\xff\xfe")) {
-    text = FromUtf16(file, /*big_endian=*/false);
-  } else if (absl::ConsumePrefix(&file, "\xfe\xff")) {
-    text = FromUtf16(file, /*big_endian=*/true);
-  } else {
-    absl::ConsumePrefix(&file, "\xef\xbb\xbf");
-    text = std::string(file);
-  }
-  return absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}});
-}
-
 absl::Status Denied(absl::string_view what, const std::string* name, Role role,
                     const ClientIdentity& who) {
   return absl::PermissionDeniedError(absl::StrCat(
@@ -169,7 +154,7 @@ absl::StatusOr<Permissions> Permissions::Parse(absl::string_view file) {
   return std::move(parser).Finish();
 }
 
-Permissions::Parser::Parser(absl::string_view file) : text_(Normalized(file)) {}
+Permissions::Parser::Parser(absl::string_view file) : text_(NormalizeText(file)) {}
 
 bool Permissions::Parser::Step(std::size_t rules) {
   for (std::size_t done = 0; status_.ok() && at_ < text_.size(); ++done) {

@@ -13,8 +13,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/text.h"
 #include "machine/quotas.h"
-#include "member/access/text.h"
 
 namespace tenure::member {
 namespace {

@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "base/text.h"
 #include "machine/codec.h"
-#include "member/access/text.h"
 
 namespace tenure::member {
 namespace {

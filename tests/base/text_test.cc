@@ -1,5 +1,5 @@
 // Handling of valid and invalid characters in untrusted text.
-#include "member/access/text.h"
+#include "base/text.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace tenure::member {
+namespace tenure {
 namespace {
 
 // The first and last character of each length, and their invalid neighbours (RFC 3629, 4).
@@ -58,4 +58,4 @@ TEST(Text, Utf16IsDecodedAtTheBoundsOfItsRanges) {
 }
 
 }  // namespace
-}  // namespace tenure::member
+}  // namespace tenure

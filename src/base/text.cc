@@ -1,10 +1,12 @@
-#include "member/access/text.h"
+#include "base/text.h"
 
 #include <cstdint>
 
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 
-namespace tenure::member {
+namespace tenure {
 namespace {
 
 constexpr std::uint32_t kReplacement = 0xfffd;
@@ -73,6 +75,19 @@ std::string FromUtf16(absl::string_view bytes, bool big_endian) {
   return out;
 }
 
+std::string NormalizeText(absl::string_view file) {
+  std::string text;
+  if (absl::ConsumePrefix(&file, "\xff\xfe")) {
+    text = FromUtf16(file, /*big_endian=*/false);
+  } else if (absl::ConsumePrefix(&file, "\xfe\xff")) {
+    text = FromUtf16(file, /*big_endian=*/true);
+  } else {
+    absl::ConsumePrefix(&file, "\xef\xbb\xbf");
+    text = std::string(file);
+  }
+  return absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}});
+}
+
 std::string Shown(absl::string_view text) {
   constexpr std::size_t kBytesMax = 100;
   const std::string json = JsonString(text.substr(0, kBytesMax));
@@ -100,4 +115,4 @@ std::string JsonString(absl::string_view text) {
   return out;
 }
 
-}  // namespace tenure::member
+}  // namespace tenure

@@ -1,0 +1,37 @@
+#include "config/environment.h"
+
+#include <cstdlib>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
+#include "config/settings.h"
+
+namespace tenure::config {
+
+std::string VariableOf(absl::string_view name) {
+  return "TENURE_" + absl::StrReplaceAll(absl::AsciiStrToUpper(name), {{"-", "_"}});
+}
+
+Values EnvironmentValues(absl::Span<const Setting> settings) {
+  Values values;
+  for (const Setting& setting : settings) {
+    std::string variable = VariableOf(setting.name);
+    const char* const given = std::getenv(variable.c_str());
+    if (given == nullptr || (*given == '\0' && setting.ignores_empty_variable)) continue;
+    std::string text = given;
+    // A value that a platform took from a file often has that file's line end.
+    while (text.ends_with('\n') || text.ends_with('\r')) text.pop_back();
+    values[setting.name] = {std::move(text), std::move(variable)};
+  }
+  return values;
+}
+
+absl::Status ReadEnvironment(ReplicaOptions& options) {
+  std::vector<Setting> settings = MemberSettings(options);
+  for (Setting& setting : ClientSettings(options)) settings.push_back(std::move(setting));
+  return Apply(EnvironmentValues(settings), settings);
+}
+
+}  // namespace tenure::config

@@ -1,0 +1,28 @@
+// Reads settings from environment variables. No other thread may change the environment meanwhile.
+#ifndef TENURE_CONFIG_ENVIRONMENT_H_
+#define TENURE_CONFIG_ENVIRONMENT_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "config/setting.h"
+#include "tenure/replica.h"
+
+namespace tenure::config {
+
+// TENURE_TTL_MAX for "ttl-max".
+std::string VariableOf(absl::string_view name);
+
+// The values of the variables of `settings`, without line ends at their end. Other variables are
+// ignored, because platforms set some: Kubernetes sets TENURE_PORT for a service named tenure.
+Values EnvironmentValues(absl::Span<const Setting> settings);
+
+// Overrides `options` with the variables that are set. kInvalidArgument names the variable, and
+// says what to write.
+absl::Status ReadEnvironment(ReplicaOptions& options);
+
+}  // namespace tenure::config
+
+#endif  // TENURE_CONFIG_ENVIRONMENT_H_

@@ -1,0 +1,186 @@
+#include "config/settings.h"
+
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace tenure::config {
+namespace {
+
+// Calls `then` after each value that `field` has stored.
+Field Then(Field field, std::function<void()> then) {
+  field.parse = [parse = std::move(field.parse), then = std::move(then)](absl::string_view text) {
+    absl::Status status = parse(text);
+    if (status.ok()) then();
+    return status;
+  };
+  return field;
+}
+
+void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
+  MemberOptions& member = options.member;
+  const auto add = [&settings](const char* name, Field field, const char* help) {
+    settings.push_back({name, std::move(field), help});
+  };
+  add("id", TextField(member.id, "NAME"),
+      "This member's name, one of those in --cluster. By default the host's name");
+  add("cluster", TextField(member.cluster, "LIST"),
+      "All members, the same on each: n1=host:port,n2=host:port,n3=host:port");
+  add("new", SwitchField(member.assert_new),
+      "Assert that no process still holds a lock of an earlier cluster. Unless every member has "
+      "it, a new cluster grants nothing for the longest TTL, or until `tenure init`. A member that "
+      "has data ignores it");
+  add("listen", TextField(member.listen, "ADDR"),
+      "The address to bind, if not this member's in --cluster");
+  add("data", PathField(member.data, "DIR"),
+      "The directory for this member's data. Without it, the data is in memory");
+  add("strict-restart", SwitchField(member.strict_restart),
+      "With --data: after a start, do not vote until all other members have reported what they "
+      "know of this member. This detects outdated data before it is used");
+  add("wait-if-removed", SwitchField(member.wait_if_removed),
+      "If the cluster has removed this member, keep running until `tenure member add`");
+  add("election-timeout",
+      Then(DurationField(member.election_timeout_min, absl::Milliseconds(10)),
+           [&member] {
+             member.election_timeout_max = member.election_timeout_min * 2;
+             member.heartbeat_interval = member.election_timeout_min / 3;
+           }),
+      "Members start an election after one to two times this long without a leader. The same on "
+      "every member");
+  add("priority", NumberField(member.priority, "NUMBER"),
+      "Leadership moves to the voter with the highest priority");
+  add("ttl-max", DurationField(member.ttl_max, absl::Seconds(1)),
+      "The longest lease of a new cluster, and the most that `tenure limit` may allow");
+  add("limits", LimitsField(member.limits),
+      "The limits of a new cluster, such as key_memory_bytes=8GiB,sessions=500000. The same on "
+      "every member. Later, `tenure limit` changes them");
+  add("snapshot-log-bytes", SizeField(member.snapshot_log_bytes),
+      "Take a snapshot when the log has grown by this much");
+  add("log-bytes-max", SizeField(member.log_bytes_max, 64 << 10),
+      "The largest size of the log. Beyond it, new commands are refused");
+  add("revision-floor", NumberField(member.revision_floor, "TOKEN"),
+      "The highest known token, if all data is lost and wall clocks may have gone back. The same "
+      "on every member");
+  add("max-connections", NumberField(options.transport.max_connections, "COUNT", 16, 1 << 24),
+      "The most connections of clients and members. Each needs two open files");
+  add("transport",
+      Then(TransportField(member.transport),
+           [&options] { options.client.transport = options.member.transport; }),
+      "The library for the network: grpc, or http2, which is faster. Members and clients of both "
+      "work together");
+  settings.back().ignores_empty_variable = true;
+}
+
+// Each of these also overrides what the code has set for the transport and for the client.
+void AddTls(ReplicaOptions& options, std::vector<Setting>& settings) {
+  MemberOptions& member = options.member;
+  TransportOptions& transport = options.transport;
+  ConnectOptions& client = options.client;
+  const auto add = [&settings](const char* name, Field field, std::function<void()> then,
+                               const char* help) {
+    settings.push_back({name, Then(std::move(field), std::move(then)), help, "TLS",
+                        /*ignores_empty_variable=*/true});
+  };
+  // Empty options of the transport and the client stand for those of the member.
+  add(
+      "tls-cert", PathField(member.tls_cert), [&] { transport.tls_cert = client.tls_cert = ""; },
+      "This process's certificate, in PEM");
+  add(
+      "tls-key", PathField(member.tls_key), [&] { transport.tls_key = client.tls_key = ""; },
+      "Its private key");
+  add(
+      "tls-ca", PathField(member.tls_ca), [&] { transport.tls_ca = client.tls_ca = ""; },
+      "The authorities to trust");
+  add(
+      "tls-crl", PathField(member.tls_crl), [&] { transport.tls_crl = client.tls_crl = ""; },
+      "Lists of revoked certificates");
+  add(
+      "tls-member-ca", PathField(member.tls_member_ca), [&] { transport.tls_member_ca = ""; },
+      "The authorities to trust for members. Then --tls-ca applies only to clients");
+  add(
+      "require-tls", SwitchField(member.require_tls),
+      [&] { transport.require_tls = client.require_tls = member.require_tls; },
+      "Refuse connections without TLS");
+  settings.push_back(
+      {"permissions", PathField(member.permissions),
+       "The rules of which client may do what, the same on every member. Needs --require-tls",
+       "TLS"});
+}
+
+void AddTuning(ReplicaOptions& options, std::vector<Setting>& settings) {
+  MemberOptions& member = options.member;
+  TransportOptions& transport = options.transport;
+  const auto add = [&settings](const char* name, Field field, const char* help) {
+    settings.push_back({name, std::move(field), help, "Tuning"});
+  };
+  const auto timeout = [](absl::Duration& duration) {
+    return DurationField(duration, absl::Milliseconds(1));
+  };
+  add("spin",
+      Then(DurationField(transport.spin),
+           [&options] { options.client.spin = options.transport.spin; }),
+      "How long a busy member polls before it sleeps. 0 saves CPU time, and costs latency");
+  add("lease-reads", SwitchField(member.lease_reads),
+      "The leader answers reads under its lease, without asking the followers");
+  // A holder's deadline relies on the same bound as the members do.
+  add("clock-drift-max",
+      Then(FractionField(member.clock_drift_max, 0.2),
+           [&options] {
+             options.client.coordinator.session.clock_drift_max = options.member.clock_drift_max;
+           }),
+      "The largest relative error of any clock's speed: 0.01 is 1 %");
+  add("commands-pending-max", NumberField(member.commands_pending_max, "COUNT", 10, 1 << 30),
+      "The most unanswered commands. Beyond it, new commands are refused");
+  add("max-frame-bytes", SizeField(transport.max_frame_bytes, 4 << 20, 1 << 30),
+      "The largest message. The member closes a connection that sends a larger one");
+  add("peer-queue-bytes", SizeField(transport.peer_queue_bytes),
+      "The most bytes that wait for another member. Further messages are dropped");
+  add("peer-queue-messages", NumberField(transport.peer_queue_messages, "COUNT", 1, 1 << 30),
+      "The most messages that wait for another member");
+  add("client-queue-bytes", SizeField(transport.client_queue_bytes),
+      "The most bytes that wait for a client that does not read. Beyond it, the member closes the "
+      "connection");
+  add("client-requests", NumberField(transport.client_requests, "COUNT", 1, 1 << 30),
+      "The most unanswered requests of one client");
+  add("max-peer-streams", NumberField(transport.max_peer_streams, "COUNT", 1, 1 << 24),
+      "The most incoming streams from members");
+  add("hello-timeout", timeout(transport.hello_timeout),
+      "Close a new connection that sends no message for this long");
+  add("silence-timeout", timeout(transport.silence_timeout),
+      "Close a connection that is silent for this long. An idle one sends about every 3s");
+  add("stall-timeout", timeout(transport.stall_timeout),
+      "Close a stream to a member that does not answer for this long");
+  add("connect-timeout", timeout(transport.connect_timeout),
+      "The longest look-up of a member's name, and the longest attempt to connect");
+  add("first-retry", timeout(transport.first_retry),
+      "The first pause between attempts to reach a member. Each pause doubles it");
+  add("last-retry", timeout(transport.last_retry),
+      "The longest pause between attempts to reach a member");
+}
+
+}  // namespace
+
+std::vector<Setting> MemberSettings(ReplicaOptions& options) {
+  std::vector<Setting> settings;
+  AddCommon(options, settings);
+  AddTls(options, settings);
+  AddTuning(options, settings);
+  return settings;
+}
+
+std::vector<Setting> ClientSettings(ReplicaOptions& options) {
+  ConnectOptions& client = options.client;
+  return {{.name = "session-ttl",
+           .field = DurationField(client.coordinator.session.ttl, absl::Seconds(1)),
+           .help = "The lease of the coordinator's implicit session"},
+          {.name = "cluster-id",
+           .field = TextField(client.cluster_id, "ID"),
+           .help = "Use only the cluster with this id, as `tenure status` shows it",
+           .ignores_empty_variable = true},
+          {.name = "bearer-token-file",
+           .field = PathField(client.bearer_token_file),
+           .help = "A bearer token from the cluster's rules, used instead of a certificate and key",
+           .ignores_empty_variable = true}};
+}
+
+}  // namespace tenure::config
