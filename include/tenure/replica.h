@@ -1,5 +1,5 @@
 // One copy of a service, where all copies have the same program and the same configuration
-// (docs/replicas.md). Link tenure::all.
+// (docs/replicas.md). Includes tenure.h. Link tenure::all.
 //
 //   absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
 //   if (!replica.ok()) return replica.status();
@@ -18,6 +18,7 @@
 #include "tenure/coordinator.h"
 #include "tenure/member_options.h"
 #include "tenure/network_options.h"
+#include "tenure/tenure.h"
 
 namespace tenure {
 

@@ -3,7 +3,7 @@
 //
 // Start here. A Coordinator comes from one of four places:
 //
-//   tenure::StartReplica()                  a copy of a service, set up by its environment
+//   tenure::StartReplica()                  one copy of a service: include replica.h
 //   tenure::Open("memory:")                 everything in this process: for tests and tools
 //   tenure::Open("tenure://h1:7400,...")    a cluster: `tenure serve`, or services with members
 //   tenure::StartMember({...})              this process is a member: (*member)->coordinator()
@@ -36,7 +36,6 @@
 #include "tenure/lock_set.h"
 #include "tenure/member.h"
 #include "tenure/mutex.h"
-#include "tenure/replica.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
 

@@ -302,7 +302,8 @@ class MemberImpl final : public Member {
             "a leader needs both of two voters: the cluster grants nothing while one is stopped");
       });
     }
-    if (reply.ok() || voters <= 2 || limit <= absl::ZeroDuration()) return absl::OkStatus();
+    // A short limit leaves even a healthy cluster no time to answer.
+    if (reply.ok() || voters <= 2 || limit < pause_timeout_ / 10) return absl::OkStatus();
     return absl::UnavailableError(
         absl::StrCat("the stop of ", id().name,
                      " may take the majority away: the leader did not confirm within ",
