@@ -8,6 +8,7 @@
 #include <mutex>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -15,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "backends/applied_options.h"
+#include "backends/majority.h"
 #include "backends/on_loop.h"
 #include "backends/replicated.h"
 #include "backends/usable_memory.h"
@@ -200,12 +202,18 @@ class MemberImpl final : public Member {
       return paused;
     }
     const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
-    if (reply.ok() && reply->code == ReplyCode::kOk) return absl::OkStatus();
+    if (reply.ok() && reply->code == ReplyCode::kOk) {
+      const auto* const after = std::get_if<ClusterStatus>(&reply->result);
+      if (after != nullptr && backends::CountVoters(*after) > 1 && backends::IsVoter(*after, id()))
+        Log("all voters stop together: the cluster ends, and its state in memory is lost");
+      return absl::OkStatus();
+    }
     // kInvalid means that the leader's version does not know kLeave.
     if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();
     const std::string late =
         absl::StrCat("the other members did not receive it within ",
-                     absl::FormatDuration(std::max(limit, absl::ZeroDuration())));
+                     absl::FormatDuration(absl::Ceil(std::max(limit, absl::ZeroDuration()),
+                                                     absl::Milliseconds(100))));
     return absl::UnavailableError(absl::StrCat(
         "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late));
   }
@@ -274,6 +282,12 @@ class MemberImpl final : public Member {
     return backend;
   }
 
+  void Log(absl::string_view line) {
+    RunOnLoop(loop(), [&] {
+      if (shared_->node != nullptr) shared_->node->Log(line);
+    });
+  }
+
   // Empty once the member has stopped.
   ClusterStatus StatusNow() {
     ClusterStatus status;
@@ -284,40 +298,35 @@ class MemberImpl final : public Member {
   }
 
   // Waits until the others can do without this member, which has a disk. It loses no data by
-  // stopping earlier, so it waits at most pause_timeout_.
+  // stopping earlier, so it waits at most pause_timeout_. The last quarter of that time is for
+  // finding out why the leader has not agreed.
   absl::Status Pause(absl::Duration limit) {
-    const absl::StatusOr<Reply> reply =
-        AskToLeave(MemberAction::kPause, std::min(limit, pause_timeout_));
-    if (reply.ok() && reply->code == ReplyCode::kLimit)
-      return absl::UnavailableError(reply->message);
-    const ClusterStatus status = StatusNow();
-    // Without a leader there is no majority that this stop could take away.
-    if (status.leader.empty()) return absl::OkStatus();
-    const auto votes = [](const MemberStatus& member) { return member.role != "learner"; };
-    const auto voters = std::count_if(status.members.begin(), status.members.end(), votes);
-    if (voters == 2) {
-      RunOnLoop(loop(), [this] {
-        if (shared_->node == nullptr) return;
-        shared_->node->Log(
-            "a leader needs both of two voters: the cluster grants nothing while one is stopped");
-      });
+    limit = std::min(limit, pause_timeout_);
+    const absl::StatusOr<Reply> agreed = AskToLeave(MemberAction::kPause, limit * 3 / 4);
+    if (agreed.ok()) {
+      const auto* const status = std::get_if<ClusterStatus>(&agreed->result);
+      if (status != nullptr && backends::CountVoters(*status) == 2 &&
+          backends::IsVoter(*status, id()))
+        Log("a leader needs both of two voters: the cluster grants nothing while one is stopped");
+      return absl::OkStatus();
     }
-    // A short limit leaves even a healthy cluster no time to answer.
-    if (reply.ok() || voters <= 2 || limit < pause_timeout_ / 10) return absl::OkStatus();
-    return absl::UnavailableError(
-        absl::StrCat("the stop of ", id().name,
-                     " may take the majority away: the leader did not confirm within ",
-                     absl::FormatDuration(std::min(limit, pause_timeout_)),
-                     " that enough other voters are ready. Check with `tenure status`"));
+    const absl::StatusOr<Reply> reply =
+        Ask(tenure::GetStatus{}, {.timeout = limit / 4, .from_leader = true});
+    const auto* const status = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
+    // Without a leader there is no majority that this stop could take away.
+    return status == nullptr ? absl::OkStatus() : backends::CheckMajorityWithout(id(), *status);
   }
 
   absl::StatusOr<Reply> AskToLeave(MemberAction how, absl::Duration limit) {
+    return Ask(ChangeMembers{how, id().name}, {.timeout = limit});
+  }
+
+  absl::StatusOr<Reply> Ask(Operation operation, CallOptions options) {
     const std::shared_ptr<Backend> backend = NewBackend();
-    Command command;
-    command.operation = ChangeMembers{how, id().name};
     return backends::Await(
-        loop(), absl::StatusOr<Reply>(absl::CancelledError("it has stopped")),
-        [&](auto done) { backend->Call(std::move(command), {.timeout = limit}, std::move(done)); });
+        loop(), absl::StatusOr<Reply>(absl::CancelledError("it has stopped")), [&](auto done) {
+          backend->Call({.operation = std::move(operation)}, std::move(options), std::move(done));
+        });
   }
 
   const std::shared_ptr<Shared> shared_;

@@ -61,6 +61,7 @@ std::vector<Command> AllCommands() {
       OpenSession{1, "l", "client"},
       SetQuota{{true, "a/", 1, 2, 3, 4}},
       ListQuotas{},
+      InitCluster{},
       SetLimits{{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19}},
   };
   for (const Operation& operation : operations) {
@@ -101,6 +102,8 @@ ClusterStatus FullStatus() {
   status.limits = {{"keys", 18, true, 19}, {"permits", 20}};
   status.may_stop_one = true;
   status.message = "all is well";
+  status.not_ready = "but not yet";
+  status.waits_for_start = true;
   status.members = {{{"n1", 3}, "127.0.0.1:7401", "leader", true, 8}};
   return status;
 }
@@ -159,6 +162,7 @@ std::vector<Reply> AllReplies() {
   add(QuotaList{{{{true, "a/", 1, 2, 3, 4}, {false, "", 5, 6, 7, 8}}}});
   add(LimitList{FullStatus().limits});
   add(FullStatus());
+  add(ClusterInitialized{});
   replies.push_back({ReplyCode::kNotHeld, "not yours", 78, {}});
   return replies;
 }

@@ -276,6 +276,26 @@ TEST_F(LocksTest, T10_NewClusterGrantsNothingUntilItsPauseEnds) {
   EXPECT_TRUE(Is<LockGranted>(Acquire(a, "free")));
 }
 
+TEST_F(LocksTest, InitEndsThePauseOfANewClusterOnlyFromMachineVersion3On) {
+  Start({.machine_version = 2, .grants_from_ns = 30 * kSecond});
+  Client waiter = Open(60);
+  Acquire(waiter, "x", kWaitForever);
+  Command init{.machine_version = 3, .operation = InitCluster{}};
+  const auto run = [&] { return machine.Apply(now, {init}); };
+  EXPECT_EQ(run().replies[0].code, ReplyCode::kVersion);
+  machine.RaiseVersion(3);
+  init.session = waiter.session;
+  EXPECT_EQ(run().replies[0].code, ReplyCode::kInvalid);
+  init.session = 0;
+  const Applied first = run();
+  EXPECT_TRUE(Is<ClusterInitialized>(first.replies[0]));
+  ASSERT_EQ(first.events.size(), 1u);
+  EXPECT_TRUE(std::holds_alternative<LockGrantedEvent>(first.events[0].body));
+  const Revision revision = machine.revision();
+  EXPECT_TRUE(Is<ClusterInitialized>(run().replies[0]));
+  EXPECT_EQ(machine.revision(), revision);
+}
+
 TEST_F(LocksTest, T10_GrantsAfterInitialPauseSpanEntriesButTryMakesItsLockGoToWaiterAtOnce) {
   Genesis genesis;
   genesis.grants_from_ns = 30 * kSecond;

@@ -229,9 +229,10 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   leader_term_ = change.term;
   if (leadership_ended) {
     if (leader_.empty()) {
-      Log(absl::StrCat(
-          "no longer leads: another member campaigns, or too few members answer, in term ",
-          change.term));
+      Log(
+          absl::StrCat("no longer leads: it hands over, another member campaigns, or too few "
+                       "members answer, in term ",
+                       change.term));
     }
     OnLeadershipLost();
   }

@@ -441,7 +441,7 @@ std::string Bootstrap::Trouble(Instant now,
                                absl::FunctionRef<bool(const std::string& name)> runs) const {
   std::vector<std::string> troubles;
   std::vector<std::string> missing;
-  std::vector<std::string> ignoring;  // a member ignores Hellos from names that it does not know
+  std::vector<std::string> ignoring;  // a member also ignores Hellos from unknown names
   for (const Peer& peer : options_.members) {
     if (peer.name == options_.self.name) continue;
     const auto it = known_.find(peer.name);
@@ -469,9 +469,9 @@ std::string Bootstrap::Trouble(Instant now,
     } else if (!ignoring.empty()) {
       troubles.push_back(absl::StrCat(
           absl::StrJoin(ignoring, ", "), ignoring.size() == 1 ? " runs, but does" : " run, but do",
-          " not know ", options_.self.name, ": to join a running cluster, run `",
-          AddCommand(options_.self.name, address_),
-          "`. To form a new one, give every member the same list"));
+          " not answer ", options_.self.name, ", which is unknown there, or cannot be reached at ",
+          address_, " yet. If it is a new member of a running cluster, run `",
+          AddCommand(options_.self.name, address_), "`"));
     } else if (!missing.empty()) {
       // If no other member answers, this member may be a new one that an operator has yet to add.
       const bool nobody = missing.size() + 1 == options_.members.size();

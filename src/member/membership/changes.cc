@@ -44,6 +44,9 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
     return responder_.Refuse(pending.asked, Refusal::kOverloaded,
                              "too many changes of members at once");
   }
+  // Earlier requests to leave must see this one. If all voters leave, the leader answers them all
+  // before it stops.
+  if (pending.change.action == MemberAction::kLeave) NoteLeaving(LeavingMember(pending));
   if (pending.change.action == MemberAction::kAdd) {
     if (pending.change.address.empty()) {
       Fail(pending, absl::StrCat("at which address is ", name, "?"));

@@ -74,6 +74,7 @@ class Changes final : private Part {
   // The id of the member that asks to leave or pause. Empty unless that member's own process sent
   // the request.
   MemberId LeavingMember(const PendingChange& change);
+  void NoteLeaving(const MemberId& who);
   bool AdvanceLeave(const PendingChange& change);
   bool AdvancePause(const PendingChange& change);
   // Whether that voter could serve after the member that asks in `pause` has stopped.

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/changes.h"
 
@@ -20,8 +19,6 @@ namespace {
 // not ready. In that time a restarted member says hello and catches up, unless it needs a lot of
 // data.
 constexpr int kLeaveWaitHeartbeats = 30;
-// A request to pause fails after this many. Member::Leave waits for 30, and so gets the reason.
-constexpr int kPauseWaitHeartbeats = 25;
 
 }  // namespace
 
@@ -32,9 +29,13 @@ MemberId Changes::LeavingMember(const PendingChange& change) {
   return who.name == change.change.name ? who : MemberId();
 }
 
+void Changes::NoteLeaving(const MemberId& who) {
+  if (members_.InConfiguration(who)) leaving_.try_emplace(who, Now());
+}
+
 bool Changes::AdvanceLeave(const PendingChange& change) {
   const MemberId who = LeavingMember(change);
-  if (members_.InConfiguration(who)) leaving_.try_emplace(who, Now());
+  NoteLeaving(who);
   if (!members_.MayConfigure()) return false;
   const raft::Configuration& now = core().configuration();
   const auto leaves = [this](const raft::Server& server) { return leaving_.contains(server.id); };
@@ -98,26 +99,13 @@ bool Changes::AdvancePause(const PendingChange& change) {
   const std::string& name = change.change.name;
   const std::vector<raft::Server>& voters = core().configuration().voters;
   if (FindName(voters, name) == nullptr) return Done(change);
-  std::vector<std::string> not_ready;
-  for (const raft::Server& voter : voters) {
-    if (voter.id.name != name && !StaysReady(voter, change)) not_ready.push_back(voter.id.name);
-  }
-  const std::size_t ready = voters.size() - 1 - not_ready.size();
-  const std::size_t majority = voters.size() / 2 + 1;
-  if (ready >= std::min(majority, voters.size() - 1)) {
-    paused_[name] = Now();
-    return Done(change);
-  }
-  if (!Now().Reached(change.since + kPauseWaitHeartbeats * heartbeat())) return false;
-  return Fail(
-      change,
-      absl::StrCat(
-          "the stop of ", name, " takes the majority away: a leader needs ", majority, " of ",
-          voters.size(), " voters, and ", absl::StrJoin(not_ready, ", "),
-          not_ready.size() == 1 ? " is" : " are",
-          " down or not ready. The cluster grants nothing until enough of them run "
-          "again. To shrink a cluster, run `tenure member remove` for each member before it stops"),
-      ReplyCode::kLimit);
+  const auto others = std::count_if(voters.begin(), voters.end(), [&](const raft::Server& voter) {
+    return voter.id.name != name && StaysReady(voter, change);
+  });
+  const std::size_t needed = std::min(voters.size() / 2 + 1, voters.size() - 1);
+  if (static_cast<std::size_t>(others) < needed) return false;
+  paused_[name] = Now();
+  return Done(change);
 }
 
 bool Changes::AnotherIsRunning(const MemberId& than) const {

@@ -255,8 +255,9 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
 }
 
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
-  EXPECT_THAT(UsageError({}), HasSubstr("serve, lock, elect, once, watch, break, forget, status, "
-                                        "inspect, member, quota and limit"));
+  EXPECT_THAT(UsageError({}),
+              HasSubstr("serve, init, lock, elect, once, watch, break, forget, status, "
+                        "inspect, member, quota and limit"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
               HasSubstr("there is no subcommand 'lokc'; there are serve, lock"));
   EXPECT_THAT(UsageError({"serve", "--colour=red"}), HasSubstr("--colour"));

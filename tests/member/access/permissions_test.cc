@@ -403,6 +403,19 @@ TEST_F(GateTest, AuditLogRecordsBreaksDenialsAndOperatorChanges) {
   EXPECT_THAT(audit_[2], HasSubstr(R"("what":"ChangeMembers: remove n9")"));
 }
 
+TEST_F(GateTest, InitNeedsTheRoleOperateAndIsAudited) {
+  for (const char* const id : {"n1", "n2", "n3"}) {
+    Write(id, "certificate ops operate *\ncertificate orders use *\n");
+  }
+  Begin();
+  const Command init{.machine_version = 3, .operation = InitCluster{}};
+  auto ops = Caller::Connect(cluster_, world_.AddNode("ops"), leader_);
+  EXPECT_EQ(ops->AwaitReply(ops->Write(init)).code, ReplyCode::kOk);
+  EXPECT_THAT(audit_, ElementsAre(HasSubstr(R"("event":"init","who":"ops")")));
+  auto orders = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);
+  EXPECT_EQ(orders->Await(orders->Write(init)).refusal, Refusal::kDenied);
+}
+
 TEST_F(GateTest, SetLimitsNeedsTheRoleOperateAndIsAuditedWithItsValues) {
   for (const char* const id : {"n1", "n2", "n3"}) {
     Write(id, "certificate ops operate *\ncertificate orders use *\n");

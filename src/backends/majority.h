@@ -1,0 +1,21 @@
+// What a leader's status says about the voters, for a member that is about to stop.
+#ifndef TENURE_BACKENDS_MAJORITY_H_
+#define TENURE_BACKENDS_MAJORITY_H_
+
+#include <cstddef>
+
+#include "absl/status/status.h"
+#include "tenure/reply.h"
+#include "tenure/types.h"
+
+namespace tenure::backends {
+
+std::size_t CountVoters(const ClusterStatus& status);
+bool IsVoter(const ClusterStatus& status, const MemberId& id);
+
+// kUnavailable if the stop of `id` leaves too few voters that answer. The message says what helps.
+absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_leader);
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_MAJORITY_H_
