@@ -1,13 +1,13 @@
 // A gRPC service whose three replicas are a cluster. A charge that a client repeats takes effect
 // once, whichever replica gets it. One replica at a time pays out.
 //
-//   CLUSTER=n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403
-//   payments serve n1 $CLUSTER 127.0.0.1:8001 LEDGER new
+//   export TENURE_CLUSTER=n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403
+//   TENURE_ID=n1 payments serve 127.0.0.1:8001 LEDGER        # likewise n2 and n3
+//   tenure init --endpoints=127.0.0.1:7401
 //   payments charge 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003 KEY alice 1000
 //
-// All replicas share the file LEDGER. Leave out `new` when you restart a replica. SIGTERM ends a
-// replica within 15 seconds. gRPC's health service reports whether it accepts requests, for example
-// to Kubernetes.
+// All replicas share the file LEDGER. SIGTERM ends a replica within 15 seconds. gRPC's health
+// service reports whether it accepts requests, for example to Kubernetes.
 #include "examples/payments.h"
 
 #include <grpcpp/grpcpp.h>
@@ -24,7 +24,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "tenure/tenure.h"
+#include "tenure/replica.h"
 
 namespace {
 
@@ -35,8 +35,7 @@ void Pause(absl::Duration duration, const std::stop_token& stop) {
   stopped.wait_for(lock, stop, absl::ToChronoMilliseconds(duration), [] { return false; });
 }
 
-absl::Status Serve(const std::string& id, const std::string& cluster, const std::string& address,
-                   const std::string& path, bool all_new) {
+absl::Status Serve(const std::string& address, const std::string& path) {
   // Blocks SIGTERM before there are threads, because they inherit the signal mask.
   sigset_t ends;
   sigemptyset(&ends);
@@ -44,35 +43,30 @@ absl::Status Serve(const std::string& id, const std::string& cluster, const std:
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
 
   // README.md quotes the code from here on:
-  absl::StatusOr<std::unique_ptr<tenure::Member>> member = tenure::StartMember({
-      .id = id,               // "n1"
-      .cluster = cluster,     // "n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400"
-      .assert_new = all_new,  // if not, it waits for holders of an earlier cluster: one minute
-  });
-  if (!member.ok()) return member.status();
-  tenure::Coordinator coordinator = (*member)->coordinator();
+  absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
+  if (!replica.ok()) return replica.status();
+  tenure::Coordinator coordinator = replica->coordinator();
   // End of the code that README.md quotes.
 
   payments::Ledger ledger(path);
-  payments::Replica replica(id, coordinator, ledger, Pause);
+  payments::Replica service(replica->name(), coordinator, ledger, Pause);
   grpc::EnableDefaultHealthCheckService(true);
   grpc::ServerBuilder builder;
   int port = 0;
   builder.AddListeningPort(address, grpc::InsecureServerCredentials(), &port);
-  builder.RegisterService(&replica);
+  builder.RegisterService(&service);
   const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
   if (server == nullptr || port == 0)
     return absl::UnavailableError(address + ": the port is taken");
-  std::jthread payout([&](const std::stop_token& stop) { replica.PayOut(stop).IgnoreError(); });
+  std::jthread payout([&](const std::stop_token& stop) { service.PayOut(stop).IgnoreError(); });
 
   const timespec second = {.tv_sec = 1, .tv_nsec = 0};
   do {
-    const absl::StatusOr<tenure::ClusterStatus> status = coordinator.Status(absl::Seconds(1));
-    server->GetHealthCheckService()->SetServingStatus(status.ok() && !status->leader.empty());
+    server->GetHealthCheckService()->SetServingStatus(replica->readiness().passes_probe);
   } while (sigtimedwait(&ends, nullptr, &second) < 0);
 
   server->GetHealthCheckService()->SetServingStatus(false);
-  return (*member)->Shutdown(absl::Seconds(10), [&] {
+  return replica->Shutdown(absl::Seconds(10), [&] {
     // wall-clock: gRPC's deadlines are times of the system clock
     server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(5));
     payout = {};  // stops and joins the payout thread
@@ -114,8 +108,8 @@ int Charge(const std::string& replicas, const std::string& key,
 
 int main(int argc, char** argv) {
   const std::string verb = argc > 1 ? argv[1] : "";
-  if (verb == "serve" && (argc == 6 || argc == 7)) {
-    const absl::Status status = Serve(argv[2], argv[3], argv[4], argv[5], /*all_new=*/argc == 7);
+  if (verb == "serve" && argc == 4) {
+    const absl::Status status = Serve(argv[2], argv[3]);
     if (!status.ok()) std::fprintf(stderr, "%s\n", status.ToString().c_str());
     return status.ok() ? 0 : 1;
   }
@@ -126,7 +120,7 @@ int main(int argc, char** argv) {
     return Charge(argv[2], argv[3], request);
   }
   std::fprintf(stderr,
-               "usage: payments serve ID CLUSTER ADDRESS LEDGER [new]\n"
+               "usage: payments serve ADDRESS LEDGER\n"
                "       payments charge ADDRESS,... KEY ACCOUNT CENTS\n");
   return 64;
 }

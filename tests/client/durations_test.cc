@@ -147,6 +147,9 @@ constexpr Row kRows[] = {
    [](Scene& s) { return s.c.ListElections("", 9, s.Edge()).status(); }},
   {"Coordinator::ListLocks(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListLocks("", 9, s.Edge()).status(); }},
+  {"Coordinator::CheckReady(timeout)", kTimeout, [](Scene& s) { return s.c.CheckReady(s.Edge()); }},
+  {"Coordinator::InitCluster(timeout)", kTimeout,
+   [](Scene& s) { return s.c.InitCluster(s.Edge()); }},
   {"Coordinator::ListQuotas(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListQuotas(s.Edge()).status(); }},
   {"Coordinator::ListSessions(timeout)", kTimeout,
@@ -553,6 +556,8 @@ constexpr const char* kElsewhere[] = {
     "TransportOptions::hello_timeout", "TransportOptions::last_retry",
     "TransportOptions::silence_timeout", "TransportOptions::spin",
     "TransportOptions::stall_timeout",
+    // In tests/replica, for the same reason
+    "Replica::readiness(timeout)", "Replica::Shutdown(limit)",
     // In the tests of the contract suites, in tests/storage and tests/transport/contract
     "StorageContractOptions::timeout", "TransportContractOptions::quiet_time",
     "TransportContractOptions::timeout",

@@ -22,42 +22,16 @@
 #include "tenure/grpc/connect.h"
 #include "tenure/http2/transport.h"
 #include "tenure/tenure.h"
+#include "tests/testing/reserved_ports.h"
 #include "tests/testing/sanitized.h"
 #include "tests/testing/transports.h"
 
 namespace tenure::conformance {
 namespace {
 
-// Reserves three loopback ports while this object lives, so that no other process takes them while
-// their members are down. Each port is held by a bound socket that does not listen, next to the
-// member's listening socket.
-class Ports {
- public:
-  Ports() {
-    for (std::size_t i = 0; i < addresses_.size(); ++i) {
-      sockets_[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-      const int on = 1;
-      setsockopt(sockets_[i], SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-      sockaddr_in name = {};
-      name.sin_family = AF_INET;
-      name.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-      socklen_t size = sizeof name;
-      EXPECT_EQ(bind(sockets_[i], reinterpret_cast<const sockaddr*>(&name), size), 0);
-      EXPECT_EQ(getsockname(sockets_[i], reinterpret_cast<sockaddr*>(&name), &size), 0);
-      addresses_[i] = absl::StrCat("127.0.0.1:", ntohs(name.sin_port));
-    }
-  }
-  Ports(const Ports&) = delete;
-  Ports& operator=(const Ports&) = delete;
-  ~Ports() {
-    for (const int socket : sockets_) close(socket);
-  }
-  const Cluster::Addresses& addresses() const { return addresses_; }
-
- private:
-  std::array<int, Cluster::kSize> sockets_;
-  Cluster::Addresses addresses_;
-};
+Cluster::Addresses AddressesOf(const for_testing::ReservedPorts& ports) {
+  return {ports.address(0), ports.address(1), ports.address(2)};
+}
 
 class RemoteFixture : public BackendFixture {
  public:
@@ -67,7 +41,7 @@ class RemoteFixture : public BackendFixture {
         }) {}
   RemoteFixture(Elections elections, std::function<std::unique_ptr<Transport>()> new_transport) {
     absl::StatusOr<std::unique_ptr<Cluster>> cluster =
-        Cluster::Start(ports_.addresses(), elections, std::move(new_transport));
+        Cluster::Start(AddressesOf(ports_), elections, std::move(new_transport));
     EXPECT_TRUE(cluster.ok()) << cluster.status();
     cluster_ = *std::move(cluster);
     leader_ = cluster_->AwaitLeader();
@@ -102,7 +76,7 @@ class RemoteFixture : public BackendFixture {
   int ThreadSlack() const override { return 4; }
 
  protected:
-  const Ports ports_;
+  const for_testing::ReservedPorts ports_{Cluster::kSize};
   std::unique_ptr<Cluster> cluster_;
   int leader_ = -1;
   int clients_ = 0;

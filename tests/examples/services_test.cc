@@ -46,11 +46,10 @@ class PaymentsTest : public ProcessTest {
   }
 
   void Start(int replica, bool all_new) {
-    std::vector<std::string> command = {Program("payments"),    "serve",
-                                        Cluster::Name(replica), list_,
-                                        addresses_[replica],    Path("ledger")};
-    if (all_new) command.emplace_back("new");
-    replicas_[replica] = Process(command);
+    replicas_[replica] =
+        Process({Program("payments"), "serve", addresses_[replica], Path("ledger")},
+                {.environment = {"TENURE_CLUSTER=" + list_, "TENURE_ID=" + Cluster::Name(replica),
+                                 all_new ? "TENURE_NEW=true" : "TENURE_NEW=false"}});
   }
   // Starts a client that knows all replicas.
   Process Charge(const std::string& key, int cents) const {

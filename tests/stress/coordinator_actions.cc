@@ -170,6 +170,18 @@ void SetLimits(Actor& actor) {
   });
 }
 
+void CheckReady(Actor& actor) {
+  AskCoordinator(actor, [](Coordinator& coordinator, absl::Duration timeout, auto... done) {
+    return coordinator.CheckReady(timeout, std::move(done)...);
+  });
+}
+
+void InitCluster(Actor& actor) {
+  AskCoordinator(actor, [](Coordinator& coordinator, absl::Duration timeout, auto... done) {
+    return coordinator.InitCluster(timeout, std::move(done)...);
+  });
+}
+
 void ListQuotas(Actor& actor) {
   AskCoordinator(actor, [](Coordinator& coordinator, absl::Duration timeout, auto... done) {
     return coordinator.ListQuotas(timeout, std::move(done)...);
@@ -190,6 +202,8 @@ std::vector<Action> CoordinatorActions() {
       {"Coordinator::ListElections", 1, ListElections},
       {"Coordinator::ListSessions", 1, ListSessions},
       {"Coordinator::SetLimits", 1, SetLimits},
+      {"Coordinator::CheckReady", 1, CheckReady},
+      {"Coordinator::InitCluster", 1, InitCluster},
   };
 }
 
