@@ -1,4 +1,4 @@
-# Tests the code in docs/fencing.md and docs/idempotency.md. The code is extracted from those pages.
+# Tests the code in docs/fencing.md, docs/idempotency.md and docs/tutorial.md. The code is extracted from those pages.
 if(NOT TARGET SQLite::SQLite3)
   message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
   return()
@@ -27,4 +27,10 @@ if(libpq_headers AND libpq_library)
   target_link_libraries(manual_test PRIVATE ${libpq_library})
 else()
   target_sources(manual_test PRIVATE no_postgres.cc)
+endif()
+
+# Installs this build, and follows the tutorial. With TENURE_CI_FULL it builds Tenure once more, as the page says.
+if(TARGET tenure_program AND TENURE_INSTALL AND NOT TENURE_SANITIZE)
+  add_test(NAME manual.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tutorial.sh ${PROJECT_BINARY_DIR})
+  set_tests_properties(manual.tutorial PROPERTIES LABELS process_slow TIMEOUT 1200 COST 100 SKIP_RETURN_CODE 77)
 endif()
