@@ -42,11 +42,9 @@ absl::Status Serve(const std::string& address, const std::string& path) {
   sigaddset(&ends, SIGTERM);
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
 
-  // README.md quotes the code from here on:
   absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
   if (!replica.ok()) return replica.status();
   tenure::Coordinator coordinator = replica->coordinator();
-  // End of the code that README.md quotes.
 
   payments::Ledger ledger(path);
   payments::Replica service(replica->name(), coordinator, ledger, Pause);

@@ -1,11 +1,11 @@
 // A short tour of the API: prints a page under a lock, leads an election, and charges an order
 // once. README.md quotes the lines that connect and take the lock.
 //
-//   twenty_lines memory:
-//   twenty_lines tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
+//   TENURE_CLUSTER=memory: twenty_lines
+//   TENURE_CLUSTER=tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403 twenty_lines
 #include <cstdio>
 
-#include "tenure/tenure.h"
+#include "tenure/replica.h"
 
 namespace {
 
@@ -30,36 +30,36 @@ absl::StatusOr<std::string> Charge(absl::string_view order) {
   return "receipt for " + std::string(order);
 }
 
-absl::Status Work(absl::string_view where, const std::string& order) {
-  // "tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403", or "memory:" within one process
-  absl::StatusOr<tenure::Coordinator> coordinator = tenure::Open(where);
-  if (!coordinator.ok()) return coordinator.status();
+absl::Status Work(const std::string& order) {
+  absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
+  if (!replica.ok()) return replica.status();
+  tenure::Coordinator coordinator = replica->coordinator();
 
   // A lock. The printer refuses a client with an outdated token.
   absl::StatusOr<tenure::LockGuard> guard =
-      coordinator->mutex("printer/3").Lock({.wait = absl::Seconds(5)});
+      coordinator.mutex("printer/3").Lock({.wait = absl::Seconds(5)});
   if (!guard.ok()) return guard.status();  // "... printer/3 was held by host-3:71 ..."
   if (absl::Status s = PrintPage(guard->token()); !s.ok()) return s;
 
   // An election. Valid() asks this machine's clocks, not the network.
   absl::StatusOr<tenure::Leadership> lead =
-      coordinator->election("scheduler").Campaign({.value = "host-7:9000"});
+      coordinator.election("scheduler").Campaign({.value = "host-7:9000"});
   if (!lead.ok()) return lead.status();
   while (lead->Valid() && !ScheduleOneRound(lead->term())) continue;
 
   // An operation with one outcome: every retry gets the same answer.
-  absl::StatusOr<std::string> receipt = coordinator->idempotency("orders").Execute(
+  absl::StatusOr<std::string> receipt = coordinator.idempotency("orders").Execute(
       order, tenure::Fingerprint("10 EUR"),
       [&](tenure::Attempt& attempt) { return Charge(attempt.key()); });
   if (!receipt.ok()) return receipt.status();
   std::printf("%s\n", receipt->c_str());
-  return guard->Unlock();
+  return replica->Shutdown();  // releases the lock and the leadership
 }
 
 }  // namespace
 
-int main(int argc, char** argv) {
-  const absl::Status status = Work(argc > 1 ? argv[1] : "memory:", "order 4711");
+int main() {
+  const absl::Status status = Work("order 4711");
   if (!status.ok()) std::fprintf(stderr, "%s\n", status.ToString().c_str());
   return status.ok() ? 0 : 1;
 }

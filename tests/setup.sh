@@ -5,6 +5,8 @@
 #   tests/setup.sh [GROUP...]     installs the basic packages, and those of these groups:
 #     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, for the manual's SQL;
 #             haproxy and nginx, for the tests of proxies
+#     tools   Kubernetes' servers and Conan, which Debian lacks. They come from conda-forge, into build/tools, if
+#             micromamba is installed. Without them, their tests are skipped
 #     bench   Redis, etcd and ZooKeeper, which the benchmarks measure against
 set -eu
 
@@ -13,13 +15,20 @@ packages="g++ cmake ninja-build git pkg-config ccache mold patch procps openssl
   protobuf-compiler-grpc sqlite3
   libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libcli11-dev nlohmann-json3-dev libhiredis-dev libnghttp2-dev libsqlite3-dev"
 
+tools=
 for group in "$@"; do
   case $group in
     ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx" ;;
+    tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
-    *) echo "tests/setup.sh: unknown group '$group'; use ci or bench" >&2; exit 64 ;;
+    *) echo "tests/setup.sh: unknown group '$group'; use ci, tools or bench" >&2; exit 64 ;;
   esac
 done
+
+if [ -n "$tools" ] && [ ! -x "$tools/bin/kube-apiserver" ]; then
+  micromamba create -y -q -p "$tools" -c conda-forge kubernetes-server kubernetes-client etcd conan >/dev/null 2>&1 ||
+    echo "tests/setup.sh: micromamba is missing or has failed, so tests that need Kubernetes or Conan are skipped" >&2
+fi
 
 if ! command -v dpkg-query >/dev/null 2>&1; then
   echo "tests/setup.sh: this is not Debian; assuming that these packages are installed:" $packages >&2

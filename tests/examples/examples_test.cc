@@ -47,13 +47,14 @@ bool Has(const std::vector<std::string>& code, const std::vector<std::string>& p
   return std::search(code.begin(), code.end(), part.begin(), part.end()) != code.end();
 }
 
-TEST(Readme, EveryCppCodeBlockIsQuotedFromAnExample) {
+TEST(Readme, EveryCppCodeBlockHereAndInThePageOnReplicasIsQuotedFromAnExample) {
   std::vector<std::vector<std::string>> examples;
   for (const auto& entry : std::filesystem::directory_iterator(TENURE_SOURCE_DIR "/examples")) {
     if (entry.path().extension() == ".cc") examples.push_back(Lines(Read(entry.path())));
   }
-  const std::vector<std::string> parts =
-      absl::StrSplit(Read(TENURE_SOURCE_DIR "/README.md"), "```cpp\n");
+  const std::vector<std::string> parts = absl::StrSplit(
+      Read(TENURE_SOURCE_DIR "/README.md") + Read(TENURE_SOURCE_DIR "/docs/replicas.md"),
+      "```cpp\n");
   ASSERT_GE(parts.size(), 3) << "README has too few C++ code blocks";
   for (size_t i = 1; i < parts.size(); ++i) {
     std::vector<std::string> code = Lines(parts[i].substr(0, parts[i].find("```")));
@@ -95,16 +96,19 @@ TEST_F(ExamplesTest, TwentyLinesExampleRunsInMemoryAndOnClusterWhereRerunDoesNot
       "scheduled round 1 of 3\nscheduled round 2 of 3\nscheduled round 3 of 3\n";
   const std::string all =
       "printed a page\n" + rounds + "charged order 4711\nreceipt for order 4711\n";
-  EXPECT_EQ(Process({Program("twenty_lines"), "memory:"}).Wait().out, all);
+  const auto run = [](const std::string& where) {
+    return Process({Program("twenty_lines")}, {.environment = {"TENURE_CLUSTER=" + where}}).Wait();
+  };
+  EXPECT_EQ(run("memory:").out, all);
   Cluster cluster;
   const std::string where = "tenure://" + cluster.endpoints();
-  const Result first = Process({Program("twenty_lines"), where}).Wait();
+  const Result first = run(where);
   EXPECT_EQ(first.status, 0) << first.err;
   EXPECT_EQ(first.out, all);
-  const Result again = Process({Program("twenty_lines"), where}).Wait();
+  const Result again = run(where);
   EXPECT_EQ(again.status, 0) << again.err;
   EXPECT_EQ(again.out, "printed a page\n" + rounds + "receipt for order 4711\n");
-  const Result malformed = Process({Program("twenty_lines"), "printer:"}).Wait();
+  const Result malformed = run("printer://");
   EXPECT_EQ(malformed.status, 1);
   EXPECT_THAT(malformed.err, HasSubstr("tenure://host:port"));
 }
