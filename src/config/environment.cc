@@ -14,16 +14,17 @@ std::string VariableOf(absl::string_view name) {
   return "TENURE_" + absl::StrReplaceAll(absl::AsciiStrToUpper(name), {{"-", "_"}});
 }
 
+absl::string_view WithoutLineEnd(absl::string_view text) {
+  return text.substr(0, text.find_last_not_of("\r\n") + 1);
+}
+
 Values EnvironmentValues(absl::Span<const Setting> settings) {
   Values values;
   for (const Setting& setting : settings) {
     std::string variable = VariableOf(setting.name);
     const char* const given = std::getenv(variable.c_str());
     if (given == nullptr || (*given == '\0' && setting.ignores_empty_variable)) continue;
-    std::string text = given;
-    // A value that a platform took from a file often has that file's line end.
-    while (text.ends_with('\n') || text.ends_with('\r')) text.pop_back();
-    values[setting.name] = {std::move(text), std::move(variable)};
+    values[setting.name] = {std::string(WithoutLineEnd(given)), std::move(variable)};
   }
   return values;
 }

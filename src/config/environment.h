@@ -15,6 +15,9 @@ namespace tenure::config {
 // TENURE_TTL_MAX for "ttl-max".
 std::string VariableOf(absl::string_view name);
 
+// A value that a platform took from a file often has that file's line end.
+absl::string_view WithoutLineEnd(absl::string_view text);
+
 // The values of the variables of `settings`, without line ends at their end. Other variables are
 // ignored, because platforms set some: Kubernetes sets TENURE_PORT for a service named tenure.
 Values EnvironmentValues(absl::Span<const Setting> settings);

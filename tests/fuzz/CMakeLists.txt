@@ -5,7 +5,7 @@ if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang"
   return()
 endif()
 # libFuzzer measures coverage in these targets and files.
-set(parsers tenure_cli tenure_machine tenure_member tenure_storage tenure_storage_sqlite tenure_transport
+set(parsers tenure_cli tenure_config tenure_machine tenure_member tenure_storage tenure_storage_sqlite tenure_transport
   tenure_transport_grpc tenure_transport_http2 tenure_transport_streams)
 set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURCE_DIR}/src/client/stored_failure.cc
   ${PROJECT_SOURCE_DIR}/src/backends/usable_memory.cc)

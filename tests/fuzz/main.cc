@@ -22,8 +22,8 @@ void Choose() {
   const char* const wanted = std::getenv("TENURE_FUZZ");
   for (const Target* const each :
        {&kFirstBytes, &kTlsFiles, &kFrames, &kCalls, &kCommands, &kEntries, &kSnapshots, &kRows,
-        &kClusterLists, &kUris, &kRules, &kCommandLines, &kOutputs, &kCgroups, &kAnswers,
-        &kStorageImages, &kServerSessions, &kClientSessions}) {
+        &kClusterLists, &kUris, &kRules, &kCommandLines, &kOutputs, &kCgroups, &kConfigFiles,
+        &kAnswers, &kStorageImages, &kServerSessions, &kClientSessions}) {
     if (wanted == nullptr) {
       std::puts(each->name);
     } else if (absl::string_view(each->name) == wanted) {

@@ -1,16 +1,20 @@
-// Fuzzes text that people write: member lists, URIs, permission rules and command lines. Also
-// fuzzes the outcomes that `tenure once` stores, and the list of a process's control groups.
+// Fuzzes text that people write: member lists, URIs, permission rules, configuration files and
+// command lines. Also fuzzes the outcomes that `tenure once` stores, and the list of a process's
+// control groups.
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "all/uri.h"
 #include "backends/usable_memory.h"
 #include "cli/flags/flags.h"
+#include "cli/flags/serve_options.h"
 #include "cli/supervisor/kept_output.h"
+#include "config/config_file.h"
 #include "config/limit_values.h"
 #include "machine/limits.h"
 #include "member/access/permissions.h"
@@ -95,6 +99,7 @@ std::vector<std::string> CommandLineSeeds() {
 }
 
 void ReadCommandLine(absl::string_view text) {
+  if (absl::StrContains(text, "--config")) return;  // would read any file of this machine
   const cli::Invocation invocation = cli::ParseArguments(absl::StrSplit(text, '\0'), "h:1");
   if (const auto* const flags = std::get_if<cli::LimitFlags>(&invocation)) {
     for (const machine::LimitRule& rule : machine::LimitRules()) {
@@ -108,6 +113,36 @@ void ReadCommandLine(absl::string_view text) {
   const cli::Ending* const ending = std::get_if<cli::Ending>(&invocation);
   if (ending == nullptr || ending->status == 0) return;
   Require(ending->text.find('\n') == std::string::npos, "an error is one line");
+}
+
+std::vector<std::string> ConfigFileSeeds() {
+  const std::string file =
+      "# a\r\nID = n1\ncluster = 'n1=h:1, n2=[::1]:2' # b\ndata=\u201ca \"\"b\u201d\u00a0\nnew = "
+      "Yes\n"
+      "ttl_max = 1d2H\nlimits = keys=none,value_bytes=8KiB\nclock-drift-max = 1e-3\npriority=0x7\n";
+  std::string little = "\xff\xfe", big;
+  for (const char c : absl::string_view("spin = 0\r\nlog-bytes-max = \"1GiB\"\r\n")) {
+    little += {c, '\0'};
+    big += {'\0', c};
+  }
+  return {file, "\xef\xbb\xbf" + file, little, big, "ttl-mx = 1s\n", "transport = http2\n; c\n[s]"};
+}
+
+// The file as --show-config prints it, if all sources were the default.
+absl::StatusOr<std::string> Reprint(absl::string_view file) {
+  cli::ServeOptions options;
+  const std::vector<config::Setting> settings = cli::ServeSettings(options);
+  const absl::StatusOr<config::Values> values = config::ParseConfigFile(file, "/etc/f", settings);
+  const absl::Status status = values.ok() ? config::Apply(*values, settings) : values.status();
+  if (!status.ok()) return status;
+  return config::FormatConfigFile(settings, {});
+}
+
+void ReadConfig(absl::string_view file) {
+  const absl::StatusOr<std::string> printed = Reprint(file);
+  if (printed.ok()) return Require(Reprint(*printed) == printed, "a configuration round-trips");
+  Require(!absl::StrContains(printed.status().message(), '\n'), "an error is one line");
+  Require(absl::StartsWith(printed.status().message(), "/etc/f:"), "an error names its line");
 }
 
 std::vector<std::string> OutputSeeds() {
@@ -137,6 +172,7 @@ const Target kClusterLists = {"cluster_lists", ClusterListSeeds, ReadClusterList
 const Target kUris = {"uris", UriSeeds, ReadUri};
 const Target kRules = {"rules", RuleSeeds, ReadRules};
 const Target kCommandLines = {"command_lines", CommandLineSeeds, ReadCommandLine};
+const Target kConfigFiles = {"config_files", ConfigFileSeeds, ReadConfig};
 const Target kOutputs = {"outputs", OutputSeeds, ReadOutput};
 const Target kCgroups = {"cgroups", CgroupSeeds, ReadCgroups};
 

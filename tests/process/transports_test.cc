@@ -83,11 +83,13 @@ TEST_F(TransportChoiceTest, ServeTakesFlagThenVariableThenGrpc) {
 
 TEST_F(TransportChoiceTest, ServeWithUnknownTransportGivesOneLineError) {
   const std::string listen = absl::StrCat("--listen=127.0.0.1:", FreePorts(1)[0]);
-  for (const Result& result :
-       {RunTenure({"serve", listen, "--transport=quic"}),
-        Tenure({"serve", listen}, "", {.environment = {"TENURE_TRANSPORT=quic"}}).Wait()}) {
+  for (const auto& [source, result] :
+       {std::pair("--transport: ", RunTenure({"serve", listen, "--transport=quic"})),
+        std::pair(
+            "TENURE_TRANSPORT: ",
+            Tenure({"serve", listen}, "", {.environment = {"TENURE_TRANSPORT=quic"}}).Wait())}) {
     EXPECT_EQ(result.status, 64);
-    EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr("--transport (TENURE_TRANSPORT)"),
+    EXPECT_THAT(result.err, AllOf(IsOneLine(), HasSubstr(source),
                                   HasSubstr("'quic' is neither grpc nor http2")));
   }
 }

@@ -9,6 +9,7 @@ namespace tenure::cli {
 
 // Runs a member until SIGINT or SIGTERM arrives, or the member stops by itself.
 int RunServe(const ServeFlags& flags);
+int RunShowConfig(const ServeFlags& flags);
 
 // These run COMMAND, the user's program after `--`, while they hold a lock, a leadership or an
 // idempotency key. They fork, so call them before the process has threads.

@@ -16,6 +16,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
+#include "cli/flags/serve_options.h"
 #include "cli/io/line_queue.h"
 #include "cli/io/signals.h"
 #include "cli/io/standard_error.h"
@@ -35,7 +36,7 @@ struct Outputs {
   std::unique_ptr<AuditFile> audit;  // null without --audit-log
 };
 
-absl::StatusOr<Outputs> OpenOutputs(const ServeFlags& flags) {
+absl::StatusOr<Outputs> OpenOutputs(const ServeOptions& options) {
   if (absl::Status queued = QueueStandardError(); !queued.ok()) return queued;
   absl::StatusOr<std::unique_ptr<LineQueue>> standard =
       LineQueue::Start({.name = "standard output", .write = [](absl::string_view line) {
@@ -46,8 +47,9 @@ absl::StatusOr<Outputs> OpenOutputs(const ServeFlags& flags) {
                         }});
   if (!standard.ok()) return standard.status();
   Outputs outputs = {.standard = *std::move(standard)};
-  if (flags.audit_log.empty()) return outputs;
-  absl::StatusOr<std::unique_ptr<AuditFile>> audit = AuditFile::Open(flags.audit_log, flags.id);
+  if (options.audit_log.empty()) return outputs;
+  absl::StatusOr<std::unique_ptr<AuditFile>> audit =
+      AuditFile::Open(options.audit_log, options.replica.member.id);
   if (!audit.ok()) return audit.status();
   outputs.audit = *std::move(audit);
   return outputs;
@@ -102,51 +104,28 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
   if (leaving.ok()) leaving->join();
 }
 
-MemberOptions OptionsOf(const ServeFlags& flags) {
-  MemberOptions options;
-  options.id = flags.id;
-  options.cluster = flags.cluster;
-  options.listen = flags.listen;
-  options.data = flags.data;
-  options.strict_restart = flags.strict_restart;
-  options.assert_new = flags.assert_new;
-  options.ttl_max = flags.ttl_max;
-  options.limits = flags.limits;
-  options.snapshot_log_bytes = flags.snapshot_log_bytes;
-  options.log_bytes_max = flags.log_bytes_max;
-  options.revision_floor = flags.revision_floor;
-  options.election_timeout_min = flags.election_timeout;
-  options.election_timeout_max = flags.election_timeout * 2;
-  options.heartbeat_interval = flags.election_timeout / 3;
-  options.tls_cert = flags.tls.cert;
-  options.tls_key = flags.tls.key;
-  options.tls_ca = flags.tls.ca;
-  options.tls_member_ca = flags.tls.member_ca;
-  options.tls_crl = flags.tls.crl;
-  options.require_tls = flags.tls.required;
-  options.transport = flags.transport;
-  options.permissions = flags.permissions;
-  options.log = WriteLogLine;  // adds the time; the member's lines already have its name
-  return options;
-}
-
 // Runs the member until it stops. Returns the exit status, or nothing if the member should restart.
 std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs) {
   Outcome<absl::Status> stopped;
-  MemberOptions options = OptionsOf(flags);
+  ServeOptions serve = OptionsOf(flags);
+  MemberOptions& options = serve.replica.member;
+  const std::string id = options.id;
+  const std::string data = options.data;
+  const absl::Duration election_timeout_max = options.election_timeout_max;
+  options.log = WriteLogLine;  // adds the time; the member's lines already have its name
   options.on_stopped = stopped.callback();
   if (AuditFile* const audit = outputs.audit.get()) {
     options.audit = [audit](absl::string_view line) { audit->Append(line); };
   }
-  absl::StatusOr<std::unique_ptr<Member>> member = StartMember(
-      std::move(options), {.spin = flags.spin, .max_connections = flags.max_connections});
+  absl::StatusOr<std::unique_ptr<Member>> member =
+      StartMember(std::move(options), serve.replica.transport);
   if (!member.ok()) {
     Complain("serve", member.status().message());
     const bool usage = ExitStatusFor(member.status()) == kExitUsage;
-    return usage ? kExitUsage : ExitStatusOfMember(member.status(), flags.final_status);
+    return usage ? kExitUsage : ExitStatusOfMember(member.status(), serve.final_status);
   }
   if (flags.development) {
-    const std::string where = flags.data.empty() ? "in memory" : "on disk in " + flags.data;
+    const std::string where = data.empty() ? "in memory" : "on disk in " + data;
     WriteErrorLine(absl::StrCat("tenure: no --cluster: one member, ", where,
                                 ", for development; --new is implied: the first start assumes that "
                                 "no process still holds an earlier lock"));
@@ -154,27 +133,28 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   // Delays the "serves on" line, because the member may have been removed while it was down. It
   // learns that from the first peer that it reaches. No member votes so soon after its start, so
   // the wait costs nothing.
-  if (!flags.data.empty() && !flags.development) stopped.Await(flags.election_timeout * 2);
+  if (!data.empty() && !flags.development) stopped.Await(election_timeout_max);
   if (!stopped.ready()) {
-    outputs.standard->Add(absl::StrCat("tenure: ", flags.id, " serves on ", (*member)->address()));
+    outputs.standard->Add(absl::StrCat("tenure: ", id, " serves on ", (*member)->address()));
   }
 
   if (const int signal = AwaitEnd(signals, outputs, stopped.descriptor())) {
-    WriteLogLine(absl::StrCat(flags.id, ": stops: ", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
-    LeaveAndStop(**member, signal, flags.leave_timeout, signals, outputs, stopped);
+    WriteLogLine(absl::StrCat(id, ": stops: ", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
+    LeaveAndStop(**member, signal, serve.leave_timeout, signals, outputs, stopped);
     return kExitOk;
   }
   const absl::Status why = *stopped.Pop(0);
   // kAborted asks for a restart within this process: the cluster was still empty, or this member's
   // data was too old and was deleted.
   if (absl::IsAborted(why)) return std::nullopt;
-  Complain("serve", absl::StrCat(flags.id, " has stopped: ", why.message()));
-  return ExitStatusOfMember(why, flags.final_status);
+  Complain("serve", absl::StrCat(id, " has stopped: ", why.message()));
+  return ExitStatusOfMember(why, serve.final_status);
 }
 
 }  // namespace
 
 int RunServe(const ServeFlags& flags) {
+  if (flags.show_config) return RunShowConfig(flags);
   // Ignores SIGPIPE, because a member must keep running when the reader of its log pipe is gone.
   signal(SIGPIPE, SIG_IGN);
   // With SIGXFSZ ignored, a write beyond the file size limit fails as a storage error, and does not
@@ -183,7 +163,7 @@ int RunServe(const ServeFlags& flags) {
   // Raises the limit of open files, because a member needs two file descriptors for each client.
   grpc::RaiseFileLimit();
   Signals signals({SIGHUP, SIGINT, SIGTERM});
-  absl::StatusOr<Outputs> outputs = OpenOutputs(flags);
+  absl::StatusOr<Outputs> outputs = OpenOutputs(OptionsOf(flags));
   if (!outputs.ok()) {
     Complain("serve", outputs.status().message());
     return ExitStatusFor(outputs.status());
@@ -193,7 +173,7 @@ int RunServe(const ServeFlags& flags) {
     if (const std::optional<int> status = ServeOnce(now, signals, *outputs)) return *status;
     // A member on disk restarts without --new. Its data was just deleted, but clients may still
     // hold locks that were granted before.
-    if (!now.data.empty()) now.assert_new = false;
+    if (now.values.contains("data")) now.values.erase("new");
   }
 }
 

@@ -1,5 +1,6 @@
 // The parsed command line: a struct of flags for each subcommand, and the parser. Some defaults
-// come from environment variables. The parser reads no clock, uses no network and prints nothing.
+// come from environment variables, or from the file of `serve`. The parser reads no clock, uses no
+// network and prints nothing.
 #ifndef CLI_FLAGS_FLAGS_H_
 #define CLI_FLAGS_FLAGS_H_
 
@@ -10,52 +11,31 @@
 
 #include "absl/time/time.h"
 #include "cli/flags/exit_status.h"
-#include "tenure/member_options.h"
-#include "tenure/network_options.h"
+#include "config/setting.h"
+#include "tenure/limits.h"
 #include "tenure/reply.h"
 
 namespace tenure::cli {
 
 inline constexpr char kDefaultEndpoint[] = "127.0.0.1:7400";
 
-// The TLS settings. The strings are file paths, except `cluster_id`.
+// A client's TLS settings. The strings are file paths, except `cluster_id`.
 struct TlsFlags {
   std::string cert;
   std::string key;
   std::string ca;
   bool required = false;
-  std::string bearer_token;  // for clients: the file that holds the bearer token
-  std::string member_ca;     // for members: the CAs that sign members' certificates
+  std::string bearer_token;  // the file that holds the bearer token
   std::string crl;
-  std::string cluster_id;  // for clients: use only the cluster with this id
+  std::string cluster_id;  // use only the cluster with this id
 };
 
 struct ServeFlags {
-  std::string id;
-  std::string cluster;
-  std::string listen;
-  std::string data;  // the data directory; empty: keep the state in memory
-  bool strict_restart = false;
-  bool assert_new = false;
-  // True if --cluster was not given. The member then forms a cluster by itself, for development.
+  // The settings from all sources. OptionsOf (serve_options.h) turns them into options.
+  config::Values values;
+  // True if no cluster was given. The member then forms a cluster by itself, for development.
   bool development = false;
-  absl::Duration election_timeout =
-      absl::Milliseconds(300);  // random timeouts lie between this and twice this
-  absl::Duration ttl_max = absl::Seconds(60);
-  ClusterLimits limits;
-  std::size_t snapshot_log_bytes = MemberOptions().snapshot_log_bytes;
-  std::size_t log_bytes_max = MemberOptions().log_bytes_max;
-  std::uint64_t revision_floor = 0;
-  absl::Duration leave_timeout = absl::Seconds(20);
-  // The exit status if the member stops for a reason that a restart cannot fix, such as damaged
-  // data or its removal from the cluster.
-  int final_status = kExitUnavailable;
-  std::string permissions;  // the file of rules; empty: clients may do everything
-  std::string audit_log;    // the audit log's path; empty: no audit log
-  TlsFlags tls;
-  std::size_t max_connections = TransportOptions().max_connections;
-  absl::Duration spin = TransportOptions().spin;
-  TransportKind transport = TransportKind::kDefault;
+  bool show_config = false;
 };
 
 // The flags that `tenure lock`, `elect` and `once` share. All three run COMMAND under a lease.

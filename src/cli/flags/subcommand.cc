@@ -5,33 +5,43 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "cli/flags/exit_status.h"
+#include "config/environment.h"
 #include "config/units.h"
 
 namespace tenure::cli {
 
 Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::string& description)
     : app_(program.add_subcommand(name, description)) {
-  const auto add = [this](const char* flag, std::string* file, const char* variable,
-                          const char* what) {
-    app_->add_option(flag, *file, what)->envname(variable)->type_name("FILE")->group("TLS");
+  if (name == "serve") return;  // its TLS flags are among the settings of a member
+  // A client reads a variable as a member does, because a probe runs in its member's environment.
+  const CLI::Validator trim(
+      [](std::string& text) {
+        text = std::string(config::WithoutLineEnd(text));
+        return std::string(text.empty() ? "has no value: give it one, or leave it out" : "");
+      },
+      "");
+  const auto add = [&](const char* flag, std::string* file, const char* variable,
+                       const char* what) {
+    app_->add_option(flag, *file, what)
+        ->envname(variable)
+        ->transform(trim)
+        ->type_name("FILE")
+        ->group("TLS");
   };
   add("--tls-cert", &tls_.cert, "TENURE_TLS_CERT", "This process's certificate, in PEM");
   add("--tls-key", &tls_.key, "TENURE_TLS_KEY", "Its private key");
   add("--tls-ca", &tls_.ca, "TENURE_TLS_CA", "The authorities to trust");
   add("--tls-crl", &tls_.crl, "TENURE_TLS_CRL", "Lists of revoked certificates");
-  if (name == "serve") {
-    add("--tls-member-ca", &tls_.member_ca, "TENURE_TLS_MEMBER_CA",
-        "The authorities to trust for members. Then --tls-ca applies only to clients");
-  } else {
-    add("--bearer-token-file", &tls_.bearer_token, "TENURE_BEARER_TOKEN_FILE",
-        "A bearer token from the cluster's rules, used instead of a certificate and key");
-    app_->add_option("--cluster-id", tls_.cluster_id,
-                     "Use only the cluster with this id, as `tenure status` shows it")
-        ->envname("TENURE_CLUSTER_ID")
-        ->type_name("ID");
-  }
+  add("--bearer-token-file", &tls_.bearer_token, "TENURE_BEARER_TOKEN_FILE",
+      "A bearer token from the cluster's rules, used instead of a certificate and key");
+  app_->add_option("--cluster-id", tls_.cluster_id,
+                   "Use only the cluster with this id, as `tenure status` shows it")
+      ->envname("TENURE_CLUSTER_ID")
+      ->transform(trim)
+      ->type_name("ID");
   app_->add_flag("--require-tls", tls_.required, "Refuse connections without TLS")
       ->envname("TENURE_REQUIRE_TLS")
+      ->transform(trim)
       ->group("TLS");
 }
 
@@ -52,22 +62,6 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration*
           help)
       ->type_name("DURATION")
       ->default_str(absl::FormatDuration(*value));
-}
-
-void AddSize(CLI::App* app, const std::string& flag, std::size_t* bytes, const std::string& help) {
-  app->add_option_function<std::string>(
-         flag,
-         [flag, bytes](const std::string& text) {
-           *bytes = config::ParseSize(text).value_or(0);
-           if (*bytes == 0) {
-             throw CLI::ValidationError(
-                 flag,
-                 absl::StrCat("'", text, "' is not a size above 0: write ", config::kSizeHint));
-           }
-         },
-         help)
-      ->type_name("SIZE")
-      ->default_str(config::FormatSize(*bytes));
 }
 
 void AddEndpoints(CLI::App* app, std::string* endpoints) {

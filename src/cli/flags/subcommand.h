@@ -3,7 +3,6 @@
 #ifndef CLI_FLAGS_SUBCOMMAND_H_
 #define CLI_FLAGS_SUBCOMMAND_H_
 
-#include <cstddef>
 #include <memory>
 #include <string>
 #include <vector>
@@ -61,8 +60,6 @@ std::unique_ptr<Subcommand> MakeInit(CLI::App& program, std::string* endpoints);
 // Adds an option with a duration. The help shows its default in a readable form.
 CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration* value,
                          const std::string& help);
-// Adds an option with a number of bytes, such as 64MiB.
-void AddSize(CLI::App* app, const std::string& flag, std::size_t* bytes, const std::string& help);
 void AddEndpoints(CLI::App* app, std::string* endpoints);
 
 std::string OneLine(absl::string_view text);

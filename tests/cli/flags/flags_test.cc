@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/flags/exit_status.h"
+#include "cli/flags/serve_options.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/version.h"
@@ -22,6 +23,8 @@ using ::testing::Not;
 Invocation Parse(const std::vector<std::string>& arguments, const std::string& environment = "") {
   return ParseArguments(arguments, environment);
 }
+
+MemberOptions MemberOf(const ServeFlags& flags) { return OptionsOf(flags).replica.member; }
 
 // Returns the usage error, or "(accepted)". Expects an error to be one line with exit status 64.
 std::string UsageError(const std::vector<std::string>& arguments) {
@@ -113,9 +116,9 @@ TEST(Flags, LimitsTakeCountsSizesDurationsAndNone) {
   EXPECT_EQ(std::get<LimitFlags>(Parse({"limit", first, "sessions=5", "ttl_max_ns=1d"})).limits,
             limits);
   EXPECT_EQ(std::get<LimitFlags>(Parse({"limit", "--json"})).limits, ClusterLimits());
-  const auto serve =
+  const MemberOptions serve = MemberOf(
       std::get<ServeFlags>(Parse({"serve", "--limits", first, "--limits=sessions=5,ttl_max_ns=24h",
-                                  "--log-bytes-max=2GiB", "--snapshot-log-bytes=4096"}));
+                                  "--log-bytes-max=2GiB", "--snapshot-log-bytes=4096"})));
   EXPECT_EQ(serve.limits, limits);
   EXPECT_EQ(serve.log_bytes_max, std::size_t{2} << 30);
   EXPECT_EQ(serve.snapshot_log_bytes, 4096u);
@@ -187,26 +190,26 @@ TEST(Flags, OmittedFlagsGetTheirDefaults) {
   EXPECT_EQ(lock.ttl, absl::Seconds(10));
   EXPECT_EQ(std::get<StatusFlags>(Parse({"status"})).timeout, absl::Seconds(5));
   const ServeFlags serve = std::get<ServeFlags>(Parse({"serve"}));
-  EXPECT_EQ(serve.id, "n1");
-  EXPECT_EQ(serve.cluster, "n1=127.0.0.1:7400");
-  EXPECT_TRUE(serve.assert_new);
+  EXPECT_EQ(MemberOf(serve).id, "n1");
+  EXPECT_EQ(MemberOf(serve).cluster, "n1=127.0.0.1:7400");
+  EXPECT_TRUE(MemberOf(serve).assert_new);
   EXPECT_TRUE(serve.development);
 }
 
 TEST(Flags, ServeWithClusterFlagImpliesNeitherNewFlagNorDevelopmentMode) {
   const ServeFlags flags = std::get<ServeFlags>(
       Parse({"serve", "--id=n2", "--cluster=n1=a:1,n2=b:2", "--listen=0.0.0.0:2"}));
-  EXPECT_FALSE(flags.assert_new);
+  EXPECT_FALSE(MemberOf(flags).assert_new);
   EXPECT_FALSE(flags.development);
-  EXPECT_EQ(flags.cluster, "n1=a:1,n2=b:2");
-  EXPECT_EQ(flags.listen, "0.0.0.0:2");
+  EXPECT_EQ(MemberOf(flags).cluster, "n1=a:1,n2=b:2");
+  EXPECT_EQ(MemberOf(flags).listen, "0.0.0.0:2");
 }
 
 TEST(Flags, StrictRestartFlagIsRejectedWithoutDataFlag) {
   const ServeFlags flags =
       std::get<ServeFlags>(Parse({"serve", "--data=/var/lib/t", "--strict-restart"}));
-  EXPECT_EQ(flags.data, "/var/lib/t");
-  EXPECT_TRUE(flags.strict_restart);
+  EXPECT_EQ(MemberOf(flags).data, "/var/lib/t");
+  EXPECT_TRUE(MemberOf(flags).strict_restart);
   EXPECT_THAT(UsageError({"serve", "--strict-restart"}), HasSubstr("members with --data"));
 }
 

@@ -1,0 +1,126 @@
+#include "cli/flags/serve_options.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/host_port.h"
+#include "base/require.h"
+#include "base/text.h"
+#include "config/config_file.h"
+#include "config/environment.h"
+#include "config/host_name.h"
+#include "config/settings.h"
+#include "member/bootstrap/cluster_list.h"
+
+namespace tenure::cli {
+namespace {
+
+// std::map::merge keeps the values that are there, so the earlier source wins.
+absl::Status AddLowerSources(absl::Span<const config::Setting> settings, config::Values& values) {
+  std::string path;
+  const config::Setting file[] = {{.name = "config", .field = config::PathField(path)}};
+  values.merge(config::EnvironmentValues(file));
+  values.merge(config::EnvironmentValues(settings));
+  if (absl::Status named = config::Apply(values, file); !named.ok()) return named;
+  if (path.empty()) return absl::OkStatus();
+  absl::StatusOr<config::Values> read = config::ReadConfigFile(path, settings);
+  if (read.ok()) values.merge(*read);
+  return read.status();
+}
+
+// A member without a list forms a cluster by itself.
+void AddDevelopmentCluster(const MemberOptions& member, config::Values& values) {
+  const std::string id = member.id.empty() ? "n1" : member.id;
+  std::string address = member.listen.empty() ? kDefaultEndpoint : member.listen;
+  if (absl::StartsWith(address, "0.0.0.0:") || absl::StartsWith(address, "[::]:")) {
+    address = absl::StrCat("127.0.0.1:", HostPort(member.listen).port);
+  }
+  const std::string source = "implied without --cluster, for development";
+  values.insert({"id", {id, source}});
+  values["cluster"] = {absl::StrCat(id, "=", address), source};
+  values["new"] = {"true", source};
+}
+
+absl::Status CheckListAndAddName(const MemberOptions& member, config::Values& values) {
+  const absl::Status list = member::ParseClusterList(member.cluster).status();
+  if (!list.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(values["cluster"].source, ": ", list.message()));
+  }
+  if (!member.id.empty()) return absl::OkStatus();
+  const std::string host = config::HostName();
+  const std::optional<std::string> name = config::ListedName(host, member.cluster);
+  if (!name.has_value()) {
+    return absl::InvalidArgumentError(absl::StrCat("this host's name is '", Shown(host),
+                                                   "', which is not in the list ", member.cluster,
+                                                   ": give --id with this member's name"));
+  }
+  values["id"] = {*name, "host's name"};
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<config::Setting> ServeSettings(ServeOptions& options) {
+  std::vector<config::Setting> settings = config::MemberSettings(options.replica);
+  const auto grouped = [](const config::Setting& setting) { return !setting.group.empty(); };
+  settings.insert(
+      std::ranges::find_if(settings, grouped),
+      {{"leave-timeout", config::DurationField(options.leave_timeout),
+        "In memory: how long to wait at most, after SIGTERM, until the other members have all of "
+        "this member's data"},
+       {"final-status", config::NumberField(options.final_status, "STATUS", 1, 255),
+        "The exit status if a restart cannot help: the cluster removed this member, its data is "
+        "damaged, or its program is too old"},
+       {"audit-log", config::PathField(options.audit_log),
+        "Append a line of JSON for each break, change of members and refusal. Rotate the file by "
+        "renaming it"}});
+  return settings;
+}
+
+absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
+  ServeFlags flags = {.values = std::move(command_line)};
+  config::Values& values = flags.values;
+  ServeOptions options;
+  const std::vector<config::Setting> settings = ServeSettings(options);
+  if (absl::Status added = AddLowerSources(settings, values); !added.ok()) return added;
+  if (absl::Status valid = config::Apply(values, settings); !valid.ok()) return valid;
+
+  const MemberOptions& member = options.replica.member;
+  const HostPort listen(member.listen);
+  if (!member.listen.empty() && (!listen.PortNumber().has_value() || listen.LacksBrackets())) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(values["listen"].source, ": '", Shown(member.listen), "' is not host:port"));
+  }
+  flags.development = member.cluster.empty();
+  // A file is for a real cluster. If it is unfinished or cut off, its member must not grant locks
+  // beside that cluster.
+  if (flags.development && values.contains("config")) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        values["config"].text,
+        " names no cluster: add a line such as cluster = n1=host:port,n2=host:port,n3=host:port"));
+  }
+  if (flags.development) {
+    AddDevelopmentCluster(member, values);
+  } else if (absl::Status named = CheckListAndAddName(member, values); !named.ok()) {
+    return named;
+  }
+  if (member.strict_restart && member.data.empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(values["strict-restart"].source,
+                     " is for members with --data: without it each start is a new incarnation, "
+                     "which is not trusted anyway"));
+  }
+  return flags;
+}
+
+ServeOptions OptionsOf(const ServeFlags& flags) {
+  ServeOptions options;
+  Require(config::Apply(flags.values, ServeSettings(options)).ok(), "the flags were checked");
+  return options;
+}
+
+}  // namespace tenure::cli

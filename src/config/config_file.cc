@@ -1,0 +1,190 @@
+#include "config/config_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <numeric>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "base/descriptor.h"
+#include "base/text.h"
+#include "config/config_line.h"
+#include "config/units.h"
+
+namespace tenure::config {
+namespace {
+
+// A file begins with an ASCII character. So a NUL in its first two bytes shows UTF-16 without a
+// byte-order mark, and tells the order.
+std::string DecodeConfig(absl::string_view bytes) {
+  if (bytes.size() >= 2 && (bytes[0] == '\0') != (bytes[1] == '\0')) {
+    return NormalizeText(FromUtf16(bytes, /*big_endian=*/bytes[0] == '\0'));
+  }
+  return NormalizeText(bytes);
+}
+
+// The Levenshtein distance.
+std::size_t EditDistance(absl::string_view a, absl::string_view b) {
+  std::vector<std::size_t> row(b.size() + 1);
+  std::iota(row.begin(), row.end(), 0);
+  for (const char letter : a) {
+    std::size_t diagonal = row[0]++;
+    for (std::size_t i = 1; i < row.size(); ++i) {
+      const std::size_t replaced = diagonal + (letter == b[i - 1] ? 0 : 1);
+      diagonal = std::exchange(row[i], std::min({replaced, row[i] + 1, row[i - 1] + 1}));
+    }
+  }
+  return row.back();
+}
+
+std::string AdviceOnKey(absl::string_view name, absl::Span<const Setting> settings) {
+  // Longer than every name. This bounds the time for a very long key.
+  constexpr std::size_t kComparedBytesMax = 40;
+  // People paste flags and variables.
+  name = absl::StripPrefix(absl::StripPrefix(name, "--"), "tenure-").substr(0, kComparedBytesMax);
+  std::string advice =
+      "the keys are the flags of `tenure serve --help`, except config and show-config";
+  std::size_t least = name.size() / 3 + 2;
+  for (const Setting& setting : settings) {
+    const std::size_t distance = EditDistance(name, setting.name);
+    if (distance >= least) continue;
+    least = distance;
+    advice = absl::StrCat("did you mean ", setting.name, "?");
+  }
+  return advice;
+}
+
+// A pipe has no directory of its own, and /dev/stdin must not put a member's data into /dev.
+std::filesystem::path DirectoryOfConfig(const std::string& path) {
+  if (path == "/dev/stdin" || absl::StartsWith(path, "/dev/fd/") ||
+      absl::StartsWith(path, "/proc/self/fd/")) {
+    return {};
+  }
+  return std::filesystem::path(path).parent_path();
+}
+
+absl::Status AddLine(absl::string_view text, const std::string& source,
+                     const std::filesystem::path& directory, absl::Span<const Setting> settings,
+                     Values& values) {
+  absl::StatusOr<std::optional<ConfigLine>> parsed = ParseConfigLine(text);
+  if (!parsed.ok() || !parsed->has_value()) return parsed.status();
+  ConfigLine& line = **parsed;
+  const std::string name = absl::StrReplaceAll(absl::AsciiStrToLower(line.key), {{"_", "-"}});
+  const auto setting = std::ranges::find(settings, name, &Setting::name);
+  if (setting == settings.end()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("there is no key '", Shown(line.key), "'; ", AdviceOnKey(name, settings)));
+  }
+  if (const auto earlier = values.find(name); earlier != values.end()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(name, " is already set at ", earlier->second.source, ": remove one of them"));
+  }
+  if (absl::StripAsciiWhitespace(line.value).empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(name, " has no value: give it one, or leave it out"));
+  }
+  if (setting->field.kind == Field::Kind::kPath) {
+    // Any text is a path. So a remark such as `; fast disk` would silently become part of it.
+    if (!line.quoted && line.value.find_first_of(" \t") != std::string::npos) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the path '", Shown(line.value),
+                       "' has a space: put it in quotes, or begin a comment with #"));
+    }
+    line.value = (directory / line.value).string();
+  }
+  values[name] = {std::move(line.value), source};
+  return absl::OkStatus();
+}
+
+absl::Status CannotReadConfig(const std::string& path, int error) {
+  return absl::InvalidArgumentError(absl::StrCat("cannot read the configuration file '",
+                                                 absl::Utf8SafeCEscape(path),
+                                                 "': ", std::generic_category().message(error)));
+}
+
+absl::StatusOr<std::string> FormatLine(const Setting& setting, const Value& given) {
+  std::string value = setting.field.print();
+  if (value.empty()) return absl::StrCat("# ", setting.name, " is not set");
+  if (setting.field.kind == Field::Kind::kPath) {
+    std::error_code error;
+    const std::filesystem::path absolute = std::filesystem::absolute(value, error);
+    if (!error) value = absolute.string();
+  }
+  const std::string line = absl::StrCat(setting.name, " = ", QuoteValue(value));
+  const absl::StatusOr<std::optional<ConfigLine>> back = ParseConfigLine(line);
+  if (!back.ok() || !back->has_value() || (*back)->value != value) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(given.source, ": '", absl::CEscape(value),
+                     "' has a character that a configuration file cannot hold"));
+  }
+  return absl::StrFormat("%-39s # %s", line, given.source);
+}
+
+}  // namespace
+
+absl::StatusOr<Values> ParseConfigFile(absl::string_view bytes, const std::string& path,
+                                       absl::Span<const Setting> settings) {
+  const std::string shown = absl::Utf8SafeCEscape(path);
+  if (bytes.size() > kConfigFileBytesMax) {
+    return absl::InvalidArgumentError(absl::StrCat(shown, " has more than ",
+                                                   FormatSize(kConfigFileBytesMax),
+                                                   ", so it is not a configuration file"));
+  }
+  const std::filesystem::path directory = DirectoryOfConfig(path);
+  const std::string text = DecodeConfig(bytes);
+  Values values;
+  int number = 0;
+  // Some DOS programs end a file with Ctrl-Z.
+  for (const absl::string_view line : absl::StrSplit(absl::StripSuffix(text, "\x1a"), '\n')) {
+    const std::string source = absl::StrCat(shown, ":", ++number);
+    const absl::Status added = AddLine(line, source, directory, settings, values);
+    if (!added.ok()) return absl::InvalidArgumentError(absl::StrCat(source, ": ", added.message()));
+  }
+  return values;
+}
+
+absl::StatusOr<Values> ReadConfigFile(const std::string& path, absl::Span<const Setting> settings) {
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
+  if (!file.open()) return CannotReadConfig(path, errno);
+  std::string bytes;
+  while (bytes.size() <= kConfigFileBytesMax) {
+    char piece[4096];
+    const ssize_t count = read(file.get(), piece, sizeof(piece));
+    if (count == 0) break;
+    if (count < 0 && errno != EINTR) return CannotReadConfig(path, errno);
+    if (count > 0) bytes.append(piece, static_cast<std::size_t>(count));
+  }
+  return ParseConfigFile(bytes, path, settings);
+}
+
+absl::StatusOr<std::string> FormatConfigFile(absl::Span<const Setting> settings,
+                                             const Values& values) {
+  std::string file;
+  absl::string_view group;
+  for (const Setting& setting : settings) {
+    if (std::exchange(group, setting.group) != setting.group) file += '\n';
+    const auto given = values.find(setting.name);
+    const absl::StatusOr<std::string> line =
+        FormatLine(setting, given == values.end() ? Value{.source = "default"} : given->second);
+    if (!line.ok()) return line.status();
+    absl::StrAppend(&file, *line, "\n");
+  }
+  return file;
+}
+
+}  // namespace tenure::config

@@ -1,0 +1,119 @@
+// Tests how `tenure serve` combines flags, variables and its file.
+#include "cli/flags/serve_options.h"
+
+#include <fstream>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "config/environment.h"
+#include "config/host_name.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/config/scoped_variable.h"
+#include "tests/testing/scratch_directory.h"
+
+namespace tenure::cli {
+namespace {
+
+using for_testing::ScopedVariable;
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+class ServeOptionsTest : public ::testing::Test {
+ protected:
+  // Returns the flag that names the file.
+  std::string Write(const std::string& text) {
+    std::ofstream(path_) << text;
+    return "--config=" + path_;
+  }
+  static ServeFlags Resolve(std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), "serve");
+    return std::get<ServeFlags>(ParseArguments(arguments, ""));
+  }
+  static std::string Refusal(std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), "serve");
+    const Ending ending = std::get<Ending>(ParseArguments(arguments, ""));
+    EXPECT_EQ(ending.status, kExitUsage);
+    return ending.text;
+  }
+
+  const for_testing::ScratchDirectory scratch_;
+  const std::string path_ = scratch_ / "tenure.conf";
+};
+
+TEST_F(ServeOptionsTest, EveryFlagInTheHelpHasAVariableAndAKey) {
+  const std::string help = std::get<Ending>(ParseArguments({"serve", "--help"}, "")).text;
+  int flags = 0;
+  for (absl::string_view line : absl::StrSplit(help, '\n')) {
+    if (!absl::ConsumePrefix(&line, "  --")) continue;
+    const std::string name(line.substr(0, line.find(' ')));
+    if (name == "config" || name == "show-config") continue;
+    ++flags;
+    // Each source refuses a blank value of a setting that it knows.
+    EXPECT_THAT(Refusal({Write(name + " =\n")}), HasSubstr(":1: " + name + " has no value"));
+    const ScopedVariable blank(config::VariableOf(name), " ");
+    EXPECT_THAT(Refusal({}), HasSubstr(config::VariableOf(name) + " has no value"));
+  }
+  ServeOptions options;
+  EXPECT_EQ(flags, static_cast<int>(ServeSettings(options).size()));
+}
+
+TEST_F(ServeOptionsTest, FlagOverridesVariableAndVariableOverridesFile) {
+  Write("id = a\ncluster = a=h:1\nttl-max = 1s\nleave-timeout = 1s\nfinal-status = 1\n");
+  const ScopedVariable file("TENURE_CONFIG", path_), ttl("TENURE_TTL_MAX", "wrong"),
+      leave("TENURE_LEAVE_TIMEOUT", "2s");
+  const ServeFlags flags = Resolve({"--ttl-max=3s"});
+  const ServeOptions options = OptionsOf(flags);
+  EXPECT_EQ(options.replica.member.ttl_max, absl::Seconds(3));
+  EXPECT_EQ(options.leave_timeout, absl::Seconds(2));
+  EXPECT_EQ(options.final_status, 1);
+  EXPECT_EQ(flags.values.at("ttl-max").source, "--ttl-max");
+  EXPECT_EQ(flags.values.at("leave-timeout").source, "TENURE_LEAVE_TIMEOUT");
+  EXPECT_EQ(flags.values.at("final-status").source, path_ + ":5");
+  EXPECT_THAT(Refusal({"--config=" + path_ + "2"}), HasSubstr("tenure.conf2': No such file"));
+}
+
+TEST_F(ServeOptionsTest, HigherSourceTurnsASwitchOff) {
+  const std::string file = Write("id = a\ncluster = a=h:1\nnew = yes\n");
+  EXPECT_TRUE(OptionsOf(Resolve({file})).replica.member.assert_new);
+  EXPECT_FALSE(OptionsOf(Resolve({file, "--new=false"})).replica.member.assert_new);
+  const ScopedVariable off("TENURE_NEW", "0");
+  EXPECT_FALSE(OptionsOf(Resolve({file})).replica.member.assert_new);
+  EXPECT_TRUE(OptionsOf(Resolve({file, "--new"})).replica.member.assert_new);
+}
+
+TEST_F(ServeOptionsTest, ClusterWithoutIdTakesTheHostsNameOrSaysThatItIsNotListed) {
+  const std::string host = config::HostName();
+  const ServeFlags flags = Resolve({"--cluster=not-here=h:1," + host + "=h:2"});
+  EXPECT_EQ(OptionsOf(flags).replica.member.id, host);
+  EXPECT_EQ(flags.values.at("id").source, "host's name");
+  EXPECT_THAT(
+      Refusal({"--cluster=not-here=h:1"}),
+      AllOf(HasSubstr("'" + host + "'"), HasSubstr("not-here=h:1"), HasSubstr("give --id")));
+}
+
+TEST_F(ServeOptionsTest, FileWithoutClusterStartsNoDevelopmentMember) {
+  EXPECT_THAT(Refusal({Write("# cut off")}), HasSubstr(path_ + " names no cluster"));
+  EXPECT_FALSE(Resolve({Write("id = a"), "--cluster=a=h:1"}).development);
+  const ScopedVariable empty("TENURE_CONFIG", "");
+  EXPECT_THAT(Refusal({}), HasSubstr("TENURE_CONFIG has no value"));
+}
+
+TEST_F(ServeOptionsTest, WrongListOrAddressInTheFileIsReportedWithItsLine) {
+  EXPECT_THAT(Refusal({Write("\ncluster = a=h")}), HasSubstr(":2: member a has the address"));
+  EXPECT_THAT(Refusal({Write("\nlisten = 7400")}), HasSubstr(":2: '7400' is not host:port"));
+}
+
+TEST_F(ServeOptionsTest, ClientIgnoresTheLineEndOfAVariableAsAMemberDoes) {
+  const ScopedVariable ca("TENURE_TLS_CA", "/ca\n"), required("TENURE_REQUIRE_TLS", "true\r\n");
+  TlsFlags tls;
+  EXPECT_TRUE(std::holds_alternative<StatusFlags>(ParseArguments({"status"}, "", &tls)));
+  EXPECT_EQ(tls.ca, "/ca");
+  EXPECT_TRUE(tls.required);
+}
+
+}  // namespace
+}  // namespace tenure::cli

@@ -1,0 +1,170 @@
+// Tests how environment variables override a replica's options.
+#include "config/environment.h"
+
+#include <list>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "gtest/gtest.h"
+#include "tests/config/scoped_variable.h"
+
+namespace tenure::config {
+namespace {
+
+// Returns the error's message, or "" if there is none.
+std::string ReadWith(std::initializer_list<std::pair<const char*, const char*>> variables,
+                     ReplicaOptions& options) {
+  std::list<for_testing::ScopedVariable> set;
+  for (const auto& [name, value] : variables) set.emplace_back(name, value);
+  return std::string(ReadEnvironment(options).message());
+}
+
+TEST(Environment, EachVariableSetsItsOwnOption) {
+  ReplicaOptions options;
+  ASSERT_EQ(ReadWith({{"TENURE_ID", "a"},
+                      {"TENURE_CLUSTER", "memory:"},
+                      {"TENURE_LISTEN", "l:1"},
+                      {"TENURE_DATA", "d"},
+                      {"TENURE_ELECTION_TIMEOUT", "3S"},
+                      {"TENURE_PRIORITY", "1"},
+                      {"TENURE_TTL_MAX", "1d"},
+                      {"TENURE_LIMITS", "keys=2, Value-Bytes = 1kib"},
+                      {"TENURE_SNAPSHOT_LOG_BYTES", "3"},
+                      {"TENURE_LOG_BYTES_MAX", "4MiB"},
+                      {"TENURE_REVISION_FLOOR", "0x10"},
+                      {"TENURE_MAX_CONNECTIONS", "17"},
+                      {"TENURE_TRANSPORT", "HTTP2"},
+                      {"TENURE_TLS_CERT", "c"},
+                      {"TENURE_TLS_KEY", "k"},
+                      {"TENURE_TLS_CA", "ca"},
+                      {"TENURE_TLS_CRL", "r"},
+                      {"TENURE_TLS_MEMBER_CA", "m"},
+                      {"TENURE_PERMISSIONS", "p"},
+                      {"TENURE_SPIN", "0"},
+                      {"TENURE_CLOCK_DRIFT_MAX", "0.125"},
+                      {"TENURE_COMMANDS_PENDING_MAX", "18"},
+                      {"TENURE_MAX_FRAME_BYTES", "5MiB"},
+                      {"TENURE_PEER_QUEUE_BYTES", "6"},
+                      {"TENURE_PEER_QUEUE_MESSAGES", "7"},
+                      {"TENURE_CLIENT_QUEUE_BYTES", "8"},
+                      {"TENURE_CLIENT_REQUESTS", "9"},
+                      {"TENURE_MAX_PEER_STREAMS", "10"},
+                      {"TENURE_HELLO_TIMEOUT", "11s"},
+                      {"TENURE_SILENCE_TIMEOUT", "12s"},
+                      {"TENURE_STALL_TIMEOUT", "13s"},
+                      {"TENURE_CONNECT_TIMEOUT", "14s"},
+                      {"TENURE_FIRST_RETRY", "15s"},
+                      {"TENURE_LAST_RETRY", "16s"},
+                      {"TENURE_SESSION_TTL", "17s"},
+                      {"TENURE_CLUSTER_ID", "i"},
+                      {"TENURE_BEARER_TOKEN_FILE", "b"}},
+                     options),
+            "");
+  const MemberOptions& member = options.member;
+  const TransportOptions& transport = options.transport;
+  const ConnectOptions& client = options.client;
+  EXPECT_EQ(absl::StrJoin({member.id, member.cluster, member.listen, member.data, member.tls_cert,
+                           member.tls_key, member.tls_ca, member.tls_crl, member.tls_member_ca,
+                           member.permissions, client.cluster_id, client.bearer_token_file},
+                          " "),
+            "a memory: l:1 d c k ca r m p i b");
+  const std::uint64_t numbers[] = {member.priority,
+                                   member.limits.keys,
+                                   member.limits.value_bytes,
+                                   member.snapshot_log_bytes,
+                                   member.log_bytes_max >> 20,
+                                   member.revision_floor,
+                                   transport.max_connections,
+                                   member.commands_pending_max,
+                                   transport.max_frame_bytes >> 20,
+                                   transport.peer_queue_bytes,
+                                   transport.peer_queue_messages,
+                                   transport.client_queue_bytes,
+                                   transport.client_requests,
+                                   transport.max_peer_streams};
+  EXPECT_EQ(absl::StrJoin(numbers, " "), "1 2 1024 3 4 16 17 18 5 6 7 8 9 10");
+  EXPECT_EQ(
+      absl::StrJoin(
+          {member.heartbeat_interval, member.election_timeout_min, member.election_timeout_max,
+           member.ttl_max, transport.spin, client.spin, transport.hello_timeout,
+           transport.silence_timeout, transport.stall_timeout, transport.connect_timeout,
+           transport.first_retry, transport.last_retry, client.coordinator.session.ttl},
+          " ", absl::StreamFormatter()),
+      "1s 3s 6s 24h 0 0 11s 12s 13s 14s 15s 16s 17s");
+  EXPECT_EQ(member.transport, TransportKind::kHttp2);
+  EXPECT_EQ(member.clock_drift_max, 0.125);
+  EXPECT_EQ(client.coordinator.session.clock_drift_max, 0.125);
+}
+
+TEST(Environment, EachSwitchTurnsItsOptionOnAndOff) {
+  for (const auto& [variable, option] :
+       {std::pair("TENURE_NEW", &MemberOptions::assert_new),
+        std::pair("TENURE_STRICT_RESTART", &MemberOptions::strict_restart),
+        std::pair("TENURE_WAIT_IF_REMOVED", &MemberOptions::wait_if_removed),
+        std::pair("TENURE_REQUIRE_TLS", &MemberOptions::require_tls),
+        std::pair("TENURE_LEASE_READS", &MemberOptions::lease_reads)}) {
+    ReplicaOptions options;
+    bool on = false;
+    for (const char* const word :
+         {"true", "FALSE", "Yes", "no", "on", "Off", "1", "0", "y", "disable"}) {
+      ASSERT_EQ(ReadWith({{variable, word}}, options), "");
+      on = !on;
+      EXPECT_EQ(options.member.*option, on) << variable << "=" << word;
+    }
+  }
+}
+
+TEST(Environment, VariableOverridesTheCodeAndOtherOptionsStay) {
+  ReplicaOptions options = {.member = {.id = "code", .data = "/kept", .tls_ca = "code"},
+                            .transport = {.tls_ca = "code"},
+                            .client = {.tls_ca = "code"}};
+  ASSERT_EQ(ReadWith({{"TENURE_ID", "a\r\n"},
+                      {"TENURE_TLS_CA", "/a b\n"},
+                      {"TENURE_NAME", ""},
+                      {"TENURE_PORT", "tcp://10.0.0.1:7400"}},
+                     options),
+            "");
+  EXPECT_EQ(options.member.id, "a");
+  EXPECT_EQ(options.member.data, "/kept");
+  EXPECT_EQ(options.member.tls_ca, "/a b");
+  EXPECT_EQ(options.transport.tls_ca + options.client.tls_ca, "");
+}
+
+TEST(Environment, EmptyVariableIsRefusedUnlessReleasesIgnoredIt) {
+  ReplicaOptions options = {.member = {.tls_cert = "code", .require_tls = true}};
+  for (const char* const variable : {"TENURE_DATA", "TENURE_CLUSTER", "TENURE_PERMISSIONS"}) {
+    for (const char* const blank : {"", " ", "\n"}) {
+      EXPECT_EQ(ReadWith({{variable, blank}}, options),
+                absl::StrCat(variable, " has no value: give it one, or leave it out"));
+    }
+  }
+  EXPECT_EQ(ReadWith({{"TENURE_TLS_CERT", ""},
+                      {"TENURE_REQUIRE_TLS", ""},
+                      {"TENURE_TRANSPORT", ""},
+                      {"TENURE_CLUSTER_ID", ""},
+                      {"TENURE_BEARER_TOKEN_FILE", ""}},
+                     options),
+            "");
+  EXPECT_EQ(options.member.tls_cert, "code");
+  EXPECT_TRUE(options.member.require_tls);
+}
+
+TEST(Environment, WrongValueGivesVariableCauseAndFix) {
+  ReplicaOptions options;
+  const char* const rows[][3] = {
+      {"TENURE_NEW", "may\nbe", "'may\\u000abe' is neither true nor false"},
+      {"TENURE_SESSION_TTL", "1ms", "'1ms' is too short: it must be at least 1s"},
+      {"TENURE_PRIORITY", "4294967296", "'4294967296' is not a whole number from 0 to 4294967295"},
+      {"TENURE_REVISION_FLOOR", "-1", "'-1' is not a whole number from 0 to 18446744073709551615"},
+      {"TENURE_CLOCK_DRIFT_MAX", "nan", "'nan' is not a number from 0 to 0.2"},
+      {"TENURE_MAX_FRAME_BYTES", "1KiB", "'1KiB' is too small: it must be at least 4MiB"},
+      {"TENURE_MAX_FRAME_BYTES", "2GiB", "'2GiB' is too large: it must be at most 1GiB"}};
+  for (const auto& row : rows) {
+    EXPECT_EQ(ReadWith({{row[0], row[1]}}, options), absl::StrCat(row[0], ": ", row[2]));
+  }
+}
+
+}  // namespace
+}  // namespace tenure::config

@@ -1,0 +1,136 @@
+// Tests `tenure serve --config` and --show-config, and docs/configuration.md.
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "cli/flags/serve_options.h"
+#include "config/settings.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/process/cluster.h"
+#include "tests/process/matchers.h"
+#include "tests/testing/scratch_directory.h"
+
+namespace tenure::process {
+namespace {
+
+using ::testing::HasSubstr;
+
+class ConfigTest : public ::testing::Test {
+ protected:
+  static std::string Page() {
+    std::ostringstream page;
+    page << std::ifstream(TENURE_SOURCE_DIR "/docs/configuration.md").rdbuf();
+    return page.str();
+  }
+  // The page's code blocks in `language`.
+  static std::vector<std::string> Blocks(const std::string& language) {
+    std::vector<std::string> blocks;
+    const std::string page = Page();
+    for (absl::string_view part : absl::StrSplit(page, "```")) {
+      if (absl::ConsumePrefix(&part, language + "\n")) blocks.emplace_back(part);
+    }
+    return blocks;
+  }
+  // The lines of a printed configuration, without their comments.
+  static std::vector<std::string> WithoutSources(const std::string& printed) {
+    std::vector<std::string> lines = absl::StrSplit(printed, '\n');
+    for (std::string& line : lines) line = line.substr(0, line.find(" #"));
+    return lines;
+  }
+  Result Shell(const std::string& script) {
+    return Process({"/bin/sh", "-c", "cd \"$1\" && PATH=$2:$PATH && " + script, "sh",
+                    scratch_.path(), TENURE_BIN_DIR})
+        .Wait();
+  }
+
+  const for_testing::ScratchDirectory scratch_;
+};
+
+TEST_F(ConfigTest, MemberRunsFromFileAndVariableWhileShowConfigChecksThem) {
+  const std::string file = scratch_ / "tenure.conf";
+  for (int attempt = 0; attempt < 5; ++attempt) {  // another process may take the port first
+    const std::string address = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
+    std::ofstream(file) << "\xef\xbb\xbf"
+                           "Cluster = 'a="
+                        << address << "'\r\ndata = d\r\nnew = yes\r\n";
+    const ProcessOptions environment = {.environment = {"TENURE_ID=a\n", "TENURE_CONFIG=" + file}};
+    Process member = Tenure({"serve"}, "", environment);
+    if (!member.AwaitOut("a serves on " + address)) continue;
+    EXPECT_EQ(RunTenure({"lock", "x", "--", "true"}, address).status, 0);
+    EXPECT_TRUE(std::filesystem::is_directory(scratch_ / "d"));
+    EXPECT_EQ(Tenure({"serve", "--show-config"}, "", environment).Wait().status, 0);
+    return;
+  }
+  FAIL() << "the member did not start";
+}
+
+TEST_F(ConfigTest, ShowConfigCreatesNothingAndItsOutputGivesTheSameSettingsElsewhere) {
+  const Result first =
+      Shell("tenure serve --show-config --data='a \"b' --audit-log=log --limits=keys=5");
+  ASSERT_EQ(first.status, 0) << first.err;
+  EXPECT_TRUE(std::filesystem::is_empty(scratch_.path()));
+  const Result second =
+      Tenure({"serve", "--config=/dev/stdin", "--show-config"}, "", {.input = first.out}).Wait();
+  EXPECT_EQ(WithoutSources(second.out), WithoutSources(first.out)) << second.err;
+}
+
+TEST_F(ConfigTest, ShowConfigRefusesWhatAStartRefuses) {
+  const std::string none = scratch_ / "none/file";
+  const std::string cluster = absl::StrCat("--cluster=a=127.0.0.1:", FreePorts(1)[0]);
+  const std::pair<std::string, std::string> rows[] = {
+      {"--ttl-max=2d", "one day"},       {"--election-timeout=1h", "ten minutes"},
+      {"--limits=ttl_min_ns=2m", "ttl"}, {"--tls-cert=" + none, "tls_"},
+      {"--require-tls", "tls"},          {"--permissions=" + none, "need require_tls"},
+      {"--audit-log=" + none, none},     {"--data=" + none, none}};
+  for (const auto& [flag, cause] : rows) {
+    const Result started = RunTenure({"serve", "--id=a", cluster, flag});
+    EXPECT_NE(started.status, 0) << flag;
+    EXPECT_THAT(started.err, HasSubstr(cause));
+    const Result shown = RunTenure({"serve", "--id=a", cluster, flag, "--show-config"});
+    EXPECT_EQ(shown.status, 64) << flag;
+    EXPECT_THAT(shown.err, ::testing::AllOf(IsOneLine(), HasSubstr(cause)));
+  }
+  std::ofstream(scratch_ / "rules") << "\nnonsense\n";
+  EXPECT_THAT(Shell("tenure serve --show-config --require-tls --permissions=rules").err,
+              HasSubstr("line 2"));
+}
+
+TEST_F(ConfigTest, ExamplesOfTheManualPrintWhatItShows) {
+  std::ofstream(scratch_ / "tenure.conf") << Blocks("ini").at(0);
+  ASSERT_FALSE(Blocks("console").empty());
+  for (const std::string& block : Blocks("console")) {
+    const std::size_t end = block.find('\n');
+    EXPECT_EQ(Shell("exec 2>&1 && " + block.substr(2, end - 2)).out, block.substr(end + 1));
+  }
+}
+
+TEST_F(ConfigTest, TablesOfTheManualHaveExactlyTheSettingsAndTheirDefaults) {
+  cli::ServeOptions options;
+  std::vector<config::Setting> settings = cli::ServeSettings(options);
+  for (const config::Setting& setting : config::ClientSettings(options.replica))
+    settings.push_back(setting);
+  std::vector<std::string> expected, found;
+  for (const config::Setting& setting : settings) {
+    const std::string value = setting.field.print();
+    expected.push_back(
+        absl::StrCat("`", setting.name, "` ", value.empty() ? "" : "`" + value + "`"));
+  }
+  const std::string page = Page();
+  for (const absl::string_view line : absl::StrSplit(page.substr(page.find("## Settings")), '\n')) {
+    if (!absl::StartsWith(line, "| `")) continue;
+    const std::vector<absl::string_view> cells = absl::StrSplit(line, '|');
+    found.push_back(absl::StrCat(absl::StripAsciiWhitespace(cells.at(1)), " ",
+                                 absl::StripAsciiWhitespace(cells.at(2))));
+  }
+  EXPECT_THAT(found, ::testing::UnorderedElementsAreArray(expected));
+}
+
+}  // namespace
+}  // namespace tenure::process
