@@ -7,7 +7,6 @@
 #include <limits>
 #include <map>
 #include <string>
-#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -49,9 +48,9 @@ Field LimitsField(ClusterLimits& limits);
 absl::StatusOr<std::uint64_t> ParseNumber(absl::string_view text, std::uint64_t min,
                                           std::uint64_t max);
 template <typename Number>
-Field NumberField(Number& number, std::string placeholder, std::uint64_t min = 0,
+Field NumberField(Number& number, const char* placeholder, std::uint64_t min = 0,
                   std::uint64_t max = std::numeric_limits<Number>::max()) {
-  return {.placeholder = std::move(placeholder),
+  return {.placeholder = placeholder,
           .parse =
               [&number, min, max](absl::string_view text) {
                 const absl::StatusOr<std::uint64_t> parsed = ParseNumber(text, min, max);

@@ -47,7 +47,7 @@ absl::Status CheckRuleFile(const MemberOptions& member) {
   const absl::Status valid = bytes.view().empty()
                                  ? absl::InvalidArgumentError("it cannot be read, or is empty")
                                  : member::Permissions::Parse(bytes.str()).status();
-  if (valid.ok()) return valid;
+  if (valid.ok()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("permissions: ", member.permissions, ", ", valid.message()));
 }
