@@ -18,6 +18,16 @@ target_link_libraries(tenure_cli
 
 tenure_test_code(tenure_cli)
 
+target_sources(tenure_cli PRIVATE flags/completion.cc flags/help_subcommands.cc flags/help_topic.cc flags/man_page.cc)
+# `tenure completion` prints the same scripts that are installed.
+set(scripts ${PROJECT_SOURCE_DIR}/src/packaging/completions)
+foreach(shell IN ITEMS bash zsh fish)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts}/tenure.${shell})
+  file(READ ${scripts}/tenure.${shell} script)
+  file(CONFIGURE OUTPUT generated/completions/${shell}.inc CONTENT [[R"script(@script@)script"]] @ONLY)
+endforeach()
+target_include_directories(tenure_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
+
 if(NOT TARGET tenure_part_all)
   return()
 endif()
@@ -34,3 +44,26 @@ foreach(part IN ITEMS HTTP2 SQLITE)
     target_compile_definitions(tenure_program PRIVATE TENURE_WITH_${part}=1)
   endif()
 endforeach()
+
+if(NOT TENURE_INSTALL)
+  return()
+endif()
+install(FILES ${scripts}/tenure.bash RENAME tenure
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT program)
+install(FILES ${scripts}/tenure.zsh RENAME _tenure
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions COMPONENT program)
+install(FILES ${scripts}/tenure.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d COMPONENT program)
+
+# The program prints its own man page, so it must run on this machine.
+if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
+  message(STATUS "No man page: a cross build needs CMAKE_CROSSCOMPILING_EMULATOR to run `tenure manual`")
+elseif(NOT TENURE_SANITIZE)
+  # The date is that of the first configuration, so that later ones do not link the program again. For reproducible
+  # builds, string(TIMESTAMP) obeys SOURCE_DATE_EPOCH.
+  string(TIMESTAMP today %Y-%m-%d UTC)
+  set(TENURE_MAN_PAGE_DATE ${today} CACHE STRING "The date in the man page's footer")
+  add_custom_command(TARGET tenure_program POST_BUILD
+    COMMAND tenure_program manual --date=${TENURE_MAN_PAGE_DATE} > ${CMAKE_CURRENT_BINARY_DIR}/tenure.1
+    BYPRODUCTS ${CMAKE_CURRENT_BINARY_DIR}/tenure.1 VERBATIM)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/tenure.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT program)
+endif()

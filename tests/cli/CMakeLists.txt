@@ -2,7 +2,7 @@
 if(NOT TARGET tenure_cli)
   return()
 endif()
-tenure_test(cli_test APART SOURCES flags/flags_test.cc commands/json_test.cc supervisor/kept_output_test.cc
+tenure_test(cli_test APART SOURCES flags/flags_test.cc flags/help_test.cc commands/json_test.cc supervisor/kept_output_test.cc
   commands/table_test.cc flags/serve_options_test.cc
   DEPS tenure_cli nlohmann_json::nlohmann_json SHARDS 1)
 tenure_test(cli_runner_test SOURCES supervisor/runner_test.cc supervisor/terminal_test.cc DEPS tenure_cli LABEL process
@@ -12,3 +12,12 @@ tenure_test(cli_runner_test SOURCES supervisor/runner_test.cc supervisor/termina
 set(TENURE_TESTS_WITHOUT_THREADS OFF)
 tenure_test(line_queue_test SOURCES io/line_queue_test.cc ${PROJECT_SOURCE_DIR}/src/cli/io/line_queue.cc
   DEPS tenure_loop SHARDS 1 APART)
+
+if(TARGET tenure_program AND NOT TENURE_SANITIZE)
+  add_dependencies(area_cli tenure_program)
+  foreach(tool IN ITEMS mandoc bash zsh fish)
+    add_test(NAME cli.help_in_${tool}
+      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/flags/help_tools.sh $<TARGET_FILE:tenure_program> ${tool})
+    set_tests_properties(cli.help_in_${tool} PROPERTIES LABELS process TIMEOUT 120 SKIP_RETURN_CODE 77)
+  endforeach()
+endif()

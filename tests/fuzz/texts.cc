@@ -84,14 +84,24 @@ std::vector<std::string> CommandLineSeeds() {
   std::vector<std::string> seeds;
   for (const char* const words :
        {"lock a --wait=30s --ttl 1m --shared --lock-delay=1h --until-idle -- sh -c x",
-        "lock -x --permits=1/4 --try -- true", "elect e --priority=7 --value=v --wait=inf -- true",
-        "once k --scope=s --fingerprint=f --outcomes=0,3 --retention=7d -- true", "serve --new",
+        "lock -x --permits=1/4 --try -- true",
+        "elect e --priority=7 --value=v --wait=inf -- true",
+        "once k --scope=s --fingerprint=f --outcomes=0,3 --retention=7d -- true",
+        "serve --new",
         "serve --id=n1 --cluster=n1=h:1 --data=d --listen=:1 --election-timeout=300ms",
-        "inspect key k --scope=s --json", "watch lock a --after=3",
-        "status --ready --endpoints=h:1", "break lock a --token=7 --reason=r --delay",
-        "forget key k --timeout=5s", "help lock", "member add n1=h:1 --replace=n2",
-        "member recover n1 --lost=n2,n3 --new", "--version",
+        "inspect key k --scope=s --json",
+        "watch lock a --after=3",
+        "status --ready --endpoints=h:1",
+        "break lock a --token=7 --reason=r --delay",
+        "forget key k --timeout=5s",
+        "help lock",
+        "member add n1=h:1 --replace=n2",
+        "member recover n1 --lost=n2,n3 --new",
+        "--version",
         "limit key_memory_bytes=8GiB keys=none ttl_max_ns=1d2h --json",
+        "__complete break --reason x lock --to",
+        "manual --date=2026-01-31",
+        "completion zsh",
         "serve --limits=sessions=5,value_bytes=8KiB --log-bytes-max=1TiB"}) {
     seeds.push_back(absl::StrJoin(absl::StrSplit(words, ' '), absl::string_view("\0", 1)));
   }

@@ -17,7 +17,10 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "cli/flags/completion.h"
 #include "cli/flags/exit_status.h"
+#include "cli/flags/help_subcommands.h"
+#include "cli/flags/help_topic.h"
 #include "cli/flags/subcommand.h"
 #include "tenure/command.h"
 #include "tenure/version.h"
@@ -25,9 +28,14 @@
 namespace tenure::cli {
 namespace {
 
-constexpr char kSubcommands[] =
-    "serve, init, lock, elect, once, watch, break, forget, status, inspect, member, quota and "
-    "limit";
+// Returns "serve, lock, ... and manual".
+std::string ListSubcommands(const CLI::App& app) {
+  std::vector<std::string> names;
+  for (const CLI::App* each : app.get_subcommands([](const CLI::App*) { return true; })) {
+    names.push_back(each->get_name());
+  }
+  return absl::StrCat(absl::StrJoin(names.begin(), names.end() - 1, ", "), " and ", names.back());
+}
 
 // Turns CLI11's parse error into a clearer one-line message. `misses_dashes` is true if the
 // subcommand needs a COMMAND and `--` was not given.
@@ -140,8 +148,8 @@ std::optional<Ending> Parse(CLI::App& app,
   const std::vector<CLI::App*> known = app.get_subcommands([](CLI::App*) { return true; });
   if (!own.empty() && !absl::StartsWith(own[0], "-") &&
       std::none_of(known.begin(), known.end(), is_first)) {
-    return Usage("", absl::StrCat("there is no subcommand '", own[0], "'; there are ", kSubcommands,
-                                  "; see `tenure --help`"));
+    return Usage("", absl::StrCat("there is no subcommand '", own[0], "'; there are ",
+                                  ListSubcommands(app), "; see `tenure --help`"));
   }
   try {
     // CLI11 expects the arguments in reverse order.
@@ -152,11 +160,11 @@ std::optional<Ending> Parse(CLI::App& app,
   } catch (const CLI::CallForVersion& version) {
     return Ending{kExitOk, version.what()};
   } catch (const CLI::ParseError& error) {
-    std::string used;
+    const std::vector<CLI::App*> given = app.get_subcommands();
+    const std::string used = given.empty() ? "" : given.back()->get_name() + " ";
     bool misses_dashes = false;
     for (const auto& subcommand : subcommands) {
       if (!subcommand->app()->parsed()) continue;
-      used = absl::StrCat(subcommand->app()->get_name(), " ");
       misses_dashes = subcommand->RunsCommand() && !has_command;
     }
     return Usage(absl::StripSuffix(used, " "),
@@ -164,10 +172,19 @@ std::optional<Ending> Parse(CLI::App& app,
                               "--help`"));
   }
   if (app.get_subcommands().empty()) {
-    return Usage("", absl::StrCat("missing subcommand; choose from ", kSubcommands,
+    return Usage("", absl::StrCat("missing subcommand; choose from ", ListSubcommands(app),
                                   "; see `tenure --help`"));
   }
   return std::nullopt;
+}
+
+HelpTopic DescribeProgram(const CLI::App& app,
+                          const std::vector<std::unique_ptr<Subcommand>>& subcommands) {
+  std::set<const CLI::App*> running_commands;
+  for (const auto& subcommand : subcommands) {
+    if (subcommand->RunsCommand()) running_commands.insert(subcommand->app());
+  }
+  return DescribeHelp(app, running_commands);
 }
 
 }  // namespace
@@ -202,6 +219,13 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
     subcommands.push_back(make(app, &endpoints));
   }
 
+  HelpSubcommands help(app);
+  // The words of an unfinished command line must not reach the parser.
+  if (!arguments.empty() && arguments[0] == "__complete") {
+    return Ending{kExitOk, CompleteWords(DescribeProgram(app, subcommands),
+                                         {arguments.begin() + 1, arguments.end()})};
+  }
+
   KnownOptions options;
   options.Add(app);
   if (std::optional<Ending> wrong = Prepare(options, &own)) return *std::move(wrong);
@@ -212,9 +236,10 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   const auto chosen =
       std::find_if(subcommands.begin(), subcommands.end(),
                    [given](const auto& subcommand) { return subcommand->app() == given; });
-  if (!(*chosen)->RunsCommand() && has_command) {
+  if (has_command && (help.Given() || !(*chosen)->RunsCommand())) {
     return Usage(given->get_name(), "takes no COMMAND: leave out what follows `--`");
   }
+  if (help.Given()) return help.Finish(DescribeProgram(app, subcommands));
   if (endpoints.empty()) endpoints = environment_endpoints;
   if (endpoints.empty()) endpoints = kDefaultEndpoint;
   endpoints = NormalizeEndpoints(endpoints);

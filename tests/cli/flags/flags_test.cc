@@ -260,9 +260,9 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({}),
               HasSubstr("serve, init, lock, elect, once, watch, break, forget, status, "
-                        "inspect, member, quota and limit"));
+                        "inspect, member, quota, limit, completion and manual"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
-              HasSubstr("there is no subcommand 'lokc'; there are serve, lock"));
+              HasSubstr("there is no subcommand 'lokc'; there are serve, init"));
   EXPECT_THAT(UsageError({"serve", "--colour=red"}), HasSubstr("--colour"));
   EXPECT_THAT(UsageError({"serve", "--cluster=n1=a:1"}), HasSubstr("--id"));
   EXPECT_THAT(UsageError({"serve", "--data="}), HasSubstr("--data= has no value"));
