@@ -1,4 +1,5 @@
-# Debian packages, by `cpack -G DEB`: `tenure` has the program, libtenure-dev the libraries and headers.
+# Debian packages, by `cpack -G DEB`: `tenure` has the program and its service, libtenure-dev the libraries and
+# headers.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "The developers of Tenure")
 set(CPACK_PACKAGE_FILE_NAME tenure)
@@ -10,13 +11,22 @@ endif()
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_VERSION ${PROJECT_VERSION})
+set(debian ${PROJECT_SOURCE_DIR}/src/packaging/debian)
+set(CPACK_PRE_BUILD_SCRIPTS ${debian}/stage.cmake)
 
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_NAME tenure)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SHLIBDEPS ON)
+# systemd provides systemd-sysusers. The standalone package comes first, so that a container does not get all of systemd.
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "systemd-standalone-sysusers | systemd-sysusers")
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_DEBIAN_PROGRAM_DESCRIPTION "The tenure program runs a member of a cluster, and runs commands under locks.
+The package has a systemd service, which is off until you configure it.")
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtenure-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "The C++ headers and libraries, with files for CMake and pkg-config.")
 set(needs libabsl-dev libssl-dev)
 if(TENURE_BUILD_GRPC)
   list(APPEND needs libgrpc++-dev libprotobuf-dev)

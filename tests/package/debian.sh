@@ -1,6 +1,6 @@
 #!/bin/bash
 # Makes the Debian packages of a build and unpacks them into an empty directory. Then builds and runs a program that
-# uses only those packages.
+# uses only those packages. service.sh tests the package `tenure` further.
 #
 #   tests/package/debian.sh [BUILD_DIR]        default: build/release
 set -euo pipefail
@@ -21,5 +21,8 @@ quietly cmake -S "$here/consumer" -B "$scratch/core" -G Ninja "-DCMAKE_PREFIX_PA
   "-DCMAKE_EXE_LINKER_FLAGS=$fast_link"
 quietly cmake --build "$scratch/core"
 "$scratch/core/core"
-if [ "$grpc" = ON ]; then quietly "$scratch/root/usr/bin/tenure" --version; fi
+if [ "$grpc" = ON ]; then
+  quietly "$scratch/root/usr/bin/tenure" --version
+  "$here/service.sh" "$scratch"/packages/tenure_*.deb
+fi
 echo "The packages work"

@@ -13,6 +13,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 # The installed tree is moved, to check that it depends on neither the build directory nor the install prefix.
 quietly cmake --install "$build" --prefix "$scratch/first"
+if grep -v "^$scratch/first/" "$build/install_manifest.txt"; then fail "these files were installed outside the prefix"; fi
 mkdir "$scratch/else where"
 mv "$scratch/first" "$scratch/else where/tenure"
 prefix="$scratch/else where/tenure"
