@@ -124,7 +124,8 @@ pure | ban "raft and machine draw randomness from their seed alone" - \
 # ---- Rules for the whole library --- ----------------------------------------------------------------
 files src include | ban "do not read the time of day, or add '// wall-clock: <why>'" wall-clock \
   "absl::(Now|GetCurrentTimeNanos)\\(|system_clock|CLOCK_REALTIME|gettimeofday|(^|[^_A-Za-z0-9.>])(std::)?time\\((nullptr|NULL|0|&)"
-files src include | grep -v '^src/cli/' | ban "the library must not handle signals, print or exit" - \
+files src include | grep -vE '^src/(cli|packaging/conan/test_package)/' |
+  ban "the library must not handle signals, print or exit" - \
   "(^|[^_A-Za-z0-9])(sigaction|std::signal|signal)\\(|std::(cout|cerr|clog)|(^|[^_A-Za-z0-9])(std::)?(printf|puts|exit|_exit)\\("
 
 # The packaged Abseil is not instrumented. So the thread sanitizer reports false races on data that absl::Mutex guards.
