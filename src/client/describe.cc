@@ -28,11 +28,10 @@ std::string DescribeWaiters(std::uint64_t waiting) {
 }
 
 std::string DescribeHoldBack(absl::string_view name, std::int64_t held_back_ns, Revision delay) {
-  return absl::StrCat(
-      name, " could not be granted for another ", Seconds(held_back_ns),
-      delay == 0
-          ? ", as this cluster is new and waits for the leases of an earlier cluster to expire"
-          : ", as its last holder lost it and had set a lock_delay");
+  return absl::StrCat(name, " could not be granted for another ", Seconds(held_back_ns),
+                      delay == 0 ? ", as this cluster is new and waits for the leases of an "
+                                   "earlier cluster to expire (see `tenure init --help`)"
+                                 : ", as its last holder lost it and had set a lock_delay");
 }
 
 template <typename T, typename... Others>
@@ -218,11 +217,11 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
 
 std::string DescribeAttempt(const AttemptInProgress& progress) {
   if (progress.held_back_ns > 0) {
-    return absl::StrCat(
-        "no attempt can start for another ", Seconds(progress.held_back_ns),
-        progress.delay == 0
-            ? ", as this cluster is new and waits for the leases of an earlier cluster to expire"
-            : ", as the last holder of its lock lost it and had set a lock_delay");
+    return absl::StrCat("no attempt can start for another ", Seconds(progress.held_back_ns),
+                        progress.delay == 0
+                            ? ", as this cluster is new and waits for the leases of an earlier "
+                              "cluster to expire (see `tenure init --help`)"
+                            : ", as the last holder of its lock lost it and had set a lock_delay");
   }
   const std::string waiting = DescribeWaiters(progress.ahead);
   if (progress.holder.session == 0) return absl::StrCat("no attempt is running; ", waiting);

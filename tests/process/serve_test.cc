@@ -65,7 +65,7 @@ TEST_F(ServeTest, InvalidArgumentsGiveOneLineError) {
            {{"status", "--timeout=never"}, "'never'"},
            {{"inspect", "everything"}, "everything"},
            {{"frobnicate"}, "frobnicate"},
-           {{}, "serve, lock, elect, once"}}) {
+           {{}, "serve, init, lock, elect, once"}}) {
     const Result result = RunTenure(arguments);
     EXPECT_EQ(result.status, 64) << result.err;
     EXPECT_EQ(result.out, "");
