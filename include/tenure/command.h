@@ -307,7 +307,11 @@ struct SetLimits {
 
 // Ends a new cluster's wait for the holders of an earlier cluster (Coordinator::InitCluster). The
 // command needs no session. The result is ClusterInitialized.
-struct InitCluster {};
+struct InitCluster {
+  // The leader of any other cluster refuses the command. So a command that is resent cannot end the
+  // wait of a later cluster.
+  ClusterId cluster;
+};
 
 // Reads. They are not written to the log. The machine answers them after Raft's ReadIndex check.
 struct GetLock {

@@ -142,7 +142,8 @@ class Coordinator {
   // Call it once, when you set the cluster up. Do not call it at each start of a process: members
   // that lost all their data form a new cluster too, and then its wait protects the earlier
   // holders.
-  //   kInvalidArgument  The cluster waits after a recovery, which has RecoverOptions::assert_new
+  //   kInvalidArgument  The cluster waits after a recovery, which has RecoverOptions::assert_new.
+  //                     Or a new cluster has replaced the one that this call reached first
   //   kUnimplemented    A member still runs a program without machine version 3
   absl::Status InitCluster(DurationArg timeout = absl::Seconds(30));
   void InitCluster(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);

@@ -78,7 +78,10 @@ absl::StatusOr<std::unique_ptr<KeptMember>> KeptMember::Start(MemberOptions opti
   return kept;
 }
 
-KeptMember::~KeptMember() { Close(); }
+KeptMember::~KeptMember() {
+  EndKeeper();
+  TakeMember();
+}
 
 absl::Status KeptMember::State::StartMember() {
   MemberOptions copy = CopyOf({shared_from_this(), &options});
@@ -117,7 +120,7 @@ void KeptMember::State::Keep() {
   if (options.on_stopped) options.on_stopped(why);
 }
 
-std::unique_ptr<Member> KeptMember::Close() {
+void KeptMember::EndKeeper() {
   std::thread keeper;
   {
     const std::lock_guard lock(state_->mutex);
@@ -127,6 +130,9 @@ std::unique_ptr<Member> KeptMember::Close() {
   }
   if (keeper.get_id() == std::this_thread::get_id()) keeper.detach();
   if (keeper.joinable()) keeper.join();
+}
+
+std::unique_ptr<Member> KeptMember::TakeMember() {
   const std::lock_guard lock(state_->mutex);
   return std::move(state_->member);
 }
@@ -146,7 +152,9 @@ absl::StatusOr<ClusterStatus> KeptMember::Status(absl::Duration timeout) const {
 }
 
 absl::Status KeptMember::LeaveAndStop(absl::Duration limit) {
-  const std::unique_ptr<Member> member = Close();
+  EndKeeper();
+  const std::lock_guard lock(leaving_);
+  const std::unique_ptr<Member> member = TakeMember();
   return member == nullptr ? absl::OkStatus() : member->Leave(limit);
 }
 

@@ -28,12 +28,12 @@ class KeptMember {
 
   // The member's own view of the cluster, or why there is no member.
   absl::StatusOr<ClusterStatus> Status(absl::Duration timeout) const;
-  // Member::Leave, and then Stop. OK if the member has stopped already.
+  // Member::Leave, and then Stop. A later call waits for that, and returns OK.
   absl::Status LeaveAndStop(absl::Duration limit);
 
  private:
   // The keeping thread and the member's callbacks share this state, because a callback may destroy
-  // the KeptMember. Close() breaks the cycle.
+  // the KeptMember. TakeMember() breaks the cycle.
   struct State : std::enable_shared_from_this<State> {
     absl::Status StartMember();
     void Keep();
@@ -50,10 +50,12 @@ class KeptMember {
   };
 
   KeptMember() = default;
-  // Ends the keeping thread, and returns the member if one runs.
-  std::unique_ptr<Member> Close();
+  void EndKeeper();
+  // Null if no member runs.
+  std::unique_ptr<Member> TakeMember();
 
   const std::shared_ptr<State> state_ = std::make_shared<State>();
+  std::mutex leaving_;
   std::thread keeper_;  // guarded by `state_->mutex`
 };
 

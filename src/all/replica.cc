@@ -16,6 +16,7 @@
 #include "absl/strings/strip.h"
 #include "all/connect.h"
 #include "all/kept_member.h"
+#include "all/outside_member.h"
 #include "all/uri.h"
 #include "client/blocking.h"
 #include "client/describe.h"
@@ -110,14 +111,6 @@ absl::Status JoinUri(ReplicaOptions options, Replica::Impl& replica) {
   return absl::OkStatus();
 }
 
-// Whether the cluster is known to run without a member of that name.
-bool RunsWithout(Coordinator cluster, const std::string& name, absl::Duration timeout) {
-  const absl::StatusOr<ClusterStatus> status = cluster.Status(timeout);
-  const auto named = [&name](const MemberStatus& member) { return member.id.name == name; };
-  return status.ok() && !status->leader.empty() &&
-         std::none_of(status->members.begin(), status->members.end(), named);
-}
-
 absl::Duration TimeLeft(absl::Duration limit, Instant since) {
   const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(since));
   return std::max(limit - passed, absl::ZeroDuration());
@@ -178,25 +171,25 @@ Readiness Replica::readiness(DurationArg timeout) const {
   const std::string& name = impl_->name;
   if (impl_->stopping) return {.reason = absl::StrCat(name, " is shutting down")};
   const Instant start = ReadMonotonicClocks();
+  absl::StatusOr<ClusterStatus> own;
   std::string of_member;  // why the member is not ready
   if (impl_->member != nullptr) {
-    const absl::StatusOr<ClusterStatus> status = impl_->member->Status(timeout);
-    const std::string why =
-        status.ok() ? WhyNotReady(*status) : std::string(status.status().message());
+    own = impl_->member->Status(timeout);
+    const std::string why = own.ok() ? WhyNotReady(*own) : std::string(own.status().message());
     if (!why.empty()) of_member = absl::StrCat(name, ": ", why);
-    if (status.ok() && status->waits_for_start) return {.passes_probe = true, .reason = of_member};
+    if (own.ok() && own->waits_for_start) return {.passes_probe = true, .reason = of_member};
   }
-  const absl::Status grants = impl_->coordinator.CheckReady(timeout);
-  if (!grants.ok()) {
+  Coordinator& cluster = impl_->coordinator;
+  if (const absl::Status grants = cluster.CheckReady(timeout); !grants.ok()) {
     return {.reason = of_member.empty()
                           ? absl::StrCat(name, " ", impl_->role, ": ", grants.message())
                           : of_member};
   }
-  // The cluster does not rely on a member that it has removed or not added yet.
-  const bool passes =
-      of_member.empty() ||
-      RunsWithout(impl_->coordinator, name, TimeLeft(2 * absl::Duration(timeout), start));
-  return {.can_grant = true, .passes_probe = passes, .reason = of_member};
+  if (of_member.empty()) return {.can_grant = true, .passes_probe = true};
+  const bool outside =
+      RunsWithout(cluster.Status(TimeLeft(2 * absl::Duration(timeout), start)), name);
+  if (outside && own.ok()) of_member = absl::StrCat(name, ": ", WhyOutside(*own));
+  return {.can_grant = true, .passes_probe = outside, .reason = of_member};
 }
 
 absl::Status Replica::Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) {

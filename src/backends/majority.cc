@@ -10,7 +10,9 @@
 namespace tenure::backends {
 namespace {
 
-bool Votes(const MemberStatus& member) { return member.role != "learner"; }
+bool Votes(const MemberStatus& member) {
+  return member.role != "learner" && member.role != "removed";
+}
 
 }  // namespace
 

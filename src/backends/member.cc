@@ -191,11 +191,11 @@ class MemberImpl final : public Member {
 
   absl::Status Leave(absl::Duration limit) override {
     if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
-    const ClusterStatus status = StatusNow();
-    const auto removed = [](const MemberStatus& member) { return member.role == "removed"; };
-    if (status.cluster.empty() ||
-        std::any_of(status.members.begin(), status.members.end(), removed))
-      return absl::OkStatus();
+    bool has_cluster = false;
+    RunOnLoop(loop(), [&] {
+      has_cluster = shared_->node != nullptr && !shared_->node->Status().cluster.empty();
+    });
+    if (!has_cluster) return absl::OkStatus();
     if (storage_->durable()) {
       absl::Status paused = Pause(limit);
       paused.Update(HandOver());
@@ -286,15 +286,6 @@ class MemberImpl final : public Member {
     RunOnLoop(loop(), [&] {
       if (shared_->node != nullptr) shared_->node->Log(line);
     });
-  }
-
-  // Empty once the member has stopped.
-  ClusterStatus StatusNow() {
-    ClusterStatus status;
-    RunOnLoop(loop(), [&] {
-      if (shared_->node != nullptr) status = shared_->node->Status();
-    });
-    return status;
   }
 
   // Waits until the others can do without this member, which has a disk. It loses no data by

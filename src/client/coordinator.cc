@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/coordinator_core.h"
 #include "client/describe.h"
 #include "client/handle_core.h"
@@ -52,18 +53,35 @@ absl::Status VerdictOf(const Reply& reply) {
   return why.empty() ? absl::OkStatus() : absl::UnavailableError(why);
 }
 
-// Sends an operation that needs no session, and whose answer is only a verdict.
-void Ask(const std::shared_ptr<CoordinatorCore>& core, Operation operation, CallOptions options,
-         client_internal::StatusDone done) {
-  const HandleCore handle("", core);
-  if (handle.Refuses(done)) return;
-  Command command;
-  command.machine_version = VersionFor(operation);
-  command.operation = std::move(operation);
-  handle.backend().Call(std::move(command), std::move(options),
-                        [done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
-                          std::move(done)(answer.ok() ? VerdictOf(*answer) : answer.status());
-                        });
+void AskLeaderForStatus(Backend& backend, absl::Duration timeout, Backend::Done done) {
+  backend.Call({.operation = GetStatus{}},
+               {.timeout = timeout, .insist = true, .from_leader = true}, std::move(done));
+}
+
+Backend::Done ToVerdict(client_internal::StatusDone done) {
+  return [done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
+    std::move(done)(answer.ok() ? VerdictOf(*answer) : answer.status());
+  };
+}
+
+// The second step of InitCluster(), after the leader's `answer` has named the cluster.
+void SendInit(const std::shared_ptr<Backend>& backend, absl::StatusOr<Reply> answer,
+              absl::Duration timeout, Instant start, client_internal::StatusDone done) {
+  const auto* const status = answer.ok() ? std::get_if<ClusterStatus>(&answer->result) : nullptr;
+  if (status == nullptr) return ToVerdict(std::move(done))(std::move(answer));
+  if (backend == nullptr)
+    return std::move(done)(absl::CancelledError("the coordinator is closed; open another"));
+  Command command{.operation = tenure::InitCluster{status->cluster}};
+  command.machine_version = VersionFor(command.operation);
+  // Older members lack the command, but do not need it once they grant.
+  if (status->machine_version < command.machine_version && status->machine_version != 0) {
+    if (status->held_back_ns == 0) return std::move(done)(absl::OkStatus());
+    return std::move(done)(absl::UnimplementedError(absl::StrCat(
+        "a member runs an older program, so the wait can only end by itself: ", status->message)));
+  }
+  const absl::Duration passed = absl::Nanoseconds(backend->loop().Now().HolderElapsedNs(start));
+  backend->Call(std::move(command), {.timeout = timeout - passed, .insist = true},
+                ToVerdict(std::move(done)));
 }
 
 ChangeMembers ChangeOf(MemberAction action, absl::string_view name, absl::string_view address = "",
@@ -234,7 +252,9 @@ absl::Status Coordinator::CheckReady(DurationArg timeout) {
                                       [&](auto done) { CheckReady(timeout, std::move(done)); });
 }
 void Coordinator::CheckReady(DurationArg timeout, client_internal::StatusDone done) {
-  Ask(core_, GetStatus{}, {.timeout = timeout, .from_leader = true}, std::move(done));
+  const HandleCore handle("", core_);
+  if (!handle.Refuses(done))
+    AskLeaderForStatus(handle.backend(), timeout, ToVerdict(std::move(done)));
 }
 
 absl::Status Coordinator::InitCluster(DurationArg timeout) {
@@ -242,7 +262,14 @@ absl::Status Coordinator::InitCluster(DurationArg timeout) {
                                       [&](auto done) { InitCluster(timeout, std::move(done)); });
 }
 void Coordinator::InitCluster(DurationArg timeout, client_internal::StatusDone done) {
-  Ask(core_, tenure::InitCluster{}, {.timeout = timeout, .insist = true}, std::move(done));
+  const HandleCore handle("", core_);
+  if (handle.Refuses(done)) return;
+  AskLeaderForStatus(handle.backend(), timeout,
+                     [backend = std::weak_ptr(handle.shared_backend()),
+                      limit = absl::Duration(timeout), start = handle.loop().Now(),
+                      done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
+                       SendInit(backend.lock(), std::move(answer), limit, start, std::move(done));
+                     });
 }
 
 absl::Status Coordinator::BreakLock(TextArg name, Revision token, TextArg reason,

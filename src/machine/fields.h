@@ -219,7 +219,7 @@ TENURE_COMMAND(SetLimits, 25, kOperate, r.limits.key_memory_bytes, r.limits.keys
                r.limits.changes_kept, r.limits.name_bytes, r.limits.value_bytes,
                r.limits.label_bytes, r.limits.response_bytes, r.limits.ttl_min_ns,
                r.limits.ttl_max_ns);
-TENURE_COMMAND(InitCluster, 26, kOperate);
+TENURE_COMMAND(InitCluster, 26, kOperate, Fixed(r.cluster.high), Fixed(r.cluster.low));
 TENURE_COMMAND(SetQuota, 40, kOperate, r.quota.of_names, r.quota.whose, r.quota.sessions,
                r.quota.locks, r.quota.bytes, r.quota.commands_per_second);
 TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);

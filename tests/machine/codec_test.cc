@@ -61,7 +61,7 @@ std::vector<Command> AllCommands() {
       OpenSession{1, "l", "client"},
       SetQuota{{true, "a/", 1, 2, 3, 4}},
       ListQuotas{},
-      InitCluster{},
+      InitCluster{{1, kBig}},
       SetLimits{{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19}},
   };
   for (const Operation& operation : operations) {

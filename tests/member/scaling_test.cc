@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tenure/testing/world.h"
@@ -15,7 +16,7 @@ namespace {
 class ScalingTest : public ::testing::Test {
  protected:
   // Starts `count` members, named from "n1" on, and a client.
-  void Begin(int count, bool assert_new = true) {
+  void Begin(int count, bool assert_new = true, absl::Duration settle = absl::Seconds(8)) {
     for (int i = 0; i < count; ++i) {
       nodes_.push_back(&world_.AddNode(Name(i), {.disk = {.durable = durable_}}));
       absl::StrAppend(&list_, i == 0 ? "" : ",", Name(i), "=", Name(i), ":1");
@@ -23,7 +24,7 @@ class ScalingTest : public ::testing::Test {
     members_.resize(count);
     for (int i = 0; i < count; ++i) Start(i, assert_new);
     client_ = *world_.AddNode("client").Open("tenure://n1:1", {.seed = 1});
-    world_.RunFor(absl::Seconds(8));
+    world_.RunFor(settle);
   }
   void Start(int i, bool assert_new = false) {
     if (!nodes_[i]->alive()) nodes_[i]->Restart();
@@ -86,6 +87,49 @@ TEST_F(ScalingTest, InitEndsTheWaitOfANewClusterAndServesTheQueue) {
   for (int i = 0; i < 3; ++i) Start(i);
   EXPECT_TRUE(client_.CheckReady().ok());
   EXPECT_TRUE((*guard)->Valid());
+}
+
+TEST_F(ScalingTest, InitThatIsResentDoesNotEndTheWaitOfTheNextCluster) {
+  durable_ = false;
+  Begin(3, /*assert_new=*/false);
+  ASSERT_TRUE(client_.TransferLeadership("n1").ok());
+  world_.RunFor(absl::Seconds(1));
+  std::optional<absl::Status> init;
+  client_.InitCluster(absl::Minutes(2), [&](absl::Status status) { init = std::move(status); });
+  ASSERT_TRUE(world_.RunUntil([&] { return absl::StrContains(log_, "init: grants begin"); },
+                              absl::Seconds(1)));
+  for (int i = 0; i < 3; ++i) Kill(i);
+  for (int i = 0; i < 3; ++i) Start(i);
+  ASSERT_TRUE(world_.RunUntil([&] { return init.has_value(); }, absl::Minutes(1)));
+  EXPECT_THAT(init->ToString(), Says("which is gone"));
+  EXPECT_THAT(StatusOf(0).not_ready, Says("grants nothing"));
+}
+
+TEST_F(ScalingTest, NewClusterIsAtNoMomentReadyBeforeItsWaitEnds) {
+  Begin(3, /*assert_new=*/false, absl::ZeroDuration());
+  const absl::Status first = client_.CheckReady(absl::Seconds(20));
+  EXPECT_THAT(first.ToString(), ::testing::AnyOf(Says("grants nothing"), Says("only just begun")));
+}
+
+TEST_F(ScalingTest, RemovedMemberInMemoryStopsAtOnceAndKeepsNoNewClusterFromForming) {
+  durable_ = false;
+  Begin(5);
+  ASSERT_TRUE(client_.RemoveMember("n5").ok());
+  const absl::Duration before = world_.now();
+  EXPECT_THAT(Shutdown({4}), ::testing::IsEmpty());
+  EXPECT_LT(world_.now() - before, absl::Seconds(2));
+
+  ASSERT_TRUE(client_.mutex("a").Lock().ok());
+  ASSERT_TRUE(client_.RemoveMember("n4").ok());
+  world_.RunFor(absl::Seconds(2));
+  for (int i = 0; i < 3; ++i) Kill(i);
+  world_.RunFor(absl::Seconds(10));
+  list_ = "n1=n1:1,n2=n2:1,n3=n3:1";
+  for (int i = 0; i < 3; ++i) Start(i);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_FALSE(StatusOf(0).leader.empty()) << StatusOf(0).message;
+  EXPECT_THAT(StatusOf(3).not_ready, Says("n4 was removed"));
+  EXPECT_THAT(Shutdown({3}), ::testing::IsEmpty());
 }
 
 TEST_F(ScalingTest, InitDoesNotEndTheWaitOfARecoveredCluster) {

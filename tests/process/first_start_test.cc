@@ -75,6 +75,14 @@ TEST_F(FirstStartTest, ProbeLetsAPlatformStartMembersInOrderAndReadyWaitsForInit
     EXPECT_TRUE(Passes("--ready", 2));
     ASSERT_EQ(Run({"member", "remove", "n3"}), 0);
   }
+
+  // After their restart, the others no longer tell n3 that it was removed.
+  for (Process* const member : {&first, &second, &third}) member->Kill();
+  first = Serve(0);
+  second = Serve(1);
+  third = Serve(2, 3);
+  EXPECT_TRUE(Passes("--probe", 2));
+  EXPECT_THAT(Ask("--probe", 2).err, HasSubstr("`tenure member add " + added + "`"));
 }
 
 }  // namespace

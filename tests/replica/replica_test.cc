@@ -10,6 +10,7 @@
 #include <map>
 #include <mutex>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -85,7 +86,7 @@ class ReplicaTest : public ::testing::Test {
     return absl::StrContains(log_, text);
   }
 
-  const for_testing::ReservedPorts ports_{4};
+  const for_testing::ReservedPorts ports_{5};
   const for_testing::ScratchDirectory directory_;
   bool on_disk_ = false;
   bool assert_new_ = true;
@@ -146,6 +147,33 @@ TEST_F(ReplicaTest, ReplicaWithALongerListWorksAsAClientUntilItIsAdded) {
   EXPECT_TRUE(added.coordinator().mutex("a").TryLock().ok());
   ASSERT_TRUE(added.coordinator().AddMember("r3", ports_.address(3)).ok());
   AwaitWell(3);
+}
+
+TEST_F(ReplicaTest, MemberThatARunningClusterDoesNotAnswerIsNotExcusedByALaterOneThatIsDown) {
+  StartThree();
+  Start(3, Options(3, 5));
+  // By then r4 counts as down.
+  ASSERT_TRUE(Eventually([&] { return Logged("do not answer r3"); }));
+  EXPECT_TRUE(replicas_[3].readiness(absl::Seconds(10)).can_grant);
+  EXPECT_FALSE(Open("tenure://" + ports_.address(3))->Status()->waits_for_start);
+}
+
+TEST_F(ReplicaTest, ConcurrentShutdownsBothReturnAfterTheMemberHasStopped) {
+  on_disk_ = true;
+  StartThree();
+  replicas_.erase(2);  // so r1 waits before it stops
+  Replica& replica = replicas_[1];
+  std::mutex port;
+  const auto stop = [&] {
+    replica.Shutdown(absl::Seconds(1)).IgnoreError();
+    const std::lock_guard lock(port);
+    EXPECT_TRUE(
+        StartMember(
+            {.id = "a", .cluster = "a=" + ports_.address(1), .transport = TransportKind::kHttp2})
+            .ok());
+  };
+  const std::jthread other(stop);
+  stop();
 }
 
 TEST_F(ReplicaTest, RemovedReplicaKeepsItsLockAndReturnsWhenItIsAddedAfterARestart) {

@@ -12,10 +12,7 @@ namespace {
 absl::Status Initialize(const InitFlags& flags) {
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
-  absl::Status status = coordinator->InitCluster(flags.timeout);
-  // A cluster of older members lacks the command, but does not need it once it grants.
-  if (absl::IsUnimplemented(status) && coordinator->CheckReady().ok()) return absl::OkStatus();
-  return status;
+  return coordinator->InitCluster(flags.timeout);
 }
 
 }  // namespace

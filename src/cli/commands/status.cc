@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "all/outside_member.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/json.h"
@@ -162,24 +163,15 @@ const char* MayStopOneText(const ClusterStatus& status) {
   return status.may_stop_one ? "One member may be stopped.\n" : "No member may be stopped now.\n";
 }
 
-// Whether the other members have a leader, and do not count the member that gave `status`: it was
-// removed, or is not added yet.
-bool OthersRunWithout(const ClusterStatus& status, absl::Duration timeout) {
+// Whether the cluster runs without the member that gave `status`.
+bool IsOutside(const ClusterStatus& status, absl::Duration timeout) {
   std::vector<std::string> others;
   for (const MemberStatus& member : status.members) {
-    if (member.id != status.answered_by) {
-      others.push_back(member.address);
-    } else if (member.role != "free") {
-      return member.role == "removed";
-    }
+    if (member.role == "removed") return true;
+    if (member.id != status.answered_by) others.push_back(member.address);
   }
-  if (others.empty()) return false;
-  const absl::StatusOr<ClusterStatus> theirs = AskStatus(absl::StrJoin(others, ","), timeout);
-  const auto named = [&](const MemberStatus& each) {
-    return each.id.name == status.answered_by.name;
-  };
-  return theirs.ok() && !theirs->leader.empty() &&
-         std::none_of(theirs->members.begin(), theirs->members.end(), named);
+  return status.leader.empty() && !others.empty() &&
+         RunsWithout(AskStatus(absl::StrJoin(others, ","), timeout), status.answered_by.name);
 }
 
 // The exit status for --ready, --probe and --may-stop-one.
@@ -187,11 +179,12 @@ int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
   // A member may also be stopped while the cluster grants nothing.
   const bool needs_grants = flags.ready || flags.probe || status.leader.empty();
   if (const std::string why = WhyNotReady(status); needs_grants && !why.empty()) {
-    Complain("status", absl::StrCat(status.answered_by.name, " is not ready: ", why));
-    const bool excused = !flags.ready && !flags.may_stop_one &&
-                         (status.waits_for_start ||
-                          OthersRunWithout(status, std::min(flags.timeout, kOtherAnswersTimeout)));
-    return excused ? kExitOk : kExitUnavailable;
+    const bool lenient = !flags.ready && !flags.may_stop_one;
+    const bool outside = lenient && !status.waits_for_start &&
+                         IsOutside(status, std::min(flags.timeout, kOtherAnswersTimeout));
+    Complain("status", absl::StrCat(status.answered_by.name,
+                                    " is not ready: ", outside ? WhyOutside(status) : why));
+    return outside || (lenient && status.waits_for_start) ? kExitOk : kExitUnavailable;
   }
   if (flags.may_stop_one && !status.may_stop_one) {
     Complain("status", "no member may be stopped now");

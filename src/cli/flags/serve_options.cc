@@ -103,6 +103,18 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
         values["config"].text,
         " names no cluster: add a line such as cluster = n1=host:port,n2=host:port,n3=host:port"));
   }
+  // So is a member that variables set up. Its TENURE_CLUSTER is probably misspelt.
+  for (const char* const name : {"id", "data", "listen", "new"}) {
+    const auto given = values.find(name);
+    if (!flags.development || given == values.end() ||
+        given->second.source != config::VariableOf(name))
+      continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat(given->second.source,
+                     " is set, but TENURE_CLUSTER is not: set it to "
+                     "n1=host:port,n2=host:port,n3=host:port. For development, use --",
+                     name, " instead"));
+  }
   if (flags.development) {
     AddDevelopmentCluster(member, values);
   } else if (absl::Status named = CheckListAndAddName(member, values); !named.ok()) {

@@ -166,6 +166,8 @@ void Actor::HandlePeerMessages() {
 
 void Actor::HandlePeerMessage(Envelope& envelope) {
   if (Handshake* handshake = std::get_if<Handshake>(&envelope.body)) {
+    // A removed member does not speak for its cluster, or it could keep a new one from forming.
+    if (envelope.cluster.empty() && members_.IsOutside()) return;
     if (!roster_.Admit(envelope) || restart_check_.Handle(envelope, *handshake)) return;
     recovery_.UpdateBootstrap();
     ExecuteBootstrap(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
@@ -216,6 +218,8 @@ void Actor::OnHeartbeat() {
   if (!core_.has_value() || !failed_.ok() || !now_.Reached(heartbeat_at_)) return;
   heartbeat_at_ = now_ + options_.heartbeat_interval;
   members_.NoteLogEnd();
+  members_.ForgetRemovalIfLed();
+  if (members_.IsOutside()) return;
   if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {
     ask_at_ = now_ + kAskEveryHeartbeats * options_.heartbeat_interval;
     recovery_.UpdateBootstrap();

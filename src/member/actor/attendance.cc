@@ -26,7 +26,10 @@ bool Attendance::IsDown(const std::string& name) const {
   const absl::Status trouble = transport_.Trouble(name);
   // A transport need not report trouble. Members of no cluster say hello, so silence is enough
   // then.
-  return trouble.ok() ? !has_core() : absl::IsUnavailable(trouble) || absl::IsNotFound(trouble);
+  if (trouble.ok()) return !has_core();
+  // kFailedPrecondition: the name leads to another member, as a stale name of a pod can.
+  return absl::IsUnavailable(trouble) || absl::IsNotFound(trouble) ||
+         absl::IsFailedPrecondition(trouble);
 }
 
 std::string Attendance::WhyNoCluster() const {
@@ -50,12 +53,19 @@ std::string Attendance::WhyNoMajority() const {
       "before it stops. If they are gone for good, see `tenure member recover --help`");
 }
 
+// The cluster may run without this member, for example while the others still have its old address.
+// A rolling update must wait then. So each member that runs has to confirm that it lacks a leader.
 bool Attendance::AwaitsLaterMember() const {
-  for (const Peer& peer : members_.listed()) {  // sorted by name
-    if (peer.name < self().name && !Runs(peer.name)) return false;
-    if (peer.name > self().name && IsDown(peer.name)) return true;
+  bool later_is_down = false;
+  for (const Peer& peer : members_.listed()) {
+    if (peer.name == self().name) continue;
+    if (peer.name > self().name && IsDown(peer.name)) {
+      later_is_down = true;
+    } else if (!leading() && !host_.bootstrap().LacksLeader(peer.name, loop_.Now())) {
+      return false;
+    }
   }
-  return false;
+  return later_is_down;
 }
 
 }  // namespace tenure::member

@@ -24,7 +24,7 @@ class Attendance final : private Part {
   std::string WhyNoCluster() const;
   // Names the voters that are down, and what helps, if the others are no majority. Otherwise empty.
   std::string WhyNoMajority() const;
-  // Whether all members before this one in the static list run, and a later one is down. See
+  // Whether a member with a later name is down, and the other members lack a leader too. See
   // ClusterStatus::waits_for_start.
   bool AwaitsLaterMember() const;
 

@@ -103,10 +103,18 @@ void Reporter::Explain(ClusterStatus& status) const {
         self().name, has_core() ? " still applies its log" : " is not in a cluster yet");
   }
   const bool lacks_members = leader().empty() || (leading() && core().short_handed());
-  status.waits_for_start = lacks_members && !host_.failed() && attendance_.AwaitsLaterMember();
+  status.waits_for_start =
+      lacks_members && !host_.failed() && !members_.IsOutside() && attendance_.AwaitsLaterMember();
 }
 
 std::string Reporter::WhyNoGrants() const {
+  // Until then, the state does not show whether grants wait for an earlier cluster's holders.
+  if (host_.applied() < (leading() ? core().term_start_index() : 1))
+    return "the leader has only just begun";
+  return WhyGrantsWait();
+}
+
+std::string Reporter::WhyGrantsWait() const {
   if (leading() && core().short_handed()) return "clients wait until a lost member is replaced";
   const std::size_t log_bytes_max = host_.options().log_bytes_max;
   if (core().log_bytes() >= log_bytes_max - log_bytes_max / 10)
@@ -275,12 +283,13 @@ std::int64_t Reporter::HeldBackNs() const {
 std::string Reporter::HeldBack() const {
   const std::int64_t ns = HeldBackNs();
   if (ns == 0) return "";
-  const bool recovered = !core().configuration().line.empty();
+  const bool has_init =
+      core().configuration().line.empty() && state().version() >= VersionFor(InitCluster{});
   return absl::StrCat(
       "a new cluster grants nothing for another ",
       absl::FormatDuration(absl::Ceil(absl::Nanoseconds(ns), absl::Seconds(1))),
       ", because processes may still hold locks of an earlier one",
-      recovered ? "" : ": if there was no earlier one, `tenure init` ends this wait");
+      has_init ? ": if there was no earlier one, `tenure init` ends this wait" : "");
 }
 
 std::string Reporter::AdviceOn(const MemberStatus& member) const {
@@ -357,7 +366,7 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
       (core().configuration().joint() || core().configuration_index() > core().commit_index())) {
     advice.push_back("a change of members is under way: stop none now");
   }
-  if (std::string why = WhyNoGrants(); !why.empty()) advice.push_back(std::move(why));
+  if (std::string why = WhyGrantsWait(); !why.empty()) advice.push_back(std::move(why));
   if (std::string why = versions_.HeldBack(); !why.empty()) advice.push_back(std::move(why));
   if (const auto others = versions_.WithOtherPermissions(); leading() && !others.empty()) {
     advice.push_back(absl::StrCat("the permissions of ", absl::StrJoin(others, " and "),

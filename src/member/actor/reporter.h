@@ -87,8 +87,10 @@ class Reporter final : private Part, private PortSink {
   std::string Advice(const ClusterStatus& status) const;
   std::string AdviceOn(const MemberStatus& member) const;
   std::int64_t HeldBackNs() const;
-  // Why a cluster with a leader grants no lock now. Empty if it does.
+  // Why a cluster with a leader grants no lock now. Empty if it does. WhyGrantsWait() has only the
+  // reasons that last long enough to concern an operator.
   std::string WhyNoGrants() const;
+  std::string WhyGrantsWait() const;
   // Sets `message` and the fields on readiness, from the other fields.
   void Explain(ClusterStatus& status) const;
 

@@ -63,6 +63,7 @@ void Requests::Admit(RequesterRef ref, ClientRequest& request) {
     return Refuse({ref, request.id}, Refusal::kNotLeader, "its cluster has changed");
   }
   if (!leading() || host_.failed()) {
+    if (changes_.AnswerIfOutside({ref, request.id}, request)) return;
     request.client = ClientBehind(ref, request);
     if (responder_.ForwardToLeader(ref, request) || request.kind == RequestKind::kUnlisten) return;
     return Refuse({ref, request.id}, Refusal::kNotLeader, host_.NotLeaderMessage());
@@ -142,7 +143,8 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
     const absl::Status ttl = CheckTtlLimit(set->limits, host_.options().ttl_max);
     if (!ttl.ok()) return Refuse(asked, Refusal::kInvalid, std::string(ttl.message()));
   }
-  if (std::holds_alternative<InitCluster>(command->operation) && !AdmitInit(asked)) return;
+  const auto* const init = std::get_if<InitCluster>(&command->operation);
+  if (init != nullptr && !AdmitInit(asked, *init)) return;
   if (auto* const open = std::get_if<OpenSession>(&command->operation)) {
     const bool known = state().version() >= machine::kQuotasVersion;
     open->client = ClientBehind(ref, request);
@@ -166,7 +168,13 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
 
 // A recovered cluster certainly had a predecessor. So a job that repeats `tenure init` at each
 // deployment must not end its wait.
-bool Requests::AdmitInit(const RequestRef& asked) {
+bool Requests::AdmitInit(const RequestRef& asked, const InitCluster& init) {
+  if (init.cluster != host_.cluster()) {
+    Refuse(asked, Refusal::kInvalid,
+           absl::StrCat("this init was for cluster ", init.cluster.ToString(),
+                        ", which is gone. Its holders may still run, so let the new cluster wait"));
+    return false;
+  }
   if (host_.applied() < core().term_start_index()) {
     Refuse(asked, Refusal::kOverloaded, "it has not applied its whole log yet");
     return false;

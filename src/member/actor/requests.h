@@ -94,7 +94,7 @@ class Requests final : private Part {
   void AdmitForMember(RequesterRef ref, const ClientRequest& request);
   void AdmitWrite(RequesterRef ref, ClientRequest& request);
   // Whether an InitCluster may go into the log. Otherwise it has been refused.
-  bool AdmitInit(const RequestRef& asked);
+  bool AdmitInit(const RequestRef& asked, const InitCluster& init);
   void AdmitRead(RequesterRef ref, ClientRequest& request);
   // The client's name for quotas. Empty for a member or an unauthenticated client.
   std::string ClientBehind(RequesterRef ref, const ClientRequest& request);

@@ -164,6 +164,7 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
   known.cluster = cluster;
   known.asserts_new = hello.asserts_new;
   known.has_log = hello.has_log;
+  known.led = hello.led;
   known.machine_version = std::max(hello.machine_version, std::uint32_t{1});
   known.permissions_digest = hello.permissions_digest;
   known.address = hello.address;

@@ -179,6 +179,8 @@ class Bootstrap {
       }) const;
   // Whether that member sent a Hello recently.
   bool Present(const std::string& name, Instant now) const;
+  // Whether that member said in a recent Hello that it knows no leader.
+  bool LacksLeader(const std::string& name, Instant now) const;
   // The foreign cluster to which the member `name` belongs, by its recent Hello. Empty if there is
   // no such Hello, or the member is free, in this cluster, or in an ancestor of it.
   ClusterId OtherClusterOf(const std::string& name, Instant now) const;
@@ -241,6 +243,7 @@ class Bootstrap {
     bool asserts_new = false;
     bool same_list = true;
     bool has_log = false;
+    bool led = false;
     std::uint32_t machine_version = 0;
     std::uint64_t permissions_digest = 0;
     std::string address;         // from its Hello

@@ -144,6 +144,10 @@ bool Bootstrap::Present(const std::string& name, Instant now) const {
   return it != known_.end() && Fresh(it->second, now);
 }
 
+bool Bootstrap::LacksLeader(const std::string& name, Instant now) const {
+  return Present(name, now) && !known_.at(name).led;
+}
+
 ClusterId Bootstrap::OtherClusterOf(const std::string& name, Instant now) const {
   const auto it = known_.find(name);
   const bool elsewhere = it != known_.end() && Fresh(it->second, now) && it->second.in &&

@@ -47,6 +47,9 @@ class Changes final : private Part {
   void OnTransferEnded(bool still_leads);
   void OnLeader();  // call when another member has become the leader
 
+  // Lets this member stop at once if the cluster has removed it. True if `request` was its request
+  // to leave or pause, and is answered.
+  bool AnswerIfOutside(const RequestRef& asked, const ClientRequest& request);
   // Whether that member told this leader that it is about to stop.
   bool Leaves(const MemberId& id) const { return leaving_.contains(id); }
   void OnConfiguration(const raft::Configuration& committed) {

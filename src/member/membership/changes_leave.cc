@@ -6,9 +6,11 @@
 #include <cstddef>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "machine/codec.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/changes.h"
 
@@ -27,6 +29,19 @@ constexpr int kLeaveWaitHeartbeats = 30;
 MemberId Changes::LeavingMember(const PendingChange& change) {
   const MemberId who = responder_.MemberBehind(change.asked.requester);
   return who.name == change.change.name ? who : MemberId();
+}
+
+bool Changes::AnswerIfOutside(const RequestRef& asked, const ClientRequest& request) {
+  if (request.kind != RequestKind::kRead || !members_.IsOutside()) return false;
+  const absl::StatusOr<Command> command =
+      machine::DecodeCommand(request.command, kNewestMachineVersion);
+  const auto* const change =
+      command.ok() ? std::get_if<ChangeMembers>(&command->operation) : nullptr;
+  const bool stops =
+      change != nullptr && change->name == self().name &&
+      (change->action == MemberAction::kLeave || change->action == MemberAction::kPause);
+  if (stops) responder_.AnswerStatus(asked, host_.Status());
+  return stops;
 }
 
 void Changes::NoteLeaving(const MemberId& who) {

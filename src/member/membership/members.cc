@@ -20,9 +20,6 @@ namespace {
 // It then keeps pace, and lags only by disk and network latency (Ongaro's dissertation, section
 // 4.2.1).
 constexpr Index kCaughtUpEntries = 64;
-// A notice of removal counts for this many heartbeat intervals. The leader repeats it far more
-// often, in answer to this member's Hellos and vote requests, until the member is added again.
-constexpr int kToldRemovedHeartbeats = 40;
 
 }  // namespace
 
@@ -293,15 +290,20 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
   }
 }
 
-void Members::OnToldRemoved() {
-  told_removed_until_ = Now() + kToldRemovedHeartbeats * heartbeat();
+// A removed member forgets its leader within an election timeout. So a leader that it knows much
+// later has added it again.
+void Members::ForgetRemovalIfLed() {
+  if (told_removed_.has_value() && !leader().empty() &&
+      Now().Reached(*told_removed_ + 2 * host_.options().election_timeout_max)) {
+    told_removed_.reset();
+  }
 }
 
 // A leader that still sends to this member has added it again. So may a committed entry that is not
 // applied yet.
 bool Members::IsOutside() const {
   if (!has_core() || host_.failed() || !leader().empty()) return false;
-  if (told_removed_until_.has_value() && !Now().Reached(*told_removed_until_)) return true;
+  if (told_removed_.has_value()) return true;
   return removed_ && host_.applied() >= core().commit_known_index();
 }
 

@@ -82,7 +82,8 @@ class Members final : private Part {
   // Whether the last committed configuration has removed this incarnation.
   bool removed() const { return removed_; }
   // Call when a leader has confirmed this member's removal, which its own log may lack.
-  void OnToldRemoved();
+  void OnToldRemoved() { told_removed_ = Now(); }
+  void ForgetRemovalIfLed();  // called once a heartbeat
   // Whether this member was removed, and no leader has taken it back since.
   bool IsOutside() const;
   bool has_committed() const { return committed_ != nullptr; }
@@ -116,7 +117,7 @@ class Members final : private Part {
   // Some committed configuration has named this incarnation. Only then can it count as removed.
   bool named_once_ = false;
   bool removed_ = false;
-  std::optional<Instant> told_removed_until_;  // see OnToldRemoved()
+  std::optional<Instant> told_removed_;  // the time of the last OnToldRemoved()
   // Recently removed members. They stay peers of the transport, so that they can be told of their
   // removal.
   std::vector<Peer> departed_;

@@ -113,7 +113,7 @@ absl::Status Acceptor::Bind(const std::string& address) {
     return absl::InvalidArgumentError(
         absl::StrCat("'", address, "' is not an address to listen on; write host:port"));
   }
-  const std::string host(parts.host);  // empty: listen on all addresses of this machine
+  const std::string host(parts.host);  // empty: listen on all IPv4 addresses
   const std::string port = absl::StrCat(*parts.PortNumber());
   addrinfo hints = {};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;

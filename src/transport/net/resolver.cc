@@ -108,7 +108,9 @@ std::string ListenAddress(const std::string& address, const std::string& host_na
   const std::string host = HostOf(address);
   if (!IsName(address) || host == "localhost") return address;
   const Addresses found = lookup(address);
-  if (!found.ok() || !std::all_of(found->begin(), found->end(), IsLoopback)) return address;
+  if (!found.ok() || !IsLoopback(found->front())) return address;
+  const auto outer = std::find_if_not(found->begin(), found->end(), IsLoopback);
+  if (outer != found->end()) return *outer;
   const bool own = !host_name.empty() && FirstLabel(host) == FirstLabel(host_name);
   const bool debian = absl::StartsWith(found->front(), "127.0.1.1:");
   return own || debian ? absl::StrCat("0.0.0.0:", HostPort(address).port) : address;

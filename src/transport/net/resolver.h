@@ -34,8 +34,8 @@ Addresses LookUp(const std::string& address);
 
 // The address to bind if others reach this machine at `address`. That is usually `address` itself.
 // But a machine often resolves its own name, `host_name`, to a loopback address: Debian writes
-// "127.0.1.1 NAME" into /etc/hosts. No other machine could connect there, so this returns 0.0.0.0
-// with the port in that case.
+// "127.0.1.1 NAME" into /etc/hosts. No other machine could connect there, so this returns the
+// name's first other address in that case. If it has none, this returns 0.0.0.0 with the port.
 std::string ListenAddress(const std::string& address, const std::string& host_name,
                           const std::function<Addresses(const std::string&)>& lookup);
 

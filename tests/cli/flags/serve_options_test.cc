@@ -102,6 +102,12 @@ TEST_F(ServeOptionsTest, FileWithoutClusterStartsNoDevelopmentMember) {
   EXPECT_THAT(Refusal({}), HasSubstr("TENURE_CONFIG has no value"));
 }
 
+TEST_F(ServeOptionsTest, VariablesOfAMemberWithoutClusterStartNoDevelopmentMember) {
+  const ScopedVariable listen("TENURE_LISTEN", "0.0.0.0:7");
+  EXPECT_THAT(Refusal({}), HasSubstr("TENURE_LISTEN is set, but TENURE_CLUSTER is not"));
+  EXPECT_TRUE(Resolve({"--listen=0.0.0.0:7"}).development);
+}
+
 TEST_F(ServeOptionsTest, WrongListOrAddressInTheFileIsReportedWithItsLine) {
   EXPECT_THAT(Refusal({Write("\ncluster = a=h")}), HasSubstr(":2: member a has the address"));
   EXPECT_THAT(Refusal({Write("\nlisten = 7400")}), HasSubstr(":2: '7400' is not host:port"));

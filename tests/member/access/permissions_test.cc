@@ -408,7 +408,8 @@ TEST_F(GateTest, InitNeedsTheRoleOperateAndIsAudited) {
     Write(id, "certificate ops operate *\ncertificate orders use *\n");
   }
   Begin();
-  const Command init{.machine_version = 3, .operation = InitCluster{}};
+  const Command init{.machine_version = 3,
+                     .operation = InitCluster{cluster_.Status(leader_).cluster}};
   auto ops = Caller::Connect(cluster_, world_.AddNode("ops"), leader_);
   EXPECT_EQ(ops->AwaitReply(ops->Write(init)).code, ReplyCode::kOk);
   EXPECT_THAT(audit_, ElementsAre(HasSubstr(R"("event":"init","who":"ops")")));

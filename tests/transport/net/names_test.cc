@@ -172,6 +172,8 @@ TEST(ListenAddress, IsWildcardIfOwnHostNameResolvesToLoopback) {
   EXPECT_EQ(ListenAddress("localhost:7400", "localhost", loopback), "localhost:7400");
   EXPECT_EQ(ListenAddress("127.0.1.1:7400", "alpha", debian), "127.0.1.1:7400");
   EXPECT_EQ(ListenAddress("alpha:7400", "alpha", known_as({"10.0.0.1:7400"})), "alpha:7400");
+  EXPECT_EQ(ListenAddress("alpha:7400", "alpha", known_as({"127.0.1.1:7400", "10.0.0.1:7400"})),
+            "10.0.0.1:7400");
 }
 
 TEST(LookUp, ResolvesLocalhost) {
