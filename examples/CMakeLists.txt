@@ -12,6 +12,7 @@ tenure_program(twenty_lines SOURCES twenty_lines.cc DEPS tenure::all)
 tenure_program(scheduler SOURCES scheduler.cc DEPS tenure::all)
 tenure_program(consumer SOURCES consumer.cc DEPS tenure::all)
 tenure_program(shard_worker SOURCES shard_worker.cc DEPS tenure::all)
+tenure_program(replica SOURCES replica.cc DEPS tenure::all gRPC::grpc++ absl::str_format)
 
 # The payments service has its own protobuf schema.
 set(payments_generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
