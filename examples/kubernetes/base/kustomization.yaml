@@ -1,0 +1,8 @@
+# What all four variants share. Apply a variant, not this folder: see docs/kubernetes.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - statefulset.yaml
+  - headless-service.yaml
+  - disruption-budget.yaml
+  - init.yaml
