@@ -1,0 +1,16 @@
+# Checks examples/kubernetes: against a real API server, and on real processes in network namespaces.
+if(NOT TARGET tenure_program OR NOT TARGET replica_program OR NOT TENURE_BUILD_SQLITE)
+  return()
+endif()
+# tenure_test gives these properties to each case: at most two run at once, and they start early.
+set(serial PROCESSORS 3 COST 50)
+tenure_test(platform_test
+  SOURCES api_server.cc api_server_test.cc deployment_test.cc job_journal.cc manifests.cc platform.cc pod.cc
+    programs.cc replica_test.cc stateful_set.cc
+  DEPS process_harness gRPC::grpc++ absl::synchronization LABEL process TIMEOUT 400 USES_TREE APART)
+if(TARGET platform_test)
+  add_dependencies(platform_test replica_program)
+  add_test(NAME platform.containerfile
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/containerfile_test.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(platform.containerfile PROPERTIES LABELS process_apart TIMEOUT 120 SKIP_RETURN_CODE 77)
+endif()

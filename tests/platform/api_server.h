@@ -1,0 +1,39 @@
+// A real control plane of Kubernetes on loopback: etcd, the API server and some controllers.
+#ifndef TENURE_TESTS_PLATFORM_API_SERVER_H_
+#define TENURE_TESTS_PLATFORM_API_SERVER_H_
+
+#include <string>
+#include <vector>
+
+#include "tests/platform/programs.h"
+#include "tests/process/process.h"
+
+namespace tenure::platform {
+
+// There is no node and no scheduler. So pods stay pending until a test writes their status.
+class ApiServer {
+ public:
+  // The name of a program that is missing, or an empty string.
+  static std::string MissingProgram();
+
+  // Returns when the API server is ready. Throws if it does not start.
+  ApiServer();
+
+  // Runs a script with `bash -e`, in a scratch directory that has a link to examples. There,
+  // kubectl talks to this server only.
+  process::Result Run(const std::string& script, const std::string& input = "") const;
+  // The same, but returns the standard output, and throws if the script fails.
+  std::string Must(const std::string& script) const;
+
+ private:
+  std::string Path(const std::string& name) const { return scratch_.path() + "/" + name; }
+
+  const Scratch scratch_;
+  process::Process etcd_;
+  process::Process server_;
+  process::Process controllers_;
+};
+
+}  // namespace tenure::platform
+
+#endif  // TENURE_TESTS_PLATFORM_API_SERVER_H_

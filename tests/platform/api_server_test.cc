@@ -1,0 +1,171 @@
+// Gives the manifests of examples/kubernetes to a real API server and its controllers.
+#include "tests/platform/api_server.h"
+
+#include <fstream>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/platform/manifests.h"
+#include "tests/platform/programs.h"
+
+namespace tenure::platform {
+namespace {
+
+using ::testing::HasSubstr;
+
+// The first block of code after a heading of docs/kubernetes.md.
+std::string CommandsUnder(const std::string& heading) {
+  std::ifstream file(TENURE_SOURCE_DIR "/docs/kubernetes.md");
+  const std::string page(std::istreambuf_iterator<char>(file), {});
+  const std::string section = page.substr(page.find("## " + heading + "\n"));
+  const std::size_t begin = section.find("```\n") + 4;
+  return section.substr(begin, section.find("```", begin) - begin);
+}
+
+// The steps are one test, because the server takes long to start.
+class ApiServerTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    if (const std::string name = ApiServer::MissingProgram(); !name.empty()) {
+      GTEST_SKIP() << name << " is missing; `tests/setup.sh ci tools` installs it";
+    }
+    server_.emplace();
+  }
+
+  // A warning about the security level is an error here. The level itself refuses only pods.
+  void ExpectAccepted(const std::string& variant) {
+    const process::Result applied = server_->Run(absl::StrCat(
+        "kubectl apply -n shop --dry-run=server --validate=strict --warnings-as-errors -k "
+        "examples/kubernetes/",
+        variant));
+    EXPECT_EQ(applied.status, 0) << variant << ": " << applied.err;
+  }
+
+  void ExpectRefused(const std::string& path, const Json& value, const std::string& reason) {
+    Json set = Manifests("serve").Of("StatefulSet");
+    set[Json::json_pointer(path)] = value;
+    const process::Result applied = server_->Run(
+        "kubectl apply -n shop --dry-run=server --validate=strict --warnings-as-errors -f -",
+        set.dump());
+    EXPECT_NE(applied.status, 0) << path;
+    EXPECT_THAT(applied.err, HasSubstr(reason));
+  }
+
+  void Await(const std::string& script) {
+    process::Result last;
+    ASSERT_TRUE(Poll([&] { return (last = server_->Run(script)).status == 0; }, absl::Minutes(1)))
+        << script << "\n"
+        << last.err << server_->Run("kubectl get -n shop events,pods,pdb").out;
+  }
+
+  // Waits until the controller has created the pod, and reports it ready, as a kubelet would.
+  void MakeReady(int ordinal) {
+    Await(absl::StrCat("kubectl patch -n shop pod replica-", ordinal, " --subresource=status -p '",
+                       R"({"status": {"phase": "Running",
+                                      "conditions": [{"type": "Ready", "status": "True"}]}}')"));
+  }
+
+  void AwaitBudget(int ready_members, int evictions) {
+    Await(absl::StrCat("test \"$(kubectl get -n shop pdb replica -o ",
+                       "jsonpath='{.status.currentHealthy} {.status.disruptionsAllowed}')\" = '",
+                       ready_members, " ", evictions, "'"));
+  }
+
+  process::Result Evict(int ordinal) {
+    const std::string name = absl::StrCat("replica-", ordinal);
+    const Json eviction = {
+        {"apiVersion", "policy/v1"}, {"kind", "Eviction"}, {"metadata", {{"name", name}}}};
+    return server_->Run(
+        absl::StrCat("kubectl create --raw /api/v1/namespaces/shop/pods/", name, "/eviction -f -"),
+        eviction.dump());
+  }
+
+  // Each Service selects all pods of the StatefulSet and no other, and names a port of theirs.
+  void ExpectServicesSelect(const std::string& name_space, std::size_t replicas) {
+    const Json services =
+        Json::parse(server_->Must("kubectl get services -o json -n " + name_space)).at("items");
+    EXPECT_EQ(services.size(), 2);
+    for (const Json& service : services) {
+      std::vector<std::string> labels;
+      for (const auto& [key, value] : service.at("spec").at("selector").items()) {
+        labels.push_back(absl::StrCat(key, "=", value.get<std::string>()));
+      }
+      const std::string get = absl::StrCat("kubectl get pods -o json -n ", name_space, " -l ",
+                                           absl::StrJoin(labels, ","));
+      Json pods;
+      EXPECT_TRUE(Poll([&] {
+        pods = Json::parse(server_->Must(get)).at("items");
+        return pods.size() == replicas;
+      })) << get;
+      for (const Json& pod : pods) {
+        EXPECT_EQ(pod.at("/metadata/ownerReferences/0/kind"_json_pointer), "StatefulSet");
+        std::vector<Json> ports;
+        for (const Json& port : pod.at("/spec/containers/0/ports"_json_pointer)) {
+          ports.push_back(port.at("name"));
+        }
+        EXPECT_THAT(ports,
+                    ::testing::Contains(service.at("/spec/ports/0/targetPort"_json_pointer)));
+      }
+    }
+  }
+
+  std::optional<ApiServer> server_;
+};
+
+TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
+  server_->Must(R"(
+      kubectl create namespace other
+      kubectl create namespace shop
+      kubectl label namespace other shop pod-security.kubernetes.io/{enforce,warn}=restricted)");
+  for (const char* variant : {"serve", "serve-disks", "embedded", "embedded-disks"}) {
+    ExpectAccepted(variant);
+  }
+  const std::string container = "/spec/template/spec/containers/0";
+  ExpectRefused(container + "/readinesProbe", Json::object(), "unknown field");
+  ExpectRefused(container + "/securityContext/allowPrivilegeEscalation", true, "restricted");
+  ExpectRefused("/spec/selector/matchLabels/other", "label", "does not match template");
+
+  // The manual's commands. The controllers' pods pass the enforced security level.
+  server_->Must("kubectl apply -n other -k examples/kubernetes/serve-disks");
+  server_->Must(CommandsUnder("Deploy"));
+  Await("kubectl get -n shop pods -l job-name=tenure-init -o name | grep .");
+  server_->Must(CommandsUnder("Scale"));
+  for (int ordinal = 0; ordinal < 12; ++ordinal) ASSERT_NO_FATAL_FAILURE(MakeReady(ordinal));
+  ExpectServicesSelect("shop", 12);
+  ExpectServicesSelect("other", 1);
+
+  // A member may go if the two others are ready. Ready replicas that are no members do not count.
+  AwaitBudget(3, 1);
+  EXPECT_EQ(Evict(1).status, 0);
+  AwaitBudget(2, 0);
+  EXPECT_THAT(Evict(0).err, HasSubstr("disruption budget"));
+  EXPECT_THAT(Evict(2).err, HasSubstr("disruption budget"));
+  EXPECT_EQ(Evict(3).status, 0);
+  EXPECT_EQ(Evict(11).status, 0);
+  MakeReady(1);
+  AwaitBudget(3, 1);
+  EXPECT_EQ(Evict(0).status, 0);
+  // The more usual form of a budget would block every drain.
+  MakeReady(0);
+  AwaitBudget(3, 1);
+  server_->Must(R"(kubectl patch -n shop pdb replica -p '{"spec": {"minAvailable": null,
+                                                                   "maxUnavailable": 1}}')");
+  AwaitBudget(3, 0);
+
+  // Applying the manifests again does not bring the Job back.
+  server_->Must(R"(
+      kubectl delete -n shop job/tenure-init pdb/replica
+      kubectl apply -n shop -k examples/kubernetes/embedded)");
+  EXPECT_EQ(server_->Must("kubectl get jobs --all-namespaces -o name"), "");
+  server_->Must(CommandsUnder("Update"));
+  server_->Must(CommandsUnder("Certificates"));
+}
+
+}  // namespace
+}  // namespace tenure::platform

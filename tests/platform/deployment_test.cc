@@ -1,0 +1,310 @@
+// Starts, scales, updates and kills the pods of examples/kubernetes, as real processes.
+#include <signal.h>
+
+#include <cstdlib>
+#include <functional>
+#include <iostream>
+#include <optional>
+#include <sstream>
+#include <string>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/platform/job_journal.h"
+#include "tests/platform/manifests.h"
+#include "tests/platform/platform.h"
+#include "tests/platform/programs.h"
+#include "tests/platform/stateful_set.h"
+
+namespace tenure::platform {
+namespace {
+
+constexpr int kMembers = 3;
+constexpr int kMostReplicas = 12;
+
+// The value of TENURE_CLUSTER in base/statefulset.yaml, for another number of members.
+std::string ListOf(int members) {
+  std::string list;
+  for (int i = 0; i < members; ++i) {
+    absl::StrAppend(&list, i == 0 ? "" : ",", "$(NAME)-", i, "=$(NAME)-", i, ".$(DOMAIN):7400");
+  }
+  return list;
+}
+
+class DeploymentTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    if (const std::string obstacle = Platform::Prepare(); !obstacle.empty()) {
+      GTEST_SKIP() << obstacle;
+    }
+    platform_.emplace(/*name_delay=*/absl::Seconds(1));
+  }
+
+  // The set that runs the job. With `tenure serve`, that is a second one, of clients.
+  StatefulSet& replicas() { return clients_.has_value() ? *clients_ : *members_; }
+
+  // The first start. The Job is created together with the StatefulSet.
+  void Deploy(const std::string& variant) {
+    members_.emplace(*platform_, Manifests(variant), "first");
+    Pod& init = members_->StartJob("init");
+    ScaleUp(*members_, kMembers);
+    ASSERT_EQ(init.process().Wait().status, 0);
+    if (absl::StartsWith(variant, "serve")) {
+      const std::string domain = ".tenure.first.svc.cluster.local:7400";
+      clients_.emplace(*platform_, Manifests("embedded"), "second");
+      clients_->SetVariable("TENURE_CLUSTER", absl::StrCat("tenure://tenure-0", domain, ",tenure-1",
+                                                           domain, ",tenure-2", domain));
+      ScaleUp(*clients_, kMembers);
+    }
+    watch_ = &members_->StartJob("watch", {"tenure", "watch", "election", "job"});
+    AwaitJob();
+  }
+
+  static void ScaleUp(StatefulSet& set, int size) {
+    while (set.size() < size) set.Grow();
+    set.AwaitReady();
+  }
+
+  // The exit status 0 means that the cluster has confirmed the end of the replica's session.
+  static void ScaleDown(StatefulSet& set, int size) {
+    while (set.size() > size) {
+      EXPECT_EQ(set.Shrink(), 0) << set.name() << "-" << set.size();
+      set.AwaitReady();
+    }
+  }
+
+  static void Update(StatefulSet& set) {
+    for (int ordinal = set.size() - 1; ordinal >= 0; --ordinal) {
+      EXPECT_EQ(set.Replace(ordinal, SIGTERM), 0) << set.name() << "-" << ordinal;
+      set.AwaitReady();
+    }
+  }
+
+  JobJournal Journal() {
+    JobJournal journal;
+    for (Pod& pod : platform_->pods()) journal.Add(pod.placement().name, pod.process().out());
+    return journal;
+  }
+
+  // Waits for a round that begins after this call, and until the watch has seen its term.
+  Round AwaitJob() {
+    const std::int64_t now_us = JobJournal::NowUs();
+    Round last;
+    const auto runs = [&] {
+      const JobJournal journal = Journal();
+      if (!journal.rounds().empty()) last = journal.rounds().back();
+      return last.begin_us > now_us;
+    };
+    EXPECT_TRUE(Poll(runs)) << "the job does not run";
+    EXPECT_TRUE(watch_->process().AwaitOut(absl::StrCat(last.term))) << watch_->process().out();
+    return last;
+  }
+
+  // The number of leaders whose lease has ended, as the cluster reports it.
+  int LostLeases() {
+    int lost = 0;
+    std::istringstream lines(watch_->process().out());
+    for (std::string line; std::getline(lines, line) && !lines.eof();) {
+      const Json event = Json::parse(line).at("event");
+      EXPECT_NE(event, "gap");
+      if (event == "lost") ++lost;
+    }
+    return lost;
+  }
+
+  // Runs a step, and prints the job's longest pause. The job may wait for the end of a lease only
+  // if the step kills its leader.
+  void Step(const std::string& name, const std::function<void()>& step, bool kills_leader = false) {
+    SCOPED_TRACE(name);
+    const int lost_before = LostLeases();
+    const std::int64_t begin_us = JobJournal::NowUs();
+    step();
+    AwaitJob();
+    const JobJournal journal = Journal();
+    std::cout << absl::StrFormat("%-32s took %5.1f s; the job paused for at most %7.1f ms\n", name,
+                                 static_cast<double>(JobJournal::NowUs() - begin_us) / 1e6,
+                                 static_cast<double>(journal.LongestPauseUs(begin_us)) / 1e3)
+              << std::flush;
+    EXPECT_EQ(journal.Overlaps(), 0);
+    EXPECT_EQ(journal.WrongTerms(), 0);
+    EXPECT_EQ(LostLeases() > lost_before, kills_leader) << watch_->process().out();
+  }
+
+  // Waits until each member presents the new certificate, without a restart.
+  void RenewCertificate() {
+    const std::string certificate = platform_->IssueCertificate("first", members_->name());
+    for (int ordinal = 0; ordinal < kMembers; ++ordinal) {
+      EXPECT_TRUE(Poll([&] {
+        const process::Result shown = members_->pod(ordinal).Exec(
+            {"sh", "-c",
+             "openssl s_client -connect $TENURE_ENDPOINTS -alpn h2 -cert $TENURE_TLS_CERT -key "
+             "$TENURE_TLS_KEY"});
+        return absl::StrContains(shown.out, certificate);
+      }));
+    }
+  }
+
+  void Kill(StatefulSet& set, int ordinal) {
+    const std::string name = set.pod(ordinal).placement().name;
+    const bool leads = AwaitJob().replica == name;
+    const auto kill = [&] {
+      EXPECT_EQ(set.Replace(ordinal, SIGKILL), 128 + SIGKILL);
+      set.AwaitReady();
+    };
+    Step(absl::StrCat("kill ", name, leads ? ", which leads" : ""), kill, leads);
+  }
+
+  // The job's leader comes last, so that the test waits for only one lease. Each member is killed,
+  // so the leader of Raft is among them.
+  void KillEach() {
+    for (int ordinal = 0; clients_.has_value() && ordinal < kMembers; ++ordinal) {
+      Kill(*members_, ordinal);
+    }
+    const int leader = AwaitJob().replica.back() - '0';
+    for (int i = 1; i <= kMembers; ++i) Kill(replicas(), (leader + i) % kMembers);
+  }
+
+  void ScaleUpdateAndKill() {
+    Step("scale from 3 to 12", [&] { ScaleUp(replicas(), kMostReplicas); });
+    Step("renew the certificate", [&] { RenewCertificate(); });
+    if (clients_.has_value()) Step("update the members", [&] { Update(*members_); });
+    Step("update all replicas", [&] { Update(replicas()); });
+    Step("scale from 12 to 3", [&] { ScaleDown(replicas(), kMembers); });
+    KillEach();
+  }
+
+  // As `kubectl scale` to 0 and back. Nobody runs `tenure init` again.
+  void StopAllAndStartInOrder() {
+    const auto once = [&](const std::string& text) {
+      return members_->pod(0).Exec({"tenure", "once", "key", "--", "echo", text}).out;
+    };
+    EXPECT_EQ(once("before"), "before\n");
+    if (clients_.has_value()) ScaleDown(*clients_, 0);
+    const std::int64_t begin_us = JobJournal::NowUs();
+    while (members_->size() > 0) members_->Shrink();
+    const std::int64_t stopped_us = JobJournal::NowUs();
+    ScaleUp(*members_, kMembers);
+    if (clients_.has_value()) ScaleUp(*clients_, kMembers);
+    AwaitJob();
+    std::cout << absl::StrFormat("stopping all took %.1f s; the job ran %.1f s later\n",
+                                 static_cast<double>(stopped_us - begin_us) / 1e6,
+                                 static_cast<double>(JobJournal::NowUs() - stopped_us) / 1e6);
+    EXPECT_EQ(once("after"), "before\n");
+    EXPECT_EQ(Journal().Overlaps(), 0);
+    EXPECT_EQ(Journal().WrongTerms(), 0);
+  }
+
+  int Voters() {
+    const Json status = Json::parse(members_->pod(0).Exec({"tenure", "status", "--json"}).out);
+    int voters = 0;
+    for (const Json& member : status.at("members")) {
+      // A follower does not know the role of other voters.
+      const Json& role = member.at("role");
+      if (role == "leader" || role == "follower" || role == "unknown") ++voters;
+    }
+    return voters;
+  }
+
+  // The steps of "Change the members" in docs/kubernetes.md.
+  void GoToFiveMembersAndBack() {
+    const auto member = [&](const std::string& verb, const std::string& which) {
+      const process::Result result = members_->pod(0).Exec({"tenure", "member", verb, which});
+      EXPECT_EQ(result.status, 0) << result.err;
+    };
+    const std::string set = members_->name();
+    Step("go to five members", [&] {
+      members_->SetVariable("TENURE_CLUSTER", ListOf(5));
+      ScaleUp(*members_, 5);
+      for (int ordinal = kMembers - 1; ordinal >= 0; --ordinal) {
+        EXPECT_EQ(members_->Replace(ordinal, SIGTERM), 0);
+        members_->AwaitReady();
+      }
+      for (const int ordinal : {3, 4}) {
+        member("add", absl::StrCat(set, "-", ordinal, "=",
+                                   members_->pod(ordinal).placement().full_name, ":7400"));
+      }
+      EXPECT_TRUE(Poll([&] { return Voters() == 5; }));
+    });
+    Step("go back to three members", [&] {
+      for (const int ordinal : {4, 3}) member("remove", absl::StrCat(set, "-", ordinal));
+      members_->SetVariable("TENURE_CLUSTER", ListOf(kMembers));
+      members_->AwaitReady();
+      ScaleDown(*members_, kMembers);
+      Update(*members_);
+      EXPECT_TRUE(Poll([&] { return Voters() == kMembers; }));
+    });
+  }
+
+  std::optional<Platform> platform_;
+  std::optional<StatefulSet> members_;
+  std::optional<StatefulSet> clients_;
+  Pod* watch_ = nullptr;
+};
+
+// `.ci/run --full` sets the variable.
+class FullDeploymentTest : public DeploymentTest {
+ protected:
+  void SetUp() override {
+    if (std::getenv("TENURE_CI_FULL") == nullptr) GTEST_SKIP() << "set TENURE_CI_FULL=1 to run it";
+    DeploymentTest::SetUp();
+  }
+};
+
+TEST_F(DeploymentTest, EmbeddedInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("embedded"));
+  ScaleUpdateAndKill();
+}
+
+TEST_F(DeploymentTest, ServeWithDisksKeepsItsDataWhenUpdatedAndWhenAllStop) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("serve-disks"));
+  Step("update the members", [&] { Update(*members_); });
+  StopAllAndStartInOrder();
+}
+
+// With `memory:`, each replica wins an election of its own.
+TEST_F(DeploymentTest, JournalShowsJobTwiceAtOnceWithoutCommonElection) {
+  StatefulSet set(*platform_, Manifests("embedded"), "first");
+  set.SetVariable("TENURE_CLUSTER", "memory:");
+  ScaleUp(set, 2);
+  EXPECT_TRUE(Poll([&] { return Journal().Overlaps() > 0 && Journal().WrongTerms() > 0; }));
+}
+
+TEST_F(FullDeploymentTest, EmbeddedWithDisksRunsJobOnceWhileScaledUpdatedKilledAndAllStop) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("embedded-disks"));
+  ScaleUpdateAndKill();
+  StopAllAndStartInOrder();
+}
+
+TEST_F(FullDeploymentTest, ServeInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("serve"));
+  ScaleUpdateAndKill();
+}
+
+TEST_F(FullDeploymentTest, ServeWithDisksRunsJobOnceWhileScaledUpdatedAndKilled) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("serve-disks"));
+  ScaleUpdateAndKill();
+}
+
+// Names stay stale for longer than a lease.
+TEST_F(FullDeploymentTest, EmbeddedInMemoryLosesNoLeaseInUpdateWhenNamesResolveVeryLate) {
+  platform_.emplace(/*name_delay=*/absl::Seconds(12));
+  ASSERT_NO_FATAL_FAILURE(Deploy("embedded"));
+  Step("update all replicas", [&] { Update(replicas()); });
+}
+
+TEST_F(FullDeploymentTest, EmbeddedInMemoryGoesToFiveMembersAndBack) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("embedded"));
+  GoToFiveMembersAndBack();
+}
+
+TEST_F(FullDeploymentTest, ServeWithDisksGoesToFiveMembersAndBack) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("serve-disks"));
+  GoToFiveMembersAndBack();
+}
+
+}  // namespace
+}  // namespace tenure::platform

@@ -1,0 +1,39 @@
+#include "tests/platform/manifests.h"
+
+#include <sstream>
+#include <stdexcept>
+
+#include "tests/platform/programs.h"
+
+namespace tenure::platform {
+
+Manifests::Manifests(const std::string& variant) {
+  const Scratch home;
+  // `kubectl kustomize` prints only YAML. This removes an annotation that no object has, and prints
+  // one JSON value for each object.
+  std::istringstream rendered(
+      Output({FindProgram("kubectl"), "annotate", "--local", "--output=json",
+              "--kustomize=" TENURE_SOURCE_DIR "/examples/kubernetes/" + variant, "unused-"},
+             {"HOME=" + home.path(), "KUBECONFIG=" + home.path() + "/none"}));
+  while (!(rendered >> std::ws).eof()) rendered >> objects_.emplace_back();
+}
+
+Json& Manifests::Of(const std::string& kind) {
+  for (Json& object : objects_) {
+    if (object.at("kind") == kind) return object;
+  }
+  throw std::runtime_error("the manifests have no " + kind);
+}
+
+Json& Manifests::HeadlessService() {
+  const Json name = Of("StatefulSet").at("spec").at("serviceName");
+  for (Json& object : objects_) {
+    if (object.at("kind") == "Service" && object.at("metadata").at("name") == name &&
+        object.at("spec").value("clusterIP", "") == "None") {
+      return object;
+    }
+  }
+  throw std::runtime_error("the manifests have no headless Service " + name.dump());
+}
+
+}  // namespace tenure::platform

@@ -1,0 +1,41 @@
+// Finds and runs outside programs, and waits for their effects.
+#ifndef TENURE_TESTS_PLATFORM_PROGRAMS_H_
+#define TENURE_TESTS_PLATFORM_PROGRAMS_H_
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+
+namespace tenure::platform {
+
+// As process::Eventually, for a condition that costs much processor time. Asks ten times a second.
+[[nodiscard]] bool Poll(const std::function<bool()>& condition,
+                        absl::Duration limit = absl::Seconds(45));
+
+// The path of a program in build/tools/bin or in PATH. Empty if it is missing.
+std::string FindProgram(const std::string& name);
+
+// Runs a program, and returns its standard output. Throws, which fails the test, unless it exits
+// with 0.
+std::string Output(const std::vector<std::string>& command,
+                   const std::vector<std::string>& environment = {});
+
+// A temporary directory, which is removed with this object.
+class Scratch {
+ public:
+  Scratch();
+  Scratch(const Scratch&) = delete;
+  Scratch& operator=(const Scratch&) = delete;
+  ~Scratch();
+
+  const std::string& path() const { return path_; }
+
+ private:
+  std::string path_;
+};
+
+}  // namespace tenure::platform
+
+#endif  // TENURE_TESTS_PLATFORM_PROGRAMS_H_
