@@ -131,8 +131,8 @@ class Coordinator {
   void Status(DurationArg timeout, StatusCallback done);
   // OK if the cluster could grant a lock to this coordinator now. Otherwise kUnavailable, or
   // another error of a read, and the message says why. Asks the leader, and so takes the whole
-  // `timeout` if there is none. Needs no session, and writes nothing. It does not look at limits
-  // and quotas.
+  // `timeout` if there is none. Needs no session, and writes nothing. It does not check limits,
+  // quotas or the role `use`.
   absl::Status CheckReady(DurationArg timeout = absl::Seconds(5));
   void CheckReady(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // Asserts that no process still holds a lock of an earlier cluster. A new cluster then grants at

@@ -47,7 +47,7 @@ struct ReplicaOptions {
 };
 
 struct Readiness {
-  // A lock could be granted to this replica now.
+  // A lock could be granted now: see Coordinator::CheckReady.
   bool can_grant = false;
   // The answer for a platform's readiness probe. It differs from `can_grant` in two cases:
   // - True while this replica's member waits for members that the platform starts only after this

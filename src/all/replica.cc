@@ -77,7 +77,10 @@ absl::StatusOr<Coordinator> OpenByUri(absl::string_view uri, ConnectOptions clie
 absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   const absl::StatusOr<std::vector<Peer>> members =
       member::ParseClusterList(options.member.cluster);
-  if (!members.ok()) return members.status();
+  if (!members.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        members.status().message(), ". The cluster can also be memory: or tenure://host:port,..."));
+  }
   ClusterUri cluster = {.options = ClientOptionsOf(options)};
   std::vector<std::string> names;
   for (const Peer& peer : *members) {
@@ -173,18 +176,21 @@ Readiness Replica::readiness(DurationArg timeout) const {
   const Instant start = ReadMonotonicClocks();
   absl::StatusOr<ClusterStatus> own;
   std::string of_member;  // why the member is not ready
-  if (impl_->member != nullptr) {
-    own = impl_->member->Status(timeout);
+  const auto ask_member = [&](absl::Duration limit) {
+    own = impl_->member->Status(limit);
     const std::string why = own.ok() ? WhyNotReady(*own) : std::string(own.status().message());
-    if (!why.empty()) of_member = absl::StrCat(name, ": ", why);
-    if (own.ok() && own->waits_for_start) return {.passes_probe = true, .reason = of_member};
-  }
+    of_member = why.empty() ? "" : absl::StrCat(name, ": ", why);
+  };
+  if (impl_->member != nullptr) ask_member(timeout);
+  if (own.ok() && own->waits_for_start) return {.passes_probe = true, .reason = of_member};
   Coordinator& cluster = impl_->coordinator;
   if (const absl::Status grants = cluster.CheckReady(timeout); !grants.ok()) {
     return {.reason = of_member.empty()
                           ? absl::StrCat(name, " ", impl_->role, ": ", grants.message())
                           : of_member};
   }
+  // The cluster may have become ready only while this call waited for it.
+  if (!of_member.empty()) ask_member(TimeLeft(2 * absl::Duration(timeout), start));
   if (of_member.empty()) return {.can_grant = true, .passes_probe = true};
   const bool outside =
       RunsWithout(cluster.Status(TimeLeft(2 * absl::Duration(timeout), start)), name);

@@ -42,4 +42,10 @@ absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_le
       "`tenure member remove` for each member before it stops"));
 }
 
+std::string RiskOfStopping(const ClusterStatus& own) {
+  if (own.leader.empty() || !IsVoter(own, own.answered_by)) return "";
+  return absl::StrCat(". It still votes, so its stop may take the majority away: ",
+                      own.message.empty() ? "see `tenure status`" : own.message);
+}
+
 }  // namespace tenure::backends

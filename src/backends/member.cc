@@ -191,11 +191,7 @@ class MemberImpl final : public Member {
 
   absl::Status Leave(absl::Duration limit) override {
     if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
-    bool has_cluster = false;
-    RunOnLoop(loop(), [&] {
-      has_cluster = shared_->node != nullptr && !shared_->node->Status().cluster.empty();
-    });
-    if (!has_cluster) return absl::OkStatus();
+    if (StatusNow().cluster.empty()) return absl::OkStatus();
     if (storage_->durable()) {
       absl::Status paused = Pause(limit);
       paused.Update(HandOver());
@@ -215,7 +211,8 @@ class MemberImpl final : public Member {
                      absl::FormatDuration(absl::Ceil(std::max(limit, absl::ZeroDuration()),
                                                      absl::Milliseconds(100))));
     return absl::UnavailableError(absl::StrCat(
-        "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late));
+        "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late,
+        backends::RiskOfStopping(StatusNow())));
   }
 
   absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {
@@ -286,6 +283,15 @@ class MemberImpl final : public Member {
     RunOnLoop(loop(), [&] {
       if (shared_->node != nullptr) shared_->node->Log(line);
     });
+  }
+
+  // Empty once the member has stopped.
+  ClusterStatus StatusNow() {
+    ClusterStatus status;
+    RunOnLoop(loop(), [&] {
+      if (shared_->node != nullptr) status = shared_->node->Status();
+    });
+    return status;
   }
 
   // Waits until the others can do without this member, which has a disk. It loses no data by

@@ -407,7 +407,7 @@ function(tenure_test name)
   endif()
   if(TEST_RUN_SERIAL)
     set(serial RUN_SERIAL ON)
-  elseif(TEST_LABEL STREQUAL "process")
+  elseif(TEST_LABEL MATCHES "^process")
     # These tests start several processes and depend on timing. PROCESSORS limits them to two at once, beside two other
     # tests. COST starts them first: at the end, two of them would leave half the machine idle.
     set(serial PROCESSORS 3 COST 20)

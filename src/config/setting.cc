@@ -66,15 +66,19 @@ Field SwitchField(bool& on) {
           .print = [&on] { return on ? "true" : "false"; }};
 }
 
-Field DurationField(absl::Duration& duration, absl::Duration min) {
+Field DurationField(absl::Duration& duration, absl::Duration min, absl::Duration max) {
   return {.placeholder = "DURATION",
           .parse =
-              [&duration, min](absl::string_view text) {
+              [&duration, min, max](absl::string_view text) {
                 const absl::StatusOr<absl::Duration> parsed = ParseDuration(text);
                 if (!parsed.ok()) return parsed.status();
                 if (*parsed < min) {
                   return Refusal(text,
                                  "is too short: it must be at least " + absl::FormatDuration(min));
+                }
+                if (*parsed > max) {
+                  return Refusal(text,
+                                 "is too long: it must be at most " + absl::FormatDuration(max));
                 }
                 duration = *parsed;
                 return absl::OkStatus();

@@ -39,7 +39,8 @@ struct Field {
 Field TextField(std::string& text, std::string placeholder);
 Field PathField(std::string& path, std::string placeholder = "FILE");
 Field SwitchField(bool& on);
-Field DurationField(absl::Duration& duration, absl::Duration min = absl::ZeroDuration());
+Field DurationField(absl::Duration& duration, absl::Duration min = absl::ZeroDuration(),
+                    absl::Duration max = absl::InfiniteDuration());
 Field SizeField(std::size_t& bytes, std::uint64_t min = 1, std::uint64_t max = kNoLimit);
 Field FractionField(double& fraction, double max);
 Field TransportField(TransportKind& kind);

@@ -40,7 +40,7 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
   add("wait-if-removed", SwitchField(member.wait_if_removed),
       "If the cluster has removed this member, keep running until `tenure member add`");
   add("election-timeout",
-      Then(DurationField(member.election_timeout_min, absl::Milliseconds(10)),
+      Then(DurationField(member.election_timeout_min, absl::Milliseconds(10), absl::Minutes(5)),
            [&member] {
              member.election_timeout_max = member.election_timeout_min * 2;
              member.heartbeat_interval = member.election_timeout_min / 3;
@@ -49,7 +49,7 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
       "every member");
   add("priority", NumberField(member.priority, "NUMBER"),
       "Leadership moves to the voter with the highest priority");
-  add("ttl-max", DurationField(member.ttl_max, absl::Seconds(1)),
+  add("ttl-max", DurationField(member.ttl_max, absl::Seconds(1), absl::Hours(24)),
       "The longest lease of a new cluster, and the most that `tenure limit` may allow");
   add("limits", LimitsField(member.limits),
       "The limits of a new cluster, such as key_memory_bytes=8GiB,sessions=500000. The same on "

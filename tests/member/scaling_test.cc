@@ -84,8 +84,11 @@ TEST_F(ScalingTest, InitEndsTheWaitOfANewClusterAndServesTheQueue) {
   EXPECT_TRUE(guard->ok());
   EXPECT_TRUE(client_.InitCluster().ok());
   for (int i = 0; i < 3; ++i) Kill(i);
+  log_.clear();
   for (int i = 0; i < 3; ++i) Start(i);
+  world_.RunFor(absl::Seconds(3));
   EXPECT_TRUE(client_.CheckReady().ok());
+  EXPECT_THAT(log_, ::testing::Not(Says("grants nothing")));
   EXPECT_TRUE((*guard)->Valid());
 }
 
@@ -214,6 +217,16 @@ TEST_F(ScalingTest, LastVotersInMemoryAreAllAnsweredAndSayThatTheClusterEnds) {
   ASSERT_TRUE(world_.RunUntil([&] { return second.has_value(); }, absl::Minutes(1)));
   EXPECT_TRUE(second->ok()) << *second;
   EXPECT_THAT(log_, Says("n2: all voters stop together: the cluster ends"));
+}
+
+TEST_F(ScalingTest, MemberInMemoryThatCannotLeaveInTimeMentionsTheMajority) {
+  durable_ = false;
+  Begin(3);
+  ASSERT_TRUE(client_.TransferLeadership("n1").ok());
+  Kill(2);
+  EXPECT_THAT(Shutdown({0}, absl::Seconds(2)),
+              ::testing::ElementsAre(::testing::AllOf(Says("may take the majority away"),
+                                                      Says("n3 does not answer"))));
 }
 
 TEST_F(ScalingTest, QuickRollingRestartReportsNoLossOfTheMajority) {

@@ -2,8 +2,6 @@
 if(NOT TARGET tenure_program OR NOT TARGET replica_program OR NOT TENURE_BUILD_SQLITE)
   return()
 endif()
-# tenure_test gives these properties to each case: at most two run at once, and they start early.
-set(serial PROCESSORS 3 COST 50)
 tenure_test(platform_test
   SOURCES api_server.cc api_server_test.cc deployment_test.cc job_journal.cc manifests.cc platform.cc pod.cc
     programs.cc replica_test.cc stateful_set.cc

@@ -85,10 +85,14 @@ TEST_F(ConfigTest, ShowConfigRefusesWhatAStartRefuses) {
   const std::string none = scratch_ / "none/file";
   const std::string cluster = absl::StrCat("--cluster=a=127.0.0.1:", FreePorts(1)[0]);
   const std::pair<std::string, std::string> rows[] = {
-      {"--ttl-max=2d", "one day"},       {"--election-timeout=1h", "ten minutes"},
-      {"--limits=ttl_min_ns=2m", "ttl"}, {"--tls-cert=" + none, "tls_"},
-      {"--require-tls", "tls"},          {"--permissions=" + none, "need require_tls"},
-      {"--audit-log=" + none, none},     {"--data=" + none, none}};
+      {"--ttl-max=2d", "--ttl-max: '2d' is too long"},
+      {"--election-timeout=1h", "at most 5m"},
+      {"--limits=ttl_min_ns=2m", "ttl"},
+      {"--tls-cert=" + none, "tls_"},
+      {"--require-tls", "tls"},
+      {"--permissions=" + none, "need require_tls"},
+      {"--audit-log=" + none, none},
+      {"--data=" + none, none}};
   for (const auto& [flag, cause] : rows) {
     const Result started = RunTenure({"serve", "--id=a", cluster, flag});
     EXPECT_NE(started.status, 0) << flag;

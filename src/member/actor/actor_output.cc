@@ -167,8 +167,9 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   }
   versions_.Publish();
   // Logs for how long the new cluster grants nothing. Only a leader does, because a follower that
-  // replays its log does not know the current cluster time yet.
-  if (const std::string why = leading() ? reporter_.HeldBack() : ""; !why.empty()) Log(why);
+  // replays its log does not know the current cluster time yet. Nor does a later leader.
+  const bool first_leader = leading() && core_->term_start_index() <= entry.index + 1;
+  if (const std::string why = first_leader ? reporter_.HeldBack() : ""; !why.empty()) Log(why);
   members_.BeginCluster();
   ask_at_ = now_;  // the next OnHeartbeat() summons the other members
   OnConfiguration(entry.configuration);

@@ -11,7 +11,8 @@
 namespace tenure::member {
 namespace {
 
-// No member counts as down this soon after the start. A new pod's network and names may come late.
+// No member counts as down or as silent this soon after the start. A new pod's network and names
+// may come late.
 constexpr absl::Duration kFirstContactTime = absl::Seconds(2);
 
 }  // namespace
@@ -33,8 +34,14 @@ bool Attendance::IsDown(const std::string& name) const {
 }
 
 std::string Attendance::WhyNoCluster() const {
-  return host_.bootstrap().Trouble(
-      loop_.Now(), [this](const std::string& name) { return transport_.Reaches(name); });
+  bool ignored = false;
+  std::string why = host_.bootstrap().Trouble(loop_.Now(), [&](const std::string& name) {
+    const bool reached = transport_.Reaches(name);
+    ignored |= reached;
+    return reached;
+  });
+  // A member that runs answers only after its own next attempt to connect.
+  return ignored && !loop_.Now().Reached(started_ + kFirstContactTime) ? "" : why;
 }
 
 std::string Attendance::WhyNoMajority() const {
