@@ -163,15 +163,15 @@ TEST(Flags, DurationWithDaysIsParsedAndMalformedDaysAreRejected) {
 // value, - if not. The member and the client reject some values that the parser accepts;
 // tests/client/durations_test.cc tests those.
 TEST(Flags, EachDurationFlagAcceptsOrRejectsNegativeZeroTinyHugeAndInfiniteValues) {
-  const std::vector<std::string> values = {"-inf", "-1ms",   "nan",           "0",
-                                           "1ns",  "73000d", "365000000000d", "inf"};
+  const std::vector<std::string> values = {"-inf",   "-1ms",          "nan", "0", "1ns",
+                                           "73000d", "365000000000d", "inf", "1m"};
   const std::pair<std::vector<std::string>, std::string> rows[] = {
-      {{"lock", "x", "--wait"}, "---+++++"},         {{"lock", "x", "--ttl"}, "-----++-"},
-      {{"lock", "x", "--grace"}, "---+++++"},        {{"lock", "x", "--lock-delay"}, "---+++++"},
-      {{"elect", "x", "--wait"}, "----++++"},        {{"once", "x", "--wait"}, "---+++++"},
-      {{"once", "x", "--retention"}, "----+---"},    {{"status", "--timeout"}, "---+++++"},
-      {{"serve", "--election-timeout"}, "-----+++"}, {{"serve", "--ttl-max"}, "-----+++"},
-      {{"serve", "--leave-timeout"}, "---+++++"},    {{"serve", "--spin"}, "---+++++"}};
+      {{"lock", "x", "--wait"}, "---++++++"},         {{"lock", "x", "--ttl"}, "-----++-+"},
+      {{"lock", "x", "--grace"}, "---++++++"},        {{"lock", "x", "--lock-delay"}, "---++++++"},
+      {{"elect", "x", "--wait"}, "----+++++"},        {{"once", "x", "--wait"}, "---++++++"},
+      {{"once", "x", "--retention"}, "----+---+"},    {{"status", "--timeout"}, "---++++++"},
+      {{"serve", "--election-timeout"}, "--------+"}, {{"serve", "--ttl-max"}, "--------+"},
+      {{"serve", "--leave-timeout"}, "---++++++"},    {{"serve", "--spin"}, "---++++++"}};
   for (const auto& [words, expected] : rows) {
     std::string taken;
     for (const std::string& value : values) {
