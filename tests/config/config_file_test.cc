@@ -129,8 +129,8 @@ TEST(ConfigFile, ValueThatNoFileCanHoldIsNotWritten) {
   ReplicaOptions options = {.member = {.data = "/a\nnew = true"}};
   EXPECT_THAT(FormatConfigFile(MemberSettings(options), {{"data", {.source = "--data"}}})
                   .status()
-                  .message(),
-              StartsWith("--data: '/a\\nnew = true' has a character"));
+                  .ToString(),
+              HasSubstr(": --data: '/a\\nnew = true' has a character"));
 }
 
 // Offers each setting random texts of all kinds, until it accepts one.

@@ -18,7 +18,9 @@ class ScalingTest : public ::testing::Test {
   // Starts `count` members, named from "n1" on, and a client.
   void Begin(int count, bool assert_new = true, absl::Duration settle = absl::Seconds(8)) {
     for (int i = 0; i < count; ++i) {
-      nodes_.push_back(&world_.AddNode(Name(i), {.disk = {.durable = durable_}}));
+      nodes_.push_back(&world_.AddNode(Name(i), {.disk = {.durable = durable_,
+                                                          .latency_min = disk_latency_,
+                                                          .latency_max = disk_latency_}}));
       absl::StrAppend(&list_, i == 0 ? "" : ",", Name(i), "=", Name(i), ":1");
     }
     members_.resize(count);
@@ -61,6 +63,7 @@ class ScalingTest : public ::testing::Test {
 
   testing::World world_{7};
   bool durable_ = true;
+  absl::Duration disk_latency_;
   std::string list_;
   std::string log_;
   std::vector<testing::VirtualNode*> nodes_;
@@ -108,10 +111,27 @@ TEST_F(ScalingTest, InitThatIsResentDoesNotEndTheWaitOfTheNextCluster) {
   EXPECT_THAT(StatusOf(0).not_ready, Says("grants nothing"));
 }
 
-TEST_F(ScalingTest, NewClusterIsAtNoMomentReadyBeforeItsWaitEnds) {
+// The slow disks let a new leader answer before its first entry is committed.
+TEST_F(ScalingTest, NewLeaderIsNeitherReadyTooEarlyNorUnreadyAfterAHandOver) {
+  disk_latency_ = absl::Milliseconds(80);
   Begin(3, /*assert_new=*/false, absl::ZeroDuration());
-  const absl::Status first = client_.CheckReady(absl::Seconds(20));
-  EXPECT_THAT(first.ToString(), ::testing::AnyOf(Says("grants nothing"), Says("only just begun")));
+  absl::Status first;
+  do {
+    first = client_.CheckReady(absl::Seconds(20));
+  } while (!first.ok() && !absl::StrContains(first.message(), "grants nothing") &&
+           world_.now() < absl::Seconds(30));
+  EXPECT_THAT(first.ToString(), Says("grants nothing"));
+
+  ASSERT_TRUE(client_.InitCluster().ok());
+  for (const char* const leader : {"n2", "n3", "n1"}) {
+    std::optional<absl::Status> moved;
+    client_.TransferLeadership(leader, absl::Seconds(5),
+                               [&](const auto& result) { moved = result.status(); });
+    while (!moved.has_value()) EXPECT_EQ(client_.CheckReady(), absl::OkStatus());
+    EXPECT_EQ(*moved, absl::OkStatus());
+    EXPECT_EQ(client_.CheckReady(), absl::OkStatus());
+    world_.RunFor(absl::Seconds(2));
+  }
 }
 
 TEST_F(ScalingTest, RemovedMemberInMemoryStopsAtOnceAndKeepsNoNewClusterFromForming) {

@@ -169,9 +169,11 @@ bool Reporter::HeardOfAllSince(Instant since) const {
 
 bool Reporter::IsOver(const PendingStatus& status) const {
   if (host_.closed() || host_.failed()) return true;
-  if (status.question == 0) return !leading() || HeardOfAllSince(status.since);
-  return status.question <= leader_answered_ ||
-         Now().Reached(status.since + host_.options().election_timeout_max);
+  const bool late = Now().Reached(status.since + host_.options().election_timeout_max);
+  if (status.question != 0) return status.question <= leader_answered_ || late;
+  if (!leading()) return true;
+  // A new leader first applies its log, or each hand-over could fail a probe.
+  return HeardOfAllSince(status.since) && (late || host_.applied() >= core().term_start_index());
 }
 
 void Reporter::AnswerDue() {
