@@ -161,8 +161,8 @@ std::vector<Reply> AllReplies() {
   add(SessionList{{{1, "l", 2, 3, 4, 5}}, true});
   add(QuotaList{{{{true, "a/", 1, 2, 3, 4}, {false, "", 5, 6, 7, 8}}}});
   add(LimitList{FullStatus().limits});
-  add(FullStatus());
   add(ClusterInitialized{});
+  add(FullStatus());
   replies.push_back({ReplyCode::kNotHeld, "not yours", 78, {}});
   return replies;
 }

@@ -234,11 +234,12 @@ TEST_F(ReplicaTest, MemberWithOutdatedDataStartsOverWithinTheReplica) {
 
 TEST_F(ReplicaTest, MemberThatFailsIsReportedAndItsCallbackMayShutTheReplicaDown) {
   on_disk_ = true;
-  Start(0, Options(0, 1));
-  AwaitWell(0);
+  StartThree();
+  replicas_.erase(2);  // so r0 has to store the lock
   ASSERT_TRUE(replicas_[0].coordinator().mutex("a").Lock().ok());
   replicas_.clear();
   std::filesystem::rename(directory_ / "r0", directory_ / "foreign");
+  for (const char* const name : {"r1", "r2"}) std::filesystem::remove_all(directory_ / name);
   StartThree();
   ASSERT_TRUE(replicas_[1].coordinator().mutex("a").Lock().ok());
 

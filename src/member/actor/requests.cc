@@ -91,6 +91,13 @@ void Requests::AnswerStatus(const RequestRef& asked) {
       [this, asked](const ClusterStatus& status) { responder_.AnswerStatus(asked, status); });
 }
 
+void Requests::AnswerLeadersStatus(const RequestRef& asked) {
+  reporter_.Ask([this, asked](const ClusterStatus& status) {
+    if (leading()) return responder_.AnswerStatus(asked, status);
+    Refuse(asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+  });
+}
+
 std::string Requests::ClientBehind(RequesterRef ref, const ClientRequest& request) {
   const std::optional<ConnectionId> connection = responder_.ConnectionOf(ref);
   return connection.has_value() ? gate_.ClientBehind(*connection) : request.client;
@@ -227,7 +234,7 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
     if (IsWrite(command->operation))
       return Refuse(asked, Refusal::kInvalid, "a write was sent as a read");
     if (!WithinRate(ref, request, *command)) return;
-    if (std::holds_alternative<GetStatus>(command->operation)) return AnswerStatus(asked);
+    if (std::holds_alternative<GetStatus>(command->operation)) return AnswerLeadersStatus(asked);
     if (ChangeMembers* change = std::get_if<ChangeMembers>(&command->operation)) {
       return changes_.Admit(asked, std::move(*change));
     }

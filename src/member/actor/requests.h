@@ -106,6 +106,8 @@ class Requests final : private Part {
   // tenth of each limit.
   const char* NoRoom(bool reserved) const;
   void AnswerStatus(const RequestRef& asked);
+  // Refuses if this member stops leading meanwhile, so that the client asks the next leader.
+  void AnswerLeadersStatus(const RequestRef& asked);
   void ServeRead(PendingRead& read);
   // Refuses admitted writes with kNotLeader. Only for writes that can never be committed, because
   // they were not proposed or their entry was overwritten.
