@@ -91,9 +91,10 @@ absl::Status KeptMember::State::StartMember() {
     state->changed.notify_one();
   };
   absl::StatusOr<std::unique_ptr<Member>> started = tenure::StartMember(std::move(copy), transport);
+  if (!started.ok()) return started.status();
   const std::lock_guard lock(mutex);
-  if (started.ok()) member = *std::move(started);
-  return started.status();
+  member = *std::move(started);
+  return absl::OkStatus();
 }
 
 void KeptMember::State::Keep() {

@@ -99,8 +99,9 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   options.member.wait_if_removed = true;
   absl::StatusOr<std::unique_ptr<KeptMember>> member =
       KeptMember::Start(std::move(options.member), std::move(options.transport));
-  if (member.ok()) replica.member = *std::move(member);
-  return member.status();
+  if (!member.ok()) return member.status();
+  replica.member = *std::move(member);
+  return absl::OkStatus();
 }
 
 absl::Status JoinUri(ReplicaOptions options, Replica::Impl& replica) {
