@@ -4,8 +4,8 @@ tenure_test(conformance_test
     idempotency.cc local_test.cc locks.cc member_test.cc once.cc restarts.cc sessions.cc sets.cc shares.cc
     time.cc unreliable.cc
   DEPS tenure_backends tenure_storage tenure_transport
-  TIMEOUT 240 SHARDS 16
-  # The default run still covers a client on a follower, and a remote cluster whose leader dies.
+  TIMEOUT 240 SHARDS 16 APART
+  # The runs with a sanitizer still cover a client on a follower, and a remote cluster whose leader dies.
   SLOW *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies
     Remote/Conformance.*/remote Http2/*)
 target_include_directories(conformance_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
