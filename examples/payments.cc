@@ -2,7 +2,7 @@
 // once, whichever replica gets it. One replica at a time pays out.
 //
 //   export TENURE_CLUSTER=n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403
-//   TENURE_ID=n1 payments serve 127.0.0.1:8001 LEDGER        # likewise n2 and n3
+//   TENURE_ID=n1 payments serve 127.0.0.1:8001 LEDGER        # also start n2 and n3
 //   tenure init --endpoints=127.0.0.1:7401
 //   payments charge 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003 KEY alice 1000
 //

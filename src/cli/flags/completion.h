@@ -15,7 +15,7 @@ namespace tenure::cli {
 //
 //   words         the following lines, each with a word, a tab and a description
 //   files         paths, after the `--flag=` that the last word may begin with
-//   directories   likewise, but only directories
+//   directories   the same paths, but only those of directories
 //   command       whatever suits the command line after the first `--`
 std::string CompleteWords(const HelpTopic& program, const std::vector<std::string>& words);
 
