@@ -41,7 +41,10 @@ struct RenewSession {
   std::uint64_t attempt = 0;
 };
 // Ends the session. Everything that it holds becomes free in the same entry.
-struct CloseSession {};
+struct CloseSession {
+  // The client gave the session up, because its lease ran out. Only the history shows that.
+  bool lapsed = false;
+};
 
 // Takes a lock or permits of a semaphore, or waits for them. The answer comes at once: LockGranted,
 // LockQueued or LockHeld. A wait ends with exactly one event, LockGrantedEvent or WaitEndedEvent,
@@ -313,6 +316,12 @@ struct InitCluster {
   ClusterId cluster;
 };
 
+// Replaces the settings of the history. The answer is HistorySettings, or kInvalid for a value that
+// is not allowed. The command needs no session.
+struct SetHistory {
+  HistorySettings settings;
+};
+
 // Reads. They are not written to the log. The machine answers them after Raft's ReadIndex check.
 struct GetLock {
   std::string name;
@@ -320,6 +329,7 @@ struct GetLock {
 struct ListLocks {
   std::string after;  // names greater than this, in byte order; empty: from the first
   std::uint32_t limit = 1000;
+  std::string prefix = {};  // only names that begin with this
 };
 struct GetElection {
   std::string name;
@@ -328,6 +338,7 @@ struct GetElection {
 struct ListElections {
   std::string after;
   std::uint32_t limit = 1000;
+  std::string prefix = {};
 };
 struct GetOperation {
   std::string scope;
@@ -343,6 +354,22 @@ struct ListSessions {
   std::uint32_t limit = 1000;
 };
 struct ListQuotas {};
+// Lists the operations of all scopes that a session attempts or waits for, by scope and key. The
+// answer is OperationList.
+struct ListAttempts {
+  std::string after_scope;
+  std::string after_key;
+  std::uint32_t limit = 1000;
+};
+// The answer is HistoryPage.
+struct ReadHistory {
+  HistoryQuery query;
+};
+// Reads a consistent copy of the state in parts (backup.h). The leader answers with BackupPart.
+struct ReadBackup {
+  std::uint64_t backup = 0;  // BackupPart::backup; 0 begins a new copy
+  std::uint64_t offset = 0;
+};
 // Asks for the cluster's status. The member that receives it answers, also without a leader.
 struct GetStatus {};
 // What a ChangeMembers command does. The leader answers with its status when the change is done.
@@ -380,7 +407,8 @@ class Operation
                           Checkpoint, Extend, FinishAttempt, AwaitOperation, Forget, Downgrade,
                           BreakLock, GetLock, ListLocks, GetElection, ListElections, GetOperation,
                           ListOperations, ListSessions, GetStatus, ChangeMembers, AcquireAll,
-                          SetQuota, ListQuotas, SetLimits, InitCluster> {
+                          SetQuota, ListQuotas, SetLimits, InitCluster, SetHistory, ListAttempts,
+                          ReadHistory, ReadBackup> {
  public:
   using variant::variant;
   Operation();
@@ -393,10 +421,10 @@ class Operation
 
 struct Command {
   std::uint32_t machine_version = kMachineVersion;
-  SessionId session = 0;  // 0 for OpenSession, SetLimits, InitCluster and reads
+  SessionId session = 0;  // 0 for OpenSession, SetLimits, SetHistory, InitCluster and reads
   InstanceKey key;        // must be the key that opened the session
   // The sequence number, which makes the command take effect only once. All writes have one, except
-  // SetLimits, InitCluster and those that open, renew and close sessions. 0 for all other commands.
+  // those without a session, and those that renew and close one. 0 for all other commands.
   Sequence sequence = 0;
   // The sequence numbers whose replies the client has received: all up to `acknowledged_through`,
   // and the higher ones in `acknowledged`. The machine forgets those replies, and never executes
@@ -417,6 +445,9 @@ inline bool IsWrite(const Operation& operation) {
          !std::holds_alternative<ListOperations>(operation) &&
          !std::holds_alternative<ListSessions>(operation) &&
          !std::holds_alternative<ListQuotas>(operation) &&
+         !std::holds_alternative<ListAttempts>(operation) &&
+         !std::holds_alternative<ReadHistory>(operation) &&
+         !std::holds_alternative<ReadBackup>(operation) &&
          !std::holds_alternative<GetStatus>(operation) &&
          !std::holds_alternative<ChangeMembers>(operation);
 }
@@ -424,8 +455,19 @@ inline bool IsWrite(const Operation& operation) {
 inline std::uint32_t VersionFor(const Operation& operation) {
   if (const auto* const cancel = std::get_if<CancelWait>(&operation); cancel && cancel->denied)
     return 3;
+  if (const auto* const close = std::get_if<CloseSession>(&operation); close && close->lapsed)
+    return 3;
+  if (const auto* const list = std::get_if<ListLocks>(&operation); list && !list->prefix.empty())
+    return 3;
+  if (const auto* const list = std::get_if<ListElections>(&operation);
+      list && !list->prefix.empty())
+    return 3;
   if (std::holds_alternative<SetLimits>(operation) ||
-      std::holds_alternative<InitCluster>(operation)) {
+      std::holds_alternative<InitCluster>(operation) ||
+      std::holds_alternative<SetHistory>(operation) ||
+      std::holds_alternative<ListAttempts>(operation) ||
+      std::holds_alternative<ReadHistory>(operation) ||
+      std::holds_alternative<ReadBackup>(operation)) {
     return 3;
   }
   const auto* const open = std::get_if<OpenSession>(&operation);

@@ -17,6 +17,7 @@
 #include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/election.h"
+#include "tenure/history.h"
 #include "tenure/idempotency.h"
 #include "tenure/lock_set.h"
 #include "tenure/mutex.h"
@@ -24,6 +25,8 @@
 #include "tenure/session.h"
 
 namespace tenure {
+
+class MetricSink;  // metrics.h
 
 namespace client_internal {
 class CoordinatorCore;  // src/client/coordinator_core.h
@@ -37,6 +40,9 @@ struct CoordinatorOptions {
   // The seed for the sessions' random keys. 0 takes random numbers from the system. Set it only in
   // simulations: two coordinators with the same seed would share their sessions.
   std::uint64_t seed = 0;
+  // Receives the metrics of this coordinator and its sessions (docs/metrics.md). Null: it measures
+  // nothing.
+  std::shared_ptr<MetricSink> metrics = {};
 };
 
 struct RecoverOptions {
@@ -233,6 +239,21 @@ class Coordinator {
                                            DurationArg timeout = absl::Seconds(5));
   void ListSessions(SessionId after, std::uint32_t limit, DurationArg timeout,
                     absl::AnyInvocable<void(absl::StatusOr<SessionList>) &&> done);
+  // Reads one page of the cluster's history (history.h). For the next page, set `query.after` to
+  // the page's `next`. Linearizable, except that what a new leader does first appears a moment
+  // later.
+  //   kUnimplemented  A member still runs a program without machine version 3
+  absl::StatusOr<HistoryPage> ReadHistory(HistoryQuery query = {},
+                                          DurationArg timeout = absl::Seconds(5));
+  void ReadHistory(HistoryQuery query, DurationArg timeout,
+                   absl::AnyInvocable<void(absl::StatusOr<HistoryPage>) &&> done);
+  // Replaces the history's settings, and returns them. Needs no session, and is safe to repeat.
+  //   kInvalidArgument  A value is not allowed; the message says why
+  //   kUnimplemented    A member still runs a program without machine version 3
+  absl::StatusOr<HistorySettings> SetHistory(HistorySettings settings,
+                                             DurationArg timeout = absl::Seconds(5));
+  void SetHistory(HistorySettings settings, DurationArg timeout,
+                  absl::AnyInvocable<void(absl::StatusOr<HistorySettings>) &&> done);
 
   // The backend, to send commands that have no handle. Null if this coordinator is empty.
   std::shared_ptr<Backend> backend() const;

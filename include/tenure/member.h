@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -90,6 +91,18 @@ class Member {
   // This member's view of the cluster. `done` runs on the member's Loop, and must not block or
   // throw.
   virtual void GetStatus(absl::AnyInvocable<void(ClusterStatus) &&> done) = 0;
+  // Answers a read (command.h), such as ListLocks, GetStatus or ReadHistory, from this member's own
+  // state. So it works without a leader, but the answer can be out of date. If `who` is set, the
+  // member's rules (MemberOptions::permissions) must allow that client the read. `done` runs on the
+  // member's Loop, and must not block or throw.
+  //   kPermissionDenied  No rule allows it
+  //   kInvalidArgument   `read` is not a read of the state
+  //   kUnavailable       The member has stopped, or has no state yet
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): an implementation keeps the arguments
+  virtual void ReadLocally(Operation /*read*/, std::optional<ClientIdentity> /*who*/,
+                           absl::AnyInvocable<void(absl::StatusOr<Reply>) &&> done) {
+    std::move(done)(absl::UnimplementedError("this member cannot read its own state"));
+  }
   // Hands leadership over, if this member leads. Call it before Stop, so that clients barely
   // notice. Blocks for at most election_timeout_min. kUnavailable: no member could take over. Do
   // not call it on the Loop.

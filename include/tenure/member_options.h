@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -12,9 +13,12 @@
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
 #include "tenure/limits.h"
+#include "tenure/log_record.h"
 #include "tenure/types.h"
 
 namespace tenure {
+
+class MetricSink;  // metrics.h
 
 // The two implementations of Tenure's protocol, which is gRPC over HTTP/2. Members and clients of
 // both kinds work together (docs/transports.md).
@@ -151,6 +155,12 @@ struct MemberOptions {
   // A member that the cluster has removed keeps running, and does not call `on_stopped`. It serves
   // nobody until an operator adds it again (docs/changing.md).
   bool wait_if_removed = false;
+
+  // Like `log`, but each line comes with its level and fields (docs/logs.md). Set either or both.
+  // Only this one gets the lines of LogRecord::Level::kDebug. It must not block.
+  absl::AnyInvocable<void(const LogRecord& record)> log_record = {};
+  // Receives the member's metrics (docs/metrics.md). Null: the member measures nothing.
+  std::shared_ptr<MetricSink> metrics = {};
 };
 
 // Checks `id`, `cluster` and `limits` without starting anything. kInvalidArgument says what to

@@ -62,8 +62,9 @@ enum class EntryKind : std::uint8_t {
   kCommands = 1,       // commands for the state machine; consensus sees only bytes
   kConfiguration = 2,  // a configuration; if it has a payload (the genesis), it begins a cluster
   kVersion = 3,        // raises the machine version to the one in the payload
+  kWallClock = 4,      // the leader's wall clock, for the history; from machine version 3 on
 };
-inline constexpr EntryKind kLastEntryKind = EntryKind::kVersion;
+inline constexpr EntryKind kLastEntryKind = EntryKind::kWallClock;
 
 // An entry's bytes. Log, storage, transport and state machine share them without copying or
 // changing them. Null means empty.

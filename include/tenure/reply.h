@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "tenure/history.h"
 #include "tenure/limits.h"
 #include "tenure/types.h"
 
@@ -245,6 +246,10 @@ struct OperationDescription {
   std::string response;
   std::string lock;    // the lock that is held with the attempt; empty: none
   BreakRecord broken;  // only from GetOperation
+  // The label of the session that stored the outcome, and the leader's wall clock at that moment.
+  // Empty and 0 without an outcome, or if it was stored before machine version 3.
+  std::string finished_by = {};
+  std::int64_t finished_unix_ms = 0;
 
   friend bool operator==(const OperationDescription&, const OperationDescription&) = default;
 };
@@ -291,6 +296,18 @@ struct QuotaList {
 
 // The result of InitCluster.
 struct ClusterInitialized {};
+
+// The result of ReadBackup.
+struct BackupPart {
+  std::uint64_t backup = 0;  // identifies the copy, for the next ReadBackup
+  std::uint64_t bytes = 0;   // the size of the whole copy. 0: the leader still prepares it
+  std::string data = {};     // the bytes at the offset that was asked for
+  // The cluster and the moment that the copy shows.
+  ClusterId cluster = {};
+  Revision revision = 0;
+  std::int64_t time_unix_ms = 0;
+  std::uint64_t keys = 0;  // the number of idempotency keys
+};
 
 struct MemberStatus {
   MemberId id;
@@ -366,7 +383,7 @@ class ReplyResult
                           AttemptExtended, AttemptFinished, OperationForgotten, LockBroken,
                           Deadlock, OperationDescription, OperationList, LockDescription, LockList,
                           ElectionDescription, ElectionList, SessionList, ClusterStatus, QuotaList,
-                          LimitList, ClusterInitialized> {
+                          LimitList, ClusterInitialized, HistoryPage, HistorySettings, BackupPart> {
  public:
   using variant::variant;
   ReplyResult();

@@ -10,13 +10,17 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "tenure/command.h"
+#include "tenure/log_record.h"
 #include "tenure/loop.h"
 #include "tenure/raft_types.h"
 #include "tenure/types.h"
@@ -258,6 +262,12 @@ struct TransportSecurity {
   bool require_tls = false;
 };
 
+// When a certificate that a transport uses stops being valid.
+struct CertificateExpiry {
+  std::string option;  // the option that names its file, such as "tls_cert"
+  absl::Time not_after;
+};
+
 // Receives what arrives at a Transport. The member implements it. Inside these calls, the member
 // may call every method of the Transport that runs on the Loop.
 class TransportSink {
@@ -281,6 +291,11 @@ class TransportSink {
   virtual void OnRefused(std::string /*address*/, absl::Status /*why*/) {}  // NOLINT
   // A line for the member's log, for operators.
   virtual void OnNotice(std::string /*line*/) {}  // NOLINT(performance-unnecessary-value-param)
+  // Like OnNotice, with a level. OnNotice logs a warning.
+  virtual void OnLog(LogRecord::Level /*level*/, std::string line) { OnNotice(std::move(line)); }
+  // The member's status, for a health check. WhyNotReady (reply.h) evaluates it. `done` runs on the
+  // Loop, inside this call or within one election timeout.
+  virtual void AskStatus(absl::AnyInvocable<void(ClusterStatus) &&> done) { std::move(done)({}); }
 };
 
 // The member's end of a transport. The member calls security, Start, Stop and the destructor off
@@ -362,6 +377,8 @@ class Transport {
   // The security settings that the transport applies. Member::Start calls this on its caller's
   // thread, before Start, and rejects MemberOptions that differ. std::nullopt skips that check.
   virtual std::optional<TransportSecurity> security() const { return std::nullopt; }
+  // For metrics: the first expiry in each file of certificates that is in use. Must not block.
+  virtual std::vector<CertificateExpiry> CertificateExpiries() const { return {}; }
 
   // Queues a message for a client. If too much waits already, the connection is closed.
   virtual void SendToClient(ConnectionId connection, ServerMessage message) = 0;

@@ -11,21 +11,21 @@
 namespace tenure {
 namespace {
 
-using LineSink = absl::AnyInvocable<void(absl::string_view)>;
-
-LineSink ReferenceTo(LineSink& sink, const std::shared_ptr<MemberOptions>& owner) {
+template <typename Line>
+absl::AnyInvocable<void(Line)> ReferenceTo(absl::AnyInvocable<void(Line)>& sink,
+                                           const std::shared_ptr<MemberOptions>& owner) {
   if (!sink) return nullptr;
-  return [&sink, owner](absl::string_view line) { sink(line); };
+  return [&sink, owner](Line line) { sink(line); };
 }
 
-// A copy whose `log` and `audit` call those of `options`, and that has no `on_stopped`. A new field
+// A copy whose sinks call those of `options`, and that has no `on_stopped`. A new field
 // of MemberOptions makes this fail to compile, so none is forgotten.
 MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
   auto& [id, cluster, listen, data, assert_new, revision_floor, strict_restart, heartbeat_interval,
          election_timeout_min, election_timeout_max, ttl_max, clock_drift_max, snapshot_log_bytes,
          log_bytes_max, commands_pending_max, tls_cert, tls_key, tls_ca, require_tls, permissions,
          priority, lease_reads, seed, incarnation, log, audit, on_stopped, tls_member_ca, tls_crl,
-         transport, limits, wait_if_removed] = *options;
+         transport, limits, wait_if_removed, log_record, metrics] = *options;
   return {id,
           cluster,
           listen,
@@ -57,7 +57,9 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
           tls_crl,
           transport,
           limits,
-          wait_if_removed};
+          wait_if_removed,
+          ReferenceTo(log_record, options),
+          metrics};
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "backends/on_loop.h"
 #include "base/threadless_loop.h"
 #include "loop/turn_budget.h"
@@ -41,8 +42,10 @@ std::shared_ptr<LocalBackend> LocalBackend::New() {
       });
 }
 
-std::shared_ptr<LocalBackend> LocalBackend::New(Loop* loop) {
-  return std::make_shared<LocalBackend>(nullptr, loop);
+std::shared_ptr<LocalBackend> LocalBackend::New(Loop* loop, WallClock wall_clock) {
+  auto backend = std::make_shared<LocalBackend>(nullptr, loop);
+  backend->wall_clock_ = std::move(wall_clock);
+  return backend;
 }
 
 LocalBackend::LocalBackend(std::unique_ptr<Loop> owned, Loop* loop)
@@ -63,6 +66,7 @@ Reply LocalBackend::Apply(const MutexLock& lock, const Command* command) {
   last_ = now;
   ++entries_;
   machine_.BeginEntry(machine_.now_ns() + passed);
+  if (now.Reached(wall_clock_due_) || passed == kTurnMaxNs) ReadWallClock(lock, now);
   Reply reply = command != nullptr ? machine_.Run(*command) : Reply();
   for (SessionEvent& event : machine_.EndEntry()) {
     const auto it = sinks_.find(event.session);
@@ -70,6 +74,14 @@ Reply LocalBackend::Apply(const MutexLock& lock, const Command* command) {
   }
   if (!tick_armed_ && machine_.HasDeadline()) ArmTick(lock);
   return reply;
+}
+
+void LocalBackend::ReadWallClock(const MutexLock& lock, Instant now) {
+  RequireHeld(lock, mutex_);
+  wall_clock_due_ = now + absl::Seconds(1);
+  // wall-clock: for the history
+  const absl::Time time = wall_clock_ ? wall_clock_() : absl::Now();
+  machine_.SetWallClock({.unix_ns = absl::ToUnixNanos(time)});
 }
 
 void LocalBackend::ArmTick(const MutexLock& lock) {
@@ -115,7 +127,8 @@ void LocalBackend::CallByReference(const Command& command, CallOptions&& /*optio
 
 absl::StatusOr<Reply> LocalBackend::Execute(const Command& command, bool* has_events) {
   *has_events = false;
-  if (std::holds_alternative<ChangeMembers>(command.operation)) {
+  if (std::holds_alternative<ChangeMembers>(command.operation) ||
+      std::holds_alternative<ReadBackup>(command.operation)) {
     return absl::UnimplementedError("memory: has no members");
   }
   const MutexLock lock(mutex_);

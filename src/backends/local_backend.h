@@ -39,13 +39,16 @@ namespace tenure::backends {
 class LocalBackend final : public client_internal::InlineBackend,
                            public std::enable_shared_from_this<LocalBackend> {
  public:
+  // Dates the history. Null stands for the system's clock.
+  using WallClock = absl::AnyInvocable<absl::Time()>;
+
   static constexpr std::int64_t kTickNs = 100'000'000;
   static constexpr std::int64_t kTurnMaxNs = 300'000'000;
 
   // Returns a backend with a Loop thread of its own, for timers and posted callbacks.
   static std::shared_ptr<LocalBackend> New();
   // `loop` must outlive the backend.
-  static std::shared_ptr<LocalBackend> New(Loop* loop);
+  static std::shared_ptr<LocalBackend> New(Loop* loop, WallClock wall_clock = nullptr);
 
   LocalBackend(std::unique_ptr<Loop> owned, Loop* loop);
 
@@ -90,6 +93,7 @@ class LocalBackend final : public client_internal::InlineBackend,
 
   // Advances cluster time, runs `command` unless it is null, and queues the resulting events.
   Reply Apply(const MutexLock& lock, const Command* command);
+  void ReadWallClock(const MutexLock& lock, Instant now);
   void ArmTick(const MutexLock& lock);
   ClusterStatus Status(const MutexLock& lock) const;
 
@@ -111,6 +115,8 @@ class LocalBackend final : public client_internal::InlineBackend,
   std::mutex mutex_;
   machine::Machine machine_;
   Instant last_;  // when cluster time was last advanced
+  WallClock wall_clock_;
+  Instant wall_clock_due_;  // when to read it again
   std::uint64_t entries_ = 0;
   bool shut_down_ = false;
   bool tick_armed_ = false;

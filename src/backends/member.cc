@@ -6,6 +6,7 @@
 #include <future>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -177,6 +178,16 @@ class MemberImpl final : public Member {
     loop().Post([shared = shared_, done = std::move(done)]() mutable {
       if (shared->node != nullptr) return shared->node->AskStatus(std::move(done));
       std::move(done)({.message = "the member has stopped"});
+    });
+  }
+
+  void ReadLocally(Operation read, std::optional<ClientIdentity> who,
+                   absl::AnyInvocable<void(absl::StatusOr<Reply>) &&> done) override {
+    if (InForkedChild()) return std::move(done)(client_internal::ForkedStatus());
+    loop().Post([shared = shared_, read = std::move(read), who = std::move(who),
+                 done = std::move(done)]() mutable {
+      if (shared->node != nullptr) return std::move(done)(shared->node->ReadLocally(read, who));
+      std::move(done)(absl::UnavailableError("the member has stopped"));
     });
   }
 

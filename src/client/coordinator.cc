@@ -354,6 +354,22 @@ void Coordinator::ListSessions(SessionId after, std::uint32_t limit, DurationArg
   Read<SessionList>(core_, tenure::ListSessions{after, limit}, timeout, std::move(done));
 }
 
+absl::StatusOr<HistoryPage> Coordinator::ReadHistory(HistoryQuery query, DurationArg timeout) {
+  return BlockingRead<HistoryPage>(core_, tenure::ReadHistory{std::move(query)}, timeout);
+}
+void Coordinator::ReadHistory(HistoryQuery query, DurationArg timeout, ReadDone<HistoryPage> done) {
+  Read<HistoryPage>(core_, tenure::ReadHistory{std::move(query)}, timeout, std::move(done));
+}
+
+absl::StatusOr<HistorySettings> Coordinator::SetHistory(HistorySettings settings,
+                                                        DurationArg timeout) {
+  return BlockingRead<HistorySettings>(core_, tenure::SetHistory{std::move(settings)}, timeout);
+}
+void Coordinator::SetHistory(HistorySettings settings, DurationArg timeout,
+                             ReadDone<HistorySettings> done) {
+  Read<HistorySettings>(core_, tenure::SetHistory{std::move(settings)}, timeout, std::move(done));
+}
+
 std::shared_ptr<Backend> Coordinator::backend() const {
   return core_ == nullptr ? nullptr : core_->shared_backend();
 }

@@ -8,9 +8,17 @@
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
+namespace {
 
-void SessionCloser::Begin(SessionId id, absl::Duration ttl) {
+bool NeedsNewerVersion(const absl::StatusOr<Reply>& answer) {
+  return answer.ok() ? answer->code == ReplyCode::kVersion : absl::IsUnimplemented(answer.status());
+}
+
+}  // namespace
+
+void SessionCloser::Begin(SessionId id, absl::Duration ttl, bool lapsed) {
   id_ = id;
+  reports_lapse_.store(lapsed, std::memory_order_relaxed);
   ttl_ = ttl;
   Enter(State::kClosing);
 }
@@ -90,6 +98,13 @@ void SessionCloser::AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::D
        });
 }
 
+void SessionCloser::CallWithoutReport(absl::Duration timeout, StatusDone done) {
+  reports_lapse_.store(false, std::memory_order_relaxed);
+  const std::shared_ptr<Backend> backend = backend_.lock();
+  if (backend != nullptr) return Call(*backend, timeout, std::move(done));
+  std::move(done)(absl::CancelledError("the coordinator is closed, so the session will expire"));
+}
+
 void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone done) {
   Command command;
   command.session = id_;
@@ -97,10 +112,15 @@ void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone do
   // The cluster refuses a CancelWait without a sequence, so it is a harmless probe. The code of the
   // refusal shows whether the session still exists.
   const bool probes = state_.load(std::memory_order_acquire) == State::kExpiring;
-  command.operation = probes ? Operation(CancelWait{}) : Operation(CloseSession{});
+  const bool lapsed = reports_lapse_.load(std::memory_order_relaxed);
+  command.operation = probes ? Operation(CancelWait{}) : Operation(CloseSession{lapsed});
+  command.machine_version = VersionFor(command.operation);
   backend.Call(std::move(command), {.timeout = timeout, .retry = true},
-               [self = shared_from_this(), probes,
+               [self = shared_from_this(), probes, lapsed, timeout,
                 done = std::move(done)](const absl::StatusOr<Reply>& answer) mutable {
+                 if (lapsed && NeedsNewerVersion(answer)) {
+                   return self->CallWithoutReport(timeout, std::move(done));
+                 }
                  if (!answer.ok()) return std::move(done)(answer.status());
                  if (probes && answer->code == ReplyCode::kInvalid) {
                    return std::move(done)(absl::UnavailableError(

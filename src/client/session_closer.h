@@ -25,8 +25,9 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // When the SessionCore ends, it calls exactly one of Begin(), LeaveToExpire() and Skip(), before
   // it runs any callback.
   //
-  // Records that a CloseSession must be sent to the cluster. Send() sends it.
-  void Begin(SessionId id, absl::Duration ttl);
+  // Records that a CloseSession must be sent to the cluster. Send() sends it. `lapsed`: see
+  // CloseSession.
+  void Begin(SessionId id, absl::Duration ttl, bool lapsed);
   // Records that no close may be sent. The session must expire in the cluster, because a close
   // would free its locks without their lock_delay.
   void LeaveToExpire(SessionId id);
@@ -61,10 +62,13 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // `done` gets OK, kNotFound if the session had already ended, kUnavailable if the expiring
   // session still exists, or the backend's error.
   void Call(Backend& backend, absl::Duration timeout, StatusDone done);
+  // Repeats the close for a cluster whose machine version does not know CloseSession::lapsed.
+  void CallWithoutReport(absl::Duration timeout, StatusDone done);
 
   const std::weak_ptr<Backend> backend_;
   const InstanceKey key_;
   std::atomic<State> state_{State::kOpen};
+  std::atomic<bool> reports_lapse_{false};
   // id_ and ttl_ are constant once state_ has left kOpen, so they need no mutex.
   SessionId id_ = 0;
   absl::Duration ttl_;

@@ -184,7 +184,7 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
     } else if (MustExpireForLockDelay()) {
       closer_->LeaveToExpire(id());
     } else {
-      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
+      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()), /*lapsed=*/cause == Cause::kExpired);
       close = true;
     }
     watchers = watchers_;

@@ -144,4 +144,13 @@ absl::StatusOr<std::uint32_t> DecodeVersionRaise(absl::string_view bytes, std::u
   return raise->machine_version;
 }
 
+std::string EncodeWallClockReading(const WallClockReading& reading) {
+  return codec::Encode(reading);
+}
+
+absl::StatusOr<WallClockReading> DecodeWallClockReading(absl::string_view bytes,
+                                                        std::uint32_t newest) {
+  return Decode<WallClockReading>("reading of the wall clock", bytes, newest);
+}
+
 }  // namespace tenure::machine

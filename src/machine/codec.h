@@ -51,6 +51,10 @@ std::string EncodeVersionRaise(std::uint32_t version);
 absl::StatusOr<std::uint32_t> DecodeVersionRaise(absl::string_view bytes,
                                                  std::uint32_t newest = kNewestMachineVersion);
 
+std::string EncodeWallClockReading(const WallClockReading& reading);
+absl::StatusOr<WallClockReading> DecodeWallClockReading(
+    absl::string_view bytes, std::uint32_t newest = kNewestMachineVersion);
+
 }  // namespace tenure::machine
 
 #endif  // TENURE_MACHINE_CODEC_H_

@@ -1,7 +1,7 @@
 // State that the machine's tables (sessions and locks) share: the limits, the time, the revision,
-// the hash, the quotas, and the log entry being applied. Each table has a pointer to the Core and
-// owns the rest of its state. This file also has shared constants, and helpers that refuse a
-// command.
+// the hash, the quotas, the history, and the log entry being applied. Each table has a pointer to
+// the Core and owns the rest of its state. This file also has shared constants, and helpers that
+// refuse a command.
 #ifndef TENURE_MACHINE_CORE_H_
 #define TENURE_MACHINE_CORE_H_
 
@@ -17,6 +17,7 @@
 #include "absl/strings/string_view.h"
 #include "machine/machine.h"
 #include "machine/quotas.h"
+#include "machine/recorder.h"
 #include "machine/state_hash.h"
 #include "tenure/command.h"
 
@@ -95,6 +96,7 @@ struct Core {
   // observer that last saw an earlier revision may have missed changes.
   Revision forgotten_through = 0;
   Quotas quotas;
+  Recorder recorder{this};
 
   // The session events that the log entry being applied has produced so far.
   std::vector<SessionEvent> events;

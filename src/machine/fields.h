@@ -179,6 +179,19 @@ struct StoredWait {
   std::uint32_t parts = 0;  // the number of locks of a waiting AcquireAll; otherwise 0
 };
 
+// The history's state besides its blocks. StoredHistory, in contrast, has the changes of one lock.
+struct StoredHistoryLog {
+  HistoryLog::State state;
+  DroppedHistory dropped = {};
+  DroppedHistory dropped_ordinary = {};
+  std::vector<std::uint64_t> awaited = {};
+};
+
+struct StoredHistoryBlock {
+  bool ordinary = false;
+  std::string records = {};
+};
+
 struct StoredTrailer {
   std::uint64_t records = 0;  // the number of records before the trailer
   std::uint64_t hash = 0;     // covers the bytes of those records
@@ -201,7 +214,7 @@ namespace tenure {
 
 TENURE_COMMAND(OpenSession, 16, kObserve, r.ttl_ns, r.label, r.client);
 TENURE_COMMAND(RenewSession, 17, kObserve, r.attempt);
-TENURE_COMMAND(CloseSession, 18, kObserve);
+TENURE_COMMAND(CloseSession, 18, kObserve, r.lapsed);
 TENURE_COMMAND(AcquireLock, 19, kUse, r.name, r.wait_ns, r.value,
                ClosedEnum(r.mode, LockMode::kPermits), r.permits, r.total, r.delay_ns, r.owner,
                r.reentrant, r.detect_deadlock);
@@ -220,6 +233,8 @@ TENURE_COMMAND(SetLimits, 25, kOperate, r.limits.key_memory_bytes, r.limits.keys
                r.limits.label_bytes, r.limits.response_bytes, r.limits.ttl_min_ns,
                r.limits.ttl_max_ns);
 TENURE_COMMAND(InitCluster, 26, kOperate, Fixed(r.cluster.high), Fixed(r.cluster.low));
+TENURE_FIELDS(HistorySettings, 76, r.prefixes, r.bytes_max);
+TENURE_COMMAND(SetHistory, 28, kOperate, r.settings);
 TENURE_COMMAND(SetQuota, 40, kOperate, r.quota.of_names, r.quota.whose, r.quota.sessions,
                r.quota.locks, r.quota.bytes, r.quota.commands_per_second);
 TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);
@@ -236,16 +251,21 @@ TENURE_COMMAND(FinishAttempt, 54, kUse, r.scope, r.key, r.token,
 TENURE_COMMAND(AwaitOperation, 55, kObserve, r.scope, r.key, r.wait_ns);
 TENURE_COMMAND(Forget, 56, kBreak, r.scope, r.key);
 TENURE_COMMAND(GetLock, 64, kObserve, r.name);
-TENURE_COMMAND(ListLocks, 65, kObserve, r.after, r.limit);
+TENURE_COMMAND(ListLocks, 65, kObserve, r.after, r.limit, r.prefix);
 TENURE_COMMAND(ListSessions, 66, kObserve, r.after, r.limit);
 TENURE_COMMAND(GetStatus, 67, kObserve);
 TENURE_COMMAND(GetElection, 68, kObserve, r.name, r.after);
-TENURE_COMMAND(ListElections, 69, kObserve, r.after, r.limit);
+TENURE_COMMAND(ListElections, 69, kObserve, r.after, r.limit, r.prefix);
 TENURE_COMMAND(GetOperation, 70, kObserve, r.scope, r.key);
 TENURE_COMMAND(ListOperations, 71, kObserve, r.scope, r.after, r.limit);
 TENURE_COMMAND(ListQuotas, 72, kObserve);
+TENURE_COMMAND(ListAttempts, 73, kObserve, r.after_scope, r.after_key, r.limit);
+TENURE_COMMAND(ReadHistory, 74, kObserve, r.query.name, r.query.by_prefix, r.query.contains,
+               r.query.since_unix_ms, r.query.until_unix_ms, r.query.newest_first, r.query.after,
+               r.query.limit);
 TENURE_COMMAND(ChangeMembers, 96, kOperate, r.action, r.name, r.address, r.lost, r.assert_new,
                r.replaced);
+TENURE_COMMAND(ReadBackup, 97, kOperate, r.backup, r.offset);
 TENURE_FIELDS(Command, 0, r.machine_version, r.session, Fixed(r.key.high), Fixed(r.key.low),
               r.sequence, r.acknowledged_through, r.acknowledged, r.events_seen_through,
               r.operation);
@@ -302,13 +322,19 @@ TENURE_FIELDS(ElectionDescription, 68, r.name, r.leader, r.waiting, r.candidates
 TENURE_FIELDS(ElectionList, 69, r.elections, r.more);
 TENURE_FIELDS(OperationDescription, 70, r.scope, r.key, r.state, r.holder, r.attempts, r.ends_in_ns,
               r.expires_in_ns, r.waiting, r.fingerprint, r.point, r.response, r.lock,
-              IfRecorded(r.broken));
+              IfRecorded(r.broken), r.finished_by, r.finished_unix_ms);
 TENURE_FIELDS(OperationList, 71, r.operations, r.more);
 TENURE_FIELDS(Quota, 0, r.of_names, r.whose, r.sessions, r.locks, r.bytes, r.commands_per_second);
 TENURE_FIELDS(QuotaUse, 0, r.quota, r.used);
 TENURE_FIELDS(QuotaList, 72, r.quotas);
 TENURE_FIELDS(LimitList, 73, r.limits);
 TENURE_FIELDS(ClusterInitialized, 74);
+TENURE_FIELDS(HistoryRecord, 0, r.number, r.time_unix_ms, r.subject, r.event, r.name, r.session,
+              r.label, r.token, r.held_ns, r.reason);
+TENURE_FIELDS(DroppedHistory, 0, r.records, r.through_unix_ms);
+TENURE_FIELDS(HistoryPage, 75, r.records, r.next, r.dropped, r.dropped_ordinary, r.settings);
+TENURE_FIELDS(BackupPart, 77, r.backup, r.bytes, r.data, Fixed(r.cluster.high),
+              Fixed(r.cluster.low), r.revision, r.time_unix_ms, r.keys);
 TENURE_FIELDS(Reply, 0, r.code, r.message, r.revision, r.result);
 
 // ---- Events
@@ -326,6 +352,7 @@ TENURE_FIELDS(SessionEvent, 0, r.session, r.revision, r.body);
 // ---- Payloads of entries
 
 TENURE_FIELDS(machine::VersionRaise, 0, r.machine_version);
+TENURE_FIELDS(machine::WallClockReading, 0, r.machine_version, r.unix_ns, r.leader, r.term);
 TENURE_FIELDS(machine::Limits, 0, r.ttl_min_ns, r.ttl_max_ns, r.sessions_max, r.locks_max,
               r.waiters_per_lock_max, r.waits_per_session_max, r.locks_per_session_max, r.window,
               r.name_bytes_max, r.value_bytes_max, r.label_bytes_max, r.cleanup_per_entry,
@@ -344,12 +371,14 @@ TENURE_FIELDS(machine::StoredHeader, 1, r.core.version, r.core.limits, r.core.no
 TENURE_FIELDS(machine::StoredSession, 2, r.state.id, Fixed(r.state.key.high),
               Fixed(r.state.key.low), r.state.ttl_ns, r.state.due_ns, r.state.timer_ns,
               r.state.label, r.state.ended, ClosedEnum(r.state.end, SessionEnd::kClosed),
-              r.state.buried, r.window_floor, r.state.client);
+              r.state.buried, r.window_floor, r.state.client,
+              ClosedEnum(r.state.loss, machine::SessionLoss::kRecovery));
 TENURE_FIELDS(machine::StoredWindow::Slot, 0, r.sequence, r.reply);
 TENURE_FIELDS(machine::StoredWindow, 3, r.session, r.slots);
 TENURE_FIELDS(machine::StoredKey, 0, r.at->fingerprint, r.at->point, r.at->response, r.at->done,
               r.at->failed, r.at->retention_ns, r.at->attempt_ns, r.at->deadline_ns, r.at->overdue,
-              r.at->expires_ns, r.at->expiry, r.at->attempts, r.with, r.at->client);
+              r.at->expires_ns, r.at->expiry, r.at->attempts, r.with, r.at->client,
+              r.at->finished_by, r.at->finished_unix_ms);
 TENURE_FIELDS(machine::StoredHistory, 0, r.at->changes, r.at->dropped_through, r.at->idle,
               r.at->untold, IfPresent(machine::StoredKey{r.at->key, r.with}));
 TENURE_FIELDS(machine::StoredShares, 0, r.at->total, r.at->first, r.held.delay_ns,
@@ -367,6 +396,11 @@ TENURE_FIELDS(machine::StoredWait, 6, r.session, r.wait.acquire, r.lock, r.wait.
               r.wait.permits, r.wait.delay_ns, r.wait.owner, r.wait.token, r.wait.granted_ns,
               Reserved(), r.wait.part, r.parts, IfPresent(machine::StoredWantedKey{r.wait.key}),
               Ranges(r.wait.seats));
+TENURE_FIELDS(machine::HistoryLog::Undated, 0, r.record, r.ordinary);
+TENURE_FIELDS(machine::StoredHistoryLog, 7, r.state.settings, r.state.wall_clock_offset_ns,
+              r.state.wall_clock_known, r.state.last_number, r.dropped, r.dropped_ordinary,
+              r.state.undated, r.awaited);
+TENURE_FIELDS(machine::StoredHistoryBlock, 8, r.ordinary, r.records);
 TENURE_FIELDS(machine::StoredTrailer, 15, r.records, Fixed(r.hash));
 
 }  // namespace tenure

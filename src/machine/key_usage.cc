@@ -36,7 +36,8 @@ KeyUsage::Sum KeyUsage::Of(const Lock& key) {
   const KeyRecord& record = *key.key();
   const std::size_t scope_and_key = key.name.size() - 1;  // without the separating NUL
   return {1, record.point.size() + record.response.size(),
-          scope_and_key + record.fingerprint.size(), record.client.size()};
+          scope_and_key + record.fingerprint.size(),
+          record.client.size() + record.finished_by.size()};
 }
 
 void KeyUsage::Count(const Lock& key, std::int64_t sign) {

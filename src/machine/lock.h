@@ -74,7 +74,9 @@ struct KeyRecord {
   std::string fingerprint;
   std::string point;
   std::string response;
-  std::string client;  // the client that created the key and is charged for it; empty: none
+  std::string client;       // the client that created the key and is charged for it; empty: none
+  std::string finished_by;  // the label of the session that stored the outcome
+  std::int64_t finished_unix_ms = 0;
   bool done = false;
   bool failed = false;
   bool overdue = false;  // the attempt's deadline has passed: the next Begin takes over

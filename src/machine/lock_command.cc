@@ -238,6 +238,7 @@ void LockCommand::Run(const BreakLock& broken) {
   std::uint64_t steps = kStepsPerCommand;
   if (delayed) {
     locks_.Record(*lock, {revision, ChangeKind::kBroken, broken.token, 0, "", by});
+    core_->recorder.OnDelayEnded(*lock, broken.token, by);
     locks_.EndDelay(*lock, steps);
   } else {
     locks_.NotifyLost(*hold, by);

@@ -107,9 +107,16 @@ void LockCommand::Run(const FinishAttempt& finish) {
     locks_.Store(key, &KeyRecord::response, finish.response);
     core_->hash.AddBytes(record.response);
     core_->hash.Add(record.failed);
+    if (core_->version >= kHistoryVersion) {
+      locks_.Store(key, &KeyRecord::finished_by, session_.label);
+      record.finished_unix_ms = core_->recorder.log().UnixMs(core_->now_ns);
+    }
     if (!key.queue.empty() || !key.history->observers.empty()) locks_.DeferNotification(key);
   }
-  locks_.End(*attempt, ChangeKind::kReleased);
+  locks_.End(*attempt, ChangeKind::kReleased,
+             !record.done    ? "abandoned"
+             : record.failed ? "failed"
+                             : "completed");
   std::uint64_t steps = kStepsPerCommand;
   locks_.GrantNext(key, steps);
   reply_.result = AttemptFinished{};

@@ -119,7 +119,7 @@ class Locks {
   // What the keys count whose names begin with `prefix`. Visits single keys only if the prefix
   // ends inside their names, and not in their scope.
   std::int64_t QuotaBytesUnder(absl::string_view prefix) const;
-  // Replaces the key's recovery point or response, and updates the byte counts for limits and
+  // Replaces a text of the key's record, and updates the byte counts for limits and
   // quotas.
   void Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes);
   // True if the wait's deadline has passed, though its timer has not run yet.
@@ -133,7 +133,7 @@ class Locks {
 
   // Makes the session the exclusive holder. Here and below, `token` must be the latest revision.
   void Hold(Lock& lock, Session& session, Sequence acquire, std::uint32_t part,
-            LockRequest&& request, Revision token);
+            LockRequest&& request, Revision token, std::int64_t waited_ns = 0);
   // Turns a wait that is in no queue into a hold.
   void MakeHolder(std::unique_ptr<Wait> wait, Revision token);
   void MakeShareHolder(std::unique_ptr<Wait> wait, Revision token);
@@ -141,7 +141,7 @@ class Locks {
   // token.
   void MakeHolders(std::vector<std::unique_ptr<Wait>> parts);
   // Ends a hold. If an attempt holds both a key and a lock, ending either hold also ends the other,
-  // and adds the other key or lock to `changed_`.
+  // and adds the other key or lock to `changed_`. `by` is the reason for the cluster's history.
   void End(Claim& hold, ChangeKind why, absl::string_view by = "");
   // Ends the overdue attempt that holds the lock, if any. The attempt's session gets a
   // LockLostEvent that names the session `by` as the cause.
@@ -181,6 +181,10 @@ class Locks {
   void Record(Lock& lock, const Claim& hold, Revision revision, ChangeKind kind,
               absl::string_view by = "");
   void Record(Lock& lock, Change change);
+  // Whether the Recorder has no use for an ordinary grant or release of `lock`.
+  bool IsUnrecorded(const Lock& lock) const {
+    return core_->recorder.ignores_ordinary() && lock.kind != ObjectKind::kElection;
+  }
   void NotifyChange(Wait* observer);
   // Queues the lock for NotifyObservers(). The caller must have called Core::Touch() on the lock.
   void DeferNotification(Lock& lock);
@@ -217,7 +221,7 @@ class Locks {
   KeyState KeyStateOf(const WantedKey& wanted, const Lock& lock) const;
   // Grants the lock and the key together, with one token. Returns the key.
   Lock& HoldBoth(Lock& lock, Session& session, Sequence begin, const std::string& value,
-                 const WantedKey& wanted, std::int64_t attempt_ns);
+                 const WantedKey& wanted, std::int64_t attempt_ns, std::int64_t waited_ns = 0);
   void GrantBoth(std::unique_ptr<Wait> wait);
   void NotifyStarted(const Lock& key);
   void NotifyOutcome(Wait* wait);

@@ -218,7 +218,7 @@ Locks::KeyState Locks::KeyStateOf(const WantedKey& wanted, const Lock& lock) con
 }
 
 Lock& Locks::HoldBoth(Lock& lock, Session& session, Sequence begin, const std::string& value,
-                      const WantedKey& wanted, std::int64_t attempt_ns) {
+                      const WantedKey& wanted, std::int64_t attempt_ns, std::int64_t waited_ns) {
   Lock* key = FindKey(wanted.name);
   if (key == nullptr) key = CreateKey(wanted, session);
   EndOverdueAttempt(*key, session);
@@ -229,8 +229,8 @@ Lock& Locks::HoldBoth(Lock& lock, Session& session, Sequence begin, const std::s
   core_->hash.AddSigned(record.retention_ns);
 
   const Revision token = core_->Raise();
-  Hold(lock, session, begin, 0, LockRequest(AcquireLock{"", 0, value}), token);
-  Hold(*key, session, begin, 1, {}, token);
+  Hold(lock, session, begin, 0, LockRequest(AcquireLock{"", 0, value}), token, waited_ns);
+  Hold(*key, session, begin, 1, {}, token, waited_ns);
   lock.MakeShares().attempt = key;
   record.with = &lock;
   StartAttempt(*key, attempt_ns);
@@ -246,7 +246,7 @@ void Locks::GrantBoth(std::unique_ptr<Wait> wait) {
     wait->key->retention_ns = std::max(wait->key->retention_ns, key->key()->retention_ns);
   }
   NotifyStarted(HoldBoth(*wait->lock, *wait->session, wait->acquire, wait->value, *wait->key,
-                         wait->attempt_ns));
+                         wait->attempt_ns, core_->now_ns - wait->queued_ns));
 }
 
 AttemptStarted Locks::StartedOf(const Lock& key) {

@@ -141,7 +141,7 @@ void Locks::SetTotal(Lock& lock, std::uint64_t total) {
 }
 
 void Locks::Hold(Lock& lock, Session& session, Sequence acquire, std::uint32_t part,
-                 LockRequest&& request, Revision token) {
+                 LockRequest&& request, Revision token, std::int64_t waited_ns) {
   Require(lock.held.session == nullptr, "a lock has no holder when it is granted");
   Require(token == core_->revision, "a new token is the latest revision");
   core_->Touch(lock);
@@ -160,6 +160,7 @@ void Locks::Hold(Lock& lock, Session& session, Sequence acquire, std::uint32_t p
   core_->hash.Add(session.id);
   core_->hash.AddBytes(lock.name);
   core_->hash.AddBytes(hold.value);
+  if (!IsUnrecorded(lock)) core_->recorder.OnGranted(hold, waited_ns);
 }
 
 void Locks::MakeHolder(std::unique_ptr<Wait> wait, Revision token) {
@@ -168,7 +169,7 @@ void Locks::MakeHolder(std::unique_ptr<Wait> wait, Revision token) {
   DropClaim(*wait);
   Lock& lock = *wait->lock;
   Hold(lock, *wait->session, wait->acquire, wait->part, std::move(static_cast<LockRequest&>(*wait)),
-       token);
+       token, core_->now_ns - wait->queued_ns);
   Record(lock, lock.held, token, ChangeKind::kGranted);
 }
 
@@ -190,6 +191,7 @@ void Locks::MakeShareHolder(std::unique_ptr<Wait> wait, Revision token) {
   AddSeats(share.seats, core_->hash);
   core_->hash.AddBytes(lock.name);
   Record(lock, share, token, ChangeKind::kGranted);
+  if (!IsUnrecorded(lock)) core_->recorder.OnGranted(share, core_->now_ns - share.queued_ns);
 }
 
 void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
@@ -202,7 +204,9 @@ void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
     core_->Touch(static_cast<Wait&>(hold));
     share = shares->Remove(hold.token);
   }
-  if (lock.history != nullptr) Record(lock, hold, core_->Raise(), why, by);
+  if (lock.history != nullptr)
+    Record(lock, hold, core_->Raise(), why, why == ChangeKind::kBroken ? by : "");
+  if (why != ChangeKind::kReleased || !IsUnrecorded(lock)) core_->recorder.OnEnded(hold, why, by);
   DropClaim(hold);
   if (share != nullptr) return;
 
@@ -229,13 +233,14 @@ void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
 void Locks::EndOverdueAttempt(Lock& lock, const Session& by, absl::string_view what) {
   if (lock.held.session == nullptr) return;
   const Session& late = *lock.held.session;
+  const std::string how =
+      absl::StrCat(what, " by ", by.label, " (session ", by.id, ") after its deadline");
   // Sends no LockLostEvent if the session has too many unacknowledged events. That is safe, because
   // the overdue attempt's FinishAttempt is refused anyway.
   if (!late.dead && late.events.size() < core_->limits.waits_per_session_max) {
-    NotifyLost(lock.held,
-               absl::StrCat(what, " by ", by.label, " (session ", by.id, ") after its deadline"));
+    NotifyLost(lock.held, how);
   }
-  End(lock.held, ChangeKind::kLost);
+  End(lock.held, ChangeKind::kLost, how);
 }
 
 bool Locks::HasLiveReader(const Lock& lock) const {

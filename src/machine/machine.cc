@@ -73,6 +73,8 @@ void Machine::Impl::Run(const Command& command, Reply& reply) {
     Run(command, *set, reply);
   } else if (const auto* init = std::get_if<InitCluster>(&command.operation)) {
     Run(command, *init, reply);
+  } else if (const auto* history = std::get_if<SetHistory>(&command.operation)) {
+    Run(command, *history, reply);
   } else {
     RunInSession(command, reply);
   }
@@ -91,6 +93,8 @@ void Machine::Impl::Run(const Command& command, const InitCluster& /*init*/, Rep
   if (core.HeldBackNs() == 0) return;
   core.grants_from_ns = core.now_ns;
   core.hash.AddSigned(core.grants_from_ns);
+  core.recorder.OnClusterEvent(HistoryEvent::kSettingChanged,
+                               "init: grants begin without waiting for earlier holders");
   CleanUp();  // serves the requests that wait
 }
 
@@ -120,13 +124,14 @@ void Machine::Impl::RunInSession(const Command& command, Reply& reply) {
     return;
   }
   const auto* renew = std::get_if<RenewSession>(&command.operation);
-  const bool close = std::holds_alternative<CloseSession>(command.operation);
-  if (renew == nullptr && !close) return RunOnce(*session, command, reply);
+  const auto* close = std::get_if<CloseSession>(&command.operation);
+  if (renew == nullptr && close == nullptr) return RunOnce(*session, command, reply);
   if (command.sequence != 0) {
     return Refuse(reply, ReplyCode::kInvalid, "renewing or closing a session takes no sequence");
   }
   if (renew != nullptr) return sessions.Renew(*session, *renew, reply);
-  sessions.End(*session, SessionEnd::kClosed);
+  sessions.End(*session, SessionEnd::kClosed,
+               close->lapsed ? SessionLoss::kLapsed : SessionLoss::kNone);
   CleanUp();
   reply.result = SessionClosed{};
 }
@@ -165,7 +170,7 @@ void Machine::Impl::Execute(Session& session, const Command& command, Reply& rep
       [&]<typename T>(const T& operation) {
         if constexpr (kFields<T>.kNumber <= kFields<CloseSession>.kNumber ||
                       kFields<T>.kNumber >= kReadsFrom || std::is_same_v<T, SetLimits> ||
-                      std::is_same_v<T, InitCluster>) {
+                      std::is_same_v<T, InitCluster> || std::is_same_v<T, SetHistory>) {
           // Run() and RunInSession() have already handled these commands.
         } else if constexpr (std::is_same_v<T, CancelWait>) {
           Run(session, command.sequence, operation, reply);
@@ -270,6 +275,7 @@ absl::Status Machine::Start(const Genesis& genesis, std::int64_t stamp_ns) {
   core.hash.AddSigned(core.grants_from_ns);
   core.hash.AddSigned(core.now_ns);
   impl_->HashLimits();
+  RecordEvent(HistoryEvent::kStarted, "a new cluster, without data");
   return absl::OkStatus();
 }
 
@@ -306,6 +312,8 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
         stamp_ns, SaturatingAdd(genesis.grants_from_ns, SaturatingAdd(longer, longer)));
     core.hash.AddSigned(core.grants_from_ns);
   }
+  ForgetWallClock();
+  RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
   impl_->sessions.EndAll();
   // The earlier cluster may never have committed this log's last entries, and may have granted the
   // same locks to other sessions. So retries must not get the kept replies.
@@ -321,6 +329,8 @@ void Machine::RaiseVersion(std::uint32_t version) {
   if (version >= kLimitsVersion) AdoptMemoryBudget(core.limits);
   if (version >= kCanonicalNamesVersion) core.quotas.MakeNamesCanonical();
   impl_->RecountUsage();  // machine versions count quota usage differently
+  RecordEvent(HistoryEvent::kSettingChanged,
+              absl::StrCat("machine version ", version, " is active"));
 }
 
 void Machine::BeginEntry(std::int64_t stamp_ns) { impl_->PassTime(stamp_ns); }
@@ -333,6 +343,8 @@ Reply Machine::Run(const Command& command) {
 
 std::vector<SessionEvent> Machine::EndEntry() {
   for (const SessionEvent& event : impl_->core.events) AddEvent(event, impl_->core.hash);
+  HistoryLog& history = impl_->core.recorder.log();
+  if (history.has_undated()) history.DateRecords(impl_->core.now_ns);
   return std::exchange(impl_->core.events, {});
 }
 
@@ -355,8 +367,10 @@ Reply Machine::Query(const Operation& operation, std::int64_t now_ns) const {
           impl_->sessions.List(read, reply);
         } else if constexpr (std::is_same_v<T, ListQuotas>) {
           reply.result = QuotaList{impl_->core.quotas.List()};
+        } else if constexpr (std::is_same_v<T, ReadHistory>) {
+          impl_->Read(read, reply);
         } else if constexpr (kFields<T>.kNumber < kReadsFrom || std::is_same_v<T, GetStatus> ||
-                             std::is_same_v<T, ChangeMembers>) {
+                             std::is_same_v<T, ChangeMembers> || std::is_same_v<T, ReadBackup>) {
           Refuse(reply, ReplyCode::kInvalid, "this is no read of the state machine");
         } else {
           impl_->locks.reads().Read(read, reply);

@@ -15,7 +15,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "machine/history_log.h"
 #include "machine/limits.h"
+#include "machine/meter.h"
 #include "tenure/command.h"
 #include "tenure/types.h"
 
@@ -31,6 +33,14 @@ struct Genesis {
 
 // kInvalidArgument, with the reason, if a machine cannot start from this genesis.
 absl::Status CheckGenesis(const Genesis& genesis);
+
+// The payload of a log entry that gives the leader's wall clock at the entry's stamp.
+struct WallClockReading {
+  std::uint32_t machine_version = kHistoryVersion;
+  std::int64_t unix_ns = 0;
+  std::string leader = {};  // the leader's name, in its first reading only
+  Term term = 0;
+};
 
 // The result of applying one entry.
 struct Applied {
@@ -74,11 +84,24 @@ class Machine {
   // shared budget. Then removes expired keys (see kExpiryLastVersion), and runs the commands. Call
   // it for no-op entries too, because they advance time.
   Applied Apply(std::int64_t stamp_ns, absl::Span<const Command> commands);
-  // Apply() in steps, so that no list of commands or replies is needed. Call only Run() between
-  // BeginEntry() and EndEntry(), which returns the entry's events.
+  // Apply() in steps, so that no list of commands or replies is needed. Call only Run() and the
+  // functions for the history between BeginEntry() and EndEntry(), which returns the entry's
+  // events.
   void BeginEntry(std::int64_t stamp_ns);
   Reply Run(const Command& command);
   std::vector<SessionEvent> EndEntry();
+
+  // The history (HistoryLog). Its records get their times from the last SetWallClock(). Call
+  // ForgetWallClock() at a new leader's first entry, so that they wait for that leader's clock.
+  void SetWallClock(const WallClockReading& reading);
+  void ForgetWallClock();
+  // Records a change of the cluster that the machine does not see, such as a new member.
+  void RecordEvent(HistoryEvent event, std::string reason);
+  // The records of the last entry that had any, for the member's log.
+  bool HasHistoryNews() const;
+  HistoryNews PopHistoryNews();
+  // `meter` may be null, and must live while it is set. It is not part of the state.
+  void SetMeter(Meter* meter);
 
   // Answers a read (see IsWrite()) from the current state, except GetStatus. Durations in the reply
   // are relative to `now_ns` or the last stamp, whichever is later.
@@ -144,7 +167,8 @@ class Machine {
   // running hash over stamps, replies, events and timers.
   std::uint64_t StateHash() const;
 
-  // Starts a copy-on-write snapshot of the current state, in O(1). The machine keeps running.
+  // Starts a copy-on-write snapshot of the current state. It copies one pointer for each 32 KiB of
+  // history, and nothing else that grows. The machine keeps running.
   // Returns null while an earlier encoder is neither finished nor destroyed.
   std::unique_ptr<SnapshotEncoder> Freeze();
 

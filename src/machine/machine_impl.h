@@ -32,6 +32,7 @@ class Machine::Impl {
 
   std::vector<LimitUse> ListLimits() const;
   void HashLimits();
+  void Read(const ReadHistory& read, Reply& reply) const;
 
   Core core;
   Sessions sessions;
@@ -45,6 +46,7 @@ class Machine::Impl {
   void Run(const SetQuota& set, Reply& reply);
   void Run(const Command& command, const SetLimits& set, Reply& reply);
   void Run(const Command& command, const InitCluster& init, Reply& reply);
+  void Run(const Command& command, const SetHistory& set, Reply& reply);
   void AnswerForDead(const Session& session, const Command& command, Reply& reply) const;
   void CleanUp();
 };

@@ -41,6 +41,13 @@ void Machine::Impl::Run(const Command& command, const SetLimits& set, Reply& rep
                   sessions.LongestTtlNs(), " ns; close it before you lower the limit ttl_max_ns");
   }
   core.Raise();
+  for (const LimitRule& rule : LimitRules()) {
+    const std::uint64_t before = ValueOf(rule, core.limits), after = ValueOf(rule, limits);
+    if (before == after) continue;
+    core.recorder.OnClusterEvent(
+        HistoryEvent::kSettingChanged,
+        absl::StrCat("the limit ", rule.name, " is ", after, ", and was ", before));
+  }
   core.limits = limits;
   HashLimits();
   reply.result = LimitList{ListLimits()};
@@ -82,6 +89,11 @@ void Machine::Impl::Run(const SetQuota& set, Reply& reply) {
                   " quotas, the most that there may be; remove some");
   }
   core.Raise();
+  core.recorder.OnClusterEvent(
+      HistoryEvent::kSettingChanged,
+      absl::StrCat("the quota of ", Describe(quota), " is sessions=", quota.sessions,
+                   " locks=", quota.locks, " bytes=", quota.bytes,
+                   " commands_per_second=", quota.commands_per_second));
   const std::vector<QuotaUse> before = core.quotas.List();
   if (core.quotas.Set(quota)) RecountUsage(before);
   for (const Quota& one : core.quotas.all) {

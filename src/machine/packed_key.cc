@@ -21,7 +21,8 @@ struct PackedFields {
 
 TENURE_FIELDS(PackedFields, 0, r.key.fingerprint, r.key.point, r.key.response, r.key.client,
               r.key.done, r.key.failed, r.key.retention_ns, r.key.attempt_ns,
-              OneByDefault(r.key.attempts), r.dropped_through);
+              OneByDefault(r.key.attempts), r.dropped_through, r.key.finished_by,
+              r.key.finished_unix_ms);
 
 }  // namespace tenure
 

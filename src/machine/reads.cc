@@ -30,27 +30,36 @@ void DescribeWaiters(const Lock& lock, std::vector<Described>& waiters, Describe
   }
 }
 
-// Fills a page with the entries that follow `after` in the same scope. `holder` is the field whose
-// strings count towards the page's size. `skips` returns true for entries to skip.
-template <typename Described, typename Skips, typename Describe>
-void FillPage(const LockTable& table, const LockTable::Name& after, std::uint32_t limit,
+// Fills a page with the entries that `walk` visits, while their names begin with `prefix`. `holder`
+// is the field whose strings count towards the page's size. `skips` returns true for entries to
+// skip.
+template <typename Described, typename Walk, typename Skips, typename Describe>
+void FillPage(Walk walk, absl::string_view prefix, std::uint32_t limit,
               std::vector<Described>& page, bool& more, LockHolder Described::*holder, Skips skips,
               Describe describe) {
   const std::size_t size = std::clamp<std::uint32_t>(limit, 1, kPageMax);
-  const bool keys = after.kind == ObjectKind::kOperation;
-  const absl::string_view scope = after.name.substr(0, keys ? after.name.find('\0') + 1 : 0);
   std::size_t bytes = 0, skipped = 0;
-  table.ForEachAfter(after, [&](const Lock& lock) {
-    if (!absl::StartsWith(lock.name, scope)) return false;
+  walk([&](const Lock& lock) {
+    if (!absl::StartsWith(lock.name, prefix)) return false;
     if (!lock.counted() || (skips(lock) && ++skipped < kSkippedMax)) return true;
     more = page.size() == size || bytes >= kPageBytesMax;
     if (more) return false;
     const Described& added = page.emplace_back(describe(lock));
     const LockHolder& shown = added.*holder;
     bytes += lock.name.size() + shown.label.size() + shown.value.size() + shown.owner.size() + 128;
-    if constexpr (std::is_same_v<Described, OperationDescription>) bytes += added.lock.size();
+    if constexpr (std::is_same_v<Described, OperationDescription>)
+      bytes += added.lock.size() + added.finished_by.size();
     return true;
   });
+}
+using VisitLock = absl::FunctionRef<bool(const Lock&)>;
+// A walk over the locks or elections that follow `list.after`, and do not precede `list.prefix`.
+auto WalkNames(const LockTable& table, ObjectKind kind, const auto& list) {
+  return [&table, kind, &list](VisitLock visit) {
+    if (list.after >= list.prefix) return table.ForEachAfter({kind, list.after}, visit);
+    const Lock* const first = table.Find({kind, list.prefix});
+    if (first == nullptr || visit(*first)) table.ForEachAfter({kind, list.prefix}, visit);
+  };
 }
 bool IsFree(const Lock& lock) { return !lock.in_use(); }
 
@@ -146,8 +155,8 @@ void Reads::Read(const GetLock& get, Reply& reply) const {
 
 void Reads::Read(const ListLocks& list, Reply& reply) const {
   LockList& page = reply.result.emplace<LockList>();
-  FillPage(*table_, {ObjectKind::kLock, list.after}, list.limit, page.locks, page.more,
-           &LockDescription::holder, IsFree,
+  FillPage(WalkNames(*table_, ObjectKind::kLock, list), list.prefix, list.limit, page.locks,
+           page.more, &LockDescription::holder, IsFree,
            [this](const Lock& lock) { return DescribeLock(lock); });
 }
 
@@ -183,8 +192,8 @@ void Reads::Read(const GetElection& get, Reply& reply) const {
 
 void Reads::Read(const ListElections& list, Reply& reply) const {
   ElectionList& page = reply.result.emplace<ElectionList>();
-  FillPage(*table_, {ObjectKind::kElection, list.after}, list.limit, page.elections, page.more,
-           &ElectionDescription::leader, IsFree,
+  FillPage(WalkNames(*table_, ObjectKind::kElection, list), list.prefix, list.limit, page.elections,
+           page.more, &ElectionDescription::leader, IsFree,
            [this](const Lock& lock) { return DescribeElection(lock); });
 }
 
@@ -226,6 +235,8 @@ OperationDescription Reads::DescribeKey(const Lock& key, bool whole) const {
   }
   out.waiting = key.queue.size() + key.history->observers.size();
   if (record.with != nullptr) out.lock = record.with->name;
+  out.finished_by = record.finished_by;
+  out.finished_unix_ms = record.finished_unix_ms;
   if (!whole) return out;
   out.fingerprint = record.fingerprint;
   out.point = record.point;
@@ -247,10 +258,28 @@ void Reads::Read(const GetOperation& get, Reply& reply) const {
 
 void Reads::Read(const ListOperations& list, Reply& reply) const {
   OperationList& page = reply.result.emplace<OperationList>();
+  const std::string after = KeyName(list.scope, list.after);
   FillPage(
-      *table_, {ObjectKind::kOperation, KeyName(list.scope, list.after)}, list.limit,
-      page.operations, page.more, &OperationDescription::holder,
+      [&](VisitLock visit) {
+        table_->ForEachAfter({ObjectKind::kOperation, after}, visit);
+      },
+      absl::string_view(after).substr(0, after.find('\0') + 1), list.limit, page.operations,
+      page.more, &OperationDescription::holder,
       [this](const Lock& key) { return Expired(*key.key()); },
+      [this](const Lock& key) { return DescribeKey(key, false); });
+}
+
+// A key that is attempted or waited for is never packed, so this visits no packed key.
+void Reads::Read(const ListAttempts& list, Reply& reply) const {
+  OperationList& page = reply.result.emplace<OperationList>();
+  const std::string after = KeyName(list.after_scope, list.after_key);
+  const auto walk = [&](VisitLock visit) {
+    const Lock* key = table_->NextAfter({ObjectKind::kOperation, after});
+    while (key != nullptr && visit(*key)) key = table_->NextAfter({key->kind, key->name});
+  };
+  FillPage(
+      walk, "", list.limit, page.operations, page.more, &OperationDescription::holder,
+      [](const Lock& key) { return !key.in_use() && !key.watched(); },
       [this](const Lock& key) { return DescribeKey(key, false); });
 }
 

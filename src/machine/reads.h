@@ -22,6 +22,7 @@ class Reads {
   void Read(const ListElections& list, Reply& reply) const;
   void Read(const GetOperation& get, Reply& reply) const;
   void Read(const ListOperations& list, Reply& reply) const;
+  void Read(const ListAttempts& list, Reply& reply) const;
 
   // How much longer grants of `lock` are blocked, by its delay after a lost hold or by a new
   // cluster's initial pause; 0: not blocked. `lock` may be null.

@@ -89,6 +89,8 @@ std::int64_t Sessions::LongestTtlNs() const {
 }
 
 void Sessions::Renew(Session& session, const RenewSession& renew, Reply& reply) {
+  if (Meter* const meter = core_->recorder.meter())
+    meter->OnRenewed(session.due_ns - core_->now_ns, session.ttl_ns);
   session.due_ns = SaturatingAdd(core_->now_ns, session.ttl_ns);
   core_->hash.AddSigned(session.due_ns);
   reply.result = SessionRenewed{renew.attempt, session.ttl_ns};
@@ -112,10 +114,12 @@ void Sessions::Notify(Session& session, SessionEvent event) {
                              KeptEvent{std::move(event), core_->epoch});
 }
 
-void Sessions::End(Session& session, SessionEnd reason) {
+void Sessions::End(Session& session, SessionEnd reason, SessionLoss loss) {
   core_->Touch<SessionState>(session);
   session.dead = true;
   session.end = reason;
+  if (core_->version >= kHistoryVersion) session.loss = loss;
+  core_->recorder.OnSessionEnded(session);
   core_->quotas.CountClient(session.client, &Quota::sessions, -1);
   timers_.Remove(session.timer_ns, session.id);
   by_key_.erase(session.key);
@@ -139,7 +143,7 @@ void Sessions::EndDue() {
 
 void Sessions::EndAll() {
   for (const auto& [id, session] : by_id_) {
-    if (!session->dead) End(*session, SessionEnd::kExpired);
+    if (!session->dead) End(*session, SessionEnd::kExpired, SessionLoss::kRecovery);
   }
 }
 

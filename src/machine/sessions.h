@@ -48,6 +48,9 @@ struct ClaimOrder {
   }
 };
 
+// For the history: why a session was lost, where its SessionEnd does not say so.
+enum class SessionLoss : std::uint8_t { kNone = 0, kLapsed = 1, kRecovery = 2 };
+
 // A session without its claims and events. Snapshots copy this part. An ended session is *dead*.
 // Once clean-up has removed its claims and events, it is also *buried*. A buried session is kept
 // for a while, because its replies may answer a late retry.
@@ -62,7 +65,8 @@ struct SessionState {
   bool dead = false;
   bool buried = false;
   SessionEnd end = SessionEnd::kExpired;  // if dead: the reason
-  Revision ended = 0;                     // if dead: the revision at which it ended
+  SessionLoss loss = SessionLoss::kNone;
+  Revision ended = 0;  // if dead: the revision at which it ended
   std::uint32_t epoch = 0;
 
   SequenceWindow window;
@@ -106,12 +110,12 @@ class Sessions {
   void Notify(Session& session, SessionEvent event);
 
   // Marks the session dead, in O(log n). Clean-up removes its claims and events later.
-  void End(Session& session, SessionEnd reason);
+  void End(Session& session, SessionEnd reason, SessionLoss loss = SessionLoss::kNone);
   // Ends all sessions whose lease has expired, in (due, id) order.
   void EndDue();
   // When the next session timer is due; kWaitForever: no live session is left.
   std::int64_t next_due_ns() const { return timers_.next_due_ns(); }
-  // Ends all sessions, in id order.
+  // Ends all sessions, in id order. For disaster recovery.
   void EndAll();
   // Drops every session's kept replies, so that late retries cannot get them. For disaster
   // recovery.

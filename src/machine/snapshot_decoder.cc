@@ -115,6 +115,8 @@ class SnapshotDecoder::Impl {
         {kStoredEvent, &Impl::ReadEvent},
         {kFields<StoredLock>.kNumber, &Impl::ReadLock},
         {kFields<StoredWait>.kNumber, &Impl::ReadWait},
+        {kFields<StoredHistoryLog>.kNumber, &Impl::ReadHistoryLog},
+        {kFields<StoredHistoryBlock>.kNumber, &Impl::ReadHistoryBlock},
         {kFields<StoredTrailer>.kNumber, &Impl::ReadTrailer},
     };
     codec::Input input(bytes);
@@ -245,6 +247,26 @@ class SnapshotDecoder::Impl {
     }
     waits_.push_back({std::move(wait), in.session, in.kind, std::move(in.lock), in.parts});
     return absl::OkStatus();
+  }
+
+  absl::Status ReadHistoryLog(absl::string_view bytes) {
+    StoredHistoryLog in;
+    if (absl::Status status = Read(bytes, in); !status.ok()) return status;
+    if (records_ != 1 || core().version < kHistoryVersion)
+      return Damaged("its history is out of place");
+    const absl::Status valid =
+        CheckHistorySettings(in.state.settings, core().limits.name_bytes_max);
+    if (!valid.ok()) return Damaged(valid.message());
+    core().recorder.log().Restore(std::move(in.state), in.dropped, in.dropped_ordinary);
+    core().recorder.RestoreAwaited(in.awaited);
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadHistoryBlock(absl::string_view bytes) {
+    StoredHistoryBlock in;
+    if (absl::Status status = Read(bytes, in); !status.ok()) return status;
+    return DamagedUnless(core().recorder.log().RestoreBlock(in.ordinary, in.records),
+                         "a block of its history is malformed or out of order");
   }
 
   absl::Status ReadTrailer(absl::string_view bytes) {

@@ -29,6 +29,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     core.frozen = this;
     ++core.epoch;
     Append(codec::EncodeAlternative(StoredHeader{core, core.hash.value()}));
+    if (core.version >= kHistoryVersion) BeginHistory(core.recorder);
   }
   ~Walk() override { Detach(); }
 
@@ -65,7 +66,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     chunk->clear();
     *shared = {};
     if (broken_) return false;
-    shared->Append(buffer_);  // the header, in the first call
+    shared->Append(buffer_);  // what the constructor wrote, in the first call
     shared_ = shared;
     while (buffer_.size() < bytes_min && !done_) Step();
     shared_ = nullptr;
@@ -86,8 +87,24 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     machine_ = nullptr;
   }
 
+  void BeginHistory(const Recorder& recorder) {
+    const HistoryLog& log = recorder.log();
+    Append(codec::EncodeAlternative(StoredHistoryLog{
+        log.state(), log.ring(false).dropped(), log.ring(true).dropped(), recorder.Awaited()}));
+    for (const bool ordinary : {false, true}) {
+      for (HistoryRing::Bytes& block : log.ring(ordinary).Share())
+        history_.emplace_back(ordinary, std::move(block));
+    }
+  }
+  void WriteHistoryBlock() {
+    const auto& [ordinary, block] = history_.front();
+    Append(codec::EncodeAlternative(StoredHistoryBlock{ordinary, *block}));
+    history_.pop_front();
+  }
+
   // Does one bounded piece of work: appends one record to the buffer, or those of a few keys.
   void Step() {
+    if (!history_.empty()) return WriteHistoryBlock();
     if (writing_.has_value()) return WriteWindowSlots();
     if (machine_ != nullptr && (StepSession() || StepLock() || StepPackedKeys())) return;
     Detach();  // everything still to be written is in `saved_`
@@ -260,6 +277,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
   WaitOrder::Place wait_ = kFirst;
   std::optional<std::string> key_;  // the last packed key visited
   const std::unique_ptr<Lock> unpacked_ = PackedKey::NewLock();
+  std::deque<std::pair<bool, HistoryRing::Bytes>> history_;  // unwritten blocks; true: ordinary
   std::deque<std::variant<SessionState, std::string>> saved_;
   // The session whose window is being written, and the last sequence written.
   std::optional<SessionState> writing_;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -50,10 +51,13 @@ class Host {
   virtual bool durable() const = 0;  // whether the storage survives a restart
   // Whether the log or the state has a client's command.
   virtual bool HoldsCommands() const = 0;
-  // The calendar time. Used only for the first revision of a cluster, and for the audit log.
+  // The calendar time. Used only for the first revision of a cluster, the history and the audit
+  // log.
   virtual absl::Time WallClock() = 0;
 
-  virtual void Log(absl::string_view line) const = 0;
+  virtual void Log(LogRecord::Level level, absl::string_view line,
+                   std::vector<LogRecord::Field> fields) const = 0;
+  void Log(absl::string_view line) const { Log(LogRecord::Level::kInfo, line, {}); }
   // Both request a turn. During a turn, Schedule() does nothing and ScheduleNext() requests the
   // next turn.
   virtual void Schedule() = 0;
@@ -104,6 +108,10 @@ class Part {
   bool leading() const { return host_.leading(); }
   absl::Duration heartbeat() const { return host_.options().heartbeat_interval; }
   void Log(absl::string_view line) const { host_.Log(line); }
+  void Log(LogRecord::Level level, absl::string_view line,
+           std::vector<LogRecord::Field> fields = {}) const {
+    host_.Log(level, line, std::move(fields));
+  }
 
   Host& host_;
 };

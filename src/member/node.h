@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -60,8 +61,8 @@ class NodeObserver {
 
 // A member's dependencies other than transport, storage and loop.
 struct NodeEnvironment {
-  // Used only for the first revision of a new cluster, and for the audit log. The default is the
-  // wall clock. A simulator sets it, so that a seed replays a run.
+  // Used only for the first revision of a new cluster, the history and the audit log. The default
+  // is the wall clock. A simulator sets it, so that a seed replays a run.
   absl::AnyInvocable<absl::Time()> wall_clock;
   // The newest machine version of this program. A test may set another one.
   std::uint32_t machine_version = kNewestMachineVersion;
@@ -98,6 +99,10 @@ class Node {
   // stopped. A follower asks the leader whether a member may be stopped. `done` runs on the Loop,
   // within one election timeout or when the node stops.
   virtual void AskStatus(StatusCallback done) = 0;
+
+  // See Member::ReadLocally. On the Loop only.
+  virtual absl::StatusOr<Reply> ReadLocally(const Operation& read,
+                                            const std::optional<ClientIdentity>& who) = 0;
 
   // Transfers leadership to another voter. `done` runs on the Loop, once this member no longer
   // leads or no other member could take over. Stop() drops `done` without calling it. On the Loop

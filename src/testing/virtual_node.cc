@@ -26,6 +26,12 @@ void FillSeed(std::uint64_t* seed, raft::Prng& random) {
   if (*seed == 0) *seed = 1 + random.Below(std::uint64_t{1} << 62);
 }
 
+absl::AnyInvocable<absl::Time()> WallClockOf(const WorldImpl& world) {
+  return [&events = world.events] {
+    return absl::FromUnixSeconds(kWorldBeginsUnixSeconds) + absl::Nanoseconds(events.now_ns());
+  };
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Member>> VirtualNode::StartMember(MemberOptions options) {
@@ -33,9 +39,7 @@ absl::StatusOr<std::unique_ptr<Member>> VirtualNode::StartMember(MemberOptions o
   FillSeed(&options.seed, world.random);
   FillSeed(&options.incarnation, world.random);
   member::NodeEnvironment environment;
-  environment.wall_clock = [&events = world.events] {
-    return absl::FromUnixSeconds(kWorldBeginsUnixSeconds) + absl::Nanoseconds(events.now_ns());
-  };
+  environment.wall_clock = WallClockOf(world);
   return backends::StartMember(std::move(options), NewTransport(), NewStorage(),
                                std::move(environment));
 }
@@ -45,7 +49,8 @@ absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions op
   FillSeed(&options.seed, world.random);
   if (options.session.label.empty()) options.session.label = name();
   if (uri == "memory:") {
-    return Coordinator(backends::LocalBackend::New(&loop()), std::move(options));
+    return Coordinator(backends::LocalBackend::New(&loop(), WallClockOf(world)),
+                       std::move(options));
   }
   absl::string_view members = uri;
   if (!absl::ConsumePrefix(&members, "tenure://") || members.empty()) {

@@ -36,7 +36,10 @@ class RecordingHost final : public Host, public Transport {
   std::string LeaderAddress() const override { return leader_id.name + ":1"; }
   std::string NotLeaderMessage() const override { return "another member leads"; }
   bool closed() const override { return false; }
-  void Log(absl::string_view line) const override { logged.emplace_back(line); }
+  void Log(LogRecord::Level /*level*/, absl::string_view line,
+           std::vector<LogRecord::Field> /*fields*/) const override {
+    logged.emplace_back(line);
+  }
   void Send(const MemberId& to, PeerBody body) override { Send({{}, own_id, to, std::move(body)}); }
   void Send(Envelope envelope) override { to_members.push_back(std::move(envelope)); }
   void SendToClient(ConnectionId connection, ServerMessage message) override {

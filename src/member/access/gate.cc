@@ -143,6 +143,13 @@ Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Co
   return {Refusal::kDenied, std::string(allowed.message())};
 }
 
+absl::Status Gate::CheckRead(const ClientIdentity& who, const Operation& read) {
+  if (permissions() == nullptr) return absl::OkStatus();
+  absl::Status allowed = permissions()->Check(who, read);
+  if (!allowed.ok()) AuditRefusal("denied", who, Describe(read), allowed.message());
+  return allowed;
+}
+
 // ---- For the audit log
 
 void Gate::AuditOwn(const ClientRequest& request) {
@@ -174,6 +181,8 @@ void Gate::Audit(const std::string& who, absl::string_view address, const Operat
   } else if (role == machine::Role::kOperate) {
     const char* const event = std::holds_alternative<SetQuota>(operation)      ? "quota"
                               : std::holds_alternative<SetLimits>(operation)   ? "limits"
+                              : std::holds_alternative<SetHistory>(operation)  ? "history"
+                              : std::holds_alternative<ReadBackup>(operation)  ? "backup"
                               : std::holds_alternative<InitCluster>(operation) ? "init"
                               : IsForMember(operation)                         ? "recovery"
                                                                                : "members";

@@ -61,6 +61,8 @@ class Gate final : private Part, private PortSink {
     std::string message = {};
   };
   Verdict Check(ConnectionId connection, const ClientRequest& request);
+  // Like Check(), for a read that does not come through the transport.
+  absl::Status CheckRead(const ClientIdentity& who, const Operation& read);
   // Writes a request of the member's own process to the audit log, if it needs the role `break` or
   // `operate`. Such requests are never checked against the rules.
   void AuditOwn(const ClientRequest& request);

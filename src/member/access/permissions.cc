@@ -41,8 +41,12 @@ struct Names {
   List operator()(const CancelWait&) const { return {}; }
   List operator()(const GetStatus&) const { return {}; }
   List operator()(const ListSessions&) const { return {""}; }
-  List operator()(const ListLocks&) const { return {""}; }
-  List operator()(const ListElections&) const { return {""}; }
+  List operator()(const ListLocks& list) const { return {list.prefix}; }
+  List operator()(const ListElections& list) const { return {list.prefix}; }
+  List operator()(const ListAttempts&) const { return {""}; }
+  List operator()(const ReadHistory& read) const { return {read.query.name}; }
+  List operator()(const SetHistory&) const { return {""}; }
+  List operator()(const ReadBackup&) const { return {""}; }
   List operator()(const ListQuotas&) const { return {""}; }
   List operator()(const SetQuota&) const { return {""}; }
   List operator()(const SetLimits&) const { return {""}; }

@@ -152,7 +152,7 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
 Actor::~Actor() { Stop(); }
 
 absl::Time Actor::WallClock() {
-  // wall-clock: for the first revision of a new cluster, and for the audit log
+  // wall-clock: for the first revision of a new cluster, the history and the audit log
   const auto now = [] { return absl::Now(); };
   return environment_.wall_clock ? environment_.wall_clock() : now();
 }
@@ -230,8 +230,12 @@ void Actor::NotifyStopped() {
   if (options_.on_stopped) std::exchange(options_.on_stopped, nullptr)(failed_);
 }
 
-void Actor::Log(absl::string_view line) const {
-  if (options_.log) options_.log(absl::StrCat(self_.name, ": ", line));
+void Actor::Log(LogRecord::Level level, absl::string_view line,
+                std::vector<LogRecord::Field> fields) const {
+  if (options_.log && level != LogRecord::Level::kDebug)
+    options_.log(absl::StrCat(self_.name, ": ", line));
+  if (options_.log_record)
+    options_.log_record({level, self_.name, std::string(line), std::move(fields)});
 }
 
 std::string Actor::LeaderAddress() const {
@@ -303,8 +307,30 @@ void Actor::OnRefused(std::string address, absl::Status why) {
   if (gate_.due() != Instant::InfiniteFuture()) Schedule();
 }
 
-void Actor::OnNotice(std::string line) {
-  if (!closed_) Log(line);
+void Actor::OnLog(LogRecord::Level level, std::string line) {
+  if (!closed_) Log(level, line, {});
+}
+
+absl::StatusOr<Reply> Actor::ReadLocally(const Operation& read,
+                                         const std::optional<ClientIdentity>& who) {
+  if (closed_) return absl::UnavailableError("the member has stopped");
+  if (IsWrite(read) || RoleFor(read) != machine::Role::kObserve) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(Describe(read), " is no read of a member's state"));
+  }
+  now_ = loop_.Now();
+  if (who.has_value()) {
+    if (absl::Status allowed = gate_.CheckRead(*who, read); !allowed.ok()) return allowed;
+  }
+  if (std::holds_alternative<GetStatus>(read))
+    return Reply{.revision = machine_.revision(), .result = Status()};
+  if (!failed_.ok() || machine_.version() == 0) {
+    const std::string loading = Loading();
+    return absl::UnavailableError(
+        loading.empty() ? absl::StrCat(self_.name, " has no state: ", NotLeaderMessage())
+                        : loading);
+  }
+  return machine_.Query(read, ClusterTimeNs());
 }
 
 void Actor::HandOver(absl::AnyInvocable<void(absl::Status) &&> done) {

@@ -21,6 +21,7 @@
 #include "machine/machine.h"
 #include "member/access/gate.h"
 #include "member/actor/cluster_clock.h"
+#include "member/actor/historian.h"
 #include "member/actor/reporter.h"
 #include "member/actor/requests.h"
 #include "member/actor/snapshot_loader.h"
@@ -68,6 +69,8 @@ class Actor final : public Node, public TransportSink, private Host {
   void ClosePort(PortId port) override;
   ClusterStatus Status() const override { return reporter_.Status(); }
   void AskStatus(StatusCallback done) override { reporter_.Ask(std::move(done)); }
+  absl::StatusOr<Reply> ReadLocally(const Operation& read,
+                                    const std::optional<ClientIdentity>& who) override;
   void HandOver(absl::AnyInvocable<void(absl::Status) &&> done) override;
   MemberId id() const override { return self_; }
   const std::shared_ptr<LeadBoard>& lead() const override { return lead_; }
@@ -80,7 +83,8 @@ class Actor final : public Node, public TransportSink, private Host {
   void OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) override;
   void OnClientClosed(ConnectionId connection) override;
   void OnRefused(std::string address, absl::Status why) override;
-  void OnNotice(std::string line) override;
+  void OnNotice(std::string line) override { OnLog(LogRecord::Level::kWarning, std::move(line)); }
+  void OnLog(LogRecord::Level level, std::string line) override;
 
  private:
   // Callbacks and work posted to the Loop hold a shared Anchor instead of a pointer to the actor,
@@ -115,7 +119,9 @@ class Actor final : public Node, public TransportSink, private Host {
     return held_commands_ || (core_.has_value() && core_->HoldsCommands());
   }
   absl::Time WallClock() override;
-  void Log(absl::string_view line) const override;
+  void Log(absl::string_view line) const override { Log(LogRecord::Level::kInfo, line, {}); }
+  void Log(LogRecord::Level level, absl::string_view line,
+           std::vector<LogRecord::Field> fields) const override;
   void Schedule() override {
     if (!in_turn_) ScheduleNext();
   }
@@ -208,9 +214,12 @@ class Actor final : public Node, public TransportSink, private Host {
   bool Apply(std::vector<raft::Entry>& entries);
   absl::Status BeginCluster(const raft::Entry& entry);
   absl::Status ApplyEntry(const raft::Entry& entry);
+  // Applies what an entry of another kind than kCommands means to the history.
+  absl::Status ApplyToHistory(const raft::Entry& entry, std::string change_of_members);
   void OnRoleChange(const raft::RoleChange& change);
   void OnLeadershipLost();
-  void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);
+  // Returns what has changed, for the history.
+  std::string OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);
   // Whether so many voters have lost their data that this leader commits without an ordinary
   // majority. It serves no client until they are replaced.
   bool ShortHanded() const { return core_->short_handed(); }
@@ -287,6 +296,7 @@ class Actor final : public Node, public TransportSink, private Host {
   Recovery recovery_;
   Versions versions_;
   Reporter reporter_;
+  Historian historian_{this};
   Requests requests_;
   RestartCheck restart_check_;
   Snapshots snapshots_;

@@ -184,7 +184,9 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
   if (entry.index == 1) {
     return absl::DataLossError("a cluster's first entry must be its configuration and first state");
   }
-  if (entry.kind == raft::EntryKind::kConfiguration) OnConfiguration(entry.configuration);
+  std::string change_of_members;
+  if (entry.kind == raft::EntryKind::kConfiguration)
+    change_of_members = OnConfiguration(entry.configuration);
   const std::vector<RequestRef> asked = requests_.PopWaitingFor(entry);
 
   machine::Applied applied;
@@ -207,8 +209,12 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
     // member answers only status requests.
     if (!status.ok()) return status;
     Require(request == asked.end(), "each waiting request got a reply");
+  } else if (absl::Status status = ApplyToHistory(entry, std::move(change_of_members));
+             !status.ok()) {
+    return status;
   }
   applied.events = machine_.EndEntry();
+  if (machine_.HasHistoryNews()) historian_.LogNews(machine_.PopHistoryNews());
   if (entry.kind == raft::EntryKind::kVersion) {
     if (absl::Status status = versions_.Apply(entry, machine_); !status.ok()) return status;
   }
@@ -216,6 +222,18 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
     environment_.observer->OnApplied(cluster_, entry, commands, applied, machine_);
   Deliver(applied.events);
   return absl::OkStatus();
+}
+
+absl::Status Actor::ApplyToHistory(const raft::Entry& entry, std::string change_of_members) {
+  if (!change_of_members.empty())
+    machine_.RecordEvent(HistoryEvent::kMembersChanged, std::move(change_of_members));
+  if (entry.kind == raft::EntryKind::kNoOp) machine_.ForgetWallClock();
+  if (entry.kind != raft::EntryKind::kWallClock) return absl::OkStatus();
+  if (entry.payload == nullptr) return absl::DataLossError("it has no reading of the wall clock");
+  const absl::StatusOr<machine::WallClockReading> reading =
+      machine::DecodeWallClockReading(*entry.payload, newest_version_);
+  if (reading.ok()) machine_.SetWallClock(*reading);
+  return reading.status();
 }
 
 // ---- Leading
@@ -264,13 +282,14 @@ void Actor::OnLeadershipLost() {
   responder_.OnLeadershipLost();
 }
 
-void Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {
+std::string Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {
   changes_.OnConfiguration(*configuration);
   // Drops the attestation records of removed members, but only at the newest configuration. During
   // log replay, an older configuration may lack current members.
   if (core_.has_value() && *configuration == core_->configuration())
     restart_check_.records().Keep(*configuration);
-  members_.OnConfiguration(std::move(configuration));
+  members_.OnConfiguration(configuration);
+  return historian_.OnConfiguration(std::move(configuration));
 }
 
 void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {

@@ -143,7 +143,10 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
   bool durable() const override { return durable_; }
   bool HoldsCommands() const override { return false; }
   absl::Time WallClock() override { return absl::FromUnixSeconds(1'790'000'000); }
-  void Log(absl::string_view ancestors) const override { log_.emplace_back(ancestors); }
+  void Log(LogRecord::Level /*level*/, absl::string_view ancestors,
+           std::vector<LogRecord::Field> /*fields*/) const override {
+    log_.emplace_back(ancestors);
+  }
   void Schedule() override {}
   void ScheduleNext() override {}
   void Send(const MemberId&, PeerBody) override {}

@@ -180,7 +180,10 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   bool durable() const override { return false; }
   bool HoldsCommands() const override { return true; }
   absl::Time WallClock() override { return absl::FromUnixSeconds(1'790'000'000); }
-  void Log(absl::string_view line) const override { log.emplace_back(line); }
+  void Log(LogRecord::Level /*level*/, absl::string_view line,
+           std::vector<LogRecord::Field> /*fields*/) const override {
+    log.emplace_back(line);
+  }
   void Schedule() override {}
   void ScheduleNext() override {}
   void Send(const MemberId& to, PeerBody body) override {

@@ -1,0 +1,25 @@
+#include "tenure/history.h"
+
+#include <cstddef>
+#include <iterator>
+
+namespace tenure {
+
+const char* HistoryName(HistorySubject subject) {
+  constexpr const char* kNames[] = {"lock", "election", "operation", "session", "cluster"};
+  static_assert(std::size(kNames) == static_cast<std::size_t>(HistorySubject::kCluster) + 1);
+  const auto index = static_cast<std::size_t>(subject);
+  return index < std::size(kNames) ? kNames[index] : "unknown";
+}
+
+const char* HistoryName(HistoryEvent event) {
+  constexpr const char* kNames[] = {
+      "granted",        "released",   "handed_over",       "closed",         "expired", "lapsed",
+      "broken",         "taken_over", "ended_by_recovery", "delay_ended",    "started", "recovered",
+      "leader_elected", "stalled",    "members_changed",   "setting_changed"};
+  static_assert(std::size(kNames) == static_cast<std::size_t>(HistoryEvent::kSettingChanged) + 1);
+  const auto index = static_cast<std::size_t>(event);
+  return index < std::size(kNames) ? kNames[index] : "unknown";
+}
+
+}  // namespace tenure

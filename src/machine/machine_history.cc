@@ -1,0 +1,86 @@
+// The machine's part in the history: its settings, the wall clock, and events of the cluster.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "machine/machine_impl.h"
+
+namespace tenure::machine {
+namespace {
+
+// A usual change of leader stops cluster time for less than this.
+constexpr std::int64_t kStallMs = 2000;
+
+std::string Describe(const HistorySettings& settings) {
+  const std::string prefixes = absl::StrJoin(settings.prefixes, "', '");
+  return absl::StrCat(
+      "the history keeps ", settings.bytes_max, " bytes, and ordinary grants of ",
+      settings.prefixes.empty() ? "no names" : absl::StrCat("the prefixes '", prefixes, "'"));
+}
+
+}  // namespace
+
+void Machine::Impl::Run(const Command& command, const SetHistory& set, Reply& reply) {
+  if (command.session != 0 || command.sequence != 0) {
+    return Refuse(reply, ReplyCode::kInvalid,
+                  "setting the history takes neither a session nor a sequence");
+  }
+  HistorySettings settings = set.settings;
+  std::sort(settings.prefixes.begin(), settings.prefixes.end());
+  settings.prefixes.erase(std::unique(settings.prefixes.begin(), settings.prefixes.end()),
+                          settings.prefixes.end());
+  if (const absl::Status valid = CheckHistorySettings(settings, core.limits.name_bytes_max);
+      !valid.ok()) {
+    return Refuse(reply, ReplyCode::kInvalid, valid.message());
+  }
+  reply.result = settings;
+  if (settings == core.recorder.log().settings()) return;
+  core.Raise();
+  core.hash.Add(settings.bytes_max);
+  for (const std::string& prefix : settings.prefixes) core.hash.AddBytes(prefix);
+  core.recorder.SetSettings(settings);
+  core.recorder.OnClusterEvent(HistoryEvent::kSettingChanged, Describe(settings));
+}
+
+void Machine::Impl::Read(const ReadHistory& read, Reply& reply) const {
+  if (core.version < kHistoryVersion) {
+    return Refuse(reply, ReplyCode::kVersion, "the history needs machine version ", kHistoryVersion,
+                  "; this cluster's is ", core.version);
+  }
+  reply.result = core.recorder.log().Read(read.query);
+}
+
+void Machine::SetWallClock(const WallClockReading& reading) {
+  Core& core = impl_->core;
+  if (core.version < kHistoryVersion) return;
+  HistoryLog& log = core.recorder.log();
+  const std::int64_t expected_ms = log.UnixMs(core.now_ns);
+  log.SetWallClock(reading.unix_ns, core.now_ns);
+  const std::int64_t stalled_ms = log.UnixMs(core.now_ns) - expected_ms;
+  // Without sessions, cluster time also stops in a cluster that works.
+  if (expected_ms != 0 && stalled_ms >= kStallMs && session_count() > 0) {
+    RecordEvent(HistoryEvent::kStalled,
+                absl::StrCat("no leader worked for about ",
+                             absl::FormatDuration(absl::Seconds(stalled_ms / 1000)),
+                             ", or a wall clock jumped"));
+  }
+  if (reading.leader.empty()) return;
+  RecordEvent(HistoryEvent::kLeaderElected,
+              absl::StrCat(reading.leader, " leads the cluster in term ", reading.term));
+}
+
+void Machine::ForgetWallClock() { impl_->core.recorder.log().ForgetWallClock(); }
+
+void Machine::RecordEvent(HistoryEvent event, std::string reason) {
+  impl_->core.recorder.OnClusterEvent(event, std::move(reason));
+}
+
+bool Machine::HasHistoryNews() const { return impl_->core.recorder.log().has_news(); }
+HistoryNews Machine::PopHistoryNews() { return impl_->core.recorder.log().PopNews(); }
+
+void Machine::SetMeter(Meter* meter) { impl_->core.recorder.SetMeter(meter); }
+
+}  // namespace tenure::machine
