@@ -15,6 +15,8 @@ option(TENURE_BUILD_PROGRAM "Build the tenure program (needs gRPC)" ${PROJECT_IS
 option(TENURE_BUILD_ALL_LIBRARIES "Also build the libraries that nothing links" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_WARNINGS_AS_ERRORS "Treat warnings as errors" OFF)
 option(TENURE_PACING_SWITCHES "For benchmarks: read the environment variable TENURE_PACING_OFF" OFF)
+option(TENURE_PRECOMPILE_HEADERS
+  "With Clang, precompile common headers; needs equal TENURE_LIBRARY_OPTIONS and TENURE_TEST_OPTIONS" OFF)
 set(TENURE_LIBRARY_OPTIONS "" CACHE STRING "Compiler options for the library, after all others")
 set(TENURE_TEST_OPTIONS "" CACHE STRING
   "Compiler options for tests and for programs around the library, after all others")

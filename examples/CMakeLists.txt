@@ -40,6 +40,7 @@ endif()
 tenure_program(count_under_lock
   SOURCES count_under_lock.cc
   DEPS tenure::all CLI11::CLI11 gRPC::grpc++ absl::synchronization)
+tenure_use_precompiled(count_under_lock_program)
 tenure_program(account SOURCES account.cc)
 
 add_custom_target(local_cluster_programs)

@@ -70,9 +70,12 @@ elseif(TENURE_SANITIZE)
   message(FATAL_ERROR "TENURE_SANITIZE is '${TENURE_SANITIZE}'; use address, thread or an empty value")
 endif()
 
+include(${CMAKE_CURRENT_LIST_DIR}/precompiled.cmake)
+
 # For code whose speed does not matter, such as tests and tools. TENURE_TEST_OPTIONS overrides the preset's flags.
 function(tenure_test_code target)
   target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS})
+  tenure_use_precompiled(${target})
 endfunction()
 
 function(tenure_layer name)
@@ -107,6 +110,7 @@ function(tenure_layer name)
     target_link_libraries(${target} PRIVATE tenure_build_flags)
     # Otherwise GCC inlines no exported function of position-independent code.
     target_compile_options(${target} PRIVATE -fno-semantic-interposition ${TENURE_LIBRARY_OPTIONS})
+    tenure_use_precompiled(${target})
     if(TENURE_BUILD_GRPC)
       target_compile_definitions(${target} PRIVATE TENURE_WITH_GRPC=1)
     endif()
