@@ -8,12 +8,20 @@
 #     tools   Kubernetes' servers and Conan, which Debian lacks. They come from conda-forge, into build/tools, if
 #             micromamba is installed. Without them, their tests are skipped
 #     bench   Redis, etcd and ZooKeeper, which the benchmarks measure against
+#   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
 set -eu
 
-packages="g++ cmake ninja-build git pkg-config ccache mold patch procps openssl
-  libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
-  protobuf-compiler-grpc sqlite3
-  libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libcli11-dev nlohmann-json3-dev libhiredis-dev libnghttp2-dev libsqlite3-dev"
+packages="cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
+  protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev libnghttp2-dev libsqlite3-dev"
+if [ "$*" != --trial ]; then
+  packages="$packages g++ git ccache patch procps openssl sqlite3
+    libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev"
+elif grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+  packages="$packages clang-14"
+else
+  packages="$packages g++"
+fi
+[ "$*" != --trial ] || shift
 
 tools=
 for group in "$@"; do
