@@ -20,6 +20,7 @@ int RunOnce(const OnceFlags& flags);
 // These read the cluster's state.
 int RunStatus(const StatusFlags& flags);
 int RunInspect(const InspectFlags& flags);
+int RunHistory(const HistoryFlags& flags);
 int RunWatch(const WatchFlags& flags);
 
 // These are for administrators. RunForget is in break.cc.

@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/history.h"
 #include "cli/commands/json.h"
 #include "cli/commands/table.h"
 #include "cli/flags/exit_status.h"
@@ -123,7 +124,9 @@ std::string KeyTable(const std::vector<OperationDescription>& keys) {
   for (const OperationDescription& key : keys) {
     const bool attempted = key.holder.session != 0;
     rows.push_back({key.key, NameOf(key.state), absl::StrCat(key.attempts),
-                    attempted ? key.holder.label : "-",
+                    attempted                 ? key.holder.label
+                    : key.finished_by.empty() ? "-"
+                                              : key.finished_by,
                     attempted ? absl::StrCat(key.holder.token) : "-",
                     attempted ? Seconds(key.holder.held_ns) : "-",
                     key.expires_in_ns == kWaitForever ? "-" : Seconds(key.expires_in_ns),
@@ -135,6 +138,10 @@ std::string KeyTable(const std::vector<OperationDescription>& keys) {
 // Describes the key and its stored outcome. Escapes unprintable bytes.
 std::string KeyText(const OperationDescription& key) {
   std::string text = KeyTable({key});
+  if (key.finished_unix_ms != 0) {
+    absl::StrAppend(&text, "\nFINISHED        ", LocalTimeText(key.finished_unix_ms), " by ",
+                    absl::Utf8SafeCEscape(key.finished_by), "\n");
+  }
   if (!key.lock.empty()) {
     absl::StrAppend(&text, "\nWITH LOCK       ", absl::Utf8SafeCEscape(key.lock), "\n");
   }
@@ -184,6 +191,16 @@ std::string CandidateTable(const ElectionDescription& election) {
   return text;
 }
 
+// The changes that the election itself keeps. They have no wall-clock time.
+std::string ChangeTable(const ElectionDescription& election) {
+  std::vector<std::vector<std::string>> rows = {{"REVISION", "EVENT", "HOLDER", "TERM", "VALUE"}};
+  for (const Change& change : election.changes) {
+    rows.push_back({absl::StrCat(change.revision), NameOf(change.kind), change.label,
+                    absl::StrCat(change.token), change.value});
+  }
+  return election.changes.empty() ? "" : absl::StrCat("\n", Table(rows));
+}
+
 std::string SessionTable(const std::vector<SessionDescription>& sessions) {
   std::vector<std::vector<std::string>> rows = {
       {"SESSION", "OWNER", "TTL", "EXPIRES IN", "LOCKS", "WAITS"}};
@@ -214,7 +231,8 @@ class Inspection {
         if (flags_.json) return LockJson(*lock) + "\n";
         return LockTable({*lock}) + (lock->shares > 0 ? SharerTable(*lock) : "") +
                (lock->waiting > 0 ? WaiterTable(*lock) : "") + DelayText(*lock) +
-               BreakText(lock->broken);
+               BreakText(lock->broken) +
+               RecentHistory(coordinator_, HistorySubject::kLock, flags_.name, TimeLeft());
       }
       case InspectFlags::What::kKeys: {
         absl::StatusOr<std::vector<OperationDescription>> keys = Keys();
@@ -240,7 +258,7 @@ class Inspection {
         if (flags_.json) return ElectionJson(*election) + "\n";
         return ElectionTable({*election}) +
                (election->waiting > 0 ? CandidateTable(*election) : "") +
-               BreakText(election->broken);
+               BreakText(election->broken) + HistoryOf(*election);
       }
       case InspectFlags::What::kSessions: {
         absl::StatusOr<std::vector<SessionDescription>> sessions = Sessions();
@@ -258,6 +276,12 @@ class Inspection {
     const absl::Duration elapsed =
         absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
     return std::max(flags_.timeout - elapsed, absl::Milliseconds(1));
+  }
+
+  std::string HistoryOf(const ElectionDescription& election) {
+    const std::string recent =
+        RecentHistory(coordinator_, HistorySubject::kElection, flags_.name, TimeLeft());
+    return recent.empty() ? ChangeTable(election) : recent;
   }
 
   absl::StatusOr<std::vector<LockDescription>> Locks() {

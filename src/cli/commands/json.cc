@@ -39,23 +39,8 @@ const char* NameOf(LockMode mode) {
   return "unknown";
 }
 
-const char* NameOf(ChangeKind kind) {
-  switch (kind) {
-    case ChangeKind::kGranted:
-      return "granted";
-    case ChangeKind::kValue:
-      return "value";
-    case ChangeKind::kReleased:
-      return "released";
-    case ChangeKind::kHandedOver:
-      return "handed_over";
-    case ChangeKind::kLost:
-      return "lost";
-    case ChangeKind::kBroken:
-      return "broken";
-  }
-  return "unknown";
-}
+const char* NameOf(HistorySubject subject) { return HistoryName(subject); }
+const char* NameOf(HistoryEvent event) { return HistoryName(event); }
 
 // A JSON key is normally the field's name, with "_seconds" in place of "_ns". This table lists the
 // exceptions. An empty key hides the field.
@@ -149,6 +134,24 @@ Json List(const std::vector<R>& records, std::initializer_list<const char*> deta
 
 }  // namespace
 
+const char* NameOf(ChangeKind kind) {
+  switch (kind) {
+    case ChangeKind::kGranted:
+      return "granted";
+    case ChangeKind::kValue:
+      return "value";
+    case ChangeKind::kReleased:
+      return "released";
+    case ChangeKind::kHandedOver:
+      return "handed_over";
+    case ChangeKind::kLost:
+      return "lost";
+    case ChangeKind::kBroken:
+      return "broken";
+  }
+  return "unknown";
+}
+
 const char* NameOf(OperationState state) {
   switch (state) {
     case OperationState::kAbsent:
@@ -234,6 +237,17 @@ std::string QuotasJson(const QuotaList& list) {
 }
 
 std::string LimitsJson(const LimitList& list) { return Text(ToJson(list)); }
+
+std::string HistoryJson(const HistoryPage& page) {
+  Json object = ToJson(page);
+  for (Json& record : object["records"]) {
+    const absl::Time time = absl::FromUnixMillis(record["time_unix_ms"].get<std::int64_t>());
+    record["time"] = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
+  }
+  return Text(object);
+}
+
+std::string HistorySettingsJson(const HistorySettings& settings) { return Text(ToJson(settings)); }
 
 std::string SessionsJson(const std::vector<SessionDescription>& sessions) {
   return Text({{"sessions", ToJson(sessions)}});

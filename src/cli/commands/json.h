@@ -24,12 +24,17 @@ std::string KeysJson(const std::vector<OperationDescription>& keys);
 std::string KeyJson(const OperationDescription& key);
 // "absent", "in progress", "claimable", "done" or "failed".
 const char* NameOf(OperationState state);
+// The name of the event in `tenure watch`, such as "granted".
+const char* NameOf(ChangeKind kind);
 std::string ElectionJson(const ElectionDescription& election);
 std::string ElectionsJson(const std::vector<ElectionDescription>& elections);
 // Returns a line of `tenure watch`. If changes were missed, a "gap" line comes first.
 std::string NewsJson(absl::string_view kind, absl::string_view name, const News& news);
 std::string QuotasJson(const QuotaList& list);
 std::string LimitsJson(const LimitList& list);
+// `time` is each record's time in UTC, as RFC 3339.
+std::string HistoryJson(const HistoryPage& page);
+std::string HistorySettingsJson(const HistorySettings& settings);
 std::string SessionsJson(const std::vector<SessionDescription>& sessions);
 // Describes the grant that `tenure break` revoked. `label` names its holder, and is empty if the
 // command ended a delay. `after` is the lock's state after the break, or null if that is unknown.

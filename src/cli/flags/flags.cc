@@ -214,8 +214,9 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   std::string endpoints;
 
   std::vector<std::unique_ptr<Subcommand>> subcommands;
-  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak,
-                          MakeForget, MakeStatus, MakeInspect, MakeMembers, MakeQuota, MakeLimit}) {
+  for (const auto make :
+       {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak, MakeForget,
+        MakeStatus, MakeInspect, MakeHistory, MakeMembers, MakeQuota, MakeLimit}) {
     subcommands.push_back(make(app, &endpoints));
   }
 

@@ -5,6 +5,7 @@
 #define CLI_FLAGS_FLAGS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -143,6 +144,24 @@ struct InspectFlags {
   absl::Duration timeout = absl::Seconds(5);
 };
 
+struct HistoryFlags {
+  std::string name;
+  bool by_prefix = false;
+  std::string contains;
+  std::string since;  // this and the next: for ParseMoment (moment.h); empty: no limit
+  std::string until;
+  std::uint32_t last = 0;  // 0: all records
+
+  bool settings = false;  // show the settings, after the changes below, and no records
+  std::vector<std::string> record;
+  std::vector<std::string> stop_recording;
+  std::optional<std::uint64_t> bytes_max;
+
+  std::string endpoints;
+  bool json = false;
+  absl::Duration timeout = absl::Seconds(5);
+};
+
 struct MemberFlags {
   enum class What { kList, kAdd, kRemove, kPromote, kTransfer, kRecover };
   What what = What::kList;
@@ -167,8 +186,8 @@ struct Ending {
 };
 
 using Invocation = std::variant<Ending, ServeFlags, LockFlags, OnceFlags, ElectFlags, WatchFlags,
-                                BreakFlags, ForgetFlags, StatusFlags, InspectFlags, MemberFlags,
-                                QuotaFlags, LimitFlags, InitFlags>;
+                                BreakFlags, ForgetFlags, StatusFlags, InspectFlags, HistoryFlags,
+                                MemberFlags, QuotaFlags, LimitFlags, InitFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
 // TENURE_ENDPOINTS. If `tls` is not null, it receives the TLS flags, which every subcommand

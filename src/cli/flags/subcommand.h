@@ -52,6 +52,7 @@ std::unique_ptr<Subcommand> MakeBreak(CLI::App& program, std::string* endpoints)
 std::unique_ptr<Subcommand> MakeForget(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeStatus(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeInspect(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeHistory(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeMembers(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeQuota(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeLimit(CLI::App& program, std::string* endpoints);
