@@ -233,8 +233,7 @@ TENURE_COMMAND(SetLimits, 25, kOperate, r.limits.key_memory_bytes, r.limits.keys
                r.limits.label_bytes, r.limits.response_bytes, r.limits.ttl_min_ns,
                r.limits.ttl_max_ns);
 TENURE_COMMAND(InitCluster, 26, kOperate, Fixed(r.cluster.high), Fixed(r.cluster.low));
-TENURE_FIELDS(HistorySettings, 76, r.prefixes, r.bytes_max);
-TENURE_COMMAND(SetHistory, 28, kOperate, r.settings);
+TENURE_COMMAND(SetHistory, 28, kOperate, r.settings.prefixes, r.settings.bytes_max);
 TENURE_COMMAND(SetQuota, 40, kOperate, r.quota.of_names, r.quota.whose, r.quota.sessions,
                r.quota.locks, r.quota.bytes, r.quota.commands_per_second);
 TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);
@@ -332,6 +331,7 @@ TENURE_FIELDS(ClusterInitialized, 74);
 TENURE_FIELDS(HistoryRecord, 0, r.number, r.time_unix_ms, r.subject, r.event, r.name, r.session,
               r.label, r.token, r.held_ns, r.reason);
 TENURE_FIELDS(DroppedHistory, 0, r.records, r.through_unix_ms);
+TENURE_FIELDS(HistorySettings, 76, r.prefixes, r.bytes_max);
 TENURE_FIELDS(HistoryPage, 75, r.records, r.next, r.dropped, r.dropped_ordinary, r.settings);
 TENURE_FIELDS(BackupPart, 77, r.backup, r.bytes, r.data, Fixed(r.cluster.high),
               Fixed(r.cluster.low), r.revision, r.time_unix_ms, r.keys);

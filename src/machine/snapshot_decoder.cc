@@ -265,6 +265,7 @@ class SnapshotDecoder::Impl {
   absl::Status ReadHistoryBlock(absl::string_view bytes) {
     StoredHistoryBlock in;
     if (absl::Status status = Read(bytes, in); !status.ok()) return status;
+    if (core().version < kHistoryVersion) return Damaged("its history is out of place");
     return DamagedUnless(core().recorder.log().RestoreBlock(in.ordinary, in.records),
                          "a block of its history is malformed or out of order");
   }

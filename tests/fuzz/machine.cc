@@ -85,12 +85,21 @@ std::vector<std::string> EntrySeeds() {
   }
   AddSeeds<v1::Genesis>(20, &seeds);
   AddSeeds<v1::VersionRaise>(3, &seeds);
+  AddSeeds<v1::WallClockReading>(3, &seeds);
   return seeds;
 }
 
 // The machine must be able to apply any payload that decodes.
 void ReadEntry(absl::string_view bytes) {
   (void)machine::DecodeVersionRaise(bytes);
+  if (const auto reading = machine::DecodeWallClockReading(bytes); reading.ok()) {
+    Machine machine;
+    Require(machine.Start({.machine_version = kNewestMachineVersion}, 0).ok(), "a machine starts");
+    machine.SetWallClock(*reading);
+    machine.EndEntry();
+    Require(!std::get<HistoryPage>(machine.Query(ReadHistory{}).result).records.empty(),
+            "any reading dates the records");
+  }
   if (const auto genesis = machine::DecodeGenesis(bytes); genesis.ok()) {
     Machine machine;
     Require(machine.Start(*genesis, 0).ok() == machine::CheckGenesis(*genesis).ok(),
@@ -126,6 +135,8 @@ std::vector<std::string> SnapshotSeeds() {
   for (int seed = 1; seed <= 20; ++seed) {
     Machine machine;
     Require(machine.Start(machine::TightGenesis(3), 0).ok(), "the machine starts");
+    if (seed % 2 == 0) machine.RaiseVersion(kNewestMachineVersion);
+    if (seed % 4 == 0) machine.SetWallClock({.unix_ns = 1'800'000'000'000'000'000});
     for (const machine::Entry& entry : Log(seed, 5 * seed)) {
       machine.Apply(entry.stamp, entry.commands);
     }

@@ -91,6 +91,8 @@ std::vector<std::string> CommandLineSeeds() {
         "serve --id=n1 --cluster=n1=h:1 --data=d --listen=:1 --election-timeout=300ms",
         "inspect key k --scope=s --json",
         "watch lock a --after=3",
+        "history a --prefix --since=2026-03-01T03:10:00.5+01:00 --until=03:10 --last=5",
+        "history --record=a/* --stop-recording=b --bytes=1MiB",
         "status --ready --endpoints=h:1",
         "break lock a --token=7 --reason=r --delay",
         "forget key k --timeout=5s",

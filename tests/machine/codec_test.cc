@@ -62,6 +62,12 @@ std::vector<Command> AllCommands() {
       SetQuota{{true, "a/", 1, 2, 3, 4}},
       ListQuotas{},
       InitCluster{{1, kBig}},
+      CloseSession{true},
+      ListLocks{"b", 5, "prefix"},
+      SetHistory{{{"", "a/"}, 0}},
+      ListAttempts{"s", "k", 3},
+      ReadHistory{{"name", true, "text", 1, 2, true, 3, 4}},
+      ReadBackup{1, 2},
       SetLimits{{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19}},
   };
   for (const Operation& operation : operations) {
@@ -162,6 +168,11 @@ std::vector<Reply> AllReplies() {
   add(QuotaList{{{{true, "a/", 1, 2, 3, 4}, {false, "", 5, 6, 7, 8}}}});
   add(LimitList{FullStatus().limits});
   add(ClusterInitialized{});
+  const HistoryRecord record{
+      1, 2, HistorySubject::kSession, HistoryEvent::kLapsed, "n", 3, "l", 4, 5, "why"};
+  add(HistoryPage{{record, record}, 6, {7, 8}, {9, 10}, {{"p"}, 11}});
+  add(HistorySettings{{"p"}, 12});
+  add(BackupPart{1, 2, "data", {3, 4}, 5, 6, 7});
   add(FullStatus());
   replies.push_back({ReplyCode::kNotHeld, "not yours", 78, {}});
   return replies;

@@ -186,7 +186,7 @@ TEST(Wire, RepliesEncodeToSameBytesAsProtobuf) { AllAlternatives<v1::Reply>(&Rep
 TEST(Wire, EventsEncodeToSameBytesAsProtobuf) {
   AllAlternatives<v1::SessionEvent>(&SessionEvent::body);
 }
-TEST(Wire, GenesisAndVersionRaiseEncodeToSameBytesAsProtobuf) {
+TEST(Wire, PayloadsOfEntriesEncodeToSameBytesAsProtobuf) {
   std::set<std::string> seen;
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     Genesis genesis;
@@ -195,9 +195,13 @@ TEST(Wire, GenesisAndVersionRaiseEncodeToSameBytesAsProtobuf) {
     VersionRaise raise;
     WithFields(raise, Filler(seed));
     ASSERT_NO_FATAL_FAILURE((ExpectMatchesSchema<v1::VersionRaise>(raise, &seen)));
+    WallClockReading reading;
+    WithFields(reading, Filler(seed));
+    ASSERT_NO_FATAL_FAILURE((ExpectMatchesSchema<v1::WallClockReading>(reading, &seen)));
   }
   ExpectAll<v1::Genesis>(seen);
   ExpectAll<v1::VersionRaise>(seen);
+  ExpectAll<v1::WallClockReading>(seen);
 }
 
 // Each of these structs holds one snapshot record (`stored`), and the object that the record refers
@@ -220,6 +224,12 @@ struct ALock {
 struct AWait {
   Wait wait;
   StoredWait stored{wait};
+};
+struct AHistory {
+  StoredHistoryLog stored;
+};
+struct AHistoryBlock {
+  StoredHistoryBlock stored;
 };
 struct ATrailer {
   StoredTrailer stored;
@@ -250,6 +260,8 @@ TEST(Wire, SnapshotRecordsEncodeToSameBytesAsProtobuf) {
   ExpectStoredMatchesSchema<v1::SnapshotWindow, AWindow>();
   ExpectStoredMatchesSchema<v1::SnapshotLock, ALock>();
   ExpectStoredMatchesSchema<v1::SnapshotWait, AWait>();
+  ExpectStoredMatchesSchema<v1::SnapshotHistory, AHistory>();
+  ExpectStoredMatchesSchema<v1::SnapshotHistoryBlock, AHistoryBlock>();
   ExpectStoredMatchesSchema<v1::SnapshotTrailer, ATrailer>();
 }
 

@@ -17,7 +17,7 @@ tenure_test(member_test
     membership/roster_test.cc access/rule_test.cc membership/short_lists_test.cc slow_disks_test.cc slow_links_test.cc
     smoke_test.cc actor/snapshots_test.cc soak_test.cc actor/spare_voters_test.cc actor/start_and_stop_test.cc
     membership/start_anew_test.cc tables_test.cc membership/version_rules_test.cc
-    membership/versions_test.cc actor/limit_warnings_test.cc
+    membership/versions_test.cc actor/limit_warnings_test.cc actor/historian_test.cc
     actor/diskless_snapshots_test.cc actor/loading_test.cc actor/snapshot_pace_test.cc scaling_test.cc
   DEPS tenure_backends tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4

@@ -35,6 +35,7 @@ tenure_test(process_test
     TlsTest.NewMembersWithCertificatesOfDifferentDomainsBothReportMismatch* OnceTest.OutputIsPrintedAndStatusIs76IfClusterDiesWhileCommandRuns*)
 add_dependencies(process_test journaling_client_program)
 
+tenure_test(history_command_test SOURCES history_command_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 
 if(TENURE_BUILD_HTTP2)

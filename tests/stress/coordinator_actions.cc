@@ -170,6 +170,21 @@ void SetLimits(Actor& actor) {
   });
 }
 
+void ReadHistory(Actor& actor) {
+  const HistoryQuery query{.newest_first = actor.Below(2) == 0, .limit = 20};
+  AskCoordinator(actor, [&](Coordinator& coordinator, absl::Duration timeout, auto... done) {
+    return coordinator.ReadHistory(query, timeout, std::move(done)...);
+  });
+}
+
+void SetHistory(Actor& actor) {
+  const HistorySettings settings{.prefixes = std::vector<std::string>(actor.Below(2)),
+                                 .bytes_max = 256 << 10};
+  AskCoordinator(actor, [&](Coordinator& coordinator, absl::Duration timeout, auto... done) {
+    return coordinator.SetHistory(settings, timeout, std::move(done)...);
+  });
+}
+
 void CheckReady(Actor& actor) {
   AskCoordinator(actor, [](Coordinator& coordinator, absl::Duration timeout, auto... done) {
     return coordinator.CheckReady(timeout, std::move(done)...);
@@ -202,6 +217,8 @@ std::vector<Action> CoordinatorActions() {
       {"Coordinator::ListElections", 1, ListElections},
       {"Coordinator::ListSessions", 1, ListSessions},
       {"Coordinator::SetLimits", 1, SetLimits},
+      {"Coordinator::ReadHistory", 1, ReadHistory},
+      {"Coordinator::SetHistory", 1, SetHistory},
       {"Coordinator::CheckReady", 1, CheckReady},
       {"Coordinator::InitCluster", 1, InitCluster},
   };

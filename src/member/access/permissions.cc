@@ -110,6 +110,13 @@ std::string Describe(const SetLimits& set) {
   return text;
 }
 
+std::string Describe(const SetHistory& set) {
+  std::string text = absl::StrCat("SetHistory: bytes=", set.settings.bytes_max);
+  for (const std::string& prefix : set.settings.prefixes)
+    absl::StrAppend(&text, " record=", prefix, "*");
+  return text;
+}
+
 absl::Status Denied(absl::string_view what, const std::string* name, Role role,
                     const ClientIdentity& who) {
   return absl::PermissionDeniedError(absl::StrCat(
@@ -128,7 +135,8 @@ std::string NameOf(const ClientIdentity& who) {
 std::string Describe(const Operation& operation) {
   return std::visit(
       []<typename T>(const T& one) {
-        if constexpr (std::is_same_v<T, ChangeMembers> || std::is_same_v<T, SetLimits>) {
+        if constexpr (std::is_same_v<T, ChangeMembers> || std::is_same_v<T, SetLimits> ||
+                      std::is_same_v<T, SetHistory>) {
           return Describe(one);
         } else if constexpr (std::is_same_v<T, SetQuota>) {
           return absl::StrCat("SetQuota of ", machine::Describe(one.quota),

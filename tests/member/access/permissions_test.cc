@@ -437,6 +437,36 @@ TEST_F(GateTest, SetLimitsNeedsTheRoleOperateAndIsAuditedWithItsValues) {
       << "a session's key is no permission";
 }
 
+TEST_F(GateTest, HistoryAndListsShowAClientOnlyItsPrefixAlsoWhenReadLocally) {
+  for (const char* const id : {"n1", "n2", "n3"}) {
+    Write(id, "certificate ops operate *\ncertificate orders use orders/\n");
+  }
+  Begin();
+  auto orders = Caller::Connect(cluster_, world_.AddNode("orders"), leader_);
+  Node& follower = cluster_.node(Other(cluster_, leader_));
+  for (const auto& [read, allowed] : std::vector<std::pair<Operation, bool>>{
+           {ReadHistory{{.name = "orders/", .by_prefix = true}}, true},
+           {ReadHistory{{.name = "orders", .by_prefix = true}}, false},
+           {ReadHistory{{.contains = "orders/"}}, false},
+           {ListLocks{.prefix = "orders/"}, true},
+           {ListLocks{.after = "orders/"}, false},
+           {ListElections{.prefix = "orders/"}, true},
+           {ListAttempts{"orders"}, false}}) {
+    SCOPED_TRACE(Describe(read));
+    const std::string command = machine::EncodeCommand({.machine_version = 3, .operation = read});
+    EXPECT_EQ(orders->Await(orders->Send({.kind = RequestKind::kRead, .command = command})).refusal,
+              allowed ? Refusal::kNone : Refusal::kDenied);
+    EXPECT_EQ(follower.ReadLocally(read, ClientIdentity{{"orders"}}).status().code(),
+              allowed ? absl::StatusCode::kOk : absl::StatusCode::kPermissionDenied);
+  }
+  const Command set{.machine_version = 3, .operation = SetHistory{{{"a/"}, 0}}};
+  EXPECT_EQ(orders->Await(orders->Write(set)).refusal, Refusal::kDenied);
+  auto ops = Caller::Connect(cluster_, world_.AddNode("ops"), leader_);
+  EXPECT_EQ(ops->AwaitReply(ops->Write(set)).code, ReplyCode::kOk);
+  EXPECT_THAT(audit_.back(), AllOf(HasSubstr(R"("event":"history")"),
+                                   HasSubstr("SetHistory: bytes=0 record=a/*")));
+}
+
 // Enabling only the audit log must not change any answer. So a follower redirects a command that it
 // cannot decode instead of rejecting it, because a newer leader may understand it.
 TEST_F(GateTest, AuditLogWithoutRuleFileRecordsButCausesNoRefusal) {

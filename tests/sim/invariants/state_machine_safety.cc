@@ -1,6 +1,11 @@
 // Members that applied the same index have the same state. They applied the same entries once each
 // and in the same order, and their state hashes are equal. Ongaro's dissertation, figure 3.2,
 // "State Machine Safety".
+#include <map>
+#include <utility>
+#include <variant>
+#include <vector>
+
 #include "absl/strings/str_cat.h"
 #include "tests/sim/invariants/all.h"
 #include "tests/sim/scene.h"
@@ -29,6 +34,10 @@ class StateMachineSafety final : public Invariant {
       return Fail(absl::StrCat(actor.facts->id.ToString(), " applies entry ", index, " after ",
                                actor.facts->applied));
     }
+    if (index % 16 == 0 && !SameHistory(applied)) {
+      return Fail(absl::StrCat(actor.facts->id.ToString(), " has another history at index ", index,
+                               " than others had"));
+    }
     if (applied.first) return;
     const AppliedFact& before = scene_.facts.clusters[applied.cluster].applied[index - 1];
     if (before.state_hash == applied.machine.StateHash() &&
@@ -38,6 +47,18 @@ class StateMachineSafety final : public Invariant {
     Fail(absl::StrCat(actor.facts->id.ToString(), " has another state at index ", index,
                       " than others had"));
   }
+
+ private:
+  // The state hash leaves the history out, so this compares its newest records.
+  bool SameHistory(const AppliedEntry& applied) {
+    const Reply reply = applied.machine.Query(ReadHistory{{.newest_first = true, .limit = 4}});
+    const auto* const page = std::get_if<HistoryPage>(&reply.result);
+    if (page == nullptr) return true;
+    return newest_.try_emplace({applied.cluster, applied.entry.index}, page->records)
+               .first->second == page->records;
+  }
+
+  std::map<std::pair<ClusterId, Index>, std::vector<HistoryRecord>> newest_;
 };
 
 }  // namespace

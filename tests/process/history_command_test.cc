@@ -1,0 +1,102 @@
+// Tests `tenure history`, and the history in `tenure inspect`, with the commands of
+// docs/history.md.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "gmock/gmock.h"
+#include "tests/process/cluster.h"
+#include "tests/process/matchers.h"
+
+namespace tenure::process {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class HistoryCommandTest : public ProcessTest {
+ protected:
+  Result Run(std::vector<std::string> arguments) {
+    return Tenure(std::move(arguments), cluster_.endpoints(), {.environment = {"TZ=<+0530>-5:30"}})
+        .Wait();
+  }
+
+  Cluster cluster_{{.members = 1, .data = Path(""), .flags = {}}};
+};
+
+TEST_F(HistoryCommandTest, ShowsWhoLostALockWhenAndWhyAndWhoGotItNextAfterARestart) {
+  Process holder =
+      Tenure({"lock", "printer/3", "--ttl=2s", "--", "sh", "-c", "echo holds; exec cat"},
+             cluster_.endpoints(), {.input_stays_open = true});
+  ASSERT_TRUE(holder.AwaitOut("holds"));
+  const std::string lost =
+      absl::StrCat(":", holder.pid(), " +", cluster_.Lock("printer/3")["holder"]["token"].dump());
+  const std::int64_t before_ms = absl::ToUnixMillis(absl::Now());
+  holder.Kill();
+  const std::int64_t next = TokenOf(cluster_, "printer/3");
+  const std::int64_t after_ms = absl::ToUnixMillis(absl::Now());
+  cluster_.Restart(0);
+  cluster_.AwaitLeader();
+
+  const auto story = AllOf(ContainsRegex("[0-9] [+]05:30  lock printer/3  expired  [^ ]*" + lost +
+                                         " .*no renewal for 2s"),
+                           ContainsRegex(absl::StrCat("lock printer/3  granted  [^ ]* +", next)));
+  EXPECT_THAT(Run({"history", "printer/3", "--since=2h"}).out,
+              AllOf(story, HasSubstr("--record=PREFIX")));
+  EXPECT_THAT(Run({"inspect", "lock", "printer/3"}).out, story);
+  const nlohmann::json records =
+      nlohmann::json::parse(Run({"history", "printer/", "--prefix", "--json"}).out)["records"];
+  ASSERT_EQ(records.size(), 2u);
+  EXPECT_EQ(records[0]["event"], "expired");
+  // The two clocks are the same one, and the history promises 0.1 s.
+  EXPECT_GE(records[0]["time_unix_ms"], before_ms - 100);
+  EXPECT_LE(records[0]["time_unix_ms"], after_ms + 100);
+
+  const std::string minute = absl::FormatTime(
+      "%H:%M", absl::FromUnixMillis(records[0]["time_unix_ms"]), absl::FixedTimeZone(19'800));
+  EXPECT_THAT(Run({"history", "--since=" + minute, "--until=" + minute}).out,
+              AllOf(HasSubstr("lock printer/3"), HasSubstr("session ")));
+  EXPECT_THAT(Run({"history", "--until=2h"}).out, HasSubstr("No record matches"));
+  EXPECT_THAT(Run({"history", "--contains=ter/", "--last=1"}).out,
+              AllOf(HasSubstr("granted"), Not(HasSubstr("expired"))));
+  const Result backwards = Run({"history", "--since=1h", "--until=2h"});
+  EXPECT_EQ(backwards.status, 64);
+  EXPECT_THAT(backwards.err, IsOneLine());
+}
+
+TEST_F(HistoryCommandTest, SettingsChooseWhatIsRecordedAndNamesStayText) {
+  EXPECT_EQ(Run({"history", "--record=printer/", "--record=billing/"}).out,
+            "bytes   16MiB\nrecord  billing/*\nrecord  printer/*\n");
+  EXPECT_EQ(Run({"history", "--stop-recording=billing/", "--bytes=64MiB"}).out,
+            "bytes   64MiB\nrecord  printer/*\n");
+  EXPECT_EQ(Run({"history", "--settings", "--json"}).out,
+            "{\"prefixes\":[\"printer/\"],\"bytes_max\":67108864}\n");
+  EXPECT_EQ(Run({"history", "--bytes=5"}).status, 64);
+  TokenOf(cluster_, "printer/\x1b[2J\n");
+  TokenOf(cluster_, "billing/1");
+  EXPECT_THAT(Run({"history"}).out, AllOf(ContainsRegex(R"(lock printer/.x1b.2J.x0a +released)"),
+                                          Not(HasSubstr("lock billing"))));
+  ASSERT_EQ(Run({"history", "--bytes=0"}).status, 0);
+  EXPECT_THAT(Run({"history"}).out,
+              AllOf(HasSubstr("has dropped 2 records of ordinary"), HasSubstr("switched off")));
+}
+
+TEST_F(HistoryCommandTest, InspectShowsTheLeadersOfAnElectionAndWhoStoredAnOutcome) {
+  Process leader = Tenure({"elect", "cron", "--", "true"}, cluster_.endpoints());
+  Process once = Tenure({"once", "order-4711", "--", "true"}, cluster_.endpoints());
+  const std::string led = absl::StrCat("granted +[^ ]*:", leader.pid()),
+                    ran = absl::StrCat("[+]05:30 by [^ ]*:", once.pid());
+  ASSERT_EQ(leader.Wait().status, 0);
+  ASSERT_EQ(once.Wait().status, 0);
+  EXPECT_THAT(Run({"inspect", "key", "order-4711"}).out, ContainsRegex(ran));
+  EXPECT_THAT(Run({"inspect", "election", "cron"}).out, ContainsRegex("election cron +" + led));
+  ASSERT_EQ(Run({"history", "--bytes=0"}).status, 0);
+  EXPECT_THAT(Run({"inspect", "election", "cron"}).out, ContainsRegex(led));
+}
+
+}  // namespace
+}  // namespace tenure::process
