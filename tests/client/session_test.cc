@@ -215,6 +215,17 @@ TEST_F(SessionLifeTest, WaitsThatUseSessionLostAsCancelTokenRunTheirCallbacksOnc
   EXPECT_FALSE(answered->ok() || unanswered->ok());
 }
 
+TEST_F(SessionLifeTest, LapsedSessionIsClosedAlsoInAClusterThatDoesNotKnowLapses) {
+  const Session session = Open();
+  const Guard held = Lock(session, "a");
+  net_->fate = [](const Command& command) {
+    if (Is<RenewSession>(command)) return Fate::kLoseReply;
+    return command.machine_version > 1 ? Fate::kRefuse : Fate::kPass;
+  };
+  ASSERT_TRUE(world_.RunUntil([&] { return net_->Count<CloseSession>() == 2; }, absl::Seconds(11)));
+  EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
 TEST_F(SessionLifeTest, SessionEndedByTheClusterStopsSendingAndListening) {
   Session session = Open();
   const Guard held = Lock(session, "a");

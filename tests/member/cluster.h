@@ -30,8 +30,8 @@ struct ClusterOptions {
   std::function<void(int i, const Envelope&)> on_send;
   // Wraps the storage of member `i`, from its next start on.
   std::function<std::unique_ptr<Storage>(int i, std::unique_ptr<Storage>)> storage;
-  absl::Time wall_clock = absl::FromUnixSeconds(1'790'000'000);
-  NodeObserver* observer = nullptr;  // observes every member
+  absl::Time wall_clock = absl::FromUnixSeconds(1'790'000'000);  // when the world began
+  NodeObserver* observer = nullptr;                              // observes every member
   // The newest machine version of member `i`'s program, from its next start on.
   std::map<int, std::uint32_t> machine_versions;
   std::uint64_t memory_bytes = 0;                         // as in NodeEnvironment

@@ -21,7 +21,8 @@ using ::testing::Not;
 class HistoryCommandTest : public ProcessTest {
  protected:
   Result Run(std::vector<std::string> arguments) {
-    return Tenure(std::move(arguments), cluster_.endpoints(), {.environment = {"TZ=<+0530>-5:30"}})
+    return Tenure(std::move(arguments), cluster_.endpoints(),
+                  {.environment = {"TZ=Fixed/UTC+05:30:00"}})
         .Wait();
   }
 

@@ -54,7 +54,7 @@ class HistorySubcommand final : public Subcommand {
     for (CLI::Option* const setting : settings_) setting->group("Settings");
     history->footer(
         "Example: tenure history printer/3 --since=2h\n"
-        "Times without an offset are in this machine's time zone, or in that of the variable TZ.");
+        "Times are in this machine's zone, or in the one that TZ names, such as Asia/Tokyo.");
   }
 
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {

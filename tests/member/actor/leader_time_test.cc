@@ -101,9 +101,10 @@ TEST_F(LeaderTimingTest, NewLeaderAppendsAnEmptyEntryAfterTwoSecondsToRecordClus
   Append(EntryOf(Opening()));
   Elect();
   Pass(1900);
-  EXPECT_EQ(Status().commit, core_->term_start_index());
+  const Index wall_clock = core_->term_start_index() + 1;
+  EXPECT_EQ(Status().commit, wall_clock);
   Pass(200);
-  EXPECT_EQ(Status().commit, core_->term_start_index() + 1);
+  EXPECT_EQ(Status().commit, wall_clock + 1);
 }
 
 TEST_F(LeaderTimingTest, ClusterTimeKeepsFullSpeedWhenCommitsTakeOverAnElectionTimeout) {

@@ -60,7 +60,7 @@ TEST_F(MemberStatusTest, ShowsWhatAFollowerACandidateAndALeaderKnowOfEachMember)
   silent_ = {"n3"};
   Elect();
   Pass(200);
-  EXPECT_THAT(Rows(), ElementsAre("leader up 3", "follower up 3", "follower down 0"));
+  EXPECT_THAT(Rows(), ElementsAre("leader up 4", "follower up 4", "follower down 0"));
 }
 
 TEST_F(MemberStatusTest, MemberIsShownAsLostOnceOnlyAnotherIncarnationOfItAnswers) {

@@ -423,8 +423,11 @@ TEST(Node, WriteWhoseEntryIsOverwrittenByANewLeaderIsRefusedAsNotLeader) {
   append.term = before.term + 1;
   append.prev_index = before.applied;
   append.prev_term = before.term;
-  append.commit = before.applied + 1;
-  append.entries = {{.index = append.commit,
+  append.commit = before.applied + 2;  // the write may follow a reading of the wall clock
+  append.entries = {{.index = before.applied + 1,
+                     .term = append.term,
+                     .stamp_ns = absl::ToInt64Nanoseconds(absl::Minutes(1))},
+                    {.index = append.commit,
                      .term = append.term,
                      .kind = raft::EntryKind::kCommands,
                      .stamp_ns = absl::ToInt64Nanoseconds(absl::Minutes(1)),

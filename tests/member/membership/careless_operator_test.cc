@@ -85,13 +85,11 @@ class CarelessOperator {
     if (cluster_.running(i) && cluster_.stopped(i).ok()) return;
     if (cluster_.running(i)) cluster_.Kill(i);
     AddToStory(absl::StrCat(cluster_.name(i), " starts"));
-    cluster_.options().wall_clock = began_ + world_.now();
     cluster_.Start(i);
   }
 
   // Asks each of these members, at the same time, to recover the cluster from its own data.
   void Recover(const std::vector<int>& members) {
-    cluster_.options().wall_clock = began_ + world_.now();
     std::vector<std::pair<std::unique_ptr<Caller>, std::uint64_t>> asked;
     for (const int i : members) {
       if (!cluster_.running(i)) continue;
@@ -187,7 +185,6 @@ class CarelessOperator {
 
   World world_;
   Cluster cluster_;
-  const absl::Time began_ = cluster_.options().wall_clock;
   bool cut_[3] = {};
   std::uint64_t keys_ = 0;
   std::vector<Hold> holds_;
