@@ -24,6 +24,7 @@
 #include "config/environment.h"
 #include "config/host_name.h"
 #include "member/bootstrap/cluster_list.h"
+#include "member/log_sinks.h"
 #include "tenure/tenure.h"
 
 namespace tenure {
@@ -73,6 +74,14 @@ absl::StatusOr<Coordinator> OpenByUri(absl::string_view uri, ConnectOptions clie
   return ConnectTo(*std::move(cluster));
 }
 
+// Call it before the member starts, because the sinks get one call at a time.
+void LogRole(MemberOptions& sinks, const Replica::Impl& replica, const char* role) {
+  member::LogToSinks(sinks, {member::LogLevel::kInfo,
+                             replica.name,
+                             replica.role,
+                             {{"event", "replica_started"}, {"role", role}}});
+}
+
 // Connects to the listed members, and starts this replica's member if it is one of them.
 absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   const absl::StatusOr<std::vector<Peer>> members =
@@ -94,7 +103,7 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   replica.role = listed ? absl::StrCat("is one of the members ", absl::StrJoin(names, ", "))
                         : absl::StrCat("is a client, because it is none of the members ",
                                        absl::StrJoin(names, ", "));
-  if (options.member.log) options.member.log(absl::StrCat(replica.name, ": ", replica.role));
+  LogRole(options.member, replica, listed ? "member" : "client");
   if (!listed) return absl::OkStatus();
   options.member.wait_if_removed = true;
   absl::StatusOr<std::unique_ptr<KeptMember>> member =
@@ -111,7 +120,7 @@ absl::Status JoinUri(ReplicaOptions options, Replica::Impl& replica) {
   replica.coordinator = *std::move(coordinator);
   replica.role = uri == "memory:" ? "runs on memory:, and so agrees with no other process"
                                   : absl::StrCat("is a client of ", uri.substr(0, uri.find('?')));
-  if (options.member.log) options.member.log(absl::StrCat(replica.name, ": ", replica.role));
+  LogRole(options.member, replica, uri == "memory:" ? "alone" : "client");
   return absl::OkStatus();
 }
 

@@ -212,7 +212,8 @@ class MemberImpl final : public Member {
     if (reply.ok() && reply->code == ReplyCode::kOk) {
       const auto* const after = std::get_if<ClusterStatus>(&reply->result);
       if (after != nullptr && backends::CountVoters(*after) > 1 && backends::IsVoter(*after, id()))
-        Log("all voters stop together: the cluster ends, and its state in memory is lost");
+        Warn("all voters stop together: the cluster ends, and its state in memory is lost",
+             {{"event", "cluster_ends"}});
       return absl::OkStatus();
     }
     // kInvalid means that the leader's version does not know kLeave.
@@ -290,9 +291,9 @@ class MemberImpl final : public Member {
     return backend;
   }
 
-  void Log(absl::string_view line) {
+  void Warn(absl::string_view line, const std::vector<LogRecord::Field>& fields) {
     RunOnLoop(loop(), [&] {
-      if (shared_->node != nullptr) shared_->node->Log(line);
+      if (shared_->node != nullptr) shared_->node->Log(LogRecord::Level::kWarning, line, fields);
     });
   }
 
@@ -315,7 +316,8 @@ class MemberImpl final : public Member {
       const auto* const status = std::get_if<ClusterStatus>(&agreed->result);
       if (status != nullptr && backends::CountVoters(*status) == 2 &&
           backends::IsVoter(*status, id()))
-        Log("a leader needs both of two voters: the cluster grants nothing while one is stopped");
+        Warn("a leader needs both of two voters: the cluster grants nothing while one is stopped",
+             {{"event", "cluster_pauses"}});
       return absl::OkStatus();
     }
     const absl::StatusOr<Reply> reply =

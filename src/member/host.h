@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "machine/machine.h"
 #include "member/bootstrap/bootstrap.h"
+#include "member/log_sinks.h"
 #include "raft/core.h"
 #include "tenure/command.h"
 #include "tenure/member_options.h"
@@ -55,9 +56,9 @@ class Host {
   // log.
   virtual absl::Time WallClock() = 0;
 
+  // `fields` must have an "event" that docs/logs.md lists.
   virtual void Log(LogRecord::Level level, absl::string_view line,
                    std::vector<LogRecord::Field> fields) const = 0;
-  void Log(absl::string_view line) const { Log(LogRecord::Level::kInfo, line, {}); }
   // Both request a turn. During a turn, Schedule() does nothing and ScheduleNext() requests the
   // next turn.
   virtual void Schedule() = 0;
@@ -107,9 +108,8 @@ class Part {
   const MemberId& leader() const { return host_.leader(); }
   bool leading() const { return host_.leading(); }
   absl::Duration heartbeat() const { return host_.options().heartbeat_interval; }
-  void Log(absl::string_view line) const { host_.Log(line); }
   void Log(LogRecord::Level level, absl::string_view line,
-           std::vector<LogRecord::Field> fields = {}) const {
+           std::vector<LogRecord::Field> fields) const {
     host_.Log(level, line, std::move(fields));
   }
 

@@ -110,8 +110,9 @@ class Node {
   virtual void HandOver(absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 
   virtual MemberId id() const = 0;
-  // Passes a line to MemberOptions::log. On the Loop only.
-  virtual void Log(absl::string_view line) const = 0;
+  // Passes a line to the log sinks of MemberOptions. On the Loop only.
+  virtual void Log(LogRecord::Level level, absl::string_view line,
+                   std::vector<LogRecord::Field> fields) const = 0;
 
   // Shows whether this member leads. The board outlives the node, and then reports that the member
   // does not lead. Callable from any thread.

@@ -95,6 +95,24 @@ class ReplicaTest : public ::testing::Test {
   std::map<int, Replica> replicas_;
 };
 
+TEST_F(ReplicaTest, LogRecordAloneGetsTheRoleAndTheMembersLines) {
+  std::vector<LogRecord> records;  // needs no mutex, because the sink gets one call at a time
+  for (const int i : {0, 1}) {
+    ReplicaOptions options = Options(i, /*members=*/1);
+    options.member.log = nullptr;
+    options.member.log_record = [&records](const LogRecord& record) { records.push_back(record); };
+    Start(i, std::move(options));
+    if (i == 0) AwaitWell(i);
+    replicas_.erase(i);
+  }
+  using Fields = std::vector<LogRecord::Field>;
+  ASSERT_GE(records.size(), 3u);
+  EXPECT_EQ(records[0].fields, (Fields{{"event", "replica_started"}, {"role", "member"}}));
+  EXPECT_THAT(records[1].message, HasSubstr("starts as a new incarnation"));
+  EXPECT_EQ(records.back().member, "r1");
+  EXPECT_EQ(records.back().fields, (Fields{{"event", "replica_started"}, {"role", "client"}}));
+}
+
 TEST_F(ReplicaTest, StartInOrderPassesEachProbeAndGrantsOnlyAfterInit) {
   assert_new_ = false;
   for (int i = 0; i < 2; ++i) {

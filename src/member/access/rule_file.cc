@@ -91,7 +91,9 @@ bool RuleFile::Refresh() {
   }
   permissions_ = *std::move(parsed);
   not_in_force_.clear();
-  Log(absl::StrCat("permissions: ", path(), " has changed, and its rules are in force"));
+  Log(LogLevel::kInfo,
+      absl::StrCat("permissions: ", path(), " has changed, and its rules are in force"),
+      {{"event", "rules_loaded"}, {"path", path()}});
   LogWarnings();
   return true;
 }
@@ -110,14 +112,17 @@ void RuleFile::Read() {
 
 void RuleFile::KeepEarlierRules(const absl::Status& why) {
   std::string line = About(absl::StrCat(why.message(), "; the earlier rules stay in force"));
-  if (line != not_in_force_) Log(line);
+  if (line != not_in_force_)
+    Log(LogLevel::kWarning, line, {{"event", "rules_refused"}, {"path", path()}});
   not_in_force_ = std::move(line);
 }
 
 void RuleFile::LogWarnings() const {
-  for (const std::string& warning : permissions_->warnings()) Log(About(warning));
+  for (const std::string& warning : permissions_->warnings())
+    Log(LogLevel::kWarning, About(warning), {{"event", "rules_doubtful"}, {"path", path()}});
   if (const std::size_t more = permissions_->warning_count() - permissions_->warnings().size()) {
-    Log(About(absl::StrCat(more, " more lines are read literally")));
+    Log(LogLevel::kWarning, About(absl::StrCat(more, " more lines are read literally")),
+        {{"event", "rules_doubtful"}, {"path", path()}});
   }
 }
 

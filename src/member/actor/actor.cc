@@ -78,7 +78,9 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(MemberOptions options, Transpo
 
   absl::StatusOr<Recovered> recovered =
       storage->OpenWithProgress(start.self, [&start](absl::string_view line) {
-        if (start.options.log) start.options.log(absl::StrCat(start.self.name, ": ", line));
+        LogToSinks(
+            start.options,
+            {LogLevel::kInfo, start.self.name, std::string(line), {{"event", "storage_progress"}}});
       });
   if (!recovered.ok()) return recovered.status();
   if (!recovered->cluster.empty()) {
@@ -202,7 +204,10 @@ void Actor::FailAndStop(absl::Status why) {
 
 void Actor::Retire(absl::Status why) {
   failed_ = std::move(why);
-  Log(absl::StrCat("stops: ", failed_.message()));
+  // kAborted only asks for a new start, which `tenure serve` and replicas do by themselves.
+  Log(absl::IsAborted(failed_) ? LogLevel::kWarning : LogLevel::kError,
+      absl::StrCat("stops: ", failed_.message()),
+      {{"event", "failed"}, {"code", absl::StatusCodeToString(failed_.code())}});
   gate_.Flush();
   gated_.clear();
   if (core_.has_value()) Step(raft::WriteFailed{});
@@ -232,10 +237,7 @@ void Actor::NotifyStopped() {
 
 void Actor::Log(LogRecord::Level level, absl::string_view line,
                 std::vector<LogRecord::Field> fields) const {
-  if (options_.log && level != LogRecord::Level::kDebug)
-    options_.log(absl::StrCat(self_.name, ": ", line));
-  if (options_.log_record)
-    options_.log_record({level, self_.name, std::string(line), std::move(fields)});
+  LogToSinks(options_, {level, self_.name, std::string(line), std::move(fields)});
 }
 
 std::string Actor::LeaderAddress() const {
@@ -277,7 +279,15 @@ void Actor::OnPeer(Envelope envelope) {
 }
 
 void Actor::OnClientOpened(ConnectionId connection, ClientIdentity who) {
-  if (!closed_) gate_.OnClientOpened(connection, std::move(who));
+  if (closed_) return;
+  if (logs_debug()) {
+    Log(LogLevel::kDebug,
+        absl::StrCat("a client at ", who.address, " opens connection ", connection),
+        {{"event", "client_connected"},
+         {"connection", absl::StrCat(connection)},
+         {"address", who.address}});
+  }
+  gate_.OnClientOpened(connection, std::move(who));
 }
 
 void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) {
@@ -296,6 +306,10 @@ void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest>
 
 void Actor::OnClientClosed(ConnectionId connection) {
   if (closed_) return;
+  if (logs_debug()) {
+    Log(LogLevel::kDebug, absl::StrCat("connection ", connection, " of a client is closed"),
+        {{"event", "client_disconnected"}, {"connection", absl::StrCat(connection)}});
+  }
   gate_.OnClientClosed(connection);
   responder_.CloseConnection(connection);
 }
@@ -308,7 +322,7 @@ void Actor::OnRefused(std::string address, absl::Status why) {
 }
 
 void Actor::OnLog(LogRecord::Level level, std::string line) {
-  if (!closed_) Log(level, line, {});
+  if (!closed_) Log(level, line, {{"event", "transport"}});
 }
 
 absl::StatusOr<Reply> Actor::ReadLocally(const Operation& read,

@@ -119,7 +119,8 @@ class Actor final : public Node, public TransportSink, private Host {
     return held_commands_ || (core_.has_value() && core_->HoldsCommands());
   }
   absl::Time WallClock() override;
-  void Log(absl::string_view line) const override { Log(LogRecord::Level::kInfo, line, {}); }
+  // Check this before a line of LogLevel::kDebug is put together.
+  bool logs_debug() const { return options_.log_record != nullptr; }
   void Log(LogRecord::Level level, absl::string_view line,
            std::vector<LogRecord::Field> fields) const override;
   void Schedule() override {
@@ -227,7 +228,7 @@ class Actor final : public Node, public TransportSink, private Host {
   void Deliver(const std::vector<SessionEvent>& events);
 
   const std::shared_ptr<Anchor> anchor_;
-  // Mutable, because const methods call the callback `options_.log`.
+  // Mutable, because const methods call the log sinks.
   mutable MemberOptions options_;
   NodeEnvironment environment_;
   const std::uint32_t newest_version_;  // the newest machine version of this program

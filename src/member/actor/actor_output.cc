@@ -169,7 +169,8 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   // Logs for how long the new cluster grants nothing. Only a leader does, because a follower that
   // replays its log does not know the current cluster time yet. Nor does a later leader.
   const bool first_leader = leading() && core_->term_start_index() <= entry.index + 1;
-  if (const std::string why = first_leader ? reporter_.HeldBack() : ""; !why.empty()) Log(why);
+  if (const std::string why = first_leader ? reporter_.HeldBack() : ""; !why.empty())
+    Log(LogLevel::kWarning, why, {{"event", "grants_delayed"}});
   members_.BeginCluster();
   ask_at_ = now_;  // the next OnHeartbeat() summons the other members
   OnConfiguration(entry.configuration);
@@ -246,12 +247,21 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   const bool leadership_ended = clock_.leading() && !leads;
   leader_ = change.leader;
   leader_term_ = change.term;
+  if (leader_.empty() && logs_debug() && change.role != raft::Role::kStopped) {
+    const char* const what = change.role == raft::Role::kCandidate ? "campaigns"
+                             : change.role == raft::Role::kPreCandidate
+                                 ? "asks whether it could win an election"
+                                 : "knows no leader";
+    Log(LogLevel::kDebug, absl::StrCat(what, ", in term ", change.term),
+        {{"event", "election"}, {"term", absl::StrCat(change.term)}});
+  }
   if (leadership_ended) {
     if (leader_.empty()) {
-      Log(
+      Log(LogLevel::kInfo,
           absl::StrCat("no longer leads: it hands over, another member campaigns, or too few "
                        "members answer, in term ",
-                       change.term));
+                       change.term),
+          {{"event", "leadership_ended"}, {"term", absl::StrCat(change.term)}});
     }
     OnLeadershipLost();
   }
@@ -266,8 +276,12 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   if (!leads && !leader_.empty()) changes_.OnLeader();
   responder_.OnLeaderChanged();
   if (!leader_.empty())
-    Log(absl::StrCat(leads ? "leads" : absl::StrCat("follows ", leader_.name), " in term ",
-                     change.term));
+    Log(LogLevel::kInfo,
+        absl::StrCat(leads ? "leads" : absl::StrCat("follows ", leader_.name), " in term ",
+                     change.term),
+        {{"event", "leader_elected"},
+         {"leader", leader_.name},
+         {"term", absl::StrCat(change.term)}});
 }
 
 void Actor::OnLeadershipLost() {
@@ -302,8 +316,12 @@ void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
 
 void Actor::OnShortHanded() {
   short_handed_ = ShortHanded();
-  if (!short_handed_) return Log("has a majority again, and answers clients");
-  Log("too few members are left for a majority: clients wait until the lost members are replaced");
+  if (!short_handed_)
+    return Log(LogLevel::kInfo, "has a majority again, and answers clients",
+               {{"event", "majority_restored"}});
+  Log(LogLevel::kWarning,
+      "too few members are left for a majority: clients wait until the lost members are replaced",
+      {{"event", "majority_lost"}});
   responder_.DropListeners("a lost member is being replaced");
 }
 

@@ -37,11 +37,17 @@ void Actor::AdvanceSnapshot() {
   if (!piece.has_value()) return;
   if (piece->offset == 0) taking_since_ = now_;
   const std::uint64_t bytes = piece->offset + piece->data->size();
-  if (bytes >= kLoggedSnapshotBytes) {
-    if (piece->offset < kLoggedSnapshotBytes)
-      Log(absl::StrCat("takes a snapshot through ", piece->through));
-    if (piece->last)
-      Log(absl::StrCat("took a snapshot of ", bytes, " bytes in ", TimeSince(taking_since_, now_)));
+  const bool large = bytes >= kLoggedSnapshotBytes;
+  if (large && piece->offset < kLoggedSnapshotBytes) {
+    Log(LogLevel::kInfo, absl::StrCat("takes a snapshot through ", piece->through),
+        {{"event", "snapshot_progress"}, {"index", absl::StrCat(piece->through)}});
+  }
+  if (piece->last && (large || logs_debug())) {
+    Log(large ? LogLevel::kInfo : LogLevel::kDebug,
+        absl::StrCat("took a snapshot of ", bytes, " bytes in ", TimeSince(taking_since_, now_)),
+        {{"event", "snapshot_taken"},
+         {"index", absl::StrCat(piece->through)},
+         {"bytes", absl::StrCat(bytes)}});
   }
   Step(*std::move(piece));
   snapshots_.OnPieceWritten(*core_, last_write_);
@@ -71,8 +77,10 @@ void Actor::FillAndSend(Envelope envelope) {
   const absl::Status filled = snapshots_.Fill(request);
   if (filled.ok()) return SendToPeer(std::move(envelope));
   if (known || absl::IsNotFound(filled)) return;
-  Log(absl::StrCat("cannot read its snapshot ", request.snapshot.index,
-                   ", and takes another: ", filled.message()));
+  Log(LogLevel::kWarning,
+      absl::StrCat("cannot read its snapshot ", request.snapshot.index,
+                   ", and takes another: ", filled.message()),
+      {{"event", "snapshot_unreadable"}, {"index", absl::StrCat(request.snapshot.index)}});
 }
 
 // ---- Receiving and loading
@@ -83,8 +91,10 @@ void Actor::Install(const raft::InstallPiece& piece) {
   if (piece.offset == 0) {
     progress_logged_at_ = now_;
     if (receiving_term_ == core_->term()) {
-      Log("starts over with a newer snapshot of the leader. If this repeats, the log grows faster "
-          "than the snapshot arrives: restart the members with a larger --log-bytes-max");
+      Log(LogLevel::kWarning,
+          "starts over with a newer snapshot of the leader. If this repeats, the log grows faster "
+          "than the snapshot arrives: restart the members with a larger --log-bytes-max",
+          {{"event", "snapshot_restarted"}, {"index", absl::StrCat(snapshot.index)}});
     }
   }
   receiving_term_ = piece.last ? 0 : core_->term();
@@ -144,12 +154,20 @@ void Actor::OnLoaded(SnapshotLoader::Result machine) {
   ReplaceMachine(**std::move(machine), snapshot.index);
   versions_.Publish();
   if (storage_->durable() && snapshot.bytes >= kLoggedSnapshotBytes) {
-    Log(absl::StrCat("loaded a snapshot of ", snapshot.bytes, " bytes in ",
-                     TimeSince(loading_since_, now_)));
+    Log(LogLevel::kInfo,
+        absl::StrCat("loaded a snapshot of ", snapshot.bytes, " bytes in ",
+                     TimeSince(loading_since_, now_)),
+        {{"event", "snapshot_loaded"},
+         {"index", absl::StrCat(snapshot.index)},
+         {"bytes", absl::StrCat(snapshot.bytes)}});
   }
   if (!installing_) return;
-  Log(absl::StrCat("installed the leader's snapshot of ", snapshot.bytes, " bytes, through ",
-                   snapshot.index));
+  Log(LogLevel::kInfo,
+      absl::StrCat("installed the leader's snapshot of ", snapshot.bytes, " bytes, through ",
+                   snapshot.index),
+      {{"event", "snapshot_installed"},
+       {"index", absl::StrCat(snapshot.index)},
+       {"bytes", absl::StrCat(snapshot.bytes)}});
 }
 
 void Actor::ReplaceMachine(machine::Machine machine, Index applied) {
@@ -163,7 +181,8 @@ void Actor::LogProgress(absl::string_view what, const raft::SnapshotInfo& snapsh
   if (snapshot.bytes < kLoggedSnapshotBytes || !now_.Reached(progress_logged_at_ + kProgressEvery))
     return;
   progress_logged_at_ = now_;
-  Log(absl::StrCat(what, ": ", 100 * done_bytes / snapshot.bytes, " %"));
+  Log(LogLevel::kInfo, absl::StrCat(what, ": ", 100 * done_bytes / snapshot.bytes, " %"),
+      {{"event", "snapshot_progress"}, {"index", absl::StrCat(snapshot.index)}});
 }
 
 std::string Actor::Loading() const {

@@ -88,13 +88,16 @@ void Actor::Begin() {
   members_.UpdatePeers();
 
   if (recovered_.cluster.empty()) {
-    Log(absl::StrCat("starts as a new incarnation, ", self_.ToString()));
+    Log(LogLevel::kInfo, absl::StrCat("starts as a new incarnation, ", self_.ToString()),
+        {{"event", "started"}});
     reporter_.OnFirstStart();
     ExecuteBootstrap(bootstrap_.Timer(now_));
     return;
   }
   cluster_ = recovered_.cluster;
-  Log(absl::StrCat("resumes as ", self_.ToString(), " in cluster ", cluster_.ToString()));
+  Log(LogLevel::kInfo,
+      absl::StrCat("resumes as ", self_.ToString(), " in cluster ", cluster_.ToString()),
+      {{"event", "resumed"}, {"cluster", cluster_.ToString()}});
   std::optional<raft::Entry> first;
   if (!recovered_.entries.empty() && recovered_.entries.front().index == 1)
     first = recovered_.entries.front();
@@ -351,7 +354,7 @@ void Actor::Arm() {
 void Actor::ExecuteBootstrap(Bootstrap::Output output) {
   bootstrap_deadline_ = output.deadline;
   if (output.introduced) members_.UpdatePeers();
-  for (const std::string& line : output.log) Log(line);
+  for (LogRecord& line : output.log) Log(line.level, line.message, std::move(line.fields));
   for (Bootstrap::Message& message : output.messages) {
     SendToPeer({message.cluster, self_, std::move(message.to), std::move(message.body)});
   }

@@ -159,7 +159,7 @@ void Historian::LogOmitted() {
   if (omitted_ == 0) return;
   Log(LogRecord::Level::kWarning,
       absl::StrCat(omitted_, " more events are not in this log: see `tenure history`"),
-      {{"omitted", absl::StrCat(omitted_)}});
+      {{"event", "omitted"}, {"count", absl::StrCat(omitted_)}});
   omitted_ = 0;
 }
 

@@ -54,11 +54,13 @@ void LimitWarnings::LogNew() {
   for (const LimitUse& use : state().ListLimits()) LogUse(use);
   std::vector<std::string> own = OfThisMember();
   for (const std::string& warning : own) {
-    if (!absl::c_linear_search(own_logged_, warning)) Log(warning);
+    if (!absl::c_linear_search(own_logged_, warning))
+      Log(LogLevel::kWarning, warning, {{"event", "settings_unsafe"}});
   }
   own_logged_ = std::move(own);
   if (std::exchange(options_compared_, true)) return;
-  if (const std::string differs = OfOptions(); !differs.empty()) Log(differs);
+  if (const std::string differs = OfOptions(); !differs.empty())
+    Log(LogLevel::kWarning, differs, {{"event", "limits_ignored"}});
 }
 
 // A member that replays its log passes through limits that are no longer in force.
@@ -77,7 +79,11 @@ void LimitWarnings::LogUse(const LimitUse& use) {
   Logged& logged = logged_[use.name];
   const bool full = use.used >= use.limit;
   if (logged.limit != use.limit || (full && !logged.full)) {
-    Log(WarningOfUse(use));
+    Log(full ? LogLevel::kError : LogLevel::kWarning, WarningOfUse(use),
+        {{"event", full ? "limit_reached" : "limit_near"},
+         {"limit", use.name},
+         {"used", absl::StrCat(use.used)},
+         {"max", absl::StrCat(use.limit)}});
     logged.limit = use.limit;
     logged.full = full;
   }

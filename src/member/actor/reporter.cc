@@ -215,7 +215,11 @@ void Reporter::LogTrouble() {
   if (!Now().Reached(trouble_due_)) return;
   std::string trouble = WhyNoLeader();
   if (trouble.empty() || trouble == trouble_logged_) return;
-  Log(trouble);
+  if (has_core() && members_.IsOutside()) {
+    Log(LogLevel::kError, trouble, {{"event", "removed"}});
+  } else {
+    Log(LogLevel::kWarning, trouble, {{"event", has_core() ? "no_leader" : "no_cluster"}});
+  }
   trouble_logged_ = std::move(trouble);
   trouble_due_ = Now() + kTroubleLogDelay;
 }
@@ -240,7 +244,7 @@ void Reporter::LogOutOfReach() {
     if (since == Instant::InfiniteFuture() || !Now().Reached(since + kUnreachableLogDelay))
       continue;
     since = Instant::InfiniteFuture();
-    Log(why);
+    Log(LogLevel::kWarning, why, {{"event", "peer_unreachable"}, {"peer", name}});
   }
 }
 

@@ -189,7 +189,8 @@ bool Requests::AdmitInit(const RequestRef& asked, const InitCluster& init) {
   const std::string wait = reporter_.HeldBack();
   if (wait.empty()) return true;
   if (core().configuration().line.empty()) {
-    Log("init: grants begin without waiting for holders of an earlier cluster");
+    Log(LogLevel::kInfo, "init: grants begin without waiting for holders of an earlier cluster",
+        {{"event", "initialized"}});
     return true;
   }
   Refuse(asked, Refusal::kInvalid,

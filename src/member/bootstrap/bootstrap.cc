@@ -150,7 +150,8 @@ Bootstrap::Output Bootstrap::Entered(Instant now) {
     if (start != starts_.end()) Send(server.id, BootstrapStart{cluster_, start->second});
   }
   starts_.clear();
-  out_.log.push_back(absl::StrCat("entered cluster ", cluster_.ToString()));
+  Log(LogLevel::kInfo, absl::StrCat("entered cluster ", cluster_.ToString()),
+      {{"event", "cluster_entered"}, {"cluster", cluster_.ToString()}});
   return Finish();
 }
 
@@ -176,9 +177,11 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
     HandleAnswer(known, question->second, hello);
   }
   if (Disagrees(known) && !std::exchange(known.warned, true)) {
-    out_.log.push_back(absl::StrCat(from.name,
-                                    " was started with another list of members than this one: give "
-                                    "every member the same --cluster"));
+    Log(LogLevel::kError,
+        absl::StrCat(from.name,
+                     " was started with another list of members than this one: give "
+                     "every member the same --cluster"),
+        {{"event", "lists_differ"}, {"peer", from.name}});
   }
   if (state_ == State::kFree) {
     NoteSummoner(from);
@@ -233,8 +236,9 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
     // The sender is in an ancestor of this cluster, and will switch over when it gets a summons.
     if (CameFrom(known.cluster)) return;
     if (!std::exchange(known.warned, true)) {
-      out_.log.push_back(
-          absl::StrCat(from.ToString(), " belongs to another cluster, ", known.cluster.ToString()));
+      Log(LogLevel::kWarning,
+          absl::StrCat(from.ToString(), " belongs to another cluster, ", known.cluster.ToString()),
+          {{"event", "peer_foreign"}, {"peer", from.name}, {"cluster", known.cluster.ToString()}});
     }
     Send(from, NotAMember{absl::StrCat("cluster ", cluster_.ToString(), " is not yours")});
     return;
@@ -257,7 +261,8 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
   }
   if (!can_follow) reason = needed();
   if (!std::exchange(known.warned, true)) {
-    out_.log.push_back(absl::StrCat(from.ToString(), " is not counted: ", reason));
+    Log(LogLevel::kWarning, absl::StrCat(from.ToString(), " is not counted: ", reason),
+        {{"event", "peer_not_counted"}, {"peer", from.name}});
   }
   Send(from, NotAMember{std::move(reason)});
 }
@@ -307,7 +312,7 @@ void Bootstrap::Propose() {
   if (!genesis.ok()) {
     if (refused_ != genesis.status().message()) {
       refused_ = std::string(genesis.status().message());
-      out_.log.push_back(refused_);
+      Log(LogLevel::kError, refused_, {{"event", "cluster_refused"}});
     }
     propose_at_ = After(10, 30);
     return;
@@ -404,7 +409,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster,
   if (std::find(own_.begin(), own_.end(), propose.proposal) != own_.end()) return;
   if (std::string wrong = CheckProposal(propose); !wrong.empty()) {
     wrong = absl::StrCat(from.name, "'s proposal ", wrong);
-    if (refused_ != wrong) out_.log.push_back(wrong);
+    if (refused_ != wrong)
+      Log(LogLevel::kWarning, wrong, {{"event", "proposal_refused"}, {"peer", from.name}});
     refused_ = std::move(wrong);
     return;
   }

@@ -32,6 +32,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -39,6 +40,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "member/log_sinks.h"
 #include "raft/prng.h"
 #include "tenure/raft_types.h"
 #include "tenure/transport.h"
@@ -83,7 +85,7 @@ class Bootstrap {
   struct Output {
     std::vector<Message> messages;
     std::optional<Entering> entering;
-    std::vector<std::string> log;  // lines for the member's text log, not Raft entries
+    std::vector<LogRecord> log;  // lines for the member's log, not Raft entries
     // The sender of a Hello that the configuration does not name. The leader invites it if it is
     // free (Invite). If it has entered this cluster already (`in`), the leader adds it as a
     // learner.
@@ -235,6 +237,10 @@ class Bootstrap {
   std::uint32_t MachineVersionOf(const MemberId& id, Instant now) const;
 
  private:
+  void Log(LogLevel level, std::string line, std::vector<LogRecord::Field> fields) {
+    out_.log.push_back({level, options_.self.name, std::move(line), std::move(fields)});
+  }
+
   struct Heard {
     std::uint64_t incarnation = 0;
     Instant heard;

@@ -173,7 +173,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const NotAMem
   last_not_a_member_ = notice.reason;
   if (reason == notice.reason) return;
   reason = notice.reason;
-  out_.log.push_back(absl::StrCat(from.name, " says: ", notice.reason));
+  Log(LogLevel::kWarning, absl::StrCat(from.name, " says: ", notice.reason),
+      {{"event", "not_counted"}, {"peer", from.name}});
 }
 
 }  // namespace tenure::member

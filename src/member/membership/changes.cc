@@ -219,7 +219,7 @@ bool Changes::LeaveOut(const PendingChange& change, const std::string& name,
                      "or remove one of those that are gone instead"),
         ReplyCode::kLimit);
   }
-  Log(absl::StrCat("removes ", name));
+  Log(LogLevel::kInfo, absl::StrCat("removes ", name), {{"event", "peer_removed"}, {"peer", name}});
   members_.Configure(std::move(next));
   return false;
 }

@@ -90,7 +90,8 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
     (void)host_.BeginTransfer({});
     return false;
   }
-  Log(absl::StrCat(who.ToString(), " is about to stop, and becomes a learner"));
+  Log(LogLevel::kInfo, absl::StrCat(who.ToString(), " is about to stop, and becomes a learner"),
+      {{"event", "peer_leaving"}, {"peer", who.name}});
   members_.Configure(std::move(next));
   return false;
 }

@@ -80,7 +80,9 @@ bool Members::Configure(raft::Configuration configuration) {
   if (!same_voters && !MajorityAnswers(configuration.voters)) return false;
   const Host::StepResult result = host_.Step(
       raft::Configure{std::move(configuration.voters), std::move(configuration.learners)});
-  if (!result.refused.ok()) Log(absl::StrCat("no change of members: ", result.refused.message()));
+  if (!result.refused.ok())
+    Log(LogLevel::kWarning, absl::StrCat("no change of members: ", result.refused.message()),
+        {{"event", "change_refused"}});
   return result.proposed.has_value();
 }
 
@@ -100,7 +102,9 @@ void Members::PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
   for (const raft::Server& learner : now.learners) {
     const raft::Server* voter = FindName(now.voters, learner.id.name);
     if (voter != nullptr && (core().lost(learner.id) || voter->id == self())) {
-      Log(absl::StrCat(learner.id.ToString(), ", a learner, is lost and is removed"));
+      Log(LogLevel::kWarning,
+          absl::StrCat(learner.id.ToString(), ", a learner, is lost and is removed"),
+          {{"event", "peer_removed"}, {"peer", learner.id.name}});
       raft::Configuration next = now;
       std::erase(next.learners, learner);
       Configure(std::move(next));
@@ -110,9 +114,11 @@ void Members::PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
         leaves(learner.id)) {
       continue;
     }
-    Log(voter == nullptr
+    Log(LogLevel::kInfo,
+        voter == nullptr
             ? absl::StrCat("makes a voter of ", learner.id.ToString())
-            : absl::StrCat("exchanges ", voter->id.ToString(), " for ", learner.id.ToString()));
+            : absl::StrCat("exchanges ", voter->id.ToString(), " for ", learner.id.ToString()),
+        {{"event", "peer_promoted"}, {"peer", learner.id.name}});
     Promote(learner);
     return;
   }
@@ -157,9 +163,11 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
   raft::Configuration next = now;
   EraseName(next.learners, stranger.id.name);
   next.learners.push_back({stranger.id, std::move(address)});
-  Log(absl::StrCat(
-      stranger.id.ToString(), " joins as a learner",
-      earlier == nullptr ? std::string() : absl::StrCat(", to replace ", earlier->id.ToString())));
+  Log(LogLevel::kInfo,
+      absl::StrCat(stranger.id.ToString(), " joins as a learner",
+                   earlier == nullptr ? std::string()
+                                      : absl::StrCat(", to replace ", earlier->id.ToString())),
+      {{"event", "peer_joined"}, {"peer", stranger.id.name}});
   Configure(std::move(next));
 }
 
@@ -178,8 +186,10 @@ void Members::OnMoved(const raft::Server& member) {
   // Only a leader that may change the configuration records the move. Skipping it is safe, because
   // the member repeats its Hello. While the member is being added, the operator's address applies.
   if (!MayConfigure() || IsToBeAdded(member.id.name)) return;
-  Log(absl::StrCat(member.id.name, " is at ", member.address, " now, no longer at ",
-                   known->address));
+  Log(LogLevel::kInfo,
+      absl::StrCat(member.id.name, " is at ", member.address, " now, no longer at ",
+                   known->address),
+      {{"event", "peer_moved"}, {"peer", member.id.name}, {"address", member.address}});
   raft::Configuration next = core().configuration();
   for (auto* servers : {&next.voters, &next.learners}) {
     for (raft::Server& server : *servers) {
@@ -196,7 +206,9 @@ void Members::OnHint(const Peer& peer) {
 
 void Members::OnLost(const MemberId& who) {
   if (!InConfiguration(who) || core().lost(who)) return;
-  Log(absl::StrCat(who.ToString(), " is lost: a younger incarnation reports it"));
+  Log(LogLevel::kWarning,
+      absl::StrCat(who.ToString(), " is lost: a younger incarnation reports it"),
+      {{"event", "peer_lost"}, {"peer", who.name}});
   host_.Step(raft::AttestLost{who});
 }
 

@@ -145,8 +145,10 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool asser
   recover.payload = std::make_shared<const std::string>(machine::EncodeGenesis(*genesis));
   const raft::Server* const known = core().configuration().Find(self());
   recover.address = known != nullptr ? known->address : host_.address();
-  Log(absl::StrCat("an operator recovers cluster ", host_.cluster().ToString(),
-                   ": this member's data begins cluster ", recover.cluster.ToString()));
+  Log(LogLevel::kWarning,
+      absl::StrCat("an operator recovers cluster ", host_.cluster().ToString(),
+                   ": this member's data begins cluster ", recover.cluster.ToString()),
+      {{"event", "recovered"}, {"cluster", recover.cluster.ToString()}});
   recovered_at_ = Now();
   host_.ChangeCluster(recover.cluster, /*begins=*/true);
   members_.LeaveCluster();

@@ -238,12 +238,16 @@ void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
         host_.cluster().ToString(), " without what ", self().name, " still holds: ", self().name,
         " does not join. Start it without its data, or, to keep that, stop the members of the "
         "other cluster first");
-    if (why_not_following_ != why) Log(why);
+    if (why_not_following_ != why)
+      Log(LogLevel::kError, why,
+          {{"event", "recovery_refused"}, {"cluster", successor.cluster.ToString()}});
     why_not_following_ = std::move(why);
     return;
   }
-  Log(absl::StrCat("cluster ", successor.cluster.ToString(), " was recovered from cluster ",
-                   host_.cluster().ToString(), ": follows it"));
+  Log(LogLevel::kWarning,
+      absl::StrCat("cluster ", successor.cluster.ToString(), " was recovered from cluster ",
+                   host_.cluster().ToString(), ": follows it"),
+      {{"event", "recovered"}, {"cluster", successor.cluster.ToString()}});
   if (asking_.has_value())
     EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
   if (!core().awaits_cluster()) left_.clear();
@@ -271,7 +275,7 @@ std::string Recovery::Conflict(Instant now) const {
 }
 
 void Recovery::ReportConflict(std::string what) {
-  if (conflict_ != what) Log(what);
+  if (conflict_ != what) Log(LogLevel::kError, what, {{"event", "clusters_conflict"}});
   conflict_ = std::move(what);
   conflict_at_ = Now();
 }

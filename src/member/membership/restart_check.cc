@@ -61,13 +61,17 @@ void RestartCheck::Advance() {
   const std::vector<std::string> missing = NotYetAnswered();
   if (missing.empty()) {
     asking_.reset();
-    if (host_.options().strict_restart) Log("all other members confirmed its data: it may vote");
+    if (host_.options().strict_restart)
+      Log(LogLevel::kInfo, "all other members confirmed its data: it may vote",
+          {{"event", "data_confirmed"}});
     host_.Step(raft::AllowVotes{});
     return;
   }
   if (host_.options().strict_restart && asking_->asked == kFrequentQueries) {
-    Log(absl::StrCat("does not vote until ", absl::StrJoin(missing, ", "),
-                     " confirmed its data: --strict-restart"));
+    Log(LogLevel::kWarning,
+        absl::StrCat("does not vote until ", absl::StrJoin(missing, ", "),
+                     " confirmed its data: --strict-restart"),
+        {{"event", "data_unconfirmed"}, {"peers", absl::StrJoin(missing, ",")}});
   }
   const bool often = ++asking_->asked <= kFrequentQueries;
   asking_->ask_at = Now() + (often ? 1 : kRareQueryHeartbeats) * heartbeat();

@@ -187,7 +187,7 @@ void Roster::Advance() {
 
 void Roster::Report(const std::string& who) {
   const std::string why = absl::StrCat(who, " speaks as a member, but is not known as one");
-  Log(absl::StrCat("ignores a sender: ", why));
+  Log(LogLevel::kWarning, absl::StrCat("ignores a sender: ", why), {{"event", "sender_ignored"}});
   gate_.OnRefused("", absl::PermissionDeniedError(why));
 }
 

@@ -31,7 +31,9 @@ absl::Status Versions::Apply(const raft::Entry& entry, machine::Machine& machine
       machine::DecodeVersionRaise(*entry.payload, newest_);
   if (!version.ok()) return version.status();
   if (*version > active())
-    Log(absl::StrCat("machine version ", *version, " is active: all members' programs have it"));
+    Log(LogLevel::kInfo,
+        absl::StrCat("machine version ", *version, " is active: all members' programs have it"),
+        {{"event", "version_raised"}, {"version", absl::StrCat(*version)}});
   machine.RaiseVersion(*version);
   Publish();
   return absl::OkStatus();

@@ -98,7 +98,7 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
         "speaks plain text on ", acceptor_->bound_address(),
         ", so everybody who reaches it can read and change everything: give it ",
         *tls_ == nullptr ? "--tls-cert, --tls-key, --tls-ca and " : "", "--require-tls");
-    sink_->OnNotice(warning_);
+    sink_->OnLog(LogRecord::Level::kWarning, warning_);
   });
   absl::Status started = acceptor_->Start();
   // Stops using the sink, because the caller may destroy it after a failed Start.
@@ -238,7 +238,8 @@ void StreamTransport::WatchStreams() {
 }
 
 void StreamTransport::WatchCertificates() {
-  for (std::string& line : tls_watch_->DrainNotices()) sink_->OnNotice(std::move(line));
+  for (LogRecord& line : tls_watch_->DrainNotices())
+    sink_->OnLog(line.level, std::move(line.message));
   admission_->CloseExpiredOrRevoked();
   watch_certificates_ = loop_->At(loop_->Now() + absl::Seconds(1), [this] { WatchCertificates(); });
 }
@@ -247,8 +248,9 @@ void StreamTransport::ReportRefusals(Instant now) {
   const std::uint64_t refused = refused_clients_ + acceptor_->turned_away();
   if (refused == reported_refusals_) return;
   if (reported_refusals_ != 0 && !now.Reached(reported_at_ + kBetweenReports)) return;
-  sink_->OnNotice(absl::StrCat("connections refused: ", refused - reported_refusals_, "; ",
-                               NoRoomMessage(options_.max_connections)));
+  sink_->OnLog(LogRecord::Level::kWarning,
+               absl::StrCat("connections refused: ", refused - reported_refusals_, "; ",
+                            NoRoomMessage(options_.max_connections)));
   reported_refusals_ = refused;
   reported_at_ = now;
 }

@@ -34,7 +34,7 @@ class TlsWatch::State {
     return changed_.wait_for(lock, std::chrono::seconds(1), [this] { return stopped_; });
   }
 
-  std::vector<std::string> DrainNotices() {
+  std::vector<LogRecord> DrainNotices() {
     const std::lock_guard lock(mutex_);
     return std::exchange(notices_, {});
   }
@@ -46,6 +46,8 @@ class TlsWatch::State {
   }
 
  private:
+  using Level = LogRecord::Level;
+
   static constexpr std::size_t kNoticesMax = 64;
 
   void CheckFiles(bool starting) {
@@ -53,20 +55,22 @@ class TlsWatch::State {
     const std::string warning = tls_->Warning();
     const std::lock_guard lock(mutex_);
     if (fault != fault_) {
-      Note(fault.ok()
+      Note(fault.ok() ? Level::kInfo : Level::kWarning,
+           fault.ok()
                ? "can use its TLS files again"
                : absl::StrCat(fault.message(), starting ? "; the rest is in force"
                                                         : "; the earlier content stays in force"));
     }
-    for (const std::string& option : tls_->DrainReplaced()) Note("uses a new " + option);
-    if (warning != warning_ && !warning.empty()) Note(warning);
+    for (const std::string& option : tls_->DrainReplaced())
+      Note(Level::kInfo, "uses a new " + option);
+    if (warning != warning_ && !warning.empty()) Note(Level::kWarning, warning);
     fault_ = fault;
     warning_ = warning;
   }
 
-  void Note(std::string line) {
+  void Note(Level level, std::string line) {
     if (notices_.size() == kNoticesMax) notices_.erase(notices_.begin());
-    notices_.push_back(std::move(line));
+    notices_.push_back({.level = level, .message = std::move(line)});
   }
 
   const std::shared_ptr<Tls> tls_;
@@ -76,7 +80,7 @@ class TlsWatch::State {
   bool stopped_ = false;
   absl::Status fault_;
   std::string warning_;
-  std::vector<std::string> notices_;
+  std::vector<LogRecord> notices_;
 };
 
 TlsWatch::TlsWatch(std::shared_ptr<Tls> tls) : state_(std::make_shared<State>(std::move(tls))) {}
@@ -98,7 +102,7 @@ TlsWatch::~TlsWatch() {
   }
 }
 
-std::vector<std::string> TlsWatch::DrainNotices() { return state_->DrainNotices(); }
+std::vector<LogRecord> TlsWatch::DrainNotices() { return state_->DrainNotices(); }
 
 std::string TlsWatch::Warning() const { return state_->Warning(); }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "tenure/log_record.h"
 #include "transport/tls/tls.h"
 
 namespace tenure::net {
@@ -25,7 +26,7 @@ class TlsWatch {
   //
   // Removes and returns the new lines for the member's log. Call regularly, because only the newest
   // 64 lines are kept.
-  std::vector<std::string> DrainNotices();
+  std::vector<LogRecord> DrainNotices();
   // The warning for the member's status. Empty if all is well.
   std::string Warning() const;
 

@@ -89,7 +89,7 @@ TEST_F(InvitationsTest, MemberOfAnotherClusterIsRejectedAndLoggedOnce) {
   const Output out = Hear(young_n2_, Hello{.in = true}, kForeign);
   EXPECT_THAT(out.strangers, IsEmpty());
   EXPECT_THAT(Sent<NotAMember>(out).at(0).reason, HasSubstr("is not yours"));
-  EXPECT_THAT(out.log, ElementsAre(HasSubstr("belongs to another cluster")));
+  EXPECT_THAT(out.log, IsOneLogLine(LogLevel::kWarning, HasSubstr("belongs to another cluster")));
   EXPECT_THAT(Hear(young_n2_, Hello{.in = true}, kForeign).log, IsEmpty());
   EXPECT_EQ(boot_->OtherClusterOf("n2", now_), kForeign);
 }
@@ -112,7 +112,8 @@ TEST_F(InvitationsTest, NewIncarnationIsAskedWhetherItsPredecessorIsLostAndIsLog
   EXPECT_FALSE(out.strangers.at(0).in || out.strangers.at(0).has_log);
   ASSERT_EQ(Sent<LostQuery>(out).size(), 1u);
   EXPECT_EQ(Sent<LostQuery>(out)[0].who, n2_);
-  EXPECT_THAT(out.log, ElementsAre(HasSubstr("n2 restarted without its memory")));
+  EXPECT_THAT(out.log,
+              IsOneLogLine(LogLevel::kWarning, HasSubstr("n2 restarted without its memory")));
   EXPECT_THAT(Hear(young_n2_, Hello{}).log, IsEmpty());
 }
 
@@ -139,11 +140,11 @@ TEST_F(InvitationsTest, OrderToStopIsIgnoredIfItComesFromAnotherCluster) {
 
 TEST_F(InvitationsTest, RepeatedRejectionIsLoggedOnceBeforeJoiningAndOnceAfter) {
   const NotAMember refusal{.reason = "too old"};
-  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, ElementsAre("n2 says: too old"));
+  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kWarning, "n2 says: too old"));
   EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsEmpty());
   Hear(n2_, Invited(), kOurs);
   boot_->Entered(now_);
-  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, ElementsAre("n2 says: too old"));
+  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kWarning, "n2 says: too old"));
 }
 
 // ---- Summonses

@@ -2,6 +2,7 @@
 #ifndef TENURE_TESTS_MEMBER_BOOTSTRAP_ONE_BOOTSTRAP_H_
 #define TENURE_TESTS_MEMBER_BOOTSTRAP_ONE_BOOTSTRAP_H_
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -16,6 +17,12 @@
 #include "tests/testing/instants.h"
 
 namespace tenure::member {
+
+// Matches a log that has one line, with this level and message.
+inline auto IsOneLogLine(LogLevel level, const ::testing::Matcher<const std::string&>& message) {
+  return ::testing::ElementsAre(::testing::AllOf(::testing::Field(&LogRecord::level, level),
+                                                 ::testing::Field(&LogRecord::message, message)));
+}
 
 class OneBootstrap : public ::testing::Test {
  protected:

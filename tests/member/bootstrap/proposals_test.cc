@@ -11,7 +11,6 @@
 namespace tenure::member {
 namespace {
 
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
@@ -84,7 +83,7 @@ TEST_F(ProposalsTest, TimerSendsNothingBeforeTheDeadlineThatItReturned) {
 
 TEST_F(ProposalsTest, FailureToMakeAGenesisIsLoggedOnceAndProposingIsRetriedLater) {
   genesis_ = absl::FailedPreconditionError("set the clock");
-  EXPECT_THAT(HearAllFree().log, ElementsAre("set the clock"));
+  EXPECT_THAT(HearAllFree().log, IsOneLogLine(LogLevel::kError, "set the clock"));
   Pass(3000);
   EXPECT_THAT(HearAllFree().log, IsEmpty());
   EXPECT_EQ(boot_->Trouble(now_), "set the clock");
@@ -98,7 +97,8 @@ TEST_F(ProposalsTest, FailureToMakeAGenesisIsLoggedOnceAndProposingIsRetriedLate
 
 TEST_F(ProposalsTest, DifferentMemberListIsLoggedOnce) {
   EXPECT_THAT(Hear(n3_, Hello{}).log, IsEmpty());
-  EXPECT_THAT(Hear(n2_, Hello{.config_digest = 5}).log, ElementsAre(HasSubstr("another list")));
+  EXPECT_THAT(Hear(n2_, Hello{.config_digest = 5}).log,
+              IsOneLogLine(LogLevel::kError, HasSubstr("another list")));
   EXPECT_THAT(Hear(n2_, Hello{.config_digest = 5}).log, IsEmpty());
 }
 
@@ -140,7 +140,9 @@ TEST_F(ProposalsTest, MalformedProposalIsRefusedAndLoggedOnce) {
   bad[8].first = EntryOne({.voters = three_.voters, .voters_outgoing = three_.voters});
   for (std::size_t i = 0; i < bad.size(); ++i) {
     StartFree();
-    EXPECT_THAT(Hear(n2_, bad[i]).log, ElementsAre("n2's proposal is malformed")) << i;
+    EXPECT_THAT(Hear(n2_, bad[i]).log,
+                IsOneLogLine(LogLevel::kWarning, "n2's proposal is malformed"))
+        << i;
     EXPECT_THAT(Hear(n2_, bad[i]).log, IsEmpty()) << i;
     EXPECT_THAT(boot_->Trouble(now_), HasSubstr("is malformed")) << i;
     EXPECT_EQ(boot_->accepted_number(), 0u) << i;
@@ -153,7 +155,7 @@ TEST_F(ProposalsTest, ProposalListingAVoterWithWrongNameOrAddressOrNoIncarnation
     StartFree();
     three_.voters[2] = third;
     const Output out = Hear(n2_, BootstrapPropose{kOurs, EntryOne(three_)});
-    EXPECT_THAT(out.log, ElementsAre(HasSubstr("lists other members")));
+    EXPECT_THAT(out.log, IsOneLogLine(LogLevel::kWarning, HasSubstr("lists other members")));
     EXPECT_THAT(out.messages, IsEmpty());
   }
 }

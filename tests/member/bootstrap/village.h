@@ -68,7 +68,7 @@ class BootstrapGroup {
   void HandleOutput(int i, Bootstrap::Output output) {
     Free& member = members_[i];
     member.deadline = output.deadline;
-    for (std::string& line : output.log) member.log.push_back(std::move(line));
+    for (LogRecord& line : output.log) member.log.push_back(std::move(line.message));
     for (Bootstrap::Message& m : output.messages) {
       mail.push_back({m.cluster, member.id, std::move(m.to), std::move(m.body)});
     }

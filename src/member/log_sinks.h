@@ -1,0 +1,22 @@
+// Passes a line to the two log sinks of MemberOptions. docs/logs.md lists the events and their
+// fields.
+#ifndef TENURE_MEMBER_LOG_SINKS_H_
+#define TENURE_MEMBER_LOG_SINKS_H_
+
+#include "absl/strings/str_cat.h"
+#include "tenure/log_record.h"
+#include "tenure/member_options.h"
+
+namespace tenure::member {
+
+using LogLevel = LogRecord::Level;
+
+inline void LogToSinks(MemberOptions& options, const LogRecord& record) {
+  if (options.log && record.level != LogLevel::kDebug)
+    options.log(absl::StrCat(record.member, ": ", record.message));
+  if (options.log_record) options.log_record(record);
+}
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_LOG_SINKS_H_
